@@ -13,8 +13,6 @@
 // An exception that no longer excuses anything is itself a finding, so the list
 // only grows on purpose.
 //
-// From the same tree TestScorecard counts what docs/scorecard.md tells.
-//
 // # Limits
 //
 // Rules see syntax, not types: a WaitGroup is known by the name it was declared

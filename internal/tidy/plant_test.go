@@ -18,6 +18,8 @@ type plant struct {
 
 // plantPolicy is a house of the same shape as ours.
 const plantPolicy = `
+8 node/order
+7 node
 7 examples/...
 5 p2p/...
 5 p2p/libp2p example.com/libp2p

@@ -3,6 +3,7 @@ package tidy
 func processPlants() map[string][]plant {
 	return map[string][]plant{
 		"process": {
+			{name: "library in the layer of the examples", tree: "-- node/x.go --\npackage node\nfunc init() {}\n", want: []string{"node/x.go:2: constructor"}},
 			{name: "init", tree: "package stm\n\nfunc init() {}\n", want: []string{"stm/x.go:3: constructor"}},
 			{name: "os.Exit", tree: "package stm\nimport \"os\"\nfunc f() { os.Exit(1) }\n", want: []string{"stm/x.go:3: return an error"}},
 			{name: "os/signal", tree: "package stm\nimport \"os/signal\"\n", want: []string{"stm/x.go:2: os/signal"}},

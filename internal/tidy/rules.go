@@ -1,21 +1,19 @@
 package tidy
 
+import "strings"
+
 // Rules are all the rules of the house, cheapest to explain first.
 func Rules() []Rule {
 	return []Rule{
 		floorRule(), thirdPartyRule(), logicRule(), simRule(), helperRule(), gomodRule(),
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
-		fileRule(), functionRule(), tableRule(), exportsRule(), interfaceRule(), formatRule(),
+		fileRule(), functionRule(), formatRule(),
 		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), architectureRule(), leaksRule(),
 	}
 }
 
-// examplesFloor is the floor of the mains, where a process is owned: rules about
-// time, exit and globals bind the floors below it.
-const examplesFloor = 7
-
-// belowExamples reports whether the file is library code.
+// belowExamples reports whether the file is library code, which is everything outside
+// examples/. The rules on time, randomness, exit and globals apply to it in every layer.
 func (p *Pass) belowExamples(f *File) bool {
-	n, ok := p.Policy.Floor(f.Pkg.Dir)
-	return !ok || n < examplesFloor
+	return !strings.HasPrefix(f.Path, "examples/")
 }
