@@ -6,8 +6,9 @@
 // [Run] asks who is there and says where we are reached: at once, after a second, and then after pauses that double up to an hour. Whoever hears the
 // question answers it. So two that are there find each other as soon as the second starts, and nothing polls.
 //
-// What is sent is libp2p's: a PTR record of the service, and a TXT record with "dnsaddr=" and a multiaddress for each address. [Service] names that of one chain, so that
-// only its own nodes are found.
+// What is sent is libp2p's: a PTR record of the service, an SRV record with its A or AAAA record,
+// and a TXT record with "dnsaddr=" and a multiaddress for each address. [Service] names that of one chain, so that
+// only its own nodes are found. go-libp2p's mDNS service finds us, and is found, under the same service name.
 //
 // A node that is reached on this machine alone looks for others there alone, on the loopback interface.
 //
@@ -35,6 +36,7 @@
 // # Limits
 //
 // IPv4. While an interface works, others that come up later are not noticed. A question is answered once a second at most. What cannot be parsed is left out.
+// An answer carries the first 1,100 bytes of addresses, and none of more than 247 bytes.
 // Who believes an address that is false pays one dial.
 //
 // # Sources

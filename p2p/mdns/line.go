@@ -56,7 +56,8 @@ func open(s *registry.Scope, here bool) (lines []line, err error) {
 type socket struct {
 	*net.UDPConn
 	packets *ipv4.PacketConn
-	index   int // of the interface
+	index   int          // of the interface
+	local   []netip.Addr // its addresses
 }
 
 func listenOn(i *net.Interface) (socket, error) {
@@ -69,7 +70,14 @@ func listenOn(i *net.Interface) (socket, error) {
 		return socket{}, errors.Join(err, c.Close())
 	}
 	_ = packets.SetControlMessage(ipv4.FlagDst|ipv4.FlagInterface, true) // not every system has it: hear then takes all
-	return socket{c, packets, i.Index}, nil
+	s := socket{UDPConn: c, packets: packets, index: i.Index}
+	addrs, _ := i.Addrs() // only a fallback for the A record
+	for _, a := range addrs {
+		if p, err := netip.ParsePrefix(a.String()); err == nil {
+			s.local = append(s.local, p.Addr())
+		}
+	}
+	return s, nil
 }
 
 func (s socket) say(b []byte) error {

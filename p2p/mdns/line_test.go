@@ -9,12 +9,15 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/netns"
 	"github.com/synodkit/synod/registry"
 )
 
 // TestHear: a socket hears what is said to the group, and not what is sent to this machine alone, perhaps from far away.
 func TestHear(t *testing.T) {
-	Multicast(t)
+	if !netns.Enter(t) {
+		return
+	}
 	over := errors.New("over")
 	err := registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
 		lines, err := open(s, true)

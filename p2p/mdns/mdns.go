@@ -5,8 +5,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -94,19 +94,21 @@ func (c Config) run(ctx context.Context, s *registry.Scope, r records, question 
 // told are the addresses that others can use. Those that lead to this machine only are told if there are no others: then here is true.
 func (c Config) told() (addrs []string, here bool) {
 	all := c.Addrs()
-	far := slices.DeleteFunc(slices.Clone(all), func(a string) bool {
-		return strings.HasPrefix(a, "/ip4/127.") || strings.HasPrefix(a, "/ip6/::1/")
-	})
+	far := slices.DeleteFunc(slices.Clone(all), loopback)
 	if len(far) == 0 {
-		return all, true
+		return fitting(all), true
 	}
-	return far, false
+	return fitting(far), false
 }
 
 // answer tells where we are, if anybody can reach us. An answer that cannot be sent is as good as one that is lost.
 func (c Config) answer(l line, r records) {
 	if addrs, _ := c.told(); len(addrs) > 0 {
-		if b := r.answer(addrs); b != nil {
+		var local []netip.Addr
+		if s, ok := l.(socket); ok {
+			local = s.local
+		}
+		if b := r.answer(addrs, local...); b != nil {
 			_ = l.say(b)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/netns"
 	"github.com/synodkit/synod/p2p/mdns"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -20,15 +21,13 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // TestFind: those that look for the same find each other on this machine, whoever came first, and nobody else.
 func TestFind(t *testing.T) {
-	mdns.Multicast(t)
+	if !netns.Enter(t) {
+		return
+	}
 	ctx, cancel := env.WithTimeout(t.Context(), 2*time.Minute) // against a hang; nothing depends on it
 	defer cancel()
 	over := errors.New("over")
-	chance := env.Rand(ctx).Uint64() // others may run this test on this machine
-	service := func(n byte) string {
-		return mdns.Service([32]byte{n, byte(chance), byte(chance >> 8), byte(chance >> 16)})
-	}
-	ours, theirs := service(1), service(2)
+	ours, theirs := mdns.Service([32]byte{1}), mdns.Service([32]byte{2})
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		found := stm.NewVar(map[string][]string{})
 		for name, service := range map[string]string{"a": ours, "b": ours, "c": ours, "x": theirs, "y": theirs} {

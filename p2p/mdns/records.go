@@ -2,6 +2,9 @@ package mdns
 
 import (
 	"bytes"
+	"net/netip"
+	"slices"
+	"strconv"
 	"strings"
 
 	"golang.org/x/net/dns/dnsmessage"
@@ -34,7 +37,8 @@ func (r records) question() ([]byte, error) {
 }
 
 // answer says that we are, and where. It is nothing if that fits into no packet.
-func (r records) answer(addrs []string) []byte {
+// local are the IP addresses of the interface that sends it.
+func (r records) answer(addrs []string, local ...netip.Addr) []byte {
 	service, instance := dnsmessage.MustNewName(r.service+domain), dnsmessage.MustNewName(r.instance+"."+r.service+domain)
 	text := new(dnsmessage.TXTResource)
 	for _, a := range addrs {
@@ -45,11 +49,69 @@ func (r records) answer(addrs []string) []byte {
 		Answers:     []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: service, Class: dnsmessage.ClassINET, TTL: ttl}, Body: &dnsmessage.PTRResource{PTR: instance}}},
 		Additionals: []dnsmessage.Resource{{Header: dnsmessage.ResourceHeader{Name: instance, Class: dnsmessage.ClassINET, TTL: ttl}, Body: text}},
 	}
+	m.Additionals = append(r.location(instance, addrs, local), m.Additionals...)
 	b, err := m.Pack()
 	if err != nil || len(b) > packetMax {
 		return nil
 	}
 	return b
+}
+
+// location returns an SRV record and the A or AAAA record of its target. go-libp2p dials only what
+// the TXT record says, but discards an answer that lacks these. The IP address is the first one in
+// addrs, or in local if addrs holds only names.
+func (r records) location(instance dnsmessage.Name, addrs []string, local []netip.Addr) []dnsmessage.Resource {
+	ip, port := endpoint(addrs)
+	if !ip.IsValid() && len(local) > 0 {
+		ip = local[0]
+	}
+	var address dnsmessage.ResourceBody
+	switch {
+	case ip.Is4():
+		address = &dnsmessage.AResource{A: ip.As4()}
+	case ip.Is6():
+		address = &dnsmessage.AAAAResource{AAAA: ip.As16()}
+	default:
+		return nil
+	}
+	header := func(name dnsmessage.Name) dnsmessage.ResourceHeader {
+		return dnsmessage.ResourceHeader{Name: name, Class: dnsmessage.ClassINET, TTL: ttl}
+	}
+	target := dnsmessage.MustNewName(r.instance + domain)
+	return []dnsmessage.Resource{
+		{Header: header(instance), Body: &dnsmessage.SRVResource{Target: target, Port: port}},
+		{Header: header(target), Body: address},
+	}
+}
+
+// endpoint returns the IP address and port of the first direct multiaddress that has an IP address.
+// If there are only names, it returns the port of the last.
+func endpoint(addrs []string) (ip netip.Addr, port uint16) {
+	for _, a := range addrs {
+		parts := strings.Split(a, "/") // "", "ip4", address, "tcp", port, ...
+		if len(parts) < 5 || slices.Contains(parts, "p2p-circuit") {
+			continue
+		}
+		if number, err := strconv.ParseUint(parts[4], 10, 16); err == nil {
+			port = uint16(number)
+		}
+		if ip, err := netip.ParseAddr(parts[2]); err == nil {
+			return ip, port
+		}
+	}
+	return netip.Addr{}, port
+}
+
+// fitting returns the addresses that fit into one answer, in their order.
+func fitting(addrs []string) (fit []string) {
+	const stringMax = 255 // bytes of one string in a TXT record
+	room := 1100          // with the other records, the answer stays within an Ethernet frame
+	for _, a := range addrs {
+		if size := len(prefix) + len(a); size <= stringMax && size < room {
+			fit, room = append(fit, a), room-size-1
+		}
+	}
+	return fit
 }
 
 // parse tells whether a packet asks for the service, and the addresses that it gives of others. One of something else, or of nothing, says neither.
@@ -94,16 +156,26 @@ func (r records) other(name dnsmessage.Name) bool {
 }
 
 // addrsOf are the first addresses in the strings of a TXT record, each of which has its length before it.
+// Loopback addresses go last: go-libp2p sends them too, often first.
 func addrsOf(text []byte, most int) (addrs []string) {
+	var last []string
 	for len(text) > 0 && len(addrs) < most {
 		end := 1 + int(text[0])
 		if end > len(text) {
 			break
 		}
 		if a, ok := bytes.CutPrefix(text[1:end], []byte(prefix)); ok {
-			addrs = append(addrs, string(a))
+			if !loopback(string(a[:min(len(a), 16)])) { // a short prefix costs no allocation
+				addrs = append(addrs, string(a))
+			} else if len(last) < most {
+				last = append(last, string(a))
+			}
 		}
 		text = text[end:]
 	}
-	return addrs
+	return append(addrs, last[:min(len(last), most-len(addrs))]...)
+}
+
+func loopback(addr string) bool {
+	return strings.HasPrefix(addr, "/ip4/127.") || strings.HasPrefix(addr, "/ip6/::1/")
 }

@@ -2,10 +2,12 @@ package mdns
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/net/dns/dnsmessage"
 )
 
 // TestRecords: what one says another reads, of the same service and not its own.
@@ -69,4 +71,36 @@ func FuzzParse(f *testing.F) {
 			}
 		}
 	})
+}
+
+func TestAnswerLocatesTheInstance(t *testing.T) {
+	local := netip.MustParseAddr("10.0.0.9")
+	for addr, want := range map[string]dnsmessage.ResourceBody{
+		"/ip4/10.0.0.1/tcp/7/p2p/a":        &dnsmessage.AResource{A: [4]byte{10, 0, 0, 1}},
+		"/ip6/fd00::1/udp/7/quic-v1/p2p/a": &dnsmessage.AAAAResource{AAAA: [16]byte{0: 0xfd, 15: 1}},
+		"/dns4/a.local/tcp/7/p2p/a":        &dnsmessage.AResource{A: local.As4()},
+	} {
+		var m dnsmessage.Message
+		require.NoError(t, m.Unpack(records{"_s._udp", "a"}.answer([]string{addr}, local)))
+		require.Len(t, m.Additionals, 3)
+		service, address := m.Additionals[0], m.Additionals[1]
+		require.Equal(t, "a._s._udp.local.", service.Header.Name.String())
+		require.Equal(t, &dnsmessage.SRVResource{Target: address.Header.Name, Port: 7}, service.Body)
+		require.Equal(t, want, address.Body)
+	}
+}
+
+func TestUnusableAddressesHideNoOthers(t *testing.T) {
+	a, b := records{"_s._udp", "a"}, records{"_s._udp", "b"}
+	all := []string{"/dns4/" + strings.Repeat("x", 250)}
+	for i := range 500 {
+		all = append(all, fmt.Sprintf("/ip4/10.0.0.1/tcp/%d/p2p/a", i))
+	}
+	told, _ := Config{Addrs: func() []string { return all }}.told()
+	require.LessOrEqual(t, len(a.answer(told)), 1472)
+	_, got := b.parse(a.answer(told))
+	require.Equal(t, all[1:3], got)
+
+	_, got = b.parse(a.answer([]string{"/ip4/127.0.0.1/tcp/1/p2p/a", "/ip6/::1/tcp/1/p2p/a", all[1]}))
+	require.Equal(t, []string{all[1], "/ip4/127.0.0.1/tcp/1/p2p/a"}, got)
 }
