@@ -68,6 +68,10 @@ func (c Code) String() string {
 // ErrGone says that the connection to the peer is lost.
 var ErrGone = errors.New("p2p: the connection is gone")
 
+// ErrProtocol says that the peer does not speak a stream's protocol. Transports that negotiate
+// protocols wrap it in the error of Read or Write.
+var ErrProtocol = errors.New("protocol not spoken")
+
 // ResetError says that a stream was reset: by the peer (Remote) or on this side.
 type ResetError struct {
 	Code   Code

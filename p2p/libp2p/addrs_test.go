@@ -10,6 +10,7 @@ import (
 	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/netns"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
@@ -26,6 +27,9 @@ func port(t testing.TB, addr string) string {
 
 // Who listens on all interfaces tells the addresses of each, loopback last, and is reached at every one; a name does as well.
 func TestListenOnAllInterfaces(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			listen := map[libp2p.Transport]string{libp2p.TCP: "/ip4/0.0.0.0/tcp/0", libp2p.QUIC: "/ip4/0.0.0.0/udp/0/quic-v1"}[tr]
@@ -59,6 +63,9 @@ func TestListenOnAllInterfaces(t *testing.T) {
 
 // What is announced is told instead.
 func TestAnnounce(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			first := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})

@@ -4,11 +4,13 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net/netip"
 	"strings"
 	"time"
 
 	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodkit/synod/p2p"
 )
@@ -94,16 +96,29 @@ type HostConfig struct {
 	// Refuse says whom not to talk to: such a peer is not dialled, and dropped as soon as it has proven who it is. nil
 	// refuses nobody. It must not block.
 	Refuse func(p2p.PeerID) bool
-	// RefuseFrom says from which addresses nobody may come: such a connection is dropped when it comes, over TCP before its handshakes. nil refuses
+	// RefuseFrom says from which addresses nobody may come: such a connection is dropped when it comes, before its handshakes. nil refuses
 	// none. It must not block.
 	RefuseFrom func(netip.Addr) bool
 	// SubnetPeersMax bounds the connections with one network (/24, or /48 of IPv6); 0 is a quarter of PeersMax, and at least 8. Loopback, link-local and
-	// private addresses are free of it, unless Local is set.
+	// private addresses are free of it, and of the limit on the rate of new connections, unless Local is set.
 	SubnetPeersMax int
 	Local          bool
+	// Metrics receives libp2p's swarm, identify, event bus and resource manager series; nil collects
+	// none. libp2p keeps its collectors in globals, so all hosts of a process share their values.
+	Metrics prometheus.Registerer
 
 	packets []quicreuse.Option // where QUIC's packets go, in tests; nil is the operating system
 }
+
+// Format implements fmt.Formatter. It prints the configuration with an empty Key.
+func (c HostConfig) Format(f fmt.State, verb rune) {
+	type fields HostConfig // has no Format method
+	c.Key = nil
+	fmt.Fprintf(f, fmt.FormatString(f, verb), fields(c))
+}
+
+// LogValue implements slog.LogValuer. It logs the configuration with an empty Key.
+func (c HostConfig) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", c)) }
 
 func (c HostConfig) withDefaults() (HostConfig, error) {
 	if len(c.Key) != ed25519.PrivateKeySize {

@@ -53,8 +53,11 @@
 // The blank host is leaner still, but has no limit on the time of an inbound negotiation (a half-open stream would hold a
 // goroutine for ever), ignores the resource manager's verdict on protocols, and leaves its peerstore's and resource
 // manager's goroutines behind after Close; the basic host has none of these faults, and identify comes with it. No relay, no
-// ping service, no autonat, no NAT mapping, no address discovery, no metrics, no SO_REUSEPORT (with it a port in
-// use would not be noticed). A stream's window is 512 KiB, and grows to 1 MiB at most.
+// ping service, no autonat, no NAT mapping, no address discovery, no metrics unless HostConfig.Metrics is set, no SO_REUSEPORT (with it a port in
+// use would not be noticed). A stream's receive window starts at 512 KiB. Over TCP it grows to 1 MiB at most.
+// Over QUIC libp2p fixes the maximum at 10 MiB per stream and 15 MiB per connection, and charges the
+// growth to the peer's memory limit. On both transports a connection counts against the limits from
+// before its handshake.
 //
 // What wakes an idle host, all of it libp2p's: for each connection QUIC's keep-alive, 15 s after the peer was last heard, or yamux's, 30 s
 // after; for each host what forgets left peers (30 s), old addresses (1 min), spent limits (1 min), unused UDP sockets (QUIC, 30 s), and
@@ -79,7 +82,7 @@
 // and counted ([Network.Dropped]). Streams of one connection that have ended and are not yet freed: with more than 8, Open waits and Accept
 // passes that connection over, so that opening and resetting in a loop does not run into the limit on streams. Tasks: one a
 // connection, one a stream that is being opened or watched by a pump, one a probe under way (at most one a connection), one a Network. NewHost's resource manager bounds connections
-// (HostConfig.PeersMax), streams a peer (HostConfig.StreamsPeerMax; none of one that is refused), memory, and, through the basic host, 10 s an inbound negotiation. On a foreign host
+// (HostConfig.PeersMax), streams a peer (HostConfig.StreamsPeerMax), memory, and, through the basic host, 10 s an inbound negotiation. On a foreign host
 // those bounds are the host's.
 //
 // # Testing

@@ -20,7 +20,7 @@ var (
 	ErrWrongPeer   = errors.New("another peer answered")
 	ErrUnreachable = errors.New("unreachable")
 	// ErrProtocol: the identifier is malformed, or the peer does not speak that protocol.
-	ErrProtocol = errors.New("libp2p: protocol not spoken")
+	ErrProtocol = fmt.Errorf("libp2p: %w", p2p.ErrProtocol)
 )
 
 // DialError says why Connect failed.

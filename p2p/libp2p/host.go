@@ -54,7 +54,12 @@ func (b *builder) build() (host.Host, error) {
 		return nil, err
 	}
 	b.undo = append(b.undo, b.limits.Close)
-	bus := eventbus.NewBus()
+	var busOptions []eventbus.Option
+	if b.cfg.Metrics != nil {
+		tracer := eventbus.NewMetricsTracer(eventbus.WithRegisterer(b.cfg.Metrics))
+		busOptions = append(busOptions, eventbus.WithMetricsTracer(tracer))
+	}
+	bus := eventbus.NewBus(busOptions...)
 	sw, err := b.swarm(bus)
 	if err != nil {
 		return nil, err
@@ -63,6 +68,7 @@ func (b *builder) build() (host.Host, error) {
 	h, err := basichost.NewHost(sw, &basichost.HostOpts{
 		EventBus: bus, UserAgent: "synod", ProtocolVersion: "synod/1", DisableSignedPeerRecord: true,
 		NegotiationTimeout: b.cfg.NegotiateTimeout, AddrsFactory: addrs,
+		EnableMetrics: b.cfg.Metrics != nil, PrometheusRegisterer: b.cfg.Metrics,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: host: %w", err)
@@ -98,7 +104,11 @@ func (b *builder) swarm(bus event.Bus) (*swarm.Swarm, error) {
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: peerstore: %w", err)
 	}
-	sw, err := swarm.NewSwarm(b.id, store, bus,
+	var tracer swarm.MetricsTracer
+	if b.cfg.Metrics != nil {
+		tracer = swarm.NewMetricsTracer(swarm.WithRegisterer(b.cfg.Metrics))
+	}
+	sw, err := swarm.NewSwarm(b.id, store, bus, swarm.WithMetricsTracer(tracer),
 		swarm.WithConnectionGater(b.cfg.gater()), swarm.WithResourceManager(b.limits),
 		swarm.WithDialTimeout(b.cfg.DialTimeout), swarm.WithDialTimeoutLocal(b.cfg.DialTimeout),
 		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))

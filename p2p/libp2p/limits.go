@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"math"
 	"net/netip"
+	"slices"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
+	"github.com/libp2p/go-libp2p/x/rate"
 
 	"github.com/synodkit/synod/p2p"
 )
@@ -35,17 +38,25 @@ func newLimits(cfg HostConfig) (network.ResourceManager, error) {
 	transient.Conns, transient.ConnsInbound, transient.ConnsOutbound, transient.FD = val(peers), val(peers), val(peers), val(peers)
 	transient.Streams, transient.StreamsInbound, transient.StreamsOutbound = val(16*streams), val(8*streams), val(8*streams)
 	limits := rcmgr.PartialLimitConfig{System: all, Transient: transient, PeerDefault: peer}
-	m, err := rcmgr.NewResourceManager(standing{rcmgr.NewFixedLimiter(limits.Build(rcmgr.InfiniteLimits)), cfg.Refuse}, rcmgr.WithMetricsDisabled(),
+	options := []rcmgr.Option{
 		rcmgr.WithLimitPerSubnet([]rcmgr.ConnLimitPerSubnet{{PrefixLength: 24, ConnCount: cfg.SubnetPeersMax}},
 			[]rcmgr.ConnLimitPerSubnet{{PrefixLength: 48, ConnCount: cfg.SubnetPeersMax}}),
-		rcmgr.WithNetworkPrefixLimit(free(cfg.Local)))
+		rcmgr.WithNetworkPrefixLimit(free(cfg.Local)),
+		rcmgr.WithConnRateLimiters(connectionRate(cfg)),
+	}
+	if cfg.Metrics == nil {
+		options = append(options, rcmgr.WithMetricsDisabled())
+	} else {
+		rcmgr.MustRegisterWith(cfg.Metrics)
+	}
+	m, err := rcmgr.NewResourceManager(standing{rcmgr.NewFixedLimiter(limits.Build(rcmgr.InfiniteLimits)), cfg.Refuse}, options...)
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: resource manager: %w", err)
 	}
 	return m, nil
 }
 
-// standing gives a peer that is refused no room at all: no connection, stream or byte is its, by whatever way it has come past the gater.
+// standing gives a peer that is refused no room for a connection, by whatever way it has come past the gater.
 type standing struct {
 	rcmgr.Limiter
 	refuse func(p2p.PeerID) bool
@@ -53,10 +64,46 @@ type standing struct {
 
 // GetPeerLimits implements rcmgr.Limiter.
 func (s standing) GetPeerLimits(id peer.ID) rcmgr.Limit {
-	if s.refuse(p2p.PeerID(id.String())) {
-		return new(rcmgr.BaseLimit)
+	return peerLimit{s.Limiter.GetPeerLimits(id), p2p.PeerID(id.String()), s.refuse}
+}
+
+// peerLimit consults refuse for each connection. The resource manager caches a peer's Limit, so a
+// fixed value would outlast both the start and the end of a ban.
+type peerLimit struct {
+	rcmgr.Limit
+	peer   p2p.PeerID
+	refuse func(p2p.PeerID) bool
+}
+
+// GetConnTotalLimit implements rcmgr.Limit.
+func (l peerLimit) GetConnTotalLimit() int {
+	if l.refuse(l.peer) {
+		return 0
 	}
-	return s.Limiter.GetPeerLimits(id)
+	return l.Limit.GetConnTotalLimit()
+}
+
+// connectionRate returns libp2p's default rates for new connections, adapted to our subnet limits:
+// bursts grow with SubnetPeersMax, and networks that are exempt from it are exempt here too.
+func connectionRate(cfg HostConfig) *rate.Limiter {
+	exempt := []rate.PrefixLimit{
+		{Prefix: netip.MustParsePrefix("127.0.0.0/8")},
+		{Prefix: netip.MustParsePrefix("::1/128")},
+	}
+	for _, limit := range slices.Concat(free(cfg.Local)) {
+		exempt = append(exempt, rate.PrefixLimit{Prefix: limit.Network})
+	}
+	conns := min(max(8, cfg.SubnetPeersMax), math.MaxInt/10)
+	address := rate.Limit{RPS: 0.2, Burst: 2 * conns}
+	site := rate.Limit{RPS: 0.5, Burst: 10 * conns}
+	return &rate.Limiter{
+		NetworkPrefixLimits: exempt,
+		SubnetRateLimiter: rate.SubnetLimiter{
+			IPv4SubnetLimits: []rate.SubnetLimit{{PrefixLength: 32, Limit: address}},
+			IPv6SubnetLimits: []rate.SubnetLimit{{PrefixLength: 56, Limit: address}, {PrefixLength: 48, Limit: site}},
+			GracePeriod:      time.Minute,
+		},
+	}
 }
 
 func val(n int) rcmgr.LimitVal { return rcmgr.LimitVal(n) }
@@ -67,7 +114,7 @@ func free(local bool) (v4, v6 []rcmgr.NetworkPrefixLimit) {
 	if local {
 		return v4, v6
 	}
-	for _, p := range []string{"127.0.0.0/8", "10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "169.254.0.0/16"} {
+	for _, p := range []string{"127.0.0.0/8", "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "169.254.0.0/16"} {
 		v4 = append(v4, rcmgr.NetworkPrefixLimit{Network: netip.MustParsePrefix(p), ConnCount: math.MaxInt})
 	}
 	for _, p := range []string{"::1/128", "fc00::/7", "fe80::/10"} {

@@ -2,9 +2,19 @@ package libp2p_test
 
 import (
 	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"os"
+	"sync/atomic"
 	"testing"
 
 	"github.com/libp2p/go-libp2p/core/network"
+	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
+	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
+	ma "github.com/multiformats/go-multiaddr"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/quic-go/quic-go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/p2p"
@@ -28,5 +38,99 @@ func TestTheRefusedHaveNoRoom(t *testing.T) {
 			}
 			conn.Done()
 		}
+	})
+}
+
+func TestBanAndPardonTakeEffectAtOnce(t *testing.T) {
+	scope(t, func(_ context.Context, s *registry.Scope) {
+		var banned atomic.Bool
+		other := newNode(t, s, libp2p.HostConfig{Key: key(2)}, libp2p.Config{})
+		at := newNode(t, s, libp2p.HostConfig{Key: key(1), Refuse: func(p2p.PeerID) bool { return banned.Load() }}, libp2p.Config{})
+		for _, ban := range []bool{true, false, true} {
+			banned.Store(ban)
+			conn, err := at.host.Network().ResourceManager().OpenConnection(network.DirInbound, false, other.host.Addrs()[0])
+			require.NoError(t, err)
+			require.Equal(t, ban, conn.SetPeer(other.host.ID()) != nil)
+			conn.Done()
+		}
+	})
+}
+
+// Only the resource manager is asked: no packet is sent.
+func TestConnectionRate(t *testing.T) {
+	for _, c := range []struct {
+		from           string
+		local, limited bool
+	}{
+		{"/ip4/192.168.3.4", false, false},
+		{"/ip4/100.64.3.4", false, false},
+		{"/ip6/fd00::1", false, false},
+		{"/ip4/127.0.0.1", true, false},
+		{"/ip4/192.168.3.4", true, true},
+		{"/ip4/203.0.113.7", false, true},
+		{"/ip6/2001:db8::1", false, true},
+	} {
+		h, err := libp2p.NewHost(libp2p.HostConfig{Key: key(1), Listen: "none", Local: c.local, SubnetPeersMax: 40})
+		require.NoError(t, err)
+		admitted := 0
+		for range 500 {
+			if conn, err := h.Network().ResourceManager().OpenConnection(network.DirInbound, true, ma.StringCast(c.from+"/tcp/1")); err == nil {
+				admitted++
+				conn.Done()
+			}
+		}
+		require.NoError(t, h.Close())
+		require.Equal(t, c.limited, admitted < 500, "%+v", c)
+		require.GreaterOrEqual(t, admitted, 80, "%+v", c)
+	}
+}
+
+func TestQUICHandshakesAreCounted(t *testing.T) {
+	scope(t, func(ctx context.Context, s *registry.Scope) {
+		at := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: libp2p.QUIC}, libp2p.Config{})
+		pending := func() int {
+			return at.host.Network().ResourceManager().(rcmgr.ResourceManagerState).Stat().Transient.NumConnsInbound
+		}
+		server, _, err := quicreuse.FromQuicMultiaddr(at.host.Addrs()[0])
+		require.NoError(t, err)
+		socket, err := net.ListenPacket("udp4", "127.0.0.1:0")
+		require.NoError(t, err)
+		defer socket.Close()
+		during := 0
+		_, err = quic.Dial(ctx, socket, server, &tls.Config{
+			NextProtos: []string{"libp2p"}, InsecureSkipVerify: true,
+			VerifyConnection: func(tls.ConnectionState) error { during = pending(); return errDone },
+		}, nil)
+		require.ErrorIs(t, err, errDone)
+		require.Equal(t, 1, during)
+		settle(t, func() bool { return pending() == 0 })
+	})
+}
+
+// libp2p has no option for QUIC's windows, so the package comment must follow its values.
+func TestQUICWindowsAreAsDocumented(t *testing.T) {
+	conns, err := quicreuse.NewConnManager(quic.StatelessResetKey{}, quic.TokenGeneratorKey{})
+	require.NoError(t, err)
+	defer conns.Close()
+	doc, err := os.ReadFile("doc.go")
+	require.NoError(t, err)
+	cfg := conns.ClientConfig()
+	want := fmt.Sprintf("%d MiB per stream and %d MiB per connection", cfg.MaxStreamReceiveWindow>>20, cfg.MaxConnectionReceiveWindow>>20)
+	require.Contains(t, string(doc), want)
+}
+
+func TestHostMetrics(t *testing.T) {
+	scope(t, func(ctx context.Context, s *registry.Scope) {
+		metrics := prometheus.NewRegistry()
+		pair(t, ctx,
+			newNode(t, s, libp2p.HostConfig{Key: key(1), Metrics: metrics}, libp2p.Config{}),
+			newNode(t, s, libp2p.HostConfig{Key: key(2), Metrics: metrics}, libp2p.Config{}))
+		families, err := metrics.Gather()
+		require.NoError(t, err)
+		var names []string
+		for _, f := range families {
+			names = append(names, f.GetName())
+		}
+		require.Subset(t, names, []string{"libp2p_swarm_connections_opened_total", "libp2p_rcmgr_connections"})
 	})
 }

@@ -3,6 +3,8 @@ package libp2p_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"log/slog"
 	"net"
 	"syscall"
 	"testing"
@@ -258,4 +260,13 @@ func TestTheQueueForgetsLostConnections(t *testing.T) {
 		}
 		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { require.Zero(t, b.Dropped(tx)); return nil }))
 	})
+}
+
+func TestHostConfigHidesItsKey(t *testing.T) {
+	show := func(k byte) string {
+		c := libp2p.HostConfig{Key: key(k), PeersMax: 77}
+		return fmt.Sprintf("%v %+v %#v %x %s %v", c, &c, c, c, c, slog.AnyValue(c).Resolve())
+	}
+	require.Equal(t, show(1), show(2))
+	require.Contains(t, show(1), "PeersMax:77")
 }

@@ -1,6 +1,7 @@
 package libp2p
 
 import (
+	"context"
 	"crypto/hkdf"
 	"crypto/sha256"
 	"errors"
@@ -9,6 +10,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/sec"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -20,9 +22,12 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/transport/tcp"
 	ma "github.com/multiformats/go-multiaddr"
 	manet "github.com/multiformats/go-multiaddr/net"
+	"github.com/quic-go/quic-go"
+
+	"github.com/synodkit/synod/env"
 )
 
-// windowMax bounds what one stream's sender may have in flight, and so what a reader that stopped reading holds.
+// windowMax bounds what one yamux stream's sender may have in flight, and so what a reader that stopped reading holds.
 const windowMax = 1 << 20
 
 // windowMin is that for a new stream. yamux lets it grow only while a window is read in less than four round trips, which next door it never is; with its own
@@ -71,7 +76,11 @@ func (b *builder) addQUIC(sw *swarm.Swarm) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	conns, err := quicreuse.NewConnManager(reset, token, b.cfg.packets...)
+	options := []quicreuse.Option{
+		quicreuse.ConnContext(b.admitQUIC),
+		quicreuse.VerifySourceAddress(b.limits.VerifySourceAddress),
+	}
+	conns, err := quicreuse.NewConnManager(reset, token, append(options, b.cfg.packets...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -80,6 +89,24 @@ func (b *builder) addQUIC(sw *swarm.Swarm) (io.Closer, error) {
 		err = sw.AddTransport(t)
 	}
 	return conns, err
+}
+
+// admitQUIC applies RefuseFrom and the connection limits to an inbound connection before its
+// handshake. The reservation is released when the handshake fails or the connection ends.
+func (b *builder) admitQUIC(ctx context.Context, client *quic.ClientInfo) (context.Context, error) {
+	from, err := quicreuse.ToQuicMultiaddr(client.RemoteAddr, quic.Version1)
+	if err != nil {
+		return ctx, err
+	}
+	if b.cfg.RefuseFrom(ipOf(from)) {
+		return ctx, ErrRefused
+	}
+	reservation, err := b.limits.OpenConnection(network.DirInbound, false, from)
+	if err != nil {
+		return ctx, err
+	}
+	env.AfterFunc(ctx, reservation.Done)
+	return network.WithConnManagementScope(ctx, reservation), nil
 }
 
 func (b *builder) derive(info string) (key [32]byte, err error) {
