@@ -139,6 +139,7 @@ func (b *book) note(format string, args ...any) {
 func (b *book) crash(l *life) {
 	if b != nil {
 		b.note("crashes %s", l.name)
+		b.end(l) // its pause
 		b.begin(l.machine, record.Fault{What: "down", Nodes: []string{l.name}})
 	}
 }

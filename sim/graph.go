@@ -14,6 +14,8 @@ type edge struct {
 // waits are the edges of t.
 func (e *engine) waits(t *Task) []edge {
 	switch {
+	case t.heldFor != "":
+		return []edge{{label: t.heldFor}}
 	case t.joins != nil:
 		return []edge{{"the end of task " + t.joins.label(), []*Task{t.joins}}}
 	case t.token == nil || t.token.On == nil:

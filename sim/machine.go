@@ -19,6 +19,8 @@ type machine struct {
 	skew  time.Duration
 	drift int64 // parts per million
 	rand  *rand.Rand
+
+	current *life // the latest
 }
 
 // life is a machine from a start to a crash. Every task belongs to its parent's.
@@ -27,6 +29,9 @@ type life struct {
 	id   uint64
 	dead bool
 	ctx  *seam.Ctx
+
+	paused    bool
+	suspended []*Task // runnable, but for the pause
 }
 
 // driftMax is in parts per million, either way.
@@ -39,6 +44,28 @@ func (e *engine) SetClock(name string, skew time.Duration, drift int64) {
 	}
 	m := e.machine(name)
 	m.skew, m.drift = skew, drift
+}
+
+// StepClock moves the clock of the named machine by d.
+func (e *engine) StepClock(name string, d time.Duration) { e.adjust(name).skew += d }
+
+// SetDrift changes the rate of the named machine's clock and keeps its present reading.
+func (e *engine) SetDrift(name string, drift int64) {
+	m := e.adjust(name)
+	before := m.local(e.now)
+	m.drift = drift
+	m.skew += before - m.local(e.now)
+}
+
+// adjust begins a step that changes the named machine, and so conflicts with all steps of its tasks.
+func (e *engine) adjust(name string) *machine {
+	e.Point()
+	e.touch(hashOf(name))
+	m := e.machine(name)
+	if m.current != nil {
+		e.touch(m.current.id)
+	}
+	return m
 }
 
 func (e *engine) machine(name string) *machine {
@@ -65,6 +92,8 @@ func (e *engine) boot(own *seam.Ctx, name string, f func()) (join, end func(), m
 	e.refuseBeside("start a task")
 	t := e.child(e.cur, name, func() { e.outside(f) })
 	t.life = &life{machine: e.machine(name), id: t.id, ctx: own}
+	t.life.current = t.life
+	e.touch(hashOf(name))
 	e.spawn(t)
 	return func() { e.join(t) }, func() { e.crash(t.life) }, func() bool { return e.cur.life == t.life }
 }

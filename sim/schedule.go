@@ -11,6 +11,15 @@ import (
 // pick chooses the task of the next step, or none if the run is over. It runs on the stack of the task that yields:
 // control changes hands only if another task is chosen.
 func (e *engine) pick() *Task {
+	for {
+		if t := e.nextStep(); t == nil || !e.suspend(t) {
+			return t
+		}
+	}
+}
+
+// nextStep ends the current step and begins the next. It returns nil if the run is over.
+func (e *engine) nextStep() *Task {
 	e.silent = false
 	e.closeStep()
 	if e.guard != nil {

@@ -35,6 +35,8 @@ type Task struct {
 	joiners []*Task
 	kills   int // calls into the world since it began to end
 
+	heldFor string // what keeps it from running although it could: see hold
+
 	life      *life      // nil: of no machine
 	chance    *rand.Rand // of faults
 	lastStep  int        // number of the last step it took

@@ -22,6 +22,7 @@ const (
 	tagSpawn
 	tagJoin
 	tagCrash
+	tagPause
 )
 
 func (h *hash) mix(xs ...uint64) {

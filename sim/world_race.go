@@ -333,6 +333,15 @@ func (r *remote) SetClock(name string, skew time.Duration, drift int64) {
 	r.do(func() { r.e.SetClock(name, skew, drift) })
 }
 
+// SetPaused is the engine's.
+func (r *remote) SetPaused(name string, paused bool) { r.do(func() { r.e.SetPaused(name, paused) }) }
+
+// StepClock is the engine's.
+func (r *remote) StepClock(name string, d time.Duration) { r.do(func() { r.e.StepClock(name, d) }) }
+
+// SetDrift is the engine's.
+func (r *remote) SetDrift(name string, drift int64) { r.do(func() { r.e.SetDrift(name, drift) }) }
+
 // Fail is the engine's.
 func (r *remote) Fail(err error) { r.do(func() { r.e.Fail(err) }) }
 

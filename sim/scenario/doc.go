@@ -18,6 +18,7 @@
 // are two nodes that join the net with one identity and one key (simnet.NodeConfig.Address), and contradict each other where a partition or chance parts them.
 //
 // A [Fault] does something again and again, after times that are drawn, and undoes it. [Crash] and [Partition] make the usual ones.
+// [Pause], [StallDisk], [Throttle], [Skew] and [Drift] degrade a node without stopping it.
 //
 // # Concurrency
 //

@@ -31,24 +31,12 @@ func Do(f Fault, do, undo func(ctx context.Context) error) Fault {
 
 // Crash crashes one of the nodes, any if none is named, and starts it again when it is undone.
 func Crash(f Fault, nodes ...string) Fault {
-	f.do = func(ctx context.Context, r *run) (func(ctx context.Context) error, error) {
-		names := nodes
-		if len(names) == 0 {
-			for _, n := range r.Nodes {
-				names = append(names, n.Name)
-			}
-		}
-		n, err := r.node(names[env.Choose(ctx, f.Name, len(names))])
-		if err != nil {
-			return nil, err
-		}
-		r.world.Detail(n.Name)
+	return onNode(f, nodes, func(ctx context.Context, r *run, n Node) (undoFunc, error) {
 		if up, err := stm.Query(ctx, r.nodes[n.Name].Up); err != nil || !up {
 			return nil, errors.Join(err, errNotNow)
 		}
 		return func(ctx context.Context) error { return r.start(ctx, n) }, r.crash(ctx, n)
-	}
-	return f
+	})
 }
 
 // Partition parts the net: each node is on one of two sides by chance, and not all on one. Undone, the net is healed.

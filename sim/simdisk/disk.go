@@ -35,9 +35,10 @@ type state struct {
 	failed  error       // for good
 	broken  error       // what the next write is to fail with
 	stall   time.Duration
-	steps   int // that batches have taken, of all stores
-	dark    int // the step at which the power fails; 0 is never
-	draw    int // of what is kept then
+	paused  bool // no write or sync completes
+	steps   int  // that batches have taken, of all stores
+	dark    int  // the step at which the power fails; 0 is never
+	draw    int  // of what is kept then
 }
 
 // batch is an accepted batch.
@@ -140,7 +141,7 @@ func (s *state) keep(holes bool, kept int, power bool) {
 	if holes && kept > 0 && kept < len(all) {
 		all = all[1:]
 	}
-	*s = state{opened: s.opened, durable: s.durable, seen: s.durable, written: all[:kept], steps: s.steps}
+	*s = state{opened: s.opened, durable: s.durable, seen: s.durable, written: all[:kept], steps: s.steps, paused: s.paused}
 	for _, b := range s.written {
 		s.seen = s.seen.With(ops(b.ops))
 	}
@@ -157,6 +158,7 @@ func (d *Disk) Images(ctx context.Context) []*Disk {
 	for kept := range len(now.written) + len(now.writing) + 1 {
 		s := *now
 		s.keep(d.cfg.bugs.holes, kept, true)
+		s.paused = false
 		cfg := d.cfg
 		all = append(all, &Disk{cfg: cfg, state: stm.NewVar(&s).Label("disk image")})
 	}
@@ -171,6 +173,17 @@ func (d *Disk) Break(ctx context.Context, err error) error {
 // Stall makes the next write or sync take so much longer.
 func (d *Disk) Stall(ctx context.Context, more time.Duration) error {
 	return d.update(ctx, func(s *state) error { s.stall = more; return nil })
+}
+
+// Pause keeps every write and sync from completing, including one in progress, until Resume.
+// Reads still work. The pause outlasts crashes, and closing the store waits for its writes.
+func (d *Disk) Pause(ctx context.Context) error {
+	return d.update(ctx, func(s *state) error { s.paused = true; return nil })
+}
+
+// Resume ends Pause.
+func (d *Disk) Resume(ctx context.Context) error {
+	return d.update(ctx, func(s *state) error { s.paused = false; return nil })
 }
 
 // Rot flips a bit in the value of key, as it is on the disk and in every copy. It is an error if there is no such key.

@@ -16,7 +16,7 @@
 //
 // # Faults
 //
-// They come about in two ways. A test that wants one at a place calls [Disk.Break], [Disk.Stall], [Disk.Rot], or sets
+// They come about in two ways. A test that wants one at a place calls [Disk.Break], [Disk.Stall], [Disk.Pause], [Disk.Rot], or sets
 // Config.CapacityBytes. A simulation that wants them by chance arms fail points with sim.Fail (or simtest.Fault, which also demands that
 // each fires): [WriteFault], [SyncFault], [ReadFault], [StallFault] and [RotFault]. With the first three, the armed error is what happens;
 // syscall.EIO and syscall.ENOSPC are usual.

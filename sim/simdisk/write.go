@@ -88,6 +88,8 @@ func (h *handle) wrote() {
 	syncs, more := false, false
 	err := h.step(func(tx *stm.Tx, s *state) error {
 		switch {
+		case s.paused:
+			return stm.ErrRetry
 		case fault != nil:
 			return fault
 		case s.broken != nil:
@@ -183,6 +185,7 @@ func (h *handle) synced(n int) {
 	}
 	more := false
 	err := h.step(func(tx *stm.Tx, s *state) error {
+		tx.Check(!s.paused)
 		group := s.written[:n]
 		if s.written = s.written[n:]; len(s.written) == 0 {
 			s.durable = s.seen

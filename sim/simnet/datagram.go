@@ -66,6 +66,7 @@ func (n *Node) Send(ctx context.Context, to p2p.PeerID, data []byte) error {
 	})
 	if err == nil {
 		way.sent()
+		n.sent.Add(int64(len(data)))
 	}
 	return err
 }

@@ -15,7 +15,7 @@
 // # What can go wrong
 //
 //   - Time: a [Config] draws each segment's time on the way. The streams of a link share its bandwidth in each direction, and all links of a node the node's
-//     (NodeConfig.BytesPerSecond), in turns of 16 KiB.
+//     (NodeConfig.BytesPerSecond), in turns of 16 KiB. [Net.Throttle] narrows an uplink during a run; [Net.BytesSent] counts its traffic.
 //   - Loss: a stream is reliable, so what is lost comes later, after one or more timeouts, with all that is behind it.
 //   - The end of connections: [Link.Cut], [Net.Cut] and [Net.Drop] are noticed at once by both ends; [Net.Part] cuts what is between two sides and keeps
 //     it cut until [Net.Heal].

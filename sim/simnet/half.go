@@ -36,7 +36,7 @@ type reset struct {
 // put gives f with one more segment that takes delay on the way, never overtaking the one before. Without data it is the end.
 func (h *half) put(tx *stm.Tx, f flow, data []byte, delay time.Duration) {
 	now := h.way.link.world.now(tx)
-	sent := h.way.line.send(tx, len(data), now)
+	sent := h.way.send(tx, len(data), now)
 	f.turn = f.turn.add(len(data), sent, now)
 	at := sent.Add(delay)
 	if at.Before(f.last) {

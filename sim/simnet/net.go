@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -22,6 +23,9 @@ type Net struct {
 	nodes *stm.Var[map[p2p.PeerID]*Node] // immutable maps
 	away  *stm.Var[map[p2p.PeerID]bool]  // one side of a partition; immutable maps
 	clogs *stm.Var[map[trip]bool]        // what does not get through; immutable maps
+
+	throttles *stm.Var[map[p2p.PeerID]*line] // by address; immutable maps
+	sent      *sync.Map                      // address -> *atomic.Int64
 }
 
 // trip is from one node to another.
@@ -34,6 +38,9 @@ func New(cfg Config) *Net {
 		nodes: stm.NewVar[map[p2p.PeerID]*Node](nil).Label("simnet.nodes"),
 		away:  stm.NewVar[map[p2p.PeerID]bool](nil).Label("simnet.away"),
 		clogs: stm.NewVar[map[trip]bool](nil).Label("simnet.clogs"),
+
+		throttles: stm.NewVar[map[p2p.PeerID]*line](nil).Label("simnet.throttles"),
+		sent:      new(sync.Map),
 	}
 }
 
@@ -61,7 +68,7 @@ func (n *Net) Join(ctx context.Context, id p2p.PeerID, cfg NodeConfig) (*Node, e
 		cfg.Address = id
 	}
 	node := &Node{
-		net: n, id: cfg.Address, self: id, cfg: cfg, world: worldOf(ctx),
+		net: n, id: cfg.Address, self: id, cfg: cfg, world: worldOf(ctx), sent: n.counter(cfg.Address),
 		conns: stm.NewVar[[]conn](nil).Label("simnet.conns"),
 		inbox: stm.NewVar[[]inbound](nil).Label("simnet.inbox"),
 		mail:  stm.NewVar(mail{}).Label("simnet.mail"),

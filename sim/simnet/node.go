@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -23,6 +24,7 @@ type Node struct {
 	inbox *stm.Var[[]inbound] // in order of opening; immutable slices
 	line  *line               // that all its links send over; nil: each has its own
 	mail  *stm.Var[mail]
+	sent  *atomic.Int64 // see Net.BytesSent
 }
 
 // conn is one side of a connection.
@@ -157,6 +159,11 @@ func (n *Node) join(tx *stm.Tx, at p2p.PeerID, patience time.Time) error {
 	link := newLink(n.world, n.net.cfg, n.sends(), other.sends())
 	link.there.from, link.there.to = n.id, at
 	link.back.from, link.back.to = at, n.id
+	link.there.sent, link.back.sent = n.sent, other.sent
+	if throttles := n.net.throttles.Get(tx); throttles != nil {
+		link.there.setThrottle(tx, throttles[n.id])
+		link.back.setThrottle(tx, throttles[at])
+	}
 	n.add(tx, conn{other, link, link.there, link.back})
 	other.add(tx, conn{n, link, link.back, link.there})
 	return nil

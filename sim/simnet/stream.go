@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"cmp"
 	"errors"
 	"io"
 	"os"
@@ -103,6 +104,9 @@ func (s *Stream) Write(p []byte) (int, error) {
 		n, err := s.run(&s.writing, p[done:])
 		if n > 0 {
 			s.sent(p[done:done+n], lost)
+			if count := s.out.way.sent; count != nil {
+				count.Add(int64(n))
+			}
 		}
 		done += n
 		if err != nil || done == len(p) {
@@ -123,7 +127,7 @@ func (s *Stream) write(tx *stm.Tx) error {
 	}
 	room := min(s.link.cfg.WindowBytes-f.used, len(c.p))
 	if room > 0 {
-		room = s.out.way.line.fits(tx, f.turn, room, &s.link.world)
+		room = cmp.Or(s.out.way.throttle(tx), s.out.way.line).fits(tx, f.turn, room, &s.link.world)
 	}
 	switch {
 	case len(c.p) == 0:

@@ -1,6 +1,7 @@
 package simnet
 
 import (
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/p2p"
@@ -12,13 +13,16 @@ type way struct {
 	link     *Link
 	dir      int // in health.clogs
 	line     *line
-	from, to p2p.PeerID // "" on a link outside of a Net
+	from, to p2p.PeerID    // "" on a link outside of a Net
+	sent     *atomic.Int64 // the sender's byte count; nil outside of a Net
 }
 
 // health is how a link fares; immutable, and nil while all is well.
 type health struct {
 	down  bool
 	clogs [2]clog // of both directions
+
+	throttles [2]*line // see Net.Throttle; nil if there is none
 }
 
 // clog is whether nothing gets through, and since when.

@@ -12,6 +12,9 @@
 // A [Clock] is wrong by Skew, and by DriftPPM millionths of the time passed. All that a node's tasks see of time follows it: env.Now, deadlines, timers,
 // sleeps. Instants that nodes exchange are then what they are between machines: only as good as the clocks.
 //
+// [Node.Pause] suspends a whole node while its clock runs on. [Node.StepClock] and [Node.SetDrift]
+// change its clock during a run.
+//
 // Each node draws from a stream of chance that follows from the seed and its name alone: what others draw, or which faults come about, leaves it
 // alone. It goes on over restarts.
 //

@@ -33,6 +33,9 @@ type Node struct {
 // world is what a simulation has for machines.
 type world interface {
 	SetClock(name string, skew time.Duration, driftPPM int64)
+	StepClock(name string, d time.Duration)
+	SetDrift(name string, driftPPM int64)
+	SetPaused(name string, paused bool)
 	Boot(ctx context.Context, name string, f func(ctx context.Context)) (join, end func(), mine func() bool)
 }
 
