@@ -4,6 +4,7 @@ import "fmt"
 
 func worldPlants() map[string][]plant {
 	world := []plant{
+		{name: "library above the examples", tree: "-- node/order/x.go --\npackage order\nimport \"time\"\nfunc f() { time.Now() }\n", want: []string{"node/order/x.go:3: env.Now"}},
 		{name: "function value", tree: "package stm\nimport \"time\"\nvar now = time.Now\n", want: []string{"stm/x.go:3: env.Now"}},
 		{name: "renamed import", tree: "package stm\nimport clock \"time\"\nfunc f() { clock.Sleep(1) }\n", want: []string{"stm/x.go:3: env.Sleep"}},
 		{name: "dot import", tree: "package stm\nimport . \"time\"\nfunc f() { Sleep(1) }\n", want: []string{"stm/x.go:2: dot import"}},
