@@ -6,6 +6,12 @@
 //	Propose  (initiator)  -- Propose{network, genesis, versions} -->  Confirm
 //	Confirm  (responder)  -- Accept{version} | Refuse{field, value} -->  Done
 //
+// From version Config.ConsensusSince on, the responder first compares the consensus protocol:
+//
+//	Confirm  (responder)  -- AskConsensus -->  Declare
+//	Declare  (initiator)  -- Consensus{name} -->  Decide
+//	Decide   (responder)  -- Accept{version} | Refuse{field, value} -->  Done
+//
 // [Propose] and [Answer] are the two sides. [Accepted] remembers whose proposal was accepted: a responder serves no other protocol
 // to a peer that is not in it. It is written before Accept leaves, so a peer that has our Accept is in it.
 //
@@ -22,6 +28,7 @@
 // # Limits
 //
 // A network name has at most 64 bytes, a proposal at most 32 versions. Each side has 10 s.
+// A consensus name of more than 256 bytes is sent as its hash.
 //
 // # Sources
 //

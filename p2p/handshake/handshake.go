@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
@@ -14,12 +15,18 @@ import (
 // closeLimit bounds the wait for the peer's end after the last message.
 const closeLimit = 5 * time.Second
 
-// Config is what this node speaks. All fields but Accepted are needed.
+// Config is what this node speaks. Network, Genesis and Versions are needed.
 type Config struct {
 	Network  string     // 1 to 64 bytes
 	Genesis  chain.Hash // of the genesis
 	Versions []uint16   // of the node's set of protocols, strictly ascending
 	Accepted *Accepted  // where Answer writes whom it has accepted; may be nil
+
+	// Consensus names the consensus protocol. Two peers that both name one must name the same.
+	// It is compared only if their common version is at least ConsensusSince, which must be above
+	// every version of peers that do not know [MsgAskConsensus].
+	Consensus      string
+	ConsensusSince uint16
 }
 
 // ErrRefused is what every RefusedError wraps.
@@ -50,6 +57,11 @@ func (c Config) value(f Field) string {
 		return c.Network
 	case FieldGenesis:
 		return c.Genesis.String()
+	case FieldConsensus:
+		if len(c.Consensus) > valueBytesMax || !utf8.ValidString(c.Consensus) {
+			return chain.HashOf([]byte(c.Consensus)).String()
+		}
+		return c.Consensus
 	}
 	return fmt.Sprint(c.Versions)
 }
@@ -72,14 +84,41 @@ func Propose(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err e
 	m, err := confirm.Recv()
 	switch m := m.(type) {
 	case *InitiatorConfirmAccept:
-		if !slices.Contains(cfg.Versions, m.Version) {
-			return 0, s.Invalid(fmt.Errorf("handshake: version %d accepted, %v proposed", m.Version, cfg.Versions))
-		}
-		return m.Version, nil
+		return cfg.accepted(s, m.Version)
 	case *InitiatorConfirmRefuse:
-		return 0, &RefusedError{Peer: c.Peer, Field: m.Field, Ours: cfg.value(m.Field), Theirs: m.Value}
+		return 0, cfg.refusal(c.Peer, m.Field, m.Value)
+	case *InitiatorConfirmAskConsensus:
+		return cfg.declare(s, m.Next)
 	}
 	return 0, err
+}
+
+// declare names our consensus protocol and returns the version that the responder then accepts.
+func (c Config) declare(s *p2p.Session, declare InitiatorDeclare) (uint16, error) {
+	decide, err := declare.Consensus(&MsgConsensus{Name: c.value(FieldConsensus)})
+	if err != nil {
+		return 0, err
+	}
+	m, err := decide.Recv()
+	switch m := m.(type) {
+	case *InitiatorDecideAccept:
+		return c.accepted(s, m.Version)
+	case *InitiatorDecideRefuse:
+		return 0, c.refusal(s.Peer(), m.Field, m.Value)
+	}
+	return 0, err
+}
+
+// accepted returns the responder's version if we have proposed it.
+func (c Config) accepted(s *p2p.Session, version uint16) (uint16, error) {
+	if !slices.Contains(c.Versions, version) {
+		return 0, s.Invalid(fmt.Errorf("handshake: version %d accepted, %v proposed", version, c.Versions))
+	}
+	return version, nil
+}
+
+func (c Config) refusal(peer p2p.PeerID, f Field, theirs string) *RefusedError {
+	return &RefusedError{Peer: peer, Field: f, Ours: c.value(f), Theirs: theirs}
 }
 
 // Answer runs the responder's side: it accepts the highest common version, or refuses by the first field that differs.
@@ -98,21 +137,46 @@ func Answer(ctx context.Context, c p2p.Conn, cfg Config) (version uint16, err er
 		return 0, err
 	}
 	version, refused := cfg.judge(c.Peer, m)
+	if refused != nil || cfg.Consensus == "" || version < cfg.ConsensusSince {
+		return cfg.conclude(ctx, c.Peer, confirm, version, refused)
+	}
+	declare, err := confirm.AskConsensus()
+	if err != nil {
+		return 0, err
+	}
+	theirs, decide, err := declare.Recv()
+	if err != nil {
+		return 0, err
+	}
+	if theirs.Name != "" && theirs.Name != cfg.value(FieldConsensus) {
+		refused = cfg.refusal(c.Peer, FieldConsensus, theirs.Name)
+	}
+	return cfg.conclude(ctx, c.Peer, decide, version, refused)
+}
+
+// verdict is a state in which the responder may end the handshake.
+type verdict interface {
+	Accept(*MsgAccept) error
+	Refuse(*MsgRefuse) error
+}
+
+// conclude sends the responder's last message.
+func (c Config) conclude(ctx context.Context, peer p2p.PeerID, state verdict, version uint16, refused *RefusedError) (uint16, error) {
 	if refused != nil {
-		if err := confirm.Refuse(&MsgRefuse{Field: refused.Field, Value: refused.Ours}); err != nil {
+		if err := state.Refuse(&MsgRefuse{Field: refused.Field, Value: refused.Ours}); err != nil {
 			return 0, err
 		}
 		return 0, refused
 	}
-	if cfg.Accepted != nil {
-		cfg.Accepted.add(ctx, c.Peer, version)
+	if c.Accepted != nil {
+		c.Accepted.add(ctx, peer, version)
 	}
-	return version, confirm.Accept(&MsgAccept{Version: version})
+	return version, state.Accept(&MsgAccept{Version: version})
 }
 
 func (c Config) judge(peer p2p.PeerID, m *MsgPropose) (version uint16, refused *RefusedError) {
 	differs := func(f Field, theirs string) (uint16, *RefusedError) {
-		return 0, &RefusedError{Peer: peer, Field: f, Ours: c.value(f), Theirs: theirs}
+		return 0, c.refusal(peer, f, theirs)
 	}
 	switch {
 	case m.Network != c.Network:

@@ -22,6 +22,8 @@ const (
 const (
 	StatePropose table.StateID = "Propose"
 	StateConfirm table.StateID = "Confirm"
+	StateDeclare table.StateID = "Declare"
+	StateDecide  table.StateID = "Decide"
 	StateDone    table.StateID = "Done"
 )
 
@@ -32,12 +34,16 @@ func Protocol() *table.Protocol {
 		States: []table.State{
 			{Name: StatePropose, Agency: table.Initiator, BytesMax: 256, Timeout: limit},
 			{Name: StateConfirm, Agency: table.Responder, BytesMax: 512, Timeout: limit},
+			{Name: StateDeclare, Agency: table.Initiator, BytesMax: 512, Timeout: limit},
+			{Name: StateDecide, Agency: table.Responder, BytesMax: 512, Timeout: limit},
 			{Name: StateDone},
 		},
 		Messages: []table.MessageSpec{
 			{Tag: 0, Name: "Propose", From: []table.StateID{StatePropose}, To: StateConfirm, New: table.New[MsgPropose]},
-			{Tag: 1, Name: "Accept", From: []table.StateID{StateConfirm}, To: StateDone, New: table.New[MsgAccept]},
-			{Tag: 2, Name: "Refuse", From: []table.StateID{StateConfirm}, To: StateDone, New: table.New[MsgRefuse]},
+			{Tag: 1, Name: "Accept", From: []table.StateID{StateConfirm, StateDecide}, To: StateDone, New: table.New[MsgAccept]},
+			{Tag: 2, Name: "Refuse", From: []table.StateID{StateConfirm, StateDecide}, To: StateDone, New: table.New[MsgRefuse]},
+			{Tag: 3, Name: "AskConsensus", From: []table.StateID{StateConfirm}, To: StateDeclare, New: table.New[MsgAskConsensus]},
+			{Tag: 4, Name: "Consensus", From: []table.StateID{StateDeclare}, To: StateDecide, New: table.New[MsgConsensus]},
 		},
 	}
 }
@@ -63,6 +69,16 @@ type MsgRefuse struct {
 	Value string
 }
 
+// MsgAskConsensus asks for the initiator's consensus protocol. It is sent only if the common
+// version is at least Config.ConsensusSince, because older peers cannot decode it.
+type MsgAskConsensus struct{ table.Empty }
+
+// MsgConsensus names the initiator's consensus protocol. An empty name matches any.
+type MsgConsensus struct {
+	_    struct{} `cbor:",toarray"`
+	Name string
+}
+
 // Field is what a refusal is about.
 type Field uint8
 
@@ -71,6 +87,7 @@ const (
 	FieldNetwork Field = iota + 1
 	FieldGenesis
 	FieldVersion
+	FieldConsensus
 )
 
 // String is the field's name.
@@ -82,6 +99,8 @@ func (f Field) String() string {
 		return "genesis"
 	case FieldVersion:
 		return "versions"
+	case FieldConsensus:
+		return "consensus"
 	}
 	return fmt.Sprintf("field %d", uint8(f))
 }
@@ -99,11 +118,22 @@ func (m *MsgRefuse) ParseFrom(b []byte) error {
 	if err := table.ParseBody(b, m); err != nil {
 		return err
 	}
-	if m.Field < FieldNetwork || m.Field > FieldVersion {
+	if m.Field < FieldNetwork || m.Field > FieldConsensus {
 		return fmt.Errorf("handshake: refusal of field %d", m.Field)
 	}
 	if len(m.Value) > valueBytesMax {
 		return fmt.Errorf("handshake: a value of %d bytes, at most %d", len(m.Value), valueBytesMax)
+	}
+	return nil
+}
+
+// ParseFrom implements table.Message.
+func (m *MsgConsensus) ParseFrom(b []byte) error {
+	if err := table.ParseBody(b, m); err != nil {
+		return err
+	}
+	if len(m.Name) > valueBytesMax {
+		return fmt.Errorf("handshake: consensus name is %d bytes, limit is %d", len(m.Name), valueBytesMax)
 	}
 	return nil
 }

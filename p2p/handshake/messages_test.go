@@ -25,6 +25,8 @@ func samples() []table.Message {
 		&MsgPropose{Network: "test", Genesis: chain.HashOf([]byte("g")), Versions: []uint16{1, 300}},
 		&MsgAccept{Version: 300},
 		&MsgRefuse{Field: FieldGenesis, Value: "00ff"},
+		&MsgAskConsensus{},
+		&MsgConsensus{Name: "raft"},
 	}
 }
 
@@ -33,6 +35,8 @@ func TestGolden(t *testing.T) {
 		"0000002e00836474657374"+"5820"+chain.HashOf([]byte("g")).String()+"820119012c",
 		"000000050181"+"19012c",
 		"0000000802"+"82026430306666",
+		"0000000103",
+		"0000000704"+"816472616674",
 	)
 }
 
@@ -51,7 +55,8 @@ func TestParseRefuses(t *testing.T) {
 		"unsorted versions": &MsgPropose{Network: "n", Versions: []uint16{2, 1}},
 		"doubled version":   &MsgPropose{Network: "n", Versions: []uint16{1, 1}},
 		"field 0":           &MsgRefuse{},
-		"field 4":           &MsgRefuse{Field: 4},
+		"field 5":           &MsgRefuse{Field: 5},
+		"long consensus":    &MsgConsensus{Name: string(make([]byte, 257))},
 		"long value":        &MsgRefuse{Field: 1, Value: string(make([]byte, 257))},
 	})
 }

@@ -22,8 +22,11 @@ func NewInitiator(ctx context.Context, c p2p.Conn) (InitiatorPropose, *p2p.Sessi
 
 // initiatorAnswers holds what Recv gives, so that it need not be made anew.
 type initiatorAnswers struct {
-	confirmAccept InitiatorConfirmAccept
-	confirmRefuse InitiatorConfirmRefuse
+	confirmAccept       InitiatorConfirmAccept
+	confirmRefuse       InitiatorConfirmRefuse
+	confirmAskConsensus InitiatorConfirmAskConsensus
+	decideAccept        InitiatorDecideAccept
+	decideRefuse        InitiatorDecideRefuse
 }
 
 // InitiatorPropose is the initiator in state Propose: it sends Propose.
@@ -40,7 +43,7 @@ func (s InitiatorPropose) Propose(m *MsgPropose) (InitiatorConfirm, error) {
 	return InitiatorConfirm{next, s.answers}, err
 }
 
-// InitiatorConfirm is the initiator in state Confirm: it receives Accept or Refuse.
+// InitiatorConfirm is the initiator in state Confirm: it receives Accept, Refuse or AskConsensus.
 //
 //p2p:linear
 type InitiatorConfirm struct {
@@ -51,6 +54,7 @@ type InitiatorConfirm struct {
 // InitiatorConfirmMsg is what can come in Confirm: one of
 //   - *InitiatorConfirmAccept
 //   - *InitiatorConfirmRefuse
+//   - *InitiatorConfirmAskConsensus
 //
 //p2p:answers
 //sumtype:decl
@@ -70,10 +74,17 @@ type InitiatorConfirmRefuse struct {
 
 func (*InitiatorConfirmRefuse) isInitiatorConfirm() {}
 
+// InitiatorConfirmAskConsensus is a AskConsensus that came in Confirm.
+type InitiatorConfirmAskConsensus struct {
+	Next InitiatorDeclare
+}
+
+func (*InitiatorConfirmAskConsensus) isInitiatorConfirm() {}
+
 // Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
 // points to is the caller's to keep.
 func (s InitiatorConfirm) Recv() (InitiatorConfirmMsg, error) {
-	m, _, err := s.turn.Recv()
+	m, next, err := s.turn.Recv()
 	if err != nil {
 		return nil, err
 	}
@@ -85,6 +96,74 @@ func (s InitiatorConfirm) Recv() (InitiatorConfirmMsg, error) {
 	case *MsgRefuse:
 		a := &s.answers.confirmRefuse
 		*a = InitiatorConfirmRefuse{m}
+		return a, nil
+	case *MsgAskConsensus:
+		a := &s.answers.confirmAskConsensus
+		*a = InitiatorConfirmAskConsensus{InitiatorDeclare{next, s.answers}}
+		return a, nil
+	}
+	return nil, s.turn.Misfit(m)
+}
+
+// InitiatorDeclare is the initiator in state Declare: it sends Consensus.
+//
+//p2p:linear
+type InitiatorDeclare struct {
+	turn    p2p.Turn
+	answers *initiatorAnswers
+}
+
+// Consensus sends a Consensus and goes to Decide.
+func (s InitiatorDeclare) Consensus(m *MsgConsensus) (InitiatorDecide, error) {
+	next, err := s.turn.Send(m)
+	return InitiatorDecide{next, s.answers}, err
+}
+
+// InitiatorDecide is the initiator in state Decide: it receives Accept or Refuse.
+//
+//p2p:linear
+type InitiatorDecide struct {
+	turn    p2p.Turn
+	answers *initiatorAnswers
+}
+
+// InitiatorDecideMsg is what can come in Decide: one of
+//   - *InitiatorDecideAccept
+//   - *InitiatorDecideRefuse
+//
+//p2p:answers
+//sumtype:decl
+type InitiatorDecideMsg interface{ isInitiatorDecide() }
+
+// InitiatorDecideAccept is a Accept that came in Decide, and nothing can follow.
+type InitiatorDecideAccept struct {
+	*MsgAccept
+}
+
+func (*InitiatorDecideAccept) isInitiatorDecide() {}
+
+// InitiatorDecideRefuse is a Refuse that came in Decide, and nothing can follow.
+type InitiatorDecideRefuse struct {
+	*MsgRefuse
+}
+
+func (*InitiatorDecideRefuse) isInitiatorDecide() {}
+
+// Recv waits up to 10s for one of its messages. The answer and the message in it are valid until the next one; what the message
+// points to is the caller's to keep.
+func (s InitiatorDecide) Recv() (InitiatorDecideMsg, error) {
+	m, _, err := s.turn.Recv()
+	if err != nil {
+		return nil, err
+	}
+	switch m := m.(type) {
+	case *MsgAccept:
+		a := &s.answers.decideAccept
+		*a = InitiatorDecideAccept{m}
+		return a, nil
+	case *MsgRefuse:
+		a := &s.answers.decideRefuse
+		*a = InitiatorDecideRefuse{m}
 		return a, nil
 	}
 	return nil, s.turn.Misfit(m)
@@ -117,7 +196,7 @@ func (s ResponderPropose) Recv() (*MsgPropose, ResponderConfirm, error) {
 	return got, ResponderConfirm{next}, nil
 }
 
-// ResponderConfirm is the responder in state Confirm: it sends Accept or Refuse.
+// ResponderConfirm is the responder in state Confirm: it sends Accept, Refuse or AskConsensus.
 //
 //p2p:linear
 type ResponderConfirm struct {
@@ -132,6 +211,51 @@ func (s ResponderConfirm) Accept(m *MsgAccept) error {
 
 // Refuse sends a Refuse, and nothing can follow.
 func (s ResponderConfirm) Refuse(m *MsgRefuse) error {
+	_, err := s.turn.Send(m)
+	return err
+}
+
+// AskConsensus sends a AskConsensus and goes to Declare.
+func (s ResponderConfirm) AskConsensus() (ResponderDeclare, error) {
+	next, err := s.turn.Send(new(MsgAskConsensus))
+	return ResponderDeclare{next}, err
+}
+
+// ResponderDeclare is the responder in state Declare: it receives Consensus.
+//
+//p2p:linear
+type ResponderDeclare struct {
+	turn p2p.Turn
+}
+
+// Recv waits up to 10s for a Consensus, which leads to Decide. The message is valid until the next one; what it points to is the caller's to keep.
+func (s ResponderDeclare) Recv() (*MsgConsensus, ResponderDecide, error) {
+	m, next, err := s.turn.Recv()
+	if err != nil {
+		return nil, ResponderDecide{}, err
+	}
+	got, ok := m.(*MsgConsensus)
+	if !ok {
+		return nil, ResponderDecide{}, s.turn.Misfit(m)
+	}
+	return got, ResponderDecide{next}, nil
+}
+
+// ResponderDecide is the responder in state Decide: it sends Accept or Refuse.
+//
+//p2p:linear
+type ResponderDecide struct {
+	turn p2p.Turn
+}
+
+// Accept sends a Accept, and nothing can follow.
+func (s ResponderDecide) Accept(m *MsgAccept) error {
+	_, err := s.turn.Send(m)
+	return err
+}
+
+// Refuse sends a Refuse, and nothing can follow.
+func (s ResponderDecide) Refuse(m *MsgRefuse) error {
 	_, err := s.turn.Send(m)
 	return err
 }
@@ -216,3 +340,28 @@ func (*MsgRefuse) Tag() byte { return 2 }
 
 // AppendTo implements table.Message.
 func (m *MsgRefuse) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR(b) }
+
+// Tag implements table.Message.
+func (*MsgAskConsensus) Tag() byte { return 3 }
+
+// AppendCBOR appends the body: what table.AppendBody calls.
+func (m *MsgConsensus) AppendCBOR(b []byte) ([]byte, error) {
+	b = cbor.AppendArray(b, 1)
+	b = cbor.AppendText(b, string(m.Name))
+	return b, nil
+}
+
+// ParseCBOR sets m from a whole body: what table.ParseBody calls.
+func (m *MsgConsensus) ParseCBOR(b []byte) error {
+	*m = MsgConsensus{}
+	r := cbor.NewReader("Consensus", b)
+	r.Array(1)
+	cbor.SetText(&r, &m.Name)
+	return r.End()
+}
+
+// Tag implements table.Message.
+func (*MsgConsensus) Tag() byte { return 4 }
+
+// AppendTo implements table.Message.
+func (m *MsgConsensus) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR(b) }
