@@ -19,11 +19,12 @@ const (
 	Unreached                            // a dial failed; Peer is empty and Addr set
 	Served                               // a session that the peer opened has ended, with Err or without
 	Equivocated                          // a member has contradicted itself: Err is an *Equivocation; Peer is empty, since who relays that is not to blame
+	StoreLost                            // a voting member, the peer or this node, has lost its store: Err wraps ErrStoreLost
 )
 
 // String is the kind in one word.
 func (k PeerEventKind) String() string {
-	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated"}
+	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated", "store lost"}
 	if int(k) < len(words) {
 		return words[k]
 	}
@@ -54,7 +55,7 @@ func (e PeerEvent) String() string {
 // Level is how much the event matters in a log: what peers do at any time is detail.
 func (e PeerEvent) Level() slog.Level {
 	switch e.Kind {
-	case Violated, Equivocated:
+	case Violated, Equivocated, StoreLost:
 		return slog.LevelError
 	case Mismatched:
 		return slog.LevelWarn

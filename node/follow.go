@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/p2p/keepalive"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/table"
+	"github.com/synodkit/synod/p2p/txsubmission"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -90,13 +91,17 @@ func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
 				version, err = handshake.Propose(ctx, c, n.shake)
 				return err
 			})
-			return version, err
+			if err != nil {
+				return 0, err
+			}
+			return version, n.identify(ctx, peer, version)
 		})
-		if _, err := greeted.Wait(ctx); err != nil {
+		version, err := greeted.Wait(ctx)
+		if err != nil {
 			return err
 		}
 		rtt := keepalive.NewRTT()
-		err := stm.Do(ctx, func(tx *stm.Tx) error {
+		err = stm.Do(ctx, func(tx *stm.Tx) error {
 			n.following.Set(tx, with(n.following.Get(tx), peer, followed{rtt}))
 			return nil
 		})
@@ -104,17 +109,19 @@ func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
 			return err
 		}
 		s.Go(keepalive.Protocol().Name, func(ctx context.Context) error { return n.ping(ctx, peer, rtt) })
-		return n.whileActive(ctx, peer)
+		// Also from peers that are not active: a client's transaction may have no other way to a block.
+		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return n.initiate(ctx, peer, txsubmission.Protocol(), n.txs.Pull) })
+		return n.whileActive(ctx, peer, version)
 	}, registry.WithName("peer"))
 }
 
 // errResting says that the governor has given a peer's place to another.
 var errResting = errors.New("node: the peer is not active any more")
 
-// whileActive runs the sessions that follow a peer, as long as the governor wants that; in between it waits. It returns why one of them has ended.
-func (n *Node[S, X]) whileActive(ctx context.Context, peer p2p.PeerID) error {
+// whileActive runs the sessions that follow a peer, as long as it is active; in between it waits. It returns why one of them has ended.
+func (n *Node[S, X]) whileActive(ctx context.Context, peer p2p.PeerID, version uint16) error {
 	await := func(ctx context.Context, active bool) error {
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.governor.Active(tx, peer) == active); return nil })
+		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.active(tx, peer) == active); return nil })
 	}
 	for {
 		if err := await(ctx, true); err != nil {
@@ -122,7 +129,7 @@ func (n *Node[S, X]) whileActive(ctx context.Context, peer p2p.PeerID) error {
 		}
 		n.emit(ctx, PeerEvent{Kind: Following, Peer: peer})
 		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			n.startSessions(s, peer)
+			n.startSessions(s, peer, version)
 			if err := await(ctx, false); err != nil {
 				return err
 			}

@@ -165,6 +165,10 @@ func TestFootprint(t *testing.T) {
 		require.NoError(t, err, "%s", out)
 		return bytes
 	}
+	if raceDetector {
+		measure("whole") // for its races: the detector's larger stacks break the bound
+		return
+	}
 	ours := most
 	for range 5 { // what else goes on in a process can only add to it
 		libp2p := measure("bare")

@@ -42,10 +42,7 @@ const leadersByTurn = "leaderschedule"
 
 // checkIdentity compares the store's record with what we are. A store that has no record must be empty: then one is written.
 func checkIdentity(ctx context.Context, st store.Store, g chain.Genesis, order Order) error {
-	ours := identity{Version: identityVersion, Network: g.Network, Genesis: g.Hash(), Order: leadersByTurn}
-	if order != nil {
-		ours.Order = order.Name()
-	}
+	ours := identity{Version: identityVersion, Network: g.Network, Genesis: g.Hash(), Order: consensusName(order)}
 	raw, err := st.Get([]byte(identityKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return writeIdentity(ctx, st, ours)

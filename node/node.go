@@ -25,9 +25,6 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// version is the version of the node-to-node protocols together, agreed in the handshake. 2 added txsubmission, 3 statesync, 4 sends bodies in chunks.
-const version = 4
-
 // Node is a running replica. Made by [Start].
 type Node[S, X any] struct {
 	cfg        Config[S, X]
@@ -35,6 +32,7 @@ type Node[S, X any] struct {
 	schedule   *leaderschedule.Schedule
 	ledger     chainsel.Ledger[S] // cfg's, or what remembers its answers
 	evidence   *evidence          // once the node has started
+	members    *members           // once the node has started
 	chain      *chainsel.Chain[S]
 	pool       *mempool.Pool[S, X]
 	sessions   *peers.Sessions
@@ -44,8 +42,9 @@ type Node[S, X any] struct {
 	txs        *txsubmission.Client
 
 	governor  *governor.Governor
-	following *stm.Var[map[p2p.PeerID]followed] // peers that have a follower
-	highest   *stm.Var[chain.BlockNo]           // of all headers that peers have told of
+	following *stm.Var[map[p2p.PeerID]followed]  // peers that have a follower
+	highest   *stm.Var[chain.BlockNo]            // of all headers that peers have told of
+	warned    *stm.Var[map[string]time.Duration] // when each topic was last warned of
 	forged    *stm.Var[uint64]
 	failed    *stm.Var[bool] // our ledger refused the last block we forged
 }
@@ -88,6 +87,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 	}
 	s.Go("govern", n.governor.Run)
 	if cfg.Order != nil {
+		s.Go("store claim", n.members.watch)
 		s.Go("order", func(ctx context.Context) error {
 			return cfg.Order.Run(ctx, &ordered[S, X]{n, stm.NewVar(chain.Hash{}).Label("node.made")})
 		})
@@ -117,7 +117,8 @@ func newNode[S, X any](cfg Config[S, X]) (*Node[S, X], error) {
 		cfg: cfg, schedule: schedule, ledger: ledger,
 		sessions: peers.NewSessions(), candidates: chainsync.NewCandidates(),
 		accounts:  account.New(cfg.Account),
-		shake:     handshake.Config{Network: cfg.Genesis.Network, Genesis: cfg.Genesis.Hash(), Versions: []uint16{version}, Accepted: handshake.NewAccepted()},
+		shake:     handshakeConfig(cfg.Genesis, cfg.Order),
+		warned:    stm.NewVar[map[string]time.Duration](nil).Label("node.warned"),
 		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
 		highest:   stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 		forged:    stm.NewVar(uint64(0)).Label("node.forged"),
@@ -131,6 +132,9 @@ func (n *Node[S, X]) open(ctx context.Context, s *registry.Scope) (err error) {
 		return err
 	}
 	if n.evidence, err = openEvidence(ctx, n.schedule, n.cfg.Store); err != nil {
+		return err
+	}
+	if n.members, err = n.openMembers(ctx); err != nil {
 		return err
 	}
 	if n.pool, err = mempool.Open(ctx, s, mempool.Config[S, X]{
@@ -183,7 +187,7 @@ func (n *Node[S, X]) Bodies() *blockfetch.Client { return n.bodies }
 func (n *Node[S, X]) Peers(tx *stm.Tx) []p2p.PeerID {
 	var out []p2p.PeerID
 	for _, p := range sorted(n.following.Get(tx)) {
-		if n.following.Get(tx)[p].rtt != nil && n.governor.Active(tx, p) {
+		if n.following.Get(tx)[p].rtt != nil && n.active(tx, p) {
 			out = append(out, p)
 		}
 	}
@@ -194,6 +198,7 @@ func (n *Node[S, X]) Peers(tx *stm.Tx) []p2p.PeerID {
 func (n *Node[S, X]) Known(tx *stm.Tx) []governor.Peer {
 	all := n.governor.Peers(tx)
 	for i := range all {
+		all[i].Active = all[i].Active || all[i].Connected && n.active(tx, all[i].ID)
 		all[i].Refused, all[i].Score = n.cfg.Peers.Refused(tx, all[i].ID), n.cfg.Peers.Score(tx, all[i].ID)
 	}
 	return all

@@ -19,6 +19,9 @@ var ErrNotNext = errors.New("node: not the next block")
 
 // Order agrees with its like on the next block, for good: then there are no forks, and no leaders by turn. A node that has one talks to peers by its sessions instead
 // of chain-sync and block-fetch; all else is the same. Package order has some.
+//
+// An Order that votes with a key of the genesis should also have the method MemberKey() sign.PrivateKey.
+// Its peers then always follow it, and notice if it loses its store ([ErrStoreLost]).
 type Order interface {
 	// Name tells ways to make a chain apart: a store keeps to the one of its first start.
 	Name() string
@@ -33,6 +36,10 @@ type Session struct {
 	Protocol *table.Protocol
 	Start    func(ctx context.Context, c p2p.Conn) error
 	Serve    func(ctx context.Context, c p2p.Conn) error
+
+	// Since is the first node-to-node version that has the protocol. The session is not opened with
+	// older peers. Zero means all versions.
+	Since uint16
 }
 
 // Past is a chain that can be read.

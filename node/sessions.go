@@ -35,6 +35,7 @@ func Protocols(order Order) []string {
 	}
 	for _, p := range []*table.Protocol{
 		handshake.Protocol(), chainsync.Protocol(), blockfetch.Protocol(), txsubmission.Protocol(), keepalive.Protocol(), statesync.Protocol(), peersharing.Protocol(),
+		memberProtocol().Protocol(),
 	} {
 		out = append(out, p.ID())
 	}
@@ -66,20 +67,21 @@ func (n *Node[S, X]) ping(ctx context.Context, peer p2p.PeerID, rtt *keepalive.R
 }
 
 // startSessions starts the sessions that follow a peer. When one ends, all do: none of them ever returns nil.
-func (n *Node[S, X]) startSessions(s *registry.Scope, peer p2p.PeerID) {
+func (n *Node[S, X]) startSessions(s *registry.Scope, peer p2p.PeerID, version uint16) {
 	start := func(proto *table.Protocol, run side) {
 		s.Go(proto.Name, func(ctx context.Context) error { return n.initiate(ctx, peer, proto, run) })
 	}
 	if n.cfg.Order != nil {
 		for _, x := range n.cfg.Order.Sessions() {
-			start(x.Protocol, x.Start)
+			if version >= x.Since {
+				start(x.Protocol, x.Start)
+			}
 		}
 	} else {
 		follow := chainsync.ClientConfig{Candidates: n.candidates, Selection: n.fragment, Check: n.checkFrom(peer), Prove: n.schedule.Prove, K: n.cfg.K}
 		start(chainsync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return chainsync.Follow(ctx, c, follow) })
 		start(blockfetch.Protocol(), n.bodies.Fetch)
 	}
-	start(txsubmission.Protocol(), n.txs.Pull)
 }
 
 // checkFrom judges the headers that a peer tells of before they enter its candidate. It earns credit by being the first to tell of a height.
@@ -178,11 +180,13 @@ func (n *Node[S, X]) responders() map[string]side {
 		return nil
 	}
 	all := map[string]side{
-		keepalive.Protocol().ID():    keepalive.Answer,
-		peersharing.Protocol().ID():  n.share,
-		txsubmission.Protocol().ID(): n.serveTxs,
+		keepalive.Protocol().ID():        keepalive.Answer,
+		peersharing.Protocol().ID():      n.share,
+		txsubmission.Protocol().ID():     n.serveTxs,
+		memberProtocol().Protocol().ID(): n.members.serve,
 	}
 	if n.cfg.Order != nil {
+		all[chainsync.Protocol().ID()] = n.refuseChainSync
 		for _, x := range n.cfg.Order.Sessions() {
 			all[x.Protocol.ID()] = x.Serve
 		}

@@ -30,6 +30,9 @@ func newDoor(c Config, self rule.Peer) *door {
 	return &door{c, self, sign.Domain{Kind: "member", Version: 1, Genesis: c.Genesis.Hash()}, stm.NewVar[node.Chain](nil)}
 }
 
+// MemberKey returns the key that this node votes with; see [node.Order].
+func (d *door) MemberKey() sign.PrivateKey { return d.Key }
+
 // open says that the node runs.
 func (d *door) open(ctx context.Context, c node.Chain) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error { d.up.Set(tx, c); return nil })

@@ -38,10 +38,7 @@ type sides = map[string]func(ctx context.Context, c p2p.Conn) error
 func (w *network) puppet(ctx context.Context, table sides) (*puppet, error) {
 	at, err := w.net.Join(ctx, evil, simnet.NodeConfig{})
 	g := w.core.Genesis
-	shake := handshake.Config{Network: g.Network, Genesis: g.Hash()}
-	for v := range uint16(16) { // whatever the nodes speak: orders have versions of their own
-		shake.Versions = append(shake.Versions, v+1)
-	}
+	shake := handshake.Config{Network: g.Network, Genesis: g.Hash(), Versions: []uint16{4}}
 	return &puppet{at, shake, table}, err
 }
 

@@ -1,0 +1,148 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// ErrStoreLost says that a voting member runs on another store than the one it has used before,
+// so that it has forgotten its votes. Package node/recovery has the way back.
+var ErrStoreLost = errors.New("node: a voting member has lost its store")
+
+const (
+	claimPrefix = "node/store/"
+	ownPrefix   = claimPrefix + "self/"
+	renewalKey  = claimPrefix + "renewal" // an unsigned claim, from RenewStore until the next start
+)
+
+// RenewStore makes peers accept st in place of a member's lost store, if generation is higher than
+// that of every store the member has used; a first store has 0. Call it while the node is stopped.
+// It only lifts [ErrStoreLost] and does nothing to keep the member from voting twice: use package
+// node/recovery, which does both.
+func RenewStore(ctx context.Context, st store.Store, generation uint64) error {
+	if generation == 0 {
+		return errors.New("node: the generation of a renewed store is 0, want 1 or more")
+	}
+	return writeClaim(ctx, st, new(store.Batch), renewalKey, storeClaim{Generation: generation})
+}
+
+// storeClaim is a member's signed statement of the store that holds its votes. An empty store
+// cannot tell a first start from lost data, but peers that remember the claim can.
+type storeClaim struct {
+	_          struct{} `cbor:",toarray"`
+	Generation uint64   // see RenewStore
+	ID         uint64   // random, chosen when the member first uses the store
+	Signature  []byte
+}
+
+func (c storeClaim) isZero() bool { return len(c.Signature) == 0 }
+
+func (c storeClaim) content() []byte {
+	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, c.Generation), c.ID)
+}
+
+// excludes reports whether a member that has made claim c must not vote with the store of next.
+func (c storeClaim) excludes(next storeClaim) bool {
+	return !c.isZero() && !next.isZero() && c.ID != next.ID && c.Generation >= next.Generation
+}
+
+// storeClaims holds this node's claim and one for each member that it has met.
+type storeClaims struct {
+	domain sign.Domain
+	store  store.Store
+	byKey  *stm.Var[map[string]storeClaim] // by key in the store
+}
+
+func openStoreClaims(st store.Store, genesis chain.Hash) (*storeClaims, error) {
+	byKey := map[string]storeClaim{}
+	for e, err := range st.Scan([]byte(claimPrefix), []byte(claimPrefix+"\xff")) {
+		if err != nil {
+			return nil, fmt.Errorf("node: reading store claims: %w", err)
+		}
+		var c storeClaim
+		if err := chain.Unmarshal(e.Value, &c); err != nil {
+			return nil, fmt.Errorf("node: the store claim at %q is corrupt: %w", e.Key, err)
+		}
+		byKey[string(e.Key)] = c
+	}
+	return &storeClaims{
+		domain: sign.Domain{Kind: "store", Version: 1, Genesis: genesis}, store: st,
+		byKey: stm.NewVar(byKey).Label("node.claims"),
+	}, nil
+}
+
+func claimKey(member uint64) string { return fmt.Sprint(claimPrefix, member) }
+
+// of returns the remembered claim of a member, or the zero claim.
+func (s *storeClaims) of(ctx context.Context, member uint64) storeClaim {
+	return s.byKey.Load(ctx)[claimKey(member)]
+}
+
+// verify accepts the zero claim and one that key has signed.
+func (s *storeClaims) verify(key sign.PublicKey, c storeClaim) error {
+	if c.isZero() {
+		return nil
+	}
+	return s.domain.Verify(key, c.content(), c.Signature)
+}
+
+// claimOwn returns this node's claim, which is durable by then. It is kept apart from those of
+// peers, so that a copy of a peer's store does not pass for the original.
+func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (storeClaim, error) {
+	public := key.Public()
+	at := fmt.Sprintf("%s%x", ownPrefix, public[:])
+	stored := s.byKey.Load(ctx)
+	c, renewed := stored[renewalKey]
+	if own, ok := stored[at]; ok && !renewed {
+		return own, nil
+	}
+	c.ID = env.Rand(ctx).Uint64()
+	c.Signature = s.domain.Sign(key, c.content())
+	b := new(store.Batch)
+	b.Delete([]byte(renewalKey))
+	return c, writeClaim(ctx, s.store, b, at, c)
+}
+
+// remember stores a member's verified claim. It returns ErrStoreLost if an earlier one excludes it.
+func (s *storeClaims) remember(ctx context.Context, member uint64, c storeClaim) error {
+	at := claimKey(member)
+	changed, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
+		switch known := s.byKey.Get(tx)[at]; {
+		case known.excludes(c):
+			return false, fmt.Errorf("%w: member %d has come back with another store and is ignored", ErrStoreLost, member)
+		case c.isZero(), !known.isZero() && known.Generation >= c.Generation:
+			return false, nil
+		}
+		s.byKey.Set(tx, with(s.byKey.Get(tx), at, c))
+		return true, nil
+	})
+	if err != nil || !changed {
+		return err
+	}
+	return writeClaim(ctx, s.store, new(store.Batch), at, c)
+}
+
+// writeClaim adds a claim to b and makes b durable.
+func writeClaim(ctx context.Context, st store.Store, b *store.Batch, at string, c storeClaim) error {
+	raw, err := chain.Marshal(c)
+	if err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
+	b.Put([]byte(at), raw)
+	ticket, err := st.Apply(ctx, b, store.Durable)
+	if err == nil {
+		err = ticket.Wait(ctx)
+	}
+	if err != nil {
+		return fmt.Errorf("node: writing the store claim %q: %w", at, err)
+	}
+	return nil
+}

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"context"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/handshake"
+)
+
+// A version stands for a set of node-to-node protocols. A node offers every version from
+// versionMin to versionMax and speaks the highest one that it shares with each peer.
+const (
+	versionMin = 4
+	// versionMembers adds the consensus protocol to the handshake, and the member protocol.
+	versionMembers = 5
+	versionMax     = 5
+)
+
+// handshakeConfig returns what a node offers to its peers.
+func handshakeConfig(g chain.Genesis, order Order) handshake.Config {
+	cfg := handshake.Config{
+		Network: g.Network, Genesis: g.Hash(), Accepted: handshake.NewAccepted(),
+		Consensus: consensusName(order), ConsensusSince: versionMembers,
+	}
+	for v := uint16(versionMin); v <= versionMax; v++ {
+		cfg.Versions = append(cfg.Versions, v)
+	}
+	return cfg
+}
+
+// consensusName returns the name of the consensus protocol, for the handshake and the store.
+func consensusName(order Order) string {
+	if order == nil {
+		return leadersByTurn
+	}
+	return order.Name()
+}
+
+// refuseChainSync answers chain-sync at a node that has an Order. A peer of version 4 names no
+// consensus protocol in its handshake, but only round-robin leaders open this session.
+func (n *Node[S, X]) refuseChainSync(_ context.Context, c p2p.Conn) error {
+	c.Stream.Reset(p2p.CodeShutdown)
+	return &handshake.RefusedError{Peer: c.Peer, Field: handshake.FieldConsensus, Ours: n.shake.Consensus, Theirs: leadersByTurn}
+}
