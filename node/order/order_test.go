@@ -45,9 +45,10 @@ type network struct {
 	net    *simnet.Net
 	core   core.Config
 	stores []*store.Memory
-	nodes  []*stm.Var[*core.Node] // nil while it is down
-	disks  []*simdisk.Disk        // in place of stores, if there are any
-	apart  func(i, j int) bool    // nodes that have no connection; nil: none
+	nodes  []*stm.Var[*core.Node]      // nil while it is down
+	disks  []*simdisk.Disk             // in place of stores, if there are any
+	apart  func(i, j int) bool         // nodes that have no connection; nil: none
+	tune   func(i int, c *core.Config) // changes a configuration before each start; may be nil
 }
 
 func newNetwork(ctx context.Context, n int, agree agreeing) (*network, error) {
@@ -80,7 +81,7 @@ func (w *network) live(ctx context.Context, i int) error {
 			}
 		}
 		at, err := registry.Acquire(s, "network", func(ctx context.Context) (*simnet.Node, error) {
-			return w.net.Join(ctx, nameOf(i), simnet.NodeConfig{Refuse: core.Refusal(ctx, cfg.Peers)})
+			return w.net.Join(ctx, nameOf(i), simnet.NodeConfig{AcceptMax: 1024, Refuse: core.Refusal(ctx, cfg.Peers)})
 		}, func(_ context.Context, at *simnet.Node) error { at.Leave(); return nil })
 		if err != nil {
 			return err
@@ -93,6 +94,9 @@ func (w *network) live(ctx context.Context, i int) error {
 			if j != i && (w.apart == nil || !w.apart(i, j)) {
 				cfg.Dial = append(cfg.Dial, string(nameOf(j)))
 			}
+		}
+		if w.tune != nil {
+			w.tune(i, &cfg)
 		}
 		n, err := node.Start(ctx, s, cfg)
 		if err != nil {

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
@@ -14,8 +13,6 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -27,6 +24,7 @@ type log struct {
 	wire    *canon.Codec
 	chain   node.Chain // set before the replica runs
 	gap     *gap
+	relay   *relay
 }
 
 // messageBytes is about what one message holds: a large block, or many small ones.
@@ -46,6 +44,7 @@ func Raft(c Config) (node.Order, error) {
 	}
 	d := newDoor(c, rule.Peer(self))
 	l := &log{door: d, wire: raft.Wire(), gap: newGap(d)}
+	l.relay = newRelay(l)
 	var all []rule.Peer
 	for i := range c.Genesis.Keys {
 		all = append(all, rule.Peer(i))
@@ -127,90 +126,9 @@ func (l *log) Restore(ctx context.Context, snapshot []byte) error {
 }
 
 func (l *log) Sessions() []node.Session {
-	return []node.Session{{Protocol: owed.Protocol(), Start: l.pull, Serve: l.give}, {Protocol: blocks.Protocol(), Start: l.gap.fill, Serve: l.gap.serve}}
-}
-
-type (
-	// who asks for what it is owed. The first question of a session says who that is, and is answered by who is asked.
-	who struct {
-		_     struct{} `cbor:",toarray"`
-		Badge badge
+	return []node.Session{
+		{Protocol: owed.Protocol(), Start: l.pull, Serve: l.give},
+		{Protocol: blocks.Protocol(), Start: l.gap.fill, Serve: l.gap.serve},
+		{Protocol: relayProtocol().Protocol(), Start: l.relay.pull, Serve: l.relay.serve, Since: relaySince},
 	}
-	// post is messages from a member, in their order.
-	post struct {
-		_        struct{} `cbor:",toarray"`
-		Badge    badge
-		Messages [][]byte
-	}
-)
-
-var owed = request.Kind[who, post]{Name: "raft", Version: 2, QuestionBytes: 80, AnswerBytes: 4 << 20, Within: 10 * time.Second}
-
-const (
-	postBytes = 1 << 20         // of messages in an answer; it ends with the one that exceeds this
-	quietMax  = 2 * time.Second // before there is an answer without any
-)
-
-// give answers a member as soon as it is owed something.
-func (l *log) give(ctx context.Context, c p2p.Conn) error {
-	to := l.self // until the peer has said which member it is
-	var rest []any
-	return owed.Serve(ctx, c, func(ctx context.Context, q who) (out post, err error) {
-		if to == l.self {
-			if to, err = l.admit(ctx, c.Peer, q.Badge); err == nil {
-				out.Badge, err = l.badge(ctx)
-			}
-			return out, err
-		}
-		if len(rest) == 0 {
-			until := env.Now(ctx).Add(quietMax)
-			rest, err = stm.Query(ctx, func(tx *stm.Tx) []any {
-				ms := l.replica.Owed(tx, to)
-				tx.Check(len(ms) > 0 || env.Reached(tx, until))
-				return ms
-			})
-			if err != nil {
-				return out, err
-			}
-		}
-		for bytes := 0; len(rest) > 0 && bytes < postBytes; rest = rest[1:] {
-			raw := l.wire.Append(nil, rest[0])
-			out.Messages, bytes = append(out.Messages, raw), bytes+len(raw)
-		}
-		return out, nil
-	})
-}
-
-// pull fetches what a member owes us, for as long as the session lasts.
-func (l *log) pull(ctx context.Context, c p2p.Conn) error {
-	peer := owed.Start(ctx, c)
-	defer func() { _ = peer.Close() }() // its error has been returned
-	ours, err := l.badge(ctx)
-	if err != nil {
-		return err
-	}
-	got, err := peer.Ask(who{Badge: ours})
-	if err != nil {
-		return err
-	}
-	from, err := l.admit(ctx, c.Peer, got.Badge)
-	for err == nil {
-		if got, err = peer.Ask(who{}); err == nil {
-			err = l.take(ctx, c.Peer, from, got.Messages)
-		}
-	}
-	return err
-}
-
-// take gives the replica what a member has said.
-func (l *log) take(ctx context.Context, peer p2p.PeerID, from rule.Peer, messages [][]byte) error {
-	var ms []any
-	for _, raw := range messages {
-		m, err := l.wire.Decode(raw)
-		if err != nil {
-			return l.blame(ctx, peer, err)
-		}
-		ms = append(ms, m)
-	}
-	return stm.Do(ctx, func(tx *stm.Tx) error { return l.replica.Receive(tx, from, ms...) })
 }
