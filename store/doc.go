@@ -25,6 +25,12 @@
 // tickets, and every later call, report an error that wraps [ErrFailed] and the cause. Whether the last batches are on disk is then open, but
 // what is there is a prefix as above. A new Open decides.
 //
+// # Checkpoints
+//
+// [WriteCheckpoint] streams a snapshot of a store that is in use, [VerifyCheckpoint] checks one, and
+// [Restore] fills an empty store from one. A restored store carries a mark, under the reserved key
+// "store/restored", which keeps a validator from signing with it until it is made safe.
+//
 // # Concurrency
 //
 // All methods of a Store are safe for concurrent use, outside of transactions: they are effects, which a transaction that runs again would
