@@ -42,7 +42,11 @@ func (k *PublicKey) UnmarshalText(b []byte) error {
 }
 
 // PrivateKey signs. It never prints itself: every verb of fmt, JSON and slog show [redacted] only. The zero PrivateKey is no key.
-type PrivateKey struct{ key ed25519.PrivateKey }
+// In an unexported field, where fmt calls no methods, it shows a memory address.
+type PrivateKey struct {
+	_   [0]func()            // == would compare addresses
+	key **ed25519.PrivateKey // fmt follows one pointer when it reports a wrong verb, but never two
+}
 
 // GenerateKey makes a key of 32 bytes read from r, which must be a cryptographic source of randomness (or, for a
 // reproducible test network, its opposite).
@@ -56,7 +60,7 @@ func GenerateKey(r io.Reader) (PrivateKey, error) {
 
 // KeyFromSeed is the key of a seed (RFC 8032's private key).
 func KeyFromSeed(seed [ed25519.SeedSize]byte) PrivateKey {
-	return PrivateKey{ed25519.NewKeyFromSeed(seed[:])}
+	return PrivateKey{key: new(new(ed25519.NewKeyFromSeed(seed[:])))}
 }
 
 // Seed is what [KeyFromSeed] takes, to be kept in a safe place.
@@ -72,7 +76,7 @@ func (k PrivateKey) must() ed25519.PrivateKey {
 	if k.key == nil {
 		panic("sign: use of the zero PrivateKey")
 	}
-	return k.key
+	return **k.key
 }
 
 const redacted = "[redacted]"
