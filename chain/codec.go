@@ -18,7 +18,35 @@ var (
 
 // Marshal is the canonical encoding of v: core deterministic CBOR, no tags, nil slices and maps as empty ones. Structs become
 // arrays with the field tag `cbor:",toarray"`, as the messages of this module do, or maps.
+//
+// Marshal returns [ErrEncoding] for a value that [Unmarshal] would refuse or change: one over its
+// limits, a string that is not UTF-8, a big.Int beyond 64 bits, a time with a fraction of a second, a
+// struct with only unexported fields, a field of an interface type with methods, or map keys that
+// share an encoding. Time zones, unexported fields and the Go type of a value in an empty interface
+// are not stored. A type with its own MarshalCBOR or MarshalBinary answers for its round trip.
 func Marshal(v any) ([]byte, error) {
+	value := reflect.Indirect(reflect.ValueOf(v))
+	if value.Kind() == reflect.Interface {
+		value = value.Elem()
+	}
+	if err := checkValue(value, 0); err != nil {
+		return nil, fmt.Errorf("%w: %T: %w", ErrEncoding, v, err)
+	}
+	b, err := encodeValue(v)
+	if err != nil {
+		return nil, err
+	}
+	mode, err := decMode()
+	if err != nil {
+		return nil, err
+	}
+	if err := mode.Wellformed(b); err != nil {
+		return nil, fmt.Errorf("%w: %T could not be decoded again: %w", ErrEncoding, v, err)
+	}
+	return b, nil
+}
+
+func encodeValue(v any) ([]byte, error) {
 	mode, err := encMode()
 	if err != nil {
 		return nil, err
@@ -47,7 +75,7 @@ func Unmarshal(b []byte, v any) error {
 	if err := mode.Unmarshal(b, fresh.Interface()); err != nil {
 		return fmt.Errorf("%w: %w", ErrEncoding, err)
 	}
-	again, err := Marshal(fresh.Interface())
+	again, err := encodeValue(fresh.Interface())
 	if err != nil {
 		return err
 	}

@@ -16,6 +16,9 @@ type Allocation struct {
 
 // EncodeAllocations is what to put into the field Ledger of a genesis: canonical CBOR, in the order given. The error is that of [DecodeAllocations].
 func EncodeAllocations(as []Allocation) ([]byte, error) {
+	if most := chain.LedgerBytesMax / len(Address{}); len(as) > most { // also keeps Marshal within its limits
+		return nil, &chain.GenesisError{Field: "Ledger", Problem: fmt.Sprintf("%d allocations do not fit into %d bytes", len(as), chain.LedgerBytesMax)}
+	}
 	b := must(chain.Marshal(as))
 	if _, err := DecodeAllocations(b); err != nil {
 		return nil, err
