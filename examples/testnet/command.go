@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/examples/internal/decimal"
 	"github.com/synodkit/synod/examples/testnet/replica"
 )
 
@@ -43,6 +44,7 @@ func newCommand(stdout terminal, stderr io.Writer) *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.AddCommand(newUp("up", stdout, stderr))
 	root.AddCommand(nodeCommands(stdout, stderr)...)
+	decimal.Flags(root)
 	return root
 }
 
