@@ -56,18 +56,21 @@ func (db *DB) shut() error {
 // seal marks the directory as closed. First all that is sealed goes to the disk: pebble syncs what it needs, but not what a failed
 // attempt before has left, nor that files are gone.
 func (db *DB) seal() error {
-	names, err := sealedNames(db.fuse, db.dir)
+	names, err := engineFiles(db.fuse, db.dir)
 	for _, name := range names {
 		if err == nil && !isTable(name) {
 			err = syncFile(db.fuse, db.fuse.PathJoin(db.dir, name))
 		}
+	}
+	if err == nil { // earlier releases would take the list for a file that the seal should cover
+		err = db.fuse.RemoveAll(db.fuse.PathJoin(db.dir, logListName))
 	}
 	if err == nil {
 		err = syncDir(db.fuse, db.dir)
 	}
 	var marker string
 	if err == nil {
-		marker, err = sealed(db.fuse, db.dir)
+		marker, err = sealed(db.fuse, db.dir, names)
 	}
 	if err == nil && db.fuse.cause() == nil {
 		err = writeMarker(db.fuse, db.dir, marker)

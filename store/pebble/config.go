@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -36,6 +37,9 @@ func (c Config) withDefaults() (Config, error) {
 		if *f.value < f.from {
 			return c, fmt.Errorf("pebble: config: %s is %d, at least %d", f.name, *f.value, f.from)
 		}
+	}
+	if most := min(math.MaxUint32, math.MaxInt) - 1; c.MemTableBytes > most { // pebble's limit
+		return c, fmt.Errorf("pebble: config: MemTableBytes is %d, at most %d", c.MemTableBytes, most)
 	}
 	if c.fs == nil {
 		c.fs = vfs.Default

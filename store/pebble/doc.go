@@ -30,6 +30,15 @@
 // manifest, and a few bits elsewhere in the log (2 of 2,000 tried), can look like a write that the crash cut short. What came after it is
 // dropped, as it must be for a write cut short; what remains is a prefix.
 //
+// A missing log is ErrCorrupt: an open store lists its logs in the file SYNOD.wal. A log that was
+// truncated after a crash cannot be told from a short one.
+//
+// Unrelated files beside a store are ignored. A new store is made only in a directory that is empty
+// but for hidden files and those of the operating system, such as lost+found. Pebble's format is
+// pinned, and any other is [ErrVersion]. A read that the operating system fails is never ErrCorrupt.
+//
+// [Verify] reads a whole store offline. For backups, see [store.WriteCheckpoint].
+//
 // # Concurrency
 //
 // All methods are safe for concurrent use. Goroutines that pebble starts belong to the store and end with Close. An Apply that ends with an
@@ -39,8 +48,8 @@
 //
 // # Costs
 //
-// Of one KiB made durable, on a shared machine, by callers that each wait for theirs: alone 1.1 ms, a sync for each; of 16 callers 134 µs, 8 to a
-// sync; of 256 callers 13 µs, 128 to a sync. go test -bench GroupCommit measures.
+// Tables carry Bloom filters, which Get consults at every level but the last. [DB.Stats] has the
+// engine's figures. Measurements are in docs/performance.md.
 //
 // # Errors
 //

@@ -3,7 +3,6 @@ package pebble
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
 )
@@ -16,20 +15,19 @@ var (
 	ErrVersion = errors.New("pebble: written by another version")
 )
 
-// openError tells damage from trouble with the disk: what the operating system reports is trouble, but a missing file is damage.
+// openError reports a failure to open a store that has just passed verification.
 func openError(dir string, err error) error {
-	var trouble *fs.PathError
-	if errors.As(err, &trouble) && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("pebble: open %s: %w", dir, err)
+	if cockroach.IsCorruptionError(err) {
+		return corrupt(dir, err)
 	}
-	return corrupt(dir, err)
+	return fmt.Errorf("pebble: open %s: %w", dir, err)
 }
 
 func corrupt(dir string, err error) error { return fmt.Errorf("%w: %s: %w", ErrCorrupt, dir, err) }
 
 // readError is what Get and Scan report of an error of pebble's.
 func (db *DB) readError(err error) error {
-	if errors.Is(err, cockroach.ErrCorruption) {
+	if cockroach.IsCorruptionError(err) {
 		err = corrupt(db.dir, err)
 		db.fuse.blow(err)
 	}

@@ -31,21 +31,17 @@ func readMarker(disk vfs.FS, dir string) (string, error) {
 	}
 	if !slices.Contains(names, markerName) {
 		for _, name := range names {
-			if name != lockName && name != markerName+".tmp" {
+			if name != lockName && name != markerName+".tmp" && !isSystemFile(name) {
 				return "", fmt.Errorf("%w: %s: %s", ErrForeign, dir, name)
 			}
 		}
 		return "", nil
 	}
-	f, err := disk.Open(disk.PathJoin(dir, markerName))
+	m, err := readFile(disk, disk.PathJoin(dir, markerName), markerBytesMax)
 	if err != nil {
 		return "", fmt.Errorf("pebble: open %s: %w", dir, err)
 	}
-	text, err := io.ReadAll(io.LimitReader(f, markerBytesMax))
-	if err = errors.Join(err, f.Close()); err != nil {
-		return "", fmt.Errorf("pebble: open %s: %w", dir, err)
-	}
-	switch m := string(text); {
+	switch {
 	case m == markerCreating || m == markerOpen || strings.HasPrefix(m, markerClosed):
 		return m, nil
 	case strings.HasPrefix(m, markerPrefix):
@@ -55,13 +51,9 @@ func readMarker(disk vfs.FS, dir string) (string, error) {
 	}
 }
 
-// sealed is the marker of a closed store: a hash over everything in the directory but the content of tables, whose blocks have
+// sealed is the marker of a closed store: a hash over the named files, without the content of tables, whose blocks have
 // checksums that hold. Those of pebble's manifest and log do not tell damage near the end from a crash.
-func sealed(disk vfs.FS, dir string) (string, error) {
-	names, err := sealedNames(disk, dir)
-	if err != nil {
-		return "", err
-	}
+func sealed(disk vfs.FS, dir string, names []string) (string, error) {
 	h := sha256.New()
 	for _, name := range names {
 		path := disk.PathJoin(dir, name)
@@ -85,14 +77,41 @@ func sealed(disk vfs.FS, dir string) (string, error) {
 	return fmt.Sprintf("%s%x\n", markerClosed, h.Sum(nil)), nil
 }
 
-// sealedNames are the files that a seal speaks about, in order.
-func sealedNames(disk vfs.FS, dir string) ([]string, error) {
-	names, err := disk.List(dir)
-	names = slices.DeleteFunc(names, func(name string) bool {
-		return name == lockName || name == markerName || name == markerName+".tmp"
+// checkSeal compares pebble's files with the marker of a closed store. Earlier releases also sealed
+// the unrelated files that were there at Close, so on a mismatch those are tried too: all of them,
+// and every subset of a few.
+func checkSeal(disk vfs.FS, dir, marker string) error {
+	engine, err := engineFiles(disk, dir)
+	if err != nil {
+		return err
+	}
+	if now, err := sealed(disk, dir, engine); err != nil || now == marker {
+		return err
+	}
+	others, err := disk.List(dir)
+	if err != nil {
+		return err
+	}
+	others = slices.DeleteFunc(others, func(name string) bool {
+		if isEngineFile(name) || isOwnFile(name) && !strings.HasPrefix(name, logListName) {
+			return true
+		}
+		info, err := disk.Stat(disk.PathJoin(dir, name))
+		return err != nil || !info.Mode().IsRegular()
 	})
-	slices.Sort(names)
-	return names, err
+	for omitted := range 1 << min(len(others), 4) {
+		names := slices.Clone(engine)
+		for i, name := range others {
+			if omitted>>i&1 == 0 {
+				names = append(names, name)
+			}
+		}
+		slices.Sort(names)
+		if now, err := sealed(disk, dir, names); err != nil || now == marker {
+			return err
+		}
+	}
+	return errors.New("the files are not those of its last Close")
 }
 
 func isTable(name string) bool { return strings.HasSuffix(name, ".sst") }
@@ -107,7 +126,12 @@ func syncFile(disk vfs.FS, path string) error {
 
 // writeMarker replaces the marker durably.
 func writeMarker(disk vfs.FS, dir, text string) error {
-	tmp, name := disk.PathJoin(dir, markerName+".tmp"), disk.PathJoin(dir, markerName)
+	return replaceFile(disk, dir, markerName, text)
+}
+
+// replaceFile replaces a file atomically and durably.
+func replaceFile(disk vfs.FS, dir, base, text string) error {
+	tmp, name := disk.PathJoin(dir, base+".tmp"), disk.PathJoin(dir, base)
 	f, err := disk.Create(tmp, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -135,17 +159,13 @@ func syncDir(disk vfs.FS, dir string) error {
 
 // removeUnfinished clears what a creation that did not finish has left. It knows pebble's names and leaves others alone.
 func removeUnfinished(disk vfs.FS, dir string) error {
-	names, err := disk.List(dir)
+	names, err := engineFiles(disk, dir)
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		switch {
-		case strings.HasPrefix(name, "MANIFEST-"), strings.HasPrefix(name, "OPTIONS-"), strings.HasPrefix(name, "marker."),
-			strings.HasSuffix(name, ".log"), strings.HasSuffix(name, ".sst"), strings.HasSuffix(name, ".dbtmp"):
-			if err := disk.Remove(disk.PathJoin(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-				return err
-			}
+		if err := disk.Remove(disk.PathJoin(dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return err
 		}
 	}
 	return nil

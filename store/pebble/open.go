@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/bloom"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/synodkit/synod/env"
@@ -104,7 +105,7 @@ func (db *DB) load(cfg Config, lock *cockroach.Lock) (*scheduler, error) {
 	if marker == "" || marker == markerCreating {
 		err = db.create(cfg, lock)
 	} else {
-		err = db.verify(cfg, lock, marker)
+		err = db.verify(cfg, lock, marker, nil)
 	}
 	if err != nil {
 		return nil, err
@@ -112,6 +113,7 @@ func (db *DB) load(cfg Config, lock *cockroach.Lock) (*scheduler, error) {
 	if err := writeMarker(db.fuse, db.dir, markerOpen); err != nil {
 		return nil, fmt.Errorf("pebble: open %s: %w", db.dir, err)
 	}
+	db.fuse.listLogs() // pebble may delete the old logs before it makes a new one
 	o := db.options(cfg, db.fuse, lock)
 	o.ErrorIfNotExists = true
 	db.pebble, err = openPebble(db.dir, o)
@@ -148,38 +150,6 @@ func (db *DB) create(cfg Config, lock *cockroach.Lock) error {
 	return nil
 }
 
-// verify looks at an existing store without writing: at the seal, if it was closed, and then as pebble sees it.
-func (db *DB) verify(cfg Config, lock *cockroach.Lock, marker string) error {
-	if marker != markerOpen {
-		now, err := sealed(cfg.fs, db.dir)
-		if err != nil {
-			return openError(db.dir, err)
-		}
-		if now != marker {
-			return corrupt(db.dir, errors.New("the files are not those of its last Close"))
-		}
-	}
-	if err := db.inspect(cfg, lock); err != nil {
-		return openError(db.dir, err)
-	}
-	return nil
-}
-
-// inspect opens an existing store for reading only, on a disk that refuses every change, and closes it. It replays the log,
-// so whatever Open would trip over shows before a byte is written.
-func (db *DB) inspect(cfg Config, lock *cockroach.Lock) error {
-	readOnly := newFuse(cfg.fs, db.dir, nil)
-	readOnly.mode.Store(inspecting)
-	readOnly.blow(errors.New("only inspected"))
-	o := db.options(cfg, readOnly, lock)
-	o.ReadOnly, o.ErrorIfNotExists = true, true
-	p, err := openPebble(db.dir, o)
-	if err != nil {
-		return err
-	}
-	return p.Close()
-}
-
 func openPebble(dir string, o *cockroach.Options) (*cockroach.DB, error) {
 	return guarded(func() (*cockroach.DB, error) { return cockroach.Open(dir, o) })
 }
@@ -188,7 +158,7 @@ func openPebble(dir string, o *cockroach.Options) (*cockroach.DB, error) {
 func guarded[T any](f func() (T, error)) (out T, err error) {
 	defer func() {
 		if r := recover(); r != nil {
-			err = fmt.Errorf("%w: panic: %v", ErrCorrupt, r)
+			err = fmt.Errorf("panic: %v", r)
 		}
 	}()
 	return f()
@@ -199,7 +169,7 @@ func guarded[T any](f func() (T, error)) (out T, err error) {
 func (db *DB) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.Options {
 	changed := func() { db.bump() }
 	o := &cockroach.Options{
-		FS: disk, Lock: lock, Logger: logger{disk}, FormatMajorVersion: cockroach.FormatNewest,
+		FS: disk, Lock: lock, Logger: logger{disk}, FormatMajorVersion: format,
 		CacheSize: int64(cfg.CacheBytes), MemTableSize: uint64(cfg.MemTableBytes), MaxOpenFiles: 256,
 		MemTableStopWritesThreshold: 1 << 20, L0StopWritesThreshold: 1 << 20,
 		EventListener: &cockroach.EventListener{
@@ -207,9 +177,10 @@ func (db *DB) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.O
 			DataCorruption:  func(i cockroach.DataCorruptionInfo) { disk.blow(corrupt(db.dir, i.Details)) },
 			FlushEnd:        func(cockroach.FlushInfo) { changed() },
 			CompactionEnd:   func(cockroach.CompactionInfo) { changed() },
-			WALCreated:      func(cockroach.WALCreateInfo) { changed() },
+			WALCreated:      func(cockroach.WALCreateInfo) { disk.listLogs(); changed() },
 		},
 	}
+	o.Levels[0].FilterPolicy = bloom.FilterPolicy(10) // bits per key; the other levels inherit it
 	o.Experimental.CompactionScheduler = newScheduler(disk)
 	return o
 }
