@@ -1,0 +1,113 @@
+package campaign
+
+import (
+	"context"
+	"math/rand/v2"
+	"syscall"
+)
+
+// inject causes one fault of the plan's mix, or repairs something.
+func (c *Cluster) inject(ctx context.Context) {
+	kinds := c.Faults &^ (standing | Replacements)
+	if kinds == 0 || c.failure != nil {
+		return
+	}
+	i := c.remaining().pick(c.rand)
+	n := c.nodes[i]
+	if !n.up || c.rand.IntN(10) == 0 {
+		nodes := c.drawGroup(i)
+		c.Logf("repair %v", nodes)
+		c.repair(ctx, nodes)
+		return
+	}
+	// Crashes and partitions come in many shapes, so they are drawn more often.
+	if common := kinds & (Crashes | Partitions | Reconfigurations); common != 0 && c.rand.IntN(3) == 0 {
+		kinds = common
+	}
+	switch kind := Faults(1 << Set(kinds).pick(c.rand)); kind {
+	case Crashes:
+		c.crash(ctx, c.drawGroup(i))
+	case Partitions:
+		c.partition(ctx, i)
+	case Pauses:
+		c.note(kind, 1<<i)
+		n.paused = true
+		c.Fail(n.machine.Pause(ctx))
+	case DiskStalls:
+		c.note(kind, 1<<i)
+		n.stalled = true
+		c.Fail(n.disk.Pause(ctx))
+	case DiskErrors:
+		c.note(kind, 1<<i)
+		n.broken = true
+		c.Fail(n.disk.Break(ctx, syscall.ENOSPC))
+	case EditedOptions:
+		c.edit(ctx, i)
+	case Losses:
+		if c.isQuorum(c.remaining()&^(1<<i), c.configs...) {
+			c.note(kind, 1<<i)
+			c.lost |= 1 << i
+			c.stop(ctx, i, true)
+		}
+	case Reconfigurations:
+		c.reconfigure()
+	}
+}
+
+// note counts a fault and adds it to the history.
+func (c *Cluster) note(kind Faults, nodes Set) {
+	c.world.Fired(kind.String())
+	c.Logf("%v %v", kind, nodes)
+}
+
+// drawGroup returns a node alone, with some others, or with all others.
+func (c *Cluster) drawGroup(i int) Set {
+	switch c.rand.IntN(4) {
+	case 0:
+		return c.remaining()
+	case 1:
+		return c.remaining()&Set(c.rand.Uint64()) | 1<<i
+	}
+	return 1 << i
+}
+
+func (c *Cluster) crash(ctx context.Context, nodes Set) {
+	c.note(Crashes, nodes)
+	powerLoss := c.rand.IntN(4) > 0
+	for _, i := range nodes.List() {
+		c.stop(ctx, i, powerLoss)
+	}
+}
+
+// partition isolates a node, or a side that it is on, or cuts single directions of links.
+func (c *Cluster) partition(ctx context.Context, i int) {
+	side := Set(1 << i)
+	switch c.rand.IntN(4) {
+	case 0:
+		c.world.Fired(Partitions.String())
+		c.setLinks(ctx, true, func(from, to int) bool {
+			cut := c.rand.IntN(3) == 0
+			if cut {
+				c.Logf("cut from %d to %d", from, to)
+			}
+			return cut
+		})
+		return
+	case 1:
+		side |= c.remaining() & Set(c.rand.Uint64())
+	}
+	c.note(Partitions, side)
+	c.setLinks(ctx, true, func(from, to int) bool { return side.Has(from) != side.Has(to) })
+}
+
+// edit restarts a node with other options. The node must have taken part already: one that never
+// stored its first options cannot tell that they were edited.
+func (c *Cluster) edit(ctx context.Context, i int) {
+	if c.nodes[i].reached == 0 {
+		return
+	}
+	c.note(EditedOptions, 1<<i)
+	c.stop(ctx, i, false)
+	c.usage.Recoveries++
+	c.start(ctx, i, rand.New(rand.NewPCG(c.rand.Uint64(), 0)))
+}
