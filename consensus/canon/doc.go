@@ -9,6 +9,9 @@
 // whether it is one. Unexported fields count. Equal values have equal bytes, but nil and empty slices have the same, and no value's bytes are the
 // beginning of another's of its type. A [Codec] adds which of several types a message has.
 //
+// A struct that only inherits AppendBinary from an embedded field is encoded field by field, so that
+// its other fields are kept. If an unexported field has no encoding, the inherited method is used.
+//
 // # Concurrency
 //
 // A Plan or Codec does not change once it is made: any number of goroutines may use it.

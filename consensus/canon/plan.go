@@ -42,7 +42,7 @@ func of(t reflect.Type, depth int) *Plan {
 		panic("canon: a type that contains itself, or is nested too deeply: " + t.String())
 	}
 	if custom(t) {
-		return customPlan(t)
+		return methodsPlan(t, depth)
 	}
 	switch t.Kind() {
 	case reflect.Bool:
