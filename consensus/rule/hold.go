@@ -16,7 +16,7 @@ type hold struct {
 	delta delta
 	shows []shower     // Outputs of the turn that is being settled
 	last  []uint64     // of the logs, after the turn that is being settled
-	news  uint64       // cells that became known as synced since the last turn
+	news  uint64       // cells that became known as synced, or were pruned, since the last turn
 	quiet *store.Batch // the last one, if its turn had nothing to say: written, and synced with what is written next, or by writing it again
 }
 
@@ -92,6 +92,7 @@ func (m *Module[P]) write(ctx context.Context) (*store.Ticket, error) {
 		c.clean()
 	}
 	s.dirty = s.dirty[:0]
+	h.news, s.pruned = h.news|s.pruned, 0
 	b := h.delta.batch
 	h.delta.batch = nil
 	quiet := m.quiet()

@@ -3,8 +3,6 @@ package rule
 import (
 	"fmt"
 	"slices"
-
-	"github.com/synodkit/synod/consensus/canon"
 )
 
 // Pool is a set of facts that only grows: what authors have said, one thing for each slot if they are honest. S is a
@@ -17,15 +15,16 @@ import (
 type Pool[S, V comparable] struct {
 	mark
 	limits Limits[S]
-	slots  map[S]*column[V]
+	slots  slotMap[S, column[S, V]]
 	added  []added[S] // in this turn, to be undone
 	caught map[Peer]bool
 	news   []Peer // caught in this turn
 	below  *S     // floor
 	newlow *S
 	count  []int // slots by author
-	values *canon.Plan
-	places *canon.Plan
+	values equality[V]
+	places equality[S]
+	named  bool         // an earlier pool has the same types, so facts travel as PoolFact
 	dense  *dense[S, V] // in a state vector
 }
 
@@ -48,6 +47,14 @@ type Fact[S, V comparable] struct {
 	Proof  []byte // kept for certificates; no part of what is said
 }
 
+// PoolFact is a Fact with the name of its pool. If a table has several pools of the same types, the
+// one declared first sends and receives a plain Fact, and the others send a PoolFact; their evidence
+// is a [2]PoolFact. Every pool accepts a PoolFact with its name. A signature must cover Pool.
+type PoolFact[S, V comparable] struct {
+	Pool string
+	Fact[S, V]
+}
+
 // added is one fact that this turn has added.
 type added[S comparable] struct {
 	slot   S
@@ -56,7 +63,8 @@ type added[S comparable] struct {
 }
 
 // column is one slot.
-type column[V comparable] struct {
+type column[S, V comparable] struct {
+	slot   S
 	spoke  []uint8 // by author: how many things
 	any    uint64  // weight of those who have spoken
 	values []said[V]
@@ -70,9 +78,9 @@ type said[V comparable] struct {
 	proofs [][]byte
 }
 
-func (c *column[V]) find(v V) int {
+func (p *Pool[S, V]) find(c *column[S, V], v V) int {
 	for i := range c.values {
-		if c.values[i].v == v {
+		if p.values.equal(c.values[i].v, v) {
 			return i
 		}
 	}
@@ -86,6 +94,9 @@ type hearer interface {
 }
 
 // NewPool declares a pool. What the process itself says is durable; what it hears is not, since others repeat it.
+//
+// S and V may be any comparable types that package canon encodes; NewPool panics on others. Slots or
+// values with the same encoding are equal, so pointers are compared by what they point to.
 func NewPool[S, V comparable](s *Space, name string, l Limits[S]) *Pool[S, V] {
 	if l.Authors < 1 {
 		panic("rule: pool " + name + ": Limits.Authors is missing")
@@ -93,9 +104,11 @@ func NewPool[S, V comparable](s *Space, name string, l Limits[S]) *Pool[S, V] {
 	if l.SlotsMax == 0 {
 		l.SlotsMax = 1024
 	}
-	p := &Pool[S, V]{limits: l, slots: map[S]*column[V]{}, count: make([]int, l.Authors), caught: map[Peer]bool{}}
+	p := &Pool[S, V]{limits: l, count: make([]int, l.Authors), caught: map[Peer]bool{}}
 	s.add(p, name, durable)
-	p.values, p.places = canon.For[V](), canon.For[S]()
+	p.values, p.places = equalityOf[V](), equalityOf[S]()
+	p.slots = newSlotMap[S, column[S, V]](p.places)
+	p.named = slices.ContainsFunc(s.hears, func(h hearer) bool { _, same := h.(*Pool[S, V]); return same })
 	s.hears = append(s.hears, p)
 	if s.vec != nil {
 		p.dense = denseFor[S, V](s.vec, name, l)
@@ -112,14 +125,17 @@ func (p *Pool[S, V]) weight(author Peer, slot S) uint64 {
 
 // Say makes v the process's own fact in slot, and sends it to all once it is durable. Saying the same again does
 // nothing; saying another thing, or anything without being an author, is a mistake of the table: exploration reports it,
-// a running module ends with it.
+// a running module ends with it. Below the floor Say does nothing, since an earlier fact may be forgotten.
 func (p *Pool[S, V]) Say(tx *Tx, slot S, v V) {
 	if !p.author() {
 		tx.out.broken(fmt.Sprintf("says %v in %s %v, and is no author", v, p.name, slot))
 		return
 	}
+	if p.forgotten(slot) {
+		return
+	}
 	if was, ok := p.Own(tx, slot); ok {
-		if was != v {
+		if !p.values.equal(was, v) {
 			tx.out.broken(fmt.Sprintf("says %v after %v in %s %v", v, was, p.name, slot))
 		}
 		return
@@ -131,7 +147,7 @@ func (p *Pool[S, V]) Say(tx *Tx, slot S, v V) {
 	}
 	f := Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v}
 	p.put(tx, f)
-	tx.Send(All, f)
+	tx.Send(All, p.wrap(f))
 }
 
 // author reports whether the process may say something: others only listen.
@@ -146,7 +162,7 @@ func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
 	if p.dense != nil {
 		return p.dense.get(tx, p.sp.self, slot)
 	}
-	if c := p.slots[slot]; c != nil && c.spoke[p.sp.self] > 0 {
+	if c := p.slots.get(slot); c != nil && c.spoke[p.sp.self] > 0 {
 		for _, s := range c.values {
 			if slices.Contains(s.by, p.sp.self) {
 				return s.v, true
@@ -162,8 +178,8 @@ func (p *Pool[S, V]) Has(tx *Tx, author Peer, slot S, v V) bool {
 	if p.dense != nil {
 		return p.dense.has(tx, author, slot, v)
 	}
-	if c := p.slots[slot]; c != nil {
-		if i := c.find(v); i >= 0 {
+	if c := p.slots.get(slot); c != nil {
+		if i := p.find(c, v); i >= 0 {
 			return slices.Contains(c.values[i].by, author)
 		}
 	}
@@ -176,8 +192,8 @@ func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 	if p.dense != nil {
 		return p.dense.weight(tx, p, slot, v)
 	}
-	if c := p.slots[slot]; c != nil {
-		if i := c.find(v); i >= 0 {
+	if c := p.slots.get(slot); c != nil {
+		if i := p.find(c, v); i >= 0 {
 			return c.values[i].weight
 		}
 	}
@@ -188,7 +204,7 @@ func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 	tx.reads |= p.bit
 	if p.dense == nil && len(slots) == 1 {
-		if c := p.slots[slots[0]]; c != nil {
+		if c := p.slots.get(slots[0]); c != nil {
 			return c.any
 		}
 		return 0
@@ -208,7 +224,7 @@ func (p *Pool[S, V]) spoke(tx *Tx, author Peer, slot S) bool {
 	if p.dense != nil {
 		return p.dense.spoke(tx, author, slot)
 	}
-	c := p.slots[slot]
+	c := p.slots.get(slot)
 	return c != nil && c.spoke[author] > 0
 }
 
@@ -224,8 +240,8 @@ func (p *Pool[S, V]) Facts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 		}
 		return fs
 	}
-	if c := p.slots[slot]; c != nil {
-		if i := c.find(v); i >= 0 {
+	if c := p.slots.get(slot); c != nil {
+		if i := p.find(c, v); i >= 0 {
 			for k, a := range c.values[i].by {
 				fs = append(fs, Fact[S, V]{a, slot, v, c.values[i].proofs[k]})
 			}
@@ -246,7 +262,7 @@ func (p *Pool[S, V]) Values(tx *Tx, slot S) (vs []V) {
 		}
 		return vs
 	}
-	if c := p.slots[slot]; c != nil {
+	if c := p.slots.get(slot); c != nil {
 		for _, s := range c.values {
 			vs = append(vs, s.v)
 		}

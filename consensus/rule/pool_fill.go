@@ -1,24 +1,36 @@
 package rule
 
-import (
-	"bytes"
-	"fmt"
-	"slices"
-	"unsafe"
-)
+import "slices"
+
+// wrap returns the message that carries f.
+func (p *Pool[S, V]) wrap(f Fact[S, V]) any {
+	if p.named {
+		return PoolFact[S, V]{p.name, f}
+	}
+	return f
+}
+
+// unwrap returns the fact in a message, and whether it is for this pool.
+func (p *Pool[S, V]) unwrap(body any) (Fact[S, V], bool) {
+	if f, ok := body.(PoolFact[S, V]); ok {
+		return f.Fact, f.Pool == p.name
+	}
+	f, ok := body.(Fact[S, V])
+	return f, ok && !p.named
+}
 
 // hear takes a Fact from the inbox.
 func (p *Pool[S, V]) hear(tx *Tx, body any) bool {
-	f, ok := body.(Fact[S, V])
+	f, ok := p.unwrap(body)
 	if !ok {
 		return false
 	}
 	if int(f.Author) >= p.limits.Authors || p.forgotten(f.Slot) {
 		return true
 	}
-	c, at := p.slots[f.Slot], -1
+	c, at := p.slots.get(f.Slot), -1
 	if c != nil {
-		at = c.find(f.Value)
+		at = p.find(c, f.Value)
 	}
 	if at >= 0 {
 		if k := slices.Index(c.values[at].by, f.Author); k >= 0 { // known; perhaps not its proof
@@ -49,7 +61,7 @@ func (p *Pool[S, V]) hear(tx *Tx, body any) bool {
 const spokeMax = 1<<8 - 1
 
 // catch sends the evidence against an author to Host, once.
-func (p *Pool[S, V]) catch(tx *Tx, f Fact[S, V], c *column[V]) {
+func (p *Pool[S, V]) catch(tx *Tx, f Fact[S, V], c *column[S, V]) {
 	if p.caught[f.Author] {
 		return
 	}
@@ -57,7 +69,11 @@ func (p *Pool[S, V]) catch(tx *Tx, f Fact[S, V], c *column[V]) {
 	p.caught[f.Author], p.news = true, append(p.news, f.Author)
 	for _, s := range c.values {
 		if k := slices.Index(s.by, f.Author); k >= 0 {
-			tx.Send(Host, [2]Fact[S, V]{{f.Author, f.Slot, s.v, s.proofs[k]}, f})
+			if first := (Fact[S, V]{f.Author, f.Slot, s.v, s.proofs[k]}); p.named {
+				tx.Send(Host, [2]PoolFact[S, V]{{p.name, first}, {p.name, f}})
+			} else {
+				tx.Send(Host, [2]Fact[S, V]{first, f})
+			}
 		}
 	}
 }
@@ -66,12 +82,12 @@ func (p *Pool[S, V]) forgotten(slot S) bool { return p.below != nil && p.limits.
 
 func (p *Pool[S, V]) put(tx *Tx, f Fact[S, V]) {
 	p.touch(tx, p)
-	c := p.slots[f.Slot]
+	c := p.slots.get(f.Slot)
 	if c == nil {
-		c = &column[V]{spoke: make([]uint8, p.limits.Authors)}
-		p.slots[f.Slot] = c
+		c = &column[S, V]{slot: f.Slot, spoke: make([]uint8, p.limits.Authors)}
+		p.slots.put(f.Slot, c)
 	}
-	i, w := c.find(f.Value), p.weight(f.Author, f.Slot)
+	i, w := p.find(c, f.Value), p.weight(f.Author, f.Slot)
 	if i < 0 {
 		i = len(c.values)
 		c.values = append(c.values, said[V]{v: f.Value})
@@ -89,7 +105,7 @@ func (p *Pool[S, V]) put(tx *Tx, f Fact[S, V]) {
 // undo takes back what was added, newest first.
 func (p *Pool[S, V]) undo() {
 	for _, at := range slices.Backward(p.added) {
-		c, w := p.slots[at.slot], p.weight(at.author, at.slot)
+		c, w := p.slots.get(at.slot), p.weight(at.author, at.slot)
 		s := &c.values[at.value]
 		n := len(s.by) - 1
 		s.weight, s.by, s.proofs = s.weight-w, s.by[:n], s.proofs[:n]
@@ -101,7 +117,7 @@ func (p *Pool[S, V]) undo() {
 			p.count[at.author]--
 		}
 		if len(c.values) == 0 {
-			delete(p.slots, at.slot)
+			p.slots.delete(c.slot)
 		}
 	}
 	for _, a := range p.news {
@@ -116,89 +132,18 @@ func (p *Pool[S, V]) clean() {
 		return
 	}
 	p.below, p.newlow = p.newlow, nil
-	for slot, c := range p.slots {
-		if !p.forgotten(slot) {
-			continue
+	p.sp.pruned |= p.bit
+	p.slots.each(func(c *column[S, V]) {
+		if !p.forgotten(c.slot) {
+			return
 		}
 		for a, n := range c.spoke {
 			if n > 0 {
 				p.count[a]--
 			}
 		}
-		delete(p.slots, slot)
-	}
-}
-
-// save writes what the process itself has said, and the floor.
-func (p *Pool[S, V]) save(w *delta) {
-	for _, at := range p.added {
-		if at.author == p.sp.self {
-			w.put(p.name, p.places.Put(nil, unsafe.Pointer(&at.slot)), p.values.Put(w.scratch(), unsafe.Pointer(&p.slots[at.slot].values[at.value].v)))
-		}
-	}
-	if p.newlow == nil {
-		return
-	}
-	w.put(p.name, nil, p.places.Put(w.scratch(), unsafe.Pointer(p.newlow)))
-	for _, slot := range p.mine() {
-		if p.limits.Below(slot, *p.newlow) {
-			w.drop(p.name, p.places.Put(nil, unsafe.Pointer(&slot)))
-		}
-	}
-}
-
-// mine are the slots in which the process itself has spoken, in the order of their bytes.
-func (p *Pool[S, V]) mine() (slots []S) {
-	if !p.author() {
-		return nil
-	}
-	for slot, c := range p.slots {
-		if c.spoke[p.sp.self] > 0 {
-			slots = append(slots, slot)
-		}
-	}
-	slices.SortFunc(slots, func(a, b S) int {
-		return bytes.Compare(p.places.Put(nil, unsafe.Pointer(&a)), p.places.Put(nil, unsafe.Pointer(&b)))
+		p.slots.delete(c.slot)
 	})
-	return slots
-}
-
-func (p *Pool[S, V]) load(r *past) bool {
-	if b, ok := r.one(p.name); ok {
-		p.below = new(S)
-		if rest, ok := p.places.Take(b, unsafe.Pointer(p.below)); !ok || len(rest) > 0 {
-			return false
-		}
-	}
-	for _, rec := range r.many(p.name) {
-		if !p.author() {
-			return false
-		}
-		f := Fact[S, V]{Author: p.sp.self}
-		rest, ok := p.places.Take(rec.key, unsafe.Pointer(&f.Slot))
-		if !ok || len(rest) > 0 {
-			return false
-		}
-		if rest, ok = p.values.Take(rec.value, unsafe.Pointer(&f.Value)); !ok || len(rest) > 0 {
-			return false
-		}
-		p.put(&Tx{}, f)
-	}
-	p.added, p.dirty, p.sp.dirty = p.added[:0], false, p.sp.dirty[:0]
-	return true
-}
-
-// again are the process's own facts, to be said once more after a restart: others may have missed them.
-func (p *Pool[S, V]) again() (ms []Message) {
-	for _, slot := range p.mine() {
-		v, _ := p.Own(&Tx{}, slot)
-		ms = append(ms, Message{p.sp.self, All, Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v}})
-	}
-	return ms
-}
-
-func (p *Pool[S, V]) schema() string {
-	return fmt.Sprintf("pool %s %s", p.places.Schema, p.values.Schema)
 }
 
 func (p *Pool[S, V]) show() string {

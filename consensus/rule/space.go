@@ -36,6 +36,7 @@ type Space struct {
 	timers []*Timer
 	hears  []hearer // pools, which take facts from the inbox
 	logs   []logged
+	pruned uint64 // mask of the pools that forgot facts at the end of this turn
 	sealed bool
 }
 
