@@ -43,8 +43,9 @@ type walker struct {
 	tx      reflect.Value // invalid: Vars are not read
 	bytes   int
 	visited map[object]bool
-	arrays  map[uintptr]int // bytes counted of each array, by the address of its end
-	maps    []reflect.Value // to be walked last
+	arrays  map[uintptr]int                // bytes counted of each array, by the address of its end
+	getters map[reflect.Type]reflect.Value // the method Get of each type of Var
+	maps    []reflect.Value                // to be walked last
 }
 
 type object struct {
@@ -54,7 +55,7 @@ type object struct {
 }
 
 func reachableBytes(tx *stm.Tx, root any) int {
-	w := walker{tx: reflect.ValueOf(tx), visited: map[object]bool{}, arrays: map[uintptr]int{}}
+	w := walker{tx: reflect.ValueOf(tx), visited: map[object]bool{}, arrays: map[uintptr]int{}, getters: map[reflect.Type]reflect.Value{}}
 	w.walk(reflect.ValueOf(root))
 	w.tx = reflect.Value{} // reading Vars in the order of a map would make runs of one seed differ
 	for i := 0; i < len(w.maps); i++ {
@@ -128,8 +129,12 @@ func (w *walker) fields(v reflect.Value) {
 	switch t := v.Type(); {
 	case t.PkgPath() == module+"stm":
 		if w.tx.IsValid() && v.CanAddr() && strings.HasPrefix(t.Name(), "Var[") {
-			get := reflect.NewAt(t, v.Addr().UnsafePointer()).MethodByName("Get")
-			w.walk(get.Call([]reflect.Value{w.tx})[0])
+			p := reflect.NewAt(t, v.Addr().UnsafePointer())
+			if !w.getters[t].IsValid() {
+				get, _ := p.Type().MethodByName("Get")
+				w.getters[t] = get.Func
+			}
+			w.walk(w.getters[t].Call([]reflect.Value{p, w.tx})[0])
 		}
 	case !skipped(t):
 		for i := range v.NumField() {
