@@ -130,7 +130,6 @@ func decodeTip(b []byte) (t tip, err error) {
 // Keys of the store.
 const (
 	keyTip      = "tendermint/tip"
-	keySnapshot = "tendermint/snapshot"
 	keyDecision = "tendermint/decision/"
 	keyBlock    = "tendermint/block/"
 )
@@ -143,42 +142,20 @@ func blockKey(h Height, v Value) []byte {
 	return append(binary.BigEndian.AppendUint64([]byte(keyBlock), uint64(h)), v[:]...)
 }
 
-// snapshot is the application's state with the tip it belongs to.
-type snapshot struct {
-	_     struct{} `cbor:",toarray"`
-	Tip   []byte
-	State []byte
-	Data  []byte
-}
-
-// snapshot adds the application's state, at the height that was just applied, to a batch.
-func (h *host) snapshot(ctx context.Context, b *store.Batch, tip []byte) error {
-	s, err := h.config.App.Snapshot(ctx)
-	if err != nil {
-		return err
-	}
-	raw, err := chain.Marshal(snapshot{Tip: tip, State: s.State, Data: s.Data})
-	if err != nil {
-		return err
-	}
-	b.Put([]byte(keySnapshot), raw)
-	return nil
-}
-
-// loadTip is the stored tip, or that before the first height.
-func (r *Replica) loadTip() (tip, error) {
-	b, err := r.config.Store.Get([]byte(keyTip))
+// loadTip returns the tip stored under a key, if there is one.
+func (r *Replica) loadTip(key string) (t tip, found bool, err error) {
+	b, err := r.config.Store.Get([]byte(key))
 	if errors.Is(err, store.ErrNotFound) {
-		return r.genesis()
+		return tip{}, false, nil
 	}
 	if err != nil {
-		return tip{}, err
+		return tip{}, false, err
 	}
-	t, err := decodeTip(b)
+	t, err = decodeTip(b)
 	if err == nil && t.cluster != r.config.Cluster {
 		err = fmt.Errorf("%w: Cluster is %v, the store is of %v", ErrConfig, r.config.Cluster, t.cluster)
 	}
-	return t, err
+	return t, true, err
 }
 
 func (r *Replica) genesis() (tip, error) {
@@ -187,47 +164,6 @@ func (r *Replica) genesis() (tip, error) {
 		return tip{}, err
 	}
 	return tip{cluster: r.config.Cluster, start: 1, rotation: set.Rotation()}, nil
-}
-
-// restore brings the application to the tip: from the last snapshot, through the decisions after it.
-func (r *Replica) restore(ctx context.Context, to tip) error {
-	at, err := r.restoreSnapshot(ctx)
-	if err != nil {
-		return err
-	}
-	for at.height < to.height {
-		d, ok := r.Decision(ctx, at.height+1)
-		if !ok {
-			return fmt.Errorf("tendermint: decision %d is missing in the store", at.height+1)
-		}
-		if at, err = r.apply(ctx, at, d); err != nil {
-			return err
-		}
-	}
-	if at.state != to.state || at.value != to.value || at.epoch != to.epoch {
-		return fmt.Errorf("%w: the application's state after height %d is not what it was before", ErrForked, to.height)
-	}
-	return nil
-}
-
-// restoreSnapshot gives the application its last snapshot, if there is one, and returns where it then is.
-func (r *Replica) restoreSnapshot(ctx context.Context) (tip, error) {
-	b, err := r.config.Store.Get([]byte(keySnapshot))
-	if errors.Is(err, store.ErrNotFound) {
-		return r.genesis()
-	}
-	if err != nil {
-		return tip{}, err
-	}
-	var s snapshot
-	if err := chain.Unmarshal(b, &s); err != nil {
-		return tip{}, err
-	}
-	at, err := decodeTip(s.Tip)
-	if err != nil {
-		return tip{}, err
-	}
-	return at, r.config.App.Restore(ctx, consensus.Snapshot{Height: uint64(at.height), State: s.State, Data: s.Data})
 }
 
 // apply gives the decision after t to the application.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -20,12 +22,21 @@ var ErrConfig = errors.New("tendermint: configuration")
 // Config is what a [Replica] is made with.
 type Config struct {
 	Cluster    chain.Hash         // names the network; what Sign and Verify do must depend on it
-	Validators []consensus.Member // from height 1 on; IDs are what Verify knows authors by
+	Validators []consensus.Member // from height 1 on; IDs are what Verify knows authors by. Stored at the first start
 	Self       consensus.ID
 	Sign       func(content []byte) []byte // a signature of 64 bytes; nil: the replica follows and does not vote
 	Verify     consensus.Verifier
 	App        consensus.App
 	Store      store.Store // under keys that begin with "tendermint"
+
+	// RequireState makes Run refuse an empty store with [ErrDataLost], unless VoteFrom is set. Set it on
+	// every start but the first. Without it, a validator votes until a peer shows it a forgotten vote.
+	RequireState bool
+
+	// VoteFrom is the first height at which the validator votes; below it, it only follows. It is the
+	// safe way back after a loss of data: set it to the highest height that any validator has decided
+	// plus 2. The value is stored, and 0 keeps the stored one.
+	VoteFrom Height
 
 	// Work says that there is something to propose; nil: always. Without work a height begins when another begins it, or after Empty;
 	// with a negative Empty never.
@@ -53,18 +64,40 @@ func (c *Config) validate() error {
 	case c.Store == nil:
 		return bad("Store")
 	}
-	for _, p := range []*consensus.Pacemaker{&c.Propose, &c.Prevote, &c.Precommit} {
-		if *p == (consensus.Pacemaker{}) {
-			*p = consensus.Pacemaker{First: time.Second, Step: time.Second / 2}
+	if c.Validators = slices.Clone(c.Validators); len(c.Validators) > 0 {
+		if _, err := consensus.NewSet(c.Validators...); err != nil {
+			return fmt.Errorf("%w: Validators: %w", ErrConfig, err)
 		}
 	}
+	err := errors.Join(validatePace("Propose", &c.Propose), validatePace("Prevote", &c.Prevote), validatePace("Precommit", &c.Precommit))
+	if err != nil {
+		return err
+	}
 	c.Limits = c.Limits.orDefault()
+	if c.Sign != nil && c.Limits.BlockBytes < blockBytesMin {
+		return fmt.Errorf("%w: Limits.BlockBytes is %d, a validator needs at least %d", ErrConfig, c.Limits.BlockBytes, blockBytesMin)
+	}
 	if c.SnapshotEvery <= 0 {
 		c.SnapshotEvery = 1000
+	}
+	if c.Keep <= 0 {
+		c.Keep = 10_000
 	}
 	c.Keep = max(c.Keep, c.SnapshotEvery)
 	if c.Blame == nil {
 		c.Blame = func(context.Context, string, error) {}
+	}
+	return nil
+}
+
+// validatePace fills in the default, and rejects timeouts that are zero or tend to zero.
+func validatePace(field string, p *consensus.Pacemaker) error {
+	if *p == (consensus.Pacemaker{}) {
+		*p = consensus.Pacemaker{First: time.Second, Step: time.Second / 2}
+	}
+	vanishes := p.Step == 0 && (p.First == 0 || p.Ratio > 0 && p.Ratio < 1)
+	if vanishes || p.First < 0 || p.Step < 0 || math.IsInf(p.Ratio, 1) {
+		return fmt.Errorf("%w: %s is %+v, its timeouts must be finite and stay above zero", ErrConfig, field, *p)
 	}
 	return nil
 }

@@ -21,6 +21,8 @@ type Decision struct {
 // decisionKind sets a decision's encoding apart from that of messages.
 const decisionKind = 4
 
+func isDecision(raw []byte) bool { return len(raw) > 0 && raw[0] == decisionKind }
+
 const decisionHead = 1 + 8 + 8 + 4 + 2
 
 // Value is the name of the block.

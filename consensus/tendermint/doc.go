@@ -17,7 +17,8 @@
 //
 // What a replica has to tell others is [Replica.Since], and [Replica.Relayed] for who is not connected to all; what they have told goes into [Replica.Receive]. A peer that is behind is sent
 // a [Decision], which proves itself; whoever joins as no validator follows in that way alone. Transports must connect each pair
-// of correct replicas sooner or later, and may lose what they carry: a replica repeats itself when nothing is decided for long.
+// of correct replicas sooner or later, and may lose what they carry: a replica repeats the votes of its
+// height when nothing is decided for long, at intervals of one to four times the sum of a round's timeouts.
 //
 // [World] is the table with three correct validators and a faulty one, for package consensus/rule/explore.
 //
@@ -30,7 +31,12 @@
 //
 // [ErrMessage] and [ErrRefused] are violations of a peer and go to Config.Blame; [ErrStale] and [ErrEarly] happen between correct ones and
 // are dropped. Run ends with the error of the store or the application, with ErrConfig, or with [ErrForked] when a third or more
-// of the weight has broken the protocol.
+// of the weight has broken the protocol. [ErrDiverged] says that the application's state differs from
+// the quorum's, and [ErrDataLost] that the store lacks votes of this validator. After Run has ended,
+// Receive returns [ErrStopped] and the queries keep their last answers.
+//
+// A proposal that the application refuses, or that exceeds this replica's Limits.BlockBytes, gets no
+// vote and is no violation. If a quorum decides it, the replica applies it.
 //
 // # Limits
 //
@@ -42,14 +48,18 @@
 //
 // # Stored form
 //
-// Under "tendermint/": the tip, the last snapshot, the decisions, and the blocks proposed at the next height; under "tendermint-" and the
-// epoch, the rules' state (package rule). All of it is one store's, whose batches keep their order. Do not use a key with an older copy
-// of its store, or in two places: the votes contradict each other, and others prove it.
+// Under "tendermint/": the first validators, the tip, the last snapshot, the decisions, the blocks and
+// messages received at the next height, and Config.VoteFrom; under "rule/tendermint-" and the epoch, the
+// rules' state (package rule). All of it is one store's, whose batches keep their order.
+//
+// Never use a key with an older copy of its store, or in two places: it could vote twice. A validator
+// stops with ErrDataLost once a peer shows it a vote that it has forgotten, but it may have voted by
+// then. Config.RequireState refuses an empty store before any vote. Config.VoteFrom is the safe way back.
 //
 // # Testing
 //
 // Every state of small worlds is explored (package assure); hidden lock and amnesia are transcripts; networks of replicas run in
-// simulations with crashes, power losses, partitions, twins and changes of validators, over many seeds with -long. Planted: a forgotten
+// simulations with a seeded mix of operational faults, twins and changes of validators, over many seeds with -long. Planted: a forgotten
 // lock, a quorum too small, a disk that lies.
 //
 // # Sources

@@ -2,8 +2,11 @@ package tendermint
 
 import (
 	"context"
+	"errors"
+	"fmt"
 
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // feed is what a replica has to say, or to repeat, about the height it is at and the one before: a list that only grows, by numbers that go on over heights.
@@ -62,7 +65,7 @@ type decisions struct {
 	recent []Decision // up to height, oldest first
 }
 
-// recentMax is more heights than a store is behind: the rules wait for it several times a height.
+// recentMax is more heights than a store is behind: the host waits for it when it is further.
 const recentMax = 8
 
 func (d decisions) add(x Decision) decisions {
@@ -73,17 +76,43 @@ func (d decisions) add(x Decision) decisions {
 // Height is the last height that is decided and applied.
 func (r *Replica) Height(tx *stm.Tx) Height { return r.applied.Get(tx).height }
 
-// Decision is a decision of the past, for a peer that is behind; false if it is not there, or no longer.
+// Decision is a decision of the past, for a peer that is behind; false if [Replica.LoadDecision] fails.
 func (r *Replica) Decision(ctx context.Context, h Height) (Decision, bool) {
-	for _, d := range r.applied.Load(ctx).recent {
+	d, err := r.LoadDecision(ctx, h)
+	return d, err == nil
+}
+
+// LoadDecision returns the decision of a height, or [ErrNotDecided], [ErrPruned] or the store's
+// error. It also works after Run has ended. The caller must not modify the decision's bytes.
+func (r *Replica) LoadDecision(ctx context.Context, h Height) (Decision, error) {
+	applied := r.applied.Load(ctx)
+	for _, d := range applied.recent {
 		if d.Height == h {
-			return d, true
+			return d, nil
 		}
 	}
+	d, err := r.storedDecision(h)
+	if !errors.Is(err, store.ErrNotFound) {
+		return d, err
+	}
+	last := applied.height
+	if last == 0 { // Run may not have read the store yet
+		t, _, err := r.loadTip(keyTip)
+		if err != nil {
+			return Decision{}, err
+		}
+		last = t.height
+	}
+	if h == 0 || h >= last { // the last decision is never pruned
+		return Decision{}, fmt.Errorf("%w: asked for %d, the last is %d", ErrNotDecided, h, last)
+	}
+	return Decision{}, fmt.Errorf("%w: asked for %d, the last is %d and Keep is %d", ErrPruned, h, last, r.config.Keep)
+}
+
+func (r *Replica) storedDecision(h Height) (Decision, error) {
 	b, err := r.config.Store.Get(decisionKey(h))
 	if err != nil {
-		return Decision{}, false
+		return Decision{}, fmt.Errorf("tendermint: reading decision %d: %w", h, err)
 	}
-	d, err := DecodeDecision(b)
-	return d, err == nil
+	return DecodeDecision(b)
 }

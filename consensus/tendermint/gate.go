@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/store"
 )
 
 // Why a message is not let in. [ErrMessage] and ErrRefused are violations by whoever sent it: no correct validator would. The others
@@ -17,11 +18,17 @@ var (
 
 // Limits bound what others can make a validator hold. The zero value has the defaults.
 type Limits struct {
-	BlockBytes int // default 1 MiB
-	Rounds     int // beyond the current one; default 16
+	BlockBytes int // default 1 MiB; more than 28 MiB counts as that, and a validator needs at least 3,977
+	Rounds     int // beyond the current one; default 16, and more than 1,024 counts as that
 	Heights    int // beyond the current one, kept unchecked until their time; default 2
 	EarlyBytes int // of those, from each peer; default twice BlockBytes
 }
+
+const (
+	blockBytesMin = blockHead + accusedMax*accusationLen // leaves room for an empty payload
+	blockBytesMax = store.BatchBytesMax - 4<<20          // with its certificate and the tip it is one batch
+	roundsMax     = 1 << 10                              // the rules look at every round of the window
+)
 
 func (l Limits) orDefault() Limits {
 	set := func(p *int, d int) {
@@ -31,6 +38,7 @@ func (l Limits) orDefault() Limits {
 	}
 	set(&l.BlockBytes, 1<<20)
 	set(&l.Rounds, 16)
+	l.BlockBytes, l.Rounds = min(l.BlockBytes, blockBytesMax), min(l.Rounds, roundsMax)
 	set(&l.Heights, 2)
 	set(&l.EarlyBytes, 2*l.BlockBytes)
 	return l
@@ -146,7 +154,11 @@ func (g *gate) admit(ins []incoming) (facts []Message, errs []error) {
 // look makes the checks that cost no signature, cheapest first.
 func (g *gate) look(in incoming) (Message, error) {
 	if len(in.raw) > headBytes+g.limits.BlockBytes {
-		return Message{}, fmt.Errorf("%w: %d bytes", ErrRefused, len(in.raw))
+		cause := ErrRefused
+		if m, err := DecodeMessage(in.raw); err == nil && valueOf(m.Block) == m.Value {
+			cause = errOverLimit
+		}
+		return Message{}, fmt.Errorf("%w: %d bytes, limit is %d", cause, len(in.raw), headBytes+g.limits.BlockBytes)
 	}
 	m, err := DecodeMessage(in.raw)
 	if err != nil {

@@ -1,12 +1,9 @@
 package tendermint
 
 import (
-	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -29,7 +26,18 @@ type host struct {
 	rules   *rule.Module[*Machine] // nil: not a member of this epoch
 	leaders *sequence
 	self    int
-	member  bool
+	member  bool // it votes
+
+	validator bool   // its key is in the set, though it may not vote yet
+	voteFrom  Height // the first height at which it may
+	starting  bool   // the rules have not yet repeated their stored votes, so peers must wait
+	over      bool   // the rules have to be built anew
+
+	journal    journal
+	snapshotAt Height                   // of the stored snapshot; 0 if there is none
+	parts      [][]byte                 // keys of stored snapshot parts
+	oldest     Height                   // the first decision that is not pruned
+	writes     [recentMax]*store.Ticket // of the recent decisions, by height modulo recentMax
 
 	blocks  map[Value]candidate // of the next height
 	learned *Decision           // of the next height, checked
@@ -41,7 +49,7 @@ type host struct {
 	waiting bool                // for work
 	due     time.Time           // when an empty block is due
 	again   time.Time           // when to say everything again
-	patient time.Duration       // how long that was put off
+	repeats uint                // retransmissions at this height
 }
 
 // candidate is a block that was proposed.
@@ -63,10 +71,11 @@ func (h *host) enter(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	h.patient = h.config.Propose.Timeout(0) + h.config.Prevote.Timeout(0) + h.config.Precommit.Timeout(0)
-	h.again = env.Now(ctx).Add(h.patient)
 	at := at{epoch: h.tip.epoch, height: next, set: h.tip.set(), leader: func(r Round) int { return h.leaders.of(next, r) }}
-	return h.admit(ctx, h.gate.enter(at))
+	early := h.gate.enter(at)
+	h.repeats = 0
+	h.scheduleRetransmission(ctx)
+	return h.admit(ctx, early)
 }
 
 // recall reads the blocks that were proposed at the next height before a crash.
@@ -85,8 +94,7 @@ func (h *host) recall() error {
 
 // serve deals with what happens until the epoch is over.
 func (h *host) serve(ctx context.Context) error {
-	epoch := h.tip.epoch
-	for h.tip.epoch == epoch {
+	for !h.over {
 		x, err := stm.Atomically(ctx, h.next)
 		if err != nil {
 			return err
@@ -112,9 +120,7 @@ func (h *host) deal(ctx context.Context, x happening) error {
 		return h.post(ctx, workReady{h.tip.height + 1})
 	}
 	if x.again {
-		h.patient *= 2
-		h.again = env.Now(ctx).Add(h.patient)
-		return h.tell(ctx, h.gate.let...)
+		return h.retransmit(ctx)
 	}
 	if x.rest {
 		h.rest = nil
@@ -124,17 +130,16 @@ func (h *host) deal(ctx context.Context, x happening) error {
 
 // receive deals with what peers have sent. What is left when the epoch ends is for the next one.
 func (h *host) receive(ctx context.Context, ins []incoming) error {
-	epoch := h.tip.epoch
 	var messages []incoming
 	for i, in := range ins {
-		if len(in.raw) == 0 || in.raw[0] != decisionKind {
+		if !isDecision(in.raw) {
 			messages = append(messages, in)
 			continue
 		}
 		if err := h.learn(ctx, in); err != nil {
 			return err
 		}
-		if h.tip.epoch != epoch {
+		if h.over {
 			h.rest = slices.Concat(h.rest, messages, ins[i+1:])
 			return nil
 		}
@@ -184,23 +189,36 @@ func (h *host) admit(ctx context.Context, ins []incoming) error {
 	if len(ins) == 0 {
 		return nil
 	}
+	for _, in := range ins {
+		if err := h.checkOwnMessage(ctx, in.raw); err != nil {
+			return err
+		}
+	}
 	facts, errs := h.gate.admit(ins)
 	for i, err := range errs {
-		if errors.Is(err, ErrMessage) || errors.Is(err, ErrRefused) {
+		if errors.Is(err, ErrMessage) || errors.Is(err, ErrRefused) && !errors.Is(err, errOverLimit) {
 			h.config.Blame(ctx, ins[i].from, err)
 		}
 	}
+	if len(facts) == 0 {
+		return nil
+	}
+	if err := h.considerAll(ctx, facts); err != nil {
+		return err
+	}
+	if err := h.recordMessages(ctx, facts); err != nil {
+		return err
+	}
+	return h.deliver(ctx, facts)
+}
+
+// deliver hands messages, whose blocks have been considered, to the other peers and to the rules.
+func (h *host) deliver(ctx context.Context, messages []Message) error {
 	var bodies []any
 	var relay [][]byte
-	for _, m := range facts {
-		s := said{m.Value, m.ValidRound, false}
-		if m.Kind == Proposal {
-			ok, err := h.consider(ctx, m)
-			if err != nil {
-				return err
-			}
-			s.Invalid = !ok
-		}
+	for _, m := range messages {
+		_, valid := h.blocks[m.Value]
+		s := said{m.Value, m.ValidRound, m.Kind == Proposal && !valid}
 		bodies = append(bodies, rule.Fact[slot, said]{Author: rule.Peer(m.Author), Slot: slot{m.Height, m.Round, m.Kind}, Value: s, Proof: m.Signature})
 		relay = append(relay, m.Bytes())
 	}
@@ -213,19 +231,28 @@ func (h *host) admit(ctx context.Context, ins []incoming) error {
 	return h.post(ctx, bodies...)
 }
 
+func (h *host) considerAll(ctx context.Context, messages []Message) error {
+	for _, m := range messages {
+		if err := h.consider(ctx, m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // consider keeps a proposal's block if it is valid: on top of the tip, with true accusations, and acceptable to the application.
-func (h *host) consider(ctx context.Context, m Message) (valid bool, err error) {
-	if _, ok := h.blocks[m.Value]; ok {
-		return true, nil
+func (h *host) consider(ctx context.Context, m Message) error {
+	if _, ok := h.blocks[m.Value]; ok || m.Kind != Proposal {
+		return nil
 	}
 	b, err := DecodeBlock(m.Block)
 	if err != nil || b.Height != m.Height || b.Prev != h.tip.value || b.State != h.tip.state || h.unjust(b) {
-		return false, nil
+		return nil
 	}
 	if h.config.App.Validate(ctx, uint64(b.Height), b.Payload) != nil {
-		return false, nil
+		return nil
 	}
-	return true, h.keep(ctx, m.Value, candidate{m.Block, b})
+	return h.keep(ctx, m.Value, candidate{m.Block, b})
 }
 
 // unjust reports an accusation in b that proves nothing, or nothing new.
@@ -252,8 +279,17 @@ func (h *host) keep(ctx context.Context, v Value, c candidate) error {
 
 // follow notes where the rules are, and gives them what they ask for.
 func (h *host) follow(ctx context.Context, e entered) error {
-	if e.Height != h.tip.height+1 {
+	if e.Height <= h.tip.height {
 		return nil
+	}
+	if e.Height > h.tip.height+1 { // the store has the rules' state, but not the decisions before it
+		return h.refuse(ctx, e.Height)
+	}
+	if h.starting {
+		h.starting = false
+		if err := h.replay(ctx); err != nil {
+			return err
+		}
 	}
 	h.gate.at.round = max(e.Round, h.gate.at.round)
 	h.waiting = e.Step == waiting
@@ -263,7 +299,7 @@ func (h *host) follow(ctx context.Context, e entered) error {
 	if !e.Asks {
 		return nil
 	}
-	room := h.config.Limits.BlockBytes - blockHead - accusedMax*accusationLen
+	room := h.config.Limits.BlockBytes - blockBytesMin
 	payload, err := h.config.App.Prepare(ctx, uint64(e.Height), room)
 	if err != nil {
 		return err
@@ -301,147 +337,4 @@ func (h *host) accuse(c [2]rule.Fact[slot, said]) {
 		}
 	}
 	h.accused = append(h.accused, a)
-}
-
-// laterMax is how many decisions of later heights are kept until their time.
-const laterMax = 16
-
-// learn takes another's decision of the next height, if it proves it.
-func (h *host) learn(ctx context.Context, in incoming) error {
-	d, err := DecodeDecision(in.raw)
-	if err == nil && len(d.Block) > h.config.Limits.BlockBytes {
-		err = fmt.Errorf("%w: decision %d of %d bytes", ErrRefused, d.Height, len(d.Block))
-	}
-	if err != nil {
-		h.config.Blame(ctx, in.from, err)
-		return nil
-	}
-	if d.Height > h.tip.height+1 && d.Height <= h.tip.height+laterMax && len(h.later) < laterMax {
-		h.later = append(h.later, in)
-	}
-	if d.Height != h.tip.height+1 || h.learned != nil {
-		return nil // too early, or too late
-	}
-	if d.Epoch != h.tip.epoch {
-		h.config.Blame(ctx, in.from, fmt.Errorf("%w: decision %d of epoch %d instead of %d", ErrRefused, d.Height, d.Epoch, h.tip.epoch))
-		return nil
-	}
-	if err := d.Check(h.tip.set(), h.config.Verify); err != nil {
-		h.config.Blame(ctx, in.from, fmt.Errorf("%w: %w", ErrRefused, err))
-		return nil
-	}
-	b, err := DecodeBlock(d.Block)
-	if err != nil || b.Height != d.Height || b.Prev != h.tip.value || b.State != h.tip.state {
-		return fmt.Errorf("%w: decision %d does not stand on what was decided here", ErrForked, d.Height)
-	}
-	h.learned = &d
-	if h.rules == nil {
-		return h.commit(ctx, decision{Height: d.Height, Round: d.Round, Value: d.Value()})
-	}
-	if err := h.keep(ctx, d.Value(), candidate{d.Block, b}); err != nil {
-		return err
-	}
-	return h.post(ctx, learned{d.Height, d.Round, d.Value()})
-}
-
-// certify makes a decision of what the rules have decided.
-func (h *host) certify(x decision) (Decision, error) {
-	if h.learned != nil {
-		if h.learned.Value() != x.Value {
-			return Decision{}, fmt.Errorf("%w: height %d: %v and %v", ErrForked, x.Height, x.Value, h.learned.Value())
-		}
-		return *h.learned, nil
-	}
-	d := Decision{Epoch: h.tip.epoch, Height: x.Height, Round: x.Round, Block: h.blocks[x.Value].raw}
-	slices.SortFunc(x.Precommits, func(a, b rule.Fact[slot, said]) int { return cmp.Compare(a.Author, b.Author) })
-	for _, f := range x.Precommits {
-		sig := h.proof(f)
-		if sig == nil { // somebody with our key has said other things, so that the gate did not note ours
-			sig = h.config.Sign(d.precommit())
-		}
-		d.Certificate.Signers = append(d.Certificate.Signers, int(f.Author))
-		d.Certificate.Signatures = append(d.Certificate.Signatures, sig)
-	}
-	return DecodeDecision(d.Bytes()) // which keeps the bytes, and holds on to no message
-}
-
-// unspoken reports that a decision stands on our own precommit and that is not durable yet: after a crash we might vote for something else.
-func (h *host) unspoken(x decision) bool {
-	for _, f := range x.Precommits {
-		if int(f.Author) == h.self {
-			return len(h.gate.seen[seat{Precommit, x.Round, h.self}]) == 0
-		}
-	}
-	return false
-}
-
-// commit applies a decision and goes on to the next height.
-func (h *host) commit(ctx context.Context, x decision) error {
-	if x.Height != h.tip.height+1 {
-		return nil
-	}
-	if h.unspoken(x) {
-		h.decided = &x
-		return nil
-	}
-	d, err := h.certify(x)
-	if err != nil {
-		return err
-	}
-	was := h.tip
-	if h.tip, err = h.apply(ctx, was, d); err != nil {
-		return err
-	}
-	if err := h.store(ctx, d); err != nil {
-		return err
-	}
-	h.drop()
-	h.blocks = map[Value]candidate{}
-	if err := h.publish(ctx, h.applied.Load(ctx).add(d)); err != nil {
-		return err
-	}
-	last := h.tip.epoch != was.epoch
-	if err := h.post(ctx, applied{d.Height, last}); err != nil || last {
-		return err
-	}
-	return h.enter(ctx)
-}
-
-// drop forgets accusations that a block has carried, or that are of no use in the next epoch.
-func (h *host) drop() {
-	var left []Accusation
-	for _, a := range h.accused {
-		if a.First.Epoch == h.tip.epoch && !h.tip.accused[h.tip.set().At(a.First.Author).ID] {
-			left = append(left, a)
-		}
-	}
-	h.accused = left
-}
-
-// store writes a decision and what it changes. The rules' next turn is written after it, so that neither can be lost without the other.
-func (h *host) store(ctx context.Context, d Decision) error {
-	var b store.Batch
-	t, err := h.tip.bytes()
-	if err != nil {
-		return err
-	}
-	b.Put([]byte(keyTip), t)
-	b.PutShared(decisionKey(d.Height), d.Bytes())
-	for _, v := range slices.SortedFunc(maps.Keys(h.blocks), func(a, b Value) int { return bytes.Compare(a[:], b[:]) }) {
-		b.Delete(blockKey(d.Height, v))
-	}
-	if keep := Height(h.config.Keep); d.Height > keep {
-		b.Delete(decisionKey(d.Height - keep))
-	}
-	if uint64(d.Height)%uint64(h.config.SnapshotEvery) == 0 {
-		if err := h.snapshot(ctx, &b, t); err != nil {
-			return err
-		}
-	}
-	_, err = h.config.Store.Apply(ctx, &b, store.Queued)
-	return err
-}
-
-func (h *host) publish(ctx context.Context, d decisions) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error { h.applied.Set(tx, d); return nil })
 }

@@ -22,7 +22,10 @@ func ruleL14() rule.Rule[*Machine] {
 		return tx.Given("step = propose", m.step.Get(tx) == propose) &&
 			tx.Given("proposer(h,r) = self", m.leads(tx, m.round.Get(tx))) &&
 			tx.Given("not yet proposed", !m.spoke(tx, Proposal))
-	}, func(tx *rule.Tx, m *Machine, s said) { m.say(tx, Proposal, s) })
+	}, func(tx *rule.Tx, m *Machine, s said) {
+		m.say(tx, Proposal, s)
+		m.ready.Set(tx, Value{}) // a later round calls getValue() again: the others may refuse this value
+	})
 }
 
 // Lines 22 to 27.

@@ -27,6 +27,7 @@ type (
 	applied struct {
 		Height Height
 		Last   bool // of its epoch: the validators change
+		Stored bool // it is the stored tip at a start, which the rules may be any number of heights behind
 	}
 	learned struct { // a decision with its certificate, which was checked
 		Height Height
@@ -72,8 +73,8 @@ func ruleReady() rule.Rule[*Machine] {
 // Lines 52 to 54: the next height, as soon as the application has applied the decision. In a last height of an epoch the machine ends.
 func ruleNextHeight() rule.Rule[*Machine] {
 	return rule.On("L52 next height", func(tx *rule.Tx, m *Machine, a applied) bool {
-		return tx.Given("of this height", a.Height == m.height.Get(tx)) &&
-			tx.Given("decided", m.step.Get(tx) == done)
+		return tx.Given("of this height", a.Height == m.height.Get(tx) || a.Stored && a.Height > m.height.Get(tx)) &&
+			tx.Given("decided", m.step.Get(tx) == done || a.Stored)
 	}, func(tx *rule.Tx, m *Machine, a applied) {
 		h := a.Height + 1
 		m.height.Set(tx, h)

@@ -2,6 +2,7 @@ package tendermint
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/stm"
@@ -36,6 +37,9 @@ func (h *host) speak(ctx context.Context, f rule.Fact[slot, said]) error {
 	}
 	m := h.message(f)
 	m.Signature = h.config.Sign(m.Content())
+	if len(m.Signature) != signatureBytes {
+		return fmt.Errorf("%w: Sign returned %d bytes, a signature has %d", ErrConfig, len(m.Signature), signatureBytes)
+	}
 	if err := h.gate.note(m); err != nil {
 		return nil // said before
 	}

@@ -13,9 +13,11 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -62,32 +64,8 @@ func TestValidatorsChange(t *testing.T) {
 
 // The same with crashes in the middle of changes.
 func TestValidatorsChangeAndCrash(t *testing.T) {
-	x := trouble{crashes: true}
-	for seed := range uint64(long.N(2, 100)) {
-		r := sim.Run(seed, func(ctx context.Context) error {
-			w := newNetwork(ctx, upTo(2*unit), 1, 1, 1, 1, 1)
-			w.withMembers(func(h uint64) []consensus.Member {
-				if h%3 != 0 {
-					return nil
-				}
-				ms := members(1, 2, 1, 3, 1)
-				out := int(h / 3 % 5)
-				return append(ms[:out:out], ms[out+1:]...)
-			})
-			return w.run(ctx, func(ctx context.Context) error {
-				for range 20 {
-					if err := env.Sleep(ctx, upTo(8*unit)(ctx)); err != nil {
-						return err
-					}
-					if err := w.disturb(ctx, x); err != nil {
-						return err
-					}
-				}
-				return w.peace(ctx, 0)
-			})
-		}, x.faults()...)
-		require.NoError(t, r.Err, "seed %d", seed)
-	}
+	_, err := scenario.Seeds(long.Seeds(4, 100), fixed(5, campaign.Crashes|campaign.Reconfigurations).Run)
+	require.NoError(t, err)
 }
 
 // Weight, not number, is what counts: one of 7 in 10 cannot be outvoted, nor go on alone.

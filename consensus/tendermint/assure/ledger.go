@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/env"
 )
 
 // toySign stands for ed25519, which would be most of the time of a simulation.
@@ -59,7 +58,6 @@ func (l *ledger) Apply(ctx context.Context, d consensus.Decided) (consensus.Outc
 	}
 	l.list = append(l.list, string(d.Payload))
 	for _, m := range d.Faulty {
-		_ = env.Fault(ctx, twinFault) // to be counted
 		if l.faulty = append(l.faulty, m.ID); !l.node.net.mayBeFaulty(m.ID) {
 			return consensus.Outcome{}, fmt.Errorf("%w: %s", errAccused, m.ID)
 		}

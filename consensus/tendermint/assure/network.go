@@ -12,7 +12,6 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -34,7 +33,6 @@ type network struct {
 	nodes   []*node
 	history *stm.Var[[]event] // what was decided first at each height from 1, by a correct node
 	start   time.Time
-	parted  *stm.Var[func(from, to int) bool]
 	blamed  *stm.Var[[]error]
 	faulty  map[int]bool
 }
@@ -55,8 +53,6 @@ type node struct {
 	stop   *stm.Var[bool]
 	last   *ledger
 	height *stm.Var[tendermint.Height] // the highest ever
-	disk   *simdisk.Disk               // nil: nothing is lost in a crash
-	lies   bool                        // the disk says that it has synced when it has not: a planted bug
 }
 
 var (
@@ -100,8 +96,7 @@ func members(weights ...consensus.Weight) (ms []consensus.Member) {
 
 // newNetwork is nodes v0, v1, ... all of them members at first.
 func newNetwork(ctx context.Context, delay func(context.Context) time.Duration, weights ...consensus.Weight) *network {
-	w := &network{delay: delay, history: stm.NewVar[[]event](nil), blamed: stm.NewVar[[]error](nil), start: env.Now(ctx), faulty: map[int]bool{},
-		parted: stm.NewVar(func(from, to int) bool { return false })}
+	w := &network{delay: delay, history: stm.NewVar[[]event](nil), blamed: stm.NewVar[[]error](nil), start: env.Now(ctx), faulty: map[int]bool{}}
 	for i := range weights {
 		w.add(fmt.Sprint("v", i), members(weights...))
 	}
@@ -164,15 +159,6 @@ func (n *node) live(ctx context.Context) error {
 			return err
 		}
 		c := n.config
-		if n.disk != nil {
-			var err error
-			if c.Store, err = n.disk.Open(ctx); err != nil {
-				return err
-			}
-			if n.lies {
-				c.Store = liar{c.Store}
-			}
-		}
 		n.last = n.ledger()
 		c.App = n.last
 		r, err := tendermint.New(c)
@@ -200,32 +186,18 @@ func (n *node) live(ctx context.Context) error {
 			if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.stop.Get(tx)); return nil }); err != nil {
 				return err
 			}
-			if n.disk != nil {
-				if err := n.disk.PowerLoss(ctx); err != nil {
-					return err
-				}
-			}
 			return crash
 		})
+		if n.net.faulty[n.at] && errors.Is(err, tendermint.ErrDataLost) {
+			return nil // it has noticed its twin
+		}
 		if !errors.Is(err, crash) {
-			if !errors.Is(err, store.ErrFailed) || ctx.Err() != nil {
-				return err
-			}
-			if err := errors.Join(n.disk.PowerLoss(ctx), env.Sleep(ctx, unit)); err != nil { // somebody mends it
-				return err
-			}
+			return err
 		}
 		if err := stm.Do(ctx, func(tx *stm.Tx) error { n.up.Set(tx, nil); return nil }); err != nil {
 			return err
 		}
 	}
-}
-
-// liar is a disk whose cache is not flushed when it says so.
-type liar struct{ store.Store }
-
-func (l liar) Apply(ctx context.Context, b *store.Batch, _ store.Durability) (*store.Ticket, error) {
-	return l.Store.Apply(ctx, b, store.Queued)
 }
 
 // set stops or starts a node, and waits until it is so.
@@ -250,11 +222,10 @@ type parcel struct {
 // ends are the replicas that a connection is between; a new one begins at the beginning.
 type ends struct {
 	from, to *tendermint.Replica
-	parted   bool
 }
 
 func (l *link) ends(tx *stm.Tx) ends {
-	return ends{l.from.up.Get(tx), l.to.up.Get(tx), l.from.net.parted.Get(tx)(l.from.at, l.to.at)}
+	return ends{l.from.up.Get(tx), l.to.up.Get(tx)}
 }
 
 // batch is what a link takes from its source at once.
@@ -270,7 +241,7 @@ func (l *link) send(ctx context.Context) error {
 	for {
 		b, err := stm.Atomically(ctx, func(tx *stm.Tx) (batch, error) {
 			now := batch{ends: l.ends(tx)}
-			if now.ends.from != nil && now.ends.to != nil && !now.ends.parted {
+			if now.ends.from != nil && now.ends.to != nil {
 				if now.ends == was.ends {
 					now.next, now.relayed = was.next, was.relayed
 				}
@@ -329,14 +300,17 @@ func (l *link) hear(ctx context.Context) error {
 	}
 }
 
-// deliver loses what comes through a partition, or to a node that is down.
+// deliver loses what comes to a node that is down.
 func (l *link) deliver(ctx context.Context, raw []byte) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		e := l.ends(tx)
-		if e.to == nil || e.parted {
+		if e.to == nil || l.to.net.faulty[l.to.at] && byFirstValidator(raw) {
 			return nil
 		}
-		return e.to.Receive(tx, string(l.from.config.Self), raw)
+		if err := e.to.Receive(tx, string(l.from.config.Self), raw); !errors.Is(err, tendermint.ErrStopped) {
+			return err
+		}
+		return nil
 	})
 }
 
@@ -344,7 +318,7 @@ func (l *link) deliver(ctx context.Context, raw []byte) error {
 func (l *link) catchUp(ctx context.Context) error {
 	ahead := func(tx *stm.Tx) bool {
 		e := l.ends(tx)
-		return e.from != nil && e.to != nil && !e.parted && e.from.Height(tx) > e.to.Height(tx)
+		return e.from != nil && e.to != nil && e.from.Height(tx) > e.to.Height(tx)
 	}
 	for {
 		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(ahead(tx)); return nil }); err != nil {
@@ -382,6 +356,14 @@ func (w *network) reach(ctx context.Context, h tendermint.Height, within time.Du
 		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(w.nodes[i].height.Get(tx) >= h); return nil }); err != nil {
 			return fmt.Errorf("node %d at height %d instead of %d: %w", i, w.nodes[i].height.Load(env.WithoutCancel(ctx)), h, err)
 		}
+	}
+	return nil
+}
+
+// innocent reports whom a correct node has blamed, if any: all behave.
+func (w *network) innocent(ctx context.Context) error {
+	if blamed := w.blamed.Load(ctx); len(blamed) > 0 {
+		return fmt.Errorf("a correct node was blamed: %w", blamed[0])
 	}
 	return nil
 }

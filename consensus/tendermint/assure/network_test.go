@@ -26,8 +26,8 @@ func TestLatencies(t *testing.T) {
 
 // Two runs of one seed are one run: nothing depends on the order of a map.
 func TestDeterministic(t *testing.T) {
-	x := trouble{nodes: 4, twins: 1, crashes: true, parting: true, disks: true}
-	require.Equal(t, x.run(7).Hash, x.run(7).Hash)
+	run := Networks()["disks and all"]
+	require.Equal(t, run(7).Hash, run(7).Hash)
 }
 
 // The same replicas on goroutines, with ed25519 signatures and no delays.
