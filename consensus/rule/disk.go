@@ -86,7 +86,7 @@ func prefixEnd(p []byte) []byte {
 func identity(s *Space, name string, version int, cluster []byte) []byte {
 	h := fnv.New64a()
 	for _, c := range s.cells {
-		if m := c.header(); m.kind == durable {
+		if m := c.header(); m.kind == durable && !m.added {
 			fmt.Fprintf(h, "%s %s\n", m.name, c.(saver).schema())
 		}
 	}

@@ -19,6 +19,7 @@ type Log[E any] struct {
 	synced uint64   // known to be durable
 	keep   uint64   // entries up to here are what they were before this turn
 	chunks []uint64 // indices of the records in the store
+	stale  []uint64 // indices of records that are compacted away and still to be deleted
 	was    struct { // before this turn
 		body[E]
 		synced uint64
@@ -220,9 +221,14 @@ func (l *Log[E]) show() string {
 func (l *Log[E]) schema() string { return "log " + l.plan.Schema }
 
 // In the store a log is records, each of consecutive entries at the index of its first, in order and without gaps; and
-// the base, without which it is 0. The first record may begin at or before the base.
+// the base, without which it is 0. The first record may begin at or before the base. Records that end at or before
+// the base may come first: a large compaction deletes them over several turns.
 
-// save writes what is new as one record. A record that is cut in its middle is written again with what is new.
+// deletesMax is how many compacted records one turn deletes, so that its batch stays small.
+const deletesMax = 1 << 15
+
+// save writes what is new as one record. A record that is cut in its middle is written again, by
+// itself, so that no record holds more than one turn has appended.
 func (l *Log[E]) save(w *delta) {
 	base, kept := l.cur.Base, min(l.keep, l.cur.last()) // entries up to kept are in records
 	for n := len(l.chunks); n > 0 && l.chunks[n-1] > kept; n-- {
@@ -236,16 +242,26 @@ func (l *Log[E]) save(w *delta) {
 	}
 	if base != l.was.Base {
 		w.put(l.name, nil, index(base))
-		for len(l.chunks) > 1 && l.chunks[1] <= base+1 || len(l.chunks) == 1 && kept <= base {
-			l.unwrite(w, 0)
+		for len(l.chunks) > 1 && l.chunks[1] <= base+1 || len(l.chunks) == 1 && kept <= base && l.chunks[0] <= base {
+			l.stale, l.chunks = append(l.stale, l.chunks[0]), l.chunks[1:]
 		}
 	}
-	from := max(kept, base)
-	if from == l.cur.last() {
+	for range min(len(l.stale), deletesMax) {
+		w.drop(l.name, index(l.stale[0]))
+		l.stale = l.stale[1:]
+	}
+	unchanged := max(min(l.keep, l.cur.last()), base)
+	l.write(w, max(kept, base), unchanged)
+	l.write(w, unchanged, l.cur.last())
+}
+
+// write stores the entries after index from, up to index to, as one record.
+func (l *Log[E]) write(w *delta, from, to uint64) {
+	if from == to {
 		return
 	}
 	b := w.scratch()
-	for i := from - base; i < uint64(len(l.cur.Ents)); i++ {
+	for i := from - l.cur.Base; i < to-l.cur.Base; i++ {
 		b = l.plan.Put(b, unsafe.Pointer(&l.cur.Ents[i]))
 	}
 	w.put(l.name, index(from+1), b)
@@ -289,8 +305,11 @@ func (l *Log[E]) load(r *past) bool {
 				l.cur.Ents = append(l.cur.Ents, e)
 			}
 		}
-		if next <= l.cur.Base+1 { // a record that has nothing to say is not written
-			return false
+		if next <= l.cur.Base+1 {
+			if next == i { // an empty record is never written
+				return false
+			}
+			l.stale, l.chunks, next = append(l.stale, i), l.chunks[:0], 0
 		}
 	}
 	l.synced, l.keep = l.cur.last(), l.cur.last()

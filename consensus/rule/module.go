@@ -28,6 +28,11 @@ type Wiring struct {
 	InboxMax   int // messages that have come and are not yet taken; default 4096. Then Post waits
 	HeldMax    int // turns whose messages wait for the disk; default 64. Then the module waits for it
 	FiringsMax int // a turn; default 65,536. More is ErrBroken
+
+	// WriteBytes estimates how much handling m adds to the turn's batch for the store. A turn takes
+	// messages worth at most DrainBytes, but at least one. If it is nil, only DrainMax applies.
+	WriteBytes func(m Message) int
+	DrainBytes int // default: a quarter of store.BatchBytesMax
 }
 
 // Fired is the event of one rule that fired, after its turn has committed.
@@ -96,7 +101,7 @@ func defaults(w *Wiring) {
 	for _, d := range []struct {
 		v *int
 		n int
-	}{{&w.DrainMax, 256}, {&w.InboxMax, 4096}, {&w.HeldMax, 64}, {&w.FiringsMax, 1 << 16}} {
+	}{{&w.DrainMax, 256}, {&w.DrainBytes, store.BatchBytesMax / 4}, {&w.InboxMax, 4096}, {&w.HeldMax, 64}, {&w.FiringsMax, 1 << 16}} {
 		if *d.v <= 0 {
 			*d.v = d.n
 		}

@@ -77,6 +77,7 @@ type mark struct {
 	kind  kind
 	bit   uint64 // of the masks by which guards are re-evaluated
 	dirty bool
+	added bool // durable, but no part of the store's identity
 	// in a state vector
 	off, size, shadow uintptr
 }

@@ -171,6 +171,16 @@ func (m *Module[P]) fetch(stx *stm.Tx) {
 		}
 	}
 	t.batch = min(len(t.backlog), m.w.DrainMax)
+	if m.w.WriteBytes == nil {
+		return
+	}
+	room := m.w.DrainBytes
+	for i, msg := range t.backlog[:t.batch] {
+		if room -= m.w.WriteBytes(msg); room < 0 {
+			t.batch = max(i, 1)
+			return
+		}
+	}
 }
 
 // awake takes in what has changed by itself: the clock, what was synced, other modules.

@@ -32,6 +32,15 @@ func Durable[T any](s *Space, name string, initial T) *Var[T] {
 	return newVar(s, name, durable, initial)
 }
 
+// DurableAdded is Durable for a Var that is added to a table whose stores already exist. The Var is
+// no part of the store's identity, so such a store still opens, with the Var at its initial value.
+// For the same reason a change of the Var's type is not detected: never change it.
+func DurableAdded[T any](s *Space, name string, initial T) *Var[T] {
+	v := Durable(s, name, initial)
+	v.added = true
+	return v
+}
+
 // Volatile declares a Var that a crash sets back to its initial value.
 func Volatile[T any](s *Space, name string, initial T) *Var[T] {
 	return newVar(s, name, volatile, initial)
