@@ -21,24 +21,33 @@
 //
 // # Errors
 //
-// [ErrDeclined]: nothing has happened, ask again or ask another. [ErrUncertain] and [ErrStopped]: a command may still take effect; who must not
-// repeat it gives it a name that the state machine knows again (section 6.3). Run ends with the error of the store or of the state machine.
+// A failed request matches its outcome under errors.Is. [ErrDeclined]: nothing has happened. [ErrUncertain] and [ErrStopped]: a command may still take
+// effect; to repeat it safely, give it an ID that the state machine recognizes (section 6.3). The error also matches its cause, such as [ErrNotLeader]
+// or [ErrTooLarge]. Run ends with the error of the store or of the state machine, or with [ErrDataLost]. A host of the [Table] receives that as a
+// message whose body is an error.
+//
+// If a write takes more than two election timeouts, a Replica stops sending heartbeats and fails requests with [ErrDiskStalled] until the write
+// completes, so that the other members elect a new leader.
 //
 // # Limits
 //
-// A server's word is on its disk. Who comes back with an older copy of it, or runs twice, breaks the word, and two leaders in one term may follow: that is no fault
-// that Raft bears. Take such a server out by [Replica.Change], and let it join with an empty disk under another number.
+// Never empty a member's store, restore it from a backup or run two copies of a server: it could vote twice, or help to overwrite committed entries.
+// Remove such a server with [Replica.Change], start it with an empty store and no Options.Servers, and add it again. A server refuses to go on if its
+// log is empty though another member knows that it had entries, or if it lacks entries that it has acknowledged to the current leader. That is a
+// safeguard, not a guarantee: it needs a message from a member that knows. A nil Config.Store is for tests, since every restart loses all data.
 //
-// [ServersMax] numbers for servers, [SnapshotBytesMax] a snapshot, Options.EntryBytes a command, 16,384 entries ahead of what is committed; more is
-// declined. To a server that does not answer at most Options.FlightBytes are sent. 1024 requests wait; then Propose waits.
+// [ServersMax] numbers for servers, Options.EntryBytes a command, 16,384 entries ahead of what is committed; more is declined. A snapshot over
+// [SnapshotBytesMax] is skipped. 1024 requests wait; then Propose waits.
+//
+// A leader has at most Options.FlightBytes of entries and snapshot in flight to a server, or one entry or piece if that is larger. Beyond that, a server
+// that does not answer gets only empty heartbeats. Links should carry Options.MessageBytes well within one election timeout.
 //
 // Leases lean on clocks: in Options.Lease two clocks must not drift apart by as much as Election is longer. Without a lease, clocks matter to progress alone.
+// Election must be longer than the Lease of every server, also while options are being edited.
 //
 // # Costs
 //
-// Beside etcd's RawNode, three nodes in a process and logs in memory: twice its proposals a second at 128 and 1,024 outstanding, and a little less
-// latency at one; two allocations a proposal, and 16 at one. With logs that are synced they are equal, and at 1,024 etcd's is faster by a fifth. Package
-// bench/raft measures, and has the table.
+// Package bench/raft compares it with etcd's RawNode. The figures are in docs/performance.md.
 //
 // # Testing
 //

@@ -60,11 +60,14 @@ func (s *Server) install(tx *rule.Tx, snap Snapshot) {
 		s.truncate(tx, snap.Index-1)
 	}
 	s.log.Compact(tx, snap.Index)
-	first, newest := placed{snap.Config, snap.Index}, s.config(tx)
-	if newest.At <= snap.Index {
-		newest = first
+	cs := s.configs.Get(tx)
+	for i := range cs {
+		// A server that joined does not know the first configuration, so its early snapshots name none.
+		if cs[i].At <= snap.Index && snap.Config.New != 0 {
+			cs[i] = placed{snap.Config, snap.Index}
+		}
 	}
-	s.configs.Set(tx, [2]placed{newest, first})
+	s.configs.Set(tx, cs)
 	s.snapshot.Set(tx, snap)
 	s.incoming.Set(tx, Snapshot{})
 	s.commitIndex.Set(tx, snap.Index)

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"maps"
@@ -17,18 +18,13 @@ import (
 type host struct {
 	*Replica
 	module  *rule.Module[*Server]
-	pending map[uint64]waiting
-	last    uint64 // ID, from a random one on
+	pending map[uint64]*cell.Promise[any] // requests that the rules know
+	last    uint64                        // ID, from a random one on
 	backlog []rule.Message
 	done    []outcome // to be told
 	at      Index     // applied
 	kept    Index     // of the last snapshot
-}
-
-// waiting is a request that the rules know.
-type waiting struct {
-	answer *cell.Promise[any]
-	ends   bool // with the leadership, as a transfer does
+	leads   bool      // according to the last Standing
 }
 
 type outcome struct {
@@ -82,10 +78,8 @@ func (h *host) pass(ctx context.Context, rs []request) error {
 	bodies := make([]any, 0, len(rs))
 	for _, r := range rs {
 		h.last = max(h.last+1, 1)
-		b := r.body(h.last)
-		_, ends := b.(transfer)
-		h.pending[h.last] = waiting{r.answer, ends}
-		bodies = append(bodies, b)
+		h.pending[h.last] = r.answer
+		bodies = append(bodies, r.body(h.last))
 	}
 	return h.post(ctx, bodies...)
 }
@@ -114,21 +108,23 @@ func (h *host) hear(ctx context.Context, event any) error {
 	case Committed:
 		return h.apply(ctx, e)
 	case install:
+		if err := h.config.Machine.Restore(ctx, bytes.Clone(e.Snapshot.Data)); err != nil {
+			return err
+		}
 		h.at, h.kept = e.Snapshot.Index, e.Snapshot.Index
-		return h.config.Machine.Restore(ctx, e.Snapshot.Data)
 	case readable:
 		h.answer(e.ID, e.Index, nil)
 	case declined:
-		h.answer(e.ID, nil, ErrDeclined)
+		h.answer(e.ID, nil, e.Err)
+	case handedOver:
+		h.answer(e.ID, e.Term, nil)
 	case Standing:
-		for _, id := range slices.Sorted(maps.Keys(h.pending)) {
-			if h.pending[id].ends {
-				h.answer(id, nil, nil)
-			} else {
+		if h.leads { // otherwise the rules have taken no request, and will answer each
+			for _, id := range slices.Sorted(maps.Keys(h.pending)) {
 				h.answer(id, nil, ErrUncertain)
 			}
 		}
-		return stm.Do(ctx, func(tx *stm.Tx) error { h.standing.Set(tx, e); return nil })
+		h.leads = e.Leader.Has(h.config.Self)
 	}
 	return nil
 }
@@ -137,12 +133,14 @@ func (h *host) hear(ctx context.Context, event any) error {
 func (h *host) apply(ctx context.Context, c Committed) error {
 	for i, e := range c.Entries {
 		var result any
-		if h.at = c.First + uint64(i); e.Config == nil && e.ID != 0 {
+		at := c.First + uint64(i)
+		if e.Config == nil && e.ID != 0 {
 			var err error
-			if result, err = h.config.Machine.Apply(ctx, h.at, e.Data); err != nil {
-				return fmt.Errorf("raft: applying entry %d: %w", h.at, err)
+			if result, err = h.config.Machine.Apply(ctx, at, bytes.Clone(e.Data)); err != nil {
+				return fmt.Errorf("raft: applying entry %d: %w", at, err)
 			}
 		}
+		h.at = at
 		if e.Config == nil || e.Config.Old == 0 {
 			h.answer(e.ID, result, nil)
 		}
@@ -154,17 +152,21 @@ func (h *host) apply(ctx context.Context, c Committed) error {
 	if err != nil {
 		return fmt.Errorf("raft: a snapshot: %w", err)
 	}
-	if len(data) > SnapshotBytesMax {
-		return fmt.Errorf("%w: a snapshot of %d bytes, over SnapshotBytesMax", ErrConfig, len(data))
-	}
 	h.kept = h.at
-	return h.post(ctx, Snapshot{Index: h.at, Data: data})
+	if len(data) > SnapshotBytesMax {
+		return set(ctx, h.oversize, fmt.Errorf("%w: the snapshot at entry %d is %d bytes, limit is %d (SnapshotBytesMax): the log is not compacted",
+			ErrConfig, h.at, len(data), SnapshotBytesMax))
+	}
+	if err := set(ctx, h.oversize, nil); err != nil {
+		return err
+	}
+	return h.post(ctx, Snapshot{Index: h.at, Data: bytes.Clone(data)})
 }
 
 func (h *host) answer(id uint64, result any, err error) {
 	if w, ok := h.pending[id]; ok {
 		delete(h.pending, id)
-		h.done = append(h.done, outcome{w.answer, result, err})
+		h.done = append(h.done, outcome{w, result, err})
 	}
 }
 
@@ -187,18 +189,18 @@ func (h *host) tell(ctx context.Context) error {
 }
 
 // stop tells everybody who waits that there will be no answer.
-func (h *host) stop(ctx context.Context) {
-	for _, id := range slices.Sorted(maps.Keys(h.pending)) {
-		h.answer(id, nil, ErrStopped)
+func (h *host) stop(ctx context.Context, cause error) {
+	stopped := ErrStopped
+	if cause != nil && ctx.Err() == nil {
+		stopped = fmt.Errorf("%w: %w", ErrStopped, cause)
 	}
 	ctx = env.WithoutCancel(ctx)
-	rs, _ := stm.Atomically(ctx, func(tx *stm.Tx) ([]request, error) {
+	_ = h.tell(ctx) // neither transaction waits, so neither fails
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
 		h.rules.Set(tx, nil)
-		h.requests.Close(tx)
-		return prop.Rest(tx, h.requests, requestsMax), nil
+		h.standing.Set(tx, Standing{})
+		h.stopped.Set(tx, stopped)
+		prop.Rest(tx, h.requests, requestsMax)
+		return nil
 	})
-	for _, r := range rs {
-		h.done = append(h.done, outcome{r.answer, nil, ErrStopped})
-	}
-	_ = h.tell(ctx)
 }

@@ -76,7 +76,7 @@ type (
 		Done     bool     // it is the last one
 		Round    uint64
 	}
-	// received says how much of a snapshot is there.
+	// received says how much of a snapshot is there. It also carries notices: see seenNotice.
 	received struct {
 		Term   Term
 		Index  Index
@@ -126,7 +126,17 @@ type (
 		Index Index
 	}
 	// declined says that nothing will come of a request. It may be repeated, here or with the leader.
-	declined struct{ ID uint64 }
+	declined struct {
+		ID  uint64
+		Err error
+	}
+	// handedOver answers a transfer: the leader of Term has told its successor to campaign.
+	handedOver struct {
+		ID   uint64
+		Term Term
+	}
+	// fatal says why the server refuses to take part from now on.
+	fatal struct{ error }
 	// Standing is who leads, whenever that changes. After it, no request from before it is answered but by a commit.
 	Standing struct {
 		Term   Term

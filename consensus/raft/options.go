@@ -8,13 +8,13 @@ import (
 
 // Options are what all servers of a cluster should agree on, but for Random. The zero value of each field but Servers is its default.
 type Options struct {
-	Servers   Servers       // the first configuration; empty for a server that joins a cluster
+	Servers   Servers       // the first configuration; empty for a server that joins a cluster. Stored with the first term, and ignored from then on
 	Election  time.Duration // the least time without a leader before somebody stands; default 1 s. At most twice that, at random
 	Heartbeat time.Duration // default a tenth of Election. Others learn of a commit with the next entries, or after a tenth of Heartbeat
 	Lease     time.Duration // how long a leader that was confirmed answers reads by itself: less than Election by more than clocks drift apart in it. Default 0: never
 
-	EntryBytes   int // of a command, at most: more is declined; default 32 KiB
-	MessageBytes int // of entries or snapshot in one message, about; default 1 MiB
+	EntryBytes   int // of a command, at most: more is declined; default 32 KiB, at most 16 MiB
+	MessageBytes int // of entries or snapshot in one message, about; default 1 MiB, and never more than 8 MiB
 	FlightBytes  int // sent to a server and not known to have arrived, about; default 8 MiB
 	Trailing     int // entries kept behind a snapshot for servers that are slow; default 4096
 
@@ -33,6 +33,7 @@ func (o Options) orDefault() Options {
 	if o.Election <= 0 {
 		o.Election = time.Second
 	}
+	o.Election = min(o.Election, electionMax)
 	if o.Heartbeat <= 0 {
 		o.Heartbeat = o.Election / 10
 	}
@@ -44,6 +45,7 @@ func (o Options) orDefault() Options {
 			*d.v = d.n
 		}
 	}
+	o.MessageBytes = min(o.MessageBytes, turnBytes)
 	return o
 }
 
@@ -67,14 +69,16 @@ func Table(o Options) rule.Table[*Server] {
 		Version: 1,
 		New:     func(s *rule.Space) *Server { return newServer(s, o) },
 		Rules: []rule.Rule[*Server]{
-			ruleStart(), ruleNewerTerm(), ruleStale(),
-			rulePreVote(), ruleWouldVote(), rulePreVoted(), ruleStand(), ruleVote(), ruleVoted(), ruleLead(), ruleTimeoutNow(),
-			ruleClient(), ruleAccept(), ruleConflict(), ruleLate(), ruleAppended(), ruleConflicted(), ruleCommit(), ruleApply(),
-			ruleCompact(), ruleReceive(), ruleReceived(),
+			ruleStart(), ruleStartFirst(), ruleHalted(), ruleAlone(),
+			ruleSeen(), ruleEmptyCandidate(), ruleNewerTerm(), ruleStale(), ruleAcked(),
+			rulePreVote(), ruleForgetLeader(), ruleWouldVote(), rulePreVoted(), ruleStand(), ruleVote(), ruleVoted(), ruleLead(), ruleTimeoutNow(),
+			ruleClient(), ruleAccept(), ruleRejected(), ruleConflict(),
+			ruleLate(), ruleActive(), ruleSuspect(), ruleAppended(), ruleConflicted(), ruleCommit(), ruleApply(),
+			rulePostponeCompaction(), ruleCompact(), ruleReceive(), ruleReceived(),
 			ruleLeased(), ruleRead(), ruleConfirmed(), ruleReadable(), ruleHeartbeat(),
 			ruleChange(), ruleJoint(), ruleLeaveJoint(),
 			ruleTransfer(), ruleHandOver(), ruleGiveUp(),
-			ruleAppendEntries(), ruleInstallSnapshot(), ruleRemoved(),
+			ruleAnnounceSeen(), ruleAppendEntries(), ruleInstallSnapshot(), ruleRemoved(),
 			ruleDecline(), ruleRefuse(),
 		},
 	}

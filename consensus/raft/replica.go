@@ -1,8 +1,8 @@
 package raft
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/consensus/rule"
@@ -11,26 +11,18 @@ import (
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/cell"
-	"github.com/synodkit/synod/sync/prop"
 	"github.com/synodkit/synod/sync/queue"
 	"github.com/synodkit/synod/trace"
 )
 
-// Why a request of a client is not answered as it wishes.
-var (
-	ErrDeclined  = errors.New("raft: declined")                     // nothing comes of it: this server does not lead, is busy, or gave up. Ask Leader
-	ErrUncertain = errors.New("raft: leadership changed meanwhile") // a command may take effect, once, or not
-	ErrStopped   = errors.New("raft: the replica has stopped")      // as ErrUncertain
-	ErrConfig    = errors.New("raft: configuration")
-)
-
-// StateMachine is what is replicated. It is called by one task.
+// StateMachine is what is replicated. It is called by one task. It owns the bytes that it is
+// given, and may reuse those that it returns.
 type StateMachine interface {
 	// Apply carries out a command. All replicas call it with the same commands in the same order, so its effect must depend on them alone.
 	// The result goes to whoever proposed the command here. An error stops the replica.
 	Apply(ctx context.Context, at Index, command []byte) (result any, err error)
 
-	// Snapshot is the state after what was applied, at most SnapshotBytesMax.
+	// Snapshot is the state after what was applied, at most SnapshotBytesMax: see Replica.SnapshotErr.
 	Snapshot(ctx context.Context) ([]byte, error)
 
 	// Restore replaces the state.
@@ -45,7 +37,7 @@ type Config struct {
 	Options
 	Self          rule.Peer
 	Cluster       []byte      // whose log this is: a store of another cluster refuses to start
-	Store         store.Store // under keys that begin with "rule/raft"
+	Store         store.Store // under keys that begin with "rule/raft". Nil is for tests: nothing survives, so the server must never restart
 	Machine       StateMachine
 	SnapshotEvery int // entries; default 10,000
 	Trace         trace.Tracer[rule.Fired]
@@ -60,12 +52,10 @@ type Replica struct {
 	owed     [ServersMax]*stm.Var[[]any]     // to other servers
 	standing *stm.Var[Standing]
 	applied  *stm.Var[Index]
-}
-
-// request is a client's, whatever it asks for.
-type request struct {
-	body   func(id uint64) any
-	answer *cell.Promise[any]
+	ran      *stm.Var[bool]  // Run has been called
+	stopped  *stm.Var[error] // an ErrStopped, once Run has ended
+	stalled  *stm.Var[bool]  // see watchDisk
+	oversize *stm.Var[error] // see SnapshotErr
 }
 
 const (
@@ -75,15 +65,11 @@ const (
 	batchMax    = 256
 )
 
-// New makes a replica. ErrConfig says what is missing.
+// New makes a replica. ErrConfig says what is missing or cannot work.
 func New(c Config) (*Replica, error) {
-	switch {
-	case c.Machine == nil:
-		return nil, fmt.Errorf("%w: Machine is missing", ErrConfig)
-	case c.Self >= ServersMax:
-		return nil, fmt.Errorf("%w: Self is %d, not below %d", ErrConfig, c.Self, ServersMax)
-	case c.Lease > 0 && c.Lease >= c.orDefault().Election:
-		return nil, fmt.Errorf("%w: Lease is not shorter than Election", ErrConfig)
+	c.Options, c.Cluster = c.orDefault(), bytes.Clone(c.Cluster)
+	if err := c.validate(); err != nil {
+		return nil, err
 	}
 	if c.SnapshotEvery <= 0 {
 		c.SnapshotEvery = 10_000
@@ -95,6 +81,10 @@ func New(c Config) (*Replica, error) {
 		rules:    stm.NewVar[*rule.Module[*Server]](nil),
 		standing: stm.NewVar(Standing{}).Label("raft standing"),
 		applied:  stm.NewVar(Index(0)).Label("raft applied"),
+		ran:      stm.NewVar(false),
+		stopped:  stm.NewVar[error](nil).Label("raft stopped"),
+		stalled:  stm.NewVar(false).Label("raft disk stalled"),
+		oversize: stm.NewVar[error](nil),
 	}
 	for i := range r.owed {
 		r.owed[i] = stm.NewVar[[]any](nil)
@@ -102,41 +92,60 @@ func New(c Config) (*Replica, error) {
 	return r, nil
 }
 
-// Run takes part until ctx ends, or the store or the state machine fails.
-func (r *Replica) Run(ctx context.Context) error {
-	o := r.config.Options
-	if o.Random == nil {
-		o.Random = env.Rand(ctx).Float64
-	}
-	m, err := rule.Open(ctx, Table(o), rule.Wiring{
-		Self: r.config.Self, Cluster: r.config.Cluster, Store: r.config.Store, Out: r.out, Trace: r.config.Trace,
-		DrainMax: turnBytes / o.orDefault().EntryBytes,
+// Run takes part until ctx ends, the store or the state machine fails, or the server turns out to
+// have lost data (ErrDataLost). A second call fails with ErrConfig.
+func (r *Replica) Run(ctx context.Context) (err error) {
+	err = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
+		if r.ran.Get(tx) {
+			return fmt.Errorf("%w: Run was called before: make a new Replica", ErrConfig)
+		}
+		r.ran.Set(tx, true)
+		return nil
 	})
 	if err != nil {
 		return err
 	}
-	h := &host{Replica: r, module: m, pending: map[uint64]waiting{}, last: env.Rand(ctx).Uint64()}
-	defer h.stop(ctx)
+	h := &host{Replica: r, pending: map[uint64]*cell.Promise[any]{}, last: env.Rand(ctx).Uint64()}
+	defer func() { h.stop(ctx, err) }()
+	o := r.config.Options
+	if o.Random == nil {
+		o.Random = env.Rand(ctx).Float64
+	}
+	wiring := rule.Wiring{
+		Self: r.config.Self, Cluster: r.config.Cluster, Out: r.out, Trace: r.config.Trace,
+		WriteBytes: writeBytes, DrainBytes: turnBytes,
+	}
+	disk := watchedStore{r.config.Store, stm.NewVar(writes{}).Label("raft writes")}
+	if disk.Store != nil {
+		wiring.Store = disk
+	}
+	if h.module, err = rule.Open(ctx, Table(o), wiring); err != nil {
+		return err
+	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		s.Go("rules", m.Run)
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { r.rules.Set(tx, m); return nil }); err != nil {
+		s.Go("rules", h.module.Run)
+		if disk.Store != nil {
+			s.Go("watch disk", func(ctx context.Context) error { return r.watchDisk(ctx, disk, h.module.State) })
+		}
+		if err := set(ctx, r.rules, h.module); err != nil {
 			return err
 		}
 		return h.serve(ctx)
 	})
 }
 
-// turnBytes is what commands can add to one turn's batch for the store.
-const turnBytes = 8 << 20
-
 // out takes what the rules say, on their task.
 func (r *Replica) out(ctx context.Context, ms []rule.Message) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
+		stalled := r.stalled.Get(tx)
 		for _, m := range ms {
 			if m.To == rule.Host {
-				if _, err := r.events.Put(tx, m); err != nil {
+				if err := r.event(tx, m); err != nil {
 					return err
 				}
+				continue
+			}
+			if stalled && assertsLeadership(m.Body) {
 				continue
 			}
 			owed := r.owed[m.To].Get(tx)
@@ -149,8 +158,23 @@ func (r *Replica) out(ctx context.Context, ms []rule.Message) error {
 	})
 }
 
+// event queues a message for the host. A new leader is shown at once, however slow the state machine is.
+func (r *Replica) event(tx *stm.Tx, m rule.Message) error {
+	switch e := m.Body.(type) {
+	case fatal:
+		return e.error
+	case Standing:
+		r.standing.Set(tx, e)
+	}
+	_, err := r.events.Put(tx, m)
+	return err
+}
+
 // Owed takes what there is to send to another server, in this order: see [Wire]. Nothing is lost by the replica if it is lost by the network.
 func (r *Replica) Owed(tx *stm.Tx, to rule.Peer) []any {
+	if to >= ServersMax {
+		return nil
+	}
 	ms := r.owed[to].Get(tx)
 	if len(ms) > 0 {
 		r.owed[to].Set(tx, nil)
@@ -158,10 +182,17 @@ func (r *Replica) Owed(tx *stm.Tx, to rule.Peer) []any {
 	return ms
 }
 
-// Receive takes what another server has sent. It retries while there is no room; before Run it is lost.
+// Receive takes what another server has sent. It retries while there is no room; before and after Run it is lost.
 func (r *Replica) Receive(tx *stm.Tx, from rule.Peer, ms ...any) error {
 	if from >= ServersMax || from == r.config.Self {
 		return fmt.Errorf("%w: a message from %v", ErrConfig, from)
+	}
+	for _, m := range ms {
+		switch m.(type) {
+		case termed, petition, preVoted:
+		default:
+			return fmt.Errorf("%w: %T from %v is no message of Wire", ErrConfig, m, from)
+		}
 	}
 	if m := r.rules.Get(tx); m != nil && !m.Offer(tx, from, ms...) {
 		return stm.ErrRetry
@@ -169,9 +200,9 @@ func (r *Replica) Receive(tx *stm.Tx, from rule.Peer, ms ...any) error {
 	return nil
 }
 
-// Leader is who leads, as far as this server knows.
+// Leader is who leads, as far as this server knows. It knows of nobody while its disk is stalled, and after Run has ended.
 func (r *Replica) Leader(tx *stm.Tx) (rule.Peer, bool) {
-	if s := r.standing.Get(tx).Leader; s != 0 {
+	if s := r.standing.Get(tx).Leader; s != 0 && !r.stalled.Get(tx) {
 		return s.List()[0], true
 	}
 	return 0, false
@@ -180,41 +211,6 @@ func (r *Replica) Leader(tx *stm.Tx) (rule.Peer, bool) {
 // Applied is the last entry that the state machine has.
 func (r *Replica) Applied(tx *stm.Tx) Index { return r.applied.Get(tx) }
 
-// Propose replicates a command and returns what the state machine gives for it here. After ErrUncertain or ctx's error it may still take effect.
-func (r *Replica) Propose(ctx context.Context, command []byte) (any, error) {
-	return r.ask(ctx, func(id uint64) any { return Propose{id, command} })
-}
-
-// Read waits until the state machine has every command that was answered, anywhere, before the call.
-func (r *Replica) Read(ctx context.Context) error {
-	at, err := r.ask(ctx, func(id uint64) any { return read{id} })
-	if err != nil {
-		return err
-	}
-	return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(r.applied.Get(tx) >= at.(Index)); return nil })
-}
-
-// Change makes these servers the members, however many join or leave, and returns when they are. Who joins must be running, with no
-// Options.Servers, and be reached by the network.
-func (r *Replica) Change(ctx context.Context, to Servers) error {
-	_, err := r.ask(ctx, func(id uint64) any { return change{id, to} })
-	return err
-}
-
-// Transfer makes the leader, which must be this server, ask another to take over, and returns when it has.
-func (r *Replica) Transfer(ctx context.Context, to rule.Peer) error {
-	_, err := r.ask(ctx, func(id uint64) any { return transfer{id, to} })
-	return err
-}
-
-func (r *Replica) ask(ctx context.Context, body func(id uint64) any) (any, error) {
-	q := request{body, cell.NewPromise[any]()}
-	_, err := prop.Send(ctx, r.requests, q)
-	if errors.Is(err, prop.ErrClosed) {
-		return nil, ErrStopped
-	}
-	if err != nil {
-		return nil, err
-	}
-	return stm.Atomically(ctx, q.answer.Await)
-}
+// SnapshotErr returns an ErrConfig if the state machine's last snapshot was over SnapshotBytesMax,
+// and otherwise nil. The replica keeps running, but its log grows until a snapshot fits again.
+func (r *Replica) SnapshotErr(tx *stm.Tx) error { return r.oversize.Get(tx) }

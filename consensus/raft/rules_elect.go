@@ -2,22 +2,6 @@ package raft
 
 import "github.com/synodkit/synod/consensus/rule"
 
-// Section 3.8: after a start the state machine begins with the last snapshot. Whoever has just started may have promised a leader not to vote.
-func ruleStart() rule.Rule[*Server] {
-	return rule.Upon("§3.8 start", func(tx *rule.Tx, s *Server) bool {
-		return tx.Given("after a start", !s.started.Get(tx))
-	}, func(tx *rule.Tx, s *Server) {
-		s.started.Set(tx, true)
-		if snap := s.snapshot.Get(tx); snap.Index > 0 {
-			s.commitIndex.Set(tx, snap.Index)
-			s.lastApplied.Set(tx, snap.Index)
-			tx.Send(rule.Host, install{snap})
-		}
-		s.loyalty.Arm(tx, s.options.Election)
-		s.patient(tx)
-	})
-}
-
 // Section 3.3: who hears of a newer term enters it.
 func ruleNewerTerm() rule.Rule[*Server] {
 	return rule.On("§3.3 newer term", func(tx *rule.Tx, s *Server, m termed) bool {
@@ -39,7 +23,7 @@ func ruleStale() rule.Rule[*Server] {
 // Section 9.6: who misses a leader asks first whether a majority does. So does a leader that has lost its majority (section 6.2).
 func rulePreVote() rule.Rule[*Server] {
 	return rule.Upon("§9.6 ask before", func(tx *rule.Tx, s *Server) bool {
-		return tx.Given("a member", s.config(tx).All().Has(s.self)) &&
+		return tx.Given("a member", s.mayCampaign(tx)) &&
 			tx.Given("election timeout", s.election.Expired(tx))
 	}, func(tx *rule.Tx, s *Server) {
 		s.become(tx, hopeful, 0)
@@ -49,11 +33,48 @@ func rulePreVote() rule.Rule[*Server] {
 	})
 }
 
+// mayCampaign reports whether this server is a member, or may still be one. Until its removal is
+// committed it may be the only server with the log to win (section 4.2.2).
+func (s *Server) mayCampaign(tx *rule.Tx) bool {
+	cs := s.configs.Get(tx)
+	members := cs[0].All()
+	if cs[0].At > s.commitIndex.Get(tx) {
+		members |= cs[1].All()
+	}
+	return members.Has(s.self) && s.status.Get(tx) != joining
+}
+
+// ruleForgetLeader makes a server that does not campaign stop naming a leader it no longer hears.
+func ruleForgetLeader() rule.Rule[*Server] {
+	return rule.Upon("§6.2 forget the leader", func(tx *rule.Tx, s *Server) bool {
+		return tx.Given("follows a leader", s.is(tx, follower) && s.leader.Get(tx) != 0) &&
+			tx.Given("election timeout", s.election.Expired(tx))
+	}, func(tx *rule.Tx, s *Server) { s.become(tx, follower, 0) })
+}
+
+// ruleActive counts every answer towards CheckQuorum (section 6.2). On a slow link a heartbeat
+// waits behind a whole window of payload, while acknowledgements keep arriving.
+func ruleActive() rule.Rule[*Server] {
+	return rule.On("§6.2 active", func(*rule.Tx, *Server, answer) bool { return true }, func(tx *rule.Tx, s *Server, _ answer) {
+		active := s.active.Get(tx) | SetOf(s.self, tx.From())
+		if s.config(tx).quorum(active) {
+			active = 0
+			s.keepLeading(tx)
+		}
+		s.active.Set(tx, active)
+	}).Keep()
+}
+
+func (s *Server) keepLeading(tx *rule.Tx) {
+	s.election.Arm(tx, s.options.Election)
+	s.loyalty.Arm(tx, s.options.Election)
+}
+
 func ruleWouldVote() rule.Rule[*Server] {
 	return rule.On("§9.6 would vote", func(tx *rule.Tx, s *Server, m preVote) bool {
 		return tx.Given("no leader is heard of", !s.loyal(tx)) &&
 			tx.Given("term >= currentTerm", m.Term >= s.currentTerm.Get(tx)) &&
-			tx.Given("its log is as up to date", s.upToDate(tx, m.Last, m.LastTerm))
+			tx.Given("its log is as up to date", s.mayVote(tx, m.Last) && s.upToDate(tx, m.Last, m.LastTerm))
 	}, func(tx *rule.Tx, _ *Server, m preVote) { tx.Send(tx.From(), preVoted{m.Term}) })
 }
 
@@ -78,11 +99,12 @@ func ruleVote() rule.Rule[*Server] {
 		return tx.Given("no leader is heard of, or it asks", m.Told || !s.loyal(tx)) &&
 			tx.Given("term >= currentTerm", m.Term >= s.currentTerm.Get(tx)) &&
 			tx.Given("votedFor is null or the candidate", m.Term > s.currentTerm.Get(tx) || s.votedFor.Get(tx)&^SetOf(tx.From()) == 0) &&
-			tx.Given("its log is as up to date", s.upToDate(tx, m.Last, m.LastTerm))
+			tx.Given("its log is as up to date", s.mayVote(tx, m.Last) && s.upToDate(tx, m.Last, m.LastTerm))
 	}, func(tx *rule.Tx, s *Server, m requestVote) {
 		if m.Term != s.currentTerm.Get(tx) {
 			s.enter(tx, m.Term)
 		}
+		s.joined(tx)
 		s.votedFor.Set(tx, SetOf(tx.From()))
 		s.patient(tx)
 		tx.Send(tx.From(), voted{m.Term})
@@ -108,6 +130,7 @@ func ruleLead() rule.Rule[*Server] {
 		s.round.Set(tx, 1)
 		s.append(tx, Entry{Term: s.currentTerm.Get(tx)})
 		s.election.Arm(tx, s.options.Election)
+		s.announce.Arm(tx, s.options.Election)
 		s.heartbeat.Arm(tx, s.options.Heartbeat)
 	})
 }

@@ -1,6 +1,10 @@
 package raft
 
-import "github.com/synodkit/synod/consensus/rule"
+import (
+	"cmp"
+
+	"github.com/synodkit/synod/consensus/rule"
+)
 
 // Section 4.2.1: servers that join get the log first, so that nothing has to wait for them.
 func ruleChange() rule.Rule[*Server] {
@@ -10,15 +14,19 @@ func ruleChange() rule.Rule[*Server] {
 			tx.Given("somebody is left", m.Servers != 0) &&
 			tx.Given("the last change is over", s.config(tx).Old == 0 && s.config(tx).At <= s.commitIndex.Get(tx))
 	}, func(tx *rule.Tx, s *Server, m change) {
-		s.errand.Set(tx, errand{ID: m.ID, For: m.Servers, Upto: s.log.Last(tx)})
-		s.patience.Arm(tx, 10*s.options.Election)
+		round := s.askAll(tx)
+		s.errand.Set(tx, errand{ID: m.ID, For: m.Servers, Upto: s.log.Last(tx), Round: round, Ready: SetOf(s.self)})
+		s.patience.Arm(tx, catchUpElections*s.options.Election)
+		for _, p := range s.list(m.Servers &^ s.config(tx).All()) { // the number may have been another server's
+			s.peers[p].Set(tx, progress{Next: s.peers[p].Get(tx).Next, Since: round, Probing: true})
+		}
 	})
 }
 
 // Section 4.3: the joint configuration.
 func ruleJoint() rule.Rule[*Server] {
 	return rule.Upon("§4.3 join", func(tx *rule.Tx, s *Server) bool {
-		return tx.Given("a change is asked for, and who joins has the log", s.ready(tx, false))
+		return tx.Given("a change is asked for, and who joins has the log", s.readyToChange(tx))
 	}, func(tx *rule.Tx, s *Server) {
 		e := s.errand.Get(tx)
 		s.errand.Set(tx, errand{})
@@ -46,26 +54,27 @@ func ruleRemoved() rule.Rule[*Server] {
 	}, func(tx *rule.Tx, s *Server) { s.become(tx, follower, 0) })
 }
 
-// Section 3.10: to hand over, the leader takes nothing new until the other has everything.
+// Section 3.10: to hand over, the leader takes nothing new from when the other has answered until it has everything.
 func ruleTransfer() rule.Rule[*Server] {
 	return rule.On("§3.10 transfer", func(tx *rule.Tx, s *Server, m transfer) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("no errand", s.errand.Get(tx).For == 0) &&
 			tx.Given("to another member", m.To != s.self && s.config(tx).New.Has(m.To))
 	}, func(tx *rule.Tx, s *Server, m transfer) {
-		s.errand.Set(tx, errand{ID: m.ID, For: SetOf(m.To), Hand: true, Upto: s.log.Last(tx)})
+		s.errand.Set(tx, errand{ID: m.ID, For: SetOf(m.To), Hand: true, Upto: s.log.Last(tx), Round: s.askAll(tx)})
 		s.patience.Arm(tx, s.options.Election)
 	})
 }
 
 func ruleHandOver() rule.Rule[*Server] {
 	return rule.Upon("§3.10 hand over", func(tx *rule.Tx, s *Server) bool {
-		return tx.Given("a transfer is asked for, and the other has the log", s.ready(tx, true)) &&
+		return tx.Given("a transfer is asked for, and the other has the log", s.readyToHandOver(tx)) &&
 			tx.Given("all is committed", s.commitIndex.Get(tx) == s.log.Last(tx))
 	}, func(tx *rule.Tx, s *Server) {
 		for _, to := range s.errand.Get(tx).For.List() {
 			tx.Send(to, timeoutNow{s.currentTerm.Get(tx)})
 		}
+		tx.Send(rule.Host, handedOver{s.errand.Get(tx).ID, s.currentTerm.Get(tx)})
 		s.become(tx, follower, 0)
 		s.patient(tx)
 	})
@@ -75,7 +84,44 @@ func ruleGiveUp() rule.Rule[*Server] {
 	return rule.Upon("§3.10 give up", func(tx *rule.Tx, s *Server) bool {
 		return tx.Given("an errand waits for too long", s.errand.Get(tx).For != 0 && s.patience.Expired(tx))
 	}, func(tx *rule.Tx, s *Server) {
-		tx.Send(rule.Host, declined{s.errand.Get(tx).ID})
+		e := s.errand.Get(tx)
+		tx.Send(rule.Host, declined{e.ID, decline(ErrUnreachable, "gave up waiting for %v", cmp.Or(e.For&^e.Ready, e.For))})
 		s.errand.Set(tx, errand{})
 	})
+}
+
+// noteReady records that a server has shown, since a change or transfer was requested, that it is up
+// and has the log. Only an answer to AppendEntries counts, because that makes a joining server a voter.
+func (s *Server) noteReady(tx *rule.Tx, m appended, p progress) {
+	e := s.errand.Get(tx)
+	if e.For.Has(tx.From()) && m.Match >= e.Upto && m.Round >= e.Round && m.Round > p.SnapshotRound {
+		e.Ready |= SetOf(tx.From())
+		s.errand.Set(tx, e)
+	}
+}
+
+// commitFor returns the commit index to tell a server. A joining server votes once it has all that
+// it is told is committed. That must be so by the time it is ready, even if it stays behind under load.
+func (s *Server) commitFor(tx *rule.Tx, to rule.Peer) Index {
+	if e := s.errand.Get(tx); (e.For &^ e.Ready &^ s.config(tx).All()).Has(to) {
+		return min(s.commitIndex.Get(tx), e.Upto)
+	}
+	return s.commitIndex.Get(tx)
+}
+
+// readyToChange reports whether a change is requested, and all joining servers and a majority of
+// the new members are ready. Without that majority the joint configuration would halt the cluster.
+func (s *Server) readyToChange(tx *rule.Tx) bool {
+	e := s.errand.Get(tx)
+	return !e.Hand && majority(e.For, e.Ready) && e.For&^s.config(tx).All()&^e.Ready == 0
+}
+
+// handingOver reports whether the target of a transfer has answered.
+func (s *Server) handingOver(tx *rule.Tx) bool {
+	e := s.errand.Get(tx)
+	return e.Hand && e.Ready != 0
+}
+
+func (s *Server) readyToHandOver(tx *rule.Tx) bool {
+	return s.handingOver(tx) && s.peers[s.list(s.errand.Get(tx).For)[0]].Get(tx).Match == s.log.Last(tx)
 }

@@ -29,8 +29,7 @@ func ruleConfirmed() rule.Rule[*Server] {
 			tx.Given("a majority has answered", s.answered(tx) > s.confirmed.Get(tx))
 	}, func(tx *rule.Tx, s *Server) {
 		s.confirmed.Set(tx, s.answered(tx))
-		s.election.Arm(tx, s.options.Election)
-		s.loyalty.Arm(tx, s.options.Election)
+		s.keepLeading(tx)
 		if s.confirmed.Get(tx) >= s.leaseOf.Get(tx) {
 			s.lease.ArmAs(tx, s.leasing)
 		}
@@ -56,24 +55,11 @@ func ruleHeartbeat() rule.Rule[*Server] {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("heartbeat", s.heartbeat.Expired(tx))
 	}, func(tx *rule.Tx, s *Server) {
-		s.round.Set(tx, s.round.Get(tx)+1)
+		s.askAll(tx)
 		s.heartbeat.Arm(tx, s.options.Heartbeat)
 		if s.options.Lease > 0 && s.confirmed.Get(tx) >= s.leaseOf.Get(tx) {
 			s.leaseOf.Set(tx, s.round.Get(tx))
 			s.leasing.Arm(tx, s.options.Lease)
 		}
 	})
-}
-
-// asked is a request of the host that no rule has taken.
-type asked interface{ id() uint64 }
-
-func (m Propose) id() uint64  { return m.ID }
-func (m read) id() uint64     { return m.ID }
-func (m change) id() uint64   { return m.ID }
-func (m transfer) id() uint64 { return m.ID }
-
-func ruleDecline() rule.Rule[*Server] {
-	return rule.On("§6.2 decline", func(*rule.Tx, *Server, asked) bool { return true },
-		func(tx *rule.Tx, _ *Server, m asked) { tx.Send(rule.Host, declined{m.id()}) })
 }

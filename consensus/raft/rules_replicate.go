@@ -6,7 +6,7 @@ import "github.com/synodkit/synod/consensus/rule"
 func ruleClient() rule.Rule[*Server] {
 	return rule.On("§3.5 propose", func(tx *rule.Tx, s *Server, m Propose) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
-			tx.Given("not handing over", !s.errand.Get(tx).Hand) &&
+			tx.Given("not handing over", !s.handingOver(tx)) &&
 			tx.Given("room", s.log.Last(tx) < s.commitIndex.Get(tx)+uncommittedMax && len(m.Data) <= s.options.EntryBytes)
 	}, func(tx *rule.Tx, s *Server, m Propose) {
 		s.log.Append(tx, Entry{Term: s.currentTerm.Get(tx), ID: m.ID, Data: m.Data})
@@ -26,17 +26,17 @@ func ruleAppendEntries() rule.Rule[*Server] {
 			tx.Given("prev is known", s.reaches(tx, s.peers[to].Get(tx)))
 	}, func(tx *rule.Tx, s *Server, to rule.Peer) {
 		p := s.peers[to].Get(tx)
-		m := appendEntries{Term: s.currentTerm.Get(tx), Prev: p.Next - 1, Commit: s.commitIndex.Get(tx)}
+		m := appendEntries{Term: s.currentTerm.Get(tx), Prev: p.Next - 1, Commit: s.commitFor(tx, to)}
 		m.PrevTerm, _ = s.termAt(tx, m.Prev)
-		if p.Flight < uint64(s.options.FlightBytes) {
-			n, bytes := s.fit(s.log.From(tx, p.Next, uncommittedMax))
-			m.Entries = s.log.From(tx, p.Next, n)
-			p.Flight += bytes
-		}
-		if r := s.round.Get(tx); p.Asked < r {
+		n, bytes := s.fit(p, s.log.From(tx, p.Next, uncommittedMax))
+		m.Entries = s.log.From(tx, p.Next, n)
+		if r := s.round.Get(tx); p.Asked < r || n > 0 {
 			p.Asked, m.Round = r, r
 		}
-		p.Next, p.Told = p.Next+uint64(len(m.Entries)), m.Commit
+		p.Next, p.Told, p.Flight = p.Next+n, s.commitIndex.Get(tx), p.Flight+bytes
+		if p.Next > s.log.Last(tx) {
+			p.Snapshot = 0
+		}
 		s.peers[to].Set(tx, p)
 		s.say(tx, to, m)
 	})
@@ -59,6 +59,9 @@ func ruleAccept() rule.Rule[*Server] {
 		if c := min(m.Commit, match); c > s.commitIndex.Get(tx) {
 			s.commitIndex.Set(tx, c)
 		}
+		if match >= m.Commit {
+			s.joined(tx)
+		}
 		if len(m.Entries) > 0 || m.Round > 0 { // else nobody waits for it
 			tx.Send(tx.From(), appended{m.Term, match, m.Round})
 		}
@@ -79,25 +82,32 @@ func ruleConflict() rule.Rule[*Server] {
 }
 
 // answer is what a leader hears of its log from others.
-type answer interface{ answer() }
+type answer interface{ round() uint64 }
 
-func (appended) answer() {}
-func (conflict) answer() {}
-func (received) answer() {}
+func (m appended) round() uint64 { return m.Round }
+func (m conflict) round() uint64 { return m.Round }
+func (m received) round() uint64 { return m.Round }
 
-// Who does not lead any more needs no answers.
+// Who does not lead any more needs no answers, and a leader needs none from before their sender joined.
 func ruleLate() rule.Rule[*Server] {
-	return rule.On("§3.5 late answer", func(tx *rule.Tx, s *Server, _ answer) bool {
-		return tx.Given("role != leader", !s.is(tx, leader))
+	return rule.On("§3.5 late answer", func(tx *rule.Tx, s *Server, m answer) bool {
+		return tx.Given("role != leader", !s.is(tx, leader) || m.round() < s.peers[tx.From()].Get(tx).Since)
 	}, func(*rule.Tx, *Server, answer) {})
 }
 
 func ruleAppended() rule.Rule[*Server] {
 	return rule.On("§3.5 appended", func(*rule.Tx, *Server, appended) bool { return true }, func(tx *rule.Tx, s *Server, m appended) {
 		p := s.peers[tx.From()].Get(tx)
+		if m.Match > p.Match {
+			s.advanced(tx, tx.From(), p)
+		}
+		s.noteReady(tx, m, p)
 		p.Match, p.Heard = max(p.Match, m.Match), max(p.Heard, m.Round)
-		if p.Next <= p.Match+1 {
-			p.Next, p.Flight = p.Match+1, 0
+		if p.Next <= m.Match+1 {
+			p.Next = p.Match + 1
+			if s.reaches(tx, p) { // otherwise pieces are in flight
+				p.arrived()
+			}
 		}
 		s.peers[tx.From()].Set(tx, p)
 	})
@@ -106,9 +116,16 @@ func ruleAppended() rule.Rule[*Server] {
 // After a conflict one message finds out where the logs agree, before more is sent.
 func ruleConflicted() rule.Rule[*Server] {
 	return rule.On("§3.5 go back", func(*rule.Tx, *Server, conflict) bool { return true }, func(tx *rule.Tx, s *Server, m conflict) {
+		if m.Last == 0 && m.Round == 0 {
+			return // an empty log is filled after the next heartbeat, whose round ruleAcked needs
+		}
 		p := s.peers[tx.From()].Get(tx)
-		p.Next, p.Heard = max(p.Match, min(m.Last, p.Next-1))+1, max(p.Heard, m.Round)
-		p.Asked, p.Flight = 0, uint64(s.options.FlightBytes)
+		p.Heard = max(p.Heard, m.Round)
+		// Other conflicts are outdated, or from a server that has lost data and would reject a probe too.
+		if m.Prev > p.Match && s.reaches(tx, p) && (!p.Probing || m.Prev == p.Next-1) {
+			p.Next = max(p.Match, min(m.Last, p.Next-1)) + 1
+			p.Asked, p.Probing, p.Flight, p.Window = 0, true, 0, pieceBytesMax
+		}
 		s.peers[tx.From()].Set(tx, p)
 	})
 }

@@ -2,6 +2,31 @@ package raft
 
 import "github.com/synodkit/synod/consensus/rule"
 
+// postponedBytesMax is how far the log may grow for the sake of a server that is catching up.
+const postponedBytesMax = 64 << 20
+
+// rulePostponeCompaction drops a new snapshot while a server catches up from the current one. If
+// snapshots were taken faster than they can be sent, that server would start over without end.
+func rulePostponeCompaction() rule.Rule[*Server] {
+	return rule.On("host: postpone compaction", func(tx *rule.Tx, s *Server, _ Snapshot) bool {
+		return tx.Given("a server is catching up", s.snapshotInUse(tx)) &&
+			tx.Given("the log is short enough", s.bytesAfterSnapshot(tx) <= postponedBytesMax)
+	}, func(*rule.Tx, *Server, Snapshot) {})
+}
+
+func (s *Server) snapshotInUse(tx *rule.Tx) bool {
+	for _, to := range audience(tx, s) {
+		if at := s.peers[to].Get(tx).Snapshot; at != 0 && at == s.snapshot.Get(tx).Index {
+			return s.catchUp.Armed(tx) && !s.catchUp.Expired(tx)
+		}
+	}
+	return false
+}
+
+func (s *Server) bytesAfterSnapshot(tx *rule.Tx) int {
+	return entriesBytes(s.log.From(tx, s.snapshot.Get(tx).Index+1, s.log.Last(tx)))
+}
+
 // Section 5.1: the host has a snapshot. The log keeps a tail for servers that are a little behind.
 func ruleCompact() rule.Rule[*Server] {
 	return rule.On("§5.1 compact", func(tx *rule.Tx, s *Server, m Snapshot) bool {
@@ -18,19 +43,24 @@ func ruleCompact() rule.Rule[*Server] {
 	})
 }
 
-// Figure 5.3: who needs what the log has forgotten gets the snapshot, piece by piece.
+// Figure 5.3: who needs what the log has forgotten gets the snapshot, piece by piece. An empty piece is the heartbeat, and the first probe.
 func ruleInstallSnapshot() rule.Rule[*Server] {
 	return rule.For("§5 InstallSnapshot", audience, func(tx *rule.Tx, s *Server, to rule.Peer) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
-			tx.Given("its turn", s.peers[to].Get(tx).Asked < s.round.Get(tx)) &&
+			tx.Given("its turn", s.due(tx, s.peers[to].Get(tx)) || len(s.piece(s.peers[to].Get(tx), s.snapshot.Get(tx))) > 0) &&
 			tx.Given("prev is forgotten", !s.reaches(tx, s.peers[to].Get(tx)))
 	}, func(tx *rule.Tx, s *Server, to rule.Peer) {
 		p, snap := s.peers[to].Get(tx), s.snapshot.Get(tx)
-		from := min(p.Offset, uint64(len(snap.Data)))
-		piece := snap.Data[from:min(from+uint64(s.options.MessageBytes), uint64(len(snap.Data)))]
-		m := installSnapshot{s.currentTerm.Get(tx), snap, from, from+uint64(len(piece)) == uint64(len(snap.Data)), s.round.Get(tx)}
-		m.Snapshot.Data = piece
-		p.Asked = m.Round
+		if p.Snapshot != snap.Index {
+			p.Snapshot, p.Offset, p.Probing, p.Flight, p.Window = snap.Index, 0, true, 0, s.pieceBytes()
+		}
+		m := installSnapshot{Term: s.currentTerm.Get(tx), Snapshot: snap, Offset: p.Offset, Round: s.round.Get(tx)}
+		m.Snapshot.Data = s.piece(p, snap)
+		if n := uint64(len(m.Snapshot.Data)); n > 0 {
+			p.Offset, p.Flight, p.PieceRound = p.Offset+n, p.Flight+n+messageOverhead, m.Round
+		}
+		m.Done = p.Offset == uint64(len(snap.Data))
+		p.Asked, p.SnapshotRound = m.Round, m.Round
 		s.peers[to].Set(tx, p)
 		s.say(tx, to, m)
 	})
@@ -44,7 +74,7 @@ func ruleReceive() rule.Rule[*Server] {
 		case m.Snapshot.Index <= s.commitIndex.Get(tx):
 			tx.Send(tx.From(), appended{m.Term, m.Snapshot.Index, m.Round})
 			return
-		case m.Offset == 0:
+		case m.Offset == 0 && in.Index != m.Snapshot.Index:
 			in, all = m.Snapshot, m.Done
 		case in.Index != m.Snapshot.Index || in.Term != m.Snapshot.Term:
 			in = Snapshot{}
@@ -66,7 +96,18 @@ func ruleReceived() rule.Rule[*Server] {
 		return tx.Given("of this snapshot", m.Index == s.snapshot.Get(tx).Index)
 	}, func(tx *rule.Tx, s *Server, m received) {
 		p := s.peers[tx.From()].Get(tx)
-		p.Offset, p.Heard, p.Asked = m.Offset, max(p.Heard, m.Round), 0
+		p.Heard = max(p.Heard, m.Round)
+		switch {
+		case p.Snapshot != m.Index || s.reaches(tx, p): // outdated
+		case m.Offset >= p.Offset:
+			p.Offset = min(m.Offset, uint64(len(s.snapshot.Get(tx).Data)))
+			p.arrived()
+			s.advanced(tx, tx.From(), p)
+		case m.Round > p.PieceRound: // it answers what was sent after the last piece, so the rest is lost
+			p.Offset, p.Flight, p.Window = m.Offset, 0, s.pieceBytes()
+		case m.Offset > 0:
+			s.advanced(tx, tx.From(), p)
+		}
 		s.peers[tx.From()].Set(tx, p)
 	})
 }

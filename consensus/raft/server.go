@@ -33,6 +33,8 @@ type Server struct {
 	log         *rule.Log[Entry]
 	snapshot    *rule.Var[Snapshot]
 	configs     *rule.Var[[2]placed] // the newest in the log, committed or not, and the one before. All older ones are committed
+	status      *rule.Var[status]
+	seen        *rule.Var[Servers] // known to have stored an entry, at any time
 
 	role        *rule.Var[role]
 	leader      *rule.Var[Servers] // as Standing.Leader
@@ -41,13 +43,18 @@ type Server struct {
 	lastApplied *rule.Var[Index]
 	started     *rule.Var[bool]
 	incoming    *rule.Var[Snapshot] // as much as is there
+	halted      *rule.Var[bool]
+	alone       *rule.Var[bool]
+	rejected    *rule.Var[rejection]
 
 	// Of a leader.
-	peers []*rule.Var[progress]
+	peers  []*rule.Var[progress]
+	active *rule.Var[Servers] // that have answered since a quorum last did
 
 	// A round is a question to everybody, "do I lead?". It is carried by AppendEntries; an answer to a later one answers all before.
 	round     *rule.Var[uint64]
 	confirmed *rule.Var[uint64] // the last round that a quorum has answered
+	beat      *rule.Var[uint64] // the last round that every server is to be asked
 	reads     *rule.Var[[]reading]
 	errand    *rule.Var[errand]
 
@@ -58,6 +65,8 @@ type Server struct {
 	patience  *rule.Timer // for the errand
 	lease     *rule.Timer // until it expires nobody else can be elected
 	leasing   *rule.Timer // the same, if round leaseRound is answered
+	announce  *rule.Timer // until the next seenNotice
+	catchUp   *rule.Timer // runs while a server that catches up from a snapshot makes progress
 	leaseOf   *rule.Var[uint64]
 }
 
@@ -67,25 +76,16 @@ type placed struct {
 	At Index
 }
 
-// progress is what a leader knows of another server.
-type progress struct {
-	Next   Index  // to be sent
-	Match  Index  // up to here the logs agree
-	Told   Index  // the commit index that was sent last
-	Asked  uint64 // the round that was sent last; 0: it must hear from the leader
-	Heard  uint64 // the round it has answered
-	Flight uint64 // bytes that were sent since everything had arrived
-	Offset uint64 // of the snapshot it needs
-}
-
 type reading struct{ ID, Round uint64 }
 
 // errand is what a leader does once some servers have its log: it makes them the members, or one of them the leader.
 type errand struct {
-	ID   uint64
-	For  Servers // nobody: there is none
-	Hand bool    // over, to For
-	Upto Index
+	ID    uint64
+	For   Servers // nobody: there is none
+	Hand  bool    // over, to For
+	Upto  Index
+	Round uint64  // that began with the request
+	Ready Servers // that have shown in Round or later that they have the log as far as Upto
 }
 
 func newServer(s *rule.Space, o Options) *Server {
@@ -116,6 +116,15 @@ func newServer(s *rule.Space, o Options) *Server {
 		lease:       s.Timer("lease"),
 		leasing:     s.Timer("leasing"),
 		leaseOf:     rule.Volatile(s, "leaseOf", uint64(0)),
+		status:      rule.DurableAdded(s, "status", unrecorded),
+		seen:        rule.DurableAdded(s, "seen", Servers(0)),
+		halted:      rule.Volatile(s, "halted", false),
+		alone:       rule.Output(s, "alone", false),
+		rejected:    rule.Volatile(s, "rejected", rejection{}),
+		active:      rule.Volatile(s, "active", Servers(0)),
+		beat:        rule.Volatile(s, "beat", uint64(0)),
+		announce:    s.Timer("announce"),
+		catchUp:     s.Timer("catchUp"),
 	}
 	if sv.random == nil {
 		sv.random = golden(float64(s.Self()))
@@ -163,6 +172,8 @@ func (s *Server) become(tx *rule.Tx, r role, who Servers) {
 			p.Set(tx, progress{})
 		}
 		s.round.Set(tx, 0)
+		s.beat.Set(tx, 0)
+		s.active.Set(tx, 0)
 		s.confirmed.Set(tx, 0)
 		s.leaseOf.Set(tx, 0)
 		s.reads.Set(tx, nil)
@@ -174,7 +185,7 @@ func (s *Server) become(tx *rule.Tx, r role, who Servers) {
 
 // enter is to learn of a newer term.
 func (s *Server) enter(tx *rule.Tx, t Term) {
-	s.currentTerm.Set(tx, t)
+	s.setTerm(tx, t)
 	s.votedFor.Set(tx, 0)
 	s.become(tx, follower, 0)
 }
@@ -182,7 +193,7 @@ func (s *Server) enter(tx *rule.Tx, t Term) {
 // patient arms the election timer anew, at random (section 3.4).
 func (s *Server) patient(tx *rule.Tx) {
 	d := s.options.Election
-	s.election.Arm(tx, d+time.Duration(s.random()*float64(d)))
+	s.election.Arm(tx, d+min(max(time.Duration(s.random()*float64(d)), 0), d))
 }
 
 // loyal reports that there is a leader, as far as this server knows.
@@ -197,7 +208,7 @@ func (s *Server) follow(tx *rule.Tx) {
 
 func (s *Server) stand(tx *rule.Tx, told bool) {
 	t := s.currentTerm.Get(tx) + 1
-	s.currentTerm.Set(tx, t)
+	s.setTerm(tx, t)
 	s.votedFor.Set(tx, SetOf(s.self))
 	s.become(tx, candidate, 0)
 	s.votes.Set(tx, SetOf(s.self))
@@ -208,6 +219,7 @@ func (s *Server) stand(tx *rule.Tx, told bool) {
 // ask is to say something to all other members.
 func (s *Server) ask(tx *rule.Tx, m any) {
 	for _, p := range s.list(s.config(tx).All() &^ SetOf(s.self)) {
+		s.tellSeen(tx, p) // ahead of the request, so that a server which has lost its log does not vote
 		tx.Send(p, m)
 	}
 }

@@ -67,7 +67,7 @@ func (c client) ask(ctx context.Context, f func(n *node) error) error {
 		if err != nil {
 			return err
 		}
-		if err = f(n); !errors.Is(err, raft.ErrDeclined) {
+		if err = f(n); !errors.Is(err, raft.ErrDeclined) || errors.Is(err, raft.ErrTooLarge) {
 			return err
 		}
 		if err := env.Sleep(ctx, again); err != nil {

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/anishathalye/porcupine"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -71,4 +73,12 @@ func use(ctx context.Context, c client, id, n int, seen *history.History) error 
 		}
 	}
 	return nil
+}
+
+func TestOversizeValueIsNotRetried(t *testing.T) {
+	err := cluster(t.Context(), 1, func(ctx context.Context, c client) error {
+		_, err := c.put(ctx, command{Key: "k", Value: strings.Repeat("v", 40<<10)})
+		return err
+	})
+	require.ErrorIs(t, err, raft.ErrTooLarge)
 }

@@ -1,0 +1,116 @@
+package raft
+
+import "github.com/synodkit/synod/consensus/rule"
+
+// progress is what a leader knows of another server, and the flow control towards it.
+//
+// Entries and snapshot pieces share one window. They are sent again only when an answer shows that
+// they were lost, never because time has passed: heartbeats carry no payload, and prompt that answer.
+type progress struct {
+	Next  Index  // to be sent
+	Match Index  // up to here the logs agree
+	Told  Index  // the commit index that was sent last
+	Asked uint64 // the round that was sent last; 0: it must hear from the leader
+	Heard uint64 // the round it has answered
+	Since uint64 // answers to earlier rounds may come from an earlier server with this number
+
+	Probing bool   // no payload is sent until an answer shows where to go on
+	Flight  uint64 // bytes that were sent since everything had arrived
+	Window  uint64 // limits Flight after a loss, and doubles with each window that arrives; 0: no such limit
+
+	Snapshot      Index  // that it is catching up from; 0: none
+	Offset        uint64 // of the next piece
+	PieceRound    uint64 // in which the last piece was sent
+	SnapshotRound uint64 // in which the last InstallSnapshot was sent, with or without a piece
+}
+
+const (
+	entryOverhead   = 32 // bytes that an entry counts for beyond its command
+	messageOverhead = 96 // the same for a message, with the commit notice that follows it
+
+	pieceBytesMin  = 1 << 10  // a smaller FlightBytes means one piece at a time
+	pieceBytesMax  = 64 << 10 // small, so that a slow link delivers several per election timeout
+	windowMessages = 256      // full messages in a window, which bounds the work of one turn
+	unansweredMax  = 256      // rounds; a server that is further behind is asked only by heartbeats
+)
+
+func (s *Server) pieceBytes() uint64 {
+	return uint64(min(s.options.MessageBytes, max(s.options.FlightBytes, pieceBytesMin), pieceBytesMax))
+}
+
+// room returns how many more bytes may be sent to a server now, in messages of the given size.
+func (s *Server) room(p progress, messageBytes uint64) uint64 {
+	if p.Probing {
+		return 0
+	}
+	window := min(uint64(s.options.FlightBytes), windowMessages*(messageBytes+messageOverhead))
+	if p.Window > 0 {
+		window = min(window, p.Window)
+	}
+	return window - min(window, p.Flight)
+}
+
+// arrived records that nothing is in flight any more.
+func (p *progress) arrived() {
+	if 2*p.Flight >= p.Window {
+		p.Window *= 2
+	}
+	p.Probing, p.Flight = false, 0
+}
+
+// due reports whether a server is to be asked the current round.
+func (s *Server) due(tx *rule.Tx, p progress) bool {
+	return p.Asked < s.round.Get(tx) && (p.Asked < p.Heard+unansweredMax || p.Asked < s.beat.Get(tx))
+}
+
+// owes reports whether there is an AppendEntries to send to a server.
+func (s *Server) owes(tx *rule.Tx, p progress) bool {
+	if s.due(tx, p) {
+		return true
+	}
+	if p.Next <= s.log.Last(tx) {
+		n, _ := s.fit(p, s.log.From(tx, p.Next, 1))
+		return n > 0
+	}
+	return !p.Probing && p.Told < s.commitIndex.Get(tx) && s.news.Expired(tx)
+}
+
+// fit returns how many of the entries go into the next message to a server, and what they count
+// for. An entry larger than a message travels alone, and one larger than the window waits until
+// nothing else is in flight.
+func (s *Server) fit(p progress, es []Entry) (n, bytes uint64) {
+	size := uint64(s.options.MessageBytes)
+	room, total := s.room(p, size), uint64(messageOverhead)
+	for i := range es {
+		total += entryOverhead + uint64(len(es[i].Data))
+		if total > room && (n > 0 || p.Flight > 0 || p.Probing) || total > size && n > 0 {
+			break
+		}
+		n, bytes = n+1, total
+	}
+	return n, bytes
+}
+
+// piece returns the part of the snapshot that may be sent to a server now, which may be nothing.
+func (s *Server) piece(p progress, snap Snapshot) []byte {
+	size := s.pieceBytes()
+	if p.Snapshot != snap.Index || p.Probing || p.Flight > 0 && s.room(p, size) < size+messageOverhead {
+		return nil
+	}
+	end := min(p.Offset+size, uint64(len(snap.Data)))
+	return snap.Data[p.Offset:end:end]
+}
+
+// advanced extends the timeouts that wait for a server which has just received more.
+func (s *Server) advanced(tx *rule.Tx, who rule.Peer, p progress) {
+	if p.Snapshot != 0 {
+		s.catchUp.Arm(tx, catchUpElections*s.options.Election)
+	}
+	if e := s.errand.Get(tx); !e.Hand && (e.For &^ e.Ready).Has(who) {
+		s.patience.Arm(tx, catchUpElections*s.options.Election)
+	}
+}
+
+// catchUpElections is how many election timeouts a leader waits for a server that is catching up
+// but makes no progress.
+const catchUpElections = 10

@@ -1,0 +1,146 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"math"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+func TestEachCauseHasItsError(t *testing.T) {
+	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
+		c.fails(s[1].Read(c.ctx), ErrDeclined, ErrNotLeader)
+		c.EqualError(s[1].propose(1), "raft: not the leader: the leader is 0")
+		c.fails(s[1].propose(32<<10+1), ErrDeclined, ErrTooLarge)
+		c.fails(s[0].Change(c.ctx, 0), ErrDeclined, ErrInvalidTarget)
+		for _, to := range []rule.Peer{0, 3, rule.Host} {
+			c.fails(s[0].Transfer(c.ctx, to), ErrDeclined, ErrInvalidTarget)
+		}
+		c.ErrorIs(s[0].Run(c.ctx), ErrConfig)
+		c.ErrorIs(stm.Do(c.ctx, func(tx *stm.Tx) error { return s[0].Receive(tx, 1, Snapshot{Index: 9}) }), ErrConfig)
+		c.Empty(query(c, func(tx *stm.Tx) []any { return s[0].Owed(tx, ServersMax) }))
+
+		canceled, cancel := env.WithCancel(c.ctx)
+		cancel()
+		_, err := s[0].Propose(canceled, []byte("x"))
+		c.ErrorIs(err, context.Canceled)
+		c.spawn(func() { _ = s[0].Change(c.ctx, 0b1111) })
+		c.wait(time.Second)
+		c.Zero(s[0].sum)
+		c.fails(s[0].Transfer(c.ctx, 1), ErrDeclined, ErrChangeInProgress)
+
+		c.drop = func(rule.Peer, rule.Peer, any) bool { return true }
+		for range uncommittedMax {
+			c.NoError(s[0].rules.Load(c.ctx).Post(c.ctx, rule.Host, Propose{ID: 1}))
+		}
+		c.fails(s[0].propose(1), ErrDeclined, ErrBusy)
+	})
+}
+
+func TestCallsAfterRunHasEnded(t *testing.T) {
+	script(t, 1, members(1), func(c *testCluster, all []*testServer) {
+		s := all[0]
+		stopped := func(cause error) {
+			for _, err := range []error{s.propose(1), s.Read(c.ctx), s.Change(c.ctx, 1), s.Transfer(c.ctx, 1)} {
+				c.fails(err, ErrStopped, cause)
+			}
+			c.Equal(-1, s.leader())
+		}
+		applied := query(c, s.Applied)
+		s.fail = errors.New("broken state machine")
+		stopped(s.fail)
+		c.Equal(applied, query(c, s.Applied))
+
+		s.config.Cluster = []byte("another")
+		s.stop().start()
+		stopped(rule.ErrIdentity)
+	})
+}
+
+func TestStalledLeaderGivesWay(t *testing.T) {
+	for _, clients := range []int{1, 100} { // with many, the rules themselves wait for the disk
+		script(t, 3, members(3), func(c *testCluster, s []*testServer) {
+			c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
+			answered := 0
+			for range clients {
+				c.spawn(func() { c.fails(s[0].propose(1), ErrUncertain, ErrDiskStalled); answered++ })
+				c.wait(time.Millisecond)
+			}
+			c.wait(5 * time.Second)
+			c.Equal(clients, answered)
+			c.Equal(-1, s[0].leader())
+			c.fails(s[0].Read(c.ctx), ErrDeclined, ErrDiskStalled)
+			s[1].write(1, 1)
+			c.wait(6 * time.Second)
+			c.Equal(1, s[0].leader())
+			c.Equal(s[1].sum, s[0].sum)
+		})
+	}
+}
+
+func TestSoleMemberWaitsForItsDisk(t *testing.T) {
+	script(t, 1, members(1), func(c *testCluster, s []*testServer) {
+		c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
+		s[0].write(1, 1)
+	})
+}
+
+func TestOversizeSnapshotIsReportedAndSkipped(t *testing.T) {
+	script(t, 1, members(1), func(c *testCluster, s []*testServer) {
+		c.padding = SnapshotBytesMax
+		s[0].write(25, 1)
+		c.ErrorIs(query(c, s[0].SnapshotErr), ErrConfig)
+		c.padding = 0
+		s[0].write(25, 1)
+		c.NoError(query(c, s[0].SnapshotErr))
+	})
+}
+
+func TestNewRejectsOptionsThatCannotWork(t *testing.T) {
+	for text, o := range map[string]Options{
+		"Election is 300ns":        {Election: 300},
+		"Heartbeat is 50ns":        {Heartbeat: 50},
+		"Heartbeat is not shorter": {Heartbeat: time.Second},
+		"Lease is not shorter":     {Lease: time.Second},
+		"EntryBytes is 16777217":   {EntryBytes: 16<<20 + 1},
+	} {
+		_, err := New(Config{Options: o, Machine: new(testServer)})
+		require.ErrorIs(t, err, ErrConfig)
+		require.ErrorContains(t, err, text)
+	}
+}
+
+func TestExtremeOptionsWork(t *testing.T) {
+	const most = math.MaxInt
+	for name, x := range map[string]struct {
+		Options
+		commands, bytes int
+	}{
+		"largest":         {Options{EntryBytes: entryBytesMax, MessageBytes: most, FlightBytes: most, Trailing: most}, 3, entryBytesMax},
+		"smallest":        {Options{EntryBytes: 1, MessageBytes: 1, FlightBytes: 1, Trailing: 1}, 30, 1},
+		"smallest pieces": {Options{MessageBytes: 1, Trailing: 1}, 30, 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x.Servers = SetOf(0)
+			script(t, 2, Config{Options: x.Options, SnapshotEvery: 20}, func(c *testCluster, s []*testServer) {
+				c.padding = 1000
+				for range x.commands {
+					c.spawn(func() { s[0].write(1, x.bytes) })
+				}
+				s[1].config.Election, s[1].config.Random = math.MaxInt64, func() float64 { return -1 }
+				s[1].stop().start()
+				c.NoError(s[0].Change(c.ctx, 0b11))
+				c.wait(time.Second)
+				c.NoError(s[1].exit)
+				c.Equal(s[0].sum, s[1].sum)
+			})
+		})
+	}
+}

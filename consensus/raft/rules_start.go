@@ -1,0 +1,125 @@
+package raft
+
+import (
+	"fmt"
+
+	"github.com/synodkit/synod/consensus/rule"
+)
+
+// status says whether a server's store entitles it to take part in elections. Its values are stored.
+type status uint8
+
+const (
+	unrecorded status = iota // the store is new, or was written before there was a status
+	voter
+	joining // began with an empty store outside the first configuration, and has not caught up
+	lost    // lacks entries that it has acknowledged
+)
+
+// Section 3.8: after a start the state machine begins with the last snapshot. Whoever has just started may have promised a leader not to vote.
+func ruleStart() rule.Rule[*Server] {
+	return rule.Upon("§3.8 start", func(tx *rule.Tx, s *Server) bool {
+		return tx.Given("after a start", !s.started.Get(tx))
+	}, func(tx *rule.Tx, s *Server) { s.start(tx) })
+}
+
+// ruleStartFirst starts the server ahead of a message that arrived before its first turn. A turn
+// handles messages first, so the server would otherwise vote during a lease that it has granted.
+func ruleStartFirst() rule.Rule[*Server] {
+	return rule.On("host: start before any message", func(tx *rule.Tx, s *Server, _ any) bool {
+		return tx.Given("after a start", !s.started.Get(tx))
+	}, func(tx *rule.Tx, s *Server, _ any) { s.start(tx) }).Keep()
+}
+
+// ruleHalted drops all messages from other servers once this one has refused to take part.
+func ruleHalted() rule.Rule[*Server] {
+	return rule.On("host: halted", func(tx *rule.Tx, s *Server, _ any) bool {
+		return tx.Given("halted, and from a server", s.halted.Get(tx) && tx.From() != rule.Host)
+	}, func(*rule.Tx, *Server, any) {})
+}
+
+func (s *Server) start(tx *rule.Tx) {
+	s.started.Set(tx, true)
+	if err := s.checkStore(tx); err != nil {
+		s.halt(tx, err)
+		return
+	}
+	if snap := s.snapshot.Get(tx); snap.Index > 0 {
+		s.commitIndex.Set(tx, snap.Index)
+		s.lastApplied.Set(tx, snap.Index)
+		tx.Send(rule.Host, install{snap})
+	}
+	s.loyalty.Arm(tx, s.options.Election)
+	s.patient(tx)
+}
+
+// halt stops taking part for good, and tells the host why.
+func (s *Server) halt(tx *rule.Tx, err error) {
+	s.halted.Set(tx, true)
+	s.become(tx, follower, 0)
+	s.election.Stop(tx)
+	tx.Send(rule.Host, fatal{err})
+}
+
+// checkStore returns an error if the server must not run on its store. A store that has been used
+// but has no status may lack the first configuration: checkStore records it, from the snapshot if
+// there is one, and otherwise from Options.Servers unless the last vote contradicts that.
+func (s *Server) checkStore(tx *rule.Tx) error {
+	if s.status.Get(tx) == lost {
+		return s.dataLost("an earlier run found acknowledged entries missing from this store")
+	}
+	if s.status.Get(tx) != unrecorded || s.currentTerm.Get(tx) == 0 {
+		return nil
+	}
+	first, snap, self := s.config(tx), s.snapshot.Get(tx), SetOf(s.self)
+	campaigned := s.votedFor.Get(tx) == self
+	switch {
+	case first.At > 0: // a membership change has stored the configuration
+	case snap.Index > 0:
+		s.storeFirst(tx, snap.Config)
+	case campaigned && !first.New.Has(s.self), !campaigned && first.New == self:
+		return fmt.Errorf("%w: Servers is %v, but server %d wrote this store with other members: start it once with the original Servers",
+			ErrConfig, first.New, s.self)
+	case first.New == 0:
+		return nil // a later start may still name the members
+	default:
+		s.storeFirst(tx, first.Configuration)
+	}
+	s.status.Set(tx, voter)
+	return nil
+}
+
+// setTerm enters term t. Entering the first term makes Options.Servers durable, in the same write
+// as the first vote or entry. Until then a mistaken option can be corrected.
+func (s *Server) setTerm(tx *rule.Tx, t Term) {
+	if s.currentTerm.Get(tx) == 0 {
+		first := s.config(tx)
+		s.storeFirst(tx, first.Configuration)
+		if first.New.Has(s.self) {
+			s.status.Set(tx, voter)
+		} else {
+			s.status.Set(tx, joining)
+		}
+	}
+	s.currentTerm.Set(tx, t)
+	s.incoming.Set(tx, Snapshot{}) // another leader may encode the same state differently
+}
+
+func (s *Server) storeFirst(tx *rule.Tx, c Configuration) {
+	s.configs.Set(tx, [2]placed{{Configuration: c}, {Configuration: c}})
+}
+
+// mayVote reports whether this server may vote for a candidate whose log ends at last. A joining
+// server may have the number of a removed one, which a candidate with an outdated configuration
+// would count. So it abstains until it has caught up, except in a new cluster's first election.
+func (s *Server) mayVote(tx *rule.Tx, last Index) bool {
+	joins := s.status.Get(tx) == joining || s.currentTerm.Get(tx) == 0 && !s.config(tx).New.Has(s.self)
+	return !joins || last == 0
+}
+
+// joined makes a joining server a voter.
+func (s *Server) joined(tx *rule.Tx) {
+	if s.status.Get(tx) == joining {
+		s.status.Set(tx, voter)
+	}
+}
