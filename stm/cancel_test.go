@@ -79,14 +79,58 @@ func TestCancelledBeforeIt(t *testing.T) {
 	require.NoError(t, Do(ctx, add(v, 1)), "a transaction that can commit is not interrupted")
 	err := Do(ctx, func(tx *Tx) error { v.Get(tx); return ErrRetry })
 	require.Equal(t, context.Canceled, err, "without a cause of its own the error is ctx's")
-	runs := 0
-	err = Do(ctx, func(tx *Tx) error { runs++; x := v.Get(tx); provoke(t, v); v.Set(tx, x); return nil })
-	require.ErrorIs(t, err, context.Canceled, "a rerun is interrupted")
-	require.Equal(t, 1, runs)
-	_, w, err := Poll(ctx, func(tx *Tx) int { runs++; x := v.Get(tx); provoke(t, v); v.Set(tx, x); return 0 })
-	require.ErrorIs(t, err, context.Canceled)
-	require.Nil(t, w)
 	requireQuiet(t, v)
+}
+
+func TestConflictsUnderEndedContext(t *testing.T) {
+	ctx, cancel := context.WithCancel(bg)
+	cancel()
+	for name, run := range map[string]func(body func(*Tx) error) error{
+		"Do":    func(body func(*Tx) error) error { return Do(ctx, body) },
+		"Query": func(body func(*Tx) error) error { _, err := Query(ctx, body); return err },
+		"Poll":  func(body func(*Tx) error) error { _, _, err := Poll(ctx, body); return err },
+		"Atomically": func(body func(*Tx) error) error {
+			_, err := Atomically(ctx, func(tx *Tx) (int, error) { return 0, body(tx) })
+			return err
+		},
+	} {
+		for _, conflicts := range []int{1, escalateAfter} {
+			v := NewVar(0)
+			require.NoError(t, run(func(tx *Tx) error {
+				x := v.Get(tx)
+				if x < conflicts {
+					provoke(t, v)
+				}
+				v.Set(tx, x+100)
+				return nil
+			}), name)
+			require.Equal(t, conflicts+100, v.Load(bg), name)
+			requireQuiet(t, v)
+		}
+		v := NewVar(0)
+		err := run(func(tx *Tx) error { v.Get(tx); provoke(t, v); return Retry[error](tx) })
+		require.ErrorIs(t, err, context.Canceled, "%s: a wait ends even if it is woken at once", name)
+	}
+}
+
+func TestWatchEndsWhileValuesAreReady(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(bg)
+	defer cancel(nil)
+	v := NewVar(0)
+	for _, want := range []int{1, 0} { // the second loop begins after the cancellation
+		values, last := 0, error(nil)
+		for _, last = range Watch(ctx, v.Get) {
+			if last == nil {
+				values++
+				require.LessOrEqual(t, values, want)
+				provoke(t, v)
+				cancel(errBoom)
+			}
+		}
+		require.Equal(t, want, values)
+		require.ErrorIs(t, last, errBoom)
+		require.ErrorIs(t, last, context.Canceled)
+	}
 }
 
 // 10,000 are parked; one cancel frees them all and leaves nothing registered.

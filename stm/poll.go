@@ -31,7 +31,9 @@ func Poll[T any](ctx context.Context, q func(tx *Tx) T) (T, *Waiter, error) {
 			if w := tx.waiter(); w != nil {
 				return zero, w, nil
 			}
-			tx.end = aborted
+			if ctx.Err() == nil { // otherwise again ends the wait
+				tx.end = aborted
+			}
 		}
 		var err error
 		if tx, err = tx.again(ctx); err != nil {

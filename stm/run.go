@@ -10,8 +10,8 @@ import (
 // Atomically runs f as one transaction: its reads and writes happen at one moment, or not at all. An error rolls back
 // and is returned. f may run several times, and must have no other effects than on Vars; see the package comment.
 //
-// ctx interrupts waiting and reruns, never a transaction that can commit at its first run; the error then unwraps to
-// ctx.Err() and to context.Cause(ctx).
+// ctx ends waits only, with an error that unwraps to ctx.Err() and to context.Cause(ctx). A transaction that does not
+// wait commits even if ctx has ended, however many conflicts it meets.
 func Atomically[T any](ctx context.Context, f func(tx *Tx) (T, error)) (r T, err error) {
 	if w := seam.From(ctx); w != nil {
 		return simulated(ctx, w, f)
@@ -157,10 +157,6 @@ func (tx *Tx) again(ctx context.Context) (*Tx, error) {
 	if end == retried {
 		tx.tries = 0
 		return tx.block(ctx)
-	}
-	if err := ended(ctx); err != nil {
-		tx.release()
-		return nil, err
 	}
 	tx.yield()
 	tx.restart()
