@@ -2,9 +2,8 @@ package stm
 
 import (
 	"sync"
+	"sync/atomic"
 	"unsafe"
-
-	"github.com/synodkit/synod/internal/seam"
 )
 
 // escalateAfter lost runs a transaction becomes the serial one: there is one at a time, it reserves every Var it
@@ -14,28 +13,31 @@ import (
 const escalateAfter = 16
 
 // serialTurn is held by the serial transaction.
-var serialTurn sync.Mutex
+var serialTurn struct {
+	sync.Mutex
+	holder atomic.Pointer[string] // its goroutine
+}
 
-// escalate makes tx the serial transaction, when its turn comes. The goroutine carries the seam's mark meanwhile:
-// a transaction started inside the body would wait for its own surrounding for ever, and is told so.
+// escalate makes tx the serial transaction, when its turn comes.
 func (tx *Tx) escalate() {
-	takeTurn()
+	me := goroutineID()
+	takeTurn(me)
+	serialTurn.holder.Store(&me)
 	tx.normal = serial
-	tx.marked = seam.OnTask() // by somebody else: it stays
-	seam.MarkTask(true)
 }
 
 // waitSerial waits until the serial transaction of the moment has ended.
 func waitSerial() {
-	takeTurn()
+	if !serialTurn.TryLock() {
+		takeTurn(goroutineID())
+	}
 	serialTurn.Unlock()
 }
 
-func takeTurn() {
-	if serialTurn.TryLock() {
-		return
-	}
-	if seam.OnTask() {
+// takeTurn locks serialTurn for a goroutine. It panics if that goroutine holds it: a transaction
+// inside the body of the serial one would wait for ever.
+func takeTurn(goroutine string) {
+	if holder := serialTurn.holder.Load(); holder != nil && *holder == goroutine {
 		panic("stm: a transaction inside the body of another")
 	}
 	serialTurn.Lock()
@@ -65,8 +67,6 @@ func (tx *Tx) endSerial() {
 		}
 	}
 	tx.normal = running
-	if !tx.marked {
-		seam.MarkTask(false)
-	}
+	serialTurn.holder.Store(nil)
 	serialTurn.Unlock()
 }

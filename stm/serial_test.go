@@ -1,6 +1,8 @@
 package stm
 
 import (
+	"runtime"
+	"runtime/debug"
 	"sync"
 	"testing"
 
@@ -185,4 +187,27 @@ func TestSerialRunWithoutReads(t *testing.T) {
 	require.True(t, serialTurn.TryLock(), "the turn is held for ever")
 	serialTurn.Unlock()
 	requireQuiet(t, v, w)
+}
+
+func TestSerialIgnoresPanicOnFault(t *testing.T) {
+	v := NewVar(0)
+	var wg sync.WaitGroup
+	var panicked any
+	require.NoError(t, inSerial(t, v, func(tx *Tx) error {
+		require.False(t, debug.SetPanicOnFault(false), "the engine has changed the setting")
+		committing := make(chan struct{})
+		announce := sync.OnceFunc(func() { close(committing) })
+		wg.Go(func() {
+			debug.SetPanicOnFault(true)
+			panicked = caught(func() { _ = Do(bg, func(tx *Tx) error { defer announce(); return add(v, 1)(tx) }) })
+		})
+		<-committing
+		for range 1000 { // lets it meet the reservation
+			runtime.Gosched()
+		}
+		return nil
+	}))
+	wg.Wait()
+	require.Nil(t, panicked)
+	requireQuiet(t, v)
 }
