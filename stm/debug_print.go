@@ -92,6 +92,7 @@ func (p *printer) fields(v reflect.Value) {
 	switch {
 	case isVar(v.Type()) && p.number != nil && v.CanAddr():
 		p.word(p.number((*core)(v.Addr().UnsafePointer())))
+	case v.Type() == reflect.TypeFor[Cond](): // holds nothing that a transaction can see
 	case isShared(v.Type()), p.number == nil && holdsVar(v.Type()):
 		p.blank(v.Type())
 	default:

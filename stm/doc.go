@@ -10,7 +10,7 @@
 // of several components compose: any function of a *Tx is a part of any transaction.
 //
 // [Tx.Retry] undoes the run and waits until something it has read changes; [Tx.Check] is Retry unless a condition holds.
-// Returning [ErrRetry] means the same and saves a panic, some 0.3 µs. [OrElse] and [Select] try alternatives in order;
+// Returning [ErrRetry] means the same and saves a panic. [OrElse] and [Select] try alternatives in order;
 // if all retry, the transaction waits for what any of them has read. [Try] is a part that can fail alone. [Watch] is a
 // loop over the values of a query. [Poll] is for goroutines that also select on Go channels.
 //
@@ -25,14 +25,15 @@
 //     (Tx.WakeAt), and by nothing else. No wake-up is lost.
 //   - Order: a commit wakes the waiters of the Vars it wrote in the order in which the body first wrote them, those of
 //     one Var in the order in which they came, each once. All are woken; who commits first is the scheduler's choice.
+//     The exception is a [Cond], whose waiters are woken one after the other while it holds.
 //   - Rollback is exact: what an undone branch wrote is gone, its OnCommit functions too. What it read still counts.
 //   - Progress: a run is repeated only if another transaction has committed, or was about to. A transaction that has not written reads the
 //     values of one moment, which committers keep for it, after 4 lost runs, and after one if it had read 16 Vars: its
 //     next run ends. After 16 lost runs any transaction reserves what it touches, so that the 17th commits; meanwhile
 //     readers, and writers of other Vars, go on.
-//   - Cancellation: ctx ends waits and reruns. It never stops a transaction that can commit at its first run, so
-//     clean-up with a cancelled ctx works until it meets a conflict; context.WithoutCancel makes it certain. The error
-//     unwraps to ctx.Err() and to context.Cause(ctx).
+//   - Cancellation: ctx ends waits and loops, and nothing else. A transaction that does not wait commits under an ended
+//     ctx, so clean-up needs no other context. [Watch] checks ctx before each value; a loop of your own that may always
+//     find work must check ctx.Err() itself. The error unwraps to ctx.Err() and to context.Cause(ctx).
 //   - Whatever ends a transaction (commit, error, cancellation, panic, runtime.Goexit) leaves nothing locked or
 //     registered.
 //   - A body that recovers panics cannot swallow a Retry: it retries when it returns, or at its next use of the Tx.
@@ -53,30 +54,20 @@
 //
 // # Costs
 //
-// In ns on one goroutine of a machine with two shared cores, on which a sync.Mutex costs 4.5:
+// A lock is paid once, a transaction for every Var, so keep in one Var what is always used together. A transaction's
+// memory grows with the Vars it uses, not with how often it uses them. Measurements are in docs/performance.md.
 //
-//	a query                        14 + 3.4 a Var
-//	an update                      12 + 13 a Var; 16 a Var above 8, 20 to 30 above 16
-//	Load                           2
-//	an alternative that retries    12 by ErrRetry; some 300 by Tx.Retry or Tx.Check
-//	a wait and its wake-up         330; 500 under a context that can end
-//
-// Against one lock around the same words that is 4 times a sync.RWMutex for one read, 5 times a sync.Mutex for one
-// update and 25 times for eight: a lock is paid once, a transaction for every Var. So keep in one Var what is always
-// used together.
+// A write wakes every transaction that waits for the Var. If n of them wait for something that only one can take, each
+// write costs n runs. Put the condition in a [Cond] then, which wakes one at a time; the queues and cells of sync do.
+// If each waits for something different, give each a Var of its own.
 //
 // Nothing is allocated if the values are pointers, or have at most eight bytes and no pointer in them; otherwise one
 // copy a Set. A wait under a context that can end allocates a channel, one on more than two Vars its places in their
-// lists. A Var has 48 bytes, 80 more once it has had a label or a waiter; a parked transaction some 700, and its stack.
+// lists. A Var has 48 bytes, 80 more once it has had a label or a waiter.
 //
 // What conflicts: a transaction loses its run if a Var that it has read is committed by another before it ends, by
-// whatever value; false sharing of different Vars does not count. Many writers of one Var run one after the other, at
-// half the throughput or less of a lock. What blocks: a commit holds the Vars it writes for less than a
-// microsecond, and readers of them wait that long; readers never hold up anybody.
-//
-//	go test ./stm -run '^TestTable$' -table . -v
-//
-// measures, ours and the peers in turn, and prints the ratios.
+// whatever value; false sharing of different Vars does not count. Many writers of one Var run one after the other. What
+// blocks: a commit briefly holds the Vars it writes, and readers of them wait that long; readers never hold up anybody.
 //
 // # When not to use it
 //

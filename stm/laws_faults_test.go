@@ -70,7 +70,7 @@ var faults = []struct {
 	{law: "a cancelled wait is not registered", mutant: mutant{file: "wait.go", tests: "TestMishapAtEveryLookAtTheContext",
 		old: "\tw.unregister()\n\tw.rest()\n", new: ""}},
 	{law: "a context is asked before anything is registered", mutant: mutant{file: "wait.go", tests: "TestMishapAtEveryLookAtTheContext",
-		old: "\t\tw.show()\n\t\tw.sleep()\n", new: "\t\tw.show()\n\t\t_ = ctx.Err()\n\t\tw.sleep()\n"}},
+		old: "\tw.suspend()\n", new: "\tif w.register() {\n\t\tw.show()\n\t\t_ = ctx.Err()\n\t\tw.sleep()\n\t\tw.hide()\n\t}\n"}},
 	{law: "undone hooks do not run", mutant: mutant{file: "write.go", tests: "TestMishapAtEveryPointOfTheBody",
 		old: "\ttx.after = tx.after[:s.after]\n", new: ""}},
 	{law: "no wake-up is lost, wherever the commit comes", every: true, mutant: mutant{file: "waiters.go",

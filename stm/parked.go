@@ -17,7 +17,7 @@ func (p *parkedWait) Ends() bool {
 		return true
 	default:
 	}
-	return p.limited || !p.alarm.IsZero() || (*wait)(p).over()
+	return p.limited || !p.alarm.IsZero() || (*wait)(p).condWaking() || (*wait)(p).over()
 }
 
 func (w *wait) over() bool {

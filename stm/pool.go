@@ -125,6 +125,10 @@ const keepMost = 2560
 
 // drop forgets what only some runs leave behind.
 func (tx *Tx) drop() {
+	if len(tx.owns) > 0 {
+		tx.relayConds()
+	}
+	tx.forgetMisses()
 	if cap(tx.rs) > keepMost {
 		tx.rs = tx.rsBuf[:0]
 	}
@@ -133,7 +137,7 @@ func (tx *Tx) drop() {
 	}
 	clear(tx.undo)
 	clear(tx.after)
-	tx.undo, tx.after, tx.level = tx.undo[:0], tx.after[:0], 0
+	tx.undo, tx.after, tx.nesting = tx.undo[:0], tx.after[:0], nesting{}
 	tx.end, tx.hidden, tx.normal, tx.tries, tx.world, tx.loser = finished, 0, running, 0, nil, nil
 	tx.now, tx.alarm = time.Time{}, time.Time{}
 	tx.used, tx.wrote = false, false

@@ -70,6 +70,9 @@ func (tx *Tx) log(c *core, l uint64) {
 		tx.fast = tx.snap
 	}
 	n := len(tx.rs)
+	if n == cap(tx.rs) && tx.mayCompactReads() {
+		tx.compactReads()
+	}
 	tx.rs = append(tx.rs, read{c, l})
 	if n == readsInside {
 		clear(tx.rsBuf[:])

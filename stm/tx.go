@@ -29,20 +29,21 @@ type Tx struct {
 	pinned  uint64        // the version that a pinned run reads
 	index   index         // of ws, if it is large
 	undo    []undone
-	level   int    // entries of ws below it belong to an enclosing branch
-	number  uint64 // of all there are; see Lane
-	tries   int    // runs lost to conflicts since the last wait
-	after   []func()
-	now     time.Time
-	alarm   time.Time // earliest WakeAt
-	loser   *core     // the Var because of which the run was lost
-	marked  bool      // the goroutine had the seam's mark before this run became serial
-	world   seam.World
-	effect  seam.Effect
-	order   []uint32 // lock order: indices into ws
-	rsBuf   [readsInside]read
-	wsBuf   [writesInside]write
-	ordBuf  [16]uint32
+	nesting
+	number uint64 // of all there are; see Lane
+	tries  int    // runs lost to conflicts since the last wait
+	after  []func()
+	now    time.Time
+	alarm  time.Time // earliest WakeAt
+	loser  *core     // the Var because of which the run was lost
+	world  seam.World
+	effect seam.Effect
+	order  []uint32 // lock order: indices into ws
+	rsBuf  [readsInside]read
+	wsBuf  [writesInside]write
+	ordBuf [16]uint32
+	misses []miss  // the Conds that this run found false
+	owns   []*Cond // the Conds that woke this transaction; see condState
 }
 
 // As much has room inside a Tx.
@@ -110,7 +111,8 @@ func (tx *Tx) restart() {
 	clear(tx.undo)
 	clear(tx.after)
 	tx.rs, tx.ws, tx.undo, tx.after = tx.rs[:0], tx.ws[:0], tx.undo[:0], tx.after[:0]
-	tx.bloom, tx.level, tx.end, tx.loser = 0, 0, finished, nil
+	tx.forgetMisses()
+	tx.bloom, tx.nesting, tx.end, tx.loser = 0, nesting{}, finished, nil
 	tx.now, tx.alarm = time.Time{}, time.Time{}
 	tx.begin()
 	switch tx.mode = tx.normal; tx.mode {

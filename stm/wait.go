@@ -20,6 +20,9 @@ type wait struct {
 	ch    chan struct{} // closed when fired; nil if cond is used
 	sim   *simWait      // nil in production
 
+	watches *Cond        // set if this is the watch of a Cond, on which no goroutine is parked
+	conds   []condWaiter // the Conds that the transaction found false
+
 	alarm   time.Time
 	done    <-chan struct{} // the context's
 	limited bool            // the context has a deadline; known if the wait is listed
@@ -45,6 +48,10 @@ func newWait() *wait {
 
 // fire ends the wait.
 func (w *wait) fire() {
+	if w.watches != nil {
+		w.watches.changed()
+		return
+	}
 	if w.sim != nil {
 		w.sim.world.Unpark(&w.sim.token)
 		return
@@ -103,12 +110,19 @@ func (w *wait) clear() {
 	if cap(w.nodes) > nodesKept {
 		w.nodes = w.few[:]
 	}
+	if len(w.conds) > 0 {
+		clear(w.conds)
+		w.conds = w.conds[:0]
+	}
 	w.ch, w.done, w.list, w.limited = nil, nil, nil, false
 }
 
 // block waits until something read has changed, the alarm has come or ctx is done; only the last is an error. It gives
 // tx back. The transaction goes on in another one.
 func (tx *Tx) block(ctx context.Context) (*Tx, error) {
+	if len(tx.owns) > 0 { // before ctx is asked, which may panic
+		tx.relayConds()
+	}
 	if err := ended(ctx); err != nil {
 		tx.release()
 		return nil, err
@@ -120,17 +134,19 @@ func (tx *Tx) block(ctx context.Context) (*Tx, error) {
 	if w == nil {
 		w = newWait()
 	}
+	if len(tx.misses) > 0 {
+		w.delegate(tx)
+	}
 	w.take(tx)
 	next := tx.lend()
 	w.ask(ctx, next)
 	if w.done != nil || !w.alarm.IsZero() {
 		w.ch = make(chan struct{})
 	}
-	if w.register() {
-		w.show()
-		w.sleep()
-		w.hide()
+	if len(w.conds) > 0 {
+		return w.blockOnConds(ctx)
 	}
+	w.suspend()
 	w.unregister()
 	w.rest()
 	if err := ended(ctx); err != nil {
@@ -157,6 +173,15 @@ func (tx *Tx) back() *Tx {
 	}
 	tx.restart()
 	return tx
+}
+
+// suspend registers w and sleeps, unless a Var has changed already.
+func (w *wait) suspend() {
+	if w.register() {
+		w.show()
+		w.sleep()
+		w.hide()
+	}
 }
 
 func (w *wait) sleep() {

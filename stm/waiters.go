@@ -26,6 +26,9 @@ func (x *extra) wake(version uint64) {
 // bit in the lock word makes the two cases meet: a committer that locks the Var later sees it, and the version of one
 // that was earlier shows. While one holds the lock nobody can tell, so nothing is said until it has let go.
 func (n *node) add() (unchanged bool) {
+	if n.seen == delegated {
+		return true
+	}
 	x := n.c.more()
 	for spin := 0; ; spin++ {
 		x.mu.Lock()
@@ -104,7 +107,7 @@ func (w *wait) unregister() {
 // distinct drops repeated entries of rs, keeping the first of each.
 func distinct(rs []read) []read {
 	if len(rs) > 24 {
-		return distinctMany(rs)
+		return distinctMany(rs, len(rs))
 	}
 	out := rs[:0]
 next:
@@ -119,8 +122,8 @@ next:
 	return out
 }
 
-func distinctMany(rs []read) []read {
-	seen := make(map[*core]struct{}, len(rs))
+func distinctMany(rs []read, expected int) []read {
+	seen := make(map[*core]struct{}, expected)
 	out := rs[:0]
 	for i := range rs {
 		if _, ok := seen[rs[i].c]; !ok {

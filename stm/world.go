@@ -90,6 +90,9 @@ func (tx *Tx) blockIn(ctx context.Context, world seam.World) (*Tx, error) {
 		w = newWait()
 		w.sim = new(simWait)
 	}
+	if len(tx.misses) > 0 && seam.Exploring() == nil { // exploration must see every waiter compete
+		w.delegate(tx)
+	}
 	w.take(tx)
 	tx.report(world, false, true, more...)
 	next := tx.lend()
@@ -102,14 +105,24 @@ func (tx *Tx) blockIn(ctx context.Context, world seam.World) (*Tx, error) {
 		world.Effect(&seam.Effect{Reads: more, Labels: (*waitLabels)(w)})
 		return nil, err
 	}
+	next = w.passConds(next.back())
 	w.clear()
 	*w.sim = simWait{}
 	pool.simWaits.Put(w)
-	return next.back(), nil
+	return next, nil
 }
 
 // park waits in the world. A killed task unwinds through it.
 func (w *wait) park(ctx context.Context, world seam.World) error {
+	woken := false
+	if len(w.conds) > 0 {
+		w.joinConds(world.Now())
+		defer func() {
+			if w.leaveConds(); !woken {
+				w.abandonConds()
+			}
+		}()
+	}
 	w.register()
 	defer w.unregister()
 	w.show()
@@ -117,7 +130,9 @@ func (w *wait) park(ctx context.Context, world seam.World) error {
 	w.sim.end.Set(ctx, world, &w.sim.token)
 	defer w.sim.end.Stop()
 	world.Park(&w.sim.token)
-	return ended(ctx)
+	err := ended(ctx)
+	woken = err == nil
+	return err
 }
 
 // report tells the world what the step just taken read and wrote.

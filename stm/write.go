@@ -28,9 +28,10 @@ func (tx *Tx) writeTo(c *core) *write {
 	if tx.bloom&b != 0 {
 		if e := tx.written(c); e != nil {
 			if tx.level > 0 {
-				if i := tx.placeOf(e); i < tx.level {
+				if i := tx.placeOf(e); i < int(tx.level) {
 					tx.used = true
 					tx.undo = append(tx.undo, undone{int32(i), e.w, e.p})
+					tx.compactUndo()
 				}
 			}
 			return e
@@ -73,20 +74,34 @@ func (tx *Tx) mayWrite() {
 
 // savepoint is the state of the write side at the start of a branch. Reads of a branch are never undone: the outcome
 // depends on them, and a wait waits for them too.
-type savepoint struct{ writes, undo, after, level int }
+type savepoint struct {
+	writes, undo, after int32
+	outer               nesting
+}
+
+// nesting is where the current branch begins.
+type nesting struct {
+	level    int32 // entries of ws below it belong to an enclosing branch
+	undoFrom int32 // the same for undo
+}
 
 func (tx *Tx) save() savepoint {
-	s := savepoint{len(tx.ws), len(tx.undo), len(tx.after), tx.level}
-	tx.level = s.writes
+	s := savepoint{int32(len(tx.ws)), int32(len(tx.undo)), int32(len(tx.after)), tx.nesting}
+	tx.nesting = nesting{s.writes, s.undo}
 	return s
 }
 
 // keep ends a branch whose effects stay.
-func (tx *Tx) keep(s savepoint) { tx.level = s.level }
+func (tx *Tx) keep(s savepoint) {
+	tx.nesting = s.outer
+	if len(tx.undo) > undoSlack {
+		tx.compactUndo()
+	}
+}
 
 // undoTo takes back everything since s, exactly.
 func (tx *Tx) undoTo(s savepoint) {
-	for i := len(tx.undo) - 1; i >= s.undo; i-- {
+	for i := len(tx.undo) - 1; i >= int(s.undo); i-- {
 		u := &tx.undo[i]
 		tx.ws[u.i].w, tx.ws[u.i].p = u.w, u.p
 	}
@@ -96,5 +111,5 @@ func (tx *Tx) undoTo(s savepoint) {
 	tx.ws = tx.ws[:s.writes]
 	clear(tx.after[s.after:])
 	tx.after = tx.after[:s.after]
-	tx.level = s.level
+	tx.nesting = s.outer
 }

@@ -1,6 +1,6 @@
 // Package persist has collections that are values: a change gives a new collection and leaves the old one as it was, so
 // that one can stand in an stm.Var, be read by any number of transactions at once and be kept for as long as one likes.
-// A collection that one goroutine alone uses is better off as a map or a slice, which are 5 to 15 times cheaper to
+// A collection that one goroutine alone uses is better off as a map or a slice, which are much cheaper to
 // change; one whose parts are changed by several writers at a time is better off as a tmap.Map, because a whole
 // collection in one Var makes them conflict.
 //
@@ -44,14 +44,9 @@
 //
 // # Costs
 //
-// Measured on two shared cores, minima, beside benbjohnson/immutable and then what Go has: a Trie of 100,000 hashes
-// replaces a key (two versions) in 1.7 µs (2.0; a map changed in place 0.3), looks one up in 0.20 µs (0.59; 0.13), is
-// iterated at 50 ns a key (100; 7). A Seq of 2,160 appends one and drops one in 70 ns (2,000; copying a slice 20,000),
-// looks up in 7 ns (8; 2), is cut by 100 and appended 101 in 4.8 µs (156; 13.6). Their depth is the logarithm of the
-// size to base 32. A Sorted of 100,000 hashes takes 1.2 times as long as a Trie to replace a key (immutable.SortedMap
-// 2.5 times), 2.4 times to look one up (3.4), and goes through a range at 10 ns a key (10). Keys and values stand in
-// the nodes, which are copied: large values belong behind pointers. A Seq keeps up to 31 values alive beyond each of
-// its ends. go test -bench . measures.
+// The depth of a Trie or a Seq is the logarithm of its size to base 32. Keys and values stand in the nodes, which are
+// copied: large values belong behind pointers. A Seq keeps up to 31 values alive beyond each of its ends. Measurements
+// are in docs/performance.md.
 //
 // # Limits
 //

@@ -1,5 +1,5 @@
 // Package tally has a counter that many transactions increase at once without conflict. Use it for a number that is
-// changed much more often than it is read: a stm.Var[int64] is smaller and 16 times faster to read, and a number that no
+// changed much more often than it is read: a stm.Var[int64] is smaller and much faster to read, and a number that no
 // transaction reads together with others belongs in an atomic.
 //
 // # Concepts
@@ -18,8 +18,8 @@
 //
 // # Costs
 //
-// Measured on two shared cores: Add 28 ns, little more than an update of a Var (25; an atomic 2), no reruns by two goroutines at
-// once; Value 0.24 µs (a Var 0.015). No allocations. A Counter takes 7 KiB.
+// Add costs about as much as an update of a Var, and allocates nothing. A Counter takes 7 KiB. Measurements are in
+// docs/performance.md.
 //
 // # Limits
 //

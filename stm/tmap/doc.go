@@ -49,11 +49,8 @@
 //
 // # Costs
 //
-// Measured on two shared cores, minima, beside sync.Map: among 1,000 keys Get takes 75 ns (17), Set of a key that is
-// there 155 ns and 2 allocations (80 and 2); among 100,000 keys, where memory decides, 0.5 µs (0.2) and 0.55 µs (0.25 to
-// 0.45). There All takes 3 ms (5), Len 0.24 µs (7,000). A persist.Trie in one Var is read three times faster and takes
-// twice to four times as long to change. An empty Map takes 7 KiB. A waiting Get is woken by changes of other keys in
-// its bucket, too.
+// A persist.Trie in one Var is faster to read and slower to change. An empty Map takes 7 KiB. A waiting Get is woken by
+// changes of other keys in its bucket, too. Measurements are in docs/performance.md.
 //
 // # Testing
 //
