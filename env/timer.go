@@ -2,6 +2,7 @@ package env
 
 import (
 	"context"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/internal/seam"
@@ -29,11 +30,27 @@ type Timer struct {
 	at      time.Time
 	stopped *stm.Var[bool]
 	stop    func() bool
+
+	// fate decides between a Stop that read the clock just before the instant and a Fired that read
+	// it just after. A Var cannot: a commit does not validate the time. It changes at most once, so
+	// repeating or undoing a run is harmless.
+	fate *atomic.Int32
+}
+
+const (
+	timerPending int32 = iota
+	timerFired
+	timerStopped
+)
+
+// decide sets the timer's fate unless it has one, and reports whether it is the given one.
+func (t *Timer) decide(fate int32) bool {
+	return t.fate.CompareAndSwap(timerPending, fate) || t.fate.Load() == fate
 }
 
 // NewTimer makes a timer that fires when d has passed.
 func NewTimer(ctx context.Context, d time.Duration) *Timer {
-	t := &Timer{at: Now(ctx).Add(d), stopped: stm.NewVar(false).Label("timer.stopped")}
+	t := &Timer{at: Now(ctx).Add(d), stopped: stm.NewVar(false).Label("timer.stopped"), fate: new(atomic.Int32)}
 	shielded := WithoutCancel(ctx)
 	t.stop = func() bool { return t.stopIn(shielded) }
 	return t
@@ -41,7 +58,9 @@ func NewTimer(ctx context.Context, d time.Duration) *Timer {
 
 // Fired reports whether the instant has come before the timer was stopped. If it has not, the transaction's wait ends
 // when it does.
-func (t *Timer) Fired(tx *stm.Tx) bool { return !t.stopped.Get(tx) && Reached(tx, t.at) }
+func (t *Timer) Fired(tx *stm.Tx) bool {
+	return !t.stopped.Get(tx) && Reached(tx, t.at) && t.decide(timerFired)
+}
 
 // Stop keeps the timer from firing and reports whether it did: false means that its instant had come, or that it was
 // stopped before. Who waits for a stopped timer waits on for whatever else he waits for.
@@ -49,7 +68,7 @@ func (t *Timer) Stop() bool { return t.stop() }
 
 func (t *Timer) stopIn(ctx context.Context) bool {
 	kept, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: it never waits
-		if t.stopped.Get(tx) || !Time(tx).Before(t.at) {
+		if t.stopped.Get(tx) || !Time(tx).Before(t.at) && t.decide(timerFired) || !t.decide(timerStopped) {
 			return false
 		}
 		t.stopped.Set(tx, true)
