@@ -97,6 +97,9 @@ func (e *entry) Err() error {
 
 type entryKey struct{}
 
+// IdentifiesTask makes entryKey a seam.TaskKey.
+func (entryKey) IdentifiesTask() {}
+
 // Value answers with the entry itself for the registry's key, and with its waits for that of the engine.
 func (e *entry) Value(key any) any {
 	switch key.(type) {

@@ -55,9 +55,10 @@ func (v *survey) agreed(w *survey) map[*Scope]bool {
 
 // closed reports whether all that is waited for in f is written there alone.
 func (v *survey) closed(f finding) bool {
-	owned := v.owned[f.owned.from:f.owned.to]
+	owned := slices.Clone(v.owned[f.owned.from:f.owned.to])
+	slices.Sort(owned)
 	for _, w := range v.waits[f.waits.from:f.waits.to] {
-		if !slices.Contains(owned, w) {
+		if _, found := slices.BinarySearch(owned, w); !found {
 			return false
 		}
 	}

@@ -20,6 +20,10 @@ type Tree struct {
 	Age      time.Duration
 	Site     string // where the code of a task, or the call of Acquire, stands
 	Below    []Tree
+
+	// Causes says why a scope is cancelled: the cause from outside, unless a scope above shows it,
+	// and then each failure so far. A panic comes with its stack.
+	Causes []string `json:",omitempty"`
 }
 
 // Dump pictures s and everything below it, without stopping anything: parts may be of slightly different moments.
@@ -34,10 +38,10 @@ type Tree struct {
 // Vars the registry cannot know who writes them, so a scope that is not said to be in deadlock may be. What makes the
 // verdict wrong is a broken promise to Owned, or somebody who waits under the context of a task that does not.
 func Dump(s *Scope) Tree {
-	return s.tree(s.now(), deadlocks(s))
+	return s.tree(s.now(), deadlocks(s), nil)
 }
 
-func (s *Scope) tree(now time.Duration, dead map[*Scope]bool) Tree {
+func (s *Scope) tree(now time.Duration, dead map[*Scope]bool, shown error) Tree {
 	t := Tree{Kind: "scope", Name: s.self.name, Deadlock: dead[s], Age: now - s.self.born, Site: codeSite(s.self.code)}
 	s.mu.Lock()
 	t.State, t.Waits = s.state(), s.waitsFor()
@@ -51,6 +55,7 @@ func (s *Scope) tree(now time.Duration, dead map[*Scope]bool) Tree {
 		kids = append(kids, k.scope)
 	}
 	s.mu.Unlock()
+	t.Causes, shown = s.causes(shown)
 	slices.Reverse(t.Below)
 	slices.Reverse(kids)
 	entries := len(t.Below)
@@ -59,7 +64,7 @@ func (s *Scope) tree(now time.Duration, dead map[*Scope]bool) Tree {
 		if i, ok := at[k.parent()]; ok {
 			into = &t.Below[entries-1-i]
 		}
-		into.Below = append(into.Below, k.tree(now, dead))
+		into.Below = append(into.Below, k.tree(now, dead, shown))
 	}
 	return t
 }
@@ -83,12 +88,14 @@ func (e *entry) waitsFor() (labels []string) {
 	if m == nil {
 		return nil
 	}
+	seen := map[string]bool{}
 	m.waits.Each(func(p waitlist.Wait) {
 		p.Each(func(_ uintptr, label string) {
 			if label == "" {
 				label = "(unlabelled)"
 			}
-			if !slices.Contains(labels, label) {
+			if !seen[label] {
+				seen[label] = true
 				labels = append(labels, label)
 			}
 		})
@@ -153,6 +160,7 @@ func (t Tree) write(b *strings.Builder, depth int) {
 	}
 	age := t.Age.Round(time.Millisecond)
 	fmt.Fprintf(b, "%s%s %s  %s  %v  %s\n", strings.Repeat("  ", depth), t.Kind, name, state, age, t.Site)
+	t.writeCauses(b, depth+1)
 	for _, x := range t.Below {
 		x.write(b, depth+1)
 	}

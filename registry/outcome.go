@@ -9,10 +9,30 @@ import (
 
 // outcome is what a scope has to report, beyond success. Its fields are under the scope's mu.
 type outcome struct {
-	failures []error      // in order of appearance
-	echo     error        // a cancellation from outside, as somebody reported it
-	refused  *ClosedError // the one among failures that stands for all refused tasks; others have it too
-	refusals int          // how many it stands for
+	failures []error            // in order of appearance
+	known    map[error]struct{} // the comparable ones among failures
+	echo     error              // a cancellation from outside, as somebody reported it
+	refused  *ClosedError       // the one among failures that stands for all refused tasks; others have it too
+	refusals int                // how many it stands for
+}
+
+func (o *outcome) add(err error) {
+	o.failures = append(o.failures, err)
+	if same(err, err) {
+		if o.known == nil {
+			o.known = map[error]struct{}{}
+		}
+		o.known[err] = struct{}{}
+	}
+}
+
+// has reports whether err itself is among the failures. o may be nil.
+func (o *outcome) has(err error) bool {
+	if o == nil || !same(err, err) {
+		return false
+	}
+	_, ok := o.known[err]
+	return ok
 }
 
 // trouble is the scope's outcome, made when there is something to report. The caller holds mu.
@@ -48,7 +68,7 @@ func (s *Scope) report(e *entry, err error) {
 func (s *Scope) fail(name string, err error) {
 	s.mu.Lock()
 	o := s.trouble()
-	o.failures = append(o.failures, err)
+	o.add(err)
 	s.mu.Unlock()
 	s.emit(eventFailed, name, err, 0)
 	s.ending.end(err)
@@ -65,7 +85,7 @@ func (s *Scope) refuse(closed *ClosedError) {
 	o := s.trouble()
 	if o.refused == nil {
 		o.refused = closed
-		o.failures = append(o.failures, closed)
+		o.add(closed)
 	}
 	o.refusals++
 	s.mu.Unlock()
@@ -76,10 +96,7 @@ func (s *Scope) refuse(closed *ClosedError) {
 // a cancellation, the cause of this one, or a failure that is reported already. An error that joins a cancellation with
 // something else is no echo, nor is a panic with a cancellation as its value. Without an outcome nothing is reported yet.
 func (o *outcome) echoes(err, cause error) bool {
-	if same(err, cause) {
-		return true
-	}
-	if o != nil && slices.ContainsFunc(o.failures, func(f error) bool { return same(err, f) }) {
+	if same(err, cause) || o.has(err) {
 		return true
 	}
 	switch x := err.(type) {

@@ -93,7 +93,10 @@ func (hidden) Error() string { return "hidden" }
 
 func TestEchoes(t *testing.T) {
 	known := &taskError{"known", errWhy}
-	o := &outcome{failures: []error{known, uncomparable{"a"}}}
+	o := new(outcome)
+	for _, err := range []error{known, uncomparable{"a"}} {
+		o.add(err)
+	}
 	for _, echo := range []error{errWhy, known, context.Canceled, &taskError{"t", context.Canceled}, errors.Join(known, context.Canceled),
 		fmt.Errorf("%w and %w", errWhy, context.Canceled)} {
 		require.True(t, o.echoes(echo, errWhy), "%v", echo)
@@ -106,7 +109,8 @@ func TestEchoes(t *testing.T) {
 	require.False(t, (*outcome)(nil).echoes(known, uncomparable{"a"}))
 	require.False(t, (*outcome)(nil).echoes(hidden{[]int{1}}, hidden{[]int{1}}))
 	boom := &PanicError{Value: context.Canceled}
-	require.True(t, (&outcome{failures: []error{boom}}).echoes(&taskError{"t", boom}, errWhy), "reported already")
+	o.add(boom)
+	require.True(t, o.echoes(&taskError{"t", boom}, errWhy), "reported already")
 }
 
 // A panic is reported, whatever its value: also that of a daemon at a normal end.

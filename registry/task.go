@@ -18,6 +18,7 @@ func (s *Scope) Go(name string, f func(ctx context.Context) error) {
 	e.scope, e.name, e.kind, e.code, e.run = s, name, task, reflect.ValueOf(f).Pointer(), f
 	if closed := s.place(e, 1); closed != nil {
 		s.refuse(closed)
+		seam.Refuse(&s.self, f, closed)
 		return
 	}
 	turn := s.work

@@ -2,7 +2,6 @@ package waitlist
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"weak"
 )
@@ -18,6 +17,9 @@ type List struct {
 // Key is what a context is asked for by a transaction that parks under it. The answer is a *List, or nil.
 type Key struct{}
 
+// IdentifiesTask makes Key a seam.TaskKey.
+func (Key) IdentifiesTask() {}
+
 // Under is the list that ctx answers with, or nil.
 func Under(ctx context.Context) *List {
 	l, _ := ctx.Value(Key{}).(*List)
@@ -29,6 +31,7 @@ type Place struct {
 	On   Wait
 	self weak.Pointer[Place] // made once
 	made bool
+	at   int32 // index in the list; guarded by its mu
 }
 
 // Wait is a transaction that waits. Its methods are called under the lock of the list it is in, by any goroutine; from
@@ -47,6 +50,7 @@ func (l *List) Enter(p *Place) {
 		p.self, p.made = weak.Make(p), true
 	}
 	l.mu.Lock()
+	p.at = int32(len(l.waits))
 	l.waits = append(l.waits, p.self)
 	l.parks++
 	l.mu.Unlock()
@@ -55,12 +59,14 @@ func (l *List) Enter(p *Place) {
 // Leave takes p out of l. The goroutine goes on.
 func (l *List) Leave(p *Place) {
 	l.mu.Lock()
-	if n := len(l.waits) - 1; n == 0 {
-		l.waits = l.waits[:0] // the usual case: one context, one goroutine
-	} else {
-		at := slices.Index(l.waits, p.self)
-		l.waits = slices.Delete(l.waits, at, at+1)
+	last := len(l.waits) - 1
+	if int(p.at) != last { // goroutines share the context: the last wait fills the gap
+		l.waits[p.at] = l.waits[last]
+		if moved := l.waits[last].Value(); moved != nil {
+			moved.at = p.at
+		}
 	}
+	l.waits = l.waits[:last]
 	l.mu.Unlock()
 }
 
