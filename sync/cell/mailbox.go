@@ -4,7 +4,6 @@ import (
 	"context"
 	"hash/maphash"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
 )
@@ -16,6 +15,9 @@ type Mailbox[K comparable, T any] struct {
 	merge    func(old, new T) T
 	seed     maphash.Seed
 	state    *stm.Var[*post[K, T]]
+	blocked  *stm.Var[*trie[K, blockedKey]] // the keys for which a Send waits
+
+	canAdd, canTake *stm.Cond // there is room for a key, or one is ready; or the call fails because of Close
 }
 
 // post is the state of a mailbox, immutable.
@@ -33,8 +35,18 @@ func NewMailbox[K comparable, T any](capacity int, key func(T) K, merge func(old
 	if capacity < 1 {
 		panic("cell: a mailbox with a capacity below 1")
 	}
-	state := stm.NewVar(&post[K, T]{}).Label("mailbox")
-	return &Mailbox[K, T]{capacity, key, merge, maphash.MakeSeed(), state}
+	m := &Mailbox[K, T]{capacity: capacity, key: key, merge: merge, seed: maphash.MakeSeed()}
+	m.state = stm.NewVar(&post[K, T]{}).Label("mailbox")
+	m.blocked = stm.NewVar[*trie[K, blockedKey]](nil)
+	m.canAdd = stm.NewCond(func(tx *stm.Tx) bool {
+		p := m.state.Get(tx)
+		return p.size < capacity || p.closed
+	})
+	m.canTake = stm.NewCond(func(tx *stm.Tx) bool {
+		p := m.state.Get(tx)
+		return p.order != fifo[K]{} || p.closed && p.size == 0
+	})
+	return m
 }
 
 // Label names the mailbox's Var for dumps and traces, and returns the mailbox.
@@ -48,7 +60,8 @@ func (m *Mailbox[K, T]) Props() prop.Props {
 	return prop.Props{Order: prop.FIFO, Capacity: m.capacity, Full: prop.Merges}
 }
 
-// Put adds v, or merges it into the value that waits for its key. It waits if neither is possible.
+// Put adds v, or merges it into the value that waits for its key. It waits if neither is possible. Every change
+// of the mailbox wakes a Put that waits; with many producers use [Mailbox.Send].
 func (m *Mailbox[K, T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 	p, k := *m.state.Get(tx), m.key(v)
 	old, found := p.waiting.get(m.seed, k)
@@ -61,6 +74,7 @@ func (m *Mailbox[K, T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 		return stm.Select[prop.Lost[T]](tx) // no alternative: retries, without a panic
 	default:
 		p.size++
+		m.setMergeable(tx, k, true)
 		if !m.isBusy(&p, k) {
 			p.order = p.order.push(k)
 		}
@@ -103,18 +117,19 @@ func (c checkouts[K, T]) Take(tx *stm.Tx) (T, error) { return c.Checkout(tx) }
 
 // next takes a value out of a copy of the state.
 func (m *Mailbox[K, T]) next(tx *stm.Tx) (v T, next *post[K, T], err error) {
-	p := *m.state.Get(tx)
-	k, rest, ok := p.order.pop()
-	switch {
-	case !ok && p.closed && p.size == 0:
-		return v, nil, prop.ErrClosed
-	case !ok:
+	if !m.canTake.Holds(tx) {
 		v, err = stm.Select[T](tx)
 		return v, nil, err
+	}
+	p := *m.state.Get(tx)
+	k, rest, ok := p.order.pop()
+	if !ok {
+		return v, nil, prop.ErrClosed
 	}
 	v, _ = p.waiting.get(m.seed, k)
 	p.waiting, p.order = p.waiting.without(m.seed, k), rest
 	p.size--
+	m.setMergeable(tx, k, false)
 	return v, &p, nil
 }
 
@@ -139,7 +154,7 @@ func (m *Mailbox[K, T]) Work(ctx context.Context, f func(ctx context.Context, v 
 		return err
 	}
 	defer func() {
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // cannot fail: it never waits
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // cannot fail: it never waits
 			m.Done(tx, m.key(v))
 			return nil
 		})

@@ -9,16 +9,21 @@ import (
 type MVar[T any] struct {
 	value  *stm.Var[*T] // nil is empty
 	closed *stm.Var[bool]
+
+	canPut, canTake *stm.Cond // empty, or full; or closed
 }
 
 // NewMVar makes an empty MVar.
-func NewMVar[T any]() *MVar[T] {
-	return &MVar[T]{stm.NewVar[*T](nil).Label("mvar"), stm.NewVar(false)}
-}
+func NewMVar[T any]() *MVar[T] { return newMVar[T](nil) }
 
 // NewFullMVar makes an MVar that holds v.
-func NewFullMVar[T any](v T) *MVar[T] {
-	return &MVar[T]{stm.NewVar(&v).Label("mvar"), stm.NewVar(false)}
+func NewFullMVar[T any](v T) *MVar[T] { return newMVar(&v) }
+
+func newMVar[T any](v *T) *MVar[T] {
+	m := &MVar[T]{value: stm.NewVar(v).Label("mvar"), closed: stm.NewVar(false)}
+	m.canPut = stm.NewCond(func(tx *stm.Tx) bool { return m.value.Get(tx) == nil || m.closed.Get(tx) })
+	m.canTake = stm.NewCond(func(tx *stm.Tx) bool { return m.value.Get(tx) != nil || m.closed.Get(tx) })
+	return m
 }
 
 // Props is the MVar's contract.
@@ -29,10 +34,10 @@ func (m *MVar[T]) Props() prop.Props {
 // Put fills m, and waits until it is empty. Nothing is ever lost.
 func (m *MVar[T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 	switch {
+	case !m.canPut.Holds(tx):
+		return stm.Select[prop.Lost[T]](tx) // no alternative: retries, without a panic
 	case m.closed.Get(tx):
 		return lost, prop.ErrClosed
-	case m.value.Get(tx) != nil:
-		return stm.Select[prop.Lost[T]](tx) // no alternative: retries, without a panic
 	}
 	m.value.Set(tx, &v)
 	return lost, nil
@@ -49,13 +54,13 @@ func (m *MVar[T]) Take(tx *stm.Tx) (T, error) {
 
 // Read is the value, which stays. It waits until there is one.
 func (m *MVar[T]) Read(tx *stm.Tx) (none T, err error) {
-	switch p := m.value.Get(tx); {
-	case p != nil:
-		return *p, nil
-	case m.closed.Get(tx):
-		return none, prop.ErrClosed
+	if !m.canTake.Holds(tx) {
+		return stm.Select[T](tx)
 	}
-	return stm.Select[T](tx)
+	if p := m.value.Get(tx); p != nil {
+		return *p, nil
+	}
+	return none, prop.ErrClosed
 }
 
 // Swap puts v in the place of the value, which it gives. It waits until there is one.

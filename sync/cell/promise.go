@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
 )
@@ -83,7 +82,7 @@ func (p *Promise[T]) Outcome(tx *stm.Tx) (v T, err error, done bool) {
 func (p *Promise[T]) Fulfil(ctx context.Context, f func(ctx context.Context) (T, error)) (err error) {
 	kept := false
 	finish := func(g func(tx *stm.Tx)) {
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { g(tx); return nil }) // cannot fail: it never waits
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { g(tx); return nil }) // cannot fail: it never waits
 	}
 	defer func() {
 		if !kept {

@@ -45,12 +45,18 @@ func (w *Watch[T]) Newest(tx *stm.Tx) (v T, version uint64) {
 }
 
 // Reader sees the newest value first, and then each newest one that it has not seen.
-func (w *Watch[T]) Reader() *Reader[T] { return &Reader[T]{w, stm.NewVar[uint64](0)} }
+func (w *Watch[T]) Reader() *Reader[T] {
+	seen := stm.NewVar[uint64](0)
+	canTake := func(tx *stm.Tx) bool { return w.newest.Get(tx).nth != seen.Get(tx) || w.closed.Get(tx) }
+	return &Reader[T]{w, seen, stm.NewCond(canTake)}
+}
 
 // Reader is one who watches. It is a prop.Source.
 type Reader[T any] struct {
 	watch *Watch[T]
 	seen  *stm.Var[uint64] // the version that was taken last
+
+	canTake *stm.Cond // for tasks that share the Reader
 }
 
 // Props is the contract of what is watched.
@@ -59,14 +65,15 @@ func (r *Reader[T]) Props() prop.Props { return r.watch.Props() }
 // Take is the newest value, and waits until it is one that has not been taken. It fails with prop.ErrClosed once the
 // last value has been taken.
 func (r *Reader[T]) Take(tx *stm.Tx) (none T, err error) {
-	switch n := r.watch.newest.Get(tx); {
-	case n.nth != r.seen.Get(tx):
-		r.seen.Set(tx, n.nth)
-		return n.value, nil
-	case r.watch.closed.Get(tx):
+	if !r.canTake.Holds(tx) {
+		return stm.Select[T](tx) // no alternative: retries, without a panic
+	}
+	n := r.watch.newest.Get(tx)
+	if n.nth == r.seen.Get(tx) {
 		return none, prop.ErrClosed
 	}
-	return stm.Select[T](tx) // no alternative: retries, without a panic
+	r.seen.Set(tx, n.nth)
+	return n.value, nil
 }
 
 // Skip counts what is there as seen: Take waits for the next value.

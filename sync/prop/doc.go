@@ -28,7 +28,8 @@
 //
 // # Fairness
 //
-// A commit wakes all who wait for what it wrote, and the first that commits wins. So callers that wait are not
+// Queues, cells and subscriptions wake one waiter per value or free place (see stm.Cond), so idle workers cost nothing.
+// But a new caller that finds what it needs goes ahead of the one that was woken. So callers that wait are not always
 // served in the order in which they came, and one that wants much can be overtaken for ever by others that want little.
 // Props says so: Fair is false. [InLine] makes any waiting transaction fair: callers that go through the same [Line] are
 // served in the order in which they came, and only the first of them is woken.
@@ -40,7 +41,8 @@
 // # Errors
 //
 // [ErrClosed] and [ErrFull]; else those of stm: a wait that ctx ends fails with an error that unwraps to ctx.Err() and
-// to context.Cause(ctx), and then nothing has been put or taken.
+// to context.Cause(ctx), and then nothing has been put or taken. A call that need not wait succeeds under an ended ctx;
+// the loop [All] ends with ctx even while values are ready.
 //
 // # Limits
 //

@@ -10,6 +10,9 @@ import (
 
 // Send is one Put as a transaction of its own. It waits as Put does.
 func Send[T any](ctx context.Context, s Sink[T], v T) (Lost[T], error) {
+	if own, ok := s.(Sender[T]); ok && own.Self() == s {
+		return own.Send(ctx, v)
+	}
 	return stm.Atomically(ctx, func(tx *stm.Tx) (Lost[T], error) { return s.Put(tx, v) })
 }
 
@@ -18,15 +21,17 @@ func Recv[T any](ctx context.Context, s Source[T]) (T, error) { return stm.Atomi
 
 // All takes one value after the other until s is closed and empty. Another error of s, or that of ctx, is the error of a
 // last pair, also one that unwraps to ErrClosed and says more, such as that a promise was abandoned. A loop that is left
-// has taken what it was given, and nothing more.
+// has taken what it was given, and nothing more. Once ctx has ended no further value is taken, even if one is ready.
 func All[T any](ctx context.Context, s Source[T]) iter.Seq2[T, error] {
 	return func(yield func(T, error) bool) {
-		for {
+		for ctx.Err() == nil {
 			v, err := Recv(ctx, s)
 			if err == ErrClosed || !yield(v, err) || err != nil {
 				return
 			}
 		}
+		var none T
+		yield(none, stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })) // the error of ctx
 	}
 }
 

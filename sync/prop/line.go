@@ -56,7 +56,7 @@ func InLine[T any](ctx context.Context, l *Line, f func(tx *stm.Tx) (T, error)) 
 	served := false
 	defer func() {
 		if !served {
-			surely(ctx, func(tx *stm.Tx) { l.leave(tx, me) })
+			_ = stm.Do(ctx, func(tx *stm.Tx) error { l.leave(tx, me); return nil }) // cannot fail: it never waits
 		}
 	}()
 	v, err = stm.Atomically(ctx, func(tx *stm.Tx) (T, error) {
@@ -92,12 +92,5 @@ func (l *Line) leave(tx *stm.Tx, me *place) {
 		behind.ahead.Set(tx, ahead)
 	} else {
 		l.last.Set(tx, ahead)
-	}
-}
-
-// surely commits f, which never waits, although ctx may have ended. An ended ctx does not stop a transaction that can
-// commit at its first run, so each call either commits or has lost against one that did.
-func surely(ctx context.Context, f func(tx *stm.Tx)) {
-	for stm.Do(ctx, func(tx *stm.Tx) error { f(tx); return nil }) != nil {
 	}
 }

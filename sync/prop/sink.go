@@ -1,6 +1,7 @@
 package prop
 
 import (
+	"context"
 	"errors"
 
 	"github.com/synodkit/synod/stm"
@@ -22,6 +23,18 @@ type Sink[T any] interface {
 	Close(tx *stm.Tx)
 
 	Props() Props
+}
+
+// Sender is a Sink that has a cheaper way to wait than retrying Put. [Send] uses it.
+type Sender[T any] interface {
+	Sink[T]
+
+	// Send has the effect of one Put in a transaction of its own.
+	Send(ctx context.Context, v T) (Lost[T], error)
+
+	// Self returns the receiver, which must be a pointer. It tells a Sender from a type that embeds
+	// one and may have its own Put.
+	Self() Sink[T]
 }
 
 // Source gives values.

@@ -48,6 +48,8 @@ func (c *chain[T]) add(tx *stm.Tx, v T) {
 	c.gauge.in.Set(tx, c.gauge.in.Get(tx)+1)
 }
 
+func (c *chain[T]) empty(tx *stm.Tx) bool { return c.first.Get(tx).Get(tx) == nil }
+
 func (c *chain[T]) next(tx *stm.Tx) (v T, ok bool) {
 	l := c.first.Get(tx).Get(tx)
 	if l == nil {

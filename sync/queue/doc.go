@@ -49,7 +49,10 @@
 // rings, made at once for their whole capacity, some 60 bytes a place and more for values that are no words. A Put and a
 // Take of a FIFO ring conflict only when it looks full or empty, those of an unbounded queue only when it is empty. All
 // other queues are balanced trees in one Var: Puts and Takes cost O(log n), allocate, and conflict with each other.
-// Benchmarks are beside Go channels and a ring under a lock.
+//
+// A value wakes one of the Takes that wait, and a free place one of the Puts or Reserves, within the limits of
+// stm.Cond.Holds. A TakeFirst that has passed values over is woken by every change. Measurements are in
+// docs/performance.md.
 //
 // # Errors
 //

@@ -22,6 +22,9 @@ func (q *Queue[T]) All(tx *stm.Tx) iter.Seq[T] {
 // until there is one. match may read in the transaction; what it has read wakes it too. So it waits on a closed queue too
 // while values are held that match refuses: whoever closes the queue takes those out by Remove.
 func (q *Queue[T]) TakeFirst(tx *stm.Tx, match func(v T) bool) (taken T, err error) {
+	if !q.canTake.Holds(tx) {
+		return stm.Select[T](tx)
+	}
 	found := false
 	q.look.walk(tx, func(v T) pick {
 		if found = match(v); found {

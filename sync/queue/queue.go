@@ -13,6 +13,8 @@ type Queue[T any] struct {
 	order  prop.Order
 	limit  int
 	status *stm.Var[status]
+
+	canPut, canTake *stm.Cond // there is room, or a value; or the call fails because of Close
 }
 
 // status is what every Put has to look at. It is one word.
@@ -28,6 +30,7 @@ type shelf[T any] interface {
 	next(tx *stm.Tx) (T, bool)          // takes the value whose turn it is
 	evict(tx *stm.Tx, v T) T            // adds v in the place of another value, and gives that one; or gives v itself
 	size(tx *stm.Tx) int
+	empty(tx *stm.Tx) bool // reads no more than next does
 }
 
 // browsed is what a shelf offers besides, to who looks at it.
@@ -91,7 +94,16 @@ func newQueue[T any](s whole[T], order prop.Order, capacity int, full Full[T]) *
 	if full.kind == "" {
 		full.kind = prop.Waits
 	}
-	return &Queue[T]{s, s, full.kind, order, capacity, stm.NewVar(status{}).Label("queue.status")}
+	q := &Queue[T]{held: s, look: s, full: full.kind, order: order, limit: capacity}
+	q.status = stm.NewVar(status{}).Label("queue.status")
+	q.canPut = stm.NewCond(func(tx *stm.Tx) bool {
+		st := q.status.Get(tx)
+		return st.closed != 0 || s.room(tx, int(st.reserved))
+	})
+	q.canTake = stm.NewCond(func(tx *stm.Tx) bool {
+		return !s.empty(tx) || q.status.Get(tx) == status{closed: 1}
+	})
+	return q
 }
 
 // Label names the queue's Vars for dumps and traces, and returns the queue.
@@ -108,11 +120,10 @@ func (q *Queue[T]) Props() prop.Props {
 
 // Put adds v. If there is no room, what happens is the queue's policy; a value that is dropped is returned.
 func (q *Queue[T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
-	s := q.status.Get(tx)
-	switch {
-	case s.closed != 0:
-		return lost, prop.ErrClosed
-	case q.held.room(tx, int(s.reserved)):
+	if q.canPut.Holds(tx) {
+		if q.status.Get(tx).closed != 0 {
+			return lost, prop.ErrClosed
+		}
 		q.held.add(tx, v)
 		return lost, nil
 	}
@@ -129,14 +140,14 @@ func (q *Queue[T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 
 // Take removes the value whose turn it is.
 func (q *Queue[T]) Take(tx *stm.Tx) (T, error) {
-	if v, ok := q.held.next(tx); ok {
-		return v, nil
+	if !q.canTake.Holds(tx) {
+		return stm.Select[T](tx)
 	}
-	if s := q.status.Get(tx); s.closed != 0 && s.reserved == 0 {
-		var none T
-		return none, prop.ErrClosed
+	v, ok := q.held.next(tx)
+	if !ok {
+		return v, prop.ErrClosed
 	}
-	return stm.Select[T](tx)
+	return v, nil
 }
 
 // Len is how many values are held. Places that are reserved do not count.

@@ -15,14 +15,15 @@ type Place[T any] struct {
 // Reserve takes a place. If there is none it waits, in a queue whose policy is to wait, and fails with prop.ErrFull in
 // any other: nothing is dropped for a value that may never come.
 func (q *Queue[T]) Reserve(tx *stm.Tx) (*Place[T], error) {
-	s := q.status.Get(tx)
-	switch {
-	case s.closed != 0:
-		return nil, prop.ErrClosed
-	case !q.held.room(tx, int(s.reserved)) && q.full == prop.Waits:
-		return stm.Select[*Place[T]](tx)
-	case !q.held.room(tx, int(s.reserved)):
+	if !q.canPut.Holds(tx) {
+		if q.full == prop.Waits {
+			return stm.Select[*Place[T]](tx)
+		}
 		return nil, prop.ErrFull
+	}
+	s := q.status.Get(tx)
+	if s.closed != 0 {
+		return nil, prop.ErrClosed
 	}
 	s.reserved++
 	q.status.Set(tx, s)

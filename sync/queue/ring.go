@@ -50,6 +50,11 @@ func (r *ring[T]) add(tx *stm.Tx, v T) {
 	r.tail.Set(tx, tail+1)
 }
 
+func (r *ring[T]) empty(tx *stm.Tx) bool {
+	head := r.head.Get(tx)
+	return head == r.seen.Get(tx) && head == r.tail.Get(tx)
+}
+
 func (r *ring[T]) next(tx *stm.Tx) (v T, ok bool) {
 	head := r.head.Get(tx)
 	if head == r.seen.Get(tx) {

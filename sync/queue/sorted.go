@@ -46,6 +46,8 @@ func (s *sorted[T]) add(tx *stm.Tx, v T) {
 	s.content.Set(tx, s.with(c, &entry[T]{v, c.count}))
 }
 
+func (s *sorted[T]) empty(tx *stm.Tx) bool { return s.size(tx) == 0 }
+
 func (s *sorted[T]) next(tx *stm.Tx) (v T, ok bool) {
 	c := s.content.Get(tx)
 	if c.size == 0 {

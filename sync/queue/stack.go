@@ -21,6 +21,8 @@ func (s *stack[T]) add(tx *stm.Tx, v T) {
 	s.top.Set(tx, top+1)
 }
 
+func (s *stack[T]) empty(tx *stm.Tx) bool { return s.size(tx) == 0 }
+
 func (s *stack[T]) next(tx *stm.Tx) (v T, ok bool) {
 	top := s.top.Get(tx)
 	if top == s.bottom.Get(tx) {

@@ -16,6 +16,8 @@ type Subscription[T any] struct {
 	topic *Topic[T]
 	bound uint64
 	at    *stm.Var[uint64] // the number of the value to take
+
+	canTake *stm.Cond // for tasks that share the subscription
 }
 
 // Subscribe begins with the next value that is published, and may be behind by bound values.
@@ -23,7 +25,12 @@ func (t *Topic[T]) Subscribe(tx *stm.Tx, bound int) *Subscription[T] {
 	if bound < 1 || bound > len(t.slots) {
 		panic("topic: a bound below 1 or above the history")
 	}
-	return &Subscription[T]{t, uint64(bound), stm.NewVar(t.next.Get(tx)).Label("subscription.at")}
+	s := &Subscription[T]{topic: t, bound: uint64(bound), at: stm.NewVar(t.next.Get(tx)).Label("subscription.at")}
+	s.canTake = stm.NewCond(func(tx *stm.Tx) bool {
+		e, _ := s.find(tx, s.at.Get(tx))
+		return e != nil || t.closed.Get(tx)
+	})
+	return s
 }
 
 // Props is the subscription's contract.
@@ -31,16 +38,15 @@ func (s *Subscription[T]) Props() prop.Props { return s.topic.props(int(s.bound)
 
 // Take is the next value, and waits for it.
 func (s *Subscription[T]) Take(tx *stm.Tx) (Item[T], error) {
-	at := s.at.Get(tx)
-	e, missed := s.find(tx, at)
-	switch {
-	case e != nil:
-		s.at.Set(tx, e.nth+1)
-		return Item[T]{e.value, missed}, nil
-	case s.topic.closed.Get(tx):
+	if !s.canTake.Holds(tx) {
+		return stm.Select[Item[T]](tx) // no alternative: retries, without a panic
+	}
+	e, missed := s.find(tx, s.at.Get(tx))
+	if e == nil {
 		return Item[T]{}, prop.ErrClosed
 	}
-	return stm.Select[Item[T]](tx) // no alternative: retries, without a panic
+	s.at.Set(tx, e.nth+1)
+	return Item[T]{e.value, missed}, nil
 }
 
 // find is the entry at a number, or the oldest that is still within the bound, or nil. Who may be behind by the whole
