@@ -13,6 +13,11 @@ type LeakyBucket struct {
 	every    time.Duration
 	capacity int
 	state    *stm.Var[leak]
+
+	// notBefore is an instant until which the bucket is certainly not empty. Waiters read nothing else
+	// until then, so filling does not wake them. During a pause they wait for frozen instead.
+	notBefore *stm.Var[time.Time]
+	frozen    *stm.Var[bool] // paused and not empty
 }
 
 // leak is when the bucket will be empty; or, in a pause, how long it would take.
@@ -25,7 +30,13 @@ type leak struct {
 // NewLeakyBucket makes an empty bucket that holds capacity units and loses one every so often.
 func NewLeakyBucket(every time.Duration, capacity int) *LeakyBucket {
 	checkRate(every, capacity)
-	return &LeakyBucket{every, capacity, stm.NewVar(leak{}).Label("bucket")}
+	return &LeakyBucket{
+		every:     every,
+		capacity:  capacity,
+		state:     stm.NewVar(leak{}).Label("bucket"),
+		notBefore: stm.NewVar(time.Time{}).Label("bucket"),
+		frozen:    stm.NewVar(false).Label("bucket"),
+	}
 }
 
 // left is how long it takes until the bucket is empty.
@@ -37,7 +48,15 @@ func (l leak) leftAt(now time.Time) time.Duration {
 }
 
 func (b *LeakyBucket) set(tx *stm.Tx, left time.Duration, paused bool) {
-	b.state.Set(tx, leak{env.Time(tx).Add(left), left, paused})
+	now := env.Time(tx)
+	empty := now.Add(left)
+	b.state.Set(tx, leak{empty, left, paused})
+	if frozen := paused && left > 0; frozen != b.frozen.Get(tx) {
+		b.frozen.Set(tx, frozen)
+	}
+	if at := b.notBefore.Get(tx); !at.After(now) || at.After(empty) {
+		b.notBefore.Set(tx, empty)
+	}
 }
 
 // Fill adds n units if there is room for all of them. If not, it adds none.
@@ -70,11 +89,11 @@ func (b *LeakyBucket) Level(tx *stm.Tx) int {
 // Empty reports whether the bucket is empty. If it is not, and the transaction then has to wait, in whatever
 // alternative, the wait also ends when it will be.
 func (b *LeakyBucket) Empty(tx *stm.Tx) bool {
-	s := b.state.Get(tx)
-	if s.paused {
-		return s.left == 0
+	if b.frozen.Get(tx) || !env.Reached(tx, b.notBefore.Get(tx)) {
+		return false
 	}
-	return env.Reached(tx, s.empty)
+	s := b.state.Get(tx)
+	return s.paused || env.Reached(tx, s.empty)
 }
 
 // Pause keeps what there is from leaking, until Resume.

@@ -15,7 +15,7 @@
 //
 // A Limiter lets a burst pass and then so many a second. A LeakyBucket is filled in transactions and drains with time; it
 // can be asked whether it would overflow (conduct of a peer), and waited for until it is empty (patience with a peer).
-// A Limiter with a burst of 1 lets pass at equal distances, which is a leaky bucket used as a queue.
+// A Limiter with a burst of 1 lets pass at equal distances, as far as timers are on time: a leaky bucket used as a queue.
 //
 // Leases are locks on keys that end by themselves, looked at and taken in the transaction that decides what to do next.
 //
@@ -31,7 +31,7 @@
 // # Bound and loss
 //
 // What is held never exceeds what was stated. Nothing is lost: a wait that ctx ends holds nothing and has moved nobody
-// else; if it was served at the same moment, it succeeds.
+// else; if it was served at the same moment, it succeeds. Giving back never waits, so it commits under an ended ctx too.
 //
 // # Concurrency
 //
@@ -39,7 +39,8 @@
 //
 // # Errors
 //
-// [ErrNever] if more is wanted than there will ever be. Misuse panics: giving back what was not taken.
+// [ErrNever] if more is wanted than there will ever be. Misuse panics: giving back what was not taken, or a
+// negative weight. A weight of zero is granted at once.
 //
 // # Limits
 //

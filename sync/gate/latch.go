@@ -7,20 +7,26 @@ import (
 )
 
 // Latch opens once, when it has been counted down.
-type Latch struct{ left *stm.Var[int] }
+type Latch struct {
+	left *stm.Var[int]
+	open *stm.Var[bool] // separate, so that counting wakes nobody
+}
 
 // NewLatch makes a latch that opens at the nth CountDown; with 0 it is open.
 func NewLatch(n int) *Latch {
 	if n < 0 {
 		panic("gate: a latch below 0")
 	}
-	return &Latch{stm.NewVar(n).Label("latch")}
+	return &Latch{stm.NewVar(n).Label("latch"), stm.NewVar(n == 0).Label("latch")}
 }
 
 // CountDown counts one down. Below 0 it does nothing.
 func (l *Latch) CountDown(tx *stm.Tx) {
 	if n := l.left.Get(tx); n > 0 {
 		l.left.Set(tx, n-1)
+		if n == 1 {
+			l.open.Set(tx, true)
+		}
 	}
 }
 
@@ -29,7 +35,7 @@ func (l *Latch) Left(tx *stm.Tx) int { return l.left.Get(tx) }
 
 // Wait retries until the latch is open; stm.Do(ctx, latch.Wait) waits.
 func (l *Latch) Wait(tx *stm.Tx) error {
-	if l.left.Get(tx) > 0 {
+	if !l.open.Get(tx) {
 		_, err := stm.Select[struct{}](tx) // no alternative: retries, without a panic
 		return err
 	}
@@ -40,6 +46,7 @@ func (l *Latch) Wait(tx *stm.Tx) error {
 type Barrier struct {
 	parties uint32
 	state   *stm.Var[arrivals]
+	round   *stm.Var[uint32] // a copy of the round in state, so that an arrival wakes nobody
 }
 
 // arrivals are how many wait in the present round. It is one word.
@@ -50,7 +57,7 @@ func NewBarrier(parties int) *Barrier {
 	if parties < 1 {
 		panic("gate: a barrier for nobody")
 	}
-	return &Barrier{uint32(parties), stm.NewVar(arrivals{}).Label("barrier")}
+	return &Barrier{uint32(parties), stm.NewVar(arrivals{}).Label("barrier"), stm.NewVar[uint32](0).Label("barrier")}
 }
 
 // Await arrives, and waits until all have. The last to arrive is told that it is. If ctx ends before, the arrival is
@@ -63,6 +70,7 @@ func (b *Barrier) Await(ctx context.Context) (last bool, err error) {
 		round = s.round
 		if s.n+1 == b.parties {
 			b.state.Set(tx, arrivals{0, s.round + 1})
+			b.round.Set(tx, s.round+1)
 			return true
 		}
 		b.state.Set(tx, arrivals{s.n + 1, s.round})
@@ -72,7 +80,7 @@ func (b *Barrier) Await(ctx context.Context) (last bool, err error) {
 		return last, err
 	}
 	err = stm.Do(ctx, func(tx *stm.Tx) error {
-		if b.state.Get(tx).round == round {
+		if b.round.Get(tx) == round {
 			return stm.ErrRetry
 		}
 		return nil

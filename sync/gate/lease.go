@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"hash/maphash"
 	"slices"
 	"time"
 
@@ -12,18 +13,31 @@ import (
 // take; if it takes longer, others may begin too. So they save double work and exclude nothing: what must not be done
 // twice needs a lock. Nobody waits in line for a key, and who takes a lease looks first at what is held.
 type Leases[K comparable] struct {
-	all *stm.Var[[]*Lease[K]] // immutable
+	all  *stm.Var[leaseSet[K]]
+	seed maphash.Seed
 }
+
+// leaseSet is the leases that have not been released. It is immutable. Up to listedMax of them are
+// in a list, which is the cheapest for a few leases of many keys each; the rest are indexed.
+type leaseSet[K comparable] struct {
+	listed  []*Lease[K]
+	indexed *leaseIndex[K]
+}
+
+const listedMax = 16
 
 // Lease is a number of keys, and the time for which they are held.
 type Lease[K comparable] struct {
 	keys  map[K]struct{}
 	until time.Time
+
+	indexedIn *stm.Var[*Leases[K]] // nil for a listed lease; holds nil after its release
+	number    uint64               // in the index
 }
 
 // NewLeases makes an empty set. The name is that of its Var, in dumps.
 func NewLeases[K comparable](name string) *Leases[K] {
-	return &Leases[K]{stm.NewVar[[]*Lease[K]](nil).Label(name)}
+	return &Leases[K]{stm.NewVar(leaseSet[K]{}).Label(name), maphash.MakeSeed()}
 }
 
 // Until is when the lease ends by itself.
@@ -31,25 +45,36 @@ func (l *Lease[K]) Until() time.Time { return l.until }
 
 // Take holds keys from now on for d, also those that somebody else holds. A lease of no keys holds nothing.
 func (l *Leases[K]) Take(tx *stm.Tx, d time.Duration, keys ...K) *Lease[K] {
-	mine := &Lease[K]{make(map[K]struct{}, len(keys)), env.Time(tx).Add(d)}
+	mine := &Lease[K]{keys: make(map[K]struct{}, len(keys)), until: env.Time(tx).Add(d)}
 	for _, k := range keys {
 		mine.keys[k] = struct{}{}
 	}
 	all := l.all.Get(tx)
-	l.all.Set(tx, append(all[:len(all):len(all)], mine))
+	if len(all.listed) < listedMax {
+		all.listed = append(slices.Clip(all.listed), mine)
+	} else {
+		mine.indexedIn = stm.NewVar(l)
+		all.indexed = all.indexed.with(l.seed, mine)
+	}
+	l.all.Set(tx, all)
 	return mine
 }
 
-// Held tells of each key whether a lease holds it. A transaction that then waits runs again when one of them ends. What it
-// returns is for this transaction, and does not know of leases taken after.
+// Held tells of each key whether a lease holds it. A transaction that then waits runs again when a key that it
+// found held becomes free, and at every Take and Release. What it returns is for this transaction, and does not know
+// of leases taken after.
 func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
 	var live []*Lease[K]
-	for _, x := range l.all.Get(tx) {
+	all := l.all.Get(tx)
+	for _, x := range all.listed {
 		if !env.Reached(tx, x.until) {
 			live = append(live, x)
 		}
 	}
 	return func(k K) bool {
+		if x := all.indexed.longest(k); x != nil && !env.Reached(tx, x.until) {
+			return true
+		}
 		return slices.ContainsFunc(live, func(x *Lease[K]) bool { _, ok := x.keys[k]; return ok })
 	}
 }
@@ -58,10 +83,23 @@ func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
 // remembered.
 func (l *Leases[K]) Release(tx *stm.Tx, mine *Lease[K]) {
 	all := l.all.Get(tx)
-	if i := slices.Index(all, mine); i >= 0 {
-		l.all.Set(tx, slices.Delete(slices.Clone(all), i, i+1))
+	switch i := slices.Index(all.listed, mine); {
+	case i >= 0:
+		all.listed = slices.Delete(slices.Clone(all.listed), i, i+1)
+	case mine != nil && mine.indexedIn != nil && mine.indexedIn.Get(tx) == l:
+		mine.indexedIn.Set(tx, nil)
+		all.indexed = all.indexed.without(mine)
+	default:
+		return
 	}
+	l.all.Set(tx, all)
 }
 
 // Len is how many leases there are that have not been released.
-func (l *Leases[K]) Len(tx *stm.Tx) int { return len(l.all.Get(tx)) }
+func (l *Leases[K]) Len(tx *stm.Tx) int {
+	all := l.all.Get(tx)
+	if all.indexed == nil {
+		return len(all.listed)
+	}
+	return len(all.listed) + all.indexed.size
+}

@@ -144,6 +144,34 @@ func TestLeasesModel(t *testing.T) {
 	require.NotZero(t, found["forgets"])
 }
 
+// crowded are leases beside a number of others that hold nothing.
+type crowded struct {
+	*gate.Leases[int]
+	others int
+}
+
+func (c crowded) Len(tx *stm.Tx) int { return c.Leases.Len(tx) - c.others }
+
+// Release also makes the calls that must do nothing: one on another set, and a second one.
+func (c crowded) Release(tx *stm.Tx, l *gate.Lease[int]) {
+	gate.NewLeases[int]("other").Release(tx, l)
+	c.Leases.Release(tx, l)
+	c.Leases.Release(tx, l)
+}
+
+func TestManyLeasesModel(t *testing.T) {
+	for seed := range uint64(long.N(100, 5000)) {
+		_, err := simulate(seed, func(ctx context.Context) error {
+			c := crowded{gate.NewLeases[int]("leases"), 12 + int(seed%8)}
+			for range c.others {
+				_ = do(ctx, func(tx *stm.Tx) { c.Take(tx, time.Hour) })
+			}
+			return checkLeases(ctx, c)
+		})
+		require.NoError(t, err, "seed %d", seed)
+	}
+}
+
 // TestLeaseWakes has somebody who waits for a key: once it is released, once its time is over.
 func TestLeaseWakes(t *testing.T) {
 	r := sim.Run(1, func(ctx context.Context) error {

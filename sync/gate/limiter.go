@@ -2,6 +2,7 @@ package gate
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"time"
 
@@ -35,43 +36,61 @@ func (l *Limiter) Props() prop.Props {
 	return prop.Props{Order: prop.FIFO, Capacity: l.burst, Full: prop.Waits, Fair: true}
 }
 
-// Wait takes n tokens, and waits for them in line. With an error it has taken none.
+// Wait takes n tokens, and waits for them in line. With an error it has taken none. Zero tokens are granted at
+// once, whoever waits.
+//
+// Tokens are booked for the instant at which they were due, not for the one at which the caller wakes up. So late
+// timers do not lower the rate, and callers whose instants passed meanwhile return together.
 func (l *Limiter) Wait(ctx context.Context, n int) error {
 	if checkTokens(n); n > l.burst {
 		return ErrNever
 	}
+	if n == 0 {
+		return nil
+	}
+	arrived := env.Now(ctx)
 	_, err := prop.InLine(ctx, l.line, func(tx *stm.Tx) (none struct{}, err error) {
-		if at := l.take(tx, n); !at.IsZero() {
-			env.Reached(tx, at) // wakes the transaction then
+		due, paid := l.quote(tx, n, arrived)
+		if due.After(arrived) && !env.Reached(tx, due) {
 			return none, stm.ErrRetry
 		}
+		l.paid.Set(tx, paid)
 		return none, nil
 	})
 	return err
 }
 
-// Allow takes n tokens if they are there and nobody waits.
+// Allow takes n tokens if they are there and nobody waits. It always grants zero tokens.
 func (l *Limiter) Allow(tx *stm.Tx, n int) bool {
-	checkTokens(n)
-	return n <= l.burst && l.line.Empty(tx) && l.take(tx, n).IsZero()
-}
-
-// take takes n tokens, or tells when there will be so many.
-func (l *Limiter) take(tx *stm.Tx, n int) (at time.Time) {
-	now := env.Time(tx)
-	paid := later(l.paid.Get(tx), now).Add(time.Duration(n) * l.every)
-	at = paid.Add(-time.Duration(l.burst) * l.every)
-	if at.After(now) {
-		return at
+	if checkTokens(n); n == 0 {
+		return true
+	}
+	if n > l.burst || !l.line.Empty(tx) {
+		return false
+	}
+	due, paid := l.quote(tx, n, env.Time(tx))
+	if due.After(env.Time(tx)) {
+		return false
 	}
 	l.paid.Set(tx, paid)
-	return time.Time{}
+	return true
 }
 
-// Return gives n tokens back that were taken and not used.
+// quote returns when n tokens are due to a caller that arrived at the given time, and the value of
+// l.paid once they are taken.
+func (l *Limiter) quote(tx *stm.Tx, n int, arrived time.Time) (due, paid time.Time) {
+	paid = later(l.paid.Get(tx), arrived).Add(time.Duration(n) * l.every)
+	return paid.Add(-time.Duration(l.burst) * l.every), paid
+}
+
+// Return gives n tokens back that were taken and not used. Tokens beyond the burst are dropped.
 func (l *Limiter) Return(tx *stm.Tx, n int) {
-	checkTokens(n)
-	l.paid.Set(tx, l.paid.Get(tx).Add(-time.Duration(n)*l.every))
+	if checkTokens(n); n == 0 {
+		return
+	}
+	if paid, now := l.paid.Get(tx), env.Time(tx); paid.After(now) {
+		l.paid.Set(tx, later(paid.Add(-time.Duration(min(n, l.burst))*l.every), now))
+	}
 }
 
 // Tokens is how many whole tokens there are.
@@ -81,8 +100,8 @@ func (l *Limiter) Tokens(tx *stm.Tx) int {
 }
 
 func checkTokens(n int) {
-	if n < 1 {
-		panic("gate: less than one token")
+	if n < 0 {
+		panic(fmt.Sprintf("gate: %d tokens, the minimum is 0", n))
 	}
 }
 

@@ -263,7 +263,7 @@ func TestMisuse(t *testing.T) {
 	require.NoError(t, do(ctx, func(tx *stm.Tx) { require.False(t, lim.Allow(tx, 3)) }))
 	for name, misuse := range map[string]func(){
 		"no permits":       func() { gate.NewSemaphore(0) },
-		"none of them":     func() { _ = s.Acquire(ctx, 0) },
+		"negative permits": func() { _ = s.Acquire(ctx, -1) },
 		"too many back":    func() { _ = do(ctx, func(tx *stm.Tx) { s.Release(tx, 1) }) },
 		"not held":         func() { _ = do(ctx, func(tx *stm.Tx) { l.Release(tx, gate.Read) }) },
 		"not held so":      func() { _ = do(ctx, func(tx *stm.Tx) { read.Release(tx, gate.Write) }) },
@@ -273,7 +273,7 @@ func TestMisuse(t *testing.T) {
 		"no rate":          func() { gate.NewLimiter(0, 1) },
 		"no burst":         func() { gate.NewLimiter(1, 0) },
 		"endless":          func() { gate.NewLimiter(time.Hour, 1<<40) },
-		"no tokens":        func() { _ = lim.Wait(ctx, 0) },
+		"negative tokens":  func() { _ = lim.Wait(ctx, -1) },
 		"a bucket of none": func() { gate.NewLeakyBucket(time.Second, 0) },
 	} {
 		require.Panics(t, misuse, name)

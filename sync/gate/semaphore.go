@@ -3,8 +3,8 @@ package gate
 import (
 	"context"
 	"errors"
+	"fmt"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/prop"
 )
@@ -39,10 +39,14 @@ func (s *Semaphore) Props() prop.Props {
 	return prop.Props{Order: prop.FIFO, Capacity: s.size, Full: prop.Waits, Fair: true}
 }
 
-// Acquire takes n permits, and waits for them in line. With an error it has taken none.
+// Acquire takes n permits, and waits for them in line. With an error it has taken none. Zero permits are granted at
+// once, whoever waits.
 func (s *Semaphore) Acquire(ctx context.Context, n int) error {
 	if s.check(n); n > s.size {
 		return ErrNever
+	}
+	if n == 0 {
+		return nil
 	}
 	_, err := prop.InLine(ctx, s.line, func(tx *stm.Tx) (none struct{}, err error) {
 		if !s.take(tx, n) {
@@ -53,10 +57,10 @@ func (s *Semaphore) Acquire(ctx context.Context, n int) error {
 	return err
 }
 
-// TryAcquire takes n permits if they are free and nobody waits.
+// TryAcquire takes n permits if they are free and nobody waits. It always grants zero permits.
 func (s *Semaphore) TryAcquire(tx *stm.Tx, n int) bool {
 	s.check(n)
-	return s.line.Empty(tx) && s.take(tx, n)
+	return n == 0 || s.line.Empty(tx) && s.take(tx, n)
 }
 
 func (s *Semaphore) take(tx *stm.Tx, n int) bool {
@@ -70,12 +74,14 @@ func (s *Semaphore) take(tx *stm.Tx, n int) bool {
 
 // Release gives n permits back.
 func (s *Semaphore) Release(tx *stm.Tx, n int) {
-	s.check(n)
-	free := s.free.Get(tx) + n
-	if free > s.size {
+	if s.check(n); n == 0 {
+		return
+	}
+	free := s.free.Get(tx)
+	if n > s.size-free {
 		panic("gate: released more permits than were acquired")
 	}
-	s.free.Set(tx, free)
+	s.free.Set(tx, free+n)
 }
 
 // With runs f with n permits.
@@ -91,12 +97,12 @@ func (s *Semaphore) With(ctx context.Context, n int, f func(ctx context.Context)
 func (s *Semaphore) Free(tx *stm.Tx) int { return s.free.Get(tx) }
 
 func (s *Semaphore) check(n int) {
-	if n < 1 {
-		panic("gate: less than one permit")
+	if n < 0 {
+		panic(fmt.Sprintf("gate: %d permits, the minimum is 0", n))
 	}
 }
 
 // surely commits f, which never waits, also after the end of ctx.
 func surely(ctx context.Context, f func(tx *stm.Tx)) {
-	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { f(tx); return nil })
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { f(tx); return nil })
 }

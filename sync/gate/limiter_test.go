@@ -1,0 +1,65 @@
+package gate_test
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
+)
+
+// coarseTimers delays every wake-up to the next full millisecond, as an operating system may. A
+// transaction asks for Err after each wait.
+type coarseTimers struct{ context.Context }
+
+func (c coarseTimers) Err() error {
+	<-time.NewTimer(time.Until(time.Now().Add(time.Millisecond - 1).Truncate(time.Millisecond))).C
+	return c.Context.Err()
+}
+
+func TestLimiterKeepsItsRateWithLateTimers(t *testing.T) {
+	for _, burst := range []int{1, 4} {
+		synctest.Test(t, func(t *testing.T) {
+			l := gate.NewLimiter(50*time.Microsecond, burst)
+			ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
+			defer cancel()
+			var tokens atomic.Int64
+			var wg sync.WaitGroup
+			for i := range 40 {
+				wg.Go(func() {
+					for n := 1 + i%burst; l.Wait(coarseTimers{ctx}, n) == nil; {
+						tokens.Add(int64(n))
+					}
+				})
+			}
+			wg.Wait()
+			require.GreaterOrEqual(t, int(tokens.Load()), 1960)
+			require.LessOrEqual(t, int(tokens.Load()), 2000+burst)
+		})
+	}
+}
+
+func TestReturnLetsNoMoreThanABurstOfWaitersPass(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := gate.NewLimiter(time.Second, 2)
+		var passed atomic.Int64
+		for range 30 {
+			go func() {
+				if l.Wait(t.Context(), 1) == nil {
+					passed.Add(1)
+				}
+			}()
+		}
+		<-time.NewTimer(10500 * time.Millisecond).C
+		require.EqualValues(t, 12, passed.Load())
+		require.NoError(t, do(t.Context(), func(tx *stm.Tx) { l.Return(tx, 2); l.Return(tx, 2) }))
+		synctest.Wait()
+		require.EqualValues(t, 14, passed.Load())
+	})
+}
