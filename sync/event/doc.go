@@ -43,6 +43,10 @@
 // others are cancelled and waited for, and only then do they return. A value that a loser returns all the same is dropped;
 // what has to be closed belongs in a scope of the task's own.
 //
+// A task's context ends with the caller's or the scope's, has the earlier of their deadlines, and has the values of both,
+// the caller's first. Results that come after the caller's context has ended do not count. A task that the scope refuses
+// to start has failed, with the scope's error.
+//
 // # Concurrency
 //
 // An Event is a description: it may be used again, and by several tasks at once. [Sync] waits on its caller's task, and

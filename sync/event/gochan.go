@@ -116,7 +116,7 @@ func withChannels[T any](ctx context.Context, all []alternative[T], ready []atte
 			return f, nil
 		}
 		if ctx.Err() != nil {
-			return nil, stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // gives the error of ctx
+			return nil, endOf(ctx)
 		}
 	}
 }

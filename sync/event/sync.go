@@ -3,7 +3,6 @@ package event
 import (
 	"context"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -105,5 +104,10 @@ func await[T any](ctx context.Context, mine *token, all []alternative[T]) (f fin
 
 // surely commits f, which never waits, also after the end of ctx.
 func surely(ctx context.Context, f func(tx *stm.Tx)) {
-	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { f(tx); return nil })
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { f(tx); return nil })
+}
+
+// endOf returns the error that a wait gives under ctx, which has ended.
+func endOf(ctx context.Context) error {
+	return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
 }

@@ -1,0 +1,139 @@
+package event_test
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/event"
+	"github.com/synodkit/synod/sync/prop"
+	"github.com/synodkit/synod/sync/queue"
+)
+
+type combinator func(ctx context.Context, spawn event.Spawn, tasks ...task) error
+
+func errorOf[T any](_ T, err error) error { return err }
+
+// eachCombinator runs test for All, Race and FirstN, in production and in simulations.
+func eachCombinator(t *testing.T, test func(ctx context.Context, t *testing.T, run combinator)) {
+	for name, run := range map[string]combinator{
+		"All":  func(ctx context.Context, s event.Spawn, ts ...task) error { return errorOf(event.All(ctx, s, ts...)) },
+		"Race": func(ctx context.Context, s event.Spawn, ts ...task) error { return errorOf(event.Race(ctx, s, ts...)) },
+		"FirstN": func(ctx context.Context, s event.Spawn, ts ...task) error {
+			return errorOf(event.FirstN(ctx, s, 1, ts...))
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { test(t.Context(), t, run) })
+			for seed := range uint64(10) {
+				require.NoError(t, sim.Run(seed, func(ctx context.Context) error { test(ctx, t, run); return nil }).Err)
+			}
+		})
+	}
+}
+
+func sleeps(ctx context.Context) (int, error) { return 0, env.Sleep(ctx, time.Hour) }
+
+func TestOwnerCancelledWhileTasksStart(t *testing.T) {
+	eachCombinator(t, func(ctx context.Context, t *testing.T, run combinator) {
+		for accepted := range 3 {
+			owner, cancel := env.WithCancelCause(ctx)
+			_ = registry.Run(owner, func(_ context.Context, s *registry.Scope) error {
+				spawn := func(name string, f func(context.Context) error) {
+					if accepted--; accepted < 0 {
+						cancel(errBoom)
+					}
+					s.Go("renamed "+name, f)
+				}
+				require.ErrorIs(t, run(ctx, spawn, sleeps, sleeps, sleeps), errBoom)
+				return nil
+			})
+		}
+	})
+}
+
+func TestOwnerClosingWithoutCancellation(t *testing.T) {
+	eachCombinator(t, func(ctx context.Context, t *testing.T, run combinator) {
+		var got error
+		_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			return s.Daemon(ctx, "flushes", func(own context.Context, ready func()) error {
+				ready()
+				_, _ = sleeps(own)
+				got = run(ctx, s.Go, sleeps)
+				return nil
+			})
+		})
+		require.ErrorAs(t, got, new(*registry.ClosedError))
+	})
+}
+
+func TestTasksSeeCallerAndOwner(t *testing.T) {
+	type key string
+	party := func(ctx context.Context, name string, limit time.Duration) (context.Context, context.CancelFunc) {
+		return env.WithTimeout(context.WithValue(context.WithValue(ctx, key(name), true), key("both"), name), limit)
+	}
+	eachCombinator(t, func(ctx context.Context, t *testing.T, run combinator) {
+		for _, limits := range [][2]time.Duration{{time.Second, time.Minute}, {time.Minute, time.Second}, {time.Second, time.Second}} {
+			begin := env.Now(ctx)
+			var saw []any
+			observe := func(ctx context.Context) (int, error) {
+				deadline, _ := ctx.Deadline()
+				_, err := sleeps(ctx)
+				saw = []any{ctx.Value(key("caller")), ctx.Value(key("owner")), ctx.Value(key("both")),
+					registry.Path(ctx), deadline.Sub(begin), env.Now(ctx).Sub(begin), ctx.Err()}
+				return 0, err
+			}
+			_ = registry.Run(ctx, func(ctx context.Context, _ *registry.Scope) error {
+				caller, cancelCaller := party(ctx, "caller", limits[0])
+				defer cancelCaller()
+				owner, cancelOwner := party(ctx, "owner", limits[1])
+				defer cancelOwner()
+				return registry.Run(owner, func(_ context.Context, s *registry.Scope) error {
+					require.ErrorIs(t, run(caller, s.Go, observe), context.DeadlineExceeded)
+					return nil
+				}, registry.WithName("owner"))
+			})
+			require.Equal(t, []any{true, true, "caller", "owner/task-0", time.Second, time.Second, context.DeadlineExceeded}, saw)
+		}
+	})
+}
+
+func TestFirstNRejectsANegativeCount(t *testing.T) {
+	require.ErrorContains(t, errorOf(event.FirstN(t.Context(), nil, -1, sleeps)), "-1 results")
+}
+
+func TestRefusedPumpsCloseTheirOutput(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel()
+		_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			q := queue.FIFO(1, queue.Wait[int]())
+			_, open := <-event.Pump(s.Go, "out", q, nil)
+			require.False(t, open)
+			event.PumpInto(s.Go, "in", make(chan int), q, nil)
+			require.ErrorIs(t, errorOf(prop.Recv(t.Context(), q)), prop.ErrClosed)
+			return nil
+		})
+	})
+}
+
+func TestCancelledPumpsLeaveReadyValues(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	cancel(errBoom)
+	inline := func(_ string, f func(context.Context) error) { require.ErrorIs(t, f(ctx), errBoom) }
+	q, c := queue.FIFO(4, queue.Wait[int]()), make(chan int, 1)
+	c <- 1
+	require.NoError(t, errorOf(prop.Send(ctx, q, 1)))
+	event.PumpInto(inline, "in", c, q, nil)
+	event.Pump(inline, "out", q, nil)
+	held, _ := stm.Query(ctx, q.Len)
+	require.Equal(t, 1, held)
+	require.Len(t, c, 1)
+}
