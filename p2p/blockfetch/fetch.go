@@ -66,7 +66,7 @@ func (f *fetch) round(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, e
 		return idle, err
 	}
 	if now.guilty != nil {
-		return idle, f.s.Invalid(fmt.Errorf("blockfetch: the candidate holds an invalid block: %w", now.guilty))
+		return idle, f.s.Invalid(p2p.Unproven(fmt.Errorf("blockfetch: the candidate holds an invalid block: %w", now.guilty)))
 	}
 	run := now.asked.run
 	busy, err := idle.RequestRange(&MsgRequestRange{From: run[0].Point(), To: run[len(run)-1].Point()})

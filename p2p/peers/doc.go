@@ -10,6 +10,7 @@
 // Config.HalfLife. Below [RefusedAt] a peer is kept out, below [BannedAt] the score stands still for Config.BanFor first. So with the defaults:
 //
 //	a breach of a protocol                    refused for 12 h 23 min
+//	one marked p2p.ErrUnproven                refused for 83 s after the last time
 //	slowness, however often                   refused for 10 min after the last time
 //	slowness of one that was useful lately    forgiven once
 //

@@ -2,6 +2,7 @@ package peers
 
 import (
 	"context"
+	"errors"
 	"net/netip"
 	"time"
 
@@ -72,12 +73,16 @@ func (l *Ledger) Report(ctx context.Context, v *p2p.Violation) { l.ReportFrom(ct
 
 // ReportFrom is Report for a peer that speaks from an address, whose prefix pays too.
 func (l *Ledger) ReportFrom(ctx context.Context, v *p2p.Violation, from netip.Addr) {
+	penalty := PenaltyOf(v.Kind)
+	if errors.Is(v.Err, p2p.ErrUnproven) {
+		penalty = Disagreement
+	}
 	l.do(ctx, func(tx *stm.Tx) error {
 		log := l.log.Get(tx)
 		log = log[max(0, len(log)+1-l.cfg.ViolationsMax):]
 		l.log.Set(tx, append(log[:len(log):len(log)], v))
 		l.total.Update(tx, func(n uint64) uint64 { return n + 1 })
-		return l.fine(tx, v.Peer, PenaltyOf(v.Kind), from)
+		return l.fine(tx, v.Peer, penalty, from)
 	})
 }
 

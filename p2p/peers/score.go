@@ -20,9 +20,10 @@ type Penalty uint8
 
 // The penalties.
 const (
-	Breach   Penalty = iota + 1 // 100 points: what no honest peer sends. A ban
-	Slowness                    // 40, and never below -40: it may be nobody's fault (a machine that slept, a broken line). Refused for one half-life
-	Greed                       // 10, and never below -40: it kept asking for more than its share while others wanted theirs
+	Breach       Penalty = iota + 1 // 100 points: what no honest peer sends. A ban
+	Slowness                        // 40, and never below -40: it may be nobody's fault (a machine that slept, a broken line). Refused for one half-life
+	Greed                           // 10, and never below -40: it kept asking for more than its share while others wanted theirs
+	Disagreement                    // down to -22, never below: a violation marked p2p.ErrUnproven. Refused for 0.14 half-lives
 )
 
 // PenaltyOf is what a violation costs.
@@ -38,6 +39,8 @@ func (p Penalty) points() (cost, floor float64) {
 	switch p {
 	case Slowness:
 		return 40, -40
+	case Disagreement:
+		return CreditMax + 22, -22
 	case Greed:
 		return 10, -40
 	}

@@ -92,7 +92,7 @@ func (f *fetch) run(ctx context.Context, headers InitiatorHeaders) error {
 	case r.err != nil:
 		return r.err // Use's follows from it
 	case err != nil && f.cfg.Blame(err):
-		return f.s.Invalid(err)
+		return f.s.Invalid(p2p.Unproven(err)) // its version may encode states differently
 	case err != nil:
 		return err
 	}
@@ -111,7 +111,11 @@ func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state Initiat
 		case *InitiatorHeadersState:
 			f.snap.Bytes = m.Bytes
 			if frag.Len() != f.cfg.Depth || m.Bytes > f.cfg.BytesMax {
-				return state, f.s.Invalid(fmt.Errorf("statesync: %d headers of %d, a state of %d bytes, at most %d", frag.Len(), f.cfg.Depth, m.Bytes, f.cfg.BytesMax))
+				err := fmt.Errorf("statesync: %d headers of %d, a state of %d bytes, at most %d", frag.Len(), f.cfg.Depth, m.Bytes, f.cfg.BytesMax)
+				if frag.Len() == f.cfg.Depth { // the peer cannot know our limit
+					err = p2p.Unproven(err)
+				}
+				return state, f.s.Invalid(err)
 			}
 			return m.Next, nil
 		case *InitiatorHeadersHeader:
