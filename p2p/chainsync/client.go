@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -19,6 +20,8 @@ type client struct {
 	mine *Candidate
 	has  chain.Fragment // what mine holds: nobody else writes it
 	tip  chain.Tip      // of the peer's chain, as it said last
+
+	oldest chain.BlockNo // the lowest block that the peer is known to store
 }
 
 // Follow runs the initiator's side until ctx or the session ends; it never returns nil. The candidate is there from the first
@@ -28,7 +31,7 @@ func Follow(ctx context.Context, c p2p.Conn, cfg ClientConfig) error {
 		return err
 	}
 	idle, s := NewInitiator(ctx, c)
-	cl := &client{cfg: cfg, s: s}
+	cl := &client{cfg: cfg, s: s, oldest: math.MaxUint64}
 	cl.mine = &Candidate{peer: c.Peer, fragment: stm.NewVar(chain.Fragment{}).Label("chainsync.candidate")}
 	defer func() {
 		cfg.Candidates.leave(ctx, cl.mine)
@@ -72,7 +75,9 @@ func (c *client) intersect(ctx context.Context, idle InitiatorIdle) (InitiatorId
 		case *InitiatorIntersectIntersectFound:
 			return m.Next, c.enter(ctx, ours, points, m.At)
 		case *InitiatorIntersectIntersectNotFound:
-			idle = m.Next
+			if idle, err = c.explainMiss(ctx, m.Next, ours); err != nil {
+				return idle, err
+			}
 		}
 		if err := c.pause(ctx); err != nil {
 			return idle, err
@@ -228,7 +233,10 @@ func (c *client) forward(ctx context.Context, headers []*chain.Header) error {
 			return err
 		}
 	}
-	return nil
+	if len(headers) == 0 {
+		return nil
+	}
+	return c.checkCandidate(ctx)
 }
 
 // admit lets one header into the candidate: the cheap check first, then Check, which may say that it is too early.
@@ -262,10 +270,10 @@ func (c *client) backward(ctx context.Context, to chain.Point) error {
 		return errLost // older than anything we know of it, and perhaps not K deep
 	}
 	if !ok {
-		return c.s.Invalid(fmt.Errorf("chainsync: rollback to %v, which is not among the newest %d headers", to, now.Len()))
+		return c.s.Invalid(p2p.Unproven(fmt.Errorf("chainsync: rollback to %v, which is not among the newest %d headers", to, now.Len())))
 	}
 	if depth := now.Len() - next.Len(); depth > c.cfg.K {
-		return c.s.Invalid(fmt.Errorf("chainsync: rollback by %d blocks, at most %d", depth, c.cfg.K))
+		return c.s.Invalid(p2p.Unproven(fmt.Errorf("chainsync: rollback by %d blocks, at most %d", depth, c.cfg.K)))
 	}
 	return c.set(ctx, next)
 }

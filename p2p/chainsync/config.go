@@ -18,6 +18,10 @@ type ClientConfig struct {
 	K          int                                              // the security parameter, in blocks
 	Ahead      int                                              // how far a candidate may be ahead of the selection, in blocks; default K+64
 	RetryEvery time.Duration                                    // between searches for an intersection, default 2 s
+
+	// DeepFork, if not nil, is called again and again while the peer's chain forks from ours below
+	// the anchor of Selection.
+	DeepFork func(ctx context.Context, fork *DeepForkError)
 }
 
 const (
