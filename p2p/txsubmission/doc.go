@@ -16,6 +16,9 @@
 // once, in order. An answer leaves out what has gone meanwhile. A transaction that was rolled back may be announced again, even while
 // its first announcement is outstanding.
 //
+// [ServeRepeating] also announces the source again once a transaction has stayed in it for 10 s, and
+// then at intervals that double up to a minute. New transactions have priority over repeated ones.
+//
 // After an answer with few ids the server rests, for up to half a second, before it announces what others may have told the peer of as well; for up to two while
 // the peer asks for nothing of that. What is urgent ([Source].Urgent: a local client's transactions, say) goes out at once, and takes the rest along. So a busy
 // network costs a peer two or three rounds a second at most, not one for each transaction, and what comes after a quiet time waits for nothing.

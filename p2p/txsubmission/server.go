@@ -25,9 +25,19 @@ type Source interface {
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
+	return runServer(ctx, c, src, repeater{})
+}
+
+// ServeRepeating is like [Serve], but announces transactions again while they stay in the source, so
+// that a peer that has refused or dropped one gets another chance. It works with every client.
+func ServeRepeating(ctx context.Context, c p2p.Conn, src Source) error {
+	return runServer(ctx, c, src, repeater{interval: repeatMin})
+}
+
+func runServer(ctx context.Context, c p2p.Conn, src Source, repeat repeater) error {
 	idle, session := NewResponder(ctx, c)
 	defer func() { _ = session.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
-	s := &server{s: session, src: src, rest: restMin}
+	s := &server{s: session, src: src, rest: restMin, repeat: repeat}
 	for {
 		m, err := idle.Recv()
 		if err != nil {
@@ -53,9 +63,10 @@ func Serve(ctx context.Context, c p2p.Conn, src Source) error {
 type server struct {
 	s           *p2p.Session
 	src         Source
-	ticket      uint64         // of the last one announced or passed over
-	rest        time.Duration  // after an answer with few ids
-	rested      time.Time      // before this only urgent ones are announced to who waits
+	ticket      uint64        // of the last one announced or passed over
+	rest        time.Duration // after an answer with few ids
+	rested      time.Time     // before this only urgent ones are announced to who waits
+	repeat      repeater
 	outstanding []announcement // announced and not acknowledged, oldest first; at most WindowMax
 }
 
@@ -84,7 +95,7 @@ func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle Re
 		if err != nil {
 			return idle, err
 		}
-		if s.ticket = b.ticket; len(b.ids) > 0 {
+		if s.ticket, s.repeat = b.ticket, b.repeat; len(b.ids) > 0 {
 			s.rested = env.Now(ctx).Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
 			return m.Next.ReplyIDs(s.announce(b))
 		}
@@ -96,7 +107,7 @@ func (s *server) ready(tx *stm.Tx, most int) (*batch, error) {
 	if !env.Reached(tx, s.rested) && !s.src.Urgent(tx, s.ticket) { // first: nothing else that comes meanwhile wakes it
 		return nil, stm.ErrRetry
 	}
-	if b := s.next(tx, most); b.ticket != s.ticket {
+	if b := s.next(tx, most); b.ticket != s.ticket || b.repeat != s.repeat {
 		return b, nil
 	}
 	return nil, stm.ErrRetry
@@ -130,7 +141,7 @@ func (s *server) acknowledge(ack uint16) {
 }
 
 func (s *server) announce(b *batch) *MsgReplyIDs {
-	s.ticket = b.ticket
+	s.ticket, s.repeat = b.ticket, b.repeat
 	for _, a := range b.ids {
 		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent})
 	}
@@ -141,7 +152,8 @@ func (s *server) announce(b *batch) *MsgReplyIDs {
 type batch struct {
 	ids    []Announced
 	ticket uint64
-	urgent bool // one of them is
+	urgent bool     // one of them is
+	repeat repeater // after this batch
 }
 
 // next takes up to most ids.
@@ -156,6 +168,11 @@ func (s *server) next(tx *stm.Tx, most int) *batch {
 		if bytes > 0 && bytes <= TxBytesMax {
 			b.ids = append(b.ids, Announced{ID: id, Bytes: uint32(bytes)})
 		}
+	}
+	// Repetitions get the room that new ids leave, but go first: the new ones may depend on them.
+	repeat, again := s.repeat.step(tx, s.src, s.ticket, most-len(b.ids))
+	if b.repeat = repeat.plan(tx, b.ticket); len(again) > 0 {
+		b.ids = append(again, b.ids...)
 	}
 	return b
 }
