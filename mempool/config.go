@@ -15,7 +15,7 @@ import (
 // that is [Parted] makes blocks cheap.
 type Ledger[S, X any] interface {
 	// Parse decodes a transaction strictly: one transaction has one encoding. It makes every check that needs no state, the cheapest first
-	// and the signature last. Its error blames who sent the bytes. X may keep parts of raw.
+	// and the signature last. A node bans the sender only if the error wraps sign.ErrSignature. X may keep parts of raw.
 	Parse(raw []byte) (X, error)
 
 	// Check is the state after x, or why x is not valid on s. It is called often and checks no signature. A transaction that was applied

@@ -21,6 +21,8 @@
 // signatures and outside of any transaction, while additions go on; these are checked in further rounds, and one transaction changes
 // everything. Nothing is locked while validating, but that after some rounds the next additions wait for that transaction.
 //
+// [Pool.Reject] removes transactions that pass Check but that no block can hold.
+//
 // # What a ledger may add
 //
 // The order of arrival is the order of blocks, unless the ledger is a [Describer]. Then transactions have values: a block takes the most valuable first,
@@ -48,7 +50,7 @@
 //
 // # Errors
 //
-// [MalformedError] blames who sent the bytes; [RefusedError] depends on the state and blames nobody; [ErrFull] and [ErrKnown] say that nothing
+// [MalformedError] is for bytes that this version of the ledger cannot parse; [RefusedError] depends on the state and blames nobody; [ErrFull] and [ErrKnown] say that nothing
 // has changed. [CorruptError] names an entry of the journal that Open cannot use, and leaves it as it is.
 //
 // # Limits

@@ -21,7 +21,7 @@ var (
 // errOutbid is a reason for a RefusedError.
 var errOutbid = errors.New("there is no room, and it is worth less than what is pending")
 
-// MalformedError says that bytes are no transaction whatever the state: who sent them is to blame. It unwraps to [ErrMalformed] and to the
+// MalformedError says that bytes are no transaction whatever the state, at least to this version of the ledger. It unwraps to [ErrMalformed] and to the
 // ledger's reason.
 type MalformedError struct {
 	ID  chain.Hash // of the bytes

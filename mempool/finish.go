@@ -27,6 +27,7 @@ func (t *syncer[S, X]) finish(ctx context.Context, m *move[S, X], done outcome[X
 	if err := t.forget(ctx, t.history.len()-t.p.cfg.Limits.HistoryMax); err != nil {
 		return err
 	}
+	t.forgetRejected()
 	t.trace(ctx, m, done)
 	return nil
 }

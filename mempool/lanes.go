@@ -77,8 +77,8 @@ func (l Lane[S, X]) Room(tx *stm.Tx, bytes int) bool {
 
 // Offer takes a transaction of the lane's peer. Without an error it is in the pool.
 //
-// Errors, after which nothing has changed: ErrKnown if it is here or on the chain already; a *MalformedError, which blames the peer; a
-// *RefusedError, which does not; ErrFull; ErrClosed; that of ctx.
+// Errors, after which nothing has changed: ErrKnown if it is here or on the chain already; a *MalformedError; a
+// *RefusedError; ErrFull; ErrClosed; that of ctx.
 func (l Lane[S, X]) Offer(ctx context.Context, raw []byte) error {
 	a := admission[S, X]{p: l.pool, id: chain.HashOf(raw), size: len(raw), lane: l.name}
 	_, err := a.run(ctx, raw)

@@ -65,10 +65,10 @@ func byWorth[X any](o order[X]) []worth[X] {
 }
 
 // values iterates over them.
-func values[X any](ws []worth[X]) iter.Seq[*item[X]] {
-	return func(yield func(*item[X]) bool) {
+func values[X any](ws []worth[X]) iter.Seq2[uint64, *item[X]] {
+	return func(yield func(uint64, *item[X]) bool) {
 		for _, w := range ws {
-			if !yield(w.item) {
+			if !yield(w.ticket, w.item) {
 				return
 			}
 		}

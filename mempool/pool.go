@@ -27,6 +27,8 @@ type Pool[S, X any] struct {
 	own     *stm.Var[uint64]        // ticket of the newest that was added by no lane
 	totals  *stm.Var[Stats]         // counts of the sync task
 	failed  *stm.Var[error]         // wraps ErrClosed
+
+	rejections *stm.Var[[]refusal[X]] // of pending transactions; Reject appends, the sync task empties
 }
 
 // Open replays the journal, brings its transactions and the pool onto the selected chain, and starts two tasks in s: one follows the selection, one
@@ -55,6 +57,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer
 		totals:  stm.NewVar(Stats{}).Label("mempool.totals"),
 		failed:  stm.NewVar[error](nil).Label("mempool.failed"),
 	}
+	p.rejections = stm.NewVar[[]refusal[X]](nil).Label("mempool.rejections")
 	p.late = queue.Unbounded[*local[X]](&p.lates).Label("mempool.late")
 	p.bids = queue.FIFO(bidsMax, queue.Wait[*bid[X]]()).Label("mempool.bids")
 	p.describer, _ = cfg.Ledger.(Describer[X])

@@ -52,17 +52,11 @@ func (s Snapshot[S, X]) All() iter.Seq[Entry[X]] {
 }
 
 // best are the transactions, the most valuable first, each after those it depends on.
-func (s Snapshot[S, X]) best() iter.Seq[*item[X]] {
+func (s Snapshot[S, X]) best() iter.Seq2[uint64, *item[X]] {
 	if s.described {
 		return values(byWorth(s.order))
 	}
-	return func(yield func(*item[X]) bool) {
-		for _, it := range s.order.All() {
-			if !yield(it) {
-				return
-			}
-		}
-	}
+	return s.order.All()
 }
 
 // Fit is what a block after tip, whose state is given, can hold in bytesMax bytes of transactions: those from the start of the snapshot, or the most
@@ -71,12 +65,21 @@ func (s Snapshot[S, X]) best() iter.Seq[*item[X]] {
 // outside transactions.
 func (s Snapshot[S, X]) Fit(tip chain.Tip, state S, bytesMax int) []X {
 	var out []X
+	for _, e := range s.FitEntries(tip, state, bytesMax) {
+		out = append(out, e.X)
+	}
+	return out
+}
+
+// FitEntries is like Fit but returns the transactions with their IDs.
+func (s Snapshot[S, X]) FitEntries(tip chain.Tip, state S, bytesMax int) []Entry[X] {
+	var out []Entry[X]
 	most, checked := bytesMax, tip != s.Tip
-	for e := range s.best() {
+	for ticket, e := range s.best() {
 		if len(e.raw) > most {
 			if !checked { // state is still that of tip
 				for _, x := range out {
-					state, _ = s.check(state, x) // cannot fail: out is valid in order
+					state, _ = s.check(state, x.X) // cannot fail: out is valid in order
 				}
 				checked = true
 			}
@@ -93,7 +96,7 @@ func (s Snapshot[S, X]) Fit(tip chain.Tip, state S, bytesMax int) []X {
 			state = next
 		}
 		bytesMax -= len(e.raw)
-		out = append(out, e.x)
+		out = append(out, Entry[X]{e.id, ticket, e.raw, e.x})
 	}
 	return out
 }

@@ -24,6 +24,8 @@ type syncer[S, X any] struct {
 	history history
 	kept    *shelf[X]
 
+	rejected []refusal[X] // by Pool.Reject: to be removed, or to stay aside
+
 	// arrange orders what stays: what returns, then what was pending, then what was aside. A field, so that tests can plant one that would be wrong.
 	arrange func(q *pass[S, X], m *move[S, X], base *content[S, X])
 }
@@ -42,14 +44,16 @@ func newSyncer[S, X any](p *Pool[S, X]) *syncer[S, X] {
 func (t *syncer[S, X]) run(ctx context.Context) error {
 	for {
 		var bids []*bid[X]
+		var rejected []refusal[X]
 		to, err := stm.Query(ctx, func(tx *stm.Tx) target[S] {
 			f, s := t.p.cfg.Selection(tx)
 			bids = prop.Rest(tx, t.p.bids, bidsMax)
-			tx.Check(f.Tip() != t.known.Tip() || len(bids)+len(t.bids) > 0)
+			rejected = t.p.takeRejections(tx)
+			tx.Check(f.Tip() != t.known.Tip() || len(bids)+len(t.bids)+len(rejected) > 0)
 			return target[S]{f, s}
 		})
 		if err == nil {
-			t.bids = append(t.bids, bids...)
+			t.bids, t.rejected = append(t.bids, bids...), append(t.rejected, rejected...)
 			err = t.follow(ctx, to)
 		}
 		if err != nil {
@@ -98,6 +102,7 @@ func (t *syncer[S, X]) follow(ctx context.Context, to target[S]) error {
 		}
 		return err
 	}
+	t.excludeRejected(m)
 	if m.blind {
 		if err := t.forgetAll(ctx); err != nil {
 			return err
