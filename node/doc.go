@@ -8,8 +8,8 @@
 //
 //   - a governor (package p2p/governor), which keeps connected to each address of Config.Dial, with a growing pause between attempts, and finds
 //     others if Config.Targets ask for them;
-//   - for every connected peer, whoever dialled, a follower: our handshake, then keepalive, and while the governor wants the peer followed
-//     chainsync, blockfetch and txsubmission as initiator, in a scope of that peer's own, started again after a pause while the connection lasts;
+//   - for every connected peer, whoever dialled, a follower: our handshake, then keepalive and txsubmission, and while the governor wants the peer followed,
+//     or if it has proved to hold a key of the genesis, chainsync and blockfetch as initiator, in a scope of that peer's own, started again after a pause while the connection lasts;
 //   - an acceptor that serves the same protocols, and refuses all but the handshake to a peer whose own handshake was not accepted;
 //   - the forger, if there is a key. In one transaction it reads what is selected and what waits; outside of it the block is made.
 //
@@ -25,11 +25,20 @@
 //
 // A violation goes to the peer ledger, ends the connection, and the peer is neither dialled nor accepted while the ledger refuses it.
 // Whatever ends one peer's sessions leaves the others alone; only a failure of this node itself (its store, a panic) ends the scope.
-// A peer is to blame for bytes that are no transaction, or not what it announced; not for a transaction that the ledger refuses, since
-// its state may be another. That costs it a growing pause.
+// A ban needs proof of malice, such as a forged signature. A transaction that the ledger cannot parse
+// or refuses costs the peer a growing pause, and a signed header from the future costs it nothing. A
+// chain with a block that the ledger refuses costs a short refusal (p2p.ErrUnproven). [Disagreed],
+// [DeepFork], [StoreLost] and [OwnBlockRefused] are emitted at most once a minute for each cause.
 //
-// [Ledger] is the user's: what its Body makes, its Apply must accept. If it does not, the forger's tracer is told, the slot is lost, and
-// the next block is made without transactions.
+// [Ledger] is the user's: what its Body makes, its Apply must accept. If it does not, the node leaves
+// transactions out until it does, and rejects those that fail even alone in a block. A round-robin
+// leader loses one slot the first time. Apply is therefore also called on unsigned trial blocks.
+//
+// # Versions
+//
+// A node offers the versions 4 and 5. Version 5 names the consensus protocol in the handshake, and
+// lets members prove their key and their store: a voting member that meets a former peer with a new
+// store is ignored by that peer and ends with [ErrStoreLost].
 //
 // # Metrics
 //
@@ -58,12 +67,13 @@
 // # Stored form
 //
 // At the key "node/identity": canonical CBOR [2, network, genesis hash, name of the Order or "leaderschedule"], written at the first start and never changed. At "node/evidence/" and a member's number: the first
-// [Equivocation] of it. Chain selection, pool
-// and signer keep the rest.
+// [Equivocation] of it.
+// Below "node/store/": [generation, store ID, signature] of this member and of each that it has met.
+// Chain selection, pool and signer keep the rest.
 //
 // # Limits
 //
-// One follower a connected peer, one session for each of the six protocols that a peer opens; the transport bounds the peers. A block
+// One follower a connected peer, one session for each of the protocols that a peer opens; the transport bounds the peers. A block
 // holds at most Config.BodyBytesMax bytes of transactions, the pool what Config.Mempool says.
 //
 // # Testing

@@ -12,19 +12,22 @@ type PeerEventKind uint8
 
 // The kinds.
 const (
-	Following   PeerEventKind = iota + 1 // our handshake was accepted; sessions start
-	Ended                                // the sessions we opened have ended, with Err
-	Mismatched                           // a handshake was refused: Err names both values
-	Violated                             // the peer broke a protocol: Err is a *p2p.Violation
-	Unreached                            // a dial failed; Peer is empty and Addr set
-	Served                               // a session that the peer opened has ended, with Err or without
-	Equivocated                          // a member has contradicted itself: Err is an *Equivocation; Peer is empty, since who relays that is not to blame
-	StoreLost                            // a voting member, the peer or this node, has lost its store: Err wraps ErrStoreLost
+	Following       PeerEventKind = iota + 1 // our handshake was accepted; sessions start
+	Ended                                    // the sessions we opened have ended, with Err
+	Mismatched                               // a handshake was refused: Err names both values
+	Violated                                 // the peer broke a protocol: Err is a *p2p.Violation
+	Unreached                                // a dial failed; Peer is empty and Addr set
+	Served                                   // a session that the peer opened has ended, with Err or without
+	Equivocated                              // a member has contradicted itself: Err is an *Equivocation; Peer is empty, since who relays that is not to blame
+	StoreLost                                // a voting member, the peer or this node, has lost its store: Err wraps ErrStoreLost
+	Disagreed                                // another node's clock or ledger differs from ours, which is no violation; Peer is empty for a proposal
+	DeepFork                                 // the peer is on a fork deeper than K: Err is a *chainsync.DeepForkError
+	OwnBlockRefused                          // the ledger's Apply refuses what its Check and Body have made; Peer is this node
 )
 
 // String is the kind in one word.
 func (k PeerEventKind) String() string {
-	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated", "store lost"}
+	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated", "store lost", "disagreed", "deep fork", "own block refused"}
 	if int(k) < len(words) {
 		return words[k]
 	}
@@ -57,7 +60,7 @@ func (e PeerEvent) Level() slog.Level {
 	switch e.Kind {
 	case Violated, Equivocated, StoreLost:
 		return slog.LevelError
-	case Mismatched:
+	case Mismatched, Disagreed, DeepFork, OwnBlockRefused:
 		return slog.LevelWarn
 	case Following:
 		return slog.LevelInfo

@@ -23,25 +23,44 @@ func (n *Node[S, X]) forger() (*leaderschedule.Forger, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &leaderschedule.Forger{Signer: signer, Tip: n.Tip, Body: n.body, Submit: n.submit, Tracer: n.cfg.Trace.Forger}, nil
+	f := &forging[S, X]{Node: n}
+	return &leaderschedule.Forger{Signer: signer, Tip: n.Tip, Body: f.body, Submit: f.submit, Tracer: n.cfg.Trace.Forger}, nil
 }
 
-// body reads selection and pool at one moment; what it gives then looks for the transactions that are valid and makes the body. After a block of ours
-// that our own ledger refused, the next is made without transactions: if one of them was the cause, the chain grows all the same.
-func (n *Node[S, X]) body(tx *stm.Tx, slot chain.Slot, _ chain.Tip) func() []byte {
-	sel, waiting, failed := n.chain.Selection(tx), n.pool.Snapshot(tx), n.failed.Get(tx)
+// forging is the state of the forger's task.
+type forging[S, X any] struct {
+	*Node[S, X]
+	failed  bool  // the ledger refused our last block
+	careful bool  // it has refused one since Start
+	draft   draft // of the block being signed
+}
+
+// body reads selection and pool at one moment, and returns what makes the body from them. Trying a
+// block before it is signed costs a second Apply, so that begins only once the ledger has refused one.
+func (n *forging[S, X]) body(tx *stm.Tx, slot chain.Slot, _ chain.Tip) func() []byte {
+	b := n.builder(tx, slot)
 	return func() []byte {
-		var txs []X
-		if !failed {
-			txs = waiting.Fit(sel.Tip(), sel.State, n.cfg.BodyBytesMax)
+		n.draft = draft{}
+		if n.careful {
+			if n.draft = b.build(); n.draft.block.Header != nil {
+				return n.draft.block.Body
+			}
 		}
-		return n.cfg.Ledger.Body(sel.State, slot, txs)
+		if n.failed {
+			return b.body(nil)
+		}
+		body := b.body(b.candidates())
+		if len(body) > chain.BodyBytesMax {
+			n.careful = true
+			return b.body(nil)
+		}
+		return body
 	}
 }
 
 // submit hands a forged block to chain selection. That it lost against another block of the moment is no failure; that it is invalid is one, of
 // the ledger, whose Body made what Apply refuses.
-func (n *Node[S, X]) submit(ctx context.Context, b chain.Block) error {
+func (n *forging[S, X]) submit(ctx context.Context, b chain.Block) error {
 	added, err := n.chain.AddBlock(ctx, b)
 	if err != nil {
 		return err
@@ -50,15 +69,15 @@ func (n *Node[S, X]) submit(ctx context.Context, b chain.Block) error {
 	if err != nil {
 		return err
 	}
+	n.failed = r.Verdict == chainsel.Invalid
+	n.careful = n.careful || n.failed
 	if err := stm.Do(ctx, func(tx *stm.Tx) error {
-		failed := r.Verdict == chainsel.Invalid
-		n.failed.Set(tx, failed)
-		if !failed {
+		if !n.failed {
 			n.forged.Update(tx, func(x uint64) uint64 { return x + 1 })
 		}
 		return nil
 	}); err != nil {
 		return err
 	}
-	return r.Err
+	return errors.Join(r.Err, n.settle(ctx, n.draft))
 }

@@ -7,9 +7,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
-	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/statesync"
 	"github.com/synodkit/synod/registry"
@@ -109,7 +109,8 @@ func (n *Node[S, X]) joinBy(ctx context.Context, peer p2p.PeerID) (at chain.Tip,
 	}
 	err = n.initiate(ctx, peer, statesync.Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		return statesync.Fetch(ctx, c, statesync.Config{
-			Depth: n.joinDepth(), Check: n.checkJoined,
+			Depth: n.joinDepth(),
+			Check: func(ctx context.Context, h *chain.Header) error { return n.checkJoined(ctx, peer, h) },
 			Blame: func(err error) bool { return errors.Is(err, chainsel.ErrInvalid) },
 			Use: func(ctx context.Context, s chain.Snapshot) error {
 				if err := n.schedule.Vouched(s.After.Header.Slot(), s.Headers); err != nil {
@@ -128,14 +129,11 @@ func (n *Node[S, X]) joinBy(ctx context.Context, peer p2p.PeerID) (at chain.Tip,
 }
 
 // checkJoined judges a header that comes with a state. One whose slot is about to begin is waited for.
-func (n *Node[S, X]) checkJoined(ctx context.Context, h *chain.Header) error {
-	err := n.schedule.CheckTime(env.Now(ctx), h.Slot())
-	var later *leaderschedule.LaterError
+func (n *Node[S, X]) checkJoined(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	err := n.checkSigned(ctx, peer, h)
+	var later *chainsync.Later
 	if errors.As(err, &later) {
-		err = env.Sleep(ctx, later.At.Sub(env.Now(ctx)))
+		return env.Sleep(ctx, later.At.Sub(env.Now(ctx)))
 	}
-	if err != nil {
-		return err
-	}
-	return n.schedule.CheckHeader(h)
+	return err
 }

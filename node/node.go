@@ -46,7 +46,6 @@ type Node[S, X any] struct {
 	highest   *stm.Var[chain.BlockNo]            // of all headers that peers have told of
 	warned    *stm.Var[map[string]time.Duration] // when each topic was last warned of
 	forged    *stm.Var[uint64]
-	failed    *stm.Var[bool] // our ledger refused the last block we forged
 }
 
 // Start resumes the node from its store and starts its tasks in s. After an error, end the scope: parts may be running in it.
@@ -85,6 +84,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 			return err
 		})
 	}
+	s.Go("audit", n.audit)
 	s.Go("govern", n.governor.Run)
 	if cfg.Order != nil {
 		s.Go("store claim", n.members.watch)
@@ -122,7 +122,6 @@ func newNode[S, X any](cfg Config[S, X]) (*Node[S, X], error) {
 		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
 		highest:   stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 		forged:    stm.NewVar(uint64(0)).Label("node.forged"),
-		failed:    stm.NewVar(false).Label("node.failed"),
 	}, nil
 }
 
@@ -229,6 +228,9 @@ func (n *Node[S, X]) Accounts() *account.Accounts { return n.accounts }
 
 // report is where sessions send violations.
 func (n *Node[S, X]) report(ctx context.Context, v *p2p.Violation) {
+	if errors.As(v.Err, new(blameless)) {
+		return
+	}
 	var from netip.Addr
 	if net, ok := n.cfg.Network.(locator); ok {
 		from, _ = stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) netip.Addr { return net.Where(tx, v.Peer) }) // cannot fail: it never waits

@@ -55,7 +55,8 @@ type Chain interface {
 	Court
 	// Self is the identity by which peers know the node.
 	Self() p2p.PeerID
-	// Make makes the next block out of what waits.
+	// Make makes the next block out of what waits, leaving out what the ledger refuses. If the ledger
+	// accepts no block at all, the result is an empty one that Check refuses.
 	Make(ctx context.Context, slot chain.Slot) (chain.Block, error)
 	// Check judges another's next block. An error refuses it: ErrNotNext, or the ledger's.
 	Check(ctx context.Context, b chain.Block) error
@@ -66,7 +67,7 @@ type Chain interface {
 
 // Court hears of those who break the order's protocol.
 type Court interface {
-	// Blame tells of a peer.
+	// Blame tells of a peer. That bans it, unless err is marked by [p2p.Unproven].
 	Blame(ctx context.Context, peer p2p.PeerID, err error)
 	// Accuse tells of a member, and proves it. The first case of each is kept, durably, for [Node.Equivocations].
 	Accuse(ctx context.Context, e *Equivocation) error
@@ -103,22 +104,20 @@ func (o *ordered[S, X]) Waiting(tx *stm.Tx) bool {
 }
 
 func (o *ordered[S, X]) Make(ctx context.Context, slot chain.Slot) (chain.Block, error) {
-	type base struct {
-		tip  chain.Tip
-		body func() []byte
-	}
-	on, err := stm.Query(ctx, func(tx *stm.Tx) base { return base{o.Tip(tx), o.body(tx, slot, chain.Tip{})} })
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *builder[S, X] { return o.builder(tx, slot) })
 	if err != nil {
 		return chain.Block{}, err
 	}
-	body := on.body()
-	h := chain.NewHeader(chain.Fields{
-		Slot: slot, BlockNo: on.tip.BlockNo + 1, Prev: on.tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
-	}, nil)
-	if err := stm.Do(ctx, func(tx *stm.Tx) error { o.made.Set(tx, h.Hash()); return nil }); err != nil {
+	d := b.build()
+	if err := o.settle(ctx, d); err != nil {
 		return chain.Block{}, err
 	}
-	return chain.NewBlock(h, body)
+	if d.block.Header == nil {
+		if d.block, err = b.block(nil); err != nil {
+			return chain.Block{}, err
+		}
+	}
+	return d.block, stm.Do(ctx, func(tx *stm.Tx) error { o.made.Set(tx, d.block.Header.Hash()); return nil })
 }
 
 func (o *ordered[S, X]) Check(ctx context.Context, b chain.Block) error {
@@ -130,14 +129,18 @@ func (o *ordered[S, X]) Check(ctx context.Context, b chain.Block) error {
 	if h.BlockNo() != tip.BlockNo+1 || h.Prev() != tip.Point.Hash || h.Slot() <= tip.Point.Slot {
 		return fmt.Errorf("%w: %v after %v", ErrNotNext, h.Tip(), tip)
 	}
+	own := o.made.Load(ctx) == h.Hash()
 	var later *leaderschedule.LaterError
-	if err := o.schedule.CheckTime(env.Now(ctx), h.Slot()); err != nil && !errors.As(err, &later) {
+	if err := o.schedule.CheckTime(env.Now(ctx), h.Slot()); err != nil && !errors.As(err, &later) && !own {
+		o.warnClock(ctx, "", err)
 		return err
 	}
 	if err := unsigned(h); err != nil {
 		return err
 	}
-	_, err = o.ledger.Apply(sel.State, b)
+	if _, err = o.ledger.Apply(sel.State, b); err != nil && !own {
+		o.warn(ctx, "proposal", PeerEvent{Kind: Disagreed, Err: fmt.Errorf("node: the ledger refuses the proposed block %v: %w", h.Tip(), err)})
+	}
 	return err
 }
 

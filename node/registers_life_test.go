@@ -298,7 +298,7 @@ func (l poisoned) Body(s state, slot chain.Slot, ws []write) []byte {
 	return l.registers.Body(s, slot, ws)
 }
 
-// TestOwnBlockInvalid: a node whose ledger refuses what it makes tries once a slot, makes blocks without transactions in between, and accuses nobody.
+// TestOwnBlockInvalid: a node whose ledger refuses what it makes loses one slot, goes on without the transaction, and accuses nobody.
 func TestOwnBlockInvalid(t *testing.T) {
 	const slots = 20
 	r := sim.Run(1, func(ctx context.Context) error {
@@ -328,7 +328,7 @@ func TestOwnBlockInvalid(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if failed+forged != slots || failed < slots/2-1 || forged < slots/2-1 || counted != uint64(forged) {
+			if failed+forged != slots || failed != 1 || counted != uint64(forged) {
 				return fmt.Errorf("%d blocks failed, %d were made, %d counted", failed, forged, counted)
 			}
 			return clean(ctx, c.nodes...)

@@ -6,6 +6,7 @@ import (
 	"maps"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node"
 )
 
@@ -57,7 +58,13 @@ type registers struct{}
 
 var _ node.Ledger[state, write] = registers{}
 
+// forgedWrite stands for a transaction with a wrong signature.
+const forgedWrite = "forged"
+
 func (registers) Parse(raw []byte) (w write, err error) {
+	if string(raw) == forgedWrite {
+		return w, sign.ErrSignature
+	}
 	if err := chain.Unmarshal(raw, &w); err != nil {
 		return write{}, err
 	}

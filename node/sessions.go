@@ -7,8 +7,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
-	"github.com/synodkit/synod/consensus/leaderschedule"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -69,7 +67,9 @@ func (n *Node[S, X]) ping(ctx context.Context, peer p2p.PeerID, rtt *keepalive.R
 // startSessions starts the sessions that follow a peer. When one ends, all do: none of them ever returns nil.
 func (n *Node[S, X]) startSessions(s *registry.Scope, peer p2p.PeerID, version uint16) {
 	start := func(proto *table.Protocol, run side) {
-		s.Go(proto.Name, func(ctx context.Context) error { return n.initiate(ctx, peer, proto, run) })
+		s.Go(proto.Name, func(ctx context.Context) error {
+			return n.explainUnspoken(peer, proto, n.initiate(ctx, peer, proto, run))
+		})
 	}
 	if n.cfg.Order != nil {
 		for _, x := range n.cfg.Order.Sessions() {
@@ -78,7 +78,7 @@ func (n *Node[S, X]) startSessions(s *registry.Scope, peer p2p.PeerID, version u
 			}
 		}
 	} else {
-		follow := chainsync.ClientConfig{Candidates: n.candidates, Selection: n.fragment, Check: n.checkFrom(peer), Prove: n.schedule.Prove, K: n.cfg.K}
+		follow := chainsync.ClientConfig{Candidates: n.candidates, Selection: n.fragment, Check: n.checkFrom(peer), Prove: n.schedule.Prove, K: n.cfg.K, DeepFork: n.warnFork}
 		start(chainsync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return chainsync.Follow(ctx, c, follow) })
 		start(blockfetch.Protocol(), n.bodies.Fetch)
 	}
@@ -87,12 +87,12 @@ func (n *Node[S, X]) startSessions(s *registry.Scope, peer p2p.PeerID, version u
 // checkFrom judges the headers that a peer tells of before they enter its candidate. It earns credit by being the first to tell of a height.
 func (n *Node[S, X]) checkFrom(peer p2p.PeerID) func(context.Context, *chain.Header) error {
 	return func(ctx context.Context, h *chain.Header) error {
-		if err := n.checkHeader(ctx, h); err != nil {
+		if err := n.checkHeader(ctx, peer, h); err != nil {
 			return err
 		}
 		first, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
 			if err := n.chain.Invalid(tx, h.Hash()); err != nil || h.BlockNo() <= n.highest.Get(tx) {
-				return false, err
+				return false, p2p.Unproven(err) // its ledger may be newer
 			}
 			n.highest.Set(tx, h.BlockNo())
 			return true, nil
@@ -104,14 +104,13 @@ func (n *Node[S, X]) checkFrom(peer p2p.PeerID) func(context.Context, *chain.Hea
 	}
 }
 
-// newTxs is what brings transactions, shared by the sessions with all peers: none is fetched from two at a time. A peer is to blame for what is no
-// transaction at all, not for one that is not valid on the state of the moment, since its own may be another.
+// newTxs is what brings transactions, shared by the sessions with all peers: none is fetched from two at a time.
 func (n *Node[S, X]) newTxs() (*txsubmission.Client, error) {
 	return txsubmission.NewClient(txsubmission.Config{
-		Sink:       func(peer p2p.PeerID) txsubmission.Sink { return n.pool.Lane(string(peer)) },
+		Sink:       func(peer p2p.PeerID) txsubmission.Sink { return peerSink[S, X]{n.pool.Lane(string(peer)), n, peer} },
 		TxBytesMax: n.cfg.Mempool.TxBytesMax,
 		Full:       func(err error) bool { return errors.Is(err, mempool.ErrFull) },
-		Blame:      func(err error) bool { var malformed *mempool.MalformedError; return errors.As(err, &malformed) },
+		Blame:      forgedTransaction,
 	})
 }
 
@@ -158,20 +157,15 @@ func (n *Node[S, X]) deliver(ctx context.Context, b chain.Block) error {
 
 func (n *Node[S, X]) fragment(tx *stm.Tx) chain.Fragment { return n.chain.Selection(tx).Fragment }
 
-// checkHeader judges a header by itself: the cheap look at the clock first, then the signature, unless that was checked together with those of others.
-func (n *Node[S, X]) checkHeader(ctx context.Context, h *chain.Header) error {
-	err := n.schedule.CheckTime(env.Now(ctx), h.Slot())
-	var later *leaderschedule.LaterError
-	switch {
-	case errors.As(err, &later):
-		return &chainsync.Later{At: later.At, Err: err}
-	case err != nil:
+// checkHeader judges a header by itself, and keeps evidence if its leader has signed another.
+func (n *Node[S, X]) checkHeader(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	if err := n.checkSigned(ctx, peer, h); err != nil {
 		return err
 	}
-	if err := n.schedule.CheckHeader(h); err != nil {
-		return err
+	if err := n.witnessed(ctx, n.evidence.see(ctx, h)); err != nil {
+		return blameless{err} // our store has failed
 	}
-	return n.witnessed(ctx, n.evidence.see(ctx, h))
+	return nil
 }
 
 // responders are our sides of what peers open, by identifier. The handshake is apart. A node that joins has none yet.
@@ -204,7 +198,7 @@ func (n *Node[S, X]) serveTxs(ctx context.Context, c p2p.Conn) error {
 		c.Stream.Reset(p2p.CodeShutdown)
 		return err
 	}
-	return txsubmission.Serve(ctx, c, lane)
+	return txsubmission.ServeRepeating(ctx, c, lane)
 }
 
 func (n *Node[S, X]) serveChain(ctx context.Context, c p2p.Conn) error {

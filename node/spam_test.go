@@ -116,7 +116,8 @@ func TestTransactionSpam(t *testing.T) {
 		kind   p2p.ViolationKind // 0: no violation
 		reason string
 	}{
-		{"malformed", &spammer{make: malformed}, p2p.Invalid, "malformed"},
+		{"malformed", &spammer{make: malformed}, 0, ""}, // may be those of a newer ledger
+		{"forged", &spammer{make: func(int) []byte { return []byte(forgedWrite) }}, p2p.Invalid, "malformed"},
 		{"more ids than asked for", &spammer{make: good, more: 1}, p2p.Garbage, "65 elements"},
 		{"sizes that lie, too small", &spammer{make: good, bytes: lie(1)}, p2p.Invalid, "were announced"},
 		{"sizes that lie, too large", &spammer{make: good, bytes: lie(1000)}, p2p.Invalid, "were announced"},

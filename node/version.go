@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"errors"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
+	"github.com/synodkit/synod/p2p/table"
 )
 
 // A version stands for a set of node-to-node protocols. A node offers every version from
@@ -42,4 +44,13 @@ func consensusName(order Order) string {
 func (n *Node[S, X]) refuseChainSync(_ context.Context, c p2p.Conn) error {
 	c.Stream.Reset(p2p.CodeShutdown)
 	return &handshake.RefusedError{Peer: c.Peer, Field: handshake.FieldConsensus, Ours: n.shake.Consensus, Theirs: leadersByTurn}
+}
+
+// explainUnspoken returns the error of a consensus session, as a mismatch if the peer does not speak
+// its protocol. That is how a peer of version 4 shows that it has another Order.
+func (n *Node[S, X]) explainUnspoken(peer p2p.PeerID, proto *table.Protocol, err error) error {
+	if errors.Is(err, p2p.ErrProtocol) {
+		return &handshake.RefusedError{Peer: peer, Field: handshake.FieldConsensus, Ours: n.shake.Consensus, Theirs: "one without " + proto.ID()}
+	}
+	return err
 }

@@ -48,7 +48,7 @@ func (e *LaterError) Error() string {
 	return fmt.Sprintf("leaderschedule: slot %d begins later, at %v", e.Slot, e.At.Format(time.RFC3339Nano))
 }
 
-// TooFarAheadError is the error of a slot further ahead than AheadMax and AheadMin: no clock is that wrong, so whoever made it is.
+// TooFarAheadError is the error of a slot further ahead than AheadMax and AheadMin: its maker's clock is fast, or ours is slow.
 type TooFarAheadError struct{ Slot, Now chain.Slot }
 
 // Error names both slots.

@@ -1,0 +1,44 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/store"
+)
+
+// No peer may pass for a member, or end a node with a claim that the node has not signed.
+func TestMemberAnswersNeedTheirSignatures(t *testing.T) {
+	ours, theirs := sign.KeyFromSeed([32]byte{1}), sign.KeyFromSeed([32]byte{2})
+	a, b := ours.Public(), theirs.Public()
+	g := chain.Genesis{Network: "test", Start: time.Unix(1e9, 0).UTC(), SlotLength: time.Second, Keys: [][]byte{a[:], b[:]}}
+	schedule, err := leaderschedule.New(g)
+	require.NoError(t, err)
+	n := &Node[int, int]{cfg: Config[int, int]{Genesis: g, Store: store.NewMemory()}, schedule: schedule}
+	n.members, err = n.openMembers(t.Context())
+	require.NoError(t, err)
+	claim := func(key sign.PrivateKey) storeClaim {
+		c, err := n.members.claims.claimOwn(t.Context(), key)
+		require.NoError(t, err)
+		return c
+	}
+	good := memberAnswer{Member: 1, Proof: n.members.domain.Sign(theirs, []byte("peer")), Store: claim(theirs), Remembered: claim(ours)}
+	require.NoError(t, n.verifyAnswer("peer", good))
+	require.Error(t, n.verifyAnswer("another", good))
+	for name, alter := range map[string]func(*memberAnswer){
+		"no such member":      func(a *memberAnswer) { a.Member = 2 },
+		"another member":      func(a *memberAnswer) { a.Member = 0 },
+		"a higher generation": func(a *memberAnswer) { a.Store.Generation++ },
+		"an invented store":   func(a *memberAnswer) { a.Remembered.ID++ },
+		"its claim as ours":   func(a *memberAnswer) { a.Remembered = a.Store },
+	} {
+		answer := good
+		alter(&answer)
+		require.Error(t, n.verifyAnswer("peer", answer), name)
+	}
+}
