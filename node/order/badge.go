@@ -57,7 +57,7 @@ func (d *door) badge(ctx context.Context) (badge, error) {
 // admit is which member a peer is. Who shows another's badge, or none, is to blame.
 func (d *door) admit(ctx context.Context, peer p2p.PeerID, b badge) (rule.Peer, error) {
 	who := rule.Peer(b.Member)
-	if int(who) >= len(d.Genesis.Keys) || who == d.self {
+	if int(who) >= len(d.Genesis.Keys) {
 		return 0, d.blame(ctx, peer, fmt.Errorf("%w: it says that it is %v", ErrMember, who))
 	}
 	key, err := sign.ParsePublicKey(d.Genesis.Keys[who])
@@ -66,6 +66,9 @@ func (d *door) admit(ctx context.Context, peer p2p.PeerID, b badge) (rule.Peer, 
 	}
 	if err != nil {
 		return 0, d.blame(ctx, peer, fmt.Errorf("%w: it says that it is %v: %w", ErrMember, who, err))
+	}
+	if who == d.self { // validly signed, so an operator's mistake
+		return 0, d.blame(ctx, peer, p2p.Unproven(fmt.Errorf("%w: it runs with this node's key, that of member %v", ErrMember, who)))
 	}
 	return who, nil
 }

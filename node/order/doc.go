@@ -11,7 +11,8 @@
 //   - [Tendermint] bears members that lie, if they are less than a third. Its messages are facts (package facts), relayed by everyone, but late to who hears all
 //     members itself, as their badges prove; who is behind asks for decisions, which prove themselves.
 //   - [Raft] bears members that crash, if they are less than half; it trusts what they say. Each pulls from each other what that one owes it. Who shows no badge is not
-//     heard, or answered.
+//     heard, or answered. Members relay messages along shortest paths, so any connected topology works
+//     in which a round trip takes well under the election timeout: two slots, or 500 ms if that is more.
 //
 // A block is not synced once more when it is appended: votes and log entries are durable before they are said, and with them what they are about. After a power loss the last
 // blocks may be missing in a node's chain, until its order appends the same ones again.
@@ -19,6 +20,7 @@
 // # Errors
 //
 // Both end the node if the store or the ledger fails, and Tendermint if a third of the members have lied. A store whose chain was made in another way refuses to start.
+// A Raft member whose ledger refuses a block that the leader has accepted ends with [ErrDiverged].
 //
 // A peer that lies about who it is, or talks nonsense, is reported as a violation (docs/bad-input.md). A member that contradicts itself under Tendermint is among the node's
 // Equivocations, with both messages as [tendermint.Message.Bytes] gives them, without a block.

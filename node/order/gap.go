@@ -35,12 +35,13 @@ const runMax = 1000 // blocks in an answer, which also ends with the one that ex
 // gap is what a chain lacks of a snapshot. Members trust each other, so that any of them may fill it.
 type gap struct {
 	*door
-	upto  *stm.Var[chain.BlockNo]
-	taken *stm.Var[bool] // by the session that fills it now
+	upto   *stm.Var[chain.BlockNo]
+	taken  *stm.Var[bool]  // by the session that fills it now
+	failed *stm.Var[error] // why it cannot be filled
 }
 
 func newGap(d *door) *gap {
-	return &gap{d, stm.NewVar(chain.BlockNo(0)).Label("blocks missing"), stm.NewVar(false)}
+	return &gap{d, stm.NewVar(chain.BlockNo(0)).Label("blocks missing"), stm.NewVar(false), stm.NewVar[error](nil)}
 }
 
 // close waits until the chain has a block of that number.
@@ -48,12 +49,12 @@ func (g *gap) close(ctx context.Context, upto chain.BlockNo) error {
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { g.upto.Set(tx, upto); return nil }); err != nil {
 		return err
 	}
-	return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!g.open(tx)); return nil })
+	return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!g.open(tx)); return g.failed.Get(tx) })
 }
 
 func (g *gap) open(tx *stm.Tx) bool {
 	c := g.up.Get(tx)
-	return c != nil && c.Tip(tx).BlockNo < g.upto.Get(tx)
+	return c != nil && g.failed.Get(tx) == nil && c.Tip(tx).BlockNo < g.upto.Get(tx)
 }
 
 // fill asks a peer for what is missing, whenever something is and no other session does.
@@ -108,8 +109,10 @@ func (g *gap) fetch(ctx context.Context, from p2p.PeerID, peer request.Asker[sin
 			return 0, g.blame(ctx, from, err)
 		}
 		err = to.Append(ctx, b)
-		if errors.Is(err, node.ErrNotNext) || errors.Is(err, chainsel.ErrInvalid) {
-			err = g.blame(ctx, from, err)
+		if errors.Is(err, node.ErrNotNext) { // either chain may be the wrong one
+			err = g.blame(ctx, from, p2p.Unproven(err))
+		} else if errors.Is(err, chainsel.ErrInvalid) {
+			return 0, stm.Do(ctx, func(tx *stm.Tx) error { g.failed.Set(tx, ledgerDiffers(err)); return nil })
 		}
 		if err != nil {
 			return 0, err

@@ -3,15 +3,12 @@ package order
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -25,6 +22,8 @@ type log struct {
 	chain   node.Chain // set before the replica runs
 	gap     *gap
 	relay   *relay
+	marker  []byte     // see checkedMarker
+	checked raft.Index // the last entry applied if a marker covers it, else 0; belongs to Apply
 }
 
 // messageBytes is about what one message holds: a large block, or many small ones.
@@ -43,7 +42,7 @@ func Raft(c Config) (node.Order, error) {
 		c.Recent = 1000
 	}
 	d := newDoor(c, rule.Peer(self))
-	l := &log{door: d, wire: raft.Wire(), gap: newGap(d)}
+	l := &log{door: d, wire: raft.Wire(), gap: newGap(d), marker: checkedMarker()}
 	l.relay = newRelay(l)
 	var all []rule.Peer
 	for i := range c.Genesis.Keys {
@@ -68,47 +67,6 @@ func (l *log) Run(ctx context.Context, c node.Chain) error {
 		s.Go("propose", l.propose)
 		return nil
 	}, registry.WithName("raft"))
-}
-
-// propose makes a block a slot while this member leads.
-func (l *log) propose(ctx context.Context) error {
-	for {
-		slot, err := stm.Query(ctx, func(tx *stm.Tx) chain.Slot {
-			leader, known := l.replica.Leader(tx)
-			tx.Check(known && leader == l.self && l.worth(tx, l.chain))
-			return l.due(tx, l.chain)
-		})
-		if err != nil {
-			return err
-		}
-		b, err := l.chain.Make(ctx, slot)
-		if err != nil {
-			return err
-		}
-		_, err = l.replica.Propose(ctx, b.Bytes())
-		switch {
-		case errors.Is(err, raft.ErrDeclined) || errors.Is(err, raft.ErrUncertain): // it leads no more, or not yet
-			err = env.Sleep(ctx, l.Genesis.SlotLength)
-		case errors.Is(err, raft.ErrStopped):
-			return nil // the replica's own error says why
-		}
-		if err != nil {
-			return err
-		}
-	}
-}
-
-// Apply puts a block at the end of the chain, unless it was made for another end: its leader did not know of the last one then.
-func (l *log) Apply(ctx context.Context, _ raft.Index, command []byte) (any, error) {
-	b, err := chain.DecodeBlock(command)
-	if err != nil {
-		return nil, err
-	}
-	err = l.chain.Append(ctx, b)
-	if errors.Is(err, node.ErrNotNext) || errors.Is(err, chainsel.ErrInvalid) {
-		return nil, nil // everywhere
-	}
-	return nil, err
 }
 
 // Snapshot names the block whose state the node's own store has.
