@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/examples/internal/decimal"
 )
 
 var errSaid = errors.New("said already")
@@ -51,6 +53,7 @@ func execute(args []string, stdout, stderr io.Writer) int {
 	f.IntVar(&o.shrink, "shrink", 20, "after a failure, make at most so many runs more to find the faults and transfers that matter (0: none)")
 	f.StringVar(&o.only, "only", "", "replay what such a search has left: it prints the value")
 	f.BoolVar(&o.json, "json", false, "print a JSON object instead of lines")
+	decimal.Flags(c)
 	c.SetArgs(args)
 	c.SetOut(stdout)
 	c.SetErr(stderr)
