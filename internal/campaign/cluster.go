@@ -109,6 +109,9 @@ func (c *Cluster) remaining() Set { return firstNodes(c.Nodes()) &^ c.lost }
 // Responsive reports whether a node is running and not paused.
 func (c *Cluster) Responsive(node int) bool { return c.nodes[node].up && !c.nodes[node].paused }
 
+// Lost reports whether a node will never return.
+func (c *Cluster) Lost(node int) bool { return c.lost.Has(node) }
+
 // Logf adds a line to the history that a failure report shows.
 func (c *Cluster) Logf(format string, args ...any) {
 	at := c.world.Instant().Sub(c.began).Round(time.Microsecond)

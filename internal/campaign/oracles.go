@@ -52,9 +52,13 @@ func (c *Cluster) Decided(node int, index uint64, value []byte, transactions ...
 	c.usage.DecidedBytes += len(value)
 	for _, t := range transactions {
 		c.transactions[Number(t)].resolved = true
-		c.newest = max(c.newest, Number(t))
+		c.Included(t)
 	}
 }
+
+// Included counts a transaction as progress although it is not final yet. It is for protocols that
+// may roll blocks back.
+func (c *Cluster) Included(transaction []byte) { c.newest = max(c.newest, Number(transaction)) }
 
 // Reached records that a node has everything up to an index, as after restoring a snapshot.
 func (c *Cluster) Reached(node int, index uint64) {
