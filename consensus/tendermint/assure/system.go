@@ -49,13 +49,13 @@ func systemWith(adjust func(*tendermint.Config)) func(context.Context, *campaign
 }
 
 // budget allows each link to carry each block and vote twice, the votes of a round per timeout, and
-// a block for each recovery.
+// a block with its votes for each recovery, since a new connection starts the feeds again.
 func (s *system) budget(u campaign.Usage) int {
 	links, votes := 0, 2*s.Nodes()*voteBytes
 	for _, peers := range s.Peers {
 		links += peers.Len()
 	}
-	return links * (2*(u.DecidedBytes+u.Decisions*votes) + u.Timeouts*votes + (4+u.Recoveries)*pendingMax*s.PayloadBytes)
+	return links * (2*(u.DecidedBytes+u.Decisions*votes) + u.Timeouts*votes + (4+u.Recoveries)*(votes+pendingMax*s.PayloadBytes))
 }
 
 func validators(nodes campaign.Set) (ms []consensus.Member) {
