@@ -20,7 +20,7 @@ const (
 	keyAbstention = "tendermint/abstention"
 
 	wayOut = "make sure that no other process uses this key, then either bring back the latest store " +
-		"or set VoteFrom to the highest height that any validator has decided plus 2"
+		"or set VoteFrom to the highest height that any validator has decided plus 3"
 )
 
 // abstention is the stored reason why a key must not vote yet.
