@@ -69,6 +69,7 @@ func (b book) failed(p Peer, at moment) book {
 		p.DialAt = again
 	}
 	p.Failed++
+	p.renewed = false
 	if !p.Root && (p.Addr == "" || p.Failed >= failedMax) {
 		b.peers = b.peers.Delete(p.ID)
 		return b
@@ -86,6 +87,7 @@ func (b book) dialled(id p2p.PeerID, ok bool, at moment) book {
 	p.dialling = false
 	if !ok {
 		p.Dialled = false
+		p.rotate()
 		return b.failed(p, at)
 	}
 	b.peers = b.peers.Set(id, p)
@@ -121,7 +123,13 @@ func (b book) learn(self, source p2p.PeerID, addrs []string, most int) book {
 	for _, addr := range addrs {
 		id := peersharing.PeerOf(addr)
 		p, known := b.peers.Get(id)
-		if id == self || id == "" || known && (p.Root || p.Addr != "" && (p.Failed == 0 || source != id)) {
+		if id == self || id == "" || known && p.Root {
+			continue
+		}
+		if renews := source == id && p.Failed > 0 && !p.renewed; p.Addr != "" && !renews {
+			if source == id || source == p.Source {
+				b = b.change(id, func(p *Peer) { p.addAlternate(addr) })
+			}
 			continue
 		}
 		room := most / 4
@@ -140,6 +148,7 @@ func (b book) learn(self, source p2p.PeerID, addrs []string, most int) book {
 			}
 		}
 		p.ID, p.Addr, p.Source = id, addr, source
+		p.alternates, p.renewed = "", source == id
 		b.peers = b.peers.Set(id, p)
 	}
 	return b

@@ -29,7 +29,8 @@
 //
 // # Limits
 //
-// Targets.Known addresses, and one entry a connection. Dials at once: the roots and Targets.Established.
+// Targets.Known peers with up to four addresses each, which are dialled in turn,
+// and one entry a connection. Dials at once: the roots and Targets.Established.
 //
 // # Sources
 //

@@ -28,12 +28,16 @@ type Network interface {
 // Config configures a Governor. Network and Ledger have no default.
 type Config struct {
 	Targets
-	Roots   []string // addresses to keep connected to, one a peer
+	Roots   []string // addresses to keep connected to; those of one peer are tried in turn
 	Network Network
 	Ledger  Ledger
 
 	// Ask asks a connected peer for up to so many addresses. Nil: nobody is asked.
 	Ask func(ctx context.Context, peer p2p.PeerID, most int) ([]string, error)
+
+	// Rank returns the well-formed addresses among addrs, the best first, each ending in its peer's ID as
+	// Network.Connected spells it. libp2p.Network.Rank fits. Nil takes addresses as they are.
+	Rank func(addrs []string) []string
 
 	RetryMin, RetryMax time.Duration // pauses between attempts to reach a peer; default 200 ms to 10 s
 	Tracer             trace.Tracer[Event]
@@ -78,11 +82,7 @@ func New(ctx context.Context, cfg Config) (*Governor, error) {
 	case cfg.RetryMin < 0 || cfg.RetryMax < cfg.RetryMin:
 		return nil, fmt.Errorf("governor: Config.RetryMax is %v and RetryMin %v", cfg.RetryMax, cfg.RetryMin)
 	}
-	b := book{churned: env.Now(ctx)}
-	for _, addr := range cfg.Roots {
-		id := peersharing.PeerOf(addr)
-		b.peers = b.peers.Set(id, Peer{ID: id, Addr: addr, Root: true})
-	}
+	b := book{churned: env.Now(ctx)}.withRoots(cfg)
 	return &Governor{cfg: cfg, book: stm.NewVar(b).Label("governor.book"), salt: env.Rand(ctx).Uint64()}, nil
 }
 
@@ -182,6 +182,7 @@ func (g *Governor) ask(ctx context.Context, id p2p.PeerID) error {
 		return ctx.Err()
 	}
 	g.cfg.Tracer.Emit(ctx, Event{Action: Action{Ask, id}, Err: err})
+	addrs = g.cfg.ranked(addrs...)
 	return g.note(ctx, func(_ *stm.Tx, b book) book {
 		return b.learn(g.cfg.Network.Self(), id, addrs, g.cfg.Known).change(id, func(p *Peer) { p.asking = false })
 	})
@@ -195,8 +196,9 @@ func (g *Governor) note(ctx context.Context, f func(tx *stm.Tx, b book) book) er
 
 // Learn takes an address that source tells, such as its own; nobody if it has proven no identity. Peers shows what has become of it.
 func (g *Governor) Learn(ctx context.Context, source p2p.PeerID, addr string) error {
+	addrs := g.cfg.ranked(addr)
 	return g.note(ctx, func(_ *stm.Tx, b book) book {
-		return b.learn(g.cfg.Network.Self(), source, []string{addr}, g.cfg.Known)
+		return b.learn(g.cfg.Network.Self(), source, addrs, g.cfg.Known)
 	})
 }
 

@@ -36,6 +36,9 @@ type Peer struct {
 	Asked  int       // how often it was
 
 	dialling, asking bool
+
+	alternates string // addresses to try after Addr, separated by spaces so that Peer stays comparable
+	renewed    bool   // the peer has replaced its addresses since the last failure
 }
 
 // pauses is how long to leave a peer alone that has failed some times: from least to most, each time up to twice as long, less a part by chance.

@@ -23,7 +23,9 @@
 //
 // # Limits
 //
-// [AddrsMax] addresses an answer, which makes it at most 6.5 KB. Each side has 10 s.
+// [AddrsMax] addresses an answer, which makes it at most 6.5 KB. Each side has 10 s. [Exchange] sends up to
+// [OwnAddrsMax] addresses of the asker. A WebTransport address longer than [AddrBytesMax] is sent with its
+// current certificate hash only. An address that is still too long is left out.
 //
 // # Sources
 //

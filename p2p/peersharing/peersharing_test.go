@@ -94,3 +94,32 @@ func TestMoreThanAsked(t *testing.T) {
 	require.ErrorAs(t, rep.Err, &v)
 	require.Equal(t, p2p.Invalid, v.Kind)
 }
+
+func TestExchangeSendsOnlyWhatThePeerAccepts(t *testing.T) {
+	hash := "/certhash/" + strings.Repeat("h", 100)
+	long := strings.Repeat("x", AddrBytesMax) + "/a"
+	for _, c := range []struct{ mine, want []string }{
+		{nil, []string{""}},
+		{[]string{long, "no form"}, []string{""}},
+		{[]string{"/w" + hash + "1" + hash + "2/p2p/a"}, []string{"/w" + hash + "1/p2p/a"}},
+		{[]string{long, "5/a", "5/a", "4/a", "3/a", "2/a", "1/a"}, []string{"5/a", "4/a", "3/a", "2/a"}},
+	} {
+		var received, answer []string
+		report := sim.Run(1, func(ctx context.Context) error {
+			ours, theirs := p2ptest.Pipe(ctx)
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
+				s.Go("answer", func(ctx context.Context) error {
+					return Answer(ctx, p2p.Conn{Peer: "a", Stream: theirs}, func(_ context.Context, ask *MsgAsk) []string {
+						received = append(received, ask.Addr)
+						return []string{"c", "d"}
+					})
+				})
+				answer, err = Exchange(ctx, p2p.Conn{Peer: "b", Stream: ours}, c.mine, 2)
+				return err
+			})
+		})
+		require.NoError(t, report.Err)
+		require.Equal(t, c.want, received)
+		require.Equal(t, []string{"c", "d"}, answer)
+	}
+}

@@ -1,0 +1,44 @@
+package governor
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/p2p"
+)
+
+// attempts returns the addresses that are dialled while every dial fails, six at most.
+func attempts(b book, id p2p.PeerID) string {
+	var addrs []string
+	for p, known := b.peers.Get(id); known && len(addrs) < 6; p, known = b.peers.Get(id) {
+		addrs = append(addrs, p.Addr)
+		b = b.dialled(id, false, moment{})
+	}
+	return strings.Join(addrs, " ")
+}
+
+func TestRootAddressesAreTriedInTurn(t *testing.T) {
+	b := book{}.withRoots(Config{
+		Roots: []string{"1/p", "2/P", "1/P", "3/p"},
+		Rank:  func(addrs []string) []string { return []string{strings.ToLower(addrs[0])} },
+	})
+	require.Equal(t, 1, b.peers.Len())
+	require.Equal(t, "1/p 2/p 3/p 1/p 2/p 3/p", attempts(b, "p"))
+}
+
+func TestLearnedAddressesAreBounded(t *testing.T) {
+	b := book{}.learn("self", "friend", []string{"0/p"}, 100).learn("self", "other", []string{"false/p"}, 100)
+	for i := range 100 {
+		b = b.learn("self", "friend", []string{fmt.Sprint(i, "/p")}, 100)
+	}
+	require.Equal(t, "0/p 1/p 2/p 3/p 0/p", attempts(b, "p"))
+}
+
+func TestPeerReplacesItsFailedAddresses(t *testing.T) {
+	b := book{}.learn("self", "p", []string{"1/p", "2/p"}, 100).dialled("p", false, moment{})
+	b = b.learn("self", "p", []string{"3/p", "4/p"}, 100)
+	require.Equal(t, "3/p 4/p 3/p 4/p", attempts(b, "p"))
+}
