@@ -25,6 +25,7 @@ type Network interface {
 	// Accept waits for the next inbound stream. The hand-over is bounded: what does not fit is reset, newest first.
 	Accept(ctx context.Context) (Incoming, error)
 	// Disconnect closes the connection, if any; every stream of it is then gone at both ends. It does not block.
+	// A transport that shares its connections with other protocols resets only its own streams.
 	Disconnect(peer PeerID, code Code)
 }
 

@@ -26,6 +26,9 @@ type Config struct {
 	// Refuse says whom not to talk to; nil refuses nobody. It must not block. Give NewHost the same function: its gater
 	// refuses earlier. A peer that comes to be refused while connected is closed by Disconnect, not by this.
 	Refuse func(p2p.PeerID) bool
+	// Ownership says whether the Network may close connections. By default it does so only on a host of
+	// NewHost that the program uses for nothing else.
+	Ownership Ownership
 }
 
 func (c Config) withDefaults() (Config, error) {
@@ -36,6 +39,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.QueueMax < 0 || c.QueuePeerMax < 0 {
 		return c, errors.New("libp2p: Config.QueueMax and QueuePeerMax must not be negative")
+	}
+	if c.Ownership > ExclusiveHost {
+		return c, fmt.Errorf("libp2p: Config.Ownership is %d, want 0, SharedHost or ExclusiveHost", c.Ownership)
 	}
 	if c.QueueMax == 0 {
 		c.QueueMax = 256

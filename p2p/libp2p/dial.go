@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
@@ -12,6 +13,7 @@ import (
 	"github.com/libp2p/go-libp2p/core/protocol"
 	"github.com/libp2p/go-libp2p/core/sec"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
@@ -42,10 +44,15 @@ func (n *Network) Connect(ctx context.Context, addr string) (p2p.PeerID, error) 
 	if connected {
 		return id, nil
 	}
-	n.host.Peerstore().AddAddrs(info.ID, info.Addrs, peerstore.TempAddrTTL)
-	conn, err := n.host.Network().DialPeer(network.WithForceDirectDial(ctx, "the caller decides when to dial"), info.ID)
+	conn, err := n.dial(ctx, info)
 	if err != nil {
 		return "", n.dialError(ctx, addr, id, err)
+	}
+	if conn.Stat().Limited {
+		if err := n.awaitUpgrade(ctx, id); err != nil {
+			return "", n.dialError(ctx, addr, id, err)
+		}
+		return id, nil
 	}
 	l := n.add(conn)
 	if connected, err = n.settled(ctx, id); err != nil {
@@ -57,6 +64,20 @@ func (n *Network) Connect(ctx context.Context, addr string) (p2p.PeerID, error) 
 	return "", &DialError{Addr: addr, Kind: ErrUnreachable, Err: errors.New("the connection was closed at once")}
 }
 
+// dial returns a working connection that the host has, or makes one.
+func (n *Network) dial(ctx context.Context, info *peer.AddrInfo) (network.Conn, error) {
+	conn, silent := n.reattach(ctx, info.ID)
+	if conn != nil {
+		return conn, nil
+	}
+	n.host.Peerstore().AddAddrs(info.ID, info.Addrs, peerstore.TempAddrTTL)
+	conn, err := n.host.Network().DialPeer(n.withoutBackoff(ctx, info.ID, info.Addrs[0]), info.ID)
+	if err == nil && slices.Contains(silent, conn) {
+		return nil, fmt.Errorf("%w on the connection that the host still holds", errNoAnswer)
+	}
+	return conn, err
+}
+
 // supplantedMax is how long after the peer has preferred its own connection to ours that one may take to appear here.
 const supplantedMax = 5 * time.Second
 
@@ -66,10 +87,15 @@ func (n *Network) supplanted(ctx context.Context, l *link) bool {
 	if !errors.As(l.gone.Load(ctx), &gone) || gone.Code != p2p.CodeSupplanted {
 		return false
 	}
-	timer := env.NewTimer(ctx, supplantedMax)
+	return n.awaitLink(ctx, l.peer, supplantedMax)
+}
+
+// awaitLink reports whether the peer is connected within the given time.
+func (n *Network) awaitLink(ctx context.Context, id p2p.PeerID, within time.Duration) bool {
+	timer := env.NewTimer(ctx, within)
 	defer timer.Stop()
 	connected, _ := stm.Query(ctx, func(tx *stm.Tx) bool {
-		connected := alive(tx, n.table.Get(tx)[l.peer]) != nil
+		connected := alive(tx, n.table.Get(tx)[id]) != nil
 		tx.Check(connected || timer.Fired(tx) || n.over.Get(tx))
 		return connected
 	})
@@ -93,6 +119,7 @@ func (n *Network) settled(ctx context.Context, id p2p.PeerID) (bool, error) {
 
 func (n *Network) dialError(ctx context.Context, addr string, id p2p.PeerID, err error) error {
 	var wrong sec.ErrPeerIDMismatch
+	var failed *swarm.DialError
 	switch {
 	case ctx.Err() != nil:
 		return fmt.Errorf("libp2p: connect %s: %w", addr, orElse(context.Cause(ctx), ctx.Err()))
@@ -100,8 +127,15 @@ func (n *Network) dialError(ctx context.Context, addr string, id p2p.PeerID, err
 		return &DialError{Addr: addr, Kind: ErrWrongPeer, Err: wrong}
 	case n.cfg.Refuse(id):
 		return &DialError{Addr: addr, Kind: ErrRefused}
-	case errors.Is(err, swarm.ErrNoGoodAddresses):
-		err = errors.New("the name does not resolve, or the host has no transport for it")
+	case !errors.As(err, &failed):
+	case failed.Cause == swarm.ErrGaterDisallowedConnection,
+		failed.Cause == swarm.ErrNoGoodAddresses && errors.Is(err, swarm.ErrGaterDisallowedConnection):
+		return &DialError{Addr: addr, Kind: ErrRefused, Err: err}
+	case failed.Cause == swarm.ErrNoGoodAddresses && len(failed.DialErrors) == 0: // libp2p gives no reason
+		err = errors.New("unspecified and IPv6 link-local addresses are not dialled")
+		if a, _ := ma.NewMultiaddr(addr); isName(a) {
+			err = errors.New("the name does not resolve to an address that can be dialled")
+		}
 	}
 	return &DialError{Addr: addr, Kind: ErrUnreachable, Err: err}
 }
@@ -116,7 +150,7 @@ func (n *Network) Open(ctx context.Context, id p2p.PeerID, proto string) (p2p.St
 		return nil, fmt.Errorf("libp2p: open: %w", err)
 	}
 	l, err := stm.Query(ctx, func(tx *stm.Tx) *link {
-		l := alive(tx, n.table.Get(tx)[id])
+		l := alive(tx, n.table.Get(tx).of(id))
 		tx.Check(l == nil || !l.behind(tx))
 		return l
 	})

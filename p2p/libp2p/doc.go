@@ -10,9 +10,25 @@
 // does not read, closing a connection) is done by one task a connection, so that Reset, CloseWrite and Disconnect never block
 // their caller, and one stalled peer delays nobody else.
 //
+// # Shared hosts
+//
+// On a shared host ([Ownership]) a Network never closes a connection. Whatever its reason for dropping a
+// peer, it resets only its own streams. It serves streams on all connections of a peer, and opens its own
+// on the newest direct one. [Network.Retain] keeps the host's connection manager from trimming needed
+// peers. [Network.Connected] lists the host's peers whichever protocols they speak.
+//
+// # Addresses, relays and discovery
+//
+// Connect takes any address that the host can dial, with the peer ID in base58 or CID form. A relay
+// without limits works like any connection. When a direct connection appears, our streams on the relayed
+// one end with p2p.CodeSupplanted, to be opened again. A limited relayed connection carries no sessions
+// and does not count as connected: Connect waits up to 15 s for hole punching if the host does that, and
+// otherwise fails with an error that wraps network.ErrLimitedConn. [Network.Discover] finds peers through
+// libp2p's discovery interface.
+//
 // # One connection a peer
 //
-// One connection a peer is kept. There are two for a moment when both sides dial each other at once, and when a peer was killed and is
+// On an exclusive host one connection a peer is kept, a direct one rather than a relayed one. There are two for a moment when both sides dial each other at once, and when a peer was killed and is
 // back before its old connection has died, which over QUIC takes 30 s. The rule, for a new connection and the one that is there:
 //
 //   - Opened within [SimultaneousWindow] of each other and dialled by different sides: the one that the smaller peer id dialled stays. If that
@@ -33,23 +49,21 @@
 //
 // Choosing a stream's protocol (multistream-select 1.0) costs no round trip: Open writes the identifier, and the peer's answer is
 // checked when the first byte is read. A peer that does not speak the protocol is an error of the first Read (and of
-// Gone, once watched) that wraps [ErrProtocol]; a Write before it may still succeed.
+// Gone, once watched) that wraps [ErrProtocol]; a Write before it succeeds or fails in the same way.
 //
 // [Stream.Watch] costs no task over a TCP host of [NewHost]: there the adapter reads along beneath yamux, and who waits is woken when some stream of the
 // connection has ended, and looks whether it is his. Elsewhere (QUIC, other hosts), and until the peer has answered to the choice of protocol, Watch is a lazy pump: one task a
 // watched stream that keeps one read in flight. What it reads ahead (at most 1 KiB) goes to the next Read.
-// On loopback p2p.Wait returns 23 µs after the peer's reset, where a Read of a bare stream takes 17 µs (BenchmarkNotice, medians, two busy cores).
 //
 // Over TCP what one stream writes at length goes piece by piece, 32 KB each, so that little stands before what another has to say. Without that a header would wait for all that
-// the others' windows allow, half a mebibyte each: beside a bulk transfer over a line of 10 MB/s it takes 18 ms, not 50 (the 99th percentile; BenchmarkHeaderBesideBulk of bench).
+// the others' windows allow, half a mebibyte each. Measurements are in docs/performance.md.
 //
 // Opening a stream takes libp2p more stack than a session ever needs, so a task of its own does that: a stack that has grown stays.
 //
 // # NewHost is built from parts
 //
 // The swarm, the TCP (or QUIC) transport with the TLS and Noise upgrader, and libp2p's basic host, without the root package. The root
-// package links WebRTC, WebTransport, WebSocket, relays and fx whatever options are given: 536 packages and a binary of
-// 30 MB, against 397 and 21 MB for this one.
+// package links WebRTC, WebTransport, WebSocket, relays and fx whatever options are given.
 // The blank host is leaner still, but has no limit on the time of an inbound negotiation (a half-open stream would hold a
 // goroutine for ever), ignores the resource manager's verdict on protocols, and leaves its peerstore's and resource
 // manager's goroutines behind after Close; the basic host has none of these faults, and identify comes with it. No relay, no

@@ -3,6 +3,7 @@ package libp2p
 import (
 	"encoding/binary"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -11,6 +12,9 @@ import (
 type ends struct {
 	net.Conn
 	tell atomic.Pointer[func()] // called by yamux's reader, so it must not wait; none until the connection has its link
+
+	subscribing sync.Mutex
+	subscribers []*func() // one per Network on the host; tell calls them all
 
 	mu    sync.Mutex // over what follows, held while inside a read: yamux's reader is, and at the end Close
 	head  [12]byte   // of the frame under way: version, type, flags, stream, length
@@ -32,6 +36,29 @@ const (
 	fin    = 4
 	rst    = 8
 )
+
+// subscribe has f called whenever a stream has ended, until cancel is called.
+func (e *ends) subscribe(f func()) (cancel func()) {
+	e.changeSubscribers(func(all []*func()) []*func() { return append(all, &f) })
+	return func() {
+		e.changeSubscribers(func(all []*func()) []*func() {
+			return slices.DeleteFunc(all, func(other *func()) bool { return other == &f })
+		})
+	}
+}
+
+func (e *ends) changeSubscribers(change func([]*func()) []*func()) {
+	e.subscribing.Lock()
+	defer e.subscribing.Unlock()
+	all := change(slices.Clone(e.subscribers))
+	tell := func() {
+		for _, f := range all {
+			(*f)()
+		}
+	}
+	e.subscribers = all
+	e.tell.Store(&tell)
+}
 
 // Read implements net.Conn.
 func (e *ends) Read(p []byte) (int, error) {

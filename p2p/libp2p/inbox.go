@@ -36,6 +36,9 @@ func newInbox(cfg Config) *inbox {
 // put queues a stream, or counts it as dropped.
 func (b *inbox) put(a *arrival) bool {
 	ok, _ := stm.Atomically(context.Background(), func(tx *stm.Tx) (bool, error) {
+		if a.stream.Gone(tx) != nil { // its link may have been purged already
+			return true, nil
+		}
 		mine := 0
 		for other := range b.waiting.All(tx) {
 			if other.stream.link.peer == a.stream.link.peer {
@@ -64,9 +67,9 @@ func (b *inbox) take(tx *stm.Tx) (*arrival, error) {
 	return a, err
 }
 
-// purge forgets the streams of a lost link.
+// purge forgets the ended streams of a link: all of them if it is lost.
 func (b *inbox) purge(tx *stm.Tx, l *link) {
-	b.waiting.Remove(tx, func(a *arrival) bool { return a.stream.link == l })
+	b.waiting.Remove(tx, func(a *arrival) bool { return a.stream.link == l && a.stream.Gone(tx) != nil })
 }
 
 // close lets everybody who waits go. The streams still here end with their links.
@@ -81,12 +84,15 @@ func (b *inbox) close() {
 // handle is libp2p's callback for a negotiated inbound stream.
 func (n *Network) handle(raw network.Stream) {
 	l := n.add(raw.Conn())
-	if l == nil {
-		_ = raw.ResetWithError(network.StreamShutdown)
-		return
-	}
-	if n.cfg.Refuse(l.peer) {
+	switch {
+	case n.cfg.Refuse(p2p.PeerID(raw.Conn().RemotePeer().String())):
 		_ = raw.ResetWithError(network.StreamGated)
+		return
+	case raw.Conn().Stat().Limited:
+		_ = raw.ResetWithError(network.StreamResourceLimitExceeded)
+		return
+	case l == nil:
+		_ = raw.ResetWithError(network.StreamShutdown)
 		return
 	}
 	s, err := newStream(l, raw, answer{})

@@ -5,9 +5,11 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
+	ma "github.com/multiformats/go-multiaddr"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -24,6 +26,8 @@ type link struct {
 	gone *stm.Var[error] // nil while it lives; set once
 	ends *ends           // nil if the connection does not tell when streams end
 
+	opened  time.Time
+	relayed bool
 	forgets bool // its streams are yamux's: see pump.unhurried
 
 	jobs    *queue.Queue[func()] // at most a half-close and a reset a stream; closed when nobody will enqueue any more
@@ -33,7 +37,8 @@ type link struct {
 	done    *gate.Latch          // the task has ended
 
 	asking  *stm.Var[bool]   // a probe is under way
-	answers *stm.Var[uint64] // probes that the peer has answered
+	answers *stm.Var[uint64] // probes that have ended without losing the link
+	unsent  *stm.Var[error]  // why the latest could not be sent; nil if the peer answered it
 
 	mu      sync.Mutex // over the two below, which only this side of the adapter sees
 	streams map[*stream]struct{}
@@ -44,8 +49,9 @@ func newLink(n *Network, conn network.Conn) *link {
 	l := &link{
 		net: n, conn: conn, peer: p2p.PeerID(conn.RemotePeer().String()), gone: stm.NewVar[error](nil),
 		closing: queue.FIFO(1, queue.Wait[func()]()), closed: stm.NewVar(false), done: gate.NewLatch(1),
-		asking: stm.NewVar(false), answers: stm.NewVar(uint64(0)), streams: map[*stream]struct{}{},
+		asking: stm.NewVar(false), answers: stm.NewVar(uint64(0)), unsent: stm.NewVar[error](nil), streams: map[*stream]struct{}{},
 		forgets: conn.ConnState().StreamMultiplexer == yamux.ID,
+		opened:  conn.Stat().Opened, relayed: hasProtocol(conn.RemoteMultiaddr(), ma.P_CIRCUIT),
 	}
 	l.jobs = queue.Unbounded[func()](&l.owed).Label("libp2p.jobs")
 	conn.As(&l.ends)
@@ -54,6 +60,10 @@ func newLink(n *Network, conn network.Conn) *link {
 
 // run is the link's task.
 func (l *link) run(context.Context) error {
+	if l.ends != nil {
+		defer l.ends.subscribe(l.look)()
+		l.look() // streams may have ended already
+	}
 	for {
 		job, err := stm.Atomically(context.Background(), func(tx *stm.Tx) (func(), error) {
 			return stm.Select(tx, l.closing.Take, l.jobs.Take)
@@ -65,8 +75,13 @@ func (l *link) run(context.Context) error {
 	}
 }
 
-// enqueue leaves a job to the task, in order.
-func (l *link) enqueue(job func()) { _, _ = prop.Send(context.Background(), l.jobs, job) }
+// enqueue leaves a job to the task, in order. A job that comes after the link's end still runs: the
+// connection may live on, and the stream must be freed.
+func (l *link) enqueue(job func()) {
+	if _, err := prop.Send(context.Background(), l.jobs, job); err != nil {
+		l.net.tasks.background("free stream", job)
+	}
+}
 
 // owedMax is how many streams of a connection may wait to be freed before it is given no more of them: who opens, or accepts, and resets in a
 // loop would else run into the limit on streams.
@@ -100,15 +115,6 @@ func (l *link) down(why error, code p2p.Code) {
 	}
 }
 
-// listen has the connection tell this link of streams that end, and of those that have.
-func (l *link) listen() {
-	if l.ends != nil {
-		look := l.look
-		l.ends.tell.Store(&look)
-		look()
-	}
-}
-
 // look has every stream see whether it has ended. It never waits.
 func (l *link) look() {
 	for _, s := range l.all() {
@@ -126,7 +132,12 @@ func (l *link) all() []*stream {
 func (l *link) end() { _ = do(l.jobs.Close) }
 
 // close has the task close the connection, before anything else it has to do: that then fails fast. gone was set before.
+// On a shared host only the link ends.
 func (l *link) close(code p2p.Code) {
+	if l.net.Shared() {
+		l.detach(code)
+		return
+	}
 	_ = stm.Do(context.Background(), func(tx *stm.Tx) error {
 		if l.closed.Get(tx) {
 			return nil

@@ -1,8 +1,12 @@
 package libp2p
 
 import (
+	"errors"
 	"fmt"
 	"io"
+	"slices"
+
+	"github.com/synodkit/synod/p2p"
 )
 
 const multistream = "/multistream/1.0.0"
@@ -47,4 +51,25 @@ func (a *answer) read(r io.Reader) error {
 		}
 	}
 	return nil
+}
+
+// ioError translates an error of the stream. A peer that lacks the protocol takes our first message for
+// another proposal and resets the stream, which discards its refusal. go-libp2p sends a code with that
+// reset. For transports and peers that send none, the protocols that identify has listed decide.
+func (s *stream) ioError(err error) error {
+	err = ioError(s.raw.Conn(), err)
+	var reset *p2p.ResetError
+	if !s.proposed.Load() || !errors.As(err, &reset) {
+		return err
+	}
+	if reset.Code == codeNoProtocol || reset.Code == 0 && s.unlisted() {
+		return fmt.Errorf("%w: %s: %w", ErrProtocol, s.raw.Protocol(), err)
+	}
+	return err
+}
+
+// unlisted reports whether the peer has listed its protocols, and the stream's is not among them.
+func (s *stream) unlisted() bool {
+	listed, _ := s.link.net.host.Peerstore().GetProtocols(s.raw.Conn().RemotePeer())
+	return len(listed) > 0 && !slices.Contains(listed, s.raw.Protocol())
 }

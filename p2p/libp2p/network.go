@@ -2,6 +2,7 @@ package libp2p
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -24,6 +25,8 @@ type Network struct {
 	table *stm.Var[table]
 	inbox *inbox
 	over  *stm.Var[bool] // the scope has ended
+
+	retained retained
 }
 
 var (
@@ -32,16 +35,24 @@ var (
 )
 
 // Bind makes h a network for as long as s lives. It may have connections already. Two Networks may share a host if
-// their protocols differ.
+// their protocols differ: a protocol that already has a handler is an error.
 func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
+	for _, p := range h.Mux().Protocols() {
+		if slices.Contains(cfg.Protocols, string(p)) {
+			return nil, fmt.Errorf("libp2p: Config.Protocols: the host already has a handler for %s", p)
+		}
+	}
 	n := &Network{
 		host: h, cfg: cfg, tasks: newTasks(), inbox: newInbox(cfg),
 		table: stm.NewVar(table{}).Label("libp2p.table"),
 		over:  stm.NewVar(false).Label("libp2p.over"),
+	}
+	if own, ok := h.(*ownHost); ok && cfg.Ownership != SharedHost {
+		h = own.BasicHost // our handlers do not make it a shared host
 	}
 	notify := &network.NotifyBundle{
 		ConnectedF:    func(_ network.Network, c network.Conn) { n.add(c) },
@@ -84,11 +95,13 @@ func (n *Network) run(ctx context.Context, ready func()) error {
 }
 
 // stalledMax is how long the resets of a shutdown may block on a peer that does not read; then its connection is closed.
+// On a shared host the resets end with the transport's own write timeout instead.
 const stalledMax = time.Second
 
 // shutdown resets every stream of ours. It may be called again.
 func (n *Network) shutdown() {
 	set(n.over, true)
+	n.Retain(nil, nil)
 	late := n.tasks.close()
 	n.inbox.close()
 	var links []*link
@@ -111,7 +124,7 @@ func (n *Network) shutdown() {
 			tx.Check(done || timer.Fired(tx))
 			return done
 		})
-		if !done {
+		if !done && !n.Shared() {
 			_ = l.conn.Close()
 		}
 	}
@@ -132,12 +145,16 @@ func (n *Network) Connected(tx *stm.Tx) []p2p.PeerID {
 	return peers
 }
 
-// Disconnect closes every connection to the peer. For us they are gone when it returns; the peer is told by a task. Over TCP it has a second to hear why and to hang up, and
+// Disconnect drops a peer. On a shared host it resets the Network's streams with the code and leaves the
+// connections open. The peer then counts as connected again after Connect, or once it opens a stream or
+// a connection while Config.Refuse lets it.
+//
+// On an exclusive host it closes every connection to the peer. For us they are gone when it returns; the peer is told by a task. Over TCP it has a second to hear why and to hang up, and
 // keeps its place among the connections for as long. Over QUIC a peer whose cores are busy may miss the reason: what it sends once we have forgotten the connection, a few round
 // trips later, is answered by a stateless reset (RFC 9000, 10.3), which quic-go heeds before what came earlier.
 func (n *Network) Disconnect(peer p2p.PeerID, code p2p.Code) {
 	links, _ := stm.Query(context.Background(), func(tx *stm.Tx) []*link {
-		links := n.table.Get(tx)[peer]
+		links := n.table.Get(tx).of(peer)
 		for _, l := range links {
 			l.lose(tx, &GoneError{Code: code})
 		}

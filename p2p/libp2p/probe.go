@@ -40,7 +40,7 @@ func (s *stream) Probe() error {
 		}
 		gone := l.gone.Get(tx)
 		tx.Check(gone != nil || l.answers.Get(tx) >= q.want)
-		return gone
+		return orElse(gone, l.unsent.Get(tx))
 	})
 	return gone
 }
@@ -55,7 +55,7 @@ func (l *link) asked(tx *stm.Tx) bool {
 // probe is a task: it asks, and closes what the answer condemns. That is the link itself if there is none, else the connections that
 // would have taken its place.
 func (l *link) probe(ctx context.Context) error {
-	s, err := l.roundTrip(ctx)
+	s, err := roundTrip(ctx, l.conn)
 	if ctx.Err() == nil { // else the network ends, and leaves the connection to its host
 		code := p2p.CodeSupplanted
 		if err != nil {
@@ -73,19 +73,24 @@ func (l *link) probe(ctx context.Context) error {
 
 // condemned are the links that must go now that the link's peer has answered, or has not because of err.
 func (l *link) condemned(err error) []*link {
+	shared := l.net.Shared()
 	losers, _ := stm.Query(context.Background(), func(tx *stm.Tx) []*link {
 		l.asking.Set(tx, false)
 		if l.gone.Get(tx) != nil {
 			return nil
 		}
-		if err != nil {
+		if errors.Is(err, errNoAnswer) {
 			l.lose(tx, &GoneError{Err: err})
 			return []*link{l}
 		}
 		l.answers.Set(tx, l.answers.Get(tx)+1)
+		l.unsent.Set(tx, err)
+		if err != nil || shared {
+			return nil
+		}
 		var losers []*link
 		for _, other := range l.net.table.Get(tx)[l.peer] {
-			if other != l && other.gone.Get(tx) == nil && other.origin().against(l.origin()) == oldIsAsked {
+			if other != l && other.gone.Get(tx) == nil && other.against(l) == oldIsAsked {
 				other.lose(tx, &GoneError{Code: p2p.CodeSupplanted})
 				losers = append(losers, other)
 			}
@@ -97,12 +102,16 @@ func (l *link) condemned(err error) []*link {
 
 // roundTrip asks for what every libp2p host answers on a new stream, whichever protocols it speaks: the first line of a negotiation. A
 // stream that the peer resets is an answer too. The stream, if any, is to be reset.
-func (l *link) roundTrip(ctx context.Context) (network.Stream, error) {
+// Only an error that wraps errNoAnswer says something about the peer.
+func roundTrip(ctx context.Context, conn network.Conn) (network.Stream, error) {
 	ctx, cancel := env.WithTimeout(ctx, AnswerMax)
 	defer cancel()
-	s, err := l.conn.NewStream(ctx)
+	s, err := conn.NewStream(ctx)
+	if errors.Is(err, network.ErrResourceLimitExceeded) {
+		return nil, fmt.Errorf("libp2p: our own limits leave no stream for a probe: %w", err)
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %v", errNoAnswer, ioError(l.conn, err))
+		return nil, fmt.Errorf("%w: %v", errNoAnswer, ioError(conn, err))
 	}
 	stop := env.AfterFunc(ctx, func() { _ = s.SetDeadline(longAgo()) })
 	defer stop()
@@ -113,7 +122,7 @@ func (l *link) roundTrip(ctx context.Context) (network.Stream, error) {
 			return s, nil
 		}
 	}
-	err = ioError(l.conn, err)
+	err = ioError(conn, err)
 	var reset *p2p.ResetError
 	if errors.As(err, &reset) && reset.Remote {
 		return s, nil

@@ -98,6 +98,7 @@ func (p *pump) hear() error {
 		if err := p.answer.read(p.s.raw); err != nil {
 			return p.translate(err)
 		}
+		p.s.proposed.Store(false)
 	}
 	return nil
 }
@@ -142,7 +143,7 @@ func (p *pump) translate(err error) error {
 	case errors.Is(err, ErrProtocol):
 		return err
 	}
-	return ioError(p.s.raw.Conn(), err)
+	return p.s.ioError(err)
 }
 
 // arm sets the deadline in libp2p if it is not the one set there.

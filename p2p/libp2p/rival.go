@@ -44,13 +44,24 @@ func (o origin) against(old origin) ruling {
 	return oldGoes // the peer has dialled again, so it has lost the older
 }
 
+// against is the rule for a new link: a direct connection that lives beats a relayed one of any age.
+func (l *link) against(old *link) ruling {
+	switch {
+	case l.relayed == old.relayed:
+		return l.origin().against(old.origin())
+	case l.relayed:
+		return oldIsAsked
+	}
+	return oldGoes
+}
+
 // challenge says which of a peer's links must go now that l has come, and which must prove that it lives.
 func (l *link) challenge(tx *stm.Tx, others []*link) (losers []*link, ask *link) {
 	for _, other := range others {
 		if other.gone.Get(tx) != nil {
 			continue
 		}
-		switch l.origin().against(other.origin()) {
+		switch l.against(other) {
 		case oldGoes:
 			losers = append(losers, other)
 		case newGoes:

@@ -16,14 +16,15 @@ import (
 // stream is a p2p.Stream over a libp2p stream. It ends exactly once, by Reset or with its link; whatever libp2p may
 // block on then is left to the link's task.
 type stream struct {
-	raw    network.Stream
-	link   *link
-	end    atomic.Pointer[error] // why it ended; set once
-	ended  *stm.Var[error]       // what Gone says of this stream: its end, or what the pump met
-	closed atomic.Bool           // CloseWrite was called
-	eof    atomic.Bool           // the peer's end was read
-	pump   pump
-	writes yielder
+	raw      network.Stream
+	link     *link
+	end      atomic.Pointer[error] // why it ended; set once
+	ended    *stm.Var[error]       // what Gone says of this stream: its end, or what the pump met
+	closed   atomic.Bool           // CloseWrite was called
+	eof      atomic.Bool           // the peer's end was read
+	proposed atomic.Bool           // we chose the protocol, and have not read the peer's consent yet
+	pump     pump
+	writes   yielder
 }
 
 var _ p2p.Stream = (*stream)(nil)
@@ -31,6 +32,7 @@ var _ p2p.Stream = (*stream)(nil)
 func newStream(l *link, raw network.Stream, a answer) (*stream, error) {
 	s := &stream{raw: raw, link: l, ended: stm.NewVar[error](nil)}
 	s.pump.init(s, a)
+	s.proposed.Store(a.want != "")
 	if !l.adopt(s) {
 		_ = raw.ResetWithError(network.StreamErrorCode(p2p.CodeShutdown))
 		return nil, &GoneError{}
@@ -61,7 +63,7 @@ func (s *stream) Write(p []byte) (int, error) {
 	n, err := s.raw.Write(p)
 	s.writes.moved(n)
 	if err != nil {
-		return n, s.why(ioError(s.raw.Conn(), err))
+		return n, s.why(s.ioError(err))
 	}
 	return n, nil
 }

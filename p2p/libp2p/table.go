@@ -12,9 +12,17 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// table holds the links of each peer, oldest first: one lives, or two while the older is asked whether it does; others are being closed. It is a
-// value: changed by copying.
+// table holds the links of each peer, oldest first: one lives, or two while the older is asked whether it does; others are being closed. On a
+// shared host all live, the preferred one first. It is a value: changed by copying.
 type table map[p2p.PeerID][]*link
+
+// of returns the links of a peer whose ID is in any of libp2p's text forms.
+func (t table) of(peer p2p.PeerID) []*link {
+	if links, ok := t[peer]; ok {
+		return links
+	}
+	return t[canonicalID(peer)]
+}
 
 func (t table) find(peer p2p.PeerID, c network.Conn) *link {
 	for _, l := range t[peer] {
@@ -61,10 +69,14 @@ type verdict struct {
 	ask    *link // must prove that it lives, or lose to the new one
 }
 
-// add enters a connection and gives its link; nil if the network has ended. It is called by libp2p's callbacks, and by who may be ahead of them.
+// add enters a connection and gives its link; nil if the network has ended or leaves the connection alone.
+// It is called by libp2p's callbacks, and by who may be ahead of them.
 func (n *Network) add(c network.Conn) *link {
 	made := newLink(n, c)
-	refused := n.cfg.Refuse(made.peer)
+	refused, shared := n.cfg.Refuse(made.peer), n.Shared()
+	if c.Stat().Limited || refused && shared {
+		return nil
+	}
 	v, _ := stm.Atomically(context.Background(), func(tx *stm.Tx) (verdict, error) {
 		if n.over.Get(tx) {
 			return verdict{}, nil
@@ -72,6 +84,12 @@ func (n *Network) add(c network.Conn) *link {
 		t := n.table.Get(tx)
 		if l := t.find(made.peer, c); l != nil {
 			return verdict{link: l}, nil
+		}
+		links := append(slices.Clip(t[made.peer]), made)
+		if shared {
+			slices.SortStableFunc(links, byPreference)
+			n.table.Set(tx, t.with(made.peer, links))
+			return verdict{link: made, fresh: true}, nil
 		}
 		v := verdict{link: made, fresh: true, losers: []*link{made}, code: codeGated}
 		if !refused {
@@ -81,13 +99,12 @@ func (n *Network) add(c network.Conn) *link {
 		for _, l := range v.losers {
 			l.lose(tx, &GoneError{Code: v.code})
 		}
-		n.table.Set(tx, t.with(made.peer, append(slices.Clip(t[made.peer]), made)))
+		n.table.Set(tx, t.with(made.peer, links))
 		return v, nil
 	})
 	if !v.fresh {
 		return v.link
 	}
-	made.listen()
 	if !n.tasks.start("link "+string(made.peer), made.run) {
 		n.remove(c)
 		_ = made.run(context.Background()) // does what is left to do, and ends
@@ -101,7 +118,10 @@ func (n *Network) add(c network.Conn) *link {
 	}
 	if c.IsClosed() { // its Disconnected may have come before
 		n.remove(c)
+	} else if shared {
+		n.coexist(made)
 	}
+	n.retag(made.peer)
 	return v.link
 }
 
@@ -109,20 +129,14 @@ func (n *Network) add(c network.Conn) *link {
 func (n *Network) remove(c network.Conn) {
 	peer, why := p2p.PeerID(c.RemotePeer().String()), epitaph(c)
 	l, _ := stm.Query(context.Background(), func(tx *stm.Tx) *link {
-		t := n.table.Get(tx)
-		l := t.find(peer, c)
-		if l == nil {
-			return nil
+		l := n.table.Get(tx).find(peer, c)
+		if l != nil {
+			l.lose(tx, why)
 		}
-		l.lose(tx, why)
-		rest := slices.DeleteFunc(slices.Clone(t[peer]), func(m *link) bool { return m == l })
-		n.table.Set(tx, t.with(peer, rest))
-		n.inbox.purge(tx, l)
 		return l
 	})
 	if l != nil {
-		l.down(l.gone.Load(context.Background()), 0)
-		l.end()
+		l.detach(0)
 	}
 }
 

@@ -45,6 +45,13 @@ func (t *tasks) apart(name string, f func()) {
 	<-done
 }
 
+// background runs f as a task of its own, or at once if the network has ended.
+func (t *tasks) background(name string, f func()) {
+	if !t.start(name, func(context.Context) error { f(); return nil }) {
+		f()
+	}
+}
+
 // serve starts what is asked for in the scope until ctx ends. They are daemons: they end by what they are told, not by ctx.
 func (t *tasks) serve(ctx context.Context, s *registry.Scope) {
 	for r, err := range prop.All(ctx, t.asked) {
