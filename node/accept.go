@@ -74,6 +74,9 @@ func (n *Node[S, X]) responder(ctx context.Context, in *p2p.Incoming) (side, err
 	if in.Protocol == handshake.Protocol().ID() {
 		return func(ctx context.Context, c p2p.Conn) error {
 			_, err := handshake.Answer(ctx, c, n.shake)
+			if err == nil && n.governor != nil { // a node that joins has no followers
+				n.invite(ctx, in.Peer)
+			}
 			n.greeted(ctx, in.Peer)
 			return err
 		}, nil
@@ -97,7 +100,7 @@ func (n *Node[S, X]) responder(ctx context.Context, in *p2p.Incoming) (side, err
 // greeted sees to it that a peer's accepted handshake is forgotten when it leaves: by its follower, or here, if it is gone before it has one.
 func (n *Node[S, X]) greeted(ctx context.Context, peer p2p.PeerID) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
-		if _, followed := n.following.Get(tx)[peer]; !followed {
+		if _, followed := n.following.Get(tx)[peer]; !followed && !n.isStranger(tx, peer) {
 			tx.Check(!n.connected(tx, peer))
 			n.shake.Accepted.Forget(tx, peer)
 		}

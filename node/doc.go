@@ -13,6 +13,11 @@
 //   - an acceptor that serves the same protocols, and refuses all but the handshake to a peer whose own handshake was not accepted;
 //   - the forger, if there is a key. In one transaction it reads what is selected and what waits; outside of it the block is made.
 //
+// A peer takes a place among Config.Targets only once it has accepted our handshake. One that does not
+// speak the handshake, or on a shared libp2p host belongs to another network, is left alone until it
+// reconnects, sends an acceptable handshake or is dialled. On such a host the node ends streams, never
+// connections, and protects the peers it needs from the connection manager.
+//
 // These tasks serve until the scope is cancelled or one of them fails: a body that returns nil after Start waits for that. A program that
 // is to end its node itself runs it in a daemon, as examples/minichain does.
 //

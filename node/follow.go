@@ -27,7 +27,7 @@ func (n *Node[S, X]) followAll(ctx context.Context, s *registry.Scope) error {
 		peer, err := stm.Query(ctx, func(tx *stm.Tx) p2p.PeerID {
 			following := n.following.Get(tx)
 			for _, p := range n.cfg.Network.Connected(tx) {
-				if _, has := following[p]; !has && !n.cfg.Peers.Refused(tx, p) {
+				if _, has := following[p]; !has && !n.isStranger(tx, p) && !n.cfg.Peers.Refused(tx, p) {
 					n.following.Set(tx, with(following, p, followed{}))
 					return p
 				}
@@ -56,7 +56,9 @@ func (n *Node[S, X]) follow(ctx context.Context, peer p2p.PeerID) error {
 		kind := Ended
 		if errors.Is(err, handshake.ErrRefused) {
 			kind = Mismatched
-			n.cfg.Network.Disconnect(peer, p2p.CodeShutdown)
+			if !n.sharesHost() {
+				n.cfg.Network.Disconnect(peer, p2p.CodeShutdown)
+			}
 		}
 		n.emit(ctx, PeerEvent{Kind: kind, Peer: peer, Err: err})
 		pause.lasted(env.Now(ctx).Sub(since))
@@ -71,6 +73,10 @@ func (n *Node[S, X]) follow(ctx context.Context, peer p2p.PeerID) error {
 func (n *Node[S, X]) rest(ctx context.Context, peer p2p.PeerID, pause *pauses) (gone bool, err error) {
 	until := env.Now(ctx).Add(pause.next(ctx))
 	return stm.Query(ctx, func(tx *stm.Tx) bool {
+		if n.isStranger(tx, peer) {
+			n.following.Set(tx, without(n.following.Get(tx), peer))
+			return true
+		}
 		n.following.Set(tx, with(n.following.Get(tx), peer, followed{}))
 		if n.connected(tx, peer) && !n.cfg.Peers.Refused(tx, peer) {
 			tx.Check(env.Reached(tx, until))
@@ -87,10 +93,7 @@ func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		// Beside, since this task will only wait from here on: it would keep the stack that a handshake needs.
 		greeted := registry.Fork(s, handshake.Protocol().Name, func(ctx context.Context) (version uint16, err error) {
-			err = n.initiate(ctx, peer, handshake.Protocol(), func(ctx context.Context, c p2p.Conn) error {
-				version, err = handshake.Propose(ctx, c, n.shake)
-				return err
-			})
+			version, err = n.greet(ctx, peer)
 			if err != nil {
 				return 0, err
 			}

@@ -22,6 +22,7 @@ import (
 	"github.com/synodkit/synod/p2p/txsubmission"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
 	"github.com/synodkit/synod/store"
 )
 
@@ -42,6 +43,7 @@ type Node[S, X any] struct {
 	txs        *txsubmission.Client
 
 	governor  *governor.Governor
+	greetings *stm.Var[persist.Trie[p2p.PeerID, greeting]]
 	following *stm.Var[map[p2p.PeerID]followed]  // peers that have a follower
 	highest   *stm.Var[chain.BlockNo]            // of all headers that peers have told of
 	warned    *stm.Var[map[string]time.Duration] // when each topic was last warned of
@@ -86,6 +88,10 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 	}
 	s.Go("audit", n.audit)
 	s.Go("govern", n.governor.Run)
+	s.Go("forget greetings", n.forgetGreetings)
+	if network, ok := cfg.Network.(retainer); ok {
+		s.Go("retain", func(ctx context.Context) error { return n.retain(ctx, network) })
+	}
 	if cfg.Order != nil {
 		s.Go("store claim", n.members.watch)
 		s.Go("order", func(ctx context.Context) error {
@@ -119,6 +125,7 @@ func newNode[S, X any](cfg Config[S, X]) (*Node[S, X], error) {
 		accounts:  account.New(cfg.Account),
 		shake:     handshakeConfig(cfg.Genesis, cfg.Order),
 		warned:    stm.NewVar[map[string]time.Duration](nil).Label("node.warned"),
+		greetings: stm.NewVar(persist.Trie[p2p.PeerID, greeting]{}).Label("node.greetings"),
 		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
 		highest:   stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 		forged:    stm.NewVar(uint64(0)).Label("node.forged"),

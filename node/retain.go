@@ -1,0 +1,49 @@
+package node
+
+import (
+	"context"
+	"slices"
+
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+// retainer is a Network whose host closes surplus connections unless it is told which ones matter.
+type retainer interface {
+	Retain(needed, useful []p2p.PeerID)
+}
+
+// retain keeps the network informed of the peers that matter, until ctx ends.
+func (n *Node[S, X]) retain(ctx context.Context, network retainer) error {
+	var last valuedPeers
+	for {
+		next, err := stm.Query(ctx, func(tx *stm.Tx) valuedPeers {
+			v := n.valued(tx)
+			tx.Check(!slices.Equal(v.needed, last.needed) || !slices.Equal(v.useful, last.useful))
+			return v
+		})
+		if err != nil {
+			network.Retain(nil, nil)
+			return err
+		}
+		network.Retain(next.needed, next.useful)
+		last = next
+	}
+}
+
+type valuedPeers struct{ needed, useful []p2p.PeerID }
+
+// valued returns the peers to protect and those to prefer. The configuration bounds the protected ones:
+// without Targets.Active anybody can become active, and must not escape the host's limits that way.
+func (n *Node[S, X]) valued(tx *stm.Tx) (v valuedPeers) {
+	for _, p := range n.governor.Peers(tx) {
+		_, member := n.members.peers.Get(tx)[p.ID]
+		switch {
+		case p.Root, p.Connected && (member || p.Dialled || p.Active && n.cfg.Targets.Active > 0):
+			v.needed = append(v.needed, p.ID)
+		case p.Connected:
+			v.useful = append(v.useful, p.ID)
+		}
+	}
+	return v
+}
