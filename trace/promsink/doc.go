@@ -27,6 +27,9 @@
 // In both, the tag `metric:"blocks_total"` gives a field another name, and `metric:"-"` leaves it out; `metric:"sessions,protocol"` gives a map another label.
 // `help:"..."` is the metric's help. What ends in _total is a counter.
 //
+// A duration's name has its unit once, before any _total: busy_total becomes busy_seconds_total.
+// Where an earlier release made another name, such as busy_total_seconds, that one is exported too.
+//
 // # Concurrency
 //
 // Tracers and queries may run on any goroutine. The query must not wait: a scrape would wait with it.

@@ -43,9 +43,10 @@ func newSink(r prometheus.Registerer, t reflect.Type, component string) *sink {
 	s.events = registered(r, prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "events_total", Help: "Trace events, by component and kind.", ConstLabels: prometheus.Labels{"component": component},
 	}, labels))
+	s.shape.times = histogramFields(component, s.shape.times)
 	for _, f := range s.shape.times {
 		s.times = append(s.times, registered(r, prometheus.NewHistogramVec(prometheus.HistogramOpts{
-			Name: snake(component) + "_" + f.name + "_seconds", Help: f.help, Buckets: buckets(),
+			Name: f.name, Help: f.help, Buckets: buckets(),
 		}, labels)))
 	}
 	return s

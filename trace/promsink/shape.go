@@ -88,6 +88,12 @@ func fieldsOf(t reflect.Type, at []int) (fs []field) {
 	return fs
 }
 
+// isDuration reports whether the field is a time.Duration or a map of them.
+func (f field) isDuration() bool {
+	duration := reflect.TypeFor[time.Duration]()
+	return f.of == duration || f.of.Kind() == reflect.Map && f.of.Elem() == duration
+}
+
 func (f field) in(e any) reflect.Value { return reflect.ValueOf(e).FieldByIndex(f.index) }
 
 // isNumber reports whether number has a value for the type.

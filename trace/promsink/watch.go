@@ -6,7 +6,6 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 
@@ -15,18 +14,21 @@ import (
 
 // Watch shows the fields of what q returns as metrics of r. At each scrape q runs once, so that its figures belong to one moment.
 func Watch[S any](r prometheus.Registerer, q func(tx *stm.Tx) S) {
+	Poll(r, func() (S, error) { return stm.Query(context.Background(), q) })
+}
+
+// Poll is like [Watch] for figures that are not kept in Vars, such as a store's. It calls read once
+// per scrape, and leaves the figures out if read returns an error.
+func Poll[S any](r prometheus.Registerer, read func() (S, error)) {
 	if r == nil {
 		return
 	}
-	w := &watched{read: func() (any, error) {
-		s, err := stm.Query(context.Background(), q)
-		return s, err
-	}}
+	w := &watched{read: func() (any, error) { return read() }}
 	t := reflect.TypeFor[S]()
 	if t.Kind() != reflect.Struct {
 		panic("promsink: figures are the fields of a struct, and " + t.String() + " is none")
 	}
-	for _, f := range fieldsOf(t, nil) {
+	for _, f := range figureFields(fieldsOf(t, nil)) {
 		if m, ok := newFigure(f); ok {
 			w.figures = append(w.figures, m)
 		}
@@ -57,9 +59,6 @@ func newFigure(f field) (figure, bool) {
 	}
 	if !isNumber(of) {
 		return figure{}, false
-	}
-	if of == reflect.TypeFor[time.Duration]() && !strings.HasSuffix(f.name, "_seconds") {
-		f.name += "_seconds"
 	}
 	m := figure{field: f, desc: prometheus.NewDesc(f.name, f.help, labels, nil), kind: prometheus.GaugeValue}
 	if strings.HasSuffix(f.name, "_total") {

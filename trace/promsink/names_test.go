@@ -1,0 +1,33 @@
+package promsink
+
+import (
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+)
+
+func TestUnitsComeOnceAndOldNamesStay(t *testing.T) {
+	type figures struct {
+		IdleTotal time.Duration
+		Work      map[string]time.Duration `metric:"work_seconds_total"`
+	}
+	type event struct{ SyncSeconds, Wait, WaitSeconds, LagTotal time.Duration }
+	r := prometheus.NewPedanticRegistry()
+	Poll(r, func() (figures, error) { return figures{1, map[string]time.Duration{"a": 1}}, nil })
+	To[event](r, "log").Emit(t.Context(), event{1, 1, 1, 1})
+	families, err := r.Gather()
+	require.NoError(t, err)
+	var got []string
+	for _, f := range families {
+		got = append(got, f.GetName()+" "+f.GetType().String())
+	}
+	require.ElementsMatch(t, []string{
+		"idle_seconds_total COUNTER", "idle_total_seconds GAUGE",
+		"work_seconds_total COUNTER", "work_seconds_total_seconds GAUGE",
+		"log_sync_seconds HISTOGRAM", "log_sync_seconds_seconds HISTOGRAM",
+		"log_wait_seconds HISTOGRAM", "log_wait_seconds_seconds HISTOGRAM",
+		"log_lag_total_seconds HISTOGRAM", "events_total COUNTER",
+	}, got)
+}
