@@ -42,6 +42,9 @@ const leadersByTurn = "leaderschedule"
 
 // checkIdentity compares the store's record with what we are. A store that has no record must be empty: then one is written.
 func checkIdentity(ctx context.Context, st store.Store, g chain.Genesis, order Order) error {
+	if err := store.CheckRestored(st); err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
 	ours := identity{Version: identityVersion, Network: g.Network, Genesis: g.Hash(), Order: consensusName(order)}
 	raw, err := st.Get([]byte(identityKey))
 	if errors.Is(err, store.ErrNotFound) {

@@ -29,13 +29,10 @@ const (
 // are replaced. Otherwise the error is [ErrNotEmpty] and nothing changes. After a crash or any other
 // error, call Restore again.
 func Restore(ctx context.Context, st Store, r io.Reader) (Summary, error) {
-	if err := checkRestorable(st); err != nil {
+	if err := BeginRestore(ctx, st); err != nil {
 		return Summary{}, err
 	}
 	w := &bulkWriter{store: st, batch: new(Batch)}
-	if err := w.mark(ctx, restoreStarted); err != nil {
-		return Summary{}, err
-	}
 	for e, err := range st.Scan(nil, nil) {
 		if err == nil {
 			err = w.add(ctx, Op{Key: e.Key, Delete: true})
@@ -52,6 +49,16 @@ func Restore(ctx context.Context, st Store, r io.Reader) (Summary, error) {
 		return sum, err
 	}
 	return sum, w.mark(ctx, restoreFinished)
+}
+
+// BeginRestore is the first step of [Restore]: it returns [ErrNotEmpty], or marks st as incomplete.
+// Call it before a long wait for a checkpoint, so that no node starts on the empty store meanwhile.
+func BeginRestore(ctx context.Context, st Store) error {
+	if err := checkRestorable(st); err != nil {
+		return err
+	}
+	w := &bulkWriter{store: st, batch: new(Batch)}
+	return w.mark(ctx, restoreStarted)
 }
 
 func checkRestorable(st Store) error {

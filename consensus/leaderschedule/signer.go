@@ -49,6 +49,9 @@ func OpenSigner(s *Schedule, key sign.PrivateKey, st store.Store) (*Signer, erro
 	if g.leader < 0 {
 		return nil, fmt.Errorf("%w: the key is none of the %d in the genesis", ErrNotLeader, len(s.keys))
 	}
+	if err := store.CheckRestored(st); err != nil {
+		return nil, fmt.Errorf("leaderschedule: %w", err)
+	}
 	last, err := g.record()
 	if err != nil {
 		return nil, err

@@ -1,0 +1,32 @@
+// Package recovery keeps a validator from signing with a store that has lost data, and brings such
+// a validator back.
+//
+// # Detecting a loss
+//
+// An emptied store looks like a first start, and an older copy looks like a restart. A [Guard] tells
+// them apart by a counter that it keeps both in the store and in a file beside the validator's key:
+//
+//	err := node.InitStore(ctx, st, genesis, order)
+//	guard, err := recovery.OpenGuard(ctx, "home/generation", st, key.Public()) // ErrStale
+//	scope.Go("guard", guard.Run)
+//	n, err := node.Start(ctx, scope, cfg)
+//
+// # Coming back
+//
+// Stop the validator. Fill a new store by [store.Restore] and call [Rejoin]; until then a node
+// refuses that store. With round-robin leaders any checkpoint of the network will do, because the
+// validator skips the slots that it may have signed. Raft and Tendermint need another member's
+// checkpoint with blocks that were made after the validator stopped ([Config.SafeSlot]):
+//
+//   - Tendermint continues above those blocks, at a height where it cannot have voted.
+//   - Raft continues with the other member's term, vote and log. A majority without this member holds
+//     those blocks. So the log has every committed entry that the member acknowledged, and a candidate
+//     that holds one of its forgotten votes lacks the blocks and cannot win.
+//
+// # Limits
+//
+// A Guard cannot notice that its file was rolled back together with the store, that a key runs in
+// two places, or the loss of only the last two seconds before a crash. Rejoin trusts the checkpoint
+// and a bound on clock skew. If the other members have no quorum, no checkpoint can qualify and
+// there is no safe way back: see Config.Unsafe.
+package recovery

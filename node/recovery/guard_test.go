@@ -1,0 +1,61 @@
+package recovery_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/store"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+func TestGuardAcceptsOnlyTheNewestStore(t *testing.T) {
+	ctx, path, st, g := t.Context(), filepath.Join(t.TempDir(), "generation"), store.NewMemory(), genesisAt(time.Unix(1e9, 0))
+	open := func(st store.Store, member int) error {
+		_, err := recovery.OpenGuard(ctx, path, st, keyOf(member).Public())
+		return err
+	}
+	require.NoError(t, node.InitStore(ctx, st, g, nil))
+	require.NoError(t, open(st, 0))
+	older := restoredCopy(ctx, t, st)
+	require.NoError(t, open(st, 0))
+	require.ErrorIs(t, open(store.NewMemory(), 0), recovery.ErrStale)
+	require.ErrorIs(t, open(older, 0), recovery.ErrStale)
+	require.ErrorIs(t, open(st, 1), recovery.ErrStale, "another validator's store")
+
+	require.NoError(t, os.WriteFile(path, nil, 0o600))
+	require.ErrorContains(t, open(st, 0), "want a generation number")
+	require.NoError(t, os.WriteFile(path, []byte("1\r\n"), 0o600))
+	require.NoError(t, open(st, 0), "a crash between the store's write and the file's")
+
+	require.NoError(t, recovery.Rejoin(ctx, older, recovery.Config{Genesis: g, Key: keyOf(0), Stopped: g.Start, GuardFile: path}))
+	require.ErrorIs(t, open(st, 0), recovery.ErrStale, "the store that was replaced")
+	require.NoError(t, open(older, 0))
+}
+
+func TestGuardAdvancesWhileRunningAndAtTheEnd(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "generation")
+	result := sim.Run(1, func(ctx context.Context) error {
+		guard, err := recovery.OpenGuard(ctx, path, store.NewMemory(), keyOf(0).Public())
+		if err != nil {
+			return err
+		}
+		ctx, cancel := env.WithTimeout(ctx, 5*time.Second)
+		defer cancel()
+		return guard.Run(ctx)
+	})
+	require.ErrorIs(t, result.Err, context.DeadlineExceeded)
+	generation, err := recovery.Generation(path)
+	require.NoError(t, err)
+	require.EqualValues(t, 4, generation)
+}

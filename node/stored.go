@@ -1,0 +1,34 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
+)
+
+// InitStore does what [Start] does first: it binds an empty store to a genesis and a consensus
+// engine (nil for round-robin leaders), or checks a used store against them. Call it if you write
+// keys of your own before Start, which refuses an unbound store that is not empty.
+func InitStore(ctx context.Context, st store.Store, g chain.Genesis, order Order) error {
+	return checkIdentity(ctx, st, g, order)
+}
+
+// StoredConsensus returns the name of the consensus protocol that st is bound to: an [Order]'s
+// Name, or "leaderschedule". The error matches [store.ErrNotFound] if no node has used st, and
+// [ErrIdentity] if st belongs to another genesis.
+func StoredConsensus(st store.Store, g chain.Genesis) (string, error) {
+	raw, err := st.Get([]byte(identityKey))
+	if err != nil {
+		return "", fmt.Errorf("node: reading the store's identity: %w", err)
+	}
+	var stored identity
+	if err := chain.Unmarshal(raw, &stored); err != nil {
+		return "", fmt.Errorf("node: the store's identity is corrupt: %w", err)
+	}
+	if ours := g.Hash(); stored.Genesis != ours {
+		return "", &IdentityError{"genesis", ours.String(), stored.Genesis.String()}
+	}
+	return stored.Order, nil
+}
