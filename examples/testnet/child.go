@@ -238,6 +238,9 @@ func (n *network) childArgs(dir string, peers []string) []string {
 	args := []string{"node", "--home", dir, "--listen", anyPort(o.transport), "--http", n.run.http(len(n.run.home.Nodes) - 1),
 		"--transport", o.transport, "--consensus", o.consensus, "--log-level", o.logLevel, "--until-stdin-closes",
 		"--join=false"} // the verdict compares whole chains
+	if o.firstStart {
+		args = append(args, "--first-start")
+	}
 	if o.discover {
 		args, peers = append(args, "--discover"), peers[:1]
 	}

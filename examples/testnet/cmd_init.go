@@ -20,7 +20,8 @@ const homeDefault = "synod-testnet"
 // nodeCommands are those for a network whose nodes are processes of their own.
 func nodeCommands(stdout terminal, stderr io.Writer) []*cobra.Command {
 	return []*cobra.Command{
-		newInit(stdout, stderr), newNode(stdout), newKeys(stdout), newTx(stdout), newStatus(stdout), newChain(stdout),
+		newInit(stdout, stderr), newNode(stdout, stderr), newKeys(stdout), newTx(stdout), newStatus(stdout), newChain(stdout),
+		newStore(stdout, stderr),
 	}
 }
 
@@ -52,6 +53,7 @@ func newInit(stdout, stderr io.Writer) *cobra.Command {
 	f.DurationVar(&p.Slot, "slot", time.Second, "length of a slot")
 	f.StringSliceVar(&p.Hosts, "hosts", nil, "where each node runs: one address or name a node, with commas (default: all on 127.0.0.1)")
 	f.StringVar(&p.Transport, "transport", "tcp", "tcp or quic")
+	f.StringVar(&p.Consensus, "consensus", "", "leaderschedule, tendermint or raft (default: decided by the first start of the nodes)")
 	f.StringSliceVar(&p.Accounts, "accounts", []string{"alice", "bob", "carol"}, "names of accounts that the genesis funds")
 	f.IntVar(&p.P2PPort, "p2p-port", 7600, "libp2p port of the first node on a host; the next ones follow")
 	f.IntVar(&p.HTTPPort, "http-port", 7700, "HTTP port of the first node on a host, on loopback; the next ones follow")
@@ -64,6 +66,9 @@ func newInit(stdout, stderr io.Writer) *cobra.Command {
 func initialise(o initOptions, stdout, stderr io.Writer) error {
 	if p := o.params; p.Slot < slotMin || p.Slot > slotMax || p.Slot%time.Millisecond != 0 {
 		return fmt.Errorf("--slot %v: want %v to %v in whole milliseconds", p.Slot, slotMin, slotMax)
+	}
+	if err := home.CheckConsensus(o.params.Consensus, o.params.Nodes); err != nil {
+		return fmt.Errorf("--consensus %w", err)
 	}
 	h, err := home.Create(o.out, o.params)
 	if err != nil {

@@ -26,15 +26,16 @@ type nodeOptions struct {
 	discover   bool
 	mdns       bool
 	join       bool
+	firstStart bool
 }
 
-func newNode(stdout io.Writer) *cobra.Command {
+func newNode(stdout, stderr io.Writer) *cobra.Command {
 	var o nodeOptions
 	cmd := &cobra.Command{
 		Use:   "node --home DIR",
 		Short: "Run one node until SIGINT or SIGTERM; its first line says where it listens",
 		Args:  noArguments,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return runNode(cmd.Context(), o, stdout) },
+		RunE:  func(cmd *cobra.Command, _ []string) error { return runNode(cmd.Context(), o, stdout, stderr) },
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.home, "home", "", "the node's folder, as init wrote it")
@@ -45,7 +46,8 @@ func newNode(stdout io.Writer) *cobra.Command {
 	f.BoolVar(&o.discover, "discover", false, "find more peers than those given")
 	f.BoolVar(&o.mdns, "mdns", false, "find them in the local network too, by multicast DNS; without any peer if need be")
 	f.BoolVar(&o.join, "join", true, "begin an empty store with the state of a peer, if one has a snapshot; else with the genesis")
-	f.StringVar(&o.consensus, "consensus", string(replica.LeaderSchedule), "leaderschedule, tendermint or raft: that of the network")
+	f.StringVar(&o.consensus, "consensus", "", consensusHelp)
+	f.BoolVar(&o.firstStart, "first-start", false, firstStartHelp)
 	f.StringVar(&o.logLevel, "log-level", "error", "debug, info, warn or error")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
 	_ = f.MarkHidden("until-stdin-closes")
@@ -62,15 +64,21 @@ type ready struct {
 }
 
 // runNode runs a node until ctx ends.
-func runNode(ctx context.Context, o nodeOptions, stdout io.Writer) error {
+func runNode(ctx context.Context, o nodeOptions, stdout, stderr io.Writer) error {
 	if _, err := golog.Parse(o.logLevel); err != nil {
 		return fmt.Errorf("--log-level %q: want debug, info, warn or error", o.logLevel)
 	}
 	n, err := home.LoadNode(o.home)
 	if err != nil {
-		return err
+		return withWayOut(err, o.home)
 	}
 	if n, err = n.Override(o.instead); err != nil {
+		return err
+	}
+	if err := checkNotEmptied(n.Dir, o.firstStart); err != nil {
+		return err
+	}
+	if o.consensus, err = chooseConsensus(ctx, o.consensus, n.Genesis, n.Dir); err != nil {
 		return err
 	}
 	logs := setupLogs(o.logLevel)
@@ -90,7 +98,7 @@ func runNode(ctx context.Context, o nodeOptions, stdout io.Writer) error {
 		if o.discover || o.mdns {
 			cfg.Targets = found()
 		}
-		err := serveNode(running, s, cfg, n.Config.Peers, stdout)
+		err := serveNode(running, s, cfg, n.Config.Peers, stdout, stderr)
 		if cause := context.Cause(running); cause != nil {
 			return cause
 		}
@@ -100,12 +108,12 @@ func runNode(ctx context.Context, o nodeOptions, stdout io.Writer) error {
 	if failure == nil && len(leaks) > 0 {
 		failure = fmt.Errorf("left running: %v", leaks)
 	}
-	return failure
+	return withWayOut(failure, n.Dir)
 }
 
 // serveNode starts the replica, says so, and waits until ctx ends.
-func serveNode(ctx context.Context, s *registry.Scope, cfg replica.Config, dial []string, stdout io.Writer) error {
-	r, err := replica.Listen(ctx, s, cfg)
+func serveNode(ctx context.Context, s *registry.Scope, cfg replica.Config, dial []string, stdout, stderr io.Writer) error {
+	r, err := listenGuarded(ctx, s, cfg, stderr)
 	if err != nil {
 		return err
 	}

@@ -90,20 +90,13 @@ func (o sendOptions) send(ctx context.Context, n peer, stdout io.Writer) error {
 	if err != nil {
 		return err
 	}
-	account, err := n.Account(ctx, from.Address())
+	t, err := submitPayment(ctx, n, o.home, from, genesis, coin.Transfer{To: to, Amount: o.amount, Fee: o.fee})
 	if err != nil {
 		return err
 	}
-	t := coin.Sign(from.Key, genesis, coin.Transfer{To: to, Amount: o.amount, Fee: o.fee, Nonce: account.Next})
-	id, err := n.Submit(ctx, t.Bytes())
-	if err != nil {
-		return err
-	}
+	id := t.ID()
 	s := sent{
 		Tx: api.Tx{Hash: id, Stage: api.Pending}, From: from.Address(), To: to, Amount: t.Amount, Fee: t.Fee, Nonce: t.Nonce,
-	}
-	if id != t.ID() {
-		return fmt.Errorf("%s took another transfer than the one sent: %v instead of %v", o.node, id, t.ID())
 	}
 	if o.wait {
 		if s.Tx, err = o.await(ctx, n, id); err != nil {

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/examples/internal/decimal"
-	"github.com/synodkit/synod/examples/testnet/replica"
 )
 
 // execute is the program without the process: it returns the exit status and writes errors as one line.
@@ -73,7 +72,8 @@ func newUp(use string, stdout terminal, stderr io.Writer) *cobra.Command {
 	f.IntVar(&o.basePort, "base-port", 0, "HTTP ports: node i listens on this plus i (0: any free port)")
 	f.StringVar(&o.logLevel, "log-level", "error", "debug, info, warn or error")
 	f.StringVar(&o.transport, "transport", "tcp", "tcp or quic")
-	f.StringVar(&o.consensus, "consensus", string(replica.LeaderSchedule), "leaderschedule, tendermint or raft")
+	f.StringVar(&o.consensus, "consensus", "", consensusHelp)
+	f.BoolVar(&o.firstStart, "first-start", false, firstStartHelp)
 	f.IntVar(&o.load, "load", 0, "signed transfers a second, over HTTP to random nodes")
 	f.BoolVar(&o.kill, "kill-restart", false, "run one node as a process of its own, kill it (SIGKILL) after it has forged, and restart it")
 	f.BoolVar(&o.discover, "discover", false, "give every node the first one's address alone; they find each other")

@@ -6,6 +6,13 @@
 //	go run ./examples/testnet up --nodes 5 --slot 500ms --until-block 30 --load 50 --kill-restart --partition --json
 //	go run ./examples/testnet init --nodes 3 --out D        # a folder for each node, then: testnet node --home D/node0
 //
+// A directory remembers its consensus protocol, from init --consensus or else from the first start;
+// a --consensus that contradicts it is refused. So is a node whose store has lost data:
+//
+//	testnet store checkpoint --node URL --out FILE          # back up a running node
+//	testnet store verify --from FILE
+//	testnet store restore --home D/node0 --node URL         # rebuild a store from another member's
+//
 // # Concepts of up
 //
 // The command line becomes options; options and data directory become a home.Home (genesis and keys); a home becomes a network of members. A member is a

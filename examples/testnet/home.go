@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 
 // openHome makes the network that the options describe, or reads the one in --data-dir.
 func openHome(o options, now time.Time) (home.Home, error) {
-	p := home.Params{Nodes: o.nodes, Slot: o.slot, Start: now, Transport: o.transport}
+	p := home.Params{Nodes: o.nodes, Slot: o.slot, Start: now, Transport: o.transport, Consensus: o.consensus}
 	if o.seeded() {
 		p.Seed = &o.seed
 	}
@@ -25,9 +26,21 @@ func openHome(o options, now time.Time) (home.Home, error) {
 	}
 	h, err := home.Open(o.dataDir)
 	if err != nil {
-		return h, fmt.Errorf("--data-dir: %w", err)
+		return h, fmt.Errorf("--data-dir: %w", withWayOut(err, h.NodeDir(len(h.Nodes))))
 	}
 	return h, resumable(o, h)
+}
+
+// checkFolders refuses a network with an emptied store, and returns the network's protocol.
+func checkFolders(ctx context.Context, o options, h home.Home) (string, error) {
+	var dirs []string
+	for i := 0; h.Dir != "" && i < len(h.Nodes); i++ {
+		if err := checkNotEmptied(h.NodeDir(i), o.firstStart); err != nil {
+			return "", err
+		}
+		dirs = append(dirs, h.NodeDir(i))
+	}
+	return chooseConsensus(ctx, o.consensus, h.Genesis, dirs...)
 }
 
 // resumable refuses flags that say something else than the network of an earlier run.

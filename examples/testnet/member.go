@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"path/filepath"
 
@@ -34,13 +35,14 @@ type member interface {
 // local is a node in this process.
 type local struct {
 	name    string
+	stderr  io.Writer
 	replica *replica.Replica // set before its daemon is ready
 }
 
 // serve opens what the node needs, says that it listens, and runs it once it is told whom to dial.
 func (m *local) serve(ctx context.Context, s *registry.Scope, cfg replica.Config, ready func(), dial func(*stm.Tx) []string) error {
 	var err error
-	if m.replica, err = replica.Listen(ctx, s, cfg); err != nil {
+	if m.replica, err = listenGuarded(ctx, s, cfg, m.stderr); err != nil {
 		return err
 	}
 	ready()

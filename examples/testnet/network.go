@@ -42,7 +42,7 @@ func newNetwork(r *run) *network {
 		inside--
 	}
 	for i := range inside {
-		m := &local{name: nodeName(i)}
+		m := &local{name: nodeName(i), stderr: r.stderr}
 		n.locals, n.members = append(n.locals, m), append(n.members, m)
 	}
 	return n
@@ -54,9 +54,10 @@ func (n *network) start(ctx context.Context, s *registry.Scope) error {
 	for i, m := range n.locals {
 		cfg := n.run.config(i, func(p p2p.PeerID) bool { return n.partition.refuses(i, p) })
 		err := s.Daemon(ctx, m.name, func(ctx context.Context, ready func()) error {
-			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 				return m.serve(ctx, s, cfg, ready, func(tx *stm.Tx) []string { return n.dials(tx, i) })
 			}, registry.WithName(m.name))
+			return withWayOut(err, n.run.home.NodeDir(i))
 		})
 		if err != nil {
 			return n.run.blame(err)

@@ -35,6 +35,8 @@ type options struct {
 	transport string
 	consensus string
 
+	firstStart bool
+
 	load      int // transfers a second
 	kill      bool
 	partition bool

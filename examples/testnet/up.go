@@ -30,6 +30,9 @@ func up(ctx context.Context, o options, stdout terminal, stderr io.Writer) error
 	if err != nil {
 		return err
 	}
+	if o.consensus, err = checkFolders(ctx, o, h); err != nil {
+		return err
+	}
 	o.nodes, o.slot = len(h.Nodes), h.Genesis.SlotLength
 	o.limits = o.limits.withDefaults(o.slot)
 	if err := o.validate(); err != nil {

@@ -96,6 +96,11 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, into 
 	if err != nil {
 		return err
 	}
+	return c.decode(res, path, into)
+}
+
+// decode reads an answer and closes it.
+func (c *Client) decode(res *http.Response, path string, into any) error {
 	defer res.Body.Close()
 	raw, err := io.ReadAll(io.LimitReader(res.Body, answerBytesMax+1))
 	switch {

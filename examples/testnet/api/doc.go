@@ -6,6 +6,8 @@
 //	GET  /status               Status
 //	GET  /chain?from=H&limit=N Blocks: of the selected chain, from number H on, at most N (1 to 1,000; default 100)
 //	POST /tx                   202 Receipt: durable. 400: not valid, with the reason. 413: over 64 KiB. 503: not accepted, try again
+//	                           with "If-None-Match: *", 412: the node has this transfer already
+//	GET  /checkpoint           a checkpoint of the store, two at a time; the trailer Synod-Error says why one is incomplete
 //	GET  /tx/{hash}            Tx: pending, included at, refused why. 404: unknown
 //	GET  /account/{address}    Account
 //	GET  /events               server-sent events, each a Status: one at once and one on each change; the newest wins

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"sync"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
@@ -39,6 +40,9 @@ func (e *InvalidError) Unwrap() error { return e.Reason }
 type Extra struct {
 	Metrics http.Handler
 	Scopes  func(w io.Writer) error
+
+	// Checkpoint writes a checkpoint of the store. If it is nil, there is no such route.
+	Checkpoint func(ctx context.Context, w io.Writer) error
 }
 
 const (
@@ -53,6 +57,7 @@ type handler struct {
 	requests    limit
 	lists       limit
 	subscribers limit
+	submitting  sync.Map // hashes of the transfers in submitNew
 }
 
 // NewHandler answers for one node.
@@ -72,6 +77,9 @@ func NewHandler(n Node, extra Extra) http.Handler {
 		_ = extra.Scopes(w) // the client's connection is all that can fail
 	})
 	handle("GET /metrics", 0, extra.Metrics.ServeHTTP)
+	if extra.Checkpoint != nil {
+		handle("GET /checkpoint", 0, newLimit(checkpointsMax).guard(serveCheckpoint(extra.Checkpoint)))
+	}
 	mux.Handle("GET /events", http.MaxBytesHandler(h.subscribers.guard(h.events), 0))
 	return mux
 }
@@ -121,7 +129,15 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusRequestTimeout, errors.New("the transfer did not come to its end"))
 		return
 	}
-	id, err := h.node.Submit(r.Context(), raw)
+	submit := h.node.Submit
+	if r.Header.Get("If-None-Match") == "*" {
+		submit = h.submitNew
+	}
+	id, err := submit(r.Context(), raw)
+	if errors.Is(err, ErrDuplicate) {
+		refuse(w, http.StatusPreconditionFailed, err)
+		return
+	}
 	if invalid := (*InvalidError)(nil); errors.As(err, &invalid) {
 		refuse(w, http.StatusBadRequest, err)
 		return

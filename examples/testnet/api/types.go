@@ -28,6 +28,7 @@ type Status struct {
 	Root       chain.Hash `json:"root"` // of the ledger after the tip
 	Mempool    Mempool    `json:"mempool"`
 	URL        string     `json:"-"`
+	Consensus  string     `json:"consensus,omitempty"`
 }
 
 // Mempool counts the pending transfers of a node.

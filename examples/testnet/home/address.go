@@ -74,7 +74,7 @@ func (p Params) address(i int) string {
 // configOf is the configuration of node i. With Hosts it listens on all interfaces, since which one leads to its host name is not known here, unless that is a
 // loopback address; HTTP stays on loopback all the same.
 func (p Params) configOf(h Home, i int) NodeConfig {
-	c := NodeConfig{Name: nodeName(i), Transport: p.Transport}
+	c := NodeConfig{Name: nodeName(i), Transport: p.Transport, Consensus: p.Consensus}
 	host, before := p.host(i)
 	c.Listen = multiaddress(interfaces(host), p.Transport, p.P2PPort+before)
 	c.HTTP = net.JoinHostPort(local, strconv.Itoa(p.HTTPPort+before))

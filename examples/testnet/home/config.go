@@ -6,6 +6,7 @@ import (
 	"net"
 	"path/filepath"
 	"strconv"
+	"strings"
 
 	"github.com/synodkit/synod/chain"
 )
@@ -22,6 +23,9 @@ type NodeConfig struct {
 	Listen    string     `json:"listen"`     // multiaddress of the libp2p host
 	HTTP      string     `json:"http"`       // host:port
 	Peers     []string   `json:"peers"`      // multiaddresses with peer ids, to keep connected to
+
+	// Consensus is leaderschedule, tendermint or raft. If it is empty, the node's first start decides.
+	Consensus string `json:"consensus,omitempty"`
 }
 
 // ErrConfig says that a node's configuration is not true or not valid; the error is a [ConfigError].
@@ -50,6 +54,8 @@ func (c NodeConfig) checkAddresses() (field string, err error) {
 	switch {
 	case err != nil:
 		return "listen", err
+	case strings.HasPrefix(listen.base, "/dnsaddr/"):
+		return "listen", fmt.Errorf("%.200q names other addresses, and cannot be listened on", c.Listen)
 	case listen.peer != "":
 		return "listen", fmt.Errorf("%.200q has a peer id, which is for those who dial", c.Listen)
 	}
@@ -71,7 +77,7 @@ func (c NodeConfig) checkAddresses() (field string, err error) {
 // endpoint reads an address of the node's transport.
 func (c NodeConfig) endpoint(s string) (endpoint, error) {
 	e, err := parseEndpoint(s)
-	if err == nil && e.transport != c.Transport {
+	if err == nil && e.transport != "" && e.transport != c.Transport {
 		err = fmt.Errorf("%.200q is a %s address, but the transport is %s", s, e.transport, c.Transport)
 	}
 	return e, err
@@ -100,14 +106,18 @@ func (c NodeConfig) checkPeer(s string, listen endpoint, seen map[string]string)
 		return err
 	case e.peer == "":
 		return fmt.Errorf("%.200q has no /p2p/<peer id>", s)
-	case e.port == 0:
+	case e.port == 0 && e.transport != "":
 		return fmt.Errorf("%.200q has no port to dial", s)
 	case e.peer == c.PeerID:
 		return fmt.Errorf("%.200q has this node's own peer id", s)
-	case e.base() == listen.base():
+	case e.base == listen.base:
 		return fmt.Errorf("%.200q is this node's own address", s)
 	}
-	for _, key := range []string{e.base(), e.peer} {
+	keys := []string{e.peer}
+	if e.transport != "" { // one /dnsaddr name may list many peers
+		keys = append(keys, e.base)
+	}
+	for _, key := range keys {
 		if before, twice := seen[key]; twice {
 			return fmt.Errorf("%.200q names a peer twice: %.200q is there already", s, before)
 		}

@@ -115,14 +115,14 @@ func (p Params) vacant(dir string) error {
 	}
 	for _, e := range entries {
 		switch {
-		case strings.HasPrefix(e.Name(), newPrefix): // an interrupted write left it
+		case isUnrelated(e):
 			continue
 		case !e.IsDir() && (e.Name() == loadFile || e.Name() == GenesisFile):
 			continue
 		case !e.IsDir() || e.Name() != accountsFolder && !strings.HasPrefix(e.Name(), "node"):
 			return fmt.Errorf("%s holds %s: not a testnet's directory", dir, e.Name())
 		}
-		if held, err := os.ReadDir(filepath.Join(dir, e.Name(), StoreFolder)); err == nil && len(held) > 0 && !Exists(dir) {
+		if held, err := os.ReadDir(filepath.Join(dir, e.Name(), StoreFolder)); err == nil && len(slices.DeleteFunc(held, isUnrelated)) > 0 && !Exists(dir) {
 			return fmt.Errorf("%s holds the chain %s but no %s", dir, filepath.Join(e.Name(), StoreFolder), GenesisFile)
 		}
 	}
@@ -192,7 +192,7 @@ func Accounts(dir string) ([]Account, error) {
 	var out []Account
 	for _, e := range entries {
 		name, isKey := strings.CutSuffix(e.Name(), keySuffix)
-		if !isKey {
+		if !isKey || strings.HasPrefix(name, "._") { // macOS keeps attributes in such files
 			continue
 		}
 		key, err := readKey(accountFile(dir, name))
@@ -251,11 +251,20 @@ func readKeys(dir string) (k Keys, err error) {
 	return k, err
 }
 
+// ErrNoStore says that the folder of a node's store does not exist.
+var ErrNoStore = errors.New("is missing, and with it the record of the slots that its key has signed")
+
+// isUnrelated reports whether an interrupted write or the operating system has left an entry.
+func isUnrelated(e fs.DirEntry) bool {
+	return strings.HasPrefix(e.Name(), newPrefix) || strings.HasPrefix(e.Name(), "._") ||
+		slices.Contains([]string{"lost+found", ".DS_Store", ".gitkeep", ".keep", "Thumbs.db", "desktop.ini"}, e.Name())
+}
+
 // hasStore refuses a node whose store is gone.
 func hasStore(dir string) error {
 	db := filepath.Join(dir, StoreFolder)
 	if info, err := os.Stat(db); err != nil || !info.IsDir() {
-		return fmt.Errorf("%s is missing, and with it the record of the slots that its key has signed", db)
+		return fmt.Errorf("%s %w", db, ErrNoStore)
 	}
 	return nil
 }

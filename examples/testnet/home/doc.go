@@ -13,10 +13,12 @@
 //	D/node<i>/genesis.cbor            the same genesis
 //	D/node<i>/leader.key, host.key    mode 0600: signs blocks, identifies the libp2p host
 //	D/node<i>/db                      the node's store
+//	D/node<i>/generation              a counter by which an emptied or older store is noticed
+//	D/node<i>/consensus               the protocol that the node runs, if config.json names none
 //
 // # Guarantees
 //
-// No file is ever overwritten, and each appears whole or not at all. The network's genesis is written last, so that an interrupted Create can be
+// No key, genesis or configuration is ever overwritten, and each appears whole or not at all. The network's genesis is written last, so that an interrupted Create can be
 // repeated: it uses the keys that are there. A key that others than its owner may read is refused, and so is a network whose store is
 // missing while its genesis is there: with it went the record of the slots that its key has signed.
 //

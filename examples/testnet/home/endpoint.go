@@ -3,72 +3,85 @@ package home
 import (
 	"fmt"
 	"net/netip"
+	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/libp2p/go-libp2p/core/peer"
+	ma "github.com/multiformats/go-multiaddr"
 )
 
 // endpoint is a multiaddress of the kinds that a node's transport speaks.
 type endpoint struct {
-	kind, host string // ip4, ip6, dns, dns4 or dns6
-	transport  string
-	port       int
-	peer       string // its id, if there is one
-}
-
-// base is the address without the peer id, in its one spelling.
-func (e endpoint) base() string {
-	return fmt.Sprintf("/%s/%s/%s/%d", e.kind, e.host, e.transport, e.port)
+	base      string // the address without the peer id, in its one spelling
+	host      string
+	transport string // empty for /dnsaddr, which resolves to whole addresses
+	port      int
+	peer      string // its id, if there is one
 }
 
 // parseEndpoint reads a multiaddress; nothing that a node's transport could not dial or listen on passes.
 func parseEndpoint(s string) (endpoint, error) {
-	parts := strings.Split(s, "/")
-	if len(parts) < 5 || parts[0] != "" {
-		return endpoint{}, fmt.Errorf("%.200q is not a multiaddress such as /ip4/127.0.0.1/tcp/7600", s)
+	whole, err := ma.NewMultiaddr(s)
+	if err != nil {
+		return endpoint{}, explainMalformed(s, err)
 	}
-	e := endpoint{kind: parts[1], host: strings.ToLower(parts[2])}
-	if err := checkKind(e.kind, e.host); err != nil {
+	addr, id := peer.SplitAddr(whole)
+	if len(addr) == 0 {
+		return endpoint{}, fmt.Errorf("%.200q is only a peer id: put an address such as /ip4/127.0.0.1/tcp/7600 before it", s)
+	}
+	e := endpoint{base: strings.ToLower(addr.String()), host: strings.ToLower(addr[0].Value()), peer: id.String()}
+	var names []string
+	for _, p := range addr.Protocols() {
+		names = append(names, p.Name)
+	}
+	switch stack := strings.Join(names[1:], "/"); {
+	case slices.Contains(names, "p2p-circuit"):
+		return e, fmt.Errorf("%.200q has more than a direct address: a testnet node does not use relays", s)
+	case names[0] == "dnsaddr" && stack == "":
+		return e, checkHost(e.host)
+	case !slices.Contains([]string{"ip4", "ip6", "dns", "dns4", "dns6"}, names[0]):
+		return e, fmt.Errorf("%.200q begins with %s, but a testnet node needs ip4, ip6, dns, dns4, dns6 or dnsaddr alone", s, names[0])
+	case stack == "tcp":
+		e.transport = tcp
+	case stack == "udp/quic-v1":
+		e.transport = quic
+	default:
+		return e, fmt.Errorf("%.200q has the transport %.80q, but a testnet node speaks only tcp or udp/quic-v1", s, stack)
+	}
+	if e.port, err = strconv.Atoi(addr[1].Value()); err != nil {
 		return e, err
 	}
-	if ip, err := netip.ParseAddr(e.host); err == nil {
-		e.host = ip.String()
-	}
-	port, err := strconv.ParseUint(parts[4], 10, 16)
-	if err != nil {
-		return e, fmt.Errorf("%.200q has no port of 0 to %d", s, portMax)
-	}
-	e.port = int(port)
-	rest := parts[5:]
-	switch {
-	case parts[3] == "tcp":
-		e.transport = tcp
-	case parts[3] == "udp" && len(rest) > 0 && rest[0] == "quic-v1":
-		e.transport, rest = quic, rest[1:]
-	default:
-		return e, fmt.Errorf("%.200q is neither a tcp nor a udp/quic-v1 address", s)
-	}
-	switch {
-	case len(rest) == 0:
-		return e, nil
-	case len(rest) == 2 && rest[0] == "p2p":
-		e.peer = rest[1]
-		return e, checkPeerID(e.peer)
-	}
-	return e, fmt.Errorf("%.200q has more than an address and a peer id", s)
+	return e, checkHost(e.host)
 }
 
-func checkKind(kind, host string) error {
-	ip, err := netip.ParseAddr(host)
-	switch kind {
-	case "ip4", "ip6":
-		if err != nil || ip.Zone() != "" || ip.Is4() != (kind == "ip4") {
-			return fmt.Errorf("%.200q is not an %s address", host, kind)
+// explainMalformed names the common mistakes in a text that is no multiaddress.
+func explainMalformed(s string, cause error) error {
+	parts := strings.Split(s, "/")
+	for i := 1; i+1 < len(parts) && parts[0] == ""; i++ {
+		name, value := parts[i], parts[i+1]
+		switch _, err := ma.NewComponent(name, value); {
+		case err == nil:
+		case name == "ip4" || name == "ip6":
+			return fmt.Errorf("%.200q is not an %s address", value, name)
+		case name == "tcp" || name == "udp":
+			return fmt.Errorf("%.200q has no port of 0 to %d", s, portMax)
+		case name == "p2p" && checkPeerID(value) != nil:
+			return checkPeerID(value)
 		}
-		return nil
-	case "dns", "dns4", "dns6":
-		return checkHost(host)
 	}
-	return fmt.Errorf("%.200q is not ip4, ip6, dns, dns4 or dns6", kind)
+	return fmt.Errorf("%.200q is not a multiaddress such as /ip4/127.0.0.1/tcp/7600: %.400v", s, cause)
+}
+
+// canonicalAddresses returns the addresses as libp2p prints them, and invalid ones unchanged.
+func canonicalAddresses(addresses []string) []string {
+	out := slices.Clone(addresses)
+	for i, s := range out {
+		if addr, err := ma.NewMultiaddr(s); err == nil {
+			out[i] = addr.String()
+		}
+	}
+	return out
 }
 
 // checkHost accepts an IP address without a zone, or a DNS name.
@@ -82,7 +95,7 @@ func checkHost(host string) error {
 	if host == "" || len(host) > 253 {
 		return fmt.Errorf("%.200q is not a host name", host)
 	}
-	for label := range strings.SplitSeq(host, ".") {
+	for label := range strings.SplitSeq(strings.TrimSuffix(host, "."), ".") {
 		bad := strings.ContainsFunc(label, func(c rune) bool {
 			return (c < 'a' || c > 'z') && (c < 'A' || c > 'Z') && (c < '0' || c > '9') && c != '-' && c != '_'
 		})

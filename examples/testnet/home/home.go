@@ -21,6 +21,8 @@ const (
 	HostFile    = "host.key"   // identifies the libp2p host
 	loadFile    = "load.key"   // the accounts of a load generator follow from it
 	StoreFolder = "db"
+
+	GenerationFile = "generation" // of the store, for a recovery.Guard; 0 until the node first runs
 )
 
 const (

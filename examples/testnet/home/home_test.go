@@ -193,7 +193,7 @@ func written(h Home) []string {
 	}
 	out = append(out, loadFile, GenesisFile)
 	for i := range h.Nodes {
-		out = append(out, nodeName(i)+"/"+GenesisFile, nodeName(i)+"/"+ConfigFile)
+		out = append(out, nodeName(i)+"/"+GenerationFile, nodeName(i)+"/"+GenesisFile, nodeName(i)+"/"+ConfigFile)
 	}
 	return out
 }

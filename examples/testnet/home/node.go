@@ -29,7 +29,7 @@ type Node struct {
 func (n Node) Store() string { return filepath.Join(n.Dir, StoreFolder) }
 
 // WriteNode writes the folder of one node: an empty store, keys, genesis and, last, the configuration. What is there already must be the same. Of the
-// configuration it fills in what follows from genesis and keys: all but Name, Transport, Listen, HTTP and Peers.
+// configuration it fills in what follows from genesis and keys: all but Name, Transport, Listen, HTTP, Peers and Consensus.
 func WriteNode(dir string, g chain.Genesis, k Keys, c NodeConfig) error {
 	if err := makeFolder(filepath.Join(dir, StoreFolder)); err != nil {
 		return err
@@ -48,6 +48,11 @@ func WriteNode(dir string, g chain.Genesis, k Keys, c NodeConfig) error {
 	}
 	if err := placeSame(filepath.Join(dir, HostFile), k.Host); err != nil {
 		return err
+	}
+	if !Exists(dir) { // a folder with a genesis may have run
+		if err := writeNew(filepath.Join(dir, GenerationFile), []byte("0\n"), 0o644); err != nil && !errors.Is(err, fs.ErrExist) {
+			return err
+		}
 	}
 	if err := writeOnce(filepath.Join(dir, GenesisFile), g.Bytes()); err != nil {
 		return err
@@ -68,7 +73,7 @@ func placeSame(path string, key sign.PrivateKey) error {
 }
 
 // LoadNode reads the folder of one node. A configuration that is not true of the files beside it, or that no node can run with, is a
-// *[ConfigError].
+// *[ConfigError]. With [ErrNoStore] the Node is complete all the same.
 func LoadNode(dir string) (Node, error) {
 	n := Node{Dir: dir}
 	path := filepath.Join(dir, ConfigFile)
@@ -92,6 +97,10 @@ func LoadNode(dir string) (Node, error) {
 	if _, _, err := coin.NewLedger(n.Genesis); err != nil {
 		return n, lies("genesis", err)
 	}
+	if err := CheckConsensus(n.Config.Consensus, len(n.Genesis.Keys)); err != nil {
+		return n, lies("consensus", err)
+	}
+	n.Config.PeerID, n.Config.Peers = canonicalPeerID(n.Config.PeerID), canonicalAddresses(n.Config.Peers)
 	if field, err := n.loadKeys(); err != nil {
 		return n, lies(field, err)
 	}
@@ -112,7 +121,7 @@ func (n Node) Override(c NodeConfig) (Node, error) {
 		}
 	}
 	if len(c.Peers) > 0 {
-		n.Config.Peers = c.Peers
+		n.Config.Peers = canonicalAddresses(c.Peers)
 	}
 	if field, err := n.Config.checkAddresses(); err != nil {
 		return n, &ConfigError{"command line", field, err.Error()}

@@ -243,7 +243,7 @@ func FuzzEndpoint(f *testing.F) {
 		if err != nil {
 			return
 		}
-		require.Contains(t, []string{tcp, quic}, e.transport)
+		require.Contains(t, []string{tcp, quic, ""}, e.transport)
 		if e.peer != "" {
 			require.NoError(t, checkPeerID(e.peer))
 		}

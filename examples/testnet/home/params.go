@@ -29,6 +29,7 @@ type Params struct {
 	Accounts    []string          // named accounts that the genesis funds; nil is alice, bob and carol
 	Allocations []coin.Allocation // what it gives beside
 
+	Consensus string   // leaderschedule, tendermint or raft; if empty, the first start of the nodes decides
 	Transport string   // "tcp" if empty, or "quic"
 	Hosts     []string // one a node, addresses or names; empty puts all nodes on 127.0.0.1
 	P2PPort   int      // the first node's on its host; 0 is 7600
@@ -48,6 +49,9 @@ func (p Params) complete() (Params, error) {
 		return p, errors.New("home: Params.Start is missing")
 	case len(slices.Compact(slices.Clone(p.Accounts))) != len(p.Accounts):
 		return p, errors.New("home: Params.Accounts names one twice")
+	}
+	if err := CheckConsensus(p.Consensus, p.Nodes); err != nil {
+		return p, fmt.Errorf("home: Params.Consensus: %w", err)
 	}
 	for _, name := range p.Accounts {
 		if err := CheckName(name); err != nil {

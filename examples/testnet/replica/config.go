@@ -33,6 +33,10 @@ type Config struct {
 	Nearby    bool                  // find peers in the local network too, by multicast DNS; needs Targets
 	Join      bool                  // begin an empty store with the state that a peer gives out, if one does, and not with the genesis; with Nearby, of one in the local network if need be
 
+	// GuardFile is a file outside Dir by which Listen notices that the store was emptied or replaced by
+	// an older copy (package node/recovery). Empty turns that off.
+	GuardFile string
+
 	Log slog.Handler // of the node's events; nil is off
 
 	depth  int            // core.K, which tests shorten
@@ -65,7 +69,9 @@ func (r *Replica) order() (node.Order, error) {
 
 func (c Config) complete() (Config, error) {
 	switch c.Consensus {
-	case "", LeaderSchedule, Tendermint, Raft:
+	case "":
+		c.Consensus = LeaderSchedule
+	case LeaderSchedule, Tendermint, Raft:
 	default:
 		return c, fmt.Errorf("replica: Config.Consensus is %q", c.Consensus)
 	}

@@ -13,5 +13,5 @@
 //
 // # Errors
 //
-// Listen and Start: a field of Config, a socket in use, a store that is locked, corrupt or of another network.
+// Listen and Start: a field of Config, a socket in use, a store that is locked, corrupt, stale or of another network.
 package replica

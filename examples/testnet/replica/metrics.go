@@ -4,22 +4,26 @@ import (
 	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
 	"github.com/synodkit/synod/trace/promsink"
 )
 
 // metrics are one node's, in a registry of their own.
 type metrics struct {
 	prometheus.Registerer
-	handler http.Handler
+	standard prometheus.Registerer // without our prefix, for series whose names other dashboards know
+	handler  http.Handler
 }
 
 func newMetrics() metrics {
 	r := prometheus.NewRegistry()
-	return metrics{prometheus.WrapRegistererWithPrefix("synod_", r), promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})}
+	return metrics{prometheus.WrapRegistererWithPrefix("synod_", r), r, promhttp.HandlerFor(r, promhttp.HandlerOpts{MaxRequestsInFlight: 4})}
 }
 
 // transfers is what the testnet calls its transactions.
@@ -28,7 +32,11 @@ type transfers struct {
 }
 
 // watch shows the figures of a running node.
-func (m metrics) watch(n *core.Node) {
+func (m metrics) watch(n *core.Node, st store.Store) {
+	m.standard.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	if db, ok := st.(*pebble.DB); ok {
+		promsink.Poll(m, db.Stats)
+	}
 	promsink.Watch(m, n.Stats)
 	promsink.Watch(m, func(tx *stm.Tx) transfers { return transfers{n.Pool().Stats(tx).Count} })
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/testnet/api"
 	"github.com/synodkit/synod/examples/testnet/home"
+	"github.com/synodkit/synod/internal/netns"
 	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/p2p/mdns"
 	"github.com/synodkit/synod/registry"
@@ -44,6 +45,9 @@ func audible(t *testing.T) {
 
 // TestNearby: two nodes that know no address of each other find each other, and one chain.
 func TestNearby(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
 	audible(t)
 	h := newHome(t, 2, 50*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
@@ -63,6 +67,9 @@ func TestNearby(t *testing.T) {
 
 // TestJoinNearby: a node that knows no address begins with the state of one that it hears.
 func TestJoinNearby(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
 	audible(t)
 	h := newHome(t, 1, 20*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {

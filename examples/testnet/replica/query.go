@@ -15,6 +15,7 @@ var errNotUp = errors.New("replica: the node is not up yet")
 // Status is the node at the transaction's moment. Before Start it knows no more than its names.
 func (r *Replica) Status(tx *stm.Tx) api.Status {
 	v := api.Status{Name: r.cfg.Name, PID: os.Getpid(), PeerID: string(r.PeerID()), Genesis: r.genesis, URL: r.URL()}
+	v.Consensus = string(r.cfg.Consensus)
 	n := r.node.Get(tx)
 	if n == nil {
 		return v

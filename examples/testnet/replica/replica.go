@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/examples/testnet/api"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/mdns"
@@ -34,6 +35,7 @@ type Replica struct {
 	scope    *registry.Scope
 	listener net.Listener
 	store    store.Store
+	guard    *recovery.Guard // nil without Config.GuardFile
 	network  *libp2p.Network
 	peers    *peers.Ledger
 	core     core.Config
@@ -67,6 +69,9 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	if r.network, err = r.bind(ctx, s); err != nil {
 		return nil, err
 	}
+	if err := r.openGuard(ctx); err != nil {
+		return nil, err
+	}
 	return r, nil
 }
 
@@ -87,6 +92,9 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { r.node.Set(tx, n); return nil }); err != nil {
 		return err
 	}
+	if r.guard != nil {
+		r.scope.Go("guard", r.guard.Run)
+	}
 	if r.cfg.Nearby {
 		r.scope.Go("mdns", func(ctx context.Context) error {
 			return mdns.Run(ctx, mdns.Config{
@@ -95,8 +103,8 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 			})
 		})
 	}
-	r.metrics.watch(n)
-	serve(r.scope, r.listener, api.NewHandler(r, api.Extra{Metrics: r.metrics.handler, Scopes: r.Dump}))
+	r.metrics.watch(n, r.store)
+	serve(r.scope, r.listener, api.NewHandler(r, api.Extra{Metrics: r.metrics.handler, Scopes: r.Dump, Checkpoint: r.Checkpoint}))
 	return nil
 }
 
@@ -148,6 +156,7 @@ func (r *Replica) bind(ctx context.Context, s *registry.Scope) (*libp2p.Network,
 	h, err := registry.Acquire(s, "libp2p host", func(context.Context) (host.Host, error) {
 		return libp2p.NewHost(libp2p.HostConfig{
 			Key: ed25519.NewKeyFromSeed(seed[:]), Refuse: refuse, RefuseFrom: r.closed(ctx), Transport: r.cfg.Transport, Listen: r.cfg.Listen,
+			Metrics: r.metrics.standard,
 		})
 	}, func(_ context.Context, h host.Host) error { return h.Close() })
 	if err != nil {
