@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/sim/record"
@@ -65,15 +66,36 @@ func (b *book) effect(f *seam.Effect) {
 	s := b.now()
 	s.Reads, s.Writes = b.add(s.Reads, f.Reads, 0), b.add(s.Writes, f.Writes, 1)
 	s.Waits = s.Waits || f.Blocked
+	if sites, ok := f.Labels.(seam.Sites); ok {
+		sites.EachSite(func(id uint32, site string) {
+			i := b.name(id)
+			b.run.Origins[i] = site
+		})
+	}
 	if f.Labels != nil {
 		f.Labels.Each(func(id uint32, label string) {
-			if label == "" || label[0] == '(' {
-				label = fmt.Sprint("var#", id)
-			}
-			b.run.Vars[b.name(id)] = label
+			i := b.name(id)
+			b.run.Vars[i], _ = b.describe(id, label)
 		})
 	}
 }
+
+// describe returns a Var's name for reports, and its origin. An unlabelled Var is named by its site.
+func (b *book) describe(id uint32, label string) (name, origin string) {
+	if b == nil {
+		return label, ""
+	}
+	i := b.name(id)
+	origin = b.run.Origins[i]
+	if label == "" || label == unlabelled {
+		_, site, _ := strings.Cut(origin, " at ")
+		return fmt.Sprintf("var@%s#%d", site, id), origin
+	}
+	return label, origin
+}
+
+// unlabelled is what stm calls a Var without a label.
+const unlabelled = "(unlabelled)"
 
 // name is the place of a Var or context. What has no label by the end is a context.
 func (b *book) name(id uint32) int {
@@ -82,6 +104,7 @@ func (b *book) name(id uint32) int {
 		i = len(b.run.Vars)
 		b.vars[id] = i
 		b.run.Vars = append(b.run.Vars, fmt.Sprint("ctx#", id))
+		b.run.Origins = append(b.run.Origins, "")
 		b.seen = append(b.seen, [2]int{})
 	}
 	return i

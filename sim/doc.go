@@ -19,6 +19,10 @@
 // With [Record] a run keeps what its steps did, with the messages and faults of simulated nets and machines, as data (package record). It changes neither the
 // schedule nor the hash.
 //
+// By default a step takes no time and a transaction body runs once. [SlowTasks] and [Delayed] let
+// timers overtake runnable tasks, [Reruns] repeats bodies after conflicts, and [Fair] bounds
+// starvation. [TimeMax] and [DetectHangs] end a run that only timers keep alive.
+//
 // # Observers and machines
 //
 // What is built on the world for tests stands in packages of its own: simnode starts and crashes machines with clocks and chance of their own, property watches
@@ -51,7 +55,7 @@
 // A task that is stuck is lost, with its goroutine and what it holds. A panic caused on a foreign goroutine (by a go statement in
 // a task) appears there, not in the Report. The context of another world that runs at the same time is noticed only by
 // its Vars. Deferred functions of tasks that are unwound at the end do run; whatever they ask of the world has no
-// effect. Tasks must not call runtime.LockOSThread.
+// effect. Tasks must not call runtime.LockOSThread. Virtual time ends after about 250 years; later timers never fire.
 //
 // # Sources
 //

@@ -57,8 +57,16 @@ type engine struct {
 	lastID   uint32
 	hash     hash
 	book     *book              // nil unless recording
+	fullBook *book              // the same, but not hidden while an observer runs
 	writers  map[uint32][]*Task // of each Var, the last, newest first; nil unless recording
 	faults   []*fault
+
+	reruns     reruns
+	preemption preemption
+	slow       slowTasks
+	delay      delay
+	finder     *delayFinder // nil without FindDelays
+	timeLimit  timeLimit
 
 	inTx       bool // a transaction body runs
 	silent     bool // what the transaction under way writes is no news to anybody before heard
@@ -108,6 +116,9 @@ func (e *engine) clock() time.Time { return atTime(e.local(e.now)) }
 
 func (e *engine) Now() time.Time {
 	e.check()
+	if e.delay.Hidden && e.delay.overtaken > 0 && !e.cur.beside && seam.ProgramReadsClock() {
+		e.abandon()
+	}
 	return e.clock()
 }
 
@@ -151,6 +162,7 @@ func (e *engine) Effect(x *seam.Effect) {
 	e.hash.effect(x)
 	e.book.effect(x)
 	e.changed(x.Writes)
+	e.reruns.wrote(x.Writes, e.steps)
 }
 
 // polled is a context of the standard library's that must be polled.

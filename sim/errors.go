@@ -13,7 +13,7 @@ var ErrGoexit = errors.New("sim: a task called runtime.Goexit")
 // ErrEndless is wrapped by the error of a run whose virtual time stands still; see StepsMax.
 var ErrEndless = errors.New("sim: virtual time stands still")
 
-// ErrCut is the error of a run that its Scheduler has ended.
+// ErrCut is the error of a run that its Scheduler or its Delay has ended.
 var ErrCut = errors.New("sim: cut short by the scheduler")
 
 // errSchedule is wrapped by the errors of ParseSchedule.
@@ -30,18 +30,21 @@ type Wait struct {
 	Task string
 	For  []string
 	By   []string // tasks that changed last what it waits for; with Record
+
+	Site    string   // file:line at which it waits; with Record
+	Origins []string // where the Vars in For were created; with Record
 }
 
 // Error names every task and what it waits for, by age.
 func (e *DeadlockError) Error() string {
 	text := "sim: deadlock:" + e.Graph()
-	if strings.Contains(text, "(unlabelled)") {
+	if strings.Contains(text, unlabelled) {
 		text += " (Var.Label gives a Var a name)"
 	}
 	return text
 }
 
-// Graph is who waits for what, as text.
+// Graph is who waits for what, as text. With Record, a line for each task gives file and line.
 func (e *DeadlockError) Graph() string {
 	var b strings.Builder
 	for i, w := range e.Waiting {
@@ -55,6 +58,14 @@ func (e *DeadlockError) Graph() string {
 	}
 	if len(e.Cycle) > 0 {
 		b.WriteString("; cycle: " + strings.Join(e.Cycle, " -> "))
+	}
+	for _, w := range e.Waiting {
+		if w.Site != "" {
+			fmt.Fprintf(&b, "\n  %s waits at %s", w.Task, w.Site)
+		}
+		if len(w.Origins) > 0 {
+			fmt.Fprintf(&b, " (%s)", strings.Join(w.Origins, ", "))
+		}
 	}
 	return b.String()
 }

@@ -3,12 +3,15 @@ package sim
 import (
 	"cmp"
 	"slices"
+
+	"github.com/synodkit/synod/internal/seam"
 )
 
 // edge is one thing that a task waits for, and the tasks that changed it last, newest first: who could change it again.
 type edge struct {
-	label string
-	by    []*Task
+	label  string
+	by     []*Task
+	origin string // of a Var, with Record
 }
 
 // waits are the edges of t.
@@ -17,7 +20,7 @@ func (e *engine) waits(t *Task) []edge {
 	case t.heldFor != "":
 		return []edge{{label: t.heldFor}}
 	case t.joins != nil:
-		return []edge{{"the end of task " + t.joins.label(), []*Task{t.joins}}}
+		return []edge{{label: "the end of task " + t.joins.label(), by: []*Task{t.joins}}}
 	case t.token == nil || t.token.On == nil:
 		return []edge{{label: "its turn"}}
 	}
@@ -26,7 +29,8 @@ func (e *engine) waits(t *Task) []edge {
 	t.token.On.Each(func(id uint32, label string) {
 		if !seen[id] {
 			seen[id] = true
-			edges = append(edges, edge{label, e.writers[id]})
+			name, origin := e.fullBook.describe(id, label)
+			edges = append(edges, edge{name, e.writers[id], origin})
 		}
 	})
 	if !t.token.At.IsZero() {
@@ -36,6 +40,20 @@ func (e *engine) waits(t *Task) []edge {
 		edges = []edge{{label: "its context"}}
 	}
 	return edges
+}
+
+func waitsForVars(tok *seam.Token) (found bool) {
+	if tok != nil && tok.On != nil {
+		tok.On.Each(func(uint32, string) { found = true })
+	}
+	return found
+}
+
+// noteSite remembers where t, the running task, is about to wait. Under Races its actor does that.
+func (e *engine) noteSite(t *Task) {
+	if e.book != nil && t.actor == nil {
+		t.site = seam.Site()
+	}
 }
 
 // label is a task's name, with its machine's before it.
@@ -52,9 +70,12 @@ func (e *engine) waiting() []Wait {
 	slices.SortFunc(ts, func(a, b *Task) int { return cmp.Compare(a.age, b.age) })
 	var out []Wait
 	for _, t := range ts {
-		w := Wait{Task: t.label()}
+		w := Wait{Task: t.label(), Site: t.site}
 		for _, x := range e.waits(t) {
 			w.For = append(w.For, x.label)
+			if x.origin != "" {
+				w.Origins = append(w.Origins, x.label+" "+x.origin)
+			}
 			for _, u := range x.by {
 				if u == t.joins { // it is named already
 					continue

@@ -182,7 +182,13 @@ func (m *machine) local(t time.Duration) time.Duration {
 }
 
 func (m *machine) truth(local time.Duration) time.Duration {
-	if m.drift == 0 {
+	const horizon = 0.85 * float64(never) // leaves room for the greatest drift
+	switch unskewed := float64(local) - float64(m.skew); {
+	case max(unskewed, float64(local)) > horizon:
+		return never
+	case unskewed < -horizon:
+		return 0
+	case m.drift == 0:
 		return local - m.skew
 	}
 	t := time.Duration(float64(local-m.skew) / (1 + float64(m.drift)/1e6))

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+	"time"
 )
 
 // Segment is a number of steps that one task takes in a row.
@@ -18,10 +19,12 @@ type Schedule struct {
 	Segments []Segment
 	Choices  []int      // what env.Choose gave, in order, if that did not follow from the seed
 	Only     []Incident // nothing else comes about; nil: whatever does
+	Delay    Delay      // the zero Delay if no task is held back
 }
 
 // String is the text form: 0*3,0.1*12;1,0;0.2:1 is three steps of the first task and twelve of its first child, two
-// choices, and no other incident than the first of its second child.
+// choices, and no other incident than the first of its second child. A Delay follows as
+// @path:step:timers:limit:hidden.
 func (s Schedule) String() string {
 	var b strings.Builder
 	for i, g := range s.Segments {
@@ -37,11 +40,15 @@ func (s Schedule) String() string {
 	if s.Only != nil {
 		b.WriteString(";;"[min(len(s.Choices), 1):] + incidentsText(s.Only))
 	}
+	if d := s.Delay; d != (Delay{}) {
+		fmt.Fprintf(&b, "@%s:%d:%d:%v:%t", d.Path, d.Step, d.Timers, d.Limit, d.Hidden)
+	}
 	return b.String()
 }
 
 // ParseSchedule reads the text form.
 func ParseSchedule(text string) (s Schedule, err error) {
+	text, delay, delayed := strings.Cut(text, "@")
 	segments, rest, _ := strings.Cut(text, ";")
 	choices, only, some := strings.Cut(rest, ";")
 	if segments != "" {
@@ -52,6 +59,9 @@ func ParseSchedule(text string) (s Schedule, err error) {
 	}
 	if some && err == nil {
 		s.Only, err = parseIncidents(only)
+	}
+	if delayed && err == nil {
+		s.Delay, err = parseDelay(delay)
 	}
 	if err != nil {
 		return Schedule{}, err
@@ -69,6 +79,18 @@ func parseSegments(text string) (segments []Segment, err error) {
 		segments = append(segments, Segment{path, n})
 	}
 	return segments, nil
+}
+
+func parseDelay(text string) (d Delay, err error) {
+	var limit string
+	_, err = fmt.Sscanf(strings.ReplaceAll(text, ":", " ")+"\n", "%s %d %d %s %t\n", &d.Path, &d.Step, &d.Timers, &limit, &d.Hidden)
+	if err == nil {
+		d.Limit, err = time.ParseDuration(limit)
+	}
+	if _, good := pathID(d.Path); err != nil || !good || d.Step < 1 || d.Timers < 1 || d.Limit < 0 {
+		return Delay{}, fmt.Errorf("%w: delay %q, want path:step:timers:limit:hidden", errSchedule, text)
+	}
+	return d, nil
 }
 
 func parseChoices(text string) (choices []int, err error) {
@@ -99,7 +121,7 @@ type taken struct {
 
 // schedule is what was decided so far.
 func (e *engine) recorded() Schedule {
-	s := Schedule{Choices: e.chosen}
+	s := Schedule{Choices: e.chosen, Delay: e.delay.Delay}
 	for _, x := range e.taken {
 		s.Segments = append(s.Segments, Segment{x.t.Path(), x.n})
 	}
@@ -119,11 +141,12 @@ type Replayer struct {
 	at, used int
 	steps    int
 	diverged string
+	delay    Delay
 }
 
 // Replay makes a scheduler that follows s.
 func Replay(s Schedule) *Replayer {
-	r := &Replayer{segments: s.Segments, choices: s.Choices, took: make([]int, len(s.Segments))}
+	r := &Replayer{segments: s.Segments, choices: s.Choices, delay: s.Delay, took: make([]int, len(s.Segments))}
 	for _, g := range s.Segments {
 		id, _ := pathID(g.Path)
 		r.ids = append(r.ids, id)
@@ -137,6 +160,8 @@ func Replay(s Schedule) *Replayer {
 	}
 	return r
 }
+
+func (r *Replayer) delayed() Delay { return r.delay }
 
 // incident is the n-th of a task.
 type incident struct {

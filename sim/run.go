@@ -17,22 +17,26 @@ type Report struct {
 	Steps     int            // scheduling decisions
 	Switches  int            // steps that ran another task than the one before
 	Elapsed   time.Duration  // virtual
-	Err       error          // the scenario's error, or *DeadlockError, *PanicError, ErrGoexit, ErrEndless, *LeakError
+	Err       error          // the scenario's error, or *DeadlockError, *PanicError, ErrGoexit, ErrEndless, *LeakError, *TimeLimitError
 	Record    *record.Run    // what the steps did, with Record; package view draws it
 	Trace     []string       // the same as text, one line a step
 	Schedule  Schedule       // with With
 	Incidents []Incident     // in order; with With
 	Faults    map[string]int // how often each fault that was armed, as by Fail, came about
 	Seen      map[string]int // how often what was looked for, as by property.Sometimes, was seen
+	Delays    []Delay        // with FindDelays
+	Overtaken int            // instants at which timers overtook the task of a Delay
 }
 
 // Option changes how a run is made.
 type Option func(*engine)
 
 // Record keeps the steps in Report.Record and as text in Report.Trace, and for each Var who changed it last, which wait graphs show.
+// Reports then also give the file and line at which each task waits and each Var was created.
 func Record() Option {
 	return func(e *engine) {
 		e.book = newBook()
+		e.fullBook = e.book
 		e.writers = map[uint32][]*Task{}
 	}
 }
@@ -67,6 +71,9 @@ func Run(seed uint64, scenario func(ctx context.Context) error, opts ...Option) 
 	}
 	defer e.open()()
 	defer e.enter()()
+	if e.book != nil {
+		defer seam.WantSites()()
+	}
 	e.root = seam.Root(e.face)
 	var err error
 	program := ordered(func() { err = scenario(e.root) })
@@ -83,9 +90,13 @@ func Run(seed uint64, scenario func(ctx context.Context) error, opts ...Option) 
 	}
 	e.over.Store(true)
 	e.root.End(errOver)
+	return e.report()
+}
+
+func (e *engine) report() *Report {
 	r := &Report{
-		Seed: seed, Hash: uint64(e.hash), Steps: e.steps, Switches: e.switches, Elapsed: e.now, Err: e.err,
-		Faults: e.fired(), Seen: e.seen,
+		Seed: e.seed, Hash: uint64(e.hash), Steps: e.steps, Switches: e.switches, Elapsed: e.now, Err: e.err,
+		Faults: e.fired(), Seen: e.seen, Delays: e.finder.found(e), Overtaken: e.delay.overtaken,
 	}
 	if e.sched != nil {
 		r.Schedule, r.Incidents = e.recorded(), e.incidents

@@ -12,7 +12,7 @@ import (
 // control changes hands only if another task is chosen.
 func (e *engine) pick() *Task {
 	for {
-		if t := e.nextStep(); t == nil || !e.suspend(t) {
+		if t := e.nextStep(); t == nil || !e.suspend(t) && !e.beginDelay(t) && !e.slowDown(t) {
 			return t
 		}
 	}
@@ -27,6 +27,7 @@ func (e *engine) nextStep() *Task {
 	}
 	e.poll()
 	e.besides()
+	e.continueDelay()
 	for len(e.ready) == 0 && !e.finished() && e.advance() {
 		e.besides()
 	}
@@ -37,7 +38,7 @@ func (e *engine) nextStep() *Task {
 		e.fail(e.deadlock())
 		return nil
 	}
-	if e.instant++; e.instant > e.stepsMax {
+	if e.instant++; e.instant > e.stepsMax && !e.interrupt() {
 		e.fail(e.endless())
 		return nil
 	}
@@ -46,10 +47,18 @@ func (e *engine) nextStep() *Task {
 		e.fail(ErrCut)
 		return nil
 	}
+	return e.beginStep(i)
+}
+
+// beginStep gives the next step to the i-th runnable task.
+func (e *engine) beginStep(i int) *Task {
 	t := e.ready[i]
 	e.last = t
 	e.steps++
-	t.lastStep = e.steps
+	t.steps++
+	e.reruns.since = t.runnableSince
+	t.lastStep, t.runnableSince, t.lastRan = e.steps, e.steps, e.now
+	e.finder.step(t)
 	e.hash.mix(tagStep, t.id, uint64(len(e.ready))<<32|uint64(i))
 	e.book.step(e, t)
 	if e.sched != nil {
@@ -70,8 +79,11 @@ func (e *engine) decide() int {
 		if e.last != nil {
 			last = e.last.at
 		}
-		if i := e.sched.Pick(e.ready, last); i < 0 || !e.fair || e.alone { // an exploration takes all schedules, fair ones too
+		switch i := e.sched.Pick(e.ready, last); {
+		case i < 0 || e.alone: // an exploration takes all schedules, fair ones too
 			return i
+		case !e.fair:
+			return e.preempt(i)
 		}
 		return e.fairest()
 	case e.fair:
@@ -103,6 +115,7 @@ func (e *engine) Park(tok *seam.Token) {
 	t := e.cur
 	tok.Task = t
 	t.fresh, t.token = false, tok
+	e.noteSite(t)
 	if e.step != nil && !e.step.Blocked && !t.beside {
 		e.step.Opaque = true
 	}
@@ -159,7 +172,7 @@ func (e *engine) leave(t *Task) {
 
 func (e *engine) makeReady(t *Task) {
 	if t.at < 0 && !t.done {
-		t.at = len(e.ready)
+		t.at, t.runnableSince = len(e.ready), e.steps
 		e.ready = append(e.ready, t)
 	}
 }

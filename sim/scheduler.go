@@ -25,6 +25,9 @@ func With(s Scheduler) Option {
 		if c, ok := s.(Chooser); ok {
 			e.chooser = c
 		}
+		if r, ok := s.(interface{ delayed() Delay }); ok && r.delayed() != (Delay{}) {
+			Delayed(r.delayed())(e)
+		}
 		e.keeper, _ = s.(keeper)
 		if o, ok := s.(observer); ok {
 			e.observer, e.step = o, new(Step)
@@ -43,6 +46,7 @@ const (
 	streamWorkload
 	streamFaults
 	streamNode // and the hash of its name
+	streamSlow
 )
 
 // random is the source of chance: of the task's machine, or of the workload, which is all tasks outside of machines. Under a scheduler of

@@ -5,6 +5,7 @@ import (
 	"iter"
 	"math/rand/v2"
 	"runtime/debug"
+	"time"
 
 	"github.com/synodkit/synod/internal/seam"
 )
@@ -35,7 +36,13 @@ type Task struct {
 	joiners []*Task
 	kills   int // calls into the world since it began to end
 
-	heldFor string // what keeps it from running although it could: see hold
+	heldFor       string        // what keeps it from running although it could: see hold
+	site          string        // of its last wait, with Record
+	steps         int           // taken
+	runnableSince int           // the step since which it has been waiting for its turn
+	lastRan       time.Duration // the time of its last step
+	slowness      *rand.Rand    // see SlowTasks
+	slowed        bool          // its next step has been delayed already
 
 	life      *life      // nil: of no machine
 	chance    *rand.Rand // of faults
@@ -85,6 +92,7 @@ func (e *engine) join(t *Task) {
 	if !t.done {
 		me := e.cur
 		me.joins = t
+		e.noteSite(me)
 		t.joiners = append(t.joiners, me)
 		e.unready(me)
 		e.book.await(t)

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"container/heap"
+	"math"
 	"time"
 
 	"github.com/synodkit/synod/internal/seam"
@@ -11,13 +12,31 @@ import (
 // so their order is a choice of the scheduler.
 type timer struct {
 	at    time.Duration
+	set   time.Duration // when
 	num   int64
 	token *seam.Token
 	fire  func()
 	task  *Task // of fire
+	held  *Task // to be released; see SlowTasks
 	place int   // in the heap, or -1
 
 	beside bool // an observer's
+}
+
+// never stands for all instants beyond the range of virtual time. Such timers do not fire.
+const never time.Duration = math.MaxInt64
+
+// later returns t+d for a d that is not negative, or never if that overflows.
+func later(t, d time.Duration) time.Duration {
+	if t+d < t {
+		return never
+	}
+	return t + d
+}
+
+// timerWithin reports whether time can move on, and by at most d.
+func (e *engine) timerWithin(d time.Duration) bool {
+	return len(e.timers) > e.asideTimers && e.timers[0].at-e.now <= d
 }
 
 // timers is a heap. What it is ordered by stands in it, so that ordering it does not look at the timers themselves.
@@ -104,11 +123,16 @@ func (e *engine) postponed(tok *seam.Token) bool {
 }
 
 func (e *engine) add(t *timer) *timer {
+	if t.at == never {
+		t.place = -1
+		return t
+	}
 	if t.beside {
 		e.asideTimers++
 	}
 	e.lastTime++
-	t.num, t.at = e.lastTime, max(t.at, e.now)
+	t.num, t.set, t.at = e.lastTime, e.now, max(t.at, e.now)
+	e.finder.timerSet(t, e.now)
 	heap.Push(&e.timers, t)
 	return t
 }
@@ -117,9 +141,10 @@ func (e *engine) add(t *timer) *timer {
 func (e *engine) After(d time.Duration, fire func()) (stop func() bool) {
 	e.check()
 	e.refuseBeside("set a timer")
-	t := e.add(&timer{at: e.truth(e.local(e.now) + max(d, 0))})
+	t := &timer{at: e.truth(later(e.local(e.now), max(d, 0)))}
 	t.task = e.child(e.cur, "timer", func() { e.goOff(t) })
 	t.task.own, t.fire = true, fire
+	e.add(t)
 	return func() bool { return e.stop(t) }
 }
 
@@ -131,7 +156,7 @@ func (e *engine) stop(t *timer) bool {
 		return false
 	}
 	t.fire = nil
-	if !e.timers.drop(t) && e.sched == nil && t.task.resume == nil {
+	if t.at != never && !e.timers.drop(t) && e.sched == nil && t.task.resume == nil {
 		e.ended(t.task)
 	}
 	return true
@@ -151,6 +176,11 @@ func (e *engine) advance() bool {
 	if len(e.timers) == e.asideTimers { // observers alone wait for time
 		return false
 	}
+	if err := e.checkTime(e.timers[0].at); err != nil {
+		e.fail(err)
+		return false
+	}
+	e.reruns.forget()
 	e.now = e.timers[0].at
 	e.instant = 0
 	e.moves++
@@ -160,11 +190,15 @@ func (e *engine) advance() bool {
 		if t.beside {
 			e.asideTimers--
 		}
-		if t.token != nil {
+		switch {
+		case t.token != nil:
 			e.Unpark(t.token)
-		} else {
+		case t.held != nil:
+			e.release(t.held)
+		default:
 			e.begin(t.task)
 		}
 	}
+	e.finder.endInstant(e)
 	return true
 }

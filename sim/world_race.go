@@ -29,6 +29,7 @@ func (r *remote) Point() {
 //
 //go:norace
 func (r *remote) Park(tok *seam.Token) {
+	r.noteSite()
 	own := &seam.Token{Fired: tok.Fired, At: tok.At, On: tok.On}
 	tok.Task = own
 	c := r.begin(opPark)
@@ -37,6 +38,29 @@ func (r *remote) Park(tok *seam.Token) {
 	runtime.RaceAcquire(unsafe.Pointer(own))
 	tok.Fired = own.Fired
 }
+
+// noteSite is engine.noteSite, from the stack that has the program's frames.
+func (r *remote) noteSite() {
+	if r.Recording() {
+		site := seam.Site()
+		r.do(func() { r.e.cur.site = site })
+	}
+}
+
+// Contended implements seam.Conflicts.
+//
+//go:norace
+func (r *remote) Contended() bool {
+	return r.e.reruns.lastWrite > r.e.reruns.since && r.ask(r.e.Contended)
+}
+
+// Overwritten implements seam.Conflicts.
+func (r *remote) Overwritten(id uint32) bool {
+	return r.ask(func() bool { return r.e.Overwritten(id) })
+}
+
+// Aborted implements seam.Conflicts.
+func (r *remote) Aborted() { r.do(r.e.Aborted) }
 
 // Unpark implements seam.Sched. Who wakes comes before who is woken.
 //
@@ -91,6 +115,7 @@ func (r *remote) copyOf(x *seam.Effect) *seam.Effect {
 type labelled struct {
 	ids   []uint32
 	names []string
+	sites []string // in the order of ids, or none
 }
 
 func copied(l seam.Labels) *labelled {
@@ -99,7 +124,17 @@ func copied(l seam.Labels) *labelled {
 		c.ids = append(c.ids, id)
 		c.names = append(c.names, label)
 	})
+	if s, ok := l.(seam.Sites); ok {
+		s.EachSite(func(_ uint32, site string) { c.sites = append(c.sites, site) })
+	}
 	return c
+}
+
+// EachSite implements seam.Sites.
+func (l *labelled) EachSite(f func(id uint32, site string)) {
+	for i, site := range l.sites {
+		f(l.ids[i], site)
+	}
 }
 
 // Each implements seam.Labels.
@@ -151,6 +186,9 @@ func (r *remote) FirstTouch() uint32 {
 //go:norace
 func (r *remote) Now() time.Time {
 	e := r.e
+	if e.delay.Hidden && e.delay.overtaken > 0 && seam.ProgramReadsClock() && !e.cur.beside {
+		r.do(func() { e.check(); e.abandon() })
+	}
 	if t := e.cur; t != nil && t.life == nil && !e.ending && !e.inTx && !e.over.Load() && seam.OnTask() {
 		return time.Unix(epochSeconds, int64(e.now)).UTC() // what the engine would say
 	}
@@ -233,6 +271,9 @@ func (r *remote) ask(f func() bool) bool {
 // done is f as a call, and after it what done orders.
 func (r *remote) done(f func(), done *ordering) func() {
 	return func() {
+		if done != nil {
+			r.noteSite()
+		}
 		r.do(f)
 		if done != nil {
 			done.in()

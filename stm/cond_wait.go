@@ -26,7 +26,7 @@ const delegated = lockBit
 // missed records that the predicate of c, whose reads start at from, was false. It records nothing
 // unless the result is that of the committed state and every read has an entry of its own.
 func (tx *Tx) missed(c *Cond, from int) {
-	if tx.mode != running || len(tx.ws) > 0 || len(tx.rs) == from || tx.mayCompactReads() {
+	if tx.mode != running && tx.mode != contended || len(tx.ws) > 0 || len(tx.rs) == from || tx.mayCompactReads() {
 		return
 	}
 	if alarm := tx.alarm; !alarm.IsZero() { // find out whether the predicate has an instant

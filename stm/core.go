@@ -33,6 +33,7 @@ type extra struct {
 	mu          sync.Mutex // guards the list
 	first, last *node
 	label       atomic.Pointer[string]
+	site        atomic.Pointer[string] // see noteSite
 	kept        atomic.Pointer[kept]
 }
 
@@ -89,6 +90,7 @@ func (c *core) id(w seam.World) uint32 {
 	if o != 0 && seam.Alive(uint32(o>>32)) {
 		panic("stm: Var " + c.name() + " belongs to another running simulation")
 	}
+	c.noteSite("first used at ")
 	id := w.FirstTouch()
 	c.owner.Store(uint64(w.Num())<<32 | uint64(id))
 	return id
@@ -98,6 +100,7 @@ func (c *core) id(w seam.World) uint32 {
 //
 //go:noinline
 func (c *core) born() {
+	c.noteSite("created at ")
 	if w := seam.Exploring(); w != nil {
 		c.owner.Store(uint64(w.Num())<<32 | uint64(w.NewID()))
 	}

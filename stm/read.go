@@ -55,6 +55,8 @@ func (tx *Tx) readUnusual(c *core, l uint64, spin int) (w uint64, p unsafe.Point
 	switch {
 	case tx.normal == pinned:
 		w, p, l = tx.readKept(c, l, w, p)
+	case tx.mode == contended:
+		tx.readContended(c)
 	case tx.mode == special: // has no snapshot
 		tx.mustBeValid()
 	case l >= tx.snap && !tx.newer(l):

@@ -77,11 +77,12 @@ type undone struct {
 type mode uint8
 
 const (
-	dead    mode = iota // finished, or doomed to be undone: nothing
-	running             // everything
-	serial              // everything, and reserve what is touched; see serial.go
-	pinned              // read old values; see kept.go
-	special             // Get and Set ask extra first
+	dead      mode = iota // finished, or doomed to be undone: nothing
+	running               // everything
+	serial                // everything, and reserve what is touched; see serial.go
+	pinned                // read old values; see kept.go
+	special               // Get and Set ask extra first
+	contended             // in a simulation: reads may conflict; see world_conflict.go
 )
 
 // outcome is how a run, or the branch being unwound, ends.

@@ -81,7 +81,7 @@ func (v *Var[T]) Update(tx *Tx, f func(T) T) { v.Set(tx, f(v.Get(tx))) }
 func (v *Var[T]) Load(ctx context.Context) T {
 	if w := seam.From(ctx); w != nil {
 		w.Point()
-		w.Effect(&seam.Effect{Reads: []uint32{v.c.id(w)}})
+		w.Effect(&seam.Effect{Reads: []uint32{v.c.id(w)}, Labels: (*varLabels)(&v.c)})
 	}
 	x, p := v.c.latest()
 	return decode[T](v.c.kind, x, p)

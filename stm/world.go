@@ -6,8 +6,8 @@ import (
 	"github.com/synodkit/synod/internal/seam"
 )
 
-// simulated is Atomically inside a simulation. One task runs at a time, so a transaction is one step, commits never
-// conflict and the version clock of production is left alone. A wait ends the step; the rerun is the next.
+// simulated is Atomically inside a simulation. One task runs at a time, so a transaction is one step, commits conflict
+// only where the world says so, and the version clock of production is left alone. A wait ends the step; the rerun is the next.
 //
 //go:noinline
 func simulated[T any](ctx context.Context, w seam.World, f func(tx *Tx) (T, error)) (r T, err error) {
@@ -19,9 +19,15 @@ func simulated[T any](ctx context.Context, w seam.World, f func(tx *Tx) (T, erro
 	tx.begin()
 	for {
 		tx.used, tx.world, tx.now = true, w, w.Now()
+		if tx.extra == nil && w.Contended() {
+			tx.contend()
+		}
 		w.InTx(true)
 		r, err = attempt(tx, f)
 		w.InTx(false)
+		if tx.normal == contended && tx.restartIfLost(w, err) {
+			continue
+		}
 		if tx.end == finished && (err == nil || !isRetry(err)) {
 			tx.report(w, err == nil, false)
 			if err != nil {

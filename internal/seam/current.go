@@ -12,6 +12,8 @@ var sims struct {
 	nums      atomic.Uint32
 	alive     sync.Map // number -> struct{}
 	exploring atomic.Pointer[explorer]
+	recording atomic.Int32
+	frames    sync.Map // program counter -> *frame
 
 	mu   sync.Mutex
 	free sync.Cond // of mu: a simulation has ended

@@ -48,10 +48,13 @@ func WithTimeout(ctx context.Context, d time.Duration) (context.Context, context
 	at := w.Now().Add(d)
 	if up, ok := ctx.Deadline(); !ok || at.Before(up) {
 		c.src.deadline = at
-		if c.Err() == nil {
+		if d > 0 && c.Err() == nil {
 			stop := w.After(d, func() { c.Cancel(context.DeadlineExceeded, nil) })
 			c.atEnd(func() { stop() })
 		}
+	}
+	if d <= 0 && c.Err() == nil {
+		c.Cancel(context.DeadlineExceeded, nil)
 	}
 	return c, func() { c.cancelStep(nil) }
 }

@@ -16,7 +16,7 @@
 //
 // While a simulation runs, a goroutine-local mark checks that tasks and contexts go together. The mark is
 // runtime/debug.SetPanicOnFault, the only goroutine-local bit that the stock toolchain offers; nothing else in the
-// module may touch it (stm borrows it on goroutines that are no tasks, see stm/serial.go).
+// module may touch it. A goroutine that sets it itself is taken for a task while a simulation runs.
 //
 //   - mark set, context without a world: context.Background inside a task; [From] panics;
 //   - mark clear, context with a world: a go statement, context.AfterFunc, time.AfterFunc or the body of an iter.Pull

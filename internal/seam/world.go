@@ -9,6 +9,7 @@ import (
 // World is a simulation as the packages on the seam see it.
 type World interface {
 	Sched
+	Conflicts
 	Names
 	Clock
 	Tasks
@@ -26,6 +27,16 @@ type Sched interface {
 	Effect(e *Effect)
 	// InTx tells whether a transaction body runs: time, randomness and transactions inside one are errors.
 	InTx(on bool)
+}
+
+// Conflicts tells stm which attempts production could have aborted.
+type Conflicts interface {
+	// Contended is called before an attempt, and reports whether any write could overlap it.
+	Contended() bool
+	// Overwritten reports whether a write of this Var could overlap the attempt.
+	Overwritten(id uint32) bool
+	// Aborted announces a rerun, which is not contended.
+	Aborted()
 }
 
 // Names numbers what a world has touched. Ids start at 1.

@@ -32,6 +32,10 @@
 //
 // # Limits
 //
+// A task that spins until another one acts has infinitely many schedules. After a run ends with
+// sim.ErrEndless, the search starts again under a fairness bound and sets Result.Bounded. The
+// reduction is not proven complete under that bound.
+//
 // Tasks that share memory in other ways than through Vars are not seen to conflict. Neither is the order in which a
 // registry scope notes failures of several tasks. Vars that are not made by stm.NewVar inside the scenario count as one,
 // which only costs runs. env.Rand gives each task the same numbers in all runs. Runs are stateless: memory is that of one

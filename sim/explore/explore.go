@@ -24,6 +24,7 @@ type Result struct {
 	Races    int  // conflicts found whose order was reversed
 	StepsMax int  // of the longest run
 	Complete bool // every schedule is equivalent to one that was run
+	Bounded  bool // a task spins, so only schedules that pass over no runnable task more than 16 times in a row count
 	Failed   *sim.Report
 	Schedule sim.Schedule // of the failure
 }
@@ -40,9 +41,16 @@ func all(scenario func(ctx context.Context) error, c Config, rules rules) (Resul
 	if c.OnRun == nil {
 		c.OnRun = func(r *sim.Report) error { return r.Err }
 	}
-	x := &explorer{rules: rules}
+	res, err := (&explorer{rules: rules}).search(scenario, c)
+	if res.Failed != nil && errors.Is(res.Failed.Err, sim.ErrEndless) { // perhaps only because the schedule was unfair
+		return (&explorer{rules: rules, bounded: true}).search(scenario, c)
+	}
+	return res, err
+}
+
+func (x *explorer) search(scenario func(ctx context.Context) error, c Config) (Result, error) {
 	opts := append([]sim.Option{sim.With(x), sim.Alone()}, c.Options...)
-	var res Result
+	res := Result{Bounded: x.bounded}
 	for res.Runs < c.RunsMax {
 		x.begin()
 		r := sim.Run(1, scenario, opts...)

@@ -17,6 +17,8 @@ type explorer struct {
 	cut    bool
 	err    error // the program is not a function of its schedule
 	races  int
+
+	bounded bool // see Result.Bounded
 }
 
 // rules are the parts of the reduction. Tests leave some out, to show that they would notice.
@@ -54,7 +56,7 @@ func (x *explorer) Pick(ready []*sim.Task, last int) int {
 	if x.depth > 0 {
 		n = x.nodes[x.depth-1].child()
 	}
-	i := n.first(ready, last)
+	i := n.begin(x, ready, last)
 	if i < 0 {
 		x.cut = true
 		return -1

@@ -4,14 +4,15 @@ import "slices"
 
 // node is one scheduling decision of the run at hand, and what is known of its alternatives.
 type node struct {
-	enabled []uint64  // that could run, oldest first
-	want    []uint64  // to be run first from here; grows as races are found
-	done    []uint64  // from which everything was explored
-	sleep   []sleeper // whose first step is covered by what was explored elsewhere
-	chosen  uint64
-	taken   event    // the step that followed
-	seen    access   // what the chosen task's step used, over all choices in it
-	choices []choice // of env.Choose in that step
+	enabled  []uint64  // that could run, oldest first
+	runnable []uint64  // the same, before the fairness bound; nil without it
+	want     []uint64  // to be run first from here; grows as races are found
+	done     []uint64  // from which everything was explored
+	sleep    []sleeper // whose first step is covered by what was explored elsewhere
+	chosen   uint64
+	taken    event    // the step that followed
+	seen     access   // what the chosen task's step used, over all choices in it
+	choices  []choice // of env.Choose in that step
 }
 
 // sleeper is a task and what its next step uses.

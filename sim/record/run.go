@@ -10,6 +10,7 @@ import (
 type Run struct {
 	Tasks    []Task
 	Vars     []string // their labels, or their numbers; contexts too
+	Origins  []string // of each Var: "created at file:line" or "first used at file:line"; "" for a context
 	Steps    []Step
 	Messages []Message
 	Faults   []Fault
@@ -32,6 +33,7 @@ type Step struct {
 	Task                 int
 	Reads, Writes        []int    // Vars
 	Waits                bool     // for a change of what it has read
+	Rerun                bool     // its transaction was aborted once; see sim.Reruns
 	Wakes, Starts, Joins []int    // Tasks
 	Awaits               []int    // Tasks whose end it waits for
 	Notes                []string // choices, fail points, crashes, what Note was told
@@ -88,6 +90,9 @@ func (r *Run) Did(step int) string {
 	}
 	vars(" reads", s.Reads)
 	vars(" writes", s.Writes)
+	if s.Rerun {
+		b.WriteString(" (body ran twice)")
+	}
 	if s.Waits {
 		b.WriteString(" waits")
 	}

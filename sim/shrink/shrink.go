@@ -153,7 +153,7 @@ func (x *search) choices() {
 
 // normal joins neighbours of one task.
 func normal(s sim.Schedule) sim.Schedule {
-	out := sim.Schedule{Choices: s.Choices, Only: s.Only}
+	out := sim.Schedule{Choices: s.Choices, Only: s.Only, Delay: s.Delay}
 	for _, g := range s.Segments {
 		if last := len(out.Segments) - 1; last >= 0 && out.Segments[last].Path == g.Path {
 			out.Segments[last].N = min(out.Segments[last].N+g.N, forever)

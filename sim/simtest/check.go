@@ -16,10 +16,11 @@ func Check(t testing.TB, scenario Scenario, opts ...Option) {
 		return
 	}
 	fired, switches := map[string]int{}, 0 // by what was armed or sought
+	var delays []sim.Delay
 	for i := range o.runs {
 		seed, w := o.seed+uint64(i), o.walks[i%len(o.walks)]
 		w.Begin(seed)
-		r := sim.Run(seed, scenario, o.with(sim.With(w))...)
+		r := sim.Run(seed, scenario, o.with(sim.With(w), sim.FindDelays(o.delay))...)
 		if r.Err != nil {
 			o.report(t, scenario, r, w.String(), i+1)
 			return
@@ -29,14 +30,21 @@ func Check(t testing.TB, scenario Scenario, opts ...Option) {
 		}
 		o.count(r, fired)
 		switches += r.Switches - 1
+		delays = append(delays, drawDelay(r))
 	}
+	o.checkDelays(t, scenario, delays, fired)
 	if switches <= 0 {
 		t.Fatal("simtest: nothing was checked: no run had two tasks")
 	}
 	o.allFired(t, fired)
 }
 
-func (o *options) with(opts ...sim.Option) []sim.Option { return append(opts, o.sim...) }
+func (o *options) with(opts ...sim.Option) []sim.Option {
+	if !o.noReruns {
+		opts = append(opts, sim.Reruns())
+	}
+	return append(append(opts, sim.Fair(), sim.DetectHangs()), o.sim...)
+}
 
 // allFired fails t if a fault was armed and never came about.
 func (o *options) allFired(t testing.TB, fired map[string]int) {

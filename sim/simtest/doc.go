@@ -5,7 +5,8 @@
 // # Concepts
 //
 // A scenario is what sim.Run runs: it fails by returning an error, by a panic, a deadlock, a leak or an endless loop. It
-// is run many times, so what it uses must be made inside it. A report calls a Var by its Label; without one it is var#4.
+// is run many times, so what it uses must be made inside it. A report calls a Var by its Label; without one it is
+// named by its creation site, as in var@bank.go:12#4. Waiting tasks are listed with file and line.
 //
 // A test that cannot fail is a failure: Check and Explore report a scenario in which no two tasks ever could run at once
 // or, for Explore, none conflict; a fault armed with [Fault] that never came about; and a program that does something
@@ -23,6 +24,17 @@
 //
 // What a report lists as faults and operations is all that came about in that run: faults of every kind, and what a workload marks with scenario.Op. The rest was left out,
 // and the failure came all the same.
+//
+// # What production adds
+//
+// All runs use sim.Reruns, which exposes transaction bodies with side effects; sim.Fair, so that a
+// task may spin until another stops it; and sim.DetectHangs, which reports a deadlock beside a
+// heartbeat. [NoReruns] and Sim(sim.TimeMax(d)) change that.
+//
+// If all runs pass, further runs each delay one task by up to 10ms so that timeouts overtake it. A
+// scenario may still rely on exact virtual time: sleeps overtake nothing, and a run is abandoned
+// when the scenario calls env.Now after the delay. [SlowTasks] lifts both restrictions and sets the
+// limit.
 //
 // # Picture
 //

@@ -14,16 +14,18 @@ type Scenario = func(ctx context.Context) error
 type Option func(*options)
 
 type options struct {
-	runs    int
-	seed    uint64
-	replays int
-	walks   []walk.Strategy
-	faults  []string
-	sim     []sim.Option
+	runs     int
+	seed     uint64
+	replays  int
+	walks    []walk.Strategy
+	faults   []string
+	sim      []sim.Option
+	delay    sim.Delay // the limit and kind of delays
+	noReruns bool
 }
 
 // Runs is how many runs Check makes, by default 300, and the most that Explore makes, by default 100,000. Explore fails
-// if they are not enough.
+// if they are not enough. Both make up to as many again with a slow task.
 func Runs(n int) Option { return func(o *options) { o.runs = n } }
 
 // Seed is the seed of the first run of Check, by default 1.
@@ -43,11 +45,14 @@ func Fault(site string, err error, probability float64) Option {
 	}
 }
 
+// NoReruns turns sim.Reruns off, for a test that counts how often transaction bodies run.
+func NoReruns() Option { return func(o *options) { o.noReruns = true } }
+
 // Sim adds options of every run.
 func Sim(opts ...sim.Option) Option { return func(o *options) { o.sim = append(o.sim, opts...) } }
 
 func configure(runs int, opts []Option) options {
-	o := options{runs: runs, seed: 1, replays: 200}
+	o := options{runs: runs, seed: 1, replays: 200, delay: sim.Delay{Limit: delayDefault, Hidden: true}}
 	for _, f := range opts {
 		f(&o)
 	}

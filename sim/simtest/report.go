@@ -1,6 +1,7 @@
 package simtest
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/record"
 	"github.com/synodkit/synod/sim/shrink"
 )
 
@@ -23,6 +25,10 @@ const linesMax = 120
 // report shrinks the failure r and fails t with it.
 func (o *options) report(t testing.TB, scenario Scenario, r *sim.Report, by string, run int) {
 	t.Helper()
+	if hang, ok := errors.AsType[*sim.TimeLimitError](r.Err); ok {
+		o.reportHang(t, scenario, r, hang, by, run)
+		return
+	}
 	again := o.replay(scenario, r.Seed, r.Schedule)
 	if again.Err == nil || shrink.Kind(again.Err) != shrink.Kind(r.Err) {
 		t.Fatalf("simtest: %v\nthe failure that does not come again (run %d, %s): %v", o.divergence(scenario, r, r.Same(again)), run, by, r.Err)
@@ -40,10 +46,43 @@ func (o *options) report(t testing.TB, scenario Scenario, r *sim.Report, by stri
 	f := sim.Replay(least)
 	shown := sim.Run(r.Seed, scenario, o.with(sim.With(f), sim.Record())...)
 	least.Segments, shown.Schedule.Only = f.Followed(), least.Only
-	command := fmt.Sprintf("%s='%d %s' go test -run '^%s$' %s", variable, r.Seed, least, strings.ReplaceAll(t.Name(), "/", "$/^"), pkg())
+	command := replayCommand(t, r.Seed, least)
 	t.Fatalf("simtest: run %d (%s) fails: %v\nreplay: %s\n%s\n%s%sminimal schedule (%d segments of %d, %d replays):\n%s%s",
-		run, by, brief(shown.Err), command, o.picture(t, scenario, shown, command), faults(shown), incidents(shown, len(r.Incidents)),
-		len(least.Segments), len(r.Schedule.Segments), tries, lines(shown.Trace), full(shown.Err))
+		run, by, brief(shown.Err), command, o.picture(t, scenario, shown, command), faults(shown)+slowTask(shown), incidents(shown, len(r.Incidents)),
+		len(least.Segments), len(r.Schedule.Segments), tries, lines(shown.Trace)+origins(shown), full(shown.Err))
+}
+
+func replayCommand(t testing.TB, seed uint64, s sim.Schedule) string {
+	return fmt.Sprintf("%s='%d %s' go test -run '^%s$' %s", variable, seed, s, strings.ReplaceAll(t.Name(), "/", "$/^"), pkg())
+}
+
+// slowTask names the task that timers overtook in r, if any.
+func slowTask(r *sim.Report) string {
+	if r.Overtaken == 0 {
+		return ""
+	}
+	d := r.Schedule.Delay
+	i := slices.IndexFunc(r.Record.Tasks, func(t record.Task) bool { return t.Path == d.Path })
+	return fmt.Sprintf("slow task: a timer overtook %s, delayed by at most %v (simtest.SlowTasks sets the limit)\n", r.Record.Tasks[i].Name, d.Limit)
+}
+
+// origins lists where the Vars of the steps shown were created.
+func origins(r *sim.Report) string {
+	if r.Record == nil {
+		return ""
+	}
+	run, all := r.Record, map[string]bool{}
+	for _, s := range run.Steps[max(0, len(run.Steps)-linesMax):] {
+		for _, v := range slices.Concat(s.Reads, s.Writes) {
+			if run.Origins[v] != "" && !strings.HasPrefix(run.Vars[v], "var@") {
+				all[run.Vars[v]+" "+run.Origins[v]] = true
+			}
+		}
+	}
+	if len(all) == 0 {
+		return ""
+	}
+	return "\nvariables:\n  " + strings.Join(slices.Sorted(maps.Keys(all)), "\n  ")
 }
 
 // pkg is the package under test, for a command that works in all of its module.
@@ -113,7 +152,7 @@ func replayed(t testing.TB, scenario Scenario, o options) bool {
 	t.Helper()
 	text, ok := os.LookupEnv(variable)
 	if ok {
-		r := Replay(t, text, scenario, Sim(o.sim...))
+		r := Replay(t, text, scenario, func(same *options) { *same = o })
 		t.Logf("simtest: the replay ends after %d steps, at %v: %v\n%s\n%s", r.Steps, r.Elapsed, r.Err, o.picture(t, scenario, r, variable+"='"+text+"'"), lines(r.Trace))
 		if r.Err != nil {
 			t.Fatal("simtest: it fails")

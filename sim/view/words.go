@@ -97,7 +97,7 @@ func (w *words) labels(vars []int) []string {
 	var out []string
 	for _, v := range vars {
 		l := w.Vars[v]
-		if !strings.HasPrefix(l, "ctx#") && !strings.HasPrefix(l, "var#") && !strings.HasPrefix(l, netPrefix) && !slices.Contains(out, l) {
+		if !strings.HasPrefix(l, "ctx#") && !strings.HasPrefix(l, "var@") && !strings.HasPrefix(l, netPrefix) && !slices.Contains(out, l) {
 			out = append(out, l)
 		}
 	}
