@@ -1,0 +1,87 @@
+package anacrolix_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"testing"
+
+	foreign "github.com/anacrolix/stm"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/anacrolix"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+func set[T any](ctx context.Context, v *stm.Var[T], x T) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error { v.Set(tx, x); return nil })
+}
+
+func ExampleMirror() {
+	ours, theirs := stm.NewVar(0), foreign.NewVar(0)
+	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
+		if err := anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.ToSynod); err != nil {
+			return err
+		}
+		foreign.AtomicSet(theirs, 42)
+		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(ours.Get(tx) == 42); return nil })
+	})
+	fmt.Println(ours.Load(context.Background()), err)
+	// Output: 42 <nil>
+}
+
+// Each side restores the value that it had before the copy, which a mirror must still notice.
+func TestBothWaysTakeTurns(t *testing.T) {
+	ours, theirs := stm.NewVar(false), foreign.NewVar(false)
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		require.NoError(t, anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.BothWays))
+		for range 300 {
+			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(!ours.Get(tx)); ours.Set(tx, true); return nil }))
+			foreign.Atomically(foreign.VoidOperation(func(tx *foreign.Tx) { tx.Assert(theirs.Get(tx)); theirs.Set(tx, false) }))
+		}
+		return nil
+	}))
+	require.False(t, ours.Load(t.Context()))
+}
+
+func TestFirstAndLastValuesArrive(t *testing.T) {
+	for d, first := range map[anacrolix.Direction]int{anacrolix.ToSynod: -1, anacrolix.FromSynod: 1, anacrolix.BothWays: 1} {
+		ours, theirs := stm.NewVar([]int{1}), foreign.NewVar([]int{-1})
+		require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			require.NoError(t, anacrolix.MirrorFunc(ctx, s, ours, theirs, d, slices.Equal))
+			require.Equal(t, []int{first, first}, slices.Concat(ours.Load(ctx), foreign.AtomicGet(theirs)))
+			for i := range 501 {
+				if d != anacrolix.ToSynod {
+					require.NoError(t, set(ctx, ours, []int{i}))
+				}
+				if d != anacrolix.FromSynod {
+					foreign.AtomicSet(theirs, []int{-i})
+				}
+			}
+			return nil
+		}))
+		require.Equal(t, ours.Load(t.Context()), foreign.AtomicGet(theirs))
+		require.Contains(t, []int{500, -500}, foreign.AtomicGet(theirs)[0])
+	}
+}
+
+func TestErrors(t *testing.T) {
+	program := func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			ours, theirs := stm.NewVar(io.EOF), foreign.NewVar(io.EOF)
+			require.Error(t, anacrolix.Mirror(ctx, s, ours, theirs, 0))
+			if err := anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.FromSynod); err != nil {
+				return err
+			}
+			return set(ctx, ours, nil)
+		})
+	}
+	require.ErrorIs(t, program(t.Context()), anacrolix.ErrNil)
+	require.ErrorIs(t, sim.Run(1, program).Err, anacrolix.ErrSimulated)
+}
