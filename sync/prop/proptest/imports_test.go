@@ -30,6 +30,9 @@ func TestImports(t *testing.T) {
 		}
 		for _, i := range f.Imports {
 			imported, _ := strconv.Unquote(i.Path.Value)
+			if strings.HasPrefix(path, "pipeline/") && imported == module+"registry" { // it owns its workers
+				continue
+			}
 			first, _, _ := strings.Cut(imported, "/")
 			if strings.Contains(first, ".") && !slices.Contains(public, imported) || imported == "sync" {
 				t.Errorf("%s imports %s", path, imported)

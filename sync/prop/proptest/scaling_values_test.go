@@ -16,7 +16,7 @@ import (
 )
 
 func workloads() []workload {
-	return slices.Concat(queueWorkloads(), cellWorkloads(), broadcastWorkloads(), gateWorkloads(), taskWorkloads())
+	return slices.Concat(queueWorkloads(), cellWorkloads(), broadcastWorkloads(), gateWorkloads(), taskWorkloads(), blockWorkloads())
 }
 
 // operation is a call that may block.

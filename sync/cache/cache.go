@@ -1,0 +1,98 @@
+package cache
+
+import (
+	"cmp"
+	"fmt"
+	"hash/maphash"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// Config configures a Cache. Capacity and TTL are required.
+type Config[V any] struct {
+	// Capacity is the most entries, or with Weigh the most total weight. A value heavier than that
+	// goes to the callers waiting for it but is not stored.
+	Capacity int
+	// TTL is how long a value is kept after its load has finished.
+	TTL time.Duration
+	// Weigh returns the weight of a value, such as its bytes. Every value weighs at least 1.
+	Weigh func(V) int
+}
+
+// Cache maps keys to loaded values. Make one with New.
+type Cache[K comparable, V any] struct {
+	cfg     Config[V]
+	stored  *stm.Var[entries[K, V]]
+	flights *stm.Var[persist.Trie[K, *flight[V]]]
+}
+
+// entries is an immutable set of stored values. All have one TTL, so the oldest expires first.
+type entries[K comparable, V any] struct {
+	byKey  persist.Trie[K, *entry[K, V]]
+	byAge  persist.Sorted[uint64, *entry[K, V]]
+	next   uint64
+	weight int
+}
+
+type entry[K comparable, V any] struct {
+	key     K
+	value   V
+	seq     uint64
+	weight  int
+	expires time.Time
+}
+
+// New returns an empty cache.
+func New[K comparable, V any](cfg Config[V]) *Cache[K, V] {
+	if cfg.Capacity < 1 || cfg.TTL <= 0 {
+		panic(fmt.Sprintf("cache: Capacity is %d and TTL is %v, both must be positive", cfg.Capacity, cfg.TTL))
+	}
+	// The random seed resists chosen keys. A simulation cannot observe it: no trie is iterated.
+	seed := maphash.MakeSeed()
+	hash := func(key K) uint64 { return maphash.Comparable(seed, key) }
+	empty := entries[K, V]{byKey: persist.NewTrie[K, *entry[K, V]](hash), byAge: persist.NewSorted[uint64, *entry[K, V]](cmp.Compare)}
+	return &Cache[K, V]{cfg, stm.NewVar(empty).Label("cache"), stm.NewVar(persist.NewTrie[K, *flight[V]](hash)).Label("cache.loads")}
+}
+
+// Peek returns the value stored for key, unless it has expired. It loads nothing.
+func (c *Cache[K, V]) Peek(tx *stm.Tx, key K) (v V, ok bool) {
+	if e, ok := c.stored.Get(tx).byKey.Get(key); ok && !env.Reached(tx, e.expires) {
+		return e.value, true
+	}
+	return v, false
+}
+
+// Len returns how many entries take up memory, including expired ones.
+func (c *Cache[K, V]) Len(tx *stm.Tx) int { return c.stored.Get(tx).byKey.Len() }
+
+// Forget removes key, so that the next Get loads it again. A load in progress still answers the
+// callers waiting for it, but its value is not stored.
+func (c *Cache[K, V]) Forget(tx *stm.Tx, key K) {
+	c.stored.Set(tx, c.stored.Get(tx).without(key))
+	c.flights.Set(tx, c.flights.Get(tx).Delete(key))
+}
+
+func (s entries[K, V]) without(key K) entries[K, V] {
+	if e, ok := s.byKey.Get(key); ok {
+		s.byKey, s.byAge, s.weight = s.byKey.Delete(key), s.byAge.Delete(e.seq), s.weight-e.weight
+	}
+	return s
+}
+
+func (c *Cache[K, V]) store(tx *stm.Tx, key K, v V, weight int) {
+	if weight > c.cfg.Capacity {
+		return
+	}
+	s, now := c.stored.Get(tx).without(key), env.Time(tx)
+	for _, e := range s.byAge.All() {
+		if weight <= c.cfg.Capacity-s.weight && now.Before(e.expires) {
+			break
+		}
+		s = s.without(e.key)
+	}
+	e := &entry[K, V]{key, v, s.next, weight, now.Add(c.cfg.TTL)}
+	c.stored.Set(tx, entries[K, V]{s.byKey.Set(key, e), s.byAge.Set(e.seq, e), s.next + 1, s.weight + weight})
+}

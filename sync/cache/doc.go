@@ -1,0 +1,25 @@
+// Package cache is a bounded single-flight cache with expiry. It behaves the same in production
+// and in a simulation, where entries expire in virtual time.
+//
+// # Concepts
+//
+// [Cache.Get] returns a stored value or loads it. Concurrent calls for one key share one load.
+//
+// # Concurrency
+//
+// A Cache is safe for concurrent use and starts no tasks: a load runs on one of its callers. If
+// that caller is cancelled or panics, one waiter takes over with its own function, so no caller
+// receives another's cancellation. Values are shared and must not be modified. A load must not ask
+// for its own key.
+//
+// # Errors
+//
+// The error of a load goes to every caller waiting for it and is not stored. An invalid
+// configuration panics.
+//
+// # Limits
+//
+// When the cache is full, the oldest entries are evicted. Expired entries are never returned; their
+// memory is released when the next value is stored. Loads in progress are bounded only by the
+// number of callers.
+package cache

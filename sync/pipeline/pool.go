@@ -1,0 +1,227 @@
+package pipeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"runtime"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/prop"
+)
+
+// PoolConfig configures a Pool. The zero value is ready.
+type PoolConfig struct {
+	// Workers is how many calls run at once. The default is GOMAXPROCS, but 4 in a simulation, so
+	// that a seed gives the same run on every machine.
+	Workers int
+	// Capacity is how many values may be put and not yet taken. The default is twice Workers, and
+	// at least 64.
+	Capacity int
+}
+
+const (
+	simulatedWorkers = 4
+	capacityDefault  = 64
+)
+
+// Pool applies a function to values concurrently and returns the results in the order of Put.
+type Pool[I, O any] struct {
+	cfg PoolConfig
+	f   func(context.Context, I) (O, error)
+
+	// Three cursors on one list of jobs: the next to take, to start and to fill.
+	head, pending, tail *stm.Var[*job[I, O]]
+
+	started, closed *stm.Var[bool]
+	failed          *stm.Var[error] // of any call: no more jobs start
+	stopped         *stm.Var[error] // of Run: no more results come
+
+	room, work, ready *stm.Cond
+}
+
+type job[I, O any] struct {
+	seq   uint64
+	state *stm.Var[*jobState[I, O]] // nil at the tail
+}
+
+type jobState[I, O any] struct {
+	next *job[I, O]
+	in   I
+	out  O
+	err  error
+	done bool
+}
+
+func newJob[I, O any](seq uint64) *job[I, O] {
+	return &job[I, O]{seq, stm.NewVar[*jobState[I, O]](nil)}
+}
+
+// NewPool returns a pool that calls f once Run is running.
+func NewPool[I, O any](cfg PoolConfig, f func(context.Context, I) (O, error)) *Pool[I, O] {
+	if cfg.Workers < 0 || cfg.Capacity < 0 {
+		panic(fmt.Sprintf("pipeline: Workers is %d and Capacity is %d, minimum is 0", cfg.Workers, cfg.Capacity))
+	}
+	cfg.Capacity = cmp.Or(cfg.Capacity, max(capacityDefault, 2*cfg.Workers))
+	first := newJob[I, O](0)
+	p := &Pool[I, O]{
+		cfg: cfg, f: f,
+		head:    stm.NewVar(first).Label("pool.head"),
+		pending: stm.NewVar(first).Label("pool.pending"),
+		tail:    stm.NewVar(first).Label("pool.tail"),
+		started: stm.NewVar(false).Label("pool.started"),
+		closed:  stm.NewVar(false).Label("pool.closed"),
+		failed:  stm.NewVar[error](nil).Label("pool.failed"),
+		stopped: stm.NewVar[error](nil).Label("pool.stopped"),
+	}
+	p.room = stm.NewCond(func(tx *stm.Tx) bool { return p.Len(tx) < cfg.Capacity || p.refusal(tx) != nil })
+	p.work = stm.NewCond(func(tx *stm.Tx) bool { return p.pending.Get(tx).state.Get(tx) != nil || p.refusal(tx) != nil })
+	p.ready = stm.NewCond(func(tx *stm.Tx) bool {
+		s := p.head.Get(tx).state.Get(tx)
+		return s != nil && s.done || s == nil && p.closed.Get(tx) || p.stopped.Get(tx) != nil
+	})
+	return p
+}
+
+// Props returns the pool's contract.
+func (p *Pool[I, O]) Props() prop.Props {
+	return prop.Props{Order: prop.FIFO, Capacity: p.cfg.Capacity, Full: prop.Waits}
+}
+
+// Len returns how many values were put and not yet taken.
+func (p *Pool[I, O]) Len(tx *stm.Tx) int { return int(p.tail.Get(tx).seq - p.head.Get(tx).seq) }
+
+// Close refuses further values. Those already put are still processed.
+func (p *Pool[I, O]) Close(tx *stm.Tx) { p.closed.Set(tx, true) }
+
+func (p *Pool[I, O]) refusal(tx *stm.Tx) error {
+	if p.closed.Get(tx) {
+		return prop.ErrClosed
+	}
+	if err := p.failed.Get(tx); err != nil {
+		return err
+	}
+	return p.stopped.Get(tx)
+}
+
+// Put submits v, and retries while the pool is full. It returns prop.ErrClosed after Close, and the
+// error of a call or of Run once one has failed.
+func (p *Pool[I, O]) Put(tx *stm.Tx, v I) (none prop.Lost[I], err error) {
+	if !p.room.Holds(tx) {
+		return stm.Select[prop.Lost[I]](tx)
+	}
+	if err := p.refusal(tx); err != nil {
+		return none, err
+	}
+	j := p.tail.Get(tx)
+	next := newJob[I, O](j.seq + 1)
+	j.state.Set(tx, &jobState[I, O]{next: next, in: v})
+	p.tail.Set(tx, next)
+	return none, nil
+}
+
+// Take returns the oldest value's result, and retries until it is ready. If that call failed, or Run
+// failed before it finished, this and every later Take return the error. To continue past a bad
+// value, make the verdict part of O. A closed and empty pool returns prop.ErrClosed.
+func (p *Pool[I, O]) Take(tx *stm.Tx) (none O, err error) {
+	if !p.ready.Holds(tx) {
+		return stm.Select[O](tx)
+	}
+	switch s := p.head.Get(tx).state.Get(tx); {
+	case s == nil && p.closed.Get(tx):
+		return none, prop.ErrClosed
+	case s == nil || !s.done:
+		return none, p.stopped.Get(tx)
+	case s.err != nil:
+		return none, s.err
+	default:
+		p.head.Set(tx, s.next)
+		return s.out, nil
+	}
+}
+
+var errStarted = errors.New("pipeline: Pool.Run was called twice")
+
+// Run runs the workers until the pool is closed and every value is processed, or a call fails. It
+// returns nil then, because Take reports that failure in its order. It returns an error if ctx ends
+// or a call panics. Call it once, as a task: scope.Go("verify", pool.Run).
+func (p *Pool[I, O]) Run(ctx context.Context) error {
+	shielded, workers := env.WithoutCancel(ctx), runtime.GOMAXPROCS(0)
+	if seam.From(ctx) != nil {
+		workers = simulatedWorkers
+	}
+	err := stm.Do(shielded, func(tx *stm.Tx) error {
+		if p.started.Get(tx) {
+			return errStarted
+		}
+		p.started.Set(tx, true)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		for range min(cmp.Or(p.cfg.Workers, workers), p.cfg.Capacity) {
+			s.Go("pool worker", p.worker)
+		}
+		return ctx.Err()
+	})
+	_ = stm.Do(shielded, func(tx *stm.Tx) error { p.stopped.Set(tx, asResult(err)); return nil }) // never waits
+	return err
+}
+
+func (p *Pool[I, O]) worker(ctx context.Context) error {
+	shielded := env.WithoutCancel(ctx)
+	for ctx.Err() == nil {
+		c, err := stm.Atomically(ctx, p.claim)
+		if err != nil || c.job == nil {
+			return err
+		}
+		out, err := p.f(ctx, c.in)
+		if err != nil && ctx.Err() != nil {
+			return err // Take reports why the pool stopped, not its echo
+		}
+		result := &jobState[I, O]{next: c.next, out: out, err: asResult(err), done: true}
+		_ = stm.Do(shielded, func(tx *stm.Tx) error { // never waits
+			if c.state.Set(tx, result); result.err != nil {
+				p.failed.Set(tx, result.err)
+			}
+			return nil
+		})
+	}
+	return ctx.Err()
+}
+
+type claimed[I, O any] struct {
+	*job[I, O]
+	*jobState[I, O]
+}
+
+// claim returns the next job to start, or the zero value if there will be none.
+func (p *Pool[I, O]) claim(tx *stm.Tx) (none claimed[I, O], err error) {
+	if !p.work.Holds(tx) {
+		return none, stm.ErrRetry
+	}
+	j := p.pending.Get(tx)
+	s := j.state.Get(tx)
+	if s == nil || p.failed.Get(tx) != nil {
+		return none, nil
+	}
+	p.pending.Set(tx, s.next)
+	return claimed[I, O]{j, s}, nil
+}
+
+// asResult keeps the error of a call from meaning "end of input" or "retry" when Take returns it.
+func asResult(err error) error {
+	switch {
+	case err == prop.ErrClosed:
+		return fmt.Errorf("pipeline: call failed: %w", err)
+	case errors.Is(err, stm.ErrRetry):
+		return fmt.Errorf("pipeline: call failed: %v", err)
+	}
+	return err
+}
