@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/cache"
 	"github.com/synodkit/synod/sync/gate"
 )
 
@@ -18,6 +19,8 @@ type Chain[S any] struct {
 	cfg   Config[S]
 	disk  disk.Chain
 	start chain.Tip // of the oldest block that is stored, or the genesis
+
+	served *cache.Cache[chain.Hash, chain.Block] // stored blocks that were asked for lately
 
 	// Written by the selection task alone.
 	sel      *stm.Var[*Selection[S]]
@@ -67,7 +70,7 @@ func newChain[S any](ctx context.Context, cfg Config[S]) (*Chain[S], *Selection[
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &Chain[S]{cfg: cfg, disk: r.disk, keeper: newKeeper(&cfg, &r)}
+	c := &Chain[S]{cfg: cfg, disk: r.disk, keeper: newKeeper(&cfg, &r), served: newServedCache()}
 	if c.start, err = c.disk.Start(); err != nil {
 		return nil, nil, err
 	}

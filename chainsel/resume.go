@@ -102,19 +102,16 @@ func restored[S any](cfg *Config[S], d disk.Chain, s disk.Snapshot) (state S, er
 // replayAll adds all stored blocks after sel.
 func (r *resumption[S]) replayAll(ctx context.Context, sel *Selection[S]) (*Selection[S], error) {
 	end := r.ends.Tip
-	for sel.Tip().BlockNo < end.BlockNo {
-		from := sel.Tip().BlockNo + 1
-		headers, err := r.disk.Headers(from, min(from+readAhead-1, end.BlockNo))
+	if at := sel.Tip().BlockNo; at < end.BlockNo {
+		err := r.storedBlocks(at+1)(ctx, func(b chain.Block) (err error) {
+			sel, err = r.replay(sel, b)
+			return err
+		})
+		if err != nil && ctx.Err() != nil {
+			err = fmt.Errorf("chainsel: resuming: %w", context.Cause(ctx))
+		}
 		if err != nil {
 			return nil, err
-		}
-		for _, h := range headers {
-			if err := ctx.Err(); err != nil {
-				return nil, fmt.Errorf("chainsel: resuming: %w", context.Cause(ctx))
-			}
-			if sel, err = r.replay(sel, h); err != nil {
-				return nil, err
-			}
 		}
 	}
 	if tip := sel.Tip(); tip != end {
@@ -124,17 +121,14 @@ func (r *resumption[S]) replayAll(ctx context.Context, sel *Selection[S]) (*Sele
 }
 
 // replay adds a stored block to sel. Blocks up to the anchor are not kept.
-func (r *resumption[S]) replay(sel *Selection[S], h *chain.Header) (*Selection[S], error) {
-	err := follows(sel.Tip(), h)
-	if err == nil && r.cfg.CheckHeader != nil {
-		err = r.cfg.CheckHeader(h)
+func (r *resumption[S]) replay(sel *Selection[S], b chain.Block) (*Selection[S], error) {
+	h := b.Header
+	if err := follows(sel.Tip(), h); err != nil {
+		return nil, r.corrupt(h, err)
 	}
+	state, err := r.cfg.Ledger.Apply(sel.State, b)
 	if err != nil {
-		return nil, r.disk.Corrupt(fmt.Sprintf("block %d", h.BlockNo()), err)
-	}
-	state, err := reapplied(r.cfg, r.disk, sel.State, h)
-	if err != nil {
-		return nil, err
+		return nil, r.corrupt(h, err)
 	}
 	keep := 0
 	if h.BlockNo() > r.ends.Anchor {

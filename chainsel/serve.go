@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/cache"
 )
 
 // Block is a block of the selection, however old, or of the volatile part. ErrNotFound if it is neither, or not any more.
@@ -171,12 +173,25 @@ func (c *Chain[S]) body(ctx context.Context, h *chain.Header) (chain.Block, erro
 		}
 		stored, err := c.disk.Header(h.BlockNo())
 		if err == nil && stored.Hash() == h.Hash() {
-			if b, err := c.disk.Block(stored); err == nil {
+			read := func(context.Context) (chain.Block, error) { return c.disk.Block(stored) }
+			if b, err := c.served.Get(ctx, h.Hash(), read); err == nil {
 				return b, nil
 			}
 		}
 	}
 	return c.lost(ctx, h)
+}
+
+// Peers that catch up together ask for the same stored blocks, which are then read and hashed once.
+const (
+	servedBytesMax   = 4 << 20
+	servedEntryBytes = 16 << 10 // the least that a block counts for, which bounds the number of entries
+	servedFor        = 2 * time.Second
+)
+
+func newServedCache() *cache.Cache[chain.Hash, chain.Block] {
+	weigh := func(b chain.Block) int { return max(len(b.Body), servedEntryBytes) }
+	return cache.New[chain.Hash](cache.Config[chain.Block]{Capacity: servedBytesMax, TTL: servedFor, Weigh: weigh})
 }
 
 // lost tells a block that has left from one that is unreadable.

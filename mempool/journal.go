@@ -5,13 +5,13 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/gate"
-	"github.com/synodkit/synod/sync/prop"
-	"github.com/synodkit/synod/sync/queue"
+	"github.com/synodkit/synod/sync/pipeline"
 )
 
 // local is a transaction of a local client, in the journal or on the way there.
@@ -29,9 +29,8 @@ const prefix = "mempool/"
 type journal[X any] struct {
 	store  store.Store
 	limits Limits
-	queue  *queue.Queue[change[X]] // without a bound of its own: usage has one
-	depth  queue.Gauge             // of the queue
-	usage  *stm.Var[usage]         // no semaphore: nobody waits for it, and Stats shows it
+	queue  *pipeline.Batcher[change[X]] // without a bound of its own: usage has one
+	usage  *stm.Var[usage]              // no semaphore: nobody waits for it, and Stats shows it
 
 	// accepted says when a transaction counts as accepted. A field, so that tests can plant the answer that would be wrong.
 	accepted func(tx *stm.Tx, l *local[X]) bool
@@ -55,7 +54,10 @@ func newJournal[X any](s store.Store, l Limits) *journal[X] {
 		usage:    stm.NewVar(usage{}).Label("mempool.journal.usage"),
 		accepted: func(tx *stm.Tx, l *local[X]) bool { return l.durable.Left(tx) == 0 },
 	}
-	j.queue = queue.Unbounded[change[X]](&j.depth).Label("mempool.journal.queue")
+	j.queue = pipeline.NewBatcher(pipeline.BatchConfig[change[X]]{
+		Size: batchOpsMax, WeightMax: batchBytesMax, Capacity: math.MaxInt,
+		Weigh: func(c change[X]) int { return len(c.local.item.raw) },
+	}).Label("mempool.journal.queue")
 	return j
 }
 
@@ -111,16 +113,12 @@ func (j *journal[X]) leave(tx *stm.Tx, l *local[X]) {
 // run is the journal task. It ends with ctx, or with the first failure of the store.
 func (j *journal[X]) run(ctx context.Context) error {
 	for {
-		todo, err := prop.Batch(ctx, j.queue, batchOpsMax)
+		changes, err := stm.Atomically(ctx, j.queue.Take)
+		if err == nil {
+			err = j.commit(ctx, changes)
+		}
 		if err != nil {
 			return err
-		}
-		for len(todo) > 0 {
-			n := j.portion(todo)
-			if err := j.commit(ctx, todo[:n]); err != nil {
-				return err
-			}
-			todo = todo[n:]
 		}
 	}
 }
@@ -130,17 +128,6 @@ const (
 	batchOpsMax   = 1024
 	batchBytesMax = 1 << 20
 )
-
-// portion is how many changes go into the next batch.
-func (j *journal[X]) portion(todo []change[X]) int {
-	bytes := 0
-	for n, c := range todo[:min(len(todo), batchOpsMax)] {
-		if bytes += len(c.local.item.raw); bytes > batchBytesMax && n > 0 {
-			return n
-		}
-	}
-	return min(len(todo), batchOpsMax)
-}
 
 // commit makes changes durable, and then known. Ends need not be durable: at worst an entry is found again, and is old.
 func (j *journal[X]) commit(ctx context.Context, changes []change[X]) error {
@@ -182,24 +169,24 @@ func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error)) ([
 	var twice []*local[X]
 	var u usage
 	seen := map[chain.Hash]bool{}
-	for e, err := range j.store.Scan([]byte(prefix), end(prefix)) {
-		if err == nil {
-			err = ctx.Err()
-		}
-		if err != nil {
-			return nil, fmt.Errorf("mempool: reading the journal: %w", err)
-		}
-		l, err := j.decode(e, parse)
+	decoded := pipeline.Map(j.entries, pipeline.PoolConfig{}, func(_ context.Context, e store.Entry) (*local[X], error) {
+		l, err := j.decode(e, parse) // checks a signature, so on all cores
 		if err != nil {
 			return nil, &CorruptError{e.Key, err}
 		}
-		u = usage{u.count + 1, u.bytes + len(e.Value), l.number + 1}
+		return l, nil
+	})
+	err := decoded(ctx, func(l *local[X]) error {
+		u = usage{u.count + 1, u.bytes + len(l.item.raw), l.number + 1}
 		if seen[l.item.id] {
 			twice = append(twice, l)
-			continue
+		} else {
+			seen[l.item.id], out = true, append(out, l)
 		}
-		seen[l.item.id] = true
-		out = append(out, l)
+		return nil
+	})
+	if err != nil {
+		return nil, err
 	}
 	return out, stm.Do(ctx, func(tx *stm.Tx) error {
 		j.usage.Set(tx, u)
@@ -208,6 +195,19 @@ func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error)) ([
 		}
 		return nil
 	})
+}
+
+// entries streams what the journal holds, in order.
+func (j *journal[X]) entries(_ context.Context, emit func(store.Entry) error) error {
+	for e, err := range j.store.Scan([]byte(prefix), end(prefix)) {
+		if err == nil {
+			err = emit(e)
+		}
+		if err != nil {
+			return fmt.Errorf("mempool: reading the journal: %w", err)
+		}
+	}
+	return nil
 }
 
 // decode is one entry.

@@ -142,18 +142,21 @@ func FuzzOffer(f *testing.F) {
 
 // A large journal is written in portions.
 func TestPortions(t *testing.T) {
-	j := newJournal[op](store.NewMemory(), Limits{})
-	of := func(bytes, n int) []change[op] {
-		out := make([]change[op], n)
-		for i := range out {
-			out[i].local = &local[op]{item: &item[op]{raw: make([]byte, bytes)}}
-		}
-		return out
+	first := func(bytes, n int) int {
+		j := newJournal[op](store.NewMemory(), Limits{})
+		batch, err := stm.Atomically(t.Context(), func(tx *stm.Tx) ([]change[op], error) {
+			for range n {
+				j.write(tx, &item[op]{raw: make([]byte, bytes)})
+			}
+			return j.queue.Take(tx)
+		})
+		require.NoError(t, err)
+		return len(batch)
 	}
-	require.Equal(t, 3, j.portion(of(1, 3)))
-	require.Equal(t, batchOpsMax, j.portion(of(1, 2*batchOpsMax)))
-	require.Equal(t, 1, j.portion(of(batchBytesMax+1, 3)))
-	require.Equal(t, 2, j.portion(of(batchBytesMax/2, 3)))
+	require.Equal(t, 3, first(1, 3))
+	require.Equal(t, batchOpsMax, first(1, 2*batchOpsMax))
+	require.Equal(t, 1, first(batchBytesMax+1, 3))
+	require.Equal(t, 2, first(batchBytesMax/2, 3))
 }
 
 // A client that gives up leaves a transaction that is pending all the same, and whoever submits it again waits for it to be durable.
