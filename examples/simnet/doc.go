@@ -28,8 +28,5 @@
 // Up to 100 nodes. The figures of time are of this process alone; a busy machine makes them worse, and changes nothing else. In them the signature of a transfer
 // counts once, not once a node: the nodes' ledgers share what they have found valid (see core.NewConfig), and each verifies the proofs of headers by itself.
 //
-// On one core of an idle machine five nodes run 264 times as fast as real time (the median of five runs of the first line), and a hundred 134 times; of a busy one 214 and 118:
-//
-//	GOMAXPROCS=1 go run ./examples/simnet --slot 1s --load 10
-//	GOMAXPROCS=1 go run ./examples/simnet --nodes 100
+// Measured speeds are in docs/performance.md.
 package main
