@@ -54,21 +54,21 @@ func (q *Queue[T]) Remove(tx *stm.Tx, match func(v T) bool) (removed []T) {
 }
 
 func (r *ring[T]) walk(tx *stm.Tx, f func(v T) pick) {
-	head, tail := r.head.Get(tx), r.tail.Get(tx)
-	kept, at := walkSlots(head, tail, func(i uint64) T { return r.slot(i).Get(tx) }, f)
-	removed := at - head - uint64(len(kept))
+	head, tail := r.head.Get(tx).at, r.tail.Get(tx).at
+	slot := func(i uint64) *stm.Var[T] { return r.slot(r.after(head, i)) }
+	kept, depth := walkSlots(0, uint64(r.between(head, tail)), func(i uint64) T { return slot(i).Get(tx) }, f)
+	removed := depth - uint64(len(kept))
 	if removed == 0 {
 		return
 	}
 	var none T
 	for i := range removed {
-		r.slot(head+i).Set(tx, none)
+		slot(i).Set(tx, none)
 	}
 	for i, v := range kept { // up to the place where the walk stopped: those behind it stay where they are
-		r.slot(head+removed+uint64(i)).Set(tx, v)
+		slot(removed+uint64(i)).Set(tx, v)
 	}
-	r.head.Set(tx, head+removed)
-	r.seen.Set(tx, tail)
+	r.head.Set(tx, cursor{r.after(head, removed), tail})
 }
 
 // walkSlots shows f what at gives for the numbers from head to tail, and tells which were kept and after which it stopped.
