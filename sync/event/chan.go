@@ -62,12 +62,46 @@ func Recv[T any](c *Chan[T]) Event[T] {
 
 // Send waits for somebody who receives v. With an error nobody has.
 func (c *Chan[T]) Send(ctx context.Context, v T) error {
-	_, err := Sync(ctx, Send(c, v))
+	_, err := c.exchange(ctx, c.senders, c.receivers, v)
 	return err
 }
 
 // Recv waits for somebody who sends. With an error nobody has.
-func (c *Chan[T]) Recv(ctx context.Context) (T, error) { return Sync(ctx, Recv(c)) }
+func (c *Chan[T]) Recv(ctx context.Context) (T, error) {
+	var none T
+	return c.exchange(ctx, c.receivers, c.senders, none)
+}
+
+// exchange is Sync of a single Send or Recv, without the cost of building an Event. It gives v to
+// the first of theirs, or else waits in ours, and returns what the other party gave.
+func (c *Chan[T]) exchange(ctx context.Context, ours, theirs *line[T], v T) (T, error) {
+	var mine *token
+	got, err := stm.Atomically(ctx, func(tx *stm.Tx) (none T, err error) {
+		mine = nil
+		switch o := theirs.first.Get(tx); {
+		case c.closed.Get(tx):
+			return none, prop.ErrClosed
+		case o != nil:
+			o.owner.meet(tx, &met{o.nth, v})
+			return o.value, nil
+		}
+		mine = newToken()
+		ours.join(tx, &offer[T]{owner: mine, value: v})
+		return none, nil
+	})
+	if mine == nil {
+		return got, err
+	}
+	m, err := mine.await(ctx)
+	if m == nil {
+		return got, err
+	}
+	if _, over := m.value.(shut); over {
+		return got, prop.ErrClosed
+	}
+	got, _ = m.value.(T) // a nil interface is no T
+	return got, nil
+}
 
 // Close ends all meetings at c, those that are waited for too: they fail with prop.ErrClosed.
 func (c *Chan[T]) Close(tx *stm.Tx) {

@@ -1,6 +1,10 @@
 package event
 
-import "github.com/synodkit/synod/stm"
+import (
+	"context"
+
+	"github.com/synodkit/synod/stm"
+)
 
 // token is what all offers of one Sync have in common: that only one of them can be taken.
 type token struct {
@@ -20,6 +24,27 @@ func newToken() *token { return &token{outcome: stm.NewVar[*met](nil).Label("eve
 func (t *token) meet(tx *stm.Tx, m *met) {
 	t.outcome.Set(tx, m)
 	t.withdraw(tx)
+}
+
+// await waits until an offer is taken. If ctx ends first, it withdraws them all and returns the error.
+func (t *token) await(ctx context.Context) (*met, error) {
+	m, err := stm.Atomically(ctx, func(tx *stm.Tx) (*met, error) {
+		if m := t.outcome.Get(tx); m != nil {
+			return m, nil
+		}
+		return nil, stm.ErrRetry
+	})
+	if err != nil {
+		surely(ctx, func(tx *stm.Tx) {
+			if m = t.outcome.Get(tx); m == nil {
+				t.withdraw(tx)
+			}
+		})
+	}
+	if m == nil {
+		return nil, err
+	}
+	return m, nil
 }
 
 func (t *token) withdraw(tx *stm.Tx) {
