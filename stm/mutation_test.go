@@ -88,6 +88,11 @@ var mutants = []mutant{
 	{name: "Watch misses what changes while the loop is busy", file: "watch.go", old: "\t\t\tlast := x\n", new: "\t\t\tlast, _ := Query(ctx, q)\n", tests: "TestWatchWhileBusy", hangs: true},
 	{name: "simulated commits wake nobody", file: "world.go", old: "\t\t\tx.wakeIn()\n", new: "", tests: "TestWakeOrder"},
 
+	// Conds.
+	{name: "a woken transaction keeps the wake-up", file: "pool.go", old: "\t\ttx.relayConds()\n", new: "\t\ttx.owns = nil\n", tests: "TestCondPassesAnUnusedWakeUpOn"},
+	{name: "a cancelled transaction keeps the wake-up", file: "cond_wait.go", old: "\tdefer w.abandonConds()\n", new: "", tests: "TestCondLosesNoWakeUp"},
+	{name: "a Cond hides reads outside its predicate", file: "cond_wait.go", old: "if tx.rs[i].l != delegated {", new: "if false {", tests: "TestCondHidesNoOtherWakeUp"},
+
 	// Branches.
 	{name: "rollback forgets overwritten values", file: "write.go", old: "tx.ws[u.i].w, tx.ws[u.i].p = u.w, u.p", new: "_ = u",
 		tests: "TestTryUndoesAlone|TestTermsMatchMeaning"},

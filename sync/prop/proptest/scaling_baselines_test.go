@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -11,6 +12,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 )
 
@@ -68,6 +70,36 @@ func goBaselines() []workload {
 	}
 }
 
+// plainRetry is a hand-written wait without a Cond. An operation lasts until every receiver that it
+// woke is idle again; otherwise the sender would outrun them and hide the cost.
+func plainRetry() workload {
+	return workload{"Baseline, plain Retry: n idle receivers, one value", func(ctx context.Context, r *trial) {
+		sent, taken, idleAt := stm.NewVar(0), stm.NewVar(0), make([]atomic.Int64, r.n)
+		r.crowd(ctx, r.n, func(ctx context.Context, i int) error {
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				n := taken.Get(tx)
+				if n == sent.Get(tx) {
+					idleAt[i].Store(int64(n))
+					return stm.ErrRetry
+				}
+				taken.Set(tx, n+1)
+				return nil
+			})
+		})
+		values := 0
+		r.measure(ctx, 1, func() {
+			values++
+			commit(ctx, func(tx *stm.Tx) { sent.Set(tx, values) })
+			for i := range idleAt {
+				for idleAt[i].Load() < int64(values) {
+					r.settle(ctx)
+					runtime.Gosched()
+				}
+			}
+		})
+	}}
+}
+
 func printChannelTable(t *testing.T, wanted *regexp.Regexp) {
 	fmt.Print("\n| Blocking send and receive (ns) | n | Synod | Channel, select on ctx | Ratio | Bare channel | Ratio |\n",
 		"|---|--:|--:|--:|--:|--:|--:|\n")
@@ -88,7 +120,7 @@ func printChannelTable(t *testing.T, wanted *regexp.Regexp) {
 			continue
 		}
 		for _, n := range []int{1, 10_000} {
-			cell := func(p pipe) func() float64 { return timed(t, c.shape(c.name, p), n, 40_000) }
+			cell := func(p pipe) func() float64 { return timed(t, c.shape(c.name, p), n, 10_000) }
 			ns := medians(5, cell(c.ours), cell(goPipe(c.capacity)), cell(barePipe(c.capacity)))
 			fmt.Printf("| %s | %d | %.0f | %.0f | %.1f | %.0f | %.1f |\n", name, n, ns[0], ns[1], ns[0]/ns[1], ns[2], ns[0]/ns[2])
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/event"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 var errTask = errors.New("the task failed")
@@ -29,13 +30,13 @@ func scoped(name string, want error, body func(ctx context.Context, s *registry.
 	}}
 }
 
-// eachIn is scoped for a body that calls start n times and then returns result.
-func eachIn(name string, result error, start func(ctx context.Context, s *registry.Scope)) workload {
-	return scoped(name, result, func(ctx context.Context, s *registry.Scope, n int) error {
+// eachIn is scoped for a body that calls start n times.
+func eachIn(name string, start func(ctx context.Context, s *registry.Scope)) workload {
+	return scoped(name, nil, func(ctx context.Context, s *registry.Scope, n int) error {
 		for range n {
 			start(ctx, s)
 		}
-		return result
+		return nil
 	})
 }
 
@@ -63,22 +64,31 @@ func taskWorkloads() []workload {
 		scoped("event.FirstN: n failures, one failure", errTask, func(ctx context.Context, s *registry.Scope, n int) error {
 			return errOf(event.FirstN(ctx, s.Go, 1, slices.Repeat([]task{fails}, n)...))
 		}),
-		eachIn("Scope.Go: n tasks, one task", nil, func(_ context.Context, s *registry.Scope) {
+		eachIn("Scope.Go: n tasks, one task", func(_ context.Context, s *registry.Scope) {
 			s.Go("task", func(context.Context) error { return nil })
 		}),
-		eachIn("Scope.Go: n failures, one failure", errTask, func(_ context.Context, s *registry.Scope) {
-			s.Go("task", func(ctx context.Context) error { _ = untilCancelled(ctx); return errors.New("clean-up failed") })
+		scoped("Scope.Go: n failures, one failure", errTask, func(ctx context.Context, s *registry.Scope, n int) error {
+			started := gate.NewLatch(n) // so that the tasks block at every n
+			for range n {
+				s.Go("task", func(ctx context.Context) error {
+					commit(ctx, started.CountDown)
+					_ = untilCancelled(ctx)
+					return errors.New("clean-up failed")
+				})
+			}
+			check(stm.Do(ctx, started.Wait))
+			return errTask
 		}),
-		eachIn("registry.Fork: n tasks, one task", nil, func(_ context.Context, s *registry.Scope) {
+		eachIn("registry.Fork: n tasks, one task", func(_ context.Context, s *registry.Scope) {
 			registry.Fork(s, "task", succeeds)
 		}),
-		eachIn("Scope.Daemon: n daemons, one start and stop", nil, func(ctx context.Context, s *registry.Scope) {
+		eachIn("Scope.Daemon: n daemons, one start and stop", func(ctx context.Context, s *registry.Scope) {
 			check(s.Daemon(ctx, "daemon", func(ctx context.Context, ready func()) error { ready(); return untilCancelled(ctx) }))
 		}),
-		eachIn("registry.Supervise: n daemons, one start and stop", nil, func(_ context.Context, s *registry.Scope) {
+		eachIn("registry.Supervise: n daemons, one start and stop", func(_ context.Context, s *registry.Scope) {
 			registry.Supervise(s, "daemon", registry.Restart{}, untilCancelled)
 		}),
-		eachIn("registry.Acquire: n resources, one open and close", nil, func(_ context.Context, s *registry.Scope) {
+		eachIn("registry.Acquire: n resources, one open and close", func(_ context.Context, s *registry.Scope) {
 			check(errOf(registry.Acquire(s, "resource", succeeds, func(context.Context, int) error { return nil })))
 		}),
 		idleReceivers("One task context shared by all", func(shared context.Context) (send, recv operation) {

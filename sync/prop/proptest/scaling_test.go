@@ -76,7 +76,7 @@ func (r *trial) settle(ctx context.Context) {
 // measure times calls of f, each of which performs the given number of operations.
 func (r *trial) measure(ctx context.Context, opsPerCall int, f func()) {
 	if !r.simulated {
-		for range r.ops / opsPerCall / 4 { // grows stacks and fills pools
+		for range max(min(r.n, r.ops)/opsPerCall, 1) { // grows stacks and fills pools
 			f()
 		}
 	}
@@ -151,7 +151,7 @@ func TestScalingTable(t *testing.T) {
 		fmt.Printf("| %s | %.0f | %.0f | %.0f | %.0f | %.1f |\n", w.name, ns[0], ns[1], ns[2], ns[3], ns[3]/ns[0])
 	}
 	for _, w := range append(workloads(), goBaselines()...) {
-		row(w, func(int) int { return 40_000 })
+		row(w, func(int) int { return 10_000 })
 	}
 	row(plainRetry(), func(n int) int { return 100_000 / n })
 	printChannelTable(t, wanted)

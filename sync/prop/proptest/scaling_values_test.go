@@ -107,33 +107,26 @@ func queueWorkloads() []workload {
 			return errOf(event.Sync(ctx, event.Choose(timeout, event.Tx(other.Take), event.Tx(q.Take))))
 		}),
 		idleReceivers("event.Chan", chanPipe), blockedSenders("event.Chan", chanPipe),
-		idleReceivers("stm.Cond", counterPipe(true)),
+		idleReceivers("stm.Cond", condPipe),
 	}
 }
 
-func plainRetry() workload { return idleReceivers("Baseline, plain Retry", counterPipe(false)) }
-
-// counterPipe is a hand-written wait for a counter, with or without a Cond.
-func counterPipe(withCond bool) pipe {
-	return func(context.Context) (send, recv operation) {
-		count := stm.NewVar(0)
-		positive := func(tx *stm.Tx) bool { return count.Get(tx) > 0 }
-		if withCond {
-			positive = stm.NewCond(positive).Holds
+// condPipe is a hand-written wait for a counter.
+func condPipe(context.Context) (send, recv operation) {
+	count := stm.NewVar(0)
+	positive := stm.NewCond(func(tx *stm.Tx) bool { return count.Get(tx) > 0 })
+	add := func(n int) operation {
+		return func(ctx context.Context) error {
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				if n < 0 && !positive.Holds(tx) {
+					return stm.ErrRetry
+				}
+				count.Set(tx, count.Get(tx)+n)
+				return nil
+			})
 		}
-		add := func(n int) operation {
-			return func(ctx context.Context) error {
-				return stm.Do(ctx, func(tx *stm.Tx) error {
-					if n < 0 && !positive(tx) {
-						return stm.ErrRetry
-					}
-					count.Set(tx, count.Get(tx)+n)
-					return nil
-				})
-			}
-		}
-		return add(1), add(-1)
 	}
+	return add(1), add(-1)
 }
 
 func cellWorkloads() []workload {
