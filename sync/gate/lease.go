@@ -72,6 +72,7 @@ func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
 		}
 	}
 	return func(k K) bool {
+		//stmvet:ok the result is documented to be for this transaction only
 		if x := all.indexed.longest(k); x != nil && !env.Reached(tx, x.until) {
 			return true
 		}
