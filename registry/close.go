@@ -151,7 +151,9 @@ func (s *Scope) parkIn(c *closer) {
 		defer end.Stop()
 	}
 	s.sim.world.Park(token)
+	s.mu.Lock()
 	c.parked = false
+	s.mu.Unlock()
 }
 
 // unlock gives up mu after a change, and then lets a parked closer go on if there is a reason: that the scope is
