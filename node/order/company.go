@@ -80,3 +80,14 @@ func (c company) patience(tx *stm.Tx, now tendermint.Height) time.Duration {
 	}
 	return lateMax
 }
+
+// hearsQuorum reports whether the directly connected members, with this node, are enough to decide.
+func (c company) hearsQuorum(tx *stm.Tx) bool {
+	var weight consensus.Weight
+	for who, sessions := range c.near.Get(tx).All() {
+		if sessions > 0 {
+			weight += c.members.At(who).Weight
+		}
+	}
+	return weight >= consensus.TwoThirds(c.members.Total())
+}

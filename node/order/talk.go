@@ -54,7 +54,12 @@ func (a *agreement) hears() facts.Config[tendermint.Message] {
 			}
 			return nil
 		},
-		Patience: func(tx *stm.Tx) time.Duration { return a.company.patience(tx, a.replica.Height(tx)) },
+		Patience: func(tx *stm.Tx) time.Duration {
+			if !a.company.hearsQuorum(tx) { // it cannot decide without what others repeat
+				return 0
+			}
+			return a.company.patience(tx, a.replica.Height(tx))
+		},
 		FactsMax: wishEvery,
 	}
 }
