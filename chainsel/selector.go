@@ -59,6 +59,9 @@ func (t *selector[S]) run(ctx context.Context) (err error) {
 		t.c.close(ctx, t.batch, err)
 	}()
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		batch, err := stm.Atomically(ctx, t.take)
 		if err != nil {
 			return err

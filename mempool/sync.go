@@ -43,6 +43,9 @@ func newSyncer[S, X any](p *Pool[S, X]) *syncer[S, X] {
 // run is the task. It ends with ctx, or with the first block of the selection that cannot be read.
 func (t *syncer[S, X]) run(ctx context.Context) error {
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		var bids []*bid[X]
 		var rejected []refusal[X]
 		to, err := stm.Query(ctx, func(tx *stm.Tx) target[S] {

@@ -24,6 +24,9 @@ type followed struct {
 // followAll starts a follower for each peer that is connected and has none.
 func (n *Node[S, X]) followAll(ctx context.Context, s *registry.Scope) error {
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		peer, err := stm.Query(ctx, func(tx *stm.Tx) p2p.PeerID {
 			following := n.following.Get(tx)
 			for _, p := range n.cfg.Network.Connected(tx) {

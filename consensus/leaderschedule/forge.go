@@ -82,6 +82,9 @@ func (f Forger) Run(ctx context.Context) error {
 	}
 	var done chain.Slot // the last slot looked at
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		p, err := stm.Atomically(ctx, func(tx *stm.Tx) (plan, error) { return f.plan(tx, done), nil })
 		if err != nil {
 			return err

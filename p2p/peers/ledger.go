@@ -149,6 +149,9 @@ func (l *Ledger) Total(tx *stm.Tx) uint64 { return l.total.Get(tx) }
 // error of ctx. A node runs it as one task.
 func (l *Ledger) Enforce(ctx context.Context, disconnect func(p2p.PeerID, p2p.Code)) error {
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		peer, err := prop.Recv(ctx, l.owed)
 		if err != nil {
 			return err
