@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -13,12 +14,32 @@ import (
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/p2p/peersharing"
 )
 
 // blameless ends a session without counting against the peer: the fault may as well be ours.
 type blameless struct{ error }
 
 func (e blameless) Unwrap() error { return e.error }
+
+// essential reports whether a peer is a member or one of Config.Dial. Such a peer is never refused for
+// being slow or busy: after a pause or a power loss, a quorum may need it at once.
+func (n *Node[S, X]) essential(ctx context.Context, peer p2p.PeerID) bool {
+	if n.members != nil { // nil during Join
+		if _, member := n.members.peers.Load(ctx)[peer]; member {
+			return true
+		}
+	}
+	return slices.ContainsFunc(n.cfg.Dial, func(addr string) bool { return peersharing.PeerOf(addr) == peer })
+}
+
+// greedy is the default of Config.Account.Greedy.
+func (n *Node[S, X]) greedy(ctx context.Context, peer p2p.PeerID) {
+	if !n.essential(ctx, peer) {
+		n.cfg.Peers.Penalise(ctx, peer, peers.Greed)
+	}
+}
 
 // earlyMax is how long a session waits for the slot of a header from a wrong clock. Beyond it the
 // session ends and is tried again, so that it notices when the peer has left that chain.

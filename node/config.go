@@ -1,7 +1,6 @@
 package node
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -73,7 +72,8 @@ type Config[S, X any] struct {
 	Dial    []string         // addresses to keep connected to, and to start from when Targets ask for more
 	Targets governor.Targets // how many peers to find besides; the zero value finds none, and follows whoever is connected
 
-	// Account says how much of its peers' demands the node can take: who takes more than its share waits while others want theirs. Greedy is the peer ledger's, if nil.
+	// Account says how much of its peers' demands the node can take: who takes more than its share waits while others want theirs. Greedy is the peer ledger's, if nil,
+	// which spares members and the peers of Dial.
 	Account account.Config
 
 	Order  Order          // decides the chain instead of leaders by turn; nil: they do
@@ -121,9 +121,6 @@ func (c *Config[S, X]) complete() error {
 	}
 	if c.RetryMax == 0 {
 		c.RetryMax = max(10*time.Second, c.RetryMin)
-	}
-	if c.Account.Greedy == nil && c.Peers != nil {
-		c.Account.Greedy = func(ctx context.Context, p p2p.PeerID) { c.Peers.Penalise(ctx, p, peers.Greed) }
 	}
 	switch {
 	case c.Network == nil:

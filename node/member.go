@@ -105,8 +105,8 @@ func (n *Node[S, X]) active(tx *stm.Tx, peer p2p.PeerID) bool {
 
 // identify runs the member protocol with a peer. After an error the peer must not be followed.
 func (n *Node[S, X]) identify(ctx context.Context, peer p2p.PeerID, version uint16) error {
-	if version < versionMembers || n.cfg.Order == nil && n.cfg.Targets.Active == 0 {
-		return nil // the peer cannot answer, or its answer would change nothing
+	if version < versionMembers {
+		return nil
 	}
 	var answer memberAnswer
 	err := n.initiate(ctx, peer, memberProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) (err error) {

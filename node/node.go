@@ -119,17 +119,21 @@ func newNode[S, X any](cfg Config[S, X]) (*Node[S, X], error) {
 	if cfg.Order != nil {
 		ledger = &judged[S]{Ledger: ledger}
 	}
-	return &Node[S, X]{
+	n := &Node[S, X]{
 		cfg: cfg, schedule: schedule, ledger: ledger,
 		sessions: peers.NewSessions(), candidates: chainsync.NewCandidates(),
-		accounts:  account.New(cfg.Account),
 		shake:     handshakeConfig(cfg.Genesis, cfg.Order),
 		warned:    stm.NewVar[map[string]time.Duration](nil).Label("node.warned"),
 		greetings: stm.NewVar(persist.Trie[p2p.PeerID, greeting]{}).Label("node.greetings"),
 		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
 		highest:   stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 		forged:    stm.NewVar(uint64(0)).Label("node.forged"),
-	}, nil
+	}
+	if cfg.Account.Greedy == nil {
+		cfg.Account.Greedy = n.greedy
+	}
+	n.accounts = account.New(cfg.Account)
+	return n, nil
 }
 
 // open resumes the chain, then the transactions that wait for it.
@@ -237,6 +241,15 @@ func (n *Node[S, X]) Accounts() *account.Accounts { return n.accounts }
 func (n *Node[S, X]) report(ctx context.Context, v *p2p.Violation) {
 	if errors.As(v.Err, new(blameless)) {
 		return
+	}
+	if peers.PenaltyOf(v.Kind) == peers.Slowness {
+		if n.essential(ctx, v.Peer) {
+			n.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)
+			return
+		}
+		if v.Protocol == handshake.Protocol().Name || v.Protocol == memberProtocol().Name { // it may yet prove to be a member
+			v = &p2p.Violation{Peer: v.Peer, Protocol: v.Protocol, State: v.State, Kind: v.Kind, Err: p2p.Unproven(v.Err)}
+		}
 	}
 	var from netip.Addr
 	if net, ok := n.cfg.Network.(locator); ok {

@@ -1,6 +1,7 @@
 package order_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
@@ -253,5 +255,48 @@ func TestTransactionPassesARelayThatRefusedIt(t *testing.T) {
 		c.sleep(8 * time.Second)
 		c.Equal(100, query(c, c.node(2).Pool().Stats).Count, "the relay refuses them at first")
 		c.becomes(20*time.Second, 2, last, mempool.Included)
+	})
+}
+
+// muted is a network whose accepted streams lose what is written to them while *on is set.
+type muted struct {
+	node.Network
+	on *bool
+}
+
+type mutedStream struct {
+	p2p.Stream
+	on *bool
+}
+
+func (m muted) Accept(ctx context.Context) (p2p.Incoming, error) {
+	in, err := m.Network.Accept(ctx)
+	in.Stream = mutedStream{in.Stream, m.on}
+	return in, err
+}
+
+func (s mutedStream) Write(p []byte) (int, error) {
+	if *s.on {
+		return len(p), nil
+	}
+	return s.Stream.Write(p)
+}
+
+func TestSilentMemberIsBackAtOnce(t *testing.T) {
+	everyProtocol(t, 2, func(c *cluster) {
+		silent := false
+		c.apart = func(i, _ int) bool { return i == 0 } // node 0 knows node 1 only by its proof
+		c.configure = func(i int, cfg *core.Config) {
+			if i == 1 {
+				cfg.Network = muted{cfg.Network, &silent}
+			}
+		}
+		c.start(0, 1)
+		c.converge(15*time.Second, 2, 0, 1)
+		silent = true
+		c.await(3*time.Minute, "a time limit passes", func(tx *stm.Tx) bool { return len(c.nodes[0].Get(tx).Peers(tx)) == 0 })
+		silent = false
+		c.converge(time.Minute, c.height(0)+3, 0, 1)
+		c.Empty(query(c, c.node(0).Violations))
 	})
 }
