@@ -25,12 +25,17 @@ func (e *engine) waits(t *Task) []edge {
 		return []edge{{label: "its turn"}}
 	}
 	var edges []edge
+	_, vars := t.token.On.(seam.Sites)
 	seen := map[uint32]bool{}
 	t.token.On.Each(func(id uint32, label string) {
 		if !seen[id] {
 			seen[id] = true
-			name, origin := e.fullBook.describe(id, label)
-			edges = append(edges, edge{name, e.writers[id], origin})
+			x := edge{label: label}
+			if vars {
+				x.label, x.origin = e.fullBook.describe(id, label)
+				x.by = e.writers[id]
+			}
+			edges = append(edges, x)
 		}
 	})
 	if !t.token.At.IsZero() {
@@ -43,7 +48,10 @@ func (e *engine) waits(t *Task) []edge {
 }
 
 func waitsForVars(tok *seam.Token) (found bool) {
-	if tok != nil && tok.On != nil {
+	if tok == nil {
+		return false
+	}
+	if _, vars := tok.On.(seam.Sites); vars {
 		tok.On.Each(func(uint32, string) { found = true })
 	}
 	return found

@@ -29,6 +29,13 @@ func (l *labels) EachSite(f func(id uint32, site string)) {
 	}
 }
 
+// EachSite implements seam.Sites.
+func (l *waitLabels) EachSite(f func(id uint32, site string)) {
+	for i := range l.nodes {
+		(*varLabels)(l.nodes[i].c).EachSite(f)
+	}
+}
+
 // varLabels is one Var as the seam's Labels.
 type varLabels core
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-// Sites is implemented by Labels that know where their Vars come from.
+// Sites is implemented by the Labels of Vars, and not by those of other waits.
 type Sites interface {
 	EachSite(f func(id uint32, site string))
 }

@@ -181,6 +181,7 @@ func TestDeadlockBesideAHeartbeat(t *testing.T) {
 			return errors.Join(env.Sleep(ctx, 365*24*time.Hour), increment(v)(ctx))
 		})
 	}, Runs(1))
+	Check(t, func(ctx context.Context) error { return concurrently(ctx, ticking(25_000, time.Minute)) }, Runs(1))
 }
 
 func TestReportsGiveFileAndLine(t *testing.T) {

@@ -14,6 +14,11 @@
 // Vars are safe for concurrent use. An operation may run several times and must have no effects
 // other than on Vars. Unlike in anacrolix/stm, it never sees an inconsistent state.
 //
+// # Errors
+//
+// Only AtomicallyContext returns an error, that of its context. A panic in an operation undoes it
+// and reaches the caller.
+//
 // # Limits
 //
 // An operation must not start another transaction, by [Atomically], [AtomicSet] or otherwise.
