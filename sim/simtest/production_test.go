@@ -126,7 +126,7 @@ func TestBodiesRerunOnlyWhereProductionCould(t *testing.T) {
 		return func(ctx context.Context) error {
 			a, b, effects := stm.NewVar(0), stm.NewVar(0), 0
 			err := concurrently(ctx, increment(a, b), func(ctx context.Context) error {
-				return stm.Do(ctx, func(tx *stm.Tx) error { f(tx, a, b, func() { effects++ }); return nil })
+				return stm.Do(ctx, func(tx *stm.Tx) error { f(tx, a, b, func() { effects++ }); return nil }) //stmvet:ok the effect that the test looks for
 			})
 			if effects != 1 {
 				return fmt.Errorf("%d effects", effects)

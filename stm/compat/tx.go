@@ -12,7 +12,7 @@ import (
 type Tx stm.Tx
 
 // WrapTx returns tx for use with this package.
-func WrapTx(tx *stm.Tx) *Tx { return (*Tx)(tx) }
+func WrapTx(tx *stm.Tx) *Tx { return (*Tx)(tx) } //stmvet:ok the same transaction under another type
 
 // Native returns tx for use with Synod's Vars, queues and other primitives.
 func (tx *Tx) Native() *stm.Tx { return (*stm.Tx)(tx) }

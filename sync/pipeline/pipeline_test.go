@@ -82,6 +82,7 @@ func TestEndlessStreamsStop(t *testing.T) {
 		require.Equal(t, io.EOF, endless(ctx, func(int) error { return io.EOF }))
 
 		limited, cancel := env.WithCancel(ctx)
+		defer cancel()
 		for range 2 { // cancelled while it runs, then before
 			require.ErrorIs(t, endless(limited, func(int) error { cancel(); return nil }), context.Canceled)
 		}
