@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
+	"unicode"
 
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/libp2p/go-libp2p/p2p/net/swarm"
@@ -64,7 +66,7 @@ func (n *Network) Rank(addrs []string) []string {
 	ranks := map[string]int{}
 	for _, addr := range addrs {
 		info, err := peer.AddrInfoFromString(addr)
-		if err != nil || len(info.Addrs) == 0 {
+		if err != nil || len(info.Addrs) == 0 || strings.ContainsFunc(addr, isBlank) {
 			continue
 		}
 		addr = withID(info.Addrs[0], info.ID)
@@ -75,6 +77,10 @@ func (n *Network) Rank(addrs []string) []string {
 	slices.SortStableFunc(ranked, func(a, b string) int { return ranks[b] - ranks[a] })
 	return ranked
 }
+
+// isBlank matches spaces and control characters. The multiaddress parser allows them in a DNS name,
+// but no such name can be dialled.
+func isBlank(r rune) bool { return r == ' ' || !unicode.IsPrint(r) }
 
 // withID returns the text of an address that ends in id.
 func withID(a ma.Multiaddr, id peer.ID) string {

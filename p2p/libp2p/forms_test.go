@@ -110,6 +110,9 @@ func TestAddrsAreRankedByReachability(t *testing.T) {
 		n := bound(t, s, h, libp2p.Config{})
 		require.Equal(t, want, n.Addrs())
 		require.Equal(t, want, n.Rank(slices.Concat(want[3:], want[:3])))
+		for _, name := range []string{"two words", "two\nlines", "no\u00a0break", "\x1b[0m"} {
+			require.Empty(t, n.Rank([]string{"/dns4/" + name + "/tcp/1/p2p/" + h.ID().String()}))
+		}
 		h.reachable = h.addrs[4:5]
 		require.Equal(t, want[1], n.Addrs()[0])
 	})
