@@ -35,14 +35,15 @@ var (
 )
 
 // Bind makes h a network for as long as s lives. It may have connections already. Two Networks may share a host if
-// their protocols differ: a protocol that already has a handler is an error.
+// their protocols differ. If a protocol already has a handler, Bind replaces it, as the host's
+// SetStreamHandler does; with Config.Ownership set it returns an error instead.
 func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	for _, p := range h.Mux().Protocols() {
-		if slices.Contains(cfg.Protocols, string(p)) {
+		if cfg.Ownership != 0 && slices.Contains(cfg.Protocols, string(p)) {
 			return nil, fmt.Errorf("libp2p: Config.Protocols: the host already has a handler for %s", p)
 		}
 	}

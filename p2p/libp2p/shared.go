@@ -15,7 +15,8 @@ import (
 
 // Ownership says whether a Network may close its host's connections. The zero value means
 // SharedHost, with one exception: a host of [NewHost] is exclusive until the program calls its
-// NewStream, SetStreamHandler or SetStreamHandlerMatch.
+// NewStream, SetStreamHandler or SetStreamHandlerMatch. Set SharedHost if such a host carries several
+// Networks, or if the program uses it only through its Mux or Network methods.
 type Ownership uint8
 
 const (

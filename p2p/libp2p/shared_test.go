@@ -88,11 +88,38 @@ func TestUnansweredProbeEndsOnlyOurStreams(t *testing.T) {
 	})
 }
 
-func TestBindReplacesNoHandler(t *testing.T) {
+func TestBindWithOwnershipReplacesNoHandler(t *testing.T) {
 	two(t, libp2p.TCP, func(ctx context.Context, s *registry.Scope, a, b node) {
-		_, err := libp2p.Bind(s, b.host, libp2p.Config{Protocols: []string{echoID}})
+		_, err := libp2p.Bind(s, b.host, libp2p.Config{Protocols: []string{echoID}, Ownership: libp2p.SharedHost})
 		require.ErrorContains(t, err, "already has a handler for "+echoID)
 		talking(t, ctx, a, b)
+	})
+}
+
+func TestBindReplacesAPlaceholderByDefault(t *testing.T) {
+	scope(t, func(ctx context.Context, s *registry.Scope) {
+		h := stockHost(t, tcpAddr(0))
+		h.SetStreamHandler(echoID, func(s network.Stream) { _ = s.Reset() })
+		talking(t, ctx, stockNode(t, s, libp2p.Config{}), bound(t, s, h, libp2p.Config{}))
+	})
+}
+
+func TestDisconnectSparesAnotherNetwork(t *testing.T) {
+	two(t, libp2p.TCP, func(ctx context.Context, _ *registry.Scope, a, b node) {
+		for range 2 { // the second round binds the same protocol again
+			require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				other := bound(t, s, a.host, libp2p.Config{Protocols: []string{"/other/1"}, Ownership: libp2p.SharedHost})
+				for _, order := range [][2]node{{a, other}, {other, a}} {
+					ours, theirs := talking(t, ctx, order[0], b)
+					talking(t, ctx, order[1], b)
+					order[1].Disconnect(b.Self(), p2p.CodeViolation)
+					talking(t, ctx, order[1], b) // waits for a connection that is being closed
+					write(t, ours, "x")
+					read(t, theirs, "x")
+				}
+				return nil
+			}))
+		}
 	})
 }
 
