@@ -4,6 +4,8 @@ package tail
 
 import (
 	"context"
+	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -245,8 +247,14 @@ func (m *MsgMore) ParseFrom(b []byte) error { return m.ParseCBOR(b) }
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgLines) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.Lines) > 65536 {
+		return b, fmt.Errorf("%w: Lines has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Lines))
+	}
 	b = cbor.AppendArray(b, len(m.Lines))
 	for i := range m.Lines {
+		if !utf8.ValidString(string(m.Lines[i])) {
+			return b, fmt.Errorf("%w: Lines[i] is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Lines[i]))
+		}
 		b = cbor.AppendText(b, string(m.Lines[i]))
 	}
 	return b, nil

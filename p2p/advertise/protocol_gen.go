@@ -4,6 +4,7 @@ package advertise
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -183,6 +184,9 @@ func (s ResponderBodies) End() (ResponderIdle, error) {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgRequest) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.IDs) > 65536 {
+		return b, fmt.Errorf("%w: IDs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.IDs))
+	}
 	b = cbor.AppendArray(b, len(m.IDs))
 	for i := range m.IDs {
 		b = cbor.AppendBytes(b, m.IDs[i][:])

@@ -4,6 +4,7 @@ package chainsync
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -541,6 +542,9 @@ func (m *MsgRollBackward) ParseFrom(b []byte) error { return m.ParseCBOR(b) }
 func (m *MsgFindIntersect) AppendCBOR(b []byte) ([]byte, error) {
 	var err error
 	b = cbor.AppendArray(b, 1)
+	if len(m.Points) > 65536 {
+		return b, fmt.Errorf("%w: Points has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Points))
+	}
 	b = cbor.AppendArray(b, len(m.Points))
 	for i := range m.Points {
 		if b, err = m.Points[i].AppendCBOR(b); err != nil {

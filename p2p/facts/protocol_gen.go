@@ -4,6 +4,7 @@ package facts
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -352,6 +353,9 @@ func (m *MsgGrant) ParseFrom(b []byte) error { return m.ParseCBOR(b) }
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgFacts) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 3)
+	if len(m.Facts) > 65536 {
+		return b, fmt.Errorf("%w: Facts has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Facts))
+	}
 	b = cbor.AppendArray(b, len(m.Facts))
 	for i := range m.Facts {
 		b = cbor.AppendBytes(b, m.Facts[i])

@@ -4,6 +4,8 @@ package handshake
 
 import (
 	"context"
+	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -263,8 +265,14 @@ func (s ResponderDecide) Refuse(m *MsgRefuse) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgPropose) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 3)
+	if !utf8.ValidString(string(m.Network)) {
+		return b, fmt.Errorf("%w: Network is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Network))
+	}
 	b = cbor.AppendText(b, string(m.Network))
 	b = cbor.AppendBytes(b, m.Genesis[:])
+	if len(m.Versions) > 65536 {
+		return b, fmt.Errorf("%w: Versions has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Versions))
+	}
 	b = cbor.AppendArray(b, len(m.Versions))
 	for i := range m.Versions {
 		b = cbor.AppendUint(b, uint64(m.Versions[i]))
@@ -321,6 +329,9 @@ func (m *MsgAccept) ParseFrom(b []byte) error { return m.ParseCBOR(b) }
 func (m *MsgRefuse) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 2)
 	b = cbor.AppendUint(b, uint64(m.Field))
+	if !utf8.ValidString(string(m.Value)) {
+		return b, fmt.Errorf("%w: Value is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Value))
+	}
 	b = cbor.AppendText(b, string(m.Value))
 	return b, nil
 }
@@ -347,6 +358,9 @@ func (*MsgAskConsensus) Tag() byte { return 3 }
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgConsensus) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Name)) {
+		return b, fmt.Errorf("%w: Name is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Name))
+	}
 	b = cbor.AppendText(b, string(m.Name))
 	return b, nil
 }

@@ -4,6 +4,8 @@ package peersharing
 
 import (
 	"context"
+	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -140,6 +142,9 @@ func (s ResponderAsked) Peers(m *MsgPeers) (ResponderIdle, error) {
 func (m *MsgAsk) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 2)
 	b = cbor.AppendUint(b, uint64(m.Most))
+	if !utf8.ValidString(string(m.Addr)) {
+		return b, fmt.Errorf("%w: Addr is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Addr))
+	}
 	b = cbor.AppendText(b, string(m.Addr))
 	return b, nil
 }
@@ -163,8 +168,14 @@ func (m *MsgAsk) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR(b) }
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgPeers) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.Addrs) > 65536 {
+		return b, fmt.Errorf("%w: Addrs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Addrs))
+	}
 	b = cbor.AppendArray(b, len(m.Addrs))
 	for i := range m.Addrs {
+		if !utf8.ValidString(string(m.Addrs[i])) {
+			return b, fmt.Errorf("%w: Addrs[i] is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Addrs[i]))
+		}
 		b = cbor.AppendText(b, string(m.Addrs[i]))
 	}
 	return b, nil

@@ -4,6 +4,7 @@ package txsubmission
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -295,6 +296,9 @@ func (m *MsgRequestIDs) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgReplyIDs) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.IDs) > 65536 {
+		return b, fmt.Errorf("%w: IDs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.IDs))
+	}
 	b = cbor.AppendArray(b, len(m.IDs))
 	for i := range m.IDs {
 		b = cbor.AppendArray(b, 2)
@@ -327,6 +331,9 @@ func (m *MsgReplyIDs) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR(b
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgRequestTxs) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.IDs) > 65536 {
+		return b, fmt.Errorf("%w: IDs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.IDs))
+	}
 	b = cbor.AppendArray(b, len(m.IDs))
 	for i := range m.IDs {
 		b = cbor.AppendBytes(b, m.IDs[i][:])
@@ -355,6 +362,9 @@ func (m *MsgRequestTxs) AppendTo(b []byte) ([]byte, error) { return m.AppendCBOR
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *MsgReplyTxs) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if len(m.Txs) > 65536 {
+		return b, fmt.Errorf("%w: Txs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Txs))
+	}
 	b = cbor.AppendArray(b, len(m.Txs))
 	for i := range m.Txs {
 		b = cbor.AppendBytes(b, m.Txs[i])

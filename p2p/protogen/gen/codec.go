@@ -125,6 +125,7 @@ func (c *codec) value(e string, t reflect.Type) bool {
 	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64:
 		return c.both(e, "b = cbor.AppendInt(b, int64(%))", "cbor.SetInt(&r, &%)")
 	case reflect.String:
+		c.checkText(e)
 		return c.both(e, "b = cbor.AppendText(b, string(%))", "cbor.SetText(&r, &%)")
 	case reflect.Struct:
 		return c.structure(e, t)
@@ -166,6 +167,7 @@ func (c *codec) list(e string, t reflect.Type) bool {
 	case t.Elem().Kind() == reflect.Uint8 || c.loops == len(indices):
 		return false
 	case slice:
+		c.checkList(e)
 		c.both(e, "b = cbor.AppendArray(b, len(%))", fmt.Sprintf("cbor.SetList(&r, &%%, %d)", least(t.Elem())))
 	default:
 		c.both(e, "b = cbor.AppendArray(b, len(%))", "r.Array(len(%))")

@@ -23,6 +23,9 @@
 // [Files] names what in the table is at fault: what Validate refuses, and what Go cannot say. [Check] gives [ErrOutdated], with the file and its first line
 // that differs: run go generate.
 //
+// A generated encoder returns chain.ErrEncoding for a string that is not UTF-8 or a list of more than
+// 65,536 elements, which the receiver would count as a violation.
+//
 // # Limits
 //
 // States and messages must be named like exported Go identifiers, a message's type a pointer to a named struct. A field that is not exported is never

@@ -4,6 +4,8 @@ package kinds
 
 import (
 	"context"
+	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -150,6 +152,9 @@ func (m *Kinds) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendUint(b, uint64(m.Large))
 	b = cbor.AppendInt(b, int64(m.Signed))
 	b = cbor.AppendInt(b, int64(m.Delta))
+	if !utf8.ValidString(string(m.Word)) {
+		return b, fmt.Errorf("%w: Word is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Word))
+	}
 	b = cbor.AppendText(b, string(m.Word))
 	b = cbor.AppendBytes(b, m.Blob)
 	b = cbor.AppendBytes(b, m.Key[:])
@@ -177,6 +182,9 @@ func (m *Kinds) AppendCBOR(b []byte) ([]byte, error) {
 		b = cbor.AppendArray(b, 1)
 		b = cbor.AppendInt(b, int64(m.Pair.Inner.N))
 	}
+	if len(m.Pairs) > 65536 {
+		return b, fmt.Errorf("%w: Pairs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Pairs))
+	}
 	b = cbor.AppendArray(b, len(m.Pairs))
 	for i := range m.Pairs {
 		b = cbor.AppendArray(b, 3)
@@ -189,12 +197,21 @@ func (m *Kinds) AppendCBOR(b []byte) ([]byte, error) {
 			b = cbor.AppendInt(b, int64(m.Pairs[i].Inner.N))
 		}
 	}
+	if len(m.Keys) > 65536 {
+		return b, fmt.Errorf("%w: Keys has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Keys))
+	}
 	b = cbor.AppendArray(b, len(m.Keys))
 	for i := range m.Keys {
 		b = cbor.AppendBytes(b, m.Keys[i][:])
 	}
+	if len(m.Grid) > 65536 {
+		return b, fmt.Errorf("%w: Grid has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Grid))
+	}
 	b = cbor.AppendArray(b, len(m.Grid))
 	for i := range m.Grid {
+		if len(m.Grid[i]) > 65536 {
+			return b, fmt.Errorf("%w: Grid[i] has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Grid[i]))
+		}
 		b = cbor.AppendArray(b, len(m.Grid[i]))
 		for j := range m.Grid[i] {
 			b = cbor.AppendUint(b, uint64(m.Grid[i][j]))
@@ -203,6 +220,9 @@ func (m *Kinds) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, len(m.Three))
 	for i := range m.Three {
 		b = cbor.AppendUint(b, uint64(m.Three[i]))
+	}
+	if len(m.Blobs) > 65536 {
+		return b, fmt.Errorf("%w: Blobs has %d elements, limit is 65536", cbor.ErrEncoding, len(m.Blobs))
 	}
 	b = cbor.AppendArray(b, len(m.Blobs))
 	for i := range m.Blobs {

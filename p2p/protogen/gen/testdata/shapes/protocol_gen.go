@@ -4,6 +4,8 @@ package shapes
 
 import (
 	"context"
+	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/p2p"
@@ -728,6 +730,9 @@ func (s ResponderDoom) Ice() error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Hello) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -744,6 +749,9 @@ func (m *Hello) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Yes) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -760,6 +768,9 @@ func (m *Yes) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Never) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -776,6 +787,9 @@ func (m *Never) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Last) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -792,6 +806,9 @@ func (m *Last) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Farewell) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -808,6 +825,9 @@ func (m *Farewell) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Plead) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -824,6 +844,9 @@ func (m *Plead) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Guilty) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
@@ -840,6 +863,9 @@ func (m *Guilty) ParseCBOR(b []byte) error {
 // AppendCBOR appends the body: what table.AppendBody calls.
 func (m *Throw) AppendCBOR(b []byte) ([]byte, error) {
 	b = cbor.AppendArray(b, 1)
+	if !utf8.ValidString(string(m.Text.Text)) {
+		return b, fmt.Errorf("%w: Text.Text is not UTF-8: %.32q", cbor.ErrEncoding, string(m.Text.Text))
+	}
 	b = cbor.AppendText(b, string(m.Text.Text))
 	return b, nil
 }
