@@ -2,6 +2,7 @@ package tail
 
 import (
 	"fmt"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/stm"
 )
@@ -12,10 +13,13 @@ type Log struct{ lines *stm.Var[[]string] }
 // NewLog is an empty log.
 func NewLog() *Log { return &Log{stm.NewVar[[]string](nil).Label("tail.log")} }
 
-// Append adds a line, of at most 1 KiB.
+// Append adds a line, of at most 1 KiB of UTF-8.
 func (l *Log) Append(tx *stm.Tx, line string) error {
 	if len(line) > lineBytesMax {
 		return fmt.Errorf("tail: a line of %d bytes, at most %d", len(line), lineBytesMax)
+	}
+	if !utf8.ValidString(line) { // it could not be sent, and would hold up the lines after it
+		return fmt.Errorf("tail: the line %.32q is not UTF-8", line)
 	}
 	old := l.lines.Get(tx)
 	l.lines.Set(tx, append(old[:len(old):len(old)], line))

@@ -104,6 +104,7 @@ func TestTooManyAndNoLines(t *testing.T) {
 		require.NoError(t, rep.Err)
 	}
 	require.Error(t, stm.Do(t.Context(), func(tx *stm.Tx) error { return NewLog().Append(tx, strings.Repeat("x", lineBytesMax+1)) }))
+	require.ErrorContains(t, stm.Do(t.Context(), func(tx *stm.Tx) error { return NewLog().Append(tx, "\xff") }), "not UTF-8")
 }
 
 // A program that takes a step which the protocol does not have does not compile. Each line of testdata/wrong that is wrong says with what error.
