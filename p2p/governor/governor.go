@@ -90,6 +90,9 @@ func New(ctx context.Context, cfg Config) (*Governor, error) {
 func (g *Governor) Run(ctx context.Context) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for {
+			if err := ctx.Err(); err != nil {
+				return err
+			}
 			todo, err := g.decide(ctx)
 			if err != nil {
 				return err
