@@ -32,13 +32,14 @@ type testCluster struct {
 // buffer that it is allowed to.
 type testServer struct {
 	*Replica
-	cluster *testCluster
-	config  Config
-	disk    *simdisk.Disk
-	cancel  func()
-	exit    error // of Run; nil while it runs
-	sum     uint32
-	fail    error // for Apply to return
+	cluster  *testCluster
+	config   Config
+	disk     *simdisk.Disk
+	cancel   func()
+	exit     error // of Run; nil while it runs
+	sum      uint32
+	fail     error                 // for Apply to return
+	applying func(context.Context) // if set, Apply calls it
 
 	perByte         time.Duration // that its incoming links take
 	bytes, messages int           // sent to it
@@ -83,7 +84,10 @@ func (c *testCluster) spawn(f func()) {
 	c.scope.Go("client", func(context.Context) error { f(); return nil })
 }
 
-func (s *testServer) Apply(_ context.Context, _ Index, command []byte) (any, error) {
+func (s *testServer) Apply(ctx context.Context, _ Index, command []byte) (any, error) {
+	if s.applying != nil {
+		s.applying(ctx)
+	}
 	s.sum = crc32.Update(s.sum, crc32.IEEETable, command)
 	clear(command)
 	return nil, s.fail

@@ -27,7 +27,7 @@
 // message whose body is an error.
 //
 // If a write takes more than two election timeouts, a Replica stops sending heartbeats and fails requests with [ErrDiskStalled] until the write
-// completes, so that the other members elect a new leader.
+// completes, so that the other members elect a new leader. A leader without which the reachable members are no majority keeps leading.
 //
 // # Limits
 //
@@ -52,8 +52,8 @@
 // # Testing
 //
 // Every state of small worlds is explored (package assure); figure 8, stale reads, disruptive servers and the bug of single-server changes are
-// transcripts. Clients' histories in simulated clusters, with crashes, power losses, disks that are full or fail, partitions, leases and changes of
-// members, are checked to be linearizable over thousands of seeds with -long. Planted: a disk that lies, and an old copy of a disk.
+// transcripts. Simulated clusters run under a seeded mix of operational faults, 10,000 seeds with -long, and are checked for agreement,
+// linearizability, progress, traffic and memory. Injected bugs: a disk that lies, no disk, and a state machine that applies late.
 //
 // # Sources
 //

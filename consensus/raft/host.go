@@ -52,6 +52,9 @@ func (h *host) next(tx *stm.Tx) (happening, error) {
 
 func (h *host) serve(ctx context.Context) error {
 	for {
+		if err := ctx.Err(); err != nil { // under a flood the transaction never waits, and would not notice
+			return fmt.Errorf("raft: %w: %w", err, context.Cause(ctx))
+		}
 		x, err := stm.Atomically(ctx, h.next)
 		if err != nil {
 			return err

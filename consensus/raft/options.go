@@ -11,7 +11,7 @@ type Options struct {
 	Servers   Servers       // the first configuration; empty for a server that joins a cluster. Stored with the first term, and ignored from then on
 	Election  time.Duration // the least time without a leader before somebody stands; default 1 s. At most twice that, at random
 	Heartbeat time.Duration // default a tenth of Election. Others learn of a commit with the next entries, or after a tenth of Heartbeat
-	Lease     time.Duration // how long a leader that was confirmed answers reads by itself: less than Election by more than clocks drift apart in it. Default 0: never
+	Lease     time.Duration // how long a leader that was confirmed answers reads by itself: less than Election by more than clocks drift apart in it. Default 0: never. Lower it on all servers before lowering Election on any
 
 	EntryBytes   int // of a command, at most: more is declined; default 32 KiB, at most 16 MiB
 	MessageBytes int // of entries or snapshot in one message, about; default 1 MiB, and never more than 8 MiB
@@ -69,7 +69,7 @@ func Table(o Options) rule.Table[*Server] {
 		Version: 1,
 		New:     func(s *rule.Space) *Server { return newServer(s, o) },
 		Rules: []rule.Rule[*Server]{
-			ruleStart(), ruleStartFirst(), ruleHalted(), ruleAlone(),
+			ruleStart(), ruleStartFirst(), ruleHalted(), ruleShowMembers(),
 			ruleSeen(), ruleEmptyCandidate(), ruleNewerTerm(), ruleStale(), ruleAcked(),
 			rulePreVote(), ruleForgetLeader(), ruleWouldVote(), rulePreVoted(), ruleStand(), ruleVote(), ruleVoted(), ruleLead(), ruleTimeoutNow(),
 			ruleClient(), ruleAccept(), ruleRejected(), ruleConflict(),

@@ -1,6 +1,11 @@
 package raft
 
-import "github.com/synodkit/synod/consensus/rule"
+import (
+	"cmp"
+	"time"
+
+	"github.com/synodkit/synod/consensus/rule"
+)
 
 // progress is what a leader knows of another server, and the flow control towards it.
 //
@@ -16,7 +21,9 @@ type progress struct {
 
 	Probing bool   // no payload is sent until an answer shows where to go on
 	Flight  uint64 // bytes that were sent since everything had arrived
-	Window  uint64 // limits Flight after a loss, and doubles with each window that arrives; 0: no such limit
+	Window  uint64 // limits Flight once the server has had to catch up: see arrived. 0: no such limit
+	Began   uint64 // Server.ticks when the first of those bytes was sent
+	Fastest uint64 // the fewest ticks that a window has taken, plus one; 0: none has arrived
 
 	Snapshot      Index  // that it is catching up from; 0: none
 	Offset        uint64 // of the next piece
@@ -30,6 +37,7 @@ const (
 
 	pieceBytesMin  = 1 << 10  // a smaller FlightBytes means one piece at a time
 	pieceBytesMax  = 64 << 10 // small, so that a slow link delivers several per election timeout
+	windowMin      = 4 << 10  // bytes, with which catching up begins
 	windowMessages = 256      // full messages in a window, which bounds the work of one turn
 	unansweredMax  = 256      // rounds; a server that is further behind is asked only by heartbeats
 )
@@ -50,10 +58,29 @@ func (s *Server) room(p progress, messageBytes uint64) uint64 {
 	return window - min(window, p.Flight)
 }
 
-// arrived records that nothing is in flight any more.
-func (p *progress) arrived() {
-	if 2*p.Flight >= p.Window {
-		p.Window *= 2
+// sent records payload that has left.
+func (s *Server) sent(tx *rule.Tx, p *progress, bytes uint64) {
+	if p.Flight == 0 && p.Window > 0 {
+		p.Began = s.ticks.Get(tx)
+	}
+	p.Flight += bytes
+}
+
+// arrived records that nothing is in flight any more, and adapts the window to the time that it
+// spent in queues. Heartbeats to other servers may share those queues, and must not wait so long
+// that an election interrupts the transfer.
+func (s *Server) arrived(tx *rule.Tx, p *progress) {
+	if p.Window > 0 && p.Flight > 0 {
+		took := s.ticks.Get(tx) - p.Began + 1
+		p.Fastest = min(cmp.Or(p.Fastest, took), took)
+		switch queued := time.Duration(took-p.Fastest) * s.options.Heartbeat; {
+		case queued > s.options.Election/2 && p.Window > windowMin:
+			p.Window = max(p.Window/2, windowMin)
+		case queued < s.options.Election/4 && 2*p.Flight >= p.Window:
+			p.Window *= 2
+		case p.Window == windowMin: // the link's latency has risen
+			p.Fastest = took
+		}
 	}
 	p.Probing, p.Flight = false, 0
 }
@@ -93,7 +120,7 @@ func (s *Server) fit(p progress, es []Entry) (n, bytes uint64) {
 
 // piece returns the part of the snapshot that may be sent to a server now, which may be nothing.
 func (s *Server) piece(p progress, snap Snapshot) []byte {
-	size := s.pieceBytes()
+	size := min(s.pieceBytes(), p.Window)
 	if p.Snapshot != snap.Index || p.Probing || p.Flight > 0 && s.room(p, size) < size+messageOverhead {
 		return nil
 	}

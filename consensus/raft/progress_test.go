@@ -70,3 +70,13 @@ func TestSilentServerGetsOneWindowAndHeartbeats(t *testing.T) {
 		})
 	}
 }
+
+func TestWindowFitsASlowLink(t *testing.T) {
+	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
+		c.padding, s[2].stop().perByte = 300<<10, 50*time.Microsecond // 64 KiB take three election timeouts
+		s[0].write(25, 1)
+		s[2].start()
+		s[1].stop()
+		s[0].write(1, 1)
+	})
+}

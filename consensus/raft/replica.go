@@ -45,17 +45,19 @@ type Config struct {
 
 // Replica is a server with its state machine. All methods may be called from any task; Run belongs to one, and is called once.
 type Replica struct {
-	config   Config
-	requests *queue.Queue[request]
-	events   *queue.Queue[rule.Message]
-	rules    *stm.Var[*rule.Module[*Server]] // nil: not running
-	owed     [ServersMax]*stm.Var[[]any]     // to other servers
-	standing *stm.Var[Standing]
-	applied  *stm.Var[Index]
-	ran      *stm.Var[bool]  // Run has been called
-	stopped  *stm.Var[error] // an ErrStopped, once Run has ended
-	stalled  *stm.Var[bool]  // see watchDisk
-	oversize *stm.Var[error] // see SnapshotErr
+	config    Config
+	requests  *queue.Queue[request]
+	events    *queue.Queue[rule.Message]
+	rules     *stm.Var[*rule.Module[*Server]] // nil: not running
+	owed      [ServersMax]*stm.Var[[]any]     // to other servers
+	standing  *stm.Var[Standing]
+	applied   *stm.Var[Index]
+	ran       *stm.Var[bool]    // Run has been called
+	stopped   *stm.Var[error]   // an ErrStopped, once Run has ended
+	stalled   *stm.Var[bool]    // see watchDisk
+	heard     *stm.Var[Servers] // that have sent something since watchDisk last reset it; this server, if it has as the leader
+	committed *stm.Var[Index]   // the last entry queued for the state machine
+	oversize  *stm.Var[error]   // see SnapshotErr
 }
 
 const (
@@ -75,16 +77,18 @@ func New(c Config) (*Replica, error) {
 		c.SnapshotEvery = 10_000
 	}
 	r := &Replica{
-		config:   c,
-		requests: queue.FIFO(requestsMax, queue.Wait[request]()).Label("raft requests"),
-		events:   queue.FIFO(eventsMax, queue.Wait[rule.Message]()).Label("raft events"),
-		rules:    stm.NewVar[*rule.Module[*Server]](nil),
-		standing: stm.NewVar(Standing{}).Label("raft standing"),
-		applied:  stm.NewVar(Index(0)).Label("raft applied"),
-		ran:      stm.NewVar(false),
-		stopped:  stm.NewVar[error](nil).Label("raft stopped"),
-		stalled:  stm.NewVar(false).Label("raft disk stalled"),
-		oversize: stm.NewVar[error](nil),
+		config:    c,
+		requests:  queue.FIFO(requestsMax, queue.Wait[request]()).Label("raft requests"),
+		events:    queue.FIFO(eventsMax, queue.Wait[rule.Message]()).Label("raft events"),
+		rules:     stm.NewVar[*rule.Module[*Server]](nil),
+		standing:  stm.NewVar(Standing{}).Label("raft standing"),
+		applied:   stm.NewVar(Index(0)).Label("raft applied"),
+		ran:       stm.NewVar(false),
+		stopped:   stm.NewVar[error](nil).Label("raft stopped"),
+		stalled:   stm.NewVar(false).Label("raft disk stalled"),
+		heard:     stm.NewVar(Servers(0)),
+		committed: stm.NewVar(Index(0)),
+		oversize:  stm.NewVar[error](nil),
 	}
 	for i := range r.owed {
 		r.owed[i] = stm.NewVar[[]any](nil)
@@ -126,6 +130,7 @@ func (r *Replica) Run(ctx context.Context) (err error) {
 		s.Go("rules", h.module.Run)
 		if disk.Store != nil {
 			s.Go("watch disk", func(ctx context.Context) error { return r.watchDisk(ctx, disk, h.module.State) })
+			s.Go("probe disk", func(ctx context.Context) error { return r.probeDisk(ctx, disk) })
 		}
 		if err := set(ctx, r.rules, h.module); err != nil {
 			return err
@@ -145,8 +150,11 @@ func (r *Replica) out(ctx context.Context, ms []rule.Message) error {
 				}
 				continue
 			}
-			if stalled && assertsLeadership(m.Body) {
-				continue
+			if assertsLeadership(m.Body) {
+				if stalled {
+					continue
+				}
+				r.noteHeard(tx, r.config.Self)
 			}
 			owed := r.owed[m.To].Get(tx)
 			if len(owed) >= owedMax {
@@ -163,6 +171,8 @@ func (r *Replica) event(tx *stm.Tx, m rule.Message) error {
 	switch e := m.Body.(type) {
 	case fatal:
 		return e.error
+	case Committed:
+		r.committed.Set(tx, e.First+Index(len(e.Entries))-1)
 	case Standing:
 		r.standing.Set(tx, e)
 	}
@@ -193,6 +203,9 @@ func (r *Replica) Receive(tx *stm.Tx, from rule.Peer, ms ...any) error {
 		default:
 			return fmt.Errorf("%w: %T from %v is no message of Wire", ErrConfig, m, from)
 		}
+	}
+	if len(ms) > 0 {
+		r.noteHeard(tx, from)
 	}
 	if m := r.rules.Get(tx); m != nil && !m.Offer(tx, from, ms...) {
 		return stm.ErrRetry

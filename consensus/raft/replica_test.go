@@ -85,10 +85,28 @@ func TestStalledLeaderGivesWay(t *testing.T) {
 	}
 }
 
-func TestSoleMemberWaitsForItsDisk(t *testing.T) {
-	script(t, 1, members(1), func(c *testCluster, s []*testServer) {
-		c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
-		s[0].write(1, 1)
+func TestLeaderWithoutASuccessorWaitsForItsDisk(t *testing.T) {
+	for n := 1; n <= 3; n++ {
+		script(t, n, members(n), func(c *testCluster, s []*testServer) {
+			if n == 3 {
+				s[2].stop()
+				c.wait(time.Second)
+			}
+			c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
+			s[0].write(1, 1)
+		})
+	}
+}
+
+func TestLeaderWhoseStateMachineWaitsForTheDiskGivesWay(t *testing.T) {
+	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
+		s[0].applying = func(ctx context.Context) {
+			c.NoError(s[0].disk.Pause(ctx))
+			_ = env.Sleep(ctx, time.Minute)
+		}
+		c.fails(s[0].propose(1), ErrUncertain, ErrDiskStalled)
+		c.wait(2 * time.Second)
+		s[1].write(1, 1)
 	})
 }
 

@@ -56,6 +56,7 @@ func ruleHeartbeat() rule.Rule[*Server] {
 			tx.Given("heartbeat", s.heartbeat.Expired(tx))
 	}, func(tx *rule.Tx, s *Server) {
 		s.askAll(tx)
+		s.ticks.Set(tx, s.ticks.Get(tx)+1)
 		s.heartbeat.Arm(tx, s.options.Heartbeat)
 		if s.options.Lease > 0 && s.confirmed.Get(tx) >= s.leaseOf.Get(tx) {
 			s.leaseOf.Set(tx, s.round.Get(tx))

@@ -33,7 +33,8 @@ func ruleAppendEntries() rule.Rule[*Server] {
 		if r := s.round.Get(tx); p.Asked < r || n > 0 {
 			p.Asked, m.Round = r, r
 		}
-		p.Next, p.Told, p.Flight = p.Next+n, s.commitIndex.Get(tx), p.Flight+bytes
+		p.Next, p.Told = p.Next+n, s.commitIndex.Get(tx)
+		s.sent(tx, &p, bytes)
 		if p.Next > s.log.Last(tx) {
 			p.Snapshot = 0
 		}
@@ -106,7 +107,7 @@ func ruleAppended() rule.Rule[*Server] {
 		if p.Next <= m.Match+1 {
 			p.Next = p.Match + 1
 			if s.reaches(tx, p) { // otherwise pieces are in flight
-				p.arrived()
+				s.arrived(tx, &p)
 			}
 		}
 		s.peers[tx.From()].Set(tx, p)
@@ -124,7 +125,7 @@ func ruleConflicted() rule.Rule[*Server] {
 		// Other conflicts are outdated, or from a server that has lost data and would reject a probe too.
 		if m.Prev > p.Match && s.reaches(tx, p) && (!p.Probing || m.Prev == p.Next-1) {
 			p.Next = max(p.Match, min(m.Last, p.Next-1)) + 1
-			p.Asked, p.Probing, p.Flight, p.Window = 0, true, 0, pieceBytesMax
+			p.Asked, p.Probing, p.Flight, p.Window = 0, true, 0, windowMin
 		}
 		s.peers[tx.From()].Set(tx, p)
 	})

@@ -52,12 +52,13 @@ func ruleInstallSnapshot() rule.Rule[*Server] {
 	}, func(tx *rule.Tx, s *Server, to rule.Peer) {
 		p, snap := s.peers[to].Get(tx), s.snapshot.Get(tx)
 		if p.Snapshot != snap.Index {
-			p.Snapshot, p.Offset, p.Probing, p.Flight, p.Window = snap.Index, 0, true, 0, s.pieceBytes()
+			p.Snapshot, p.Offset, p.Probing, p.Flight, p.Window = snap.Index, 0, true, 0, windowMin
 		}
 		m := installSnapshot{Term: s.currentTerm.Get(tx), Snapshot: snap, Offset: p.Offset, Round: s.round.Get(tx)}
 		m.Snapshot.Data = s.piece(p, snap)
 		if n := uint64(len(m.Snapshot.Data)); n > 0 {
-			p.Offset, p.Flight, p.PieceRound = p.Offset+n, p.Flight+n+messageOverhead, m.Round
+			p.Offset, p.PieceRound = p.Offset+n, m.Round
+			s.sent(tx, &p, n+messageOverhead)
 		}
 		m.Done = p.Offset == uint64(len(snap.Data))
 		p.Asked, p.SnapshotRound = m.Round, m.Round
@@ -101,10 +102,10 @@ func ruleReceived() rule.Rule[*Server] {
 		case p.Snapshot != m.Index || s.reaches(tx, p): // outdated
 		case m.Offset >= p.Offset:
 			p.Offset = min(m.Offset, uint64(len(s.snapshot.Get(tx).Data)))
-			p.arrived()
+			s.arrived(tx, &p)
 			s.advanced(tx, tx.From(), p)
 		case m.Round > p.PieceRound: // it answers what was sent after the last piece, so the rest is lost
-			p.Offset, p.Flight, p.Window = m.Offset, 0, s.pieceBytes()
+			p.Offset, p.Flight, p.Window = m.Offset, 0, max(p.Window/4, windowMin)
 		case m.Offset > 0:
 			s.advanced(tx, tx.From(), p)
 		}

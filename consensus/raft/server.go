@@ -44,12 +44,13 @@ type Server struct {
 	started     *rule.Var[bool]
 	incoming    *rule.Var[Snapshot] // as much as is there
 	halted      *rule.Var[bool]
-	alone       *rule.Var[bool]
+	members     *rule.Var[Configuration] // for the host
 	rejected    *rule.Var[rejection]
 
 	// Of a leader.
 	peers  []*rule.Var[progress]
 	active *rule.Var[Servers] // that have answered since a quorum last did
+	ticks  *rule.Var[uint64]  // heartbeats in this term: a coarse clock
 
 	// A round is a question to everybody, "do I lead?". It is carried by AppendEntries; an answer to a later one answers all before.
 	round     *rule.Var[uint64]
@@ -119,9 +120,10 @@ func newServer(s *rule.Space, o Options) *Server {
 		status:      rule.DurableAdded(s, "status", unrecorded),
 		seen:        rule.DurableAdded(s, "seen", Servers(0)),
 		halted:      rule.Volatile(s, "halted", false),
-		alone:       rule.Output(s, "alone", false),
+		members:     rule.Output(s, "members", Configuration{}),
 		rejected:    rule.Volatile(s, "rejected", rejection{}),
 		active:      rule.Volatile(s, "active", Servers(0)),
+		ticks:       rule.Volatile(s, "ticks", uint64(0)),
 		beat:        rule.Volatile(s, "beat", uint64(0)),
 		announce:    s.Timer("announce"),
 		catchUp:     s.Timer("catchUp"),
@@ -173,6 +175,7 @@ func (s *Server) become(tx *rule.Tx, r role, who Servers) {
 		}
 		s.round.Set(tx, 0)
 		s.beat.Set(tx, 0)
+		s.ticks.Set(tx, 0)
 		s.active.Set(tx, 0)
 		s.confirmed.Set(tx, 0)
 		s.leaseOf.Set(tx, 0)

@@ -23,16 +23,18 @@ type writes struct {
 }
 
 func (w watchedStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
-	state := w.writes.Load(ctx)
-	state.begun++
-	if err := set(ctx, w.writes, state); err != nil {
+	if err := w.update(ctx, func(x writes) writes { x.begun++; return x }); err != nil {
 		return nil, err
 	}
 	ticket, err := w.Store.Apply(ctx, b, d)
 	if err != nil {
 		return nil, err
 	}
-	return ticket, set(ctx, w.writes, writes{state.begun, state.begun, ticket})
+	return ticket, w.update(ctx, func(x writes) writes { return writes{x.begun, x.queued + 1, ticket} })
+}
+
+func (w watchedStore) update(ctx context.Context, f func(writes) writes) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error { w.writes.Set(tx, f(w.writes.Get(tx))); return nil })
 }
 
 // flushed waits until the writes that have begun so far are complete.
@@ -57,10 +59,13 @@ func (w watchedStore) flushed(ctx context.Context) error {
 func (r *Replica) stallTimeout() time.Duration { return 2 * r.config.Election }
 
 // watchDisk marks the replica as stalled while a write is overdue. A stalled leader sends no
-// heartbeats, so the others elect a new one. A sole member has no successor, and keeps waiting.
+// heartbeats, so the others elect a new one. If they are too few for that, it keeps leading.
 func (r *Replica) watchDisk(ctx context.Context, w watchedStore, s *Server) error {
 	for {
 		if err := env.Sleep(ctx, r.config.Election/2); err != nil {
+			return err
+		}
+		if err := set(ctx, r.heard, 0); err != nil {
 			return err
 		}
 		limited, cancel := env.WithTimeout(ctx, r.stallTimeout())
@@ -69,8 +74,13 @@ func (r *Replica) watchDisk(ctx context.Context, w watchedStore, s *Server) erro
 		if err == nil || ctx.Err() != nil {
 			continue
 		}
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { r.stalled.Set(tx, !s.alone.Seen(tx)); return nil }); err != nil {
-			return err
+		stalled, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+			stalled := !r.indispensable(tx, s.members.Seen(tx))
+			r.stalled.Set(tx, stalled)
+			return stalled
+		})
+		if err != nil || !stalled {
+			continue
 		}
 		if err := w.flushed(ctx); err != nil {
 			return err
@@ -81,11 +91,59 @@ func (r *Replica) watchDisk(ctx context.Context, w watchedStore, s *Server) erro
 	}
 }
 
-// ruleAlone shows the host whether this server is the only member.
-func ruleAlone() rule.Rule[*Server] {
-	return rule.Upon("host: sole member", func(tx *rule.Tx, s *Server) bool {
-		return tx.Given("that has changed", s.alone.Get(tx) != (s.config(tx).All() == SetOf(s.self)))
-	}, func(tx *rule.Tx, s *Server) { s.alone.Set(tx, !s.alone.Get(tx)) })
+// indispensable reports whether this server is the only member, or still sends heartbeats to
+// servers that could not elect a leader without it.
+func (r *Replica) indispensable(tx *stm.Tx, members Configuration) bool {
+	self, heard := SetOf(r.config.Self), r.heard.Get(tx)
+	return members.All() == self || heard&self != 0 && !members.quorum(heard&^self)
+}
+
+func (r *Replica) noteHeard(tx *stm.Tx, p rule.Peer) {
+	if heard := r.heard.Get(tx); !heard.Has(p) {
+		r.heard.Set(tx, heard|SetOf(p))
+	}
+}
+
+func (r *Replica) leads(tx *stm.Tx) bool { return r.standing.Get(tx).Leader.Has(r.config.Self) }
+
+// probeDisk makes a write for watchDisk to time while a leader's state machine does not advance. The
+// machine may be waiting for the same disk, and then no further command reaches the log.
+func (r *Replica) probeDisk(ctx context.Context, w watchedStore) error {
+	for {
+		applied := r.applied.Load(ctx)
+		behind := applied < r.committed.Load(ctx)
+		if err := env.Sleep(ctx, r.config.Election/2); err != nil {
+			return err
+		}
+		if !behind {
+			continue
+		}
+		stuck, err := stm.Query(ctx, func(tx *stm.Tx) bool { return r.leads(tx) && r.applied.Get(tx) == applied })
+		if err == nil && stuck {
+			err = w.probe(ctx)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// probe waits for a write that changes nothing.
+func (w watchedStore) probe(ctx context.Context) error {
+	b := new(store.Batch)
+	b.Delete([]byte("rule/raft\x00probe\x00"))
+	ticket, err := w.Apply(ctx, b, store.Durable)
+	if err != nil {
+		return err
+	}
+	return ticket.Wait(ctx)
+}
+
+// ruleShowMembers shows the host the newest configuration.
+func ruleShowMembers() rule.Rule[*Server] {
+	return rule.Upon("host: show members", func(tx *rule.Tx, s *Server) bool {
+		return tx.Given("they have changed", s.members.Get(tx) != s.config(tx).Configuration)
+	}, func(tx *rule.Tx, s *Server) { s.members.Set(tx, s.config(tx).Configuration) })
 }
 
 // assertsLeadership reports whether a message keeps its receiver from campaigning.
