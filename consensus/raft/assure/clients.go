@@ -5,85 +5,106 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/anishathalye/porcupine"
-
 	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/history"
 	"github.com/synodkit/synod/stm"
 )
 
-// call is what a client asks: to write a value, which gives the old one, or to read.
-type call struct {
-	write bool
-	value string
-}
-
-// oneRegister is what the cluster must look like.
-func oneRegister() porcupine.Model {
-	return porcupine.Model{
-		Init: func() any { return "" },
-		Step: func(state, input, output any) (bool, any) {
-			next := state
-			if c := input.(call); c.write {
-				next = c.value
-			}
-			return output == nil || output == state, next
-		},
+// submit proposes a command to the leader that a node names, sometimes after a read or before a
+// transfer of leadership.
+//
+// All servers apply one sequence, so calls are linearizable if each takes effect at most once, and
+// no earlier in that sequence than any call which had returned before it began.
+func (s *system) submit(ctx context.Context, node int, command []byte) error {
+	if s.serial && s.busy {
+		return raft.ErrBusy
 	}
+	s.busy = true
+	defer func() { s.busy = false }()
+	sv, err := stm.Query(ctx, func(tx *stm.Tx) *server { return s.leaderOf(tx, node) })
+	if sv == nil {
+		return errors.Join(err, raft.ErrNotLeader)
+	}
+	if before := s.observed; env.Rand(ctx).IntN(3) == 0 && sv.replica.Read(ctx) == nil {
+		s.observe("read", sv.last, before)
+	}
+	before := s.observed
+	at, err := sv.replica.Propose(ctx, command)
+	if errors.Is(err, raft.ErrDeclined) {
+		s.recordOutcome(command, 0)
+	}
+	if err != nil {
+		return err
+	}
+	s.recordOutcome(command, at.(raft.Index))
+	s.observe("write", at.(raft.Index), before+1)
+	s.cluster.Acknowledged(command)
+	if s.transfers && env.Rand(ctx).IntN(10) == 0 {
+		_ = sv.replica.Transfer(ctx, rule.Peer(env.Rand(ctx).IntN(len(s.servers)))) // the target may be down, or no member
+	}
+	return nil
 }
 
-// clients ask whoever they believe to lead, and keep what they saw.
-type clients struct {
-	*cluster
-	seen *history.History
+func (s *system) observe(call string, at, least raft.Index) {
+	if at < least {
+		s.cluster.Fail(fmt.Errorf("%w: a %s took effect at index %d, before %d", history.ErrNotLinearizable, call, at, least))
+	}
+	s.observed = max(s.observed, at)
 }
 
-func (h *clients) client(id int) func(ctx context.Context) error {
-	return func(ctx context.Context) error {
-		for i := 0; ctx.Err() == nil; i++ {
-			c := call{env.Rand(ctx).IntN(2) == 0, fmt.Sprintf("%d.%d", id, i)}
-			err := h.seen.Do(ctx, id, c, func(ctx context.Context) (any, error) {
-				out, err := h.ask(ctx, c)
-				if errors.Is(err, raft.ErrDeclined) || err != nil && !c.write {
-					err = errors.Join(history.ErrNothing, err)
-				}
-				return out, err
-			})
-			if errors.Is(err, history.ErrNothing) {
-				if err := env.Sleep(ctx, unit); err != nil {
-					return err
-				}
+func (s *system) recordOutcome(command []byte, at raft.Index) {
+	number := campaign.Number(command)
+	if was, known := s.outcomes[number]; known && was != at {
+		s.cluster.Fail(fmt.Errorf("%w: command %d is at index %d and at %d (0: declined)", history.ErrNotLinearizable, number, was, at))
+	}
+	s.outcomes[number] = at
+}
+
+// leaderOf returns the running server that a node takes for the leader, or nil.
+func (s *system) leaderOf(tx *stm.Tx, node int) *server {
+	if sv := s.servers[node].Get(tx); sv != nil {
+		if leader, known := sv.replica.Leader(tx); known {
+			return s.servers[leader].Get(tx)
+		}
+	}
+	return nil
+}
+
+// reconfigure waits for a server that claims to lead, and asks it for a change.
+func (s *system) reconfigure(ctx context.Context, members campaign.Set) error {
+	sv, err := stm.Query(ctx, func(tx *stm.Tx) *server {
+		for node := range s.servers {
+			if sv := s.leaderOf(tx, node); sv != nil && sv.node == node {
+				return sv
 			}
 		}
-		return ctx.Err()
-	}
-}
-
-func (h *clients) ask(ctx context.Context, c call) (any, error) {
-	n, err := stm.Query(ctx, func(tx *stm.Tx) *node {
-		for _, n := range h.nodes {
-			if r := n.up.Get(tx); r != nil {
-				if p, ok := r.Leader(tx); ok && int(p) == n.at {
-					return n
-				}
-			}
-		}
-		return nil
+		return stm.Retry[*server](tx)
 	})
-	if n == nil {
-		return nil, errors.Join(err, raft.ErrDeclined)
+	if err != nil {
+		return err
 	}
-	r := n.up.Load(ctx)
-	if r == nil {
-		return nil, raft.ErrDeclined
+	if s.interrupts > 0 {
+		s.interrupts--
+		s.cluster.RestartSoon(sv.node)
 	}
-	ctx, cancel := env.WithTimeout(ctx, 50*unit)
-	defer cancel()
-	if c.write {
-		return r.Propose(ctx, []byte(c.value))
-	}
-	value := n.value
-	err = r.Read(ctx)
-	return value.value, err
+	return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+		done := stm.NewVar(false)
+		scope.Go("connection", func(ctx context.Context) error { // which a crash breaks
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				if s.servers[sv.node].Get(tx) != sv {
+					return raft.ErrStopped
+				}
+				tx.Check(done.Get(tx))
+				return nil
+			})
+		})
+		if err := sv.replica.Change(ctx, raft.Servers(members)); err != nil {
+			return err
+		}
+		return stm.Do(ctx, func(tx *stm.Tx) error { done.Set(tx, true); return nil })
+	})
 }

@@ -9,11 +9,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 const unit = 10 * time.Millisecond
@@ -22,11 +20,6 @@ var errDisagree = errors.New("two servers apply different commands")
 
 func always(d time.Duration) func(context.Context) time.Duration {
 	return func(context.Context) time.Duration { return d }
-}
-
-// upTo is a delay of the simulation's choice.
-func upTo(d time.Duration) func(context.Context) time.Duration {
-	return func(ctx context.Context) time.Duration { return time.Duration(1 + env.Rand(ctx).Int64N(int64(d))) }
 }
 
 // register is a state machine of one value. A command is the new value; its result is the old one.
@@ -50,7 +43,6 @@ func (g *register) Restore(_ context.Context, b []byte) error { return chain.Unm
 type cluster struct {
 	delay   func(ctx context.Context) time.Duration
 	nodes   []*node
-	cut     *stm.Var[func(from, to int) bool]
 	history *stm.Var[map[raft.Index]string] // what was applied first at each index
 }
 
@@ -60,16 +52,11 @@ type node struct {
 	config  raft.Config
 	disk    *simdisk.Disk
 	up      *stm.Var[*raft.Replica] // nil: down
-	open    func(s store.Store) store.Store
-	value   *register
-
-	restored bool          // after a crash the disk is what it was at the crash before: a planted mistake
-	backup   *simdisk.Disk // of then
 }
 
 // newCluster is nodes 0 to n-1, of which the first members are the cluster's.
 func newCluster(n, members int, delay func(context.Context) time.Duration) *cluster {
-	c := &cluster{delay: delay, cut: stm.NewVar(func(int, int) bool { return false }), history: stm.NewVar(map[raft.Index]string{})}
+	c := &cluster{delay: delay, history: stm.NewVar(map[raft.Index]string{})}
 	for i := range n {
 		d := &node{cluster: c, at: i, up: stm.NewVar[*raft.Replica](nil), disk: simdisk.New(simdisk.Config{})}
 		d.config = raft.Config{Self: rule.Peer(i), SnapshotEvery: 20, Options: raft.Options{Election: 20 * unit, Heartbeat: 2 * unit, Trailing: 5}}
@@ -100,30 +87,13 @@ func (c *cluster) applied(ctx context.Context, at raft.Index, command string) er
 	})
 }
 
-// live is a node until it crashes: when its disk fails, somebody mends that and starts it again.
-func (n *node) live(ctx context.Context) error {
-	for {
-		err := n.run(ctx)
-		if !errors.Is(err, store.ErrFailed) || ctx.Err() != nil {
-			return err
-		}
-		if err := errors.Join(n.crash(ctx), env.Sleep(ctx, 10*unit)); err != nil {
-			return err
-		}
-	}
-}
-
 func (n *node) run(ctx context.Context) error {
 	s, err := n.disk.Open(ctx)
 	if err != nil {
 		return err
 	}
 	c := n.config
-	if c.Store = s; n.open != nil {
-		c.Store = n.open(s)
-	}
-	n.value = &register{node: n}
-	c.Machine = n.value
+	c.Store, c.Machine = s, &register{node: n}
 	r, err := raft.New(c)
 	if err != nil {
 		return err
@@ -134,26 +104,11 @@ func (n *node) run(ctx context.Context) error {
 	return r.Run(ctx)
 }
 
-func (n *node) crash(ctx context.Context) error {
-	if err := stm.Do(ctx, func(tx *stm.Tx) error { n.up.Set(tx, nil); return nil }); err != nil {
-		return err
-	}
-	if err := n.disk.PowerLoss(ctx); err != nil || !n.restored {
-		return err
-	}
-	now := n.disk.Images(ctx)[0]
-	if n.backup != nil {
-		n.disk = n.backup
-	}
-	n.backup = now
-	return nil
-}
-
 // scenario is the cluster with its links, for tests to go on with.
 func (c *cluster) scenario() scenario.Scenario {
 	s := scenario.Scenario{Limit: 10 * time.Minute}
 	for _, n := range c.nodes {
-		s.Nodes = append(s.Nodes, scenario.Node{Name: fmt.Sprint(n.at), Run: n.live, Crash: n.crash})
+		s.Nodes = append(s.Nodes, scenario.Node{Name: fmt.Sprint(n.at), Run: n.run})
 		for _, to := range c.nodes {
 			if to != n {
 				l := &link{n, to, stm.NewVar[[]parcel](nil)}
@@ -164,11 +119,6 @@ func (c *cluster) scenario() scenario.Scenario {
 		}
 	}
 	return s
-}
-
-// part cuts links, or heals all.
-func (c *cluster) part(ctx context.Context, cut func(from, to int) bool) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error { c.cut.Set(tx, cut); return nil })
 }
 
 // leader waits for a leader that somebody follows, and has applied something.

@@ -1,123 +1,45 @@
 package assure
 
 import (
-	"context"
-	"fmt"
-	"syscall"
-
 	"github.com/synodkit/synod/consensus/raft"
-	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/sim"
-	"github.com/synodkit/synod/sim/history"
-	"github.com/synodkit/synod/sim/scenario"
-	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/stm"
 )
 
-// trouble is what happens to a cluster before it is left in peace.
-type trouble struct {
-	nodes, spare     int // spare ones are no members at first
-	crashes, parting bool
-	disks            bool // are full, or fail to sync, now and then
-	changes          bool
-	each             func(*node)
-}
-
-// troubles are what clusters must stand.
-func troubles() map[string]trouble {
-	lease := func(n *node) { n.config.Lease = 15 * unit }
-	return map[string]trouble{
-		"delays":                 {nodes: 3},
-		"crashes":                {nodes: 3, crashes: true},
-		"partitions":             {nodes: 5, parting: true},
-		"crashes and partitions": {nodes: 5, crashes: true, parting: true},
-		"disks":                  {nodes: 3, disks: true},
-		"leases":                 {nodes: 3, crashes: true, parting: true, each: lease},
-		"changes":                {nodes: 3, spare: 2, changes: true},
-		"everything":             {nodes: 3, spare: 2, changes: true, crashes: true, parting: true, disks: true, each: lease},
-	}
-}
-
-// Networks are simulations of clusters in trouble, by what that is. A run fails if its clients do not see one register, or are not served once all is healed.
+// Networks returns simulations of clusters under faults, by name. "everything" draws its faults and
+// its cluster size from the seed; each of the others has a fixed mix.
+//
+// A run fails if servers disagree, if reads and writes are not linearizable, if a connected majority
+// makes no progress, if a server exits, or if traffic or memory exceeds its bound.
 func Networks() map[string]func(seed uint64) *sim.Report {
-	all := map[string]func(uint64) *sim.Report{}
-	for name, x := range troubles() {
-		all[name] = x.run
+	const crashes, partitions = campaign.Crashes, campaign.Partitions
+	leases := fixed(3, crashes|partitions|campaign.Pauses|campaign.ClockSkew)
+	leases.New = systemWith(func(c *raft.Config) { c.Lease = leaseTime })
+	return map[string]func(uint64) *sim.Report{
+		"everything":             operational().Run,
+		"delays":                 fixed(3, 0).Run,
+		"crashes":                fixed(3, crashes).Run,
+		"partitions":             fixed(5, partitions).Run,
+		"crashes and partitions": fixed(5, crashes|partitions).Run,
+		"disks":                  fixed(3, campaign.DiskErrors|campaign.DiskStalls).Run,
+		"leases":                 leases.Run,
+		"changes":                fixed(3, campaign.Reconfigurations|campaign.Replacements).Run,
 	}
-	return all
 }
 
-// run is one seed of it.
-func (x trouble) run(seed uint64) *sim.Report {
-	if !x.disks {
-		return sim.Run(seed, x.scenario)
+// operational is the general campaign. It leaves out twins, which Raft does not tolerate.
+func operational() campaign.Protocol {
+	return campaign.Protocol{
+		Sizes:     []int{1, 2, 2, 3, 3, 3, 3, 4, 5, 7},
+		Tolerates: func(members int) int { return (members - 1) / 2 },
+		Faults:    campaign.AllFaults &^ campaign.Twins,
+		Timeout:   election,
+		New:       systemWith(func(*raft.Config) {}),
 	}
-	return sim.Run(seed, x.scenario, sim.Fail(simdisk.WriteFault, syscall.ENOSPC, 0.01), sim.Fail(simdisk.SyncFault, syscall.EIO, 0.01))
 }
 
-func (x trouble) scenario(ctx context.Context) error {
-	c := newCluster(x.nodes+x.spare, x.nodes, upTo(3*unit))
-	h := &clients{c, history.New()}
-	s := c.scenario()
-	for _, n := range c.nodes {
-		n.disk = simdisk.New(simdisk.Config{WriteTime: unit / 10, SyncTime: unit / 2, Jitter: unit})
-		if x.each != nil {
-			x.each(n)
-		}
-	}
-	for id := range 4 {
-		s.Clients = append(s.Clients, scenario.Client{Name: fmt.Sprint(id), Run: h.client(id), Stays: true})
-	}
-	if x.crashes {
-		s.Faults = append(s.Faults, scenario.Crash(scenario.Fault{Name: "crash", Every: 60 * unit, For: 30 * unit}))
-	}
-	if x.parting {
-		s.Faults = append(s.Faults, scenario.Do(scenario.Fault{Name: "part", Every: 60 * unit, For: 60 * unit}, c.split, c.heal))
-	}
-	if x.changes {
-		s.Faults = append(s.Faults, scenario.Do(scenario.Fault{Name: "change", Every: 100 * unit}, c.reshape, nil))
-	}
-	s.Until = func(tx *stm.Tx) bool { return h.seen.Len(tx) > 150 }
-	s.Liveness = &scenario.Liveness{Heal: c.heal, Progress: h.seen.Len, By: 20}
-	for _, n := range s.Nodes {
-		s.Liveness.Core = append(s.Liveness.Core, n.Name)
-	}
-	if err := s.Run(ctx); err != nil {
-		return err
-	}
-	return h.seen.Check(ctx, oneRegister())
-}
-
-// split cuts some links, each way for itself, or makes two sides.
-func (c *cluster) split(ctx context.Context) error {
-	r, cut := env.Rand(ctx), map[[2]int]bool{}
-	side := r.IntN(1 << len(c.nodes))
-	sides := r.IntN(2) == 0
-	for from := range c.nodes {
-		for to := range c.nodes {
-			cut[[2]int{from, to}] = sides && side>>from&1 != side>>to&1 || !sides && r.IntN(3) == 0
-		}
-	}
-	return c.part(ctx, func(from, to int) bool { return cut[[2]int{from, to}] })
-}
-
-func (c *cluster) heal(ctx context.Context) error {
-	return c.part(ctx, func(int, int) bool { return false })
-}
-
-// reshape asks whoever leads for another set of servers, or for another leader, and does not care what becomes of it.
-func (c *cluster) reshape(ctx context.Context) error {
-	ctx, cancel := env.WithTimeout(ctx, 100*unit)
-	defer cancel()
-	l, _, err := c.leader(ctx)
-	if err != nil {
-		return nil
-	}
-	if r := env.Rand(ctx); r.IntN(3) == 0 {
-		_ = l.Transfer(ctx, rule.Peer(r.IntN(len(c.nodes))))
-	} else {
-		_ = l.Change(ctx, raft.Servers(1+r.IntN(1<<len(c.nodes)-1)))
-	}
-	return nil
+func fixed(members int, faults campaign.Faults) campaign.Protocol {
+	p := operational()
+	p.Sizes, p.Faults, p.Always = []int{members}, 0, faults
+	return p
 }

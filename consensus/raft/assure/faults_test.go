@@ -2,21 +2,27 @@ package assure
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/history"
 	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/store"
 )
 
-// Whatever goes wrong, clients see one register; left in peace, they are served.
 func TestFaults(t *testing.T) {
 	for name, run := range Networks() {
 		t.Run(name, func(t *testing.T) {
-			faults, err := scenario.Seeds(long.Seeds(2, 300), run)
+			seeds := long.Seeds(5, 300)
+			if name == "everything" {
+				seeds = long.Seeds(60, 10_000)
+			}
+			faults, err := scenario.Seeds(seeds, run)
 			require.NoError(t, err)
 			for fault, n := range faults {
 				require.Positive(t, n, fault)
@@ -32,17 +38,38 @@ func (l liar) Apply(ctx context.Context, b *store.Batch, _ store.Durability) (*s
 	return l.Store.Apply(ctx, b, store.Queued)
 }
 
-// The same faults find what is wrong on purpose: a disk that lies, and a server that comes back with an old copy of its disk, so that it breaks its word.
+// late is a state machine that answers a command at once, but applies it only with the next one.
+type late struct {
+	raft.StateMachine
+	at      raft.Index
+	command []byte
+}
+
+func (l *late) Apply(ctx context.Context, at raft.Index, command []byte) (_ any, err error) {
+	if l.command != nil {
+		_, err = l.StateMachine.Apply(ctx, l.at, l.command)
+	}
+	l.at, l.command = at, command
+	return at, err
+}
+
+// The same faults find what is wrong on purpose.
 func TestFaultsFindPlantedBugs(t *testing.T) {
-	for name, each := range map[string]func(*node){
-		"liar":   func(n *node) { n.open = func(s store.Store) store.Store { return liar{s} } },
-		"backup": func(n *node) { n.restored = true },
+	for name, x := range map[string]struct {
+		faults campaign.Faults
+		adjust func(*raft.Config)
+		want   error
+	}{
+		"a disk that lies":     {campaign.Crashes, func(c *raft.Config) { c.Store = liar{c.Store} }, campaign.ErrDisagreement},
+		"no disk":              {campaign.Crashes, func(c *raft.Config) { c.Store = nil }, raft.ErrDataLost},
+		"a late state machine": {0, func(c *raft.Config) { c.Machine = &late{StateMachine: c.Machine} }, history.ErrNotLinearizable},
 	} {
 		t.Run(name, func(t *testing.T) {
-			x := trouble{nodes: 3, crashes: true, parting: true, each: each}
+			p := fixed(3, x.faults)
+			p.New = systemWith(x.adjust)
 			for seed := range uint64(200) {
-				if r := sim.Run(seed, x.scenario); r.Err != nil {
-					t.Log(seed, r.Err)
+				if errors.Is(p.Run(seed).Err, x.want) {
+					t.Log("found by seed", seed)
 					return
 				}
 			}

@@ -47,7 +47,7 @@ func (l *link) send(ctx context.Context) error {
 	}
 }
 
-// hear loses what comes through a partition, or to a node that is down.
+// hear loses what comes to a node that is down.
 func (l *link) hear(ctx context.Context) error {
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
@@ -56,7 +56,7 @@ func (l *link) hear(ctx context.Context) error {
 				return stm.ErrRetry
 			}
 			l.parcels.Set(tx, ps[1:])
-			if r := l.to.up.Get(tx); r != nil && !l.from.cluster.cut.Get(tx)(l.from.at, l.to.at) {
+			if r := l.to.up.Get(tx); r != nil {
 				return r.Receive(tx, rule.Peer(l.from.at), ps[0].ms...)
 			}
 			return nil

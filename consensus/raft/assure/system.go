@@ -1,0 +1,160 @@
+package assure
+
+import (
+	"context"
+	"encoding/binary"
+	"hash/crc32"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	election  = 20 * unit
+	leaseTime = election * 3 / 4
+
+	longestLog = 200 // entries between snapshots: more than most runs have
+)
+
+// system runs replicas under a campaign.
+type system struct {
+	campaign.Unmeasured
+	cluster   *campaign.Cluster
+	transport *transport
+	config    raft.Config
+	adjust    func(*raft.Config)
+	servers   []*stm.Var[*server] // nil: down
+
+	// The workload varies by seed, since load and changes of leader can both hide a fault.
+	serial, busy bool // the client makes one call at a time; it is making one
+	transfers    bool // it transfers leadership now and then
+	interrupts   int  // membership changes during which the leader is yet to be restarted
+
+	observed raft.Index         // the highest index that a finished call has seen
+	outcomes map[int]raft.Index // where each command was applied; 0 if it was declined
+}
+
+// systemWith returns an adapter that calls adjust on the configuration of every start.
+func systemWith(adjust func(*raft.Config)) func(context.Context, *campaign.Cluster) campaign.System {
+	return func(ctx context.Context, c *campaign.Cluster) campaign.System {
+		random := rand.New(rand.NewPCG(env.Rand(ctx).Uint64(), 0))
+		s := &system{
+			cluster: c, transport: newTransport(c, random), config: drawConfig(random), adjust: adjust,
+			outcomes: map[int]raft.Index{},
+			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: random.IntN(4),
+		}
+		for range c.Nodes() {
+			s.servers = append(s.servers, stm.NewVar[*server](nil))
+		}
+		if !c.Faults.Has(campaign.LimitedBandwidth|campaign.SparseTopology|campaign.Reconfigurations) && !s.transport.unreliable {
+			c.SetBound(20 * election) // nothing takes longer than a few elections
+		}
+		return campaign.System{
+			Run: s.run, Submit: s.submit, Reconfigure: s.reconfigure, Budget: s.budget,
+			Down:        func(ctx context.Context, node int) error { return s.publish(ctx, node, nil) },
+			MemoryBytes: 256<<10 + 4*c.StateBytes + (longestLog+50)*c.PayloadBytes,
+		}
+	}
+}
+
+// drawConfig returns options scaled to the campaign's sizes.
+func drawConfig(r *rand.Rand) raft.Config {
+	return raft.Config{
+		SnapshotEvery: []int{4, 8, 16, 32, longestLog, longestLog}[r.IntN(6)],
+		Options: raft.Options{
+			Election:     election + time.Duration(r.IntN(2))*election/4,
+			Heartbeat:    election / time.Duration(3+r.IntN(4)),
+			Lease:        time.Duration(r.IntN(2)) * leaseTime,
+			MessageBytes: 4 << 10 << r.IntN(3),
+			FlightBytes:  16 << 10 << r.IntN(4),
+			Trailing:     1 + r.IntN(4),
+		},
+	}
+}
+
+// budget allows each follower its heartbeats and each decided byte twice, and a state per recovery.
+// A cluster that compacts its log this often also sends states to followers that only lag.
+func (s *system) budget(u campaign.Usage) int {
+	c := s.cluster
+	state := c.StateBytes + 16*c.PayloadBytes
+	perNode := 2*u.DecidedBytes + (2<<10+c.PayloadBytes)*u.Timeouts + state
+	bytes := c.Nodes()*perNode + u.Recoveries*state
+	if c.Faults.Has(campaign.SparseTopology) {
+		bytes *= 1 + c.Nodes()/3 // every hop counts
+	}
+	if s.transport.unreliable {
+		bytes *= 3
+	}
+	return bytes
+}
+
+func (s *system) run(ctx context.Context, in campaign.Incarnation) error {
+	config, self := s.config, rule.Peer(in.Node)
+	if !in.Joining {
+		config.Servers = 1<<s.cluster.Members - 1
+	}
+	if in.Edit != nil {
+		config = drawConfig(in.Edit)
+		config.Servers = []raft.Servers{0, raft.SetOf(self), raft.Servers(in.Edit.IntN(1 << s.cluster.Nodes()))}[in.Edit.IntN(3)]
+	}
+	if c := s.cluster; c.Faults.Has(campaign.SparseTopology) { // a round trip halfway around the ring must fit
+		config.Election = max(config.Election, 2*time.Duration(c.Nodes())*c.Latency)
+	}
+	sv := &server{system: s, node: in.Node}
+	config.Self, config.Store, config.Machine = self, in.Store, sv
+	s.adjust(&config)
+	var err error
+	if sv.replica, err = raft.New(config); err != nil {
+		return err
+	}
+	s.cluster.Track(in.Node, sv.replica)
+	if err := s.publish(ctx, in.Node, sv); err != nil {
+		return err
+	}
+	return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+		scope.Go("send", func(ctx context.Context) error { return s.transport.send(ctx, sv) })
+		scope.Go("receive", func(ctx context.Context) error { return s.transport.receive(ctx, sv) })
+		return sv.replica.Run(ctx)
+	})
+}
+
+func (s *system) publish(ctx context.Context, node int, sv *server) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error { s.servers[node].Set(tx, sv); return nil })
+}
+
+// server is one incarnation of a node. Its state is the index of the last command and a checksum of
+// all commands, so that a wrong snapshot shows as a disagreement.
+type server struct {
+	system  *system
+	node    int
+	replica *raft.Replica
+	last    raft.Index
+	sum     uint32
+}
+
+func (sv *server) Apply(_ context.Context, at raft.Index, command []byte) (any, error) {
+	sv.last, sv.sum = at, crc32.Update(sv.sum, crc32.IEEETable, command)
+	sv.system.cluster.Decided(sv.node, at, slices.Concat(binary.BigEndian.AppendUint32(nil, sv.sum), command))
+	sv.system.recordOutcome(command, at)
+	return at, nil
+}
+
+func (sv *server) Snapshot(context.Context) ([]byte, error) {
+	b := make([]byte, 8+sv.system.cluster.StateBytes+4)
+	binary.BigEndian.PutUint64(b, sv.last)
+	binary.BigEndian.PutUint32(b[len(b)-4:], sv.sum)
+	return b, nil
+}
+
+func (sv *server) Restore(_ context.Context, b []byte) error {
+	sv.last, sv.sum = binary.BigEndian.Uint64(b), binary.BigEndian.Uint32(b[8+sv.system.cluster.StateBytes:])
+	sv.system.cluster.Reached(sv.node, sv.last)
+	return nil
+}

@@ -1,0 +1,37 @@
+package campaign
+
+import (
+	"context"
+	"time"
+
+	"github.com/synodkit/synod/env"
+)
+
+// SetBound replaces Protocol.Bound for this run. Protocol.New calls it for a plan that allows a
+// tighter bound than the slowest plan does.
+func (c *Cluster) SetBound(bound time.Duration) { c.protocol.Bound = bound }
+
+// RestartSoon kills and restarts a node within the next few exchanges of messages, if the plan has
+// crashes. Adapters call it to interrupt an operation whose start only they can see. Progress may
+// be required meanwhile, so they do that only a few times in a run.
+func (c *Cluster) RestartSoon(node int) {
+	if !c.Faults.Has(Crashes) {
+		return
+	}
+	delay := time.Duration(c.rand.Int64N(int64(12 * c.Latency)))
+	c.scope.Go("restart", func(ctx context.Context) error {
+		if err := env.Sleep(ctx, delay); err != nil || !c.Responsive(node) {
+			return err
+		}
+		c.crash(ctx, 1<<node)
+		c.repair(ctx, 1<<node)
+		return nil
+	})
+}
+
+// Acknowledged records that a transaction is decided and that its client has been told. An adapter
+// that calls it, and passes no transactions to Decided, counts only such answers as progress.
+func (c *Cluster) Acknowledged(transaction []byte) {
+	c.transactions[Number(transaction)].resolved = true
+	c.Included(transaction)
+}
