@@ -64,8 +64,8 @@ func (l *Leases[K]) Take(tx *stm.Tx, d time.Duration, keys ...K) *Lease[K] {
 // found held becomes free, and at every Take and Release. What it returns is for this transaction, and does not know
 // of leases taken after.
 func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
-	var live []*Lease[K]
 	all := l.all.Get(tx)
+	live := make([]*Lease[K], 0, len(all.listed))
 	for _, x := range all.listed {
 		if !env.Reached(tx, x.until) {
 			live = append(live, x)

@@ -15,14 +15,14 @@ import (
 type Limiter struct {
 	every time.Duration
 	burst int
-	paid  *stm.Var[time.Time] // when the bucket will be full again
-	line  *prop.Line
+	paid  *stm.Var[time.Time]    // when the bucket will be full again
+	last  *stm.Var[*tokenWaiter] // the end of the line; nil if nobody waits
 }
 
 // NewLimiter makes a limiter of one token every so often, of which at most burst are saved.
 func NewLimiter(every time.Duration, burst int) *Limiter {
 	checkRate(every, burst)
-	return &Limiter{every, burst, stm.NewVar(time.Time{}).Label("limiter"), prop.NewLine("limiter")}
+	return &Limiter{every, burst, stm.NewVar(time.Time{}).Label("limiter"), stm.NewVar[*tokenWaiter](nil).Label(limiterLine)}
 }
 
 func checkRate(every time.Duration, n int) {
@@ -49,15 +49,26 @@ func (l *Limiter) Wait(ctx context.Context, n int) error {
 		return nil
 	}
 	arrived := env.Now(ctx)
-	_, err := prop.InLine(ctx, l.line, func(tx *stm.Tx) (none struct{}, err error) {
-		due, paid := l.quote(tx, n, arrived)
-		if due.After(arrived) && !env.Reached(tx, due) {
-			return none, stm.ErrRetry
+	me, _ := stm.Query(ctx, func(tx *stm.Tx) *tokenWaiter { // cannot fail: it never waits
+		if l.last.Get(tx) == nil && l.take(tx, n, arrived) {
+			return nil
 		}
-		l.paid.Set(tx, paid)
-		return none, nil
+		return l.join(tx, n, arrived)
 	})
-	return err
+	if me == nil {
+		return nil
+	}
+	return l.await(ctx, me)
+}
+
+// take takes n tokens if they are due. Otherwise a wait of tx ends when they will be.
+func (l *Limiter) take(tx *stm.Tx, n int, arrived time.Time) bool {
+	due, paid := l.quote(tx, n, arrived)
+	if due.After(arrived) && !env.Reached(tx, due) {
+		return false
+	}
+	l.paid.Set(tx, paid)
+	return true
 }
 
 // Allow takes n tokens if they are there and nobody waits. It always grants zero tokens.
@@ -65,7 +76,7 @@ func (l *Limiter) Allow(tx *stm.Tx, n int) bool {
 	if checkTokens(n); n == 0 {
 		return true
 	}
-	if n > l.burst || !l.line.Empty(tx) {
+	if n > l.burst || l.last.Get(tx) != nil {
 		return false
 	}
 	due, paid := l.quote(tx, n, env.Time(tx))

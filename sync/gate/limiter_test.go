@@ -63,3 +63,55 @@ func TestReturnLetsNoMoreThanABurstOfWaitersPass(t *testing.T) {
 		require.EqualValues(t, 14, passed.Load())
 	})
 }
+
+// slowWakeUps delays every wake-up, also one by another task, as a busy scheduler does.
+type slowWakeUps struct{ context.Context }
+
+func (c slowWakeUps) Err() error {
+	<-time.NewTimer(50 * time.Microsecond).C
+	return c.Context.Err()
+}
+
+func TestLimiterKeepsItsRateWhenAWakeUpTakesLongerThanAToken(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := gate.NewLimiter(10*time.Microsecond, 10)
+		ctx, cancel := context.WithTimeout(t.Context(), 30*time.Millisecond)
+		defer cancel()
+		var tokens atomic.Int64
+		var wg sync.WaitGroup
+		for range 100 {
+			wg.Go(func() {
+				for ctx.Err() == nil && l.Wait(slowWakeUps{ctx}, 1) == nil {
+					tokens.Add(1)
+				}
+			})
+		}
+		wg.Wait()
+		require.InDelta(t, 3000, tokens.Load(), 30)
+	})
+}
+
+// The second caller is cancelled, and served by the first before it notices.
+func TestLimiterTakesTokensOnlyFromWaitsThatSucceed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := gate.NewLimiter(time.Hour, 2)
+		require.NoError(t, l.Wait(t.Context(), 2))
+		cancelled, cancel := context.WithCancel(t.Context())
+		cancel()
+		var passed atomic.Int64
+		var wg sync.WaitGroup
+		for _, ctx := range []context.Context{t.Context(), slowWakeUps{cancelled}} {
+			wg.Go(func() {
+				if l.Wait(ctx, 1) == nil {
+					passed.Add(1)
+				}
+			})
+			synctest.Wait()
+		}
+		require.NoError(t, do(t.Context(), func(tx *stm.Tx) { l.Return(tx, 2) }))
+		wg.Wait()
+		left, _ := stm.Query(t.Context(), l.Tokens)
+		require.EqualValues(t, 2-left, passed.Load())
+		require.NoError(t, l.Wait(t.Context(), 2), "the line is empty again")
+	})
+}
