@@ -52,12 +52,17 @@ func (w *wait) delegate(tx *Tx) {
 	if tx.mayCompactReads() {
 		return
 	}
+	alone := true
 	for _, m := range tx.misses {
 		queued := m.cond.waiters.Load() > 0
+		alone = alone && !queued
 		w.conds = append(w.conds, condWaiter{cond: m.cond, wait: w, queued: queued})
 		for i := m.from; queued && i < m.to; i++ {
 			tx.rs[i].l = delegated
 		}
+	}
+	if alone {
+		return
 	}
 	// take keeps the first read of each Var, so the reads outside the predicates go first.
 	n := 0

@@ -14,6 +14,9 @@ func (tx *Tx) read(c *core) (uint64, unsafe.Pointer) {
 			return e.w, e.p
 		}
 	}
+	if tx.mayCompactReads() && len(tx.rs) == cap(tx.rs) { // not in log, which must stay inlinable
+		tx.compactReads()
+	}
 	for spin := 0; ; spin++ {
 		l := c.lock.Load()
 		if l >= serialBit || tx.mode != running {
@@ -72,9 +75,6 @@ func (tx *Tx) log(c *core, l uint64) {
 		tx.fast = tx.snap
 	}
 	n := len(tx.rs)
-	if n == cap(tx.rs) && tx.mayCompactReads() {
-		tx.compactReads()
-	}
 	tx.rs = append(tx.rs, read{c, l})
 	if n == readsInside {
 		clear(tx.rsBuf[:])
