@@ -4,6 +4,7 @@ import (
 	"context"
 	"reflect"
 
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -38,6 +39,7 @@ func Fork[T any](s *Scope, name string, f func(ctx context.Context) (T, error)) 
 	if closed := s.spawn(e, run, nil, publish); closed != nil {
 		publish(closed)
 		s.refuse(closed)
+		seam.Refuse(&s.self, run, closed)
 	}
 	return t
 }

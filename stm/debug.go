@@ -1,7 +1,6 @@
 package stm
 
 import (
-	"bytes"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -12,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/synodkit/synod/internal/seam"
 )
 
 // debugging is set while debug mode is on. Production asks for it only where a Tx is made, not where one is reused.
@@ -146,7 +147,7 @@ func (tx *Tx) forever() string {
 // enter marks the goroutine as one that is in a body.
 func (d *debugger) enter(x *extraTx) (leave func()) {
 	if x.goroutine == "" {
-		x.goroutine = goroutineID()
+		x.goroutine = seam.GoroutineID()
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -180,7 +181,7 @@ func (x *extraTx) here() {
 	if slices.Contains(x.pieces[:], piece) {
 		return
 	}
-	if goroutineID() != x.goroutine {
+	if seam.GoroutineID() != x.goroutine {
 		panic(misuse + ": on another goroutine, at " + here().String() + "; " + x.origin())
 	}
 	x.pieces[piece%uintptr(len(x.pieces))] = piece
@@ -244,11 +245,4 @@ func (t trail) String() string {
 // isEngine reports whether f is in this package, but for its tests.
 func isEngine(f runtime.Frame) bool {
 	return strings.HasPrefix(f.Function, reflect.TypeFor[core]().PkgPath()+".") && !strings.HasSuffix(f.File, "_test.go")
-}
-
-// goroutineID is the number of the running goroutine. It costs microseconds.
-func goroutineID() string {
-	var buf [32]byte
-	id, _, _ := bytes.Cut(buf[len("goroutine "):runtime.Stack(buf[:], false)], []byte(" "))
-	return string(id)
 }

@@ -98,7 +98,7 @@ var faults = []struct {
 
 	// Diagnosis.
 	{law: "debug mode finds a foreign goroutine", mutant: mutant{file: "debug.go", tests: "TestDebugFindsMisuse",
-		old: "if goroutineID() != x.goroutine {", new: "if false {"}},
+		old: "if seam.GoroutineID() != x.goroutine {", new: "if false {"}},
 	{law: "debug mode finds a nested transaction", mutant: mutant{file: "debug.go", tests: "TestDebugFindsMisuse",
 		old: "outer != nil {", new: "outer != nil && false {"}},
 	{law: "debug mode finds an impure body", mutant: mutant{file: "debug_look.go", tests: "TestDebugFindsMisuse",

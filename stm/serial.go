@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"unsafe"
+
+	"github.com/synodkit/synod/internal/seam"
 )
 
 // escalateAfter lost runs a transaction becomes the serial one: there is one at a time, it reserves every Var it
@@ -20,7 +22,7 @@ var serialTurn struct {
 
 // escalate makes tx the serial transaction, when its turn comes.
 func (tx *Tx) escalate() {
-	me := goroutineID()
+	me := seam.GoroutineID()
 	takeTurn(me)
 	serialTurn.holder.Store(&me)
 	tx.normal = serial
@@ -29,7 +31,7 @@ func (tx *Tx) escalate() {
 // waitSerial waits until the serial transaction of the moment has ended.
 func waitSerial() {
 	if !serialTurn.TryLock() {
-		takeTurn(goroutineID())
+		takeTurn(seam.GoroutineID())
 	}
 	serialTurn.Unlock()
 }

@@ -10,8 +10,11 @@ import (
 )
 
 // Spawn starts a task that somebody owns: the method Go of a registry.Scope. If that scope is cancelled or closing,
-// the task ends with the scope's *registry.ClosedError without having run. A Spawn of your own must either call f or
-// pass f itself to Scope.Go: a task that it drops is waited for until the caller's context ends.
+// the task ends with the scope's *registry.ClosedError without having run.
+//
+// A Spawn of your own may wrap f. If Scope.Go or registry.Fork refuses any task on the calling goroutine before the
+// Spawn returns, f counts as refused unless it has begun. A task that is dropped in another way, such as by a wrapper
+// that does not call f, is waited for until the caller's context ends.
 type Spawn func(name string, f func(ctx context.Context) error)
 
 // ErrLost is the cause for which tasks are cancelled when it is decided without them.

@@ -57,11 +57,11 @@ func compete[T any](ctx context.Context, spawn Spawn, tasks []task[T], g goal) (
 		}
 	}()
 	for i, f := range tasks {
-		spawn("task-"+strconv.Itoa(i), seam.Refusable(
+		seam.Spawn(spawn, "task-"+strconv.Itoa(i),
 			func(owner context.Context) error { c.run(owner, shared, i, f); return nil },
 			func(_ context.Context, err error) {
 				surely(ctx, func(tx *stm.Tx) { c.record(tx, result[T]{nth: i, err: err}) })
-			}))
+			})
 	}
 	s, err := stm.Atomically(ctx, func(tx *stm.Tx) (*score[T], error) {
 		if !c.over.Get(tx) {

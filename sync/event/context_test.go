@@ -137,3 +137,46 @@ func TestCancelledPumpsLeaveReadyValues(t *testing.T) {
 	require.Equal(t, 1, held)
 	require.Len(t, c, 1)
 }
+
+// inCancelledScope calls f with a scope that refuses every task because of errBoom.
+func inCancelledScope(ctx context.Context, f func(s *registry.Scope)) {
+	ctx, cancel := env.WithCancelCause(ctx)
+	_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+		cancel(errBoom)
+		f(s)
+		return nil
+	})
+}
+
+func TestOwnerRefusesAWrappedTask(t *testing.T) {
+	eachCombinator(t, func(ctx context.Context, t *testing.T, run combinator) {
+		inCancelledScope(ctx, func(s *registry.Scope) {
+			wraps := func(_ string, f func(context.Context) error) {
+				s.Go("traced", func(ctx context.Context) error { return f(ctx) })
+			}
+			forks := func(name string, f func(context.Context) error) {
+				registry.Fork(s, name, func(ctx context.Context) (int, error) { return 0, f(ctx) })
+			}
+			for _, spawn := range []event.Spawn{wraps, forks} {
+				require.ErrorIs(t, run(ctx, spawn, sleeps, sleeps), errBoom)
+			}
+		})
+	})
+}
+
+func TestRefusalsOfOtherTasksDoNotCount(t *testing.T) {
+	refuseOne := func(ctx context.Context) (int, error) {
+		inCancelledScope(ctx, func(s *registry.Scope) { s.Go("other", func(context.Context) error { return nil }) })
+		return 0, nil
+	}
+	eachCombinator(t, func(ctx context.Context, t *testing.T, run combinator) {
+		inline := func(_ string, f func(context.Context) error) { _ = f(ctx) }
+		require.NoError(t, run(ctx, inline, refuseOne, refuseOne))
+		require.NoError(t, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			return run(ctx, func(name string, f func(context.Context) error) {
+				_, _ = registry.Fork(s, "elsewhere", refuseOne).Wait(ctx)
+				s.Go(name, func(ctx context.Context) error { _, _ = sleeps(ctx); return f(ctx) })
+			}, sleeps)
+		}))
+	})
+}

@@ -9,7 +9,8 @@ import (
 // token is what all offers of one Sync have in common: that only one of them can be taken.
 type token struct {
 	outcome *stm.Var[*met]
-	offers  []interface{ leave(tx *stm.Tx) } // published together with the token, and not changed after
+	offers  []interface{ leave(tx *stm.Tx) }  // published together with the token, and not changed after
+	one     [1]interface{ leave(tx *stm.Tx) } // room for the first of offers
 }
 
 // met is which of the offers was taken, and what it was taken with.
@@ -18,7 +19,11 @@ type met struct {
 	value any
 }
 
-func newToken() *token { return &token{outcome: stm.NewVar[*met](nil).Label("event.offer")} }
+func newToken() *token {
+	t := &token{outcome: stm.NewVar[*met](nil).Label("event.offer")}
+	t.offers = t.one[:0]
+	return t
+}
 
 // meet takes one of the offers, and so all of them.
 func (t *token) meet(tx *stm.Tx, m *met) {

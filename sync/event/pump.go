@@ -15,10 +15,10 @@ import (
 // called with the value; nil drops it. Sync with FromChan and Tx needs no task and has nothing in its hands.
 func Pump[T any](spawn Spawn, name string, from prop.Source[T], undelivered func(v T)) <-chan T {
 	to := make(chan T)
-	spawn(name, seam.Refusable(func(ctx context.Context) error {
+	seam.Spawn(spawn, name, func(ctx context.Context) error {
 		defer close(to)
 		return pump(ctx, from, to, undelivered)
-	}, func(context.Context, error) { close(to) }))
+	}, func(context.Context, error) { close(to) })
 	return to
 }
 
@@ -47,13 +47,13 @@ func pump[T any](ctx context.Context, from prop.Source[T], to chan<- T, undelive
 // the next value that comes. What could not be put, what Put returns as lost, and what the task has in its hands when it is cancelled go to undelivered; nil drops
 // them.
 func PumpInto[T any](spawn Spawn, name string, from <-chan T, to prop.Sink[T], undelivered func(v T)) {
-	spawn(name, seam.Refusable(func(ctx context.Context) error {
+	seam.Spawn(spawn, name, func(ctx context.Context) error {
 		if err := unsimulated(ctx); err != nil {
 			return err
 		}
 		defer surely(ctx, to.Close)
 		return pumpInto(ctx, from, to, undelivered)
-	}, func(ctx context.Context, _ error) { surely(ctx, to.Close) }))
+	}, func(ctx context.Context, _ error) { surely(ctx, to.Close) })
 }
 
 func pumpInto[T any](ctx context.Context, from <-chan T, to prop.Sink[T], undelivered func(v T)) error {
