@@ -119,6 +119,9 @@ func differ(want, got []byte) string {
 
 // restore reads the state of an instance into s, or marks the store as its own.
 func restore(ctx context.Context, st store.Store, s *Space, name string, want []byte) error {
+	if err := store.CheckRestored(st); err != nil {
+		return fmt.Errorf("rule: %s: %w", name, err)
+	}
 	p := prefix(name)
 	rest := &past{cells: map[string][]record{}}
 	var got []byte

@@ -270,3 +270,10 @@ func TestThousandEpochs(t *testing.T) {
 		t.Fatalf("left behind: %x", e.Key)
 	}
 }
+
+func TestRestoredStoreIsRefused(t *testing.T) {
+	disk := store.NewMemory()
+	require.NoError(t, store.BeginRestore(t.Context(), disk))
+	_, err := rule.Open(t.Context(), journaling(), rule.Wiring{Store: disk})
+	require.ErrorIs(t, err, store.ErrRestoreIncomplete)
+}
