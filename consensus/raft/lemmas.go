@@ -100,11 +100,11 @@ func single(tx *rule.Tx, ss []*Server, s *Server) error {
 		return errors.New("a follower counts votes")
 	case !leads && s.round.Get(tx)+s.confirmed.Get(tx) != 0:
 		return errors.New("a follower asks whether it leads")
-	case leads && s.configs.Get(tx)[1].At > c:
+	case leads && s.configs.Get(tx)[1].At > c && s.ofThisTerm(tx, s.config(tx).At): // a new leader may not know what is committed
 		return errors.New("two changes of members at once")
 	case !s.orderly(tx):
 		return errors.New("members change without a joint configuration between")
-	case c > 0 && s.config(tx).At <= c && !s.config(tx).quorum(holders(tx, ss, s, c)):
+	case c > 0 && s.config(tx).At <= c && !replicated(tx, ss, s, c):
 		return errors.New("committed without a majority that has it on disk")
 	}
 	for p, v := range s.peers {
@@ -136,6 +136,14 @@ func (s *Server) orderly(tx *rule.Tx) bool {
 	return true
 }
 
+// replicated reports whether a quorum has s's entry at i. Entries after a joint configuration may have
+// been committed by the new members alone, under a later configuration that s does not have yet.
+func replicated(tx *rule.Tx, ss []*Server, s *Server, i Index) bool {
+	c := s.config(tx)
+	inLog := c.At > s.log.Base(tx) // a snapshot does not say where its configuration began
+	return majority(c.New, holders(tx, ss, s, i)) && (!inLog || c.quorum(holders(tx, ss, s, c.At)))
+}
+
 // holders are the servers that have s's entry at i, on disk.
 func holders(tx *rule.Tx, ss []*Server, s *Server, i Index) (yes Servers) {
 	for _, t := range ss {
@@ -158,6 +166,26 @@ func promises(r rule.Rule[*Server]) rule.Rule[*Server] {
 			}
 			return true
 		})
+	}
+	if r.Name() == "§4.2.1 change" || r.Name() == "§3.10 transfer" {
+		r = r.Ensures("no request is dropped without an answer", func(before, after *rule.Tx, s *Server) bool {
+			was, is := s.errand.Get(before), s.errand.Get(after)
+			return is.For != 0 && (was.For == 0 || was.ID == is.ID)
+		})
+	}
+	if r.Name() == "§5.1 compact" {
+		r = r.Ensures("a snapshot has the configuration of its index", func(before, after *rule.Tx, s *Server) bool {
+			was, is := s.snapshot.Get(before), s.snapshot.Get(after)
+			for i := was.Index + 1; i <= is.Index; i++ {
+				if e, _ := s.log.At(before, i); e.Config != nil {
+					was.Config = *e.Config
+				}
+			}
+			return is.Config == was.Config
+		})
+	}
+	if r.Name() == "§6.4.1 leased read" {
+		r = r.Requires("leases are switched on", func(tx *rule.Tx, s *Server) bool { return s.options.Lease > 0 || s.lease.Armed(tx) })
 	}
 	return r.Ensures("what is committed stays", func(before, after *rule.Tx, s *Server) bool {
 		c := s.commitIndex.Get(before)

@@ -23,14 +23,23 @@ type Bounds struct {
 	Unsynced bool   // a crash also loses what is not on the disk yet
 	States   int    // to look at, if there are more; 0: all
 	Forget   string // a Var that a crash forgets, although it is to be durable: a planted mistake
+
+	// Exact tracks timers and lets a turn take several messages. Otherwise any timer may be in any
+	// state at any step, and a turn takes one message, as it always does with Begin.
+	Exact bool
+
+	// Whole is Exact with every rule, whatever Phases and Stand say. Elections begin by timeouts, and
+	// clients ask for any subset of Change as members. Such a model is for explore.Walk.
+	Whole bool
 }
 
-// World is the table with its surroundings, for package explore: a step is a turn, time is not modelled, and any server may stand at any moment,
+// World is the table with its surroundings, for package explore: a step is a turn, and any server may stand at any moment,
 // as if a majority had missed its leader.
 func World(b Bounds) rule.World[*Server] {
 	o := Options{Trailing: 1, MessageBytes: 1, room: b.Servers, lists: 1 << b.Servers, awake: !b.has("§3.8 start"), forget: b.Forget, Servers: b.Members}
 	w := rule.World[*Server]{
 		Table: Table(o), StatesMax: b.States, Crashes: b.Crashes, Unsynced: b.Unsynced, Once: b.Once, Turns: true, MessagesMax: 4096,
+		UntrackedTimers: !b.Exact && !b.Whole, Unbatched: !b.Exact && !b.Whole,
 		Invariant: properties,
 		Lemmas:    lemmas,
 		Goal: func(tx *rule.Tx, ss []*Server) bool {
@@ -57,6 +66,10 @@ func World(b Bounds) rule.World[*Server] {
 	}
 	if b.Begin != nil {
 		w.Table.Rules = append(w.Table.Rules, b.begin())
+		w.Unbatched = true // no message may precede the first log
+	}
+	if b.Whole {
+		return b.whole(w)
 	}
 	w.Moves = []rule.Rule[[]*Server]{b.stand(), b.client()}
 	return w
@@ -75,7 +88,7 @@ func (b Bounds) has(name string) bool {
 			return true
 		}
 	}
-	return false
+	return b.Whole || b.Exact && name == "host: start before any message" && b.has("§3.8 start")
 }
 
 // begin gives a server its first log, and the newest term of all logs.
@@ -128,10 +141,19 @@ func (b Bounds) client() rule.Rule[[]*Server] {
 		s := ss[o.To]
 		return tx.Given("it leads, or has applied something", s.is(tx, leader) || o.What == "snapshot" && s.lastApplied.Get(tx) > 0) &&
 			tx.Given("room", o.What != "propose" || s.log.Last(tx) < Index(b.Entries)) &&
-			tx.Given("in time", s.round.Get(tx) < 2)
+			tx.Given("in time", s.round.Get(tx) < b.rounds(o))
 	}, func(tx *rule.Tx, ss []*Server, o order) {
 		tx.Inject(rule.Host, o.To, b.request(tx, ss, o))
 	})
+}
+
+// rounds bounds the heartbeat rounds of a term, which reads, changes and transfers each begin. A change
+// that leaves only the leader may be asked for twice: overlapping changes would let it commit alone.
+func (b Bounds) rounds(o order) uint64 {
+	if o.What == "change" && b.Change == SetOf(o.To) {
+		return 3
+	}
+	return 2
 }
 
 // request is named after what it must see: a read's ID is what is committed, anywhere, when it is asked.

@@ -35,7 +35,7 @@
 // true without what is still to be written, see [Log.Synced]; explore it with World.Unsynced.
 //
 // After a restart, what Pools have said is said again. A store of another cluster, process, version or structure is refused
-// with [ErrIdentity].
+// with [ErrIdentity], and one restored from a backup with store.ErrRestored.
 //
 // # Concurrency
 //
@@ -59,8 +59,7 @@
 //
 // # Costs
 //
-// The replication loop of bench_test.go allocates 2 to 3 objects a proposal at 128 outstanding, payload included, and 18 at one
-// (eight messages in eleven turns); go test -bench . measures. A false guard costs a few nanoseconds a conjunct.
+// See docs/performance.md; go test -bench . measures.
 //
 // # Testing
 //

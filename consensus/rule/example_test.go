@@ -115,9 +115,11 @@ func Example_explore() {
 	}))
 	fmt.Println(r.Err)
 	// Output:
-	// 199 states, 51 with a leader: <nil>
+	// 828 states, 192 with a leader: <nil>
 	// two leaders
+	//     p0 wait
 	//     p0 stand
+	//     p1 wait
 	//     p1 stand
 	//     p2 give from p0: rule_test.ask{}
 	//     p2 CRASH
@@ -127,8 +129,8 @@ func Example_explore() {
 	//     p1 count from p2: rule_test.grant{}
 	//     p1 win
 	//   then
-	//     p0: voted=p0 votes=5 leads=true
-	//     p1: voted=p1 votes=6 leads=true
+	//     p0: voted=p0 votes=5 leads=true patience=expired
+	//     p1: voted=p1 votes=6 leads=true patience=expired
 	//     p2: voted=p1 votes=0 leads=false
 }
 

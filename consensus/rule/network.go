@@ -6,7 +6,6 @@ import (
 	"math/bits"
 	"reflect"
 	"slices"
-	"strings"
 	"unsafe"
 
 	"github.com/synodkit/synod/consensus/canon"
@@ -18,8 +17,8 @@ type network struct {
 	max   int        // messages for which there is room
 	bag   []uint64   // in the vector: can be heard
 	held  [][]uint64 // in the vector, by process: said, not yet out; only if syncs are explored
-	msgs  []Message
-	types []int // of each message: its place in heard
+	word  int        // where bag begins in the vector
+	msgs  []envelope
 	heard [][]int
 	known map[reflect.Type]int
 	plans []*canon.Plan
@@ -28,14 +27,34 @@ type network struct {
 	buf   []byte
 }
 
+// envelope is a message with a bit of its own. A message that is consumed on receipt has one for
+// each receiver and for each copy in flight.
+type envelope struct {
+	Message
+	kind   int   // its place in network.heard
+	routes []int // of a broadcast: its envelope for each process, or 0
+	first  int   // the envelope of the first copy
+	next   int   // of the next copy, or 0
+	copies int   // in flight, if this is the last
+}
+
+// copiesMax equal messages in flight are counted. After one more the message can be received any
+// number of times, which keeps a model with retransmission finite.
+const copiesMax = 4
+
+func isSet(set []uint64, id int) bool { return set[id>>6]&(1<<(id&63)) != 0 }
+
 func (n *network) init(vec *vector, w interface {
 	network() (int, int, []reflect.Type)
 }) {
 	var held int
 	n.most, held, n.on = w.network()
-	n.max = min(n.most, max(64, vec.room[messages]))
+	if n.most > 0 {
+		n.max = max(64, vec.room[messages])
+	}
 	n.known, n.ids = map[reflect.Type]int{}, map[string]int{}
 	n.bag = words64(vec, n.max)
+	n.word = len(vec.state()) - len(n.bag)
 	for range held {
 		n.held = append(n.held, words64(vec, n.max))
 	}
@@ -88,41 +107,108 @@ func (n *network) id(m Message) (int, bool) {
 	if len(n.heard[k]) == 0 {
 		return 0, false
 	}
-	b := append(n.buf[:0], byte(k))
+	b := binary.LittleEndian.AppendUint32(n.buf[:0], uint32(k))
 	b = binary.LittleEndian.AppendUint32(b, uint32(m.From))
 	b = binary.LittleEndian.AppendUint32(b, uint32(m.To))
 	b = n.plans[k].PutAny(b, m.Body)
 	n.buf = b
 	id, ok := n.ids[string(b)]
 	if !ok {
-		if id = len(n.msgs); id >= n.max && n.max < n.most {
-			panic(tooSmall{messages, n.max})
-		} else if id >= n.max {
-			panic(fmt.Sprintf("rule: more than %d different messages: raise MessagesMax or tighten Bound", n.max))
+		if len(n.ids) >= n.most {
+			panic(overLimit(fmt.Sprintf("rule: more than %d different messages: raise MessagesMax or tighten Bound", n.most)))
 		}
+		id = n.add(m, k)
 		n.ids[string(b)] = id
-		n.msgs, n.types = append(n.msgs, m), append(n.types, k)
 	}
 	return id, true
 }
 
+func (n *network) add(m Message, kind int) int {
+	id := len(n.msgs)
+	if id > lowMask {
+		panic(overLimit(fmt.Sprintf("rule: more than %d messages, counting each receiver and copy: tighten Bound", id)))
+	} else if id >= n.max {
+		panic(tooSmall{messages, n.max})
+	}
+	n.msgs = append(n.msgs, envelope{Message: m, kind: kind, first: id, copies: 1})
+	return id
+}
+
+// route returns the envelope of a message for the process at index pi of peers.
+func (n *network) route(id, pi int, peers []Peer) int {
+	if n.msgs[id].To != All {
+		return id
+	}
+	if n.msgs[id].routes == nil {
+		n.msgs[id].routes = make([]int, len(peers))
+	}
+	e := n.msgs[id]
+	if e.routes[pi] == 0 {
+		e.routes[pi] = n.add(Message{e.From, peers[pi], e.Body}, e.kind)
+	}
+	return e.routes[pi]
+}
+
+// put adds a message to a set; if counted, as one more copy.
+func (n *network) put(set []uint64, id int, counted bool) {
+	for ; counted && isSet(set, id) && n.msgs[id].copies <= copiesMax; id = n.msgs[id].next {
+		if e := n.msgs[id]; e.next == 0 {
+			next := n.add(e.Message, e.kind)
+			n.msgs[id].next, n.msgs[next].first, n.msgs[next].copies = next, e.first, e.copies+1
+		}
+	}
+	set[id>>6] |= 1 << (id & 63)
+}
+
+func (m Message) reaches(p Peer) bool { return m.To == p || m.To == All && m.From != p }
+
+// consumed reports whether receiving msg removes it from the network.
+func (m *Machine[P]) consumed(msg Message) bool { return m.world.Once || msg.From == Host }
+
 // send implements sink.
 func (m *Machine[P]) send(msg Message, early bool) {
-	if !m.net.used() || msg.Body == nil || msg.To != All && !slices.Contains(m.world.Peers, msg.To) {
+	if msg.Body == nil || msg.To != All && !slices.Contains(m.world.Peers, msg.To) {
 		return // nobody in this world hears it
 	}
-	if m.proc < len(m.procs) {
+	injected := m.proc == len(m.procs)
+	if !injected {
 		msg.From = m.world.Peers[m.proc]
+		m.vec.caveats.Early = m.vec.caveats.Early || early
 	}
+	for i := range m.procs {
+		if s := m.procs[i].space; msg.reaches(s.self) {
+			for _, pool := range s.pools {
+				pool.offer(msg.Body)
+			}
+		}
+	}
+	switch {
+	case !m.net.used():
+	case m.world.Unsynced && !early && !injected:
+		m.post(msg, m.net.held[m.proc], injected)
+	default:
+		m.post(msg, m.net.bag, injected)
+	}
+}
+
+// post adds a message to a set. A move can be repeated at will, so it adds no copy of a message
+// that was in flight before it.
+func (m *Machine[P]) post(msg Message, set []uint64, injected bool) {
 	id, ok := m.net.id(msg)
 	if !ok {
 		return
 	}
-	into := m.net.bag
-	if m.world.Unsynced && !early {
-		into = m.net.held[m.proc]
+	m.vec.trial.output(id, 0)
+	if !m.consumed(msg) {
+		m.net.put(set, id, false)
+		return
 	}
-	into[id>>6] |= 1 << (id & 63)
+	for pi, self := range m.world.Peers {
+		if msg.reaches(self) {
+			routed := m.net.route(id, pi, m.world.Peers)
+			m.net.put(set, routed, !injected || !isSet(m.src[m.net.word:], routed))
+		}
+	}
 }
 
 // broken implements sink.
@@ -130,14 +216,17 @@ func (m *Machine[P]) broken(what string) {
 	m.err = fmt.Errorf("%s: %s", m.world.Peers[m.proc], what)
 }
 
-// hears makes the steps in which somebody hears something.
-func (m *Machine[P]) hears(visit func(uint32) bool) bool {
+// deliveries yields the steps in which a process receives a message. Of equal copies, it takes the last.
+func (m *Machine[P]) deliveries(yield func(uint32) bool) bool {
 	for w := range m.net.bag {
 		for b := m.net.bag[w]; b != 0; b &= b - 1 {
 			id := w<<6 | bits.TrailingZeros64(b)
-			msg := m.net.msgs[id]
+			msg := &m.net.msgs[id]
+			if msg.next != 0 && isSet(m.net.bag, msg.next) {
+				continue
+			}
 			for pi, self := range m.world.Peers {
-				if (msg.To == self || msg.To == All && msg.From != self) && m.hear(pi, id, false) && !m.step(label(pi, doHear, id), visit) {
+				if msg.reaches(self) && !yield(label(pi, doHear, id)) {
 					return false
 				}
 			}
@@ -146,11 +235,11 @@ func (m *Machine[P]) hears(visit func(uint32) bool) bool {
 	return true
 }
 
-// hear gives message id to a process; if not really, it says whether any rule would take it.
-func (m *Machine[P]) hear(pi, id int, really bool) (taken bool) {
+// hear gives message id to a process, and reports whether a rule takes it.
+func (m *Machine[P]) hear(pi, id int) (taken bool) {
 	p, msg := &m.procs[pi], &m.net.msgs[id]
 	m.proc, m.tx.from = pi, msg.From
-	for _, ri := range m.net.heard[m.net.types[id]] {
+	for _, ri := range m.net.heard[msg.kind] {
 		c := &p.rules[ri]
 		m.rule = ri
 		if ri == m.drop || m.probe.seen != nil {
@@ -164,124 +253,20 @@ func (m *Machine[P]) hear(pi, id int, really bool) (taken bool) {
 			}
 			continue
 		}
-		if !really {
-			return true
-		}
-		if taken = true; msg.From == Host || m.world.Once {
+		if !taken && m.consumed(msg.Message) && msg.copies <= copiesMax {
 			m.net.bag[id>>6] &^= 1 << (id & 63)
 		}
-		m.fired[ri]++
+		taken = true
 		r := &m.world.Table.Rules[ri]
-		m.require(r, p.p)
+		if m.told != nil {
+			*m.told = append(*m.told, r.name)
+		}
+		m.require(ri, p.p)
 		c.take(&m.tx, p.p, msg.Body)
-		m.ensure(r, p.p)
+		m.ensure(ri, p.p)
 		if !r.keep {
 			break
 		}
 	}
 	return taken
-}
-
-// heardBy names the rules that would take message id in the current state.
-func (m *Machine[P]) heardBy(pi, id int) string {
-	was := m.src
-	m.src = append([]uint64(nil), m.vec.state()...)
-	var names []string
-	p, msg := &m.procs[pi], &m.net.msgs[id]
-	m.proc, m.tx.from = pi, msg.From
-	for _, ri := range m.net.heard[m.net.types[id]] {
-		if ri == m.drop {
-			m.look(ri)
-		}
-		ok := p.rules[ri].hear(&m.tx, p.p, msg.Body)
-		m.tx.probe = nil
-		if ok {
-			names = append(names, m.world.Table.Rules[ri].name)
-			p.rules[ri].take(&m.tx, p.p, msg.Body)
-			if !m.world.Table.Rules[ri].keep {
-				break
-			}
-		}
-	}
-	copy(m.vec.words, m.src)
-	m.src = was
-	return strings.Join(names, ", ")
-}
-
-// shadow gives every durable cell a second place: what is on the disk.
-func (m *Machine[P]) shadow() {
-	if len(m.vec.pools) > 0 {
-		panic("rule: Unsynced with a Pool is not explored: facts are said by Send, which waits")
-	}
-	for _, p := range m.procs {
-		for _, c := range p.space.cells {
-			if h := c.header(); h.kind == durable {
-				_, h.shadow = m.vec.place(h.size, 8)
-				copy(m.vec.bytes(h.shadow, h.size), m.vec.bytes(h.off, h.size))
-			}
-		}
-		for _, l := range p.space.logs {
-			at, _ := m.vec.place(4, 4)
-			l.stored((*uint32)(at))
-		}
-	}
-}
-
-// unsynced reports whether a process has something that is not on the disk, or holds messages.
-func (m *Machine[P]) unsynced(pi int) bool {
-	if m.net.used() {
-		for _, w := range m.net.held[pi] {
-			if w != 0 {
-				return true
-			}
-		}
-	}
-	for _, c := range m.procs[pi].space.cells {
-		h := c.header()
-		if h.kind == durable && string(m.vec.bytes(h.shadow, h.size)) != string(m.vec.bytes(h.off, h.size)) {
-			return true
-		}
-	}
-	return false
-}
-
-func (m *Machine[P]) syncs(pi int) {
-	for _, c := range m.procs[pi].space.cells {
-		if h := c.header(); h.kind == durable {
-			copy(m.vec.bytes(h.shadow, h.size), m.vec.bytes(h.off, h.size))
-		}
-	}
-	for _, l := range m.procs[pi].space.logs {
-		l.stored(nil)
-	}
-	if m.net.used() {
-		for w, x := range m.net.held[pi] {
-			m.net.bag[w] |= x
-			m.net.held[pi][w] = 0
-		}
-	}
-}
-
-func (m *Machine[P]) crashes(pi int) {
-	*m.crash++
-	for _, c := range m.procs[pi].space.cells {
-		h := c.header()
-		switch {
-		case h.kind != durable:
-			copy(m.vec.bytes(h.off, h.size), unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&m.first[0]), h.off)), h.size))
-		case m.world.Unsynced:
-			copy(m.vec.bytes(h.off, h.size), m.vec.bytes(h.shadow, h.size))
-		}
-	}
-	for _, l := range m.procs[pi].space.logs {
-		l.stored(nil)
-	}
-	if m.world.Unsynced && m.net.used() {
-		clear(m.net.held[pi])
-	}
-	for id, msg := range m.net.msgs {
-		if msg.From == Host && msg.To == m.world.Peers[pi] { // its host has crashed too
-			m.net.bag[id>>6] &^= 1 << (id & 63)
-		}
-	}
 }

@@ -9,23 +9,27 @@ import (
 // slot, such as the votes of one kind in a round; V is what can be said in it. Whoever says two things in a slot counts
 // for both, as in a set of messages he would, and both go to Host as a [2]Fact, once for each author: evidence.
 //
-// The queries are monotone: what has once been true stays true, as more is heard. So a guard made of them needs no care
-// for order, loss and duplication, and exploration may give all processes one pool. Own, which is not, asks only for
-// what the process itself has said. Facts below the floor are forgotten: no guard may need them.
+// Above the floor, what a query returns only grows as more is received. A rule that only becomes more enabled
+// by that needs no care for order, loss and duplication, and is the cheapest to model-check: see
+// World.SeparateViews. Own asks only for what the process itself has said.
+//
+// In a model, invariants, contracts and moves see all that has been said, even below the floor.
 type Pool[S, V comparable] struct {
 	mark
-	limits Limits[S]
-	slots  slotMap[S, column[S, V]]
-	added  []added[S] // in this turn, to be undone
-	caught map[Peer]bool
-	news   []Peer // caught in this turn
-	below  *S     // floor
-	newlow *S
-	count  []int // slots by author
-	values equality[V]
-	places equality[S]
-	named  bool         // an earlier pool has the same types, so facts travel as PoolFact
-	dense  *dense[S, V] // in a state vector
+	limits    Limits[S]
+	slots     slotMap[S, column[S, V]]
+	added     []added[S] // in this turn, to be undone
+	caught    map[Peer]bool
+	news      []Peer // caught in this turn
+	below     *S     // floor
+	newlow    *S
+	count     []int // slots by author
+	values    equality[V]
+	places    equality[S]
+	named     bool         // an earlier pool has the same types, so facts travel as PoolFact
+	dense     *dense[S, V] // in a state vector
+	floors    *floors      // in a state vector; nil without Limits.Below
+	floorStep uint64       // the step in which floors was last brought up to date
 }
 
 // Limits bound a Pool.
@@ -111,7 +115,7 @@ func NewPool[S, V comparable](s *Space, name string, l Limits[S]) *Pool[S, V] {
 	p.named = slices.ContainsFunc(s.hears, func(h hearer) bool { _, same := h.(*Pool[S, V]); return same })
 	s.hears = append(s.hears, p)
 	if s.vec != nil {
-		p.dense = denseFor[S, V](s.vec, name, l)
+		p.inVector(s.vec)
 	}
 	return p
 }
@@ -131,7 +135,7 @@ func (p *Pool[S, V]) Say(tx *Tx, slot S, v V) {
 		tx.out.broken(fmt.Sprintf("says %v in %s %v, and is no author", v, p.name, slot))
 		return
 	}
-	if p.forgotten(slot) {
+	if p.forgotten(slot) || p.pruned(tx, slot) {
 		return
 	}
 	if was, ok := p.Own(tx, slot); ok {
@@ -143,6 +147,7 @@ func (p *Pool[S, V]) Say(tx *Tx, slot S, v V) {
 	tx.writes |= p.bit
 	if p.dense != nil {
 		p.dense.put(p.sp.self, slot, v)
+		p.announce(tx, slot, v)
 		return
 	}
 	f := Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v}
@@ -160,7 +165,7 @@ func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
 		return v, false
 	}
 	if p.dense != nil {
-		return p.dense.get(tx, p.sp.self, slot)
+		return p.modelOwn(tx, slot)
 	}
 	if c := p.slots.get(slot); c != nil && c.spoke[p.sp.self] > 0 {
 		for _, s := range c.values {
@@ -176,7 +181,7 @@ func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
 func (p *Pool[S, V]) Has(tx *Tx, author Peer, slot S, v V) bool {
 	tx.reads |= p.bit
 	if p.dense != nil {
-		return p.dense.has(tx, author, slot, v)
+		return p.modelHas(tx, p.visible(tx, slot), author, v)
 	}
 	if c := p.slots.get(slot); c != nil {
 		if i := p.find(c, v); i >= 0 {
@@ -190,7 +195,7 @@ func (p *Pool[S, V]) Has(tx *Tx, author Peer, slot S, v V) bool {
 func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 	tx.reads |= p.bit
 	if p.dense != nil {
-		return p.dense.weight(tx, p, slot, v)
+		return p.modelWeight(tx, slot, v)
 	}
 	if c := p.slots.get(slot); c != nil {
 		if i := p.find(c, v); i >= 0 {
@@ -203,7 +208,10 @@ func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 // WeightAny is the weight of those who have said anything in one of the slots.
 func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 	tx.reads |= p.bit
-	if p.dense == nil && len(slots) == 1 {
+	if p.dense != nil {
+		return p.modelWeightAny(tx, slots)
+	}
+	if len(slots) == 1 {
 		if c := p.slots.get(slots[0]); c != nil {
 			return c.any
 		}
@@ -211,7 +219,7 @@ func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 	}
 	for a := range Peer(p.limits.Authors) {
 		for _, slot := range slots {
-			if p.spoke(tx, a, slot) {
+			if c := p.slots.get(slot); c != nil && c.spoke[a] > 0 {
 				sum += p.weight(a, slot)
 				break
 			}
@@ -220,25 +228,12 @@ func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 	return sum
 }
 
-func (p *Pool[S, V]) spoke(tx *Tx, author Peer, slot S) bool {
-	if p.dense != nil {
-		return p.dense.spoke(tx, author, slot)
-	}
-	c := p.slots.get(slot)
-	return c != nil && c.spoke[author] > 0
-}
-
-// Facts are those who have said v in slot, with their proofs: what a certificate is made of. In exploration faulty
-// authors are left out.
+// Facts are those who have said v in slot, with their proofs: what a certificate is made of. They are in order of
+// arrival. A model has no proofs.
 func (p *Pool[S, V]) Facts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 	tx.reads |= p.bit
 	if p.dense != nil {
-		for a := range Peer(p.limits.Authors) {
-			if got, ok := p.dense.get(tx, a, slot); ok && got == v {
-				fs = append(fs, Fact[S, V]{Author: a, Slot: slot, Value: v})
-			}
-		}
-		return fs
+		return p.modelFacts(tx, slot, v)
 	}
 	if c := p.slots.get(slot); c != nil {
 		if i := p.find(c, v); i >= 0 {
@@ -250,17 +245,12 @@ func (p *Pool[S, V]) Facts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 	return fs
 }
 
-// Values are the different things said in slot: a domain for For. In exploration what a faulty author may have said is
-// not among them.
+// Values are the different things said in slot: a domain for For. They are in order of arrival. A model with
+// faulty authors must list theirs in World.FaultyFacts.
 func (p *Pool[S, V]) Values(tx *Tx, slot S) (vs []V) {
 	tx.reads |= p.bit
 	if p.dense != nil {
-		for a := range Peer(p.limits.Authors) {
-			if v, ok := p.dense.get(tx, a, slot); ok && !slices.Contains(vs, v) {
-				vs = append(vs, v)
-			}
-		}
-		return vs
+		return p.modelValues(tx, slot)
 	}
 	if c := p.slots.get(slot); c != nil {
 		for _, s := range c.values {
@@ -270,14 +260,17 @@ func (p *Pool[S, V]) Values(tx *Tx, slot S) (vs []V) {
 	return vs
 }
 
-// Floor forgets the facts that Limits.Below says are below floor, and refuses them from now on. In exploration it does
-// nothing: there, a guard that still asks for them must be found out by a test that runs.
+// Floor forgets the facts that Limits.Below says are below floor, and refuses them, from the end of this turn on.
 func (p *Pool[S, V]) Floor(tx *Tx, floor S) {
 	if p.limits.Below == nil {
 		panic("rule: pool " + p.name + ": Floor without Limits.Below")
 	}
 	tx.armed = true
-	if p.dense != nil || p.forgotten(floor) || p.newlow != nil && p.limits.Below(floor, *p.newlow) {
+	if p.dense != nil {
+		p.modelFloor(tx, floor)
+		return
+	}
+	if p.forgotten(floor) || p.newlow != nil && p.limits.Below(floor, *p.newlow) {
 		return
 	}
 	p.touch(tx, p)

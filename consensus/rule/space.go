@@ -38,6 +38,9 @@ type Space struct {
 	logs   []logged
 	pruned uint64 // mask of the pools that forgot facts at the end of this turn
 	sealed bool
+	// in a model
+	pools []modelPool
+	view  []byte // nil if all processes share one
 }
 
 // Self is the process whose state this is.
@@ -136,6 +139,14 @@ type vector struct {
 	kinds  map[string]any // interned values by type
 	faulty []Peer
 	room   map[string]int
+
+	untracked, turns bool // as in World
+	now              choices
+	partial          bool   // rules see only the facts that have arrived
+	marks            int    // places in use in each view
+	trial            *trial // not nil while the shared view is being checked
+	expiryObserved   bool
+	caveats          Caveats
 }
 
 const vectorBytesMax = 1 << 15

@@ -1,13 +1,17 @@
 package rule
 
-import "time"
+import (
+	"math"
+	"time"
+)
 
-// Timer is a deadline that rules set and guards ask. It is unarmed at first and after a crash. In exploration time is
-// not modelled: Expired is true whatever was armed, because a timer may be late or early by any amount as far as
-// safety goes; so a protocol whose safety leans on a clock is found out.
+// Timer is a deadline that rules set and guards ask. It is unarmed at first and after a crash. In exploration it is
+// unarmed, running or expired, and durations are ignored: a running timer may expire before any later step, or
+// never. So a protocol whose safety depends on a clock is found out.
 type Timer struct {
 	mark
-	at, old int64 // nanoseconds of the module's time; 0: unarmed
+	at, old int64       // nanoseconds of the module's time; 0: unarmed
+	model   *timerModel // nil in production
 }
 
 // Timer declares a timer.
@@ -15,20 +19,45 @@ func (s *Space) Timer(name string) *Timer {
 	t := new(Timer)
 	s.add(t, name, volatile)
 	s.timers = append(s.timers, t)
+	if s.vec != nil {
+		t.inVector(s.vec)
+	}
 	return t
 }
 
 // Arm sets the timer to expire when d has passed, in place of what it was set to.
-func (t *Timer) Arm(tx *Tx, d time.Duration) { t.set(tx, max(tx.now+int64(max(d, 0)), 1)) }
+func (t *Timer) Arm(tx *Tx, d time.Duration) {
+	t.set(tx, max(tx.now+min(int64(max(d, 0)), math.MaxInt64-tx.now), 1))
+	if t.model != nil && d > 0 {
+		t.model.duration = float64(d)
+		t.setPhase(running)
+	} else if t.model != nil {
+		t.setPhase(expired)
+	}
+}
 
 // ArmAs sets the timer to expire when another does, and to be unarmed if that is.
 func (t *Timer) ArmAs(tx *Tx, other *Timer) {
 	tx.reads |= other.bit
-	t.set(tx, other.at)
+	switch {
+	case t.model == nil:
+		t.set(tx, other.at)
+	case !other.Armed(tx):
+		t.Stop(tx)
+	case other.Expired(tx):
+		t.Arm(tx, 0)
+	default:
+		t.Arm(tx, 1)
+	}
 }
 
 // Stop makes the timer unarmed.
-func (t *Timer) Stop(tx *Tx) { t.set(tx, 0) }
+func (t *Timer) Stop(tx *Tx) {
+	t.set(tx, 0)
+	if t.model != nil {
+		t.setPhase(unarmed)
+	}
+}
 
 func (t *Timer) set(tx *Tx, at int64) {
 	tx.armed = true
@@ -38,16 +67,22 @@ func (t *Timer) set(tx *Tx, at int64) {
 	t.at = at
 }
 
-// Armed reports whether the timer is set, expired or not. In exploration it is true.
+// Armed reports whether the timer is set, expired or not.
 func (t *Timer) Armed(tx *Tx) bool {
 	tx.reads |= t.bit
-	return t.sp.vec != nil || t.at != 0
+	if t.model != nil {
+		return t.in(tx, running|expired)
+	}
+	return t.at != 0
 }
 
-// Expired reports whether the timer was armed and its time has come. In exploration it is true.
+// Expired reports whether the timer was armed and its time has come.
 func (t *Timer) Expired(tx *Tx) bool {
 	tx.reads |= t.bit
-	return t.sp.vec != nil && !tx.resting || t.at != 0 && tx.now >= t.at
+	if t.model != nil {
+		return t.in(tx, expired)
+	}
+	return t.at != 0 && tx.now >= t.at
 }
 
 // due is the earliest instant after now at which a timer expires; 0 if there is none.
@@ -71,6 +106,5 @@ func (s *Space) passed(from, to int64) (bits uint64) {
 	return bits
 }
 
-func (t *Timer) undo()        { t.at = t.old }
-func (t *Timer) clean()       { t.dirty = false }
-func (t *Timer) show() string { return "" }
+func (t *Timer) undo()  { t.at = t.old }
+func (t *Timer) clean() { t.dirty = false }

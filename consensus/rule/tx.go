@@ -15,7 +15,8 @@ type Tx struct {
 	from          Peer
 	out           sink
 	armed         bool           // a timer was set
-	resting       bool           // in exploration: no timer expires now
+	resting       bool           // in exploration: the messages of the turn have been handled
+	acting        bool           // in exploration: a rule runs, not an invariant, contract or move
 	before        unsafe.Pointer // reads are of this state vector, not of the current one
 	outer         *stm.Tx
 	ended         bool

@@ -36,7 +36,7 @@ func TestWhyOfAModule(t *testing.T) {
 func TestWhyOfAMachine(t *testing.T) {
 	m := voteWorld(newNode).Machine()
 	require.Equal(t, []string{"a majority"}, m.Why(0, "win"))
-	require.Equal(t, []string{""}, m.Why(0, "stand"))
+	require.Equal(t, []string{"patience is over"}, m.Why(0, "stand"))
 	require.Empty(t, m.Why(9, "win"))
 
 	follow := func(what string) {
@@ -53,13 +53,15 @@ func TestWhyOfAMachine(t *testing.T) {
 		m.Load(state)
 		m.Do(found)
 	}
+	follow("p0 wait")
+	require.Equal(t, []string{""}, m.Why(0, "stand"))
 	follow("p0 stand")
 	follow("p1 give from p0: rule_test.ask{}")
 	follow("p0 count from p1: rule_test.grant{}")
 	require.Equal(t, []string{""}, m.Why(0, "win"))
 	follow("p0 win")
 	require.Equal(t, []string{"not leading"}, m.Why(0, "win"))
-	require.Equal(t, []string{"p0: voted=p0 votes=3 leads=true", "p1: voted=p0 votes=0 leads=false", "p2: voted=all votes=0 leads=false"}, m.Describe())
+	require.Equal(t, []string{"p0: voted=p0 votes=3 leads=true patience=expired", "p1: voted=p0 votes=0 leads=false", "p2: voted=all votes=0 leads=false"}, m.Describe())
 	follow("p0 CRASH")
 	require.Equal(t, "p0: voted=p0 votes=0 leads=false", m.Describe()[0])
 }

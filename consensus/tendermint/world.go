@@ -20,6 +20,11 @@ type Bounds struct {
 	Silent   bool   // the faulty validator says nothing, and applications wait to be told of the decision
 	Turns    bool   // a step is a turn, as in production: what is looked for is whether all can decide
 	Forget   string // a Var that a crash forgets, although it is to be durable: a planted mistake
+
+	// Heights, if not 0, models so many heights with the host, the timers and the domains of a replica.
+	// The faulty validator then proposes in round Proposes and every second round after it. Such a
+	// model is for explore.Walk.
+	Heights int
 }
 
 // faultyPeer is the last of four.
@@ -33,12 +38,13 @@ func World(b Bounds) rule.World[*Machine] {
 		c.first = waiting
 	}
 	w := rule.World[*Machine]{
-		Table:       table("tendermint", c),
-		Peers:       []rule.Peer{0, 1, 2},
-		Crashes:     b.Crashes,
-		Turns:       b.Turns,
-		MessagesMax: 64,
-		Goal:        allDecided,
+		Table:           table("tendermint", c),
+		Peers:           []rule.Peer{0, 1, 2},
+		Crashes:         b.Crashes,
+		Turns:           b.Turns,
+		MessagesMax:     64,
+		UntrackedTimers: true,
+		Goal:            allDecided,
 		Bound: func(tx *rule.Tx, ms []*Machine) bool {
 			for _, m := range ms {
 				if int(m.round.Get(tx)) >= b.Rounds {
@@ -53,6 +59,9 @@ func World(b Bounds) rule.World[*Machine] {
 	}
 	if !b.Turns {
 		w.Invariant, w.Lemmas = b.promises, lemmas{b}.check
+	}
+	if b.Heights > 0 {
+		return b.hosted(w, c)
 	}
 	return w
 }
@@ -72,7 +81,7 @@ func fourEqual() *consensus.Set {
 // leader is the correct validators in turn, but for one round.
 func (b Bounds) leader(_ Height, r Round) rule.Peer {
 	switch {
-	case int(r) == b.Proposes:
+	case int(r) == b.Proposes, b.Heights > 0 && b.Proposes >= 0 && int(r) > b.Proposes && (int(r)-b.Proposes)%2 == 0:
 		return faultyPeer
 	case b.Proposes == 0:
 		return rule.Peer(r-1) % faultyPeer
@@ -133,7 +142,7 @@ func (b Bounds) promises(tx *rule.Tx, ms []*Machine) error {
 	var first Value
 	for _, m := range ms {
 		switch d := m.decided.Get(tx); {
-		case d == Value{} && b.Silent && m.told.Get(tx):
+		case d == Value{} && (b.Silent || b.Heights > 0) && m.told.Get(tx):
 			return errUntrue
 		case d == Value{}:
 		case m.step.Get(tx) != done && !m.told.Get(tx):

@@ -12,12 +12,15 @@ import (
 func Run(ctx context.Context, w io.Writer, drop string) error { return known().Run(ctx, w, drop) }
 
 func known() explore.Assurance[*raft.Server] {
-	a := explore.Assurance[*raft.Server]{Name: "raft", Listed: listed()}
+	a := explore.Assurance[*raft.Server]{Name: "raft", Listed: listed(), Steps: 30_000}
 	for _, w := range worlds() {
 		a.Worlds = append(a.Worlds, explore.Named[*raft.Server]{Name: w.name, World: raft.World(w.Bounds)})
 	}
 	for _, w := range forgotten() {
 		a.Forgotten = append(a.Forgotten, explore.Named[*raft.Server]{Name: w.name, World: raft.World(w.Bounds)})
+	}
+	for _, w := range deep() {
+		a.Deep = append(a.Deep, explore.Named[*raft.Server]{Name: w.name, World: raft.World(w.Bounds)})
 	}
 	return a
 }
@@ -38,6 +41,7 @@ func worlds() []named {
 		{"reads", raft.Bounds{Servers: 2, Terms: 1, Entries: 1, Stand: "0@0", Phases: "§6.4 "}},
 		{"snapshots", raft.Bounds{Servers: 2, Terms: 1, Entries: 3, Stand: "0@0", Phases: "§5,§3.5 apply"}},
 		{"snapshots and a crash", raft.Bounds{Servers: 2, Terms: 1, Entries: 2, Stand: "0@0", Phases: "§5,§3.5 apply,§3.8", Crashes: 1}},
+		{"batches of messages, and timers", raft.Bounds{Servers: 2, Terms: 1, Entries: 3, Stand: "0@0", Exact: true}},
 		{"hand-over", raft.Bounds{Servers: 3, Terms: 2, Entries: 1, Stand: "0@0", Phases: "§3.10 "}},
 		{"members change", raft.Bounds{Servers: 3, Terms: 2, Entries: 4, Stand: "0@0 1@1", Members: 0b011, Change: 0b101, Phases: "§4", Once: true}},
 		{"all but one leave", raft.Bounds{Servers: 3, Terms: 2, Entries: 5, Stand: "0@0 1@1", Change: 0b001, Phases: "§4", Once: true, States: 60_000}},
@@ -48,11 +52,13 @@ func worlds() []named {
 	}
 }
 
-// listed are the conjuncts whose deletion breaks no promise, with the reason.
-func listed() map[string]string {
-	return map[string]string{
-		"§3.4 count/role = candidate": "(a late vote would count as an answer to the question before an election: one more that nobody needs)",
-		"§9.6 count/role = hopeful":   "(what is counted in another role is forgotten when the next election begins)",
+// deep worlds are walked.
+func deep() []named {
+	return []named{
+		{"three servers that campaign at any time", raft.Bounds{Servers: 3, Terms: 6, Entries: 6, Phases: "§3.5 ,§6.4 ,§5,§3.8", Exact: true, Crashes: 2}},
+		{"all rules, three servers, crashes that lose what is not synced", raft.Bounds{Servers: 3, Terms: 100, Entries: 100, Whole: true, Crashes: 3, Unsynced: true}},
+		{"all rules, any members among three servers", raft.Bounds{Servers: 3, Terms: 100, Entries: 100, Whole: true, Change: 0b111, Crashes: 3, Unsynced: true, Once: true}},
+		{"all rules, any members among five servers", raft.Bounds{Servers: 5, Terms: 100, Entries: 100, Whole: true, Members: 0b00111, Change: 0b11111, Crashes: 2}},
 	}
 }
 

@@ -18,16 +18,30 @@
 //     with Unsynced it finds what was last synced, its Sends have not left until then, and its Early ones have;
 //   - a move.
 //
-// A pool of facts is one for all: whatever is said is known to everybody at once. That loses nothing because its queries
-// are monotone, so that knowing more later is the same as firing later. Faulty authors have said everything from the
-// start, for the same reason. Timers may expire whenever a rule asks.
+// A timer is unarmed, running or expired. A running timer may expire before any step, or never.
+//
+// # Pools
+//
+// Each process receives facts in its own order, and loses them in a crash. Faulty authors may say
+// anything, or what World.FaultyFacts lists. If a rule enumerates their values and there is no list,
+// the run ends with [ErrUnsound] unless it finds a violation first.
+//
+// Tracking what each process has received takes many states, so a search starts with one view for
+// all. In every state it checks that whatever a rule does on some of the facts, it can also do on all
+// of them. If not, as with a guard on a missing fact or on the first value received, the search
+// starts again with separate views: see Result.SeparateViews.
+//
+// # Walks and mutants
+//
+// [Walk] checks seeded random runs of a model that is too large to search.
 //
 // [Mutate] deletes each named conjunct of each guard in turn and looks again, if any guard was false because of that one alone: else no step depends on it. A conjunct whose
 // deletion breaks an invariant or a contract, or puts the goal out of reach, is killed: it is there for a reason that is stated. One to which a lemma alone objects may be no
 // more than said twice. One whose deletion changes no state is redundant in these worlds. One that changes states to which nothing objects is alive: either the worlds are too
 // small, or an invariant is missing.
 //
-// An [Assurance] is all of that for one table, printed. A [Story] makes the steps that somebody chooses, for transcripts.
+// An [Assurance] is all of that for one table, printed. It judges the surviving mutants again by
+// walks, and fails if no model reaches its goal or a rule never fires. A [Story] makes the steps that somebody chooses, for transcripts.
 //
 // # Besides invariants
 //
@@ -36,8 +50,8 @@
 //
 // # Concurrency
 //
-// A search runs on its caller's goroutine until it is over: StatesMax bounds it, no context does. An Assurance looks at its ctx between two searches, but not
-// among those of [Mutate]. A Story belongs to one goroutine.
+// A search runs on its caller's goroutine until it is over: StatesMax bounds it, and World.Progress can end it.
+// An Assurance stops soon after its ctx ends. A Story belongs to one goroutine.
 //
 // # Errors
 //
@@ -49,12 +63,18 @@
 // States are told apart by fingerprints of 64 bits: among n of them some two agree with probability n²/2^65, 3e-8 for a
 // million, and then a part of the states may be missed. More than StatesMax is [ErrUnfinished]. A state takes some 30 bytes
 // while it is known, and its vector while it waits. A world has at most 32 processes, a bag of MessagesMax different messages
-// and 250 different values in a pool. Unsynced worlds with pools are refused: what a pool says waits for the sync anyway.
+// and 255 different values of one author in one slot. Unsynced worlds with pools are refused: what a pool says waits for the sync anyway.
+//
+// The check of the shared view has a budget. For rules that read very many facts it samples the partial
+// views, and counts that in Result.Caveats.
+//
+// A model may have more steps than modules: it ignores the durations of timers, the limits by which a
+// pool refuses facts, and that an On rule can keep a fact from its pool. It has no proofs, and no host
+// but its Moves. Without Unsynced every write is durable at once; with it, a sync covers all earlier writes.
 //
 // # Costs
 //
-// One core, by processor time on a busy machine: 1.5 M transitions a second of facts, 2 M of messages, if Vars are small and
-// have neither pointers nor padding. Values of other types are numbered, which costs when they are written. go test -bench . measures.
+// Vars are cheapest if they are small and have neither pointers nor padding. See docs/performance.md.
 //
 // # Sources
 //

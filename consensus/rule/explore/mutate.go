@@ -9,7 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-// ErrNoGoal says that a table without some conjunct does no harm, and no good: no state is a goal any more.
+// ErrNoGoal says that a table, or a table without some conjunct, does no harm and no good: no state is a goal.
 var ErrNoGoal = errors.New("explore: the goal is never reached")
 
 // Fate is what became of a mutant.
@@ -66,23 +66,21 @@ func (s Score) Count(f Fate) (n int) {
 // looked at so far: it may kill, and says nothing else. So is one with neither Invariant nor Lemmas: it kills if its goal gets out of reach.
 func Mutate[P any](worlds ...rule.World[P]) (Score, error) {
 	var sc Score
-	var all []Conjunct
-	var bases []base
+	var bases []base[P]
 	for i, w := range worlds {
-		b := baseOf(w)
-		for _, c := range b.order {
-			if !slices.Contains(all, c) {
-				all = append(all, c)
-			}
-		}
-		if b.Err != nil && !errors.Is(b.Err, ErrUnfinished) {
+		b := searchBase(w)
+		if b.failed() {
 			return sc, fmt.Errorf("explore: world %d without a mutation: %w", i, b.Err)
 		}
 		bases = append(bases, b)
 		sc.Unmutated = append(sc.Unmutated, b.Result)
 	}
-	for _, c := range all {
-		sc.Verdicts = append(sc.Verdicts, judge(worlds, bases, c))
+	for _, c := range conjunctsOf(bases) {
+		v, err := judge(bases, c)
+		if err != nil {
+			return sc, err
+		}
+		sc.Verdicts = append(sc.Verdicts, v)
 	}
 	return sc, nil
 }
@@ -93,42 +91,73 @@ type Conjunct struct{ Rule, Name string }
 // Conjuncts are those that are evaluated in the first statesMax states of w, in the order of their first evaluation.
 func Conjuncts[P any](w rule.World[P], statesMax int) []Conjunct {
 	w.StatesMax = statesMax
-	return baseOf(w).order
+	return searchBase(w).order
 }
 
 // base is a world without a deletion.
-type base struct {
+type base[P any] struct {
 	Result
+	world   rule.World[P]
+	walked  bool
 	order   []Conjunct        // as they were first evaluated
 	matters map[Conjunct]bool // of these: whether a guard was false because of it alone. If not, its deletion changes no step
 }
 
-func baseOf[P any](w rule.World[P]) base {
-	b := base{matters: map[Conjunct]bool{}}
-	var m *rule.Machine[P]
-	b.Result = run(w, func(of *rule.Machine[P]) {
-		m = of
-		m.Conjuncts(func(rule, name string) {
-			if c := (Conjunct{rule, name}); !b.has(c) {
-				b.matters[c] = false
-				b.order = append(b.order, c)
-			}
-		})
-	})
-	for _, c := range b.order {
-		b.matters[c] = m.Blocked(c.Rule, c.Name)
-	}
+func searchBase[P any](w rule.World[P]) base[P] {
+	b := base[P]{world: w}
+	b.Result = run(&b.world, b.hooks())
 	return b
 }
 
-func (b base) has(c Conjunct) bool { _, ok := b.matters[c]; return ok }
+// hooks note the conjuncts that machines evaluate, and which of them matter.
+func (b *base[P]) hooks() hooks[P] {
+	b.matters = map[Conjunct]bool{}
+	seen := func(rule, name string) {
+		if c := (Conjunct{rule, name}); !b.has(c) {
+			b.matters[c] = false
+			b.order = append(b.order, c)
+		}
+	}
+	return hooks[P]{
+		before: func(m *rule.Machine[P]) { m.Conjuncts(seen) },
+		after: func(m *rule.Machine[P]) {
+			for _, c := range b.order {
+				b.matters[c] = b.matters[c] || m.Blocked(c.Rule, c.Name)
+			}
+		},
+	}
+}
+
+func conjunctsOf[P any](bases []base[P]) (all []Conjunct) {
+	for _, b := range bases {
+		for _, c := range b.order {
+			if !slices.Contains(all, c) {
+				all = append(all, c)
+			}
+		}
+	}
+	return all
+}
+
+// verdict is that on a mutant whose run has ended with a violation.
+func verdict(c Conjunct, world int, r Result) Verdict {
+	v := Verdict{c.Rule, c.Name, Killed, world, r.Err, r.States}
+	if errors.Is(r.Err, ErrPanic) {
+		v.Fate = Panics
+	} else if errors.Is(r.Err, ErrLemma) {
+		v.Fate = Lemma
+	}
+	return v
+}
+
+func (b *base[P]) has(c Conjunct) bool { _, ok := b.matters[c]; return ok }
 
 // judge deletes one conjunct, in the worlds where it matters: until a promise is broken, and only if there are other states and none is, until a lemma does not hold.
-func judge[P any](worlds []rule.World[P], bases []base, c Conjunct) Verdict {
+func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 	v, acquitted := Verdict{Rule: c.Rule, Conjunct: c.Name, Fate: Redundant}, false
 	var lemma *Verdict
-	for i, w := range worlds {
-		b := bases[i]
+	for i, b := range bases {
+		w := b.world
 		if !b.has(c) {
 			continue
 		}
@@ -138,12 +167,12 @@ func judge[P any](worlds []rule.World[P], bases []base, c Conjunct) Verdict {
 		}
 		v.States += r.States
 		switch {
-		case errors.Is(r.Err, ErrPanic):
-			return Verdict{c.Rule, c.Name, Panics, i, r.Err, r.States}
-		case r.Err != nil && !errors.Is(r.Err, ErrUnfinished):
-			return Verdict{c.Rule, c.Name, Killed, i, r.Err, r.States}
+		case r.interrupted():
+			return v, r.Err
+		case r.violated():
+			return verdict(c, i, r), nil
 		case b.Goals > 0 && r.Goals == 0 && b.Err == nil && r.Err == nil:
-			return Verdict{c.Rule, c.Name, Killed, i, ErrNoGoal, r.States}
+			return Verdict{c.Rule, c.Name, Killed, i, ErrNoGoal, r.States}, nil
 		case r.Err == nil && r.States == b.States: // a deletion only adds steps: as many states are the same states
 			acquitted = true
 			continue
@@ -152,19 +181,22 @@ func judge[P any](worlds []rule.World[P], bases []base, c Conjunct) Verdict {
 		case b.Err == nil:
 			v.Fate = Alive
 		}
-		if w.Lemmas != nil && lemma == nil {
+		if w.Lemmas != nil && lemma == nil && b.matters[c] {
+			w.StatesMax = promised(w, b).StatesMax
 			if r := Without(w, c.Rule, c.Name); errors.Is(r.Err, ErrLemma) {
 				lemma = &Verdict{c.Rule, c.Name, Lemma, i, r.Err, r.States}
+			} else if r.interrupted() {
+				return v, r.Err
 			}
 		}
 	}
 	switch {
 	case lemma != nil:
-		return *lemma
+		return *lemma, nil
 	case !acquitted:
 		v.Fate = Alive
 	}
-	return v
+	return v, nil
 }
 
 // judges reports whether a world tells good states from bad ones. Another is there for its goal.
@@ -172,7 +204,7 @@ func judges[P any](w rule.World[P]) bool { return w.Invariant != nil || w.Lemmas
 
 // promised is a world without its lemmas, so that a search goes on until a promise is broken: for as many states as there are with the conjunct, since what is wrong may have
 // them without end.
-func promised[P any](w rule.World[P], b base) rule.World[P] {
+func promised[P any](w rule.World[P], b base[P]) rule.World[P] {
 	if b.Err == nil {
 		w.StatesMax = max(100_000, b.States)
 	}

@@ -15,12 +15,16 @@ var ErrUnfinished = errors.New("explore: more states than StatesMax")
 // ErrPanic says that a guard or an action has panicked: guards must be total.
 var ErrPanic = errors.New("explore: panic")
 
+// ErrUnsound says that no violation was found, but that the model lacks steps which running modules
+// can make. The error that wraps it says what to add to the model.
+var ErrUnsound = errors.New("explore: the model cannot judge this table")
+
 // ErrLemma says that a lemma does not hold, although no promise is broken yet.
 var ErrLemma = errors.New("lemma")
 
 const statesMax = 20_000_000
 
-// Violation is a state that must not be, and a shortest way there.
+// Violation is a state that must not be, and a way there: from Run, a shortest one.
 type Violation struct {
 	Err   error
 	Story []string // step by step
@@ -43,28 +47,59 @@ type Result struct {
 	Goals       int            // states in which Goal holds
 	Depth       int            // steps to the farthest state
 	Fired       map[string]int // steps by rule; one that never fired proves nothing
-	Err         error          // nil, a *Violation, or ErrUnfinished
+	Err         error          // nil, a *Violation, ErrUnfinished, ErrUnsound, or that of World.Progress
+
+	SeparateViews bool // World.SeparateViews was set, is implied by Turns, or has been switched on
+	Caveats       rule.Caveats
+}
+
+// NeverFired returns the names of the rules that have not fired, sorted.
+func (r Result) NeverFired() (names []string) {
+	for name, n := range r.Fired {
+		if n == 0 {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// concluded refuses to pass a model that is unsound.
+func (r Result) concluded() Result {
+	if r.Caveats.Unsound != nil && !r.failed() {
+		r.Err = fmt.Errorf("%w: %w", ErrUnsound, r.Caveats.Unsound)
+	}
+	return r
+}
+
+func (r Result) failed() bool { return r.Err != nil && !errors.Is(r.Err, ErrUnfinished) }
+
+func (r Result) violated() bool { return errors.As(r.Err, new(*Violation)) }
+
+// interrupted reports whether World.Progress has ended the run.
+func (r Result) interrupted() bool {
+	return r.failed() && !r.violated() && !errors.Is(r.Err, ErrUnsound)
 }
 
 // Run looks at all states of w, breadth first, so that a violation comes with a shortest story.
-func Run[P any](w rule.World[P]) Result { return run(w, func(*rule.Machine[P]) {}) }
+func Run[P any](w rule.World[P]) Result { return run(&w, hooks[P]{}) }
 
 // Without is Run with one named conjunct of one rule deleted.
 func Without[P any](w rule.World[P], name, conjunct string) Result {
-	return run(w, func(m *rule.Machine[P]) { m.Drop(name, conjunct) })
+	return run(&w, dropping[P](Conjunct{name, conjunct}))
 }
 
-func run[P any](w rule.World[P], prepare func(*rule.Machine[P])) Result {
+// run leaves in w what Grow has learnt.
+func run[P any](w *rule.World[P], h hooks[P]) Result {
 	if w.StatesMax == 0 {
 		w.StatesMax = statesMax
 	}
 	for {
-		s := &search[P]{w: w, m: w.Machine()}
-		prepare(s.m)
-		if again := s.run(&w); !again {
-			s.res.States = len(s.links)
-			s.res.Fired = s.m.Fired()
-			return s.res
+		s := &search[P]{w: *w, m: h.machine(*w)}
+		if again := s.run(w); !again {
+			s.res.States, s.res.SeparateViews = len(s.links), w.SeparateViews || w.Turns
+			h.collect(&s.res, s.m)
+			return s.res.concluded()
 		}
 	}
 }
@@ -91,7 +126,7 @@ func (s *search[P]) run(w *rule.World[P]) (again bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if again = w.Grow(r); !again {
-				s.fail(fmt.Errorf("%w: %s: %v", ErrPanic, s.m.Running(), r), s.here)
+				s.fail(panicked(s.m, r), s.here)
 			}
 		}
 	}()
@@ -151,53 +186,27 @@ func (s *search[P]) enter(label uint32) bool {
 	s.links = append(s.links, link{s.here, label})
 	s.ids = append(s.ids, id)
 	s.next = append(s.next, state...)
-	if err := holds(s.w, tx, ps); err != nil {
+	if err := holds(&s.w, s.m); err != nil {
 		s.fail(err, id)
 		return false
 	}
-	if s.w.Goal != nil && s.w.Goal(tx, ps) {
+	if atGoal(&s.w, s.m) {
 		s.res.Goals++
 	}
 	if len(s.links) > s.w.StatesMax {
 		s.res.Err = ErrUnfinished
 		return false
 	}
-	return true
-}
-
-// holds looks at what must hold in a state.
-func holds[P any](w rule.World[P], tx *rule.Tx, ps []P) error {
-	if w.Invariant != nil {
-		if err := w.Invariant(tx, ps); err != nil {
-			return err
-		}
-	}
-	if w.Lemmas != nil {
-		if err := w.Lemmas(tx, ps); err != nil {
-			return fmt.Errorf("%w: %w", ErrLemma, err)
-		}
-	}
-	return nil
+	s.res.Err = progress(&s.w, len(s.links))
+	return s.res.Err == nil
 }
 
 // fail tells how a state is reached, and what was done there.
 func (s *search[P]) fail(err error, state uint32, then ...uint32) {
-	v := &Violation{Err: err}
 	labels := then
 	for id := state; id != 0; id = s.links[id].parent {
 		labels = append(labels, s.links[id].label)
 	}
-	now := slices.Clone(s.m.State())
-	s.m.Load(s.first)
-	for _, l := range slices.Backward(labels) {
-		told := s.m.Tell(l)
-		s.m.Do(l)
-		if then := s.m.Then(); len(then) > 0 {
-			told += ", then " + strings.Join(then, ", ")
-		}
-		v.Story = append(v.Story, told)
-	}
-	v.State = s.m.Describe()
-	s.m.Load(now)
-	s.res.Err = v
+	slices.Reverse(labels)
+	s.res.Err = violation(s.m, err, s.first, labels)
 }

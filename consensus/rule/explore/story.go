@@ -11,7 +11,7 @@ import (
 type Story[P any] struct {
 	world rule.World[P]
 	m     *rule.Machine[P]
-	past  []uint32
+	past  [][]string // by their words: labels change when the model grows
 }
 
 // Tell begins a story.
@@ -25,9 +25,8 @@ func Tell[P any](w rule.World[P]) *Story[P] {
 func (s *Story[P]) again() {
 	defer s.grow(s.again)
 	s.m = s.world.Machine()
-	for _, l := range s.past {
-		s.m.Load(slices.Clone(s.m.State()))
-		s.m.Do(l)
+	for _, words := range s.past {
+		s.do(words)
 	}
 	s.m.Load(slices.Clone(s.m.State()))
 }
@@ -48,6 +47,18 @@ func (s *Story[P]) Step(words ...string) (found bool, err error) {
 		s.again()
 		found, err = s.Step(words...)
 	})
+	if !s.do(words) {
+		return false, nil
+	}
+	if err = s.m.Err(); err == nil {
+		err = holds(&s.world, s.m)
+	}
+	s.past = append(s.past, slices.Clone(words))
+	return true, err
+}
+
+// do makes the first step that these words describe, and reports whether there is one.
+func (s *Story[P]) do(words []string) bool {
 	var labels []uint32
 	here := slices.Clone(s.m.State())
 	s.m.Load(here)
@@ -59,16 +70,10 @@ func (s *Story[P]) Step(words ...string) (found bool, err error) {
 			continue
 		}
 		s.m.Do(l)
-		err := s.m.Err()
-		s.past = append(s.past, l)
-		s.m.Load(slices.Clone(s.m.State()))
-		if tx, ps := s.m.Processes(); err == nil {
-			err = holds(s.world, tx, ps)
-		}
-		return true, err
+		return true
 	}
 	s.m.Load(here)
-	return false, nil
+	return false
 }
 
 // Processes are the instances now, and a Tx to read them with.

@@ -203,7 +203,7 @@ func tendRules(forget bool) []rule.Rule[*tend] {
 		rule.Upon("L55 skip", func(tx *Tx, p *tend) bool {
 			const last = rounds - 1
 			return tx.Given("a later round exists", p.round.Get(tx) < last) &&
-				tx.Given("f+1 messages of it", p.facts.WeightAny(tx, slot{prevotes, last})+p.facts.WeightAny(tx, slot{precommits, last})-1 >= some) &&
+				tx.Given("f+1 messages of it", p.facts.WeightAny(tx, slot{prevotes, last})+p.facts.WeightAny(tx, slot{precommits, last}) > some) &&
 				tx.Given("height not decided", p.step.Get(tx) != decided)
 		}, func(tx *Tx, p *tend) { p.startRound(tx, rounds-1) }),
 
@@ -232,7 +232,7 @@ var errAgreement = errors.New("agreement is violated")
 func tendWorld(forget bool, lock func(*rule.Space, string, at) *rule.Var[at]) rule.World[*tend] {
 	return rule.World[*tend]{
 		Table: rule.Table[*tend]{Name: "tendermint", New: newTend(0, lock), Rules: tendRules(forget)},
-		Peers: []rule.Peer{0, 1, 2}, Faulty: []rule.Peer{faulty},
+		Peers: []rule.Peer{0, 1, 2}, Faulty: []rule.Peer{faulty}, UntrackedTimers: true,
 		Invariant: func(tx *rule.Tx, ps []*tend) error {
 			d := noValue
 			for _, p := range ps {

@@ -91,7 +91,7 @@ func (f *follower[P]) reach(s State, steps int) (found [][]uint64, err error) {
 		known[key] = true
 		copied := slices.Clone(state)
 		here = append(here, copied)
-		if tx, ps := f.m.Processes(); f.see(tx, ps, s) == nil {
+		if tx, ps := f.m.Processes(); !f.m.InTurn() && f.see(tx, ps, s) == nil {
 			found = append(found, copied)
 		}
 		return len(known) <= f.w.StatesMax

@@ -14,7 +14,10 @@ func Run(ctx context.Context, w io.Writer, drop string) error { return known().R
 func known() explore.Assurance[*tendermint.Machine] {
 	return explore.Assurance[*tendermint.Machine]{
 		Name:      "tendermint",
-		Worlds:    named(append(append(small(), tendermint.Bounds{Rounds: 1, Values: 2, Proposes: 0, Crashes: 2}), large()...)),
+		Worlds:    named(append(small(), tendermint.Bounds{Rounds: 1, Values: 2, Proposes: 0, Crashes: 2})),
+		Unmutated: named(large()),
+		Deep:      named(deep()),
+		Steps:     50_000,
 		Forgotten: named(forgotten()),
 		Listed:    listed(),
 	}

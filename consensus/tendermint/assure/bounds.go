@@ -6,7 +6,7 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 )
 
-// small worlds find most mutants at once; large ones are for the others.
+// small worlds find most mutants at once; deep ones are for the others.
 func small() []tendermint.Bounds {
 	return []tendermint.Bounds{
 		{Rounds: 1, Values: 2, Proposes: 0},
@@ -18,24 +18,44 @@ func small() []tendermint.Bounds {
 	}
 }
 
-// large worlds have a faulty validator that proposes in the second round, in the first, and in none; smaller ones come first, one of them with a third round.
+// large worlds have up to a million states, and are searched only without a mutation.
 func large() []tendermint.Bounds {
 	return []tendermint.Bounds{
 		{Rounds: 3, Values: 1, Proposes: -1, Silent: true},
-		{Rounds: 2, Values: 1, Proposes: 1},
 		{Rounds: 2, Values: 2, Proposes: 1},
 		{Rounds: 2, Values: 2, Proposes: 0},
 		{Rounds: 2, Values: 2, Proposes: -1},
 	}
 }
 
-// listed are the conjuncts whose deletion breaks no promise, but a lemma, with the reason.
+// deep worlds are walked.
+func deep() []tendermint.Bounds {
+	return []tendermint.Bounds{
+		{Heights: 1, Rounds: 5, Values: 2, Proposes: 0},
+		{Heights: 1, Rounds: 5, Values: 2, Invalid: true, Proposes: 1, Crashes: 2},
+		{Heights: 3, Rounds: 3, Values: 2, Proposes: 1, Crashes: 3},
+	}
+}
+
+// listed are the conjuncts whose deletion breaks no promise, with the reason.
 func listed() map[string]string {
 	const bound = "(a replica tries only what was proposed, so that nothing changes)"
+	const timing = "(timing only: a timer starts or acts too soon, which may cost a round)"
 	return map[string]string{
-		"L22 new proposal/PROPOSAL(h,r,v,-1)": bound,
-		"L28 old proposal/PROPOSAL(h,r,v,vr)": bound,
-		"L36 polka/step >= prevote":           "(who notes a polka before its own prevote will not precommit: a round may be lost)",
+		"L57 timeout propose/timeoutPropose":          timing,
+		"L34 prevotes differ/step = prevote":          timing,
+		"L34 prevotes differ/2f+1 PREVOTE(h,r,*)":     timing,
+		"L47 precommits differ/running":               timing,
+		"L47 precommits differ/2f+1 PRECOMMIT(h,r,*)": timing,
+		"L10 start/work, or others began":             "(an idle network would run rounds)",
+		"work/of this height":                         "(a height would start without work)",
+		"getValue/of this height":                     "(a block for an earlier height would be proposed and refused; the model's values have no height)",
+		"L14 propose/step = propose":                  "(a proposal would be sent before the height starts, or after its timeout)",
+		"L50 tell/2f+1 PRECOMMIT(h,r',v)":             "(the host would get an incomplete certificate; the model does not read messages to the host)",
+		"learn/not yet told":                          "(the host would be told of a decision twice)",
+		"L22 new proposal/PROPOSAL(h,r,v,-1)":         bound,
+		"L28 old proposal/PROPOSAL(h,r,v,vr)":         bound,
+		"L36 polka/step >= prevote":                   "(who notes a polka before its own prevote will not precommit: a round may be lost)",
 	}
 }
 
@@ -61,6 +81,9 @@ func describe(b tendermint.Bounds) string {
 		s += fmt.Sprintf(", the faulty one proposes in round %d", b.Proposes)
 	} else {
 		s += ", the faulty one never proposes"
+	}
+	if b.Heights > 0 {
+		s = fmt.Sprintf("heights %d with hosts and timers, %s and every second one after it", b.Heights, s)
 	}
 	if b.Crashes > 0 {
 		s += fmt.Sprintf(", crashes %d", b.Crashes)

@@ -1,10 +1,10 @@
-// Package assure says what is known of Tendermint, and how. It explores every state of small worlds of its rules, deletes each conjunct of each
+// Package assure says what is known of Tendermint, and how. It explores every state of small worlds of its rules, walks large ones, deletes each conjunct of each
 // guard in turn, and forgets each durable Var in a crash ([Run]); it simulates validators in trouble ([Networks]), and measures message delays ([Latencies]). It is for the
 // example of that name, and for whoever changes a rule.
 //
 // # Concurrency
 //
-// [Run] searches on its caller's goroutine. It notices the end of ctx between two searches, but not while it deletes conjunct after conjunct. Each simulation
+// [Run] searches on its caller's goroutine. It stops soon after ctx ends. Each simulation
 // is a world of its own, so that several may run at once.
 //
 // # Errors
@@ -13,6 +13,6 @@
 //
 // # Limits
 //
-// Explored is one height of three correct validators of equal weight and a faulty one, at most two rounds and two values. What holds there is
-// evidence, not a proof. The durable mark of the height needs several heights, and so the simulated networks. [Run] takes some minutes.
+// Explored is one height of three correct validators of equal weight and a faulty one, with two rounds and two values, or three rounds and one.
+// Random walks cover five rounds, and three heights with crashes. What holds there is evidence, not a proof.
 package assure

@@ -1,0 +1,96 @@
+package rule
+
+import (
+	"math/bits"
+	"unsafe"
+)
+
+// shadow gives every durable cell a second place: what is on the disk.
+func (m *Machine[P]) shadow() {
+	if len(m.vec.pools) > 0 {
+		panic("rule: Unsynced with a Pool is not explored: facts are said by Send, which waits")
+	}
+	for _, p := range m.procs {
+		for _, c := range p.space.cells {
+			if h := c.header(); h.kind == durable {
+				_, h.shadow = m.vec.place(h.size, 8)
+				copy(m.vec.bytes(h.shadow, h.size), m.vec.bytes(h.off, h.size))
+			}
+		}
+		for _, l := range p.space.logs {
+			at, _ := m.vec.place(4, 4)
+			l.stored((*uint32)(at))
+		}
+	}
+}
+
+// unsynced reports whether a process has something that is not on the disk, or holds messages.
+func (m *Machine[P]) unsynced(pi int) bool {
+	if m.net.used() {
+		for _, w := range m.net.held[pi] {
+			if w != 0 {
+				return true
+			}
+		}
+	}
+	for _, c := range m.procs[pi].space.cells {
+		h := c.header()
+		if h.kind == durable && string(m.vec.bytes(h.shadow, h.size)) != string(m.vec.bytes(h.off, h.size)) {
+			return true
+		}
+	}
+	return false
+}
+
+func (m *Machine[P]) syncs(pi int) {
+	for _, c := range m.procs[pi].space.cells {
+		if h := c.header(); h.kind == durable {
+			copy(m.vec.bytes(h.shadow, h.size), m.vec.bytes(h.off, h.size))
+		}
+	}
+	for _, l := range m.procs[pi].space.logs {
+		l.stored(nil)
+	}
+	if m.net.used() {
+		for w, x := range m.net.held[pi] {
+			for ; x != 0; x &= x - 1 {
+				m.net.put(m.net.bag, m.net.msgs[w<<6|bits.TrailingZeros64(x)].first, m.world.Once)
+			}
+			m.net.held[pi][w] = 0
+		}
+	}
+}
+
+func (m *Machine[P]) crashes(pi int) {
+	*m.crash++
+	for _, c := range m.procs[pi].space.cells {
+		h := c.header()
+		switch {
+		case h.kind != durable:
+			copy(m.vec.bytes(h.off, h.size), unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&m.first[0]), h.off)), h.size))
+		case m.world.Unsynced:
+			copy(m.vec.bytes(h.off, h.size), m.vec.bytes(h.shadow, h.size))
+		}
+	}
+	for _, l := range m.procs[pi].space.logs {
+		l.stored(nil)
+	}
+	if m.world.Unsynced && m.net.used() {
+		clear(m.net.held[pi])
+	}
+	for id, msg := range m.net.msgs {
+		if msg.From == Host && msg.To == m.world.Peers[pi] { // its host has crashed too
+			m.net.bag[id>>6] &^= 1 << (id & 63)
+		}
+	}
+	s := m.procs[pi].space
+	for _, t := range s.timers {
+		t.setPhase(unarmed)
+	}
+	for i := range s.view {
+		s.view[i] &= markOffered
+	}
+	for _, p := range s.pools {
+		p.restart(&m.tx)
+	}
+}

@@ -1,0 +1,167 @@
+package rule
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+)
+
+// Drop deletes a conjunct of a rule.
+func (m *Machine[P]) Drop(rule, conjunct string) {
+	for i, r := range m.world.Table.Rules {
+		if r.name == rule {
+			m.drop, m.probe.drop = i, conjunct
+		}
+	}
+}
+
+// conjunct is one of a rule, by the rule's place in the table.
+type conjunct struct {
+	rule int
+	name string
+}
+
+// Conjuncts makes seen be told of each conjunct that is evaluated. It costs time.
+func (m *Machine[P]) Conjuncts(seen func(rule, conjunct string)) {
+	m.probe.seen = func(c string) { seen(m.world.Table.Rules[m.drop].name, c) }
+	m.alone = map[conjunct]bool{}
+}
+
+// Blocked reports whether, since Conjuncts, a guard was false that would have held without this conjunct. If none was, no step depends on it.
+func (m *Machine[P]) Blocked(rule, name string) bool {
+	for i, r := range m.world.Table.Rules {
+		if r.name == rule && m.alone[conjunct{i, name}] {
+			return true
+		}
+	}
+	return false
+}
+
+// blocks notes a conjunct if a guard that was false holds without it. One that panics without it counts too: whoever deletes it will see that.
+func (m *Machine[P]) blocks(ri int, guard func() bool) {
+	c := conjunct{ri, m.probe.blocked}
+	if c.name == "" || m.rehearsing || m.alone[c] {
+		return
+	}
+	defer func() {
+		m.tx.probe = nil
+		if recover() != nil {
+			m.alone[c] = true
+		}
+	}()
+	m.tx.probe = &probe{drop: c.name}
+	holds := false
+	guessed := m.vec.now.guessing(guessYes, func() { holds = guard() })
+	if holds || guessed && m.vec.now.random == nil { // a search must allow for the other answers
+		m.alone[c] = true
+	}
+}
+
+// look makes the next guard go through the probe.
+func (m *Machine[P]) look(ri int) {
+	if m.probe.seen != nil {
+		m.drop, m.probe.blocked = ri, ""
+	}
+	m.tx.probe = &m.probe
+}
+
+func words(ws ...string) string {
+	out := ws[0]
+	for _, w := range ws[1:] {
+		if w != "" {
+			out += " " + w
+		}
+	}
+	return out
+}
+
+// Describe lists the state of every process, one line each.
+func (m *Machine[P]) Describe() (lines []string) {
+	for _, p := range m.procs {
+		line := p.space.self.String() + ":"
+		for _, c := range p.space.cells {
+			if s := c.show(); s != "" {
+				line += " " + c.header().name + "=" + s
+			}
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
+
+// Why says for each binding of a rule about state which conjunct blocks it now; "" for one that holds. It assumes
+// that every fact has arrived and every running timer has expired.
+func (m *Machine[P]) Why(self Peer, rule string) (blocked []string) {
+	for pi, p := range m.procs {
+		for ri, r := range m.world.Table.Rules {
+			if m.world.Peers[pi] == self && r.name == rule && !r.on {
+				m.vec.now.step++
+				m.vec.now.instant++
+				m.vec.now.guessing(guessYes, func() { blocked = append(blocked, why(&p.rules[ri], &m.tx, p.p)...) })
+			}
+		}
+	}
+	return blocked
+}
+
+func why[P any](c *clause[P], tx *Tx, p P) (blocked []string) {
+	n := 1
+	if c.bind != nil {
+		n = c.bind(tx, p)
+	}
+	for i := range n {
+		pr := probe{}
+		tx.probe = &pr
+		if !c.when(tx, p, i) && pr.blocked == "" {
+			pr.blocked = "a conjunct without a name"
+		}
+		tx.probe = nil
+		blocked = append(blocked, pr.blocked)
+	}
+	return blocked
+}
+
+// Tell says in words what step l of the current state is.
+func (m *Machine[P]) Tell(l uint32) string {
+	plain, _ := m.variants.resolve(l)
+	pi, ri, i := parts(plain)
+	rules, open := m.rehearse(l)
+	if pi == len(m.procs) {
+		return words("move", rules)
+	}
+	who, more := m.world.Peers[pi].String(), ""
+	if open {
+		more = "(the turn goes on)"
+	}
+	switch ri {
+	case doUnstart:
+		return "no process has made its first turn"
+	case doExpire:
+		return words(who, "EXPIRE", m.procs[pi].space.timers[i].name)
+	case doCrash:
+		return words(who, "CRASH", more)
+	case doSync:
+		return words(who, "SYNC", more)
+	case doHear:
+		msg := m.net.msgs[i]
+		return words(who, rules, fmt.Sprintf("from %s: %T%+v", msg.From, msg.Body, msg.Body), more)
+	}
+	return words(who, cmp.Or(rules, "ends its turn"))
+}
+
+// rehearse makes a step and takes it back. It returns the rules that begin the step, and whether
+// the turn stays open. It may be called from within Successors.
+func (m *Machine[P]) rehearse(l uint32) (rules string, open bool) {
+	var told []string
+	now := &m.vec.now
+	src, err, then, path, used := m.src, m.err, m.then, now.path, now.used
+	bindings, fixed := m.bindings, m.fixedDomain
+	m.told, m.rehearsing, m.then = &told, true, nil
+	defer func() {
+		copy(m.vec.words, m.src)
+		m.src, m.err, m.then, now.path, now.used = src, err, then, path, used
+		m.told, m.rehearsing, m.bindings, m.fixedDomain = nil, false, bindings, fixed
+	}()
+	m.Do(l)
+	return strings.Join(told[:len(told)-len(m.then)], ", "), m.turns.open != 0
+}

@@ -1,0 +1,246 @@
+package explore
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+)
+
+const (
+	defaultSteps     = 100_000
+	progressInterval = 5 * time.Second
+)
+
+// audit is one run of an Assurance.
+type audit[P any] struct {
+	Assurance[P]
+	out     io.Writer
+	clock   env.Clock
+	stopped func() error
+	printed time.Time
+	doing   string // for progress lines
+}
+
+// start returns an audit whose models report their progress and stop with ctx.
+func (a Assurance[P]) start(ctx context.Context, out io.Writer) *audit[P] {
+	u := &audit[P]{Assurance: a, out: out, clock: env.ClockOf(ctx), stopped: ctx.Err, printed: env.Now(ctx)}
+	u.Steps = cmp.Or(u.Steps, defaultSteps)
+	for _, models := range []*[]Named[P]{&u.Worlds, &u.Unmutated, &u.Deep, &u.Forgotten} {
+		*models = slices.Clone(*models)
+		for i, n := range *models {
+			(*models)[i].World.Progress = func(states int) error { return u.progress(n, states) }
+		}
+	}
+	return u
+}
+
+func (u *audit[P]) progress(n Named[P], states int) error {
+	if u.clock.Now().Sub(u.printed) >= progressInterval {
+		u.print("... %s%d states so far: %s", u.doing, states, n.Name)
+	}
+	if err := u.stopped(); err != nil || n.World.Progress == nil {
+		return err
+	}
+	return n.World.Progress(states)
+}
+
+func (u *audit[P]) print(format string, args ...any) {
+	fmt.Fprintln(u.out, strings.TrimSpace(fmt.Sprintf(format, args...)))
+	u.printed = u.clock.Now()
+}
+
+// failure is ErrNotAssured with a cause, unless the context has ended.
+func (u *audit[P]) failure(format string, args ...any) error {
+	if err := u.stopped(); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: %s: %w", ErrNotAssured, u.Name, fmt.Errorf(format, args...))
+}
+
+func (u *audit[P]) forget() error {
+	for _, n := range u.Forgotten {
+		var v *Violation
+		switch r := Run(n.World); {
+		case r.Err == nil:
+			return u.failure("nothing is wrong in a world with %s", n.Name)
+		case !errors.As(r.Err, &v):
+			return u.failure("no violation is found in a world with %s: %w", n.Name, r.Err)
+		}
+		u.print("%s: %v, in %d steps", n.Name, v.Err, len(v.Story))
+	}
+	return nil
+}
+
+func (u *audit[P]) all() error {
+	searched, err := u.baselines(u.Worlds, searchBase)
+	if err != nil {
+		return err
+	}
+	unmutated, err := u.baselines(u.Unmutated, func(w rule.World[P]) base[P] { return base[P]{Result: Run(w), world: w} })
+	if err != nil {
+		return err
+	}
+	walked, err := u.baselines(u.Deep, u.walkBase)
+	if err != nil {
+		return err
+	}
+	return errors.Join(u.coverage(slices.Concat(searched, unmutated, walked)), u.mutate(searched, walked))
+}
+
+func (u *audit[P]) walkBase(w rule.World[P]) base[P] {
+	b := base[P]{world: w, walked: true}
+	b.Result = walk(&b.world, u.Seed, u.Steps, b.hooks())
+	return b
+}
+
+// baselines checks models of the table as it is.
+func (u *audit[P]) baselines(models []Named[P], check func(rule.World[P]) base[P]) (bases []base[P], err error) {
+	for _, n := range models {
+		b := check(n.World)
+		size := fmt.Sprintf("%d states, %d transitions", b.States, b.Transitions)
+		switch {
+		case b.failed():
+			return nil, u.failure("%s, without a mutation: %w", n.Name, b.Err)
+		case b.walked:
+			size = fmt.Sprintf("%d random steps from seed %d, up to %d deep", b.Transitions, u.Seed, b.Depth)
+		case b.Err != nil:
+			size = "the first " + size
+		}
+		u.print("%s, %d at the goal: %s", size, b.Goals, n.Name)
+		if n := b.Caveats.SampledViews; n > 0 {
+			u.print("for %d steps, the shared view was compared with a sample of the partial views only", n)
+		}
+		bases = append(bases, b)
+	}
+	return bases, nil
+}
+
+// coverage fails if the models leave out so much that their passing means nothing.
+func (u *audit[P]) coverage(bases []base[P]) (err error) {
+	total, hasGoal, early, unsynced := Result{Fired: map[string]int{}}, false, false, false
+	for _, b := range bases {
+		for name, n := range b.Fired {
+			total.Fired[name] += n
+		}
+		total.Goals += b.Goals
+		total.Caveats.SampledViews += b.Caveats.SampledViews
+		total.SeparateViews = total.SeparateViews || b.SeparateViews
+		hasGoal = hasGoal || b.world.Goal != nil
+		if b.world.Crashes > 0 {
+			early, unsynced = early || b.Caveats.Early, unsynced || b.world.Unsynced
+		}
+	}
+	idle := total.NeverFired()
+	if len(idle) == len(total.Fired) {
+		err = u.failure("no rule fires in any of %d models", len(bases))
+	}
+	if hasGoal && total.Goals == 0 {
+		err = errors.Join(err, u.failure("%w", ErrNoGoal))
+	}
+	gap := func(key, what string) {
+		why, listed := u.Listed[key]
+		if u.print("%s %s", what, why); !listed {
+			err = errors.Join(err, u.failure("%s, and Listed[%q] gives no reason", what, key))
+		}
+	}
+	for _, name := range idle {
+		gap(name, fmt.Sprintf("rule %q never fires", name))
+	}
+	if total.Caveats.SampledViews > 0 && !total.SeparateViews {
+		gap("SeparateViews", "the shared view is only sampled, with no Deep or SeparateViews model to confirm it")
+	}
+	if early && !unsynced {
+		gap("Unsynced", "rules send Early, but no model with crashes is Unsynced")
+	}
+	u.print("%d of %d rules fire", len(total.Fired)-len(idle), len(total.Fired))
+	return err
+}
+
+// mutate deletes every conjunct.
+func (u *audit[P]) mutate(searched, walked []base[P]) (failed error) {
+	var score Score
+	all, byWalks := conjunctsOf(slices.Concat(searched, walked)), 0
+	for i, c := range all {
+		name := c.Rule + "/" + c.Name
+		u.doing = fmt.Sprintf("conjunct %d of %d, ", i+1, len(all))
+		v, note, err := u.judge(searched, walked, c)
+		if err != nil {
+			return err
+		}
+		if v.Fate == Killed && v.World >= len(searched) {
+			byWalks++
+		}
+		why, listed := u.Listed[name]
+		u.print("%s%s %s", v, note, why)
+		if v.Fate == Panics {
+			failed = errors.Join(failed, u.failure("a rule panics after the deletion of %q", name))
+		} else if (v.Fate == Alive || v.Fate == Lemma) && !listed {
+			failed = errors.Join(failed, u.failure("no promise is broken by the deletion of %q", name))
+		}
+		score.Verdicts = append(score.Verdicts, v)
+	}
+	u.print("%d conjuncts: %d killed by a broken promise, %d redundant in these bounds, %d listed with a reason, of which %d break a lemma",
+		len(all), score.Count(Killed), score.Count(Redundant), score.Count(Lemma)+score.Count(Alive), score.Count(Lemma))
+	if len(walked) > 0 {
+		u.print("%d of the kills needed walks", byWalks)
+	}
+	return failed
+}
+
+// judge deletes one conjunct. If the mutant survives the searches, walks judge it again.
+func (u *audit[P]) judge(searched, walked []base[P], c Conjunct) (v Verdict, note string, err error) {
+	v, err = judge(searched, c)
+	if err == nil && len(walked) > 0 && v.Fate != Killed && v.Fate != Panics {
+		note, err = u.rejudge(&v, searched, walked)
+	}
+	if err != nil {
+		err = u.failure("without %q: %w", c.Rule+"/"+c.Name, err)
+	}
+	return v, note, err
+}
+
+// rejudge walks without a conjunct in the deep models where it has blocked a rule by itself. It
+// updates the verdict, and returns a note on what the walks found.
+func (u *audit[P]) rejudge(v *Verdict, searched, walked []base[P]) (note string, err error) {
+	c, steps := Conjunct{v.Rule, v.Conjunct}, 0
+	for i, b := range walked {
+		if !b.matters[c] {
+			continue
+		}
+		w, at := b.world, len(searched)+len(u.Unmutated)+i
+		r := WalkWithout(w, u.Seed, u.Steps, c.Rule, c.Name)
+		if errors.Is(r.Err, ErrLemma) {
+			if v.Fate != Lemma {
+				*v = verdict(c, at, r)
+			}
+			w.Lemmas = nil
+			r = WalkWithout(w, u.Seed, u.Steps, c.Rule, c.Name)
+		}
+		if r.interrupted() {
+			return "", r.Err
+		} else if r.violated() {
+			*v = verdict(c, at, r)
+			return " [by a walk]", nil
+		}
+		steps += r.Transitions
+	}
+	tested := slices.ContainsFunc(searched, func(b base[P]) bool { return b.matters[c] })
+	if steps > 0 {
+		if v.Fate == Redundant && !tested { // it only seemed so because the searches were too small
+			v.Fate = Alive
+		}
+		return fmt.Sprintf(" [survives %d random steps]", steps), nil
+	}
+	if !tested {
+		v.Fate = Redundant
+	}
+	return " [never blocks its rule by itself in walks]", nil
+}

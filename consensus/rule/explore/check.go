@@ -1,0 +1,94 @@
+package explore
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/synodkit/synod/consensus/rule"
+)
+
+// hooks see each machine of a search or walk, before and after its use. Either may be nil.
+type hooks[P any] struct{ before, after func(*rule.Machine[P]) }
+
+func dropping[P any](c Conjunct) hooks[P] {
+	return hooks[P]{before: func(m *rule.Machine[P]) { m.Drop(c.Rule, c.Name) }}
+}
+
+func (h hooks[P]) machine(w rule.World[P]) *rule.Machine[P] {
+	m := w.Machine()
+	if h.before != nil {
+		h.before(m)
+	}
+	return m
+}
+
+// collect adds what a machine has counted to r.
+func (h hooks[P]) collect(r *Result, m *rule.Machine[P]) {
+	if h.after != nil {
+		h.after(m)
+	}
+	fired, c := m.Fired(), m.Caveats()
+	for name, n := range r.Fired {
+		fired[name] += n
+	}
+	r.Fired = fired
+	r.Caveats.SampledViews += c.SampledViews
+	r.Caveats.Early = r.Caveats.Early || c.Early
+	if c.Unsound != nil {
+		r.Caveats.Unsound = c.Unsound
+	}
+}
+
+// holds looks at what must hold in the current state.
+func holds[P any](w *rule.World[P], m *rule.Machine[P]) error {
+	if m.InTurn() {
+		return nil
+	}
+	if w.Invariant != nil {
+		if err := w.Invariant(m.Processes()); err != nil {
+			return err
+		}
+	}
+	if w.Lemmas != nil {
+		if err := w.Lemmas(m.Processes()); err != nil {
+			return fmt.Errorf("%w: %w", ErrLemma, err)
+		}
+	}
+	return nil
+}
+
+func atGoal[P any](w *rule.World[P], m *rule.Machine[P]) bool {
+	return w.Goal != nil && !m.InTurn() && w.Goal(m.Processes())
+}
+
+const progressStates = 1024
+
+// progress calls World.Progress for the first state, and then once in progressStates.
+func progress[P any](w *rule.World[P], states int) error {
+	if w.Progress == nil || states%progressStates != 1 {
+		return nil
+	}
+	return w.Progress(states)
+}
+
+func panicked[P any](m *rule.Machine[P], r any) error {
+	return fmt.Errorf("%w: %s: %v", ErrPanic, m.Running(), r)
+}
+
+// violation replays the steps from the first state, to tell them.
+func violation[P any](m *rule.Machine[P], err error, first []uint64, labels []uint32) *Violation {
+	v, now := &Violation{Err: err}, slices.Clone(m.State())
+	m.Load(first)
+	for _, l := range labels {
+		told := m.Tell(l)
+		m.Do(l)
+		if then := m.Then(); len(then) > 0 {
+			told += ", then " + strings.Join(then, ", ")
+		}
+		v.Story = append(v.Story, told)
+	}
+	v.State = m.Describe()
+	m.Load(now)
+	return v
+}

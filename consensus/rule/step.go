@@ -1,0 +1,250 @@
+package rule
+
+import (
+	"fmt"
+	"slices"
+	"unsafe"
+)
+
+// Successors makes every step that the current state allows, each from that state, and calls visit after each with
+// the new one in State, until visit is false. Give a panic to World.Grow.
+func (m *Machine[P]) Successors(visit func(uint32) bool) {
+	m.prepare()
+	more := true
+	m.candidates(func(l uint32) bool { more = m.outcomes(l, visit); return more })
+	if more {
+		m.checkExpiry()
+	}
+}
+
+func (m *Machine[P]) checkExpiry() {
+	if m.vec.expiryObserved && !m.world.expirySteps {
+		panic(needExpirySteps)
+	}
+}
+
+// prepare panics if the model must be refined before it steps from the current state.
+func (m *Machine[P]) prepare() {
+	m.src = m.origin
+	copy(m.src, m.vec.state())
+	m.checkExpiry()
+	if len(m.vec.pools) > 0 && !m.vec.partial {
+		m.checkSharedView()
+	}
+}
+
+// candidates yields the steps that may be possible. One label stands for all bindings of a rule.
+func (m *Machine[P]) candidates(yield func(uint32) bool) {
+	if open := int(m.turns.open) - 1; open >= 0 {
+		if yield(label(open, doTurn, 0)) {
+			m.deliveries(func(l uint32) bool { pi, _, _ := parts(l); return pi != open || yield(l) })
+		}
+		return
+	}
+	for pi := range m.procs {
+		if !m.localCandidates(pi, yield) {
+			return
+		}
+	}
+	if !m.deliveries(yield) {
+		return
+	}
+	for ri := range m.moves {
+		if !yield(label(len(m.procs), ri, 0)) {
+			return
+		}
+	}
+	if m.eager != 0 && slices.Equal(m.src, m.begun) {
+		yield(label(0, doUnstart, 0))
+	}
+}
+
+func (m *Machine[P]) localCandidates(pi int, yield func(uint32) bool) bool {
+	for _, ri := range m.spontaneous {
+		if !yield(label(pi, ri, 0)) {
+			return false
+		}
+	}
+	if m.world.expirySteps {
+		for i, t := range m.procs[pi].space.timers {
+			if t.is(running) && !yield(label(pi, doExpire, i)) {
+				return false
+			}
+		}
+	}
+	if int(*m.crash) < m.world.Crashes && !yield(label(pi, doCrash, 0)) {
+		return false
+	}
+	return !m.world.Unsynced || !m.unsynced(pi) || yield(label(pi, doSync, 0))
+}
+
+// outcomes visits the results of a candidate, for every binding and every path of choices.
+func (m *Machine[P]) outcomes(l uint32, visit func(uint32) bool) bool {
+	m.bindings, m.fixedDomain = 0, false
+	ok := m.paths(l, false, visit)
+	for i, bound := 1, m.fixedDomain; ok && i < m.bindings; i++ {
+		ok = m.paths(l+uint32(i), bound, visit)
+	}
+	return ok
+}
+
+func (m *Machine[P]) paths(l uint32, bound bool, visit func(uint32) bool) bool {
+	now := &m.vec.now
+	now.path = now.path[:0]
+	for n := 1; m.try(l, bound, visit); n++ {
+		if now.used == 0 || !now.next() {
+			return true
+		}
+		if m.tooManyViews(n) {
+			return m.sampleViews(n, l, bound, visit)
+		}
+	}
+	return false
+}
+
+// try attempts a step, lets visit look if it is possible, and restores the state.
+func (m *Machine[P]) try(l uint32, bound bool, visit func(uint32) bool) bool {
+	now := &m.vec.now
+	if !m.attempt(l, bound) {
+		if now.touched {
+			copy(m.vec.words, m.src)
+		}
+		return true
+	}
+	if !m.rehearsing {
+		l = m.variants.name(l, now.path[:now.used])
+	}
+	ok := visit(l)
+	copy(m.vec.words, m.src)
+	return ok
+}
+
+// Do makes the step l, which the current state must allow.
+func (m *Machine[P]) Do(l uint32) {
+	m.src = slices.Clone(m.vec.state())
+	l, m.vec.now.path = m.variants.resolve(l)
+	m.attempt(l, false)
+}
+
+// attempt makes a step along the current path of choices, and reports whether it is possible. bound
+// says that the rule's domain has been evaluated and depends on no choice.
+func (m *Machine[P]) attempt(l uint32, bound bool) bool {
+	pi, ri, i := parts(l)
+	m.vec.now.begin()
+	m.err, m.proc, m.tx.armed, m.then = nil, pi, false, m.then[:0]
+	if t := m.vec.trial; t != nil {
+		t.outputs, t.expired = t.outputs[:0], t.expired[:0]
+	}
+	switch {
+	case pi == len(m.procs):
+		return m.attemptMove(ri, i, bound)
+	case ri < rulesMax:
+		return m.attemptRule(pi, ri, i, bound)
+	case ri == doTurn:
+		return m.attemptTurn(pi)
+	case ri == doUnstart:
+		copy(m.vec.words, m.first)
+		m.turns.unstarted = m.eager
+		return true
+	case ri == doExpire:
+		m.procs[pi].space.timers[i].setPhase(expired)
+		return true
+	case ri == doCrash:
+		m.crashes(pi)
+	case ri == doSync:
+		m.syncs(pi)
+	case !m.hear(pi, i):
+		return false
+	}
+	m.continueTurn(pi)
+	return true
+}
+
+// within notes that a domain has n bindings, and reports whether i is one of them.
+func (m *Machine[P]) within(i, n int) bool {
+	if n > lowMask+1 {
+		panic(fmt.Sprintf("rule: a domain of %d bindings; a model allows %d", n, lowMask+1))
+	}
+	m.bindings, m.fixedDomain = max(m.bindings, n), !m.vec.now.touched
+	return i < n
+}
+
+func (m *Machine[P]) attemptMove(ri, i int, bound bool) bool {
+	c, tx := &m.moves[ri], &m.observer
+	if c.bind != nil && !bound && !m.within(i, c.bind(tx, m.ps)) || !c.when(tx, m.ps, i) {
+		return false
+	}
+	if m.told != nil {
+		*m.told = append(*m.told, words(m.world.Moves[ri].name, c.show(i)))
+	}
+	c.do(tx, m.ps, i)
+	return true
+}
+
+func (m *Machine[P]) attemptRule(pi, ri, i int, bound bool) bool {
+	c := &m.procs[pi].rules[ri]
+	m.rule = ri
+	if c.bind != nil && !bound && !m.within(i, c.bind(&m.tx, m.ps[pi])) || !m.holds(pi, ri, i) {
+		return false
+	}
+	m.fire(pi, ri, i)
+	if m.err == nil && !m.tx.armed && m.unchanged() {
+		m.err = fmt.Errorf("%s changes nothing, so it would fire for ever", m.world.Table.Rules[ri].name)
+	}
+	return true
+}
+
+func (m *Machine[P]) unchanged() bool { return slices.Equal(m.vec.state(), m.src) }
+
+// holds evaluates a guard.
+func (m *Machine[P]) holds(pi, ri, i int) bool {
+	if ri == m.drop || m.probe.seen != nil {
+		m.look(ri)
+	}
+	ok := m.procs[pi].rules[ri].when(&m.tx, m.ps[pi], i)
+	m.tx.probe = nil
+	if m.alone != nil && !ok {
+		m.blocks(ri, func() bool { return m.procs[pi].rules[ri].when(&m.tx, m.ps[pi], i) })
+	}
+	return ok
+}
+
+func (m *Machine[P]) fire(pi, ri, i int) {
+	c, p := &m.procs[pi].rules[ri], m.ps[pi]
+	if m.told != nil {
+		*m.told = append(*m.told, words(m.world.Table.Rules[ri].name, c.show(i)))
+	}
+	m.require(ri, p)
+	c.do(&m.tx, p, i)
+	m.ensure(ri, p)
+}
+
+// require counts a firing, looks at the state before it, and keeps that for ensure.
+func (m *Machine[P]) require(ri int, p P) {
+	if m.rehearsing {
+		return
+	}
+	r := &m.world.Table.Rules[ri]
+	m.fired[ri]++
+	if len(r.post) > 0 {
+		m.pre = append(m.pre[:0], m.vec.state()...)
+	}
+	for _, c := range r.pre {
+		if m.observer.from = m.tx.from; !c.ok(&m.observer, &m.observer, p) {
+			m.err = fmt.Errorf("%s requires %s", r.name, c.name)
+		}
+	}
+}
+
+func (m *Machine[P]) ensure(ri int, p P) {
+	if m.rehearsing {
+		return
+	}
+	r := &m.world.Table.Rules[ri]
+	for _, c := range r.post {
+		m.was.before, m.observer.from = unsafe.Pointer(&m.pre[0]), m.tx.from
+		if !c.ok(&m.was, &m.observer, p) {
+			m.err = fmt.Errorf("%s ensures %s", r.name, c.name)
+		}
+	}
+}

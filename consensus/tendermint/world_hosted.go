@@ -1,0 +1,144 @@
+package tendermint
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/synodkit/synod/consensus/rule"
+)
+
+var errUnproven = errors.New("service: a height is decided or left without a commit certificate")
+
+// hosted turns w into a model of the table exactly as a replica runs it. Rules take their domains
+// from the pool, timers are tracked, and moves play the host.
+func (b Bounds) hosted(w rule.World[*Machine], c settings) rule.World[*Machine] {
+	d := c.explored
+	c.explored, c.first, c.window = nil, waiting, 2
+	w.Table, w.UntrackedTimers, w.MessagesMax = table("tendermint", c), false, 4096
+	if !b.Silent {
+		w.FaultyFacts = []rule.FaultyFacts{rule.MaySay("said", b.faultyFacts(d)...)}
+	}
+	w.Moves = b.hostMoves(d)
+	w.Lemmas = lemmas{b}.check
+	w.Invariant = func(tx *rule.Tx, ms []*Machine) error { return b.hostedPromises(tx, ms, d) }
+	w.Goal = func(tx *rule.Tx, ms []*Machine) bool {
+		return allDecided(tx, ms) && !slices.ContainsFunc(ms, func(m *Machine) bool { return int(m.height.Get(tx)) < b.Heights })
+	}
+	return w
+}
+
+// faultyFacts returns every message of the faulty validator that a replica would admit.
+func (b Bounds) faultyFacts(d *domains) (facts []rule.Fact[slot, said]) {
+	add := func(at slot, values ...said) {
+		for _, v := range values {
+			facts = append(facts, rule.Fact[slot, said]{Author: faultyPeer, Slot: at, Value: v})
+		}
+	}
+	votes := []said{vote(Value{})}
+	for _, s := range d.fresh {
+		votes = append(votes, vote(s.Value))
+	}
+	for h := Height(1); int(h) <= b.Heights; h++ {
+		for r := range Round(b.Rounds) {
+			add(slot{h, r, Prevote}, votes...)
+			add(slot{h, r, Precommit}, votes...)
+			if b.leader(h, r) == faultyPeer {
+				add(slot{h, r, Proposal}, slices.Concat(d.fresh, d.old[r])...)
+			}
+		}
+	}
+	return facts
+}
+
+// hostMove sends a validator one of the messages that its host could send it now.
+func hostMove[M any](name string, messages func(*rule.Tx, *Machine) []M) rule.Rule[[]*Machine] {
+	type delivery struct {
+		To      rule.Peer
+		Message M
+	}
+	return rule.For(name, func(tx *rule.Tx, ms []*Machine) (all []delivery) {
+		for _, m := range ms {
+			for _, msg := range messages(tx, m) {
+				all = append(all, delivery{m.self, msg})
+			}
+		}
+		return all
+	}, func(*rule.Tx, []*Machine, delivery) bool { return true },
+		func(tx *rule.Tx, _ []*Machine, d delivery) { tx.Inject(rule.Host, d.To, d.Message) })
+}
+
+func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*Machine] {
+	return []rule.Rule[[]*Machine]{
+		hostMove("work", func(tx *rule.Tx, m *Machine) (out []workReady) {
+			if m.step.Get(tx) == waiting && !m.work.Get(tx) {
+				out = append(out, workReady{m.height.Get(tx)})
+			}
+			return out
+		}),
+		hostMove("value", func(tx *rule.Tx, m *Machine) (out []valueReady) {
+			if m.step.Get(tx) == propose && m.leads(tx, m.round.Get(tx)) && m.ready.Get(tx) == (Value{}) && !m.spoke(tx, Proposal) {
+				for _, s := range d.ready {
+					out = append(out, valueReady{Height: m.height.Get(tx), Value: s.Value})
+				}
+			}
+			return out
+		}),
+		hostMove("certificate", func(tx *rule.Tx, m *Machine) []learned {
+			if b.Heights == 1 || m.told.Get(tx) { // in a single height it would only cut the rounds short
+				return nil
+			}
+			return b.certificates(tx, m, m.height.Get(tx), d)
+		}),
+		hostMove("apply", func(tx *rule.Tx, m *Machine) (out []applied) {
+			switch h := m.height.Get(tx); {
+			case int(h) >= b.Heights:
+			case m.told.Get(tx):
+				out = append(out, applied{Height: h})
+			case !m.awake.Get(tx) && len(b.certificates(tx, m, h, d)) > 0:
+				out = append(out, applied{Height: h, Stored: true})
+			}
+			return out
+		}),
+	}
+}
+
+// certificates returns the rounds and values of height h that have a quorum of precommits.
+func (b Bounds) certificates(tx *rule.Tx, m *Machine, h Height, d *domains) (out []learned) {
+	for r := range Round(b.Rounds) {
+		for _, s := range d.fresh {
+			if m.said.Weight(tx, slot{h, r, Precommit}, vote(s.Value)) >= m.quorum() {
+				out = append(out, learned{Height: h, Round: r, Value: s.Value})
+			}
+		}
+	}
+	return out
+}
+
+// hostedPromises checks each height. A validator forgets its decision when it moves on, so agreement
+// is stated on certificates, by which any validator that is behind would decide.
+func (b Bounds) hostedPromises(tx *rule.Tx, ms []*Machine, d *domains) error {
+	for h := Height(1); int(h) <= b.Heights; h++ {
+		var certified Value
+		for _, c := range b.certificates(tx, ms[0], h, d) {
+			if int(c.Value[0]) > b.Values {
+				return errValidity
+			}
+			if certified != (Value{}) && c.Value != certified {
+				return ErrAgreement
+			}
+			certified = c.Value
+		}
+		for _, m := range ms {
+			at, decided := m.height.Get(tx), m.decided.Get(tx)
+			if at > h && certified == (Value{}) || at == h && decided != (Value{}) && decided != certified {
+				return errUnproven
+			}
+		}
+	}
+	for i := range ms {
+		if err := b.promises(tx, ms[i:i+1]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
