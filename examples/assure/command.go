@@ -12,6 +12,7 @@ import (
 
 	raft "github.com/synodkit/synod/consensus/raft/assure"
 	tendermint "github.com/synodkit/synod/consensus/tendermint/assure"
+	"github.com/synodkit/synod/examples/internal/decimal"
 	"github.com/synodkit/synod/sim"
 )
 
@@ -34,6 +35,10 @@ func (f family) assure(ctx context.Context, w io.Writer, seeds int) error {
 	fmt.Fprintln(w, "Latencies in message delays, exactly those of the theory:")
 	if err := simulate(ctx, w, f.latencies, 1); err != nil {
 		return err
+	}
+	if seeds == 0 {
+		fmt.Fprintln(w, "Networks in trouble are skipped. Rules, explored:")
+		return f.rules(ctx, w, "")
 	}
 	fmt.Fprintf(w, "Networks in trouble, %d seeds each, always safe, and live once healed; the faults that came about:\n", seeds)
 	if err := simulate(ctx, w, f.networks, seeds); err != nil {
@@ -58,6 +63,8 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 			switch {
 			case !ok:
 				return fmt.Errorf("assure: no family %q: there are %s", name, strings.Join(slices.Sorted(maps.Keys(families())), ", "))
+			case seeds < 0:
+				return fmt.Errorf("assure: --seeds is %d, and must be at least 0", seeds)
 			case drop != "":
 				return f.rules(cmd.Context(), cmd.OutOrStdout(), drop)
 			}
@@ -67,6 +74,7 @@ func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	c.Flags().StringVar(&name, "family", "tendermint", "the protocol")
 	c.Flags().StringVar(&drop, "drop", "", "delete this conjunct, RULE/CONJUNCT, and look for the harm")
 	c.Flags().IntVar(&seeds, "seeds", 5, "of each network in trouble: thousands take hours")
+	decimal.Flags(c)
 	c.SetArgs(args)
 	c.SetOut(stdout)
 	c.SetErr(stderr)

@@ -33,7 +33,7 @@ func TestDropNamesTheConjunct(t *testing.T) {
 }
 
 func TestRefusals(t *testing.T) {
-	for _, args := range [][]string{{"--family", "paxos"}, {"--drop", "nothing"}, {"--what"}, {"extra"}} {
+	for _, args := range [][]string{{"--family", "paxos"}, {"--drop", "nothing"}, {"--what"}, {"extra"}, {"--seeds", "-1"}} {
 		status, stdout, stderr := run(args...)
 		require.Equal(t, 1, status, args)
 		require.Empty(t, stdout)
