@@ -118,7 +118,7 @@ func TestPoolTypesSurviveRestart(t *testing.T) {
 func TestFloorWakesGuards(t *testing.T) {
 	table := journaling()
 	table.Rules = append(table.Rules, rule.Upon("pruned", func(tx *rule.Tx, j *journal) bool {
-		return j.gone.Get(tx) == 2 && j.facts.WeightAny(tx, place{}) == 0
+		return tx.Given("forgotten", j.gone.Get(tx) == 2 && j.facts.WeightAny(tx, place{}) == 0)
 	}, func(tx *rule.Tx, j *journal) { j.gone.Set(tx, 3) }))
 	m := open(t, table, rule.Wiring{})
 	settle(t, m, fact{Author: 1}, doing(func(tx *rule.Tx, j *journal) { j.gone.Set(tx, 2); j.facts.Floor(tx, place{H: 1}) }))

@@ -21,7 +21,7 @@ func sends(to rule.Peer, bodies ...any) func(*rule.Tx, *gadget) {
 func count(tx *rule.Tx, g *gadget) { g.vars[1].Set(tx, min(g.vars[1].Get(tx)+1, 9)) }
 
 func counted(n int8) func(*rule.Tx, *gadget) bool {
-	return func(tx *rule.Tx, g *gadget) bool { return g.vars[1].Get(tx) == n }
+	return func(tx *rule.Tx, g *gadget) bool { return tx.Given("counted", g.vars[1].Get(tx) == n) }
 }
 
 func TestOnceDeliversEachCopyToEachReceiver(t *testing.T) {
@@ -33,7 +33,7 @@ func TestOnceDeliversEachCopyToEachReceiver(t *testing.T) {
 		return &gadget{self: s.Self(), fired: rule.Durable(s, "fired", uint8(0)), vars: [2]*rule.Var[int8]{1: rule.Durable(s, "n", int8(0))}}
 	}
 	fromHost := gadgets(on[note](count))
-	fromHost.Moves = []rule.Rule[[]*gadget]{rule.Upon("ask", func(tx *rule.Tx, gs []*gadget) bool { return gs[0].fired.Get(tx) == 0 },
+	fromHost.Moves = []rule.Rule[[]*gadget]{rule.Upon("ask", func(tx *rule.Tx, gs []*gadget) bool { return tx.Given("once", gs[0].fired.Get(tx) == 0) },
 		func(tx *rule.Tx, gs []*gadget) {
 			gs[0].fired.Set(tx, 1)
 			tx.Inject(rule.Host, rule.All, note{})
@@ -72,7 +72,7 @@ func TestTurnsTakeBatches(t *testing.T) {
 		requireOutcome(t, nil, w)
 	}
 
-	w := gadgets(send, on[note](flag), rule.Upon("unflag", func(tx *rule.Tx, g *gadget) bool { return g.vars[0].Get(tx) != 0 },
+	w := gadgets(send, on[note](flag), rule.Upon("unflag", func(tx *rule.Tx, g *gadget) bool { return tx.Given("flagged", g.vars[0].Get(tx) != 0) },
 		func(tx *rule.Tx, g *gadget) { g.vars[0].Set(tx, 0) }))
 	w.Turns = true
 	requireOutcome(t, nil, w) // the middle of a turn is not judged

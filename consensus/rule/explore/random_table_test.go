@@ -121,14 +121,16 @@ func (r tableMaker) rule(number int) rule.Rule[*gadget] {
 	domain := func(_ *Tx, g *gadget) []int8 { return []int8{int8(g.self)} }
 	switch {
 	case onNote:
-		return rule.On(name, func(tx *Tx, g *gadget, m note) bool { return guard(tx, g, m.N) }, func(tx *Tx, g *gadget, m note) { act(tx, g, m.N) })
+		return rule.On(name, func(tx *Tx, g *gadget, m note) bool { return tx.Given("random", guard(tx, g, m.N)) }, func(tx *Tx, g *gadget, m note) { act(tx, g, m.N) })
 	case onFact:
-		return rule.On(name, func(tx *Tx, g *gadget, f smallFact) bool { return guard(tx, g, f.Value) },
+		return rule.On(name, func(tx *Tx, g *gadget, f smallFact) bool { return tx.Given("random", guard(tx, g, f.Value)) },
 			func(tx *Tx, g *gadget, f smallFact) { act(tx, g, f.Value) }).Keep()
 	case feature == usesPools && r.IntN(3) == 0:
 		domain = func(tx *Tx, g *gadget) []int8 { return g.pools[0].Values(tx, 0) }
 	}
-	return rule.For(name, domain, func(tx *Tx, g *gadget, x int8) bool { return g.fired.Get(tx)&bit == 0 && guard(tx, g, x) },
+	return rule.For(name, domain, func(tx *Tx, g *gadget, x int8) bool {
+		return tx.Given("random, once", g.fired.Get(tx)&bit == 0 && guard(tx, g, x))
+	},
 		func(tx *Tx, g *gadget, x int8) { g.fired.Set(tx, g.fired.Get(tx)|bit); act(tx, g, x) })
 }
 

@@ -21,7 +21,7 @@ func anyTime(*rule.Tx, *gadget) bool { return true }
 // stage is the rule that a process fires as its n-th, from 0.
 func stage(self rule.Peer, n uint8, when func(*rule.Tx, *gadget) bool, do func(*rule.Tx, *gadget)) rule.Rule[*gadget] {
 	return rule.Upon(fmt.Sprintf("stage %d of %v", n, self), func(tx *rule.Tx, g *gadget) bool {
-		return g.self == self && g.fired.Get(tx) == n && when(tx, g)
+		return tx.Given("due", g.self == self && g.fired.Get(tx) == n && when(tx, g))
 	}, func(tx *rule.Tx, g *gadget) { g.fired.Set(tx, n+1); do(tx, g) })
 }
 
