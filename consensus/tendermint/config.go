@@ -36,7 +36,8 @@ type Config struct {
 	// VoteFrom is the first height at which the validator votes; below it, it only follows. It is the
 	// safe way back after a loss of data: set it to the highest height that any validator has decided
 	// plus 3, since the lost store may have been one decision ahead and voting at the height after.
-	// The value is stored, and 0 keeps the stored one.
+	// The value is stored, and 0 keeps the stored one. Set it for one start only: an old value left
+	// in place would let the next empty store pass RequireState.
 	VoteFrom Height
 
 	// Work says that there is something to propose; nil: always. Without work a height begins when another begins it, or after Empty;

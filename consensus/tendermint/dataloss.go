@@ -20,7 +20,7 @@ const (
 	keyAbstention = "tendermint/abstention"
 
 	wayOut = "make sure that no other process uses this key, then either bring back the latest store " +
-		"or set VoteFrom to the highest height that any validator has decided plus 3"
+		"or set VoteFrom, for one start, to the highest height that any validator has decided plus 3"
 )
 
 // abstention is the stored reason why a key must not vote yet.
@@ -78,17 +78,18 @@ func (h *host) refuse(ctx context.Context, at Height) error {
 	return errors.Join(h.dataLost(at), h.storeAbstention(ctx, abstention{Lost: uint64(at), VoteFrom: uint64(h.voteFrom)}))
 }
 
-// checkOwnMessage refuses to go on if raw is an unknown message with this validator's signature. A
+// checkOwnMessage refuses to go on if a peer sent an unknown message with this validator's signature. A
 // message is durable before it is signed, so an intact store knows them all, and no peer can forge one.
-func (h *host) checkOwnMessage(ctx context.Context, raw []byte) error {
-	if !h.validator || len(raw) < headBytes || authorOf(raw) != h.self {
+func (h *host) checkOwnMessage(ctx context.Context, in incoming) error {
+	if !h.validator || len(in.raw) < headBytes || authorOf(in.raw) != h.self {
 		return nil
 	}
-	m, err := DecodeMessage(raw)
-	if err != nil || !h.forgotten(m) {
+	m, err := DecodeMessage(in.raw)
+	if err != nil || m.Epoch != h.tip.epoch || !h.forgotten(m) { // another epoch numbers its validators differently
 		return nil
 	}
 	if bad := h.config.Verify([]consensus.Claim{{Author: h.config.Self, Content: m.Content(), Signature: m.Signature}}); len(bad) > 0 {
+		h.config.Blame(ctx, in.from, fmt.Errorf("%w: %v: signature", ErrRefused, m))
 		return nil
 	}
 	return h.refuse(ctx, m.Height)

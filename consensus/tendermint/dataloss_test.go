@@ -44,7 +44,9 @@ func TestKnownAndForgedVotesAreNoLoss(t *testing.T) {
 		for h := range Height(3) {
 			forged := rigMessages(Precommit, h+1, 0, nil, rigSelf)[0]
 			forged[headBytes-1]++
+			r.blamed = nil
 			r.receive(forged)
+			r.NotEmpty(r.blamed)
 		}
 		r.NoError(r.ended())
 	})

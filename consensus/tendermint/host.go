@@ -190,7 +190,7 @@ func (h *host) admit(ctx context.Context, ins []incoming) error {
 		return nil
 	}
 	for _, in := range ins {
-		if err := h.checkOwnMessage(ctx, in.raw); err != nil {
+		if err := h.checkOwnMessage(ctx, in); err != nil {
 			return err
 		}
 	}

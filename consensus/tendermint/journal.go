@@ -116,7 +116,7 @@ func (h *host) replayEntry(ctx context.Context, entry []byte) error {
 		if m.Author >= h.tip.set().Len() {
 			return fmt.Errorf("%w: %v: there are %d validators", ErrMessage, m, h.tip.set().Len())
 		}
-		if err := h.checkOwnMessage(ctx, raw); err != nil { // the store may be a copy of another's
+		if err := h.checkOwnMessage(ctx, incoming{raw: raw}); err != nil { // the store may be a copy of another's
 			return err
 		}
 		if h.gate.note(m) == nil {
