@@ -81,6 +81,9 @@ func (t *syncer[S, X]) resume(ctx context.Context, locals []*local[X]) error {
 		t.kept.put(&kept[X]{local: l, aside: true})
 	}
 	for err == nil && !t.placed {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		var to target[S]
 		to, err = stm.Query(ctx, func(tx *stm.Tx) target[S] {
 			f, s := t.p.cfg.Selection(tx)

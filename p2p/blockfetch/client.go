@@ -100,6 +100,9 @@ func NewClient(cfg Config) (*Client, error) {
 func (c *Client) Run(ctx context.Context) error {
 	d := decision{c: c}
 	for {
+		if err := ctx.Err(); err != nil {
+			return err
+		}
 		if err := c.step(ctx, func(tx *stm.Tx) *decision { d.decide(tx); return &d }); err != nil {
 			return err
 		}

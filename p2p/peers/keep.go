@@ -82,6 +82,9 @@ func (l *Ledger) Keep(ctx context.Context, st Store) error {
 	written := uint64(0)
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(l.fines.Get(tx) != written); return nil })
+		if err == nil {
+			err = ctx.Err()
+		}
 		if now := l.fines.Load(env.WithoutCancel(ctx)); now != written {
 			written = now
 			if err := l.write(env.WithoutCancel(ctx), st); err != nil {
