@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/stm"
@@ -49,9 +50,13 @@ func (b *builder[S, X]) body(entries []mempool.Entry[X]) []byte {
 
 func (b *builder[S, X]) block(entries []mempool.Entry[X]) (chain.Block, error) {
 	body, tip := b.body(entries), b.on.Tip()
+	var proof []byte
+	if b.cfg.Order == nil { // a ledger may rely on the length of a leader's signature
+		proof = make([]byte, sign.SignatureBytes)
+	}
 	return chain.NewBlock(chain.NewHeader(chain.Fields{
 		Slot: b.slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
-	}, nil), body)
+	}, proof), body)
 }
 
 // try returns the block of these transactions if the ledger accepts it.

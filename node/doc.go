@@ -38,7 +38,8 @@
 //
 // [Ledger] is the user's: what its Body makes, its Apply must accept. If it does not, the node leaves
 // transactions out until it does, and rejects those that fail even alone in a block. A round-robin
-// leader loses one slot the first time. Apply is therefore also called on unsigned trial blocks.
+// leader loses one slot the first time. Apply is therefore also called on trial blocks, whose
+// signature is all zeros.
 //
 // # Versions
 //
@@ -74,7 +75,7 @@
 //
 // At the key "node/identity": canonical CBOR [2, network, genesis hash, name of the Order or "leaderschedule"], written at the first start and never changed. At "node/evidence/" and a member's number: the first
 // [Equivocation] of it.
-// Below "node/store/": [generation, store ID, signature] of this member and of each that it has met.
+// Below "node/store/": [generation, store ID, creation time, signature] of this member and of each that it has met.
 // Chain selection, pool and signer keep the rest.
 //
 // # Limits

@@ -40,18 +40,27 @@ type storeClaim struct {
 	_          struct{} `cbor:",toarray"`
 	Generation uint64   // see RenewStore
 	ID         uint64   // random, chosen when the member first uses the store
+	Created    int64    // at that time, in Unix milliseconds
 	Signature  []byte
 }
 
 func (c storeClaim) isZero() bool { return len(c.Signature) == 0 }
 
 func (c storeClaim) content() []byte {
-	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, c.Generation), c.ID)
+	b := binary.BigEndian.AppendUint64(nil, c.Generation)
+	b = binary.BigEndian.AppendUint64(b, c.ID)
+	return binary.BigEndian.AppendUint64(b, uint64(c.Created))
+}
+
+// supersedes reports whether c replaces other. Within a generation the older store is the true one,
+// so that a member can return to it after a mistaken start on an empty directory.
+func (c storeClaim) supersedes(other storeClaim) bool {
+	return c.Generation > other.Generation || c.Generation == other.Generation && c.Created < other.Created
 }
 
 // excludes reports whether a member that has made claim c must not vote with the store of next.
 func (c storeClaim) excludes(next storeClaim) bool {
-	return !c.isZero() && !next.isZero() && c.ID != next.ID && c.Generation >= next.Generation
+	return !c.isZero() && !next.isZero() && c.ID != next.ID && !next.supersedes(c)
 }
 
 // storeClaims holds this node's claim and one for each member that it has met.
@@ -104,7 +113,7 @@ func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (storeC
 	if own, ok := stored[at]; ok && !renewed {
 		return own, nil
 	}
-	c.ID = env.Rand(ctx).Uint64()
+	c.ID, c.Created = env.Rand(ctx).Uint64(), env.Now(ctx).UnixMilli()
 	c.Signature = s.domain.Sign(key, c.content())
 	b := new(store.Batch)
 	b.Delete([]byte(renewalKey))
@@ -118,7 +127,7 @@ func (s *storeClaims) remember(ctx context.Context, member uint64, c storeClaim)
 		switch known := s.byKey.Get(tx)[at]; {
 		case known.excludes(c):
 			return false, fmt.Errorf("%w: member %d has come back with another store and is ignored", ErrStoreLost, member)
-		case c.isZero(), !known.isZero() && known.Generation >= c.Generation:
+		case c.isZero(), !known.isZero() && !c.supersedes(known):
 			return false, nil
 		}
 		s.byKey.Set(tx, with(s.byKey.Get(tx), at, c))

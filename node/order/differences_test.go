@@ -61,6 +61,25 @@ func (l bloated) Body(s coin.State, slot chain.Slot, xs []coin.Transfer) []byte 
 	return l.Ledger.Body(s, slot, xs)
 }
 
+// seeded is a picky ledger that needs the leader's signature in every block.
+type seeded struct{ picky }
+
+func (l seeded) Apply(s coin.State, b chain.Block) (coin.State, error) {
+	if len(b.Header.Proof()) != sign.SignatureBytes {
+		return s, errors.New("no seed")
+	}
+	return l.picky.Apply(s, b)
+}
+
+func TestTrialBlocksHaveAProofOfTheUsualLength(t *testing.T) {
+	simulate(t, 1, roundRobin, func(c *cluster) {
+		c.configure = func(_ int, cfg *core.Config) { cfg.Ledger = seeded{picky{Ledger: cfg.Ledger.(coin.Ledger)}} }
+		c.start(0)
+		c.converge(5*time.Second, 1, 0)
+		c.becomes(5*time.Second, 0, c.submit(0, 0, 0, special), mempool.Refused)
+	})
+}
+
 func everyProtocol(t *testing.T, n int, body func(c *cluster)) {
 	for name, agree := range protocols {
 		t.Run(name, func(t *testing.T) { simulate(t, n, agree, body) })

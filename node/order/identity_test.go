@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p/handshake"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -82,4 +83,24 @@ func TestRenewedStoreReplacesTheOldOne(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Node 2 first meets node 1 while that runs on an empty store by mistake.
+func TestOriginalStoreOutranksAMistakenOne(t *testing.T) {
+	simulate(t, 3, order.Raft, func(c *cluster) {
+		c.start(0, 1)
+		c.sleep(500 * time.Millisecond)
+		c.crash(0, 1)
+		original := c.stores[1]
+		c.stores[1] = store.NewMemory()
+		c.start(1, 2)
+		c.await(time.Second, "they meet", func(tx *stm.Tx) bool {
+			n := c.nodes[2].Get(tx)
+			return n != nil && len(n.Peers(tx)) == 1
+		})
+		c.crash(1)
+		c.stores[1] = original
+		c.start(0, 1)
+		c.converge(30*time.Second, 2, 0, 1, 2)
+	})
 }
