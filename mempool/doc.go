@@ -81,10 +81,8 @@
 //
 // # Costs
 //
-// An addition costs some five times what a mutex, a map and a list cost, hash included, in six allocations, at any size of the pool; both are
-// small beside a signature. A snapshot is one query. A move is one check for each pending transaction, or for each that is touched, and one write for each
-// in its blocks: of 8,000 transfers, 80 of which a block takes, checking what is touched takes a hundredth of the time.
-// go test -bench . measures.
+// A snapshot is one query. A move is one check for each pending transaction, or for each that is
+// touched, and one write for each in its blocks. See docs/performance.md for measurements.
 //
 // # Testing
 //

@@ -60,7 +60,7 @@
 //
 // # Bad input
 //
-// docs/bad-input.md has every kind, from headers from the future to a spoilt store, with the answer and the test that shows it.
+// docs/security.md has every kind, from headers from the future to a spoilt store, with the answer and the test that shows it.
 //
 // # Concurrency
 //

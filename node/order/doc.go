@@ -22,12 +22,12 @@
 // Both end the node if the store or the ledger fails, and Tendermint if a third of the members have lied. A store whose chain was made in another way refuses to start.
 // A Raft member whose ledger refuses a block that the leader has accepted ends with [ErrDiverged].
 //
-// A peer that lies about who it is, or talks nonsense, is reported as a violation (docs/bad-input.md). A member that contradicts itself under Tendermint is among the node's
+// A peer that lies about who it is, or talks nonsense, is reported as a violation (docs/security.md). A member that contradicts itself under Tendermint is among the node's
 // Equivocations, with both messages as [tendermint.Message.Bytes] gives them, without a block.
 //
 // # Limits
 //
-// A member may be away for any time, as long as it keeps its store: Tendermint's decisions are kept as the chain is, which at most doubles the store; Raft's log is short,
+// A member may be away for any time, as long as it keeps its store: Tendermint's decisions are kept as the chain is; Raft's log is short,
 // and what it has forgotten comes from the others' chains. Who has lost its store must not begin anew with its key: it has given its word. Raft takes up to 64 members,
 // all of them with a key.
 package order
