@@ -23,6 +23,14 @@
 //     those blocks. So the log has every committed entry that the member acknowledged, and a candidate
 //     that holds one of its forgotten votes lacks the blocks and cannot win.
 //
+// # Concurrency
+//
+// One task runs a Guard. Nothing else may use the store or the key during Rejoin.
+//
+// # Errors
+//
+// After [ErrStale], put the newest store back or rejoin. After [ErrTooOld], take a newer checkpoint.
+//
 // # Limits
 //
 // A Guard cannot notice that its file was rolled back together with the store, that a key runs in

@@ -20,7 +20,10 @@ import (
 // ErrStale says that a store was emptied or replaced by an older copy since the validator used it.
 var ErrStale = errors.New("recovery: the store has lost data, so its validator could sign twice")
 
-const guardInterval = 2 * time.Second
+const (
+	guardInterval = 2 * time.Second
+	lagMax        = 60 // generations by which the file may be behind the store
+)
 
 // Guard advances a store's generation: first in the store, then in a file outside it. A store
 // whose generation is below the file's has therefore lost durable writes.
@@ -29,6 +32,7 @@ type Guard struct {
 	store      store.Store
 	key        []byte
 	generation uint64
+	recorded   uint64 // the generation last written to the file
 }
 
 // OpenGuard returns [ErrStale] if st is older than the file at path says. Otherwise it advances the
@@ -48,11 +52,12 @@ func OpenGuard(ctx context.Context, path string, st store.Store, validator sign.
 }
 
 // Run advances the generation every two seconds and once more when ctx ends, which makes copies of
-// the running store stale too. It returns the error of ctx, the store or the file.
+// the running store stale too. It returns the error of ctx, or that of the store or the file after
+// two minutes of failures: a short lack of descriptors must not stop the node.
 func (g *Guard) Run(ctx context.Context) error {
 	for {
 		ended := env.Sleep(ctx, guardInterval)
-		if err := g.advance(env.WithoutCancel(ctx)); err != nil {
+		if err := g.advance(env.WithoutCancel(ctx)); err != nil && g.generation-g.recorded >= lagMax {
 			return err
 		}
 		if ended != nil {
@@ -111,6 +116,7 @@ func (g *Guard) advance(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("recovery: recording generation %d: %w", g.generation, err)
 	}
+	g.recorded = g.generation
 	return nil
 }
 

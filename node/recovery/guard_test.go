@@ -59,3 +59,22 @@ func TestGuardAdvancesWhileRunningAndAtTheEnd(t *testing.T) {
 	require.NoError(t, err)
 	require.EqualValues(t, 4, generation)
 }
+
+func TestGuardOutlastsAShortFailureOfItsFile(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "generation")
+	var lasted time.Duration
+	result := sim.Run(1, func(ctx context.Context) error {
+		guard, err := recovery.OpenGuard(ctx, path, store.NewMemory(), keyOf(0).Public())
+		if err == nil {
+			err = os.RemoveAll(filepath.Dir(path))
+		}
+		if err != nil {
+			return err
+		}
+		began := env.Now(ctx)
+		defer func() { lasted = env.Now(ctx).Sub(began) }()
+		return guard.Run(ctx)
+	})
+	require.ErrorIs(t, result.Err, os.ErrNotExist)
+	require.Equal(t, 2*time.Minute, lasted.Round(time.Second))
+}

@@ -91,7 +91,7 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 		if err != nil {
 			return err
 		}
-		g.generation = max(g.generation, inFile) + 1 // a crash may have left the old store one ahead of the file
+		g.generation = max(g.generation, inFile) + 1000*lagMax // crashes may have left the old store ahead of the file
 		if err := g.advance(ctx); err != nil {
 			return err
 		}
@@ -113,12 +113,12 @@ func (c Config) adopt(ctx context.Context, st store.Store, self int) error {
 		}
 		return leaderschedule.SkipThrough(ctx, schedule, c.Key, st, c.Genesis.SlotAt(c.latestClock()))
 	case "raft":
-		if err := c.checkAge(st); err != nil {
+		if err := c.checkAge(st, env.Now(ctx)); err != nil {
 			return err
 		}
 		return rule.Reassign(ctx, st, "raft", rule.Peer(self))
 	case "tendermint":
-		if err := c.checkAge(st); err != nil {
+		if err := c.checkAge(st, env.Now(ctx)); err != nil {
 			return err
 		}
 		return c.reopenHeight(ctx, st)
@@ -128,7 +128,7 @@ func (c Config) adopt(ctx context.Context, st store.Store, self int) error {
 
 // checkAge looks at the tip's parent, because a consensus engine may record a block only after the
 // chain has it.
-func (c Config) checkAge(st store.Store) error {
+func (c Config) checkAge(st store.Store, now time.Time) error {
 	if c.Unsafe {
 		return nil
 	}
@@ -136,6 +136,11 @@ func (c Config) checkAge(st store.Store) error {
 	ends, _, err := stored.Ends()
 	if err != nil {
 		return err
+	}
+	present := c
+	if present.Stopped = now; ends.Tip.Point.Slot >= present.SafeSlot() { // its slots then say nothing of its age
+		return fmt.Errorf("recovery: the checkpoint's last block is %v ahead of this clock, but the clock skew allowed for is %v",
+			c.Genesis.SlotStart(ends.Tip.Point.Slot).Sub(now).Round(time.Second), present.latestClock().Sub(now))
 	}
 	if ends.Tip.BlockNo >= 2 {
 		parent, err := stored.Header(ends.Tip.BlockNo - 1)

@@ -224,3 +224,16 @@ func TestRestoredLeaderSkipsSlotsItMayHaveSigned(t *testing.T) {
 	_, err = signer.Sign(ctx, chain.Fields{Slot: 105 + members})
 	require.NoError(t, err)
 }
+
+func TestChainAheadOfTheClockProvesNothing(t *testing.T) {
+	ctx, g, st := t.Context(), genesisAt(env.Now(t.Context())), store.NewMemory()
+	raft, err := order.Raft(order.Config{Genesis: g, Key: keyOf(0), Store: st})
+	require.NoError(t, err)
+	require.NoError(t, node.InitStore(ctx, st, g, raft))
+	b := new(store.Batch)
+	disk.Chain{Store: st, Genesis: g.Hash()}.End(b, disk.Ends{Tip: chain.Tip{BlockNo: 9, Point: chain.Point{Slot: 1e6}}})
+	_, err = st.Apply(ctx, b, store.Durable)
+	require.NoError(t, err)
+	err = recovery.Rejoin(ctx, restoredCopy(ctx, t, st), recovery.Config{Genesis: g, Key: keyOf(1), Stopped: g.Start})
+	require.ErrorContains(t, err, "ahead of this clock")
+}
