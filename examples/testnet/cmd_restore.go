@@ -70,6 +70,9 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		return sum, fmt.Errorf("stop the node first: %w", err)
 	}
 	defer lock.Close()
+	if err := o.checkSource(ctx); err != nil {
+		return sum, err
+	}
 	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: guardFile(o.home), Unsafe: o.unsafe}
 	err = withStore(ctx, o.home, func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n.Config.Consensus)
@@ -84,6 +87,23 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		return sum, err
 	}
 	return sum, os.Remove(filepath.Join(o.home, stoppedFile))
+}
+
+// checkSource finds a wrong --from or --node before anything in the folder changes.
+func (o *restoreOptions) checkSource(ctx context.Context) error {
+	if o.node != "" {
+		return withNode(ctx, o.node, func(n peer) error {
+			_, err := n.sameNetwork(ctx, o.home)
+			return err
+		})
+	}
+	if info, err := os.Stat(o.file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return nil // a pipe can be read only once
+	}
+	if _, err := o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, r) }); err != nil {
+		return fmt.Errorf("--from %s: %w", o.file, err)
+	}
+	return nil
 }
 
 // fill restores st and makes it the node's own. configured is the protocol in config.json, if any.
@@ -140,9 +160,6 @@ func stoppedSince(dir string, now time.Time) (time.Time, error) {
 
 // awaitNewBlocks waits until a checkpoint of n is new enough for recovery.Rejoin.
 func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n peer, cfg recovery.Config) error {
-	if _, err := n.sameNetwork(ctx, o.home); err != nil {
-		return err
-	}
 	last, err := n.Status(ctx)
 	if err != nil || last.Consensus == string(replica.LeaderSchedule) {
 		return err

@@ -89,6 +89,7 @@ func TestEmptyStoreOfAnEarlierRelease(t *testing.T) {
 	dir, folders := initFolders(t, 1)
 	asEarlierRelease(t, folders[0])
 	require.NoError(t, checkNotEmptied(folders[0], false))
+	mustFail(t, "not a checkpoint", "store", "restore", "--home", folders[0], "--from", filepath.Join(dir, home.GenesisFile))
 	require.NoError(t, os.Chtimes(filepath.Join(folders[0], home.GenesisFile), time.Time{}, time.Unix(1e9, 0)))
 	for range 2 {
 		mustFail(t, "--first-start", "node", "--home", folders[0])
@@ -113,7 +114,7 @@ func TestRestoreFromAnotherMember(t *testing.T) {
 	emptyStore(t, folders[2])
 	mustFail(t, "older than the validator's last vote", restore("--from", old)...)
 	mustFail(t, "restored from a checkpoint", "node", "--home", folders[2])
-	statusAbove(t, nodes[0], statusAbove(t, nodes[0], 0).Height+30)
+	statusAbove(t, nodes[0], statusAbove(t, nodes[0], 0).Height+30) // three seconds of slots
 	mustRun(t, "store", "checkpoint", "--node", nodes[0].ready.HTTP, "--out", fresh)
 	mustRun(t, restore("--from", fresh)...)
 

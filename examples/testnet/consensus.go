@@ -32,7 +32,8 @@ func chooseConsensus(ctx context.Context, flag string, g chain.Genesis, dirs ...
 		case chosen == "":
 			chosen = name
 		case name != "" && name != chosen:
-			return "", fmt.Errorf("cannot run --consensus %s where the directory runs %s: %s: %w", chosen, name,
+			return "", fmt.Errorf("cannot run --consensus %s where the directory runs %s (if its first start had the wrong "+
+				"protocol, move db/ aside and use testnet store restore): %s: %w", chosen, name,
 				storeDir(dir), &node.IdentityError{Field: "consensus", Ours: chosen, Stored: name})
 		}
 	}

@@ -56,11 +56,10 @@ func (n *network) killChild(ctx context.Context) (e killEvidence, err error) {
 		s := c.status(tx)
 		return s.Forged > 0 || s.Height > 0 && replica.Consensus(n.run.options.consensus) == replica.Raft
 	}
-	if e.forged, err = within(ctx, limit, useful); err != nil || !e.forged {
+	round := n.run.home.Genesis.SlotLength * time.Duration(len(n.members)) // in which each node leads once
+	if e.forged, err = within(ctx, limit+3*round, useful); err != nil || !e.forged {
 		return e, err
 	}
-	slot := n.run.home.Genesis.SlotLength
-	round := slot * time.Duration(len(n.members)) // in which each node leads once
 	if err = env.Sleep(ctx, time.Duration(env.Rand(ctx).Int64N(int64(round)))); err != nil {
 		return e, err
 	}

@@ -43,6 +43,7 @@ func (db *DB) run(ctx context.Context, ready func()) error {
 		var items []item
 		if items, err = stm.Atomically(ctx, db.group); err == nil {
 			db.commit(free, items)
+			err = ctx.Err() // a transaction that need not wait does not notice it
 		}
 	}
 	db.drain(free)

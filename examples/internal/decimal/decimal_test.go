@@ -5,7 +5,11 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestFlags(t *testing.T) {
 	root, sub := new(cobra.Command), new(cobra.Command)

@@ -15,6 +15,9 @@ const followMax = 64
 func (l *Load) Follow(ctx context.Context, from uint64) error {
 	at, seen := block{number: from}, chain.Hash{}
 	for {
+		if ctx.Err() != nil { // a transaction that need not wait does not notice it
+			return ctx.Err()
+		}
 		tip, err := stm.Query(ctx, func(tx *stm.Tx) chain.Hash {
 			tip := l.cfg.Tip(tx)
 			tx.Check(tip != seen)

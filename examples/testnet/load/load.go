@@ -178,6 +178,9 @@ func (l *Load) account(ctx context.Context, node int, url string, address coin.A
 // drive gives out credit at the rate.
 func (l *Load) drive(ctx context.Context, p *pace) error {
 	for {
+		if ctx.Err() != nil { // a transaction that need not wait does not notice it
+			return ctx.Err()
+		}
 		at := p.next(env.Now(ctx))
 		stopped, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 			stopped := l.stopped.Get(tx)

@@ -14,6 +14,9 @@ import (
 // send is one of the senders: it takes credit and makes attempts.
 func (l *Load) send(ctx context.Context) error {
 	for {
+		if ctx.Err() != nil { // a transaction that need not wait does not notice it
+			return ctx.Err()
+		}
 		more, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 			if l.stopped.Get(tx) {
 				return false
