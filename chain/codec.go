@@ -21,8 +21,9 @@ var (
 //
 // Marshal returns [ErrEncoding] for a value that [Unmarshal] would refuse or change: one over its
 // limits, a string that is not UTF-8, a big.Int beyond 64 bits, a time with a fraction of a second, a
-// struct with only unexported fields, a field of an interface type with methods, or map keys that
-// share an encoding. Time zones, unexported fields and the Go type of a value in an empty interface
+// struct with only unexported fields, a field of an interface type with methods, map keys or fields that
+// share an encoded key, an embedded big.Int, or fields beside an embedded type that encodes itself.
+// Time zones, unexported, shadowed and ambiguous fields and the Go type of a value in an empty interface
 // are not stored. A type with its own MarshalCBOR or MarshalBinary answers for its round trip.
 func Marshal(v any) ([]byte, error) {
 	value := reflect.Indirect(reflect.ValueOf(v))

@@ -1,10 +1,14 @@
 package chain
 
 import (
+	"bytes"
+	"cmp"
 	"encoding"
 	"fmt"
 	"math/big"
 	"reflect"
+	"slices"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -30,7 +34,7 @@ func checkValue(v reflect.Value, depth int) error {
 		}
 		return nil
 	case encodesItself(t):
-		return nil
+		return checkPromoted(v)
 	}
 	switch v.Kind() {
 	case reflect.String:
@@ -60,6 +64,44 @@ func encodesItself(t reflect.Type) bool {
 	return t == reflect.TypeFor[big.Int]() ||
 		p.Implements(reflect.TypeFor[fxamacker.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
 }
+
+// checkPromoted refuses a struct that inherits the encoder of an embedded field, which leaves out
+// the other fields. Reflection cannot tell an inherited method, so the encodings are compared.
+func checkPromoted(v reflect.Value) error {
+	if v.Kind() != reflect.Struct || !v.CanInterface() {
+		return nil
+	}
+	var embedded reflect.Value
+	var other string
+	for i := range v.NumField() {
+		f, value := v.Type().Field(i), v.Field(i)
+		switch inner := reflect.Indirect(value); {
+		case !f.IsExported() || fieldTag(f) == "-":
+		case f.Anonymous && inner.IsValid() && !embedded.IsValid() && encodesItself(inner.Type()):
+			embedded = inner
+		case !value.IsZero():
+			other = f.Name
+		}
+	}
+	if !embedded.IsValid() || other == "" {
+		return nil
+	}
+	whole, err := encodeValue(v.Interface())
+	if err != nil {
+		return err
+	}
+	part, _ := encodeValue(embedded.Interface())
+	if at, ok := embedded.Interface().(time.Time); ok { // only an embedded time uses MarshalBinary
+		part, _ = encodeValue(struct{ time.Time }{at})
+	}
+	if bytes.Equal(whole, part) {
+		return fmt.Errorf("%v is encoded as its embedded %v, so %s would be lost: name the embedded field",
+			v.Type(), embedded.Type(), other)
+	}
+	return nil
+}
+
+func fieldTag(f reflect.StructField) string { return cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")) }
 
 func checkReference(v reflect.Value, depth int) error {
 	switch {
@@ -100,16 +142,24 @@ func checkMap(v reflect.Value, depth int) error {
 }
 
 // checkStruct skips unexported fields, as the encoder does, but refuses a value that has no others.
-func checkStruct(v reflect.Value, depth int, embedded bool) error {
+func checkStruct(v reflect.Value, depth int, mayDrop bool) error {
 	encoded, dropped := false, false
+	keys := make([]string, 0, 16)
 	for i := range v.NumField() {
 		f, value := v.Type().Field(i), v.Field(i)
+		tag := fieldTag(f)
+		key, _, _ := strings.Cut(tag, ",")
 		var err error
-		switch {
-		case f.Tag.Get("cbor") == "-" || f.Tag.Get("cbor") == "" && f.Tag.Get("json") == "-":
-		case f.Anonymous && reflect.Indirect(value).Kind() == reflect.Struct && depth < valueDepthMax:
-			encoded, err = true, checkStruct(reflect.Indirect(value), depth+1, true)
-		case f.IsExported():
+		switch inner := reflect.Indirect(value); {
+		case tag == "-":
+		case f.Anonymous && key == "" && inner.Kind() == reflect.Struct && depth < valueDepthMax:
+			// An embedded mutex holds no data, but an embedded big.Int does.
+			encoded, err = true, checkStruct(inner, depth+1, !encodesItself(inner.Type()))
+		case f.IsExported(), f.Anonymous && inner.Kind() == reflect.Struct:
+			if key = cmp.Or(key, f.Name); slices.Contains(keys, key) {
+				return fmt.Errorf("two fields of %v have the key %q", v.Type(), key)
+			}
+			keys = append(keys, key)
 			encoded, err = true, checkValue(value, depth+1)
 		default:
 			dropped = dropped || !value.IsZero()
@@ -118,7 +168,7 @@ func checkStruct(v reflect.Value, depth int, embedded bool) error {
 			return err
 		}
 	}
-	if dropped && !encoded && !embedded {
+	if dropped && !encoded && !mayDrop {
 		return fmt.Errorf("%v has only unexported fields, so its value would be lost", v.Type())
 	}
 	return nil
