@@ -87,7 +87,7 @@ func logicRule() Rule {
 			eachImport(f, func(spec *ast.ImportSpec, imp string) {
 				first, _, _ := strings.Cut(imp, "/")
 				dep, own := p.Tree.own(imp)
-				if own && !p.Policy.Binds("logic-imports", dep) || first == "crypto" || first == "net" || first == "os" {
+				if own && !p.Policy.Binds("logic-imports", dep) || first == "crypto" && !p.Allows(f, imp) || first == "net" || first == "os" {
 					p.Report(f, spec.Pos(), "the logic of a protocol imports %s: declare the small interface you need here, and let who runs the protocol bring it", imp)
 				}
 			})
