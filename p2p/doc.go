@@ -2,7 +2,7 @@
 // a table (package p2p/table) and checked at run time. Do not use it for datagrams or broadcast, nor to push data that
 // nobody has asked for: a receiver that does not read is the back-pressure, and there is no other.
 //
-// The protocols that are ready to use stand in README.md, beside this file, in one table: their order, what may be lost, bounds, who waits, and when to take which.
+// docs/networking.md compares the ready-made protocols.
 //
 // # Concepts
 //
@@ -66,10 +66,7 @@
 //
 // # Costs
 //
-// Measured on two cores, which the benchmark had for itself (chrt -r 1). A question and its answer cost a session 0.1 µs and no allocation; between two goroutines over a
-// stream in memory that makes 1.0 to 1.4 times the same bytes by hand (BenchmarkMemory of p2p/protogen/gen). The check of a turn takes 3 ns. Over TCP, TLS and yamux, headers
-// asked for ahead come 25 times as fast as one by one. That is 0.65 of the rate of the same frames that are pushed by hand, and neither looked into nor hashed
-// (BenchmarkHeaders of p2p/libp2p).
+// A request and its response allocate nothing. See docs/performance.md.
 //
 // # Sources
 //

@@ -10,7 +10,7 @@ import (
 
 // Every snippet of the migration guide is a part of the examples, which are compiled and run.
 func TestGuideIsCompiled(t *testing.T) {
-	guide, err := os.ReadFile("../docs/from-errgroup.md")
+	guide, err := os.ReadFile("../docs/migrating/from-errgroup.md")
 	require.NoError(t, err)
 	code, err := os.ReadFile("example_errgroup_test.go")
 	require.NoError(t, err)

@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// The snippets of docs/from-anacrolix-stm.md.
+// The snippets of docs/migrating/from-anacrolix-stm.md.
 
 func theirsPays(from, to *anacrolix.Var[int], n int) bool {
 	return anacrolix.Atomically(func(tx *anacrolix.Tx) bool {

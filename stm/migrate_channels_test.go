@@ -15,7 +15,7 @@ import (
 	"github.com/synodkit/synod/sync/queue"
 )
 
-// The snippets of docs/from-channels.md.
+// The snippets of docs/migrating/from-channels.md.
 
 // owned is a score that one goroutine owns and others ask for.
 type owned struct {

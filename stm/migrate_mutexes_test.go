@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// The snippets of docs/from-mutexes.md. What is called locked... is the program before.
+// The snippets of docs/migrating/from-mutexes.md. What is called locked... is the program before.
 
 type lockedAccount struct {
 	id      int // locks are taken in the order of ids

@@ -73,7 +73,7 @@ func (o outside) size() (whole, stripped int64) {
 	return sizes[0], sizes[1]
 }
 
-// TestVetOutside is what README.md says: a module of somebody else's has stmvet as a tool, and it finds what it should.
+// TestVetOutside is what docs/concurrency.md says: a module of somebody else's has stmvet as a tool, and it finds what it should.
 func TestVetOutside(t *testing.T) {
 	o := newOutside(t, strings.Replace(stmMain, "{ v.Set", "{ fmt.Println(1); v.Set", 1))
 	sums, err := os.ReadFile("../go.sum")
@@ -87,7 +87,7 @@ func TestVetOutside(t *testing.T) {
 }
 
 // TestOutside is a module that imports stm alone: nothing comes along but the seam, and nothing but the standard library is
-// linked. With -long -v it prints what docs/adr/0006 quotes.
+// linked. With -long -v it prints what docs/performance.md quotes.
 func TestOutside(t *testing.T) {
 	o := newOutside(t, stmMain)
 	o.must("build", "-o", "out", ".")

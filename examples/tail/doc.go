@@ -1,5 +1,5 @@
 // Package tail follows a log of a peer's: lines that are there come at once, later ones when they are written. It is the protocol that
-// docs/write-a-protocol.md writes, to be read and copied from; do not use it for more than that, since a log here never forgets.
+// docs/guides/write-a-protocol.md writes, to be read and copied from; do not use it for more than that, since a log here never forgets.
 //
 // # Concepts
 //

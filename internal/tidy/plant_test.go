@@ -40,7 +40,7 @@ bind logic-imports store sync/...
 func rulePlants() map[string][]plant {
 	all := map[string][]plant{}
 	for _, group := range []map[string][]plant{
-		importPlants(), goPlants(), worldPlants(), protocolPlants(), processPlants(), sizePlants(), docPlants(), prosePlants(), leaksPlants(),
+		importPlants(), goPlants(), worldPlants(), protocolPlants(), processPlants(), sizePlants(), docPlants(), prosePlants(), leaksPlants(), manualPlants(),
 	} {
 		for rule, plants := range group {
 			all[rule] = append(all[rule], plants...)

@@ -5,52 +5,8 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
-
-// architectureLinesMax is what can be read in one sitting.
-const architectureLinesMax = 250
-
-func architectureRule() Rule {
-	const name = "ARCHITECTURE.md"
-	return Rule{
-		Name:  "architecture",
-		Holds: "ARCHITECTURE.md has at most 250 lines and shows every package on its floor",
-		Tree: func(p *Pass) {
-			text := p.Tree.Prose[name]
-			if n := strings.Count(text, "\n"); n > architectureLinesMax {
-				p.ReportLine(name, n, "%d lines, at most %d: move detail into the doc.go it belongs to", n, architectureLinesMax)
-			}
-			drawn := drawnFloors(text)
-			for _, pkg := range p.Tree.Packages {
-				floor, ok := p.Policy.Floor(pkg.Dir)
-				if at, shown := drawn[pkg.Dir]; ok && (!shown || at != floor) && !pkg.IsTestHelper() {
-					p.ReportLine(name, 1, "does not show %s: add it to the line of floor %d", pkg.Dir, floor)
-				}
-			}
-		},
-	}
-}
-
-// drawnFloors reads the lines "floor package package..." of a drawing.
-func drawnFloors(text string) map[string]int {
-	drawn := map[string]int{}
-	for line := range strings.Lines(text) {
-		words := strings.Fields(line)
-		if len(words) == 0 {
-			continue
-		}
-		floor, err := strconv.Atoi(words[0])
-		if err != nil {
-			continue
-		}
-		for _, w := range words[1:] {
-			drawn[w] = floor
-		}
-	}
-	return drawn
-}
 
 func readmeRule() Rule {
 	return Rule{
@@ -71,7 +27,7 @@ func readmeRule() Rule {
 				switch {
 				case name == "README.md":
 					p.compiled(name, examples, "this snippet stands in no example_test.go: write the Example and copy it from there")
-				case path.Dir(name) == "docs":
+				case strings.HasPrefix(name, "docs/"):
 					p.compiled(name, files, "this snippet stands in no Go file: copy it from one that is compiled")
 				}
 			}

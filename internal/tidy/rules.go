@@ -8,7 +8,8 @@ func Rules() []Rule {
 		floorRule(), thirdPartyRule(), logicRule(), simRule(), helperRule(), gomodRule(),
 		goRule(), worldRule(), sleepRule(), contextRule(), protocolRule(), processRule(), globalRule(),
 		fileRule(), functionRule(), formatRule(),
-		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), architectureRule(), leaksRule(),
+		docRule(), sectionRule(), commentRule(), readmeRule(), evidenceRule(), leaksRule(),
+		linkRule(), packagesRule(), readmeLengthRule(),
 	}
 }
 

@@ -15,9 +15,10 @@ import (
 type Tree struct {
 	Module   string            // module path, from go.mod
 	Packages []*Package        // by directory, sorted
-	Prose    map[string]string // go.mod and the Markdown files at the root and in docs, by path
+	Prose    map[string]string // go.mod and the Markdown files, by path
 	Fset     *token.FileSet    // positions of every file; names are relative to the root
 	byDir    map[string]*Package
+	fsys     fs.FS
 }
 
 // Package is the Go files of one directory, an external test package included.
@@ -42,7 +43,7 @@ type File struct {
 // build constraints say. Directories that the go command ignores, testdata and
 // nested modules are left out.
 func Read(fsys fs.FS) (*Tree, error) {
-	t := &Tree{Prose: map[string]string{}, Fset: token.NewFileSet(), byDir: map[string]*Package{}}
+	t := &Tree{Prose: map[string]string{}, Fset: token.NewFileSet(), byDir: map[string]*Package{}, fsys: fsys}
 	err := fs.WalkDir(fsys, ".", func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -51,7 +52,7 @@ func Read(fsys fs.FS) (*Tree, error) {
 			return enter(fsys, p, d.Name())
 		case strings.HasSuffix(p, ".go"):
 			return t.addFile(fsys, p)
-		case p == "go.mod" || strings.HasSuffix(p, ".md") && (path.Dir(p) == "." || path.Dir(p) == "docs"):
+		case p == "go.mod" || strings.HasSuffix(p, ".md"):
 			src, err := fs.ReadFile(fsys, p)
 			t.Prose[p] = string(src)
 			return err

@@ -10,8 +10,8 @@
 //
 // # Costs
 //
-// BenchmarkChainSync follows 5,000 headers of 600 bytes with each library's own client and server, in memory: ours takes 0.15 of gouroboros' time a header
-// (26 and 175 us, on two busy cores).
+// BenchmarkChainSync follows 5,000 headers of 600 bytes with each library's own client and server, in memory.
+// docs/performance.md has the results.
 //
 // # Known of the peer
 //

@@ -32,29 +32,29 @@ func styles() []style {
 	steps, windows := ahead(chainsync.Protocol()), ahead(facts.Protocol())
 	return []style{
 		{request.Kind[int, int]{Name: "request"}.Protocol(),
-			"an answer that the other side has, or makes", "one question at a time", "nothing",
-			"a question or its answer, of `Kind`'s bytes", "who asks, for the answer"},
+			"request and response", "one request at a time", "nothing",
+			"one message, sized by `Kind`", "the client, for the response"},
 		{chainsync.Protocol(),
-			"headers of a chain, which may roll back", "the chain's, each rollback in its place", "what was rolled back before it was sent",
-			fmt.Sprintf("%d steps, asked for ahead", steps), "the server at its chain's end; the client when it is `Ahead` of its own chain"},
+			"headers of a chain that can roll back", "chain order, with rollbacks", "headers rolled back before sending",
+			fmt.Sprintf("%d pipelined requests", steps), "the server at its tip; the client when `Ahead` of its own chain"},
 		{blockfetch.Protocol(),
-			"bodies of blocks whose headers are here", "the chain's, within a request", "nothing: another peer is asked",
-			"a request of `RangeMax` blocks and `BytesMax`", "the client, for a peer that has what is missing"},
+			"bodies of known headers", "chain order within a request", "nothing: another peer is asked",
+			"`RangeMax` blocks and `BytesMax`", "the client, until a peer has the block"},
 		{statesync.Protocol(),
-			"one large state, to begin with", "a block, headers, the state", "nothing: a state comes whole, or `Fetch` fails",
-			"what the stream holds, in chunks of " + size(statesync.ChunkBytesMax), "the server, for who reads; a client only for a peer that is quick enough"},
+			"a ledger snapshot for a new node", "block, headers, state", "nothing: `Fetch` completes or fails",
+			"the stream's window, in chunks of " + size(statesync.ChunkBytesMax), "the server, for the reader; the client drops a slow peer"},
 		{txsubmission.Protocol(),
-			"entries of a pool that depend on each other", "the source's", "what has left the source meanwhile",
-			fmt.Sprintf("%d ids; a request of %s", txsubmission.WindowMax, size(txsubmission.RequestBytesMax)), "the server, for something new; the client while its pool is full"},
+			"transactions that depend on each other", "the source's order", "entries that left the source",
+			fmt.Sprintf("%d IDs; %s per request", txsubmission.WindowMax, size(txsubmission.RequestBytesMax)), "the server, for new entries; the client while its pool is full"},
 		{facts.Protocol(),
-			"small signed things that all want at once", "the most urgent first, then the source's", "what the source has forgotten: a `Pool` the oldest, a log nothing",
-			fmt.Sprintf("%d windows of %d facts and %s", windows, facts.FactsMax, size(facts.BytesMax)), "the server, for something new; the client while `Take` has no room"},
+			"gossip of small signed messages", "priority, then the source's order", "messages that the source pruned",
+			fmt.Sprintf("%d windows of %d messages and %s", windows, facts.FactsMax, size(facts.BytesMax)), "the server, for new messages; the client while `Take` blocks"},
 		{advertise.Protocol(),
-			"large things that all want, and many have", "that of the request", "what no peer has any more",
-			fmt.Sprintf("a request of %d bodies of %s", advertise.RequestMax, size(advertise.BodyBytesMax)), "the client, for a peer that has what is missing"},
+			"gossip of large bodies, announced by ID", "request order", "bodies that no peer still has",
+			fmt.Sprintf("%d bodies of %s", advertise.RequestMax, size(advertise.BodyBytesMax)), "the client, until a peer has the body"},
 		{lossy.Protocol(),
-			"hints and measurements, of which the newest count", "as published", "the oldest, if the peer is slow: counted, told to who receives",
-			fmt.Sprintf("%d messages of %s", lossy.CreditsMax, size(lossy.BytesMax)), "who receives; who publishes never"},
+			"hints and measurements", "publication order", "the oldest, with a count for the receiver",
+			fmt.Sprintf("%d messages of %s", lossy.CreditsMax, size(lossy.BytesMax)), "only the receiver"},
 	}
 }
 
@@ -83,7 +83,7 @@ func silence(p *table.Protocol, side table.Agency) string {
 	}
 	switch {
 	case longest == table.Forever:
-		return "any time"
+		return "none"
 	case longest == 0:
 		return "`Kind.Within`"
 	case longest >= time.Hour:
@@ -92,17 +92,17 @@ func silence(p *table.Protocol, side table.Agency) string {
 	return fmt.Sprintf("%d s", longest/time.Second)
 }
 
-// TestStyles compares the table of the README with the protocols' tables and limits. To write it anew:
+// TestStyles compares the table of docs/networking.md with the protocols' tables and limits. To write it anew:
 // go test ./p2p/p2ptest -run TestStyles -rewrite
 func TestStyles(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| package | take it for | order | may be lost | under way at most | who waits | silent at most: who asks, who answers |\n")
+	b.WriteString("| Package | Use | Order | Can miss | In-flight limit | Blocks | Idle timeout: client, server |\n")
 	b.WriteString("|---|---|---|---|---|---|---|\n")
 	for _, s := range styles() {
-		fmt.Fprintf(&b, "| [%s](%[1]s/doc.go) | %s | %s | %s | %s | %s | %s, %s |\n", s.of.Name, s.take, s.order, s.lost, s.bound, s.waits,
+		fmt.Fprintf(&b, "| [%s](../p2p/%[1]s/doc.go) | %s | %s | %s | %s | %s | %s, %s |\n", s.of.Name, s.take, s.order, s.lost, s.bound, s.waits,
 			silence(s.of, table.Initiator), silence(s.of, table.Responder))
 	}
-	const page = "../README.md"
+	const page = "../../docs/networking.md"
 	made.Part(t, page, "from the protocols", b.String())
 	text, err := os.ReadFile(page)
 	require.NoError(t, err)
@@ -112,6 +112,6 @@ func TestStyles(t *testing.T) {
 	require.NotEmpty(t, protocols)
 	for _, p := range protocols {
 		name := filepath.Base(filepath.Dir(p))
-		require.Contains(t, string(text), "["+name+"]("+name+"/doc.go)", "a protocol that nobody finds who has to choose one")
+		require.Contains(t, string(text), "["+name+"](../p2p/"+name+"/doc.go)", "a protocol that nobody finds who has to choose one")
 	}
 }

@@ -46,7 +46,7 @@ func (m match) rates(rounds int, each time.Duration) []float64 {
 	return least
 }
 
-// row is the match as a line of the README's table.
+// row is the match as a line of the table of docs/performance.md.
 func (m match) row(ns []float64) string {
 	var peers, ratios []string
 	for i, r := range m.rivals[1:] {
@@ -76,17 +76,17 @@ func ratio(r float64) string {
 }
 
 // TestRates measures each primitive beside Go's channels, package sync and golang.org/x/sync, and prints the table; without
-// -long it only sees that everything runs. To measure, and to write the README's table anew:
+// -long it only sees that everything runs. To measure, and to write the table of docs/performance.md anew:
 //
 //	go test ./sync/prop/proptest -run TestRates -v -long [-rewrite]
 func TestRates(t *testing.T) {
 	rounds, each := long.N(1, 15), time.Duration(long.N(1, 10_000))*time.Microsecond
-	table := "| what | ours, ns | the peers, ns | ours by theirs |\n|---|---|---|---|\n"
+	table := "| Operation | Synod, ns | Baselines, ns | Ratio |\n|---|---|---|---|\n"
 	for _, m := range matches() {
 		table += m.row(m.rates(rounds, each))
 	}
 	t.Logf("the least of %d rounds of %v each, all in turns:\n%s", rounds, each, table)
 	if made.Anew() {
-		made.Part(t, "../../README.md", "from TestRates", table)
+		made.Part(t, "../../../docs/performance.md", "from TestRates", table)
 	}
 }

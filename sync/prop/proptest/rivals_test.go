@@ -106,7 +106,7 @@ func matches() []match {
 	all := []match{
 		passes64("a value through a queue of 64, one task at each end", 1, 64),
 		passes64("the same, four tasks at each end", 4, 64),
-		passes64("a value through a queue of 1: a wait for each", 1, 1),
+		passes64("a value through a queue of 1, blocking each time", 1, 1),
 	}
 	all = append(all, alone()...)
 	for _, n := range []int{1, 10, 100} {
@@ -133,7 +133,7 @@ func alone() []match {
 			{"", repeat(func() { v, _ := prop.Recv(background, m); _, _ = prop.Send(background, m, v) })},
 			{"channel of one", repeat(func() { one <- <-one })},
 		}},
-		{"Watch, a new value and a look at it", []rival{
+		{"Watch, write and read", []rival{
 			{"", repeat(func() {
 				_, _ = prop.Send(background, w, 1)
 				inTx(func(tx *stm.Tx) { w.Newest(tx) })
@@ -147,7 +147,7 @@ func alone() []match {
 				newest.RUnlock()
 			})},
 		}},
-		{"Promise: made, kept, awaited", []rival{
+		{"Promise: create, resolve, await", []rival{
 			{"", repeat(func() {
 				p := cell.NewPromise[int]()
 				_, _ = prop.Send(background, p, 1)
@@ -200,7 +200,7 @@ func gates() []match {
 		}},
 		{"Limiter, one token", []rival{
 			{"", repeat(func() { inTx(func(tx *stm.Tx) { lim.Allow(tx, 1) }) })},
-			{"a count and the time under a lock", repeat(func() { mu.Lock(); tokens += time.Now().Nanosecond(); mu.Unlock() })},
+			{"mutex and clock read", repeat(func() { mu.Lock(); tokens += time.Now().Nanosecond(); mu.Unlock() })},
 		}},
 	}
 }
@@ -221,11 +221,11 @@ func events() []match {
 		}
 	}
 	return []match{
-		{"a meeting at an event.Chan", []rival{
+		{"event.Chan rendezvous", []rival{
 			{"", passing(1, func() { _ = meet.Send(background, 1) }, func() { _, _ = meet.Recv(background) })},
 			{"unbuffered channel", passing(1, func() { unbuffered <- 1 }, func() { <-unbuffered })},
 		}},
-		{"a choice of which one is ready", []rival{
+		{"select with one ready case", []rival{
 			{"", repeat(func() { c <- 1; _, _ = event.Sync(background, either) })},
 			{"select", repeat(func() {
 				c <- 1

@@ -54,34 +54,34 @@ func row(name string, p prop.Props) string {
 	if bound == "" {
 		bound = "n"
 	}
-	to, waiting := "one taker", "whoever is quickest"
+	to, waiting := "one receiver", "unordered"
 	if p.Broadcast {
-		to = "every source"
+		to = "every receiver"
 	}
 	if strings.HasPrefix(name, "gate.") {
 		to = "-"
 	}
 	if p.Fair {
-		waiting = "in order"
+		waiting = "FIFO"
 	}
 	full := string(p.Full)
 	switch {
 	case p.Once:
-		full = "is closed by the first"
+		full = "closes after one value"
 	case p.Capacity == prop.Unbounded:
 		full = "-"
 	}
-	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s | %s |\n", name, p.Order, bound, full, p.Full.Loss(), to, waiting)
+	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s |\n", name, p.Order, bound, full, to, waiting)
 }
 
-// TestTable compares the table of the README with the Props that the other tests check. To write it anew:
+// TestTable compares the table of docs/concurrency.md with the Props that the other tests check. To write it anew:
 // go test ./sync/prop/proptest -run TestTable -rewrite
 func TestTable(t *testing.T) {
 	var b strings.Builder
-	b.WriteString("| primitive | order | bound | when full | loss | each value goes to | those who wait are served |\n")
-	b.WriteString("|---|---|---|---|---|---|---|\n")
+	b.WriteString("| Primitive | Order | Capacity | When full | Delivered to | Waiters |\n")
+	b.WriteString("|---|---|---|---|---|---|\n")
 	for _, p := range primitives() {
 		b.WriteString(row(p.name, p.of.Props()))
 	}
-	made.Part(t, "../../README.md", "from Props", b.String())
+	made.Part(t, "../../../docs/concurrency.md", "from Props", b.String())
 }

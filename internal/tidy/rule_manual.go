@@ -1,0 +1,114 @@
+package tidy
+
+import (
+	"io/fs"
+	"iter"
+	"path"
+	"regexp"
+	"strings"
+	"unicode"
+)
+
+const readmeWordsMax = 900
+
+func readmeLengthRule() Rule {
+	return Rule{
+		Name:  "length",
+		Holds: "README.md has at most 900 words",
+		Tree: func(p *Pass) {
+			if n := len(strings.Fields(p.Tree.Prose["README.md"])); n > readmeWordsMax {
+				p.ReportLine("README.md", 1, "%d words, limit is %d: move detail to a page under docs", n, readmeWordsMax)
+			}
+		},
+	}
+}
+
+func packagesRule() Rule {
+	const page = "docs/packages.md"
+	return Rule{
+		Name:  "packages",
+		Holds: page + " lists every public package",
+		Package: func(p *Pass, pkg *Package) {
+			internal := strings.Contains("/"+pkg.Dir+"/", "/internal/")
+			if !internal && !strings.Contains(p.Tree.Prose[page], "`"+pkg.Dir+"`") {
+				p.ReportLine(page, 1, "does not list `%s`: add it to its layer", pkg.Dir)
+			}
+		},
+	}
+}
+
+func linkRule() Rule {
+	code := regexp.MustCompile("`[^`]*`")
+	link := regexp.MustCompile(`\]\(([^):]+)\)`) // a target with a scheme is not checked
+	mention := regexp.MustCompile(`\bdocs/[\w./-]+\.md\b`)
+	return Rule{
+		Name:  "link",
+		Holds: "every relative Markdown link, and every page named in a Go comment, exists",
+		Tests: true,
+		Tree: func(p *Pass) {
+			for page, text := range p.Tree.Prose {
+				for number, line := range proseLines(text) {
+					for _, m := range link.FindAllStringSubmatch(code.ReplaceAllString(line, ""), -1) {
+						if !p.Tree.resolves(page, m[1]) {
+							p.ReportLine(page, number, "link to %s is broken: no such file or heading", m[1])
+						}
+					}
+				}
+			}
+		},
+		File: func(p *Pass, f *File) {
+			for _, group := range f.AST.Comments {
+				for _, page := range mention.FindAllString(group.Text(), -1) {
+					if _, ok := p.Tree.Prose[page]; !ok {
+						p.Report(f, group.Pos(), "%s does not exist: name the page that replaced it", page)
+					}
+				}
+			}
+		},
+	}
+}
+
+// resolves reports whether a link on a page leads to a file, and to a heading if it names one.
+func (t *Tree) resolves(page, link string) bool {
+	file, fragment, hasFragment := strings.Cut(link, "#")
+	if file != "" {
+		page = path.Join(path.Dir(page), file)
+	}
+	if !hasFragment {
+		_, err := fs.Stat(t.fsys, page)
+		return err == nil
+	}
+	for _, line := range proseLines(t.Prose[page]) {
+		if strings.HasPrefix(line, "#") && anchor(line) == fragment {
+			return true
+		}
+	}
+	return false
+}
+
+// anchor returns the URL fragment of a Markdown heading.
+func anchor(heading string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case r == ' ':
+			return '-'
+		case r == '-' || r == '_' || unicode.IsLetter(r) || unicode.IsDigit(r):
+			return unicode.ToLower(r)
+		}
+		return -1
+	}, strings.TrimSpace(strings.TrimLeft(heading, "#")))
+}
+
+// proseLines yields the lines outside fenced code blocks, with their numbers.
+func proseLines(text string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		fenced := false
+		for i, line := range strings.Split(text, "\n") {
+			if strings.HasPrefix(strings.TrimSpace(line), "```") {
+				fenced = !fenced
+			} else if !fenced && !yield(i+1, line) {
+				return
+			}
+		}
+	}
+}

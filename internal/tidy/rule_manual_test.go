@@ -1,0 +1,24 @@
+package tidy
+
+import "strings"
+
+func manualPlants() map[string][]plant {
+	const guide = "-- README.md --\n## Install, run `it`\n```sh\n# comment\n```\n-- docs/guides/a.md --\n# Top\n"
+	return map[string][]plant{
+		"length": {
+			{name: "901 words", tree: "-- README.md --\n" + strings.Repeat("a ", 901), want: []string{"README.md:1: 901 words"}},
+			{name: "900 words", tree: "-- README.md --\n" + strings.Repeat("a ", 900)},
+		},
+		"packages": {
+			{name: "missing", tree: "-- docs/packages.md --\n`stm/tmap`\n-- stm/x.go --\npackage stm\n", want: []string{"docs/packages.md:1: `stm`"}},
+			{name: "listed or internal", tree: "-- docs/packages.md --\n`stm`\n-- stm/x.go --\npackage stm\n-- stm/internal/a/x.go --\npackage a\n"},
+		},
+		"link": {
+			{name: "no file", tree: guide + "[`x`](../README.md)\n", want: []string{"docs/guides/a.md:2: ../README.md"}},
+			{name: "no heading", tree: guide + "[x](../../README.md#comment)\n", want: []string{"docs/guides/a.md:2: #comment"}},
+			{name: "stale comment", tree: "package stm\n\n// See docs/old.md.\n", want: []string{"stm/x.go:3: docs/old.md"}},
+			{name: "valid", tree: guide + "[a](../../README.md#install-run-it) [b](#top) [c](..) [d](https://example.com)\n"},
+			{name: "code", tree: guide + "`Retry[R](tx)`\n```go\nRetry[R](tx)\n```\n"},
+		},
+	}
+}
