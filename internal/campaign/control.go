@@ -7,13 +7,13 @@ import (
 	"github.com/synodkit/synod/env"
 )
 
-// SetBound replaces Protocol.Bound for this run. Protocol.New calls it for a plan that allows a
-// tighter bound than the slowest plan does.
+// SetBound replaces Protocol.Bound for this run. Protocol.New calls it for a plan that is much
+// faster or slower than most.
 func (c *Cluster) SetBound(bound time.Duration) { c.protocol.Bound = bound }
 
-// RestartSoon kills and restarts a node within the next few exchanges of messages, if the plan has
-// crashes. Adapters call it to interrupt an operation whose start only they can see. Progress may
-// be required meanwhile, so they do that only a few times in a run.
+// RestartSoon cuts a node off within the next few exchanges of messages, and then kills and restarts
+// it, if the plan has crashes. Adapters call it to interrupt an operation whose start only they can
+// see. Progress may be required meanwhile, so they do that only a few times in a run.
 func (c *Cluster) RestartSoon(node int) {
 	if !c.Faults.Has(Crashes) {
 		return
@@ -22,6 +22,16 @@ func (c *Cluster) RestartSoon(node int) {
 	c.scope.Go("restart", func(ctx context.Context) error {
 		if err := env.Sleep(ctx, delay); err != nil || !c.Responsive(node) {
 			return err
+		}
+		outgoing := func(from, _ int) bool { return from == node }
+		c.Logf("cut from %d to all", node)
+		c.setLinks(ctx, true, outgoing)
+		if err := env.Sleep(ctx, 2*c.Latency); err != nil {
+			return err
+		}
+		c.setLinks(ctx, false, outgoing)
+		if !c.Responsive(node) {
+			return nil
 		}
 		c.crash(ctx, 1<<node)
 		c.repair(ctx, 1<<node)

@@ -48,13 +48,13 @@ func systemWith(adjust func(*raft.Config)) func(context.Context, *campaign.Clust
 		s := &system{
 			cluster: c, transport: newTransport(c, random), config: drawConfig(random), adjust: adjust,
 			outcomes: map[int]raft.Index{},
-			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: random.IntN(4),
+			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: min(random.IntN(8), 3),
 		}
 		for range c.Nodes() {
 			s.servers = append(s.servers, stm.NewVar[*server](nil))
 		}
-		if !c.Faults.Has(campaign.LimitedBandwidth|campaign.SparseTopology|campaign.Reconfigurations) && !s.transport.unreliable {
-			c.SetBound(20 * election) // nothing takes longer than a few elections
+		if c.Faults.Has(campaign.LimitedBandwidth) && c.Faults.Has(campaign.SparseTopology) {
+			c.SetBound(180 * election) // one slow link may carry the traffic of all followers
 		}
 		return campaign.System{
 			Run: s.run, Submit: s.submit, Reconfigure: s.reconfigure, Budget: s.budget,
