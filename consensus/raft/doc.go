@@ -27,7 +27,7 @@
 // message whose body is an error.
 //
 // If a write takes more than two election timeouts, a Replica stops sending heartbeats and fails requests with [ErrDiskStalled] until the write
-// completes, so that the other members elect a new leader. A leader without which the reachable members are no majority keeps leading.
+// completes, so that the other members elect a new leader. The leader of one or two members has no successor, and keeps leading.
 //
 // # Limits
 //

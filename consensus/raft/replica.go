@@ -52,12 +52,11 @@ type Replica struct {
 	owed      [ServersMax]*stm.Var[[]any]     // to other servers
 	standing  *stm.Var[Standing]
 	applied   *stm.Var[Index]
-	ran       *stm.Var[bool]    // Run has been called
-	stopped   *stm.Var[error]   // an ErrStopped, once Run has ended
-	stalled   *stm.Var[bool]    // see watchDisk
-	heard     *stm.Var[Servers] // that have sent something since watchDisk last reset it; this server, if it has as the leader
-	committed *stm.Var[Index]   // the last entry queued for the state machine
-	oversize  *stm.Var[error]   // see SnapshotErr
+	ran       *stm.Var[bool]  // Run has been called
+	stopped   *stm.Var[error] // an ErrStopped, once Run has ended
+	stalled   *stm.Var[bool]  // see watchDisk
+	committed *stm.Var[Index] // the last entry queued for the state machine
+	oversize  *stm.Var[error] // see SnapshotErr
 }
 
 const (
@@ -86,7 +85,6 @@ func New(c Config) (*Replica, error) {
 		ran:       stm.NewVar(false),
 		stopped:   stm.NewVar[error](nil).Label("raft stopped"),
 		stalled:   stm.NewVar(false).Label("raft disk stalled"),
-		heard:     stm.NewVar(Servers(0)),
 		committed: stm.NewVar(Index(0)),
 		oversize:  stm.NewVar[error](nil),
 	}
@@ -150,11 +148,8 @@ func (r *Replica) out(ctx context.Context, ms []rule.Message) error {
 				}
 				continue
 			}
-			if assertsLeadership(m.Body) {
-				if stalled {
-					continue
-				}
-				r.noteHeard(tx, r.config.Self)
+			if stalled && assertsLeadership(m.Body) {
+				continue
 			}
 			owed := r.owed[m.To].Get(tx)
 			if len(owed) >= owedMax {
@@ -203,9 +198,6 @@ func (r *Replica) Receive(tx *stm.Tx, from rule.Peer, ms ...any) error {
 		default:
 			return fmt.Errorf("%w: %T from %v is no message of Wire", ErrConfig, m, from)
 		}
-	}
-	if len(ms) > 0 {
-		r.noteHeard(tx, from)
 	}
 	if m := r.rules.Get(tx); m != nil && !m.Offer(tx, from, ms...) {
 		return stm.ErrRetry

@@ -68,6 +68,7 @@ func TestStalledLeaderGivesWay(t *testing.T) {
 	for _, clients := range []int{1, 100} { // with many, the rules themselves wait for the disk
 		script(t, 3, members(3), func(c *testCluster, s []*testServer) {
 			c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
+			c.drop = func(from, to rule.Peer, _ any) bool { return from == 2 && to == 0 } // it seems to be down
 			answered := 0
 			for range clients {
 				c.spawn(func() { c.fails(s[0].propose(1), ErrUncertain, ErrDiskStalled); answered++ })
@@ -86,12 +87,8 @@ func TestStalledLeaderGivesWay(t *testing.T) {
 }
 
 func TestLeaderWithoutASuccessorWaitsForItsDisk(t *testing.T) {
-	for n := 1; n <= 3; n++ {
+	for n := 1; n <= 2; n++ {
 		script(t, n, members(n), func(c *testCluster, s []*testServer) {
-			if n == 3 {
-				s[2].stop()
-				c.wait(time.Second)
-			}
 			c.NoError(s[0].disk.Stall(c.ctx, 10*time.Second))
 			s[0].write(1, 1)
 		})

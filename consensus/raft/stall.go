@@ -65,9 +65,6 @@ func (r *Replica) watchDisk(ctx context.Context, w watchedStore, s *Server) erro
 		if err := env.Sleep(ctx, r.config.Election/2); err != nil {
 			return err
 		}
-		if err := set(ctx, r.heard, 0); err != nil {
-			return err
-		}
 		limited, cancel := env.WithTimeout(ctx, r.stallTimeout())
 		err := w.flushed(limited)
 		cancel()
@@ -91,17 +88,10 @@ func (r *Replica) watchDisk(ctx context.Context, w watchedStore, s *Server) erro
 	}
 }
 
-// indispensable reports whether this server is the only member, or still sends heartbeats to
-// servers that could not elect a leader without it.
+// indispensable reports whether this server leads and is part of every majority. Members that seem
+// to be down count as available: they may only be cut off from this server.
 func (r *Replica) indispensable(tx *stm.Tx, members Configuration) bool {
-	self, heard := SetOf(r.config.Self), r.heard.Get(tx)
-	return members.All() == self || heard&self != 0 && !members.quorum(heard&^self)
-}
-
-func (r *Replica) noteHeard(tx *stm.Tx, p rule.Peer) {
-	if heard := r.heard.Get(tx); !heard.Has(p) {
-		r.heard.Set(tx, heard|SetOf(p))
-	}
+	return r.leads(tx) && !members.quorum(^SetOf(r.config.Self))
 }
 
 func (r *Replica) leads(tx *stm.Tx) bool { return r.standing.Get(tx).Leader.Has(r.config.Self) }
