@@ -16,7 +16,7 @@ func Networks() map[string]func(seed uint64) *sim.Report {
 	leases := fixed(3, crashes|partitions|campaign.Pauses|campaign.ClockSkew)
 	leases.New = systemWith(func(c *raft.Config) { c.Lease = leaseTime })
 	return map[string]func(uint64) *sim.Report{
-		"everything":             operational().Run,
+		"everything":             everything,
 		"delays":                 fixed(3, 0).Run,
 		"crashes":                fixed(3, crashes).Run,
 		"partitions":             fixed(5, partitions).Run,
@@ -36,6 +36,16 @@ func operational() campaign.Protocol {
 		Timeout:   election,
 		New:       systemWith(func(*raft.Config) {}),
 	}
+}
+
+// everything runs the general campaign. Odd seeds concentrate on membership changes in small
+// clusters, where every server's vote matters.
+func everything(seed uint64) *sim.Report {
+	p := operational()
+	if seed%2 == 1 {
+		p.Sizes, p.Always = []int{2, 2, 3, 4}, campaign.Reconfigurations|campaign.Replacements|campaign.Crashes
+	}
+	return p.Run(seed)
 }
 
 func fixed(members int, faults campaign.Faults) campaign.Protocol {

@@ -48,13 +48,13 @@ func systemWith(adjust func(*raft.Config)) func(context.Context, *campaign.Clust
 		s := &system{
 			cluster: c, transport: newTransport(c, random), config: drawConfig(random), adjust: adjust,
 			outcomes: map[int]raft.Index{},
-			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: min(random.IntN(8), 3),
+			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: 3 * random.IntN(2),
 		}
 		for range c.Nodes() {
 			s.servers = append(s.servers, stm.NewVar[*server](nil))
 		}
-		if c.Faults.Has(campaign.LimitedBandwidth) && c.Faults.Has(campaign.SparseTopology) {
-			c.SetBound(180 * election) // one slow link may carry the traffic of all followers
+		if c.Faults.Has(campaign.SparseTopology) {
+			c.SetBound(180 * election) // elections take longer, and one link may carry the traffic of all followers
 		}
 		return campaign.System{
 			Run: s.run, Submit: s.submit, Reconfigure: s.reconfigure, Budget: s.budget,
@@ -104,8 +104,8 @@ func (s *system) run(ctx context.Context, in campaign.Incarnation) error {
 		config = drawConfig(in.Edit)
 		config.Servers = []raft.Servers{0, raft.SetOf(self), raft.Servers(in.Edit.IntN(1 << s.cluster.Nodes()))}[in.Edit.IntN(3)]
 	}
-	if c := s.cluster; c.Faults.Has(campaign.SparseTopology) { // a round trip halfway around the ring must fit
-		config.Election = max(config.Election, 2*time.Duration(c.Nodes())*c.Latency)
+	if c := s.cluster; c.Faults.Has(campaign.SparseTopology) { // a round trip along a broken ring must fit
+		config.Election = max(config.Election, 4*time.Duration(c.Nodes()-1)*c.Latency)
 	}
 	sv := &server{system: s, node: in.Node}
 	config.Self, config.Store, config.Machine = self, in.Store, sv
