@@ -15,8 +15,9 @@ const keyGenesis = "tendermint/genesis"
 
 // open reads the store and brings the application to its tip.
 func (h *host) open(ctx context.Context) error {
-	// An earlier Run may have left batches in the store's queue.
-	if err := h.write(ctx, new(store.Batch), store.Visible); err != nil {
+	// An earlier Run may have left batches in the store's queue, and a killed process may have left
+	// them unsynced. Stored votes are about to be sent, so they must survive a power loss.
+	if err := h.write(ctx, new(store.Batch), store.Durable); err != nil {
 		return err
 	}
 	first, stored, err := h.loadTips()

@@ -36,6 +36,16 @@ func TestReasonsOutliveARestart(t *testing.T) {
 	}
 }
 
+func TestStartSyncsWhatAKilledProcessWrote(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.start()
+		r.receive(rigMessages(Prevote, 1, 0, nil, 0)...)
+		r.Greater(len(r.disk.Images(r.ctx)), 1)
+		r.start()
+		r.Len(r.disk.Images(r.ctx), 1)
+	})
+}
+
 type slowToApply struct{ nothing }
 
 func (slowToApply) Apply(ctx context.Context, _ consensus.Decided) (consensus.Outcome, error) {
