@@ -149,3 +149,17 @@ func TestLeaderIsIdleBesideAnEmptiedMemberThatKeepsRunning(t *testing.T) {
 		c.Less(s[2].messages, 50)
 	})
 }
+
+func TestRecoveredEntryIsSyncedBeforeItIsAcknowledged(t *testing.T) {
+	script(t, 2, members(2), func(c *testCluster, s []*testServer) {
+		c.spawn(func() { s[0].write(1, 1) })
+		c.wait(1500 * time.Microsecond) // the follower has written the entry, and is syncing
+		s[1].cancel()
+		c.NoError(s[1].disk.Kill(c.ctx))
+		c.wait(time.Millisecond)
+		s[1].start()
+		c.wait(300 * time.Millisecond)
+		c.NotZero(s[0].sum)
+		c.Len(s[1].disk.Images(c.ctx), 1, "a power loss can take nothing")
+	})
+}

@@ -44,6 +44,11 @@ func (s *Server) start(tx *rule.Tx) {
 		s.halt(tx, err)
 		return
 	}
+	if s.currentTerm.Get(tx) > 0 {
+		// A killed process leaves writes that can be read but are not synced. This write syncs
+		// them before any is acknowledged.
+		s.currentTerm.Set(tx, s.currentTerm.Get(tx))
+	}
 	if snap := s.snapshot.Get(tx); snap.Index > 0 {
 		s.commitIndex.Set(tx, snap.Index)
 		s.lastApplied.Set(tx, snap.Index)

@@ -48,7 +48,7 @@ func systemWith(adjust func(*raft.Config)) func(context.Context, *campaign.Clust
 		s := &system{
 			cluster: c, transport: newTransport(c, random), config: drawConfig(random), adjust: adjust,
 			outcomes: map[int]raft.Index{},
-			serial:   random.IntN(3) == 0, transfers: random.IntN(4) == 0, interrupts: 3 * random.IntN(2),
+			serial:   random.IntN(2) == 0, transfers: random.IntN(4) == 0, interrupts: 3 * random.IntN(2),
 		}
 		for range c.Nodes() {
 			s.servers = append(s.servers, stm.NewVar[*server](nil))
