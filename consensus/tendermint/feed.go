@@ -92,6 +92,9 @@ func (r *Replica) LoadDecision(ctx context.Context, h Height) (Decision, error) 
 		}
 	}
 	d, err := r.storedDecision(h)
+	if errors.Is(err, store.ErrFailed) { // Run may have nothing to write until the peer that asks has caught up
+		return d, errors.Join(err, stm.Do(ctx, func(tx *stm.Tx) error { r.failed.Set(tx, err); return nil }))
+	}
 	if !errors.Is(err, store.ErrNotFound) {
 		return d, err
 	}

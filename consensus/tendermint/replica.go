@@ -25,6 +25,7 @@ type Replica struct {
 	applied *stm.Var[decisions]
 	running *stm.Var[*host] // nil outside Run
 	stopped *stm.Var[bool]  // Run has ended
+	failed  *stm.Var[error] // the store's failure, if a query met it first
 }
 
 const (
@@ -47,6 +48,7 @@ func New(c Config) (*Replica, error) {
 		applied: stm.NewVar(decisions{}).Label("tendermint decisions"),
 		running: stm.NewVar[*host](nil).Label("tendermint running"),
 		stopped: stm.NewVar(false).Label("tendermint stopped"),
+		failed:  stm.NewVar[error](nil).Label("tendermint store failure"),
 	}, nil
 }
 
@@ -196,6 +198,9 @@ type happening struct {
 
 // next waits for it. What the rules say goes first.
 func (h *host) next(tx *stm.Tx) (happening, error) {
+	if err := h.failed.Get(tx); err != nil {
+		return happening{}, err
+	}
 	if len(h.backlog) > 0 {
 		return happening{events: h.backlog}, nil
 	}

@@ -2,6 +2,7 @@ package tendermint
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"testing"
@@ -96,6 +97,19 @@ func TestEveryDecidedHeightCanBeReadWhileTheDiskStalls(t *testing.T) {
 		r.NoError(err)
 		r.sleep(time.Minute)
 		r.Equal(3*recentMax, r.height())
+	})
+}
+
+func TestFailedStoreEndsAnIdleRun(t *testing.T) {
+	withRig(t, func(r *rig) {
+		r.config.Sign = nil
+		r.start()
+		r.NoError(r.disk.Break(r.ctx, errors.New("disk full")))
+		r.advance(1)
+		_, err := r.replica.LoadDecision(r.ctx, 2)
+		r.ErrorIs(err, store.ErrFailed)
+		r.sleep(time.Millisecond)
+		r.ErrorIs(r.ended(), store.ErrFailed)
 	})
 }
 
