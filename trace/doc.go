@@ -15,7 +15,7 @@
 //
 // # Cost
 //
-// Off: no allocation and at most a nanosecond over an empty call (BenchmarkEmit prints both). That holds because the
+// Off: no allocation (docs/performance.md). That holds because the
 // event type is a concrete struct: an event passed as an interface is allocated before the tracer can look whether it is
 // off. Arguments are still evaluated; guard expensive ones with [Tracer.On].
 //

@@ -27,7 +27,7 @@
 //
 // # Limits
 //
-// Verifying costs some 70 microseconds; a batch of 64 about half of it a signature. Two cores take half the time of one for a batch of 400. A Batch holds what is added to it, messages
+// Batches verify faster, and on all cores (docs/performance.md). A Batch holds what is added to it, messages
 // included: its user bounds it.
 //
 // The package draws no randomness of its own: [GenerateKey] reads the caller's source, and signing is deterministic. (The batch equation's
