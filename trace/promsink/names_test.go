@@ -13,6 +13,7 @@ func TestUnitsComeOnceAndOldNamesStay(t *testing.T) {
 		IdleTotal time.Duration
 		Work      map[string]time.Duration `metric:"work_seconds_total"`
 	}
+	//lint:ignore ST1011 the test is about field names that already end in their unit
 	type event struct{ SyncSeconds, Wait, WaitSeconds, LagTotal time.Duration }
 	r := prometheus.NewPedanticRegistry()
 	Poll(r, func() (figures, error) { return figures{1, map[string]time.Duration{"a": 1}}, nil })
