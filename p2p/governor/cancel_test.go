@@ -43,6 +43,6 @@ type countedNetwork struct {
 }
 
 func (n countedNetwork) Connected(tx *stm.Tx) []p2p.PeerID {
-	*n.calls++ //stmvet:ok every attempt counts
+	*n.calls++
 	return n.Network.Connected(tx)
 }
