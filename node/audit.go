@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
@@ -12,6 +13,9 @@ import (
 const (
 	auditSlots = 10  // between two audits of the pool
 	auditMax   = 256 // transactions tried in one audit
+
+	// auditIntervalMin keeps audits, which call Apply for each transaction, rare when slots are short.
+	auditIntervalMin = time.Second
 )
 
 // audit screens transactions that stay pending. A node that makes no blocks would otherwise hold
@@ -29,7 +33,7 @@ func (n *Node[S, X]) audit(ctx context.Context) error {
 		}
 		var sample []mempool.Entry[X]
 		sample, screened = auditSample(before, screened)
-		if err := env.Sleep(ctx, auditSlots*n.cfg.Genesis.SlotLength); err != nil {
+		if err := env.Sleep(ctx, max(auditSlots*n.cfg.Genesis.SlotLength, auditIntervalMin)); err != nil {
 			return err
 		}
 		if err := n.screenPending(ctx, sample); err != nil {
