@@ -89,7 +89,7 @@ func (m appended) round() uint64 { return m.Round }
 func (m conflict) round() uint64 { return m.Round }
 func (m received) round() uint64 { return m.Round }
 
-// Who does not lead any more needs no answers, and a leader needs none from before their sender joined.
+// A former leader ignores replies, and a leader ignores those sent before their sender joined.
 func ruleLate() rule.Rule[*Server] {
 	return rule.On("§3.5 late answer", func(tx *rule.Tx, s *Server, m answer) bool {
 		return tx.Given("role != leader", !s.is(tx, leader) || m.round() < s.peers[tx.From()].Get(tx).Since)

@@ -32,7 +32,7 @@ const (
 	quietMax  = 2 * time.Second // before there is an answer without any
 )
 
-// give answers a member as soon as it is owed something.
+// give answers a member as soon as a message is pending for it.
 func (l *log) give(ctx context.Context, c p2p.Conn) error {
 	to := l.self // until the peer has said which member it is
 	var rest []any
