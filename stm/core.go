@@ -106,6 +106,20 @@ func (c *core) born() {
 	}
 }
 
+func (c *core) setLabel(name string) {
+	if c.extra.Load() == nil { // one allocation for both
+		both := &struct {
+			extra
+			name string
+		}{name: name}
+		both.label.Store(&both.name)
+		if c.extra.CompareAndSwap(nil, &both.extra) {
+			return
+		}
+	}
+	c.more().label.Store(new(name))
+}
+
 func (c *core) label() string {
 	if x := c.extra.Load(); x != nil {
 		if s := x.label.Load(); s != nil {

@@ -14,7 +14,12 @@ type Var[T any] struct{ c core }
 
 // NewVar makes a Var. It may be called anywhere, inside a body too; a Var made by a run that is undone is garbage.
 func NewVar[T any](initial T) *Var[T] {
-	v := &Var[T]{}
+	return new(Var[T]).Init(initial)
+}
+
+// Init makes a zero Var that is a field of a struct or an element of a slice the same as one from
+// [NewVar], without an allocation of its own. It must come before any other use of v, which it returns.
+func (v *Var[T]) Init(initial T) *Var[T] {
 	v.c.kind = kindOf(reflect.TypeFor[T]())
 	v.c.publish(encode(v.c.kind, initial))
 	if seam.Running() {
@@ -89,6 +94,6 @@ func (v *Var[T]) Load(ctx context.Context) T {
 
 // Label names v in dumps, traces and deadlock reports. It returns v.
 func (v *Var[T]) Label(name string) *Var[T] {
-	v.c.more().label.Store(&name)
+	v.c.setLabel(name)
 	return v
 }

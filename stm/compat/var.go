@@ -51,6 +51,10 @@ func AtomicGet[T any](v *Var[T]) T { return v.v.Load(context.Background()) }
 
 // AtomicSet sets v in a transaction of its own.
 func AtomicSet[T any](v *Var[T], val T) {
+	if v.redundant == nil {
+		v.v.Store(context.Background(), val)
+		return
+	}
 	_ = stm.Do(context.Background(), func(tx *stm.Tx) error { v.Set(WrapTx(tx), val); return nil }) // never waits
 }
 

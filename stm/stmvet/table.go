@@ -15,9 +15,10 @@ import (
 const table = `
 nested  ~/stm        Atomically Do Query Watch Poll
 nested  ~/stm        Var.Load : Var.Get(tx) reads
+nested  ~/stm        Var.Store : Var.Set(tx, x) writes
 nested  ~/env        Timer.Stop : stop it outside, or let its instant pass
 commit  ~/stm        Tx.OnCommit
-later   ~/stm        NewVar Var.Set
+later   ~/stm        NewVar Var.Init Var.Set
 
 time    time         Now Since Until : env.Time(tx) is one instant for the whole run
 time    time         Sleep After AfterFunc Tick NewTimer NewTicker Timer.* Ticker.* : wait with tx.Check(env.Reached(tx, at))

@@ -1,0 +1,34 @@
+package stm
+
+import (
+	"context"
+	"unsafe"
+
+	"github.com/synodkit/synod/internal/seam"
+)
+
+// Store sets v in a transaction of its own. It never waits, so it commits even if ctx has ended. In
+// a simulation it is a step.
+func (v *Var[T]) Store(ctx context.Context, x T) {
+	if !seam.Running() && debugging.Load() == nil && v.c.tryStore(encode(v.c.kind, x)) {
+		return
+	}
+	_ = Do(ctx, func(tx *Tx) error { v.Set(tx, x); return nil }) // cannot fail
+}
+
+// tryStore commits one write without a Tx. It does nothing and returns false if c is locked,
+// reserved or waited for, or if a pinned run may need its value.
+func (c *core) tryStore(w uint64, p unsafe.Pointer) bool {
+	l := c.lock.Load()
+	if l >= serialBit || l&waitBit != 0 || !c.lock.CompareAndSwap(l, l|lockBit) {
+		return false
+	}
+	version, keep := next(l)
+	if keep {
+		c.lock.Store(l)
+		return false
+	}
+	c.publish(w, p)
+	c.lock.Store(version)
+	return true
+}
