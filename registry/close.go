@@ -94,6 +94,7 @@ func (s *Scope) leave() {
 		up.kids.remove(&s.self)
 		up.mu.Unlock()
 	}
+	s.self.endWaker(&s.waker)
 	s.ending.end(nil)
 	if s.bound == nil {
 		return

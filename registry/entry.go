@@ -47,6 +47,9 @@ type more struct {
 	held   *holding                // of a resource
 	result uintptr                 // the address of the Var that this task alone writes, when it ends or is ready
 	waits  waitlist.List           // the transactions that are parked under the entry
+
+	waker   waker       // of ctx
+	decided atomic.Bool // useWaker has nothing more to do
 }
 
 // waiting is e's list of parked transactions.
@@ -55,6 +58,9 @@ func (e *entry) waiting() *waitlist.List {
 	if m == nil {
 		e.more.CompareAndSwap(nil, new(more))
 		m = e.more.Load()
+	}
+	if !m.decided.Load() {
+		e.useWaker(m)
 	}
 	return &m.waits
 }

@@ -36,6 +36,7 @@ type Scope struct {
 	outcome atomic.Pointer[outcome] // nil if there is nothing to report; made under mu
 	owned   *ownership              // nil if nobody has declared any
 	closer  closer
+	waker   waker // of ending
 }
 
 // simulated is what a scope has in a simulation.

@@ -164,9 +164,11 @@ func (s *Scope) end(e *entry, err error, done func(error)) {
 		done(err)
 	}
 	if m := e.more.Load(); m != nil && m.cancel != nil {
+		e.endWaker(&m.waker)
 		m.cancel(nil)
 	}
 	s.mu.Lock()
 	s.remove(e)
+	e.interrupt() // a goroutine may still use the task's context
 	s.unlock(false)
 }

@@ -62,8 +62,9 @@
 // If each waits for something different, give each a Var of its own.
 //
 // Nothing is allocated if the values are pointers, or have at most eight bytes and no pointer in them; otherwise one
-// copy a Set. A wait under a context that can end allocates a channel, one on more than two Vars its places in their
-// lists. A Var has 48 bytes, 80 more once it has had a label or a waiter.
+// copy a Set. A wait under a context that can end allocates a channel, unless that is the context of a registry task
+// or scope that has waited often. One on more than two Vars allocates its places in their lists.
+// A Var has 48 bytes, 80 more once it has had a label or a waiter.
 //
 // What conflicts: a transaction loses its run if a Var that it has read is committed by another before it ends, by
 // whatever value; false sharing of different Vars does not count. Many writers of one Var run one after the other. What

@@ -31,10 +31,22 @@ func (w *wait) over() bool {
 
 // show enters the wait in the list of its context's owner, if there is one, until hide.
 func (w *wait) show() {
-	if w.list != nil {
-		w.place.On = (*parkedWait)(w)
+	if w.list == nil {
+		return
+	}
+	if w.place.On = (*parkedWait)(w); w.watched && w.alarm.IsZero() {
+		w.watched = w.list.EnterAsleep(&w.place, (*parkedWait)(w))
+	} else {
 		w.list.Enter(&w.place)
 	}
+}
+
+// Interrupt implements waitlist.Sleeper.
+func (p *parkedWait) Interrupt() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.interrupted = true
+	p.cond.Signal()
 }
 
 func (w *wait) hide() {

@@ -11,14 +11,16 @@ import (
 )
 
 // wait is all that is left of a transaction while it is parked; its Tx serves others meanwhile. It wakes by a condition
-// variable where nothing but a write can end it, and by a channel beside a context or a timer. The channel is made per
-// wait: one kept across waits would not block durably in a testing/synctest bubble.
+// variable where nothing but a write can end it, or where the context's owner interrupts it (see waitlist.Sleeper), and
+// otherwise by a channel beside a context or a timer. The channel is made per wait: one kept across waits would not block
+// durably in a testing/synctest bubble.
 type wait struct {
-	mu    sync.Mutex
-	cond  sync.Cond     // of mu
-	fired bool          // guarded by mu
-	ch    chan struct{} // closed when fired; nil if cond is used
-	sim   *simWait      // nil in production
+	mu          sync.Mutex
+	cond        sync.Cond     // of mu
+	fired       bool          // guarded by mu
+	interrupted bool          // guarded by mu
+	ch          chan struct{} // closed when fired; nil if cond is used; guarded by mu while w is registered
+	sim         *simWait      // nil in production
 
 	watches *Cond        // set if this is the watch of a Cond, on which no goroutine is parked
 	conds   []condWaiter // the Conds that the transaction found false
@@ -26,6 +28,7 @@ type wait struct {
 	alarm   time.Time
 	done    <-chan struct{} // the context's
 	limited bool            // the context has a deadline; known if the wait is listed
+	watched bool            // the list's owner has promised to interrupt the wait when the context ends
 	list    *waitlist.List  // of the context's owner; may be nil
 	place   waitlist.Place
 	nodes   []node // the Vars read, each once, in the order of the first reads
@@ -88,7 +91,11 @@ func (w *wait) take(tx *Tx) {
 func (w *wait) ask(ctx context.Context, next *Tx) {
 	w.done, w.list = ctx.Done(), waitlist.Under(ctx)
 	if w.list != nil {
-		_, w.limited = ctx.Deadline()
+		if c := w.list.Watched(w.done); c != nil {
+			w.watched, w.limited = true, c.HasDeadline
+		} else {
+			_, w.limited = ctx.Deadline()
+		}
 	}
 	if len(w.nodes) == 0 && w.alarm.IsZero() && w.done == nil {
 		panic(cmp.Or(next, newTx()).forever())
@@ -115,6 +122,7 @@ func (w *wait) clear() {
 		w.conds = w.conds[:0]
 	}
 	w.ch, w.done, w.list, w.limited = nil, nil, nil, false
+	w.watched, w.interrupted = false, false
 }
 
 // block waits until something read has changed, the alarm has come or ctx is done; only the last is an error. It gives
@@ -147,9 +155,6 @@ func (tx *Tx) block(ctx context.Context) (*Tx, error) {
 	w.take(tx)
 	next := tx.lend()
 	w.ask(ctx, next)
-	if w.done != nil || !w.alarm.IsZero() {
-		w.ch = make(chan struct{})
-	}
 	if len(w.conds) > 0 {
 		return w.blockOnConds(ctx)
 	}
@@ -192,8 +197,7 @@ func (w *wait) suspend() {
 }
 
 func (w *wait) sleep() {
-	if w.ch == nil {
-		w.doze()
+	if w.alarm.IsZero() && (w.done == nil || w.watched) && w.doze() || !w.makeChannel() {
 		return
 	}
 	if w.alarm.IsZero() {
@@ -212,13 +216,25 @@ func (w *wait) sleep() {
 	}
 }
 
-// doze waits for fire alone.
-func (w *wait) doze() {
+// doze waits for fire or an interruption, and reports whether it was fire.
+func (w *wait) doze() (fired bool) {
 	w.mu.Lock()
-	for !w.fired {
+	for !w.fired && !w.interrupted {
 		w.cond.Wait()
 	}
+	fired = w.fired
 	w.mu.Unlock()
+	return fired
+}
+
+// makeChannel makes fire close a channel. It returns false if it is too late for that.
+func (w *wait) makeChannel() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if !w.fired {
+		w.ch = make(chan struct{})
+	}
+	return !w.fired
 }
 
 // refuseOwned panics when a transaction outside a running simulation waits for one of its Vars.

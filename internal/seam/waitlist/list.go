@@ -3,6 +3,7 @@ package waitlist
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"weak"
 )
 
@@ -12,6 +13,9 @@ type List struct {
 	mu    sync.Mutex
 	waits []weak.Pointer[Place]
 	parks uint64 // how many have ever entered
+
+	watched atomic.Pointer[Context] // see Watch
+	sleeper Sleeper
 }
 
 // Key is what a context is asked for by a transaction that parks under it. The answer is a *List, or nil.
@@ -28,10 +32,11 @@ func Under(ctx context.Context) *List {
 
 // Place is a wait's place in a list. It is a part of what On points to.
 type Place struct {
-	On   Wait
-	self weak.Pointer[Place] // made once
-	made bool
-	at   int32 // index in the list; guarded by its mu
+	On     Wait
+	self   weak.Pointer[Place] // made once
+	made   bool
+	asleep bool  // it is the list's sleeper; guarded by its mu
+	at     int32 // index in the list; guarded by its mu
 }
 
 // Wait is a transaction that waits. Its methods are called under the lock of the list it is in, by any goroutine; from
@@ -46,6 +51,12 @@ type Wait interface {
 
 // Enter puts p into l. The goroutine is about to park, and registered with the Vars.
 func (l *List) Enter(p *Place) {
+	l.enter(p)
+	l.mu.Unlock()
+}
+
+// enter returns with mu locked.
+func (l *List) enter(p *Place) {
 	if !p.made {
 		p.self, p.made = weak.Make(p), true
 	}
@@ -53,12 +64,14 @@ func (l *List) Enter(p *Place) {
 	p.at = int32(len(l.waits))
 	l.waits = append(l.waits, p.self)
 	l.parks++
-	l.mu.Unlock()
 }
 
 // Leave takes p out of l. The goroutine goes on.
 func (l *List) Leave(p *Place) {
 	l.mu.Lock()
+	if p.asleep {
+		l.sleeper, p.asleep = nil, false
+	}
 	last := len(l.waits) - 1
 	if int(p.at) != last { // goroutines share the context: the last wait fills the gap
 		l.waits[p.at] = l.waits[last]
