@@ -17,11 +17,14 @@ type Leases[K comparable] struct {
 	seed maphash.Seed
 }
 
-// leaseSet is the leases that have not been released. It is immutable. Up to listedMax of them are
-// in a list, which is the cheapest for a few leases of many keys each; the rest are indexed.
+// leaseSet is the leases that have not been released. It is immutable. The newest are in a list,
+// which is the cheapest for a few leases of many keys each. Older ones are in an index, which takes
+// up to listedMax additions and removals at a time, so that they share the copying of its nodes.
 type leaseSet[K comparable] struct {
-	listed  []*Lease[K]
-	indexed *leaseIndex[K]
+	listed   []*Lease[K]
+	indexed  *leaseIndex[K]
+	released []*Lease[K] // still in the index
+	taken    uint64      // leases so far; numbers them
 }
 
 const listedMax = 16
@@ -31,8 +34,8 @@ type Lease[K comparable] struct {
 	keys  map[K]struct{}
 	until time.Time
 
-	indexedIn *stm.Var[*Leases[K]] // nil for a listed lease; holds nil after its release
-	number    uint64               // in the index
+	indexedIn stm.Var[*Leases[K]] // nil while the lease is listed, and after its release
+	number    uint64
 }
 
 // NewLeases makes an empty set. The name is that of its Var, in dumps.
@@ -50,12 +53,15 @@ func (l *Leases[K]) Take(tx *stm.Tx, d time.Duration, keys ...K) *Lease[K] {
 		mine.keys[k] = struct{}{}
 	}
 	all := l.all.Get(tx)
-	if len(all.listed) < listedMax {
-		all.listed = append(slices.Clip(all.listed), mine)
-	} else {
-		mine.indexedIn = stm.NewVar(l)
-		all.indexed = all.indexed.with(l.seed, mine)
+	if len(all.listed) == listedMax {
+		for _, x := range all.listed {
+			x.indexedIn.Set(tx, l)
+		}
+		all.indexed = all.indexed.changed(l.seed, all.released, all.listed)
+		all.listed, all.released = nil, nil
 	}
+	mine.number = all.taken
+	all.listed, all.taken = slices.Concat(all.listed, []*Lease[K]{mine}), all.taken+1
 	l.all.Set(tx, all)
 	return mine
 }
@@ -73,7 +79,7 @@ func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
 	}
 	return func(k K) bool {
 		//stmvet:ok the result is documented to be for this transaction only
-		if x := all.indexed.longest(k); x != nil && !env.Reached(tx, x.until) {
+		if x := all.indexed.longest(k, all.released); x != nil && !env.Reached(tx, x.until) {
 			return true
 		}
 		return slices.ContainsFunc(live, func(x *Lease[K]) bool { _, ok := x.keys[k]; return ok })
@@ -87,9 +93,12 @@ func (l *Leases[K]) Release(tx *stm.Tx, mine *Lease[K]) {
 	switch i := slices.Index(all.listed, mine); {
 	case i >= 0:
 		all.listed = slices.Delete(slices.Clone(all.listed), i, i+1)
-	case mine != nil && mine.indexedIn != nil && mine.indexedIn.Get(tx) == l:
+	case mine != nil && mine.indexedIn.Get(tx) == l:
 		mine.indexedIn.Set(tx, nil)
-		all.indexed = all.indexed.without(mine)
+		all.released = slices.Concat(all.released, []*Lease[K]{mine})
+		if n := len(all.released); n > listedMax || n == all.indexed.size {
+			all.indexed, all.released = all.indexed.changed(l.seed, all.released, nil), nil
+		}
 	default:
 		return
 	}
@@ -102,5 +111,5 @@ func (l *Leases[K]) Len(tx *stm.Tx) int {
 	if all.indexed == nil {
 		return len(all.listed)
 	}
-	return len(all.listed) + all.indexed.size
+	return len(all.listed) + all.indexed.size - len(all.released)
 }

@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"hash/maphash"
+	"slices"
 
 	"github.com/synodkit/synod/stm/persist"
 )
@@ -11,8 +12,7 @@ import (
 // observed depends on the hashes.
 type leaseIndex[K comparable] struct {
 	byKey persist.Trie[K, leaseHolders[K]]
-	size  int    // leases
-	added uint64 // leases so far; numbers them
+	size  int // leases
 }
 
 // leaseHolders is the leases of one key.
@@ -25,44 +25,52 @@ func longestFirst[K comparable](a, b *Lease[K]) int {
 	return cmp.Or(b.until.Compare(a.until), cmp.Compare(a.number, b.number))
 }
 
-// longest returns the lease of k that ends last, or nil.
-func (x *leaseIndex[K]) longest(k K) *Lease[K] {
+// longest returns the lease of k that ends last and is not one of released, or nil.
+func (x *leaseIndex[K]) longest(k K, released []*Lease[K]) *Lease[K] {
 	if x == nil {
 		return nil
 	}
 	h, _ := x.byKey.Get(k)
-	return h.longest
+	if !slices.Contains(released, h.longest) {
+		return h.longest
+	}
+	if h.others != nil {
+		for l := range h.others.All() {
+			if !slices.Contains(released, l) {
+				return l
+			}
+		}
+	}
+	return nil
 }
 
-// with numbers a new lease and returns the index that includes it.
-func (x *leaseIndex[K]) with(seed maphash.Seed, l *Lease[K]) *leaseIndex[K] {
+// changed returns the index without removed, which must be in it, and with added.
+func (x *leaseIndex[K]) changed(seed maphash.Seed, removed, added []*Lease[K]) *leaseIndex[K] {
 	if x == nil {
 		hash := func(k K) uint64 { return maphash.Comparable(seed, k) }
 		x = &leaseIndex[K]{byKey: persist.NewTrie[K, leaseHolders[K]](hash)}
 	}
-	l.number = x.added
-	byKey := x.byKey.Edit()
-	for k := range l.keys {
-		h, _ := byKey.Get(k)
-		byKey.Set(k, h.with(l))
-	}
-	return &leaseIndex[K]{byKey.Trie(), x.size + 1, x.added + 1}
-}
-
-// without returns the index without l, which must be in it.
-func (x *leaseIndex[K]) without(l *Lease[K]) *leaseIndex[K] {
-	if x.size == 1 {
+	size := x.size - len(removed) + len(added)
+	if size == 0 {
 		return nil
 	}
 	byKey := x.byKey.Edit()
-	for k := range l.keys {
-		if h, _ := byKey.Get(k); h.others == nil || h.others.Len() == 0 {
-			byKey.Delete(k)
-		} else {
-			byKey.Set(k, h.without(l))
+	for _, l := range removed {
+		for k := range l.keys {
+			if h, _ := byKey.Get(k); h.others == nil || h.others.Len() == 0 {
+				byKey.Delete(k)
+			} else {
+				byKey.Set(k, h.without(l))
+			}
 		}
 	}
-	return &leaseIndex[K]{byKey.Trie(), x.size - 1, x.added}
+	for _, l := range added {
+		for k := range l.keys {
+			h, _ := byKey.Get(k)
+			byKey.Set(k, h.with(l))
+		}
+	}
+	return &leaseIndex[K]{byKey.Trie(), size}
 }
 
 func (h leaseHolders[K]) with(l *Lease[K]) leaseHolders[K] {

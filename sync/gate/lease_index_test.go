@@ -1,0 +1,58 @@
+package gate_test
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
+)
+
+// The number of leases rises and falls, so they pass through the list, the index and its removals.
+func TestLeasesAgreeWithAListAtAnySize(t *testing.T) {
+	const keys = 60
+	type taken struct {
+		*gate.Lease[int]
+		keys []int
+	}
+	_, err := simulate(1, func(ctx context.Context) error {
+		r, l := rand.New(rand.NewPCG(1, 2)), gate.NewLeases[int]("leases")
+		var live []taken
+		for step := range 3000 {
+			if growing := step/250%2 == 0; len(live) == 0 || (r.IntN(4) > 0) == growing {
+				mine, d := taken{keys: r.Perm(keys)[:r.IntN(3)]}, time.Duration(r.IntN(200))*time.Second
+				require.NoError(t, do(ctx, func(tx *stm.Tx) { mine.Lease = l.Take(tx, d, mine.keys...) }))
+				live = append(live, mine)
+			} else {
+				i := r.IntN(len(live))
+				require.NoError(t, do(ctx, func(tx *stm.Tx) { l.Release(tx, live[i].Lease); l.Release(tx, live[i].Lease) }))
+				live = slices.Delete(live, i, i+1)
+			}
+			require.NoError(t, env.Sleep(ctx, time.Second))
+			var want, got [keys]bool
+			for _, x := range live {
+				for _, k := range x.keys {
+					want[k] = want[k] || env.Now(ctx).Before(x.Until())
+				}
+			}
+			size := 0
+			require.NoError(t, do(ctx, func(tx *stm.Tx) {
+				held := l.Held(tx)
+				for k := range got {
+					got[k] = held(k)
+				}
+				size = l.Len(tx)
+			}))
+			require.Equal(t, want, got, "step %d", step)
+			require.Len(t, live, size, "step %d", step)
+		}
+		return nil
+	})
+	require.NoError(t, err)
+}
