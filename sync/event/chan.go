@@ -30,7 +30,7 @@ func Send[T any](c *Chan[T], v T) Event[struct{}] {
 			case c.closed.Get(tx):
 				return closed[struct{}], nil
 			case o != nil:
-				o.owner.meet(tx, &met{o.nth, v})
+				o.owner.meet(tx, metWith(o.nth, v))
 				return done, nil
 			}
 			return nil, stm.ErrRetry
@@ -48,14 +48,14 @@ func Recv[T any](c *Chan[T]) Event[T] {
 			case c.closed.Get(tx):
 				return closed[T], nil
 			case o != nil:
-				o.owner.meet(tx, &met{nth: o.nth})
+				o.owner.meet(tx, metEmpty(o.nth))
 				return value(o.value), nil
 			}
 			return nil, stm.ErrRetry
 		},
 		offer: func(tx *stm.Tx, t *token, nth int) { c.receivers.join(tx, &offer[T]{owner: t, nth: nth}) },
 		met: func(v any) finish[T] {
-			return metOrClosed(v, func() finish[T] { got, _ := v.(T); return value(got) }) // a nil interface is no T
+			return metOrClosed(v, func() finish[T] { return value(*v.(*T)) })
 		},
 	})
 }
@@ -81,12 +81,20 @@ func (c *Chan[T]) exchange(ctx context.Context, ours, theirs *line[T], v T) (T, 
 		switch o := theirs.first.Get(tx); {
 		case c.closed.Get(tx):
 			return none, prop.ErrClosed
+		case o != nil && ours == c.senders:
+			o.owner.meet(tx, metWith(o.nth, v))
+			return none, nil
 		case o != nil:
-			o.owner.meet(tx, &met{o.nth, v})
+			o.owner.meet(tx, metEmpty(o.nth))
 			return o.value, nil
 		}
-		mine = newToken()
-		ours.join(tx, &offer[T]{owner: mine, value: v})
+		both := new(struct {
+			token
+			offer[T]
+		})
+		mine = both.init()
+		both.owner, both.value = mine, v
+		ours.join(tx, &both.offer)
 		return none, nil
 	})
 	if mine == nil {
@@ -96,10 +104,12 @@ func (c *Chan[T]) exchange(ctx context.Context, ours, theirs *line[T], v T) (T, 
 	if m == nil {
 		return got, err
 	}
-	if _, over := m.value.(shut); over {
+	switch v := m.value.(type) {
+	case shut:
 		return got, prop.ErrClosed
+	case *T:
+		return *v, nil
 	}
-	got, _ = m.value.(T) // a nil interface is no T
 	return got, nil
 }
 

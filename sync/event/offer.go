@@ -8,7 +8,7 @@ import (
 
 // token is what all offers of one Sync have in common: that only one of them can be taken.
 type token struct {
-	outcome *stm.Var[*met]
+	outcome stm.Var[*met]
 	offers  []interface{ leave(tx *stm.Tx) }  // published together with the token, and not changed after
 	one     [1]interface{ leave(tx *stm.Tx) } // room for the first of offers
 }
@@ -16,11 +16,34 @@ type token struct {
 // met is which of the offers was taken, and what it was taken with.
 type met struct {
 	nth   int
-	value any
+	value any // nil, a pointer to the value, or shut
 }
 
-func newToken() *token {
-	t := &token{outcome: stm.NewVar[*met](nil).Label("event.offer")}
+// metFirst is the outcome of most sends.
+var metFirst = new(met)
+
+// metWith returns the outcome of an offer that was taken with v.
+func metWith[T any](nth int, v T) *met {
+	both := &struct {
+		met
+		v T
+	}{met{nth: nth}, v}
+	both.value = &both.v
+	return &both.met
+}
+
+// metEmpty returns the outcome of an offer that was taken without a value.
+func metEmpty(nth int) *met {
+	if nth == 0 {
+		return metFirst
+	}
+	return &met{nth: nth}
+}
+
+func newToken() *token { return new(token).init() }
+
+func (t *token) init() *token {
+	t.outcome.Init(nil).Label("event.offer")
 	t.offers = t.one[:0]
 	return t
 }
@@ -67,7 +90,7 @@ type offer[T any] struct {
 	nth           int // among the alternatives of its owner
 	value         T   // of one who sends
 	in            *line[T]
-	ahead, behind *stm.Var[*offer[T]]
+	ahead, behind stm.Var[*offer[T]]
 }
 
 func newLine[T any]() *line[T] {
@@ -76,7 +99,9 @@ func newLine[T any]() *line[T] {
 
 func (l *line[T]) join(tx *stm.Tx, o *offer[T]) {
 	last := l.last.Get(tx)
-	o.in, o.ahead, o.behind = l, stm.NewVar(last), stm.NewVar[*offer[T]](nil)
+	o.in = l
+	o.ahead.Init(last)
+	o.behind.Init(nil)
 	if last != nil {
 		last.behind.Set(tx, o)
 	} else {
