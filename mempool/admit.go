@@ -173,12 +173,12 @@ func (a *admission[S, X]) known(tx *stm.Tx, r *record[X], c *content[S, X]) (loo
 	out := look[S, X]{settled: true, local: r.local}
 	switch {
 	case r.stage == Refused: // a local one, kept until the ledger takes it
-		return out, r.err
+		return out, r.err()
 	case !a.own:
 		return out, fmt.Errorf("%w: %x", ErrKnown, a.id[:4])
 	case r.local != nil:
 		return out, nil
-	case r.stage == Included && (a.p.cfg.Final || deep(c.tip, r.at, a.p.cfg.K)):
+	case r.stage == Included && (a.p.cfg.Final || deep(c.tip, r.at(), a.p.cfg.K)):
 		return out, nil
 	}
 	up, it := *r, r.item

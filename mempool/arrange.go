@@ -11,7 +11,11 @@ func (t *syncer[S, X]) inOrder(q *pass[S, X], m *move[S, X], base *content[S, X]
 	for _, it := range m.returned {
 		line = append(line, slot[X]{item: it})
 	}
-	line = append(line, t.again(q, m, base)...)
+	if again := t.again(q, m, base); line == nil {
+		line = again
+	} else {
+		line = append(line, again...)
+	}
 	for _, k := range t.inSequence(t.kept.refused()) {
 		if !m.settled(k.local.item.id) {
 			line = append(line, slot[X]{item: k.local.item})

@@ -3,6 +3,7 @@ package mempool
 import (
 	"context"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -25,7 +26,7 @@ type outcome[X any] struct {
 
 // fate is what a move made of a transaction.
 type fate[X any] struct {
-	record[X]
+	*record[X]
 	news  bool   // it stood elsewhere before
 	place string // that it had, if it was pending or queued
 }
@@ -61,21 +62,24 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *outcome[X]) {
 	for _, p := range m.lost {
 		r := t.p.index.find(tx, p.id)
-		if r == nil || r.stage != Included || r.at != p.at {
+		if r == nil || r.stage != Included || r.at() != p.at {
 			continue
 		}
 		if r.local == nil {
 			t.p.index.forget(tx, p.id)
 		} else { // it became local meanwhile: the next move learns of it and tries it
-			t.put(tx, record[X]{id: p.id, stage: Refused, at: m.event.To, err: &RefusedError{p.id, errGone}})
+			t.put(tx, record[X]{id: p.id, stage: Refused, end: refusedAt(p.id, m.event.To, errGone)})
 		}
 	}
 	out.included = make([]fate[X], 0, len(m.ids))
 	for i, id := range m.ids {
+		if i%preloadMax == 0 {
+			t.p.index.preload(tx, len(m.ids)-i, func(k int) *chain.Hash { return &m.ids[i+k] })
+		}
 		if i < len(m.ids)-t.p.cfg.Limits.HistoryMax && t.p.index.find(tx, id) == nil {
 			continue // it would be forgotten at once
 		}
-		out.included = append(out.included, t.put(tx, record[X]{id: id, stage: Included, at: m.included[id]}))
+		out.included = append(out.included, t.put(tx, record[X]{id: id, stage: Included, end: m.included[id]}))
 	}
 	decided := map[*bid[X]]bool{}
 	for _, s := range q.revived {
@@ -85,7 +89,9 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 			if s.lane == "" { // as if it had found room at once
 				t.p.own.Set(tx, max(t.p.own.Get(tx), s.ticket))
 			}
-			f.local = t.answer(tx, b, true, nil)
+			answered := *f.record // the index has the original
+			answered.local = t.answer(tx, b, true, nil)
+			f.record = &answered
 			out.entered = append(out.entered, f)
 		} else {
 			out.revived = append(out.revived, f)
@@ -105,7 +111,7 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 		if k := t.kept.all[r.item.id]; k != nil && k.aside && m.event.Removed == 0 && !m.blind {
 			at = k.at // since then
 		}
-		out.refused = append(out.refused, t.put(tx, record[X]{id: r.item.id, stage: Refused, at: at, err: r.err}))
+		out.refused = append(out.refused, t.put(tx, record[X]{id: r.item.id, stage: Refused, end: &verdict{at, r.err}}))
 	}
 	for _, b := range m.bids {
 		if !decided[b] {
@@ -128,7 +134,7 @@ func (t *syncer[S, X]) put(tx *stm.Tx, r record[X]) fate[X] {
 	} else if was != nil && was.item != nil {
 		t.p.index.vacate(tx, was.item)
 	}
-	f := fate[X]{record: r, news: was != nil && was.stage != r.stage}
+	f := fate[X]{record: &r, news: was != nil && was.stage != r.stage}
 	if was != nil && was.item != nil {
 		f.place = was.item.traits.Place
 	}
@@ -146,7 +152,7 @@ func (o *outcome[X]) count(st Stats) {
 	}
 	for _, f := range o.refused {
 		switch {
-		case isFull(f.err):
+		case isFull(f.err()):
 			st.Dropped++
 		case f.news:
 			st.Refused++

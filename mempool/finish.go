@@ -39,9 +39,9 @@ func (t *syncer[S, X]) remember(f fate[X]) {
 	case f.stage == Pending, f.stage == Queued, t.leavesJournal(f):
 		t.kept.remove(f.id)
 	case f.local != nil:
-		t.kept.put(&kept[X]{f.local, f.at, f.stage == Refused})
+		t.kept.put(&kept[X]{f.local, f.at(), f.stage == Refused})
 	default:
-		t.history.push(past{f.id, f.at})
+		t.history.push(past{f.id, f.at()})
 	}
 }
 
@@ -69,7 +69,7 @@ func (t *syncer[S, X]) trace(ctx context.Context, m *move[S, X], done outcome[X]
 }
 
 func (f fate[X]) event(tip chain.Tip) Event {
-	e := Event{Stage: f.stage, ID: f.id, Local: f.local != nil, Tip: f.at, Err: f.err}
+	e := Event{Stage: f.stage, ID: f.id, Local: f.local != nil, Tip: f.at(), Err: f.err()}
 	if f.item != nil {
 		e.Bytes, e.Tip = len(f.item.raw), tip
 	}
@@ -89,7 +89,7 @@ func (t *syncer[S, X]) takeFinal(included []fate[X]) (out []*kept[X]) {
 	taken := map[string]bool{}
 	for _, f := range included {
 		if t.leavesJournal(f) {
-			out = append(out, &kept[X]{local: f.local, at: f.at})
+			out = append(out, &kept[X]{local: f.local, at: f.at()})
 		}
 		if f.place != "" && len(t.kept.aside) > 0 {
 			taken[f.place] = true
@@ -138,8 +138,11 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 		old := t.history.pop(min(n, portion))
 		n -= len(old)
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			for _, p := range old {
-				if r := t.p.index.find(tx, p.id); r != nil && r.at == p.at && r.item == nil && r.local == nil {
+			for i, p := range old {
+				if i%preloadMax == 0 {
+					t.p.index.preload(tx, len(old)-i, func(k int) *chain.Hash { return &old[i+k].id })
+				}
+				if r := t.p.index.find(tx, p.id); r != nil && r.at() == p.at && r.item == nil && r.local == nil {
 					t.p.index.forget(tx, p.id)
 				}
 			}

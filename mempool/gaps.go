@@ -148,15 +148,15 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 		}
 	}
 	if rival != nil {
-		r := &record[X]{id: rival.id, stage: Refused, at: tip, local: p.index.find(tx, rival.id).local}
-		r.err = &RefusedError{rival.id, replacedBy(a.item)}
+		r := &record[X]{id: rival.id, stage: Refused, local: p.index.find(tx, rival.id).local}
+		r.end = refusedAt(rival.id, tip, replacedBy(a.item))
 		if r.local != nil {
 			p.index.put(tx, r)
 			_, _ = p.late.Put(tx, r.local) // never full, never closed
 		} else {
 			p.index.forget(tx, r.id)
 		}
-		events = append(events, Event{Stage: Refused, ID: r.id, Local: r.local != nil, Tip: tip, Err: r.err})
+		events = append(events, Event{Stage: Refused, ID: r.id, Local: r.local != nil, Tip: tip, Err: r.err()})
 	}
 	p.gaps.Set(tx, g.with(at, a.item))
 	p.index.put(tx, &record[X]{id: a.id, stage: Queued, item: a.item, local: l})

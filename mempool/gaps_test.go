@@ -179,7 +179,8 @@ func TestReplacementInTheQueueAndReleaseWhenFinal(t *testing.T) {
 			r.expect(ctx, dear, Included, nil)
 			require.Zero(t, query(ctx, r.pool.Stats).Local)
 			require.False(t, holds(r.cfg.Store, dear.raw()) || holds(r.cfg.Store, nth(1).raw()))
-			for _, bucket := range r.pool.index.buckets {
+			for i := range r.pool.index.buckets {
+				bucket := &r.pool.index.buckets[i]
 				for x := bucket.Load(ctx); x != nil; x = x.next {
 					require.True(t, x.item == nil && x.local == nil, "a record holds a transaction")
 				}

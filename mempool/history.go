@@ -10,28 +10,50 @@ type past struct {
 
 // history is the queue in which records of the past are forgotten, oldest first. Private to the sync task.
 type history struct {
-	items []past
-	head  int
+	chunks [][]past // all but the last have no room left
+	head   int      // entries of the first chunk that are forgotten
+	size   int
+	spare  []past
 }
 
-func (h *history) len() int { return len(h.items) - h.head }
+// historyChunk is the capacity of a chunk, so that growing copies nothing.
+const historyChunk = 200
+
+func (h *history) len() int { return h.size }
 
 func (h *history) push(p past) {
-	switch {
-	case len(h.items) < cap(h.items):
-	case h.head > h.len()/2:
-		h.items, h.head = h.items[:copy(h.items, h.all())], 0
-	default: // append would grow a large slice by only a quarter
-		h.items, h.head = append(make([]past, 0, 2*h.len()+1), h.all()...), 0
+	last := len(h.chunks) - 1
+	if last < 0 || len(h.chunks[last]) == historyChunk {
+		if h.spare == nil {
+			h.spare = make([]past, 0, historyChunk)
+		}
+		h.chunks, h.spare, last = append(h.chunks, h.spare), nil, last+1
 	}
-	h.items = append(h.items, p)
+	h.chunks[last] = append(h.chunks[last], p)
+	h.size++
 }
 
-// pop takes the oldest n. They are valid until the next push.
+// pop takes the oldest entries, at least one and at most n. They are valid until the next push.
 func (h *history) pop(n int) []past {
-	h.head += n
-	return h.items[h.head-n : h.head]
+	first := h.chunks[0]
+	old := first[h.head:min(h.head+n, len(first))]
+	h.head, h.size = h.head+len(old), h.size-len(old)
+	if h.head == historyChunk {
+		h.chunks[0] = nil
+		h.chunks, h.head, h.spare = h.chunks[1:], 0, first[:0]
+	}
+	return old
 }
 
-// all are those not yet forgotten, oldest first.
-func (h *history) all() []past { return h.items[h.head:] }
+// all yields those not yet forgotten, oldest first.
+func (h *history) all(yield func(past) bool) {
+	from := h.head
+	for _, chunk := range h.chunks {
+		for _, p := range chunk[from:] {
+			if !yield(p) {
+				return
+			}
+		}
+		from = 0
+	}
+}

@@ -19,8 +19,31 @@ type record[X any] struct {
 	stage Stage
 	item  *item[X]  // of a Pending or Queued one
 	local *local[X] // in the journal
-	at    chain.Tip // Included, Refused
-	err   error     // Refused
+	end   *verdict  // of an Included or Refused one
+}
+
+// verdict is where a transaction was included or refused. Those of one block share it. Immutable.
+type verdict struct {
+	at  chain.Tip
+	err error // Refused
+}
+
+func refusedAt(id chain.Hash, at chain.Tip, cause error) *verdict {
+	return &verdict{at, &RefusedError{id, cause}}
+}
+
+func (r *record[X]) at() chain.Tip {
+	if r.end == nil {
+		return chain.Tip{}
+	}
+	return r.end.at
+}
+
+func (r *record[X]) err() error {
+	if r.end == nil {
+		return nil
+	}
+	return r.end.err
 }
 
 // filterBits are two bits that depend on other bytes of an id than its bucket does.
@@ -47,7 +70,7 @@ func (r *record[X]) search(id *chain.Hash) *record[X] {
 // index finds records by id. Its buckets are Vars of their own, so that additions meet in few of them. Which bucket an id falls into is the
 // pool's secret: nobody can make ids that share one.
 type index[X any] struct {
-	buckets []*stm.Var[*record[X]]
+	buckets []stm.Var[*record[X]]
 	a, b    uint64
 }
 
@@ -55,21 +78,41 @@ type index[X any] struct {
 const bucketLoad = 8
 
 func newIndex[X any](r *rand.Rand, most int) index[X] {
-	ix := index[X]{buckets: make([]*stm.Var[*record[X]], 1<<bits.Len(uint(most/bucketLoad))), a: r.Uint64(), b: r.Uint64()}
+	ix := index[X]{buckets: make([]stm.Var[*record[X]], 1<<bits.Len(uint(most/bucketLoad))), a: r.Uint64(), b: r.Uint64()}
 	for i := range ix.buckets {
-		ix.buckets[i] = stm.NewVar[*record[X]](nil)
+		ix.buckets[i].Init(nil)
 	}
 	return ix
 }
 
 func (ix index[X]) bucket(id chain.Hash) *stm.Var[*record[X]] {
 	hi, lo := bits.Mul64(binary.LittleEndian.Uint64(id[:])^ix.a, binary.LittleEndian.Uint64(id[8:])^ix.b)
-	return ix.buckets[(hi^lo)&uint64(len(ix.buckets)-1)]
+	return &ix.buckets[(hi^lo)&uint64(len(ix.buckets)-1)]
 }
 
 // find is the record of an id, or nil.
 func (ix index[X]) find(tx *stm.Tx, id chain.Hash) *record[X] {
 	return ix.bucket(id).Get(tx).search(&id)
+}
+
+// preloadMax is how many buckets are preloaded together.
+const preloadMax = 32
+
+// preload reads the buckets of n ids, at most preloadMax, and the first record of each. Their cache
+// misses then overlap, where those of one find after another would add up. The result means nothing.
+//
+//go:noinline
+func (ix index[X]) preload(tx *stm.Tx, n int, id func(i int) *chain.Hash) (filters uint64) {
+	var heads [preloadMax]*record[X]
+	for i := range min(n, preloadMax) {
+		heads[i] = ix.bucket(*id(i)).Get(tx)
+	}
+	for _, r := range heads {
+		if r != nil {
+			filters |= r.filter
+		}
+	}
+	return filters
 }
 
 // put sets the record of an id. It keeps r.

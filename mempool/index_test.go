@@ -30,7 +30,8 @@ func TestIndexIsAMap(t *testing.T) {
 			n := 0
 			require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
 				n = 0
-				for _, b := range ix.buckets {
+				for i := range ix.buckets {
+					b := &ix.buckets[i]
 					for r := b.Get(tx); r != nil; r = r.next {
 						n++
 					}

@@ -59,7 +59,8 @@ func TestFloodStaysWithinLimits(t *testing.T) {
 			}
 			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
 				n := 0
-				for _, b := range p.index.buckets {
+				for i := range p.index.buckets {
+					b := &p.index.buckets[i]
 					for r := b.Get(tx); r != nil; r = r.next {
 						n++
 					}

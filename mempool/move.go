@@ -20,11 +20,11 @@ type target[S any] struct {
 // move is the way from the chain the pool stands on to the selection's: what it means for transactions.
 type move[S, X any] struct {
 	target[S]
-	included map[chain.Hash]chain.Tip // transactions of the blocks added
-	ids      []chain.Hash             // of them, in order
-	returned []*item[X]               // of the blocks removed and not added again, in order
-	back     map[chain.Hash]bool      // their ids
-	lost     []past                   // the same, of blocks that could not be read any more
+	included map[chain.Hash]*verdict // transactions of the blocks added
+	ids      []chain.Hash            // of them, in order
+	returned []*item[X]              // of the blocks removed and not added again, in order
+	back     map[chain.Hash]bool     // their ids
+	lost     []past                  // the same, of blocks that could not be read any more
 	event    Move
 	first    bool // since Open
 
@@ -40,7 +40,7 @@ type move[S, X any] struct {
 // plan reads the blocks on the way.
 func (t *syncer[S, X]) plan(ctx context.Context, to target[S]) (*move[S, X], error) {
 	m := &move[S, X]{
-		target: to, included: map[chain.Hash]chain.Tip{}, back: map[chain.Hash]bool{}, first: !t.placed,
+		target: to, included: map[chain.Hash]*verdict{}, back: map[chain.Hash]bool{}, first: !t.placed,
 		bids: t.bids, gone: map[chain.Hash]error{}, floors: map[string]uint64{},
 	}
 	m.event.From, m.event.To = t.known.Tip(), to.fragment.Tip()
@@ -58,15 +58,14 @@ func (t *syncer[S, X]) plan(ctx context.Context, to target[S]) (*move[S, X], err
 			m.parts = append(m.parts, t.parted.Changed(b)...)
 		}
 		if len(m.ids) == 0 { // mostly there is one block
-			m.included, m.ids = make(map[chain.Hash]chain.Tip, len(txs)), make([]chain.Hash, 0, len(txs))
+			m.included, m.ids = make(map[chain.Hash]*verdict, len(txs)), make([]chain.Hash, 0, len(txs))
 		}
-		tip := h.Tip()
+		in := &verdict{at: h.Tip()}
 		for _, raw := range txs {
 			id := chain.HashOf(raw)
-			if _, twice := m.included[id]; !twice {
+			if m.included[id] = in; len(m.included) > len(m.ids) { // not a second time
 				m.ids = append(m.ids, id)
 			}
-			m.included[id] = tip
 		}
 	}
 	if m.blind {
@@ -102,7 +101,7 @@ func (t *syncer[S, X]) goBack(ctx context.Context, m *move[S, X], at chain.Tip) 
 		for _, k := range t.kept.in(at) {
 			m.giveBack(k.local.item)
 		}
-		for _, p := range t.history.all() {
+		for p := range t.history.all {
 			if p.at == at {
 				m.lost = append(m.lost, p)
 			}

@@ -14,13 +14,14 @@ func (l Lane[S, X]) Anew(tx *stm.Tx) Lane[S, X] {
 // After is Pool.After, but that what the peer need not be told of has no bytes: what it has brought since [Lane.Anew]. Of what has returned from a block it is
 // told, since it may have given that up.
 func (l Lane[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool) {
-	for next, it := range l.pool.content.Get(tx).order.From(ticket + 1) {
-		if it.lane == l.name && it.first == next && next >= l.since {
-			return next, it.id, 0, true
-		}
+	switch next, it := l.pool.content.Get(tx).after(ticket); {
+	case it == nil:
+		return 0, id, 0, false
+	case it.lane == l.name && it.first == next && next >= l.since:
+		return next, it.id, 0, true
+	default:
 		return next, it.id, len(it.raw), true
 	}
-	return 0, id, 0, false
 }
 
 // Urgent reports whether a transaction was added after that ticket that came by no lane, a local client's say: nobody else tells the peer of it.

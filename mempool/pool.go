@@ -138,7 +138,7 @@ func (p *Pool[S, X]) room(c *content[S, X], lane string, size share) bool {
 // After is the first pending transaction with a greater ticket, for walking along the pool: start with 0, go on with next. Tickets are at least 1, grow
 // along the order, and are never used again. A transaction that returns has a new one, as all have that stand after it.
 func (p *Pool[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool) {
-	for next, it := range p.content.Get(tx).order.From(ticket + 1) {
+	if next, it := p.content.Get(tx).after(ticket); it != nil {
 		return next, it.id, len(it.raw), true
 	}
 	return 0, id, 0, false
@@ -167,7 +167,7 @@ func (p *Pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 	if r == nil {
 		return Status{}
 	}
-	return Status{Stage: r.stage, At: r.at, Err: r.err}
+	return Status{Stage: r.stage, At: r.at(), Err: r.err()}
 }
 
 // Stats are the pool's sizes and counts.

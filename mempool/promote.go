@@ -43,7 +43,7 @@ func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 			if err != nil {
 				return err
 			}
-			if more = f.stage == Pending; f.news {
+			if more = f.record != nil && f.stage == Pending; f.news {
 				t.remember(f)
 				t.p.cfg.Tracer.Emit(ctx, f.event(t.known.Tip()))
 			}
@@ -77,7 +77,7 @@ func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
 	totals := p.totals.Get(tx)
 	totals.Refused++
 	p.totals.Set(tx, totals)
-	return t.put(tx, record[X]{id: it.id, stage: Refused, at: c.tip, err: &RefusedError{it.id, err}}), nil
+	return t.put(tx, record[X]{id: it.id, stage: Refused, end: refusedAt(it.id, c.tip, err)}), nil
 }
 
 // demote queues a transaction whose predecessor is gone after a move or a restart. A local one is

@@ -20,6 +20,17 @@ type content[S, X any] struct {
 	floors map[string]uint64 // by lane: worth no more than what has given way at this tip, so it need not bid
 }
 
+// after returns the first transaction with a greater ticket, or nil.
+func (c *content[S, X]) after(ticket uint64) (uint64, *item[X]) {
+	if it, ok := c.order.Get(ticket + 1); ok {
+		return ticket + 1, it
+	}
+	for next, it := range c.order.From(ticket + 1) {
+		return next, it
+	}
+	return 0, nil
+}
+
 // Entry is a pending transaction in a snapshot.
 type Entry[X any] struct {
 	ID     chain.Hash

@@ -186,7 +186,7 @@ func (t *syncer[S, X]) learn(ctx context.Context) error {
 		found = nil
 		for _, l := range prop.Rest(tx, t.p.late, t.p.late.Len(tx)) {
 			if r := t.p.index.find(tx, l.item.id); r != nil && r.local == l && r.item == nil {
-				found = append(found, &kept[X]{l, r.at, r.stage == Refused})
+				found = append(found, &kept[X]{l, r.at(), r.stage == Refused})
 			}
 		}
 		return nil

@@ -143,7 +143,7 @@ func (s *Session) writeFailed(err error) error {
 }
 
 // keep is how large an empty buffer may stay: as the frames of the present state, so that a stream of large messages does not make it anew for each.
-func (s *Session) keep() int { return max(bufferBytesAhead, s.at.BytesMax+bufferBytesMin) }
+func (s *Session) keep() int { return max(bufferBytesAhead, s.at.BytesMax) + bufferBytesMin }
 
 // rest lets go of buffers that nothing is in, because the session has waited for a while.
 func (s *Session) rest() {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/internal/feed"
+	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -18,7 +19,7 @@ type outFeeds struct {
 	facts feed.Feed[Signed]
 
 	// For a released format in which a body travels inside its fact.
-	own, relayed feed.Feed[[]byte]
+	own, relayed feed.Feed[wire.Whole]
 	incomplete   []*heldFact
 }
 
@@ -113,18 +114,19 @@ func (h *runner) relayWhole(f *heldFact) bool {
 	if h.family.Own == nil || h.gate.outdated(f) {
 		return true
 	}
-	raw := f.signed.Raw
+	var bodies [][]byte
 	for _, hash := range f.signed.Bodies {
 		b := h.bodies[hash]
 		if b == nil || len(b.raw) == 0 {
 			return false
 		}
-		raw = slices.Concat(raw, b.raw)
+		bodies = append(bodies, b.raw)
 	}
+	whole := wire.NewWhole(f.signed.Raw, bodies)
 	if rule.Peer(f.Author) == h.gate.epoch.Self {
-		h.feeds.own = h.feeds.own.Add(raw)
+		h.feeds.own = h.feeds.own.Add(whole)
 	} else {
-		h.feeds.relayed = h.feeds.relayed.Add(raw)
+		h.feeds.relayed = h.feeds.relayed.Add(whole)
 	}
 	return true
 }

@@ -169,9 +169,11 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 	if err := h.gossip.failed.Get(tx); err != nil {
 		return w, err
 	}
-	tx.Check(len(w.fromRules)+len(w.queues)+w.posted > 0 || w.finished != nil || w.branch != nil ||
-		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged)
-	return w, nil
+	if len(w.fromRules)+len(w.queues)+w.posted > 0 || w.finished != nil || w.branch != nil ||
+		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged {
+		return w, nil
+	}
+	return w, stm.ErrRetry
 }
 
 func (h *runner) hasWork(tx *stm.Tx) bool {

@@ -19,7 +19,7 @@ import (
 // Its methods may be called from any task.
 type Replica struct {
 	host         *host.Replica
-	own, relayed *stm.Var[feed.Feed[[]byte]]
+	own, relayed *stm.Var[feed.Feed[wire.Whole]]
 }
 
 // New makes a replica; [Replica.Run] opens its store.
@@ -59,8 +59,8 @@ func plain(app consensus.App) consensus.App {
 func Adapt(c host.Config) (*Replica, error) { return adapt(c, timeouts{}, wire.Options{}) }
 
 func adapt(c host.Config, times timeouts, options wire.Options) (*Replica, error) {
-	options.Own = stm.NewVar(feed.Feed[[]byte]{}).Label("tendermint own")
-	options.Relayed = stm.NewVar(feed.Feed[[]byte]{}).Label("tendermint relayed")
+	options.Own = stm.NewVar(feed.Feed[wire.Whole]{}).Label("tendermint own")
+	options.Relayed = stm.NewVar(feed.Feed[wire.Whole]{}).Label("tendermint relayed")
 	h, err := protocol(times, options).New(c)
 	if err != nil {
 		return nil, err
@@ -97,19 +97,27 @@ func (r *Replica) Receive(tx *stm.Tx, from string, raw []byte) error {
 // cursor after it. The messages are the replica's own, for the height that it is at and the one before. It does not
 // wait: Check(len(raw) > 0) does.
 func (r *Replica) Since(tx *stm.Tx, cursor uint64) (raw [][]byte, next uint64) {
-	return r.own.Get(tx).Since(cursor)
+	return messagesSince(r.own.Get(tx), cursor)
+}
+
+func messagesSince(f feed.Feed[wire.Whole], cursor uint64) (raw [][]byte, next uint64) {
+	items, next := f.Since(cursor)
+	for _, m := range items {
+		raw = append(raw, m.Bytes())
+	}
+	return raw, next
 }
 
 // Relayed is Since for the messages of others, with cursors of its own: for peers that do not hear all of them from their authors.
 func (r *Replica) Relayed(tx *stm.Tx, cursor uint64) (raw [][]byte, next uint64) {
-	return r.relayed.Get(tx).Since(cursor)
+	return messagesSince(r.relayed.Get(tx), cursor)
 }
 
 // Open is like Relayed but omits messages for the last decided height. Use it for peers that receive
 // those messages directly from the validators.
 func (r *Replica) Open(tx *stm.Tx, cursor uint64) (raw [][]byte, next uint64) {
 	f := r.relayed.Get(tx)
-	return f.Since(max(cursor, f.Begun()))
+	return messagesSince(f, max(cursor, f.Begun()))
 }
 
 // Height is the last height that is decided and applied.

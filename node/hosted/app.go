@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -50,11 +51,24 @@ func (a *app) decode(payload []byte) (chain.Block, error) {
 	if a.raw != nil && bytes.Equal(payload, a.raw) {
 		return a.last, nil
 	}
-	b, err := chain.DecodeBlock(payload)
+	b, err := blockOf(payload)
 	if err == nil {
 		a.last, a.raw = b, payload
 	}
 	return b, err
+}
+
+// blockOf is like chain.DecodeBlock, but the block's body is a part of payload.
+func blockOf(payload []byte) (chain.Block, error) {
+	r, h := cbor.NewReader("block", payload), new(chain.Header)
+	r.Array(2)
+	h.ReadCBOR(&r)
+	if body := r.Bytes(chain.BodyBytesMax); r.End() == nil && len(body) > 0 {
+		if b, err := chain.NewBlock(h, slices.Clip(body)); err == nil {
+			return b, nil
+		}
+	}
+	return chain.DecodeBlock(payload) // for its error, or an empty body
 }
 
 // headerOf decodes the header of a payload without touching the body.

@@ -10,6 +10,8 @@ import (
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/facts"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // agreement is a Tendermint engine with the sessions that peers before node.VersionHost need.
@@ -36,11 +38,22 @@ func Tendermint(c Config) (node.Order, error) {
 	}
 	source := facts.Hold(feed{a.replica, a.replica.Relayed}, late(c.Genesis.SlotLength))
 	source.Late = feed{a.replica, a.replica.Open}
-	serve := func(ctx context.Context, c p2p.Conn) error { return facts.Serve(ctx, c, source) }
+	asked := gate.NewLatch(1) // by an older peer; until then nothing has to be held back
+	serve := func(ctx context.Context, c p2p.Conn) error {
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { asked.CountDown(tx); return nil }); err != nil {
+			return err
+		}
+		return facts.Serve(ctx, c, source)
+	}
 	a.engine.Sessions = append(a.engine.Sessions,
 		node.Session{Protocol: facts.Protocol(), Start: client.Pull, Serve: serve, Before: node.VersionHost},
 		node.Session{Protocol: decisions.Protocol(), Start: a.meet, Serve: a.remind, Before: node.VersionHost})
-	d.openWith(a.engine, source.Run)
+	d.openWith(a.engine, func(ctx context.Context) error {
+		if err := stm.Do(ctx, asked.Wait); err != nil {
+			return err
+		}
+		return source.Run(ctx)
+	})
 	return a, nil
 }
 

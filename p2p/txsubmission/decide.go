@@ -36,6 +36,9 @@ scan:
 		case leased(a.ID) || !p.fits(tx, ids, a, bytes+int(a.Bytes)):
 			break scan // those behind may depend on it
 		default:
+			if left := len(p.pending) - out.done; ids == nil {
+				out.run, ids = make([]Announced, 0, left), make([]chain.Hash, 0, left)
+			}
 			out.run, ids = append(out.run, a), append(ids, a.ID)
 			bytes += int(a.Bytes)
 		}

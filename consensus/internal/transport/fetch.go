@@ -57,6 +57,14 @@ func (s *speed) add(size int, took time.Duration) {
 	}
 }
 
+// within returns how many items of a size are expected in d, or 0 without samples.
+func (s *speed) within(d time.Duration, itemBytes int) int {
+	if len(s.samples) == 0 {
+		return 0
+	}
+	return int(d / max(s.median, time.Microsecond) / time.Duration(max(itemBytes>>10, 1)))
+}
+
 // allowance returns the time within which so many bytes are expected.
 func (s *speed) allowance(size int) time.Duration {
 	perKiB := max(s.median, 50*time.Microsecond)

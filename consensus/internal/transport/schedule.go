@@ -65,7 +65,8 @@ func (g *gossip) rank(from *peer, p *payload) int {
 	return rankRelay
 }
 
-// fetchParts asks each idle peer for at most its share of the parts, and no two for the same.
+// fetchParts asks each idle peer for its share of the parts, and no two for the same. Where links
+// are fast, it asks for more: a relay could not announce them sooner than they arrive.
 func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) {
 	m := p.manifest
 	need := m.all() &^ p.have
@@ -89,7 +90,7 @@ func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) 
 			if rank != rankOrigin {
 				start = env.Rand(ctx).IntN(len(m.hashes))
 			}
-			parts := pick(need&o.parts, start, ceilDiv(len(m.hashes), len(suppliers)))
+			parts := pick(need&o.parts, start, max(ceilDiv(len(m.hashes), len(suppliers)), g.speed.within(announceEvery, m.partBytes())))
 			g.assign(from.fetcher, &job{
 				query:  query{tag: tagParts, payload: p.hash, root: m.root, parts: parts},
 				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0,

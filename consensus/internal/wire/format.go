@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"slices"
+	"sync"
 	"time"
 	"unsafe"
 
@@ -81,7 +83,29 @@ type Options struct {
 	RoundTime      func(round uint64) time.Duration // the sum of a round's timeouts
 
 	// If set, these get the replica's own facts and those of others, each followed by its body.
-	Own, Relayed *stm.Var[feed.Feed[[]byte]]
+	Own, Relayed *stm.Var[feed.Feed[Whole]]
+}
+
+// Whole is a fact followed by its bodies. They are copied together only if somebody reads them.
+type Whole struct {
+	raw    []byte
+	joined func() []byte // nil without bodies
+}
+
+// NewWhole keeps fact and bodies.
+func NewWhole(fact []byte, bodies [][]byte) Whole {
+	if len(bodies) == 0 {
+		return Whole{raw: fact}
+	}
+	return Whole{joined: sync.OnceValue(func() []byte { return slices.Concat(append([][]byte{fact}, bodies...)...) })}
+}
+
+// Bytes returns the fact followed by its bodies. The caller must not modify them.
+func (w Whole) Bytes() []byte {
+	if w.joined != nil {
+		return w.joined()
+	}
+	return w.raw
 }
 
 // Pool is the name and the types of a pool.

@@ -28,7 +28,7 @@ type traffic struct {
 func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic, error) {
 	a, h, genesis := n.run.app, n.run.home, n.run.home.Genesis.Hash()
 	cfg := load.Config{
-		Rate: n.run.rate, Nodes: n.targets, SkipDown: true, Batches: true, Slot: h.Genesis.SlotAt, K: app.K,
+		Rate: n.run.rate, Nodes: n.targets, SkipDown: true, Batches: true, Slot: h.Genesis.SlotAt, K: n.settledDepth(),
 		Tip: func(tx *stm.Tx) chain.Hash { return n.longest(tx).Status(tx).Tip }, Chain: n.blocks,
 	}
 	for _, key := range h.Load {
@@ -56,6 +56,12 @@ func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic
 	t := &traffic{Load: l}
 	t.done = registry.Fork(s, "load", func(ctx context.Context) (struct{}, error) { return struct{}{}, l.Run(ctx) })
 	return t, nil
+}
+
+// settledDepth returns the depth in blocks below which the load forgets its transfers.
+func (n *network) settledDepth() int {
+	const least = 100 // the node that is followed may change to one that lags
+	return max(least, cmp.Or(int(n.run.options.Depth), app.K))
 }
 
 // longest waits for a running node, and returns the first with the longest chain.
