@@ -26,6 +26,8 @@ func sameVerdict(t *testing.T, c claim, companions []claim) bool {
 	want := ed25519consensus.Verify(c.pub[:], c.message, c.sig)
 	require.Equal(t, want, c.valid(), "key %v, signature %x", c.pub, c.sig)
 	require.Equal(t, want, together(append(companions, c)), "in a batch: key %v, signature %x", c.pub, c.sig)
+	require.Equal(t, want, together(append(companions, c, c)), "twice in a batch: key %v, signature %x", c.pub, c.sig)
+	require.Equal(t, want, together([]claim{c, c, c, c}), "in a batch of one key: key %v, signature %x", c.pub, c.sig)
 	return want
 }
 
