@@ -31,11 +31,39 @@ const listedMax = 16
 
 // Lease is a number of keys, and the time for which they are held.
 type Lease[K comparable] struct {
-	keys  map[K]struct{}
+	keys  []K            // distinct
+	set   map[K]struct{} // of keys, if there are more than searchedMax
 	until time.Time
 
 	indexedIn stm.Var[*Leases[K]] // nil while the lease is listed, and after its release
 	number    uint64
+}
+
+// searchedMax is the number of keys up to which a search is cheaper than a map.
+const searchedMax = 8
+
+func newLease[K comparable](until time.Time, keys []K) *Lease[K] {
+	l := &Lease[K]{keys: make([]K, 0, len(keys)), until: until}
+	if len(keys) > searchedMax {
+		l.set = make(map[K]struct{}, len(keys))
+	}
+	for _, k := range keys {
+		if l.has(k) {
+			continue
+		}
+		if l.keys = append(l.keys, k); l.set != nil {
+			l.set[k] = struct{}{}
+		}
+	}
+	return l
+}
+
+func (l *Lease[K]) has(k K) bool {
+	if l.set == nil {
+		return slices.Contains(l.keys, k)
+	}
+	_, ok := l.set[k]
+	return ok
 }
 
 // NewLeases makes an empty set. The name is that of its Var, in dumps.
@@ -48,10 +76,7 @@ func (l *Lease[K]) Until() time.Time { return l.until }
 
 // Take holds keys from now on for d, also those that somebody else holds. A lease of no keys holds nothing.
 func (l *Leases[K]) Take(tx *stm.Tx, d time.Duration, keys ...K) *Lease[K] {
-	mine := &Lease[K]{keys: make(map[K]struct{}, len(keys)), until: env.Time(tx).Add(d)}
-	for _, k := range keys {
-		mine.keys[k] = struct{}{}
-	}
+	mine := newLease(env.Time(tx).Add(d), keys)
 	all := l.all.Get(tx)
 	if len(all.listed) == listedMax {
 		for _, x := range all.listed {
@@ -82,7 +107,7 @@ func (l *Leases[K]) Held(tx *stm.Tx) func(k K) bool {
 		if x := all.indexed.longest(k, all.released); x != nil && !env.Reached(tx, x.until) {
 			return true
 		}
-		return slices.ContainsFunc(live, func(x *Lease[K]) bool { _, ok := x.keys[k]; return ok })
+		return slices.ContainsFunc(live, func(x *Lease[K]) bool { return x.has(k) })
 	}
 }
 

@@ -56,7 +56,7 @@ func (x *leaseIndex[K]) changed(seed maphash.Seed, removed, added []*Lease[K]) *
 	}
 	byKey := x.byKey.Edit()
 	for _, l := range removed {
-		for k := range l.keys {
+		for _, k := range l.keys {
 			if h, _ := byKey.Get(k); h.others == nil || h.others.Len() == 0 {
 				byKey.Delete(k)
 			} else {
@@ -65,7 +65,7 @@ func (x *leaseIndex[K]) changed(seed maphash.Seed, removed, added []*Lease[K]) *
 		}
 	}
 	for _, l := range added {
-		for k := range l.keys {
+		for _, k := range l.keys {
 			h, _ := byKey.Get(k)
 			byKey.Set(k, h.with(l))
 		}

@@ -26,7 +26,7 @@ func TestLeasesAgreeWithAListAtAnySize(t *testing.T) {
 		var live []taken
 		for step := range 3000 {
 			if growing := step/250%2 == 0; len(live) == 0 || (r.IntN(4) > 0) == growing {
-				mine, d := taken{keys: r.Perm(keys)[:r.IntN(3)]}, time.Duration(r.IntN(200))*time.Second
+				mine, d := taken{keys: append(r.Perm(keys)[:r.IntN(1+step%12)], r.Perm(keys)[:r.IntN(2)]...)}, time.Duration(r.IntN(200))*time.Second
 				require.NoError(t, do(ctx, func(tx *stm.Tx) { mine.Lease = l.Take(tx, d, mine.keys...) }))
 				live = append(live, mine)
 			} else {
