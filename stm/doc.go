@@ -7,7 +7,8 @@
 // # Concepts
 //
 // A [Var] holds a value. A transaction is a function of a [Tx], the body, run by [Atomically], [Do] or [Query]. Queries
-// of several components compose: any function of a *Tx is a part of any transaction.
+// of several components compose: any function of a *Tx is a part of any transaction. [Var.Load] and [Var.Store] are
+// transactions of one read or one write.
 //
 // [Tx.Retry] undoes the run and waits until something it has read changes; [Tx.Check] is Retry unless a condition holds.
 // Returning [ErrRetry] means the same and saves a panic. [OrElse] and [Select] try alternatives in order;

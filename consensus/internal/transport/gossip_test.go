@@ -38,6 +38,14 @@ func TestSmallPayloadsNeedNoRoundTrip(t *testing.T) {
 	})
 }
 
+func TestLargePayloadsNeedOneRoundTripOnFastLinks(t *testing.T) {
+	simulate(t, plan{nodes: 4, tune: gossipOnly}, func(w *world) {
+		w.within(time.Second, w.nodes, w.propose(0, noise(1, 12*partBytesMin))) // measures the links
+		w.sleep(time.Second)
+		w.within(3*latency, w.nodes, w.propose(0, noise(2, 12*partBytesMin)))
+	})
+}
+
 func TestAddressedFacts(t *testing.T) {
 	simulate(t, plan{nodes: 3}, func(w *world) {
 		w.do(func(tx *stm.Tx) { w.nodes[1].admit(tx, []byte(idOf(1)), idOf(2)) })
