@@ -1,4 +1,5 @@
 # Half an hour of load with pruning. Every two and a half minutes a validator is killed for 15 seconds.
+# node3 is never killed, so that no restart hides a leak.
 # Run it with --processes, and watch process_resident_memory_bytes and the size of --data-dir.
 consensus: tendermint
 nodes: 4
@@ -21,9 +22,17 @@ steps:
   - wait: 15s
   - restart: node2
   - wait: 135s
-  - kill: node3
+  - kill: node0
   - wait: 15s
-  - restart: node3
+  - restart: node0
+  - wait: 135s
+  - kill: node1
+  - wait: 15s
+  - restart: node1
+  - wait: 135s
+  - kill: node2
+  - wait: 15s
+  - restart: node2
   - wait: 135s
   - kill: node0
   - wait: 15s
@@ -37,10 +46,6 @@ steps:
   - wait: 15s
   - restart: node2
   - wait: 135s
-  - kill: node3
-  - wait: 15s
-  - restart: node3
-  - wait: 135s
   - kill: node0
   - wait: 15s
   - restart: node0
@@ -52,7 +57,3 @@ steps:
   - kill: node2
   - wait: 15s
   - restart: node2
-  - wait: 135s
-  - kill: node3
-  - wait: 15s
-  - restart: node3
