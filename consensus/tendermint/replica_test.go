@@ -148,7 +148,7 @@ func TestRetransmissionIsBounded(t *testing.T) {
 			f := r.replica.relayed.Load(r.ctx)
 			r.LessOrEqual(len(r.read(r.replica.Relayed)), 1+copiesMax)
 			var news [][]byte
-			news, cursor = f.Since(cursor)
+			news, cursor = messagesSince(f, cursor)
 			r.NotEmpty(news)
 			blocks += len(slices.DeleteFunc(slices.Clone(news), func(raw []byte) bool { return Kind(raw[0]) != Proposal }))
 			r.sleep(12 * time.Second)
