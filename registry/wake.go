@@ -1,10 +1,10 @@
 package registry
 
 import (
-	"context"
 	"sync"
 	"sync/atomic"
 
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/internal/seam/waitlist"
 )
 
@@ -44,7 +44,7 @@ func (e *entry) useWaker(m *more) {
 	if w.watched == nil {
 		w.watched = &waitlist.Context{Done: ctx.Done(), HasDeadline: limited}
 		w.running.Add(1)
-		w.stop = context.AfterFunc(ctx, func() { defer w.running.Done(); interrupt() })
+		w.stop = seam.AfterFunc(ctx, func() { defer w.running.Done(); interrupt() })
 	}
 	m.waits.Watch(w.watched)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -87,12 +88,12 @@ func TestWaitOutlivesTheTaskWhoseContextItUses(t *testing.T) {
 		linger := func(ctx context.Context) error {
 			waitOften(t, ctx)
 			go func() { ended <- awaitEnd(ctx) }()
-			time.Sleep(time.Second)
+			synctest.Wait()
 			return nil
 		}
 		require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 			s.Go("task", linger)
-			time.Sleep(time.Minute)
+			require.NoError(t, env.Sleep(ctx, time.Minute))
 			require.Empty(t, ended, "the task has ended, and its context has not")
 			return linger(ctx)
 		}))

@@ -31,6 +31,7 @@ func NewVar[T any](x T) *Var[T]                       { return &Var[T]{x} }
 func (v *Var[T]) Get(tx *Tx) T                        { keep(tx); return v.x }
 func (v *Var[T]) Set(tx *Tx, x T)                     { v.x = x }
 func (v *Var[T]) Update(tx *Tx, f func(T) T)          { v.x = f(v.x) }
+func (v *Var[T]) Store(ctx context.Context, x T)      { v.x = x }
 func (v *Var[T]) Load(ctx context.Context) T          { return v.x }
 func (tx *Tx) Retry()                                 {}
 func (tx *Tx) Check(cond bool)                        {}

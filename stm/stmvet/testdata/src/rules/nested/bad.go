@@ -16,6 +16,7 @@ func bad(ctx context.Context, v *stm.Var[int], t *env.Timer) {
 			break
 		}
 		_ = v.Load(ctx) // want `Var.Load in a transaction: Var.Get\(tx\) reads`
+		v.Store(ctx, 1) // want `Var.Store in a transaction: Var.Set\(tx, x\) writes`
 		tx.OnCommit(func() {
 			_ = stm.Do(ctx, func(tx *stm.Tx) error { v.Set(tx, v.Load(ctx)); return nil }) // want `Var.Load`
 		})
