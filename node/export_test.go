@@ -1,9 +1,17 @@
 package node
 
 import (
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
+
+// ForgetHeaders empties the window of headers in which equivocations are noticed.
+func (n *Node[S, X]) ForgetHeaders() {
+	n.evidence.mu.Lock()
+	defer n.evidence.mu.Unlock()
+	n.evidence.seen = map[turn]*chain.Header{}
+}
 
 // Greeted is whether a peer's handshake is taken for accepted.
 func (n *Node[S, X]) Greeted(tx *stm.Tx, peer p2p.PeerID) bool {
