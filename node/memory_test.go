@@ -69,9 +69,14 @@ func heapBytes() int {
 	return int(m.HeapAlloc)
 }
 
+// verifiedHeaders is the size of each of the two generations in the schedule's cache of verified
+// headers. The long run fills both, and then measures over one generation.
+const verifiedHeaders = 8192
+
 // grown is by how much the heap grows over some seconds with writes, after enough of them to fill every bound. each is called after each block.
 func grown(seconds int, each func(sel chainsel.Selection[state])) (bytes int, r *sim.Report) {
-	const k, perSecond, warm = 10, 20, 60
+	const k, perSecond = 10, 20
+	warm := long.N(60, 2*verifiedHeaders+500)
 	r = sim.Run(1, func(ctx context.Context) error {
 		c := newCluster(ctx, 2)
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
@@ -117,9 +122,8 @@ func grown(seconds int, each func(sel chainsel.Selection[state])) (bytes int, r 
 
 // TestFlatMemory: once every bound is full, what nodes hold does not grow with the time they run.
 func TestFlatMemory(t *testing.T) {
-	const verifiedBytes = 2 * 80 // per block: each node's sign.Known, which is not full yet, gets a hash
-	seconds := long.N(150, 8_000)
-	bound := 256<<10 + seconds*verifiedBytes
+	const bound = 256 << 10
+	seconds := long.N(150, verifiedHeaders)
 	flat, r := grown(seconds, func(chainsel.Selection[state]) {})
 	require.NoError(t, r.Err)
 	t.Logf("%d bytes in %d seconds with a block and 20 writes each", flat, seconds)
