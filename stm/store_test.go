@@ -39,11 +39,11 @@ func TestStoreConflictsWithReadersAndSparesPinnedOnes(t *testing.T) {
 	a, b, runs := stm.NewVar(0), stm.NewVar(0), 0
 	_, err := stm.Query(t.Context(), func(tx *stm.Tx) int {
 		first := a.Get(tx)
-		runs++ //stmvet:ok the test counts runs
+		runs++
 		var wg sync.WaitGroup
 		wg.Go(func() { a.Store(t.Context(), runs); b.Store(t.Context(), runs) }) //stmvet:ok a conflict on purpose
 		wg.Wait()                                                                //stmvet:ok as above
-		require.Equal(t, first, b.Get(tx), "one moment")                         //stmvet:ok every run must see one moment
+		require.Equal(t, first, b.Get(tx), "one moment")
 		return first
 	})
 	require.NoError(t, err)
