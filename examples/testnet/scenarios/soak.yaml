@@ -8,7 +8,7 @@ depth: 100
 retain: 500
 snapshot-every: 100
 steps:
-  - load: 3000
+  - load: 3600
   - wait: 135s
   - kill: node0
   - wait: 15s
