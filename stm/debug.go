@@ -72,7 +72,7 @@ type extraTx struct {
 	run       *look
 }
 
-// debugTx is a Tx whose bodies go through checked.
+// debugTx is a Tx whose bodies go through runChecked.
 func debugTx() *Tx {
 	tx := newTx()
 	if d := debugging.Load(); d != nil {
@@ -81,29 +81,27 @@ func debugTx() *Tx {
 	return tx
 }
 
-// checked is f with all that debug mode looks for.
-func checked[T any](f func(*Tx) (T, error)) func(*Tx) (T, error) {
-	return func(tx *Tx) (r T, err error) {
-		x := tx.extra
-		defer x.d.enter(x)()
-		tx.makeSpecial(x)
-		trial := x.try(tx, func(tx *Tx) (any, error) { r, err := f(tx); return r, err })
-		x.run = newLook()
-		returned := false
-		defer func() {
-			if tx.end == aborted || tx.end == finished && !returned {
-				return // lost against another transaction; or a panic of the body's own
-			}
-			x.run.ends(r, err, tx.end == retried || isRetry(err))
-			if wrong := x.judge(tx, trial); wrong != "" {
-				tx.end = finished // so that the engine lets the panic pass
-				panic("stm: " + wrong + "; " + x.origin())
-			}
-		}()
-		r, err = f(tx)
-		returned = true
-		return r, err
-	}
+// runChecked runs a body with all that debug mode looks for.
+func (tx *Tx) runChecked(b erased) (err error) {
+	x := tx.extra
+	defer x.d.enter(x)()
+	tx.makeSpecial(x)
+	trial := x.try(tx, func(tx *Tx) (any, error) { err := b.run(tx); return b.result(), err })
+	x.run = newLook()
+	returned := false
+	defer func() {
+		if tx.end == aborted || tx.end == finished && !returned {
+			return // lost against another transaction; or a panic of the body's own
+		}
+		x.run.ends(b.result(), err, tx.end == retried || isRetry(err))
+		if wrong := x.judge(tx, trial); wrong != "" {
+			tx.end = finished // so that the engine lets the panic pass
+			panic("stm: " + wrong + "; " + x.origin())
+		}
+	}()
+	err = b.run(tx)
+	returned = true
+	return err
 }
 
 // try runs f for trial: what it writes is undone.
@@ -188,35 +186,34 @@ func (x *extraTx) here() {
 }
 
 // lookup is Get in a special transaction.
-func (v *Var[T]) lookup(tx *Tx) T {
-	x, c := tx.extra, &v.c
+func (tx *Tx) lookup(c *core, t valueType) (uint64, unsafe.Pointer) {
+	x := tx.extra
 	if x.model != nil {
-		return lookupIn(x.model, tx, v)
+		return x.model.lookup(tx, c, t)
 	}
 	x.here()
 	w, p := tx.read(c)
-	r := decode[T](c.kind, w, p)
 	x.run.reads[c] = true
 	if own, ok := x.run.writes[c]; c.kind != kindWord && !(ok && own.p == p) {
-		x.d.check(c, setting{p: p, value: r, at: here()}, true)
+		x.d.check(c, setting{p: p, value: decodeAs(t, c.kind, w, p).Interface(), at: here()}, true)
 	}
-	return r
+	return w, p
 }
 
 // assign is Set in a special transaction.
-func (v *Var[T]) assign(tx *Tx, r T) {
-	x, c := tx.extra, &v.c
+func (tx *Tx) assign(c *core, w uint64, p unsafe.Pointer, t valueType) {
+	x := tx.extra
 	if x.model == nil {
 		x.here()
 	} else {
-		slotOf(x.model, v)
+		x.model.slotOf(c, t)
 	}
 	e := tx.writeTo(c)
-	e.w, e.p = encode(c.kind, r)
+	e.w, e.p = w, p
 	if x.model != nil {
 		return
 	}
-	s := setting{p: e.p, value: r, at: here()}
+	s := setting{p: p, value: decodeAs(t, c.kind, w, p).Interface(), at: here()}
 	if c.kind == kindPtr {
 		x.d.check(c, s, false)
 	}
@@ -224,7 +221,7 @@ func (v *Var[T]) assign(tx *Tx, r T) {
 }
 
 // trail is the callers of something, to be named if need be.
-type trail [12]uintptr
+type trail [20]uintptr
 
 func here() (t trail) {
 	runtime.Callers(2, t[:])

@@ -92,31 +92,26 @@ func (m *Model) run(s State, body func(tx *Tx) error) Step {
 // Name is the label of the Var with a number of a Step. Numbers are given in the order of first use.
 func (m *Model) Name(number int) string { return m.slots[number].c.name() }
 
-// lookupIn is Get in a Model.
-func lookupIn[T any](m *Model, tx *Tx, v *Var[T]) T {
-	c := &v.c
+// lookup is Get in a Model.
+func (m *Model) lookup(tx *Tx, c *core, t valueType) (uint64, unsafe.Pointer) {
 	if e := tx.written(c); e != nil {
-		return decode[T](c.kind, e.w, e.p)
+		return e.w, e.p
 	}
-	n := slotOf(m, v)
+	n := m.slotOf(c, t)
 	s := m.slots[n]
 	if s.read != m.runs {
 		s.read = m.runs
 		m.step.Reads = append(m.step.Reads, n)
 	}
 	x := s.values[m.state.At(n)]
-	return decode[T](c.kind, x.w, x.p)
+	return x.w, x.p
 }
 
-// slotOf is the number of v in m, given at the first use.
-func slotOf[T any](m *Model, v *Var[T]) int {
-	c := &v.c
-	n, ok := m.number[c]
-	if !ok {
-		n = m.name(c)
-	}
+// slotOf returns the number of c in m, given at the first use.
+func (m *Model) slotOf(c *core, t valueType) int {
+	n := int(m.numberOf(c))
 	if s := m.slots[n]; s.key == nil {
-		s.key, s.ids = keyOf[T](m, c.kind), map[any]int{}
+		s.key, s.ids = m.keyOf(c.kind, t), map[any]int{}
 		s.id(c.latest())
 	}
 	return n
@@ -130,17 +125,16 @@ func (m *Model) name(c *core) int {
 	return n
 }
 
-// keyOf tells values of a Var[T] apart.
-func keyOf[T any](m *Model, k kind) func(w uint64, p unsafe.Pointer) any {
-	if t := reflect.TypeFor[T](); k == kindWord && t.Comparable() {
+// keyOf returns the function that tells values of a Var apart.
+func (m *Model) keyOf(k kind, t valueType) func(w uint64, p unsafe.Pointer) any {
+	if k == kindWord && typeOf(t).Comparable() {
 		return func(w uint64, _ unsafe.Pointer) any { return w }
 	}
 	return func(w uint64, p unsafe.Pointer) any {
-		x := decode[T](k, w, p)
-		pr := printer{limit: math.MaxInt, number: m.numberOf, opaque: func(t reflect.Type) {
-			panic("stm: a Model cannot tell values of " + reflect.TypeFor[T]().String() + " apart, because of " + t.String())
+		pr := printer{limit: math.MaxInt, number: m.numberOf, opaque: func(part reflect.Type) {
+			panic("stm: a Model cannot tell values of " + typeOf(t).String() + " apart, because of " + part.String())
 		}}
-		pr.value(reflect.ValueOf(&x).Elem())
+		pr.value(decodeAs(t, k, w, p))
 		return string(pr.out)
 	}
 }

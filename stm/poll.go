@@ -16,12 +16,11 @@ func Poll[T any](ctx context.Context, q func(tx *Tx) T) (T, *Waiter, error) {
 		return zero, nil, ErrSimulated
 	}
 	tx := acquire()
-	if tx.extra != nil {
-		q = checkedQuery(q)
-	}
+	var r T
+	b := erased{func(tx *Tx) error { r = q(tx); return nil }, func() any { return r }}
 	tx.begin()
 	for {
-		r := attemptQuery(tx, q)
+		_ = b.attempt(tx)
 		if tx.end == finished && tx.commit() {
 			tx.finish()
 			return r, nil, nil

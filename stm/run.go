@@ -14,11 +14,11 @@ import (
 // wait commits even if ctx has ended, however many conflicts it meets.
 func Atomically[T any](ctx context.Context, f func(tx *Tx) (T, error)) (r T, err error) {
 	if w := seam.From(ctx); w != nil {
-		return simulated(ctx, w, f)
+		return runUnusual(ctx, w, nil, f)
 	}
 	tx := acquire()
 	if tx.extra != nil {
-		f = checked(f)
+		return runUnusual(ctx, nil, tx, f)
 	}
 	tx.begin()
 	for {
@@ -40,12 +40,11 @@ func Atomically[T any](ctx context.Context, f func(tx *Tx) (T, error)) (r T, err
 // Do is Atomically without a value.
 func Do(ctx context.Context, f func(tx *Tx) error) (err error) {
 	if w := seam.From(ctx); w != nil {
-		_, err = simulated(ctx, w, func(tx *Tx) (struct{}, error) { return struct{}{}, f(tx) })
-		return err
+		return doUnusual(ctx, w, nil, f)
 	}
 	tx := acquire()
 	if tx.extra != nil {
-		f = checkedDo(f)
+		return doUnusual(ctx, nil, tx, f)
 	}
 	tx.begin()
 	for {
@@ -69,12 +68,13 @@ func Do(ctx context.Context, f func(tx *Tx) error) (err error) {
 
 // Query is one consistent look: stm.Query(ctx, sel.Tip). If q retries, it waits.
 func Query[T any](ctx context.Context, q func(tx *Tx) T) (r T, err error) {
-	if w := seam.From(ctx); w != nil {
-		return simulated(ctx, w, func(tx *Tx) (T, error) { return q(tx), nil })
+	var tx *Tx
+	w := seam.From(ctx)
+	if w == nil {
+		tx = acquire()
 	}
-	tx := acquire()
-	if tx.extra != nil {
-		q = checkedQuery(q)
+	if w != nil || tx.extra != nil {
+		return runUnusual(ctx, w, tx, func(tx *Tx) (T, error) { return q(tx), nil })
 	}
 	tx.begin()
 	for {

@@ -8,21 +8,3 @@ func (tx *Tx) makeSpecial(x *extraTx) {
 	tx.kill()
 	tx.mode, tx.extra = special, x
 }
-
-// checkedDo is checked for Do.
-func checkedDo(f func(*Tx) error) func(*Tx) error {
-	g := checked(func(tx *Tx) (struct{}, error) { return struct{}{}, f(tx) })
-	return func(tx *Tx) error {
-		_, err := g(tx)
-		return err
-	}
-}
-
-// checkedQuery is checked for Query and Poll.
-func checkedQuery[T any](q func(*Tx) T) func(*Tx) T {
-	g := checked(func(tx *Tx) (T, error) { return q(tx), nil })
-	return func(tx *Tx) T {
-		r, _ := g(tx)
-		return r
-	}
-}

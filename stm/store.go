@@ -10,10 +10,15 @@ import (
 // Store sets v in a transaction of its own. It never waits, so it commits even if ctx has ended. In
 // a simulation it is a step.
 func (v *Var[T]) Store(ctx context.Context, x T) {
-	if !seam.Running() && debugging.Load() == nil && v.c.tryStore(encode(v.c.kind, x)) {
+	w, p := encode(v.c.kind, x)
+	v.c.store(ctx, w, p, (*T)(nil))
+}
+
+func (c *core) store(ctx context.Context, w uint64, p unsafe.Pointer, t valueType) {
+	if !seam.Running() && debugging.Load() == nil && c.tryStore(w, p) {
 		return
 	}
-	_ = Do(ctx, func(tx *Tx) error { v.Set(tx, x); return nil }) // cannot fail
+	_ = Do(ctx, func(tx *Tx) error { c.set(tx, w, p, t); return nil }) // cannot fail
 }
 
 // tryStore commits one write without a Tx. It does nothing and returns false if c is locked,

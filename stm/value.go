@@ -54,26 +54,41 @@ func encode[T any](k kind, x T) (w uint64, p unsafe.Pointer) {
 	case kindPtr:
 		*(*T)(unsafe.Pointer(&p)) = x
 	default:
-		p = unsafe.Pointer(box(x))
+		boxed := x
+		p = unsafe.Pointer(&boxed)
 	}
 	return w, p
 }
 
-func box[T any](x T) *T { return &x }
-
-func decode[T any](k kind, w uint64, p unsafe.Pointer) T {
-	if k == kindWord {
+func decode[T any](k kind, w uint64, p unsafe.Pointer) (x T) {
+	switch {
+	case k == kindWord:
 		return *(*T)(unsafe.Pointer(&w))
+	case k == kindPtr:
+		return *(*T)(unsafe.Pointer(&p))
+	case p != nil:
+		return *(*T)(p)
 	}
-	return unbox[T](k, p)
+	return x
 }
 
-func unbox[T any](k kind, p unsafe.Pointer) (x T) {
-	if k == kindPtr {
-		return *(*T)(unsafe.Pointer(&p))
+// valueType is the T of a Var, as a nil *T. The compiler copies generic code into every package
+// that mentions a Var, once per T, so all but the fast paths take a valueType instead.
+type valueType any
+
+func typeOf(t valueType) reflect.Type { return reflect.TypeOf(t).Elem() }
+
+// decodeAs is decode for a valueType. It returns an addressable copy.
+func decodeAs(t valueType, k kind, w uint64, p unsafe.Pointer) reflect.Value {
+	x, from := reflect.New(typeOf(t)).Elem(), p
+	switch k {
+	case kindWord:
+		from = unsafe.Pointer(&w)
+	case kindPtr:
+		from = unsafe.Pointer(&p)
 	}
-	if p != nil {
-		x = *(*T)(p)
+	if from != nil {
+		x.Set(reflect.NewAt(x.Type(), from).Elem())
 	}
 	return x
 }

@@ -2,7 +2,7 @@ package stm
 
 import (
 	"context"
-	"reflect"
+	"unsafe"
 
 	"github.com/synodkit/synod/internal/seam"
 )
@@ -20,12 +20,20 @@ func NewVar[T any](initial T) *Var[T] {
 // Init makes a zero Var that is a field of a struct or an element of a slice the same as one from
 // [NewVar], without an allocation of its own. It must come before any other use of v, which it returns.
 func (v *Var[T]) Init(initial T) *Var[T] {
-	v.c.kind = kindOf(reflect.TypeFor[T]())
-	v.c.publish(encode(v.c.kind, initial))
-	if seam.Running() {
-		v.c.born()
-	}
+	v.c.init(encode(v.c.setKind((*T)(nil)), initial))
 	return v
+}
+
+func (c *core) setKind(t valueType) kind {
+	c.kind = kindOf(typeOf(t))
+	return c.kind
+}
+
+func (c *core) init(w uint64, p unsafe.Pointer) {
+	c.publish(w, p)
+	if seam.Running() {
+		c.born()
+	}
 }
 
 // Get is the value that tx sees: its own last Set, or the value in its snapshot.
@@ -49,33 +57,45 @@ func (v *Var[T]) Get(tx *Tx) T {
 			}
 		}
 	}
-	if tx.mode == special {
-		return v.lookup(tx)
-	}
-	w2, p2 := tx.read(c)
+	w2, p2 := c.get(tx, (*T)(nil))
 	return decode[T](c.kind, w2, p2)
+}
+
+// get is Get without its fast path.
+func (c *core) get(tx *Tx, t valueType) (uint64, unsafe.Pointer) {
+	if tx.mode == special {
+		return tx.lookup(c, t)
+	}
+	return tx.read(c)
 }
 
 // Set gives v a new value, seen by others when tx commits.
 func (v *Var[T]) Set(tx *Tx, x T) {
 	c := &v.c
-	var e *write
-	if n, b := len(tx.ws), bloomBit(c); n < tx.room && tx.bloom&b == 0 {
-		tx.bloom, tx.fast = tx.bloom|b, 0
-		tx.ws = tx.ws[:n+1] // what lies there is cleared
-		e = &tx.ws[n]
-		e.c = c
-	} else if tx.mode == special {
-		v.assign(tx, x)
+	n, b := len(tx.ws), bloomBit(c)
+	if n >= tx.room || tx.bloom&b != 0 {
+		w, p := encode(c.kind, x)
+		c.set(tx, w, p, (*T)(nil))
 		return
-	} else {
-		e = tx.writeTo(c)
 	}
-	if c.kind == kindWord {
+	tx.bloom, tx.fast = tx.bloom|b, 0
+	tx.ws = tx.ws[:n+1] // what lies there is cleared
+	e := &tx.ws[n]
+	if e.c = c; c.kind == kindWord {
 		e.w, _ = encode(kindWord, x)
 		return
 	}
 	_, e.p = encode(c.kind, x)
+}
+
+// set is Set without its fast path.
+func (c *core) set(tx *Tx, w uint64, p unsafe.Pointer, t valueType) {
+	if tx.mode == special {
+		tx.assign(c, w, p, t)
+		return
+	}
+	e := tx.writeTo(c)
+	e.w, e.p = w, p
 }
 
 // Update sets v to f of its value.
@@ -84,12 +104,19 @@ func (v *Var[T]) Update(tx *Tx, f func(T) T) { v.Set(tx, f(v.Get(tx))) }
 // Load is the latest committed value, without a transaction. Two Loads need not belong to one moment: use Query for
 // that. In a simulation it is a step.
 func (v *Var[T]) Load(ctx context.Context) T {
+	if seam.Running() {
+		v.c.reportLoad(ctx)
+	}
+	w, p := v.c.latest()
+	return decode[T](v.c.kind, w, p)
+}
+
+// reportLoad makes a Load a step of its simulation, if it has one.
+func (c *core) reportLoad(ctx context.Context) {
 	if w := seam.From(ctx); w != nil {
 		w.Point()
-		w.Effect(&seam.Effect{Reads: []uint32{v.c.id(w)}, Labels: (*varLabels)(&v.c)})
+		w.Effect(&seam.Effect{Reads: []uint32{c.id(w)}, Labels: (*varLabels)(c)})
 	}
-	x, p := v.c.latest()
-	return decode[T](v.c.kind, x, p)
 }
 
 // Label names v in dumps, traces and deadlock reports. It returns v.

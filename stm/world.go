@@ -8,14 +8,9 @@ import (
 
 // simulated is Atomically inside a simulation. One task runs at a time, so a transaction is one step, commits conflict
 // only where the world says so, and the version clock of production is left alone. A wait ends the step; the rerun is the next.
-//
-//go:noinline
-func simulated[T any](ctx context.Context, w seam.World, f func(tx *Tx) (T, error)) (r T, err error) {
+func simulated(ctx context.Context, w seam.World, b erased) (done bool, err error) {
 	w.Point()
 	tx := acquire()
-	if tx.extra != nil {
-		f = checked(f)
-	}
 	tx.begin()
 	for {
 		tx.used, tx.world, tx.now = true, w, w.Now()
@@ -23,7 +18,7 @@ func simulated[T any](ctx context.Context, w seam.World, f func(tx *Tx) (T, erro
 			tx.contend()
 		}
 		w.InTx(true)
-		r, err = attempt(tx, f)
+		err = b.attempt(tx)
 		w.InTx(false)
 		if tx.normal == contended && tx.restartIfLost(w, err) {
 			continue
@@ -32,18 +27,18 @@ func simulated[T any](ctx context.Context, w seam.World, f func(tx *Tx) (T, erro
 			tx.report(w, err == nil, false)
 			if err != nil {
 				tx.release()
-				return r, err
+				return true, err
 			}
 			tx.commitIn()
 			tx.finish()
-			return r, nil
+			return true, nil
 		}
 		if tx.end == aborted {
 			panic(shared)
 		}
 		tx.settle()
 		if tx, err = tx.blockIn(ctx, w); err != nil {
-			return r, err
+			return false, err
 		}
 	}
 }
