@@ -30,7 +30,9 @@ func (c *core) setKind(t valueType) kind {
 }
 
 func (c *core) init(w uint64, p unsafe.Pointer) {
-	c.publish(w, p)
+	if w != 0 || p != nil {
+		c.publish(w, p)
+	}
 	if seam.Running() {
 		c.born()
 	}
@@ -48,11 +50,11 @@ func (v *Var[T]) Get(tx *Tx) T {
 	if l < limit {
 		if c.lock.Load() == l {
 			if n := len(tx.rs); n < cap(tx.rs) {
+				tx.rs = tx.rs[:n+1]
+				tx.rs[n] = read{c, l}
 				if limit == serialBit {
 					tx.fast = tx.snap
 				}
-				tx.rs = tx.rs[:n+1]
-				tx.rs[n] = read{c, l}
 				return decode[T](c.kind, w, p)
 			}
 		}

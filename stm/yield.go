@@ -26,6 +26,8 @@ type yieldPolicy struct {
 	skip    int32 // waits that park at once
 	backoff int32 // skip after the next wasted yield
 	fast    int32 // yields that have paid since the last slow one
+
+	since time.Time // the start of this yield, or the end of the last
 }
 
 // due counts a wait and reports whether it should yield.
@@ -62,12 +64,16 @@ func (tx *Tx) changedAfterYield() bool {
 	if !c.yields.due() {
 		return false
 	}
-	begin := seam.Now(nil)
+	if c.yields.fast < yieldStreak { // otherwise the time since the last yield is a good enough bound
+		c.yields.since = seam.Now(nil)
+	}
 	runtime.Gosched()
 	changed := false
 	for _, r := range tx.rs {
 		changed = changed || (r.c.lock.Load()^r.l)&^(waitBit|serialBit|lockBit) != 0
 	}
-	c.yields.record(changed, seam.Now(nil).Sub(begin))
+	took := seam.Since(c.yields.since)
+	c.yields.since = c.yields.since.Add(took)
+	c.yields.record(changed, took)
 	return changed
 }

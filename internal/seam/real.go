@@ -10,6 +10,9 @@ func Now(w World) time.Time {
 	return time.Now()
 }
 
+// Since is the machine's time since t, for production.
+func Since(t time.Time) time.Duration { return time.Since(t) }
+
 // NewTimer is a timer of the machine, for waits in production.
 func NewTimer(d time.Duration) *time.Timer { return time.NewTimer(d) }
 
