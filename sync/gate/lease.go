@@ -44,6 +44,7 @@ const searchedMax = 8
 
 func newLease[K comparable](until time.Time, keys []K) *Lease[K] {
 	l := &Lease[K]{keys: make([]K, 0, len(keys)), until: until}
+	l.indexedIn.Init(nil)
 	if len(keys) > searchedMax {
 		l.set = make(map[K]struct{}, len(keys))
 	}
