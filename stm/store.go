@@ -9,6 +9,8 @@ import (
 
 // Store sets v in a transaction of its own. It never waits, so it commits even if ctx has ended. In
 // a simulation it is a step.
+//
+//go:noinline
 func (v *Var[T]) Store(ctx context.Context, x T) {
 	w, p := encode(v.c.kind, x)
 	v.c.store(ctx, w, p, (*T)(nil))

@@ -19,6 +19,8 @@ func NewVar[T any](initial T) *Var[T] {
 
 // Init makes a zero Var that is a field of a struct or an element of a slice the same as one from
 // [NewVar], without an allocation of its own. It must come before any other use of v, which it returns.
+//
+//go:noinline
 func (v *Var[T]) Init(initial T) *Var[T] {
 	v.c.init(encode(v.c.setKind((*T)(nil)), initial))
 	return v

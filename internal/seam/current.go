@@ -20,7 +20,7 @@ var sims struct {
 }
 
 // explorer is the world that runs alone.
-type explorer struct{ World }
+type explorer struct{ world World }
 
 type worldKey struct{}
 
@@ -93,7 +93,7 @@ func Running() bool { return sims.running.Load() != 0 }
 // Exploring is the world that explores, if the caller is one of its tasks.
 func Exploring() World {
 	if x := sims.exploring.Load(); x != nil && OnTask() {
-		return x.World
+		return x.world
 	}
 	return nil
 }

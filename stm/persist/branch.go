@@ -90,6 +90,8 @@ func (c *change[K, V]) ends(depth int) bool { return depth == c.hash.words*perWo
 
 // mine is b for being changed: b itself if own has made it. The lists of a copy are still b's, unless own may change them
 // later.
+//
+//go:noinline
 func (c *change[K, V]) mine(b *branch[K, V]) (m *branch[K, V], inPlace bool) {
 	if c.own.owns(b.own) {
 		return b, true

@@ -37,6 +37,8 @@ type growth[K, V any] struct {
 
 // mine is n for being changed: n itself if own has made it. The kids of a copy are its own; its entries are still n's, since
 // most ways down change those of the last node alone.
+//
+//go:noinline
 func (c *growth[K, V]) mine(n *node[K, V]) *node[K, V] {
 	if c.own.owns(n.own) {
 		return n
@@ -54,6 +56,8 @@ func (n *node[K, V]) ready() bool {
 }
 
 // made is a node of these, in one allocation but for the entries, which it keeps; a leaf if below is nil.
+//
+//go:noinline
 func (c *growth[K, V]) made(entries []entry[K, V], below []*node[K, V]) *node[K, V] {
 	if below == nil {
 		return &node[K, V]{own: c.own, entries: entries}

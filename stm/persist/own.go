@@ -7,7 +7,11 @@ type owner struct{ _ byte }
 // owns reports whether a node that has the mark of an owner may be changed in place.
 func (o *owner) owns(mark *owner) bool { return o != nil && o == mark }
 
+// Generic code is compiled again in every package that reaches it, so large helpers are not inlined.
+
 // replaced is s with x at i; s itself if it may be changed.
+//
+//go:noinline
 func replaced[T any](inPlace bool, s []T, i int, x T) []T {
 	if !inPlace {
 		c := make([]T, len(s))
@@ -19,6 +23,8 @@ func replaced[T any](inPlace bool, s []T, i int, x T) []T {
 }
 
 // inserted is s with x before i.
+//
+//go:noinline
 func inserted[T any](inPlace bool, s []T, i int, x T) []T {
 	if inPlace && len(s) < cap(s) {
 		s = s[:len(s)+1]
@@ -38,6 +44,8 @@ func inserted[T any](inPlace bool, s []T, i int, x T) []T {
 }
 
 // removed is s without what stands at i.
+//
+//go:noinline
 func removed[T any](inPlace bool, s []T, i int) []T {
 	if inPlace {
 		copy(s[i:], s[i+1:])
