@@ -6,7 +6,7 @@
 // best loop that we know. Ours are modules of package rule, each proposal a message of its own.
 //
 // BenchmarkDisk is the same with logs that are synced: etcd's with AsyncStorageWrites, an append thread and a plain file; ours over store/pebble. Both leaders send entries
-// before their own disk has them.
+// before their own disk has them. BenchmarkSustained runs twenty times as long.
 //
 // With -tags with_tla, TestTrace writes what three of etcd's nodes log for their TLA+ specification, for the tests of consensus/raft to follow.
 //
