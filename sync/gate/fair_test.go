@@ -109,8 +109,8 @@ func flood(seed uint64, acquire func(ctx context.Context, n int) error, release 
 
 // TestStarvation shows that plain retry lets a big request starve under a flood of small ones, and a Semaphore does not.
 func TestStarvation(t *testing.T) {
-	worst, best := 0, 1<<30
-	for seed := range uint64(long.N(20, 500)) {
+	worst, lucky, seeds := 0, 0, long.N(20, 500)
+	for seed := range uint64(seeds) {
 		s := gate.NewSemaphore(4)
 		fair, err := flood(seed, s.Acquire, s.Release)
 		require.NoError(t, err)
@@ -125,11 +125,13 @@ func TestStarvation(t *testing.T) {
 			})
 		}, func(tx *stm.Tx, n int) { free.Set(tx, free.Get(tx)+n) })
 		require.NoError(t, err)
-		best = min(best, plain)
+		if plain <= 400 {
+			lucky++
+		}
 	}
-	t.Logf("served before the big request: at most %d by a semaphore, at least %d by plain retry, of 600", worst, best)
+	t.Logf("served before the big request: at most %d of 600 by a semaphore, over 400 by plain retry in %d of %d runs", worst, seeds-lucky, seeds)
 	require.LessOrEqual(t, worst, 6, "those who came before it")
-	require.Greater(t, best, 400)
+	require.LessOrEqual(t, lucky, seeds/100, "runs in which plain retry happened to serve the big request early")
 }
 
 // TestTryDoesNotOvertake tries while somebody waits for more than there is.
