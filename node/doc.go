@@ -48,9 +48,10 @@
 //
 // # Versions
 //
-// A node offers the versions 4 to 6. Version 5 names the consensus protocol in the handshake, and
+// A node offers the versions 4 to 7. Version 5 names the consensus protocol in the handshake, and
 // lets members prove their key and their store: a voting member that meets a former peer with a new
 // store is ignored by that peer and ends with [ErrStoreLost]. Version 6 is [VersionHost].
+// Version 7 pulls transactions with a larger window.
 //
 // # Metrics
 //

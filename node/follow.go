@@ -127,7 +127,7 @@ func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
 		}
 		s.Go(keepalive.Protocol().Name, func(ctx context.Context) error { return n.ping(ctx, peer, rtt) })
 		// Also from peers that are not active: a client's transaction may have no other way to a block.
-		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return n.initiate(ctx, peer, txsubmission.Protocol(), n.txs.Pull) })
+		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return n.pullTxs(ctx, peer, version) })
 		return n.whileActive(ctx, peer, version)
 	}, registry.WithName("peer"))
 }

@@ -41,6 +41,7 @@ func (e *Engine) Protocols() []string {
 	for _, p := range []*table.Protocol{
 		handshake.Protocol(), chainsync.Protocol(), blockfetch.Protocol(), txsubmission.Protocol(), keepalive.Protocol(), statesync.Protocol(), peersharing.Protocol(),
 		memberProtocol().Protocol(), validatorProtocol().Protocol(), clockProtocol().Protocol(), certificateProtocol().Protocol(),
+		txsubmission.ProtocolV2(),
 	} {
 		out = append(out, p.ID())
 	}
@@ -192,7 +193,8 @@ func (n *Node[S, X]) responders() map[string]side {
 	all := map[string]side{
 		keepalive.Protocol().ID():             keepalive.Answer,
 		peersharing.Protocol().ID():           n.share,
-		txsubmission.Protocol().ID():          n.serveTxs,
+		txsubmission.Protocol().ID():          n.serveTxs(txsubmission.ServeRepeating),
+		txsubmission.ProtocolV2().ID():        n.serveTxs(txsubmission.ServeV2),
 		memberProtocol().Protocol().ID():      n.members.serve,
 		validatorProtocol().Protocol().ID():   n.members.serveValidator,
 		clockProtocol().Protocol().ID():       serveClock,
@@ -211,13 +213,22 @@ func (n *Node[S, X]) responders() map[string]side {
 	return all
 }
 
-func (n *Node[S, X]) serveTxs(ctx context.Context, c p2p.Conn) error {
-	lane, err := stm.Query(ctx, n.pool.Lane(string(c.Peer)).Anew)
-	if err != nil {
-		c.Stream.Reset(p2p.CodeShutdown)
-		return err
+func (n *Node[S, X]) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.Source) error) side {
+	return func(ctx context.Context, c p2p.Conn) error {
+		lane, err := stm.Query(ctx, n.pool.Lane(string(c.Peer)).Anew)
+		if err != nil {
+			c.Stream.Reset(p2p.CodeShutdown)
+			return err
+		}
+		return serve(ctx, c, lane)
 	}
-	return txsubmission.ServeRepeating(ctx, c, lane)
+}
+
+func (n *Node[S, X]) pullTxs(ctx context.Context, peer p2p.PeerID, version uint16) error {
+	if version < versionTxWindow {
+		return n.initiate(ctx, peer, txsubmission.Protocol(), n.txs.Pull)
+	}
+	return n.initiate(ctx, peer, txsubmission.ProtocolV2(), n.txs.PullV2)
 }
 
 func (n *Node[S, X]) serveChain(ctx context.Context, c p2p.Conn) error {

@@ -49,6 +49,7 @@ type network struct {
 	disks  []*simdisk.Disk             // in place of stores, if there are any
 	apart  func(i, j int) bool         // nodes that have no connection; nil: none
 	tune   func(i int, c *core.Config) // changes a configuration before each start; may be nil
+	uplink int                         // bytes per second; 0: no limit
 }
 
 func newNetwork(ctx context.Context, n int, agree agreeing) (*network, error) {
@@ -81,7 +82,7 @@ func (w *network) live(ctx context.Context, i int) error {
 			}
 		}
 		at, err := registry.Acquire(s, "network", func(ctx context.Context) (*simnet.Node, error) {
-			return w.net.Join(ctx, nameOf(i), simnet.NodeConfig{AcceptMax: 1024, Refuse: core.Refusal(ctx, cfg.Peers)})
+			return w.net.Join(ctx, nameOf(i), simnet.NodeConfig{AcceptMax: 1024, BytesPerSecond: w.uplink, Refuse: core.Refusal(ctx, cfg.Peers)})
 		}, func(_ context.Context, at *simnet.Node) error { at.Leave(); return nil })
 		if err != nil {
 			return err

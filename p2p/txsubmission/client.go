@@ -22,8 +22,8 @@ type Sink interface {
 	Offer(ctx context.Context, raw []byte) error
 }
 
-// BatchSink is a [Sink] that sees the transactions of a reply before each is offered, so that it
-// can verify their signatures together.
+// BatchSink is a [Sink] that sees the transactions of a reply before each is offered, up to 256 at a
+// time, so that it can verify their signatures together.
 type BatchSink interface {
 	VerifyBatch(raws [][]byte)
 }

@@ -1,8 +1,6 @@
 package txsubmission
 
 import (
-	"slices"
-
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -24,7 +22,8 @@ func (p *pull) decide(tx *stm.Tx) plan {
 	c := p.client
 	leased := c.leases.Held(tx)
 	var out plan
-	var ids []chain.Hash // of out.run
+	var ids []chain.Hash               // of out.run
+	var wanted map[chain.Hash]struct{} // the same, as a set
 	bytes := 0
 scan:
 	for _, a := range p.pending {
@@ -33,13 +32,15 @@ scan:
 			out.known++
 		case int(a.Bytes) > c.cfg.TxBytesMax:
 			out.vain = true
-		case leased(a.ID) || !p.fits(tx, ids, a, bytes+int(a.Bytes)):
+		case leased(a.ID) || !p.fits(tx, wanted, a, bytes+int(a.Bytes)):
 			break scan // those behind may depend on it
 		default:
 			if left := len(p.pending) - out.done; ids == nil {
 				out.run, ids = make([]Announced, 0, left), make([]chain.Hash, 0, left)
+				wanted = make(map[chain.Hash]struct{}, left)
 			}
 			out.run, ids = append(out.run, a), append(ids, a.ID)
+			wanted[a.ID] = struct{}{}
 			bytes += int(a.Bytes)
 		}
 		out.done++
@@ -52,7 +53,8 @@ scan:
 }
 
 // fits says whether a may join the request, which then asks for bytes. The first is measured by itself, so that one always may.
-func (p *pull) fits(tx *stm.Tx, ids []chain.Hash, a Announced, bytes int) bool {
+func (p *pull) fits(tx *stm.Tx, wanted map[chain.Hash]struct{}, a Announced, bytes int) bool {
 	cfg := &p.client.cfg
-	return !slices.Contains(ids, a.ID) && (len(ids) == 0 || bytes <= cfg.BytesMax) && p.sink.Room(tx, min(bytes, cfg.TxBytesMax))
+	_, twice := wanted[a.ID]
+	return !twice && (len(wanted) == 0 || bytes <= cfg.BytesMax) && p.sink.Room(tx, min(bytes, cfg.TxBytesMax))
 }

@@ -10,7 +10,7 @@
 //	Txs      (responder)  ReplyTxs -> Idle
 //
 // The server, [Serve], announces a [Source] in its order, each transaction once, and remembers what it has announced until it is acknowledged:
-// at most [WindowMax] ids. Both requests for ids acknowledge the oldest ones and grant room for others; a client may wait (AwaitIDs)
+// at most a window of ids. Both requests for ids acknowledge the oldest ones and grant room for others; a client may wait (AwaitIDs)
 // exactly when that leaves nothing outstanding, so that it cannot wait with work to do, and RequestIDs acknowledges at least one, so that it cannot
 // ask in a loop. It may ask for outstanding transactions alone, each announcement
 // once, in order. An answer leaves out what has gone meanwhile. A transaction that was rolled back may be announced again, even while
@@ -29,6 +29,14 @@
 // no transaction overtakes one it depends on. The wait for it is one wait: for room, for its delivery by another, for the other's lease
 // to end, for the peer's end. Leases end with the request, however it ends, or after Config.LeaseFor.
 //
+// # Versions
+//
+// A session moves at most one window per two round trips: 320 transactions per second over 100 ms
+// with [WindowMax]. Version 2 ([ProtocolV2], [Client.PullV2], [ServeV2]) has the same messages and
+// allows [WindowMaxV2]. Its client starts with WindowMax, adds one for each accepted transaction, and
+// takes one off for each refused transaction and for every four known IDs. A reply that takes 50 ms
+// longer than the fastest of the last minutes halves what was added, which leaves room for consensus.
+//
 // # What is done with a transaction
 //
 // Its hash must be its id and its size the announced one; then Sink.Offer judges it.
@@ -46,7 +54,7 @@
 // A transaction that was refused, an answer in which some are gone (a block takes many at once) and a decision that passed over too large ones count 1 each,
 // a transaction that is taken takes 1 back, up to 16.
 // With each that brings the count to n the session pauses for 10 ms times 2 to the n-1, at most Config.PauseMax. Ids of what the sink has are
-// no fault; a session pauses for 10 ms after every 64 of them. A peer that let a lease run out holds the others up no second time: its session waits for PauseMax
+// no fault; a session pauses for 10 ms after each window of them. A peer that let a lease run out holds the others up no second time: its session waits for PauseMax
 // before it leases, until it has been in time 16 times.
 //
 // # Concurrency
@@ -60,7 +68,7 @@
 //
 // # Limits
 //
-// [WindowMax] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
+// [WindowMax] or [WindowMaxV2] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
 // is checked before memory is spent on it. Beside its window a client's session holds at most one answer. Answers to
 // RequestIDs are due in 10 s, to RequestTxs in 30 s; a client, and a server that has nothing new, may rest for ever (package keepalive
 // tells whether they live).

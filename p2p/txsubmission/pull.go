@@ -13,10 +13,12 @@ import (
 )
 
 // Pull runs the initiator's side with one peer until ctx or the session ends; it never returns nil. When it returns, it leases nothing.
-func (c *Client) Pull(ctx context.Context, conn p2p.Conn) error {
-	idle, s := NewInitiator(ctx, conn)
+func (c *Client) Pull(ctx context.Context, conn p2p.Conn) error { return c.run(ctx, conn, version1) }
+
+func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
+	idle, s := v.initiator(ctx, conn)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
-	p := &pull{client: c, sink: c.cfg.Sink(conn.Peer), s: s}
+	p := &pull{client: c, sink: c.cfg.Sink(conn.Peer), s: s, window: newWindow(v)}
 	for {
 		step := p.fetch
 		if p.short() {
@@ -35,18 +37,22 @@ type pull struct {
 	sink    Sink
 	s       *p2p.Session
 	settled int         // ids to acknowledge; they are older than all that are pending
-	pending []Announced // ids to deal with, oldest first; with settled at most WindowMax
+	pending []Announced // ids to deal with, oldest first; with settled at most the largest window
+	window  adaptiveWindow
 	conduct conduct
 }
 
 // short says that it is time for more ids: nothing is left to fetch, or half the window can be acknowledged. Each request for ids
 // acknowledges that much (but the first), so a session that can do nothing asks for nothing.
-func (p *pull) short() bool { return len(p.pending) == 0 || p.settled >= WindowMax/2 }
+func (p *pull) short() bool {
+	half := p.window.size() / 2
+	return len(p.pending) == 0 || p.settled >= half && len(p.pending) <= half // the window may have shrunk
+}
 
 // moreIDs acknowledges what is settled and takes the ids that follow. It waits for them at the peer only when there is nothing else
 // to do.
 func (p *pull) moreIDs(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, error) {
-	m, idle, err := p.ids(idle, uint16(p.settled), uint16(WindowMax-len(p.pending)))
+	m, idle, err := p.ids(idle, uint16(p.settled), uint16(p.window.size()-len(p.pending)))
 	if err != nil {
 		return idle, err
 	}
@@ -94,7 +100,8 @@ func (p *pull) pace(ctx context.Context, plan plan) {
 	if plan.vain {
 		p.waste(ctx)
 	}
-	if p.conduct.known += plan.known; p.conduct.known >= knownMax {
+	p.window.known(plan.known)
+	if p.conduct.known += plan.known; p.conduct.known >= max(knownMax, p.window.size()) {
 		p.conduct.known = 0
 		p.conduct.rest(env.Now(ctx).Add(pause(1, p.client.cfg.PauseMax)))
 	}
@@ -111,6 +118,7 @@ func (p *pull) request(ctx context.Context, idle InitiatorIdle, run []Announced,
 	for i, a := range run {
 		ids[i] = a.ID
 	}
+	sent := env.Now(ctx)
 	txs, err := idle.RequestTxs(&MsgRequestTxs{IDs: ids})
 	if err != nil {
 		return idle, err
@@ -119,8 +127,11 @@ func (p *pull) request(ctx context.Context, idle InitiatorIdle, run []Announced,
 	if err != nil {
 		return idle, err
 	}
-	p.conduct.answered(env.Now(ctx).After(until))
-	return idle, p.take(ctx, run, m.Txs)
+	arrived := env.Now(ctx)
+	p.conduct.answered(arrived.After(until))
+	err = p.take(ctx, run, m.Txs)
+	p.window.replied(sent, arrived)
+	return idle, err
 }
 
 // yield lets other sessions go first with what is announced, if this peer has let a lease run out: one that announces quickly and

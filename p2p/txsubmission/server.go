@@ -25,17 +25,17 @@ type Source interface {
 
 // Serve runs the responder's side until the client says Done (nil) or the session ends otherwise.
 func Serve(ctx context.Context, c p2p.Conn, src Source) error {
-	return runServer(ctx, c, src, repeater{})
+	return runServer(ctx, c, src, version1, repeater{})
 }
 
 // ServeRepeating is like [Serve], but announces transactions again while they stay in the source, so
 // that a peer that has refused or dropped one gets another chance. It works with every client.
 func ServeRepeating(ctx context.Context, c p2p.Conn, src Source) error {
-	return runServer(ctx, c, src, repeater{interval: repeatMin})
+	return runServer(ctx, c, src, version1, repeater{interval: repeatMin})
 }
 
-func runServer(ctx context.Context, c p2p.Conn, src Source, repeat repeater) error {
-	idle, session := NewResponder(ctx, c)
+func runServer(ctx context.Context, c p2p.Conn, src Source, v version, repeat repeater) error {
+	idle, session := v.responder(ctx, c)
 	defer func() { _ = session.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	s := &server{s: session, src: src, rest: restMin, repeat: repeat}
 	for {
@@ -67,7 +67,7 @@ type server struct {
 	rest        time.Duration // after an answer with few ids
 	rested      time.Time     // before this only urgent ones are announced to who waits
 	repeat      repeater
-	outstanding []announcement // announced and not acknowledged, oldest first; at most WindowMax
+	outstanding []announcement // announced and not acknowledged, oldest first; at most the window
 }
 
 // announcement is an outstanding id. The same id may stand there twice: a transaction that was rolled back is announced again.
@@ -96,7 +96,7 @@ func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle Re
 			return idle, err
 		}
 		if s.ticket, s.repeat = b.ticket, b.repeat; len(b.ids) > 0 {
-			s.rested = env.Now(ctx).Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
+			s.rested = env.Now(ctx).Add(s.rest * time.Duration(max(WindowMax-len(b.ids), 0)) / WindowMax)
 			return m.Next.ReplyIDs(s.announce(b))
 		}
 	}

@@ -11,24 +11,29 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// verifyMax bounds a call of BatchSink.VerifyBatch.
+const verifyMax = 256
+
 // take gives what came to the sink, in order, once all of it was found to be what was asked for.
 func (p *pull) take(ctx context.Context, run []Announced, txs [][]byte) error {
 	came, err := match(run, txs)
 	if err != nil {
 		return p.s.Invalid(err)
 	}
-	if sink, ok := p.sink.(BatchSink); ok {
-		sink.VerifyBatch(txs)
-	}
-	gone := false
+	verifier, _ := p.sink.(BatchSink)
+	gone, offered := false, 0
 	for i, a := range run {
 		if came[i] == nil {
 			gone = true
 			continue
 		}
+		if verifier != nil && offered%verifyMax == 0 {
+			verifier.VerifyBatch(txs[offered:min(offered+verifyMax, len(txs))])
+		}
 		if err := p.offer(ctx, a, came[i]); err != nil {
 			return err
 		}
+		offered++
 	}
 	if gone {
 		p.waste(ctx)
@@ -65,6 +70,7 @@ func (p *pull) offer(ctx context.Context, a Announced, raw []byte) error {
 		switch {
 		case err == nil:
 			p.conduct.useful()
+			p.window.accepted()
 			return nil
 		case ctx.Err() != nil:
 			return err
@@ -94,6 +100,7 @@ func (p *pull) room(tx *stm.Tx, a Announced, again time.Time) (known bool) {
 func (p *pull) refused(ctx context.Context, id chain.Hash) error {
 	known, err := stm.Query(ctx, func(tx *stm.Tx) bool { return p.sink.Has(tx, id) })
 	if err == nil && !known {
+		p.window.refused()
 		p.waste(ctx)
 	}
 	return err
