@@ -22,6 +22,7 @@
 // most 1 KiB. A larger one has up to 64 parts, whose hashes the origin signs in a manifest. Each
 // neighbour of the origin starts at another part, and offers every part as soon as it has checked it.
 // A replica asks one peer for its share of the parts, or for as many as arrive in 25 ms if that is more.
+// It asks the origin for all of them if that origin's earlier transfers say that relays would be slower.
 // Without a usable manifest a payload is fetched whole from one peer.
 //
 // A [Router] runs the sessions of several groups over one network, without a node.

@@ -26,16 +26,18 @@ type fetcher struct {
 	job          *job
 	suspectUntil time.Time
 	restUntil    time.Time // before which it is not asked for decisions again
+	asOrigin     speed     // of its own payloads, which it sends to all its neighbours at once
 }
 
 // job is one request. An overdue job goes on, but its items are also asked of another peer.
 type job struct {
 	query
-	target    *payload // nil for decisions
-	manifest  *manifest
-	itemBytes int  // limit of one item
-	repeated  bool // it stands in for an overdue job, and is given more time
-	announced bool // the peer has claimed to have the items
+	target     *payload // nil for decisions
+	manifest   *manifest
+	itemBytes  int  // limit of one item
+	repeated   bool // it stands in for an overdue job, and is given more time
+	announced  bool // the peer has claimed to have the items
+	fromOrigin bool // the peer is the payload's origin
 
 	// These belong to the gossip task.
 	started         time.Time
@@ -178,7 +180,11 @@ func (g *gossip) itemArrived(f *fetcher, j *job, item []byte) {
 
 func (g *gossip) jobEnded(f *fetcher, j *job) {
 	f.job = nil
-	g.speed.add(j.bytes, g.now.Sub(j.started)-min(f.link.rtt, rttMax))
+	took := g.now.Sub(j.started) - min(f.link.rtt, rttMax)
+	g.speed.add(j.bytes, took)
+	if j.fromOrigin {
+		f.asOrigin.add(j.bytes, took)
+	}
 	short := j.announced && j.received < j.items() && (j.tag != tagDecisions || j.bytes < rangeBytes)
 	if short || j.overdue {
 		f.suspectUntil = g.now.Add(suspectFor)

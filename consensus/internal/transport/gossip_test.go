@@ -46,6 +46,29 @@ func TestLargePayloadsNeedOneRoundTripOnFastLinks(t *testing.T) {
 	})
 }
 
+// Through relays these payloads would take at least six message delays.
+func TestPayloadsComeFromTheOriginWhenThatIsFaster(t *testing.T) {
+	const oneWay, uplink, size = 50 * time.Millisecond, 12_500_000, 24 * partBytesMin
+	simulate(t, plan{nodes: 4, latency: oneWay, uplink: uplink, tune: gossipOnly}, func(w *world) {
+		w.within(time.Second, w.nodes, w.propose(0, noise(1, size))) // measures the origin
+		for i := range byte(3) {
+			w.sleep(time.Second)
+			w.within(3*oneWay+4*size*time.Second/uplink, w.nodes, w.propose(0, noise(2+i, size)))
+		}
+	})
+}
+
+// Here the origin would need half a second for its 15 copies.
+func TestPayloadsComeFromRelaysWhenThatIsFaster(t *testing.T) {
+	const oneWay, uplink, size = 50 * time.Millisecond, 12_500_000, 26 * partBytesMin
+	simulate(t, plan{nodes: 16, latency: oneWay, uplink: uplink, tune: gossipOnly}, func(w *world) {
+		for i := range byte(4) {
+			w.within(3*oneWay+11*size*time.Second/uplink, w.nodes, w.propose(0, noise(i, size)))
+			w.sleep(time.Second)
+		}
+	})
+}
+
 func TestAddressedFacts(t *testing.T) {
 	simulate(t, plan{nodes: 3}, func(w *world) {
 		w.do(func(tx *stm.Tx) { w.nodes[1].admit(tx, []byte(idOf(1)), idOf(2)) })

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -90,15 +91,26 @@ func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) 
 			if rank != rankOrigin {
 				start = env.Rand(ctx).IntN(len(m.hashes))
 			}
-			parts := pick(need&o.parts, start, max(ceilDiv(len(m.hashes), len(suppliers)), g.speed.within(announceEvery, m.partBytes())))
+			count := max(ceilDiv(len(m.hashes), len(suppliers)), g.speed.within(announceEvery, m.partBytes()))
+			if rank == rankOrigin && originIsFaster(from.fetcher, m, need) {
+				count = partsMax
+			}
+			parts := pick(need&o.parts, start, count)
 			g.assign(from.fetcher, &job{
 				query:  query{tag: tagParts, payload: p.hash, root: m.root, parts: parts},
-				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0,
+				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0, fromOrigin: rank == rankOrigin,
 			})
 			need, p.asked = need&^setOf(parts), p.asked|setOf(parts)
 		}
 		need &^= offered
 	}
+}
+
+// originIsFaster reports whether the origin is expected to send these parts sooner than relays
+// could, which takes an announcement and another request.
+func originIsFaster(origin *fetcher, m *manifest, parts partSet) bool {
+	detour := announceEvery + min(origin.link.rtt, rttMax)*3/2
+	return bits.OnesCount64(uint64(parts)) <= origin.asOrigin.within(detour, m.partBytes())
 }
 
 // pick returns up to n parts of a set, in circular order from start.
