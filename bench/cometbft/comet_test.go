@@ -100,7 +100,22 @@ func startTheirs(b *testing.B) network {
 		peers = append(peers, p2p.IDAddressString(n.NodeInfo().ID(), strings.TrimPrefix(c.P2P.ListenAddress, "tcp://")))
 		t.nodes = append(t.nodes, n)
 	}
+	t.awaitFirstBlock(b)
 	return t
+}
+
+// awaitFirstBlock waits until every node has left block sync. Until then a node drops the
+// transactions that it is sent, and without empty blocks nothing would bring them back.
+func (t *theirs) awaitFirstBlock(b *testing.B) {
+	deadline := time.Now().Add(time.Minute)
+	for i, n := range t.nodes {
+		for n.BlockStore().Height() == 0 || n.MempoolReactor().(interface{ WaitSync() bool }).WaitSync() {
+			if time.Now().After(deadline) {
+				b.Fatalf("CometBFT's node %d has no block after a minute", i)
+			}
+			time.Sleep(10 * time.Millisecond)
+		}
+	}
 }
 
 // listen counts what the first node has committed.
