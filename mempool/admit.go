@@ -237,6 +237,9 @@ func (p *Pool[S, X]) extend(tx *stm.Tx, c *content[S, X], it *item[X], state S) 
 	p.content.Set(tx, &next)
 }
 
+// trace stays out of its callers, whose frames would grow by the event on every client's stack.
+//
+//go:noinline
 func (a *admission[S, X]) trace(ctx context.Context, at look[S, X], err error) {
 	if err == nil && at.settled && at.content != nil {
 		a.p.cfg.Tracer.Emit(ctx, Event{Stage: Pending, ID: a.id, Local: a.own, Bytes: a.size, Tip: at.content.tip})

@@ -122,10 +122,7 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 
 // put sets a record, which stays local if it was.
 func (t *syncer[S, X]) put(tx *stm.Tx, r record[X]) fate[X] {
-	was := t.p.index.find(tx, r.id)
-	if was != nil {
-		r.local = was.local
-	}
+	was := t.p.index.replace(tx, &r)
 	if was != nil && was.stage == Queued {
 		t.p.gaps.Set(tx, t.p.gaps.Get(tx).without(t.p.sequence(was.item)))
 	}
@@ -138,7 +135,6 @@ func (t *syncer[S, X]) put(tx *stm.Tx, r record[X]) fate[X] {
 	if was != nil && was.item != nil {
 		f.place = was.item.traits.Place
 	}
-	t.p.index.put(tx, &r)
 	return f
 }
 

@@ -121,6 +121,17 @@ func (ix index[X]) put(tx *stm.Tx, r *record[X]) {
 	v.Set(tx, r.link(without(v.Get(tx), r.id)))
 }
 
+// replace is like put, but r takes over the journal entry of the record before it, which is returned.
+func (ix index[X]) replace(tx *stm.Tx, r *record[X]) (was *record[X]) {
+	v := ix.bucket(r.id)
+	rest := v.Get(tx)
+	if was = rest.search(&r.id); was != nil {
+		r.local, rest = was.local, rest.copyWithout(was)
+	}
+	v.Set(tx, r.link(rest))
+	return was
+}
+
 // occupy notes who has a place.
 func (ix index[X]) occupy(tx *stm.Tx, it *item[X]) {
 	if it.traits.Place != "" {
