@@ -21,9 +21,8 @@ func (p *pull) decide(tx *stm.Tx) plan {
 	tx.Check(env.Reached(tx, p.conduct.until))
 	c := p.client
 	leased := c.leases.Held(tx)
-	var out plan
-	var ids []chain.Hash               // of out.run
-	var wanted map[chain.Hash]struct{} // the same, as a set
+	out := plan{run: p.draft.run[:0]}
+	p.draft.reset()
 	bytes := 0
 scan:
 	for _, a := range p.pending {
@@ -32,29 +31,49 @@ scan:
 			out.known++
 		case int(a.Bytes) > c.cfg.TxBytesMax:
 			out.vain = true
-		case leased(a.ID) || !p.fits(tx, wanted, a, bytes+int(a.Bytes)):
+		case leased(a.ID) || !p.fits(tx, a, bytes+int(a.Bytes)):
 			break scan // those behind may depend on it
 		default:
-			if left := len(p.pending) - out.done; ids == nil {
-				out.run, ids = make([]Announced, 0, left), make([]chain.Hash, 0, left)
-				wanted = make(map[chain.Hash]struct{}, left)
-			}
-			out.run, ids = append(out.run, a), append(ids, a.ID)
-			wanted[a.ID] = struct{}{}
+			out.run = append(out.run, a)
+			p.draft.add(a.ID)
 			bytes += int(a.Bytes)
 		}
 		out.done++
 	}
 	tx.Check(out.done > 0)
-	if len(ids) > 0 {
-		out.lease = c.leases.Take(tx, c.cfg.LeaseFor, ids...)
+	if len(out.run) > 0 {
+		out.lease = c.leases.Take(tx, c.cfg.LeaseFor, p.draft.ids...)
 	}
 	return out
 }
 
 // fits says whether a may join the request, which then asks for bytes. The first is measured by itself, so that one always may.
-func (p *pull) fits(tx *stm.Tx, wanted map[chain.Hash]struct{}, a Announced, bytes int) bool {
+func (p *pull) fits(tx *stm.Tx, a Announced, bytes int) bool {
 	cfg := &p.client.cfg
-	_, twice := wanted[a.ID]
-	return !twice && (len(wanted) == 0 || bytes <= cfg.BytesMax) && p.sink.Room(tx, min(bytes, cfg.TxBytesMax))
+	return !p.draft.mayHave(a.ID) && (len(p.draft.ids) == 0 || bytes <= cfg.BytesMax) && p.sink.Room(tx, min(bytes, cfg.TxBytesMax))
+}
+
+// draft is the memory in which decide builds a request. Each run of decide starts it anew.
+type draft struct {
+	run      []Announced // of the last request, for reuse
+	ids      []chain.Hash
+	prefixes map[[8]byte]struct{} // of ids
+}
+
+func (d *draft) reset() {
+	d.ids = d.ids[:0]
+	clear(d.prefixes)
+}
+
+func (d *draft) add(id chain.Hash) {
+	if d.prefixes == nil {
+		d.prefixes = map[[8]byte]struct{}{}
+	}
+	d.ids, d.prefixes[[8]byte(id[:])] = append(d.ids, id), struct{}{}
+}
+
+// mayHave reports whether an ID was added. A false positive only moves it to the next request.
+func (d *draft) mayHave(id chain.Hash) bool {
+	_, ok := d.prefixes[[8]byte(id[:])]
+	return ok
 }

@@ -69,7 +69,8 @@
 // # Limits
 //
 // [WindowMax] or [WindowMaxV2] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
-// is checked before memory is spent on it. Beside its window a client's session holds at most one answer. Answers to
+// is checked before memory is spent on it. Beside its window a client's session holds at most one answer. After a full window of
+// version 2, each side keeps about 100 KiB of buffers until the session ends. Answers to
 // RequestIDs are due in 10 s, to RequestTxs in 30 s; a client, and a server that has nothing new, may rest for ever (package keepalive
 // tells whether they live).
 //

@@ -40,6 +40,7 @@ type pull struct {
 	pending []Announced // ids to deal with, oldest first; with settled at most the largest window
 	window  adaptiveWindow
 	conduct conduct
+	draft   draft
 }
 
 // short says that it is time for more ids: nothing is left to fetch, or half the window can be acknowledged. Each request for ids
@@ -84,6 +85,7 @@ func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, er
 		return idle, err
 	}
 	if plan.lease != nil {
+		p.draft.run = plan.run
 		defer p.release(ctx, plan.lease)
 		if idle, err = p.request(ctx, idle, plan.run, plan.lease.Until()); err != nil {
 			return idle, err

@@ -68,6 +68,7 @@ type server struct {
 	rested      time.Time     // before this only urgent ones are announced to who waits
 	repeat      repeater
 	outstanding []announcement // announced and not acknowledged, oldest first; at most the window
+	buffer      []Announced    // of the last answer, which has been encoded; next reuses it
 }
 
 // announcement is an outstanding id. The same id may stand there twice: a transaction that was rolled back is announced again.
@@ -141,7 +142,7 @@ func (s *server) acknowledge(ack uint16) {
 }
 
 func (s *server) announce(b *batch) *MsgReplyIDs {
-	s.ticket, s.repeat = b.ticket, b.repeat
+	s.ticket, s.repeat, s.buffer = b.ticket, b.repeat, b.ids
 	for _, a := range b.ids {
 		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent})
 	}
@@ -158,7 +159,7 @@ type batch struct {
 
 // next takes up to most ids.
 func (s *server) next(tx *stm.Tx, most int) *batch {
-	b := &batch{ticket: s.ticket, urgent: s.src.Urgent(tx, s.ticket)}
+	b := &batch{ids: s.buffer[:0], ticket: s.ticket, urgent: s.src.Urgent(tx, s.ticket)}
 	for len(b.ids) < most {
 		ticket, id, bytes, ok := s.src.After(tx, b.ticket)
 		if !ok {
