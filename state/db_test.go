@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/sha256"
+	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 )
 
@@ -239,4 +241,21 @@ func TestStatesSavesOtherHeightsAfterACrash(t *testing.T) {
 	require.NoError(t, states.Release(ctx, 99))
 	require.Len(t, db.Versions(), 1)
 	requireExact(t, db)
+}
+
+func TestShutdownDuringAWriteIsNoFailure(t *testing.T) {
+	db, shutdown := open(t, store.NewMemory(), 2), errors.New("shutdown")
+	tree := fill(t, db.Empty(), 10, "value")
+	var interrupted error
+	err := registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		s.Go("writer", func(ctx context.Context) error {
+			<-ctx.Done()
+			interrupted = db.Commit(ctx, tree, tipAt(1))
+			return interrupted
+		})
+		return shutdown
+	})
+	require.EqualError(t, err, "shutdown")
+	require.ErrorIs(t, interrupted, context.Canceled)
+	require.ErrorIs(t, interrupted, ledger.ErrLocal, "it is still no verdict on a block")
 }

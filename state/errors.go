@@ -1,6 +1,7 @@
 package state
 
 import (
+	"context"
 	"errors"
 
 	"github.com/synodkit/synod/chain/ledger"
@@ -30,5 +31,14 @@ type StorageError struct {
 func (e *StorageError) Error() string { return "state: " + e.Op + ": " + e.Err.Error() }
 
 // Unwrap returns the cause and ledger.ErrLocal, which tells a node and its mempool that the error is
-// no verdict on the block or transaction at hand.
-func (e *StorageError) Unwrap() []error { return []error{ledger.ErrLocal, e.Err} }
+// no verdict on the block or transaction at hand. Of a cancellation it returns only the cause, so that
+// a scope that is shut down during a write reports no failure.
+func (e *StorageError) Unwrap() []error {
+	if errors.Is(e.Err, context.Canceled) {
+		return []error{e.Err}
+	}
+	return []error{ledger.ErrLocal, e.Err}
+}
+
+// Is matches ledger.ErrLocal, also after a cancellation.
+func (e *StorageError) Is(target error) bool { return target == ledger.ErrLocal }
