@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -58,7 +59,7 @@ func TestQuorumClient(t *testing.T) {
 			members[2].crash()
 			err = w.within(time.Second, func(ctx context.Context) error { return second(countQuery.Ask(ctx, client, threshold{})) })
 			w.ErrorIs(err, ErrUnavailable)
-			w.ErrorContains(err, "the quorum is 3")
+			w.ErrorContains(err, fmt.Sprint("the quorum is ", len(members)*2/3+1))
 		})
 	})
 }

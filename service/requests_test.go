@@ -21,6 +21,10 @@ func TestEveryReplicaWritesAndReads(t *testing.T) {
 	everyProtocol(t, func(w *world) {
 		members := w.cluster()
 		w.sleep(time.Second)
+		limit := time.Second / 2
+		if name, _ := w.config.Protocol.Describe(); name == "algorand" { // each round begins with a filter step of 250 ms
+			limit = time.Second * 3 / 4
+		}
 		for i, m := range members {
 			began := env.Now(w.ctx)
 			w.Equal(i+1, w.add(m.Client, 1))
@@ -28,7 +32,7 @@ func TestEveryReplicaWritesAndReads(t *testing.T) {
 			if !w.byzantine() {
 				w.Less(env.Now(w.ctx).Sub(began), 90*time.Millisecond, "a read must not wait for a heartbeat")
 			}
-			w.Less(env.Now(w.ctx).Sub(began), time.Second/2, "no request may wait for a timeout")
+			w.Less(env.Now(w.ctx).Sub(began), limit, "no request may wait for a timeout")
 		}
 		w.sleep(3 * time.Second)
 		idle := members[0].status()

@@ -125,7 +125,7 @@ func TestRemovedMemberGetsNothingFromALaggingReplica(t *testing.T) {
 	everyProtocol(t, func(w *world) {
 		w.withoutSnapshots()
 		members := w.cluster()
-		admin, lagging, removed := w.admin(members[:2]...), w.joiner(members...), members[2]
+		admin, lagging, removed := w.admin(members[:len(members)/3+1]...), w.joiner(members...), members[len(members)/3+1]
 		w.NoError(admin.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(lagging)}))
 		lagging.crash()
 		released := stm.NewVar(false)

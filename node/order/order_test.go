@@ -161,7 +161,7 @@ func TestAgree(t *testing.T) {
 							return err
 						}
 						last.Cancel(errDone)
-						if _, err := last.Wait(ctx); !errors.Is(err, errDone) {
+						if _, err := last.Wait(ctx); !errors.Is(err, errDone) && !errors.Is(err, context.Canceled) { // a task may omit the cause
 							return err
 						}
 						if err := w.reach(ctx, 12, 0, 1, 2); err != nil {
