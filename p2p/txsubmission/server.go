@@ -78,7 +78,7 @@ type announcement struct {
 	asked  bool
 }
 
-// The server rests after an answer with few ids; after a full one not at all. So what comes after a quiet time is announced at once, and on a busy network a peer
+// The server rests after an answer with few ids; after WindowMax or more not at all. So what comes after a quiet time is announced at once, and on a busy network a peer
 // hears of several transactions together, most of which others have told it of as well. It rests restMin, and up to restMax while the peer asks for none of them.
 const (
 	restMin = 500 * time.Millisecond
@@ -97,7 +97,7 @@ func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle Re
 			return idle, err
 		}
 		if s.ticket, s.repeat = b.ticket, b.repeat; len(b.ids) > 0 {
-			s.rested = env.Now(ctx).Add(s.rest * time.Duration(max(WindowMax-len(b.ids), 0)) / WindowMax)
+			s.rested = env.Now(ctx).Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
 			return m.Next.ReplyIDs(s.announce(b))
 		}
 	}

@@ -3,7 +3,7 @@ package txsubmission
 import "time"
 
 // adaptiveWindow is the number of IDs that a client lets its peer have outstanding. It starts at WindowMax
-// and grows only by accepted transactions, so a useless peer costs the same in every version.
+// and grows only by accepted transactions, so a peer that never was of use costs the same in every version.
 type adaptiveWindow struct {
 	credit   int // beyond WindowMax, in units of 1/knownPerAccepted
 	limit    int // of credit; 0 in version 1
