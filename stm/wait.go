@@ -139,11 +139,12 @@ func (tx *Tx) block(ctx context.Context) (*Tx, error) {
 		refuseOwned(tx.rs)
 	}
 	if len(tx.misses) == 1 && tx.changedAfterYield() {
-		tx.release()
 		if err := ended(ctx); err != nil {
+			tx.release()
 			return nil, err
 		}
-		return (*Tx)(nil).back(), nil
+		tx.restart()
+		return tx, nil
 	}
 	w, _ := pool.waits.Get().(*wait)
 	if w == nil {

@@ -19,6 +19,7 @@ const (
 	yieldSkipMax    = 1 << 20                // waits after a slow yield
 	yieldWarmUp     = 64                     // waits before the first yield
 	yieldStreak     = 256                    // yields that must have paid for one slow yield to be ignored
+	yieldsPerTiming = 4                      // yields per clock read during such a streak
 )
 
 // yieldPolicy decides whether a wait for a Cond begins with a yield.
@@ -27,7 +28,8 @@ type yieldPolicy struct {
 	backoff int32 // skip after the next wasted yield
 	fast    int32 // yields that have paid since the last slow one
 
-	since time.Time // the start of this yield, or the end of the last
+	since   time.Time // the start of the first yield that has not been timed, or the end of the last that has
+	untimed int32     // yields since then
 }
 
 // due counts a wait and reports whether it should yield.
@@ -36,6 +38,16 @@ func (p *yieldPolicy) due() bool {
 		p.skip--
 		return false
 	}
+	return true
+}
+
+// timed counts a yield and reports whether to read the clock after it. While yields keep paying, several are timed
+// together.
+func (p *yieldPolicy) timed() bool {
+	if p.untimed++; p.fast >= yieldStreak && p.untimed < yieldsPerTiming {
+		return false
+	}
+	p.untimed = 0
 	return true
 }
 
@@ -72,8 +84,11 @@ func (tx *Tx) changedAfterYield() bool {
 	for _, r := range tx.rs {
 		changed = changed || (r.c.lock.Load()^r.l)&^(waitBit|serialBit|lockBit) != 0
 	}
-	took := seam.Since(c.yields.since)
-	c.yields.since = c.yields.since.Add(took)
+	var took time.Duration
+	if c.yields.timed() {
+		took = seam.Since(c.yields.since)
+		c.yields.since = c.yields.since.Add(took)
+	}
 	c.yields.record(changed, took)
 	return changed
 }
