@@ -76,8 +76,9 @@ func (c *Chan[T]) Recv(ctx context.Context) (T, error) {
 // the first of theirs, or else waits in ours, and returns what the other party gave.
 func (c *Chan[T]) exchange(ctx context.Context, ours, theirs *line[T], v T) (T, error) {
 	var mine *token
+	var emptied *stm.Cond
 	got, err := stm.Atomically(ctx, func(tx *stm.Tx) (none T, err error) {
-		mine = nil
+		mine, emptied = nil, nil
 		switch o := theirs.first.Get(tx); {
 		case c.closed.Get(tx):
 			return none, prop.ErrClosed
@@ -94,13 +95,15 @@ func (c *Chan[T]) exchange(ctx context.Context, ours, theirs *line[T], v T) (T, 
 		})
 		mine = both.init()
 		both.owner, both.value = mine, v
-		ours.join(tx, &both.offer)
+		if ours.join(tx, &both.offer) {
+			emptied = ours.emptied
+		}
 		return none, nil
 	})
 	if mine == nil {
 		return got, err
 	}
-	m, err := mine.await(ctx)
+	m, err := mine.await(ctx, emptied)
 	if m == nil {
 		return got, err
 	}

@@ -55,10 +55,14 @@ func (t *token) meet(tx *stm.Tx, m *met) {
 }
 
 // await waits until an offer is taken. If ctx ends first, it withdraws them all and returns the error.
-func (t *token) await(ctx context.Context) (*met, error) {
+// A party that waits alone in a line passes that line's emptied Cond; others pass nil.
+func (t *token) await(ctx context.Context, emptied *stm.Cond) (*met, error) {
 	m, err := stm.Atomically(ctx, func(tx *stm.Tx) (*met, error) {
 		if m := t.outcome.Get(tx); m != nil {
 			return m, nil
+		}
+		if emptied != nil {
+			emptied.Holds(tx)
 		}
 		return nil, stm.ErrRetry
 	})
@@ -82,7 +86,13 @@ func (t *token) withdraw(tx *stm.Tx) {
 }
 
 // line is those who wait at one side of a Chan, in the order in which they came.
-type line[T any] struct{ first, last *stm.Var[*offer[T]] }
+type line[T any] struct {
+	first *stm.Var[*offer[T]]
+	last  *stm.Var[*offer[T]] // may be nil while there is one offer, which saves a lone party two writes
+
+	// emptied lets a lone party yield instead of parking, for as long as the engine finds that cheaper.
+	emptied *stm.Cond
+}
 
 // offer is one of them.
 type offer[T any] struct {
@@ -94,21 +104,28 @@ type offer[T any] struct {
 }
 
 func newLine[T any]() *line[T] {
-	return &line[T]{stm.NewVar[*offer[T]](nil), stm.NewVar[*offer[T]](nil)}
+	l := &line[T]{first: stm.NewVar[*offer[T]](nil), last: stm.NewVar[*offer[T]](nil)}
+	l.emptied = stm.NewCond(func(tx *stm.Tx) bool { return l.first.Get(tx) == nil })
+	return l
 }
 
-func (l *line[T]) join(tx *stm.Tx, o *offer[T]) {
+// join adds o at the end, and reports whether the line was empty.
+func (l *line[T]) join(tx *stm.Tx, o *offer[T]) (alone bool) {
 	last := l.last.Get(tx)
+	if last == nil {
+		last = l.first.Get(tx)
+	}
 	o.in = l
 	o.ahead.Init(last)
 	o.behind.Init(nil)
 	if last != nil {
 		last.behind.Set(tx, o)
+		l.last.Set(tx, o)
 	} else {
 		l.first.Set(tx, o)
 	}
-	l.last.Set(tx, o)
 	o.owner.offers = append(o.owner.offers, o)
+	return last == nil
 }
 
 func (o *offer[T]) leave(tx *stm.Tx) {
@@ -120,7 +137,7 @@ func (o *offer[T]) leave(tx *stm.Tx) {
 	}
 	if behind != nil {
 		behind.ahead.Set(tx, ahead)
-	} else {
+	} else if o.in.last.Get(tx) != nil {
 		o.in.last.Set(tx, ahead)
 	}
 }
