@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/stm"
@@ -132,6 +133,13 @@ func (l *logDriver) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) er
 	}
 	m, _ := id.Roster.Find(from)
 	return l.core.Offer(tx, m.Number, bodies...)
+}
+
+// arriving tells the rules of a long message. That is dropped if they have no room.
+func (l *logDriver) arriving(tx *stm.Tx, from consensus.ID) {
+	if m, ok := l.roster(tx).Find(from); ok {
+		_ = l.core.Offer(tx, m.Number, replog.Arriving{})
+	}
 }
 
 func (l *logDriver) deferFrame(tx *stm.Tx, d deferredFrame) {

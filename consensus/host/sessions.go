@@ -171,3 +171,9 @@ func (t transported) Learn(ctx context.Context, from p2p.PeerID, height uint64, 
 func (t transported) Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
 	return markInvalid(t.replica.Deliver(tx, from, messages...))
 }
+
+func (t transported) Arriving(tx *stm.Tx, from consensus.ID) {
+	if l := t.Log(); l != nil {
+		l.arriving(tx, from)
+	}
+}

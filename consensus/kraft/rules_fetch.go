@@ -10,11 +10,12 @@ func fetchResponseRules() []rule.Rule[*Server] {
 	return []rule.Rule[*Server]{
 		rule.On("HandleFetchResponse", func(tx *rule.Tx, s *Server, m response) bool {
 			return tx.Given("follows this epoch", s.follows(tx, m))
-		}, func(tx *rule.Tx, s *Server, _ response) {
-			s.answered.Set(tx, true)
-			s.resetTimeout(tx)
-			s.requests.SetLeadership(tx, replog.Leadership{Term: s.epoch(tx), Leader: tx.From(), Known: true})
-		}).Keep(),
+		}, func(tx *rule.Tx, s *Server, _ response) { s.noteResponse(tx) }).Keep(),
+
+		// The probes that follow keep the leader in office.
+		rule.On("host: a long message is arriving", func(tx *rule.Tx, s *Server, _ replog.Arriving) bool {
+			return tx.Given("from the leader", s.is(tx, follower) && s.quorum.Get(tx).Leader == tx.From())
+		}, func(tx *rule.Tx, s *Server, _ replog.Arriving) { s.noteResponse(tx) }),
 
 		rule.On("HandleFetchResponse Ok", func(tx *rule.Tx, s *Server, m fetchResponse) bool {
 			return tx.Given("answers the pending fetch", s.awaits(tx, m))
@@ -49,6 +50,12 @@ func fetchResponseRules() []rule.Rule[*Server] {
 			return tx.Given("a response is overdue", s.is(tx, follower, unattached) && s.retry.Expired(tx))
 		}, func(tx *rule.Tx, s *Server) { s.fetch(tx, true) }),
 	}
+}
+
+func (s *Server) noteResponse(tx *rule.Tx) {
+	s.answered.Set(tx, true)
+	s.resetTimeout(tx)
+	s.requests.SetLeadership(tx, replog.Leadership{Term: s.epoch(tx), Leader: tx.From(), Known: true})
 }
 
 func (s *Server) follows(tx *rule.Tx, m response) bool {

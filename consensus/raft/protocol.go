@@ -29,7 +29,18 @@ func logFamily() host.LogFamily[*Server] {
 }
 
 func hostRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{ruleLearners(), ruleHostCompact(), ruleHostInstall(), ruleTail()}
+	return []rule.Rule[*Server]{ruleLearners(), ruleHostCompact(), ruleHostInstall(), ruleTail(), ruleArriving()}
+}
+
+// ruleArriving keeps a leader in office while its entries take longer than an election timeout to
+// arrive. The answer acknowledges no entry and no round, so it counts only for CheckQuorum.
+func ruleArriving() rule.Rule[*Server] {
+	return rule.On("host: a long message is arriving", func(tx *rule.Tx, s *Server, _ replog.Arriving) bool {
+		return tx.Given("from the leader", s.is(tx, follower) && s.leader.Get(tx).Has(tx.From()))
+	}, func(tx *rule.Tx, s *Server, _ replog.Arriving) {
+		s.follow(tx)
+		tx.Send(tx.From(), appended{Term: s.currentTerm.Get(tx)})
+	})
 }
 
 // ruleLearners records who gets the log besides the voters (section 4.2.1).

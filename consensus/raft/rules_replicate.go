@@ -93,9 +93,11 @@ func (m conflict) round() uint64 { return m.Round }
 func (m received) round() uint64 { return m.Round }
 
 // A former leader ignores replies, and a leader ignores those sent before their sender joined.
+// The answer of ruleArriving has no round, and claims nothing that could be outdated.
 func ruleLate() rule.Rule[*Server] {
 	return rule.On("§3.5 late answer", func(tx *rule.Tx, s *Server, m answer) bool {
-		return tx.Given("role != leader", !s.is(tx, leader) || m.round() < s.peers[tx.From()].Get(tx).Since)
+		return tx.Given("role != leader", !s.is(tx, leader) ||
+			m.round() < s.peers[tx.From()].Get(tx).Since && m != answer(appended{Term: s.currentTerm.Get(tx)}))
 	}, func(*rule.Tx, *Server, answer) {})
 }
 

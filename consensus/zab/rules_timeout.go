@@ -1,6 +1,7 @@
 package zab
 
 import (
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -21,6 +22,10 @@ func timeoutRules() []rule.Rule[*Server] {
 			s.deliver(tx, m.Committed)
 			s.scheduleAck(tx, m.Round)
 		}),
+
+		rule.On("host: a long message is arriving", func(tx *rule.Tx, s *Server, _ replog.Arriving) bool {
+			return tx.Given("in a session", s.fromLeader(tx) && s.link.Get(tx).Open)
+		}, func(tx *rule.Tx, s *Server, _ replog.Arriving) { s.scheduleAck(tx, 0) }),
 
 		// A member without a vote stays in its round, so that an isolated one restarts no election.
 		rule.Upon("Timeout of the leader", func(tx *rule.Tx, s *Server) bool {

@@ -17,12 +17,14 @@ func Spec() host.Spec[*Server] {
 			Omit: []string{"Timeout", "NotmsgTimeout"}, Bound: firstSession},
 		withOracle(model{Name: "three members under any leaders, crashes and snapshots", Members: 3, Crashes: 20, Steps: 40_000,
 			Commands: 60, Reads: 60, Compactions: 6}),
-		withOracle(model{Name: "changing voters under any leaders, and lost writes", Members: 3, Joiners: 1, Unsynced: true, Crashes: 20, Steps: 20_000,
+		withOracle(model{Name: "changing voters under any leaders, and lost writes", Members: 3, Joiners: 1, Unsynced: true, Crashes: 20, Steps: 40_000,
 			Commands: 10, Reads: 10, Compactions: 4, Moves: changes()}),
 		{Name: "one voter and an observer, changes and crashes", Members: 2, Joiners: 1, Turns: true, Once: true, Crashes: 20, Steps: 6000,
 			Commands: 6, Moves: changes()},
 		{Name: "three members, elections, transfers and duplicates", Members: 3, Turns: true, Crashes: 6, Steps: 10_000,
 			Commands: 30, Reads: 10, Transfers: 30, Compactions: 4},
+		withOracle(model{Name: "three members under any leaders, and long messages", Members: 3, Crashes: 10, Steps: 10_000,
+			Commands: 60, Reads: 60, Compactions: 6, Moves: longMessages()}),
 		withOracle(model{Name: "five members under any leaders", Members: 5, Joiners: 1, Unsynced: true, Crashes: 10, Steps: 10_000, Long: true,
 			Commands: 60, Reads: 60, Compactions: 6, Moves: changes()}),
 	}}
@@ -83,5 +85,21 @@ func changes() []rule.Rule[[]*Server] {
 					tx.Inject(rule.Host, s.self, replog.Reconfigure{ID: s.epoch.Get(tx)<<40 | s.last(tx)<<20 | s.history.Committed(tx), Voters: voters})
 				}
 			}
+		})}
+}
+
+// longMessages tells a follower at any moment that a message of its leader is arriving.
+func longMessages() []rule.Rule[[]*Server] {
+	followers := func(tx *rule.Tx, all []*Server) (followers []rule.Peer) {
+		for _, s := range all {
+			if s.is(tx, following) {
+				followers = append(followers, s.self)
+			}
+		}
+		return followers
+	}
+	return []rule.Rule[[]*Server]{rule.For("long message", followers, func(*rule.Tx, []*Server, rule.Peer) bool { return true },
+		func(tx *rule.Tx, all []*Server, p rule.Peer) {
+			tx.Inject(all[p].vote.Get(tx).Leader, p, replog.Arriving{})
 		})}
 }

@@ -13,7 +13,7 @@
 //	Reconfigure          Committed with a final Config entry of that ID, or Declined
 //	Transfer             HandedOver or Declined
 //	ReadTail             Tail
-//	Peers, Compact, Install   none
+//	Peers, Compact, Install, Arriving   none
 //
 // Rules also report [Leadership], [Configured], [Progress], [FetchSnapshot] and [Halt]. Only a leader
 // accepts a [Request], and it need not answer those that are open when it stops leading. End the

@@ -88,6 +88,8 @@ type Direct interface {
 	Take(tx *stm.Tx, to consensus.ID) [][]byte
 	// Deliver hands over messages. It retries while there is no room.
 	Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error
+	// Arriving says that more of a neighbour's long message has arrived. It does not wait.
+	Arriving(tx *stm.Tx, from consensus.ID)
 }
 
 // Snapshots answers a request of [Transport.AskSnapshot] with at most 4 MiB. With Gossip any peer

@@ -21,6 +21,9 @@ import (
 // there is room again: a stalled replica must not hold up what it forwards for others.
 const deliverLimit = 250 * time.Millisecond
 
+// arrivingEvery limits the calls of Direct.Arriving on fast links.
+const arrivingEvery = 25 * time.Millisecond
+
 // direct carries messages between members. Between neighbours a message passes through no task but
 // the two sessions, and is neither hashed nor signed.
 type direct struct {
@@ -160,6 +163,8 @@ type directReceiver struct {
 	link    *link
 	batch   [][]byte // from the neighbour itself
 	stalled bool     // the replica had no room for the last messages
+
+	arrivingAt time.Time // of the last call of Direct.Arriving
 }
 
 func (d *direct) receive(ctx context.Context, l *link) error {
@@ -176,19 +181,38 @@ func (d *direct) receive(ctx context.Context, l *link) error {
 	d.editNeighbour(ctx, l.id, func(n *neighbour) { n.receivers++ })
 	defer d.editNeighbour(ctx, l.id, func(n *neighbour) { n.receivers-- })
 	r := &directReceiver{direct: d, link: l}
+	onChunk := func() error { return r.arriving(ctx) }
 	for limit := max(d.MessageBytes+helloBytesMax, linkStateBytesMax); ; {
-		record, err := l.read(limit, nil)
+		record, err := l.read(limit, onChunk)
 		if err == nil {
 			err = r.handle(ctx, record)
 		}
 		if err == nil && len(r.batch) > 0 && (len(r.batch) == receiveBatch || len(record) > chunkBytes || !l.Ready()) {
-			err = r.deliver(ctx, l.id, r.batch)
-			r.batch = nil
+			err = r.flush(ctx)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+func (r *directReceiver) flush(ctx context.Context) error {
+	batch := r.batch
+	r.batch = nil
+	return r.deliver(ctx, r.link.id, batch)
+}
+
+// arriving is called inside a long record, which holds up the neighbour's heartbeats and keep-alives.
+func (r *directReceiver) arriving(ctx context.Context) error {
+	if len(r.batch) > 0 {
+		return r.flush(ctx)
+	}
+	if now := env.Now(ctx); now.Sub(r.arrivingAt).Abs() >= arrivingEvery {
+		r.arrivingAt = now
+		r.heard(ctx, r.link.id)
+		update(ctx, func(tx *stm.Tx) { r.Direct.Arriving(tx, r.link.id) })
+	}
+	return nil
 }
 
 func (r *directReceiver) handle(ctx context.Context, record []byte) error {

@@ -187,6 +187,8 @@ func (f *fake) Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
 	return nil
 }
 
+func (f *fake) Arriving(*stm.Tx, consensus.ID) {}
+
 // plan describes a simulated network of fakes.
 type plan struct {
 	nodes   int
