@@ -36,7 +36,8 @@ type Request struct {
 }
 
 // RequestTimeouts follow each other while a request is pending. The host checks them once per
-// Forward. They stand still during a leader change, and then start again.
+// Forward. They stand still during a leader change, and then start again. A large request takes
+// long to arrive, and copies would delay it further, so they begin one Complain later per 256 KiB.
 type RequestTimeouts struct {
 	Forward  time.Duration // until it is sent to the leader; default a quarter of a first round's timeout
 	Complain time.Duration // until it is sent to all members and is [Overdue]; default 4 such timeouts
@@ -49,6 +50,7 @@ type Overdue struct{ Any bool }
 
 const (
 	timedRequestsMax  = outboxItemsMax / 4
+	bytesPerComplain  = 256 << 10
 	requestTimeoutMax = 365 * 24 * time.Hour
 )
 
@@ -180,7 +182,8 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	timed, limits, overdue := make(map[chain.Hash]timedRequest, len(pending)), t.config.Requests, false
 	for _, request := range pending {
 		r := cmp.Or(t.timed[request.ID], timedRequest{since: now})
-		switch late := now.Sub(r.since) - limits.Forward; {
+		transfer := time.Duration(len(request.Raw)/bytesPerComplain) * limits.Complain
+		switch late := now.Sub(r.since) - transfer - limits.Forward; {
 		case r.dropped:
 		case late >= limits.Complain+limits.Drop:
 			r.dropped = true
@@ -188,7 +191,7 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 				return err
 			}
 		case late >= limits.Complain: // a complaint succeeds only if others time the request too
-			if overdue = true; now.Sub(r.broadcastAt) >= limits.Complain {
+			if overdue = true; now.Sub(r.broadcastAt) >= limits.Complain+transfer {
 				r.broadcastAt, letters = now, t.forward(letters, request, l.members.Members()...)
 			}
 		case late >= 0 && r.sentTo != l.leader:
