@@ -153,7 +153,7 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	case wire.Change:
 		err = o.change(ctx, request)
 	case wire.Offer:
-		err = o.pending.receive(ctx, ID(request.Name), request.Body, o.itemLifetime())
+		err = o.pending.receive(ctx, ID(request.Name), request.Body, o.itemLifetime(len(request.Body)))
 	case wire.Genesis:
 		response.Body, err = json.Marshal(o.identity.Load(ctx).Genesis)
 	case wire.Seed:
@@ -166,11 +166,13 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	return response, err
 }
 
-func (o *blockOrderer) itemLifetime() time.Duration { return attemptTimeoutsMax * o.config.Timeout }
+func (o *blockOrderer) itemLifetime(size int) time.Duration {
+	return longestAttempt(o.config.Timeout, size)
+}
 
 // decide makes a new item, and returns the result of its first application.
 func (o *blockOrderer) decide(ctx context.Context, kind byte, body []byte) ([]byte, error) {
-	item := newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime()))
+	item := newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime(len(body))))
 	item.outcome = stm.NewVar[*proposalOutcome](nil)
 	ended := func(tx *stm.Tx) error {
 		if o.sender.stopped.Get(tx) {
@@ -209,7 +211,8 @@ func (o *blockOrderer) offerTo(ctx context.Context, voter ID) error {
 		if err != nil {
 			return err
 		}
-		if _, err := o.ask(ctx, voter, wire.Request{Op: wire.Offer, Within: o.itemLifetime(), Body: joinItems(items)}); err == nil {
+		payload := joinItems(items)
+		if _, err := o.ask(ctx, voter, wire.Request{Op: wire.Offer, Within: o.itemLifetime(len(payload)), Body: payload}); err == nil {
 			sent = next
 		} else {
 			sent = 0                                // it may have restarted

@@ -115,7 +115,7 @@ func (o *blockOrderer) keepApproval(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		limited, cancel := env.WithTimeout(ctx, o.itemLifetime())
+		limited, cancel := env.WithTimeout(ctx, o.itemLifetime(0))
 		err = o.approve(limited, a)
 		if cancel(); err != nil {
 			_ = env.Sleep(ctx, o.config.Timeout) // the loop checks ctx

@@ -125,7 +125,7 @@ func (o *blockOrderer) fetchSeed(ctx context.Context, first genesis) error {
 				if n == first.SeedChunks {
 					return nil, nil
 				}
-				response, _ := o.ask(ctx, peer, wire.Request{Op: wire.Seed, Within: o.itemLifetime(), Body: seedKey(n)[1:]})
+				response, _ := o.ask(ctx, peer, wire.Request{Op: wire.Seed, Within: o.itemLifetime(0), Body: seedKey(n)[1:]})
 				return response.Body, nil // empty after an error, and the digest then differs
 			})
 			if err != nil || digest == first.Seed && chunks == first.SeedChunks {

@@ -75,7 +75,7 @@ func (o *blockOrderer) decideShared(ctx context.Context, kind byte, shared, body
 	}
 	outcome := stm.NewVar[*proposalOutcome](nil)
 	for origin, added := clientOrigin, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
-		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime()))
+		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime(len(body))))
 		i.outcome, i.read = outcome, read
 		var err error
 		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { return o.pending.adopt(tx, i) }); err != nil {

@@ -35,7 +35,7 @@ func (a blockApp) PendingRequests(ctx context.Context, count int) (requests []ho
 
 func (a blockApp) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {
 	if raw, current := bytes.CutPrefix(request, a.membersTag(ctx)); current {
-		_ = a.pending.receive(ctx, ID(from), joinItems([]*item{{raw: raw}}), a.itemLifetime()) // it is malformed, or has no room
+		_ = a.pending.receive(ctx, ID(from), joinItems([]*item{{raw: raw}}), a.itemLifetime(len(raw))) // it is malformed, or has no room
 	}
 	return nil
 }

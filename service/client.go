@@ -79,7 +79,7 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 		}
 		c.Pinned = c.Pinned || c.Quorum
 		r := newRemote(c, peers)
-		client.sender = newSender(r, c.Timeout)
+		client.sender = newSender(r, c.Timeout, remoteBytesPerTimeout)
 		if c.Quorum {
 			q := newQuorumRemote(r)
 			client.sender.endpoint = q

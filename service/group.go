@@ -77,7 +77,7 @@ func newGroup(c Config, a *applier) (*group, error) {
 	}
 	g.name, g.digest = groupName(c.Cluster, c.Group)
 	g.pool = wire.NewPool(c.Node.config.Network, g.name, g.digest)
-	g.sender = newSender(g, c.Timeout)
+	g.sender = newSender(g, c.Timeout, localBytesPerTimeout)
 	if g.protocol, g.traits = c.Protocol.Describe(); g.traits.Log {
 		g.orderer = newLogOrderer(g)
 	} else {
@@ -125,7 +125,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 
 // newHost completes the configuration of a host, and makes it.
 func (g *group) newHost(c host.Config) (*host.Replica, error) {
-	c.Self, c.Pace = consensus.ID(g.self), consensus.Pacemaker{First: g.config.Timeout, Step: g.config.Timeout / 2}
+	c.Self, c.Pace = consensus.ID(g.self), consensus.Pacemaker{First: g.config.Timeout, Ratio: 1.5, Max: serveTimeoutsMax * g.config.Timeout}
 	if g.config.Tune != nil {
 		g.config.Tune(&c)
 	}

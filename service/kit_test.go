@@ -100,6 +100,7 @@ type world struct {
 	net     *simnet.Net
 	config  Config
 	durable bool
+	uplink  int // bytes per second of each member; 0 is unlimited
 	keys    byte
 	access  map[ID]Access
 }
@@ -126,7 +127,7 @@ func simulate(t *testing.T, seed uint64, p host.Protocol, script func(w *world))
 			script(w)
 			return errOver
 		})
-	})
+	}, sim.StepsMax(100_000_000))
 	require.ErrorIs(t, report.Err, errOver, "seed %d", seed)
 }
 
@@ -262,7 +263,7 @@ func (w *world) add(c *Client[increment, counted], times int) (count int) {
 func (m *testMember) start() error {
 	opened := stm.NewVar(false)
 	m.task = registry.Fork(m.world.scope, "member", func(ctx context.Context) (error, error) {
-		network, err := m.world.net.Join(ctx, m.id, simnet.NodeConfig{})
+		network, err := m.world.net.Join(ctx, m.id, simnet.NodeConfig{BytesPerSecond: m.world.uplink})
 		if err != nil {
 			return nil, err
 		}

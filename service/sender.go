@@ -16,14 +16,6 @@ import (
 	"github.com/synodkit/synod/stm/persist"
 )
 
-// The time for one attempt, in timeouts. It doubles when it runs out, for slow links and machines.
-const (
-	attemptTimeouts    = 3
-	attemptTimeoutsMax = 24
-	changeTimeouts     = 30
-	catchUpTimeouts    = 10 // after which a silent member makes a change fail
-)
-
 // endpoint is the local replica, or a cluster on the network.
 type endpoint interface {
 	// attempt returns an error that matches ErrUnavailable if another attempt may succeed, and
@@ -38,6 +30,7 @@ type endpoint interface {
 type sender struct {
 	endpoint endpoint
 	timeout  time.Duration
+	patience patience
 	queue    *stm.Var[persist.Seq[*proposal]]
 	queued   *stm.Cond
 	clock    *stm.Var[clockReading]
@@ -53,10 +46,10 @@ type clockReading struct {
 // clockAgeMax is how old a batch's clock may be. An older one is safe, but makes expiry more likely.
 const clockAgeMax = 5 * time.Second
 
-func newSender(e endpoint, timeout time.Duration) *sender {
+func newSender(e endpoint, timeout time.Duration, bytesPerTimeout int) *sender {
 	s := &sender{
 		endpoint: e, timeout: timeout, queue: stm.NewVar(persist.Seq[*proposal]{}).Label("service proposals"),
-		clock: stm.NewVar(clockReading{}), stopped: stm.NewVar(false),
+		clock: stm.NewVar(clockReading{}), stopped: stm.NewVar(false), patience: newPatience(timeout, bytesPerTimeout),
 	}
 	s.queued = stm.NewCond(s.hasQueued)
 	return s
@@ -83,7 +76,7 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 			return wire.Response{}, uncertain, s.gaveUp(ctx, uncertain)
 		}
 		began := env.Now(ctx)
-		response, err := s.endpoint.attempt(ctx, request)
+		response, err := s.attempt(ctx, request)
 		if err == nil {
 			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query {
 				set(ctx, s.clock, clockReading{response.Clock, began})
@@ -99,6 +92,21 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 		}
 		_ = env.Sleep(ctx, pause) // the loop checks ctx
 	}
+}
+
+// attempt makes one attempt. That of a proposal gets its time from patience.
+func (s *sender) attempt(ctx context.Context, request wire.Request) (wire.Response, error) {
+	if request.Op != wire.Propose {
+		return s.endpoint.attempt(ctx, request)
+	}
+	within, backoff := s.patience.allow(ctx, len(request.Body))
+	request.Within = within
+	began := env.Now(ctx)
+	response, err := s.endpoint.attempt(ctx, request)
+	if took := env.Now(ctx).Sub(began); err == nil || took >= within {
+		s.patience.record(ctx, within, backoff, took)
+	}
+	return response, err
 }
 
 // gaveUp returns the error of a request whose context has ended, or whose sender has stopped.

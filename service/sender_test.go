@@ -37,7 +37,7 @@ func (c *crowdedTable) attempt(_ context.Context, request wire.Request) (respons
 func TestEvictedSession(t *testing.T) {
 	simulate(t, 1, nil, func(w *world) {
 		crowded := &crowdedTable{Table: session.NewTable(0, 0, nil)}
-		s := newSender(crowded, time.Second)
+		s := newSender(crowded, time.Second, localBytesPerTimeout)
 		w.scope.Go("sender", s.run)
 		for range 2 {
 			w.NoError(second(s.submit(w.ctx, nil)), "an eviction between commands goes unnoticed")
@@ -55,7 +55,7 @@ func TestEvictedSession(t *testing.T) {
 func TestRepeatedKeyWithADroppedResult(t *testing.T) {
 	simulate(t, 1, nil, func(w *world) {
 		crowded := &crowdedTable{Table: session.NewTable(0, 0, nil), result: make([]byte, 7<<20)}
-		s := newSender(crowded, time.Second)
+		s := newSender(crowded, time.Second, localBytesPerTimeout)
 		for _, key := range []string{"a", "b", "c", "d", "e"} {
 			w.NoError(second(s.proposeOnce(w.ctx, key, nil)))
 		}

@@ -20,7 +20,7 @@ func (g *group) serve(ctx context.Context, peer ID, request wire.Request) wire.R
 	if request.Op == wire.Offer {
 		request.Name = string(peer)
 	}
-	request.Within = min(request.Within, 4*changeTimeouts*g.config.Timeout)
+	request.Within = min(request.Within, serveTimeoutsMax*g.config.Timeout)
 	if err := g.confirmMember(ctx, peer, request); err != nil {
 		return failure(err)
 	}

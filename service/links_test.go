@@ -1,0 +1,135 @@
+package service
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/simnet"
+)
+
+const megabit = 125_000 // bytes
+
+// slowLinks puts the next members 50 ms apart. Snapshots keep their default intervals.
+func (w *world) slowLinks(uplink int) {
+	w.net, w.uplink = simnet.New(simnet.Config{Latency: 50 * time.Millisecond, Jitter: 5 * time.Millisecond}), uplink
+	tune := w.config.Tune
+	w.config.Tune = func(c *host.Config) {
+		defaults := *c
+		tune(c)
+		c.SnapshotEvery, c.Keep, c.Log = defaults.SnapshotEvery, defaults.Keep, defaults.Log
+	}
+}
+
+// writeTogether sends one command per client at once, and returns the time until all are answered.
+func (w *world) writeTogether(size int, clients ...*Client[increment, counted]) time.Duration {
+	began := env.Now(w.ctx)
+	w.NoError(registry.Run(w.ctx, func(_ context.Context, s *registry.Scope) error {
+		for _, c := range clients {
+			s.Go("writer", func(ctx context.Context) error {
+				return second(c.Propose(ctx, increment{Name: "n", Padding: make([]byte, size)}))
+			})
+		}
+		return nil
+	}))
+	return env.Now(w.ctx).Sub(began)
+}
+
+func forLogs(t *testing.T, script func(w *world)) {
+	forProtocols(t, nil, func(t *testing.T, p host.Protocol) {
+		if _, traits := p.Describe(); !traits.Log {
+			t.Skip("not a log")
+		}
+		for seed := range long.N(1, 5) {
+			simulate(t, uint64(seed+1), p, script)
+		}
+	})
+}
+
+// Each copy of a command takes 2.4 s, and the election timeout is 1 s.
+func TestLeaderOutlastsLongMessages(t *testing.T) {
+	const size, ideal = 600_000, 2 * 2400 * time.Millisecond
+	forLogs(t, func(w *world) {
+		w.slowLinks(2 * megabit)
+		members := w.cluster()
+		leader, admin := members[0], w.admin(members...)
+		write := func(when string) {
+			before := peek(w.ctx, leader.ConsensusStatus).Round
+			w.Less(w.writeTogether(size, leader.Client, leader.Client), 2*ideal*5/4, when)
+			w.Equal(before, peek(w.ctx, leader.ConsensusStatus).Round, "the term, %s", when)
+			w.Equal(leader.id, leader.status().Leader, when)
+		}
+		write("with the founders")
+
+		for i := 1; i < len(members); i++ {
+			fresh := w.joiner(members...)
+			w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Add: addressesOf(fresh), Remove: []ID{members[i].id}}))
+			members[i].crash()
+			members[i] = fresh
+		}
+		write("with followers that joined in this term")
+
+		w.Error(w.within(time.Second, func(ctx context.Context) error {
+			return second(leader.Propose(ctx, increment{Name: "n", Padding: make([]byte, size)}))
+		}))
+		w.NoError(w.net.Vanish(w.ctx, leader.id))
+		w.NoError(w.within(6*time.Second, members[1].Barrier), "a leader that falls silent inside a message is replaced")
+	})
+}
+
+// Retries of commands that are only slow must not crowd out the commands themselves.
+func TestLargeCommandsOnSlowLinks(t *testing.T) {
+	forProtocols(t, []string{"raft", "tendermint", "modsmart"}, func(t *testing.T, p host.Protocol) {
+		simulate(t, 1, p, func(w *world) {
+			w.slowLinks(10 * megabit)
+			members := w.cluster()
+			limit := time.Duration(len(members)) * 15 * time.Second // each member needs a copy
+			var clients []*Client[increment, counted]
+			for i := range 8 {
+				clients = append(clients, members[i%len(members)].Client)
+			}
+			took := w.writeTogether(900_000, clients...)
+			t.Logf("8 commands through the members: %v", took)
+			w.Less(took, limit)
+
+			remote := w.admin(members...)
+			took = w.writeTogether(900_000, remote, remote)
+			t.Logf("2 commands of a client: %v", took)
+			w.Less(took, limit)
+			w.Equal(10, members[0].read())
+		})
+	})
+}
+
+func TestPatienceFollowsTheLatency(t *testing.T) {
+	ctx, p := t.Context(), newPatience(time.Second, remoteBytesPerTimeout)
+	attempts := func(size int, latency time.Duration) (n int) {
+		for n = 1; n < 10; n++ {
+			within, backoff := p.allow(ctx, size)
+			if p.record(ctx, within, backoff, min(latency, within)); latency < within {
+				break
+			}
+		}
+		return n
+	}
+	allowed := func(size int) time.Duration { within, _ := p.allow(ctx, size); return within }
+	require.Equal(t, 3*time.Second, allowed(100))
+	require.Equal(t, 11*time.Second, allowed(1<<20))
+	require.Equal(t, 3, attempts(100, 10*time.Second))
+	for range 20 {
+		require.Equal(t, 1, attempts(100, 10*time.Second), "later requests are not repeated")
+	}
+	attempts(100, time.Hour)
+	require.Equal(t, 24*time.Second, allowed(100))
+	require.Equal(t, 120*time.Second, allowed(4<<20))
+	for range 3 {
+		attempts(100, time.Millisecond)
+	}
+	require.Equal(t, 3*time.Second, allowed(100), "a hung member is soon noticed quickly again")
+}
