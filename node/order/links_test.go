@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
@@ -41,6 +42,7 @@ type wan struct {
 	blockBytes, uplink    int
 	latency               time.Duration       // one way; default 20 ms
 	linked                func(i, j int) bool // asked with i < j; nil: all
+	protocols             []host.Protocol     // default: Tendermint and Jolteon
 
 	*testing.T
 	ctx      context.Context
@@ -52,9 +54,12 @@ type wan struct {
 	received []int // bytes, by node
 }
 
-// run runs body once for each Byzantine protocol, with no node started.
+// run runs body once for each protocol, with no node started.
 func (w wan) run(t *testing.T, body func(w *wan)) {
-	for _, p := range []host.Protocol{tendermint.Protocol(), jolteon.Protocol()} {
+	if w.protocols == nil {
+		w.protocols = []host.Protocol{tendermint.Protocol(), jolteon.Protocol()}
+	}
+	for _, p := range w.protocols {
 		name, _ := p.Describe()
 		t.Run(name, func(t *testing.T) {
 			w := w
@@ -166,6 +171,16 @@ func TestLinksSlowUplinks(t *testing.T) {
 		w.growth(long.N(4, 0))
 		blocks := w.growth(slots)
 		w.expect(blocks >= long.N(5, 60), "%d blocks in %d s", blocks, slots)
+	})
+}
+
+// The leader needs 4 s to send a block to both followers, which is several election timeouts.
+func TestLinksRaftBlockOutlastsTheElectionTimeout(t *testing.T) {
+	wan{validators: 3, blockBytes: 500_000, uplink: 250_000, protocols: []host.Protocol{raft.Protocol()}}.run(t, func(w *wan) {
+		w.start(3)
+		w.growth(5)
+		blocks := w.growth(40)
+		w.expect(blocks >= 8, "%d blocks in 40 s", blocks)
 	})
 }
 

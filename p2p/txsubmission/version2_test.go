@@ -23,7 +23,7 @@ import (
 
 // numbered is an endless source of transactions of 150 bytes, numbered from 1, and the sink that pulls them.
 type numbered struct {
-	isKnown, isRefused func(number int) bool // nil: none is
+	isKnown, isRefused, isMissing func(number int) bool // nil: none is
 
 	numbers   map[chain.Hash]int
 	announced int
@@ -46,7 +46,9 @@ func (e *numbered) After(_ *stm.Tx, ticket uint64) (uint64, chain.Hash, int, boo
 
 func (e *numbered) Urgent(*stm.Tx, uint64) bool { return true }
 
-func (e *numbered) Bytes(_ *stm.Tx, id chain.Hash) ([]byte, bool) { return e.raw(e.numbers[id]), true }
+func (e *numbered) Bytes(_ *stm.Tx, id chain.Hash) ([]byte, bool) {
+	return e.raw(e.numbers[id]), e.isMissing == nil || !e.isMissing(e.numbers[id])
+}
 
 func (e *numbered) Has(_ *stm.Tx, id chain.Hash) bool {
 	return e.isKnown != nil && e.isKnown(e.numbers[id])
@@ -134,6 +136,14 @@ func TestVersion2ShrinksWhenAPeerTurnsUseless(t *testing.T) {
 	require.Len(t, e.accepted, useful)
 	require.GreaterOrEqual(t, e.refused, WindowMaxV2)
 	require.LessOrEqual(t, e.refused, WindowMaxV2+5*WindowMax, "then one small window for each pause of 1 s")
+}
+
+func TestVersion2PausesForAPeerThatWithholdsTransactions(t *testing.T) {
+	const useful = 1984
+	e := numbered{isMissing: func(n int) bool { return n > useful }}.pullFor(t, version2, 0)
+	honest := numbered{}.pullFor(t, version2, 0)
+	require.Len(t, e.accepted, useful)
+	require.Less(t, e.announced-useful, honest.announced/2)
 }
 
 func TestWindowRecoversOnASlowerRoute(t *testing.T) {
