@@ -56,7 +56,8 @@ type Config struct {
 	// request and must not block. By default only members have access.
 	Authorize func(peer ID) Access
 
-	// Timeout is the election timeout, or that of a first round. The default is 1s.
+	// Timeout is the election timeout, or that of a first round, which grows by half with each failed
+	// one. The default is 1s.
 	Timeout time.Duration
 
 	// CommandBytes bounds an encoded command. The default is 1 MiB, and the maximum 4 MiB.

@@ -13,7 +13,7 @@
 //	Reconfigure          Committed with a final Config entry of that ID, or Declined
 //	Transfer             HandedOver or Declined
 //	ReadTail             Tail
-//	Peers, Compact, Install, Arriving   none
+//	Peers, Compact, Install   none
 //
 // Rules also report [Leadership], [Configured], [Progress], [FetchSnapshot] and [Halt]. Only a leader
 // accepts a [Request], and it need not answer those that are open when it stops leading. End the
@@ -25,6 +25,7 @@
 // quorum. The host adds and removes learners by itself, with ordinary proposals.
 //
 // Messages between members may be lost, duplicated and reordered. Their sender is authentic.
+// While a long one is on its way, the rules get [Arriving] in that member's name.
 //
 // # Concurrency
 //

@@ -74,9 +74,9 @@ func (m Transfer) RequestID() uint64 { return m.ID }
 // every start, before any message from a member, and whenever it changes. rule.All reaches them.
 type Peers struct{ Members []rule.Peer }
 
-// Arriving says that a long message from its sender, a member, is still arriving, so that heartbeats
-// cannot. The host of that message's receiver sends it, for each 64 KiB but at most every 25 ms. If
-// the sender is its leader, a follower should restart its election timeout and show that it is alive.
+// Arriving says that more of a long message from the member tx.From() has arrived, which holds up that
+// member's heartbeats. The receiving host makes one for each 64 KiB, but at most every 25 ms. If it is
+// from the leader, a follower should restart its election timeout and show the leader that it is alive.
 // Arriving proves nothing about terms or logs. Rules may ignore it.
 type Arriving struct{}
 

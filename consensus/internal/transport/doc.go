@@ -15,7 +15,7 @@
 //   - consensus-fetch brings parts of payloads and ranges of decisions. Each is asked of one peer, and
 //     of another only if the first is late compared with the median speed of all.
 //   - consensus-direct brings messages between members, along shortest paths. These avoid a relay
-//     that has sent no keep-alive for three seconds.
+//     that has sent no keep-alive for three seconds. Each 64 KiB of a long record count as one.
 //   - consensus-snapshot carries the requests of snapshot transfers along the same paths.
 //
 // The origin of a payload pushes it with its fact if it has at most 16 KiB, and a relay if it has at
