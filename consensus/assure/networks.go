@@ -30,6 +30,7 @@ func (s Suite) Networks() Simulations {
 		p, mixes = s.factCampaign(traits), factNetworks
 	}
 	p.Tolerates = func(n int) int { return n - int(traits.Quorum(consensus.Weight(n))) }
+	p.Stepwise = s.stepwise
 	if s.FixedMembers {
 		p.Faults &^= campaign.Reconfigurations | campaign.Replacements
 	}

@@ -39,13 +39,15 @@ type Suite struct {
 
 	// MoreNetworks and MoreLatencies add the protocol's own simulations, or replace those of a name.
 	MoreNetworks, MoreLatencies Simulations
+
+	stepwise bool // a log whose voters change one at a time
 }
 
 // Of returns the checks of a specification.
 func Of[P any](s host.Spec[P]) Suite {
 	log, isLog := s.Protocol.(host.LogFamily[P])
 	return Suite{Protocol: s.Protocol, Delays: s.Delays, FixedMembers: isLog && log.Changes == host.FixedVoters,
-		PollBytes: s.PollBytes, Rates: s.Rates,
+		PollBytes: s.PollBytes, Rates: s.Rates, stepwise: isLog && log.Changes == host.SingleChanges,
 		Rules: func(ctx context.Context, w io.Writer, o host.CheckOptions) error { return checkRules(ctx, w, s, o) }}
 }
 

@@ -129,7 +129,7 @@ func (c *Cluster) isQuorum(nodes Set, configs ...Set) bool {
 func (c *Cluster) drawQuorum() Set {
 	quorum := c.remaining() &^ c.byzantine
 	for _, i := range c.rand.Perm(c.Nodes()) {
-		if smaller := quorum &^ (1 << i); c.isQuorum(smaller, c.configs...) {
+		if smaller := quorum &^ (1 << i); !c.midway() && c.isQuorum(smaller, c.configs...) {
 			quorum = smaller
 		}
 	}

@@ -44,7 +44,7 @@ func (c *Cluster) inject(ctx context.Context) {
 	case EditedOptions:
 		c.edit(ctx, i)
 	case Losses:
-		if c.isQuorum(c.remaining()&^(1<<i), c.configs...) {
+		if !c.midway() && c.isQuorum(c.remaining()&^(1<<i), c.configs...) {
 			c.note(kind, 1<<i)
 			c.lost |= 1 << i
 			c.stop(ctx, i, true)

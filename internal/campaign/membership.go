@@ -10,6 +10,16 @@ import (
 // members returns the configuration that was asked for last.
 func (c *Cluster) members() Set { return c.configs[len(c.configs)-1] }
 
+// midway reports whether a configuration may be in force that nobody has asked for. Its quorums are
+// unknown, so progress may need every remaining node.
+func (c *Cluster) midway() bool {
+	var changed Set
+	for _, members := range c.configs {
+		changed |= members ^ c.configs[0]
+	}
+	return c.protocol.Stepwise && changed.Len() > 1
+}
+
 // reconfigure begins a random membership change that leaves a quorum.
 func (c *Cluster) reconfigure() {
 	candidates := firstNodes(c.Members+c.Spares) & (c.remaining() | c.members())

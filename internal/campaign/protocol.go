@@ -17,6 +17,9 @@ type Protocol struct {
 	Faults    Faults                // from which each seed draws its mix
 	Always    Faults                // in every mix
 
+	// Stepwise says that voters change one at a time, in an order of the protocol's choice.
+	Stepwise bool
+
 	// Timeout is the protocol's election or round timeout. Latencies, bandwidth, the client's rate
 	// and the duration of faults are scaled to it.
 	Timeout time.Duration

@@ -18,6 +18,11 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 func TestZab(t *testing.T)   { verify(t, zab.Spec()) }
 func TestKRaft(t *testing.T) { verify(t, kraft.Spec()) }
 
+// In this run the voters stop halfway from three to one, at a pair that nobody has asked for.
+func TestKRaftStoppedBetweenTwoConfigurations(t *testing.T) {
+	require.NoError(t, assure.Of(kraft.Spec()).Networks()["everything"](164).Err)
+}
+
 func verify[P any](t *testing.T, spec host.Spec[P]) {
 	suite := assure.Of(spec)
 	if long.On() {
