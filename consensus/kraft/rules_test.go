@@ -124,6 +124,18 @@ func TestStaleResponsesAreIgnored(t *testing.T) {
 	}
 }
 
+func TestLongMessageCountsOnlyFromTheLeader(t *testing.T) {
+	for from, want := range map[rule.Peer]state{1: follower, 2: prospective} {
+		require.NoError(t, following(3, 3).Run(func(m *member) {
+			for range 3 {
+				m.Receive(from, replog.Arriving{})
+				m.Wait(ruletest.Election * 6 / 10)
+			}
+			m.ExpectState(stateOf, want)
+		}), "from %d", from)
+	}
+}
+
 func TestVotersChangeOneAtATimeAfterACommit(t *testing.T) {
 	leave := replog.Reconfigure{ID: 1, Voters: []rule.Peer{1, 2}}
 	require.NoError(t, campaigning().Run(func(m *member) {

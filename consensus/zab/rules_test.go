@@ -95,6 +95,19 @@ func TestOtherSessionsAreIgnored(t *testing.T) {
 	}
 }
 
+func TestLongMessageIsAcknowledgedOnlyInASession(t *testing.T) {
+	require.NoError(t, stored(1, 1).Run(func(m *member) {
+		id := discover(m, 2)
+		m.Receive(1, replog.Arriving{})
+		m.Expect(1)
+		m.Receive(1, diff{id, at(1, 1)})
+		m.Receive(2, replog.Arriving{})
+		m.Expect(1)
+		m.Receive(1, replog.Arriving{})
+		m.Expect(1, ack{id, 1, 0})
+	}))
+}
+
 func TestLossBeginsANewSession(t *testing.T) {
 	id := session{1, 1}
 	for _, sign := range []any{proposal{id, 1, ruletest.Entries(1), 0, 0}, ping{Session: id, Sent: 1}, ping{Session: id, UpToDate: true}} {
