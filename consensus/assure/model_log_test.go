@@ -17,7 +17,7 @@ import (
 
 func TestRaftInTheModelOfTheHost(t *testing.T) {
 	spec := host.Spec[*raft.Server]{Protocol: raft.Protocol()}
-	m := host.Model[*raft.Server]{Members: 3, Joiners: 1, Turns: true, Once: true, Unsynced: true, Crashes: 2, Steps: long.N(8000, 400_000),
+	m := host.Model[*raft.Server]{Members: 3, Joiners: 1, Turns: true, Once: true, Unsynced: true, Crashes: 2, Steps: long.N(40_000, 400_000),
 		Commands: 6, Reads: 6, Changes: 2, Transfers: 1, Compactions: 4}
 	r := assure.Explore(spec, m, "")
 	require.NoError(t, r.Err)
