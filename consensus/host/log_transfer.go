@@ -74,6 +74,12 @@ func (l *logDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 	defer func() { _ = setVar(env.WithoutCancel(ctx), l.shots.fetching, false) }() // never waits, so it cannot fail
 	app := l.app.Load(ctx)
 	stored, err := app.download(ctx, *wanted, ask)
+	if failure := storeFailure(l.config.Store, err); failure != nil {
+		return errors.Join(failure, stm.Do(ctx, func(tx *stm.Tx) error {
+			l.core.Call(tx, func(context.Context) error { return failure })
+			return nil
+		}))
+	}
 	if err != nil {
 		return errors.Join(setVar(ctx, l.shots.fetchErr, err.Error()), env.Sleep(ctx, l.config.Log.Heartbeat))
 	}

@@ -58,6 +58,9 @@ func (d *factDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 		return err
 	}
 	fetched, err := s.fetchFromAny(ctx, limited, found)
+	if failure := storeFailure(d.config.Store, err); failure != nil {
+		return errors.Join(failure, setVar(ctx, d.gossip.failed, failure))
+	}
 	if err != nil {
 		return setVar(ctx, s.waiting, fmt.Sprintf("the snapshot of height %d (%v)", found.Index, err))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // SnapshotAnswerBytesMax bounds an answer of [Replica.ServeSnapshot].
@@ -38,6 +39,19 @@ func (r *replica) FetchSnapshots(ctx context.Context, ask AskSnapshot) error {
 		}
 	}
 	return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry }) // Run reports why the replica has stopped
+}
+
+// storeFailure returns an error if a transfer has failed because this replica's store has. Run must
+// end then: it may have nothing to write, and so would never notice. The transfer's error alone does
+// not tell, since it may come from the source.
+func storeFailure(s store.Store, transfer error) error {
+	if !errors.Is(transfer, store.ErrFailed) {
+		return nil
+	}
+	if _, err := s.Get([]byte("probe")); errors.Is(err, store.ErrFailed) {
+		return fmt.Errorf("consensus: storing a snapshot: %w", err)
+	}
+	return nil
 }
 
 // askWithin calls ask, and gives up after a timeout or when abandon returns an error.

@@ -23,6 +23,12 @@ func TestKRaftStoppedBetweenTwoConfigurations(t *testing.T) {
 	require.NoError(t, assure.Of(kraft.Spec()).Networks()["everything"](164).Err)
 }
 
+// In this run a follower's disk fails while it has only a snapshot to write. It must stop, so that it
+// is restarted.
+func TestKRaftDiskFailsDuringASnapshotTransfer(t *testing.T) {
+	require.NoError(t, assure.Of(kraft.Spec()).Networks()["everything"](702).Err)
+}
+
 func verify[P any](t *testing.T, spec host.Spec[P]) {
 	suite := assure.Of(spec)
 	if long.On() {
