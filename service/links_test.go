@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
@@ -42,14 +43,15 @@ func (w *world) writeTogether(size int, clients ...*Client[increment, counted]) 
 }
 
 func forLogs(t *testing.T, script func(w *world)) {
-	forProtocols(t, nil, func(t *testing.T, p host.Protocol) {
-		if _, traits := p.Describe(); !traits.Log {
-			t.Skip("not a log")
+	for _, e := range builtin.Catalog() {
+		if e.Protocol != nil && e.Traits.Log {
+			t.Run(e.Name, func(t *testing.T) {
+				for seed := range long.N(1, 5) {
+					simulate(t, uint64(seed+1), e.Protocol, script)
+				}
+			})
 		}
-		for seed := range long.N(1, 5) {
-			simulate(t, uint64(seed+1), p, script)
-		}
-	})
+	}
 }
 
 // Each copy of a command takes 2.4 s, and the election timeout is 1 s.
