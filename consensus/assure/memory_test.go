@@ -17,7 +17,8 @@ func TestMemoryIsFlat(t *testing.T) {
 	for name, p := range map[string]host.Protocol{"raft": raft.Protocol(), "jolteon": jolteon.Protocol()} {
 		t.Run(name, func(t *testing.T) {
 			heights := map[string]int{"raft": 400_000, "jolteon": 100_000}[name] // Raft's heap levels off later
-			usage, err := assure.Cluster{Protocol: p, Members: 4}.CheckMemory(assure.MemoryCheck{Heights: long.N(100, heights), Outage: long.N(100, 10_000)})
+			seconds := map[string]int{"raft": 300, "jolteon": 100}[name]         // enough for PreVotes to pile up for absent members
+			usage, err := assure.Cluster{Protocol: p, Members: 4}.CheckMemory(assure.MemoryCheck{Heights: long.N(100, heights), Outage: long.N(seconds, 10_000)})
 			t.Log(usage)
 			require.NoError(t, err)
 		})

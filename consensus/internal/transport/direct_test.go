@@ -41,6 +41,29 @@ func TestDirectMessagesTakeTheShortestPath(t *testing.T) {
 	}
 }
 
+func TestMessagesForAnUnreachableMemberExpire(t *testing.T) {
+	simulate(t, plan{nodes: 3}, func(w *world) {
+		waiting := func() (ok bool) {
+			w.do(func(tx *stm.Tx) { _, ok = w.nodes[0].outgoing.Get(tx).Get(idOf(1)) })
+			return ok
+		}
+		must(w.net.Part(w.ctx, peerOf(1)))
+		w.sleep(time.Second)
+		w.tell(w.nodes[0], 1, "short outage")
+		must(w.net.Heal(w.ctx))
+		w.within(discardEvery, w.nodes[1:2], hasMessage(0, "short outage"))
+
+		w.sleep(2 * discardEvery)
+		must(w.net.Part(w.ctx, peerOf(1)))
+		w.sleep(time.Second)
+		w.tell(w.nodes[0], 1, "long outage")
+		w.sleep(discardEvery / 2)
+		w.check(waiting(), "the message was dropped early")
+		w.sleep(discardEvery)
+		w.check(!waiting(), "the message still waits")
+	})
+}
+
 func TestRoutesAvoidARelayThatHangs(t *testing.T) {
 	ring := func(i, j int) bool { return j == i+1 || j-i == 6 }
 	for _, tune := range []func(*Config){nil, byzantine} {

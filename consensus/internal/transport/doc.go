@@ -42,4 +42,5 @@
 // 8 MiB of records per outgoing session. What does not fit is dropped; repair or the protocol sends
 // it again. Catch-up stops asking ahead once 32 MiB are waiting. Direct messages may be lost, and
 // reordered when routes change. A Byzantine member on a route can drop or repeat them, but not forge them.
+// While a member has no route, the messages that wait for it are dropped every five seconds.
 package transport

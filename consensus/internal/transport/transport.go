@@ -102,6 +102,7 @@ func (t *Transport) Run(ctx context.Context) error {
 		if t.direct != nil {
 			s.Go("routing", t.direct.routing.run)
 			s.Go("keep-alive", t.direct.probe)
+			s.Go("discard", t.direct.discardUnreachable)
 		}
 		return nil
 	}, registry.WithName("transport"))
