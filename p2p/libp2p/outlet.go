@@ -94,13 +94,13 @@ func (s *outStream) Write(p []byte) (n int, err error) {
 
 // SetDeadline implements network.MuxedStream.
 func (s *outStream) SetDeadline(t time.Time) error {
-	s.hurry(t)
+	defer s.hurry(t) // afterwards, so that a woken writer finds the deadline
 	return s.MuxedStream.SetDeadline(t)
 }
 
 // SetWriteDeadline implements network.MuxedStream.
 func (s *outStream) SetWriteDeadline(t time.Time) error {
-	s.hurry(t)
+	defer s.hurry(t) // as in SetDeadline
 	return s.MuxedStream.SetWriteDeadline(t)
 }
 
