@@ -64,12 +64,16 @@ func runToy(f flaw) runner {
 		s.ctx, s.cancel = env.WithCancelCause(ctx)
 		defer s.cancel(nil)
 		s.report(body(s.ctx, s), f != deafToBody)
+		s.mu.Lock()
 		s.closed = f == closesEarly
 		if f == cancelsLate && len(s.errs) > 0 {
 			s.cancel(s.errs[0])
 		}
+		s.mu.Unlock()
 		for s.closeOne() {
 		}
+		s.mu.Lock() // some flaws leave tasks running
+		defer s.mu.Unlock()
 		if len(s.errs) == 0 && f != deafOutside {
 			return s.echo
 		}
