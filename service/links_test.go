@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
@@ -106,6 +107,14 @@ func TestLargeCommandsOnSlowLinks(t *testing.T) {
 			w.Less(took, limit)
 			w.Equal(10, members[0].read())
 		})
+	})
+}
+
+// One message takes twice the first round's timeout. Timeouts that grow by a constant step decide nothing here.
+func TestRoundTimeoutsCatchUpWithTheLatency(t *testing.T) {
+	simulate(t, 1, jolteon.Protocol(), func(w *world) {
+		w.net = simnet.New(simnet.Config{Latency: 2 * time.Second})
+		w.Less(w.writeTogether(1, w.cluster()[0].Client), 3*time.Minute)
 	})
 }
 

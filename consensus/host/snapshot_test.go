@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 type streamedState struct{ Height, Sum uint64 }
@@ -116,6 +117,45 @@ func TestValidatorBehindThePrunedLogFetchesASnapshot(t *testing.T) {
 			})
 		})
 	}
+}
+
+// smallStore fails for good at the first large batch.
+type smallStore struct {
+	store.Store
+	failure error
+}
+
+func (s *smallStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	if b.SizeBytes() > 50_000 {
+		s.failure = store.ErrFailed
+	}
+	if s.failure != nil {
+		return nil, s.failure
+	}
+	return s.Store.Apply(ctx, b, d)
+}
+
+func (s *smallStore) Get(key []byte) ([]byte, error) {
+	if s.failure != nil {
+		return nil, s.failure
+	}
+	return s.Store.Get(key)
+}
+
+// A validator that is behind has nothing else to write, and must still stop.
+func TestStoreFailsDuringASnapshotTransfer(t *testing.T) {
+	cluster := assure.Cluster{Protocol: jolteon.Protocol(), Members: 4, Configure: func(node int, c *host.Config) {
+		if c.App, c.SnapshotEvery, c.Keep = new(streamedApp), 5, 5; node == 3 {
+			c.Store = &smallStore{Store: c.Store}
+		}
+	}}
+	err := sim.Run(1, func(ctx context.Context) error {
+		return cluster.Run(ctx, func(ctx context.Context, n *assure.Network) error {
+			return errors.Join(n.Stop(ctx, 3), n.Reach(ctx, 21, 0, 1, 2), n.Start(ctx, 3), n.Reach(ctx, 30))
+		})
+	}).Err
+	require.ErrorIs(t, err, store.ErrFailed)
+	require.ErrorContains(t, err, "storing a snapshot")
 }
 
 func TestSnapshotOfASingleValidatorIsNotTrusted(t *testing.T) {

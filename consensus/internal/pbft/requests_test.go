@@ -29,6 +29,20 @@ func TestRequestsAreForwardedToTheLeader(t *testing.T) {
 	})
 }
 
+// It may still be on its way from the client to the leader, and a copy would take as long again.
+func TestLargeRequestIsForwardedLater(t *testing.T) {
+	c := &cluster{tune: func(_ int, config *host.Config) { config.Requests.Complain = time.Second }}
+	c.run(t, modsmart.Protocol(), func() {
+		c.submit(strings.Repeat("x", 512<<10), 3)
+		c.sleep(2 * time.Second)
+		c.Zero(c.apps[0].added)
+		c.sleep(time.Second)
+		c.Equal(1, c.apps[0].added)
+		c.Len(c.apps[1].applied, 1)
+		c.Zero(c.failed)
+	})
+}
+
 // The leader decides every height in time, but without the request, which only one member has.
 func TestCensoringLeaderIsReplaced(t *testing.T) {
 	for complain, applied := range map[time.Duration][]string{0: {"a"}, time.Hour: nil} {
