@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -60,11 +61,8 @@ func (s *spawned) end(t *testing.T, signal os.Signal) {
 func freePorts(t *testing.T, n int) int {
 	t.Helper()
 	for range 100 {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		require.NoError(t, err)
-		base := l.Addr().(*net.TCPAddr).Port
-		require.NoError(t, l.Close())
-		if base+n < 65536 && allFree(base, n) {
+		// Below the ephemeral range, so that no other socket takes a port while its node is down.
+		if base := 20_000 + rand.IntN(9_000); allFree(base, n) {
 			return base
 		}
 	}
