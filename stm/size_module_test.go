@@ -46,11 +46,11 @@ func (o outside) write(name, text string) {
 
 // run is the go command in the module. It may fetch nothing.
 func (o outside) run(args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Minute) // a cold cache has to compile the analyzer
 	defer cancel()
 	c := exec.CommandContext(ctx, "go", args...)
 	c.Dir = o.dir
-	c.Env = append(os.Environ(), "GOFLAGS=-mod=mod", "GOPROXY=off", "GOWORK=off", "CGO_ENABLED=0")
+	c.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -mod=mod", "GOPROXY=off", "GOWORK=off", "CGO_ENABLED=0")
 	out, err := c.CombinedOutput()
 	return strings.TrimSpace(string(out)), err
 }
