@@ -12,13 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 // op is a transaction of the tests: the next operation of an account, for a price. A signature that is not "ok" is malformed.
 type op struct {

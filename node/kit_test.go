@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
@@ -21,7 +22,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 // errDone ends a test's scope.
 var errDone = errors.New("done")

@@ -27,7 +27,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 // increment adds one to a counter, and returns the new count.
 type increment struct {

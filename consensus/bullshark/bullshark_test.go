@@ -18,7 +18,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestHarness(t *testing.T) { dagtest.Verify(t, Spec()) }
 

@@ -14,11 +14,15 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func epochOf(t testing.TB, weights ...consensus.Weight) host.Epoch {
 	var members []consensus.Member

@@ -15,7 +15,10 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestHarness(t *testing.T) { dagtest.Verify(t, Spec()) }
 

@@ -13,7 +13,10 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestModels(t *testing.T) {
 	spec := Spec()

@@ -23,7 +23,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 var _ node.Ledger[coin.State, coin.Transfer] = coin.Ledger{}
 

@@ -17,7 +17,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 // small is a network for tests: minutes by default, an hour with -long.
 func small(minutes float64) options {

@@ -46,7 +46,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 type (
 	replica = node.Node[coin.State, coin.Transfer]

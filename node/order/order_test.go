@@ -28,7 +28,10 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 var errDone = errors.New("done")
 

@@ -9,12 +9,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/p2p/p2ptest"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func samples() []table.Message {
 	return []table.Message{

@@ -19,12 +19,16 @@ import (
 	"github.com/synodkit/synod/consensus/modsmart"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func bothProtocols(t *testing.T, test func(t *testing.T, p host.Protocol)) {
 	t.Run("modsmart", func(t *testing.T) { test(t, modsmart.Protocol()) })

@@ -14,7 +14,10 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 // Short: the small worlds, in which most conjuncts are killed. Long: everything.
 func TestMutants(t *testing.T) {
