@@ -196,7 +196,7 @@ func TestPanicWithdraws(t *testing.T) {
 			bothWorlds(t, func(ctx context.Context) error {
 				c, now := event.NewChan[int](), stm.NewVar(false)
 				return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-					s.Go("receiver", func(ctx context.Context) (err error) {
+					receiver := registry.Fork(s, "receiver", func(ctx context.Context) (_ int, err error) {
 						defer func() {
 							if r := recover(); r != nil {
 								err, _ = r.(error)
@@ -205,23 +205,21 @@ func TestPanicWithdraws(t *testing.T) {
 								err = nil
 							}
 						}()
-						_, err = event.Sync(ctx, event.Choose(event.Recv(c), event.Tx(func(tx *stm.Tx) (int, error) {
+						return event.Sync(ctx, event.Choose(event.Recv(c), event.Tx(func(tx *stm.Tx) (int, error) {
 							tx.Check(now.Get(tx))
 							if end != nil {
 								end()
 							}
 							return 0, boom
 						})))
-						return err
 					})
+					if err := env.Sleep(ctx, time.Millisecond); err != nil { // in a simulation the offer is out by then
+						return err
+					}
 					if err := stm.Do(ctx, func(tx *stm.Tx) error { now.Set(tx, true); return nil }); err != nil {
 						return err
 					}
-					if err := env.Sleep(ctx, time.Millisecond); err != nil {
-						return err
-					}
-					_, err := event.Sync(ctx, event.Choose(event.Send(c, 1), event.Always(struct{}{})))
-					if err != nil {
+					if _, err := receiver.Wait(ctx); err != nil {
 						return err
 					}
 					soon, cancel := env.WithTimeout(ctx, time.Millisecond)
