@@ -29,6 +29,7 @@ func awaitValidators(t *testing.T, url string, want int) {
 }
 
 func TestNewNodeReplacesAValidator(t *testing.T) {
+	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint", "--epoch-slots", "4", "--retain", "10", "--depth", "4")
 	first := spawn(t, folders[0])
 	waitFor(t, first.ready.HTTP, func(s api.Status) bool { return s.Oldest > 1 })

@@ -19,7 +19,7 @@ import (
 
 func mustRun(t *testing.T, args ...string) string {
 	t.Helper()
-	status, stdout, stderr := command(t.Context(), args...)
+	status, stdout, stderr := isolated(t.Context(), args...)
 	require.Equal(t, 0, status, stderr)
 	return stdout
 }
@@ -29,7 +29,7 @@ func mustFail(t *testing.T, want string, args ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	status, _, stderr := command(ctx, args...)
+	status, _, stderr := isolated(ctx, args...)
 	require.Equal(t, 1, status, want)
 	require.Contains(t, stderr, want)
 }
@@ -61,6 +61,7 @@ func statusAbove(t *testing.T, n *spawned, height uint64) api.Status {
 }
 
 func TestLostStoreIsRefused(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range []string{"leaderschedule", "tendermint", "raft", "jolteon"}[:long.N(3, 4)] {
 		t.Run(protocol, func(t *testing.T) {
 			dir, folders := initFolders(t, 1, "--consensus", protocol)
@@ -100,6 +101,7 @@ func TestEmptyStoreOfAnEarlierRelease(t *testing.T) {
 }
 
 func TestRestoreFromAnotherMember(t *testing.T) {
+	t.Parallel()
 	dir, folders := initFolders(t, 3, "--consensus", "raft")
 	nodes := []*spawned{spawn(t, folders[0]), spawn(t, folders[1]), spawn(t, folders[2])}
 	statusAbove(t, nodes[2], 2)

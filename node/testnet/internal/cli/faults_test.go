@@ -43,9 +43,10 @@ func TestFaults(t *testing.T) {
 
 // TestConsensus: the same with blocks that are final: who is killed comes back, who is cut off stands still meanwhile, and there is no rollback.
 func TestConsensus(t *testing.T) {
+	t.Parallel()
 	for _, way := range []string{"tendermint", "raft", "jolteon"}[:long.N(2, 3)] {
 		t.Run(way, func(t *testing.T) {
-			status, stdout, stderr := command(t.Context(), "up", "--consensus", way, "--nodes", "4", "--slot", "80ms", "--until-block", "12",
+			status, stdout, stderr := isolated(t.Context(), "up", "--consensus", way, "--nodes", "4", "--slot", "80ms", "--until-block", "12",
 				"--load", "40", "--kill-restart", "--partition", "--json")
 			require.Equal(t, 0, status, stderr)
 			var s summary
@@ -61,10 +62,11 @@ func TestConsensus(t *testing.T) {
 // TestFaultsOnDisk: a network in a directory goes through the same, for a time instead of up to a block, and once more from where it ended: the accounts'
 // nonces and the child's chain are those of the first run.
 func TestFaultsOnDisk(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	var last summary
 	for _, flags := range [][]string{{"--nodes", "3", "--slot", "60ms", "--partition", "--kill-restart"}, {"--kill-restart"}} {
-		status, stdout, stderr := command(t.Context(), append(flags, "--for", "1s", "--load", "40", "--json", "--data-dir", dir)...)
+		status, stdout, stderr := isolated(t.Context(), append(flags, "--for", "1s", "--load", "40", "--json", "--data-dir", dir)...)
 		require.Equal(t, 0, status, stderr)
 		var s summary
 		require.NoError(t, json.Unmarshal([]byte(lastLine(stdout)), &s))

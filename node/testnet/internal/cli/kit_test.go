@@ -4,7 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/synodkit/synod/examples/coin"
@@ -15,10 +18,29 @@ import (
 
 // execute is the coin's program without the process. Its networks take any ports.
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return Report("testnet", Run(ctx, coinApp(), onAnyPorts(args), stdout, stderr), stderr)
+}
+
+func onAnyPorts(args []string) []string {
 	if (args[0] == "up" || args[0] == "scenario" || args[0][0] == '-') && !slices.Contains(args, "--base-port") {
-		args = append(slices.Clone(args), "--base-port", "0")
+		return append(slices.Clone(args), "--base-port", "0")
 	}
-	return Report("testnet", Run(ctx, coinApp(), args, stdout, stderr), stderr)
+	return args
+}
+
+// isolated is command for tests that may run in parallel. A command that counts goroutines or locks
+// a store gets a process of its own.
+func isolated(ctx context.Context, args ...string) (status int, stdout, stderr string) {
+	if !slices.Contains([]string{"up", "scenario", "node", "store"}, args[0]) && args[0][0] != '-' {
+		return command(ctx, args...)
+	}
+	var out, errs strings.Builder
+	cmd := exec.CommandContext(ctx, os.Args[0], onAnyPorts(args)...)
+	cmd.Stdout, cmd.Stderr = &out, &errs
+	if err := cmd.Run(); cmd.ProcessState == nil {
+		return -1, "", err.Error()
+	}
+	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
 }
 
 func coinApp() *app.App {

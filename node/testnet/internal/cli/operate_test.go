@@ -144,6 +144,7 @@ func TestGoLogVariablesApplyUnlessAFlagIsGiven(t *testing.T) {
 }
 
 func TestUpRunsANodeThatWasAddedAfterPruning(t *testing.T) {
+	t.Parallel()
 	dir, _ := initFolders(t, 1, "--consensus", "raft", "--slot", "50ms", "--retain", "50", "--depth", "4", "--snapshot-every", "10")
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "70")
 	mustRun(t, "add-node", "--home", dir)

@@ -21,6 +21,7 @@ func scenarioFile(t *testing.T, text string) string {
 }
 
 func TestOneScenarioRunsEverywhere(t *testing.T) {
+	t.Parallel()
 	for _, mode := range []string{"--simulate", "--processes", "--processes=false"}[:long.N(2, 3)] {
 		t.Run(mode, func(t *testing.T) {
 			s := decoded[summary](t, lastLine(mustRun(t, "scenario", scenarios+"quorum.yaml", "--json", mode)))
@@ -40,6 +41,7 @@ func TestSimulationDependsOnTheSeedAlone(t *testing.T) {
 }
 
 func TestEveryProtocolExplainsAStall(t *testing.T) {
+	t.Parallel()
 	for _, protocol := range coinApp().Protocols {
 		t.Run(protocol.Name, func(t *testing.T) {
 			steps := `{kill: [2, 3]}, {expect: {stall: "no quorum at height 3,", nodes: 0}}, {expect: {stall: "node2, node3", nodes: 0}}`
