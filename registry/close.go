@@ -67,7 +67,7 @@ func (s *Scope) settle(e *entry) {
 		e.more.Load().held.releaseFor(s, e)
 		return
 	}
-	if e.kind == daemon {
+	if e.kind == daemon && s.ending.Err() == nil { // otherwise the scope's own cause is about to reach it
 		e.more.Load().cancel(errStopped)
 	}
 	s.mu.Lock()

@@ -49,7 +49,7 @@ func (s *Scope) trouble() *outcome {
 func (s *Scope) report(e *entry, err error) {
 	s.mu.Lock()
 	echo := e.Err() != nil && s.outcome.Load().echoes(err, context.Cause(e))
-	if echo && s.ending.Err() != nil { // and not that of e alone
+	if echo && s.sharesCancellation(e, err) {
 		if o := s.trouble(); o.echo == nil || e == &s.self {
 			o.echo = err
 		}
@@ -62,6 +62,13 @@ func (s *Scope) report(e *entry, err error) {
 	default:
 		s.fail(e.name, err)
 	}
+}
+
+// sharesCancellation reports whether the cancellation that err reports for e is the scope's too. A task with its own
+// context may have been cancelled earlier for another cause, which the owner of the scope would take for a failure.
+// The caller holds mu.
+func (s *Scope) sharesCancellation(e *entry, err error) bool {
+	return s.ending.Err() != nil && (e.own() == nil || s.outcome.Load().echoes(err, context.Cause(&s.self)))
 }
 
 // fail records a failure and cancels the scope for it.
