@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"net"
 	"net/http"
 	"os"
 	"os/exec"
@@ -23,6 +22,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/stm"
 )
@@ -45,27 +45,15 @@ type processCluster struct {
 	members  []*process
 	urls     *stm.Var[[]string] // for the clients
 	client   *http.Client
-	port     int
-}
-
-// freePort avoids the ephemeral range, from which any connection could take a killed member's port.
-func (c *processCluster) freePort() string {
-	for {
-		c.port++
-		require.Less(c.t, c.port, 32768)
-		if l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", c.port)); err == nil {
-			require.NoError(c.t, l.Close())
-			return l.Addr().String()
-		}
-	}
 }
 
 func (c *processCluster) newProcess() *process {
-	p := &process{dir: c.t.TempDir(), http: c.freePort()}
+	port := testport.Reserve(c.t, 2)
+	p := &process{dir: c.t.TempDir(), http: testport.Address(port)}
 	id, err := run(c.t, "init", p.dir)
 	require.NoError(c.t, err)
 	p.id = service.ID(strings.TrimSpace(id))
-	p.address = fmt.Sprintf("%s@%s", p.id, c.freePort())
+	p.address = fmt.Sprintf("%s@%s", p.id, testport.Address(port+1))
 	c.t.Cleanup(func() {
 		if c.kill(p); c.t.Failed() && slices.Contains(c.members, p) {
 			out := p.output()
@@ -81,7 +69,7 @@ func (p *process) output() string {
 }
 
 func startProcesses(t *testing.T, protocol catalog.Entry) *processCluster {
-	c := &processCluster{t: t, protocol: protocol, urls: stm.NewVar[[]string](nil), port: 10_000 + rand.IntN(20_000)}
+	c := &processCluster{t: t, protocol: protocol, urls: stm.NewVar[[]string](nil)}
 	c.client = &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}
 	t.Cleanup(c.client.CloseIdleConnections)
 	for range clusterSize(protocol) {

@@ -3,8 +3,6 @@ package upgrade
 import (
 	"flag"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/testnet/api"
+	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -61,7 +60,7 @@ type node struct {
 }
 
 func newNetwork(t *testing.T, protocol string) *network {
-	tmp, port := t.TempDir(), freePorts(t, 2*size)
+	tmp, port := t.TempDir(), testport.Reserve(t, 2*size)
 	w := &network{t: t, dir: filepath.Join(tmp, "network"), protocol: protocol}
 	run(t, *released, "init", "--out", w.dir, "--nodes", strconv.Itoa(size), "--slot", "200ms",
 		"--p2p-port", strconv.Itoa(port), "--http-port", strconv.Itoa(port+size))
@@ -82,25 +81,6 @@ func newNetwork(t *testing.T, protocol string) *network {
 		})
 	}
 	return w
-}
-
-// freePorts returns the first of n consecutive free ports below the ephemeral range, where no
-// outgoing connection takes a port while its node restarts.
-func freePorts(t *testing.T, n int) int {
-search:
-	for range 100 {
-		first := 10_000 + rand.IntN(9_000)
-		for i := range n {
-			l, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", first+i))
-			if err != nil {
-				continue search
-			}
-			require.NoError(t, l.Close())
-		}
-		return first
-	}
-	t.Fatalf("found no %d consecutive free ports", n)
-	return 0
 }
 
 // run returns the output of a command that must succeed.

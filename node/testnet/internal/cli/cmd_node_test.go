@@ -5,8 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"math/rand/v2"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +17,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/testnet/internal/driver"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -57,35 +56,6 @@ func (s *spawned) end(t *testing.T, signal os.Signal) {
 	require.Equal(t, 1, strings.Count(s.stdout.text.Load(t.Context()), "\n"))
 }
 
-// freePorts gives the first of n neighbouring ports that nobody uses on loopback, for TCP or UDP.
-func freePorts(t *testing.T, n int) int {
-	t.Helper()
-	for range 100 {
-		// Below the ephemeral range, so that no other socket takes a port while its node is down.
-		if base := 20_000 + rand.IntN(9_000); allFree(base, n) {
-			return base
-		}
-	}
-	t.Fatal("no neighbouring free ports")
-	return 0
-}
-
-func allFree(base, n int) bool {
-	for port := base; port < base+n; port++ {
-		l, err := net.Listen("tcp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			return false
-		}
-		l.Close()
-		u, err := net.ListenPacket("udp", fmt.Sprintf("127.0.0.1:%d", port))
-		if err != nil {
-			return false
-		}
-		u.Close()
-	}
-	return true
-}
-
 // waitFor follows a node's events until its status is as wanted.
 func waitFor(t *testing.T, url string, want func(api.Status) bool) api.Status {
 	t.Helper()
@@ -110,7 +80,7 @@ func TestProcesses(t *testing.T) {
 }
 
 func testProcesses(t *testing.T, transport string) {
-	dir, ports := filepath.Join(t.TempDir(), "net"), freePorts(t, 6)
+	dir, ports := filepath.Join(t.TempDir(), "net"), testport.Reserve(t, 6)
 	status, _, stderr := command(t.Context(), "init", "--nodes", "3", "--out", dir, "--slot", "200ms", "--transport", transport,
 		"--p2p-port", fmt.Sprint(ports), "--http-port", fmt.Sprint(ports+3))
 	require.Equal(t, 0, status, stderr)
@@ -148,7 +118,7 @@ func testProcesses(t *testing.T, transport string) {
 		require.Zero(t, waitFor(t, n.ready.HTTP, func(api.Status) bool { return true }).Violations)
 		n.end(t, []os.Signal{syscall.SIGTERM, os.Interrupt, syscall.SIGTERM}[i])
 	}
-	require.True(t, allFree(ports, 6), "nothing listens any more")
+	require.True(t, testport.Free(ports, 6), "nothing listens any more")
 }
 
 // TestAcceptedSurvivesKill: status 0 of tx send means that not even SIGKILL right after it loses the transfer.

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
@@ -36,7 +37,7 @@ func mustFail(t *testing.T, want string, args ...string) {
 
 // initFolders makes a network on free ports and returns its directory and the nodes' folders.
 func initFolders(t *testing.T, nodes int, more ...string) (dir string, folders []string) {
-	dir, ports := t.TempDir(), freePorts(t, 2*nodes)
+	dir, ports := t.TempDir(), testport.Reserve(t, 2*nodes)
 	mustRun(t, append([]string{"init", "--out", dir, "--nodes", fmt.Sprint(nodes), "--slot", "100ms",
 		"--p2p-port", fmt.Sprint(ports), "--http-port", fmt.Sprint(ports + nodes)}, more...)...)
 	for i := range nodes {

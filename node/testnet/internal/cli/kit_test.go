@@ -2,7 +2,6 @@ package cli
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"os"
 	"os/exec"
@@ -14,6 +13,7 @@ import (
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testport"
 )
 
 // execute is the coin's program without the process. Its networks take any ports.
@@ -51,7 +51,7 @@ func coinApp() *app.App {
 	return a
 }
 
-func closedPort(t *testing.T) string { return fmt.Sprint("127.0.0.1:", freePorts(t, 1)) }
+func closedPort(t *testing.T) string { return testport.Address(testport.Reserve(t, 1)) }
 
 // summary is what scripts read of up --json.
 type summary struct {
