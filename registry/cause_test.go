@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -82,5 +83,46 @@ func TestDaemonsOfACancelledScopeGetItsCause(t *testing.T) {
 		for _, cause := range causes {
 			require.Equal(t, errBoom, cause)
 		}
+	}
+}
+
+// Neither a task nor a release may act on a cancellation that another task has yet to get.
+func TestCancellationReachesAllTasksBeforeAnyReacts(t *testing.T) {
+	const branches = 100
+	for range 50 {
+		var contexts [branches]context.Context
+		var missed atomic.Int32
+		react := func() {
+			for _, ctx := range contexts {
+				select {
+				case <-ctx.Done():
+				default:
+					missed.Add(1)
+				}
+			}
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			for i := range contexts {
+				require.NoError(t, s.Daemon(ctx, "branch", func(ctx context.Context, ready func()) error {
+					derived, stop := context.WithCancel(ctx)
+					defer stop()
+					return registry.Run(derived, func(ctx context.Context, s *registry.Scope) error {
+						contexts[i] = ctx
+						_, err := registry.Acquire(s, "resource", func(context.Context) (int, error) { return 0, nil },
+							func(context.Context, int) error { react(); return nil })
+						ready()
+						if <-ctx.Done(); i%2 == 0 && ctx.Err() != nil {
+							react()
+						}
+						return err
+					})
+				}))
+			}
+			cancel()
+			return nil
+		})
+		require.NoError(t, err)
+		require.Zero(t, missed.Load())
 	}
 }

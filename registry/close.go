@@ -63,11 +63,12 @@ func (s *Scope) nextToClose() *entry {
 
 // settle ends one entry.
 func (s *Scope) settle(e *entry) {
+	_ = s.ending.propagatedErr() // a task must not lose a resource before it is cancelled, nor get another cause
 	if e.kind == resource {
 		e.more.Load().held.releaseFor(s, e)
 		return
 	}
-	if e.kind == daemon && s.ending.Err() == nil { // otherwise the scope's own cause is about to reach it
+	if e.kind == daemon {
 		e.more.Load().cancel(errStopped)
 	}
 	s.mu.Lock()

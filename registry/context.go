@@ -14,11 +14,12 @@ import (
 // ending is the end of a scope's own context. That is made when somebody asks for more of it than whether it has ended,
 // or ends it with a cause: a scope whose tasks only compute never pays for one.
 type ending struct {
-	outer  context.Context // Run's
-	state  atomic.Uint32
-	mu     sync.Mutex      // of the making; taken after any other lock of a scope, and the child's before its parent's
-	ctx    context.Context // once made
-	cancel context.CancelCauseFunc
+	outer      context.Context // Run's
+	state      atomic.Uint32
+	propagated atomic.Bool     // propagatedErr need not wait any more
+	mu         sync.Mutex      // of the making; taken after any other lock of a scope, and the child's before its parent's
+	ctx        context.Context // once made
+	cancel     context.CancelCauseFunc
 }
 
 const (
@@ -89,10 +90,16 @@ func (e *entry) own() context.Context {
 func (e *entry) Deadline() (time.Time, bool) { return e.under().Deadline() }
 func (e *entry) Done() <-chan struct{}       { return e.under().Done() }
 func (e *entry) Err() error {
-	if own := e.own(); own != nil {
-		return own.Err()
+	own := e.own()
+	if own == nil {
+		return e.scope.ending.propagatedErr()
 	}
-	return e.scope.ending.Err()
+	err := own.Err()
+	if err != nil && e.scope.sim == nil {
+		awaitPropagation(own)
+		_ = e.scope.ending.propagatedErr()
+	}
+	return err
 }
 
 type entryKey struct{}

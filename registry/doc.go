@@ -25,6 +25,8 @@
 //   - An error that says nothing but "cancelled", with the cause that is reported anyway, is an echo and left out: every
 //     leaf of its tree is the cancellation, its cause, or a failure reported already. An error that joins a cancellation
 //     with something else is reported whole, and so is a panic with a cancellation as its value.
+//   - Once the Err method of a task's context reports a cancellation, all tasks that share it are cancelled. So a task
+//     that fails because a sibling has shut down can tell by checking its own context. Done alone does not promise that.
 //   - If ctx ended from outside and somebody said so, and there is nothing else to report, Run returns that error.
 //   - A panic of a task never ends the process: Run returns it as a *[PanicError] with value and stack.
 //   - A panic of the body goes on in the caller of Run, with its own value, once the scope is closed; so does Goexit.
