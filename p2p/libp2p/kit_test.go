@@ -31,7 +31,8 @@ func TestMain(m *testing.M) {
 		childMain()
 		return
 	}
-	registrytest.NoLeaks(m)
+	// WebRTC keeps the timer of a read deadline running until it expires, even on a closed connection.
+	registrytest.NoLeaks(m, "github.com/pion/sctp.(*Stream).SetReadDeadline")
 }
 
 func key(n byte) ed25519.PrivateKey {
