@@ -28,9 +28,8 @@ func TestEvents(t *testing.T) {
 		}
 		if s.Height < 10 {
 			f.set(t, func(s *Status) { s.Height++ })
-			continue
 		}
-		for h := uint64(11); h <= 1000; h++ { // faster than anybody reads
+		for h := uint64(11); s.Height == 10 && h <= 1000; h++ { // faster than anybody reads
 			f.set(t, func(s *Status) { s.Height = h })
 		}
 	}
