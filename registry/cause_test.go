@@ -126,3 +126,46 @@ func TestCancellationReachesAllTasksBeforeAnyReacts(t *testing.T) {
 		require.Zero(t, missed.Load())
 	}
 }
+
+// The scope fails by itself, and its context has children of only one kind.
+func TestFailureReachesAllContextsBeforeATaskReacts(t *testing.T) {
+	for name, derive := range map[string]func(context.Context, *registry.Scope) <-chan struct{}{
+		"derived by the user": func(ctx context.Context, _ *registry.Scope) <-chan struct{} {
+			child, cancel := context.WithCancel(ctx)
+			t.Cleanup(cancel)
+			return child.Done()
+		},
+		"of a forked task": func(_ context.Context, s *registry.Scope) <-chan struct{} {
+			done := make(chan (<-chan struct{}))
+			registry.Fork(s, "fork", func(ctx context.Context) (int, error) {
+				done <- ctx.Done()
+				<-ctx.Done()
+				return 0, nil
+			})
+			return <-done
+		},
+	} {
+		for range 20 {
+			missed := 0
+			require.ErrorIs(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+				var children []<-chan struct{}
+				for range 500 {
+					children = append(children, derive(ctx, s))
+				}
+				s.Go("failing", func(context.Context) error { return errBoom })
+				for ctx.Err() == nil {
+					runtime.Gosched()
+				}
+				for _, done := range children {
+					select {
+					case <-done:
+					default:
+						missed++
+					}
+				}
+				return nil
+			}), errBoom)
+			require.Zero(t, missed, name)
+		}
+	}
+}

@@ -16,6 +16,7 @@ import (
 type ending struct {
 	outer      context.Context // Run's
 	state      atomic.Uint32
+	hasChild   atomic.Bool     // a context may have been derived from ctx
 	propagated atomic.Bool     // propagatedErr need not wait any more
 	mu         sync.Mutex      // of the making; taken after any other lock of a scope, and the child's before its parent's
 	ctx        context.Context // once made
@@ -115,6 +116,7 @@ func (e *entry) Value(key any) any {
 	case waitlist.Key:
 		return e.waiting()
 	}
+	e.scope.ending.noteChild() // package context finds a parent through Value
 	return e.under().Value(key)
 }
 

@@ -16,7 +16,7 @@ func (n *ending) propagatedErr() error {
 }
 
 func (n *ending) awaitCancellations() {
-	if n.state.Load() == made {
+	if n.state.Load() == made && n.hasChild.Load() {
 		awaitPropagation(n.ctx)
 	}
 	if n.outer.Err() != nil {
@@ -26,6 +26,13 @@ func (n *ending) awaitCancellations() {
 		}
 	}
 	n.propagated.Store(true)
+}
+
+// noteChild must be called before a context is derived from the scope's. Without one, its tasks need not wait.
+func (n *ending) noteChild() {
+	if !n.hasChild.Load() {
+		n.hasChild.Store(true)
+	}
 }
 
 // awaitPropagation waits until a cancelled context has cancelled all of its descendants. Cause takes the lock that

@@ -39,6 +39,7 @@ func (s *Scope) entry() *entry {
 // entryWithContext is a new entry of a task that can be cancelled alone. [Scope.spawn] must follow.
 func (s *Scope) entryWithContext(k kind, name string, code uintptr) *entry {
 	m := new(more)
+	s.ending.noteChild()
 	m.ctx, m.cancel = seam.WithCancel(s.ending.context())
 	e := &entry{scope: s, name: name, kind: k, code: code}
 	e.more.Store(m)
