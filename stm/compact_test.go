@@ -50,3 +50,17 @@ func TestUndoLogGrowsWithDistinctVars(t *testing.T) {
 		require.NoError(t, Do(bg, func(tx *Tx) error { nest(tx, 0); return nil }))
 	}
 }
+
+func TestReadSetOfAnySizeIsForgotten(t *testing.T) {
+	for _, n := range []int{1, 8, 9, readsInside + 1, 1000} {
+		tx := newTx()
+		tx.begin()
+		for range n {
+			NewVar(0).Get(tx)
+		}
+		tx.restReads()
+		for i, r := range tx.rs[:cap(tx.rs)] {
+			require.Nil(t, r.c, "entry %d of %d", i, n)
+		}
+	}
+}

@@ -32,7 +32,7 @@ func (x *index) find(c *core, ws []write) int {
 
 // add enters the last of ws; all of them if it is the first that is too many, or if there is no room.
 func (x *index) add(ws []write) {
-	if last := len(ws) - 1; last > indexAbove && 2*x.used < len(x.slots) {
+	if last := len(ws) - 1; last > indexAbove && x.hasRoom() {
 		x.enter(ws, last)
 		return
 	}
@@ -49,6 +49,8 @@ func (x *index) add(ws []write) {
 		x.enter(ws, i)
 	}
 }
+
+func (x *index) hasRoom() bool { return 2*x.used < len(x.slots) }
 
 func (x *index) enter(ws []write, place int) {
 	i := x.start(ws[place].c)

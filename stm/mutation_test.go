@@ -29,13 +29,13 @@ type mutant struct {
 
 var mutants = []mutant{
 	// Reading.
-	{name: "what is newer than the snapshot is taken at once", file: "var.go", old: "if l < limit {",
+	{name: "what is newer than the snapshot is taken at once", file: "var.go", old: "if l < tx.fast || l < tx.snap && tx.bloom&bloomBit(c) == 0 {",
 		new: "if l < serialBit && tx.mode == running && tx.bloom&bloomBit(c) == 0 {", tests: "TestHistoryIsOpaque|TestBank", quick: true},
 	{name: "what is newer than the snapshot is taken at last", file: "read.go", old: "l >= tx.snap && n > 0 && (n > 1 || !tx.rs[0].valid()) && !tx.newer(l) {", new: "false && n > 0 {",
 		tests: "TestHistoryIsOpaque|TestBank"},
-	{name: "a value is not looked at twice", file: "var.go", old: "\tw, p := c.value()\n\tlimit := tx.fast\n\tif limit == 0 && tx.bloom&bloomBit(c) == 0 {\n\t\tlimit = tx.snap\n\t}\n\tif l < limit {\n\t\tif c.lock.Load() == l {",
-		new: "\tfor range 300 { // a wider window\n\t\tseam.Running()\n\t}\n\tw, p := c.value()\n\tlimit := tx.fast\n\tif limit == 0 && tx.bloom&bloomBit(c) == 0 {\n\t\tlimit = tx.snap\n\t}\n\tif l < limit {\n\t\tif true {", tests: "TestHistoryIsOpaque|TestBank|TestHandover"},
-	{name: "every read is taken for the first", file: "var.go", old: "tx.fast = tx.snap", new: "_ = limit", tests: "TestHistoryIsOpaque|TestLooseReads"},
+	{name: "a value is not looked at twice", file: "var.go", old: "\tw, p := c.value()\n" + fastRead + "if c.lock.Load() == l {",
+		new: "\tfor range 300 { // a wider window\n\t\tseam.Running()\n\t}\n\tw, p := c.value()\n" + fastRead + "if true {", tests: "TestHistoryIsOpaque|TestBank|TestHandover"},
+	{name: "every read is taken for the first", file: "var.go", old: "tx.fast = min(tx.fast, tx.snap)", new: "", tests: "TestHistoryIsOpaque|TestLooseReads"},
 	{name: "a first read by the slow way is not counted", file: "read.go", old: "\tif tx.fast != 0 {\n\t\ttx.fast = tx.snap\n", new: "\tif tx.fast != 0 {\n", tests: "TestFirstReadOfReserved"},
 	{name: "extension does not validate", file: "read.go", old: "\ttx.mustBeValid()\n\tif n < looseReads {", new: "\tif n < looseReads {\n\t\ttx.mustBeValid()",
 		tests: "TestHistoryIsOpaque|TestBank|TestLooseReads"},
@@ -44,8 +44,9 @@ var mutants = []mutant{
 	{name: "extension leaves the clock where it is", file: "read.go", old: "g = reach(l &^ waitBit)", new: "g = l &^ waitBit",
 		tests: "TestHistoryIsOpaque|TestLooseReads"},
 	{name: "a Tx is used twice", file: "pool.go", old: "tx != nil && tx.busy.CompareAndSwap(0, 1) {", new: "tx != nil {", tests: "TestTxHasOneUser"},
-	{name: "a Tx at rest holds values", file: "pool.go", old: "\t\ttx.rs[i].c = nil", new: "\t\t_ = i",
+	{name: "a Tx at rest holds values", file: "pool.go", old: "rs[i].c = nil", new: "_ = i",
 		tests: "TestNothingIsRetained"},
+	{name: "a Tx at rest holds a long read set", file: "pool.go", old: "\t\tclear(rs)\n", new: "", tests: "TestReadSetOfAnySizeIsForgotten"},
 
 	{name: "large buffers are kept", file: "pool.go", old: "tx.settled && cap(tx.rs) <= keepMost\n", new: "tx.settled\n", tests: "TestLargeBuffersAreDropped"},
 	{name: "a waiting transaction comes back under debugging", file: "wait.go", old: "tx = acquire(); tx.extra != nil {", new: "tx = acquire(); false {", tests: "TestDebugBeginsWhileParked"},
@@ -195,3 +196,6 @@ func (m mutant) run(t *testing.T) (string, error) {
 	require.NoError(t, ctx.Err())
 	return string(out), err
 }
+
+// fastRead is the text of Get up to its second look at the lock word.
+const fastRead = "\tif l < tx.fast || l < tx.snap && tx.bloom&bloomBit(c) == 0 {\n\t\tif n := len(tx.rs); n < cap(tx.rs) {\n\t\t\t"

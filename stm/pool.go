@@ -107,8 +107,12 @@ func (tx *Tx) rest() {
 }
 
 func (tx *Tx) restReads() {
-	for i := range tx.rs {
-		tx.rs[i].c = nil
+	if rs := tx.rs; len(rs) > 8 { // fewer are not worth a call
+		clear(rs)
+	} else {
+		for i := range rs {
+			rs[i].c = nil
+		}
 	}
 	tx.fast, tx.snap, tx.room, tx.mode, tx.rs = 0, 0, 0, dead, tx.rs[:0]
 }

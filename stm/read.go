@@ -14,7 +14,7 @@ func (tx *Tx) read(c *core) (uint64, unsafe.Pointer) {
 			return e.w, e.p
 		}
 	}
-	if tx.mayCompactReads() && len(tx.rs) == cap(tx.rs) { // not in log, which must stay inlinable
+	if len(tx.rs) == cap(tx.rs) && tx.mayCompactReads() { // not in log, which must stay inlinable
 		tx.compactReads()
 	}
 	for spin := 0; ; spin++ {

@@ -20,7 +20,15 @@ func (c *core) store(ctx context.Context, w uint64, p unsafe.Pointer, t valueTyp
 	if !seam.Running() && debugging.Load() == nil && c.tryStore(w, p) {
 		return
 	}
-	_ = Do(ctx, func(tx *Tx) error { c.set(tx, w, p, t); return nil }) // cannot fail
+	_ = Do(ctx, func(tx *Tx) error { // cannot fail
+		if tx.mode == special {
+			tx.assign(c, w, p, t)
+		} else {
+			e := tx.writeTo(c)
+			e.w, e.p = w, p
+		}
+		return nil
+	})
 }
 
 // tryStore commits one write without a Tx. It does nothing and returns false if c is locked,

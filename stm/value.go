@@ -47,24 +47,29 @@ func isPlain(t reflect.Type) bool {
 	return true
 }
 
-func encode[T any](k kind, x T) (w uint64, p unsafe.Pointer) {
-	switch k {
-	case kindWord:
+// encode and decode convert through a copy, which the compiler keeps in a register. The size is a
+// constant, so the code for a large T has only the last case.
+func encode[T any](k kind, x T) (uint64, unsafe.Pointer) {
+	switch {
+	case unsafe.Sizeof(x) <= 8 && k == kindWord:
+		var w uint64
 		*(*T)(unsafe.Pointer(&w)) = x
-	case kindPtr:
+		return w, nil
+	case unsafe.Sizeof(x) <= 8 && k == kindPtr:
+		var p unsafe.Pointer
 		*(*T)(unsafe.Pointer(&p)) = x
-	default:
-		boxed := x
-		p = unsafe.Pointer(&boxed)
+		return 0, p
 	}
-	return w, p
+	boxed := x
+	return 0, unsafe.Pointer(&boxed)
 }
 
 func decode[T any](k kind, w uint64, p unsafe.Pointer) (x T) {
 	switch {
-	case k == kindWord:
-		return *(*T)(unsafe.Pointer(&w))
-	case k == kindPtr:
+	case unsafe.Sizeof(x) <= 8 && k == kindWord:
+		word := w
+		return *(*T)(unsafe.Pointer(&word))
+	case unsafe.Sizeof(x) <= 8 && k == kindPtr:
 		return *(*T)(unsafe.Pointer(&p))
 	case p != nil:
 		return *(*T)(p)

@@ -45,61 +45,40 @@ func (v *Var[T]) Get(tx *Tx) T {
 	c := &v.c
 	l := c.lock.Load()
 	w, p := c.value()
-	limit := tx.fast
-	if limit == 0 && tx.bloom&bloomBit(c) == 0 {
-		limit = tx.snap
-	}
-	if l < limit {
-		if c.lock.Load() == l {
-			if n := len(tx.rs); n < cap(tx.rs) {
+	if l < tx.fast || l < tx.snap && tx.bloom&bloomBit(c) == 0 {
+		if n := len(tx.rs); n < cap(tx.rs) {
+			if c.lock.Load() == l {
 				tx.rs = tx.rs[:n+1]
 				tx.rs[n] = read{c, l}
-				if limit == serialBit {
-					tx.fast = tx.snap
-				}
+				tx.fast = min(tx.fast, tx.snap) // only the first read may take any version
 				return decode[T](c.kind, w, p)
 			}
 		}
 	}
-	w2, p2 := c.get(tx, (*T)(nil))
-	return decode[T](c.kind, w2, p2)
-}
-
-// get is Get without its fast path.
-func (c *core) get(tx *Tx, t valueType) (uint64, unsafe.Pointer) {
 	if tx.mode == special {
-		return tx.lookup(c, t)
+		w, p = tx.lookup(c, (*T)(nil))
+	} else {
+		w, p = tx.read(c)
 	}
-	return tx.read(c)
+	return decode[T](c.kind, w, p)
 }
 
 // Set gives v a new value, seen by others when tx commits.
 func (v *Var[T]) Set(tx *Tx, x T) {
 	c := &v.c
-	n, b := len(tx.ws), bloomBit(c)
-	if n >= tx.room || tx.bloom&b != 0 {
-		w, p := encode(c.kind, x)
-		c.set(tx, w, p, (*T)(nil))
-		return
+	w, p := encode(c.kind, x)
+	switch n, b := len(tx.ws), bloomBit(c); {
+	case n < tx.room && tx.bloom&b == 0:
+		tx.bloom, tx.fast = tx.bloom|b, 0
+		tx.ws = tx.ws[:n+1]
+		e := &tx.ws[n]
+		e.c, e.w, e.p = c, w, p
+	case tx.mode == special:
+		tx.assign(c, w, p, (*T)(nil))
+	default:
+		e := tx.writeTo(c)
+		e.w, e.p = w, p
 	}
-	tx.bloom, tx.fast = tx.bloom|b, 0
-	tx.ws = tx.ws[:n+1] // what lies there is cleared
-	e := &tx.ws[n]
-	if e.c = c; c.kind == kindWord {
-		e.w, _ = encode(kindWord, x)
-		return
-	}
-	_, e.p = encode(c.kind, x)
-}
-
-// set is Set without its fast path.
-func (c *core) set(tx *Tx, w uint64, p unsafe.Pointer, t valueType) {
-	if tx.mode == special {
-		tx.assign(c, w, p, t)
-		return
-	}
-	e := tx.writeTo(c)
-	e.w, e.p = w, p
 }
 
 // Update sets v to f of its value.

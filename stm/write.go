@@ -41,7 +41,11 @@ func (tx *Tx) writeTo(c *core) *write {
 	tx.fast = 0
 	tx.ws = append(tx.ws, write{c: c})
 	n := len(tx.ws)
-	if n > tx.most {
+	switch {
+	case n <= tx.most:
+	case n > indexAbove+1 && n != keepMost+1 && tx.index.hasRoom(): // all that moreWrites would do
+		tx.index.enter(tx.ws, n-1)
+	default:
 		tx.moreWrites(n)
 	}
 	return &tx.ws[n-1]
