@@ -25,6 +25,7 @@ import (
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 func TestMain(m *testing.M) {
@@ -175,9 +176,11 @@ type testMember struct {
 	id      ID
 	config  Config
 	disks   []*simdisk.Disk // the second is a DiskMap's
+	stores  []store.Store   // open on the disks
 	machine tally
 	onApply func(context.Context) // may be nil
 	task    *registry.Task[error]
+	doomed  bool // a failure after the start is the task's result, and does not fail the test
 }
 
 func (w *world) byzantine() bool { _, traits := w.config.Protocol.Describe(); return traits.Byzantine }
@@ -278,7 +281,7 @@ func (m *testMember) start() error {
 			set(ctx, opened, true)
 			return await(ctx, func(*stm.Tx) bool { return false })
 		})
-		if opened.Load(ctx) && ctx.Err() == nil {
+		if opened.Load(ctx) && ctx.Err() == nil && !m.doomed {
 			return nil, err
 		}
 		return err, nil
@@ -298,11 +301,13 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 	w, c := m.world, m.config
 	st, err := m.disks[0].Open(ctx)
 	w.NoError(err)
+	m.stores = []store.Store{st}
 	c.Node, err = NewNode(ctx, s, NodeConfig{Network: network, Store: st, Key: m.key})
 	w.NoError(err)
 	if m.machine = (memoryTally{NewMap[string, int]()}); len(m.disks) > 1 {
 		st, err := m.disks[1].Open(ctx)
 		w.NoError(err)
+		m.stores = append(m.stores, st)
 		data, err := OpenDiskMap(ctx, st, "")
 		w.NoError(err)
 		m.machine = diskTally{data}
