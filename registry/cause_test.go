@@ -6,6 +6,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/stretchr/testify/require"
@@ -55,6 +56,31 @@ func TestCauseOfOneTaskStaysInItsScope(t *testing.T) {
 					defer owner.Cancel(errBoom)
 					return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(stopping.Get(tx)); return nil })
 				}))
+			})
+		})
+	}
+}
+
+// The scope's deadline passes while one task is stopping for a reason of its own.
+func TestCancellationOfOneTaskHidesNoDeadline(t *testing.T) {
+	for name, start := range singleCancellations {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				ctx, cancel := env.WithTimeout(t.Context(), time.Second)
+				defer cancel()
+				err := registry.Run(ctx, func(whole context.Context, s *registry.Scope) error {
+					s.Go("work", func(ctx context.Context) error {
+						_ = never(ctx)
+						synctest.Wait() // the other task reports first
+						return ctx.Err()
+					})
+					return start(whole, s, func(own context.Context) error {
+						_ = never(own)
+						_ = never(whole)
+						return own.Err()
+					})
+				})
+				require.ErrorIs(t, err, context.DeadlineExceeded)
 			})
 		})
 	}

@@ -68,7 +68,8 @@ func (s *Scope) report(e *entry, err error) {
 // context may have been cancelled earlier for another cause, which the owner of the scope would take for a failure.
 // The caller holds mu.
 func (s *Scope) sharesCancellation(e *entry, err error) bool {
-	return s.ending.Err() != nil && (e.own() == nil || s.outcome.Load().echoes(err, context.Cause(&s.self)))
+	ended, own := s.ending.Err(), e.own()
+	return ended != nil && (own == nil || own.Err() == ended && s.outcome.Load().echoes(err, context.Cause(&s.self)))
 }
 
 // fail records a failure and cancels the scope for it.
