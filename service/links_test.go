@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
 )
 
 const megabit = 125_000 // bytes
@@ -84,6 +85,45 @@ func TestLeaderOutlastsLongMessages(t *testing.T) {
 		w.NoError(w.net.Vanish(w.ctx, leader.id))
 		w.NoError(w.within(6*time.Second, members[1].Barrier), "a leader that falls silent inside a message is replaced")
 	})
+}
+
+// A leader gives up with half a minute of entries still to send. Only those already on their way
+// may delay the election.
+func TestBacklogOfAFormerLeaderDelaysNoElection(t *testing.T) {
+	for _, fault := range []string{"it hears nobody", "its disk stalls"} {
+		t.Run(fault, func(t *testing.T) {
+			forLogs(t, func(w *world) {
+				w.slowLinks(2 * megabit)
+				members := w.cluster()
+				leader := members[0]
+				w.add(leader.Client, 1)
+				if fault == "its disk stalls" {
+					w.NoError(leader.disks[0].Pause(w.ctx))
+					defer func() { w.NoError(leader.disks[0].Resume(w.ctx)) }()
+				}
+				for range 12 {
+					w.scope.Go("writer", func(context.Context) error {
+						_ = w.within(2*time.Second, func(ctx context.Context) error { // too short to succeed
+							return second(leader.Propose(ctx, increment{Name: "n", Padding: make([]byte, 900_000)}))
+						})
+						return nil
+					})
+				}
+				w.sleep(500 * time.Millisecond)
+				if fault == "it hears nobody" {
+					for _, m := range members[1:] {
+						w.NoError(w.net.Clog(w.ctx, m.id, leader.id))
+					}
+				}
+				w.NoError(w.within(12*time.Second, func(ctx context.Context) error { // one command takes 7.2 s
+					return await(ctx, func(tx *stm.Tx) bool {
+						now := members[1].Status(tx).Leader
+						return now != "" && now != leader.id
+					})
+				}))
+			})
+		})
+	}
 }
 
 // Retries of commands that are only slow must not crowd out the commands themselves.

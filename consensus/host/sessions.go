@@ -177,3 +177,10 @@ func (t transported) Arriving(tx *stm.Tx, from consensus.ID) {
 		l.arriving(tx, from)
 	}
 }
+
+func (t transported) Reign(tx *stm.Tx) uint64 {
+	if l := t.Log(); l != nil {
+		return l.core.Reign(tx)
+	}
+	return 0
+}

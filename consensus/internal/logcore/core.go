@@ -20,6 +20,8 @@ const (
 	backlogBytesMax = 64 << 20
 	outboxMax       = 1024
 
+	farewellBytesMax = 64 << 10 // entries that a leader still sends to a member after it has stepped down
+
 	// EntryOverhead is the memory that an entry counts for beyond its data.
 	EntryOverhead = 64
 )
@@ -64,6 +66,8 @@ type Core struct {
 	requests loop.Queue[*Request]
 	events   loop.Queue[any]
 	at       uint64 // the last entry applied; belongs to the App's task
+
+	entryBytes func(rule.Message) int // Wiring.WriteBytes; set by Run, for the rules' task
 }
 
 // module is a rule.Module of any state.
@@ -105,14 +109,15 @@ func (c *Core) Claim(ctx context.Context) bool {
 	return first
 }
 
-// Run runs a table and an App until ctx ends or one of them fails. It sets w.Out. The messages that
-// first returns, if it is not nil, reach the rules before any other.
+// Run runs a table and an App until ctx ends or one of them fails. It sets w.Out, and needs
+// w.WriteBytes. The messages that first returns, if it is not nil, reach the rules before any other.
 func Run[P any](ctx context.Context, c *Core, table rule.Table[P], w rule.Wiring, app App, first func(*stm.Tx) []any) error {
 	defer func() { _ = loop.Set(env.WithoutCancel(ctx), c.ended, true) }() // never waits, so it cannot fail
 	disk := loop.NewDisk(w.Store)
 	if w.Store != nil {
 		w.Store = disk
 	}
+	c.entryBytes = w.WriteBytes
 	w.Out = func(ctx context.Context, ms []rule.Message) error { return c.out(ctx, w.Self, ms) }
 	rules, err := rule.Open(ctx, table, w)
 	if err != nil {

@@ -37,10 +37,38 @@ func (c *Core) outbox(tx *stm.Tx, to rule.Peer) (outbox, bool) {
 
 // Take removes the messages that wait for a member, oldest first.
 func (c *Core) Take(tx *stm.Tx, to rule.Peer) []any {
-	if box, ok := c.outbox(tx, to); ok {
-		return box.Take(tx).Values()
+	box, ok := c.outbox(tx, to)
+	if !ok {
+		return nil
 	}
-	return nil
+	messages := box.Take(tx).Values()
+	if len(messages) > 0 && c.Stalled.Get(tx) && c.Leads(tx) {
+		return nil
+	}
+	return messages
+}
+
+// Reign is a number for the term in which this member leads, or 0 if it does not lead or is stalled.
+func (c *Core) Reign(tx *stm.Tx) uint64 {
+	if !c.Leads(tx) || c.Stalled.Get(tx) {
+		return 0
+	}
+	return c.Leadership.Get(tx).Term + 1
+}
+
+// dropBacklogs is for a leader that steps down. Members would take its queued entries for a sign that
+// it still leads, and elect no other until a slow link has carried them all. Other messages stay,
+// since one of them may name the successor.
+func (c *Core) dropBacklogs(tx *stm.Tx, self rule.Peer) {
+	for _, box := range c.outboxes.Get(tx) {
+		queued := 0
+		for _, body := range box.Take(tx).Values() {
+			size := c.entryBytes(rule.Message{From: self, To: box.to, Body: body})
+			if queued += size; size == 0 || queued <= farewellBytesMax {
+				box.Put(tx, body, 1)
+			}
+		}
+	}
 }
 
 // Offer gives the rules messages, and returns stm.ErrRetry while they have no room. Before and after
@@ -104,6 +132,9 @@ func (c *Core) observe(tx *stm.Tx, self rule.Peer, report any) int {
 	case replog.Leadership:
 		if r == c.Leadership.Get(tx) {
 			return 0
+		}
+		if c.Leads(tx) {
+			c.dropBacklogs(tx, self)
 		}
 		c.Leadership.Set(tx, r)
 		c.leads.Set(tx, r.Known && r.Leader == self)

@@ -24,6 +24,9 @@ const deliverLimit = 250 * time.Millisecond
 // arrivingEvery limits the calls of Direct.Arriving on fast links.
 const arrivingEvery = 25 * time.Millisecond
 
+// shortBytes is the size of a message that is sent even if the reign that it belongs to has ended.
+const shortBytes = 256
+
 // direct carries messages between members. Between neighbours a message passes through no task but
 // the two sessions, and is neither hashed nor signed.
 type direct struct {
@@ -60,6 +63,7 @@ type directSender struct {
 type outgoing struct {
 	states  *linkStates
 	own     []addressed
+	reign   uint64 // when own was taken; see Direct.Reign
 	transit [][]byte
 }
 
@@ -114,6 +118,7 @@ func (s *directSender) take(tx *stm.Tx) (outgoing, error) {
 	if out.transit = s.transit.take(tx); len(out.own)+len(out.transit) == 0 && out.states == s.advertised {
 		return out, stm.ErrRetry
 	}
+	out.reign = s.Direct.Reign(tx)
 	return out, nil
 }
 
@@ -131,15 +136,31 @@ func (s *directSender) write(ctx context.Context, out outgoing) error {
 			return err
 		}
 	}
+	err := s.writeOwn(ctx, out)
+	if cap(s.buffer) > 1<<20 {
+		s.buffer = nil
+	}
+	return err
+}
+
+// writeOwn sends the replica's messages. If it stops leading meanwhile, only short ones go on: the
+// receivers would take a backlog for a sign that it still leads.
+func (s *directSender) writeOwn(ctx context.Context, out outgoing) error {
+	unchecked, outdated := 0, false
 	for _, batch := range out.own {
 		for _, m := range batch.messages {
+			if out.reign != 0 && !outdated && unchecked >= chunkBytes {
+				reign, _ := stm.Query(ctx, s.Direct.Reign) // never waits, so it cannot fail
+				unchecked, outdated = 0, reign != out.reign
+			}
+			if outdated && len(m) > shortBytes {
+				continue
+			}
 			if err := s.link.write(s.encode(batch.to, m)); err != nil {
 				return err
 			}
+			unchecked += len(m)
 		}
-	}
-	if cap(s.buffer) > 1<<20 {
-		s.buffer = nil
 	}
 	return nil
 }
