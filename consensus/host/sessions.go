@@ -178,9 +178,9 @@ func (t transported) Arriving(tx *stm.Tx, from consensus.ID) {
 	}
 }
 
-func (t transported) Reign(tx *stm.Tx) uint64 {
+func (t transported) LeadershipID(tx *stm.Tx) uint64 {
 	if l := t.Log(); l != nil {
-		return l.core.Reign(tx)
+		return l.core.LeadershipID(tx)
 	}
 	return 0
 }

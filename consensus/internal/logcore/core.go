@@ -20,7 +20,7 @@ const (
 	backlogBytesMax = 64 << 20
 	outboxMax       = 1024
 
-	farewellBytesMax = 64 << 10 // entries that a leader still sends to a member after it has stepped down
+	stepDownBytesMax = 64 << 10 // entries that a leader still sends to a member after it has stepped down
 
 	// EntryOverhead is the memory that an entry counts for beyond its data.
 	EntryOverhead = 64

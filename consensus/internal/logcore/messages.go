@@ -48,8 +48,8 @@ func (c *Core) Take(tx *stm.Tx, to rule.Peer) []any {
 	return messages
 }
 
-// Reign is a number for the term in which this member leads, or 0 if it does not lead or is stalled.
-func (c *Core) Reign(tx *stm.Tx) uint64 {
+// LeadershipID identifies the term in which this member leads. It is 0 if it does not lead or is stalled.
+func (c *Core) LeadershipID(tx *stm.Tx) uint64 {
 	if !c.Leads(tx) || c.Stalled.Get(tx) {
 		return 0
 	}
@@ -64,7 +64,7 @@ func (c *Core) dropBacklogs(tx *stm.Tx, self rule.Peer) {
 		queued := 0
 		for _, body := range box.Take(tx).Values() {
 			size := c.entryBytes(rule.Message{From: self, To: box.to, Body: body})
-			if queued += size; size == 0 || queued <= farewellBytesMax {
+			if queued += size; size == 0 || queued <= stepDownBytesMax {
 				box.Put(tx, body, 1)
 			}
 		}

@@ -90,9 +90,9 @@ type Direct interface {
 	Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error
 	// Arriving says that more of a neighbour's long message has arrived. It does not wait.
 	Arriving(tx *stm.Tx, from consensus.ID)
-	// Reign is 0 unless the replica leads a log. Once it changes, the long messages that were taken
+	// LeadershipID is 0 unless the replica leads a log. Once it changes, the long messages that were taken
 	// before are outdated. It does not wait.
-	Reign(tx *stm.Tx) uint64
+	LeadershipID(tx *stm.Tx) uint64
 }
 
 // Snapshots answers a request of [Transport.AskSnapshot] with at most 4 MiB. With Gossip any peer

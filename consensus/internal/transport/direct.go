@@ -24,7 +24,7 @@ const deliverLimit = 250 * time.Millisecond
 // arrivingEvery limits the calls of Direct.Arriving on fast links.
 const arrivingEvery = 25 * time.Millisecond
 
-// shortBytes is the size of a message that is sent even if the reign that it belongs to has ended.
+// shortBytes is the size of a message that is sent even if its sender has stopped leading.
 const shortBytes = 256
 
 // direct carries messages between members. Between neighbours a message passes through no task but
@@ -61,10 +61,10 @@ type directSender struct {
 
 // outgoing is what a sender takes in one transaction.
 type outgoing struct {
-	states  *linkStates
-	own     []addressed
-	reign   uint64 // when own was taken; see Direct.Reign
-	transit [][]byte
+	states     *linkStates
+	own        []addressed
+	leadership uint64 // when own was taken; see Direct.LeadershipID
+	transit    [][]byte
 }
 
 type addressed struct {
@@ -118,7 +118,7 @@ func (s *directSender) take(tx *stm.Tx) (outgoing, error) {
 	if out.transit = s.transit.take(tx); len(out.own)+len(out.transit) == 0 && out.states == s.advertised {
 		return out, stm.ErrRetry
 	}
-	out.reign = s.Direct.Reign(tx)
+	out.leadership = s.Direct.LeadershipID(tx)
 	return out, nil
 }
 
@@ -149,9 +149,9 @@ func (s *directSender) writeOwn(ctx context.Context, out outgoing) error {
 	unchecked, outdated := 0, false
 	for _, batch := range out.own {
 		for _, m := range batch.messages {
-			if out.reign != 0 && !outdated && unchecked >= chunkBytes {
-				reign, _ := stm.Query(ctx, s.Direct.Reign) // never waits, so it cannot fail
-				unchecked, outdated = 0, reign != out.reign
+			if out.leadership != 0 && !outdated && unchecked >= chunkBytes {
+				leadership, _ := stm.Query(ctx, s.Direct.LeadershipID) // never waits, so it cannot fail
+				unchecked, outdated = 0, leadership != out.leadership
 			}
 			if outdated && len(m) > shortBytes {
 				continue

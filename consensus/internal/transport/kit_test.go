@@ -189,7 +189,7 @@ func (f *fake) Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
 
 func (f *fake) Arriving(*stm.Tx, consensus.ID) {}
 
-func (f *fake) Reign(*stm.Tx) uint64 { return 0 }
+func (f *fake) LeadershipID(*stm.Tx) uint64 { return 0 }
 
 // plan describes a simulated network of fakes.
 type plan struct {
