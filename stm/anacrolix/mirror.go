@@ -31,7 +31,8 @@ const (
 )
 
 // Mirror copies the current value, and then keeps copying changes in a daemon of scope. It copies
-// once more when the scope closes. Values that differ from themselves, such as NaN, count as equal.
+// once more when the scope closes. Two values that differ from themselves, as those with a NaN do,
+// are compared by their Go syntax.
 func Mirror[T comparable](ctx context.Context, scope *registry.Scope, ours *stm.Var[T], theirs *foreign.Var[T], d Direction) error {
 	return MirrorFunc(ctx, scope, ours, theirs, d, func(a, b T) bool { return a == b })
 }
@@ -89,7 +90,7 @@ func (m *mirror[T]) watchTheirs(ctx context.Context) (err error) {
 	ended := foreign.NewVar(false)
 	defer env.AfterFunc(ctx, func() { foreign.AtomicSet(ended, true) })()
 	for err == nil && ctx.Err() == nil {
-		foreign.Atomically(foreign.VoidOperation(func(tx *foreign.Tx) { tx.Assert(ended.Get(tx) || m.theirChange(tx) != nil) }))
+		foreign.Atomically(foreign.VoidOperation(func(tx *foreign.Tx) { tx.Assert(ended.Get(tx) || m.theirsChanged(tx)) }))
 		err = m.copy(ctx)
 	}
 	return err
@@ -103,25 +104,51 @@ func (m *mirror[T]) ourChange(tx *stm.Tx) *T {
 	return m.change(m.ourLast.Get(tx), m.ours.Get(tx))
 }
 
-func (m *mirror[T]) theirChange(tx *foreign.Tx) *T {
-	if m.direction == FromSynod {
-		return nil
+// theirsChanged takes a panic for a change, which copy then meets outside of the transaction. A
+// panic inside would leave the transaction locked, and later writes to the Var would wake nobody.
+func (m *mirror[T]) theirsChanged(tx *foreign.Tx) (changed bool) {
+	defer func() { changed = recover() != nil || changed }()
+	return m.direction != FromSynod && m.change(m.theirLast.Get(tx), m.theirs.Get(tx)) != nil
+}
+
+// theirChange returns the foreign value if it is to be copied, and otherwise nil.
+func (m *mirror[T]) theirChange() (*T, error) {
+	last := foreign.AtomicGet(m.theirLast)
+	if m.direction == FromSynod || m.direction == BothWays && last == nil {
+		return nil, nil
 	}
-	return m.change(m.theirLast.Get(tx), m.theirs.Get(tx))
+	v, ok := m.theirValue()
+	if !ok {
+		return nil, ErrNil
+	}
+	return m.change(last, v), nil
+}
+
+// theirValue returns false for a nil interface value, which anacrolix/stm stores but cannot read.
+func (m *mirror[T]) theirValue() (v T, ok bool) {
+	defer func() { ok = recover() == nil }()
+	return foreign.AtomicGet(m.theirs), true
 }
 
 func (m *mirror[T]) change(last *T, v T) *T {
-	if last != nil && (m.equal(*last, v) || !m.equal(v, v) && !m.equal(*last, *last)) {
+	if last != nil && m.same(*last, v) {
 		return nil
 	}
 	return &v
+}
+
+func (m *mirror[T]) same(a, b T) bool {
+	return m.equal(a, b) || !m.equal(a, a) && !m.equal(b, b) && fmt.Sprintf("%#v", a) == fmt.Sprintf("%#v", b)
 }
 
 // copy passes on one change, Synod's if both sides have one.
 func (m *mirror[T]) copy(ctx context.Context) error {
 	m.copying.Lock()
 	defer m.copying.Unlock()
-	in := foreign.Atomically(m.theirChange)
+	in, err := m.theirChange()
+	if err != nil {
+		return err
+	}
 	out, _ := stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) *T { // never waits
 		out := m.ourChange(tx)
 		if out != nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"testing"
 
@@ -84,4 +85,42 @@ func TestErrors(t *testing.T) {
 	}
 	require.ErrorIs(t, program(t.Context()), anacrolix.ErrNil)
 	require.ErrorIs(t, sim.Run(1, program).Err, anacrolix.ErrSimulated)
+}
+
+func TestNilOnTheirSide(t *testing.T) {
+	for d, want := range map[anacrolix.Direction]error{anacrolix.ToSynod: anacrolix.ErrNil, anacrolix.FromSynod: nil, anacrolix.BothWays: nil} {
+		require.ErrorIs(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+			return anacrolix.Mirror(ctx, s, stm.NewVar(io.EOF), foreign.NewVar[error](nil), d)
+		}), want)
+	}
+}
+
+func TestChangeBesideANaN(t *testing.T) {
+	ours, theirs := stm.NewVar([2]float64{math.NaN(), 0}), foreign.NewVar([2]float64{})
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		require.NoError(t, anacrolix.Mirror(ctx, s, ours, theirs, anacrolix.BothWays))
+		return set(ctx, ours, [2]float64{math.NaN(), 5})
+	}))
+	require.Equal(t, 5.0, foreign.AtomicGet(theirs)[1])
+}
+
+// A transaction of anacrolix/stm that panics after a wait stays locked. The goroutine that a later
+// write starts to wake it would never end, and TestMain would report it.
+func TestPanicInEqualLeavesTheirVarUsable(t *testing.T) {
+	theirs, compared := foreign.NewVar(0), make(chan struct{}, 1)
+	err := registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		require.NoError(t, anacrolix.MirrorFunc(ctx, s, stm.NewVar(0), theirs, anacrolix.ToSynod, func(a, b int) bool {
+			if a != b {
+				panic("equal")
+			}
+			compared <- struct{}{}
+			return true
+		}))
+		<-compared
+		foreign.AtomicSet(theirs, 1)
+		<-ctx.Done()
+		return nil
+	})
+	require.ErrorAs(t, err, new(*registry.PanicError))
+	foreign.AtomicSet(theirs, 2)
 }

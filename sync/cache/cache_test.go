@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"math"
+	"os"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -139,4 +140,31 @@ func TestStepsPerWaiterAreFlat(t *testing.T) {
 		return r.Steps / n
 	}
 	require.LessOrEqual(t, steps(10_000), 2*steps(10))
+}
+
+// lateTimer is a context whose deadline has passed and whose timer has not fired yet.
+type lateTimer struct {
+	context.Context
+	deadline time.Time
+}
+
+func (c lateTimer) Deadline() (time.Time, bool) { return c.deadline, true }
+
+func TestWaiterDoesNotGetAnotherCallersTimeout(t *testing.T) {
+	simtest.Check(t, func(ctx context.Context) error {
+		c := New[int](Config[int]{Capacity: 1, TTL: time.Hour})
+		return each(ctx, 2, func(ctx context.Context, i int) error {
+			if i == 0 {
+				_, err := c.Get(lateTimer{ctx, env.Now(ctx).Add(time.Minute)}, 1, func(ctx context.Context) (int, error) {
+					return 0, errors.Join(env.Sleep(ctx, time.Minute), os.ErrDeadlineExceeded)
+				})
+				require.ErrorIs(t, err, os.ErrDeadlineExceeded)
+				return nil
+			}
+			require.NoError(t, env.Sleep(ctx, time.Second))
+			v, err := c.Get(ctx, 1, func(context.Context) (int, error) { return 7, nil })
+			require.Equal(t, 7, v)
+			return err
+		})
+	}, simtest.Runs(5))
 }

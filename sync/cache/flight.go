@@ -100,10 +100,17 @@ func (c *Cache[K, V]) lead(ctx context.Context, key K, f *flight[V], load func(c
 	if err == nil && c.cfg.Weigh != nil {
 		weight = max(1, c.cfg.Weigh(v))
 	}
-	if err == nil || ctx.Err() == nil {
+	if err == nil || !ended(ctx) {
 		r = &result[V]{v, err}
 	}
 	return v, err
+}
+
+// ended reports whether ctx has ended or is past its deadline. A connection that was given the same
+// deadline can fail before the context's timer fires.
+func ended(ctx context.Context) bool {
+	deadline, ok := ctx.Deadline()
+	return ctx.Err() != nil || ok && !env.Now(ctx).Before(deadline)
 }
 
 func (c *Cache[K, V]) leave(tx *stm.Tx, key K, f *flight[V]) {

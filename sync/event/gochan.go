@@ -101,11 +101,13 @@ func withChannels[T any](ctx context.Context, all []alternative[T], ready []atte
 			return f, err
 		}
 	}
+	var never stm.Var[bool] // an alternative that retries without reading leaves the channels to wait for
+	never.Init(false)
 	for {
 		var changed <-chan struct{}
 		stop := func() {}
 		if len(ready) > 0 {
-			h, w, err := stm.Poll(ctx, func(tx *stm.Tx) happening[T] { return happens(tx, ready) })
+			h, w, err := stm.Poll(ctx, func(tx *stm.Tx) happening[T] { never.Get(tx); return happens(tx, ready) })
 			if err != nil || w == nil {
 				return h.finish, firstOf(err, h.err)
 			}

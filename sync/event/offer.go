@@ -22,6 +22,9 @@ type met struct {
 // metFirst is the outcome of most sends.
 var metFirst = new(met)
 
+// withdrawn is the outcome when another alternative has happened.
+var withdrawn = new(met)
+
 // metWith returns the outcome of an offer that was taken with v.
 func metWith[T any](nth int, v T) *met {
 	both := &struct {

@@ -73,11 +73,11 @@ func await[T any](ctx context.Context, mine *token, all []alternative[T]) (f fin
 	left := false
 	leave := func() { // also after the end of ctx
 		surely(ctx, func(tx *stm.Tx) {
-			if m := mine.outcome.Get(tx); m != nil {
+			if m := mine.outcome.Get(tx); m == nil {
+				mine.withdraw(tx)
+			} else if m != withdrawn {
 				f, err = all[m.nth].met(m.value), nil // it came before
-				return
 			}
-			mine.withdraw(tx)
 		})
 		left = true
 	}
@@ -92,7 +92,7 @@ func await[T any](ctx context.Context, mine *token, all []alternative[T]) (f fin
 		}
 		f, err := stm.Select(tx, others...)
 		if err == nil {
-			mine.withdraw(tx)
+			mine.meet(tx, withdrawn) // an OnCommit hook may still panic
 		}
 		return f, err
 	})

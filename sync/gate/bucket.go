@@ -59,14 +59,18 @@ func (b *LeakyBucket) set(tx *stm.Tx, left time.Duration, paused bool) {
 	}
 }
 
-// Fill adds n units if there is room for all of them. If not, it adds none.
+// Fill adds n units if there is room for all of them. If not, it adds none, and a wait of the
+// transaction also ends when there will be room.
 func (b *LeakyBucket) Fill(tx *stm.Tx, n int) bool {
 	if n < 0 || n > b.capacity {
 		return false
 	}
 	s := b.state.Get(tx)
 	left := s.leftAt(env.Time(tx)) + time.Duration(n)*b.every
-	if left > time.Duration(b.capacity)*b.every {
+	if excess := left - time.Duration(b.capacity)*b.every; excess > 0 {
+		if !s.paused {
+			tx.WakeAt(env.Time(tx).Add(excess))
+		}
 		return false
 	}
 	b.set(tx, left, s.paused)

@@ -72,19 +72,12 @@ func (l *Limiter) take(tx *stm.Tx, n int, arrived time.Time) bool {
 }
 
 // Allow takes n tokens if they are there and nobody waits. It always grants zero tokens.
+// If it refuses and the transaction then waits, the wait also ends when the tokens are due.
 func (l *Limiter) Allow(tx *stm.Tx, n int) bool {
 	if checkTokens(n); n == 0 {
 		return true
 	}
-	if n > l.burst || l.last.Get(tx) != nil {
-		return false
-	}
-	due, paid := l.quote(tx, n, env.Time(tx))
-	if due.After(env.Time(tx)) {
-		return false
-	}
-	l.paid.Set(tx, paid)
-	return true
+	return n <= l.burst && l.last.Get(tx) == nil && l.take(tx, n, env.Time(tx))
 }
 
 // quote returns when n tokens are due to a caller that arrived at the given time, and the value of
@@ -104,7 +97,7 @@ func (l *Limiter) Return(tx *stm.Tx, n int) {
 	}
 }
 
-// Tokens is how many whole tokens there are.
+// Tokens is how many whole tokens there are. A new token wakes nobody; to wait for one, use Allow.
 func (l *Limiter) Tokens(tx *stm.Tx) int {
 	missing := max(l.paid.Get(tx).Sub(env.Time(tx)), 0)
 	return l.burst - int((missing+l.every-1)/l.every)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/bits"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -40,8 +41,23 @@ type Batcher[T any] struct {
 
 type backlog[T any] struct {
 	items  persist.Seq[*item[T]]
-	weight int
+	weight total
 }
+
+// total is a sum of weights, which cannot overflow.
+type total struct{ high, low uint64 }
+
+func (t total) plus(weight int) total {
+	low, carry := bits.Add64(t.low, uint64(weight), 0)
+	return total{t.high + carry, low}
+}
+
+func (t total) minus(weight int) total {
+	low, borrow := bits.Sub64(t.low, uint64(weight), 0)
+	return total{t.high - borrow, low}
+}
+
+func (t total) reaches(weight int) bool { return t.high > 0 || t.low >= uint64(weight) }
 
 type item[T any] struct {
 	value  T
@@ -104,14 +120,14 @@ func (b *Batcher[T]) Put(tx *stm.Tx, v T) (none prop.Lost[T], err error) {
 		it.due = env.Time(tx).Add(b.cfg.Delay)
 	}
 	h := b.held.Get(tx)
-	b.held.Set(tx, backlog[T]{h.items.Append(it), h.weight + it.weight})
+	b.held.Set(tx, backlog[T]{h.items.Append(it), h.weight.plus(it.weight)})
 	return none, nil
 }
 
 func (b *Batcher[T]) isDue(tx *stm.Tx) bool {
 	h := b.held.Get(tx)
 	oldest, some := h.items.Get(h.items.Lo())
-	full := h.items.Len() >= b.cfg.Size || b.cfg.Weigh != nil && h.weight >= b.cfg.WeightMax
+	full := h.items.Len() >= b.cfg.Size || b.cfg.Weigh != nil && h.weight.reaches(b.cfg.WeightMax)
 	return full || b.closed.Get(tx) || some && (b.cfg.Delay == 0 || env.Reached(tx, oldest.due))
 }
 
@@ -133,7 +149,7 @@ func (b *Batcher[T]) Take(tx *stm.Tx) ([]T, error) {
 	if len(batch) == 0 {
 		return nil, prop.ErrClosed
 	}
-	b.held.Set(tx, backlog[T]{h.items.Drop(h.items.Lo() + uint64(len(batch))), h.weight - weight})
+	b.held.Set(tx, backlog[T]{h.items.Drop(h.items.Lo() + uint64(len(batch))), h.weight.minus(weight)})
 	return batch, nil
 }
 

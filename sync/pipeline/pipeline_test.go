@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"testing"
 	"time"
 
@@ -73,6 +74,48 @@ func TestFirstErrorInOrderFollowsEarlierValues(t *testing.T) {
 			return nil
 		})
 	}
+}
+
+func TestPanicFollowsEarlierValues(t *testing.T) {
+	source := func(ctx context.Context, emit func(int) error) error {
+		require.NoError(t, count(3)(ctx, emit))
+		panic("source")
+	}
+	workers := pipeline.Map(count(-1), pipeline.PoolConfig{Workers: 5}, func(ctx context.Context, n int) (int, error) {
+		if n >= 3 {
+			panic("worker")
+		}
+		return n, env.Sleep(ctx, time.Millisecond)
+	})
+	for _, in := range []pipeline.Stream[int]{source, workers} {
+		bothWorlds(t, func(ctx context.Context) error {
+			var got []int
+			err := pipeline.Batch(in, pipeline.BatchConfig[int]{Size: 2, Delay: time.Hour})(ctx,
+				func(b []int) error { got = append(got, b...); return nil })
+			require.Equal(t, []int{0, 1, 2}, got)
+			require.ErrorAs(t, err, new(*registry.PanicError))
+			return nil
+		})
+	}
+}
+
+func TestWeightsDoNotOverflow(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		b := pipeline.NewBatcher(pipeline.BatchConfig[int]{Size: 9, Delay: time.Hour, WeightMax: math.MaxInt, Weigh: func(n int) int { return n }})
+		start, weights := env.Now(ctx), []int{2, math.MaxInt, math.MaxInt, 1}
+		for _, n := range weights {
+			_, err := prop.Send(ctx, b, n)
+			require.NoError(t, err)
+		}
+		for _, n := range weights {
+			require.Equal(t, start, env.Now(ctx))
+			batch, err := b.Next(ctx)
+			require.NoError(t, err)
+			require.Equal(t, []int{n}, batch)
+		}
+		require.Equal(t, start.Add(time.Hour), env.Now(ctx))
+		return nil
+	}).Err)
 }
 
 func TestEndlessStreamsStop(t *testing.T) {

@@ -36,14 +36,14 @@ func All[T any](ctx context.Context, s Source[T]) iter.Seq2[T, error] {
 }
 
 // Batch waits for a first value and takes with it what else is there, at most n values, in one transaction. The more a
-// consumer is behind, the more it does at once.
+// consumer is behind, the more it does at once. An n below 1 counts as 1.
 func Batch[T any](ctx context.Context, s Source[T], n int) ([]T, error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) ([]T, error) {
 		v, err := s.Take(tx)
 		if err != nil {
 			return nil, err
 		}
-		return append([]T{v}, Rest(tx, s, n-1)...), nil
+		return append([]T{v}, Rest(tx, s, max(n, 1)-1)...), nil
 	})
 }
 

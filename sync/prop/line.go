@@ -83,8 +83,13 @@ func (l *Line) join(tx *stm.Tx) *place {
 	return me
 }
 
+// leave does nothing the second time, which follows a panic in an OnCommit hook.
 func (l *Line) leave(tx *stm.Tx, me *place) {
 	ahead, behind := me.ahead.Get(tx), me.behind.Get(tx)
+	if behind == me {
+		return
+	}
+	me.behind.Set(tx, me)
 	if ahead != nil {
 		ahead.behind.Set(tx, behind)
 	}
