@@ -51,7 +51,11 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 	if most := a.p.cfg.Limits.TxBytesMax; a.size > most {
 		return nil, &MalformedError{a.id, fmt.Errorf("%d bytes, at most %d", a.size, most)}
 	}
-	for {
+	for waited := false; ; {
+		var before promotions
+		if a.p.sequencer != nil && !waited {
+			before = a.p.progress.Load(ctx)
+		}
 		at, err := stm.Atomically(ctx, a.look)
 		if err != nil || at.settled {
 			return at.local, err
@@ -65,6 +69,9 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 		decided := err == nil
 		if !decided {
 			l, decided, err = a.enqueue(ctx, err)
+		}
+		if before.done < before.requested && (errors.Is(err, ErrFull) || errors.Is(err, ErrRefused)) {
+			waited, err = true, a.p.awaitPromotions(ctx, before.requested) // its predecessors may be about to leave the queue
 		}
 		if !decided && a.p.describer != nil && (errors.Is(err, ErrFull) || errors.Is(err, ErrRefused)) {
 			l, err = a.contest(ctx, err)

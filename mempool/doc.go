@@ -35,7 +35,8 @@
 //
 // If the ledger is a [Sequencer], a transaction that comes before its predecessor is [Queued]. It is in no
 // snapshot and is not relayed until the gap is filled, by the pool or by a block. One that is worth an eighth
-// more replaces it. A pending transaction whose predecessor is lost returns to the queue.
+// more replaces it. Nothing is refused while its predecessors are about to leave the queue. A pending
+// transaction whose predecessor is lost returns to the queue.
 //
 // A [BatchVerifier] checks the signatures of transactions that arrive together, from a peer or through
 // [Pool.SubmitBatch]. A batch is not atomic: each transaction has its own result.

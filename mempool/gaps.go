@@ -171,6 +171,8 @@ func (p *Pool[S, X]) wakeSuccessor(tx *stm.Tx, it *item[X]) {
 		next := p.sequence(it).next()
 		if _, waits := g.items.Get(next); waits {
 			_, _ = p.unblocked.Put(tx, next) // never full, never closed
+			was := p.progress.Get(tx)
+			p.progress.Set(tx, promotions{was.requested + 1, was.done})
 		}
 	}
 }

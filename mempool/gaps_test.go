@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
@@ -98,6 +99,36 @@ func (r *queueRig) expect(ctx context.Context, o op, stage Stage, why error) {
 func (r *queueRig) pending(ctx context.Context) []op { return pendingOps(r.t, ctx, r.world, r.pool) }
 
 func nth(nonce int) op { return op{Account: "a", Nonce: nonce, Price: 16} }
+
+func TestLongRunBehindAFilledGap(t *testing.T) {
+	raws := [][]byte{nth(1).raw(), nth(0).raw()}
+	for nonce := 2; nonce < 30; nonce++ {
+		raws = append(raws, nth(nonce).raw())
+	}
+	for seed := range uint64(4) {
+		withQueue(t, seed, Limits{CountMax: 200, QueueMax: 6 + 30*int(seed%2)}, func(ctx context.Context, r *queueRig) {
+			read := r.cfg.Block
+			r.cfg.Block = func(ctx context.Context, at chain.Point) (chain.Block, error) {
+				_ = env.Sleep(ctx, 1500*time.Millisecond) // the task that promotes is busy meanwhile
+				return read(ctx, at)
+			}
+			r.run(ctx, func() {
+				r.forge(ctx)
+				if seed%4 < 2 {
+					for i, receipt := range r.pool.SubmitBatch(ctx, raws) {
+						require.NoError(t, receipt.Err, "seed %d, transaction %d", seed, i)
+					}
+				} else {
+					for i, raw := range raws {
+						require.NoError(t, r.pool.Lane("peer").Offer(ctx, raw), "seed %d, transaction %d", seed, i)
+					}
+				}
+				r.pause(ctx)
+				require.Len(t, r.pending(ctx), len(raws))
+			})
+		})
+	}
+}
 
 func TestQueuedTransactionsSurviveBlocksAndRestarts(t *testing.T) {
 	withQueue(t, 1, Limits{QueueAgeMax: 2}, func(ctx context.Context, r *queueRig) {

@@ -34,6 +34,7 @@ type Pool[S, X any] struct {
 	gaps      *stm.Var[gaps[X]]      // exactly the transactions whose stage is Queued
 	unblocked *queue.Queue[sequence] // queued nonces whose predecessor was appended; emptied by the sync task
 	unblocks  queue.Gauge            // of unblocked
+	progress  *stm.Var[promotions]   // of the sync task with unblocked
 }
 
 // Open replays the journal, brings its transactions and the pool onto the selected chain, and starts two tasks in s: one follows the selection, one
@@ -69,6 +70,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer
 	p.sequencer, _ = cfg.Ledger.(Sequencer[X])
 	p.gaps = stm.NewVar(newGaps[X]()).Label("mempool.gaps")
 	p.unblocked = queue.Unbounded[sequence](&p.unblocks).Label("mempool.unblocked")
+	p.progress = stm.NewVar(promotions{}).Label("mempool.promotions")
 	locals, err := p.journal.load(ctx, cfg.Ledger.Parse)
 	if err != nil {
 		return nil, nil, err

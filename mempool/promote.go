@@ -9,6 +9,27 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// promotions counts the nonces that were put into Pool.unblocked, and those that have been dealt with.
+type promotions struct{ requested, done uint64 }
+
+func (t *syncer[S, X]) countPromoted(ctx context.Context, nonces int) {
+	if nonces > 0 {
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+			was := t.p.progress.Get(tx)
+			t.p.progress.Set(tx, promotions{was.requested, was.done + uint64(nonces)})
+			return nil
+		})
+	}
+}
+
+// awaitPromotions returns errAgain once that many are done, or the pool has failed.
+func (p *Pool[S, X]) awaitPromotions(ctx context.Context, requested uint64) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(p.progress.Get(tx).done >= requested || p.failed.Get(tx) != nil)
+		return errAgain
+	})
+}
+
 // reviewQueue ends a move: blocks may have filled gaps, used queued nonces or made room.
 func (t *syncer[S, X]) reviewQueue(ctx context.Context) error {
 	if t.p.sequencer == nil {

@@ -77,6 +77,7 @@ func (t *syncer[S, X]) run(ctx context.Context) error {
 		if err := t.unlessOutdated(ctx, to, err); err != nil {
 			return err
 		}
+		t.countPromoted(ctx, len(unblocked))
 	}
 }
 

@@ -29,7 +29,7 @@ type BatchResults struct {
 
 // BatchResult is what POST /tx would have answered for one transaction.
 type BatchResult struct {
-	Hash   chain.Hash `json:"hash"`
+	Hash   chain.Hash `json:"hash"` // zero if the transaction is not hexadecimal
 	Status int        `json:"status"`
 	Error  string     `json:"error,omitempty"`
 }
@@ -41,16 +41,29 @@ type BatchSubmitter interface {
 
 func batchRoute(node BatchSubmitter) Route {
 	route := JSON("POST /txs", "Submit signed transactions in order", func(r *http.Request) (out BatchResults, _ error) {
-		raws, err := readBatch(r)
+		txs, err := readBatch(r)
 		if err != nil {
 			return out, err
 		}
-		for i, err := range node.SubmitBatch(r.Context(), raws) {
-			result := BatchResult{Hash: chain.HashOf(raws[i]), Status: http.StatusAccepted}
+		out.Results = make([]BatchResult, len(txs))
+		raws, results := make([][]byte, 0, len(txs)), make([]*BatchResult, 0, len(txs))
+		for i, tx := range txs {
+			result := &out.Results[i]
+			raw, err := (Signed{Tx: tx}).Bytes()
 			if err != nil {
-				result.Status, result.Error = statusOf(err)
+				result.Status, result.Error = statusOf(&InvalidError{err})
+				continue
 			}
-			out.Results = append(out.Results, result)
+			if result.Hash, result.Status = chain.HashOf(raw), http.StatusAccepted; len(raw) > TxBytesMax {
+				result.Status, result.Error = http.StatusRequestEntityTooLarge, fmt.Sprintf("tx has %d bytes, limit is %d", len(raw), TxBytesMax)
+				continue
+			}
+			raws, results = append(raws, raw), append(results, result)
+		}
+		for i, err := range node.SubmitBatch(r.Context(), raws) {
+			if err != nil {
+				results[i].Status, results[i].Error = statusOf(err)
+			}
 		}
 		return out, nil
 	})
@@ -58,7 +71,7 @@ func batchRoute(node BatchSubmitter) Route {
 	return route
 }
 
-func readBatch(r *http.Request) ([][]byte, error) {
+func readBatch(r *http.Request) ([]string, error) {
 	text, err := io.ReadAll(r.Body)
 	if tooLarge, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return nil, &StatusError{http.StatusRequestEntityTooLarge, fmt.Sprintf("more than %d bytes: send smaller batches", tooLarge.Limit)}
@@ -75,16 +88,7 @@ func readBatch(r *http.Request) ([][]byte, error) {
 	if n := len(batch.Txs); n == 0 || n > BatchMax {
 		return nil, &InvalidError{fmt.Errorf("txs has %d transactions, want 1 to %d", n, BatchMax)}
 	}
-	raws := make([][]byte, len(batch.Txs))
-	for i, tx := range batch.Txs {
-		if raws[i], err = (Signed{Tx: tx}).Bytes(); err != nil {
-			return nil, &InvalidError{fmt.Errorf("txs[%d]: %w", i, err)}
-		}
-		if size := len(raws[i]); size > TxBytesMax {
-			return nil, &StatusError{http.StatusRequestEntityTooLarge, fmt.Sprintf("txs[%d] has %d bytes, limit is %d", i, size, TxBytesMax)}
-		}
-	}
-	return raws, nil
+	return batch.Txs, nil
 }
 
 // SubmitBatch implements [BatchSubmitter]. If the request fails, each transaction has that error.

@@ -2,6 +2,8 @@ package api
 
 import (
 	"context"
+	"encoding/json"
+	"fmt"
 	"net/http"
 	"strings"
 	"testing"
@@ -25,12 +27,23 @@ func TestBatchHasAResultForEachTransaction(t *testing.T) {
 	require.Equal(t, 2, f.taken.Load(t.Context()))
 }
 
+func TestUnreadableTransactionFailsAlone(t *testing.T) {
+	f := newFake()
+	status, answer := ask(f, http.MethodPost, "/txs", `{"txs":["xyz","","`+strings.Repeat("00", TxBytesMax+1)+`","6f6b"]}`)
+	require.Equal(t, http.StatusOK, status)
+	var got BatchResults
+	require.NoError(t, json.Unmarshal([]byte(answer), &got))
+	require.Len(t, got.Results, 4)
+	for i, want := range []string{"400 .*tx is", "400 .*tx is", "413 .*65537 bytes, limit is 65536", "202 $"} {
+		require.Regexp(t, want, fmt.Sprint(got.Results[i].Status, " ", got.Results[i].Error))
+	}
+	require.Equal(t, 1, f.taken.Load(t.Context()))
+}
+
 func TestMalformedBatchSubmitsNothing(t *testing.T) {
 	for want, rest := range map[string]string{
-		"txs[1]: tx is":               `,"xyz"]}`,
 		"want {":                      `,`,
 		"513 transactions, want 1 to": strings.Repeat(`,"6f6b"`, BatchMax) + `]}`,
-		"65537 bytes, limit is 65536": `,"` + strings.Repeat("00", TxBytesMax+1) + `"]}`,
 		"bytes: send smaller batches": strings.Repeat(" ", SignedBytesMax) + `]}`,
 	} {
 		f := newFake()

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -54,7 +56,7 @@ func (p *program) compare(ctx context.Context, o compare.Options, dir string, as
 	if err := o.Check(p.app); err != nil {
 		return err
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
+	if err := prepareDirectory(dir); err != nil {
 		return fmt.Errorf("--out %q: %w", dir, err)
 	}
 	report, err := compare.Run(ctx, p.app, o, p.stderr)
@@ -62,13 +64,9 @@ func (p *program) compare(ctx context.Context, o compare.Options, dir string, as
 	if asJSON {
 		write = report.WriteJSON
 	}
-	base := filepath.Join(dir, "compare")
-	err = errors.Join(err, saveReport(base+".txt", report.WriteTable), saveReport(base+".json", report.WriteJSON),
-		saveReport(base+".html", report.WriteHTML), write(p.stdout))
-	if err != nil {
+	if err = errors.Join(err, write(p.stdout), p.saveReport(dir, report)); err != nil {
 		return err
 	}
-	fmt.Fprintf(p.stderr, "wrote %s.html, .json and .txt\n", base)
 	if n := report.Count(compare.OverBudget); n > 0 {
 		p.warn("%d of %d runs are over budget; --budget 0 lets them finish", n, len(report.Results))
 	}
@@ -78,10 +76,44 @@ func (p *program) compare(ctx context.Context, o compare.Options, dir string, as
 	return nil
 }
 
-func saveReport(path string, write func(io.Writer) error) error {
-	var content bytes.Buffer
-	if err := write(&content); err != nil {
+// prepareDirectory makes sure, before the runs, that their report can be written.
+func prepareDirectory(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
-	return os.WriteFile(path, content.Bytes(), 0o644)
+	probe, err := os.MkdirTemp(dir, ".new-*")
+	if err != nil {
+		return err
+	}
+	return os.Remove(probe)
+}
+
+// saveReport replaces an earlier report only if the new one has figures, and only once all of its
+// files are written.
+func (p *program) saveReport(dir string, report compare.Report) error {
+	base := filepath.Join(dir, "compare")
+	measured := slices.ContainsFunc(report.Results, func(r compare.Result) bool { return r.Latency != nil })
+	if _, err := os.Stat(base + ".json"); err == nil && !measured {
+		p.warn("nothing was measured, so the earlier report in %s stays", dir)
+		return nil
+	}
+	staging, err := os.MkdirTemp(dir, ".new-*")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(staging)
+	files := map[string]func(io.Writer) error{"compare.txt": report.WriteTable, "compare.json": report.WriteJSON, "compare.html": report.WriteHTML}
+	for name, write := range files {
+		var content bytes.Buffer
+		if err := cmp.Or(write(&content), os.WriteFile(filepath.Join(staging, name), content.Bytes(), 0o644)); err != nil {
+			return err
+		}
+	}
+	for name := range files {
+		if err := os.Rename(filepath.Join(staging, name), filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	fmt.Fprintf(p.stderr, "wrote %s.html, .json and .txt\n", base)
+	return nil
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/internal/compare"
@@ -105,6 +107,31 @@ func TestCompareShowsRunsThatDoNotFinish(t *testing.T) {
 	c = runCompare(ctx, t, a, "--consensus raft --nodes 4")
 	require.ErrorContains(t, c.err, "2 were interrupted")
 	require.Contains(t, c.page, "2 interrupted")
+}
+
+func TestCompareKeepsAReportUnlessItHasFigures(t *testing.T) {
+	dir := t.TempDir()
+	earlier := filepath.Join(dir, "compare.json")
+	for flags, stays := range map[string]bool{"--block-txs 10000 --blocks 1": true, "--blocks 1": false} {
+		require.NoError(t, os.WriteFile(earlier, []byte("earlier"), 0o644))
+		args := append([]string{"compare", "--out", dir}, strings.Fields("--consensus raft --nodes 1 --network wan --budget 0 "+flags)...)
+		require.Equal(t, stays, Run(t.Context(), coinApp(), args, io.Discard, io.Discard) != nil)
+		content, err := os.ReadFile(earlier)
+		require.NoError(t, err)
+		require.Equal(t, stays, string(content) == "earlier")
+	}
+	left, err := os.ReadDir(dir)
+	require.NoError(t, err)
+	require.Len(t, left, 3)
+}
+
+func TestCompareTakesABacklogBeyondTheDefaultMempool(t *testing.T) {
+	if !long.On() {
+		t.Skip("signs and checks 40,000 transfers; needs -long")
+	}
+	c := runCompare(t.Context(), t, coinApp(), "--consensus raft --nodes 1 --network wan --block-txs 5000 --blocks 8")
+	require.NoError(t, c.err, c.stdout)
+	require.Positive(t, *c.Results[0].Throughput)
 }
 
 func TestCompareRefusesBadFlags(t *testing.T) {

@@ -107,7 +107,8 @@ func (o Options) notes() []string {
 	notes := []string{
 		"All figures are simulated. Computation takes no time, so they rank protocols and do not predict a machine's capacity.",
 		fmt.Sprintf("Latency: until a node has a transaction final; %d transactions, one at a time. Every node is given every transaction.", o.Samples),
-		fmt.Sprintf("Throughput: a backlog of %d transactions, with room for %d in a block, until the median node has it final.", o.Blocks*o.BlockTxs, o.BlockTxs),
+		fmt.Sprintf("Throughput: a backlog of %d transactions, with room for %d in a block, until the median node has it final. "+
+			"A DAG has about that room in each validator's batch. A short backlog understates protocols with slow finality.", o.Blocks*o.BlockTxs, o.BlockTxs),
 		"Costs: sums over all nodes for that backlog, mempool included. Signatures are those of consensus messages and headers.",
 		fmt.Sprintf("Recovery: until a new transaction is final everywhere, after a split in halves for %v timeouts, "+
 			"and after the leader (if none is known, the first node) loses power.", partitionTimeouts),

@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -18,6 +19,10 @@ const (
 	extraTxs = 4
 	// stallTimeouts is how long a run waits for one step, in timeouts and beside the confirmations.
 	stallTimeouts = 200
+
+	// A workload beyond either of these gets a mempool of twice its size, in place of the ledger's.
+	usualPoolTxs, usualPoolBytes = 1 << 14, 16 << 20
+	poolBytesMax                 = 1 << 30 // the most that package mempool allows
 )
 
 // signTransactions makes all transactions of the run, from the accounts in turn.
@@ -37,6 +42,9 @@ func (w *world) signTransactions() error {
 		if w.blockBytes > chain.BodyBytesMax {
 			return fmt.Errorf("--block-txs %d makes blocks of %d bytes, limit is %d", o.BlockTxs, w.blockBytes, chain.BodyBytesMax)
 		}
+	}
+	if largest := w.blockBytes / o.BlockTxs; len(w.txs) > usualPoolTxs || len(w.txs)*largest > usualPoolBytes {
+		w.mempool = mempool.Limits{CountMax: 2 * len(w.txs), BytesMax: min(2*len(w.txs)*largest, poolBytesMax), TxBytesMax: largest}
 	}
 	return nil
 }

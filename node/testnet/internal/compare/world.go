@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
@@ -53,6 +54,7 @@ type world struct {
 	machines   []*machine // those that have not been crashed
 	txs        [][]byte   // not yet submitted
 	blockBytes int
+	mempool    mempool.Limits // zero for the ledger's own
 	counts     counts
 }
 
@@ -150,6 +152,7 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	a.Protocols = catalog.Catalog{entry}
 	prepared, err := a.Prepare(ctx, s, app.Config{
 		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: disk, BodyBytes: w.blockBytes,
+		Mempool: w.mempool,
 	})
 	if err != nil {
 		return err
