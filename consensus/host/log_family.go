@@ -65,8 +65,11 @@ type logProtocol struct {
 	writeBytes func(rule.Message) int
 	changes    VoterChanges
 	numbers    int
-	run        func(context.Context, *logApp, replog.Setup, rule.Wiring, func(*stm.Tx) []any) error
+	run        logRunner
 }
+
+// logRunner runs a protocol's table under a name. Its arguments do not reach the replica; see opaque.
+type logRunner func(ctx context.Context, core *logcore.Core, app logcore.App, name string, setup replog.Setup, w rule.Wiring, first func(*stm.Tx) []any) error
 
 // Describe returns the protocol's name and traits.
 func (f LogFamily[P]) Describe() (string, Traits) {
@@ -86,19 +89,23 @@ func (f LogFamily[P]) New(c Config) (*Replica, error) {
 	if err := c.validateForLog(); err != nil {
 		return nil, err
 	}
-	r := newReplica(f, c)
-	r.driver = newLog(c, logProtocol{
+	return newLogReplica(f, c, f.Messages, logProtocol{
 		name: f.Name, codec: roster.NewCodec(f.Messages, f.Numbers), writeBytes: f.WriteBytes, changes: f.Changes, numbers: f.Numbers,
-		run: func(ctx context.Context, app *logApp, setup replog.Setup, w rule.Wiring, first func(*stm.Tx) []any) error {
+		run: func(ctx context.Context, core *logcore.Core, app logcore.App, name string, setup replog.Setup, w rule.Wiring, first func(*stm.Tx) []any) error {
 			table := f.Table(setup)
-			table.Name = app.log.tableName()
-			return logcore.Run(ctx, app.log.core, table, w, app, first)
+			table.Name = name
+			return logcore.Run(ctx, core, table, w, app, first)
 		},
-	})
+	}), nil
+}
+
+func newLogReplica(f Protocol, c Config, messages *canon.Codec, p logProtocol) *Replica {
+	r := newReplica(f, c)
+	r.driver = newLog(c, p)
 	if runner, ok := c.Log.Machine.(logcore.Fixed); ok {
 		r.Log().fixed = true
-		r.driver = &fixedLog{r.Log(), runner, f.Messages}
+		r.driver = &fixedLog{r.Log(), runner, messages}
 	}
 	r.net = newSessions(r, r.Log().MessageBytes())
-	return &Replica{r}, nil
+	return &Replica{r}
 }

@@ -140,7 +140,7 @@ func (l *logDriver) runRules(ctx context.Context, app *logApp) error {
 			return logcore.EntryOverhead + len(p.Data)
 		},
 	}
-	return l.protocol.run(ctx, app, setup, wiring, func(tx *stm.Tx) (first []any) {
+	return l.protocol.run(ctx, l.core, app, l.tableName(), setup, wiring, func(tx *stm.Tx) (first []any) {
 		l.core.Voters.Set(tx, id.Roster.Config)
 		if from.Index > 0 {
 			first = append(first, from.install())

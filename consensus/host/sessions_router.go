@@ -47,18 +47,28 @@ type RouterConfig struct {
 
 // Router is [Serve] for replicas and addresses that come and go, or for a network that also carries
 // other protocols. Its replicas must differ in Config.Cluster or in their protocol.
-type Router struct{ router *transport.Router }
+type Router struct{ impl opaque }
+
+type router struct{ *transport.Router }
+
+func (router) implementation() {}
+
+func routerOf(r *Router) *transport.Router { return r.impl.(router).Router }
 
 // NewRouter returns a router without replicas. It panics if Network is nil.
+//
+//go:noinline
 func NewRouter(c RouterConfig) *Router {
 	if c.Network == nil {
 		panic("host: RouterConfig.Network is nil")
 	}
-	return &Router{transport.NewRouter(transport.RouterConfig{Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report})}
+	return &Router{router{transport.NewRouter(transport.RouterConfig{Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report})}}
 }
 
 // Run dials and accepts until ctx ends or the network fails.
-func (r *Router) Run(ctx context.Context) error { return r.router.Run(ctx) }
+//
+//go:noinline
+func (r *Router) Run(ctx context.Context) error { return routerOf(r).Run(ctx) }
 
 // Serve runs a replica's sessions with every connected peer until ctx ends, and reopens those that
 // fail. It needs [Router.Run] and [Replica.Run] beside it.
@@ -68,9 +78,11 @@ func (r *Router) Serve(ctx context.Context, replica *Replica) error {
 
 // ServePeers is like Serve, but has sessions only with the peers that admit accepts, and only for as
 // long as it does. Without it, any peer may read the facts, decisions and snapshots of a [Family].
+//
+//go:noinline
 func (r *Router) ServePeers(ctx context.Context, replica *Replica, admit func(*stm.Tx, p2p.PeerID) bool) error {
-	if err := setVar(ctx, replicaOf(replica).net.router, r.router); err != nil {
+	if err := setVar(ctx, replicaOf(replica).net.router, routerOf(r)); err != nil {
 		return err
 	}
-	return r.router.Serve(ctx, replicaOf(replica).net.Transport, admit)
+	return routerOf(r).Serve(ctx, replicaOf(replica).net.Transport, admit)
 }

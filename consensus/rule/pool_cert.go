@@ -18,7 +18,7 @@ func (p *Pool[S, V]) Slots(tx *Tx) []S {
 	}
 	if p.sorted == nil {
 		p.slots.each(func(c *column[S, V]) { p.sorted = append(p.sorted, c.slot) })
-		slices.SortFunc(p.sorted, p.compare)
+		sortStable(p.sorted, p.compare)
 	}
 	return slices.Clone(p.sorted)
 }

@@ -21,7 +21,8 @@ func (p *Pool[S, V]) modelSlots(tx *Tx) (slots []S) {
 		d.vec.trial.read(d.cells)
 	}
 	if len(d.sorted) < len(d.rows) {
-		d.sorted = slices.SortedFunc(slices.Values(d.rows), func(a, b *row[S, V]) int { return p.compare(a.slot, b.slot) })
+		d.sorted = slices.Clone(d.rows)
+		sortStable(d.sorted, func(a, b *row[S, V]) int { return p.compare(a.slot, b.slot) })
 	}
 	es := make([]*entry[V], 0, 16)
 	for _, r := range d.sorted {

@@ -3,7 +3,6 @@ package rule
 import (
 	"crypto/sha256"
 	"encoding/binary"
-	"slices"
 	"unsafe"
 )
 
@@ -38,7 +37,7 @@ func (p *Pool[S, V]) persisted() (spans []span[S, V]) {
 			}
 		}
 	})
-	slices.SortStableFunc(spans, func(a, b span[S, V]) int { return p.compare(a.column.slot, b.column.slot) })
+	sortStable(spans, func(a, b span[S, V]) int { return p.compare(a.column.slot, b.column.slot) })
 	return spans
 }
 

@@ -46,7 +46,7 @@ func (p *Pool[S, V]) By(tx *Tx, author Peer, slot S) (vs []V) {
 }
 
 func (p *Pool[S, V]) sortValues(vs []V) []V {
-	slices.SortFunc(vs, func(a, b V) int { return bytes.Compare(p.values.encode(a), p.values.encode(b)) })
+	sortStable(vs, func(a, b V) int { return bytes.Compare(p.values.encode(a), p.values.encode(b)) })
 	return vs
 }
 

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
-	"slices"
 	"unsafe"
 
 	"github.com/synodkit/synod/store"
@@ -66,7 +65,7 @@ func (p *Pool[S, V]) mine() (slots []S) {
 			slots = append(slots, c.slot)
 		}
 	})
-	slices.SortFunc(slots, func(a, b S) int { return bytes.Compare(p.places.encode(a), p.places.encode(b)) })
+	sortStable(slots, func(a, b S) int { return bytes.Compare(p.places.encode(a), p.places.encode(b)) })
 	return slots
 }
 

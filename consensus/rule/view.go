@@ -87,7 +87,7 @@ func byArrival[V comparable](s *Space, es []*entry[V]) {
 		}
 		return markOffered
 	}
-	slices.SortStableFunc(es, func(a, b *entry[V]) int { return cmp.Compare(place(a), place(b)) })
+	sortStable(es, func(a, b *entry[V]) int { return cmp.Compare(place(a), place(b)) })
 	for i := range es {
 		if place(es[i]) == markOffered {
 			k := i + s.vec.now.pick(len(es)-i)

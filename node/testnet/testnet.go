@@ -4,8 +4,6 @@ import (
 	"context"
 	"io"
 	"os"
-	"os/signal"
-	"syscall"
 
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/internal/cli"
@@ -15,10 +13,11 @@ import (
 // Main runs the command in os.Args until it ends or gets SIGINT or SIGTERM, and exits. A failure
 // is one line on standard error and status 1.
 func Main[S, X any](l spec.Ledger[S, X]) {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := Run(ctx, l, os.Args[1:], os.Stdout, os.Stderr)
-	stop()
-	os.Exit(cli.Report(l.Name, err, os.Stderr))
+	a, err := app.New(l)
+	if err != nil {
+		os.Exit(cli.Report(l.Name, err, os.Stderr))
+	}
+	cli.Main(a)
 }
 
 // Run runs one command, such as "up --until-block 5". The end of ctx acts like Ctrl-C.

@@ -15,9 +15,8 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -40,14 +39,14 @@ func within(t *testing.T, body func(ctx context.Context, s *registry.Scope)) {
 }
 
 func newHome(t *testing.T, nodes int, slot time.Duration) home.Home {
-	h, err := home.New(coinApp().Params(home.Params{Nodes: nodes, Slot: slot, Start: env.Now(t.Context())}, nil))
+	h, err := home.New(cointest.App().Params(home.Params{Nodes: nodes, Slot: slot, Start: env.Now(t.Context())}, nil))
 	require.NoError(t, err)
 	return h
 }
 
 // configOf is the configuration of node i, in memory and on any port of loopback.
 func configOf(h home.Home, i int) Config {
-	return Config{App: coinApp(), Name: "node" + string(rune('0'+i)), Genesis: h.Genesis, Keys: h.Nodes[i]}
+	return Config{App: cointest.App(), Name: "node" + string(rune('0'+i)), Genesis: h.Genesis, Keys: h.Nodes[i]}
 }
 
 // started runs a replica that dials some others, and a client of it.
@@ -137,14 +136,6 @@ func (b *syncBuffer) String() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.b.String()
-}
-
-func coinApp() *app.App {
-	a, err := app.New(core.Spec())
-	if err != nil {
-		panic(err)
-	}
-	return a
 }
 
 func addressOf(a home.Account) string { return coin.AddressOf(a.Key.Public()).String() }

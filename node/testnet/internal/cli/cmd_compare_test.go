@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/internal/compare"
 )
@@ -42,7 +43,7 @@ func runCompare(ctx context.Context, t *testing.T, a *app.App, flags string) (c 
 }
 
 func TestCompareFiguresFollowTheProtocols(t *testing.T) {
-	c := runCompare(t.Context(), t, coinApp(), "--consensus tendermint,raft,leaderschedule --nodes 4 --network wan --confirmations 2")
+	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,raft,leaderschedule --nodes 4 --network wan --confirmations 2")
 	require.NoError(t, c.err, c.stderr)
 	bft, log, longest := c.Results[0], c.Results[1], c.Results[2]
 	const blockTxs, delay, timeout, slot = 8, 40.0, 2000.0, 1000.0
@@ -71,7 +72,7 @@ func TestCompareFiguresFollowTheProtocols(t *testing.T) {
 	}
 	require.Equal(t, 10, strings.Count(c.page, "<title>raft, 4 nodes, wan: "), "a mark in each plot")
 
-	again := runCompare(t.Context(), t, coinApp(), "--consensus tendermint --nodes 04 --json")
+	again := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint --nodes 04 --json")
 	require.True(t, json.Valid([]byte(again.stdout)))
 	require.Equal(t, bft, again.Results[1])
 	require.Less(t, *again.Results[0].Latency, delay)
@@ -83,7 +84,7 @@ func TestCompareShowsRunsThatDoNotFinish(t *testing.T) {
 			return &node.Engine{Name: name, Run: func(ctx context.Context, _ *node.Tree) error { return run(ctx) }}, nil
 		}}
 	}
-	a := coinApp()
+	a := cointest.App()
 	a.Protocols = append(a.Protocols, own("small", 1, nil),
 		own("failing", 0, func(context.Context) error { return errors.New("<script>") }),
 		own("panicking", 0, func(context.Context) error { panic("a bug") }),
@@ -115,7 +116,7 @@ func TestCompareKeepsAReportUnlessItHasFigures(t *testing.T) {
 	for flags, stays := range map[string]bool{"--block-txs 10000 --blocks 1": true, "--blocks 1": false} {
 		require.NoError(t, os.WriteFile(earlier, []byte("earlier"), 0o644))
 		args := append([]string{"compare", "--out", dir}, strings.Fields("--consensus raft --nodes 1 --network wan --budget 0 "+flags)...)
-		require.Equal(t, stays, Run(t.Context(), coinApp(), args, io.Discard, io.Discard) != nil)
+		require.Equal(t, stays, Run(t.Context(), cointest.App(), args, io.Discard, io.Discard) != nil)
 		content, err := os.ReadFile(earlier)
 		require.NoError(t, err)
 		require.Equal(t, stays, string(content) == "earlier")
@@ -129,7 +130,7 @@ func TestCompareTakesABacklogBeyondTheDefaultMempool(t *testing.T) {
 	if !long.On() {
 		t.Skip("signs and checks 40,000 transfers; needs -long")
 	}
-	c := runCompare(t.Context(), t, coinApp(), "--consensus raft --nodes 1 --network wan --block-txs 5000 --blocks 8")
+	c := runCompare(t.Context(), t, cointest.App(), "--consensus raft --nodes 1 --network wan --block-txs 5000 --blocks 8")
 	require.NoError(t, c.err, c.stdout)
 	require.Positive(t, *c.Results[0].Throughput)
 }
@@ -147,11 +148,11 @@ func TestCompareRefusesBadFlags(t *testing.T) {
 		"--budget -1s":        "--budget -1s",
 		"--out=":              `--out ""`,
 	} {
-		c := runCompare(t.Context(), t, coinApp(), flags)
+		c := runCompare(t.Context(), t, cointest.App(), flags)
 		require.ErrorContains(t, c.err, want)
 		require.Empty(t, c.stdout+c.stderr+c.page)
 	}
-	a := coinApp()
+	a := cointest.App()
 	a.Load = nil
 	require.ErrorContains(t, runCompare(t.Context(), t, a, "").err, "has no Load")
 }

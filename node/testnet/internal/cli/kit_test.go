@@ -10,15 +10,14 @@ import (
 	"testing"
 
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testport"
 )
 
 // execute is the coin's program without the process. Its networks take any ports.
 func execute(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	return Report("testnet", Run(ctx, coinApp(), onAnyPorts(args), stdout, stderr), stderr)
+	return Report("testnet", Run(ctx, cointest.App(), onAnyPorts(args), stdout, stderr), stderr)
 }
 
 func onAnyPorts(args []string) []string {
@@ -41,14 +40,6 @@ func isolated(ctx context.Context, args ...string) (status int, stdout, stderr s
 		return -1, "", err.Error()
 	}
 	return cmd.ProcessState.ExitCode(), out.String(), errs.String()
-}
-
-func coinApp() *app.App {
-	a, err := app.New(core.Spec())
-	if err != nil {
-		panic(err)
-	}
-	return a
 }
 
 func closedPort(t *testing.T) string { return testport.Address(testport.Reserve(t, 1)) }

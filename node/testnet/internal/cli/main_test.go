@@ -5,8 +5,8 @@ import (
 	"os"
 	"testing"
 
-	"github.com/synodkit/synod/examples/testnet/core"
-	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/internal/testnet/cointest"
+	"github.com/synodkit/synod/node/testnet/internal/cli"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -15,7 +15,7 @@ const childMark = "SYNOD_TESTNET_CHILD"
 
 func TestMain(m *testing.M) {
 	if os.Getenv(childMark) != "" {
-		testnet.Main(core.Spec())
+		cli.Main(cointest.App())
 	}
 	if err := os.Setenv(childMark, "1"); err != nil { // every process started from here on is one
 		panic(err)

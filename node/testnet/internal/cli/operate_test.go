@@ -16,6 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
@@ -124,7 +125,7 @@ func TestPortsAreKeptOrFallBack(t *testing.T) {
 		defer taken.Close()
 	}
 	var out bytes.Buffer
-	require.NoError(t, Run(t.Context(), coinApp(), []string{"--data-dir", dir, "--until-block", "2", "--dashboard-port", "0"}, &out, io.Discard))
+	require.NoError(t, Run(t.Context(), cointest.App(), []string{"--data-dir", dir, "--until-block", "2", "--dashboard-port", "0"}, &out, io.Discard))
 	require.NotContains(t, out.String(), configs[0].HTTP)
 	require.Contains(t, out.String(), "node1 http://"+configs[1].HTTP+"/status "+configs[1].Listen)
 }

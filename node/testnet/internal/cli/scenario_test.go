@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 )
 
 const scenarios = "../../../../examples/testnet/scenarios/"
@@ -42,7 +43,7 @@ func TestSimulationDependsOnTheSeedAlone(t *testing.T) {
 
 func TestEveryProtocolExplainsAStall(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range coinApp().Protocols {
+	for _, protocol := range cointest.App().Protocols {
 		t.Run(protocol.Name, func(t *testing.T) {
 			steps := `{kill: [2, 3]}, {expect: {stall: "no quorum at height 3,", nodes: 0}}, {expect: {stall: "node2, node3", nodes: 0}}`
 			if protocol.Traits.Forks {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/node/testnet/internal/simulated"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
@@ -19,7 +20,7 @@ import (
 func TestSuspendedNetworkReachesItsGoal(t *testing.T) {
 	var out bytes.Buffer
 	o := given(Options{Nodes: 1, Slot: time.Second, Transport: "tcp", Until: 5, Simulate: true, Runs: 1})
-	r := &run{app: coinApp(t), options: o, out: terminal{Writer: &out}}
+	r := &run{app: cointest.App(), options: o, out: terminal{Writer: &out}}
 	_, err := simulated.Run(1, func(ctx context.Context) error {
 		if err := r.open(ctx, ""); err != nil {
 			return err

@@ -13,19 +13,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/examples/testnet/core"
-	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/driver"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
-
-func coinApp(t *testing.T) *app.App {
-	a, err := app.New(core.Spec())
-	require.NoError(t, err)
-	return a
-}
 
 func lastLine(s string) string { return s[strings.LastIndex(strings.TrimSpace(s), "\n")+1:] }
 
@@ -51,7 +44,7 @@ func TestDiscover(t *testing.T) {
 func TestStall(t *testing.T) {
 	o := given(Options{Nodes: 1, Slot: time.Hour, Transport: "tcp", Until: 1, JSON: true, limits: limits{stall: 20 * time.Millisecond}})
 	var out bytes.Buffer
-	err := Run(t.Context(), coinApp(t), o, &out, io.Discard)
+	err := Run(t.Context(), cointest.App(), o, &out, io.Discard)
 	require.EqualError(t, err, "block 1 was not reached (the shortest chain did not grow for 20ms): node0 at 0")
 	require.Contains(t, lastLine(out.String()), `"converged":false`)
 }
@@ -65,7 +58,7 @@ func planted(t *testing.T, o Options) (summary, error) {
 	o.Slot, o.JSON, o.LogLevel, o.Transport = 50*time.Millisecond, true, "error", "tcp"
 	o.limits.leak = 500 * time.Millisecond
 	var out bytes.Buffer
-	err := Run(t.Context(), coinApp(t), given(o), &out, io.Discard)
+	err := Run(t.Context(), cointest.App(), given(o), &out, io.Discard)
 	var s summary
 	require.NoError(t, json.Unmarshal([]byte(lastLine(out.String())), &s))
 	return s, err
