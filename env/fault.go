@@ -23,7 +23,7 @@ func Fault(ctx context.Context, site string) error {
 }
 
 // WithFaults arms fail points for what runs under the result, in either world: arm is asked at each site and its error
-// is the fault. In production it is asked from many tasks at once.
+// is the fault. It replaces the fail points of ctx. In production it is asked from many tasks at once.
 func WithFaults(ctx context.Context, arm func(site string) error) context.Context {
 	return context.WithValue(ctx, faultsKey{}, arm)
 }

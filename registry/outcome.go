@@ -48,7 +48,7 @@ func (s *Scope) trouble() *outcome {
 // report decides what err of e means: the echo of a cancellation, or a failure that cancels the scope.
 func (s *Scope) report(e *entry, err error) {
 	s.mu.Lock()
-	echo := e.Err() != nil && s.outcome.Load().echoes(err, context.Cause(e))
+	echo := e.Err() != nil && s.outcome.Load().echoesEnd(err, e)
 	if echo && s.sharesCancellation(e, err) {
 		if o := s.trouble(); o.echo == nil || e == &s.self {
 			o.echo = err
@@ -69,7 +69,7 @@ func (s *Scope) report(e *entry, err error) {
 // The caller holds mu.
 func (s *Scope) sharesCancellation(e *entry, err error) bool {
 	ended, own := s.ending.Err(), e.own()
-	return ended != nil && (own == nil || own.Err() == ended && s.outcome.Load().echoes(err, context.Cause(&s.self)))
+	return ended != nil && (own == nil || own.Err() == ended && s.outcome.Load().echoesEnd(err, &s.self))
 }
 
 // fail records a failure and cancels the scope for it.
@@ -100,11 +100,16 @@ func (s *Scope) refuse(closed *ClosedError) {
 	s.emit(eventRefused, closed.Task, nil, 0)
 }
 
+// echoesEnd is echoes for an ended context, whose deadline may have a cause of its own.
+func (o *outcome) echoesEnd(err error, ctx context.Context) bool {
+	return o.echoes(err, context.Cause(ctx), ctx.Err())
+}
+
 // echoes reports whether err says nothing but that the scope, or the task, was cancelled: every leaf is
 // a cancellation, the cause of this one, or a failure that is reported already. An error that joins a cancellation with
 // something else is no echo, nor is a panic with a cancellation as its value. Without an outcome nothing is reported yet.
-func (o *outcome) echoes(err, cause error) bool {
-	if same(err, cause) || o.has(err) {
+func (o *outcome) echoes(err error, causes ...error) bool {
+	if slices.ContainsFunc(causes, func(cause error) bool { return same(err, cause) }) || o.has(err) {
 		return true
 	}
 	switch x := err.(type) {
@@ -113,14 +118,14 @@ func (o *outcome) echoes(err, cause error) bool {
 	case interface{ Unwrap() []error }:
 		errs := x.Unwrap()
 		for _, e := range errs {
-			if !o.echoes(e, cause) {
+			if !o.echoes(e, causes...) {
 				return false
 			}
 		}
 		return len(errs) > 0
 	case interface{ Unwrap() error }:
 		if under := x.Unwrap(); under != nil {
-			return o.echoes(under, cause)
+			return o.echoes(under, causes...)
 		}
 	}
 	return errors.Is(err, context.Canceled)

@@ -36,7 +36,8 @@ func (e *RestartError) Unwrap() error { return e.Err }
 
 // Supervise runs f as a daemon and starts it again when it fails. Returning nil ends it. A panic or Goexit is a
 // programming error and never restarted: it fails the scope, as does a permanent failure or one too many, with
-// a *RestartError. In a closing scope f does not run, and Run returns a *ClosedError.
+// a *RestartError. A *PanicError that f returns from a scope of its own is an ordinary failure.
+// In a closing scope f does not run, and Run returns a *ClosedError.
 func Supervise(s *Scope, name string, r Restart, f func(ctx context.Context) error) {
 	w := &supervisor{scope: s, name: name, rule: r.filled(), run: f}
 	e := s.entryWithContext(daemon, name, reflect.ValueOf(f).Pointer())

@@ -93,7 +93,11 @@ func (s *Scope) stamp() time.Duration {
 
 // start lets the task of e run.
 func (s *Scope) start(e *entry, turn func()) {
-	s.emit(eventStarted, e.name, nil, 0)
+	if s.tracer.On() {
+		defer func() { s.edge(s.launch(e.name, turn)) }() // also if the tracer panics, since the scope waits for the task
+		s.emit(eventStarted, e.name, nil, 0)
+		return
+	}
 	s.edge(s.launch(e.name, turn))
 }
 

@@ -59,13 +59,7 @@ func (m *Map[K, V]) Set(tx *stm.Tx, key K, v V) {
 
 // Update sets a key to what f makes of its value, and of whether it has one.
 func (m *Map[K, V]) Update(tx *stm.Tx, key K, f func(v V, ok bool) V) {
-	p := m.find(tx, key)
-	var v V
-	i, ok := p.bucket.find(p.hash, key)
-	if ok {
-		v = p.bucket[i].value
-	}
-	m.put(tx, p, entry[K, V]{p.hash, key, f(v, ok)})
+	m.Set(tx, key, f(m.Get(tx, key))) // f may change the map, so the key is looked up again
 }
 
 // Delete removes a key, if it is there.

@@ -2,6 +2,7 @@ package cell
 
 import (
 	"context"
+	"fmt"
 	"hash/maphash"
 
 	"github.com/synodkit/synod/stm"
@@ -65,7 +66,9 @@ func (m *Mailbox[K, T]) Props() prop.Props {
 func (m *Mailbox[K, T]) Put(tx *stm.Tx, v T) (lost prop.Lost[T], err error) {
 	p, k := *m.state.Get(tx), m.key(v)
 	old, found := p.waiting.get(m.seed, k)
-	switch {
+	switch same := k; {
+	case same != k:
+		return lost, fmt.Errorf("cell: the key %v does not equal itself, so its value could not be taken", k)
 	case p.closed:
 		return lost, prop.ErrClosed
 	case found:

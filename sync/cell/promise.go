@@ -118,6 +118,8 @@ func (r *promised[T]) Take(tx *stm.Tx) (none T, err error) {
 	v, err := r.promise.Await(tx)
 	if err == nil {
 		r.seen.Set(tx, true)
+	} else if err == prop.ErrClosed { // alone it would mean that the value has been taken
+		err = ErrAbandoned
 	}
 	return v, err
 }

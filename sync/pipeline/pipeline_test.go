@@ -76,27 +76,18 @@ func TestFirstErrorInOrderFollowsEarlierValues(t *testing.T) {
 	}
 }
 
-func TestPanicFollowsEarlierValues(t *testing.T) {
-	source := func(ctx context.Context, emit func(int) error) error {
-		require.NoError(t, count(3)(ctx, emit))
-		panic("source")
-	}
-	workers := pipeline.Map(count(-1), pipeline.PoolConfig{Workers: 5}, func(ctx context.Context, n int) (int, error) {
-		if n >= 3 {
-			panic("worker")
-		}
-		return n, env.Sleep(ctx, time.Millisecond)
+func TestPanicCancelsEarlierCalls(t *testing.T) {
+	bothWorlds(t, func(ctx context.Context) error {
+		err := pipeline.Map(count(-1), pipeline.PoolConfig{Workers: 3}, func(ctx context.Context, n int) (int, error) {
+			if n == 2 {
+				panic("worker")
+			}
+			return n, env.Sleep(ctx, time.Hour)
+		})(ctx, func(int) error { return errors.New("a value came") })
+		require.ErrorAs(t, err, new(*registry.PanicError))
+		require.NotContains(t, err.Error(), "a value came")
+		return nil
 	})
-	for _, in := range []pipeline.Stream[int]{source, workers} {
-		bothWorlds(t, func(ctx context.Context) error {
-			var got []int
-			err := pipeline.Batch(in, pipeline.BatchConfig[int]{Size: 2, Delay: time.Hour})(ctx,
-				func(b []int) error { got = append(got, b...); return nil })
-			require.Equal(t, []int{0, 1, 2}, got)
-			require.ErrorAs(t, err, new(*registry.PanicError))
-			return nil
-		})
-	}
 }
 
 func TestWeightsDoNotOverflow(t *testing.T) {

@@ -148,8 +148,7 @@ var errStarted = errors.New("pipeline: Pool.Run was called twice")
 
 // Run runs the workers until the pool is closed and every value is processed, or a call fails. It
 // returns nil then, because Take reports that failure in its order. It returns an error if ctx ends
-// or, once the earlier calls have ended, if a call panics. Call it once, as a task:
-// scope.Go("verify", pool.Run).
+// or a call panics. Call it once, as a task: scope.Go("verify", pool.Run).
 func (p *Pool[I, O]) Run(ctx context.Context) error {
 	shielded, workers := env.WithoutCancel(ctx), runtime.GOMAXPROCS(0)
 	if seam.From(ctx) != nil {
@@ -182,7 +181,7 @@ func (p *Pool[I, O]) worker(ctx context.Context) error {
 		if err != nil || c.job == nil {
 			return err
 		}
-		out, err := p.call(ctx, c)
+		out, err := p.f(ctx, c.in)
 		if err != nil && ctx.Err() != nil {
 			return err // Take reports why the pool stopped, not its echo
 		}
@@ -195,31 +194,6 @@ func (p *Pool[I, O]) worker(ctx context.Context) error {
 		})
 	}
 	return ctx.Err()
-}
-
-// call applies the function. A panic would cancel the earlier calls, so it goes on only after them.
-func (p *Pool[I, O]) call(ctx context.Context, c claimed[I, O]) (O, error) {
-	returned := false
-	defer func() {
-		if !returned {
-			_ = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(p.doneBefore(tx, c.job)); return nil }) // or ctx has ended
-		}
-	}()
-	out, err := p.f(ctx, c.in)
-	returned = true
-	return out, err
-}
-
-// doneBefore reports whether all jobs before a running one have a result.
-func (p *Pool[I, O]) doneBefore(tx *stm.Tx, running *job[I, O]) bool {
-	for j := p.head.Get(tx); j != running; {
-		s := j.state.Get(tx)
-		if !s.done {
-			return false
-		}
-		j = s.next
-	}
-	return true
 }
 
 type claimed[I, O any] struct {

@@ -64,10 +64,9 @@ func Batch[T any](in Stream[T], cfg BatchConfig[T]) Stream[[]T] {
 }
 
 // connect runs one stage: a task feeds in to sink, another runs work if there is any, and the
-// caller drains out. An error or a panic of in only closes sink, so that earlier values still arrive.
+// caller drains out. An error of in only closes sink, so that earlier values still arrive.
 func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out Stream[O], emit func(O) error, work func(context.Context) error) error {
 	var upstream, downstream, workers error
-	drained := stm.NewVar(false).Label("stage.drained")
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		ctx, cancel := env.WithCancel(ctx)
 		defer cancel()
@@ -75,23 +74,18 @@ func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out
 			s.Go("stage workers", func(context.Context) error { workers = work(ctx); return nil })
 		}
 		s.Go("stage input", func(context.Context) error {
-			defer func() { // a panic would cancel the scope, so it goes on only after the consumer
-				_ = stm.Do(ctx, func(tx *stm.Tx) error { sink.Close(tx); return nil }) // never waits
-				_ = stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(drained.Get(tx)); return nil })
-			}()
 			upstream = feed(ctx, in, sink)
-			return nil
+			return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { sink.Close(tx); return nil })
 		})
 		downstream = out(ctx, emit)
-		drained.Store(ctx, true)
 		return nil
 	})
-	for _, cause := range []error{workers, upstream, err} {
+	for _, cause := range []error{workers, upstream} {
 		if _, panicked := errors.AsType[*registry.PanicError](cause); panicked && downstream != nil && !errors.Is(downstream, cause) {
 			downstream = errors.Join(downstream, cause) // a panic is reported even if it comes later in the order
 		}
 	}
-	return cmp.Or(downstream, err, upstream)
+	return cmp.Or(err, downstream, upstream)
 }
 
 func feed[T any](ctx context.Context, in Stream[T], sink prop.Sink[T]) error {
