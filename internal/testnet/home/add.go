@@ -4,32 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"net"
-	"os"
 	"path/filepath"
-	"slices"
 	"strconv"
 
 	"github.com/synodkit/synod/chain/sign"
 )
-
-// NodeDirs returns the folders of the nodes below a network's directory, in order.
-func NodeDirs(dir string) ([]string, error) {
-	entries, err := os.ReadDir(dir)
-	var out []string
-	for _, e := range entries {
-		if path := filepath.Join(dir, e.Name()); IsNode(path) {
-			out = append(out, path)
-		}
-	}
-	slices.SortStableFunc(out, func(a, b string) int { return len(a) - len(b) })
-	return out, err
-}
-
-// IsNode reports whether dir is the folder of one node.
-func IsNode(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, ConfigFile))
-	return err == nil
-}
 
 // AddNode writes the folder of a full node below a network's directory. It gets a validator key,
 // which it uses once the ledger gives that key stake. Empty fields of c follow from the other nodes.

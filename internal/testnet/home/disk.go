@@ -169,7 +169,11 @@ func Open(dir string) (Home, error) {
 		}
 		h.Nodes = append(h.Nodes, k)
 	}
+	_, copies, _ := Folders(dir) // the genesis has been read from there
 	for dir := h.NodeDir(len(h.Nodes)); IsNode(dir); dir = h.NodeDir(len(h.Nodes)) {
+		if i := slices.IndexFunc(copies, func(c Copy) bool { return c.Dir == dir }); i >= 0 {
+			return h, fmt.Errorf("%s is a copy of %s, and must not run beside it: rename it, and use add-node for a new node", dir, copies[i].Of)
+		}
 		n, err := LoadNode(dir)
 		if err != nil {
 			return h, err

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +17,8 @@ import (
 // Reset gives a network a genesis that starts now, and deletes the chains in its nodes' folders,
 // which the caller has locked. Signatures cover the genesis, so nothing that the keys signed before
 // can conflict with what they sign next. A store goes only after its folder has the new genesis,
-// and an interrupted Reset can be repeated.
-func Reset(dir string, folders []string, now time.Time) (chain.Genesis, error) {
+// and an interrupted Reset can be repeated. emptyStore deletes the store in a directory.
+func Reset(dir string, folders []string, now time.Time, emptyStore func(dir string) error) (chain.Genesis, error) {
 	g, err := ReadGenesis(dir)
 	if err != nil {
 		return g, err
@@ -26,6 +27,9 @@ func Reset(dir string, folders []string, now time.Time) (chain.Genesis, error) {
 	for i, folder := range folders {
 		if configs[i], err = readMember(folder, g); err != nil {
 			return g, err
+		}
+		if j := slices.IndexFunc(configs[:i], configs[i].sharesKey); j >= 0 {
+			return g, fmt.Errorf("%s and %s hold the same key, and both could sign after a reset: move the copy away first", folders[j], folder)
 		}
 	}
 	if now = now.UTC().Truncate(time.Millisecond); now.Equal(g.Start) {
@@ -36,11 +40,11 @@ func Reset(dir string, folders []string, now time.Time) (chain.Genesis, error) {
 		return g, err
 	}
 	for i, folder := range folders {
-		if err := resetNode(folder, g, configs[i]); err != nil {
+		if err := resetNode(folder, g, configs[i], emptyStore); err != nil {
 			return g, err
 		}
 	}
-	return g, removeEntries(filepath.Join(dir, accountsFolder), func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), HistorySuffix) })
+	return g, RemoveFiles(filepath.Join(dir, accountsFolder), func(name string) bool { return strings.HasSuffix(name, HistorySuffix) })
 }
 
 // readMember returns the configuration of a node of g's network, before or after a Reset.
@@ -55,7 +59,7 @@ func readMember(folder string, g chain.Genesis) (NodeConfig, error) {
 	return ReadConfig(folder)
 }
 
-func resetNode(folder string, g chain.Genesis, c NodeConfig) error {
+func resetNode(folder string, g chain.Genesis, c NodeConfig, emptyStore func(string) error) error {
 	c.Genesis = g.Hash()
 	text, err := json.MarshalIndent(c, "", "  ")
 	if err != nil {
@@ -65,20 +69,21 @@ func resetNode(folder string, g chain.Genesis, c NodeConfig) error {
 		return err
 	}
 	db := filepath.Join(folder, StoreFolder) // may be a mount point, so it stays
-	if err := errors.Join(makeFolder(db), removeEntries(db, func(e fs.DirEntry) bool { return !isUnrelated(e) })); err != nil {
+	if err := errors.Join(makeFolder(db), emptyStore(db)); err != nil {
 		return err
 	}
 	return replace(filepath.Join(folder, GenerationFile), []byte("0\n"))
 }
 
-func removeEntries(dir string, match func(fs.DirEntry) bool) error {
+// RemoveFiles deletes the files in dir whose names match. It deletes no folder.
+func RemoveFiles(dir string, match func(name string) bool) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	for _, e := range entries {
-		if match(e) {
-			err = errors.Join(err, os.RemoveAll(filepath.Join(dir, e.Name())))
+		if !e.IsDir() && match(e.Name()) {
+			err = errors.Join(err, os.Remove(filepath.Join(dir, e.Name())))
 		}
 	}
 	return err

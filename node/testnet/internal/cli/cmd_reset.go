@@ -2,18 +2,24 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
+	"github.com/synodkit/synod/store"
 )
 
 const resetHelp = `Delete the chains of a stopped network and start it again from block 0, with the same keys and
 addresses. The network gets a new genesis, so no validator can contradict what it signed before, and
-no old transaction can be replayed. Nodes on other machines need their new folders.
+no old transaction can be replayed. Nodes on other machines need their new folders. Copies of a node's
+folder, and files in db/ that are not the store's, are left alone.
 
 One validator cannot be reset alone: use "store restore".`
 
@@ -34,7 +40,7 @@ func (p *program) reset(ctx context.Context, dir string, confirmed bool) error {
 	if _, err := home.ReadGenesis(dir); err != nil {
 		return fmt.Errorf("--home: %w", err)
 	}
-	folders, err := home.NodeDirs(dir)
+	folders, copies, err := home.Folders(dir)
 	if err != nil {
 		return err
 	}
@@ -54,9 +60,41 @@ func (p *program) reset(ctx context.Context, dir string, confirmed bool) error {
 	if !confirmed {
 		return fmt.Errorf("this deletes the chains of %d nodes in %s: repeat it with --yes", len(folders), dir)
 	}
-	g, err := home.Reset(dir, folders, env.Now(ctx))
-	if err == nil {
-		_, err = fmt.Fprintf(p.stdout, "%s: genesis %v, %d nodes at block 0\n", dir, g.Hash(), len(folders))
+	g, err := home.Reset(dir, folders, env.Now(ctx), func(db string) error { return deleteStore(env.WithoutCancel(ctx), db) })
+	if err != nil {
+		return err
+	}
+	for _, c := range copies {
+		p.warn("%s is a copy of %s, and was not reset", c.Dir, c.Of)
+	}
+	_, err = fmt.Fprintf(p.stdout, "%s: genesis %v, %d nodes at block 0\n", dir, g.Hash(), len(folders))
+	return err
+}
+
+// storeFiles matches the names that package pebble gives its files. It does not export them.
+const storeFiles = `^(LOCK|SYNOD(\.wal)?(\.tmp)?|\d{6,}\.(log|sst|blob)|(MANIFEST|OPTIONS)-\d{6,}|` +
+	`temporary\.\d{6,}\.dbtmp|marker\.[^.]*\.\d{6,}\.(MANIFEST-)?\d+)$`
+
+// deleteStore deletes the store in db and keeps all other files. No new store can be opened among
+// those, so if there are any, it makes an empty store in a subfolder and moves it into place.
+func deleteStore(ctx context.Context, db string) error {
+	scratch := filepath.Join(db, ".new-store")
+	if err := errors.Join(os.RemoveAll(scratch), home.RemoveFiles(db, regexp.MustCompile(storeFiles).MatchString)); err != nil {
+		return err
+	}
+	if others, err := os.ReadDir(db); err != nil || len(others) == 0 {
+		return err
+	}
+	defer os.RemoveAll(scratch)
+	if err := folder.WithStore(ctx, scratch, func(context.Context, store.Store) error { return nil }); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(folder.StoreDir(scratch))
+	for _, f := range files {
+		err = errors.Join(err, os.Rename(filepath.Join(folder.StoreDir(scratch), f.Name()), filepath.Join(db, f.Name())))
+	}
+	if dir, openErr := os.Open(db); openErr == nil {
+		_ = errors.Join(dir.Sync(), dir.Close()) // not every file system can sync a directory
 	}
 	return err
 }
