@@ -3,16 +3,24 @@ package home
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"net"
 	"path/filepath"
+	"slices"
 	"strconv"
 
 	"github.com/synodkit/synod/chain/sign"
 )
 
+// Addition is what AddNode needs beside the new node's configuration.
+type Addition struct {
+	// Running holds addresses of running nodes. They are preferred to those in the other folders.
+	Running []string
+}
+
 // AddNode writes the folder of a full node below a network's directory. It gets a validator key,
 // which it uses once the ledger gives that key stake. Empty fields of c follow from the other nodes.
-func AddNode(dir string, c NodeConfig) (Node, error) {
+func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 	g, err := ReadGenesis(dir)
 	if err != nil {
 		return Node{}, err
@@ -22,7 +30,7 @@ func AddNode(dir string, c NodeConfig) (Node, error) {
 		i++
 	}
 	c.Name = NodeName(i)
-	if err := c.completeFrom(dir); err != nil {
+	if err := c.completeFrom(dir, a); err != nil {
 		return Node{}, err
 	}
 	if field, err := c.checkAddresses(); err != nil {
@@ -45,12 +53,16 @@ func AddNode(dir string, c NodeConfig) (Node, error) {
 }
 
 // completeFrom takes transport, protocol and peers from the nodes in dir, and picks unused ports.
-func (c *NodeConfig) completeFrom(dir string) error {
+func (c *NodeConfig) completeFrom(dir string, a Addition) error {
 	folders, err := NodeDirs(dir)
 	if err != nil {
 		return err
 	}
-	var known []string
+	if len(a.Running) > 0 { // a flag may have replaced the configured transport
+		e, _ := parseEndpoint(a.Running[0])
+		c.Transport = cmp.Or(c.Transport, e.transport)
+	}
+	var known, listening []string
 	var first NodeConfig
 	used := map[int]bool{}
 	for i, folder := range folders {
@@ -65,12 +77,7 @@ func (c *NodeConfig) completeFrom(dir string) error {
 		c.Consensus, c.Transport = cmp.Or(c.Consensus, protocol), cmp.Or(c.Transport, other.Transport)
 		listen, web := other.Ports()
 		used[listen], used[web], known = true, true, append(known, other.Peers...)
-	}
-	if len(c.Peers) == 0 {
-		c.Peers = dialable(known, first)
-	}
-	if len(c.Peers) == 0 {
-		return fmt.Errorf("%s holds no address of a node: give --peer or --node", dir)
+		listening = append(listening, other.Listen+"/p2p/"+other.PeerID) // no folder lists a single or an added node as a peer
 	}
 	free := func(port int) int {
 		for used[port] {
@@ -84,16 +91,24 @@ func (c *NodeConfig) completeFrom(dir string) error {
 	c.Transport, c.Tuning = cmp.Or(c.Transport, tcp), c.Tuning.Or(first.Tuning)
 	c.Listen = cmp.Or(c.Listen, multiaddress(cmp.Or(at.host, local), c.Transport, free(cmp.Or(listen, P2PPort))))
 	c.HTTP = cmp.Or(c.HTTP, net.JoinHostPort(local, strconv.Itoa(free(cmp.Or(web, HTTPPort)))))
+	if len(c.Peers) == 0 {
+		c.Peers = c.dialable(slices.Concat(a.Running, known, listening))
+	}
+	if len(c.Peers) == 0 {
+		return fmt.Errorf("%s holds no address of a node: give --peer or --node", dir)
+	}
 	return nil
 }
 
-// dialable returns one address each of up to meshMax peers. Nobody dials the only node of a
-// network, so its listening address comes last.
-func dialable(known []string, first NodeConfig) (out []string) {
-	seen := map[string]bool{}
-	for _, address := range append(known, first.Listen+"/p2p/"+first.PeerID) {
-		if e, err := parseEndpoint(address); err == nil && !seen[e.peer] && len(out) < meshMax && !net.ParseIP(e.host).IsUnspecified() {
-			seen[e.peer], out = true, append(out, address)
+// dialable returns the first address that c can dial of each of up to meshMax peers.
+func (c NodeConfig) dialable(addresses []string) (out []string) {
+	listen, _ := parseEndpoint(c.Listen) // checked later
+	taken := map[string]string{}
+	for _, address := range addresses {
+		e, _ := parseEndpoint(address)
+		with := maps.Clone(taken) // checkPeer also records a part of what it refuses
+		if len(out) < meshMax && !net.ParseIP(e.host).IsUnspecified() && c.checkPeer(address, listen, with) == nil {
+			taken, out = with, append(out, address)
 		}
 	}
 	return out

@@ -1,10 +1,9 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"path/filepath"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -13,7 +12,6 @@ import (
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/node/testnet/internal/wallet"
-	"github.com/synodkit/synod/p2p/libp2p"
 )
 
 // added is what add-node prints.
@@ -38,15 +36,14 @@ func (p *program) newAddNode() *cobra.Command {
 	cmd := &cobra.Command{Use: "add-node", Short: "Write the folder of another node, which votes once its key has stake", Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		dir = wallet.Open(p.app, dir).Dir
-		if first := filepath.Join(dir, home.NodeName(0)); url == "" && len(c.Peers) == 0 {
-			url = runningAt(first) // its ports may differ from the configured ones
-		}
-		if url != "" {
-			if err := withNode(url, func(n *api.Client) error { return learnPeers(cmd.Context(), n, dir, &c) }); err != nil {
+		var a home.Addition
+		if len(c.Peers) == 0 {
+			var err error
+			if c.Consensus, a.Running, err = learnNetwork(cmd.Context(), dir, url); err != nil {
 				return err
 			}
 		}
-		n, err := home.AddNode(dir, c)
+		n, err := home.AddNode(dir, c, a)
 		if err != nil {
 			return err
 		}
@@ -67,33 +64,43 @@ func (p *program) newAddNode() *cobra.Command {
 	return cmd
 }
 
-// runningAt returns the URL of the node in dir, or "" if it does not run.
-func runningAt(dir string) string {
+// runningAt returns where the node in dir listens, or the zero value if it does not run.
+func runningAt(dir string) folder.Endpoints {
 	lock, err := folder.TryLock(dir)
 	if err == nil {
 		_ = lock.Close() // nothing was written
-		return ""
+		return folder.Endpoints{}
 	}
-	return folder.LastEndpoints(dir).URL
+	return folder.LastEndpoints(dir)
 }
 
-// learnedMax is how many peers a new node is given.
-const learnedMax = 8
-
-func learnPeers(ctx context.Context, n *api.Client, dir string, c *home.NodeConfig) error {
-	status, err := wallet.SameNetwork(ctx, n, dir)
-	if err != nil {
-		return err
-	}
-	known, err := api.Get[api.Peers](ctx, n, "/peers")
-	c.Consensus, c.Peers = status.Consensus, known.Addresses[:min(1, len(known.Addresses))]
-	for _, peer := range known.Peers {
-		if peer.Connected && peer.Address != "" && len(c.Peers) < learnedMax {
-			c.Peers = append(c.Peers, peer.Address)
+// learnNetwork returns the protocol and the addresses of the nodes that run, whose ports may differ
+// from the configured ones. It asks the node at url, or else the first one that runs in dir. That
+// node has no address for a peer that dialled it, so the folders supply the rest.
+func learnNetwork(ctx context.Context, dir, url string) (consensus string, addresses []string, err error) {
+	var local []string
+	folders, _ := home.NodeDirs(dir) // AddNode reports the error
+	for _, path := range folders {
+		if at := runningAt(path); at.URL != "" {
+			url, local = cmp.Or(url, at.URL), append(local, at.Address)
 		}
 	}
-	if len(c.Peers) > 0 && strings.Contains(c.Peers[0], "/quic-v1/") {
-		c.Transport = string(libp2p.QUIC)
+	if url == "" {
+		return "", nil, nil
 	}
-	return err
+	err = withNode(url, func(n *api.Client) error {
+		status, err := wallet.SameNetwork(ctx, n, dir)
+		if err != nil {
+			return err
+		}
+		known, err := api.Get[api.Peers](ctx, n, "/peers")
+		consensus, addresses = status.Consensus, known.Addresses[:min(1, len(known.Addresses))]
+		for _, peer := range known.Peers {
+			if peer.Connected && peer.Address != "" {
+				addresses = append(addresses, peer.Address)
+			}
+		}
+		return err
+	})
+	return consensus, append(addresses, local...), err
 }
