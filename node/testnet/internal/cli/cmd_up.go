@@ -26,7 +26,7 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 	f.Uint64Var(&o.Seed, "seed", 0, "derive all keys from this number: for experiments only (default: random keys)")
 	f.BoolVar(&o.JSON, "json", false, "print one JSON object as the last line")
 	f.IntVar(&o.BasePort, "base-port", 0, "node i serves HTTP on this port plus i; 0 for any (default: 7700, or any port that is free)")
-	f.StringVar(&o.Transport, "transport", "tcp", "tcp or quic")
+	f.StringVar(&o.Transport, "transport", "tcp", "tcp or quic; without this flag, an existing --data-dir keeps its own")
 	f.IntVar(&o.DashboardPort, "dashboard-port", up.DashboardPort, "port of the dashboard, on loopback; if the default is in use, any")
 	f.BoolVar(&o.Processes, "processes", false, "run each node as a process of its own")
 	options := p.fieldFlags(cmd, p.app.Options)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
 	"net"
 	"strings"
@@ -48,7 +49,10 @@ func New(c Config) cluster.Driver {
 		}
 	}
 	return func(ctx context.Context, l cluster.Launch) (exit cluster.Exit, err error) {
-		cfg := c.replica(l)
+		cfg, err := c.replica(l)
+		if err != nil {
+			return exit, err
+		}
 		if l.Index >= len(stores) {
 			return c.runChild(ctx, l, cfg)
 		}
@@ -58,7 +62,7 @@ func New(c Config) cluster.Driver {
 	}
 }
 
-func (c Config) replica(l cluster.Launch) replica.Config {
+func (c Config) replica(l cluster.Launch) (replica.Config, error) {
 	cfg := replica.Config{
 		App: c.App, Name: home.NodeName(l.Index), Genesis: c.Home.Genesis, Keys: c.Home.Nodes[l.Index],
 		Transport: libp2p.Transport(c.Transport), Log: c.Log, Faults: fault.New(l.Faults), AnyHTTP: c.BasePort == nil,
@@ -66,9 +70,12 @@ func (c Config) replica(l cluster.Launch) replica.Config {
 	}
 	listen, web := home.P2PPort+l.Index, home.HTTPPort+l.Index
 	if c.Home.Dir != "" {
-		if file, err := home.ReadConfig(c.Home.NodeDir(l.Index)); err == nil { // a node in this process needs none
+		switch file, err := home.ReadConfig(c.Home.NodeDir(l.Index)); {
+		case err == nil:
 			cfg.Tuning = file.Tuning
 			listen, web = file.Ports()
+		case !errors.Is(err, fs.ErrNotExist): // a node in this process needs none
+			return cfg, err
 		}
 	}
 	if c.BasePort != nil {
@@ -81,7 +88,7 @@ func (c Config) replica(l cluster.Launch) replica.Config {
 		cfg.Listen, _, _ = strings.Cut(l.Previous.Address, "/p2p/")
 		cfg.HTTP, cfg.AnyHTTP = strings.TrimPrefix(l.Previous.URL, "http://"), true
 	}
-	return c.Apply(cfg)
+	return c.Apply(cfg), nil
 }
 
 var errKilled = errors.New("killed")

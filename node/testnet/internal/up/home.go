@@ -19,6 +19,13 @@ func (r *run) open(ctx context.Context, dir string) (err error) {
 	if r.home, err = openHome(a, *o, dir, r.start); err != nil {
 		return err
 	}
+	configured, err := loadConfigs(r.home)
+	if err != nil {
+		return err
+	}
+	if len(configured) > 0 && !o.Explicit("transport") {
+		o.Transport = configured[0].Config.Transport
+	}
 	if o.Consensus, err = checkFolders(ctx, a, *o, r.home); err != nil {
 		return err
 	}
@@ -71,6 +78,22 @@ func openHome(a *app.App, o Options, dir string, now time.Time) (home.Home, erro
 		return h, fmt.Errorf("--data-dir: %w", folder.WithWayOut(err, a.Name, folder.Place{Home: h.NodeDir(len(h.Nodes))}))
 	}
 	return h, resumable(o, h)
+}
+
+// loadConfigs checks each config.json as the node command does, except for its peers, which a run
+// replaces. A node that runs in this process needs no such file.
+func loadConfigs(h home.Home) (nodes []home.Node, err error) {
+	for i := 0; h.Dir != "" && i < len(h.Nodes); i++ {
+		if !home.IsNode(h.NodeDir(i)) {
+			continue
+		}
+		n, err := home.LoadNodeWith(h.NodeDir(i), home.NodeConfig{Peers: []string{}})
+		if err != nil {
+			return nil, err
+		}
+		nodes = append(nodes, n)
+	}
+	return nodes, nil
 }
 
 // checkFolders refuses a network with an emptied store, and returns the network's protocol.
