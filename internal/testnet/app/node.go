@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -80,6 +81,9 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 	if p.protocol, err = a.Protocol(cfg.Consensus, len(cfg.Genesis.Keys)); err != nil {
 		return nil, fmt.Errorf("consensus %w", err)
 	}
+	if bad, ok := errors.AsType[*TuningError](CheckTuning(cfg.Tuning, p.protocol, cfg.Genesis.SlotLength)); ok {
+		return nil, withSources(bad.Field, bad)
+	}
 	p.engine, err = p.protocol.Engine(catalog.EngineConfig{
 		Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Standby: cfg.Standby,
 		Timeout: time.Duration(cfg.Timeout), Interval: time.Duration(cfg.Interval),
@@ -91,6 +95,9 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 		return nil, err
 	}
 	p.ledger, err = a.open(ctx, spec.Node{Name: cfg.Name, Genesis: cfg.Genesis, Store: cfg.Store, Scope: s})
+	if err == nil && cfg.Retain > 0 && !p.ledger.savesStates() {
+		return nil, withSources("retain", &TuningError{"retain", fmt.Sprintf("%d: want 0, because this ledger cannot save a state to restart from", cfg.Retain)})
+	}
 	return p, err
 }
 

@@ -21,6 +21,7 @@ const defaultBlockBytes = 256 << 10 // as in node.Config
 type opened interface {
 	join(ctx context.Context, p *Prepared, l Links) (asked bool, err error)
 	start(ctx context.Context, p *Prepared, l Links) (*Node, error)
+	savesStates() bool
 }
 
 // states reads the ledger's state in a running node.
@@ -36,6 +37,8 @@ type typed[S, X any] struct {
 	spec spec.Ledger[S, X]
 	base node.Config[S, X]
 }
+
+func (t typed[S, X]) savesStates() bool { return t.base.Encode != nil || t.base.States != nil }
 
 func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c := t.base

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 )
 
@@ -16,6 +17,10 @@ import (
 type Addition struct {
 	// Running holds addresses of running nodes. They are preferred to those in the other folders.
 	Running []string
+	// Given reports whether a flag was given, as for [Tuning.Over].
+	Given func(flag string) bool
+	// Check may refuse the completed configuration before anything is written.
+	Check func(chain.Genesis, NodeConfig) error
 }
 
 // AddNode writes the folder of a full node below a network's directory. It gets a validator key,
@@ -35,6 +40,9 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 	}
 	if field, err := c.checkAddresses(); err != nil {
 		return Node{}, &ConfigError{"command line", field, err.Error()}
+	}
+	if err := a.Check(g, c); err != nil {
+		return Node{}, err
 	}
 	folder := filepath.Join(dir, c.Name)
 	var keys [2]sign.PrivateKey
@@ -88,7 +96,7 @@ func (c *NodeConfig) completeFrom(dir string, a Addition) error {
 	}
 	listen, web := first.Ports()
 	at, _ := parseEndpoint(first.Listen) // without one the node listens on loopback
-	c.Transport, c.Tuning = cmp.Or(c.Transport, tcp), c.Tuning.Or(first.Tuning)
+	c.Transport, c.Tuning = cmp.Or(c.Transport, tcp), c.Over(first.Tuning, a.Given)
 	c.Listen = cmp.Or(c.Listen, multiaddress(cmp.Or(at.host, local), c.Transport, free(cmp.Or(listen, P2PPort))))
 	c.HTTP = cmp.Or(c.HTTP, net.JoinHostPort(local, strconv.Itoa(free(cmp.Or(web, HTTPPort)))))
 	if len(c.Peers) == 0 {

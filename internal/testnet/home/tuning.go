@@ -23,6 +23,26 @@ func (t Tuning) Or(other Tuning) Tuning {
 	}
 }
 
+// Over returns t with other's values in the fields that are zero and whose flag was not given. So a
+// flag that is given as 0 restores the default. given may be nil.
+func (t Tuning) Over(other Tuning, given func(flag string) bool) Tuning {
+	if given == nil {
+		return t.Or(other)
+	}
+	return t.Or(Tuning{
+		Timeout: unless(given("consensus-timeout"), other.Timeout), Interval: unless(given("block-interval"), other.Interval),
+		Retain: unless(given("retain"), other.Retain), SnapshotEvery: unless(given("snapshot-every"), other.SnapshotEvery),
+		Depth: unless(given("depth"), other.Depth),
+	})
+}
+
+func unless[T any](dropped bool, value T) (kept T) {
+	if !dropped {
+		kept = value
+	}
+	return kept
+}
+
 // Duration is a time.Duration that files and flags give as text, such as "500ms".
 type Duration time.Duration
 

@@ -7,7 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
@@ -36,7 +38,7 @@ func (p *program) newAddNode() *cobra.Command {
 	cmd := &cobra.Command{Use: "add-node", Short: "Write the folder of another node, which votes once its key has stake", Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		dir = wallet.Open(p.app, dir).Dir
-		var a home.Addition
+		a := home.Addition{Given: cmd.Flags().Changed, Check: p.checkAdded}
 		if len(c.Peers) == 0 {
 			var err error
 			if c.Consensus, a.Running, err = learnNetwork(cmd.Context(), dir, url); err != nil {
@@ -62,6 +64,15 @@ func (p *program) newAddNode() *cobra.Command {
 	f.StringVar(&c.HTTP, "http", "", "host:port of the HTTP interface (default: the next port)")
 	cmd.MarkFlagsMutuallyExclusive("node", "peer")
 	return cmd
+}
+
+// checkAdded refuses a configuration with which the new node could not start.
+func (p *program) checkAdded(g chain.Genesis, c home.NodeConfig) error {
+	protocol, err := p.app.Protocol(c.Consensus, len(g.Keys))
+	if err != nil {
+		return fmt.Errorf("consensus %w", err)
+	}
+	return app.CheckTuning(c.Tuning, protocol, g.SlotLength)
 }
 
 // runningAt returns where the node in dir listens, or the zero value if it does not run.

@@ -103,6 +103,9 @@ func (p *program) create(o initOptions) (h home.Home, manifest string, err error
 	if err != nil {
 		return h, "", fmt.Errorf("--consensus %w", err)
 	}
+	if err := app.CheckTuning(params.Tuning, protocol, params.Slot); err != nil {
+		return h, "", err
+	}
 	if o.deploy.Target != "" {
 		params.P2PPort, params.HTTPPort = cmp.Or(params.P2PPort, home.P2PPort), cmp.Or(params.HTTPPort, home.HTTPPort)
 		if params.Hosts, err = o.deploy.Hosts(params.Nodes + params.FullNodes); err != nil {

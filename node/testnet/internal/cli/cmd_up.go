@@ -37,7 +37,7 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 		if o.Log, err = setupLogs(o.LogLevel); err != nil {
 			return err
 		}
-		if o.Explicit, o.Ledger = f.Changed, options(); len(o.Ledger) > 0 && o.DataDir != "" && home.Exists(o.DataDir) {
+		if o.Ledger = options(); len(o.Ledger) > 0 && o.DataDir != "" && home.Exists(o.DataDir) {
 			p.warn("%s has its genesis already, so --%s has no effect", o.DataDir, strings.Join(slices.Sorted(maps.Keys(o.Ledger)), ", --"))
 		}
 		return up.Run(cmd.Context(), p.app, *o, p.stdout, p.stderr)

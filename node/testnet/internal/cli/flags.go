@@ -47,6 +47,7 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 
 func (p *program) settingsFlags(f *pflag.FlagSet, s *driver.Settings) {
 	tuningFlags(f, &s.Tuning)
+	s.Explicit = f.Changed
 	f.StringVar(&s.Consensus, "consensus", "", p.app.ProtocolNames()+" (default: that of the directory, else the first)")
 	f.StringVar(&s.LogLevel, "log-level", "", "debug, info, warn or error (default: GOLOG_LOG_LEVEL, else error)")
 	f.BoolVar(&s.Discover, "discover", false, "find more peers than those given; with up, nodes are given only the first")

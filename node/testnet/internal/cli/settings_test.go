@@ -39,3 +39,40 @@ func TestUpKeepsTheTransportOfItsDirectory(t *testing.T) {
 	dir, _ := initFolders(t, 1, "--slot", "1h", "--transport", "quic")
 	whileUp(t, func(banner string) { require.Contains(t, banner, "/quic-v1/") }, "--data-dir", dir)
 }
+
+func TestTuningIsCheckedBeforeAnythingIsWritten(t *testing.T) {
+	network, _ := initFolders(t, 1, "--consensus", "gasper")
+	for want, args := range map[string][]string{
+		"--depth 51726: want at most 51725":              {"--depth", "51726"},
+		"--snapshot-every 1048577: want at most 1048576": {"--snapshot-every", "1048577"},
+		"--block-interval 5s: want at most the slot of ": {"--block-interval", "5s"},
+	} {
+		dir := filepath.Join(t.TempDir(), "net")
+		for _, first := range [][]string{
+			{"init", "--consensus", "gasper", "--out", dir}, {"up", "--consensus", "gasper", "--data-dir", dir}, {"add-node", "--home", network},
+		} {
+			status, _, stderr := command(t.Context(), append(first, args...)...)
+			require.Equal(t, 1, status, want)
+			require.Contains(t, stderr, want)
+			require.NoDirExists(t, dir)
+			require.NoDirExists(t, filepath.Join(network, "node1"))
+		}
+	}
+	whileUp(t, func(string) {}, "--nodes", "1", "--slot", "1h", "--depth", "51725", "--snapshot-every", "1048576")
+}
+
+func TestAFlagOfZeroOverridesTheFile(t *testing.T) {
+	dir, folders := initFolders(t, 1, "--slot", "20ms", "--retain", "10", "--snapshot-every", "4")
+	path := filepath.Join(folders[0], home.ConfigFile)
+	require.NoError(t, os.WriteFile(path, withSetting(fileText(t, path), `"depth": 4000000000`), 0o600))
+	mustFail(t, path+": depth: 4000000000: want at most 51725 (line 2)", "up", "--data-dir", dir)
+	mustFail(t, `want at most 51725 (without the flag, the value is "depth" in config.json)`, "node", "--home", folders[0])
+	for _, inChild := range []string{"--processes=false", "--processes"} {
+		mustRun(t, "up", "--data-dir", dir, "--depth", "0", "--until-block", "1", "--dashboard-port", "0", inChild)
+	}
+
+	mustRun(t, "add-node", "--home", dir, "--depth", "0", "--retain", "0")
+	c, err := home.ReadConfig(filepath.Join(dir, "node1"))
+	require.NoError(t, err)
+	require.Equal(t, home.Tuning{SnapshotEvery: 4}, c.Tuning)
+}

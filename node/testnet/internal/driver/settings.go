@@ -19,11 +19,13 @@ type Settings struct {
 	Discover   bool
 	FirstStart bool
 	Pprof      bool
+
+	Explicit func(flag string) bool // reports whether a flag was given; nil if none was
 }
 
 // Apply returns c with the settings, which take precedence over its Tuning.
 func (s Settings) Apply(c replica.Config) replica.Config {
-	c.Consensus, c.OTLP, c.Tuning = s.Consensus, s.OTLP, s.Tuning.Or(c.Tuning)
+	c.Consensus, c.OTLP, c.Tuning = s.Consensus, s.OTLP, s.Over(c.Tuning, s.Explicit)
 	c.Standby = true // package home has checked the key
 	if s.Discover || c.Nearby {
 		c.Targets = governor.Targets{Known: 100, Established: 4, Active: 8}
@@ -34,13 +36,14 @@ func (s Settings) Apply(c replica.Config) replica.Config {
 	return c
 }
 
-// args returns the settings as flags of a child.
-func (s Settings) args() []string {
+// args returns the settings as flags of a child. t is its complete tuning, since the flags replace
+// all of that in its config.json.
+func (s Settings) args(t home.Tuning) []string {
 	return []string{
 		"--consensus=" + s.Consensus, "--log-level=" + s.LogLevel, "--otlp=" + s.OTLP,
 		fmt.Sprint("--discover=", s.Discover), fmt.Sprint("--first-start=", s.FirstStart), fmt.Sprint("--pprof=", s.Pprof),
-		fmt.Sprint("--consensus-timeout=", s.Timeout), fmt.Sprint("--block-interval=", s.Interval),
-		fmt.Sprint("--retain=", s.Retain), fmt.Sprint("--snapshot-every=", s.SnapshotEvery), fmt.Sprint("--depth=", s.Depth),
+		fmt.Sprint("--consensus-timeout=", t.Timeout), fmt.Sprint("--block-interval=", t.Interval),
+		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),
 	}
 }
 

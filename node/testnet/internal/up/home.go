@@ -2,6 +2,7 @@ package up
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -35,7 +36,15 @@ func (r *run) open(ctx context.Context, dir string) (err error) {
 	if r.protocol, err = a.Protocol(o.Consensus, o.Nodes); err != nil {
 		return fmt.Errorf("consensus %w", err)
 	}
-	return r.check()
+	if err := r.check(); err != nil {
+		return err
+	}
+	for _, n := range configured { // the flags are valid, so a bad value is the file's
+		if bad, ok := errors.AsType[*app.TuningError](app.CheckTuning(o.Over(n.Config.Tuning, o.Explicit), r.protocol, o.Slot)); ok {
+			return n.Mistake(bad.Field, errors.New(bad.Problem))
+		}
+	}
+	return nil
 }
 
 // check validates the options and the scenario.

@@ -49,8 +49,7 @@ type Options struct {
 	Simulate bool
 	Runs     int // of the simulation, with consecutive seeds
 
-	Log      slog.Handler
-	Explicit func(flag string) bool // was the flag given, rather than left at its default
+	Log slog.Handler
 
 	limits limits // tests shorten them
 	plant  plant  // tests alone set it
@@ -112,7 +111,7 @@ func (o Options) validateRun(a *app.App) error {
 	case o.Partition && app.Minority(protocol, o.Nodes) == 0:
 		return fmt.Errorf("--partition with --nodes %d: want 3 or more, and 4 for a BFT protocol", o.Nodes)
 	}
-	return nil
+	return app.CheckTuning(o.Tuning, protocol, o.Slot)
 }
 
 // limits bound how long a run waits for what should come by itself. Zero fields take their defaults.

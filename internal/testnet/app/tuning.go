@@ -1,0 +1,46 @@
+package app
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/internal/testnet/home"
+)
+
+// The limits of package chainsel, which does not export them. A test starts a node at these limits.
+const (
+	depthMax         = 51725 // the deepest switch must fit into one batch of the store
+	snapshotEveryMax = 1 << 20
+)
+
+// TuningError is a setting with which no node can start. Its text names the flag.
+type TuningError struct {
+	Field   string // in config.json
+	Problem string // the value and the limit
+}
+
+// Flag returns the name of the setting's flag.
+func (e *TuningError) Flag() string { return strings.ReplaceAll(e.Field, "_", "-") }
+
+// Error names the flag, the value and the limit.
+func (e *TuningError) Error() string { return fmt.Sprintf("--%s %s", e.Flag(), e.Problem) }
+
+// CheckTuning returns a *[TuningError] if a node of the protocol cannot start with t.
+func CheckTuning(t home.Tuning, protocol catalog.Entry, slot time.Duration) error {
+	switch {
+	case t.Depth > depthMax:
+		return &TuningError{"depth", fmt.Sprintf("%d: want at most %d", t.Depth, depthMax)}
+	case t.SnapshotEvery > snapshotEveryMax:
+		return &TuningError{"snapshot_every", fmt.Sprintf("%d: want at most %d", t.SnapshotEvery, snapshotEveryMax)}
+	case protocol.Traits.Ticks && time.Duration(t.Interval) > slot:
+		return &TuningError{"block_interval", fmt.Sprintf("%v: want at most the slot of %v, because %s makes a block in each slot", t.Interval, slot, protocol.Name)}
+	}
+	return nil
+}
+
+// withSources names both sources of a setting, for a node that gets them merged.
+func withSources(field string, err error) error {
+	return fmt.Errorf("%w (without the flag, the value is %q in %s)", err, field, home.ConfigFile)
+}
