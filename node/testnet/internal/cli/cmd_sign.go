@@ -68,7 +68,9 @@ func (p *program) newSubmit() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "submit [FILE | JSON | HEX]", Short: "Hand a signed transaction to a node; the default is standard input", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			raw, err := readSigned(append(args, "-")[0], cmd.InOrStdin())
+			raw, err := awaitInput(cmd.Context(), "the transaction", func() ([]byte, error) {
+				return readSigned(append(args, "-")[0], cmd.InOrStdin())
+			})
 			if err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -40,6 +41,7 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 		if o.Ledger = options(); len(o.Ledger) > 0 && o.DataDir != "" && home.Exists(o.DataDir) {
 			p.warn("%s has its genesis already, so --%s has no effect", o.DataDir, strings.Join(slices.Sorted(maps.Keys(o.Ledger)), ", --"))
 		}
+		o.Temporary = func(dir string) { p.temporary.Store(&dir) }
 		return up.Run(cmd.Context(), p.app, *o, p.stdout, p.stderr)
 	}
 }
@@ -64,7 +66,7 @@ func (p *program) newScenario() *cobra.Command {
 	cmd.Flags().IntVar(&o.Runs, "runs", 1, "with --simulate: how many consecutive seeds")
 	var applied []scenario.Value
 	p.networkCommand(cmd, &o, func(args []string) (err error) {
-		o.Scenario, applied, err = p.readScenario(args[0], cmd.Flags())
+		o.Scenario, applied, err = p.readScenario(cmd.Context(), args[0], cmd.Flags())
 		return err
 	})
 	run := cmd.RunE
@@ -84,12 +86,13 @@ func (p *program) newScenario() *cobra.Command {
 }
 
 // readScenario reads a file, and applies its settings to the flags that were not given.
-func (p *program) readScenario(path string, f *pflag.FlagSet) (file *scenario.File, applied []scenario.Value, err error) {
+func (p *program) readScenario(ctx context.Context, path string, f *pflag.FlagSet) (file *scenario.File, applied []scenario.Value, err error) {
 	settings := strings.Fields("nodes full-nodes consensus slot consensus-timeout block-interval retain depth snapshot-every transport seed")
 	for _, option := range p.app.Options {
 		settings = append(settings, option.Name)
 	}
-	if file, err = scenario.Read(path, settings); err != nil {
+	file, err = awaitInput(ctx, path, func() (*scenario.File, error) { return scenario.Read(path, settings) })
+	if err != nil {
 		return nil, nil, err
 	}
 	for _, v := range file.Settings {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +14,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/decimal"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/registry"
 )
 
 // program is what all commands share.
@@ -20,18 +22,23 @@ type program struct {
 	app            *app.App
 	stdout, stderr io.Writer
 	invalid        error // a conflict between the ledger's fields and the flags
+
+	temporary atomic.Pointer[string] // a directory to delete if the process must exit at once
 }
 
 // Run runs one command line.
 func Run(ctx context.Context, a *app.App, args []string, stdout, stderr io.Writer) error {
-	p := &program{app: a, stdout: stdout, stderr: stderr}
+	return (&program{app: a, stdout: stdout, stderr: stderr}).run(ctx, args)
+}
+
+func (p *program) run(ctx context.Context, args []string) error {
 	root := p.newCommand()
 	if p.invalid != nil {
 		return p.invalid
 	}
 	root.SetArgs(append([]string{}, args...)) // cobra takes nil for os.Args
-	root.SetOut(stdout)
-	root.SetErr(stderr)
+	root.SetOut(p.stdout)
+	root.SetErr(p.stderr)
 	return root.ExecuteContext(ctx)
 }
 
@@ -127,4 +134,30 @@ func withTimeout(ctx context.Context, d time.Duration, cause error) (context.Con
 	timer, stop := env.WithTimeout(env.WithoutCancel(ctx), d)
 	env.AfterFunc(timer, func() { end(cause) })
 	return limited, stop
+}
+
+// awaitInput returns the result of read, or an error as soon as ctx ends. A read from a terminal or
+// an inherited pipe cannot be interrupted, so read may go on after that.
+func awaitInput[T any](ctx context.Context, what string, read func() (T, error)) (T, error) {
+	type result struct {
+		value T
+		err   error
+	}
+	var got result
+	done := make(chan result, 1)
+	// The scope's error adds only that it has left the task behind.
+	_ = registry.Run(env.WithoutCancel(ctx), func(_ context.Context, s *registry.Scope) error {
+		s.Go("read "+what, func(context.Context) error {
+			value, err := read()
+			done <- result{value, err}
+			return nil
+		})
+		select {
+		case got = <-done:
+		case <-ctx.Done():
+			got.err = fmt.Errorf("interrupted while reading %s", what)
+		}
+		return got.err // an error closes the scope, which starts the grace
+	}, registry.WithGrace(time.Millisecond))
+	return got.value, got.err
 }

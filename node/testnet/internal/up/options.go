@@ -49,7 +49,8 @@ type Options struct {
 	Simulate bool
 	Runs     int // of the simulation, with consecutive seeds
 
-	Log slog.Handler
+	Log       slog.Handler
+	Temporary func(dir string) // is told the directory that Run deletes when it returns; may be nil
 
 	limits limits // tests shorten them
 	plant  plant  // tests alone set it

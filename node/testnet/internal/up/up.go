@@ -41,6 +41,9 @@ func Run(ctx context.Context, a *app.App, o Options, stdout, stderr io.Writer) e
 			return err
 		}
 		defer os.RemoveAll(dir)
+		if o.Temporary != nil {
+			o.Temporary(dir)
+		}
 	}
 	if err := r.open(ctx, dir); err != nil {
 		return err
