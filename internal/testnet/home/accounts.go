@@ -56,3 +56,18 @@ func NewAccount(dir, name string) (Account, error) {
 	}
 	return Account{name, key}, writeKey(file, key)
 }
+
+// CheckAccountName refuses a name for a new account if it stands for the key of a node in dir, or
+// of one that may be added.
+func CheckAccountName(dir, name string) error {
+	taken := IsNodeName(name)
+	folders, _ := NodeDirs(dir) // a new network has none
+	for _, folder := range append(folders, dir) {
+		c, err := ReadConfig(folder)
+		taken = taken || err == nil && c.Name == name
+	}
+	if taken {
+		return fmt.Errorf("%q is reserved for the key of the node with that name: choose another name", name)
+	}
+	return nil
+}

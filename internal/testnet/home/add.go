@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -35,6 +36,9 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 		i++
 	}
 	c.Name = NodeName(i)
+	if _, err := os.Lstat(AccountFile(dir, c.Name)); err == nil {
+		return Node{}, fmt.Errorf("the new node would be %s, which is the name of an account: rename %s first", c.Name, AccountFile(dir, c.Name))
+	}
 	if err := c.completeFrom(dir, a); err != nil {
 		return Node{}, err
 	}

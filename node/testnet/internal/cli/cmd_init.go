@@ -70,6 +70,11 @@ func (p *program) initialise(o initOptions) error {
 	if err := up.CheckSlot(o.params.Slot); err != nil {
 		return err
 	}
+	for _, name := range o.params.Accounts {
+		if err := home.CheckAccountName(o.out, name); err != nil {
+			return fmt.Errorf("--accounts: %w", err)
+		}
+	}
 	h, manifest, err := p.create(o)
 	if err != nil {
 		return err

@@ -43,7 +43,11 @@ func (p *program) newKeys() *cobra.Command {
 		&cobra.Command{
 			Use: "new NAME", Short: "Draw a key and keep it under a name", Args: exactlyOne("name"),
 			RunE: func(_ *cobra.Command, args []string) error {
-				a, err := home.NewAccount(wallet.Open(p.app, dir).Dir, args[0])
+				w := wallet.Open(p.app, dir)
+				if err := home.CheckAccountName(w.Dir, args[0]); err != nil {
+					return err
+				}
+				a, err := home.NewAccount(w.Dir, args[0])
 				if err != nil {
 					return err
 				}
@@ -92,7 +96,8 @@ func askAccount(ctx context.Context, dir, url, address string) (account api.Acco
 }
 
 func (p *program) listKeys(dir string, asJSON bool) error {
-	all, err := home.Accounts(wallet.Open(p.app, dir).Dir)
+	w := wallet.Open(p.app, dir)
+	all, err := home.Accounts(w.Dir)
 	if err != nil && len(all) == 0 {
 		return err
 	} else if err != nil {
@@ -100,6 +105,9 @@ func (p *program) listKeys(dir string, asJSON bool) error {
 	}
 	lines := []keyLine{}
 	for _, a := range all {
+		if _, err := w.Key(a.Name); err != nil { // the key is readable, so its name is ambiguous
+			p.warn("%s", oneLine(err))
+		}
 		lines = append(lines, keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public())})
 	}
 	if asJSON {
