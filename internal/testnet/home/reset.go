@@ -89,10 +89,13 @@ func RemoveFiles(dir string, match func(name string) bool) error {
 	return err
 }
 
-// replace writes a file atomically over another.
-func replace(path string, content []byte) error {
+// replace is Replace for a file that holds no secret.
+func replace(path string, content []byte) error { return Replace(path, content, 0o644) }
+
+// Replace writes a file with the given mode atomically over another.
+func Replace(path string, content []byte, mode fs.FileMode) error {
 	next := filepath.Join(filepath.Dir(path), newPrefix+filepath.Base(path))
-	if err := errors.Join(os.RemoveAll(next), writeNew(next, content, 0o644)); err != nil {
+	if err := errors.Join(os.RemoveAll(next), writeNew(next, content, mode)); err != nil {
 		return err
 	}
 	return errors.Join(os.Rename(next, path), syncFolder(filepath.Dir(path)))

@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/deploy"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/store"
 )
@@ -63,6 +64,12 @@ func (p *program) reset(ctx context.Context, dir string, confirmed bool) error {
 	g, err := home.Reset(dir, folders, env.Now(ctx), func(db string) error { return deleteStore(env.WithoutCancel(ctx), db) })
 	if err != nil {
 		return err
+	}
+	switch manifests, err := deploy.Refresh(dir, g); {
+	case err != nil:
+		p.warn("%s did not get the new genesis, so do not apply it: %v", manifests, err)
+	case manifests != "":
+		p.warn("%s has the new genesis, but a cluster keeps the old chain: delete its objects and volume claims, then apply the file", manifests)
 	}
 	for _, c := range copies {
 		p.warn("%s is a copy of %s, and was not reset", c.Dir, c.Of)

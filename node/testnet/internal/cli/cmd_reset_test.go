@@ -2,8 +2,10 @@ package cli
 
 import (
 	"context"
+	"encoding/base64"
 	"os"
 	"path/filepath"
+	"strconv"
 	"syscall"
 	"testing"
 
@@ -77,4 +79,26 @@ func TestCopiesAreNotNodes(t *testing.T) {
 	require.NoError(t, os.RemoveAll(folders[0])) // now neither is known to be the original
 	mustFail(t, "hold the same key", "reset", "--home", dir, "--yes")
 	require.Equal(t, before, state())
+}
+
+func TestResetUpdatesTheManifests(t *testing.T) {
+	dir, folders := initFolders(t, 1, "--deploy", "kubernetes")
+	path := filepath.Join(dir, "kubernetes.yaml")
+	require.NoError(t, os.WriteFile(path, []byte(fileText(t, path)+"# edited\n"), 0o600))
+	_, _, stderr := command(t.Context(), "reset", "--home", dir, "--yes")
+	require.Contains(t, stderr, path+" has the new genesis")
+	for _, want := range []string{
+		base64.StdEncoding.EncodeToString([]byte(fileText(t, dir, home.GenesisFile))), strconv.Quote(fileText(t, folders[0], home.ConfigFile)), "# edited",
+	} {
+		require.Contains(t, fileText(t, path), want)
+	}
+	info, err := os.Stat(path)
+	require.NoError(t, err)
+	require.EqualValues(t, 0o600, info.Mode().Perm())
+
+	require.NoError(t, os.WriteFile(path, []byte("rewritten"), 0o600))
+	status, _, stderr := command(t.Context(), "reset", "--home", dir, "--yes")
+	require.Equal(t, 0, status)
+	require.Contains(t, stderr, path+" did not get the new genesis")
+	require.Equal(t, "rewritten", fileText(t, path))
 }

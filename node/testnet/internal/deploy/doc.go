@@ -7,6 +7,7 @@
 // # Errors
 //
 // [Options.Hosts] names the flag that is not valid. [Options.Write] never replaces a file.
+// [Refresh] leaves a file unchanged in which it does not find the network's genesis.
 //
 // # Limits
 //
