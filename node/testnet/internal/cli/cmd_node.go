@@ -120,7 +120,13 @@ func (p *program) loadNode(o nodeOptions) (home.Node, error) {
 	if err != nil && (!errors.Is(err, home.ErrNoStore) || !n.Keys.Leader.IsZero()) {
 		return n, err
 	}
-	return n, folder.CheckData(n, o.FirstStart)
+	if err := folder.CheckData(n, o.FirstStart); err != nil {
+		return n, err
+	}
+	if err := folder.CheckPlace(folder.Place{Home: o.home, Data: o.data}); err != nil { // only a full node gets here
+		p.warn("%v", err)
+	}
+	return n, os.MkdirAll(n.Data, 0o700)
 }
 
 // obey applies the faults that a parent sends, until its input ends.

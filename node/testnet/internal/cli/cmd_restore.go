@@ -70,14 +70,22 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	if n.Keys.Leader.IsZero() {
 		return sum, fmt.Errorf("%s has no validator key and needs no restore: start it with an empty %s", n.Config.Name, n.Store())
 	}
-	lock, err := folder.TryLock(o.dataDir())
-	if err != nil {
-		return sum, fmt.Errorf("stop the node first: %w", err)
+	if o.data == "" || folder.DataElsewhere(o.home) != "" { // a read-only folder may keep an old store for ever
+		if err := folder.CheckPlace(o.place()); err != nil {
+			return sum, err
+		}
 	}
-	defer lock.Close()
 	if err := o.checkSource(ctx); err != nil {
 		return sum, err
 	}
+	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil {
+		return sum, err
+	}
+	unlock, err := folder.LockPlace(o.place())
+	if err != nil {
+		return sum, fmt.Errorf("stop the node first: %w", err)
+	}
+	defer unlock()
 	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n.Config.Consensus)

@@ -42,6 +42,8 @@ type storeOptions struct {
 
 func (o *storeOptions) dataDir() string { return cmp.Or(o.data, o.home) }
 
+func (o *storeOptions) place() folder.Place { return folder.Place{Home: o.home, Data: o.data} }
+
 // command makes a store command that needs exactly one of the flags in sources.
 func (o *storeOptions) command(cmd *cobra.Command, result string,
 	run func(context.Context) (store.Summary, error), sources ...string) *cobra.Command {
@@ -99,6 +101,9 @@ func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
 	if o.home == "" {
 		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, r) })
 	}
+	if err := folder.CheckPlace(o.place()); err != nil {
+		return store.Summary{}, err
+	}
 	sum, err := pebble.Verify(ctx, folder.StoreDir(o.dataDir()), pebble.Config{})
 	return sum, o.explain(err)
 }
@@ -107,7 +112,7 @@ func (o *storeOptions) explain(err error) error {
 	if errors.Is(err, pebble.ErrLocked) {
 		return fmt.Errorf("%w; for a running node use --node", err)
 	}
-	return folder.WithWayOut(err, o.app.Name, folder.Place{Home: o.home, Data: o.data})
+	return folder.WithWayOut(err, o.app.Name, o.place())
 }
 
 // checkpoint gives the file its name only when it is whole and on disk.
@@ -136,6 +141,9 @@ func (o *storeOptions) checkpoint(ctx context.Context) (store.Summary, error) {
 func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summary, err error) {
 	if o.node != "" {
 		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, io.TeeReader(r, w)) })
+	}
+	if err := folder.CheckPlace(o.place()); err != nil {
+		return sum, err
 	}
 	if exists, err := pebble.Exists(folder.StoreDir(o.dataDir())); !exists {
 		return sum, errors.Join(fmt.Errorf("--home: %s holds no store", folder.StoreDir(o.dataDir())), err)

@@ -1,8 +1,10 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"io/fs"
 	"os"
@@ -12,6 +14,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store/pebble"
 )
 
 // ListenNode is [Listen] for a node that may have a separate data directory. Such a node also locks
@@ -61,4 +64,54 @@ func DataElsewhere(dir string) string {
 		}
 	}
 	return ""
+}
+
+// CheckPlace refuses a place without a store, or with an older one, while the directory that the node
+// last ran with holds its store. Such a node has lost nothing, and must not be told to restore.
+func CheckPlace(at Place) error {
+	given, elsewhere := cmp.Or(at.Data, at.Home), DataElsewhere(at.Home)
+	last := cmp.Or(elsewhere, at.Home)
+	if sameDir(given, last) || !hasStore(last) {
+		return nil
+	}
+	if hasStore(given) {
+		ours, _ := recovery.Generation(GuardFile(given))
+		theirs, _ := recovery.Generation(GuardFile(last))
+		if ours >= theirs || elsewhere == "" { // a read-only folder cannot note that its store was copied
+			return nil
+		}
+	}
+	how := "without --data-dir"
+	if elsewhere != "" {
+		how = "with --data-dir " + ShellLine(elsewhere)
+	}
+	return fmt.Errorf("%s last ran %s, so its store is %s, not %s: run node, store and backup with %s",
+		at.Home, how, StoreDir(last), StoreDir(given), ShellLine(Place{Home: at.Home, Data: elsewhere}.flags()...))
+}
+
+// HasRun reports whether a folder or a data directory holds a store or a record of one.
+func HasRun(dir string) bool {
+	generation, _ := recovery.Generation(GuardFile(dir))
+	return generation > 0 || hasStore(dir)
+}
+
+func hasStore(dir string) bool {
+	exists, _ := pebble.Exists(StoreDir(dir)) // whoever opens it reports the error
+	return exists
+}
+
+// LockPlace takes the locks that [ListenNode] would, and returns a function that releases them.
+func LockPlace(at Place) (unlock func(), _ error) {
+	data, err := TryLock(cmp.Or(at.Data, at.Home))
+	if err != nil {
+		return nil, err
+	}
+	if at.Data != "" && !sameDir(at.Home, at.Data) {
+		if folder, err := TryLock(at.Home); err == nil {
+			return func() { _ = errors.Join(folder.Close(), data.Close()) }, nil
+		} else if !errors.Is(err, fs.ErrPermission) {
+			return nil, errors.Join(err, data.Close())
+		}
+	}
+	return func() { _ = data.Close() }, nil
 }

@@ -87,7 +87,13 @@ func isReadOnly(dir string) bool {
 }
 
 // CheckNotEmptied refuses a node that has run and has no store, before a new store is made.
+// It also refuses a validator whose store is in a separate data directory.
 func CheckNotEmptied(dir string, firstStart bool) error {
+	if generation, _ := recovery.Generation(GuardFile(dir)); generation > 0 { // see markUsed
+		if err := CheckPlace(Place{Home: dir}); err != nil {
+			return err
+		}
+	}
 	if exists, err := pebble.Exists(StoreDir(dir)); err != nil || exists {
 		return err
 	}
@@ -113,7 +119,7 @@ func changedSinceInit(dir string) bool {
 }
 
 // Load reads a node's folder. If data is not empty, the node writes there instead, and the folder may
-// be read-only. With home.ErrNoStore the Node is complete all the same.
+// be read-only. It creates nothing. With home.ErrNoStore the Node is complete all the same.
 func Load(a *app.App, dir, data string, instead home.NodeConfig) (home.Node, error) {
 	n, err := home.LoadNodeWith(dir, instead)
 	if err != nil && !errors.Is(err, home.ErrNoStore) {
@@ -123,7 +129,7 @@ func Load(a *app.App, dir, data string, instead home.NodeConfig) (home.Node, err
 		return n, n.Mistake("consensus", err)
 	}
 	if data != "" {
-		n.Data, err = data, os.MkdirAll(data, 0o700)
+		n.Data, err = data, nil
 	}
 	return n, err
 }
@@ -131,11 +137,17 @@ func Load(a *app.App, dir, data string, instead home.NodeConfig) (home.Node, err
 // CheckData is CheckNotEmptied for a node that may have a separate data directory. A node without a
 // validator key has signed nothing, so it may start afresh.
 func CheckData(n home.Node, firstStart bool) error {
-	if exists, err := pebble.Exists(n.Store()); err != nil || exists || n.Keys.Leader.IsZero() {
+	if n.Keys.Leader.IsZero() {
+		_, err := pebble.Exists(n.Store())
 		return err
 	}
-	elsewhere, _ := pebble.Exists(StoreDir(n.Dir))
-	if generation, _ := recovery.Generation(GuardFile(n.Dir)); generation > 0 || elsewhere {
+	if err := CheckPlace(Place{Home: n.Dir, Data: n.Data}); err != nil {
+		return err
+	}
+	if exists, err := pebble.Exists(n.Store()); err != nil || exists {
+		return err
+	}
+	if HasRun(n.Dir) {
 		return fmt.Errorf("%w: %s is empty, but the node has run before", recovery.ErrStale, n.Store())
 	}
 	return CheckNotEmptied(n.Data, firstStart)

@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"regexp"
@@ -36,12 +37,21 @@ func WithWayOut(err error, program string, at Place) error {
 		recovery.ErrStale, store.ErrRestored, store.ErrRestoreIncomplete, pebble.ErrCorrupt, home.ErrNoStore,
 		node.ErrStoreLost, raft.ErrDataLost, tendermint.ErrDataLost, host.ErrDataLost,
 	} {
-		if errors.Is(err, loss) {
-			return fmt.Errorf("%w; put back the db/ that the node last ran with, or move db/ aside and run: "+
-				"%s --node <URL of a running member>", err, ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...))
+		if !errors.Is(err, loss) {
+			continue
 		}
+		if misplaced := CheckPlace(at); misplaced != nil {
+			return misplaced
+		}
+		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
+		return fmt.Errorf("%w; put back the db/ that the node last ran with, or %s", err, wayBack(program, at))
 	}
 	return err
+}
+
+// wayBack says how a node gets a new store.
+func wayBack(program string, at Place) string {
+	return "move db/ aside and run: " + ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...) + " --node <URL of a running member>"
 }
 
 // ShellLine returns a line that a POSIX shell splits into these words.

@@ -1,0 +1,67 @@
+package cli
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/node/testnet/internal/folder"
+	"github.com/synodkit/synod/store"
+)
+
+// ranWith leaves in a folder what a node does that has run with this data directory.
+func ranWith(t *testing.T, nodeDir, data, generation string) {
+	require.NoError(t, folder.WithStore(t.Context(), data, func(context.Context, store.Store) error { return nil }))
+	require.NoError(t, os.WriteFile(folder.GuardFile(nodeDir), []byte("1\n"), 0o644))
+	require.NoError(t, os.WriteFile(folder.GuardFile(data), []byte(generation), 0o644))
+	if data != nodeDir {
+		require.NoError(t, os.WriteFile(filepath.Join(nodeDir, "endpoints.json"), []byte(`{"data_dir":"`+filepath.ToSlash(data)+`"}`), 0o644))
+	}
+}
+
+// failsEarly runs a command in this process that must fail before it starts a node, and returns its error.
+func failsEarly(t *testing.T, want string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	status, _, stderr := command(ctx, args...)
+	require.Equal(t, 1, status, strings.Join(args, " "))
+	require.Contains(t, stderr, want)
+	return stderr
+}
+
+func TestForgottenDataDirectoryIsNamed(t *testing.T) {
+	dir, folders := initFolders(t, 1)
+	nodeDir, data, typo := folders[0], t.TempDir(), filepath.Join(t.TempDir(), "typo")
+	ranWith(t, nodeDir, data, "5\n")
+	refusedEverywhere := func() {
+		for _, args := range [][]string{
+			{"node", "--home", nodeDir},
+			{"node", "--home", nodeDir, "--data-dir", typo},
+			{"up", "--data-dir", dir},
+			{"store", "verify", "--home", nodeDir},
+			{"store", "checkpoint", "--home", nodeDir, "--out", typo},
+			{"store", "restore", "--home", nodeDir, "--from", typo},
+			{"store", "restore", "--home", nodeDir, "--from", typo, "--data-dir", typo},
+		} {
+			require.NotContains(t, failsEarly(t, "last ran with --data-dir "+data, args...), "store restore")
+			require.NoDirExists(t, typo)
+		}
+	}
+	refusedEverywhere()
+	require.NoError(t, os.RemoveAll(folder.StoreDir(nodeDir)))
+	refusedEverywhere()
+	ranWith(t, nodeDir, nodeDir, "4\n") // the older store from which data was copied
+	refusedEverywhere()
+	ranWith(t, nodeDir, nodeDir, "5\n") // copied back
+	require.NoError(t, folder.CheckNotEmptied(nodeDir, false))
+
+	emptyStore(t, nodeDir)
+	emptyStore(t, data)
+	failsEarly(t, "store restore --home "+nodeDir+" --data-dir "+data, "node", "--home", nodeDir)
+}
