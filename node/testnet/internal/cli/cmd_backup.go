@@ -82,10 +82,14 @@ func (o storeOptions) backupNetwork(ctx context.Context, to string) error {
 }
 
 func (o storeOptions) backupNode(ctx context.Context, to string) error {
+	given := o.data
 	o.data = cmp.Or(o.data, folder.DataElsewhere(o.home))
 	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
-	if err != nil {
+	if err := cmp.Or(err, folder.CheckPlace(o.place())); err != nil {
 		return err
+	}
+	if _, err := os.Stat(n.Data); err != nil {
+		return fmt.Errorf("--data-dir: %w", err)
 	}
 	if err := home.CopyNode(to, n); err != nil {
 		return err
@@ -103,8 +107,7 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 			return err
 		}
 	} else if exists, err := pebble.Exists(n.Store()); !exists {
-		fmt.Fprintf(o.stdout, "%s: keys only, since %s is empty\n", n.Config.Name, n.Store())
-		return err
+		return cmp.Or(err, o.keysOnly(n, given))
 	}
 	o.file = filepath.Join(to, checkpointFile)
 	sum, err := o.checkpoint(ctx)
@@ -112,6 +115,18 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 		return err
 	}
 	return show(o.stdout, storeLine{n.Config.Name, sum}, false)
+}
+
+// keysOnly reports a node without a store. given is the --data-dir, which may be the mistake.
+func (o storeOptions) keysOnly(n home.Node, given string) error {
+	if folder.HasRun(n.Dir) || folder.HasRun(n.Data) {
+		if given != "" {
+			return fmt.Errorf("--data-dir %s holds no store, but %s has run before", given, n.Config.Name)
+		}
+		o.warn("%s has run before, but its store is not in %s: it is lost, or --data-dir is missing", n.Config.Name, n.Store())
+	}
+	_, err := fmt.Fprintf(o.stdout, "%s: keys only, since %s is empty\n", n.Config.Name, n.Store())
+	return err
 }
 
 func sameNode(ctx context.Context, c *api.Client, n home.Node) error {
