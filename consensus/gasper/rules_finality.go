@@ -105,7 +105,9 @@ func (s *State) setAnchor(tx *rule.Tx, anchor *entry) {
 	s.blocks.Floor(tx, anchor.Slot+1)
 	s.attestations.Floor(tx, anchor.Slot+1)
 	s.finality.Floor(tx, anchor.Slot+1)
-	s.signed.Set(tx, s.signed.Get(tx).withFinal(anchor.State.epoch()))
+	if signed := s.signed.Get(tx); !signed.restartedAfter(anchor.Slot) {
+		s.signed.Set(tx, signed.withFinal(anchor.State.epoch()))
+	}
 	if fetched := s.fetched.Get(tx); len(fetched) > 0 {
 		s.fetched.Set(tx, slices.DeleteFunc(slices.Clone(fetched), func(f fetchedBlock) bool { return f.Block.Slot <= anchor.Slot }))
 	}

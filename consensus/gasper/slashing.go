@@ -24,6 +24,12 @@ func (p protection) withAttestation(source, target uint64) protection {
 // that has lost its store is thus safe once it has applied a block from after the loss.
 func (p protection) withFinal(epoch uint64) protection { return p.withAttestation(epoch+1, epoch) }
 
+// restartedAfter reports whether all members were restored from a backup after a block's slot, and
+// so have lost the blocks that justify a later checkpoint. With withFinal none could attest again.
+// Package node/recovery writes such a record, only with Config.Unsafe. No member does: a Finality of 1
+// would mean a final block in epoch 0. The next finality signature replaces it.
+func (p protection) restartedAfter(slot uint64) bool { return p.Finality == 1 && p.Slot > slot+1 }
+
 // ruleOnAttesterSlashing discounts a member for good (on_attester_slashing). Otherwise it could show
 // each half of the network another vote first, and keep two forks level. The host reports the evidence.
 func ruleOnAttesterSlashing() rule.Rule[*State] {

@@ -68,8 +68,11 @@ func (c Config) reopenRounds(ctx context.Context, st store.Store, depth uint64) 
 		return err
 	}
 	final, err := host.ForgetUndecided(ctx, c.Protocol, st)
-	if err != nil || c.Unsafe {
+	if err != nil {
 		return err
+	}
+	if c.Unsafe {
+		return c.restartGasper(ctx, st)
 	}
 	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
 	ends, _, err := stored.Ends()

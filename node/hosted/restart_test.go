@@ -1,0 +1,55 @@
+package hosted_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/hosted"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/sim/simdisk"
+	"github.com/synodkit/synod/store"
+)
+
+// checkpoint returns a copy of the store of node i.
+func (c *cluster) checkpoint(i int) []byte {
+	var saved bytes.Buffer
+	_, err := store.WriteCheckpoint(c.ctx, &saved, c.at[i].store)
+	c.NoError(err)
+	return saved.Bytes()
+}
+
+// restore gives the stopped node i a new disk with a checkpoint, and returns the error of Rejoin.
+func (c *cluster) restore(i int, checkpoint []byte, unsafe bool) error {
+	c.at[i].disk = simdisk.New(simdisk.Config{})
+	defer c.crash(i)
+	st, err := c.at[i].disk.Open(c.ctx)
+	c.NoError(err)
+	_, err = store.Restore(c.ctx, st, bytes.NewReader(checkpoint))
+	c.NoError(err)
+	return recovery.Rejoin(c.ctx, st, recovery.Config{
+		Genesis: c.genesis, Key: key(i), Protocol: protocol(c.name), Stopped: env.Now(c.ctx), ClockSkew: 1, Unsafe: unsafe,
+	})
+}
+
+func TestGasperRestartsFromOneCheckpoint(t *testing.T) {
+	simulate(t, "gasper", func(c *cluster) {
+		c.tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.K = 64 }
+		c.slots(time.Second, 1000)
+		c.start(0, 1, 2, 3)
+		c.finalizeSame(1, 0)
+		c.sleep(time.Second / 2)
+		saved, height := c.checkpoint(0), c.height(0)
+		c.crash(0, 1, 2, 3)
+		for i := range validators {
+			c.NoError(c.restore(i, saved, true))
+		}
+		c.start(0, 1, 2, 3)
+		c.sleep(2 * time.Second)
+		c.crash(0, 1, 2, 3) // before any new checkpoint is justified
+		c.start(1, 2, 3)
+		c.finalizeSame(height+1, 1, 2, 3)
+		c.unblamed(1, 2, 3)
+	})
+}
