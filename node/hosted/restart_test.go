@@ -53,3 +53,20 @@ func TestGasperRestartsFromOneCheckpoint(t *testing.T) {
 		c.unblamed(1, 2, 3)
 	})
 }
+
+func TestLogRestartsFromOneCheckpoint(t *testing.T) {
+	simulate(t, sample("zab", "zab kraft"), func(c *cluster) {
+		c.start(0, 1, 2)
+		c.reach(6, 0) // past a snapshot of the log
+		saved, height := c.checkpoint(0), c.height(0)
+		c.reach(height+1, 1)
+		c.crash(0, 1, 2)
+		c.ErrorContains(c.restore(1, saved, false), "no safe way to rejoin")
+		for i := range validators {
+			c.NoError(c.restore(i, saved, true))
+		}
+		c.start(1, 2, 3)
+		c.finalizeSame(height+2, 1, 2, 3)
+		c.unblamed(1, 2, 3)
+	})
+}

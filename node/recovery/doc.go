@@ -38,5 +38,6 @@
 // A Guard cannot notice that its file was rolled back together with the store, that a key runs in
 // two places, or the loss of only the last two seconds before a crash. Rejoin trusts the checkpoint
 // and a bound on clock skew. If the other members have no quorum, no checkpoint can qualify and
-// there is no safe way back: see Config.Unsafe.
+// there is no safe way back: see Config.Unsafe. Zab and KRaft always need that. Rejoin refuses a DAG
+// protocol, whose next round needs vertices that only their authors' own stores hold.
 package recovery

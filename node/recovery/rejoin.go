@@ -30,8 +30,8 @@ type Config struct {
 	Genesis chain.Genesis
 	Key     sign.PrivateKey
 
-	// Protocol is required for a BFT engine of package hosted other than Tendermint, and for a Key
-	// that is not in the genesis. Praos needs none.
+	// Protocol is required for an engine of package hosted other than Tendermint and Raft, and for a
+	// Key that is not in the genesis. Praos needs none.
 	Protocol host.Protocol
 
 	// Stopped is a time since which no process has run with Key. A later time is always safe.
@@ -44,7 +44,7 @@ type Config struct {
 
 	// Unsafe accepts a checkpoint of any age. The validator may then vote twice, and blocks decided
 	// since the checkpoint may be decided again differently. Use it only to restart a network whose
-	// members are ALL stopped, each from the same checkpoint.
+	// members are ALL stopped, each from the same checkpoint. Zab and KRaft have no other way back.
 	Unsafe bool
 }
 
@@ -149,6 +149,9 @@ func (c Config) adopt(ctx context.Context, st store.Store, self int) error {
 			return err
 		}
 		return c.reopenHeight(ctx, st)
+	}
+	if c.isLog(protocol) {
+		return c.foundLog(ctx, st, protocol)
 	}
 	return fmt.Errorf("recovery: no safe way to rejoin is known for the consensus protocol %q", protocol)
 }

@@ -19,7 +19,10 @@ import (
 
 const backupHelp = `Copy the genesis, configuration and KEYS of a network or of one node to a new directory, with a
 checkpoint of each store. Nodes may be running. A node in the copy refuses to start until
-"store restore" has given it a store, so that it cannot sign twice by accident.`
+"store restore" has given it a store, so that it cannot sign twice by accident.
+
+A validator of a DAG protocol (mysticeti, bullshark) cannot be restored from a checkpoint. Back up
+such a network by copying all its folders while ALL members are stopped.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.
 const checkpointFile = "checkpoint"
@@ -114,7 +117,16 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	if err != nil {
 		return err
 	}
+	o.warnIfNotRestorable(n)
 	return show(o.stdout, storeLine{n.Config.Name, sum}, false)
+}
+
+func (o storeOptions) warnIfNotRestorable(n home.Node) {
+	recorded, _ := home.ReadConsensus(n.Data) // it is only for a warning
+	entry, err := o.app.Protocol(cmp.Or(n.Config.Consensus, recorded), len(n.Genesis.Keys))
+	if err == nil && !n.Keys.Leader.IsZero() && folder.CheckRestorable(entry.Name, entry.Traits, true) != nil {
+		o.warn("%s: a %s validator cannot be restored from this checkpoint: copy all folders while ALL members are stopped", n.Config.Name, entry.Name)
+	}
 }
 
 // keysOnly reports a node without a store. given is the --data-dir, which may be the mistake.

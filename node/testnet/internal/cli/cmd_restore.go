@@ -20,7 +20,6 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -32,7 +31,11 @@ of another member, with blocks decided after this node stopped. --node waits for
 --from, the first attempt notes the time and says from when a checkpoint is new enough.
 
 If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
-and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.`
+and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
+For zab and kraft this is the only way.
+
+A validator of a DAG protocol (mysticeti, bullshark) cannot be restored. Back up such a network by
+copying all its folders while ALL members are stopped.`
 
 // stoppedFile keeps, between attempts to restore, the time at which the node was found stopped.
 const stoppedFile = "restore.json"
@@ -75,7 +78,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 			return sum, err
 		}
 	}
-	if err := o.checkSource(ctx); err != nil {
+	if err := o.checkSource(ctx, n); err != nil {
 		return sum, err
 	}
 	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil {
@@ -88,7 +91,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	defer unlock()
 	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
-		sum, err = o.fill(ctx, st, cfg, n.Config.Consensus)
+		sum, err = o.fill(ctx, st, cfg, n)
 		return err
 	})
 	switch {
@@ -102,25 +105,8 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	return sum, os.Remove(filepath.Join(o.dataDir(), stoppedFile))
 }
 
-// checkSource finds a wrong --from or --node before anything in the folder changes.
-func (o *restoreOptions) checkSource(ctx context.Context) error {
-	if o.node != "" {
-		return withNode(o.node, func(n *api.Client) error {
-			_, err := wallet.SameNetwork(ctx, n, o.home)
-			return err
-		})
-	}
-	if info, err := os.Stat(o.file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
-		return nil // a pipe can be read only once
-	}
-	if _, err := o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, r) }); err != nil {
-		return fmt.Errorf("--from %s: %w", o.file, err)
-	}
-	return nil
-}
-
-// fill restores st and makes it the node's own. configured is the protocol in config.json, if any.
-func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.Config, configured string) (sum store.Summary, err error) {
+// fill restores st and makes it the node's own.
+func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.Config, n home.Node) (sum store.Summary, err error) {
 	if err := store.BeginRestore(ctx, st); err != nil {
 		return sum, err
 	}
@@ -128,7 +114,7 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 		return sum, err
 	}
 	if o.node != "" && !o.unsafe {
-		if err := withNode(o.node, func(n *api.Client) error { return o.awaitNewBlocks(ctx, n, cfg) }); err != nil {
+		if err := withNode(o.node, func(c *api.Client) error { return o.awaitNewBlocks(ctx, c, cfg) }); err != nil {
 			return sum, err
 		}
 	}
@@ -139,12 +125,9 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 	if err != nil {
 		return sum, err
 	}
-	if configured != "" && protocol != configured {
-		return sum, fmt.Errorf("the checkpoint is of a %s node, but %s says %s", protocol, home.ConfigFile, configured)
-	}
-	entry, err := o.app.Protocol(protocol, len(cfg.Genesis.Keys))
+	entry, err := o.restorable(protocol, n)
 	if err != nil {
-		return sum, fmt.Errorf("the checkpoint's consensus %w", err)
+		return sum, err
 	}
 	cfg.Protocol = entry.Protocol
 	if err := home.RecordConsensus(o.dataDir(), protocol); err != nil {

@@ -44,14 +44,23 @@ func WithWayOut(err error, program string, at Place) error {
 			return misplaced
 		}
 		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
-		return fmt.Errorf("%w; put back the db/ that the node last ran with, or %s", err, wayBack(program, at))
+		return fmt.Errorf("%w; put back the db/ that the node last ran with%s", err, wayBack(program, at))
 	}
 	return err
 }
 
-// wayBack says how a node gets a new store.
+// wayBack continues the advice of WithWayOut with what to do if that db/ is gone.
 func wayBack(program string, at Place) string {
-	return "move db/ aside and run: " + ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...) + " --node <URL of a running member>"
+	name, _ := home.ReadConsensus(at.Home) // without a name, store restore gives the advice
+	if name == "" && at.Data != "" {
+		name, _ = home.ReadConsensus(at.Data)
+	}
+	config, _ := home.ReadConfig(at.Home)
+	if err := CheckRestorable(name, builtinTraits(name), false); err != nil && config.Leader != "" {
+		return "; otherwise, " + err.Error()
+	}
+	restore := ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...)
+	return ", or move db/ aside and run: " + restore + " --node <URL of a running member>"
 }
 
 // ShellLine returns a line that a POSIX shell splits into these words.

@@ -1,0 +1,82 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
+	"github.com/synodkit/synod/node/testnet/internal/wallet"
+	"github.com/synodkit/synod/store"
+)
+
+// checkSource finds a wrong --from or --node, or a protocol that cannot be restored this way, before
+// anything in the folder changes.
+func (o *restoreOptions) checkSource(ctx context.Context, n home.Node) error {
+	if configured := n.Config.Consensus; configured != "" { // the source does not matter if this fails
+		if _, err := o.restorable(configured, n); err != nil {
+			return err
+		}
+	}
+	protocol, err := o.sourceProtocol(ctx, n.Genesis)
+	if err != nil || protocol == "" {
+		return err
+	}
+	_, err = o.restorable(protocol, n)
+	return err
+}
+
+// restorable returns the entry of a checkpoint's protocol, if n can be restored from that.
+func (o *restoreOptions) restorable(protocol string, n home.Node) (entry catalog.Entry, err error) {
+	if configured := n.Config.Consensus; configured != "" && protocol != configured {
+		return entry, fmt.Errorf("the checkpoint is of a %s node, but %s says %s", protocol, home.ConfigFile, configured)
+	}
+	if entry, err = o.app.Protocol(protocol, len(n.Genesis.Keys)); err != nil {
+		return entry, fmt.Errorf("the checkpoint's consensus %w", err)
+	}
+	return entry, folder.CheckRestorable(entry.Name, entry.Traits, o.unsafe)
+}
+
+// sourceProtocol returns the protocol of the source, or "" for a pipe, which can be read only once.
+func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (protocol string, err error) {
+	if o.node != "" {
+		err = withNode(o.node, func(n *api.Client) error {
+			status, err := wallet.SameNetwork(ctx, n, o.home)
+			protocol = status.Consensus
+			return err
+		})
+		return protocol, err
+	}
+	if info, err := os.Stat(o.file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
+		return "", nil
+	}
+	st := identityOnly{store.NewMemory()}
+	defer st.Close()
+	if _, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.Restore(ctx, st, r) }); err == nil {
+		protocol, err = node.StoredConsensus(st, g)
+	}
+	if err != nil {
+		return "", fmt.Errorf("--from %s: %w", o.file, err)
+	}
+	return protocol, nil
+}
+
+// identityOnly is a store that drops all but the record of node.StoredConsensus.
+type identityOnly struct{ store.Store }
+
+func (s identityOnly) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	kept := new(store.Batch)
+	for op := range b.Ops() {
+		if bytes.Equal(op.Key, []byte("node/identity")) {
+			kept.Put(op.Key, op.Value)
+		}
+	}
+	return s.Store.Apply(ctx, kept, d)
+}

@@ -1,0 +1,33 @@
+package folder
+
+import (
+	"fmt"
+
+	"github.com/synodkit/synod/consensus/host"
+)
+
+// What helps a validator that "store restore" cannot bring back alone.
+const (
+	logWayBack = "stop ALL members, save the store of the one with the most blocks (store checkpoint), move each db/ aside, " +
+		"and run store restore --from <that file> --unsafe-allow-old for each"
+	dagWayBack = "run the network without this node, or stop ALL members and either put back a copy of all their folders " +
+		"that was made while all were stopped, or begin a new chain with reset"
+)
+
+// CheckRestorable returns an error with the remedy unless recovery.Rejoin accepts a checkpoint of a
+// protocol. unsafe is its Config.Unsafe.
+func CheckRestorable(name string, traits host.Traits, unsafe bool) error {
+	switch {
+	case traits.Merges:
+		return fmt.Errorf("a %s validator cannot be restored from a checkpoint: %s", name, dagWayBack)
+	case traits.Log && name != "raft" && !unsafe:
+		return fmt.Errorf("one %s validator cannot be restored alone: %s", name, logWayBack)
+	}
+	return nil
+}
+
+// builtinTraits returns those traits of a built-in protocol that CheckRestorable refuses. It serves
+// advice where there is no catalogue.
+func builtinTraits(name string) host.Traits {
+	return host.Traits{Log: name == "zab" || name == "kraft", Merges: name == "mysticeti" || name == "bullshark"}
+}
