@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/recovery"
@@ -28,29 +29,34 @@ func (c *cluster) restore(i int, checkpoint []byte, unsafe bool) error {
 	c.NoError(err)
 	_, err = store.Restore(c.ctx, st, bytes.NewReader(checkpoint))
 	c.NoError(err)
+	p := protocol(c.name)
+	if isGadget(c.name) {
+		p = grandpa.Protocol()
+	}
 	return recovery.Rejoin(c.ctx, st, recovery.Config{
-		Genesis: c.genesis, Key: key(i), Protocol: protocol(c.name), Stopped: env.Now(c.ctx), ClockSkew: 1, Unsafe: unsafe,
+		Genesis: c.genesis, Key: key(i), Protocol: p, Stopped: env.Now(c.ctx), ClockSkew: 1, Unsafe: unsafe,
 	})
 }
 
-func TestGasperRestartsFromOneCheckpoint(t *testing.T) {
-	simulate(t, "gasper", func(c *cluster) {
+func TestFinalityResumesFromOneCheckpoint(t *testing.T) {
+	simulate(t, "gasper "+sample("grandpa-leaderschedule", gadgets), func(c *cluster) {
 		c.tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.K = 64 }
 		c.slots(time.Second, 1000)
 		c.start(0, 1, 2, 3)
-		c.finalizeSame(1, 0)
+		c.finalizeSame(11, 0) // the second certificate of Gasper; the first was signed after this block
 		c.sleep(time.Second / 2)
 		saved, height := c.checkpoint(0), c.height(0)
 		c.crash(0, 1, 2, 3)
 		for i := range validators {
 			c.NoError(c.restore(i, saved, true))
 		}
-		c.start(0, 1, 2, 3)
+		c.start(0, 1) // no quorum: a restart must keep what the restore has written
 		c.sleep(2 * time.Second)
-		c.crash(0, 1, 2, 3) // before any new checkpoint is justified
-		c.start(1, 2, 3)
+		c.crash(0, 1)
+		c.start(1, 2, 3, 4) // 4 catches up, and relays old certificates
 		c.finalizeSame(height+1, 1, 2, 3)
 		c.unblamed(1, 2, 3)
+		c.Empty(query(c, c.node(1).Equivocations))
 	})
 }
 

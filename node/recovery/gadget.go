@@ -72,7 +72,7 @@ func (c Config) reopenRounds(ctx context.Context, st store.Store, depth uint64) 
 		return err
 	}
 	if c.Unsafe {
-		return c.restartGasper(ctx, st)
+		return c.seedRules(ctx, st)
 	}
 	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
 	ends, _, err := stored.Ends()
