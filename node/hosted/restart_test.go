@@ -61,18 +61,19 @@ func TestFinalityResumesFromOneCheckpoint(t *testing.T) {
 }
 
 func TestLogRestartsFromOneCheckpoint(t *testing.T) {
-	simulate(t, sample("zab", "zab kraft"), func(c *cluster) {
+	simulate(t, sample("zab", "zab kraft raft"), func(c *cluster) {
 		c.start(0, 1, 2)
 		c.reach(6, 0) // past a snapshot of the log
 		saved, height := c.checkpoint(0), c.height(0)
 		c.reach(height+1, 1)
 		c.crash(0, 1, 2)
-		c.ErrorContains(c.restore(1, saved, false), "no safe way to rejoin")
+		c.Error(c.restore(1, saved, false))
 		for i := range validators {
 			c.NoError(c.restore(i, saved, true))
 		}
-		c.start(1, 2, 3)
-		c.finalizeSame(height+2, 1, 2, 3)
+		c.NoError(c.restore(4, saved, false), "a standby key has never voted")
+		c.start(1, 2, 3, 4)
+		c.finalizeSame(height+2, 1, 2, 3, 4)
 		c.unblamed(1, 2, 3)
 	})
 }

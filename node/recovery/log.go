@@ -17,10 +17,11 @@ func (c Config) isLog(engine string) bool {
 	return name == engine && traits.Log
 }
 
-// foundLog deletes a log and its member list, which name the store of each member. The members then
-// found a new log, whose first block follows the chain's last.
-func (c Config) foundLog(ctx context.Context, st store.Store, name string) error {
-	if !c.Unsafe {
+// forgetLog deletes a log and its member list, which name the store of each member. The members then
+// found a new log, whose first block follows the chain's last. A key outside the genesis is never a
+// member, and so has no vote to forget.
+func (c Config) forgetLog(ctx context.Context, st store.Store, name string, member bool) error {
+	if member && !c.Unsafe {
 		return fmt.Errorf("recovery: no safe way to rejoin is known for the consensus protocol %q; "+
 			"stop all members and restore each from the same checkpoint with Config.Unsafe", name)
 	}

@@ -83,7 +83,7 @@ func (c Config) member(st store.Store) (int, error) {
 	public := c.Key.Public()
 	i := slices.IndexFunc(c.Genesis.Keys, func(k []byte) bool { return bytes.Equal(k, public[:]) })
 	stored, _ := node.StoredConsensus(st, c.Genesis) // adopt reports the error
-	if i < 0 && c.bft() == "" && !praos.IsName(stored) && !isBABE(stored) && c.producerOf(stored) == "" && !c.votesInSlots(stored) {
+	if i < 0 && c.bft() == "" && !praos.IsName(stored) && !isBABE(stored) && c.producerOf(stored) == "" && !c.votesInSlots(stored) && !c.isLog(stored) {
 		return 0, fmt.Errorf("recovery: Config.Key %v is not in the genesis", public)
 	}
 	return i, c.Genesis.Validate()
@@ -138,6 +138,9 @@ func (c Config) adopt(ctx context.Context, st store.Store, self int) error {
 	if c.votesInSlots(protocol) {
 		return c.reopenRounds(ctx, st, 0)
 	}
+	if c.isLog(protocol) && (self < 0 || protocol != "raft") {
+		return c.forgetLog(ctx, st, protocol, self >= 0)
+	}
 	switch protocol {
 	case "raft":
 		if err := c.checkAge(st, env.Now(ctx)); err != nil {
@@ -149,9 +152,6 @@ func (c Config) adopt(ctx context.Context, st store.Store, self int) error {
 			return err
 		}
 		return c.reopenHeight(ctx, st)
-	}
-	if c.isLog(protocol) {
-		return c.foundLog(ctx, st, protocol)
 	}
 	return fmt.Errorf("recovery: no safe way to rejoin is known for the consensus protocol %q", protocol)
 }

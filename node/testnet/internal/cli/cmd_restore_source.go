@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"slices"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
@@ -41,7 +42,7 @@ func (o *restoreOptions) restorable(protocol string, n home.Node) (entry catalog
 	if entry, err = o.app.Protocol(protocol, len(n.Genesis.Keys)); err != nil {
 		return entry, fmt.Errorf("the checkpoint's consensus %w", err)
 	}
-	return entry, folder.CheckRestorable(entry.Name, entry.Traits, o.unsafe)
+	return entry, folder.CheckRestorable(entry.Name, entry.Traits, o.unsafe || outsideGenesis(n))
 }
 
 // sourceProtocol returns the protocol of the source, or "" for a pipe, which can be read only once.
@@ -79,4 +80,10 @@ func (s identityOnly) Apply(ctx context.Context, b *store.Batch, d store.Durabil
 		}
 	}
 	return s.Store.Apply(ctx, kept, d)
+}
+
+// outsideGenesis reports whether the genesis lacks the node's key, which then never votes in a log.
+func outsideGenesis(n home.Node) bool {
+	public := n.Keys.Leader.Public()
+	return !slices.ContainsFunc(n.Genesis.Keys, func(k []byte) bool { return bytes.Equal(k, public[:]) })
 }

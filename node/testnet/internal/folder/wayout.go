@@ -56,7 +56,7 @@ func wayBack(program string, at Place) string {
 		name, _ = home.ReadConsensus(at.Data)
 	}
 	config, _ := home.ReadConfig(at.Home)
-	if err := CheckRestorable(name, builtinTraits(name), false); err != nil && config.Leader != "" {
+	if err := CheckRestorable(name, builtinTraits(name), config.Standby); err != nil && config.Leader != "" {
 		return "; otherwise, " + err.Error()
 	}
 	restore := ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...)
