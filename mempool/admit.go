@@ -34,6 +34,7 @@ type admission[S, X any] struct {
 	own  bool     // of a local client
 	lane string   // of a remote peer
 	item *item[X] // nil until it is parsed
+	bid  *bid[X]  // the last one that it has posted
 }
 
 // look is what an admission finds.
@@ -216,7 +217,7 @@ func deep(tip, at chain.Tip, k int) bool {
 func (a *admission[S, X]) append(tx *stm.Tx, c *content[S, X], state S) (look[S, X], error) {
 	out := look[S, X]{settled: true, content: c}
 	if a.p.rival(a.p.gaps.Get(tx), a.item) != nil { // about to be promoted: enqueue compares the two
-		return out, ErrUnderpriced
+		return out, errRival
 	}
 	if a.own {
 		var err error

@@ -27,7 +27,17 @@ func (t *syncer[S, X]) inOrder(q *pass[S, X], m *move[S, X], base *content[S, X]
 		}
 	}
 	renew, last := false, uint64(0)
-	for _, s := range inPlace(line) {
+	line = inPlace(line)
+	for i, planned := 0, len(line); i < len(line); i++ {
+		s := line[i]
+		if m.first && i < planned {
+			// A replacement may need a journal entry that came after the one it replaced. If it is
+			// not valid yet, all rivals go to the end, or the replaced one would take its place.
+			if n := rivals(line[i:planned]); n > 1 && !q.accepts(s) {
+				line, i = append(line, line[i:i+n]...), i+n-1
+				continue
+			}
+		}
 		if why := m.gone[s.id]; why != nil {
 			q.refuse(s.item, why)
 			continue
@@ -107,6 +117,15 @@ func (t *syncer[S, X]) regroup(q *pass[S, X], next uint64) {
 		t.groups.add(s)
 	}
 	t.grouped = next
+}
+
+// rivals returns how many transactions at the head of a line have one place.
+func rivals[X any](line []slot[X]) int {
+	n, place := 1, line[0].traits.Place
+	for place != "" && n < len(line) && line[n].traits.Place == place {
+		n++
+	}
+	return n
 }
 
 // inPlace has the transactions of each place stand together, where the first of them stood, the most valuable first: if the ledger takes it, the others

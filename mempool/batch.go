@@ -2,6 +2,7 @@ package mempool
 
 import (
 	"context"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
@@ -28,22 +29,58 @@ type Receipt struct {
 // and waits for the disk only at the end. It is not atomic: one's failure does not stop the others.
 func (p *Pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 	receipts, entries := make([]Receipt, len(raws)), make([]*local[X], len(raws))
+	var posted []*admission[S, X] // replacements just before the current transaction, not yet decided
+	settle := func(end int) {
+		for k, a := range posted {
+			i := end - len(posted) + k
+			if entries[i], receipts[i].Err = a.outcome(ctx); receipts[i].Err == errAgain {
+				entries[i], receipts[i].Err = a.run(ctx, raws[i])
+			}
+		}
+		posted = posted[:0]
+	}
+	replacing := false
 	for i, raw := range raws {
-		a := admission[S, X]{p: p, id: chain.HashOf(raw), size: len(raw), own: true}
+		a := &admission[S, X]{p: p, id: chain.HashOf(raw), size: len(raw), own: true}
 		if receipts[i] = (Receipt{a.id, ctx.Err()}); receipts[i].Err != nil {
+			settle(i)
 			continue
 		}
 		if i%verifyMax == 0 {
+			settle(i)
 			p.verifyBatch(raws[i:])
 		}
+		if replacing && a.postReplacement(ctx, raw, posted) {
+			posted = append(posted, a)
+			continue
+		}
+		settle(i)
 		entries[i], receipts[i].Err = a.run(ctx, raw)
+		replacing = a.bid != nil
 	}
+	settle(len(raws))
 	for i, entry := range entries {
 		if entry != nil && receipts[i].Err == nil {
 			receipts[i].Err = p.awaitDurable(ctx, entry)
 		}
 	}
 	return receipts
+}
+
+// postReplacement posts a bid without waiting for it, if the transaction can replace a pending one
+// whose place is none of the others'. Each move checks a sender's transactions again, so a run of
+// replacements must not take a move each.
+func (a *admission[S, X]) postReplacement(ctx context.Context, raw []byte, others []*admission[S, X]) bool {
+	if a.size > a.p.cfg.Limits.TxBytesMax || a.parse(raw, a.p.content.Load(ctx).tip) != nil ||
+		slices.ContainsFunc(others, func(o *admission[S, X]) bool { return o.item.traits.Place == a.item.traits.Place }) {
+		return false
+	}
+	return a.post(ctx, func(tx *stm.Tx) error {
+		if a.p.failed.Get(tx) != nil || a.p.Has(tx, a.id) || !a.outbids(tx) {
+			return errAgain
+		}
+		return nil
+	}) == nil
 }
 
 // VerifyBatch shows a [BatchVerifier] the first 256 of the transactions that are about to be offered.

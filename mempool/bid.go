@@ -24,9 +24,17 @@ const bidsMax = 256
 
 // contest is the way in for what the ledger has refused, or what found no room.
 func (a *admission[S, X]) contest(ctx context.Context, cause error) (*local[X], error) {
+	if err := a.post(ctx, func(tx *stm.Tx) error { return a.promising(tx, cause) }); err != nil {
+		return nil, err
+	}
+	return a.outcome(ctx)
+}
+
+// post hands a bid to the sync task, unless objection returns an error.
+func (a *admission[S, X]) post(ctx context.Context, objection func(*stm.Tx) error) error {
 	b := &bid[X]{a.item, a.own, cell.NewPromise[*local[X]]()}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if err := a.promising(tx, cause); err != nil {
+		if err := objection(tx); err != nil {
 			return err
 		}
 		if a.own {
@@ -37,11 +45,16 @@ func (a *admission[S, X]) contest(ctx context.Context, cause error) (*local[X], 
 		_, err := a.p.bids.Put(tx, b)
 		return err
 	})
-	if err != nil {
-		return nil, err
+	if err == nil {
+		a.bid = b
 	}
+	return err
+}
+
+// outcome waits until the sync task has decided the bid.
+func (a *admission[S, X]) outcome(ctx context.Context) (*local[X], error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) (*local[X], error) {
-		l, err, done := b.answer.Outcome(tx)
+		l, err, done := a.bid.answer.Outcome(tx)
 		if done {
 			return l, err
 		}
@@ -57,14 +70,13 @@ func (a *admission[S, X]) promising(tx *stm.Tx, cause error) error {
 	if err := a.p.failed.Get(tx); err != nil {
 		return err
 	}
-	if a.p.index.find(tx, a.id) != nil { // a local one that is tried again at each tip
+	if a.p.Has(tx, a.id) { // a local one that is tried again at each tip
 		return cause
 	}
-	value := a.item.traits.Value
-	if r := a.p.index.find(tx, placeID(a.item.traits.Place)); r != nil && value >= takes(r.item.traits.Value) {
+	if a.outbids(tx) {
 		return nil
 	}
-	floor := a.p.content.Get(tx).floors[a.lane]
+	value, floor := a.item.traits.Value, a.p.content.Get(tx).floors[a.lane]
 	switch {
 	case !errors.Is(cause, ErrFull) || value == 0 || !a.own && value == floor: // its turn may come
 		return cause
@@ -72,6 +84,12 @@ func (a *admission[S, X]) promising(tx *stm.Tx, cause error) error {
 		return &RefusedError{a.id, errOutbid}
 	}
 	return nil
+}
+
+// outbids reports whether the transaction is worth enough to replace a pending one.
+func (a *admission[S, X]) outbids(tx *stm.Tx) bool {
+	r := a.p.index.find(tx, placeID(a.item.traits.Place))
+	return r != nil && a.item.traits.Value >= takes(r.item.traits.Value)
 }
 
 // placeID is the key of a place in the index. It can be no transaction's.

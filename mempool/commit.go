@@ -51,6 +51,9 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 			tip: m.event.To, state: q.state, order: q.order(cur.next), size: q.size, lanes: q.lanes.plus(q.held),
 			next: cur.next, added: cur.added + uint64(len(out.entered)), floors: m.floors,
 		})
+		if t.p.sequencer != nil && t.p.gaps.Get(tx).size.count > 0 { // a block may have filled a gap
+			t.p.requestPromotion(tx)
+		}
 		out.pending, out.next = q.size.count, cur.next
 		out.count(t.p.totals.Get(tx))
 		t.p.totals.Set(tx, out.stats)
@@ -103,7 +106,7 @@ func (t *syncer[S, X]) record(tx *stm.Tx, m *move[S, X], q *pass[S, X], out *out
 			t.answer(tx, b, false, r.err)
 			continue
 		}
-		if f, ok := t.demote(tx, r); ok {
+		if f, ok := t.demote(tx, m, r); ok {
 			out.queued = append(out.queued, f)
 			continue
 		}

@@ -97,7 +97,9 @@
 // # Costs
 //
 // A snapshot is one query. A move is one check for each pending transaction, or for each that is
-// touched, one for each that is queued, and one write for each in its blocks. See docs/performance.md for measurements.
+// touched, one for each that is queued, and one write for each in its blocks. A replacement is a move, so
+// replacing a sender's n transactions one by one takes n² checks; [Pool.SubmitBatch] puts up to 256
+// replacements into a move. See docs/performance.md for measurements.
 //
 // # Testing
 //

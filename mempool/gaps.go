@@ -64,6 +64,12 @@ func (g gaps[X]) without(at sequence) gaps[X] {
 	return g
 }
 
+// holdsBefore reports whether the previous nonce is queued.
+func (g gaps[X]) holdsBefore(at sequence) bool {
+	_, ok := g.items.Get(sequence{at.sender, at.nonce - 1})
+	return ok && at.nonce > 0
+}
+
 // fits reports whether there is room for it. Peers share half of the queue, as they share the pool.
 func (g gaps[X]) fits(l *Limits, it *item[X]) bool {
 	remote := Limits{RemoteMax: l.QueueMax / 2, RemoteBytesMax: l.QueueBytesMax / 2}
@@ -80,6 +86,9 @@ func (g gaps[X]) sorted() (out []sequence) {
 	return out
 }
 
+// errRival says that a valid transaction has a rival in the queue. It never leaves the package.
+var errRival = errors.New("mempool: another transaction with this nonce is queued")
+
 // rival returns the queued transaction with the nonce of it, or nil.
 func (p *Pool[S, X]) rival(g gaps[X], it *item[X]) *item[X] {
 	if g.size.count == 0 {
@@ -92,7 +101,7 @@ func (p *Pool[S, X]) rival(g gaps[X], it *item[X]) *item[X] {
 // enqueue is the way in for a transaction that could not be appended because of cause. If the queue
 // is not for it either, enqueue returns cause and false.
 func (a *admission[S, X]) enqueue(ctx context.Context, cause error) (_ *local[X], decided bool, _ error) {
-	if !errors.Is(cause, ErrEarly) && !errors.Is(cause, ErrUnderpriced) && !errors.Is(cause, ErrFull) {
+	if !errors.Is(cause, ErrEarly) && cause != errRival && !errors.Is(cause, ErrFull) {
 		return nil, false, cause
 	}
 	at := a.p.sequence(a.item)
@@ -171,8 +180,7 @@ func (p *Pool[S, X]) wakeSuccessor(tx *stm.Tx, it *item[X]) {
 		next := p.sequence(it).next()
 		if _, waits := g.items.Get(next); waits {
 			_, _ = p.unblocked.Put(tx, next) // never full, never closed
-			was := p.progress.Get(tx)
-			p.progress.Set(tx, promotions{was.requested + 1, was.done})
+			p.requestPromotion(tx)
 		}
 	}
 }

@@ -79,6 +79,12 @@ func (q *pass[S, X]) add(s slot[X]) bool {
 	return true
 }
 
+// accepts reports whether add would succeed.
+func (q *pass[S, X]) accepts(s slot[X]) bool {
+	_, err := q.check(q.state, s.x)
+	return err == nil
+}
+
 func (q *pass[S, X]) refuse(it *item[X], err error) {
 	q.refused = append(q.refused, refusal[X]{it, &RefusedError{it.id, err}})
 }

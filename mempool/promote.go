@@ -9,17 +9,12 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// promotions counts the nonces that were put into Pool.unblocked, and those that have been dealt with.
+// promotions counts the events that may have filled a gap, and those whose successors were promoted.
 type promotions struct{ requested, done uint64 }
 
-func (t *syncer[S, X]) countPromoted(ctx context.Context, nonces int) {
-	if nonces > 0 {
-		_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
-			was := t.p.progress.Get(tx)
-			t.p.progress.Set(tx, promotions{was.requested, was.done + uint64(nonces)})
-			return nil
-		})
-	}
+func (p *Pool[S, X]) requestPromotion(tx *stm.Tx) {
+	was := p.progress.Get(tx)
+	p.progress.Set(tx, promotions{was.requested + 1, was.done})
 }
 
 // awaitPromotions returns errAgain once that many are done, or the pool has failed.
@@ -36,7 +31,10 @@ func (t *syncer[S, X]) reviewQueue(ctx context.Context) error {
 		return nil
 	}
 	var c *content[S, X]
-	g, err := stm.Query(ctx, func(tx *stm.Tx) gaps[X] { c = t.p.content.Get(tx); return t.p.gaps.Get(tx) })
+	g, err := stm.Query(ctx, func(tx *stm.Tx) gaps[X] {
+		c, t.requested = t.p.content.Get(tx), t.p.progress.Get(tx).requested
+		return t.p.gaps.Get(tx)
+	})
 	if err != nil {
 		return err
 	}
@@ -56,7 +54,7 @@ func (t *syncer[S, X]) queuedTooLong(tip chain.Tip, it *item[X], isOwn bool) boo
 }
 
 // promote checks the queued transactions with these nonces again, and the successors of those that
-// become pending.
+// become pending. That answers the requests that the task has seen.
 func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 	for _, at := range nonces {
 		for more := true; more; at = at.next() {
@@ -70,6 +68,12 @@ func (t *syncer[S, X]) promote(ctx context.Context, nonces []sequence) error {
 			}
 		}
 	}
+	if t.unblocked = nil; t.p.progress.Load(ctx).done < t.requested {
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+			t.p.progress.Set(tx, promotions{t.p.progress.Get(tx).requested, t.requested})
+			return nil
+		})
+	}
 	return t.forget(ctx, t.history.len()-t.p.cfg.Limits.HistoryMax)
 }
 
@@ -81,15 +85,20 @@ func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
 		return f, nil
 	}
 	c, isOwn := p.content.Get(tx), p.index.find(tx, it.id).local != nil
+	lane := it.lane
+	if isOwn { // also if a peer brought it first
+		lane = ""
+	}
 	state, err := p.cfg.Ledger.Check(c.state, it.x)
 	switch {
 	case isLocal(err):
 		return f, err
-	case err == nil && p.room(c, it.lane, it.size()):
+	case err == nil && p.room(c, lane, it.size()):
 		pending := *it
+		pending.lane = lane
 		p.extend(tx, c, &pending, state)
 		return t.put(tx, record[X]{id: it.id, stage: Pending, item: &pending}), nil
-	case err == nil || errors.Is(err, ErrEarly):
+	case err == nil || errors.Is(err, ErrEarly) || isOwn && p.gaps.Get(tx).holdsBefore(at):
 		if !t.queuedTooLong(c.tip, it, isOwn) {
 			return f, nil
 		}
@@ -102,13 +111,18 @@ func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
 }
 
 // demote queues a transaction whose predecessor is gone after a move or a restart. A local one is
-// queued even beyond the queue's limits: it was accepted, and the journal's limits bound it.
-func (t *syncer[S, X]) demote(tx *stm.Tx, r refusal[X]) (f fate[X], queued bool) {
-	if !errors.Is(r.err, ErrEarly) {
+// queued even beyond the queue's limits, and behind a queued predecessor even if the ledger finds the
+// gap too large: it was accepted, and the journal's limits bound it.
+func (t *syncer[S, X]) demote(tx *stm.Tx, m *move[S, X], r refusal[X]) (f fate[X], queued bool) {
+	if t.p.sequencer == nil {
 		return f, false
 	}
 	at, was := t.p.sequence(r.item), t.p.index.find(tx, r.item.id)
 	g, isOwn := t.p.gaps.Get(tx), was != nil && was.local != nil
+	follows := isOwn && g.holdsBefore(at) && m.gone[r.item.id] == nil && !t.expired(m, r.item)
+	if !follows && !errors.Is(r.err, ErrEarly) {
+		return f, false
+	}
 	if at.sender == "" || t.p.rival(g, r.item) != nil || !isOwn && !g.fits(&t.p.cfg.Limits, r.item) {
 		return f, false
 	}

@@ -16,9 +16,9 @@ type Rejection struct {
 }
 
 // Reject has pending transactions removed, with those that depend on them; it ignores other IDs. It
-// does not wait for the removal, after which their stage is [Refused]. A local one is not tried
-// again at new tips, but stays in the journal for K blocks, so that a restart with a repaired
-// ledger brings it back.
+// does not wait for the removal, after which their stage is [Refused], or [Queued] for the later
+// nonces of a [Sequencer]. A local one is not tried again at new tips, but stays in the journal for
+// K blocks, so that a restart with a repaired ledger brings it back.
 //
 // It fails with ErrClosed, with the error of ctx, or if a reason is nil.
 func (p *Pool[S, X]) Reject(ctx context.Context, rejections ...Rejection) error {

@@ -27,6 +27,12 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 		}
 		return local
 	})
+	if err != nil {
+		return false, err
+	}
+	if m.refuseExcess(line, local, c.limits.all()) {
+		return true, nil
+	}
 	needed, gone := needed(line, local), false
 	for _, spare := range []bool{true, false} {
 		for i, w := range slices.Backward(line) {
@@ -37,7 +43,25 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 			}
 		}
 	}
-	return gone, err
+	return gone, nil
+}
+
+// refuseExcess refuses the least valuable local bids for which there would be no room even without
+// remote transactions, and reports whether there are any. The journal does not bound their cost.
+func (m *move[S, X]) refuseExcess(line []worth[X], local []bool, limit share) (refused bool) {
+	var size share
+	for i, w := range line {
+		if local[i] {
+			size = size.plus(w.size())
+		}
+	}
+	for i, w := range slices.Backward(line) {
+		if local[i] && !size.within(limit) && m.bidOf(w.item) != nil {
+			size, refused = size.minus(w.size()), true
+			m.gone[w.id], m.parts = ErrFull, append(m.parts, w.traits.Parts...)
+		}
+	}
+	return refused
 }
 
 // needed says which of a line have a part of the state in common with a local one behind them, directly or through others.

@@ -20,6 +20,8 @@ type shelf[X any] struct {
 	all   map[chain.Hash]*kept[X]
 	aside map[chain.Hash]*kept[X] // of all
 	ages  []past                  // of all, the lowest block first, and of some that have left since
+
+	unsorted bool // ages are, until the next takeDeep
 }
 
 func newShelf[X any]() *shelf[X] {
@@ -29,11 +31,10 @@ func newShelf[X any]() *shelf[X] {
 func (s *shelf[X]) put(k *kept[X]) {
 	id := k.local.item.id
 	if was := s.all[id]; was == nil || was.at != k.at {
-		i := len(s.ages)
-		for i > 0 && s.ages[i-1].at.BlockNo > k.at.BlockNo { // after a rollback
-			i--
+		if n := len(s.ages); n > 0 && s.ages[n-1].at.BlockNo > k.at.BlockNo { // after a rollback
+			s.unsorted = true
 		}
-		s.ages = slices.Insert(s.ages, i, past{id, k.at})
+		s.ages = append(s.ages, past{id, k.at})
 	}
 	s.remove(id)
 	s.all[id] = k
@@ -56,6 +57,10 @@ func (s *shelf[X]) setAside() {
 
 // takeDeep takes out those that nothing can bring back any more, in the order of the journal.
 func (s *shelf[X]) takeDeep(tip chain.Tip, k int) (out []*kept[X]) {
+	if s.unsorted {
+		slices.SortFunc(s.ages, func(a, b past) int { return cmp.Compare(a.at.BlockNo, b.at.BlockNo) })
+		s.unsorted = false
+	}
 	n := 0
 	for ; n < len(s.ages) && deep(tip, s.ages[n].at, k); n++ {
 		p := s.ages[n]

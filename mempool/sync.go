@@ -27,7 +27,9 @@ type syncer[S, X any] struct {
 	rejected []refusal[X] // by Pool.Reject: to be removed, or to stay aside
 	retry    bool         // the last move failed on an outdated state
 
-	promoteMax int // queued transactions in one step
+	promoteMax int        // queued transactions in one step
+	unblocked  []sequence // taken from the pool's, and not promoted yet
+	requested  uint64     // the pool's promotions.requested when the task last looked
 
 	// arrange orders what stays: what returns, then what was pending, then what was aside. A field, so that tests can plant one that would be wrong.
 	arrange func(q *pass[S, X], m *move[S, X], base *content[S, X])
@@ -53,6 +55,7 @@ func (t *syncer[S, X]) run(ctx context.Context) error {
 		var rejected []refusal[X]
 		var unblocked []sequence
 		var moves bool
+		var requested uint64
 		to, err := stm.Atomically(ctx, func(tx *stm.Tx) (target[S], error) {
 			if err := t.p.failed.Get(tx); isLocal(err) {
 				return target[S]{}, err
@@ -61,10 +64,14 @@ func (t *syncer[S, X]) run(ctx context.Context) error {
 			bids = prop.Rest(tx, t.p.bids, bidsMax)
 			rejected = t.p.takeRejections(tx)
 			unblocked = prop.Rest(tx, t.p.unblocked, t.promoteMax)
+			if len(unblocked) > 0 {
+				requested = t.p.progress.Get(tx).requested
+			}
 			moves = t.retry || f.Tip() != t.known.Tip() || len(bids)+len(t.bids)+len(rejected) > 0
-			tx.Check(moves || len(unblocked) > 0)
+			tx.Check(moves || len(unblocked)+len(t.unblocked) > 0)
 			return target[S]{f, s}, nil
 		})
+		t.unblocked, t.requested = append(t.unblocked, unblocked...), max(t.requested, requested)
 		switch {
 		case err != nil:
 			return err
@@ -72,12 +79,11 @@ func (t *syncer[S, X]) run(ctx context.Context) error {
 			t.bids, t.rejected = append(t.bids, bids...), append(t.rejected, rejected...)
 			err = t.follow(ctx, to)
 		default:
-			err = t.promote(ctx, unblocked)
+			err = t.promote(ctx, t.unblocked)
 		}
 		if err := t.unlessOutdated(ctx, to, err); err != nil {
 			return err
 		}
-		t.countPromoted(ctx, len(unblocked))
 	}
 }
 

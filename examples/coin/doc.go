@@ -75,8 +75,8 @@
 // # Limits
 //
 // A transfer has at most [TransferBytesMax] bytes, a body at most [BodyOverhead] more than its transfers and chain.BodyBytesMax in all: some
-// 8,000 transfers. A genesis has room for some 8,000 allocations. The cache remembers between 16,384
-// and 32,768 transfers. At most [StakesMax] keys have stake.
+// 8,000 transfers. A genesis has room for some 8,000 allocations. The cache remembers between 65,536
+// and 131,072 transfers. At most [StakesMax] keys have stake.
 // Without staking, an account takes some 200 bytes, all in memory, and in every
 // state of a block that is kept behind the newest 32, some 40 bytes if the next block changed it; an account's look-up and change take a path of the trie, 4 or 5 branches of a
 // hundred thousand accounts.
