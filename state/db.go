@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync"
 
@@ -92,14 +93,15 @@ func (db *DB) Versions() []Version {
 
 // Latest returns the newest version. If there is none, it returns the empty tree and false.
 func (db *DB) Latest() (Version, bool) {
-	return db.newest(func(chain.Tip) bool { return true })
+	return db.newest(math.MaxUint64)
 }
 
-func (db *DB) newest(match func(chain.Tip) bool) (Version, bool) {
+// newest returns the newest version at or below a height.
+func (db *DB) newest(height chain.BlockNo) (Version, bool) {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	for _, v := range slices.Backward(db.versions) {
-		if v.status == live && match(v.at) {
+		if v.status == live && v.at.BlockNo <= height {
 			return Version{v.at, Tree{db, v.root}}, true
 		}
 	}
@@ -108,7 +110,7 @@ func (db *DB) newest(match func(chain.Tip) bool) (Version, bool) {
 
 // At returns the version committed at a height, or ErrVersion.
 func (db *DB) At(height chain.BlockNo) (Version, error) {
-	if v, ok := db.newest(func(at chain.Tip) bool { return at.BlockNo == height }); ok {
+	if v, ok := db.newest(height); ok && v.At.BlockNo == height {
 		return v, nil
 	}
 	all := db.Versions()
@@ -132,7 +134,8 @@ func (db *DB) commit(ctx context.Context, t Tree, at chain.Tip, rewind bool) err
 		return errors.New("state: the tree does not belong to this DB: start from its Empty or Latest")
 	}
 	return db.write(ctx, func() error {
-		v, taken := db.newest(func(x chain.Tip) bool { return x.BlockNo == at.BlockNo })
+		v, found := db.newest(at.BlockNo)
+		taken := found && v.At.BlockNo == at.BlockNo
 		switch last, _ := db.Latest(); {
 		case taken && v.At == at && v.Tree.Root() == t.Root():
 			db.release(t.root)
@@ -169,6 +172,12 @@ func (db *DB) Rollback(ctx context.Context, height chain.BlockNo) (to Version, e
 
 // truncate deletes an unfinished import and the versions above a height.
 func (db *DB) truncate(ctx context.Context, height chain.BlockNo) error {
+	// Heights grow, and the staged versions of an import are last or just before its result.
+	kept := func(v version) bool { return v.status == live && v.at.BlockNo <= height }
+	if n := len(db.versions); n > 1 && kept(db.versions[n-1]) && kept(db.versions[n-2]) {
+		db.importer = nil
+		return nil
+	}
 	if err := db.abandonImport(ctx); err != nil {
 		return err
 	}

@@ -54,21 +54,34 @@ func (db *DB) prune(ctx context.Context, before chain.BlockNo) error {
 func (db *DB) claimExpired(before chain.BlockNo) int {
 	db.mu.Lock()
 	defer db.mu.Unlock()
-	pinned := map[int]bool{}
 	for root := range db.pins {
-		i := slices.IndexFunc(db.versions, func(v version) bool { return v.root.sum().hash == root })
-		if i < 0 {
+		if !db.hasRoot(root) {
 			return -1
 		}
-		pinned[i] = true
 	}
+	retained := map[chain.Hash]bool{} // a pin retains the oldest version with its root
 	for i, v := range db.versions {
-		if v.status == live && v.at.BlockNo < before && !pinned[i] {
+		switch root := v.root.sum().hash; {
+		case db.pins[root] > 0 && !retained[root]:
+			retained[root] = true
+		case v.status == live && v.at.BlockNo >= before:
+			return -1
+		case v.status == live:
 			db.versions[i].status = partial
 			return i
 		}
 	}
 	return -1
+}
+
+// hasRoot searches from both ends, near which pinned versions are while the others are pruned.
+func (db *DB) hasRoot(root chain.Hash) bool {
+	for i, j := 0, len(db.versions)-1; i <= j; i, j = i+1, j-1 {
+		if db.versions[i].root.sum().hash == root || db.versions[j].root.sum().hash == root {
+			return true
+		}
+	}
+	return false
 }
 
 // dropAll deletes the matching versions, newest first.
@@ -103,7 +116,14 @@ func (db *DB) drop(ctx context.Context, i int, d store.Durability) error {
 	if err := w.flush(ctx, d); err != nil {
 		return err
 	}
-	db.locked(func() { db.versions = slices.Delete(db.versions, i, i+1) })
+	db.locked(func() {
+		if i < len(db.versions)/2 { // move the shorter side
+			copy(db.versions[1:], db.versions[:i])
+			db.versions[0], db.versions = version{}, db.versions[1:]
+		} else {
+			db.versions = slices.Delete(db.versions, i, i+1)
+		}
+	})
 	return nil
 }
 
