@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"reflect"
 	"strings"
 	"sync/atomic"
 
@@ -33,7 +34,7 @@ const (
 // [Snapshotter] and [Durable]. Only Machine.Apply may change it. A transaction sees it at one
 // moment, and may wait for it to change. It serves one replica, once.
 type DiskMap struct {
-	store   store.Store
+	store   keyspace
 	state   *stm.Var[diskState]
 	writing *gate.Semaphore
 }
@@ -73,6 +74,16 @@ func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, er
 		return nil, err
 	}
 	return m, nil
+}
+
+func (m *DiskMap) diskKeys() keyspace { return m.store }
+
+// sameDiskMap reports whether two machines embed DiskMaps of one name in one store.
+func sameDiskMap(a, b Snapshotter) bool {
+	type embedder interface{ diskKeys() keyspace }
+	x, xHas := a.(embedder)
+	y, yHas := b.(embedder)
+	return xHas && yHas && reflect.ValueOf(x.diskKeys()).Comparable() && x.diskKeys() == y.diskKeys()
 }
 
 // current waits while a snapshot is being restored.

@@ -123,6 +123,9 @@ func withCertainty(err error, uncertain bool) error {
 
 // fromHost makes the error that stopped a host match this package's sentinel too.
 func fromHost(err error) error {
+	if errors.Is(err, host.ErrDataLost) || errors.Is(err, host.ErrNotMember) {
+		err = fmt.Errorf("%w (a member of a service can return only with a new directory, and so a new ID)", err)
+	}
 	for _, pair := range [][2]error{
 		{host.ErrDamagedSnapshot, ErrDamaged}, {host.ErrDataLost, ErrDataLost}, {host.ErrOtherCluster, ErrOtherCluster},
 		{host.ErrNotMember, ErrNotMember}, {host.ErrConfig, ErrConfig}, {host.ErrStopped, ErrStopped},

@@ -176,10 +176,21 @@ func (o *logOrderer) lead(ctx context.Context, request wire.Request) (response w
 			return response, invalid
 		}
 		err = l.ChangeMembers(ctx, host.MemberChange{Add: logMembers(c.Add), Promote: hostIDs(c.Promote), Demote: hostIDs(c.Demote), Remove: hostIDs(c.Remove)})
+		return response, o.withProbes(ctx, fromLog(err), c.after(peek(ctx, o.members)))
 	default:
 		return response, fmt.Errorf("%w: %s has no request of kind %d", ErrInvalid, o.protocol, request.Op)
 	}
 	return response, fromLog(err)
+}
+
+// withProbes adds to an ErrUnreachable why the first of some members does not answer.
+func (o *logOrderer) withProbes(ctx context.Context, err error, members []Member) error {
+	for _, m := range members {
+		if cause := o.probes.Load(ctx)[m.ID].err; cause != nil && errors.Is(err, ErrUnreachable) {
+			return fmt.Errorf("%w (%v)", err, cause)
+		}
+	}
+	return err
 }
 
 func (o *logOrderer) backUp(ctx context.Context, w io.Writer, uncommitted bool) (host.Backup, error) {

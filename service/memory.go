@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 
 	"github.com/synodkit/synod/service/internal/codec"
@@ -54,7 +55,10 @@ func (m *Map[K, V]) OpenSnapshot(ctx context.Context) (View, error) {
 		for k, v := range entries.All() {
 			key, keyErr := m.keys.Encode(k)
 			value, valueErr := m.values.Encode(v)
-			if err := cmp.Or(keyErr, valueErr, codec.WriteFrames(buffered, key, value)); err != nil {
+			if err := cmp.Or(keyErr, valueErr); err != nil {
+				return fmt.Errorf("service: encoding the value of key %.200q: %w", fmt.Sprint(k), err)
+			}
+			if err := codec.WriteFrames(buffered, key, value); err != nil {
 				return err
 			}
 		}

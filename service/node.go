@@ -167,6 +167,11 @@ func (n *Node) register(s *registry.Scope, g *group) error {
 		if slices.ContainsFunc(groups, func(o *group) bool { return o.config.Group == g.config.Group }) {
 			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.config.Group)
 		}
+		for _, o := range groups {
+			if sameDiskMap(o.applier.machine, g.applier.machine) {
+				return nil, fmt.Errorf("%w: groups %q and %q use the same DiskMap; open one of another name", ErrConfig, o.config.Group, g.config.Group)
+			}
+		}
 		n.groups.Set(tx, append(slices.Clip(groups), g))
 		return g, nil
 	}

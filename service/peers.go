@@ -124,7 +124,7 @@ func (g *group) ping(ctx context.Context, peer ID) (applied uint64, _ error) {
 		return 0, fmt.Errorf("%w: %s runs %.64q, not %s", ErrOtherCluster, peer, protocol, g.protocol)
 	}
 	if theirs != ours && theirs != g.protocol && ours != g.protocol {
-		return 0, fmt.Errorf("%w: %s began with other Peers or another backup", ErrOtherCluster, peer)
+		return 0, fmt.Errorf("%w: %s began with other Peers or another backup; to add a member, start it in a new directory with Join", ErrOtherCluster, peer)
 	}
 	return response.Index, nil
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
@@ -28,11 +29,13 @@ type Handler struct {
 var errWouldWait = errors.New("the query would wait")
 
 // Handle returns the handler that runs f as a transaction, which must not change the state. If f
-// waits, the query is a watch. The text of its error reaches the caller under [ErrRejected].
+// waits, the query is a watch. The text of its error reaches the caller under [ErrRejected], and so
+// does the value of its panic.
 func (q Query[Q, A]) Handle(f func(tx *stm.Tx, argument Q) (A, error)) Handler {
 	codecs, err := newCodecs[Q, A]()
 	answer := func(ctx context.Context, raw []byte, wait bool) ([]byte, error) {
-		return codecs.run(raw, func(argument Q) (A, error) {
+		return codecs.run(raw, func(argument Q) (_ A, err error) {
+			defer rejectPanic(&err)
 			a, err := stm.Atomically(ctx, func(tx *stm.Tx) (A, error) {
 				if wait {
 					return f(tx, argument)
@@ -48,6 +51,15 @@ func (q Query[Q, A]) Handle(f func(tx *stm.Tx, argument Q) (A, error)) Handler {
 		})
 	}
 	return Handler{string(q), answer, err}
+}
+
+// rejectPanic keeps one argument from stopping each replica that its caller turns to.
+func rejectPanic(err *error) {
+	if r := recover(); seam.IsKill(r) {
+		panic(r)
+	} else if r != nil {
+		*err = Reject(fmt.Errorf("service: the query's handler panicked: %v", r))
+	}
 }
 
 // Caller is a [Client] or a [Replica] of any types.

@@ -7,6 +7,8 @@ import (
 	"math"
 	"math/big"
 	"reflect"
+	"slices"
+	"strings"
 
 	fxamacker "github.com/fxamacker/cbor/v2"
 )
@@ -59,7 +61,7 @@ func checkType(t reflect.Type, seen map[reflect.Type]bool) error {
 	case reflect.Map:
 		return cmp.Or(checkType(t.Key(), seen), checkType(t.Elem(), seen))
 	case reflect.Struct:
-		return checkFields(t, seen)
+		return cmp.Or(checkFields(t, seen), checkNames(t, "", map[string]string{}, nil))
 	case reflect.Interface, reflect.Func, reflect.Chan, reflect.Uintptr, reflect.UnsafePointer, reflect.Complex64, reflect.Complex128:
 		return fmt.Errorf("%v is of kind %v; use a concrete data type", t, t.Kind())
 	}
@@ -78,6 +80,36 @@ func checkFields(t reflect.Type, seen map[reflect.Type]bool) error {
 		}
 		if err := checkType(f.Type, seen); err != nil {
 			return fmt.Errorf("field %s: %w", f.Name, err)
+		}
+	}
+	return nil
+}
+
+// checkNames refuses two fields of one name, embedded ones included, of which the encoder would drop
+// one or both. owners has the path of each name so far, and outer the structs that embed t.
+func checkNames(t reflect.Type, path string, owners map[string]string, outer []reflect.Type) error {
+	if slices.Contains(outer, t) {
+		return fmt.Errorf("%v embeds itself; give the field a name", t)
+	}
+	for f := range t.Fields() {
+		tag, inner := cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")), f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		name, _, _ := strings.Cut(tag, ",")
+		switch flattened := f.Anonymous && name == "" && inner.Kind() == reflect.Struct; {
+		case f.Name == "_" || tag == "-":
+		case flattened && encodesItself(inner):
+			return fmt.Errorf("the embedded %v would lose its encoding; give the field a name", f.Type)
+		case flattened:
+			if err := checkNames(inner, path+f.Name+".", owners, append(outer, t)); err != nil {
+				return err
+			}
+		default:
+			if name = cmp.Or(name, f.Name); owners[name] != "" {
+				return fmt.Errorf("fields %s and %s are both named %q; give one a cbor tag", owners[name], path+f.Name, name)
+			}
+			owners[name] = path + f.Name
 		}
 	}
 	return nil

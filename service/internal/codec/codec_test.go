@@ -50,3 +50,26 @@ func TestLossyTypesAreRefused(t *testing.T) {
 		N int
 	}{}), "embedded time.Time")
 }
+
+func TestFieldsOfOneNameAreRefused(t *testing.T) {
+	type From struct{ ID string }
+	type To struct{ ID string }
+	type List struct{ *List }
+	require.ErrorContains(t, refusal([]struct {
+		From
+		*To
+	}{}), `From.ID and To.ID are both named "ID"`)
+	require.ErrorContains(t, refusal(struct {
+		From
+		Sender string `cbor:"ID,omitempty"`
+	}{}), "From.ID and Sender")
+	require.ErrorContains(t, refusal(List{}), "embeds itself")
+	require.ErrorContains(t, refusal(struct {
+		time.Time
+		netip.Addr
+	}{}), "embedded time.Time")
+	require.NoError(t, refusal(struct {
+		From
+		To `cbor:"to"`
+	}{}))
+}
