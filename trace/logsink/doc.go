@@ -11,6 +11,7 @@
 //   - The event's LogValue, if it is a slog.LogValuer; else its exported fields, by name, with the first letter
 //     lowered. Embedded structs are flattened. Errors and Stringers are written as text. A field with the tag
 //     `log:"-"` is left out, one with `log:"name"` is called so, and with `log:",omitempty"` a zero value is left out.
+//     A struct with such tags is written in the same way behind a pointer and as a field, but not in a slice or a map.
 //
 // # Cost
 //

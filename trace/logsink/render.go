@@ -25,6 +25,9 @@ type field struct {
 
 func newRenderer[E any]() *renderer {
 	t := reflect.TypeFor[E]()
+	if t.Kind() == reflect.Pointer && tagged(t.Elem()) {
+		t = t.Elem()
+	}
 	name, _, _ := strings.Cut(t.Name(), "[") // a generic type's arguments
 	r := &renderer{words: words(name)}
 	if t.Kind() == reflect.Struct {
@@ -33,6 +36,32 @@ func newRenderer[E any]() *renderer {
 		r.fields = []field{{name: "event"}}
 	}
 	return r
+}
+
+// tagged reports whether t is a struct with a log tag, on its own fields or those of structs in it.
+func tagged(t reflect.Type) bool {
+	if t.Kind() != reflect.Struct {
+		return false
+	}
+	for f := range t.Fields() {
+		if f.Tag.Get("log") != "" || tagged(f.Type) {
+			return true
+		}
+	}
+	return false
+}
+
+// isNil reports whether v is nil, or an interface that holds nil.
+func isNil(v reflect.Value) bool {
+	switch v.Kind() {
+	case reflect.Invalid:
+		return true
+	case reflect.Interface:
+		return isNil(v.Elem())
+	case reflect.Pointer, reflect.Map, reflect.Slice, reflect.Func, reflect.Chan:
+		return v.IsNil()
+	}
+	return false
 }
 
 func fieldsOf(t reflect.Type, at []int) (fs []field) {
@@ -61,7 +90,7 @@ func (r *renderer) level(e any) slog.Level {
 		return l.Level()
 	}
 	for _, f := range r.fields {
-		if f.isError && !f.of(e).IsNil() {
+		if f.isError && !isNil(f.of(e)) {
 			return slog.LevelError
 		}
 	}
@@ -89,11 +118,9 @@ func (r *renderer) attrs(e any, to *slog.Record) {
 		return
 	}
 	for _, f := range r.fields {
-		v := f.of(e)
-		if f.omitEmpty && v.IsZero() {
-			continue
+		if v := f.of(e); !f.omitEmpty || v.IsValid() && !v.IsZero() {
+			to.AddAttrs(slog.Attr{Key: f.name, Value: value(v)})
 		}
-		to.AddAttrs(slog.Attr{Key: f.name, Value: value(v)})
 	}
 }
 
@@ -102,16 +129,22 @@ func (f field) of(e any) reflect.Value {
 	if len(f.index) == 0 {
 		return v
 	}
+	if v = reflect.Indirect(v); !v.IsValid() {
+		return v
+	}
 	return v.FieldByIndex(f.index)
 }
 
-// value writes errors and Stringers as text, unless they are nil, and leaves the rest to slog.
-func value(v reflect.Value) slog.Value {
-	switch v.Kind() {
-	case reflect.Pointer, reflect.Interface, reflect.Map, reflect.Slice, reflect.Func, reflect.Chan:
-		if v.IsNil() {
-			return slog.AnyValue(nil)
-		}
+// nestingMax bounds the groups within groups, since pointers may form a cycle.
+const nestingMax = 8
+
+// value writes errors and Stringers as text, unless they are nil, and a struct with log tags as a
+// group. It leaves the rest to slog.
+func value(v reflect.Value) slog.Value { return nestedValue(v, nestingMax) }
+
+func nestedValue(v reflect.Value, nesting int) slog.Value {
+	if isNil(v) {
+		return slog.AnyValue(nil)
 	}
 	switch x := v.Interface().(type) {
 	case slog.LogValuer:
@@ -123,8 +156,21 @@ func value(v reflect.Value) slog.Value {
 		if text, ok := x.(fmt.Stringer); ok && s.Kind() != slog.KindDuration && s.Kind() != slog.KindTime {
 			return slog.StringValue(text.String())
 		}
+		if inner := reflect.Indirect(reflect.ValueOf(x)); tagged(inner.Type()) {
+			return group(inner, nesting-1)
+		}
 		return s
 	}
+}
+
+func group(v reflect.Value, nesting int) slog.Value {
+	var attrs []slog.Attr
+	for _, f := range fieldsOf(v.Type(), nil) {
+		if x := v.FieldByIndex(f.index); nesting > 0 && (!f.omitEmpty || !x.IsZero()) {
+			attrs = append(attrs, slog.Attr{Key: f.name, Value: nestedValue(x, nesting)})
+		}
+	}
+	return slog.GroupValue(attrs...)
 }
 
 // words turns BlockAdded into "block added" and HTTPServer into "http server".

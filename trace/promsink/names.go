@@ -32,6 +32,9 @@ func histogramFields(component string, durations []field) (all []field) {
 		taken = append(taken, snake(component)+"_"+f.name+"_seconds")
 	}
 	for i, f := range durations {
+		if f.untagged { // several types of events may share the histogram, and must agree on its help
+			f.help = "Duration " + f.name + " of the events of " + text(component) + "."
+		}
 		name := inSeconds(snake(component) + "_" + f.name)
 		if strings.HasSuffix(name, "_total") { // the ending of counters alone
 			name = taken[i]

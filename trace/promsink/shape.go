@@ -1,6 +1,7 @@
 package promsink
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"strings"
@@ -27,6 +28,7 @@ type field struct {
 	label      string // of a map's keys
 	index      []int
 	of         reflect.Type
+	untagged   bool // help is the default
 }
 
 func shapeOf(t reflect.Type) shape {
@@ -80,10 +82,7 @@ func fieldsOf(t reflect.Type, at []int) (fs []field) {
 			label = kindLabel
 		}
 		help := f.Tag.Get("help")
-		if help == "" {
-			help = "Field " + f.Name + " of " + t.String() + "."
-		}
-		fs = append(fs, field{name, help, label, index, f.Type})
+		fs = append(fs, field{name, cmp.Or(help, "Field "+f.Name+" of "+t.String()+"."), label, index, f.Type, help == ""})
 	}
 	return fs
 }

@@ -30,6 +30,9 @@ func Poll[S any](r prometheus.Registerer, read func() (S, error)) {
 	}
 	for _, f := range figureFields(fieldsOf(t, nil)) {
 		if m, ok := newFigure(f); ok {
+			if slices.ContainsFunc(w.figures, func(o figure) bool { return o.name == m.name }) { // each scrape would fail
+				panic("promsink: two fields of " + t.String() + " are named " + m.name + ": tag one with `metric:\"name\"`")
+			}
 			w.figures = append(w.figures, m)
 		}
 	}
