@@ -46,7 +46,7 @@ type pauses struct{ least, most time.Duration }
 
 func (p pauses) after(failed int, dice uint64) time.Duration {
 	d := p.most
-	if failed < 30 && p.least<<failed < p.most {
+	if p.least <= p.most>>failed {
 		d = p.least << failed
 	}
 	return d/2 + time.Duration(dice%uint64(d/2+1))

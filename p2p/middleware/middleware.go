@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"time"
 
@@ -38,6 +39,16 @@ type Message struct {
 
 // Kind is the protocol and the state in which the message was sent: for metrics.
 func (m Message) Kind() string { return m.Protocol + "/" + string(m.State) }
+
+// LogValue writes the message's name in place of its whole specification.
+func (m Message) LogValue() slog.Value {
+	name := ""
+	if m.MessageSpec != nil {
+		name = m.Name
+	}
+	return slog.GroupValue(slog.String("peer", string(m.Peer)), slog.String("messageSpec", name), slog.String("protocol", m.Protocol),
+		slog.String("state", string(m.State)), slog.Int("bytes", m.Bytes), slog.Bool("sent", m.Sent), slog.Duration("took", m.Took))
+}
 
 // Trace emits every message.
 func Trace(t trace.Tracer[Message]) Middleware {

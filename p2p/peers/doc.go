@@ -12,7 +12,7 @@
 //	a breach of a protocol                    refused for 12 h 23 min
 //	one marked p2p.ErrUnproven                refused for 83 s after the last time
 //	slowness, however often                   refused for 10 min after the last time
-//	slowness of one that was useful lately    forgiven once
+//	slowness at a score of 10 or more         forgiven once
 //
 // A connection that is lost never comes here, nor the silence of a peer that is not there any more: sessions report neither (package p2p).
 //

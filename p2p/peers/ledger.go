@@ -99,7 +99,12 @@ func (l *Ledger) do(ctx context.Context, f func(tx *stm.Tx) error) {
 func (l *Ledger) fine(tx *stm.Tx, peer p2p.PeerID, p Penalty, from netip.Addr) error {
 	cost, floor := p.points()
 	before := l.Refused(tx, peer)
-	l.peers.change(tx, string(peer), func(s score, now time.Time) score { return s.fined(cost, floor, now, l.cfg) })
+	l.peers.change(tx, string(peer), func(s score, now time.Time) score {
+		if p == Slowness && s.at(now, l.cfg.HalfLife) >= forgivenFrom {
+			return s.fined(cost, RefusedAt, now, l.cfg)
+		}
+		return s.fined(cost, floor, now, l.cfg)
+	})
 	if prefix, ok := l.cfg.prefix(from); ok && p == Breach {
 		l.prefixes.change(tx, prefix, func(s score, now time.Time) score { return s.shared(now, l.cfg) })
 	}

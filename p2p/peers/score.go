@@ -15,6 +15,9 @@ const (
 	CreditMax = 20  // so that usefulness makes up for slowness, never for a breach
 )
 
+// forgivenFrom is the score from which one Slowness leaves a peer admitted.
+const forgivenFrom = CreditMax / 2
+
 // Penalty is what misconduct costs.
 type Penalty uint8
 

@@ -53,8 +53,9 @@ func TestBroken(t *testing.T) {
 			}},
 			{Tag: 2`,
 		},
-		"table.go:20: undefined: elsewhere":          {"Version: 1", "Version: elsewhere"},
-		"message Ping: field note would not be sent": {"Cookie uint16\n", "Cookie uint16\nnote string\n"},
+		"table.go:20: undefined: elsewhere":                            {"Version: 1", "Version: elsewhere"},
+		"message Ping: field Cookie would not be sent, since AppendTo": {"Cookie uint16\n", "Cookie uint16\ntable.Empty\n"},
+		"message Ping: field note would not be sent":                   {"Cookie uint16\n", "Cookie uint16\nnote string\n"},
 	} {
 		file := filepath.Join(t.TempDir(), "table.go")
 		broken := strings.Replace(string(text), change[0], change[1], 1)
@@ -68,6 +69,20 @@ func TestBroken(t *testing.T) {
 		require.NoError(t, err)
 		require.Empty(t, made)
 	}
+}
+
+func TestEmbeddedAndRecursiveStructs(t *testing.T) {
+	text, err := os.ReadFile(tablePath)
+	require.NoError(t, err)
+	file, out := filepath.Join(t.TempDir(), "table.go"), t.TempDir()
+	changed := strings.Replace(string(text), "Cookie uint16\n", "Cookie uint16\nPage\n", 1) +
+		"type Page struct{ Head *Link }\ntype Link struct {\n_ struct{} `cbor:\",toarray\"`\nNext *Link\n}\n"
+	require.NoError(t, os.WriteFile(file, []byte(changed), 0o600))
+	var said bytes.Buffer
+	require.NoError(t, run([]string{file}, "", out, &said), said.String())
+	code, err := os.ReadFile(filepath.Join(out, gen.CodeFile))
+	require.NoError(t, err)
+	require.Contains(t, string(code), "func (m *MsgPing) AppendTo(b []byte) ([]byte, error) { return table.AppendBody(b, m) }")
 }
 
 func TestArguments(t *testing.T) {

@@ -55,7 +55,7 @@ func receiver(f *ast.FuncDecl) string {
 	return ""
 }
 
-// stubs is a file with the missing methods. A struct that embeds another has its AppendTo and ParseFrom from that.
+// stubs is a file with the missing methods. A struct may have AppendTo and ParseFrom from one that it embeds.
 func (ms *messages) stubs() []byte {
 	var b strings.Builder
 	b.WriteString(stubsText)
@@ -70,7 +70,7 @@ func (ms *messages) stubs() []byte {
 			continue
 		}
 		stub(t, "Tag", "func (m *%s) Tag() byte { return protogenTags[protogenreflect.TypeOf(m)] }\n")
-		if embeds(s) {
+		if ms.inherits(s) {
 			continue
 		}
 		body := "protogentable.AppendBody(b, m)"
@@ -83,8 +83,16 @@ func (ms *messages) stubs() []byte {
 	return []byte(b.String())
 }
 
-func embeds(s *ast.StructType) bool {
-	return slices.ContainsFunc(s.Fields.List, func(f *ast.Field) bool { return len(f.Names) == 0 })
+// inherits reports whether s embeds anything but a struct of these files that has no encoding.
+func (ms *messages) inherits(s *ast.StructType) bool {
+	return slices.ContainsFunc(s.Fields.List, func(f *ast.Field) bool {
+		id, _ := f.Type.(*ast.Ident)
+		if len(f.Names) > 0 || id == nil || ms.structs[id.Name] == nil {
+			return len(f.Names) == 0
+		}
+		return slices.Contains(ms.made, id.Name) || ms.methods[id.Name+".AppendTo"] || slices.ContainsFunc(ms.structs[id.Name].Fields.List,
+			func(f *ast.Field) bool { return len(f.Names) == 0 })
+	})
 }
 
 const stubsText = `package main

@@ -2,6 +2,7 @@ package request
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/synodkit/synod/p2p"
@@ -50,15 +51,25 @@ func (m *question[Q]) ParseFrom(b []byte) error          { return table.ParseBod
 func (m *answer[A]) ParseFrom(b []byte) error            { return table.ParseBody(b, &m.value) }
 
 // Asker is the initiator's side of a session. It belongs to one task, which must Close it.
-type Asker[Q, A any] struct{ s *p2p.Session }
+type Asker[Q, A any] struct {
+	s       *p2p.Session
+	invalid error // of the Kind
+}
 
 // Start begins a session with a peer.
 func (k Kind[Q, A]) Start(ctx context.Context, c p2p.Conn) Asker[Q, A] {
-	return Asker[Q, A]{p2p.NewSession(ctx, k.Protocol(), table.Initiator, c)}
+	a := Asker[Q, A]{s: p2p.NewSession(ctx, k.Protocol(), table.Initiator, c)}
+	if k.Within <= 0 || k.AnswerBytes <= 0 { // every answer would count against the peer
+		a.invalid = fmt.Errorf("request: kind %q has Within %v and AnswerBytes %d, both must be above 0", k.Name, k.Within, k.AnswerBytes)
+	}
+	return a
 }
 
 // Ask waits for the answer to q. After an error every further call fails with it.
 func (a Asker[Q, A]) Ask(q Q) (is A, err error) {
+	if a.invalid != nil {
+		return is, a.invalid
+	}
 	if err := a.s.Send(&question[Q]{q}); err != nil {
 		return is, err
 	}

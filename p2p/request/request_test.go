@@ -89,3 +89,16 @@ func TestReplyFails(t *testing.T) {
 	})
 	require.NoError(t, rep.Err)
 }
+
+func TestKindWithoutLimitsBlamesNobody(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		mine, _ := p2ptest.Pipe(ctx)
+		hasty := balances
+		hasty.Within = 0
+		bank := hasty.Start(ctx, p2p.Conn{Stream: mine})
+		_, err := bank.Ask(balanceOf{})
+		require.ErrorContains(t, err, `"balance" has Within 0s`)
+		require.NotErrorAs(t, bank.Close(), new(*p2p.Violation))
+		return nil
+	}).Err)
+}

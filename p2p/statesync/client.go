@@ -110,7 +110,11 @@ func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state Initiat
 	if err := f.cfg.Check(ctx, f.snap.After.Header); err != nil {
 		return state, f.refused(ctx, err)
 	}
+	due := env.Now(ctx).Add(answerLimit + transferLimit(uint64(f.cfg.Depth)*chain.HeaderBytesMax))
 	for {
+		if env.Now(ctx).After(due) {
+			return state, ErrSlow
+		}
 		m, err := at.Recv()
 		switch m := m.(type) {
 		case *InitiatorHeadersState:

@@ -27,7 +27,7 @@
 //
 // # Limits
 //
-// [DepthMax] headers, Config.BytesMax bytes of state, [ChunkBytesMax] of them a message. Every answer is due in a minute, and all of a state at 256 KiB a second, so
+// [DepthMax] headers, Config.BytesMax bytes of state, [ChunkBytesMax] of them a message. Every answer is due in a minute, and all headers and all of a state at 256 KiB a second, so
 // that a peer that drips holds nobody up for long. A session holds one message.
 //
 // # Sources

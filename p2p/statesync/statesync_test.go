@@ -134,6 +134,25 @@ func TestSlow(t *testing.T) {
 	require.Less(t, r.Elapsed, 3*answerLimit)
 }
 
+func TestSlowHeaders(t *testing.T) {
+	r := sim.Run(1, func(ctx context.Context) error {
+		all := blocks(101)
+		_, ended, _ := fetching(ctx, Config{Depth: 100}, func(ctx context.Context, c p2p.Conn) error {
+			s := p2p.NewSession(ctx, Protocol(), table.Responder, c)
+			_, err := s.Recv()
+			err = errors.Join(err, s.Send(&MsgSnapshot{After: all[0]}))
+			for i := 1; i < len(all) && err == nil; i++ {
+				err = errors.Join(s.Send(&MsgHeader{Header: all[i].Header}), s.Flush(), env.Sleep(ctx, 50*time.Second))
+			}
+			return err
+		})
+		require.ErrorIs(t, ended, ErrSlow)
+		return nil
+	})
+	require.NoError(t, r.Err)
+	require.Less(t, r.Elapsed, 6*answerLimit)
+}
+
 // vanishing is a snapshot that goes while it is read.
 type vanishing struct{ source }
 

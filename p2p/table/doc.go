@@ -25,7 +25,7 @@
 //
 // # Errors
 //
-// [Protocol.Validate] tells a table's author all that is wrong; p2p.NewSession panics on such a table, so call it in a test. An error of parsing or of
+// [Protocol.Validate] tells a table's author all that is wrong; p2p.NewSession does not check that, so call it in a test. An error of parsing or of
 // [Protocol.Apply] is about one message: a session makes it the peer's violation, or an error of our Send.
 //
 // # Limits

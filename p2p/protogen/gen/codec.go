@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain/cbor"
@@ -52,6 +53,8 @@ type codec struct {
 	loops    int  // how many we are in
 	blobs    int  // strings of bytes
 	more     bool // something else lies in memory of its own
+
+	within []reflect.Type // the structs that are being written
 }
 
 // both writes a line for each side. % stands for the Go expression e.
@@ -63,6 +66,11 @@ func (c *codec) both(e, put, get string) bool {
 
 // structure writes a struct that is an array of its fields; false if it is a map, or holds what package cbor cannot say.
 func (c *codec) structure(e string, t reflect.Type) bool {
+	if slices.Contains(c.within, t) { // a recursive type stays with reflection
+		return false
+	}
+	c.within = append(c.within, t)
+	defer func() { c.within = c.within[:len(c.within)-1] }()
 	fields, array := flat(t)
 	c.both(fmt.Sprint(len(fields)), "b = cbor.AppendArray(b, %)", "r.Array(%)")
 	for _, f := range fields {

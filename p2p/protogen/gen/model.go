@@ -58,6 +58,9 @@ func (m *model) checkNames() error {
 		if f := unsent(t.Elem()); f != "" {
 			return fmt.Errorf("message %s: field %s would not be sent: begin its name with a capital, or tag it `cbor:\"-\"`", spec.Name, f)
 		}
+		if f := besideInherited(t.Elem()); f != "" {
+			return fmt.Errorf("message %s: field %s would not be sent, since AppendTo is that of an embedded field: give that field a name", spec.Name, f)
+		}
 		if m.local(t.Elem()) {
 			if err := take(t.Elem().Name(), "message "+spec.Name); err != nil {
 				return err
