@@ -108,7 +108,7 @@ func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapsho
 	}
 	anchor, tip := sel.Fragment.Anchor().BlockNo, sel.Tip().BlockNo
 	for _, x := range stored {
-		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip {
+		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip || rolledBack(c.disk, x) {
 			continue
 		}
 		s.Bytes, s.State = x.Bytes, c.disk.State(x)

@@ -74,7 +74,13 @@ func (t *selector[S]) prefer(ctx context.Context, branch []chain.Block) error {
 	end, count, bytes := t.final.Point.Hash, 0, 0
 	for _, b := range slices.DeleteFunc(branch, t.beyondFinality) {
 		if _, selected := t.sel.find(b.Header.Hash()); !selected {
-			if count > 0 && (count == t.c.cfg.VolatileMax || bytes+blockBytes(b) > t.c.cfg.VolatileBytesMax) {
+			if parent := t.vol.by[b.Header.Prev()]; count == 0 && parent != nil && parent.linked { // a move takes the held ancestors too
+				end = parent.hash()
+				for h := parent; h != nil; h = t.vol.by[h.block.Header.Prev()] {
+					count, bytes = count+1, bytes+blockBytes(h.block)
+				}
+			}
+			if count > 0 && (count >= t.c.cfg.VolatileMax || bytes+blockBytes(b) > t.c.cfg.VolatileBytesMax) {
 				if err := t.selectBlock(ctx, end); err != nil {
 					return err
 				}

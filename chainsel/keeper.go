@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -158,6 +159,13 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 	if err != nil {
 		return err
 	}
+	stored = slices.DeleteFunc(stored, func(old disk.Snapshot) bool {
+		stale := old.At.BlockNo != s.at.BlockNo && rolledBack(k.disk, old)
+		if stale {
+			k.disk.Drop(b, old.At.BlockNo)
+		}
+		return stale
+	})
 	final, atEnd := snapshotsKept, s.at.BlockNo > s.anchor
 	if !atEnd {
 		final--
@@ -174,6 +182,16 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 		}
 	}
 	return nil
+}
+
+// rolledBack reports whether the chain has another block than that of a snapshot, which can happen
+// to one from the end of a run.
+func rolledBack(d disk.Chain, s disk.Snapshot) bool {
+	if s.Err != nil {
+		return false
+	}
+	h, err := d.Header(s.At.BlockNo)
+	return err == nil && h.Tip() != s.At
 }
 
 // atEnd makes the last snapshot a thing that the scope releases: after the tasks have ended, and before the store is closed, which is older. last is
