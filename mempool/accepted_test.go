@@ -189,3 +189,60 @@ func TestShelfReleasesByHeightAfterARollback(t *testing.T) {
 	require.Len(t, s.takeDeep(chain.Tip{BlockNo: 9}, 5), 2)
 	require.Len(t, s.all, 3)
 }
+
+func TestValuableTransactionsEnterAFullPool(t *testing.T) {
+	for seed := range uint64(10) {
+		withQueue(t, seed, Limits{}, func(ctx context.Context, r *queueRig) {
+			r.run(ctx, func() {
+				r.submit(ctx, nil, nth(1), nth(2), nth(3), nth(4)) // queued, so that each move asks for promotions
+				for i := range r.cfg.Limits.CountMax {
+					require.NoError(t, r.pool.Offer(ctx, op{Account: fmt.Sprint("remote", i), Price: 1}.raw()))
+				}
+				var batch [][]byte
+				for i := range 6 {
+					_, err := r.pool.Submit(ctx, op{Account: fmt.Sprint("single", i), Price: 100}.raw())
+					require.NoError(t, err)
+					batch = append(batch, op{Account: fmt.Sprint("batch", i), Price: 100}.raw())
+				}
+				for _, receipt := range r.pool.SubmitBatch(ctx, batch) {
+					require.NoError(t, receipt.Err)
+				}
+			})
+		})
+	}
+}
+
+func TestLongRunWithAReplacementIsQueuedAtARestart(t *testing.T) {
+	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			require.NoError(t, r.pool.Lane("peer").Offer(ctx, nth(0).raw()))
+			for n := range 15 {
+				r.submit(ctx, nil, nth(n+1))
+			}
+			r.submit(ctx, nil, op{Account: "a", Nonce: 10, Price: 30})
+		})
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0))
+			require.Len(t, r.pending(ctx), 16)
+		})
+	})
+}
+
+func TestOnlyTheCostlyReplacementOfABatchIsRefused(t *testing.T) {
+	withQueue(t, 1, Limits{CostMax: 100}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			const costly = 10
+			pad := strings.Repeat("x", 60)
+			r.submit(ctx, nil, op{Account: "other", Price: 1, Pad: pad})
+			var batch [][]byte
+			for i := range costly + 1 {
+				r.submit(ctx, nil, op{Account: fmt.Sprint(i), Price: 1})
+				batch = append(batch, op{Account: fmt.Sprint(i), Price: 5}.raw())
+			}
+			batch[costly] = op{Account: fmt.Sprint(costly), Price: 50, Pad: pad}.raw()
+			for i, receipt := range r.pool.SubmitBatch(ctx, batch) {
+				require.ErrorIs(t, receipt.Err, map[int]error{costly: ErrFull}[i], "transaction %d", i)
+			}
+		})
+	})
+}

@@ -57,7 +57,7 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 		if a.p.sequencer != nil && !waited {
 			before = a.p.progress.Load(ctx)
 		}
-		at, err := stm.Atomically(ctx, a.look)
+		at, err := stm.Atomically(ctx, a.firstLook)
 		if err != nil || at.settled {
 			return at.local, err
 		}
@@ -145,8 +145,16 @@ func (a *admission[S, X]) check(s S) (S, error) {
 	return state, err
 }
 
+// firstLook is look before validation. A Describer's transaction goes on without room, since it may
+// be worth more than another.
+func (a *admission[S, X]) firstLook(tx *stm.Tx) (look[S, X], error) {
+	return a.inspect(tx, a.p.describer == nil)
+}
+
 // look finds out what is left to do. What costs nothing it does.
-func (a *admission[S, X]) look(tx *stm.Tx) (look[S, X], error) {
+func (a *admission[S, X]) look(tx *stm.Tx) (look[S, X], error) { return a.inspect(tx, true) }
+
+func (a *admission[S, X]) inspect(tx *stm.Tx, needsRoom bool) (look[S, X], error) {
 	var out look[S, X]
 	if err := a.p.failed.Get(tx); err != nil {
 		return out, err
@@ -156,7 +164,7 @@ func (a *admission[S, X]) look(tx *stm.Tx) (look[S, X], error) {
 		return a.known(tx, r, c)
 	}
 	tx.Check(!c.hold)
-	if !a.p.room(c, a.lane, a.need()) && (a.item != nil || a.p.describer == nil) { // one not yet parsed may be worth more than another
+	if needsRoom && !a.p.room(c, a.lane, a.need()) {
 		return out, full(c, a.lane)
 	}
 	if a.own {

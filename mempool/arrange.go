@@ -32,8 +32,9 @@ func (t *syncer[S, X]) inOrder(q *pass[S, X], m *move[S, X], base *content[S, X]
 		s := line[i]
 		if m.first && i < planned {
 			// A replacement may need a journal entry that came after the one it replaced. If it is
-			// not valid yet, all rivals go to the end, or the replaced one would take its place.
-			if n := rivals(line[i:planned]); n > 1 && !q.accepts(s) {
+			// not valid yet, all rivals go to the end, or the replaced one would take its place. What
+			// fails after that may depend on them, and follows.
+			if n := rivals(line[i:planned]); (n > 1 || len(line) > planned) && !q.accepts(s) {
 				line, i = append(line, line[i:i+n]...), i+n-1
 				continue
 			}

@@ -46,19 +46,26 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 	return gone, nil
 }
 
-// refuseExcess refuses the least valuable local bids for which there would be no room even without
+// refuseExcess refuses the local bids for which, in their order, there would be no room even without
 // remote transactions, and reports whether there are any. The journal does not bound their cost.
 func (m *move[S, X]) refuseExcess(line []worth[X], local []bool, limit share) (refused bool) {
 	var size share
+	placed := map[*bid[X]]bool{}
 	for i, w := range line {
-		if local[i] {
+		if !local[i] {
+			continue
+		}
+		if b := m.bidOf(w.item); b != nil {
+			placed[b] = true
+		} else {
 			size = size.plus(w.size())
 		}
 	}
-	for i, w := range slices.Backward(line) {
-		if local[i] && !size.within(limit) && m.bidOf(w.item) != nil {
-			size, refused = size.minus(w.size()), true
-			m.gone[w.id], m.parts = ErrFull, append(m.parts, w.traits.Parts...)
+	for _, b := range m.bids {
+		if placed[b] && size.plus(b.size()).within(limit) {
+			size = size.plus(b.size())
+		} else if placed[b] {
+			m.gone[b.id], m.parts, refused = ErrFull, append(m.parts, b.traits.Parts...), true
 		}
 	}
 	return refused
