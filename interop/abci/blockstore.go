@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/sha256"
@@ -20,6 +21,7 @@ const (
 	tipKey        = "abci/tip"        // the last state; written after all else of its decision
 	commitKey     = "abci/commit"     // whether Commit is due; only for an application that reports blocks early
 	checkpointKey = "abci/checkpoint" // the decision that state sync has reached
+	retainKey     = "abci/retain"     // the application's last retain_height other than 0
 	payloadKeys   = "abci/payload/"   // by decision
 	stateKeys     = "abci/state/"     // by height: the state after that block
 	responseKeys  = "abci/response/"  // by height: FinalizeBlockResponse without its transaction results
@@ -27,8 +29,9 @@ const (
 	epochKeys     = "abci/epoch/"     // by number; never pruned
 	txKeys        = "abci/tx/"        // by hash: txPosition
 
-	storeVersion = 1
-	flushBytes   = 8 << 20
+	storeVersion   = 1
+	flushBytes     = 8 << 20
+	resultBytesMax = store.BatchBytesMax - 1<<20
 )
 
 func keyOf[N int64 | uint64](prefix string, numbers ...N) []byte {
@@ -87,12 +90,29 @@ func (w *writer) putState(ctx context.Context, s state) {
 	w.put(ctx, []byte(tipKey), raw)
 }
 
-func (w *writer) putResults(ctx context.Context, b block, r pb.FinalizeBlockResponse) {
+// putResults stores what a block has led to. A failed repeat of a transaction does not hide its
+// success. The block is decided, so what is too large to store is left out and reported.
+func (w *writer) putResults(ctx context.Context, b block, r pb.FinalizeBlockResponse, report func(error)) {
+	succeeded := map[txHash]bool{}
 	for i, result := range r.TxResults {
+		if size := result.Size(); size > resultBytesMax {
+			report(fmt.Errorf("abci: result %d of block %d has %d bytes, limit is %d; storing only its code and gas", i, b.Height, size, resultBytesMax))
+			result = &pb.ExecTxResult{Code: result.Code, GasWanted: result.GasWanted, GasUsed: result.GasUsed}
+		}
 		w.putProto(ctx, keyOf(resultKeys, b.Height, int64(i)), result)
-		w.put(ctx, txKey(sha256.Sum256(b.Txs[i])), encode(txPosition{Height: b.Height, Index: int64(i), Failed: result.IsErr()}))
+		hash := sha256.Sum256(b.Txs[i])
+		if !result.IsErr() {
+			succeeded[hash] = true
+		} else if earlier, err := load[txPosition](w.store, txKey(hash)); succeeded[hash] || err == nil && !earlier.Failed {
+			continue
+		}
+		w.put(ctx, txKey(hash), encode(txPosition{Height: b.Height, Index: int64(i), Failed: result.IsErr()}))
 	}
 	r.TxResults = nil
+	if size := r.Size(); size > resultBytesMax {
+		report(fmt.Errorf("abci: the events of block %d have %d bytes, limit is %d; they are not stored", b.Height, size, resultBytesMax))
+		r.Events = nil
+	}
 	w.putProto(ctx, keyOf(responseKeys, b.Height), &r)
 }
 
@@ -137,6 +157,24 @@ func (bs blockStore) blockOf(after state) (block, error) {
 		return block{}, fmt.Errorf("block %d: %w", after.Height, err)
 	}
 	return decodeBlock(payload)
+}
+
+// resultIn returns the result of a transaction in one block, or store.ErrNotFound.
+func (bs blockStore) resultIn(height int64, tx []byte) (result pb.ExecTxResult, _ error) {
+	b, _, _, err := bs.blockAt(height)
+	if err != nil {
+		return result, err
+	}
+	for i := range b.Txs {
+		if bytes.Equal(b.Txs[i], tx) {
+			raw, err := bs.Get(keyOf(resultKeys, height, int64(i)))
+			if err == nil {
+				err = result.Unmarshal(raw)
+			}
+			return result, err
+		}
+	}
+	return result, store.ErrNotFound
 }
 
 // firstStates returns the two oldest states from a height on, or as many as there are.

@@ -54,7 +54,7 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 	if err != nil {
 		return err
 	}
-	w.putResults(ctx, b, *r)
+	w.putResults(ctx, b, *r, n.config.Report)
 	w.putState(ctx, next)
 	if err := w.flush(ctx, store.Durable); err != nil {
 		return err
@@ -107,7 +107,12 @@ func (n *Node) commit(ctx context.Context) (retainHeight int64, _ error) {
 	} else {
 		w.batch.Delete([]byte(commitKey))
 	}
-	return r.RetainHeight, w.flush(ctx, store.Queued)
+	if retainHeight = r.RetainHeight; retainHeight > 0 {
+		w.put(ctx, []byte(retainKey), encode(retainHeight))
+	} else if retainHeight, err = load[int64](n.blocks, []byte(retainKey)); err != nil && !errors.Is(err, store.ErrNotFound) {
+		return 0, err
+	}
+	return retainHeight, w.flush(ctx, store.Queued)
 }
 
 // prune deletes blocks that neither the host nor the application needs.

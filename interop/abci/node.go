@@ -171,7 +171,10 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 }
 
 // stallTime is how long a healthy chain goes without a block at most.
-func (n *Node) stallTime() time.Duration { return n.config.EmptyInterval + 10*n.config.Timeout }
+func (n *Node) stallTime() time.Duration {
+	rounds := 10 * n.config.Timeout
+	return min(n.config.EmptyInterval, math.MaxInt64-rounds) + rounds
+}
 
 func (n *Node) reportStalls(ctx context.Context) error {
 	for {

@@ -132,6 +132,12 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 			result.TxResult, result.Height = executed, at.Height
 			return result, nil
 		}
+		for repeat := err == nil; repeat && seen < height; seen++ { // the index keeps an earlier success
+			if executed, err := r.blocks.resultIn(seen+1, raw); !errors.Is(err, store.ErrNotFound) {
+				result.TxResult, result.Height = executed, seen+1
+				return result, err
+			}
+		}
 		if err != nil && !errors.Is(err, store.ErrNotFound) {
 			return nil, err
 		}
