@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/synodkit/synod/env"
@@ -11,7 +12,12 @@ import (
 // does as far as that one knows ("" if it does not). What is not the address of a member is not followed.
 func (c *Client[Q, A]) Led(ctx context.Context, q Q, elsewhere func(a A) (leader string, yes bool)) (a A, err error) {
 	e := &Undecided{Members: len(c.Members)}
+	if len(c.Members) == 0 {
+		e.cause = errors.New("the list of members is empty")
+		return a, e
+	}
 	at, hops := int(c.led.Load()), 0
+	turn := at // hints do not move it, or a stale one could keep the others from being asked
 	for {
 		_, a, err = c.ask(ctx, c.Members[at], q)
 		leader, away := "", false
@@ -28,7 +34,8 @@ func (c *Client[Q, A]) Led(ctx context.Context, q Q, elsewhere func(a A) (leader
 			at = next
 			continue
 		}
-		at, hops = (at+1)%len(c.Members), 0
+		turn = (turn + 1) % len(c.Members)
+		at, hops = turn, 0
 		if err := env.Sleep(ctx, c.patience()/8); err != nil {
 			e.cause = err
 			return a, e

@@ -22,6 +22,7 @@ type client struct {
 	tip  chain.Tip      // of the peer's chain, as it said last
 
 	oldest chain.BlockNo // the lowest block that the peer is known to store
+	probed chain.Point   // where the last step of explainMiss led
 }
 
 // Follow runs the initiator's side until ctx or the session ends; it never returns nil. The candidate is there from the first

@@ -3,6 +3,7 @@ package chainsync
 import (
 	"context"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -59,6 +60,7 @@ func (c *ClientConfig) complete() error {
 	if c.Ahead == 0 {
 		c.Ahead = c.K + aheadDefault
 	}
+	c.Ahead = min(c.Ahead, math.MaxInt-max(c.K, 0)) // their sum bounds a candidate
 	if c.RetryEvery == 0 {
 		c.RetryEvery = retryDefault
 	}

@@ -41,6 +41,9 @@ func (c *client) explainMiss(ctx context.Context, idle InitiatorIdle, ours chain
 	if c.cfg.Pruned != nil && ours.Tip().BlockNo < c.oldest && c.oldest <= c.tip.BlockNo {
 		c.cfg.Pruned(ctx, c.oldest)
 	}
+	if c.probed == c.tip.Point && ours.Anchor().BlockNo <= c.tip.BlockNo && c.tip.BlockNo > 0 {
+		return idle, nil // a step would wait for the peer's next block, while our chain may come to meet its own
+	}
 	pipe, err := idle.Pipeline().RequestNext()
 	for err == nil && c.s.Outstanding() > 0 {
 		var m InitiatorIdlePipelineMsg
@@ -48,8 +51,9 @@ func (c *client) explainMiss(ctx context.Context, idle InitiatorIdle, ours chain
 		switch m := m.(type) {
 		case *InitiatorIdlePipelineRollForward:
 			c.tip, c.oldest, pipe = m.Tip, min(c.oldest, m.Header.BlockNo()-1), m.Next
+			c.probed = m.Header.Point()
 		case *InitiatorIdlePipelineRollBackward:
-			c.tip, pipe = m.Tip, m.Next
+			c.tip, c.probed, pipe = m.Tip, m.To, m.Next
 		case *InitiatorIdlePipelineAwaitReply:
 			pipe = m.Next
 		}
