@@ -10,8 +10,8 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
-// Main runs the command in os.Args until it ends or gets SIGINT or SIGTERM, and exits. A failure
-// is one line on standard error and status 1.
+// Main runs the command in os.Args until it ends or gets SIGINT, SIGTERM or SIGHUP, and exits. A
+// failure is one line on standard error and status 1.
 func Main[S, X any](l spec.Ledger[S, X]) {
 	a, err := app.New(l)
 	if err != nil {

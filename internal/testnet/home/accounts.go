@@ -57,8 +57,8 @@ func NewAccount(dir, name string) (Account, error) {
 	return Account{name, key}, writeKey(file, key)
 }
 
-// CheckAccountName refuses a name for a new account if it stands for the key of a node in dir, or
-// of one that may be added.
+// CheckAccountName returns an error if an account with this name hides the key of a node in dir, or
+// of one that may be added. Such a name is allowed, but deserves a warning.
 func CheckAccountName(dir, name string) error {
 	taken := IsNodeName(name)
 	folders, _ := NodeDirs(dir) // a new network has none
@@ -67,7 +67,7 @@ func CheckAccountName(dir, name string) error {
 		taken = taken || err == nil && c.Name == name
 	}
 	if taken {
-		return fmt.Errorf("%q is reserved for the key of the node with that name: choose another name", name)
+		return fmt.Errorf("the account %q hides the key of a node with that name, which then needs its address", name)
 	}
 	return nil
 }

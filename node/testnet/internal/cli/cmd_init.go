@@ -72,7 +72,7 @@ func (p *program) initialise(o initOptions) error {
 	}
 	for _, name := range o.params.Accounts {
 		if err := home.CheckAccountName(o.out, name); err != nil {
-			return fmt.Errorf("--accounts: %w", err)
+			p.warn("--accounts: %v", err)
 		}
 	}
 	h, manifest, err := p.create(o)

@@ -45,7 +45,7 @@ func (p *program) newKeys() *cobra.Command {
 			RunE: func(_ *cobra.Command, args []string) error {
 				w := wallet.Open(p.app, dir)
 				if err := home.CheckAccountName(w.Dir, args[0]); err != nil {
-					return err
+					p.warn("%v", err)
 				}
 				a, err := home.NewAccount(w.Dir, args[0])
 				if err != nil {
@@ -105,8 +105,8 @@ func (p *program) listKeys(dir string, asJSON bool) error {
 	}
 	lines := []keyLine{}
 	for _, a := range all {
-		if _, err := w.Key(a.Name); err != nil { // the key is readable, so its name is ambiguous
-			p.warn("%s", oneLine(err))
+		if err := home.CheckAccountName(w.Dir, a.Name); err != nil {
+			p.warn("%v", err)
 		}
 		lines = append(lines, keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public())})
 	}

@@ -58,26 +58,15 @@ func TestKeys(t *testing.T) {
 	require.Contains(t, stderr, "no such file")
 }
 
-func TestAnAccountCannotShadowANode(t *testing.T) {
+func TestAnAccountThatHidesANodeIsWarnedOf(t *testing.T) {
 	dir, _ := initFolders(t, 1)
-	for _, name := range []string{"node0", "node1"} {
-		mustFail(t, "is reserved", "keys", "new", name, "--home", dir)
-		mustFail(t, "is reserved", "init", "--accounts", name, "--out", t.TempDir())
+	for _, args := range [][]string{
+		{"keys", "new", "node0", "--home", dir}, {"keys", "new", "node1", "--home", dir}, {"keys", "list", "--home", dir},
+		{"init", "--accounts", "node0", "--out", t.TempDir()}, {"keys", "new", "node-fan", "--home", dir},
+	} {
+		status, _, stderr := command(t.Context(), args...)
+		require.Zero(t, status, stderr)
+		require.Equal(t, args[2] != "node-fan", strings.Contains(stderr, "hides the key of a node"), "%v: %s", args, stderr)
 	}
-	mustRun(t, "keys", "new", "node-fan", "--home", dir)
-
-	addresses := []string{strings.Fields(mustRun(t, "keys", "show", "node0", "--home", dir))[1], strings.Fields(mustRun(t, "keys", "list", "--home", dir))[1]}
-	require.NoError(t, os.Rename(home.AccountFile(dir, "alice"), home.AccountFile(dir, "node0"))) // earlier releases allowed these names
-	require.NoError(t, os.Rename(home.AccountFile(dir, "carol"), home.AccountFile(dir, "node1")))
-	sign := func(from, to string) []string {
-		return []string{"tx", "sign", "--home", dir, "--amount", "1", "--nonce", "0", "--from", from, "--to", to}
-	}
-	mustFail(t, `"node0" is ambiguous`, sign("node0", "bob")...)
-	mustFail(t, `"node0" is ambiguous`, sign("bob", "node0")...)
-	for _, address := range addresses {
-		mustRun(t, sign(address, "node1")...)
-	}
-	_, _, stderr := command(t.Context(), "keys", "list", "--home", dir)
-	require.Contains(t, stderr, `"node0" is ambiguous`)
 	mustFail(t, "rename "+home.AccountFile(dir, "node1"), "add-node", "--home", dir)
 }

@@ -36,8 +36,7 @@ type Key struct {
 	file    string
 }
 
-// Key returns the key with a name or address. Other keys may be unreadable. A name that stands for
-// two different keys is an error.
+// Key returns the key with a name or address. Other keys may be unreadable.
 func (w Wallet) Key(id string) (Key, error) {
 	names, err := home.AccountNames(w.Dir)
 	var files []string
@@ -50,25 +49,14 @@ func (w Wallet) Key(id string) (Key, error) {
 			names, files = append(names, c.Name), append(files, home.KeyPath(dir, c.LeaderKey))
 		}
 	}
-	var found Key
 	for i, name := range names {
-		if found.file != "" && name != id {
-			continue
-		}
 		secret, err := home.ReadKey(files[i])
 		switch {
 		case err != nil && name == id:
 			return Key{}, err
-		case err != nil, name != id && w.App.Address(secret.Public()) != id:
-		case found.file == "":
-			found = Key{home.Account{Name: name, Key: secret}, w.App.Address(secret.Public()), files[i]}
-		case secret.Public() != found.Key.Public():
-			return Key{}, fmt.Errorf("%q is ambiguous: it names %s in %s and %s in %s: give the address, or rename one of them",
-				id, found.Address, found.file, w.App.Address(secret.Public()), files[i])
+		case err == nil && (name == id || w.App.Address(secret.Public()) == id):
+			return Key{home.Account{Name: name, Key: secret}, w.App.Address(secret.Public()), files[i]}, nil
 		}
-	}
-	if found.file != "" {
-		return found, nil
 	}
 	return Key{}, cmp.Or(err, fmt.Errorf("%s has no key %.80q (there are: %s)", w.Dir, id, strings.Join(names, ", ")))
 }
