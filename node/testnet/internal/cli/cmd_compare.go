@@ -38,7 +38,7 @@ func (p *program) newCompare() *cobra.Command {
 	f.StringVar(&dir, "out", "synod-compare", "directory for compare.txt, compare.json and compare.html, which are replaced")
 	jsonFlag(cmd, &asJSON)
 	// A ledger whose option has the name of one of these flags can still use the other commands.
-	own := *p
+	own := &program{app: p.app, stdout: p.stdout, stderr: p.stderr, invalid: p.invalid}
 	options := own.fieldFlags(cmd, p.app.Options)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if own.invalid != nil {
