@@ -132,7 +132,7 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 			result.TxResult, result.Height = executed, at.Height
 			return result, nil
 		}
-		for repeat := err == nil; repeat && seen < height; seen++ { // the index keeps an earlier success
+		for ; seen < height && at.Height > 0 && at.Height <= checkedAt; seen++ { // the index keeps an earlier success
 			if executed, err := r.blocks.resultIn(seen+1, raw); !errors.Is(err, store.ErrNotFound) {
 				result.TxResult, result.Height = executed, seen+1
 				return result, err

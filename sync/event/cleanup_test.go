@@ -18,7 +18,7 @@ func TestDisabledAlternativeBesideAGoChannel(t *testing.T) {
 	in, attempts := make(chan int, 1), 0
 	disabled := event.Tx(func(*stm.Tx) (int, error) {
 		if attempts++; attempts == 2 { // after the channel was found empty
-			in <- 7
+			in <- 7 //stmvet:ok the value must come exactly between two attempts
 		}
 		return 0, stm.ErrRetry
 	})
