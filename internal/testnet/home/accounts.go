@@ -57,17 +57,20 @@ func NewAccount(dir, name string) (Account, error) {
 	return Account{name, key}, writeKey(file, key)
 }
 
-// CheckAccountName returns an error if an account with this name hides the key of a node in dir, or
-// of one that may be added. Such a name is allowed, but deserves a warning.
-func CheckAccountName(dir, name string) error {
-	taken := IsNodeName(name)
+// HidingNodes returns the account names that hide the key of a node in dir, or of one that may be
+// added. It reads each node's configuration once.
+func HidingNodes(dir string, names []string) (hiding []string) {
+	nodes := map[string]bool{}
 	folders, _ := NodeDirs(dir) // a new network has none
 	for _, folder := range append(folders, dir) {
-		c, err := ReadConfig(folder)
-		taken = taken || err == nil && c.Name == name
+		if c, err := ReadConfig(folder); err == nil {
+			nodes[c.Name] = true
+		}
 	}
-	if taken {
-		return fmt.Errorf("the account %q hides the key of a node with that name, which then needs its address", name)
+	for _, name := range names {
+		if nodes[name] || IsNodeName(name) {
+			hiding = append(hiding, name)
+		}
 	}
-	return nil
+	return hiding
 }

@@ -70,11 +70,7 @@ func (p *program) initialise(o initOptions) error {
 	if err := up.CheckSlot(o.params.Slot); err != nil {
 		return err
 	}
-	for _, name := range o.params.Accounts {
-		if err := home.CheckAccountName(o.out, name); err != nil {
-			p.warn("--accounts: %v", err)
-		}
-	}
+	p.warnOfHiddenNodes(o.out, o.params.Accounts...)
 	h, manifest, err := p.create(o)
 	if err != nil {
 		return err

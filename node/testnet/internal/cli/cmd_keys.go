@@ -44,9 +44,7 @@ func (p *program) newKeys() *cobra.Command {
 			Use: "new NAME", Short: "Draw a key and keep it under a name", Args: exactlyOne("name"),
 			RunE: func(_ *cobra.Command, args []string) error {
 				w := wallet.Open(p.app, dir)
-				if err := home.CheckAccountName(w.Dir, args[0]); err != nil {
-					p.warn("%v", err)
-				}
+				p.warnOfHiddenNodes(w.Dir, args[0])
 				a, err := home.NewAccount(w.Dir, args[0])
 				if err != nil {
 					return err
@@ -95,6 +93,13 @@ func askAccount(ctx context.Context, dir, url, address string) (account api.Acco
 	return account, err
 }
 
+// warnOfHiddenNodes only warns, because an account may have a node's name.
+func (p *program) warnOfHiddenNodes(dir string, accounts ...string) {
+	for _, name := range home.HidingNodes(dir, accounts) {
+		p.warn("the account %q hides the key of a node with that name, which then needs its address", name)
+	}
+}
+
 func (p *program) listKeys(dir string, asJSON bool) error {
 	w := wallet.Open(p.app, dir)
 	all, err := home.Accounts(w.Dir)
@@ -103,13 +108,12 @@ func (p *program) listKeys(dir string, asJSON bool) error {
 	} else if err != nil {
 		p.warn("%s", oneLine(err))
 	}
-	lines := []keyLine{}
+	lines, names := []keyLine{}, []string{}
 	for _, a := range all {
-		if err := home.CheckAccountName(w.Dir, a.Name); err != nil {
-			p.warn("%v", err)
-		}
+		names = append(names, a.Name)
 		lines = append(lines, keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public())})
 	}
+	p.warnOfHiddenNodes(w.Dir, names...)
 	if asJSON {
 		return json.NewEncoder(p.stdout).Encode(lines)
 	}
