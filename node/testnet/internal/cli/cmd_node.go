@@ -78,7 +78,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	}
 	n, err := p.loadNode(o)
 	if err != nil {
-		return folder.WithWayOut(err, p.app.Name, where)
+		return folder.WithWayOut(err, p.app, where)
 	}
 	places := slices.Compact([]folder.Place{{Home: o.home}, where})
 	if o.Consensus, err = folder.ChooseConsensus(ctx, p.app, o.Consensus, n.Genesis, places...); err != nil {
@@ -108,7 +108,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		}
 		return nil
 	})
-	return folder.WithWayOut(err, p.app.Name, where)
+	return folder.WithWayOut(err, p.app, where)
 }
 
 func (p *program) loadNode(o nodeOptions) (home.Node, error) {

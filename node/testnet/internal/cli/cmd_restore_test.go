@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
@@ -52,4 +53,20 @@ func TestAdviceFitsEachProtocol(t *testing.T) {
 		}
 		failsEarly(t, want, "node", "--home", folders[0])
 	}
+}
+
+func TestAdviceFitsTheLedgersOwnProtocols(t *testing.T) {
+	_, folders := initFolders(t, 1)
+	a := cointest.App()
+	for _, e := range a.Protocols {
+		want := folder.CheckRestorable("own", e.Traits, false)
+		if want == nil {
+			continue
+		}
+		e.Name = "own"
+		a.Protocols = catalog.Catalog{e}
+		require.NoError(t, home.RecordConsensus(folders[0], e.Name))
+		require.ErrorContains(t, folder.WithWayOut(node.ErrStoreLost, a, folder.Place{Home: folders[0]}), want.Error())
+	}
+	require.Len(t, a.Protocols, 1, "no protocol needs other advice")
 }

@@ -112,7 +112,7 @@ func (o *storeOptions) explain(err error) error {
 	if errors.Is(err, pebble.ErrLocked) {
 		return fmt.Errorf("%w; for a running node use --node", err)
 	}
-	return folder.WithWayOut(err, o.app.Name, o.place())
+	return folder.WithWayOut(err, o.app, o.place())
 }
 
 // checkpoint gives the file its name only when it is whole and on disk.

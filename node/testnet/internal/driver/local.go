@@ -58,7 +58,7 @@ func New(c Config) cluster.Driver {
 		}
 		cfg.Store, cfg.Sharers = stores[l.Index], len(stores)+1
 		exit, err = c.runLocal(ctx, l, cfg)
-		return exit, folder.WithWayOut(err, c.App.Name, folder.Place{Home: c.Home.NodeDir(l.Index)})
+		return exit, folder.WithWayOut(err, c.App, folder.Place{Home: c.Home.NodeDir(l.Index)})
 	}
 }
 

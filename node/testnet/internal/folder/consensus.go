@@ -28,7 +28,7 @@ func ChooseConsensus(ctx context.Context, a *app.App, flag string, g chain.Genes
 		name, err := consensusOf(ctx, dir, g)
 		switch {
 		case err != nil:
-			return "", WithWayOut(err, a.Name, at)
+			return "", WithWayOut(err, a, at)
 		case chosen == "":
 			chosen = name
 		case name != "" && name != chosen:

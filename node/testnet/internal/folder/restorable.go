@@ -25,9 +25,3 @@ func CheckRestorable(name string, traits host.Traits, unsafe bool) error {
 	}
 	return nil
 }
-
-// builtinTraits returns those traits of a built-in protocol that CheckRestorable refuses. It serves
-// advice where there is no catalogue.
-func builtinTraits(name string) host.Traits {
-	return host.Traits{Log: name == "zab" || name == "kraft", Merges: name == "mysticeti" || name == "bullshark"}
-}

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
@@ -29,7 +30,7 @@ func (p Place) flags() []string {
 }
 
 // WithWayOut adds the commands that help to an error that says that the node lost data.
-func WithWayOut(err error, program string, at Place) error {
+func WithWayOut(err error, a *app.App, at Place) error {
 	if errors.Is(err, node.ErrDiverged) {
 		return fmt.Errorf("%w; the store is intact: start the node again with the ledger that the others run", err)
 	}
@@ -44,22 +45,23 @@ func WithWayOut(err error, program string, at Place) error {
 			return misplaced
 		}
 		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
-		return fmt.Errorf("%w; put back the db/ that the node last ran with%s", err, wayBack(program, at))
+		return fmt.Errorf("%w; put back the db/ that the node last ran with%s", err, wayBack(a, at))
 	}
 	return err
 }
 
 // wayBack continues the advice of WithWayOut with what to do if that db/ is gone.
-func wayBack(program string, at Place) string {
+func wayBack(a *app.App, at Place) string {
 	name, _ := home.ReadConsensus(at.Home) // without a name, store restore gives the advice
 	if name == "" && at.Data != "" {
 		name, _ = home.ReadConsensus(at.Data)
 	}
 	config, _ := home.ReadConfig(at.Home)
-	if err := CheckRestorable(name, builtinTraits(name), config.Standby); err != nil && config.Leader != "" {
+	entry, _ := a.Protocols.Lookup(name) // likewise with an unknown one
+	if err := CheckRestorable(name, entry.Traits, config.Standby); err != nil && config.Leader != "" {
 		return "; otherwise, " + err.Error()
 	}
-	restore := ShellLine(append([]string{program, "store", "restore"}, at.flags()...)...)
+	restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
 	return ", or move db/ aside and run: " + restore + " --node <URL of a running member>"
 }
 

@@ -84,7 +84,7 @@ func openHome(a *app.App, o Options, dir string, now time.Time) (home.Home, erro
 	}
 	h, err := home.Open(dir)
 	if err != nil {
-		return h, fmt.Errorf("--data-dir: %w", folder.WithWayOut(err, a.Name, folder.Place{Home: h.NodeDir(len(h.Nodes))}))
+		return h, fmt.Errorf("--data-dir: %w", folder.WithWayOut(err, a, folder.Place{Home: h.NodeDir(len(h.Nodes))}))
 	}
 	return h, resumable(o, h)
 }
@@ -111,7 +111,7 @@ func checkFolders(ctx context.Context, a *app.App, o Options, h home.Home) (stri
 	for i := 0; h.Dir != "" && i < len(h.Nodes); i++ {
 		at := folder.Place{Home: h.NodeDir(i)}
 		if err := folder.CheckNotEmptied(at.Home, o.FirstStart); err != nil {
-			return "", folder.WithWayOut(err, a.Name, at)
+			return "", folder.WithWayOut(err, a, at)
 		}
 		places = append(places, at)
 	}
