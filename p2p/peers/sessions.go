@@ -1,15 +1,14 @@
 package peers
 
 import (
+	"cmp"
 	"context"
-	"maps"
-	"slices"
-	"strings"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
 )
 
 // Key names a session: at most one is open for each.
@@ -21,12 +20,12 @@ type Key struct {
 
 // Sessions is the set of open sessions.
 type Sessions struct {
-	open *stm.Var[map[Key]p2p.Stream] // immutable maps
+	open *stm.Var[persist.Sorted[Key, p2p.Stream]]
 }
 
 // NewSessions is the empty set.
 func NewSessions() *Sessions {
-	return &Sessions{stm.NewVar[map[Key]p2p.Stream](nil).Label("peers.sessions")}
+	return &Sessions{stm.NewVar(persist.NewSorted[Key, p2p.Stream](compareKeys)).Label("peers.sessions")}
 }
 
 // Enter puts a session's stream into the set. If one with the same key is there, it is supplanted: reset with p2p.CodeSupplanted, while
@@ -35,23 +34,18 @@ func (x *Sessions) Enter(ctx context.Context, key Key, s p2p.Stream) (leave func
 	shielded := env.WithoutCancel(ctx) // nothing here waits, and a session that ends must leave
 	old, _ := stm.Query(shielded, func(tx *stm.Tx) p2p.Stream {
 		open := x.open.Get(tx)
-		next := maps.Clone(open)
-		if next == nil {
-			next = map[Key]p2p.Stream{}
-		}
-		next[key] = s
-		x.open.Set(tx, next)
-		return open[key]
+		x.open.Set(tx, open.Set(key, s))
+		old, _ := open.Get(key)
+		return old
 	})
 	if old != nil {
 		old.Reset(p2p.CodeSupplanted)
 	}
 	return func() {
 		_ = stm.Do(shielded, func(tx *stm.Tx) error {
-			if open := x.open.Get(tx); open[key] == s {
-				next := maps.Clone(open)
-				delete(next, key)
-				x.open.Set(tx, next)
+			open := x.open.Get(tx)
+			if current, _ := open.Get(key); current == s {
+				x.open.Set(tx, open.Delete(key))
 			}
 			return nil
 		})
@@ -60,13 +54,13 @@ func (x *Sessions) Enter(ctx context.Context, key Key, s p2p.Stream) (leave func
 
 // Open lists the sessions, sorted by peer, protocol and role.
 func (x *Sessions) Open(tx *stm.Tx) []Key {
-	return slices.SortedFunc(maps.Keys(x.open.Get(tx)), func(a, b Key) int {
-		if c := strings.Compare(string(a.Peer), string(b.Peer)); c != 0 {
-			return c
-		}
-		if c := strings.Compare(a.Protocol, b.Protocol); c != 0 {
-			return c
-		}
-		return int(a.Role) - int(b.Role)
-	})
+	var keys []Key
+	for key := range x.open.Get(tx).All() {
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+func compareKeys(a, b Key) int {
+	return cmp.Or(cmp.Compare(a.Peer, b.Peer), cmp.Compare(a.Protocol, b.Protocol), cmp.Compare(a.Role, b.Role))
 }
