@@ -47,7 +47,8 @@ func Marshal(v any) ([]byte, error) {
 	return b, nil
 }
 
-func encodeValue(v any) ([]byte, error) {
+func encodeValue(v any) (_ []byte, err error) {
+	defer explainPanic(v, &err)
 	mode, err := encMode()
 	if err != nil {
 		return nil, err
@@ -63,11 +64,12 @@ func encodeValue(v any) ([]byte, error) {
 // value, bytes after the end, missing, unknown and doubled fields are refused. On an error *v is as before. Nothing of the
 // result aliases b. The caller bounds len(b); arrays and maps hold at most 65,536 elements, nested 16 deep. A null for a
 // pointer is nil: check it.
-func Unmarshal(b []byte, v any) error {
+func Unmarshal(b []byte, v any) (err error) {
 	target := reflect.ValueOf(v)
 	if target.Kind() != reflect.Pointer || target.IsNil() {
 		panic("chain: Unmarshal needs a pointer")
 	}
+	defer explainPanic(v, &err)
 	mode, err := decMode()
 	if err != nil {
 		return err

@@ -47,3 +47,23 @@ func TestMarshalRefusesToDropFields(t *testing.T) {
 		require.NoError(t, err, "%T", v)
 	}
 }
+
+type panicking struct{ values []byte }
+
+func (p panicking) MarshalBinary() ([]byte, error) { return p.values[:1], nil }
+
+func TestEmbeddedPointerGivesAnError(t *testing.T) {
+	type (
+		address struct{ *netip.Addr }
+		message struct{ Peers []address }
+	)
+	_, err := chain.Marshal(message{[]address{{}}})
+	require.ErrorIs(t, err, chain.ErrEncoding)
+	require.ErrorContains(t, err, "address inherits its encoding from the embedded *netip.Addr")
+
+	raw, err := chain.Marshal(message{[]address{{new(netip.IPv6Loopback())}}})
+	require.NoError(t, err)
+	require.ErrorContains(t, chain.Unmarshal(raw, new(message)), "embedded *netip.Addr")
+
+	require.Panics(t, func() { _, _ = chain.Marshal(panicking{}) }, "other bugs stay visible")
+}
