@@ -156,7 +156,8 @@ func (e *engine) stop(t *timer) bool {
 		return false
 	}
 	t.fire = nil
-	if t.at != never && !e.timers.drop(t) && e.sched == nil && t.task.resume == nil {
+	// A timer that is out of the heap has a live task, unless it is never due or its machine has crashed.
+	if !e.timers.drop(t) && e.sched == nil && t.task.resume == nil && t.task.age > 0 && !t.task.done {
 		e.ended(t.task)
 	}
 	return true

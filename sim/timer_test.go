@@ -59,3 +59,21 @@ func TestDelayTextForm(t *testing.T) {
 		require.ErrorContains(t, err, "delay", bad)
 	}
 }
+
+func TestCancellingTheTimeoutOfACrashedNode(t *testing.T) {
+	for seed := range uint64(20) {
+		for _, crashAt := range []time.Duration{time.Second, time.Minute} { // before the timeout, and with it
+			require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
+				outer, cancel := env.WithCancel(ctx)
+				defer cancel()
+				n := simnode.New(ctx, "a", simnode.Clock{})
+				err := n.Start(ctx, func(context.Context) error {
+					limited, cancel := env.WithTimeout(outer, time.Minute)
+					defer cancel()
+					return env.Sleep(limited, time.Hour)
+				})
+				return errors.Join(err, env.Sleep(ctx, crashAt), n.Crash(ctx))
+			}).Err)
+		}
+	}
+}
