@@ -74,12 +74,10 @@ func (e *engine) leaked() {
 func (e *engine) unwind() {
 	e.ending = true
 	for len(e.tasks) > 0 {
-		youngest := e.tasks[0]
-		for _, t := range e.tasks {
-			if t.age > youngest.age {
-				youngest = t
+		for _, t := range slices.SortedFunc(slices.Values(e.tasks), func(a, b *Task) int { return cmp.Compare(b.age, a.age) }) {
+			if !t.done {
+				e.kill(t)
 			}
 		}
-		e.kill(youngest)
 	}
 }
