@@ -13,10 +13,14 @@ func (t *Task) ID() uint64 { return t.id }
 
 // Path is the way from the first task, which is 0, by numbers of children: 0.2.1 is the first child of its second.
 func (t *Task) Path() string {
+	return string(t.appendPath(make([]byte, 0, 32)))
+}
+
+func (t *Task) appendPath(b []byte) []byte {
 	if t.parent == nil {
-		return "0"
+		return append(b, '0')
 	}
-	return t.parent.Path() + "." + strconv.Itoa(t.nth)
+	return strconv.AppendInt(append(t.parent.appendPath(b), '.'), int64(t.nth), 10)
 }
 
 // Parent is the task that has started t, or its timer; nil for the first task.

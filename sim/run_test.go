@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -187,4 +189,31 @@ func TestContextsEndWithTheWorld(t *testing.T) {
 		err := stm.Do(ctx, positive(stm.NewVar(0)))
 		require.True(t, errors.Is(err, context.Canceled), err)
 	}
+}
+
+func TestPathOfADeepTaskIsBuiltInOneBuffer(t *testing.T) {
+	var nest func(ctx context.Context, depth int) error
+	nest = func(ctx context.Context, depth int) error {
+		if depth == 0 {
+			return nil
+		}
+		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			s.Go("nested", func(ctx context.Context) error { return nest(ctx, depth-1) })
+			return nil
+		})
+	}
+	s := new(youngestSeen)
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error { return nest(ctx, 200) }, sim.With(s)).Err)
+	require.Equal(t, 200, strings.Count(s.task.Path(), "."))
+	require.Less(t, testing.AllocsPerRun(1, func() { _ = s.task.Path() }), 20.0)
+}
+
+// youngestSeen is a scheduler that remembers the task that was started last.
+type youngestSeen struct{ task *sim.Task }
+
+func (s *youngestSeen) Pick(ready []*sim.Task, _ int) int {
+	if s.task == nil || s.task.Older(ready[0]) {
+		s.task = ready[0]
+	}
+	return 0
 }
