@@ -306,3 +306,19 @@ func TestLinkClog(t *testing.T) {
 	})
 	require.NoError(t, r.Err)
 }
+
+func TestUnclogDoesNotReviveATimedOutConnection(t *testing.T) {
+	simulate(t, near, func(ctx context.Context, w wired) error {
+		if err := errors.Join(w.net.Clog(ctx, "a", "b"), env.Sleep(ctx, near.IdleTimeout), w.net.Unclog(ctx, "a", "b")); err != nil {
+			return err
+		}
+		if got, err := hears(ctx, w.mine, w.theirs); !errors.Is(err, p2p.ErrGone) {
+			return fmt.Errorf("the old stream carried %q, %v", got, err)
+		}
+		if got := connected(ctx, w.a) + connected(ctx, w.b); got != "[] <nil>[] <nil>" {
+			return fmt.Errorf("connected %s", got)
+		}
+		_, err := w.a.Connect(ctx, "b")
+		return err
+	})
+}

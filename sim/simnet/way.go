@@ -38,7 +38,12 @@ func (w *way) clogged(tx *stm.Tx) bool {
 
 func (w *way) set(tx *stm.Tx, on bool, now time.Time) {
 	if w.clogged(tx) != on {
-		w.link.change(tx, func(h *health) { h.clogs[w.dir] = clog{on, now} })
+		w.link.change(tx, func(h *health) {
+			if c, idle := h.clogs[w.dir], w.link.cfg.IdleTimeout; c.on && idle > 0 && !now.Before(c.since.Add(idle)) {
+				h.down = true // the end of a clog does not bring back a connection that has timed out
+			}
+			h.clogs[w.dir] = clog{on, now}
+		})
 	}
 }
 
