@@ -2,6 +2,7 @@ package simnet_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
@@ -188,5 +189,28 @@ func TestRestartAndLeave(t *testing.T) {
 			return fmt.Errorf("a node that has left connects: %v", err)
 		}
 		return nil
+	})
+}
+
+func TestStreamsLostInAClogLeaveRoomForNewOnes(t *testing.T) {
+	simulate(t, near, func(ctx context.Context, w wired) error {
+		err := w.net.Clog(ctx, "a", "b")
+		for i := 0; i < 64 && err == nil; i++ { // the default AcceptMax
+			_, err = w.a.Open(ctx, "b", "/lost/1")
+		}
+		if err := errors.Join(err, w.net.Cut(ctx, "a", "b"), w.net.Unclog(ctx, "a", "b")); err != nil {
+			return err
+		}
+		if _, err := w.a.Connect(ctx, "b"); err != nil {
+			return err
+		}
+		if _, err := w.a.Open(ctx, "b", "/new/1"); err != nil {
+			return err
+		}
+		in, err := w.b.Accept(ctx)
+		if err == nil && in.Protocol != "/new/1" {
+			return fmt.Errorf("accepted %s", in.Protocol)
+		}
+		return err
 	})
 }

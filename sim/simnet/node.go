@@ -203,6 +203,9 @@ func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.
 		mine, theirs := c.link.pipe(c.out, c.in)
 		in := inbound{p2p.Incoming{Peer: n.self, Protocol: protocol, Stream: theirs}, n.world.now(tx).Add(delays), c.out}
 		waiting := c.peer.inbox.Get(tx)
+		if len(waiting) >= c.peer.cfg.AcceptMax { // a stream held up on a lost connection never arrives
+			waiting = slices.DeleteFunc(slices.Clone(waiting), func(in inbound) bool { return in.way.clogged(tx) && in.way.link.Down(tx) })
+		}
 		if len(waiting) >= c.peer.cfg.AcceptMax {
 			return opened{mine, theirs}, nil
 		}
