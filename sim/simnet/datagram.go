@@ -14,7 +14,7 @@ import (
 type DatagramConfig struct {
 	Loss      float64 // chance that one is lost
 	Duplicate float64 // chance that one comes twice
-	InboxMax  int     // that wait for Receive, default 256; when full, new ones are dropped
+	InboxMax  int     // that are on their way to the node or wait for Receive, default 256; when full, new ones are dropped
 }
 
 // Datagram is a message of its own.
