@@ -104,7 +104,7 @@ const keptChoices = 720
 func (d *Disk) step(tx *stm.Tx, s *state) {
 	if s.steps++; s.steps == s.dark {
 		s.completeAll(tx, crashed())
-		s.keep(d.cfg.bugs.holes, s.draw%(len(s.written)+len(s.writing)+1), true)
+		s.keep(&d.cfg, s.draw%(len(s.written)+len(s.writing)+1), true)
 	}
 	d.set(tx, s)
 }
@@ -120,7 +120,7 @@ func (d *Disk) crash(ctx context.Context, bounds func(s *state) (least, most int
 		s := *d.state.Get(tx)
 		s.completeAll(tx, crashed())
 		least, most := bounds(&s) // time has passed since the choice
-		s.keep(d.cfg.bugs.holes, min(max(kept, least), most), power)
+		s.keep(&d.cfg, min(max(kept, least), most), power)
 		d.set(tx, &s)
 		return nil
 	})
@@ -136,16 +136,21 @@ func (s *state) completeAll(tx *stm.Tx, err error) {
 }
 
 // keep makes s what a crash leaves of it.
-func (s *state) keep(holes bool, kept int, power bool) {
+func (s *state) keep(cfg *Config, kept int, power bool) {
 	all := append(s.written[:len(s.written):len(s.written)], s.writing...)
-	if holes && kept > 0 && kept < len(all) {
+	if cfg.bugs.holes && kept > 0 && kept < len(all) {
 		all = all[1:]
 	}
 	*s = state{opened: s.opened, durable: s.durable, seen: s.durable, written: all[:kept], steps: s.steps, paused: s.paused}
-	for _, b := range s.written {
-		s.seen = s.seen.With(ops(b.ops))
-	}
 	s.bytes = sizeOf(s.seen)
+	for i, b := range s.written {
+		bytes := s.bytes + growth(s.seen, b.ops)
+		if cfg.CapacityBytes > 0 && bytes > cfg.CapacityBytes { // its write could not have completed
+			s.written = s.written[:i]
+			break
+		}
+		s.seen, s.bytes = s.seen.With(ops(b.ops)), bytes
+	}
 	if power {
 		s.durable, s.written = s.seen, nil
 	}
@@ -157,7 +162,7 @@ func (d *Disk) Images(ctx context.Context) []*Disk {
 	var all []*Disk
 	for kept := range len(now.written) + len(now.writing) + 1 {
 		s := *now
-		s.keep(d.cfg.bugs.holes, kept, true)
+		s.keep(&d.cfg, kept, true)
 		s.paused = false
 		cfg := d.cfg
 		all = append(all, &Disk{cfg: cfg, state: stm.NewVar(&s).Label("disk image")})

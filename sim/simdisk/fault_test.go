@@ -351,3 +351,19 @@ func TestGetInATransaction(t *testing.T) {
 	}, sim.Races())
 	require.NoError(t, r.Err)
 }
+
+func TestABatchBeyondTheCapacityDoesNotSurvive(t *testing.T) {
+	simulated(t, simdisk.Config{CapacityBytes: 10}, func(ctx context.Context, d *simdisk.Disk, s store.Store) error {
+		if err := errors.Join(apply(ctx, s, store.Durable, "big", "more than ten bytes"), s.Close()); !errors.Is(err, syscall.ENOSPC) {
+			return fmt.Errorf("beyond the capacity: %v", err)
+		}
+		s, err := d.Open(ctx)
+		if err != nil {
+			return err
+		}
+		if v, err := s.Get([]byte("big")); !errors.Is(err, store.ErrNotFound) {
+			return fmt.Errorf("a disk of 10 bytes holds %q, %v", v, err)
+		}
+		return errors.Join(apply2(ctx, s), s.Close())
+	})
+}
