@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +29,7 @@ type state struct {
 	bytes   int         // of seen
 	written []*batch    // since durable, in order
 	writing []*batch    // the group on its way to the disk
-	waiting []*batch    // accepted
+	waiting *queue      // accepted
 	queued  int         // bytes of writing and waiting
 	busy    bool        // something is on its way
 	closing bool        // nothing more is accepted
@@ -47,6 +48,21 @@ type batch struct {
 	size   int
 	wants  store.Durability
 	ticket *store.Ticket
+}
+
+// queue is an immutable list of batches, newest first, so that adding one copies nothing. nil is empty.
+type queue struct {
+	last *batch
+	rest *queue
+}
+
+// list returns the batches, oldest first.
+func (q *queue) list() (all []*batch) {
+	for ; q != nil; q = q.rest {
+		all = append(all, q.last)
+	}
+	slices.Reverse(all)
+	return all
 }
 
 // New makes an empty disk.
@@ -128,7 +144,7 @@ func (d *Disk) crash(ctx context.Context, bounds func(s *state) (least, most int
 
 // completeAll completes the tickets of all that is not durable.
 func (s *state) completeAll(tx *stm.Tx, err error) {
-	for _, group := range [][]*batch{s.written, s.writing, s.waiting} {
+	for _, group := range [][]*batch{s.written, s.writing, s.waiting.list()} {
 		for _, b := range group {
 			b.ticket.Complete(tx, err)
 		}

@@ -2,6 +2,8 @@ package simdisk_test
 
 import (
 	"context"
+	"errors"
+	"runtime"
 	"testing"
 	"time"
 
@@ -26,4 +28,21 @@ func TestDurability(t *testing.T) {
 		})
 		return nil
 	}).Err)
+}
+
+func TestALongQueueCostsNoMorePerBatch(t *testing.T) {
+	allocated := func(batches int) uint64 {
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			s, err := simdisk.New(simdisk.Config{}).Open(ctx)
+			for i := 0; i < batches && err == nil; i++ {
+				_, err = s.Apply(ctx, batch("k", "v"), store.Queued)
+			}
+			return errors.Join(err, s.Close())
+		}).Err)
+		runtime.ReadMemStats(&after)
+		return (after.TotalAlloc - before.TotalAlloc) / uint64(batches)
+	}
+	require.Less(t, allocated(3000), 2*allocated(300))
 }

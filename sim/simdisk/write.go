@@ -34,7 +34,7 @@ func (h *handle) Apply(ctx context.Context, b *store.Batch, d store.Durability) 
 		begins = !s.busy
 		s.busy = true
 		s.queued += x.size
-		s.waiting = append(s.waiting[:len(s.waiting):len(s.waiting)], x)
+		s.waiting = &queue{x, s.waiting}
 		if d == store.Queued {
 			x.ticket.Complete(tx, nil)
 		}
@@ -55,7 +55,7 @@ func (h *handle) write() {
 	stalls := h.fault(StallFault) != nil
 	size, wait := 0, time.Duration(0)
 	err := h.step(func(_ *stm.Tx, s *state) error {
-		s.writing, s.waiting = s.waiting, nil
+		s.writing, s.waiting = s.waiting.list(), nil
 		size = 0
 		for _, b := range s.writing {
 			size += b.size
@@ -125,7 +125,7 @@ func (h *handle) wrote() {
 
 // goesOn ends a stage and says whether another write is to begin.
 func (s *state) goesOn() bool {
-	s.busy = len(s.waiting) > 0
+	s.busy = s.waiting != nil
 	return s.busy
 }
 
