@@ -98,7 +98,8 @@ func worldOf(ctx context.Context) world {
 func Watch(ctx context.Context, properties ...Property) {
 	w := worldOf(ctx)
 	for _, p := range properties {
-		o := &observer{world: w, graph: w.(graph), do: transactIn(ctx), start: env.Now(ctx), p: &p}
+		o := &observer{world: w, graph: w.(graph), do: transactIn(ctx), p: &p}
+		o.start = o.now() // not the caller's clock, which is wrong on a node with skew
 		w.AtEnd(func() error {
 			if o.owes != "" {
 				return o.violated(o.owes + " when the run ended")

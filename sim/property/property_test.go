@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/property"
+	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/sim/simtest"
 	"github.com/synodkit/synod/stm"
 )
@@ -265,4 +266,20 @@ func TestSometimes(t *testing.T) {
 	}
 	require.Greater(t, seen, 5)
 	require.Less(t, seen, 45)
+}
+
+func TestEventuallyIgnoresTheClockOfTheWatchingNode(t *testing.T) {
+	for _, skew := range []time.Duration{-time.Hour, time.Hour} {
+		for within, want := range map[time.Duration]error{time.Second: property.ErrViolated, time.Minute: nil} {
+			require.ErrorIs(t, sim.Run(1, func(ctx context.Context) error {
+				n, done := simnode.New(ctx, "a", simnode.Clock{Skew: skew}), stm.NewVar(false)
+				return errors.Join(n.Start(ctx, func(ctx context.Context) error {
+					property.Watch(ctx, property.Eventually("done", done.Get, within))
+					err := env.Sleep(ctx, 10*time.Second)
+					set(ctx, done, true)
+					return err
+				}), n.Wait(ctx))
+			}).Err, want, "skew %v, within %v", skew, within)
+		}
+	}
 }
