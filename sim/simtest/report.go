@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"os"
+	"regexp"
 	"runtime/debug"
 	"slices"
 	"strconv"
@@ -53,7 +54,8 @@ func (o *options) report(t testing.TB, scenario Scenario, r *sim.Report, by stri
 }
 
 func replayCommand(t testing.TB, seed uint64, s sim.Schedule) string {
-	return fmt.Sprintf("%s='%d %s' go test -run '^%s$' %s", variable, seed, s, strings.ReplaceAll(t.Name(), "/", "$/^"), pkg())
+	pattern := strings.NewReplacer("/", "$/^", "'", `'\''`).Replace(regexp.QuoteMeta(t.Name()))
+	return fmt.Sprintf("%s='%d %s' go test -run '^%s$' %s", variable, seed, s, pattern, pkg())
 }
 
 // slowTask names the task that timers overtook in r, if any.

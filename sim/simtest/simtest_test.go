@@ -228,3 +228,9 @@ func TestOptions(t *testing.T) {
 	said, _ := probed(func(t testing.TB) { simtest.Replay(t, "1 0*1,0.7*1", faulty) })
 	require.Contains(t, said, "leaves the schedule at step 2: task 0.7")
 }
+
+func TestReplayCommandQuotesTheTestName(t *testing.T) {
+	t.Run("f+1 (Bob's)", func(t *testing.T) {
+		require.Contains(t, simtest.Finds(t, lockOrder(3)), `$/^f\+1_\(Bob'\''s\)$' `)
+	})
+}
