@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -149,7 +150,7 @@ func (f Fault) strike(ctx context.Context, r *run) (undo func(ctx context.Contex
 func (f Fault) pause(ctx context.Context, mean time.Duration, stop *stm.Var[bool]) (stopped bool, err error) {
 	at := env.Now(ctx)
 	if mean > 0 {
-		at = at.Add(time.Duration(env.Rand(ctx).Int64N(2 * int64(mean))))
+		at = at.Add(time.Duration(min(env.Rand(ctx).Uint64N(2*uint64(mean)), math.MaxInt64)))
 	}
 	return stm.Query(ctx, func(tx *stm.Tx) bool {
 		stopped := stop.Get(tx)

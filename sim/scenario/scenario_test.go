@@ -3,6 +3,7 @@ package scenario_test
 import (
 	"context"
 	"errors"
+	"math"
 	"testing"
 	"time"
 
@@ -114,5 +115,16 @@ func TestEnds(t *testing.T) {
 		require.Less(t, r.Elapsed, time.Minute)
 		require.Equal(t, 1, working)
 		require.Equal(t, 1, undone)
+	}
+}
+
+func TestAFaultMayLastForTheLongestDuration(t *testing.T) {
+	for seed := range uint64(10) {
+		r := sim.Run(seed, scenario.Scenario{
+			Clients: []scenario.Client{{Name: "idle", Run: func(ctx context.Context) error { return env.Sleep(ctx, time.Minute) }}},
+			Faults:  []scenario.Fault{scenario.Do(scenario.Fault{Name: "lasting", Every: time.Second, For: math.MaxInt64}, func(context.Context) error { return nil }, nil)},
+		}.Run)
+		require.NoError(t, r.Err)
+		require.Equal(t, 1, r.Faults["lasting"])
 	}
 }
