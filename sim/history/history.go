@@ -3,7 +3,10 @@ package history
 import (
 	"context"
 	"errors"
+	"maps"
 	"math"
+	"slices"
+	"sync"
 
 	"github.com/anishathalye/porcupine"
 
@@ -21,32 +24,60 @@ var ErrNothing = errors.New("history: nothing has happened")
 type History struct {
 	stamp *stm.Var[int64] // calls and answers so far
 	ops   *stm.Var[[]porcupine.Operation]
+
+	// open has the operations whose Do has not returned, by their Call. That of a task on a crashed
+	// node never does. They are in no Var, so that noting them is no step of a simulation.
+	mu   sync.Mutex
+	open map[int64]porcupine.Operation
 }
 
 // New is an empty history.
 func New() *History {
-	return &History{stm.NewVar(int64(0)).Label("history.stamp"), stm.NewVar[[]porcupine.Operation](nil).Label("history.ops")}
+	return &History{
+		stamp: stm.NewVar(int64(0)).Label("history.stamp"),
+		ops:   stm.NewVar[[]porcupine.Operation](nil).Label("history.ops"),
+		open:  map[int64]porcupine.Operation{},
+	}
 }
 
 // Do runs an operation and records what the client saw of it: the input that the model knows it by, and the output. An operation that fails is one that may still come
-// about, unless its error wraps [ErrNothing]. The error is that of ask.
+// about, unless its error wraps [ErrNothing]. The error is that of ask. An operation that has not returned, as when its node has crashed, may come about too.
 func (h *History) Do(ctx context.Context, client int, input any, ask func(ctx context.Context) (output any, err error)) error {
 	free := env.WithoutCancel(ctx) // what was asked belongs to the history, however it ends
-	op := porcupine.Operation{ClientId: client, Input: input, Call: h.tick(free)}
+	op := porcupine.Operation{ClientId: client, Input: input, Call: h.tick(free), Return: math.MaxInt64}
+	h.mu.Lock()
+	h.open[op.Call] = op
+	h.mu.Unlock()
 	output, err := ask(ctx)
-	switch {
-	case errors.Is(err, ErrNothing):
-		return err
-	case err != nil:
-		op.Return = math.MaxInt64
-	default:
+	if err == nil {
 		op.Output, op.Return = output, h.tick(free)
 	}
-	return errors.Join(err, stm.Do(free, func(tx *stm.Tx) error {
-		was := h.ops.Get(tx)
-		h.ops.Set(tx, append(was[:len(was):len(was)], op))
-		return nil
-	}))
+	if !errors.Is(err, ErrNothing) {
+		err = errors.Join(err, stm.Do(free, func(tx *stm.Tx) error {
+			was := h.ops.Get(tx)
+			h.ops.Set(tx, append(was[:len(was):len(was)], op))
+			return nil
+		}))
+	}
+	h.mu.Lock()
+	delete(h.open, op.Call)
+	h.mu.Unlock()
+	return err
+}
+
+// all returns the operations that have ended, followed by the open ones in the order of their calls.
+func (h *History) all(ctx context.Context) []porcupine.Operation {
+	ops := slices.Clip(h.ops.Load(ctx))
+	h.mu.Lock()
+	open := maps.Clone(h.open)
+	h.mu.Unlock()
+	for _, op := range ops {
+		delete(open, op.Call)
+	}
+	for _, call := range slices.Sorted(maps.Keys(open)) {
+		ops = append(ops, open[call])
+	}
+	return ops
 }
 
 func (h *History) tick(ctx context.Context) int64 {
@@ -59,7 +90,7 @@ func (h *History) Len(tx *stm.Tx) int { return len(h.ops.Get(tx)) }
 
 // Check judges the history by the service's sequential model: nil or [ErrNotLinearizable].
 func (h *History) Check(ctx context.Context, model porcupine.Model) error {
-	if !porcupine.CheckOperations(model, h.ops.Load(ctx)) {
+	if !porcupine.CheckOperations(model, h.all(ctx)) {
 		return ErrNotLinearizable
 	}
 	return nil

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/history"
+	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -130,4 +131,20 @@ func Example() {
 	// Output:
 	// <nil>
 	// history: no single copy could have answered so
+}
+
+func TestAnOperationOfACrashedClientMayHaveTakenEffect(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		v, h, n := stm.NewVar(0), history.New(), simnode.New(ctx, "client", simnode.Clock{})
+		err := n.Start(ctx, func(ctx context.Context) error {
+			return h.Do(ctx, 0, nil, func(ctx context.Context) (any, error) {
+				out, err := add(ctx, v)
+				return out, errors.Join(err, n.Crash(ctx))
+			})
+		})
+		if crashed := n.Wait(ctx); !errors.Is(crashed, simnode.ErrCrashed) {
+			return fmt.Errorf("the client ended with %v", crashed)
+		}
+		return errors.Join(err, h.Do(ctx, 1, nil, func(ctx context.Context) (any, error) { return add(ctx, v) }), h.Check(ctx, counter))
+	}).Err)
 }
