@@ -11,7 +11,7 @@ import (
 // writes reports whether a method of package rule changes or says something.
 func writes(method string) bool {
 	switch method {
-	case "Set", "Append", "Truncate", "Compact", "Arm", "Stop", "Say", "SendTo", "Attach", "Persist", "Choose", "Floor", "Send", "Early", "Inject", "End":
+	case "Set", "Append", "Truncate", "Compact", "Arm", "ArmAs", "Stop", "Say", "SendTo", "Attach", "Persist", "Choose", "Floor", "Send", "Early", "Inject", "End":
 		return true
 	}
 	return false
@@ -38,10 +38,23 @@ func (v *vet) effects(guard ast.Node, body *ast.BlockStmt) {
 				v.assigned(n.Value, guard, body)
 			}
 		case *ast.CallExpr:
+			if m := v.emptied(n); m != nil {
+				v.assigned(&ast.IndexExpr{X: m}, guard, body)
+			}
 			v.called(n)
 		}
 		return true
 	})
+}
+
+// emptied returns the map that a call of delete or clear changes, or nil.
+func (v *vet) emptied(call *ast.CallExpr) ast.Expr {
+	if b, ok := typeutil.Callee(v.pass.TypesInfo, call).(*types.Builtin); ok && (b.Name() == "delete" || b.Name() == "clear") {
+		if _, isMap := v.pass.TypesInfo.TypeOf(call.Args[0]).Underlying().(*types.Map); isMap {
+			return call.Args[0]
+		}
+	}
+	return nil
 }
 
 // called looks at what a guard calls.

@@ -55,6 +55,12 @@ func bad(name string) []rule.Rule[*proc] {
 			p.peers[0] = 1 // want `assigns to what is not its own`
 			return tx.Given("counted", p.count(tx) > 0 && p.reset(tx) && p.fill(nil))
 		}, done),
+		rule.Upon("more writes", func(tx *rule.Tx, p *proc) bool {
+			delete(p.votes, 0)         // want `assigns to what is not its own`
+			clear(p.votes)             // want `assigns to what is not its own`
+			p.timer.ArmAs(tx, p.timer) // want `ArmAs in a guard`
+			return true
+		}, done),
 		rule.On("sends", func(tx *rule.Tx, p *proc, m int) bool {
 			tx.Send(1, m) // want `Send in a guard`
 			return tx.Given("m", m > 0)

@@ -11,6 +11,8 @@ type proc struct {
 	n     *rule.Var[int]
 	peers []rule.Peer
 	seen  int
+	votes map[int]bool
+	timer *rule.Timer
 }
 
 func peers(*rule.Tx, *proc) []rule.Peer { return nil }
@@ -20,6 +22,8 @@ func (p *proc) agreed(tx *rule.Tx) int {
 	a[0] = p.n.Get(tx)
 	s := a[:]
 	slices.Sort(s)
+	own := map[int]bool{}
+	delete(own, 0)
 	for i := range s {
 		s[i]++
 	}

@@ -13,6 +13,10 @@ type Var[T any] struct{ v T }
 func (v *Var[T]) Get(tx *Tx) T    { return v.v }
 func (v *Var[T]) Set(tx *Tx, x T) { v.v = x }
 
+type Timer struct{}
+
+func (*Timer) ArmAs(tx *Tx, other *Timer) {}
+
 type Rule[P any] struct{}
 
 func Upon[P any](name string, when func(*Tx, P) bool, do func(*Tx, P)) Rule[P] { return Rule[P]{} }
