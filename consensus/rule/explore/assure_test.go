@@ -86,3 +86,9 @@ func TestLongRunsShowProgressAndStop(t *testing.T) {
 		require.Equal(t, "... 2049 states so far: model\n... 4097 states so far: model\n", out.String())
 	}
 }
+
+func TestDropDoesNotBlameAConjunctForABrokenModel(t *testing.T) {
+	idle := rule.Upon("idle", func(tx *rule.Tx, _ *gadget) bool { return tx.Given("harmless", true) && tx.Given("never", false) }, nothing)
+	a := explore.Assurance[*gadget]{Worlds: model(gadgets(idle, stage(0, 0, anyTime, flag)))}
+	require.ErrorContains(t, a.Run(t.Context(), io.Discard, "idle/harmless"), "without a mutation: flagged")
+}

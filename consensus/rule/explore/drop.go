@@ -22,7 +22,10 @@ func (u *audit[P]) drop(drop string) error {
 		if r.Err == nil && r.Goals == 0 && Run(n.World).Goals > 0 {
 			return u.failure("without %q: %w", drop, ErrNoGoal)
 		}
-		if r.violated() && slices.Contains(Conjuncts(n.World, glance), c) {
+		if !r.violated() {
+			continue
+		}
+		if b := searchBase(n.World); b.has(c) && !b.violated() { // a model that fails by itself is reported below
 			return u.failure("without %q: %w", drop, r.Err)
 		}
 	}
