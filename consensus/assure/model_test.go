@@ -44,6 +44,16 @@ func TestGapsFail(t *testing.T) {
 	}
 }
 
+func TestWalkedModelsOfOneNameKeepTheirSteps(t *testing.T) {
+	s := voting("xy")
+	m := host.Model[*voter]{Name: "walk", Members: 4, Steps: 30, Goal: func(*rule.Tx, []*voter) bool { return true }}
+	s.Models = []host.Model[*voter]{m, m}
+	s.Models[1].Steps = 1
+	var out strings.Builder
+	require.Error(t, assure.Of(s).Rules(t.Context(), &out, host.CheckOptions{}), "so few steps leave gaps")
+	require.Regexp(t, "^30 random steps.*\n1 random steps", out.String())
+}
+
 // A member votes, restarts and gets the other proposal.
 func TestScriptShowsABugWithoutItsGuard(t *testing.T) {
 	spec := voting("xy")

@@ -32,6 +32,9 @@ func checkRules[P any](ctx context.Context, out io.Writer, s host.Spec[P], o hos
 		switch n := (explore.Named[*Member[P]]{Name: cmp.Or(m.Name, fmt.Sprint("model ", i)), World: w}); {
 		case m.Long && !o.Long:
 		case m.Steps > 0:
+			if _, taken := a.DeepSteps[n.Name]; taken { // steps are looked up by name
+				n.Name = fmt.Sprintf("%s (model %d)", n.Name, i)
+			}
 			a.Deep, a.DeepSteps[n.Name] = append(a.Deep, n), scale*m.Steps
 		default:
 			a.Worlds = append(a.Worlds, n)
