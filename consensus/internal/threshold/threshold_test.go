@@ -56,6 +56,28 @@ func TestExactlyAThresholdSigns(t *testing.T) {
 	}
 }
 
+// With a threshold of 1, each member learns every dealer's secret, and can deal its negation.
+func TestSharesOfACancelledKeyVerify(t *testing.T) {
+	g, message := Group{BLS(), 3, 1}, []byte("message")
+	honest, cheat := memberOf(g, 0).Deal(nil), memberOf(g, 2)
+	share, pad := g.decode(honest).share(2), cheat.pad(Part{Dealer: 0}, 2)
+	negation := *pad.Sub(&pad, &share)
+	cancelling := Sharing(g.codec.Append(nil, sharing{
+		Parts:       []Part{{2, []uint16{0, 1, 2}}},
+		Commitments: []string{g.curve.publicKey(negation)},
+		Shares:      [][32]byte{negation.Bytes(), negation.Bytes(), negation.Bytes()},
+	}))
+	_, err := g.CheckDealing(cancelling)
+	require.NoError(t, err)
+
+	key := g.Sum([]Sharing{honest, cancelling})
+	signature := memberOf(g, 1).Signer(key)(message)
+	require.True(t, g.Verify(key, 1, message, signature))
+	require.True(t, g.Verify(key, Whole, message, g.Combine([]int{1}, []string{signature})))
+	require.False(t, g.Verify(key, Whole, message, memberOf(g, 1).Signer(honest)(message)), "a beacon has one value")
+	require.False(t, g.Verify(honest, Whole, message, signature))
+}
+
 func TestMalformedDealings(t *testing.T) {
 	g := Group{BLS(), 4, 2}
 	good := memberOf(g, 0).Deal([]uint16{1, 2})
