@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/internal/threshold"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -89,6 +91,40 @@ func TestCatchUpPackageRestoresTheKeyShare(t *testing.T) {
 		return err
 	})
 	require.Equal(t, []int{3}, s.restored)
+}
+
+// The last decision is that of a snapshot, and the best block after it commits to an earlier state.
+// Member 3 starts from the snapshot, so it cannot accept that block, and the quorum needs it.
+func TestHeightEndsWithoutABlockThatOneMemberRefuses(t *testing.T) {
+	s := &subnet{keys: assure.Keys}
+	s.run(t, threshold.Insecure(), func(ctx context.Context) error {
+		return errors.Join(s.Stop(ctx, 3), s.Reach(ctx, 10, 0, 1, 2), s.Stop(ctx, 0), env.Sleep(ctx, time.Second),
+			s.Start(ctx, 3), s.Reach(ctx, 11, 1, 2, 3))
+	})
+	require.Equal(t, []int{3}, s.restored)
+}
+
+// refusingApp refuses every payload up to a time.
+type refusingApp struct {
+	consensus.App
+	host.Speculator
+	until time.Time
+}
+
+func (a refusingApp) ValidateOn(ctx context.Context, _ [][]byte, _ []byte) error {
+	if env.Now(ctx).Before(a.until) {
+		return errors.New("not now")
+	}
+	return nil
+}
+
+func TestRefusedBlocksAreValidatedAgain(t *testing.T) {
+	c := assure.Cluster{Protocol: Spec().Protocol, Members: 4, Configure: func(_ int, c *host.Config) {
+		c.App = refusingApp{c.App, c.App.(host.Speculator), c.Slots.Start.Add(10 * time.Second)}
+	}}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return c.Run(ctx, func(ctx context.Context, n *assure.Network) error { return n.Reach(ctx, 2) })
+	}).Err)
 }
 
 // cheat derives secrets that nobody shares, so all the shares that it deals are wrong.

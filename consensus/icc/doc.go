@@ -46,8 +46,11 @@
 // weight: f+1 with equal weights. That many light members can predict ranks, and so can whoever later
 // learns their keys. Each share costs each replica a pairing check. A dealing has about 65 bytes per
 // member, and must fit host.Limits.FactBytes. Memory grows with the heights that are notarized and
-// not applied, and so do the timeouts while they are not final. The application's verdict on a block
-// must in the end be the same on all correct members.
+// not applied, and so do the timeouts while they are not final.
+//
+// A block that only some members accept can hold up its height for one timeout per member and more.
+// Then the application is asked again, and one rank after another stops outranking the later ones.
+// All correct members must in the end accept the block of a correct maker.
 //
 // # Sources
 //

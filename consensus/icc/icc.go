@@ -33,6 +33,8 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 	p.notarization = host.Facts("notarization", host.Admission[origin, block]{
 		View:  func(o origin) host.View { return viewOf(o.Height) },
 		Check: func(e host.Epoch, f rule.Fact[origin, block]) error { return checkBlock(e, f.Slot, f.Value) },
+
+		FactsMax: func(members, _ int) int { return 2 * members }, // for each maker a share, and one as evidence
 	})
 	p.finalization = host.Facts("finalization", host.Admission[uint64, block]{
 		View: viewOf,

@@ -56,12 +56,17 @@ func ruleValidator() rule.Rule[*State] {
 				tx.Given("continues the key set-up", s.continuesSetup(tx, parent, b))
 		},
 		func(tx *rule.Tx, s *State, b block) {
-			parent, _ := s.parent(tx, b)
 			all := append(slices.Clone(s.candidates.Get(tx)), candidate{Block: b})
 			slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Compare(x.Block.Rank, y.Block.Rank) })
 			s.candidates.Set(tx, all)
-			tx.Early(rule.Host, host.Validate{Token: b.token(), Height: b.Height, Body: b.Body, Parent: parent.Body})
+			s.validate(tx, b)
 		})
+}
+
+// validate asks for a verdict on a candidate, whose parent stays known until the height ends.
+func (s *State) validate(tx *rule.Tx, b block) {
+	parent, _ := s.parent(tx, b)
+	tx.Early(rule.Host, host.Validate{Token: b.token(), Height: b.Height, Body: b.Body, Parent: parent.Body})
 }
 
 // token tells verdicts apart, since a maker can put another's body on a wrong parent.

@@ -60,13 +60,49 @@ func ruleWake() rule.Rule[*State] {
 }
 
 // ruleRankDelay lets the next rank make a block and have it notarized (time_to_notarize in notary.rs).
+//
+// A height that outlasts the last rank may be stuck on a block that only some members accept. Each
+// further timeout then asks the application again about the blocks that it has not accepted. If the
+// notaries are split, it also stops one more rank from outranking the others.
 func ruleRankDelay() rule.Rule[*State] {
 	return rule.Upon("RankDelay",
 		func(tx *rule.Tx, s *State) bool {
-			return tx.Given("a rank is waiting", s.due.Get(tx) > 0 && s.due.Get(tx) < uint32(s.members)) &&
+			due := s.due.Get(tx)
+			return tx.Given("a rank is waiting", due > 0 && (due < uint32(s.members) || s.split(tx) || len(s.unaccepted(tx)) > 0)) &&
 				tx.Given("timeout", s.timer.Expired(tx))
 		},
-		func(tx *rule.Tx, s *State) { s.admitRank(tx) })
+		func(tx *rule.Tx, s *State) {
+			if s.due.Get(tx) < uint32(s.members) {
+				s.admitRank(tx)
+				return
+			}
+			for _, b := range s.unaccepted(tx) {
+				s.validate(tx, b)
+			}
+			if s.armTimer(tx); s.split(tx) {
+				s.due.Set(tx, s.due.Get(tx)+1)
+			}
+		})
+}
+
+// split reports whether a quorum has sent shares at this height, and a rank can still outrank others.
+// Without a quorum, further blocks would be of no use.
+func (s *State) split(tx *rule.Tx) bool {
+	origins := make([]origin, s.members)
+	for maker := range s.members {
+		origins[maker] = origin{s.height(tx), maker}
+	}
+	return s.due.Get(tx) < 2*uint32(s.members)-1 && s.notarizations.WeightAny(tx, origins...) >= s.quorum
+}
+
+// unaccepted returns the candidates that the application has refused, or has not judged yet.
+func (s *State) unaccepted(tx *rule.Tx) (blocks []block) {
+	for _, c := range s.candidates.Get(tx) {
+		if !c.Valid {
+			blocks = append(blocks, c.Block)
+		}
+	}
+	return blocks
 }
 
 func (s *State) admitRank(tx *rule.Tx) {

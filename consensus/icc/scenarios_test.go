@@ -200,6 +200,21 @@ func TestUnvalidatedBlocksOutrankNothing(t *testing.T) {
 	})
 }
 
+// The replica has accepted the best block, and two others have not. More blocks help only with a quorum.
+func TestBestBlockExpiresOnlyIfTheNotariesAreSplit(t *testing.T) {
+	runNotary(t, 4, func(n *notary) {
+		best, second := n.child(block{}, 0, "best"), n.child(block{}, 1, "second")
+		n.propose(best, second)
+		n.Receive("peer", ruletest.Fact(notarizationPool, 2, second.origin, second))
+		n.Wait(time.Minute)
+		require.True(t, n.notarizes(best))
+		require.False(t, n.notarizes(second))
+		n.Receive("peer", ruletest.Fact(notarizationPool, 3, second.origin, second))
+		require.True(t, n.notarizes(second))
+		require.False(t, n.finalizes(second))
+	})
+}
+
 func TestIdleOnlyOnAFinalTip(t *testing.T) {
 	runNotary(t, 4, func(n *notary) {
 		n.Wait(time.Minute)

@@ -107,10 +107,12 @@ func (s *State) disqualified(tx *rule.Tx, o origin) bool {
 	return len(s.proposals.By(tx, o.Maker, o.Height)) > 1
 }
 
-// outranked reports whether a qualified maker has a validated block of a lower rank.
+// outranked reports whether a qualified maker has a validated block of a lower rank. With n
+// members, a block no longer counts once due is more than n above its rank: see ruleRankDelay.
 func (s *State) outranked(tx *rule.Tx, rank uint32) bool {
 	return slices.ContainsFunc(s.candidates.Get(tx), func(c candidate) bool {
-		return c.Valid && c.Block.Rank < rank && !s.disqualified(tx, c.Block.origin)
+		expired := s.due.Get(tx) > c.Block.Rank+uint32(s.members)
+		return c.Valid && c.Block.Rank < rank && !expired && !s.disqualified(tx, c.Block.origin)
 	})
 }
 
