@@ -2,12 +2,14 @@ package algorand
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
@@ -65,6 +67,20 @@ func TestNetworks(t *testing.T) {
 		name := names[seed%2]
 		require.NoError(t, runs[name](seed).Err, "%s, seed %d", name, seed)
 	}
+}
+
+// runWithoutOne has three of four members decide two rounds, so that each of their votes is needed.
+func runWithoutOne(t *testing.T, configure func(node int, c *host.Config)) {
+	c := assure.Cluster{Protocol: Protocol(), Members: 4, Configure: configure}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return c.Run(ctx, func(ctx context.Context, n *assure.Network) error {
+			return errors.Join(n.Stop(ctx, 0), n.Reach(ctx, 2, 1, 2, 3))
+		})
+	}).Err)
+}
+
+func TestFirstTimeoutOfZero(t *testing.T) {
+	runWithoutOne(t, func(_ int, c *host.Config) { c.Pace = consensus.Pacemaker{Step: time.Second / 2} })
 }
 
 func TestMemoryIsFlat(t *testing.T) {

@@ -2,6 +2,7 @@ package algorand
 
 import (
 	"bytes"
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -117,8 +118,10 @@ func (s *State) armTimers(tx *rule.Tx) {
 	}
 }
 
+// armFastTimer never arms for zero, which the first period's timeout may be: the rule would not rest.
 func (s *State) armFastTimer(tx *rule.Tx) {
-	s.fastTimer.Arm(tx, s.jittered(s.at(tx, late), 2*min(s.epoch.Pace.Timeout(s.period.Get(tx)), math.MaxInt64/8)))
+	timeout := cmp.Or(s.epoch.Pace.Timeout(s.period.Get(tx)), s.epoch.Pace.Timeout(1))
+	s.fastTimer.Arm(tx, s.jittered(s.at(tx, late), 2*min(timeout, math.MaxInt64/8)))
 }
 
 // jittered returns between d and 2d, so that members do not all send at once.
