@@ -134,6 +134,9 @@ func ruleRecovery() rule.Rule[*State] {
 
 // ruleFastRecovery votes at a constant interval, so that the time to recover does not depend on how
 // long a partition has lasted (abft-broadcast-rules-fast-recovery). Its timer starts at the deadline.
+//
+// It also asks again about a staged block that the application has refused. Members that have
+// accepted the block vote for nothing else, so the period may not end without this vote.
 func ruleFastRecovery() rule.Rule[*State] {
 	return rule.Upon("FastRecovery",
 		func(tx *rule.Tx, s *State) bool { return tx.Given("timeout", s.fastTimer.Expired(tx)) },
@@ -141,6 +144,9 @@ func ruleFastRecovery() rule.Rule[*State] {
 			one, v := s.recoveryVote(tx)
 			s.broadcast(tx, one, v)
 			s.armFastTimer(tx)
+			if staged := s.staged.Get(tx); one != late && !staged.isBottom() {
+				s.validate(tx, staged)
+			}
 		})
 }
 

@@ -83,6 +83,27 @@ func TestFirstTimeoutOfZero(t *testing.T) {
 	runWithoutOne(t, func(_ int, c *host.Config) { c.Pace = consensus.Pacemaker{Step: time.Second / 2} })
 }
 
+// refusingApp refuses every payload up to a time.
+type refusingApp struct {
+	consensus.App
+	until time.Time
+}
+
+func (a refusingApp) Validate(ctx context.Context, _ uint64, _ []byte) error {
+	if env.Now(ctx).Before(a.until) {
+		return errors.New("not now")
+	}
+	return nil
+}
+
+func TestRefusedBlockIsValidatedAgain(t *testing.T) {
+	runWithoutOne(t, func(node int, c *host.Config) {
+		if node >= 2 {
+			c.App = refusingApp{c.App, c.Slots.Start.Add(time.Second)}
+		}
+	})
+}
+
 func TestMemoryIsFlat(t *testing.T) {
 	if !long.On() {
 		t.Skip("needs -long")
