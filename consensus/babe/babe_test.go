@@ -1,6 +1,7 @@
 package babe
 
 import (
+	"bytes"
 	"fmt"
 	"math"
 	"slices"
@@ -195,4 +196,16 @@ func TestNoSlotIsSignedTwice(t *testing.T) {
 		require.NoError(t, err)
 	}
 	require.Empty(t, n.forge(nil, 5))
+}
+
+func TestSignerRefusesARestoredStore(t *testing.T) {
+	n, restored := newNetwork(t, Params{}), store.NewMemory()
+	var backup bytes.Buffer
+	_, err := store.WriteCheckpoint(t.Context(), &backup, n.store)
+	require.NoError(t, err)
+	require.NotEmpty(t, n.forge(nil, 5), "the backup lacks this slot")
+	_, err = store.Restore(t.Context(), restored, &backup)
+	require.NoError(t, err)
+	_, err = OpenSigner(n.Rules, n.signers[0].key, restored)
+	require.ErrorIs(t, err, store.ErrRestored)
 }

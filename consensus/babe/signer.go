@@ -3,6 +3,7 @@ package babe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/oasisprotocol/curve25519-voi/primitives/ed25519/extra/ecvrf"
@@ -22,10 +23,14 @@ type Signer struct {
 	last   chain.Slot
 }
 
-// OpenSigner reads the key's last signed slot from the store, under "babe/signed/".
+// OpenSigner reads the key's last signed slot from the store, under "babe/signed/". It refuses a store
+// that store.Restore has marked, which may have forgotten signatures.
 func OpenSigner(r *Rules, key sign.PrivateKey, st store.Store) (*Signer, error) {
 	if key.IsZero() || st == nil {
 		return nil, errors.New("babe: a signer needs a key and a store")
+	}
+	if err := store.CheckRestored(st); err != nil {
+		return nil, fmt.Errorf("babe: %w", err)
 	}
 	record := slotlottery.RecordOf("babe", st, key.Public())
 	last, err := record.Read()
