@@ -49,7 +49,7 @@ func (e *engine) atLimit(tx *stm.Tx, t *node.Tree) bool {
 	if len(peers) == 0 && e.signer != nil && 2*stake.WeightOf(e.signer.Issuer()) > stake.Total() {
 		return false
 	}
-	return t.Tip(tx).BlockNo >= e.genesis.Judge(*state, t.Headers(tx), peers).Height
+	return t.Tip(tx).BlockNo >= e.genesis.Judge(*state, t.Headers(tx), peers).ForgeHeight
 }
 
 func (e *engine) stale(tx *stm.Tx, t *node.Tree) bool {

@@ -116,3 +116,20 @@ func TestStateSyncFromPrunedPeers(t *testing.T) {
 		c.agree(0, 1, 2, 3)
 	})
 }
+
+// Each validator makes a chain of its own from the genesis. Their tips are stale when they meet.
+func TestValidatorsThatStartApartUnite(t *testing.T) {
+	simulate(t, 4, 400, func(c *cluster) {
+		for i := range validators {
+			c.start(i)
+		}
+		c.pass(26)
+		c.Positive(min(c.height(0), c.height(1), c.height(2)))
+		c.crash(0, 1, 2)
+		c.pass(1000)
+		c.startValidators()
+		c.pass(12)
+		c.Greater(c.height(0), c.k)
+		c.agree(0, 1, 2)
+	})
+}

@@ -72,6 +72,10 @@ type Verdict struct {
 	// Height is the highest block to select. It is K past the last block that all contenders share,
 	// so nothing in dispute becomes final (Limit on Eagerness).
 	Height chain.BlockNo
+	// ForgeHeight is the highest block to make. Without enough peers it is one below Height. Validators
+	// that start apart would otherwise all reach Height on chains of their own, and none could make the
+	// block that decides between them.
+	ForgeHeight chain.BlockNo
 	// Chains has the contenders' headers up to Height, by peer.
 	Chains map[string]chain.Fragment
 	// CaughtUp says that no contender has more to offer (Genesis State Machine).
@@ -89,6 +93,10 @@ func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
 		contenders, shared = r.contenders(selection, contenders)
 	}
 	v := Verdict{Height: shared.BlockNo + chain.BlockNo(r.K), Chains: make(map[string]chain.Fragment, len(contenders))}
+	v.ForgeHeight = v.Height
+	if !enough && v.Height > 0 {
+		v.ForgeHeight--
+	}
 	finished := enough
 	for _, p := range contenders {
 		finished = finished && p.Idle && p.height() <= selection.Tip().BlockNo
