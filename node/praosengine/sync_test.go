@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/praos"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/stm"
 )
 
 // Validator 2 forks at the genesis and gives itself most of the stake there. Its chain starts
@@ -128,6 +129,28 @@ func TestValidatorsThatStartApartUnite(t *testing.T) {
 		c.crash(0, 1, 2)
 		c.pass(1000)
 		c.startValidators()
+		c.pass(12)
+		c.Greater(c.height(0), c.k)
+		c.agree(0, 1, 2)
+	})
+}
+
+// Node 3 has no stake, and stays at the last final block while the validators restart.
+func TestPeerAtTheFinalBlockCannotHoldUpARestart(t *testing.T) {
+	simulate(t, 2, 100, func(c *cluster) {
+		c.at[3].tune = func(cfg *config) {
+			cfg.Engine.Forks.Limit = func(*stm.Tx, chain.Fragment, []node.Candidate) []node.Candidate { return nil }
+		}
+		c.startValidators()
+		for c.pass(1); c.height(0) < c.k; {
+			c.pass(1)
+		}
+		c.crash(0, 1, 2)
+		c.pass(1000)
+		c.start(3)
+		c.start(0, 3)
+		c.start(1, 0, 3)
+		c.start(2, 0, 1, 3)
 		c.pass(12)
 		c.Greater(c.height(0), c.k)
 		c.agree(0, 1, 2)

@@ -75,6 +75,25 @@ func TestJudge(t *testing.T) {
 	}
 }
 
+func TestForgeHeight(t *testing.T) {
+	for _, c := range []struct {
+		name, selection, peers string
+		height                 chain.BlockNo
+	}{
+		{"no peers", "", "", 1},
+		{"no dispute", "aa", "aa!", 4},
+		{"peer at the final block", "aa", "aa! !", 3},
+		{"the same, with an empty window", "......aa", "......aa! !", 3},
+		{"sparser rival", "aa", "aa! b......bb!", 3},
+		{"rival that may yet be denser", "aa", "aa! b", 2},
+		{"equal rival", "aa", "aa! bb!", 2},
+		{"denser rival", "......aa", "......aa! b!", 2},
+		{"nobody shares the selection", "aa", "b! c!", 2},
+	} {
+		require.Equal(t, c.height, smallRule().Judge(State{}, peer(c.selection).Headers, peers(c.peers)).ForgeHeight, c.name)
+	}
+}
+
 // After TestGenesisVsPraosScenario of blinklabs-io/gouroboros: 5% of the slots beat a longer chain with 3%.
 func TestDensityAtCardanosSize(t *testing.T) {
 	r := Rule{K: 2160, Window: 129_600, Patience: time.Second}

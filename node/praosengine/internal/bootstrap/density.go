@@ -89,3 +89,21 @@ func (r Rule) loser(peers []Peer, fork chain.Tip) int {
 		})
 	})
 }
+
+// prevails reports whether a peer is on the selection's side of a fork, and all on other sides are
+// sparser, or as dense and shorter. None of those loses before a chain has more than K blocks, so
+// after an outage one peer that stays at the last final block could keep all validators waiting.
+func (r Rule) prevails(selection chain.Fragment, peers []Peer, fork chain.Tip) bool {
+	if _, applied := selection.Index(fork.Point); !applied {
+		return false
+	}
+	own, shared := r.branch(Peer{Headers: selection}, fork), false
+	for _, p := range peers {
+		if b := r.branch(p, fork); b.first == own.first {
+			shared = true
+		} else if cmp.Or(cmp.Compare(b.most, own.least), cmp.Compare(b.length, own.length)) >= 0 {
+			return false
+		}
+	}
+	return shared
+}

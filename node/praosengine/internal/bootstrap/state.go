@@ -74,7 +74,8 @@ type Verdict struct {
 	Height chain.BlockNo
 	// ForgeHeight is the highest block to make. Without enough peers it is one below Height. Validators
 	// that start apart would otherwise all reach Height on chains of their own, and none could make the
-	// block that decides between them.
+	// block that decides between them. It is one above Height if only that block is missing for the
+	// selection to win its disputes.
 	ForgeHeight chain.BlockNo
 	// Chains has the contenders' headers up to Height, by peer.
 	Chains map[string]chain.Fragment
@@ -93,9 +94,11 @@ func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
 		contenders, shared = r.contenders(selection, contenders)
 	}
 	v := Verdict{Height: shared.BlockNo + chain.BlockNo(r.K), Chains: make(map[string]chain.Fragment, len(contenders))}
-	v.ForgeHeight = v.Height
-	if !enough && v.Height > 0 {
+	switch v.ForgeHeight = v.Height; {
+	case !enough && v.Height > 0:
 		v.ForgeHeight--
+	case enough && selection.Tip().BlockNo == v.Height && r.prevails(selection, contenders, shared):
+		v.ForgeHeight++
 	}
 	finished := enough
 	for _, p := range contenders {
