@@ -130,6 +130,36 @@ func TestIncludedAttestationsNeedTheirSignatures(t *testing.T) {
 	require.Equal(t, []bool{true, true, false, false, false, false}, verdicts[:6])
 }
 
+// slowBuilder takes more than a slot for each payload.
+type slowBuilder struct {
+	consensus.App
+	host.Speculator
+}
+
+func (a slowBuilder) PrepareOn(ctx context.Context, pending [][]byte, bytes int) ([]byte, error) {
+	if err := env.Sleep(ctx, 1300*time.Millisecond); err != nil {
+		return nil, err
+	}
+	return a.Speculator.PrepareOn(ctx, pending, bytes)
+}
+
+func TestSlowBuilderWithConsecutiveSlots(t *testing.T) {
+	var built, discarded int
+	c := assure.Cluster{Protocol: Protocol(), Members: 1, Configure: func(_ int, c *host.Config) {
+		c.App = slowBuilder{c.App, c.App.(host.Speculator)}
+		c.Events = func(_ context.Context, e host.Event) {
+			switch e.Kind {
+			case host.EventBuilt:
+				built++
+			case host.EventDiscarded:
+				discarded++
+			}
+		}
+	}}
+	simulate(t, c, func(ctx context.Context, n *assure.Network) error { return n.Reach(ctx, 10) })
+	require.Zero(t, discarded, "of %d payloads", built)
+}
+
 // reweighing ends the first set of members at height 3.
 type reweighing struct {
 	consensus.App

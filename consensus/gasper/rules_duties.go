@@ -1,6 +1,8 @@
 package gasper
 
 import (
+	"slices"
+
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -18,13 +20,28 @@ func ruleBuild() rule.Rule[*State] {
 		func(tx *rule.Tx, s *State) bool {
 			slot := s.slot.Get(tx)
 			return tx.Given("is the proposer", proposer(s.setup, slot) == s.setup.Self) &&
-				tx.Given("a block is due", s.draft.Get(tx).Slot < slot && s.mayExtend(tx, s.head(tx)))
+				tx.Given("a block is due", s.draft.Get(tx).Slot < slot && !s.extending(tx) && s.mayExtend(tx, s.head(tx)))
 		},
 		func(tx *rule.Tx, s *State) {
 			slot, head := s.slot.Get(tx), s.head(tx)
 			s.draft.Set(tx, position{slot, head.Root})
 			tx.Early(rule.Host, host.Build{Token: slot, Height: head.Height + 1, Parent: head.Body})
 		})
+}
+
+// extending reports whether the replica's last block is a child of the head, and is still being built
+// or imported. A new request would discard or rival it, so a slow application would never add a block
+// while its member has consecutive slots.
+func (s *State) extending(tx *rule.Tx) bool {
+	draft, head := s.draft.Get(tx), s.head(tx)
+	if draft.Root != head.Root {
+		return false
+	}
+	own, proposed := s.blocks.Own(tx, draft.Slot)
+	if !proposed {
+		return s.signed.Get(tx).allowsBlock(draft.Slot)
+	}
+	return slices.ContainsFunc(s.tree.Get(tx).at(own.Height), func(e *entry) bool { return e.Status == validating && e.block == own })
 }
 
 // mayExtend bounds the chain during a loss of finality. It cannot simply stop, because only blocks
