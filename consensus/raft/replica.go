@@ -62,7 +62,7 @@ func New(c Config) (*Replica, error) {
 		c.SnapshotEvery = 10_000
 	}
 	name := func(_ *stm.Tx, p rule.Peer) string { return fmt.Sprintf("server %d", p) }
-	return &Replica{config: c, core: logcore.New(logcore.Config{Election: c.Election, ErrStopped: ErrStopped, Name: name})}, nil
+	return &Replica{config: c, core: logcore.New(logcore.Config{Election: c.Election, FlightBytes: c.FlightBytes, ErrStopped: ErrStopped, Name: name})}, nil
 }
 
 // Run takes part until ctx ends, the store or the state machine fails, or the server turns out to

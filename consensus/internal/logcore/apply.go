@@ -20,6 +20,7 @@ type applier struct {
 	app  App
 	self rule.Peer
 
+	waiting      []*Request // taken from the queue; empty unless pendingBytes has reached its limit
 	pending      map[uint64]*Request
 	pendingBytes int
 	lastID       uint64 // from a random one on, so that members and restarts do not share IDs
@@ -56,7 +57,7 @@ func (a *applier) next(tx *stm.Tx) (w work, _ error) {
 		if a.Offer(tx, rule.Host, a.unsent...) == nil {
 			return work{sent: true}, nil
 		}
-	} else if a.pendingBytes < pendingBytesMax {
+	} else if a.pendingBytes < a.pendingBytesLimit() {
 		w.requests = a.requests.Take(tx)
 	}
 	if w.events = a.events.Take(tx); w.events == nil && w.requests == nil {
@@ -86,13 +87,22 @@ func (a *applier) run(ctx context.Context) error {
 		if err := a.publish(ctx); err != nil {
 			return err
 		}
-		for _, r := range w.requests.Values() {
-			if a.lastID = max(a.lastID+1, 1); r.outcome != nil {
-				a.pending[a.lastID], a.pendingBytes = r, a.pendingBytes+r.bytes
-			}
-			a.unsent = append(a.unsent, r.body(a.lastID))
+		if w.requests != nil {
+			a.waiting = w.requests.Values()
+		}
+		for len(a.waiting) > 0 && a.pendingBytes < a.pendingBytesLimit() {
+			a.pass(a.waiting[0])
+			a.waiting[0], a.waiting = nil, a.waiting[1:]
 		}
 	}
+}
+
+// pass gives a request its ID, and queues it for the rules.
+func (a *applier) pass(r *Request) {
+	if a.lastID = max(a.lastID+1, 1); r.outcome != nil {
+		a.pending[a.lastID], a.pendingBytes = r, a.pendingBytes+r.bytes
+	}
+	a.unsent = append(a.unsent, r.body(a.lastID))
 }
 
 func (a *applier) handle(ctx context.Context, event any) error {

@@ -1,6 +1,7 @@
 package logcore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -16,6 +17,8 @@ import (
 
 const (
 	requestsMax     = 1024
+	queuedBytesMax  = 64 << 20
+	pendingBytesMin = 1 << 20
 	pendingBytesMax = 64 << 20
 	backlogBytesMax = 64 << 20
 	outboxMax       = 1024
@@ -40,9 +43,10 @@ type App interface {
 
 // Config is what a Core is made with.
 type Config struct {
-	Election   time.Duration
-	ErrStopped error
-	Name       func(*stm.Tx, rule.Peer) string // of a member, in errors
+	Election    time.Duration
+	FlightBytes int // as in replog.Setup; default 8 MiB
+	ErrStopped  error
+	Name        func(*stm.Tx, rule.Peer) string // of a member, in errors
 }
 
 // Core is one member's loop. Its exported Vars hold what the rules have reported last.
@@ -177,6 +181,13 @@ func (c *Core) Leader(tx *stm.Tx) (rule.Peer, bool) {
 
 // Leads reports whether this member leads.
 func (c *Core) Leads(tx *stm.Tx) bool { return c.leads.Get(tx) }
+
+// pendingBytesLimit bounds the commands that the rules have and the App has not applied. More than
+// members take at a time would commit no sooner. It would queue for the leader's disk, and make a
+// disk that is only busy count as stalled.
+func (c *Core) pendingBytesLimit() int {
+	return max(2*min(cmp.Or(c.config.FlightBytes, 8<<20), pendingBytesMax/2), pendingBytesMin)
+}
 
 // stallTimeout is how long a write may take. A slower member could not have won an election.
 func (c *Core) stallTimeout() time.Duration { return 2 * c.config.Election }

@@ -42,7 +42,7 @@ func Uncertain(cause replog.Cause, format string, args ...any) error {
 
 // Submit queues the request that body makes of an ID. bytes is the size of its command, if any.
 func (c *Core) Submit(ctx context.Context, bytes int, body func(id uint64) any) (*Request, error) {
-	const slotBytes = pendingBytesMax / requestsMax
+	const slotBytes = queuedBytesMax / requestsMax
 	r, canceled := newRequest(body, bytes), ctx.Err() != nil
 	return r, stm.Do(ctx, func(tx *stm.Tx) error {
 		if err := c.admit(tx, canceled); err != nil {
