@@ -1,9 +1,12 @@
 package raft
 
 import (
+	"context"
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim/simdisk"
 )
 
@@ -25,5 +28,31 @@ func TestBurstDoesNotStallABusyDisk(t *testing.T) {
 		}
 		c.wait(6 * time.Second)
 		c.Equal(make([]error, 128), results)
+	})
+}
+
+// A new leader answers no read until it has committed, which can take as long as a snapshot transfer.
+func TestAbandonedReadsDoNotPileUp(t *testing.T) {
+	config, reads := members(2), 0
+	config.Trace = func(_ context.Context, f rule.Fired) {
+		if f.Rule == "§6.4 read" {
+			reads++
+		}
+	}
+	script(t, 2, config, func(c *testCluster, s []*testServer) {
+		c.drop = func(_, _ rule.Peer, m any) bool { a, _ := m.(appendEntries); return len(a.Entries) > 0 }
+		s[1].stop()
+		s[0].stop().start()
+		s[1].start()
+		c.wait(1500 * time.Millisecond)
+		for range 1100 {
+			ctx, cancel := env.WithTimeout(c.ctx, time.Microsecond)
+			c.ErrorIs(s[0].Read(ctx), context.DeadlineExceeded)
+			cancel()
+		}
+		c.Equal(1024, reads)
+		c.drop = nil
+		c.NoError(s[0].Read(c.ctx))
+		c.Equal(1025, reads)
 	})
 }

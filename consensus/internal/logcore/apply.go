@@ -23,6 +23,7 @@ type applier struct {
 	waiting      []*Request // taken from the queue; empty unless pendingBytes has reached its limit
 	pending      map[uint64]*Request
 	pendingBytes int
+	pendingReads int
 	lastID       uint64 // from a random one on, so that members and restarts do not share IDs
 	unsent       []any  // for the rules, which had no room yet
 	answered     []answered
@@ -48,6 +49,7 @@ type answered struct {
 type work struct {
 	events   *loop.Batch[any]
 	requests *loop.Batch[*Request]
+	read     *Request
 	sent     bool
 }
 
@@ -57,10 +59,17 @@ func (a *applier) next(tx *stm.Tx) (w work, _ error) {
 		if a.Offer(tx, rule.Host, a.unsent...) == nil {
 			return work{sent: true}, nil
 		}
-	} else if a.pendingBytes < a.pendingBytesLimit() {
-		w.requests = a.requests.Take(tx)
+	} else {
+		if a.pendingBytes < a.pendingBytesLimit() {
+			w.requests = a.requests.Take(tx)
+		}
+		if a.pendingReads < readsMax {
+			if w.read = a.nextRead.Get(tx); w.read != nil {
+				a.nextRead.Set(tx, nil)
+			}
+		}
 	}
-	if w.events = a.events.Take(tx); w.events == nil && w.requests == nil {
+	if w.events = a.events.Take(tx); w.events == nil && w.requests == nil && w.read == nil {
 		return w, stm.ErrRetry
 	}
 	return w, nil
@@ -93,6 +102,10 @@ func (a *applier) run(ctx context.Context) error {
 		for len(a.waiting) > 0 && a.pendingBytes < a.pendingBytesLimit() {
 			a.pass(a.waiting[0])
 			a.waiting[0], a.waiting = nil, a.waiting[1:]
+		}
+		if w.read != nil {
+			a.pendingReads++
+			a.pass(w.read)
 		}
 	}
 }
@@ -166,7 +179,9 @@ func (a *applier) apply(ctx context.Context, c replog.Committed) error {
 func (a *applier) answer(id uint64, result any, err error) {
 	if r, ok := a.pending[id]; ok {
 		delete(a.pending, id)
-		a.pendingBytes -= r.bytes
+		if a.pendingBytes -= r.bytes; r.read {
+			a.pendingReads--
+		}
 		a.answered = append(a.answered, answered{r, outcome{result: result, err: err}})
 	}
 }

@@ -17,6 +17,7 @@ import (
 
 const (
 	requestsMax     = 1024
+	readsMax        = 1024 // that the rules have not answered
 	queuedBytesMax  = 64 << 20
 	pendingBytesMin = 1 << 20
 	pendingBytesMax = 64 << 20
@@ -68,6 +69,7 @@ type Core struct {
 	rules    *stm.Var[module] // nil unless it runs
 	outboxes *stm.Var[[]outbox]
 	requests loop.Queue[*Request]
+	nextRead *stm.Var[*Request] // shared by readers until the App's task takes it
 	events   loop.Queue[any]
 	at       uint64 // the last entry applied; belongs to the App's task
 
@@ -99,6 +101,7 @@ func New(c Config) *Core {
 		rules:      stm.NewVar[module](nil).Label("log rules"),
 		outboxes:   stm.NewVar[[]outbox](nil),
 		requests:   loop.NewQueue[*Request]("log requests"),
+		nextRead:   stm.NewVar[*Request](nil).Label("log next read"),
 		events:     loop.NewQueue[any]("log events"),
 	}
 }

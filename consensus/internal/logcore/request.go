@@ -15,6 +15,7 @@ type Request struct {
 	body    func(id uint64) any
 	bytes   int
 	outcome *stm.Var[outcome] // nil for Tell
+	read    bool
 }
 
 type outcome struct {
@@ -24,7 +25,7 @@ type outcome struct {
 }
 
 func newRequest(body func(id uint64) any, bytes int) *Request {
-	return &Request{body, bytes, stm.NewVar(outcome{})}
+	return &Request{body: body, bytes: bytes, outcome: stm.NewVar(outcome{})}
 }
 
 // Done reports whether the request has been answered.
@@ -121,9 +122,29 @@ func (c *Core) KeepWaiting(tx *stm.Tx) error {
 	return stm.ErrRetry
 }
 
+// submitRead returns a read that the rules have not seen yet, so that it serves every caller so far.
+// Callers that give up therefore leave nothing behind while the rules cannot answer.
+func (c *Core) submitRead(ctx context.Context) (*Request, error) {
+	own, canceled := newRequest(func(id uint64) any { return replog.Read{ID: id} }, 0), ctx.Err() != nil
+	own.read = true
+	return stm.Atomically(ctx, func(tx *stm.Tx) (*Request, error) {
+		if err := c.admit(tx, canceled); err != nil {
+			return nil, err
+		}
+		if c.nextRead.Get(tx) == nil {
+			c.nextRead.Set(tx, own)
+		}
+		return c.nextRead.Get(tx), nil
+	})
+}
+
 // Read waits until the App has all that was committed before the call, and returns that index.
 func (c *Core) Read(ctx context.Context) (uint64, error) {
-	result, err := c.Ask(ctx, 0, func(id uint64) any { return replog.Read{ID: id} })
+	r, err := c.submitRead(ctx)
+	if err != nil {
+		return 0, err
+	}
+	result, err := c.Wait(ctx, r)
 	if err != nil {
 		return 0, err
 	}
