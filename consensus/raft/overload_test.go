@@ -56,3 +56,16 @@ func TestAbandonedReadsDoNotPileUp(t *testing.T) {
 		c.Equal(1025, reads)
 	})
 }
+
+func TestLeaderWhoseApplyHangsHandsOver(t *testing.T) {
+	script(t, 3, members(3), func(c *testCluster, s []*testServer) {
+		s[0].applying = func(ctx context.Context) { _ = env.Sleep(ctx, time.Hour) }
+		c.spawn(func() { _ = s[0].propose(1) })
+		c.wait(time.Second)
+		ctx, cancel := env.WithTimeout(c.ctx, time.Second)
+		defer cancel()
+		c.fails(s[0].Transfer(ctx, 3), ErrDeclined, ErrInvalidTarget)
+		c.NoError(s[0].Transfer(ctx, 1))
+		s[1].write(1, 1)
+	})
+}

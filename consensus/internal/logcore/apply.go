@@ -124,8 +124,6 @@ func (a *applier) handle(ctx context.Context, event any) error {
 		return a.apply(ctx, e)
 	case replog.Readable:
 		a.answer(e.ID, e.Index, nil)
-	case replog.HandedOver:
-		a.answer(e.ID, e.Term, nil)
 	case replog.Tail:
 		a.answer(e.ID, e, nil)
 	case replog.Declined:
@@ -141,7 +139,7 @@ func (a *applier) handle(ctx context.Context, event any) error {
 	case replog.Leadership:
 		if a.leading { // otherwise the rules have accepted no request, and will answer each
 			for _, id := range slices.Sorted(maps.Keys(a.pending)) {
-				a.answer(id, nil, Uncertain(replog.ErrLeadershipLost, "the request may still take effect"))
+				a.answer(id, nil, leadershipLost())
 			}
 		}
 		if e.Known {

@@ -73,6 +73,8 @@ type Core struct {
 	events   loop.Queue[any]
 	at       uint64 // the last entry applied; belongs to the App's task
 
+	transfers *stm.Var[[]offered] // open ones; they do not pass the App's task
+
 	entryBytes func(rule.Message) int // Wiring.WriteBytes; set by Run, for the rules' task
 }
 
@@ -103,6 +105,7 @@ func New(c Config) *Core {
 		requests:   loop.NewQueue[*Request]("log requests"),
 		nextRead:   stm.NewVar[*Request](nil).Label("log next read"),
 		events:     loop.NewQueue[any]("log events"),
+		transfers:  stm.NewVar[[]offered](nil),
 	}
 }
 

@@ -135,10 +135,20 @@ func (c *Core) observe(tx *stm.Tx, self rule.Peer, report any) int {
 		}
 		if c.Leads(tx) {
 			c.dropBacklogs(tx, self)
+			for _, t := range c.transfers.Get(tx) {
+				c.answerTransfer(tx, t.id, nil, leadershipLost())
+			}
 		}
 		c.Leadership.Set(tx, r)
 		c.leads.Set(tx, r.Known && r.Leader == self)
 		c.Progress.Set(tx, replog.Progress{})
+	case replog.HandedOver:
+		c.answerTransfer(tx, r.ID, r.Term, nil)
+		return 0
+	case replog.Declined:
+		if c.answerTransfer(tx, r.ID, nil, &replog.RequestError{Cause: r.Cause, Detail: r.Detail}) {
+			return 0
+		}
 	case replog.Configured:
 		c.Voters.Set(tx, r.Config)
 		return 0

@@ -3,6 +3,7 @@ package logcore
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
@@ -39,6 +40,10 @@ func Declined(cause replog.Cause, format string, args ...any) error {
 // Uncertain returns the error of a request that may still take effect.
 func Uncertain(cause replog.Cause, format string, args ...any) error {
 	return &replog.RequestError{Cause: cause, Detail: fmt.Sprintf(format, args...), Uncertain: true}
+}
+
+func leadershipLost() error {
+	return Uncertain(replog.ErrLeadershipLost, "the request may still take effect")
 }
 
 // Submit queues the request that body makes of an ID. bytes is the size of its command, if any.
@@ -157,9 +162,37 @@ func (c *Core) Read(ctx context.Context) (uint64, error) {
 	})
 }
 
-// Transfer hands leadership over, and returns nil once the target leads.
+// submitTransfer gives the rules a transfer directly. Its answer comes through answerTransfer.
+func (c *Core) submitTransfer(ctx context.Context, to rule.Peer) (*Request, error) {
+	r, id, canceled := newRequest(nil, 0), env.Rand(ctx).Uint64()|1, ctx.Err() != nil
+	return r, stm.Do(ctx, func(tx *stm.Tx) error {
+		if err := c.admit(tx, canceled); err != nil {
+			return err
+		}
+		tx.Check(c.Running(tx))
+		c.transfers.Set(tx, append(slices.Clip(c.transfers.Get(tx)), offered{id, r}))
+		return c.Offer(tx, rule.Host, replog.Transfer{ID: id, To: to})
+	})
+}
+
+// answerTransfer answers the open transfer that has this ID, and reports whether there was one.
+func (c *Core) answerTransfer(tx *stm.Tx, id uint64, term any, err error) bool {
+	open := c.transfers.Get(tx)
+	i := slices.IndexFunc(open, func(t offered) bool { return t.id == id })
+	if i >= 0 {
+		open[i].request.outcome.Set(tx, outcome{term, err, true})
+		c.transfers.Set(tx, slices.Concat(open[:i], open[i+1:]))
+	}
+	return i >= 0
+}
+
+// Transfer hands leadership over, and returns nil once the target leads. It does not wait for the App.
 func (c *Core) Transfer(ctx context.Context, to rule.Peer) error {
-	term, err := c.Ask(ctx, 0, func(id uint64) any { return replog.Transfer{ID: id, To: to} })
+	r, err := c.submitTransfer(ctx, to)
+	if err != nil {
+		return err
+	}
+	term, err := c.Wait(ctx, r)
 	if err != nil {
 		return err
 	}
