@@ -69,3 +69,15 @@ func TestLeaderWhoseApplyHangsHandsOver(t *testing.T) {
 		s[1].write(1, 1)
 	})
 }
+
+func TestRunEndsDuringAReplay(t *testing.T) {
+	script(t, 1, members(1), func(c *testCluster, s []*testServer) {
+		s[0].write(10, 1)
+		applied := 0
+		s[0].stop().applying = func(context.Context) { applied++; s[0].cancel() }
+		s[0].start()
+		c.wait(1500 * time.Millisecond)
+		c.ErrorIs(s[0].exit, context.Canceled)
+		c.Equal(1, applied)
+	})
+}

@@ -86,8 +86,8 @@ func (a *applier) run(ctx context.Context) error {
 			a.unsent = nil
 		}
 		for _, event := range w.events.Values() {
-			if err := ctx.Err(); err != nil { // under load no transaction waits, so none would notice
-				return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+			if err := ended(ctx); err != nil {
+				return err
 			}
 			if err := a.handle(ctx, event); err != nil {
 				return err
@@ -108,6 +108,14 @@ func (a *applier) run(ctx context.Context) error {
 			a.pass(w.read)
 		}
 	}
+}
+
+// ended returns an error once ctx has ended. Under load no transaction waits, so none would notice.
+func ended(ctx context.Context) error {
+	if err := ctx.Err(); err != nil {
+		return fmt.Errorf("%w: %w", err, context.Cause(ctx))
+	}
+	return nil
 }
 
 // pass gives a request its ID, and queues it for the rules.
@@ -158,6 +166,9 @@ func (a *applier) apply(ctx context.Context, c replog.Committed) error {
 		return fmt.Errorf("%w: the log continues at entry %d, but the state ends at entry %d", replog.ErrDataLost, c.First, a.at)
 	}
 	for i := a.at + 1 - c.First; i < uint64(len(c.Entries)); i++ {
+		if err := ended(ctx); err != nil { // after a start, c is the whole log
+			return err
+		}
 		e := c.Entries[i]
 		result, err := a.app.Apply(ctx, c.First+i, e)
 		if err != nil {
