@@ -54,7 +54,7 @@ const partsMax = 128
 func (s *Server) respond(tx *rule.Tx, to rule.Peer, fetch fetchRequest) {
 	var entries []replog.Entry
 	if !fetch.Probe {
-		entries = logrules.Batch(s.log.Entries(tx, fetch.Last.Index, s.log.Last(tx).Index), min(s.setup.FlightBytes, partsMax*s.setup.MessageBytes))
+		entries = logrules.Batch(s.log.Entries(tx, fetch.Last.Index, s.available(tx, to)), min(s.setup.FlightBytes, partsMax*s.setup.MessageBytes))
 	}
 	for last := fetch.Last; ; {
 		part := logrules.Batch(entries, s.setup.MessageBytes)
@@ -65,6 +65,16 @@ func (s *Server) respond(tx *rule.Tx, to rule.Peer, fetch fetchRequest) {
 		}
 		last = position{Term: part[len(part)-1].Term, Index: last.Index + uint64(len(part))}
 	}
+}
+
+// available returns the last index that a replica may get. An observer gets only committed entries
+// until one of this epoch is committed. If it had a later epoch than all voters, it could neither lead
+// nor vote for one whose log ends with its promotion.
+func (s *Server) available(tx *rule.Tx, p rule.Peer) uint64 {
+	if s.log.Config(tx).Has(p) || s.log.Committed(tx) > s.epochStart.Get(tx) {
+		return s.log.Last(tx).Index
+	}
+	return s.log.Committed(tx)
 }
 
 // noteFetch stores r, and takes a fetch as a sign of life. One whose sender gets no responses does not
@@ -88,6 +98,6 @@ func (s *Server) anyWaiting(tx *rule.Tx) bool {
 
 func (s *Server) hasNews(tx *rule.Tx, p rule.Peer) bool {
 	m := s.replicas.Get(tx, p).Fetch
-	return m.Probe || !m.Answered || m.Last.Index < s.log.Last(tx).Index || m.HighWatermark < s.log.Committed(tx) ||
+	return m.Probe || !m.Answered || m.Last.Index < s.available(tx, p) || m.HighWatermark < s.log.Committed(tx) ||
 		m.Round < s.requests.Round(tx) && s.log.Config(tx).Has(p)
 }

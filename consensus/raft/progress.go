@@ -97,10 +97,22 @@ func (s *Server) owes(tx *rule.Tx, to rule.Peer) bool {
 		return true
 	}
 	if p.Next <= s.log.Last(tx) {
-		n, _ := s.fit(&p, s.log.From(tx, p.Next, 1))
+		n, _ := s.fit(&p, s.sendable(tx, to, p.Next, 1))
 		return n > 0
 	}
 	return !p.Probing && p.Told < s.commitIndex.Get(tx) && s.news.Expired(tx)
+}
+
+// sendable returns up to n entries from next on that a server may get. A learner gets only committed
+// entries until one of this term is committed. If it had a later term than all voters, it could neither
+// lead nor vote for one whose log ends with its promotion.
+func (s *Server) sendable(tx *rule.Tx, to rule.Peer, next Index, n uint64) []Entry {
+	if s.members.Get(tx).Has(to) && !s.config(tx).All().Has(to) {
+		if commit := s.commitIndex.Get(tx); !s.ofThisTerm(tx, commit) {
+			n = min(n, max(commit+1, next)-next)
+		}
+	}
+	return s.log.From(tx, next, n)
 }
 
 // fit returns how many of the entries go into the next message to a server, and what they count

@@ -31,7 +31,7 @@ func ruleAppendEntries() rule.Rule[*Server] {
 		p := s.peers[to].Get(tx)
 		m := appendEntries{Term: s.currentTerm.Get(tx), Prev: p.Next - 1, Commit: s.commitFor(tx, to)}
 		m.PrevTerm, _ = s.termAt(tx, m.Prev)
-		n, bytes := s.fit(&p, s.log.From(tx, p.Next, uncommittedMax))
+		n, bytes := s.fit(&p, s.sendable(tx, to, p.Next, uncommittedMax))
 		m.Entries = s.log.From(tx, p.Next, n)
 		if r := s.round.Get(tx); p.Asked < r || n > 0 {
 			p.Asked, m.Round = r, r

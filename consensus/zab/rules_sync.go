@@ -12,7 +12,7 @@ func leaderSyncRules() []rule.Rule[*Server] {
 		}, func(tx *rule.Tx, s *Server, p rule.Peer) { s.syncFollower(tx, p) }),
 
 		rule.For("LeaderSyncFollower NEWLEADER", recipients, func(tx *rule.Tx, s *Server, p rule.Peer) bool {
-			return tx.Given("the history was sent", s.stage(tx, p) == streaming && s.learners.Get(tx, p).Sent >= s.learners.Get(tx, p).SyncEnd)
+			return tx.Given("the history was sent", s.newLeaderDue(tx, p))
 		}, func(tx *rule.Tx, s *Server, p rule.Peer) {
 			l := s.learners.Get(tx, p)
 			l.Stage = newLeaderSent
@@ -47,6 +47,14 @@ func leaderSyncRules() []rule.Rule[*Server] {
 			s.send(tx, p, upToDate{s.sessionOf(tx, p), l.Committed})
 		}),
 	}
+}
+
+// newLeaderDue reports whether a learner has been sent the history. An observer also waits for a quorum
+// to have it. If it were ahead of all voters, it could neither lead nor follow one whose history ends
+// with its promotion.
+func (s *Server) newLeaderDue(tx *rule.Tx, p rule.Peer) bool {
+	l := s.learners.Get(tx, p)
+	return l.Stage == streaming && l.Sent >= l.SyncEnd && (s.history.Config(tx).Has(p) || s.leadsIn(tx, broadcast))
 }
 
 // needsSync reports whether a learner has asked for it, or its next entry has been compacted.
