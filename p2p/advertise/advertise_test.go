@@ -247,3 +247,30 @@ func TestConfigIsChecked(t *testing.T) {
 	_, err := NewClient(Config{Has: func(*stm.Tx, chain.Hash) bool { return true }})
 	require.ErrorContains(t, err, "Config.Take")
 }
+
+// A peer whose bodies always come from elsewhere first is never asked, and must not fill up.
+func TestSettledAdvertisementsMakeRoom(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		has := stm.NewVar(false)
+		c, err := NewClient(Config{
+			Has:  func(tx *stm.Tx, id chain.Hash) bool { return id == chain.Hash{1} && has.Get(tx) },
+			Take: func(*stm.Tx, p2p.PeerID, chain.Hash, []byte) error { return nil },
+		})
+		require.NoError(t, err)
+		p := c.Peer()
+		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+			for range AdsMax {
+				p.Heard(tx, chain.Hash{1})
+			}
+			has.Set(tx, true)
+			return nil
+		}))
+		short, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			a, _ := p2ptest.Pipe(ctx)
+			s.Go("fetch", func(context.Context) error { _ = p.Fetch(short, p2p.Conn{Stream: a}); return nil })
+			return stm.Do(short, func(tx *stm.Tx) error { p.Heard(tx, chain.Hash{2}); return nil })
+		})
+	}).Err)
+}

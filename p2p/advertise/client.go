@@ -77,6 +77,9 @@ func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
 		if err != nil {
 			return err
 		}
+		if len(r.ids) == 0 {
+			continue
+		}
 		if idle, err = p.request(ctx, s, idle, r); err != nil {
 			return err
 		}
@@ -89,7 +92,7 @@ type request struct {
 	lease *gate.Lease[chain.Hash]
 }
 
-// decide leases the oldest bodies that the peer has, we want, and nobody else is bringing. It settles what we have, and retries while there is nothing to ask for.
+// decide leases the oldest bodies that the peer has, we want, and nobody else is bringing. It settles what we have, and retries while there is nothing to settle or ask for.
 func (p *Peer) decide(tx *stm.Tx) request {
 	ads, held := p.ads.Get(tx), p.client.leases.Held(tx)
 	left := ads.Edit()
@@ -104,8 +107,12 @@ func (p *Peer) decide(tx *stm.Tx) request {
 			left.Delete(n)
 		}
 	}
-	tx.Check(len(ids) > 0)
-	p.ads.Set(tx, left.Seq())
+	rest := left.Seq()
+	tx.Check(rest.Len() < ads.Len())
+	p.ads.Set(tx, rest)
+	if len(ids) == 0 { // a retry would undo the removals, and Heard would block at AdsMax
+		return request{}
+	}
 	return request{ids, p.client.leases.Take(tx, p.client.cfg.HedgeAfter, ids...)}
 }
 
