@@ -274,3 +274,35 @@ func TestSettledAdvertisementsMakeRoom(t *testing.T) {
 		})
 	}).Err)
 }
+
+// A session that is cancelled while Take waits for room leaves that body to the next session.
+func TestCancelledTakeIsAskedAgain(t *testing.T) {
+	bodies := some(2)
+	ours, theirs := newShelf(), newShelf(bodies...)
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		c := ours.client(0)
+		p, keep := c.Peer(), c.cfg.Take
+		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+			for _, b := range bodies {
+				p.Heard(tx, chain.HashOf(b))
+			}
+			return nil
+		}))
+		for _, room := range []bool{false, true} {
+			c.cfg.Take = func(tx *stm.Tx, from p2p.PeerID, id chain.Hash, body []byte) error {
+				tx.Check(room)
+				return keep(tx, from, id, body)
+			}
+			a, b := p2ptest.Pipe(ctx)
+			short, cancel := env.WithTimeout(ctx, time.Second)
+			require.NoError(t, registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+				s.Go("serve", func(context.Context) error { _ = Serve(short, p2p.Conn{Stream: b}, theirs); return nil })
+				_ = p.Fetch(short, p2p.Conn{Stream: a})
+				return nil
+			}))
+			cancel()
+		}
+		return nil
+	}).Err)
+	require.Len(t, ours.from, len(bodies))
+}

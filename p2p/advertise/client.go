@@ -157,12 +157,16 @@ func (p *Peer) take(ctx context.Context, s *p2p.Session, ids []chain.Hash, body 
 		if ids[i] != id {
 			continue
 		}
-		return ids[i+1:], stm.Do(ctx, func(tx *stm.Tx) error {
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			if p.client.cfg.Has(tx, id) {
 				return nil // another peer was faster
 			}
 			return p.client.cfg.Take(tx, s.Peer(), id, body)
 		})
+		if err != nil && ctx.Err() != nil { // not taken and not refused, so the next session asks again
+			return ids[i:], err
+		}
+		return ids[i+1:], err
 	}
 	return nil, s.Invalid(fmt.Errorf("advertise: body %v was not asked for, comes twice, or is out of order", id))
 }
