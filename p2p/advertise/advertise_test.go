@@ -306,3 +306,13 @@ func TestCancelledTakeIsAskedAgain(t *testing.T) {
 	}).Err)
 	require.Len(t, ours.from, len(bodies))
 }
+
+func TestEmptyBodyIsServed(t *testing.T) {
+	ours, bodies := newShelf(), [][]byte{nil}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		wait := func(ctx context.Context) error { return env.Sleep(ctx, time.Second) }
+		_, err := fetching(ctx, ours.client(0), bodies, wait, from(newShelf(bodies...)))
+		return err
+	}).Err)
+	require.Len(t, ours.from, 1)
+}

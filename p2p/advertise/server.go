@@ -39,6 +39,9 @@ func send(ctx context.Context, bodies ResponderBodies, ids []chain.Hash, src Sou
 	for _, id := range ids {
 		body, err := stm.Query(ctx, func(tx *stm.Tx) []byte {
 			if b, ok := src.Body(tx, id); ok && len(b) <= BodyBytesMax {
+				if b == nil {
+					return []byte{} // an empty body is not a missing one
+				}
 				return b
 			}
 			return nil
