@@ -76,6 +76,9 @@ func (p *Pool) Has(tx *stm.Tx, id chain.Hash) bool {
 
 // Add says a fact to all who pull, once more if the pool holds it already. One that is larger than the pool is no fact of its.
 func (p *Pool) Add(tx *stm.Tx, u Urgency, f Fact) {
+	if len(f.Raw) > p.limits.BytesMax {
+		return
+	}
 	p.forget(tx, f.ID)
 	l, places := p.lanes[u].Get(tx), p.places.Get(tx)
 	l.facts, l.bytes, places = l.facts.Append(f), l.bytes+len(f.Raw), places.Set(f.ID, place{u, l.facts.Hi()})

@@ -30,7 +30,9 @@ func TestPoolAgainstModel(t *testing.T) {
 				continue
 			}
 			drop(func(s said) bool { return s.f.ID == f.ID })
-			model = append(model, said{u, f})
+			if len(f.Raw) <= l.BytesMax {
+				model = append(model, said{u, f})
+			}
 			for facts, bytes := count(model, u); facts > l.FactsMax || bytes > l.BytesMax; facts, bytes = count(model, u) {
 				first := slices.IndexFunc(model, func(s said) bool { return s.u == u })
 				model = slices.Delete(model, first, first+1)
@@ -75,4 +77,18 @@ func count(model []said, u Urgency) (facts, bytes int) {
 		}
 	}
 	return facts, bytes
+}
+
+func TestOversizeFactEvictsNothing(t *testing.T) {
+	ctx := context.Background()
+	p, err := NewPool(ctx, Limits{BytesMax: 10})
+	require.NoError(t, err)
+	small, large := Of(make([]byte, 10)), Of(make([]byte, 11))
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		p.Add(tx, Normal, small)
+		p.Add(tx, Normal, large)
+		require.True(t, p.Has(tx, small.ID))
+		require.False(t, p.Has(tx, large.ID))
+		return nil
+	}))
 }
