@@ -89,6 +89,7 @@ func (c *Config[F]) validate() error {
 type Client[F any] struct {
 	cfg    Config[F]
 	leases *gate.Leases[chain.Hash] // of facts that are being verified, at most one a session
+	late   *stm.Var[uint64]         // counts batches taken after their lease had expired
 }
 
 // NewClient makes a client. The error names the first field that is missing or out of range.
@@ -96,5 +97,5 @@ func NewClient[F any](cfg Config[F]) (*Client[F], error) {
 	if err := cfg.validate(); err != nil {
 		return nil, err
 	}
-	return &Client[F]{cfg, gate.NewLeases[chain.Hash]("facts.leases")}, nil
+	return &Client[F]{cfg, gate.NewLeases[chain.Hash]("facts.leases"), stm.NewVar(uint64(0)).Label("facts.late")}, nil
 }

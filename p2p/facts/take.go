@@ -32,12 +32,15 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 		return p.s.Invalid(err)
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		facts := t.facts
-		if env.Reached(tx, t.lease.Until()) {
+		facts, late, expired := t.facts, p.late.Get(tx), env.Reached(tx, t.lease.Until())
+		if expired || late != t.late { // the holder of an expired lease may have taken ours
 			facts = p.fresh(tx, facts) // others may have been faster
 		}
 		if len(facts) == 0 {
 			return nil
+		}
+		if expired {
+			p.late.Set(tx, late+1)
 		}
 		return p.cfg.Take(tx, Batch[F]{p.s.Peer(), m.Urgency, facts, p.at})
 	})
@@ -47,6 +50,7 @@ func (p *pull[F]) take(ctx context.Context, m *MsgFacts) error {
 type task[F any] struct {
 	facts []Read[F]
 	lease *gate.Lease[chain.Hash] // nil if there is nothing new
+	late  uint64                  // Client.late when the lease was taken
 }
 
 // lease takes what is new, once no other session is busy with a part of it.
@@ -60,7 +64,7 @@ func (p *pull[F]) lease(tx *stm.Tx, facts []Read[F]) task[F] {
 		tx.Check(!held(f.ID))
 		ids[i] = f.ID
 	}
-	t.lease = p.leases.Take(tx, leaseFor, ids...)
+	t.lease, t.late = p.leases.Take(tx, leaseFor, ids...), p.late.Get(tx)
 	return t
 }
 
