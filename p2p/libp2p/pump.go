@@ -121,18 +121,17 @@ func (p *pump) raw(b []byte) (int, error) {
 	return n, p.translate(err)
 }
 
-// unhurried lifts a deadline that has passed, or is about to, before a read that need not wait. Under such a one yamux gives what is there, but does not tell the
-// sender that there is room again: after a window's bytes it would wait for ever.
+// unhurried lifts the deadline before a read that finds bytes. yamux drops its window update if
+// the deadline has passed, or passes while the update waits for room in a congested connection's
+// send queue. The sender would then wait for ever. yamux's write timeout bounds the wait instead.
 func (p *pump) unhurried() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.armed.IsZero() {
 		return
 	}
-	if left := p.armed.Sub(env.Clock{}.Now()); left < time.Second {
-		p.passed = left <= 0 && p.armed == p.until
-		p.arm(time.Time{})
-	}
+	p.passed = p.armed == p.until && !p.armed.After(env.Clock{}.Now())
+	p.arm(time.Time{})
 }
 
 func (p *pump) translate(err error) error {

@@ -1,0 +1,85 @@
+package libp2p
+
+import (
+	"context"
+	"io"
+	"net"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/libp2p/go-libp2p/core/network"
+	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/stm"
+)
+
+// bareStream is a network.Stream without a swarm.
+type bareStream struct {
+	network.MuxedStream
+	swarmMethods
+}
+
+// swarmMethods nests the interface, so that the methods of MuxedStream take precedence.
+type swarmMethods struct{ network.Stream }
+
+func (bareStream) Conn() network.Conn { return openConn{} }
+
+type openConn struct{ network.Conn }
+
+func (openConn) IsClosed() bool { return false }
+
+// congested is a connection that writes nothing until cleared is closed.
+type congested struct {
+	net.Conn
+	cleared <-chan struct{}
+}
+
+func (c congested) Write(p []byte) (int, error) {
+	<-c.cleared
+	return c.Conn.Write(p)
+}
+
+// yamuxStreams runs f in a bubble, with our end of a stream and the peer's. Our side of the
+// connection writes nothing for the given time.
+func yamuxStreams(t *testing.T, stall time.Duration, f func(t *testing.T, ours *stream, theirs network.MuxedStream)) {
+	synctest.Test(t, func(t *testing.T) {
+		a, b := net.Pipe()
+		cleared := make(chan struct{})
+		time.AfterFunc(stall, func() { close(cleared) })
+		server, err := yamux.DefaultTransport.NewConn(congested{a, cleared}, true, nil)
+		require.NoError(t, err)
+		defer server.Close()
+		client, err := yamux.DefaultTransport.NewConn(b, false, nil)
+		require.NoError(t, err)
+		defer client.Close()
+		theirs, err := client.OpenStream(context.Background())
+		require.NoError(t, err)
+		raw, err := server.AcceptStream()
+		require.NoError(t, err)
+		ours := &stream{raw: bareStream{MuxedStream: raw}, link: &link{forgets: true}, ended: stm.NewVar[error](nil)}
+		ours.pump.init(ours, answer{})
+		defer func() { <-cleared }() // Close holds a mutex while it waits for Write, which stops the clock
+		f(t, ours, theirs)
+	})
+}
+
+func TestWindowUpdateOutlastsTheReadDeadline(t *testing.T) {
+	yamuxStreams(t, 3*time.Second, func(t *testing.T, ours *stream, theirs network.MuxedStream) {
+		const window = 256 << 10
+		go func() { _, _ = theirs.Write(make([]byte, 2*window)) }()
+		go func() { // fills yamux's send queue
+			for range 100 {
+				_, _ = ours.Write([]byte{0})
+			}
+		}()
+		synctest.Wait()
+		all := make([]byte, 2*window)
+		require.NoError(t, ours.SetReadDeadline(time.Now().Add(2*time.Second)))
+		n, _ := io.ReadFull(ours, all) // the deadline passes during the congestion
+		require.NoError(t, ours.SetReadDeadline(time.Now().Add(time.Minute)))
+		_, err := io.ReadFull(ours, all[n:])
+		require.NoError(t, err)
+	})
+}
