@@ -214,9 +214,10 @@ func (p *pump) glimpse() {
 	}
 }
 
-// over is the end that Gone may report: not before all that was read ahead has been taken.
+// over is the end that Gone may report: a reset at once, and EOF when all that was read ahead has
+// been taken.
 func (p *pump) over() error {
-	if len(p.ahead) > 0 {
+	if len(p.ahead) > 0 && p.err == io.EOF {
 		return nil
 	}
 	return p.err

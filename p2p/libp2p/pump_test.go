@@ -12,6 +12,7 @@ import (
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -81,5 +82,20 @@ func TestWindowUpdateOutlastsTheReadDeadline(t *testing.T) {
 		require.NoError(t, ours.SetReadDeadline(time.Now().Add(time.Minute)))
 		_, err := io.ReadFull(ours, all[n:])
 		require.NoError(t, err)
+	})
+}
+
+// A pipelined request that the pump has read ahead must not keep a waiting server from seeing that
+// its client has left.
+func TestReadAheadDoesNotHideAReset(t *testing.T) {
+	yamuxStreams(t, 0, func(t *testing.T, ours *stream, theirs network.MuxedStream) {
+		ours.pump.wanted, ours.pump.started = true, true
+		go func() { _ = ours.pump.run(context.Background()) }()
+		_, err := theirs.Write([]byte("request"))
+		require.NoError(t, err)
+		synctest.Wait()
+		require.NoError(t, theirs.ResetWithError(network.StreamErrorCode(p2p.CodeShutdown)))
+		synctest.Wait()
+		require.Equal(t, &p2p.ResetError{Code: p2p.CodeShutdown, Remote: true}, ours.ended.Load(context.Background()))
 	})
 }
