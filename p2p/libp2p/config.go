@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/netip"
 	"strings"
 	"time"
@@ -39,6 +40,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.QueueMax < 0 || c.QueuePeerMax < 0 {
 		return c, errors.New("libp2p: Config.QueueMax and QueuePeerMax must not be negative")
+	}
+	if c.QueueMax > math.MaxInt32 {
+		return c, fmt.Errorf("libp2p: Config.QueueMax is %d, limit is %d", c.QueueMax, math.MaxInt32)
 	}
 	if c.Ownership > ExclusiveHost {
 		return c, fmt.Errorf("libp2p: Config.Ownership is %d, want 0, SharedHost or ExclusiveHost", c.Ownership)
@@ -126,6 +130,10 @@ func (c HostConfig) Format(f fmt.State, verb rune) {
 // LogValue implements slog.LogValuer. It logs the configuration with an empty Key.
 func (c HostConfig) LogValue() slog.Value { return slog.StringValue(fmt.Sprintf("%+v", c)) }
 
+// countMax caps PeersMax and StreamsPeerMax, so that the limits derived from them fit into 64 bits.
+// The resource manager takes a negative limit to mean that nothing is admitted.
+const countMax = 1 << 20
+
 func (c HostConfig) withDefaults() (HostConfig, error) {
 	if len(c.Key) != ed25519.PrivateKeySize {
 		return c, fmt.Errorf("libp2p: HostConfig.Key: %d bytes, want an ed25519 private key of %d", len(c.Key), ed25519.PrivateKeySize)
@@ -158,6 +166,7 @@ func (c HostConfig) withDefaults() (HostConfig, error) {
 	if c.StreamsPeerMax == 0 {
 		c.StreamsPeerMax = 32
 	}
+	c.PeersMax, c.StreamsPeerMax = min(c.PeersMax, countMax), min(c.StreamsPeerMax, countMax)
 	if c.DialTimeout == 0 {
 		c.DialTimeout = 10 * time.Second
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"sync/atomic"
@@ -132,5 +133,28 @@ func TestHostMetrics(t *testing.T) {
 			names = append(names, f.GetName())
 		}
 		require.Subset(t, names, []string{"libp2p_swarm_connections_opened_total", "libp2p_rcmgr_connections"})
+	})
+}
+
+func TestLargestLimitsAdmitPeers(t *testing.T) {
+	for _, c := range []libp2p.HostConfig{{PeersMax: math.MaxInt}, {StreamsPeerMax: math.MaxInt}, {PeersMax: math.MaxInt32, StreamsPeerMax: math.MaxInt32}} {
+		scope(t, func(ctx context.Context, s *registry.Scope) {
+			c.Key = key(1)
+			a := newNode(t, s, libp2p.HostConfig{Key: key(2)}, libp2p.Config{})
+			sa, sb := pair(t, ctx, a, newNode(t, s, c, libp2p.Config{}))
+			write(t, sa, "ping")
+			read(t, sb, "ping")
+		})
+	}
+}
+
+func TestOversizeQueueIsAnError(t *testing.T) {
+	if math.MaxInt == math.MaxInt32 {
+		t.Skip("no int exceeds the limit")
+	}
+	scope(t, func(_ context.Context, s *registry.Scope) {
+		a := newNode(t, s, libp2p.HostConfig{Key: key(1)}, libp2p.Config{})
+		_, err := libp2p.Bind(s, a.host, libp2p.Config{QueueMax: math.MaxInt})
+		require.ErrorContains(t, err, "Config.QueueMax")
 	})
 }
