@@ -12,6 +12,7 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	rcmgr "github.com/libp2p/go-libp2p/p2p/host/resource-manager"
+	"github.com/libp2p/go-libp2p/p2p/net/swarm"
 	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
 	ma "github.com/multiformats/go-multiaddr"
 	"github.com/prometheus/client_golang/prometheus"
@@ -156,5 +157,30 @@ func TestOversizeQueueIsAnError(t *testing.T) {
 		a := newNode(t, s, libp2p.HostConfig{Key: key(1)}, libp2p.Config{})
 		_, err := libp2p.Bind(s, a.host, libp2p.Config{QueueMax: math.MaxInt})
 		require.ErrorContains(t, err, "Config.QueueMax")
+	})
+}
+
+// Nothing accepts from the listener here, so the peer always hangs up before Accept.
+func TestConnectionClosedBeforeAcceptIsReleased(t *testing.T) {
+	scope(t, func(ctx context.Context, s *registry.Scope) {
+		a := newNode(t, s, libp2p.HostConfig{Key: key(1)}, libp2p.Config{})
+		b := newNode(t, s, libp2p.HostConfig{Key: key(2), NegotiateTimeout: 2 * patience}, libp2p.Config{})
+		addr := ma.StringCast(tcpAddr(0))
+		listener, err := b.host.Network().(*swarm.Swarm).TransportForListening(addr).Listen(addr)
+		require.NoError(t, err)
+		defer listener.Close()
+		addr = listener.Multiaddr()
+		conn, err := a.host.Network().(*swarm.Swarm).TransportForDialing(addr).Dial(ctx, addr, b.host.ID())
+		require.NoError(t, err)
+		reserved := func() (conns int) {
+			require.NoError(t, b.host.Network().ResourceManager().ViewPeer(a.host.ID(), func(s network.PeerScope) error {
+				conns = s.Stat().NumConnsInbound
+				return nil
+			}))
+			return conns
+		}
+		settle(t, func() bool { return reserved() == 1 })
+		require.NoError(t, conn.Close())
+		settle(t, func() bool { return reserved() == 0 })
 	})
 }

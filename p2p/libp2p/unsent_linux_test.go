@@ -6,6 +6,7 @@ import (
 	"syscall"
 	"testing"
 
+	manet "github.com/multiformats/go-multiaddr/net"
 	"github.com/stretchr/testify/require"
 )
 
@@ -17,7 +18,9 @@ func TestUnsent(t *testing.T) {
 	c, err := net.Dial("tcp", l.Addr().String())
 	require.NoError(t, err)
 	defer c.Close()
-	unsent(tls.Client(c, nil))
+	wrapped, err := manet.WrapNetConn(c) // as an inbound connection is
+	require.NoError(t, err)
+	unsent(tls.Client(releasingConn{Conn: wrapped}, nil))
 	raw, err := c.(syscall.Conn).SyscallConn()
 	require.NoError(t, err)
 	var most int
