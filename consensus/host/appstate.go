@@ -23,12 +23,15 @@ type appState struct {
 	Data  []byte
 }
 
-func (h *runner) planSnapshot() {
+func (h *runner) planSnapshot(ctx context.Context) error {
 	every := uint64(h.config.SnapshotEvery)
 	_, persistent := h.config.App.(Persistent) // its replay needs the members of a height after the snapshot
 	due := h.tip.height/every > h.history.snapshotAt/every || persistent && h.tip.start-1 > h.history.snapshotAt
 	if !due || !h.app.free() {
-		return
+		return nil
+	}
+	if h.tip.height < h.resumed {
+		return h.storeEpochTip(ctx)
 	}
 	at, old := h.tip, h.history.parts
 	h.app.start("the application to take a snapshot", func(ctx context.Context) (jobResult, error) {
@@ -45,6 +48,7 @@ func (h *runner) planSnapshot() {
 			return nil
 		}, err
 	})
+	return nil
 }
 
 // stageAppState writes the parts of a large snapshot. It returns their keys, and the batch that

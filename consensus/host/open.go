@@ -92,6 +92,7 @@ func (h *runner) restore(ctx context.Context, first tip) error {
 		if has, err = p.AppliedHeight(ctx); err != nil {
 			return err
 		}
+		h.resumed = has
 	}
 	switch {
 	case has >= stored.height:

@@ -79,9 +79,11 @@ func (h *runner) plan(ctx context.Context) error {
 	}
 	h.replan, h.missing, h.status.Waiting = false, nil, ""
 	clear(h.needed)
-	if h.streams == nil {
-		h.planSnapshot()
-	} else if err := h.planStream(ctx); err != nil {
+	planSnapshot := h.planSnapshot
+	if h.streams != nil {
+		planSnapshot = h.planStream
+	}
+	if err := planSnapshot(ctx); err != nil {
 		return err
 	}
 	if err := h.planApply(ctx); err != nil {

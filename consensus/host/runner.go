@@ -32,6 +32,7 @@ type runner struct {
 	history  decisionLog
 	journal  journal
 	voteFrom uint64
+	resumed  uint64 // a Persistent application's height at the start; below it, its state is not the tip's
 	bodies   map[chain.Hash]*body
 	tree     *consensus.Tree[chain.Hash] // the validated bodies above the tip, and their ancestors
 	next     *decision                   // proved, and not yet applied

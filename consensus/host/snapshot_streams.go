@@ -17,7 +17,7 @@ import (
 
 const (
 	streamKeys   = "/streamed/"
-	epochTipKeys = "/epoch/" // height; the tips at which members changed, for a Persistent Snapshotter
+	epochTipKeys = "/epoch/" // height; the tips at which members changed, for a Persistent application
 
 	streamsKept = 2 // so that members agree on one while some of them still write the next
 
@@ -123,12 +123,12 @@ func (h *runner) planStream(ctx context.Context) error {
 		return nil
 	}
 	s.planned = at.height
-	if _, persistent := s.app.(Persistent); persistent && at.start == at.height+1 {
+	if _, persistent := s.app.(Persistent); persistent {
 		if err := h.storeEpochTip(ctx); err != nil {
 			return err
 		}
 	}
-	if at.height%s.stride != 0 || s.before.height+1 != at.height || s.before.set() == nil {
+	if at.height%s.stride != 0 || s.before.height+1 != at.height || s.before.set() == nil || at.height < h.resumed {
 		return nil
 	}
 	if s.saving.Load(ctx) != nil {
@@ -148,7 +148,11 @@ func (h *runner) planStream(ctx context.Context) error {
 	return errors.Join(err1, err2, err3)
 }
 
+// storeEpochTip stores the tip if it begins an epoch.
 func (h *runner) storeEpochTip(ctx context.Context) error {
+	if h.tip.start != h.tip.height+1 {
+		return nil
+	}
 	raw, err := h.tip.bytes()
 	if err == nil {
 		b := new(store.Batch)

@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -218,4 +219,63 @@ func TestAnOfferIsSignedOnce(t *testing.T) {
 			n.Equal(lists, signed)
 		}
 	})
+}
+
+// aheadToyApp is a Persistent toyApp that answers heights which it has applied before.
+type aheadToyApp struct{ *toyApp }
+
+func (a aheadToyApp) AppliedHeight(context.Context) (uint64, error) {
+	return uint64(len(a.applied)), nil
+}
+
+func (a aheadToyApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
+	if int(d.Height) > len(a.applied) {
+		return a.toyApp.Apply(ctx, d)
+	}
+	out := consensus.Outcome{State: a.at(int(d.Height)).State}
+	if int(d.Height) == a.changeAt {
+		out.Members = toyMembers(5)
+	}
+	return out, nil
+}
+
+type aheadStreamedToyApp struct{ aheadToyApp }
+
+func (a aheadStreamedToyApp) OpenSnapshot(context.Context) (host.SnapshotView, error) {
+	return host.SnapshotBytes(a.at(len(a.applied)).Data), nil
+}
+
+func (a aheadStreamedToyApp) RestoreSnapshot(ctx context.Context, _ uint64, r io.Reader) error {
+	data, err := io.ReadAll(r)
+	return errors.Join(err, a.Restore(ctx, consensus.Snapshot{Data: data}))
+}
+
+func TestNoSnapshotOfAnApplicationThatIsAheadOfTheLog(t *testing.T) {
+	for _, streamed := range []bool{false, true} {
+		withToys(t, chainedToy(), func(n *toyNet) {
+			x := n.nodes[4]
+			x.config.App, x.config.Sign, x.config.SnapshotEvery = aheadToyApp{x.app}, nil, 4
+			if streamed {
+				x.config.App = aheadStreamedToyApp{aheadToyApp{x.app}}
+			}
+			n.changeAt(2)
+			n.start(0, 1, 2, 3, 4)
+			n.reach(7, 4)
+			n.noFacts, x.disk = toyApart(4), simdisk.New(simdisk.Config{})
+			n.start(4)
+			for n.status(4).Height < 5 {
+				n.NoError(n.ended(4))
+				n.run(1)
+			}
+			for _, has := range []int{3, 0} { // the application has lost its state, or the end of it
+				ticket, err := x.config.Store.Apply(n.ctx, new(store.Batch), store.Durable)
+				n.NoError(err)
+				n.NoError(ticket.Wait(n.ctx))
+				x.app.applied = x.app.applied[:has]
+				n.start(4)
+				n.NoError(n.ended(4))
+				n.Equal(n.nodes[0].app.applied[:5], x.app.applied, "streamed: %t", streamed)
+			}
+		})
+	}
 }
