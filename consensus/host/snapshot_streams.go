@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
@@ -39,6 +40,7 @@ type streams struct {
 	fetched  *stm.Var[*fetchedStream]
 	waiting  *stm.Var[string]         // for Status.Waiting
 	offer    *stm.Var[*snapshotOffer] // the last that was signed
+	saveTime *stm.Var[time.Duration]  // of the last snapshot
 
 	failed snapshot.Name // a transfer that has stopped advancing; belongs to the task that fetches
 
@@ -46,6 +48,8 @@ type streams struct {
 	before  tip    // the previous tip
 	planned uint64 // the last height that was considered
 	stride  uint64 // heights between snapshots
+
+	intervalBegan time.Time // when the last multiple of Config.SnapshotEvery was applied
 }
 
 type openedView struct {
@@ -89,7 +93,7 @@ func (d *factDriver) run(ctx context.Context) error {
 	s := &streams{
 		factDriver: d, app: app, store: stored, stride: uint64(d.config.SnapshotEvery),
 		saving: stm.NewVar[*openedView](nil), prunable: stm.NewVar(uint64(0)), fetched: stm.NewVar[*fetchedStream](nil), waiting: stm.NewVar(""),
-		offer: stm.NewVar[*snapshotOffer](nil),
+		offer: stm.NewVar[*snapshotOffer](nil), saveTime: stm.NewVar(time.Duration(0)),
 	}
 	if err := setVar(ctx, d.gossip.streams, s); err != nil {
 		return err
@@ -128,6 +132,7 @@ func (h *runner) planStream(ctx context.Context) error {
 			return err
 		}
 	}
+	s.shortenStride(ctx, at.height)
 	if at.height%s.stride != 0 || s.before.height+1 != at.height || s.before.set() == nil || at.height < h.resumed {
 		return nil
 	}
@@ -146,6 +151,23 @@ func (h *runner) planStream(ctx context.Context) error {
 		return func(context.Context) error { return nil }, err
 	})
 	return errors.Join(err1, err2, err3)
+}
+
+// shortenStride halves the interval for as long as the last save would fit into it at the present
+// pace. A replica that catches up outruns its saves. If it kept the long interval, it would seldom
+// have a snapshot in common with the others.
+func (s *streams) shortenStride(ctx context.Context, height uint64) {
+	every, now := uint64(s.config.SnapshotEvery), env.Now(ctx)
+	if height%every != 0 {
+		return
+	}
+	interval := now.Sub(s.intervalBegan)
+	if s.intervalBegan = now; s.saving.Load(ctx) != nil {
+		return
+	}
+	for s.stride > every && s.saveTime.Load(ctx)/time.Duration(s.stride/2/every) < interval {
+		s.stride /= 2
+	}
 }
 
 // storeEpochTip stores the tip if it begins an epoch.
@@ -185,11 +207,15 @@ func (s *streams) save(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		began := env.Now(ctx)
 		stored, err := s.store.Write(ctx, v.height, v.meta, func(w io.Writer) error { return v.Save(ctx, w) })
 		if err != nil {
 			return fmt.Errorf("%s: saving the snapshot of height %d: %w", s.name, v.height, err)
 		}
 		stored.Release(ctx)
+		if err := setVar(ctx, s.saveTime, env.Now(ctx).Sub(began)); err != nil {
+			return err
+		}
 		s.closeView(ctx)
 		if err := s.prune(ctx, v.height); err != nil {
 			return err

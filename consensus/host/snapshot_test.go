@@ -279,3 +279,28 @@ func TestNoSnapshotOfAnApplicationThatIsAheadOfTheLog(t *testing.T) {
 		})
 	}
 }
+
+func TestSnapshotIntervalRecoversAfterASlowSave(t *testing.T) {
+	withToys(t, chainedToy(), func(n *toyNet) {
+		x := n.nodes[0]
+		app := &slowToyApp{aheadStreamedToyApp: aheadStreamedToyApp{aheadToyApp{x.app}}, firstSave: 600 * time.Millisecond}
+		x.config.App, x.config.SnapshotEvery = app, 2
+		n.start(0, 1, 2)
+		n.reach(41, 0)
+		n.Subset(app.opened, []int{2, 36, 38, 40})
+		n.NotContains(app.opened, 4)
+	})
+}
+
+// slowToyApp records the heights of its snapshots.
+type slowToyApp struct {
+	aheadStreamedToyApp
+	firstSave time.Duration
+	opened    []int
+}
+
+func (a *slowToyApp) OpenSnapshot(context.Context) (host.SnapshotView, error) {
+	view := slowView{a.at(len(a.applied)).Data, a.firstSave}
+	a.firstSave, a.opened = 0, append(a.opened, len(a.applied))
+	return view, nil
+}
