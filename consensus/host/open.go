@@ -115,6 +115,9 @@ func (h *runner) restore(ctx context.Context, first tip) error {
 		if err != nil {
 			return err
 		}
+		if h.streams != nil && has <= h.history.snapshotAt { // otherwise at is not exact
+			h.streams.before = at
+		}
 		if at, err = h.apply(ctx, at, d, h.faulty(at, d)); err != nil {
 			return err
 		}

@@ -159,6 +159,7 @@ func (h *runner) repeat(ctx context.Context) {
 		h.emit(ctx, Event{Kind: EventStalled})
 	}
 	h.setCatchingUp(h.next != nil)
+	h.replan = h.replan || h.streams != nil // see planRescue
 	h.earlyFacts.dropIfFull()
 	h.earlyDecisions.dropIfFull()
 	h.askMembers()

@@ -40,13 +40,16 @@ func numbersRequest(kind byte, first, second uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{kind}, first), second)
 }
 
-func (d *factDriver) serveSnapshot(ctx context.Context, _ consensus.ID, request []byte) ([]byte, error) {
+func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
 	if len(request) == 0 || request[0] > askDecision || request[0] != askChunks && len(request) != 1+8+8 {
 		return nil, fmt.Errorf("%w: a snapshot request of %d bytes", ErrMessage, len(request))
 	}
 	s, decided := d.gossip.streams.Load(ctx), d.gossip.decided.Load(ctx)
 	if s == nil {
 		return nil, nil
+	}
+	if request[0] == askOffer && wantsOffer(request, decided) {
+		s.noteRequest(ctx, from, decided.last)
 	}
 	names, err := stm.Query(ctx, s.store.List)
 	names = slices.DeleteFunc(names[max(len(names)-streamsMax, 0):], func(n snapshot.Name) bool {
@@ -58,13 +61,13 @@ func (d *factDriver) serveSnapshot(ctx context.Context, _ consensus.ID, request 
 	if request[0] == askChunks {
 		return s.store.Serve(ctx, request[1:], names[0].Index)
 	}
-	height, second := binary.BigEndian.Uint64(request[1:]), binary.BigEndian.Uint64(request[9:])
 	if request[0] == askDecision {
+		height, offset := binary.BigEndian.Uint64(request[1:]), binary.BigEndian.Uint64(request[9:])
 		raw, err := d.Decision(ctx, height)
-		raw = raw[min(second, uint64(len(raw))):]
+		raw = raw[min(offset, uint64(len(raw))):]
 		return raw[:min(len(raw), decisionPieceBytes)], err
 	}
-	if d.config.Sign == nil || height >= decided.first-1 && second == 0 {
+	if d.config.Sign == nil || !wantsOffer(request, decided) {
 		return nil, nil
 	}
 	offer := s.offer.Load(ctx)
@@ -73,6 +76,21 @@ func (d *factDriver) serveSnapshot(ctx context.Context, _ consensus.ID, request 
 		err = setVar(ctx, s.offer, offer)
 	}
 	return canon.NewCodec(snapshotOffer{}).Append(nil, *offer), err
+}
+
+// wantsOffer reports whether the sender of an askOffer needs a decision that this replica or another
+// has pruned.
+func wantsOffer(request []byte, decided decidedRange) bool {
+	return binary.BigEndian.Uint64(request[1:]) < decided.first-1 || binary.BigEndian.Uint64(request[9:]) != 0
+}
+
+// noteRequest records for planRescue that a member needs a snapshot. Other peers cannot cause one.
+func (s *streams) noteRequest(ctx context.Context, from consensus.ID, height uint64) {
+	if members := s.gossip.members.Load(ctx); members != nil && s.config.Sign != nil {
+		if _, member := members.Index(from); member {
+			_ = setVar(ctx, s.askedAt, height) // never waits, so it cannot fail
+		}
+	}
 }
 
 // decodeOffer returns an offer and its signer's weight, which is 0 unless the offer is a member's.

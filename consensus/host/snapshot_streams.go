@@ -25,6 +25,8 @@ const (
 	// Transfers keep older snapshots and the decisions after them, but only within these limits.
 	streamsMax     = 4
 	streamAgeLimit = 100_000 // heights beyond Config.Keep
+
+	stalledRepeats = 2 // of the facts, after which the chain may be waiting for a member that lags
 )
 
 // errSnapshotFetched restarts a runner, which then begins from the fetched snapshot.
@@ -41,6 +43,7 @@ type streams struct {
 	waiting  *stm.Var[string]         // for Status.Waiting
 	offer    *stm.Var[*snapshotOffer] // the last that was signed
 	saveTime *stm.Var[time.Duration]  // of the last snapshot
+	askedAt  *stm.Var[uint64]         // the height at which a member last needed a snapshot
 
 	failed snapshot.Name // a transfer that has stopped advancing; belongs to the task that fetches
 
@@ -93,7 +96,7 @@ func (d *factDriver) run(ctx context.Context) error {
 	s := &streams{
 		factDriver: d, app: app, store: stored, stride: uint64(d.config.SnapshotEvery),
 		saving: stm.NewVar[*openedView](nil), prunable: stm.NewVar(uint64(0)), fetched: stm.NewVar[*fetchedStream](nil), waiting: stm.NewVar(""),
-		offer: stm.NewVar[*snapshotOffer](nil), saveTime: stm.NewVar(time.Duration(0)),
+		offer: stm.NewVar[*snapshotOffer](nil), saveTime: stm.NewVar(time.Duration(0)), askedAt: stm.NewVar(uint64(0)),
 	}
 	if err := setVar(ctx, d.gossip.streams, s); err != nil {
 		return err
@@ -123,8 +126,11 @@ func (s *streams) interrupt(tx *stm.Tx, idle bool) error {
 // being saved, it doubles the interval, which keeps the heights aligned.
 func (h *runner) planStream(ctx context.Context) error {
 	s, at := h.streams, h.tip
-	if h.history.snapshotAt = s.prunable.Load(ctx); at.height <= s.planned || !h.app.free() {
+	if h.history.snapshotAt = s.prunable.Load(ctx); !h.app.free() {
 		return nil
+	}
+	if at.height <= s.planned {
+		return h.planRescue(ctx)
 	}
 	s.planned = at.height
 	if _, persistent := s.app.(Persistent); persistent {
@@ -133,13 +139,42 @@ func (h *runner) planStream(ctx context.Context) error {
 		}
 	}
 	s.shortenStride(ctx, at.height)
-	if at.height%s.stride != 0 || s.before.height+1 != at.height || s.before.set() == nil || at.height < h.resumed {
+	if at.height%s.stride != 0 || !h.canOpenStream() {
 		return nil
 	}
 	if s.saving.Load(ctx) != nil {
 		s.stride *= 2
 		return nil
 	}
+	return h.openStream()
+}
+
+// planRescue opens a view at the tip if the chain has stalled while a member asks for a snapshot.
+// The quorum may depend on that member, and the others may have no snapshot in common, since each
+// skips heights while it saves. In a stall they all have the same tip.
+func (h *runner) planRescue(ctx context.Context) error {
+	if h.repeats < stalledRepeats || h.entered.Idle || !h.canOpenStream() {
+		return nil
+	}
+	s, height := h.streams, h.tip.height
+	needed, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+		latest, _ := s.store.Latest(tx)
+		return s.askedAt.Get(tx) == height && latest.Index < height && s.saving.Get(tx) == nil
+	})
+	if !needed {
+		return err
+	}
+	return h.openStream()
+}
+
+// canOpenStream reports whether the application has the tip's state, and the tip before is known.
+func (h *runner) canOpenStream() bool {
+	before := h.streams.before
+	return before.height+1 == h.tip.height && before.set() != nil && h.tip.height >= h.resumed
+}
+
+func (h *runner) openStream() error {
+	s, at := h.streams, h.tip
 	after, err1 := at.bytes()
 	before, err2 := s.before.bytes()
 	meta, err3 := chain.Marshal(streamMeta{Tip: after, Before: before, Bodies: bodiesDigest(h.history.find(at.height))})

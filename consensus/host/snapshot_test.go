@@ -304,3 +304,15 @@ func (a *slowToyApp) OpenSnapshot(context.Context) (host.SnapshotView, error) {
 	a.firstSave, a.opened = 0, append(a.opened, len(a.applied))
 	return view, nil
 }
+
+// Node 0 never returns, so the chain needs node 3. That needs one snapshot from both 1 and 2.
+func TestStalledMembersTakeASnapshotInCommon(t *testing.T) {
+	var apps [4]streamedApp
+	runStreamed(t, 2, func(node int) consensus.App { return &apps[node] }, func(ctx context.Context, n *assure.Network) error {
+		if err := errors.Join(n.Stop(ctx, 3), n.Reach(ctx, 5, 0, 1, 2)); err != nil {
+			return err
+		}
+		apps[2].saveTime = 15 * time.Second // it skips the snapshots that node 1 keeps
+		return errors.Join(n.Reach(ctx, 11, 0, 1, 2), n.Stop(ctx, 0), n.Start(ctx, 3), n.Reach(ctx, 14, 3))
+	})
+}
