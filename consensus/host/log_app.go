@@ -129,25 +129,14 @@ func (a *logApp) setRoster(ctx context.Context, r roster.Roster) error {
 
 // Apply implements logcore.App.
 func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, error) {
-	p := &a.position
-	p.Index, p.Term, p.CommitTerm = index, e.Term, max(p.CommitTerm, e.Term)
+	p, version := &a.position, a.position.Roster.Version
 	a.volume = logVolume{a.volume.entries + 1, a.volume.bytes + logcore.EntryOverhead + uint64(len(e.Data))}
-	switch {
-	case e.Config != nil && p.Roster.Version > 0:
-		p.Roster.Config = *e.Config
-		return nil, a.commitRoster(ctx, p.Roster)
-	case e.Config != nil || e.ID == 0:
-		return nil, nil
-	case len(e.Data) == 0 || e.Data[0] > rosterEntry:
-		return nil, fmt.Errorf("consensus: entry %d is of an unknown kind", index)
-	case e.Data[0] == rosterEntry:
-		r, err := decodeLogRecord[roster.Roster](a.log, e.Data[1:])
-		if err != nil {
-			return nil, fmt.Errorf("consensus: entry %d: %w", index, err)
-		}
-		return nil, a.commitRoster(ctx, r)
-	}
-	if p.LastCommand = index; index <= a.resume {
+	switch err := p.advance(a.log, index, e); {
+	case err != nil:
+		return nil, err
+	case p.Roster.Version != version:
+		return nil, a.setRoster(ctx, p.Roster)
+	case p.LastCommand != index || index <= a.resume:
 		return nil, nil
 	}
 	result, err := a.machine.Apply(ctx, index, bytes.Clone(e.Data[1:]))
@@ -158,12 +147,32 @@ func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, 
 	return result, nil
 }
 
-func (a *logApp) commitRoster(ctx context.Context, r roster.Roster) error {
-	r = r.At(a.position.Index)
-	if err := r.Check(a.log.protocol.numbers); err != nil {
-		return fmt.Errorf("consensus: entry %d: %w", a.position.Index, err)
+// advance moves the position past the next committed entry.
+func (p *logPosition) advance(l *logDriver, index uint64, e replog.Entry) (err error) {
+	p.Index, p.Term, p.CommitTerm = index, e.Term, max(p.CommitTerm, e.Term)
+	r := p.Roster
+	switch {
+	case e.Config != nil && r.Version > 0:
+		r.Config = *e.Config
+	case e.Config != nil || e.ID == 0:
+		return nil
+	case len(e.Data) == 0 || e.Data[0] > rosterEntry:
+		return fmt.Errorf("consensus: entry %d is of an unknown kind", index)
+	case e.Data[0] == rosterEntry:
+		r, err = decodeLogRecord[roster.Roster](l, e.Data[1:])
+	default:
+		p.LastCommand = index
+		return nil
 	}
-	return a.setRoster(ctx, r)
+	if err == nil {
+		r = r.At(index)
+		err = r.Check(l.protocol.numbers)
+	}
+	if err != nil {
+		return fmt.Errorf("consensus: entry %d: %w", index, err)
+	}
+	p.Roster = r
+	return nil
 }
 
 // Applied wakes the snapshot task when a compaction is due.

@@ -116,6 +116,9 @@ func (a *logApp) snapshotWanted(tx *stm.Tx) bool {
 // keepSnapshots compacts the log, and takes the snapshots that members ask for.
 func (a *logApp) keepSnapshots(ctx context.Context) error {
 	ready := func(tx *stm.Tx) bool {
+		if a.resumedWanted(tx) {
+			return true
+		}
 		return (a.snapshotWanted(tx) || a.compactionDue(tx, a.log.shots.volume.Get(tx))) &&
 			a.roster.Get(tx).Version > 0 && a.log.Applied(tx) >= a.resume
 	}
@@ -130,6 +133,9 @@ func (a *logApp) keepSnapshots(ctx context.Context) error {
 
 // checkpoint makes the current state durable outside the log, and compacts the log if it may.
 func (a *logApp) checkpoint(ctx context.Context) error {
+	if a.log.core.Applied.Load(ctx) < a.resume {
+		return a.snapshotResumed(ctx)
+	}
 	wanted, err := stm.Query(ctx, a.snapshotWanted)
 	if err != nil {
 		return err
