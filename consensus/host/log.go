@@ -50,7 +50,7 @@ func newLog(c Config, p logProtocol) *logDriver {
 	}
 	l.public = Log{l}
 	name := func(tx *stm.Tx, p rule.Peer) string { return l.roster(tx).ID(p).String() }
-	l.core = logcore.New(logcore.Config{Election: c.Pace.First, ErrStopped: ErrStopped, Name: name})
+	l.core = logcore.New(logcore.Config{Election: c.Pace.First, FlightBytes: c.Log.FlightBytes, ErrStopped: ErrStopped, Name: name})
 	return l
 }
 
