@@ -85,6 +85,8 @@ func (h *runner) planValidation(ctx context.Context, v *validation, b *body, pen
 		h.answer(ctx, v, b, nil)
 	case b.StateLag != 0 && !h.commitsToState():
 		h.answer(ctx, v, b, errors.New("the body commits to a state"))
+	case b.StateLag > 1 && !h.traits.Speculates: // only some replicas could check it, so their verdicts would differ
+		h.answer(ctx, v, b, fmt.Errorf("the body commits to a state %d heights back instead of 1", b.StateLag))
 	case b.StateLag != 0 && int(b.StateLag) <= len(pending): // its builder has applied more than this replica
 	case env.Now(ctx).Before(v.notBefore):
 		if h.retryAt.IsZero() || v.notBefore.Before(h.retryAt) {
