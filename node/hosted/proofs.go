@@ -43,11 +43,23 @@ func (a *adapter) sweepProofs(ctx context.Context, b *store.Batch, swept chain.B
 	if err != nil || base.BlockNo <= swept {
 		return swept, err
 	}
-	for e, err := range a.Store.Scan(proofKey(swept), proofKey(base.BlockNo)) {
+	return deleteProofs(a.Store, b, swept, base.BlockNo)
+}
+
+// sweepMax bounds the proofs that one batch deletes. Pruning may begin on a long chain.
+const sweepMax = 4096
+
+// deleteProofs adds to b the deletion of the first proofs in [from, to), and returns where to go on.
+func deleteProofs(st store.Store, b *store.Batch, from, to chain.BlockNo) (chain.BlockNo, error) {
+	n := 0
+	for e, err := range st.Scan(proofKey(from), proofKey(to)) {
 		if err != nil {
-			return swept, err
+			return from, err
+		}
+		if n++; n > sweepMax {
+			return chain.BlockNo(binary.BigEndian.Uint64(e.Key[len(proofPrefix):])), nil
 		}
 		b.Delete(e.Key)
 	}
-	return base.BlockNo, nil
+	return to, nil
 }
