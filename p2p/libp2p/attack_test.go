@@ -35,6 +35,7 @@ func raw(t testing.TB, ctx context.Context, a, n node) network.Conn {
 
 // A peer opens streams and says nothing. It fills its own share, is cut off when the time to choose a protocol is over, and meanwhile others are served.
 func TestHalfOpenStreams(t *testing.T) {
+	t.Parallel()
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: 16, NegotiateTimeout: time.Second}, libp2p.Config{})
@@ -237,6 +238,7 @@ func mustConnect(t testing.TB, ctx context.Context, a, b node) p2p.PeerID {
 // The peer's machine takes no more bytes. libp2p would block every reset until the connection times out; ours return while it is still open,
 // and the scope's end does not wait for that timeout either.
 func TestAStalledPeerBlocksNobody(t *testing.T) {
+	t.Parallel()
 	scope(t, func(_ context.Context, outer *registry.Scope) {
 		b := newNode(t, outer, libp2p.HostConfig{Key: key(2), StreamsPeerMax: 300}, libp2p.Config{QueueMax: 1000, QueuePeerMax: 1000})
 		var port int

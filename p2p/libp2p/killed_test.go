@@ -153,6 +153,7 @@ func requireGone(t testing.TB, err error) {
 // A peer that is killed and stays away lets time limits pass before libp2p misses it. That is no violation. One that is there and keeps silent
 // commits one.
 func TestSilenceIsAViolationOfTheLivingOnly(t *testing.T) {
+	t.Parallel()
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		for _, what := range []string{askNone, askHalf} {
 			for _, dead := range []bool{true, false} {

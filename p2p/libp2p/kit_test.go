@@ -4,9 +4,9 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
-	"runtime"
 	"testing"
 	"time"
 
@@ -30,6 +30,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(childEnv) != "" {
 		childMain()
 		return
+	}
+	if err := flag.Set("test.parallel", "8"); err != nil { // the parallel tests mostly wait for timeouts
+		panic(err)
 	}
 	// WebRTC keeps the timer of a read deadline running until it expires, even on a closed connection.
 	registrytest.NoLeaks(m, "github.com/pion/sctp.(*Stream).SetReadDeadline")
@@ -146,7 +149,7 @@ func newID(t testing.TB) p2p.PeerID {
 
 // settle waits for what libp2p does in goroutines of its own and tells nobody.
 func settle(t testing.TB, done func() bool) {
-	for end := time.Now().Add(patience); !done(); runtime.Gosched() {
+	for end := time.Now().Add(patience); !done(); time.Sleep(time.Millisecond) {
 		require.True(t, time.Now().Before(end), "it does not settle")
 	}
 }

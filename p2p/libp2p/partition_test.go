@@ -103,6 +103,7 @@ func grows(t testing.TB, ctx context.Context, v *stm.Var[int], by int) {
 // A partition at the level of connections: one side refuses, both sides go on dialling. When it ends the first dials succeed, as nothing has
 // learned to wait; and nobody is blamed, on either side, for having been refused.
 func TestAPartitionHealsAtOnce(t *testing.T) {
+	t.Parallel()
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		for _, mutual := range []bool{false, true} {
 			t.Run(fmt.Sprintf("mutual=%v", mutual), func(t *testing.T) {
@@ -148,6 +149,7 @@ func partition(t testing.TB, ctx context.Context, a, b *insistent, mutual bool) 
 
 // A peer that was down is reached by the first dial after it is up: libp2p's back-off between a peer and us is not applied.
 func TestAPeerThatWasDownIsReachedAtOnce(t *testing.T) {
+	t.Parallel()
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			a := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr, DialTimeout: 200 * time.Millisecond}, libp2p.Config{})
