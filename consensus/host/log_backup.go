@@ -10,7 +10,6 @@ import (
 	"math"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/env"
@@ -93,12 +92,11 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (*snapshot.Snapsho
 	defer view.Release()
 	index := max(at.Index, a.resume)
 	header := backupHeader{Cluster: a.log.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
-	answer, err := a.log.core.Ask(ctx, 0, func(id uint64) any { return replog.ReadTail{ID: id, After: at.Index} })
+	tail, err := a.log.core.ReadTail(ctx, at.Index)
 	if err != nil {
 		return nil, err
 	}
-	tail, ok := answer.(replog.Tail)
-	if !ok || tail.First != at.Index+1 {
+	if tail.First != at.Index+1 {
 		return nil, fmt.Errorf("consensus: the log continues at entry %d, but the state ends at entry %d", tail.First, at.Index)
 	}
 	var commands [][]byte

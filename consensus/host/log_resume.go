@@ -3,7 +3,6 @@ package host
 import (
 	"context"
 
-	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
@@ -24,9 +23,7 @@ func (a *logApp) resumedWanted(tx *stm.Tx) bool {
 // log cannot be read now, or does not lead to that state, it only pauses.
 func (a *logApp) snapshotResumed(ctx context.Context) error {
 	core := a.log.core
-	after := core.Applied.Load(ctx)
-	answer, _ := core.Ask(ctx, 0, func(id uint64) any { return replog.ReadTail{ID: id, After: after} })
-	tail, _ := answer.(replog.Tail) // empty after an error
+	tail, _ := core.ReadTail(ctx, core.Applied.Load(ctx)) // empty after an error
 	var at logPosition
 	var view SnapshotView
 	err := a.call(ctx, func(ctx context.Context) (err error) {

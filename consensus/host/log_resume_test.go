@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/synodkit/synod/consensus/kraft"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/zab"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )
@@ -85,5 +87,33 @@ func TestRestartedDurableMachineServesASnapshotBeforeAnyCommit(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, sim.Run(1, func(ctx context.Context) error { return cluster.Run(ctx, test) }).Err)
 		})
+	}
+}
+
+// The leader's commands are beyond its limit, and cannot commit before node 2 has the snapshot. Zab is
+// left out, since it takes no commands until then.
+func TestPendingCommandsDoNotHoldUpASnapshot(t *testing.T) {
+	for _, p := range []host.Protocol{raft.Protocol(), kraft.Protocol()} {
+		var machines [3]durableCounter
+		cluster := assure.Cluster{Protocol: p, Members: 3, Configure: func(node int, c *host.Config) {
+			c.Log.Machine, c.Log.SnapshotEvery, c.Log.Trailing, c.Log.FlightBytes = &machines[node], 8, 1, 512<<10
+		}}
+		test := func(ctx context.Context, n *assure.Network) error {
+			submit := func(count, bytes int) error {
+				log, err := n.Leader(ctx)
+				for ; count > 0 && err == nil; count-- {
+					if _, err = log.Submit(ctx, make([]byte, bytes)); bytes == 0 {
+						err = errors.Join(err, env.Sleep(ctx, time.Second))
+					}
+				}
+				return err
+			}
+			if err := errors.Join(n.Stop(ctx, 2), submit(10, 0), n.Stop(ctx), n.Start(ctx, 0, 2), submit(2, 512<<10)); err != nil {
+				return err
+			}
+			return n.Reach(ctx, machines[0].Index+3, 2)
+		}
+		name, _ := p.Describe()
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error { return cluster.Run(ctx, test) }).Err, name)
 	}
 }

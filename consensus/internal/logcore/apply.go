@@ -136,6 +136,8 @@ func (a *applier) handle(ctx context.Context, event any) error {
 		a.answer(e.ID, e, nil)
 	case replog.Declined:
 		a.answer(e.ID, nil, &replog.RequestError{Cause: e.Cause, Detail: e.Detail})
+	case *Request: // see ReadTail
+		a.pass(e)
 	case offered:
 		a.pending[e.id] = e.request
 	case call:

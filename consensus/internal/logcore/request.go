@@ -116,6 +116,25 @@ func (c *Core) Ask(ctx context.Context, bytes int, body func(id uint64) any) (an
 	return c.Wait(ctx, r)
 }
 
+// ReadTail returns the entries after an index. The request goes ahead of commands that wait for room:
+// its caller holds up snapshots, and the commands may be unable to commit until a member has one.
+func (c *Core) ReadTail(ctx context.Context, after uint64) (replog.Tail, error) {
+	r, canceled := newRequest(func(id uint64) any { return replog.ReadTail{ID: id, After: after} }, 0), ctx.Err() != nil
+	err := stm.Do(ctx, func(tx *stm.Tx) error {
+		if err := c.admit(tx, canceled); err != nil {
+			return err
+		}
+		c.events.Put(tx, r, 1)
+		return nil
+	})
+	if err != nil {
+		return replog.Tail{}, err
+	}
+	answer, err := c.Wait(ctx, r)
+	tail, _ := answer.(replog.Tail)
+	return tail, err
+}
+
 // KeepWaiting returns stm.ErrRetry while requests can still be answered, and otherwise why not.
 func (c *Core) KeepWaiting(tx *stm.Tx) error {
 	if err := c.Stopped.Get(tx); err != nil {
