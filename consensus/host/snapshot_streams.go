@@ -266,14 +266,19 @@ func (s *streams) closeView(ctx context.Context) {
 	}
 }
 
-// prune deletes old snapshots after one of this height has been saved.
+// prune deletes old snapshots after one of this height has been saved. One that planRescue has taken
+// between the usual heights displaces none at those heights, since other members may have only these.
 func (s *streams) prune(ctx context.Context, height uint64) error {
 	all, err := stm.Query(ctx, s.store.List)
-	if all = slices.DeleteFunc(all, func(n snapshot.Name) bool { return n.Index > height }); len(all) == 0 {
+	if err != nil {
 		return err
 	}
-	floor := all[max(len(all)-streamsKept, 0)].Index
-	if err := s.store.Prune(ctx, func(m snapshot.Manifest) bool { return m.Index >= floor }); err != nil {
+	floor, every := height, uint64(s.config.SnapshotEvery)
+	if all = slices.DeleteFunc(all, func(n snapshot.Name) bool { return n.Index > height || n.Index%every != 0 }); len(all) > 0 {
+		floor = all[max(len(all)-streamsKept, 0)].Index
+	}
+	keep := func(m snapshot.Manifest) bool { return m.Index >= height || m.Index >= floor && m.Index%every == 0 }
+	if err := s.store.Prune(ctx, keep); err != nil {
 		return err
 	}
 	if all, err = stm.Query(ctx, s.store.List); len(all) == 0 {

@@ -316,3 +316,16 @@ func TestStalledMembersTakeASnapshotInCommon(t *testing.T) {
 		return errors.Join(n.Reach(ctx, 11, 0, 1, 2), n.Stop(ctx, 0), n.Start(ctx, 3), n.Reach(ctx, 14, 3))
 	})
 }
+
+// Node 2 cannot take a snapshot at the tip after its restart, so node 1 must keep the one they share.
+func TestSnapshotAtAStalledTipDisplacesNoOther(t *testing.T) {
+	var apps [4]streamedApp
+	runStreamed(t, 4, func(node int) consensus.App { return persistentStreamedApp{&apps[node]} }, func(ctx context.Context, n *assure.Network) error {
+		if err := errors.Join(n.Stop(ctx, 3), n.Reach(ctx, 10, 0, 1, 2)); err != nil {
+			return err
+		}
+		apps[2].saveTime = time.Hour // it does not finish the snapshot of height 12
+		return errors.Join(n.Reach(ctx, 13, 0, 1, 2), n.Stop(ctx, 0), env.Sleep(ctx, time.Second), n.Stop(ctx, 2),
+			n.Start(ctx, 3), env.Sleep(ctx, time.Minute), n.Start(ctx, 2), n.Reach(ctx, 16, 3))
+	})
+}
