@@ -127,6 +127,15 @@ func TestRefusedBlocksAreValidatedAgain(t *testing.T) {
 	}).Err)
 }
 
+func TestFirstTimeoutOfZero(t *testing.T) {
+	c := assure.Cluster{Protocol: Spec().Protocol, Members: 4, Configure: func(_ int, c *host.Config) {
+		c.Pace = consensus.Pacemaker{Step: time.Second / 2}
+	}}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return c.Run(ctx, func(ctx context.Context, n *assure.Network) error { return n.Reach(ctx, 2) })
+	}).Err)
+}
+
 // cheat derives secrets that nobody shares, so all the shares that it deals are wrong.
 type cheat struct{ host.Keys }
 

@@ -1,7 +1,9 @@
 package icc
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
@@ -33,10 +35,12 @@ func (s *State) report(tx *rule.Tx) {
 	tx.Early(rule.Host, host.Entered{View: viewOf(s.height(tx)), Leader: int(s.turn.Get(tx).Leader), Idle: s.due.Get(tx) == 0})
 }
 
-// armTimer waits longer the further finality lags (get_adjusted_notary_delay in notary.rs).
-func (s *State) armTimer(tx *rule.Tx) {
+func (s *State) armTimer(tx *rule.Tx) { s.timer.Arm(tx, s.timeout(tx)) }
+
+// timeout is longer the further finality lags (get_adjusted_notary_delay in notary.rs).
+func (s *State) timeout(tx *rule.Tx) time.Duration {
 	tip := s.tip.Get(tx).Height
-	s.timer.Arm(tx, s.epoch.Pace.Timeout(tip-min(tip, s.final.Get(tx).Height+1)))
+	return s.epoch.Pace.Timeout(tip - min(tip, s.final.Get(tx).Height+1))
 }
 
 // ruleWakeOnWork starts the clock of an idle height (get_round_start_time in notary.rs).
@@ -79,7 +83,9 @@ func ruleRankDelay() rule.Rule[*State] {
 			for _, b := range s.unaccepted(tx) {
 				s.validate(tx, b)
 			}
-			if s.armTimer(tx); s.split(tx) {
+			// The first timeout may be zero, and then this rule would not rest.
+			s.timer.Arm(tx, cmp.Or(s.timeout(tx), s.epoch.Pace.Timeout(1)))
+			if s.split(tx) {
 				s.due.Set(tx, s.due.Get(tx)+1)
 			}
 		})
