@@ -46,6 +46,9 @@ func ruleOnAttesterSlashing() rule.Rule[*State] {
 // offenders returns the members with slashable attestations in the pool. In the order of slots, a
 // member has a slashable pair exactly if it has one that is adjacent.
 func offenders(tx *rule.Tx, s *State) (members []rule.Peer) {
+	if !s.mayHaveOffenders(tx) {
+		return nil
+	}
 	last := make([]*attestation, s.setup.Members.Len())
 	for _, slot := range s.attestations.Slots(tx) {
 		values := s.attestations.Values(tx, slot)
@@ -59,4 +62,24 @@ func offenders(tx *rule.Tx, s *State) (members []rule.Peer) {
 		}
 	}
 	return members
+}
+
+// mayHaveOffenders looks only at the distinct attestations, since it runs for each vote. Admission
+// allows a member one slot per target, so a double vote counts twice in that slot. A surround vote has
+// a lower source than a vote of an earlier slot.
+func (s *State) mayHaveOffenders(tx *rule.Tx) bool {
+	var source uint64 // the highest so far
+	for _, slot := range s.attestations.Slots(tx) {
+		var weight uint64
+		for _, a := range s.attestations.Values(tx, slot) {
+			if a.Source.Epoch < source {
+				return true
+			}
+			source, weight = a.Source.Epoch, weight+s.attestations.Weight(tx, slot, a)
+		}
+		if weight != s.attestations.WeightAny(tx, slot) {
+			return true
+		}
+	}
+	return false
 }

@@ -115,6 +115,26 @@ func TestProtectionSurvivesRestartsAndClocks(t *testing.T) {
 	})
 }
 
+// The search for offenders reads every vote in the pool, so honest votes must not start it.
+func TestHonestVotesAreNotSearchedForOffenders(t *testing.T) {
+	play(t, func(m *member) {
+		suspicious := func() (found bool) {
+			m.receive(query(func(tx *rule.Tx, s *State) { found = s.mayHaveOffenders(tx) }))
+			return found
+		}
+		blocks := m.attested(15)
+		m.tick(15)
+		for slot := range uint64(15) {
+			m.votes(m.others(slot, blocks[slot])...)
+		}
+		m.votes(m.others(15, blocks[15])[:4]...)
+		m.votes(m.others(15, blocks[14])[4:]...)
+		assert.False(t, suspicious(), "sources rise, and a committee is split")
+		m.votes(m.others(15, blocks[14])[0])
+		assert.True(t, suspicious(), "a double vote")
+	}, "attest")
+}
+
 func TestEmptyStoreIsSafeAfterADecision(t *testing.T) {
 	play(t, func(m *member) {
 		blocks := m.attested(19)
