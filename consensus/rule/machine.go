@@ -48,6 +48,7 @@ type Machine[P any] struct {
 	started   []uint64 // the state before the first turns
 	answers   []int    // messages from Host that this step has yet to deliver
 	answering bool
+	unbegun   any // the panic of the Begin in World.Machine, until the next Begin
 
 	key        []byte
 	viewBudget int
@@ -64,7 +65,8 @@ type process[P any] struct {
 	check  *localChecks            // of the current state
 }
 
-// Machine builds the world's processes over one state vector.
+// Machine builds the world's processes over one state vector. If a rule panics before the first
+// state, the panic is put off until the machine begins, loads or steps, so that Running can name it.
 func (w World[P]) Machine() *Machine[P] {
 	if w.MessagesMax == 0 {
 		w.MessagesMax = 256
@@ -80,7 +82,7 @@ func (w World[P]) Machine() *Machine[P] {
 }
 
 // build returns nil if w had to grow.
-func (w *World[P]) build() *Machine[P] {
+func (w *World[P]) build() (built *Machine[P]) {
 	defer func() {
 		if r := recover(); r != nil && !w.Grow(r) {
 			panic(r)
@@ -119,6 +121,11 @@ func (w *World[P]) build() *Machine[P] {
 	}
 	m.connectPools()
 	m.first, m.origin = slices.Clone(m.vec.state()), slices.Clone(m.vec.state())
+	defer func() {
+		if r := recover(); r != nil && !w.Grow(r) {
+			m.unbegun, built = r, m
+		}
+	}()
 	m.Begin()
 	return m
 }
@@ -176,6 +183,7 @@ func (m *Machine[P]) State() []uint64 { return m.vec.state() }
 
 // Load makes state the current one.
 func (m *Machine[P]) Load(state []uint64) {
+	m.checkBegun()
 	copy(m.vec.state(), state)
 	m.src, m.err, m.tx.resting, m.tx.probe = state, nil, false, nil
 }

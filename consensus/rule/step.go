@@ -25,6 +25,7 @@ func (m *Machine[P]) checkExpiry() {
 
 // prepare panics if the model must be refined before it steps from the current state.
 func (m *Machine[P]) prepare() {
+	m.checkBegun()
 	m.src = m.origin
 	copy(m.src, m.vec.state())
 	m.checkExpiry()

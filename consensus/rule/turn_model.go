@@ -18,6 +18,7 @@ const restMax = 1000
 
 // Begin makes the world's first state the current one: if steps are turns, each process has made its first. Whoever has called Drop begins again.
 func (m *Machine[P]) Begin() {
+	m.unbegun, m.answers, m.tx.inAction = nil, m.answers[:0], false
 	m.Load(slices.Clone(m.first))
 	m.chose = false
 	for pi := range m.procs {
@@ -43,6 +44,13 @@ func (m *Machine[P]) Begin() {
 		m.eager = 0 // the first turns have one outcome
 	}
 	m.begun = slices.Clone(m.vec.state())
+}
+
+// checkBegun panics if the machine has no first state because a rule panicked.
+func (m *Machine[P]) checkBegun() {
+	if m.unbegun != nil {
+		panic(m.unbegun)
+	}
 }
 
 // InTurn reports whether, under World.Turns, a process is between two messages of one turn or before

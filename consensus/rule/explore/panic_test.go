@@ -1,0 +1,28 @@
+package explore_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/explore"
+)
+
+func explode(*rule.Tx, *gadget) { panic("boom") }
+
+func TestPanicBeforeTheFirstStateIsErrPanic(t *testing.T) {
+	firstTurn := gadgets(stage(1, 0, anyTime, explode))
+	firstTurn.Turns = true
+	greeted := gadgets(on[note](explode))
+	greeted.PromptHost = true
+	greeted.Start = func(tx *rule.Tx, g *gadget) { tx.Inject(rule.Host, g.self, note{}) }
+	for want, w := range map[string]rule.World[*gadget]{"p1 stage 0 of p1: boom": firstTurn, "p0 receive: boom": greeted} {
+		for _, r := range []explore.Result{explore.Run(w), explore.Walk(w, 1, 10)} {
+			require.ErrorIs(t, r.Err, explore.ErrPanic)
+			require.ErrorContains(t, r.Err, want)
+		}
+		require.PanicsWithValue(t, "boom", func() { explore.Tell(w) })
+		require.PanicsWithValue(t, "boom", func() { w.Machine().Successors(func(uint32) bool { return true }) })
+	}
+}
