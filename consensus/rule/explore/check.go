@@ -72,8 +72,14 @@ func progress[P any](w *rule.World[P], states int) error {
 	return w.Progress(states)
 }
 
-func panicked[P any](m *rule.Machine[P], r any) error {
-	return fmt.Errorf("%w: %s: %v", ErrPanic, m.Running(), r)
+// panicked returns the error for the panic r. inspecting says that the world was looking at a state,
+// so that no rule was running.
+func panicked[P any](m *rule.Machine[P], r any, inspecting bool) error {
+	where := "Invariant, Lemmas, Goal, Bound or Progress"
+	if !inspecting {
+		where = m.Running()
+	}
+	return fmt.Errorf("%w: %s: %v", ErrPanic, where, r)
 }
 
 // violation replays the steps from the first state, to tell them.

@@ -26,3 +26,22 @@ func TestPanicBeforeTheFirstStateIsErrPanic(t *testing.T) {
 		require.PanicsWithValue(t, "boom", func() { w.Machine().Successors(func(uint32) bool { return true }) })
 	}
 }
+
+func TestPanicOfAnInvariantHasItsStateAndBlamesNoRule(t *testing.T) {
+	for _, steps := range []int{0, 1, 2} {
+		w := gadgets(stage(0, 0, anyTime, nothing), stage(0, 1, anyTime, nothing))
+		w.Invariant = func(tx *rule.Tx, gs []*gadget) error {
+			if int(gs[0].fired.Get(tx)) == steps {
+				panic("boom")
+			}
+			return nil
+		}
+		for _, r := range []explore.Result{explore.Run(w), explore.Walk(w, 1, 10)} {
+			var v *explore.Violation
+			require.ErrorAs(t, r.Err, &v)
+			require.ErrorIs(t, v, explore.ErrPanic)
+			require.Len(t, v.Story, steps)
+			require.ErrorContains(t, v.Err, "Invariant")
+		}
+	}
+}

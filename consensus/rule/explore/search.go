@@ -117,6 +117,9 @@ type search[P any] struct {
 	ids   []uint32
 	next  []uint64 // the states of ids
 	first []uint64
+
+	inspecting bool     // the world's functions are looking at a new state
+	step       []uint32 // the label that led from here to that state; empty for the first one
 }
 
 type link struct{ parent, label uint32 }
@@ -126,7 +129,7 @@ func (s *search[P]) run(w *rule.World[P]) (again bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if again = w.Grow(r); !again {
-				s.fail(panicked(s.m, r), s.here)
+				s.fail(panicked(s.m, r, s.inspecting), s.here, s.step...)
 			}
 		}
 	}()
@@ -177,6 +180,16 @@ func (s *search[P]) enter(label uint32) bool {
 	if !s.seen.add(h) {
 		return true
 	}
+	if s.inspecting = true; len(s.links) > 0 {
+		s.step = append(s.step, label)
+	}
+	more := s.inspect(label, state)
+	s.inspecting, s.step = false, s.step[:0]
+	return more
+}
+
+// inspect checks a new state and queues it, and reports whether to go on.
+func (s *search[P]) inspect(label uint32, state []uint64) bool {
 	tx, ps := s.m.Processes()
 	if s.w.Bound != nil && !s.w.Bound(tx, ps) {
 		s.res.Cut++

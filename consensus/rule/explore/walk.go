@@ -64,6 +64,8 @@ type walker[P any] struct {
 	res    Result
 	first  []uint64
 	labels []uint32
+
+	inspecting bool // the world's functions are looking at a state
 }
 
 // run reports whether the model had to grow: then the walk must begin again.
@@ -71,13 +73,14 @@ func (k *walker[P]) run(random *rand.Rand, length int) (again bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if again = k.w.Grow(r); !again {
-				k.res.Err = violation(k.m, panicked(k.m, r), k.first, k.labels)
+				k.res.Err = violation(k.m, panicked(k.m, r, k.inspecting), k.first, k.labels)
 			}
 		}
 	}()
 	k.m.Begin()
 	k.first = slices.Clone(k.m.State())
 	for k.inspect() && len(k.labels) < length {
+		k.inspecting = false
 		l, ok := k.m.Sample(random)
 		if !ok {
 			break
@@ -90,6 +93,7 @@ func (k *walker[P]) run(random *rand.Rand, length int) (again bool) {
 
 // inspect checks the current state, and reports whether to go on.
 func (k *walker[P]) inspect() bool {
+	k.inspecting = true
 	k.res.States++
 	err := k.m.Err()
 	if err == nil {
