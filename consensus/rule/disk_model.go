@@ -2,6 +2,7 @@ package rule
 
 import (
 	"math/bits"
+	"slices"
 	"unsafe"
 )
 
@@ -39,7 +40,19 @@ func (m *Machine[P]) unsynced(pi int) bool {
 			return true
 		}
 	}
-	return false
+	return slices.ContainsFunc(m.procs[pi].space.logs, func(l logged) bool { return l.(interface{ lags() bool }).lags() })
+}
+
+// lags reports whether Synced is behind Last. That is so even if entries were replaced by equal ones.
+func (l *Log[E]) lags() bool { return *l.upto < uint32(l.table.vals[*l.id].last()) }
+
+// modelSynced is Synced under World.Unsynced.
+func (l *Log[E]) modelSynced(tx *Tx) uint64 {
+	upto := l.upto
+	if tx.before != nil {
+		upto = (*uint32)(unsafe.Add(tx.before, uintptr(unsafe.Pointer(upto))-uintptr(unsafe.Pointer(&l.sp.vec.words[0]))))
+	}
+	return min(uint64(*upto), l.get(tx).last())
 }
 
 func (m *Machine[P]) syncs(pi int) {

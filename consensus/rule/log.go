@@ -178,7 +178,7 @@ func (l *Log[E]) Synced(tx *Tx) uint64 {
 	case l.id == nil:
 		return l.synced
 	case l.upto != nil:
-		return min(uint64(*l.upto), l.get(tx).last())
+		return l.modelSynced(tx)
 	}
 	return l.get(tx).last()
 }
