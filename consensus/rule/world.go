@@ -77,6 +77,9 @@ const (
 // overLimit is the panic of a model that cannot grow any further.
 type overLimit string
 
+// ModelLimit lets package explore tell this panic from that of a rule.
+func (overLimit) ModelLimit() {}
+
 const viewRoom = "\x00views" // in World.room
 
 // Grow gives room to what a machine of this world has panicked for, or switches off the reduction that it

@@ -70,7 +70,7 @@ func (u *audit[P]) forget() error {
 		switch r := Run(n.World); {
 		case r.Err == nil:
 			return u.failure("nothing is wrong in a world with %s", n.Name)
-		case !errors.As(r.Err, &v):
+		case !errors.As(r.Err, &v), r.outgrown():
 			return u.failure("no violation is found in a world with %s: %w", n.Name, r.Err)
 		}
 		u.print("%s: %v, in %d steps", n.Name, v.Err, len(v.Story))

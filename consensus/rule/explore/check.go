@@ -1,6 +1,7 @@
 package explore
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -79,8 +80,19 @@ func panicked[P any](m *rule.Machine[P], r any, inspecting bool) error {
 	if !inspecting {
 		where = m.Running()
 	}
-	return fmt.Errorf("%w: %s: %v", ErrPanic, where, r)
+	err := fmt.Errorf("%w: %s: %v", ErrPanic, where, r)
+	if _, limit := r.(interface{ ModelLimit() }); limit {
+		return limitError{err}
+	}
+	return err
 }
+
+// limitError is the panic of a model that has outgrown a limit. It says nothing about the table.
+type limitError struct{ error }
+
+func (e limitError) Unwrap() error { return e.error }
+
+func (r Result) outgrown() bool { return errors.As(r.Err, new(limitError)) }
 
 // violation replays the steps from the first state, to tell them.
 func violation[P any](m *rule.Machine[P], err error, first []uint64, labels []uint32) *Violation {

@@ -43,7 +43,7 @@ func (u *audit[P]) without(bases []base[P], cell string) error {
 		} else {
 			r = Run(b.world)
 		}
-		if r.failed() {
+		if r.failed() && !r.outgrown() {
 			return r.Err
 		}
 	}
