@@ -72,6 +72,10 @@
 // pool refuses facts, and that an On rule can keep a fact from its pool. It has no proofs, and no host
 // but its Moves and World.Host; package consensus/assure supplies one. Without Unsynced every write is durable at once; with it, a sync covers all earlier writes.
 //
+// It lacks steps in two cases. A Var cannot tell a nil slice from an empty one, so guards must test
+// the length. Under World.Once, and for messages from Host, a move adds no copy of a message that is
+// still in flight. To model a retry that overlaps the original, inject both in one move or number them.
+//
 // # Costs
 //
 // Vars are cheapest if they are small and have neither pointers nor padding. See docs/performance.md.
