@@ -38,7 +38,12 @@ func (c *vet) fixedVar(at place, v *types.Var, depth int) bool {
 	if c.outside(at.root, v) {
 		return true
 	}
-	def := c.defs[v]
+	def, ok := c.defs[v]
+	if !ok { // the variable of a case in a type switch is declared implicitly, at the position of its name
+		if def, ok = c.files.FindByPos(v.Pos(), v.Pos()+token.Pos(len(v.Name()))); !ok {
+			return false
+		}
+	}
 	switch def.ParentEdgeKind() {
 	case edge.RangeStmt_Key, edge.RangeStmt_Value:
 		return c.fixed(at, def.Parent().Node().(*ast.RangeStmt).X, depth+1)

@@ -87,3 +87,13 @@ func badWay(ctx context.Context, v *stm.Var[int]) (xs []int) {
 	})
 	return xs
 }
+
+func keyOfATypeSwitch(ctx context.Context, v *stm.Var[any], m map[string]int) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		switch k := v.Get(tx).(type) {
+		case string:
+			m[k] = 1 // want `m keeps the keys that undone runs have set`
+		}
+		return nil
+	})
+}

@@ -88,3 +88,13 @@ func (r *result) add(tx *stm.Tx, v *stm.Var[int]) {
 }
 
 func outside(xs []int) []int { total++; return append(xs, 1) }
+
+func keyOfATypeSwitchOnTheSameValue(ctx context.Context, key any, m map[string]int) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error {
+		switch k := key.(type) {
+		case string:
+			delete(m, k)
+		}
+		return nil
+	})
+}
