@@ -162,9 +162,9 @@ func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 		if !b.has(c) {
 			continue
 		}
-		r := b.Result
+		r, same := b.Result, b.Err == nil
 		if b.matters[c] {
-			r = Without(promised(w, b), c.Rule, c.Name)
+			r, same = mutant(b, c)
 		}
 		v.States += r.States
 		switch {
@@ -174,7 +174,7 @@ func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 			return verdict(c, i, r), nil
 		case b.Goals > 0 && r.Goals == 0 && b.Err == nil && r.Err == nil:
 			return Verdict{c.Rule, c.Name, Killed, i, ErrNoGoal, r.States}, nil
-		case r.Err == nil && r.States == b.States: // a deletion only adds steps: as many states are the same states
+		case same:
 			acquitted = true
 			continue
 		case !judges(w):
@@ -198,6 +198,23 @@ func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 		v.Fate = Alive
 	}
 	return v, nil
+}
+
+// mutant searches b's world without c, and reports whether it has the same states as with c. Their
+// number does not tell: in a turn or for a message, the rule may now preempt another.
+func mutant[P any](b base[P], c Conjunct) (r Result, same bool) {
+	w := promised(b.world, b)
+	without := lastSearch(&w, dropping[P](c))
+	if r = without.res; r.Err != nil || r.States != b.States {
+		return r, false
+	}
+	with := &search[P]{w: w, m: without.m} // only states of one machine can be compared
+	with.m.Drop(c.Rule, "")
+	grown := with.run(&w)
+	if with.res.interrupted() {
+		r.Err = with.res.Err
+	}
+	return r, !grown && with.res.Err == nil && with.sum == without.sum
 }
 
 // judges reports whether a world tells good states from bad ones. Another is there for its goal.

@@ -90,7 +90,10 @@ func Without[P any](w rule.World[P], name, conjunct string) Result {
 }
 
 // run leaves in w what Grow has learnt.
-func run[P any](w *rule.World[P], h hooks[P]) Result {
+func run[P any](w *rule.World[P], h hooks[P]) Result { return lastSearch(w, h).res }
+
+// lastSearch searches until the model need not grow, and returns that search.
+func lastSearch[P any](w *rule.World[P], h hooks[P]) *search[P] {
 	if w.StatesMax == 0 {
 		w.StatesMax = statesMax
 	}
@@ -99,7 +102,8 @@ func run[P any](w *rule.World[P], h hooks[P]) Result {
 		if again := s.run(w); !again {
 			s.res.States, s.res.SeparateViews = len(s.links), w.SeparateViews || w.Turns
 			h.collect(&s.res, s.m)
-			return s.res.concluded()
+			s.res = s.res.concluded()
+			return s
 		}
 	}
 }
@@ -112,6 +116,7 @@ type search[P any] struct {
 	res   Result
 	seen  seen
 	links []link // of each state, in the order in which they were found
+	sum   uint64 // of the fingerprints of those states
 	words int
 	here  uint32 // the state whose successors are looked at
 	ids   []uint32
@@ -183,13 +188,13 @@ func (s *search[P]) enter(label uint32) bool {
 	if s.inspecting = true; len(s.links) > 0 {
 		s.step = append(s.step, label)
 	}
-	more := s.inspect(label, state)
+	more := s.inspect(label, state, h)
 	s.inspecting, s.step = false, s.step[:0]
 	return more
 }
 
 // inspect checks a new state and queues it, and reports whether to go on.
-func (s *search[P]) inspect(label uint32, state []uint64) bool {
+func (s *search[P]) inspect(label uint32, state []uint64, h uint64) bool {
 	tx, ps := s.m.Processes()
 	if s.w.Bound != nil && !s.w.Bound(tx, ps) {
 		s.res.Cut++
@@ -197,6 +202,7 @@ func (s *search[P]) inspect(label uint32, state []uint64) bool {
 	}
 	id := uint32(len(s.links))
 	s.links = append(s.links, link{s.here, label})
+	s.sum += h
 	s.ids = append(s.ids, id)
 	s.next = append(s.next, state...)
 	if err := holds(&s.w, s.m); err != nil {
