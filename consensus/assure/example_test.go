@@ -64,6 +64,7 @@ func voting(payloads string) host.Spec[*voter] {
 			}
 			return []rule.FaultyFacts{rule.MaySay("proposals", lies...)}
 		},
+		Listed: map[string]string{"build/leader": "nobody votes for another member's proposal"},
 		Models: []host.Model[*voter]{
 			{Name: "faulty proposer", Members: 4, Faulty: []rule.Peer{3}, Heights: 1},
 			{Name: "faulty voter, a crash", Members: 4, Faulty: []rule.Peer{0}, Heights: 1, Crashes: 1, States: 2000},

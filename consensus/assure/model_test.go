@@ -17,7 +17,7 @@ import (
 func TestEveryGuardAndCellIsJudged(t *testing.T) {
 	var out strings.Builder
 	require.NoError(t, assure.Of(voting("xy!")).Rules(t.Context(), &out, host.CheckOptions{}), &out)
-	require.Contains(t, out.String(), "7 conjuncts: 6 killed by a broken promise, 1 redundant")
+	require.Contains(t, out.String(), "7 conjuncts: 6 killed by a broken promise, 0 redundant in these bounds, 1 listed")
 	require.Regexp(t, "forget votes: .* after it has forgotten", out.String())
 	require.Contains(t, out.String(), "forget proposals: p3: says <1D> after it has forgotten <1d>")
 	require.Regexp(t, `vote +valid +killed.*invalid decision.*<1!>`, out.String())

@@ -76,9 +76,6 @@
 // the length. Under World.Once, and for messages from Host, a move adds no copy of a message that is
 // still in flight. To model a retry that overlaps the original, inject both in one move or number them.
 //
-// Mutate compares the numbers of states, not the states. A deletion that replaces states by as many
-// others is called redundant, which can happen in a turn, at a start and among On rules.
-//
 // # Costs
 //
 // Vars are cheapest if they are small and have neither pointers nor padding. See docs/performance.md.
