@@ -15,6 +15,8 @@ func listed() map[string]string {
 		"FetchSnapshot/answers the pending fetch":                            shownBy("TestStaleResponsesAreIgnored"),
 		"host: answer reads/the inherited entries are committed":             shownBy("TestReadWaitsForTheFirstCommitOfTheEpoch"),
 		"host: a long message is arriving":                                   "(liveness: it only restarts a timeout; see TestLongMessageCountsOnlyFromTheLeader)",
+		"FetchSnapshot installed/beyond the high watermark":                  shownBy("TestSnapshotOfALaterEpochEndsThisOne"),
+		"AcceptBeginQuorumRequest fenced/the epoch is over":                  "(a rejection only tells the sender's epoch and leader)",
 		"host: read the tail":                                                "(the model of the host takes no backups)",
 		"host: read/leads":                                                   "(liveness: the read would never be answered)",
 		"host: transfer/is the leader's only one, to another voter":          "(liveness: safety does not depend on who tries to lead)",
