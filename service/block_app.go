@@ -111,6 +111,11 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 		}
 		digest.Write(results[n])
 	}
+	if members.Version != a.membership.Load(ctx).Version { // the former voters may not be there to decide it again
+		if err := newBatchWriter(a.store).flush(ctx, store.Durable); err != nil {
+			return err
+		}
+	}
 	a.results = chain.Hash(digest.Sum(nil))
 	encoded, err := chain.Marshal(members)
 	if err != nil {

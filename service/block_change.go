@@ -96,6 +96,33 @@ func (o *blockOrderer) awaitChange(ctx context.Context, i *intent) error {
 	return fmt.Errorf("%w: %s sees the future voters ready, but too few of those who approved do; ask another", ErrNeedsApproval, o.self)
 }
 
+// awaitHandover waits until a quorum of the voters has applied as much as this replica. Until then
+// a removed member may hold the only copy of the decision that has removed it.
+func (o *blockOrderer) awaitHandover(ctx context.Context) error {
+	var height uint64
+	if err := o.applying.With(ctx, 1, func(context.Context) error { height = o.applier.index; return nil }); err != nil {
+		return err
+	}
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		members := o.membership.Get(tx).Members
+		voters, removed := votersOf(members), !hasMember(members, o.self)
+		var informed consensus.Weight
+		for _, m := range voters {
+			// A voter refuses the pings of a member once it has applied its removal.
+			if p := o.probes.Get(tx)[m.ID]; m.ID == o.self || p.applied >= height || removed && errors.Is(p.err, ErrNotMember) {
+				informed++
+			}
+		}
+		switch {
+		case informed >= o.traits.Quorum(consensus.Weight(len(voters))):
+			return nil
+		case o.sender.stopped.Get(tx):
+			return unavailable("%s has stopped", o.self)
+		}
+		return stm.ErrRetry
+	})
+}
+
 // blockers returns the future voters whose probe is bad, if one of them is new or the rest is no quorum.
 func (o *blockOrderer) blockers(tx *stm.Tx, m membership, i *intent, bad func(probe) bool) []ID {
 	from, to := votersOf(m.Members), votersOf(i.change.after(m.Members))

@@ -138,7 +138,8 @@ func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (
 
 // ChangeMembers returns once a change is committed. It waits for new voters to catch up, and fails
 // with [ErrUnreachable] instead of making a change that would halt the cluster. After a failure new
-// members may remain as learners. Repeating a change is safe.
+// members may remain as learners. Repeating a change is safe. Keep the removed members running until
+// it has returned nil.
 //
 // Under a Byzantine protocol a third of the voters must each be asked for the same change. Until
 // then it fails with [ErrNeedsApproval]. A client of [Dial] asks its Peers in turn. A voter withdraws

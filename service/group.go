@@ -58,6 +58,10 @@ type orderer interface {
 	// the index that this replica must reach.
 	order(ctx context.Context, request wire.Request) (wire.Response, error)
 
+	// awaitHandover follows a completed change of members. It returns once the voters no longer
+	// need the removed members.
+	awaitHandover(ctx context.Context) error
+
 	backUp(ctx context.Context, w io.Writer, uncommitted bool) (host.Backup, error)
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/service/internal/wire"
+	"github.com/synodkit/synod/sim/simdisk"
 )
 
 func TestLearner(t *testing.T) {
@@ -96,6 +97,31 @@ func TestMemberRemovesItself(t *testing.T) {
 		}
 		w.Equal(1, w.add(w.admin(members...), 1))
 	})
+}
+
+// The only remaining voter has a slow disk or link, and loses power once the change is acknowledged.
+func TestRemovedMembersMayStopOnceTheChangeReturns(t *testing.T) {
+	for _, lags := range []bool{false, true} {
+		simulate(t, 1, tendermint.Protocol(), func(w *world) {
+			old, heir := w.newMember(), w.newMember()
+			old.config.Peers = addressesOf(old)
+			heir.config.Peers, heir.config.Join = addressesOf(old), true
+			heir.disks[0] = simdisk.New(simdisk.Config{SyncTime: 2 * time.Second})
+			w.NoError(old.start())
+			w.NoError(heir.start())
+			w.Equal(1, w.add(old.Client, 1))
+			w.NoError(old.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(heir)}))
+			w.Equal(1, heir.read())
+			if lags {
+				w.NoError(w.net.Throttle(w.ctx, old.id, 2000))
+			}
+			w.NoError(old.ChangeMembers(w.ctx, MemberChange{Promote: []ID{heir.id}, Remove: []ID{old.id}}))
+			old.crash()
+			heir.crash()
+			w.NoError(heir.start())
+			w.Equal(2, w.add(heir.Client, 1))
+		})
+	}
 }
 
 func TestOneByzantineVoterCannotChangeMembers(t *testing.T) {
