@@ -1,6 +1,8 @@
 package service
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -8,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/sim/simdisk"
 )
@@ -39,6 +42,20 @@ func TestLearner(t *testing.T) {
 			w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Remove: []ID{learner.id}}))
 		}
 		w.ErrorIs(learner.Barrier(w.ctx), ErrNotMember)
+	})
+}
+
+// The members refuse the pings of a replica until they have added it.
+func TestJoinerThatHasWaitedServesAtOnce(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := w.cluster()
+		admin, joiner := w.admin(members...), w.joiner(members...)
+		write := registry.Fork(w.scope, "write", func(ctx context.Context) (error, error) {
+			return second(joiner.Propose(ctx, increment{Name: "n"})), nil
+		})
+		w.sleep((attemptTimeouts + 1) * time.Second)
+		w.NoError(admin.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(joiner)}))
+		w.NoError(errors.Join(write.Wait(w.ctx)))
 	})
 }
 

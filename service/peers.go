@@ -76,6 +76,9 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 	connected := func(tx *stm.Tx) bool { return slices.Contains(g.config.Node.config.Network.Connected(tx), peer) }
 	for p := (probe{}); ctx.Err() == nil; {
 		was, height := peek(ctx, connected), peek(ctx, g.height)
+		if peek(ctx, g.orderer.members) == nil { // refusals before this replica has joined do not disown it
+			p.failures = 0
+		}
 		if applied, err := g.ping(ctx, peer); err != nil {
 			if errors.Is(err, ErrUnavailable) != errors.Is(p.err, ErrUnavailable) {
 				p.failures = 0
