@@ -23,14 +23,18 @@ import (
 
 // raw connects a's host to n below our network, as an adversary would.
 func raw(t testing.TB, ctx context.Context, a, n node) network.Conn {
+	conn, err := dialRaw(t, ctx, a, n)
+	require.NoError(t, err)
+	return conn
+}
+
+func dialRaw(t testing.TB, ctx context.Context, a, n node) (network.Conn, error) {
 	m, err := ma.NewMultiaddr(n.addr)
 	require.NoError(t, err)
 	info, err := peer.AddrInfoFromP2pAddr(m)
 	require.NoError(t, err)
 	a.host.Peerstore().AddAddrs(info.ID, info.Addrs, time.Hour)
-	conn, err := a.host.Network().DialPeer(ctx, info.ID)
-	require.NoError(t, err)
-	return conn
+	return a.host.Network().DialPeer(ctx, info.ID)
 }
 
 // A peer opens streams and says nothing. It fills its own share, is cut off when the time to choose a protocol is over, and meanwhile others are served.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -235,12 +236,19 @@ func TestALivingConnectionStays(t *testing.T) {
 			twin := newNode(t, s, libp2p.HostConfig{Key: key(greater), Transport: tr}, libp2p.Config{})
 			sa, sb := pair(t, ctx, a, b)
 			old := a.Conns(ctx, b.Self())
-			conn := raw(t, ctx, twin, a)
-			settle(t, conn.IsClosed)
-			require.Equal(t, old, a.Conns(ctx, b.Self()))
+			conn, refused := dialRaw(t, ctx, twin, a)
+			if refused == nil {
+				settle(t, conn.IsClosed)
+			}
+			settle(t, func() bool { return len(a.Conns(ctx, b.Self())) < 2 }) // the twin may notice the end first
+			require.True(t, slices.Equal(old, a.Conns(ctx, b.Self())), "the old connection is gone")
 			connected(t, ctx, a, b.Self())
 			write(t, sa, "x")
 			read(t, sb, "x")
+			if refused != nil { // the twin was told before its dial returned
+				require.ErrorContains(t, refused, fmt.Sprintf("%#x", uint32(p2p.CodeSupplanted-1)))
+				return
+			}
 			_, err := conn.NewStream(ctx)
 			var told *network.ConnError
 			require.ErrorAs(t, err, &told)
