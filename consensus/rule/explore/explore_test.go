@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/explore"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -23,6 +24,9 @@ func TestForgottenLockIsFound(t *testing.T) {
 
 // Durability marks are tested by crashes: a lock in memory breaks agreement, a durable one does not.
 func TestVolatileLockIsFound(t *testing.T) {
+	if !long.On() {
+		t.Skip("needs -long; smaller models with crashes run by default")
+	}
 	w := tendWorld(false, rule.Volatile[at])
 	w.Crashes = 1
 	r := explore.Run(w)
