@@ -24,11 +24,14 @@ var ErrNothing = errors.New("history: nothing has happened")
 type History struct {
 	stamp *stm.Var[int64] // calls and answers so far
 	ops   *stm.Var[[]porcupine.Operation]
+	open  *openOps
+}
 
-	// open has the operations whose Do has not returned, by their Call. That of a task on a crashed
-	// node never does. They are in no Var, so that noting them is no step of a simulation.
-	mu   sync.Mutex
-	open map[int64]porcupine.Operation
+// openOps has the operations whose Do has not returned, by their Call. That of a task on a crashed
+// node never does. They are in no Var, so that noting them is no step of a simulation.
+type openOps struct {
+	mu     sync.Mutex
+	byCall map[int64]porcupine.Operation
 }
 
 // New is an empty history.
@@ -36,7 +39,7 @@ func New() *History {
 	return &History{
 		stamp: stm.NewVar(int64(0)).Label("history.stamp"),
 		ops:   stm.NewVar[[]porcupine.Operation](nil).Label("history.ops"),
-		open:  map[int64]porcupine.Operation{},
+		open:  &openOps{byCall: map[int64]porcupine.Operation{}},
 	}
 }
 
@@ -45,9 +48,9 @@ func New() *History {
 func (h *History) Do(ctx context.Context, client int, input any, ask func(ctx context.Context) (output any, err error)) error {
 	free := env.WithoutCancel(ctx) // what was asked belongs to the history, however it ends
 	op := porcupine.Operation{ClientId: client, Input: input, Call: h.tick(free), Return: math.MaxInt64}
-	h.mu.Lock()
-	h.open[op.Call] = op
-	h.mu.Unlock()
+	h.open.mu.Lock()
+	h.open.byCall[op.Call] = op
+	h.open.mu.Unlock()
 	output, err := ask(ctx)
 	if err == nil {
 		op.Output, op.Return = output, h.tick(free)
@@ -59,18 +62,18 @@ func (h *History) Do(ctx context.Context, client int, input any, ask func(ctx co
 			return nil
 		}))
 	}
-	h.mu.Lock()
-	delete(h.open, op.Call)
-	h.mu.Unlock()
+	h.open.mu.Lock()
+	delete(h.open.byCall, op.Call)
+	h.open.mu.Unlock()
 	return err
 }
 
 // all returns the operations that have ended, followed by the open ones in the order of their calls.
 func (h *History) all(ctx context.Context) []porcupine.Operation {
 	ops := slices.Clip(h.ops.Load(ctx))
-	h.mu.Lock()
-	open := maps.Clone(h.open)
-	h.mu.Unlock()
+	h.open.mu.Lock()
+	open := maps.Clone(h.open.byCall)
+	h.open.mu.Unlock()
 	for _, op := range ops {
 		delete(open, op.Call)
 	}
