@@ -2,13 +2,13 @@ package algorand
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -118,9 +118,8 @@ func (s *State) armTimers(tx *rule.Tx) {
 	}
 }
 
-// armFastTimer never arms for zero, which the first period's timeout may be: the rule would not rest.
 func (s *State) armFastTimer(tx *rule.Tx) {
-	timeout := cmp.Or(s.epoch.Pace.Timeout(s.period.Get(tx)), s.epoch.Pace.Timeout(1))
+	timeout := pacing.Interval(s.epoch.Pace, s.period.Get(tx))
 	s.fastTimer.Arm(tx, s.jittered(s.at(tx, late), 2*min(timeout, math.MaxInt64/8)))
 }
 

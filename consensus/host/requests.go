@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -58,7 +59,7 @@ func (t *RequestTimeouts) validate(pace consensus.Pacemaker) error {
 	if min(t.Forward, t.Complain, t.Drop) < 0 || max(t.Forward, t.Complain, t.Drop) > requestTimeoutMax {
 		return fmt.Errorf("%w: Requests is %+v, each timeout must be from 0 to %v", ErrConfig, *t, requestTimeoutMax)
 	}
-	round := min(cmp.Or(pace.Timeout(0), pace.Timeout(1)), requestTimeoutMax/4)
+	round := min(pacing.Interval(pace, 0), requestTimeoutMax/4)
 	t.Forward, t.Complain = max(cmp.Or(t.Forward, round/4), time.Millisecond), cmp.Or(t.Complain, 4*round)
 	t.Drop = cmp.Or(t.Drop, min(15*t.Complain, requestTimeoutMax))
 	return nil

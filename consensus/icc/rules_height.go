@@ -1,12 +1,12 @@
 package icc
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -38,9 +38,11 @@ func (s *State) report(tx *rule.Tx) {
 func (s *State) armTimer(tx *rule.Tx) { s.timer.Arm(tx, s.timeout(tx)) }
 
 // timeout is longer the further finality lags (get_adjusted_notary_delay in notary.rs).
-func (s *State) timeout(tx *rule.Tx) time.Duration {
+func (s *State) timeout(tx *rule.Tx) time.Duration { return s.epoch.Pace.Timeout(s.finalityLag(tx)) }
+
+func (s *State) finalityLag(tx *rule.Tx) uint64 {
 	tip := s.tip.Get(tx).Height
-	return s.epoch.Pace.Timeout(tip - min(tip, s.final.Get(tx).Height+1))
+	return tip - min(tip, s.final.Get(tx).Height+1)
 }
 
 // ruleWakeOnWork starts the clock of an idle height (get_round_start_time in notary.rs).
@@ -83,8 +85,7 @@ func ruleRankDelay() rule.Rule[*State] {
 			for _, b := range s.unaccepted(tx) {
 				s.validate(tx, b)
 			}
-			// The first timeout may be zero, and then this rule would not rest.
-			s.timer.Arm(tx, cmp.Or(s.timeout(tx), s.epoch.Pace.Timeout(1)))
+			s.timer.Arm(tx, pacing.Interval(s.epoch.Pace, s.finalityLag(tx)))
 			if s.split(tx) {
 				s.due.Set(tx, s.due.Get(tx)+1)
 			}

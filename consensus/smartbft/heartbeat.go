@@ -1,9 +1,8 @@
 package smartbft
 
 import (
-	"cmp"
-
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -17,8 +16,7 @@ type heartbeat struct{ Height uint64 }
 const heartbeatCount = 5
 
 func restartPulse(tx *rule.Tx, s *State) {
-	pace := s.phases.Epoch.Pace
-	wait := cmp.Or(pace.Timeout(0), pace.Timeout(1))
+	wait := pacing.Interval(s.phases.Epoch.Pace, 0)
 	if !s.phases.Leads(tx) {
 		wait = min(wait, 1<<62/heartbeatCount) * heartbeatCount
 	}

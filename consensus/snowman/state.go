@@ -1,13 +1,13 @@
 package snowman
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -54,7 +54,7 @@ func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *State 
 		messages: m, parameters: p, epoch: e, stakes: stakesOf(e.Members),
 		twoThirds: uint64(consensus.TwoThirds(e.Members.Total())),
 		third:     uint64(consensus.OneThird(e.Members.Total())),
-		timeout:   cmp.Or(e.Pace.Timeout(0), e.Pace.Timeout(1)),
+		timeout:   pacing.Interval(e.Pace, 0),
 
 		branches: rule.Durable(space, "branches", branches{root: block{Height: e.First - 1}}),
 		accepted: rule.Durable[[]chain.Hash](space, "accepted", nil),

@@ -1,0 +1,2 @@
+// Package pacing derives waits from a [consensus.Pacemaker].
+package pacing
