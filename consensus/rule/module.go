@@ -69,6 +69,8 @@ type Module[P any] struct {
 	asleep int64     // the time of the last turn
 	alarm  alarm
 
+	summaries []summary // of rules
+
 	everRead uint64       // by any guard or domain
 	lastType reflect.Type // and its entry in kinds
 	lastKind []*armed[P]
@@ -95,9 +97,13 @@ func Open[P any](ctx context.Context, t Table[P], w Wiring) (*Module[P], error) 
 		if a.on {
 			m.on = append(m.on, a)
 		} else {
-			a.fresh()
 			m.rules = append(m.rules, a)
 		}
+	}
+	m.summaries = make([]summary, len(m.rules))
+	for i, a := range m.rules {
+		a.all, a.domain.rule = &m.summaries[i], &m.summaries[i]
+		a.fresh()
 	}
 	m.tx.out, m.random = m, env.Rand(ctx)
 	m.hold.delta.prefix = prefix(t.Name)

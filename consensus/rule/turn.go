@@ -18,8 +18,8 @@ type armed[P any] struct {
 	domain watcher
 	guards []*watcher // by binding
 	spare  []*watcher
-	union  uint64 // of what the guards have read
-	fired  int    // in this turn
+	all    *summary // of domain and guards
+	fired  int      // in the second half of a turn that is about to exceed FiringsMax
 }
 
 func (a *armed[P]) fresh() {
@@ -32,10 +32,10 @@ func (a *armed[P]) fresh() {
 
 // resize forgets everything about the guards.
 func (a *armed[P]) resize(n int) {
-	a.guards, a.union = slices.Grow(a.guards[:0], n)[:n], 0
+	a.guards, *a.all = slices.Grow(a.guards[:0], n)[:n], summary{a.domain.reads, true}
 	for i := range a.guards {
 		if a.guards[i] == nil {
-			a.guards[i] = new(watcher)
+			a.guards[i] = &watcher{rule: a.all}
 		}
 		a.guards[i].stale = true
 	}
@@ -197,16 +197,17 @@ func (m *Module[P]) wrote(bits uint64) {
 	if bits&m.everRead == 0 {
 		return
 	}
-	for _, a := range m.rules {
-		if a.domain.reads&bits != 0 {
-			a.domain.stale = true
-		}
-		if a.union&bits == 0 {
+	for i, all := range m.summaries {
+		if all.reads&bits == 0 {
 			continue
+		}
+		a := m.rules[i]
+		if a.domain.reads&bits != 0 {
+			a.domain.invalidate()
 		}
 		for _, g := range a.guards {
 			if g.reads&bits != 0 {
-				g.stale = true
+				g.invalidate()
 			}
 		}
 	}
@@ -270,35 +271,50 @@ func (m *Module[P]) kind(body any) []*armed[P] {
 
 // rest fires rules about state until none holds.
 func (m *Module[P]) rest() error {
-	tx := &m.tx
 	for again := true; again; {
 		again = false
-		for _, a := range m.rules {
-			if a.domain.stale {
-				m.rebind(a)
-				m.everRead |= a.domain.reads
+		for i := range m.summaries {
+			if !m.summaries[i].stale {
+				continue
 			}
-			for i, g := range a.guards {
-				if !g.stale {
-					continue
-				}
-				if tx.watch(); !a.when(tx, m.State, i) {
-					m.space.watchers.evaluated(g, tx)
-					a.union |= tx.reads
-					m.everRead |= tx.reads
-					continue
-				}
-				again, tx.watching, tx.writes, tx.grown = true, false, 0, 0
-				if err := m.act(a, i); err != nil {
-					return err
-				}
-				if a.domain.reads&(tx.writes|tx.grown) != 0 { // by whole cells, as in Machine.follows
-					break
-				}
+			fired, err := m.evaluate(m.rules[i])
+			if err != nil {
+				return err
 			}
+			// Not cleared earlier: a guard that reads Outer can end the attempt at any moment.
+			m.summaries[i].stale, again = fired, again || fired
 		}
 	}
 	return m.turn.err
+}
+
+// evaluate fires a rule for each binding whose guard is stale and holds.
+func (m *Module[P]) evaluate(a *armed[P]) (fired bool, _ error) {
+	tx := &m.tx
+	if a.domain.stale {
+		m.rebind(a)
+		a.all.reads |= a.domain.reads
+		m.everRead |= a.domain.reads
+	}
+	for i, g := range a.guards {
+		if !g.stale {
+			continue
+		}
+		if tx.watch(); !a.when(tx, m.State, i) {
+			m.space.watchers.evaluated(g, tx)
+			a.all.reads |= tx.reads
+			m.everRead |= tx.reads
+			continue
+		}
+		fired, tx.watching, tx.writes, tx.grown = true, false, 0, 0
+		if err := m.act(a, i); err != nil {
+			return true, err
+		}
+		if a.domain.reads&(tx.writes|tx.grown) != 0 { // by whole cells, as in Machine.follows
+			break
+		}
+	}
+	return fired, nil
 }
 
 // act does a rule whose guard holds.
@@ -317,8 +333,9 @@ func (m *Module[P]) act(a *armed[P], i int) error {
 }
 
 func (m *Module[P]) fire(a *armed[P], binding string, message any) {
-	m.turn.firings++
-	a.fired++
+	if m.turn.firings++; m.turn.firings > m.w.FiringsMax/2 {
+		a.fired++
+	}
 	if m.w.Trace.On() {
 		m.turn.fired = append(m.turn.fired, event[P]{a, binding, message})
 	}
@@ -336,8 +353,10 @@ func (m *Module[P]) spins() error {
 
 // tell emits the turn's events.
 func (m *Module[P]) tell(ctx context.Context) {
-	for _, a := range m.rules {
-		a.fired = 0
+	if m.turn.firings > m.w.FiringsMax/2 {
+		for _, a := range m.rules {
+			a.fired = 0
+		}
 	}
 	for _, e := range m.turn.fired {
 		m.w.Trace.Emit(ctx, Fired{m.table.Name, m.w.Self, m.turn.number, e.rule.name, e.binding, e.message})

@@ -29,7 +29,17 @@ type watcher struct {
 	reads uint64 // mask of cells
 	stale bool
 	links []subscription
+	rule  *summary
 }
+
+// summary combines the watchers of one rule. A module keeps these side by side, so that a turn
+// passes over the rules that it does not concern without loading them.
+type summary struct {
+	reads uint64 // includes those of every watcher
+	stale bool   // set if any watcher is
+}
+
+func (w *watcher) invalidate() { w.stale, w.rule.stale = true, true }
 
 // subscription is an element of the list of a topic's watchers.
 type subscription struct {
@@ -73,7 +83,7 @@ func (ws watchers) subscribe(w *watcher, topics []topic) {
 
 func (ws watchers) wake(t topic) {
 	for s := ws[t]; s != nil; s = s.next {
-		s.watcher.stale = true
+		s.watcher.invalidate()
 	}
 }
 
@@ -142,7 +152,7 @@ func (m *Module[P]) rebind(a *armed[P]) {
 	clear(old)
 	for i, w := range a.guards {
 		if w == nil {
-			a.guards[i] = &watcher{stale: true}
+			a.guards[i] = &watcher{stale: true, rule: a.all}
 		}
 	}
 }
