@@ -18,6 +18,7 @@ type ending struct {
 	state      atomic.Uint32
 	hasChild   atomic.Bool     // a context may have been derived from ctx
 	propagated atomic.Bool     // propagatedErr need not wait any more
+	depth      uint32          // the number of scopes above
 	mu         sync.Mutex      // of the making; taken after any other lock of a scope, and the child's before its parent's
 	ctx        context.Context // once made
 	cancel     context.CancelCauseFunc

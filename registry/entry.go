@@ -2,6 +2,8 @@ package registry
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -122,17 +124,19 @@ func Path(ctx context.Context) string {
 }
 
 func (e *entry) path() string {
-	var up string
-	switch {
-	case e.kind != body:
-		up = e.scope.self.path()
-	default:
-		up = Path(e.scope.ending.outer)
+	names := make([]string, 0, 8)
+	for e != nil {
+		if e.name != "" {
+			names = append(names, e.name)
+		}
+		if e.kind == body {
+			e = e.scope.parent()
+		} else {
+			e = &e.scope.self
+		}
 	}
-	if up == "" || e.name == "" {
-		return up + e.name
-	}
-	return up + "/" + e.name
+	slices.Reverse(names)
+	return strings.Join(names, "/")
 }
 
 func (e *entry) label() string {

@@ -115,6 +115,8 @@ func (o *outcome) echoes(err error, causes ...error) bool {
 	switch x := err.(type) {
 	case *PanicError: // whatever its value is
 		return false
+	case *deepError:
+		return x.echoes(causes) || o != nil && len(o.known) > 0 && o.echoes(x.err, causes...)
 	case interface{ Unwrap() []error }:
 		errs := x.Unwrap()
 		for _, e := range errs {

@@ -19,6 +19,10 @@ func (n *ending) awaitCancellations() {
 	if n.state.Load() == made && n.hasChild.Load() {
 		awaitPropagation(n.ctx)
 	}
+	if c, ok := n.outer.(*checkpoint); ok {
+		c.walking.Lock()
+		defer c.walking.Unlock()
+	}
 	if n.outer.Err() != nil {
 		awaitPropagation(n.outer)
 		if parent := entryOf(n.outer); parent != nil {

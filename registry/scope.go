@@ -105,6 +105,7 @@ func open(ctx context.Context, code uintptr, opts []Option) *Scope {
 	up := s.above()
 	if up != nil {
 		s.tracer = up.tracer
+		s.nestIn(up)
 	}
 	for _, o := range opts {
 		o(s)

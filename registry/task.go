@@ -148,7 +148,7 @@ func (e *entry) turn(run func(ctx context.Context) error, claim func(error) bool
 		case err == context.Canceled && s.outcome.Load() != nil && e.Err() != nil && claim == nil && done == nil:
 			// nobody wants to know: a scope of many tasks that is cancelled
 		case err != nil:
-			err = &taskError{e.name, err}
+			err = e.named(err)
 		}
 		taken := claim != nil && claim(err)
 		if err != nil && err != context.Canceled && !(taken && returned) {
