@@ -47,7 +47,7 @@ func (a api) handler() http.Handler {
 	mux.Handle("POST /leader/{id}", route(a.transfer, requestLimit))
 	mux.Handle("GET /backup", route(a.backup, adminLimit))
 	mux.Handle("POST /fence", route(a.fence, requestLimit, "cluster"))
-	return http.NewCrossOriginProtection().Handler(mux)
+	return http.NewCrossOriginProtection().Handler(keepKeys(mux))
 }
 
 // route checks a request, bounds its time and reports its error.

@@ -79,6 +79,8 @@ func exchanges() []exchange {
 		{"GET /kv/a/b", "", 200, `{"value":"007","revision":4}`},
 		{"DELETE /kv/a/b?if=007", "", 200, `"changed":true`},
 		{"GET /kv/a/b", "", 404, ""},
+		{"PUT //kv/a//b", "x", 400, "only a key may contain"},
+		{"PUT /status/../kv/a//b", "x", 400, "only a key may contain"},
 		{"GET /status", "", 200, `"lag":`},
 		{"GET /members", "", 200, `"learner":false`},
 		{"POST /members", `{"ad": []}`, 400, "unknown field"},
@@ -114,6 +116,9 @@ func TestHTTP(t *testing.T) {
 		var seen entry
 		require.NoError(t, lines.Decode(&seen))
 		for _, x := range exchanges() {
+			if x.request == "POST /fence" {
+				checkKeysAsGiven(ctx, t, members[0].member, server)
+			}
 			method, target, _ := strings.Cut(x.request, " ")
 			w := httptest.NewRecorder()
 			handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, target, strings.NewReader(x.body)))

@@ -35,6 +35,9 @@ const serveHelp = `Run one member. A write is on a quorum's disks before it is a
   GET    /backup              for --restore; the headers Backup-Term and Backup-Index say how recent it is
   POST   /fence?cluster=NAME  end this cluster for good, to recover from a lost quorum
 
+KEY is the rest of the path, percent-decoded once and otherwise as given: a//b and a/../b are keys of
+their own. Many clients remove "." and ".." before they send; use curl --path-as-is, or write / as %2F.
+
 A write with the header Idempotency-Key can be repeated safely while it is among the last 65,536 keys and
 sessions. If its answer was large and is no longer kept, the repetition gets status 409 and has no effect.
 ?timeout=30s replaces a request's time limit. The API has no authentication.`
