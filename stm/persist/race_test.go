@@ -114,3 +114,16 @@ func TestAppendInTransactions(t *testing.T) {
 	}
 	require.Equal(t, writers*(each-(each+4)/5), s.Len())
 }
+
+// The race detector is the check here.
+func TestSeqIteratorMayBeShared(t *testing.T) {
+	all := persist.Seq[int]{}.Append(1).All()
+	var readers sync.WaitGroup
+	for range 2 {
+		readers.Go(func() {
+			for range all {
+			}
+		})
+	}
+	readers.Wait()
+}

@@ -84,7 +84,8 @@ func (s Seq[V]) All() iter.Seq2[uint64, V] { return s.From(s.lo) }
 // From is All from number n on.
 func (s Seq[V]) From(n uint64) iter.Seq2[uint64, V] {
 	return func(yield func(uint64, V) bool) {
-		if n = max(n, s.lo); n >= s.hi {
+		n := max(n, s.lo) // a copy, since several goroutines may use the iterator
+		if n >= s.hi {
 			return
 		}
 		w := span{n - s.base, s.hi - s.base}

@@ -284,6 +284,9 @@ func TestSeqLimits(t *testing.T) {
 			s = s.Append(1)
 		}
 	})
+	full := persist.NewSeq[int](1<<63 - 1).Append(1)
+	require.Panics(t, func() { full.Append(1) })
+	require.Panics(t, func() { full.Set(1<<63, 1) })
 	require.Equal(t, s, s.Delete(9).Delete(10).Delete(math.MaxUint64))
 	require.Equal(t, s, s.Cut(math.MaxUint64).Drop(0))
 	require.Equal(t, uint64(3), s.Append(1).Cut(3).Lo())

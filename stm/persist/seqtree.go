@@ -46,6 +46,9 @@ func (s *Seq[V]) raise(own *owner) {
 }
 
 func (s *Seq[V]) append(own *owner, v V) {
+	if s.hi >= numbersEnd {
+		panic("persist: a number above 2^63")
+	}
 	i := s.inTail()
 	s.tail = s.tail.append(own, i, v)
 	s.hi++
@@ -57,9 +60,6 @@ func (s *Seq[V]) append(own *owner, v V) {
 
 // flush moves the tail, which is full, into the tree.
 func (s *Seq[V]) flush(own *owner) {
-	if s.hi > numbersEnd {
-		panic("persist: a number above 2^63")
-	}
 	s.store(own, s.hi-1-s.base, s.tail, s.tail.count(width))
 	s.tail = nil
 }
