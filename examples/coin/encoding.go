@@ -23,7 +23,7 @@ const (
 
 // EncodeState yields the encoding of the state after a block, for a snapshot, in pieces: a byte for the version, then for every account, in the order of
 // [State.Accounts], address, balance and next nonce, integers in eight bytes, big endian. One state has one encoding.
-// On a staking chain the pieces are the chunks of state.Tree.Export.
+// A piece is valid only until the next is yielded. On a staking chain the pieces are the chunks of state.Tree.Export.
 func EncodeState(s State) iter.Seq[[]byte] {
 	if s.tree != nil {
 		return s.tree.export
@@ -75,7 +75,7 @@ func decodeAccounts(r io.Reader) (s State, err error) {
 	}
 	var before chain.Hash
 	for n := 0; ; n++ {
-		if _, err := io.ReadFull(r, room[:]); errors.Is(err, io.EOF) {
+		if got, err := io.ReadFull(r, room[:]); got == 0 && errors.Is(err, io.EOF) {
 			return s, nil
 		} else if err != nil {
 			return s, fmt.Errorf("%w: account %d: %w", ErrState, n, err)

@@ -93,6 +93,13 @@ type failingReader struct{ err error }
 
 func (r failingReader) Read([]byte) (int, error) { return 0, r.err }
 
+func TestPartialAccountIsRefusedBeforeAWrappedEOF(t *testing.T) {
+	_, s := ledgerOf(t, 1)
+	end := failingReader{fmt.Errorf("reading: %w", io.EOF)}
+	_, err := decodeAccounts(io.MultiReader(bytes.NewReader(append(encoded(s), 1, 2)), end))
+	require.ErrorIs(t, err, ErrState)
+}
+
 func FuzzDecodeState(f *testing.F) {
 	l, s := ledgerOf(f, 5, 6, 7)
 	f.Add(encoded(s))
