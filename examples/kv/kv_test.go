@@ -79,6 +79,8 @@ func exchanges() []exchange {
 		{"GET /kv/a/b", "", 200, `{"value":"007","revision":4}`},
 		{"DELETE /kv/a/b?if=007", "", 200, `"changed":true`},
 		{"GET /kv/a/b", "", 404, ""},
+		{"GET //status", "", 307, ""},
+		{"PUT //kv/a/b", "x", 307, ""},
 		{"PUT //kv/a//b", "x", 400, "only a key may contain"},
 		{"PUT /status/../kv/a//b", "x", 400, "only a key may contain"},
 		{"GET /status", "", 200, `"lag":`},
