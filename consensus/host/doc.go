@@ -32,6 +32,7 @@
 //   - The application gets decisions in order, with their payloads.
 //   - Queues are bounded for each peer. A slow application delays only the answers that it owes,
 //     and neither other votes nor timers.
+//   - If a member is a quorum by itself, it looks for work only once its earlier decisions have arrived.
 //   - Undecided descendants of an epoch's last decision are discarded.
 //
 // [Replica.Sessions] and [Serve] connect replicas over package p2p.

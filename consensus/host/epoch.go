@@ -30,6 +30,7 @@ func (f Family[P]) openTable(ctx context.Context, e Epoch, w rule.Wiring) (runni
 	t := f.Table(e)
 	declare := t.New
 	t.Name, t.New = keyspace(f.Name).table(e.Number), func(s *rule.Space) P { space = s; return declare(s) }
+	t.Rules = append([]rule.Rule[P]{ruleReturnMark[P]()}, t.Rules...) // first, so that no other rule sees a mark
 	m, err := rule.Open(ctx, t, w)
 	return m, space, err
 }
@@ -219,6 +220,8 @@ func (h *runner) hear(ctx context.Context, m rule.Message) error {
 	case rulesStarted:
 		h.started = true
 		return h.replay(ctx)
+	case outputMark:
+		h.marksBack = x
 	case poolFloors:
 		h.setFloors(x)
 	case Entered:
@@ -266,6 +269,9 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 	}
 	h.entered, h.idle, h.emptyAt = e, e.Idle, now.Add(h.config.Empty)
 	h.status.Round, h.status.Leader, h.status.Idle = e.Round, e.Leader, e.Idle
+	if e.Idle && h.mayOutrunDisk() {
+		h.awaitOutput()
+	}
 	h.gate.reach(e.View)
 	if e.View != was.View {
 		h.gate.epoch.Entered, h.gate.moved = e.View, true
