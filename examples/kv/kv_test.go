@@ -120,6 +120,7 @@ func TestHTTP(t *testing.T) {
 		for _, x := range exchanges() {
 			if x.request == "POST /fence" {
 				checkKeysAsGiven(ctx, t, members[0].member, server)
+				checkTimeoutReplacesTheQuorumCheck(ctx, t, members[0].member)
 			}
 			method, target, _ := strings.Cut(x.request, " ")
 			w := httptest.NewRecorder()
