@@ -268,6 +268,7 @@ func (h *runner) flush(ctx context.Context) error {
 		}
 		if h.changed.decided {
 			g.decided.Set(tx, h.history.decidedRange)
+			h.publishDigests(tx)
 		}
 		if g.members.Get(tx) != h.tip.set() {
 			g.members.Set(tx, h.tip.set())

@@ -19,6 +19,7 @@ import (
 type fetchedStream struct {
 	at       tip
 	decision []byte
+	recent   recentDigests
 }
 
 // vouchedSnapshot is a snapshot and the members that offer it.
@@ -64,6 +65,7 @@ func (d *factDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 	if err != nil {
 		return setVar(ctx, s.waiting, fmt.Sprintf("the snapshot of height %d (%v)", found.Index, err))
 	}
+	fetched.recent = s.fetchDigests(ctx, limited, found.sources, fetched.at)
 	if err := setVar(ctx, s.fetched, fetched); err != nil {
 		return err
 	}
@@ -77,10 +79,8 @@ func (d *factDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 // survey collects offers until enough members vouch for one snapshot above a height. A snapshot
 // whose transfer has begun was vouched for then, and is preferred.
 func (s *streams) survey(ctx context.Context, ask AskSnapshot, height uint64) (vouchedSnapshot, bool) {
-	members, enough := s.trusted(ctx), consensus.Weight(1)
-	if s.traits.Byzantine {
-		enough = consensus.OneThird(members.Total())
-	}
+	members := s.trusted(ctx)
+	enough := s.enough(members)
 	var offered []vouchedSnapshot
 	var pruned uint64 // 1 once a member has said so
 	for _, i := range env.Rand(ctx).Perm(members.Len()) {
@@ -88,7 +88,7 @@ func (s *streams) survey(ctx context.Context, ask AskSnapshot, height uint64) (v
 			continue
 		}
 		raw, _ := ask(ctx, members.At(i).ID, numbersRequest(askOffer, height, pruned)) // no answer is no offer
-		offer, weight := s.decodeOffer(members, raw)
+		offer, weight := s.decodeOffer(members, snapshotList, raw)
 		if weight == 0 && pruned == 0 {
 			break
 		}
@@ -107,6 +107,14 @@ func (s *streams) survey(ctx context.Context, ask AskSnapshot, height uint64) (v
 		_ = setVar(ctx, s.waiting, fmt.Sprintf("members of weight %d to offer the same snapshot", enough)) // it does not wait
 	}
 	return vouchedSnapshot{}, false
+}
+
+// enough is the weight that includes a correct member.
+func (s *streams) enough(members *consensus.Set) consensus.Weight {
+	if s.traits.Byzantine {
+		return consensus.OneThird(members.Total())
+	}
+	return 1
 }
 
 // trusted returns the validators whose offers count.
@@ -182,5 +190,5 @@ func (s *streams) fetchFrom(ctx context.Context, ask snapshot.Ask, name snapshot
 	if s.family.proves != nil {
 		err = s.family.verifyDecision(before.validators(), d, s.config.Verify)
 	}
-	return &fetchedStream{at, raw}, err
+	return &fetchedStream{at: at, decision: raw}, err
 }

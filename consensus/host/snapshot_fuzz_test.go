@@ -24,7 +24,7 @@ func hashSignature(author consensus.ID, content []byte) []byte {
 }
 
 // servingDriver returns member "a", which holds decisions 4 and 5 and a snapshot of height 5.
-func servingDriver(f *testing.F) (*factDriver, snapshot.Name) {
+func servingDriver(f testing.TB) (*factDriver, snapshot.Name) {
 	d := &factDriver{replica: &replica{name: "fuzz", family: new(family), gossip: newGossipState("fuzz"), config: Config{
 		Self: "a", Store: store.NewMemory(), Sign: func(content []byte) []byte { return hashSignature("a", content) },
 		Verify: func(claims []consensus.Claim) (bad []int) {
@@ -43,7 +43,8 @@ func servingDriver(f *testing.F) (*factDriver, snapshot.Name) {
 	require.NoError(f, err)
 	defer stored.Release(f.Context())
 	require.NoError(f, stm.Do(f.Context(), func(tx *stm.Tx) error {
-		d.gossip.streams.Set(tx, &streams{factDriver: d, store: snapshots, offer: stm.NewVar[*snapshotOffer](nil)})
+		d.gossip.streams.Set(tx, &streams{factDriver: d, store: snapshots, offer: stm.NewVar[*snapshotOffer](nil), askedAt: stm.NewVar(uint64(0)),
+			recent: stm.NewVar(recentDigests{5, []chain.Hash{{4}, {5}}}), digestOffer: stm.NewVar[*snapshotOffer](nil)})
 		d.gossip.decided.Set(tx, decidedRange{4, 5, []*decision{
 			{Decision: wire.Decision{Height: 4}, raw: []byte("short")},
 			{Decision: wire.Decision{Height: 5}, raw: make([]byte, decisionPieceBytes+1)},
@@ -59,7 +60,7 @@ func FuzzServeSnapshot(f *testing.F) {
 		return slices.Concat(numbersRequest(askChunks, 5, 0), []byte{count}, name.ID[:])
 	}
 	for _, request := range [][]byte{
-		chunks(0), chunks(1), numbersRequest(askOffer, 0, 0), numbersRequest(askOffer, 5, 1),
+		chunks(0), chunks(1), numbersRequest(askOffer, 0, 0), numbersRequest(askOffer, 5, 1), numbersRequest(askOffer, 5, offerOfDigests),
 		numbersRequest(askDecision, 4, 0), numbersRequest(askDecision, 5, decisionPieceBytes),
 	} {
 		answer, err := d.ServeSnapshot(f.Context(), "b", request)
@@ -86,17 +87,17 @@ func FuzzSnapshotOffer(f *testing.F) {
 	members := unevenRotation(f).Set()
 	genuine, err := d.ServeSnapshot(f.Context(), "b", numbersRequest(askOffer, 0, 0))
 	require.NoError(f, err)
-	offer, weight := d.decodeOffer(members, genuine)
+	offer, weight := d.decodeOffer(members, snapshotList, genuine)
 	require.Equal(f, []snapshot.Name{name}, offer.Names)
 	require.EqualValues(f, 50, weight)
 	f.Add(genuine)
 	for signer, names := range map[consensus.ID]int{"outsider": 1, "a": streamsMax + 1} {
 		o := snapshotOffer{Names: slices.Repeat(offer.Names, names), Signer: signer}
-		o.Signature = hashSignature(signer, d.offerContent(o.Names))
+		o.Signature = hashSignature(signer, d.offerContent(snapshotList, o.Names))
 		f.Add(canon.NewCodec(snapshotOffer{}).Append(nil, o))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) { // no other offer has a member's signature and few enough names
-		if got, weight := d.decodeOffer(members, raw); weight > 0 {
+		if got, weight := d.decodeOffer(members, snapshotList, raw); weight > 0 {
 			require.Equal(t, offer, got)
 		} else {
 			require.Zero(t, got)

@@ -15,21 +15,36 @@ import (
 // The first byte of a Family's snapshot request.
 const (
 	askChunks   byte = iota // a request of package snapshot
-	askOffer                // two numbers: the asker's height, and 1 for an offer even if the next decision is at hand
+	askOffer                // two numbers: the asker's height, and 1 for an offer even if the next decision is at hand, or offerOfDigests
 	askDecision             // two numbers: a height, and an offset into its decision
 )
 
 const decisionPieceBytes = 256 << 10
 
-// snapshotOffer is a member's signed list of its snapshots.
+// snapshotOffer is a member's signed list of its snapshots, or of its recent state digests.
 type snapshotOffer struct {
 	Names     []snapshot.Name
 	Signer    consensus.ID
 	Signature []byte
 }
 
-func (d *factDriver) offerContent(names []snapshot.Name) []byte {
-	content := slices.Concat([]byte("synod/snapshots/"+d.name+"/"), d.config.Cluster[:])
+// listKind says what the names of an offer stand for. It begins the signed content.
+type listKind string
+
+const (
+	snapshotList listKind = "synod/snapshots/"
+	digestList   listKind = "synod/state digests/"
+)
+
+func (k listKind) namesMax() int {
+	if k == digestList {
+		return stateLagMax + 1
+	}
+	return streamsMax
+}
+
+func (d *factDriver) offerContent(kind listKind, names []snapshot.Name) []byte {
+	content := slices.Concat([]byte(string(kind)+d.name+"/"), d.config.Cluster[:])
 	for _, n := range names {
 		content = append(binary.BigEndian.AppendUint64(content, n.Index), n.ID[:]...)
 	}
@@ -47,6 +62,9 @@ func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, reque
 	s, decided := d.gossip.streams.Load(ctx), d.gossip.decided.Load(ctx)
 	if s == nil {
 		return nil, nil
+	}
+	if request[0] == askOffer && binary.BigEndian.Uint64(request[9:]) == offerOfDigests {
+		return s.serveDigests(ctx)
 	}
 	if request[0] == askOffer && wantsOffer(request, decided) {
 		s.noteRequest(ctx, from, decided.last)
@@ -70,10 +88,15 @@ func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, reque
 	if d.config.Sign == nil || !wantsOffer(request, decided) {
 		return nil, nil
 	}
-	offer := s.offer.Load(ctx)
-	if offer == nil || !slices.Equal(offer.Names, names) { // anybody may ask, so a request must not cost a signature
-		offer = &snapshotOffer{names, d.config.Self, d.config.Sign(d.offerContent(names))}
-		err = setVar(ctx, s.offer, offer)
+	return s.signOffer(ctx, s.offer, snapshotList, names)
+}
+
+// signOffer returns an encoded offer. It keeps the last one: anybody may ask, so a request must not cost a signature.
+func (d *factDriver) signOffer(ctx context.Context, last *stm.Var[*snapshotOffer], kind listKind, names []snapshot.Name) (_ []byte, err error) {
+	offer := last.Load(ctx)
+	if offer == nil || !slices.Equal(offer.Names, names) {
+		offer = &snapshotOffer{names, d.config.Self, d.config.Sign(d.offerContent(kind, names))}
+		err = setVar(ctx, last, offer)
 	}
 	return canon.NewCodec(snapshotOffer{}).Append(nil, *offer), err
 }
@@ -94,14 +117,14 @@ func (s *streams) noteRequest(ctx context.Context, from consensus.ID, height uin
 }
 
 // decodeOffer returns an offer and its signer's weight, which is 0 unless the offer is a member's.
-func (d *factDriver) decodeOffer(members *consensus.Set, raw []byte) (snapshotOffer, consensus.Weight) {
+func (d *factDriver) decodeOffer(members *consensus.Set, kind listKind, raw []byte) (snapshotOffer, consensus.Weight) {
 	decoded, _ := canon.NewCodec(snapshotOffer{}).Decode(raw) // nil after an error
 	offer, ok := decoded.(snapshotOffer)
 	i, member := members.Index(offer.Signer)
-	if !ok || !member || len(offer.Names) > streamsMax {
+	if !ok || !member || len(offer.Names) > kind.namesMax() {
 		return snapshotOffer{}, 0
 	}
-	if bad := d.config.Verify([]consensus.Claim{{Author: offer.Signer, Content: d.offerContent(offer.Names), Signature: offer.Signature}}); len(bad) > 0 {
+	if bad := d.config.Verify([]consensus.Claim{{Author: offer.Signer, Content: d.offerContent(kind, offer.Names), Signature: offer.Signature}}); len(bad) > 0 {
 		return snapshotOffer{}, 0
 	}
 	return offer, members.At(i).Weight
