@@ -7,11 +7,21 @@ import (
 
 // Rules report a new round at once, but a decision only when it is on the disk. A member that is a
 // quorum by itself waits for nobody else. It would go through dozens of rounds during one write,
-// for work that is already decided. So its host looks for work only after it has received all that
-// the rules had said when they became idle.
+// for work that is already decided. So after each Work, its host looks for more only when it has
+// received all that the rules had said at their next idle report.
 
-// outputMark is sent to the rules, and comes back behind all that they said before. It is numbered.
-type outputMark uint64
+// outputMark is sent to the rules, and comes back behind all that they said before.
+type outputMark struct{}
+
+// markState follows the one mark between two Works. If every idle report sent a mark, rounds that
+// are shorter than a write would hold Work back for ever.
+type markState uint8
+
+const (
+	markUnsent markState = iota
+	markAwaited
+	markReturned
+)
 
 // ruleReturnMark is added to every table that a host runs.
 func ruleReturnMark[P any]() rule.Rule[P] {
@@ -29,6 +39,8 @@ func (h *runner) mayOutrunDisk() bool {
 
 // awaitOutput keeps Work from idle rules until their earlier messages have arrived.
 func (h *runner) awaitOutput() {
-	h.marksSent++
-	h.post(rule.Host, h.marksSent)
+	if h.mark == markUnsent && h.mayOutrunDisk() {
+		h.mark = markAwaited
+		h.post(rule.Host, outputMark{})
+	}
 }

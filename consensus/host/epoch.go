@@ -221,7 +221,7 @@ func (h *runner) hear(ctx context.Context, m rule.Message) error {
 		h.started = true
 		return h.replay(ctx)
 	case outputMark:
-		h.marksBack = x
+		h.mark = markReturned
 	case poolFloors:
 		h.setFloors(x)
 	case Entered:
@@ -262,14 +262,14 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 	if e.Leader < 0 || e.Leader >= h.tip.set().Len() {
 		e.Leader = -1
 	}
-	was, becomesIdle, now := h.entered, e.Idle && !h.idle, env.Now(ctx)
+	was, now := h.entered, env.Now(ctx)
 	if was.Idle && !e.Idle {
 		h.status.Since, h.repeats = now, 0
 		h.scheduleRepeat(ctx)
 	}
 	h.entered, h.idle, h.emptyAt = e, e.Idle, now.Add(h.config.Empty)
 	h.status.Round, h.status.Leader, h.status.Idle = e.Round, e.Leader, e.Idle
-	if becomesIdle && h.mayOutrunDisk() { // a mark for each idle round could hold Work back for ever
+	if e.Idle {
 		h.awaitOutput()
 	}
 	h.gate.reach(e.View)

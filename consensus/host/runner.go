@@ -70,7 +70,7 @@ type epochState struct {
 	repeatAt time.Time
 	repeats  uint
 
-	marksSent, marksBack outputMark
+	mark markState
 
 	replan      bool // see plan
 	needed      map[chain.Hash]bool
@@ -159,7 +159,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		if backlog = len(h.inputs) > 0; !backlog {
 			w.queues = takeAll(tx, h.gossip.inbox)
 		}
-		w.work = h.idle && h.marksBack == h.marksSent && h.app.free() && h.hasWork(tx) // Config.Work may share the application's state
+		w.work = h.idle && h.mark != markAwaited && h.app.free() && h.hasWork(tx) // Config.Work may share the application's state
 		w.branch = h.newBranch(tx)
 		w.tick = h.traits.Ticks && env.Reached(tx, h.tickAt)
 		w.retry = !h.retryAt.IsZero() && env.Reached(tx, h.retryAt)
@@ -192,7 +192,7 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 	}
 	h.takeBranch(w.branch)
 	if w.work {
-		h.idle = false
+		h.idle, h.mark = false, markUnsent
 		h.post(rule.Host, Work{h.entered.View})
 	}
 	if w.tick {
