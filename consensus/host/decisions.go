@@ -73,7 +73,7 @@ func (h *runner) storeTip(ctx context.Context, d *decision) error {
 	}
 	b, l := new(store.Batch), &h.history
 	b.PutShared(h.keys.key(tipKey), raw)
-	h.storeDigests(b, recentDigests{h.tip.height, h.states})
+	h.storeDigests(b)
 	for ; b.Len() < deletesMax && l.first <= l.snapshotAt && d.Height-l.first >= uint64(h.config.Keep); l.first++ {
 		b.Delete(h.keys.key(decisionKeys, l.first))
 		b.Delete(h.keys.key(proofKeys, l.first))

@@ -11,20 +11,20 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// storeDigests adds a tip's height and its recent state digests to b. A speculative body commits to
+// storeDigests adds the tip's height and the recent state digests to b. A speculative body commits to
 // a state below the tip, which a restart from a snapshot or a Persistent application does not replay.
-func (h *runner) storeDigests(b *store.Batch, recent recentDigests) {
+func (h *runner) storeDigests(b *store.Batch) {
 	if !h.commitsToOlderStates() {
 		return
 	}
-	raw := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(recent.digests)*len(chain.Hash{})), recent.height)
-	for _, digest := range recent.digests {
+	raw := binary.BigEndian.AppendUint64(make([]byte, 0, 8+len(h.states)*len(chain.Hash{})), h.tip.height)
+	for _, digest := range h.states {
 		raw = append(raw, digest[:]...)
 	}
 	b.PutShared(h.keys.key(digestsKey), raw)
 }
 
-// loadDigests restores them, unless the tip has since jumped to a checkpoint.
+// loadDigests restores them, unless the tip has since jumped to a peer's snapshot or a checkpoint.
 func (h *runner) loadDigests() error {
 	const size = len(chain.Hash{})
 	raw, err := h.config.Store.Get(h.keys.key(digestsKey))

@@ -31,6 +31,7 @@ type gossipState struct {
 	progress *stm.Var[Status]   // without what is derived from the others
 	streams  *stm.Var[*streams] // nil unless it runs with a Snapshotter
 	failed   *stm.Var[error]    // the store's failure, if a query met it first
+	digests  digestExchange
 }
 
 func newGossipState(name string) gossipState {
@@ -45,6 +46,7 @@ func newGossipState(name string) gossipState {
 		progress: stm.NewVar(Status{Leader: -1}).Label(name + " progress"),
 		streams:  stm.NewVar[*streams](nil).Label(name + " snapshots"),
 		failed:   stm.NewVar[error](nil).Label(name + " store failure"),
+		digests:  newDigestExchange(name),
 	}
 }
 

@@ -202,7 +202,8 @@ func (r *Replica) ServeSnapshot(ctx context.Context, from consensus.ID, request 
 }
 
 // FetchSnapshots fetches a snapshot whenever the replica needs one, until ctx ends. It repeats and
-// resumes failed transfers. A transport other than the replica's sessions runs it in one task.
+// resumes failed transfers. It also fetches the state digests below a snapshot or a [Checkpoint], if
+// a speculative body commits to one. A transport other than the replica's sessions runs it in one task.
 //
 //go:noinline
 func (r *Replica) FetchSnapshots(ctx context.Context, ask AskSnapshot) error {

@@ -70,7 +70,8 @@ type epochState struct {
 	repeatAt time.Time
 	repeats  uint
 
-	mark markState
+	mark         markState
+	wantsDigests bool // a validation waits for one
 
 	replan      bool // see plan
 	needed      map[chain.Hash]bool
@@ -131,6 +132,7 @@ type wakeup struct {
 	finished                  jobResult
 	queues                    []peerQueue
 	branch                    *Branch
+	digests                   []chain.Hash
 	posted                    int
 	work, tick, repeat, retry bool
 	overdueChanged            bool
@@ -160,7 +162,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 			w.queues = takeAll(tx, h.gossip.inbox)
 		}
 		w.work = h.idle && h.mark != markAwaited && h.app.free() && h.hasWork(tx) // Config.Work may share the application's state
-		w.branch = h.newBranch(tx)
+		w.branch, w.digests = h.newBranch(tx), h.fetchedDigests(tx)
 		w.tick = h.traits.Ticks && env.Reached(tx, h.tickAt)
 		w.retry = !h.retryAt.IsZero() && env.Reached(tx, h.retryAt)
 		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
@@ -172,7 +174,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 	if err := h.gossip.failed.Get(tx); err != nil {
 		return w, err
 	}
-	if len(w.fromRules)+len(w.queues)+w.posted > 0 || w.finished != nil || w.branch != nil ||
+	if len(w.fromRules)+len(w.queues)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil ||
 		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged {
 		return w, nil
 	}
@@ -191,6 +193,9 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 		h.setOverdue(!h.overdue)
 	}
 	h.takeBranch(w.branch)
+	if w.digests != nil {
+		h.states, h.replan, h.changed.decided = w.digests, true, true
+	}
 	if w.work {
 		h.idle, h.mark = false, markUnsent
 		h.post(rule.Host, Work{h.entered.View})
@@ -268,8 +273,8 @@ func (h *runner) flush(ctx context.Context) error {
 		}
 		if h.changed.decided {
 			g.decided.Set(tx, h.history.decidedRange)
-			h.publishDigests(tx)
 		}
+		h.publishDigests(tx)
 		if g.members.Get(tx) != h.tip.set() {
 			g.members.Set(tx, h.tip.set())
 			h.outboxes.reset(tx, h.tip.set())

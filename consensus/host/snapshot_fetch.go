@@ -19,7 +19,6 @@ import (
 type fetchedStream struct {
 	at       tip
 	decision []byte
-	recent   recentDigests
 }
 
 // vouchedSnapshot is a snapshot and the members that offer it.
@@ -29,11 +28,11 @@ type vouchedSnapshot struct {
 	weight  consensus.Weight
 }
 
-// fetchSnapshot asks a member, whenever the height stands still, whether the next decision has been
-// pruned. If so it fetches a snapshot that a correct member must have signed.
+// fetchSnapshot fetches, whenever the height stands still, the state digests or the snapshot that
+// the replica may be waiting for.
 func (d *factDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 	s, err := stm.Query(ctx, func(tx *stm.Tx) *streams {
-		tx.Check(d.gossip.streams.Get(tx) != nil && d.members(tx) != nil)
+		tx.Check((d.gossip.streams.Get(tx) != nil || d.gossip.digests.wanted.Get(tx)) && d.members(tx) != nil)
 		return d.gossip.streams.Get(tx)
 	})
 	if err != nil {
@@ -43,34 +42,45 @@ func (d *factDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
 	if err := env.Sleep(ctx, max(d.config.Pace.First, time.Second)); err != nil {
 		return err
 	}
-	if d.gossip.decided.Load(ctx).last != height {
-		return setVar(ctx, s.waiting, "")
-	}
 	limited := func(ctx context.Context, source consensus.ID, request []byte) ([]byte, error) {
 		ctx, cancel := env.WithTimeout(ctx, snapshotTimeout)
 		defer cancel()
 		return ask(ctx, source, request)
 	}
-	found, ok := s.survey(ctx, limited, height)
+	if d.gossip.decided.Load(ctx).last == height {
+		err = d.fetchDigests(ctx, limited)
+	}
+	if err != nil || s == nil {
+		return err
+	}
+	return s.fetchIfPruned(ctx, limited, height)
+}
+
+// fetchIfPruned asks a member, if the replica is still at a height, whether the next decision has been
+// pruned. If so it fetches a snapshot that a correct member must have signed.
+func (s *streams) fetchIfPruned(ctx context.Context, ask AskSnapshot, height uint64) error {
+	if s.gossip.decided.Load(ctx).last != height {
+		return setVar(ctx, s.waiting, "")
+	}
+	found, ok := s.survey(ctx, ask, height)
 	if !ok {
 		return nil
 	}
 	if err := setVar(ctx, s.waiting, fmt.Sprintf("the snapshot of height %d", found.Index)); err != nil {
 		return err
 	}
-	fetched, err := s.fetchFromAny(ctx, limited, found)
-	if failure := storeFailure(d.config.Store, err); failure != nil {
-		return errors.Join(failure, setVar(ctx, d.gossip.failed, failure))
+	fetched, err := s.fetchFromAny(ctx, ask, found)
+	if failure := storeFailure(s.config.Store, err); failure != nil {
+		return errors.Join(failure, setVar(ctx, s.gossip.failed, failure))
 	}
 	if err != nil {
 		return setVar(ctx, s.waiting, fmt.Sprintf("the snapshot of height %d (%v)", found.Index, err))
 	}
-	fetched.recent = s.fetchDigests(ctx, limited, found.sources, fetched.at)
 	if err := setVar(ctx, s.fetched, fetched); err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(d.height(tx) >= found.Index || d.gossip.streams.Get(tx) != s)
+		tx.Check(s.height(tx) >= found.Index || s.gossip.streams.Get(tx) != s)
 		s.waiting.Set(tx, "")
 		return nil
 	})
@@ -92,7 +102,7 @@ func (s *streams) survey(ctx context.Context, ask AskSnapshot, height uint64) (v
 		if weight == 0 && pruned == 0 {
 			break
 		}
-		pruned, offered = 1, countOffer(offered, offer, weight, height)
+		pruned, offered = 1, countOffer(offered, offer, weight, height+1)
 	}
 	begun, _ := stm.Query(ctx, s.store.Begun) // it does not wait
 	slices.SortStableFunc(offered, func(a, b vouchedSnapshot) int { return cmp.Compare(b.Index, a.Index) })
@@ -110,8 +120,8 @@ func (s *streams) survey(ctx context.Context, ask AskSnapshot, height uint64) (v
 }
 
 // enough is the weight that includes a correct member.
-func (s *streams) enough(members *consensus.Set) consensus.Weight {
-	if s.traits.Byzantine {
+func (d *factDriver) enough(members *consensus.Set) consensus.Weight {
+	if d.traits.Byzantine {
 		return consensus.OneThird(members.Total())
 	}
 	return 1
@@ -127,9 +137,10 @@ func (s *streams) trusted(ctx context.Context) *consensus.Set {
 	return s.gossip.members.Load(ctx)
 }
 
-func countOffer(offered []vouchedSnapshot, offer snapshotOffer, weight consensus.Weight, above uint64) []vouchedSnapshot {
+// countOffer adds the signer's weight to the names of an offer, from a height on.
+func countOffer(offered []vouchedSnapshot, offer snapshotOffer, weight consensus.Weight, from uint64) []vouchedSnapshot {
 	for _, name := range offer.Names {
-		if name.Index <= above {
+		if name.Index < from {
 			continue
 		}
 		i := slices.IndexFunc(offered, func(v vouchedSnapshot) bool { return v.Name == name })
@@ -190,5 +201,5 @@ func (s *streams) fetchFrom(ctx context.Context, ask snapshot.Ask, name snapshot
 	if s.family.proves != nil {
 		err = s.family.verifyDecision(before.validators(), d, s.config.Verify)
 	}
-	return &fetchedStream{at: at, decision: raw}, err
+	return &fetchedStream{at, raw}, err
 }

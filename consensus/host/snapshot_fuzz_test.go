@@ -43,8 +43,8 @@ func servingDriver(f testing.TB) (*factDriver, snapshot.Name) {
 	require.NoError(f, err)
 	defer stored.Release(f.Context())
 	require.NoError(f, stm.Do(f.Context(), func(tx *stm.Tx) error {
-		d.gossip.streams.Set(tx, &streams{factDriver: d, store: snapshots, offer: stm.NewVar[*snapshotOffer](nil), askedAt: stm.NewVar(uint64(0)),
-			recent: stm.NewVar(recentDigests{5, []chain.Hash{{4}, {5}}}), digestOffer: stm.NewVar[*snapshotOffer](nil)})
+		d.gossip.streams.Set(tx, &streams{factDriver: d, store: snapshots, offer: stm.NewVar[*snapshotOffer](nil), askedAt: stm.NewVar(uint64(0))})
+		d.gossip.digests.own.Set(tx, recentDigests{5, []chain.Hash{{4}, {5}}})
 		d.gossip.decided.Set(tx, decidedRange{4, 5, []*decision{
 			{Decision: wire.Decision{Height: 4}, raw: []byte("short")},
 			{Decision: wire.Decision{Height: 5}, raw: make([]byte, decisionPieceBytes+1)},

@@ -59,12 +59,12 @@ func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, reque
 	if len(request) == 0 || request[0] > askDecision || request[0] != askChunks && len(request) != 1+8+8 {
 		return nil, fmt.Errorf("%w: a snapshot request of %d bytes", ErrMessage, len(request))
 	}
+	if request[0] == askOffer && binary.BigEndian.Uint64(request[9:]) == offerOfDigests {
+		return d.serveDigests(ctx)
+	}
 	s, decided := d.gossip.streams.Load(ctx), d.gossip.decided.Load(ctx)
 	if s == nil {
 		return nil, nil
-	}
-	if request[0] == askOffer && binary.BigEndian.Uint64(request[9:]) == offerOfDigests {
-		return s.serveDigests(ctx)
 	}
 	if request[0] == askOffer && wantsOffer(request, decided) {
 		s.noteRequest(ctx, from, decided.last)

@@ -45,9 +45,6 @@ type streams struct {
 	saveTime *stm.Var[time.Duration]  // of the last snapshot
 	askedAt  *stm.Var[uint64]         // the height at which a member last needed a snapshot
 
-	recent      *stm.Var[recentDigests]
-	digestOffer *stm.Var[*snapshotOffer] // the last that was signed
-
 	failed snapshot.Name // a transfer that has stopped advancing; belongs to the task that fetches
 
 	// These belong to the host's task.
@@ -100,7 +97,6 @@ func (d *factDriver) run(ctx context.Context) error {
 		factDriver: d, app: app, store: stored, stride: uint64(d.config.SnapshotEvery),
 		saving: stm.NewVar[*openedView](nil), prunable: stm.NewVar(uint64(0)), fetched: stm.NewVar[*fetchedStream](nil), waiting: stm.NewVar(""),
 		offer: stm.NewVar[*snapshotOffer](nil), saveTime: stm.NewVar(time.Duration(0)), askedAt: stm.NewVar(uint64(0)),
-		recent: stm.NewVar(recentDigests{}), digestOffer: stm.NewVar[*snapshotOffer](nil),
 	}
 	if err := setVar(ctx, d.gossip.streams, s); err != nil {
 		return err
@@ -318,9 +314,7 @@ func (h *runner) installFetched(ctx context.Context) error {
 		return nil
 	}
 	if f := h.streams.fetched.Load(ctx); f != nil && f.at.height > h.tip.height {
-		b := new(store.Batch)
-		h.storeDigests(b, f.recent)
-		if err := h.jumpTo(ctx, f.at, f.decision, b); err != nil {
+		if err := h.jumpTo(ctx, f.at, f.decision, new(store.Batch)); err != nil {
 			return err
 		}
 	}

@@ -35,7 +35,7 @@ func (h *runner) requestValidation(v Validate, waiting *heldFact) {
 }
 
 func (h *runner) planValidations(ctx context.Context) {
-	h.retryAt = time.Time{}
+	h.retryAt, h.wantsDigests = time.Time{}, false
 	stuck := map[chain.Hash]bool{}
 	for _, v := range h.validations {
 		decided := v.Height != 0 && v.Height <= h.tip.height && !h.traits.Merges
@@ -88,6 +88,8 @@ func (h *runner) planValidation(ctx context.Context, v *validation, b *body, pen
 	case b.StateLag > 1 && !h.traits.Speculates: // only some replicas could check it, so their verdicts would differ
 		h.answer(ctx, v, b, fmt.Errorf("the body commits to a state %d heights back instead of 1", b.StateLag))
 	case b.StateLag != 0 && int(b.StateLag) <= len(pending): // its builder has applied more than this replica
+	case h.lacksDigest(b):
+		h.awaitDigest(b)
 	case env.Now(ctx).Before(v.notBefore):
 		if h.retryAt.IsZero() || v.notBefore.Before(h.retryAt) {
 			h.retryAt = v.notBefore
