@@ -3,9 +3,9 @@ package host
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
@@ -14,15 +14,15 @@ type keyspace string
 
 // What follows the name. Numbers have 8 bytes.
 const (
-	genesisKey    = "/genesis" // the tip before the first height
-	tipKey        = "/tip"
+	genesisKey    = hostrecord.GenesisKey
+	tipKey        = hostrecord.TipKey
 	digestsKey    = "/digests" // see storeDigests
 	abstentionKey = "/abstention"
 	stateKey      = "/snapshot"
-	manifestKey   = "/manifest"   // in place of stateKey, for a snapshot in parts
-	statePartKeys = "/part/"      // height, index in 4 bytes
-	decisionKeys  = "/decision/"  // height
-	proofKeys     = "/proof/"     // height; a decision whose payload is in the Archive
+	manifestKey   = "/manifest" // in place of stateKey, for a snapshot in parts
+	statePartKeys = "/part/"    // height, index in 4 bytes
+	decisionKeys  = hostrecord.DecisionKeys
+	proofKeys     = hostrecord.ProofKeys
 	journalKeys   = "/journal/"   // height, number
 	validBodyKeys = "/block/"     // height, hash
 	otherBodyKeys = "/unchecked/" // height, hash
@@ -31,11 +31,7 @@ const (
 )
 
 func (k keyspace) key(name string, numbers ...uint64) []byte {
-	key := append(append(make([]byte, 0, 64), k...), name...)
-	for _, n := range numbers {
-		key = binary.BigEndian.AppendUint64(key, n)
-	}
-	return key
+	return hostrecord.Key(string(k), name, numbers...)
 }
 
 // section returns the range of the keys that begin with a name.
@@ -52,7 +48,7 @@ func (k keyspace) body(b *body) []byte {
 	return append(k.key(otherBodyKeys, b.Height), b.hash[:]...)
 }
 
-func (k keyspace) table(epoch uint64) string { return fmt.Sprintf("%s-%d", k, epoch) }
+func (k keyspace) table(epoch uint64) string { return hostrecord.TableName(string(k), epoch) }
 
 func (k keyspace) forgetTable(ctx context.Context, st store.Store, epoch uint64) error {
 	return rule.Table[struct{}]{Name: k.table(epoch)}.Forget(ctx, st)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
@@ -53,28 +54,9 @@ func (t tip) after(d *decision, faulty []consensus.Member, outcome consensus.Out
 	return t, nil
 }
 
-const tipVersion = 1
-
-// tipRecord is a tip as it is stored. IDs are in hexadecimal.
-type tipRecord struct {
-	_          struct{} `cbor:",toarray"`
-	Version    uint
-	Cluster    []byte
-	Height     uint64
-	Value      []byte
-	State      []byte
-	Epoch      uint64
-	Start      uint64
-	IDs        []string
-	Weights    []uint64
-	Priorities []int64
-	Leader     int
-	Accused    []string
-}
-
 func (t tip) bytes() ([]byte, error) {
-	r := tipRecord{
-		Version: tipVersion, Cluster: t.cluster[:], Height: t.height, Value: t.value[:], State: t.state[:],
+	r := hostrecord.Tip{
+		Version: hostrecord.TipVersion, Cluster: t.cluster[:], Height: t.height, Value: t.value[:], State: t.state[:],
 		Epoch: t.epoch, Start: t.start, Priorities: t.rotation.Priorities(), Leader: t.rotation.Leader(),
 	}
 	for _, m := range t.set().Members() {
@@ -88,31 +70,27 @@ func (t tip) bytes() ([]byte, error) {
 }
 
 func decodeTip(raw []byte) (t tip, err error) {
-	var r tipRecord
+	var r hostrecord.Tip
 	if err := chain.Unmarshal(raw, &r); err != nil {
 		return t, err
 	}
-	if r.Version != tipVersion {
-		return t, fmt.Errorf("%w: stored tip of version %d instead of %d", ErrMessage, r.Version, tipVersion)
+	members, err := r.Members()
+	if err != nil {
+		return t, fmt.Errorf("%w: stored tip: %w", ErrMessage, err)
 	}
-	if len(r.Cluster) != len(t.cluster) || len(r.IDs) != len(r.Weights) || len(r.Value) != len(t.value) || len(r.State) != len(t.state) {
+	if len(r.Cluster) != len(t.cluster) || len(r.Value) != len(t.value) || len(r.State) != len(t.state) {
 		return t, fmt.Errorf("%w: stored tip with a field of the wrong length", ErrMessage)
 	}
 	t = tip{
 		cluster: chain.Hash(r.Cluster), height: r.Height, value: chain.Hash(r.Value), state: chain.Hash(r.State),
 		epoch: r.Epoch, start: r.Start, accused: map[consensus.ID]bool{},
 	}
-	var members []consensus.Member
-	for i, text := range append(r.IDs, r.Accused...) {
+	for _, text := range r.Accused {
 		id, err := hex.DecodeString(text)
 		if err != nil {
 			return tip{}, fmt.Errorf("%w: stored tip: %w", ErrMessage, err)
 		}
-		if i < len(r.IDs) {
-			members = append(members, consensus.Member{ID: consensus.ID(id), Weight: consensus.Weight(r.Weights[i])})
-		} else {
-			t.accused[consensus.ID(id)] = true
-		}
+		t.accused[consensus.ID(id)] = true
 	}
 	set, err := consensus.NewSet(members...)
 	if err != nil {

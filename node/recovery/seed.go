@@ -3,7 +3,6 @@ package recovery
 import (
 	"context"
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"maps"
@@ -16,28 +15,15 @@ import (
 	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
-// hostTip is the record in which package host keeps the last decision and the current members.
-type hostTip struct {
-	_            struct{} `cbor:",toarray"`
-	Version      uint
-	Cluster      []byte
-	Height       uint64
-	Value, State []byte
-	Epoch, Start uint64
-	IDs          []string
-	Weights      []uint64
-	Priorities   []int64
-	Leader       int
-	Accused      []string
-}
-
-func readHostTip(st store.Store, protocol string) (t hostTip, _ *consensus.Set, _ error) {
-	raw, err := st.Get([]byte(protocol + "/tip"))
+// readHostTip returns the record of the last decision, and the current members.
+func readHostTip(st store.Store, protocol string) (t hostrecord.Tip, _ *consensus.Set, _ error) {
+	raw, err := st.Get(hostrecord.Key(protocol, hostrecord.TipKey))
 	if errors.Is(err, store.ErrNotFound) {
-		raw, err = st.Get([]byte(protocol + "/genesis"))
+		raw, err = st.Get(hostrecord.Key(protocol, hostrecord.GenesisKey))
 	}
 	if err == nil {
 		err = chain.Unmarshal(raw, &t)
@@ -45,16 +31,9 @@ func readHostTip(st store.Store, protocol string) (t hostTip, _ *consensus.Set, 
 	if err != nil {
 		return t, nil, err
 	}
-	if t.Version != 1 || len(t.IDs) != len(t.Weights) {
-		return t, nil, fmt.Errorf("it has version %d, %d members and %d weights, want version 1 and a weight each", t.Version, len(t.IDs), len(t.Weights))
-	}
-	var members []consensus.Member
-	for i, text := range t.IDs {
-		id, err := hex.DecodeString(text)
-		if err != nil {
-			return t, nil, err
-		}
-		members = append(members, consensus.Member{ID: consensus.ID(id), Weight: consensus.Weight(t.Weights[i])})
+	members, err := t.Members()
+	if err != nil {
+		return t, nil, err
 	}
 	set, err := consensus.NewSet(members...)
 	return t, set, err
@@ -76,7 +55,7 @@ func (c Config) seedRules(ctx context.Context, st store.Store) error {
 type records map[string][]byte
 
 // seedTable makes the validator's rule table in the current epoch. seed returns nil if an empty one will do.
-func seedTable[P any](ctx context.Context, c Config, st store.Store, family host.Family[P], seed func(store.Store, hostTip) (records, error)) error {
+func seedTable[P any](ctx context.Context, c Config, st store.Store, family host.Family[P], seed func(store.Store, hostrecord.Tip) (records, error)) error {
 	tip, members, err := readHostTip(st, family.Name)
 	if errors.Is(err, store.ErrNotFound) {
 		return nil
@@ -93,7 +72,7 @@ func seedTable[P any](ctx context.Context, c Config, st store.Store, family host
 		return err
 	}
 	table := family.Table(host.Epoch{Members: members, First: tip.Start, Self: rule.Peer(self)})
-	table.Name = fmt.Sprintf("%s-%d", family.Name, tip.Epoch)
+	table.Name = hostrecord.TableName(family.Name, tip.Epoch)
 	scratch := store.NewMemory() // a table refuses st while that is marked as restored
 	defer scratch.Close()
 	if _, err := rule.Open(ctx, table, rule.Wiring{Self: rule.Peer(self), Cluster: tip.Cluster, Store: scratch}); err != nil {
@@ -120,7 +99,7 @@ func words(numbers ...uint64) (b []byte) {
 
 // gasperRecords let a validator attest from the sources that the last final block knows. Without a
 // record of its votes it would wait for a later source, but the blocks that justified one are gone.
-func (c Config) gasperRecords(st store.Store, _ hostTip) (records, error) {
+func (c Config) gasperRecords(st store.Store, _ hostrecord.Tip) (records, error) {
 	ends, _, err := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}.Ends()
 	slot := 2 + uint64(max(c.Genesis.SlotAt(c.latestClock()), ends.Tip.Point.Slot))
 	return records{
@@ -135,7 +114,7 @@ func (c Config) gasperRecords(st store.Store, _ hostTip) (records, error) {
 // grandpaRecords put a voter into the round after the last justification, with a precommit for the
 // final block. A voter votes only after a completable round, whose votes are gone; a quorum of
 // these precommits makes a new one. Older precommits are ignored, since their blocks may be gone too.
-func grandpaRecords(st store.Store, tip hostTip) (records, error) {
+func grandpaRecords(st store.Store, tip hostrecord.Tip) (records, error) {
 	const roundAt = 8 + 8 + 4 // a decision begins with its height, its epoch and the length of its proof
 	decision, height, err := lastDecision(st, "grandpa", tip)
 	switch {
@@ -156,10 +135,10 @@ func grandpaRecords(st store.Store, tip hostTip) (records, error) {
 
 // lastDecision returns the newest stored decision. The host stores one before it applies it, so that
 // may follow the tip.
-func lastDecision(st store.Store, protocol string, tip hostTip) (raw []byte, height uint64, err error) {
+func lastDecision(st store.Store, protocol string, tip hostrecord.Tip) (raw []byte, height uint64, err error) {
 	for _, height = range []uint64{tip.Height + 1, tip.Height} {
-		for _, section := range []string{"/proof/", "/decision/"} {
-			if raw, err = st.Get(binary.BigEndian.AppendUint64([]byte(protocol+section), height)); !errors.Is(err, store.ErrNotFound) {
+		for _, section := range []string{hostrecord.ProofKeys, hostrecord.DecisionKeys} {
+			if raw, err = st.Get(hostrecord.Key(protocol, section, height)); !errors.Is(err, store.ErrNotFound) {
 				return raw, height, err
 			}
 		}

@@ -1,0 +1,48 @@
+package hostrecord
+
+import (
+	"encoding/hex"
+	"fmt"
+
+	"github.com/synodkit/synod/consensus"
+)
+
+// TipVersion is the only Tip.Version.
+const TipVersion = 1
+
+// Tip is the last applied decision and the members that make the next. It is stored with
+// chain.Marshal. IDs are in hexadecimal.
+type Tip struct {
+	_          struct{} `cbor:",toarray"`
+	Version    uint
+	Cluster    []byte
+	Height     uint64
+	Value      []byte
+	State      []byte
+	Epoch      uint64
+	Start      uint64 // the epoch's first height
+	IDs        []string
+	Weights    []uint64
+	Priorities []int64
+	Leader     int
+	Accused    []string
+}
+
+// Members returns the members, or an error if the record has another version or a malformed list.
+func (t Tip) Members() ([]consensus.Member, error) {
+	if t.Version != TipVersion {
+		return nil, fmt.Errorf("version %d instead of %d", t.Version, TipVersion)
+	}
+	if len(t.IDs) != len(t.Weights) {
+		return nil, fmt.Errorf("%d members and %d weights", len(t.IDs), len(t.Weights))
+	}
+	members := make([]consensus.Member, len(t.IDs))
+	for i, text := range t.IDs {
+		id, err := hex.DecodeString(text)
+		if err != nil {
+			return nil, err
+		}
+		members[i] = consensus.Member{ID: consensus.ID(id), Weight: consensus.Weight(t.Weights[i])}
+	}
+	return members, nil
+}
