@@ -80,7 +80,7 @@ func (o *blockOrderer) awaitChange(ctx context.Context, i *intent) error {
 		case own.CaughtUp:
 			return nil
 		}
-		silent := o.blockers(tx, m, i, func(p probe) bool { return p.failures >= attemptTimeouts && !errors.Is(p.err, errNotReady) })
+		silent := o.blockers(tx, m, i, probe.silent)
 		tx.Check(silent != nil && env.Reached(tx, deadline))
 		return fmt.Errorf("%w: no answer from %v after %v", ErrUnreachable, silent, limit)
 	})
@@ -98,7 +98,7 @@ func (o *blockOrderer) awaitChange(ctx context.Context, i *intent) error {
 
 // awaitHandover waits until a quorum of the voters has applied as much as this replica. Until then
 // a removed member may hold the only copy of the decision that has removed it.
-func (o *blockOrderer) awaitHandover(ctx context.Context) error {
+func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
 	var height uint64
 	if err := o.applying.With(ctx, 1, func(context.Context) error { height = o.applier.index; return nil }); err != nil {
 		return err
@@ -106,16 +106,21 @@ func (o *blockOrderer) awaitHandover(ctx context.Context) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		members := o.membership.Get(tx).Members
 		voters, removed := votersOf(members), !hasMember(members, o.self)
-		var informed consensus.Weight
+		var informed int
+		var silent []ID
 		for _, m := range voters {
 			// A voter refuses the pings of a member once it has applied its removal.
 			if p := o.probes.Get(tx)[m.ID]; m.ID == o.self || p.applied >= height || removed && errors.Is(p.err, ErrNotMember) {
 				informed++
+			} else if p.silent() {
+				silent = append(silent, m.ID)
 			}
 		}
-		switch {
-		case informed >= o.traits.Quorum(consensus.Weight(len(voters))):
+		switch quorum := int(o.traits.Quorum(consensus.Weight(len(voters)))); {
+		case informed >= quorum:
 			return nil
+		case repeated && len(voters)-len(silent) < quorum:
+			return fmt.Errorf("%w; keep it running until %d voters have that change: %w: no answer from %v", o.standing(tx), quorum, ErrUnreachable, silent)
 		case o.sender.stopped.Get(tx):
 			return unavailable("%s has stopped", o.self)
 		}

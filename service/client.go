@@ -143,7 +143,9 @@ func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (
 //
 // Under a Byzantine protocol a third of the voters must each be asked for the same change. Until
 // then it fails with [ErrNeedsApproval]. A client of [Dial] asks its Peers in turn. A voter withdraws
-// its approval after ten minutes, at a restart, and when it is asked for another change.
+// its approval after ten minutes, at a restart, and when it is asked for another change. A member
+// that is asked again for its own removal returns nil if a quorum of the voters confirms it. If too
+// few of them answer, the error matches both [ErrNotMember] and [ErrUnreachable].
 func (c *Client[C, R]) ChangeMembers(ctx context.Context, change MemberChange) error {
 	body, err := json.Marshal(change)
 	if err := cmp.Or(err, checkSize(body, session.CommandBytesMax)); err != nil {

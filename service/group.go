@@ -40,6 +40,7 @@ type group struct {
 	probes       *stm.Var[map[ID]probe]
 	directions   *stm.Var[directions]
 	nextBarrier  *stm.Var[*sharedBarrier] // nil while nobody waits
+	refused      *stm.Cond                // the voters disown this replica; a Cond, so that a ping does not wake every watch
 }
 
 // orderer is what differs between crash-tolerant logs and protocols that decide blocks.
@@ -59,8 +60,9 @@ type orderer interface {
 	order(ctx context.Context, request wire.Request) (wire.Response, error)
 
 	// awaitHandover follows a completed change of members. It returns once the voters no longer
-	// need the removed members.
-	awaitHandover(ctx context.Context) error
+	// need the removed members. If the request is repeated, on a replica that the change has removed,
+	// it does not wait for voters that are silent: they may have left since.
+	awaitHandover(ctx context.Context, repeated bool) error
 
 	backUp(ctx context.Context, w io.Writer, uncommitted bool) (host.Backup, error)
 }
@@ -79,6 +81,7 @@ func newGroup(c Config, a *applier) (*group, error) {
 		directions:  stm.NewVar(directions{}),
 		nextBarrier: stm.NewVar[*sharedBarrier](nil).Label("service barrier"),
 	}
+	g.refused = stm.NewCond(func(tx *stm.Tx) bool { return g.disowned(tx, ErrNotMember) != nil })
 	g.name, g.digest = groupName(c.Cluster, c.Group)
 	g.pool = wire.NewPool(c.Node.config.Network, g.name, g.digest)
 	g.sender = newSender(g, c.Timeout, localBytesPerTimeout)

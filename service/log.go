@@ -194,7 +194,7 @@ func (o *logOrderer) withProbes(ctx context.Context, err error, members []Member
 }
 
 // awaitHandover does not wait, since a majority of the new voters commits a log's change.
-func (*logOrderer) awaitHandover(context.Context) error { return nil }
+func (*logOrderer) awaitHandover(context.Context, bool) error { return nil }
 
 func (o *logOrderer) backUp(ctx context.Context, w io.Writer, uncommitted bool) (host.Backup, error) {
 	return o.replica.Log().Export(ctx, w, host.ExportOptions{Uncommitted: uncommitted})

@@ -63,6 +63,9 @@ type probe struct {
 	ahead    int64  // of this replica, at that time
 }
 
+// silent reports whether several pings in a row have failed, and not because the peer is starting.
+func (p probe) silent() bool { return p.failures >= attemptTimeouts && !errors.Is(p.err, errNotReady) }
+
 // probe pings a peer once per timeout, and as soon as it connects.
 func (g *group) probe(ctx context.Context, peer ID) error {
 	edit := func(change func(map[ID]probe)) {

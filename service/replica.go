@@ -94,8 +94,12 @@ func Read[T, C, R any](ctx context.Context, r *Replica[C, R], query func(*stm.Tx
 		return zero, err
 	}
 	return stm.Atomically(ctx, func(tx *stm.Tx) (T, error) {
+		missedRemoval := r.group.refused.Holds(tx)
 		if err := r.Err(tx); err != nil {
 			return zero, err
+		}
+		if missedRemoval {
+			return zero, r.group.disowned(tx, ErrNotMember)
 		}
 		return query(tx), nil
 	})

@@ -160,7 +160,7 @@ func (g *group) changeMembers(ctx context.Context, request wire.Request) error {
 	done := func(tx *stm.Tx) bool { return change.done(g.orderer.members(tx)) }
 	if err := peek(ctx, g.standing); err != nil {
 		if slices.Contains(change.Remove, g.self) && peek(ctx, done) { // the removal cut off its own answer
-			return marked(g.orderer.awaitHandover(ctx), ErrUncertain)
+			return g.orderer.awaitHandover(ctx, true)
 		}
 		return err
 	}
@@ -168,5 +168,5 @@ func (g *group) changeMembers(ctx context.Context, request wire.Request) error {
 		return err
 	}
 	_ = awaitFor(ctx, g.config.Timeout, done) // the change is committed, even if this replica lags
-	return marked(g.orderer.awaitHandover(ctx), ErrUncertain)
+	return marked(g.orderer.awaitHandover(ctx, false), ErrUncertain)
 }
