@@ -47,6 +47,7 @@ type machine struct {
 	engine   praosengine.Config
 	tune     func(*config)
 	join     bool
+	orReplay bool // after a Join that finds no state
 	warnings error
 }
 
@@ -56,7 +57,7 @@ type cluster struct {
 	k       int
 	genesis chain.Genesis
 	net     *simnet.Net
-	at      [machines]machine
+	at      []machine
 }
 
 // aborting fails a test from inside a simulation, which runtime.Goexit must not leave.
@@ -64,22 +65,41 @@ type aborting struct{ *testing.T }
 
 func (aborting) FailNow() { panic("assertion failed") }
 
-// simulate runs body on links of fixed delay. Slots last a second, and body acts in their middle.
+// setup describes a cluster. The first of its machines are the validators.
+type setup struct {
+	seed                    uint64
+	k, validators, machines int
+	epochSlots              uint64
+	links                   simnet.Config
+	disks                   simdisk.Config
+}
+
+// simulate runs body on links of fixed delay.
 func simulate(t *testing.T, k int, epochSlots uint64, body func(c *cluster)) {
-	r := sim.Run(1, func(ctx context.Context) (err error) {
-		c := &cluster{Assertions: require.New(aborting{t}), ctx: ctx, k: k, net: simnet.New(simnet.Config{Latency: 10 * time.Millisecond})}
+	links := simnet.Config{Latency: 10 * time.Millisecond}
+	setup{seed: 1, k: k, validators: validators, machines: machines, epochSlots: epochSlots, links: links}.run(t, body)
+}
+
+// run simulates body. Slots last a second, and body starts in the middle of one.
+func (s setup) run(t *testing.T, body func(c *cluster)) {
+	r := sim.Run(s.seed, func(ctx context.Context) (err error) {
+		c := &cluster{Assertions: require.New(aborting{t}), ctx: ctx, k: s.k, net: simnet.New(s.links), at: make([]machine, s.machines)}
 		c.genesis = chain.Genesis{Network: "praos", Start: env.Now(ctx).UTC().Add(-time.Second / 2), SlotLength: time.Second}
 		var funds []coin.Allocation
-		for i := range machines {
-			c.at[i] = machine{Node: simnode.New(ctx, string(peer(i)), simnode.Clock{}), disk: simdisk.New(simdisk.Config{}), tune: func(*config) {}}
+		for i := range c.at {
+			c.at[i] = machine{Node: simnode.New(ctx, string(peer(i)), simnode.Clock{}), disk: simdisk.New(s.disks), tune: func(*config) {}}
 			public := key(i).Public()
-			if funds = append(funds, coin.Allocation{Address: coin.AddressOf(public), Amount: 10_000}); i < validators {
+			if funds = append(funds, coin.Allocation{Address: coin.AddressOf(public), Amount: 10_000}); i < s.validators {
 				c.genesis.Keys, c.at[i].engine.Key = append(c.genesis.Keys, public[:]), key(i)
 			}
 		}
-		c.genesis.Ledger, err = coin.EncodeGenesis(coin.Staking{EpochSlots: epochSlots}, funds)
+		c.genesis.Ledger, err = coin.EncodeGenesis(coin.Staking{EpochSlots: s.epochSlots}, funds)
 		c.NoError(err)
-		defer c.crash(0, 1, 2, 3, 4)
+		defer func() {
+			for i := range c.at {
+				c.crash(i)
+			}
+		}()
 		body(c)
 		return nil
 	}, sim.StepsMax(50_000_000))
@@ -123,7 +143,7 @@ func (c *cluster) boot(ctx context.Context, s *registry.Scope, i int, dial []int
 		return err
 	}
 	if m.tune(&cfg); m.join {
-		if _, err := node.Join(ctx, cfg); err != nil {
+		if _, err := node.Join(ctx, cfg); err != nil && (!m.orReplay || !errors.Is(err, node.ErrNotJoined)) {
 			return err
 		}
 	}
