@@ -1,0 +1,279 @@
+package praosengine_test
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/sim/simdisk"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/sim/simnode"
+)
+
+// Periods of random faults alternate with repairs. The run stays within the assumptions of Praos:
+// epochs have 10k/f slots, clocks agree to a fifth of a slot, and the faults end when both branches
+// of a fork have k/2 blocks.
+func TestRandomFaults(t *testing.T) {
+	for seed := range long.Seeds(2, 100) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			s := setup{
+				seed: seed, k: 12, machines: 3 + int(seed%7), epochSlots: 240,
+				links: simnet.Config{Latency: between(r, 5, 60), Jitter: between(r, 0, 40), Loss: r.Float64() / 100, IdleTimeout: 30 * time.Second},
+				disks: simdisk.Config{WriteTime: time.Millisecond, SyncTime: between(r, 1, 30)},
+			}
+			s.validators = max(3, s.machines-r.IntN(3))
+			s.run(t, func(c *cluster) { newFaultRun(t, c, r).play(3 + int(seed%5)) })
+		})
+	}
+}
+
+func between(r *rand.Rand, fromMs, toMs int) time.Duration {
+	return time.Duration(fromMs+r.IntN(toMs-fromMs+1)) * time.Millisecond
+}
+
+// weighted multiplies the stakes of coin, whose genesis gives the same to all validators.
+type weighted struct {
+	coin.Ledger
+	factors map[sign.PublicKey]uint64
+}
+
+func (l weighted) EpochAt(s coin.State, slot chain.Slot) (ledger.Epoch, bool) {
+	e, settled := l.Ledger.EpochAt(s, slot)
+	e.Validators = slices.Clone(e.Validators)
+	for i, v := range e.Validators {
+		e.Validators[i].Weight *= l.factors[v.Key]
+	}
+	return e, settled
+}
+
+type faultRun struct {
+	*cluster
+	t       *testing.T
+	rand    *rand.Rand
+	history *history
+	members []int          // have started once and will return
+	late    []int          // have not started yet
+	doomed  int            // the validator that leaves for ever
+	dials   [][]int        // by machine
+	paused  map[int]bool   // by machine
+	undo    []func() error // ends the faults of the network
+	nonces  []uint64       // accepted transfers, by sender
+}
+
+func newFaultRun(t *testing.T, c *cluster, r *rand.Rand) *faultRun {
+	n := len(c.at)
+	x := &faultRun{cluster: c, t: t, rand: r, history: newHistory(c), doomed: 2, dials: make([][]int, n), paused: map[int]bool{}, nonces: make([]uint64, n)}
+	factors := map[sign.PublicKey]uint64{}
+	for i := range c.at {
+		factors[key(i).Public()] = 1 << r.IntN(4)
+		c.at[i].StepClock(between(r, -100, 100))
+		c.at[i].tune = func(cfg *config) {
+			cfg.Ledger, cfg.Mempool = weighted{cfg.Ledger.(coin.Ledger), factors}, mempool.Limits{CountMax: 512, HistoryMax: 512}
+			// By default a peer that stalls in the handshake is banned for 83 s, which is longer than k blocks.
+			cfg.Peers = peers.NewLedger(peers.Config{HalfLife: 10 * time.Second})
+		}
+		if i > x.doomed && r.IntN(3) == 0 {
+			x.late, c.at[i].join, c.at[i].orReplay = append(x.late, i), r.IntN(2) == 0, true
+		} else {
+			x.members = append(x.members, i)
+		}
+	}
+	factors[key(x.doomed).Public()] = min(factors[key(0).Public()], factors[key(1).Public()])
+	// Each machine dials up to three earlier ones. One of those stays and has the chain from the genesis.
+	order := slices.Concat(x.members, x.late)
+	for at, i := range order[1:] {
+		for !slices.ContainsFunc(x.dials[i], func(j int) bool { return j != x.doomed && !c.at[j].join }) {
+			x.dials[i] = x.some(order[:at+1], 1+r.IntN(3))
+		}
+	}
+	t.Logf("members %v, late %v, dials %v", x.members, x.late, x.dials)
+	return x
+}
+
+// some returns up to n of the machines, in random order.
+func (x *faultRun) some(of []int, n int) []int {
+	of = slices.Clone(of)
+	x.rand.Shuffle(len(of), func(i, j int) { of[i], of[j] = of[j], of[i] })
+	return of[:min(n, len(of))]
+}
+
+func (x *faultRun) logf(format string, args ...any) {
+	x.t.Helper()
+	x.t.Logf("slot %d: %s", x.genesis.SlotAt(env.Now(x.ctx)), fmt.Sprintf(format, args...))
+}
+
+// play ends when every accepted transfer, and a block made after the last repair, is final on all nodes.
+func (x *faultRun) play(periods int) {
+	x.repair()
+	leaves := 1 + x.rand.IntN(periods)
+	for period := range periods {
+		if period == leaves {
+			x.logf("%d leaves", x.doomed)
+			x.crash(x.doomed)
+			x.members = slices.DeleteFunc(x.members, func(i int) bool { return i == x.doomed })
+		}
+		for steps := 10 + x.rand.IntN(60); steps > 0 && !x.history.forked(x.members, x.k/2); steps-- {
+			if x.rand.IntN(3) == 0 {
+				x.inject()
+			}
+			x.transfer()
+			x.step()
+		}
+		x.repair()
+	}
+	x.members = append(x.members, x.late...)
+	x.repair()
+	before := x.height(0)
+	x.await("finality", 20*x.k, func() bool {
+		return !slices.ContainsFunc(x.members, func(i int) bool { return int(x.history.final[i].BlockNo) <= before || !x.transfersFinal(i) })
+	})
+	x.history.checkOnChainOf(0)
+}
+
+// step lets about a slot pass, so that faults strike at any point of one.
+func (x *faultRun) step() {
+	x.NoError(env.Sleep(x.ctx, between(x.rand, 500, 1500)))
+	for _, i := range x.members {
+		if x.running(i) {
+			x.history.observe(i)
+		}
+	}
+}
+
+// await fails the test unless done holds within so many steps.
+func (x *faultRun) await(what string, steps int, done func() bool) {
+	for n := 0; !done(); n++ {
+		x.Less(n, steps, "no %s; the tips are %v", what, x.history.tips)
+		x.step()
+	}
+	x.logf("%s", what)
+}
+
+// running reports whether a node has started and is not paused.
+func (x *faultRun) running(i int) bool {
+	return query(x.cluster, x.at[i].Up) && x.at[i].replica != nil && !x.paused[i]
+}
+
+// restart starts a node that is down. Peers see their half-open connections to it reset.
+func (x *faultRun) restart(i int) {
+	if query(x.cluster, x.at[i].Up) {
+		return
+	}
+	if err := query(x.cluster, x.at[i].Err); !errors.Is(err, simnode.ErrCrashed) {
+		x.NoError(err, "node %d", i)
+	}
+	for j := range x.at {
+		x.NoError(x.net.Cut(x.ctx, peer(j), peer(i)))
+	}
+	x.at[i].replica = nil
+	x.start(i, x.dials[i]...)
+}
+
+// inject starts a random fault, or starts a node. It does nothing if the choice does not fit the node.
+func (x *faultRun) inject() {
+	i, j := x.some(x.members, 1)[0], x.some(x.members, 1)[0]
+	switch kind := x.rand.IntN(11); {
+	case kind < 2 && query(x.cluster, x.at[i].Up):
+		x.logf("%d crashes, silently: %v", i, kind == 0)
+		if kind == 0 {
+			_ = x.net.Vanish(x.ctx, peer(i)) // fails if it has not joined
+		}
+		x.crash(i)
+		delete(x.paused, i)
+	case kind < 4:
+		x.logf("%d and %d start or resume", i, j)
+		x.revive(i)
+		x.revive(j)
+	case kind < 6:
+		var side []p2p.PeerID
+		for _, i := range x.some(x.members, 1+x.rand.IntN(len(x.members)/2)) {
+			side = append(side, peer(i))
+		}
+		x.logf("%v are cut off", side)
+		x.NoError(x.net.Part(x.ctx, side...))
+	case kind == 6 && i != j:
+		x.logf("the link from %d to %d stalls", i, j)
+		x.NoError(x.net.Clog(x.ctx, peer(i), peer(j)))
+		x.undo = append(x.undo, func() error { return x.net.Unclog(x.ctx, peer(i), peer(j)) })
+	case kind == 7:
+		x.logf("the uplink of %d is slow", i)
+		x.NoError(x.net.Throttle(x.ctx, peer(i), 1000+x.rand.IntN(4000)))
+		x.undo = append(x.undo, func() error { return x.net.Throttle(x.ctx, peer(i), 0) })
+	case kind == 8 && x.running(i):
+		x.logf("%d pauses", i)
+		x.NoError(x.at[i].Pause(x.ctx))
+		x.paused[i] = true
+	case kind == 9 && len(x.late) > 0:
+		i, x.late = x.late[0], x.late[1:]
+		x.logf("%d joins, by state sync: %v", i, x.at[i].join)
+		x.members = append(x.members, i)
+		x.restart(i)
+	case kind == 10:
+		many := x.some(x.members, 1+x.rand.IntN(len(x.members)))
+		x.logf("%v restart at once", many)
+		x.crash(many...)
+		for _, i := range many {
+			x.revive(i)
+		}
+	}
+}
+
+func (x *faultRun) revive(i int) {
+	x.NoError(x.at[i].Resume(x.ctx))
+	delete(x.paused, i)
+	x.restart(i)
+}
+
+// repair ends all faults and waits until all members have the same tip.
+func (x *faultRun) repair() {
+	x.logf("repair")
+	x.NoError(x.net.Heal(x.ctx))
+	for _, undo := range x.undo {
+		x.NoError(undo())
+	}
+	x.undo = nil
+	x.await("agreement", 60, func() bool {
+		for _, i := range x.members {
+			x.revive(i)
+		}
+		return !slices.ContainsFunc(x.members, func(i int) bool { return !x.running(i) || x.tip(i) != x.tip(0) })
+	})
+}
+
+// transfer submits a random sender's next transfer or bond to a random node that will return.
+func (x *faultRun) transfer() {
+	at, from := x.some(x.members, 1)[0], x.rand.IntN(len(x.at))
+	if at == x.doomed || !x.running(at) || x.rand.IntN(2) == 0 {
+		return
+	}
+	transfer := coin.Transfer{To: coin.AddressOf(key(at).Public()), Amount: 1, Fee: 1, Nonce: x.nonces[from]}
+	if !x.at[from].engine.Key.IsZero() && from != x.doomed && x.rand.IntN(8) == 0 {
+		transfer = coin.Transfer{Kind: coin.Bond, Amount: 300, Fee: 1, Nonce: x.nonces[from]}
+	}
+	_, err := x.at[at].Pool().Submit(x.ctx, coin.Sign(key(from), x.genesis.Hash(), transfer).Bytes())
+	x.NoError(err, "node %d", at)
+	x.nonces[from]++
+}
+
+// transfersFinal reports whether a node's final state has all accepted transfers.
+func (x *faultRun) transfersFinal(i int) bool {
+	selection := query(x.cluster, x.at[i].Selection)
+	state, known := selection.StateAt(selection.Fragment.Anchor().Point)
+	for from, want := range x.nonces {
+		known = known && state.Account(coin.AddressOf(key(from).Public())).Next == want
+	}
+	return known
+}
