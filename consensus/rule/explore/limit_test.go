@@ -30,3 +30,30 @@ func TestLimitOfTheModelDoesNotShowThatACellIsNeeded(t *testing.T) {
 	require.ErrorIs(t, err, explore.ErrNotAssured)
 	require.ErrorContains(t, err, "MessagesMax")
 }
+
+// Without "once", the process sends three messages and then breaks the invariant.
+func TestMutantThatExceedsALimitIsLeftToOtherModels(t *testing.T) {
+	roomy := gadgets(on[note](nothing), rule.Upon("send", func(tx *rule.Tx, g *gadget) bool {
+		return g.self == 0 && tx.Given("once", g.vars[1].Get(tx) == 0)
+	}, func(tx *rule.Tx, g *gadget) {
+		sent := g.vars[1].Get(tx) + 1
+		g.vars[1].Set(tx, sent)
+		tx.Send(1, note{sent})
+		if sent == 3 {
+			flag(tx, g)
+		}
+	}))
+	tight := roomy
+	tight.MessagesMax = 1
+
+	score, err := explore.Mutate(tight)
+	require.NoError(t, err)
+	require.Len(t, score.Verdicts, 1)
+	require.Equal(t, explore.Alive, score.Verdicts[0].Fate)
+	require.Contains(t, score.Verdicts[0].String(), "raise MessagesMax")
+
+	score, err = explore.Mutate(tight, roomy)
+	require.NoError(t, err)
+	require.Equal(t, explore.Killed, score.Verdicts[0].Fate)
+	require.ErrorIs(t, score.Verdicts[0].Err, errFlagged)
+}

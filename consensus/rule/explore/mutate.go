@@ -64,6 +64,7 @@ func (s Score) Count(f Fate) (n int) {
 // Mutate deletes every named conjunct in turn and looks at all worlds, of one table with different surroundings. It
 // fails if the table does without any deletion. A conjunct that no state evaluates has no verdict. A world with more states than StatesMax is
 // looked at so far: it may kill, and says nothing else. So is one with neither Invariant nor Lemmas: it kills if its goal gets out of reach.
+// A mutant that exceeds another limit of a world, such as MessagesMax, is left to the other worlds. If none kills it, its Verdict has that error.
 func Mutate[P any](worlds ...rule.World[P]) (Score, error) {
 	var sc Score
 	var bases []base[P]
@@ -170,6 +171,12 @@ func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 		switch {
 		case r.interrupted():
 			return v, r.Err
+		case r.outgrown(): // as unfinished as a search that reaches StatesMax
+			v.World, v.Err = i, r.Err
+			if b.Err == nil && judges(w) {
+				v.Fate = Alive
+			}
+			continue
 		case r.violated():
 			return verdict(c, i, r), nil
 		case b.Goals > 0 && r.Goals == 0 && b.Err == nil && r.Err == nil:
