@@ -169,6 +169,10 @@ func (n *Network) Open(ctx context.Context, id p2p.PeerID, proto string) (p2p.St
 }
 
 func (l *link) open(ctx context.Context, proto string) (*stream, error) {
+	// If the context ends before yamux has queued the SYN, it keeps the stream until the connection closes.
+	if err := ctx.Err(); err != nil {
+		return nil, openError(ctx, l, proto, err)
+	}
 	raw, err := l.conn.NewStream(ctx)
 	if err != nil {
 		return nil, openError(ctx, l, proto, err)
