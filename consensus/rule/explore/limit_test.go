@@ -34,7 +34,7 @@ func TestLimitOfTheModelDoesNotShowThatACellIsNeeded(t *testing.T) {
 // Without "once", the process sends three messages and then breaks the invariant.
 func TestMutantThatExceedsALimitIsLeftToOtherModels(t *testing.T) {
 	roomy := gadgets(on[note](nothing), rule.Upon("send", func(tx *rule.Tx, g *gadget) bool {
-		return g.self == 0 && tx.Given("once", g.vars[1].Get(tx) == 0)
+		return tx.Given("once", g.self == 0 && g.vars[1].Get(tx) == 0)
 	}, func(tx *rule.Tx, g *gadget) {
 		sent := g.vars[1].Get(tx) + 1
 		g.vars[1].Set(tx, sent)
