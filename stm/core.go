@@ -1,7 +1,6 @@
 package stm
 
 import (
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"unsafe"
@@ -70,13 +69,6 @@ func (c *core) latest() (uint64, unsafe.Pointer) {
 			}
 		}
 		pause(spin)
-	}
-}
-
-// pause waits for a committer, which has a lock for less than a microsecond, unless it has lost its processor.
-func pause(spin int) {
-	if spin > 40 {
-		runtime.Gosched()
 	}
 }
 
