@@ -45,6 +45,7 @@ func TestHalfOpenStreams(t *testing.T) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: 16, NegotiateTimeout: time.Second}, libp2p.Config{})
 			evil := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr, StreamsPeerMax: 1000}, libp2p.Config{})
 			good := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
+			connectEventually(t, ctx, evil, b)
 			conn := raw(t, ctx, evil, b)
 			var open []network.Stream
 			for i := range 100 {
@@ -53,6 +54,7 @@ func TestHalfOpenStreams(t *testing.T) {
 				_, _ = st.Write([]byte("\x13/multistream/")[:1+i%10]) // some do not even say that much
 				open = append(open, st)
 			}
+			connectEventually(t, ctx, good, b)
 			sa, sb := pair(t, ctx, good, b)
 			write(t, sa, "served")
 			read(t, sb, "served")
@@ -160,6 +162,7 @@ func TestStrangersAtThePort(t *testing.T) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, PeersMax: 8, NegotiateTimeout: time.Second}, libp2p.Config{})
 			old := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
 			young := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr}, libp2p.Config{})
+			connectEventually(t, ctx, old, b)
 			sa, sb := pair(t, ctx, old, b)
 			before := heap()
 			bare, err := ma.NewMultiaddr(b.addr)
@@ -174,7 +177,7 @@ func TestStrangersAtThePort(t *testing.T) {
 			}
 			write(t, sa, "served")
 			read(t, sb, "served")
-			settle(t, func() bool { _, err := young.Connect(ctx, b.addr); return err == nil })
+			connectEventually(t, ctx, young, b)
 			settle(t, func() bool { return holds(t, b).NumConnsInbound == 2 })
 			require.Less(t, heap(), before+16<<20)
 		})

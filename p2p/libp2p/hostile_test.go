@@ -2,6 +2,7 @@ package libp2p_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"runtime"
@@ -49,8 +50,16 @@ func newVictim(t testing.TB, ctx context.Context, s *registry.Scope, hc libp2p.H
 	return v
 }
 
-// attackLimit is the time limit of the victim's sessions.
+// attackLimit is the time limit of the victim's sessions in attacks that must time out.
 const attackLimit = 200 * time.Millisecond
+
+// limitFor returns the victim's time limit. No other violation may be mistaken for a timeout.
+func limitFor(a p2ptest.Attack) time.Duration {
+	if a.Want == p2p.Timeout {
+		return attackLimit
+	}
+	return patience
+}
 
 // strikes are one attack of each name on a session of the victim's in the given role, in the state in which the attacker has agency.
 func strikes(victim table.Agency) []p2ptest.Attack {
@@ -74,7 +83,7 @@ func strikes(victim table.Agency) []p2ptest.Attack {
 
 // strike plays an attacker's side of a stream, until the victim has ended it.
 func strike(ctx context.Context, st p2p.Stream, a p2ptest.Attack) error {
-	if _, err := st.Write(a.Bytes); err != nil {
+	if _, err := st.Write(a.Bytes); err != nil && a.Want != p2p.Timeout { // a timeout can come first
 		return err
 	}
 	if a.Then == p2ptest.Leave {
@@ -130,14 +139,19 @@ func struckBy(t testing.TB, ctx context.Context, v victim, role table.Agency, hc
 		id := mustConnect(t, ctx, evil, v.node)
 		if role == table.Initiator {
 			connected(t, ctx, v.node, sorted(evil.Self(), v.others(t, ctx, evil.Self()))...)
+			accepting, stop := cancellable(ctx)
+			defer stop(errDone)
 			s.Go("attack", func(ctx context.Context) error {
-				in, err := evil.Accept(ctx)
+				in, err := evil.Accept(accepting)
+				if errors.Is(err, errDone) { // the victim timed out first
+					return nil
+				}
 				if err != nil {
 					return err
 				}
 				return strike(ctx, in.Stream, a)
 			})
-			_, end = question(ctx, v.node, evil.Self(), attackLimit, askPID, v.ledger.Report)
+			_, end = question(ctx, v.node, evil.Self(), limitFor(a), askPID, v.ledger.Report)
 			return
 		}
 		st, err := evil.Open(ctx, id, askID)
@@ -169,7 +183,7 @@ func (v victim) others(t testing.TB, ctx context.Context, evil p2p.PeerID) p2p.P
 
 // answer is a responder that answers all questions. A slow one looks at nothing between a question and its answer until more has come.
 func answer(ctx context.Context, c p2p.Conn, slow bool) error {
-	s := p2p.NewSession(ctx, ask(attackLimit), table.Responder, c)
+	s := p2p.NewSession(ctx, ask(patience), table.Responder, c)
 	for {
 		m, err := s.Recv()
 		if err != nil {
@@ -179,9 +193,7 @@ func answer(ctx context.Context, c p2p.Conn, slow bool) error {
 			return s.Close(time.Second)
 		}
 		if slow {
-			short, cancel := env.WithTimeout(ctx, time.Second)
-			_, _ = p2p.Wait(short, s, func(tx *stm.Tx) bool { return stm.Retry[bool](tx) })
-			cancel()
+			_, _ = p2p.Wait(ctx, s, func(tx *stm.Tx) bool { return stm.Retry[bool](tx) })
 		}
 		if err := s.Send(&msgTell{text{Text: "42"}}); err != nil {
 			return err

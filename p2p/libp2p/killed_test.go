@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -166,16 +165,17 @@ func TestSilenceIsAViolationOfTheLivingOnly(t *testing.T) {
 						id, err := us.Connect(ctx, c.addr(t, ctx))
 						require.NoError(t, err)
 						ledger := peers.NewLedger(peers.Config{})
-						task := registry.Fork(s, what, func(ctx context.Context) (error, error) {
-							_, err := question(ctx, us, id, 300*time.Millisecond, what, ledger.Report)
-							return err, nil
-						})
+						st, err := us.Open(ctx, id, askID)
+						require.NoError(t, err)
+						session := p2p.NewSession(ctx, ask(300*time.Millisecond), table.Initiator, p2p.Conn{Peer: id, Stream: st, Report: ledger.Report})
+						defer session.Close(0)
+						require.NoError(t, session.Send(&msgAsk{text{Text: what}}))
+						require.NoError(t, session.Flush())
 						c.asked(t, ctx, what)
 						if dead {
 							c.kill()
 						}
-						why, err := task.Wait(ctx)
-						require.NoError(t, err)
+						_, why := session.Recv() // the time limit starts here, after the kill
 						if dead {
 							requireGone(t, why)
 							if tr == libp2p.QUIC {
@@ -202,7 +202,8 @@ func TestAKilledPeerIsBackAtItsAddress(t *testing.T) {
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			us := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
-			c := spawn(t, ctx, s, order{Key: 2, Transport: tr})
+			listen := reservedAddr(t, tr)
+			c := spawn(t, ctx, s, order{Key: 2, Transport: tr, Listen: listen})
 			addr := c.addr(t, ctx)
 			id, err := us.Connect(ctx, addr)
 			require.NoError(t, err)
@@ -210,7 +211,6 @@ func TestAKilledPeerIsBackAtItsAddress(t *testing.T) {
 			_, err = question(ctx, us, id, time.Minute, askPID, ledger.Report)
 			require.NoError(t, err)
 			c.kill()
-			listen, _, _ := strings.Cut(addr, "/p2p/")
 			c = spawn(t, ctx, s, order{Key: 2, Transport: tr, Listen: listen})
 			_, err = question(ctx, us, id, time.Minute, askPID, ledger.Report)
 			requireGone(t, err)

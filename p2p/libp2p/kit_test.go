@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testport"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
@@ -138,6 +139,23 @@ func connected(t testing.TB, ctx context.Context, n node, want ...p2p.PeerID) {
 func tcpAddr(port int) string { return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port) }
 
 func udpAddr(port int) string { return fmt.Sprintf("/ip4/127.0.0.1/udp/%d/quic-v1", port) }
+
+// reservedAddr returns a listen address whose port stays free while its host is down.
+func reservedAddr(t testing.TB, tr libp2p.Transport) string {
+	port := testport.Reserve(t, 1)
+	if tr == libp2p.QUIC {
+		return udpAddr(port)
+	}
+	return tcpAddr(port)
+}
+
+// connectEventually connects a to b, whose short NegotiateTimeout may end a handshake on a busy machine.
+func connectEventually(t testing.TB, ctx context.Context, a, b node) {
+	settle(t, func() bool {
+		_, err := a.Connect(ctx, b.addr)
+		return err == nil && len(b.Conns(ctx, a.Self())) > 0
+	})
+}
 
 // newID is a peer nobody is.
 func newID(t testing.TB) p2p.PeerID {

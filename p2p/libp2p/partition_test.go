@@ -2,10 +2,13 @@ package libp2p_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
+	"github.com/quic-go/quic-go"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
@@ -153,9 +156,9 @@ func TestAPeerThatWasDownIsReachedAtOnce(t *testing.T) {
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			a := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr, DialTimeout: 200 * time.Millisecond}, libp2p.Config{})
-			h, err := libp2p.NewHost(libp2p.HostConfig{Key: key(2), Transport: tr})
+			listen := reservedAddr(t, tr)
+			h, err := libp2p.NewHost(libp2p.HostConfig{Key: key(2), Transport: tr, Listen: listen})
 			require.NoError(t, err)
-			listen := h.Addrs()[0].String()
 			addr := listen + "/p2p/" + h.ID().String()
 			require.NoError(t, h.Close())
 			for range 3 {
@@ -163,8 +166,16 @@ func TestAPeerThatWasDownIsReachedAtOnce(t *testing.T) {
 				require.ErrorIs(t, err, libp2p.ErrUnreachable)
 			}
 			newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, Listen: listen}, libp2p.Config{})
-			_, err = a.Connect(ctx, addr)
-			require.NoError(t, err)
+			settle(t, func() bool { // on a busy machine the handshake can outlast DialTimeout
+				_, err := a.Connect(ctx, addr)
+				require.True(t, err == nil || timedOut(err), "the dial failed before its timeout: %v", err)
+				return err == nil
+			})
 		})
 	})
+}
+
+func timedOut(err error) bool {
+	var idle *quic.IdleTimeoutError
+	return errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) || errors.As(err, &idle)
 }

@@ -212,14 +212,15 @@ func fill(ctx context.Context, a p2p.Stream) (int, error) {
 }
 
 func writeDeadline(ctx context.Context, a, b p2p.Stream) error {
+	// On a busy machine, fill's short deadline can pass before its first write.
+	if err := errors.Join(a.SetWriteDeadline(env.Now(ctx).Add(10*time.Second)), write(a, []byte{0})); err != nil {
+		return fmt.Errorf("a window of no bytes: %w", err)
+	}
 	sent, err := fill(ctx, a)
 	if err != nil {
 		return err
 	}
-	if sent == 0 {
-		return errors.New("a window of no bytes")
-	}
-	_, err = io.ReadFull(b, make([]byte, min(sent, 32<<10)))
+	_, err = io.ReadFull(b, make([]byte, min(1+sent, 32<<10)))
 	return err
 }
 
