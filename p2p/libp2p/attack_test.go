@@ -37,34 +37,51 @@ func dialRaw(t testing.TB, ctx context.Context, a, n node) (network.Conn, error)
 	return a.host.Network().DialPeer(ctx, info.ID)
 }
 
-// A peer opens streams and says nothing. It fills its own share, is cut off when the time to choose a protocol is over, and meanwhile others are served.
+// halfOpen opens 100 streams that never finish protocol negotiation.
+func halfOpen(t *testing.T, ctx context.Context, conn network.Conn) (open []network.Stream) {
+	for i := range 100 {
+		st, err := conn.NewStream(ctx)
+		require.NoError(t, err)
+		_, _ = st.Write([]byte("\x13/multistream/")[:1+i%10]) // fails if the stream is already reset
+		open = append(open, st)
+	}
+	return open
+}
+
+// A peer's half-open streams fill its own share, and others are served before they expire.
+func TestHalfOpenStreamsStarveNobody(t *testing.T) {
+	t.Parallel()
+	transports(t, func(t *testing.T, tr libp2p.Transport) {
+		scope(t, func(ctx context.Context, s *registry.Scope) {
+			const share = 16
+			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: share, NegotiateTimeout: time.Hour}, libp2p.Config{})
+			evil := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr, StreamsPeerMax: 1000}, libp2p.Config{})
+			good := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
+			halfOpen(t, ctx, raw(t, ctx, evil, b))
+			settle(t, func() bool { return holds(t, b).NumStreamsInbound >= share-2 }) // identify may have had the rest
+			mustConnect(t, ctx, good, b)
+			sa, sb := pair(t, ctx, good, b)
+			write(t, sa, "served")
+			read(t, sb, "served")
+		})
+	})
+}
+
+// Half-open streams are reset after NegotiateTimeout, and their connection stays.
 func TestHalfOpenStreams(t *testing.T) {
 	t.Parallel()
 	transports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: 16, NegotiateTimeout: time.Second}, libp2p.Config{})
 			evil := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr, StreamsPeerMax: 1000}, libp2p.Config{})
-			good := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
 			connectEventually(t, ctx, evil, b)
-			conn := raw(t, ctx, evil, b)
-			var open []network.Stream
-			for i := range 100 {
-				st, err := conn.NewStream(ctx)
-				require.NoError(t, err)
-				_, _ = st.Write([]byte("\x13/multistream/")[:1+i%10]) // some do not even say that much
-				open = append(open, st)
-			}
-			connectEventually(t, ctx, good, b)
-			sa, sb := pair(t, ctx, good, b)
-			write(t, sa, "served")
-			read(t, sb, "served")
-			for _, st := range open { // all are ended by b
+			for _, st := range halfOpen(t, ctx, raw(t, ctx, evil, b)) { // all are ended by b
 				_, err := io.Copy(io.Discard, st)
 				require.Error(t, err)
 				_ = st.Reset()
 			}
-			settle(t, func() bool { return holds(t, b).NumStreamsInbound <= 3 }) // the good one's, and identify
-			connected(t, ctx, b, sorted(good.Self(), evil.Self())...)
+			settle(t, func() bool { return holds(t, b).NumStreamsInbound <= 2 }) // identify
+			connected(t, ctx, b, evil.Self())
 		})
 	})
 }
