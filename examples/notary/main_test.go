@@ -44,10 +44,15 @@ func run(t *testing.T, l spec.Ledger[state, record], args ...string) (string, er
 func TestSuggestedCommandMakesARecord(t *testing.T) {
 	t.Setenv(childMark, "1")
 	network := exec.CommandContext(t.Context(), os.Args[0], "--nodes", "1", "--slot", "100ms", "--base-port", "0")
+	var log bytes.Buffer
+	network.Stderr = &log
 	out, err := network.StdoutPipe()
 	require.NoError(t, err)
 	require.NoError(t, network.Start())
-	defer func() { require.NoError(t, errors.Join(network.Process.Signal(os.Interrupt), network.Wait())) }()
+	defer func() {
+		err := errors.Join(network.Process.Signal(os.Interrupt), network.Wait())
+		require.NoError(t, err, "%s", &log)
+	}()
 	var page, suggestion string
 	for lines := bufio.NewScanner(out); !strings.Contains(suggestion, " tx ") && lines.Scan(); {
 		if suggestion = lines.Text(); strings.HasPrefix(suggestion, "dashboard ") {

@@ -33,7 +33,7 @@ func Main(a *app.App) {
 	// end the command, because sockets raise it too.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	p := &program{app: a, stdout: watchPipe(os.Stdout, end), stderr: watchPipe(os.Stderr, end)}
-	env.AfterFunc(ctx, p.exitOnSecondSignal)
+	env.AfterFunc(signalled, p.exitOnSecondSignal) // not ctx: up would count what its own write has started as a leak
 	err := p.run(ctx, os.Args[1:])
 	if errors.Is(context.Cause(ctx), syscall.EPIPE) {
 		os.Exit(statusClosedOutput)

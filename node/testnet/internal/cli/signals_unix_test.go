@@ -6,7 +6,9 @@ import (
 	"bufio"
 	"bytes"
 	"context"
+	"fmt"
 	"io"
+	"net"
 	"os"
 	"os/exec"
 	"os/signal"
@@ -69,6 +71,31 @@ func TestUpDeletesItsKeys(t *testing.T) {
 			require.Empty(t, left)
 		})
 	}
+}
+
+// A client with an unfinished request delays the shutdown for longer than repeatPause.
+func TestASlowShutdownAfterASignalSucceeds(t *testing.T) {
+	t.Parallel()
+	cmd, stdout, stderr := startProgram(t, t.TempDir(), os.Args[0], "up", "--nodes", "1", "--slot", "20ms", "--base-port", "0", "--dashboard-port", "0")
+	var address string
+	for lines := bufio.NewScanner(stdout); address == "" && lines.Scan(); {
+		if rest, ok := strings.CutPrefix(lines.Text(), "node0 http://"); ok {
+			address, _, _ = strings.Cut(rest, "/")
+		}
+	}
+	conn, err := net.Dial("tcp", address)
+	require.NoError(t, err)
+	defer conn.Close()
+	_, err = fmt.Fprintf(conn, "POST /tx HTTP/1.1\r\nHost: %s\r\nContent-Length: 100\r\nExpect: 100-continue\r\n\r\n", address)
+	require.NoError(t, err)
+	status, err := bufio.NewReader(conn).ReadString('\n')
+	require.NoError(t, err)
+	require.Equal(t, "HTTP/1.1 100 Continue\r\n", status)
+
+	require.NoError(t, cmd.Process.Signal(os.Interrupt))
+	_, err = io.Copy(io.Discard, stdout)
+	require.NoError(t, err)
+	require.NoError(t, cmd.Wait(), stderr)
 }
 
 // blockedOnInput starts a command that reads a named pipe, and returns once it has opened the pipe.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
 	"strings"
 	"time"
 
@@ -51,21 +50,6 @@ func parts(err error) []error {
 		all = append(all, parts(e)...)
 	}
 	return all
-}
-
-// leftGoroutines waits until there are no more goroutines than before the run, and names the surplus if that takes too long. Libraries
-// end some of theirs only after Close has returned.
-func leftGoroutines(ctx context.Context, before int, limit time.Duration) []string {
-	for until := env.Now(ctx).Add(limit); ; {
-		more := runtime.NumGoroutine() - before
-		if more <= 0 {
-			return nil
-		}
-		if env.Now(ctx).After(until) {
-			return []string{fmt.Sprintf("%d goroutines", more)}
-		}
-		_ = env.Sleep(env.WithoutCancel(ctx), 5*time.Millisecond)
-	}
 }
 
 // Serve runs body in a scope until it returns, and reports failures and leaks. The scope does not

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"runtime"
 	"time"
 
 	"github.com/synodkit/synod/catalog"
@@ -51,12 +50,12 @@ func Run(ctx context.Context, a *app.App, o Options, stdout, stderr io.Writer) e
 	if seed, ok := r.home.Seed(); ok {
 		fmt.Fprintf(stderr, "%s: warning: keys are derived from --seed %s and are no secret\n", a.Name, seed)
 	}
-	goroutines := runtime.NumGoroutine()
 	r.driver = r.realDriver(stderr)
-	if err := r.run(ctx, ctx); err != nil {
+	left, err := leftGoroutines(ctx, r.options.limits.leak, func(ctx context.Context) error { return r.run(ctx, ctx) })
+	if err != nil {
 		return err
 	}
-	r.end.leaks = append(r.end.leaks, leftGoroutines(ctx, goroutines, r.options.limits.leak)...)
+	r.end.leaks = append(r.end.leaks, left...)
 	return r.judge(stdout)
 }
 

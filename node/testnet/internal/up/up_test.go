@@ -90,14 +90,30 @@ func TestPlantedGoroutine(t *testing.T) {
 	end := make(chan struct{})
 	defer close(end)
 	s, err := planted(t, Options{Nodes: 1, plant: plant{running: func(context.Context, *network) error {
-		for range 100 { // more than can be ending, of earlier tests, meanwhile
+		for range 3 {
 			go func() { <-end }()
 		}
 		return nil
 	}}})
-	require.Error(t, err)
-	require.Regexp(t, `^left running: \d+ goroutines$`, err.Error())
+	require.EqualError(t, err, "left running: 3 goroutines")
 	require.Equal(t, 1, s.Leaks)
+}
+
+// A program that embeds the testnet may start goroutines of its own during a run.
+func TestGoroutinesOfTheCallerAreNoLeak(t *testing.T) {
+	running, end := make(chan struct{}), make(chan struct{})
+	defer close(end)
+	go func() {
+		<-running
+		for range 100 {
+			go func() { <-end }()
+		}
+	}()
+	_, err := planted(t, Options{Nodes: 1, plant: plant{running: func(context.Context, *network) error {
+		close(running)
+		return nil
+	}}})
+	require.NoError(t, err)
 }
 
 // TestPlantedFork: nodes that cannot hear each other make chains of their own; the run ends, and says where they differ.
