@@ -180,6 +180,8 @@ func TestErrorLines(t *testing.T) {
 		"--for 1s and --until-block 2: want one of them":                {"--for", "1s", "--until-block", "2"},
 		"--kill-restart with --nodes 1: want 2 or more":                 {"--kill-restart", "--nodes", "1"},
 		"--partition with --nodes 2: want 3 or more":                    {"--partition", "--nodes", "2"},
+		"--partition with --nodes 3: want 4 or more for tendermint":     {"--partition", "--nodes", "3", "--consensus", "tendermint"},
+		"--partition with --nodes 5: want 7 or more for snowman":        {"--partition", "--nodes", "5", "--consensus", "snowman"},
 		`--log-level "loud"`:                                            {"--log-level", "loud"},
 		"--data-dir: want a directory":                                  {"--data-dir", ""},
 		"node0: --base-port " + port + ": listen tcp 127.0.0.1:" + port: {"--base-port", port, "--nodes", "1"},

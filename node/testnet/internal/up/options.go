@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/load"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
@@ -110,9 +111,19 @@ func (o Options) validateRun(a *app.App) error {
 	case o.Kill && o.Nodes < 2:
 		return fmt.Errorf("--kill-restart with --nodes %d: want 2 or more", o.Nodes)
 	case o.Partition && app.Minority(protocol, o.Nodes) == 0:
-		return fmt.Errorf("--partition with --nodes %d: want 3 or more, and 4 for a BFT protocol", o.Nodes)
+		return o.tooFewToPartition(protocol)
 	}
 	return app.CheckTuning(o.Tuning, protocol, o.Slot)
+}
+
+// tooFewToPartition names the smallest network in which the protocol continues without a node.
+func (o Options) tooFewToPartition(protocol catalog.Entry) error {
+	for n := o.Nodes + 1; n <= cmp.Or(protocol.MembersMax, nodesMax); n++ {
+		if app.Minority(protocol, n) > 0 {
+			return fmt.Errorf("--partition with --nodes %d: want %d or more for %s", o.Nodes, n, protocol.Name)
+		}
+	}
+	return fmt.Errorf("--partition with --nodes %d: %s does not continue while a node is cut off", o.Nodes, protocol.Name)
 }
 
 // limits bound how long a run waits for what should come by itself. Zero fields take their defaults.
