@@ -90,7 +90,7 @@ func TestFlippedBits(t *testing.T) {
 }
 
 // After a crash the log is not closed: a flipped bit in it is reported, or costs the batches from some point on. That point lies in the
-// last 32 KiB, but for a few bits in the heads of the log's chunks, which pebble takes for the traces of an older log.
+// last 32 KiB or the four batches before.
 func TestFlippedBitsAfterCrash(t *testing.T) {
 	disk, count := vfs.NewCrashableMem(), 100
 	var crashed *vfs.MemFS
@@ -114,7 +114,7 @@ func TestFlippedBitsAfterCrash(t *testing.T) {
 				return false
 			}
 		}
-		if len(got) < count-(32<<10)/2000-1 {
+		if len(got) < count-(32<<10)/2000-5 {
 			early++
 		}
 		return true
@@ -123,7 +123,7 @@ func TestFlippedBitsAfterCrash(t *testing.T) {
 	t.Logf("reported: %v, without effect or at the end: %v, of those early: %d", reported, benign, early)
 	require.Empty(t, wrong)
 	require.NotZero(t, reported["log"])
-	require.LessOrEqual(t, early*100, reported["log"]+100)
+	require.Zero(t, early)
 }
 
 // flipAll flips bits at about n places of each file, one at a time, and counts by kind of file.

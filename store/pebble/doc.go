@@ -26,12 +26,11 @@
 // writing, before it is opened. So in a store that was closed a changed byte gives [ErrCorrupt], in Open or when the block is read, or has no
 // effect; when Open refuses, every file is as it was.
 //
-// A store left by a crash has no seal. There pebble's own checks remain: damage in the last 32 KiB of the log or in the
-// manifest, and a few bits elsewhere in the log (2 of 2,000 tried), can look like a write that the crash cut short. What came after it is
-// dropped, as it must be for a write cut short; what remains is a prefix.
-//
-// A missing log is ErrCorrupt: an open store lists its logs in the file SYNOD.wal. A log that was
-// truncated after a crash cannot be told from a short one.
+// A store left by a crash has no seal, so Open checks its logs and manifest. A missing log is ErrCorrupt: an open
+// store lists its logs in the file SYNOD.wal. A damaged manifest is ErrCorrupt, unless the logs still hold all that it
+// has lost. A damaged log is ErrCorrupt too, with one exception. Damage near the end of the newest log, within 32 KiB and about four
+// synced groups, can look like a write that the crash cut short. What came after it is dropped; what remains is a prefix.
+// A log that was truncated after a crash cannot be told from a short one.
 //
 // Unrelated files beside a store are ignored. A new store is made only in a directory that is empty
 // but for hidden files and those of the operating system, such as lost+found. Pebble's format is

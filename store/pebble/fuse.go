@@ -3,6 +3,7 @@ package pebble
 import (
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -124,6 +125,10 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	open := func() (vfs.File, error) { return f.FS.Create(name, c) }
 	if isLog(name) {
 		return f.openLog(open), nil
+	}
+	if strings.HasPrefix(f.PathBase(name), "marker.manifest.") {
+		// A power loss must not keep the marker and lose the directory entry of the manifest that it names.
+		f.pretend(func() error { return syncDir(f.FS, f.dir) })
 	}
 	return f.tryFile(open)
 }

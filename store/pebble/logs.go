@@ -1,18 +1,14 @@
 package pebble
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io"
 	"io/fs"
 	"slices"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
-	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 )
 
 // Pebble replays the write-ahead logs that it finds and does not notice a missing one. So an open
@@ -23,10 +19,12 @@ const (
 	logListBytesMax = 1 << 20
 )
 
+func logName(n uint64) string { return fmt.Sprintf("%06d.log", n) }
+
 func encodeLogList(logs []uint64) string {
 	var text []byte
 	for _, n := range logs {
-		text = fmt.Appendf(text, "%06d.log\n", n)
+		text = fmt.Appendln(text, logName(n))
 	}
 	return fmt.Sprintf("%scrc32 %08x\n", text, crc32.ChecksumIEEE(text))
 }
@@ -45,28 +43,40 @@ func (f *fuse) listLogs() {
 	})
 }
 
-// checkLogs returns an error if a store that was not closed lacks a log with unflushed writes.
+// checkLogs returns an error if a log with unflushed writes is missing or damaged, in a store that was
+// not closed.
 func checkLogs(disk vfs.FS, dir string) error {
 	names, err := disk.List(dir)
 	if err != nil {
 		return err
 	}
-	manifest, err := atomicfs.ReadMarker(disk, dir, "manifest")
+	m, err := readManifest(disk, dir)
 	if err != nil {
 		return err
 	}
-	first, err := firstUnflushedLog(disk, disk.PathJoin(dir, manifest))
-	if err != nil {
+	logs := slices.DeleteFunc(fileNumbers(names, "", ".log"), func(n uint64) bool { return n < m.firstLog })
+	err = checkListedLogs(disk, dir, logs, m.firstLog)
+	if hasList := !errors.Is(err, fs.ErrNotExist); err == nil || !hasList {
+		err = checkFirstLog(names, m, hasList)
+	}
+	if err != nil || len(logs) == 0 {
 		return err
 	}
+	for _, n := range logs[:len(logs)-1] {
+		if err := checkClosedLog(disk, dir, n); err != nil {
+			return err
+		}
+	}
+	return checkNewestLog(disk, dir, logs[len(logs)-1])
+}
+
+// checkListedLogs returns an error if a listed log whose number is at least first is not present.
+func checkListedLogs(disk vfs.FS, dir string, present []uint64, first uint64) error {
 	text, err := readFile(disk, disk.PathJoin(dir, logListName), logListBytesMax)
-	if errors.Is(err, fs.ErrNotExist) {
-		return checkUnlistedLogs(names, manifest, first)
-	}
 	if err != nil {
 		return err
 	}
-	listed, present := fileNumbers(strings.Fields(text), "", ".log"), fileNumbers(names, "", ".log")
+	listed := fileNumbers(strings.Fields(text), "", ".log")
 	if encodeLogList(listed) != text {
 		return fmt.Errorf("%s fails its checksum", logListName)
 	}
@@ -78,55 +88,35 @@ func checkLogs(disk vfs.FS, dir string) error {
 	return nil
 }
 
-// checkUnlistedLogs infers what it can for a store left by a release that kept no list. Pebble
-// numbers all files from one counter, and opens by making a log and then an options file.
-func checkUnlistedLogs(names []string, manifest string, first uint64) error {
+// checkFirstLog returns an error if the oldest log that the manifest needs is missing. This is the only
+// check for a store left by a release that kept no list. It also notices a manifest that has lost edits:
+// flushed logs are reused oldest first, so if that log remains, replay restores all that was flushed.
+//
+// Pebble numbers all files from one counter. It opens by flushing the old logs to a new manifest, which
+// names a log that never exists, and then makes a log and an options file.
+func checkFirstLog(names []string, m manifest, hasList bool) error {
 	logs := fileNumbers(names, "", ".log")
 	opened := slices.Max(append(fileNumbers(names, "OPTIONS-", ""), 0))
-	manifestNumber, _ := fileNumber(manifest, "MANIFEST-", "")
+	manifestNumber, _ := fileNumber(m.name, "MANIFEST-", "")
+	wanted := m.firstLog
 	switch {
-	case first < opened: // nothing was flushed since the store was opened
-		if !slices.ContainsFunc(logs, func(n uint64) bool { return n >= first && n < opened }) {
-			return missingLog(opened - 1)
+	case m.firstLog < opened: // nothing was flushed since the store was opened
+		if slices.ContainsFunc(logs, func(n uint64) bool { return n >= m.firstLog && n < opened }) {
+			return nil
 		}
-	case manifestNumber > first && len(logs) > 0: // a flush during an interrupted open names a log that never exists
-	case !slices.Contains(logs, first):
-		return missingLog(first)
+		wanted = opened - 1
+	case manifestNumber > m.firstLog && !m.cut && (hasList || len(logs) > 0): // an interrupted open
+		return nil
+	case slices.Contains(logs, wanted):
+		return nil
 	}
-	return nil
+	if m.cut || hasList {
+		return fmt.Errorf("%s is damaged: it has lost the edit that flushed %s", m.name, logName(wanted))
+	}
+	return missingLog(wanted)
 }
 
 func missingLog(n uint64) error {
-	return fmt.Errorf("write-ahead log %06d.log is missing, and with it writes that were reported durable: "+
-		"put the file back, or restore a checkpoint", n)
-}
-
-// firstUnflushedLog reads from a manifest the number below which logs are obsolete. Pebble does not
-// export it. An edit begins with an optional comparer name and an optional log number.
-func firstUnflushedLog(disk vfs.FS, path string) (first uint64, err error) {
-	const tagComparer, tagLogNumber = 1, 2
-	f, err := disk.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	for edits := record.NewReader(f, 0); ; {
-		var edit []byte
-		r, err := edits.Next()
-		if err == nil {
-			edit, err = io.ReadAll(r)
-		}
-		if err == io.EOF || record.IsInvalidRecord(err) { // pebble stops here too
-			return first, nil
-		}
-		if err != nil {
-			return 0, err
-		}
-		if len(edit) > 1 && edit[0] == tagComparer {
-			edit = edit[min(len(edit), 2+int(edit[1])):] // the name is shorter than 128 bytes
-		}
-		if len(edit) > 1 && edit[0] == tagLogNumber {
-			first, _ = binary.Uvarint(edit[1:])
-		}
-	}
+	return fmt.Errorf("write-ahead log %s is missing, and with it writes that were reported durable: "+
+		"put the file back, or restore a checkpoint", logName(n))
 }

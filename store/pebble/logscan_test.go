@@ -1,0 +1,114 @@
+package pebble
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/store"
+)
+
+// putSized writes the i-th key of load with a value of the given size, and waits for its ticket.
+func putSized(ctx context.Context, db *DB, i, size int, level store.Durability) error {
+	ticket, err := db.Apply(ctx, put(fmt.Sprintf("k%04d", i), strings.Repeat("v", size)), level)
+	if err != nil {
+		return err
+	}
+	return ticket.Wait(ctx)
+}
+
+// crashedWithValues returns the files that a power loss leaves after one durable batch per size.
+func crashedWithValues(t *testing.T, sizes []int) (content map[string]string) {
+	disk := vfs.NewCrashableMem()
+	require.NoError(t, with(home, Config{fs: disk}, func(ctx context.Context, db *DB) error {
+		for i, size := range sizes {
+			require.NoError(t, putSized(ctx, db, i, size, store.Durable))
+		}
+		content = files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
+		return nil
+	}))
+	return content
+}
+
+func logsOf(content map[string]string) []uint64 {
+	return fileNumbers(slices.Collect(maps.Keys(content)), "", ".log")
+}
+
+// edited returns a disk with the given files, after edit has changed one log.
+func edited(t *testing.T, content map[string]string, log uint64, edit func([]byte)) *vfs.MemFS {
+	content = maps.Clone(content)
+	b := []byte(content[logName(log)])
+	edit(b)
+	content[logName(log)] = string(b)
+	return restored(t, content)
+}
+
+// Damage before the last few synced batches is reported, however large the batches are.
+func TestDamageToADurableBatchIsReported(t *testing.T) {
+	for _, size := range []int{50, 2000, 20_000, 70_000} {
+		count := min(1_500_000/size, 100)
+		content := crashedWithValues(t, slices.Repeat([]int{size}, count))
+		log := slices.Max(logsOf(content))
+		text := content[logName(log)]
+		protected := strings.Index(text, fmt.Sprintf("k%04d", count-5))
+		require.Greater(t, protected, size)
+		for at := 0; at < protected; at += max(1, protected/long.N(4, 100)) {
+			if at/logBlockBytes == protected/logBlockBytes { // a damaged header hides the rest of its block
+				at += strings.Index(text[at:], "vv")
+			}
+			disk := edited(t, content, log, func(b []byte) { b[at] ^= 1 << (at % 8) })
+			require.ErrorIs(t, with(home, Config{fs: disk}, nothing), ErrCorrupt, "values of %d bytes, offset %d", size, at)
+		}
+	}
+}
+
+// A chunk that carries the next log's number does not end its log.
+func TestADamagedLogNumberIsNoTrailer(t *testing.T) {
+	content := crashedWithValues(t, slices.Repeat([]int{20_000}, 80))
+	logs := logsOf(content)
+	require.Greater(t, len(logs), 2)
+	for _, log := range logs {
+		disk := edited(t, content, log, func(b []byte) { b[7]++ })
+		err := with(home, Config{fs: disk}, nothing)
+		require.ErrorIs(t, err, ErrCorrupt, logName(log))
+		require.ErrorContains(t, err, logName(log)+" is damaged at offset 0")
+	}
+}
+
+// A power loss during a sync can keep the end of a write and lose its start.
+func TestAWriteTornAtItsStartIsNoCorruption(t *testing.T) {
+	for _, durable := range []int{0, 1, 5} {
+		content := crashedWithValues(t, append(slices.Repeat([]int{500}, durable), 70_000))
+		log := slices.Max(logsOf(content))
+		var start int64 // of the last batch
+		require.NoError(t, scanLog(restored(t, content), home, log, func(c chunk) bool {
+			if c.offset < logBlockBytes {
+				start = c.offset
+			}
+			return true
+		}))
+		torn := files(t, edited(t, content, log, func(b []byte) { clear(b[start:4096]) }))
+		_, err := Verify(t.Context(), home, Config{fs: restored(t, torn)})
+		require.NoError(t, err)
+
+		// The recovery may be interrupted too.
+		for i := int32(0); ; i += int32(long.N(5, 1)) {
+			disk, at := restored(t, torn), errorfs.OnIndex(i)
+			failing := errorfs.Wrap(disk, errorfs.ErrInjected.If(errorfs.And(errorfs.Writes, at)))
+			err := with(home, Config{fs: failing}, nothing)
+			holds(t, restored(t, files(t, disk)), durable, fmt.Sprintf("%d durable, change %d", durable, i))
+			if at.Index.Load() >= 0 {
+				require.NoError(t, err)
+				break
+			}
+		}
+	}
+}

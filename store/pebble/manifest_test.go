@@ -1,0 +1,138 @@
+package pebble
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/store"
+)
+
+// After a crash, a flipped bit or a cut in the manifest is reported, or loses nothing.
+func TestManifestDamageAfterCrash(t *testing.T) {
+	for _, runs := range [][]int{{30}, {150}, {10, 5}, {60, 100}} { // batches before each restart
+		disk, count := vfs.NewCrashableMem(), 0
+		var content map[string]string
+		for _, batches := range runs {
+			require.NoError(t, with(home, Config{fs: disk, MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
+				for end := count + batches; count < end; count++ {
+					require.NoError(t, putSized(ctx, db, count, 3000, store.Durable))
+				}
+				content = files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
+				return nil
+			}))
+		}
+		m, err := readManifest(restored(t, content), home)
+		require.NoError(t, err)
+		text := content[m.name]
+		for at := 0; at < len(text); at += long.N(13, 1) {
+			flipped := []byte(text)
+			flipped[at] ^= 1 << (at % 8)
+			for how, damaged := range map[string]string{"flip": string(flipped), "cut": text[:at]} {
+				what := fmt.Sprintf("runs %v, %s at %d", runs, how, at)
+				content[m.name] = damaged
+				reported, whole := flipOne(t, what, content, func(got map[string]string) bool { return len(got) == count })
+				require.True(t, reported || whole, what)
+			}
+		}
+	}
+}
+
+// The checks after a crash accept all that a power loss can leave, also in the middle of a manifest
+// edit and during the recovery from an earlier one.
+func TestRepeatedPowerLosses(t *testing.T) {
+	for seed := range uint64(long.N(2, 60)) {
+		rng, disk, durable := rand.New(rand.NewPCG(seed, 3)), crashable(t, nil), 0
+		for round := range 8 {
+			sizes := make([]int, rng.IntN(2)*rng.IntN(40))
+			for i := range sizes {
+				sizes[i] = []int{100, 3000, 10_000, 70_000}[rng.IntN(4)]
+			}
+			losses := powerLosses(t, disk, durable, sizes, rng)
+			for i, loss := range losses {
+				if rng.IntN(long.N(8, 2)) == 0 {
+					holds(t, restored(t, loss.files), loss.durable, fmt.Sprintf("seed %d, round %d, loss %d", seed, round, i))
+				}
+			}
+			next := losses[rng.IntN(len(losses))]
+			disk, durable = crashable(t, next.files), next.durable
+		}
+	}
+}
+
+// powerLoss is a store's files after a power loss, and the number of batches that were durable by then.
+type powerLoss struct {
+	files   map[string]string
+	durable int
+}
+
+// powerLosses opens a store that holds the first keys of load, and writes a batch per size. It returns
+// what a power loss could leave before each sync and each creation of a file.
+func powerLosses(t *testing.T, disk *vfs.MemFS, durable int, sizes []int, rng *rand.Rand) (losses []powerLoss) {
+	var mu sync.Mutex
+	cut := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if !slices.Contains([]errorfs.OpKind{errorfs.OpFileSync, errorfs.OpFileSyncData, errorfs.OpCreate}, op.Kind) {
+			return nil
+		}
+		mu.Lock()
+		defer mu.Unlock()
+		content := files(t, disk.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng}))
+		synced := files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
+		for _, name := range slices.Sorted(maps.Keys(content)) {
+			unsynced := len(content[name]) - len(synced[name])
+			if name == disk.PathBase(op.Path) && strings.HasPrefix(name, "MANIFEST") && unsynced > 0 {
+				content[name] = content[name][:len(content[name])-rng.IntN(unsynced)] // a torn edit
+			}
+		}
+		losses = append(losses, powerLoss{content, durable})
+		return nil
+	})
+	watched := errorfs.Wrap(lockedReuse{disk, &mu}, cut)
+	require.NoError(t, with(home, Config{fs: watched, MemTableBytes: 1 << 17}, func(ctx context.Context, db *DB) error {
+		first := durable
+		for i, size := range sizes {
+			level := []store.Durability{store.Visible, store.Durable, store.Durable}[i%3]
+			require.NoError(t, putSized(ctx, db, first+i, size, level))
+			if level == store.Durable {
+				mu.Lock()
+				durable = first + i + 1
+				mu.Unlock()
+			}
+		}
+		return nil
+	}))
+	return losses
+}
+
+// lockedReuse holds a lock during ReuseForWrite, which in a MemFS deadlocks with a concurrent CrashClone.
+type lockedReuse struct {
+	vfs.FS
+	mu *sync.Mutex
+}
+
+func (l lockedReuse) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.FS.ReuseForWrite(from, to, c)
+}
+
+// crashable returns a disk on which the given files are durable.
+func crashable(t *testing.T, content map[string]string) *vfs.MemFS {
+	disk := vfs.NewCrashableMem()
+	require.NoError(t, disk.MkdirAll(home, 0o755))
+	require.NoError(t, syncDir(disk, "/"))
+	for name, text := range content {
+		require.NoError(t, replaceFile(disk, home, name, text))
+	}
+	return disk
+}
