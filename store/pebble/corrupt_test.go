@@ -130,8 +130,9 @@ func TestFlippedBitsAfterCrash(t *testing.T) {
 func flipAll(t *testing.T, content map[string]string, n int, ok func(map[string]string) bool) (reported, benign map[string]int, wrong []string) {
 	reported, benign = map[string]int{}, map[string]int{}
 	for name, text := range content {
-		step := max(1, len(text)/n)
-		for at := 0; at < len(text); at += step {
+		end := min(len(text), len(strings.TrimRight(text, "\x00"))+100) // skip most of a log's padding
+		step := max(1, end/n)
+		for at := 0; at < end; at += step {
 			flipped := []byte(text)
 			flipped[at] ^= 1 << (at / step % 8)
 			damaged := maps.Clone(content)

@@ -47,6 +47,7 @@
 //
 // # Costs
 //
+// While syncs are small, a new log file is padded with up to 256 KiB of zeros, which makes them faster.
 // Tables carry Bloom filters, which Get consults at every level but the last. [DB.Stats] has the
 // engine's figures. Measurements are in docs/performance.md.
 //

@@ -124,7 +124,7 @@ func (f *fuse) openLog(open func() (vfs.File, error)) vfs.File {
 func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	open := func() (vfs.File, error) { return f.FS.Create(name, c) }
 	if isLog(name) {
-		return f.openLog(open), nil
+		return &paddedLog{File: f.openLog(open)}, nil
 	}
 	if strings.HasPrefix(f.PathBase(name), "marker.manifest.") {
 		// A power loss must not keep the marker and lose the directory entry of the manifest that it names.
