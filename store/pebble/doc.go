@@ -28,9 +28,9 @@
 //
 // A store left by a crash has no seal, so Open checks its logs and manifest. A missing log is ErrCorrupt: an open
 // store lists its logs in the file SYNOD.wal. A damaged manifest is ErrCorrupt, unless the logs still hold all that it
-// has lost. A damaged log is ErrCorrupt too, with one exception. Damage near the end of the newest log, within 32 KiB and about four
-// synced groups, can look like a write that the crash cut short. What came after it is dropped; what remains is a prefix.
-// A log that was truncated after a crash cannot be told from a short one.
+// has lost. A damaged log is ErrCorrupt too, with two exceptions in the newest log. Truncation, and damage within its last
+// 32 KiB and about four synced groups, can look like a write that the crash cut short. Groups that end at a multiple of
+// 32 KiB do not count towards the four. What came after the damage is dropped; what remains is a prefix.
 //
 // Unrelated files beside a store are ignored. A new store is made only in a directory that is empty
 // but for hidden files and those of the operating system, such as lost+found. Pebble's format is

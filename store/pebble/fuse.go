@@ -3,7 +3,6 @@ package pebble
 import (
 	"fmt"
 	"os"
-	"strings"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -126,10 +125,7 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if isLog(name) {
 		return &paddedLog{File: f.openLog(open)}, nil
 	}
-	if strings.HasPrefix(f.PathBase(name), "marker.manifest.") {
-		// A power loss must not keep the marker and lose the directory entry of the manifest that it names.
-		f.pretend(func() error { return syncDir(f.FS, f.dir) })
-	}
+	f.syncBeforeMarker(name)
 	return f.tryFile(open)
 }
 
@@ -167,6 +163,7 @@ func (f *fuse) MkdirAll(dir string, perm os.FileMode) error {
 
 // Remove passes its error on without blowing the fuse: a file too many does no harm.
 func (f *fuse) Remove(name string) error {
+	f.syncBeforeMarker(name)
 	if err := f.cause(); err != nil {
 		return err
 	}

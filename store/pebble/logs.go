@@ -57,7 +57,7 @@ func checkLogs(disk vfs.FS, dir string) error {
 	logs := slices.DeleteFunc(fileNumbers(names, "", ".log"), func(n uint64) bool { return n < m.firstLog })
 	err = checkListedLogs(disk, dir, logs, m.firstLog)
 	if hasList := !errors.Is(err, fs.ErrNotExist); err == nil || !hasList {
-		err = checkFirstLog(names, m, hasList)
+		err = checkFirstLog(names, logs, m, hasList)
 	}
 	if err != nil || len(logs) == 0 {
 		return err
@@ -92,22 +92,22 @@ func checkListedLogs(disk vfs.FS, dir string, present []uint64, first uint64) er
 // check for a store left by a release that kept no list. It also notices a manifest that has lost edits:
 // flushed logs are reused oldest first, so if that log remains, replay restores all that was flushed.
 //
-// Pebble numbers all files from one counter. It opens by flushing the old logs to a new manifest, which
+// Pebble numbers all files from one counter. It opens by flushing any old logs to a new manifest, which
 // names a log that never exists, and then makes a log and an options file.
-func checkFirstLog(names []string, m manifest, hasList bool) error {
-	logs := fileNumbers(names, "", ".log")
+func checkFirstLog(names []string, unflushed []uint64, m manifest, hasList bool) error {
 	opened := slices.Max(append(fileNumbers(names, "OPTIONS-", ""), 0))
 	manifestNumber, _ := fileNumber(m.name, "MANIFEST-", "")
 	wanted := m.firstLog
 	switch {
 	case m.firstLog < opened: // nothing was flushed since the store was opened
-		if slices.ContainsFunc(logs, func(n uint64) bool { return n >= m.firstLog && n < opened }) {
+		if len(unflushed) > 0 && unflushed[0] < opened {
 			return nil
 		}
 		wanted = opened - 1
-	case manifestNumber > m.firstLog && !m.cut && (hasList || len(logs) > 0): // an interrupted open
+	case manifestNumber > m.firstLog && !m.cut && len(unflushed) <= 1:
+		// An interrupted open. Reusing a log would have left two: itself and the one closed before.
 		return nil
-	case slices.Contains(logs, wanted):
+	case slices.Contains(unflushed, wanted):
 		return nil
 	}
 	if m.cut || hasList {

@@ -32,7 +32,7 @@ type chunk struct {
 }
 
 // readChunk parses the start of b, which is the rest of a block. It returns the distance to the next
-// chunk, or len(b) if that is unknown. It never searches a payload, whose bytes a client may choose.
+// chunk, or len(b) if that is unknown.
 func readChunk(b []byte, log uint64) (c chunk, size int) {
 	c.blank = isZero(b[:min(len(b), 6)])
 	if len(b) < chunkHeaderBytes || binary.LittleEndian.Uint32(b[7:]) != uint32(log) {
@@ -79,15 +79,20 @@ func scanLog(disk vfs.FS, dir string, log uint64, visit func(chunk) bool) error 
 	}
 }
 
-// checkClosedLog returns an error unless a log's valid chunks reach up to its trailer. Pebble takes
-// any chunk with the next log's number for the trailer, and one flipped bit can make such a chunk.
+// checkClosedLog returns an error unless a log's valid chunks reach up to its trailer. Pebble does
+// not require one, and takes any chunk with the next log's number for one, which a flipped bit can make.
 func checkClosedLog(disk vfs.FS, dir string, log uint64) error {
 	last := chunk{valid: true}
 	err := scanLog(disk, dir, log, func(c chunk) bool { last = c; return c.valid })
-	if err == nil && !last.valid && !last.blank {
+	switch {
+	case err != nil:
+		return err
+	case last.valid:
+		return fmt.Errorf("write-ahead log %s is truncated: it was closed, but has no trailer", logName(log))
+	case !last.blank:
 		return damagedLog(log, last.offset)
 	}
-	return err
+	return nil
 }
 
 // checkNewestLog returns an error if later chunks prove that the first invalid chunk had been synced.

@@ -83,6 +83,19 @@ func TestADamagedLogNumberIsNoTrailer(t *testing.T) {
 	}
 }
 
+func TestATruncatedClosedLogIsReported(t *testing.T) {
+	content := crashedWithValues(t, slices.Repeat([]int{20_000}, 80))
+	log := logsOf(content)[1]
+	text, cuts := content[logName(log)], 0
+	require.NoError(t, scanLog(restored(t, content), home, log, func(c chunk) bool {
+		content[logName(log)] = text[:c.offset]
+		require.ErrorIs(t, with(home, Config{fs: restored(t, content)}, nothing), ErrCorrupt, "cut at %d", c.offset)
+		cuts++
+		return c.valid
+	}))
+	require.Greater(t, cuts, 10)
+}
+
 // A power loss during a sync can keep the end of a write and lose its start.
 func TestAWriteTornAtItsStartIsNoCorruption(t *testing.T) {
 	for _, durable := range []int{0, 1, 5} {

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
+	"strings"
 
 	"github.com/cockroachdb/pebble/v2/record"
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -64,4 +65,12 @@ func firstLogOf(edit []byte) (uint64, bool) {
 	}
 	n, _ := binary.Uvarint(edit[1:])
 	return n, true
+}
+
+// syncBeforeMarker syncs the directory if path names a manifest marker. Pebble creates a manifest, creates
+// its marker and removes the old marker, with one sync at the end. A power loss must not reorder these.
+func (f *fuse) syncBeforeMarker(path string) {
+	if strings.HasPrefix(f.PathBase(path), "marker.manifest.") {
+		f.pretend(func() error { return syncDir(f.FS, f.dir) })
+	}
 }

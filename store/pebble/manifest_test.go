@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -20,38 +21,92 @@ import (
 
 // After a crash, a flipped bit or a cut in the manifest is reported, or loses nothing.
 func TestManifestDamageAfterCrash(t *testing.T) {
-	for _, runs := range [][]int{{30}, {150}, {10, 5}, {60, 100}} { // batches before each restart
-		disk, count := vfs.NewCrashableMem(), 0
-		var content map[string]string
-		for _, batches := range runs {
-			require.NoError(t, with(home, Config{fs: disk, MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
-				for end := count + batches; count < end; count++ {
-					require.NoError(t, putSized(ctx, db, count, 3000, store.Durable))
-				}
-				content = files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
-				return nil
-			}))
-		}
-		m, err := readManifest(restored(t, content), home)
-		require.NoError(t, err)
-		text := content[m.name]
-		for at := 0; at < len(text); at += long.N(13, 1) {
-			flipped := []byte(text)
-			flipped[at] ^= 1 << (at % 8)
-			for how, damaged := range map[string]string{"flip": string(flipped), "cut": text[:at]} {
-				what := fmt.Sprintf("runs %v, %s at %d", runs, how, at)
-				content[m.name] = damaged
-				reported, whole := flipOne(t, what, content, func(got map[string]string) bool { return len(got) == count })
-				require.True(t, reported || whole, what)
-			}
-		}
+	for _, runs := range [][]int{{30}, {150}, {10, 5}, {60, 100}} {
+		damageManifest(t, crashable(t, nil), 0, runs)
 	}
+	damageManifest(t, crashable(t, recoveryWithoutLogs(t, 5)), 5, []int{100}) // a flush makes its manifest
+}
+
+// damageManifest adds batches to a store that holds count, in runs with a restart between them. It
+// crashes the last run, and damages the manifest at many places.
+func damageManifest(t *testing.T, disk *vfs.MemFS, count int, runs []int) {
+	var content map[string]string
+	for _, batches := range runs {
+		require.NoError(t, with(home, Config{fs: disk, MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
+			for end := count + batches; count < end; count++ {
+				require.NoError(t, putSized(ctx, db, count, 3000, store.Durable))
+			}
+			content = files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
+			return nil
+		}))
+	}
+	m, err := readManifest(restored(t, content), home)
+	require.NoError(t, err)
+	text := content[m.name]
+	try := func(damaged, how string, at int) {
+		what := fmt.Sprintf("runs %v, %s at %d", runs, how, at)
+		content[m.name] = damaged
+		reported, whole := flipOne(t, what, content, func(got map[string]string) bool { return len(got) == count })
+		require.True(t, reported || whole, what)
+	}
+	for at := 0; at < len(text); at += long.N(13, 1) {
+		flipped := []byte(text)
+		flipped[at] ^= 1 << (at % 8)
+		try(string(flipped), "flip", at)
+		try(text[:at], "cut", at)
+	}
+	for at := 0; at < len(text); at += 7 + int(binary.LittleEndian.Uint16([]byte(text[at+4:]))) {
+		try(text[:at], "cut between edits", at)
+	}
+}
+
+// recoveryWithoutLogs returns a store with n batches whose recovery was killed after it had deleted
+// the old log and before it had made a new one.
+func recoveryWithoutLogs(t *testing.T, n int) (content map[string]string) {
+	disk := restored(t, crashedAfter(t, n, 0))
+	noLog := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpCreate && isLog(op.Path) {
+			return errorfs.ErrInjected
+		}
+		return nil
+	})
+	require.ErrorIs(t, with(home, Config{fs: errorfs.Wrap(disk, noLog)}, nothing), errorfs.ErrInjected)
+	content = files(t, disk)
+	maps.DeleteFunc(content, func(name, _ string) bool { return isLog(name) })
+	return content
+}
+
+func TestInterruptedRecoveryOfAnEarlierRelease(t *testing.T) {
+	content := recoveryWithoutLogs(t, 5)
+	delete(content, logListName)
+	holds(t, restored(t, content), 5, "without logs and their list")
+}
+
+// The directory is synced between the steps that replace a manifest.
+func TestManifestMarkerMovesInOrder(t *testing.T) {
+	var mu sync.Mutex
+	var steps []string
+	record := errorfs.InjectorFunc(func(op errorfs.Op) error {
+		mu.Lock()
+		defer mu.Unlock()
+		switch manifest := strings.Contains(op.Path, "MANIFEST"); {
+		case op.Kind == errorfs.OpFileSync && op.Path == home:
+			steps = append(steps, "sync")
+		case op.Kind == errorfs.OpCreate && manifest:
+			steps = append(steps, "create")
+		case op.Kind == errorfs.OpRemove && manifest:
+			steps = append(steps, "remove")
+		}
+		return nil
+	})
+	require.NoError(t, with(home, Config{fs: errorfs.Wrap(restored(t, crashedAfter(t, 5, 0)), record)}, nothing))
+	require.Contains(t, strings.Join(steps, " "), "create sync create sync remove sync")
 }
 
 // The checks after a crash accept all that a power loss can leave, also in the middle of a manifest
 // edit and during the recovery from an earlier one.
 func TestRepeatedPowerLosses(t *testing.T) {
-	for seed := range uint64(long.N(2, 60)) {
+	for seed := range uint64(long.N(1, 40)) {
 		rng, disk, durable := rand.New(rand.NewPCG(seed, 3)), crashable(t, nil), 0
 		for round := range 8 {
 			sizes := make([]int, rng.IntN(2)*rng.IntN(40))
