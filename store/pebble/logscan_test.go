@@ -72,9 +72,10 @@ func TestDamageToADurableBatchIsReported(t *testing.T) {
 
 // A chunk that carries the next log's number does not end its log.
 func TestADamagedLogNumberIsNoTrailer(t *testing.T) {
-	content := crashedWithValues(t, slices.Repeat([]int{20_000}, 80))
+	content := crashedWithValues(t, slices.Repeat([]int{20_000}, 100))
 	logs := logsOf(content)
 	require.Greater(t, len(logs), 2)
+	require.Contains(t, content[logName(slices.Max(logs))], "k0090", "the newest log needs more than a few batches")
 	for _, log := range logs {
 		disk := edited(t, content, log, func(b []byte) { b[7]++ })
 		err := with(home, Config{fs: disk}, nothing)

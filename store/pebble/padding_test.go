@@ -16,7 +16,7 @@ func TestSmallSyncsRarelyExtendTheLog(t *testing.T) {
 	require.NoError(t, with(home, Config{fs: disk}, func(ctx context.Context, db *DB) error {
 		for i := range 50 {
 			require.NoError(t, putSized(ctx, db, i, 1000, store.Durable))
-			content := files(t, disk)
+			content := files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
 			sizes[len(content[logName(slices.Max(logsOf(content)))])] = true
 		}
 		holds(t, disk.CrashClone(vfs.CrashCloneCfg{}), 50, "after a crash")
