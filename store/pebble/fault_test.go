@@ -112,6 +112,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	err := with(home, Config{fs: errorfs.Wrap(disk, inject), MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
 		_, err := load(ctx, db, 10)
 		require.NoError(t, err)
+		db.pebble.TestOnlyWaitForCleaning() // a deletion that is under way at the failure may still finish
 		armed.Store(true)
 		first, err := db.Apply(ctx, put("x", "1"), store.Durable)
 		require.NoError(t, err)
