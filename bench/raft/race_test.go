@@ -23,7 +23,7 @@ func BenchmarkDisk(b *testing.B) {
 	}
 }
 
-// BenchmarkSustained is BenchmarkDisk for long enough that pebble flushes tables and reuses its log files.
+// BenchmarkSustained is BenchmarkDisk for long enough that pebble flushes tables.
 func BenchmarkSustained(b *testing.B) {
 	race(b, 1024, 1_000_000, map[string]func(*testing.B) cluster{"synod": startOurs(true), "etcd": startTheirs(true)})
 }

@@ -47,7 +47,8 @@
 //
 // # Costs
 //
-// While syncs are small, a new log file is padded with up to 256 KiB of zeros, which makes them faster.
+// While syncs are small, a log file is padded with up to 256 KiB of zeros, which makes them faster.
+// Log files are never reused: after a crash, pebble could replay an old value as if it were a write.
 // Tables carry Bloom filters, which Get consults at every level but the last. [DB.Stats] has the
 // engine's figures. Measurements are in docs/performance.md.
 //

@@ -31,6 +31,7 @@ type fuse struct {
 	mode    atomic.Int32
 	guests  atomic.Int32  // in visit
 	closing chan struct{} // lets jobs that wait go
+	stale   staleTail     // set before pebble opens
 }
 
 // Modes of a fuse.
@@ -126,14 +127,6 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 		return &paddedLog{File: f.openLog(open)}, nil
 	}
 	f.syncBeforeMarker(name)
-	return f.tryFile(open)
-}
-
-func (f *fuse) ReuseForWrite(oldname, newname string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	open := func() (vfs.File, error) { return f.FS.ReuseForWrite(oldname, newname, c) }
-	if isLog(newname) {
-		return f.openLog(open), nil
-	}
 	return f.tryFile(open)
 }
 

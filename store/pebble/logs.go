@@ -44,15 +44,15 @@ func (f *fuse) listLogs() {
 }
 
 // checkLogs returns an error if a log with unflushed writes is missing or damaged, in a store that was
-// not closed.
-func checkLogs(disk vfs.FS, dir string) error {
+// not closed. Otherwise it returns what pebble must not replay.
+func checkLogs(disk vfs.FS, dir string) (staleTail, error) {
 	names, err := disk.List(dir)
 	if err != nil {
-		return err
+		return staleTail{}, err
 	}
 	m, err := readManifest(disk, dir)
 	if err != nil {
-		return err
+		return staleTail{}, err
 	}
 	logs := slices.DeleteFunc(fileNumbers(names, "", ".log"), func(n uint64) bool { return n < m.firstLog })
 	err = checkListedLogs(disk, dir, logs, m.firstLog)
@@ -60,11 +60,11 @@ func checkLogs(disk vfs.FS, dir string) error {
 		err = checkFirstLog(names, logs, m, hasList)
 	}
 	if err != nil || len(logs) == 0 {
-		return err
+		return staleTail{}, err
 	}
 	for _, n := range logs[:len(logs)-1] {
 		if err := checkClosedLog(disk, dir, n); err != nil {
-			return err
+			return staleTail{}, err
 		}
 	}
 	return checkNewestLog(disk, dir, logs[len(logs)-1])
@@ -90,7 +90,7 @@ func checkListedLogs(disk vfs.FS, dir string, present []uint64, first uint64) er
 
 // checkFirstLog returns an error if the oldest log that the manifest needs is missing. This is the only
 // check for a store left by a release that kept no list. It also notices a manifest that has lost edits:
-// flushed logs are reused oldest first, so if that log remains, replay restores all that was flushed.
+// flushed logs are replaced oldest first, so if that log remains, replay restores all that was flushed.
 //
 // Pebble numbers all files from one counter. It opens by flushing any old logs to a new manifest, which
 // names a log that never exists, and then makes a log and an options file.
@@ -105,7 +105,7 @@ func checkFirstLog(names []string, unflushed []uint64, m manifest, hasList bool)
 		}
 		wanted = opened - 1
 	case manifestNumber > m.firstLog && !m.cut && len(unflushed) <= 1:
-		// An interrupted open. Reusing a log would have left two: itself and the one closed before.
+		// An interrupted open. Replacing a log would have left two: the new one and the one closed before.
 		return nil
 	case slices.Contains(unflushed, wanted):
 		return nil

@@ -29,12 +29,14 @@ type chunk struct {
 	valid  bool
 	synced int64 // if valid: at most the number of bytes that were synced when it was written
 	blank  bool  // if invalid: checksum and length are zero, as in the trailer of a closed log
+	legacy bool  // the type is one of a header without a log number, which no writer of logs uses
 }
 
 // readChunk parses the start of b, which is the rest of a block. It returns the distance to the next
 // chunk, or len(b) if that is unknown.
 func readChunk(b []byte, log uint64) (c chunk, size int) {
 	c.blank = isZero(b[:min(len(b), 6)])
+	c.legacy = len(b) > 6 && b[6] >= 1 && b[6] <= 4
 	if len(b) < chunkHeaderBytes || binary.LittleEndian.Uint32(b[7:]) != uint32(log) {
 		return c, len(b)
 	}
@@ -100,22 +102,24 @@ func checkClosedLog(disk vfs.FS, dir string, log uint64) error {
 // One proof is a synced offset beyond the chunk. The other is that the synced offset rises twice after
 // it. The first rise may publish an earlier sync late. The second is from a sync that began after that,
 // and covers all that was written before the first, because the writer waits for each sync.
-func checkNewestLog(disk vfs.FS, dir string, log uint64) error {
+func checkNewestLog(disk vfs.FS, dir string, log uint64) (stale staleTail, err error) {
 	end, synced, values := int64(-1), int64(-1), 0
 	proven := func() bool { return synced > end || values > 2 }
-	err := scanLog(disk, dir, log, func(c chunk) bool {
+	err = scanLog(disk, dir, log, func(c chunk) bool {
 		switch {
 		case !c.valid && end < 0:
-			end = c.offset
+			if end = c.offset; c.legacy {
+				stale = staleTail{disk.PathJoin(dir, logName(log)), end}
+			}
 		case c.valid && end >= 0 && c.synced > synced:
 			synced, values = c.synced, values+1
 		}
 		return !proven()
 	})
 	if err == nil && proven() {
-		return damagedLog(log, end)
+		err = damagedLog(log, end)
 	}
-	return err
+	return stale, err
 }
 
 func damagedLog(log uint64, offset int64) error {

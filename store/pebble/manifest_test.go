@@ -152,7 +152,7 @@ func powerLosses(t *testing.T, disk *vfs.MemFS, durable int, sizes []int, rng *r
 		losses = append(losses, powerLoss{content, durable})
 		return nil
 	})
-	watched := errorfs.Wrap(lockedReuse{disk, &mu}, cut)
+	watched := errorfs.Wrap(disk, cut)
 	require.NoError(t, with(home, Config{fs: watched, MemTableBytes: 1 << 17}, func(ctx context.Context, db *DB) error {
 		first := durable
 		for i, size := range sizes {
@@ -167,18 +167,6 @@ func powerLosses(t *testing.T, disk *vfs.MemFS, durable int, sizes []int, rng *r
 		return nil
 	}))
 	return losses
-}
-
-// lockedReuse holds a lock during ReuseForWrite, which in a MemFS deadlocks with a concurrent CrashClone.
-type lockedReuse struct {
-	vfs.FS
-	mu *sync.Mutex
-}
-
-func (l lockedReuse) ReuseForWrite(from, to string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.FS.ReuseForWrite(from, to, c)
 }
 
 // crashable returns a disk on which the given files are durable.

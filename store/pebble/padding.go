@@ -9,9 +9,8 @@ const (
 	smallSyncBytes = 32 << 10
 )
 
-// paddedLog is a new log file that keeps zeros ahead of its end. A sync of bytes that overwrite them
-// changes no file metadata, and so avoids a commit of the file system's journal. Pebble gets the same
-// effect by reusing log files, but has none to reuse until it has flushed a memory table. It reads zeros
+// paddedLog is a log file that keeps zeros ahead of its end. A sync of bytes that overwrite them
+// changes no file metadata, and so avoids a commit of the file system's journal. Pebble reads zeros
 // as the end of a log, and never writes and syncs a log concurrently.
 type paddedLog struct {
 	vfs.File

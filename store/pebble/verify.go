@@ -70,11 +70,12 @@ func (db *DB) verify(cfg Config, lock *cockroach.Lock, marker string, more deepC
 	if err == nil && marker != markerOpen {
 		err = checkSeal(disk, db.dir, marker)
 	}
+	if err == nil && marker == markerOpen {
+		readOnly.stale, err = checkLogs(readOnly, db.dir)
+		db.fuse.stale = readOnly.stale
+	}
 	if err == nil {
 		err = inspect(db.dir, db.options(cfg, readOnly, lock), more)
-	}
-	if err == nil && marker == markerOpen {
-		err = checkLogs(readOnly, db.dir)
 	}
 	if fault := disk.fault.Load(); fault != nil {
 		return fmt.Errorf("pebble: open %s: %w", db.dir, *fault)

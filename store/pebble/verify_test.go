@@ -33,7 +33,7 @@ func crashedAfter(t *testing.T, n, memTableBytes int) (content map[string]string
 	return content
 }
 
-// Large memtables leave several unflushed logs, small ones leave tables and recycled logs.
+// Large memtables leave several unflushed logs, small ones leave tables and flushed logs.
 func TestMissingFileIsNoticedOrHarmless(t *testing.T) {
 	for _, memTable := range []int{0, 1 << 16} {
 		content, refused := crashedAfter(t, 300, memTable), 0
