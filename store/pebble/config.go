@@ -16,7 +16,8 @@ type Config struct {
 	CacheBytes    int // blocks read; 8 MiB
 	MemTableBytes int // written but not yet in tables; at most four such tables; 16 MiB
 
-	fs vfs.FS // tests only: the disk
+	fs            vfs.FS // tests only: the disk
+	manifestBytes int64  // tests only: the size at which pebble starts a new manifest; 128 MiB
 }
 
 // withDefaults fills in the defaults and checks the rest.

@@ -171,7 +171,7 @@ func (db *DB) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.O
 	o := &cockroach.Options{
 		FS: disk, Lock: lock, Logger: logger{disk}, FormatMajorVersion: format,
 		CacheSize: int64(cfg.CacheBytes), MemTableSize: uint64(cfg.MemTableBytes), MaxOpenFiles: 256,
-		MemTableStopWritesThreshold: 1 << 20, L0StopWritesThreshold: 1 << 20,
+		MemTableStopWritesThreshold: 1 << 20, L0StopWritesThreshold: 1 << 20, MaxManifestFileSize: cfg.manifestBytes,
 		EventListener: &cockroach.EventListener{
 			BackgroundError: disk.blow,
 			DataCorruption:  func(i cockroach.DataCorruptionInfo) { disk.blow(corrupt(db.dir, i.Details)) },
