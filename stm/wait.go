@@ -14,25 +14,26 @@ import (
 // variable where nothing but a write can end it, or where the context's owner interrupts it (see waitlist.Sleeper), and
 // otherwise by a channel beside a context or a timer. The channel is made per wait: one kept across waits would not block
 // durably in a testing/synctest bubble.
+//
+// The fields that every wake-up touches come first: with thousands of waiters, each cache line is a miss.
 type wait struct {
 	mu          sync.Mutex
-	cond        sync.Cond     // of mu
-	fired       bool          // guarded by mu
-	interrupted bool          // guarded by mu
-	ch          chan struct{} // closed when fired; nil if cond is used; guarded by mu while w is registered
-	sim         *simWait      // nil in production
+	cond        sync.Cond       // of mu
+	fired       bool            // guarded by mu
+	interrupted bool            // guarded by mu
+	limited     bool            // the context has a deadline; known if the wait is listed
+	watched     bool            // the list's owner has promised to interrupt the wait when the context ends
+	ch          chan struct{}   // closed when fired; nil if cond is used; guarded by mu while w is registered
+	sim         *simWait        // nil in production
+	watches     *Cond           // set if this is the watch of a Cond, on which no goroutine is parked
+	done        <-chan struct{} // the context's
+	list        *waitlist.List  // of the context's owner; may be nil
+	conds       []condWaiter    // the Conds that the transaction found false
+	nodes       []node          // the Vars read, each once, in the order of the first reads
+	few         [2]node
 
-	watches *Cond        // set if this is the watch of a Cond, on which no goroutine is parked
-	conds   []condWaiter // the Conds that the transaction found false
-
-	alarm   time.Time
-	done    <-chan struct{} // the context's
-	limited bool            // the context has a deadline; known if the wait is listed
-	watched bool            // the list's owner has promised to interrupt the wait when the context ends
-	list    *waitlist.List  // of the context's owner; may be nil
-	place   waitlist.Place
-	nodes   []node // the Vars read, each once, in the order of the first reads
-	few     [2]node
+	alarm time.Time
+	place waitlist.Place
 }
 
 // simWait is the part of a wait that is the simulation's.
@@ -113,7 +114,9 @@ const nodesKept = 8
 
 // clear forgets the wait.
 func (w *wait) clear() {
-	clear(w.nodes)
+	for i := range w.nodes {
+		w.nodes[i].c = nil // unregister has reset the links
+	}
 	if cap(w.nodes) > nodesKept {
 		w.nodes = w.few[:]
 	}
@@ -198,9 +201,13 @@ func (w *wait) suspend() {
 }
 
 func (w *wait) sleep() {
-	if w.alarm.IsZero() && (w.done == nil || w.watched) && w.doze() || !w.makeChannel() {
-		return
+	if fired := w.alarm.IsZero() && (w.done == nil || w.watched) && w.doze(); !fired && w.makeChannel() {
+		w.sleepOnChannel()
 	}
+}
+
+// sleepOnChannel waits for fire, the context or the alarm. It is separate to keep its large frame off the stack of doze.
+func (w *wait) sleepOnChannel() {
 	if w.alarm.IsZero() {
 		select {
 		case <-w.ch:
