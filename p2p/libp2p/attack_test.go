@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,7 +58,17 @@ func TestHalfOpenStreamsStarveNobody(t *testing.T) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: share, NegotiateTimeout: time.Hour}, libp2p.Config{})
 			evil := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr, StreamsPeerMax: 1000}, libp2p.Config{})
 			good := newNode(t, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{})
-			halfOpen(t, ctx, raw(t, ctx, evil, b))
+			var refused atomic.Int64
+			streams := halfOpen(t, ctx, raw(t, ctx, evil, b))
+			for _, st := range streams {
+				defer st.Reset()
+				s.Go("await the reset", func(context.Context) error {
+					_, _ = io.Copy(io.Discard, st)
+					refused.Add(1)
+					return nil
+				})
+			}
+			settle(t, func() bool { return int(refused.Load()) >= len(streams)-share })
 			settle(t, func() bool { return holds(t, b).NumStreamsInbound >= share-2 }) // identify may have had the rest
 			mustConnect(t, ctx, good, b)
 			sa, sb := pair(t, ctx, good, b)
