@@ -7,8 +7,8 @@
 //
 // # Concurrency
 //
-// [Run] returns after all nodes have ended. It counts goroutines to find leaks, so nothing else in
-// the process should start lasting ones meanwhile.
+// [Run] returns after all nodes have ended. It reports goroutines that it started and that are
+// still running, except those that a timer callback started.
 //
 // # Errors
 //
