@@ -11,10 +11,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/babe"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/babeengine"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -24,9 +26,9 @@ import (
 
 // Periods of random faults alternate with repairs. The run stays within the assumptions of Praos:
 // epochs have 10k/f slots, clocks agree to a fifth of a slot, and the faults end when both branches
-// of a fork have k/2 blocks.
+// of a fork have k/2 blocks. They also end before a block is pruned that no other node has.
 func TestRandomFaults(t *testing.T) {
-	for seed := range long.Seeds(2, 100) {
+	for seed := range long.Seeds(2, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))
 			s := setup{
@@ -35,9 +37,18 @@ func TestRandomFaults(t *testing.T) {
 				disks: simdisk.Config{WriteTime: time.Millisecond, SyncTime: between(r, 1, 30)},
 			}
 			s.validators = max(3, s.machines-r.IntN(3))
-			s.run(t, func(c *cluster) { newFaultRun(t, c, r).play(3 + int(seed%5)) })
+			v := variant{babe: seed%4 == 1, twin: seed%3 == 0}
+			if v.twin {
+				s.machines++
+			}
+			s.run(t, func(c *cluster) { newFaultRun(t, c, r, v).play(3 + int(seed%5)) })
 		})
 	}
+}
+
+type variant struct {
+	babe bool // BABE makes the blocks, with primary slots only and without a finality gadget
+	twin bool // the last machine signs with the key of the validator that leaves, so that key equivocates
 }
 
 func between(r *rand.Rand, fromMs, toMs int) time.Duration {
@@ -61,6 +72,7 @@ func (l weighted) EpochAt(s coin.State, slot chain.Slot) (ledger.Epoch, bool) {
 
 type faultRun struct {
 	*cluster
+	variant
 	t       *testing.T
 	rand    *rand.Rand
 	history *history
@@ -68,25 +80,42 @@ type faultRun struct {
 	late    []int          // have not started yet
 	doomed  int            // the validator that leaves for ever
 	dials   [][]int        // by machine
+	retain  []int          // by machine; 0 keeps all blocks
 	paused  map[int]bool   // by machine
 	undo    []func() error // ends the faults of the network
 	nonces  []uint64       // accepted transfers, by sender
 }
 
-func newFaultRun(t *testing.T, c *cluster, r *rand.Rand) *faultRun {
+func newFaultRun(t *testing.T, c *cluster, r *rand.Rand, v variant) *faultRun {
 	n := len(c.at)
-	x := &faultRun{cluster: c, t: t, rand: r, history: newHistory(c), doomed: 2, dials: make([][]int, n), paused: map[int]bool{}, nonces: make([]uint64, n)}
+	x := &faultRun{
+		cluster: c, variant: v, t: t, rand: r, history: newHistory(c), doomed: 2,
+		dials: make([][]int, n), retain: make([]int, n), paused: map[int]bool{}, nonces: make([]uint64, n),
+	}
 	factors := map[sign.PublicKey]uint64{}
+	if v.twin {
+		c.at[n-1].engine.Key = key(x.doomed)
+	}
 	for i := range c.at {
+		if i > 0 && r.IntN(2) == 0 {
+			x.retain[i] = 2*c.k + r.IntN(c.k)
+		}
 		factors[key(i).Public()] = 1 << r.IntN(4)
 		c.at[i].StepClock(between(r, -100, 100))
 		c.at[i].tune = func(cfg *config) {
 			cfg.Ledger, cfg.Mempool = weighted{cfg.Ledger.(coin.Ledger), factors}, mempool.Limits{CountMax: 512, HistoryMax: 512}
 			// By default a peer that stalls in the handshake is banned for 83 s, which is longer than k blocks.
 			cfg.Peers = peers.NewLedger(peers.Config{HalfLife: 10 * time.Second})
+			cfg.Retain = x.retain[i]
+			if v.babe {
+				x.useBABE(i, cfg)
+			}
+			if x.isTwin(i) {
+				cfg.Engine.Key = sign.PrivateKey{} // poses as a full node
+			}
 		}
 		if i > x.doomed && r.IntN(3) == 0 {
-			x.late, c.at[i].join, c.at[i].orReplay = append(x.late, i), r.IntN(2) == 0, true
+			x.late, c.at[i].join, c.at[i].orReplay = append(x.late, i), !v.babe && r.IntN(2) == 0, true
 		} else {
 			x.members = append(x.members, i)
 		}
@@ -95,12 +124,21 @@ func newFaultRun(t *testing.T, c *cluster, r *rand.Rand) *faultRun {
 	// Each machine dials up to three earlier ones. One of those stays and has the chain from the genesis.
 	order := slices.Concat(x.members, x.late)
 	for at, i := range order[1:] {
-		for !slices.ContainsFunc(x.dials[i], func(j int) bool { return j != x.doomed && !c.at[j].join }) {
+		for !slices.ContainsFunc(x.dials[i], func(j int) bool { return j != x.doomed && !c.at[j].join && x.retain[j] == 0 }) {
 			x.dials[i] = x.some(order[:at+1], 1+r.IntN(3))
 		}
 	}
-	t.Logf("members %v, late %v, dials %v", x.members, x.late, x.dials)
+	t.Logf("%+v, members %v, late %v, dials %v, retain %v", v, x.members, x.late, x.dials, x.retain)
 	return x
+}
+
+func (x *faultRun) isTwin(i int) bool { return x.twin && i == len(x.at)-1 }
+
+func (x *faultRun) useBABE(i int, cfg *config) {
+	var err error
+	params := babe.Params{PrimaryPerMille: 1000 * f, PrimaryOnly: true}
+	cfg.Engine, err = babeengine.New(babeengine.Config{Genesis: x.genesis, Params: params, Key: x.at[i].engine.Key, Store: cfg.Store})
+	x.NoError(err)
 }
 
 // some returns up to n of the machines, in random order.
@@ -125,7 +163,7 @@ func (x *faultRun) play(periods int) {
 			x.crash(x.doomed)
 			x.members = slices.DeleteFunc(x.members, func(i int) bool { return i == x.doomed })
 		}
-		for steps := 10 + x.rand.IntN(60); steps > 0 && !x.history.forked(x.members, x.k/2); steps-- {
+		for steps := 10 + x.rand.IntN(60); steps > 0 && !x.history.forked(x.members, x.k/2) && x.archiveLag() < x.k; steps-- {
 			if x.rand.IntN(3) == 0 {
 				x.inject()
 			}
@@ -141,6 +179,29 @@ func (x *faultRun) play(periods int) {
 		return !slices.ContainsFunc(x.members, func(i int) bool { return int(x.history.final[i].BlockNo) <= before || !x.transfersFinal(i) })
 	})
 	x.history.checkOnChainOf(0)
+	for _, i := range x.members {
+		if x.retain[i] > 0 && x.height(i) > x.retain[i]+x.k {
+			x.Greater(query(x.cluster, x.at[i].Chain().Base).BlockNo, chain.BlockNo(1), "node %d has not pruned", i)
+		}
+	}
+	for _, stake := range query(x.cluster, x.at[0].Selection).State.Stakes() {
+		if stake.Slashed {
+			x.logf("%v was slashed", stake.Key)
+			x.True(x.twin && stake.Key == key(x.doomed).Public(), "an honest validator was slashed")
+		}
+	}
+}
+
+// archiveLag returns by how many blocks the highest member leads all that will stay and have the whole chain.
+func (x *faultRun) archiveLag() int {
+	var highest, archived chain.BlockNo
+	for _, i := range x.members {
+		height := x.history.tips[i].BlockNo
+		if highest = max(highest, height); i != x.doomed && x.retain[i] == 0 && !x.at[i].join {
+			archived = max(archived, height)
+		}
+	}
+	return int(highest - archived)
 }
 
 // step lets about a slot pass, so that faults strike at any point of one.
@@ -260,7 +321,7 @@ func (x *faultRun) transfer() {
 		return
 	}
 	transfer := coin.Transfer{To: coin.AddressOf(key(at).Public()), Amount: 1, Fee: 1, Nonce: x.nonces[from]}
-	if !x.at[from].engine.Key.IsZero() && from != x.doomed && x.rand.IntN(8) == 0 {
+	if !x.at[from].engine.Key.IsZero() && from != x.doomed && !x.isTwin(from) && x.rand.IntN(8) == 0 {
 		transfer = coin.Transfer{Kind: coin.Bond, Amount: 300, Fee: 1, Nonce: x.nonces[from]}
 	}
 	_, err := x.at[at].Pool().Submit(x.ctx, coin.Sign(key(from), x.genesis.Hash(), transfer).Bytes())
