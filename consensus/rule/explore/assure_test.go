@@ -69,7 +69,10 @@ func TestWalksJudgeRedundantConjuncts(t *testing.T) {
 }
 
 func TestLongRunsShowProgressAndStop(t *testing.T) {
-	for _, walked := range []bool{false, true} {
+	for walked, want := range map[bool]string{
+		false: "... 2049 states so far: model\n... 4097 states so far: model\n",
+		true:  "... 17 states so far: model\n... 33 states so far: model\n",
+	} {
 		var out strings.Builder
 		err := sim.Run(1, func(ctx context.Context) error {
 			limited, cancel := env.WithTimeout(ctx, 11*time.Second)
@@ -83,7 +86,7 @@ func TestLongRunsShowProgressAndStop(t *testing.T) {
 			return a.Run(limited, &out, "")
 		}).Err
 		require.ErrorIs(t, err, context.DeadlineExceeded)
-		require.Equal(t, "... 2049 states so far: model\n... 4097 states so far: model\n", out.String())
+		require.Equal(t, want, out.String())
 	}
 }
 

@@ -63,11 +63,13 @@ func atGoal[P any](w *rule.World[P], m *rule.Machine[P]) bool {
 	return w.Goal != nil && !m.InTurn() && w.Goal(m.Processes())
 }
 
-const progressStates = 1024
+// How many states lie between two calls of World.Progress. A step of a walk can take most of a
+// second where World.Bound refuses nearly all candidates.
+const searchProgress, walkProgress = 1024, 8
 
-// progress calls World.Progress for the first state, and then once in progressStates.
-func progress[P any](w *rule.World[P], states int) error {
-	if w.Progress == nil || states%progressStates != 1 {
+// progress calls World.Progress for the first state, and then once in every interval of states.
+func progress[P any](w *rule.World[P], states, interval int) error {
+	if w.Progress == nil || states%interval != 1 {
 		return nil
 	}
 	return w.Progress(states)

@@ -216,7 +216,7 @@ func (s *search[P]) inspect(label uint32, state []uint64, h uint64) bool {
 		s.res.Err = ErrUnfinished
 		return false
 	}
-	s.res.Err = progress(&s.w, len(s.links))
+	s.res.Err = progress(&s.w, len(s.links), searchProgress)
 	return s.res.Err == nil
 }
 

@@ -106,6 +106,6 @@ func (k *walker[P]) inspect() bool {
 	if atGoal(k.w, k.m) {
 		k.res.Goals++
 	}
-	k.res.Err = progress(k.w, k.res.States)
+	k.res.Err = progress(k.w, k.res.States, walkProgress)
 	return k.res.Err == nil
 }

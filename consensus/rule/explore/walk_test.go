@@ -1,6 +1,7 @@
 package explore_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
@@ -45,6 +46,19 @@ func TestWalksGoDeepWithinBounds(t *testing.T) {
 	r := explore.Walk(w, 1, 50_000)
 	require.NoError(t, r.Err)
 	require.Equal(t, 5000, r.Depth)
+}
+
+func TestWalkStopsWithinAFewSteps(t *testing.T) {
+	stop, seen := errors.New("stop"), 0
+	w := twoPhaseWorld()
+	w.Progress = func(states int) error {
+		if seen = states; states > 100 {
+			return stop
+		}
+		return nil
+	}
+	require.ErrorIs(t, explore.Walk(w, 1, 5000).Err, stop)
+	require.LessOrEqual(t, seen, 108)
 }
 
 func TestWalkEdges(t *testing.T) {
