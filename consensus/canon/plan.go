@@ -53,9 +53,9 @@ func of(t reflect.Type, depth int) *Plan {
 	case reflect.String:
 		return stringPlan()
 	case reflect.Array:
-		return arrayPlan(t, depth)
+		return copyWhole(t, arrayPlan(t, depth))
 	case reflect.Struct:
-		return structPlan(t, depth)
+		return copyWhole(t, structPlan(t, depth))
 	case reflect.Slice:
 		if t.Elem().Kind() == reflect.Uint8 {
 			return bytesPlan()
@@ -237,9 +237,14 @@ func slicePlan(t reflect.Type, depth int) *Plan {
 			}
 			dst := reflect.NewAt(t, p).Elem()
 			dst.SetZero()
-			for i := range n { // grows with what is there, not with what is claimed
-				dst.Set(reflect.Append(dst, reflect.Zero(t.Elem())))
-				if b, ok = e.Take(b, dst.Index(i).Addr().UnsafePointer()); !ok {
+			dst.Grow(min(n, len(b)/int(e.Size))) // n may be false, so reserve no more than the input's size
+			h := (*header)(p)
+			for i := range n {
+				if i == h.cap {
+					dst.Grow(1)
+				}
+				h.len++
+				if b, ok = e.Take(b, unsafe.Add(h.data, uintptr(i)*e.Size)); !ok {
 					return b, false
 				}
 			}
