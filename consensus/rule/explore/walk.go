@@ -17,11 +17,15 @@ const (
 	walkMin = 256
 	// emptyMax walks in a row without a step mean that the first state has no successor.
 	emptyMax = 64
+	// refusedMax steps that World.Bound refuses, with no new state between them, end a walk. It has
+	// reached the bound, and would spend its remaining steps on cycles such as repeated messages.
+	refusedMax = 512
 )
 
 // Walk checks a model that is too large for Run, by random walks from its first state that have so
 // many steps in all. The same seed gives the same result. It checks what Run checks, always with
-// separate views, and its memory grows only with the longest walk.
+// separate views, and its memory grows only with the longest walk. A walk that only revisits states
+// while World.Bound refuses other steps ends early, and leaves its steps to the next.
 //
 // A nil Result.Err is evidence, not proof, and a counterexample need not be the shortest. States,
 // Goals and Fired count repetitions, and Depth is the longest walk. World.StatesMax is ignored.
@@ -42,7 +46,8 @@ func walk[P any](w *rule.World[P], seed uint64, steps int, h hooks[P]) Result {
 	res := Result{SeparateViews: true}
 	for number, empty := uint64(1), 0; res.Transitions < steps && res.Err == nil && empty < emptyMax; {
 		// Each walk has a machine of its own: a machine remembers every value and message it meets.
-		k := walker[P]{w: w, m: h.machine(*w), res: res}
+		k := walker[P]{w: w, res: res}
+		k.m = h.machine(k.countRefusals(*w))
 		length := min(walkMin<<bits.TrailingZeros64(number), steps-res.Transitions)
 		if again := k.run(rand.New(rand.NewPCG(seed, number)), length); again {
 			continue
@@ -66,6 +71,31 @@ type walker[P any] struct {
 	labels []uint32
 
 	inspecting bool // the world's functions are looking at a state
+
+	visited seen // states that followed a refusal
+	refused int  // by World.Bound, since the last new state
+}
+
+// countRefusals returns w with a Bound that updates k.refused.
+func (k *walker[P]) countRefusals(w rule.World[P]) rule.World[P] {
+	if bound := w.Bound; bound != nil {
+		w.Bound = func(tx *rule.Tx, ps []P) bool {
+			within := bound(tx, ps)
+			if !within {
+				k.refused++
+			}
+			return within
+		}
+	}
+	return w
+}
+
+// cycling records the current state, and reports whether the walk is stuck at the bound.
+func (k *walker[P]) cycling() bool {
+	if k.refused > 0 && k.visited.add(fingerprint(k.m.State())) {
+		k.refused = 0
+	}
+	return k.refused >= refusedMax
 }
 
 // run reports whether the model had to grow: then the walk must begin again.
@@ -79,7 +109,7 @@ func (k *walker[P]) run(random *rand.Rand, length int) (again bool) {
 	}()
 	k.m.Begin()
 	k.first = slices.Clone(k.m.State())
-	for k.inspect() && len(k.labels) < length {
+	for k.inspect() && len(k.labels) < length && !k.cycling() {
 		k.inspecting = false
 		l, ok := k.m.Sample(random)
 		if !ok {

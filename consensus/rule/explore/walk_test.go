@@ -70,3 +70,49 @@ func TestWalkEdges(t *testing.T) {
 	w.MessagesMax = 1
 	require.NoError(t, explore.Walk(w, 1, 100).Err, "a limit of the model ends one walk, and is no violation")
 }
+
+// boundedCounter counts up to limit and then flips a flag for ever. In each state the bound also
+// refuses 100 jumps beyond the limit.
+func boundedCounter(limit int) rule.World[*flaggedCounter] {
+	always := func(*rule.Tx, *flaggedCounter) bool { return true }
+	return rule.World[*flaggedCounter]{
+		Peers: []rule.Peer{0},
+		Table: rule.Table[*flaggedCounter]{
+			Name: "counter",
+			New: func(s *rule.Space) *flaggedCounter {
+				return &flaggedCounter{rule.Durable(s, "n", 0), rule.Durable(s, "flag", false)}
+			},
+			Rules: []rule.Rule[*flaggedCounter]{
+				rule.Upon("count", always, func(tx *rule.Tx, c *flaggedCounter) { c.n.Set(tx, c.n.Get(tx)+1) }),
+				rule.Upon("flip",
+					func(tx *rule.Tx, c *flaggedCounter) bool { return c.n.Get(tx) == limit },
+					func(tx *rule.Tx, c *flaggedCounter) { c.flag.Set(tx, !c.flag.Get(tx)) }),
+				rule.For("jump",
+					func(*rule.Tx, *flaggedCounter) []int { return make([]int, 100) },
+					func(*rule.Tx, *flaggedCounter, int) bool { return true },
+					func(tx *rule.Tx, c *flaggedCounter, _ int) { c.n.Set(tx, limit+1) }),
+			},
+		},
+		Bound: func(tx *rule.Tx, cs []*flaggedCounter) bool { return cs[0].n.Get(tx) <= limit },
+	}
+}
+
+type flaggedCounter struct {
+	n    *rule.Var[int]
+	flag *rule.Var[bool]
+}
+
+func TestWalkEndsWhenItCyclesAtTheBound(t *testing.T) {
+	r := explore.Walk(boundedCounter(100), 1, 20_000)
+	require.NoError(t, r.Err)
+	require.Equal(t, 20_000, r.Transitions, "new walks get the remaining steps")
+	require.Positive(t, r.Fired["flip"])
+	require.Less(t, r.Fired["flip"], r.Transitions/3)
+}
+
+func TestRefusalsDoNotEndAWalkThatFindsNewStates(t *testing.T) {
+	r := explore.Walk(boundedCounter(2000), 1, 6000)
+	require.NoError(t, r.Err)
+	require.Greater(t, r.Fired["jump"], 10*r.Transitions)
+	require.Greater(t, r.Depth, 2000)
+}
