@@ -58,8 +58,11 @@ func (l Ledger) EpochAt(s State, slot chain.Slot) (e ledger.Epoch, settled bool)
 // beginBlock starts the slot's epoch if it is new, and pays out the stake that has finished unbonding.
 // Epochs without a block do not count for that: no evidence could enter the chain in them.
 func (l Ledger) beginBlock(s State, slot chain.Slot) State {
+	if l.staking == nil {
+		return s.beginEdits()
+	}
 	e, _ := l.EpochAt(s, slot)
-	if l.staking == nil || e.Number == s.tree.book.current.Number {
+	if e.Number == s.tree.book.current.Number {
 		return s
 	}
 	old := s.tree.book
@@ -78,7 +81,7 @@ func (l Ledger) beginBlock(s State, slot chain.Slot) State {
 // endBlock pays the fees and returns the state after the block.
 func (l Ledger) endBlock(s State, slot chain.Slot) (State, error) {
 	if l.staking == nil {
-		return s.settle(l.Leader(slot)), nil
+		return s.settle(l.Leader(slot)).endEdits(), nil
 	}
 	key := payee(s.tree.book.current, slot)
 	if x, _ := s.tree.book.find(key); x.Slashed {

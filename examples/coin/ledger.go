@@ -21,6 +21,7 @@ type Ledger struct {
 	known    *sign.Known // transfers, by ID: a node verifies each about once, when it is offered, not again in its block
 	supply   uint64      // of the genesis, for ever
 
+	senders    *senderCache
 	firstEpoch *ledger.Epoch
 	staking    *stakingRules // nil if the genesis has bare allocations
 	queues     bool          // early nonces
@@ -39,7 +40,7 @@ func newLedger(g chain.Genesis, db *state.DB) (Ledger, State, error) {
 		return Ledger{}, State{}, err
 	}
 	first := ledger.GenesisEpoch(g)
-	l := Ledger{genesis: g.Hash(), schedule: schedule, known: sign.NewKnown(verifiedMax), firstEpoch: &first}
+	l := Ledger{genesis: g.Hash(), schedule: schedule, known: sign.NewKnown(verifiedMax), senders: new(senderCache), firstEpoch: &first}
 	if p, _, _ := cutStaking(g.Ledger); p != nil { // initial has checked it
 		l.staking, l.queues = &stakingRules{Staking: *p, db: db}, true
 		if s, err = l.staking.initial(s, first); err != nil {
@@ -94,7 +95,7 @@ func (l Ledger) Check(s State, t Transfer) (State, error) {
 	if t.Evidence != nil {
 		return l.staking.slash(s, t.Evidence.Offender)
 	}
-	from := AddressOf(t.From)
+	from := l.senders.addressOf(t.From)
 	sender, err := s.Lookup(from)
 	switch {
 	case err != nil:
@@ -124,7 +125,7 @@ func (l Ledger) Traits(t Transfer) mempool.Traits {
 	if t.Evidence != nil { // fees must not crowd it out
 		return mempool.Traits{Value: math.MaxUint64, Parts: []string{bookKey}}
 	}
-	from, to := AddressOf(t.From), string(t.To[:])
+	from, to := l.senders.addressOf(t.From), string(t.To[:])
 	if t.Kind != Payment {
 		to = bookKey
 	}
@@ -143,7 +144,7 @@ func (l Ledger) Changed(b chain.Block) []string {
 	}
 	_, ts, _, _ := l.decodeBody(b.Body) // of a block that was applied
 	for _, t := range ts {
-		from := AddressOf(t.From)
+		from := l.senders.addressOf(t.From)
 		out = append(out, string(from[:]), string(t.To[:]))
 	}
 	return out

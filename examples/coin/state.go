@@ -24,7 +24,8 @@ type State struct {
 	supply   uint64   // the sum of all balances and of fees; it never grows, so no sum of some of them overflows
 	fees     uint64   // of the transfers of a block under way, not yet its leader's; none after a block
 
-	tree *treeState // of a staking chain, in the place of accounts and version
+	tree  *treeState  // of a staking chain, in the place of accounts and version
+	edits *blockEdits // only within Body and Apply
 }
 
 // Lookup is like Account, but returns a read error, which wraps ledger.ErrLocal.
@@ -39,6 +40,11 @@ func (s State) Lookup(a Address) (Account, error) {
 func (s State) Account(a Address) Account {
 	if s.tree != nil {
 		return readable(s.tree.lookup(a))
+	}
+	if s.edits != nil {
+		if x, ok := s.edits.accounts[a]; ok {
+			return x
+		}
 	}
 	if s.version != nil {
 		return s.version.get(a)
@@ -55,7 +61,12 @@ func (s State) trie() *trie {
 
 // set changes an account.
 func (s State) set(a Address, x Account) State {
-	s.accounts, s.version = s.trie().put(a, x), nil
+	s.accounts, s.version = s.trie(), nil // also for edits: each read of a folded version is a scan
+	if s.edits != nil {
+		s.edits.accounts[a] = x
+	} else {
+		s.accounts = s.accounts.put(a, x)
+	}
 	return s
 }
 
@@ -89,12 +100,14 @@ func (s State) Supply() uint64 { return s.supply }
 
 // credit adds to an account. Its sum cannot overflow, being part of the supply.
 func (s State) credit(a Address, amount uint64) State {
-	if amount > 0 && s.tree != nil {
-		s.tree = s.tree.add(a, Account{Balance: amount})
-	} else if amount > 0 {
-		x := s.Account(a)
-		x.Balance += amount
-		s = s.set(a, x)
+	switch delta := (Account{Balance: amount}); {
+	case amount == 0:
+	case s.tree != nil:
+		s.tree = s.tree.add(a, delta)
+	case s.edits != nil:
+		s = s.set(a, s.Account(a).plus(delta))
+	default:
+		s.accounts, s.version = s.trie().add(a, delta), nil
 	}
 	return s
 }

@@ -44,6 +44,16 @@ func (t *trie) at(digit int) (int, bool) {
 // get is the account of an address; the zero Account if it has none.
 func (t *trie) get(a Address) Account {
 	path := chain.HashOf(a[:])
+	return t.find(&path, a)
+}
+
+// add returns the trie with delta added to an account. It hashes the address once.
+func (t *trie) add(a Address, delta Account) *trie {
+	path := chain.HashOf(a[:])
+	return t.set(&path, 0, leaf(a, t.find(&path, a).plus(delta)))
+}
+
+func (t *trie) find(path *chain.Hash, a Address) Account {
 	for depth := 0; t != nil; depth++ {
 		if t.kids == nil {
 			if t.address == a {
@@ -51,7 +61,7 @@ func (t *trie) get(a Address) Account {
 			}
 			break
 		}
-		i, ok := t.at(nibble(&path, depth))
+		i, ok := t.at(nibble(path, depth))
 		if !ok {
 			break
 		}

@@ -2,6 +2,7 @@ package coin
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -56,6 +57,11 @@ func (l Ledger) verifyBatch(ts []Transfer, raw [][]byte) (int, error) {
 	first := 0
 	if bad := new(sign.BatchError); errors.As(err, &bad) {
 		first = places[bad.Bad[0]]
+		for i, id := range ids {
+			if _, forged := slices.BinarySearch(bad.Bad, i); !forged {
+				l.known.Add(id)
+			}
+		}
 	}
 	return first, &SignatureError{ts[first].From, l.genesis}
 }
