@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/mempool"
@@ -16,6 +17,8 @@ const (
 	derivedBytesMax = chain.BodyBytesMax * 3 / 4
 
 	proposableBytesMax = 8 * derivedBytesMax // covers the blocks that are in flight
+
+	verifyMax = 256 // transactions in one call of VerifyBatch, as in the mempool
 )
 
 // Proposable is a pending transaction, for an engine that orders transactions and not blocks.
@@ -87,8 +90,12 @@ func (b *builder[S, X]) admissible(txs [][]byte) (entries []mempool.Entry[X]) {
 		parsed[e.ID] = e.X
 	}
 	state, room := b.on.state, derivedBytesMax
-	for _, raw := range txs {
-		id := chain.HashOf(raw)
+	var ids []chain.Hash
+	for i, raw := range txs {
+		if i%verifyMax == 0 {
+			ids = b.verifyUnknown(txs[i:min(i+verifyMax, len(txs))], parsed, room)
+		}
+		id := ids[i%verifyMax]
 		if taken[id] || len(raw) > room {
 			continue
 		}
@@ -105,6 +112,23 @@ func (b *builder[S, X]) admissible(txs [][]byte) (entries []mempool.Entry[X]) {
 		}
 	}
 	return entries
+}
+
+// verifyUnknown shows a mempool.BatchVerifier the transactions that consensus has delivered before
+// gossip did, as far as they fit into room. It returns the IDs of all.
+func (b *builder[S, X]) verifyUnknown(txs [][]byte, parsed map[chain.Hash]X, room int) []chain.Hash {
+	var unknown [][]byte
+	ids := make([]chain.Hash, len(txs))
+	for i, raw := range txs {
+		ids[i] = chain.HashOf(raw)
+		if _, known := parsed[ids[i]]; !known && len(raw) <= room && !slices.Contains(ids[:i], ids[i]) {
+			unknown, room = append(unknown, raw), room-len(raw)
+		}
+	}
+	if verifier, ok := b.cfg.Ledger.(mempool.BatchVerifier); ok && len(unknown) > 1 {
+		verifier.VerifyBatch(unknown)
+	}
+	return ids
 }
 
 func (plainTree) proposable(context.Context) ([]Proposable, int, error) {

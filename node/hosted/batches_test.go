@@ -82,3 +82,40 @@ func TestDeriveLeavesOutBadTransactions(t *testing.T) {
 		c.ErrorIs(err, node.ErrNotNext)
 	})
 }
+
+// batchRecorder notes the sizes of the batches that it verifies.
+type batchRecorder struct {
+	coin.Ledger
+	sizes *[]int
+}
+
+func (l batchRecorder) VerifyBatch(raws [][]byte) {
+	*l.sizes = append(*l.sizes, len(raws))
+	l.Ledger.VerifyBatch(raws)
+}
+
+func TestDeriveVerifiesUnknownTransactionsTogether(t *testing.T) {
+	simulate(t, "mysticeti", func(c *cluster) {
+		var tree *node.Tree
+		var sizes []int
+		c.tune = func(_ int, cfg *config, _ *hosted.Config) {
+			cfg.Ledger = batchRecorder{cfg.Ledger.(coin.Ledger), &sizes}
+		}
+		c.engine = func(_ int, e *node.Engine) {
+			run := e.Run
+			e.Run = func(ctx context.Context, t *node.Tree) error { tree = t; return run(ctx, t) }
+		}
+		c.start(4)
+		c.sleep(time.Second)
+		pending, repeated, oversize := c.payment(5, 0, 1), c.payment(5, 1, 1), make([]byte, 1<<20)
+		c.NoError(c.node(4).Pool().Offer(c.ctx, pending))
+		txs := [][]byte{pending, repeated, repeated, oversize}
+		for nonce := uint64(2); len(txs) < 260; nonce++ {
+			txs = append(txs, c.payment(5, nonce, 1))
+		}
+		b, err := tree.Derive(c.ctx, 1, txs)
+		c.NoError(err)
+		c.Equal([]int{256 - 3, 4}, sizes)
+		c.True(bytes.Contains(b.Body, txs[len(txs)-1]))
+	})
+}
