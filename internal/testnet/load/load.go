@@ -3,12 +3,10 @@ package load
 import (
 	"context"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
@@ -119,37 +117,6 @@ func (l *Load) Outstanding(upTo uint64) []Transfer {
 	return l.book.outstanding(upTo)
 }
 
-// open finds out the accounts' nonces: the greatest that any node knows of, since one may have transfers pending that the others have not. It therefore waits
-// for every node to answer. False says that Stop was faster.
-func (l *Load) open(ctx context.Context) (bool, error) {
-	urls, err := stm.Query(ctx, l.cfg.Nodes)
-	if err != nil {
-		return false, err
-	}
-	nonces := make([]uint64, len(l.cfg.Accounts))
-	for node := range urls {
-		for p := (pause{}); ; {
-			err := l.nonces(ctx, node, nonces)
-			if err == nil {
-				break
-			}
-			l.unreached(err)
-			p.begin(env.Now(ctx))
-			stopped, err := stm.Query(ctx, func(tx *stm.Tx) bool {
-				stopped := l.stopped.Get(tx)
-				tx.Check(stopped || env.Reached(tx, p.until))
-				return stopped
-			})
-			if stopped || err != nil {
-				return false, err
-			}
-		}
-	}
-	r := rand.New(rand.NewPCG(env.Rand(ctx).Uint64(), 0)) // shared by the senders, under mu
-	l.mark(func() { l.planner = newPlanner(nonces, len(urls), r) })
-	return true, nil
-}
-
 // unreached keeps the first failure to reach a node.
 func (l *Load) unreached(err error) {
 	l.mark(func() {
@@ -157,32 +124,6 @@ func (l *Load) unreached(err error) {
 			l.report.FirstUnreached = err.Error()
 		}
 	})
-}
-
-// nonces raises nonces to what a node knows.
-func (l *Load) nonces(ctx context.Context, node int, nonces []uint64) error {
-	urls, err := stm.Query(ctx, l.cfg.Nodes)
-	if err != nil || l.cfg.SkipDown && urls[node] == "" {
-		return err
-	}
-	for i, address := range l.cfg.Accounts {
-		a, err := l.account(ctx, node, urls[node], address)
-		if err != nil {
-			return err
-		}
-		nonces[i] = max(nonces[i], a.Next)
-	}
-	return nil
-}
-
-func (l *Load) account(ctx context.Context, node int, url string, address string) (api.Account, error) {
-	ctx, cancel := env.WithTimeout(ctx, attemptMax)
-	defer cancel()
-	c, err := l.target(ctx, node, url)
-	if err != nil {
-		return api.Account{}, err
-	}
-	return c.Account(ctx, address)
 }
 
 // drive gives out credit at the rate.
