@@ -112,9 +112,31 @@ func TestDiskMapCommitsMoreThanABatchAtomically(t *testing.T) {
 	require.Equal(t, []int{0, 3}, slices.Compact(sizes))
 }
 
-// A copy of an open store's files is what a killed process leaves.
+// copyOpenStore returns a directory with what a killed process would leave. Pebble deletes and
+// writes files in the background, so a copy counts only if the listing was the same before and after.
+func copyOpenStore(t *testing.T, dir string) string {
+	sizes := func() map[string]int64 {
+		entries, err := os.ReadDir(dir)
+		require.NoError(t, err)
+		out := map[string]int64{}
+		for _, entry := range entries {
+			if info, err := entry.Info(); err == nil {
+				out[entry.Name()] = info.Size()
+			}
+		}
+		return out
+	}
+	for {
+		copied, before := t.TempDir(), sizes()
+		if err := os.CopyFS(copied, os.DirFS(dir)); !errors.Is(err, os.ErrNotExist) && maps.Equal(before, sizes()) {
+			require.NoError(t, err)
+			return copied
+		}
+	}
+}
+
 func TestDiskMapSyncSurvivesAKillOnPebble(t *testing.T) {
-	dir, left := t.TempDir(), t.TempDir()
+	dir := t.TempDir()
 	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		open := func(dir string) *DiskMap {
 			db, err := pebble.Open(s, dir, pebble.Config{})
@@ -125,8 +147,8 @@ func TestDiskMapSyncSurvivesAKillOnPebble(t *testing.T) {
 		}
 		m := open(dir)
 		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { return m.Set(tx, "key", []byte("value")) }))
-		require.NoError(t, errors.Join(m.Commit(ctx, nil), m.Sync(ctx), os.CopyFS(left, os.DirFS(dir))))
-		view, err := open(left).OpenSnapshot(ctx)
+		require.NoError(t, errors.Join(m.Commit(ctx, nil), m.Sync(ctx)))
+		view, err := open(copyOpenStore(t, dir)).OpenSnapshot(ctx)
 		require.NoError(t, err)
 		require.Equal(t, map[string]string{"key": "value"}, contents(t, view))
 		return nil
