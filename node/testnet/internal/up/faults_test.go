@@ -33,7 +33,7 @@ func TestPlantedFaults(t *testing.T) {
 			s, err := planted(t, tc.o)
 			require.Error(t, err)
 			require.Regexp(t, tc.want, err.Error())
-			require.True(t, s.Converged)
+			require.True(t, s.Converged, err)
 			require.Zero(t, s.Partitions)
 		})
 	}

@@ -10,9 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/catalog"
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
@@ -179,34 +177,14 @@ func (n *network) conclude(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	for i, v := range nodes {
+	for _, v := range nodes {
 		r.end.restarts += v.Restarts
-		rep, err := n.report(ctx, i)
-		if err != nil && !interrupted { // the interrupt may have come while a node was down
-			return fmt.Errorf("%s: %w", rep.name, err)
-		}
-		r.reports = append(r.reports, rep)
+	}
+	if r.reports, err = n.settledReports(ctx, interrupted); err != nil {
+		return err
 	}
 	if r.traffic != nil {
 		r.end.traded, err = n.account(ctx, r.traffic, commonHeight(r.reports), interrupted)
 	}
 	return err
-}
-
-// report returns what the verdict needs to know of a node. One that does not run has no chain.
-func (n *network) report(ctx context.Context, i int) (r report, err error) {
-	h, err := stm.Query(ctx, func(tx *stm.Tx) cluster.Handle {
-		v := n.Node(tx, i)
-		r = report{name: v.Name, final: v.Final, rollbacks: v.Rollbacks, violations: n.cluster.Violations(tx, i)}
-		return n.cluster.Handle(tx, i)
-	})
-	for more := h != nil; more && err == nil; {
-		var page []api.Header
-		page, err = h.Headers(ctx, r.height()+1, api.BlocksMax)
-		for _, header := range page {
-			r.hashes = append(append(r.hashes, make([]chain.Hash, header.Height-1-r.height())...), header.Hash)
-		}
-		more = len(page) == api.BlocksMax
-	}
-	return r, err
 }
