@@ -22,7 +22,7 @@ func testStoredNetwork(t *testing.T, protocol string, signal syscall.Signal) {
 	w := newNetwork(t, protocol)
 	l := newLoad(w)
 	w.start(*released, w.nodes...)
-	l.advance(8)
+	l.advance(12) // so that a short fork replaces none of the first 8
 	l.settle()
 	stored := w.chain(w.nodes[0])[:8]
 	l.advance(4) // leaves transfers pending

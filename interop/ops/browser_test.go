@@ -50,6 +50,20 @@ func (p tab) shows(selector, pattern string) {
 	})
 }
 
+// finds repeats a search until its result matches a pattern, since a fork can undo a block for a moment.
+func (p tab) finds(pattern string) {
+	p.t.Helper()
+	p.click("#find button")
+	eventually(p.t, func(c *assert.CollectT) {
+		text, err := p.Eval(`() => document.querySelector("#found").textContent`)
+		require.NoError(c, err)
+		if !assert.Regexp(c, pattern, text.Value.Str()) {
+			_, err = p.Eval(`() => document.querySelector("#find button").click()`)
+			require.NoError(c, err)
+		}
+	})
+}
+
 func (p tab) click(selector string)      { p.MustElement(selector).MustClick() }
 func (p tab) press(label string)         { p.click(fmt.Sprintf("[aria-label=%q]", label)) }
 func (p tab) fill(selector, text string) { p.MustElement(selector).MustSelectAllText().MustInput(text) }
@@ -81,14 +95,11 @@ func TestPayForkHeal(t *testing.T) {
 	p.fill("[data-field=amount]", "1234")
 	p.click("#send button")
 	p.shows("#sent", "included in block")
-	p.click("#find button")
-	p.shows("#found", `(?s)^tx on node0.*"included"`)
+	p.finds(`(?s)^tx on node0.*"included"`)
 	p.fill("#query", "1")
-	p.click("#find button")
-	p.shows("#found", `(?s)^block on node0.*"height": 1,`)
+	p.finds(`(?s)^block on node0.*"height": 1,`)
 	p.fill("#query", "bob")
-	p.click("#find button")
-	p.shows("#found", `"balance": \d+1234,`)
+	p.finds(`"balance": \d+1234,`)
 	p.shows("#throughput-now, #latency-now", `^[1-9].* transactions/s\|[\d.]+ s$`)
 
 	p.click("#partition")

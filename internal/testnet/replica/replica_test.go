@@ -27,10 +27,10 @@ import (
 func TestTransfer(t *testing.T) {
 	for _, transport := range []libp2p.Transport{libp2p.TCP, libp2p.QUIC} {
 		t.Run(string(transport), func(t *testing.T) {
-			h := newHome(t, 2, 100*time.Millisecond)
+			h := newHome(t, 1, 100*time.Millisecond) // one validator, so that no fork replaces the block
 			within(t, func(ctx context.Context, s *registry.Scope) {
-				c0, c1 := configOf(h, 0), configOf(h, 1)
-				c0.Transport, c1.Transport = transport, transport
+				c0, c1 := fullNodeOf(t, configOf(h, 0)), configOf(h, 0)
+				c0.Join, c0.Transport, c1.Transport = false, transport, transport
 				a, client := started(t, ctx, s, c0)
 				b, other := started(t, ctx, s, c1, a)
 				await(t, ctx, b, func(s api.Status) bool { return s.Peers == 1 && s.Height > 0 })

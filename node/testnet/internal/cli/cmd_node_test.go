@@ -106,10 +106,16 @@ func testProcesses(t *testing.T, transport string) {
 	require.NotEqual(t, nodes[0].ready.PID, again.ready.PID)
 	nodes[0] = again
 	waitFor(t, again.ready.HTTP, func(s api.Status) bool { return s.Peers == 2 && s.Height > got.Block.Height })
+	awaitBob := func(want string) { // a fork can make a transfer pending again
+		waitFor(t, again.ready.HTTP, func(s api.Status) bool {
+			shown := mustRun(t, "keys", "show", "bob", "--home", dir, "--node", again.ready.HTTP)
+			require.Less(t, s.Height, got.Block.Height+300, "want %q, got %q", want, shown)
+			return strings.Contains(shown, want)
+		})
+	}
+	awaitBob(" balance 1000500 next nonce 0\n")
 	send(t, dir, again, "bob", "carol", 1_000_400)
-	status, stdout, stderr = command(t.Context(), "keys", "show", "bob", "--home", dir, "--node", again.ready.HTTP)
-	require.Equal(t, 0, status, stderr)
-	require.Contains(t, stdout, " balance 99 next nonce 1\n")
+	awaitBob(" balance 99 next nonce 1\n")
 
 	status, _, stderr = command(t.Context(), "node", "--home", filepath.Join(dir, "node1"))
 	require.Equal(t, 1, status)

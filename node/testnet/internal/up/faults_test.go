@@ -59,7 +59,7 @@ func TestPlantedLoss(t *testing.T) {
 	few := limits{settle: 50 * time.Millisecond}
 	s, err := planted(t, Options{Nodes: 2, Until: 40, Load: 100, limits: few, plant: lie(1)})
 	require.Error(t, err)
-	require.Regexp(t, `^\d+ accepted transfers are neither on the common chain nor in a mempool: [0-9a-f]{8}, accepted by node1 in slot \d+`, err.Error())
+	require.Regexp(t, `(^|; )\d+ accepted transfers are neither on the common chain nor in a mempool: [0-9a-f]{8}, accepted by node1 in slot \d+`, err.Error())
 	require.NotContains(t, err.Error(), "no transfer came onto the chain")
 	require.Positive(t, s.TxsOnChain)
 	require.Greater(t, s.TxsAccepted, s.TxsOnChain+s.TxsPending)
