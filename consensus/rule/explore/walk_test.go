@@ -85,7 +85,7 @@ func boundedCounter(limit int) rule.World[*flaggedCounter] {
 			Rules: []rule.Rule[*flaggedCounter]{
 				rule.Upon("count", always, func(tx *rule.Tx, c *flaggedCounter) { c.n.Set(tx, c.n.Get(tx)+1) }),
 				rule.Upon("flip",
-					func(tx *rule.Tx, c *flaggedCounter) bool { return c.n.Get(tx) == limit },
+					func(tx *rule.Tx, c *flaggedCounter) bool { return tx.Given("at the limit", c.n.Get(tx) == limit) },
 					func(tx *rule.Tx, c *flaggedCounter) { c.flag.Set(tx, !c.flag.Get(tx)) }),
 				rule.For("jump",
 					func(*rule.Tx, *flaggedCounter) []int { return make([]int, 100) },
