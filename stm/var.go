@@ -87,11 +87,21 @@ func (v *Var[T]) Update(tx *Tx, f func(T) T) { v.Set(tx, f(v.Get(tx))) }
 // Load is the latest committed value, without a transaction. Two Loads need not belong to one moment: use Query for
 // that. In a simulation it is a step.
 func (v *Var[T]) Load(ctx context.Context) T {
-	if seam.Running() {
-		v.c.reportLoad(ctx)
+	c := &v.c
+	l := c.lock.Load()
+	w, p := c.value()
+	if l >= lockBit || c.lock.Load() != l || seam.Running() {
+		w, p = c.loadSlowly(ctx)
 	}
-	w, p := v.c.latest()
-	return decode[T](v.c.kind, w, p)
+	return decode[T](c.kind, w, p)
+}
+
+// loadSlowly is Load during a commit or a simulation.
+//
+//go:noinline
+func (c *core) loadSlowly(ctx context.Context) (uint64, unsafe.Pointer) {
+	c.reportLoad(ctx)
+	return c.latest()
 }
 
 // reportLoad makes a Load a step of its simulation, if it has one.
