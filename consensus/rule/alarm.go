@@ -16,6 +16,8 @@ type alarm struct {
 	stop func()
 }
 
+func (a *alarm) rung(tx *stm.Tx) bool { return a.at != 0 && a.rang.Get(tx) == a.at }
+
 // wind sets the alarm, unless it rings early enough as it is.
 func (m *Module[P]) wind(ctx context.Context) {
 	now, a := m.tx.now, &m.alarm
@@ -27,7 +29,8 @@ func (m *Module[P]) wind(ctx context.Context) {
 		return
 	}
 	m.unwind()
-	limited, cancel := env.WithTimeout(ctx, time.Duration(due-now))
+	elapsed := env.Now(ctx).Sub(m.birth) // more than now if the store or Out has held up the last turn
+	limited, cancel := env.WithTimeout(ctx, time.Duration(due)-elapsed)
 	stop := env.AfterFunc(limited, func() {
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { a.rang.Set(tx, due); return nil }) // cannot fail: it never waits
 	})

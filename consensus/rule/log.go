@@ -20,6 +20,7 @@ type Log[E any] struct {
 	keep   uint64   // entries up to here are what they were before this turn
 	chunks []uint64 // indices of the records in the store
 	stale  []uint64 // indices of records that are compacted away and still to be deleted
+	onSync uint64   // a bit apart from the cell's, so that a sync wakes only the guards that read Synced
 	was    struct { // before this turn
 		body[E]
 		synced uint64
@@ -53,7 +54,7 @@ func NewLog[E any](s *Space, name string) *Log[E] {
 		panic("rule: " + name + ": a log of nothing")
 	}
 	s.add(l, name, durable)
-	s.logs = append(s.logs, l)
+	s.logs, l.onSync = append(s.logs, l), s.newBit()
 	if s.vec != nil {
 		l.table = tableFor[body[E]](s.vec, canon.For[body[E]]())
 		l.size = 4
@@ -173,7 +174,7 @@ func (l *Log[E]) Compact(tx *Tx, base uint64) {
 // Synced is the index up to which the log is durable and known to be: Last, unless turns wait for the disk. It may lag,
 // and goes back only when entries are cut off. For rules that use Tx.Early.
 func (l *Log[E]) Synced(tx *Tx) uint64 {
-	tx.reads |= l.bit
+	tx.reads |= l.bit | l.onSync
 	switch {
 	case l.id == nil:
 		return l.synced
@@ -191,7 +192,7 @@ func (l *Log[E]) sync(upto uint64) uint64 {
 		return 0
 	}
 	l.synced = upto
-	return l.bit
+	return l.onSync
 }
 
 func (l *Log[E]) stored(at *uint32) {

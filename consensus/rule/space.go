@@ -37,6 +37,7 @@ type Space struct {
 	hears  []hearer // pools, which take facts from the inbox
 	logs   []logged
 	pruned uint64 // mask of the pools that forgot facts at the end of this turn
+	bits   int    // given out by newBit
 	sealed bool
 
 	watchers watchers // of the pools, in a module
@@ -114,9 +115,15 @@ const (
 	outerBit = uint64(1) << cellBits
 )
 
+// newBit returns the next bit of the masks that guards read and actions write.
+func (s *Space) newBit() uint64 {
+	s.bits++
+	return 1 << min(s.bits-1, cellBits-1)
+}
+
 func (s *Space) add(c cell, name string, k kind) {
 	m := c.header()
-	*m = mark{sp: s, name: name, kind: k, bit: 1 << min(len(s.cells), cellBits-1)}
+	*m = mark{sp: s, name: name, kind: k, bit: s.newBit()}
 	if s.sealed {
 		panic("rule: " + name + " is declared after New has returned")
 	}

@@ -56,6 +56,7 @@ type turn[P any] struct {
 	taken   *parcel
 	release bool // a held turn's ticket is done
 	awake   bool // not waiting for the disk alone
+	rested  bool // no rule was enabled after the last turn, and no attempt has run since
 	asked   []*question
 }
 
@@ -81,8 +82,8 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 		m.space.rollback()
 		return err
 	}
-	if t.awake {
-		m.asleep, m.hold.news = m.tx.now, 0
+	if t.rested = t.awake; t.awake {
+		m.asleep = m.tx.now
 	}
 	t.backlog = eat(t.backlog, t.batch)
 	t.backlog = t.taken.unpack(t.backlog, m.w.Self)
@@ -102,6 +103,9 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 // attempt is the body of a turn's transaction.
 func (m *Module[P]) attempt(stx *stm.Tx) error {
 	t := &m.turn
+	if t.rested = t.rested && m.unchanged(stx); t.rested {
+		return stm.ErrRetry
+	}
 	m.reset(stx)
 	if t.awake = len(m.hold.turns) < m.w.HeldMax; t.awake {
 		m.awake()
@@ -123,10 +127,17 @@ func (m *Module[P]) attempt(stx *stm.Tx) error {
 	if t.firings > 0 || t.batch > 0 || t.taken != nil || t.release {
 		return nil
 	}
-	if t.awake && m.alarm.at != 0 && m.alarm.rang.Get(stx) == m.alarm.at {
+	if t.awake && m.alarm.rung(stx) {
 		return nil // for a timer that was put off
 	}
 	return stm.ErrRetry
+}
+
+// unchanged reports whether nothing that could enable a rule or release a turn has happened since
+// the last turn. It reads no clock: the alarm rings for the earliest timer.
+func (m *Module[P]) unchanged(stx *stm.Tx) bool {
+	return m.turn.queued+len(m.hold.turns) == 0 && (m.hold.news|outerBit)&m.everRead == 0 &&
+		m.inbox.empty(stx) && !m.alarm.rung(stx)
 }
 
 // time is what has passed since the module's first turn, and a bit: 0 is no time.
@@ -190,6 +201,7 @@ func (m *Module[P]) fetch(stx *stm.Tx) {
 // awake takes in what has changed by itself: the clock, what was synced, other modules.
 func (m *Module[P]) awake() {
 	m.wrote(m.space.passed(m.asleep, m.tx.now) | m.hold.news | outerBit)
+	m.hold.news = 0 // the marks stay if this attempt is dropped
 }
 
 // wrote marks the guards that have read something in bits.
