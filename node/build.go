@@ -61,9 +61,13 @@ func (b *builder[S, X]) block(entries []mempool.Entry[X]) (chain.Block, error) {
 	if b.cfg.Engine.Forks != nil { // a ledger may rely on the length of a leader's signature
 		proof = make([]byte, sign.SignatureBytes)
 	}
-	return chain.NewBlock(chain.NewHeader(chain.Fields{
+	header := chain.NewHeader(chain.Fields{
 		Slot: b.slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
-	}, proof), body)
+	}, proof)
+	if len(body) > chain.BodyBytesMax {
+		return chain.NewBlock(header, body) // for its error; otherwise it would only hash the body again
+	}
+	return chain.Block{Header: header, Body: body}, nil
 }
 
 // try returns the block of these transactions if the ledger accepts it.

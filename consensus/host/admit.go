@@ -72,7 +72,7 @@ func (h *runner) receive(ctx context.Context, ins []input) error {
 	}
 	err := h.admit(ctx, batch.candidates)
 	for _, in := range bodies { // after the facts that name them
-		h.offerBody(in.raw)
+		h.offerBody(in.raw, in.hash)
 	}
 	return err
 }
@@ -136,7 +136,7 @@ func (h *runner) screen(batch *admission, in input) error {
 	case !g.wants(f):
 		if slices.ContainsFunc(f.signed.Bodies, h.lacks) {
 			for _, raw := range in.bodies {
-				h.offerBody(raw)
+				h.offerBody(raw, nil)
 			}
 		}
 		return errDropped

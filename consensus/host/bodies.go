@@ -61,13 +61,16 @@ func (h *runner) need(hash chain.Hash) *body {
 
 func (h *runner) lacks(hash chain.Hash) bool { return h.needed[hash] && h.bodies[hash] == nil }
 
-// offerBody takes a peer's body if it is missing.
-func (h *runner) offerBody(raw []byte) {
+// offerBody takes a peer's body if it is missing. checked is its hash, or nil if that is not known yet.
+func (h *runner) offerBody(raw []byte, checked *chain.Hash) {
 	if len(h.missing) == 0 || len(raw) > BodyBytesMax {
 		h.status.Stats.Dropped++
 		return
 	}
-	switch hash, limit := chain.HashOf(raw), h.config.Limits.BodyBytes; {
+	if checked == nil {
+		checked = new(chain.HashOf(raw))
+	}
+	switch hash, limit := *checked, h.config.Limits.BodyBytes; {
 	case !h.lacks(hash):
 		h.status.Stats.Dropped++
 	case len(raw) > limit: // if it is decided, it comes again with its certificate

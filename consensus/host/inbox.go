@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,6 +22,7 @@ type input struct {
 	kind    inputKind
 	peer    string
 	raw     []byte
+	hash    *chain.Hash     // of a bodyInput, if the transport has checked it
 	bodies  [][]byte        // that came with a fact
 	direct  []directMessage // of a directInput
 	height  uint64          // that Learn expects

@@ -144,8 +144,8 @@ func (t transported) Receive(tx *stm.Tx, from p2p.PeerID, fact []byte) error {
 
 func (t transported) Payload(tx *stm.Tx, hash chain.Hash) ([]byte, bool) { return t.Body(tx, hash) }
 
-func (t transported) ReceivePayload(tx *stm.Tx, _ chain.Hash, payload []byte) error {
-	return t.ReceiveBody(tx, "", payload)
+func (t transported) ReceivePayload(tx *stm.Tx, hash chain.Hash, payload []byte) error {
+	return t.enqueue(tx, input{kind: bodyInput, raw: payload, hash: &hash})
 }
 
 // Heights offers no decisions if they cannot be proved. The host then catches up by direct messages.
