@@ -19,8 +19,9 @@ func To[E any](h slog.Handler, component string) trace.Tracer[E] {
 		h = h.WithAttrs([]slog.Attr{slog.String("component", component)})
 	}
 	r := newRenderer[E]()
+	levelOf := levelFunc[E](r)
 	return func(ctx context.Context, e E) {
-		level := r.level(any(e))
+		level := levelOf(e)
 		if !h.Enabled(ctx, level) {
 			return
 		}

@@ -85,6 +85,17 @@ func fieldsOf(t reflect.Type, at []int) (fs []field) {
 	return fs
 }
 
+// levelFunc returns the function that gives an event's level. If it can, it calls E's Level method
+// directly, so that an event that is not logged is not copied to the heap.
+func levelFunc[E any](r *renderer) func(E) slog.Level {
+	if m, ok := reflect.TypeFor[E]().MethodByName("Level"); ok && m.Func.IsValid() {
+		if level, ok := m.Func.Interface().(func(E) slog.Level); ok {
+			return level
+		}
+	}
+	return func(e E) slog.Level { return r.level(any(e)) }
+}
+
 func (r *renderer) level(e any) slog.Level {
 	if l, ok := e.(interface{ Level() slog.Level }); ok {
 		return l.Level()

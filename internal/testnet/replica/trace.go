@@ -30,7 +30,9 @@ func (r *Replica) tracers() node.Tracers {
 		t.Mempool, t.Chain = trace.Tee(t.Mempool, x.Mempool), trace.Tee(t.Chain, x.Chain)
 		t.Consensus = trace.Tee(t.Consensus, x.Consensus)
 	}
+	pool := t.Mempool // several events per transaction, too many for the reflection in Listen
 	promsink.Listen(r.metrics, &t)
+	t.Mempool = trace.Tee(pool, promsink.To[mempool.Event](r.metrics, "mempool"))
 	return t
 }
 
