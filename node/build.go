@@ -65,7 +65,7 @@ func (b *builder[S, X]) block(entries []mempool.Entry[X]) (chain.Block, error) {
 		Slot: b.slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
 	}, proof)
 	if len(body) > chain.BodyBytesMax {
-		return chain.NewBlock(header, body) // for its error; otherwise it would only hash the body again
+		return chain.NewBlock(header, body) // returns ErrTooLong; other bodies skip it to avoid a second hash
 	}
 	return chain.Block{Header: header, Body: body}, nil
 }

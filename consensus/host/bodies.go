@@ -61,7 +61,7 @@ func (h *runner) need(hash chain.Hash) *body {
 
 func (h *runner) lacks(hash chain.Hash) bool { return h.needed[hash] && h.bodies[hash] == nil }
 
-// offerBody takes a peer's body if it is missing. checked is its hash, or nil if that is not known yet.
+// offerBody takes a peer's body if it is missing. checked is trusted: it must be the hash of raw, or nil.
 func (h *runner) offerBody(raw []byte, checked *chain.Hash) {
 	if len(h.missing) == 0 || len(raw) > BodyBytesMax {
 		h.status.Stats.Dropped++

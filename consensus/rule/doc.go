@@ -56,8 +56,8 @@
 //
 // InboxMax messages wait, HeldMax turns wait for the disk, a turn fires FiringsMax rules and changes what fits into one
 // batch of the store; a Pool keeps what its Limits say. A
-// Log is as long as its rules let it grow: they compact it. Masks have 64 bits: cells beyond the 62nd share one, which costs
-// evaluations. A value that was Set must not be changed afterwards; nothing checks that.
+// Log is as long as its rules let it grow: they compact it. Masks have 64 bits: a Log takes two, and cells beyond the 62nd bit share
+// one, which costs evaluations. A value that was Set must not be changed afterwards; nothing checks that.
 //
 // # Costs
 //

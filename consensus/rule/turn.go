@@ -56,7 +56,7 @@ type turn[P any] struct {
 	taken   *parcel
 	release bool // a held turn's ticket is done
 	awake   bool // not waiting for the disk alone
-	rested  bool // no rule was enabled after the last turn, and no attempt has run since
+	rested  bool // no rule was enabled after the last turn, and no attempt has evaluated rules since
 	asked   []*question
 }
 
@@ -80,6 +80,7 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 	m.tx.outer = nil
 	if err != nil {
 		m.space.rollback()
+		m.forgetGuards()
 		return err
 	}
 	if t.rested = t.awake; t.awake {
@@ -128,16 +129,17 @@ func (m *Module[P]) attempt(stx *stm.Tx) error {
 		return nil
 	}
 	if t.awake && m.alarm.rung(stx) {
+		m.alarm.spent = true
 		return nil // for a timer that was put off
 	}
 	return stm.ErrRetry
 }
 
 // unchanged reports whether nothing that could enable a rule or release a turn has happened since
-// the last turn. It reads no clock: the alarm rings for the earliest timer.
+// the last turn. It is always false once a guard has read Tx.Outer.
 func (m *Module[P]) unchanged(stx *stm.Tx) bool {
 	return m.turn.queued+len(m.hold.turns) == 0 && (m.hold.news|outerBit)&m.everRead == 0 &&
-		m.inbox.empty(stx) && !m.alarm.rung(stx)
+		m.inbox.empty(stx) && (m.alarm.at == 0 || !m.alarm.rung(stx) && m.time(stx) < m.alarm.at)
 }
 
 // time is what has passed since the module's first turn, and a bit: 0 is no time.
@@ -164,13 +166,20 @@ func (m *Module[P]) reset(stx *stm.Tx) {
 	clear(t.backlog[t.queued:])
 	t.backlog, t.batch = t.backlog[:t.queued], 0
 	t.taken, t.release, t.err = nil, false, nil
-	if t.firings > 0 { // of an attempt that did not commit: what it knows of guards is not to be trusted
-		for _, a := range m.rules {
-			a.fired = 0
-			a.fresh()
-		}
+	m.forgetGuards()
+}
+
+// forgetGuards follows an attempt that did not commit. If it has fired a rule, it may have
+// evaluated guards on state that was rolled back.
+func (m *Module[P]) forgetGuards() {
+	if m.turn.firings == 0 {
+		return
 	}
-	t.firings = 0
+	for _, a := range m.rules {
+		a.fired = 0
+		a.fresh()
+	}
+	m.turn.firings = 0
 }
 
 // fetchMax is the number of messages that are taken and handled in one transaction. More are taken in one of their own
