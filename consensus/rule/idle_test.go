@@ -20,6 +20,10 @@ func TestASyncWakesOnlyGuardsThatReadSynced(t *testing.T) {
 		seen *rule.Var[uint64]
 	}
 	evaluations := 0
+	countedLast := func(tx *rule.Tx, s state) uint64 {
+		evaluations++
+		return s.log.Last(tx)
+	}
 	m := open(t, rule.Table[state]{
 		Name: "sync",
 		New: func(s *rule.Space) state {
@@ -29,8 +33,7 @@ func TestASyncWakesOnlyGuardsThatReadSynced(t *testing.T) {
 			rule.On("append", func(*rule.Tx, state, int) bool { return true },
 				func(tx *rule.Tx, s state, entry int) { s.log.Append(tx, entry) }),
 			rule.Upon("reads Last", func(tx *rule.Tx, s state) bool {
-				evaluations++
-				return tx.Given("long", s.log.Last(tx) > 1000)
+				return tx.Given("long", countedLast(tx, s) > 1000)
 			}, func(*rule.Tx, state) {}),
 			rule.Upon("reads Synced", func(tx *rule.Tx, s state) bool {
 				return tx.Given("synced more", s.log.Synced(tx) > s.seen.Get(tx))
