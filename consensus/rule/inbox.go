@@ -38,8 +38,6 @@ func (b *inbox) put(tx *stm.Tx, from Peer, bodies []any) bool {
 	return true
 }
 
-func (b *inbox) empty(tx *stm.Tx) bool { return b.list.Get(tx) == nil }
-
 // take empties the inbox.
 func (b *inbox) take(tx *stm.Tx) *parcel {
 	p := b.list.Get(tx)

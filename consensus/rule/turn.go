@@ -56,7 +56,6 @@ type turn[P any] struct {
 	taken   *parcel
 	release bool // a held turn's ticket is done
 	awake   bool // not waiting for the disk alone
-	rested  bool // no rule was enabled after the last turn, and no attempt has evaluated rules since
 	asked   []*question
 }
 
@@ -83,8 +82,8 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 		m.forgetGuards()
 		return err
 	}
-	if t.rested = t.awake; t.awake {
-		m.asleep = m.tx.now
+	if t.awake {
+		m.asleep, m.hold.news = m.tx.now, 0
 	}
 	t.backlog = eat(t.backlog, t.batch)
 	t.backlog = t.taken.unpack(t.backlog, m.w.Self)
@@ -104,9 +103,6 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 // attempt is the body of a turn's transaction.
 func (m *Module[P]) attempt(stx *stm.Tx) error {
 	t := &m.turn
-	if t.rested = t.rested && m.unchanged(stx); t.rested {
-		return stm.ErrRetry
-	}
 	m.reset(stx)
 	if t.awake = len(m.hold.turns) < m.w.HeldMax; t.awake {
 		m.awake()
@@ -133,13 +129,6 @@ func (m *Module[P]) attempt(stx *stm.Tx) error {
 		return nil // for a timer that was put off
 	}
 	return stm.ErrRetry
-}
-
-// unchanged reports whether nothing that could enable a rule or release a turn has happened since
-// the last turn. It is always false once a guard has read Tx.Outer.
-func (m *Module[P]) unchanged(stx *stm.Tx) bool {
-	return m.turn.queued+len(m.hold.turns) == 0 && (m.hold.news|outerBit)&m.everRead == 0 &&
-		m.inbox.empty(stx) && (m.alarm.at == 0 || !m.alarm.rung(stx) && m.time(stx) < m.alarm.at)
 }
 
 // time is what has passed since the module's first turn, and a bit: 0 is no time.
@@ -210,7 +199,6 @@ func (m *Module[P]) fetch(stx *stm.Tx) {
 // awake takes in what has changed by itself: the clock, what was synced, other modules.
 func (m *Module[P]) awake() {
 	m.wrote(m.space.passed(m.asleep, m.tx.now) | m.hold.news | outerBit)
-	m.hold.news = 0 // the marks stay if this attempt is dropped
 }
 
 // wrote marks the guards that have read something in bits.
