@@ -25,12 +25,12 @@ type runningTable interface {
 
 type tableOpener func(context.Context, Epoch, rule.Wiring) (runningTable, *rule.Space, error)
 
-func (f Family[P]) openTable(ctx context.Context, e Epoch, w rule.Wiring) (runningTable, *rule.Space, error) {
+func (f anyFamily) openTable(ctx context.Context, e Epoch, w rule.Wiring) (runningTable, *rule.Space, error) {
 	var space *rule.Space
 	t := f.Table(e)
 	declare := t.New
-	t.Name, t.New = keyspace(f.Name).table(e.Number), func(s *rule.Space) P { space = s; return declare(s) }
-	t.Rules = append([]rule.Rule[P]{ruleReturnMark[P]()}, t.Rules...) // first, so that no other rule sees a mark
+	t.Name, t.New = keyspace(f.Name).table(e.Number), func(s *rule.Space) any { space = s; return declare(s) }
+	t.Rules = append([]rule.Rule[any]{ruleReturnMark[any]()}, t.Rules...) // first, so that no other rule sees a mark
 	m, err := rule.Open(ctx, t, w)
 	return m, space, err
 }

@@ -149,9 +149,11 @@ type family struct {
 
 const poolsMax = 256
 
-func (f Family[P]) bind(cluster chain.Hash) (*family, error) {
+func (f Family[P]) bind(cluster chain.Hash) (*family, error) { return f.erased().bind(cluster) }
+
+func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
 	p := &family{cluster: cluster, direct: f.Direct, proves: f.VerifyDecision, open: f.openTable}
-	p.name, p.traits = f.Describe()
+	p.name, p.traits = Family[any](f).Describe()
 	p.directRate = f.DirectBytesPerSecond
 	switch {
 	case f.Name == "" || f.Name == "rule" || strings.Trim(f.Name, "abcdefghijklmnopqrstuvwxyz0123456789-") != "":

@@ -77,7 +77,9 @@ func (f LogFamily[P]) Describe() (string, Traits) {
 }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].
-func (f LogFamily[P]) New(c Config) (*Replica, error) {
+func (f LogFamily[P]) New(c Config) (*Replica, error) { return f.erased().newReplica(f, c) }
+
+func (f anyLogFamily) newReplica(typed Protocol, c Config) (*Replica, error) {
 	switch {
 	case f.Name == "" || !isLogName(f.Name):
 		return nil, fmt.Errorf("%w: the protocol's Name is %q, it must have 1 to 64 lower-case letters, digits and \"-\"", ErrConfig, f.Name)
@@ -89,7 +91,7 @@ func (f LogFamily[P]) New(c Config) (*Replica, error) {
 	if err := c.validateForLog(); err != nil {
 		return nil, err
 	}
-	return newLogReplica(f, c, f.Messages, logProtocol{
+	return newLogReplica(typed, c, f.Messages, logProtocol{
 		name: f.Name, codec: roster.NewCodec(f.Messages, f.Numbers), writeBytes: f.WriteBytes, changes: f.Changes, numbers: f.Numbers,
 		run: func(ctx context.Context, core *logcore.Core, app logcore.App, name string, setup replog.Setup, w rule.Wiring, first func(*stm.Tx) []any) error {
 			table := f.Table(setup)

@@ -1,0 +1,35 @@
+package host
+
+import "github.com/synodkit/synod/consensus/rule"
+
+// Every importer compiles the methods of a generic type again. Family and LogFamily therefore only
+// convert themselves to these types, whose methods are compiled once.
+type (
+	anyFamily    Family[any]
+	anyLogFamily LogFamily[any]
+)
+
+func (f Family[P]) erased() anyFamily {
+	return anyFamily{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision}
+}
+
+func (f LogFamily[P]) erased() anyLogFamily {
+	return anyLogFamily{f.Name, f.Messages, eraseTables(f.Table), f.WriteBytes, f.Changes, f.Numbers, f.Fixed}
+}
+
+// eraseTables returns nil if table is nil.
+//
+//go:noinline
+func eraseTables[Setup, P any](table func(Setup) rule.Table[P]) func(Setup) rule.Table[any] {
+	if table == nil {
+		return nil
+	}
+	return func(setup Setup) rule.Table[any] {
+		t := table(setup)
+		return rule.Table[any]{
+			Name: t.Name, Version: t.Version,
+			New:   func(s *rule.Space) any { return t.New(s) },
+			Rules: rule.Embed(t.Rules, func(state any) P { p, _ := state.(P); return p }),
+		}
+	}
+}
