@@ -128,7 +128,7 @@ func TestConfigNamesTheField(t *testing.T) {
 		"Store":                 func(c *Config[*book, op]) { c.Store = nil },
 		"K":                     func(c *Config[*book, op]) { c.K = 0 },
 		"Limits.CountMax":       func(c *Config[*book, op]) { c.Limits.CountMax = -1 },
-		"Limits.BytesMax":       func(c *Config[*book, op]) { c.Limits.BytesMax = 1 << 40 },
+		"Limits.BytesMax":       func(c *Config[*book, op]) { c.Limits.BytesMax = 1<<31 - 1 },
 		"Limits.TxBytesMax":     func(c *Config[*book, op]) { c.Limits.BytesMax, c.Limits.TxBytesMax = 10, 11 },
 		"Limits.RemoteMax":      func(c *Config[*book, op]) { c.Limits.RemoteMax = c.Limits.CountMax + 1 },
 		"Limits.RemoteBytesMax": func(c *Config[*book, op]) { c.Limits.TxBytesMax, c.Limits.RemoteBytesMax = 10, 9 },

@@ -3,6 +3,7 @@ package sim_test
 import (
 	"context"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"sync"
 	"testing"
@@ -35,7 +36,7 @@ func BenchmarkStep(b *testing.B) {
 					j()
 				}
 				return nil
-			}, sim.StepsMax(1<<60))
+			}, sim.StepsMax(math.MaxInt))
 			if r.Err != nil {
 				b.Fatal(r.Err)
 			}

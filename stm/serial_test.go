@@ -157,7 +157,7 @@ func TestFirstReadOfReserved(t *testing.T) {
 		b.Get(tx) // reserved now
 		onItsOwn(func() {
 			_, err := Query(bg, func(tx *Tx) int {
-				require.EqualValues(t, serialBit, tx.fast, "any version will do")
+				require.EqualValues(t, uint64(serialBit), tx.fast, "any version will do")
 				b.Get(tx)
 				require.Equal(t, tx.snap, tx.fast, "only what is in the snapshot will")
 				return 0

@@ -29,6 +29,10 @@ func verbatim(t reflect.Type) bool {
 	switch t.Kind() {
 	case reflect.Bool:
 		return false
+	case reflect.Int, reflect.Uint:
+		if t.Size() < 8 {
+			return false
+		}
 	case reflect.Array:
 		return verbatim(t.Elem())
 	case reflect.Struct:

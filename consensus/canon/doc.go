@@ -24,4 +24,7 @@
 // # Limits
 //
 // What is decoded takes no more memory than a small multiple of its bytes. The caller bounds those.
+//
+// An int or uint takes 8 bytes on every machine, and a 32-bit machine refuses one that does not fit.
+// Use a type of fixed size for a value that all members must accept or refuse alike.
 package canon

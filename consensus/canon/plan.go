@@ -47,7 +47,11 @@ func of(t reflect.Type, depth int) *Plan {
 	switch t.Kind() {
 	case reflect.Bool:
 		return boolPlan()
-	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64, reflect.Int, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uint,
+	case reflect.Int:
+		return machineWordPlan[int](t)
+	case reflect.Uint:
+		return machineWordPlan[uint](t)
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64,
 		reflect.Float32, reflect.Float64:
 		return wordPlan(t)
 	case reflect.String:
@@ -109,6 +113,24 @@ func wordPlan(t reflect.Type) *Plan {
 				*(*uint64)(p) = binary.LittleEndian.Uint64(b)
 			}
 			return b[n:], true
+		}}
+}
+
+// machineWordPlan encodes an int or a uint in 8 bytes on every machine. It refuses to decode a
+// value that does not fit.
+func machineWordPlan[T int | uint](t reflect.Type) *Plan {
+	return &Plan{Size: t.Size(), Packed: true, Schema: t.Kind().String(),
+		Put: func(b []byte, p unsafe.Pointer) []byte { return binary.LittleEndian.AppendUint64(b, uint64(*(*T)(p))) },
+		Take: func(b []byte, p unsafe.Pointer) ([]byte, bool) {
+			if len(b) < 8 {
+				return b, false
+			}
+			n := binary.LittleEndian.Uint64(b)
+			if uint64(T(n)) != n {
+				return b, false
+			}
+			*(*T)(p) = T(n)
+			return b[8:], true
 		}}
 }
 

@@ -1,6 +1,7 @@
 package blockfetch
 
 import (
+	"math"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -45,7 +46,7 @@ const stretch = time.Second
 func (d *decision) run(tx *stm.Tx, by *offer, theirs *offered, i int) *request {
 	r, times := d.owes(theirs.At(i))
 	cfg, bytes, has := &d.c.cfg, 0, &d.chains[by.chain]
-	most := min(cfg.BytesMax, int(by.link.lately(d.now).bytesPerSecond()*stretch.Seconds()))
+	most := min(cfg.BytesMax, int(min(by.link.lately(d.now).bytesPerSecond()*stretch.Seconds(), math.MaxInt32)))
 	ask := &request{since: d.now, tip: has.tip}
 	for ; i < theirs.Len() && len(ask.run) < cfg.RangeMax; i++ {
 		h := theirs.At(i)

@@ -107,7 +107,7 @@ func (e *ends) Close() error {
 func (e *ends) follow(b []byte) {
 	for len(b) > 0 {
 		if e.body > 0 {
-			n := min(len(b), int(e.body))
+			n := min(uint64(len(b)), uint64(e.body))
 			e.body, b = e.body-uint32(n), b[n:]
 			continue
 		}

@@ -27,7 +27,7 @@ func newLimits(cfg HostConfig) (network.ResourceManager, error) {
 	peer := rcmgr.ResourceLimits{
 		Conns: 4, ConnsInbound: 3, ConnsOutbound: 3, FD: 4, // one, and those that come and go with simultaneous dials
 		Streams: val(2 * streams), StreamsInbound: val(streams), StreamsOutbound: val(streams),
-		Memory: rcmgr.LimitVal64(4 * streams * window),
+		Memory: 4 * rcmgr.LimitVal64(streams) * window,
 	}
 	all := rcmgr.ResourceLimits{
 		Conns: val(4 * peers), ConnsInbound: val(2 * peers), ConnsOutbound: val(2 * peers), FD: val(4 * peers),

@@ -1,6 +1,7 @@
 package p2ptest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -92,7 +93,7 @@ func (cs costs) String() string {
 	for name := range cs {
 		names = append(names, name)
 	}
-	slices.SortFunc(names, func(a, b string) int { return int(cs[b].victim.time - cs[a].victim.time) })
+	slices.SortFunc(names, func(a, b string) int { return cmp.Compare(cs[b].victim.time, cs[a].victim.time) })
 	for _, name := range names {
 		c := cs[name]
 		fmt.Fprintf(w, "%d B\t%d\t%d\t%d\t%d\t%d\t%d\t  %s: %v\t\n", c.sent, c.attacker.time.Nanoseconds(), c.attacker.allocs,

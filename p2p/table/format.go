@@ -34,7 +34,7 @@ func (Frames) Append(b []byte, m Message) ([]byte, int, error) {
 	start := len(b)
 	b, err := m.AppendTo(append(b, 0, 0, 0, 0, m.Tag()))
 	size := len(b) - start - lengthBytes
-	if err != nil || size > math.MaxUint32 {
+	if err != nil || uint64(size) > math.MaxUint32 {
 		return b, size, err
 	}
 	binary.BigEndian.PutUint32(b[start:], uint32(size))
@@ -46,7 +46,7 @@ func (Frames) Scan(b []byte) (Head, error) {
 	if len(b) < lengthBytes {
 		return Head{Tag: -1, Need: lengthBytes}, nil
 	}
-	size := int(binary.BigEndian.Uint32(b))
+	size := int(min(uint64(binary.BigEndian.Uint32(b)), math.MaxInt-lengthBytes)) // an int may have 32 bits
 	h := Head{Tag: -1, Size: size, Body: lengthBytes + 1, End: lengthBytes + size, Need: lengthBytes + 1}
 	if len(b) > lengthBytes {
 		h.Tag = int(b[lengthBytes])

@@ -15,7 +15,7 @@ type pct struct {
 	steps    int // of the run at hand
 	longest  int // of all runs
 	changes  []int
-	priority map[uint64]int
+	priority map[uint64]int64
 }
 
 // PCT is probabilistic concurrency testing for bugs that need depth steps in order.
@@ -26,7 +26,7 @@ func (s *pct) String() string { return fmt.Sprintf("pct(%d)", s.depth) }
 func (s *pct) Begin(seed uint64) {
 	s.r = generator(seed, 13)
 	s.longest = max(s.longest, s.steps, 1)
-	s.steps, s.priority, s.changes = 0, map[uint64]int{}, nil
+	s.steps, s.priority, s.changes = 0, map[uint64]int64{}, nil
 	for range s.depth - 1 {
 		s.changes = append(s.changes, 1+s.r.IntN(s.longest))
 	}
@@ -37,12 +37,12 @@ func (s *pct) Pick(ready []*sim.Task, _ int) int {
 	s.steps++
 	for _, t := range ready {
 		if _, ok := s.priority[t.ID()]; !ok {
-			s.priority[t.ID()] = s.depth + int(s.r.Uint32())
+			s.priority[t.ID()] = int64(s.depth) + int64(s.r.Uint32())
 		}
 	}
 	best := s.best(ready)
 	if i := slices.Index(s.changes, s.steps); i >= 0 {
-		s.priority[ready[best].ID()] = i
+		s.priority[ready[best].ID()] = int64(i)
 		best = s.best(ready)
 	}
 	return best

@@ -40,7 +40,9 @@ func ReadyHash[K comparable]() *Hash[K] {
 			more:  func(k K, i int) uint64 { return digest(*(*string)(unsafe.Pointer(&k)), i-1) },
 			words: 1 + sha256.Size/8,
 		}
-	case reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
+	case reflect.Int: // extended with its sign, so that the order of iteration is the same on 32-bit machines
+		return &Hash[K]{first: func(k K) uint64 { return HashUint64(uint64(*(*int)(unsafe.Pointer(&k)))) }, words: 1}
+	case reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
 		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr:
 		return &Hash[K]{first: integer[K](t.Size()), words: 1}
 	case reflect.Array:

@@ -87,3 +87,9 @@ func TestReadyWords(t *testing.T) {
 		require.Panics(t, ask)
 	}
 }
+
+func TestPortableIntegerHashes(t *testing.T) {
+	for _, n := range []int{math.MinInt32, -1, 0, math.MaxInt32} {
+		require.Equal(t, persist.ReadyHash[int64]().Word(int64(n), 0), persist.ReadyHash[int]().Word(n, 0))
+	}
+}

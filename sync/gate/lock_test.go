@@ -272,7 +272,7 @@ func TestMisuse(t *testing.T) {
 		"no barrier":       func() { gate.NewBarrier(0) },
 		"no rate":          func() { gate.NewLimiter(0, 1) },
 		"no burst":         func() { gate.NewLimiter(1, 0) },
-		"endless":          func() { gate.NewLimiter(time.Hour, 1<<40) },
+		"endless":          func() { gate.NewLimiter(time.Hour, 1<<30) },
 		"negative tokens":  func() { _ = lim.Wait(ctx, -1) },
 		"a bucket of none": func() { gate.NewLeakyBucket(time.Second, 0) },
 	} {
