@@ -79,18 +79,27 @@ type Proposal struct {
 }
 
 func (l *logDriver) Submit(ctx context.Context, command []byte) (Proposal, error) {
+	body, size, err := l.proposalBody(ctx, command)
+	if err != nil {
+		return Proposal{}, err
+	}
+	r, err := l.core.Submit(ctx, size, body)
+	return Proposal{&l.public, r}, err
+}
+
+// proposalBody checks a command, and returns the constructor of its message and the size of its entry.
+func (l *logDriver) proposalBody(ctx context.Context, command []byte) (func(id uint64) any, int, error) {
 	if limit := l.config.Log.CommandBytes; len(command) > limit {
-		return Proposal{}, logcore.Declined(replog.ErrTooLarge, "%d bytes, limit is %d (Log.CommandBytes)", len(command), limit)
+		return nil, 0, logcore.Declined(replog.ErrTooLarge, "%d bytes, limit is %d (Log.CommandBytes)", len(command), limit)
 	}
 	if err := l.checkLeads(ctx); err != nil {
-		return Proposal{}, err
+		return nil, 0, err
 	}
 	data := append(append(make([]byte, 0, 1+len(command)), commandEntry), command...)
 	if l.fixed {
 		data = data[1:]
 	}
-	r, err := l.core.Submit(ctx, len(data), func(id uint64) any { return replog.Propose{ID: id, Data: data} })
-	return Proposal{&l.public, r}, err
+	return func(id uint64) any { return replog.Propose{ID: id, Data: data} }, len(data), nil
 }
 
 // Result returns what the state machine has answered, or stm.ErrRetry until it has.
@@ -106,6 +115,18 @@ func (l *logDriver) Propose(ctx context.Context, command []byte) ([]byte, error)
 		return nil, err
 	}
 	return stm.Atomically(ctx, p.Result)
+}
+
+func (l *logDriver) ProposeInTerm(ctx context.Context, term uint64, command []byte) ([]byte, error) {
+	body, _, err := l.proposalBody(ctx, command)
+	if err != nil {
+		return nil, err
+	}
+	r, err := l.core.SubmitInTerm(ctx, term, body)
+	if err != nil {
+		return nil, err
+	}
+	return stm.Atomically(ctx, Proposal{&l.public, r}.Result)
 }
 
 func (l *logDriver) Read(ctx context.Context) (index uint64, err error) {

@@ -50,6 +50,15 @@ func (l *Log) Propose(ctx context.Context, command []byte) ([]byte, error) {
 	return logOf(l).Propose(ctx, command)
 }
 
+// ProposeInTerm is Propose, but appends the command only while this replica leads in that term
+// (Status.Round). Otherwise it fails with replog.ErrNotLeader. It bypasses the queue of Submit and
+// its limit, so the caller must bound the number of concurrent calls.
+//
+//go:noinline
+func (l *Log) ProposeInTerm(ctx context.Context, term uint64, command []byte) ([]byte, error) {
+	return logOf(l).ProposeInTerm(ctx, term, command)
+}
+
 // Read waits until the state machine has every command that was answered anywhere before the call.
 // Any other member may serve the same read once [Log.Applied] has reached the returned index.
 //

@@ -45,18 +45,7 @@ type ExportOptions struct {
 }
 
 func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_ Backup, err error) {
-	if l.fixed {
-		return Backup{}, errFixedMembers
-	}
-	app, err := stm.Atomically(ctx, func(tx *stm.Tx) (*logApp, error) {
-		if err := l.core.Stopped.Get(tx); err != nil {
-			return nil, err
-		}
-		if tx.Check(l.app.Get(tx) != nil); !l.peers.identity.Get(tx).Joined() {
-			return nil, fmt.Errorf("%w: %v has not joined yet", ErrNotMember, l.config.Self)
-		}
-		return l.app.Get(tx), nil
-	})
+	app, err := l.joinedApp(ctx)
 	if err != nil {
 		return Backup{}, err
 	}
@@ -71,6 +60,22 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 		return Backup{}, err
 	}
 	return header.describe(), stored.Export(ctx, w)
+}
+
+// joinedApp waits until the replica has started, and returns the application of a member.
+func (l *logDriver) joinedApp(ctx context.Context) (*logApp, error) {
+	if l.fixed {
+		return nil, errFixedMembers
+	}
+	return stm.Atomically(ctx, func(tx *stm.Tx) (*logApp, error) {
+		if err := l.core.Stopped.Get(tx); err != nil {
+			return nil, err
+		}
+		if tx.Check(l.app.Get(tx) != nil); !l.peers.identity.Get(tx).Joined() {
+			return nil, fmt.Errorf("%w: %v has not joined yet", ErrNotMember, l.config.Self)
+		}
+		return l.app.Get(tx), nil
+	})
 }
 
 func (a *logApp) clearBackups(ctx context.Context) error {

@@ -123,12 +123,46 @@ func (a *logApp) keepSnapshots(ctx context.Context) error {
 			a.roster.Get(tx).Version > 0 && a.log.Applied(tx) >= a.resume
 	}
 	for {
-		if err := a.exclusive(ctx, ready, func() error { return a.checkpoint(ctx) }); errors.Is(err, ErrStopped) {
+		var began time.Time
+		var applied uint64
+		err := a.exclusive(ctx, ready, func() error {
+			began, applied = env.Now(ctx), a.log.core.Applied.Load(ctx)
+			return a.checkpoint(ctx)
+		})
+		if errors.Is(err, ErrSnapshotDeferred) { // failed attempts take at most a tenth of the time
+			retry := began.Add(a.log.config.Pace.First + 10*env.Now(ctx).Sub(began))
+			err = stm.Do(ctx, func(tx *stm.Tx) error {
+				tx.Check(env.Reached(tx, retry) && a.log.Applied(tx) > applied)
+				return nil
+			})
+		}
+		if errors.Is(err, ErrStopped) {
 			return nil // the task that applies reports why
 		} else if err != nil {
 			return err
 		}
 	}
+}
+
+// snapshotNow implements [Replica.Snapshot].
+func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
+	a, err := l.joinedApp(ctx)
+	if err != nil {
+		return 0, err
+	}
+	ready := func(tx *stm.Tx) bool { return a.roster.Get(tx).Version > 0 && l.Applied(tx) >= a.resume }
+	err = a.exclusive(ctx, ready, func() error {
+		index = l.core.Applied.Load(ctx)
+		saved, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+			latest, _ := a.snapshots.Latest(tx)
+			return max(latest.Index, l.shots.compacted.Get(tx).index) >= index
+		})
+		if saved || err != nil {
+			return err
+		}
+		return a.checkpoint(ctx)
+	})
+	return index, err
 }
 
 // checkpoint makes the current state durable outside the log, and compacts the log if it may.

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 
@@ -10,6 +11,10 @@ import (
 
 // ErrDamagedSnapshot says that a stored, received or imported snapshot is truncated or fails a checksum.
 var ErrDamagedSnapshot = snapshot.ErrDamaged
+
+// ErrSnapshotDeferred, wrapped in an error of SnapshotView.Save, says that this state cannot be saved
+// but a later one may. The replica keeps running, keeps its log, and tries again.
+var ErrSnapshotDeferred = errors.New("consensus: the snapshot is deferred")
 
 // Snapshotter streams an application's state, whatever its size. Its methods are called on the
 // task that applies decisions.
