@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
 )
 
 // added is what add-node prints.
@@ -37,7 +36,7 @@ func (p *program) newAddNode() *cobra.Command {
 	)
 	cmd := &cobra.Command{Use: "add-node", Short: "Write the folder of another node, which votes once its key has stake", Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		dir = wallet.Open(p.app, dir).Dir
+		dir = folder.OpenWallet(p.app, dir).Dir
 		a := home.Addition{Given: cmd.Flags().Changed, Check: p.checkAdded}
 		if len(c.Peers) == 0 {
 			var err error
@@ -100,7 +99,7 @@ func learnNetwork(ctx context.Context, dir, url string) (consensus string, addre
 		return "", nil, nil
 	}
 	err = withNode(url, func(n *api.Client) error {
-		status, err := wallet.SameNetwork(ctx, n, dir)
+		status, err := folder.SameNetwork(ctx, n, dir)
 		if err != nil {
 			return err
 		}

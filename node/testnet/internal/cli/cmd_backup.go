@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
 	"github.com/synodkit/synod/store/pebble"
 )
 
@@ -142,7 +141,7 @@ func (o storeOptions) keysOnly(n home.Node, given string) error {
 }
 
 func sameNode(ctx context.Context, c *api.Client, n home.Node) error {
-	s, err := wallet.SameNetwork(ctx, c, n.Dir)
+	s, err := folder.SameNetwork(ctx, c, n.Dir)
 	if err == nil && s.PeerID != n.Config.PeerID {
 		err = fmt.Errorf("%s is %.40q, not %s: give its URL with --node", c.URL(), s.Name, n.Config.Name)
 	}

@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/deploy"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
@@ -24,7 +23,7 @@ type initOptions struct {
 	out    string
 	seed   uint64
 	json   bool
-	deploy deploy.Options
+	deploy deployOptions
 }
 
 func (p *program) newInit() *cobra.Command {
@@ -58,8 +57,8 @@ func (p *program) newInit() *cobra.Command {
 	f.Uint64Var(&o.seed, "seed", 0, "derive all keys from this number: for experiments only (default: random keys)")
 	f.BoolVar(&o.json, "json", false, "print a JSON object instead of a line")
 	f.StringVar(&o.deploy.Target, "deploy", "", "also write a file for compose or kubernetes")
-	f.StringVar(&o.deploy.Name, "name", deploy.NameDefault, "with --deploy: name of the project and prefix of its objects")
-	f.StringVar(&o.deploy.Image, "image", deploy.ImageDefault, "with --deploy: container image of this program")
+	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
+	f.StringVar(&o.deploy.Image, "image", deployImageDefault, "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
 	options = p.fieldFlags(cmd, p.app.Options)
 	return cmd

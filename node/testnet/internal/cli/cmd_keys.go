@@ -10,7 +10,7 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
 // keyLine is a named key as keys shows it: never the secret.
@@ -43,7 +43,7 @@ func (p *program) newKeys() *cobra.Command {
 		&cobra.Command{
 			Use: "new NAME", Short: "Draw a key and keep it under a name", Args: exactlyOne("name"),
 			RunE: func(_ *cobra.Command, args []string) error {
-				w := wallet.Open(p.app, dir)
+				w := folder.OpenWallet(p.app, dir)
 				p.warnOfHiddenNodes(w.Dir, args[0])
 				a, err := home.NewAccount(w.Dir, args[0])
 				if err != nil {
@@ -62,7 +62,7 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "show (NAME | ADDRESS)", Short: "Show an address and, with --node, what it has", Args: exactlyOne("name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			w := wallet.Open(p.app, *dir)
+			w := folder.OpenWallet(p.app, *dir)
 			key, err := w.Key(args[0])
 			if err != nil && p.app.CheckAddress(args[0]) != nil {
 				return err
@@ -85,7 +85,7 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 // askAccount asks a node of the network in dir.
 func askAccount(ctx context.Context, dir, url, address string) (account api.Account, err error) {
 	err = withNode(url, func(n *api.Client) (err error) {
-		if _, err = wallet.SameNetwork(ctx, n, dir); err == nil {
+		if _, err = folder.SameNetwork(ctx, n, dir); err == nil {
 			account, err = n.Account(ctx, address)
 		}
 		return err
@@ -101,7 +101,7 @@ func (p *program) warnOfHiddenNodes(dir string, accounts ...string) {
 }
 
 func (p *program) listKeys(dir string, asJSON bool) error {
-	w := wallet.Open(p.app, dir)
+	w := folder.OpenWallet(p.app, dir)
 	all, err := home.Accounts(w.Dir)
 	if err != nil && len(all) == 0 {
 		return err

@@ -17,7 +17,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/light/lighthttp"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
 type lightOptions struct {
@@ -106,7 +106,7 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	var certificate light.Certificate
 	if account == "" {
 		certificate, err = client.Verify(ctx, chain.BlockNo(o.height))
-	} else if account, err = wallet.Open(p.app, o.home).Address(account); err == nil {
+	} else if account, err = folder.OpenWallet(p.app, o.home).Address(account); err == nil {
 		certificate, v.Account, err = p.verifyAccount(ctx, n, client, g, account)
 	}
 	if err != nil {

@@ -17,7 +17,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -26,7 +25,7 @@ import (
 
 // nodeOptions is what the command line of node asks for.
 type nodeOptions struct {
-	driver.Settings
+	up.Settings
 	home, data string
 	instead    home.NodeConfig // of what the folder's says
 	mdns       bool
@@ -149,7 +148,7 @@ func (p *program) serveNode(ctx context.Context, s *registry.Scope, n home.Node,
 	if err := r.Start(ctx, n.Config.Peers); err != nil {
 		return err
 	}
-	line := driver.Ready{Name: cfg.Name, PID: os.Getpid(), HTTP: r.URL(), Address: r.Address()}
+	line := up.Ready{Name: cfg.Name, PID: os.Getpid(), HTTP: r.URL(), Address: r.Address()}
 	if err := json.NewEncoder(p.stdout).Encode(line); err != nil {
 		return err
 	}

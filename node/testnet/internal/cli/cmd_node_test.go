@@ -18,7 +18,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
+	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -26,7 +26,7 @@ import (
 // spawned is a node that runs as a process.
 type spawned struct {
 	cmd    *exec.Cmd
-	ready  driver.Ready
+	ready  up.Ready
 	stdout output
 	stderr *bytes.Buffer
 }
@@ -197,7 +197,7 @@ func withNodeRunning(t *testing.T, slot string, body func(dir, url string)) {
 			return text
 		})
 		require.NoError(t, err)
-		var r driver.Ready
+		var r up.Ready
 		require.NoError(t, json.Unmarshal([]byte(line), &r), errs.String())
 		body(dir, r.HTTP)
 		interrupt()

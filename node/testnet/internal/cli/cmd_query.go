@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
+	"github.com/synodkit/synod/node/testnet/internal/up"
 )
 
 const nodeDefault = "http://127.0.0.1:7700"
@@ -24,7 +24,7 @@ func nodeFlag(cmd *cobra.Command, to *string) {
 
 // withNode asks a node. It accepts every form in which a command prints a node's URL.
 func withNode(url string, f func(*api.Client) error) error {
-	var line driver.Ready
+	var line up.Ready
 	if json.Unmarshal([]byte(url), &line) == nil {
 		url = line.HTTP
 	}

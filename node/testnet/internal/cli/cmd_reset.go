@@ -12,7 +12,6 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/deploy"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/store"
 )
@@ -65,7 +64,7 @@ func (p *program) reset(ctx context.Context, dir string, confirmed bool) error {
 	if err != nil {
 		return err
 	}
-	switch manifests, err := deploy.Refresh(dir, g); {
+	switch manifests, err := refreshManifests(dir, g); {
 	case err != nil:
 		p.warn("%s did not get the new genesis, so do not apply it: %v", manifests, err)
 	case manifests != "":

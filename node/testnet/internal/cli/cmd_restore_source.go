@@ -14,7 +14,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
 	"github.com/synodkit/synod/store"
 )
 
@@ -49,7 +48,7 @@ func (o *restoreOptions) restorable(protocol string, n home.Node) (entry catalog
 func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (protocol string, err error) {
 	if o.node != "" {
 		err = withNode(o.node, func(n *api.Client) error {
-			status, err := wallet.SameNetwork(ctx, n, o.home)
+			status, err := folder.SameNetwork(ctx, n, o.home)
 			protocol = status.Consensus
 			return err
 		})

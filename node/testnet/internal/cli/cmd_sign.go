@@ -13,12 +13,12 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/textfile"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // draftFlags gives cmd the flags of an action, and returns a function that reads them.
-func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func() (wallet.Wallet, wallet.Draft, error) {
+func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func() (folder.Wallet, folder.Draft, error) {
 	var dir, from string
 	p.homeFlag(cmd.Flags(), &dir)
 	cmd.Flags().StringVar(&from, "from", "", "name or address of the key that signs")
@@ -29,8 +29,8 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func() (wal
 			cmd.Use += " --" + f.Name + " " + strings.ToUpper(cmp.Or(string(f.Kind), "name"))
 		}
 	}
-	return func() (wallet.Wallet, wallet.Draft, error) {
-		w := wallet.Open(p.app, dir)
+	return func() (folder.Wallet, folder.Draft, error) {
+		w := folder.OpenWallet(p.app, dir)
 		d, err := w.Draft(action.Name, from, args())
 		return w, d, err
 	}

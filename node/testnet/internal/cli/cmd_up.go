@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/scenario"
+	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 )
 
@@ -64,7 +64,7 @@ func (p *program) newScenario() *cobra.Command {
 	cmd := &cobra.Command{Use: "scenario FILE", Short: "Run a file of load, faults and expectations", Args: exactlyOne("file")}
 	cmd.Flags().BoolVar(&o.Simulate, "simulate", false, "run in the deterministic simulator; --seed selects the run")
 	cmd.Flags().IntVar(&o.Runs, "runs", 1, "with --simulate: how many consecutive seeds")
-	var applied []scenario.Value
+	var applied []cluster.Value
 	p.networkCommand(cmd, &o, func(args []string) (err error) {
 		o.Scenario, applied, err = p.readScenario(cmd.Context(), args[0], cmd.Flags())
 		return err
@@ -86,12 +86,12 @@ func (p *program) newScenario() *cobra.Command {
 }
 
 // readScenario reads a file, and applies its settings to the flags that were not given.
-func (p *program) readScenario(ctx context.Context, path string, f *pflag.FlagSet) (file *scenario.File, applied []scenario.Value, err error) {
+func (p *program) readScenario(ctx context.Context, path string, f *pflag.FlagSet) (file *cluster.Scenario, applied []cluster.Value, err error) {
 	settings := strings.Fields("nodes full-nodes consensus slot consensus-timeout block-interval retain depth snapshot-every transport seed")
 	for _, option := range p.app.Options {
 		settings = append(settings, option.Name)
 	}
-	file, err = awaitInput(ctx, path, func() (*scenario.File, error) { return scenario.Read(path, settings) })
+	file, err = awaitInput(ctx, path, func() (*cluster.Scenario, error) { return cluster.ReadScenario(path, settings) })
 	if err != nil {
 		return nil, nil, err
 	}

@@ -1,4 +1,5 @@
-// Package cli is the command line of a testnet program.
+// Package cli is the command line of a testnet program. It also writes a Compose file or Kubernetes
+// manifests for a new network, and never replaces an existing one.
 //
 // # Concurrency
 //
@@ -10,5 +11,7 @@
 //
 // # Limits
 //
-// Commands reach a node over its HTTP interface only.
+// Commands reach a node over its HTTP interface only. In Kubernetes each node has a StatefulSet of
+// its own, because the pods of one set cannot mount different Secrets, and no validator should be
+// able to read another's key.
 package cli

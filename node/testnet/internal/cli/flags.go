@@ -9,7 +9,7 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/tracing"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
+	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -45,7 +45,7 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: the ledger's)")
 }
 
-func (p *program) settingsFlags(f *pflag.FlagSet, s *driver.Settings) {
+func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	tuningFlags(f, &s.Tuning)
 	s.Explicit = f.Changed
 	f.StringVar(&s.Consensus, "consensus", "", p.app.ProtocolNames()+" (default: that of the directory, else the first)")

@@ -12,7 +12,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/dashboard"
-	"github.com/synodkit/synod/node/testnet/internal/wallet"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -60,7 +60,7 @@ func (n *network) dashboardConfig() dashboard.Config {
 		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
 	}
 	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {
-		w := wallet.Wallet{App: a, Dir: h.Dir}
+		w := folder.Wallet{App: a, Dir: h.Dir}
 		draft, err := w.Draft(o.Action, o.From, o.Args)
 		if err != nil {
 			return chain.Hash{}, err

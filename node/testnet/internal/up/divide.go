@@ -75,13 +75,13 @@ func (e partitionEvidence) missing() []string {
 }
 
 // divide cuts the minority off for at least three rounds of slots and until the sides have different blocks, and heals.
-func (n *network) divide(ctx context.Context) (fault, error) {
+func (n *network) divide(ctx context.Context) (plannedFault, error) {
 	e, err := n.cutAndHeal(ctx)
 	names := make([]string, len(n.minority))
 	for i, m := range n.minority {
 		names[i] = home.NodeName(m)
 	}
-	f := fault{name: partitionFault, missing: e.missing()}
+	f := plannedFault{name: partitionFault, missing: e.missing()}
 	there := short(e.where.minority)
 	if n.run.protocol.FinalityLags() {
 		there = "not final"

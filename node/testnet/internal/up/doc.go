@@ -5,6 +5,9 @@
 // other. At the end the load settles, every node is reported, every scope ends, and a pure function
 // judges the reports. The same code runs on real libp2p and in the simulator.
 //
+// On libp2p, nodes run in this process or as child processes. A child reads its faults from
+// standard input and ends when that closes, so it never outlives its parent.
+//
 // # Concurrency
 //
 // [Run] returns after all nodes have ended. It reports goroutines that it started and that are
@@ -17,4 +20,6 @@
 // # Limits
 //
 // A network has at most 50 nodes. Time limits leave out time during which the process was suspended.
+// A node in this process cannot get signals. A kill fails its writes and then stops it; a pause
+// closes its connections and holds its writes and HTTP requests. Child processes need Unix.
 package up

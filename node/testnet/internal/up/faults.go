@@ -16,8 +16,8 @@ const (
 	scenarioFault  = "scenario"
 )
 
-// fault is what a planned fault came to.
-type fault struct {
+// plannedFault is what a planned fault came to.
+type plannedFault struct {
 	name    string
 	said    string   // what happened, for people
 	missing []string // evidence that it bit
@@ -27,7 +27,7 @@ type fault struct {
 }
 
 // plan lists the faults asked for, in their order.
-func (n *network) plan() (out []func(context.Context) (fault, error)) {
+func (n *network) plan() (out []func(context.Context) (plannedFault, error)) {
 	if n.run.options.Kill {
 		out = append(out, n.killRestart)
 	}
@@ -62,7 +62,7 @@ func (n *network) wreak(ctx context.Context) error {
 func (n *network) calm(tx *stm.Tx) bool { return len(n.bites.Get(tx)) == len(n.plan()) }
 
 // words are what a fault came to.
-func (f fault) words() string {
+func (f plannedFault) words() string {
 	if len(f.missing) > 0 {
 		return fmt.Sprintf("%s: not seen: %s", f.name, strings.Join(f.missing, ", "))
 	}

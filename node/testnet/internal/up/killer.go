@@ -44,9 +44,9 @@ func (e killEvidence) missing() []string {
 }
 
 // killRestart kills the child at a random moment after it has forged, and sees it come back and catch up.
-func (n *network) killRestart(ctx context.Context) (fault, error) {
+func (n *network) killRestart(ctx context.Context) (plannedFault, error) {
 	e, err := n.killChild(ctx)
-	f := fault{name: killFault, missing: e.missing()}
+	f := plannedFault{name: killFault, missing: e.missing()}
 	f.said = fmt.Sprintf("%s (process %d) got SIGKILL at block %d and came back as process %d", home.NodeName(n.run.options.Nodes-1), e.pid, e.height, e.pidAfter)
 	return f, err
 }

@@ -29,8 +29,8 @@ type network struct {
 
 	first *registry.Task[time.Duration] // from up to the first block
 	goal  *stm.Var[uint64]              // the block that all must agree on; 0: none yet
-	bites *stm.Var[[]fault]             // what the planned faults have come to, so far
-	steps *stm.Var[[]fault]             // the steps of the scenario that are done
+	bites *stm.Var[[]plannedFault]      // what the planned faults have come to, so far
+	steps *stm.Var[[]plannedFault]      // the steps of the scenario that are done
 }
 
 // startNetwork starts every node and waits until all are up.
@@ -54,8 +54,8 @@ func (r *run) startNetwork(ctx context.Context, s *registry.Scope) (*network, er
 	n := &network{
 		chains: c, run: r, cluster: c,
 		goal:  stm.NewVar(o.Until).Label("testnet.goal"),
-		bites: stm.NewVar[[]fault](nil).Label("testnet.faults"),
-		steps: stm.NewVar[[]fault](nil).Label("testnet.steps"),
+		bites: stm.NewVar[[]plannedFault](nil).Label("testnet.faults"),
+		steps: stm.NewVar[[]plannedFault](nil).Label("testnet.steps"),
 	}
 	for i := o.Nodes - app.Minority(r.protocol, o.Nodes); i < o.Nodes; i++ {
 		n.minority = append(n.minority, i)

@@ -11,8 +11,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/load"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
-	"github.com/synodkit/synod/node/testnet/internal/scenario"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p/libp2p"
 )
@@ -26,7 +24,7 @@ const (
 
 // Options is what the command line asks for.
 type Options struct {
-	driver.Settings
+	Settings
 	Nodes     int // validators
 	FullNodes int
 	Slot      time.Duration
@@ -46,7 +44,7 @@ type Options struct {
 	Kill      bool
 	Partition bool
 
-	Scenario *scenario.File
+	Scenario *cluster.Scenario
 	Simulate bool
 	Runs     int // of the simulation, with consecutive seeds
 

@@ -8,26 +8,25 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/internal/testnet/app"
-	"github.com/synodkit/synod/node/testnet/internal/scenario"
-	"github.com/synodkit/synod/node/testnet/internal/simulated"
+	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/stm"
 )
 
 // play runs the scenario, undoes its faults, and sets the goal beyond the present chain, so that the
 // verdict also shows that the network has recovered.
-func (n *network) play(ctx context.Context) (fault, error) {
+func (n *network) play(ctx context.Context) (plannedFault, error) {
 	r := n.run
-	target := scenario.Network{Cluster: n.cluster, Patience: r.options.limits.fault, Slot: r.options.Slot}
+	target := cluster.Network{Cluster: n.cluster, Patience: r.options.limits.fault, Slot: r.options.Slot}
 	target.Done = func(ctx context.Context, verb, line string) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
-			n.steps.Set(tx, append(slices.Clone(n.steps.Get(tx)), fault{name: scenarioFault, verb: verb, said: line}))
+			n.steps.Set(tx, append(slices.Clone(n.steps.Get(tx)), plannedFault{name: scenarioFault, verb: verb, said: line}))
 			return nil
 		})
 	}
 	if r.traffic != nil {
 		target.Load = r.traffic.Load
 	}
-	f := fault{name: scenarioFault, said: "all steps passed"}
+	f := plannedFault{name: scenarioFault, said: "all steps passed"}
 	if f.failure = r.script.Run(ctx, target); f.failure != nil {
 		f.said = "a step failed"
 	}
@@ -44,11 +43,11 @@ func simulate(user context.Context, a *app.App, o Options, stdout io.Writer) err
 		if o.Runs > 1 {
 			r.out.Writer = io.Discard
 		}
-		hash, err := simulated.Run(o.Seed, func(ctx context.Context) error {
+		hash, err := cluster.Simulate(o.Seed, func(ctx context.Context) error {
 			if err := r.open(ctx, ""); err != nil {
 				return err
 			}
-			r.driver = simulated.Driver(ctx, a, r.home, app.Config{Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true})
+			r.driver = cluster.SimulatedDriver(ctx, a, r.home, app.Config{Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true})
 			return r.run(ctx, user)
 		})
 		if err == nil {

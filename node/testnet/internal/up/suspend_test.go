@@ -12,7 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
-	"github.com/synodkit/synod/node/testnet/internal/simulated"
+	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
 )
@@ -21,12 +21,12 @@ func TestSuspendedNetworkReachesItsGoal(t *testing.T) {
 	var out bytes.Buffer
 	o := given(Options{Nodes: 1, Slot: time.Second, Transport: "tcp", Until: 5, Simulate: true, Runs: 1})
 	r := &run{app: cointest.App(), options: o, out: terminal{Writer: &out}}
-	_, err := simulated.Run(1, func(ctx context.Context) error {
+	_, err := cluster.Simulate(1, func(ctx context.Context) error {
 		if err := r.open(ctx, ""); err != nil {
 			return err
 		}
 		running, laptop := stm.NewVar[*network](nil), simnode.New(ctx, "laptop", simnode.Clock{})
-		r.driver = simulated.Driver(ctx, r.app, r.home, app.Config{})
+		r.driver = cluster.SimulatedDriver(ctx, r.app, r.home, app.Config{})
 		r.options.plant.running = func(ctx context.Context, n *network) error {
 			return stm.Do(ctx, func(tx *stm.Tx) error { running.Set(tx, n); return nil })
 		}

@@ -14,8 +14,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
-	"github.com/synodkit/synod/node/testnet/internal/scenario"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -59,7 +57,7 @@ func Run(ctx context.Context, a *app.App, o Options, stdout, stderr io.Writer) e
 
 func (r *run) realDriver(stderr io.Writer) cluster.Driver {
 	o := r.options
-	c := driver.Config{
+	c := driverConfig{
 		App: r.app, Home: r.home, Settings: o.Settings, Transport: o.Transport, InMemory: o.DataDir == "", Log: o.Log, Stderr: &shared{out: stderr},
 	}
 	if o.Explicit("base-port") {
@@ -70,7 +68,7 @@ func (r *run) realDriver(stderr io.Writer) cluster.Driver {
 	} else if o.Kill {
 		c.Children = 1 + o.FullNodes
 	}
-	return driver.New(c)
+	return newDriver(c)
 }
 
 // run runs the network to its end. The scope does not end with ctx: the watcher notices the end of
@@ -102,7 +100,7 @@ type run struct {
 	app      *app.App
 	protocol catalog.Entry
 	driver   cluster.Driver
-	script   *scenario.Script
+	script   *cluster.Script
 	rate     int // the highest load
 	out      terminal
 	start    time.Time

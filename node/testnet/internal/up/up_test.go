@@ -15,7 +15,6 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
-	"github.com/synodkit/synod/node/testnet/internal/driver"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -29,7 +28,7 @@ func given(o Options) Options {
 
 // TestDiscover: nodes that know the first one alone find the others.
 func TestDiscover(t *testing.T) {
-	_, err := planted(t, Options{Nodes: 4, Settings: driver.Settings{Discover: true}, plant: plant{running: func(ctx context.Context, n *network) error {
+	_, err := planted(t, Options{Nodes: 4, Settings: Settings{Discover: true}, plant: plant{running: func(ctx context.Context, n *network) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
 			for i := range n.Len() {
 				tx.Check(n.Node(tx, i).Peers >= 2)

@@ -31,9 +31,9 @@ type ending struct {
 	elapsed time.Duration
 	first   time.Duration // until the first block; 0: there was none
 
-	planned  int     // faults
-	faults   []fault // that have run
-	steps    []fault // of the scenario
+	planned  int            // faults
+	faults   []plannedFault // that have run
+	steps    []plannedFault // of the scenario
 	scripted bool
 	restarts int
 	traded   *traded // nil without load

@@ -68,7 +68,7 @@ func TestJudge(t *testing.T) {
 func TestSummary(t *testing.T) {
 	s, err := judge([]report{{hashes: hashesOf(2, 9, 0), rollbacks: 1}, {hashes: hashesOf(3, 9, 0), rollbacks: 2}}, ending{
 		until: 2, elapsed: 1500 * time.Millisecond, first: 500 * time.Millisecond, restarts: 1, rss: 4096,
-		planned: 2, faults: []fault{{name: killFault}, {name: partitionFault}},
+		planned: 2, faults: []plannedFault{{name: killFault}, {name: partitionFault}},
 		traded: &traded{asked: 10, pending: 2, report: load.Report{
 			Totals: load.Totals{Accepted: 9, OnChain: 8, Refused: 3, Skipped: 4}, PerSecond: 7.77, SlotsP50: 1, SlotsP99: 6}},
 	})
@@ -88,12 +88,12 @@ func TestJudgeFaults(t *testing.T) {
 		end  ending
 		want string // empty: success
 	}{
-		{"bit", ending{until: 5, planned: 1, faults: []fault{{name: partitionFault}}}, ""},
-		{"kill without evidence", ending{until: 5, planned: 1, faults: []fault{{name: killFault, missing: []string{"an exit by SIGKILL"}}}},
+		{"bit", ending{until: 5, planned: 1, faults: []plannedFault{{name: partitionFault}}}, ""},
+		{"kill without evidence", ending{until: 5, planned: 1, faults: []plannedFault{{name: killFault, missing: []string{"an exit by SIGKILL"}}}},
 			"--kill-restart did not bite, missing: an exit by SIGKILL"},
-		{"partition without evidence", ending{until: 5, planned: 1, faults: []fault{{name: partitionFault, missing: []string{"a rollback"}}}},
+		{"partition without evidence", ending{until: 5, planned: 1, faults: []plannedFault{{name: partitionFault, missing: []string{"a rollback"}}}},
 			"--partition did not bite, missing: a rollback"},
-		{"not over", ending{until: 5, planned: 2, faults: []fault{{name: killFault}}}, "1 of 2 faults did not come to their end"},
+		{"not over", ending{until: 5, planned: 2, faults: []plannedFault{{name: killFault}}}, "1 of 2 faults did not come to their end"},
 		{"not over, but interrupted", ending{planned: 2, stopped: "interrupted"}, ""},
 	} {
 		t.Run(tc.name, func(t *testing.T) {

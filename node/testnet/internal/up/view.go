@@ -24,10 +24,10 @@ type view = cluster.Node
 type moment struct {
 	views  []view
 	totals load.Totals
-	cut    bool          // by --partition
-	faults []fault       // that are over
-	slot   chain.Slot    // by the clock
-	since  time.Duration // since up
+	cut    bool           // by --partition
+	faults []plannedFault // that are over
+	slot   chain.Slot     // by the clock
+	since  time.Duration  // since up
 	rss    uint64
 	loaded bool
 

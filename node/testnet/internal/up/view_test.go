@@ -53,10 +53,10 @@ func TestTold(t *testing.T) {
 		d := display{out: terminal{Writer: &out, size: size}}
 		m := twoNodes(4)
 		d.show(m)
-		m.faults = []fault{{name: killFault, said: "node4 came back"}}
+		m.faults = []plannedFault{{name: killFault, said: "node4 came back"}}
 		d.show(m)
 		d.show(m)
-		m.faults = append(m.faults, fault{name: partitionFault, missing: []string{"a rollback"}})
+		m.faults = append(m.faults, plannedFault{name: partitionFault, missing: []string{"a rollback"}})
 		d.show(m)
 		require.Equal(t, 1, strings.Count(out.String(), "kill-restart: node4 came back\n"))
 		require.Equal(t, 1, strings.Count(out.String(), "partition: not seen: a rollback\n"))

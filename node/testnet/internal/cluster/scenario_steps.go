@@ -1,4 +1,4 @@
-package scenario
+package cluster
 
 import (
 	"cmp"
@@ -11,7 +11,6 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/synodkit/synod/internal/testnet/load"
-	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -33,7 +32,7 @@ type action func(ctx context.Context, n Network) error
 
 // Network is what a script acts on.
 type Network struct {
-	*cluster.Cluster
+	*Cluster
 	Load     *load.Load    // nil if no load is asked for
 	Patience time.Duration // the default of "within"
 	Slot     time.Duration
@@ -42,7 +41,7 @@ type Network struct {
 }
 
 // Check returns the script for a network of so many nodes with these fail points.
-func (f *File) Check(nodes int, points []string) (*Script, error) {
+func (f *Scenario) Check(nodes int, points []string) (*Script, error) {
 	s := &Script{nodes: nodes, points: points}
 	for _, item := range f.steps.items() {
 		entries, err := item.entries("load", "wait", "kill", "restart", "pause", "resume", "partition", "heal", "fail", "clear", "expect")
@@ -91,7 +90,7 @@ func (s *Script) action(v Value) (action, error) {
 	case "wait":
 		d, err := v.duration()
 		return func(ctx context.Context, _ Network) error {
-			_, err := cluster.Within(ctx, d, func(*stm.Tx) bool { return false })
+			_, err := Within(ctx, d, func(*stm.Tx) bool { return false })
 			return err
 		}, err
 	case "heal":

@@ -1,4 +1,4 @@
-package driver
+package up
 
 import (
 	"context"
@@ -29,7 +29,7 @@ type Ready struct {
 	Address string `json:"address"`
 }
 
-func (c Config) runChild(ctx context.Context, l cluster.Launch, cfg replica.Config) (exit cluster.Exit, err error) {
+func (c driverConfig) runChild(ctx context.Context, l cluster.Launch, cfg replica.Config) (exit cluster.Exit, err error) {
 	faults, err := json.Marshal(l.Faults)
 	if err != nil {
 		return exit, err

@@ -1,14 +1,10 @@
-package scenario
+package cluster
 
 import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodkit/synod/registry/registrytest"
 )
-
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // FuzzFile checks that no file panics, and that every error names it.
 func FuzzFile(f *testing.F) {
@@ -16,7 +12,7 @@ func FuzzFile(f *testing.F) {
 	f.Add([]byte("\xff\xfes\x00:\x00"))
 	f.Add([]byte("steps: &a [*a, {kill: []}, {}]"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		file, err := parse("s.yaml", raw, []string{"nodes"})
+		file, err := parseScenario("s.yaml", raw, []string{"nodes"})
 		if err == nil {
 			_, err = file.Check(3, []string{"p"})
 		}

@@ -1,4 +1,4 @@
-package wallet
+package folder
 
 import (
 	"context"
@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
 // Equal payments that draw the same nonce are one transfer and pay once. A node tells its own
@@ -72,7 +71,7 @@ func (t signed) id() chain.Hash { return chain.HashOf(t.raw) }
 
 func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 	for {
-		if lock, err := folder.TryLock(path); !errors.Is(err, folder.ErrInUse) {
+		if lock, err := TryLock(path); !errors.Is(err, ErrInUse) {
 			return lock, err
 		}
 		if err := env.Sleep(ctx, noncePause); err != nil {

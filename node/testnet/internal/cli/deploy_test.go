@@ -1,4 +1,4 @@
-package deploy
+package cli
 
 import (
 	"encoding/base64"
@@ -11,15 +11,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/registry/registrytest"
 )
-
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestOptionsCannotChangeTheStructure(t *testing.T) {
 	for _, text := range []string{"", "a b", "a\n", "a\nkind: Pod", `a"`, "${HOME}", "-a", strings.Repeat("a", 600)} {
-		for flag, o := range map[string]Options{
-			"--deploy": {text, NameDefault, ImageDefault}, "--name": {Compose, text, ImageDefault}, "--image": {Compose, NameDefault, text},
+		for flag, o := range map[string]deployOptions{
+			"--deploy": {text, deployNameDefault, deployImageDefault}, "--name": {Compose, text, deployImageDefault}, "--image": {Compose, deployNameDefault, text},
 		} {
 			_, err := o.Hosts(1)
 			require.ErrorContains(t, err, flag, "%q", text)
@@ -28,7 +25,7 @@ func TestOptionsCannotChangeTheStructure(t *testing.T) {
 }
 
 func TestEachKeyIsInOneSecretAndEditsAreKept(t *testing.T) {
-	o := Options{Kubernetes, NameDefault, ImageDefault}
+	o := deployOptions{Kubernetes, deployNameDefault, deployImageDefault}
 	hosts, err := o.Hosts(4)
 	require.NoError(t, err)
 	p := home.Params{Nodes: 3, FullNodes: 1, Slot: time.Second, Start: time.Now(), Hosts: hosts, P2PPort: 7600, HTTPPort: 7700}

@@ -1,4 +1,4 @@
-package simulated
+package cluster
 
 import (
 	"cmp"
@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
@@ -30,8 +29,8 @@ const (
 	diskSync    = 2 * time.Millisecond
 )
 
-// Run runs body in a simulation, and returns a hash of all its steps.
-func Run(seed uint64, body func(ctx context.Context) error) (uint64, error) {
+// Simulate runs body in a simulation, and returns a hash of all its steps.
+func Simulate(seed uint64, body func(ctx context.Context) error) (uint64, error) {
 	r := sim.Run(seed, body)
 	return r.Hash, r.Err
 }
@@ -42,15 +41,15 @@ type machine struct {
 	net  *simnet.Net
 }
 
-// Driver returns the driver of a network in ctx's simulation. Each node gets a copy of common.
-func Driver(ctx context.Context, a *app.App, h home.Home, common app.Config) cluster.Driver {
+// SimulatedDriver returns the driver of a network in ctx's simulation. Each node gets a copy of common.
+func SimulatedDriver(ctx context.Context, a *app.App, h home.Home, common app.Config) Driver {
 	network := simnet.New(simnet.Config{Delay: simnet.LogNormal(delayMedian, delayP99), IdleTimeout: idleTimeout})
 	var machines []machine
 	for i := range h.Nodes {
 		disk := simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync})
 		machines = append(machines, machine{simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk, network})
 	}
-	return func(ctx context.Context, l cluster.Launch) (cluster.Exit, error) {
+	return func(ctx context.Context, l Launch) (Exit, error) {
 		m, cfg, shielded := machines[l.Index], common, env.WithoutCancel(ctx)
 		cfg.Name, cfg.Genesis, cfg.Key, cfg.Faults = m.Name(), h.Genesis, h.Nodes[l.Index].Leader, fault.New(l.Faults)
 		err := m.Start(shielded, func(ctx context.Context) error {
@@ -60,11 +59,11 @@ func Driver(ctx context.Context, a *app.App, h home.Home, common app.Config) clu
 			err = m.Wait(ctx)
 		}
 		cleanup := errors.Join(m.Crash(shielded), m.disk.PowerLoss(shielded), network.Drop(shielded, p2p.PeerID(m.Name())))
-		return cluster.Exit{Killed: errors.Is(err, simnode.ErrCrashed)}, cmp.Or(cleanup, err)
+		return Exit{Killed: errors.Is(err, simnode.ErrCrashed)}, cmp.Or(cleanup, err)
 	}
 }
 
-func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg app.Config, l cluster.Launch) error {
+func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg app.Config, l Launch) error {
 	disk, err := registry.Acquire(s, "disk", m.disk.Open, func(_ context.Context, st store.Store) error { return st.Close() })
 	if err != nil {
 		return err
@@ -83,8 +82,8 @@ func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg ap
 	if err != nil {
 		return err
 	}
-	return l.Up(ctx, cluster.Instance{
-		Endpoints: cluster.Endpoints{Address: m.Name(), URL: "simulated"}, Handle: cluster.Direct{Node: n},
+	return l.Up(ctx, Instance{
+		Endpoints: Endpoints{Address: m.Name(), URL: "simulated"}, Handle: Direct{Node: n},
 		Kill: m.Crash, SetPaused: m.setPaused, Inject: cfg.Faults.Inject,
 	})
 }

@@ -1,4 +1,4 @@
-package deploy
+package cli
 
 import (
 	"bytes"
@@ -18,31 +18,31 @@ import (
 //go:embed compose.yaml.tmpl kubernetes.yaml.tmpl
 var templates embed.FS
 
-// The targets, and the defaults of Options.
+// The targets, and the defaults of deployOptions.
 const (
 	Compose    = "compose"
 	Kubernetes = "kubernetes"
 
-	NameDefault  = "synod"
-	ImageDefault = "synod-testnet:local"
+	deployNameDefault  = "synod"
+	deployImageDefault = "synod-testnet:local"
 )
 
-// Options are the deployment flags of init.
-type Options struct {
+// deployOptions are the deployment flags of init.
+type deployOptions struct {
 	Target string // Compose or Kubernetes
 	Name   string // of the Compose project, and the prefix of all Kubernetes objects
 	Image  string
 }
 
 // Hosts checks the options and returns the DNS name of each node, for home.Params.Hosts.
-func (o Options) Hosts(nodes int) ([]string, error) {
+func (o deployOptions) Hosts(nodes int) ([]string, error) {
 	switch {
 	case o.Target != Compose && o.Target != Kubernetes:
 		return nil, fmt.Errorf("--deploy %.80q: want %s or %s", o.Target, Compose, Kubernetes)
 	case !regexp.MustCompile(`^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$`).MatchString(o.Name):
 		return nil, fmt.Errorf("--name %.80q: want 1 to 40 lower-case letters, digits and inner hyphens, starting with a letter", o.Name)
 	case !regexp.MustCompile(`^[a-zA-Z0-9][-\w./:@]{0,511}$`).MatchString(o.Image):
-		return nil, fmt.Errorf("--image %.80q: want an image reference of at most 512 characters, such as %s", o.Image, ImageDefault)
+		return nil, fmt.Errorf("--image %.80q: want an image reference of at most 512 characters, such as %s", o.Image, deployImageDefault)
 	}
 	var hosts []string
 	for i := range min(nodes, home.NodesMax) {
@@ -55,17 +55,17 @@ func (o Options) Hosts(nodes int) ([]string, error) {
 	return hosts, nil
 }
 
-// network is the data of the templates.
-type network struct {
-	Options
+// deployedNetwork is the data of the templates.
+type deployedNetwork struct {
+	deployOptions
 	home.Params
 	User    string // owns the key files; empty on Windows
 	Quorum  int
 	Genesis []byte
-	Members []member
+	Members []deployedNode
 }
 
-type member struct {
+type deployedNode struct {
 	Name, Role string
 	HostPort   int
 	Config     []byte
@@ -74,8 +74,8 @@ type member struct {
 
 // Write adds the target's file to a network that was created from p, and returns its path. quorum
 // is the number of validators that the protocol needs for progress.
-func (o Options) Write(h home.Home, p home.Params, quorum int) (string, error) {
-	n := network{Options: o, Params: p, Quorum: quorum, Genesis: h.Genesis.Bytes()}
+func (o deployOptions) Write(h home.Home, p home.Params, quorum int) (string, error) {
+	n := deployedNetwork{deployOptions: o, Params: p, Quorum: quorum, Genesis: h.Genesis.Bytes()}
 	if os.Getuid() >= 0 {
 		n.User = fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
 	}
@@ -97,8 +97,8 @@ func (o Options) Write(h home.Home, p home.Params, quorum int) (string, error) {
 	return path, writePrivate(path, out.Bytes())
 }
 
-func readMember(h home.Home, i int) (m member, err error) {
-	m = member{Name: home.NodeName(i), Role: "validator", Keys: map[string][]byte{}}
+func readMember(h home.Home, i int) (m deployedNode, err error) {
+	m = deployedNode{Name: home.NodeName(i), Role: "validator", Keys: map[string][]byte{}}
 	if i >= len(h.Genesis.Keys) {
 		m.Role = "full-node"
 	}

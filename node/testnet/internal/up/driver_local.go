@@ -1,4 +1,4 @@
-package driver
+package up
 
 import (
 	"context"
@@ -23,8 +23,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// Config describes the nodes of a network.
-type Config struct {
+// driverConfig describes the nodes of a network.
+type driverConfig struct {
 	App  *app.App
 	Home home.Home // a child process needs its Dir
 	Settings
@@ -40,8 +40,8 @@ type Config struct {
 	Stderr io.Writer // must be safe for concurrent use
 }
 
-// New returns the driver of a network.
-func New(c Config) cluster.Driver {
+// newDriver returns the driver of a network.
+func newDriver(c driverConfig) cluster.Driver {
 	stores := make([]store.Store, len(c.Home.Nodes)-c.Children)
 	for i := range stores {
 		if c.InMemory {
@@ -62,7 +62,7 @@ func New(c Config) cluster.Driver {
 	}
 }
 
-func (c Config) replica(l cluster.Launch) (replica.Config, error) {
+func (c driverConfig) replica(l cluster.Launch) (replica.Config, error) {
 	cfg := replica.Config{
 		App: c.App, Name: home.NodeName(l.Index), Genesis: c.Home.Genesis, Keys: c.Home.Nodes[l.Index],
 		Transport: libp2p.Transport(c.Transport), Log: c.Log, Faults: fault.New(l.Faults), AnyHTTP: c.BasePort == nil,
@@ -93,7 +93,7 @@ func (c Config) replica(l cluster.Launch) (replica.Config, error) {
 
 var errKilled = errors.New("killed")
 
-func (c Config) runLocal(ctx context.Context, l cluster.Launch, cfg replica.Config) (cluster.Exit, error) {
+func (c driverConfig) runLocal(ctx context.Context, l cluster.Launch, cfg replica.Config) (cluster.Exit, error) {
 	running, stop := env.WithCancelCause(ctx)
 	defer stop(nil)
 	dir := ""

@@ -1,4 +1,4 @@
-package scenario
+package cluster
 
 import (
 	"cmp"
@@ -12,7 +12,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -76,7 +75,7 @@ func (e expectation) run(ctx context.Context, n Network) error {
 		return err
 	}
 	for i, all := 0, e.nodes == nil; all && i < len(before); i++ {
-		if before[i].State == cluster.Running {
+		if before[i].State == Running {
 			e.nodes = append(e.nodes, i)
 		}
 	}
@@ -100,27 +99,27 @@ func (e expectation) run(ctx context.Context, n Network) error {
 	return cmp.Or(err, fmt.Errorf("%s %s did not hold within %v: %s", e.Field, e.summary(), e.within, strings.Join(seen, "; ")))
 }
 
-func (e expectation) await(ctx context.Context, n Network, before []cluster.Node) (bool, error) {
+func (e expectation) await(ctx context.Context, n Network, before []Node) (bool, error) {
 	var top uint64
 	for _, i := range e.nodes {
 		top = max(top, before[i].Height)
 	}
-	each := func(holds func(cluster.Node) bool) (bool, error) {
-		return cluster.Within(ctx, e.within, func(tx *stm.Tx) bool {
+	each := func(holds func(Node) bool) (bool, error) {
+		return Within(ctx, e.within, func(tx *stm.Tx) bool {
 			return !slices.ContainsFunc(e.nodes, func(i int) bool { return !holds(n.Node(tx, i)) })
 		})
 	}
 	switch e.Field {
 	case "blocks":
-		return each(func(x cluster.Node) bool { return x.Height >= top+uint64(e.count) })
+		return each(func(x Node) bool { return x.Height >= top+uint64(e.count) })
 	case "height":
-		return each(func(x cluster.Node) bool { return x.Height >= uint64(e.count) })
+		return each(func(x Node) bool { return x.Height >= uint64(e.count) })
 	case "stall":
-		return each(func(x cluster.Node) bool { return strings.Contains(x.Stall, e.Text()) })
+		return each(func(x Node) bool { return strings.Contains(x.Stall, e.Text()) })
 	case "down":
-		return each(func(x cluster.Node) bool { return x.State == cluster.Failed || x.State == cluster.Stopped })
+		return each(func(x Node) bool { return x.State == Failed || x.State == Stopped })
 	case "agree", "fork":
-		return cluster.Within(ctx, e.within, func(tx *stm.Tx) bool {
+		return Within(ctx, e.within, func(tx *stm.Tx) bool {
 			height, distinct := e.compare(tx, n)
 			return e.Field == "fork" && distinct > 1 || e.Field == "agree" && distinct == 1 && height >= top
 		})
@@ -131,7 +130,7 @@ func (e expectation) await(ctx context.Context, n Network, before []cluster.Node
 	if err != nil {
 		return false, err
 	}
-	return cluster.Within(ctx, e.within, func(tx *stm.Tx) bool { return n.Load.Totals(tx).OnChain >= start.OnChain+e.count })
+	return Within(ctx, e.within, func(tx *stm.Tx) bool { return n.Load.Totals(tx).OnChain >= start.OnChain+e.count })
 }
 
 // compare counts the nodes' distinct blocks at the height of the shortest chain; 0 if one is unknown.
@@ -163,7 +162,7 @@ func (e expectation) halts(ctx context.Context, n Network) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		grew, err := cluster.Within(ctx, e.quiet, func(tx *stm.Tx) bool { return !slices.Equal(heights, e.heights(tx, n)) })
+		grew, err := Within(ctx, e.quiet, func(tx *stm.Tx) bool { return !slices.Equal(heights, e.heights(tx, n)) })
 		if err != nil || !grew {
 			return err == nil, err
 		}

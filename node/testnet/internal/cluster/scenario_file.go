@@ -1,4 +1,4 @@
-package scenario
+package cluster
 
 import (
 	"bytes"
@@ -17,33 +17,33 @@ import (
 	"github.com/synodkit/synod/internal/testnet/textfile"
 )
 
-const fileBytesMax = 1 << 20
+const scenarioBytesMax = 1 << 20
 
-// File is a scenario whose steps have not been checked against a network yet.
-type File struct {
+// Scenario is a scenario whose steps have not been checked against a network yet.
+type Scenario struct {
 	// Settings are the entries beside "steps". They have the names and values of flags.
 	Settings []Value
 	steps    Value
 }
 
-// Read reads a scenario file, which may hold the named settings.
-func Read(path string, settings []string) (*File, error) {
+// ReadScenario reads a scenario file, which may hold the named settings.
+func ReadScenario(path string, settings []string) (*Scenario, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return nil, err
 	}
 	defer f.Close()
-	raw, err := io.ReadAll(io.LimitReader(f, fileBytesMax+1))
+	raw, err := io.ReadAll(io.LimitReader(f, scenarioBytesMax+1))
 	if err != nil {
 		return nil, err
 	}
-	if len(raw) > fileBytesMax {
-		return nil, fmt.Errorf("%s: more than %d bytes", path, fileBytesMax)
+	if len(raw) > scenarioBytesMax {
+		return nil, fmt.Errorf("%s: more than %d bytes", path, scenarioBytesMax)
 	}
-	return parse(path, raw, settings)
+	return parseScenario(path, raw, settings)
 }
 
-func parse(path string, raw []byte, settings []string) (*File, error) {
+func parseScenario(path string, raw []byte, settings []string) (*Scenario, error) {
 	root, err := document(raw)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %s", path, strings.TrimPrefix(err.Error(), "yaml: "))
@@ -53,7 +53,7 @@ func parse(path string, raw []byte, settings []string) (*File, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := new(File)
+	f := new(Scenario)
 	for _, e := range entries {
 		switch {
 		case e.Field == "steps":

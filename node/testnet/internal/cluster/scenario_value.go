@@ -1,4 +1,4 @@
-package scenario
+package cluster
 
 import (
 	"cmp"

@@ -1,4 +1,4 @@
-package wallet
+package folder
 
 import (
 	"cmp"
@@ -21,8 +21,8 @@ type Wallet struct {
 	Dir string
 }
 
-// Open returns the wallet of a network's directory, or of the network that a node's folder is in.
-func Open(a *app.App, dir string) Wallet {
+// OpenWallet returns the wallet of a network's directory, or of the network that a node's folder is in.
+func OpenWallet(a *app.App, dir string) Wallet {
 	if _, err := home.AccountNames(dir); err != nil && home.IsNode(dir) && home.Exists(filepath.Join(dir, "..")) {
 		dir = filepath.Join(dir, "..")
 	}

@@ -1,4 +1,4 @@
-package deploy
+package cli
 
 import (
 	"bytes"
@@ -14,10 +14,10 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
-// Refresh puts the genesis of a network that was reset into the Kubernetes manifests in its
+// refreshManifests puts the genesis of a network that was reset into the Kubernetes manifests in its
 // directory, and keeps all other edits. It returns their path, or "" if there are none. A Compose
 // file holds no genesis.
-func Refresh(dir string, g chain.Genesis) (string, error) {
+func refreshManifests(dir string, g chain.Genesis) (string, error) {
 	path := filepath.Join(dir, Kubernetes+".yaml")
 	text, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
