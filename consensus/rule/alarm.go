@@ -29,7 +29,7 @@ func (a *alarm) ring(ctx context.Context, number int64) {
 }
 
 // wind sets the alarm, unless it rings early enough as it is.
-func (m *Module[P]) wind(ctx context.Context) {
+func (m *module) wind(ctx context.Context) {
 	now, a := m.tx.now, &m.alarm
 	due := m.space.due(now)
 	if !a.spent && a.at > now && a.at <= due {
@@ -46,7 +46,7 @@ func (m *Module[P]) wind(ctx context.Context) {
 	a.at, a.number, a.stop = due, number, func() { stop(); cancel() }
 }
 
-func (m *Module[P]) unwind() {
+func (m *module) unwind() {
 	if m.alarm.stop != nil {
 		m.alarm.stop()
 		m.alarm.stop = nil

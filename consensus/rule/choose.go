@@ -18,10 +18,10 @@ func Choose(tx *Tx, n int) int {
 }
 
 // choose implements sink.
-func (m *Module[P]) choose(n int) int { return m.random.IntN(n) }
+func (m *module) choose(n int) int { return m.random.IntN(n) }
 
 // choose implements sink.
-func (m *Machine[P]) choose(n int) int {
+func (m *machine) choose(n int) int {
 	if n > math.MaxUint16 {
 		panic(fmt.Sprintf("rule: Choose among %d options; a model allows %d", n, math.MaxUint16))
 	}

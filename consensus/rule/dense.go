@@ -9,39 +9,39 @@ import (
 
 // dense holds what has been said in a pool of a model, for all processes: a byte in the state
 // vector for each slot and author. What one process has received of it is in view.go.
-type dense[S, V comparable] struct {
+type dense struct {
 	name    string
 	vec     *vector
 	cells   []byte // slot by slot, then by author
 	off     uintptr
 	authors int
-	values  equality[V]
-	rows    []*row[S, V]
-	sorted  []*row[S, V] // as Slots returns them
-	bySlot  slotMap[S, row[S, V]]
-	floors  []S
+	types   poolTypes // of the first process
+	rows    []*row
+	sorted  []*row // as Slots returns them
+	bySlot  []*row // nil for a slot without a row
+	floors  []slotID
 
 	unlisted    []bool // by author: faulty, and says whatever a rule asks for
 	intercepted bool   // an On rule takes this pool's facts, so they are messages too
 }
 
 // row is one slot. It lists the facts met in any state; the vector says which exist in this one.
-type row[S, V comparable] struct {
-	slot    S
-	at      int           // in dense.cells
-	facts   [][]*entry[V] // by author
-	values  []*entry[V]   // the distinct values: their marks hold the order of arrival
-	unnamed []entry[V]    // by unlisted author: a fact whose value no rule has asked for
+type row struct {
+	slot    slotID
+	at      int        // in dense.cells
+	facts   [][]*entry // by author
+	values  []*entry   // the distinct values: their marks hold the order of arrival
+	unnamed []entry    // by unlisted author: a fact whose value no rule has asked for
 }
 
 // entry is one fact.
-type entry[V comparable] struct {
+type entry struct {
 	receipt
 	author Peer
-	value  V
-	number int       // what the author's cell holds once it has said this
-	forged bool      // by a faulty author: it exists from the start
-	first  *entry[V] // its value in row.values
+	value  valueID
+	number int    // what the author's cell holds once it has said this
+	forged bool   // by a faulty author: it exists from the start
+	first  *entry // its value in row.values
 
 	persisted receipt // its mark is markOffered, which survives a crash
 	lost      receipt // marked likewise in the view of its author, after World.Forget
@@ -51,11 +51,12 @@ type entry[V comparable] struct {
 }
 
 // denseFor gives all processes the pool of one name.
-func denseFor[S, V comparable](vec *vector, p *Pool[S, V]) *dense[S, V] {
-	if d, ok := vec.pools[p.name].(*dense[S, V]); ok {
+func denseFor(p *modelPool, authors int) *dense {
+	vec := p.sp.vec
+	if d, ok := vec.pools[p.name]; ok {
 		return d
 	}
-	d := &dense[S, V]{name: p.name, vec: vec, authors: p.limits.Authors, values: p.values, bySlot: newSlotMap[S, row[S, V]](p.places)}
+	d := &dense{name: p.name, vec: vec, authors: authors, types: p.types}
 	for a := range Peer(d.authors) {
 		d.unlisted = append(d.unlisted, slices.Contains(vec.faulty, a))
 	}
@@ -63,23 +64,26 @@ func denseFor[S, V comparable](vec *vector, p *Pool[S, V]) *dense[S, V] {
 	return d
 }
 
-func (d *dense[S, V]) place() {
+func (d *dense) place() {
 	n := uintptr(max(roomMin, d.vec.room[d.name]) * d.authors)
 	var p unsafe.Pointer
 	p, d.off = d.vec.place(n, 1)
 	d.cells = unsafe.Slice((*byte)(p), n)
 }
 
-func (d *dense[S, V]) row(slot S) *row[S, V] {
-	r := d.find(slot)
+func (d *dense) row(slot slotID) *row {
+	for slot >= len(d.bySlot) {
+		d.bySlot = append(d.bySlot, nil)
+	}
+	r := d.bySlot[slot]
 	if r == nil {
 		at := len(d.rows) * d.authors
 		if at == len(d.cells) {
 			panic(tooSmall{d.name, len(d.rows)})
 		}
-		r = &row[S, V]{slot: slot, at: at, facts: make([][]*entry[V], d.authors), unnamed: make([]entry[V], d.authors)}
+		r = &row{slot: slot, at: at, facts: make([][]*entry, d.authors), unnamed: make([]entry, d.authors)}
 		d.rows = append(d.rows, r)
-		d.bySlot.put(slot, r)
+		d.bySlot[slot] = r
 	}
 	if d.vec.trial != nil {
 		d.vec.trial.read(d.cells[r.at : r.at+d.authors])
@@ -87,34 +91,23 @@ func (d *dense[S, V]) row(slot S) *row[S, V] {
 	return r
 }
 
-func (d *dense[S, V]) find(slot S) *row[S, V] {
-	if len(d.rows) <= 2*roomMin { // faster than hashing
-		for _, r := range d.rows {
-			if r.slot == slot {
-				return r
-			}
-		}
-	}
-	return d.bySlot.get(slot)
-}
-
 // entry returns a fact, which it adds to the row if it is new.
-func (d *dense[S, V]) entry(r *row[S, V], author Peer, v V) *entry[V] {
-	same := func(e *entry[V]) bool { return d.values.equal(e.value, v) }
+func (d *dense) entry(r *row, author Peer, v valueID) *entry {
+	same := func(e *entry) bool { return e.value == v }
 	if i := slices.IndexFunc(r.facts[author], same); i >= 0 {
 		return r.facts[author][i]
 	}
 	i := slices.IndexFunc(r.values, same)
 	if i < 0 {
-		i, r.values = len(r.values), append(r.values, &entry[V]{value: v})
+		i, r.values = len(r.values), append(r.values, &entry{value: v})
 	}
-	e := &entry[V]{author: author, value: v, number: len(r.facts[author]) + 1, forged: d.unlisted[author], first: r.values[i]}
+	e := &entry{author: author, value: v, number: len(r.facts[author]) + 1, forged: d.unlisted[author], first: r.values[i]}
 	r.facts[author] = append(r.facts[author], e)
 	return e
 }
 
 // said returns what a correct author has said, or nil.
-func (d *dense[S, V]) said(tx *Tx, r *row[S, V], author Peer) *entry[V] {
+func (d *dense) said(tx *Tx, r *row, author Peer) *entry {
 	at := r.at + int(author)
 	n := d.cells[at]
 	if tx.before != nil {
@@ -126,25 +119,27 @@ func (d *dense[S, V]) said(tx *Tx, r *row[S, V], author Peer) *entry[V] {
 	return r.facts[author][n-1]
 }
 
-func (d *dense[S, V]) put(author Peer, slot S, v V) {
+func (d *dense) put(author Peer, slot slotID, v valueID) {
 	r := d.row(slot)
 	e := d.entry(r, author, v)
 	if e.number > math.MaxUint8 {
-		panic(overLimit(fmt.Sprintf("rule: exploration meets more than %d values of %s in %s %v", math.MaxUint8, author, d.name, slot)))
+		place, _ := d.types.describe(slot, v)
+		panic(overLimit(fmt.Sprintf("rule: exploration meets more than %d values of %s in %s %v", math.MaxUint8, author, d.name, place)))
 	}
 	d.cells[r.at+int(author)] = byte(e.number)
 	d.vec.trial.output(int(d.off)+r.at, e.number)
 }
 
 // show lists what an author has said, by slot.
-func (d *dense[S, V]) show(author Peer) string {
+func (d *dense) show(author Peer) string {
 	out := ""
-	if int(author) >= d.authors {
+	if author >= Peer(d.authors) {
 		return ""
 	}
 	for _, r := range d.rows {
 		if e := d.said(&Tx{}, r, author); e != nil {
-			out += fmt.Sprintf("%v:%v ", r.slot, e.value)
+			slot, value := d.types.describe(r.slot, e.value)
+			out += fmt.Sprintf("%v:%v ", slot, value)
 		}
 	}
 	return out

@@ -179,13 +179,17 @@ func sign(ctx context.Context, st store.Store, key, id []byte) error {
 // Forget deletes what an instance of the table has stored, when its epoch is over. It must not be running. If it was cut
 // short, do it again: until then Open refuses what is left.
 func (t Table[P]) Forget(ctx context.Context, st store.Store) error {
-	p := prefix(t.Name)
+	return forgetTable(ctx, st, t.Name)
+}
+
+func forgetTable(ctx context.Context, st store.Store, name string) error {
+	p := prefix(name)
 	for again := true; again; {
 		again = false
 		b := new(store.Batch)
 		for e, err := range st.Scan(p, prefixEnd(p)) {
 			if err != nil {
-				return fmt.Errorf("rule: forgetting %s: %w", t.Name, err)
+				return fmt.Errorf("rule: forgetting %s: %w", name, err)
 			}
 			if again = b.Len() == forgetMax; again {
 				break
@@ -193,7 +197,7 @@ func (t Table[P]) Forget(ctx context.Context, st store.Store) error {
 			b.Delete(e.Key)
 		}
 		if err := durably(ctx, st, b); err != nil {
-			return fmt.Errorf("rule: forgetting %s: %w", t.Name, err)
+			return fmt.Errorf("rule: forgetting %s: %w", name, err)
 		}
 	}
 	return nil

@@ -7,7 +7,7 @@ import (
 )
 
 // shadow gives every durable cell a second place: what is on the disk.
-func (m *Machine[P]) shadow() {
+func (m *machine) shadow() {
 	if len(m.vec.pools) > 0 {
 		panic("rule: Unsynced with a Pool is not explored: facts are said by Send, which waits")
 	}
@@ -26,7 +26,7 @@ func (m *Machine[P]) shadow() {
 }
 
 // unsynced reports whether a process has something that is not on the disk, or holds messages.
-func (m *Machine[P]) unsynced(pi int) bool {
+func (m *machine) unsynced(pi int) bool {
 	if m.net.used() {
 		for _, w := range m.net.held[pi] {
 			if w != 0 {
@@ -55,7 +55,7 @@ func (l *Log[E]) modelSynced(tx *Tx) uint64 {
 	return min(uint64(*upto), l.get(tx).last())
 }
 
-func (m *Machine[P]) syncs(pi int) {
+func (m *machine) syncs(pi int) {
 	for _, c := range m.procs[pi].space.cells {
 		if h := c.header(); h.kind == durable {
 			copy(m.vec.bytes(h.shadow, h.size), m.vec.bytes(h.off, h.size))
@@ -74,8 +74,7 @@ func (m *Machine[P]) syncs(pi int) {
 	}
 }
 
-// Durable returns the names of the table's durable Vars, Logs and Pools.
-func (m *Machine[P]) Durable() (names []string) {
+func (m *machine) Durable() (names []string) {
 	for _, c := range m.procs[0].space.cells {
 		if h := c.header(); h.kind == durable {
 			names = append(names, h.name)
@@ -84,15 +83,15 @@ func (m *Machine[P]) Durable() (names []string) {
 	return names
 }
 
-func (m *Machine[P]) crashes(pi int) {
+func (m *machine) crashes(pi int) {
 	*m.crash++
 	for _, c := range m.procs[pi].space.cells {
 		h := c.header()
-		pool, isPool := c.(modelPool)
+		pool, isPool := c.(interface{ inModel() *modelPool })
 		switch forgotten := h.name == m.world.Forget; {
 		case h.kind == history:
 		case forgotten && isPool:
-			pool.forget(&m.tx)
+			pool.inModel().forget(&m.tx)
 		case forgotten || h.kind != durable:
 			copy(m.vec.bytes(h.off, h.size), unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(&m.first[0]), h.off)), h.size))
 		case m.world.Unsynced:

@@ -6,34 +6,61 @@ import (
 )
 
 // Embed returns the rules for a larger state Q, of which part selects theirs. It composes tables.
+// part is called when an instance is made, so embedding costs nothing while the rules run.
+//
+//go:noinline
 func Embed[Q, P any](rules []Rule[P], part func(Q) P) []Rule[Q] {
-	contracts := func(cs []contract[P]) (out []contract[Q]) {
-		for _, c := range cs {
-			out = append(out, contract[Q]{c.name, func(before, after *Tx, q Q) bool { return c.ok(before, after, part(q)) }})
-		}
-		return out
-	}
 	out := make([]Rule[Q], len(rules))
 	for i, r := range rules {
-		out[i] = Rule[Q]{name: r.name, on: r.on, keep: r.keep, msg: r.msg, pre: contracts(r.pre), post: contracts(r.post),
-			make: func(q Q) clause[Q] { return embed(r.make(part(q)), part) }}
+		out[i] = Rule[Q]{r.ruleHead, func(q Q) clause { return r.make(part(q)) }}
 	}
 	return out
 }
 
-func embed[Q, P any](c clause[P], part func(Q) P) clause[Q] {
-	out := clause[Q]{show: c.show, carry: c.carry}
-	if c.bind != nil {
-		out.bind = func(tx *Tx, q Q) int { return c.bind(tx, part(q)) }
+// WrapTable returns t with the state type Q. wrap makes a Q of a new state, and part returns that state.
+//
+//go:noinline
+func WrapTable[Q, P any](t Table[P], wrap func(P) Q, part func(Q) P) Table[Q] {
+	return Table[Q]{t.Name, t.Version, func(s *Space) Q { return wrap(t.New(s)) }, Embed(t.Rules, part)}
+}
+
+// WrapWorld is [WrapTable] for a whole model.
+func WrapWorld[Q, P any](w World[P], wrap func(P) Q, part func(Q) P) World[Q] {
+	parts := func(qs []Q) []P { return convertAll(qs, part) }
+	out := World[Q]{
+		Table: WrapTable(w.Table, wrap, part), Moves: Embed(w.Moves, parts),
+		Invariant: onPart(w.Invariant, parts), Lemmas: onPart(w.Lemmas, parts), Goal: onPart(w.Goal, parts), Bound: onPart(w.Bound, parts),
+
+		Peers: w.Peers, Faulty: w.Faulty, FaultyFacts: w.FaultyFacts, Crashes: w.Crashes, Forget: w.Forget,
+		Turns: w.Turns, Once: w.Once, Unsynced: w.Unsynced, Unbatched: w.Unbatched, PromptHost: w.PromptHost,
+		SeparateViews: w.SeparateViews, UntrackedTimers: w.UntrackedTimers,
+		MessagesMax: w.MessagesMax, StatesMax: w.StatesMax, Progress: w.Progress, room: w.room, expirySteps: w.expirySteps,
 	}
-	if c.when != nil {
-		out.when = func(tx *Tx, q Q, i int) bool { return c.when(tx, part(q), i) }
-		out.do = func(tx *Tx, q Q, i int) { c.do(tx, part(q), i) }
-	} else {
-		out.hear = func(tx *Tx, q Q, m any) bool { return c.hear(tx, part(q), m) }
-		out.take = func(tx *Tx, q Q, m any) { c.take(tx, part(q), m) }
+	if w.Host != nil {
+		out.Host = func(tx *Tx, q Q, m Message) { w.Host(tx, part(q), m) }
+	}
+	if w.Start != nil {
+		out.Start = func(tx *Tx, q Q) { w.Start(tx, part(q)) }
 	}
 	return out
+}
+
+func convertAll[Q, P any](qs []Q, part func(Q) P) []P {
+	ps := make([]P, len(qs))
+	for i, q := range qs {
+		ps[i] = part(q)
+	}
+	return ps
+}
+
+// onPart returns nil if f is nil.
+//
+//go:noinline
+func onPart[Q, P, R any](f func(*Tx, P) R, part func(Q) P) func(*Tx, Q) R {
+	if f == nil {
+		return nil
+	}
+	return func(tx *Tx, q Q) R { return f(tx, part(q)) }
 }
 
 // Select merges variants of the same rules, such as those that were made for different members: an
@@ -45,22 +72,12 @@ func Select[P any](variants [][]Rule[P], which func(P) int) ([]Rule[P], error) {
 	}
 	out := slices.Clone(variants[0])
 	for i, v := range variants {
-		if !slices.EqualFunc(out, v, func(a, b Rule[P]) bool {
-			return a.name == b.name && a.msg == b.msg && a.keep == b.keep && len(a.pre) == len(b.pre) && len(a.post) == len(b.post)
-		}) {
+		if !slices.EqualFunc(out, v, func(a, b Rule[P]) bool { return a.ruleHead == b.ruleHead }) {
 			return nil, fmt.Errorf("rule: variant %d has other rules than variant 0", i)
 		}
 	}
 	for i := range out {
-		contracts := func(of func(*Rule[P]) []contract[P]) (cs []contract[P]) {
-			for k, c := range of(&variants[0][i]) {
-				cs = append(cs, contract[P]{c.name, func(before, after *Tx, p P) bool { return of(&variants[which(p)][i])[k].ok(before, after, p) }})
-			}
-			return cs
-		}
-		out[i].pre = contracts(func(r *Rule[P]) []contract[P] { return r.pre })
-		out[i].post = contracts(func(r *Rule[P]) []contract[P] { return r.post })
-		out[i].make = func(p P) clause[P] { return variants[which(p)][i].make(p) }
+		out[i].make = func(p P) clause { return variants[which(p)][i].make(p) }
 	}
 	return out, nil
 }

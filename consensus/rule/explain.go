@@ -6,8 +6,7 @@ import (
 	"strings"
 )
 
-// Drop deletes a conjunct of a rule.
-func (m *Machine[P]) Drop(rule, conjunct string) {
+func (m *machine) Drop(rule, conjunct string) {
 	for i, r := range m.world.Table.Rules {
 		if r.name == rule {
 			m.drop, m.probe.drop = i, conjunct
@@ -21,14 +20,12 @@ type conjunct struct {
 	name string
 }
 
-// Conjuncts makes seen be told of each conjunct that is evaluated. It costs time.
-func (m *Machine[P]) Conjuncts(seen func(rule, conjunct string)) {
+func (m *machine) Conjuncts(seen func(rule, conjunct string)) {
 	m.probe.seen = func(c string) { seen(m.world.Table.Rules[m.drop].name, c) }
 	m.alone = map[conjunct]bool{}
 }
 
-// Blocked reports whether, since Conjuncts, a guard was false that would have held without this conjunct. If none was, no step depends on it.
-func (m *Machine[P]) Blocked(rule, name string) bool {
+func (m *machine) Blocked(rule, name string) bool {
 	for i, r := range m.world.Table.Rules {
 		if r.name == rule && m.alone[conjunct{i, name}] {
 			return true
@@ -38,7 +35,7 @@ func (m *Machine[P]) Blocked(rule, name string) bool {
 }
 
 // blocks notes a conjunct if a guard that was false holds without it. One that panics without it counts too: whoever deletes it will see that.
-func (m *Machine[P]) blocks(ri int, guard func() bool) {
+func (m *machine) blocks(ri int, guard func() bool) {
 	c := conjunct{ri, m.probe.blocked}
 	if c.name == "" || m.rehearsing || m.alone[c] {
 		return
@@ -58,7 +55,7 @@ func (m *Machine[P]) blocks(ri int, guard func() bool) {
 }
 
 // look makes the next guard go through the probe.
-func (m *Machine[P]) look(ri int) {
+func (m *machine) look(ri int) {
 	if m.probe.seen != nil {
 		m.drop, m.probe.blocked = ri, ""
 	}
@@ -75,8 +72,7 @@ func words(ws ...string) string {
 	return out
 }
 
-// Describe lists the state of every process, one line each.
-func (m *Machine[P]) Describe() (lines []string) {
+func (m *machine) Describe() (lines []string) {
 	for _, p := range m.procs {
 		line := p.space.self.String() + ":"
 		for _, c := range p.space.cells {
@@ -89,30 +85,28 @@ func (m *Machine[P]) Describe() (lines []string) {
 	return lines
 }
 
-// Why says for each binding of a rule about state which conjunct blocks it now; "" for one that holds. It assumes
-// that every fact has arrived and every running timer has expired.
-func (m *Machine[P]) Why(self Peer, rule string) (blocked []string) {
+func (m *machine) Why(self Peer, rule string) (blocked []string) {
 	for pi, p := range m.procs {
 		for ri, r := range m.world.Table.Rules {
 			if m.world.Peers[pi] == self && r.name == rule && !r.on {
 				m.vec.now.step++
 				m.vec.now.instant++
-				m.vec.now.guessing(guessYes, func() { blocked = append(blocked, why(&p.rules[ri], &m.tx, p.p)...) })
+				m.vec.now.guessing(guessYes, func() { blocked = append(blocked, why(&p.rules[ri], &m.tx)...) })
 			}
 		}
 	}
 	return blocked
 }
 
-func why[P any](c *clause[P], tx *Tx, p P) (blocked []string) {
+func why(c *clause, tx *Tx) (blocked []string) {
 	n := 1
 	if c.bind != nil {
-		n = c.bind(tx, p)
+		n = c.bind(tx)
 	}
 	for i := range n {
 		pr := probe{}
 		tx.probe = &pr
-		if !c.when(tx, p, i) && pr.blocked == "" {
+		if !c.when(tx, i) && pr.blocked == "" {
 			pr.blocked = "a conjunct without a name"
 		}
 		tx.probe = nil
@@ -121,8 +115,7 @@ func why[P any](c *clause[P], tx *Tx, p P) (blocked []string) {
 	return blocked
 }
 
-// Tell says in words what step l of the current state is.
-func (m *Machine[P]) Tell(l uint32) string {
+func (m *machine) Tell(l uint32) string {
 	plain, _ := m.variants.resolve(l)
 	pi, ri, i := parts(plain)
 	rules, open := m.rehearse(l)
@@ -151,7 +144,7 @@ func (m *Machine[P]) Tell(l uint32) string {
 
 // rehearse makes a step and takes it back. It returns the rules that begin the step, and whether
 // the turn stays open. It may be called from within Successors.
-func (m *Machine[P]) rehearse(l uint32) (rules string, open bool) {
+func (m *machine) rehearse(l uint32) (rules string, open bool) {
 	var told []string
 	now := &m.vec.now
 	src, err, then, path, used := m.src, m.err, m.then, now.path, now.used

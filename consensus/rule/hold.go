@@ -36,7 +36,7 @@ type shower interface {
 
 // settle ends a turn that has committed: early messages leave, what is durable is handed to the store, and the rest
 // leaves too, or is held.
-func (m *Module[P]) settle(ctx context.Context) error {
+func (m *module) settle(ctx context.Context) error {
 	t, h := &m.turn, &m.hold
 	if len(t.early) > 0 {
 		if err := m.w.Out(ctx, t.early); err != nil {
@@ -69,7 +69,7 @@ func (m *Module[P]) settle(ctx context.Context) error {
 }
 
 // write hands the turn's durable changes to the store. The ticket is nil if there are none.
-func (m *Module[P]) write(ctx context.Context) (*store.Ticket, error) {
+func (m *module) write(ctx context.Context) (*store.Ticket, error) {
 	h, s := &m.hold, m.space
 	h.shows = h.shows[:0]
 	for i, l := range s.logs { // an entry that was cut off does not become durable by its old turn
@@ -116,11 +116,11 @@ func (m *Module[P]) write(ctx context.Context) (*store.Ticket, error) {
 }
 
 // quiet reports that nobody waits for this turn to be durable: it says and shows nothing, and there are no logs, of which rules may ask what is synced.
-func (m *Module[P]) quiet() bool {
+func (m *module) quiet() bool {
 	return len(m.turn.out)+len(m.hold.shows)+len(m.space.logs) == 0 && !m.tx.ended
 }
 
-func (m *Module[P]) ends(into []uint64) []uint64 {
+func (m *module) ends(into []uint64) []uint64 {
 	into = into[:0]
 	for _, l := range m.space.logs {
 		into = append(into, l.end())
@@ -129,7 +129,7 @@ func (m *Module[P]) ends(into []uint64) []uint64 {
 }
 
 // free lets the turns leave whose tickets are done.
-func (m *Module[P]) free(ctx context.Context) error {
+func (m *module) free(ctx context.Context) error {
 	h, n := &m.hold, 0
 	for ; n < len(h.turns); n++ {
 		t, done := &h.turns[n], false
@@ -157,7 +157,7 @@ func (m *Module[P]) free(ctx context.Context) error {
 }
 
 // flush waits for everything that is held.
-func (m *Module[P]) flush(ctx context.Context) error {
+func (m *module) flush(ctx context.Context) error {
 	for len(m.hold.turns) > 0 {
 		if err := m.hold.turns[0].ticket.Wait(ctx); err != nil {
 			return m.undurable(err)
@@ -169,12 +169,12 @@ func (m *Module[P]) flush(ctx context.Context) error {
 	return nil
 }
 
-func (m *Module[P]) undurable(err error) error {
+func (m *module) undurable(err error) error {
 	return fmt.Errorf("rule: a turn of %s did not become durable: %w", m.table.Name, err)
 }
 
 // leave says what a turn has to say, and shows what it has changed.
-func (m *Module[P]) leave(ctx context.Context, t heldTurn) error {
+func (m *module) leave(ctx context.Context, t heldTurn) error {
 	for i, l := range m.space.logs {
 		m.hold.news |= l.sync(t.ends[i])
 	}

@@ -6,7 +6,7 @@ import (
 )
 
 // start lets the host's model greet a process that is new or has crashed.
-func (m *Machine[P]) start(pi int) {
+func (m *machine) start(pi int) {
 	if m.world.Start != nil {
 		m.proc = pi
 		m.world.Start(&m.tx, m.ps[pi])
@@ -16,7 +16,7 @@ func (m *Machine[P]) start(pi int) {
 
 // answer delivers what Host has sent under World.PromptHost, each message in a turn of its own if
 // turns is set.
-func (m *Machine[P]) answer(turns bool) {
+func (m *machine) answer(turns bool) {
 	m.answering = true
 	for i := 0; i < len(m.answers) && m.err == nil; i++ {
 		id := m.answers[i]

@@ -70,8 +70,7 @@ func (v *variants) resolve(l uint32) (uint32, []choice) {
 	return s.label, slices.Clone(s.path)
 }
 
-// Actor returns the process that makes step l. It returns false for a move and for a crash.
-func (m *Machine[P]) Actor(l uint32) (Peer, bool) {
+func (m *machine) Actor(l uint32) (Peer, bool) {
 	plain, _ := m.variants.resolve(l)
 	pi, ri, _ := parts(plain)
 	if pi == len(m.procs) || ri == doCrash {

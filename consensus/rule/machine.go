@@ -6,15 +6,13 @@ import (
 	"slices"
 )
 
-// Machine is a world's transitions over a state vector, one step at a time: for programs that search, and for those
-// that follow somebody else's trace. A network loses, duplicates and reorders: what has been said can be heard at any
-// time, any number of times, or never.
-type Machine[P any] struct {
-	world    World[P]
+// machine implements Machine for every type of state.
+type machine struct {
+	world    World[any]
 	vec      *vector
-	procs    []process[P]
-	ps       []P
-	moves    []clause[[]P]
+	procs    []process
+	ps       []any
+	moves    []clause
 	net      network
 	tx       Tx // of rules
 	observer Tx // of invariants, contracts and moves
@@ -56,18 +54,16 @@ type Machine[P any] struct {
 	sampler    sampler
 }
 
-type process[P any] struct {
-	p      P
+type process struct {
+	p      any
 	space  *Space
-	rules  []clause[P]
+	rules  []clause
 	local  []byte                  // its cells in the vector
 	checks map[string]*localChecks // by the content of local
 	check  *localChecks            // of the current state
 }
 
-// Machine builds the world's processes over one state vector. If a rule panics before the first
-// state, the panic is put off until the machine begins, loads or steps, so that Running can name it.
-func (w World[P]) Machine() *Machine[P] {
+func newMachine(w World[any]) *machine {
 	if w.MessagesMax == 0 {
 		w.MessagesMax = 256
 	}
@@ -75,20 +71,20 @@ func (w World[P]) Machine() *Machine[P] {
 		panic("rule: a world has 1 to 32 processes, at most a thousand rules and at most 65,535 messages")
 	}
 	for {
-		if m := w.build(); m != nil {
+		if m := build(&w); m != nil {
 			return m
 		}
 	}
 }
 
 // build returns nil if w had to grow.
-func (w *World[P]) build() (built *Machine[P]) {
+func build(w *World[any]) (built *machine) {
 	defer func() {
 		if r := recover(); r != nil && !w.Grow(r) {
 			panic(r)
 		}
 	}()
-	m := &Machine[P]{world: *w, vec: newVector(), drop: -1, turns: &turnState{}, viewRandom: rand.New(rand.NewPCG(1, 1))}
+	m := &machine{world: *w, vec: newVector(), drop: -1, turns: &turnState{}, viewRandom: rand.New(rand.NewPCG(1, 1))}
 	m.vec.faulty, m.vec.room, m.vec.untracked, m.vec.turns = w.Faulty, w.room, w.UntrackedTimers, w.Turns
 	m.vec.crashes = w.Crashes > 0
 	m.vec.now.begin()
@@ -130,9 +126,9 @@ func (w *World[P]) build() (built *Machine[P]) {
 	return m
 }
 
-func (m *Machine[P]) addProcess(self Peer) {
+func (m *machine) addProcess(self Peer) {
 	s, from := &Space{self: self, vec: m.vec}, m.vec.used
-	p := process[P]{p: m.world.Table.New(s), space: s, checks: map[string]*localChecks{}}
+	p := process{p: m.world.Table.New(s), space: s, checks: map[string]*localChecks{}}
 	s.sealed, p.local = true, m.vec.bytes(from, m.vec.used-from)
 	for _, r := range m.world.Table.Rules {
 		p.rules = append(p.rules, r.make(p.p))
@@ -142,7 +138,7 @@ func (m *Machine[P]) addProcess(self Peer) {
 
 // connectPools places the pools and the views. A turn fires every rule that holds, so it depends on
 // what has not arrived: turns always need separate views.
-func (m *Machine[P]) connectPools() {
+func (m *machine) connectPools() {
 	for _, list := range m.world.FaultyFacts {
 		if m.vec.pools[list.pool] == nil {
 			panic(fmt.Sprintf("rule: FaultyFacts: table %s has no pool %q", m.world.Table.Name, list.pool))
@@ -175,35 +171,26 @@ type Caveats struct {
 	Early bool
 }
 
-// Caveats returns what the machine has noticed so far.
-func (m *Machine[P]) Caveats() Caveats { return m.vec.caveats }
+func (m *machine) Caveats() Caveats { return m.vec.caveats }
 
-// State is the current state; it is overwritten by the next step.
-func (m *Machine[P]) State() []uint64 { return m.vec.state() }
+func (m *machine) State() []uint64 { return m.vec.state() }
 
-// Load makes state the current one.
-func (m *Machine[P]) Load(state []uint64) {
+func (m *machine) Load(state []uint64) {
 	m.checkBegun()
 	copy(m.vec.state(), state)
 	m.src, m.err, m.tx.resting, m.tx.probe = state, nil, false, nil
 }
 
-// Processes are the instances, in the order of World.Peers, and a Tx to read them with.
-func (m *Machine[P]) Processes() (*Tx, []P) { return &m.observer, m.ps }
+func (m *machine) Err() error { return m.err }
 
-// Err is what the last step broke: a contract, or a promise such as to say one thing a slot.
-func (m *Machine[P]) Err() error { return m.err }
-
-// Running names the process and rule whose guard or action is running, for the report of a panic.
-func (m *Machine[P]) Running() string {
+func (m *machine) Running() string {
 	if m.proc >= len(m.procs) {
 		return "a move"
 	}
 	return words(m.world.Peers[m.proc].String(), m.world.Table.Rules[m.rule].name)
 }
 
-// Fired says how often each rule of the table has fired.
-func (m *Machine[P]) Fired() map[string]int {
+func (m *machine) Fired() map[string]int {
 	fired := map[string]int{}
 	for i, r := range m.world.Table.Rules {
 		fired[r.name] += m.fired[i]
@@ -211,8 +198,7 @@ func (m *Machine[P]) Fired() map[string]int {
 	return fired
 }
 
-// Then names the rules that have fired in the last step besides its first: see World.Turns.
-func (m *Machine[P]) Then() (names []string) {
+func (m *machine) Then() (names []string) {
 	for _, ri := range m.then {
 		names = append(names, m.world.Table.Rules[ri].name)
 	}

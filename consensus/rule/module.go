@@ -51,19 +51,17 @@ type Fired struct {
 // slot. The error that wraps it names the rule or the slot.
 var ErrBroken = errors.New("rule: a table has broken a promise")
 
-// Module is a running instance of a table. Post and Offer may be called from any task; Run belongs to one.
-type Module[P any] struct {
-	State P // others may read its Outputs, by Seen, and nothing else
-
-	table  Table[P]
+// module implements Module for every type of state.
+type module struct {
+	table  Table[any]
 	w      Wiring
 	space  *Space
 	inbox  *inbox
-	rules  []*armed[P]
-	on     []*armed[P]
-	kinds  map[reflect.Type][]*armed[P]
+	rules  []*armed
+	on     []*armed
+	kinds  map[reflect.Type][]*armed
 	tx     Tx
-	turn   turn[P]
+	turn   turn
 	hold   hold
 	birth  time.Time // the zero of the module's time
 	asleep int64     // the time of the last turn
@@ -73,27 +71,26 @@ type Module[P any] struct {
 
 	everRead uint64       // by any guard or domain
 	lastType reflect.Type // and its entry in kinds
-	lastKind []*armed[P]
+	lastKind []*armed
 	random   *rand.Rand
 }
 
-// Open makes an instance of a table and restores what its store has.
-func Open[P any](ctx context.Context, t Table[P], w Wiring) (*Module[P], error) {
+func openModule(ctx context.Context, t Table[any], w Wiring) (_ *module, state any, _ error) {
 	if t.Name == "" || strings.Contains(t.Name, "\x00") {
 		panic("rule: a table without a name")
 	}
 	defaults(&w)
 	s := &Space{self: w.Self, watchers: watchers{}}
-	m := &Module[P]{table: t, w: w, space: s, inbox: newInbox(t.Name, w.InboxMax), kinds: map[reflect.Type][]*armed[P]{}, alarm: alarm{rang: stm.NewVar(int64(0)).Label(t.Name + " timers")}}
-	m.State = t.New(s)
+	m := &module{table: t, w: w, space: s, inbox: newInbox(t.Name, w.InboxMax), kinds: map[reflect.Type][]*armed{}, alarm: alarm{rang: stm.NewVar(int64(0)).Label(t.Name + " timers")}}
+	state = t.New(s)
 	s.sealed = true
 	if w.Store != nil {
 		if err := restore(ctx, w.Store, s, t.Name, identity(s, t.Name, t.Version, w.Cluster)); err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 	}
 	for i := range t.Rules {
-		a := &armed[P]{Rule: &t.Rules[i], clause: t.Rules[i].make(m.State)}
+		a := &armed{ruleHead: t.Rules[i].ruleHead, clause: t.Rules[i].make(state)}
 		if a.on {
 			m.on = append(m.on, a)
 		} else {
@@ -107,7 +104,7 @@ func Open[P any](ctx context.Context, t Table[P], w Wiring) (*Module[P], error) 
 	}
 	m.tx.out, m.random = m, env.Rand(ctx)
 	m.hold.delta.prefix = prefix(t.Name)
-	return m, nil
+	return m, state, nil
 }
 
 func defaults(w *Wiring) {
@@ -124,8 +121,7 @@ func defaults(w *Wiring) {
 	}
 }
 
-// Post gives the module messages from a peer, in this order. It waits while the inbox is full.
-func (m *Module[P]) Post(ctx context.Context, from Peer, bodies ...any) error {
+func (m *module) Post(ctx context.Context, from Peer, bodies ...any) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		if !m.Offer(tx, from, bodies...) {
 			return stm.ErrRetry
@@ -134,14 +130,11 @@ func (m *Module[P]) Post(ctx context.Context, from Peer, bodies ...any) error {
 	})
 }
 
-// Offer is Post as part of a transaction. It reports whether there was room for all.
-func (m *Module[P]) Offer(tx *stm.Tx, from Peer, bodies ...any) bool {
+func (m *module) Offer(tx *stm.Tx, from Peer, bodies ...any) bool {
 	return m.inbox.put(tx, from, bodies)
 }
 
-// Run runs the module until ctx ends, a rule says End, or something fails. After an error the module is finished: what
-// it has not said stays unsaid, and a new Open goes on from the store.
-func (m *Module[P]) Run(ctx context.Context) error {
+func (m *module) Run(ctx context.Context) error {
 	defer m.unwind()
 	for _, p := range m.space.hears {
 		if ms := p.again(); len(ms) > 0 {
@@ -169,9 +162,7 @@ type question struct {
 	answer *stm.Var[[]string]
 }
 
-// Why says for each binding of a rule about state which conjunct blocks it now; "" for one that holds. It waits for
-// the module to answer at the end of a turn.
-func (m *Module[P]) Why(ctx context.Context, rule string) ([]string, error) {
+func (m *module) Why(ctx context.Context, rule string) ([]string, error) {
 	q := &question{rule, stm.NewVar[[]string](nil)}
 	if err := m.Post(ctx, Host, q); err != nil {
 		return nil, err
@@ -183,11 +174,11 @@ func (m *Module[P]) Why(ctx context.Context, rule string) ([]string, error) {
 	})
 }
 
-func (m *Module[P]) answer(tx *stm.Tx, q *question) {
+func (m *module) answer(tx *stm.Tx, q *question) {
 	as := []string{}
 	for _, a := range m.rules {
 		if a.name == q.rule {
-			as = append(as, why(&a.clause, &m.tx, m.State)...)
+			as = append(as, why(&a.clause, &m.tx)...)
 		}
 	}
 	q.answer.Set(tx, as)

@@ -44,11 +44,9 @@ const copiesMax = 4
 
 func isSet(set []uint64, id int) bool { return set[id>>6]&(1<<(id&63)) != 0 }
 
-func (n *network) init(vec *vector, w interface {
-	network() (int, int, []reflect.Type)
-}) {
+func (n *network) init(vec *vector, w *World[any]) {
 	var held int
-	n.most, held, n.on = w.network()
+	n.most, held, n.on = networkOf(w)
 	if n.most > 0 {
 		n.max = max(64, vec.room[messages])
 	}
@@ -62,8 +60,8 @@ func (n *network) init(vec *vector, w interface {
 
 const messages = "\x00messages" // in World.room
 
-// network says how many messages there may be, how many processes hold some, and what they hear.
-func (w World[P]) network() (most, held int, on []reflect.Type) {
+// networkOf says how many messages there may be, how many processes hold some, and what they hear.
+func networkOf(w *World[any]) (most, held int, on []reflect.Type) {
 	talks := false
 	for _, r := range w.Table.Rules {
 		on = append(on, r.msg)
@@ -163,10 +161,10 @@ func (n *network) put(set []uint64, id int, counted bool) {
 func (m Message) reaches(p Peer) bool { return m.To == p || m.To == All && m.From != p }
 
 // consumed reports whether receiving msg removes it from the network.
-func (m *Machine[P]) consumed(msg Message) bool { return m.world.Once || msg.From == Host }
+func (m *machine) consumed(msg Message) bool { return m.world.Once || msg.From == Host }
 
 // send implements sink.
-func (m *Machine[P]) send(msg Message, early bool) {
+func (m *machine) send(msg Message, early bool) {
 	if msg.To == Host && m.world.Host != nil && m.proc < len(m.procs) {
 		msg.From = m.world.Peers[m.proc]
 		m.world.Host(&m.tx, m.ps[m.proc], msg)
@@ -198,7 +196,7 @@ func (m *Machine[P]) send(msg Message, early bool) {
 
 // post adds a message to a set. A move can be repeated at will, so it adds no copy of a message
 // that was in flight before it.
-func (m *Machine[P]) post(msg Message, set []uint64, injected bool) {
+func (m *machine) post(msg Message, set []uint64, injected bool) {
 	id, ok := m.net.id(msg)
 	if !ok {
 		return
@@ -224,12 +222,12 @@ func (m *Machine[P]) post(msg Message, set []uint64, injected bool) {
 }
 
 // broken implements sink.
-func (m *Machine[P]) broken(what string) {
+func (m *machine) broken(what string) {
 	m.err = fmt.Errorf("%s: %s", m.world.Peers[m.proc], what)
 }
 
 // deliveries yields the steps in which a process receives a message. Of equal copies, it takes the last.
-func (m *Machine[P]) deliveries(yield func(uint32) bool) bool {
+func (m *machine) deliveries(yield func(uint32) bool) bool {
 	for w := range m.net.bag {
 		for b := m.net.bag[w]; b != 0; b &= b - 1 {
 			id := w<<6 | bits.TrailingZeros64(b)
@@ -248,7 +246,7 @@ func (m *Machine[P]) deliveries(yield func(uint32) bool) bool {
 }
 
 // hear gives message id to a process, and reports whether a rule takes it.
-func (m *Machine[P]) hear(pi, id int) (taken bool) {
+func (m *machine) hear(pi, id int) (taken bool) {
 	p, msg := &m.procs[pi], &m.net.msgs[id]
 	m.proc, m.tx.from = pi, msg.From
 	for _, ri := range m.net.heard[msg.kind] {
@@ -257,11 +255,11 @@ func (m *Machine[P]) hear(pi, id int) (taken bool) {
 		if ri == m.drop || m.probe.seen != nil {
 			m.look(ri)
 		}
-		ok := c.hear(&m.tx, p.p, msg.Body)
+		ok := c.hear(&m.tx, msg.Body)
 		m.tx.probe = nil
 		if !ok {
 			if m.alone != nil {
-				m.blocks(ri, func() bool { return c.hear(&m.tx, p.p, msg.Body) })
+				m.blocks(ri, func() bool { return c.hear(&m.tx, msg.Body) })
 			}
 			continue
 		}
@@ -276,9 +274,9 @@ func (m *Machine[P]) hear(pi, id int) (taken bool) {
 		if m.answering {
 			m.then = append(m.then, ri)
 		}
-		m.require(ri, p.p)
-		c.take(&m.tx, p.p, msg.Body)
-		m.ensure(ri, p.p)
+		m.require(ri, c)
+		c.take(&m.tx, msg.Body)
+		m.ensure(ri, c)
 		if !r.keep {
 			break
 		}

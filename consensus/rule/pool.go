@@ -17,20 +17,18 @@ import (
 // In a model, invariants, contracts and moves see all that has been said, even below the floor.
 type Pool[S, V comparable] struct {
 	mark
-	limits    Limits[S]
-	slots     slotMap[S, column[S, V]]
-	added     []added[S] // in this turn, to be undone
-	caught    map[Peer]bool
-	news      []Peer // caught in this turn
-	below     *S     // floor
-	newlow    *S
-	count     []int // slots by author
-	values    equality[V]
-	places    equality[S]
-	named     bool         // an earlier pool has the same types, so facts travel as PoolFact
-	dense     *dense[S, V] // in a state vector
-	floors    *floors      // in a state vector; nil without Limits.Below
-	floorStep uint64       // the step in which floors was last brought up to date
+	limits Limits[S]
+	slots  slotMap[S, column[S, V]]
+	added  []added[S] // in this turn, to be undone
+	caught map[Peer]bool
+	news   []Peer // caught in this turn
+	below  *S     // floor
+	newlow *S
+	count  []int // slots by author
+	values equality[V]
+	places equality[S]
+	named  bool              // an earlier pool has the same types, so facts travel as PoolFact
+	model  *typedModel[S, V] // nil in a module
 
 	seed       maphash.Seed // of topics
 	sorted     []S          // what Slots returns; nil until it is asked for
@@ -128,7 +126,7 @@ func NewPool[S, V comparable](s *Space, name string, l Limits[S]) *Pool[S, V] {
 	p.named = slices.ContainsFunc(s.hears, func(h hearer) bool { _, same := h.(*Pool[S, V]); return same })
 	s.hears = append(s.hears, p)
 	if s.vec != nil {
-		p.inVector(s.vec)
+		p.model = newTypedModel(p)
 	}
 	return p
 }
@@ -146,8 +144,8 @@ func (p *Pool[S, V]) weight(author Peer, slot S) uint64 {
 func (p *Pool[S, V]) Say(tx *Tx, slot S, v V) {
 	switch _, fresh := p.own(tx, slot, v); {
 	case !fresh:
-	case p.dense != nil:
-		p.announce(tx, slot, v)
+	case p.model != nil:
+		p.model.untyped.announce(tx, p.model.slots.id(slot), p.model.values.id(v))
 	default:
 		tx.Send(All, p.wrap(Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v}))
 	}
@@ -159,7 +157,10 @@ func (p *Pool[S, V]) own(tx *Tx, slot S, v V) (held, fresh bool) {
 		tx.out.broken(fmt.Sprintf("says %v in %s %v, and is no author", v, p.name, slot))
 		return false, false
 	}
-	if p.forgotten(slot) || p.pruned(tx, slot) {
+	if m := p.model; m != nil {
+		return m.untyped.modelSay(tx, m.slots.id(slot), m.values.id(v))
+	}
+	if p.forgotten(slot) {
 		return false, false
 	}
 	if was, ok := p.Own(tx, slot); ok {
@@ -168,20 +169,12 @@ func (p *Pool[S, V]) own(tx *Tx, slot S, v V) (held, fresh bool) {
 		}
 		return held, false
 	}
-	if p.dense != nil {
-		if was, lost := p.modelOwn(&Tx{}, slot); lost && !p.values.equal(was, v) {
-			tx.out.broken(fmt.Sprintf("says %v after it has forgotten %v in %s %v", v, was, p.name, slot))
-		}
-		tx.writes |= p.bit
-		p.dense.put(p.sp.self, slot, v)
-	} else {
-		p.put(tx, Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v})
-	}
+	p.put(tx, Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v})
 	return true, true
 }
 
 // author reports whether the process may say something: others only listen.
-func (p *Pool[S, V]) author() bool { return int(p.sp.self) < p.limits.Authors }
+func (p *Pool[S, V]) author() bool { return p.sp.self < Peer(p.limits.Authors) }
 
 // Own is what the process itself has said in slot. Who is no author has said nothing.
 func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
@@ -189,8 +182,12 @@ func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
 	if !p.author() {
 		return v, false
 	}
-	if p.dense != nil {
-		return p.modelOwn(tx, slot)
+	if m := p.model; m != nil {
+		id, ok := m.untyped.modelOwn(tx, m.slots.id(slot))
+		if ok {
+			v = m.values.all[id]
+		}
+		return v, ok
 	}
 	p.read(tx, oneAuthor, slot, uint64(p.sp.self))
 	if c := p.slots.get(slot); c != nil && c.spoke[p.sp.self] > 0 {
@@ -206,8 +203,8 @@ func (p *Pool[S, V]) Own(tx *Tx, slot S) (v V, ok bool) {
 // Has reports whether author has said v in slot.
 func (p *Pool[S, V]) Has(tx *Tx, author Peer, slot S, v V) bool {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelHas(tx, p.visible(tx, slot), author, v)
+	if m := p.model; m != nil {
+		return m.untyped.modelHas(tx, m.untyped.visible(tx, m.slots.id(slot)), author, m.values.id(v))
 	}
 	p.read(tx, oneAuthor, slot, uint64(author))
 	if c := p.slots.get(slot); c != nil && author < Peer(len(c.spoke)) && c.spoke[author] > 0 {
@@ -221,8 +218,8 @@ func (p *Pool[S, V]) Has(tx *Tx, author Peer, slot S, v V) bool {
 // Weight is the weight of those who have said v in slot.
 func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelWeight(tx, slot, v)
+	if m := p.model; m != nil {
+		return m.untyped.modelWeight(tx, m.slots.id(slot), m.values.id(v))
 	}
 	p.readValue(tx, slot, v)
 	if c := p.slots.get(slot); c != nil {
@@ -236,8 +233,12 @@ func (p *Pool[S, V]) Weight(tx *Tx, slot S, v V) uint64 {
 // WeightAny is the weight of those who have said anything in one of the slots.
 func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelWeightAny(tx, slots)
+	if m := p.model; m != nil {
+		ids := make([]slotID, 0, 4)
+		for _, slot := range slots {
+			ids = append(ids, m.slots.id(slot))
+		}
+		return m.untyped.modelWeightAny(tx, ids)
 	}
 	columns := make([]*column[S, V], 0, 4)
 	for _, slot := range slots {
@@ -267,8 +268,11 @@ func (p *Pool[S, V]) WeightAny(tx *Tx, slots ...S) (sum uint64) {
 // arrival. A model has no proofs.
 func (p *Pool[S, V]) Facts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelFacts(tx, slot, v)
+	if m := p.model; m != nil {
+		for _, author := range m.untyped.modelAuthors(make([]Peer, 0, 16), tx, m.slots.id(slot), m.values.id(v)) {
+			fs = append(fs, Fact[S, V]{Author: author, Slot: slot, Value: v})
+		}
+		return fs
 	}
 	p.readValue(tx, slot, v)
 	if c := p.slots.get(slot); c != nil {
@@ -285,8 +289,8 @@ func (p *Pool[S, V]) Facts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 // faulty authors must list theirs in World.FaultyFacts.
 func (p *Pool[S, V]) Values(tx *Tx, slot S) (vs []V) {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelValues(tx, slot)
+	if m := p.model; m != nil {
+		return m.values.list(m.untyped.modelValues(make([]valueID, 0, 16), tx, m.slots.id(slot)))
 	}
 	p.read(tx, whichValues, slot, 0)
 	if c := p.slots.get(slot); c != nil {
@@ -303,8 +307,8 @@ func (p *Pool[S, V]) Floor(tx *Tx, floor S) {
 		panic("rule: pool " + p.name + ": Floor without Limits.Below")
 	}
 	tx.armed = true
-	if p.dense != nil {
-		p.modelFloor(tx, floor)
+	if m := p.model; m != nil {
+		m.untyped.modelFloor(tx, m.slots.id(floor))
 		return
 	}
 	if p.forgotten(floor) || p.newlow != nil && p.limits.Below(floor, *p.newlow) {

@@ -10,8 +10,8 @@ import (
 // in World.FaultyFacts.
 func (p *Pool[S, V]) Slots(tx *Tx) []S {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelSlots(tx)
+	if m := p.model; m != nil {
+		return m.slots.list(m.untyped.modelSlots(make([]slotID, 0, 16), tx))
 	}
 	if tx.watching {
 		tx.lists().topics = append(tx.lists().topics, p.topic(whichSlots, 0, 0))
@@ -38,8 +38,8 @@ func (p *Pool[S, V]) compare(a, b S) int {
 // in World.FaultyFacts.
 func (p *Pool[S, V]) WeightWhere(tx *Tx, slot S, ok func(V) bool) (sum uint64) {
 	tx.reads |= p.bit
-	if p.dense != nil {
-		return p.modelWeightWhere(tx, slot, ok)
+	if m := p.model; m != nil {
+		return m.untyped.modelWeightWhere(tx, m.slots.id(slot), func(id valueID) bool { return ok(m.values.all[id]) })
 	}
 	p.read(tx, wholeSlot, slot, 0)
 	c := p.slots.get(slot)
@@ -72,8 +72,8 @@ func (p *Pool[S, V]) WeightWhere(tx *Tx, slot S, ok func(V) bool) (sum uint64) {
 func (p *Pool[S, V]) SendTo(tx *Tx, to Peer, slot S, v V) {
 	switch held, _ := p.own(tx, slot, v); {
 	case !held || to == p.sp.self:
-	case p.dense != nil:
-		p.announce(tx, slot, v)
+	case p.model != nil:
+		p.model.untyped.announce(tx, p.model.slots.id(slot), p.model.values.id(v))
 	default:
 		tx.Send(to, p.wrap(Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v}))
 	}
@@ -83,8 +83,8 @@ func (p *Pool[S, V]) SendTo(tx *Tx, to Peer, slot S, v V) {
 // this turn sends something that waits for the disk. They precede those messages in the same call
 // of Wiring.Out, so a certificate travels with the proposal that needs it.
 func (p *Pool[S, V]) Attach(tx *Tx, slot S, v V) {
-	if p.dense != nil {
-		p.modelAttach(tx, slot, v)
+	if m := p.model; m != nil {
+		m.untyped.modelAttach(tx, m.slots.id(slot), m.values.id(v))
 		return
 	}
 	for _, f := range p.Facts(tx, slot, v) {
@@ -93,7 +93,7 @@ func (p *Pool[S, V]) Attach(tx *Tx, slot S, v V) {
 }
 
 // attach puts the turn's attached facts in front of its messages.
-func (m *Module[P]) attach() {
+func (m *module) attach() {
 	var peers []Peer
 	for _, msg := range m.turn.out {
 		if msg.To != Host && msg.To != m.w.Self {
@@ -116,8 +116,8 @@ func (m *Module[P]) attach() {
 // forgets them. After a restart they are in the pool and are sent to all, like the process's own.
 // A lock keeps its certificate that way.
 func (p *Pool[S, V]) Persist(tx *Tx, slot S, v V) {
-	if p.dense != nil {
-		p.modelPersist(tx, slot, v)
+	if m := p.model; m != nil {
+		m.untyped.modelPersist(tx, m.slots.id(slot), m.values.id(v))
 		return
 	}
 	c := p.slots.get(slot)

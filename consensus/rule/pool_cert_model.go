@@ -3,7 +3,7 @@ package rule
 import "slices"
 
 // existing appends the facts of an author in r that the process could receive.
-func (p *Pool[S, V]) existing(es []*entry[V], tx *Tx, r *row[S, V], author int) []*entry[V] {
+func (p *modelPool) existing(es []*entry, tx *Tx, r *row, author int) []*entry {
 	for _, e := range r.facts[author] {
 		if !p.dense.unlisted[author] && p.exists(tx, r, e) {
 			es = append(es, e)
@@ -12,7 +12,7 @@ func (p *Pool[S, V]) existing(es []*entry[V], tx *Tx, r *row[S, V], author int) 
 	return es
 }
 
-func (p *Pool[S, V]) modelSlots(tx *Tx) (slots []S) {
+func (p *modelPool) modelSlots(slots []slotID, tx *Tx) []slotID {
 	d := p.dense
 	if tx.acting && slices.Contains(d.unlisted, true) {
 		p.needsList("a rule asks for the Slots")
@@ -22,9 +22,9 @@ func (p *Pool[S, V]) modelSlots(tx *Tx) (slots []S) {
 	}
 	if len(d.sorted) < len(d.rows) {
 		d.sorted = slices.Clone(d.rows)
-		sortStable(d.sorted, func(a, b *row[S, V]) int { return p.compare(a.slot, b.slot) })
+		sortStable(d.sorted, func(a, b *row) int { return p.types.compare(a.slot, b.slot) })
 	}
-	es := make([]*entry[V], 0, 16)
+	es := make([]*entry, 0, 16)
 	for _, r := range d.sorted {
 		es = es[:0]
 		for a := range d.authors {
@@ -37,17 +37,17 @@ func (p *Pool[S, V]) modelSlots(tx *Tx) (slots []S) {
 	return slots
 }
 
-func (p *Pool[S, V]) modelWeightWhere(tx *Tx, slot S, ok func(V) bool) (sum uint64) {
+func (p *modelPool) modelWeightWhere(tx *Tx, slot slotID, ok func(valueID) bool) (sum uint64) {
 	r := p.visible(tx, slot)
 	if r == nil {
 		return 0
 	}
-	es := make([]*entry[V], 0, 8)
+	es := make([]*entry, 0, 8)
 	for a, unlisted := range p.dense.unlisted {
 		if unlisted {
 			p.needsList("WeightWhere tests the values")
 		}
-		es = slices.DeleteFunc(p.existing(es[:0], tx, r, a), func(e *entry[V]) bool { return !ok(e.value) })
+		es = slices.DeleteFunc(p.existing(es[:0], tx, r, a), func(e *entry) bool { return !ok(e.value) })
 		if p.receivesAny(tx, es) {
 			sum += p.weight(Peer(a), slot)
 		}
@@ -57,35 +57,35 @@ func (p *Pool[S, V]) modelWeightWhere(tx *Tx, slot S, ok func(V) bool) (sum uint
 
 // relay sends a fact that the process holds. A fact that its author has sent can reach every pool
 // anyway, so that matters only to On rules, and for facts that were injected.
-func (p *Pool[S, V]) relay(tx *Tx, r *row[S, V], e *entry[V]) {
+func (p *modelPool) relay(tx *Tx, r *row, e *entry) {
 	if (p.dense.intercepted || !e.forged && p.dense.said(tx, r, e.author) != e) && p.receives(tx, e) {
-		tx.Send(All, p.wrap(Fact[S, V]{Author: e.author, Slot: r.slot, Value: e.value}))
+		tx.Send(All, p.types.wrap(modelFact{e.author, r.slot, e.value}))
 	}
 }
 
 // eachFact visits the facts for v in slot that the process could receive.
-func (p *Pool[S, V]) eachFact(tx *Tx, slot S, v V, visit func(*row[S, V], *entry[V])) {
+func (p *modelPool) eachFact(tx *Tx, slot slotID, v valueID, visit func(*row, *entry)) {
 	r := p.visible(tx, slot)
 	for a := 0; r != nil && a < len(r.facts); a++ {
 		for _, e := range r.facts[a] {
-			if p.exists(tx, r, e) && p.values.equal(e.value, v) {
+			if p.exists(tx, r, e) && e.value == v {
 				visit(r, e)
 			}
 		}
 	}
 }
 
-func (p *Pool[S, V]) modelAttach(tx *Tx, slot S, v V) {
-	p.eachFact(tx, slot, v, func(r *row[S, V], e *entry[V]) { p.relay(tx, r, e) })
+func (p *modelPool) modelAttach(tx *Tx, slot slotID, v valueID) {
+	p.eachFact(tx, slot, v, func(r *row, e *entry) { p.relay(tx, r, e) })
 }
 
 // modelPersist keeps the facts that have arrived across crashes. The shared view loses none anyway.
 // The repetition after a restart is sent at once, since the network may delay it.
-func (p *Pool[S, V]) modelPersist(tx *Tx, slot S, v V) {
+func (p *modelPool) modelPersist(tx *Tx, slot slotID, v valueID) {
 	if !p.sp.vec.crashes {
 		return
 	}
-	p.eachFact(tx, slot, v, func(r *row[S, V], e *entry[V]) {
+	p.eachFact(tx, slot, v, func(r *row, e *entry) {
 		if p.relay(tx, r, e); p.sp.view != nil && p.sp.rank(&e.receipt) != 0 {
 			p.sp.setMark(&e.persisted, markOffered)
 		}
@@ -93,7 +93,7 @@ func (p *Pool[S, V]) modelPersist(tx *Tx, slot S, v V) {
 }
 
 // reload marks the persisted facts as received, after a crash has emptied the view.
-func (p *Pool[S, V]) reload() {
+func (p *modelPool) reload() {
 	for _, r := range p.dense.rows {
 		for _, es := range r.facts {
 			for _, e := range es {
@@ -106,11 +106,11 @@ func (p *Pool[S, V]) reload() {
 }
 
 // hasLost reports whether e is a fact of the process that it has forgotten.
-func (p *Pool[S, V]) hasLost(e *entry[V]) bool { return e.lost.index > 0 && p.sp.markOf(&e.lost) != 0 }
+func (p *modelPool) hasLost(e *entry) bool { return e.lost.index > 0 && p.sp.markOf(&e.lost) != 0 }
 
 // forget loses all that the pool has stored. What it had sent still reaches the other processes and
 // the invariants, and must not be contradicted.
-func (p *Pool[S, V]) forget(tx *Tx) {
+func (p *modelPool) forget(tx *Tx) {
 	if p.sp.view == nil {
 		panic(needSeparateViews)
 	}
@@ -125,7 +125,7 @@ func (p *Pool[S, V]) forget(tx *Tx) {
 			if e.author == p.sp.self && p.dense.said(tx, r, e.author) == e {
 				p.dense.cells[r.at+int(e.author)] = 0
 				p.sp.setMark(&e.lost, markOffered)
-				tx.Send(All, p.wrap(Fact[S, V]{Author: e.author, Slot: r.slot, Value: e.value}))
+				tx.Send(All, p.types.wrap(modelFact{e.author, r.slot, e.value}))
 			}
 		}
 	}

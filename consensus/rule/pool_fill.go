@@ -25,7 +25,7 @@ func (p *Pool[S, V]) hear(tx *Tx, body any) bool {
 	if !ok {
 		return false
 	}
-	if int(f.Author) >= p.limits.Authors || p.forgotten(f.Slot) {
+	if f.Author >= Peer(p.limits.Authors) || p.forgotten(f.Slot) {
 		return true
 	}
 	c, at := p.slots.get(f.Slot), -1
@@ -163,8 +163,8 @@ func (p *Pool[S, V]) clean() {
 }
 
 func (p *Pool[S, V]) show() string {
-	if p.dense == nil {
+	if p.model == nil {
 		return ""
 	}
-	return p.dense.show(p.sp.self)
+	return p.model.untyped.dense.show(p.sp.self)
 }

@@ -7,65 +7,105 @@ import (
 	"slices"
 )
 
-// FaultyFacts lists what faulty authors may say in one pool. MaySay makes one.
-type FaultyFacts struct {
-	pool  string
-	facts any // []Fact[S, V]
+// modelPool is one process's Pool in a model. It knows slots and values only by their numbers.
+type modelPool struct {
+	*mark
+	types     poolTypes
+	weight    func(author Peer, slot slotID) uint64
+	dense     *dense
+	floors    *floors // nil without Limits.Below
+	floorStep uint64  // the step in which floors was last brought up to date
 }
 
-// MaySay lists facts of faulty authors in the named pool, for World.FaultyFacts. Each process may
-// receive any of them, at any time and in any order. With no facts, the faulty are silent there.
-// World.Machine panics if the table has no such pool, or if an author is not in World.Faulty.
-func MaySay[S, V comparable](pool string, facts ...Fact[S, V]) FaultyFacts {
-	return FaultyFacts{pool, slices.Clone(facts)}
+// Equal slots or values of a pool have the same number in all processes of a model.
+type (
+	slotID  = int
+	valueID = int
+)
+
+// modelFact is a Fact in a model.
+type modelFact struct {
+	author Peer
+	slot   slotID
+	value  valueID
 }
 
-// modelPool is a Pool as a Machine sees it.
-type modelPool interface {
-	// connect places the pool in the vector, and returns the faulty facts that On rules take.
-	connect(lists []FaultyFacts, on []reflect.Type) []Message
-	offer(body any)
-	endTurn()
-	restart(tx *Tx)
-	forget(tx *Tx)
+// listedFact is one of FaultyFacts. Its message keeps the proof.
+type listedFact struct {
+	modelFact
+	body any
+}
+
+// poolTypes is all that a modelPool needs the types of its pool for.
+type poolTypes interface {
+	below(slot, floor slotID) bool
+	compare(a, b slotID) int
+	describe(slotID, valueID) (slot, value any)
+	carrier() reflect.Type // of the pool's messages
+	wrap(modelFact) (body any)
+	unwrap(body any) (modelFact, bool)
+	listed(FaultyFacts) []listedFact
 }
 
 // floors are places in dense.floors, from 1. A floor is requested in a turn and applied at its end.
 type floors struct{ requested, applied uint16 }
 
-func (p *Pool[S, V]) inVector(vec *vector) {
-	p.dense = denseFor(vec, p)
+// inVector adds the pool to its process.
+func (p *modelPool) inVector(authors int, hasFloor bool) {
+	p.dense = denseFor(p, authors)
 	p.sp.pools = append(p.sp.pools, p)
-	if p.limits.Below != nil {
-		at, _ := vec.place(4, 2)
+	if hasFloor {
+		at, _ := p.sp.vec.place(4, 2)
 		p.floors = (*floors)(at)
 	}
 }
 
-func (p *Pool[S, V]) connect(lists []FaultyFacts, on []reflect.Type) (ms []Message) {
+// modelSay is Pool.own in a model, for a process that is an author.
+func (p *modelPool) modelSay(tx *Tx, slot slotID, v valueID) (held, fresh bool) {
+	if p.pruned(tx, slot) {
+		return false, false
+	}
+	contradicts := func(how string, was valueID) {
+		place, value := p.types.describe(slot, v)
+		_, earlier := p.types.describe(slot, was)
+		tx.out.broken(fmt.Sprintf("says %v %s %v in %s %v", value, how, earlier, p.name, place))
+	}
+	tx.reads |= p.bit
+	if was, ok := p.modelOwn(tx, slot); ok {
+		if was != v {
+			contradicts("after", was)
+		}
+		return was == v, false
+	}
+	if was, lost := p.modelOwn(&Tx{}, slot); lost && was != v {
+		contradicts("after it has forgotten", was)
+	}
+	tx.writes |= p.bit
+	p.dense.put(p.sp.self, slot, v)
+	return true, true
+}
+
+// connect places the pool in the vector, and returns the faulty facts that On rules take.
+func (p *modelPool) connect(lists []FaultyFacts, on []reflect.Type) (ms []Message) {
 	d := p.dense
 	if d.cells != nil {
 		return nil
 	}
 	d.place()
-	carrier := reflect.TypeOf(p.wrap(Fact[S, V]{}))
+	carrier := p.types.carrier()
 	d.intercepted = slices.ContainsFunc(on, func(t reflect.Type) bool { return t != nil && carrier.AssignableTo(t) })
 	for _, list := range lists {
 		if list.pool != p.name {
 			continue
 		}
-		facts, ok := list.facts.([]Fact[S, V])
-		if !ok {
-			panic(fmt.Sprintf("rule: FaultyFacts of pool %s are %T, want %T", p.name, list.facts, facts))
-		}
 		clear(d.unlisted)
-		for _, f := range facts {
-			if !slices.Contains(d.vec.faulty, f.Author) || f.Author >= Peer(d.authors) {
-				panic(fmt.Sprintf("rule: FaultyFacts of pool %s: author %s must be in Faulty %v and below %d", p.name, f.Author, d.vec.faulty, d.authors))
+		for _, f := range p.types.listed(list) {
+			if !slices.Contains(d.vec.faulty, f.author) || f.author >= Peer(d.authors) {
+				panic(fmt.Sprintf("rule: FaultyFacts of pool %s: author %s must be in Faulty %v and below %d", p.name, f.author, d.vec.faulty, d.authors))
 			}
-			d.entry(d.row(f.Slot), f.Author, f.Value).forged = true
+			d.entry(d.row(f.slot), f.author, f.value).forged = true
 			if d.intercepted {
-				ms = append(ms, Message{f.Author, All, p.wrap(f)})
+				ms = append(ms, Message{f.author, All, f.body})
 			}
 		}
 	}
@@ -76,27 +116,27 @@ func (p *Pool[S, V]) connect(lists []FaultyFacts, on []reflect.Type) (ms []Messa
 }
 
 // needsList notes that the model cannot enumerate what faulty authors say.
-func (p *Pool[S, V]) needsList(because string) {
+func (p *modelPool) needsList(because string) {
 	if c := &p.sp.vec.caveats; c.Unsound == nil {
 		c.Unsound = fmt.Errorf("%s of pool %q, and World.FaultyFacts does not list what %v may say there", because, p.name, p.sp.vec.faulty)
 	}
 }
 
 // announce sends an own fact to the On rules that take it.
-func (p *Pool[S, V]) announce(tx *Tx, slot S, v V) {
+func (p *modelPool) announce(tx *Tx, slot slotID, v valueID) {
 	if p.dense.intercepted {
-		tx.out.send(Message{p.sp.self, All, p.wrap(Fact[S, V]{Author: p.sp.self, Slot: slot, Value: v})}, false)
+		tx.out.send(Message{p.sp.self, All, p.types.wrap(modelFact{p.sp.self, slot, v})}, false)
 	}
 }
 
 // offer lets the process receive a fact that was sent or injected as a message.
-func (p *Pool[S, V]) offer(body any) {
-	f, ok := p.unwrap(body)
-	if !ok || f.Author >= Peer(p.dense.authors) || f.Author == p.sp.self {
+func (p *modelPool) offer(body any) {
+	f, ok := p.types.unwrap(body)
+	if !ok || f.author >= Peer(p.dense.authors) || f.author == p.sp.self {
 		return
 	}
-	r := p.dense.row(f.Slot)
-	e := p.dense.entry(r, f.Author, f.Value)
+	r := p.dense.row(f.slot)
+	e := p.dense.entry(r, f.author, f.value)
 	if p.exists(&Tx{}, r, e) {
 		return
 	}
@@ -106,12 +146,12 @@ func (p *Pool[S, V]) offer(body any) {
 	p.sp.setMark(&e.receipt, markOffered)
 }
 
-func (p *Pool[S, V]) under(slot S, floor uint16) bool {
-	return floor != 0 && p.limits.Below(slot, p.dense.floors[floor-1])
+func (p *modelPool) under(slot slotID, floor uint16) bool {
+	return floor != 0 && p.types.below(slot, p.dense.floors[floor-1])
 }
 
 // pruned reports whether slot is below the floor that has been applied.
-func (p *Pool[S, V]) pruned(tx *Tx, slot S) bool {
+func (p *modelPool) pruned(tx *Tx, slot slotID) bool {
 	if p.floors == nil || !p.under(slot, p.floors.requested) {
 		return false
 	}
@@ -120,7 +160,7 @@ func (p *Pool[S, V]) pruned(tx *Tx, slot S) bool {
 
 // turnEnded chooses, once per step, whether the turn that requested a floor is over. That is open
 // only where a step is a single rule.
-func (p *Pool[S, V]) turnEnded(tx *Tx) bool {
+func (p *modelPool) turnEnded(tx *Tx) bool {
 	now := &p.sp.vec.now
 	if !tx.acting || p.sp.vec.turns || p.floorStep == now.step || p.floors.requested == p.floors.applied {
 		return false
@@ -134,13 +174,13 @@ func (p *Pool[S, V]) turnEnded(tx *Tx) bool {
 	return ended
 }
 
-func (p *Pool[S, V]) modelFloor(tx *Tx, floor S) {
+func (p *modelPool) modelFloor(tx *Tx, floor slotID) {
 	if p.under(floor, p.floors.requested) {
 		return
 	}
 	p.turnEnded(tx)
 	d := p.dense
-	i := slices.IndexFunc(d.floors, func(s S) bool { return p.places.equal(s, floor) })
+	i := slices.Index(d.floors, floor)
 	if i < 0 {
 		if i, d.floors = len(d.floors), append(d.floors, floor); i >= math.MaxUint16 {
 			panic(overLimit(fmt.Sprintf("rule: exploration meets more than %d floors in %s", math.MaxUint16, p.name)))
@@ -150,21 +190,21 @@ func (p *Pool[S, V]) modelFloor(tx *Tx, floor S) {
 	p.floors.requested, p.floorStep = uint16(i+1), p.sp.vec.now.step
 }
 
-func (p *Pool[S, V]) endTurn() {
+func (p *modelPool) endTurn() {
 	if p.floors != nil {
 		p.floors.applied = p.floors.requested
 	}
 }
 
 // restart repeats the process's own facts, as a module does.
-func (p *Pool[S, V]) restart(tx *Tx) {
+func (p *modelPool) restart(tx *Tx) {
 	p.endTurn()
 	p.reload()
-	if !p.dense.intercepted {
+	if !p.dense.intercepted || p.sp.self >= Peer(p.dense.authors) {
 		return
 	}
 	for _, r := range p.dense.rows {
-		if v, ok := p.Own(tx, r.slot); ok {
+		if v, ok := p.modelOwn(tx, r.slot); ok {
 			p.announce(tx, r.slot, v)
 		}
 	}

@@ -31,11 +31,7 @@ const (
 	lossRate     = 0.05
 )
 
-// Sample makes one random step that changes the state and stays within World.Bound, or that sets
-// Err. It returns the step's label, or false if it finds none or the state has outgrown a limit of
-// the model. It does not enumerate the successors, so World.SeparateViews makes it faster. Give a
-// panic to World.Grow.
-func (m *Machine[P]) Sample(random *rand.Rand) (l uint32, ok bool) {
+func (m *machine) Sample(random *rand.Rand) (l uint32, ok bool) {
 	now, s := &m.vec.now, &m.sampler
 	defer func() {
 		now.random = nil
@@ -60,7 +56,7 @@ func (m *Machine[P]) Sample(random *rand.Rand) (l uint32, ok bool) {
 	return l, ok
 }
 
-func (m *Machine[P]) drawSpeeds(random *rand.Rand) {
+func (m *machine) drawSpeeds(random *rand.Rand) {
 	s := &m.sampler
 	if s.procs == nil {
 		s.procs, s.rules, s.moves = make([]float64, len(m.procs)), make([]float64, len(m.fired)), make([]float64, len(m.moves))
@@ -87,7 +83,7 @@ func (m *Machine[P]) drawSpeeds(random *rand.Rand) {
 	s.horizon = oneOf(durations...) * oneOf(1, 0.3, 0.3)
 }
 
-func (m *Machine[P]) weight(l uint32) float64 {
+func (m *machine) weight(l uint32) float64 {
 	s := &m.sampler
 	pi, ri, i := parts(l)
 	switch {
@@ -114,7 +110,7 @@ func (m *Machine[P]) weight(l uint32) float64 {
 }
 
 // samplePass tries the candidates in a weighted random order until one is possible.
-func (m *Machine[P]) samplePass(random *rand.Rand) (uint32, bool) {
+func (m *machine) samplePass(random *rand.Rand) (uint32, bool) {
 	s, total := &m.sampler, 0.0
 	s.tried = append(s.tried, make([]uint32, len(m.net.msgs)-len(s.tried))...)
 	s.steps = s.steps[:0]
@@ -138,7 +134,7 @@ func (m *Machine[P]) samplePass(random *rand.Rand) (uint32, bool) {
 }
 
 // sampleStep tries the bindings of a candidate in random order.
-func (m *Machine[P]) sampleStep(l uint32, random *rand.Rand) (uint32, bool) {
+func (m *machine) sampleStep(l uint32, random *rand.Rand) (uint32, bool) {
 	now, s := &m.vec.now, &m.sampler
 	pi, ri, id := parts(l)
 	if now.expiry = rareWeight * s.turn; ri == doTurn {
@@ -170,12 +166,12 @@ func (m *Machine[P]) sampleStep(l uint32, random *rand.Rand) (uint32, bool) {
 
 // sampleDomain lists the bindings worth an attempt. It returns how many choices the domain took, and
 // whether it is independent of them. If not, each attempt evaluates it again, so the guards are asked first.
-func (m *Machine[P]) sampleDomain(pi, ri int) (choices int, fixed bool) {
+func (m *machine) sampleDomain(pi, ri int) (choices int, fixed bool) {
 	now, s, n := &m.vec.now, &m.sampler, 1
 	now.begin()
 	now.path, s.bindings, m.proc = now.path[:0], s.bindings[:0], pi
 	if pi == len(m.procs) && m.moves[ri].bind != nil {
-		n = m.moves[ri].bind(&m.observer, m.ps)
+		n = m.moves[ri].bind(&m.observer)
 	} else if pi < len(m.procs) && ri < rulesMax {
 		n = m.domain(pi, ri)
 	}

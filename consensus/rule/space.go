@@ -43,7 +43,7 @@ type Space struct {
 	watchers watchers // of the pools, in a module
 
 	// in a model
-	pools []modelPool
+	pools []*modelPool
 	view  []byte // nil if all processes share one
 }
 
@@ -151,7 +151,7 @@ func (s *Space) rollback() {
 type vector struct {
 	words  []uint64 // never moved: cells point into it
 	used   uintptr
-	pools  map[string]any
+	pools  map[string]*dense
 	kinds  map[string]any // interned values by type
 	faulty []Peer
 	room   map[string]int
@@ -169,7 +169,7 @@ type vector struct {
 const vectorBytesMax = 1 << 15
 
 func newVector() *vector {
-	return &vector{words: make([]uint64, vectorBytesMax/8), pools: map[string]any{}, kinds: map[string]any{}}
+	return &vector{words: make([]uint64, vectorBytesMax/8), pools: map[string]*dense{}, kinds: map[string]any{}}
 }
 
 // place gives room in the vector.

@@ -6,9 +6,7 @@ import (
 	"unsafe"
 )
 
-// Successors makes every step that the current state allows, each from that state, and calls visit after each with
-// the new one in State, until visit is false. Give a panic to World.Grow.
-func (m *Machine[P]) Successors(visit func(uint32) bool) {
+func (m *machine) Successors(visit func(uint32) bool) {
 	m.prepare()
 	more := true
 	m.candidates(func(l uint32) bool { more = m.outcomes(l, visit); return more })
@@ -17,14 +15,14 @@ func (m *Machine[P]) Successors(visit func(uint32) bool) {
 	}
 }
 
-func (m *Machine[P]) checkExpiry() {
+func (m *machine) checkExpiry() {
 	if m.vec.expiryObserved && !m.world.expirySteps {
 		panic(needExpirySteps)
 	}
 }
 
 // prepare panics if the model must be refined before it steps from the current state.
-func (m *Machine[P]) prepare() {
+func (m *machine) prepare() {
 	m.checkBegun()
 	m.src = m.origin
 	copy(m.src, m.vec.state())
@@ -35,7 +33,7 @@ func (m *Machine[P]) prepare() {
 }
 
 // candidates yields the steps that may be possible. One label stands for all bindings of a rule.
-func (m *Machine[P]) candidates(yield func(uint32) bool) {
+func (m *machine) candidates(yield func(uint32) bool) {
 	if open := int(m.turns.open) - 1; open >= 0 {
 		if yield(label(open, doTurn, 0)) {
 			m.deliveries(func(l uint32) bool { pi, _, _ := parts(l); return pi != open || yield(l) })
@@ -60,7 +58,7 @@ func (m *Machine[P]) candidates(yield func(uint32) bool) {
 	}
 }
 
-func (m *Machine[P]) localCandidates(pi int, yield func(uint32) bool) bool {
+func (m *machine) localCandidates(pi int, yield func(uint32) bool) bool {
 	for _, ri := range m.spontaneous {
 		if !yield(label(pi, ri, 0)) {
 			return false
@@ -80,7 +78,7 @@ func (m *Machine[P]) localCandidates(pi int, yield func(uint32) bool) bool {
 }
 
 // outcomes visits the results of a candidate, for every binding and every path of choices.
-func (m *Machine[P]) outcomes(l uint32, visit func(uint32) bool) bool {
+func (m *machine) outcomes(l uint32, visit func(uint32) bool) bool {
 	m.bindings, m.fixedDomain = 0, false
 	ok := m.paths(l, false, visit)
 	for i, bound := 1, m.fixedDomain; ok && i < m.bindings; i++ {
@@ -89,7 +87,7 @@ func (m *Machine[P]) outcomes(l uint32, visit func(uint32) bool) bool {
 	return ok
 }
 
-func (m *Machine[P]) paths(l uint32, bound bool, visit func(uint32) bool) bool {
+func (m *machine) paths(l uint32, bound bool, visit func(uint32) bool) bool {
 	now := &m.vec.now
 	now.path = now.path[:0]
 	for n := 1; m.try(l, bound, visit); n++ {
@@ -104,7 +102,7 @@ func (m *Machine[P]) paths(l uint32, bound bool, visit func(uint32) bool) bool {
 }
 
 // try attempts a step, lets visit look if it is possible, and restores the state.
-func (m *Machine[P]) try(l uint32, bound bool, visit func(uint32) bool) bool {
+func (m *machine) try(l uint32, bound bool, visit func(uint32) bool) bool {
 	now := &m.vec.now
 	if !m.attempt(l, bound) {
 		if now.touched {
@@ -120,8 +118,7 @@ func (m *Machine[P]) try(l uint32, bound bool, visit func(uint32) bool) bool {
 	return ok
 }
 
-// Do makes the step l, which the current state must allow.
-func (m *Machine[P]) Do(l uint32) {
+func (m *machine) Do(l uint32) {
 	m.src = slices.Clone(m.vec.state())
 	l, m.vec.now.path = m.variants.resolve(l)
 	m.attempt(l, false)
@@ -129,7 +126,7 @@ func (m *Machine[P]) Do(l uint32) {
 
 // attempt makes a step along the current path of choices, and reports whether it is possible. bound
 // says that the rule's domain has been evaluated and depends on no choice.
-func (m *Machine[P]) attempt(l uint32, bound bool) bool {
+func (m *machine) attempt(l uint32, bound bool) bool {
 	m.answering, m.answers = false, m.answers[:0]
 	possible := m.attemptStep(l, bound)
 	if len(m.answers) > 0 {
@@ -138,7 +135,7 @@ func (m *Machine[P]) attempt(l uint32, bound bool) bool {
 	return possible
 }
 
-func (m *Machine[P]) attemptStep(l uint32, bound bool) bool {
+func (m *machine) attemptStep(l uint32, bound bool) bool {
 	pi, ri, i := parts(l)
 	m.vec.now.begin()
 	m.err, m.proc, m.tx.armed, m.then = nil, pi, false, m.then[:0]
@@ -171,7 +168,7 @@ func (m *Machine[P]) attemptStep(l uint32, bound bool) bool {
 }
 
 // within notes that a domain has n bindings, and reports whether i is one of them.
-func (m *Machine[P]) within(i, n int) bool {
+func (m *machine) within(i, n int) bool {
 	if n > lowMask+1 {
 		panic(fmt.Sprintf("rule: a domain of %d bindings; a model allows %d", n, lowMask+1))
 	}
@@ -179,22 +176,22 @@ func (m *Machine[P]) within(i, n int) bool {
 	return i < n
 }
 
-func (m *Machine[P]) attemptMove(ri, i int, bound bool) bool {
+func (m *machine) attemptMove(ri, i int, bound bool) bool {
 	c, tx := &m.moves[ri], &m.observer
-	if c.bind != nil && !bound && !m.within(i, c.bind(tx, m.ps)) || !c.when(tx, m.ps, i) {
+	if c.bind != nil && !bound && !m.within(i, c.bind(tx)) || !c.when(tx, i) {
 		return false
 	}
 	if m.told != nil {
 		*m.told = append(*m.told, words(m.world.Moves[ri].name, c.show(i)))
 	}
-	c.do(tx, m.ps, i)
+	c.do(tx, i)
 	return true
 }
 
-func (m *Machine[P]) attemptRule(pi, ri, i int, bound bool) bool {
+func (m *machine) attemptRule(pi, ri, i int, bound bool) bool {
 	c := &m.procs[pi].rules[ri]
 	m.rule = ri
-	if c.bind != nil && !bound && !m.within(i, c.bind(&m.tx, m.ps[pi])) || !m.holds(pi, ri, i) {
+	if c.bind != nil && !bound && !m.within(i, c.bind(&m.tx)) || !m.holds(pi, ri, i) {
 		return false
 	}
 	m.fire(pi, ri, i)
@@ -204,56 +201,56 @@ func (m *Machine[P]) attemptRule(pi, ri, i int, bound bool) bool {
 	return true
 }
 
-func (m *Machine[P]) unchanged() bool { return slices.Equal(m.vec.state(), m.src) }
+func (m *machine) unchanged() bool { return slices.Equal(m.vec.state(), m.src) }
 
 // holds evaluates a guard.
-func (m *Machine[P]) holds(pi, ri, i int) bool {
+func (m *machine) holds(pi, ri, i int) bool {
 	if ri == m.drop || m.probe.seen != nil {
 		m.look(ri)
 	}
-	ok := m.procs[pi].rules[ri].when(&m.tx, m.ps[pi], i)
+	ok := m.procs[pi].rules[ri].when(&m.tx, i)
 	m.tx.probe = nil
 	if m.alone != nil && !ok {
-		m.blocks(ri, func() bool { return m.procs[pi].rules[ri].when(&m.tx, m.ps[pi], i) })
+		m.blocks(ri, func() bool { return m.procs[pi].rules[ri].when(&m.tx, i) })
 	}
 	return ok
 }
 
-func (m *Machine[P]) fire(pi, ri, i int) {
-	c, p := &m.procs[pi].rules[ri], m.ps[pi]
+func (m *machine) fire(pi, ri, i int) {
+	c := &m.procs[pi].rules[ri]
 	if m.told != nil {
 		*m.told = append(*m.told, words(m.world.Table.Rules[ri].name, c.show(i)))
 	}
-	m.require(ri, p)
-	c.do(&m.tx, p, i)
-	m.ensure(ri, p)
+	m.require(ri, c)
+	c.do(&m.tx, i)
+	m.ensure(ri, c)
 }
 
 // require counts a firing, looks at the state before it, and keeps that for ensure.
-func (m *Machine[P]) require(ri int, p P) {
+func (m *machine) require(ri int, fired *clause) {
 	if m.rehearsing {
 		return
 	}
 	r := &m.world.Table.Rules[ri]
 	m.fired[ri]++
-	if len(r.post) > 0 {
+	if len(fired.post) > 0 {
 		m.pre = append(m.pre[:0], m.vec.state()...)
 	}
-	for _, c := range r.pre {
-		if m.observer.from = m.tx.from; !c.ok(&m.observer, &m.observer, p) {
+	for _, c := range fired.pre {
+		if m.observer.from = m.tx.from; !c.ok(&m.observer, &m.observer) {
 			m.err = fmt.Errorf("%s requires %s", r.name, c.name)
 		}
 	}
 }
 
-func (m *Machine[P]) ensure(ri int, p P) {
+func (m *machine) ensure(ri int, fired *clause) {
 	if m.rehearsing {
 		return
 	}
 	r := &m.world.Table.Rules[ri]
-	for _, c := range r.post {
+	for _, c := range fired.post {
 		m.was.before, m.observer.from = unsafe.Pointer(&m.pre[0]), m.tx.from
-		if !c.ok(&m.was, &m.observer, p) {
+		if !c.ok(&m.was, &m.observer) {
 			m.err = fmt.Errorf("%s ensures %s", r.name, c.name)
 		}
 	}

@@ -16,54 +16,65 @@ type Table[P any] struct {
 
 // Rule is "upon a guard do an action", made by Upon, For or On.
 type Rule[P any] struct {
-	name string
-	on   bool // of a message
-	keep bool
-	msg  reflect.Type
-	make func(P) clause[P]
-	pre  []contract[P]
-	post []contract[P]
+	ruleHead
+	make func(P) clause
 }
 
-// clause is a rule as one runner uses it.
-type clause[P any] struct {
-	bind func(tx *Tx, p P) int // evaluates the domain; nil: one binding
-	when func(tx *Tx, p P, i int) bool
-	do   func(tx *Tx, p P, i int)
+// ruleHead is what is known of a rule without an instance.
+type ruleHead struct {
+	name              string
+	on                bool // of a message
+	keep              bool
+	msg               reflect.Type
+	requires, ensures int // the numbers of its contracts
+}
+
+// clause is a rule as one runner uses it. It is bound to the state of one instance.
+type clause struct {
+	bind func(tx *Tx) int // evaluates the domain; nil: one binding
+	when func(tx *Tx, i int) bool
+	do   func(tx *Tx, i int)
 	show func(i int) string
 	// carry reports where the bindings of its last call are now; nil if they cannot be compared
 	carry func(moved func(from, to int))
 	// of a message
-	hear func(tx *Tx, p P, m any) bool
-	take func(tx *Tx, p P, m any)
+	hear func(tx *Tx, m any) bool
+	take func(tx *Tx, m any)
+
+	pre, post []contract
 }
 
-type contract[P any] struct {
+type contract struct {
 	name string
-	ok   func(before, after *Tx, p P) bool
+	ok   func(before, after *Tx) bool
 }
 
 // Name is the rule's name, by convention the paper's.
 func (r Rule[P]) Name() string { return r.name }
 
 // Upon is a rule about state: whenever when holds, do is done. It must make when false, sooner or later.
+//
+//go:noinline
 func Upon[P any](name string, when func(*Tx, P) bool, do func(*Tx, P)) Rule[P] {
-	b := clause[P]{
-		when: func(tx *Tx, p P, _ int) bool { return when(tx, p) },
-		do:   func(tx *Tx, p P, _ int) { tx.inAction = true; do(tx, p); tx.inAction = false },
-		show: func(int) string { return "" },
-	}
-	return Rule[P]{name: name, make: func(P) clause[P] { return b }}
+	return Rule[P]{ruleHead{name: name}, func(p P) clause {
+		return clause{
+			when: func(tx *Tx, _ int) bool { return when(tx, p) },
+			do:   func(tx *Tx, _ int) { tx.inAction = true; do(tx, p); tx.inAction = false },
+			show: func(int) string { return "" },
+		}
+	}}
 }
 
 // For is Upon for each binding of a domain, which may depend on the state. The slice is read, not kept.
+//
+//go:noinline
 func For[P, B any](name string, domain func(*Tx, P) []B, when func(*Tx, P, B) bool, do func(*Tx, P, B)) Rule[P] {
-	return Rule[P]{name: name, make: func(P) clause[P] {
+	return Rule[P]{ruleHead{name: name}, func(p P) clause {
 		var now, before []B
-		c := clause[P]{
-			bind: func(tx *Tx, p P) int { now = domain(tx, p); return len(now) },
-			when: func(tx *Tx, p P, i int) bool { return when(tx, p, now[i]) },
-			do:   func(tx *Tx, p P, i int) { tx.inAction = true; do(tx, p, now[i]); tx.inAction = false },
+		c := clause{
+			bind: func(tx *Tx) int { now = domain(tx, p); return len(now) },
+			when: func(tx *Tx, i int) bool { return when(tx, p, now[i]) },
+			do:   func(tx *Tx, i int) { tx.inAction = true; do(tx, p, now[i]); tx.inAction = false },
 			show: func(i int) string { return fmt.Sprintf("%v", now[i]) },
 		}
 		if interchangeable(reflect.TypeFor[B]()) {
@@ -78,12 +89,15 @@ func For[P, B any](name string, domain func(*Tx, P) []B, when func(*Tx, P, B) bo
 
 // On is a rule about a message of type M, which may be an interface. A message goes to the first rule of its type whose
 // guard holds, in table order, and is dropped if none does.
+//
+//go:noinline
 func On[P, M any](name string, when func(*Tx, P, M) bool, do func(*Tx, P, M)) Rule[P] {
-	b := clause[P]{
-		hear: func(tx *Tx, p P, m any) bool { return when(tx, p, m.(M)) },
-		take: func(tx *Tx, p P, m any) { tx.inAction = true; do(tx, p, m.(M)); tx.inAction = false },
-	}
-	return Rule[P]{name: name, on: true, msg: reflect.TypeFor[M](), make: func(P) clause[P] { return b }}
+	return Rule[P]{ruleHead{name: name, on: true, msg: reflect.TypeFor[M]()}, func(p P) clause {
+		return clause{
+			hear: func(tx *Tx, m any) bool { return when(tx, p, m.(M)) },
+			take: func(tx *Tx, m any) { tx.inAction = true; do(tx, p, m.(M)); tx.inAction = false },
+		}
+	}}
 }
 
 // Keep makes an On rule pass the message on to the rules after it.
@@ -93,14 +107,30 @@ func (r Rule[P]) Keep() Rule[P] {
 }
 
 // Requires adds a precondition: in exploration, it must hold whenever the rule fires.
+//
+//go:noinline
 func (r Rule[P]) Requires(name string, ok func(tx *Tx, p P) bool) Rule[P] {
-	r.pre = append(r.pre[:len(r.pre):len(r.pre)], contract[P]{name, func(before, _ *Tx, p P) bool { return ok(before, p) }})
+	plain := r.make
+	r.requires++
+	r.make = func(p P) clause {
+		c := plain(p)
+		c.pre = append(c.pre, contract{name, func(before, _ *Tx) bool { return ok(before, p) }})
+		return c
+	}
 	return r
 }
 
 // Ensures adds a postcondition, on the states before and after the rule: in exploration, it must hold whenever the rule
 // has fired.
+//
+//go:noinline
 func (r Rule[P]) Ensures(name string, ok func(before, after *Tx, p P) bool) Rule[P] {
-	r.post = append(r.post[:len(r.post):len(r.post)], contract[P]{name, ok})
+	plain := r.make
+	r.ensures++
+	r.make = func(p P) clause {
+		c := plain(p)
+		c.post = append(c.post, contract{name, func(before, after *Tx) bool { return ok(before, after, p) }})
+		return c
+	}
 	return r
 }

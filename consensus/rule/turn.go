@@ -12,9 +12,9 @@ import (
 
 // armed is a rule in a module, with what is known of its guards: one that was false stays so until something it has
 // read is written.
-type armed[P any] struct {
-	*Rule[P]
-	clause[P]
+type armed struct {
+	ruleHead
+	clause
 	domain watcher
 	guards []*watcher // by binding
 	spare  []*watcher
@@ -22,7 +22,7 @@ type armed[P any] struct {
 	fired  int      // in the second half of a turn that is about to exceed FiringsMax
 }
 
-func (a *armed[P]) fresh() {
+func (a *armed) fresh() {
 	if a.domain.stale = a.bind != nil; a.domain.stale {
 		a.resize(len(a.guards))
 	} else {
@@ -31,7 +31,7 @@ func (a *armed[P]) fresh() {
 }
 
 // resize forgets everything about the guards.
-func (a *armed[P]) resize(n int) {
+func (a *armed) resize(n int) {
 	a.guards, *a.all = slices.Grow(a.guards[:0], n)[:n], summary{a.domain.reads, true}
 	for i := range a.guards {
 		if a.guards[i] == nil {
@@ -42,14 +42,14 @@ func (a *armed[P]) resize(n int) {
 }
 
 // turn is one turn's work, dropped if its transaction is run again.
-type turn[P any] struct {
+type turn struct {
 	number  uint64
 	backlog []Message
 	queued  int // messages of the backlog that were there before the turn
 	batch   int // messages of the backlog that this turn handles
 	out     []Message
 	early   []Message
-	fired   []event[P]
+	fired   []event
 	firings int
 	err     error
 	work    func(tx *stm.Tx) error
@@ -60,15 +60,13 @@ type turn[P any] struct {
 }
 
 // event is a firing, to be traced once it has happened.
-type event[P any] struct {
-	rule    *armed[P]
+type event struct {
+	rule    *armed
 	binding string
 	message any
 }
 
-// Turn waits until there is something to do and does it: messages in the order in which they came, then the rules
-// about state in table order until none holds, all in one transaction.
-func (m *Module[P]) Turn(ctx context.Context) error {
+func (m *module) Turn(ctx context.Context) error {
 	t := &m.turn
 	if t.work == nil {
 		t.work = m.attempt
@@ -101,7 +99,7 @@ func (m *Module[P]) Turn(ctx context.Context) error {
 }
 
 // attempt is the body of a turn's transaction.
-func (m *Module[P]) attempt(stx *stm.Tx) error {
+func (m *module) attempt(stx *stm.Tx) error {
 	t := &m.turn
 	m.reset(stx)
 	if t.awake = len(m.hold.turns) < m.w.HeldMax; t.awake {
@@ -132,7 +130,7 @@ func (m *Module[P]) attempt(stx *stm.Tx) error {
 }
 
 // time is what has passed since the module's first turn, and a bit: 0 is no time.
-func (m *Module[P]) time(stx *stm.Tx) int64 {
+func (m *module) time(stx *stm.Tx) int64 {
 	now := env.Time(stx)
 	if m.birth.IsZero() {
 		m.birth = now.Add(-1)
@@ -141,7 +139,7 @@ func (m *Module[P]) time(stx *stm.Tx) int64 {
 }
 
 // reset drops what an earlier attempt has produced.
-func (m *Module[P]) reset(stx *stm.Tx) {
+func (m *module) reset(stx *stm.Tx) {
 	t := &m.turn
 	m.space.rollback()
 	m.tx.outer, m.tx.ended = stx, false //stmvet:ok a rule's Tx has it while the body runs, and not after
@@ -160,7 +158,7 @@ func (m *Module[P]) reset(stx *stm.Tx) {
 
 // forgetGuards follows an attempt that did not commit. If it has fired a rule, it may have
 // evaluated guards on state that was rolled back.
-func (m *Module[P]) forgetGuards() {
+func (m *module) forgetGuards() {
 	if m.turn.firings == 0 {
 		return
 	}
@@ -176,7 +174,7 @@ func (m *Module[P]) forgetGuards() {
 const fetchMax = 8
 
 // fetch chooses the messages of this turn.
-func (m *Module[P]) fetch(stx *stm.Tx) {
+func (m *module) fetch(stx *stm.Tx) {
 	t := &m.turn
 	if t.queued == 0 {
 		if t.taken = m.inbox.take(stx); t.taken != nil && t.taken.total <= min(fetchMax, m.w.DrainMax) {
@@ -197,12 +195,12 @@ func (m *Module[P]) fetch(stx *stm.Tx) {
 }
 
 // awake takes in what has changed by itself: the clock, what was synced, other modules.
-func (m *Module[P]) awake() {
+func (m *module) awake() {
 	m.wrote(m.space.passed(m.asleep, m.tx.now) | m.hold.news | outerBit)
 }
 
 // wrote marks the guards that have read something in bits.
-func (m *Module[P]) wrote(bits uint64) {
+func (m *module) wrote(bits uint64) {
 	if bits&m.everRead == 0 {
 		return
 	}
@@ -223,7 +221,7 @@ func (m *Module[P]) wrote(bits uint64) {
 }
 
 // messages gives each message to the first rule that takes it.
-func (m *Module[P]) messages() {
+func (m *module) messages() {
 	t, tx := &m.turn, &m.tx
 	tx.writes = 0
 	for i := range t.batch {
@@ -237,17 +235,17 @@ func (m *Module[P]) messages() {
 }
 
 // message gives one to the rules of its type in table order, and then to the pools.
-func (m *Module[P]) message(body any) {
+func (m *module) message(body any) {
 	if q, ok := body.(*question); ok {
 		m.turn.asked = append(m.turn.asked, q)
 		return
 	}
 	for _, a := range m.kind(body) {
-		if !a.hear(&m.tx, m.State, body) {
+		if !a.hear(&m.tx, body) {
 			continue
 		}
 		m.fire(a, "", body)
-		a.take(&m.tx, m.State, body)
+		a.take(&m.tx, body)
 		if !a.keep {
 			return
 		}
@@ -260,7 +258,7 @@ func (m *Module[P]) message(body any) {
 }
 
 // kind are the rules that may take a message of body's type.
-func (m *Module[P]) kind(body any) []*armed[P] {
+func (m *module) kind(body any) []*armed {
 	t := reflect.TypeOf(body)
 	if t == m.lastType { // messages come in runs
 		return m.lastKind
@@ -279,7 +277,7 @@ func (m *Module[P]) kind(body any) []*armed[P] {
 }
 
 // rest fires rules about state until none holds.
-func (m *Module[P]) rest() error {
+func (m *module) rest() error {
 	for again := true; again; {
 		again = false
 		for i := range m.summaries {
@@ -298,7 +296,7 @@ func (m *Module[P]) rest() error {
 }
 
 // evaluate fires a rule for each binding whose guard is stale and holds.
-func (m *Module[P]) evaluate(a *armed[P]) (fired bool, _ error) {
+func (m *module) evaluate(a *armed) (fired bool, _ error) {
 	tx := &m.tx
 	if a.domain.stale {
 		m.rebind(a)
@@ -309,7 +307,7 @@ func (m *Module[P]) evaluate(a *armed[P]) (fired bool, _ error) {
 		if !g.stale {
 			continue
 		}
-		if tx.watch(); !a.when(tx, m.State, i) {
+		if tx.watch(); !a.when(tx, i) {
 			m.space.watchers.evaluated(g, tx)
 			a.all.reads |= tx.reads
 			m.everRead |= tx.reads
@@ -327,13 +325,13 @@ func (m *Module[P]) evaluate(a *armed[P]) (fired bool, _ error) {
 }
 
 // act does a rule whose guard holds.
-func (m *Module[P]) act(a *armed[P], i int) error {
+func (m *module) act(a *armed, i int) error {
 	binding := ""
 	if m.w.Trace.On() {
 		binding = a.show(i)
 	}
 	m.fire(a, binding, nil)
-	a.do(&m.tx, m.State, i)
+	a.do(&m.tx, i)
 	m.wrote(m.tx.writes)
 	if m.turn.firings > m.w.FiringsMax {
 		return m.spins()
@@ -341,16 +339,16 @@ func (m *Module[P]) act(a *armed[P], i int) error {
 	return m.turn.err
 }
 
-func (m *Module[P]) fire(a *armed[P], binding string, message any) {
+func (m *module) fire(a *armed, binding string, message any) {
 	if m.turn.firings++; m.turn.firings > m.w.FiringsMax/2 {
 		a.fired++
 	}
 	if m.w.Trace.On() {
-		m.turn.fired = append(m.turn.fired, event[P]{a, binding, message})
+		m.turn.fired = append(m.turn.fired, event{a, binding, message})
 	}
 }
 
-func (m *Module[P]) spins() error {
+func (m *module) spins() error {
 	most := m.rules[0]
 	for _, a := range m.rules {
 		if a.fired > most.fired {
@@ -361,7 +359,7 @@ func (m *Module[P]) spins() error {
 }
 
 // tell emits the turn's events.
-func (m *Module[P]) tell(ctx context.Context) {
+func (m *module) tell(ctx context.Context) {
 	if m.turn.firings > m.w.FiringsMax/2 {
 		for _, a := range m.rules {
 			a.fired = 0
@@ -373,7 +371,7 @@ func (m *Module[P]) tell(ctx context.Context) {
 }
 
 // send implements sink.
-func (m *Module[P]) send(msg Message, early bool) {
+func (m *module) send(msg Message, early bool) {
 	msg.From = m.w.Self
 	if early && m.w.Store != nil {
 		m.turn.early = append(m.turn.early, msg)
@@ -383,7 +381,7 @@ func (m *Module[P]) send(msg Message, early bool) {
 }
 
 // broken implements sink.
-func (m *Module[P]) broken(what string) {
+func (m *module) broken(what string) {
 	if m.turn.err == nil {
 		m.turn.err = fmt.Errorf("%w: %s: %s %s", ErrBroken, m.table.Name, m.w.Self, what)
 	}

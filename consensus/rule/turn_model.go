@@ -16,8 +16,7 @@ type turnState struct {
 // restMax is how many rules fire in a turn of a world.
 const restMax = 1000
 
-// Begin makes the world's first state the current one: if steps are turns, each process has made its first. Whoever has called Drop begins again.
-func (m *Machine[P]) Begin() {
+func (m *machine) Begin() {
 	m.unbegun, m.answers, m.tx.inAction = nil, m.answers[:0], false
 	m.Load(slices.Clone(m.first))
 	m.chose = false
@@ -47,18 +46,16 @@ func (m *Machine[P]) Begin() {
 }
 
 // checkBegun panics if the machine has no first state because a rule panicked.
-func (m *Machine[P]) checkBegun() {
+func (m *machine) checkBegun() {
 	if m.unbegun != nil {
 		panic(m.unbegun)
 	}
 }
 
-// InTurn reports whether, under World.Turns, a process is between two messages of one turn or before
-// its first turn. Nobody can observe such a state, so invariants and goals do not apply to it.
-func (m *Machine[P]) InTurn() bool { return *m.turns != turnState{} }
+func (m *machine) InTurn() bool { return *m.turns != turnState{} }
 
 // attemptTurn is a turn that begins with a timer or a fact.
-func (m *Machine[P]) attemptTurn(pi int) bool {
+func (m *machine) attemptTurn(pi int) bool {
 	was := *m.turns
 	m.rest(pi)
 	if len(m.then) == 0 {
@@ -69,7 +66,7 @@ func (m *Machine[P]) attemptTurn(pi int) bool {
 }
 
 // continueTurn ends a turn, or leaves it open if a further message could overtake a rule.
-func (m *Machine[P]) continueTurn(pi int) {
+func (m *machine) continueTurn(pi int) {
 	if !m.world.Turns {
 		return
 	}
@@ -82,7 +79,7 @@ func (m *Machine[P]) continueTurn(pi int) {
 }
 
 // restless reports whether a rule about state holds even if no further timer expires.
-func (m *Machine[P]) restless(pi int) (holds bool) {
+func (m *machine) restless(pi int) (holds bool) {
 	m.vec.now.guessing(guessNo, func() {
 		for ri := 0; ri < len(m.world.Table.Rules) && !holds; ri++ {
 			for i := range m.domain(pi, ri) {
@@ -94,7 +91,7 @@ func (m *Machine[P]) restless(pi int) (holds bool) {
 }
 
 // domain evaluates a rule's domain and returns its size, which is 0 for an On rule.
-func (m *Machine[P]) domain(pi, ri int) int {
+func (m *machine) domain(pi, ri int) int {
 	c := &m.procs[pi].rules[ri]
 	m.proc, m.rule = pi, ri
 	switch {
@@ -103,11 +100,11 @@ func (m *Machine[P]) domain(pi, ri int) int {
 	case c.bind == nil:
 		return 1
 	}
-	return c.bind(&m.tx, m.ps[pi])
+	return c.bind(&m.tx)
 }
 
 // rest is the rest of a turn: rules about state fire until none holds, in the order of Module.rest.
-func (m *Machine[P]) rest(pi int) {
+func (m *machine) rest(pi int) {
 	m.tx.resting = true
 	for again := true; again && m.err == nil; {
 		again = false
@@ -124,7 +121,7 @@ func (m *Machine[P]) rest(pi int) {
 }
 
 // follows fires a rule for each binding for which it holds, until it writes what its domain has read.
-func (m *Machine[P]) follows(pi, ri int) (fired bool) {
+func (m *machine) follows(pi, ri int) (fired bool) {
 	m.tx.reads, m.tx.writes = 0, 0
 	n := m.domain(pi, ri)
 	for i, read := 0, m.tx.reads; i < n && m.err == nil && m.tx.writes&read == 0; i++ {

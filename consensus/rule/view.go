@@ -77,17 +77,17 @@ func (s *Space) arrived(r *receipt) bool {
 }
 
 // byArrival sorts received entries. Those sorted earlier keep their places; the rest follow in any order.
-func byArrival[V comparable](s *Space, es []*entry[V]) {
+func byArrival(s *Space, es []*entry) {
 	if len(es)+markReceived >= markOffered {
 		panic(overLimit(fmt.Sprintf("rule: a query returns %d facts or values; a model orders at most %d", len(es), markOffered-markReceived-1)))
 	}
-	place := func(e *entry[V]) byte {
+	place := func(e *entry) byte {
 		if rank := s.rank(&e.receipt); rank > markReceived {
 			return rank
 		}
 		return markOffered
 	}
-	sortStable(es, func(a, b *entry[V]) int { return cmp.Compare(place(a), place(b)) })
+	sortStable(es, func(a, b *entry) int { return cmp.Compare(place(a), place(b)) })
 	for i := range es {
 		if place(es[i]) == markOffered {
 			k := i + s.vec.now.pick(len(es)-i)
@@ -98,7 +98,7 @@ func byArrival[V comparable](s *Space, es []*entry[V]) {
 }
 
 // visible returns the row of a slot, or nil if the process has forgotten it.
-func (p *Pool[S, V]) visible(tx *Tx, slot S) *row[S, V] {
+func (p *modelPool) visible(tx *Tx, slot slotID) *row {
 	if tx.acting && p.pruned(tx, slot) {
 		return nil
 	}
@@ -106,23 +106,23 @@ func (p *Pool[S, V]) visible(tx *Tx, slot S) *row[S, V] {
 }
 
 // exists reports whether the process could receive e.
-func (p *Pool[S, V]) exists(tx *Tx, r *row[S, V], e *entry[V]) bool {
+func (p *modelPool) exists(tx *Tx, r *row, e *entry) bool {
 	return e.forged || p.dense.said(tx, r, e.author) == e || e.index > 0 && p.sp.markOf(&e.receipt)&markOffered != 0 ||
 		!tx.acting && p.hasLost(e)
 }
 
 // receives reports whether tx sees e, which exists.
-func (p *Pool[S, V]) receives(tx *Tx, e *entry[V]) bool {
+func (p *modelPool) receives(tx *Tx, e *entry) bool {
 	return !p.sp.partial(tx) || e.author == p.sp.self || p.sp.arrived(&e.receipt)
 }
 
 // receivesAny reports whether tx sees one of es, which exist. No more arrive than the answer needs.
-func (p *Pool[S, V]) receivesAny(tx *Tx, es []*entry[V]) bool {
-	return slices.ContainsFunc(es, func(e *entry[V]) bool { return e.author == p.sp.self || p.sp.rank(&e.receipt) != 0 }) ||
-		slices.ContainsFunc(es, func(e *entry[V]) bool { return p.receives(tx, e) })
+func (p *modelPool) receivesAny(tx *Tx, es []*entry) bool {
+	return slices.ContainsFunc(es, func(e *entry) bool { return e.author == p.sp.self || p.sp.rank(&e.receipt) != 0 }) ||
+		slices.ContainsFunc(es, func(e *entry) bool { return p.receives(tx, e) })
 }
 
-func (p *Pool[S, V]) modelOwn(tx *Tx, slot S) (v V, ok bool) {
+func (p *modelPool) modelOwn(tx *Tx, slot slotID) (v valueID, ok bool) {
 	if r := p.visible(tx, slot); r != nil {
 		if e := p.dense.said(tx, r, p.sp.self); e != nil {
 			return e.value, true
@@ -136,7 +136,7 @@ func (p *Pool[S, V]) modelOwn(tx *Tx, slot S) (v V, ok bool) {
 	return v, false
 }
 
-func (p *Pool[S, V]) modelHas(tx *Tx, r *row[S, V], author Peer, v V) bool {
+func (p *modelPool) modelHas(tx *Tx, r *row, author Peer, v valueID) bool {
 	if r == nil || author >= Peer(p.dense.authors) {
 		return false
 	}
@@ -144,14 +144,14 @@ func (p *Pool[S, V]) modelHas(tx *Tx, r *row[S, V], author Peer, v V) bool {
 		return !p.sp.partial(tx) || r.unnamed[author].absent != p.sp.vec.now.instant && p.receives(tx, p.dense.entry(r, author, v))
 	}
 	for _, e := range r.facts[author] {
-		if p.exists(tx, r, e) && p.values.equal(e.value, v) {
+		if p.exists(tx, r, e) && e.value == v {
 			return p.receives(tx, e)
 		}
 	}
 	return false
 }
 
-func (p *Pool[S, V]) modelWeight(tx *Tx, slot S, v V) (sum uint64) {
+func (p *modelPool) modelWeight(tx *Tx, slot slotID, v valueID) (sum uint64) {
 	r := p.visible(tx, slot)
 	for a := range Peer(p.dense.authors) {
 		if p.modelHas(tx, r, a, v) {
@@ -161,8 +161,8 @@ func (p *Pool[S, V]) modelWeight(tx *Tx, slot S, v V) (sum uint64) {
 	return sum
 }
 
-func (p *Pool[S, V]) modelWeightAny(tx *Tx, slots []S) (sum uint64) {
-	rows := make([]*row[S, V], 0, 4)
+func (p *modelPool) modelWeightAny(tx *Tx, slots []slotID) (sum uint64) {
+	rows := make([]*row, 0, 4)
 	for _, slot := range slots {
 		if r := p.visible(tx, slot); r != nil {
 			rows = append(rows, r)
@@ -179,13 +179,13 @@ func (p *Pool[S, V]) modelWeightAny(tx *Tx, slots []S) (sum uint64) {
 	return sum
 }
 
-func (p *Pool[S, V]) modelSpoke(tx *Tx, r *row[S, V], author Peer) bool {
+func (p *modelPool) modelSpoke(tx *Tx, r *row, author Peer) bool {
 	if p.dense.unlisted[author] {
 		return !p.sp.partial(tx) ||
-			slices.ContainsFunc(r.facts[author], func(e *entry[V]) bool { return p.sp.rank(&e.receipt) != 0 }) ||
+			slices.ContainsFunc(r.facts[author], func(e *entry) bool { return p.sp.rank(&e.receipt) != 0 }) ||
 			p.sp.arrived(&r.unnamed[author].receipt)
 	}
-	es := make([]*entry[V], 0, 4)
+	es := make([]*entry, 0, 4)
 	for _, e := range r.facts[author] {
 		if p.exists(tx, r, e) {
 			if !p.sp.partial(tx) {
@@ -197,8 +197,8 @@ func (p *Pool[S, V]) modelSpoke(tx *Tx, r *row[S, V], author Peer) bool {
 	return p.receivesAny(tx, es)
 }
 
-func (p *Pool[S, V]) modelFacts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
-	r, es := p.visible(tx, slot), make([]*entry[V], 0, 8)
+func (p *modelPool) modelAuthors(authors []Peer, tx *Tx, slot slotID, v valueID) []Peer {
+	r, es := p.visible(tx, slot), make([]*entry, 0, 8)
 	for a := range Peer(p.dense.authors) {
 		if (tx.acting || !p.dense.unlisted[a]) && p.modelHas(tx, r, a, v) {
 			es = append(es, p.dense.entry(r, a, v))
@@ -208,17 +208,17 @@ func (p *Pool[S, V]) modelFacts(tx *Tx, slot S, v V) (fs []Fact[S, V]) {
 		byArrival(p.sp, es)
 	}
 	for _, e := range es {
-		fs = append(fs, Fact[S, V]{Author: e.author, Slot: slot, Value: v})
+		authors = append(authors, e.author)
 	}
-	return fs
+	return authors
 }
 
-func (p *Pool[S, V]) modelValues(tx *Tx, slot S) (vs []V) {
+func (p *modelPool) modelValues(vs []valueID, tx *Tx, slot slotID) []valueID {
 	r := p.visible(tx, slot)
 	if r == nil {
 		return nil
 	}
-	facts, values := make([]*entry[V], 0, 16), make([]*entry[V], 0, 16)
+	facts, values := make([]*entry, 0, 16), make([]*entry, 0, 16)
 	for a, unlisted := range p.dense.unlisted {
 		if unlisted && tx.acting {
 			p.needsList("a rule asks for the Values")
@@ -232,8 +232,8 @@ func (p *Pool[S, V]) modelValues(tx *Tx, slot S) (vs []V) {
 		}
 	}
 	if p.sp.partial(tx) {
-		values = slices.DeleteFunc(values, func(value *entry[V]) bool {
-			witnesses := make([]*entry[V], 0, 8)
+		values = slices.DeleteFunc(values, func(value *entry) bool {
+			witnesses := make([]*entry, 0, 8)
 			for _, e := range facts {
 				if e.first == value {
 					witnesses = append(witnesses, e)
@@ -243,7 +243,6 @@ func (p *Pool[S, V]) modelValues(tx *Tx, slot S) (vs []V) {
 		})
 		byArrival(p.sp, values)
 	}
-	vs = slices.Grow(vs, len(values))
 	for _, e := range values {
 		vs = append(vs, e.value)
 	}

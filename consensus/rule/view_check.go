@@ -52,7 +52,7 @@ func (t *trial) output(place, number int) {
 }
 
 // checkSharedView checks every step of the current state.
-func (m *Machine[P]) checkSharedView() {
+func (m *machine) checkSharedView() {
 	m.viewBudget += viewsPerState
 	for pi := range m.procs {
 		p := &m.procs[pi]
@@ -77,7 +77,7 @@ func (m *Machine[P]) checkSharedView() {
 	})
 }
 
-func (m *Machine[P]) checkStep(l uint32, c *checked) {
+func (m *machine) checkStep(l uint32, c *checked) {
 	if c.contents != nil && (len(c.slots) == 0 || c.contents[string(m.content(c))]) {
 		return
 	}
@@ -92,7 +92,7 @@ func (m *Machine[P]) checkStep(l uint32, c *checked) {
 	}
 }
 
-func (m *Machine[P]) content(c *checked) []byte {
+func (m *machine) content(c *checked) []byte {
 	m.key = m.key[:0]
 	for _, slot := range c.slots {
 		m.key = append(m.key, slot...)
@@ -101,7 +101,7 @@ func (m *Machine[P]) content(c *checked) []byte {
 }
 
 // sameOnPartialViews reports whether every outcome of a step on a partial view is one on the full view.
-func (m *Machine[P]) sameOnPartialViews(l uint32, c *checked) (same bool) {
+func (m *machine) sameOnPartialViews(l uint32, c *checked) (same bool) {
 	pi, _, _ := parts(l)
 	t := &trial{checked: c}
 	m.vec.trial, m.rehearsing = t, true
@@ -139,7 +139,7 @@ func (m *Machine[P]) sameOnPartialViews(l uint32, c *checked) (same bool) {
 }
 
 // tooManyViews charges the budget for the n-th view of a step, and reports whether to sample the rest.
-func (m *Machine[P]) tooManyViews(n int) bool {
+func (m *machine) tooManyViews(n int) bool {
 	if m.vec.trial == nil || !m.vec.partial {
 		return false
 	}
@@ -148,7 +148,7 @@ func (m *Machine[P]) tooManyViews(n int) bool {
 }
 
 // sampleViews is paths for a step with too many views, after n of them.
-func (m *Machine[P]) sampleViews(n int, l uint32, bound bool, visit func(uint32) bool) bool {
+func (m *machine) sampleViews(n int, l uint32, bound bool, visit func(uint32) bool) bool {
 	now := &m.vec.now
 	m.vec.caveats.SampledViews++
 	now.random = m.viewRandom.Float64

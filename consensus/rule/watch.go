@@ -132,10 +132,10 @@ func (p *Pool[S, V]) wake(c *column[S, V], s *said[V]) {
 
 // rebind evaluates the domain of a rule. In a table with pools, a binding that was in the domain
 // before keeps its watcher, so a domain that grows by one costs one evaluation of the guard.
-func (m *Module[P]) rebind(a *armed[P]) {
+func (m *module) rebind(a *armed) {
 	ws := m.space.watchers
 	m.tx.watch()
-	n := a.bind(&m.tx, m.State)
+	n := a.bind(&m.tx)
 	ws.evaluated(&a.domain, &m.tx)
 	if len(m.space.hears) == 0 || a.carry == nil {
 		a.resize(n)

@@ -53,7 +53,10 @@ type Named[P any] struct {
 // Without drop, Run also fails if models have a Goal and none reaches it, or if a rule fires in no
 // model. It prints each result when it is known, and a progress line after five seconds without one.
 func (a Assurance[P]) Run(ctx context.Context, w io.Writer, drop string) error {
-	u := a.start(ctx, w)
+	return start(ctx, a.erased(), w).run(drop)
+}
+
+func (u *audit) run(drop string) error {
 	if drop != "" {
 		return u.drop(drop)
 	}
@@ -64,4 +67,6 @@ func (a Assurance[P]) Run(ctx context.Context, w io.Writer, drop string) error {
 }
 
 // Forget looks at the worlds in which a crash forgets too much.
-func (a Assurance[P]) Forget(ctx context.Context, w io.Writer) error { return a.start(ctx, w).forget() }
+func (a Assurance[P]) Forget(ctx context.Context, w io.Writer) error {
+	return start(ctx, a.erased(), w).forget()
+}

@@ -19,8 +19,8 @@ const (
 )
 
 // audit is one run of an Assurance.
-type audit[P any] struct {
-	Assurance[P]
+type audit struct {
+	anyAssurance
 	out     io.Writer
 	clock   env.Clock
 	stopped func() error
@@ -29,11 +29,10 @@ type audit[P any] struct {
 }
 
 // start returns an audit whose models report their progress and stop with ctx.
-func (a Assurance[P]) start(ctx context.Context, out io.Writer) *audit[P] {
-	u := &audit[P]{Assurance: a, out: out, clock: env.ClockOf(ctx), stopped: ctx.Err, printed: env.Now(ctx)}
+func start(ctx context.Context, a anyAssurance, out io.Writer) *audit {
+	u := &audit{anyAssurance: a, out: out, clock: env.ClockOf(ctx), stopped: ctx.Err, printed: env.Now(ctx)}
 	u.Steps = cmp.Or(u.Steps, defaultSteps)
-	for _, models := range []*[]Named[P]{&u.Worlds, &u.Unmutated, &u.Deep, &u.Forgotten} {
-		*models = slices.Clone(*models)
+	for _, models := range []*[]Named[any]{&u.Worlds, &u.Unmutated, &u.Deep, &u.Forgotten} {
 		for i, n := range *models {
 			(*models)[i].World.Progress = func(states int) error { return u.progress(n, states) }
 		}
@@ -41,7 +40,7 @@ func (a Assurance[P]) start(ctx context.Context, out io.Writer) *audit[P] {
 	return u
 }
 
-func (u *audit[P]) progress(n Named[P], states int) error {
+func (u *audit) progress(n Named[any], states int) error {
 	if u.clock.Now().Sub(u.printed) >= progressInterval {
 		u.print("... %s%d states so far: %s", u.doing, states, n.Name)
 	}
@@ -51,20 +50,20 @@ func (u *audit[P]) progress(n Named[P], states int) error {
 	return n.World.Progress(states)
 }
 
-func (u *audit[P]) print(format string, args ...any) {
+func (u *audit) print(format string, args ...any) {
 	fmt.Fprintln(u.out, strings.TrimSpace(fmt.Sprintf(format, args...)))
 	u.printed = u.clock.Now()
 }
 
 // failure is ErrNotAssured with a cause, unless the context has ended.
-func (u *audit[P]) failure(format string, args ...any) error {
+func (u *audit) failure(format string, args ...any) error {
 	if err := u.stopped(); err != nil {
 		return err
 	}
 	return fmt.Errorf("%w: %s: %w", ErrNotAssured, u.Name, fmt.Errorf(format, args...))
 }
 
-func (u *audit[P]) forget() error {
+func (u *audit) forget() error {
 	for _, n := range u.Forgotten {
 		var v *Violation
 		switch r := Run(n.World); {
@@ -78,12 +77,12 @@ func (u *audit[P]) forget() error {
 	return nil
 }
 
-func (u *audit[P]) all() error {
-	searched, err := u.baselines(u.Worlds, func(n Named[P]) base[P] { return searchBase(n.World) })
+func (u *audit) all() error {
+	searched, err := u.baselines(u.Worlds, func(n Named[any]) base { return searchBase(n.World) })
 	if err != nil {
 		return err
 	}
-	unmutated, err := u.baselines(u.Unmutated, func(n Named[P]) base[P] { return base[P]{Result: Run(n.World), world: n.World} })
+	unmutated, err := u.baselines(u.Unmutated, func(n Named[any]) base { return base{Result: Run(n.World), world: n.World} })
 	if err != nil {
 		return err
 	}
@@ -94,14 +93,14 @@ func (u *audit[P]) all() error {
 	return errors.Join(u.coverage(slices.Concat(searched, unmutated, walked)), u.forgetEach(slices.Concat(searched, walked)), u.mutate(searched, walked))
 }
 
-func (u *audit[P]) walkBase(n Named[P]) base[P] {
-	b := base[P]{world: n.World, walked: true, steps: cmp.Or(max(u.DeepSteps[n.Name], 0), u.Steps)}
+func (u *audit) walkBase(n Named[any]) base {
+	b := base{world: n.World, walked: true, steps: cmp.Or(max(u.DeepSteps[n.Name], 0), u.Steps)}
 	b.Result = walk(&b.world, u.Seed, b.steps, b.hooks())
 	return b
 }
 
 // baselines checks models of the table as it is.
-func (u *audit[P]) baselines(models []Named[P], check func(Named[P]) base[P]) (bases []base[P], err error) {
+func (u *audit) baselines(models []Named[any], check func(Named[any]) base) (bases []base, err error) {
 	for _, n := range models {
 		b := check(n)
 		size := fmt.Sprintf("%d states, %d transitions", b.States, b.Transitions)
@@ -125,7 +124,7 @@ func (u *audit[P]) baselines(models []Named[P], check func(Named[P]) base[P]) (b
 }
 
 // coverage fails if the models leave out so much that their passing means nothing.
-func (u *audit[P]) coverage(bases []base[P]) (err error) {
+func (u *audit) coverage(bases []base) (err error) {
 	total, hasGoal, early, unsynced := Result{Fired: map[string]int{}}, false, false, false
 	for _, b := range bases {
 		for name, n := range b.Fired {
@@ -166,7 +165,7 @@ func (u *audit[P]) coverage(bases []base[P]) (err error) {
 }
 
 // mutate deletes every conjunct.
-func (u *audit[P]) mutate(searched, walked []base[P]) (failed error) {
+func (u *audit) mutate(searched, walked []base) (failed error) {
 	var score Score
 	all, byWalks := conjunctsOf(slices.Concat(searched, walked)), 0
 	if n := len(all); u.SkipListed {
@@ -201,7 +200,7 @@ func (u *audit[P]) mutate(searched, walked []base[P]) (failed error) {
 }
 
 // judge deletes one conjunct. If the mutant survives the searches, walks judge it again.
-func (u *audit[P]) judge(searched, walked []base[P], c Conjunct) (v Verdict, note string, err error) {
+func (u *audit) judge(searched, walked []base, c Conjunct) (v Verdict, note string, err error) {
 	v, err = judge(searched, c)
 	if err == nil && len(walked) > 0 && v.Fate != Killed && v.Fate != Panics {
 		note, err = u.rejudge(&v, searched, walked)
@@ -214,7 +213,7 @@ func (u *audit[P]) judge(searched, walked []base[P], c Conjunct) (v Verdict, not
 
 // rejudge walks without a conjunct in the deep models where it has blocked a rule by itself. It
 // updates the verdict, and returns a note on what the walks found.
-func (u *audit[P]) rejudge(v *Verdict, searched, walked []base[P]) (note string, err error) {
+func (u *audit) rejudge(v *Verdict, searched, walked []base) (note string, err error) {
 	c, steps := Conjunct{v.Rule, v.Conjunct}, 0
 	for i, b := range walked {
 		if !b.matters[c] {
@@ -237,7 +236,7 @@ func (u *audit[P]) rejudge(v *Verdict, searched, walked []base[P]) (note string,
 		}
 		steps += r.Transitions
 	}
-	tested := slices.ContainsFunc(searched, func(b base[P]) bool { return b.matters[c] })
+	tested := slices.ContainsFunc(searched, func(b base) bool { return b.matters[c] })
 	if steps > 0 {
 		if v.Fate == Redundant && !tested { // it only seemed so because the searches were too small
 			v.Fate = Alive

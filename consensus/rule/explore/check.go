@@ -10,13 +10,13 @@ import (
 )
 
 // hooks see each machine of a search or walk, before and after its use. Either may be nil.
-type hooks[P any] struct{ before, after func(*rule.Machine[P]) }
+type hooks struct{ before, after func(*rule.Machine[any]) }
 
-func dropping[P any](c Conjunct) hooks[P] {
-	return hooks[P]{before: func(m *rule.Machine[P]) { m.Drop(c.Rule, c.Name) }}
+func dropping(c Conjunct) hooks {
+	return hooks{before: func(m *rule.Machine[any]) { m.Drop(c.Rule, c.Name) }}
 }
 
-func (h hooks[P]) machine(w rule.World[P]) *rule.Machine[P] {
+func (h hooks) machine(w rule.World[any]) *rule.Machine[any] {
 	m := w.Machine()
 	if h.before != nil {
 		h.before(m)
@@ -25,7 +25,7 @@ func (h hooks[P]) machine(w rule.World[P]) *rule.Machine[P] {
 }
 
 // collect adds what a machine has counted to r.
-func (h hooks[P]) collect(r *Result, m *rule.Machine[P]) {
+func (h hooks) collect(r *Result, m *rule.Machine[any]) {
 	if h.after != nil {
 		h.after(m)
 	}
@@ -42,7 +42,7 @@ func (h hooks[P]) collect(r *Result, m *rule.Machine[P]) {
 }
 
 // holds looks at what must hold in the current state.
-func holds[P any](w *rule.World[P], m *rule.Machine[P]) error {
+func holds(w *rule.World[any], m *rule.Machine[any]) error {
 	if m.InTurn() {
 		return nil
 	}
@@ -59,7 +59,7 @@ func holds[P any](w *rule.World[P], m *rule.Machine[P]) error {
 	return nil
 }
 
-func atGoal[P any](w *rule.World[P], m *rule.Machine[P]) bool {
+func atGoal(w *rule.World[any], m *rule.Machine[any]) bool {
 	return w.Goal != nil && !m.InTurn() && w.Goal(m.Processes())
 }
 
@@ -68,7 +68,7 @@ func atGoal[P any](w *rule.World[P], m *rule.Machine[P]) bool {
 const searchProgress, walkProgress = 1024, 8
 
 // progress calls World.Progress for the first state, and then once in every interval of states.
-func progress[P any](w *rule.World[P], states, interval int) error {
+func progress(w *rule.World[any], states, interval int) error {
 	if w.Progress == nil || states%interval != 1 {
 		return nil
 	}
@@ -77,7 +77,7 @@ func progress[P any](w *rule.World[P], states, interval int) error {
 
 // panicked returns the error for the panic r. inspecting says that the world was looking at a state,
 // so that no rule was running.
-func panicked[P any](m *rule.Machine[P], r any, inspecting bool) error {
+func panicked(m *rule.Machine[any], r any, inspecting bool) error {
 	where := "Invariant, Lemmas, Goal, Bound or Progress"
 	if !inspecting {
 		where = m.Running()
@@ -97,7 +97,7 @@ func (e limitError) Unwrap() error { return e.error }
 func (r Result) outgrown() bool { return errors.As(r.Err, new(limitError)) }
 
 // violation replays the steps from the first state, to tell them.
-func violation[P any](m *rule.Machine[P], err error, first []uint64, labels []uint32) *Violation {
+func violation(m *rule.Machine[any], err error, first []uint64, labels []uint32) *Violation {
 	v, now := &Violation{Err: err}, slices.Clone(m.State())
 	m.Load(first)
 	for _, l := range labels {

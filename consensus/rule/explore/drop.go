@@ -11,7 +11,7 @@ import (
 const glance = 5000
 
 // drop deletes one conjunct. It finds what mutate finds, but first looks for a quick counterexample.
-func (u *audit[P]) drop(drop string) error {
+func (u *audit) drop(drop string) error {
 	c, ok := u.parse(drop)
 	if !ok {
 		return u.failure("no conjunct %q", drop)
@@ -29,9 +29,9 @@ func (u *audit[P]) drop(drop string) error {
 			return u.failure("without %q: %w", drop, r.Err)
 		}
 	}
-	var searched, walked []base[P]
+	var searched, walked []base
 	for i, n := range slices.Concat(u.Worlds, u.Deep) {
-		var b base[P]
+		var b base
 		if i < len(u.Worlds) {
 			b = searchBase(n.World)
 			searched = append(searched, b)
@@ -60,8 +60,8 @@ func (u *audit[P]) drop(drop string) error {
 }
 
 // parse splits RULE/CONJUNCT after the longest name of a rule, since either may contain a slash.
-func (u *audit[P]) parse(drop string) (c Conjunct, ok bool) {
-	var rules []rule.Rule[P]
+func (u *audit) parse(drop string) (c Conjunct, ok bool) {
+	var rules []rule.Rule[any]
 	for _, n := range slices.Concat(u.Worlds, u.Deep) {
 		rules = append(rules, n.World.Table.Rules...)
 	}

@@ -6,12 +6,12 @@ import (
 )
 
 // forgetEach requires, under Strict, that the loss of each durable cell shows in a model with crashes.
-func (u *audit[P]) forgetEach(bases []base[P]) (failed error) {
+func (u *audit) forgetEach(bases []base) (failed error) {
 	if !u.Strict || len(bases) == 0 {
 		return nil
 	}
 	cells := bases[0].world.Machine().Durable()
-	bases = slices.DeleteFunc(bases, func(b base[P]) bool { return b.world.Crashes == 0 })
+	bases = slices.DeleteFunc(bases, func(b base) bool { return b.world.Crashes == 0 })
 	if len(bases) == 0 {
 		return u.failure("no model has crashes")
 	}
@@ -35,7 +35,7 @@ func (u *audit[P]) forgetEach(bases []base[P]) (failed error) {
 }
 
 // without returns the first failure of a model whose crashes lose a cell.
-func (u *audit[P]) without(bases []base[P], cell string) error {
+func (u *audit) without(bases []base, cell string) error {
 	for _, b := range bases {
 		var r Result
 		if b.world.Forget = cell; b.walked {

@@ -66,8 +66,16 @@ func (s Score) Count(f Fate) (n int) {
 // looked at so far: it may kill, and says nothing else. So is one with neither Invariant nor Lemmas: it kills if its goal gets out of reach.
 // A mutant that exceeds another limit of a world, such as MessagesMax, is left to the other worlds. If none kills it, its Verdict has that error.
 func Mutate[P any](worlds ...rule.World[P]) (Score, error) {
+	var all []rule.World[any]
+	for _, w := range worlds {
+		all = append(all, *erased(w))
+	}
+	return mutateAll(all)
+}
+
+func mutateAll(worlds []rule.World[any]) (Score, error) {
 	var sc Score
-	var bases []base[P]
+	var bases []base
 	for i, w := range worlds {
 		b := searchBase(w)
 		if b.failed() {
@@ -92,27 +100,27 @@ type Conjunct struct{ Rule, Name string }
 // Conjuncts are those that are evaluated in the first statesMax states of w, in the order of their first evaluation.
 func Conjuncts[P any](w rule.World[P], statesMax int) []Conjunct {
 	w.StatesMax = statesMax
-	return searchBase(w).order
+	return searchBase(*erased(w)).order
 }
 
 // base is a world without a deletion.
-type base[P any] struct {
+type base struct {
 	Result
-	world   rule.World[P]
+	world   rule.World[any]
 	walked  bool
 	steps   int               // of a walk
 	order   []Conjunct        // as they were first evaluated
 	matters map[Conjunct]bool // of these: whether a guard was false because of it alone. If not, its deletion changes no step
 }
 
-func searchBase[P any](w rule.World[P]) base[P] {
-	b := base[P]{world: w}
+func searchBase(w rule.World[any]) base {
+	b := base{world: w}
 	b.Result = run(&b.world, b.hooks())
 	return b
 }
 
 // hooks note the conjuncts that machines evaluate, and which of them matter.
-func (b *base[P]) hooks() hooks[P] {
+func (b *base) hooks() hooks {
 	b.matters = map[Conjunct]bool{}
 	seen := func(rule, name string) {
 		if c := (Conjunct{rule, name}); !b.has(c) {
@@ -120,9 +128,9 @@ func (b *base[P]) hooks() hooks[P] {
 			b.order = append(b.order, c)
 		}
 	}
-	return hooks[P]{
-		before: func(m *rule.Machine[P]) { m.Conjuncts(seen) },
-		after: func(m *rule.Machine[P]) {
+	return hooks{
+		before: func(m *rule.Machine[any]) { m.Conjuncts(seen) },
+		after: func(m *rule.Machine[any]) {
 			for _, c := range b.order {
 				b.matters[c] = b.matters[c] || m.Blocked(c.Rule, c.Name)
 			}
@@ -130,7 +138,7 @@ func (b *base[P]) hooks() hooks[P] {
 	}
 }
 
-func conjunctsOf[P any](bases []base[P]) (all []Conjunct) {
+func conjunctsOf(bases []base) (all []Conjunct) {
 	for _, b := range bases {
 		for _, c := range b.order {
 			if !slices.Contains(all, c) {
@@ -152,10 +160,10 @@ func verdict(c Conjunct, world int, r Result) Verdict {
 	return v
 }
 
-func (b *base[P]) has(c Conjunct) bool { _, ok := b.matters[c]; return ok }
+func (b *base) has(c Conjunct) bool { _, ok := b.matters[c]; return ok }
 
 // judge deletes one conjunct, in the worlds where it matters: until a promise is broken, and only if there are other states and none is, until a lemma does not hold.
-func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
+func judge(bases []base, c Conjunct) (Verdict, error) {
 	v, acquitted := Verdict{Rule: c.Rule, Conjunct: c.Name, Fate: Redundant}, false
 	var lemma *Verdict
 	for i, b := range bases {
@@ -209,13 +217,13 @@ func judge[P any](bases []base[P], c Conjunct) (Verdict, error) {
 
 // mutant searches b's world without c, and reports whether it has the same states as with c. Their
 // number does not tell: in a turn or for a message, the rule may now preempt another.
-func mutant[P any](b base[P], c Conjunct) (r Result, same bool) {
+func mutant(b base, c Conjunct) (r Result, same bool) {
 	w := promised(b.world, b)
-	without := lastSearch(&w, dropping[P](c))
+	without := lastSearch(&w, dropping(c))
 	if r = without.res; r.Err != nil || r.States != b.States {
 		return r, false
 	}
-	with := &search[P]{w: w, m: without.m} // only states of one machine can be compared
+	with := &search{w: w, m: without.m} // only states of one machine can be compared
 	with.m.Drop(c.Rule, "")
 	grown := with.run(&w)
 	if with.res.interrupted() {
@@ -225,11 +233,11 @@ func mutant[P any](b base[P], c Conjunct) (r Result, same bool) {
 }
 
 // judges reports whether a world tells good states from bad ones. Another is there for its goal.
-func judges[P any](w rule.World[P]) bool { return w.Invariant != nil || w.Lemmas != nil }
+func judges(w rule.World[any]) bool { return w.Invariant != nil || w.Lemmas != nil }
 
 // promised is a world without its lemmas, so that a search goes on until a promise is broken: for as many states as there are with the conjunct, since what is wrong may have
 // them without end.
-func promised[P any](w rule.World[P], b base[P]) rule.World[P] {
+func promised(w rule.World[any], b base) rule.World[any] {
 	if b.Err == nil {
 		w.StatesMax = max(100_000, b.States)
 	}

@@ -82,23 +82,23 @@ func (r Result) interrupted() bool {
 }
 
 // Run looks at all states of w, breadth first, so that a violation comes with a shortest story.
-func Run[P any](w rule.World[P]) Result { return run(&w, hooks[P]{}) }
+func Run[P any](w rule.World[P]) Result { return run(erased(w), hooks{}) }
 
 // Without is Run with one named conjunct of one rule deleted.
 func Without[P any](w rule.World[P], name, conjunct string) Result {
-	return run(&w, dropping[P](Conjunct{name, conjunct}))
+	return run(erased(w), dropping(Conjunct{name, conjunct}))
 }
 
 // run leaves in w what Grow has learnt.
-func run[P any](w *rule.World[P], h hooks[P]) Result { return lastSearch(w, h).res }
+func run(w *rule.World[any], h hooks) Result { return lastSearch(w, h).res }
 
 // lastSearch searches until the model need not grow, and returns that search.
-func lastSearch[P any](w *rule.World[P], h hooks[P]) *search[P] {
+func lastSearch(w *rule.World[any], h hooks) *search {
 	if w.StatesMax == 0 {
 		w.StatesMax = statesMax
 	}
 	for {
-		s := &search[P]{w: *w, m: h.machine(*w)}
+		s := &search{w: *w, m: h.machine(*w)}
 		if again := s.run(w); !again {
 			s.res.States, s.res.SeparateViews = len(s.links), w.SeparateViews || w.Turns
 			h.collect(&s.res, s.m)
@@ -110,9 +110,9 @@ func lastSearch[P any](w *rule.World[P], h hooks[P]) *search[P] {
 
 // search is one breadth-first search. States are kept while they wait for their successors; what stays of each is its
 // fingerprint, and where it came from.
-type search[P any] struct {
-	m     *rule.Machine[P]
-	w     rule.World[P]
+type search struct {
+	m     *rule.Machine[any]
+	w     rule.World[any]
 	res   Result
 	seen  seen
 	links []link // of each state, in the order in which they were found
@@ -130,7 +130,7 @@ type search[P any] struct {
 type link struct{ parent, label uint32 }
 
 // run reports whether the world's vector was too small: then the search must begin again.
-func (s *search[P]) run(w *rule.World[P]) (again bool) {
+func (s *search) run(w *rule.World[any]) (again bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if again = w.Grow(r); !again {
@@ -169,7 +169,7 @@ func (s *search[P]) run(w *rule.World[P]) (again bool) {
 }
 
 // visit looks at one successor and reports whether to go on.
-func (s *search[P]) visit(label uint32) bool {
+func (s *search) visit(label uint32) bool {
 	s.res.Transitions++
 	if err := s.m.Err(); err != nil {
 		s.fail(err, s.here, label)
@@ -179,7 +179,7 @@ func (s *search[P]) visit(label uint32) bool {
 }
 
 // enter takes in the current state, if it is new, and reports whether to go on.
-func (s *search[P]) enter(label uint32) bool {
+func (s *search) enter(label uint32) bool {
 	state := s.m.State()
 	h := fingerprint(state)
 	if !s.seen.add(h) {
@@ -194,7 +194,7 @@ func (s *search[P]) enter(label uint32) bool {
 }
 
 // inspect checks a new state and queues it, and reports whether to go on.
-func (s *search[P]) inspect(label uint32, state []uint64, h uint64) bool {
+func (s *search) inspect(label uint32, state []uint64, h uint64) bool {
 	tx, ps := s.m.Processes()
 	if s.w.Bound != nil && !s.w.Bound(tx, ps) {
 		s.res.Cut++
@@ -221,7 +221,7 @@ func (s *search[P]) inspect(label uint32, state []uint64, h uint64) bool {
 }
 
 // fail tells how a state is reached, and what was done there.
-func (s *search[P]) fail(err error, state uint32, then ...uint32) {
+func (s *search) fail(err error, state uint32, then ...uint32) {
 	labels := then
 	for id := state; id != 0; id = s.links[id].parent {
 		labels = append(labels, s.links[id].label)

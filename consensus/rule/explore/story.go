@@ -8,21 +8,23 @@ import (
 )
 
 // Story is a world in which somebody chooses the steps: for transcripts of scenarios that are known.
-type Story[P any] struct {
-	world rule.World[P]
-	m     *rule.Machine[P]
+type Story[P any] struct{ untyped story }
+
+type story struct {
+	world rule.World[any]
+	m     *rule.Machine[any]
 	past  [][]string // by their words: labels change when the model grows
 }
 
 // Tell begins a story.
 func Tell[P any](w rule.World[P]) *Story[P] {
-	s := &Story[P]{world: w}
-	s.again()
+	s := &Story[P]{story{world: *erased(w)}}
+	s.untyped.again()
 	return s
 }
 
 // again takes a machine, with more room if it was too small, to where the story is.
-func (s *Story[P]) again() {
+func (s *story) again() {
 	defer s.grow(s.again)
 	s.m = s.world.Machine()
 	for _, words := range s.past {
@@ -31,7 +33,7 @@ func (s *Story[P]) again() {
 	s.m.Load(slices.Clone(s.m.State()))
 }
 
-func (s *Story[P]) grow(then func()) {
+func (s *story) grow(then func()) {
 	if r := recover(); r != nil {
 		if !s.world.Grow(r) {
 			panic(r)
@@ -42,10 +44,12 @@ func (s *Story[P]) grow(then func()) {
 
 // Step makes the first step that can be made now and whose description begins with the first of these words and has all others. It reports
 // whether there is one, and what the step violates.
-func (s *Story[P]) Step(words ...string) (found bool, err error) {
+func (s *Story[P]) Step(words ...string) (found bool, err error) { return s.untyped.step(words) }
+
+func (s *story) step(words []string) (found bool, err error) {
 	defer s.grow(func() {
 		s.again()
-		found, err = s.Step(words...)
+		found, err = s.step(words)
 	})
 	if !s.do(words) {
 		return false, nil
@@ -58,7 +62,7 @@ func (s *Story[P]) Step(words ...string) (found bool, err error) {
 }
 
 // do makes the first step that these words describe, and reports whether there is one.
-func (s *Story[P]) do(words []string) bool {
+func (s *story) do(words []string) bool {
 	var labels []uint32
 	here := slices.Clone(s.m.State())
 	s.m.Load(here)
@@ -77,4 +81,11 @@ func (s *Story[P]) do(words []string) bool {
 }
 
 // Processes are the instances now, and a Tx to read them with.
-func (s *Story[P]) Processes() (*rule.Tx, []P) { return s.m.Processes() }
+func (s *Story[P]) Processes() (*rule.Tx, []P) {
+	tx, states := s.untyped.m.Processes()
+	ps := make([]P, len(states))
+	for i, state := range states {
+		ps[i] = unbox[P](state)
+	}
+	return tx, ps
+}

@@ -30,15 +30,15 @@ const (
 // A nil Result.Err is evidence, not proof, and a counterexample need not be the shortest. States,
 // Goals and Fired count repetitions, and Depth is the longest walk. World.StatesMax is ignored.
 func Walk[P any](w rule.World[P], seed uint64, steps int) Result {
-	return walk(&w, seed, steps, hooks[P]{})
+	return walk(erased(w), seed, steps, hooks{})
 }
 
 // WalkWithout is Walk with one named conjunct of one rule deleted.
 func WalkWithout[P any](w rule.World[P], seed uint64, steps int, name, conjunct string) Result {
-	return walk(&w, seed, steps, dropping[P](Conjunct{name, conjunct}))
+	return walk(erased(w), seed, steps, dropping(Conjunct{name, conjunct}))
 }
 
-func walk[P any](w *rule.World[P], seed uint64, steps int, h hooks[P]) Result {
+func walk(w *rule.World[any], seed uint64, steps int, h hooks) Result {
 	if steps <= 0 {
 		return Result{Err: fmt.Errorf("explore: a walk of %d steps; at least 1 is needed", steps)}
 	}
@@ -46,7 +46,7 @@ func walk[P any](w *rule.World[P], seed uint64, steps int, h hooks[P]) Result {
 	res := Result{SeparateViews: true}
 	for number, empty := uint64(1), 0; res.Transitions < steps && res.Err == nil && empty < emptyMax; {
 		// Each walk has a machine of its own: a machine remembers every value and message it meets.
-		k := walker[P]{w: w, res: res}
+		k := walker{w: w, res: res}
 		k.m = h.machine(k.countRefusals(*w))
 		length := min(walkMin<<bits.TrailingZeros64(number), steps-res.Transitions)
 		if again := k.run(rand.New(rand.NewPCG(seed, number)), length); again {
@@ -63,9 +63,9 @@ func walk[P any](w *rule.World[P], seed uint64, steps int, h hooks[P]) Result {
 }
 
 // walker makes one walk.
-type walker[P any] struct {
-	w      *rule.World[P]
-	m      *rule.Machine[P]
+type walker struct {
+	w      *rule.World[any]
+	m      *rule.Machine[any]
 	res    Result
 	first  []uint64
 	labels []uint32
@@ -77,9 +77,9 @@ type walker[P any] struct {
 }
 
 // countRefusals returns w with a Bound that updates k.refused.
-func (k *walker[P]) countRefusals(w rule.World[P]) rule.World[P] {
+func (k *walker) countRefusals(w rule.World[any]) rule.World[any] {
 	if bound := w.Bound; bound != nil {
-		w.Bound = func(tx *rule.Tx, ps []P) bool {
+		w.Bound = func(tx *rule.Tx, ps []any) bool {
 			within := bound(tx, ps)
 			if !within {
 				k.refused++
@@ -91,7 +91,7 @@ func (k *walker[P]) countRefusals(w rule.World[P]) rule.World[P] {
 }
 
 // cycling records the current state, and reports whether the walk is stuck at the bound.
-func (k *walker[P]) cycling() bool {
+func (k *walker) cycling() bool {
 	if k.refused > 0 && k.visited.add(fingerprint(k.m.State())) {
 		k.refused = 0
 	}
@@ -99,7 +99,7 @@ func (k *walker[P]) cycling() bool {
 }
 
 // run reports whether the model had to grow: then the walk must begin again.
-func (k *walker[P]) run(random *rand.Rand, length int) (again bool) {
+func (k *walker) run(random *rand.Rand, length int) (again bool) {
 	defer func() {
 		if r := recover(); r != nil {
 			if again = k.w.Grow(r); !again {
@@ -122,7 +122,7 @@ func (k *walker[P]) run(random *rand.Rand, length int) (again bool) {
 }
 
 // inspect checks the current state, and reports whether to go on.
-func (k *walker[P]) inspect() bool {
+func (k *walker) inspect() bool {
 	k.inspecting = true
 	k.res.States++
 	err := k.m.Err()
