@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -41,10 +42,16 @@ const (
 )
 
 // Protocol returns Algorand with [DefaultParams]. Its name is "algorand".
-func Protocol() host.Family[*State] { return newProtocol(DefaultParams()).family() }
+//
+//go:noinline
+func Protocol() host.Family[*State] {
+	return opaque.Family[State](newProtocol(DefaultParams()).family())
+}
 
 // Protocol returns Algorand with these committees, or host.ErrConfig. Unless they are the default,
 // its name ends in their digest, so that replicas with other parameters form another network.
+//
+//go:noinline
 func (p Params) Protocol() (host.Family[*State], error) {
 	if p.Proposers < 1 || p.Proposers > seatsMax || p.NextSteps < 1 || p.NextSteps > nextStepsMax {
 		return host.Family[*State]{}, fmt.Errorf("%w: algorand has %d Proposers and %d NextSteps, want 1 to %d and 1 to %d",
@@ -64,7 +71,7 @@ func (p Params) Protocol() (host.Family[*State], error) {
 	if p != DefaultParams() {
 		f.Name += fmt.Sprintf("-%.8s", chain.HashOf(fmt.Append(nil, p)))
 	}
-	return f, nil
+	return opaque.Family[State](f), nil
 }
 
 func (p *Params) committee(s step) Committee {
@@ -129,8 +136,8 @@ func newProtocol(params Params) *protocol {
 	return p
 }
 
-func (p *protocol) family() host.Family[*State] {
-	return host.Family[*State]{
+func (p *protocol) family() host.Family[*state] {
+	return host.Family[*state]{
 		Name:           "algorand",
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Keyed: true, Quorum: p.params.quorum},
 		Facts:          []host.Kind{p.proposal, p.vote},
@@ -140,11 +147,11 @@ func (p *protocol) family() host.Family[*State] {
 }
 
 // table lists bundles before timers, so that a replica acts on all that it has observed.
-func (p *protocol) table(e host.Epoch) rule.Table[*State] {
-	return rule.Table[*State]{
+func (p *protocol) table(e host.Epoch) rule.Table[*state] {
+	return rule.Table[*state]{
 		Name: "algorand",
-		New:  func(space *rule.Space) *State { return newState(space, p, e) },
-		Rules: []rule.Rule[*State]{
+		New:  func(space *rule.Space) *state { return newState(space, p, e) },
+		Rules: []rule.Rule[*state]{
 			ruleLearn(), ruleNewRound(), ruleCommitment(), ruleNewPeriod(), ruleUnpin(), ruleWakeOnWork(), ruleWakeOnMessage(),
 			ruleProposals(), ruleRelayFrozen(), ruleRelayStaged(), ruleCommittable(),
 			ruleFiltering(), ruleCertifying(), ruleRecovery(), ruleFastRecovery(),

@@ -16,11 +16,11 @@ import (
 // go-algorand once ignored a cert bundle of an earlier period.
 func TestCertBundleOfAnEarlierPeriodCommits(t *testing.T) {
 	bug := rule.For("Commitment", certBundles,
-		func(tx *rule.Tx, s *State, b bundle) bool {
+		func(tx *rule.Tx, s *state, b bundle) bool {
 			return tx.Given("undecided", s.undecided(tx)) && tx.Given("of no earlier period", b.At.Period >= s.period.Get(tx))
 		},
-		func(tx *rule.Tx, s *State, b bundle) { s.commit(tx, b) })
-	for height, commitment := range []rule.Rule[*State]{bug, ruleCommitment()} {
+		func(tx *rule.Tx, s *state, b bundle) { s.commit(tx, b) })
+	for height, commitment := range []rule.Rule[*state]{bug, ruleCommitment()} {
 		p := newPlayer(1)
 		p.run(t, ruletest.Replace(p.family(), commitment), func() {
 			x, body := p.block(0, "x")

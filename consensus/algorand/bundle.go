@@ -41,14 +41,14 @@ type bundle struct {
 }
 
 // bundles returns those that the replica has observed in some steps of a period of its round.
-func (s *State) bundles(tx *rule.Tx, period uint64, steps ...step) (all []bundle) {
+func (s *state) bundles(tx *rule.Tx, period uint64, steps ...step) (all []bundle) {
 	for _, one := range steps {
 		all = s.appendBundles(all, tx, slot{s.round.Get(tx), period, one})
 	}
 	return all
 }
 
-func (s *State) appendBundles(all []bundle, tx *rule.Tx, at slot) []bundle {
+func (s *state) appendBundles(all []bundle, tx *rule.Tx, at slot) []bundle {
 	needed := s.params.threshold(s.epoch.Members.Total(), at.Step)
 	if !s.sampled {
 		for _, v := range s.votes.Quorums(tx, at, needed) {
@@ -73,7 +73,7 @@ func (s *State) appendBundles(all []bundle, tx *rule.Tx, at slot) []bundle {
 }
 
 // cite returns the votes of a bundle.
-func (s *State) cite(tx *rule.Tx, b bundle) (cites []host.Citation) {
+func (s *state) cite(tx *rule.Tx, b bundle) (cites []host.Citation) {
 	if !s.sampled {
 		return []host.Citation{s.vote.Cite(b.At, vote{Value: b.Value})}
 	}

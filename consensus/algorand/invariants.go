@@ -10,9 +10,9 @@ import (
 )
 
 // invariant sees all that was ever signed, so it covers bundles that no replica has observed.
-func invariant(tx *rule.Tx, members []*State) (err error) {
+func invariant(tx *rule.Tx, members []*state) (err error) {
 	for i, s := range members {
-		ahead := func(other *State) bool {
+		ahead := func(other *state) bool {
 			return other.round.Get(tx) == s.round.Get(tx) && other.period.Get(tx) >= s.period.Get(tx)
 		}
 		if !slices.ContainsFunc(members[:i], ahead) {
@@ -25,7 +25,7 @@ func invariant(tx *rule.Tx, members []*State) (err error) {
 
 // checkBundles requires that the bundles of a period have at most one value besides bottom, and that
 // from a cert bundle on, all have its value.
-func (s *State) checkBundles(tx *rule.Tx) error {
+func (s *state) checkBundles(tx *rule.Tx) error {
 	var certified, first bundle
 	for period := range s.period.Get(tx) + 1 {
 		for _, b := range append(s.bundles(tx, period, cert, soft), s.bundles(tx, period, s.recoverySteps...)...) {
@@ -47,7 +47,7 @@ func (s *State) checkBundles(tx *rule.Tx) error {
 }
 
 // checkPromises holds the reasons for checkBundles, which break in fewer steps.
-func (s *State) checkPromises(tx *rule.Tx) error {
+func (s *state) checkPromises(tx *rule.Tx) error {
 	self, at := s.epoch.Self, s.at(tx, s.step.Get(tx))
 	if at.Period > 0 && s.pinned.Get(tx).isBottom() && !s.carriedOver(tx, value{}) {
 		return fmt.Errorf("%v is free in %v without a bundle for bottom", self, at)

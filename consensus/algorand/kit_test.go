@@ -40,7 +40,7 @@ func (p *player) epoch(member int) host.Epoch {
 	return ruletest.Epoch(member, p.unit, 3*p.unit, 3*p.unit, 3*p.unit)
 }
 
-func (p *player) run(t *testing.T, f host.Family[*State], script func()) {
+func (p *player) run(t *testing.T, f host.Family[*state], script func()) {
 	require.NoError(t, ruletest.RunSolo(f, ruletest.Config(p.epoch(0)), func(s *ruletest.Solo) { p.Solo = s; script() }))
 }
 

@@ -3,16 +3,21 @@ package algorand
 import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies of [Protocol]. It has two next steps, so that models
 // stay small and simulations come to depend on fast recovery. Its networks are not sampled.
-func Spec() host.Spec[*State] {
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
 	params := DefaultParams()
 	params.NextSteps = 2
 	const delaysPerTimeout = 100 // in package assure
-	return host.Spec[*State]{
+	return host.Spec[*state]{
 		Protocol:    newProtocol(params).family(),
 		Models:      models(),
 		Invariant:   invariant,
@@ -30,9 +35,9 @@ func Spec() host.Spec[*State] {
 	}
 }
 
-func models() []host.Model[*State] {
+func models() []host.Model[*state] {
 	faulty := []rule.Peer{3}
-	return []host.Model[*State]{
+	return []host.Model[*state]{
 		{
 			Name:    "one period without a deadline, an equivocating proposer, one correct member silent",
 			Members: 4, Faulty: faulty, Rounds: 1, Heights: 1, Bound: lastIsSilent,
@@ -65,14 +70,14 @@ func models() []host.Model[*State] {
 
 // lastIsSilent keeps the last correct member from voting. The others still make bundles with the
 // Byzantine one.
-func lastIsSilent(tx *rule.Tx, members []*State) bool {
+func lastIsSilent(tx *rule.Tx, members []*state) bool {
 	s := members[len(members)-1]
 	return s.at(tx, s.step.Get(tx)) == slot{Round: 1} && s.staged.Get(tx).isBottom() && s.frozen.Get(tx).isBottom() && s.undecided(tx)
 }
 
 // faultyFacts gives a Byzantine member the best priority in each period of the first round, for two
 // valid blocks and an invalid one. Votes need no list.
-func faultyFacts(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+func faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	var proposals []rule.Fact[slot, proposal]
 	for period := range m.Rounds + 1 {
 		for _, payload := range []byte{'x', 'y', host.InvalidPayload} {

@@ -8,12 +8,16 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch (abft-player-state). It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	*protocol
 	epoch   host.Epoch
 	sampled bool
@@ -35,8 +39,8 @@ type State struct {
 	votes     *rule.Pool[slot, vote]
 }
 
-func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
-	return &State{
+func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
+	return &state{
 		protocol: p, epoch: e, sampled: p.params.samples(e.Members.Total()),
 
 		round:       rule.Durable(space, "round", e.First),
@@ -58,13 +62,13 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
 }
 
 // at returns the slot of a step in the current period.
-func (s *State) at(tx *rule.Tx, one step) slot { return slot{s.round.Get(tx), s.period.Get(tx), one} }
+func (s *state) at(tx *rule.Tx, one step) slot { return slot{s.round.Get(tx), s.period.Get(tx), one} }
 
 // undecided is false from a round's decision until the host has applied it.
-func (s *State) undecided(tx *rule.Tx) bool { return s.seeds.Get(tx).Round == s.round.Get(tx) }
+func (s *state) undecided(tx *rule.Tx) bool { return s.seeds.Get(tx).Round == s.round.Get(tx) }
 
 // best returns the frozen value: that of the period's proposal with the lowest priority, or bottom.
-func (s *State) best(tx *rule.Tx) value {
+func (s *state) best(tx *rule.Tx) value {
 	at, best := s.at(tx, propose), proposal{}
 	for member := range rule.Peer(s.epoch.Members.Len()) {
 		own := s.proposals.By(tx, member, at)
@@ -76,13 +80,13 @@ func (s *State) best(tx *rule.Tx) value {
 }
 
 // carriedOver reports whether the period before has a recovery bundle for v.
-func (s *State) carriedOver(tx *rule.Tx, v value) bool {
+func (s *state) carriedOver(tx *rule.Tx, v value) bool {
 	period := s.period.Get(tx)
 	return period > 0 && slices.ContainsFunc(s.bundles(tx, period-1, s.recoverySteps...), func(b bundle) bool { return b.Value == v })
 }
 
 // broadcast votes in a step of this period, if the replica has a seat there (abft-broadcast-rules).
-func (s *State) broadcast(tx *rule.Tx, one step, v value) {
+func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 	if !s.epoch.Voting() || !s.undecided(tx) {
 		return
 	}
@@ -99,7 +103,7 @@ func (s *State) broadcast(tx *rule.Tx, one step, v value) {
 const filterDivisor = 4
 
 // armTimers starts the current step (abft-state-transitions-new-step).
-func (s *State) armTimers(tx *rule.Tx) {
+func (s *state) armTimers(tx *rule.Tx) {
 	at := s.at(tx, s.step.Get(tx))
 	timeout := s.epoch.Pace.Timeout(at.Period)
 	switch {
@@ -118,13 +122,13 @@ func (s *State) armTimers(tx *rule.Tx) {
 	}
 }
 
-func (s *State) armFastTimer(tx *rule.Tx) {
+func (s *state) armFastTimer(tx *rule.Tx) {
 	timeout := pacing.Interval(s.epoch.Pace, s.period.Get(tx))
 	s.fastTimer.Arm(tx, s.jittered(s.at(tx, late), 2*min(timeout, math.MaxInt64/8)))
 }
 
 // jittered returns between d and 2d, so that members do not all send at once.
-func (s *State) jittered(at slot, d time.Duration) time.Duration {
+func (s *state) jittered(at slot, d time.Duration) time.Duration {
 	random := hash([]byte{byte(s.epoch.Self), byte(at.Round), byte(at.Period), byte(at.Step)})
 	return d + d/256*time.Duration(random[0])
 }

@@ -45,7 +45,7 @@ type request struct {
 // heightsMax is the length of the longest chain that host.ModelBody can name.
 const heightsMax = 16
 
-func modelFacts[P any](w *rule.World[*Member[P]], f host.Family[P], s host.Spec[P], m host.Model[P]) error {
+func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spec[anyState], m host.Model[anyState]) error {
 	set, err := consensus.NewSet(members(1<<m.Members - 1)...)
 	switch {
 	case err != nil:
@@ -56,7 +56,7 @@ func modelFacts[P any](w *rule.World[*Member[P]], f host.Family[P], s host.Spec[
 		return errors.New("it is Unsynced, but facts always wait for the disk")
 	}
 	e := host.Epoch{First: 1, Members: set, Pace: pace(), Window: cmp.Or(m.Rounds, 16), Rotation: set.Rotation()}
-	var tables []rule.Table[P]
+	var tables []rule.Table[anyState]
 	for ; int(e.Self) < m.Members; e.Self++ {
 		e.Keys = Keys(int(e.Self))
 		tables = append(tables, f.Table(e))
@@ -64,7 +64,7 @@ func modelFacts[P any](w *rule.World[*Member[P]], f host.Family[P], s host.Spec[
 	if s.FaultyFacts != nil && len(m.Faulty) > 0 {
 		w.FaultyFacts = s.FaultyFacts(e, m)
 	}
-	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *Member[P]) {
+	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *modelMember) {
 		member.facts = &factHost{
 			ghost: member.ghost, merges: f.Traits.Merges, slow: m.SlowHost, rounds: m.Rounds, heights: min(cmp.Or(m.Heights, heightsMax), heightsMax),
 			decided: rule.History[[]decision](s, "host.decided", nil), log: rule.History[[]decision](s, "host.applied", nil),
@@ -72,13 +72,15 @@ func modelFacts[P any](w *rule.World[*Member[P]], f host.Family[P], s host.Spec[
 			waiting: rule.Volatile(s, "host.waiting", uint32(0)), requests: rule.Volatile[[]request](s, "host.requests", nil),
 		}
 	})
-	hosts := func(ms []*Member[P]) []*factHost { return each(ms, func(m *Member[P]) *factHost { return m.facts }) }
-	w.Host = func(tx *rule.Tx, m *Member[P], msg rule.Message) { m.facts.receive(tx, msg.Body) }
-	w.Start = func(tx *rule.Tx, m *Member[P]) { m.facts.start(tx) }
+	hosts := func(ms []*modelMember) []*factHost {
+		return each(ms, func(m *modelMember) *factHost { return m.facts })
+	}
+	w.Host = func(tx *rule.Tx, m *modelMember, msg rule.Message) { m.facts.receive(tx, msg.Body) }
+	w.Start = func(tx *rule.Tx, m *modelMember) { m.facts.start(tx) }
 	w.Moves = append(w.Moves, rule.Embed(factMoves(m.SlowHost, f.Traits.Ticks), hosts)...)
-	w.Invariant = func(tx *rule.Tx, ms []*Member[P]) error { return decisionsAgree(tx, hosts(ms)) }
-	w.Goal = func(tx *rule.Tx, ms []*Member[P]) bool {
-		return slices.ContainsFunc(ms, func(m *Member[P]) bool { return m.Decided(tx) > 0 })
+	w.Invariant = func(tx *rule.Tx, ms []*modelMember) error { return decisionsAgree(tx, hosts(ms)) }
+	w.Goal = func(tx *rule.Tx, ms []*modelMember) bool {
+		return slices.ContainsFunc(ms, func(m *modelMember) bool { return m.Decided(tx) > 0 })
 	}
 	return err
 }

@@ -36,7 +36,7 @@ type logBounds struct {
 // office is what the host knows of a member's current leadership.
 type office struct{ Leading, Read, Changing bool }
 
-func modelLog[P any](w *rule.World[*Member[P]], f host.LogFamily[P], m host.Model[P]) (err error) {
+func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Model[anyState]) (err error) {
 	if f.Table == nil {
 		return errors.New("the protocol has no Table")
 	}
@@ -45,14 +45,14 @@ func modelLog[P any](w *rule.World[*Member[P]], f host.LogFamily[P], m host.Mode
 		b.peers = append(b.peers, p)
 	}
 	b.voters = slices.Clip(b.peers[:m.Members-m.Joiners])
-	tables := each(b.peers, func(p rule.Peer) rule.Table[P] {
+	tables := each(b.peers, func(p rule.Peer) rule.Table[anyState] {
 		s := replog.Setup{Election: timeout, Heartbeat: timeout / 10, EntryBytes: 1 << 10, MessageBytes: 1, FlightBytes: 1 << 20, Random: func() float64 { return 0 }}
 		if slices.Contains(b.voters, p) {
 			s.Voters = b.voters
 		}
 		return f.Table(s)
 	})
-	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *Member[P]) {
+	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *modelMember) {
 		member.log = &logHost{
 			ghost: member.ghost, logBounds: b,
 			committed: rule.History[[]replog.Entry](s, "host.committed", nil), snapshot: rule.History(s, "host.snapshot", uint64(0)),
@@ -61,12 +61,12 @@ func modelLog[P any](w *rule.World[*Member[P]], f host.LogFamily[P], m host.Mode
 			office: rule.Volatile(s, "host.office", office{}), fetch: rule.Volatile(s, "host.fetch", replog.FetchSnapshot{}),
 		}
 	})
-	hosts := func(ms []*Member[P]) []*logHost { return each(ms, func(m *Member[P]) *logHost { return m.log }) }
-	w.Host = func(tx *rule.Tx, m *Member[P], msg rule.Message) { m.log.receive(tx, msg.Body) }
-	w.Start = func(tx *rule.Tx, m *Member[P]) { m.log.start(tx) }
+	hosts := func(ms []*modelMember) []*logHost { return each(ms, func(m *modelMember) *logHost { return m.log }) }
+	w.Host = func(tx *rule.Tx, m *modelMember, msg rule.Message) { m.log.receive(tx, msg.Body) }
+	w.Start = func(tx *rule.Tx, m *modelMember) { m.log.start(tx) }
 	w.Moves = append(w.Moves, rule.Embed(b.moves(), hosts)...)
-	w.Invariant = func(tx *rule.Tx, ms []*Member[P]) error { return logsAgree(tx, hosts(ms)) }
-	w.Goal = func(tx *rule.Tx, ms []*Member[P]) bool {
+	w.Invariant = func(tx *rule.Tx, ms []*modelMember) error { return logsAgree(tx, hosts(ms)) }
+	w.Goal = func(tx *rule.Tx, ms []*modelMember) bool {
 		return slices.ContainsFunc(longest(tx, hosts(ms)).committed.Get(tx), func(e replog.Entry) bool { return m.Commands == 0 || len(e.Data) > 0 })
 	}
 	return err

@@ -17,19 +17,19 @@ import (
 const longFactor = 10
 
 // checkRules checks all models of a specification, and their mutants.
-func checkRules[P any](ctx context.Context, out io.Writer, s host.Spec[P], o host.CheckOptions) error {
-	a := explore.Assurance[*Member[P]]{Listed: s.Listed, Strict: true, DeepSteps: map[string]int{}}
+func checkRules(ctx context.Context, out io.Writer, s host.Spec[anyState], o host.CheckOptions) error {
+	a := explore.Assurance[*modelMember]{Listed: s.Listed, Strict: true, DeepSteps: map[string]int{}}
 	scale := 1
 	if o.Long {
 		scale = longFactor
 	}
 	for i, m := range s.Models {
-		w, err := World(s, m)
+		w, err := newWorld(s, m)
 		if err != nil {
 			return err
 		}
 		a.Name, w.StatesMax = w.Table.Name, scale*w.StatesMax
-		switch n := (explore.Named[*Member[P]]{Name: cmp.Or(m.Name, fmt.Sprint("model ", i)), World: w}); {
+		switch n := (explore.Named[*modelMember]{Name: cmp.Or(m.Name, fmt.Sprint("model ", i)), World: w}); {
 		case m.Long && !o.Long:
 		case m.Steps > 0:
 			if _, taken := a.DeepSteps[n.Name]; taken { // steps are looked up by name
@@ -43,7 +43,7 @@ func checkRules[P any](ctx context.Context, out io.Writer, s host.Spec[P], o hos
 	if len(a.Worlds)+len(a.Deep) == 0 {
 		return fmt.Errorf("%w: none of its %d models is to be checked", ErrSpec, len(s.Models))
 	}
-	if _, isLog := s.Protocol.(host.LogFamily[P]); !isLog {
+	if _, isLog := s.Protocol.(host.LogFamily[anyState]); !isLog {
 		a.Listed = withEntry(a.Listed, "Unsynced", "(a model with facts cannot lose unsynced writes; the simulations do)")
 	}
 	return readableError(a.Run(ctx, readableWriter{out}, o.Drop))
@@ -55,9 +55,7 @@ func withEntry(m map[string]string, key, value string) map[string]string {
 	return out
 }
 
-// Explore searches or walks one model. If without is not empty, it names a conjunct to delete first,
-// as RULE/CONJUNCT: a test shows that way that a known bug returns without its guard.
-func Explore[P any](s host.Spec[P], m host.Model[P], without string) (r explore.Result) {
+func exploreModel(s host.Spec[anyState], m host.Model[anyState], without string) (r explore.Result) {
 	w, c, err := mutant(s, m, without)
 	switch {
 	case err != nil:
@@ -72,11 +70,11 @@ func Explore[P any](s host.Spec[P], m host.Model[P], without string) (r explore.
 }
 
 // mutant returns a world and the conjunct to delete in it. The names of both may contain a slash.
-func mutant[P any](s host.Spec[P], m host.Model[P], without string) (w rule.World[*Member[P]], c explore.Conjunct, err error) {
-	if w, err = World(s, m); err != nil || without == "" {
+func mutant(s host.Spec[anyState], m host.Model[anyState], without string) (w rule.World[*modelMember], c explore.Conjunct, err error) {
+	if w, err = newWorld(s, m); err != nil || without == "" {
 		return w, c, err
 	}
-	names := each(w.Table.Rules, rule.Rule[*Member[P]].Name)
+	names := each(w.Table.Rules, rule.Rule[*modelMember].Name)
 	for _, name := range slices.Sorted(slices.Values(names)) {
 		if rest, ok := strings.CutPrefix(without, name+"/"); ok {
 			c = explore.Conjunct{Rule: name, Name: rest}

@@ -11,37 +11,33 @@ import (
 	"github.com/synodkit/synod/consensus/rule/explore"
 )
 
-// Script is a model in which a test chooses the steps, to replay a scenario from a paper or a bug
-// report. Steps are described as in counterexamples: "p0 vote <1x>", "p1 CRASH", "move propose p0".
-// A broken property is an *explore.Violation with all steps so far.
-type Script[P any] struct {
-	world    rule.World[*Member[P]]
+// script implements Script.
+type script struct {
+	world    rule.World[*modelMember]
 	without  explore.Conjunct
-	machine  *rule.Machine[*Member[P]]
+	machine  *rule.Machine[*modelMember]
 	readable func(string) string
 	past     []func() error // made again when the model has to grow
 	story    []string
 }
 
-// NewScript begins a scenario. without is as for [Explore].
-func NewScript[P any](s host.Spec[P], m host.Model[P], without string) (*Script[P], error) {
+func newScript(s host.Spec[anyState], m host.Model[anyState], without string) (untypedScript, error) {
 	w, c, err := mutant(s, m, without)
 	if err != nil {
 		return nil, err
 	}
-	sc := &Script[P]{world: w, without: c, readable: newReadable()}
+	sc := &script{world: w, without: c, readable: newReadable()}
 	return sc, sc.play(sc.violation)
 }
 
-// Members returns the correct members and a Tx to read them with. They are valid until the next step.
-func (s *Script[P]) Members() (*rule.Tx, []*Member[P]) { return s.machine.Processes() }
+func (s *script) members() (*rule.Tx, []untypedMember) {
+	tx, ms := s.machine.Processes()
+	return tx, each(ms, func(m *modelMember) untypedMember { return m })
+}
 
-// String lists the steps so far.
-func (s *Script[P]) String() string { return strings.Join(s.story, "\n") }
+func (s *script) String() string { return strings.Join(s.story, "\n") }
 
-// Step makes the first possible step whose description begins with prefix and contains all the words.
-// If there is none, the error wraps [ErrNoStep] and lists the possible steps.
-func (s *Script[P]) Step(prefix string, words ...string) error {
+func (s *script) Step(prefix string, words ...string) error {
 	words = slices.Clone(words)
 	return s.play(func() error {
 		here := slices.Clone(s.machine.State())
@@ -59,10 +55,7 @@ func (s *Script[P]) Step(prefix string, words ...string) error {
 	})
 }
 
-// Reach takes a shortest way to a state in which goal holds or a property is broken. Only the given
-// members take steps, or all if none is given; there are no crashes and no moves. It returns
-// [ErrNoStep] if there is no way within the model's bounds and number of states.
-func (s *Script[P]) Reach(goal func(*rule.Tx, []*Member[P]) bool, members ...rule.Peer) error {
+func (s *script) Reach(goal func() bool, members ...rule.Peer) error {
 	if members = slices.Clone(members); len(members) == 0 {
 		members = s.world.Peers
 	}
@@ -79,13 +72,13 @@ func (s *Script[P]) Reach(goal func(*rule.Tx, []*Member[P]) bool, members ...rul
 	})
 }
 
-func (s *Script[P]) search(goal func(*rule.Tx, []*Member[P]) bool, members []rule.Peer) ([]uint32, error) {
+func (s *script) search(goal func() bool, members []rule.Peer) ([]uint32, error) {
 	type visit struct {
 		state []uint64
 		way   []uint32
 	}
 	m, seen := s.machine, map[string]bool{}
-	if goal(m.Processes()) {
+	if goal() {
 		return nil, nil
 	}
 	for queue := []visit{{state: slices.Clone(m.State())}}; len(queue) > 0 && len(seen) < s.world.StatesMax; queue = queue[1:] {
@@ -99,7 +92,7 @@ func (s *Script[P]) search(goal func(*rule.Tx, []*Member[P]) bool, members []rul
 			key := unsafe.String((*byte)(unsafe.Pointer(&next.state[0])), 8*len(next.state))
 			switch {
 			case m.Err() == nil && (seen[key] || !s.world.Bound(m.Processes())):
-			case s.broken() != nil || !m.InTurn() && goal(m.Processes()):
+			case s.broken() != nil || !m.InTurn() && goal():
 				return next.way, nil
 			default:
 				seen[key], queue = true, append(queue, next)
@@ -110,7 +103,7 @@ func (s *Script[P]) search(goal func(*rule.Tx, []*Member[P]) bool, members []rul
 }
 
 // steps loads a state and returns its steps.
-func (s *Script[P]) steps(state []uint64) (labels []uint32) {
+func (s *script) steps(state []uint64) (labels []uint32) {
 	s.machine.Load(state)
 	s.machine.Successors(func(l uint32) bool { labels = append(labels, l); return true })
 	s.machine.Load(state)
@@ -118,7 +111,7 @@ func (s *Script[P]) steps(state []uint64) (labels []uint32) {
 }
 
 // describe makes a step and returns its description.
-func (s *Script[P]) describe(l uint32) string {
+func (s *script) describe(l uint32) string {
 	told := s.machine.Tell(l)
 	if s.machine.Do(l); len(s.machine.Then()) > 0 {
 		told += ", then " + strings.Join(s.machine.Then(), ", ")
@@ -126,20 +119,20 @@ func (s *Script[P]) describe(l uint32) string {
 	return s.readable(told)
 }
 
-func (s *Script[P]) broken() error {
+func (s *script) broken() error {
 	if err := s.machine.Err(); err != nil || s.machine.InTurn() {
 		return err
 	}
-	if err := s.world.Invariant(s.Members()); err != nil || s.world.Lemmas == nil {
+	if err := s.world.Invariant(s.machine.Processes()); err != nil || s.world.Lemmas == nil {
 		return err
 	}
-	if err := s.world.Lemmas(s.Members()); err != nil {
+	if err := s.world.Lemmas(s.machine.Processes()); err != nil {
 		return fmt.Errorf("%w: %w", explore.ErrLemma, err)
 	}
 	return nil
 }
 
-func (s *Script[P]) violation() error {
+func (s *script) violation() error {
 	if err := s.broken(); err != nil {
 		return readableError(&explore.Violation{Err: err, Story: slices.Clone(s.story), State: s.machine.Describe()})
 	}
@@ -147,7 +140,7 @@ func (s *Script[P]) violation() error {
 }
 
 // play does one instruction, after repeating the earlier ones if there is no machine.
-func (s *Script[P]) play(do func() error) (err error) {
+func (s *script) play(do func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			if !s.world.Grow(r) {

@@ -43,10 +43,10 @@ type Suite struct {
 	stepwise bool // a log whose voters change one at a time
 }
 
-// Of returns the checks of a specification.
-func Of[P any](s host.Spec[P]) Suite {
-	log, isLog := s.Protocol.(host.LogFamily[P])
-	return Suite{Protocol: s.Protocol, Delays: s.Delays, FixedMembers: isLog && log.Changes == host.FixedVoters,
+//go:noinline
+func newSuite(typed host.Protocol, s host.Spec[anyState]) Suite {
+	log, isLog := s.Protocol.(host.LogFamily[anyState])
+	return Suite{Protocol: typed, Delays: s.Delays, FixedMembers: isLog && log.Changes == host.FixedVoters,
 		PollBytes: s.PollBytes, Rates: s.Rates, stepwise: isLog && log.Changes == host.SingleChanges,
 		Rules: func(ctx context.Context, w io.Writer, o host.CheckOptions) error { return checkRules(ctx, w, s, o) }}
 }

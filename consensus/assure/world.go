@@ -12,9 +12,9 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-// Member is a correct member in a model: the state of its rules, and a model of its host.
-type Member[P any] struct {
-	State P
+// modelMember implements Member.
+type modelMember struct {
+	state anyState
 
 	facts *factHost // one of the two is nil
 	log   *logHost
@@ -69,9 +69,7 @@ func (g *ghost) within(tx *rule.Tx, n, limit uint64) {
 
 func (g *ghost) tell(tx *rule.Tx, m any) { tx.Inject(rule.Host, g.self, m) }
 
-// Decided returns the highest height that the member's rules have decided, or for a log the highest
-// index that it has known to be committed.
-func (m *Member[P]) Decided(tx *rule.Tx) uint64 {
+func (m *modelMember) Decided(tx *rule.Tx) uint64 {
 	if m.log != nil {
 		return uint64(len(m.log.committed.Get(tx)))
 	}
@@ -89,8 +87,8 @@ func each[A, B any](as []A, f func(A) B) []B {
 	return bs
 }
 
-func stateOf[P any](m *Member[P]) P       { return m.State }
-func statesOf[P any](ms []*Member[P]) []P { return each(ms, stateOf[P]) }
+func (m *modelMember) rulesState() anyState { return m.state }
+func statesOf(ms []*modelMember) []anyState { return each(ms, (*modelMember).rulesState) }
 
 const (
 	defaultStates   = 50_000
@@ -98,13 +96,11 @@ const (
 	requestsMax     = 60
 )
 
-// World returns a protocol's rules together with a model of the host, for package explore. It
-// returns [ErrSpec] if the two do not fit.
-func World[P any](s host.Spec[P], m host.Model[P]) (rule.World[*Member[P]], error) {
-	w := rule.World[*Member[P]]{
+func newWorld(s host.Spec[anyState], m host.Model[anyState]) (rule.World[*modelMember], error) {
+	w := rule.World[*modelMember]{
 		Faulty: m.Faulty, Crashes: m.Crashes, StatesMax: cmp.Or(m.States, defaultStates), MessagesMax: math.MaxUint16,
 		Turns: m.Turns, Unbatched: m.Steps == 0, Once: m.Once, Unsynced: m.Unsynced, UntrackedTimers: m.UntrackedTimers,
-		PromptHost: true, Moves: rule.Embed(m.Moves, statesOf[P]),
+		PromptHost: true, Moves: rule.Embed(m.Moves, statesOf),
 	}
 	if m.Steps > 0 {
 		w.MessagesMax = 1024 // ends a walk, whose steps get slower with every message that may be repeated
@@ -120,12 +116,12 @@ func World[P any](s host.Spec[P], m host.Model[P]) (rule.World[*Member[P]], erro
 	}
 	if err == nil {
 		switch p := s.Protocol.(type) {
-		case host.Family[P]:
+		case host.Family[anyState]:
 			err = modelFacts(&w, p, s, m)
-		case host.LogFamily[P]:
+		case host.LogFamily[anyState]:
 			err = modelLog(&w, p, m)
 		default:
-			err = fmt.Errorf("the protocol is a %T, want a %T or a %T", p, host.Family[P]{}, host.LogFamily[P]{})
+			err = fmt.Errorf("the protocol is a %T, want a host.Family or a host.LogFamily with the state type of the Spec", p)
 		}
 	}
 	if err == nil {
@@ -138,7 +134,7 @@ func World[P any](s host.Spec[P], m host.Model[P]) (rule.World[*Member[P]], erro
 	return w, nil
 }
 
-func validate[P any](m host.Model[P]) error {
+func validate(m host.Model[anyState]) error {
 	requests := []int{m.Commands, m.Reads, m.Changes, m.Transfers, m.Compactions}
 	switch {
 	case m.Members < 1 || m.Members > modelMembersMax:
@@ -157,10 +153,10 @@ func validate[P any](m host.Model[P]) error {
 	return nil
 }
 
-func omit[P any](t *rule.Table[P], prefixes []string) error {
+func omit(t *rule.Table[*modelMember], prefixes []string) error {
 	for _, prefix := range prefixes {
 		before := len(t.Rules)
-		t.Rules = slices.DeleteFunc(t.Rules, func(r rule.Rule[P]) bool { return strings.HasPrefix(r.Name(), prefix) })
+		t.Rules = slices.DeleteFunc(t.Rules, func(r rule.Rule[*modelMember]) bool { return strings.HasPrefix(r.Name(), prefix) })
 		if len(t.Rules) == before {
 			return fmt.Errorf("it omits %q, and no rule begins so", prefix)
 		}
@@ -169,11 +165,13 @@ func omit[P any](t *rule.Table[P], prefixes []string) error {
 }
 
 // hostedTable runs the table of each member, by its number, beside the host that addHost declares.
-func hostedTable[P any](name string, tables []rule.Table[P], addHost func(*rule.Space, *Member[P])) (rule.Table[*Member[P]], error) {
-	rules, err := rule.Select(each(tables, func(t rule.Table[P]) []rule.Rule[*Member[P]] { return rule.Embed(t.Rules, stateOf[P]) }),
-		func(m *Member[P]) int { return int(m.self) })
-	return rule.Table[*Member[P]]{Name: name, Rules: rules, New: func(s *rule.Space) *Member[P] {
-		m := &Member[P]{State: tables[s.Self()].New(s)}
+func hostedTable(name string, tables []rule.Table[anyState], addHost func(*rule.Space, *modelMember)) (rule.Table[*modelMember], error) {
+	rules, err := rule.Select(each(tables, func(t rule.Table[anyState]) []rule.Rule[*modelMember] {
+		return rule.Embed(t.Rules, (*modelMember).rulesState)
+	}),
+		func(m *modelMember) int { return int(m.self) })
+	return rule.Table[*modelMember]{Name: name, Rules: rules, New: func(s *rule.Space) *modelMember {
+		m := &modelMember{state: tables[s.Self()].New(s)}
 		m.ghost = &ghost{s.Self(), rule.History(s, "host.outside", false), rule.History(s, "host.breach", breach{})}
 		addHost(s, m)
 		return m
@@ -181,9 +179,9 @@ func hostedTable[P any](name string, tables []rule.Table[P], addHost func(*rule.
 }
 
 // addProperties adds the protocol's own properties to those of the host's model.
-func addProperties[P any](w *rule.World[*Member[P]], s host.Spec[P], m host.Model[P]) {
+func addProperties(w *rule.World[*modelMember], s host.Spec[anyState], m host.Model[anyState]) {
 	shared := w.Invariant
-	w.Invariant = func(tx *rule.Tx, ms []*Member[P]) error {
+	w.Invariant = func(tx *rule.Tx, ms []*modelMember) error {
 		for _, member := range ms {
 			if err := member.err(tx); err != nil {
 				return err
@@ -194,14 +192,14 @@ func addProperties[P any](w *rule.World[*Member[P]], s host.Spec[P], m host.Mode
 		}
 		return s.Invariant(tx, statesOf(ms))
 	}
-	w.Bound = func(tx *rule.Tx, ms []*Member[P]) bool {
-		return !slices.ContainsFunc(ms, func(m *Member[P]) bool { return m.outside.Get(tx) }) && (m.Bound == nil || m.Bound(tx, statesOf(ms)))
+	w.Bound = func(tx *rule.Tx, ms []*modelMember) bool {
+		return !slices.ContainsFunc(ms, func(m *modelMember) bool { return m.outside.Get(tx) }) && (m.Bound == nil || m.Bound(tx, statesOf(ms)))
 	}
 	if s.Lemmas != nil {
-		w.Lemmas = func(tx *rule.Tx, ms []*Member[P]) error { return s.Lemmas(tx, statesOf(ms)) }
+		w.Lemmas = func(tx *rule.Tx, ms []*modelMember) error { return s.Lemmas(tx, statesOf(ms)) }
 	}
 	if m.Goal != nil {
-		w.Goal = func(tx *rule.Tx, ms []*Member[P]) bool { return m.Goal(tx, statesOf(ms)) }
+		w.Goal = func(tx *rule.Tx, ms []*modelMember) bool { return m.Goal(tx, statesOf(ms)) }
 	}
 }
 

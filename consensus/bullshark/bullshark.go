@@ -6,16 +6,20 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/dag"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	dag   *dag.State
 	votes *rule.Pool[position, chain.Hash] // for the digests of headers
 }
 
-func shared(s *State) *dag.State { return s.dag }
+func shared(s *state) *dag.State { return s.dag }
 
 // position is the slot of a vote: the round and the author of a header.
 type position struct {
@@ -37,7 +41,11 @@ func shape() dag.Shape {
 }
 
 // Protocol returns Bullshark. Its name is "bullshark".
-func Protocol() host.Family[*State] {
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](family()) }
+
+func family() host.Family[*state] {
 	vote := host.Facts("vote", host.Admission[position, chain.Hash]{
 		View:     func(at position) host.View { return host.View{Round: at.Round} },
 		Check:    checkVote,
@@ -46,11 +54,11 @@ func Protocol() host.Family[*State] {
 	s := shape()
 	s.Vouchers = func(r dag.Ref) host.Citation { return vote.Cite(position{r.Round, r.Author}, r.Digest) }
 	p := dag.New(s)
-	return dag.Family(p, func(e host.Epoch) rule.Table[*State] {
-		return rule.Table[*State]{
+	return dag.Family(p, func(e host.Epoch) rule.Table[*state] {
+		return rule.Table[*state]{
 			Name: p.Name,
-			New: func(space *rule.Space) *State {
-				s := &State{p.NewState(space, e), vote.Pool(space, e)}
+			New: func(space *rule.Space) *state {
+				s := &state{p.NewState(space, e), vote.Pool(space, e)}
 				s.dag.OnPrune = func(tx *rule.Tx, floor uint64) { s.votes.Floor(tx, position{Round: floor}) }
 				return s
 			},

@@ -55,7 +55,7 @@ func TestScenarios(t *testing.T) {
 	} {
 		headers, e := dagtest.Parse(c.dag), dagtest.Epoch(t, 4, 4)
 		for range 2 {
-			r := dagtest.Start(t, Protocol(), e)
+			r := dagtest.Start(t, family(), e)
 			r.Starved = true
 			for _, h := range headers {
 				require.NoError(t, dag.CheckHeader(e, h))
@@ -71,7 +71,7 @@ func TestScenarios(t *testing.T) {
 func TestNewEpoch(t *testing.T) {
 	e := dagtest.Epoch(t, 4, 4)
 	e.Number, e.First = 3, 70
-	r := dagtest.Start(t, Protocol(), e)
+	r := dagtest.Start(t, family(), e)
 	for _, h := range dagtest.Parse("abcd; abcd; ab") {
 		certify(r, h)
 	}
@@ -80,7 +80,7 @@ func TestNewEpoch(t *testing.T) {
 }
 
 func TestVotesAndCertificates(t *testing.T) {
-	r, headers := dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, 3)), dagtest.Parse("aAbc; b")
+	r, headers := dagtest.Start(t, family(), dagtest.Epoch(t, 4, 3)), dagtest.Parse("aAbc; b")
 	r.Receive(headers[0])
 	r.Receive(headers[1]) // an equivocation
 	r.Receive(headers[4]) // its parents are not certified
@@ -101,12 +101,12 @@ func TestVotesAndCertificates(t *testing.T) {
 
 func TestRandomDAGsHaveOneOrder(t *testing.T) {
 	for seed := range long.Seeds(4, 2000) {
-		dagtest.SameOrder(t, Protocol(), seed, false, certify)
+		dagtest.SameOrder(t, family(), seed, false, certify)
 	}
 }
 
 func TestVotesArePrunedWithAMemberDown(t *testing.T) {
-	dagtest.Simulate(t, assure.Cluster{Protocol: Protocol(), Members: 4}, func(ctx context.Context, n *assure.Network) {
+	dagtest.Simulate(t, assure.Cluster{Protocol: family(), Members: 4}, func(ctx context.Context, n *assure.Network) {
 		require.NoError(t, n.Stop(ctx, 3))
 		require.NoError(t, n.Reach(ctx, 15, 0))
 		held, err := stm.Query(ctx, func(tx *stm.Tx) []host.Signed { return n.Replica(tx, 0).Current(tx) })

@@ -20,7 +20,7 @@ import (
 const votePool = 2
 
 func withByzantine(t *testing.T, c assure.Cluster, byzantine []int, test func(context.Context, *dagtest.Adversary)) {
-	c.Protocol = Protocol()
+	c.Protocol = family()
 	dagtest.WithAdversary(t, c, byzantine, []wire.Pool{dagtest.Pool[position, chain.Hash]("vote")}, test)
 }
 
@@ -30,7 +30,7 @@ func onWire(v vote) wire.Fact {
 
 func TestDelays(t *testing.T) {
 	want := dagtest.Delays{BetweenProposals: []float64{3}, Decisions: [][]float64{{12, 12, 12, 9, 9, 9, 9, 6}}}
-	require.Equal(t, want, dagtest.MeasureDelays(t, Protocol()), "two rounds of batches, which end with the anchor's")
+	require.Equal(t, want, dagtest.MeasureDelays(t, family()), "two rounds of batches, which end with the anchor's")
 }
 
 // Members 0 to 2 link to a certified header that reaches the others only after the junk. The quorum

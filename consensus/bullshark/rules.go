@@ -17,18 +17,18 @@ func hasVotes(c dag.Committee, g dag.Graph, draft *dag.Vertex, slot dag.Slot) bo
 	return votes >= c.Third || others >= c.Quorum
 }
 
-func waiting(tx *rule.Tx, s *State) []*dag.Vertex { return s.dag.Waiting(tx) }
+func waiting(tx *rule.Tx, s *state) []*dag.Vertex { return s.dag.Waiting(tx) }
 
 // ruleVote promises the author that the member holds the batch and the history (process_header).
-func ruleVote() rule.Rule[*State] {
+func ruleVote() rule.Rule[*state] {
 	return rule.For("Vote", waiting,
-		func(tx *rule.Tx, s *State, v *dag.Vertex) bool {
+		func(tx *rule.Tx, s *state, v *dag.Vertex) bool {
 			_, voted := s.votes.Own(tx, positionOf(v))
 			return tx.Given("once per author and round", s.dag.Epoch.Voting() && !voted) &&
 				tx.Given("batch stored", v.State == dag.Stored) &&
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
-		func(tx *rule.Tx, s *State, v *dag.Vertex) {
+		func(tx *rule.Tx, s *state, v *dag.Vertex) {
 			if s.votes.SendTo(tx, v.Author, positionOf(v), v.Digest); v.Author != s.dag.Epoch.Self {
 				s.votes.SendTo(tx, s.witness(v.Author), positionOf(v), v.Digest)
 			}
@@ -37,7 +37,7 @@ func ruleVote() rule.Rule[*State] {
 
 // witness returns a second addressee for a vote. The host repairs the loss of a fact with one addressee
 // only for that member, but all need the vote if the author fails while it broadcasts the certificate.
-func (s *State) witness(author rule.Peer) rule.Peer {
+func (s *state) witness(author rule.Peer) rule.Peer {
 	n := rule.Peer(s.dag.Epoch.Members.Len())
 	next := (s.dag.Epoch.Self + 1) % n
 	switch {
@@ -51,13 +51,13 @@ func (s *State) witness(author rule.Peer) rule.Peer {
 
 // ruleCertificate accepts a certified header (process_certificate). Its author is the first to
 // have the votes, and broadcasts them (process_vote).
-func ruleCertificate() rule.Rule[*State] {
+func ruleCertificate() rule.Rule[*state] {
 	return rule.For("Certificate", waiting,
-		func(tx *rule.Tx, s *State, v *dag.Vertex) bool {
+		func(tx *rule.Tx, s *state, v *dag.Vertex) bool {
 			return tx.Given("2f+1 votes", s.certified(tx, v)) &&
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
-		func(tx *rule.Tx, s *State, v *dag.Vertex) {
+		func(tx *rule.Tx, s *state, v *dag.Vertex) {
 			if s.dag.Accept(tx, *v); v.Author == s.dag.Epoch.Self {
 				s.votes.Attach(tx, positionOf(v), v.Digest)
 				s.votes.SendTo(tx, rule.All, positionOf(v), v.Digest)
@@ -65,28 +65,28 @@ func ruleCertificate() rule.Rule[*State] {
 		})
 }
 
-func (s *State) certified(tx *rule.Tx, v *dag.Vertex) bool {
+func (s *state) certified(tx *rule.Tx, v *dag.Vertex) bool {
 	return slices.Contains(s.votes.Quorums(tx, positionOf(v), s.dag.Quorum), v.Digest)
 }
 
-func undecided(tx *rule.Tx, s *State) []dag.Slot { return s.dag.Undecided(tx) }
+func undecided(tx *rule.Tx, s *state) []dag.Slot { return s.dag.Undecided(tx) }
 
 // ruleCommitAnchor is the check of support in Bullshark::process_certificate. Every header two rounds
 // after the anchor then has a path to it.
-func ruleCommitAnchor() rule.Rule[*State] {
+func ruleCommitAnchor() rule.Rule[*state] {
 	return rule.For("CommitAnchor", undecided,
-		func(tx *rule.Tx, s *State, slot dag.Slot) bool {
+		func(tx *rule.Tx, s *state, slot dag.Slot) bool {
 			return tx.Given("f+1 links", s.dag.Supported(tx, slot, s.dag.Third))
 		},
-		func(tx *rule.Tx, s *State, slot dag.Slot) { s.dag.CommitDirectly(tx, slot) })
+		func(tx *rule.Tx, s *state, slot dag.Slot) { s.dag.CommitDirectly(tx, slot) })
 }
 
 // ruleOrderAnchors is one step of order_leaders: it goes back from a committed anchor.
-func ruleOrderAnchors() rule.Rule[*State] {
+func ruleOrderAnchors() rule.Rule[*state] {
 	return rule.For("OrderAnchors", undecided,
-		func(tx *rule.Tx, s *State, slot dag.Slot) bool {
+		func(tx *rule.Tx, s *state, slot dag.Slot) bool {
 			_, committed := s.dag.Anchor(tx, slot)
 			return tx.Given("later anchor committed", committed)
 		},
-		func(tx *rule.Tx, s *State, slot dag.Slot) { s.dag.DecideByAnchor(tx, slot) })
+		func(tx *rule.Tx, s *state, slot dag.Slot) { s.dag.DecideByAnchor(tx, slot) })
 }

@@ -23,7 +23,7 @@ type backing struct {
 // allowances returns for each member how many more blocks may be charged to it. A member starts with two
 // full chains, and gains one whenever the time without a decision doubles. Correct members that were
 // led across many forks can therefore always make the others import their head in the end.
-func (s *State) allowances(tx *rule.Tx) []int {
+func (s *state) allowances(tx *rule.Tx) []int {
 	slot, full := s.slot.Get(tx), fullEpochs*s.slots
 	waited := slot - min(slot, s.anchor(tx).Slot)
 	left := slices.Repeat([]int{int(full) * max(2, bits.Len64(waited/full))}, s.setup.Members.Len())
@@ -36,7 +36,7 @@ func (s *State) allowances(tx *rule.Tx) []int {
 }
 
 // mayPay is always true of the replica itself, which backs only what it has validated before.
-func (s *State) mayPay(member rule.Peer, left []int) bool {
+func (s *state) mayPay(member rule.Peer, left []int) bool {
 	return member == s.setup.Self || left[member] > 0
 }
 
@@ -54,7 +54,7 @@ func (c beaconChain) fitsChain(depth uint64, parent, e *entry) bool {
 // requestValidation returns a deferred entry as validating if it is free or a member can pay, and then
 // updates left. One block of each proposer on each parent is free if it records a majority: the leak
 // needs any number of those, and ends with finality.
-func (s *State) requestValidation(tx *rule.Tx, e entry, left []int) entry {
+func (s *state) requestValidation(tx *rule.Tx, e entry, left []int) entry {
 	t, author := s.tree.Get(tx), proposer(s.setup, e.Slot)
 	parent := t.parent(e.block)
 	depth := parent.Height - t[0].Height
@@ -86,7 +86,7 @@ func (s *State) requestValidation(tx *rule.Tx, e entry, left []int) entry {
 func compareBackings(a, b backing) int { return bytes.Compare(a.Root[:], b.Root[:]) }
 
 // retryDeferred runs once per slot.
-func (s *State) retryDeferred(tx *rule.Tx) {
+func (s *state) retryDeferred(tx *rule.Tx) {
 	blocks := slices.DeleteFunc(slices.Clone(s.tree.Get(tx)), func(e *entry) bool { return e.Status != deferred })
 	if len(blocks) == 0 {
 		s.backings.Set(tx, nil)
@@ -103,7 +103,7 @@ func (s *State) retryDeferred(tx *rule.Tx) {
 
 // findBackings returns a member that can pay for each deferred or waiting block that has one, sorted by
 // root. The replica's last vote comes first: after a restart it cannot attest without that vote's source.
-func (s *State) findBackings(tx *rule.Tx, deferredBlocks tree, left []int) (found []backing) {
+func (s *state) findBackings(tx *rule.Tx, deferredBlocks tree, left []int) (found []backing) {
 	parents, tips := map[root]root{}, []backing{{s.lastVoted.Get(tx), s.setup.Self}}
 	for _, e := range deferredBlocks {
 		parents[e.Root] = e.Parent

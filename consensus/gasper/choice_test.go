@@ -175,7 +175,7 @@ func TestThirdBlockOfASlot(t *testing.T) {
 		m.restart()
 		deliver()
 		assert.Equal(t, "C", m.head())
-		m.receive(query(func(tx *rule.Tx, s *State) {
+		m.receive(query(func(tx *rule.Tx, s *state) {
 			s.fetched.Set(tx, slices.Repeat([]fetchedBlock{{1, third.block}}, fetchedPerSlot))
 			assert.Equal(t, []bool{false, true}, []bool{s.hasRoom(tx, 1, third.block), s.hasRoom(tx, 1, child.block)})
 			s.fetched.Set(tx, slices.Repeat([]fetchedBlock{{1, third.block}}, fetchedBytesMax/40/headerBytes))

@@ -27,10 +27,10 @@ func simulate(t *testing.T, c assure.Cluster, test func(context.Context, *assure
 }
 
 // withRule puts a rule first in member 0's table.
-func withRule(c Config, r rule.Rule[*State]) host.Protocol {
+func withRule(c Config, r rule.Rule[*state]) host.Protocol {
 	p := newProtocol(c).family()
 	table := p.Table
-	p.Table = func(e host.Epoch) rule.Table[*State] {
+	p.Table = func(e host.Epoch) rule.Table[*state] {
 		t := table(e)
 		if e.Self == 0 {
 			t.Rules = slices.Insert(t.Rules, 0, r)
@@ -43,10 +43,10 @@ func withRule(c Config, r rule.Rule[*State]) host.Protocol {
 // withForgedVotes has member 0 change its attestation for each epoch.
 func withForgedVotes(forge func(*attestation)) host.Protocol {
 	return withRule(Config{SlotsPerEpoch: uint64(long.N(2, defaultSlots))}, rule.Upon("forge",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("new epoch", s.signed.Get(tx).allowsTarget(s.epoch(tx)))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			a := s.attestationFor(s.head(tx), s.epoch(tx))
 			forge(&a)
 			s.signed.Set(tx, s.signed.Get(tx).withAttestation(0, s.epoch(tx)))
@@ -113,7 +113,7 @@ func TestSurroundVoteIsEvidence(t *testing.T) {
 
 func TestIncludedAttestationsNeedTheirSignatures(t *testing.T) {
 	var verdicts []bool
-	p := withRule(Config{}, rule.On("forge", func(*rule.Tx, *State, host.Tick) bool { return true }, func(tx *rule.Tx, s *State, m host.Tick) {
+	p := withRule(Config{}, rule.On("forge", func(*rule.Tx, *state, host.Tick) bool { return true }, func(tx *rule.Tx, s *state, m host.Tick) {
 		votes := slices.DeleteFunc(s.recentVotes(tx), func(v vote) bool { return v.Author == 0 || v.Author == proposer(s.setup, 6) })
 		if m.Slot != 5 {
 			return
@@ -176,7 +176,7 @@ func (a reweighing) Apply(ctx context.Context, d consensus.Decided) (consensus.O
 
 func TestNewMembersCannotProposeInOldSlots(t *testing.T) {
 	var slots []uint64
-	p := withRule(Config{}, rule.On("backdate", func(*rule.Tx, *State, host.Tick) bool { return true }, func(tx *rule.Tx, s *State, m host.Tick) {
+	p := withRule(Config{}, rule.On("backdate", func(*rule.Tx, *state, host.Tick) bool { return true }, func(tx *rule.Tx, s *state, m host.Tick) {
 		if m.Slot == 18 {
 			s.blocks.Say(tx, 3, block{})
 			slots = s.blocks.Slots(tx)

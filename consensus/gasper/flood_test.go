@@ -25,22 +25,22 @@ func shortEpochs() beaconChain { return chainOf(Config{SlotsPerEpoch: 1}, 4) }
 
 // Member 0 has most of the slots and never attests. In each it signs a block that extends no other.
 func TestMemoryUnderABlockFlood(t *testing.T) {
-	for name, flood := range map[string]func(*rule.Tx, *State, uint64){
-		"valid payloads": func(tx *rule.Tx, s *State, slot uint64) {
+	for name, flood := range map[string]func(*rule.Tx, *state, uint64){
+		"valid payloads": func(tx *rule.Tx, s *state, slot uint64) {
 			tx.Early(rule.Host, host.Build{Token: slot, Height: 1})
 		},
-		"unknown parents": func(tx *rule.Tx, s *State, slot uint64) {
+		"unknown parents": func(tx *rule.Tx, s *state, slot uint64) {
 			s.blocks.Say(tx, slot, block{Slot: slot, Height: 2, Body: chain.Hash{1, byte(slot), byte(slot >> 8)}})
 		},
 	} {
 		p := newProtocol(Config{SlotsPerEpoch: 1}).family()
 		correct := p.Table
-		p.Table = func(e host.Epoch) rule.Table[*State] {
+		p.Table = func(e host.Epoch) rule.Table[*state] {
 			table := correct(e)
 			if e.Self == 0 {
-				table.Rules = []rule.Rule[*State]{rulePropose(), rule.On("flood",
-					func(tx *rule.Tx, _ *State, m host.Tick) bool { return tx.Given("own slot", proposer(e, m.Slot) == 0) },
-					func(tx *rule.Tx, s *State, m host.Tick) {
+				table.Rules = []rule.Rule[*state]{rulePropose(), rule.On("flood",
+					func(tx *rule.Tx, _ *state, m host.Tick) bool { return tx.Given("own slot", proposer(e, m.Slot) == 0) },
+					func(tx *rule.Tx, s *state, m host.Tick) {
 						s.draft.Set(tx, position{m.Slot, s.anchor(tx).Root})
 						flood(tx, s, m.Slot)
 					})}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -25,10 +26,14 @@ const (
 )
 
 // Protocol returns Gasper with the default parameters. Its name is "gasper".
-func Protocol() host.Family[*State] { return newProtocol(Config{}).family() }
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](newProtocol(Config{}).family()) }
 
 // New returns Gasper with other parameters, or host.ErrConfig. Parameters other than the defaults are
 // part of the protocol's name, and so of its signatures and store keys.
+//
+//go:noinline
 func New(c Config) (host.Family[*State], error) {
 	if c.SlotsPerEpoch > slotsMax {
 		return host.Family[*State]{}, fmt.Errorf("%w: SlotsPerEpoch is %d, limit is %d", host.ErrConfig, c.SlotsPerEpoch, slotsMax)
@@ -36,7 +41,7 @@ func New(c Config) (host.Family[*State], error) {
 	if q := c.InactivityPenaltyQuotient; q == 1 || q > quotientMax {
 		return host.Family[*State]{}, fmt.Errorf("%w: InactivityPenaltyQuotient is %d, want 2 to %d", host.ErrConfig, q, quotientMax)
 	}
-	return newProtocol(c).family(), nil
+	return opaque.Family[State](newProtocol(c).family()), nil
 }
 
 // protocol is what all replicas share. It is immutable.
@@ -67,8 +72,8 @@ func (p *protocol) name() string {
 	return fmt.Sprintf("gasper-%d-%d", p.slots, p.quotient)
 }
 
-func (p *protocol) family() host.Family[*State] {
-	return host.Family[*State]{
+func (p *protocol) family() host.Family[*state] {
+	return host.Family[*state]{
 		Name:           p.name(),
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Ticks: true},
 		Facts:          []host.Kind{p.blockKind, p.attestationKind, p.finalityKind},
@@ -79,11 +84,11 @@ func (p *protocol) family() host.Family[*State] {
 }
 
 // table lists the handlers of the fork choice before the duties, which then see all that has arrived.
-func (p *protocol) table(e host.Epoch) rule.Table[*State] {
-	return rule.Table[*State]{
+func (p *protocol) table(e host.Epoch) rule.Table[*state] {
+	return rule.Table[*state]{
 		Name: p.name(),
-		New:  func(space *rule.Space) *State { return newState(space, p, e) },
-		Rules: []rule.Rule[*State]{
+		New:  func(space *rule.Space) *state { return newState(space, p, e) },
+		Rules: []rule.Rule[*state]{
 			ruleLearn(), rulePrune(), ruleRequestBlocks(), ruleServeBlock(), ruleReceiveBlock(),
 			ruleOnTick(), ruleStateTransition(), ruleOnBlock(), ruleProposerBoost(),
 			ruleOnAttesterSlashing(), ruleOnAttestation(), ruleGetHead(),

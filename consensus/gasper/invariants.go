@@ -9,7 +9,7 @@ import (
 )
 
 // invariant adds to agreement the premises of Casper's accountable safety, and their first consequence.
-func invariant(tx *rule.Tx, members []*State) (err error) {
+func invariant(tx *rule.Tx, members []*state) (err error) {
 	justified, last := map[uint64]root{}, uint64(0)
 	for _, m := range members {
 		last = max(last, m.slot.Get(tx))
@@ -34,7 +34,7 @@ func invariant(tx *rule.Tx, members []*State) (err error) {
 }
 
 // checkSigned requires that all that the member has signed is admissible, and nothing is slashable.
-func (s *State) checkSigned(tx *rule.Tx, lastSlot uint64) (err error) {
+func (s *state) checkSigned(tx *rule.Tx, lastSlot uint64) (err error) {
 	var earlier []attestation
 	for slot := range lastSlot + 1 {
 		if b, ok := s.blocks.Own(tx, slot); ok {
@@ -55,7 +55,7 @@ func (s *State) checkSigned(tx *rule.Tx, lastSlot uint64) (err error) {
 }
 
 // checkTrust requires that the member discounts no correct one, and decides only what one has finalized.
-func (s *State) checkTrust(tx *rule.Tx, members []*State) error {
+func (s *state) checkTrust(tx *rule.Tx, members []*state) error {
 	decided := s.decided.Get(tx)
 	vouched := decided == position{}
 	for _, m := range members {

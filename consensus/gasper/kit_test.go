@@ -66,16 +66,16 @@ func (c beaconChain) attested(last uint64) tree {
 type member struct {
 	beaconChain
 	do     func(func(context.Context) error)
-	rules  rule.Table[*State]
+	rules  rule.Table[*state]
 	node   *simnode.Node
 	disk   *simdisk.Disk
-	module *rule.Module[*State]
+	module *rule.Module[*state]
 	sent   []any
 
 	refuses bool // its host finds payloads invalid
 }
 
-type query func(*rule.Tx, *State)
+type query func(*rule.Tx, *state)
 
 // play runs a script, on a table without some rules.
 func play(t *testing.T, script func(*member), without ...string) {
@@ -91,8 +91,8 @@ func playOn(t *testing.T, c beaconChain, script func(*member), without ...string
 			assert.NoError(t, errors.Join(f(ctx), env.Sleep(ctx, time.Microsecond)))
 		}
 		m.rules = m.table(m.setup)
-		m.rules.Rules = append(slices.DeleteFunc(m.rules.Rules, func(r rule.Rule[*State]) bool { return slices.Contains(without, r.Name()) }),
-			rule.On("query", func(*rule.Tx, *State, query) bool { return true }, func(tx *rule.Tx, s *State, q query) { q(tx, s) }))
+		m.rules.Rules = append(slices.DeleteFunc(m.rules.Rules, func(r rule.Rule[*state]) bool { return slices.Contains(without, r.Name()) }),
+			rule.On("query", func(*rule.Tx, *state, query) bool { return true }, func(tx *rule.Tx, s *state, q query) { q(tx, s) }))
 		m.start()
 		script(m)
 		m.stop()

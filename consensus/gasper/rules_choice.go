@@ -16,10 +16,10 @@ const (
 
 // ruleOnTick begins a slot (on_tick). Blocks carry the attestations that they need, so old votes can
 // be forgotten with or without finality.
-func ruleOnTick() rule.Rule[*State] {
+func ruleOnTick() rule.Rule[*state] {
 	return rule.On("on_tick",
-		func(*rule.Tx, *State, host.Tick) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Tick) {
+		func(*rule.Tx, *state, host.Tick) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Tick) {
 			before := s.epoch(tx)
 			s.slot.Set(tx, m.Slot)
 			s.boost.Set(tx, forkchoice.Boost{})
@@ -35,7 +35,7 @@ func ruleOnTick() rule.Rule[*State] {
 
 // forgetVotes also expires latest messages. The last vote of a member that is gone may have reached only
 // some of the others, and would keep them on another fork for ever.
-func (s *State) forgetVotes(tx *rule.Tx) {
+func (s *state) forgetVotes(tx *rule.Tx) {
 	floor, choice := s.epochStart(tx, keptEpochs), s.choice.Get(tx)
 	choice.Expire(floor / s.slots)
 	if s.reweigh(tx, choice); floor > 0 {
@@ -46,7 +46,7 @@ func (s *State) forgetVotes(tx *rule.Tx) {
 
 // validateAgain asks about the refused payloads that others have built on or voted for, since the
 // application's verdict may depend on its clock.
-func (s *State) validateAgain(tx *rule.Tx) {
+func (s *state) validateAgain(tx *rule.Tx) {
 	t := s.tree.Get(tx)
 	if !slices.ContainsFunc(t, func(e *entry) bool { return e.Status == validating }) {
 		return
@@ -66,7 +66,7 @@ func (s *State) validateAgain(tx *rule.Tx) {
 }
 
 // waitingBlocks returns the received blocks that are not in the tree.
-func (s *State) waitingBlocks(tx *rule.Tx) (blocks []block) {
+func (s *state) waitingBlocks(tx *rule.Tx) (blocks []block) {
 	t := s.tree.Get(tx)
 	for _, slot := range s.blocks.Slots(tx) {
 		blocks = append(blocks, slices.DeleteFunc(s.blocks.Values(tx, slot), t.has)...)
@@ -79,19 +79,19 @@ func (s *State) waitingBlocks(tx *rule.Tx) (blocks []block) {
 	return blocks
 }
 
-func connectedBlocks(tx *rule.Tx, s *State) []block {
+func connectedBlocks(tx *rule.Tx, s *state) []block {
 	t := s.tree.Get(tx)
 	return slices.DeleteFunc(s.waitingBlocks(tx), func(b block) bool { return t.parent(b) == nil })
 }
 
 // ruleStateTransition is the first half of on_block. It checks a block whose parent is known, and has
 // the application validate the payload.
-func ruleStateTransition() rule.Rule[*State] {
+func ruleStateTransition() rule.Rule[*state] {
 	return rule.For("state_transition", connectedBlocks,
-		func(tx *rule.Tx, s *State, b block) bool {
+		func(tx *rule.Tx, s *state, b block) bool {
 			return tx.Given("not from the future", b.Slot <= s.slot.Get(tx))
 		},
-		func(tx *rule.Tx, s *State, b block) {
+		func(tx *rule.Tx, s *state, b block) {
 			e, parent := entry{block: b, Root: b.root(), Status: invalid}, s.tree.Get(tx).parent(b)
 			if state, valid := s.transition(parent, b, func(v vote) bool { return s.admitted(tx, v) }); valid {
 				e.State, e.Status = state, deferred
@@ -101,7 +101,7 @@ func ruleStateTransition() rule.Rule[*State] {
 		})
 }
 
-func (s *State) admitted(tx *rule.Tx, v vote) bool {
+func (s *state) admitted(tx *rule.Tx, v vote) bool {
 	return len(v.Proof) > 0 && slices.ContainsFunc(s.attestations.Facts(tx, v.Slot, v.Value), func(held vote) bool {
 		return held.Author == v.Author && bytes.Equal(held.Proof, v.Proof)
 	})
@@ -109,10 +109,10 @@ func (s *State) admitted(tx *rule.Tx, v vote) bool {
 
 // ruleOnBlock adds a valid block to the fork choice (on_block). One with an invalid payload
 // waits for validateAgain.
-func ruleOnBlock() rule.Rule[*State] {
+func ruleOnBlock() rule.Rule[*state] {
 	return rule.On("on_block",
-		func(tx *rule.Tx, _ *State, m host.Validated) bool { return tx.Given("valid payload", m.Valid) },
-		func(tx *rule.Tx, s *State, m host.Validated) {
+		func(tx *rule.Tx, _ *state, m host.Validated) bool { return tx.Given("valid payload", m.Valid) },
+		func(tx *rule.Tx, s *state, m host.Validated) {
 			t := s.tree.Get(tx)
 			i := slices.IndexFunc(t, func(e *entry) bool { return e.Request == m.Token })
 			if i < 0 {
@@ -127,7 +127,7 @@ func ruleOnBlock() rule.Rule[*State] {
 }
 
 // currentBlocks returns the roots of this slot's imported blocks.
-func currentBlocks(tx *rule.Tx, s *State) (roots []root) {
+func currentBlocks(tx *rule.Tx, s *state) (roots []root) {
 	slot := s.slot.Get(tx)
 	for _, e := range s.tree.Get(tx)[1:] {
 		if e.Slot == slot && e.Status == imported {
@@ -139,13 +139,13 @@ func currentBlocks(tx *rule.Tx, s *State) (roots []root) {
 
 // ruleProposerBoost lets a timely block outweigh a withheld one and its few withheld votes
 // (record_block_timeliness, update_proposer_boost_root, compute_proposer_score).
-func ruleProposerBoost() rule.Rule[*State] {
+func ruleProposerBoost() rule.Rule[*state] {
 	return rule.For("update_proposer_boost_root", currentBlocks,
-		func(tx *rule.Tx, s *State, _ root) bool {
+		func(tx *rule.Tx, s *state, _ root) bool {
 			return tx.Given("first block", s.boost.Get(tx) == forkchoice.Boost{}) &&
 				tx.Given("timely", !s.deadline.Expired(tx))
 		},
-		func(tx *rule.Tx, s *State, r root) {
+		func(tx *rule.Tx, s *state, r root) {
 			var total uint64
 			for _, balance := range s.justifiedBalances(tx, s.choice.Get(tx)) {
 				total += balance
@@ -156,19 +156,19 @@ func ruleProposerBoost() rule.Rule[*State] {
 
 // ruleOnAttestation updates the latest messages (on_attestation). A vote for an unknown block waits
 // in the pool.
-func ruleOnAttestation() rule.Rule[*State] {
+func ruleOnAttestation() rule.Rule[*state] {
 	return rule.Upon("on_attestation",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("new votes", len(s.newVotes(tx)) > 0)
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			choice := s.choice.Get(tx)
 			choice.Count(s.newVotes(tx)...)
 			s.choice.Set(tx, choice)
 		})
 }
 
-func (s *State) newVotes(tx *rule.Tx) (votes []forkchoice.Vote) {
+func (s *state) newVotes(tx *rule.Tx) (votes []forkchoice.Vote) {
 	t, choice := s.tree.Get(tx), s.choice.Get(tx)
 	for _, v := range s.recentVotes(tx) {
 		if a := v.Value; choice.IsNew(int(v.Author), a.Target.Epoch) && fitsHead(v, t.find(a.Head)) {
@@ -191,12 +191,12 @@ func fitsHead(v vote, head *entry) bool {
 }
 
 // ruleGetHead tells the host of a new head (get_head).
-func ruleGetHead() rule.Rule[*State] {
+func ruleGetHead() rule.Rule[*state] {
 	return rule.Upon("get_head",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("another head", s.head(tx).Root != s.preferred.Get(tx))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			head := s.head(tx)
 			s.preferred.Set(tx, head.Root)
 			tx.Early(rule.Host, host.Prefer{Head: head.Body})

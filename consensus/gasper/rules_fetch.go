@@ -24,11 +24,11 @@ const (
 	headerBytes     = 128
 )
 
-func (s *State) equivocated(tx *rule.Tx, slot uint64) bool { return len(s.blocks.Values(tx, slot)) > 1 }
+func (s *state) equivocated(tx *rule.Tx, slot uint64) bool { return len(s.blocks.Values(tx, slot)) > 1 }
 
 // missingBlocks returns the unknown blocks that other blocks or recent votes name, if any proposer
 // has equivocated.
-func (s *State) missingBlocks(tx *rule.Tx) (missing []root) {
+func (s *state) missingBlocks(tx *rule.Tx) (missing []root) {
 	if !slices.ContainsFunc(s.blocks.Slots(tx), func(slot uint64) bool { return s.equivocated(tx, slot) }) {
 		return nil
 	}
@@ -51,40 +51,40 @@ func (s *State) missingBlocks(tx *rule.Tx) (missing []root) {
 	})
 }
 
-func ruleRequestBlocks() rule.Rule[*State] {
+func ruleRequestBlocks() rule.Rule[*state] {
 	return rule.On("blocks_by_root request",
-		func(*rule.Tx, *State, host.Tick) bool { return true },
-		func(tx *rule.Tx, s *State, _ host.Tick) {
+		func(*rule.Tx, *state, host.Tick) bool { return true },
+		func(tx *rule.Tx, s *state, _ host.Tick) {
 			for _, r := range s.missingBlocks(tx) {
 				tx.Early(rule.All, blockRequest{r})
 			}
 		}).Keep()
 }
 
-func ruleServeBlock() rule.Rule[*State] {
+func ruleServeBlock() rule.Rule[*state] {
 	return rule.On("blocks_by_root serve",
-		func(*rule.Tx, *State, blockRequest) bool { return true },
-		func(tx *rule.Tx, s *State, m blockRequest) {
+		func(*rule.Tx, *state, blockRequest) bool { return true },
+		func(tx *rule.Tx, s *state, m blockRequest) {
 			if e := s.tree.Get(tx).find(m.Root); e != nil && s.equivocated(tx, e.Slot) {
 				tx.Early(tx.From(), e.block)
 			}
 		})
 }
 
-func ruleReceiveBlock() rule.Rule[*State] {
+func ruleReceiveBlock() rule.Rule[*state] {
 	return rule.On("blocks_by_root receive",
-		func(tx *rule.Tx, s *State, b block) bool {
+		func(tx *rule.Tx, s *state, b block) bool {
 			return tx.Given("its proposer has equivocated", s.equivocated(tx, b.Slot)) &&
 				tx.Given("within the sender's share", s.hasRoom(tx, tx.From(), b)) &&
 				tx.Given("missing", slices.Contains(s.missingBlocks(tx), b.root()))
 		},
-		func(tx *rule.Tx, s *State, b block) {
+		func(tx *rule.Tx, s *state, b block) {
 			s.fetched.Set(tx, append(slices.Clip(s.fetched.Get(tx)), fetchedBlock{tx.From(), b}))
 		})
 }
 
 // hasRoom allows each sender one block beyond its share, which may be less than a block.
-func (s *State) hasRoom(tx *rule.Tx, from rule.Peer, b block) bool {
+func (s *state) hasRoom(tx *rule.Tx, from rule.Peer, b block) bool {
 	used, total, rivals := 0, 0, 0
 	for _, f := range s.fetched.Get(tx) {
 		size := headerBytes + len(f.Block.Attestations)

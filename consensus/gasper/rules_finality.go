@@ -11,12 +11,12 @@ import (
 // ruleSignFinality vouches for store.finalized_checkpoint, in each epoch until it is applied. The
 // specification has no such rule. Attestations alone would prove nothing to a verifier that cannot
 // know which balances have leaked.
-func ruleSignFinality() rule.Rule[*State] {
+func ruleSignFinality() rule.Rule[*state] {
 	return rule.For("sign finality", unappliedFinality,
-		func(tx *rule.Tx, s *State, _ root) bool {
+		func(tx *rule.Tx, s *state, _ root) bool {
 			return tx.Given("once per epoch", s.setup.Voting() && s.epoch(tx) >= s.signed.Get(tx).Finality)
 		},
-		func(tx *rule.Tx, s *State, r root) {
+		func(tx *rule.Tx, s *state, r root) {
 			signed := s.signed.Get(tx)
 			signed.Finality = s.epoch(tx) + 1
 			s.signed.Set(tx, signed)
@@ -24,7 +24,7 @@ func ruleSignFinality() rule.Rule[*State] {
 		})
 }
 
-func unappliedFinality(tx *rule.Tx, s *State) []root {
+func unappliedFinality(tx *rule.Tx, s *state) []root {
 	if e := s.tree.Get(tx)[1:].find(s.checkpoints(tx).Finalized.Root); e != nil {
 		return []root{e.Root}
 	}
@@ -33,12 +33,12 @@ func unappliedFinality(tx *rule.Tx, s *State) []root {
 
 // ruleDecide gives the host the blocks up to a finalized checkpoint. A newer certificate for the same
 // block replaces the older, whose signatures a slow application may outlast.
-func ruleDecide() rule.Rule[*State] {
+func ruleDecide() rule.Rule[*state] {
 	return rule.For("decide", finalityClaims,
-		func(tx *rule.Tx, s *State, c position) bool {
+		func(tx *rule.Tx, s *state, c position) bool {
 			return tx.Given("a majority", s.finality.Weight(tx, c.Slot, c.Root) >= uint64(consensus.Majority(s.setup.Members.Total())))
 		},
-		func(tx *rule.Tx, s *State, c position) {
+		func(tx *rule.Tx, s *state, c position) {
 			s.decided.Set(tx, c)
 			for _, d := range s.decisions(s.tree.Get(tx).branch(c.Root), c.Slot) {
 				tx.Early(rule.Host, d)
@@ -47,7 +47,7 @@ func ruleDecide() rule.Rule[*State] {
 }
 
 // finalityClaims returns the imported blocks that somebody has called final since the last certificate.
-func finalityClaims(tx *rule.Tx, s *State) (claims []position) {
+func finalityClaims(tx *rule.Tx, s *state) (claims []position) {
 	t, decided := s.tree.Get(tx)[1:], s.decided.Get(tx)
 	last := t.find(decided.Root)
 	for _, slot := range s.finality.Slots(tx) {
@@ -65,10 +65,10 @@ func finalityClaims(tx *rule.Tx, s *State) (claims []position) {
 
 // ruleLearn is get_forkchoice_store for a decision that the host has verified: after a restart, in
 // catch-up or from a checkpoint. Its proof has the block and the state.
-func ruleLearn() rule.Rule[*State] {
+func ruleLearn() rule.Rule[*state] {
 	return rule.On("get_forkchoice_store",
-		func(*rule.Tx, *State, host.Learned) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Learned) {
+		func(*rule.Tx, *state, host.Learned) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Learned) {
 			if p, ok := s.decodeProof(m.Proof); ok && m.Height > s.anchor(tx).Height {
 				s.setAnchor(tx, &entry{block: p.Block, Root: p.Block.root(), State: p.State, Status: imported})
 			}
@@ -77,10 +77,10 @@ func ruleLearn() rule.Rule[*State] {
 
 // rulePrune forgets all that does not descend from an applied block; the specification's store only
 // grows. New members get no say in the slots of their predecessors.
-func rulePrune() rule.Rule[*State] {
+func rulePrune() rule.Rule[*state] {
 	return rule.On("prune",
-		func(*rule.Tx, *State, host.Applied) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Applied) {
+		func(*rule.Tx, *state, host.Applied) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Applied) {
 			for _, e := range s.tree.Get(tx).branch(s.decided.Get(tx).Root).at(m.Height) {
 				s.setAnchor(tx, e)
 			}
@@ -94,7 +94,7 @@ func rulePrune() rule.Rule[*State] {
 		})
 }
 
-func (s *State) setAnchor(tx *rule.Tx, anchor *entry) {
+func (s *state) setAnchor(tx *rule.Tx, anchor *entry) {
 	t, choice := s.tree.Get(tx), s.choice.Get(tx)
 	if t.find(anchor.Root) == nil {
 		choice = s.newChoice(anchor)

@@ -32,12 +32,12 @@ func (p protection) restartedAfter(slot uint64) bool { return p.Finality == 1 &&
 
 // ruleOnAttesterSlashing discounts a member for good (on_attester_slashing). Otherwise it could show
 // each half of the network another vote first, and keep two forks level. The host reports the evidence.
-func ruleOnAttesterSlashing() rule.Rule[*State] {
+func ruleOnAttesterSlashing() rule.Rule[*state] {
 	return rule.For("on_attester_slashing", offenders,
-		func(tx *rule.Tx, s *State, m rule.Peer) bool {
+		func(tx *rule.Tx, s *state, m rule.Peer) bool {
 			return tx.Given("not yet discounted", !s.equivocators.Get(tx).has(m))
 		},
-		func(tx *rule.Tx, s *State, m rule.Peer) {
+		func(tx *rule.Tx, s *state, m rule.Peer) {
 			s.equivocators.Set(tx, s.equivocators.Get(tx).with(m))
 			s.reweigh(tx, s.choice.Get(tx))
 		})
@@ -45,7 +45,7 @@ func ruleOnAttesterSlashing() rule.Rule[*State] {
 
 // offenders returns the members with slashable attestations in the pool. In the order of slots, a
 // member has a slashable pair exactly if it has one that is adjacent.
-func offenders(tx *rule.Tx, s *State) (members []rule.Peer) {
+func offenders(tx *rule.Tx, s *state) (members []rule.Peer) {
 	if !s.mayHaveOffenders(tx) {
 		return nil
 	}
@@ -67,7 +67,7 @@ func offenders(tx *rule.Tx, s *State) (members []rule.Peer) {
 // mayHaveOffenders looks only at the distinct attestations, since it runs for each vote. Admission
 // allows a member one slot per target, so a double vote counts twice in that slot. A surround vote has
 // a lower source than a vote of an earlier slot.
-func (s *State) mayHaveOffenders(tx *rule.Tx) bool {
+func (s *state) mayHaveOffenders(tx *rule.Tx) bool {
 	var source uint64 // the highest so far
 	for _, slot := range s.attestations.Slots(tx) {
 		var weight uint64

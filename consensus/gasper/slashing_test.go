@@ -119,7 +119,7 @@ func TestProtectionSurvivesRestartsAndClocks(t *testing.T) {
 func TestHonestVotesAreNotSearchedForOffenders(t *testing.T) {
 	play(t, func(m *member) {
 		suspicious := func() (found bool) {
-			m.receive(query(func(tx *rule.Tx, s *State) { found = s.mayHaveOffenders(tx) }))
+			m.receive(query(func(tx *rule.Tx, s *state) { found = s.mayHaveOffenders(tx) }))
 			return found
 		}
 		blocks := m.attested(15)

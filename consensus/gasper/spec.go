@@ -4,16 +4,21 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies of [Protocol]. Its models have shorter epochs.
-func Spec() host.Spec[*State] {
-	return host.Spec[*State]{
-		Protocol:  Protocol(),
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
+	return host.Spec[*state]{
+		Protocol:  newProtocol(Config{}).family(),
 		Models:    models(),
 		Invariant: invariant,
-		FaultyFacts: func(host.Epoch, host.Model[*State]) []rule.FaultyFacts { // see byzantineMove
+		FaultyFacts: func(host.Epoch, host.Model[*state]) []rule.FaultyFacts { // see byzantineMove
 			return []rule.FaultyFacts{rule.MaySay[uint64, block]("block"), rule.MaySay[uint64, attestation]("attestation"), rule.MaySay[uint64, root]("finality")}
 		},
 		Listed: map[string]string{
@@ -32,12 +37,12 @@ func Spec() host.Spec[*State] {
 
 const byzantine rule.Peer = 3
 
-func models() []host.Model[*State] {
-	all := []host.Model[*State]{
+func models() []host.Model[*state] {
+	all := []host.Model[*state]{
 		{
 			Name:     "two members, one slot, a crash",
 			Protocol: withSlots(1), Members: 2, Rounds: 1, Crashes: 1, States: 3000,
-			Goal: func(tx *rule.Tx, ms []*State) bool { return ms[0].head(tx).Height > 0 && ms[1].head(tx).Height > 0 },
+			Goal: func(tx *rule.Tx, ms []*state) bool { return ms[0].head(tx).Height > 0 && ms[1].head(tx).Height > 0 },
 		},
 		{
 			Name:     "one member, ten epochs, two crashes, a slow host",
@@ -50,12 +55,12 @@ func models() []host.Model[*State] {
 		{
 			Name:     "four members, one Byzantine, four epochs of two slots, any clocks, two crashes",
 			Protocol: withSlots(2), Members: 4, Faulty: []rule.Peer{byzantine}, Rounds: 7, Crashes: 2, Steps: 1000,
-			Goal: func(tx *rule.Tx, ms []*State) bool { return ms[0].head(tx).Height > 1 },
+			Goal: func(tx *rule.Tx, ms []*state) bool { return ms[0].head(tx).Height > 1 },
 		},
 	}
 	for i := range all {
 		if all[i].Omit = []string{"blocks_by_root"}; len(all[i].Faulty) > 0 { // a model relays every block
-			all[i].Moves = []rule.Rule[[]*State]{byzantineMove()}
+			all[i].Moves = []rule.Rule[[]*state]{byzantineMove()}
 		}
 	}
 	return all
@@ -65,10 +70,10 @@ func withSlots(n uint64) host.Protocol { return newProtocol(Config{SlotsPerEpoch
 
 // inStep lets a slot begin only when all have attested in the one before, and that has its block unless
 // the proposer is Byzantine. Otherwise a random walk would hardly ever justify consecutive epochs.
-func inStep(tx *rule.Tx, members []*State) bool {
+func inStep(tx *rule.Tx, members []*state) bool {
 	for _, m := range members {
 		slot := m.slot.Get(tx)
-		lags := func(other *State) bool {
+		lags := func(other *state) bool {
 			_, proposed := other.blocks.Own(tx, slot-1)
 			_, attested := other.attestations.Own(tx, slot-1)
 			return !attested || !proposed && proposer(m.setup, slot-1) == other.setup.Self
@@ -83,16 +88,16 @@ func inStep(tx *rule.Tx, members []*State) bool {
 // byzantineMove has the Byzantine member sign for any block that a correct one has imported: it attests
 // to it, calls it final, and in its own slots extends it with two valid payloads and an invalid one.
 // These facts cannot be listed in advance, since a root depends on the attestations in its chain.
-func byzantineMove() rule.Rule[[]*State] {
+func byzantineMove() rule.Rule[[]*state] {
 	return rule.For("Byzantine",
-		func(tx *rule.Tx, members []*State) (known []*entry) {
+		func(tx *rule.Tx, members []*state) (known []*entry) {
 			for _, m := range members {
 				known = append(known, m.tree.Get(tx)...)
 			}
 			return slices.DeleteFunc(known, func(e *entry) bool { return e.Status != imported || e.Slot > members[0].slot.Get(tx) })
 		},
-		func(*rule.Tx, []*State, *entry) bool { return true },
-		func(tx *rule.Tx, members []*State, e *entry) {
+		func(*rule.Tx, []*state, *entry) bool { return true },
+		func(tx *rule.Tx, members []*state, e *entry) {
 			s := members[0]
 			slot, epoch := s.slot.Get(tx), s.epoch(tx)
 			tx.Inject(byzantine, rule.All, vote{Author: byzantine, Slot: s.committeeSlot(s.setup, epoch, byzantine), Value: s.attestationFor(e, epoch)})

@@ -13,7 +13,7 @@ import (
 func TestModels(t *testing.T) {
 	for _, m := range models() {
 		m.Steps = m.Steps * long.N(1, 100) / 4
-		r := assure.Explore(Spec(), m, "")
+		r := assure.Explore(newSpec(), m, "")
 		require.NoError(t, r.Err, m.Name)
 		require.Positive(t, r.Goals, m.Name)
 	}

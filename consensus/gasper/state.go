@@ -4,12 +4,16 @@ import (
 	"cmp"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/internal/forkchoice"
 )
 
 // State is one replica's state for one set of members. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	beaconChain
 
 	// Durable, as are the replica's own messages in the pools.
@@ -41,10 +45,10 @@ type position struct {
 	Root root
 }
 
-func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
+func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 	c := beaconChain{p, e}
 	genesis := c.genesis()
-	return &State{
+	return &state{
 		beaconChain: c,
 
 		signed:       rule.Durable(space, "slashing protection", protection{}),
@@ -81,31 +85,31 @@ func (c beaconChain) pulledUp(e *entry) forkchoice.Block {
 	return forkchoice.Block{Root: e.Root, Epoch: e.State.epoch(), Realized: e.State.checkpoints(), Unrealized: ended.checkpoints()}
 }
 
-func (s *State) epoch(tx *rule.Tx) uint64 { return s.slot.Get(tx) / s.slots }
+func (s *state) epoch(tx *rule.Tx) uint64 { return s.slot.Get(tx) / s.slots }
 
 // epochStart returns the first slot of the epoch that lies so many before the current one.
-func (s *State) epochStart(tx *rule.Tx, back uint64) uint64 {
+func (s *state) epochStart(tx *rule.Tx, back uint64) uint64 {
 	return (max(s.epoch(tx), back) - back) * s.slots
 }
 
-func (s *State) anchor(tx *rule.Tx) *entry { return s.tree.Get(tx)[0] }
+func (s *state) anchor(tx *rule.Tx) *entry { return s.tree.Get(tx)[0] }
 
-func (s *State) checkpoints(tx *rule.Tx) forkchoice.Checkpoints {
+func (s *state) checkpoints(tx *rule.Tx) forkchoice.Checkpoints {
 	return s.choice.Get(tx).Checkpoints(s.epoch(tx))
 }
 
-func (s *State) head(tx *rule.Tx) *entry {
+func (s *state) head(tx *rule.Tx) *entry {
 	return s.tree.Get(tx).find(s.choice.Get(tx).Head(s.checkpoints(tx).Justified, s.epoch(tx), s.boost.Get(tx)))
 }
 
 // justifiedBalances returns the balances in the state of the justified block.
-func (s *State) justifiedBalances(tx *rule.Tx, c forkchoice.Store) []uint64 {
+func (s *state) justifiedBalances(tx *rule.Tx, c forkchoice.Store) []uint64 {
 	justified := cmp.Or(s.tree.Get(tx).find(c.Checkpoints(s.epoch(tx)).Justified.Root), s.anchor(tx))
 	return s.balances(justified.State.Leak)
 }
 
 // reweigh stores the fork choice, with the balances of get_attestation_score.
-func (s *State) reweigh(tx *rule.Tx, c forkchoice.Store) {
+func (s *state) reweigh(tx *rule.Tx, c forkchoice.Store) {
 	balances, equivocators := s.justifiedBalances(tx, c), s.equivocators.Get(tx)
 	for i := range balances {
 		if equivocators.has(rule.Peer(i)) {
@@ -117,7 +121,7 @@ func (s *State) reweigh(tx *rule.Tx, c forkchoice.Store) {
 }
 
 // recentVotes returns the attestations of the previous and the current epoch whose slot is over.
-func (s *State) recentVotes(tx *rule.Tx) (votes []vote) {
+func (s *state) recentVotes(tx *rule.Tx) (votes []vote) {
 	for slot := s.epochStart(tx, 1); slot < s.slot.Get(tx); slot++ {
 		for _, a := range s.attestations.Values(tx, slot) {
 			votes = append(votes, s.attestations.Facts(tx, slot, a)...)

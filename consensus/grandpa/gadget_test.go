@@ -76,10 +76,10 @@ func TestGadgetTakesItsTimerAndTwoDelays(t *testing.T) {
 // flooding returns the gadget, with a voter 0 that fills the whole window of rounds with the longest
 // votes for blocks that do not exist.
 func flooding() host.Protocol {
-	p := Protocol()
+	p := newProtocol(false).family()
 	correct := p.Table
 	flood := rule.For("Flood",
-		func(tx *rule.Tx, s *State) (rounds []uint64) {
+		func(tx *rule.Tx, s *state) (rounds []uint64) {
 			for ahead := range s.epoch.Window {
 				if _, voted := s.prevotes.Own(tx, s.round.Get(tx)+ahead); !voted {
 					rounds = append(rounds, s.round.Get(tx)+ahead)
@@ -87,8 +87,8 @@ func flooding() host.Protocol {
 			}
 			return rounds
 		},
-		func(*rule.Tx, *State, uint64) bool { return true },
-		func(tx *rule.Tx, s *State, round uint64) {
+		func(*rule.Tx, *state, uint64) bool { return true },
+		func(tx *rule.Tx, s *state, round uint64) {
 			var invented path
 			for i := range host.BranchMax {
 				invented += pathOf(chain.HashOf(fmt.Append(nil, round, i)))
@@ -96,10 +96,10 @@ func flooding() host.Protocol {
 			s.prevotes.Say(tx, round, s.branchOf(tx, invented))
 			s.precommits.Say(tx, round, s.branchOf(tx, invented))
 		})
-	p.Table = func(e host.Epoch) rule.Table[*State] {
+	p.Table = func(e host.Epoch) rule.Table[*state] {
 		t := correct(e)
 		if e.Self == 0 {
-			t.Rules = append([]rule.Rule[*State]{flood}, t.Rules...)
+			t.Rules = append([]rule.Rule[*state]{flood}, t.Rules...)
 		}
 		return t
 	}

@@ -2,11 +2,14 @@ package grandpa
 
 import (
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Protocol returns the gadget. Its name is "grandpa", and its application must be a host.Producer.
-func Protocol() host.Family[*State] { return newProtocol(false).family() }
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](newProtocol(false).family()) }
 
 // protocol is what all replicas and epochs share. It is immutable.
 type protocol struct {
@@ -19,8 +22,8 @@ type protocol struct {
 
 func newProtocol(standalone bool) *protocol { return &protocol{newMessages(), standalone} }
 
-func (p *protocol) family() host.Family[*State] {
-	return host.Family[*State]{
+func (p *protocol) family() host.Family[*state] {
+	return host.Family[*state]{
 		Name:           "grandpa",
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Gadget: !p.standalone},
 		Facts:          []host.Kind{p.prevote, p.precommit, p.hint, p.suggestion},
@@ -31,12 +34,12 @@ func (p *protocol) family() host.Family[*State] {
 
 // table lists the votes before the end of a round. A voter that left a round without voting would
 // let Byzantine voters complete every round without finalizing anything.
-func (p *protocol) table(e host.Epoch) rule.Table[*State] {
-	source := []rule.Rule[*State]{ruleSelect(), ruleSuggest()}
+func (p *protocol) table(e host.Epoch) rule.Table[*state] {
+	source := []rule.Rule[*state]{ruleSelect(), ruleSuggest()}
 	if p.standalone {
-		source = []rule.Rule[*State]{ruleWork(), ruleBuild(), ruleBuilt()}
+		source = []rule.Rule[*state]{ruleWork(), ruleBuild(), ruleBuilt()}
 	}
-	rules := append([]rule.Rule[*State]{ruleLearn(), ruleInitiate(), rulePrune(), ruleFinalize(), ruleEstimate(), ruleWake()}, source...)
+	rules := append([]rule.Rule[*state]{ruleLearn(), ruleInitiate(), rulePrune(), ruleFinalize(), ruleEstimate(), ruleWake()}, source...)
 	rules = append(rules, ruleValidate(), ruleAdopt(), ruleHint(), rulePrevote(), rulePrecommit(), ruleNextRound(), ruleCatchUp())
-	return rule.Table[*State]{Name: "grandpa", Rules: rules, New: func(space *rule.Space) *State { return newState(space, p, e) }}
+	return rule.Table[*state]{Name: "grandpa", Rules: rules, New: func(space *rule.Space) *state { return newState(space, p, e) }}
 }

@@ -9,12 +9,12 @@ import (
 )
 
 // ruleFinalize finalizes the ghost of any round's precommits (Attempt-To-Finalize-At-Round).
-func ruleFinalize() rule.Rule[*State] {
+func ruleFinalize() rule.Rule[*state] {
 	return rule.For("Finalize", precommitted,
-		func(tx *rule.Tx, s *State, b finalBlock) bool {
+		func(tx *rule.Tx, s *state, b finalBlock) bool {
 			return tx.Given("a quorum of precommits", s.count(tx, s.precommits, b.Round).support(pathOf(b.Body)) >= s.quorum)
 		},
-		func(tx *rule.Tx, s *State, b finalBlock) {
+		func(tx *rule.Tx, s *state, b finalBlock) {
 			d := host.Decide{Height: b.Height, Bodies: []chain.Hash{b.Body}, Proof: proofOf(b.Round)}
 			var cited []branch
 			for voter := range rule.Peer(s.epoch.Members.Len()) {
@@ -31,7 +31,7 @@ func ruleFinalize() rule.Rule[*State] {
 }
 
 // precommitted returns the children of the final block that have a precommit, with its round.
-func precommitted(tx *rule.Tx, s *State) (blocks []finalBlock) {
+func precommitted(tx *rule.Tx, s *state) (blocks []finalBlock) {
 	for _, round := range s.precommits.Slots(tx) {
 		for _, child := range s.count(tx, s.precommits, round).children("") {
 			blocks = append(blocks, finalBlock{s.final.Get(tx).Height + 1, round, child.last()})
@@ -42,12 +42,12 @@ func precommitted(tx *rule.Tx, s *State) (blocks []finalBlock) {
 
 // ruleLearn takes a block that the host has a justification for, or has been forced to finalize (the
 // definition Finalized). Rounds before that of the justification are over.
-func ruleLearn() rule.Rule[*State] {
+func ruleLearn() rule.Rule[*state] {
 	return rule.On("Learn",
-		func(tx *rule.Tx, s *State, m host.Learned) bool {
+		func(tx *rule.Tx, s *state, m host.Learned) bool {
 			return tx.Given("not final", m.Height > s.final.Get(tx).Height)
 		},
-		func(tx *rule.Tx, s *State, m host.Learned) {
+		func(tx *rule.Tx, s *state, m host.Learned) {
 			round := roundOf(m.Decide)
 			s.final.Set(tx, finalBlock{m.Height, max(round, s.final.Get(tx).Round), m.Bodies[0]})
 			if round > s.round.Get(tx) {
@@ -58,15 +58,15 @@ func ruleLearn() rule.Rule[*State] {
 
 // rulePrune releases the precommits of a justification that the host has stored. The specification
 // has no such rule.
-func rulePrune() rule.Rule[*State] {
+func rulePrune() rule.Rule[*state] {
 	return rule.On("Prune",
-		func(*rule.Tx, *State, host.Applied) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Applied) {
+		func(*rule.Tx, *state, host.Applied) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Applied) {
 			s.unapplied.Set(tx, slices.DeleteFunc(slices.Clone(s.unapplied.Get(tx)), func(b finalBlock) bool { return b.Height <= m.Height }))
 		})
 }
 
-func (s *State) forgetPrecommits(tx *rule.Tx) {
+func (s *state) forgetPrecommits(tx *rule.Tx) {
 	floor := s.round.Get(tx) - 1
 	for _, b := range s.unapplied.Get(tx) {
 		floor = min(floor, b.Round)

@@ -32,36 +32,36 @@ type inputs struct {
 var errReached = errors.New("reached")
 
 // model returns the gadget with these inputs. Its invariant fails in a given state.
-func (in inputs) model(state func(*rule.Tx, *State) bool) (host.Spec[*State], host.Model[*State]) {
+func (in inputs) model(reached func(*rule.Tx, *state) bool) (host.Spec[*state], host.Model[*state]) {
 	produce := rule.Upon("produce",
-		func(tx *rule.Tx, _ []*State) bool { return tx.Given("produced", in.produced) },
-		func(tx *rule.Tx, _ []*State) {
+		func(tx *rule.Tx, _ []*state) bool { return tx.Given("produced", in.produced) },
+		func(tx *rule.Tx, _ []*state) {
 			tx.Inject(rule.Host, 0, host.Selected{First: 1, Bodies: []chain.Hash{block("a").Path.last()}})
 		})
-	spec := host.Spec[*State]{
-		Protocol: Protocol(),
-		FaultyFacts: func(host.Epoch, host.Model[*State]) []rule.FaultyFacts {
+	spec := host.Spec[*state]{
+		Protocol: newProtocol(false).family(),
+		FaultyFacts: func(host.Epoch, host.Model[*state]) []rule.FaultyFacts {
 			return []rule.FaultyFacts{
 				rule.MaySay("prevote", in.prevotes...), rule.MaySay("precommit", in.precommits...),
 				rule.MaySay("hint", in.hints...), rule.MaySay("suggestion", in.suggestions...),
 			}
 		},
-		Invariant: func(tx *rule.Tx, voters []*State) error {
-			if state(tx, voters[0]) {
+		Invariant: func(tx *rule.Tx, voters []*state) error {
+			if reached(tx, voters[0]) {
 				return errReached
 			}
 			return nil
 		},
 	}
-	return spec, host.Model[*State]{
-		Members: 4, Faulty: []rule.Peer{1, 2, 3}, Crashes: 1, Moves: []rule.Rule[[]*State]{produce},
-		Goal: func(*rule.Tx, []*State) bool { return true },
+	return spec, host.Model[*state]{
+		Members: 4, Faulty: []rule.Peer{1, 2, 3}, Crashes: 1, Moves: []rule.Rule[[]*state]{produce},
+		Goal: func(*rule.Tx, []*state) bool { return true },
 	}
 }
 
 // reaches reports whether some order of the inputs and a crash brings the gadget's rules into a state.
-func (in inputs) reaches(t *testing.T, without string, state func(*rule.Tx, *State) bool) bool {
-	spec, model := in.model(state)
+func (in inputs) reaches(t *testing.T, without string, reached func(*rule.Tx, *state) bool) bool {
+	spec, model := in.model(reached)
 	r := assure.Explore(spec, model, without)
 	if r.Err != nil {
 		require.ErrorIs(t, r.Err, errReached)
@@ -69,8 +69,8 @@ func (in inputs) reaches(t *testing.T, without string, state func(*rule.Tx, *Sta
 	return r.Err != nil
 }
 
-func prevotesFor(round uint64, name string) func(*rule.Tx, *State) bool {
-	return func(tx *rule.Tx, s *State) bool { return s.prevotes.Has(tx, 0, round, block(name)) }
+func prevotesFor(round uint64, name string) func(*rule.Tx, *state) bool {
+	return func(tx *rule.Tx, s *state) bool { return s.prevotes.Has(tx, 0, round, block(name)) }
 }
 
 // Voter 3 can finalize x elsewhere in round 1, and then drags the ghost of round 2 below it.
@@ -79,7 +79,7 @@ func TestNoPrecommitBelowTheEstimate(t *testing.T) {
 		prevotes:   slices.Concat(said(1, "123", "x"), said(2, "1", "x"), said(2, "3", "-")),
 		precommits: slices.Concat(said(1, "12", "x"), said(1, "3", "-")),
 	}
-	abandons := func(tx *rule.Tx, s *State) bool { return s.precommits.Has(tx, 0, 2, block("-")) }
+	abandons := func(tx *rule.Tx, s *state) bool { return s.precommits.Has(tx, 0, 2, block("-")) }
 	require.False(t, in.reaches(t, "", abandons))
 	require.True(t, in.reaches(t, "Precommit/extends the estimate", abandons))
 	require.True(t, in.reaches(t, "Precommit/previous round completable", abandons))
@@ -90,7 +90,7 @@ func TestCatchUpTakesOverTheEstimate(t *testing.T) {
 	require.True(t, in.reaches(t, "", prevotesFor(10, "xy")))
 	require.False(t, in.reaches(t, "", prevotesFor(10, "-")))
 	in.prevotes = nil
-	skips := func(tx *rule.Tx, s *State) bool { return s.round.Get(tx) > 1 }
+	skips := func(tx *rule.Tx, s *state) bool { return s.round.Get(tx) > 1 }
 	require.False(t, in.reaches(t, "", skips))
 	require.True(t, in.reaches(t, "CatchUp/completable", skips))
 }
@@ -129,7 +129,7 @@ func TestLateVerdictAdoptsNothing(t *testing.T) {
 			err = script.Step(step)
 		}
 		require.NoError(t, err, script)
-		err = script.Reach(func(tx *rule.Tx, voters []*assure.Member[*State]) bool {
+		err = script.Reach(func(tx *rule.Tx, voters []*assure.Member[*state]) bool {
 			return prevotesFor(7, "a")(tx, voters[0].State)
 		})
 		require.ErrorIs(t, err, want, script)

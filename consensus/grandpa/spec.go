@@ -6,13 +6,18 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies: the voting rules of [Protocol], with each round's primary
 // in place of a block producer. A Byzantine primary makes the forks.
-func Spec() host.Spec[*State] {
-	return host.Spec[*State]{
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
+	return host.Spec[*state]{
 		Protocol:    newProtocol(true).family(),
 		Models:      models(),
 		Invariant:   invariant,
@@ -39,8 +44,8 @@ func Spec() host.Spec[*State] {
 }
 
 // models has voter r mod n as the primary of round r.
-func models() []host.Model[*State] {
-	return []host.Model[*State]{
+func models() []host.Model[*state] {
+	return []host.Model[*state]{
 		{
 			Name:    "one round, two voters, a crash",
 			Members: 2, Rounds: 1, Heights: 1, Crashes: 1,
@@ -66,7 +71,7 @@ func models() []host.Model[*State] {
 
 // faultyFacts lets a Byzantine primary suggest two rival chains and an invalid block. Byzantine voters
 // vote for no block, for one of those chains, or for both, which counts for every block.
-func faultyFacts(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+func faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	first := func(payload byte) chain.Hash { return host.ModelBody(chain.Hash{}, 1, payload) }
 	long := branch{Path: pathOf(first('x'), host.ModelBody(first('x'), 1, 'x'))}
 	var votes, proposals []message
@@ -88,7 +93,7 @@ func faultyFacts(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
 
 // invariant is the induction step of GRANDPA's safety: once a round's precommits can finalize a block,
 // with the help of all Byzantine voters, every correct vote of a later round includes that block.
-func invariant(tx *rule.Tx, voters []*State) error {
+func invariant(tx *rule.Tx, voters []*state) error {
 	var last uint64
 	for _, s := range voters {
 		last = max(last, s.round.Get(tx))
@@ -111,7 +116,7 @@ func invariant(tx *rule.Tx, voters []*State) error {
 }
 
 // finalizable returns the blocks that lack only Byzantine precommits for a quorum, all weights being 1.
-func finalizable(tx *rule.Tx, voters []*State, round uint64) (blocks []finalBlock) {
+func finalizable(tx *rule.Tx, voters []*state, round uint64) (blocks []finalBlock) {
 	support := map[finalBlock]int{}
 	for _, s := range voters {
 		vote, _ := s.precommits.Own(tx, round)
@@ -127,7 +132,7 @@ func finalizable(tx *rule.Tx, voters []*State, round uint64) (blocks []finalBloc
 }
 
 // lemmas requires that a voter leaves a round only after a quorum has precommitted in it.
-func lemmas(tx *rule.Tx, voters []*State) error {
+func lemmas(tx *rule.Tx, voters []*state) error {
 	for _, s := range voters {
 		if left := s.round.Get(tx) - 1; left > 0 && s.precommits.WeightAny(tx, left) < s.quorum {
 			return fmt.Errorf("%v has left round %d, which has no quorum of precommits", s.epoch.Self, left)

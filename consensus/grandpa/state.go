@@ -3,13 +3,17 @@ package grandpa
 import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 type pool = rule.Pool[uint64, branch]
 
 // State is one replica's state under one voter set. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	*protocol
 	epoch  host.Epoch
 	quorum uint64
@@ -43,8 +47,8 @@ type draft struct {
 	Parent branch
 }
 
-func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
-	return &State{
+func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
+	return &state{
 		protocol: p, epoch: e, quorum: uint64(consensus.TwoThirds(e.Members.Total())),
 
 		round:       rule.Durable(space, "round", uint64(1)),
@@ -66,14 +70,14 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
 	}
 }
 
-func (s *State) pathTo(tx *rule.Tx, b branch) path   { return s.final.Get(tx).pathTo(b) }
-func (s *State) branchOf(tx *rule.Tx, p path) branch { return branch{s.final.Get(tx).Height, p} }
-func (s *State) estimate(tx *rule.Tx) path           { return s.pathTo(tx, s.previous.Get(tx).Estimate) }
-func (s *State) primary(tx *rule.Tx) rule.Peer       { return primary(s.epoch, s.round.Get(tx)) }
+func (s *state) pathTo(tx *rule.Tx, b branch) path   { return s.final.Get(tx).pathTo(b) }
+func (s *state) branchOf(tx *rule.Tx, p path) branch { return branch{s.final.Get(tx).Height, p} }
+func (s *state) estimate(tx *rule.Tx) path           { return s.pathTo(tx, s.previous.Get(tx).Estimate) }
+func (s *state) primary(tx *rule.Tx) rule.Peer       { return primary(s.epoch, s.round.Get(tx)) }
 
 // count returns the votes of a round. It returns none before a quorum has voted, since the rules
 // conclude nothing from fewer.
-func (s *State) count(tx *rule.Tx, votes *pool, round uint64) tally {
+func (s *state) count(tx *rule.Tx, votes *pool, round uint64) tally {
 	t, final := tally{total: uint64(s.epoch.Members.Total()), quorum: s.quorum}, s.final.Get(tx)
 	if votes.WeightAny(tx, round) >= s.quorum {
 		for voter := range s.epoch.Members.Len() {
@@ -84,7 +88,7 @@ func (s *State) count(tx *rule.Tx, votes *pool, round uint64) tally {
 }
 
 // outcome returns the zero outcome unless the round is completable. Round 0 is so by definition.
-func (s *State) outcome(tx *rule.Tx, round uint64) outcome {
+func (s *state) outcome(tx *rule.Tx, round uint64) outcome {
 	if round == 0 {
 		return outcome{Completable: true}
 	}
@@ -97,11 +101,11 @@ func (s *State) outcome(tx *rule.Tx, round uint64) outcome {
 	return outcome{}
 }
 
-func (s *State) completable(tx *rule.Tx) bool { return s.outcome(tx, s.round.Get(tx)).Completable }
+func (s *state) completable(tx *rule.Tx) bool { return s.outcome(tx, s.round.Get(tx)).Completable }
 
 // bestChain returns the best chain that contains the previous round's estimate, or the primary's
 // higher one if that lies below the previous ghost (Best-PreVote-Candidate).
-func (s *State) bestChain(tx *rule.Tx) path {
+func (s *state) bestChain(tx *rule.Tx) path {
 	base := s.estimate(tx)
 	if ghost := s.pathTo(tx, s.previous.Get(tx).Ghost); ghost != base {
 		for _, b := range s.hints.By(tx, s.primary(tx), s.round.Get(tx)) {
@@ -118,20 +122,20 @@ func (s *State) bestChain(tx *rule.Tx) path {
 
 // fruitless returns how many rounds have ended in a row with a block waiting and none finalized.
 // Rounds without a block do not count, since one Byzantine voter can start any number of them.
-func (s *State) fruitless(tx *rule.Tx) uint64 {
+func (s *state) fruitless(tx *rule.Tx) uint64 {
 	ended := s.round.Get(tx) - 1
 	return ended - min(ended, max(s.final.Get(tx).Round, s.quiet.Get(tx)))
 }
 
 // noteQuiet is called at the start of a round.
-func (s *State) noteQuiet(tx *rule.Tx) {
+func (s *state) noteQuiet(tx *rule.Tx) {
 	if !s.standalone && s.estimate(tx) == "" && s.pathTo(tx, s.head.Get(tx)) == "" {
 		s.quiet.Set(tx, s.round.Get(tx)-1)
 	}
 }
 
 // signed reports whether the replica has signed a message of a pool in the current round.
-func (s *State) signed(tx *rule.Tx, p *pool) bool {
+func (s *state) signed(tx *rule.Tx, p *pool) bool {
 	_, signed := p.Own(tx, s.round.Get(tx))
 	return signed
 }

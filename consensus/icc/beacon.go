@@ -46,25 +46,25 @@ type turn struct {
 	Rank   uint32 // the replica's own, if it is a member
 }
 
-func (s *State) rankBy(tx *rule.Tx, beacon signature) {
+func (s *state) rankBy(tx *rule.Tx, beacon signature) {
 	order := ranking(s.epoch, s.height(tx), beacon)
 	s.turn.Set(tx, turn{true, beacon, int32(order[0]), uint32(slices.Index(order, s.epoch.Self))})
 }
 
 // ruleBeaconMaker shares the beacons up to that of the next height, which is thus ready in time, and
 // is unknown until a correct member has reached this height (random_beacon_maker.rs).
-func ruleBeaconMaker() rule.Rule[*State] {
+func ruleBeaconMaker() rule.Rule[*state] {
 	return rule.For("BeaconMaker",
-		func(tx *rule.Tx, s *State) []threshold.Sharing {
+		func(tx *rule.Tx, s *state) []threshold.Sharing {
 			if key := s.key.Get(tx); key != "" && s.epoch.Voting() {
 				return []threshold.Sharing{key}
 			}
 			return nil
 		},
-		func(tx *rule.Tx, s *State, _ threshold.Sharing) bool {
+		func(tx *rule.Tx, s *state, _ threshold.Sharing) bool {
 			return tx.Given("at most one height ahead", s.shared.Get(tx) <= s.height(tx))
 		},
-		func(tx *rule.Tx, s *State, key threshold.Sharing) {
+		func(tx *rule.Tx, s *state, key threshold.Sharing) {
 			height := max(s.shared.Get(tx)+1, s.height(tx))
 			s.shared.Set(tx, height)
 			if _, tried := s.signers[key]; !tried {
@@ -77,13 +77,13 @@ func ruleBeaconMaker() rule.Rule[*State] {
 }
 
 // ruleBeaconAggregator combines shares, which the host has verified (share_aggregator.rs).
-func ruleBeaconAggregator() rule.Rule[*State] {
+func ruleBeaconAggregator() rule.Rule[*state] {
 	return rule.Upon("BeaconAggregator",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no ranking", !s.turn.Get(tx).Known) &&
 				tx.Given("threshold of shares", len(s.sharers(tx)) == s.holder.Threshold)
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			signers, shares := s.sharers(tx), []string(nil)
 			for _, member := range signers {
 				shares = append(shares, string(s.beaconShares.By(tx, rule.Peer(member), s.height(tx))[0]))
@@ -94,7 +94,7 @@ func ruleBeaconAggregator() rule.Rule[*State] {
 }
 
 // sharers returns up to a threshold of the members that have shared this height's beacon.
-func (s *State) sharers(tx *rule.Tx) (members []int) {
+func (s *state) sharers(tx *rule.Tx) (members []int) {
 	for member := rule.Peer(0); member < s.members && len(members) < s.holder.Threshold; member++ {
 		if len(s.beaconShares.By(tx, member, s.height(tx))) > 0 {
 			members = append(members, int(member))

@@ -47,12 +47,12 @@ func (p *protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificat
 
 // ruleCatchUp starts from a package that the host has verified: after a restart, from a peer or with
 // a snapshot (catchup_package_maker.rs).
-func ruleCatchUp() rule.Rule[*State] {
+func ruleCatchUp() rule.Rule[*state] {
 	return rule.On("CatchUp",
-		func(tx *rule.Tx, s *State, m host.Learned) bool {
+		func(tx *rule.Tx, s *state, m host.Learned) bool {
 			return tx.Given("not final", m.Height > s.final.Get(tx).Height)
 		},
-		func(tx *rule.Tx, s *State, m host.Learned) {
+		func(tx *rule.Tx, s *state, m host.Learned) {
 			x, _ := s.decodePackage(m.Proof) // verified
 			s.final.Set(tx, x.Path[0])
 			s.key.Set(tx, x.Key)
@@ -63,10 +63,10 @@ func ruleCatchUp() rule.Rule[*State] {
 }
 
 // rulePurger forgets what the host's last package replaces (purger.rs), and resumes after a start.
-func rulePurger() rule.Rule[*State] {
+func rulePurger() rule.Rule[*state] {
 	return rule.On("Purger",
-		func(*rule.Tx, *State, host.Applied) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Applied) {
+		func(*rule.Tx, *state, host.Applied) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Applied) {
 			if m.Restored {
 				s.enter(tx, s.tip.Get(tx))
 			}

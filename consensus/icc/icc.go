@@ -4,12 +4,17 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Protocol returns Internet Computer Consensus. Its name is "icc".
-func Protocol() host.Family[*State] { return newProtocol(threshold.BLS()).family() }
+//
+//go:noinline
+func Protocol() host.Family[*State] {
+	return opaque.Family[State](newProtocol(threshold.BLS()).family())
+}
 
 // protocol is what all replicas and epochs share.
 type protocol struct {
@@ -49,8 +54,8 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 	return p
 }
 
-func (p *protocol) family() host.Family[*State] {
-	return host.Family[*State]{
+func (p *protocol) family() host.Family[*state] {
+	return host.Family[*state]{
 		Name:           "icc",
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Speculates: true, Keyed: true},
 		Facts:          []host.Kind{p.proposal, p.notarization, p.finalization, p.beaconShare, p.transcript, p.dealing, p.complaint},
@@ -61,11 +66,11 @@ func (p *protocol) family() host.Family[*State] {
 
 // table lists certificates before timers and proposals, so that a replica that is behind reaches
 // the newest height before it acts in one.
-func (p *protocol) table(e host.Epoch) rule.Table[*State] {
-	return rule.Table[*State]{
+func (p *protocol) table(e host.Epoch) rule.Table[*state] {
+	return rule.Table[*state]{
 		Name: "icc",
-		New:  func(space *rule.Space) *State { return newState(space, p, e) },
-		Rules: []rule.Rule[*State]{
+		New:  func(space *rule.Space) *state { return newState(space, p, e) },
+		Rules: []rule.Rule[*state]{
 			ruleCatchUp(), rulePurger(), ruleFinalizer(), ruleNotarized(), ruleFinalized(),
 			ruleBeaconMaker(), ruleBeaconAggregator(), ruleWakeOnWork(), ruleWake(), ruleRankDelay(),
 			ruleValidator(), ruleValidated(), ruleNotary(), ruleBlockMaker(), rulePropose(),

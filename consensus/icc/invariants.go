@@ -11,7 +11,7 @@ import (
 )
 
 // invariant sees all that was ever signed, so it covers certificates that no replica has assembled.
-func invariant(tx *rule.Tx, members []*State) (err error) {
+func invariant(tx *rule.Tx, members []*state) (err error) {
 	s, last := members[0], uint64(0)
 	for _, m := range members {
 		last = max(last, m.height(tx))
@@ -31,7 +31,7 @@ func invariant(tx *rule.Tx, members []*State) (err error) {
 
 // checkShares requires that the replica keeps the promise of a finalization share, and makes and
 // notarizes only valid children of notarized blocks.
-func (s *State) checkShares(tx *rule.Tx) error {
+func (s *state) checkShares(tx *rule.Tx) error {
 	self, height := s.epoch.Self, s.height(tx)
 	if b, signed := s.finalizations.Own(tx, height); signed {
 		return fmt.Errorf("%v has finalized %v, and may still notarize at that height", self, b)
@@ -56,7 +56,7 @@ func (s *State) checkShares(tx *rule.Tx) error {
 }
 
 // checkKey requires that the replica has the final key, reveals no beacon early, and ranks by the true one.
-func (s *State) checkKey(tx *rule.Tx) error {
+func (s *state) checkKey(tx *rule.Tx) error {
 	self, height, key := s.epoch.Self, s.height(tx), s.key.Get(tx)
 	if own, signed := s.transcripts.Own(tx, height); signed {
 		if err := s.checkTranscript(s.epoch, rule.Fact[uint64, threshold.Sharing]{Slot: height, Value: own}); err != nil {

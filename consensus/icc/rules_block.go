@@ -11,25 +11,25 @@ import (
 )
 
 // ruleBlockMaker asks for a payload once it is the replica's turn (block_maker.rs).
-func ruleBlockMaker() rule.Rule[*State] {
+func ruleBlockMaker() rule.Rule[*state] {
 	return rule.Upon("BlockMaker",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			own := s.turn.Get(tx)
 			return tx.Given("once", !s.building.Get(tx) && maySign(tx, s, s.proposals, s.height(tx))) &&
 				tx.Given("rank is due", own.Known && own.Rank < s.due.Get(tx)) &&
 				tx.Given("no better block", !s.outranked(tx, own.Rank))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			s.building.Set(tx, true)
 			tx.Early(rule.Host, host.Build{Token: s.height(tx), Height: s.height(tx), Parent: s.tip.Get(tx).Body})
 		})
 }
 
 // rulePropose broadcasts the block (block_maker.rs).
-func rulePropose() rule.Rule[*State] {
+func rulePropose() rule.Rule[*state] {
 	return rule.On("Propose",
-		func(tx *rule.Tx, s *State, m host.Built) bool { return tx.Given("awaited", m.Token == s.height(tx)) },
-		func(tx *rule.Tx, s *State, m host.Built) {
+		func(tx *rule.Tx, s *state, m host.Built) bool { return tx.Given("awaited", m.Token == s.height(tx)) },
+		func(tx *rule.Tx, s *state, m host.Built) {
 			parent, own := s.tip.Get(tx), s.turn.Get(tx)
 			b := block{
 				origin: origin{s.height(tx), s.epoch.Self}, Rank: own.Rank, Beacon: own.Beacon, Parent: parent.id(), Body: m.Body,
@@ -48,14 +48,14 @@ func rulePropose() rule.Rule[*State] {
 }
 
 // ruleValidator has the application execute a proposal whose dependencies have come (validator.rs).
-func ruleValidator() rule.Rule[*State] {
+func ruleValidator() rule.Rule[*state] {
 	return rule.For("Validator", unvalidated,
-		func(tx *rule.Tx, s *State, b block) bool {
+		func(tx *rule.Tx, s *state, b block) bool {
 			parent, known := s.parent(tx, b)
 			return tx.Given("notarized parent", known) &&
 				tx.Given("continues the key set-up", s.continuesSetup(tx, parent, b))
 		},
-		func(tx *rule.Tx, s *State, b block) {
+		func(tx *rule.Tx, s *state, b block) {
 			all := append(slices.Clone(s.candidates.Get(tx)), candidate{Block: b})
 			slices.SortStableFunc(all, func(x, y candidate) int { return cmp.Compare(x.Block.Rank, y.Block.Rank) })
 			s.candidates.Set(tx, all)
@@ -64,7 +64,7 @@ func ruleValidator() rule.Rule[*State] {
 }
 
 // validate asks for a verdict on a candidate, whose parent stays known until the height ends.
-func (s *State) validate(tx *rule.Tx, b block) {
+func (s *state) validate(tx *rule.Tx, b block) {
 	parent, _ := s.parent(tx, b)
 	tx.Early(rule.Host, host.Validate{Token: b.token(), Height: b.Height, Body: b.Body, Parent: parent.Body})
 }
@@ -73,7 +73,7 @@ func (s *State) validate(tx *rule.Tx, b block) {
 func (o origin) token() uint64 { return o.Height*consensus.MembersMax + uint64(o.Maker) }
 
 // unvalidated returns the proposals of this height whose makers have no candidate.
-func unvalidated(tx *rule.Tx, s *State) (blocks []block) {
+func unvalidated(tx *rule.Tx, s *state) (blocks []block) {
 	for maker := range s.members {
 		if !slices.ContainsFunc(s.candidates.Get(tx), func(c candidate) bool { return c.Block.Maker == maker }) {
 			blocks = append(blocks, s.proposals.By(tx, maker, s.height(tx))...)
@@ -83,10 +83,10 @@ func unvalidated(tx *rule.Tx, s *State) (blocks []block) {
 }
 
 // ruleValidated moves a proposal to the validated pool (validator.rs).
-func ruleValidated() rule.Rule[*State] {
+func ruleValidated() rule.Rule[*state] {
 	return rule.On("Validated",
-		func(tx *rule.Tx, _ *State, m host.Validated) bool { return tx.Given("valid payload", m.Valid) },
-		func(tx *rule.Tx, s *State, m host.Validated) {
+		func(tx *rule.Tx, _ *state, m host.Validated) bool { return tx.Given("valid payload", m.Valid) },
+		func(tx *rule.Tx, s *state, m host.Validated) {
 			all := slices.Clone(s.candidates.Get(tx))
 			for i, c := range all {
 				all[i].Valid = c.Valid || c.Block.token() == m.Token
@@ -96,15 +96,15 @@ func ruleValidated() rule.Rule[*State] {
 }
 
 // ruleNotary signs the best block so far (notary.rs, find_lowest_ranked_non_disqualified_proposals).
-func ruleNotary() rule.Rule[*State] {
+func ruleNotary() rule.Rule[*state] {
 	return rule.For("Notary",
-		func(tx *rule.Tx, s *State) []candidate { return s.candidates.Get(tx) },
-		func(tx *rule.Tx, s *State, c candidate) bool {
+		func(tx *rule.Tx, s *state) []candidate { return s.candidates.Get(tx) },
+		func(tx *rule.Tx, s *state, c candidate) bool {
 			return tx.Given("validated", c.Valid) &&
 				tx.Given("once", maySign(tx, s, s.notarizations, c.Block.origin)) &&
 				tx.Given("rank is due", c.Block.Rank < s.due.Get(tx)) &&
 				tx.Given("not disqualified", !s.disqualified(tx, c.Block.origin)) &&
 				tx.Given("no better block", !s.outranked(tx, c.Block.Rank))
 		},
-		func(tx *rule.Tx, s *State, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
+		func(tx *rule.Tx, s *state, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
 }

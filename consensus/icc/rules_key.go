@@ -37,14 +37,14 @@ func (p *protocol) member(e host.Epoch) threshold.Member {
 
 // setupHeights returns the heights at which a member takes part in the set-up: none once the key is
 // final, and otherwise the last two.
-func setupHeights(tx *rule.Tx, s *State) []uint64 {
+func setupHeights(tx *rule.Tx, s *state) []uint64 {
 	if !s.epoch.Voting() || s.key.Get(tx) != "" || s.tip.Get(tx).Key != (chain.Hash{}) {
 		return nil
 	}
 	return []uint64{s.height(tx) - 1, s.height(tx)}
 }
 
-func (s *State) accusers(tx *rule.Tx, dealer rule.Peer) (members []uint16) {
+func (s *state) accusers(tx *rule.Tx, dealer rule.Peer) (members []uint16) {
 	for member := range s.members {
 		if s.complaints.Has(tx, member, setupSlot(dealer), struct{}{}) {
 			members = append(members, uint16(member))
@@ -55,31 +55,31 @@ func (s *State) accusers(tx *rule.Tx, dealer rule.Peer) (members []uint16) {
 
 // ruleDeal deals, and deals again with the shares of its accusers open (steps 1 and 3). Only Byzantine
 // members accuse a correct dealer, and they know those shares anyway.
-func ruleDeal() rule.Rule[*State] {
+func ruleDeal() rule.Rule[*state] {
 	return rule.Upon("KeyDeal",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no key yet", len(setupHeights(tx, s)) > 0) &&
 				tx.Given("once", maySign(tx, s, s.dealings, setupSlot(len(s.accusers(tx, s.epoch.Self)))))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			open := s.accusers(tx, s.epoch.Self)
 			s.dealings.Say(tx, setupSlot(len(open)), s.holder.Deal(open))
 		})
 }
 
-func (s *State) offerer(height uint64) rule.Peer {
+func (s *state) offerer(height uint64) rule.Peer {
 	return rule.Peer(s.epoch.Members.RoundRobin(height))
 }
 
 // ruleOffer offers a transcript (step 2). Its dealings go with it: a dealer may have left members out.
-func ruleOffer() rule.Rule[*State] {
+func ruleOffer() rule.Rule[*state] {
 	return rule.For("KeyOffer", setupHeights,
-		func(tx *rule.Tx, s *State, height uint64) bool {
+		func(tx *rule.Tx, s *state, height uint64) bool {
 			return tx.Given("its turn", height == s.height(tx) && s.offerer(height) == s.epoch.Self) &&
 				tx.Given("once", maySign(tx, s, s.transcripts, height)) &&
 				tx.Given("enough dealings", s.undisputed(tx) != nil)
 		},
-		func(tx *rule.Tx, s *State, height uint64) {
+		func(tx *rule.Tx, s *state, height uint64) {
 			sum := s.holder.Sum(s.undisputed(tx))
 			parts, _ := s.holder.Parts(sum)
 			for _, part := range parts {
@@ -90,7 +90,7 @@ func ruleOffer() rule.Rule[*State] {
 }
 
 // undisputed returns dealings of a third of the weight that answer all complaints, or nil.
-func (s *State) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
+func (s *state) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
 	var weight consensus.Weight
 	for dealer := range s.members {
 		accusers := s.accusers(tx, dealer)
@@ -109,12 +109,12 @@ func (s *State) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
 }
 
 // ruleSupport examines the transcript on offer (step 3).
-func ruleSupport() rule.Rule[*State] {
+func ruleSupport() rule.Rule[*state] {
 	return rule.For("KeySupport", offers,
-		func(tx *rule.Tx, s *State, o offer) bool {
+		func(tx *rule.Tx, s *state, o offer) bool {
 			return tx.Given("once", o.Height > s.judged.Get(tx) && maySign(tx, s, s.transcripts, o.Height))
 		},
-		func(tx *rule.Tx, s *State, o offer) {
+		func(tx *rule.Tx, s *state, o offer) {
 			s.judged.Set(tx, o.Height)
 			s.examine(tx, o.Height, o.Transcript)
 		})
@@ -126,7 +126,7 @@ type offer struct {
 }
 
 // offers returns those whose dealings have come.
-func offers(tx *rule.Tx, s *State) (all []offer) {
+func offers(tx *rule.Tx, s *state) (all []offer) {
 	for _, height := range setupHeights(tx, s) {
 		for _, transcript := range s.transcripts.By(tx, s.offerer(height), height) {
 			parts, _ := s.holder.Parts(transcript) // admitted
@@ -138,11 +138,11 @@ func offers(tx *rule.Tx, s *State) (all []offer) {
 	return all
 }
 
-func (s *State) dealingsOf(tx *rule.Tx, p threshold.Part) []threshold.Sharing {
+func (s *state) dealingsOf(tx *rule.Tx, p threshold.Part) []threshold.Sharing {
 	return s.dealings.By(tx, rule.Peer(p.Dealer), setupSlot(len(p.Open)))
 }
 
-func (s *State) attach(tx *rule.Tx, p threshold.Part) {
+func (s *state) attach(tx *rule.Tx, p threshold.Part) {
 	for _, dealing := range s.dealingsOf(tx, p) {
 		s.dealings.Attach(tx, setupSlot(len(p.Open)), dealing)
 	}
@@ -150,7 +150,7 @@ func (s *State) attach(tx *rule.Tx, p threshold.Part) {
 
 // examine supports a transcript that is the sum of its dealings and gives the replica its share.
 // Otherwise it complains about each dealer that has equivocated or sent it a wrong share.
-func (s *State) examine(tx *rule.Tx, height uint64, transcript threshold.Sharing) {
+func (s *state) examine(tx *rule.Tx, height uint64, transcript threshold.Sharing) {
 	parts, _ := s.holder.Parts(transcript)
 	var dealings []threshold.Sharing
 	for _, part := range parts {
@@ -169,7 +169,7 @@ func (s *State) examine(tx *rule.Tx, height uint64, transcript threshold.Sharing
 }
 
 // supported returns the transcripts that a block of this height may name (step 4).
-func (s *State) supported(tx *rule.Tx, height uint64) (all []threshold.Sharing) {
+func (s *state) supported(tx *rule.Tx, height uint64) (all []threshold.Sharing) {
 	for h := height - min(height, transcriptHeights); h < height; h++ {
 		all = append(all, s.transcripts.Quorums(tx, h, s.quorum)...)
 	}
@@ -177,7 +177,7 @@ func (s *State) supported(tx *rule.Tx, height uint64) (all []threshold.Sharing) 
 }
 
 // transcriptOf returns the transcript of a block that is the first to name it, or that names the final one.
-func (s *State) transcriptOf(tx *rule.Tx, b block) threshold.Sharing {
+func (s *state) transcriptOf(tx *rule.Tx, b block) threshold.Sharing {
 	if key := s.key.Get(tx); key != "" || b.Key == (chain.Hash{}) {
 		return key
 	}
@@ -189,13 +189,13 @@ func (s *State) transcriptOf(tx *rule.Tx, b block) threshold.Sharing {
 	return ""
 }
 
-func (s *State) isFinalKey(tx *rule.Tx, id chain.Hash) bool {
+func (s *state) isFinalKey(tx *rule.Tx, id chain.Hash) bool {
 	return id != chain.Hash{} && id == s.final.Get(tx).Key
 }
 
 // continuesSetup reports whether b keeps its parent's key or takes the next step, and has a beacon
 // exactly if its parent is active.
-func (s *State) continuesSetup(tx *rule.Tx, parent, b block) bool {
+func (s *state) continuesSetup(tx *rule.Tx, parent, b block) bool {
 	switch {
 	case parent.Active != (b.Beacon != ""):
 		return false

@@ -34,7 +34,7 @@ type notary struct {
 	bodies  map[chain.Hash][]byte
 }
 
-func runNotary(t *testing.T, members int, script func(*notary), bugs ...rule.Rule[*State]) {
+func runNotary(t *testing.T, members int, script func(*notary), bugs ...rule.Rule[*state]) {
 	n := &notary{protocol: newProtocol(threshold.Insecure()), members: members, bodies: map[chain.Hash][]byte{}}
 	family, c := n.family(), ruletest.Config(n.epoch(0))
 	for _, bug := range bugs {
@@ -142,12 +142,12 @@ func TestFinalizerBehavior(t *testing.T) {
 // As in test_ignore_disqualified_ranks, each disqualification makes way for the next rank.
 func TestDisqualification(t *testing.T) {
 	bug := rule.For("Notary",
-		func(tx *rule.Tx, s *State) []candidate { all := s.candidates.Get(tx); return all[:min(1, len(all))] },
-		func(tx *rule.Tx, s *State, c candidate) bool {
+		func(tx *rule.Tx, s *state) []candidate { all := s.candidates.Get(tx); return all[:min(1, len(all))] },
+		func(tx *rule.Tx, s *state, c candidate) bool {
 			return tx.Given("valid", c.Valid) && tx.Given("may sign", maySign(tx, s, s.notarizations, c.Block.origin))
 		},
-		func(tx *rule.Tx, s *State, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
-	for guarded, r := range map[bool]rule.Rule[*State]{true: ruleNotary(), false: bug} {
+		func(tx *rule.Tx, s *state, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
+	for guarded, r := range map[bool]rule.Rule[*state]{true: ruleNotary(), false: bug} {
 		runNotary(t, 13, func(n *notary) {
 			of := func(rank uint32) block { return n.child(block{}, rank, "x") }
 			n.propose(of(0), of(1), of(2), of(3), of(4), n.child(block{}, 3, "twin"))
@@ -166,12 +166,12 @@ func TestDisqualification(t *testing.T) {
 // refuses it is stuck. Here the notarized block is a third one, whose proposal is not even admitted.
 func TestNotarizedBlockOfADisqualifiedMaker(t *testing.T) {
 	bug := rule.For("Notarized",
-		func(tx *rule.Tx, s *State) []block { return s.notarized(tx, s.height(tx)) },
-		func(tx *rule.Tx, s *State, b block) bool {
+		func(tx *rule.Tx, s *state) []block { return s.notarized(tx, s.height(tx)) },
+		func(tx *rule.Tx, s *state, b block) bool {
 			return tx.Given("not disqualified", !s.disqualified(tx, b.origin))
 		},
-		func(tx *rule.Tx, s *State, b block) { s.enter(tx, b) })
-	for guarded, r := range map[bool]rule.Rule[*State]{true: ruleNotarized(), false: bug} {
+		func(tx *rule.Tx, s *state, b block) { s.enter(tx, b) })
+	for guarded, r := range map[bool]rule.Rule[*state]{true: ruleNotarized(), false: bug} {
 		runNotary(t, 4, func(n *notary) {
 			third := n.child(block{}, 0, "z")
 			n.propose(n.child(block{}, 0, "x"), n.child(block{}, 0, "y"), third)

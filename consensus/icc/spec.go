@@ -5,14 +5,19 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies of [Protocol]. Its protocol has a stand-in for the curve
 // that keeps no secret, and is only for simulations.
-func Spec() host.Spec[*State] {
-	return host.Spec[*State]{
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
+	return host.Spec[*state]{
 		Protocol:    newProtocol(threshold.Insecure()).family(),
 		Models:      models(),
 		Invariant:   invariant,
@@ -43,14 +48,14 @@ func Spec() host.Spec[*State] {
 const malformedBlocks = "one notary, and a maker of malformed blocks"
 
 // models has member h mod n at rank 0 of height h, until there is a beacon.
-func models() []host.Model[*State] {
+func models() []host.Model[*state] {
 	noKey := []string{"Key", "Beacon"}
 	oneRank := append([]string{"RankDelay", "BlockMaker"}, noKey...)
-	return []host.Model[*State]{
+	return []host.Model[*state]{
 		{
 			Name:    malformedBlocks,
 			Members: 4, Faulty: []rule.Peer{1}, Rounds: 1, Omit: oneRank, Bound: firstHeightOf(1),
-			Goal: func(tx *rule.Tx, members []*State) bool {
+			Goal: func(tx *rule.Tx, members []*state) bool {
 				return members[0].signedRival(tx, block{origin: origin{Height: 1}})
 			},
 		},
@@ -69,12 +74,12 @@ func models() []host.Model[*State] {
 		{
 			Name:    "the first transcript, a false accuser, four crashes",
 			Members: 4, Faulty: []rule.Peer{2}, Rounds: 1, Crashes: 4, Omit: []string{"BlockMaker", "Validator"}, Steps: 1_000,
-			Goal: func(tx *rule.Tx, members []*State) bool { return len(members[0].supported(tx, 2)) > 0 },
+			Goal: func(tx *rule.Tx, members []*state) bool { return len(members[0].supported(tx, 2)) > 0 },
 		},
 		{
 			Name:    "eight heights with key set-up and beacons, a Byzantine second maker, two crashes",
 			Members: 4, Faulty: []rule.Peer{2}, Rounds: 8, Crashes: 2, Steps: 4_000,
-			Goal: func(tx *rule.Tx, members []*State) bool { return members[0].tip.Get(tx).Beacon != "" },
+			Goal: func(tx *rule.Tx, members []*state) bool { return members[0].tip.Get(tx).Beacon != "" },
 		},
 		{
 			Name:    "four heights, seven members, two Byzantine makers in a row",
@@ -85,8 +90,8 @@ func models() []host.Model[*State] {
 
 // firstHeightOf lets only so many correct members act, on two ranks of the first height. Two make
 // quorums with the Byzantine one.
-func firstHeightOf(active int) func(*rule.Tx, []*State) bool {
-	return func(tx *rule.Tx, members []*State) bool {
+func firstHeightOf(active int) func(*rule.Tx, []*state) bool {
+	return func(tx *rule.Tx, members []*state) bool {
 		for i, s := range members {
 			silent, past := i >= active, s.height(tx) > 1
 			acts := s.due.Get(tx) > 1 || s.building.Get(tx) || len(s.candidates.Get(tx)) > 0
@@ -100,7 +105,7 @@ func firstHeightOf(active int) func(*rule.Tx, []*State) bool {
 
 // faultyFacts lets Byzantine members accuse a correct dealer, and equivocate at the first two heights.
 // Malformed blocks have a model of their own: in a walk, so many would disqualify their maker at once.
-func faultyFacts(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+func faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	child := func(parent block, maker rule.Peer, payload byte) block {
 		height := parent.Height + 1
 		rank := uint32(slices.Index(ranking(e, height, ""), maker))

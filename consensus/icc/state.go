@@ -5,12 +5,16 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	*protocol
 	epoch   host.Epoch
 	quorum  uint64
@@ -49,8 +53,8 @@ type candidate struct {
 	Valid bool
 }
 
-func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
-	return &State{
+func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
+	return &state{
 		protocol: p, epoch: e, quorum: uint64(consensus.TwoThirds(e.Members.Total())), members: rule.Peer(e.Members.Len()),
 		holder: p.member(e), signers: map[threshold.Sharing]func([]byte) string{},
 
@@ -77,10 +81,10 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
 }
 
 // height returns the only height at which the replica makes and notarizes blocks.
-func (s *State) height(tx *rule.Tx) uint64 { return s.tip.Get(tx).Height + 1 }
+func (s *state) height(tx *rule.Tx) uint64 { return s.tip.Get(tx).Height + 1 }
 
 // notarized includes the blocks of disqualified makers: others may have built on them.
-func (s *State) notarized(tx *rule.Tx, height uint64) (blocks []block) {
+func (s *state) notarized(tx *rule.Tx, height uint64) (blocks []block) {
 	for maker := range s.members {
 		blocks = append(blocks, s.notarizations.Quorums(tx, origin{height, maker}, s.quorum)...)
 	}
@@ -88,7 +92,7 @@ func (s *State) notarized(tx *rule.Tx, height uint64) (blocks []block) {
 }
 
 // parent returns b's parent, if that is known to be notarized.
-func (s *State) parent(tx *rule.Tx, b block) (block, bool) {
+func (s *state) parent(tx *rule.Tx, b block) (block, bool) {
 	for _, known := range [...]block{s.tip.Get(tx), s.final.Get(tx)} {
 		if known.Height+1 == b.Height && known.id() == b.Parent {
 			return known, true
@@ -103,13 +107,13 @@ func (s *State) parent(tx *rule.Tx, b block) (block, bool) {
 }
 
 // disqualified reports whether the replica holds two proposals of an origin.
-func (s *State) disqualified(tx *rule.Tx, o origin) bool {
+func (s *state) disqualified(tx *rule.Tx, o origin) bool {
 	return len(s.proposals.By(tx, o.Maker, o.Height)) > 1
 }
 
 // outranked reports whether a qualified maker has a validated block of a lower rank. With n
 // members, a block no longer counts once due is more than n above its rank: see ruleRankDelay.
-func (s *State) outranked(tx *rule.Tx, rank uint32) bool {
+func (s *state) outranked(tx *rule.Tx, rank uint32) bool {
 	return slices.ContainsFunc(s.candidates.Get(tx), func(c candidate) bool {
 		expired := s.due.Get(tx) > c.Block.Rank+uint32(s.members)
 		return c.Valid && c.Block.Rank < rank && !expired && !s.disqualified(tx, c.Block.origin)
@@ -117,7 +121,7 @@ func (s *State) outranked(tx *rule.Tx, rank uint32) bool {
 }
 
 // maySign reports whether the replica is a member and has signed nothing in a slot.
-func maySign[S, V comparable](tx *rule.Tx, s *State, pool *rule.Pool[S, V], slot S) bool {
+func maySign[S, V comparable](tx *rule.Tx, s *state, pool *rule.Pool[S, V], slot S) bool {
 	_, signed := pool.Own(tx, slot)
 	return s.epoch.Voting() && !signed
 }

@@ -48,7 +48,7 @@ func playSchedule(t *testing.T, schedule, without string) (string, error) {
 	p := newProtocol(OrderVotes, always(3))
 	spec := p.spec()
 	spec.Invariant = nil
-	spec.FaultyFacts = func(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+	spec.FaultyFacts = func(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 		var proposals []rule.Fact[uint64, block]
 		var timeouts []rule.Fact[uint64, uint64]
 		for _, rounds := range [][]uint64{{1, 2}, {1, 3}, {2, 4}, {3}} {
@@ -61,7 +61,7 @@ func playSchedule(t *testing.T, schedule, without string) (string, error) {
 		}
 		return []rule.FaultyFacts{rule.MaySay("proposal", proposals...), rule.MaySay("timeout", timeouts...)}
 	}
-	script, err := assure.NewScript(spec, host.Model[*State]{Members: 4, Faulty: []rule.Peer{3}, Rounds: 5}, without)
+	script, err := assure.NewScript(spec, host.Model[*state]{Members: 4, Faulty: []rule.Peer{3}, Rounds: 5}, without)
 	require.NoError(t, err)
 	for step := range strings.SplitSeq(schedule, "; ") {
 		words := strings.Fields(strings.TrimPrefix(step, "!"))

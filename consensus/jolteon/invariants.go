@@ -10,7 +10,7 @@ import (
 )
 
 // invariant sees all that was ever signed, so it covers certificates that no replica has assembled.
-func invariant(tx *rule.Tx, members []*State) error {
+func invariant(tx *rule.Tx, members []*state) error {
 	s, last := members[0], uint64(0)
 	for _, m := range members {
 		last = max(last, m.round.Get(tx), m.high.Get(tx).Round)
@@ -32,7 +32,7 @@ func invariant(tx *rule.Tx, members []*State) error {
 // checkCertified requires that the certified blocks are a tree with at most one block per round, and
 // that each extends the final blocks of earlier rounds, as must any block that a TC justifies. It
 // returns the round of the last final block.
-func (s *State) checkCertified(tx *rule.Tx, certified []block) (final uint64, err error) {
+func (s *state) checkCertified(tx *rule.Tx, certified []block) (final uint64, err error) {
 	for i, b := range certified[1:] {
 		switch parent := indexOfRound(certified, b.ParentRound); {
 		case b.Round == certified[i].Round:
@@ -57,7 +57,7 @@ func (s *State) checkCertified(tx *rule.Tx, certified []block) (final uint64, er
 
 // checkRound holds what liveness rests on: other replicas can follow this one into its round, and
 // can vote for its proposal.
-func (s *State) checkRound(tx *rule.Tx, certified []block) error {
+func (s *state) checkRound(tx *rule.Tx, certified []block) error {
 	round := s.round.Get(tx)
 	if high := s.high.Get(tx); high.Round >= round {
 		return fmt.Errorf("%v is in round %d with the QC of %v, so others would refuse its timeout", s.epoch.Self, round, high)
@@ -74,7 +74,7 @@ func (s *State) checkRound(tx *rule.Tx, certified []block) error {
 
 // checkVote requires that the replica's vote is for a valid payload, and that a timeout would report
 // the QC that the vote builds on.
-func (s *State) checkVote(tx *rule.Tx) error {
+func (s *state) checkVote(tx *rule.Tx) error {
 	switch b, _ := s.votes.Own(tx, s.round.Get(tx)); {
 	case slices.Contains(b.Body[:], host.InvalidPayload):
 		return fmt.Errorf("%v has voted for the invalid %v", s.epoch.Self, b)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -42,7 +43,11 @@ func (v Variant) String() string {
 }
 
 // Protocol returns the variant's protocol. For an unknown variant, its New returns host.ErrConfig.
-func (v Variant) Protocol() host.Family[*State] { return newProtocol(v, byWeight).family() }
+//
+//go:noinline
+func (v Variant) Protocol() host.Family[*State] {
+	return opaque.Family[State](newProtocol(v, byWeight).family())
+}
 
 // protocol is what all replicas and epochs share. It is immutable.
 type protocol struct {
@@ -53,8 +58,8 @@ type protocol struct {
 
 func newProtocol(v Variant, s schedule) *protocol { return &protocol{v, s, newMessages(s)} }
 
-func (p *protocol) family() host.Family[*State] {
-	return host.Family[*State]{
+func (p *protocol) family() host.Family[*state] {
+	return host.Family[*state]{
 		Name:           p.variant.String(),
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Speculates: true},
 		Facts:          []host.Kind{p.proposal, p.vote, p.orderVote, p.timeout},
@@ -65,8 +70,8 @@ func (p *protocol) family() host.Family[*State] {
 
 // table lists certificates before timers and proposals, so that a replica that is behind reaches
 // the newest round before it acts in one.
-func (p *protocol) table(e host.Epoch) rule.Table[*State] {
-	rules := []rule.Rule[*State]{ruleLearn(), ruleInit(), rulePrune(), ruleLock()}
+func (p *protocol) table(e host.Epoch) rule.Table[*state] {
+	rules := []rule.Rule[*state]{ruleLearn(), ruleInit(), rulePrune(), ruleLock()}
 	if p.variant == OrderVotes {
 		rules = append(rules, ruleOrderVote(), ruleCommitOrdered())
 	}
@@ -75,9 +80,9 @@ func (p *protocol) table(e host.Epoch) rule.Table[*State] {
 		rules = append(rules, ruleWakeOnWork(), ruleWakeOnTimeout())
 	}
 	rules = append(rules, ruleBuild(), ruleProposeBlock(), ruleRegisterProposal(), ruleVoteBlock())
-	return rule.Table[*State]{
+	return rule.Table[*state]{
 		Name:  p.variant.String(),
-		New:   func(space *rule.Space) *State { return newState(space, p, e) },
+		New:   func(space *rule.Space) *state { return newState(space, p, e) },
 		Rules: rules,
 	}
 }

@@ -60,18 +60,18 @@ type sentFact struct {
 }
 
 // action is a message that runs inside a member's turn.
-type action func(*rule.Tx, *State)
+type action func(*rule.Tx, *state)
 
 func runReplay(t *testing.T, p *protocol, members int, scenario func(*replay)) {
 	r := &replay{protocol: p, t: t, decided: map[rule.Peer][]host.Decide{}}
 	r.epoch = epochOf(t, slices.Repeat([]consensus.Weight{1}, members)...)
 	report := sim.Run(1, func(ctx context.Context) error {
-		var modules []*rule.Module[*State]
+		var modules []*rule.Module[*state]
 		for e := r.epoch; int(e.Self) < members; e.Self++ {
 			table := p.table(e)
 			table.Rules = append(table.Rules, rule.On("test",
-				func(*rule.Tx, *State, action) bool { return true },
-				func(tx *rule.Tx, s *State, do action) { do(tx, s) }))
+				func(*rule.Tx, *state, action) bool { return true },
+				func(tx *rule.Tx, s *state, do action) { do(tx, s) }))
 			m, err := rule.Open(ctx, table, rule.Wiring{Self: e.Self, Out: r.out})
 			require.NoError(t, err)
 			modules = append(modules, m)
@@ -137,14 +137,14 @@ func (r *replay) inspect(member rule.Peer, do action) { r.post(member, do) }
 // poll lets members take a turn, which starts them or shows them the time.
 func (r *replay) poll(members ...rule.Peer) {
 	for _, m := range members {
-		r.inspect(m, func(*rule.Tx, *State) {})
+		r.inspect(m, func(*rule.Tx, *state) {})
 	}
 }
 
 // expire ends the members' timers, if they are running.
 func (r *replay) expire(members ...rule.Peer) {
 	for _, m := range members {
-		r.inspect(m, func(tx *rule.Tx, s *State) {
+		r.inspect(m, func(tx *rule.Tx, s *state) {
 			if s.timer.Armed(tx) {
 				s.timer.Arm(tx, 0)
 			}
@@ -203,7 +203,7 @@ func (r *replay) hasSent(member rule.Peer, pool string, round uint64) bool {
 type position struct{ voted, round, high, height uint64 }
 
 func (r *replay) position(member rule.Peer) (p position) {
-	r.inspect(member, func(tx *rule.Tx, s *State) {
+	r.inspect(member, func(tx *rule.Tx, s *state) {
 		p = position{s.timedOut.Get(tx), s.round.Get(tx), s.high.Get(tx).Round, s.committed.Get(tx).Height}
 		for _, round := range s.votes.Slots(tx) {
 			if _, voted := s.votes.Own(tx, round); voted {

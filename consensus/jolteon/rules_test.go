@@ -17,7 +17,7 @@ func eachVariant(t *testing.T, test func(*testing.T, Variant)) {
 }
 
 func (r *replay) slots(member rule.Peer) (n int) {
-	r.inspect(member, func(tx *rule.Tx, s *State) {
+	r.inspect(member, func(tx *rule.Tx, s *state) {
 		n = len(s.proposals.Slots(tx)) + len(s.votes.Slots(tx)) + len(s.orderVotes.Slots(tx)) + len(s.timeouts.Slots(tx))
 	})
 	return n

@@ -7,15 +7,15 @@ import (
 )
 
 // ruleBuild asks for a payload on top of the highest QC (mkBlockForState in ProposeBlock).
-func ruleBuild() rule.Rule[*State] {
+func ruleBuild() rule.Rule[*state] {
 	return rule.Upon("Build",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			round := s.round.Get(tx)
 			return tx.Given("leader", s.leader(tx) == s.epoch.Self) &&
 				tx.Given("first in this round", s.draft.Get(tx).Round != round && s.maySign(tx, s.proposals, round)) &&
 				tx.Given("round is running", s.timedOut.Get(tx) < round && s.timer.Armed(tx))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			parent := s.high.Get(tx)
 			b := s.child(s.epoch, parent, s.round.Get(tx), chain.Hash{})
 			s.draft.Set(tx, b)
@@ -24,12 +24,12 @@ func ruleBuild() rule.Rule[*State] {
 }
 
 // ruleProposeBlock broadcasts the block with its parent's QC (ProposeBlock).
-func ruleProposeBlock() rule.Rule[*State] {
+func ruleProposeBlock() rule.Rule[*state] {
 	return rule.On("ProposeBlock",
-		func(tx *rule.Tx, s *State, m host.Built) bool {
+		func(tx *rule.Tx, s *state, m host.Built) bool {
 			return tx.Given("awaited", m.Token == s.draft.Get(tx).Round)
 		},
-		func(tx *rule.Tx, s *State, m host.Built) {
+		func(tx *rule.Tx, s *state, m host.Built) {
 			b := s.draft.Get(tx)
 			b.Body = m.Body
 			s.draft.Set(tx, block{})
@@ -42,14 +42,14 @@ func ruleProposeBlock() rule.Rule[*State] {
 
 // ruleRegisterProposal takes the round's first safe proposal, and has the application execute it on
 // its uncommitted ancestors (RegisterProposal, ValidProposal, and cases 1 and 2 of ShouldVote).
-func ruleRegisterProposal() rule.Rule[*State] {
+func ruleRegisterProposal() rule.Rule[*state] {
 	return rule.For("RegisterProposal", leadersProposals,
-		func(tx *rule.Tx, s *State, b block) bool {
+		func(tx *rule.Tx, s *state, b block) bool {
 			return tx.Given("first in this round", s.candidate.Get(tx).Round != b.Round) &&
 				tx.Given("extends a certified chain", s.connects(tx, b)) &&
 				tx.Given("justified by QC or TC", s.justified(tx, b))
 		},
-		func(tx *rule.Tx, s *State, b block) {
+		func(tx *rule.Tx, s *state, b block) {
 			parent, _ := s.certified(tx, b.ParentRound)
 			s.lock(tx, parent) // a timeout after the vote must report at least this QC
 			s.candidate.Set(tx, b)
@@ -62,7 +62,7 @@ func ruleRegisterProposal() rule.Rule[*State] {
 
 // leadersProposals returns the proposals of the current round. If the round before has both a QC
 // and a TC, each may have its own leader. Admission has checked that a block is by its proposer.
-func leadersProposals(tx *rule.Tx, s *State) []block {
+func leadersProposals(tx *rule.Tx, s *state) []block {
 	round, leader := s.round.Get(tx), s.leader(tx)
 	blocks := s.proposals.By(tx, leader, round)
 	if scheduled := s.schedule(s.epoch, round); scheduled != leader {
@@ -73,27 +73,27 @@ func leadersProposals(tx *rule.Tx, s *State) []block {
 
 // connects reports whether b is a well-formed child of a certified block that is committed or
 // extends the committed one.
-func (s *State) connects(tx *rule.Tx, b block) bool {
+func (s *state) connects(tx *rule.Tx, b block) bool {
 	parent, ok := s.certified(tx, b.ParentRound)
 	return ok && b == s.child(s.epoch, parent, b.Round, b.Body) && s.branch(tx, b) != nil
 }
 
 // justified reports whether b's parent is of the round before, or as high as all QCs in its TC.
-func (s *State) justified(tx *rule.Tx, b block) bool {
+func (s *state) justified(tx *rule.Tx, b block) bool {
 	return b.consecutive() || s.hasTC(tx, b.Round-1, b.ParentRound)
 }
 
 // ruleVoteBlock votes for the registered proposal (VoteBlock, and the rounds in ShouldVote).
-func ruleVoteBlock() rule.Rule[*State] {
+func ruleVoteBlock() rule.Rule[*state] {
 	return rule.On("VoteBlock",
-		func(tx *rule.Tx, s *State, m host.Validated) bool {
+		func(tx *rule.Tx, s *state, m host.Validated) bool {
 			b := s.candidate.Get(tx)
 			return tx.Given("awaited", m.Token == b.Round && m.Body == b.Body) &&
 				tx.Given("valid payload", m.Valid) &&
 				tx.Given("not voted", s.maySign(tx, s.votes, b.Round)) &&
 				tx.Given("not timed out", s.timedOut.Get(tx) < b.Round)
 		},
-		func(tx *rule.Tx, s *State, _ host.Validated) {
+		func(tx *rule.Tx, s *state, _ host.Validated) {
 			b, to := s.candidate.Get(tx), rule.All
 			if s.variant == LeaderVotes {
 				to = s.schedule.leader(s.epoch, b, b.Round+1)
@@ -105,14 +105,14 @@ func ruleVoteBlock() rule.Rule[*State] {
 // ruleOrderVote votes on the highest QC (make_order_vote and safe_to_order_vote in AIP-89). It
 // promises that every timeout of this round or a later one reports at least that QC, so a replica
 // that has already sent such a timeout must not vote.
-func ruleOrderVote() rule.Rule[*State] {
+func ruleOrderVote() rule.Rule[*state] {
 	return rule.Upon("OrderVote",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			round := s.high.Get(tx).Round
 			return tx.Given("not voted", round > 0 && s.maySign(tx, s.orderVotes, round)) &&
 				tx.Given("not timed out", s.timedOut.Get(tx) < round)
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			b := s.high.Get(tx)
 			s.orderVotes.Say(tx, b.Round, b)
 		})

@@ -82,7 +82,7 @@ func TestFormalTraces(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			runReplay(t, newProtocol(LeaderVotes, always(L)), 3, func(r *replay) {
 				for m := range rule.Peer(3) {
-					r.inspect(m, func(_ *rule.Tx, s *State) { s.quorum, s.third = 2, 2 })
+					r.inspect(m, func(_ *rule.Tx, s *state) { s.quorum, s.third = 2, 2 })
 				}
 				play(r, name)
 				require.Equal(t, trace.want, [3]position{r.position(L), r.position(A), r.position(B)})
@@ -126,7 +126,7 @@ func TestAptosVotingRules(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			runReplay(t, newProtocol(BroadcastVotes, always(1)), 4, func(r *replay) {
 				parent := r.certify(c.ancestors...)
-				r.inspect(0, func(tx *rule.Tx, s *State) {
+				r.inspect(0, func(tx *rule.Tx, s *state) {
 					s.third = 5 // EnoughTimeouts never fires
 					s.advance(tx, c.round)
 				})

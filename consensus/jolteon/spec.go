@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -12,10 +13,12 @@ import (
 func Spec() host.Spec[*State] { return OrderVotes.Spec() }
 
 // Spec returns what package assure verifies of the variant.
-func (v Variant) Spec() host.Spec[*State] { return newProtocol(v, byWeight).spec() }
+//
+//go:noinline
+func (v Variant) Spec() host.Spec[*State] { return opaque.Spec[State](newProtocol(v, byWeight).spec()) }
 
-func (p *protocol) spec() host.Spec[*State] {
-	return host.Spec[*State]{
+func (p *protocol) spec() host.Spec[*state] {
+	return host.Spec[*state]{
 		Protocol:    p.family(),
 		Models:      models(),
 		Invariant:   invariant,
@@ -40,13 +43,13 @@ func (p *protocol) spec() host.Spec[*State] {
 
 // models has member r mod n lead round r. A QC takes a replica into the next round, so a model's last
 // round has votes that only the invariant sees.
-func models() []host.Model[*State] {
-	certifies := func(round uint64) func(*rule.Tx, []*State) bool {
-		return func(tx *rule.Tx, members []*State) bool {
+func models() []host.Model[*state] {
+	certifies := func(round uint64) func(*rule.Tx, []*state) bool {
+		return func(tx *rule.Tx, members []*state) bool {
 			return len(members[0].votes.Quorums(tx, round, members[0].quorum)) > 0
 		}
 	}
-	return []host.Model[*State]{
+	return []host.Model[*state]{
 		{
 			Name:    "one round, an equivocating leader, a crash, no timeouts",
 			Members: 4, Faulty: []rule.Peer{1}, Rounds: 1, Crashes: 1, Goal: certifies(1),
@@ -73,14 +76,14 @@ func models() []host.Model[*State] {
 
 // lastIsSilent keeps the last correct member in its first state. The others still make quorums with
 // the Byzantine one.
-func lastIsSilent(tx *rule.Tx, members []*State) bool {
+func lastIsSilent(tx *rule.Tx, members []*state) bool {
 	s := members[len(members)-1]
 	return s.round.Get(tx) == 1 && s.timedOut.Get(tx) == 0 && s.candidate.Get(tx).Round == 0
 }
 
 // faultyFacts lets a Byzantine leader propose two valid payloads and an invalid one on any earlier
 // block, and a block with an invented parent. Byzantine timeouts report any round. Votes need no list.
-func (p *protocol) faultyFacts(e host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+func (p *protocol) faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	var proposals []rule.Fact[uint64, block]
 	var timeouts []rule.Fact[uint64, uint64]
 	blocks := []block{genesis(e)}

@@ -5,11 +5,15 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	*protocol
 	epoch         host.Epoch
 	quorum, third uint64
@@ -29,8 +33,8 @@ type State struct {
 	timeouts                     *rule.Pool[uint64, uint64]
 }
 
-func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
-	return &State{
+func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
+	return &state{
 		protocol: p,
 		epoch:    e,
 		quorum:   uint64(consensus.TwoThirds(e.Members.Total())),
@@ -53,7 +57,7 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *State {
 }
 
 // certified returns the block of a round that is known to have a QC. There is at most one.
-func (s *State) certified(tx *rule.Tx, round uint64) (block, bool) {
+func (s *state) certified(tx *rule.Tx, round uint64) (block, bool) {
 	for _, b := range [...]block{s.high.Get(tx), s.committed.Get(tx)} {
 		if b.Round == round {
 			return b, true
@@ -67,7 +71,7 @@ func (s *State) certified(tx *rule.Tx, round uint64) (block, bool) {
 
 // branch returns the uncommitted blocks up to head, oldest first. It returns nil unless certified
 // blocks connect head to the committed one.
-func (s *State) branch(tx *rule.Tx, head block) (blocks []block) {
+func (s *state) branch(tx *rule.Tx, head block) (blocks []block) {
 	committed := s.committed.Get(tx)
 	for known := true; known && head.Round > committed.Round; head, known = s.certified(tx, head.ParentRound) {
 		if blocks = append(blocks, head); head.ParentRound == committed.Round {
@@ -79,17 +83,17 @@ func (s *State) branch(tx *rule.Tx, head block) (blocks []block) {
 }
 
 // hasTC reports whether round has a timeout certificate (TC) with no QC above highest.
-func (s *State) hasTC(tx *rule.Tx, round, highest uint64) bool {
+func (s *state) hasTC(tx *rule.Tx, round, highest uint64) bool {
 	return s.timeouts.WeightWhere(tx, round, func(qc uint64) bool { return qc <= highest }) >= s.quorum
 }
 
 // leader returns the member that may extend the highest QC in the current round.
-func (s *State) leader(tx *rule.Tx) rule.Peer {
+func (s *state) leader(tx *rule.Tx) rule.Peer {
 	return s.schedule.leader(s.epoch, s.high.Get(tx), s.round.Get(tx))
 }
 
 // maySign reports whether the replica is a member and has signed nothing in this pool and round.
-func (s *State) maySign(tx *rule.Tx, pool *rule.Pool[uint64, block], round uint64) bool {
+func (s *state) maySign(tx *rule.Tx, pool *rule.Pool[uint64, block], round uint64) bool {
 	_, signed := pool.Own(tx, round)
 	return s.epoch.Voting() && !signed
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-type schedule = ruletest.Schedule[*Server]
+type schedule = ruletest.Schedule[*server]
 
 // elect raises a member's epoch so many times, and gets it the vote of member 1.
 func elect(s *schedule, p rule.Peer, times int) {
@@ -22,7 +22,7 @@ func elect(s *schedule, p rule.Peer, times int) {
 }
 
 func TestKnownBugs(t *testing.T) {
-	for name, bug := range map[string]ruletest.Bug[*Server]{
+	for name, bug := range map[string]ruletest.Bug[*server]{
 		"KAFKA-12619: the high watermark reaches the start of the epoch": {
 			Guards: []string{"AdvanceHwm/it is past the start of the epoch"}, Breaks: "leader p2 lacks entry",
 			Schedule: func(s *schedule) {
@@ -46,7 +46,7 @@ func TestKnownBugs(t *testing.T) {
 			},
 		},
 	} {
-		require.NoError(t, bug.Check(Spec(), disrupted(host.Model[*Server]{Members: 3, Reads: 1, Crashes: 1})), name)
+		require.NoError(t, bug.Check(newSpec(), disrupted(host.Model[*server]{Members: 3, Reads: 1, Crashes: 1})), name)
 	}
 }
 
@@ -65,9 +65,9 @@ func TestRestartedLeaderResigns(t *testing.T) {
 	}
 	c := campaigning()
 	require.NoError(t, c.Run(script))
-	c.Replace = append(c.Replace, rule.Upon("ResignedElectionTimeout", func(tx *rule.Tx, s *Server) bool {
+	c.Replace = append(c.Replace, rule.Upon("ResignedElectionTimeout", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("had led", s.is(tx, resigned))
-	}, func(tx *rule.Tx, s *Server) { s.lead(tx) }))
+	}, func(tx *rule.Tx, s *server) { s.lead(tx) }))
 	require.ErrorContains(t, c.Run(script), "expectation 2")
 }
 
@@ -86,6 +86,6 @@ func TestCutOffLeaderResigns(t *testing.T) {
 	}
 	c := campaigning()
 	require.NoError(t, c.Run(script))
-	c.Replace = append(c.Replace, rule.Upon("CheckQuorumResign", func(*rule.Tx, *Server) bool { return false }, func(*rule.Tx, *Server) {}))
+	c.Replace = append(c.Replace, rule.Upon("CheckQuorumResign", func(*rule.Tx, *server) bool { return false }, func(*rule.Tx, *server) {}))
 	require.ErrorContains(t, c.Run(script), "expectation 2")
 }

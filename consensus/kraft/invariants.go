@@ -9,7 +9,7 @@ import (
 
 // invariant checks the safety properties of the specification. Package assure adds ElectionSafety
 // over all epochs so far, and compares all that was ever committed.
-func invariant(tx *rule.Tx, servers []*Server) error {
+func invariant(tx *rule.Tx, servers []*server) error {
 	var logs []*logrules.Log
 	var newest uint64
 	for i, s := range servers {

@@ -11,8 +11,8 @@ import (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 type (
-	member       = ruletest.Member[*Server]
-	conversation = ruletest.Conversation[*Server]
+	member       = ruletest.Member[*server]
+	conversation = ruletest.Conversation[*server]
 )
 
 func at(epoch, index uint64) position { return position{Term: epoch, Index: index} }
@@ -21,7 +21,7 @@ func in(epoch uint64) header { return header{epoch, nobody} }
 
 // stored returns one of three voters, with a log of the given epochs.
 func stored(q quorumState, log ...uint64) conversation {
-	return conversation{Protocol: Protocol(), Voters: []rule.Peer{0, 1, 2}, Stored: func(tx *rule.Tx, s *Server) {
+	return conversation{Protocol: family(), Voters: []rule.Peer{0, 1, 2}, Stored: func(tx *rule.Tx, s *server) {
 		s.quorum.Set(tx, q)
 		s.log.Append(tx, ruletest.Entries(log...)...)
 	}}
@@ -39,7 +39,7 @@ func fetchAt(last position, highWatermark uint64) fetchRequest {
 	return fetchRequest{header: in(5), Last: last, HighWatermark: highWatermark, Answered: true}
 }
 
-func stateOf(tx *rule.Tx, s *Server) any       { return s.state.Get(tx) }
-func quorumOf(tx *rule.Tx, s *Server) any      { return s.quorum.Get(tx) }
-func lastOf(tx *rule.Tx, s *Server) any        { return s.log.Last(tx) }
-func highWatermark(tx *rule.Tx, s *Server) any { return s.log.Committed(tx) }
+func stateOf(tx *rule.Tx, s *server) any       { return s.state.Get(tx) }
+func quorumOf(tx *rule.Tx, s *server) any      { return s.quorum.Get(tx) }
+func lastOf(tx *rule.Tx, s *server) any        { return s.log.Last(tx) }
+func highWatermark(tx *rule.Tx, s *server) any { return s.log.Committed(tx) }

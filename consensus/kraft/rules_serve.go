@@ -9,21 +9,21 @@ import (
 )
 
 // fetchRequestRules serve fetches. Responses leave at the end of a turn, with all of its entries.
-func fetchRequestRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
-		rule.On("AcceptFetchRequest", func(tx *rule.Tx, s *Server, m fetchRequest) bool {
+func fetchRequestRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
+		rule.On("AcceptFetchRequest", func(tx *rule.Tx, s *server, m fetchRequest) bool {
 			return tx.Given("leads this epoch", s.is(tx, leader) && m.Epoch == s.epoch(tx)) &&
 				tx.Given("ValidFetchPosition", s.log.Has(tx, m.Last))
-		}, func(tx *rule.Tx, s *Server, m fetchRequest) {
+		}, func(tx *rule.Tx, s *server, m fetchRequest) {
 			if !s.anyWaiting(tx) {
 				s.maxWait.Arm(tx, s.setup.Election/4)
 			}
 			s.noteFetch(tx, m, replica{EndOffset: max(s.endOffset(tx, tx.From()), m.Last.Index), Waiting: true, Fetch: m})
 		}),
 
-		rule.On("DivergingFetchRequest", func(tx *rule.Tx, s *Server, m fetchRequest) bool {
+		rule.On("DivergingFetchRequest", func(tx *rule.Tx, s *server, m fetchRequest) bool {
 			return tx.Given("leads this epoch", s.is(tx, leader) && m.Epoch == s.epoch(tx))
-		}, func(tx *rule.Tx, s *Server, m fetchRequest) {
+		}, func(tx *rule.Tx, s *server, m fetchRequest) {
 			s.noteFetch(tx, m, s.replicas.Get(tx, tx.From()))
 			if end, known := s.log.Floor(tx, m.Last); known {
 				s.send(tx, tx.From(), divergingResponse{s.header(tx), m.Last, end})
@@ -32,13 +32,13 @@ func fetchRequestRules() []rule.Rule[*Server] {
 			}
 		}),
 
-		rule.On("RejectFetchRequest", func(*rule.Tx, *Server, fetchRequest) bool { return true },
-			func(tx *rule.Tx, s *Server, _ fetchRequest) { tx.Send(tx.From(), rejection{s.header(tx)}) }),
+		rule.On("RejectFetchRequest", func(*rule.Tx, *server, fetchRequest) bool { return true },
+			func(tx *rule.Tx, s *server, _ fetchRequest) { tx.Send(tx.From(), rejection{s.header(tx)}) }),
 
-		rule.For("AcceptFetchRequest respond", func(tx *rule.Tx, s *Server) []rule.Peer { return s.log.Others(tx) },
-			func(tx *rule.Tx, s *Server, p rule.Peer) bool {
+		rule.For("AcceptFetchRequest respond", func(tx *rule.Tx, s *server) []rule.Peer { return s.log.Others(tx) },
+			func(tx *rule.Tx, s *server, p rule.Peer) bool {
 				return tx.Given("a fetch has news or has waited", s.replicas.Get(tx, p).Waiting && (s.hasNews(tx, p) || s.maxWait.Expired(tx)))
-			}, func(tx *rule.Tx, s *Server, p rule.Peer) {
+			}, func(tx *rule.Tx, s *server, p rule.Peer) {
 				r := s.replicas.Get(tx, p)
 				s.respond(tx, p, r.Fetch)
 				r.Waiting, r.Fetch = false, fetchRequest{}
@@ -51,7 +51,7 @@ func fetchRequestRules() []rule.Rule[*Server] {
 const partsMax = 128
 
 // respond answers a valid fetch with up to FlightBytes of entries, in parts of MessageBytes.
-func (s *Server) respond(tx *rule.Tx, to rule.Peer, fetch fetchRequest) {
+func (s *server) respond(tx *rule.Tx, to rule.Peer, fetch fetchRequest) {
 	var entries []replog.Entry
 	if !fetch.Probe {
 		entries = logrules.Batch(s.log.Entries(tx, fetch.Last.Index, s.available(tx, to)), min(s.setup.FlightBytes, partsMax*s.setup.MessageBytes))
@@ -70,7 +70,7 @@ func (s *Server) respond(tx *rule.Tx, to rule.Peer, fetch fetchRequest) {
 // available returns the last index that a replica may get. An observer gets only committed entries
 // until one of this epoch is committed. If it had a later epoch than all voters, it could neither lead
 // nor vote for one whose log ends with its promotion.
-func (s *Server) available(tx *rule.Tx, p rule.Peer) uint64 {
+func (s *server) available(tx *rule.Tx, p rule.Peer) uint64 {
 	if s.log.Config(tx).Has(p) || s.log.Committed(tx) > s.epochStart.Get(tx) {
 		return s.log.Last(tx).Index
 	}
@@ -79,7 +79,7 @@ func (s *Server) available(tx *rule.Tx, p rule.Peer) uint64 {
 
 // noteFetch stores r, and takes a fetch as a sign of life. One whose sender gets no responses does not
 // keep the leader in office, since it will never help to commit.
-func (s *Server) noteFetch(tx *rule.Tx, m fetchRequest, r replica) {
+func (s *server) noteFetch(tx *rule.Tx, m fetchRequest, r replica) {
 	r.Fetched = true
 	s.replicas.Set(tx, tx.From(), r)
 	s.requests.Confirm(tx, tx.From(), m.Round)
@@ -92,11 +92,11 @@ func (s *Server) noteFetch(tx *rule.Tx, m fetchRequest, r replica) {
 	}
 }
 
-func (s *Server) anyWaiting(tx *rule.Tx) bool {
+func (s *server) anyWaiting(tx *rule.Tx) bool {
 	return slices.ContainsFunc(s.log.Others(tx), func(p rule.Peer) bool { return s.replicas.Get(tx, p).Waiting })
 }
 
-func (s *Server) hasNews(tx *rule.Tx, p rule.Peer) bool {
+func (s *server) hasNews(tx *rule.Tx, p rule.Peer) bool {
 	m := s.replicas.Get(tx, p).Fetch
 	return m.Probe || !m.Answered || m.Last.Index < s.available(tx, p) || m.HighWatermark < s.log.Committed(tx) ||
 		m.Round < s.requests.Round(tx) && s.log.Config(tx).Has(p)

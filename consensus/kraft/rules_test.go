@@ -52,7 +52,7 @@ func TestPreVoteProtectsAWorkingLeader(t *testing.T) {
 }
 
 func TestObserverFindsTheLeaderAndNeverCampaigns(t *testing.T) {
-	require.NoError(t, conversation{Protocol: Protocol()}.Run(func(m *member) {
+	require.NoError(t, conversation{Protocol: family()}.Run(func(m *member) {
 		m.Wait(ruletest.Election / 2)
 		m.Expect(1, fetchRequest{header: in(0), Probe: true})
 		m.Receive(1, rejection{header{5, 2}})
@@ -149,7 +149,7 @@ func TestVotersChangeOneAtATimeAfterACommit(t *testing.T) {
 		m.Receive(1, fetchAt(at(5, 2), 0))
 		m.Expect(2, endQuorumEpoch{in(5), []rule.Peer{2, 1}})
 		m.Restart()
-		m.ExpectState(func(tx *rule.Tx, s *Server) any { return s.log.Config(tx).Voters }, leave.Voters)
+		m.ExpectState(func(tx *rule.Tx, s *server) any { return s.log.Config(tx).Voters }, leave.Voters)
 	}))
 }
 

@@ -8,12 +8,12 @@ import (
 )
 
 // transitionRules move a member between its states, outside of an election's votes.
-func transitionRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
+func transitionRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
 		// An election timeout keeps running, or candidates that cannot win would hold back one that can.
-		rule.On("MaybeTransition to a later epoch", func(tx *rule.Tx, s *Server, m message) bool {
+		rule.On("MaybeTransition to a later epoch", func(tx *rule.Tx, s *server, m message) bool {
 			return tx.Given("the epoch is later", m.head().Epoch > s.epoch(tx))
-		}, func(tx *rule.Tx, s *Server, m message) {
+		}, func(tx *rule.Tx, s *server, m message) {
 			electing := s.is(tx, unattached, prospective, candidate, resigned)
 			if s.enter(tx, unattached, quorumState{m.head().Epoch, nobody, nobody}); !electing {
 				s.resetTimeout(tx)
@@ -21,18 +21,18 @@ func transitionRules() []rule.Rule[*Server] {
 		}).Keep(),
 
 		// This is also AcceptBeginQuorumRequest.
-		rule.On("MaybeTransition to follower", func(tx *rule.Tx, s *Server, m message) bool {
+		rule.On("MaybeTransition to follower", func(tx *rule.Tx, s *server, m message) bool {
 			return tx.Given("learns of this epoch's leader", m.head().Epoch == s.epoch(tx) && s.isNewLeader(tx, m.head().Leader))
-		}, func(tx *rule.Tx, s *Server, m message) {
+		}, func(tx *rule.Tx, s *server, m message) {
 			q := s.quorum.Get(tx)
 			q.Leader = m.head().Leader
 			s.transition(tx, follower, q)
 		}).Keep(),
 
 		// This is also VoterElectionTimeout. An observer looks for the leader instead.
-		rule.Upon("VoterFetchTimeout", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("VoterFetchTimeout", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("has waited for a leader", s.is(tx, unattached, follower, candidate) && s.timeout.Expired(tx))
-		}, func(tx *rule.Tx, s *Server) {
+		}, func(tx *rule.Tx, s *server) {
 			if s.log.Electable(tx) {
 				s.transition(tx, prospective, s.quorum.Get(tx))
 				s.requestVotes(tx)
@@ -41,16 +41,16 @@ func transitionRules() []rule.Rule[*Server] {
 			}
 		}),
 
-		rule.Upon("ResignedElectionTimeout", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("ResignedElectionTimeout", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("has waited for a successor", s.is(tx, resigned) && s.timeout.Expired(tx))
-		}, func(tx *rule.Tx, s *Server) {
+		}, func(tx *rule.Tx, s *server) {
 			s.transition(tx, unattached, quorumState{s.epoch(tx) + 1, nobody, nobody})
 		}),
 
 		// The first successor starts an election at once, and the others give it a head start.
-		rule.On("EndQuorumEpoch", func(tx *rule.Tx, s *Server, m endQuorumEpoch) bool {
+		rule.On("EndQuorumEpoch", func(tx *rule.Tx, s *server, m endQuorumEpoch) bool {
 			return tx.Given("in this epoch", m.Epoch == s.epoch(tx))
-		}, func(tx *rule.Tx, s *Server, m endQuorumEpoch) {
+		}, func(tx *rule.Tx, s *server, m endQuorumEpoch) {
 			rank := slices.Index(m.Successors, s.self)
 			if rank == 0 && s.log.Electable(tx) {
 				s.campaign(tx)
@@ -65,14 +65,14 @@ func transitionRules() []rule.Rule[*Server] {
 
 // isNewLeader reports whether a message that names p as the leader makes this member its follower. A
 // prospective member has given up on its leader, and returns early only if that itself answers.
-func (s *Server) isNewLeader(tx *rule.Tx, p rule.Peer) bool {
+func (s *server) isNewLeader(tx *rule.Tx, p rule.Peer) bool {
 	return p != nobody && p != s.self &&
 		(s.quorum.Get(tx).Leader == nobody || s.is(tx, unattached) || s.is(tx, prospective) && p == tx.From())
 }
 
 // restart is RestartWithState. A leader must not resume its epoch (KAFKA-10527): it may have lost
 // entries that others have fetched, and would write different ones at the same positions.
-func (s *Server) restart(tx *rule.Tx) {
+func (s *server) restart(tx *rule.Tx) {
 	switch q := s.quorum.Get(tx); {
 	case q.Leader == s.self:
 		s.resign(tx, nil)
@@ -85,7 +85,7 @@ func (s *Server) restart(tx *rule.Tx) {
 }
 
 // standBy follows this epoch's leader, or waits for one.
-func (s *Server) standBy(tx *rule.Tx) {
+func (s *server) standBy(tx *rule.Tx) {
 	if q := s.quorum.Get(tx); q.Leader != nobody {
 		s.transition(tx, follower, q)
 	} else {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host/logrules"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -28,7 +29,10 @@ type quorumState struct {
 }
 
 // Server is the state of one member. It belongs to the rules.
-type Server struct {
+type Server opaque.State
+
+// server holds the cells of a Server.
+type server struct {
 	self     rule.Peer
 	setup    replog.Setup
 	requests *logrules.Requests
@@ -61,9 +65,9 @@ type replica struct {
 	Fetch     fetchRequest
 }
 
-func newServer(s *rule.Space, setup replog.Setup) *Server {
+func newServer(s *rule.Space, setup replog.Setup) *server {
 	log := logrules.NewLog(s, setup)
-	return &Server{
+	return &server{
 		self: s.Self(), setup: setup, log: log, requests: logrules.NewRequests(s, setup, log),
 		quorum:     rule.Durable(s, "quorumState", quorumState{0, nobody, nobody}),
 		state:      rule.Volatile(s, "state", starting),
@@ -80,37 +84,37 @@ func newServer(s *rule.Space, setup replog.Setup) *Server {
 	}
 }
 
-func (s *Server) is(tx *rule.Tx, states ...state) bool {
+func (s *server) is(tx *rule.Tx, states ...state) bool {
 	return slices.Contains(states, s.state.Get(tx))
 }
 
-func (s *Server) epoch(tx *rule.Tx) uint64 { return s.quorum.Get(tx).Epoch }
+func (s *server) epoch(tx *rule.Tx) uint64 { return s.quorum.Get(tx).Epoch }
 
-func (s *Server) header(tx *rule.Tx) header {
+func (s *server) header(tx *rule.Tx) header {
 	if q := s.quorum.Get(tx); s.is(tx, leader) || s.answered.Get(tx) {
 		return header{q.Epoch, q.Leader}
 	}
 	return header{s.epoch(tx), nobody}
 }
 
-func (s *Server) hasMajority(tx *rule.Tx) bool {
+func (s *server) hasMajority(tx *rule.Tx) bool {
 	return s.log.Quorum(tx, func(p rule.Peer) bool { return s.support.Get(tx, p) })
 }
 
-func (s *Server) onlyVoter(tx *rule.Tx) bool {
+func (s *server) onlyVoter(tx *rule.Tx) bool {
 	return s.log.Quorum(tx, func(rule.Peer) bool { return false })
 }
 
-func (s *Server) endOffset(tx *rule.Tx, p rule.Peer) uint64 { return s.replicas.Get(tx, p).EndOffset }
+func (s *server) endOffset(tx *rule.Tx, p rule.Peer) uint64 { return s.replicas.Get(tx, p).EndOffset }
 
 // transition enters a state, and forgets all that belongs to the previous one.
-func (s *Server) transition(tx *rule.Tx, to state, q quorumState) {
+func (s *server) transition(tx *rule.Tx, to state, q quorumState) {
 	s.enter(tx, to, q)
 	s.resetTimeout(tx)
 }
 
 // enter is transition, but leaves the timeout running.
-func (s *Server) enter(tx *rule.Tx, to state, q quorumState) {
+func (s *server) enter(tx *rule.Tx, to state, q quorumState) {
 	if q != s.quorum.Get(tx) {
 		s.quorum.Set(tx, q)
 	}
@@ -124,7 +128,7 @@ func (s *Server) enter(tx *rule.Tx, to state, q quorumState) {
 	s.requests.SetLeadership(tx, replog.Leadership{Term: q.Epoch})
 }
 
-func (s *Server) resetTimeout(tx *rule.Tx) {
+func (s *server) resetTimeout(tx *rule.Tx) {
 	switch d := s.setup.Election; {
 	case s.is(tx, leader):
 		s.timeout.Arm(tx, d+d/2)
@@ -137,8 +141,8 @@ func (s *Server) resetTimeout(tx *rule.Tx) {
 	}
 }
 
-func (s *Server) resetRetry(tx *rule.Tx) { s.retry.Arm(tx, s.setup.Election/2) }
+func (s *server) resetRetry(tx *rule.Tx) { s.retry.Arm(tx, s.setup.Election/2) }
 
-func (s *Server) jitter(limit time.Duration) time.Duration {
+func (s *server) jitter(limit time.Duration) time.Duration {
 	return time.Duration(s.setup.Random() * float64(limit))
 }

@@ -5,14 +5,19 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies of KRaft. Its two message delays hold while fetches wait
 // at the leader.
-func Spec() host.Spec[*Server] {
-	type model = host.Model[*Server]
-	return host.Spec[*Server]{Protocol: Protocol(), Invariant: invariant, Delays: 2, Listed: listed(), Models: []model{
+//
+//go:noinline
+func Spec() host.Spec[*Server] { return opaque.Spec[Server](newSpec()) }
+
+func newSpec() host.Spec[*server] {
+	type model = host.Model[*server]
+	return host.Spec[*server]{Protocol: family(), Invariant: invariant, Delays: 2, Listed: listed(), Models: []model{
 		{Name: "one member, two writes, a snapshot and a crash", Members: 1, Turns: true, Unsynced: true, Rounds: 3, Commands: 2, Compactions: 1, Crashes: 1},
 		disrupted(model{Name: "two members, one epoch and a write", Members: 2, Rounds: 1, Commands: 1}),
 		disrupted(model{Name: "three members, disruptive elections, crashes and snapshots", Members: 3, Crashes: 20, Steps: 40_000,
@@ -30,29 +35,29 @@ func Spec() host.Spec[*Server] {
 
 // disrupted replaces timeouts by elections at any moment. Pre-votes keep most unfit candidates out,
 // and so would hide faults of the rules that safety rests on.
-func disrupted(m host.Model[*Server]) host.Model[*Server] {
+func disrupted(m host.Model[*server]) host.Model[*server] {
 	m.Turns, m.Once = true, true
 	m.Omit = []string{"VoterFetchTimeout", "ResignedElectionTimeout", "CheckQuorumResign", "Resend", "SendFetchRequest again", "SendRequestVote again", "host: report"}
-	m.Moves = append(m.Moves, rule.For("campaign", func(tx *rule.Tx, all []*Server) (voters []rule.Peer) {
+	m.Moves = append(m.Moves, rule.For("campaign", func(tx *rule.Tx, all []*server) (voters []rule.Peer) {
 		for _, s := range all {
 			if s.log.Electable(tx) {
 				voters = append(voters, s.self)
 			}
 		}
 		return voters
-	}, func(*rule.Tx, []*Server, rule.Peer) bool { return true }, func(tx *rule.Tx, all []*Server, p rule.Peer) {
+	}, func(*rule.Tx, []*server, rule.Peer) bool { return true }, func(tx *rule.Tx, all []*server, p rule.Peer) {
 		tx.Inject(rule.Host, p, endQuorumEpoch{header{all[p].epoch(tx), nobody}, []rule.Peer{p}})
 	}))
 	return m
 }
 
 // changes asks leaders to add or remove a voter at any moment, which the host never does.
-func changes() []rule.Rule[[]*Server] {
-	members := func(tx *rule.Tx, all []*Server) []rule.Peer {
+func changes() []rule.Rule[[]*server] {
+	members := func(tx *rule.Tx, all []*server) []rule.Peer {
 		return append([]rule.Peer{all[0].self}, all[0].log.Others(tx)...)
 	}
-	return []rule.Rule[[]*Server]{rule.For("add or remove", members, func(*rule.Tx, []*Server, rule.Peer) bool { return true },
-		func(tx *rule.Tx, all []*Server, changed rule.Peer) {
+	return []rule.Rule[[]*server]{rule.For("add or remove", members, func(*rule.Tx, []*server, rule.Peer) bool { return true },
+		func(tx *rule.Tx, all []*server, changed rule.Peer) {
 			for _, s := range all {
 				voters := slices.DeleteFunc(members(tx, all), func(p rule.Peer) bool { return s.log.Config(tx).Has(p) == (p == changed) })
 				if s.is(tx, leader) && len(voters) > 0 { // the ID is repeated only in states that give the same answer

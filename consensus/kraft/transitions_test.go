@@ -34,7 +34,7 @@ u5--  .       .       .     .      u6--   u52- u62- f5-1    f6-1    f6-4      u6
 u51-  .       .       .     .      u6--   .    u62- f511    f6-1    f6-4      u6--  .       .    .
 f5-1  .       u5-1    .     .      u6--   .    u62- .       f6-1    f6-4      u6--  .       .    .`
 
-func cellOf(tx *rule.Tx, s *Server) any {
+func cellOf(tx *rule.Tx, s *server) any {
 	q := s.quorum.Get(tx)
 	cell := fmt.Sprintf("%c%d%c%c", "?UFPCLR"[s.state.Get(tx)], q.Epoch, "01234-"[min(q.VotedFor, 5)], "01234-"[min(q.Leader, 5)])
 	if !s.log.Electable(tx) {
@@ -98,7 +98,7 @@ func TestQuorumStateTransitions(t *testing.T) {
 				events[event](m)
 				m.ExpectState(cellOf, want)
 				m.Restart()
-				m.ExpectState(func(tx *rule.Tx, s *Server) any { return cellOf(tx, s).(string)[1:] }, want[1:])
+				m.ExpectState(func(tx *rule.Tx, s *server) any { return cellOf(tx, s).(string)[1:] }, want[1:])
 			}), "%s in %s", event, cells[0])
 		}
 	}

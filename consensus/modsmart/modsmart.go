@@ -3,33 +3,49 @@ package modsmart
 import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pbft"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct{ phases *pbft.State }
+type State opaque.State
 
-func phasesOf(s *State) *pbft.State { return s.phases }
+// state holds the cells of a State.
+type state struct{ phases *pbft.State }
+
+func phasesOf(s *state) *pbft.State { return s.phases }
 
 // Protocol returns Mod-SMaRt for Byzantine faults. Its name is "modsmart".
-func Protocol() host.Family[*State] { return family(byzantineMode()) }
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](family(byzantineMode())) }
 
 // CrashProtocol returns the mode that tolerates only the crash of a minority, and decides in two
 // message delays. Its name is "modsmart-crash".
-func CrashProtocol() host.Family[*State] { return family(crashMode()) }
+//
+//go:noinline
+func CrashProtocol() host.Family[*State] { return opaque.Family[State](family(crashMode())) }
 
 // Spec returns what package assure verifies of [Protocol].
-func Spec() host.Spec[*State] { return pbft.Spec(byzantineMode(), Protocol(), phasesOf) }
+//
+//go:noinline
+func Spec() host.Spec[*State] {
+	return opaque.Spec[State](pbft.Spec(byzantineMode(), family(byzantineMode()), phasesOf))
+}
 
 // CrashSpec returns what package assure verifies of [CrashProtocol].
-func CrashSpec() host.Spec[*State] { return pbft.Spec(crashMode(), CrashProtocol(), phasesOf) }
+//
+//go:noinline
+func CrashSpec() host.Spec[*State] {
+	return opaque.Spec[State](pbft.Spec(crashMode(), family(crashMode()), phasesOf))
+}
 
 func byzantineMode() *pbft.Protocol { return pbft.New(names("modsmart"), policy{}, true) }
 func crashMode() *pbft.Protocol     { return pbft.New(names("modsmart-crash"), policy{}, false) }
 
-func family(p *pbft.Protocol) host.Family[*State] {
-	return pbft.Family(p, rule.Embed(p.Rules(), phasesOf), func(_ *rule.Space, s *pbft.State) *State { return &State{s} })
+func family(p *pbft.Protocol) host.Family[*state] {
+	return pbft.Family(p, rule.Embed(p.Rules(), phasesOf), func(_ *rule.Space, s *pbft.State) *state { return &state{s} })
 }
 
 // names gives each rule the name of its method. The comments name the class.

@@ -84,7 +84,7 @@ func TestOrderDoesNotDependOnPruning(t *testing.T) {
 
 // The batch carries the round in its token, and nobody would accept it in a later header.
 func TestRoundWaitsForItsBatch(t *testing.T) {
-	a := dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, 0))
+	a := dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, 0))
 	for _, h := range dagtest.Parse("bcd; bcd") {
 		a.Receive(h)
 	}
@@ -147,7 +147,7 @@ func TestOnlyRealCommitsCanBeCertified(t *testing.T) {
 // asynchronousRun returns the members a, b and c after a run in which headers arrive in any order.
 func asynchronousRun(t *testing.T, random *rand.Rand) (correct []*dagtest.Replica) {
 	for i := range 3 {
-		correct = append(correct, dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, i)))
+		correct = append(correct, dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, i)))
 	}
 	var queues [3][]dag.Signed
 	for range 400 {

@@ -56,7 +56,7 @@ func TestPayloadUsesTheUplinks(t *testing.T) {
 	members := long.N(4, 16)
 	for _, c := range []struct{ batch, uplink int }{{15 << 10, 1_250_000}, {64 << 10, 1_250_000}, {256 << 10, 12_500_000}}[:long.N(1, 3)] {
 		meters := map[int]*meter{}
-		cluster := assure.Cluster{Protocol: Protocol(), Members: members, Configure: func(node int, config *host.Config) {
+		cluster := assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: members, Configure: func(node int, config *host.Config) {
 			meters[node] = &meter{App: config.App, batch: c.batch}
 			config.App, config.SnapshotEvery, config.Keep = meters[node], 4, 4
 		}}
@@ -76,7 +76,7 @@ func TestPayloadUsesTheUplinks(t *testing.T) {
 }
 
 func TestDivergedMemberStops(t *testing.T) {
-	cluster := assure.Cluster{Protocol: Protocol(), Members: 4, Configure: func(node int, c *host.Config) {
+	cluster := assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 4, Configure: func(node int, c *host.Config) {
 		c.App = &meter{App: c.App, state: fmt.Append(nil, node == 2)}
 	}}
 	err := sim.Run(1, func(ctx context.Context) error {
@@ -87,7 +87,7 @@ func TestDivergedMemberStops(t *testing.T) {
 }
 
 func TestCrashedLeaderCostsOneTimeoutAndCatchesUp(t *testing.T) {
-	dagtest.Simulate(t, assure.Cluster{Protocol: Protocol(), Members: 4}, func(ctx context.Context, n *assure.Network) {
+	dagtest.Simulate(t, assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 4}, func(ctx context.Context, n *assure.Network) {
 		require.NoError(t, n.Reach(ctx, 3))
 		require.NoError(t, n.Stop(ctx, 3))
 		began := env.Now(ctx)
@@ -118,18 +118,18 @@ func (s signer) MergeByAuthor(_ context.Context, batches [][]byte, authors []int
 }
 
 func TestMergerLearnsTheAuthors(t *testing.T) {
-	cluster := assure.Cluster{Protocol: Protocol(), Members: 4, Configure: func(node int, c *host.Config) { c.App = signer{c.App, byte(node)} }}
+	cluster := assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 4, Configure: func(node int, c *host.Config) { c.App = signer{c.App, byte(node)} }}
 	dagtest.Simulate(t, cluster, func(ctx context.Context, n *assure.Network) { require.NoError(t, n.Reach(ctx, 2)) })
 }
 
 func TestDelays(t *testing.T) {
 	want := dagtest.Delays{BetweenProposals: []float64{1}, Decisions: [][]float64{{4, 4, 3, 3}}}
-	require.Equal(t, want, dagtest.MeasureDelays(t, Protocol()), "the batches of two others, then those of the two leaders")
+	require.Equal(t, want, dagtest.MeasureDelays(t, family(shape(defaultLeaders))), "the batches of two others, then those of the two leaders")
 }
 
 // withByzantine runs a test with three correct members and the key of member 3.
 func withByzantine(t *testing.T, test func(context.Context, *dagtest.Adversary)) {
-	dagtest.WithAdversary(t, assure.Cluster{Protocol: Protocol(), Members: 4}, []int{3}, disputePools(), test)
+	dagtest.WithAdversary(t, assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 4}, []int{3}, disputePools(), test)
 }
 
 // verticesOf returns how many of an author's vertices member 0 shows, and how many of them are ordered.
@@ -185,7 +185,7 @@ func TestForgedDecisions(t *testing.T) {
 		require.NoError(t, err)
 		raw, err := r.Decision(ctx, 2)
 		require.NoError(t, err)
-		verifier, err := host.NewVerifier(Protocol(), chain.Hash{}, b.Configs[0].Verify)
+		verifier, err := host.NewVerifier(family(shape(defaultLeaders)), chain.Hash{}, b.Configs[0].Verify)
 		require.NoError(t, err)
 		for name, forge := range map[string]func(*wire.Decision){
 			"":              func(*wire.Decision) {},

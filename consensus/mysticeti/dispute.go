@@ -43,7 +43,7 @@ func echoKind() *host.FactKind[dag.Ref, struct{}] {
 
 // noteBlock records the first block of a position, or the dispute. After a restart the host replays
 // the blocks in their order, so the first stays the same.
-func (s *State) noteBlock(tx *rule.Tx, r dag.Ref) {
+func (s *state) noteBlock(tx *rule.Tx, r dag.Ref) {
 	firsts, disputes := s.firsts.Get(tx), s.disputes.Get(tx)
 	round := firsts.Round(r.Round)
 	switch i := slices.IndexFunc(round, func(v *dag.Vertex) bool { return v.Author == r.Author }); {
@@ -57,7 +57,7 @@ func (s *State) noteBlock(tx *rule.Tx, r dag.Ref) {
 
 // forgetDisputes waits for the floor of a logged decision. Until there is one, the others may need
 // this member's claims and echoes for blocks that have left its graph.
-func (s *State) forgetDisputes(tx *rule.Tx, floor uint64) {
+func (s *state) forgetDisputes(tx *rule.Tx, floor uint64) {
 	s.floor.Set(tx, floor)
 	s.claims.Floor(tx, position{Round: floor})
 	s.echoes.Floor(tx, dag.Ref{Round: floor})
@@ -67,12 +67,12 @@ func (s *State) forgetDisputes(tx *rule.Tx, floor uint64) {
 
 // obtainable reports whether every correct member will admit and accept a block, if it is valid. One
 // that has received another block first will get this one too, and all will then echo the claim.
-func (s *State) obtainable(tx *rule.Tx, r dag.Ref) bool {
+func (s *state) obtainable(tx *rule.Tx, r dag.Ref) bool {
 	return s.firsts.Get(tx).Find(r) != nil || s.echoes.Weight(tx, r, struct{}{}) >= s.dag.Quorum
 }
 
 // openDisputes returns those in which the replica takes part.
-func openDisputes(tx *rule.Tx, s *State) (open []dispute) {
+func openDisputes(tx *rule.Tx, s *state) (open []dispute) {
 	for _, d := range s.disputes.Get(tx) {
 		if s.dag.Epoch.Voting() && d.First.Round <= s.dag.LastNear(tx) {
 			open = append(open, d)
@@ -83,10 +83,10 @@ func openDisputes(tx *rule.Tx, s *State) (open []dispute) {
 
 // ruleClaim names the block that the member may have linked to before it knew of a rival. The
 // original has no such rule: it holds any number of blocks.
-func ruleClaim() rule.Rule[*State] {
+func ruleClaim() rule.Rule[*state] {
 	return rule.For("Claim", openDisputes,
-		func(tx *rule.Tx, _ *State, d dispute) bool { return tx.Given("once", !d.Claimed) },
-		func(tx *rule.Tx, s *State, d dispute) {
+		func(tx *rule.Tx, _ *state, d dispute) bool { return tx.Given("once", !d.Claimed) },
+		func(tx *rule.Tx, s *state, d dispute) {
 			disputes := slices.Clone(s.disputes.Get(tx))
 			disputes[slices.Index(disputes, d)].Claimed = true
 			s.disputes.Set(tx, disputes)
@@ -98,9 +98,9 @@ func ruleClaim() rule.Rule[*State] {
 
 // ruleEcho vouches for a claimed block. A claim alone would not do: a Byzantine member could use up
 // its allowance with other claims at each replica, whereas a quorum of echoes convinces all of them.
-func ruleEcho() rule.Rule[*State] {
+func ruleEcho() rule.Rule[*state] {
 	return rule.For("Echo",
-		func(tx *rule.Tx, s *State) (claimed []dag.Ref) {
+		func(tx *rule.Tx, s *state) (claimed []dag.Ref) {
 			for _, d := range openDisputes(tx, s) {
 				for _, digest := range s.claims.Values(tx, positionOf(d.First)) {
 					claimed = append(claimed, dag.Ref{Round: d.First.Round, Author: d.First.Author, Digest: digest})
@@ -108,9 +108,9 @@ func ruleEcho() rule.Rule[*State] {
 			}
 			return claimed
 		},
-		func(tx *rule.Tx, s *State, r dag.Ref) bool {
+		func(tx *rule.Tx, s *state, r dag.Ref) bool {
 			_, echoed := s.echoes.Own(tx, r)
 			return tx.Given("once", !echoed)
 		},
-		func(tx *rule.Tx, s *State, r dag.Ref) { s.echoes.Say(tx, r, struct{}{}) })
+		func(tx *rule.Tx, s *state, r dag.Ref) { s.echoes.Say(tx, r, struct{}{}) })
 }

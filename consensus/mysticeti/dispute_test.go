@@ -42,7 +42,7 @@ func hasSent(r *dagtest.Replica, fact any) bool {
 
 // If a member linked to a rival that few have echoed, the others might never admit it.
 func TestOnlyTheFirstBlockIsAcceptedWithoutEchoes(t *testing.T) {
-	r, blocks := dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, 0)), dagtest.Parse("dD")
+	r, blocks := dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, 0)), dagtest.Parse("dD")
 	accepted := func(h dag.Signed) bool { return slices.Contains(r.Fired, "AddBlock "+dag.RefOf(h).String()) }
 	first, rival := blocks[0], blocks[1]
 	r.Receive(first)
@@ -62,7 +62,7 @@ func TestOnlyTheFirstBlockIsAcceptedWithoutEchoes(t *testing.T) {
 // Until the commit has its certificate, the others may need this member's first block to reach it.
 func TestOrderedBlocksAreClaimedUntilTheyAreApplied(t *testing.T) {
 	for _, applied := range []bool{false, true} {
-		r, blocks := dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, 0)), dagtest.Parse("abcd"+dagtest.Full(5))
+		r, blocks := dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, 0)), dagtest.Parse("abcd"+dagtest.Full(5))
 		for _, h := range blocks {
 			r.Receive(h)
 		}
@@ -77,7 +77,7 @@ func TestOrderedBlocksAreClaimedUntilTheyAreApplied(t *testing.T) {
 
 // Claims of a third of the weight would move the admission window, and then do so again.
 func TestDistantEquivocationIsNotClaimed(t *testing.T) {
-	r := dagtest.Start(t, Protocol(), dagtest.Epoch(t, 4, 0))
+	r := dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, 0))
 	r.Receive(dagtest.Header(16, 'd', nil))
 	r.Receive(dagtest.Header(16, 'D', nil))
 	require.Empty(t, r.Sent)
@@ -144,7 +144,7 @@ func TestDisputeSurvivesPowerLoss(t *testing.T) {
 
 // Each correct member links to its own version of a block, and the quorum needs all five.
 func TestColludingEquivocatorsCannotCrowdOutBlocks(t *testing.T) {
-	dagtest.WithAdversary(t, assure.Cluster{Protocol: Protocol(), Members: 7}, []int{5, 6}, disputePools(), func(ctx context.Context, b *dagtest.Adversary) {
+	dagtest.WithAdversary(t, assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 7}, []int{5, 6}, disputePools(), func(ctx context.Context, b *dagtest.Adversary) {
 		for to := range 5 {
 			b.SendFirst(ctx, to, 5, byte(to))
 		}

@@ -21,48 +21,48 @@ func hasVotes(c dag.Committee, g dag.Graph, draft *dag.Vertex, slot dag.Slot) bo
 
 // ruleAddBlock accepts a block (BlockManager::add_blocks). No certificate vouches for it, so the
 // replica must itself hold all that it links to. The original accepts any number of rivals.
-func ruleAddBlock() rule.Rule[*State] {
+func ruleAddBlock() rule.Rule[*state] {
 	return rule.For("AddBlock",
-		func(tx *rule.Tx, s *State) []*dag.Vertex { return s.dag.Waiting(tx) },
-		func(tx *rule.Tx, s *State, v *dag.Vertex) bool {
+		func(tx *rule.Tx, s *state) []*dag.Vertex { return s.dag.Waiting(tx) },
+		func(tx *rule.Tx, s *state, v *dag.Vertex) bool {
 			return tx.Given("valid batch", v.State == dag.Stored || s.dag.Settled(tx, v)) &&
 				tx.Given("first or echoed", s.obtainable(tx, v.Ref)) &&
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
-		func(tx *rule.Tx, s *State, v *dag.Vertex) { s.dag.Accept(tx, *v) })
+		func(tx *rule.Tx, s *state, v *dag.Vertex) { s.dag.Accept(tx, *v) })
 }
 
-func undecided(tx *rule.Tx, s *State) []dag.Slot { return s.dag.Undecided(tx) }
+func undecided(tx *rule.Tx, s *state) []dag.Slot { return s.dag.Undecided(tx) }
 
 // ruleDirectCommit is enough_leader_support in try_direct_decide. Every later block links to one of
 // the certificates, so no anchor can skip the leader.
-func ruleDirectCommit() rule.Rule[*State] {
+func ruleDirectCommit() rule.Rule[*state] {
 	return rule.For("DirectCommit", undecided,
-		func(tx *rule.Tx, s *State, slot dag.Slot) bool {
+		func(tx *rule.Tx, s *state, slot dag.Slot) bool {
 			return tx.Given("2f+1 certificates", s.dag.Supported(tx, slot, s.dag.Quorum))
 		},
-		func(tx *rule.Tx, s *State, slot dag.Slot) { s.dag.CommitDirectly(tx, slot) })
+		func(tx *rule.Tx, s *state, slot dag.Slot) { s.dag.CommitDirectly(tx, slot) })
 }
 
 // ruleDirectSkip is enough_leader_blame in try_direct_decide. No certificate can exist then.
-func ruleDirectSkip() rule.Rule[*State] {
+func ruleDirectSkip() rule.Rule[*state] {
 	return rule.For("DirectSkip", undecided,
-		func(tx *rule.Tx, s *State, slot dag.Slot) bool {
+		func(tx *rule.Tx, s *state, slot dag.Slot) bool {
 			return tx.Given("2f+1 without a vote", s.blame(tx, slot) >= s.dag.Quorum)
 		},
-		func(tx *rule.Tx, s *State, slot dag.Slot) { s.dag.SkipDirectly(tx, slot) })
+		func(tx *rule.Tx, s *state, slot dag.Slot) { s.dag.SkipDirectly(tx, slot) })
 }
 
-func (s *State) blame(tx *rule.Tx, slot dag.Slot) uint64 {
+func (s *state) blame(tx *rule.Tx, slot dag.Slot) uint64 {
 	return s.dag.Weight(s.dag.Graph(tx).Round(slot.Round+1), func(v *dag.Vertex) bool { return v.Vote(slot).Round == 0 })
 }
 
 // ruleIndirectDecide is try_indirect_decide and decide_leader_from_anchor.
-func ruleIndirectDecide() rule.Rule[*State] {
+func ruleIndirectDecide() rule.Rule[*state] {
 	return rule.For("IndirectDecide", undecided,
-		func(tx *rule.Tx, s *State, slot dag.Slot) bool {
+		func(tx *rule.Tx, s *state, slot dag.Slot) bool {
 			_, committed := s.dag.Anchor(tx, slot)
 			return tx.Given("anchor committed", committed)
 		},
-		func(tx *rule.Tx, s *State, slot dag.Slot) { s.dag.DecideByAnchor(tx, slot) })
+		func(tx *rule.Tx, s *state, slot dag.Slot) { s.dag.DecideByAnchor(tx, slot) })
 }

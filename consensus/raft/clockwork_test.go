@@ -25,7 +25,7 @@ import (
 func TestTimedTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/timed", func(t *testing.T, path string) {
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
-			c := &clockwork{table: Table(Options{Servers: 0b1111, Election: 200 * time.Millisecond})}
+			c := &clockwork{table: ownTable(Options{Servers: 0b1111, Election: 200 * time.Millisecond})}
 			if d.HasArg("plant") {
 				c.table.Rules = figure31(c.table.Rules)
 			}
@@ -37,18 +37,18 @@ func TestTimedTranscripts(t *testing.T) {
 }
 
 // figure31 is elections as in figure 3.1 alone: who misses a leader stands at once, and whoever hears of a newer term enters it.
-func figure31(rs []rule.Rule[*Server]) []rule.Rule[*Server] {
+func figure31(rs []rule.Rule[*server]) []rule.Rule[*server] {
 	rs = slices.Clone(rs)
 	for i, r := range rs {
 		switch r.Name() {
 		case "§9.6 ask before":
-			rs[i] = rule.Upon(r.Name(), func(tx *rule.Tx, s *Server) bool { return tx.Given("election timeout", s.election.Expired(tx)) },
-				func(tx *rule.Tx, s *Server) { s.stand(tx, false) })
+			rs[i] = rule.Upon(r.Name(), func(tx *rule.Tx, s *server) bool { return tx.Given("election timeout", s.election.Expired(tx)) },
+				func(tx *rule.Tx, s *server) { s.stand(tx, false) })
 		case "§3.4 vote":
-			heed := rule.On("§3.3 newer term", func(tx *rule.Tx, s *Server, m requestVote) bool {
+			heed := rule.On("§3.3 newer term", func(tx *rule.Tx, s *server, m requestVote) bool {
 				return tx.Given("newer", m.Term > s.currentTerm.Get(tx))
 			},
-				func(tx *rule.Tx, s *Server, m requestVote) {
+				func(tx *rule.Tx, s *server, m requestVote) {
 					s.loyalty.Stop(tx)
 					s.enter(tx, m.Term)
 				})
@@ -60,8 +60,8 @@ func figure31(rs []rule.Rule[*Server]) []rule.Rule[*Server] {
 
 // clockwork is a cluster of modules without hosts.
 type clockwork struct {
-	table   rule.Table[*Server]
-	servers []*rule.Module[*Server]
+	table   rule.Table[*server]
+	servers []*rule.Module[*server]
 	leads   *stm.Var[Standing] // the newest leader
 	out     strings.Builder
 }

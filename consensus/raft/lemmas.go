@@ -17,7 +17,7 @@ var (
 	errUnanswered         = errors.New("service: a request waits at a server that does not lead")
 )
 
-func properties(tx *rule.Tx, ss []*Server) error {
+func properties(tx *rule.Tx, ss []*server) error {
 	for i, s := range ss {
 		for _, t := range ss[:i] {
 			if err := pair(tx, s, t); err != nil {
@@ -35,7 +35,7 @@ func properties(tx *rule.Tx, ss []*Server) error {
 }
 
 // winnable is what the question before an election is for (section 9.6), between two servers: who stands has not been refused.
-func winnable(tx *rule.Tx, ss []*Server) error {
+func winnable(tx *rule.Tx, ss []*server) error {
 	for i, s := range ss {
 		if s.is(tx, candidate) && !ss[1-i].upToDate(tx, s.log.Last(tx), s.lastTerm(tx)) {
 			return errHopeless
@@ -45,7 +45,7 @@ func winnable(tx *rule.Tx, ss []*Server) error {
 }
 
 // lemmas are about single servers.
-func lemmas(tx *rule.Tx, ss []*Server) error {
+func lemmas(tx *rule.Tx, ss []*server) error {
 	for _, s := range ss {
 		if err := single(tx, ss, s); err != nil {
 			return err
@@ -55,7 +55,7 @@ func lemmas(tx *rule.Tx, ss []*Server) error {
 }
 
 // pair is what two servers must not have between them.
-func pair(tx *rule.Tx, s, t *Server) error {
+func pair(tx *rule.Tx, s, t *server) error {
 	st, tt := s.currentTerm.Get(tx), t.currentTerm.Get(tx)
 	if st == tt && s.is(tx, leader) && t.is(tx, leader) {
 		return errElectionSafety
@@ -78,7 +78,7 @@ func pair(tx *rule.Tx, s, t *Server) error {
 }
 
 // common is how far two logs are the same. What one has forgotten was committed.
-func common(tx *rule.Tx, s, t *Server) Index {
+func common(tx *rule.Tx, s, t *server) Index {
 	i := max(s.log.Base(tx), t.log.Base(tx))
 	for {
 		a, here := s.log.At(tx, i+1)
@@ -91,7 +91,7 @@ func common(tx *rule.Tx, s, t *Server) Index {
 }
 
 // single is about one server, and what it believes of others.
-func single(tx *rule.Tx, ss []*Server, s *Server) error {
+func single(tx *rule.Tx, ss []*server, s *server) error {
 	leads, c := s.is(tx, leader), s.commitIndex.Get(tx)
 	switch {
 	case c > s.log.Last(tx):
@@ -119,7 +119,7 @@ func single(tx *rule.Tx, ss []*Server, s *Server) error {
 }
 
 // orderly reports that joint configurations and others take turns in the log (section 4.3).
-func (s *Server) orderly(tx *rule.Tx) bool {
+func (s *server) orderly(tx *rule.Tx) bool {
 	was := s.snapshot.Get(tx).Config
 	if s.config(tx).At == 0 || s.log.Base(tx) > 0 {
 		return true
@@ -138,14 +138,14 @@ func (s *Server) orderly(tx *rule.Tx) bool {
 
 // replicated reports whether a quorum has s's entry at i. Entries after a joint configuration may have
 // been committed by the new members alone, under a later configuration that s does not have yet.
-func replicated(tx *rule.Tx, ss []*Server, s *Server, i Index) bool {
+func replicated(tx *rule.Tx, ss []*server, s *server, i Index) bool {
 	c := s.config(tx)
 	inLog := c.At > s.log.Base(tx) // a snapshot does not say where its configuration began
 	return majority(c.New, holders(tx, ss, s, i)) && (!inLog || c.quorum(holders(tx, ss, s, c.At)))
 }
 
 // holders are the servers that have s's entry at i, on disk.
-func holders(tx *rule.Tx, ss []*Server, s *Server, i Index) (yes Servers) {
+func holders(tx *rule.Tx, ss []*server, s *server, i Index) (yes Servers) {
 	for _, t := range ss {
 		if common(tx, s, t) >= i && t.log.Synced(tx) >= i {
 			yes |= SetOf(t.self)
@@ -155,9 +155,9 @@ func holders(tx *rule.Tx, ss []*Server, s *Server, i Index) (yes Servers) {
 }
 
 // promises adds what no rule may break, and to reads that they see what was committed when they were asked: that is their ID.
-func promises(r rule.Rule[*Server]) rule.Rule[*Server] {
+func promises(r rule.Rule[*server]) rule.Rule[*server] {
 	if r.Name() == "§6.4 answer reads" {
-		r = r.Ensures("a read sees what was committed before it", func(before, after *rule.Tx, s *Server) bool {
+		r = r.Ensures("a read sees what was committed before it", func(before, after *rule.Tx, s *server) bool {
 			was := s.reads.Get(before)
 			for _, x := range was[:len(was)-len(s.reads.Get(after))] {
 				if x.ID > s.commitIndex.Get(after) {
@@ -168,13 +168,13 @@ func promises(r rule.Rule[*Server]) rule.Rule[*Server] {
 		})
 	}
 	if r.Name() == "§4.2.1 change" || r.Name() == "§3.10 transfer" {
-		r = r.Ensures("no request is dropped without an answer", func(before, after *rule.Tx, s *Server) bool {
+		r = r.Ensures("no request is dropped without an answer", func(before, after *rule.Tx, s *server) bool {
 			was, is := s.errand.Get(before), s.errand.Get(after)
 			return is.For != 0 && (was.For == 0 || was.ID == is.ID)
 		})
 	}
 	if r.Name() == "§5.1 compact" {
-		r = r.Ensures("a snapshot has the configuration of its index", func(before, after *rule.Tx, s *Server) bool {
+		r = r.Ensures("a snapshot has the configuration of its index", func(before, after *rule.Tx, s *server) bool {
 			was, is := s.snapshot.Get(before), s.snapshot.Get(after)
 			for i := was.Index + 1; i <= is.Index; i++ {
 				if e, _ := s.log.At(before, i); e.Config != nil {
@@ -185,9 +185,9 @@ func promises(r rule.Rule[*Server]) rule.Rule[*Server] {
 		})
 	}
 	if r.Name() == "§6.4.1 leased read" {
-		r = r.Requires("leases are switched on", func(tx *rule.Tx, s *Server) bool { return s.options.Lease > 0 || s.lease.Armed(tx) })
+		r = r.Requires("leases are switched on", func(tx *rule.Tx, s *server) bool { return s.options.Lease > 0 || s.lease.Armed(tx) })
 	}
-	return r.Ensures("what is committed stays", func(before, after *rule.Tx, s *Server) bool {
+	return r.Ensures("what is committed stays", func(before, after *rule.Tx, s *server) bool {
 		c := s.commitIndex.Get(before)
 		return s.commitIndex.Get(after) >= c && s.log.Last(after) >= c
 	})

@@ -67,7 +67,7 @@ func TestReusedNumberDoesNotVoteInAnOutdatedConfiguration(t *testing.T) {
 }
 
 func TestSnapshotKeepsLaterConfigurations(t *testing.T) {
-	tx, ss := World(Bounds{Servers: 3}).Machine().Processes()
+	tx, ss := newWorld(Bounds{Servers: 3}).Machine().Processes()
 	s, joint := ss[0], Configuration{New: 0b001, Old: 0b111}
 	s.append(tx, Entry{Term: 1}, Entry{Term: 1, Config: &joint}, Entry{Term: 1, Config: &Configuration{New: joint.New}})
 	s.install(tx, Snapshot{Index: 1, Term: 1, Config: Configuration{New: joint.Old}})

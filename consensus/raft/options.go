@@ -3,6 +3,7 @@ package raft
 import (
 	"time"
 
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -57,17 +58,23 @@ func golden(n float64) func() float64 {
 
 // Table is Raft. The rules are in the files rules_*.go, by phase, and named after the sections of the dissertation; they are tried in this
 // order, and a message goes to the first that takes it.
-func Table(o Options) rule.Table[*Server] { return table(o, ownHost, ruleClient[Propose](), nil) }
+//
+//go:noinline
+func Table(o Options) rule.Table[*Server] {
+	return opaque.Table[Server](ownTable(o))
+}
+
+func ownTable(o Options) rule.Table[*server] { return table(o, ownHost, ruleClient[Propose](), nil) }
 
 // table returns the rules for one kind of host. Proposals are the most frequent message, so their
 // rule is first: a server that leads has started.
-func table(o Options, h hosting, propose rule.Rule[*Server], more []rule.Rule[*Server]) rule.Table[*Server] {
+func table(o Options, h hosting, propose rule.Rule[*server], more []rule.Rule[*server]) rule.Table[*server] {
 	o = o.orDefault()
-	return rule.Table[*Server]{
+	return rule.Table[*server]{
 		Name:    "raft",
 		Version: 1,
-		New:     func(s *rule.Space) *Server { return newServer(s, o, h, ServersMax) },
-		Rules: append([]rule.Rule[*Server]{
+		New:     func(s *rule.Space) *server { return newServer(s, o, h, ServersMax) },
+		Rules: append([]rule.Rule[*server]{
 			propose, ruleStart(), ruleStartFirst(), ruleHalted(),
 			ruleSeen(), ruleEmptyCandidate(), ruleNewerTerm(), ruleStale(), ruleAcked(),
 			rulePreVote(), ruleForgetLeader(), ruleWouldVote(), rulePreVoted(), ruleStand(), ruleVote(), ruleVoted(), ruleLead(), ruleTimeoutNow(),

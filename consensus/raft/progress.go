@@ -42,12 +42,12 @@ const (
 	unansweredMax  = 256      // rounds; a server that is further behind is asked only by heartbeats
 )
 
-func (s *Server) pieceBytes() uint64 {
+func (s *server) pieceBytes() uint64 {
 	return uint64(min(s.options.MessageBytes, max(s.options.FlightBytes, pieceBytesMin), pieceBytesMax))
 }
 
 // room returns how many more bytes may be sent to a server now, in messages of the given size.
-func (s *Server) room(p *progress, messageBytes uint64) uint64 {
+func (s *server) room(p *progress, messageBytes uint64) uint64 {
 	if p.Probing {
 		return 0
 	}
@@ -59,7 +59,7 @@ func (s *Server) room(p *progress, messageBytes uint64) uint64 {
 }
 
 // sent records payload that has left.
-func (s *Server) sent(tx *rule.Tx, p *progress, bytes uint64) {
+func (s *server) sent(tx *rule.Tx, p *progress, bytes uint64) {
 	if p.Flight == 0 && p.Window > 0 {
 		p.Began = s.ticks.Get(tx)
 	}
@@ -69,7 +69,7 @@ func (s *Server) sent(tx *rule.Tx, p *progress, bytes uint64) {
 // arrived records that nothing is in flight any more, and adapts the window to the time that it
 // spent in queues. Heartbeats to other servers may share those queues, and must not wait so long
 // that an election interrupts the transfer.
-func (s *Server) arrived(tx *rule.Tx, p *progress) {
+func (s *server) arrived(tx *rule.Tx, p *progress) {
 	if p.Window > 0 && p.Flight > 0 {
 		took := s.ticks.Get(tx) - p.Began + 1
 		p.Fastest = min(cmp.Or(p.Fastest, took), took)
@@ -86,12 +86,12 @@ func (s *Server) arrived(tx *rule.Tx, p *progress) {
 }
 
 // due reports whether a server is to be asked the current round.
-func (s *Server) due(tx *rule.Tx, p *progress) bool {
+func (s *server) due(tx *rule.Tx, p *progress) bool {
 	return p.Asked < s.round.Get(tx) && (p.Asked < p.Heard+unansweredMax || p.Asked < s.beat.Get(tx))
 }
 
 // owes reports whether there is an AppendEntries to send to a server.
-func (s *Server) owes(tx *rule.Tx, to rule.Peer) bool {
+func (s *server) owes(tx *rule.Tx, to rule.Peer) bool {
 	p := s.peers[to].Get(tx)
 	if s.due(tx, &p) {
 		return true
@@ -106,7 +106,7 @@ func (s *Server) owes(tx *rule.Tx, to rule.Peer) bool {
 // sendable returns up to n entries from next on that a server may get. A learner gets only committed
 // entries until one of this term is committed. If it had a later term than all voters, it could neither
 // lead nor vote for one whose log ends with its promotion.
-func (s *Server) sendable(tx *rule.Tx, to rule.Peer, next Index, n uint64) []Entry {
+func (s *server) sendable(tx *rule.Tx, to rule.Peer, next Index, n uint64) []Entry {
 	if s.members.Get(tx).Has(to) && !s.config(tx).All().Has(to) {
 		if commit := s.commitIndex.Get(tx); !s.ofThisTerm(tx, commit) {
 			n = min(n, max(commit+1, next)-next)
@@ -118,7 +118,7 @@ func (s *Server) sendable(tx *rule.Tx, to rule.Peer, next Index, n uint64) []Ent
 // fit returns how many of the entries go into the next message to a server, and what they count
 // for. An entry larger than a message travels alone, and one larger than the window waits until
 // nothing else is in flight.
-func (s *Server) fit(p *progress, es []Entry) (n, bytes uint64) {
+func (s *server) fit(p *progress, es []Entry) (n, bytes uint64) {
 	size := uint64(s.options.MessageBytes)
 	room, total := s.room(p, size), uint64(messageOverhead)
 	for i := range es {
@@ -132,7 +132,7 @@ func (s *Server) fit(p *progress, es []Entry) (n, bytes uint64) {
 }
 
 // piece returns the part of the snapshot that may be sent to a server now, which may be nothing.
-func (s *Server) piece(p progress, snap Snapshot) []byte {
+func (s *server) piece(p progress, snap Snapshot) []byte {
 	size := min(s.pieceBytes(), p.Window)
 	if p.Snapshot != snap.Index || p.Probing || p.Flight > 0 && s.room(&p, size) < size+messageOverhead {
 		return nil
@@ -142,7 +142,7 @@ func (s *Server) piece(p progress, snap Snapshot) []byte {
 }
 
 // advanced extends the timeouts that wait for a server which has just received more.
-func (s *Server) advanced(tx *rule.Tx, who rule.Peer, p *progress) {
+func (s *server) advanced(tx *rule.Tx, who rule.Peer, p *progress) {
 	if p.Snapshot != 0 {
 		s.catchUp.Arm(tx, catchUpElections*s.options.Election)
 	}

@@ -3,6 +3,7 @@ package raft
 import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -15,6 +16,7 @@ func Protocol() host.LogFamily[*Server] {
 	return f
 }
 
+//go:noinline
 func logFamily() host.LogFamily[*Server] {
 	return host.LogFamily[*Server]{
 		Name: "raft", Messages: Wire(), WriteBytes: writeBytes, Changes: host.JointChanges, Numbers: ServersMax,
@@ -23,30 +25,30 @@ func logFamily() host.LogFamily[*Server] {
 				Servers: SetOf(s.Voters...), Election: s.Election, Heartbeat: s.Heartbeat, Lease: s.Lease,
 				EntryBytes: s.EntryBytes, MessageBytes: s.MessageBytes, FlightBytes: s.FlightBytes, Random: s.Random,
 			}
-			return table(o, protocolHost, ruleClient[replog.Propose](), hostRules())
+			return opaque.Table[Server](table(o, protocolHost, ruleClient[replog.Propose](), hostRules()))
 		},
 	}
 }
 
-func hostRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{ruleLearners(), ruleHostCompact(), ruleHostInstall(), ruleTail(), ruleArriving()}
+func hostRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{ruleLearners(), ruleHostCompact(), ruleHostInstall(), ruleTail(), ruleArriving()}
 }
 
 // ruleArriving keeps a leader in office while its entries take longer than an election timeout to
 // arrive. The answer acknowledges no entry and no round, so it counts only for CheckQuorum.
-func ruleArriving() rule.Rule[*Server] {
-	return rule.On("host: a long message is arriving", func(tx *rule.Tx, s *Server, _ replog.Arriving) bool {
+func ruleArriving() rule.Rule[*server] {
+	return rule.On("host: a long message is arriving", func(tx *rule.Tx, s *server, _ replog.Arriving) bool {
 		return tx.Given("from the leader", s.is(tx, follower) && s.leader.Get(tx).Has(tx.From()))
-	}, func(tx *rule.Tx, s *Server, _ replog.Arriving) {
+	}, func(tx *rule.Tx, s *server, _ replog.Arriving) {
 		s.follow(tx)
 		tx.Send(tx.From(), appended{Term: s.currentTerm.Get(tx)})
 	})
 }
 
 // ruleLearners records who gets the log besides the voters (section 4.2.1).
-func ruleLearners() rule.Rule[*Server] {
-	return rule.On("§4.2.1 learners", func(*rule.Tx, *Server, replog.Peers) bool { return true },
-		func(tx *rule.Tx, s *Server, m replog.Peers) {
+func ruleLearners() rule.Rule[*server] {
+	return rule.On("§4.2.1 learners", func(*rule.Tx, *server, replog.Peers) bool { return true },
+		func(tx *rule.Tx, s *server, m replog.Peers) {
 			members := SetOf(m.Members...)
 			if joiners := members &^ s.members.Get(tx) &^ s.config(tx).All(); joiners != 0 && s.is(tx, leader) {
 				s.forgetProgress(tx, joiners, s.askAll(tx))
@@ -55,18 +57,18 @@ func ruleLearners() rule.Rule[*Server] {
 		})
 }
 
-func ruleHostCompact() rule.Rule[*Server] {
-	return rule.On("§5.2 compact behind the host's state", func(tx *rule.Tx, s *Server, m replog.Compact) bool {
+func ruleHostCompact() rule.Rule[*server] {
+	return rule.On("§5.2 compact behind the host's state", func(tx *rule.Tx, s *server, m replog.Compact) bool {
 		return tx.Given("newer", m.Index > s.snapshot.Get(tx).Index)
-	}, func(tx *rule.Tx, s *Server, m replog.Compact) {
+	}, func(tx *rule.Tx, s *server, m replog.Compact) {
 		s.compact(tx, hostSnapshot(m.Index, m.Term, m.Config), m.Keep)
 	})
 }
 
-func ruleHostInstall() rule.Rule[*Server] {
-	return rule.On("§5.2 install the host's snapshot", func(tx *rule.Tx, s *Server, m replog.Install) bool {
+func ruleHostInstall() rule.Rule[*server] {
+	return rule.On("§5.2 install the host's snapshot", func(tx *rule.Tx, s *server, m replog.Install) bool {
 		return tx.Given("beyond commitIndex", m.Index > s.commitIndex.Get(tx))
-	}, func(tx *rule.Tx, s *Server, m replog.Install) {
+	}, func(tx *rule.Tx, s *server, m replog.Install) {
 		if t := Term(m.CommitTerm); t > s.currentTerm.Get(tx) {
 			s.enter(tx, t)
 		}
@@ -74,9 +76,9 @@ func ruleHostInstall() rule.Rule[*Server] {
 	})
 }
 
-func ruleTail() rule.Rule[*Server] {
-	return rule.On("host: read the tail", func(*rule.Tx, *Server, replog.ReadTail) bool { return true },
-		func(tx *rule.Tx, s *Server, m replog.ReadTail) {
+func ruleTail() rule.Rule[*server] {
+	return rule.On("host: read the tail", func(*rule.Tx, *server, replog.ReadTail) bool { return true },
+		func(tx *rule.Tx, s *server, m replog.ReadTail) {
 			first := max(m.After, s.log.Base(tx)) + 1
 			tx.Send(rule.Host, replog.Tail{ID: m.ID, First: first, Entries: hostEntries(s.log.From(tx, first, s.log.Last(tx)))})
 		})

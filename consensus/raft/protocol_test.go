@@ -16,10 +16,10 @@ import (
 // A transfer can end at any moment, whatever the receiver's role and term are by then.
 func TestLearnersAndLateSnapshotsKeepTheInvariants(t *testing.T) {
 	b := Bounds{Servers: 3, Terms: 100, Entries: 100, Whole: true, Members: 0b011, Change: 0b111, Crashes: 2, Once: true}
-	w, o := World(b), Options{Servers: b.Members, Trailing: 1}.orDefault()
-	w.Table.New = func(s *rule.Space) *Server { return newServer(s, o, protocolHost, b.Servers) }
+	w, o := newWorld(b), Options{Servers: b.Members, Trailing: 1}.orDefault()
+	w.Table.New = func(s *rule.Space) *server { return newServer(s, o, protocolHost, b.Servers) }
 	w.Table.Rules = append(w.Table.Rules, hostRules()...)
-	w.Moves = append(w.Moves, hostMove("host", func(*rule.Tx, *Server) bool { return true }, func(tx *rule.Tx, all []*Server, s *Server) (ms []any) {
+	w.Moves = append(w.Moves, hostMove("host", func(*rule.Tx, *server) bool { return true }, func(tx *rule.Tx, all []*server, s *server) (ms []any) {
 		if s.members.Get(tx) == 0 {
 			ms = append(ms, replog.Peers{Members: w.Peers})
 		}

@@ -84,7 +84,7 @@ func (r *Replica) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	rules := table(c.Options, replicaHost, ruleClient[replog.Propose](), []rule.Rule[*Server]{ruleStored(), ruleArriving()})
+	rules := table(c.Options, replicaHost, ruleClient[replog.Propose](), []rule.Rule[*server]{ruleStored(), ruleArriving()})
 	wiring := rule.Wiring{Self: c.Self, Cluster: c.Cluster, Store: c.Store, Trace: c.Trace, WriteBytes: writeBytes, DrainBytes: turnBytes}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("store snapshots", m.storeSnapshots)

@@ -14,7 +14,7 @@ const (
 	protocolHost                // a host.Replica: package replog; the hosts move snapshots
 )
 
-func (s *Server) reportLeader(tx *rule.Tx) {
+func (s *server) reportLeader(tx *rule.Tx) {
 	term, who := s.currentTerm.Get(tx), s.leader.Get(tx)
 	switch {
 	case s.hosting == ownHost:
@@ -26,7 +26,7 @@ func (s *Server) reportLeader(tx *rule.Tx) {
 	}
 }
 
-func (s *Server) reportCommitted(tx *rule.Tx, first Index, es []Entry) {
+func (s *server) reportCommitted(tx *rule.Tx, first Index, es []Entry) {
 	if s.hosting == ownHost {
 		tx.Send(rule.Host, Committed{first, es})
 	} else {
@@ -34,7 +34,7 @@ func (s *Server) reportCommitted(tx *rule.Tx, first Index, es []Entry) {
 	}
 }
 
-func (s *Server) reportHalt(tx *rule.Tx, err error) {
+func (s *server) reportHalt(tx *rule.Tx, err error) {
 	if s.hosting == ownHost {
 		tx.Send(rule.Host, fatal{err})
 	} else {
@@ -42,24 +42,24 @@ func (s *Server) reportHalt(tx *rule.Tx, err error) {
 	}
 }
 
-func (s *Server) reportSnapshot(tx *rule.Tx, snap Snapshot) {
+func (s *server) reportSnapshot(tx *rule.Tx, snap Snapshot) {
 	if s.hosting != protocolHost {
 		tx.Send(rule.Host, install{snap})
 	}
 }
 
-func (s *Server) setConfigs(tx *rule.Tx, cs [2]placed) {
+func (s *server) setConfigs(tx *rule.Tx, cs [2]placed) {
 	s.configs.Set(tx, cs)
 	s.reportConfig(tx)
 }
 
-func (s *Server) reportConfig(tx *rule.Tx) {
+func (s *server) reportConfig(tx *rule.Tx) {
 	if s.hosting != ownHost {
 		tx.Send(rule.Host, replog.Configured{Config: s.config(tx).forHost()})
 	}
 }
 
-func (s *Server) reportProgress(tx *rule.Tx) {
+func (s *server) reportProgress(tx *rule.Tx) {
 	if s.hosting == ownHost {
 		return
 	}

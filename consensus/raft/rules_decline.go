@@ -10,9 +10,9 @@ import (
 // RequestID returns the proposal's ID.
 func (m Propose) RequestID() uint64 { return m.ID }
 
-func ruleDecline() rule.Rule[*Server] {
-	return rule.On("§6.2 decline", func(*rule.Tx, *Server, replog.Request) bool { return true },
-		func(tx *rule.Tx, s *Server, m replog.Request) { tx.Send(rule.Host, s.whyDeclined(tx, m)) })
+func ruleDecline() rule.Rule[*server] {
+	return rule.On("§6.2 decline", func(*rule.Tx, *server, replog.Request) bool { return true },
+		func(tx *rule.Tx, s *server, m replog.Request) { tx.Send(rule.Host, s.whyDeclined(tx, m)) })
 }
 
 func declined(id uint64, cause replog.Cause, format string, args ...any) replog.Declined {
@@ -20,7 +20,7 @@ func declined(id uint64, cause replog.Cause, format string, args ...any) replog.
 }
 
 // whyDeclined returns the reason why no rule has taken a request.
-func (s *Server) whyDeclined(tx *rule.Tx, m replog.Request) replog.Declined {
+func (s *server) whyDeclined(tx *rule.Tx, m replog.Request) replog.Declined {
 	id := m.RequestID()
 	if p, ok := m.(Propose); ok {
 		m = replog.Propose(p)

@@ -49,9 +49,9 @@ func (l *largeSnapshot) missing(tx *rule.Tx) bool {
 	return l != nil && l.inUse.Get(tx) && l.data.Get(tx) == nil
 }
 
-func ruleStored() rule.Rule[*Server] {
-	return rule.On("host: a large snapshot is stored", func(*rule.Tx, *Server, storedLarge) bool { return true },
-		func(tx *rule.Tx, s *Server, m storedLarge) {
+func ruleStored() rule.Rule[*server] {
+	return rule.On("host: a large snapshot is stored", func(*rule.Tx, *server, storedLarge) bool { return true },
+		func(tx *rule.Tx, s *server, m storedLarge) {
 			switch current := s.snapshot.Get(tx).Index; {
 			case m.Index < current && s.large.missing(tx):
 				s.halt(tx, s.dataLost(fmt.Sprintf("the snapshot at entry %d is missing from its store", current)))
@@ -63,7 +63,7 @@ func ruleStored() rule.Rule[*Server] {
 		})
 }
 
-func (s *Server) setSnapshot(tx *rule.Tx, snap Snapshot) {
+func (s *server) setSnapshot(tx *rule.Tx, snap Snapshot) {
 	switch l := s.large; {
 	case l == nil:
 	case len(snap.Data) > SnapshotBytesMax:
@@ -79,7 +79,7 @@ func (s *Server) setSnapshot(tx *rule.Tx, snap Snapshot) {
 }
 
 // wholeSnapshot returns the current snapshot with its data.
-func (s *Server) wholeSnapshot(tx *rule.Tx) Snapshot {
+func (s *server) wholeSnapshot(tx *rule.Tx) Snapshot {
 	snap := s.snapshot.Get(tx)
 	if s.large != nil && s.large.inUse.Get(tx) {
 		snap.Data = s.large.data.Get(tx)

@@ -8,13 +8,13 @@ import (
 )
 
 // Section 4.2.1: servers that join get the log first, so that nothing has to wait for them.
-func ruleChange() rule.Rule[*Server] {
-	return rule.On("§4.2.1 change", func(tx *rule.Tx, s *Server, m replog.Reconfigure) bool {
+func ruleChange() rule.Rule[*server] {
+	return rule.On("§4.2.1 change", func(tx *rule.Tx, s *server, m replog.Reconfigure) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("no errand", s.errand.Get(tx).For == 0) &&
 			tx.Given("somebody is left", len(m.Voters) > 0) &&
 			tx.Given("the last change is over", s.config(tx).Old == 0 && s.config(tx).At <= s.commitIndex.Get(tx))
-	}, func(tx *rule.Tx, s *Server, m replog.Reconfigure) {
+	}, func(tx *rule.Tx, s *server, m replog.Reconfigure) {
 		round, voters := s.askAll(tx), SetOf(m.Voters...)
 		s.errand.Set(tx, errand{ID: m.ID, For: voters, Upto: s.log.Last(tx), Round: round, Ready: SetOf(s.self)})
 		s.patience.Arm(tx, catchUpElections*s.options.Election)
@@ -23,29 +23,29 @@ func ruleChange() rule.Rule[*Server] {
 }
 
 // forgetProgress starts over with servers that join, whose numbers may have been other servers'.
-func (s *Server) forgetProgress(tx *rule.Tx, joiners Servers, round uint64) {
+func (s *server) forgetProgress(tx *rule.Tx, joiners Servers, round uint64) {
 	for _, p := range s.list(joiners) {
 		s.peers[p].Set(tx, progress{Next: s.peers[p].Get(tx).Next, Since: round, Probing: true})
 	}
 }
 
 // Section 4.3: the joint configuration.
-func ruleJoint() rule.Rule[*Server] {
-	return rule.Upon("§4.3 join", func(tx *rule.Tx, s *Server) bool {
+func ruleJoint() rule.Rule[*server] {
+	return rule.Upon("§4.3 join", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("a change is asked for, and who joins has the log", s.readyToChange(tx))
-	}, func(tx *rule.Tx, s *Server) {
+	}, func(tx *rule.Tx, s *server) {
 		e := s.errand.Get(tx)
 		s.errand.Set(tx, errand{})
 		s.append(tx, Entry{Term: s.currentTerm.Get(tx), ID: e.ID, Config: &Configuration{New: e.For, Old: s.config(tx).New}})
 	})
 }
 
-func ruleLeaveJoint() rule.Rule[*Server] {
-	return rule.Upon("§4.3 leave", func(tx *rule.Tx, s *Server) bool {
+func ruleLeaveJoint() rule.Rule[*server] {
+	return rule.Upon("§4.3 leave", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("joint", s.config(tx).Old != 0) &&
 			tx.Given("committed", s.config(tx).At <= s.commitIndex.Get(tx))
-	}, func(tx *rule.Tx, s *Server) {
+	}, func(tx *rule.Tx, s *server) {
 		c := s.config(tx)
 		e, _ := s.log.At(tx, c.At)
 		s.append(tx, Entry{Term: s.currentTerm.Get(tx), ID: e.ID, Config: &Configuration{New: c.New}})
@@ -53,30 +53,30 @@ func ruleLeaveJoint() rule.Rule[*Server] {
 }
 
 // Section 4.2.2: a leader that is no member any more has led until that was committed.
-func ruleRemoved() rule.Rule[*Server] {
-	return rule.Upon("§4.2.2 removed", func(tx *rule.Tx, s *Server) bool {
+func ruleRemoved() rule.Rule[*server] {
+	return rule.Upon("§4.2.2 removed", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("no member, and that is committed", !s.config(tx).All().Has(s.self) && s.config(tx).At <= s.commitIndex.Get(tx))
-	}, func(tx *rule.Tx, s *Server) { s.become(tx, follower, 0) })
+	}, func(tx *rule.Tx, s *server) { s.become(tx, follower, 0) })
 }
 
 // Section 3.10: to hand over, the leader takes nothing new from when the other has answered until it has everything.
-func ruleTransfer() rule.Rule[*Server] {
-	return rule.On("§3.10 transfer", func(tx *rule.Tx, s *Server, m replog.Transfer) bool {
+func ruleTransfer() rule.Rule[*server] {
+	return rule.On("§3.10 transfer", func(tx *rule.Tx, s *server, m replog.Transfer) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("no errand", s.errand.Get(tx).For == 0) &&
 			tx.Given("to another member", m.To != s.self && s.config(tx).New.Has(m.To))
-	}, func(tx *rule.Tx, s *Server, m replog.Transfer) {
+	}, func(tx *rule.Tx, s *server, m replog.Transfer) {
 		s.errand.Set(tx, errand{ID: m.ID, For: SetOf(m.To), Hand: true, Upto: s.log.Last(tx), Round: s.askAll(tx)})
 		s.patience.Arm(tx, s.options.Election)
 	})
 }
 
-func ruleHandOver() rule.Rule[*Server] {
-	return rule.Upon("§3.10 hand over", func(tx *rule.Tx, s *Server) bool {
+func ruleHandOver() rule.Rule[*server] {
+	return rule.Upon("§3.10 hand over", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("a transfer is asked for, and the other has the log", s.readyToHandOver(tx)) &&
 			tx.Given("all is committed", s.commitIndex.Get(tx) == s.log.Last(tx))
-	}, func(tx *rule.Tx, s *Server) {
+	}, func(tx *rule.Tx, s *server) {
 		for _, to := range s.errand.Get(tx).For.List() {
 			tx.Send(to, timeoutNow{s.currentTerm.Get(tx)})
 		}
@@ -86,10 +86,10 @@ func ruleHandOver() rule.Rule[*Server] {
 	})
 }
 
-func ruleGiveUp() rule.Rule[*Server] {
-	return rule.Upon("§3.10 give up", func(tx *rule.Tx, s *Server) bool {
+func ruleGiveUp() rule.Rule[*server] {
+	return rule.Upon("§3.10 give up", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("an errand waits for too long", s.errand.Get(tx).For != 0 && s.patience.Expired(tx))
-	}, func(tx *rule.Tx, s *Server) {
+	}, func(tx *rule.Tx, s *server) {
 		e := s.errand.Get(tx)
 		tx.Send(rule.Host, declined(e.ID, replog.ErrUnreachable, "gave up waiting for %v", cmp.Or(e.For&^e.Ready, e.For)))
 		s.errand.Set(tx, errand{})
@@ -98,7 +98,7 @@ func ruleGiveUp() rule.Rule[*Server] {
 
 // noteReady records that a server has shown, since a change or transfer was requested, that it is up
 // and has the log. Only an answer to AppendEntries counts, because that makes a joining server a voter.
-func (s *Server) noteReady(tx *rule.Tx, m appended, p *progress) {
+func (s *server) noteReady(tx *rule.Tx, m appended, p *progress) {
 	e := s.errand.Get(tx)
 	if e.For.Has(tx.From()) && m.Match >= e.Upto && m.Round >= e.Round && m.Round > p.SnapshotRound {
 		e.Ready |= SetOf(tx.From())
@@ -108,7 +108,7 @@ func (s *Server) noteReady(tx *rule.Tx, m appended, p *progress) {
 
 // commitFor returns the commit index to tell a server. A joining server votes once it has all that
 // it is told is committed. That must be so by the time it is ready, even if it stays behind under load.
-func (s *Server) commitFor(tx *rule.Tx, to rule.Peer) Index {
+func (s *server) commitFor(tx *rule.Tx, to rule.Peer) Index {
 	if e := s.errand.Get(tx); (e.For &^ e.Ready &^ s.config(tx).All()).Has(to) {
 		return min(s.commitIndex.Get(tx), e.Upto)
 	}
@@ -117,17 +117,17 @@ func (s *Server) commitFor(tx *rule.Tx, to rule.Peer) Index {
 
 // readyToChange reports whether a change is requested, and all joining servers and a majority of
 // the new members are ready. Without that majority the joint configuration would halt the cluster.
-func (s *Server) readyToChange(tx *rule.Tx) bool {
+func (s *server) readyToChange(tx *rule.Tx) bool {
 	e := s.errand.Get(tx)
 	return !e.Hand && majority(e.For, e.Ready) && e.For&^s.config(tx).All()&^e.Ready == 0
 }
 
 // handingOver reports whether the target of a transfer has answered.
-func (s *Server) handingOver(tx *rule.Tx) bool {
+func (s *server) handingOver(tx *rule.Tx) bool {
 	e := s.errand.Get(tx)
 	return e.Hand && e.Ready != 0
 }
 
-func (s *Server) readyToHandOver(tx *rule.Tx) bool {
+func (s *server) readyToHandOver(tx *rule.Tx) bool {
 	return s.handingOver(tx) && s.peers[s.list(s.errand.Get(tx).For)[0]].Get(tx).Match == s.log.Last(tx)
 }

@@ -11,14 +11,14 @@ const postponedBytesMax = 64 << 20
 
 // rulePostponeCompaction drops a new snapshot while a server catches up from the current one. If
 // snapshots were taken faster than they can be sent, that server would start over without end.
-func rulePostponeCompaction() rule.Rule[*Server] {
-	return rule.On("host: postpone compaction", func(tx *rule.Tx, s *Server, _ Snapshot) bool {
+func rulePostponeCompaction() rule.Rule[*server] {
+	return rule.On("host: postpone compaction", func(tx *rule.Tx, s *server, _ Snapshot) bool {
 		return tx.Given("a server is catching up", s.snapshotInUse(tx)) &&
 			tx.Given("the log is short enough", s.mayPostpone(tx))
-	}, func(*rule.Tx, *Server, Snapshot) {})
+	}, func(*rule.Tx, *server, Snapshot) {})
 }
 
-func (s *Server) snapshotInUse(tx *rule.Tx) bool {
+func (s *server) snapshotInUse(tx *rule.Tx) bool {
 	for _, to := range audience(tx, s) {
 		if at := s.peers[to].Get(tx).Snapshot; at != 0 && at == s.snapshot.Get(tx).Index {
 			return s.catchUp.Armed(tx) && !s.catchUp.Expired(tx)
@@ -27,17 +27,17 @@ func (s *Server) snapshotInUse(tx *rule.Tx) bool {
 	return false
 }
 
-func (s *Server) mayPostpone(tx *rule.Tx) bool {
+func (s *server) mayPostpone(tx *rule.Tx) bool {
 	snap := s.wholeSnapshot(tx)
 	return entriesBytes(s.log.From(tx, snap.Index+1, s.log.Last(tx))) <= max(postponedBytesMax, len(snap.Data))
 }
 
 // Section 5.1: the host has a snapshot. The log keeps a tail for servers that are a little behind.
-func ruleCompact() rule.Rule[*Server] {
-	return rule.On("§5.1 compact", func(tx *rule.Tx, s *Server, m Snapshot) bool {
+func ruleCompact() rule.Rule[*server] {
+	return rule.On("§5.1 compact", func(tx *rule.Tx, s *server, m Snapshot) bool {
 		return tx.Given("newer", m.Index > s.snapshot.Get(tx).Index) &&
 			tx.Given("its configuration is known", m.Index >= s.configs.Get(tx)[1].At)
-	}, func(tx *rule.Tx, s *Server, m Snapshot) {
+	}, func(tx *rule.Tx, s *server, m Snapshot) {
 		m.Term, _ = s.termAt(tx, m.Index)
 		cs := s.configs.Get(tx)
 		if m.Config = cs[0].Configuration; cs[0].At > m.Index {
@@ -49,18 +49,18 @@ func ruleCompact() rule.Rule[*Server] {
 	})
 }
 
-func (s *Server) compact(tx *rule.Tx, snap Snapshot, trailing uint64) {
+func (s *server) compact(tx *rule.Tx, snap Snapshot, trailing uint64) {
 	s.setSnapshot(tx, snap)
 	s.log.Compact(tx, snap.Index-min(snap.Index, trailing))
 }
 
 // Figure 5.3: who needs what the log has forgotten gets the snapshot, piece by piece. An empty piece is the heartbeat, and the first probe.
-func ruleInstallSnapshot() rule.Rule[*Server] {
-	return rule.For("§5 InstallSnapshot", audience, func(tx *rule.Tx, s *Server, to rule.Peer) bool {
+func ruleInstallSnapshot() rule.Rule[*server] {
+	return rule.For("§5 InstallSnapshot", audience, func(tx *rule.Tx, s *server, to rule.Peer) bool {
 		return tx.Given("role = leader", s.is(tx, leader)) &&
 			tx.Given("its turn", s.owesPiece(tx, to)) &&
 			tx.Given("prev is forgotten", !s.reaches(tx, s.peers[to].Get(tx).Next))
-	}, func(tx *rule.Tx, s *Server, to rule.Peer) {
+	}, func(tx *rule.Tx, s *server, to rule.Peer) {
 		p, snap := s.peers[to].Get(tx), s.wholeSnapshot(tx)
 		if p.Snapshot != snap.Index {
 			p.Snapshot, p.Offset, p.Probing, p.Flight, p.Window = snap.Index, 0, true, 0, windowMin
@@ -78,13 +78,13 @@ func ruleInstallSnapshot() rule.Rule[*Server] {
 	})
 }
 
-func (s *Server) owesPiece(tx *rule.Tx, to rule.Peer) bool {
+func (s *server) owesPiece(tx *rule.Tx, to rule.Peer) bool {
 	p := s.peers[to].Get(tx)
 	return s.due(tx, &p) || p.Snapshot != 0 && len(s.piece(p, s.wholeSnapshot(tx))) > 0
 }
 
-func ruleReceive() rule.Rule[*Server] {
-	return rule.On("§5 receive", func(*rule.Tx, *Server, installSnapshot) bool { return true }, func(tx *rule.Tx, s *Server, m installSnapshot) {
+func ruleReceive() rule.Rule[*server] {
+	return rule.On("§5 receive", func(*rule.Tx, *server, installSnapshot) bool { return true }, func(tx *rule.Tx, s *server, m installSnapshot) {
 		s.follow(tx)
 		in, all := s.incoming.Get(tx), false
 		switch {
@@ -110,10 +110,10 @@ func ruleReceive() rule.Rule[*Server] {
 	})
 }
 
-func ruleReceived() rule.Rule[*Server] {
-	return rule.On("§5 received", func(tx *rule.Tx, s *Server, m received) bool {
+func ruleReceived() rule.Rule[*server] {
+	return rule.On("§5 received", func(tx *rule.Tx, s *server, m received) bool {
 		return tx.Given("of this snapshot", m.Index == s.snapshot.Get(tx).Index)
-	}, func(tx *rule.Tx, s *Server, m received) {
+	}, func(tx *rule.Tx, s *server, m received) {
 		p := s.peers[tx.From()].Get(tx)
 		p.Heard = max(p.Heard, m.Round)
 		switch {

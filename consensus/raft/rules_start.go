@@ -17,28 +17,28 @@ const (
 )
 
 // Section 3.8: after a start the state machine begins with the last snapshot. Whoever has just started may have promised a leader not to vote.
-func ruleStart() rule.Rule[*Server] {
-	return rule.Upon("§3.8 start", func(tx *rule.Tx, s *Server) bool {
+func ruleStart() rule.Rule[*server] {
+	return rule.Upon("§3.8 start", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("after a start", !s.started.Get(tx))
-	}, func(tx *rule.Tx, s *Server) { s.start(tx) })
+	}, func(tx *rule.Tx, s *server) { s.start(tx) })
 }
 
 // ruleStartFirst starts the server ahead of a message that arrived before its first turn. A turn
 // handles messages first, so the server would otherwise vote during a lease that it has granted.
-func ruleStartFirst() rule.Rule[*Server] {
-	return rule.On("host: start before any message", func(tx *rule.Tx, s *Server, _ any) bool {
+func ruleStartFirst() rule.Rule[*server] {
+	return rule.On("host: start before any message", func(tx *rule.Tx, s *server, _ any) bool {
 		return tx.Given("after a start", !s.started.Get(tx))
-	}, func(tx *rule.Tx, s *Server, _ any) { s.start(tx) }).Keep()
+	}, func(tx *rule.Tx, s *server, _ any) { s.start(tx) }).Keep()
 }
 
 // ruleHalted drops all messages from other servers once this one has refused to take part.
-func ruleHalted() rule.Rule[*Server] {
-	return rule.On("host: halted", func(tx *rule.Tx, s *Server, _ any) bool {
+func ruleHalted() rule.Rule[*server] {
+	return rule.On("host: halted", func(tx *rule.Tx, s *server, _ any) bool {
 		return tx.Given("halted, and from a server", s.halted.Get(tx) && tx.From() != rule.Host)
-	}, func(*rule.Tx, *Server, any) {})
+	}, func(*rule.Tx, *server, any) {})
 }
 
-func (s *Server) start(tx *rule.Tx) {
+func (s *server) start(tx *rule.Tx) {
 	s.started.Set(tx, true)
 	if err := s.checkStore(tx); err != nil {
 		s.halt(tx, err)
@@ -60,7 +60,7 @@ func (s *Server) start(tx *rule.Tx) {
 }
 
 // halt stops taking part for good, and tells the host why.
-func (s *Server) halt(tx *rule.Tx, err error) {
+func (s *server) halt(tx *rule.Tx, err error) {
 	s.halted.Set(tx, true)
 	s.become(tx, follower, 0)
 	s.election.Stop(tx)
@@ -70,7 +70,7 @@ func (s *Server) halt(tx *rule.Tx, err error) {
 // checkStore returns an error if the server must not run on its store. A store that has been used
 // but has no status may lack the first configuration: checkStore records it, from the snapshot if
 // there is one, and otherwise from Options.Servers unless the last vote contradicts that.
-func (s *Server) checkStore(tx *rule.Tx) error {
+func (s *server) checkStore(tx *rule.Tx) error {
 	if s.status.Get(tx) == lost {
 		return s.dataLost("an earlier run found acknowledged entries missing from this store")
 	}
@@ -97,7 +97,7 @@ func (s *Server) checkStore(tx *rule.Tx) error {
 
 // setTerm enters term t. Entering the first term makes Options.Servers durable, in the same write
 // as the first vote or entry. Until then a mistaken option can be corrected.
-func (s *Server) setTerm(tx *rule.Tx, t Term) {
+func (s *server) setTerm(tx *rule.Tx, t Term) {
 	if s.currentTerm.Get(tx) == 0 {
 		first := s.config(tx)
 		s.storeFirst(tx, first.Configuration)
@@ -111,20 +111,20 @@ func (s *Server) setTerm(tx *rule.Tx, t Term) {
 	s.incoming.Set(tx, Snapshot{}) // another leader may encode the same state differently
 }
 
-func (s *Server) storeFirst(tx *rule.Tx, c Configuration) {
+func (s *server) storeFirst(tx *rule.Tx, c Configuration) {
 	s.setConfigs(tx, [2]placed{{Configuration: c}, {Configuration: c}})
 }
 
 // mayVote reports whether this server may vote for a candidate whose log ends at last. A joining
 // server may have the number of a removed one, which a candidate with an outdated configuration
 // would count. So it abstains until it has caught up, except in a new cluster's first election.
-func (s *Server) mayVote(tx *rule.Tx, last Index) bool {
+func (s *server) mayVote(tx *rule.Tx, last Index) bool {
 	joins := s.status.Get(tx) == joining || s.currentTerm.Get(tx) == 0 && !s.config(tx).New.Has(s.self)
 	return !joins || last == 0
 }
 
 // joined makes a joining server a voter.
-func (s *Server) joined(tx *rule.Tx) {
+func (s *server) joined(tx *rule.Tx) {
 	if s.status.Get(tx) == joining {
 		s.status.Set(tx, voter)
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -22,7 +23,10 @@ const (
 func (r role) String() string { return [...]string{"follower", "hopeful", "candidate", "leader"}[r] }
 
 // Server is the state of one server: that of figure 3.1, and what the extensions need. It belongs to the rules.
-type Server struct {
+type Server opaque.State
+
+// server holds the cells of a Server.
+type server struct {
 	self    rule.Peer
 	options Options
 	hosting hosting
@@ -92,9 +96,9 @@ type errand struct {
 }
 
 // newServer declares the state of a server whose peers have numbers below the given limit.
-func newServer(s *rule.Space, o Options, h hosting, numbers int) *Server {
+func newServer(s *rule.Space, o Options, h hosting, numbers int) *server {
 	first := placed{Configuration: Configuration{New: o.Servers}}
-	sv := &Server{
+	sv := &server{
 		self: s.Self(), options: o, hosting: h, random: o.Random,
 		currentTerm: rule.Durable(s, "currentTerm", Term(0)),
 		votedFor:    rule.Durable(s, "votedFor", Servers(0)),
@@ -146,20 +150,20 @@ func newServer(s *rule.Space, o Options, h hosting, numbers int) *Server {
 	return sv
 }
 
-func (s *Server) list(set Servers) []rule.Peer {
+func (s *server) list(set Servers) []rule.Peer {
 	if set < Servers(len(s.lists)) {
 		return s.lists[set]
 	}
 	return set.List()
 }
 
-func (s *Server) is(tx *rule.Tx, r role) bool { return s.role.Get(tx) == r }
+func (s *server) is(tx *rule.Tx, r role) bool { return s.role.Get(tx) == r }
 
 // config is the newest configuration in the log: it counts from when it is there (section 4.1).
-func (s *Server) config(tx *rule.Tx) placed { return s.configs.Get(tx)[0] }
+func (s *server) config(tx *rule.Tx) placed { return s.configs.Get(tx)[0] }
 
 // become changes the role, within the term or with a new one. What a leader knows ends with its leadership.
-func (s *Server) become(tx *rule.Tx, r role, who Servers) {
+func (s *server) become(tx *rule.Tx, r role, who Servers) {
 	was := s.role.Get(tx)
 	if r == was && who == s.leader.Get(tx) {
 		return
@@ -185,29 +189,29 @@ func (s *Server) become(tx *rule.Tx, r role, who Servers) {
 }
 
 // enter is to learn of a newer term.
-func (s *Server) enter(tx *rule.Tx, t Term) {
+func (s *server) enter(tx *rule.Tx, t Term) {
 	s.setTerm(tx, t)
 	s.votedFor.Set(tx, 0)
 	s.become(tx, follower, 0)
 }
 
 // patient arms the election timer anew, at random (section 3.4).
-func (s *Server) patient(tx *rule.Tx) {
+func (s *server) patient(tx *rule.Tx) {
 	d := s.options.Election
 	s.election.Arm(tx, d+min(max(time.Duration(s.random()*float64(d)), 0), d))
 }
 
 // loyal reports that there is a leader, as far as this server knows.
-func (s *Server) loyal(tx *rule.Tx) bool { return s.loyalty.Armed(tx) && !s.loyalty.Expired(tx) }
+func (s *server) loyal(tx *rule.Tx) bool { return s.loyalty.Armed(tx) && !s.loyalty.Expired(tx) }
 
 // follow is to have heard from the leader.
-func (s *Server) follow(tx *rule.Tx) {
+func (s *server) follow(tx *rule.Tx) {
 	s.become(tx, follower, SetOf(tx.From()))
 	s.loyalty.Arm(tx, s.options.Election)
 	s.patient(tx)
 }
 
-func (s *Server) stand(tx *rule.Tx, told bool) {
+func (s *server) stand(tx *rule.Tx, told bool) {
 	t := s.currentTerm.Get(tx) + 1
 	s.setTerm(tx, t)
 	s.votedFor.Set(tx, SetOf(s.self))
@@ -218,7 +222,7 @@ func (s *Server) stand(tx *rule.Tx, told bool) {
 }
 
 // ask is to say something to all other members.
-func (s *Server) ask(tx *rule.Tx, m any) {
+func (s *server) ask(tx *rule.Tx, m any) {
 	for _, p := range s.list(s.config(tx).All() &^ SetOf(s.self)) {
 		s.tellSeen(tx, p) // ahead of the request, so that a server which has lost its log does not vote
 		tx.Send(p, m)

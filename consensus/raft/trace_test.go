@@ -18,7 +18,7 @@ const firstEntries = 3
 // Events as etcd's Raft logs them for its TLA+ specification. The first trace is its own, of an election and a command, written in bench by
 // go test -tags with_tla -run Trace ./raft; the second is made up: a leader commits what nobody else has.
 func TestTraces(t *testing.T) {
-	w := World(Bounds{Servers: 3, Terms: 3, Entries: 5, Begin: []string{"111", "111", "111"}})
+	w := newWorld(Bounds{Servers: 3, Terms: 3, Entries: 5, Begin: []string{"111", "111", "111"}})
 	require.NoError(t, follow.Follow(w, etcdTrace(t, "etcd"), asEtcd, 2))
 	err := follow.Follow(w, etcdTrace(t, "hasty_commit"), asEtcd, 2)
 	var d *follow.Deviation
@@ -50,7 +50,7 @@ func etcdTrace(t *testing.T, name string) (trace []follow.State) {
 	return trace
 }
 
-func asEtcd(tx *rule.Tx, ss []*Server, s follow.State) error {
+func asEtcd(tx *rule.Tx, ss []*server, s follow.State) error {
 	for _, sv := range ss {
 		vote := int64(0)
 		if v := sv.votedFor.Get(tx); v != 0 {

@@ -17,7 +17,7 @@ import (
 // what it is. "without RULE/CONJUNCT" tells it for a table with a planted mistake.
 func TestTranscripts(t *testing.T) {
 	datadriven.Walk(t, "testdata/transcripts", func(t *testing.T, path string) {
-		var s *explore.Story[*Server]
+		var s *explore.Story[*server]
 		datadriven.RunTest(t, path, func(t *testing.T, d *datadriven.TestData) string {
 			if d.Cmd == "world" {
 				s = explore.Tell(storyWorld(t, d))
@@ -37,7 +37,7 @@ func TestTranscripts(t *testing.T) {
 	})
 }
 
-func storyWorld(t *testing.T, d *datadriven.TestData) rule.World[*Server] {
+func storyWorld(t *testing.T, d *datadriven.TestData) rule.World[*server] {
 	b := Bounds{Servers: 3, Terms: 9, Entries: 9}
 	for _, a := range d.CmdArgs {
 		number := func() int {
@@ -57,7 +57,7 @@ func storyWorld(t *testing.T, d *datadriven.TestData) rule.World[*Server] {
 			b.Change = Servers(number())
 		}
 	}
-	w := World(b)
+	w := newWorld(b)
 	for _, a := range d.CmdArgs {
 		if a.Key == "plant" {
 			plant(&w, a.Vals[0])
@@ -67,22 +67,22 @@ func storyWorld(t *testing.T, d *datadriven.TestData) rule.World[*Server] {
 }
 
 // plant puts a mistake into the table.
-func plant(w *rule.World[*Server], what string) {
+func plant(w *rule.World[*server], what string) {
 	for i, r := range w.Table.Rules {
 		switch {
 		case what == "counting" && r.Name() == "§3.6.2 commit": // whatever its term
-			w.Table.Rules[i] = rule.Upon(r.Name(), func(tx *rule.Tx, s *Server) bool {
+			w.Table.Rules[i] = rule.Upon(r.Name(), func(tx *rule.Tx, s *server) bool {
 				return tx.Given("leads", s.is(tx, leader)) && tx.Given("stored by most", s.stored(tx) > s.commitIndex.Get(tx))
-			}, func(tx *rule.Tx, s *Server) { s.commitIndex.Set(tx, s.stored(tx)) })
+			}, func(tx *rule.Tx, s *server) { s.commitIndex.Set(tx, s.stored(tx)) })
 		case what == "hasty" && r.Name() == "§6.4 answer reads": // without asking whether it still leads
-			w.Table.Rules[i] = promises(rule.Upon(r.Name(), func(tx *rule.Tx, s *Server) bool { return tx.Given("asked", len(s.reads.Get(tx)) > 0) },
-				func(tx *rule.Tx, s *Server) { s.reads.Set(tx, nil) }))
+			w.Table.Rules[i] = promises(rule.Upon(r.Name(), func(tx *rule.Tx, s *server) bool { return tx.Given("asked", len(s.reads.Get(tx)) > 0) },
+				func(tx *rule.Tx, s *server) { s.reads.Set(tx, nil) }))
 		}
 	}
 }
 
 // show is the servers, a line each.
-func show(s *explore.Story[*Server]) string {
+func show(s *explore.Story[*server]) string {
 	var out strings.Builder
 	tx, ss := s.Processes()
 	for _, s := range ss {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -36,18 +37,22 @@ type Bounds struct {
 
 // World is the table with its surroundings, for package explore: a step is a turn, and any server may stand at any moment,
 // as if a majority had missed its leader.
-func World(b Bounds) rule.World[*Server] {
+//
+//go:noinline
+func World(b Bounds) rule.World[*Server] { return opaque.World[Server](newWorld(b)) }
+
+func newWorld(b Bounds) rule.World[*server] {
 	o := Options{Trailing: 1, MessageBytes: 1, Servers: b.Members}
-	w := rule.World[*Server]{
-		Table: Table(o), StatesMax: b.States, Crashes: b.Crashes, Forget: b.Forget, Unsynced: b.Unsynced, Once: b.Once, Turns: true, MessagesMax: 4096,
+	w := rule.World[*server]{
+		Table: ownTable(o), StatesMax: b.States, Crashes: b.Crashes, Forget: b.Forget, Unsynced: b.Unsynced, Once: b.Once, Turns: true, MessagesMax: 4096,
 		UntrackedTimers: !b.Exact && !b.Whole, Unbatched: !b.Exact && !b.Whole,
 		Invariant: properties,
 		Lemmas:    lemmas,
-		Goal: func(tx *rule.Tx, ss []*Server) bool {
-			return slices.ContainsFunc(ss, func(s *Server) bool { return s.commitIndex.Get(tx) >= Index(b.Entries) })
+		Goal: func(tx *rule.Tx, ss []*server) bool {
+			return slices.ContainsFunc(ss, func(s *server) bool { return s.commitIndex.Get(tx) >= Index(b.Entries) })
 		},
-		Bound: func(tx *rule.Tx, ss []*Server) bool {
-			return !slices.ContainsFunc(ss, func(s *Server) bool { return s.log.Last(tx) > Index(b.Entries) || int(s.currentTerm.Get(tx)) > b.Terms })
+		Bound: func(tx *rule.Tx, ss []*server) bool {
+			return !slices.ContainsFunc(ss, func(s *server) bool { return s.log.Last(tx) > Index(b.Entries) || int(s.currentTerm.Get(tx)) > b.Terms })
 		},
 	}
 	for p := range b.Servers {
@@ -60,8 +65,8 @@ func World(b Bounds) rule.World[*Server] {
 		o.Servers = SetOf(w.Peers...)
 	}
 	o = o.orDefault()
-	w.Table.New = func(s *rule.Space) *Server { return newServer(s, o, ownHost, b.Servers) }
-	w.Table.Rules = slices.DeleteFunc(w.Table.Rules, func(r rule.Rule[*Server]) bool { return !b.has(r.Name()) })
+	w.Table.New = func(s *rule.Space) *server { return newServer(s, o, ownHost, b.Servers) }
+	w.Table.Rules = slices.DeleteFunc(w.Table.Rules, func(r rule.Rule[*server]) bool { return !b.has(r.Name()) })
 	for i, r := range w.Table.Rules {
 		w.Table.Rules[i] = promises(r)
 	}
@@ -72,7 +77,7 @@ func World(b Bounds) rule.World[*Server] {
 	if b.Whole {
 		return b.whole(w)
 	}
-	w.Moves = []rule.Rule[[]*Server]{b.stand(), b.client()}
+	w.Moves = []rule.Rule[[]*server]{b.stand(), b.client()}
 	return w
 }
 
@@ -93,10 +98,10 @@ func (b Bounds) has(name string) bool {
 }
 
 // begin gives a server its first log, and the newest term of all logs.
-func (b Bounds) begin() rule.Rule[*Server] {
-	return rule.Upon("begin", func(tx *rule.Tx, s *Server) bool {
+func (b Bounds) begin() rule.Rule[*server] {
+	return rule.Upon("begin", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("at first", s.currentTerm.Get(tx) == 0)
-	}, func(tx *rule.Tx, s *Server) {
+	}, func(tx *rule.Tx, s *server) {
 		s.currentTerm.Set(tx, Term(slices.Max([]byte(strings.Join(b.Begin, "")))-'0'))
 		for _, t := range b.Begin[s.self] {
 			s.log.Append(tx, Entry{Term: Term(t - '0')})
@@ -104,13 +109,13 @@ func (b Bounds) begin() rule.Rule[*Server] {
 	})
 }
 
-func (b Bounds) stand() rule.Rule[[]*Server] {
+func (b Bounds) stand() rule.Rule[[]*server] {
 	all := Servers(1<<b.Servers - 1).List()
-	return rule.For("stand", func(*rule.Tx, []*Server) []rule.Peer { return all }, func(tx *rule.Tx, ss []*Server, p rule.Peer) bool {
+	return rule.For("stand", func(*rule.Tx, []*server) []rule.Peer { return all }, func(tx *rule.Tx, ss []*server, p rule.Peer) bool {
 		return tx.Given("a term is left", int(ss[p].currentTerm.Get(tx)) < b.Terms) &&
 			tx.Given("role != leader", !ss[p].is(tx, leader)) &&
 			tx.Given("it may", b.may(p, ss[p].currentTerm.Get(tx)))
-	}, func(tx *rule.Tx, ss []*Server, p rule.Peer) {
+	}, func(tx *rule.Tx, ss []*server, p rule.Peer) {
 		tx.Inject(rule.Host, p, timeoutNow{ss[p].currentTerm.Get(tx)})
 	})
 }
@@ -125,7 +130,7 @@ type order struct {
 	What string
 }
 
-func (b Bounds) client() rule.Rule[[]*Server] {
+func (b Bounds) client() rule.Rule[[]*server] {
 	var all []order
 	for p := range rule.Peer(b.Servers) {
 		if b.Phases == "" || strings.Contains(b.Phases, "§5") {
@@ -138,12 +143,12 @@ func (b Bounds) client() rule.Rule[[]*Server] {
 		}
 	}
 	slices.SortFunc(all, func(a, b order) int { return cmp.Or(strings.Compare(a.What, b.What), cmp.Compare(a.To, b.To)) })
-	return rule.For("client", func(*rule.Tx, []*Server) []order { return all }, func(tx *rule.Tx, ss []*Server, o order) bool {
+	return rule.For("client", func(*rule.Tx, []*server) []order { return all }, func(tx *rule.Tx, ss []*server, o order) bool {
 		s := ss[o.To]
 		return tx.Given("it leads, or has applied something", s.is(tx, leader) || o.What == "snapshot" && s.lastApplied.Get(tx) > 0) &&
 			tx.Given("room", o.What != "propose" || s.log.Last(tx) < Index(b.Entries)) &&
 			tx.Given("in time", s.round.Get(tx) < b.rounds(o))
-	}, func(tx *rule.Tx, ss []*Server, o order) {
+	}, func(tx *rule.Tx, ss []*server, o order) {
 		tx.Inject(rule.Host, o.To, b.request(tx, ss, o))
 	})
 }
@@ -158,7 +163,7 @@ func (b Bounds) rounds(o order) uint64 {
 }
 
 // request is named after what it must see: a read's ID is what is committed, anywhere, when it is asked.
-func (b Bounds) request(tx *rule.Tx, ss []*Server, o order) any {
+func (b Bounds) request(tx *rule.Tx, ss []*server, o order) any {
 	switch o.What {
 	case "read":
 		return replog.Read{ID: newest(tx, ss)}
@@ -172,7 +177,7 @@ func (b Bounds) request(tx *rule.Tx, ss []*Server, o order) any {
 	return Propose{ID: uint64(o.To) + 1}
 }
 
-func newest(tx *rule.Tx, ss []*Server) (c Index) {
+func newest(tx *rule.Tx, ss []*server) (c Index) {
 	for _, s := range ss {
 		c = max(c, s.commitIndex.Get(tx))
 	}

@@ -15,7 +15,7 @@ type heartbeat struct{ Height uint64 }
 // heartbeatCount is how many heartbeats a follower may miss.
 const heartbeatCount = 5
 
-func restartPulse(tx *rule.Tx, s *State) {
+func restartPulse(tx *rule.Tx, s *state) {
 	wait := pacing.Interval(s.phases.Epoch.Pace, 0)
 	if !s.phases.Leads(tx) {
 		wait = min(wait, 1<<62/heartbeatCount) * heartbeatCount
@@ -24,44 +24,44 @@ func restartPulse(tx *rule.Tx, s *State) {
 }
 
 // ruleArtificialHeartbeat counts a decision as a sign of life.
-func ruleArtificialHeartbeat() rule.Rule[*State] {
+func ruleArtificialHeartbeat() rule.Rule[*state] {
 	return rule.On("InjectArtificialHeartbeat",
-		func(*rule.Tx, *State, host.Applied) bool { return true },
-		func(tx *rule.Tx, s *State, _ host.Applied) { s.pulse.Stop(tx) }).Keep()
+		func(*rule.Tx, *state, host.Applied) bool { return true },
+		func(tx *rule.Tx, s *state, _ host.Applied) { s.pulse.Stop(tx) }).Keep()
 }
 
 // ruleChangeRole starts the timer for the replica's role at a new height.
-func ruleChangeRole() rule.Rule[*State] {
-	return rule.Upon("ChangeRole", func(tx *rule.Tx, s *State) bool {
+func ruleChangeRole() rule.Rule[*state] {
+	return rule.Upon("ChangeRole", func(tx *rule.Tx, s *state) bool {
 		return tx.Given("idle without a timer", s.phases.Idle(tx) && !s.pulse.Armed(tx))
 	}, restartPulse)
 }
 
-func ruleLeaderTick() rule.Rule[*State] {
+func ruleLeaderTick() rule.Rule[*state] {
 	return rule.Upon("leaderTick",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("heartbeat is due", s.phases.Idle(tx) && s.phases.Leads(tx) && s.pulse.Expired(tx))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			tx.Early(rule.All, heartbeat{s.phases.Position(tx).Height})
 			restartPulse(tx, s)
 		})
 }
 
 // ruleHandleHeartbeat ignores a leader that is behind. The host brings either side up to date.
-func ruleHandleHeartbeat() rule.Rule[*State] {
+func ruleHandleHeartbeat() rule.Rule[*state] {
 	return rule.On("handleHeartBeat",
-		func(tx *rule.Tx, s *State, m heartbeat) bool {
+		func(tx *rule.Tx, s *state, m heartbeat) bool {
 			return tx.Given("from the leader", tx.From() == s.phases.Leader(tx) && m.Height >= s.phases.Position(tx).Height)
 		},
-		func(tx *rule.Tx, s *State, _ heartbeat) { restartPulse(tx, s) })
+		func(tx *rule.Tx, s *state, _ heartbeat) { restartPulse(tx, s) })
 }
 
-func ruleFollowerTick() rule.Rule[*State] {
+func ruleFollowerTick() rule.Rule[*state] {
 	return rule.Upon("followerTick",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("not complained", s.phases.MayComplain(tx)) &&
 				tx.Given("leader is silent", s.phases.Idle(tx) && !s.phases.Leads(tx) && s.pulse.Expired(tx))
 		},
-		func(tx *rule.Tx, s *State) { s.phases.Complain(tx) })
+		func(tx *rule.Tx, s *state) { s.phases.Complain(tx) })
 }

@@ -93,7 +93,7 @@ func (p policy) Rotations(members *consensus.Set, last pbft.Value, round uint64)
 	return allowed
 }
 
-func (s *State) proposedRotation(tx *rule.Tx) string {
+func (s *state) proposedRotation(tx *rule.Tx) string {
 	round := s.phases.Position(tx).Round
 	r := policy{}.computeUpdate(s.phases.Epoch.Members, s.phases.Last(tx), round)
 	if r.mayRedeem(round) {
@@ -104,10 +104,10 @@ func (s *State) proposedRotation(tx *rule.Tx) string {
 
 // rulePruneBlacklist notes, at the end of a height, the first blacklisted member that has taken part
 // since it was listed (pruneBlacklist in util.go).
-func rulePruneBlacklist() rule.Rule[*State] {
+func rulePruneBlacklist() rule.Rule[*state] {
 	return rule.On("pruneBlacklist",
-		func(*rule.Tx, *State, host.Applied) bool { return true },
-		func(tx *rule.Tx, s *State, _ host.Applied) {
+		func(*rule.Tx, *state, host.Applied) bool { return true },
+		func(tx *rule.Tx, s *state, _ host.Applied) {
 			for _, member := range rotationOf(s.phases.Last(tx)).blacklist {
 				if member == s.responsive.Get(tx) || s.phases.HasPrepared(tx, member) {
 					s.responsive.Set(tx, member)

@@ -6,41 +6,53 @@ import (
 
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pbft"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	phases     *pbft.State
 	pulse      *rule.Timer          // until the leader's next heartbeat, or a follower's complaint
 	responsive *rule.Var[rule.Peer] // a blacklisted member that has sent a prepare, or nobody
 }
 
-func newState(space *rule.Space, phases *pbft.State) *State {
-	s := &State{phases, space.Timer("heartbeat timer"), rule.Volatile(space, "responsive", nobody)}
+func newState(space *rule.Space, phases *pbft.State) *state {
+	s := &state{phases, space.Timer("heartbeat timer"), rule.Volatile(space, "responsive", nobody)}
 	phases.Rotation = s.proposedRotation
 	return s
 }
 
-func phasesOf(s *State) *pbft.State { return s.phases }
+func phasesOf(s *state) *pbft.State { return s.phases }
 
 // Protocol returns SmartBFT. Its name is "smartbft".
-func Protocol() host.Family[*State] {
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](family()) }
+
+func family() host.Family[*state] {
 	p := phases()
 	rules := slices.Concat(
-		[]rule.Rule[*State]{rulePruneBlacklist(), ruleArtificialHeartbeat()},
+		[]rule.Rule[*state]{rulePruneBlacklist(), ruleArtificialHeartbeat()},
 		rule.Embed(p.Rules(), phasesOf),
-		[]rule.Rule[*State]{ruleChangeRole(), ruleLeaderTick(), ruleHandleHeartbeat(), ruleFollowerTick()})
+		[]rule.Rule[*state]{ruleChangeRole(), ruleLeaderTick(), ruleHandleHeartbeat(), ruleFollowerTick()})
 	f := pbft.Family(p, rules, newState)
 	f.Traits.Rotates, f.Direct = true, canon.NewCodec(heartbeat{})
 	return f
 }
 
 // Spec returns what package assure verifies of [Protocol].
-func Spec() host.Spec[*State] {
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
 	const timing = "timing: heartbeats decide only when a member complains; see TestHeartbeats"
-	spec := pbft.Spec(phases(), Protocol(), phasesOf, "ChangeRole", "leaderTick", "followerTick")
+	spec := pbft.Spec(phases(), family(), phasesOf, "ChangeRole", "leaderTick", "followerTick")
 	maps.Copy(spec.Listed, map[string]string{
 		"ChangeRole/idle without a timer": timing,
 		"leaderTick/heartbeat is due":     timing,

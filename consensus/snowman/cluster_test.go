@@ -48,18 +48,18 @@ func TestMessageDelays(t *testing.T) {
 }
 
 // noisy makes member 0 also send member 1 queries that name so many new unknown blocks.
-func noisy(p Parameters, every time.Duration, blocks int) host.Family[*State] {
+func noisy(p Parameters, every time.Duration, blocks int) host.Family[*state] {
 	f, correct := p.family(), p.family().Table
-	f.Table = func(e host.Epoch) rule.Table[*State] {
+	f.Table = func(e host.Epoch) rule.Table[*state] {
 		var timer *rule.Timer
 		table := correct(e)
 		declare := table.New
-		table.New = func(space *rule.Space) *State { timer = space.Timer("noise"); return declare(space) }
+		table.New = func(space *rule.Space) *state { timer = space.Timer("noise"); return declare(space) }
 		table.Rules = append(table.Rules, rule.Upon("Noise",
-			func(tx *rule.Tx, _ *State) bool {
+			func(tx *rule.Tx, _ *state) bool {
 				return tx.Given("due", e.Self == 0 && (!timer.Armed(tx) || timer.Expired(tx)))
 			},
-			func(tx *rule.Tx, s *State) {
+			func(tx *rule.Tx, s *state) {
 				unknown := chain.HashOf(fmt.Append(nil, s.newToken(tx)))
 				tx.Send(1, query{Height: s.applied.Get(tx) + 1, Chain: slices.Repeat([]chain.Hash{unknown}, blocks)})
 				timer.Arm(tx, every)

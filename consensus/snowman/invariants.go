@@ -10,7 +10,7 @@ import (
 )
 
 // invariant holds whatever the samples are. It reads the hashes of host.ModelBody.
-func invariant(tx *rule.Tx, members []*State) error {
+func invariant(tx *rule.Tx, members []*state) error {
 	for _, s := range members {
 		if err := errors.Join(s.checkTree(tx), s.checkAccepted(tx)); err != nil {
 			return fmt.Errorf("%v %w", s.epoch.Self, err)
@@ -20,7 +20,7 @@ func invariant(tx *rule.Tx, members []*State) error {
 }
 
 // checkTree requires that a member can vote only for valid descendants of what it has accepted.
-func (s *State) checkTree(tx *rule.Tx) error {
+func (s *state) checkTree(tx *rule.Tx) error {
 	t := s.branches.Get(tx)
 	for _, b := range t.blocks {
 		id, parent := bytes.TrimRight(b.ID[:], "\x00"), bytes.TrimRight(b.Parent[:], "\x00")
@@ -32,7 +32,7 @@ func (s *State) checkTree(tx *rule.Tx) error {
 }
 
 // checkAccepted requires that a member stands by its acceptances, and decides only with a certificate.
-func (s *State) checkAccepted(tx *rule.Tx) error {
+func (s *state) checkAccepted(tx *rule.Tx) error {
 	decided, first := s.decided.Get(tx), s.epoch.First
 	if decided >= first {
 		if own := s.chainFrom(tx, decided); len(own) > 0 && s.acceptances.Weight(tx, decided, own[0]) < s.twoThirds {
@@ -46,6 +46,6 @@ func (s *State) checkAccepted(tx *rule.Tx) error {
 	return nil
 }
 
-func followsCorrectMember(before, after *rule.Tx, s *State) bool {
+func followsCorrectMember(before, after *rule.Tx, s *state) bool {
 	return s.acceptances.Weight(before, s.branches.Get(before).root.Height+1, s.branches.Get(after).root.ID) >= s.third
 }

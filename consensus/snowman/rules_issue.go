@@ -25,7 +25,7 @@ const hintsMax = 4
 
 // noteHint notes the sender's choice for the next height (Engine.issueFromByID). Proposals alone are
 // not enough: the host admits only two of an equivocator's, and others may prefer a third.
-func (s *State) noteHint(tx *rule.Tx, p preference) {
+func (s *state) noteHint(tx *rule.Tx, p preference) {
 	t := s.branches.Get(tx)
 	next := t.root.Height + 1
 	if p.Height > next || next-p.Height >= uint64(len(p.Chain)) || t.has(p.Chain[next-p.Height]) {
@@ -47,7 +47,7 @@ func (s *State) noteHint(tx *rule.Tx, p preference) {
 }
 
 // offers returns the new blocks whose parent is in the tree (Engine.shouldIssueBlock, canIssueChildOn).
-func offers(tx *rule.Tx, s *State) (all []offer) {
+func offers(tx *rule.Tx, s *state) (all []offer) {
 	t, requests, top := s.branches.Get(tx), s.requests.Get(tx), s.applied.Get(tx)+depthMax
 	isNew := func(b block) bool {
 		parent, known := t.find(b.Parent)
@@ -73,12 +73,12 @@ func offers(tx *rule.Tx, s *State) (all []offer) {
 
 // ruleIssue has the host fetch and validate a block (Engine.issue). A first child becomes preferred,
 // so it must wait for its proposer's window. A later one needs a poll for that.
-func ruleIssue() rule.Rule[*State] {
+func ruleIssue() rule.Rule[*state] {
 	return rule.For("Issue", offers,
-		func(tx *rule.Tx, s *State, o offer) bool {
+		func(tx *rule.Tx, s *state, o offer) bool {
 			return tx.Given("in its window, or not first", s.branches.Get(tx).hasChild(o.Block.Parent) || s.inWindow(tx, o))
 		},
-		func(tx *rule.Tx, s *State, o offer) {
+		func(tx *rule.Tx, s *state, o offer) {
 			b, token := o.Block, s.newToken(tx)
 			add(tx, s.requests, request{Block: b, Token: token})
 			tx.Early(rule.Host, host.Validate{Token: token, Height: b.Height, Body: b.ID, Parent: b.Parent})
@@ -86,10 +86,10 @@ func ruleIssue() rule.Rule[*State] {
 }
 
 // ruleDeliver adds a valid block to the tree (Engine.deliver, Topological.Add).
-func ruleDeliver() rule.Rule[*State] {
+func ruleDeliver() rule.Rule[*state] {
 	return rule.On("Deliver",
-		func(tx *rule.Tx, _ *State, m host.Validated) bool { return tx.Given("valid", m.Valid) },
-		func(tx *rule.Tx, s *State, m host.Validated) {
+		func(tx *rule.Tx, _ *state, m host.Validated) bool { return tx.Given("valid", m.Valid) },
+		func(tx *rule.Tx, s *state, m host.Validated) {
 			t := s.tree(tx)
 			if r, ok := s.takeRequest(tx, m.Token); ok && t.Add(r.Block.ID, r.Block.Parent) {
 				s.setTree(tx, t)
@@ -98,10 +98,10 @@ func ruleDeliver() rule.Rule[*State] {
 }
 
 // ruleRefuse takes the other verdicts (Engine.markAsUnverified).
-func ruleRefuse() rule.Rule[*State] {
+func ruleRefuse() rule.Rule[*state] {
 	return rule.On("Refuse",
-		func(*rule.Tx, *State, host.Validated) bool { return true },
-		func(tx *rule.Tx, s *State, m host.Validated) {
+		func(*rule.Tx, *state, host.Validated) bool { return true },
+		func(tx *rule.Tx, s *state, m host.Validated) {
 			if r, ok := s.takeRequest(tx, m.Token); ok {
 				add(tx, s.requests, request{Block: r.Block, Refused: true})
 			}
@@ -111,7 +111,7 @@ func ruleRefuse() rule.Rule[*State] {
 		})
 }
 
-func (s *State) takeRequest(tx *rule.Tx, token uint64) (request, bool) {
+func (s *state) takeRequest(tx *rule.Tx, token uint64) (request, bool) {
 	for _, r := range s.requests.Get(tx) {
 		if r.Token == token {
 			remove(tx, s.requests, func(other request) bool { return other == r })
@@ -121,7 +121,7 @@ func (s *State) takeRequest(tx *rule.Tx, token uint64) (request, bool) {
 	return request{}, false
 }
 
-func (s *State) newToken(tx *rule.Tx) uint64 {
+func (s *state) newToken(tx *rule.Tx) uint64 {
 	s.tokens.Set(tx, s.tokens.Get(tx)+1)
 	return s.tokens.Get(tx)
 }

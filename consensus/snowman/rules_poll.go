@@ -54,14 +54,14 @@ func union(lists ...[]rule.Peer) []rule.Peer {
 }
 
 // ruleRepoll keeps polls going while a block is processing (Engine.repoll, sendQuery).
-func ruleRepoll() rule.Rule[*State] {
+func ruleRepoll() rule.Rule[*state] {
 	return rule.Upon("Repoll",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("bootstrapped", s.bootstrapped(tx)) &&
 				tx.Given("a block is processing", len(s.branches.Get(tx).blocks) > 0) &&
 				tx.Given("the last polls are over", len(s.batch.Get(tx).Polls) == 0 && (!s.pauseTimer.Armed(tx) || s.pauseTimer.Expired(tx)))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			last, own := s.batch.Get(tx), answer{s.epoch.Self, s.branches.Get(tx).preferred(nil)}
 			b := batch{Number: last.Number + 1, Answers: []answer{own}, Fruitless: min(last.Fruitless+1, pausesMax)}
 			for range s.parameters.ConcurrentPolls {
@@ -74,7 +74,7 @@ func ruleRepoll() rule.Rule[*State] {
 		})
 }
 
-func (s *State) ask(tx *rule.Tx, members []rule.Peer) {
+func (s *state) ask(tx *rule.Tx, members []rule.Peer) {
 	next := s.branches.Get(tx).root.Height + 1
 	q := query{s.batch.Get(tx).Number, s.applied.Get(tx), next, upTo(s.chainFrom(tx, next), 1)}
 	for _, m := range members {
@@ -84,10 +84,10 @@ func (s *State) ask(tx *rule.Tx, members []rule.Peer) {
 }
 
 // ruleQuery answers with the preference, once that is durable (Engine.PullQuery, sendChits).
-func ruleQuery() rule.Rule[*State] {
+func ruleQuery() rule.Rule[*state] {
 	return rule.On("Query",
-		func(*rule.Tx, *State, query) bool { return true },
-		func(tx *rule.Tx, s *State, q query) {
+		func(*rule.Tx, *state, query) bool { return true },
+		func(tx *rule.Tx, s *state, q query) {
 			tx.Send(tx.From(), chits{q.Batch, s.applied.Get(tx), q.Height, s.chainFrom(tx, q.Height)})
 			s.noteFrontier(tx, q.Applied)
 			s.noteHint(tx, preference(q))
@@ -96,10 +96,10 @@ func ruleQuery() rule.Rule[*State] {
 
 // ruleChits counts a sampled member's first answer to the open polls (Engine.Chits). Any other answer
 // still shows that the member is responsive, and what it prefers.
-func ruleChits() rule.Rule[*State] {
+func ruleChits() rule.Rule[*state] {
 	return rule.On("Chits",
-		func(*rule.Tx, *State, chits) bool { return true },
-		func(tx *rule.Tx, s *State, c chits) {
+		func(*rule.Tx, *state, chits) bool { return true },
+		func(tx *rule.Tx, s *state, c chits) {
 			if slices.Contains(s.benched.Get(tx), tx.From()) {
 				s.noteLateAnswer(tx, c.Batch)
 			}
@@ -114,12 +114,12 @@ func ruleChits() rule.Rule[*State] {
 }
 
 // ruleQueryFailed benches the members that have not answered, and asks again (Engine.QueryFailed).
-func ruleQueryFailed() rule.Rule[*State] {
+func ruleQueryFailed() rule.Rule[*state] {
 	return rule.Upon("QueryFailed",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("a poll has timed out", len(s.batch.Get(tx).Polls) > 0 && s.queryTimer.Expired(tx))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			b := s.batch.Get(tx)
 			b.Overdue = true
 			s.batch.Set(tx, b)
@@ -132,7 +132,7 @@ func ruleQueryFailed() rule.Rule[*State] {
 // skipped returns the members not to wait for. They are still drawn, so a partition cannot shrink the
 // electorate. If too few others remain, polls wait for all instead of failing without end
 // (Engine.abortDueToInsufficientConnectedStake).
-func (s *State) skipped(tx *rule.Tx) []rule.Peer {
+func (s *state) skipped(tx *rule.Tx) []rule.Peer {
 	benched, responsive := s.benched.Get(tx), s.stakes.total()
 	for _, m := range benched {
 		responsive -= s.stakeOf(m)
@@ -145,14 +145,14 @@ func (s *State) skipped(tx *rule.Tx) []rule.Peer {
 
 // ruleRecordPoll applies the oldest poll as soon as no answer can change its effect
 // (earlyTermPoll.Finished, set.processFinishedPolls, Topological.RecordPoll).
-func ruleRecordPoll() rule.Rule[*State] {
+func ruleRecordPoll() rule.Rule[*state] {
 	return rule.For("RecordPoll",
-		func(tx *rule.Tx, s *State) [][]rule.Peer { return upTo(s.batch.Get(tx).Polls, 1) },
-		func(tx *rule.Tx, s *State, sample []rule.Peer) bool {
+		func(tx *rule.Tx, s *state) [][]rule.Peer { return upTo(s.batch.Get(tx).Polls, 1) },
+		func(tx *rule.Tx, s *state, sample []rule.Peer) bool {
 			t := s.tree(tx)
 			return tx.Given("settled", t.Processing() == 0 || t.Settled(s.votes(tx, sample)))
 		},
-		func(tx *rule.Tx, s *State, sample []rule.Peer) {
+		func(tx *rule.Tx, s *state, sample []rule.Peer) {
 			t, b := s.tree(tx), s.batch.Get(tx)
 			votes, _ := s.votes(tx, sample)
 			accepted := t.RecordPoll(votes)
@@ -170,7 +170,7 @@ func ruleRecordPoll() rule.Rule[*State] {
 }
 
 // votes gives each answer to its last processing block (Engine.getProcessingAncestor), once for each draw.
-func (s *State) votes(tx *rule.Tx, sample []rule.Peer) (votes []Vote, outstanding int) {
+func (s *state) votes(tx *rule.Tx, sample []rule.Peer) (votes []Vote, outstanding int) {
 	t, b, skipped := s.branches.Get(tx), s.batch.Get(tx), s.skipped(tx)
 	votes = make([]Vote, 0, len(b.Answers))
 	for len(sample) > 0 {

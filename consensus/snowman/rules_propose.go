@@ -16,7 +16,7 @@ type draft struct {
 }
 
 // inWindow reports whether the turns of all responsive members before the proposer have passed.
-func (s *State) inWindow(tx *rule.Tx, o offer) bool {
+func (s *state) inWindow(tx *rule.Tx, o offer) bool {
 	before, skipped := 0, s.skipped(tx)
 	for _, m := range s.stakes.proposers(s.epoch.Seed, o.Block.Height) {
 		if m == o.By {
@@ -30,48 +30,48 @@ func (s *State) inWindow(tx *rule.Tx, o offer) bool {
 }
 
 // ruleOpenWindow times a proposer's turn (the windows of proposervm). Idle time does not count.
-func ruleOpenWindow() rule.Rule[*State] {
+func ruleOpenWindow() rule.Rule[*state] {
 	return rule.Upon("OpenWindow",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("between windows", !s.windowTimer.Armed(tx) && s.window.Get(tx) < windows) &&
 				tx.Given("a block is wanted", s.hasWork.Get(tx) || len(offers(tx, s)) > 0)
 		},
-		func(tx *rule.Tx, s *State) { s.windowTimer.Arm(tx, s.timeout) })
+		func(tx *rule.Tx, s *state) { s.windowTimer.Arm(tx, s.timeout) })
 }
 
 // ruleNextWindow admits one more proposer (the windows of proposervm).
-func ruleNextWindow() rule.Rule[*State] {
+func ruleNextWindow() rule.Rule[*state] {
 	return rule.Upon("NextWindow",
-		func(tx *rule.Tx, s *State) bool { return tx.Given("timer expired", s.windowTimer.Expired(tx)) },
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) bool { return tx.Given("timer expired", s.windowTimer.Expired(tx)) },
+		func(tx *rule.Tx, s *state) {
 			s.windowTimer.Stop(tx)
 			s.window.Set(tx, s.window.Get(tx)+1)
 		})
 }
 
 // ruleWork notes that the application wants a block (Engine.Notify).
-func ruleWork() rule.Rule[*State] {
+func ruleWork() rule.Rule[*state] {
 	return rule.On("Work",
-		func(*rule.Tx, *State, host.Work) bool { return true },
-		func(tx *rule.Tx, s *State, _ host.Work) {
+		func(*rule.Tx, *state, host.Work) bool { return true },
+		func(tx *rule.Tx, s *state, _ host.Work) {
 			s.hasWork.Set(tx, s.hasRoom(tx))
 			s.reported.Set(tx, host.Entered{}) // the host answers each report once
 		})
 }
 
-func (s *State) hasRoom(tx *rule.Tx) bool {
+func (s *state) hasRoom(tx *rule.Tx) bool {
 	return s.branches.Get(tx).head().Height < s.applied.Get(tx)+uint64(s.parameters.Pipeline)
 }
 
 // ruleReport tells the host the next height to apply, and asks for work if a block could follow. It
 // has no counterpart.
-func ruleReport() rule.Rule[*State] {
+func ruleReport() rule.Rule[*state] {
 	return rule.Upon("Report",
-		func(tx *rule.Tx, s *State) bool {
+		func(tx *rule.Tx, s *state) bool {
 			last := s.reported.Get(tx)
 			return tx.Given("changed", last.Round != s.applied.Get(tx)+1 || last.Idle != s.idle(tx))
 		},
-		func(tx *rule.Tx, s *State) {
+		func(tx *rule.Tx, s *state) {
 			next := s.applied.Get(tx) + 1
 			e := host.Entered{View: viewOf(next), Leader: int(s.stakes.proposers(s.epoch.Seed, next)[0]), Idle: s.idle(tx)}
 			s.reported.Set(tx, e)
@@ -79,13 +79,13 @@ func ruleReport() rule.Rule[*State] {
 		})
 }
 
-func (s *State) idle(tx *rule.Tx) bool {
+func (s *state) idle(tx *rule.Tx) bool {
 	return !s.hasWork.Get(tx) && s.hasRoom(tx) && s.bootstrapped(tx) && !s.batch.Get(tx).Overdue
 }
 
 // nextDraft returns the position above the preferred head, unless a body is being built that may
 // still be of use.
-func nextDraft(tx *rule.Tx, s *State) []draft {
+func nextDraft(tx *rule.Tx, s *state) []draft {
 	t := s.branches.Get(tx)
 	if d := s.draft.Get(tx); !s.hasWork.Get(tx) || d.Token != 0 && t.has(d.Parent) {
 		return nil
@@ -95,14 +95,14 @@ func nextDraft(tx *rule.Tx, s *State) []draft {
 }
 
 // ruleBuild extends the preference (Engine.buildBlocks).
-func ruleBuild() rule.Rule[*State] {
+func ruleBuild() rule.Rule[*state] {
 	return rule.For("Build", nextDraft,
-		func(tx *rule.Tx, s *State, d draft) bool {
+		func(tx *rule.Tx, s *state, d draft) bool {
 			_, used := s.proposals.Own(tx, d.Slot)
 			return tx.Given("slot unused", !used) &&
 				tx.Given("in its window", s.inWindow(tx, offer{block{Height: d.Slot.Height, Parent: d.Parent}, s.epoch.Self}))
 		},
-		func(tx *rule.Tx, s *State, d draft) {
+		func(tx *rule.Tx, s *state, d draft) {
 			d.Token = s.newToken(tx)
 			s.draft.Set(tx, d)
 			tx.Early(rule.Host, host.Build{Token: d.Token, Height: d.Slot.Height, Parent: d.Parent})
@@ -110,12 +110,12 @@ func ruleBuild() rule.Rule[*State] {
 }
 
 // rulePropose adds the member's own block and sends it to all (Engine.issueWithAncestors).
-func rulePropose() rule.Rule[*State] {
+func rulePropose() rule.Rule[*state] {
 	return rule.On("Propose",
-		func(tx *rule.Tx, s *State, m host.Built) bool {
+		func(tx *rule.Tx, s *state, m host.Built) bool {
 			return tx.Given("awaited", m.Token == s.draft.Get(tx).Token)
 		},
-		func(tx *rule.Tx, s *State, m host.Built) {
+		func(tx *rule.Tx, s *state, m host.Built) {
 			t, d := s.tree(tx), s.draft.Get(tx)
 			if s.draft.Set(tx, draft{}); t.Add(m.Body, d.Parent) {
 				s.setTree(tx, t)

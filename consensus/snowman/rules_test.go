@@ -29,7 +29,7 @@ type member struct {
 	peers  []rule.Peer // the first two proposers come first
 	node   *simnode.Node
 	disk   *simdisk.Disk
-	module *rule.Module[*State]
+	module *rule.Module[*state]
 	sent   []rule.Message
 }
 

@@ -2,43 +2,48 @@ package snowman
 
 import (
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 const name = "snowman"
 
 // Protocol returns Snowman with the [Defaults]. Its name is "snowman".
-func Protocol() host.Family[*State] { return Defaults().family() }
+//
+//go:noinline
+func Protocol() host.Family[*State] { return opaque.Family[State](Defaults().family()) }
 
 // Protocol returns Snowman with these parameters, or host.ErrConfig.
+//
+//go:noinline
 func (p Parameters) Protocol() (host.Family[*State], error) {
 	if err := p.validate(); err != nil {
 		return host.Family[*State]{}, err
 	}
-	return p.family(), nil
+	return opaque.Family[State](p.family()), nil
 }
 
-func (p Parameters) family() host.Family[*State] {
+func (p Parameters) family() host.Family[*state] {
 	m := newMessages()
-	return host.Family[*State]{
+	return host.Family[*state]{
 		Name:                 name,
 		Traits:               host.Traits{Byzantine: true, Rotates: true, Speculates: true, Quorum: p.quorum()},
 		Facts:                []host.Kind{m.proposal, m.acceptance},
 		Direct:               m.direct,
 		DirectBytesPerSecond: p.BytesPerSecond,
 		VerifyDecision:       m.verifyDecision,
-		Table: func(e host.Epoch) rule.Table[*State] {
-			return rule.Table[*State]{Name: name, Rules: rules(e), New: func(space *rule.Space) *State { return newState(space, p, m, e) }}
+		Table: func(e host.Epoch) rule.Table[*state] {
+			return rule.Table[*state]{Name: name, Rules: rules(e), New: func(space *rule.Space) *state { return newState(space, p, m, e) }}
 		},
 	}
 }
 
 // rules leaves a replica that does not vote only the certificates to follow.
-func rules(e host.Epoch) []rule.Rule[*State] {
+func rules(e host.Epoch) []rule.Rule[*state] {
 	if !e.Voting() {
-		return []rule.Rule[*State]{ruleLearn(), ruleApplied(), ruleCertify(), ruleWork(), ruleReport()}
+		return []rule.Rule[*state]{ruleLearn(), ruleApplied(), ruleCertify(), ruleWork(), ruleReport()}
 	}
-	return []rule.Rule[*State]{
+	return []rule.Rule[*state]{
 		ruleLearn(), ruleApplied(), ruleStart(), ruleBootstrapped(), ruleAskFrontiers(),
 		ruleQuery(), ruleChits(), ruleQueryFailed(), ruleRecordPoll(), ruleFollow(), ruleCertify(),
 		ruleNextWindow(), ruleIssue(), ruleDeliver(), ruleRefuse(),

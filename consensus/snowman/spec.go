@@ -3,13 +3,18 @@ package snowman
 import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Spec returns what package assure verifies of [Protocol].
-func Spec() host.Spec[*State] {
-	return host.Spec[*State]{
-		Protocol:    Protocol(),
+//
+//go:noinline
+func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
+
+func newSpec() host.Spec[*state] {
+	return host.Spec[*state]{
+		Protocol:    Defaults().family(),
 		Models:      models(),
 		Invariant:   invariant,
 		FaultyFacts: faultyFacts,
@@ -39,11 +44,11 @@ func Spec() host.Spec[*State] {
 
 // models accept a block on a single draw. Sampling then fails all the time, which covers whatever a
 // Byzantine member could achieve by its answers, and decisions must agree nevertheless.
-func models() []host.Model[*State] {
+func models() []host.Model[*state] {
 	p := withThresholds(1, 1, 1, 1)
 	p.Pipeline = 2
 	reckless := p.family()
-	return []host.Model[*State]{
+	return []host.Model[*state]{
 		{
 			Name:     "one member, one height, a crash",
 			Protocol: reckless, Members: 1, Heights: 1, Crashes: 1, States: 500, Omit: []string{"OpenWindow", "QueryFailed"},
@@ -61,7 +66,7 @@ func models() []host.Model[*State] {
 
 // faultyFacts lets a Byzantine member propose rival and invalid blocks, and one with a false parent.
 // Acceptances need no list.
-func faultyFacts(_ host.Epoch, m host.Model[*State]) []rule.FaultyFacts {
+func faultyFacts(_ host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	child := func(parent block, payload byte) block {
 		return block{parent.Height + 1, host.ModelBody(parent.ID, 0, payload), parent.ID}
 	}

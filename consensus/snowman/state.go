@@ -7,12 +7,16 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // State is one replica's state in one epoch. It belongs to the rules.
-type State struct {
+type State opaque.State
+
+// state holds the cells of a State.
+type state struct {
 	messages
 	parameters       Parameters
 	epoch            host.Epoch
@@ -49,8 +53,8 @@ type State struct {
 	acceptances *rule.Pool[uint64, chain.Hash]
 }
 
-func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *State {
-	return &State{
+func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *state {
+	return &state{
 		messages: m, parameters: p, epoch: e, stakes: stakesOf(e.Members),
 		twoThirds: uint64(consensus.TwoThirds(e.Members.Total())),
 		third:     uint64(consensus.OneThird(e.Members.Total())),
@@ -86,12 +90,12 @@ func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *State 
 	}
 }
 
-func (s *State) tree(tx *rule.Tx) *Tree {
+func (s *state) tree(tx *rule.Tx) *Tree {
 	return &Tree{s.parameters, s.branches.Get(tx), s.streaks.Get(tx)}
 }
 
 // setTree writes to the disk only if more than the confidence has changed.
-func (s *State) setTree(tx *rule.Tx, t *Tree) {
+func (s *state) setTree(tx *rule.Tx, t *Tree) {
 	was := s.branches.Get(tx)
 	if s.streaks.Set(tx, t.streaks); was.root == t.root && was.final == t.final && slices.Equal(was.blocks, t.blocks) {
 		return
@@ -109,7 +113,7 @@ func (s *State) setTree(tx *rule.Tx, t *Tree) {
 }
 
 // chainFrom returns the accepted and preferred blocks from a height on, if it still has that height.
-func (s *State) chainFrom(tx *rule.Tx, height uint64) []chain.Hash {
+func (s *state) chainFrom(tx *rule.Tx, height uint64) []chain.Hash {
 	t, accepted := s.branches.Get(tx), s.accepted.Get(tx)
 	first := t.root.Height + 1 - uint64(len(accepted))
 	if height < first {
@@ -120,7 +124,7 @@ func (s *State) chainFrom(tx *rule.Tx, height uint64) []chain.Hash {
 	return append([]chain.Hash(nil), upTo(ids, depthMax)...)
 }
 
-func (s *State) stakeOf(member rule.Peer) uint64 {
+func (s *state) stakeOf(member rule.Peer) uint64 {
 	return uint64(s.epoch.Members.At(int(member)).Weight)
 }
 

@@ -19,24 +19,24 @@ const (
 	halveEvery   = 16 // heights
 )
 
-func (s *State) queryTimeout(tx *rule.Tx) time.Duration {
+func (s *state) queryTimeout(tx *rule.Tx) time.Duration {
 	return s.timeout << s.backoff.Get(tx).Doublings
 }
 
-func (s *State) noteTimeout(tx *rule.Tx) {
+func (s *state) noteTimeout(tx *rule.Tx) {
 	b := s.backoff.Get(tx)
 	b.TimedOut = s.batch.Get(tx).Number
 	s.backoff.Set(tx, b)
 }
 
 // noteLateAnswer takes the answer of a benched member. A member that is down sends none.
-func (s *State) noteLateAnswer(tx *rule.Tx, batch uint64) {
+func (s *state) noteLateAnswer(tx *rule.Tx, batch uint64) {
 	if b := s.backoff.Get(tx); batch > b.Doubled && batch <= b.TimedOut {
 		s.backoff.Set(tx, backoff{min(b.Doublings+1, doublingsMax), b.TimedOut, s.batch.Get(tx).Number})
 	}
 }
 
-func (s *State) relaxTimeout(tx *rule.Tx, applied uint64) {
+func (s *state) relaxTimeout(tx *rule.Tx, applied uint64) {
 	if b := s.backoff.Get(tx); b.Doublings > 0 && applied%halveEvery == 0 {
 		b.Doublings--
 		s.backoff.Set(tx, b)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -72,7 +73,10 @@ func (c choice) String() string {
 func (c choice) none() bool { return c.Round == NoRound }
 
 // Machine is a validator's state, by the names of the paper. What stands in it belongs to the rules; see [World].
-type Machine struct {
+type Machine opaque.State
+
+// machine holds the cells of a Machine.
+type machine struct {
 	self     rule.Peer
 	settings settings
 
@@ -115,9 +119,9 @@ type initial struct {
 type timeouts struct{ propose, prevote, precommit consensus.Pacemaker }
 
 // newMachine declares a validator's state.
-func newMachine(s *rule.Space, c settings) *Machine {
+func newMachine(s *rule.Space, c settings) *machine {
 	nothing := choice{Round: NoRound}
-	m := &Machine{
+	m := &machine{
 		self: s.Self(), settings: c,
 		height:           rule.Durable(s, "height", c.height),
 		round:            rule.Durable(s, "round", Round(0)),
@@ -147,25 +151,25 @@ func newMachine(s *rule.Space, c settings) *Machine {
 const slotsMax = 3 << 16
 
 // Thresholds, by weight.
-func (m *Machine) quorum() uint64 { return uint64(m.settings.share(m.settings.set.Total())) }   // 2f+1
-func (m *Machine) some() uint64   { return uint64(consensus.OneThird(m.settings.set.Total())) } // f+1
+func (m *machine) quorum() uint64 { return uint64(m.settings.share(m.settings.set.Total())) }   // 2f+1
+func (m *machine) some() uint64   { return uint64(consensus.OneThird(m.settings.set.Total())) } // f+1
 
-func (m *Machine) at(tx *rule.Tx, r Round, k Kind) slot { return slot{m.height.Get(tx), r, k} }
+func (m *machine) at(tx *rule.Tx, r Round, k Kind) slot { return slot{m.height.Get(tx), r, k} }
 
 // here is a slot of the current round.
-func (m *Machine) here(tx *rule.Tx, k Kind) slot { return m.at(tx, m.round.Get(tx), k) }
+func (m *machine) here(tx *rule.Tx, k Kind) slot { return m.at(tx, m.round.Get(tx), k) }
 
-func (m *Machine) leads(tx *rule.Tx, r Round) bool {
+func (m *machine) leads(tx *rule.Tx, r Round) bool {
 	return m.settings.leader(m.height.Get(tx), r) == m.self
 }
 
 // proposed is PROPOSAL(h, r, v, vr) from proposer(h, r).
-func (m *Machine) proposed(tx *rule.Tx, r Round, s said) bool {
+func (m *machine) proposed(tx *rule.Tx, r Round, s said) bool {
 	return m.said.Has(tx, m.settings.leader(m.height.Get(tx), r), m.at(tx, r, Proposal), s)
 }
 
 // proposedEver is PROPOSAL(h, r, v, *): with any validRound.
-func (m *Machine) proposedEver(tx *rule.Tx, r Round, s said) bool {
+func (m *machine) proposedEver(tx *rule.Tx, r Round, s said) bool {
 	for s.ValidRound = NoRound; s.ValidRound < r; s.ValidRound++ {
 		if m.proposed(tx, r, s) {
 			return true
@@ -174,58 +178,58 @@ func (m *Machine) proposedEver(tx *rule.Tx, r Round, s said) bool {
 	return false
 }
 
-func (m *Machine) votes(tx *rule.Tx, r Round, k Kind, v Value) uint64 {
+func (m *machine) votes(tx *rule.Tx, r Round, k Kind, v Value) uint64 {
 	return m.said.Weight(tx, m.at(tx, r, k), vote(v))
 }
 
-func (m *Machine) anyVotes(tx *rule.Tx, r Round, k Kind) uint64 {
+func (m *machine) anyVotes(tx *rule.Tx, r Round, k Kind) uint64 {
 	return m.said.WeightAny(tx, m.at(tx, r, k))
 }
 
 // proposals is the domain of rules about proposals of the current round with any validRound: each value at least once.
-func proposals(tx *rule.Tx, m *Machine) []said {
+func proposals(tx *rule.Tx, m *machine) []said {
 	return m.said.Values(tx, m.here(tx, Proposal))
 }
 
 // newProposals are those with validRound -1.
-func newProposals(tx *rule.Tx, m *Machine) []said {
+func newProposals(tx *rule.Tx, m *machine) []said {
 	return slices.DeleteFunc(proposals(tx, m), func(s said) bool { return s.ValidRound != NoRound })
 }
 
 // oldProposals are the others.
-func oldProposals(tx *rule.Tx, m *Machine) []said {
+func oldProposals(tx *rule.Tx, m *machine) []said {
 	return slices.DeleteFunc(proposals(tx, m), func(s said) bool { return s.ValidRound == NoRound })
 }
 
 // say is a broadcast of the paper: it leaves when it is durable, and counts at once.
 // A replica that is no validator only listens.
-func (m *Machine) say(tx *rule.Tx, k Kind, s said) {
+func (m *machine) say(tx *rule.Tx, k Kind, s said) {
 	if int(m.self) < m.settings.set.Len() {
 		m.said.Say(tx, m.here(tx, k), s)
 	}
 }
 
 // spoke reports that the validator has said something of a kind in this round.
-func (m *Machine) spoke(tx *rule.Tx, k Kind) bool {
+func (m *machine) spoke(tx *rule.Tx, k Kind) bool {
 	_, ok := m.said.Own(tx, m.here(tx, k))
 	return ok
 }
 
 // prevotes and precommits say a vote, and goes on to the next step.
-func (m *Machine) prevotes(tx *rule.Tx, v Value) {
+func (m *machine) prevotes(tx *rule.Tx, v Value) {
 	m.say(tx, Prevote, vote(v))
 	m.step.Set(tx, prevote)
 	m.timeoutPropose.Stop(tx)
 }
 
-func (m *Machine) precommits(tx *rule.Tx, v Value) {
+func (m *machine) precommits(tx *rule.Tx, v Value) {
 	m.say(tx, Precommit, vote(v))
 	m.step.Set(tx, precommit)
 	m.timeoutPrevote.Stop(tx)
 }
 
 // startRound is lines 11 to 21, but for the proposal itself, which is L14's. The proposer has a timeout too: getValue may take long.
-func (m *Machine) startRound(tx *rule.Tx, r Round) {
+func (m *machine) startRound(tx *rule.Tx, r Round) {
 	m.round.Set(tx, r)
 	m.step.Set(tx, propose)
 	m.timeoutPrevote.Stop(tx)
@@ -234,13 +238,13 @@ func (m *Machine) startRound(tx *rule.Tx, r Round) {
 	m.tell(tx)
 }
 
-func (m *Machine) arm(tx *rule.Tx, t *rule.Timer, p consensus.Pacemaker) {
+func (m *machine) arm(tx *rule.Tx, t *rule.Timer, p consensus.Pacemaker) {
 	t.Arm(tx, max(p.Timeout(uint64(m.round.Get(tx))), time.Nanosecond))
 }
 
 // tell reports the machine's position to the host, and calls getValue() if it needs a value. Neither
 // waits for the disk: nobody else hears of them, and a start repeats them.
-func (m *Machine) tell(tx *rule.Tx) {
+func (m *machine) tell(tx *rule.Tx) {
 	h, r, s := m.height.Get(tx), m.round.Get(tx), m.step.Get(tx)
 	tx.Early(rule.Host, host.Entered{View: slot{Height: h, Round: r}.view(), Leader: int(m.settings.leader(h, r)), Idle: s == waiting})
 	if s == propose && m.leads(tx, r) && m.valid.Get(tx).none() && m.ready.Get(tx) == (Value{}) && !m.spoke(tx, Proposal) {

@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -20,16 +21,20 @@ const (
 // Protocol returns Tendermint for package host. Its three timeouts are host.Config.Pace. It has the
 // store and the signatures of a [Replica], so Sign must return 64 bytes, and Sign and Verify must
 // depend on the cluster: the signed content does not.
-func Protocol() host.Family[*Machine] { return protocol(timeouts{}, wire.Options{}) }
+//
+//go:noinline
+func Protocol() host.Family[*Machine] {
+	return opaque.Family[Machine](protocol(timeouts{}, wire.Options{}))
+}
 
-func protocol(times timeouts, options wire.Options) host.Family[*Machine] {
+func protocol(times timeouts, options wire.Options) host.Family[*machine] {
 	facts := saidFacts()
 	options.Format, options.SignatureBytes = format{}, signatureBytes
-	return host.Family[*Machine]{
+	return host.Family[*machine]{
 		Name:   protocolName,
 		Traits: host.Traits{Byzantine: true, Rotates: true},
 		Facts:  []host.Kind{releasedKind{facts, options}},
-		Table: func(e host.Epoch) rule.Table[*Machine] {
+		Table: func(e host.Epoch) rule.Table[*machine] {
 			leaders := newSequence(e.Rotation, Height(e.Applied+1))
 			return table(settings{
 				set: e.Members, share: consensus.TwoThirds, height: Height(e.First), window: int(e.Window), facts: facts,

@@ -6,12 +6,12 @@ import (
 )
 
 // table is algorithm 1 of the paper. The rules are in the files rules_*.go by phase; their order is that in which they are tried.
-func table(c settings, over bindings) rule.Table[*Machine] {
-	return rule.Table[*Machine]{
+func table(c settings, over bindings) rule.Table[*machine] {
+	return rule.Table[*machine]{
 		Name:    protocolName,
 		Version: 1,
-		New:     func(s *rule.Space) *Machine { return newMachine(s, c) },
-		Rules: []rule.Rule[*Machine]{
+		New:     func(s *rule.Space) *machine { return newMachine(s, c) },
+		Rules: []rule.Rule[*machine]{
 			ruleAwake(), ruleStart(), ruleWork(), ruleReady(), ruleNextHeight(),
 			ruleL14(over.proposable), ruleL22(over.fresh), ruleL28(over.old), ruleL57(),
 			ruleL34(), ruleL36(over.proposals), ruleL44(), ruleL61(),
@@ -21,7 +21,7 @@ func table(c settings, over bindings) rule.Table[*Machine] {
 }
 
 // domain returns the bindings for which a rule is tried.
-type domain[B any] = func(*rule.Tx, *Machine) []B
+type domain[B any] = func(*rule.Tx, *machine) []B
 
 // bindings are the domains of the rules.
 type bindings struct {
@@ -36,10 +36,10 @@ func received() bindings {
 }
 
 // After a start, timers are set again. What was said is said again by the pool.
-func ruleAwake() rule.Rule[*Machine] {
-	return rule.Upon("awake", func(tx *rule.Tx, m *Machine) bool {
+func ruleAwake() rule.Rule[*machine] {
+	return rule.Upon("awake", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("after a start", !m.awake.Get(tx))
-	}, func(tx *rule.Tx, m *Machine) {
+	}, func(tx *rule.Tx, m *machine) {
 		m.awake.Set(tx, true)
 		if m.step.Get(tx) == propose {
 			m.arm(tx, m.timeoutPropose, m.settings.times.propose)
@@ -49,32 +49,32 @@ func ruleAwake() rule.Rule[*Machine] {
 }
 
 // A height begins with its first round when there is work, or when somebody else has begun it.
-func ruleStart() rule.Rule[*Machine] {
-	return rule.Upon("L10 start", func(tx *rule.Tx, m *Machine) bool {
+func ruleStart() rule.Rule[*machine] {
+	return rule.Upon("L10 start", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("step = waiting", m.step.Get(tx) == waiting) &&
 			tx.Given("work, or others began", m.work.Get(tx) || m.heard(tx, 0) > 0)
-	}, func(tx *rule.Tx, m *Machine) { m.startRound(tx, 0) })
+	}, func(tx *rule.Tx, m *machine) { m.startRound(tx, 0) })
 }
 
-func ruleWork() rule.Rule[*Machine] {
-	return rule.On("work", func(tx *rule.Tx, m *Machine, w host.Work) bool {
+func ruleWork() rule.Rule[*machine] {
+	return rule.On("work", func(tx *rule.Tx, m *machine, w host.Work) bool {
 		return tx.Given("of this height", Height(w.Height) == m.height.Get(tx))
-	}, func(tx *rule.Tx, m *Machine, _ host.Work) { m.work.Set(tx, true) })
+	}, func(tx *rule.Tx, m *machine, _ host.Work) { m.work.Set(tx, true) })
 }
 
 // The host answers getValue().
-func ruleReady() rule.Rule[*Machine] {
-	return rule.On("getValue", func(tx *rule.Tx, m *Machine, v host.Built) bool {
+func ruleReady() rule.Rule[*machine] {
+	return rule.On("getValue", func(tx *rule.Tx, m *machine, v host.Built) bool {
 		return tx.Given("of this height", Height(v.Height) == m.height.Get(tx))
-	}, func(tx *rule.Tx, m *Machine, v host.Built) { m.ready.Set(tx, Value(v.Body)) })
+	}, func(tx *rule.Tx, m *machine, v host.Built) { m.ready.Set(tx, Value(v.Body)) })
 }
 
 // Lines 52 to 54: the next height, as soon as the application has applied the decision.
-func ruleNextHeight() rule.Rule[*Machine] {
-	return rule.On("L52 next height", func(tx *rule.Tx, m *Machine, a host.Applied) bool {
+func ruleNextHeight() rule.Rule[*machine] {
+	return rule.On("L52 next height", func(tx *rule.Tx, m *machine, a host.Applied) bool {
 		return tx.Given("of this height", Height(a.Height) == m.height.Get(tx) || a.Restored && Height(a.Height) > m.height.Get(tx)) &&
 			tx.Given("decided", m.step.Get(tx) == done || a.Restored)
-	}, func(tx *rule.Tx, m *Machine, a host.Applied) {
+	}, func(tx *rule.Tx, m *machine, a host.Applied) {
 		h := Height(a.Height) + 1
 		m.height.Set(tx, h)
 		m.round.Set(tx, 0)

@@ -13,7 +13,7 @@ import (
 
 // Traces with the variables of TendermintAcc, the TLA+ specification that Apalache checks. In the second one a validator decides by its own precommit and a faulty one's.
 func TestTraces(t *testing.T) {
-	w := World(Bounds{Rounds: 1, Values: 1, Proposes: -1})
+	w := newWorld(Bounds{Rounds: 1, Values: 1, Proposes: -1})
 	require.NoError(t, follow.Follow(w, accTrace(t, "agreement"), asAcc, 2))
 	err := follow.Follow(w, accTrace(t, "lonely_decision"), asAcc, 2)
 	var d *follow.Deviation
@@ -31,7 +31,7 @@ func accTrace(t *testing.T, name string) []follow.State {
 	return trace
 }
 
-func asAcc(tx *rule.Tx, ms []*Machine, s follow.State) error {
+func asAcc(tx *rule.Tx, ms []*machine, s follow.State) error {
 	value := func(v Value) string {
 		if v == (Value{}) {
 			return "None"

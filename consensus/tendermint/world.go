@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -32,12 +33,16 @@ const faultyPeer rule.Peer = 3
 
 // World is algorithm 1 with its surroundings, for package explore. Its invariants are agreement, validity and what the paper's lemmas say
 // of single states. A validator that says two things in one place is an error by itself.
-func World(b Bounds) rule.World[*Machine] {
+//
+//go:noinline
+func World(b Bounds) rule.World[*Machine] { return opaque.World[Machine](newWorld(b)) }
+
+func newWorld(b Bounds) rule.World[*machine] {
 	c := settings{set: fourEqual(), share: consensus.TwoThirds, leader: b.leader, height: 1, facts: saidFacts(), first: initial{propose, true, !b.Silent}}
 	if b.Starts {
 		c.first.step = waiting
 	}
-	w := rule.World[*Machine]{
+	w := rule.World[*machine]{
 		Table:           table(c, b.domains().bindings()),
 		Forget:          b.Forget,
 		Peers:           []rule.Peer{0, 1, 2},
@@ -46,7 +51,7 @@ func World(b Bounds) rule.World[*Machine] {
 		MessagesMax:     64,
 		UntrackedTimers: true,
 		Goal:            allDecided,
-		Bound: func(tx *rule.Tx, ms []*Machine) bool {
+		Bound: func(tx *rule.Tx, ms []*machine) bool {
 			for _, m := range ms {
 				if int(m.round.Get(tx)) >= b.Rounds {
 					return false
@@ -99,17 +104,17 @@ type domains struct {
 	both   []roundSaid
 }
 
-func fixed[B any](all []B) domain[B] { return func(*rule.Tx, *Machine) []B { return all } }
+func fixed[B any](all []B) domain[B] { return func(*rule.Tx, *machine) []B { return all } }
 
 func (d *domains) bindings() bindings {
 	return bindings{
-		proposable: func(tx *rule.Tx, m *Machine) []said {
+		proposable: func(tx *rule.Tx, m *machine) []said {
 			if m.valid.Get(tx).none() {
 				return d.ready
 			}
 			return proposable(tx, m)
 		},
-		old:   func(tx *rule.Tx, m *Machine) []said { return d.old[min(int(m.round.Get(tx)), len(d.old)-1)] },
+		old:   func(tx *rule.Tx, m *machine) []said { return d.old[min(int(m.round.Get(tx)), len(d.old)-1)] },
 		fresh: fixed(d.fresh), proposals: fixed(d.fresh),
 		everProposed: fixed(d.both), decidedIn: fixed(d.rounds), later: fixed(d.rounds),
 	}
@@ -146,7 +151,7 @@ func (b Bounds) domains() *domains {
 	return d
 }
 
-func allDecided(tx *rule.Tx, ms []*Machine) bool {
+func allDecided(tx *rule.Tx, ms []*machine) bool {
 	for _, m := range ms {
 		if m.decided.Get(tx) == (Value{}) {
 			return false
@@ -164,7 +169,7 @@ var (
 	errRefused   = errors.New("accountability: a correct validator says what others refuse as a violation")
 )
 
-func (b Bounds) promises(tx *rule.Tx, ms []*Machine) error {
+func (b Bounds) promises(tx *rule.Tx, ms []*machine) error {
 	var first Value
 	for _, m := range ms {
 		switch d := m.decided.Get(tx); {
@@ -192,7 +197,7 @@ func (b Bounds) promises(tx *rule.Tx, ms []*Machine) error {
 // lemmas are what else must hold in every state, in the order of the paper's section on correctness.
 type lemmas struct{ b Bounds }
 
-func (l lemmas) check(tx *rule.Tx, ms []*Machine) error {
+func (l lemmas) check(tx *rule.Tx, ms []*machine) error {
 	for _, m := range ms {
 		if err := l.one(tx, m); err != nil {
 			return err
@@ -207,7 +212,7 @@ func (l lemmas) check(tx *rule.Tx, ms []*Machine) error {
 }
 
 // one is about a validator's variables.
-func (l lemmas) one(tx *rule.Tx, m *Machine) error {
+func (l lemmas) one(tx *rule.Tx, m *machine) error {
 	lock, valid, r, s := m.locked.Get(tx), m.valid.Get(tx), m.round.Get(tx), m.step.Get(tx)
 	switch {
 	case lock.Round > valid.Round || valid.Round > r:
@@ -227,7 +232,7 @@ func (l lemmas) one(tx *rule.Tx, m *Machine) error {
 }
 
 // disloyal is a prevote of round r for another value than the locked one that no polka of a round between the lock's and r allows.
-func (l lemmas) disloyal(tx *rule.Tx, m *Machine, lock choice, r Round) bool {
+func (l lemmas) disloyal(tx *rule.Tx, m *machine, lock choice, r Round) bool {
 	v := m.ownVote(tx, r, Prevote)
 	if lock.none() || v == (Value{}) || v == lock.Value {
 		return false
@@ -240,13 +245,13 @@ func (l lemmas) disloyal(tx *rule.Tx, m *Machine, lock choice, r Round) bool {
 	return true
 }
 
-func (m *Machine) ownVote(tx *rule.Tx, r Round, k Kind) Value {
+func (m *machine) ownVote(tx *rule.Tx, r Round, k Kind) Value {
 	s, _ := m.said.Own(tx, m.at(tx, r, k))
 	return s.Value
 }
 
 // round is about what a validator has said in a round.
-func (l lemmas) round(tx *rule.Tx, m *Machine, r Round) error {
+func (l lemmas) round(tx *rule.Tx, m *machine, r Round) error {
 	if s, ok := m.said.Own(tx, m.at(tx, r, Proposal)); ok {
 		switch {
 		case s.ValidRound != NoRound && m.votes(tx, s.ValidRound, Prevote, s.Value) < m.quorum():

@@ -13,7 +13,7 @@ var errUnproven = errors.New("service: a height is decided or left without a com
 
 // hosted turns w into a model of the table exactly as a replica runs it. Rules take their domains
 // from the pool, timers are tracked, and moves play the host.
-func (b Bounds) hosted(w rule.World[*Machine], c settings) rule.World[*Machine] {
+func (b Bounds) hosted(w rule.World[*machine], c settings) rule.World[*machine] {
 	d := b.domains()
 	c.first, c.window = initial{}, 2
 	w.Table, w.UntrackedTimers, w.MessagesMax = table(c, received()), false, 4096
@@ -22,9 +22,9 @@ func (b Bounds) hosted(w rule.World[*Machine], c settings) rule.World[*Machine] 
 	}
 	w.Moves = b.hostMoves(d)
 	w.Lemmas = lemmas{b}.check
-	w.Invariant = func(tx *rule.Tx, ms []*Machine) error { return b.hostedPromises(tx, ms, d) }
-	w.Goal = func(tx *rule.Tx, ms []*Machine) bool {
-		return allDecided(tx, ms) && !slices.ContainsFunc(ms, func(m *Machine) bool { return int(m.height.Get(tx)) < b.Heights })
+	w.Invariant = func(tx *rule.Tx, ms []*machine) error { return b.hostedPromises(tx, ms, d) }
+	w.Goal = func(tx *rule.Tx, ms []*machine) bool {
+		return allDecided(tx, ms) && !slices.ContainsFunc(ms, func(m *machine) bool { return int(m.height.Get(tx)) < b.Heights })
 	}
 	return w
 }
@@ -53,31 +53,31 @@ func (b Bounds) faultyFacts(d *domains) (facts []rule.Fact[slot, said]) {
 }
 
 // hostMove sends a validator one of the messages that its host could send it now.
-func hostMove[M any](name string, messages func(*rule.Tx, *Machine) []M) rule.Rule[[]*Machine] {
+func hostMove[M any](name string, messages func(*rule.Tx, *machine) []M) rule.Rule[[]*machine] {
 	type delivery struct {
 		To      rule.Peer
 		Message M
 	}
-	return rule.For(name, func(tx *rule.Tx, ms []*Machine) (all []delivery) {
+	return rule.For(name, func(tx *rule.Tx, ms []*machine) (all []delivery) {
 		for _, m := range ms {
 			for _, msg := range messages(tx, m) {
 				all = append(all, delivery{m.self, msg})
 			}
 		}
 		return all
-	}, func(*rule.Tx, []*Machine, delivery) bool { return true },
-		func(tx *rule.Tx, _ []*Machine, d delivery) { tx.Inject(rule.Host, d.To, d.Message) })
+	}, func(*rule.Tx, []*machine, delivery) bool { return true },
+		func(tx *rule.Tx, _ []*machine, d delivery) { tx.Inject(rule.Host, d.To, d.Message) })
 }
 
-func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*Machine] {
-	return []rule.Rule[[]*Machine]{
-		hostMove("work", func(tx *rule.Tx, m *Machine) (out []host.Work) {
+func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*machine] {
+	return []rule.Rule[[]*machine]{
+		hostMove("work", func(tx *rule.Tx, m *machine) (out []host.Work) {
 			if m.step.Get(tx) == waiting && !m.work.Get(tx) {
 				out = append(out, host.Work{View: host.View{Height: uint64(m.height.Get(tx))}})
 			}
 			return out
 		}),
-		hostMove("value", func(tx *rule.Tx, m *Machine) (out []host.Built) {
+		hostMove("value", func(tx *rule.Tx, m *machine) (out []host.Built) {
 			if m.step.Get(tx) == propose && m.leads(tx, m.round.Get(tx)) && m.ready.Get(tx) == (Value{}) && !m.spoke(tx, Proposal) {
 				for _, s := range d.ready {
 					out = append(out, host.Built{Height: uint64(m.height.Get(tx)), Body: chain.Hash(s.Value)})
@@ -85,13 +85,13 @@ func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*Machine] {
 			}
 			return out
 		}),
-		hostMove("certificate", func(tx *rule.Tx, m *Machine) []host.Learned {
+		hostMove("certificate", func(tx *rule.Tx, m *machine) []host.Learned {
 			if b.Heights == 1 || m.told.Get(tx) { // in a single height it would only cut the rounds short
 				return nil
 			}
 			return b.certificates(tx, m, m.height.Get(tx), d)
 		}),
-		hostMove("apply", func(tx *rule.Tx, m *Machine) (out []host.Applied) {
+		hostMove("apply", func(tx *rule.Tx, m *machine) (out []host.Applied) {
 			switch h := m.height.Get(tx); {
 			case int(h) >= b.Heights:
 			case m.told.Get(tx):
@@ -105,7 +105,7 @@ func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*Machine] {
 }
 
 // certificates returns a decision for each round and value of height h that has a quorum of precommits.
-func (b Bounds) certificates(tx *rule.Tx, m *Machine, h Height, d *domains) (out []host.Learned) {
+func (b Bounds) certificates(tx *rule.Tx, m *machine, h Height, d *domains) (out []host.Learned) {
 	for r := range Round(b.Rounds) {
 		for _, s := range d.fresh {
 			if m.said.Weight(tx, slot{h, r, Precommit}, vote(s.Value)) >= m.quorum() {
@@ -118,7 +118,7 @@ func (b Bounds) certificates(tx *rule.Tx, m *Machine, h Height, d *domains) (out
 
 // hostedPromises checks each height. A validator forgets its decision when it moves on, so agreement
 // is stated on certificates, by which any validator that is behind would decide.
-func (b Bounds) hostedPromises(tx *rule.Tx, ms []*Machine, d *domains) error {
+func (b Bounds) hostedPromises(tx *rule.Tx, ms []*machine, d *domains) error {
 	for h := Height(1); int(h) <= b.Heights; h++ {
 		var certified Value
 		for _, c := range b.certificates(tx, ms[0], h, d) {

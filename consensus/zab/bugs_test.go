@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-type schedule = ruletest.Schedule[*Server]
+type schedule = ruletest.Schedule[*server]
 
 func takeLead(s *schedule, leader, follower rule.Peer, only ...string) {
 	s.Step("move UpdateLeader", fmt.Sprint([]rule.Peer{leader, follower}))
@@ -19,7 +19,7 @@ func takeLead(s *schedule, leader, follower rule.Peer, only ...string) {
 }
 
 func TestKnownBugs(t *testing.T) {
-	for name, bug := range map[string]ruletest.Bug[*Server]{
+	for name, bug := range map[string]ruletest.Bug[*server]{
 		"ZOOKEEPER-4785: the epoch is stored before the history": {
 			Guards: []string{"FollowerProcessNEWLEADER/has the whole history", "LeaderProcessACKEPOCH as a promise/the follower is not ahead"},
 			Breaks: "leader p2 lacks entry",
@@ -54,7 +54,7 @@ func TestKnownBugs(t *testing.T) {
 			},
 		},
 	} {
-		require.NoError(t, bug.Check(Spec(), withOracle(host.Model[*Server]{Members: 3, Commands: 2, Reads: 1, Crashes: 1})), name)
+		require.NoError(t, bug.Check(newSpec(), withOracle(host.Model[*server]{Members: 3, Commands: 2, Reads: 1, Crashes: 1})), name)
 	}
 }
 
@@ -70,8 +70,8 @@ func TestNewLeaderIsAcknowledgedFromDisk(t *testing.T) {
 	}
 	c := stored(1)
 	require.NoError(t, c.Run(script))
-	c.Replace = append(c.Replace, rule.On("FollowerProcessNEWLEADER", func(*rule.Tx, *Server, newLeader) bool { return true },
-		func(tx *rule.Tx, s *Server, m newLeader) {
+	c.Replace = append(c.Replace, rule.On("FollowerProcessNEWLEADER", func(*rule.Tx, *server, newLeader) bool { return true },
+		func(tx *rule.Tx, s *server, m newLeader) {
 			s.currentEpoch.Set(tx, m.Session.Epoch)
 			tx.Early(tx.From(), ackNewLeader{m.Session})
 		}))

@@ -11,7 +11,7 @@ import (
 // invariant checks four of the nine invariants of Zab.tla, and that nothing committed is lost. Package
 // assure checks the other five for every log, against all that was ever delivered: Leadership2,
 // PrefixConsistency, Integrity, Agreement and TotalOrder.
-func invariant(tx *rule.Tx, servers []*Server) error {
+func invariant(tx *rule.Tx, servers []*server) error {
 	var histories []*logrules.Log
 	var newest uint64
 	for _, s := range servers {
@@ -26,7 +26,7 @@ func invariant(tx *rule.Tx, servers []*Server) error {
 			continue
 		}
 		epoch := s.epoch.Get(tx)
-		if slices.ContainsFunc(servers, func(o *Server) bool { return o != s && o.ownsEpoch(tx) && o.epoch.Get(tx) == epoch }) {
+		if slices.ContainsFunc(servers, func(o *server) bool { return o != s && o.ownsEpoch(tx) && o.epoch.Get(tx) == epoch }) {
 			return fmt.Errorf("zab: Leadership1: epoch %d has two leaders", epoch)
 		}
 		if inherited, _ := s.history.Floor(tx, zxid{Term: epoch}); s.last(tx) > inherited.Index && s.history.Committed(tx) < inherited.Index {
@@ -41,6 +41,6 @@ func invariant(tx *rule.Tx, servers []*Server) error {
 	return nil
 }
 
-func (s *Server) ownsEpoch(tx *rule.Tx) bool {
+func (s *server) ownsEpoch(tx *rule.Tx) bool {
 	return s.is(tx, leading) && s.phase.Get(tx) >= synchronization
 }

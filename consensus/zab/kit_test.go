@@ -12,29 +12,29 @@ import (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 type (
-	member       = ruletest.Member[*Server]
-	conversation = ruletest.Conversation[*Server]
+	member       = ruletest.Member[*server]
+	conversation = ruletest.Conversation[*server]
 )
 
 func at(epoch, index uint64) zxid { return zxid{Term: epoch, Index: index} }
 
 // stored returns one of three voters, in an epoch and with a history of the given epochs.
 func stored(epoch uint64, history ...uint64) conversation {
-	return conversation{Protocol: Protocol(), Voters: []rule.Peer{0, 1, 2}, Stored: func(tx *rule.Tx, s *Server) {
+	return conversation{Protocol: family(), Voters: []rule.Peer{0, 1, 2}, Stored: func(tx *rule.Tx, s *server) {
 		s.accepted.Set(tx, promise{epoch, 2})
 		s.currentEpoch.Set(tx, epoch)
 		s.history.Append(tx, ruletest.Entries(history...)...)
 	}}
 }
 
-func epochs(tx *rule.Tx, s *Server) any {
+func epochs(tx *rule.Tx, s *server) any {
 	return []uint64{s.accepted.Get(tx).Epoch, s.currentEpoch.Get(tx)}
 }
-func roleOf(tx *rule.Tx, s *Server) any    { return s.role.Get(tx) }
-func summaryOf(tx *rule.Tx, s *Server) any { return s.summary(tx) }
-func committed(tx *rule.Tx, s *Server) any { return s.history.Committed(tx) }
+func roleOf(tx *rule.Tx, s *server) any    { return s.role.Get(tx) }
+func summaryOf(tx *rule.Tx, s *server) any { return s.summary(tx) }
+func committed(tx *rule.Tx, s *server) any { return s.history.Committed(tx) }
 
-func appoint(m *member) { m.Receive(rule.Host, func(tx *rule.Tx, s *Server) { s.lead(tx, 1) }) }
+func appoint(m *member) { m.Receive(rule.Host, func(tx *rule.Tx, s *server) { s.lead(tx, 1) }) }
 
 // establish makes the member the leader of an epoch, with member 1 as its follower.
 func establish(m *member, epoch uint64) {

@@ -46,32 +46,32 @@ type learner struct {
 const windowMin = 4 << 10
 
 // recipients is the domain of the rules with which a leader sends, once discovery is over.
-func recipients(tx *rule.Tx, s *Server) []rule.Peer {
+func recipients(tx *rule.Tx, s *server) []rule.Peer {
 	if !s.is(tx, leading) || s.phase.Get(tx) < synchronization {
 		return nil
 	}
 	return s.history.Others(tx)
 }
 
-func (s *Server) stage(tx *rule.Tx, p rule.Peer) stage { return s.learners.Get(tx, p).Stage }
+func (s *server) stage(tx *rule.Tx, p rule.Peer) stage { return s.learners.Get(tx, p).Stage }
 
-func (s *Server) quorumAt(tx *rule.Tx, least stage) bool {
+func (s *server) quorumAt(tx *rule.Tx, least stage) bool {
 	return s.history.Quorum(tx, func(p rule.Peer) bool { return s.stage(tx, p) >= least })
 }
 
-func (s *Server) sessionOf(tx *rule.Tx, p rule.Peer) session {
+func (s *server) sessionOf(tx *rule.Tx, p rule.Peer) session {
 	return session{s.epoch.Get(tx), s.learners.Get(tx, p).Session}
 }
 
 // fromLearner reports whether a message belongs to this leader's current session with its sender.
-func (s *Server) fromLearner(tx *rule.Tx, m session) bool {
+func (s *server) fromLearner(tx *rule.Tx, m session) bool {
 	return s.is(tx, leading) && m == s.sessionOf(tx, tx.From())
 }
 
-func (s *Server) acked(tx *rule.Tx, p rule.Peer) uint64 { return s.learners.Get(tx, p).Acked }
+func (s *server) acked(tx *rule.Tx, p rule.Peer) uint64 { return s.learners.Get(tx, p).Acked }
 
 // available returns the last index that a learner may get. Observers get only what is committed.
-func (s *Server) available(tx *rule.Tx, p rule.Peer) uint64 {
+func (s *server) available(tx *rule.Tx, p rule.Peer) uint64 {
 	if s.history.Config(tx).Has(p) {
 		return s.last(tx)
 	}
@@ -80,7 +80,7 @@ func (s *Server) available(tx *rule.Tx, p rule.Peer) uint64 {
 
 // send sends within a session. During broadcast the leader's epochs are on its disk, so that proposals
 // can leave while it writes them.
-func (s *Server) send(tx *rule.Tx, to rule.Peer, m any) {
+func (s *server) send(tx *rule.Tx, to rule.Peer, m any) {
 	if s.phase.Get(tx) == broadcast {
 		tx.Early(to, m)
 	} else {
@@ -89,7 +89,7 @@ func (s *Server) send(tx *rule.Tx, to rule.Peer, m any) {
 }
 
 // acknowledge frees the window up to an index.
-func (s *Server) acknowledge(tx *rule.Tx, l *learner, index uint64) {
+func (s *server) acknowledge(tx *rule.Tx, l *learner, index uint64) {
 	freed := logrules.Bytes(s.history.Entries(tx, l.Acked, index))
 	if l.Acked = max(l.Acked, index); l.Acked >= l.Sent {
 		freed = l.Flight // including entries that were compacted meanwhile
@@ -101,7 +101,7 @@ func (s *Server) acknowledge(tx *rule.Tx, l *learner, index uint64) {
 }
 
 // measureDelay is called at each tick.
-func (s *Server) measureDelay(l *learner) {
+func (s *server) measureDelay(l *learner) {
 	if l.Acked >= l.Mark {
 		if l.Window <= windowMin {
 			l.Latency = l.Delay

@@ -8,17 +8,17 @@ import (
 
 // leaderBroadcastRules send what is due at the end of a turn, so that one PROPOSAL carries all of that
 // turn's requests, its commits and its read barriers.
-func leaderBroadcastRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
-		rule.On("LeaderProcessRequest", func(tx *rule.Tx, s *Server, _ replog.Propose) bool {
+func leaderBroadcastRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
+		rule.On("LeaderProcessRequest", func(tx *rule.Tx, s *server, _ replog.Propose) bool {
 			return tx.Given("is broadcasting and has room", s.leadsIn(tx, broadcast) && s.requests.HasRoom(tx))
-		}, func(tx *rule.Tx, s *Server, m replog.Propose) {
+		}, func(tx *rule.Tx, s *server, m replog.Propose) {
 			s.history.Append(tx, replog.Entry{Term: s.epoch.Get(tx), ID: m.ID, Data: m.Data})
 		}),
 
-		rule.On("LeaderProcessACK", func(tx *rule.Tx, s *Server, m ack) bool {
+		rule.On("LeaderProcessACK", func(tx *rule.Tx, s *server, m ack) bool {
 			return tx.Given("in this session", s.fromLearner(tx, m.Session))
-		}, func(tx *rule.Tx, s *Server, m ack) {
+		}, func(tx *rule.Tx, s *server, m ack) {
 			l := s.learners.Get(tx, tx.From())
 			l.Heard = true
 			s.acknowledge(tx, &l, m.Index)
@@ -26,14 +26,14 @@ func leaderBroadcastRules() []rule.Rule[*Server] {
 			s.requests.Confirm(tx, tx.From(), m.Round)
 		}),
 
-		rule.Upon("LeaderTryToCommit", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("LeaderTryToCommit", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("a quorum has logged more", s.leadsIn(tx, broadcast) && s.logged(tx) > s.history.Committed(tx))
-		}, func(tx *rule.Tx, s *Server) { s.history.Commit(tx, s.logged(tx)) }),
+		}, func(tx *rule.Tx, s *server) { s.history.Commit(tx, s.logged(tx)) }),
 
 		// Proposals go to all that have acknowledged the epoch, without waiting for their ACKLD.
-		rule.For("LeaderProcessRequest PROPOSAL", recipients, func(tx *rule.Tx, s *Server, p rule.Peer) bool {
+		rule.For("LeaderProcessRequest PROPOSAL", recipients, func(tx *rule.Tx, s *server, p rule.Peer) bool {
 			return tx.Given("entries are due", len(s.sendable(tx, p)) > 0)
-		}, func(tx *rule.Tx, s *Server, p rule.Peer) {
+		}, func(tx *rule.Tx, s *server, p rule.Peer) {
 			l := s.learners.Get(tx, p)
 			entries := logrules.Batch(s.sendable(tx, p), min(s.setup.MessageBytes, l.Window-l.Flight))
 			l.Committed, l.Round = s.history.Committed(tx), s.requests.Round(tx)
@@ -42,13 +42,13 @@ func leaderBroadcastRules() []rule.Rule[*Server] {
 			s.learners.Set(tx, p, l)
 		}),
 
-		rule.For("host: confirm the leader", recipients, func(tx *rule.Tx, s *Server, p rule.Peer) bool {
+		rule.For("host: confirm the leader", recipients, func(tx *rule.Tx, s *server, p rule.Peer) bool {
 			return tx.Given("a voter was not asked", s.learners.Get(tx, p).Round < s.requests.Round(tx) && s.stage(tx, p) >= streaming && s.history.Config(tx).Has(p))
-		}, func(tx *rule.Tx, s *Server, p rule.Peer) { s.ping(tx, p, s.learners.Get(tx, p)) }),
+		}, func(tx *rule.Tx, s *server, p rule.Peer) { s.ping(tx, p, s.learners.Get(tx, p)) }),
 
-		rule.For("LeaderTryToCommit COMMIT", recipients, func(tx *rule.Tx, s *Server, p rule.Peer) bool {
+		rule.For("LeaderTryToCommit COMMIT", recipients, func(tx *rule.Tx, s *server, p rule.Peer) bool {
 			return tx.Given("a commit is due", s.commitDue(tx, p))
-		}, func(tx *rule.Tx, s *Server, p rule.Peer) {
+		}, func(tx *rule.Tx, s *server, p rule.Peer) {
 			l := s.learners.Get(tx, p)
 			l.Committed = s.history.Committed(tx)
 			s.learners.Set(tx, p, l)
@@ -59,7 +59,7 @@ func leaderBroadcastRules() []rule.Rule[*Server] {
 
 // logged returns the last index that a quorum has on disk. A follower counts only after ACKLD: until
 // then its currentEpoch is old, and it would accept a leader without these entries.
-func (s *Server) logged(tx *rule.Tx) uint64 {
+func (s *server) logged(tx *rule.Tx) uint64 {
 	return s.history.Agreed(tx, s.history.Synced(tx), func(p rule.Peer) uint64 {
 		if l := s.learners.Get(tx, p); l.Stage >= synced {
 			return l.Acked
@@ -72,7 +72,7 @@ func (s *Server) logged(tx *rule.Tx) uint64 {
 const windowMessages = 256
 
 // sendable returns the entries that a learner lacks, if its window has room for the first.
-func (s *Server) sendable(tx *rule.Tx, p rule.Peer) []replog.Entry {
+func (s *server) sendable(tx *rule.Tx, p rule.Peer) []replog.Entry {
 	l := s.learners.Get(tx, p)
 	entries := s.history.Entries(tx, l.Sent, s.available(tx, p))
 	if l.Stage < streaming || len(entries) == 0 || l.Flight > windowMessages*s.setup.MessageBytes ||
@@ -82,35 +82,35 @@ func (s *Server) sendable(tx *rule.Tx, p rule.Peer) []replog.Entry {
 	return entries
 }
 
-func (s *Server) commitDue(tx *rule.Tx, p rule.Peer) bool {
+func (s *server) commitDue(tx *rule.Tx, p rule.Peer) bool {
 	l := s.learners.Get(tx, p)
 	return l.Stage == serving && l.Committed < min(l.Sent, s.history.Committed(tx))
 }
 
-func followerBroadcastRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
+func followerBroadcastRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
 		// This is also FollowerProcessPROPOSALInSync.
-		rule.On("FollowerProcessPROPOSAL", func(tx *rule.Tx, s *Server, m proposal) bool {
+		rule.On("FollowerProcessPROPOSAL", func(tx *rule.Tx, s *server, m proposal) bool {
 			return tx.Given("in this session", s.inSession(tx, m.Session)) &&
 				tx.Given("is the next zxid", m.After == s.last(tx))
-		}, func(tx *rule.Tx, s *Server, m proposal) {
+		}, func(tx *rule.Tx, s *server, m proposal) {
 			s.history.Append(tx, m.Entries...)
 			s.deliver(tx, m.Committed)
 			s.scheduleAck(tx, m.Round)
 		}),
 
-		rule.On("FollowerProcessPROPOSAL after a gap", func(tx *rule.Tx, s *Server, m proposal) bool {
+		rule.On("FollowerProcessPROPOSAL after a gap", func(tx *rule.Tx, s *server, m proposal) bool {
 			return tx.Given("one was lost", s.inSession(tx, m.Session) && m.After > s.last(tx))
-		}, func(tx *rule.Tx, s *Server, m proposal) { s.requestSync(tx, m.Session.Number) }),
+		}, func(tx *rule.Tx, s *server, m proposal) { s.requestSync(tx, m.Session.Number) }),
 
-		rule.On("FollowerProcessCOMMIT", func(tx *rule.Tx, s *Server, m commit) bool {
+		rule.On("FollowerProcessCOMMIT", func(tx *rule.Tx, s *server, m commit) bool {
 			return tx.Given("in this session", s.inSession(tx, m.Session))
-		}, func(tx *rule.Tx, s *Server, m commit) { s.deliver(tx, m.Committed) }),
+		}, func(tx *rule.Tx, s *server, m commit) { s.deliver(tx, m.Committed) }),
 
 		// One ACK covers a turn. It leaves when the turn is on disk.
-		rule.Upon("FollowerProcessPROPOSAL ACK", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("FollowerProcessPROPOSAL ACK", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("is due", s.link.Get(tx).AckDue)
-		}, func(tx *rule.Tx, s *Server) {
+		}, func(tx *rule.Tx, s *server) {
 			l := s.link.Get(tx)
 			l.AckDue = false
 			s.link.Set(tx, l)
@@ -120,13 +120,13 @@ func followerBroadcastRules() []rule.Rule[*Server] {
 }
 
 // deliver commits entries, unless UPTODATE is yet to come.
-func (s *Server) deliver(tx *rule.Tx, committed uint64) {
+func (s *server) deliver(tx *rule.Tx, committed uint64) {
 	if s.phase.Get(tx) == broadcast {
 		s.history.Commit(tx, committed)
 	}
 }
 
-func (s *Server) scheduleAck(tx *rule.Tx, round uint64) {
+func (s *server) scheduleAck(tx *rule.Tx, round uint64) {
 	l := s.link.Get(tx)
 	l.Round, l.AckDue = max(l.Round, round), true
 	s.link.Set(tx, l)

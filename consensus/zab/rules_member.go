@@ -8,39 +8,39 @@ import (
 // memberRules change the voters and the leader. From a reconfig proposal until its activation, every
 // phase needs a quorum of the old voters and one of the new. The activation is an entry too, so that
 // a member's history alone says which quorums it needs.
-func memberRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
-		rule.On("reconfig: propose", func(tx *rule.Tx, s *Server, _ replog.Reconfigure) bool {
+func memberRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
+		rule.On("reconfig: propose", func(tx *rule.Tx, s *server, _ replog.Reconfigure) bool {
 			return tx.Given("is broadcasting and has room", s.leadsIn(tx, broadcast) && s.requests.HasRoom(tx)) &&
 				tx.Given("the last one is over", s.history.ConfigCommitted(tx) && len(s.history.Config(tx).Outgoing) == 0)
-		}, func(tx *rule.Tx, s *Server, m replog.Reconfigure) {
+		}, func(tx *rule.Tx, s *server, m replog.Reconfigure) {
 			s.reconfig.Set(tx, m.ID)
 			s.proposeConfig(tx, replog.Config{Voters: m.Voters, Outgoing: s.history.Config(tx).Voters})
 		}),
 
-		rule.Upon("reconfig: activate", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("reconfig: activate", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("leads old and new voters", s.leadsIn(tx, broadcast) && len(s.history.Config(tx).Outgoing) > 0) &&
 				tx.Given("both have committed the proposal", s.history.ConfigCommitted(tx))
-		}, func(tx *rule.Tx, s *Server) { s.proposeConfig(tx, replog.Config{Voters: s.history.Config(tx).Voters}) }),
+		}, func(tx *rule.Tx, s *server) { s.proposeConfig(tx, replog.Config{Voters: s.history.Config(tx).Voters}) }),
 
-		rule.Upon("reconfig: step down", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("reconfig: step down", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("the leader's removal is committed", s.leadsIn(tx, broadcast) && !s.history.Electable(tx))
-		}, func(tx *rule.Tx, s *Server) { s.look(tx) }),
+		}, func(tx *rule.Tx, s *server) { s.look(tx) }),
 
-		rule.Upon("host: hand over", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("host: hand over", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("the successor is ready", s.requests.CanHandOver(tx, s.acked))
-		}, func(tx *rule.Tx, s *Server) {
+		}, func(tx *rule.Tx, s *server) {
 			to := s.requests.HandOver(tx)
 			tx.Send(to, takeOver{s.sessionOf(tx, to)})
 			s.look(tx)
 		}),
 
-		rule.On("host: take over", func(tx *rule.Tx, s *Server, m takeOver) bool {
+		rule.On("host: take over", func(tx *rule.Tx, s *server, m takeOver) bool {
 			return tx.Given("in this epoch", s.inEpoch(tx, m.Session))
-		}, func(tx *rule.Tx, s *Server, _ takeOver) { s.lead(tx, s.clock.Get(tx)+1) }),
+		}, func(tx *rule.Tx, s *server, _ takeOver) { s.lead(tx, s.clock.Get(tx)+1) }),
 	}
 }
 
-func (s *Server) proposeConfig(tx *rule.Tx, c replog.Config) {
+func (s *server) proposeConfig(tx *rule.Tx, c replog.Config) {
 	s.history.Append(tx, replog.Entry{Term: s.epoch.Get(tx), ID: s.reconfig.Get(tx), Config: &c})
 }

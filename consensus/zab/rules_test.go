@@ -176,7 +176,7 @@ func TestReconfigNeedsBothQuorums(t *testing.T) {
 			m.ExpectState(committed, 2)
 			m.ExpectState(roleOf, looking)
 			m.Restart()
-			m.ExpectState(func(tx *rule.Tx, s *Server) any { return s.history.Config(tx).Voters }, []rule.Peer{3})
+			m.ExpectState(func(tx *rule.Tx, s *server) any { return s.history.Config(tx).Voters }, []rule.Peer{3})
 		}))
 	}
 }

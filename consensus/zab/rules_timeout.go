@@ -6,15 +6,15 @@ import (
 )
 
 // timeoutRules detect failures and lost messages. They implement the action Timeout of Zab.tla.
-func timeoutRules() []rule.Rule[*Server] {
-	return []rule.Rule[*Server]{
-		rule.Upon("Timeout: send PING", func(tx *rule.Tx, s *Server) bool {
+func timeoutRules() []rule.Rule[*server] {
+	return []rule.Rule[*server]{
+		rule.Upon("Timeout: send PING", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("the leader's tick is due", s.is(tx, leading) && s.tick.Expired(tx))
-		}, func(tx *rule.Tx, s *Server) { s.pingAll(tx) }),
+		}, func(tx *rule.Tx, s *server) { s.pingAll(tx) }),
 
-		rule.On("Timeout: answer PING", func(tx *rule.Tx, s *Server, m ping) bool {
+		rule.On("Timeout: answer PING", func(tx *rule.Tx, s *server, m ping) bool {
 			return tx.Given("in this epoch", s.inEpoch(tx, m.Session))
-		}, func(tx *rule.Tx, s *Server, m ping) {
+		}, func(tx *rule.Tx, s *server, m ping) {
 			if !s.inSession(tx, m.Session) || m.Sent > s.last(tx) || m.UpToDate && s.phase.Get(tx) != broadcast {
 				s.requestSync(tx, m.Session.Number)
 				return
@@ -23,18 +23,18 @@ func timeoutRules() []rule.Rule[*Server] {
 			s.scheduleAck(tx, m.Round)
 		}),
 
-		rule.On("host: a long message is arriving", func(tx *rule.Tx, s *Server, _ replog.Arriving) bool {
+		rule.On("host: a long message is arriving", func(tx *rule.Tx, s *server, _ replog.Arriving) bool {
 			return tx.Given("in a session", s.fromLeader(tx) && s.link.Get(tx).Open)
-		}, func(tx *rule.Tx, s *Server, _ replog.Arriving) { s.scheduleAck(tx, 0) }),
+		}, func(tx *rule.Tx, s *server, _ replog.Arriving) { s.scheduleAck(tx, 0) }),
 
 		// A member without a vote stays in its round, so that an isolated one restarts no election.
-		rule.Upon("Timeout of the leader", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("Timeout of the leader", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("its choice is silent", !s.is(tx, leading) && s.vote.Get(tx).Cast && s.timeout.Expired(tx))
-		}, func(tx *rule.Tx, s *Server) { s.look(tx) }),
+		}, func(tx *rule.Tx, s *server) { s.look(tx) }),
 
-		rule.Upon("Timeout of learners", func(tx *rule.Tx, s *Server) bool {
+		rule.Upon("Timeout of learners", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("the leader's check is due", s.is(tx, leading) && s.timeout.Expired(tx))
-		}, func(tx *rule.Tx, s *Server) {
+		}, func(tx *rule.Tx, s *server) {
 			for _, p := range s.history.Others(tx) {
 				l := s.learners.Get(tx, p)
 				if !l.Heard && l.Stage != disconnected {
@@ -50,7 +50,7 @@ func timeoutRules() []rule.Rule[*Server] {
 	}
 }
 
-func (s *Server) pingAll(tx *rule.Tx) {
+func (s *server) pingAll(tx *rule.Tx) {
 	s.tick.Arm(tx, s.setup.Heartbeat)
 	for _, p := range s.history.Others(tx) {
 		l := s.learners.Get(tx, p)
@@ -70,7 +70,7 @@ func (s *Server) pingAll(tx *rule.Tx) {
 }
 
 // ping also stores l.
-func (s *Server) ping(tx *rule.Tx, p rule.Peer, l learner) {
+func (s *server) ping(tx *rule.Tx, p rule.Peer, l learner) {
 	l.Committed, l.Round = s.history.Committed(tx), s.requests.Round(tx)
 	s.learners.Set(tx, p, l)
 	s.send(tx, p, ping{s.sessionOf(tx, p), l.Sent, l.Committed, l.Round, l.Stage == serving})

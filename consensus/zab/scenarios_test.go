@@ -89,7 +89,7 @@ func TestChoiceOfSynchronization(t *testing.T) {
 // testNormalFollowerRun and testNormalObserverRun.
 func TestLearnerRunWithSnap(t *testing.T) {
 	for _, voters := range [][]rule.Peer{{0, 1, 2}, {1, 2, 3}} {
-		require.NoError(t, conversation{Protocol: Protocol(), Voters: voters}.Run(func(m *member) {
+		require.NoError(t, conversation{Protocol: family(), Voters: voters}.Run(func(m *member) {
 			id := discover(m, 1)
 			m.Expect(1, ackEpoch{session{1, 0}, summary{}, true})
 			m.Receive(1, snap{id, at(1, 7)})

@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host/logrules"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -33,7 +34,10 @@ type promise struct {
 }
 
 // Server is the state of one member. It belongs to the rules.
-type Server struct {
+type Server opaque.State
+
+// server holds the cells of a Server.
+type server struct {
 	self     rule.Peer
 	setup    replog.Setup
 	requests *logrules.Requests
@@ -69,9 +73,9 @@ type link struct {
 	AckDue bool
 }
 
-func newServer(s *rule.Space, setup replog.Setup) *Server {
+func newServer(s *rule.Space, setup replog.Setup) *server {
 	history := logrules.NewLog(s, setup)
-	return &Server{
+	return &server{
 		self: s.Self(), setup: setup, history: history, requests: logrules.NewRequests(s, setup, history),
 		accepted:     rule.Durable(s, "acceptedEpoch", promise{}),
 		currentEpoch: rule.Durable(s, "currentEpoch", uint64(0)),
@@ -91,20 +95,20 @@ func newServer(s *rule.Space, setup replog.Setup) *Server {
 	}
 }
 
-func (s *Server) is(tx *rule.Tx, r role) bool { return s.role.Get(tx) == r }
+func (s *server) is(tx *rule.Tx, r role) bool { return s.role.Get(tx) == r }
 
-func (s *Server) leadsIn(tx *rule.Tx, p phase) bool { return s.is(tx, leading) && s.phase.Get(tx) == p }
+func (s *server) leadsIn(tx *rule.Tx, p phase) bool { return s.is(tx, leading) && s.phase.Get(tx) == p }
 
-func (s *Server) last(tx *rule.Tx) uint64 { return s.history.Last(tx).Index }
+func (s *server) last(tx *rule.Tx) uint64 { return s.history.Last(tx).Index }
 
-func (s *Server) summary(tx *rule.Tx) summary {
+func (s *server) summary(tx *rule.Tx) summary {
 	return summary{s.currentEpoch.Get(tx), s.history.Last(tx)}
 }
 
-func (s *Server) selfVote(tx *rule.Tx) vote { return vote{true, s.summary(tx), s.self} }
+func (s *server) selfVote(tx *rule.Tx) vote { return vote{true, s.summary(tx), s.self} }
 
 // become takes a role, and forgets all that belongs to the previous one.
-func (s *Server) become(tx *rule.Tx, r role, p phase, clock uint64, v vote) {
+func (s *server) become(tx *rule.Tx, r role, p phase, clock uint64, v vote) {
 	s.role.Set(tx, r)
 	s.clock.Set(tx, clock)
 	s.vote.Set(tx, v)
@@ -118,7 +122,7 @@ func (s *Server) become(tx *rule.Tx, r role, p phase, clock uint64, v vote) {
 }
 
 // enter begins a phase. The host knows of a leader only during broadcast.
-func (s *Server) enter(tx *rule.Tx, p phase) {
+func (s *server) enter(tx *rule.Tx, p phase) {
 	s.phase.Set(tx, p)
 	s.resetTimeout(tx)
 	l := replog.Leadership{Term: s.accepted.Get(tx).Epoch}
@@ -131,7 +135,7 @@ func (s *Server) enter(tx *rule.Tx, p phase) {
 // initLimit is how many election timeouts a step before broadcast may take. It includes disk writes.
 const initLimit = 3
 
-func (s *Server) resetTimeout(tx *rule.Tx) {
+func (s *server) resetTimeout(tx *rule.Tx) {
 	d := s.setup.Election
 	switch {
 	case s.is(tx, looking):
@@ -145,19 +149,19 @@ func (s *Server) resetTimeout(tx *rule.Tx) {
 }
 
 // fromLeader reports whether this member follows the sender of the message.
-func (s *Server) fromLeader(tx *rule.Tx) bool {
+func (s *server) fromLeader(tx *rule.Tx) bool {
 	return s.is(tx, following) && s.vote.Get(tx).Leader == tx.From()
 }
 
-func (s *Server) inEpoch(tx *rule.Tx, m session) bool {
+func (s *server) inEpoch(tx *rule.Tx, m session) bool {
 	return s.fromLeader(tx) && m.Epoch == s.epoch.Get(tx)
 }
 
-func (s *Server) newSession(tx *rule.Tx, m session) bool {
+func (s *server) newSession(tx *rule.Tx, m session) bool {
 	return s.inEpoch(tx, m) && m.Number > s.link.Get(tx).Number
 }
 
-func (s *Server) inSession(tx *rule.Tx, m session) bool {
+func (s *server) inSession(tx *rule.Tx, m session) bool {
 	l := s.link.Get(tx)
 	return s.inEpoch(tx, m) && l.Open && m.Number == l.Number
 }

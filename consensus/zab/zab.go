@@ -6,21 +6,26 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/logrules"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Protocol returns Zab for the consensus host.
-func Protocol() host.LogFamily[*Server] {
-	return host.LogFamily[*Server]{Name: "zab", Messages: codec(), Table: table, WriteBytes: writeBytes, Changes: host.JointChanges}
+//
+//go:noinline
+func Protocol() host.LogFamily[*Server] { return opaque.LogFamily[Server](family()) }
+
+func family() host.LogFamily[*server] {
+	return host.LogFamily[*server]{Name: "zab", Messages: codec(), Table: table, WriteBytes: writeBytes, Changes: host.JointChanges}
 }
 
-func table(setup replog.Setup) rule.Table[*Server] {
-	return rule.Table[*Server]{
+func table(setup replog.Setup) rule.Table[*server] {
+	return rule.Table[*server]{
 		Name: "zab",
-		New:  func(s *rule.Space) *Server { return newServer(s, setup) },
+		New:  func(s *rule.Space) *server { return newServer(s, setup) },
 		Rules: slices.Concat(
 			notificationRules(), electionRules(), discoveryRules(), promiseRules(), leaderSyncRules(), followerSyncRules(),
 			leaderBroadcastRules(), followerBroadcastRules(), timeoutRules(), memberRules(),
-			logrules.Rules(func(s *Server) *logrules.Requests { return s.requests }, func(tx *rule.Tx, s *Server) { s.look(tx) })),
+			logrules.Rules(func(s *server) *logrules.Requests { return s.requests }, func(tx *rule.Tx, s *server) { s.look(tx) })),
 	}
 }
