@@ -85,7 +85,7 @@ func (m *module) write(ctx context.Context) (*store.Ticket, error) {
 				c.(saver).save(&h.delta)
 			}
 		case output:
-			o := c.(shower)
+			o := c.header().shower
 			o.hold()
 			h.shows = append(h.shows, o)
 		}

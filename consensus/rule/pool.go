@@ -105,6 +105,7 @@ func (p *Pool[S, V]) find(c *column[S, V], v V) int {
 type hearer interface {
 	hear(tx *Tx, body any) bool
 	again() []Message
+	qualify(body any) any
 }
 
 // NewPool declares a pool. What the process itself says is durable; what it hears is not, since others repeat it,

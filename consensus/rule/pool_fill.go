@@ -19,6 +19,22 @@ func (p *Pool[S, V]) unwrap(body any) (Fact[S, V], bool) {
 	return f, ok && !p.named
 }
 
+// Qualified returns m with a plain Fact replaced by the PoolFact that names its pool. Other messages
+// stay as they are.
+func (s *Space) Qualified(m Message) Message {
+	for _, h := range s.hears {
+		m.Body = h.qualify(m.Body)
+	}
+	return m
+}
+
+func (p *Pool[S, V]) qualify(body any) any {
+	if f, ok := p.unwrap(body); ok {
+		return PoolFact[S, V]{p.name, f}
+	}
+	return body
+}
+
 // hear takes a Fact from the inbox.
 func (p *Pool[S, V]) hear(tx *Tx, body any) bool {
 	f, ok := p.unwrap(body)

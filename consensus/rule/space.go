@@ -86,6 +86,8 @@ type mark struct {
 	bit   uint64 // of the masks by which guards are re-evaluated
 	dirty bool
 	added bool // durable, but no part of the store's identity
+	// of an Output in a module
+	shower shower
 	// in a state vector
 	off, size, shadow uintptr
 }

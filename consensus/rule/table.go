@@ -52,6 +52,9 @@ type contract struct {
 // Name is the rule's name, by convention the paper's.
 func (r Rule[P]) Name() string { return r.name }
 
+// Takes reports whether r is an On rule for messages of type t, whatever its guard says.
+func (r Rule[P]) Takes(t reflect.Type) bool { return r.on && t.AssignableTo(r.msg) }
+
 // Upon is a rule about state: whenever when holds, do is done. It must make when false, sooner or later.
 //
 //go:noinline

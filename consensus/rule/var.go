@@ -21,6 +21,12 @@ type Var[T any] struct {
 	id    *uint32
 	table *interned[T]
 	// of an Output
+	seen func(*stm.Tx) T
+}
+
+// publisher shows an Output. It is apart so that other Vars do not instantiate stm.Var.
+type publisher[T any] struct {
+	cur   *T
 	shown *stm.Var[T]
 	held  []T // of turns that are not yet durable, oldest first
 }
@@ -48,7 +54,12 @@ func Volatile[T any](s *Space, name string, initial T) *Var[T] {
 
 // Output declares a Volatile Var that other modules may read, by Seen.
 func Output[T any](s *Space, name string, initial T) *Var[T] {
-	return newVar(s, name, output, initial)
+	v := newVar(s, name, output, initial)
+	if s.vec == nil {
+		shown := stm.NewVar(initial).Label(name)
+		v.seen, v.shower = shown.Get, &publisher[T]{cur: &v.cur, shown: shown}
+	}
+	return v
 }
 
 // History declares a history variable for a model: it records what has happened, for invariants, and
@@ -68,9 +79,6 @@ func newVar[T any](s *Space, name string, k kind, initial T) *Var[T] {
 	}
 	if k == durable {
 		v.plan = canon.For[T]()
-	}
-	if k == output {
-		v.shown = stm.NewVar(initial).Label(name)
 	}
 	return v
 }
@@ -149,7 +157,7 @@ func (v *Var[T]) Seen(tx *stm.Tx) T {
 	if v.kind != output {
 		panic("rule: " + v.name + " is no Output")
 	}
-	return v.shown.Get(tx)
+	return v.seen(tx)
 }
 
 func (v *Var[T]) undo() { v.cur = v.old }
@@ -171,13 +179,13 @@ func (v *Var[T]) load(r *past) bool {
 }
 
 // hold keeps the turn's value of an Output until the turn is durable.
-func (v *Var[T]) hold() { v.held = append(v.held, v.cur) }
+func (v *publisher[T]) hold() { v.held = append(v.held, *v.cur) }
 
 // publish shows the oldest held value.
-func (v *Var[T]) publish(tx *stm.Tx) { v.shown.Set(tx, v.held[0]) }
+func (v *publisher[T]) publish(tx *stm.Tx) { v.shown.Set(tx, v.held[0]) }
 
 // published drops it.
-func (v *Var[T]) published() {
+func (v *publisher[T]) published() {
 	n := copy(v.held, v.held[1:])
 	clear(v.held[n:])
 	v.held = v.held[:n]
