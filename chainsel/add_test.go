@@ -37,7 +37,7 @@ func TestBadBlocksCostNothing(t *testing.T) {
 		require.ErrorIs(t, err, errProof)
 		_, err = c.AddBlock(ctx, chain.Block{})
 		require.ErrorIs(t, err, ErrInvalid)
-		require.Zero(t, query(ctx, c.invalid.Get).Len())
+		require.Zero(t, query(ctx, databaseOf(c).invalid.Get).Len())
 
 		require.Equal(t, Extended, add(t, ctx, c, good).Verdict, "the body was the liar's, not the header's")
 	})
@@ -107,7 +107,7 @@ func TestLongInvalidChain(t *testing.T) {
 			require.Equal(t, Invalid, add(t, ctx, c, bad[1]).Verdict)
 		}
 		require.Equal(t, 1, n)
-		require.Equal(t, 1, query(ctx, c.invalid.Get).Len())
+		require.Equal(t, 1, query(ctx, databaseOf(c).invalid.Get).Len())
 		require.Zero(t, query(ctx, c.Tip).BlockNo)
 	})
 }

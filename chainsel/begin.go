@@ -12,8 +12,7 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// Begun reports whether the store that cfg names holds a chain.
-func Begun[S any](cfg Config[S]) (bool, error) {
+func hasBegun[S any](cfg Config[S]) (bool, error) {
 	if err := cfg.complete(); err != nil {
 		return false, err
 	}
@@ -21,17 +20,11 @@ func Begun[S any](cfg Config[S]) (bool, error) {
 	return found, err
 }
 
-// Begin writes a snapshot into a store that holds no chain: [Open] then goes on from its block, and nothing before that is ever stored or served. No
-// rollback passes that block, so the caller must know that it is final and on the right chain. Begin looks at the block itself (CheckHeader, body) and has
-// Decode judge the state, which protects only if Decode compares it with what the block commits to. It holds one part of the encoded state in memory, beside the
-// state that Decode makes.
-//
-// A crash, or an error, leaves a store without a chain. Errors: a field of cfg; an *InvalidError if the snapshot is to blame; the store's; that of ctx.
-func Begin[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
+func beginAt[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
 	if err := cfg.complete(); err != nil {
 		return err
 	}
-	begun, err := Begun(cfg)
+	begun, err := hasBegun(cfg)
 	switch d := cfg.disk(); {
 	case err != nil:
 	case begun:
@@ -93,11 +86,7 @@ func decodeAll(r io.Reader, s chain.Snapshot, decode func(io.Reader, chain.Block
 	return nil
 }
 
-// OpenSnapshot is the newest snapshot of a block that no rollback passes and on which at least depth blocks of the selection stand, with the first depth
-// of them: what a fresh node can [Begin] with. ErrNotFound if there is none. Its State reads the store, and fails once newer snapshots have taken
-// its place: SnapshotEvery blocks later at the earliest. With Config.States, State is an io.Closer
-// that stays readable until the caller closes it.
-func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error) {
+func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error) {
 	sel, err := stm.Query(ctx, c.sel.Get)
 	if err != nil {
 		return s, err
@@ -121,7 +110,7 @@ func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapsho
 }
 
 // support adds the block of a snapshot and the headers on it.
-func (c *Chain[S]) support(sel *Selection[S], n chain.BlockNo, depth int, s *chain.Snapshot) error {
+func (c *database[S]) support(sel *selection[S], n chain.BlockNo, depth int, s *chain.Snapshot) error {
 	anchor := sel.Fragment.Anchor().BlockNo
 	old, err := c.disk.Headers(n, min(n+chain.BlockNo(depth), anchor))
 	if err != nil {

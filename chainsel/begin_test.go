@@ -51,10 +51,10 @@ func TestBegin(t *testing.T) {
 	for life, to := range []int{47, 47, 80, 80} {
 		cfg.Store = cfg.Store.(*store.Memory).Reopen()
 		open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
-			for n := int(c.sel.Load(ctx).Tip().BlockNo); n < to; n++ {
+			for n := int(query(ctx, c.Selection).Tip().BlockNo); n < to; n++ {
 				require.Equal(t, Extended, add(t, ctx, c, blocks[n]).Verdict)
 			}
-			require.Equal(t, to, c.sel.Load(ctx).State.n, "life %d", life)
+			require.Equal(t, to, query(ctx, c.Selection).State.n, "life %d", life)
 			begins(t, ctx, c, blocks)
 			settled(t, ctx, c)
 		})
@@ -169,7 +169,7 @@ func TestBeginSurvivesCrashes(t *testing.T) {
 				return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 					c, err := Open(ctx, scope, cfg)
 					if err == nil {
-						require.EqualValues(t, 40, c.sel.Load(ctx).Tip().BlockNo)
+						require.EqualValues(t, 40, query(ctx, c.Selection).Tip().BlockNo)
 					}
 					return err
 				})

@@ -97,8 +97,8 @@ func BenchmarkSwitch(b *testing.B) {
 			add(b, ctx, c, run(genesis, depth, "base")...)
 			for i := range b.N {
 				b.StopTimer()
-				base := c.sel.Load(ctx)
-				at := base.tipAt(base.Fragment.Len() - 1 - depth)
+				base := query(ctx, c.Selection)
+				at := selectionOf(base).tipAt(base.Fragment.Len() - 1 - depth)
 				fork := run(at, depth+1, fmt.Sprint(i))
 				add(b, ctx, c, fork[1:]...)
 				b.StartTimer()

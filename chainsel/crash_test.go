@@ -79,7 +79,7 @@ func start(ctx context.Context, s *registry.Scope, cfg Config[tallied], plant fu
 	}
 	t := newSelector(c, sel)
 	plant(t)
-	return c, t.start(ctx, s)
+	return &Chain[tallied]{c}, t.start(ctx, s)
 }
 
 // outlive checks what a restart finds against what had been shown.

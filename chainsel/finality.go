@@ -22,36 +22,23 @@ type command struct {
 	refusal  error // written before done
 }
 
-// Finalized returns the newest block that cannot be rolled back: the last one given to
-// [Chain.Finalize], or without Config.ExternalFinality the anchor of the selection.
-func (c *Chain[S]) Finalized(tx *stm.Tx) chain.Tip {
+func (c *database[S]) Finalized(tx *stm.Tx) chain.Tip {
 	if c.cfg.ExternalFinality {
 		return c.final.Get(tx)
 	}
 	return c.sel.Get(tx).Fragment.Anchor()
 }
 
-// Prefer selects a branch whatever Config.Order says, even a shorter one. The blocks are consecutive
-// and follow the finalized block or a known descendant of it. An empty branch selects the finalized
-// block, and blocks more than K above that are left out. The choice holds until the next one, or
-// until AddBlock brings a better chain.
-//
-// The errors are [ErrConflict], an *InvalidError, [ErrClosed] and that of ctx. A refusal leaves the
-// selection as it was, unless the branch exceeds the volatile part and was selected in steps.
-func (c *Chain[S]) Prefer(ctx context.Context, branch []chain.Block) error {
+func (c *database[S]) Prefer(ctx context.Context, branch []chain.Block) error {
 	return c.direct(ctx, &command{branch: slices.Clone(branch)})
 }
 
-// Finalize forbids, as durably as Config.Durability says, any rollback of b. If b is not selected, it
-// first switches to the best chain through b, whose parent must be known. A block that is final
-// already changes nothing. The errors are those of [Chain.Prefer], and [ErrLimit] for a block more
-// than K above the finalized one.
-func (c *Chain[S]) Finalize(ctx context.Context, b chain.Block) error {
+func (c *database[S]) Finalize(ctx context.Context, b chain.Block) error {
 	return c.direct(ctx, &command{branch: []chain.Block{b}, finalize: true})
 }
 
 // direct checks the new blocks of a command, and waits until the selection task has carried it out.
-func (c *Chain[S]) direct(ctx context.Context, cmd *command) error {
+func (c *database[S]) direct(ctx context.Context, cmd *command) error {
 	if !c.cfg.ExternalFinality {
 		return fmt.Errorf("chainsel: Prefer and Finalize need Config.ExternalFinality: %w", errors.ErrUnsupported)
 	}
@@ -92,7 +79,7 @@ func (c *Chain[S]) direct(ctx context.Context, cmd *command) error {
 }
 
 // finalized returns the stored finalized block, which must be on sel.
-func (r *resumption[S]) finalized(sel *Selection[S]) (chain.Tip, error) {
+func (r *resumption[S]) finalized(sel *selection[S]) (chain.Tip, error) {
 	anchor := sel.Fragment.Anchor()
 	if !r.cfg.ExternalFinality {
 		return anchor, nil
@@ -111,8 +98,7 @@ func (r *resumption[S]) finalized(sel *Selection[S]) (chain.Tip, error) {
 	return final, err
 }
 
-// Lookup returns the block with a hash, if it is in the fragment or is its anchor.
-func (s Selection[S]) Lookup(hash chain.Hash) (chain.Tip, bool) {
+func (s selection[S]) Lookup(hash chain.Hash) (chain.Tip, bool) {
 	if i, ok := s.find(hash); ok {
 		return s.tipAt(i), true
 	}

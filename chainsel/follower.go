@@ -36,8 +36,7 @@ type cursor struct {
 	closed bool
 }
 
-// NewFollower opens a follower; ErrLimit if FollowersMax are open. Close it.
-func (c *Chain[S]) NewFollower(ctx context.Context) (*Follower, error) {
+func (c *database[S]) NewFollower(ctx context.Context) (*Follower, error) {
 	return stm.Atomically(ctx, func(tx *stm.Tx) (*Follower, error) {
 		if !c.followers.TryAcquire(tx, 1) {
 			return nil, fmt.Errorf("%w: %d followers", ErrLimit, c.cfg.FollowersMax)

@@ -67,7 +67,7 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 }
 
 // due is the snapshot to be written now; nil if none is.
-func (k *keeper[S]) due(sel *Selection[S]) *snapshot[S] {
+func (k *keeper[S]) due(sel *selection[S]) *snapshot[S] {
 	anchor := sel.Fragment.Anchor()
 	at, state, known := anchor, sel.states[0], sel.unknown == 0
 	if k.atTip {
@@ -196,7 +196,7 @@ func rolledBack(d disk.Chain, s disk.Snapshot) bool {
 
 // atEnd makes the last snapshot a thing that the scope releases: after the tasks have ended, and before the store is closed, which is older. last is
 // the selection then, nil if its task has not ended in order.
-func (k *keeper[S]) atEnd(s *registry.Scope, last func() *Selection[S]) error {
+func (k *keeper[S]) atEnd(s *registry.Scope, last func() *selection[S]) error {
 	_, err := registry.Acquire(s, "chainsel end", func(context.Context) (*keeper[S], error) { return k, nil },
 		func(ctx context.Context, k *keeper[S]) error {
 			sel := last()

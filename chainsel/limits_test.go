@@ -24,7 +24,7 @@ func orphan(no chain.BlockNo, body string) chain.Block {
 
 // volatileSize is how much the volatile part holds, as others see it.
 func volatileSize(ctx context.Context, c *Chain[tallied]) (blocks, bytes int) {
-	for _, p := range query(ctx, c.volatile.Get).All() {
+	for _, p := range query(ctx, databaseOf(c).volatile.Get).All() {
 		blocks, bytes = blocks+1, bytes+len(p.block.Header.Bytes())+len(p.block.Body)
 	}
 	return blocks, bytes
@@ -108,7 +108,7 @@ func TestFloodOfInvalid(t *testing.T) {
 			require.Equal(t, Invalid, r.Verdict)
 			require.ErrorIs(t, r.Err, errBad)
 			require.ErrorIs(t, r.Err, ErrInvalid)
-			require.LessOrEqual(t, query(ctx, c.invalid.Get).Len(), 3)
+			require.LessOrEqual(t, query(ctx, databaseOf(c).invalid.Get).Len(), 3)
 		}
 		invalid := func(b chain.Block) error {
 			return query(ctx, func(tx *stm.Tx) error { return c.Invalid(tx, b.Header.Hash()) })
@@ -162,14 +162,14 @@ func TestQueueIsBounded(t *testing.T) {
 					}
 				}
 				cancel()
-				if n := query(ctx, c.queue.Get).waiting.Len(); n > 2 {
+				if n := query(ctx, databaseOf(c).queue.Get).waiting.Len(); n > 2 {
 					return fmt.Errorf("%d in the queue", n)
 				}
 			}
 			if err := idle(ctx, c); err != nil {
 				return err
 			}
-			tip := c.sel.Load(ctx).Tip()
+			tip := query(ctx, c.Selection).Tip()
 			if gaveUp == 0 || queued == 0 || int(tip.BlockNo) != queued {
 				return fmt.Errorf("%d gave up, %d queued, tip %v", gaveUp, queued, tip)
 			}
@@ -195,7 +195,7 @@ func TestLargeBlocksWait(t *testing.T) {
 				if err != nil {
 					return err
 				}
-				c.cfg.VolatileBytesMax = queueShare * queueBytes
+				databaseOf(c).cfg.VolatileBytesMax = queueShare * queueBytes
 				for _, b := range run(genesis, 60, fmt.Sprintf("%1000s", "a")) {
 					if _, err := c.AddBlock(ctx, b); err != nil {
 						return err

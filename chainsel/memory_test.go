@@ -123,10 +123,10 @@ func TestFlatMemory(t *testing.T) {
 	require.Less(t, flat, bound)
 
 	var kept []*heavy // planted: one state a block
-	leak := grownBy(t, n, func(c *Chain[*heavy]) { kept = append(kept, c.sel.Load(t.Context()).State) })
+	leak := grownBy(t, n, func(c *Chain[*heavy]) { kept = append(kept, query(t.Context(), c.Selection).State) })
 	require.Greater(t, leak, bound, "%d states", len(kept))
 	var headers []*chain.Header // planted: one header a block
-	leak = grownBy(t, n, func(c *Chain[*heavy]) { headers = append(headers, c.sel.Load(t.Context()).Fragment.At(0)) })
+	leak = grownBy(t, n, func(c *Chain[*heavy]) { headers = append(headers, query(t.Context(), c.Selection).Fragment.At(0)) })
 	require.Greater(t, leak, bound, "%d headers", len(headers))
 }
 
@@ -154,7 +154,7 @@ func flooded(t *testing.T, cfg Config[tallied], plant func(*selector[tallied])) 
 		}
 		bytes = heapBytes() - before
 		blocks, held := volatileSize(ctx, c)
-		t.Logf("%d blocks of %d bytes, %d invalid: %d bytes in memory", blocks, held, query(ctx, c.invalid.Get).Len(), bytes)
+		t.Logf("%d blocks of %d bytes, %d invalid: %d bytes in memory", blocks, held, query(ctx, databaseOf(c).invalid.Get).Len(), bytes)
 		return nil
 	}))
 	return bytes

@@ -97,8 +97,8 @@ func (f *forest) checkSelection(sel Selection[tallied], k int) error {
 		return err
 	}
 	n := sel.Fragment.Len()
-	if n > k || len(sel.states) != n+1 || sel.numbers.Len() != n+1 {
-		return fmt.Errorf("%d headers, %d states, %d numbers with k = %d", n, len(sel.states), sel.numbers.Len(), k)
+	if n > k || len(selectionOf(sel).states) != n+1 || selectionOf(sel).numbers.Len() != n+1 {
+		return fmt.Errorf("%d headers, %d states, %d numbers with k = %d", n, len(selectionOf(sel).states), selectionOf(sel).numbers.Len(), k)
 	}
 	var states []tallied
 	state := tallied{}
@@ -107,13 +107,13 @@ func (f *forest) checkSelection(sel Selection[tallied], k int) error {
 		state, _ = tally{}.Apply(state, b)
 	}
 	states = append(states, state)
-	if sel.State != state || !slices.Equal(sel.states, states[len(bs)-n:]) {
+	if sel.State != state || !slices.EqualFunc(selectionOf(sel).states, states[len(bs)-n:], func(a any, b tallied) bool { return a == b }) {
 		return errors.New("wrong states")
 	}
 	for i := range n {
 		if h := bs[len(bs)-n+i].Header; sel.Fragment.At(i) != h && sel.Fragment.At(i).Hash() != h.Hash() {
 			return errors.New("wrong header")
-		} else if at, ok := sel.find(h.Hash()); !ok || at != i {
+		} else if at, ok := selectionOf(sel).find(h.Hash()); !ok || at != i {
 			return errors.New("wrong index")
 		}
 	}
@@ -213,10 +213,10 @@ func withinK(seed int, plantDeeper bool) error {
 		if err := f.checkSelection(sel, cfg.K); err != nil {
 			return err
 		}
-		if vol := query(ctx, c.volatile.Get); vol.Len() > cfg.VolatileMax {
+		if vol := query(ctx, databaseOf(c).volatile.Get); vol.Len() > cfg.VolatileMax {
 			return fmt.Errorf("%d volatile blocks", vol.Len())
 		}
-		if inv := query(ctx, c.invalid.Get); inv.Len() > cfg.InvalidMax {
+		if inv := query(ctx, databaseOf(c).invalid.Get); inv.Len() > cfg.InvalidMax {
 			return fmt.Errorf("%d invalid blocks", inv.Len())
 		}
 		if sel.Tip() != last && (Longest{}).Compare(sel.Tip(), last) <= 0 {

@@ -13,8 +13,7 @@ import (
 // pruneMax bounds the blocks deleted after one move, so that a long history goes in steps.
 const pruneMax = 4096
 
-// Base returns the oldest block that is stored now, or the genesis. Config.Retain moves it.
-func (c *Chain[S]) Base(tx *stm.Tx) chain.Tip { return c.base.Get(tx) }
+func (c *database[S]) Base(tx *stm.Tx) chain.Tip { return c.base.Get(tx) }
 
 // prune deletes the blocks that neither Config.Retain nor a snapshot needs. The new base is
 // published first, so that a reader that misses a block can tell pruning from corruption.
@@ -44,14 +43,14 @@ func (t *selector[S]) prune(ctx context.Context) error {
 }
 
 // stored returns the stored chain from base on.
-func (c *Chain[S]) stored(base chain.Tip) disk.Chain {
+func (c *database[S]) stored(base chain.Tip) disk.Chain {
 	d := c.disk
 	d.Base = base.BlockNo
 	return d
 }
 
 // readStored runs read, again if it failed while blocks were being pruned.
-func readStored[S, T any](ctx context.Context, c *Chain[S], read func(disk.Chain) (T, error)) (T, error) {
+func readStored[S, T any](ctx context.Context, c *database[S], read func(disk.Chain) (T, error)) (T, error) {
 	for {
 		base := c.base.Load(ctx)
 		if v, err := read(c.stored(base)); err == nil || c.base.Load(ctx) == base {

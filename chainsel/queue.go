@@ -106,11 +106,7 @@ func (a *Added) decide(tx *stm.Tx, r Result) {
 	}
 }
 
-// AddBlock hands in a block. It checks body and header on the caller's task, refuses a block known to be invalid, and waits while the queue is
-// full. A block that is already known is not queued: its promise is fulfilled at once, with where the block stands.
-//
-// Errors: an *InvalidError, or that of ctx, or ErrClosed; then the block was not taken. Once it is taken, the end of ctx changes nothing.
-func (c *Chain[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, error) {
+func (c *database[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, error) {
 	if b.Header == nil {
 		return nil, fmt.Errorf("%w: no header", ErrInvalid)
 	}
@@ -140,7 +136,7 @@ func (c *Chain[S]) AddBlock(ctx context.Context, b chain.Block) (*Added, error) 
 }
 
 // known answers for a block that need not be queued; nil, nil if it must be.
-func (c *Chain[S]) known(tx *stm.Tx, b chain.Block) (*Added, error) {
+func (c *database[S]) known(tx *stm.Tx, b chain.Block) (*Added, error) {
 	hash := b.Header.Hash()
 	if err := c.ended.Get(tx); err != nil {
 		return nil, err

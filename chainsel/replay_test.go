@@ -57,7 +57,7 @@ func TestServedBlocksAreReadOnceUntilTheyExpire(t *testing.T) {
 		require.NoError(t, err)
 		for _, reads := range []int32{5, 0, 5} {
 			st.n.Store(0)
-			got, err := collect(ctx, c, blocks[0].Point(), blocks[4].Point())
+			got, err := collect(ctx, &Chain[tallied]{c}, blocks[0].Point(), blocks[4].Point())
 			require.NoError(t, errors.Join(err, env.Sleep(ctx, servedFor/2)))
 			require.Equal(t, blocks[:5], got)
 			require.Equal(t, reads, st.n.Load())

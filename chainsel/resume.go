@@ -26,7 +26,7 @@ type resumption[S any] struct {
 
 // resume reads the stored chain and checks it: links, headers, bodies, and what the ledger says; from the newest snapshot that is of use, or all
 // of it from the start. It keeps the last K blocks and writes nothing.
-func (r *resumption[S]) resume(ctx context.Context) (*Selection[S], error) {
+func (r *resumption[S]) resume(ctx context.Context) (*selection[S], error) {
 	ends, found, err := r.disk.Ends()
 	if err != nil {
 		return nil, err
@@ -46,7 +46,7 @@ func (r *resumption[S]) resume(ctx context.Context) (*Selection[S], error) {
 }
 
 // near resumes from the newest snapshot that is of use. Nil, and no error, if there is none.
-func (r *resumption[S]) near(ctx context.Context) (*Selection[S], error) {
+func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 	if r.cfg.Decode == nil && r.cfg.States == nil {
 		return nil, nil
 	}
@@ -71,7 +71,7 @@ func (r *resumption[S]) near(ctx context.Context) (*Selection[S], error) {
 }
 
 // from reads a snapshot and replays what comes after it. If it is of a block that can still be rolled back, the headers before it are read too.
-func (r *resumption[S]) from(ctx context.Context, s disk.Snapshot) (*Selection[S], error) {
+func (r *resumption[S]) from(ctx context.Context, s disk.Snapshot) (*selection[S], error) {
 	state, err := restored(ctx, r.cfg, r.disk, s)
 	if err != nil {
 		return nil, err
@@ -113,7 +113,7 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 }
 
 // replayAll adds all stored blocks after sel.
-func (r *resumption[S]) replayAll(ctx context.Context, sel *Selection[S]) (*Selection[S], error) {
+func (r *resumption[S]) replayAll(ctx context.Context, sel *selection[S]) (*selection[S], error) {
 	end := r.ends.Tip
 	if at := sel.Tip().BlockNo; at < end.BlockNo {
 		err := r.storedBlocks(at+1)(ctx, func(b chain.Block) (err error) {
@@ -134,7 +134,7 @@ func (r *resumption[S]) replayAll(ctx context.Context, sel *Selection[S]) (*Sele
 }
 
 // replay adds a stored block to sel. Blocks up to the anchor are not kept.
-func (r *resumption[S]) replay(sel *Selection[S], b chain.Block) (*Selection[S], error) {
+func (r *resumption[S]) replay(sel *selection[S], b chain.Block) (*selection[S], error) {
 	h := b.Header
 	if err := follows(sel.Tip(), h); err != nil {
 		return nil, r.corrupt(h, err)

@@ -27,7 +27,7 @@ func reopen(cfg Config[tallied]) (tip chain.Tip, err error) {
 		if err != nil {
 			return err
 		}
-		tip = c.sel.Load(ctx).Tip()
+		tip = query(ctx, c.Selection).Tip()
 		return nil
 	})
 	return tip, err
@@ -143,7 +143,7 @@ func TestBatchHoldsEverySwitch(t *testing.T) {
 	cfg.K, cfg.VolatileMax = 2000, 4000
 	cfg.VolatileBytesMax = store.BatchBytesMax - (batchReserve+2*len(disk.Prefix))*(cfg.K+cfg.VolatileMax+1)
 	require.NoError(t, cfg.complete())
-	c := &Chain[tallied]{cfg: cfg, disk: disk.Chain{}}
+	c := &database[tallied]{cfg: cfg, disk: disk.Chain{}}
 	var blocks []chain.Block
 	tip, left := genesis, cfg.VolatileBytesMax
 	for i := range cfg.VolatileMax {

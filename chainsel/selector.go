@@ -14,8 +14,8 @@ import (
 // chain through what is new, outside any transaction, and, if that is better than the selection, writes it to the store in one batch. When
 // that is durable one more transaction moves everything that others see.
 type selector[S any] struct {
-	c    *Chain[S]
-	sel  *Selection[S]
+	c    *database[S]
+	sel  *selection[S]
 	vol  *volatile[S]
 	bad  rejects
 	stat Stats
@@ -36,7 +36,7 @@ type selector[S any] struct {
 	commit func(ctx context.Context, m *move[S]) error
 }
 
-func newSelector[S any](c *Chain[S], sel *Selection[S]) *selector[S] {
+func newSelector[S any](c *database[S], sel *selection[S]) *selector[S] {
 	t := &selector[S]{
 		c: c, sel: sel, vol: newVolatile[S](c.cfg.VolatileMax, c.cfg.VolatileBytesMax), bad: rejects{max: c.cfg.InvalidMax},
 	}

@@ -13,21 +13,18 @@ import (
 	"github.com/synodkit/synod/sync/cache"
 )
 
-// Block is a block of the selection, however old, or of the volatile part. ErrNotFound if it is neither, or not any more.
-func (c *Chain[S]) Block(ctx context.Context, p chain.Point) (chain.Block, error) {
+func (c *database[S]) Block(ctx context.Context, p chain.Point) (chain.Block, error) {
 	for b, err := range c.Range(ctx, p, p) {
 		return b, err
 	}
 	return chain.Block{}, c.absent(p)
 }
 
-// At is the header of the selection with a number, however old: a look-up in memory or one read of the store. ErrNotFound for 0, which is the
-// genesis, for numbers after the tip, and for those before the oldest block that is stored. Of two calls the selection may have moved between, so headers of neighbouring numbers need not link.
-func (c *Chain[S]) At(ctx context.Context, n chain.BlockNo) (*chain.Header, error) {
+func (c *database[S]) At(ctx context.Context, n chain.BlockNo) (*chain.Header, error) {
 	return readStored(ctx, c, func(d disk.Chain) (*chain.Header, error) { return c.at(ctx, d.Base, n) })
 }
 
-func (c *Chain[S]) at(ctx context.Context, base, n chain.BlockNo) (*chain.Header, error) {
+func (c *database[S]) at(ctx context.Context, base, n chain.BlockNo) (*chain.Header, error) {
 	frag := c.sel.Load(ctx).Fragment
 	switch {
 	case n == 0 || n < base || n > frag.Tip().BlockNo:
@@ -49,14 +46,7 @@ func (c *Chain[S]) at(ctx context.Context, base, n chain.BlockNo) (*chain.Header
 	return headers[0], nil
 }
 
-// Range iterates over the blocks from one point to another, both included: a piece of one chain, oldest first, selected or not. The piece is
-// fixed when the iteration starts. An error is the last pair:
-//
-//   - ErrNotFound as the first pair: the points are not ends of a chain that is here;
-//   - ErrNotFound later: the selection has moved, and the volatile part had no room for what it left;
-//   - ErrLimit: more than RangeMax blocks;
-//   - that of ctx, of the store, or a *CorruptError.
-func (c *Chain[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
+func (c *database[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error] {
 	return func(yield func(chain.Block, error) bool) {
 		headers, err := readStored(ctx, c, func(d disk.Chain) ([]*chain.Header, error) { return c.headers(ctx, d, from, to) })
 		for _, h := range headers {
@@ -75,14 +65,14 @@ func (c *Chain[S]) Range(ctx context.Context, from, to chain.Point) iter.Seq2[ch
 	}
 }
 
-func (c *Chain[S]) absent(p chain.Point) error { return fmt.Errorf("%w: block %v", ErrNotFound, p) }
+func (c *database[S]) absent(p chain.Point) error { return fmt.Errorf("%w: block %v", ErrNotFound, p) }
 
 // headers are those of a range.
-func (c *Chain[S]) headers(ctx context.Context, d disk.Chain, from, to chain.Point) ([]*chain.Header, error) {
+func (c *database[S]) headers(ctx context.Context, d disk.Chain, from, to chain.Point) ([]*chain.Header, error) {
 	if to.Slot < from.Slot {
 		return nil, c.absent(to)
 	}
-	var sel *Selection[S]
+	var sel *selection[S]
 	newest, err := stm.Atomically(ctx, func(tx *stm.Tx) (headers []*chain.Header, err error) {
 		sel = c.sel.Get(tx)
 		return c.recent(sel, c.volatile.Get(tx), from, to)
@@ -117,7 +107,7 @@ func (c *Chain[S]) headers(ctx context.Context, d disk.Chain, from, to chain.Poi
 	return newest, nil
 }
 
-func (c *Chain[S]) tooLong() error {
+func (c *database[S]) tooLong() error {
 	return fmt.Errorf("%w: a range of more than %d blocks", ErrLimit, c.cfg.RangeMax)
 }
 
@@ -130,7 +120,7 @@ func orAbsent(err, absent error) error {
 
 // recent are the headers from to back to from, newest first, as far as they are in memory: down to from or to the first block after the
 // selection's anchor. None if to is not in memory.
-func (c *Chain[S]) recent(sel *Selection[S], vol trie[place], from, to chain.Point) ([]*chain.Header, error) {
+func (c *database[S]) recent(sel *selection[S], vol trie[place], from, to chain.Point) ([]*chain.Header, error) {
 	var out []*chain.Header
 	for at := to.Hash; ; {
 		h := c.inMemory(sel, vol, at)
@@ -153,7 +143,7 @@ func (c *Chain[S]) recent(sel *Selection[S], vol trie[place], from, to chain.Poi
 	}
 }
 
-func (c *Chain[S]) inMemory(sel *Selection[S], vol trie[place], hash chain.Hash) *chain.Header {
+func (c *database[S]) inMemory(sel *selection[S], vol trie[place], hash chain.Hash) *chain.Header {
 	if i, ok := sel.find(hash); ok {
 		if i < 0 {
 			return nil
@@ -168,7 +158,7 @@ func (c *Chain[S]) inMemory(sel *Selection[S], vol trie[place], hash chain.Hash)
 
 // body finds the block of a header that was here a moment ago. A block that leaves the selection is in the volatile part before it leaves the
 // disk, so looking there, on the disk and there again misses none that is kept.
-func (c *Chain[S]) body(ctx context.Context, h *chain.Header) (chain.Block, error) {
+func (c *database[S]) body(ctx context.Context, h *chain.Header) (chain.Block, error) {
 	if b := c.sel.Load(ctx).newest; b.Header != nil && b.Header.Hash() == h.Hash() {
 		return b, nil
 	}
@@ -204,7 +194,7 @@ func newServedCache() *cache.Cache[chain.Hash, chain.Block] {
 }
 
 // lost tells a block that has left from one that is unreadable.
-func (c *Chain[S]) lost(ctx context.Context, h *chain.Header) (chain.Block, error) {
+func (c *database[S]) lost(ctx context.Context, h *chain.Header) (chain.Block, error) {
 	sel := c.sel.Load(ctx)
 	if i, ok := sel.find(h.Hash()); !ok && h.BlockNo() > sel.Fragment.Anchor().BlockNo || ok && i < 0 {
 		return chain.Block{}, c.absent(h.Point())
@@ -220,8 +210,7 @@ func (c *Chain[S]) lost(ctx context.Context, h *chain.Header) (chain.Block, erro
 	return b, err
 }
 
-// BlockAt returns the selection's block with a number. Its errors are those of [Chain.At].
-func (c *Chain[S]) BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error) {
+func (c *database[S]) BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error) {
 	h, err := c.At(ctx, n)
 	if err != nil {
 		return chain.Block{}, err

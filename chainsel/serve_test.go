@@ -207,13 +207,13 @@ func TestUnreadableStoreEndsTheChain(t *testing.T) {
 			return err
 		}
 		add(t, ctx, c, run(genesis, 20, "a")...)
-		put(t, mem, c.disk.Key('h', 3), nil)
+		put(t, mem, databaseOf(c).disk.Key('h', 3), nil)
 		f, err := c.NewFollower(ctx)
 		if err != nil {
 			return err
 		}
 		query(ctx, func(tx *stm.Tx) bool { _, ok := f.Next(tx); return ok })
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(c.ended.Get(tx) != nil); return nil })
+		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(databaseOf(c).ended.Get(tx) != nil); return nil })
 	})
 	require.ErrorIs(t, err, disk.ErrCorrupt)
 	require.ErrorContains(t, err, "header 3")
@@ -244,7 +244,7 @@ func TestAt(t *testing.T) {
 			require.ErrorIs(t, err, ErrNotFound)
 		}
 		b := new(store.Batch)
-		b.Delete(c.disk.Key('h', 3))
+		b.Delete(databaseOf(c).disk.Key('h', 3))
 		ticket, err := mem.Apply(ctx, b, store.Durable)
 		require.NoError(t, err)
 		require.NoError(t, ticket.Wait(ctx))

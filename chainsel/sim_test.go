@@ -33,7 +33,7 @@ func produce(ctx context.Context, c *Chain[tallied], name string, n int) error {
 		if err != nil {
 			return err
 		}
-		tip := sel.tipAt(max(sel.Fragment.Len()-1-r.IntN(3), -1))
+		tip := selectionOf(sel).tipAt(max(sel.Fragment.Len()-1-r.IntN(3), -1))
 		for j := range 1 + r.IntN(3) {
 			body := fmt.Sprintf("%s %d %d", name, i, j)
 			if r.IntN(12) == 0 {
@@ -203,7 +203,7 @@ func (f heightFollower) Next(tx *stm.Tx) (chain.Step, bool) {
 	sel, at := f.c.Selection(tx), f.at.Get(tx)
 	switch {
 	case at < sel.Tip().BlockNo:
-		h, err := f.c.disk.Header(at + 1)
+		h, err := databaseOf(f.c).disk.Header(at + 1)
 		if err != nil {
 			return chain.Step{}, false
 		}

@@ -427,6 +427,6 @@ func (f failing) Apply(ctx context.Context, b *store.Batch, d store.Durability) 
 
 // unwritten reports whether a snapshot waits to be written, or is being written.
 func unwritten[S any](tx *stm.Tx, c *Chain[S]) bool {
-	_, ok := c.keeper.next.Find(tx, struct{}{})
+	_, ok := databaseOf(c).keeper.next.Find(tx, struct{}{})
 	return ok
 }

@@ -151,5 +151,4 @@ func (r *exportReader) Close() error {
 	return unpin()
 }
 
-// SnapshotEvery returns Config.SnapshotEvery, or its default.
-func (c *Chain[S]) SnapshotEvery() int { return c.cfg.SnapshotEvery }
+func (c *database[S]) SnapshotEvery() int { return c.cfg.SnapshotEvery }

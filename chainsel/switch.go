@@ -37,7 +37,7 @@ func (t *selector[S]) durably(ctx context.Context, m *move[S]) error {
 }
 
 // next is the selection after a move.
-func (t *selector[S]) next(m *move[S]) (sel *Selection[S], passed []chain.Hash, err error) {
+func (t *selector[S]) next(m *move[S]) (sel *selection[S], passed []chain.Hash, err error) {
 	headers, states := make([]*chain.Header, len(m.path)), make([]S, len(m.path))
 	for i, h := range m.path {
 		headers[i], states[i] = h.block.Header, h.state
@@ -88,7 +88,7 @@ func (t *selector[S]) lose(hash chain.Hash) {
 }
 
 // persist writes a move in one batch and waits until it is as durable as configured.
-func (t *selector[S]) persist(ctx context.Context, m *move[S], sel *Selection[S]) error {
+func (t *selector[S]) persist(ctx context.Context, m *move[S], sel *selection[S]) error {
 	blocks := make([]chain.Block, len(m.path))
 	for i, h := range m.path {
 		blocks[i] = h.block
@@ -105,7 +105,7 @@ func (t *selector[S]) persist(ctx context.Context, m *move[S], sel *Selection[S]
 }
 
 // advance is the move in the task's own state.
-func (t *selector[S]) advance(m *move[S], sel *Selection[S], passed []chain.Hash) {
+func (t *selector[S]) advance(m *move[S], sel *selection[S], passed []chain.Hash) {
 	depth := t.sel.Fragment.Len() - 1 - m.at
 	t.last = Switch{From: t.sel.Tip(), To: sel.Tip(), At: t.sel.tipAt(m.at).Point, Depth: depth, Added: len(m.path)}
 	t.sel = sel

@@ -67,8 +67,8 @@ func BenchmarkProvenSwitch(b *testing.B) {
 		}
 		add(b, ctx, c, run(genesis, depth, "base")...)
 		for i := range b.N {
-			base := c.sel.Load(ctx)
-			fork := run(base.tipAt(base.Fragment.Len()-1-depth), depth+1, fmt.Sprint(i))
+			base := query(ctx, c.Selection)
+			fork := run(selectionOf(base).tipAt(base.Fragment.Len()-1-depth), depth+1, fmt.Sprint(i))
 			add(b, ctx, c, fork[1:]...)
 			for way, work := range []func(){
 				func() {

@@ -10,11 +10,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Submit takes a transaction of a local client. Without an error it is in the pool or on the chain, and durable in the journal: from then on a crash
-// does not lose it. Submitting it again, whoever did so first, does nothing more than wait for that.
-//
-// Errors: a *MalformedError or *RefusedError; ErrFull; then nothing has changed. ErrClosed and that of ctx leave it open.
-func (p *Pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error) {
+func (p *pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error) {
 	a := admission[S, X]{p: p, id: chain.HashOf(raw), size: len(raw), own: true}
 	l, err := a.run(ctx, raw)
 	if err != nil || l == nil {
@@ -23,12 +19,11 @@ func (p *Pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error)
 	return a.id, p.awaitDurable(ctx, l)
 }
 
-// Offer is Lane.Offer for whom no lane keeps from filling the pool.
-func (p *Pool[S, X]) Offer(ctx context.Context, raw []byte) error { return p.Lane("").Offer(ctx, raw) }
+func (p *pool[S, X]) Offer(ctx context.Context, raw []byte) error { return p.Lane("").Offer(ctx, raw) }
 
 // admission is one transaction on its way into the pool.
 type admission[S, X any] struct {
-	p    *Pool[S, X]
+	p    *pool[S, X]
 	id   chain.Hash
 	size int
 	own  bool     // of a local client
@@ -241,7 +236,7 @@ func (a *admission[S, X]) append(tx *stm.Tx, c *content[S, X], state S) (look[S,
 }
 
 // extend puts an item behind content c, which gives state.
-func (p *Pool[S, X]) extend(tx *stm.Tx, c *content[S, X], it *item[X], state S) {
+func (p *pool[S, X]) extend(tx *stm.Tx, c *content[S, X], it *item[X], state S) {
 	if it.lane == "" {
 		p.own.Set(tx, c.next)
 	}

@@ -25,9 +25,7 @@ type Receipt struct {
 	Err error
 }
 
-// SubmitBatch is like calling [Pool.Submit] for each transaction in order, but verifies them together
-// and waits for the disk only at the end. It is not atomic: one's failure does not stop the others.
-func (p *Pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
+func (p *pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 	receipts, entries := make([]Receipt, len(raws)), make([]*local[X], len(raws))
 	var posted []*admission[S, X] // replacements just before the current transaction, not yet decided
 	settle := func(end int) {
@@ -83,12 +81,10 @@ func (a *admission[S, X]) postReplacement(ctx context.Context, raw []byte, other
 	}) == nil
 }
 
-// VerifyBatch shows a [BatchVerifier] the first 256 of the transactions that are about to be offered.
-func (l Lane[S, X]) VerifyBatch(raws [][]byte) { l.pool.verifyBatch(raws) }
+func (l peerLane[S, X]) VerifyBatch(raws [][]byte) { l.pool.verifyBatch(raws) }
 
-func (p *Pool[S, X]) verifyBatch(raws [][]byte) {
-	verifier, ok := p.cfg.Ledger.(BatchVerifier)
-	if !ok || len(raws) < 2 {
+func (p *pool[S, X]) verifyBatch(raws [][]byte) {
+	if p.verifier == nil || len(raws) < 2 {
 		return
 	}
 	raws = raws[:min(len(raws), verifyMax)]
@@ -98,10 +94,10 @@ func (p *Pool[S, X]) verifyBatch(raws [][]byte) {
 			fitting = append(fitting, raw)
 		}
 	}
-	verifier.VerifyBatch(fitting)
+	p.verifier.VerifyBatch(fitting)
 }
 
-func (p *Pool[S, X]) awaitDurable(ctx context.Context, entry *local[X]) error {
+func (p *pool[S, X]) awaitDurable(ctx context.Context, entry *local[X]) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		if p.journal.accepted(tx, entry) {
 			return nil

@@ -53,9 +53,9 @@ func (l *listed) add(raw []byte) {
 }
 
 // benchPool runs f with a pool that holds n transactions, numbered from 0.
-func benchPool(b *testing.B, n int, f func(ctx context.Context, p *Pool[uint64, uint64], t *syncer[uint64, uint64])) {
+func benchPool(b *testing.B, n int, f func(ctx context.Context, p *Pool[uint64, uint64], t *syncer[any, any])) {
 	require.NoError(b, registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		p, t, err := open(ctx, Config[uint64, uint64]{
+		p, t, err := openIdle(ctx, Config[uint64, uint64]{
 			Ledger: free{}, Store: store.NewMemory(), K: 10, Limits: Limits{CountMax: 1 << 20, BytesMax: 1 << 29},
 			Selection: func(*stm.Tx) (chain.Fragment, uint64) { return chain.NewFragment(genesis), 0 },
 			Block:     func(context.Context, chain.Point) (chain.Block, error) { return chain.Block{}, errNoBlock },
@@ -96,7 +96,7 @@ func BenchmarkAdd(b *testing.B) {
 			b.ReportAllocs()
 			for done := 0; done < b.N; {
 				b.StopTimer()
-				benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], _ *syncer[uint64, uint64]) {
+				benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], _ *syncer[any, any]) {
 					b.StartTimer()
 					for i := 0; i < n/10 && done < b.N; i, done = i+1, done+1 {
 						if err := p.Offer(ctx, freeTx(uint64(n+i))); err != nil {
@@ -113,7 +113,7 @@ func BenchmarkAdd(b *testing.B) {
 // BenchmarkSnapshot is one query; Fit takes the first thousand out of it.
 func BenchmarkSnapshot(b *testing.B) {
 	for _, n := range sizes {
-		benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], _ *syncer[uint64, uint64]) {
+		benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], _ *syncer[any, any]) {
 			b.Run(fmt.Sprintf("pending=%d", n), func(b *testing.B) {
 				b.ReportAllocs()
 				for range b.N {
@@ -146,7 +146,7 @@ func BenchmarkRevalidate(b *testing.B) {
 	h := chain.NewHeader(chain.Fields{Slot: 1, BlockNo: 1, Prev: genesis.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body))}, nil)
 	blk, err := chain.NewBlock(h, body)
 	require.NoError(b, err)
-	before := target[uint64]{fragment: chain.NewFragment(genesis)}
+	before := target[any]{fragment: chain.NewFragment(genesis)}
 	after := before
 	after.fragment, err = before.fragment.Append(h)
 	require.NoError(b, err)
@@ -165,9 +165,9 @@ func BenchmarkRevalidate(b *testing.B) {
 				}
 			}
 		})
-		benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], t *syncer[uint64, uint64]) {
-			p.cfg.Block = func(context.Context, chain.Point) (chain.Block, error) { return blk, nil }
-			move := func(to target[uint64]) {
+		benchPool(b, n, func(ctx context.Context, p *Pool[uint64, uint64], t *syncer[any, any]) {
+			poolOf(p).cfg.Block = func(context.Context, chain.Point) (chain.Block, error) { return blk, nil }
+			move := func(to target[any]) {
 				if err := t.follow(ctx, to); err != nil {
 					b.Fatal(err)
 				}

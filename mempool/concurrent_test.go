@@ -96,19 +96,19 @@ func shuttle(ctx context.Context, w *world, p *testPool, n int) error {
 func TestNobodyStarves(t *testing.T) {
 	w := newWorld(4)
 	withPool(t, w.config(store.NewMemory()), func(ctx context.Context, p *testPool) {
-		slow := &admission[*book, op]{p: p, own: false}
+		slow := &admission[any, any]{p: poolOf(p), own: false}
 		o := op{Account: "slow"}
 		slow.id, slow.size = o.id(), len(o.raw())
 		rounds := 0
-		p.cfg.Ledger = racing{func() {
+		poolOf(p).cfg.Ledger = eraseLedger(racing{func() {
 			if rounds++; rounds <= optimistMax {
 				require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { // somebody was faster
-					c := *p.content.Get(tx)
-					p.content.Set(tx, &c)
+					c := *poolOf(p).content.Get(tx)
+					poolOf(p).content.Set(tx, &c)
 					return nil
 				}))
 			}
-		}}
+		}})
 		_, err := slow.run(ctx, o.raw())
 		require.NoError(t, err)
 		require.Equal(t, optimistMax+1, rounds)
@@ -132,7 +132,7 @@ func TestAMoveHoldsAFloodBack(t *testing.T) {
 	w := newWorld(4)
 	lateIn := stm.NewVar(false)
 	require.NoError(t, registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		p, sync, err := open(ctx, w.config(store.NewMemory()))
+		p, sync, err := openIdle(ctx, w.config(store.NewMemory()))
 		require.NoError(t, err)
 		require.NoError(t, p.Offer(ctx, op{Account: "first"}.raw()))
 		_, err = w.grow(ctx)
@@ -143,7 +143,7 @@ func TestAMoveHoldsAFloodBack(t *testing.T) {
 				require.NoError(t, p.Offer(ctx, op{Account: fmt.Sprint("flood", n)}.raw()))
 				return
 			}
-			require.True(t, p.content.Load(ctx).hold)
+			require.True(t, poolOf(p).content.Load(ctx).hold)
 			if n > holdAfter+2 {
 				return
 			}
@@ -155,16 +155,16 @@ func TestAMoveHoldsAFloodBack(t *testing.T) {
 			})
 		}
 		arrange := sync.arrange
-		sync.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		sync.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 			check := q.check
-			q.check = func(s *book, o op) (*book, error) {
+			q.check = func(s, o any) (any, error) {
 				more()
 				return check(s, o)
 			}
 			arrange(q, m, base)
 		}
 		now := w.now.Load(ctx)
-		require.NoError(t, sync.follow(ctx, target[*book]{now.fragment, now.state}))
+		require.NoError(t, sync.follow(ctx, target[any]{now.fragment, now.state}))
 		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(lateIn.Get(tx)); return nil }))
 		snapshot := query(ctx, p.Snapshot)
 		require.Equal(t, holdAfter+3, snapshot.Len)

@@ -36,23 +36,23 @@ func (w *world) manual(t *testing.T, f func(ctx context.Context, p *testPool, h 
 			take(&h.read)
 			return w.block(ctx, p)
 		}
-		p, sync, err := open(ctx, cfg)
+		p, sync, err := openIdle(ctx, cfg)
 		require.NoError(t, err)
-		sync.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		sync.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 			sync.inOrder(q, m, base)
 			take(&h.arranged)
 		}
 		f(ctx, p, h, func() {
 			now := w.now.Load(ctx)
-			require.NoError(t, sync.follow(ctx, target[*book]{now.fragment, now.state}))
+			require.NoError(t, sync.follow(ctx, target[any]{now.fragment, now.state}))
 		})
 		return nil
 	}))
 }
 
 // admit is Submit but for the wait.
-func admit(ctx context.Context, p *testPool, o op) (*local[op], error) {
-	return (&admission[*book, op]{p: p, id: o.id(), size: len(o.raw()), own: true}).run(ctx, o.raw())
+func admit(ctx context.Context, p *testPool, o op) (*local[any], error) {
+	return (&admission[any, any]{p: poolOf(p), id: o.id(), size: len(o.raw()), own: true}).run(ctx, o.raw())
 }
 
 // What is submitted while a move takes away the block that it is in is tried again, and not taken for included, whatever the move can see of the chain.
@@ -129,7 +129,7 @@ func (l picky) Parse(raw []byte) (op, error) {
 func TestRolledBackAndNotTaken(t *testing.T) {
 	w := newWorld(3)
 	w.manual(t, func(ctx context.Context, p *testPool, _ *hooks, follow func()) {
-		p.cfg.Ledger = picky{}
+		poolOf(p).cfg.Ledger = eraseLedger(picky{})
 		cheap, dear := op{Account: "a", Price: 1}, op{Account: "b", Price: 2}
 		_, err := w.grow(ctx, cheap.raw(), dear.raw())
 		require.NoError(t, err)
@@ -147,7 +147,7 @@ func TestRolledBackAndNotTaken(t *testing.T) {
 func TestReturnedOnesGiveWayToLocalOnes(t *testing.T) {
 	w := newWorld(3)
 	w.manual(t, func(ctx context.Context, p *testPool, _ *hooks, follow func()) {
-		p.cfg.Limits.CountMax = 2
+		poolOf(p).cfg.Limits.CountMax = 2
 		remote, own := []op{{Account: "a"}, {Account: "b"}}, []op{{Account: "c"}, {Account: "d"}}
 		_, err := w.grow(ctx, remote[0].raw(), remote[1].raw())
 		require.NoError(t, err)
@@ -226,7 +226,7 @@ func TestDeep(t *testing.T) {
 func TestForgettingAnEarlierPlace(t *testing.T) {
 	w := newWorld(4)
 	w.manual(t, func(ctx context.Context, p *testPool, _ *hooks, follow func()) {
-		p.cfg.Limits.HistoryMax = 2
+		poolOf(p).cfg.Limits.HistoryMax = 2
 		a := op{Account: "a"}
 		knows := func() bool {
 			follow()
@@ -256,14 +256,14 @@ func TestAMoveEndsInAnEndlessFlood(t *testing.T) {
 		w := newWorld(4)
 		cfg := w.config(store.NewMemory())
 		cfg.Limits.CountMax = 2 * enough
-		p, sync, err := open(ctx, cfg)
+		p, sync, err := openIdle(ctx, cfg)
 		if err != nil {
 			return err
 		}
 		arrange := sync.arrange
-		sync.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		sync.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 			check := q.check
-			q.check = func(s *book, o op) (*book, error) { // takes longer than an addition
+			q.check = func(s, o any) (any, error) { // takes longer than an addition
 				if err := env.Sleep(ctx, 2*time.Millisecond); err != nil {
 					return s, err
 				}
@@ -282,7 +282,7 @@ func TestAMoveEndsInAnEndlessFlood(t *testing.T) {
 			})
 			_, err := w.grow(ctx)
 			now := w.now.Load(ctx)
-			return errors.Join(err, env.Sleep(ctx, 5*time.Millisecond), sync.follow(ctx, target[*book]{now.fragment, now.state}), errDone)
+			return errors.Join(err, env.Sleep(ctx, 5*time.Millisecond), sync.follow(ctx, target[any]{now.fragment, now.state}), errDone)
 		})
 		if !errors.Is(err, errDone) {
 			return err

@@ -134,11 +134,11 @@ func TestCrashAtEveryOperation(t *testing.T) {
 
 func TestPlantedCrashBugsAreCaught(t *testing.T) {
 	for name, spoil := range map[string]spoiling{
-		"accepted before it is durable": {pool: func(p *testPool, _ *syncer[*book, op]) {
-			p.journal.accepted = func(*stm.Tx, *local[op]) bool { return true }
+		"accepted before it is durable": {pool: func(p *testPool, _ *syncer[any, any]) {
+			poolOf(p).journal.accepted = func(*stm.Tx, *local[any]) bool { return true }
 		}},
 		"a store that acknowledges too early":     {disk: func(d *storetest.Slow) { d.Eager = true }},
-		"out of the journal with the first block": {pool: func(p *testPool, _ *syncer[*book, op]) { p.cfg.K = 1 }},
+		"out of the journal with the first block": {pool: func(p *testPool, _ *syncer[any, any]) { poolOf(p).cfg.K = 1 }},
 	} {
 		t.Run(name, func(t *testing.T) { require.ErrorIs(t, crashMatrix(t, 6, spoil), errLost) })
 	}

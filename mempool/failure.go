@@ -14,7 +14,7 @@ func isLocal(err error) bool { return errors.Is(err, ledger.ErrLocal) }
 // failLocally handles a local failure of an admission that began on content c. If the selection has
 // moved on, the ledger may have pruned that state, so the admission starts again after the next move.
 // Otherwise the pool stops.
-func (p *Pool[S, X]) failLocally(ctx context.Context, c *content[S, X], cause error) error {
+func (p *pool[S, X]) failLocally(ctx context.Context, c *content[S, X], cause error) error {
 	outdated, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		if p.failed.Get(tx) != nil || p.content.Get(tx).tip != c.tip {
 			return true

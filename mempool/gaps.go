@@ -30,7 +30,7 @@ type sequence struct {
 
 func (s sequence) next() sequence { return sequence{s.sender, s.nonce + 1} }
 
-func (p *Pool[S, X]) sequence(it *item[X]) (s sequence) {
+func (p *pool[S, X]) sequence(it *item[X]) (s sequence) {
 	if p.sequencer != nil {
 		s.sender, s.nonce = p.sequencer.Sequence(it.x)
 	}
@@ -90,7 +90,7 @@ func (g gaps[X]) sorted() (out []sequence) {
 var errRival = errors.New("mempool: another transaction with this nonce is queued")
 
 // rival returns the queued transaction with the nonce of it, or nil.
-func (p *Pool[S, X]) rival(g gaps[X], it *item[X]) *item[X] {
+func (p *pool[S, X]) rival(g gaps[X], it *item[X]) *item[X] {
 	if g.size.count == 0 {
 		return nil
 	}
@@ -175,7 +175,7 @@ func (a *admission[S, X]) park(tx *stm.Tx, at sequence, early error) (l *local[X
 func replacedBy[X any](it *item[X]) error { return fmt.Errorf("%w by %x", ErrReplaced, it.id[:4]) }
 
 // wakeSuccessor tells the sync task if a queued transaction has waited for it.
-func (p *Pool[S, X]) wakeSuccessor(tx *stm.Tx, it *item[X]) {
+func (p *pool[S, X]) wakeSuccessor(tx *stm.Tx, it *item[X]) {
 	if g := p.gaps.Get(tx); g.size.count > 0 {
 		next := p.sequence(it).next()
 		if _, waits := g.items.Get(next); waits {

@@ -169,7 +169,7 @@ func TestQueueLimits(t *testing.T) {
 				r.expect(ctx, nth(1), Included, nil)
 				r.expect(ctx, nth(2), Refused, errNonce)
 				require.Len(t, r.pending(ctx), 4)
-				g := r.pool.gaps.Load(ctx)
+				g := poolOf(r.pool).gaps.Load(ctx)
 				require.Zero(t, g.size)
 				require.Zero(t, g.lanes.by.Len())
 			})
@@ -210,8 +210,8 @@ func TestReplacementInTheQueueAndReleaseWhenFinal(t *testing.T) {
 			r.expect(ctx, dear, Included, nil)
 			require.Zero(t, query(ctx, r.pool.Stats).Local)
 			require.False(t, holds(r.cfg.Store, dear.raw()) || holds(r.cfg.Store, nth(1).raw()))
-			for i := range r.pool.index.buckets {
-				bucket := &r.pool.index.buckets[i]
+			for i := range poolOf(r.pool).index.buckets {
+				bucket := &poolOf(r.pool).index.buckets[i]
 				for x := bucket.Load(ctx); x != nil; x = x.next {
 					require.True(t, x.item == nil && x.local == nil, "a record holds a transaction")
 				}
@@ -297,11 +297,11 @@ func TestLocalFailureStopsThePoolAndRefusesNothing(t *testing.T) {
 func TestFailureOnAnOutdatedStateIsRetried(t *testing.T) {
 	withQueue(t, 1, Limits{}, func(ctx context.Context, r *queueRig) {
 		r.run(ctx, func() {
-			old, to := r.pool.content.Load(ctx), target[*book]{fragment: r.now.Load(ctx).fragment}
+			old, to := poolOf(r.pool).content.Load(ctx), target[any]{fragment: r.now.Load(ctx).fragment}
 			_, err := r.grow(ctx)
 			require.NoError(t, err)
-			require.Equal(t, errAgain, r.pool.failLocally(ctx, old, ledger.ErrLocal))
-			require.NoError(t, newSyncer(r.pool).unlessOutdated(ctx, to, ledger.ErrLocal))
+			require.Equal(t, errAgain, poolOf(r.pool).failLocally(ctx, old, ledger.ErrLocal))
+			require.NoError(t, newSyncer(poolOf(r.pool)).unlessOutdated(ctx, to, ledger.ErrLocal))
 			r.submit(ctx, nil, nth(0))
 		})
 	})

@@ -163,7 +163,7 @@ func TestPortions(t *testing.T) {
 func TestSubmitIsCancelled(t *testing.T) {
 	w := newWorld(3)
 	err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		p, _, err := open(ctx, w.config(store.NewMemory())) // nobody writes the journal
+		p, _, err := openIdle(ctx, w.config(store.NewMemory())) // nobody writes the journal
 		require.NoError(t, err)
 		o := op{Account: "a"}
 		var given []error
@@ -176,7 +176,7 @@ func TestSubmitIsCancelled(t *testing.T) {
 			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(p.Snapshot(tx).Len == 1); return nil }))
 			if i < 2 {
 				task.Cancel(errDone)
-			} else if err := s.Daemon(ctx, "journal", func(ctx context.Context, ready func()) error { ready(); return p.journal.run(ctx) }); err != nil {
+			} else if err := s.Daemon(ctx, "journal", func(ctx context.Context, ready func()) error { ready(); return poolOf(p).journal.run(ctx) }); err != nil {
 				return err
 			}
 			err, _ := task.Wait(ctx)

@@ -289,7 +289,7 @@ func withPool(t require.TestingT, cfg Config[*book, op], f func(ctx context.Cont
 // settle waits until the pool stands on the selection and has written everything.
 func settle(ctx context.Context, p *testPool) (Snapshot[*book, op], error) {
 	return stm.Query(ctx, func(tx *stm.Tx) Snapshot[*book, op] {
-		f, _ := p.cfg.Selection(tx)
+		f, _ := poolOf(p).cfg.Selection(tx)
 		s := p.Snapshot(tx)
 		tx.Check(s.Tip == f.Tip())
 		return s

@@ -55,31 +55,22 @@ func (ls lanes) plus(shares map[string]share) lanes {
 	return ls
 }
 
-// Lane is one remote peer's way into a pool, with a share of its own: however much the peers of other lanes send, this one finds room, and however much
-// its peer sends, other lanes and local clients do. It is also the pool as that peer is told of it. So it is what package txsubmission calls a sink, and a source.
-// A plain value, of no cost while nothing is pending.
-type Lane[S, X any] struct {
-	pool  *Pool[S, X]
+// peerLane implements [Lane].
+type peerLane[S, X any] struct {
+	pool  *pool[S, X]
 	name  string
 	since uint64 // the first ticket after Anew
 }
 
-// Lane is the lane of a name, which should be that of an authenticated peer; the empty name is that of nobody, whom the pool's own limits alone bound.
-func (p *Pool[S, X]) Lane(name string) Lane[S, X] { return Lane[S, X]{pool: p, name: name} }
+func (p *pool[S, X]) Lane(name string) peerLane[S, X] { return peerLane[S, X]{pool: p, name: name} }
 
-// Has is Pool.Has.
-func (l Lane[S, X]) Has(tx *stm.Tx, id chain.Hash) bool { return l.pool.Has(tx, id) }
+func (l peerLane[S, X]) Has(tx *stm.Tx, id chain.Hash) bool { return l.pool.Has(tx, id) }
 
-// Room reports whether one transaction more of this lane has room, of that size. A [Describer]'s always may have: it could be worth more than another.
-func (l Lane[S, X]) Room(tx *stm.Tx, bytes int) bool {
+func (l peerLane[S, X]) Room(tx *stm.Tx, bytes int) bool {
 	return l.pool.describer != nil || l.pool.room(l.pool.content.Get(tx), l.name, share{1, bytes, 0})
 }
 
-// Offer takes a transaction of the lane's peer. Without an error it is in the pool.
-//
-// Errors, after which nothing has changed: ErrKnown if it is here or on the chain already; a *MalformedError; a
-// *RefusedError; ErrFull; ErrClosed; that of ctx.
-func (l Lane[S, X]) Offer(ctx context.Context, raw []byte) error {
+func (l peerLane[S, X]) Offer(ctx context.Context, raw []byte) error {
 	a := admission[S, X]{p: l.pool, id: chain.HashOf(raw), size: len(raw), lane: l.name}
 	_, err := a.run(ctx, raw)
 	return err
@@ -95,8 +86,7 @@ func full[S, X any](c *content[S, X], lane string) error {
 	return err
 }
 
-// Held is how many transactions of the lane are pending, and their bytes.
-func (l Lane[S, X]) Held(tx *stm.Tx) (count, bytes int) {
+func (l peerLane[S, X]) Held(tx *stm.Tx) (count, bytes int) {
 	s := l.pool.content.Get(tx).lanes.of(l.name)
 	return s.count, s.bytes
 }

@@ -91,7 +91,7 @@ func TestRemoteFlood(t *testing.T) {
 	require.Contains(t, flood(t, func(p *testPool, _ string) Lane[*book, op] { return p.Lane("") }), "local 0")
 	require.Contains(t, flood(t, func(p *testPool, name string) Lane[*book, op] {
 		if name == "late" { // as if what lanes hold together did not count
-			p.cfg.Limits.RemoteMax = query(context.Background(), p.Stats).Count / 10
+			poolOf(p).cfg.Limits.RemoteMax = query(context.Background(), p.Stats).Count / 10
 		}
 		return p.Lane(name)
 	}), "late")
@@ -130,7 +130,7 @@ func TestLaneRoom(t *testing.T) {
 // counted are the lanes' shares, counted anew from what is pending.
 func counted(tx *stm.Tx, p *testPool) map[string]share {
 	shares := map[string]share{}
-	c := p.content.Get(tx)
+	c := poolOf(p).content.Get(tx)
 	for _, s := range c.order.All() {
 		if s.lane != "" {
 			shares[s.lane] = shares[s.lane].plus(s.size())
@@ -169,7 +169,7 @@ func TestSharesFollowMoves(t *testing.T) {
 				_, err := settle(ctx, p)
 				require.NoError(rt, err)
 				require.NoError(rt, stm.Do(ctx, func(tx *stm.Tx) error {
-					ls := p.content.Get(tx).lanes
+					ls := poolOf(p).content.Get(tx).lanes
 					require.Equal(rt, counted(tx, p), maps.Collect(ls.by.All()))
 					sum := (lanes{}).plus(counted(tx, p)).all
 					require.Equal(rt, sum, ls.all)

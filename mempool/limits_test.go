@@ -20,7 +20,7 @@ import (
 
 // Whatever is sent, and however much of it, the pool stays within its limits.
 func TestFloodStaysWithinLimits(t *testing.T) {
-	for name, plant := range map[string]func(p *testPool){"": nil, "a limit that is ignored": func(p *testPool) { p.cfg.Limits.CountMax *= 2 }} {
+	for name, plant := range map[string]func(p *testPool){"": nil, "a limit that is ignored": func(p *testPool) { poolOf(p).cfg.Limits.CountMax *= 2 }} {
 		w := newWorld(3)
 		cfg := w.config(store.NewMemory())
 		cfg.Limits = Limits{CountMax: 20, BytesMax: 2000, LocalMax: 8, HistoryMax: 10, TxBytesMax: 200}
@@ -59,8 +59,8 @@ func TestFloodStaysWithinLimits(t *testing.T) {
 			}
 			require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
 				n := 0
-				for i := range p.index.buckets {
-					b := &p.index.buckets[i]
+				for i := range poolOf(p).index.buckets {
+					b := &poolOf(p).index.buckets[i]
 					for r := b.Get(tx); r != nil; r = r.next {
 						n++
 					}
@@ -82,7 +82,7 @@ func TestErrorsChangeNothing(t *testing.T) {
 		_, err := p.Submit(ctx, own.raw())
 		require.NoError(t, err)
 		require.NoError(t, p.Offer(ctx, known.raw()))
-		was, uses := p.content.Load(ctx), p.journal.usage.Load(ctx)
+		was, uses := poolOf(p).content.Load(ctx), poolOf(p).journal.usage.Load(ctx)
 		refused := func(raw []byte, submit bool, want error) {
 			t.Helper()
 			var err error
@@ -92,9 +92,9 @@ func TestErrorsChangeNothing(t *testing.T) {
 				err = p.Offer(ctx, raw)
 			}
 			require.ErrorIs(t, err, want)
-			require.Same(t, was, p.content.Load(ctx))
-			require.Equal(t, uses, p.journal.usage.Load(ctx))
-			require.Zero(t, query(ctx, p.journal.queue.Len))
+			require.Same(t, was, poolOf(p).content.Load(ctx))
+			require.Equal(t, uses, poolOf(p).journal.usage.Load(ctx))
+			require.Zero(t, query(ctx, poolOf(p).journal.queue.Len))
 		}
 		for _, submit := range []bool{true, false} {
 			if !submit {
@@ -111,7 +111,7 @@ func TestErrorsChangeNothing(t *testing.T) {
 			refused(known.raw(), submit, ErrFull)
 		}
 		require.NoError(t, p.Offer(ctx, op{Account: "last"}.raw()))
-		was = p.content.Load(ctx)
+		was = poolOf(p).content.Load(ctx)
 		require.False(t, query(ctx, func(tx *stm.Tx) bool { return p.Room(tx, 1) }))
 		refused(op{Account: "more"}.raw(), false, ErrFull)
 		refused(op{Account: "more"}.raw(), true, ErrFull)

@@ -48,7 +48,7 @@ func flooded(t *testing.T, l Limits, plant func(*Limits)) (bytes int) {
 		if err != nil {
 			return err
 		}
-		plant(&p.cfg.Limits)
+		plant(&poolOf(p).cfg.Limits)
 		n := uint64(0)
 		flood := func() error {
 			for full := 0; full < 64; n++ {

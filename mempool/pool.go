@@ -11,12 +11,11 @@ import (
 	"github.com/synodkit/synod/sync/queue"
 )
 
-// Pool holds the transactions that wait for a block, in an order in which they are valid on the selected chain. Made by [Open]; safe for
-// concurrent use.
-type Pool[S, X any] struct {
-	cfg       Config[S, X]
-	describer Describer[X] // the ledger, or nil if it is none
-	journal   *journal[X]
+// pool implements [Pool], which documents the exported methods.
+type pool[S, X any] struct {
+	cfg Config[S, X]
+	extensions[S, X]
+	journal *journal[X]
 
 	// Additions append to content and index; all other changes are the sync task's.
 	content *stm.Var[*content[S, X]]
@@ -30,32 +29,19 @@ type Pool[S, X any] struct {
 
 	rejections *stm.Var[[]refusal[X]] // of pending transactions; Reject appends, the sync task empties
 
-	sequencer Sequencer[X]           // the ledger, or nil if it is none
 	gaps      *stm.Var[gaps[X]]      // exactly the transactions whose stage is Queued
 	unblocked *queue.Queue[sequence] // queued nonces whose predecessor was appended; emptied by the sync task
 	unblocks  queue.Gauge            // of unblocked
 	progress  *stm.Var[promotions]   // of the sync task with unblocked
 }
 
-// Open replays the journal, brings its transactions and the pool onto the selected chain, and starts two tasks in s: one follows the selection, one
-// writes the journal. A transaction of the journal is pending or queued afterwards, or on the chain, or refused by the ledger.
-//
-// Errors: a field of cfg; a *CorruptError naming an entry of the journal; the store's or Config.Block's; that of ctx.
-func Open[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (*Pool[S, X], error) {
-	p, t, err := open(ctx, cfg)
-	if err != nil {
-		return nil, err
-	}
-	return p, p.start(ctx, s, t)
-}
-
 // open is a pool whose tasks are not started.
-func open[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer[S, X], error) {
+func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer[S, X], error) {
 	if err := cfg.complete(); err != nil {
 		return nil, nil, err
 	}
 	l := cfg.Limits
-	p := &Pool[S, X]{
+	p := &pool[S, X]{
 		cfg: cfg, journal: newJournal[X](cfg.Store, l),
 		content: stm.NewVar(&content[S, X]{next: 1}).Label("mempool.content"),
 		index:   newIndex[X](env.Rand(ctx), l.CountMax+l.LocalMax+l.HistoryMax),
@@ -66,8 +52,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer
 	p.rejections = stm.NewVar[[]refusal[X]](nil).Label("mempool.rejections")
 	p.late = queue.Unbounded[*local[X]](&p.lates).Label("mempool.late")
 	p.bids = queue.FIFO(bidsMax, queue.Wait[*bid[X]]()).Label("mempool.bids")
-	p.describer, _ = cfg.Ledger.(Describer[X])
-	p.sequencer, _ = cfg.Ledger.(Sequencer[X])
+	p.extensions = extensionsOf(cfg.Ledger)
 	p.gaps = stm.NewVar(newGaps[X]()).Label("mempool.gaps")
 	p.unblocked = queue.Unbounded[sequence](&p.unblocks).Label("mempool.unblocked")
 	p.progress = stm.NewVar(promotions{}).Label("mempool.promotions")
@@ -82,7 +67,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *syncer
 	return p, t, nil
 }
 
-func (p *Pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {
+func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {
 	for _, d := range []struct {
 		name string
 		run  func(ctx context.Context) error
@@ -101,7 +86,7 @@ func (p *Pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, 
 }
 
 // close makes all commands fail from now on.
-func (p *Pool[S, X]) close(ctx context.Context, cause error) {
+func (p *pool[S, X]) close(ctx context.Context, cause error) {
 	closed := ErrClosed
 	if cause != nil {
 		closed = fmt.Errorf("%w: %w", ErrClosed, cause)
@@ -115,56 +100,40 @@ func (p *Pool[S, X]) close(ctx context.Context, cause error) {
 }
 
 // newItem completes an item with what the ledger says of it.
-func (p *Pool[S, X]) newItem(it item[X]) *item[X] {
+func (p *pool[S, X]) newItem(it item[X]) *item[X] {
 	if p.describer != nil {
 		it.traits = p.describer.Traits(it.x)
 	}
 	return &it
 }
 
-// Has reports whether a transaction need not be fetched: it is pending, queued, in the journal, or known to be on the chain.
-func (p *Pool[S, X]) Has(tx *stm.Tx, id chain.Hash) bool {
+func (p *pool[S, X]) Has(tx *stm.Tx, id chain.Hash) bool {
 	r := p.index.find(tx, id)
 	return r != nil && (r.stage != Refused || r.local != nil)
 }
 
-// Room reports whether one transaction more has room, of that size. For several ask with the sum of their sizes: then they have, unless CountMax
-// is near.
-func (p *Pool[S, X]) Room(tx *stm.Tx, bytes int) bool { return p.Lane("").Room(tx, bytes) }
+func (p *pool[S, X]) Room(tx *stm.Tx, bytes int) bool { return p.Lane("").Room(tx, bytes) }
 
-func (p *Pool[S, X]) room(c *content[S, X], lane string, size share) bool {
+func (p *pool[S, X]) room(c *content[S, X], lane string, size share) bool {
 	l := &p.cfg.Limits
 	return c.size.plus(size).within(l.all()) && (lane == "" || l.admits(c.lanes.all, c.lanes.of(lane), size))
 }
 
-// After is the first pending transaction with a greater ticket, for walking along the pool: start with 0, go on with next. Tickets are at least 1, grow
-// along the order, and are never used again. A transaction that returns has a new one, as all have that stand after it.
-func (p *Pool[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool) {
+func (p *pool[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool) {
 	if next, it := p.content.Get(tx).after(ticket); it != nil {
 		return next, it.id, len(it.raw), true
 	}
 	return 0, id, 0, false
 }
 
-// Bytes are those of a pending transaction, not to be written to; false if it is not pending.
-func (p *Pool[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) {
+func (p *pool[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) {
 	if r := p.index.find(tx, id); r != nil && r.stage == Pending {
 		return r.item.raw, true
 	}
 	return nil, false
 }
 
-// Snapshot is what is pending.
-func (p *Pool[S, X]) Snapshot(tx *stm.Tx) Snapshot[S, X] {
-	c := p.content.Get(tx)
-	return Snapshot[S, X]{
-		Tip: c.tip, State: c.state, Len: c.size.count, SizeBytes: c.size.bytes,
-		order: c.order, check: p.cfg.Ledger.Check, described: p.describer != nil,
-	}
-}
-
-// Status is where a transaction stands. What was included or refused is forgotten after HistoryMax others, unless it is in the journal.
-func (p *Pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
+func (p *pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 	r := p.index.find(tx, id)
 	if r == nil {
 		return Status{}
@@ -172,8 +141,7 @@ func (p *Pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 	return Status{Stage: r.stage, At: r.at(), Err: r.err()}
 }
 
-// Stats are the pool's sizes and counts.
-func (p *Pool[S, X]) Stats(tx *stm.Tx) Stats {
+func (p *pool[S, X]) Stats(tx *stm.Tx) Stats {
 	st, c, u := p.totals.Get(tx), p.content.Get(tx), p.journal.usage.Get(tx)
 	st.Count, st.SizeBytes, st.Cost, st.Local, st.LocalBytes, st.Added = c.size.count, c.size.bytes, c.size.cost, u.count, u.bytes, c.added
 	st.Queued = p.gaps.Get(tx).size.count

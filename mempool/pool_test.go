@@ -156,16 +156,16 @@ func TestEvents(t *testing.T) {
 		seen = nil
 	}
 	ctx := context.Background()
-	p, sync, err := open(ctx, cfg)
+	p, sync, err := openIdle(ctx, cfg)
 	require.NoError(t, err)
 	move := func() {
 		t.Helper()
 		now := w.now.Load(ctx)
-		require.NoError(t, sync.follow(ctx, target[*book]{now.fragment, now.state}))
+		require.NoError(t, sync.follow(ctx, target[any]{now.fragment, now.state}))
 	}
 	seen = nil
 	require.NoError(t, p.Offer(ctx, b.raw()))
-	l, err := (&admission[*book, op]{p: p, id: a.id(), size: len(a.raw()), own: true}).run(ctx, a.raw())
+	l, err := (&admission[any, any]{p: poolOf(p), id: a.id(), size: len(a.raw()), own: true}).run(ctx, a.raw())
 	require.NoError(t, err)
 	require.NotNil(t, l)
 	name := func(o op) string { return o.id().String()[:8] }

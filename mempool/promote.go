@@ -12,13 +12,13 @@ import (
 // promotions counts the events that may have filled a gap, and those whose successors were promoted.
 type promotions struct{ requested, done uint64 }
 
-func (p *Pool[S, X]) requestPromotion(tx *stm.Tx) {
+func (p *pool[S, X]) requestPromotion(tx *stm.Tx) {
 	was := p.progress.Get(tx)
 	p.progress.Set(tx, promotions{was.requested + 1, was.done})
 }
 
 // awaitPromotions returns errAgain once that many are done, or the pool has failed.
-func (p *Pool[S, X]) awaitPromotions(ctx context.Context, requested uint64) error {
+func (p *pool[S, X]) awaitPromotions(ctx context.Context, requested uint64) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		tx.Check(p.progress.Get(tx).done >= requested || p.failed.Get(tx) != nil)
 		return errAgain

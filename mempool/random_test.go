@@ -123,7 +123,7 @@ func (r *run) step(ctx context.Context, p *testPool) error {
 }
 
 // compare runs some steps, with a restart between each life. plant spoils the pool.
-func (r *run) compare(plant func(*testPool, *syncer[*book, op])) error {
+func (r *run) compare(plant func(*testPool, *syncer[any, any])) error {
 	for range 3 {
 		cfg := r.w.config(r.store)
 		cfg.Limits = r.m.limits
@@ -136,12 +136,12 @@ func (r *run) compare(plant func(*testPool, *syncer[*book, op])) error {
 			}
 		}
 		err := registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-			p, t, err := open(ctx, cfg)
+			p, t, err := openIdle(ctx, cfg)
 			if err != nil {
 				return err
 			}
 			plant(p, t)
-			if err := p.start(ctx, s, t); err != nil {
+			if err := poolOf(p).start(ctx, s, t); err != nil {
 				return err
 			}
 			for range 12 {
@@ -174,7 +174,7 @@ func (r *run) calm(ctx context.Context, p *testPool) error {
 	ctx, cancel := env.WithTimeout(ctx, time.Second)
 	defer cancel()
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		if err := p.failed.Get(tx); err != nil {
+		if err := poolOf(p).failed.Get(tx); err != nil {
 			return err
 		}
 		tx.Check(r.moved.Get(tx) == r.w.now.Get(tx).fragment.Tip() && p.Stats(tx).Local == len(r.m.locals))
@@ -202,7 +202,7 @@ func TestModel(t *testing.T) {
 				r := newRun(t)
 				r.ledger = ledger
 				_, r.m.reads = ledger.(Describer[op])
-				require.NoError(t, r.compare(func(*testPool, *syncer[*book, op]) {}))
+				require.NoError(t, r.compare(func(*testPool, *syncer[any, any]) {}))
 			})
 		})
 	}
@@ -210,39 +210,39 @@ func TestModel(t *testing.T) {
 
 // TestPlantedBugsAreCaught makes the same histories with pools that are broken.
 func TestPlantedBugsAreCaught(t *testing.T) {
-	for name, plant := range map[string]func(*testPool, *syncer[*book, op]){
-		"what returns is lost": func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+	for name, plant := range map[string]func(*testPool, *syncer[any, any]){
+		"what returns is lost": func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				m.returned = nil
 				t.inOrder(q, m, base)
 			}
 		},
-		"what returns stands behind": func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		"what returns stands behind": func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				back := m.returned
 				m.returned = nil
 				t.inOrder(q, m, base)
 				for _, it := range back {
-					q.revive(slot[op]{item: it})
+					q.revive(slot[any]{item: it})
 				}
 			}
 		},
-		"what is aside is not tried again": func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		"what is aside is not tried again": func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				was := t.kept
-				t.kept = newShelf[op]()
+				t.kept = newShelf[any]()
 				t.inOrder(q, m, base)
 				t.kept = was
 			}
 		},
-		"a limit in count is ignored": func(p *testPool, _ *syncer[*book, op]) { p.cfg.Limits.CountMax++ },
-		"a limit in bytes is ignored": func(p *testPool, _ *syncer[*book, op]) { p.cfg.Limits.BytesMax += 30 },
-		"a limit of the journal is ignored": func(p *testPool, _ *syncer[*book, op]) {
-			p.journal.limits.LocalMax++
+		"a limit in count is ignored": func(p *testPool, _ *syncer[any, any]) { poolOf(p).cfg.Limits.CountMax++ },
+		"a limit in bytes is ignored": func(p *testPool, _ *syncer[any, any]) { poolOf(p).cfg.Limits.BytesMax += 30 },
+		"a limit of the journal is ignored": func(p *testPool, _ *syncer[any, any]) {
+			poolOf(p).journal.limits.LocalMax++
 		},
-		"entries leave the journal too early": func(p *testPool, _ *syncer[*book, op]) { p.cfg.K-- },
-		"a block that hides what it touches":  func(_ *testPool, t *syncer[*book, op]) { t.parted = hiding{} },
-		"parts that are not taken over":       func(_ *testPool, t *syncer[*book, op]) { t.parted = stubborn{} },
+		"entries leave the journal too early": func(p *testPool, _ *syncer[any, any]) { poolOf(p).cfg.K-- },
+		"a block that hides what it touches":  func(_ *testPool, t *syncer[any, any]) { t.parted = extensionsOf(eraseLedger(hiding{})).parted },
+		"parts that are not taken over":       func(_ *testPool, t *syncer[any, any]) { t.parted = extensionsOf(eraseLedger(stubborn{})).parted },
 	} {
 		t.Run(name, func(t *testing.T) {
 			caught := false

@@ -15,13 +15,7 @@ type Rejection struct {
 	Err error // the reason, which its [Status] will wrap
 }
 
-// Reject has pending transactions removed, with those that depend on them; it ignores other IDs. It
-// does not wait for the removal, after which their stage is [Refused], or [Queued] for the later
-// nonces of a [Sequencer]. A local one is not tried again at new tips, but stays in the journal for
-// K blocks, so that a restart with a repaired ledger brings it back.
-//
-// It fails with ErrClosed, with the error of ctx, or if a reason is nil.
-func (p *Pool[S, X]) Reject(ctx context.Context, rejections ...Rejection) error {
+func (p *pool[S, X]) Reject(ctx context.Context, rejections ...Rejection) error {
 	if slices.ContainsFunc(rejections, func(r Rejection) bool { return r.Err == nil }) {
 		return errors.New("mempool: Rejection.Err is missing")
 	}
@@ -41,7 +35,7 @@ func (p *Pool[S, X]) Reject(ctx context.Context, rejections ...Rejection) error 
 }
 
 // takeRejections empties the queue that Reject fills.
-func (p *Pool[S, X]) takeRejections(tx *stm.Tx) []refusal[X] {
+func (p *pool[S, X]) takeRejections(tx *stm.Tx) []refusal[X] {
 	queued := p.rejections.Get(tx)
 	if len(queued) > 0 {
 		p.rejections.Set(tx, nil)

@@ -39,19 +39,19 @@ func openScene(ctx context.Context, s *registry.Scope, w *world, content *store.
 	}
 	cfg := w.config(disk)
 	cfg.Limits = Limits{CountMax: 40, HistoryMax: 20}
-	p, t, err := open(ctx, cfg)
+	p, t, err := openIdle(ctx, cfg)
 	if err != nil {
 		return nil, err
 	}
 	if spoil.pool != nil {
 		spoil.pool(p, t)
 	}
-	return &scene{w, p, disk, stm.NewVar[[]op](nil).Label("accepted")}, p.start(ctx, s, t)
+	return &scene{w, p, disk, stm.NewVar[[]op](nil).Label("accepted")}, poolOf(p).start(ctx, s, t)
 }
 
 type spoiling struct {
 	disk func(*storetest.Slow)
-	pool func(*testPool, *syncer[*book, op])
+	pool func(*testPool, *syncer[any, any])
 }
 
 // submit submits the next operations of an account, each until it is accepted.
@@ -164,10 +164,10 @@ func (sc *scene) forge(ctx context.Context, n int) error {
 
 // watch checks every content it sees.
 func (sc *scene) watch(ctx context.Context) error {
-	seen := (*content[*book, op])(nil)
+	seen := (*content[any, any])(nil)
 	for {
 		s, err := stm.Query(ctx, func(tx *stm.Tx) Snapshot[*book, op] {
-			c := sc.p.content.Get(tx)
+			c := poolOf(sc.p).content.Get(tx)
 			tx.Check(c != seen)
 			seen = c
 			return sc.p.Snapshot(tx)
@@ -270,18 +270,18 @@ func TestSimulated(t *testing.T) {
 
 func TestPlantedBugsInSimulations(t *testing.T) {
 	for name, spoil := range map[string]spoiling{
-		"accepted before it is durable": {pool: func(p *testPool, _ *syncer[*book, op]) {
-			p.journal.accepted = func(*stm.Tx, *local[op]) bool { return true }
+		"accepted before it is durable": {pool: func(p *testPool, _ *syncer[any, any]) {
+			poolOf(p).journal.accepted = func(*stm.Tx, *local[any]) bool { return true }
 		}},
 		"a store that acknowledges too early": {disk: func(d *storetest.Slow) { d.Eager = true }},
-		"what returns is lost": {pool: func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		"what returns is lost": {pool: func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				m.returned = nil
 				t.inOrder(q, m, base)
 			}
 		}},
-		"content in another order": {pool: func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		"content in another order": {pool: func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				t.inOrder(q, m, base)
 				var tickets []uint64
 				for n := range q.order(0).All() {
@@ -295,10 +295,10 @@ func TestPlantedBugsInSimulations(t *testing.T) {
 				}
 			}
 		}},
-		"content that was not checked again": {pool: func(_ *testPool, t *syncer[*book, op]) {
-			t.arrange = func(q *pass[*book, op], m *move[*book, op], base *content[*book, op]) {
+		"content that was not checked again": {pool: func(_ *testPool, t *syncer[any, any]) {
+			t.arrange = func(q *pass[any, any], m *move[any, any], base *content[any, any]) {
 				was := q.check
-				q.check = func(s *book, o op) (*book, error) {
+				q.check = func(s, o any) (any, error) {
 					if next, err := was(s, o); err == nil {
 						return next, nil
 					}

@@ -39,20 +39,13 @@ type Entry[X any] struct {
 	X      X
 }
 
-// Snapshot is what was pending at one moment: a sequence valid in order on the state at Tip. An immutable value, taken in constant time.
-type Snapshot[S, X any] struct {
-	Tip       chain.Tip
-	State     S // after all of them
-	Len       int
-	SizeBytes int
-
-	order     order[X]
-	check     func(S, X) (S, error)
-	described bool // with traits
+// snapshot implements [Snapshot].
+type snapshot[S, X any] struct {
+	*content[S, X]
+	pool *pool[S, X]
 }
 
-// All iterates over the transactions in their order; tickets grow along it.
-func (s Snapshot[S, X]) All() iter.Seq[Entry[X]] {
+func (s snapshot[S, X]) All() iter.Seq[Entry[X]] {
 	return func(yield func(Entry[X]) bool) {
 		for ticket, e := range s.order.All() {
 			if !yield(Entry[X]{e.id, ticket, e.raw, e.x}) {
@@ -63,37 +56,24 @@ func (s Snapshot[S, X]) All() iter.Seq[Entry[X]] {
 }
 
 // best are the transactions, the most valuable first, each after those it depends on.
-func (s Snapshot[S, X]) best() iter.Seq2[uint64, *item[X]] {
-	if s.described {
+func (s snapshot[S, X]) best() iter.Seq2[uint64, *item[X]] {
+	if s.pool.describer != nil {
 		return values(byWorth(s.order))
 	}
 	return s.order.All()
 }
 
-// Fit is what a block after tip, whose state is given, can hold in bytesMax bytes of transactions: those from the start of the snapshot, or the most
-// valuable ones of a [Describer], up to the first that has no room. On the snapshot's own tip they are valid in order. On another tip each is checked again, and left out if it is not
-// valid there. One that is larger than bytesMax by itself is in nobody's way: it is left out, and those behind it are checked again. Call it
-// outside transactions.
-func (s Snapshot[S, X]) Fit(tip chain.Tip, state S, bytesMax int) []X {
-	var out []X
-	for _, e := range s.FitEntries(tip, state, bytesMax) {
-		out = append(out, e.X)
-	}
-	return out
-}
-
-// FitEntries is like Fit but returns the transactions with their IDs.
-func (s Snapshot[S, X]) FitEntries(tip chain.Tip, state S, bytesMax int) []Entry[X] {
+func (s snapshot[S, X]) FitEntries(tip chain.Tip, state S, bytesMax int) []Entry[X] {
 	var out []Entry[X]
-	if s.Len > 0 && bytesMax > 0 {
-		out = make([]Entry[X], 0, min(s.Len, bytesMax/max(s.SizeBytes/s.Len, 1)))
+	if s.size.count > 0 && bytesMax > 0 {
+		out = make([]Entry[X], 0, min(s.size.count, bytesMax/max(s.size.bytes/s.size.count, 1)))
 	}
-	most, checked := bytesMax, tip != s.Tip
+	most, checked := bytesMax, tip != s.tip
 	for ticket, e := range s.best() {
 		if len(e.raw) > most {
 			if !checked { // state is still that of tip
 				for _, x := range out {
-					state, _ = s.check(state, x.X) // cannot fail: out is valid in order
+					state, _ = s.pool.cfg.Ledger.Check(state, x.X) // cannot fail: out is valid in order
 				}
 				checked = true
 			}
@@ -103,7 +83,7 @@ func (s Snapshot[S, X]) FitEntries(tip chain.Tip, state S, bytesMax int) []Entry
 			break
 		}
 		if checked {
-			next, err := s.check(state, e.x)
+			next, err := s.pool.cfg.Ledger.Check(state, e.x)
 			if err != nil {
 				continue
 			}

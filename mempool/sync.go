@@ -14,7 +14,7 @@ import (
 // pending and what was kept aside on the new state, all outside any transaction, and changes the pool in one transaction. What is added
 // meanwhile is validated in further rounds; if they do not end, the next additions wait for that transaction.
 type syncer[S, X any] struct {
-	p       *Pool[S, X]
+	p       *pool[S, X]
 	parted  Parted[S, X] // the ledger, or nil if it is none
 	groups  groups[X]    // of what is pending below ticket grouped, if it is
 	grouped uint64
@@ -38,9 +38,9 @@ type syncer[S, X any] struct {
 // holdAfter is how many rounds of validating what came meanwhile a move makes before additions have to wait.
 const holdAfter = 4
 
-func newSyncer[S, X any](p *Pool[S, X]) *syncer[S, X] {
+func newSyncer[S, X any](p *pool[S, X]) *syncer[S, X] {
 	t := &syncer[S, X]{p: p, kept: newShelf[X](), promoteMax: p.cfg.Limits.CountMax}
-	t.parted, _ = p.cfg.Ledger.(Parted[S, X])
+	t.parted = p.parted
 	t.arrange = t.inOrder
 	return t
 }

@@ -254,10 +254,10 @@ func TestPricedHistories(t *testing.T) {
 				st := query(ctx, p.Stats)
 				require.True(rt, st.Count <= 8 && st.SizeBytes <= 600 && st.Local <= 5, "%+v", st)
 				require.NoError(rt, stm.Do(ctx, func(tx *stm.Tx) error {
-					c, size := p.content.Get(tx), share{}
+					c, size := poolOf(p).content.Get(tx), share{}
 					for _, it := range c.order.All() {
 						size = size.plus(it.size())
-						require.Same(rt, it, p.index.find(tx, placeID(it.traits.Place)).item)
+						require.Same(rt, it, poolOf(p).index.find(tx, placeID(it.traits.Place)).item)
 					}
 					require.Equal(rt, size, c.size)
 					require.Equal(rt, (lanes{}).plus(counted(tx, p)).all, c.lanes.all)

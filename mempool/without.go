@@ -2,9 +2,7 @@ package mempool
 
 import "github.com/synodkit/synod/chain"
 
-// FitWithout is like FitEntries for a block whose ancestors the pool has not seen yet. It leaves out
-// the transactions that they hold.
-func (s Snapshot[S, X]) FitWithout(taken map[chain.Hash]bool, tip chain.Tip, state S, bytesMax int) []Entry[X] {
+func (s snapshot[S, X]) FitWithout(taken map[chain.Hash]bool, tip chain.Tip, state S, bytesMax int) []Entry[X] {
 	if len(taken) == 0 {
 		return s.FitEntries(tip, state, bytesMax)
 	}
@@ -17,7 +15,7 @@ func (s Snapshot[S, X]) FitWithout(taken map[chain.Hash]bool, tip chain.Tip, sta
 		if len(e.raw) > room {
 			break
 		}
-		if next, err := s.check(state, e.x); err == nil {
+		if next, err := s.pool.cfg.Ledger.Check(state, e.x); err == nil {
 			state, room = next, room-len(e.raw)
 			out = append(out, Entry[X]{e.id, ticket, e.raw, e.x})
 		}
