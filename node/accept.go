@@ -18,10 +18,22 @@ import (
 // ErrStranger says that a peer opened another protocol before its handshake was accepted; its stream was reset.
 var ErrStranger = errors.New("node: no accepted handshake")
 
+// acceptor serves the sessions that peers open. A peer gets nothing but the handshake until this
+// node has accepted one from it.
+type acceptor struct {
+	cfg     *settings
+	alerts  *alerts
+	links   *links
+	greeter *greeter
+
+	handlers map[string]side                // by protocol ID; nil during Join
+	followed func(*stm.Tx, p2p.PeerID) bool // reports whether a peer has a follower task
+}
+
 // accept serves what peers open.
-func (n *Node[S, X]) accept(ctx context.Context, s *registry.Scope) error {
+func (a *acceptor) accept(ctx context.Context, s *registry.Scope) error {
 	for {
-		in, err := n.cfg.Network.Accept(ctx)
+		in, err := a.cfg.Network.Accept(ctx)
 		if ctx.Err() != nil { // the network ends with the scope, and its end may be noticed first
 			if err == nil {
 				in.Stream.Reset(p2p.CodeShutdown)
@@ -31,12 +43,12 @@ func (n *Node[S, X]) accept(ctx context.Context, s *registry.Scope) error {
 		if err != nil {
 			return err
 		}
-		s.Go("serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) error { return n.served(ctx, &in, n.serve(ctx, &in)) })
+		s.Go("serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) error { return a.served(ctx, &in, a.serve(ctx, &in)) })
 	}
 }
 
 // served tells how a session that a peer has opened ended. It is apart from serve, whose frame lies on the stack as long as the session.
-func (n *Node[S, X]) served(ctx context.Context, in *p2p.Incoming, err error) error {
+func (a *acceptor) served(ctx context.Context, in *p2p.Incoming, err error) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -44,48 +56,48 @@ func (n *Node[S, X]) served(ctx context.Context, in *p2p.Incoming, err error) er
 	if errors.Is(err, handshake.ErrRefused) {
 		kind = Mismatched
 	}
-	n.emit(ctx, PeerEvent{Kind: kind, Peer: in.Peer, Protocol: in.Protocol, Err: err})
+	a.alerts.emit(ctx, PeerEvent{Kind: kind, Peer: in.Peer, Protocol: in.Protocol, Err: err})
 	return contained(err)
 }
 
 // serve runs our side of a session that a peer has opened.
-func (n *Node[S, X]) serve(ctx context.Context, in *p2p.Incoming) error {
-	talk, err := n.answer(ctx, in)
+func (a *acceptor) serve(ctx context.Context, in *p2p.Incoming) error {
+	talk, err := a.answer(ctx, in)
 	if err != nil {
 		return err
 	}
 	return talk(ctx)
 }
 
-func (n *Node[S, X]) answer(ctx context.Context, in *p2p.Incoming) (session, error) {
-	respond, err := n.responder(ctx, in)
+func (a *acceptor) answer(ctx context.Context, in *p2p.Incoming) (session, error) {
+	respond, err := a.responder(ctx, in)
 	if err != nil {
 		in.Stream.Reset(p2p.CodeShutdown)
 		return nil, err
 	}
-	if n.cfg.Trace.Answer.On() {
-		respond = middleware.Time(trace.Filter(n.cfg.Trace.Answer, func(m middleware.Message) bool { return m.Sent }))(respond)
+	if a.cfg.Trace.Answer.On() {
+		respond = middleware.Time(trace.Filter(a.cfg.Trace.Answer, func(m middleware.Message) bool { return m.Sent }))(respond)
 	}
-	return n.session(ctx, peers.Key{Peer: in.Peer, Protocol: in.Protocol, Role: table.Responder}, in.Stream, respond), nil
+	return a.links.session(ctx, peers.Key{Peer: in.Peer, Protocol: in.Protocol, Role: table.Responder}, in.Stream, respond), nil
 }
 
 // responder is what answers a peer that may speak the protocol.
-func (n *Node[S, X]) responder(ctx context.Context, in *p2p.Incoming) (side, error) {
+func (a *acceptor) responder(ctx context.Context, in *p2p.Incoming) (side, error) {
 	if in.Protocol == handshake.Protocol().ID() {
 		return func(ctx context.Context, c p2p.Conn) error {
-			_, err := handshake.Answer(ctx, c, n.shake)
-			if err == nil && n.governor != nil { // a node that joins has no followers
-				n.invite(ctx, in.Peer)
+			_, err := handshake.Answer(ctx, c, a.greeter.shake)
+			if err == nil && a.handlers != nil { // a node that joins has no followers
+				a.greeter.invite(ctx, in.Peer)
 			}
-			n.greeted(ctx, in.Peer)
+			a.greeted(ctx, in.Peer)
 			return err
 		}, nil
 	}
 	welcome, err := stm.Query(ctx, func(tx *stm.Tx) bool {
-		_, accepted := n.shake.Accepted.Version(tx, in.Peer)
-		return accepted && !n.cfg.Peers.Refused(tx, in.Peer)
+		_, accepted := a.greeter.shake.Accepted.Version(tx, in.Peer)
+		return accepted && !a.cfg.Peers.Refused(tx, in.Peer)
 	})
-	respond := n.responders()[in.Protocol]
+	respond := a.handlers[in.Protocol]
 	switch {
 	case err != nil:
 		return nil, err
@@ -98,11 +110,11 @@ func (n *Node[S, X]) responder(ctx context.Context, in *p2p.Incoming) (side, err
 }
 
 // greeted sees to it that a peer's accepted handshake is forgotten when it leaves: by its follower, or here, if it is gone before it has one.
-func (n *Node[S, X]) greeted(ctx context.Context, peer p2p.PeerID) {
+func (a *acceptor) greeted(ctx context.Context, peer p2p.PeerID) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
-		if _, followed := n.following.Get(tx)[peer]; !followed && !n.isStranger(tx, peer) {
-			tx.Check(!n.connected(tx, peer))
-			n.shake.Accepted.Forget(tx, peer)
+		if !a.followed(tx, peer) && !a.greeter.isStranger(tx, peer) {
+			tx.Check(!a.links.connected(tx, peer))
+			a.greeter.shake.Accepted.Forget(tx, peer)
 		}
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,30 +22,30 @@ const (
 
 // audit screens transactions that stay pending. A node that makes no blocks would otherwise hold
 // for ever what the block makers have rejected, and tell its client that it is pending.
-func (n *Node[S, X]) audit(ctx context.Context) error {
+func (pr *proposer) audit(ctx context.Context) error {
 	var screened uint64 // the last ticket of the previous audit, if that reached auditMax
 	for {
-		before, err := stm.Query(ctx, func(tx *stm.Tx) mempool.Snapshot[S, X] {
-			pool := n.pool.Snapshot(tx)
+		before, err := stm.Query(ctx, func(tx *stm.Tx) mempool.Snapshot[any, any] {
+			pool := pr.pool.Snapshot(tx)
 			tx.Check(pool.Len > 0)
 			return pool
 		})
 		if err != nil {
 			return err
 		}
-		var sample []mempool.Entry[X]
+		var sample []mempool.Entry[any]
 		sample, screened = auditSample(before, screened)
-		if err := env.Sleep(ctx, max(auditSlots*n.cfg.Genesis.SlotLength, auditIntervalMin)); err != nil {
+		if err := env.Sleep(ctx, max(auditSlots*pr.cfg.Genesis.SlotLength, auditIntervalMin)); err != nil {
 			return err
 		}
-		if err := n.screenPending(ctx, sample); err != nil {
+		if err := pr.screenPending(ctx, sample); err != nil {
 			return err
 		}
 	}
 }
 
 // auditSample returns up to auditMax entries after a ticket, and the ticket for the next call.
-func auditSample[S, X any](pool mempool.Snapshot[S, X], after uint64) (sample []mempool.Entry[X], next uint64) {
+func auditSample(pool mempool.Snapshot[any, any], after uint64) (sample []mempool.Entry[any], next uint64) {
 	for e := range pool.All() {
 		if e.Ticket <= after {
 			continue
@@ -57,24 +58,24 @@ func auditSample[S, X any](pool mempool.Snapshot[S, X], after uint64) (sample []
 }
 
 // screenPending rejects those of the entries that are still pending and fail alone in a block.
-func (n *Node[S, X]) screenPending(ctx context.Context, entries []mempool.Entry[X]) error {
-	pending, err := stm.Query(ctx, func(tx *stm.Tx) []mempool.Entry[X] {
-		return slices.DeleteFunc(slices.Clone(entries), func(e mempool.Entry[X]) bool { return n.pool.Status(tx, e.ID).Stage != mempool.Pending })
+func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[any]) error {
+	pending, err := stm.Query(ctx, func(tx *stm.Tx) []mempool.Entry[any] {
+		return slices.DeleteFunc(slices.Clone(entries), func(e mempool.Entry[any]) bool { return pr.pool.Status(tx, e.ID).Stage != mempool.Pending })
 	})
 	if err != nil || len(pending) == 0 {
 		return err
 	}
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *builder[S, X] {
-		return n.builder(tx, max(n.cfg.Genesis.SlotAt(env.Time(tx)), n.Tip(tx).Point.Slot+1))
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder {
+		return pr.builder(tx, max(pr.cfg.Genesis.SlotAt(env.Time(tx)), pr.view.Tip(tx).Point.Slot+1))
 	})
 	if err != nil {
 		return err
 	}
-	if _, err := b.try(); err != nil {
-		return n.settle(ctx, draft{err: b.local}) // a refusal would say nothing about a transaction
+	if _, err := b.Try(); err != nil {
+		return pr.settle(ctx, execution.Draft{Err: b.Local}) // a refusal would say nothing about a transaction
 	}
-	if _, rejected := b.screen(pending); len(rejected) > 0 {
-		return n.settle(ctx, draft{err: cmp.Or(b.local, rejected[0].Err), rejected: rejected})
+	if _, rejected := b.Screen(pending); len(rejected) > 0 {
+		return pr.settle(ctx, execution.Draft{Err: cmp.Or(b.Local, rejected[0].Err), Rejected: rejected})
 	}
 	return nil
 }

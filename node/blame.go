@@ -4,17 +4,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/peersharing"
+	"github.com/synodkit/synod/stm"
 )
 
 // blameless ends a session without counting against the peer: the fault may as well be ours.
@@ -22,22 +25,31 @@ type blameless struct{ error }
 
 func (e blameless) Unwrap() error { return e.error }
 
+// conduct decides what a peer's misbehaviour costs it. A ban needs proof of malice, and a validator
+// or a peer of Config.Dial is never refused for being slow.
+type conduct struct {
+	cfg     *settings
+	alerts  *alerts
+	view    *chainView
+	members *members
+
+	dissent *stm.Var[map[sign.PublicKey]ledger.RootError] // see noteDissent
+}
+
 // essential reports whether a peer is a member or one of Config.Dial. Such a peer is never refused for
 // being slow or busy: after a pause or a power loss, a quorum may need it at once.
-func (n *Node[S, X]) essential(ctx context.Context, peer p2p.PeerID) bool {
-	if n.members != nil { // nil during Join
-		_, bonded := n.members.bonded.Load(ctx)[peer]
-		if _, member := n.members.peers.Load(ctx)[peer]; member || bonded {
-			return true
-		}
+func (c *conduct) essential(ctx context.Context, peer p2p.PeerID) bool {
+	_, bonded := c.members.bonded.Load(ctx)[peer]
+	if _, member := c.members.peers.Load(ctx)[peer]; member || bonded {
+		return true
 	}
-	return slices.ContainsFunc(n.cfg.Dial, func(addr string) bool { return peersharing.PeerOf(addr) == peer })
+	return slices.ContainsFunc(c.cfg.Dial, func(addr string) bool { return peersharing.PeerOf(addr) == peer })
 }
 
 // greedy is the default of Config.Account.Greedy.
-func (n *Node[S, X]) greedy(ctx context.Context, peer p2p.PeerID) {
-	if !n.essential(ctx, peer) {
-		n.cfg.Peers.Penalise(ctx, peer, peers.Greed)
+func (c *conduct) greedy(ctx context.Context, peer p2p.PeerID) {
+	if !c.essential(ctx, peer) {
+		c.cfg.Peers.Penalise(ctx, peer, peers.Greed)
 	}
 }
 
@@ -47,16 +59,16 @@ const earlyMax = 30 * time.Second
 
 // checkSigned checks a header's signature and its time. It returns a *chainsync.Later for one that
 // is to be waited for. Only the signature can convict the peer: either clock may be wrong.
-func (n *Node[S, X]) checkSigned(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
-	now, begins := env.Now(ctx), n.cfg.Genesis.SlotStart(h.Slot())
-	far, early := checkTime(n.cfg.Genesis, now, h.Slot())
-	switch err := n.forks.CheckHeader(h); {
+func (c *conduct) checkSigned(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	now, begins := env.Now(ctx), c.cfg.Genesis.SlotStart(h.Slot())
+	far, early := checkTime(c.cfg.Genesis, now, h.Slot())
+	switch err := c.cfg.Engine.Forks.CheckHeader(h); {
 	case err != nil && early != nil:
 		return fmt.Errorf("%w; %w", err, early)
 	case err != nil, early == nil:
 		return err
 	case far:
-		n.warnClock(ctx, peer, early)
+		c.alerts.warnClock(ctx, peer, early)
 		if wait := begins.Sub(now); wait <= 0 || wait > earlyMax {
 			return blameless{early}
 		}
@@ -64,31 +76,58 @@ func (n *Node[S, X]) checkSigned(ctx context.Context, peer p2p.PeerID, h *chain.
 	return &chainsync.Later{At: begins, Err: early}
 }
 
-func (n *Node[S, X]) warnClock(ctx context.Context, peer p2p.PeerID, early error) {
-	n.warn(ctx, "clock", PeerEvent{Kind: Disagreed, Peer: peer, Err: fmt.Errorf("node: the block maker's clock is fast, or ours is slow: %w", early)})
-}
-
-func (n *Node[S, X]) warnFork(ctx context.Context, fork *chainsync.DeepForkError) {
-	n.warn(ctx, "fork", PeerEvent{Kind: DeepFork, Peer: fork.Peer, Err: fork})
-}
-
-// forgedTransaction reports whether the pool's refusal convicts the peer. Other bytes that Parse
-// refuses may be a transaction of a newer ledger.
-func forgedTransaction(err error) bool {
-	return errors.Is(err, mempool.ErrMalformed) && errors.Is(err, sign.ErrSignature)
-}
-
-// peerSink is a peer's lane into the pool, which warns of transactions that the ledger cannot parse.
-type peerSink[S, X any] struct {
-	mempool.Lane[S, X]
-	node *Node[S, X]
-	peer p2p.PeerID
-}
-
-func (s peerSink[S, X]) Offer(ctx context.Context, raw []byte) error {
-	err := s.Lane.Offer(ctx, raw)
-	if errors.Is(err, mempool.ErrMalformed) && !forgedTransaction(err) {
-		s.node.warn(ctx, "transaction", PeerEvent{Kind: Disagreed, Peer: s.peer, Err: fmt.Errorf("node: the peer may run another version of the ledger: %w", err)})
+// noteDissent records that a validator has selected a block whose root differs from ours. A chain
+// with forks has no certificates, so the node stops once more than half of the weight has done so
+// for the same block. It reports whether v is about a root.
+func (c *conduct) noteDissent(ctx context.Context, v *p2p.Violation) bool {
+	var differs *ledger.RootError
+	if c.cfg.Engine.Forks == nil || c.view.chain == nil || !errors.As(v.Err, &differs) {
+		return false
 	}
-	return err
+	outvoted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // fails only when the node ends
+		epoch := c.view.Epoch(tx)
+		key, ok := c.members.keyOf(tx, v.Peer)
+		if !ok || epoch.WeightOf(key) == 0 {
+			return false
+		}
+		dissent := with(c.dissent.Get(tx), key, *differs)
+		c.dissent.Set(tx, dissent)
+		var weight uint64
+		for _, validator := range epoch.Validators {
+			if dissent[validator.Key] == *differs {
+				weight += validator.Weight
+			}
+		}
+		return 2*weight > epoch.Total()
+	})
+	if outvoted {
+		_ = c.alerts.stop(ctx, fmt.Errorf("%w: %w", ErrDiverged, differs))
+	}
+	return true
+}
+
+// report is where sessions send violations.
+func (c *conduct) report(ctx context.Context, v *p2p.Violation) {
+	if errors.As(v.Err, new(blameless)) {
+		return
+	}
+	if c.noteDissent(ctx, v) && c.essential(ctx, v.Peer) { // a refusal would outlast the repair of our ledger
+		c.alerts.warn(ctx, "root", PeerEvent{Kind: Disagreed, Peer: v.Peer, Err: v.Err})
+		return
+	}
+	if peers.PenaltyOf(v.Kind) == peers.Slowness {
+		if c.essential(ctx, v.Peer) {
+			c.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)
+			return
+		}
+		if v.Protocol == handshake.Protocol().Name || v.Protocol == memberProtocol().Name || v.Protocol == validatorProtocol().Name { // it may yet prove to be a member
+			v = &p2p.Violation{Peer: v.Peer, Protocol: v.Protocol, State: v.State, Kind: v.Kind, Err: p2p.Unproven(v.Err)}
+		}
+	}
+	var from netip.Addr
+	if net, ok := c.cfg.Network.(locator); ok {
+		from, _ = stm.Query(env.WithoutCancel(ctx), func(tx *stm.Tx) netip.Addr { return net.Where(tx, v.Peer) }) // cannot fail: it never waits
+	}
+	c.cfg.Peers.ReportFrom(ctx, v, from)
+	c.alerts.emit(ctx, PeerEvent{Kind: Violated, Peer: v.Peer, Err: v})
 }

@@ -50,14 +50,24 @@ func (r clockReading) offset(now time.Time) time.Duration {
 	return 0
 }
 
-// ClockOffset returns what to add to this node's clock to get the weighted median of the clocks of
-// the validators that it is connected to. It is 0 without Engine.NetworkTime, and on a full node.
-func (n *Node[S, X]) ClockOffset(tx *stm.Tx) time.Duration {
-	readings := n.clocks.Get(tx)
+// networkClock estimates the validators' time. It holds a reading only while the sessions with that
+// validator run.
+type networkClock struct {
+	cfg     *settings
+	alerts  *alerts
+	view    *chainView
+	links   *links
+	members *members
+
+	clocks *stm.Var[map[sign.PublicKey]clockReading]
+}
+
+func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {
+	readings := nc.clocks.Get(tx)
 	if len(readings) == 0 {
 		return 0
 	}
-	return medianOffset(n.validators.Get(tx), n.cfg.Engine.Key.Public(), readings, env.Time(tx))
+	return medianOffset(nc.view.validators.Get(tx), nc.cfg.Engine.Key.Public(), readings, env.Time(tx))
 }
 
 // PeerClocks returns how far the clock of each connected validator is ahead of this node's, in
@@ -69,9 +79,9 @@ func (t *Tree) PeerClocks(tx *stm.Tx) []time.Duration {
 	return nil
 }
 
-func (n *Node[S, X]) peerClocks(tx *stm.Tx) (offsets []time.Duration) {
-	readings := n.clocks.Get(tx)
-	for _, v := range n.validators.Get(tx).Validators {
+func (nc *networkClock) peerClocks(tx *stm.Tx) (offsets []time.Duration) {
+	readings := nc.clocks.Get(tx)
+	for _, v := range nc.view.validators.Get(tx).Validators {
 		if r, ok := readings[v.Key]; ok {
 			offsets = append(offsets, r.offset(env.Time(tx)))
 		}
@@ -117,9 +127,9 @@ func medianOffset(epoch ledger.Epoch, self sign.PublicKey, readings map[sign.Pub
 }
 
 // watchClock reads a peer's clock while the peer is a validator.
-func (n *Node[S, X]) watchClock(ctx context.Context, peer p2p.PeerID) error {
+func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
 	key, err := stm.Query(ctx, func(tx *stm.Tx) sign.PublicKey {
-		key, ok := n.keyOf(tx, peer)
+		key, ok := nc.members.keyOf(tx, peer)
 		tx.Check(ok)
 		return key
 	})
@@ -127,16 +137,16 @@ func (n *Node[S, X]) watchClock(ctx context.Context, peer p2p.PeerID) error {
 		return err
 	}
 	defer func() { // cannot fail: it never waits
-		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { n.clocks.Set(tx, without(n.clocks.Get(tx), key)); return nil })
+		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { nc.clocks.Set(tx, without(nc.clocks.Get(tx), key)); return nil })
 	}()
 	for {
-		if r, err := n.readClock(ctx, peer); err == nil { // keepalive judges whether the peer lives
+		if r, err := nc.readClock(ctx, peer); err == nil { // keepalive judges whether the peer lives
 			offset, _ := stm.Query(ctx, func(tx *stm.Tx) time.Duration {
-				n.clocks.Set(tx, with(n.clocks.Get(tx), key, r))
-				return n.ClockOffset(tx)
+				nc.clocks.Set(tx, with(nc.clocks.Get(tx), key, r))
+				return nc.ClockOffset(tx)
 			})
 			if offset.Abs() >= clockWarning {
-				n.warn(ctx, "own clock", PeerEvent{Kind: Disagreed, Peer: n.cfg.Network.Self(), Err: fmt.Errorf(
+				nc.alerts.warn(ctx, "own clock", PeerEvent{Kind: Disagreed, Peer: nc.cfg.Network.Self(), Err: fmt.Errorf(
 					"node: this node's clock is off by %v; blocks get the median time of the validators", -offset.Round(time.Millisecond))})
 			}
 		}
@@ -147,8 +157,8 @@ func (n *Node[S, X]) watchClock(ctx context.Context, peer p2p.PeerID) error {
 }
 
 // readClock returns the smallest offset that explains the answer, so a delay is never taken for one.
-func (n *Node[S, X]) readClock(ctx context.Context, peer p2p.PeerID) (r clockReading, err error) {
-	err = n.initiate(ctx, peer, clockProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
+func (nc *networkClock) readClock(ctx context.Context, peer p2p.PeerID) (r clockReading, err error) {
+	err = nc.links.initiate(ctx, peer, clockProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		asker, sent := clockProtocol().Start(ctx, c), env.Now(ctx)
 		answer, err := asker.Ask(clockMessage{})
 		r.theirs = time.UnixMilli(answer.UnixMilli)

@@ -122,7 +122,7 @@ type Tracers struct {
 }
 
 // complete fills in defaults and names the first field that is not valid.
-func (c *Config[S, X]) complete() error {
+func (c *settings) complete() error {
 	if err := c.Genesis.Validate(); err != nil {
 		return fmt.Errorf("node: Config.Genesis: %w", err)
 	}
@@ -163,7 +163,7 @@ func (c *Config[S, X]) complete() error {
 	return c.completeEngine()
 }
 
-func (c *Config[S, X]) completeEngine() (err error) {
+func (c *settings) completeEngine() (err error) {
 	switch {
 	case c.Engine != nil && c.Order != nil:
 		return errors.New("node: Config.Engine and Config.Order are both set, want one")

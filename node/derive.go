@@ -4,22 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
 
-const (
-	// derivedBytesMax bounds the transactions of a derived block, and leaves room for what Ledger.Body
-	// adds. It determines what nodes compute, so it is no option and must never change.
-	derivedBytesMax = chain.BodyBytesMax * 3 / 4
-
-	proposableBytesMax = 8 * derivedBytesMax // covers the blocks that are in flight
-
-	verifyMax = 256 // transactions in one call of VerifyBatch, as in the mempool
-)
+const proposableBytesMax = 8 * execution.DerivedBytesMax // covers the blocks that are in flight
 
 // Proposable is a pending transaction, for an engine that orders transactions and not blocks.
 type Proposable struct {
@@ -42,93 +33,44 @@ func (t *Tree) Derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain
 	return t.impl.derive(ctx, slot, txs)
 }
 
-func (o *ordered[S, X]) proposable(ctx context.Context) (txs []Proposable, room int, _ error) {
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *builder[S, X] { return o.builder(tx, 0) })
+func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int, _ error) {
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, 0) })
 	if err != nil {
 		return nil, 0, err
 	}
-	describer, described := o.cfg.Ledger.(mempool.Describer[X])
-	for _, e := range b.pool.FitEntries(b.on.tip, b.on.state, proposableBytesMax) {
+	describer := pr.cfg.extensions.Describer
+	for _, e := range b.Pool.FitEntries(b.On.Tip, b.On.State, proposableBytesMax) {
 		p := Proposable{ID: e.ID, Raw: e.Raw}
-		if described {
+		if describer != nil {
 			if parts := describer.Traits(e.X).Parts; len(parts) > 0 {
 				p.Part = parts[0]
 			}
 		}
 		txs = append(txs, p)
 	}
-	return txs, o.cfg.BodyBytesMax, nil
+	return txs, pr.cfg.BodyBytesMax, nil
 }
 
-func (o *ordered[S, X]) derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain.Block, error) {
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *builder[S, X] { return o.builder(tx, slot) })
+func (pr *proposer) derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain.Block, error) {
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, slot) })
 	if err != nil {
 		return chain.Block{}, err
 	}
-	if slot <= b.on.tip.Point.Slot {
-		return chain.Block{}, fmt.Errorf("%w: slot %d after %v", ErrNotNext, slot, b.on.tip)
+	if slot <= b.On.Tip.Point.Slot {
+		return chain.Block{}, fmt.Errorf("%w: slot %d after %v", ErrNotNext, slot, b.On.Tip)
 	}
-	d := b.buildFrom(b.admissible(txs))
-	if err := o.settle(ctx, d); err != nil {
+	d := b.BuildFrom(b.Admissible(txs))
+	if err := pr.settle(ctx, d); err != nil {
 		return chain.Block{}, err
 	}
-	if d.block.Header == nil {
-		return chain.Block{}, fmt.Errorf("node: the ledger accepts no block after %v, not even an empty one: %w", b.on.tip, d.err)
+	if d.Block.Header == nil {
+		return chain.Block{}, fmt.Errorf("node: the ledger accepts no block after %v, not even an empty one: %w", b.On.Tip, d.Err)
 	}
-	block, err := o.sealed(ctx, b, d.block)
-	if err != nil || o.cfg.Engine.Key.IsZero() {
+	block, err := pr.sealed(ctx, b, d.Block)
+	if err != nil || pr.cfg.Engine.Key.IsZero() {
 		return block, err
 	}
-	return block, o.remember(ctx, block.Header)
-}
-
-// admissible returns the transactions that are valid in this order and fit. The pool only saves
-// parsing them, and thus checking their signatures, a second time.
-func (b *builder[S, X]) admissible(txs [][]byte) (entries []mempool.Entry[X]) {
-	parsed, taken := make(map[chain.Hash]X, b.pool.Len), map[chain.Hash]bool{}
-	for e := range b.pool.All() {
-		parsed[e.ID] = e.X
-	}
-	state, room := b.on.state, derivedBytesMax
-	var ids []chain.Hash
-	for i, raw := range txs {
-		if i%verifyMax == 0 {
-			ids = b.verifyUnknown(txs[i:min(i+verifyMax, len(txs))], parsed, room)
-		}
-		id := ids[i%verifyMax]
-		if taken[id] || len(raw) > room {
-			continue
-		}
-		if _, known := parsed[id]; !known {
-			x, err := b.cfg.Ledger.Parse(raw)
-			if err != nil {
-				continue
-			}
-			parsed[id] = x
-		}
-		if next, err := b.check(state, parsed[id]); err == nil {
-			entries = append(entries, mempool.Entry[X]{ID: id, Raw: raw, X: parsed[id]})
-			state, room, taken[id] = next, room-len(raw), true
-		}
-	}
-	return entries
-}
-
-// verifyUnknown shows a mempool.BatchVerifier the transactions that consensus has delivered before
-// gossip did, as far as they fit into room. It returns the IDs of all.
-func (b *builder[S, X]) verifyUnknown(txs [][]byte, parsed map[chain.Hash]X, room int) []chain.Hash {
-	var unknown [][]byte
-	ids := make([]chain.Hash, len(txs))
-	for i, raw := range txs {
-		ids[i] = chain.HashOf(raw)
-		if _, known := parsed[ids[i]]; !known && len(raw) <= room && !slices.Contains(ids[:i], ids[i]) {
-			unknown, room = append(unknown, raw), room-len(raw)
-		}
-	}
-	if verifier, ok := b.cfg.Ledger.(mempool.BatchVerifier); ok && len(unknown) > 1 {
-		verifier.VerifyBatch(unknown)
-	}
-	return ids
+	return block, pr.remember(ctx, block.Header)
 }
 
 func (plainTree) proposable(context.Context) ([]Proposable, int, error) {

@@ -2,15 +2,31 @@ package node
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/p2p/keepalive"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/stm"
 )
 
-func (n *Node[S, X]) connected(tx *stm.Tx, peer p2p.PeerID) bool {
-	for _, p := range n.cfg.Network.Connected(tx) {
+// links turns streams into sessions. Every session is listed and charged to its peer for as long as
+// it runs, and reports its violations to conduct.
+type links struct {
+	cfg     *settings
+	conduct *conduct
+
+	sessions *peers.Sessions
+	accounts *account.Accounts
+}
+
+func (l *links) connected(tx *stm.Tx, peer p2p.PeerID) bool {
+	for _, p := range l.cfg.Network.Connected(tx) {
 		if p == peer {
 			return true
 		}
@@ -19,10 +35,10 @@ func (n *Node[S, X]) connected(tx *stm.Tx, peer p2p.PeerID) bool {
 }
 
 // keepOpening runs an optional session until ctx ends. The session reports a violation by itself.
-func (n *Node[S, X]) keepOpening(ctx context.Context, peer p2p.PeerID, x Session) error {
+func (l *links) keepOpening(ctx context.Context, peer p2p.PeerID, x Session) error {
 	for pause := (pauses{min: 200 * time.Millisecond, max: time.Minute}); ; {
 		since := env.Now(ctx)
-		if err := contained(n.initiate(ctx, peer, x.Protocol, x.Start)); err != nil {
+		if err := contained(l.initiate(ctx, peer, x.Protocol, x.Start)); err != nil {
 			return err
 		}
 		pause.lasted(env.Now(ctx).Sub(since))
@@ -44,4 +60,57 @@ func (p *pauses) lasted(d time.Duration) {
 	if d > p.max {
 		p.last = 0
 	}
+}
+
+// initiate opens a stream and runs our side of a protocol on it.
+func (l *links) initiate(ctx context.Context, peer p2p.PeerID, proto *table.Protocol, run side) error {
+	talk, err := l.dial(ctx, peer, proto, run)
+	if err != nil {
+		return err
+	}
+	return talk(ctx)
+}
+
+func (l *links) dial(ctx context.Context, peer p2p.PeerID, proto *table.Protocol, run side) (session, error) {
+	stream, err := l.cfg.Network.Open(ctx, peer, proto.ID())
+	if err != nil {
+		return nil, fmt.Errorf("node: opening %s: %w", proto.Name, err)
+	}
+	return l.session(ctx, peers.Key{Peer: peer, Protocol: proto.ID(), Role: table.Initiator}, stream, run), nil
+}
+
+// sharesHost reports whether connections outlive Disconnect. Then two nodes of different networks must
+// not disconnect each other: each one's next handshake would look like a new connection to the other.
+func (l *links) sharesHost() bool {
+	network, ok := l.cfg.Network.(interface{ Shared() bool })
+	return ok && network.Shared()
+}
+
+// session enters a stream among the open ones, accounts it to its peer, and has violations reported.
+func (l *links) session(ctx context.Context, key peers.Key, stream p2p.Stream, run side) session {
+	leave := l.sessions.Enter(ctx, key, stream)
+	accounted, end := l.accounts.Open(ctx, stream, account.Usage{Peer: key.Peer, Protocol: key.Protocol, Ours: key.Role == table.Initiator})
+	c, over := p2p.Conn{Peer: key.Peer, Stream: accounted, Report: l.conduct.report}, func() { end(); leave() }
+	return func(ctx context.Context) error {
+		defer over()
+		return run(ctx, c)
+	}
+}
+
+// ping measures the way to a peer, and tells whether it lives.
+func (l *links) ping(ctx context.Context, peer p2p.PeerID, rtt *keepalive.RTT) error {
+	return l.initiate(ctx, peer, keepalive.Protocol(), func(ctx context.Context, c p2p.Conn) error {
+		return keepalive.Ping(ctx, c, keepalive.Config{RTT: rtt, Tracer: l.cfg.Trace.Ping})
+	})
+}
+
+// askOnce opens a session for one question.
+func askOnce[Q, A any](ctx context.Context, l *links, peer p2p.PeerID, kind request.Kind[Q, A], q Q) (answer A, err error) {
+	err = l.initiate(ctx, peer, kind.Protocol(), func(ctx context.Context, c p2p.Conn) (err error) {
+		asker := kind.Start(ctx, c)
+		answer, err = asker.Ask(q)
+		_ = asker.Close() // the answer counts however the session ends
+		return err
+	})
+	return answer, err
 }

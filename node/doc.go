@@ -29,7 +29,7 @@
 // The optional interfaces of package chain/ledger add state roots, stake and slashing. Config.States
 // keeps the state on disk, and Config.Retain prunes blocks.
 //
-// [Join], called before Start on an empty store, begins with the ledger's state of a peer instead of the genesis.
+// [Join], called before anytart on an empty store, begins with the ledger's state of a peer instead of the genesis.
 //
 // A program hands its own clients' transactions to [Node.Pool], whose Submit returns once they are durable.
 //

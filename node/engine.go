@@ -127,16 +127,15 @@ func EngineOf(o Order) *Engine {
 }
 
 // runEngine reports no failure if the node's shutdown reached the chain before the engine.
-func (n *Node[S, X]) runEngine(ctx context.Context) error {
-	err := n.cfg.Engine.Run(ctx, n.newTree())
+func (n *assembly) runEngine(ctx context.Context) error {
+	err := n.cfg.Engine.Run(ctx, newTree(n))
 	if errors.Is(err, chainsel.ErrClosed) && ctx.Err() != nil {
 		return ctx.Err()
 	}
 	return err
 }
 
-// Consensus returns the engine's view of consensus, with its counters, or false if it has none.
-func (n *Node[S, X]) Consensus(tx *stm.Tx) (host.Status, bool) {
+func (n *assembly) Consensus(tx *stm.Tx) (host.Status, bool) {
 	if n.cfg.Engine.Status == nil {
 		return host.Status{}, false
 	}

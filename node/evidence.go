@@ -156,19 +156,8 @@ func (e *evidence) other(h *chain.Header, at turn) *chain.Header {
 	return nil
 }
 
-// Equivocations are the first case of each member that has contradicted itself, by the members' numbers. They outlive the node.
-func (n *Node[S, X]) Equivocations(tx *stm.Tx) (all []*Equivocation) {
-	return slices.SortedFunc(maps.Values(n.evidence.found.Get(tx)), func(a, b *Equivocation) int {
+func (e *evidence) Equivocations(tx *stm.Tx) (all []*Equivocation) {
+	return slices.SortedFunc(maps.Values(e.found.Get(tx)), func(a, b *Equivocation) int {
 		return cmp.Or(cmp.Compare(a.Member, b.Member), bytes.Compare(a.Key[:], b.Key[:]))
 	})
-}
-
-// witnessed tells of evidence that is new.
-func (n *Node[S, X]) witnessed(ctx context.Context, err error) error {
-	var q *Equivocation
-	if errors.As(err, &q) {
-		n.emit(ctx, PeerEvent{Kind: Equivocated, Err: q})
-		return nil
-	}
-	return err
 }

@@ -8,18 +8,18 @@ import (
 
 // ForgetHeaders empties the window of headers in which equivocations are noticed.
 func (n *Node[S, X]) ForgetHeaders() {
-	n.evidence.mu.Lock()
-	defer n.evidence.mu.Unlock()
-	n.evidence.seen = map[turn]*chain.Header{}
+	n.parts.(*assembly).evidence.mu.Lock()
+	defer n.parts.(*assembly).evidence.mu.Unlock()
+	n.parts.(*assembly).evidence.seen = map[turn]*chain.Header{}
 }
 
 // Greeted is whether a peer's handshake is taken for accepted.
 func (n *Node[S, X]) Greeted(tx *stm.Tx, peer p2p.PeerID) bool {
-	_, ok := n.shake.Accepted.Version(tx, peer)
+	_, ok := n.parts.(*assembly).greeter.shake.Accepted.Version(tx, peer)
 	return ok
 }
 
 // OfferUpTo makes a node that has met no peer yet offer no higher version.
 func (n *Node[S, X]) OfferUpTo(version uint16) {
-	n.shake.Versions = n.shake.Versions[:version-versionMin+1]
+	n.parts.(*assembly).greeter.shake.Versions = n.parts.(*assembly).greeter.shake.Versions[:version-versionMin+1]
 }

@@ -2,9 +2,9 @@ package node
 
 import (
 	"context"
-	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -22,102 +22,52 @@ type ForcingLedger[S any] interface {
 	ForcedChange(s S) (at, delay chain.BlockNo)
 }
 
-// Finalized returns the newest block that cannot be rolled back: the one that votes have finalized,
-// or with forks and no votes the block K below the tip.
-func (n *Node[S, X]) Finalized(tx *stm.Tx) chain.Tip {
-	if !n.rollsBack() {
-		return n.Tip(tx)
+func (v *chainView) Finalized(tx *stm.Tx) chain.Tip {
+	if !v.cfg.rollsBack() {
+		return v.Tip(tx)
 	}
-	return n.chain.Finalized(tx)
+	return v.chain.Finalized(tx)
 }
 
-// rollsBack reports whether selected blocks can leave the chain again.
-func (n *Node[S, X]) rollsBack() bool { return n.forks != nil || n.cfg.Engine.ExternalFinality }
-
-// votesFinalize reports whether the engine makes blocks final, and not their depth.
-func (n *Node[S, X]) votesFinalize() bool { return n.forks == nil || n.cfg.Engine.ExternalFinality }
-
-// Tip is what the engine builds on: the head if it signs blocks, and otherwise its last decision.
-func (o *ordered[S, X]) Tip(tx *stm.Tx) chain.Tip {
-	if o.forks == nil {
-		return o.Finalized(tx)
+// engineTip is what the engine builds on: the head if it signs blocks, and otherwise its last decision.
+func (v *chainView) engineTip(tx *stm.Tx) chain.Tip {
+	if v.cfg.Engine.Forks == nil {
+		return v.Finalized(tx)
 	}
-	return o.Node.Tip(tx)
+	return v.Tip(tx)
 }
 
 // selectedBlock returns the finalized block or a selected descendant, with its state. Without
 // external finality it knows only the tip. It returns the tip in place of any other block.
-func (n *Node[S, X]) selectedBlock(tx *stm.Tx, hash chain.Hash) executed[S] {
-	if n.cfg.Engine.ExternalFinality {
-		sel := n.chain.Selection(tx)
-		if at, ok := sel.Lookup(hash); ok && at.BlockNo >= n.Finalized(tx).BlockNo {
+func (v *chainView) selectedBlock(tx *stm.Tx, hash chain.Hash) execution.Executed {
+	if v.cfg.Engine.ExternalFinality {
+		sel := v.chain.Selection(tx)
+		if at, ok := sel.Lookup(hash); ok && at.BlockNo >= v.Finalized(tx).BlockNo {
 			state, _ := sel.StateAt(at.Point) // with external finality all states are known
-			return executed[S]{tip: at, state: state}
+			return execution.Executed{Tip: at, State: state}
 		}
 	}
-	return n.head(tx)
+	return v.head(tx)
 }
 
-// execute validates the child of a block and keeps its state.
-func (o *ordered[S, X]) execute(ctx context.Context, parent executed[S], b chain.Block) (child executed[S], err error) {
-	if o.cfg.Engine.ExternalFinality {
-		if known, err := o.find(ctx, b.Header.Hash()); err == nil {
-			return known, nil
-		}
-	}
-	if o.forks == nil {
-		return o.exec.add(parent, b)
-	}
-	if err := o.checkAuthored(ctx, parent, b.Header); err != nil {
-		return child, err
-	}
-	child = executed[S]{tip: b.Header.Tip(), block: b}
-	if child.state, err = o.exec.Apply(parent.state, b); err == nil {
-		o.exec.pending.put(child)
-	}
-	return child, err
-}
-
-// checkAuthored makes the checks of Forks on a header that has not come by chain-sync.
-func (o *ordered[S, X]) checkAuthored(ctx context.Context, parent executed[S], h *chain.Header) (err error) {
-	if err := o.forks.CheckHeader(h); err != nil || o.forks.CheckLink == nil {
-		return err
-	}
-	before := parent.block.Header
-	if before == nil && parent.tip.BlockNo > 0 {
-		if before, err = o.chain.At(ctx, parent.tip.BlockNo); err != nil {
-			return err
-		}
-		if before.Tip() != parent.tip {
-			return fmt.Errorf("%w: the parent of %v has left the chain", ErrNotNext, h)
-		}
-	}
-	return o.checkLink(before, h, parent.state)
-}
-
-func (o *ordered[S, X]) prefer(ctx context.Context, branch []chain.Block) error {
-	return o.chain.Prefer(ctx, branch)
-}
-
-func (o *ordered[S, X]) validatorChange(ctx context.Context, h *chain.Header) (digest chain.Hash, _ error) {
-	parent, err := o.find(ctx, h.Prev())
+func (v *chainView) validatorChange(ctx context.Context, h *chain.Header) (digest chain.Hash, _ error) {
+	parent, err := v.find(ctx, h.Prev())
 	if err != nil {
 		return digest, err
 	}
-	child, err := o.find(ctx, h.Hash())
+	child, err := v.find(ctx, h.Hash())
 	if err == nil {
-		copy(digest[:], o.exec.seal(parent, child))
+		copy(digest[:], v.exec.Seal(parent, child))
 	}
 	return digest, err
 }
 
-func (n *Node[S, X]) forcedThrough(tx *stm.Tx) chain.BlockNo {
-	l, ok := n.cfg.Ledger.(ForcingLedger[S])
-	if !ok {
+func (v *chainView) forcedThrough(tx *stm.Tx) chain.BlockNo {
+	if v.cfg.extensions.ForcedChange == nil {
 		return 0
 	}
-	head := n.head(tx)
-	if at, delay := l.ForcedChange(head.state); at <= head.tip.BlockNo && head.tip.BlockNo-at >= delay {
+	head := v.head(tx)
+	if at, delay := v.cfg.extensions.ForcedChange(head.State); at <= head.Tip.BlockNo && head.Tip.BlockNo-at >= delay {
 		return at
 	}
 	return 0
@@ -125,12 +75,12 @@ func (n *Node[S, X]) forcedThrough(tx *stm.Tx) chain.BlockNo {
 
 // withinFinality returns the part of a candidate that chain selection would take, or false if it
 // conflicts with the finalized block. Other blocks would be fetched and refused again and again.
-func (n *Node[S, X]) withinFinality(tx *stm.Tx, f chain.Fragment) (chain.Fragment, bool) {
-	if !n.cfg.Engine.ExternalFinality {
+func (v *chainView) withinFinality(tx *stm.Tx, f chain.Fragment) (chain.Fragment, bool) {
+	if !v.cfg.Engine.ExternalFinality {
 		return f, true
 	}
-	final := n.Finalized(tx)
-	anchor, limit := f.Anchor().BlockNo, final.BlockNo+chain.BlockNo(n.cfg.K)
+	final := v.Finalized(tx)
+	anchor, limit := f.Anchor().BlockNo, final.BlockNo+chain.BlockNo(v.cfg.K)
 	if _, holds := f.Index(final.Point); !holds && anchor <= final.BlockNo || anchor >= limit {
 		return f, false
 	}

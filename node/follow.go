@@ -3,13 +3,14 @@ package node
 import (
 	"context"
 	"errors"
-	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/blockfetch"
+	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/keepalive"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/p2p/txsubmission"
 	"github.com/synodkit/synod/registry"
@@ -21,17 +22,36 @@ type followed struct {
 	rtt *keepalive.RTT // once the peer has accepted our handshake
 }
 
+// follower runs the sessions that this node opens. Each peer has at most one task here, and is in
+// following for exactly as long as that task follows it.
+type follower struct {
+	cfg           *settings
+	alerts        *alerts
+	view          *chainView
+	links         *links
+	greeter       *greeter
+	members       *members
+	authenticator *authenticator
+	clock         *networkClock
+	discovery     *discovery
+	forkSync      *forkSync
+	txRelay       *txRelay
+	prover        *prover
+
+	following *stm.Var[map[p2p.PeerID]followed]
+}
+
 // followAll starts a follower for each peer that is connected and has none.
-func (n *Node[S, X]) followAll(ctx context.Context, s *registry.Scope) error {
+func (f *follower) followAll(ctx context.Context, s *registry.Scope) error {
 	for {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		peer, err := stm.Query(ctx, func(tx *stm.Tx) p2p.PeerID {
-			following := n.following.Get(tx)
-			for _, p := range n.cfg.Network.Connected(tx) {
-				if _, has := following[p]; !has && !n.isStranger(tx, p) && !n.cfg.Peers.Refused(tx, p) {
-					n.following.Set(tx, with(following, p, followed{}))
+			following := f.following.Get(tx)
+			for _, p := range f.cfg.Network.Connected(tx) {
+				if _, has := following[p]; !has && !f.greeter.isStranger(tx, p) && !f.cfg.Peers.Refused(tx, p) {
+					f.following.Set(tx, with(following, p, followed{}))
 					return p
 				}
 			}
@@ -40,16 +60,16 @@ func (n *Node[S, X]) followAll(ctx context.Context, s *registry.Scope) error {
 		if err != nil {
 			return err
 		}
-		s.Go("peer "+string(peer), func(ctx context.Context) error { return n.follow(ctx, peer) })
+		s.Go("peer "+string(peer), func(ctx context.Context) error { return f.follow(ctx, peer) })
 	}
 }
 
 // follow keeps sessions with one peer while it is connected.
-func (n *Node[S, X]) follow(ctx context.Context, peer p2p.PeerID) error {
-	pause := pauses{min: n.cfg.RetryMin, max: n.cfg.RetryMax}
+func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
+	pause := pauses{min: f.cfg.RetryMin, max: f.cfg.RetryMax}
 	for {
 		since := env.Now(ctx)
-		err := n.followOnce(ctx, peer)
+		err := f.followOnce(ctx, peer)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
@@ -59,13 +79,13 @@ func (n *Node[S, X]) follow(ctx context.Context, peer p2p.PeerID) error {
 		kind := Ended
 		if errors.Is(err, handshake.ErrRefused) {
 			kind = Mismatched
-			if !n.sharesHost() {
-				n.cfg.Network.Disconnect(peer, p2p.CodeShutdown)
+			if !f.links.sharesHost() {
+				f.cfg.Network.Disconnect(peer, p2p.CodeShutdown)
 			}
 		}
-		n.emit(ctx, PeerEvent{Kind: kind, Peer: peer, Err: err})
+		f.alerts.emit(ctx, PeerEvent{Kind: kind, Peer: peer, Err: err})
 		pause.lasted(env.Now(ctx).Sub(since))
-		gone, err := n.rest(ctx, peer, &pause)
+		gone, err := f.rest(ctx, peer, &pause)
 		if err != nil || gone {
 			return err
 		}
@@ -73,62 +93,62 @@ func (n *Node[S, X]) follow(ctx context.Context, peer p2p.PeerID) error {
 }
 
 // rest waits for the next attempt, or until there is nobody to follow: then it gives up the peer's place in the same transaction.
-func (n *Node[S, X]) rest(ctx context.Context, peer p2p.PeerID, pause *pauses) (gone bool, err error) {
+func (f *follower) rest(ctx context.Context, peer p2p.PeerID, pause *pauses) (gone bool, err error) {
 	until := env.Now(ctx).Add(pause.next(ctx))
 	return stm.Query(ctx, func(tx *stm.Tx) bool {
-		if n.isStranger(tx, peer) {
-			n.following.Set(tx, without(n.following.Get(tx), peer))
+		if f.greeter.isStranger(tx, peer) {
+			f.following.Set(tx, without(f.following.Get(tx), peer))
 			return true
 		}
-		n.following.Set(tx, with(n.following.Get(tx), peer, followed{}))
-		if n.connected(tx, peer) && !n.cfg.Peers.Refused(tx, peer) {
+		f.following.Set(tx, with(f.following.Get(tx), peer, followed{}))
+		if f.links.connected(tx, peer) && !f.cfg.Peers.Refused(tx, peer) {
 			tx.Check(env.Reached(tx, until))
 			return false
 		}
-		n.following.Set(tx, without(n.following.Get(tx), peer))
-		n.shake.Accepted.Forget(tx, peer)
+		f.following.Set(tx, without(f.following.Get(tx), peer))
+		f.greeter.shake.Accepted.Forget(tx, peer)
 		return true
 	})
 }
 
 // followOnce greets a peer, and then runs the sessions that we open with it, until the first of them ends.
-func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
+func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		// Beside, since this task will only wait from here on: it would keep the stack that a handshake needs.
 		greeted := registry.Fork(s, handshake.Protocol().Name, func(ctx context.Context) (version uint16, err error) {
-			version, err = n.greet(ctx, peer)
+			version, err = f.greeter.greet(ctx, peer)
 			if err != nil {
 				return 0, err
 			}
-			return version, n.identify(ctx, peer, version)
+			return version, f.authenticator.identify(ctx, peer, version)
 		})
 		version, err := greeted.Wait(ctx)
 		if err != nil {
 			return err
 		}
-		if version >= VersionHost && n.exec.staked != nil {
-			if err := n.identifyValidator(ctx, s, peer); err != nil {
+		if version >= VersionHost && f.view.exec.Staked() {
+			if err := f.authenticator.identifyValidator(ctx, s, peer); err != nil {
 				return err
 			}
 		}
-		if e := n.cfg.Engine; version >= VersionHost && e.NetworkTime && !e.Key.IsZero() {
-			s.Go("clock", func(ctx context.Context) error { return n.watchClock(ctx, peer) })
+		if e := f.cfg.Engine; version >= VersionHost && e.NetworkTime && !e.Key.IsZero() {
+			s.Go("clock", func(ctx context.Context) error { return f.clock.watchClock(ctx, peer) })
 		}
-		if version >= VersionHost && n.cfg.Engine.Finality != nil {
-			s.Go("pruned", func(ctx context.Context) error { return n.watchPruning(ctx, peer) })
+		if version >= VersionHost && f.cfg.Engine.Finality != nil {
+			s.Go("pruned", func(ctx context.Context) error { return f.prover.watchPruning(ctx, peer) })
 		}
 		rtt := keepalive.NewRTT()
 		err = stm.Do(ctx, func(tx *stm.Tx) error {
-			n.following.Set(tx, with(n.following.Get(tx), peer, followed{rtt}))
+			f.following.Set(tx, with(f.following.Get(tx), peer, followed{rtt}))
 			return nil
 		})
 		if err != nil {
 			return err
 		}
-		s.Go(keepalive.Protocol().Name, func(ctx context.Context) error { return n.ping(ctx, peer, rtt) })
+		s.Go(keepalive.Protocol().Name, func(ctx context.Context) error { return f.links.ping(ctx, peer, rtt) })
 		// Also from peers that are not active: a client's transaction may have no other way to a block.
-		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return n.pullTxs(ctx, peer, version) })
-		return n.whileActive(ctx, peer, version)
+		s.Go(txsubmission.Protocol().Name, func(ctx context.Context) error { return f.txRelay.pullTxs(ctx, peer, version) })
+		return f.whileActive(ctx, peer, version)
 	}, registry.WithName("peer"))
 }
 
@@ -136,17 +156,17 @@ func (n *Node[S, X]) followOnce(ctx context.Context, peer p2p.PeerID) error {
 var errResting = errors.New("node: the peer is not active any more")
 
 // whileActive runs the sessions that follow a peer, as long as it is active; in between it waits. It returns why one of them has ended.
-func (n *Node[S, X]) whileActive(ctx context.Context, peer p2p.PeerID, version uint16) error {
+func (f *follower) whileActive(ctx context.Context, peer p2p.PeerID, version uint16) error {
 	await := func(ctx context.Context, active bool) error {
-		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.active(tx, peer) == active); return nil })
+		return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(f.discovery.active(tx, peer) == active); return nil })
 	}
 	for {
 		if err := await(ctx, true); err != nil {
 			return err
 		}
-		n.emit(ctx, PeerEvent{Kind: Following, Peer: peer})
+		f.alerts.emit(ctx, PeerEvent{Kind: Following, Peer: peer})
 		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			n.startSessions(ctx, s, peer, version)
+			f.startSessions(ctx, s, peer, version)
 			if err := await(ctx, false); err != nil {
 				return err
 			}
@@ -158,19 +178,48 @@ func (n *Node[S, X]) whileActive(ctx context.Context, peer p2p.PeerID, version u
 	}
 }
 
-// initiate opens a stream and runs our side of a protocol on it.
-func (n *Node[S, X]) initiate(ctx context.Context, peer p2p.PeerID, proto *table.Protocol, run side) error {
-	talk, err := n.dial(ctx, peer, proto, run)
-	if err != nil {
-		return err
+func (f *follower) Peers(tx *stm.Tx) []p2p.PeerID {
+	var out []p2p.PeerID
+	for _, p := range sorted(f.following.Get(tx)) {
+		if f.following.Get(tx)[p].rtt != nil && f.discovery.active(tx, p) {
+			out = append(out, p)
+		}
 	}
-	return talk(ctx)
+	return out
 }
 
-func (n *Node[S, X]) dial(ctx context.Context, peer p2p.PeerID, proto *table.Protocol, run side) (session, error) {
-	stream, err := n.cfg.Network.Open(ctx, peer, proto.ID())
-	if err != nil {
-		return nil, fmt.Errorf("node: opening %s: %w", proto.Name, err)
+func (f *follower) RTT(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) {
+	if rtt := f.following.Get(tx)[peer].rtt; rtt != nil {
+		return rtt.Last(tx)
 	}
-	return n.session(ctx, peers.Key{Peer: peer, Protocol: proto.ID(), Role: table.Initiator}, stream, run), nil
+	return 0, false
+}
+
+// startSessions starts the sessions that follow a peer. When one ends, all do: none of them ever returns nil.
+func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2p.PeerID, version uint16) {
+	start := func(proto *table.Protocol, run side) {
+		s.Go(proto.Name, func(ctx context.Context) error {
+			return f.greeter.explainUnspoken(peer, proto, f.links.initiate(ctx, peer, proto, run))
+		})
+	}
+	_, member := f.members.peers.Load(ctx)[peer]
+	for _, x := range f.cfg.Engine.Sessions {
+		spoken := version >= x.Since && (x.Before == 0 || version < x.Before)
+		switch wanted := spoken && x.Start != nil && (!x.MembersOnly || member || version < versionMembers); {
+		case wanted && x.Optional && version >= VersionHost:
+			s.Go(x.Protocol.Name, func(ctx context.Context) error { return f.links.keepOpening(ctx, peer, x) })
+		case wanted:
+			start(x.Protocol, x.Start)
+		}
+	}
+	if f.cfg.Engine.Forks != nil {
+		start(chainsync.Protocol(), f.forkSync.followChain)
+		start(blockfetch.Protocol(), f.forkSync.bodies.Fetch)
+	}
+}
+
+// has reports whether a peer has a task here.
+func (f *follower) has(tx *stm.Tx, peer p2p.PeerID) bool {
+	_, ok := f.following.Get(tx)[peer]
+	return ok
 }

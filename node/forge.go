@@ -6,34 +6,35 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
 
 // forging is the state of the forger's task.
 type forging struct {
-	failed  bool  // the ledger refused our last block
-	careful bool  // it has refused one since Start
-	draft   draft // of the block being signed
+	failed  bool            // the ledger refused our last block
+	careful bool            // it has refused one since Start
+	draft   execution.Draft // of the block being signed
 }
 
 // body reads selection and pool at one moment, and returns what makes the body from them. Trying a
 // block before it is signed costs a second Apply, so that begins only once the ledger has refused one.
-func (n *ordered[S, X]) body(tx *stm.Tx, slot chain.Slot) func() []byte {
-	b := n.builder(tx, slot)
+func (pr *proposer) body(tx *stm.Tx, slot chain.Slot) func() []byte {
+	b := pr.builder(tx, slot)
 	return func() []byte {
-		n.draft = draft{}
-		if n.careful {
-			if n.draft = b.build(); n.draft.block.Header != nil {
-				return n.draft.block.Body
+		pr.draft = execution.Draft{}
+		if pr.careful {
+			if pr.draft = b.Build(); pr.draft.Block.Header != nil {
+				return pr.draft.Block.Body
 			}
 		}
-		if n.failed {
-			return b.body(nil)
+		if pr.failed {
+			return b.Body(nil)
 		}
-		body := b.body(b.candidates())
+		body := b.Body(b.Candidates())
 		if len(body) > chain.BodyBytesMax {
-			n.careful = true
-			return b.body(nil)
+			pr.careful = true
+			return b.Body(nil)
 		}
 		return body
 	}
@@ -41,20 +42,20 @@ func (n *ordered[S, X]) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 
 // submit hands a forged block to chain selection. That it lost against another block of the moment is no failure; that it is invalid is one, of
 // the ledger, whose Body made what Apply refuses.
-func (n *ordered[S, X]) submit(ctx context.Context, b chain.Block) error {
-	r, err := n.offer(ctx, b)
+func (pr *proposer) submit(ctx context.Context, b chain.Block) error {
+	r, err := pr.view.offer(ctx, b)
 	if err != nil {
 		return err
 	}
-	n.failed = r.Verdict == chainsel.Invalid
-	n.careful = n.careful || n.failed
+	pr.failed = r.Verdict == chainsel.Invalid
+	pr.careful = pr.careful || pr.failed
 	if err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if !n.failed && r.Verdict != chainsel.TooFar {
-			n.forged.Update(tx, func(x uint64) uint64 { return x + 1 })
+		if !pr.failed && r.Verdict != chainsel.TooFar {
+			pr.forged.Update(tx, func(x uint64) uint64 { return x + 1 })
 		}
 		return nil
 	}); err != nil {
 		return err
 	}
-	return errors.Join(r.Err, n.settle(ctx, n.draft))
+	return errors.Join(r.Err, pr.settle(ctx, pr.draft))
 }

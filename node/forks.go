@@ -4,11 +4,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -35,18 +40,22 @@ func (f *Forks) VerifyEvidence(e ledger.Evidence) error {
 	return nil
 }
 
-func (n *Node[S, X]) openForks() error {
-	if n.forks == nil || n.forks.Open == nil {
-		return nil
-	}
-	return n.forks.Open(ChainSettings{K: n.cfg.K, Dials: len(n.cfg.Dial), EpochAt: func(slot chain.Slot) ledger.Epoch {
-		e, _ := n.exec.epochAt(n.cfg.Initial, slot)
-		return e
-	}})
+// forkSync runs chain-sync and block-fetch for an engine with Forks. Only checked headers enter a
+// candidate, and no block that conflicts with the finalized one is fetched.
+type forkSync struct {
+	cfg      *settings
+	alerts   *alerts
+	view     *chainView
+	conduct  *conduct
+	evidence *evidence
+
+	candidates *chainsync.Candidates
+	bodies     *blockfetch.Client
+	highest    *stm.Var[chain.BlockNo] // of all headers that peers have announced
 }
 
-func (n *Node[S, X]) allCandidates(tx *stm.Tx) (all []Candidate) {
-	for _, c := range n.candidates.All(tx) {
+func (fs *forkSync) allCandidates(tx *stm.Tx) (all []Candidate) {
+	for _, c := range fs.candidates.All(tx) {
 		progress := c.Progress(tx)
 		all = append(all, Candidate{Peer: c.Peer(), Headers: c.Fragment(tx), Idle: progress.Idle, Held: progress.Held})
 	}
@@ -54,24 +63,24 @@ func (n *Node[S, X]) allCandidates(tx *stm.Tx) (all []Candidate) {
 }
 
 // followChain runs chain-sync as the initiator.
-func (n *Node[S, X]) followChain(ctx context.Context, c p2p.Conn) error {
+func (fs *forkSync) followChain(ctx context.Context, c p2p.Conn) error {
 	cfg := chainsync.ClientConfig{
-		Candidates: n.candidates, Selection: n.fragment, Check: n.checkFrom(c.Peer), Prove: n.forks.CheckBatch, K: n.cfg.K, DeepFork: n.warnFork,
-		Ahead: n.forks.Ahead, TrackProgress: n.forks.Limit != nil,
-		Pruned: func(ctx context.Context, oldest chain.BlockNo) { n.warnPruned(ctx, c.Peer, oldest) },
+		Candidates: fs.candidates, Selection: fs.view.fragment, Check: fs.checkFrom(c.Peer), Prove: fs.cfg.Engine.Forks.CheckBatch, K: fs.cfg.K, DeepFork: fs.alerts.warnFork,
+		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil,
+		Pruned: func(ctx context.Context, oldest chain.BlockNo) { fs.alerts.warnPruned(ctx, c.Peer, oldest) },
 	}
-	if n.forks.CheckLink != nil {
-		cfg.Check = func(ctx context.Context, h *chain.Header) error { return n.checkSigned(ctx, c.Peer, h) }
+	if fs.cfg.Engine.Forks.CheckLink != nil {
+		cfg.Check = func(ctx context.Context, h *chain.Header) error { return fs.conduct.checkSigned(ctx, c.Peer, h) }
 		cfg.CheckLink = func(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) func(context.Context) error {
-			epoch, ok := n.forecast(tx, candidate, h)
+			epoch, ok := fs.forecast(tx, candidate, h)
 			return func(ctx context.Context) error {
 				if !ok {
 					return blameless{fmt.Errorf("node: the stake for header %v is unknown: its chain left ours too long ago", h)}
 				}
-				if err := n.checkLinked(ctx, candidate, h, epoch); err != nil {
+				if err := fs.checkLinked(ctx, candidate, h, epoch); err != nil {
 					return err
 				}
-				return n.noteHeader(ctx, c.Peer, h)
+				return fs.noteHeader(ctx, c.Peer, h)
 			}
 		}
 	}
@@ -82,18 +91,18 @@ func (n *Node[S, X]) followChain(ctx context.Context, c p2p.Conn) error {
 // shares with the selection. It waits while adopting the candidate's blocks could settle it,
 // unless the header is valid by the unsettled stake: a fork that has outlasted the forecast could
 // otherwise never be adopted. The true stake is checked before the block is applied.
-func (n *Node[S, X]) forecast(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) (ledger.Epoch, bool) {
-	if n.exec.staked == nil {
-		return n.exec.genesis, true
+func (fs *forkSync) forecast(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) (ledger.Epoch, bool) {
+	if !fs.view.exec.Staked() {
+		return fs.view.exec.Genesis(), true
 	}
-	sel := n.chain.Selection(tx)
+	sel := fs.view.chain.Selection(tx)
 	shared, ok := candidate.Intersect(sel.Fragment)
 	state, known := sel.StateAt(shared)
 	if !ok || !known {
 		return ledger.Epoch{}, false
 	}
-	epoch, settled := n.exec.epochAt(state, h.Slot())
-	if settled || shared == candidate.Tip().Point || n.forks.CheckLink(candidate.At(candidate.Len()-1), h, epoch) == nil {
+	epoch, settled := fs.view.exec.EpochAt(state, h.Slot())
+	if settled || shared == candidate.Tip().Point || fs.cfg.Engine.Forks.CheckLink(candidate.At(candidate.Len()-1), h, epoch) == nil {
 		return epoch, true
 	}
 	tx.Check(candidate.Tip().BlockNo < sel.Tip().BlockNo)
@@ -101,56 +110,120 @@ func (n *Node[S, X]) forecast(tx *stm.Tx, candidate chain.Fragment, h *chain.Hea
 }
 
 // checkLinked runs Forks.CheckLink on the next header of a candidate.
-func (n *Node[S, X]) checkLinked(ctx context.Context, candidate chain.Fragment, h *chain.Header, epoch ledger.Epoch) (err error) {
+func (fs *forkSync) checkLinked(ctx context.Context, candidate chain.Fragment, h *chain.Header, epoch ledger.Epoch) (err error) {
 	var parent *chain.Header
 	if last := candidate.Len() - 1; last >= 0 {
 		parent = candidate.At(last)
 	} else if h.BlockNo() > 1 {
-		if parent, err = n.chain.At(ctx, h.BlockNo()-1); err != nil {
+		if parent, err = fs.view.chain.At(ctx, h.BlockNo()-1); err != nil {
 			return blameless{err}
 		}
 		if parent.Hash() != h.Prev() {
 			return blameless{fmt.Errorf("node: the parent of header %v is not on our chain", h)}
 		}
 	}
-	return p2p.Unproven(n.forks.CheckLink(parent, h, epoch)) // the stake is our ledger's view
+	return p2p.Unproven(fs.cfg.Engine.Forks.CheckLink(parent, h, epoch)) // the stake is our ledger's view
 }
 
-// checkLink runs Forks.CheckLink before a block is applied.
-func (n *Node[S, X]) checkLink(parent, h *chain.Header, before S) error {
-	epoch, _ := n.exec.epochAt(before, h.Slot())
-	if err := epoch.Validate(); err != nil {
-		return err
-	}
-	return n.forks.CheckLink(parent, h, epoch)
-}
-
-// noteDissent records that a validator has selected a block whose root differs from ours. A chain
-// with forks has no certificates, so the node stops once more than half of the weight has done so
-// for the same block. It reports whether v is about a root.
-func (n *Node[S, X]) noteDissent(ctx context.Context, v *p2p.Violation) bool {
-	var differs *ledger.RootError
-	if n.forks == nil || n.members == nil || !errors.As(v.Err, &differs) {
-		return false
-	}
-	outvoted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // fails only when the node ends
-		epoch := n.Epoch(tx)
-		key, ok := n.keyOf(tx, v.Peer)
-		if !ok || epoch.WeightOf(key) == 0 {
-			return false
+// checkFrom judges the headers that a peer tells of before they enter its candidate.
+func (fs *forkSync) checkFrom(peer p2p.PeerID) func(context.Context, *chain.Header) error {
+	return func(ctx context.Context, h *chain.Header) error {
+		if err := fs.conduct.checkSigned(ctx, peer, h); err != nil {
+			return err
 		}
-		dissent := with(n.dissent.Get(tx), key, *differs)
-		n.dissent.Set(tx, dissent)
-		var weight uint64
-		for _, validator := range epoch.Validators {
-			if dissent[validator.Key] == *differs {
-				weight += validator.Weight
+		return fs.noteHeader(ctx, peer, h)
+	}
+}
+
+// noteHeader keeps evidence if the author of a checked header has signed another. The peer earns
+// credit by being the first to tell of a height.
+func (fs *forkSync) noteHeader(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	if err := fs.alerts.witnessed(ctx, fs.evidence.see(ctx, h, fs.cfg.Engine.Forks.Author(h))); err != nil {
+		return blameless{err} // our store has failed
+	}
+	first, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
+		if err := fs.view.chain.Invalid(tx, h.Hash()); err != nil || h.BlockNo() <= fs.highest.Get(tx) {
+			return false, p2p.Unproven(err) // its ledger may be newer
+		}
+		fs.highest.Set(tx, h.BlockNo())
+		return true, nil
+	})
+	if first {
+		fs.cfg.Peers.Credit(ctx, peer, 1)
+	}
+	return err
+}
+
+// newBodies is what brings bodies, shared by the sessions with all peers: one decision sees all of them.
+func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool)) (*blockfetch.Client, error) {
+	cfg := blockfetch.Config{
+		Selection:  fs.view.fragment,
+		Candidates: fs.offered,
+		Better:     fs.view.chain.Better,
+		Has:        fs.view.chain.Has,
+		Invalid:    fs.view.chain.Invalid,
+		Deliver:    fs.deliver,
+		RTT:        rtt,
+		Score:      fs.cfg.Peers.Score,
+	}
+	if fs.cfg.Engine.Forks != nil {
+		cfg.CompareHeaders = fs.cfg.Engine.Forks.Compare
+	}
+	return blockfetch.NewClient(cfg)
+}
+
+// offered are the chains of the peers that are followed.
+func (fs *forkSync) offered(tx *stm.Tx) iter.Seq2[p2p.PeerID, chain.Fragment] {
+	return func(yield func(p2p.PeerID, chain.Fragment) bool) {
+		all := fs.allCandidates(tx)
+		if fs.cfg.Engine.Forks != nil && fs.cfg.Engine.Forks.Limit != nil {
+			all = fs.cfg.Engine.Forks.Limit(tx, fs.view.fragment(tx), all)
+		}
+		for _, c := range all {
+			if headers, ok := fs.view.withinFinality(tx, c.Headers); ok && !yield(c.Peer, headers) {
+				return
 			}
 		}
-		return 2*weight > epoch.Total()
-	})
-	if outvoted {
-		_ = n.stop(ctx, fmt.Errorf("%w: %w", ErrDiverged, differs))
 	}
-	return true
+}
+
+// deliver hands a block to chain selection and returns once that knows it. That the block is invalid is for the fetch's next decision to see.
+func (fs *forkSync) deliver(ctx context.Context, b chain.Block) error {
+	added, err := fs.view.chain.AddBlock(ctx, b)
+	if errors.Is(err, chainsel.ErrInvalid) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		_, done := added.Result(tx)
+		tx.Check(done || added.Stored(tx))
+		return nil
+	})
+}
+
+func (fs *forkSync) serveChain(ctx context.Context, c p2p.Conn) error {
+	f, err := fs.view.chain.NewFollower(ctx)
+	if err != nil {
+		c.Stream.Reset(p2p.CodeShutdown)
+		return err
+	}
+	defer f.Close(ctx)
+	if fs.cfg.Retain == 0 {
+		return chainsync.Serve(ctx, c, f)
+	}
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		err := s.Daemon(ctx, "pruned", func(ctx context.Context, ready func()) error {
+			ready()
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				tx.Check(f.Pruned(tx))
+				return fmt.Errorf("%w: the peer's position is pruned", chainsel.ErrNotFound)
+			})
+		})
+		if err != nil {
+			return err
+		}
+		return chainsync.Serve(ctx, c, f)
+	})
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
 )
 
 // greetingTimeout is how long a peer that we dialled may hold an outbound place without accepting our
@@ -25,48 +26,51 @@ type greeting struct {
 	invited  bool   // since our latest handshake began, we dialled the peer or accepted its handshake
 }
 
-func (n *Node[S, X]) greetingOf(tx *stm.Tx, peer p2p.PeerID) greeting {
-	g, _ := n.greetings.Get(tx).Get(peer)
+// greeter runs this node's handshakes and records their outcomes. It drops the record of a peer
+// that has left.
+type greeter struct {
+	cfg   *settings
+	links *links
+
+	shake     handshake.Config
+	greetings *stm.Var[persist.Trie[p2p.PeerID, greeting]]
+}
+
+func (gr *greeter) greetingOf(tx *stm.Tx, peer p2p.PeerID) greeting {
+	g, _ := gr.greetings.Get(tx).Get(peer)
 	return g
 }
 
-func (n *Node[S, X]) isStranger(tx *stm.Tx, peer p2p.PeerID) bool {
-	return n.greetingOf(tx, peer).stranger != nil
+func (gr *greeter) isStranger(tx *stm.Tx, peer p2p.PeerID) bool {
+	return gr.greetingOf(tx, peer).stranger != nil
 }
 
-func (n *Node[S, X]) updateGreeting(ctx context.Context, peer p2p.PeerID, update func(*greeting)) {
+func (gr *greeter) updateGreeting(ctx context.Context, peer p2p.PeerID, update func(*greeting)) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
-		g := n.greetingOf(tx, peer)
+		g := gr.greetingOf(tx, peer)
 		update(&g)
-		n.greetings.Set(tx, n.greetings.Get(tx).Set(peer, g))
+		gr.greetings.Set(tx, gr.greetings.Get(tx).Set(peer, g))
 		return nil
 	})
 }
 
 // invite gives a stranger another handshake: it may have started a node since.
-func (n *Node[S, X]) invite(ctx context.Context, peer p2p.PeerID) {
-	n.updateGreeting(ctx, peer, func(g *greeting) { g.stranger, g.invited = nil, true })
-}
-
-// sharesHost reports whether connections outlive Disconnect. Then two nodes of different networks must
-// not disconnect each other: each one's next handshake would look like a new connection to the other.
-func (n *Node[S, X]) sharesHost() bool {
-	network, ok := n.cfg.Network.(interface{ Shared() bool })
-	return ok && network.Shared()
+func (gr *greeter) invite(ctx context.Context, peer p2p.PeerID) {
+	gr.updateGreeting(ctx, peer, func(g *greeting) { g.stranger, g.invited = nil, true })
 }
 
 // greet runs our handshake with a peer, records the outcome and returns the agreed version.
-func (n *Node[S, X]) greet(ctx context.Context, peer p2p.PeerID) (version uint16, err error) {
-	n.updateGreeting(ctx, peer, func(g *greeting) { g.invited = false })
-	err = n.initiate(ctx, peer, handshake.Protocol(), func(ctx context.Context, c p2p.Conn) error {
-		version, err = handshake.Propose(ctx, c, n.shake)
+func (gr *greeter) greet(ctx context.Context, peer p2p.PeerID) (version uint16, err error) {
+	gr.updateGreeting(ctx, peer, func(g *greeting) { g.invited = false })
+	err = gr.links.initiate(ctx, peer, handshake.Protocol(), func(ctx context.Context, c p2p.Conn) error {
+		version, err = handshake.Propose(ctx, c, gr.shake)
 		return err
 	})
 	if errors.Is(err, p2p.ErrGone) { // the peer keeps its place if another connection has taken over
 		return 0, err
 	}
-	final := errors.Is(err, p2p.ErrProtocol) || errors.Is(err, handshake.ErrRefused) && n.sharesHost()
-	n.updateGreeting(ctx, peer, func(g *greeting) {
+	final := errors.Is(err, p2p.ErrProtocol) || errors.Is(err, handshake.ErrRefused) && gr.links.sharesHost()
+	gr.updateGreeting(ctx, peer, func(g *greeting) {
 		g.accepted, g.version = err == nil, version
 		if final && !g.invited {
 			g.stranger = err
@@ -76,16 +80,16 @@ func (n *Node[S, X]) greet(ctx context.Context, peer p2p.PeerID) (version uint16
 }
 
 // awaitGreeting returns nil once the peer has accepted our handshake, and p2p.ErrGone if it leaves first.
-func (n *Node[S, X]) awaitGreeting(ctx context.Context, peer p2p.PeerID, limit time.Duration) error {
+func (gr *greeter) awaitGreeting(ctx context.Context, peer p2p.PeerID, limit time.Duration) error {
 	timer := env.NewTimer(ctx, limit)
 	defer timer.Stop()
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		switch g := n.greetingOf(tx, peer); {
+		switch g := gr.greetingOf(tx, peer); {
 		case g.accepted:
 			return nil
 		case g.stranger != nil:
 			return fmt.Errorf("node: peer %s is no node of this network: %w", peer, g.stranger)
-		case !n.connected(tx, peer):
+		case !gr.links.connected(tx, peer):
 			return p2p.ErrGone
 		case timer.Fired(tx):
 			return fmt.Errorf("node: peer %s accepted no handshake within %v", peer, limit)
@@ -95,23 +99,23 @@ func (n *Node[S, X]) awaitGreeting(ctx context.Context, peer p2p.PeerID, limit t
 }
 
 // forgetGreetings drops the records of peers that have left, until ctx ends.
-func (n *Node[S, X]) forgetGreetings(ctx context.Context) error {
+func (gr *greeter) forgetGreetings(ctx context.Context) error {
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			connected := map[p2p.PeerID]bool{}
-			for _, peer := range n.cfg.Network.Connected(tx) {
+			for _, peer := range gr.cfg.Network.Connected(tx) {
 				connected[peer] = true
 			}
-			all := n.greetings.Get(tx)
+			all := gr.greetings.Get(tx)
 			kept := all
 			for peer := range all.All() {
 				if !connected[peer] {
 					kept = kept.Delete(peer)
-					n.shake.Accepted.Forget(tx, peer) // a stranger has no follower to do it
+					gr.shake.Accepted.Forget(tx, peer) // a stranger has no follower to do it
 				}
 			}
 			tx.Check(kept.Len() < all.Len())
-			n.greetings.Set(tx, kept)
+			gr.greetings.Set(tx, kept)
 			return nil
 		})
 		if err != nil {
@@ -121,15 +125,15 @@ func (n *Node[S, X]) forgetGreetings(ctx context.Context) error {
 }
 
 // greetedNetwork is the governor's view of the network: a peer counts once it has accepted our handshake.
-type greetedNetwork[S, X any] struct {
+type greetedNetwork struct {
 	Network
-	node *Node[S, X]
+	greeter *greeter
 }
 
 // Connected implements governor.Network.
-func (g greetedNetwork[S, X]) Connected(tx *stm.Tx) (peers []p2p.PeerID) {
+func (g greetedNetwork) Connected(tx *stm.Tx) (peers []p2p.PeerID) {
 	for _, peer := range g.Network.Connected(tx) {
-		if g.node.greetingOf(tx, peer).accepted {
+		if g.greeter.greetingOf(tx, peer).accepted {
 			peers = append(peers, peer)
 		}
 	}
@@ -137,13 +141,13 @@ func (g greetedNetwork[S, X]) Connected(tx *stm.Tx) (peers []p2p.PeerID) {
 }
 
 // Connect implements governor.Network. The dial lasts until the handshake is over.
-func (g greetedNetwork[S, X]) Connect(ctx context.Context, addr string) (p2p.PeerID, error) {
+func (g greetedNetwork) Connect(ctx context.Context, addr string) (p2p.PeerID, error) {
 	peer, err := g.Network.Connect(ctx, addr)
 	if err != nil {
 		return "", err
 	}
-	g.node.invite(ctx, peer)
-	err = g.node.awaitGreeting(ctx, peer, greetingTimeout)
+	g.greeter.invite(ctx, peer)
+	err = g.greeter.awaitGreeting(ctx, peer, greetingTimeout)
 	if err == nil || errors.Is(err, p2p.ErrGone) { // the governor notices a lost connection by itself
 		return peer, nil
 	}
@@ -151,4 +155,10 @@ func (g greetedNetwork[S, X]) Connect(ctx context.Context, addr string) (p2p.Pee
 		g.Disconnect(peer, p2p.CodeShutdown)
 	}
 	return "", err
+}
+
+// keepsSeveralAddrs reports whether a peer keeps more than one address per node. An older peer would
+// keep any one of several, not the best.
+func (gr *greeter) keepsSeveralAddrs(tx *stm.Tx, peer p2p.PeerID) bool {
+	return gr.greetingOf(tx, peer).version >= versionMembers
 }

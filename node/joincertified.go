@@ -12,7 +12,6 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/p2p/statesync"
-	"github.com/synodkit/synod/stm"
 )
 
 type (
@@ -32,27 +31,6 @@ func certificateProtocol() request.Kind[certificateQuestion, certificateAnswer] 
 	return request.Kind[certificateQuestion, certificateAnswer]{
 		Name: "certificate", Version: 1, QuestionBytes: 16, AnswerBytes: light.CertificateBytesMax + 32, Within: time.Minute,
 	}
-}
-
-func (n *Node[S, X]) serveCertificates(ctx context.Context, conn p2p.Conn) error {
-	return certificateProtocol().Serve(ctx, conn, func(ctx context.Context, q certificateQuestion) (a certificateAnswer, _ error) {
-		base, err := stm.Query(ctx, n.chain.Base)
-		if err != nil {
-			return a, err
-		}
-		a.Base = uint64(base.BlockNo)
-		get := n.Certificate
-		if q.Transition {
-			get = n.Transition
-		}
-		c, err := get(ctx, chain.BlockNo(q.Height))
-		if err == nil {
-			a.Certificate = c.Bytes()
-		} else if errors.Is(err, light.ErrNotFound) {
-			err = nil
-		}
-		return a, err
-	})
 }
 
 // peerSource is a peer as a light.Source.
@@ -80,21 +58,21 @@ func (p peerSource) get(q certificateQuestion) (light.Certificate, error) {
 }
 
 // joinCertified runs a light client against a peer, and takes the state of a verified block.
-func (n *Node[S, X]) joinCertified(ctx context.Context, peer p2p.PeerID) (at chain.Tip, err error) {
-	if err := n.clearCertificates(ctx); err != nil {
+func (j *joiner) joinCertified(ctx context.Context, peer p2p.PeerID) (at chain.Tip, err error) {
+	if err := j.certificates.Clear(ctx); err != nil {
 		return at, ownFailure(err)
 	}
-	err = n.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
+	err = j.links.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		source := peerSource{certificateProtocol().Start(ctx, c)}
 		defer func() { _ = source.Close() }() // its error has been returned
 		client, err := light.New(light.Config{
-			Genesis: n.cfg.Genesis, Verifier: n.cfg.Engine.Finality.Verifier, Source: source,
+			Genesis: j.cfg.Genesis, Verifier: j.cfg.Engine.Finality.Verifier, Source: source,
 			Verified: func(ctx context.Context, t light.Certificate) error {
-				if key := n.cfg.Engine.Key; !key.IsZero() && (ledger.Epoch{Validators: t.Next}).WeightOf(key.Public()) > 0 {
+				if key := j.cfg.Engine.Key; !key.IsZero() && (ledger.Epoch{Validators: t.Next}).WeightOf(key.Public()) > 0 {
 					return ownFailure(fmt.Errorf("%w: this node's key became a validator at block %d and may have voted, "+
-						"so it must replay the chain or use node/recovery", n.notJoined(), t.Height()))
+						"so it must replay the chain or use node/recovery", j.notJoined(), t.Height()))
 				}
-				return ownFailure(n.storeCertificate(ctx, transitionKey(t.Height()), t))
+				return ownFailure(j.certificates.PutTransition(ctx, t))
 			},
 		})
 		if err != nil {
@@ -103,20 +81,22 @@ func (n *Node[S, X]) joinCertified(ctx context.Context, peer p2p.PeerID) (at cha
 		if _, err := client.Verify(ctx, 0); err != nil { // first, as it may take longer than a snapshot lasts
 			return err
 		}
-		check := func(_ context.Context, h *chain.Header) error { return p2p.Unproven(n.chainConfig().CheckHeader(h)) }
-		at, err = n.fetchState(ctx, peer, statesync.Config{Check: check}, func(s chain.Snapshot) error {
-			return n.certify(ctx, client, s.After.Header)
+		check := func(_ context.Context, h *chain.Header) error {
+			return p2p.Unproven(j.view.chainConfig().CheckHeader(h))
+		}
+		at, err = j.fetchState(ctx, peer, statesync.Config{Check: check}, func(s chain.Snapshot) error {
+			return j.certify(ctx, client, s.After.Header)
 		})
 		return err
 	})
 	if err != nil && ctx.Err() == nil {
-		err = errors.Join(err, ownFailure(n.clearCertificates(ctx)))
+		err = errors.Join(err, ownFailure(j.certificates.Clear(ctx)))
 	}
 	return at, err
 }
 
 // certify verifies the block of a snapshot, and stores its certificate for the engine.
-func (n *Node[S, X]) certify(ctx context.Context, client *light.Client, h *chain.Header) error {
+func (j *joiner) certify(ctx context.Context, client *light.Client, h *chain.Header) error {
 	c, err := client.Verify(ctx, h.BlockNo())
 	if err != nil {
 		return err
@@ -125,9 +105,9 @@ func (n *Node[S, X]) certify(ctx context.Context, client *light.Client, h *chain
 		return fmt.Errorf("%w: the snapshot is of block %v, but %v was decided", light.ErrForged, h, c.Block.Header)
 	}
 	by, _ := client.TrustAt(h.BlockNo())
-	got, want := ledger.Epoch{Validators: by.Validators}.SetHash(), n.cfg.JoinValidators
-	if n.pinned() && got != want {
+	got, want := ledger.Epoch{Validators: by.Validators}.SetHash(), j.cfg.JoinValidators
+	if j.pinned() && got != want {
 		return fmt.Errorf("%w: block %v was decided by the set %x, Config.JoinValidators is %x", ledger.ErrValidators, h, got[:], want[:])
 	}
-	return ownFailure(n.storeCertificate(ctx, []byte(checkpointKey), c))
+	return ownFailure(j.certificates.PutCheckpoint(ctx, c))
 }

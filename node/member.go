@@ -39,48 +39,52 @@ func memberProtocol() request.Kind[memberQuestion, memberAnswer] {
 type voter interface{ MemberKey() sign.PrivateKey }
 
 // members is what a node knows about the holders of the genesis keys, itself included.
+// A peer is listed only after it has proved to hold the key, and each key has at most one peer.
 type members struct {
+	cfg    *settings
+	alerts *alerts
+
 	domain sign.Domain
 	self   memberAnswer                    // without Remembered
 	peers  *stm.Var[map[p2p.PeerID]uint64] // the newest peer that proved to be each member
 	claims *storeClaims
-	lost   *stm.Var[error] // the node's failure; set once a peer has proved that it lost its store
 
 	standby validatorAnswer                         // like self, for a key that is not in the genesis
 	bonded  *stm.Var[map[p2p.PeerID]sign.PublicKey] // like peers, for validators with such keys
 }
 
-// openMembers reads the stored claims and prepares this node's answer.
-func (n *Node[S, X]) openMembers(ctx context.Context) (*members, error) {
-	claims, err := openStoreClaims(n.cfg.Store, n.shake.Genesis)
-	if err != nil {
-		return nil, err
-	}
-	m := &members{
-		domain: sign.Domain{Kind: "member", Version: 1, Genesis: n.shake.Genesis}, claims: claims,
+func newMembers(cfg *settings, alerts *alerts) *members {
+	return &members{
+		cfg: cfg, alerts: alerts, domain: sign.Domain{Kind: "member", Version: 1, Genesis: cfg.Genesis.Hash()},
 		peers:  stm.NewVar[map[p2p.PeerID]uint64](nil).Label("node.members"),
-		lost:   n.failure,
 		bonded: stm.NewVar[map[p2p.PeerID]sign.PublicKey](nil).Label("node.bonded"),
 	}
-	key := n.cfg.Engine.Key
-	votes := !key.IsZero() && n.forks == nil
-	if _, hasKey := n.cfg.Order.(voter); key.IsZero() && n.cfg.Order != nil && !hasKey {
-		key = n.cfg.Key
+}
+
+// openClaims reads the stored claims and prepares this node's answer.
+func (m *members) openClaims(ctx context.Context) (err error) {
+	if m.claims, err = openStoreClaims(m.cfg.Store, m.domain.Genesis); err != nil {
+		return err
+	}
+	key := m.cfg.Engine.Key
+	votes := !key.IsZero() && m.cfg.Engine.Forks == nil
+	if _, hasKey := m.cfg.Order.(voter); key.IsZero() && m.cfg.Order != nil && !hasKey {
+		key = m.cfg.Key
 	}
 	if key.IsZero() {
-		return m, nil
+		return nil
 	}
 	var claim storeClaim
 	if votes {
-		claim, err = claims.claimOwn(ctx, key)
+		claim, err = m.claims.claimOwn(ctx, key)
 	}
-	proof := m.domain.Sign(key, []byte(n.cfg.Network.Self()))
-	if index := genesisIndex(n.cfg.Genesis, key.Public()); index != NoMember {
+	proof := m.domain.Sign(key, []byte(m.cfg.Network.Self()))
+	if index := genesisIndex(m.cfg.Genesis, key.Public()); index != NoMember {
 		m.self = memberAnswer{Member: index, Proof: proof, Store: claim}
 	} else {
 		m.standby = validatorAnswer{Key: key.Public(), Proof: proof, Store: claim}
 	}
-	return m, err
+	return err
 }
 
 func (m *members) serve(ctx context.Context, c p2p.Conn) error {
@@ -91,47 +95,18 @@ func (m *members) serve(ctx context.Context, c p2p.Conn) error {
 	})
 }
 
-// active reports whether a peer is to be followed. Members always are: data is pulled, so the
-// blocks and votes of a member that no peer's governor has chosen would reach nobody.
-func (n *Node[S, X]) active(tx *stm.Tx, peer p2p.PeerID) bool {
-	_, member := n.keyOf(tx, peer)
-	return member || n.governor.Active(tx, peer)
-}
-
-// identify runs the member protocol with a peer. After an error the peer must not be followed.
-func (n *Node[S, X]) identify(ctx context.Context, peer p2p.PeerID, version uint16) error {
-	if version < versionMembers {
-		return nil
-	}
-	answer, err := askOnce(ctx, n, peer, memberProtocol(), memberQuestion{Member: n.members.self.Member})
-	if err != nil {
-		return err
-	}
-	if err := n.verifyAnswer(peer, answer); err != nil {
-		v := &p2p.Violation{Peer: peer, Protocol: memberProtocol().Name, State: "Asked", Kind: p2p.Invalid, Err: err}
-		n.report(ctx, v)
-		return v
-	}
-	err = n.members.admit(ctx, peer, answer)
-	if errors.Is(err, ErrStoreLost) {
-		n.warn(ctx, "store", PeerEvent{Kind: StoreLost, Peer: peer, Err: err})
-	}
-	return err
-}
-
 // verifyAnswer checks every signature that admit relies on.
-func (n *Node[S, X]) verifyAnswer(peer p2p.PeerID, a memberAnswer) error {
-	m := n.members
-	if count := uint64(len(n.cfg.Genesis.Keys)); a.Member >= count {
+func (m *members) verifyAnswer(peer p2p.PeerID, a memberAnswer) error {
+	if count := uint64(len(m.cfg.Genesis.Keys)); a.Member >= count {
 		return fmt.Errorf("node: the peer claims to be member %d, the genesis has %d members", a.Member, count)
 	}
 	if len(a.Proof) > 0 {
-		key := sign.PublicKey(n.cfg.Genesis.Keys[a.Member])
+		key := sign.PublicKey(m.cfg.Genesis.Keys[a.Member])
 		if err := errors.Join(m.domain.Verify(key, []byte(peer), a.Proof), m.claims.verify(key, a.Store)); err != nil {
 			return fmt.Errorf("node: the peer claims to be member %d: %w", a.Member, err)
 		}
 	}
-	if err := m.claims.verify(sign.PublicKey(n.cfg.Genesis.Keys[m.self.Member]), a.Remembered); err != nil {
+	if err := m.claims.verify(sign.PublicKey(m.cfg.Genesis.Keys[m.self.Member]), a.Remembered); err != nil {
 		return fmt.Errorf("node: the peer's record of member %d: %w", m.self.Member, err)
 	}
 	return nil
@@ -143,10 +118,7 @@ func (m *members) admit(ctx context.Context, peer p2p.PeerID, a memberAnswer) er
 		lost := fmt.Errorf("%w: peer %s knows this node, member %d, with another store. It could vote twice and fork the chain. "+
 			"Put the original store back (not an older copy), or rejoin from another member's checkpoint (package node/recovery)",
 			ErrStoreLost, peer, m.self.Member)
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { m.lost.Set(tx, lost); return nil }); err != nil {
-			return err
-		}
-		return lost
+		return m.alerts.stop(ctx, lost)
 	}
 	if len(a.Proof) == 0 {
 		return nil
@@ -160,4 +132,13 @@ func (m *members) admit(ctx context.Context, peer p2p.PeerID, a memberAnswer) er
 		m.peers.Set(tx, peers)
 		return nil
 	})
+}
+
+// keyOf returns the key that a peer has proved to hold.
+func (m *members) keyOf(tx *stm.Tx, peer p2p.PeerID) (sign.PublicKey, bool) {
+	if i, ok := m.peers.Get(tx)[peer]; ok {
+		return sign.PublicKey(m.cfg.Genesis.Keys[i]), true
+	}
+	key, ok := m.bonded.Get(tx)[peer]
+	return key, ok
 }

@@ -16,18 +16,16 @@ func TestMemberAnswersNeedTheirSignatures(t *testing.T) {
 	ours, theirs := sign.KeyFromSeed([32]byte{1}), sign.KeyFromSeed([32]byte{2})
 	a, b := ours.Public(), theirs.Public()
 	g := chain.Genesis{Network: "test", Start: time.Unix(1e9, 0).UTC(), SlotLength: time.Second, Keys: [][]byte{a[:], b[:]}}
-	var err error
-	n := &Node[int, int]{cfg: Config[int, int]{Genesis: g, Store: store.NewMemory(), Engine: &Engine{}}}
-	n.members, err = n.openMembers(t.Context())
-	require.NoError(t, err)
+	m := newMembers(eraseSettings(Config[int, int]{Genesis: g, Store: store.NewMemory(), Engine: &Engine{}}), nil)
+	require.NoError(t, m.openClaims(t.Context()))
 	claim := func(key sign.PrivateKey) storeClaim {
-		c, err := n.members.claims.claimOwn(t.Context(), key)
+		c, err := m.claims.claimOwn(t.Context(), key)
 		require.NoError(t, err)
 		return c
 	}
-	good := memberAnswer{Member: 1, Proof: n.members.domain.Sign(theirs, []byte("peer")), Store: claim(theirs), Remembered: claim(ours)}
-	require.NoError(t, n.verifyAnswer("peer", good))
-	require.Error(t, n.verifyAnswer("another", good))
+	good := memberAnswer{Member: 1, Proof: m.domain.Sign(theirs, []byte("peer")), Store: claim(theirs), Remembered: claim(ours)}
+	require.NoError(t, m.verifyAnswer("peer", good))
+	require.Error(t, m.verifyAnswer("another", good))
 	for name, alter := range map[string]func(*memberAnswer){
 		"no such member":      func(a *memberAnswer) { a.Member = 2 },
 		"another member":      func(a *memberAnswer) { a.Member = 0 },
@@ -37,6 +35,6 @@ func TestMemberAnswersNeedTheirSignatures(t *testing.T) {
 	} {
 		answer := good
 		alter(&answer)
-		require.Error(t, n.verifyAnswer("peer", answer), name)
+		require.Error(t, m.verifyAnswer("peer", answer), name)
 	}
 }

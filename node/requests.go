@@ -5,10 +5,11 @@ import (
 	"errors"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
 
-// treePool is the mempool without the node's type parameters.
+// treePool is the part of a tree that reaches the mempool.
 type treePool interface {
 	nextTransactions(ctx context.Context, count int) ([]host.Request, error)
 	offerTransaction(ctx context.Context, lane string, raw []byte) error
@@ -25,24 +26,24 @@ func (t *Tree) OfferTransaction(ctx context.Context, lane string, raw []byte) er
 	return t.impl.(treePool).offerTransaction(ctx, lane, raw)
 }
 
-func (o *ordered[S, X]) nextTransactions(ctx context.Context, count int) (next []host.Request, _ error) {
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *builder[S, X] {
-		tip := o.Tip(tx)
-		tx.Check(o.pool.Snapshot(tx).Tip == tip)
-		return o.builder(tx, tip.Point.Slot+1)
+func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []host.Request, _ error) {
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder {
+		tip := pr.view.engineTip(tx)
+		tx.Check(pr.pool.Snapshot(tx).Tip == tip)
+		return pr.builder(tx, tip.Point.Slot+1)
 	})
 	if err != nil {
 		return nil, err
 	}
-	entries := b.candidates()
+	entries := b.Candidates()
 	for _, e := range entries[:min(len(entries), max(count, 0))] {
 		next = append(next, host.Request{ID: e.ID, Raw: e.Raw})
 	}
 	return next, nil
 }
 
-func (o *ordered[S, X]) offerTransaction(ctx context.Context, lane string, raw []byte) error {
-	return o.pool.Lane(lane).Offer(ctx, raw)
+func (pr *proposer) offerTransaction(ctx context.Context, lane string, raw []byte) error {
+	return pr.pool.Lane(lane).Offer(ctx, raw)
 }
 
 func (plainTree) nextTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }

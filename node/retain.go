@@ -14,11 +14,11 @@ type retainer interface {
 }
 
 // retain keeps the network informed of the peers that matter, until ctx ends.
-func (n *Node[S, X]) retain(ctx context.Context, network retainer) error {
+func (d *discovery) retain(ctx context.Context, network retainer) error {
 	var last valuedPeers
 	for {
 		next, err := stm.Query(ctx, func(tx *stm.Tx) valuedPeers {
-			v := n.valued(tx)
+			v := d.valued(tx)
 			tx.Check(!slices.Equal(v.needed, last.needed) || !slices.Equal(v.useful, last.useful))
 			return v
 		})
@@ -35,11 +35,11 @@ type valuedPeers struct{ needed, useful []p2p.PeerID }
 
 // valued returns the peers to protect and those to prefer. The configuration bounds the protected ones:
 // without Targets.Active anybody can become active, and must not escape the host's limits that way.
-func (n *Node[S, X]) valued(tx *stm.Tx) (v valuedPeers) {
-	for _, p := range n.governor.Peers(tx) {
-		_, member := n.keyOf(tx, p.ID)
+func (d *discovery) valued(tx *stm.Tx) (v valuedPeers) {
+	for _, p := range d.governor.Peers(tx) {
+		_, member := d.members.keyOf(tx, p.ID)
 		switch {
-		case p.Root, p.Connected && (member || p.Dialled || p.Active && n.cfg.Targets.Active > 0):
+		case p.Root, p.Connected && (member || p.Dialled || p.Active && d.cfg.Targets.Active > 0):
 			v.needed = append(v.needed, p.ID)
 		case p.Connected:
 			v.useful = append(v.useful, p.ID)

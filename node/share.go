@@ -22,46 +22,56 @@ const (
 	shareWait       = 5 * time.Second // half of the time in which an answer is due
 )
 
-func (n *Node[S, X]) newGovernor(ctx context.Context) (*governor.Governor, error) {
+// discovery finds peers and chooses which of them to follow. Its governor counts a peer only after
+// the handshake, and validators are always followed.
+type discovery struct {
+	cfg     *settings
+	alerts  *alerts
+	links   *links
+	greeter *greeter
+	members *members
+
+	governor *governor.Governor
+}
+
+func (d *discovery) newGovernor(ctx context.Context) (*governor.Governor, error) {
 	var rank func([]string) []string
-	if network, ok := n.cfg.Network.(ranker); ok {
+	if network, ok := d.cfg.Network.(ranker); ok {
 		rank = network.Rank
 	}
 	return governor.New(ctx, governor.Config{
-		Targets: n.cfg.Targets, Roots: n.cfg.Dial, Network: greetedNetwork[S, X]{n.cfg.Network, n}, Ledger: n.cfg.Peers, Ask: n.ask, Rank: rank,
-		RetryMin: n.cfg.RetryMin, RetryMax: n.cfg.RetryMax,
+		Targets: d.cfg.Targets, Roots: d.cfg.Dial, Network: greetedNetwork{d.cfg.Network, d.greeter}, Ledger: d.cfg.Peers, Ask: d.ask, Rank: rank,
+		RetryMin: d.cfg.RetryMin, RetryMax: d.cfg.RetryMax,
 		Tracer: trace.Tracer[governor.Event](func(ctx context.Context, e governor.Event) {
 			if e.Do == governor.Dial && e.Err != nil {
-				n.emit(ctx, PeerEvent{Kind: Unreached, Addr: e.Addr, Err: e.Err})
+				d.alerts.emit(ctx, PeerEvent{Kind: Unreached, Addr: e.Addr, Err: e.Err})
 			}
 		}),
 	})
 }
 
-// Learn takes an address that somebody else has found, such as package p2p/mdns. Nobody vouches for it, so that all of these together fill a quarter of what is known
-// at most, and replace no other. Config.Targets must ask for more peers than Config.Dial has; what has not the form of an address is left out.
-func (n *Node[S, X]) Learn(ctx context.Context, addr string) error {
-	_, parses := n.cfg.Network.(ranker)
+func (d *discovery) Learn(ctx context.Context, addr string) error {
+	_, parses := d.cfg.Network.(ranker)
 	if len(addr) > learnedBytesMax || !parses && peersharing.CheckAddr(addr) != nil {
 		return nil
 	}
-	return n.governor.Learn(ctx, "", addr)
+	return d.governor.Learn(ctx, "", addr)
 }
 
 // ask asks a peer for addresses of others, once it has accepted our handshake, and tells ours.
-func (n *Node[S, X]) ask(ctx context.Context, peer p2p.PeerID, most int) (addrs []string, err error) {
-	several, err := stm.Query(ctx, func(tx *stm.Tx) bool { return n.keepsSeveralAddrs(tx, peer) })
+func (d *discovery) ask(ctx context.Context, peer p2p.PeerID, most int) (addrs []string, err error) {
+	several, err := stm.Query(ctx, func(tx *stm.Tx) bool { return d.greeter.keepsSeveralAddrs(tx, peer) })
 	if err != nil {
 		return nil, err
 	}
 	var mine []string
-	if at, ok := n.cfg.Network.(reachable); ok {
+	if at, ok := d.cfg.Network.(reachable); ok {
 		mine = at.Addrs()
 	}
 	if !several {
 		mine = mine[:min(len(mine), 1)]
 	}
-	err = n.initiate(ctx, peer, peersharing.Protocol(), func(ctx context.Context, c p2p.Conn) error {
+	err = d.links.initiate(ctx, peer, peersharing.Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		addrs, err = peersharing.Exchange(ctx, c, mine, most)
 		return err
 	})
@@ -69,27 +79,37 @@ func (n *Node[S, X]) ask(ctx context.Context, peer p2p.PeerID, most int) (addrs 
 }
 
 // share answers a peer that asks. It may tell where it is reached itself, and nobody else.
-func (n *Node[S, X]) share(ctx context.Context, c p2p.Conn) error {
+func (d *discovery) share(ctx context.Context, c p2p.Conn) error {
 	// Until then the governor does not see the connection, and would take it for one of its own dials.
-	greeted := n.awaitGreeting(ctx, c.Peer, shareWait) == nil
+	greeted := d.greeter.awaitGreeting(ctx, c.Peer, shareWait) == nil
 	return peersharing.Answer(ctx, c, func(ctx context.Context, ask *peersharing.MsgAsk) (addrs []string) {
 		if greeted && ask.Addr != "" && peersharing.PeerOf(ask.Addr) == c.Peer {
-			if err := n.governor.Learn(ctx, c.Peer, ask.Addr); err != nil {
+			if err := d.governor.Learn(ctx, c.Peer, ask.Addr); err != nil {
 				return nil // ctx has ended, and the session with it
 			}
 		}
 		addrs, _ = stm.Query(ctx, func(tx *stm.Tx) []string {
-			if n.keepsSeveralAddrs(tx, c.Peer) {
-				return n.governor.ShareAll(tx, c.Peer, int(ask.Most))
+			if d.greeter.keepsSeveralAddrs(tx, c.Peer) {
+				return d.governor.ShareAll(tx, c.Peer, int(ask.Most))
 			}
-			return n.governor.Share(tx, c.Peer, int(ask.Most))
+			return d.governor.Share(tx, c.Peer, int(ask.Most))
 		})
 		return addrs
 	})
 }
 
-// keepsSeveralAddrs reports whether a peer keeps more than one address per node. An older peer would
-// keep any one of several, not the best.
-func (n *Node[S, X]) keepsSeveralAddrs(tx *stm.Tx, peer p2p.PeerID) bool {
-	return n.greetingOf(tx, peer).version >= versionMembers
+// active reports whether a peer is to be followed. Members always are: data is pulled, so the
+// blocks and votes of a member that no peer's governor has chosen would reach nobody.
+func (d *discovery) active(tx *stm.Tx, peer p2p.PeerID) bool {
+	_, member := d.members.keyOf(tx, peer)
+	return member || d.governor.Active(tx, peer)
+}
+
+func (d *discovery) Known(tx *stm.Tx) []governor.Peer {
+	all := d.governor.Peers(tx)
+	for i := range all {
+		all[i].Active = all[i].Active || all[i].Connected && d.active(tx, all[i].ID)
+		all[i].Refused, all[i].Score = d.cfg.Peers.Refused(tx, all[i].ID), d.cfg.Peers.Score(tx, all[i].ID)
+	}
+	return all
 }

@@ -30,11 +30,11 @@ func (e *Engine) verifyEvidence(x ledger.Evidence) error {
 
 // reportEvidence submits each stored equivocation to the mempool. The ledger refuses those that it
 // has already punished.
-func (n *Node[S, X]) reportEvidence(ctx context.Context, to ledger.Slashing) error {
+func (e *evidence) reportEvidence(ctx context.Context, to ledger.Slashing, pool *mempool.Pool[any, any], alerts *alerts) error {
 	reported := map[sign.PublicKey]bool{}
 	for {
 		q, err := stm.Query(ctx, func(tx *stm.Tx) *Equivocation {
-			all := n.Equivocations(tx)
+			all := e.Equivocations(tx)
 			i := slices.IndexFunc(all, func(q *Equivocation) bool { return !reported[q.Key] })
 			tx.Check(i >= 0)
 			return all[i]
@@ -43,7 +43,7 @@ func (n *Node[S, X]) reportEvidence(ctx context.Context, to ledger.Slashing) err
 			return err
 		}
 		if raw := to.EvidenceTransaction(ledger.Evidence{Offender: q.Key, First: q.First, Second: q.Second}); raw != nil {
-			_, err = n.pool.Submit(ctx, raw)
+			_, err = pool.Submit(ctx, raw)
 		}
 		switch {
 		case errors.Is(err, mempool.ErrFull):
@@ -52,7 +52,7 @@ func (n *Node[S, X]) reportEvidence(ctx context.Context, to ledger.Slashing) err
 			}
 			continue
 		case errors.Is(err, mempool.ErrMalformed):
-			n.warn(ctx, "evidence", PeerEvent{Kind: Disagreed, Err: fmt.Errorf("node: the ledger cannot parse its evidence against %v: %w", q.Key, err)})
+			alerts.warn(ctx, "evidence", PeerEvent{Kind: Disagreed, Err: fmt.Errorf("node: the ledger cannot parse its evidence against %v: %w", q.Key, err)})
 		}
 		reported[q.Key] = true
 	}

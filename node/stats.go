@@ -20,14 +20,13 @@ type Stats struct {
 	Conduct  peers.Stats
 }
 
-// Stats are the figures of the transaction's moment.
-func (n *Node[S, X]) Stats(tx *stm.Tx) Stats {
-	tip, open := n.Tip(tx), map[string]int{}
+func (n *assembly) Stats(tx *stm.Tx) Stats {
+	tip, open := n.view.Tip(tx), map[string]int{}
 	for _, key := range n.Sessions(tx) {
 		open[key.Protocol]++
 	}
 	return Stats{
-		Height: tip.BlockNo, Slot: tip.Point.Slot, Peers: len(n.Peers(tx)), Sessions: open, Forged: n.Forged(tx),
-		Chain: n.chain.Stats(tx), Mempool: n.pool.Stats(tx), Conduct: n.cfg.Peers.Stats(tx),
+		Height: tip.BlockNo, Slot: tip.Point.Slot, Peers: len(n.follower.Peers(tx)), Sessions: open, Forged: n.Forged(tx),
+		Chain: n.view.chain.Stats(tx), Mempool: n.pool.Stats(tx), Conduct: n.cfg.Peers.Stats(tx),
 	}
 }

@@ -26,7 +26,7 @@ type Tree struct {
 	trace Tracers
 }
 
-// treeImpl hides the node's type parameters.
+// treeImpl is a nodeTree or a plainTree.
 type treeImpl interface {
 	makeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error)
 	derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain.Block, error)
@@ -50,11 +50,6 @@ type treeImpl interface {
 	prefer(ctx context.Context, branch []chain.Block) error
 	validatorChange(ctx context.Context, h *chain.Header) (chain.Hash, error)
 	forcedThrough(tx *stm.Tx) chain.BlockNo
-}
-
-func (n *Node[S, X]) newTree() *Tree {
-	o := &ordered[S, X]{Node: n, made: stm.NewVar[[]chain.Hash](nil).Label("node.made")}
-	return &Tree{Chain: o, impl: o, trace: n.cfg.Trace}
 }
 
 // MakeOn is like Make, on the tip or on a block that was added. It also adds the new block, unless

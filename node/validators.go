@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
@@ -27,41 +26,6 @@ func genesisIndex(g chain.Genesis, key sign.PublicKey) uint64 {
 		return uint64(i)
 	}
 	return NoMember
-}
-
-// Epoch returns the validators at the tip. They are the genesis keys unless the ledger is
-// ledger.Staked and the engine uses stake.
-func (n *Node[S, X]) Epoch(tx *stm.Tx) ledger.Epoch { return n.epochAt(tx, 0) }
-
-func (n *Node[S, X]) epochAt(tx *stm.Tx, slot chain.Slot) ledger.Epoch {
-	if n.exec.staked == nil {
-		return n.exec.genesis
-	}
-	head := n.head(tx)
-	e, _ := n.exec.epochAt(head.state, max(slot, head.tip.Point.Slot))
-	return e
-}
-
-// trackValidators keeps n.validators current, so that tasks of peers do not wake for every block.
-func (n *Node[S, X]) trackValidators(ctx context.Context) (err error) {
-	for err == nil {
-		err = stm.Do(ctx, func(tx *stm.Tx) error {
-			now := n.Epoch(tx)
-			tx.Check(!now.SameSet(n.validators.Get(tx)))
-			n.validators.Set(tx, now)
-			return nil
-		})
-	}
-	return err
-}
-
-// keyOf returns the key that a peer has proved to hold.
-func (n *Node[S, X]) keyOf(tx *stm.Tx, peer p2p.PeerID) (sign.PublicKey, bool) {
-	if i, ok := n.members.peers.Get(tx)[peer]; ok {
-		return sign.PublicKey(n.cfg.Genesis.Keys[i]), true
-	}
-	key, ok := n.members.bonded.Get(tx)[peer]
-	return key, ok
 }
 
 // The validator protocol is the member protocol for keys that are not in the genesis.
@@ -91,21 +55,20 @@ func (m *members) serveValidator(ctx context.Context, c p2p.Conn) error {
 	})
 }
 
-// askOnce opens a session for one question.
-func askOnce[S, X, Q, A any](ctx context.Context, n *Node[S, X], peer p2p.PeerID, kind request.Kind[Q, A], q Q) (answer A, err error) {
-	err = n.initiate(ctx, peer, kind.Protocol(), func(ctx context.Context, c p2p.Conn) (err error) {
-		asker := kind.Start(ctx, c)
-		answer, err = asker.Ask(q)
-		_ = asker.Close() // the answer counts however the session ends
-		return err
-	})
-	return answer, err
+// authenticator asks peers which validator key they hold, and enters them in members. It verifies
+// every signature of an answer before it acts on any part of it.
+type authenticator struct {
+	alerts  *alerts
+	view    *chainView
+	links   *links
+	conduct *conduct
+	members *members
 }
 
 // identifyValidator runs the validator protocol. After an error the peer must not be followed.
-func (n *Node[S, X]) identifyValidator(ctx context.Context, s *registry.Scope, peer p2p.PeerID) error {
-	m := n.members
-	a, err := askOnce(ctx, n, peer, validatorProtocol(), validatorQuestion{Key: m.standby.Key})
+func (au *authenticator) identifyValidator(ctx context.Context, s *registry.Scope, peer p2p.PeerID) error {
+	m := au.members
+	a, err := askOnce(ctx, au.links, peer, validatorProtocol(), validatorQuestion{Key: m.standby.Key})
 	if err != nil {
 		return err
 	}
@@ -115,31 +78,31 @@ func (n *Node[S, X]) identifyValidator(ctx context.Context, s *registry.Scope, p
 	}
 	if err != nil {
 		v := &p2p.Violation{Peer: peer, Protocol: validatorProtocol().Name, State: "Asked", Kind: p2p.Invalid, Err: err}
-		n.report(ctx, v)
+		au.conduct.report(ctx, v)
 		return v
 	}
 	switch {
 	case a.Remembered.excludes(m.standby.Store):
-		return n.stop(ctx, fmt.Errorf("%w: peer %s knows validator %v with another store, so it could vote twice. "+
+		return au.alerts.stop(ctx, fmt.Errorf("%w: peer %s knows validator %v with another store, so it could vote twice. "+
 			"Put the original store back, or bond a new key", ErrStoreLost, peer, m.standby.Key))
 	case len(a.Proof) == 0:
 		return nil
 	case m.claims.of(ctx, a.Key.String()).excludes(a.Store):
 		err = fmt.Errorf("%w: validator %v has come back with another store and is ignored", ErrStoreLost, a.Key)
-		n.warn(ctx, "store", PeerEvent{Kind: StoreLost, Peer: peer, Err: err})
+		au.alerts.warn(ctx, "store", PeerEvent{Kind: StoreLost, Peer: peer, Err: err})
 		return err
 	}
-	s.Go("validator", func(ctx context.Context) error { return n.admitBonded(ctx, peer, a) })
+	s.Go("validator", func(ctx context.Context) error { return au.admitBonded(ctx, peer, a) })
 	return nil
 }
 
 // admitBonded treats a peer as a member while its key is a validator. Nothing is stored before
 // that, since anybody can make keys.
-func (n *Node[S, X]) admitBonded(ctx context.Context, peer p2p.PeerID, a validatorAnswer) error {
-	m := n.members
+func (au *authenticator) admitBonded(ctx context.Context, peer p2p.PeerID, a validatorAnswer) error {
+	m := au.members
 	await := func(bonded bool) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
-			epoch := n.validators.Get(tx)
+			epoch := au.view.validators.Get(tx)
 			tx.Check(epoch.WeightOf(a.Key) > 0 == bonded)
 			all := with(m.bonded.Get(tx), peer, a.Key)
 			maps.DeleteFunc(all, func(p p2p.PeerID, key sign.PublicKey) bool {
@@ -160,4 +123,25 @@ func (n *Node[S, X]) admitBonded(ctx context.Context, peer p2p.PeerID, a validat
 			return err
 		}
 	}
+}
+
+// identify runs the member protocol with a peer. After an error the peer must not be followed.
+func (au *authenticator) identify(ctx context.Context, peer p2p.PeerID, version uint16) error {
+	if version < versionMembers {
+		return nil
+	}
+	answer, err := askOnce(ctx, au.links, peer, memberProtocol(), memberQuestion{Member: au.members.self.Member})
+	if err != nil {
+		return err
+	}
+	if err := au.members.verifyAnswer(peer, answer); err != nil {
+		v := &p2p.Violation{Peer: peer, Protocol: memberProtocol().Name, State: "Asked", Kind: p2p.Invalid, Err: err}
+		au.conduct.report(ctx, v)
+		return v
+	}
+	err = au.members.admit(ctx, peer, answer)
+	if errors.Is(err, ErrStoreLost) {
+		au.alerts.warn(ctx, "store", PeerEvent{Kind: StoreLost, Peer: peer, Err: err})
+	}
+	return err
 }

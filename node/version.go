@@ -46,16 +46,16 @@ func consensusName(order Order) string {
 
 // refuseChainSync answers chain-sync at a node that has an Order. A peer of version 4 names no
 // consensus protocol in its handshake, but only round-robin leaders open this session.
-func (n *Node[S, X]) refuseChainSync(_ context.Context, c p2p.Conn) error {
+func (gr *greeter) refuseChainSync(_ context.Context, c p2p.Conn) error {
 	c.Stream.Reset(p2p.CodeShutdown)
-	return &handshake.RefusedError{Peer: c.Peer, Field: handshake.FieldConsensus, Ours: n.shake.Consensus, Theirs: leadersByTurn}
+	return &handshake.RefusedError{Peer: c.Peer, Field: handshake.FieldConsensus, Ours: gr.shake.Consensus, Theirs: leadersByTurn}
 }
 
 // explainUnspoken returns the error of a consensus session, as a mismatch if the peer does not speak
 // its protocol. That is how a peer of version 4 shows that it has another Order.
-func (n *Node[S, X]) explainUnspoken(peer p2p.PeerID, proto *table.Protocol, err error) error {
+func (gr *greeter) explainUnspoken(peer p2p.PeerID, proto *table.Protocol, err error) error {
 	if errors.Is(err, p2p.ErrProtocol) {
-		return &handshake.RefusedError{Peer: peer, Field: handshake.FieldConsensus, Ours: n.shake.Consensus, Theirs: "one without " + proto.ID()}
+		return &handshake.RefusedError{Peer: peer, Field: handshake.FieldConsensus, Ours: gr.shake.Consensus, Theirs: "one without " + proto.ID()}
 	}
 	return err
 }

@@ -1,0 +1,199 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// assembly connects the components of a node and starts their tasks. It has no state of its own, and
+// only nodeTree refers to it. Each component holds only those that are listed before it.
+type assembly struct {
+	// Join needs only these.
+	cfg          *settings
+	alerts       *alerts
+	certificates certificateStore
+	view         *chainView
+	members      *members
+	conduct      *conduct
+	links        *links
+	greeter      *greeter
+
+	// open adds these.
+	discovery     *discovery
+	evidence      *evidence
+	pool          *mempool.Pool[any, any]
+	authenticator *authenticator
+	clock         *networkClock
+	prover        *prover
+	proposer      *proposer
+	appender      *appender
+	forkSync      *forkSync
+	txRelay       *txRelay
+	follower      *follower
+	acceptor      *acceptor
+}
+
+// newAssembly validates cfg and makes the components that need no chain. It starts nothing.
+func newAssembly(cfg *settings) (_ *assembly, err error) {
+	if err := cfg.complete(); err != nil {
+		return nil, err
+	}
+	n := &assembly{cfg: cfg, alerts: newAlerts(cfg.Trace.Peer), certificates: certificateStore{cfg.Store}}
+	if n.view, err = newChainView(cfg); err != nil {
+		return nil, err
+	}
+	if l := cfg.extensions.Slashing; l != nil {
+		l.SetEvidenceVerifier(cfg.Engine.verifyEvidence)
+	}
+	n.members = newMembers(cfg, n.alerts)
+	n.conduct = &conduct{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, members: n.members,
+		dissent: stm.NewVar[map[sign.PublicKey]ledger.RootError](nil).Label("node.dissent"),
+	}
+	limits := cfg.Account
+	if limits.Greedy == nil {
+		limits.Greedy = n.conduct.greedy
+	}
+	n.links = &links{
+		cfg: n.cfg, conduct: n.conduct,
+		sessions: peers.NewSessions(), accounts: account.New(limits),
+	}
+	n.greeter = &greeter{
+		cfg: n.cfg, links: n.links,
+		shake:     handshakeConfig(cfg.Genesis, cfg.Engine.Name),
+		greetings: stm.NewVar(persist.Trie[p2p.PeerID, greeting]{}).Label("node.greetings"),
+	}
+	return n, n.view.openForks()
+}
+
+func (n *assembly) newJoiner() *joiner {
+	n.acceptor = &acceptor{
+		cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter,
+		followed: func(*stm.Tx, p2p.PeerID) bool { return false },
+	}
+	return &joiner{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, conduct: n.conduct, greeter: n.greeter,
+		acceptor: n.acceptor, certificates: n.certificates,
+	}
+}
+
+// open resumes the chain, then the transactions that wait for it, and makes the other components.
+func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
+	n.discovery = &discovery{cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter, members: n.members}
+	if n.discovery.governor, err = n.discovery.newGovernor(ctx); err != nil {
+		return fmt.Errorf("node: %w", err)
+	}
+	if err := checkIdentity(ctx, n.cfg.Store, n.cfg.Genesis, n.cfg.Engine.Name); err != nil {
+		return err
+	}
+	if err := n.cfg.Peers.Restore(ctx, n.cfg.Store); err != nil {
+		return err
+	}
+	if n.view.chain, err = chainsel.Open(ctx, s, n.view.chainConfig()); err != nil {
+		return err
+	}
+	if tip, err := stm.Query(ctx, n.view.Tip); err == nil && tip.BlockNo == 0 {
+		if err := n.certificates.Clear(ctx); err != nil {
+			return err
+		}
+	}
+	if n.evidence, err = openEvidence(n.cfg.Genesis, n.cfg.Store); err != nil {
+		return err
+	}
+	if err := n.members.openClaims(ctx); err != nil {
+		return err
+	}
+	if n.pool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain); err != nil {
+		return err
+	}
+	return n.connect()
+}
+
+// connect makes the components that work on the open chain and pool.
+func (n *assembly) connect() (err error) {
+	n.authenticator = &authenticator{alerts: n.alerts, view: n.view, links: n.links, conduct: n.conduct, members: n.members}
+	n.clock = &networkClock{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, members: n.members,
+		clocks: stm.NewVar[map[sign.PublicKey]clockReading](nil).Label("node.clocks"),
+	}
+	n.prover = &prover{cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, certificates: n.certificates}
+	n.proposer = &proposer{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, pool: n.pool,
+		made: stm.NewVar[[]chain.Hash](nil).Label("node.made"), forged: stm.NewVar(uint64(0)).Label("node.forged"),
+	}
+	n.appender = &appender{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, clock: n.clock, proposer: n.proposer, pool: n.pool,
+		certificates: n.certificates,
+	}
+	n.forkSync = &forkSync{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, conduct: n.conduct, evidence: n.evidence,
+		candidates: chainsync.NewCandidates(), highest: stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
+	}
+	n.txRelay = &txRelay{cfg: n.cfg, alerts: n.alerts, links: n.links, pool: n.pool}
+	n.follower = &follower{
+		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, greeter: n.greeter, members: n.members,
+		authenticator: n.authenticator, clock: n.clock, discovery: n.discovery, forkSync: n.forkSync,
+		txRelay: n.txRelay, prover: n.prover,
+		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
+	}
+	n.acceptor = &acceptor{
+		cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter,
+		handlers: n.responders(), followed: n.follower.has,
+	}
+	if n.forkSync.bodies, err = n.forkSync.newBodies(n.follower.RTT); err != nil {
+		return err
+	}
+	n.txRelay.txs, err = n.txRelay.newTxs()
+	return err
+}
+
+// start runs the components' tasks in s.
+func (n *assembly) start(s *registry.Scope) {
+	cfg := n.cfg
+	s.Go("remember", func(ctx context.Context) error { return cfg.Peers.Keep(ctx, cfg.Store) })
+	s.Go("enforce", func(ctx context.Context) error { return cfg.Peers.Enforce(ctx, cfg.Network.Disconnect) })
+	goInOwnScope(s, "accept", n.acceptor.accept)
+	goInOwnScope(s, "follow", n.follower.followAll)
+	s.Go("audit", n.proposer.audit)
+	s.Go("govern", n.discovery.governor.Run)
+	s.Go("forget greetings", n.greeter.forgetGreetings)
+	if network, ok := cfg.Network.(retainer); ok {
+		s.Go("retain", func(ctx context.Context) error { return n.discovery.retain(ctx, network) })
+	}
+	s.Go("failure", n.alerts.awaitFailure)
+	if cfg.Engine.Forks != nil {
+		s.Go("fetch", n.forkSync.bodies.Run)
+	}
+	if n.view.exec.Staked() {
+		s.Go("validators", n.view.trackValidators)
+	}
+	if l := cfg.extensions.Slashing; l != nil {
+		s.Go("evidence", func(ctx context.Context) error { return n.evidence.reportEvidence(ctx, l, n.pool, n.alerts) })
+	}
+	s.Go("engine", n.runEngine)
+}
+
+// goInOwnScope starts a task that starts one for each peer. It has a scope of its own, so that the
+// end of s cannot come between taking on a peer and starting that peer's task.
+func goInOwnScope(s *registry.Scope, name string, run func(context.Context, *registry.Scope) error) {
+	s.Go(name, func(ctx context.Context) error {
+		err := registry.Run(ctx, run, registry.WithName(name))
+		if ctx.Err() != nil && contained(err) == nil { // the network ends with s, which the inner scope may notice later
+			return ctx.Err()
+		}
+		return err
+	})
+}

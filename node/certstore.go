@@ -1,0 +1,114 @@
+package node
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/store"
+)
+
+// Transitions are never pruned: a new node needs all of them to get from the genesis to a snapshot.
+const (
+	certificatePrefix = "node/certificate/"
+	transitionPrefix  = certificatePrefix + "t" // and the height, big endian
+	checkpointKey     = certificatePrefix + "joined"
+)
+
+// certificateStore keeps the certificates that outlive pruning: one for each validator change, and
+// one for the block at which the node has joined. Each is written before its block and becomes
+// durable with it. A missing certificate gives light.ErrNotFound.
+type certificateStore struct{ db store.Store }
+
+func transitionKey(height chain.BlockNo) []byte {
+	return binary.BigEndian.AppendUint64([]byte(transitionPrefix), uint64(height))
+}
+
+// Transition returns the certificate of the validator change at a height.
+func (s certificateStore) Transition(height chain.BlockNo) (light.Certificate, error) {
+	return s.get(transitionKey(height))
+}
+
+// PutTransition stores the certificate of a validator change. Its proof may follow later.
+func (s certificateStore) PutTransition(ctx context.Context, c light.Certificate) error {
+	return s.put(ctx, transitionKey(c.Height()), c)
+}
+
+// TransitionAfter returns the first validator change above a height.
+func (s certificateStore) TransitionAfter(after chain.BlockNo) (light.Certificate, error) {
+	for e, err := range s.db.Scan(append(transitionKey(after), 0), []byte(certificatePrefix+"u")) {
+		return decodeStored(e.Key, e.Value, err)
+	}
+	return light.Certificate{}, fmt.Errorf("%w: no validator change after block %d", light.ErrNotFound, after)
+}
+
+// ProveTransition adds the proof to a stored transition.
+func (s certificateStore) ProveTransition(ctx context.Context, height chain.BlockNo, proof []byte) error {
+	c, err := s.get(transitionKey(height))
+	if err != nil {
+		return err
+	}
+	c.Proof = proof
+	return s.put(ctx, transitionKey(height), c)
+}
+
+// Checkpoint returns the certificate of the block at which the node has joined.
+func (s certificateStore) Checkpoint() (light.Certificate, error) {
+	return s.get([]byte(checkpointKey))
+}
+
+// PutCheckpoint stores the certificate of the block at which the node joins.
+func (s certificateStore) PutCheckpoint(ctx context.Context, c light.Certificate) error {
+	return s.put(ctx, []byte(checkpointKey), c)
+}
+
+// Clear deletes what an unfinished Join has stored.
+func (s certificateStore) Clear(ctx context.Context) error {
+	b := new(store.Batch)
+	for e, err := range s.db.Scan([]byte(certificatePrefix), []byte(certificatePrefix+"\xff")) {
+		if err != nil {
+			return err
+		}
+		b.Delete(e.Key)
+	}
+	if b.Len() == 0 {
+		return nil
+	}
+	return writeVisible(ctx, s.db, b)
+}
+
+func (s certificateStore) get(key []byte) (light.Certificate, error) {
+	raw, err := s.db.Get(key)
+	return decodeStored(key, raw, err)
+}
+
+func (s certificateStore) put(ctx context.Context, key []byte, c light.Certificate) error {
+	b := new(store.Batch)
+	b.Put(key, c.Bytes())
+	return writeVisible(ctx, s.db, b)
+}
+
+func decodeStored(key, raw []byte, failed error) (c light.Certificate, err error) {
+	if errors.Is(failed, store.ErrNotFound) {
+		return c, light.ErrNotFound
+	}
+	if err = failed; err == nil {
+		c, err = light.DecodeCertificate(raw)
+	}
+	if err != nil {
+		err = fmt.Errorf("node: reading the certificate at %q: %w", key, err)
+	}
+	return c, err
+}
+
+// writeVisible applies a batch that becomes durable with the chain's next write.
+func writeVisible(ctx context.Context, st store.Store, b *store.Batch) error {
+	ticket, err := st.Apply(ctx, b, store.Visible)
+	if err != nil {
+		return err
+	}
+	return ticket.Wait(ctx)
+}

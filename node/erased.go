@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/erase"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/p2p/blockfetch"
+	"github.com/synodkit/synod/p2p/governor"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// A node's components hold states and transactions as any, so they are compiled once. Importers see
+// only erasedNode. The functions that make one must not be inlined, or their callers would compile
+// the generic types of the components' fields again.
+//
+// All instances of chainsel.Chain have one underlying type, as have those of mempool.Pool. A pointer
+// conversion therefore gives the typed or the erased view of the same chain or pool.
+
+// erasedNode is an *assembly.
+type erasedNode interface {
+	Chain() *chainsel.Chain[any]
+	Pool() *mempool.Pool[any, any]
+	Tip(tx *stm.Tx) chain.Tip
+	Bodies() *blockfetch.Client
+	Peers(tx *stm.Tx) []p2p.PeerID
+	Known(tx *stm.Tx) []governor.Peer
+	RTT(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool)
+	Violations(tx *stm.Tx) []*p2p.Violation
+	Rollbacks(tx *stm.Tx) uint64
+	Forged(tx *stm.Tx) uint64
+	Sessions(tx *stm.Tx) []peers.Key
+	Accounts() *account.Accounts
+	Certificate(ctx context.Context, height chain.BlockNo) (c light.Certificate, err error)
+	Transition(ctx context.Context, after chain.BlockNo) (light.Certificate, error)
+	ClockOffset(tx *stm.Tx) time.Duration
+	Consensus(tx *stm.Tx) (host.Status, bool)
+	Equivocations(tx *stm.Tx) (all []*Equivocation)
+	Finalized(tx *stm.Tx) chain.Tip
+	Learn(ctx context.Context, addr string) error
+	Stats(tx *stm.Tx) Stats
+	Epoch(tx *stm.Tx) ledger.Epoch
+}
+
+//go:noinline
+func startErased(ctx context.Context, s *registry.Scope, cfg *settings) (erasedNode, error) {
+	n, err := newAssembly(cfg)
+	if err == nil {
+		err = n.open(ctx, s)
+	}
+	if err != nil {
+		return nil, err
+	}
+	n.start(s)
+	return n, nil
+}
+
+//go:noinline
+func joinErased(ctx context.Context, cfg *settings) (chain.Tip, error) {
+	n, err := newAssembly(cfg)
+	if err != nil {
+		return chain.Tip{}, err
+	}
+	return n.newJoiner().run(ctx)
+}
+
+// eraseSettings copies every field of c. A field that is nil stays nil.
+func eraseSettings[S, X any](c Config[S, X]) *settings {
+	e := &settings{Config: Config[any, any]{
+		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
+		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers,
+		SnapshotEvery: c.SnapshotEvery, Retain: c.Retain, JoinBytesMax: c.JoinBytesMax,
+		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
+		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
+		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
+	}}
+	if c.Ledger != nil {
+		l := &erasedLedger[S, X]{c.Ledger}
+		e.Ledger, e.extensions, e.openPool = l, l.extensions(), l.openPool
+	}
+	return e
+}
+
+type erasedLedger[S, X any] struct{ typed Ledger[S, X] }
+
+func (l *erasedLedger[S, X]) Apply(s any, b chain.Block) (any, error) {
+	return l.typed.Apply(erase.To[S](s), b)
+}
+
+func (l *erasedLedger[S, X]) Parse(raw []byte) (any, error) { return l.typed.Parse(raw) }
+
+func (l *erasedLedger[S, X]) Check(s, x any) (any, error) {
+	return l.typed.Check(erase.To[S](s), erase.To[X](x))
+}
+
+func (l *erasedLedger[S, X]) Transactions(b chain.Block) ([][]byte, error) {
+	return l.typed.Transactions(b)
+}
+
+func (l *erasedLedger[S, X]) Body(s any, slot chain.Slot, erased []any) []byte {
+	txs := slices.Grow([]X(nil), len(erased))
+	for _, x := range erased {
+		txs = append(txs, erase.To[X](x))
+	}
+	return l.typed.Body(erase.To[S](s), slot, txs)
+}
+
+func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
+	e.Slashing, _ = l.typed.(ledger.Slashing)
+	e.Verifier, _ = l.typed.(mempool.BatchVerifier)
+	if r, ok := l.typed.(ledger.Rooted[S]); ok {
+		e.Rooted = erasedRooted{r, func(s any) chain.Hash { return r.StateRoot(erase.To[S](s)) }}
+	}
+	if staked, ok := l.typed.(ledger.Staked[S]); ok {
+		e.Staked = erasedStaked(func(s any, slot chain.Slot) (ledger.Epoch, bool) { return staked.EpochAt(erase.To[S](s), slot) })
+	}
+	if d, ok := l.typed.(mempool.Describer[X]); ok {
+		e.Describer = erasedDescriber(func(x any) mempool.Traits { return d.Traits(erase.To[X](x)) })
+	}
+	if f, ok := l.typed.(ForcingLedger[S]); ok {
+		e.ForcedChange = func(s any) (at, delay chain.BlockNo) { return f.ForcedChange(erase.To[S](s)) }
+	}
+	return e
+}
+
+func (l *erasedLedger[S, X]) openPool(ctx context.Context, s *registry.Scope, cfg *settings, on *chainsel.Chain[any]) (*mempool.Pool[any, any], error) {
+	pool, err := mempool.Open(ctx, s, mempool.Config[S, X]{
+		Ledger: l.typed, Block: on.Block, Store: cfg.Store, K: cfg.K, Limits: cfg.Mempool, Tracer: cfg.Trace.Mempool, Final: !cfg.rollsBack(),
+		Selection: func(tx *stm.Tx) (chain.Fragment, S) {
+			sel := on.Selection(tx)
+			return sel.Fragment, erase.To[S](sel.State)
+		},
+	})
+	return (*mempool.Pool[any, any])(pool), err
+}
+
+type (
+	erasedStaked    func(any, chain.Slot) (ledger.Epoch, bool)
+	erasedDescriber func(any) mempool.Traits
+	erasedRooted    struct {
+		ledger.Commitments
+		root func(any) chain.Hash
+	}
+)
+
+func (f erasedStaked) EpochAt(s any, slot chain.Slot) (ledger.Epoch, bool) { return f(s, slot) }
+func (f erasedDescriber) Traits(x any) mempool.Traits                      { return f(x) }
+func (r erasedRooted) StateRoot(s any) chain.Hash                          { return r.root(s) }

@@ -1,0 +1,65 @@
+package execution
+
+import (
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/mempool"
+)
+
+const (
+	// DerivedBytesMax bounds the transactions of a derived block, and leaves room for what Ledger.Body
+	// adds. It determines what nodes compute, so it is no option and must never change.
+	DerivedBytesMax = chain.BodyBytesMax * 3 / 4
+
+	verifyMax = 256 // transactions in one call of VerifyBatch, as in the mempool
+)
+
+// Admissible returns the transactions that are valid in this order and fit. The pool only saves
+// parsing them, and thus checking their signatures, a second time.
+func (b *Builder) Admissible(txs [][]byte) (entries []mempool.Entry[any]) {
+	parsed, taken := make(map[chain.Hash]any, b.Pool.Len), map[chain.Hash]bool{}
+	for e := range b.Pool.All() {
+		parsed[e.ID] = e.X
+	}
+	state, room := b.On.State, DerivedBytesMax
+	var ids []chain.Hash
+	for i, raw := range txs {
+		if i%verifyMax == 0 {
+			ids = b.verifyUnknown(txs[i:min(i+verifyMax, len(txs))], parsed, room)
+		}
+		id := ids[i%verifyMax]
+		if taken[id] || len(raw) > room {
+			continue
+		}
+		if _, known := parsed[id]; !known {
+			x, err := b.Executor.base.Parse(raw)
+			if err != nil {
+				continue
+			}
+			parsed[id] = x
+		}
+		if next, err := b.check(state, parsed[id]); err == nil {
+			entries = append(entries, mempool.Entry[any]{ID: id, Raw: raw, X: parsed[id]})
+			state, room, taken[id] = next, room-len(raw), true
+		}
+	}
+	return entries
+}
+
+// verifyUnknown shows a mempool.BatchVerifier the transactions that consensus has delivered before
+// gossip did, as far as they fit into room. It returns the IDs of all.
+func (b *Builder) verifyUnknown(txs [][]byte, parsed map[chain.Hash]any, room int) []chain.Hash {
+	var unknown [][]byte
+	ids := make([]chain.Hash, len(txs))
+	for i, raw := range txs {
+		ids[i] = chain.HashOf(raw)
+		if _, known := parsed[ids[i]]; !known && len(raw) <= room && !slices.Contains(ids[:i], ids[i]) {
+			unknown, room = append(unknown, raw), room-len(raw)
+		}
+	}
+	if verifier := b.Executor.ext.Verifier; verifier != nil && len(unknown) > 1 {
+		verifier.VerifyBatch(unknown)
+	}
+	return ids
+}

@@ -1,0 +1,163 @@
+package execution
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/mempool"
+)
+
+// trialsMax bounds the blocks tried in search of one that the ledger accepts.
+const trialsMax = 64
+
+// Builder makes unsigned blocks for one slot, from the selection and the pool of one moment.
+type Builder struct {
+	Executor     *Executor
+	On           Executed // the parent
+	Pool         mempool.Snapshot[any, any]
+	Slot         chain.Slot
+	Taken        map[chain.Hash]bool // transactions of the pool that an ancestor holds
+	BodyBytesMax int                 // of the transactions in a block
+	Signed       bool                // the engine will sign the header
+
+	// The methods set these.
+	Tried Executed // the last block that the ledger accepted
+	Local error    // the first local failure, after which no refusal is a verdict
+}
+
+// Draft is the result of a build.
+type Draft struct {
+	Block    chain.Block         // one that the ledger accepts; its Header is nil if none was found
+	Err      error               // why the ledger refused the first attempt, if it did
+	Rejected []mempool.Rejection // transactions that it refuses even alone in a block
+}
+
+// Candidates returns the pending transactions that fit into the block.
+func (b *Builder) Candidates() []mempool.Entry[any] {
+	return b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, b.BodyBytesMax)
+}
+
+// Body returns the body that holds these transactions.
+func (b *Builder) Body(entries []mempool.Entry[any]) []byte {
+	txs := slices.Grow([]any(nil), len(entries))
+	for _, e := range entries {
+		txs = append(txs, e.X)
+	}
+	return b.Executor.base.Body(b.On.State, b.Slot, txs)
+}
+
+// Block returns the block that holds these transactions, without executing it.
+func (b *Builder) Block(entries []mempool.Entry[any]) (chain.Block, error) {
+	body, tip := b.Body(entries), b.On.Tip
+	var proof []byte
+	if b.Signed { // a ledger may rely on the length of a leader's signature
+		proof = make([]byte, sign.SignatureBytes)
+	}
+	header := chain.NewHeader(chain.Fields{
+		Slot: b.Slot, BlockNo: tip.BlockNo + 1, Prev: tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body)),
+	}, proof)
+	if len(body) > chain.BodyBytesMax {
+		return chain.NewBlock(header, body) // returns ErrTooLong; other bodies skip it to avoid a second hash
+	}
+	return chain.Block{Header: header, Body: body}, nil
+}
+
+// Try returns the block of these transactions if the ledger accepts it.
+func (b *Builder) Try(entries ...mempool.Entry[any]) (chain.Block, error) {
+	block, err := b.Block(entries)
+	if err == nil {
+		err = b.Execute(block)
+	}
+	if err != nil {
+		return chain.Block{}, err
+	}
+	return block, nil
+}
+
+// Execute applies a block on On, and records the result in Tried or Local.
+func (b *Builder) Execute(block chain.Block) error {
+	if b.Local != nil {
+		return b.Local
+	}
+	state, err := b.Executor.Apply(b.On.State, block)
+	if err == nil {
+		b.Tried = Executed{block.Header.Tip(), state, block}
+	} else if errors.Is(err, ledger.ErrLocal) {
+		b.Local = err
+	}
+	return err
+}
+
+// check is Ledger.Check, and notes a local failure.
+func (b *Builder) check(s any, x any) (any, error) {
+	after, err := b.Executor.base.Check(s, x)
+	if errors.Is(err, ledger.ErrLocal) {
+		b.Local = cmp.Or(b.Local, err)
+	}
+	return after, err
+}
+
+// Build makes a block that the ledger accepts, leaving out the transactions that it does not.
+func (b *Builder) Build() Draft { return b.BuildFrom(b.Candidates()) }
+
+// BuildFrom is like Build for the given transactions.
+func (b *Builder) BuildFrom(entries []mempool.Entry[any]) (d Draft) {
+	if d.Block, d.Err = b.Try(entries...); d.Err == nil {
+		return d
+	}
+	if empty, err := b.Try(); err == nil { // otherwise a refusal says nothing about a transaction
+		d.Block = empty
+		entries, d.Rejected = b.Screen(entries)
+	}
+	if block := b.grow(entries); block.Header != nil {
+		d.Block = block
+	}
+	d.Err = cmp.Or(b.Local, d.Err)
+	return d
+}
+
+// Screen tries each transaction alone in a block. One that depends on another pending transaction
+// cannot be tried, and passes.
+func (b *Builder) Screen(entries []mempool.Entry[any]) (passed []mempool.Entry[any], rejected []mempool.Rejection) {
+	for _, e := range entries {
+		if _, err := b.check(b.On.State, e.X); err == nil {
+			if _, err := b.Try(e); err != nil {
+				rejected = append(rejected, mempool.Rejection{ID: e.ID, Err: fmt.Errorf("passes Check but fails in a block: %w", err)})
+				continue
+			}
+		}
+		passed = append(passed, e)
+	}
+	return passed, rejected
+}
+
+// grow returns the fullest block that it finds, or the zero block. It adds transactions in runs that
+// halve when the ledger refuses and double when it accepts. One that fails only after others is left
+// for a later block: the cause may be a limit on the whole block.
+func (b *Builder) grow(rest []mempool.Entry[any]) (best chain.Block) {
+	var kept []mempool.Entry[any]
+	state, run := b.On.State, len(rest)
+	for trial := 0; trial < trialsMax && len(rest) > 0; trial++ {
+		run = min(run, len(rest))
+		longer, after := kept, state
+		for _, e := range rest[:run] {
+			if next, err := b.check(after, e.X); err == nil {
+				longer, after = append(longer, e), next
+			}
+		}
+		switch block, err := b.Try(longer...); {
+		case err == nil:
+			best, kept, state, rest, run = block, longer, after, rest[run:], 2*run
+		case run > 1:
+			run /= 2
+		default:
+			rest = rest[1:]
+		}
+	}
+	return best
+}

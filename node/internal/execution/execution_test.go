@@ -1,0 +1,83 @@
+package execution
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+)
+
+// letters is a ledger whose state is the concatenation of its one-letter transactions. Check accepts
+// all of them, but Apply refuses a block with an x and fails locally on one with an exclamation mark.
+type letters struct {
+	Ledger
+	applied int
+}
+
+func (*letters) Parse(raw []byte) (any, error) {
+	if len(raw) != 1 {
+		return nil, errors.New("not one letter")
+	}
+	return string(raw), nil
+}
+
+func (*letters) Check(s, x any) (any, error) { return s.(string) + x.(string), nil }
+
+func (*letters) Body(_ any, _ chain.Slot, txs []any) []byte { return fmt.Append(nil, txs...) }
+
+func (l *letters) Apply(s any, b chain.Block) (any, error) {
+	l.applied++
+	switch {
+	case bytes.ContainsRune(b.Body, '!'):
+		return nil, ledger.ErrLocal
+	case bytes.ContainsRune(b.Body, 'x'):
+		return nil, errors.New("an x")
+	}
+	return s.(string) + string(b.Body), nil
+}
+
+func build(x *Executor, on Executed, txs string) Draft {
+	b := &Builder{Executor: x, On: on, Slot: on.Tip.Point.Slot + 1}
+	return b.BuildFrom(b.Admissible(bytes.Fields([]byte(txs))))
+}
+
+func TestBuildLeavesOutWhatNoBlockCanHold(t *testing.T) {
+	d := build(New(&letters{}, Extensions{}, ledger.Epoch{}), Executed{State: ""}, "a malformed x a b")
+	require.Equal(t, "ab", string(d.Block.Body))
+	require.Len(t, d.Rejected, 1)
+	require.Equal(t, chain.HashOf([]byte("x")), d.Rejected[0].ID)
+}
+
+func TestALocalFailureRejectsNothing(t *testing.T) {
+	d := build(New(&letters{}, Extensions{}, ledger.Epoch{}), Executed{State: ""}, "a ! x")
+	require.ErrorIs(t, d.Err, ledger.ErrLocal)
+	require.Empty(t, d.Rejected)
+}
+
+func TestADecisionKeepsOnlyTheStatesOfItsDescendants(t *testing.T) {
+	l := &letters{}
+	x := New(l, Extensions{}, ledger.Epoch{})
+	add := func(parent Executed, txs string) Executed {
+		child, err := x.Add(parent, build(x, parent, txs).Block)
+		require.NoError(t, err)
+		return child
+	}
+	a, b := add(Executed{State: ""}, "a"), add(Executed{State: ""}, "b")
+	ac, bd := add(a, "c"), add(b, "d")
+	x.Pending.Decided(a.Tip)
+	for _, gone := range []Executed{a, b, bd} {
+		_, held := x.Pending.Get(gone.Tip.Point.Hash)
+		require.False(t, held, gone.State)
+	}
+
+	l.applied = 0
+	state, err := x.Apply(a.State, ac.Block)
+	require.NoError(t, err)
+	require.Equal(t, "ac", state)
+	require.Zero(t, l.applied, "an added block is not executed again")
+}

@@ -1,0 +1,24 @@
+package execution
+
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/mempool"
+)
+
+// Ledger is a node.Ledger whose states and transactions are held as any.
+type Ledger interface {
+	mempool.Ledger[any, any]
+	Apply(s any, b chain.Block) (any, error)
+	Body(s any, slot chain.Slot, txs []any) []byte
+}
+
+// Extensions are the optional interfaces of a Ledger. Those that it lacks are nil.
+type Extensions struct {
+	Rooted       ledger.Rooted[any]
+	Staked       ledger.Staked[any]
+	Slashing     ledger.Slashing
+	Describer    mempool.Describer[any]
+	Verifier     mempool.BatchVerifier
+	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
+}

@@ -1,0 +1,159 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
+	"github.com/synodkit/synod/stm"
+)
+
+// proposer makes blocks from the pool, and removes the transactions that no block can hold. A local
+// failure of the ledger stops the node and rejects no transaction.
+type proposer struct {
+	cfg    *settings
+	alerts *alerts
+	view   *chainView
+	pool   *mempool.Pool[any, any]
+
+	made   *stm.Var[[]chain.Hash] // the newest blocks made here
+	forged *stm.Var[uint64]
+	forging
+}
+
+// Waiting looks at the pool once it knows of the tip: until then it still has what is in the last block.
+func (pr *proposer) Waiting(tx *stm.Tx) bool {
+	s := pr.pool.Snapshot(tx)
+	return s.Len > 0 && s.Tip == pr.view.Tip(tx)
+}
+
+func (pr *proposer) own(ctx context.Context, h *chain.Header) bool {
+	return slices.Contains(pr.made.Load(ctx), h.Hash())
+}
+
+func (pr *proposer) Make(ctx context.Context, slot chain.Slot) (chain.Block, error) {
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, slot) })
+	if err != nil {
+		return chain.Block{}, err
+	}
+	return pr.makeWith(ctx, b)
+}
+
+func (pr *proposer) makeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error) {
+	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, slot) })
+	if err != nil {
+		return chain.Block{}, err
+	}
+	if b.On, err = pr.view.find(ctx, parent); err != nil {
+		return chain.Block{}, err
+	}
+	if slot <= b.On.Tip.Point.Slot {
+		return chain.Block{}, fmt.Errorf("%w: slot %d after %v", ErrNotNext, slot, b.On.Tip)
+	}
+	seen := b.Pool.Tip.BlockNo
+	if pr.cfg.Engine.ExternalFinality && b.On.Tip != b.Pool.Tip { // the pool may have seen another branch
+		final, _ := stm.Query(ctx, pr.view.Finalized) // fails only when the node ends
+		seen = min(seen, final.BlockNo)
+	}
+	if b.Taken, err = pr.taken(ctx, b.On, seen); err != nil {
+		return chain.Block{}, err
+	}
+	return pr.makeWith(ctx, b)
+}
+
+// taken returns the transactions of the blocks up to last that the mempool, which has seen the
+// chain up to a height, still holds. A ledger without nonces would accept them a second time.
+func (pr *proposer) taken(ctx context.Context, last execution.Executed, seen chain.BlockNo) (map[chain.Hash]bool, error) {
+	ids, hash := map[chain.Hash]bool{}, last.Tip.Point.Hash
+	for n := last.Tip.BlockNo; n > seen && last.Tip.BlockNo-n < execution.PendingMax; n-- {
+		ancestor, undecided := pr.view.exec.Pending.Get(hash)
+		if !undecided {
+			var err error
+			if ancestor.Block, err = pr.view.chain.BlockAt(ctx, n); errors.Is(err, chainsel.ErrNotFound) {
+				break
+			} else if err != nil {
+				return nil, err
+			}
+		}
+		txs, err := pr.cfg.Ledger.Transactions(ancestor.Block)
+		if err != nil {
+			return nil, fmt.Errorf("node: the transactions of valid block %d: %w", n, err)
+		}
+		for _, raw := range txs {
+			ids[chain.HashOf(raw)] = true
+		}
+		hash = ancestor.Block.Header.Prev()
+	}
+	return ids, nil
+}
+
+func (pr *proposer) makeWith(ctx context.Context, b *execution.Builder) (chain.Block, error) {
+	d := b.Build()
+	err := pr.settle(ctx, d)
+	switch {
+	case err != nil:
+	case d.Block.Header == nil:
+		d.Block, err = b.Block(nil)
+	default:
+		d.Block, err = pr.sealed(ctx, b, d.Block)
+	}
+	if err != nil {
+		return chain.Block{}, err
+	}
+	return d.Block, pr.remember(ctx, d.Block.Header)
+}
+
+// remember notes that a block was made here.
+func (pr *proposer) remember(ctx context.Context, h *chain.Header) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		made := pr.made.Get(tx)
+		pr.made.Set(tx, append(slices.Clone(made[max(0, len(made)-execution.PendingMax):]), h.Hash()))
+		return nil
+	})
+}
+
+// sealed completes the header of a block that the ledger has accepted, and adds the block.
+func (pr *proposer) sealed(ctx context.Context, b *execution.Builder, block chain.Block) (chain.Block, error) {
+	if b.Tried.Tip != block.Header.Tip() {
+		if err := b.Execute(block); err != nil {
+			return block, pr.alerts.stop(ctx, fmt.Errorf("node: the ledger fails on a block that it has accepted: %w", err))
+		}
+	}
+	proof := pr.view.exec.Seal(b.On, b.Tried)
+	if proof == nil {
+		pr.view.exec.Pending.Put(b.Tried)
+		return block, nil
+	}
+	block.Header = chain.NewHeader(block.Header.Fields(), proof)
+	_, err := pr.view.exec.Add(b.On, block) // again, as the state may hold the block's hash
+	return block, pr.settle(ctx, execution.Draft{Err: err})
+}
+
+// settle reports a refusal that a build has met and removes the rejected transactions from the pool.
+func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
+	if d.Err == nil {
+		return nil
+	}
+	if errors.Is(d.Err, ledger.ErrLocal) {
+		return pr.alerts.stop(ctx, fmt.Errorf("node: building a block: %w", d.Err))
+	}
+	pr.alerts.warn(ctx, "own block", PeerEvent{Kind: OwnBlockRefused, Peer: pr.cfg.Network.Self(), Err: fmt.Errorf(
+		"node: the ledger refuses a block of its own making, %d transactions are rejected: %w", len(d.Rejected), d.Err)})
+	return pr.pool.Reject(ctx, d.Rejected...)
+}
+
+func (pr *proposer) builder(tx *stm.Tx, slot chain.Slot) *execution.Builder {
+	return &execution.Builder{
+		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot, BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil,
+	}
+}
+
+func (pr *proposer) countForged(ctx context.Context) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error { pr.forged.Set(tx, pr.forged.Get(tx)+1); return nil })
+}

@@ -1,0 +1,26 @@
+package node
+
+import (
+	"context"
+
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
+	"github.com/synodkit/synod/registry"
+)
+
+// settings is a Config without type parameters. All components read it, and none changes it after
+// complete has filled in the defaults.
+type settings struct {
+	Config[any, any]
+	extensions execution.Extensions
+
+	// openPool opens the mempool on the user's own ledger, whose optional interfaces the pool needs.
+	openPool func(context.Context, *registry.Scope, *settings, *chainsel.Chain[any]) (*mempool.Pool[any, any], error)
+}
+
+// rollsBack reports whether selected blocks can leave the chain again.
+func (c *settings) rollsBack() bool { return c.Engine.Forks != nil || c.Engine.ExternalFinality }
+
+// votesFinalize reports whether the engine makes blocks final, and not their depth.
+func (c *settings) votesFinalize() bool { return c.Engine.Forks == nil || c.Engine.ExternalFinality }

@@ -1,0 +1,72 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/txsubmission"
+	"github.com/synodkit/synod/stm"
+)
+
+// txRelay exchanges pending transactions with peers. Each peer fills only its own lane of the pool.
+type txRelay struct {
+	cfg    *settings
+	alerts *alerts
+	links  *links
+	pool   *mempool.Pool[any, any]
+
+	txs *txsubmission.Client
+}
+
+// newTxs is what brings transactions, shared by the sessions with all peers: none is fetched from two at a time.
+func (r *txRelay) newTxs() (*txsubmission.Client, error) {
+	return txsubmission.NewClient(txsubmission.Config{
+		Sink:       func(peer p2p.PeerID) txsubmission.Sink { return peerSink{r.pool.Lane(string(peer)), r.alerts, peer} },
+		TxBytesMax: r.cfg.Mempool.TxBytesMax,
+		Full:       func(err error) bool { return errors.Is(err, mempool.ErrFull) },
+		Blame:      forgedTransaction,
+	})
+}
+
+func (r *txRelay) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.Source) error) side {
+	return func(ctx context.Context, c p2p.Conn) error {
+		lane, err := stm.Query(ctx, r.pool.Lane(string(c.Peer)).Anew)
+		if err != nil {
+			c.Stream.Reset(p2p.CodeShutdown)
+			return err
+		}
+		return serve(ctx, c, lane)
+	}
+}
+
+func (r *txRelay) pullTxs(ctx context.Context, peer p2p.PeerID, version uint16) error {
+	if version < versionTxWindow {
+		return r.links.initiate(ctx, peer, txsubmission.Protocol(), r.txs.Pull)
+	}
+	return r.links.initiate(ctx, peer, txsubmission.ProtocolV2(), r.txs.PullV2)
+}
+
+// forgedTransaction reports whether the pool's refusal convicts the peer. Other bytes that Parse
+// refuses may be a transaction of a newer ledger.
+func forgedTransaction(err error) bool {
+	return errors.Is(err, mempool.ErrMalformed) && errors.Is(err, sign.ErrSignature)
+}
+
+// peerSink is a peer's lane into the pool, which warns of transactions that the ledger cannot parse.
+type peerSink struct {
+	mempool.Lane[any, any]
+	alerts *alerts
+	peer   p2p.PeerID
+}
+
+func (s peerSink) Offer(ctx context.Context, raw []byte) error {
+	err := s.Lane.Offer(ctx, raw)
+	if errors.Is(err, mempool.ErrMalformed) && !forgedTransaction(err) {
+		s.alerts.warn(ctx, "transaction", PeerEvent{Kind: Disagreed, Peer: s.peer, Err: fmt.Errorf("node: the peer may run another version of the ledger: %w", err)})
+	}
+	return err
+}
