@@ -26,7 +26,7 @@ type life struct {
 }
 
 // live opens a chain on a disk that stops at an operation, lets producers work, and ends with the disk.
-func live(ctx context.Context, content *store.Memory, name string, prepare func(*storetest.Slow), plant func(*selector[tallied])) (l life, err error) {
+func live(ctx context.Context, content *store.Memory, name string, prepare func(*storetest.Slow), plant func(*selector[any])) (l life, err error) {
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		disk, err := storetest.NewSlow(ctx, s, content)
 		if err != nil {
@@ -69,11 +69,11 @@ func live(ctx context.Context, content *store.Memory, name string, prepare func(
 }
 
 // start is Open with a spoilt selection task.
-func start(ctx context.Context, s *registry.Scope, cfg Config[tallied], plant func(*selector[tallied])) (*Chain[tallied], error) {
+func start(ctx context.Context, s *registry.Scope, cfg Config[tallied], plant func(*selector[any])) (*Chain[tallied], error) {
 	if plant == nil {
 		return Open(ctx, s, cfg)
 	}
-	c, sel, err := newChain(ctx, cfg)
+	c, sel, err := newChain(ctx, eraseConfig(cfg))
 	if err != nil {
 		return nil, err
 	}
@@ -103,7 +103,7 @@ func outlive(ctx context.Context, l life) error {
 var errLost = errors.New("a shown selection is lost")
 
 // crashAt crashes at one operation, twice, and checks each time.
-func crashAt(seed uint64, op int, effect, eager bool, plant func(*selector[tallied])) (stopped bool, err error) {
+func crashAt(seed uint64, op int, effect, eager bool, plant func(*selector[any])) (stopped bool, err error) {
 	r := sim.Run(seed, func(ctx context.Context) error {
 		content := store.NewMemory()
 		for again := range 2 {
@@ -122,7 +122,7 @@ func crashAt(seed uint64, op int, effect, eager bool, plant func(*selector[talli
 }
 
 // crashMatrix crashes at every operation of runs with some seeds. It gives the first failure.
-func crashMatrix(t *testing.T, seeds int, eager bool, plant func(*selector[tallied])) error {
+func crashMatrix(t *testing.T, seeds int, eager bool, plant func(*selector[any])) error {
 	points := 0
 	for seed := range uint64(seeds) {
 		for op := 1; ; op++ {
@@ -149,9 +149,9 @@ func TestCrashAtEveryOperation(t *testing.T) {
 }
 
 func TestPlantedCrashBugsAreCaught(t *testing.T) {
-	for name, plant := range map[string]func(*selector[tallied]){
-		"published before it is durable": func(s *selector[tallied]) {
-			s.commit = func(ctx context.Context, m *move[tallied]) error {
+	for name, plant := range map[string]func(*selector[any]){
+		"published before it is durable": func(s *selector[any]) {
+			s.commit = func(ctx context.Context, m *move[any]) error {
 				was := *s
 				sel, passed, err := s.next(m)
 				if err != nil {
@@ -164,8 +164,8 @@ func TestPlantedCrashBugsAreCaught(t *testing.T) {
 				return was.persist(ctx, m, sel)
 			}
 		},
-		"written in two batches": func(s *selector[tallied]) {
-			s.commit = func(ctx context.Context, m *move[tallied]) error {
+		"written in two batches": func(s *selector[any]) {
+			s.commit = func(ctx context.Context, m *move[any]) error {
 				d := s.c.disk
 				if from := s.sel.tipAt(m.at); from != s.sel.Tip() {
 					cut := d.Move(from.BlockNo, s.sel.Tip().BlockNo, nil, s.sel.Fragment.Anchor().BlockNo)

@@ -131,7 +131,7 @@ func TestFlatMemory(t *testing.T) {
 }
 
 // flooded is what a chain takes in memory after floods of orphans, forks and invalid blocks.
-func flooded(t *testing.T, cfg Config[tallied], plant func(*selector[tallied])) (bytes int) {
+func flooded(t *testing.T, cfg Config[tallied], plant func(*selector[any])) (bytes int) {
 	before := heapBytes()
 	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		c, err := start(ctx, s, cfg, plant)
@@ -165,6 +165,6 @@ func TestFloodMemory(t *testing.T) {
 	cfg := config(store.NewMemory())
 	cfg.VolatileMax, cfg.VolatileBytesMax, cfg.InvalidMax = 1024, 512<<10, 512
 	bound := (cfg.VolatileBytesMax+1024*cfg.VolatileMax)*(queueShare+1)/queueShare + 512*cfg.InvalidMax
-	require.Less(t, flooded(t, cfg, func(*selector[tallied]) {}), bound)
-	require.Greater(t, flooded(t, cfg, func(s *selector[tallied]) { s.vol.max, s.vol.bytesMax = 9*s.vol.max, 9*s.vol.bytesMax }), bound, "limits that are ignored")
+	require.Less(t, flooded(t, cfg, func(*selector[any]) {}), bound)
+	require.Greater(t, flooded(t, cfg, func(s *selector[any]) { s.vol.max, s.vol.bytesMax = 9*s.vol.max, 9*s.vol.bytesMax }), bound, "limits that are ignored")
 }

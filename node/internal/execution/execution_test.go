@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/registry/registrytest"
 )
 
 // letters is a ledger whose state is the concatenation of its one-letter transactions. Check accepts
@@ -81,3 +82,5 @@ func TestADecisionKeepsOnlyTheStatesOfItsDescendants(t *testing.T) {
 	require.Equal(t, "ac", state)
 	require.Zero(t, l.applied, "an added block is not executed again")
 }
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
