@@ -8,6 +8,7 @@ import (
 	fxamacker "github.com/fxamacker/cbor/v2"
 
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/internal/roundtrip"
 )
 
 // Errors of decoding. Both are wrapped with what was being decoded.
@@ -30,7 +31,7 @@ func Marshal(v any) ([]byte, error) {
 	if value.Kind() == reflect.Interface {
 		value = value.Elem()
 	}
-	if err := checkValue(value, 0); err != nil {
+	if err := roundtrip.CheckValue(value, encodeValue); err != nil {
 		return nil, fmt.Errorf("%w: %T: %w", ErrEncoding, v, err)
 	}
 	b, err := encodeValue(v)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"reflect"
 	"runtime"
+
+	"github.com/synodkit/synod/internal/roundtrip"
 )
 
 // explainPanic, when deferred, turns a panic into an error if the type of v has a struct that embeds
@@ -38,7 +40,7 @@ func embeddedEncoder(t reflect.Type, seen map[reflect.Type]bool) (outer, field r
 		parts = append(parts, t.Key(), t.Elem())
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if f.Anonymous && f.Type.Kind() == reflect.Pointer && encodesItself(t) && encodesItself(f.Type.Elem()) {
+			if f.Anonymous && f.Type.Kind() == reflect.Pointer && roundtrip.Encoders(t) != 0 && roundtrip.Encoders(f.Type.Elem()) != 0 {
 				return t, f.Type
 			}
 			parts = append(parts, f.Type)

@@ -1,14 +1,21 @@
 // Package codec encodes a service's commands, results and states as deterministic CBOR, and frames
-// the parts of a snapshot. Unlike package chain it accepts missing and unknown fields, so that an
-// application's types can change.
+// the parts of a snapshot.
+//
+// # Concepts
+//
+// A [Codec] writes the plain form, which is the CBOR library's, and ignores unknown fields. Clients
+// send it, and format 1 stores it. A [Schema] adds the sparse form of format 2, in which a struct has
+// exactly its nonzero fields. Adding a field therefore changes no bytes, and an unknown field always
+// means that data would be lost. The library decodes both forms.
 //
 // # Concurrency
 //
-// A [Codec] is immutable.
+// Codecs and schemas are immutable.
 //
 // # Errors
 //
-// [New] refuses a type whose values would not survive a round trip.
+// [New] refuses a type whose values would not survive a round trip. A Schema turns a panic of a
+// type's own encoding methods into an error.
 //
 // # Limits
 //

@@ -1,26 +1,26 @@
-package chain
+package roundtrip
 
 import (
 	"bytes"
-	"cmp"
-	"encoding"
 	"fmt"
-	"math/big"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 	"unicode/utf8"
-
-	fxamacker "github.com/fxamacker/cbor/v2"
 )
 
-// valueDepthMax ends the walk of a cyclic value. It is far above the nesting that Unmarshal accepts.
+// valueDepthMax ends the walk of a cyclic value. It is far above the nesting that chain.Unmarshal accepts.
 const valueDepthMax = 256
 
-// checkValue returns an error if a part of v would be encoded but refused or changed by decoding.
+// CheckValue returns an error if a part of v would be encoded but refused or changed by decoding.
 // It does not read byte strings, so it costs much less than a trial decoding.
-func checkValue(v reflect.Value, depth int) error {
+func CheckValue(v reflect.Value, encode func(any) ([]byte, error)) error {
+	return valueChecker{encode}.checkValue(v, 0)
+}
+
+type valueChecker struct{ encode func(any) ([]byte, error) }
+
+func (c valueChecker) checkValue(v reflect.Value, depth int) error {
 	if depth > valueDepthMax {
 		return fmt.Errorf("the value is cyclic or nested more than %d deep", valueDepthMax)
 	}
@@ -33,8 +33,8 @@ func checkValue(v reflect.Value, depth int) error {
 			return fmt.Errorf("time %v has a fraction of a second: truncate it, or store UnixNano", at)
 		}
 		return nil
-	case encodesItself(t):
-		return checkPromoted(v)
+	case Encoders(t) != 0:
+		return c.checkPromoted(v)
 	}
 	switch v.Kind() {
 	case reflect.String:
@@ -42,42 +42,36 @@ func checkValue(v reflect.Value, depth int) error {
 			return fmt.Errorf("string %.32q is not UTF-8: use []byte", v.String())
 		}
 	case reflect.Pointer, reflect.Interface:
-		return checkReference(v, depth)
+		return c.checkReference(v, depth)
 	case reflect.Slice, reflect.Array:
 		for i := 0; i < v.Len() && !isScalar(v.Type().Elem()); i++ {
-			if err := checkValue(v.Index(i), depth+1); err != nil {
+			if err := c.checkValue(v.Index(i), depth+1); err != nil {
 				return err
 			}
 		}
 	case reflect.Map:
-		return checkMap(v, depth)
+		return c.checkMap(v, depth)
 	case reflect.Struct:
-		return checkStruct(v, depth, false)
+		return c.checkStruct(v, depth, false)
 	}
 	return nil
 }
 
 func isScalar(t reflect.Type) bool { return t.Kind() >= reflect.Bool && t.Kind() <= reflect.Float64 }
 
-func encodesItself(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return t == reflect.TypeFor[big.Int]() ||
-		p.Implements(reflect.TypeFor[fxamacker.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.BinaryMarshaler]())
-}
-
 // checkPromoted refuses a struct that inherits the encoder of an embedded field, which leaves out
 // the other fields. Reflection cannot tell an inherited method, so the encodings are compared.
-func checkPromoted(v reflect.Value) error {
+func (c valueChecker) checkPromoted(v reflect.Value) error {
 	if v.Kind() != reflect.Struct || !v.CanInterface() {
 		return nil
 	}
 	var embedded reflect.Value
 	var other string
 	for i := range v.NumField() {
-		f, value := v.Type().Field(i), v.Field(i)
+		f, value := FieldOf(v.Type(), i), v.Field(i)
 		switch inner := reflect.Indirect(value); {
-		case !f.IsExported() || fieldTag(f) == "-":
-		case f.Anonymous && inner.IsValid() && !embedded.IsValid() && encodesItself(inner.Type()):
+		case !f.IsExported() || f.Role == Excluded:
+		case f.Anonymous && inner.IsValid() && !embedded.IsValid() && Encoders(inner.Type()) != 0:
 			embedded = inner
 		case !value.IsZero():
 			other = f.Name
@@ -86,13 +80,13 @@ func checkPromoted(v reflect.Value) error {
 	if !embedded.IsValid() || other == "" {
 		return nil
 	}
-	whole, err := encodeValue(v.Interface())
+	whole, err := c.encode(v.Interface())
 	if err != nil {
 		return err
 	}
-	part, _ := encodeValue(embedded.Interface())
+	part, _ := c.encode(embedded.Interface())
 	if at, ok := embedded.Interface().(time.Time); ok { // only an embedded time uses MarshalBinary
-		part, _ = encodeValue(struct{ time.Time }{at})
+		part, _ = c.encode(struct{ time.Time }{at})
 	}
 	if bytes.Equal(whole, part) {
 		return fmt.Errorf("%v is encoded as its embedded %v, so %s would be lost: name the embedded field",
@@ -101,9 +95,7 @@ func checkPromoted(v reflect.Value) error {
 	return nil
 }
 
-func fieldTag(f reflect.StructField) string { return cmp.Or(f.Tag.Get("cbor"), f.Tag.Get("json")) }
-
-func checkReference(v reflect.Value, depth int) error {
+func (c valueChecker) checkReference(v reflect.Value, depth int) error {
 	switch {
 	case v.IsNil():
 		return nil
@@ -112,24 +104,24 @@ func checkReference(v reflect.Value, depth int) error {
 	case v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Pointer && v.Elem().IsNil():
 		return fmt.Errorf("a %v that points to nil would be decoded as nil", v.Type())
 	}
-	return checkValue(v.Elem(), depth+1)
+	return c.checkValue(v.Elem(), depth+1)
 }
 
 // checkMap also refuses different keys with one encoding, such as two pointers to equal values.
-func checkMap(v reflect.Value, depth int) error {
+func (c valueChecker) checkMap(v reflect.Value, depth int) error {
 	kind := v.Type().Key().Kind()
 	distinct := kind == reflect.String || kind <= reflect.Uint64
 	seen := map[string]bool{}
 	for key, value := range v.Seq2() {
 		for _, part := range []reflect.Value{key, value} {
-			if err := checkValue(part, depth+1); err != nil {
+			if err := c.checkValue(part, depth+1); err != nil {
 				return err
 			}
 		}
 		if distinct || !key.CanInterface() {
 			continue
 		}
-		raw, err := encodeValue(key.Interface())
+		raw, err := c.encode(key.Interface())
 		if err != nil {
 			return err
 		}
@@ -142,25 +134,23 @@ func checkMap(v reflect.Value, depth int) error {
 }
 
 // checkStruct skips unexported fields, as the encoder does, but refuses a value that has no others.
-func checkStruct(v reflect.Value, depth int, mayDrop bool) error {
+func (c valueChecker) checkStruct(v reflect.Value, depth int, mayDrop bool) error {
 	encoded, dropped := false, false
 	keys := make([]string, 0, 16)
 	for i := range v.NumField() {
-		f, value := v.Type().Field(i), v.Field(i)
-		tag := fieldTag(f)
-		key, _, _ := strings.Cut(tag, ",")
+		f, value := FieldOf(v.Type(), i), v.Field(i)
 		var err error
 		switch inner := reflect.Indirect(value); {
-		case tag == "-":
-		case f.Anonymous && key == "" && inner.Kind() == reflect.Struct && depth < valueDepthMax:
+		case f.Role == Excluded:
+		case f.Role == Flattened && inner.IsValid() && depth < valueDepthMax:
 			// An embedded mutex holds no data, but an embedded big.Int does.
-			encoded, err = true, checkStruct(inner, depth+1, !encodesItself(inner.Type()))
-		case f.IsExported(), f.Anonymous && inner.Kind() == reflect.Struct:
-			if key = cmp.Or(key, f.Name); slices.Contains(keys, key) {
-				return fmt.Errorf("two fields of %v have the key %q", v.Type(), key)
+			encoded, err = true, c.checkStruct(inner, depth+1, Encoders(inner.Type()) == 0)
+		case f.IsExported(), f.Role != Unexported && inner.IsValid():
+			if slices.Contains(keys, f.Key) {
+				return fmt.Errorf("two fields of %v have the key %q", v.Type(), f.Key)
 			}
-			keys = append(keys, key)
-			encoded, err = true, checkValue(value, depth+1)
+			keys = append(keys, f.Key)
+			encoded, err = true, c.checkValue(value, depth+1)
 		default:
 			dropped = dropped || !value.IsZero()
 		}
