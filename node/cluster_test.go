@@ -14,7 +14,6 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // errLost says that a write was accepted and is neither on the chain nor in a pool.
@@ -25,7 +24,6 @@ type cluster struct {
 	w        world
 	ledger   node.Ledger[state, write]
 	nodes    []*replica
-	stores   []*store.Memory
 	accepted []write
 	pace     time.Duration // the longest time between two writes of load
 
@@ -35,10 +33,7 @@ type cluster struct {
 
 func newCluster(ctx context.Context, n int) *cluster {
 	c := &cluster{
-		w: newWorld(ctx, n), ledger: registers{}, nodes: make([]*replica, n), stores: make([]*store.Memory, n), pace: 400 * time.Millisecond,
-	}
-	for i := range n {
-		c.stores[i] = store.NewMemory()
+		w: newWorld(ctx, n), ledger: registers{}, nodes: make([]*replica, n), pace: 400 * time.Millisecond,
 	}
 	c.submit = func(ctx context.Context, n *replica, raw []byte) error {
 		_, err := n.Pool().Submit(ctx, raw)
@@ -49,22 +44,15 @@ func newCluster(ctx context.Context, n int) *cluster {
 
 // start starts node i on its store; it dials all others. change may be nil.
 func (c *cluster) start(ctx context.Context, s *registry.Scope, i int, change func(*config)) error {
-	var others []int
-	for j := range c.nodes {
-		if j != i {
-			others = append(others, j)
-		}
-	}
-	cfg, err := c.w.config(ctx, i, others...)
+	cfg, err := c.w.Config(ctx, i)
 	if err != nil {
 		return err
 	}
-	c.stores[i] = c.stores[i].Reopen() // what an earlier run still holds cannot reach it
-	cfg.Ledger, cfg.Store = c.ledger, c.stores[i]
+	cfg.Ledger = c.ledger
 	if change != nil {
 		change(&cfg)
 	}
-	c.nodes[i], err = node.Start(ctx, s, cfg)
+	c.nodes[i], err = c.w.Launch(ctx, s, i, cfg)
 	return err
 }
 
@@ -208,7 +196,7 @@ func (c *cluster) part(ctx context.Context, nodes ...int) error {
 	for _, i := range nodes {
 		ids = append(ids, name(i))
 	}
-	return c.w.net.Part(ctx, ids...)
+	return c.w.Net.Part(ctx, ids...)
 }
 
 func blockAt(ctx context.Context, n *replica, no chain.BlockNo) (chain.Block, error) {

@@ -102,7 +102,7 @@ func TestDeadlines(t *testing.T) {
 					}
 				}
 				for i := range 30 {
-					last := c.w.genesis.SlotAt(env.Now(ctx)) + 1 + chain.Slot(i%4)
+					last := c.w.Genesis.SlotAt(env.Now(ctx)) + 1 + chain.Slot(i%4)
 					if err := c.write(ctx, i%3, write{Key: fmt.Sprint(i), Value: fmt.Sprint(last)}); err != nil {
 						return err
 					}

@@ -60,7 +60,7 @@ func TestDiscovery(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			if err := w.net.Vanish(ctx, name(0)); err != nil {
+			if err := w.Net.Vanish(ctx, name(0)); err != nil {
 				return err
 			}
 			tip, err := stm.Query(ctx, all[1].Tip)
@@ -125,7 +125,7 @@ func TestStorm(t *testing.T) {
 	defer cancel()
 	require.NoError(t, scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 		w := newWorld(ctx, 1)
-		w.net, w.genesis.SlotLength = simnet.New(simnet.Config{}), time.Hour
+		w.Net, w.Genesis.SlotLength = simnet.New(simnet.Config{}), time.Hour
 		nodes, err := w.meshOf(ctx, s, 1, nothing)
 		if err != nil {
 			return err
@@ -172,8 +172,8 @@ func TestHastyVisitors(t *testing.T) {
 	const visitors = 20
 	simtest.Check(t, func(ctx context.Context) error {
 		w := newWorld(ctx, 1)
-		w.net = simnet.New(simnet.Config{})
-		proposal := p2ptest.FrameOf(&handshake.MsgPropose{Network: w.genesis.Network, Genesis: w.genesis.Hash(), Versions: []uint16{4}})
+		w.Net = simnet.New(simnet.Config{})
+		proposal := p2ptest.FrameOf(&handshake.MsgPropose{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{4}})
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 			nodes, err := w.meshOf(ctx, s, 1, nothing)
 			for i := 0; i < visitors && err == nil; i++ {

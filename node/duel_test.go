@@ -45,7 +45,7 @@ func withEvil(ctx context.Context, a attack, judge func(ctx context.Context, d *
 }
 
 func (d *duel) run(ctx context.Context, a attack, judge func(ctx context.Context, d *duel) error) error {
-	d.w.net = simnet.New(simnet.Config{Latency: time.Millisecond}) // an attacker is near
+	d.w.Net = simnet.New(simnet.Config{Latency: time.Millisecond}) // an attacker is near
 	return scoped(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
 		d.scope = s
 		if d.nodes, err = d.w.meshOf(ctx, s, 2, func(c *config) {
@@ -66,7 +66,7 @@ func (d *duel) run(ctx context.Context, a attack, judge func(ctx context.Context
 
 // appear brings in the hostile peer.
 func (d *duel) appear(ctx context.Context, a attack) error {
-	slot := d.w.genesis.SlotStart(evilSlot)
+	slot := d.w.Genesis.SlotStart(evilSlot)
 	if err := env.Sleep(ctx, slot.Sub(env.Now(ctx))); err != nil {
 		return err
 	}

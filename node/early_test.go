@@ -22,8 +22,8 @@ func TestEarlyBlock(t *testing.T) {
 	const slot = 3
 	r := sim.Run(1, func(ctx context.Context) error {
 		w := newWorld(ctx, 2)
-		w.genesis.Start = w.genesis.Start.Add(-w.genesis.SlotLength) // it is slot 1 now
-		schedule, err := leaderschedule.New(w.genesis)
+		w.Genesis.Start = w.Genesis.Start.Add(-w.Genesis.SlotLength) // it is slot 1 now
+		schedule, err := leaderschedule.New(w.Genesis)
 		if err != nil {
 			return err
 		}
@@ -31,7 +31,7 @@ func TestEarlyBlock(t *testing.T) {
 		if err != nil {
 			return err
 		}
-		h, err := signer.Sign(ctx, chain.Fields{Slot: slot, BlockNo: 1, Prev: w.genesis.Hash(), BodyHash: chain.HashOf(nil)})
+		h, err := signer.Sign(ctx, chain.Fields{Slot: slot, BlockNo: 1, Prev: w.Genesis.Hash(), BodyHash: chain.HashOf(nil)})
 		if err != nil {
 			return err
 		}
@@ -54,7 +54,7 @@ func TestEarlyBlock(t *testing.T) {
 			if _, err := agree(ctx, []*replica{n}, 1); err != nil {
 				return err
 			}
-			if now, begins := env.Now(ctx), w.genesis.SlotStart(slot); now.Before(begins) {
+			if now, begins := env.Now(ctx), w.Genesis.SlotStart(slot); now.Before(begins) {
 				return fmt.Errorf("selected %v before its slot", begins.Sub(now))
 			}
 			return clean(ctx, n)

@@ -135,7 +135,7 @@ func TestEngineWithOwnHeaderRules(t *testing.T) {
 			start := func(i int, rank, cheat byte, dials ...int) *replica {
 				cfg, err := w.config(ctx, i, dials...)
 				is.NoError(err)
-				cfg.Ledger, cfg.Engine = epochs{}, contest(w.genesis, rank, cheat)
+				cfg.Ledger, cfg.Engine = epochs{}, contest(w.Genesis, rank, cheat)
 				n, err := node.Start(ctx, s, cfg)
 				is.NoError(err)
 				return n

@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/peers"
@@ -119,7 +120,7 @@ func bare(ctx context.Context, s *registry.Scope) (int, error) {
 
 // whole is what a peer costs a node, libp2p included.
 func whole(ctx context.Context, s *registry.Scope) (int, error) {
-	genesis := genesisOf(ctx, 1)
+	genesis := nodetest.Genesis(env.Now(ctx), 1)
 	var nodes []*replica
 	return mesh(ctx, s, func(h host.Host) error {
 		net, err := libp2p.Bind(s, h, libp2p.Config{Protocols: node.Protocols(nil)})

@@ -89,7 +89,7 @@ func huge() attack {
 // signed is a block with a header in order, by the hostile leader; served is the body it comes with.
 func signed(body, served []byte) attack {
 	return serves(func(ctx context.Context, w world, tip chain.Tip) (chain.Block, error) {
-		schedule, err := leaderschedule.New(w.genesis)
+		schedule, err := leaderschedule.New(w.Genesis)
 		if err != nil {
 			return chain.Block{}, err
 		}
@@ -187,9 +187,10 @@ func TestWrongNetwork(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			r := sim.Run(1, func(ctx context.Context) error {
 				w := newWorld(ctx, 2)
-				other := w
-				tc.change(&other.genesis)
-				return wrongNetwork(ctx, w, other, tc.want(w.genesis, other.genesis))
+				other := newWorld(ctx, 2)
+				other.Net = w.Net
+				tc.change(&other.Genesis)
+				return wrongNetwork(ctx, w, other, tc.want(w.Genesis, other.Genesis))
 			})
 			require.NoError(t, r.Err)
 		})

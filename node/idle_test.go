@@ -17,7 +17,7 @@ import (
 func steps(t *testing.T, slot time.Duration, blocks chain.BlockNo, beside func(ctx context.Context) error) int {
 	r := sim.Run(1, func(ctx context.Context) error {
 		c := newCluster(ctx, 5)
-		c.w.genesis.SlotLength = slot
+		c.w.Genesis.SlotLength = slot
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 			if err := c.startAll(ctx, s, nil); err != nil {
 				return err

@@ -147,7 +147,7 @@ type joined struct {
 // joining starts three nodes that carry writes, lets them make a chain, and has a fourth join by the peers given.
 func joining(ctx context.Context, change func(i int, cfg *config), by ...int) (j joined, err error) {
 	c := newCluster(ctx, 4)
-	c.w.genesis.Keys = c.w.genesis.Keys[:3]
+	c.w.Genesis.Keys = c.w.Genesis.Keys[:3]
 	err = scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for i := range 3 {
 			if err := c.start(ctx, s, i, func(cfg *config) { snapshots(cfg); change(i, cfg) }); err != nil {

@@ -34,7 +34,7 @@ func (w world) loner(ctx context.Context, s *registry.Scope, dir string, change 
 	if err != nil {
 		return nil, err
 	}
-	w.genesis.Start, w.genesis.SlotLength = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), 20*time.Millisecond
+	w.Genesis.Start, w.Genesis.SlotLength = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), 20*time.Millisecond
 	cfg, err := w.config(ctx, 0)
 	if err != nil {
 		return nil, err

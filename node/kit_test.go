@@ -4,22 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 func TestMain(m *testing.M) {
@@ -36,54 +33,29 @@ type (
 	config  = node.Config[state, write]
 )
 
-func key(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)}) }
-
-func genesisOf(ctx context.Context, keys int) chain.Genesis {
-	g := chain.Genesis{Network: "test", Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: time.Second}
-	for i := range keys {
-		public := key(i).Public()
-		g.Keys = append(g.Keys, public[:])
-	}
-	return g
-}
+var key, name = nodetest.Key, nodetest.ID
 
 // world is a simulated network of nodes.
 type world struct {
-	net     *simnet.Net
-	genesis chain.Genesis
-	ended   *stm.Var[[]node.PeerEvent] // sessions between honest nodes that have ended
+	*nodetest.Cluster[state, write]
+	ended *stm.Var[[]node.PeerEvent] // sessions between honest nodes that have ended
 }
 
 func newWorld(ctx context.Context, keys int) world {
-	return world{
-		net:     simnet.New(simnet.Config{Latency: 20 * time.Millisecond, Jitter: 10 * time.Millisecond}),
-		genesis: genesisOf(ctx, keys), ended: stm.NewVar[[]node.PeerEvent](nil),
-	}
+	w := world{ended: stm.NewVar[[]node.PeerEvent](nil)}
+	setup := nodetest.Setup{Validators: keys, Net: simnet.Config{Latency: 20 * time.Millisecond, Jitter: 10 * time.Millisecond}}
+	w.Cluster = nodetest.New(ctx, setup, nodetest.Fixed(config{K: 10, Ledger: registers{}, Trace: node.Tracers{Peer: w.note}}))
+	return w
 }
 
-func name(i int) p2p.PeerID { return p2p.PeerID(fmt.Sprintf("n%d", i)) }
-
-// config is node i's, which dials the nodes given.
+// config is node i's, with its key and an empty store, which dials the nodes given.
 func (w world) config(ctx context.Context, i int, dials ...int) (config, error) {
-	return w.configAt(ctx, i, name(i), dials...)
-}
-
-// configAt is config for a node with an address of its own.
-func (w world) configAt(ctx context.Context, i int, address p2p.PeerID, dials ...int) (config, error) {
-	ledger := peers.NewLedger(peers.Config{})
-	shielded := context.WithoutCancel(ctx)
-	at, err := w.net.Join(ctx, name(i), simnet.NodeConfig{Address: address, Refuse: func(p p2p.PeerID) bool {
-		refused, _ := stm.Query(shielded, func(tx *stm.Tx) bool { return ledger.Refused(tx, p) })
-		return refused
-	}})
-	cfg := config{
-		Genesis: w.genesis, K: 10, Ledger: registers{}, Store: store.NewMemory(), Network: at, Peers: ledger, Key: key(i),
-		Trace: node.Tracers{Peer: w.note},
+	for len(w.At) <= slices.Max(append([]int{i}, dials...)) {
+		w.Add()
 	}
-	for _, j := range dials {
-		cfg.Dial = append(cfg.Dial, string(name(j)))
-	}
-	return cfg, err
+	w.Wipe(i)
+	w.At[i].Key, w.At[i].Dial = key(i), dials
+	return w.Config(ctx, i)
 }
 
 // note keeps what ended between honest nodes.
@@ -113,16 +85,12 @@ func (w world) mesh(ctx context.Context, s *registry.Scope, n int) ([]*replica, 
 // meshOf is mesh with changed configurations.
 func (w world) meshOf(ctx context.Context, s *registry.Scope, n int, change func(*config)) (nodes []*replica, err error) {
 	for i := range n {
-		var dials []int
-		for j := range i {
-			dials = append(dials, j)
-		}
-		cfg, err := w.config(ctx, i, dials...)
+		cfg, err := w.config(ctx, i, w.All()[:i]...)
 		if err != nil {
 			return nil, err
 		}
 		change(&cfg)
-		running, err := node.Start(ctx, s, cfg)
+		running, err := w.Launch(ctx, s, i, cfg)
 		if err != nil {
 			return nil, err
 		}

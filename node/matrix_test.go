@@ -22,7 +22,6 @@ import (
 	"github.com/synodkit/synod/sim/property"
 	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -31,7 +30,6 @@ import (
 // afterwards, and all must agree and go on.
 type matrix struct {
 	*stage
-	nodes    []*simnode.Node
 	accepted []write
 	disguise func(store.Store) store.Store // plants a bug; nil is none
 	at       int                           // the step of the first node's disk at which the power fails; 0 is never
@@ -68,11 +66,11 @@ func (m *member) signedOnce(ctx context.Context, h *chain.Header) error {
 		return nil
 	}
 	m.signed.Tracer()(ctx, signature{m, h.Tip()})
-	schedule, err := leaderschedule.New(m.genesis)
+	schedule, err := leaderschedule.New(m.Genesis)
 	if err != nil {
 		return err
 	}
-	least, err := m.disk.Images(ctx)[0].Open(ctx)
+	least, err := m.Disk.Images(ctx)[0].Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -99,7 +97,6 @@ func newMatrix(ctx context.Context, at int, all bool, disguise func(store.Store)
 				cfg.Store = witness{cfg.Store, m.signedOnce}
 			}
 		}
-		x.nodes = append(x.nodes, simnode.New(ctx, string(m.address), simnode.Clock{}))
 	}
 	return x
 }
@@ -107,22 +104,22 @@ func newMatrix(ctx context.Context, at int, all bool, disguise func(store.Store)
 // run lets the nodes make a chain of some blocks, with a crash at its step, and then some more. reached says whether that step came.
 func (x *matrix) run(ctx context.Context) (reached bool, err error) {
 	property.Watch(ctx, x.oneBlockASlot(), x.agreement())
-	if err := x.members[0].disk.PowerLossAt(ctx, x.at); err != nil {
+	if err := x.members[0].Disk.PowerLossAt(ctx, x.at); err != nil {
 		return false, err
 	}
 	for i, m := range x.members {
-		if err := x.nodes[i].Start(ctx, m.life); err != nil {
+		if err := x.At[i].Start(ctx, m.life); err != nil {
 			return false, err
 		}
 	}
 	defer func() {
-		for _, n := range x.nodes {
+		for _, n := range x.At {
 			err = errors.Join(err, n.Crash(ctx))
 		}
 	}()
 	err = scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("client", x.submit)
-		dark := func(tx *stm.Tx) bool { return x.at > 0 && x.members[0].disk.Steps(tx) >= x.at }
+		dark := func(tx *stm.Tx) bool { return x.at > 0 && x.members[0].Disk.Steps(tx) >= x.at }
 		if reached, err = stm.Query(ctx, func(tx *stm.Tx) bool {
 			tx.Check(dark(tx) || x.height(tx) >= 4)
 			return dark(tx)
@@ -144,9 +141,9 @@ func (x *matrix) crash(ctx context.Context) error {
 		victims = x.members
 	}
 	for i, m := range victims {
-		err := errors.Join(x.nodes[i].Crash(ctx), x.net.Drop(ctx, m.address))
+		err := errors.Join(x.At[i].Crash(ctx), x.Net.Drop(ctx, m.Address()))
 		if i > 0 {
-			err = errors.Join(err, m.disk.PowerLoss(ctx))
+			err = errors.Join(err, m.Disk.PowerLoss(ctx))
 		}
 		if err != nil {
 			return err
@@ -156,7 +153,7 @@ func (x *matrix) crash(ctx context.Context) error {
 		if err := env.Sleep(ctx, time.Duration(env.Rand(ctx).IntN(500))*time.Millisecond); err != nil {
 			return err
 		}
-		if err := x.nodes[i].Start(ctx, m.life); err != nil {
+		if err := x.At[i].Start(ctx, m.life); err != nil {
 			return err
 		}
 	}
@@ -170,7 +167,7 @@ func (x *matrix) submit(ctx context.Context) error {
 			return err
 		}
 		n := x.members[0].now.Load(ctx)
-		if up, err := stm.Query(ctx, x.nodes[0].Up); err != nil || !up || n == nil {
+		if up, err := stm.Query(ctx, x.At[0].Up); err != nil || !up || n == nil {
 			continue
 		}
 		w := write{Key: fmt.Sprint("k", i)}
@@ -190,7 +187,7 @@ func (x *matrix) settle(ctx context.Context) error {
 	}
 	err = within(ctx, time.Minute, func(ctx context.Context) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
-			for i, n := range x.nodes {
+			for i, n := range x.At {
 				if err := n.Err(tx); err != nil && !n.Up(tx) {
 					return fmt.Errorf("node %d does not come back: %w", i, err)
 				}
@@ -354,12 +351,12 @@ func (x *matrix) endure(ctx context.Context) error {
 	property.Watch(ctx, x.oneBlockASlot()) // not agreement: one that starts anew is too far behind to compare
 	return within(ctx, 10*time.Minute, func(ctx context.Context) error {
 		err := scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
-			for i := range x.nodes {
+			for i := range x.At {
 				s.Go("keeper", func(ctx context.Context) error { return x.keepUp(ctx, i) })
 			}
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(x.height(tx) >= 12 || x.keyless.Get(tx) == len(x.nodes)); return nil })
+			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(x.height(tx) >= 12 || x.keyless.Get(tx) == len(x.At)); return nil })
 		})
-		for _, n := range x.nodes {
+		for _, n := range x.At {
 			err = errors.Join(err, n.Crash(ctx))
 		}
 		return err
@@ -370,16 +367,16 @@ func (x *matrix) endure(ctx context.Context) error {
 func (x *matrix) keepUp(ctx context.Context, i int) error {
 	m, rotten := x.members[i], false
 	for {
-		if err := x.nodes[i].Start(ctx, m.life); err != nil {
+		if err := x.At[i].Start(ctx, m.life); err != nil {
 			return err
 		}
-		err := x.nodes[i].Wait(ctx)
+		err := x.At[i].Wait(ctx)
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case errors.Is(err, simdisk.ErrCorrupt):
 			plant := m.plant
-			m.disk = simdisk.New(simdisk.Config{WriteTime: time.Millisecond, SyncTime: 5 * time.Millisecond})
+			m.Disk = simdisk.New(simdisk.Config{WriteTime: time.Millisecond, SyncTime: 5 * time.Millisecond})
 			m.plant = func(ctx context.Context, s *registry.Scope, cfg *config) {
 				cfg.Key = sign.PrivateKey{}
 				plant(ctx, s, cfg)
@@ -395,7 +392,7 @@ func (x *matrix) keepUp(ctx context.Context, i int) error {
 		case errors.Is(err, syscall.EIO) || errors.Is(err, store.ErrFailed):
 			err = nil
 		}
-		if err := errors.Join(err, m.disk.Kill(ctx), x.net.Drop(ctx, m.address), env.Sleep(ctx, 100*time.Millisecond)); err != nil {
+		if err := errors.Join(err, m.Disk.Kill(ctx), x.Net.Drop(ctx, m.Address()), env.Sleep(ctx, 100*time.Millisecond)); err != nil {
 			return fmt.Errorf("node %d: %w", i, err)
 		}
 	}

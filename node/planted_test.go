@@ -80,7 +80,7 @@ func (b *board) locked(ctx context.Context, f func() error) error {
 func storm(p plant) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		s := newStage(ctx, 3)
-		s.genesis.SlotLength = 20 * time.Second
+		s.Genesis.SlotLength = 20 * time.Second
 		return s.weather(ctx, p, 2*time.Minute, s.partitions(25*time.Second),
 			scenario.Crash(scenario.Fault{Name: "crash", Every: 3 * time.Second, For: 300 * time.Millisecond}))
 	}
@@ -90,13 +90,13 @@ func storm(p plant) func(ctx context.Context) error {
 func drizzle(p plant) func(ctx context.Context) error {
 	return func(ctx context.Context) error {
 		s := newStage(ctx, 3)
-		s.genesis.SlotLength = 2 * time.Second
+		s.Genesis.SlotLength = 2 * time.Second
 		return s.weather(ctx, p, time.Minute, s.partitions(5*time.Second))
 	}
 }
 
 func (s *stage) partitions(length time.Duration) scenario.Fault {
-	return scenario.Partition(scenario.Fault{Name: "partition", Every: 10 * time.Second, For: length}, s.net, name(0), name(1), name(2))
+	return scenario.Partition(scenario.Fault{Name: "partition", Every: 10 * time.Second, For: length}, s.Net, name(0), name(1), name(2))
 }
 
 func (s *stage) weather(ctx context.Context, p plant, length time.Duration, faults ...scenario.Fault) error {
@@ -104,7 +104,7 @@ func (s *stage) weather(ctx context.Context, p plant, length time.Duration, faul
 		m.plant = p
 	}
 	x := s.scenario(length, faults...)
-	x.Liveness = &scenario.Liveness{Core: []string{"n0", "n1", "n2"}, Progress: s.height, By: 2, Within: 6 * s.genesis.SlotLength}
+	x.Liveness = &scenario.Liveness{Core: []string{"n0", "n1", "n2"}, Progress: s.height, By: 2, Within: 6 * s.Genesis.SlotLength}
 	return x.Run(ctx)
 }
 

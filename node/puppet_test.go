@@ -37,11 +37,11 @@ func (w world) puppet(ctx context.Context, table map[string]say) (*puppet, error
 
 // puppetAs is puppet with another identity, which begins with evil.
 func (w world) puppetAs(ctx context.Context, id p2p.PeerID, table map[string]say) (*puppet, error) {
-	at, err := w.net.Join(ctx, id, simnet.NodeConfig{})
+	at, err := w.Net.Join(ctx, id, simnet.NodeConfig{})
 	if err != nil {
 		return nil, err
 	}
-	shake := handshake.Config{Network: w.genesis.Network, Genesis: w.genesis.Hash(), Versions: []uint16{4}}
+	shake := handshake.Config{Network: w.Genesis.Network, Genesis: w.Genesis.Hash(), Versions: []uint16{4}}
 	if _, err := at.Connect(ctx, string(name(0))); err != nil {
 		return nil, err
 	}

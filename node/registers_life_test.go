@@ -50,7 +50,7 @@ func TestPoolsConverge(t *testing.T) {
 				if err := c.load(ctx, "parted", 20); err != nil {
 					return err
 				}
-				if err := c.w.net.Heal(ctx); err != nil {
+				if err := c.w.Net.Heal(ctx); err != nil {
 					return err
 				}
 				if err := until(ctx, "all pools hold all", func(tx *stm.Tx) bool {
@@ -102,7 +102,7 @@ func (c *cluster) restarted(ctx context.Context, keep bool) error {
 				return err
 			}
 		}
-		before := c.stores[last]
+		before := c.w.At[last].Memory
 		err := scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 			if err := c.start(ctx, s, last, mute); err != nil {
 				return err
@@ -113,7 +113,7 @@ func (c *cluster) restarted(ctx context.Context, keep bool) error {
 			if err := c.part(ctx, last); err != nil {
 				return err
 			}
-			before = c.stores[last].Reopen()
+			before = c.w.At[last].Memory.Reopen()
 			for v := range uint64(5) { // each depends on the one before
 				if err := c.write(ctx, last, write{Key: "journal", Version: v, Value: fmt.Sprint(v)}); err != nil {
 					return err
@@ -125,9 +125,9 @@ func (c *cluster) restarted(ctx context.Context, keep bool) error {
 			return err
 		}
 		if !keep {
-			c.stores[last] = before
+			c.w.At[last].Memory = before
 		}
-		if err := c.w.net.Heal(ctx); err != nil {
+		if err := c.w.Net.Heal(ctx); err != nil {
 			return err
 		}
 		if err := c.start(ctx, s, last, mute); err != nil {
@@ -205,7 +205,7 @@ func TestTightPools(t *testing.T) {
 	for seed := range uint64(long.N(3, 150)) {
 		r := sim.Run(seed, func(ctx context.Context) error {
 			c := newCluster(ctx, 3)
-			c.w.genesis.Keys, c.pace = c.w.genesis.Keys[:1], 50*time.Millisecond
+			c.w.Genesis.Keys, c.pace = c.w.Genesis.Keys[:1], 50*time.Millisecond
 			return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
 				for i := range c.nodes {
 					if err := c.start(ctx, s, i, func(cfg *config) {
@@ -262,7 +262,7 @@ func TestConflict(t *testing.T) {
 			}); err != nil {
 				return err
 			}
-			if err := c.w.net.Heal(ctx); err != nil {
+			if err := c.w.Net.Heal(ctx); err != nil {
 				return err
 			}
 			if _, err := agree(ctx, c.nodes, 5); err != nil {

@@ -44,7 +44,7 @@ func (c *cluster) partitioned(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := c.w.net.Heal(ctx); err != nil {
+		if err := c.w.Net.Heal(ctx); err != nil {
 			return err
 		}
 		if err := c.load(ctx, "healed", 10); err != nil {
@@ -137,8 +137,8 @@ func TestRegistersReturned(t *testing.T) {
 // TestRegistersProduction carries writes on goroutines and the wall clock.
 func TestRegistersProduction(t *testing.T) {
 	c := newCluster(t.Context(), 3)
-	c.w.net = simnet.New(simnet.Config{Latency: time.Millisecond})
-	c.w.genesis.SlotLength, c.pace = 100*time.Millisecond, 20*time.Millisecond
+	c.w.Net = simnet.New(simnet.Config{Latency: time.Millisecond})
+	c.w.Genesis.SlotLength, c.pace = 100*time.Millisecond, 20*time.Millisecond
 	require.NoError(t, scoped(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		if err := c.startAll(ctx, s, nil); err != nil {
 			return err

@@ -58,8 +58,8 @@ func TestConverge(t *testing.T) {
 func TestConvergeProduction(t *testing.T) {
 	require.NoError(t, scoped(t.Context(), func(ctx context.Context, s *registry.Scope) error {
 		w := newWorld(ctx, 2)
-		w.net = simnet.New(simnet.Config{Latency: time.Millisecond}) // a block must travel in less than a slot
-		w.genesis.SlotLength = 100 * time.Millisecond
+		w.Net = simnet.New(simnet.Config{Latency: time.Millisecond}) // a block must travel in less than a slot
+		w.Genesis.SlotLength = 100 * time.Millisecond
 		nodes, err := w.mesh(ctx, s, 2)
 		if err != nil {
 			return err

@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/property"
@@ -33,7 +33,7 @@ type signature struct {
 }
 
 // String is who and what.
-func (s signature) String() string { return fmt.Sprintf("%v by %s", s.at, s.by.address) }
+func (s signature) String() string { return fmt.Sprintf("%v by %s", s.at, s.by.Address()) }
 
 // twice reports whether two blocks are of one slot and one leader.
 func (s signature) twice(o signature) bool {
@@ -43,11 +43,11 @@ func (s signature) twice(o signature) bool {
 // member is a node of a stage.
 type member struct {
 	*stage
-	i       int        // whose key and identity it has
-	address p2p.PeerID // which is its name too
-	disk    *simdisk.Disk
-	now     *stm.Var[*replica]  // of its present life, or the last
-	shown   *stm.Var[chain.Tip] // the newest that anybody could see of it
+	*nodetest.Machine
+	number int                 // of the machine
+	i      int                 // whose key and identity it has
+	now    *stm.Var[*replica]  // of its present life, or the last
+	shown  *stm.Var[chain.Tip] // the newest that anybody could see of it
 
 	plant   plant // may be nil
 	traitor bool  // it promises nothing
@@ -62,8 +62,15 @@ func newStage(ctx context.Context, n int) *stage {
 }
 
 func (s *stage) add(i int, address p2p.PeerID) *member {
+	number := len(s.members)
+	if number == len(s.At) {
+		s.Add()
+	}
+	at := s.At[number]
+	at.ID, at.Key, at.Link.Address = name(i), key(i), address
+	at.Disk = simdisk.New(simdisk.Config{WriteTime: time.Millisecond, SyncTime: 5 * time.Millisecond})
 	m := &member{
-		stage: s, i: i, address: address, disk: simdisk.New(simdisk.Config{WriteTime: time.Millisecond, SyncTime: 5 * time.Millisecond}),
+		stage: s, Machine: at, number: number, i: i,
 		now: stm.NewVar[*replica](nil).Label(string(address)), shown: stm.NewVar(chain.Tip{}),
 	}
 	s.members = append(s.members, m)
@@ -76,10 +83,10 @@ type plant = func(ctx context.Context, s *registry.Scope, cfg *config)
 // others are the addresses that a node dials. Of twins, one half of the nodes dials the one, the other half the other.
 func (m *member) others() (addresses []string) {
 	for _, o := range m.members {
-		twin := o.address != name(o.i)
+		twin := o.Address() != name(o.i)
 		has := slices.ContainsFunc(m.members, func(t *member) bool { return t.i == o.i && t != o })
 		if o.i != m.i && (!has || twin == (m.i%2 == 1)) {
-			addresses = append(addresses, string(o.address))
+			addresses = append(addresses, string(o.Address()))
 		}
 	}
 	return addresses
@@ -87,16 +94,12 @@ func (m *member) others() (addresses []string) {
 
 // life is one life of the node.
 func (m *member) life(ctx context.Context) error {
-	disk, err := m.disk.Open(ctx)
+	cfg, err := m.Config(ctx, m.number)
 	if err != nil {
 		return err
 	}
-	cfg, err := m.configAt(ctx, m.i, m.address)
-	if err != nil {
-		return err
-	}
-	cfg.Dial, cfg.Store, cfg.Mempool = m.others(), disk, tight // a node that starts often is to start fast
-	cfg.K = 50                                                 // more blocks than are made during two partitions with little between them
+	cfg.Dial, cfg.Mempool = m.others(), tight // a node that starts often is to start fast
+	cfg.K = 50                                // more blocks than are made during two partitions with little between them
 	note := m.signed.Tracer()
 	cfg.Trace.Forger = func(ctx context.Context, e leaderschedule.Event) {
 		if e.Block != (chain.Tip{}) {
@@ -107,7 +110,7 @@ func (m *member) life(ctx context.Context) error {
 		if m.plant != nil {
 			m.plant(ctx, s, &cfg)
 		}
-		n, err := node.Start(ctx, s, cfg)
+		n, err := m.Launch(ctx, s, m.number, cfg)
 		if err != nil {
 			return err
 		}
@@ -119,7 +122,7 @@ func (m *member) life(ctx context.Context) error {
 func (m *member) watch(ctx context.Context, n *replica) error {
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		if now, was := n.Tip(tx), m.shown.Get(tx); now.BlockNo < was.BlockNo {
-			return fmt.Errorf("%w: %s has shown %v and comes back with %v", errLost, m.address, was, now)
+			return fmt.Errorf("%w: %s has shown %v and comes back with %v", errLost, m.Address(), was, now)
 		}
 		m.now.Set(tx, n)
 		return nil
@@ -143,8 +146,8 @@ func (s *stage) scenario(length time.Duration, faults ...scenario.Fault) scenari
 		Properties: []property.Property{s.oneBlockASlot(), s.agreement()},
 	}
 	for _, m := range s.members {
-		x.Nodes = append(x.Nodes, scenario.Node{Name: string(m.address), Run: m.life, Crash: func(ctx context.Context) error {
-			return errors.Join(m.disk.PowerLoss(ctx), m.net.Drop(ctx, m.address))
+		x.Nodes = append(x.Nodes, scenario.Node{Name: string(m.Address()), Run: m.life, Crash: func(ctx context.Context) error {
+			return errors.Join(m.PowerLoss(ctx), m.Net.Drop(ctx, m.Address()))
 		}})
 	}
 	return x

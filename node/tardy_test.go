@@ -91,7 +91,7 @@ func spread(t *testing.T, delay time.Duration) (took []time.Duration, bytes bloc
 					}
 					return nil
 				})
-				took = append(took, env.Now(ctx).Sub(w.genesis.SlotStart(chain.Slot(h))))
+				took = append(took, env.Now(ctx).Sub(w.Genesis.SlotStart(chain.Slot(h))))
 			}
 			for _, n := range all {
 				sum, _ := stm.Query(ctx, n.Bodies().Account)

@@ -25,7 +25,7 @@ func (s *stage) betrayed(ctx context.Context, seen property.Property, faults ...
 	x.Liveness = &scenario.Liveness{Progress: s.height, By: 3, Within: time.Minute}
 	for _, m := range s.members {
 		if !m.traitor {
-			x.Liveness.Core = append(x.Liveness.Core, string(m.address))
+			x.Liveness.Core = append(x.Liveness.Core, string(m.Address()))
 		}
 	}
 	return x.Run(ctx)
@@ -41,7 +41,7 @@ func (s *stage) accused(tx *stm.Tx, whom func(m *member) bool) error {
 		for _, v := range n.Violations(tx) {
 			for _, o := range s.members {
 				if v.Peer == name(o.i) && whom(o) {
-					return fmt.Errorf("%s accuses %w", m.address, v)
+					return fmt.Errorf("%s accuses %w", m.Address(), v)
 				}
 			}
 		}
@@ -59,7 +59,7 @@ func twins(known bool) func(ctx context.Context) error {
 		return s.betrayed(ctx, property.Sometimes("a slot has two blocks", func(tx *stm.Tx) bool {
 			all := s.signed.All(tx)
 			return len(all) > 1 && all[len(all)-1].twice(all[len(all)-2])
-		}), scenario.Partition(scenario.Fault{Name: "partition", Every: 5 * time.Second, For: 3 * time.Second}, s.net, name(0), name(1), name(2), name(3), "n3 again"))
+		}), scenario.Partition(scenario.Fault{Name: "partition", Every: 5 * time.Second, For: 3 * time.Second}, s.Net, name(0), name(1), name(2), name(3), "n3 again"))
 	}
 }
 

@@ -233,7 +233,7 @@ func TestDialsArePaced(t *testing.T) {
 // TestMismatchDisconnects: who is of another network is not kept connected.
 func TestMismatchDisconnects(t *testing.T) {
 	require.NoError(t, alone(t, nothing, func(ctx context.Context, w world, n *replica) error {
-		w.genesis.Network = "other"
+		w.Genesis.Network = "other"
 		p, err := w.puppet(ctx, nil)
 		if err != nil {
 			return err

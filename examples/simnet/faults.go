@@ -23,7 +23,7 @@ func (w *world) faults() (out []scenario.Fault) {
 		for _, m := range w.machines {
 			all = append(all, m.name())
 		}
-		out = append(out, scenario.Partition(of("partition", w.partition), w.net, all...))
+		out = append(out, scenario.Partition(of("partition", w.partition), w.cluster.Net, all...))
 	}
 	return out
 }
@@ -32,7 +32,7 @@ func (w *world) faults() (out []scenario.Fault) {
 func (w *world) properties() []property.Property {
 	return []property.Property{property.Holds("no honest node is accused", func(tx *stm.Tx) error {
 		for _, m := range w.machines {
-			if n := m.node.Get(tx); n != nil && len(n.Violations(tx)) > 0 {
+			if n := m.node(tx); n != nil && len(n.Violations(tx)) > 0 {
 				return fmt.Errorf("%s accuses: %w", m.name(), n.Violations(tx)[0])
 			}
 		}
@@ -42,9 +42,9 @@ func (w *world) properties() []property.Property {
 
 // common is the number of the newest block while it is the newest of all nodes, else 0.
 func (w *world) common(tx *stm.Tx) int {
-	first := w.machines[0].node.Get(tx)
+	first := w.machines[0].node(tx)
 	for _, m := range w.machines {
-		if n := m.node.Get(tx); first == nil || n == nil || n.Tip(tx) != first.Tip(tx) {
+		if n := m.node(tx); first == nil || n == nil || n.Tip(tx) != first.Tip(tx) {
 			return 0
 		}
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
-	"github.com/synodkit/synod/examples/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )

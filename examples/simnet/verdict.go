@@ -18,21 +18,21 @@ type outcome struct {
 
 // outcome reads all nodes at one moment, the last of the run. An error says what is not as it must be.
 func (w *world) outcome(tx *stm.Tx) (o outcome, err error) {
-	first := w.machines[0].node.Get(tx)
+	first := w.machines[0].node(tx)
 	lowest := first.Tip(tx).BlockNo
 	for _, m := range w.machines {
-		n := m.node.Get(tx)
+		n := m.node(tx)
 		lowest = min(lowest, n.Tip(tx).BlockNo)
 		o.Rollbacks += m.before + n.Rollbacks(tx)
 	}
 	o.Blocks = uint64(lowest)
 	for _, m := range w.machines {
-		if at(tx, m.node.Get(tx), lowest) != at(tx, first, lowest) {
+		if at(tx, m.node(tx), lowest) != at(tx, first, lowest) {
 			return o, fmt.Errorf("%s and %s have different blocks %d", m.name(), w.machines[0].name(), lowest)
 		}
 	}
 	for _, x := range w.wallets {
-		n := x.at.node.Get(tx)
+		n := x.at.node(tx)
 		o.Accepted += x.promised.Get(tx)
 		o.OnChain += n.Selection(tx).State.Account(x.address).Next
 		if _, err := x.known(tx, n); err != nil {

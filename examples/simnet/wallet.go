@@ -62,7 +62,7 @@ func (w *world) trade(ctx context.Context, i int, mean time.Duration) error {
 func (x *wallet) pay(ctx context.Context, to coin.Address) error {
 	var n *core.Node
 	nonce, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
-		n = x.at.node.Get(tx)
+		n = x.at.node(tx)
 		tx.Check(n != nil)
 		return x.known(tx, n)
 	})

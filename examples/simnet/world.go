@@ -8,9 +8,13 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
-	"github.com/synodkit/synod/examples/testnet/home"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/sim/scenario"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
@@ -20,11 +24,8 @@ import (
 // world is a simulated network: what outlives its nodes' lives.
 type world struct {
 	options
-	entry    catalog.Entry
-	home     home.Home
 	genesis  chain.Hash
-	core     core.Config // what all nodes have in common
-	net      *simnet.Net
+	cluster  *nodetest.Cluster[coin.State, coin.Transfer]
 	machines []*machine
 	wallets  []*wallet
 	start    time.Time
@@ -41,25 +42,39 @@ const (
 
 func newWorld(ctx context.Context, o options) (*world, error) {
 	w := &world{options: o, start: env.Now(ctx)}
-	var err error
-	if w.entry, err = o.protocol(); err != nil {
+	entry, err := o.protocol()
+	if err != nil {
 		return nil, err
 	}
-	if w.home, err = home.New(home.Params{Nodes: o.nodes, Slot: o.slot, Start: w.start, Seed: &o.seed}); err != nil {
+	h, err := home.New(home.Params{
+		Nodes: o.nodes, Slot: o.slot, Start: w.start, Seed: &o.seed,
+		Ledger: func(g chain.Genesis, accounts []sign.PublicKey) ([]byte, error) {
+			return core.Spec().Genesis(spec.Setup{Genesis: g, Accounts: accounts})
+		},
+	})
+	if err != nil {
 		return nil, err
 	}
-	w.genesis = w.home.Genesis.Hash()
-	if w.core, err = core.NewConfig(w.home.Genesis); err != nil {
+	common, err := core.NewConfig(h.Genesis)
+	if err != nil {
 		return nil, err
 	}
-	w.net = simnet.New(simnet.Config{Delay: w.delay(), IdleTimeout: idleTimeout})
-	for i := range o.nodes {
-		w.machines = append(w.machines, &machine{
-			world: w, number: i, disk: simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync}),
-			node: stm.NewVar[*core.Node](nil).Label("running " + string(nodeName(i))),
-		})
+	w.cluster = nodetest.New(ctx, nodetest.Setup{
+		Validators: o.nodes, Engine: entry.Engine,
+		Net: simnet.Config{Delay: w.delay(), IdleTimeout: idleTimeout}, Disk: &simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync},
+	}, nodetest.Fixed(common))
+	w.cluster.Genesis, w.genesis = h.Genesis, h.Genesis.Hash()
+	if o.plant != nil {
+		w.cluster.Tune = func(_ int, cfg *core.Config, engine *catalog.EngineConfig) {
+			cfg.Store = o.plant(cfg.Store)
+			engine.Store = cfg.Store
+		}
 	}
-	for i, key := range w.home.Load {
+	for i, m := range w.cluster.At {
+		m.ID, m.Key, m.Dial = nodeName(i), h.Nodes[i].Leader, dials(i, o.nodes, o.neighbours)
+		w.machines = append(w.machines, &machine{world: w, number: i})
+	}
+	for i, key := range h.Load {
 		w.wallets = append(w.wallets, newWallet(w.machines[i%o.nodes], key))
 	}
 	return w, nil

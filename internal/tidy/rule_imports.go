@@ -124,7 +124,7 @@ func helperRule() Rule {
 				return
 			}
 			eachImport(f, func(spec *ast.ImportSpec, imp string) {
-				if dep, ok := p.Tree.own(imp); ok && isTestHelper(dep) {
+				if dep, ok := p.Tree.own(imp); ok && isTestHelper(dep) && !p.Allows(f, dep) {
 					p.Report(f, spec.Pos(), "production code imports the test package %s: import it in a _test.go file", dep)
 				}
 			})

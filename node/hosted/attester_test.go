@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
@@ -20,8 +21,8 @@ import (
 
 // proves checks that a client gets from the genesis to a node's tip, and returns that client.
 func (c *cluster) proves(i int) *light.Client {
-	client, tip := c.lightClient(light.Config{Source: c.node(i)}), query(c, c.node(i).Tip)
-	got, err := client.Verify(c.ctx, tip.BlockNo)
+	client, tip := c.lightClient(light.Config{Source: c.Node(i)}), c.Tip(i)
+	got, err := client.Verify(c.Ctx, tip.BlockNo)
 	c.NoError(err)
 	c.Equal(tip, got.Block.Header.Tip())
 	return client
@@ -51,51 +52,51 @@ func onlyLong(t *testing.T) {
 // A node joins a pruned chain in the middle of an epoch, restarts at once, and replaces a validator.
 func TestDAGStateSyncAndLightClient(t *testing.T) {
 	simulate(t, sample("mysticeti", dags), func(c *cluster) {
-		c.genesis.Keys = c.genesis.Keys[:long.N(1, validators)]
-		first := []int{0, 1, 2, 3}[:len(c.genesis.Keys)]
-		c.tune = func(i int, cfg *config, h *hosted.Config) { cfg.Retain, h.Key, h.Standby = 8, key(i), true }
-		c.start(first...)
-		c.reach(1, 0)
+		c.Genesis.Keys = c.Genesis.Keys[:long.N(1, validators)]
+		first := []int{0, 1, 2, 3}[:len(c.Genesis.Keys)]
+		c.Tune = func(i int, cfg *config, h *hosted.Config) { cfg.Retain, h.Key, h.Standby = 8, key(i), true }
+		c.Start(first...)
+		c.Reach(1, 0)
 		c.send(0, 5, coin.Transfer{To: address(9), Amount: 77})
-		c.reach(18, 0)
-		_, err := c.node(0).Chain().BlockAt(c.ctx, 1)
+		c.Reach(18, 0)
+		_, err := c.Node(0).Chain().BlockAt(c.Ctx, 1)
 		c.ErrorIs(err, chainsel.ErrNotFound)
 
-		c.at[4].join, c.at[4].dial = true, first
-		c.start(4)
-		c.reach(1, 4)
-		c.crash(4)
-		c.start(4)
-		c.reach(20, 4)
-		c.EqualValues(77, query(c, c.node(4).Selection).State.Account(address(9)).Balance)
+		c.At[4].Join, c.At[4].Dial = true, first
+		c.Start(4)
+		c.Reach(1, 4)
+		c.Crash(4)
+		c.Start(4)
+		c.Reach(20, 4)
+		c.EqualValues(77, nodetest.Query(c, c.Node(4).Selection).State.Account(address(9)).Balance)
 		c.send(4, 4, coin.Transfer{Kind: coin.Bond, Amount: 9000})
 		c.send(4, 0, coin.Transfer{Kind: coin.Unbond, Amount: 1000})
 		c.weighs(4, 0, 0)
 		c.proves(4)
-		c.crash(first...)
-		c.reach(c.height(4)+2, 4)
-		c.ElementsMatch(query(c, c.node(4).Epoch).Validators, c.proves(4).Trust().Validators)
+		c.Crash(first...)
+		c.Reach(c.Height(4)+2, 4)
+		c.ElementsMatch(nodetest.Query(c, c.Node(4).Epoch).Validators, c.proves(4).Trust().Validators)
 
-		c.at[5].join, c.at[5].dial = true, []int{4}
-		c.start(5)
-		c.reach(c.height(4)+1, 5)
+		c.At[5].Join, c.At[5].Dial = true, []int{4}
+		c.Start(5)
+		c.Reach(c.Height(4)+1, 5)
 		c.proves(5)
-		c.unblamed(4, 5)
+		c.Unblamed(4, 5)
 	})
 }
 
 // Node 4 hears only validator 0, which needs another's attestation, and validator 3 forges them.
 func TestDAGProofsCannotBeForged(t *testing.T) {
 	simulate(t, sample("mysticeti", dags), func(c *cluster) {
-		c.at[4].dial = []int{0}
-		c.engine = func(i int, e *node.Engine) {
+		c.At[4].Dial = []int{0}
+		c.BeforeStart = func(i int, cfg *config) {
 			if public := key(1).Public(); i == 3 {
-				attestationSession(e).Serve = answering(append(public[:], make([]byte, 64)...))
+				attestationSession(cfg.Engine).Serve = answering(append(public[:], make([]byte, 64)...))
 			}
 		}
-		c.start(0, 1, 2, 3, 4)
-		c.reach(5, 4)
-		source, trust := c.node(4), c.proves(4).Trust()
+		c.Start(0, 1, 2, 3, 4)
+		c.Reach(5, 4)
+		source, trust := c.Node(4), c.proves(4).Trust()
 		c.Positive(trust.Changes)
 		all := forgeries()
 		all["one signer"] = func(x *light.Certificate) error { x.Proof = x.Proof[:96]; return nil }
@@ -105,13 +106,13 @@ func TestDAGProofsCannotBeForged(t *testing.T) {
 		all["flipped bit"] = func(x *light.Certificate) error { x.Proof[len(x.Proof)-9] ^= 1; return nil }
 		for name, forge := range all {
 			own := func(x *light.Certificate) error { x.Proof = slices.Clone(x.Proof); return forge(x) }
-			_, err := c.lightClient(light.Config{Source: tampering{Source: source, block: own}, Trust: &trust}).Verify(c.ctx, 5)
+			_, err := c.lightClient(light.Config{Source: tampering{Source: source, block: own}, Trust: &trust}).Verify(c.Ctx, 5)
 			c.ErrorIs(err, light.ErrForged, name)
-			_, err = c.lightClient(light.Config{Source: tampering{Source: source, transition: own}}).Verify(c.ctx, 5)
+			_, err = c.lightClient(light.Config{Source: tampering{Source: source, transition: own}}).Verify(c.Ctx, 5)
 			c.ErrorIs(err, light.ErrForged, name)
 		}
 		hiding := tampering{Source: source, transition: func(*light.Certificate) error { return light.ErrNotFound }}
-		_, err := c.lightClient(light.Config{Source: hiding}).Verify(c.ctx, 5)
+		_, err := c.lightClient(light.Config{Source: hiding}).Verify(c.Ctx, 5)
 		c.ErrorIs(err, light.ErrForged, "the keys are the same, but not the epoch")
 	})
 }
@@ -121,22 +122,22 @@ func TestDAGProofsSurvivePowerLoss(t *testing.T) {
 	onlyLong(t)
 	simulate(t, dags, func(c *cluster) {
 		c.slots(time.Second, 1)
-		c.tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain = 12 }
-		c.start(0, 1, 2, 3)
-		c.reach(1, 0)
-		random := env.Rand(c.ctx)
+		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain = 12 }
+		c.Start(0, 1, 2, 3)
+		c.Reach(1, 0)
+		random := env.Rand(c.Ctx)
 		for nonce := range uint64(10) {
 			c.send(0, 1, coin.Transfer{Kind: coin.Bond, Amount: 1, Nonce: nonce})
-			c.reach(c.height(0)+chain.BlockNo(random.IntN(3)), 0)
-			c.sleep(time.Duration(random.IntN(150)) * time.Millisecond)
-			victims, height := random.Perm(validators)[:1+random.IntN(validators)], c.height(0)
-			c.crash(victims...)
-			c.start(victims...)
-			c.reach(height, 0, 1, 2, 3)
+			c.Reach(c.Height(0)+chain.BlockNo(random.IntN(3)), 0)
+			c.Sleep(time.Duration(random.IntN(150)) * time.Millisecond)
+			victims, height := random.Perm(validators)[:1+random.IntN(validators)], c.Height(0)
+			c.Crash(victims...)
+			c.Start(victims...)
+			c.Reach(height, 0, 1, 2, 3)
 		}
-		c.at[4].join = true
-		c.start(4)
-		c.reach(c.height(0)+3, 4)
+		c.At[4].Join = true
+		c.Start(4)
+		c.Reach(c.Height(0)+3, 4)
 		for i := range 5 {
 			c.Greater(c.proves(i).Trust().Changes, uint64(5))
 		}
@@ -147,18 +148,18 @@ func TestDAGProofsSurvivePowerLoss(t *testing.T) {
 func TestDAGProofsResumeAfterAGap(t *testing.T) {
 	onlyLong(t)
 	simulate(t, "mysticeti", func(c *cluster) {
-		c.genesis.Keys, c.at[4].dial = c.genesis.Keys[:1], []int{0}
-		c.tune = func(i int, cfg *config, _ *hosted.Config) { cfg.Retain = 8 - 2*i }
-		c.engine = func(_ int, e *node.Engine) { attestationSession(e).Serve = answering(nil) }
-		c.start(0, 4)
-		c.reach(40, 4)
-		_, err := c.node(4).Certificate(c.ctx, 0)
+		c.Genesis.Keys, c.At[4].Dial = c.Genesis.Keys[:1], []int{0}
+		c.Tune = func(i int, cfg *config, _ *hosted.Config) { cfg.Retain = 8 - 2*i }
+		c.BeforeStart = func(_ int, cfg *config) { attestationSession(cfg.Engine).Serve = answering(nil) }
+		c.Start(0, 4)
+		c.Reach(40, 4)
+		_, err := c.Node(4).Certificate(c.Ctx, 0)
 		c.ErrorIs(err, light.ErrNotFound)
-		c.crash(0)
-		c.engine = func(int, *node.Engine) {}
-		c.start(0)
+		c.Crash(0)
+		c.BeforeStart = nil
+		c.Start(0)
 		for height := chain.BlockNo(50); height <= 450; height += 50 {
-			c.reach(height, 4)
+			c.Reach(height, 4)
 		}
 		c.Positive(c.proves(4).Trust().Changes)
 	})
@@ -167,17 +168,12 @@ func TestDAGProofsResumeAfterAGap(t *testing.T) {
 func TestDAGDiskUseIsFlat(t *testing.T) {
 	onlyLong(t)
 	simulate(t, dags, func(c *cluster) {
-		c.tune = retain
-		c.start(0, 1, 2, 3)
+		c.Tune = retain
+		c.Start(0, 1, 2, 3)
 		peak := func(from chain.BlockNo) (most int) {
 			for height := from; height < from+16; height++ {
-				c.reach(height, 0)
-				size := 0
-				for e, err := range c.at[0].store.Scan(nil, nil) {
-					c.NoError(err)
-					size += len(e.Key) + len(e.Value)
-				}
-				most = max(most, size)
+				c.Reach(height, 0)
+				most = max(most, c.StoredBytes(0))
 			}
 			return most
 		}

@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/stm"
@@ -36,8 +37,8 @@ func (l drifting) StateRoot(s coin.State) chain.Hash {
 
 // follower returns a validator that does not lead.
 func (c *cluster) follower() int {
-	c.reach(1, 0, 1, 2, 3)
-	if query(c, c.node(3).Forged) > 0 {
+	c.Reach(1, 0, 1, 2, 3)
+	if nodetest.Query(c, c.Node(3).Forged) > 0 {
 		return 2
 	}
 	return 3
@@ -45,29 +46,29 @@ func (c *cluster) follower() int {
 
 func TestDivergedNodeStopsAndResumes(t *testing.T) {
 	simulate(t, sample("tendermint raft leaderschedule", every), func(c *cluster) {
-		c.start(0, 1, 2, 3)
-		faulty, fixed := []int{c.follower(), 4}, c.tune
-		c.crash(faulty...)
-		c.tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Ledger = drifting{cfg.Ledger.(coin.Ledger)} }
-		c.start(faulty...)
-		c.reach(4, faulty...)
+		c.Start(0, 1, 2, 3)
+		faulty, fixed := []int{c.follower(), 4}, c.Tune
+		c.Crash(faulty...)
+		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Ledger = drifting{cfg.Ledger.(coin.Ledger)} }
+		c.Start(faulty...)
+		c.Reach(4, faulty...)
 		c.send(0, 5, coin.Transfer{To: address(9), Amount: 1})
 		for _, i := range faulty {
 			var differs *ledger.RootError
-			c.ErrorIs(c.ended(i), node.ErrDiverged)
-			c.ErrorAs(c.ended(i), &differs)
-			c.reach(differs.Height, 0)
-			b, err := c.node(0).Chain().BlockAt(c.ctx, differs.Height)
+			c.ErrorIs(c.Ended(i), node.ErrDiverged)
+			c.ErrorAs(c.Ended(i), &differs)
+			c.Reach(differs.Height, 0)
+			b, err := c.Node(0).Chain().BlockAt(c.Ctx, differs.Height)
 			c.NoError(err)
 			c.True(bytes.Contains(b.Body, differs.Block[:]))
 			c.Equal(differs.Block[0]^1, differs.Local[0])
 		}
-		c.crash(faulty...)
-		c.tune = fixed
-		c.start(faulty...)
-		c.reach(c.height(0)+3, faulty...)
-		c.await(4, "the payment", func(tx *stm.Tx, n *replica) bool { return n.Selection(tx).State.Account(address(9)).Balance == 1 })
-		c.unblamed(0, 1)
+		c.Crash(faulty...)
+		c.Tune = fixed
+		c.Start(faulty...)
+		c.Reach(c.Height(0)+3, faulty...)
+		c.Await(4, "the payment", func(tx *stm.Tx, n *replica) bool { return n.Selection(tx).State.Account(address(9)).Balance == 1 })
+		c.Unblamed(0, 1)
 	})
 }
 
@@ -88,22 +89,22 @@ func (l watched) Apply(s coin.State, b chain.Block) (coin.State, error) {
 func TestLocalFailureIsNoVerdict(t *testing.T) {
 	simulate(t, sample("jolteon leaderschedule", every), func(c *cluster) {
 		var failing [validators]error
-		c.tune = func(i int, cfg *config, _ *hosted.Config) {
+		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
 			cfg.Ledger = watched{cfg.Ledger.(coin.Ledger), func(chain.Block) error { return failing[i] }}
 		}
-		c.start(0, 1, 2, 3)
-		c.reach(1, 0, 1, 2, 3)
+		c.Start(0, 1, 2, 3)
+		c.Reach(1, 0, 1, 2, 3)
 		for i := range validators {
-			_, err := c.node(i).Pool().Submit(c.ctx, coin.Sign(key(i), c.genesis.Hash(), coin.Transfer{To: address(9), Amount: 1, Fee: 1}).Bytes())
+			_, err := c.Node(i).Pool().Submit(c.Ctx, coin.Sign(key(i), c.Genesis.Hash(), coin.Transfer{To: address(9), Amount: 1, Fee: 1}).Bytes())
 			c.NoError(err)
 			failing[i] = fmt.Errorf("%w: read error", ledger.ErrLocal)
-			c.ErrorIs(c.ended(i), ledger.ErrLocal)
-			c.NotErrorIs(c.ended(i), chainsel.ErrInvalid)
-			c.NoError(c.at[i].warnings)
-			c.crash(i)
+			c.ErrorIs(c.Ended(i), ledger.ErrLocal)
+			c.NotErrorIs(c.Ended(i), chainsel.ErrInvalid)
+			c.NoError(c.At[i].Warned())
+			c.Crash(i)
 			failing[i] = nil
-			c.start(i)
-			c.await(i, "the payment", func(tx *stm.Tx, n *replica) bool {
+			c.Start(i)
+			c.Await(i, "the payment", func(tx *stm.Tx, n *replica) bool {
 				return n.Selection(tx).State.Account(address(9)).Balance > uint64(i)
 			})
 		}
@@ -114,17 +115,17 @@ func TestBlocksFollowAsFastAsConsensusAllows(t *testing.T) {
 	simulate(t, decided, func(c *cluster) {
 		c.slots(time.Millisecond, 1e6)
 		executed, events := map[chain.Hash]int{}, 0
-		c.tune = func(i int, cfg *config, h *hosted.Config) {
+		c.Tune = func(i int, cfg *config, h *hosted.Config) {
 			if h.Timeout = 5 * time.Second; i == 0 {
 				cfg.Ledger = watched{cfg.Ledger.(coin.Ledger), func(b chain.Block) error { executed[b.Header.Hash()]++; return nil }}
 				cfg.Trace.Consensus = func(context.Context, host.Event) { events++ }
 			}
 		}
-		c.start(0, 1, 2, 3)
-		c.reach(3, 0)
-		since := env.Now(c.ctx)
-		c.reach(23, 0)
-		c.Less(env.Now(c.ctx).Sub(since)/20, 70*time.Millisecond, "a few message delays of 10 ms")
+		c.Start(0, 1, 2, 3)
+		c.Reach(3, 0)
+		since := env.Now(c.Ctx)
+		c.Reach(23, 0)
+		c.Less(env.Now(c.Ctx).Sub(since)/20, 70*time.Millisecond, "a few message delays of 10 ms")
 		c.Equal(1, slices.Max(slices.Collect(maps.Values(executed))), "executions of a block")
 		c.Positive(events)
 	})
@@ -144,32 +145,32 @@ func TestWrongClockDoesNotMoveBlockTime(t *testing.T) {
 
 func checkBlockTime(c *cluster, skew time.Duration, corrected bool) {
 	c.slots(100*time.Millisecond, 1e6)
-	c.tune = func(_ int, _ *config, h *hosted.Config) { h.Idle, h.Timeout = time.Hour, 3*time.Second }
-	c.engine = func(_ int, e *node.Engine) { e.NetworkTime = corrected }
+	c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Idle, h.Timeout = time.Hour, 3*time.Second }
+	c.BeforeStart = func(_ int, cfg *config) { cfg.Engine.NetworkTime = corrected }
 	const right, wrong = 0, 3
-	c.at[wrong].StepClock(skew)
-	c.start(0, 1, 2, 3)
+	c.At[wrong].StepClock(skew)
+	c.Start(0, 1, 2, 3)
 	for c.name == "raft" { // elect it
-		c.sleep(15 * time.Second)
-		s := query(c, func(tx *stm.Tx) host.Status { s, _ := c.at[0].running.Get(tx).Consensus(tx); return s })
-		leader := slices.IndexFunc(c.genesis.Keys, func(k []byte) bool { return s.Leader >= 0 && consensus.ID(k) == s.Members[s.Leader].ID })
+		c.Sleep(15 * time.Second)
+		s := c.Status(0)
+		leader := slices.IndexFunc(c.Genesis.Keys, func(k []byte) bool { return s.Leader >= 0 && consensus.ID(k) == s.Members[s.Leader].ID })
 		if leader == wrong {
 			break
 		}
-		c.crash(max(leader, 0))
-		c.start(max(leader, 0))
+		c.Crash(max(leader, 0))
+		c.Start(max(leader, 0))
 	}
 	for nonce := range uint64(6) {
-		c.sleep(25 * time.Second)
-		before, sent := c.height(right), c.genesis.SlotAt(env.Now(c.ctx))
+		c.Sleep(25 * time.Second)
+		before, sent := c.Height(right), c.Genesis.SlotAt(env.Now(c.Ctx))
 		c.send(right, 5, coin.Transfer{To: address(9), Amount: 1, Nonce: nonce})
-		tip := query(c, c.node(right).Tip)
+		tip := c.Tip(right)
 		c.Greater(tip.BlockNo, before)
 		c.GreaterOrEqual(tip.Point.Slot, sent-1)
-		c.LessOrEqual(tip.Point.Slot, c.genesis.SlotAt(env.Now(c.ctx))+1)
+		c.LessOrEqual(tip.Point.Slot, c.Genesis.SlotAt(env.Now(c.Ctx))+1)
 	}
-	c.Equal(corrected, query(c, c.node(wrong).Forged) > 0, "blocks of the validator with the wrong clock")
-	c.Zero(query(c, c.node(right).ClockOffset))
+	c.Equal(corrected, nodetest.Query(c, c.Node(wrong).Forged) > 0, "blocks of the validator with the wrong clock")
+	c.Zero(nodetest.Query(c, c.Node(right).ClockOffset))
 }
 
 func TestConfigErrors(t *testing.T) {
@@ -190,8 +191,8 @@ func TestConfigErrors(t *testing.T) {
 // A ledger that compares the roots itself need not know the height.
 func TestDivergenceFoundByTheLedger(t *testing.T) {
 	simulate(t, "raft", func(c *cluster) {
-		c.genesis.Keys = c.genesis.Keys[:1]
-		c.tune = func(i int, cfg *config, _ *hosted.Config) {
+		c.Genesis.Keys = c.Genesis.Keys[:1]
+		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
 			cfg.Ledger = watched{cfg.Ledger.(coin.Ledger), func(b chain.Block) error {
 				if i == 4 && b.Header.BlockNo() == 3 {
 					return &coin.BodyError{Transfer: -1, Err: &coin.RootError{Got: chain.Hash{1}, Want: chain.Hash{2}}}
@@ -199,9 +200,9 @@ func TestDivergenceFoundByTheLedger(t *testing.T) {
 				return nil
 			}}
 		}
-		c.start(0, 4)
+		c.Start(0, 4)
 		var roots *ledger.RootError
-		c.ErrorAs(c.ended(4), &roots)
+		c.ErrorAs(c.Ended(4), &roots)
 		c.Equal(ledger.RootError{Height: 3, Block: chain.Hash{1}, Local: chain.Hash{2}}, *roots)
 	})
 }

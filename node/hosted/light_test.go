@@ -53,36 +53,36 @@ func forgeries() map[string]func(*light.Certificate) error {
 
 func TestLightClientRefusesForgeries(t *testing.T) {
 	simulate(t, sample("tendermint raft", decided+more), func(c *cluster) {
-		c.start(0, 1, 2, 3, 4)
-		c.reach(7, 4)
-		source := c.node(4)
+		c.Start(0, 1, 2, 3, 4)
+		c.Reach(7, 4)
+		source := c.Node(4)
 		honest := c.lightClient(light.Config{Source: source})
 		for _, height := range []chain.BlockNo{5, 1, 2, 3, 4} {
-			got, err := honest.Verify(c.ctx, height)
+			got, err := honest.Verify(c.Ctx, height)
 			c.NoError(err)
 			c.Equal(height, got.Height())
 		}
-		_, err := honest.Verify(c.ctx, 99)
+		_, err := honest.Verify(c.Ctx, 99)
 		c.ErrorIs(err, light.ErrNotFound)
 		refuses := func(name string, from light.Trust, s tampering) {
 			client := c.lightClient(light.Config{Source: s, Trust: &from})
-			_, err := client.Verify(c.ctx, 7)
+			_, err := client.Verify(c.Ctx, 7)
 			c.ErrorIs(err, light.ErrForged, name)
 			c.Equal(from, client.Trust(), name)
 		}
 		for name, forge := range forgeries() {
 			refuses(name, honest.Trust(), tampering{Source: source, block: forge})
 			if _, traits := protocol(c.name).Describe(); !traits.Log {
-				refuses(name, light.GenesisTrust(c.genesis), tampering{Source: source, transition: forge})
+				refuses(name, light.GenesisTrust(c.Genesis), tampering{Source: source, transition: forge})
 			}
 		}
 		strangers := honest.Trust()
 		strangers.Validators = []ledger.Validator{{Key: key(5).Public(), Weight: 1}}
 		refuses("other signers", strangers, tampering{Source: source})
 
-		_, err = c.lightClient(light.Config{Source: source, TrustPeriod: 5 * time.Second}).Verify(c.ctx, 7)
+		_, err = c.lightClient(light.Config{Source: source, TrustPeriod: 5 * time.Second}).Verify(c.Ctx, 7)
 		c.ErrorIs(err, light.ErrExpired)
-		_, err = c.lightClient(light.Config{Source: source, TrustPeriod: 5 * time.Second, Trust: new(honest.Trust())}).Verify(c.ctx, 7)
+		_, err = c.lightClient(light.Config{Source: source, TrustPeriod: 5 * time.Second, Trust: new(honest.Trust())}).Verify(c.Ctx, 7)
 		c.NoError(err)
 	})
 }

@@ -20,16 +20,16 @@ func TestWrongClockWithAMemberDown(t *testing.T) {
 		for wrong := range 2 {
 			t.Run(fmt.Sprint(skew, wrong), func(t *testing.T) {
 				simulate(t, sample("zab", "zab raft"), func(c *cluster) {
-					c.genesis.Keys = c.genesis.Keys[:3]
-					c.at[wrong].StepClock(skew)
-					c.start(0, 1)
-					c.reach(1, 0, 1)
+					c.Genesis.Keys = c.Genesis.Keys[:3]
+					c.At[wrong].StepClock(skew)
+					c.Start(0, 1)
+					c.Reach(1, 0, 1)
 					for _, away := range []int{0, 1} {
-						c.crash(away)
-						c.sleep(2 * time.Second)
-						c.start(away)
-						c.reach(c.height(1-away)+3, 0, 1)
-						c.InDelta(uint64(c.genesis.SlotAt(env.Now(c.ctx))), uint64(query(c, c.node(0).Tip).Point.Slot), 1)
+						c.Crash(away)
+						c.Sleep(2 * time.Second)
+						c.Start(away)
+						c.Reach(c.Height(1-away)+3, 0, 1)
+						c.InDelta(uint64(c.Genesis.SlotAt(env.Now(c.Ctx))), uint64(c.Tip(0).Point.Slot), 1)
 					}
 				})
 			})
@@ -56,42 +56,42 @@ func withhold(ctx context.Context, conn p2p.Conn, asked *int) error {
 
 func TestSlowStrangersDoNotHoldUpAFullNode(t *testing.T) {
 	simulate(t, "raft", func(c *cluster) {
-		c.genesis.Keys = c.genesis.Keys[:1]
-		c.tune = func(_ int, _ *config, h *hosted.Config) { h.Standby = true }
+		c.Genesis.Keys = c.Genesis.Keys[:1]
+		c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Standby = true }
 		asked := 0
-		c.engine = func(i int, e *node.Engine) {
+		c.BeforeStart = func(i int, cfg *config) {
 			if i != 0 && i != 4 {
-				e.Sessions[0].Serve = func(ctx context.Context, conn p2p.Conn) error { return withhold(ctx, conn, &asked) }
+				cfg.Engine.Sessions[0].Serve = func(ctx context.Context, conn p2p.Conn) error { return withhold(ctx, conn, &asked) }
 			}
 		}
-		c.start(0, 1, 2, 3)
-		c.reach(3, 0)
-		c.start(4)
+		c.Start(0, 1, 2, 3)
+		c.Reach(3, 0)
+		c.Start(4)
 		for range 5 {
-			c.sleep(2 * time.Second)
-			c.GreaterOrEqual(c.height(4)+1, c.height(0))
+			c.Sleep(2 * time.Second)
+			c.GreaterOrEqual(c.Height(4)+1, c.Height(0))
 		}
 		c.Positive(asked)
-		c.unblamed(4)
+		c.Unblamed(4)
 	})
 }
 
 func TestRaftSharesStoreAndClusterWithPackageOrder(t *testing.T) {
 	simulate(t, "raft", func(c *cluster) {
-		c.genesis.Keys = c.genesis.Keys[:2]
+		c.Genesis.Keys = c.Genesis.Keys[:2]
 		for turn := range 2 {
-			c.engine = func(i int, e *node.Engine) {
+			c.BeforeStart = func(i int, cfg *config) {
 				if i == turn {
-					o, err := order.Raft(order.Config{Genesis: c.genesis, Key: key(i), Store: c.at[i].store})
+					o, err := order.Raft(order.Config{Genesis: c.Genesis, Key: key(i), Store: c.At[i].Store})
 					c.NoError(err)
-					*e = *node.EngineOf(o)
+					*cfg.Engine = *node.EngineOf(o)
 				}
 			}
-			c.start(0, 1)
-			c.reach(1, 0)
-			c.reach(c.height(0)+4, 0, 1)
-			c.unblamed(0, 1)
-			c.crash(0, 1)
+			c.Start(0, 1)
+			c.Reach(1, 0)
+			c.Reach(c.Height(0)+4, 0, 1)
+			c.Unblamed(0, 1)
+			c.Crash(0, 1)
 		}
 	})
 }

@@ -22,12 +22,14 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/light/lighthttp"
 	"github.com/synodkit/synod/p2p/libp2p"
+	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store/pebble"
@@ -73,10 +75,11 @@ func (p processPlan) serve(ctx context.Context, s *registry.Scope) error {
 	if err != nil {
 		return err
 	}
-	cfg, err := configOf(ctx, g, db)
+	cfg, err := nodetest.OpenCoin(ctx, g, db)
 	if err != nil {
 		return err
 	}
+	cfg.Genesis, cfg.Store, cfg.Peers = g, db, peers.NewLedger(peers.Config{})
 	cfg.Dial, cfg.Retain = p.Dial, 20
 	cfg.Engine, err = hosted.New(protocol(p.Protocol), hosted.Config{
 		Genesis: g, Store: db, Key: key(p.Key), Standby: true, Timeout: time.Second, Idle: time.Hour,

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
@@ -23,38 +24,38 @@ func retain(_ int, c *config, _ *hosted.Config) { c.Retain = 8 }
 // A full node joins a pruned chain, restarts, and is the only source of a second one.
 func TestStateSyncAndPruning(t *testing.T) {
 	simulate(t, sample(every, every+more), func(c *cluster) {
-		c.tune = retain
-		c.start(0, 1, 2, 3)
-		c.reach(1, 0)
+		c.Tune = retain
+		c.Start(0, 1, 2, 3)
+		c.Reach(1, 0)
 		c.send(0, 5, coin.Transfer{To: address(9), Amount: 77})
-		c.reach(18, 0)
-		_, err := c.node(0).Chain().BlockAt(c.ctx, 1)
+		c.Reach(18, 0)
+		_, err := c.Node(0).Chain().BlockAt(c.Ctx, 1)
 		c.ErrorIs(err, chainsel.ErrNotFound)
 
-		c.at[4].join = true
-		c.start(4)
-		c.reach(20, 4)
-		c.crash(0, 4)
-		c.start(0, 4)
-		c.reach(24, 0, 4)
-		c.at[5].join, c.at[5].dial = true, []int{4}
-		c.start(5)
-		c.reach(26, 5)
+		c.At[4].Join = true
+		c.Start(4)
+		c.Reach(20, 4)
+		c.Crash(0, 4)
+		c.Start(0, 4)
+		c.Reach(24, 0, 4)
+		c.At[5].Join, c.At[5].Dial = true, []int{4}
+		c.Start(5)
+		c.Reach(26, 5)
 		c.send(5, 5, coin.Transfer{To: address(9), Amount: 3, Nonce: 1})
-		c.EqualValues(80, query(c, c.node(5).Selection).State.Account(address(9)).Balance)
-		c.unblamed(0, 1, 4, 5)
+		c.EqualValues(80, nodetest.Query(c, c.Node(5).Selection).State.Account(address(9)).Balance)
+		c.Unblamed(0, 1, 4, 5)
 	})
 }
 
 func TestNodeBehindPrunedPeersSaysSo(t *testing.T) {
 	simulate(t, sample("raft leaderschedule", every+more), func(c *cluster) {
-		c.tune = retain
-		c.start(0, 1, 2, 3)
-		c.reach(18, 0)
-		c.start(4)
-		c.sleep(15 * time.Second)
-		c.ErrorIs(c.at[4].warnings, node.ErrPruned)
-		c.unblamed(0, 4)
+		c.Tune = retain
+		c.Start(0, 1, 2, 3)
+		c.Reach(18, 0)
+		c.Start(4)
+		c.Sleep(15 * time.Second)
+		c.ErrorIs(c.At[4].Warned(), node.ErrPruned)
+		c.Unblamed(0, 4)
 	})
 }
 
@@ -62,22 +63,22 @@ func TestNodeBehindPrunedPeersSaysSo(t *testing.T) {
 func TestDiskUseIsFlat(t *testing.T) {
 	simulate(t, sample("jolteon raft", every+more), func(c *cluster) {
 		voters := long.N(2, validators)
-		c.genesis.Keys = c.genesis.Keys[:voters]
-		c.tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain, cfg.Mempool.HistoryMax = 8, 8 }
+		c.Genesis.Keys = c.Genesis.Keys[:voters]
+		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain, cfg.Mempool.HistoryMax = 8, 8 }
 		nodes := append([]int{0, 1, 2, 3}[:voters], 4)
-		c.start(nodes...)
-		c.reach(1, nodes...)
+		c.Start(nodes...)
+		c.Reach(1, nodes...)
 		var nonce uint64
 		mean := func(from chain.BlockNo) []int { // since pruning and compaction come in steps
 			sizes, samples := make([]int, len(nodes)), 0
-			for h := c.height(0); h < from+16; h = c.height(0) {
+			for h := c.Height(0); h < from+16; h = c.Height(0) {
 				c.send(nodes[nonce%uint64(len(nodes))], 5, coin.Transfer{To: address(9), Amount: 1, Nonce: nonce})
 				if nonce++; h < from {
 					continue
 				}
 				samples++
 				for j, i := range nodes {
-					sizes[j] += c.storedBytes(i)
+					sizes[j] += c.StoredBytes(i)
 				}
 			}
 			for j := range sizes {
@@ -90,22 +91,14 @@ func TestDiskUseIsFlat(t *testing.T) {
 	})
 }
 
-func (c *cluster) storedBytes(i int) (size int) {
-	for e, err := range c.at[i].store.Scan(nil, nil) {
-		c.NoError(err)
-		size += len(e.Key) + len(e.Value)
-	}
-	return size
-}
-
 func TestBlocksAreStoredOnce(t *testing.T) {
 	simulate(t, sample("tendermint", decided+more), func(c *cluster) {
-		c.start(0, 1, 2, 3)
-		c.reach(16, 0)
-		b, err := c.node(0).Chain().BlockAt(c.ctx, 5)
+		c.Start(0, 1, 2, 3)
+		c.Reach(16, 0)
+		b, err := c.Node(0).Chain().BlockAt(c.Ctx, 5)
 		c.NoError(err)
 		var keys []string
-		for e, err := range c.at[0].store.Scan(nil, nil) {
+		for e, err := range c.At[0].Store.Scan(nil, nil) {
 			if c.NoError(err); bytes.Contains(e.Value, b.Header.Bytes()) {
 				keys = append(keys, string(e.Key))
 			}
@@ -117,7 +110,7 @@ func TestBlocksAreStoredOnce(t *testing.T) {
 func TestBadSnapshotsChangeNothing(t *testing.T) {
 	simulate(t, "tendermint", func(c *cluster) {
 		var pinned chain.Hash
-		c.tune = func(i int, cfg *config, _ *hosted.Config) {
+		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
 			if cfg.JoinValidators = pinned; i == 0 {
 				cfg.Encode = func(s coin.State) iter.Seq[[]byte] {
 					var raw []byte
@@ -129,29 +122,29 @@ func TestBadSnapshotsChangeNothing(t *testing.T) {
 				}
 			}
 		}
-		c.engine = func(i int, e *node.Engine) {
-			if proof := e.Finality.Proof; i == 1 {
-				e.Finality.Proof = func(ctx context.Context, h *chain.Header) ([]byte, error) {
+		c.BeforeStart = func(i int, cfg *config) {
+			if proof := cfg.Engine.Finality.Proof; i == 1 {
+				cfg.Engine.Finality.Proof = func(ctx context.Context, h *chain.Header) ([]byte, error) {
 					return proof(ctx, chain.NewHeader(chain.Fields{BlockNo: h.BlockNo() - 1}, nil))
 				}
 			}
 		}
-		c.start(0, 1, 2, 3)
-		c.reach(10, 0)
+		c.Start(0, 1, 2, 3)
+		c.Reach(10, 0)
 		for source, want := range []error{chainsel.ErrInvalid, light.ErrForged, ledger.ErrValidators} {
-			if c.at[4].join, c.at[4].dial = true, []int{source}; source == 2 {
+			if c.At[4].Join, c.At[4].Dial = true, []int{source}; source == 2 {
 				pinned = chain.Hash{1}
 			}
-			c.start(4)
-			c.ErrorIs(c.ended(4), want)
-			for e := range c.at[4].store.Scan(nil, nil) {
+			c.Start(4)
+			c.ErrorIs(c.Ended(4), want)
+			for e := range c.At[4].Store.Scan(nil, nil) {
 				c.NotRegexp("^(chain|node/certificate)/", string(e.Key))
 			}
-			c.crash(4)
+			c.Crash(4)
 		}
-		pinned, c.at[4].dial = query(c, c.node(0).Epoch).SetHash(), []int{0, 1, 2}
-		c.start(4)
-		c.reach(14, 4)
+		pinned, c.At[4].Dial = nodetest.Query(c, c.Node(0).Epoch).SetHash(), []int{0, 1, 2}
+		c.Start(4)
+		c.Reach(14, 4)
 	})
 }
 
@@ -162,16 +155,16 @@ func (rootless) BlockRoot(chain.Block) (chain.Hash, bool) { return chain.Hash{},
 
 func TestStateSyncNeedsARootAndAKeyThatHasNotVoted(t *testing.T) {
 	simulate(t, "tendermint", func(c *cluster) {
-		c.tune = func(i int, cfg *config, _ *hosted.Config) {
+		c.Tune = func(i int, cfg *config, _ *hosted.Config) {
 			if i == 4 {
 				cfg.Ledger = rootless{cfg.Ledger.(coin.Ledger)}
 			}
 		}
-		c.start(0, 1, 2)
-		c.reach(10, 0)
-		c.at[3].join, c.at[4].join, c.at[4].dial = true, true, []int{0}
-		c.start(3, 4)
-		c.ErrorContains(c.ended(3), "may have voted")
-		c.ErrorContains(c.ended(4), "has no state root")
+		c.Start(0, 1, 2)
+		c.Reach(10, 0)
+		c.At[3].Join, c.At[4].Join, c.At[4].Dial = true, true, []int{0}
+		c.Start(3, 4)
+		c.ErrorContains(c.Ended(3), "may have voted")
+		c.ErrorContains(c.Ended(4), "has no state root")
 	})
 }

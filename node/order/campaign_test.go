@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p/peers"
@@ -71,14 +72,11 @@ func newWholeNodes(ctx context.Context, c *campaign.Cluster, agree agreeing) cam
 	w := &wholeNodes{
 		Cluster: c, agree: agree, running: make([]*numberNode, c.Nodes()), states: make([]numberState, c.Nodes()),
 		sharedAt: map[numberBlock]int{},
-		genesis:  chain.Genesis{Network: "campaign", Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: time.Second / 2},
+		genesis:  nodetest.Genesis(env.Now(ctx), c.Nodes()),
 		// At the plan's own bandwidth, blocks that cross several links cannot keep up with the client.
 		net: simnet.New(simnet.Config{Latency: c.Latency, Jitter: c.Latency, BytesPerSecond: 4 * c.BytesPerSecond, IdleTimeout: 30 * time.Second}),
 	}
-	for i := range c.Nodes() {
-		public := keyOf(i).Public()
-		w.genesis.Keys = append(w.genesis.Keys, public[:])
-	}
+	w.genesis.Network, w.genesis.SlotLength = "campaign", time.Second/2
 	// The memory includes the buffers of the consensus sessions and the last blocks, which they keep for peers.
 	return campaign.System{Run: w.run, Down: w.down, Link: w.link, Submit: w.submit, Budget: w.budget, MemoryBytes: 2<<20 + 300*c.PayloadBytes}
 }

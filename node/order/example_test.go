@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p/peers"
@@ -19,16 +22,17 @@ import (
 // Four nodes decide each block together. An Order is one field of a node's Config; Raft's is made the same way.
 func ExampleTendermint() {
 	r := sim.Run(1, func(ctx context.Context) error {
-		w, err := newNetwork(ctx, 4, nil) // a simulated net, and a genesis with four members
+		net := simnet.New(simnet.Config{Latency: 20 * time.Millisecond})
+		common, err := core.NewConfig(nodetest.Genesis(env.Now(ctx), 4)) // a genesis with four members
 		if err != nil {
 			return err
 		}
 		err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			var nodes []*core.Node
 			for i := range 4 {
-				cfg := w.core
+				cfg := common
 				cfg.Store, cfg.Peers = store.NewMemory(), peers.NewLedger(peers.Config{})
-				if cfg.Network, err = w.net.Join(ctx, nameOf(i), simnet.NodeConfig{}); err != nil {
+				if cfg.Network, err = net.Join(ctx, nameOf(i), simnet.NodeConfig{}); err != nil {
 					return err
 				}
 				for j := range i {

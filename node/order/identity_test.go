@@ -5,31 +5,31 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 func TestConsensusMismatchIsReportedAtBothEnds(t *testing.T) {
 	names := []string{"leaderschedule", "raft", "tendermint"}
 	orders := []agreeing{roundRobin, order.Raft, order.Tendermint}
 	simulate(t, 3, roundRobin, func(c *cluster) {
-		c.configure = func(i int, cfg *core.Config) {
+		c.BeforeStart = func(i int, cfg *core.Config) {
 			var err error
 			cfg.Order, err = orders[i](order.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store})
 			c.NoError(err)
 		}
-		c.start(c.all()...)
-		c.sleep(3 * time.Second)
+		c.Start(c.All()...)
+		c.Sleep(3 * time.Second)
 		for i := range names {
-			for _, j := range c.except(i) {
+			for _, j := range c.Except(i) {
 				want := &handshake.RefusedError{Peer: nameOf(j), Field: handshake.FieldConsensus, Ours: names[i], Theirs: names[j]}
-				c.ErrorContains(c.warned(i, node.Mismatched), want.Error())
+				c.ErrorContains(c.At[i].Warned(node.Mismatched), want.Error())
 			}
-			c.Empty(query(c, c.node(i).Peers))
-			c.Empty(query(c, c.node(i).Violations))
+			c.Empty(nodetest.Query(c, c.Node(i).Peers))
+			c.Unblamed(i)
 		}
 	})
 }
@@ -37,20 +37,20 @@ func TestConsensusMismatchIsReportedAtBothEnds(t *testing.T) {
 // A member that is behind and one with an emptied store would be a majority without the last blocks.
 func TestLostStoreCannotDecideAgain(t *testing.T) {
 	simulate(t, 3, order.Raft, func(c *cluster) {
-		c.start(0, 1, 2)
+		c.Start(0, 1, 2)
 		c.converge(15*time.Second, 2, 0, 1, 2)
-		c.crash(2)
+		c.Crash(2)
 		c.converge(15*time.Second, 6, 0, 1)
-		c.crash(0, 1)
-		original := c.stores[1]
-		c.stores[1] = store.NewMemory()
-		c.start(1, 2)
-		c.ends(1, node.ErrStoreLost)
-		c.Less(int(c.height(2)), 4)
+		c.Crash(0, 1)
+		original := c.At[1].Memory
+		c.Wipe(1)
+		c.Start(1, 2)
+		c.ErrorIs(c.Ended(1), node.ErrStoreLost)
+		c.Less(int(c.Height(2)), 4)
 
-		c.crash(1)
-		c.stores[1] = original
-		c.start(0, 1)
+		c.Crash(1)
+		c.At[1].Memory = original
+		c.Start(0, 1)
 		c.converge(30*time.Second, 8, 0, 1, 2)
 	})
 }
@@ -59,27 +59,27 @@ func TestRenewedStoreReplacesTheOldOne(t *testing.T) {
 	for _, name := range []string{"raft", "tendermint"} {
 		t.Run(name, func(t *testing.T) {
 			simulate(t, 4, protocols[name], func(c *cluster) {
-				c.start(c.all()...)
-				c.converge(15*time.Second, 2, c.all()...)
+				c.Start(c.All()...)
+				c.converge(15*time.Second, 2, c.All()...)
 				for generation := range uint64(2) {
-					c.crash(3)
-					original := c.stores[3].Reopen()
-					c.stores[3] = store.NewMemory()
-					c.start(3)
-					c.ends(3, node.ErrStoreLost)
-					c.converge(20*time.Second, c.height(0)+2, 0, 1, 2)
+					c.Crash(3)
+					original := c.At[3].Memory.Reopen()
+					c.Wipe(3)
+					c.Start(3)
+					c.ErrorIs(c.Ended(3), node.ErrStoreLost)
+					c.converge(20*time.Second, c.Height(0)+2, 0, 1, 2)
 
-					c.crash(3)
-					c.stores[3] = original
-					c.NoError(node.RenewStore(c.ctx, original, generation+1))
-					c.start(3)
-					c.converge(30*time.Second, c.height(0)+2, c.all()...)
+					c.Crash(3)
+					c.At[3].Memory = original
+					c.NoError(node.RenewStore(c.Ctx, original, generation+1))
+					c.Start(3)
+					c.converge(30*time.Second, c.Height(0)+2, c.All()...)
 				}
-				c.crash(3)
-				c.stores[3] = c.stores[3].Reopen()
-				c.NoError(node.RenewStore(c.ctx, c.stores[3], 2)) // not higher than the last
-				c.start(3)
-				c.ends(3, node.ErrStoreLost)
+				c.Crash(3)
+				c.At[3].Memory = c.At[3].Memory.Reopen()
+				c.NoError(node.RenewStore(c.Ctx, c.At[3].Memory, 2)) // not higher than the last
+				c.Start(3)
+				c.ErrorIs(c.Ended(3), node.ErrStoreLost)
 			})
 		})
 	}
@@ -88,19 +88,19 @@ func TestRenewedStoreReplacesTheOldOne(t *testing.T) {
 // Node 2 first meets node 1 while that runs on an empty store by mistake.
 func TestOriginalStoreOutranksAMistakenOne(t *testing.T) {
 	simulate(t, 3, order.Raft, func(c *cluster) {
-		c.start(0, 1)
-		c.sleep(500 * time.Millisecond)
-		c.crash(0, 1)
-		original := c.stores[1]
-		c.stores[1] = store.NewMemory()
-		c.start(1, 2)
-		c.await(time.Second, "they meet", func(tx *stm.Tx) bool {
-			n := c.nodes[2].Get(tx)
+		c.Start(0, 1)
+		c.Sleep(500 * time.Millisecond)
+		c.Crash(0, 1)
+		original := c.At[1].Memory
+		c.Wipe(1)
+		c.Start(1, 2)
+		c.Within(time.Second, "they meet", func(tx *stm.Tx) bool {
+			n := c.Running(tx, 2)
 			return n != nil && len(n.Peers(tx)) == 1
 		})
-		c.crash(1)
-		c.stores[1] = original
-		c.start(0, 1)
+		c.Crash(1)
+		c.At[1].Memory = original
+		c.Start(0, 1)
 		c.converge(30*time.Second, 2, 0, 1, 2)
 	})
 }

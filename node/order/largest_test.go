@@ -1,17 +1,14 @@
 package order_test
 
 import (
-	"context"
 	"encoding/binary"
 	"testing"
 
-	"github.com/stretchr/testify/require"
-
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
-	"github.com/synodkit/synod/sim"
 )
 
 // padded is a ledger whose bodies are as large as bodies can be: the inner one's, zeros, and its length.
@@ -39,15 +36,11 @@ func bare(b chain.Block) chain.Block {
 func TestLargestBlocks(t *testing.T) {
 	for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
 		t.Run(name, func(t *testing.T) {
-			r := sim.Run(1, func(ctx context.Context) error {
-				w, err := newNetwork(ctx, 4, agree)
-				if err != nil {
-					return err
-				}
-				w.core.Ledger = padded{w.core.Ledger}
-				return w.together(ctx, 4, 0, 1, 2, 3)
+			simulateSeeds(t, 1, 4, agree, func(c *cluster) {
+				c.BeforeStart = func(_ int, cfg *core.Config) { cfg.Ledger = padded{cfg.Ledger} }
+				c.Start(0, 1, 2, 3)
+				c.Agree(4, 0, 1, 2, 3)
 			})
-			require.NoError(t, r.Err)
 		})
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
@@ -16,15 +17,10 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
-	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnet"
-	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // filler is a ledger without transactions whose bodies have a given size.
@@ -44,13 +40,9 @@ type wan struct {
 	linked                func(i, j int) bool // asked with i < j; nil: all
 	protocols             []host.Protocol     // default: Tendermint and Jolteon
 
-	*testing.T
-	ctx      context.Context
-	scope    *registry.Scope
-	protocol host.Protocol
-	genesis  chain.Genesis
-	net      *simnet.Net
-	nodes    []*node.Node[int, struct{}]
+	*nodetest.Cluster[int, struct{}]
+	t        *testing.T
+	started  int
 	received []int // bytes, by node
 }
 
@@ -63,63 +55,40 @@ func (w wan) run(t *testing.T, body func(w *wan)) {
 		name, _ := p.Describe()
 		t.Run(name, func(t *testing.T) {
 			w := w
-			r := sim.Run(1, func(ctx context.Context) error {
-				return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-					w.T, w.ctx, w.scope, w.protocol, w.received = t, ctx, s, p, make([]int, w.validators+w.fullNodes)
-					w.net = simnet.New(simnet.Config{Latency: cmp.Or(w.latency, 20*time.Millisecond), Jitter: 5 * time.Millisecond})
-					w.genesis = chain.Genesis{Network: "wan", Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: time.Second}
-					for i := range w.validators {
-						public := keyOf(i).Public()
-						w.genesis.Keys = append(w.genesis.Keys, public[:])
-					}
-					body(&w)
-					return errDone
-				})
-			}, sim.StepsMax(50_000_000))
-			require.EqualError(t, r.Err, errDone.Error())
+			setup := nodetest.Setup{
+				Validators: w.validators, FullNodes: w.fullNodes, Engine: catalog.Of(p, "", nil).Engine,
+				Net:  simnet.Config{Latency: cmp.Or(w.latency, 20*time.Millisecond), Jitter: 5 * time.Millisecond},
+				Link: simnet.NodeConfig{BytesPerSecond: w.uplink, AcceptMax: 1024},
+			}
+			open := nodetest.Fixed(node.Config[int, struct{}]{K: 10, Ledger: filler(w.blockBytes)})
+			require.NoError(t, nodetest.Simulate(1, setup, open, func(c *nodetest.Cluster[int, struct{}]) {
+				w.Cluster, w.t, w.received = c, t, make([]int, len(c.At))
+				c.Genesis.Network = "wan"
+				c.Topology(func(i, j int) bool { return j < i && (w.linked == nil || w.linked(j, i)) })
+				c.BeforeStart = func(i int, cfg *node.Config[int, struct{}]) {
+					cfg.Network = meteredNetwork{cfg.Network.(*simnet.Node), &w.received[i]}
+				}
+				body(&w)
+			}))
 		})
 	}
 }
 
-func (w *wan) must(err error) { require.NoError(aborting{w.T}, err) }
-
 // start starts the next so many nodes.
 func (w *wan) start(count int) {
 	for range count {
-		i := len(w.nodes)
-		at, err := w.net.Join(w.ctx, nameOf(i), simnet.NodeConfig{BytesPerSecond: w.uplink, AcceptMax: 1024})
-		w.must(err)
-		c := node.Config[int, struct{}]{
-			Genesis: w.genesis, K: 10, Ledger: filler(w.blockBytes), Store: store.NewMemory(),
-			Peers: peers.NewLedger(peers.Config{}), Network: meteredNetwork{at, &w.received[i]},
-		}
-		for j := range i {
-			if w.linked == nil || w.linked(j, i) {
-				c.Dial = append(c.Dial, string(nameOf(j)))
-			}
-		}
-		o := hosted.Config{Genesis: w.genesis, Store: c.Store}
-		if i < w.validators {
-			o.Key = keyOf(i)
-		}
-		c.Engine, err = hosted.New(w.protocol, o)
-		w.must(err)
-		n, err := node.Start(w.ctx, w.scope, c)
-		w.must(err)
-		w.nodes = append(w.nodes, n)
+		w.Start(w.started)
+		w.Reach(0, w.started)
+		w.started++
 	}
 }
 
-func (w *wan) height(i int) int {
-	tip, err := stm.Query(w.ctx, w.nodes[i].Tip)
-	w.must(err)
-	return int(tip.BlockNo)
-}
+func (w *wan) height(i int) int { return int(w.Height(i)) }
 
 // growth returns the number of blocks that the first node gains in so many slots.
 func (w *wan) growth(slots int) int {
 	before := w.height(0)
-	w.must(env.Sleep(w.ctx, time.Duration(slots)*w.genesis.SlotLength))
+	w.Sleep(time.Duration(slots) * w.Genesis.SlotLength)
 	return w.height(0) - before
 }
 
@@ -130,9 +99,9 @@ func (w *wan) copies(i int) float64 {
 
 // expect logs a measurement, and fails unless it meets its target.
 func (w *wan) expect(met bool, format string, args ...any) {
-	w.Helper()
-	if w.Logf(format, args...); !met {
-		w.Fail()
+	w.t.Helper()
+	if w.t.Logf(format, args...); !met {
+		w.t.Fail()
 	}
 }
 
@@ -213,12 +182,9 @@ func TestLinksCatchUp(t *testing.T) {
 		w.start(w.validators)
 		behind := w.growth(long.N(100, 302))
 		w.start(1)
-		began := env.Now(w.ctx)
-		w.must(stm.Do(w.ctx, func(tx *stm.Tx) error {
-			tx.Check(int(w.nodes[w.validators].Tip(tx).BlockNo) >= behind || env.Reached(tx, began.Add(time.Minute)))
-			return nil
-		}))
-		took, copies := env.Now(w.ctx).Sub(began), w.copies(w.validators)
+		began := env.Now(w.Ctx)
+		w.Reach(chain.BlockNo(behind), w.validators)
+		took, copies := env.Now(w.Ctx).Sub(began), w.copies(w.validators)
 		w.expect(behind >= long.N(95, 300) && took <= 5*time.Second && copies < 1.25, "%d blocks in %v, %.2f copies", behind, took, copies)
 	})
 }

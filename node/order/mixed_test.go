@@ -41,7 +41,8 @@ func (v versioned) Engine() *node.Engine {
 // and new sessions.
 func TestRollingUpgradeOfTheSessions(t *testing.T) {
 	const n = 4
-	for version, apart := range map[uint16]func(i, j int) bool{4: nil, 5: func(i, j int) bool { return j != (i+1)%n }} {
+	mesh, ring := func(_, _ int) bool { return true }, func(i, j int) bool { return j == (i+1)%n }
+	for version, dials := range map[uint16]func(i, j int) bool{4: mesh, 5: ring} {
 		for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
 			t.Run(fmt.Sprint(name, " from version ", version), func(t *testing.T) {
 				simulate(t, n, func(c order.Config) (node.Order, error) { c.Recent = 2; return agree(c) }, func(c *cluster) {
@@ -49,21 +50,21 @@ func TestRollingUpgradeOfTheSessions(t *testing.T) {
 					for i := range n {
 						versions[nameOf(i)] = version
 					}
-					c.apart = apart
-					c.configure = func(i int, cfg *core.Config) { cfg.Order = versioned{cfg.Order, nameOf(i), versions} }
-					c.start(c.all()...)
-					c.converge(20*time.Second, 2, c.all()...)
+					c.Topology(dials)
+					c.BeforeStart = func(i int, cfg *core.Config) { cfg.Order = versioned{cfg.Order, nameOf(i), versions} }
+					c.Start(c.All()...)
+					c.converge(20*time.Second, 2, c.All()...)
 					for i := range n {
-						height := c.height(i)
-						c.crash(i)
-						c.converge(40*time.Second, height+5, c.except(i)...)
+						height := c.Height(i)
+						c.Crash(i)
+						c.converge(40*time.Second, height+5, c.Except(i)...)
 						versions[nameOf(i)] = node.VersionHost
-						c.start(i)
-						c.sleep(10 * time.Second) // the longest pause between dials
-						c.converge(10*time.Second, c.height((i+1)%n)+3, c.all()...)
+						c.Start(i)
+						c.Sleep(10 * time.Second) // the longest pause between dials
+						c.converge(10*time.Second, c.Height((i+1)%n)+3, c.All()...)
 					}
 					for i := range n {
-						c.Empty(query(c, c.node(i).Violations))
+						c.Unblamed(i)
 					}
 				})
 			})

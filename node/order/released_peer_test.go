@@ -14,7 +14,6 @@ import (
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/keepalive"
 	"github.com/synodkit/synod/p2p/txsubmission"
-	"github.com/synodkit/synod/registry"
 )
 
 // lacking records the protocols that a node opens, and fails for one.
@@ -35,14 +34,12 @@ func (l *lacking) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p
 func withReleasedPeer(t *testing.T, lacks string, body func(c *cluster, p *puppet, opened []string)) {
 	simulate(t, 2, order.Raft, func(c *cluster) {
 		net := &lacking{protocol: lacks}
-		c.configure = func(_ int, cfg *core.Config) {
+		c.BeforeStart = func(_ int, cfg *core.Config) {
 			net.Network, cfg.Network, cfg.Dial = cfg.Network, net, []string{string(evil)}
 		}
-		p, err := c.puppet(c.ctx, nil)
-		c.NoError(err)
-		c.NoError(c.machines[1].Start(c.ctx, func(ctx context.Context) error { return registry.Run(ctx, p.answer) }))
-		c.start(0)
-		c.sleep(2 * time.Second)
+		p := c.puppet(nil)
+		c.Start(0)
+		c.Sleep(2 * time.Second)
 		body(c, p, slices.Clone(net.opened))
 	})
 }
@@ -57,12 +54,12 @@ func TestReleasedPeerGetsOnlyItsProtocols(t *testing.T) {
 
 func TestReleasedPeerWithAnotherConsensusIsReported(t *testing.T) {
 	withReleasedPeer(t, order.Owed.Protocol().ID(), func(c *cluster, _ *puppet, _ []string) {
-		c.ErrorContains(c.warned(0, node.Mismatched), `has consensus "one without`)
+		c.ErrorContains(c.At[0].Warned(node.Mismatched), `has consensus "one without`)
 	})
 	withReleasedPeer(t, "", func(c *cluster, p *puppet, _ []string) {
-		_, err := p.open(c.ctx, nameOf(0), chainsync.Protocol().ID())
+		_, err := p.open(c.Ctx, nameOf(0), chainsync.Protocol().ID())
 		c.NoError(err)
-		c.sleep(time.Second)
-		c.ErrorContains(c.warned(0, node.Mismatched), `has consensus "leaderschedule", we have "raft"`)
+		c.Sleep(time.Second)
+		c.ErrorContains(c.At[0].Warned(node.Mismatched), `has consensus "leaderschedule", we have "raft"`)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/praos/kes"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/praosengine"
 )
 
@@ -32,7 +33,7 @@ func TestGrowthForksAndLatency(t *testing.T) {
 		for slot := 1; slot <= slots; slot++ {
 			c.pass(1)
 			c.agree(0, 1, 2) // also after a slot with several leaders
-			if final := query(c, c.at[0].Selection).Fragment.Anchor(); int(final.BlockNo) > finalized {
+			if final := nodetest.Query(c, c.Node(0).Selection).Fragment.Anchor(); int(final.BlockNo) > finalized {
 				c.Equal(c.k, c.height(0)-int(final.BlockNo))
 				finalized, waited = int(final.BlockNo), waited+slot-int(final.Point.Slot)
 			}
@@ -43,7 +44,7 @@ func TestGrowthForksAndLatency(t *testing.T) {
 		latency := float64(waited) / float64(finalized)
 		t.Logf("slots until final: %.2f, formula %.2f", latency, float64(c.k)/f)
 		c.InEpsilon(float64(c.k)/f, latency, 3/math.Sqrt(float64(slots)))
-		c.NoError(c.at[0].warnings)
+		c.NoError(c.warned(0))
 	})
 }
 
@@ -51,23 +52,23 @@ func TestGrowthForksAndLatency(t *testing.T) {
 func TestPrivateChainOfAMinorityLoses(t *testing.T) {
 	slots := long.N(100, 1500)
 	simulate(t, slots, 20, func(c *cluster) {
-		c.NoError(c.net.Part(c.ctx, peer(2)))
+		c.Part(2)
 		c.startValidators()
 		c.pass(slots)
 		c.near(t, "honest growth", phi(2./3), c.height(0), slots)
 		c.near(t, "private growth", phi(1./3), c.height(2), slots)
 		private := c.forged(2)
-		c.NoError(c.net.Heal(c.ctx))
+		c.Heal()
 		c.pass(10)
 		c.agree(0, 1, 2)
 		c.LessOrEqual(c.blocksBy(2), c.forged(2)-private)
-		c.ErrorContains(c.at[0].warnings, "epochs have 20 slots")
+		c.ErrorContains(c.warned(0), "epochs have 20 slots")
 	})
 }
 
 func TestBondedKeyLeadsTwoEpochsLater(t *testing.T) {
 	simulate(t, 5, 20, func(c *cluster) {
-		c.at[3].engine = praosengine.Config{Key: key(3), Standby: true}
+		c.engines[3] = praosengine.Config{Key: key(3), Standby: true}
 		c.startValidators()
 		c.start(3, 0)
 		c.pass(1)
@@ -85,15 +86,15 @@ func TestBondedKeyLeadsTwoEpochsLater(t *testing.T) {
 
 func TestEquivocationIsSlashed(t *testing.T) {
 	simulate(t, 30, 100, func(c *cluster) {
-		c.at[3].engine.Key = key(2)
-		c.at[3].tune = func(cfg *config) { cfg.Engine.Key = sign.PrivateKey{} } // poses as a full node
-		c.NoError(c.net.Part(c.ctx, peer(3)))
+		c.engines[3].Key = key(2)
+		c.changes[3] = func(cfg *config) { cfg.Engine.Key = sign.PrivateKey{} } // poses as a full node
+		c.Part(3)
 		c.startValidators()
 		c.start(3, 0)
 		c.pass(20)
-		c.NoError(c.net.Heal(c.ctx))
+		c.Heal()
 		c.pass(15)
-		slashed := slices.DeleteFunc(slices.Clone(query(c, c.at[1].Selection).State.Stakes()), func(s coin.Stake) bool { return !s.Slashed })
+		slashed := slices.DeleteFunc(slices.Clone(nodetest.Query(c, c.Node(1).Selection).State.Stakes()), func(s coin.Stake) bool { return !s.Slashed })
 		c.Len(slashed, 1)
 		c.Equal(key(2).Public(), slashed[0].Key)
 	})
@@ -103,21 +104,21 @@ func TestValidatorFollowsAfterItsCertificateExpires(t *testing.T) {
 	simulate(t, 5, 100, func(c *cluster) {
 		params := praos.Params{PeriodSlots: 1, VRFKeys: []sign.PublicKey{key(0).Public(), key(9).Public(), key(2).Public()}}
 		hot, saves := kes.NewKey([32]byte{9}), 0
-		c.at[0].engine.Params = params
-		c.at[1].engine = praosengine.Config{Params: params, Credentials: &praos.Credentials{
-			Certificate: praos.Certify(c.genesis.Hash(), key(1), hot.Public(), 0, 0), VRF: key(9), Key: hot,
+		c.engines[0].Params = params
+		c.engines[1] = praosengine.Config{Params: params, Credentials: &praos.Credentials{
+			Certificate: praos.Certify(c.Genesis.Hash(), key(1), hot.Public(), 0, 0), VRF: key(9), Key: hot,
 			Save: func(context.Context, []byte) error { saves++; return nil },
 		}}
 		c.start(0)
 		c.start(1, 0)
 		c.pass(kes.Periods - 1)
-		c.NoError(c.at[1].warnings)
+		c.NoError(c.warned(1))
 		c.Equal(kes.Periods-1, saves)
 		c.Positive(c.blocksBy(1))
 		c.start(2, 0)
 		c.pass(15)
-		c.ErrorIs(c.at[1].warnings, praos.ErrCertificate)
-		c.ErrorContains(c.at[2].warnings, params.Name(), "other parameters")
+		c.ErrorIs(c.warned(1), praos.ErrCertificate)
+		c.ErrorContains(c.warned(2), params.Name(), "other parameters")
 		c.agree(0, 1)
 	})
 }
@@ -130,10 +131,10 @@ func TestConfigErrors(t *testing.T) {
 		"ledger's epochs have 100 slots": {Params: praos.Params{EpochSlots: 99}},
 	} {
 		simulate(t, 5, 100, func(c *cluster) {
-			c.at[0].engine = engine
+			c.engines[0] = engine
 			c.start(0)
 			c.pass(1)
-			c.ErrorContains(query(c, c.at[0].Err), want)
+			c.ErrorContains(c.Ended(0), want)
 		})
 	}
 }

@@ -1,7 +1,6 @@
 package praosengine_test
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -15,13 +14,13 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/babeengine"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
-	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/stm"
 )
 
 // Periods of random faults alternate with repairs. The run stays within the assumptions of Praos:
@@ -87,25 +86,25 @@ type faultRun struct {
 }
 
 func newFaultRun(t *testing.T, c *cluster, r *rand.Rand, v variant) *faultRun {
-	n := len(c.at)
+	n := len(c.At)
 	x := &faultRun{
 		cluster: c, variant: v, t: t, rand: r, history: newHistory(c), doomed: 2,
 		dials: make([][]int, n), retain: make([]int, n), paused: map[int]bool{}, nonces: make([]uint64, n),
 	}
 	factors := map[sign.PublicKey]uint64{}
 	if v.twin {
-		c.at[n-1].engine.Key = key(x.doomed)
+		c.engines[n-1].Key = key(x.doomed)
 	}
-	for i := range c.at {
+	for i := range c.At {
 		if i > 0 && r.IntN(2) == 0 {
 			x.retain[i] = 2*c.k + r.IntN(c.k)
 		}
 		factors[key(i).Public()] = 1 << r.IntN(4)
-		c.at[i].StepClock(between(r, -100, 100))
-		c.at[i].tune = func(cfg *config) {
+		c.At[i].StepClock(between(r, -100, 100))
+		// By default a peer that stalls in the handshake is banned for 83 s, which is longer than k blocks.
+		c.At[i].Scores.HalfLife = 10 * time.Second
+		c.changes[i] = func(cfg *config) {
 			cfg.Ledger, cfg.Mempool = weighted{cfg.Ledger.(coin.Ledger), factors}, mempool.Limits{CountMax: 512, HistoryMax: 512}
-			// By default a peer that stalls in the handshake is banned for 83 s, which is longer than k blocks.
-			cfg.Peers = peers.NewLedger(peers.Config{HalfLife: 10 * time.Second})
 			cfg.Retain = x.retain[i]
 			if v.babe {
 				x.useBABE(i, cfg)
@@ -115,7 +114,7 @@ func newFaultRun(t *testing.T, c *cluster, r *rand.Rand, v variant) *faultRun {
 			}
 		}
 		if i > x.doomed && r.IntN(3) == 0 {
-			x.late, c.at[i].join, c.at[i].orReplay = append(x.late, i), !v.babe && r.IntN(2) == 0, true
+			x.late, c.At[i].Join, c.At[i].OrReplay = append(x.late, i), !v.babe && r.IntN(2) == 0, true
 		} else {
 			x.members = append(x.members, i)
 		}
@@ -124,7 +123,7 @@ func newFaultRun(t *testing.T, c *cluster, r *rand.Rand, v variant) *faultRun {
 	// Each machine dials up to three earlier ones. One of those stays and has the chain from the genesis.
 	order := slices.Concat(x.members, x.late)
 	for at, i := range order[1:] {
-		for !slices.ContainsFunc(x.dials[i], func(j int) bool { return j != x.doomed && !c.at[j].join && x.retain[j] == 0 }) {
+		for !slices.ContainsFunc(x.dials[i], func(j int) bool { return j != x.doomed && !c.At[j].Join && x.retain[j] == 0 }) {
 			x.dials[i] = x.some(order[:at+1], 1+r.IntN(3))
 		}
 	}
@@ -132,12 +131,12 @@ func newFaultRun(t *testing.T, c *cluster, r *rand.Rand, v variant) *faultRun {
 	return x
 }
 
-func (x *faultRun) isTwin(i int) bool { return x.twin && i == len(x.at)-1 }
+func (x *faultRun) isTwin(i int) bool { return x.twin && i == len(x.At)-1 }
 
 func (x *faultRun) useBABE(i int, cfg *config) {
 	var err error
 	params := babe.Params{PrimaryPerMille: 1000 * f, PrimaryOnly: true}
-	cfg.Engine, err = babeengine.New(babeengine.Config{Genesis: x.genesis, Params: params, Key: x.at[i].engine.Key, Store: cfg.Store})
+	cfg.Engine, err = babeengine.New(babeengine.Config{Genesis: x.Genesis, Params: params, Key: x.engines[i].Key, Store: cfg.Store})
 	x.NoError(err)
 }
 
@@ -150,7 +149,7 @@ func (x *faultRun) some(of []int, n int) []int {
 
 func (x *faultRun) logf(format string, args ...any) {
 	x.t.Helper()
-	x.t.Logf("slot %d: %s", x.genesis.SlotAt(env.Now(x.ctx)), fmt.Sprintf(format, args...))
+	x.t.Logf("slot %d: %s", x.Genesis.SlotAt(env.Now(x.Ctx)), fmt.Sprintf(format, args...))
 }
 
 // play ends when every accepted transfer, and a block made after the last repair, is final on all nodes.
@@ -160,7 +159,7 @@ func (x *faultRun) play(periods int) {
 	for period := range periods {
 		if period == leaves {
 			x.logf("%d leaves", x.doomed)
-			x.crash(x.doomed)
+			x.Crash(x.doomed)
 			x.members = slices.DeleteFunc(x.members, func(i int) bool { return i == x.doomed })
 		}
 		for steps := 10 + x.rand.IntN(60); steps > 0 && !x.history.forked(x.members, x.k/2) && x.archiveLag() < x.k; steps-- {
@@ -181,10 +180,10 @@ func (x *faultRun) play(periods int) {
 	x.history.checkOnChainOf(0)
 	for _, i := range x.members {
 		if x.retain[i] > 0 && x.height(i) > x.retain[i]+x.k {
-			x.Greater(query(x.cluster, x.at[i].Chain().Base).BlockNo, chain.BlockNo(1), "node %d has not pruned", i)
+			x.Greater(nodetest.Query(x, x.Node(i).Chain().Base).BlockNo, chain.BlockNo(1), "node %d has not pruned", i)
 		}
 	}
-	for _, stake := range query(x.cluster, x.at[0].Selection).State.Stakes() {
+	for _, stake := range nodetest.Query(x, x.Node(0).Selection).State.Stakes() {
 		if stake.Slashed {
 			x.logf("%v was slashed", stake.Key)
 			x.True(x.twin && stake.Key == key(x.doomed).Public(), "an honest validator was slashed")
@@ -197,7 +196,7 @@ func (x *faultRun) archiveLag() int {
 	var highest, archived chain.BlockNo
 	for _, i := range x.members {
 		height := x.history.tips[i].BlockNo
-		if highest = max(highest, height); i != x.doomed && x.retain[i] == 0 && !x.at[i].join {
+		if highest = max(highest, height); i != x.doomed && x.retain[i] == 0 && !x.At[i].Join {
 			archived = max(archived, height)
 		}
 	}
@@ -206,7 +205,7 @@ func (x *faultRun) archiveLag() int {
 
 // step lets about a slot pass, so that faults strike at any point of one.
 func (x *faultRun) step() {
-	x.NoError(env.Sleep(x.ctx, between(x.rand, 500, 1500)))
+	x.Sleep(between(x.rand, 500, 1500))
 	for _, i := range x.members {
 		if x.running(i) {
 			x.history.observe(i)
@@ -225,21 +224,17 @@ func (x *faultRun) await(what string, steps int, done func() bool) {
 
 // running reports whether a node has started and is not paused.
 func (x *faultRun) running(i int) bool {
-	return query(x.cluster, x.at[i].Up) && x.at[i].replica != nil && !x.paused[i]
+	return nodetest.Query(x, func(tx *stm.Tx) bool { return x.At[i].Up(tx) && x.Running(tx, i) != nil }) && !x.paused[i]
 }
 
 // restart starts a node that is down. Peers see their half-open connections to it reset.
 func (x *faultRun) restart(i int) {
-	if query(x.cluster, x.at[i].Up) {
+	if nodetest.Query(x, x.At[i].Up) {
 		return
 	}
-	if err := query(x.cluster, x.at[i].Err); !errors.Is(err, simnode.ErrCrashed) {
-		x.NoError(err, "node %d", i)
+	for j := range x.At {
+		x.NoError(x.Net.Cut(x.Ctx, peer(j), peer(i)))
 	}
-	for j := range x.at {
-		x.NoError(x.net.Cut(x.ctx, peer(j), peer(i)))
-	}
-	x.at[i].replica = nil
 	x.start(i, x.dials[i]...)
 }
 
@@ -247,12 +242,12 @@ func (x *faultRun) restart(i int) {
 func (x *faultRun) inject() {
 	i, j := x.some(x.members, 1)[0], x.some(x.members, 1)[0]
 	switch kind := x.rand.IntN(11); {
-	case kind < 2 && query(x.cluster, x.at[i].Up):
+	case kind < 2 && nodetest.Query(x, x.At[i].Up):
 		x.logf("%d crashes, silently: %v", i, kind == 0)
 		if kind == 0 {
-			_ = x.net.Vanish(x.ctx, peer(i)) // fails if it has not joined
+			_ = x.Net.Vanish(x.Ctx, peer(i)) // fails if it has not joined
 		}
-		x.crash(i)
+		x.Crash(i)
 		delete(x.paused, i)
 	case kind < 4:
 		x.logf("%d and %d start or resume", i, j)
@@ -264,28 +259,28 @@ func (x *faultRun) inject() {
 			side = append(side, peer(i))
 		}
 		x.logf("%v are cut off", side)
-		x.NoError(x.net.Part(x.ctx, side...))
+		x.NoError(x.Net.Part(x.Ctx, side...))
 	case kind == 6 && i != j:
 		x.logf("the link from %d to %d stalls", i, j)
-		x.NoError(x.net.Clog(x.ctx, peer(i), peer(j)))
-		x.undo = append(x.undo, func() error { return x.net.Unclog(x.ctx, peer(i), peer(j)) })
+		x.NoError(x.Net.Clog(x.Ctx, peer(i), peer(j)))
+		x.undo = append(x.undo, func() error { return x.Net.Unclog(x.Ctx, peer(i), peer(j)) })
 	case kind == 7:
 		x.logf("the uplink of %d is slow", i)
-		x.NoError(x.net.Throttle(x.ctx, peer(i), 1000+x.rand.IntN(4000)))
-		x.undo = append(x.undo, func() error { return x.net.Throttle(x.ctx, peer(i), 0) })
+		x.NoError(x.Net.Throttle(x.Ctx, peer(i), 1000+x.rand.IntN(4000)))
+		x.undo = append(x.undo, func() error { return x.Net.Throttle(x.Ctx, peer(i), 0) })
 	case kind == 8 && x.running(i):
 		x.logf("%d pauses", i)
-		x.NoError(x.at[i].Pause(x.ctx))
+		x.NoError(x.At[i].Pause(x.Ctx))
 		x.paused[i] = true
 	case kind == 9 && len(x.late) > 0:
 		i, x.late = x.late[0], x.late[1:]
-		x.logf("%d joins, by state sync: %v", i, x.at[i].join)
+		x.logf("%d joins, by state sync: %v", i, x.At[i].Join)
 		x.members = append(x.members, i)
 		x.restart(i)
 	case kind == 10:
 		many := x.some(x.members, 1+x.rand.IntN(len(x.members)))
 		x.logf("%v restart at once", many)
-		x.crash(many...)
+		x.Crash(many...)
 		for _, i := range many {
 			x.revive(i)
 		}
@@ -293,7 +288,7 @@ func (x *faultRun) inject() {
 }
 
 func (x *faultRun) revive(i int) {
-	x.NoError(x.at[i].Resume(x.ctx))
+	x.NoError(x.At[i].Resume(x.Ctx))
 	delete(x.paused, i)
 	x.restart(i)
 }
@@ -301,7 +296,7 @@ func (x *faultRun) revive(i int) {
 // repair ends all faults and waits until all members have the same tip.
 func (x *faultRun) repair() {
 	x.logf("repair")
-	x.NoError(x.net.Heal(x.ctx))
+	x.Heal()
 	for _, undo := range x.undo {
 		x.NoError(undo())
 	}
@@ -310,28 +305,28 @@ func (x *faultRun) repair() {
 		for _, i := range x.members {
 			x.revive(i)
 		}
-		return !slices.ContainsFunc(x.members, func(i int) bool { return !x.running(i) || x.tip(i) != x.tip(0) })
+		return !slices.ContainsFunc(x.members, func(i int) bool { return !x.running(i) || x.Tip(i) != x.Tip(0) })
 	})
 }
 
 // transfer submits a random sender's next transfer or bond to a random node that will return.
 func (x *faultRun) transfer() {
-	at, from := x.some(x.members, 1)[0], x.rand.IntN(len(x.at))
+	at, from := x.some(x.members, 1)[0], x.rand.IntN(len(x.At))
 	if at == x.doomed || !x.running(at) || x.rand.IntN(2) == 0 {
 		return
 	}
 	transfer := coin.Transfer{To: coin.AddressOf(key(at).Public()), Amount: 1, Fee: 1, Nonce: x.nonces[from]}
-	if !x.at[from].engine.Key.IsZero() && from != x.doomed && !x.isTwin(from) && x.rand.IntN(8) == 0 {
+	if !x.engines[from].Key.IsZero() && from != x.doomed && !x.isTwin(from) && x.rand.IntN(8) == 0 {
 		transfer = coin.Transfer{Kind: coin.Bond, Amount: 300, Fee: 1, Nonce: x.nonces[from]}
 	}
-	_, err := x.at[at].Pool().Submit(x.ctx, coin.Sign(key(from), x.genesis.Hash(), transfer).Bytes())
+	_, err := x.Node(at).Pool().Submit(x.Ctx, coin.Sign(key(from), x.Genesis.Hash(), transfer).Bytes())
 	x.NoError(err, "node %d", at)
 	x.nonces[from]++
 }
 
 // transfersFinal reports whether a node's final state has all accepted transfers.
 func (x *faultRun) transfersFinal(i int) bool {
-	selection := query(x.cluster, x.at[i].Selection)
+	selection := nodetest.Query(x, x.Node(i).Selection)
 	state, known := selection.StateAt(selection.Fragment.Anchor().Point)
 	for from, want := range x.nonces {
 		known = known && state.Account(coin.AddressOf(key(from).Public())).Next == want

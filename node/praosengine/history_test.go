@@ -1,6 +1,9 @@
 package praosengine_test
 
-import "github.com/synodkit/synod/chain"
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/nodetest"
+)
 
 // history records the chains of a cluster's nodes over their restarts, and checks their finality.
 type history struct {
@@ -13,13 +16,13 @@ type history struct {
 func newHistory(c *cluster) *history {
 	return &history{
 		c: c, parents: map[chain.Hash]chain.Hash{}, everFinal: map[chain.BlockNo]chain.Tip{},
-		tips: make([]chain.Tip, len(c.at)), final: make([]chain.Tip, len(c.at)),
+		tips: make([]chain.Tip, len(c.At)), final: make([]chain.Tip, len(c.At)),
 	}
 }
 
 // observe records the chain of a running node. Call it at least once in k blocks.
 func (h *history) observe(i int) {
-	headers := query(h.c, h.c.at[i].Selection).Fragment
+	headers := nodetest.Query(h.c, h.c.Node(i).Selection).Fragment
 	for n := range headers.Len() {
 		h.parents[headers.At(n).Hash()] = headers.At(n).Prev()
 	}

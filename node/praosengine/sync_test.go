@@ -8,7 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus/praos"
-	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"
 )
@@ -17,24 +17,24 @@ import (
 // sparser, ends longer, and reaches the new nodes first. Node 4 runs without the Genesis rule.
 func TestNewNodeResistsALongRangeFork(t *testing.T) {
 	simulate(t, 8, 50, func(c *cluster) {
-		c.at[2].tune = func(cfg *config) { cfg.K = 1000 }
+		c.changes[2] = func(cfg *config) { cfg.K = 1000 }
 		c.start(0)
 		c.start(1, 0)
 		c.start(2)
 		c.pass(1)
 		c.bond(2, 2, 9000)
 		c.pass(60)
-		c.crash(1)
+		c.Crash(1)
 		for c.height(2) < c.height(0)+8 {
 			c.pass(10)
 		}
-		c.at[4].tune = func(cfg *config) { cfg.Engine.Forks.Limit = nil }
-		c.NoError(c.net.Part(c.ctx, peer(0)))
+		c.changes[4] = func(cfg *config) { cfg.Engine.Forks.Limit = nil }
+		c.Part(0)
 		c.start(3, 0, 2)
 		c.start(4, 0, 2)
 		c.pass(3)
 		c.Equal(c.k, c.height(3), "nothing is final yet")
-		c.NoError(c.net.Heal(c.ctx))
+		c.Heal()
 		c.pass(5)
 		c.agree(0, 3)
 		c.agree(2, 4)
@@ -46,13 +46,13 @@ func TestSilentPeerDelaysSyncOnlyForThePatience(t *testing.T) {
 	simulate(t, 5, 100, func(c *cluster) {
 		c.startValidators()
 		c.pass(40)
-		c.at[3].engine.Patience = 3 * time.Second
+		c.engines[3].Patience = 3 * time.Second
 		followed := c.watchCandidates(3)
 		c.start(3, 0, 1)
 		for followed() < 2 {
-			c.NoError(env.Sleep(c.ctx, time.Millisecond))
+			c.Sleep(time.Millisecond)
 		}
-		c.NoError(c.net.Clog(c.ctx, peer(1), peer(3)))
+		c.NoError(c.Net.Clog(c.Ctx, peer(1), peer(3)))
 		c.pass(2)
 		c.Equal(c.k, c.height(3))
 		c.pass(3)
@@ -63,7 +63,7 @@ func TestSilentPeerDelaysSyncOnlyForThePatience(t *testing.T) {
 // watchCandidates returns a function that counts the peers whose chains a node follows.
 func (c *cluster) watchCandidates(i int) func() int {
 	var tree *node.Tree
-	c.at[i].tune = func(cfg *config) {
+	c.changes[i] = func(cfg *config) {
 		run := cfg.Engine.Run
 		cfg.Engine.Run = func(ctx context.Context, t *node.Tree) error { tree = t; return run(ctx, t) }
 	}
@@ -71,7 +71,7 @@ func (c *cluster) watchCandidates(i int) func() int {
 		if tree == nil {
 			return 0
 		}
-		return len(query(c, tree.Candidates))
+		return len(nodetest.Query(c, tree.Candidates))
 	}
 }
 
@@ -80,12 +80,12 @@ func TestNetworkResumesAfterALongOutage(t *testing.T) {
 		c.startValidators()
 		c.pass(25)
 		before := c.height(0)
-		c.crash(0, 1, 2)
+		c.Crash(0, 1, 2)
 		c.pass(1000)
 		c.start(0)
 		c.pass(25)
 		c.LessOrEqual(c.height(0), before, "alone, it must not make blocks final")
-		c.ErrorContains(c.at[0].warnings, "0 are followed")
+		c.ErrorContains(c.warned(0), "0 are followed")
 		c.start(1, 0)
 		c.start(2, 0, 1)
 		c.pass(30)
@@ -97,19 +97,19 @@ func TestNetworkResumesAfterALongOutage(t *testing.T) {
 func TestStateSyncFromPrunedPeers(t *testing.T) {
 	simulate(t, 15, 30, func(c *cluster) {
 		for i := range machines {
-			c.at[i].tune = func(cfg *config) { cfg.Retain = 20 }
+			c.changes[i] = func(cfg *config) { cfg.Retain = 20 }
 		}
 		c.startValidators()
 		c.pass(100)
-		c.Greater(query(c, c.at[0].Chain().Base).BlockNo, chain.BlockNo(1))
-		c.at[3].join, c.at[4].join = true, true
-		c.at[4].engine.JoinStake.Validators = []ledger.Validator{{Key: key(9).Public(), Weight: 1}}
+		c.Greater(nodetest.Query(c, c.Node(0).Chain().Base).BlockNo, chain.BlockNo(1))
+		c.At[3].Join, c.At[4].Join = true, true
+		c.engines[4].JoinStake.Validators = []ledger.Validator{{Key: key(9).Public(), Weight: 1}}
 		c.start(3, 0)
 		c.start(4, 0)
 		c.pass(5)
 		c.agree(0, 3)
-		c.ErrorIs(query(c, c.at[4].Err), praos.ErrUnvouched)
-		c.crash(2, 3, 4)
+		c.ErrorIs(c.Ended(4), praos.ErrUnvouched)
+		c.Crash(2, 3, 4)
 		c.pass(5)
 		c.start(2, 0)
 		c.start(3, 0)
@@ -126,7 +126,7 @@ func TestValidatorsThatStartApartUnite(t *testing.T) {
 		}
 		c.pass(26)
 		c.Positive(min(c.height(0), c.height(1), c.height(2)))
-		c.crash(0, 1, 2)
+		c.Crash(0, 1, 2)
 		c.pass(1000)
 		c.startValidators()
 		c.pass(12)
@@ -138,14 +138,14 @@ func TestValidatorsThatStartApartUnite(t *testing.T) {
 // Node 3 has no stake, and stays at the last final block while the validators restart.
 func TestPeerAtTheFinalBlockCannotHoldUpARestart(t *testing.T) {
 	simulate(t, 2, 100, func(c *cluster) {
-		c.at[3].tune = func(cfg *config) {
+		c.changes[3] = func(cfg *config) {
 			cfg.Engine.Forks.Limit = func(*stm.Tx, chain.Fragment, []node.Candidate) []node.Candidate { return nil }
 		}
 		c.startValidators()
 		for c.pass(1); c.height(0) < c.k; {
 			c.pass(1)
 		}
-		c.crash(0, 1, 2)
+		c.Crash(0, 1, 2)
 		c.pass(1000)
 		c.start(3)
 		c.start(0, 3)

@@ -12,20 +12,17 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/node/recovery"
-	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
-	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -33,20 +30,9 @@ import (
 
 const members = 4
 
-var errStop = errors.New("stop")
+var keyOf = nodetest.Key
 
-type engine = func(order.Config) (node.Order, error)
-
-func keyOf(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)}) }
-
-func genesisAt(start time.Time) chain.Genesis {
-	g := chain.Genesis{Network: "test", Start: start.UTC().Truncate(time.Millisecond), SlotLength: time.Second}
-	for i := range members {
-		public := keyOf(i).Public()
-		g.Keys = append(g.Keys, public[:])
-	}
-	return g
-}
+func genesisAt(start time.Time) chain.Genesis { return nodetest.Genesis(start, members) }
 
 // restoredCopy returns a new store, restored from a checkpoint of st.
 func restoredCopy(ctx context.Context, t *testing.T, st store.Store) store.Store {
@@ -59,147 +45,78 @@ func restoredCopy(ctx context.Context, t *testing.T, st store.Store) store.Store
 	return fresh
 }
 
-// cluster is a simulated network whose members are stopped and started one by one.
-type cluster struct {
-	t       *testing.T
-	engine  engine
-	genesis chain.Genesis
-	net     *simnet.Net
-	scope   *registry.Scope
-	stores  [members]store.Store
-	nodes   [members]*core.Node // nil while stopped
-	stop    [members]func()
-}
+type cluster = nodetest.Cluster[coin.State, coin.Transfer]
 
-func (c *cluster) start(ctx context.Context, i int, st store.Store) {
-	c.stores[i] = st
-	stopped := stm.NewVar(false)
-	task := registry.Fork(c.scope, "member", func(ctx context.Context) (bool, error) {
-		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			if err := c.run(ctx, s, i); err != nil {
-				return err
-			}
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(stopped.Get(tx)); return errStop })
-		})
-		return ctx.Err() != nil || assert.ErrorIs(c.t, err, errStop), nil
-	})
-	c.stop[i] = func() {
-		assert.NoError(c.t, stm.Do(ctx, func(tx *stm.Tx) error { stopped.Set(tx, true); return nil }))
-		_, err := task.Wait(ctx)
-		assert.NoError(c.t, err)
-		c.nodes[i] = nil
+// grow waits, and then asserts that these members agree on a new block without misconduct.
+func grow(c *cluster, d time.Duration, who ...int) {
+	c.Sleep(d)
+	now := c.Genesis.SlotAt(env.Now(c.Ctx))
+	c.Await(who[0], "a new block", func(tx *stm.Tx, n *core.Node) bool { return n.Tip(tx).Point.Slot > now })
+	c.Agree(c.Height(who[0]), who...)
+	for _, i := range who {
+		require.Empty(c, nodetest.Query(c, c.Node(i).Equivocations))
 	}
 }
 
-func (c *cluster) run(ctx context.Context, s *registry.Scope, i int) error {
-	cfg, err := core.NewConfig(c.genesis)
-	if err != nil {
-		return err
-	}
-	link, err := registry.Acquire(s, "network", func(ctx context.Context) (*simnet.Node, error) {
-		return c.net.Join(ctx, p2p.PeerID(fmt.Sprint("n", i)), simnet.NodeConfig{})
-	}, func(_ context.Context, n *simnet.Node) error { n.Leave(); return nil })
-	if err != nil {
-		return err
-	}
-	cfg.Store, cfg.Network, cfg.Peers, cfg.Key = c.stores[i], link.Value(), peers.NewLedger(peers.Config{}), keyOf(i)
-	for j := 1; j < members; j++ {
-		cfg.Dial = append(cfg.Dial, fmt.Sprint("n", (i+j)%members))
-	}
-	if cfg.Order, err = c.engine(order.Config{Genesis: c.genesis, Key: keyOf(i), Store: cfg.Store, Recent: 8}); err != nil {
-		return err
-	}
-	c.nodes[i], err = node.Start(ctx, s, cfg)
-	return err
-}
-
-// grow waits, and then asserts that all running members agree on a new block without misconduct.
-func (c *cluster) grow(ctx context.Context, d time.Duration) {
-	assert.NoError(c.t, env.Sleep(ctx, d))
-	now := c.genesis.SlotAt(env.Now(ctx))
-	ctx, cancel := env.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	assert.NoError(c.t, stm.Do(ctx, func(tx *stm.Tx) error {
-		tips := map[chain.Tip]bool{}
-		for _, n := range c.nodes {
-			if n == nil {
-				continue
-			}
-			if len(n.Violations(tx))+len(n.Equivocations(tx)) > 0 {
-				return fmt.Errorf("misconduct: %v %v", n.Violations(tx), n.Equivocations(tx))
-			}
-			tips[n.Tip(tx)] = true
-			tx.Check(n.Tip(tx).Point.Slot > now)
-		}
-		tx.Check(len(tips) == 1)
-		return nil
-	}))
-}
-
-func simulate(t *testing.T, body func(ctx context.Context, c *cluster, victim int)) {
-	for name, e := range map[string]engine{"raft": order.Raft, "tendermint": order.Tendermint} {
+func simulate(t *testing.T, body func(c *cluster, victim int)) {
+	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
+	setup := nodetest.Setup{Validators: members, Net: simnet.Config{Latency: 20 * time.Millisecond}}
+	for name, newOrder := range map[string]func(order.Config) (node.Order, error){"raft": order.Raft, "tendermint": order.Tendermint} {
 		for i := range long.N(members, 10*members) {
 			t.Run(fmt.Sprint(name, i), func(t *testing.T) {
-				result := sim.Run(uint64(1+i/members), func(ctx context.Context) error {
-					return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-						c := &cluster{t: t, engine: e, genesis: genesisAt(env.Now(ctx)), scope: s}
-						c.net = simnet.New(simnet.Config{Latency: 20 * time.Millisecond})
-						for i := range members {
-							c.start(ctx, i, store.NewMemory())
-						}
-						c.grow(ctx, 5*time.Second)
-						body(ctx, c, i%members)
-						return errStop
-					})
-				})
-				require.ErrorIs(t, result.Err, errStop)
+				require.NoError(t, nodetest.Simulate(uint64(1+i/members), setup, open, func(c *cluster) {
+					c.Timeout = 30 * time.Second
+					c.BeforeStart = func(_ int, cfg *core.Config) {
+						var err error
+						cfg.Order, err = newOrder(order.Config{Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Recent: 8})
+						c.Must(err)
+					}
+					c.Start(c.All()...)
+					grow(c, 5*time.Second, c.All()...)
+					body(c, i%members)
+				}))
 			})
 		}
 	}
 }
 
 func TestRejoinedMemberVotesAgain(t *testing.T) {
-	simulate(t, func(ctx context.Context, c *cluster, victim int) {
-		t, donor := c.t, (victim+1)%members
-		backup := restoredCopy(ctx, t, c.stores[victim])
-		c.stop[victim]()
-		cfg := recovery.Config{Genesis: c.genesis, Key: keyOf(victim), Stopped: env.Now(ctx)}
-		assert.ErrorIs(t, recovery.Rejoin(ctx, backup, cfg), recovery.ErrTooOld)
-		assert.ErrorIs(t, node.InitStore(ctx, backup, c.genesis, nil), store.ErrRestored)
-		assert.ErrorIs(t, recovery.Rejoin(ctx, restoredCopy(ctx, t, c.stores[donor]), cfg), recovery.ErrTooOld)
+	simulate(t, func(c *cluster, victim int) {
+		donor, others, backup := (victim+1)%members, c.Except(victim), c.Checkpoint(victim)
+		c.Stop(victim)
+		cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(victim), Stopped: env.Now(c.Ctx)}
+		require.ErrorIs(c, c.Rejoin(victim, backup, cfg), recovery.ErrTooOld)
+		require.ErrorIs(c, node.InitStore(c.Ctx, c.At[victim].Store, c.Genesis, nil), store.ErrRestored)
+		require.ErrorIs(c, c.Rejoin(victim, c.Checkpoint(donor), cfg), recovery.ErrTooOld)
 
-		c.grow(ctx, 8*time.Second)
-		c.grow(ctx, 0)
-		fresh := restoredCopy(ctx, t, c.stores[donor])
-		assert.NoError(t, recovery.Rejoin(ctx, fresh, cfg))
-		c.grow(ctx, time.Second)
-		c.start(ctx, victim, fresh)
-		c.grow(ctx, time.Second)
-		c.stop[donor]() // now every quorum needs the rejoined member
-		c.grow(ctx, time.Second)
+		grow(c, 8*time.Second, others...)
+		grow(c, 0, others...)
+		require.NoError(c, c.Rejoin(victim, c.Checkpoint(donor), cfg))
+		grow(c, time.Second, others...)
+		c.Start(victim)
+		grow(c, time.Second, c.All()...)
+		c.Stop(donor) // now every quorum needs the rejoined member
+		grow(c, time.Second, c.Except(donor)...)
 	})
 }
 
 func TestAllMembersRestartFromOneCheckpoint(t *testing.T) {
-	simulate(t, func(ctx context.Context, c *cluster, source int) {
-		backup := restoredCopy(ctx, c.t, c.stores[source])
-		c.grow(ctx, time.Second)
-		for _, stop := range c.stop {
-			stop()
-		}
-		for i := range members {
-			st := restoredCopy(ctx, c.t, backup)
-			cfg := recovery.Config{Genesis: c.genesis, Key: keyOf(i), Stopped: env.Now(ctx), Unsafe: true}
-			assert.NoError(c.t, recovery.Rejoin(ctx, st, cfg))
-			if protocol, _ := node.StoredConsensus(st, c.genesis); protocol == "tendermint" {
-				decided, err := tendermint.ForgetUndecided(ctx, st)
-				ends, _, endsErr := disk.Chain{Store: st, Genesis: c.genesis.Hash()}.Ends()
-				assert.NoError(c.t, errors.Join(err, endsErr))
-				assert.EqualValues(c.t, decided, ends.Tip.BlockNo)
+	simulate(t, func(c *cluster, source int) {
+		backup := c.Checkpoint(source)
+		grow(c, time.Second, c.All()...)
+		c.Stop(c.All()...)
+		for i, m := range c.At {
+			cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Stopped: env.Now(c.Ctx), Unsafe: true}
+			require.NoError(c, c.Rejoin(i, backup, cfg))
+			if protocol, _ := node.StoredConsensus(m.Store, c.Genesis); protocol == "tendermint" {
+				decided, err := tendermint.ForgetUndecided(c.Ctx, m.Store)
+				ends, _, endsErr := disk.Chain{Store: m.Store, Genesis: c.Genesis.Hash()}.Ends()
+				require.NoError(c, errors.Join(err, endsErr))
+				require.EqualValues(c, decided, ends.Tip.BlockNo)
 			}
-			c.start(ctx, i, st)
+			c.Start(i)
 		}
-		c.grow(ctx, time.Second)
+		grow(c, time.Second, c.All()...)
 	})
 }
 
