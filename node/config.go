@@ -94,6 +94,7 @@ type Config[S, X any] struct {
 	// Engine is the consensus protocol. The default is EngineOf(Order), or else RoundRobin with Key.
 	Engine *Engine
 
+	// Deprecated: Use Engine.
 	Order  Order          // decides the chain instead of leaders by turn; nil: they do
 	Prefer chainsel.Order // among the chains of leaders by turn; default [chainsel.Longest]
 

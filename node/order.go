@@ -18,6 +18,8 @@ var ErrNotNext = errors.New("node: not the next block")
 //
 // An Order that votes with a key of the genesis should also have the method MemberKey() sign.PrivateKey.
 // Its peers then always follow it, and notice if it loses its store ([ErrStoreLost]).
+//
+// Deprecated: Use [Engine], which hosted.New makes from any protocol of the consensus host.
 type Order interface {
 	// Name tells ways to make a chain apart: a store keeps to the one of its first start.
 	Name() string

@@ -12,8 +12,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/order"
+	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
@@ -62,7 +63,7 @@ func (o *ours) run(ctx context.Context, s *registry.Scope, dir string, ready cha
 			return err
 		}
 		cfg := node.Config[pairs, pair]{Genesis: g, K: 100, Ledger: ledger{}, Initial: newPairs(), Store: st, Peers: peers.NewLedger(peers.Config{}), Dial: dial}
-		if cfg.Order, err = order.Tendermint(order.Config{Genesis: g, Key: keyOf(i), Store: st, Idle: time.Minute}); err != nil {
+		if cfg.Engine, err = hosted.New(tendermint.Protocol(), hosted.Config{Genesis: g, Key: keyOf(i), Store: st, Idle: time.Minute}); err != nil {
 			return err
 		}
 		h, err := registry.Acquire(s, "host", func(context.Context) (host.Host, error) {
@@ -71,7 +72,7 @@ func (o *ours) run(ctx context.Context, s *registry.Scope, dir string, ready cha
 		if err != nil {
 			return err
 		}
-		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: node.Protocols(cfg.Order)})
+		network, err := libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: cfg.Engine.Protocols()})
 		if err != nil {
 			return err
 		}

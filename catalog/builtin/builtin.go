@@ -1,5 +1,7 @@
 package builtin
 
+//lint:file-ignore SA1019 existing Tendermint and Raft networks need the formats of package order
+
 import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain/ledger"

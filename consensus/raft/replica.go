@@ -45,6 +45,9 @@ type Config struct {
 }
 
 // Replica is a server with its state machine. All methods may be called from any task; Run belongs to one, and is called once.
+//
+// Deprecated: Use package service, or the New method of [Protocol]. Neither opens a Replica's
+// store, so an existing cluster keeps using Replica.
 type Replica struct {
 	config Config
 	core   *logcore.Core
@@ -53,6 +56,9 @@ type Replica struct {
 }
 
 // New makes a replica. ErrConfig says what is missing or cannot work.
+//
+// Deprecated: Use package service, or the New method of [Protocol]. Neither opens a Replica's
+// store, so an existing cluster keeps using Replica.
 func New(c Config) (*Replica, error) {
 	c.Options, c.Cluster = c.orDefault(), bytes.Clone(c.Cluster)
 	if err := c.validate(); err != nil {

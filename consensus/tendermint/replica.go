@@ -17,12 +17,16 @@ import (
 
 // Replica is a host.Replica of [Protocol] for transports that carry each block inside its proposal.
 // Its methods may be called from any task.
+//
+// Deprecated: Use package service, or the New method of [Protocol].
 type Replica struct {
 	host         *host.Replica
 	own, relayed *stm.Var[feed.Feed[wire.Whole]]
 }
 
 // New makes a replica; [Replica.Run] opens its store.
+//
+// Deprecated: Use package service, or the New method of [Protocol].
 func New(c Config) (*Replica, error) {
 	if err := c.validate(); err != nil {
 		return nil, err
@@ -56,6 +60,8 @@ func plain(app consensus.App) consensus.App {
 
 // Adapt is like Protocol().New, but the replica also serves transports that use the methods of
 // [Replica]. Its application gets proofs as package host describes them.
+//
+// Deprecated: Use the New method of [Protocol].
 func Adapt(c host.Config) (*Replica, error) { return adapt(c, timeouts{}, wire.Options{}) }
 
 func adapt(c host.Config, times timeouts, options wire.Options) (*Replica, error) {

@@ -1,5 +1,7 @@
 package hosted_test
 
+//lint:file-ignore SA1019 the engine must stay compatible with package order
+
 import (
 	"context"
 	"fmt"

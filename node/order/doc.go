@@ -30,4 +30,7 @@
 //
 // A member may be away for any time, as long as it keeps its store: Tendermint's decisions are kept as the chain is; Raft's log is short,
 // and what it has forgotten comes from the others' chains. Who has lost its store must not begin anew with its key: it has given its word. Raft takes up to 64 members.
+//
+// Deprecated: Use hosted.New with tendermint.Protocol or raft.Protocol. A chain that began with
+// this package keeps using it.
 package order

@@ -1,5 +1,7 @@
 package order_test
 
+//lint:file-ignore SA1019 this package implements the deprecated node.Order
+
 import (
 	"context"
 	"fmt"

@@ -1,5 +1,7 @@
 package recovery_test
 
+//lint:file-ignore SA1019 chains that began with package order must stay recoverable
+
 import (
 	"bytes"
 	"context"

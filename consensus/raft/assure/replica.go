@@ -1,5 +1,7 @@
 package assure
 
+//lint:file-ignore SA1019 the deprecated Replica must stay verified
+
 import (
 	"context"
 

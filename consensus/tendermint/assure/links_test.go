@@ -1,5 +1,7 @@
 package assure
 
+//lint:file-ignore SA1019 this tests the transport of the deprecated Replica
+
 import (
 	"bytes"
 	"context"

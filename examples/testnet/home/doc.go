@@ -30,4 +30,6 @@
 // # Errors
 //
 // [ConfigError] names the field of a node's configuration that lies. Others name the file.
+//
+// Deprecated: Use package node/testnet, which creates these directories for any ledger.
 package home

@@ -24,4 +24,6 @@
 //
 // At most RateMax transfers a second, a fixed number of attempts under way, a burst of a tenth of a second. What is due beyond that is skipped and counted. The book
 // holds the transfers of the newest K blocks and those not on the chain.
+//
+// Deprecated: Use package node/testnet, which generates load for any ledger.
 package load

@@ -14,4 +14,6 @@
 // # Errors
 //
 // Listen and Start: a field of Config, a socket in use, a store that is locked, corrupt, stale or of another network.
+//
+// Deprecated: Use package node/testnet, which runs nodes for any ledger.
 package replica
