@@ -41,7 +41,11 @@ type Bounds struct {
 //go:noinline
 func World(b Bounds) rule.World[*Server] { return opaque.World[Server](newWorld(b)) }
 
-func newWorld(b Bounds) rule.World[*server] {
+// modelBounds has the methods of the model, whose types importers of Bounds would compile again.
+type modelBounds Bounds
+
+func newWorld(bounds Bounds) rule.World[*server] {
+	b := modelBounds(bounds)
 	o := Options{Trailing: 1, MessageBytes: 1, Servers: b.Members}
 	w := rule.World[*server]{
 		Table: ownTable(o), StatesMax: b.States, Crashes: b.Crashes, Forget: b.Forget, Unsynced: b.Unsynced, Once: b.Once, Turns: true, MessagesMax: 4096,
@@ -82,7 +86,7 @@ func newWorld(b Bounds) rule.World[*server] {
 }
 
 // has reports whether a world has a rule.
-func (b Bounds) has(name string) bool {
+func (b modelBounds) has(name string) bool {
 	for _, always := range []string{"§3.3 newer", "§3.3 stale", "§3.4 vote", "§3.4 count", "§3.4 lead", "§3.5 propose", "§3.5 AppendEntries", "§3.5 accept", "§3.5 late", "§3.5 appended",
 		"§3.6.2", "§3.10 timeout"} {
 		if strings.HasPrefix(name, always) {
@@ -98,7 +102,7 @@ func (b Bounds) has(name string) bool {
 }
 
 // begin gives a server its first log, and the newest term of all logs.
-func (b Bounds) begin() rule.Rule[*server] {
+func (b modelBounds) begin() rule.Rule[*server] {
 	return rule.Upon("begin", func(tx *rule.Tx, s *server) bool {
 		return tx.Given("at first", s.currentTerm.Get(tx) == 0)
 	}, func(tx *rule.Tx, s *server) {
@@ -109,7 +113,7 @@ func (b Bounds) begin() rule.Rule[*server] {
 	})
 }
 
-func (b Bounds) stand() rule.Rule[[]*server] {
+func (b modelBounds) stand() rule.Rule[[]*server] {
 	all := Servers(1<<b.Servers - 1).List()
 	return rule.For("stand", func(*rule.Tx, []*server) []rule.Peer { return all }, func(tx *rule.Tx, ss []*server, p rule.Peer) bool {
 		return tx.Given("a term is left", int(ss[p].currentTerm.Get(tx)) < b.Terms) &&
@@ -120,7 +124,7 @@ func (b Bounds) stand() rule.Rule[[]*server] {
 	})
 }
 
-func (b Bounds) may(p rule.Peer, t Term) bool {
+func (b modelBounds) may(p rule.Peer, t Term) bool {
 	return b.Stand == "" || strings.Contains(b.Stand, string([]byte{'0' + byte(p), '@', '0' + byte(t)}))
 }
 
@@ -130,7 +134,7 @@ type order struct {
 	What string
 }
 
-func (b Bounds) client() rule.Rule[[]*server] {
+func (b modelBounds) client() rule.Rule[[]*server] {
 	var all []order
 	for p := range rule.Peer(b.Servers) {
 		if b.Phases == "" || strings.Contains(b.Phases, "§5") {
@@ -155,7 +159,7 @@ func (b Bounds) client() rule.Rule[[]*server] {
 
 // rounds bounds the heartbeat rounds of a term, which reads, changes and transfers each begin. A change
 // that leaves only the leader may be asked for twice: overlapping changes would let it commit alone.
-func (b Bounds) rounds(o order) uint64 {
+func (b modelBounds) rounds(o order) uint64 {
 	if o.What == "change" && b.Change == SetOf(o.To) {
 		return 3
 	}
@@ -163,7 +167,7 @@ func (b Bounds) rounds(o order) uint64 {
 }
 
 // request is named after what it must see: a read's ID is what is committed, anywhere, when it is asked.
-func (b Bounds) request(tx *rule.Tx, ss []*server, o order) any {
+func (b modelBounds) request(tx *rule.Tx, ss []*server, o order) any {
 	switch o.What {
 	case "read":
 		return replog.Read{ID: newest(tx, ss)}

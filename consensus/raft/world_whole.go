@@ -14,7 +14,7 @@ var errFalseAlarm = errors.New("availability: a server halts although it has los
 const wholeGoal = 4
 
 // whole gives w clients that ask any server for anything, also for what must be declined.
-func (b Bounds) whole(w rule.World[*server]) rule.World[*server] {
+func (b modelBounds) whole(w rule.World[*server]) rule.World[*server] {
 	w.MessagesMax = 1024 // ends a walk, whose steps get slower with every message that may be repeated
 	w.Invariant = func(tx *rule.Tx, ss []*server) error {
 		if slices.ContainsFunc(ss, func(s *server) bool { return s.halted.Get(tx) }) {

@@ -33,7 +33,7 @@ func TestMessageDelays(t *testing.T) {
 		p.ConcurrentPolls, p.Pipeline = concurrent, 1
 		var built time.Time
 		took := map[string][]time.Duration{}
-		simulate(t, assure.Cluster{Protocol: p.family(), Members: 4, Latency: latency, Configure: func(node int, c *host.Config) {
+		simulate(t, assure.Cluster{Protocol: family(p), Members: 4, Latency: latency, Configure: func(node int, c *host.Config) {
 			c.Events = func(ctx context.Context, e host.Event) {
 				if e.Height == height && e.Kind == host.EventBuilt {
 					built = env.Now(ctx)
@@ -49,7 +49,7 @@ func TestMessageDelays(t *testing.T) {
 
 // noisy makes member 0 also send member 1 queries that name so many new unknown blocks.
 func noisy(p Parameters, every time.Duration, blocks int) host.Family[*state] {
-	f, correct := p.family(), p.family().Table
+	f, correct := family(p), family(p).Table
 	f.Table = func(e host.Epoch) rule.Table[*state] {
 		var timer *rule.Timer
 		table := correct(e)

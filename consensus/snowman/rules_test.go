@@ -66,7 +66,7 @@ func (m *member) run(ctx context.Context) error {
 	p.ConcurrentPolls = 4
 	st, err := m.disk.Open(ctx)
 	m.NoError(err)
-	m.module, err = rule.Open(ctx, p.family().Table(m.epoch), rule.Wiring{Self: m.epoch.Self, Store: st, Out: func(_ context.Context, ms []rule.Message) error {
+	m.module, err = rule.Open(ctx, family(p).Table(m.epoch), rule.Wiring{Self: m.epoch.Self, Store: st, Out: func(_ context.Context, ms []rule.Message) error {
 		m.sent = append(m.sent, ms...)
 		return nil
 	}})

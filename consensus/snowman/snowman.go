@@ -11,7 +11,7 @@ const name = "snowman"
 // Protocol returns Snowman with the [Defaults]. Its name is "snowman".
 //
 //go:noinline
-func Protocol() host.Family[*State] { return opaque.Family[State](Defaults().family()) }
+func Protocol() host.Family[*State] { return opaque.Family[State](family(Defaults())) }
 
 // Protocol returns Snowman with these parameters, or host.ErrConfig.
 //
@@ -20,10 +20,10 @@ func (p Parameters) Protocol() (host.Family[*State], error) {
 	if err := p.validate(); err != nil {
 		return host.Family[*State]{}, err
 	}
-	return opaque.Family[State](p.family()), nil
+	return opaque.Family[State](family(p)), nil
 }
 
-func (p Parameters) family() host.Family[*state] {
+func family(p Parameters) host.Family[*state] {
 	m := newMessages()
 	return host.Family[*state]{
 		Name:                 name,

@@ -14,7 +14,7 @@ func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
 
 func newSpec() host.Spec[*state] {
 	return host.Spec[*state]{
-		Protocol:    Defaults().family(),
+		Protocol:    family(Defaults()),
 		Models:      models(),
 		Invariant:   invariant,
 		FaultyFacts: faultyFacts,
@@ -47,7 +47,7 @@ func newSpec() host.Spec[*state] {
 func models() []host.Model[*state] {
 	p := withThresholds(1, 1, 1, 1)
 	p.Pipeline = 2
-	reckless := p.family()
+	reckless := family(p)
 	return []host.Model[*state]{
 		{
 			Name:     "one member, one height, a crash",

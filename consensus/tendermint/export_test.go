@@ -5,7 +5,7 @@ import "github.com/synodkit/synod/consensus/rule"
 // ForgetfulWorld is World with a planted bug: a lock is forgotten.
 func ForgetfulWorld(b Bounds) rule.World[*machine] {
 	w := newWorld(b)
-	w.Table = forgetful(w.Table, b.domains().bindings())
+	w.Table = forgetful(w.Table, modelBounds(b).domains().bindings())
 	return w
 }
 

@@ -37,7 +37,11 @@ const faultyPeer rule.Peer = 3
 //go:noinline
 func World(b Bounds) rule.World[*Machine] { return opaque.World[Machine](newWorld(b)) }
 
-func newWorld(b Bounds) rule.World[*machine] {
+// modelBounds has the methods of the model, whose types importers of Bounds would compile again.
+type modelBounds Bounds
+
+func newWorld(bounds Bounds) rule.World[*machine] {
+	b := modelBounds(bounds)
 	c := settings{set: fourEqual(), share: consensus.TwoThirds, leader: b.leader, height: 1, facts: saidFacts(), first: initial{propose, true, !b.Silent}}
 	if b.Starts {
 		c.first.step = waiting
@@ -85,7 +89,7 @@ func fourEqual() *consensus.Set {
 }
 
 // leader is the correct validators in turn, but for one round.
-func (b Bounds) leader(_ Height, r Round) rule.Peer {
+func (b modelBounds) leader(_ Height, r Round) rule.Peer {
 	switch {
 	case int(r) == b.Proposes, b.Heights > 0 && b.Proposes >= 0 && int(r) > b.Proposes && (int(r)-b.Proposes)%2 == 0:
 		return faultyPeer
@@ -120,7 +124,7 @@ func (d *domains) bindings() bindings {
 	}
 }
 
-func (b Bounds) domains() *domains {
+func (b modelBounds) domains() *domains {
 	d := &domains{}
 	n, rounds := b.Values, Round(b.Rounds)
 	if b.Invalid {
@@ -169,7 +173,7 @@ var (
 	errRefused   = errors.New("accountability: a correct validator says what others refuse as a violation")
 )
 
-func (b Bounds) promises(tx *rule.Tx, ms []*machine) error {
+func (b modelBounds) promises(tx *rule.Tx, ms []*machine) error {
 	var first Value
 	for _, m := range ms {
 		switch d := m.decided.Get(tx); {
@@ -195,7 +199,7 @@ func (b Bounds) promises(tx *rule.Tx, ms []*machine) error {
 }
 
 // lemmas are what else must hold in every state, in the order of the paper's section on correctness.
-type lemmas struct{ b Bounds }
+type lemmas struct{ b modelBounds }
 
 func (l lemmas) check(tx *rule.Tx, ms []*machine) error {
 	for _, m := range ms {

@@ -13,7 +13,7 @@ var errUnproven = errors.New("service: a height is decided or left without a com
 
 // hosted turns w into a model of the table exactly as a replica runs it. Rules take their domains
 // from the pool, timers are tracked, and moves play the host.
-func (b Bounds) hosted(w rule.World[*machine], c settings) rule.World[*machine] {
+func (b modelBounds) hosted(w rule.World[*machine], c settings) rule.World[*machine] {
 	d := b.domains()
 	c.first, c.window = initial{}, 2
 	w.Table, w.UntrackedTimers, w.MessagesMax = table(c, received()), false, 4096
@@ -30,7 +30,7 @@ func (b Bounds) hosted(w rule.World[*machine], c settings) rule.World[*machine] 
 }
 
 // faultyFacts returns every message of the faulty validator that a replica would admit.
-func (b Bounds) faultyFacts(d *domains) (facts []rule.Fact[slot, said]) {
+func (b modelBounds) faultyFacts(d *domains) (facts []rule.Fact[slot, said]) {
 	add := func(at slot, values ...said) {
 		for _, v := range values {
 			facts = append(facts, rule.Fact[slot, said]{Author: faultyPeer, Slot: at, Value: v})
@@ -69,7 +69,7 @@ func hostMove[M any](name string, messages func(*rule.Tx, *machine) []M) rule.Ru
 		func(tx *rule.Tx, _ []*machine, d delivery) { tx.Inject(rule.Host, d.To, d.Message) })
 }
 
-func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*machine] {
+func (b modelBounds) hostMoves(d *domains) []rule.Rule[[]*machine] {
 	return []rule.Rule[[]*machine]{
 		hostMove("work", func(tx *rule.Tx, m *machine) (out []host.Work) {
 			if m.step.Get(tx) == waiting && !m.work.Get(tx) {
@@ -105,7 +105,7 @@ func (b Bounds) hostMoves(d *domains) []rule.Rule[[]*machine] {
 }
 
 // certificates returns a decision for each round and value of height h that has a quorum of precommits.
-func (b Bounds) certificates(tx *rule.Tx, m *machine, h Height, d *domains) (out []host.Learned) {
+func (b modelBounds) certificates(tx *rule.Tx, m *machine, h Height, d *domains) (out []host.Learned) {
 	for r := range Round(b.Rounds) {
 		for _, s := range d.fresh {
 			if m.said.Weight(tx, slot{h, r, Precommit}, vote(s.Value)) >= m.quorum() {
@@ -118,7 +118,7 @@ func (b Bounds) certificates(tx *rule.Tx, m *machine, h Height, d *domains) (out
 
 // hostedPromises checks each height. A validator forgets its decision when it moves on, so agreement
 // is stated on certificates, by which any validator that is behind would decide.
-func (b Bounds) hostedPromises(tx *rule.Tx, ms []*machine, d *domains) error {
+func (b modelBounds) hostedPromises(tx *rule.Tx, ms []*machine, d *domains) error {
 	for h := Height(1); int(h) <= b.Heights; h++ {
 		var certified Value
 		for _, c := range b.certificates(tx, ms[0], h, d) {
