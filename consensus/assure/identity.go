@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/logcampaign"
+	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/p2p"
 )
@@ -33,6 +34,20 @@ func nodeOf[T ~string](name T) (int, bool) {
 
 func members(nodes campaign.Set) []consensus.Member {
 	return each(nodes.List(), func(i int) consensus.Member { return consensus.Member{ID: ID(i), Weight: 1} })
+}
+
+// Epoch returns the first epoch of a protocol with so many members of weight 1, as self sees it.
+// Package tabletest can run its table. If self is not below size, the replica only observes.
+func Epoch(p host.Protocol, size int, self rule.Peer) (host.Epoch, error) {
+	if size < 1 || size > nodesMax {
+		return host.Epoch{}, fmt.Errorf("%w: an epoch has %d members, want 1 to %d", ErrSpec, size, nodesMax)
+	}
+	set, err := consensus.NewSet(members(1<<size - 1)...)
+	if err != nil {
+		return host.Epoch{}, err
+	}
+	self = min(self, rule.Peer(size))
+	return host.Epoch{First: 1, Members: set, Self: self, Keys: Keys(int(self)), Pace: pace(), Window: 16, Rotation: set.Rotation()}, nil
 }
 
 // baseConfig returns what all simulated replicas have in common.

@@ -8,7 +8,6 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -46,7 +45,7 @@ type request struct {
 const heightsMax = 16
 
 func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spec[anyState], m host.Model[anyState]) error {
-	set, err := consensus.NewSet(members(1<<m.Members - 1)...)
+	e, err := Epoch(f, m.Members, 0)
 	switch {
 	case err != nil:
 		return err
@@ -55,7 +54,7 @@ func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spe
 	case m.Unsynced && len(f.Facts) > 0:
 		return errors.New("it is Unsynced, but facts always wait for the disk")
 	}
-	e := host.Epoch{First: 1, Members: set, Pace: pace(), Window: cmp.Or(m.Rounds, 16), Rotation: set.Rotation()}
+	e.Window = cmp.Or(m.Rounds, e.Window)
 	var tables []rule.Table[anyState]
 	for ; int(e.Self) < m.Members; e.Self++ {
 		e.Keys = Keys(int(e.Self))

@@ -34,7 +34,10 @@ func roleOf(tx *rule.Tx, s *server) any    { return s.role.Get(tx) }
 func summaryOf(tx *rule.Tx, s *server) any { return s.summary(tx) }
 func committed(tx *rule.Tx, s *server) any { return s.history.Committed(tx) }
 
-func appoint(m *member) { m.Receive(rule.Host, func(tx *rule.Tx, s *server) { s.lead(tx, 1) }) }
+func appoint(m *member) {
+	m.Wait(0) // forgets what was sent
+	m.Do(func(tx *rule.Tx, s *server) { s.lead(tx, 1) })
+}
 
 // establish makes the member the leader of an epoch, with member 1 as its follower.
 func establish(m *member, epoch uint64) {

@@ -2,19 +2,13 @@ package ruletest
 
 import (
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/sim"
-	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 )
 
 // The timing of a conversation. Nothing is randomized.
@@ -33,12 +27,7 @@ type Conversation[P any] struct {
 
 // Member is the running member. Expectations are about what it has sent since the script last acted.
 type Member[P any] struct {
-	do     func(func(context.Context) error)
-	table  rule.Table[P]
-	node   *simnode.Node
-	disk   *simdisk.Disk
-	module *rule.Module[P]
-	sent   []rule.Message
+	*tabletest.Member[P]
 	checks int
 	err    error
 }
@@ -48,86 +37,34 @@ func (c Conversation[P]) Run(script func(*Member[P])) error {
 	table := c.Protocol.Table(replog.Setup{
 		Voters: c.Voters, Election: Election, Heartbeat: Heartbeat, MessageBytes: 4 << 10, FlightBytes: 16 << 10, Random: func() float64 { return 0 },
 	})
-	for _, r := range c.Replace {
-		table.Rules[slices.IndexFunc(table.Rules, func(old rule.Rule[P]) bool { return old.Name() == r.Name() })] = r
-	}
-	table.Rules = append(table.Rules, rule.On("script", func(*rule.Tx, P, func(*rule.Tx, P)) bool { return true },
-		func(tx *rule.Tx, p P, f func(*rule.Tx, P)) { f(tx, p) }))
-	return sim.Run(0, func(ctx context.Context) error {
-		m := &Member[P]{table: table, node: simnode.New(ctx, "member", simnode.Clock{}), disk: simdisk.New(simdisk.Config{})}
-		m.do = func(f func(context.Context) error) {
-			err := errors.Join(f(ctx), env.Sleep(ctx, time.Microsecond))
-			m.err = cmp.Or(m.err, err)
+	m := new(Member[P])
+	err := tabletest.Run(tabletest.Replace(table, c.Replace...), 0, func(running *tabletest.Member[P]) {
+		if m.Member = running; c.Stored != nil {
+			m.Do(c.Stored)
 		}
-		m.start(c.Stored)
+		m.announcePeers()
 		script(m)
-		return errors.Join(m.err, m.node.Crash(ctx), m.disk.PowerLoss(ctx))
-	}).Err
+	})
+	return cmp.Or(err, m.err)
 }
 
-func (m *Member[P]) start(stored func(*rule.Tx, P)) {
-	m.do(func(ctx context.Context) error { return m.node.Start(ctx, m.run) })
-	if stored != nil {
-		m.Receive(rule.Host, stored)
-	}
+func (m *Member[P]) announcePeers() {
 	m.Receive(rule.Host, replog.Peers{Members: []rule.Peer{0, 1, 2, 3, 4}})
 }
 
-func (m *Member[P]) run(ctx context.Context) error {
-	st, err := m.disk.Open(ctx)
-	if err == nil {
-		m.module, err = rule.Open(ctx, m.table, rule.Wiring{Store: st, Out: func(_ context.Context, ms []rule.Message) error {
-			m.sent = append(m.sent, ms...)
-			return nil
-		}})
-	}
-	if err == nil {
-		err = m.module.Run(ctx)
-	}
-	if ctx.Err() == nil {
-		m.err = cmp.Or(m.err, err)
-	}
-	return nil
-}
-
-func (m *Member[P]) act(f func(context.Context) error) {
-	m.sent = nil
-	m.do(f)
-}
-
-// Receive gives the member messages, for one turn.
-func (m *Member[P]) Receive(from rule.Peer, messages ...any) {
-	m.act(func(ctx context.Context) error { return m.module.Post(ctx, from, messages...) })
-}
-
-// Wait lets time pass.
-func (m *Member[P]) Wait(d time.Duration) {
-	m.act(func(ctx context.Context) error { return env.Sleep(ctx, d) })
-}
-
-// PauseDisk holds up all writes.
-func (m *Member[P]) PauseDisk() { m.act(m.disk.Pause) }
-
-// ResumeDisk ends PauseDisk.
-func (m *Member[P]) ResumeDisk() { m.act(m.disk.Resume) }
-
 // Restart cuts the power, and starts the member again with a working disk.
 func (m *Member[P]) Restart() {
-	m.act(func(ctx context.Context) error {
-		return errors.Join(m.node.Crash(ctx), m.disk.PowerLoss(ctx), m.disk.Resume(ctx))
-	})
-	m.start(nil)
+	m.Member.Restart()
+	m.announcePeers()
 }
 
 // Sent returns the messages to a member or the host, without reports of voters and progress.
 func (m *Member[P]) Sent(to rule.Peer) (bodies []any) {
-	for _, msg := range m.sent {
-		switch msg.Body.(type) {
+	for _, body := range m.Member.Sent(to) {
+		switch body.(type) {
 		case replog.Configured, replog.Progress:
 		default:
-			if msg.To == to || msg.To == rule.All && to != rule.Host {
-				bodies = append(bodies, msg.Body)
-			}
+			bodies = append(bodies, body)
 		}
 	}
 	return bodies
@@ -139,9 +76,7 @@ func (m *Member[P]) Expect(to rule.Peer, want ...any) { m.Equal(describe(want), 
 // ExpectState requires a value of the member's state.
 func (m *Member[P]) ExpectState(get func(*rule.Tx, P) any, want any) {
 	var got any
-	m.do(func(ctx context.Context) error {
-		return m.module.Post(ctx, rule.Host, func(tx *rule.Tx, p P) { got = get(tx, p) })
-	})
+	m.Do(func(tx *rule.Tx, p P) { got = get(tx, p) })
 	m.Equal(want, got)
 }
 

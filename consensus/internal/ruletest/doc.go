@@ -2,8 +2,8 @@
 //
 // # Concepts
 //
-// A [Conversation] runs one member on a simulated disk and clock, while the test plays its host and
-// all other members. A [Bug] is a schedule of a whole model that needs certain guards. A [Solo]
+// A [Conversation] is a script of package tabletest for one member of a log protocol.
+// A [Bug] is a schedule of a whole model that needs certain guards. A [Solo]
 // is one whole replica of a protocol with signed facts, while the test plays its peers.
 //
 // # Concurrency

@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
@@ -68,11 +69,7 @@ func Config(e host.Epoch) host.Config {
 // Replace injects a bug: the rule takes the place of the one of its name.
 func Replace[P any](f host.Family[P], r rule.Rule[P]) host.Family[P] {
 	table := f.Table
-	f.Table = func(e host.Epoch) rule.Table[P] {
-		t := table(e)
-		t.Rules[slices.IndexFunc(t.Rules, func(old rule.Rule[P]) bool { return old.Name() == r.Name() })] = r
-		return t
-	}
+	f.Table = func(e host.Epoch) rule.Table[P] { return tabletest.Replace(table(e), r) }
 	return f
 }
 
