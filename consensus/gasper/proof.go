@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 )
 
 // proof leads from a decided block to the checkpoint that a majority has signed as final.
@@ -52,8 +53,5 @@ func (p *protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificat
 	for _, digest := range x.Descendants {
 		final = childRoot(final, digest)
 	}
-	if weight, want := p.finalityKind.Weight(c, x.Signed, final), consensus.Majority(e.Members.Total()); weight < want {
-		return fmt.Errorf("%w: a weight of %d calls height %d final, a majority is %d", consensus.ErrCertificate, weight, d.Height, want)
-	}
-	return nil
+	return chainrules.CheckWeight(d, p.finalityKind.Weight(c, x.Signed, final), consensus.Majority(e.Members.Total()))
 }

@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -82,8 +83,5 @@ func justifies(e host.Epoch, d host.Decide, precommits []message) error {
 			support.Add(int(m.Author), true)
 		}
 	}
-	if quorum := consensus.TwoThirds(voters.Total()); support.Any() < quorum {
-		return fmt.Errorf("%w: a weight of %d precommits height %d, the quorum is %d", consensus.ErrCertificate, support.Any(), d.Height, quorum)
-	}
-	return nil
+	return chainrules.CheckWeight(d, support.Any(), consensus.TwoThirds(voters.Total()))
 }

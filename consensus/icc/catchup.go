@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -30,19 +31,14 @@ func (p *protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificat
 	if err != nil {
 		return err
 	}
-	if len(x.Path) == 0 || x.Path[0].Height != d.Height || x.Path[0].Body != d.Bodies[0] || x.Path[0].Key != x.Key.ID() {
+	if err := chainrules.CheckPath(d, x.Path); err != nil {
+		return err
+	}
+	if x.Path[0].Key != x.Key.ID() {
 		return errors.New("icc: the catch-up package does not begin with the decided block and its transcript")
 	}
-	for i, b := range x.Path[1:] {
-		if b.Parent != x.Path[i].id() {
-			return fmt.Errorf("icc: header %d of the catch-up package does not extend the one before", i+1)
-		}
-	}
 	last := x.Path[len(x.Path)-1]
-	if weight, quorum := p.finalization.Weight(c, last.Height, last), consensus.TwoThirds(e.Members.Total()); weight < quorum {
-		return fmt.Errorf("%w: a weight of %d finalizes height %d, the quorum is %d", consensus.ErrCertificate, weight, d.Height, quorum)
-	}
-	return nil
+	return chainrules.CheckWeight(d, p.finalization.Weight(c, last.Height, last), consensus.TwoThirds(e.Members.Total()))
 }
 
 // ruleCatchUp starts from a package that the host has verified: after a restart, from a peer or with

@@ -4,6 +4,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
@@ -33,22 +34,22 @@ type protocol struct {
 func newProtocol(scheme *threshold.Scheme) *protocol {
 	p := &protocol{scheme: scheme, packages: canon.NewCodec(catchUpPackage{})}
 	p.proposal = host.Facts("proposal", host.Admission[uint64, block]{
-		View: viewOf, Check: p.checkProposal, Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
+		View: chainrules.Position, Check: p.checkProposal, Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
 	})
 	p.notarization = host.Facts("notarization", host.Admission[origin, block]{
-		View:  func(o origin) host.View { return viewOf(o.Height) },
+		View:  func(o origin) host.View { return chainrules.Position(o.Height) },
 		Check: func(e host.Epoch, f rule.Fact[origin, block]) error { return checkBlock(e, f.Slot, f.Value) },
 
 		FactsMax: func(members, _ int) int { return 2 * members }, // for each maker a share, and one as evidence
 	})
 	p.finalization = host.Facts("finalization", host.Admission[uint64, block]{
-		View: viewOf,
+		View: chainrules.Position,
 		Check: func(e host.Epoch, f rule.Fact[uint64, block]) error {
 			return checkBlock(e, origin{f.Slot, f.Value.Maker}, f.Value)
 		},
 	})
-	p.beaconShare = host.Facts("beacon", host.Admission[uint64, signature]{View: viewOf, Check: p.checkBeaconShare})
-	p.transcript = host.Facts("transcript", host.Admission[uint64, threshold.Sharing]{View: viewOf, Check: p.checkTranscript})
+	p.beaconShare = host.Facts("beacon", host.Admission[uint64, signature]{View: chainrules.Position, Check: p.checkBeaconShare})
+	p.transcript = host.Facts("transcript", host.Admission[uint64, threshold.Sharing]{View: chainrules.Position, Check: p.checkTranscript})
 	p.dealing = host.Facts("dealing", host.Admission[setupSlot, threshold.Sharing]{View: setupSlot.view, Check: p.checkDealing})
 	p.complaint = host.Facts("complaint", host.Admission[setupSlot, struct{}]{View: setupSlot.view, Check: checkComplaint})
 	return p

@@ -42,7 +42,11 @@ type block struct {
 // genesis returns the root of an epoch, which is final by definition.
 func genesis(e host.Epoch) block { return block{origin: origin{Height: e.First - 1}} }
 
-func (b block) id() chain.Hash {
+// Link implements chainrules.Header.
+func (b block) Link() (height uint64, parent, body chain.Hash) { return b.Height, b.Parent, b.Body }
+
+// ID implements chainrules.Header.
+func (b block) ID() chain.Hash {
 	raw := binary.BigEndian.AppendUint64(make([]byte, 0, 192), b.Height)
 	raw = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(raw, uint32(b.Maker)), b.Rank)
 	raw = append(append(append(raw, b.Parent[:]...), b.Body[:]...), b.Key[:]...)
@@ -51,8 +55,6 @@ func (b block) id() chain.Hash {
 
 // String is the block as traces and counterexamples show it.
 func (b block) String() string { return fmt.Sprintf("(rank %d: %x)", b.Rank, b.Body[:]) }
-
-func viewOf(height uint64) host.View { return host.View{Round: height} }
 
 // checkHeight is the lower end of the admission window until the epoch's first decision sets floors.
 func checkHeight(e host.Epoch, height uint64) error {

@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -15,7 +16,7 @@ func ruleBlockMaker() rule.Rule[*state] {
 	return rule.Upon("BlockMaker",
 		func(tx *rule.Tx, s *state) bool {
 			own := s.turn.Get(tx)
-			return tx.Given("once", !s.building.Get(tx) && maySign(tx, s, s.proposals, s.height(tx))) &&
+			return tx.Given("once", !s.building.Get(tx) && chainrules.MaySign(tx, s.epoch, s.proposals, s.height(tx))) &&
 				tx.Given("rank is due", own.Known && own.Rank < s.due.Get(tx)) &&
 				tx.Given("no better block", !s.outranked(tx, own.Rank))
 		},
@@ -32,7 +33,7 @@ func rulePropose() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state, m host.Built) {
 			parent, own := s.tip.Get(tx), s.turn.Get(tx)
 			b := block{
-				origin: origin{s.height(tx), s.epoch.Self}, Rank: own.Rank, Beacon: own.Beacon, Parent: parent.id(), Body: m.Body,
+				origin: origin{s.height(tx), s.epoch.Self}, Rank: own.Rank, Beacon: own.Beacon, Parent: parent.ID(), Body: m.Body,
 				Key: parent.Key, Active: parent.Active || s.isFinalKey(tx, parent.Key),
 			}
 			if b.Key == (chain.Hash{}) {
@@ -101,7 +102,7 @@ func ruleNotary() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state) []candidate { return s.candidates.Get(tx) },
 		func(tx *rule.Tx, s *state, c candidate) bool {
 			return tx.Given("validated", c.Valid) &&
-				tx.Given("once", maySign(tx, s, s.notarizations, c.Block.origin)) &&
+				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.notarizations, c.Block.origin)) &&
 				tx.Given("rank is due", c.Block.Rank < s.due.Get(tx)) &&
 				tx.Given("not disqualified", !s.disqualified(tx, c.Block.origin)) &&
 				tx.Given("no better block", !s.outranked(tx, c.Block.Rank))

@@ -1,11 +1,11 @@
 package icc
 
 import (
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -32,7 +32,7 @@ func (s *state) enter(tx *rule.Tx, tip block) {
 }
 
 func (s *state) report(tx *rule.Tx) {
-	tx.Early(rule.Host, host.Entered{View: viewOf(s.height(tx)), Leader: int(s.turn.Get(tx).Leader), Idle: s.due.Get(tx) == 0})
+	tx.Early(rule.Host, host.Entered{View: chainrules.Position(s.height(tx)), Leader: int(s.turn.Get(tx).Leader), Idle: s.due.Get(tx) == 0})
 }
 
 func (s *state) armTimer(tx *rule.Tx) { s.timer.Arm(tx, s.timeout(tx)) }
@@ -124,7 +124,7 @@ func ruleFinalizer() rule.Rule[*state] {
 	return rule.Upon("Finalizer",
 		func(tx *rule.Tx, s *state) bool {
 			tip := s.tip.Get(tx)
-			return tx.Given("once", tip.Height > s.final.Get(tx).Height && maySign(tx, s, s.finalizations, tip.Height)) &&
+			return tx.Given("once", tip.Height > s.final.Get(tx).Height && chainrules.MaySign(tx, s.epoch, s.finalizations, tip.Height)) &&
 				tx.Given("notarized no other", !s.signedRival(tx, tip))
 		},
 		func(tx *rule.Tx, s *state) { s.finalizations.Say(tx, s.tip.Get(tx).Height, s.tip.Get(tx)) })
@@ -161,13 +161,8 @@ func nextPackage(tx *rule.Tx, s *state) (all []catchUpPackage) {
 	first := s.final.Get(tx).Height + 1
 	for height := first; height < s.height(tx); height++ {
 		for _, b := range s.finalizations.Quorums(tx, height, s.quorum) {
-			path, known := []block{b}, true
-			for known && b.Height > first {
-				b, known = s.parent(tx, b)
-				path = append(path, b)
-			}
-			if slices.Reverse(path); known {
-				all = append(all, catchUpPackage{path, s.transcriptOf(tx, b)})
+			if path := chainrules.Ancestry(tx, b, s.parent, func(b block) bool { return b.Height <= first }); path != nil {
+				all = append(all, catchUpPackage{path, s.transcriptOf(tx, path[0])})
 			}
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -59,7 +60,7 @@ func ruleDeal() rule.Rule[*state] {
 	return rule.Upon("KeyDeal",
 		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no key yet", len(setupHeights(tx, s)) > 0) &&
-				tx.Given("once", maySign(tx, s, s.dealings, setupSlot(len(s.accusers(tx, s.epoch.Self)))))
+				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.dealings, setupSlot(len(s.accusers(tx, s.epoch.Self)))))
 		},
 		func(tx *rule.Tx, s *state) {
 			open := s.accusers(tx, s.epoch.Self)
@@ -76,7 +77,7 @@ func ruleOffer() rule.Rule[*state] {
 	return rule.For("KeyOffer", setupHeights,
 		func(tx *rule.Tx, s *state, height uint64) bool {
 			return tx.Given("its turn", height == s.height(tx) && s.offerer(height) == s.epoch.Self) &&
-				tx.Given("once", maySign(tx, s, s.transcripts, height)) &&
+				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.transcripts, height)) &&
 				tx.Given("enough dealings", s.undisputed(tx) != nil)
 		},
 		func(tx *rule.Tx, s *state, height uint64) {
@@ -112,7 +113,7 @@ func (s *state) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
 func ruleSupport() rule.Rule[*state] {
 	return rule.For("KeySupport", offers,
 		func(tx *rule.Tx, s *state, o offer) bool {
-			return tx.Given("once", o.Height > s.judged.Get(tx) && maySign(tx, s, s.transcripts, o.Height))
+			return tx.Given("once", o.Height > s.judged.Get(tx) && chainrules.MaySign(tx, s.epoch, s.transcripts, o.Height))
 		},
 		func(tx *rule.Tx, s *state, o offer) {
 			s.judged.Set(tx, o.Height)

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
@@ -54,7 +55,7 @@ func (n *notary) child(parent block, rank uint32, payload string) block {
 	height := parent.Height + 1
 	body := ruletest.Body(height, parent.Body, payload)
 	n.bodies[chain.HashOf(body)] = body
-	return block{origin: origin{height, ranking(n.epoch(0), height, "")[rank]}, Rank: rank, Parent: parent.id(), Body: chain.HashOf(body), Key: parent.Key}
+	return block{origin: origin{height, ranking(n.epoch(0), height, "")[rank]}, Rank: rank, Parent: parent.ID(), Body: chain.HashOf(body), Key: parent.Key}
 }
 
 func proposalOf(b block) []byte { return ruletest.Fact(proposalPool, int(b.Maker), b.Height, b) }
@@ -144,7 +145,7 @@ func TestDisqualification(t *testing.T) {
 	bug := rule.For("Notary",
 		func(tx *rule.Tx, s *state) []candidate { all := s.candidates.Get(tx); return all[:min(1, len(all))] },
 		func(tx *rule.Tx, s *state, c candidate) bool {
-			return tx.Given("valid", c.Valid) && tx.Given("may sign", maySign(tx, s, s.notarizations, c.Block.origin))
+			return tx.Given("valid", c.Valid) && tx.Given("may sign", chainrules.MaySign(tx, s.epoch, s.notarizations, c.Block.origin))
 		},
 		func(tx *rule.Tx, s *state, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
 	for guarded, r := range map[bool]rule.Rule[*state]{true: ruleNotary(), false: bug} {

@@ -109,7 +109,7 @@ func faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	child := func(parent block, maker rule.Peer, payload byte) block {
 		height := parent.Height + 1
 		rank := uint32(slices.Index(ranking(e, height, ""), maker))
-		return block{origin: origin{height, maker}, Rank: rank, Parent: parent.id(), Body: host.ModelBody(parent.Body, height, payload)}
+		return block{origin: origin{height, maker}, Rank: rank, Parent: parent.ID(), Body: host.ModelBody(parent.Body, height, payload)}
 	}
 	var proposals []rule.Fact[uint64, block]
 	for _, maker := range m.Faulty {

@@ -94,12 +94,12 @@ func (s *state) notarized(tx *rule.Tx, height uint64) (blocks []block) {
 // parent returns b's parent, if that is known to be notarized.
 func (s *state) parent(tx *rule.Tx, b block) (block, bool) {
 	for _, known := range [...]block{s.tip.Get(tx), s.final.Get(tx)} {
-		if known.Height+1 == b.Height && known.id() == b.Parent {
+		if known.Height+1 == b.Height && known.ID() == b.Parent {
 			return known, true
 		}
 	}
 	for _, other := range s.notarized(tx, b.Height-1) {
-		if other.id() == b.Parent {
+		if other.ID() == b.Parent {
 			return other, true
 		}
 	}
@@ -118,10 +118,4 @@ func (s *state) outranked(tx *rule.Tx, rank uint32) bool {
 		expired := s.due.Get(tx) > c.Block.Rank+uint32(s.members)
 		return c.Valid && c.Block.Rank < rank && !expired && !s.disqualified(tx, c.Block.origin)
 	})
-}
-
-// maySign reports whether the replica is a member and has signed nothing in a slot.
-func maySign[S, V comparable](tx *rule.Tx, s *state, pool *rule.Pool[S, V], slot S) bool {
-	_, signed := pool.Own(tx, slot)
-	return s.epoch.Voting() && !signed
 }

@@ -74,7 +74,7 @@ func (s schedule) proposer(e host.Epoch, b block) rule.Peer {
 func (p *protocol) child(e host.Epoch, parent block, round uint64, body chain.Hash) block {
 	return block{
 		Round: round, Height: parent.Height + 1, Body: body,
-		ParentRound: parent.Round, Parent: parent.id(),
+		ParentRound: parent.Round, Parent: parent.ID(),
 		Excluded: p.excluded(e, parent, round),
 	}
 }

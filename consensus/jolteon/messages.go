@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -23,7 +23,11 @@ type block struct {
 // genesis returns the root of an epoch, which is certified and committed by definition.
 func genesis(e host.Epoch) block { return block{Height: e.First - 1} }
 
-func (b block) id() chain.Hash {
+// Link implements chainrules.Header.
+func (b block) Link() (height uint64, parent, body chain.Hash) { return b.Height, b.Parent, b.Body }
+
+// ID implements chainrules.Header.
+func (b block) ID() chain.Hash {
 	raw := make([]byte, 0, 128)
 	for _, n := range [...]uint64{b.Round, b.Height, b.ParentRound} {
 		raw = binary.BigEndian.AppendUint64(raw, n)
@@ -44,25 +48,23 @@ func (b block) String() string {
 type messages struct {
 	proposal, vote, orderVote *host.FactKind[uint64, block]
 	timeout                   *host.FactKind[uint64, uint64] // the round of the author's highest QC
-	proofs                    *canon.Codec
+	proofs                    chainrules.Proofs[block]
 }
 
 func newMessages(s schedule) messages {
-	votes := host.Admission[uint64, block]{View: viewOf, Check: checkBlock}
+	votes := host.Admission[uint64, block]{View: chainrules.Position, Check: checkBlock}
 	return messages{
 		proposal: host.Facts("proposal", host.Admission[uint64, block]{
-			View:   viewOf,
+			View:   chainrules.Position,
 			Check:  s.checkProposal,
 			Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
 		}),
 		vote:      host.Facts("vote", votes),
 		orderVote: host.Facts("order vote", votes),
-		timeout:   host.Facts("timeout", host.Admission[uint64, uint64]{View: viewOf, Check: checkTimeout}),
-		proofs:    canon.NewCodec([]block{}),
+		timeout:   host.Facts("timeout", host.Admission[uint64, uint64]{View: chainrules.Position, Check: checkTimeout}),
+		proofs:    chainrules.NewProofs[block](),
 	}
 }
-
-func viewOf(round uint64) host.View { return host.View{Round: round} }
 
 func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
 	switch b, limit := f.Value, exclusionBytesMax*e.Members.Len(); {

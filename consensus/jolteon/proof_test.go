@@ -28,14 +28,16 @@ func TestProofs(t *testing.T) {
 		p, longest := newProtocol(v, byWeight), 0
 		family := p.family()
 		family.VerifyDecision = func(e host.Epoch, d host.Decide, certificate host.Certificate) error {
-			path, err := p.provenPath(d)
+			path, err := p.proofs.Path(d)
 			require.NoError(t, err)
 			longest = max(longest, len(path))
-			verify := func(path ...block) error { return p.verifyDecision(e, p.decision(path, host.Citation{}), certificate) }
+			verify := func(path ...block) error {
+				return p.verifyDecision(e, p.proofs.Decision(path, host.Citation{}), certificate)
+			}
 			forged, higher, other := slices.Clone(path), d, d
 			forged[0].Body[0]++
 			higher.Height++
-			other.Bodies = p.decision(forged, host.Citation{}).Bodies
+			other.Bodies = p.proofs.Decision(forged, host.Citation{}).Bodies
 			require.Error(t, verify(forged...))
 			require.Error(t, p.verifyDecision(e, higher, certificate))
 			require.Error(t, p.verifyDecision(e, other, certificate))
@@ -76,7 +78,7 @@ func TestProofAcrossAGapIsRefused(t *testing.T) {
 	for round, want := range map[uint64]error{2: nil, 3: consensus.ErrCertificate} {
 		child := p.child(e, first, round, bodyOf(round))
 		_, err := verifier.Decision(host.Validators{First: 1, Members: e.Members}, format.EncodeDecision(wire.Decision{
-			Height: 1, Bodies: [][]byte{body}, Proof: p.proofs.Append(nil, []block{first, child}),
+			Height: 1, Bodies: [][]byte{body}, Proof: canon.NewCodec([]block{}).Append(nil, []block{first, child}),
 			Facts: []wire.Fact{{Pool: 1, Slot: round, Value: child, Signature: []byte("signature")}},
 		}))
 		require.ErrorIs(t, err, want)
@@ -105,15 +107,15 @@ func TestUnknownVariantIsRefused(t *testing.T) {
 func FuzzProof(f *testing.F) {
 	p, e := newProtocol(OrderVotes, byWeight), epochOf(f, 1, 2, 3, 4)
 	first := p.child(e, genesis(e), 3, bodyOf(3))
-	valid := p.decision([]block{first, p.child(e, first, 4, bodyOf(4))}, host.Citation{})
+	valid := p.proofs.Decision([]block{first, p.child(e, first, 4, bodyOf(4))}, host.Citation{})
 	f.Add(valid.Proof)
 	f.Add([]byte{0, 0xff, 0xff, 0xff, 0xff})
 	f.Fuzz(func(t *testing.T, proof []byte) {
-		path, err := p.provenPath(host.Decide{Height: valid.Height, Bodies: valid.Bodies, Proof: proof})
+		path, err := p.proofs.Path(host.Decide{Height: valid.Height, Bodies: valid.Bodies, Proof: proof})
 		if err != nil {
 			return
 		}
-		require.Equal(t, proof, p.decision(path, host.Citation{}).Proof)
+		require.Equal(t, proof, p.proofs.Decision(path, host.Citation{}).Proof)
 		for _, b := range path {
 			require.Error(t, p.schedule.checkProposal(e, rule.Fact[uint64, block]{Author: 4, Slot: b.Round, Value: b}))
 		}

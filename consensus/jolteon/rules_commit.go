@@ -2,6 +2,7 @@ package jolteon
 
 import (
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -37,7 +38,7 @@ func uncommitted(tx *rule.Tx, s *state) []block { return s.branch(tx, s.high.Get
 // commit decides the first n blocks of a path, whose last block the quorum has signed.
 func (s *state) commit(tx *rule.Tx, path []block, n int, quorum host.Citation) {
 	for i := range n {
-		tx.Early(rule.Host, s.decision(path[i:], quorum))
+		tx.Early(rule.Host, s.proofs.Decision(path[i:], quorum))
 		s.committed.Set(tx, path[i])
 	}
 }
@@ -50,7 +51,7 @@ func ruleLearn() rule.Rule[*state] {
 			return tx.Given("not committed", m.Height > s.committed.Get(tx).Height)
 		},
 		func(tx *rule.Tx, s *state, m host.Learned) {
-			if path, err := s.provenPath(m.Decide); err == nil {
+			if path, err := s.proofs.Path(m.Decide); err == nil {
 				s.committed.Set(tx, path[0])
 				s.lock(tx, path[0])
 			}
@@ -63,13 +64,10 @@ func rulePrune() rule.Rule[*state] {
 	return rule.On("Prune",
 		func(*rule.Tx, *state, host.Applied) bool { return true },
 		func(tx *rule.Tx, s *state, m host.Applied) {
-			b, known := s.committed.Get(tx), true
-			for known && b.Height > m.Height {
-				b, known = s.certified(tx, b.ParentRound)
-			}
-			if known && b.Round > 0 {
-				s.votes.Floor(tx, b.Round)
-				s.orderVotes.Floor(tx, b.Round)
+			path := chainrules.Ancestry(tx, s.committed.Get(tx), s.parent, func(b block) bool { return b.Height <= m.Height })
+			if path != nil && path[0].Round > 0 {
+				s.votes.Floor(tx, path[0].Round)
+				s.orderVotes.Floor(tx, path[0].Round)
 			}
 		})
 }

@@ -2,6 +2,7 @@ package jolteon
 
 import (
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -122,7 +123,7 @@ func (s *state) startRound(tx *rule.Tx) {
 		return
 	}
 	s.timer.Stop(tx)
-	tx.Early(rule.Host, host.Entered{View: viewOf(round), Leader: int(s.leader(tx)), Idle: true})
+	tx.Early(rule.Host, host.Entered{View: chainrules.Position(round), Leader: int(s.leader(tx)), Idle: true})
 }
 
 // wake starts the round timer. Only a commit resets the backoff: if a QC did, a timeout that is too
@@ -131,7 +132,7 @@ func (s *state) wake(tx *rule.Tx) {
 	round := s.round.Get(tx)
 	backoff := round - min(round, s.committed.Get(tx).Round+pipelineRounds)
 	s.timer.Arm(tx, s.epoch.Pace.Timeout(backoff))
-	tx.Early(rule.Host, host.Entered{View: viewOf(round), Leader: int(s.leader(tx))})
+	tx.Early(rule.Host, host.Entered{View: chainrules.Position(round), Leader: int(s.leader(tx))})
 }
 
 // timeOut reports the highest QC, and ends voting in this round and all earlier ones.

@@ -7,6 +7,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -83,7 +84,7 @@ func TestWorkOnOneFollowerWakesTheOthers(t *testing.T) {
 			r.expire(live...)
 			require.Empty(t, r.sent)
 
-			r.post(0, host.Work{View: viewOf(1)})
+			r.post(0, host.Work{View: chainrules.Position(1)})
 			for range 5 {
 				r.expire(live...)
 				r.flush(100, live...)

@@ -3,6 +3,7 @@ package jolteon
 import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -12,7 +13,7 @@ func ruleBuild() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state) bool {
 			round := s.round.Get(tx)
 			return tx.Given("leader", s.leader(tx) == s.epoch.Self) &&
-				tx.Given("first in this round", s.draft.Get(tx).Round != round && s.maySign(tx, s.proposals, round)) &&
+				tx.Given("first in this round", s.draft.Get(tx).Round != round && chainrules.MaySign(tx, s.epoch, s.proposals, round)) &&
 				tx.Given("round is running", s.timedOut.Get(tx) < round && s.timer.Armed(tx))
 		},
 		func(tx *rule.Tx, s *state) {
@@ -90,7 +91,7 @@ func ruleVoteBlock() rule.Rule[*state] {
 			b := s.candidate.Get(tx)
 			return tx.Given("awaited", m.Token == b.Round && m.Body == b.Body) &&
 				tx.Given("valid payload", m.Valid) &&
-				tx.Given("not voted", s.maySign(tx, s.votes, b.Round)) &&
+				tx.Given("not voted", chainrules.MaySign(tx, s.epoch, s.votes, b.Round)) &&
 				tx.Given("not timed out", s.timedOut.Get(tx) < b.Round)
 		},
 		func(tx *rule.Tx, s *state, _ host.Validated) {
@@ -109,7 +110,7 @@ func ruleOrderVote() rule.Rule[*state] {
 	return rule.Upon("OrderVote",
 		func(tx *rule.Tx, s *state) bool {
 			round := s.high.Get(tx).Round
-			return tx.Given("not voted", round > 0 && s.maySign(tx, s.orderVotes, round)) &&
+			return tx.Given("not voted", round > 0 && chainrules.MaySign(tx, s.epoch, s.orderVotes, round)) &&
 				tx.Given("not timed out", s.timedOut.Get(tx) < round)
 		},
 		func(tx *rule.Tx, s *state) {

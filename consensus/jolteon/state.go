@@ -1,10 +1,9 @@
 package jolteon
 
 import (
-	"slices"
-
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -71,16 +70,19 @@ func (s *state) certified(tx *rule.Tx, round uint64) (block, bool) {
 
 // branch returns the uncommitted blocks up to head, oldest first. It returns nil unless certified
 // blocks connect head to the committed one.
-func (s *state) branch(tx *rule.Tx, head block) (blocks []block) {
-	committed := s.committed.Get(tx)
-	for known := true; known && head.Round > committed.Round; head, known = s.certified(tx, head.ParentRound) {
-		if blocks = append(blocks, head); head.ParentRound == committed.Round {
-			slices.Reverse(blocks)
-			return blocks
-		}
+func (s *state) branch(tx *rule.Tx, head block) []block {
+	committed := s.committed.Get(tx).Round
+	if head.Round <= committed {
+		return nil
 	}
-	return nil
+	path := chainrules.Ancestry(tx, head, s.parent, func(b block) bool { return b.ParentRound <= committed })
+	if path == nil || path[0].ParentRound != committed {
+		return nil
+	}
+	return path
 }
+
+func (s *state) parent(tx *rule.Tx, b block) (block, bool) { return s.certified(tx, b.ParentRound) }
 
 // hasTC reports whether round has a timeout certificate (TC) with no QC above highest.
 func (s *state) hasTC(tx *rule.Tx, round, highest uint64) bool {
@@ -90,10 +92,4 @@ func (s *state) hasTC(tx *rule.Tx, round, highest uint64) bool {
 // leader returns the member that may extend the highest QC in the current round.
 func (s *state) leader(tx *rule.Tx) rule.Peer {
 	return s.schedule.leader(s.epoch, s.high.Get(tx), s.round.Get(tx))
-}
-
-// maySign reports whether the replica is a member and has signed nothing in this pool and round.
-func (s *state) maySign(tx *rule.Tx, pool *rule.Pool[uint64, block], round uint64) bool {
-	_, signed := pool.Own(tx, round)
-	return s.epoch.Voting() && !signed
 }

@@ -5,12 +5,17 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-
-	"github.com/stretchr/testify/require"
+	"time"
 
 	"example.com/simplex"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 )
@@ -30,6 +35,25 @@ func TestRules(t *testing.T) {
 		})
 	})
 	require.NoError(t, report.Err)
+}
+
+// A member that has nullified a view does not finalize it, even after a restart.
+func TestScript(t *testing.T) {
+	epoch, err := assure.Epoch(simplex.Protocol(), 4, 0)
+	require.NoError(t, err)
+	block := chainrules.Block{}.Child(1, chain.Hash{1})
+	err = tabletest.Run(simplex.Protocol().Table(epoch), epoch.Self, func(m *tabletest.Member[*simplex.State]) {
+		m.Receive(rule.Host, host.Applied{Restored: true}, host.Work{View: host.View{Round: 1}})
+		m.Wait(time.Second)
+		m.Expect(rule.All, tabletest.Fact("nullify", 0, block.View, struct{}{}))
+		m.Restart()
+		for peer := rule.Peer(1); peer <= 3; peer++ {
+			m.Receive(peer, tabletest.Fact("notarize", peer, block.View, block))
+		}
+		m.Expect(rule.Host, host.Entered{View: host.View{Round: 2}, Leader: 2, Idle: true})
+		m.Expect(rule.All) // no vote to finalize
+	})
+	require.NoError(t, err)
 }
 
 func TestModel(t *testing.T) {

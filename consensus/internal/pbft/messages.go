@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -108,8 +109,5 @@ func (p *Protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificat
 		return fmt.Errorf("%w: the proof is not of the decided body", consensus.ErrCertificate)
 	}
 	weight := p.commit.Weight(c, host.View{Height: d.Height, Round: vote.Timestamp - 1}, vote.Value)
-	if quorum := p.thresholds(e.Members).Quorum; uint64(weight) < quorum {
-		return fmt.Errorf("%w: a weight of %d commits height %d, the quorum is %d", consensus.ErrCertificate, weight, d.Height, quorum)
-	}
-	return nil
+	return chainrules.CheckWeight(d, weight, consensus.Weight(p.thresholds(e.Members).Quorum))
 }

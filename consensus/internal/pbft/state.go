@@ -2,6 +2,7 @@ package pbft
 
 import (
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -78,8 +79,7 @@ func (s *State) HasPrepared(tx *rule.Tx, member rule.Peer) bool {
 
 // MayComplain reports whether the replica is a member and has not complained about this round.
 func (s *State) MayComplain(tx *rule.Tx) bool {
-	_, said := s.complaints.Own(tx, s.Position(tx))
-	return s.Epoch.Voting() && !said
+	return chainrules.MaySign(tx, s.Epoch, s.complaints, s.Position(tx))
 }
 
 // Complain asks for the next round.
@@ -93,8 +93,7 @@ func (s *State) slot(tx *rule.Tx, round uint64) host.View {
 
 // maySign reports whether the replica is a member and has signed nothing in this pool and slot.
 func (s *State) maySign(tx *rule.Tx, pool *rule.Pool[host.View, Value], slot host.View) bool {
-	_, signed := pool.Own(tx, slot)
-	return s.Epoch.Voting() && !signed
+	return chainrules.MaySign(tx, s.Epoch, pool, slot)
 }
 
 // firstVotes returns the pool of the votes that answer a proposal.
