@@ -1,6 +1,6 @@
-// Package upgrade tests the current testnet binary against the binary of the last release, as
-// real processes on loopback: stored networks open and continue, a network survives a rolling
-// upgrade under load, and no command, flag, JSON key or metric has disappeared.
+// Package upgrade tests today's programs against those of a release, as real processes on loopback.
+// Stored networks, services and ABCI nodes open and continue, they survive rolling upgrades under
+// load, and no command, flag, route, JSON key or metric has disappeared.
 //
-// The tests need both binaries. `bash .ci/compat` builds them and runs the tests.
+// The tests need the programs of both trees. `bash .ci/compat` builds them and runs the tests.
 package upgrade

@@ -8,7 +8,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/examples/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/home"
 )
 
 // load submits transfers and remembers the accepted ones. Each node has its own paying account,
@@ -26,12 +27,17 @@ func newLoad(w *network) *load {
 	return &load{network: w, home: h}
 }
 
+func (l *load) payee() coin.Address { return coin.AddressOf(l.home.Load[size].Public()) }
+
 // submit sends one transfer to a node and reports whether the node accepted it.
-func (l *load) submit(n *node) bool {
+func (l *load) submit(n *server) bool {
 	ctx, i := l.t.Context(), slices.Index(l.nodes, n)
 	t := coin.Sign(l.home.Load[i], l.home.Genesis.Hash(),
-		coin.Transfer{To: l.home.Accounts[0].Address(), Amount: 1, Fee: coin.FeeMin, Nonce: l.nonces[i]})
-	id, err := n.Submit(ctx, t.Bytes())
+		coin.Transfer{To: l.payee(), Amount: 1, Fee: coin.FeeMin, Nonce: l.nonces[i]})
+	client, err := api.NewClient(n.url())
+	require.NoError(l.t, err)
+	defer client.Close()
+	id, err := client.Submit(ctx, t.Bytes())
 	if err != nil {
 		return false // the next call sends the same transfer again
 	}
@@ -44,13 +50,13 @@ func (l *load) submit(n *node) bool {
 // highest block that any of them had before.
 func (l *load) advance(blocks uint64) {
 	l.t.Helper()
-	running := slices.DeleteFunc(slices.Clone(l.nodes), func(n *node) bool { return n.process == nil })
+	running := slices.DeleteFunc(slices.Clone(l.nodes), func(n *server) bool { return n.process == nil })
 	var target uint64
 	for _, n := range running {
 		target = max(target, l.status(n).Height+blocks)
-		l.await(n.name+" accepts a transfer", func() bool { return l.submit(n) })
+		await(l.t, n.name+" accepts a transfer", func() bool { return l.submit(n) })
 	}
-	l.await(fmt.Sprintf("%d nodes reach block %d", len(running), target), func() bool {
+	await(l.t, fmt.Sprintf("%d nodes reach block %d", len(running), target), func() bool {
 		reached := true
 		for _, n := range running {
 			l.submit(n)
@@ -63,7 +69,7 @@ func (l *load) advance(blocks uint64) {
 // settle waits until all nodes share a chain that contains every accepted transfer.
 func (l *load) settle() {
 	l.t.Helper()
-	l.await(fmt.Sprintf("all nodes agree on the %d accepted transfers", len(l.accepted)), func() bool {
+	await(l.t, fmt.Sprintf("all nodes agree on the %d accepted transfers", len(l.accepted)), func() bool {
 		copies := map[chain.Hash]int{}
 		included := map[chain.Hash]bool{}
 		for _, n := range l.nodes {

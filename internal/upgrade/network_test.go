@@ -1,159 +1,103 @@
 package upgrade
 
 import (
-	"flag"
+	"encoding/json"
 	"fmt"
-	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
-	"syscall"
+	"strings"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/examples/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
-	"github.com/synodkit/synod/registry/registrytest"
 )
 
-var (
-	released = flag.String("released", "", "path of the released testnet binary")
-	current  = flag.String("current", "", "path of the current testnet binary")
-)
-
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
-
-const (
-	size = 4
-	// giveUpAfter ends a wait on a halted network. It is not a bound on speed.
-	giveUpAfter = 90 * time.Second
-)
-
-func needBinaries(t *testing.T) {
-	if *released == "" || *current == "" {
-		t.Skip("needs -released and -current: run bash .ci/compat")
-	}
-}
-
-func forEachProtocol(t *testing.T, test func(t *testing.T, protocol string)) {
-	needBinaries(t)
-	for _, protocol := range []string{"leaderschedule", "tendermint", "raft"} {
-		t.Run(protocol, func(t *testing.T) { test(t, protocol) })
-	}
-}
+const testnet = "testnet"
 
 // network is a directory written by the released binary, and the processes running on it.
 type network struct {
 	t        *testing.T
 	dir      string
 	protocol string
-	nodes    []*node
+	nodes    []*server
 }
 
-type node struct {
-	*api.Client
-	name, url, log string
-	process        *exec.Cmd // nil while the node is stopped
-}
-
-func newNetwork(t *testing.T, protocol string) *network {
-	tmp, port := t.TempDir(), testport.Reserve(t, 2*size)
-	w := &network{t: t, dir: filepath.Join(tmp, "network"), protocol: protocol}
-	run(t, *released, "init", "--out", w.dir, "--nodes", strconv.Itoa(size), "--slot", "200ms",
-		"--p2p-port", strconv.Itoa(port), "--http-port", strconv.Itoa(port+size))
+func newNetwork(t *testing.T, protocol string, staking bool) *network {
+	port := testport.Reserve(t, 2*size)
+	w := &network{t: t, dir: filepath.Join(t.TempDir(), "network"), protocol: protocol}
+	args := []string{"init", "--out", w.dir, "--nodes", strconv.Itoa(size), "--slot", "200ms",
+		"--p2p-port", strconv.Itoa(port), "--http-port", strconv.Itoa(port + size)}
+	if staking {
+		args = append(args, "--epoch-slots", "5")
+	}
+	run(t, released(testnet), args...)
 	for i := range size {
-		name, url := fmt.Sprint("node", i), fmt.Sprint("http://127.0.0.1:", port+size+i)
-		client, err := api.NewClient(url)
-		require.NoError(t, err)
-		n := &node{Client: client, name: name, url: url, log: filepath.Join(tmp, name+".log")}
-		w.nodes = append(w.nodes, n)
-		t.Cleanup(func() {
-			if n.process != nil {
-				w.stop(syscall.SIGKILL, n)
-			}
-			if t.Failed() {
-				log, _ := os.ReadFile(n.log)
-				t.Logf("%s:\n%s", name, log[max(0, len(log)-4096):])
-			}
-		})
+		w.nodes = append(w.nodes, newServer(t, fmt.Sprint("node", i), port+size+i))
 	}
 	return w
 }
 
-// run returns the output of a command that must succeed.
-func run(t *testing.T, binary string, args ...string) string {
-	t.Helper()
-	out, err := exec.CommandContext(t.Context(), binary, args...).CombinedOutput()
-	require.NoError(t, err, "%v: %s", args, out)
-	return string(out)
-}
-
 // start runs the nodes with the command line of the release, and waits until they answer.
-func (w *network) start(binary string, nodes ...*node) {
+func (w *network) start(binary string, nodes ...*server) {
 	w.t.Helper()
 	for _, n := range nodes {
-		log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o600)
-		require.NoError(w.t, err)
-		cmd := exec.Command(binary, "node", "--home", filepath.Join(w.dir, n.name),
-			"--consensus", w.protocol, "--log-level", "warn", "--until-stdin-closes")
-		cmd.Stdout, cmd.Stderr = log, log
-		_, err = cmd.StdinPipe() // ends the node if the test process dies
-		require.NoError(w.t, err)
-		require.NoError(w.t, cmd.Start())
-		n.process = cmd
-		require.NoError(w.t, log.Close())
+		args := []string{"node", "--home", filepath.Join(w.dir, n.name), "--consensus", w.protocol, "--log-level", "warn", "--until-stdin-closes"}
+		n.start(binary, append(args, strings.Fields(releases[*commit].nodeFlags)...)...)
 	}
-	for _, n := range nodes {
-		w.await(n.name+" answers", func() bool {
-			_, err := n.Status(w.t.Context())
-			return err == nil
-		})
-	}
+	awaitAnswers(nodes...)
 }
 
-func (w *network) stop(signal syscall.Signal, nodes ...*node) {
-	w.t.Helper()
-	for _, n := range nodes {
-		n.Close()
-		require.NoError(w.t, n.process.Process.Signal(signal))
-	}
-	for _, n := range nodes {
-		err := n.process.Wait()
-		n.process = nil
-		if signal != syscall.SIGKILL {
-			require.NoError(w.t, err, "exit of %s", n.name)
-		}
-	}
-}
-
-func (w *network) await(what string, done func() bool) {
-	w.t.Helper()
-	ctx, cancel := env.WithTimeout(w.t.Context(), giveUpAfter)
-	defer cancel()
-	for !done() {
-		require.NoError(w.t, env.Sleep(ctx, 50*time.Millisecond), "waiting until %s", what)
-	}
+func getJSON[T any](s *server, path string) (value T) {
+	s.t.Helper()
+	require.NoError(s.t, json.Unmarshal([]byte(s.get(path)), &value))
+	return value
 }
 
 // status returns a node's status, and fails if the node has blamed a peer.
-func (w *network) status(n *node) api.Status {
+func (w *network) status(n *server) api.Status {
 	w.t.Helper()
-	s, err := n.Status(w.t.Context())
-	require.NoError(w.t, err)
+	s := getJSON[api.Status](n, "/status")
 	require.Zero(w.t, s.Violations, "violations recorded by %s", n.name)
 	return s
 }
 
-func (w *network) chain(n *node) (blocks []api.Block) {
+func (w *network) chain(n *server) (blocks []api.Block) {
 	w.t.Helper()
 	for {
-		page, err := n.Chain(w.t.Context(), uint64(len(blocks))+1, api.BlocksMax)
-		require.NoError(w.t, err)
+		page := getJSON[api.Blocks](n, fmt.Sprintf("/chain?from=%d&limit=%d", len(blocks)+1, api.BlocksMax)).Blocks
 		if blocks = append(blocks, page...); len(page) < api.BlocksMax {
 			return blocks
 		}
+	}
+}
+
+// bond raises the stake of node0 from 1000 to 1100, with the release's wallet.
+func (w *network) bond() {
+	common := []string{"--home", w.dir, "--node", w.nodes[0].url(), "--wait", "--timeout", giveUpAfter.String()}
+	run(w.t, released(testnet), append(strings.Fields("tx send --from bob --to node0 --amount 200"), common...)...)
+	run(w.t, released(testnet), append(strings.Fields("tx bond --from node0 --amount 100"), common...)...)
+}
+
+// bonded reports whether the ledger has that stake, and the protocol votes with it if it can.
+func (w *network) bonded(n *server) bool {
+	fixedWeights := slices.Contains([]string{"leaderschedule", "raft", "zab", "kraft"}, w.protocol)
+	return slices.ContainsFunc(getJSON[api.Validators](n, "/validators").Validators, func(v api.Validator) bool {
+		return (fixedWeights || v.Weight == 1100) && strings.Contains(getJSON[api.Value](n, "/query/"+v.Address).Value, "1100")
+	})
+}
+
+// awaitFinality waits until the present chain is final, in a protocol that finalizes blocks after
+// selecting them. There a growing chain alone does not show that the votes count.
+func (w *network) awaitFinality() {
+	w.t.Helper()
+	if w.protocol != "gasper" && !strings.HasPrefix(w.protocol, "grandpa") {
+		return
+	}
+	height := w.status(w.nodes[0]).Height
+	for _, n := range w.nodes {
+		await(w.t, fmt.Sprintf("%s finalizes block %d", n.name, height), func() bool { return w.status(n).Final >= height })
 	}
 }

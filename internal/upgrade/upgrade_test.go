@@ -6,61 +6,79 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/examples/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/api"
 )
 
-// A network stored by the release opens with its blocks and pending transfers, and continues.
+// A network stored by the release opens with its blocks, stake and pending transfers, and continues.
 func TestStoredNetwork(t *testing.T) {
-	forEachProtocol(t, func(t *testing.T, protocol string) {
-		for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
-			t.Run(signal.String(), func(t *testing.T) { testStoredNetwork(t, protocol, signal) })
-		}
+	r, ledgers := needRelease(t), "plain"
+	if r.staking {
+		ledgers += " staking"
+	}
+	forEach(t, r.protocols, func(t *testing.T, protocol string) {
+		forEach(t, ledgers, func(t *testing.T, ledger string) {
+			forEach(t, "stopped killed", func(t *testing.T, ending string) {
+				testStoredNetwork(t, protocol, ledger == "staking", endings[ending])
+			})
+		})
 	})
 }
 
-func testStoredNetwork(t *testing.T, protocol string, signal syscall.Signal) {
-	w := newNetwork(t, protocol)
+func testStoredNetwork(t *testing.T, protocol string, staking bool, signal syscall.Signal) {
+	w := newNetwork(t, protocol, staking)
 	l := newLoad(w)
-	w.start(*released, w.nodes...)
+	w.start(released(testnet), w.nodes...)
+	if staking {
+		w.bond()
+	}
 	l.advance(12) // so that a short fork replaces none of the first 8
+	await(t, "the bond counts", func() bool { return !staking || w.bonded(w.nodes[0]) })
 	l.settle()
+	w.awaitFinality()
 	stored := w.chain(w.nodes[0])[:8]
 	l.advance(4) // leaves transfers pending
-	w.stop(signal, w.nodes...)
+	stop(signal, w.nodes...)
 
 	// Each node first opens alone, so that it cannot fetch from a peer what it failed to read.
 	for _, n := range w.nodes {
-		w.start(*current, n)
+		w.start(current(testnet), n)
 		w.requirePrefix(n, stored)
-		w.stop(syscall.SIGTERM, n)
+		stop(syscall.SIGTERM, n)
 	}
-	w.start(*current, w.nodes...)
+	w.start(current(testnet), w.nodes...)
 	l.advance(5)
 	l.settle()
+	w.awaitFinality()
 	w.requirePrefix(w.nodes[0], stored)
+	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
 }
 
-func (w *network) requirePrefix(n *node, want []api.Block) {
+func (w *network) requirePrefix(n *server, want []api.Block) {
 	w.t.Helper()
 	got := w.chain(n)
 	require.Equal(w.t, want, got[:min(len(got), len(want))], "blocks of %s", n.name)
 }
 
-// While one of four nodes is down, Raft and Tendermint need all three others, so progress at each
-// step shows that old and new nodes vote together.
+// A quorum is three of the four nodes. So finality with two of each version, or with one node down,
+// shows that old and new nodes vote together.
 func TestRollingUpgrade(t *testing.T) {
-	forEachProtocol(t, func(t *testing.T, protocol string) {
-		w := newNetwork(t, protocol)
+	r := needRelease(t)
+	forEach(t, r.shapes, func(t *testing.T, protocol string) {
+		w := newNetwork(t, protocol, r.staking)
 		l := newLoad(w)
-		w.start(*released, w.nodes...)
+		w.start(released(testnet), w.nodes...)
 		l.advance(5)
-		for _, n := range w.nodes {
-			w.stop(syscall.SIGTERM, n)
+		for i, n := range w.nodes {
+			stop(syscall.SIGTERM, n)
 			l.advance(4)
-			w.start(*current, n)
+			w.start(current(testnet), n)
 			l.advance(4)
 			l.settle()
+			if r.staking && i == 0 { // the weights change while the versions are mixed
+				w.bond()
+			}
+			w.awaitFinality()
 		}
-		w.stop(syscall.SIGTERM, w.nodes...)
+		stop(syscall.SIGTERM, w.nodes...)
 	})
 }

@@ -1,0 +1,75 @@
+package upgrade
+
+import (
+	"fmt"
+	"net"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testport"
+)
+
+const abci = "synod-abci"
+
+func TestABCICommands(t *testing.T) {
+	needRelease(t)
+	requireCommands(t, abci, "start")
+}
+
+// abciNode is a single validator beside CometBFT's kvstore. That keeps its state in memory, so at
+// each start the node replays all blocks from its store.
+type abciNode struct {
+	*server
+	app  *server
+	home string
+}
+
+func (n abciNode) start(binary string) {
+	socket := "tcp://" + n.app.address
+	n.app.start(current("abci-cli"), "kvstore", "--address", socket)
+	await(n.t, "the application listens", func() bool {
+		conn, err := net.Dial("tcp", n.app.address)
+		return err == nil && conn.Close() == nil
+	})
+	n.server.start(binary, "start", "--home", filepath.Join(n.home, "node0"), "--app", socket, "--rpc", n.address,
+		"--listen", "/ip4/127.0.0.1/tcp/0", "--interval", "20ms", "--empty-interval", "100ms")
+	awaitAnswers(n.server)
+}
+
+// commit returns the routes that describe a new transaction and its block.
+func (n abciNode) commit(tx string) []string {
+	r := getJSON[struct{ Result struct{ Hash, Height string } }](n.server, fmt.Sprintf("/broadcast_tx_commit?tx=%q", tx)).Result
+	require.NotContains(n.t, []string{"", "0"}, r.Height)
+	at := "?height=" + r.Height
+	return []string{"/tx?hash=0x" + r.Hash, "/block" + at, "/block_results" + at, "/validators" + at, "/consensus_params" + at}
+}
+
+func TestABCIStore(t *testing.T) {
+	needRelease(t)
+	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
+		forEach(t, "stopped killed", func(t *testing.T, ending string) {
+			home, port := t.TempDir(), testport.Reserve(t, 2)
+			n := abciNode{newServer(t, "node", port), newServer(t, "kvstore", port+1), home}
+			run(t, released(abci), "init", "--home", home, "--consensus", protocol)
+			n.start(released(abci))
+			history := answers(n.server, append(n.commit("name=synod"), n.commit("second=block")...))
+			present := answers(n.server, strings.Fields(`/health /status /abci_info /abci_query?data="name" /num_unconfirmed_txs /check_tx?tx="a=b"`))
+			stop(endings[ending], n.server)
+			stop(syscall.SIGKILL, n.app)
+
+			n.start(current(abci))
+			n.commit("after=upgrade")
+			for route, before := range history {
+				require.JSONEq(t, before, n.get(route), route)
+			}
+			for route, before := range present {
+				require.Empty(t, missing(t, jsonKey, before, n.get(route)), route)
+			}
+			require.Contains(t, n.get(`/abci_query?data="name"`), `"c3lub2Q="`) // synod
+		})
+	})
+}

@@ -1,0 +1,70 @@
+package upgrade
+
+import (
+	"flag"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
+)
+
+var (
+	commit      = flag.String("release", "", "the release's commit")
+	releasedDir = flag.String("released", "", "directory of the release's programs")
+	currentDir  = flag.String("current", "", "directory of today's programs")
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+func released(program string) string { return filepath.Join(*releasedDir, program) }
+func current(program string) string  { return filepath.Join(*currentDir, program) }
+
+// release says what a release has. The lists are separated by spaces.
+type release struct {
+	protocols, shapes               string // all of the testnet's protocols, and one of each shape
+	serviceProtocols, serviceShapes string
+	staking                         bool
+	nodeFlags                       string
+	routes                          string // that answer in JSON and need no hash or address
+}
+
+var releases = map[string]release{
+	"0b917c6": {
+		protocols: "leaderschedule tendermint raft",
+		shapes:    "leaderschedule tendermint raft",
+		routes:    "/status /chain?from=1",
+	},
+	"b2de3a6": {
+		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
+		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
+		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		serviceShapes:    "raft modsmart jolteon mysticeti",
+		staking:          true,
+		nodeFlags:        "--snapshot-every 5 --join=false",
+		routes:           "/status /chain?from=1 /headers /block/1 /validators /health /throughput /peers",
+	},
+}
+
+// needRelease returns the release under test, and lets the test run beside others.
+func needRelease(t *testing.T) release {
+	if *commit == "" {
+		t.Skip("needs the programs of a release: run bash .ci/compat")
+	}
+	require.Contains(t, releases, *commit)
+	t.Parallel()
+	return releases[*commit]
+}
+
+// forEach runs a parallel subtest for each word of a list.
+func forEach(t *testing.T, list string, test func(t *testing.T, word string)) {
+	for word := range strings.FieldsSeq(list) {
+		t.Run(word, func(t *testing.T) {
+			t.Parallel()
+			test(t, word)
+		})
+	}
+}

@@ -1,0 +1,169 @@
+package upgrade
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testport"
+)
+
+const (
+	counters      = "counters" // the program in testdata
+	counterNames  = 3
+	snapshotEvery = 8 // as in that program
+	pastSnapshot  = snapshotEvery + 3
+)
+
+// cluster is a replicated service whose directories the release has created.
+type cluster struct {
+	t       *testing.T
+	members []*server
+	flags   []string
+	own     map[*server][]string // further flags of each member
+	sent    atomic.Int64         // acknowledged commands
+}
+
+func newCluster(t *testing.T, protocol, state string, flags ...string) *cluster {
+	c, port := &cluster{t: t, own: map[*server][]string{}}, testport.Reserve(t, 2*size)
+	var peers []string
+	for i := range size {
+		dir, listen := t.TempDir(), testport.Address(port+size+i)
+		m := newServer(t, fmt.Sprint("member", i), port+i)
+		c.members, c.own[m] = append(c.members, m), []string{"-dir", dir, "-listen", listen}
+		peers = append(peers, run(t, released(counters), "-dir", dir)+"@"+listen)
+	}
+	c.flags = append(flags, "-consensus", protocol, fmt.Sprint("-disk=", state == "disk"), "-peers", strings.Join(peers, ","))
+	return c
+}
+
+func (c *cluster) start(binary string, servers ...*server) {
+	for _, s := range servers {
+		s.start(binary, append(append([]string{"-http", s.address}, c.own[s]...), c.flags...)...)
+	}
+	awaitAnswers(servers...)
+}
+
+// newClient starts a process that reaches the members over the service's wire protocol.
+func (c *cluster) newClient(binary string) *server {
+	dir := c.t.TempDir()
+	client := newServer(c.t, "client "+binary, testport.Reserve(c.t, 1))
+	c.own[client] = []string{"-dir", dir}
+	c.start(binary, client)
+	return client
+}
+
+// add sends the command of a number. Its result shows whether each earlier one took effect exactly once.
+func add(through *server, number int64) error {
+	got, err := through.request(http.MethodPost, fmt.Sprintf("/add?id=%d&name=%d", number, number%counterNames))
+	if want := fmt.Sprint(number/counterNames + 1); err == nil && got != want {
+		return fmt.Errorf("command %d through %s returned %s, want %s", number, through.name, got, want)
+	}
+	return err
+}
+
+func (c *cluster) advance(commands int) {
+	c.t.Helper()
+	for i := range commands {
+		require.NoError(c.t, add(c.members[i%size], c.sent.Load()))
+		c.sent.Add(1)
+	}
+}
+
+// count returns the value of a counter after the acknowledged commands.
+func (c *cluster) count(name int64) int64 {
+	return (c.sent.Load() + counterNames - 1 - name) / counterNames
+}
+
+// requireState checks the table of sessions, the next commands and each member's copy of the state.
+func (c *cluster) requireState() {
+	c.t.Helper()
+	require.NoError(c.t, add(c.members[0], 0), "repeating the first command")
+	require.NoError(c.t, add(c.members[1], c.sent.Load()-1), "repeating the last command")
+	c.advance(counterNames)
+	for _, m := range c.members {
+		for name := range int64(counterNames) {
+			await(c.t, m.name+" has all commands", func() bool { return getJSON[int64](m, fmt.Sprint("/local?name=", name)) == c.count(name) })
+		}
+	}
+}
+
+// Half of the members are killed and half are stopped.
+func TestServiceDirectoriesAndBackups(t *testing.T) {
+	forEach(t, needRelease(t).serviceProtocols, func(t *testing.T, protocol string) {
+		forEach(t, "memory disk", func(t *testing.T, state string) {
+			c, backup := newCluster(t, protocol, state), filepath.Join(t.TempDir(), "backup")
+			c.start(released(counters), c.members...)
+			c.advance(pastSnapshot)
+			require.NoError(t, os.WriteFile(backup, []byte(c.members[0].get("/backup")), 0o600))
+			c.advance(1)
+			stop(syscall.SIGKILL, c.members[:size/2]...)
+			stop(syscall.SIGTERM, c.members[size/2:]...)
+
+			c.start(current(counters), c.members...)
+			c.requireState()
+			stop(syscall.SIGTERM, c.members...)
+
+			restored := newCluster(t, protocol, state, "-cluster", "second", "-restore", backup)
+			restored.sent.Store(pastSnapshot)
+			restored.start(current(counters), restored.members...)
+			restored.requireState()
+		})
+	})
+}
+
+// Clients of both versions write throughout. Each member misses more than the others' logs keep.
+func TestServiceRollingUpgrade(t *testing.T) {
+	forEach(t, needRelease(t).serviceShapes, func(t *testing.T, protocol string) {
+		forEach(t, "memory disk", func(t *testing.T, state string) { testServiceRollingUpgrade(t, newCluster(t, protocol, state)) })
+	})
+}
+
+func testServiceRollingUpgrade(t *testing.T, c *cluster) {
+	c.start(released(counters), c.members...)
+	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters))}
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	load, ctx := errgroup.WithContext(ctx)
+	load.Go(func() error {
+		for n := int64(0); env.Sleep(ctx, 20*time.Millisecond) == nil; n = c.sent.Add(1) {
+			if err := add(clients[n%2], n); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	progress := func(commands int64) {
+		target := c.sent.Load() + commands
+		await(t, "the clients make progress", func() bool { return c.sent.Load() >= target || ctx.Err() != nil })
+		if ctx.Err() != nil {
+			t.Fatal(load.Wait())
+		}
+	}
+	for _, m := range c.members {
+		progress(2)
+		stop(syscall.SIGTERM, m)
+		progress(2 * snapshotEvery)
+		c.start(current(counters), m)
+		least := c.count(0)
+		await(t, m.name+" catches up", func() bool { return getJSON[int64](m, "/local?name=0") >= least })
+		for _, client := range clients {
+			require.GreaterOrEqual(t, getJSON[int64](client, "/count?name=0"), least)
+			require.Equal(t, size, getJSON[int](client, "/status"), "members")
+		}
+	}
+	cancel()
+	require.NoError(t, load.Wait())
+	c.requireState()
+}
