@@ -20,7 +20,7 @@ type item[X any] struct {
 	first  uint64        // its ticket when it came, if it found room at once
 }
 
-func (it *item[X]) size() share { return share{1, len(it.raw), it.traits.Cost} }
+func (it *item[X]) size() share { return share{1, len(it.raw), int64(min(it.traits.Cost, limitMax+1))} }
 
 // order is what is pending, by ticket. Tickets grow along it; who leaves becomes a hole.
 type order[X any] = persist.Seq[*item[X]]

@@ -143,7 +143,7 @@ func (p *pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 
 func (p *pool[S, X]) Stats(tx *stm.Tx) Stats {
 	st, c, u := p.totals.Get(tx), p.content.Get(tx), p.journal.usage.Get(tx)
-	st.Count, st.SizeBytes, st.Cost, st.Local, st.LocalBytes, st.Added = c.size.count, c.size.bytes, c.size.cost, u.count, u.bytes, c.added
+	st.Count, st.SizeBytes, st.Cost, st.Local, st.LocalBytes, st.Added = c.size.count, c.size.bytes, int(c.size.cost), u.count, u.bytes, c.added
 	st.Queued = p.gaps.Get(tx).size.count
 	return st
 }

@@ -1,7 +1,12 @@
 package mempool
 
+import "math"
+
 // share is a part of a pool: what some transactions take of each limit.
-type share struct{ count, bytes, cost int }
+type share struct {
+	count, bytes int
+	cost         int64 // two costs within the limit can overflow an int of 32 bits
+}
 
 func (s share) plus(o share) share {
 	return share{s.count + o.count, s.bytes + o.bytes, s.cost + o.cost}
@@ -11,7 +16,9 @@ func (s share) minus(o share) share {
 }
 
 // times is s, n times.
-func (s share) times(n int) share { return share{n * s.count, n * s.bytes, n * s.cost} }
+func (s share) times(n int) share {
+	return share{n * min(s.count, math.MaxInt/n), n * min(s.bytes, math.MaxInt/n), int64(n) * s.cost}
+}
 
 // within reports whether s is at most o, in everything.
 func (s share) within(o share) bool {
@@ -19,6 +26,8 @@ func (s share) within(o share) bool {
 }
 
 // all is what a pool can hold, remote what the lanes of remote peers can hold of it together.
-func (l *Limits) all() share { return share{l.CountMax, l.BytesMax, l.CostMax} }
+func (l *Limits) all() share { return share{l.CountMax, l.BytesMax, int64(l.CostMax)} }
 
-func (l *Limits) remote() share { return share{l.RemoteMax, l.RemoteBytesMax, l.CostMax - l.CostMax/2} }
+func (l *Limits) remote() share {
+	return share{l.RemoteMax, l.RemoteBytesMax, int64(l.CostMax - l.CostMax/2)}
+}
