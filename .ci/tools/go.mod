@@ -3,6 +3,8 @@ module github.com/synodkit/synod/ci/tools
 go 1.26.0
 
 tool (
+	github.com/synodkit/synod/ci/tools/examples
+	github.com/synodkit/synod/ci/tools/typecheck
 	golang.org/x/exp/cmd/apidiff
 	honnef.co/go/tools/cmd/staticcheck
 )
