@@ -47,7 +47,8 @@ func Epoch(p host.Protocol, size int, self rule.Peer) (host.Epoch, error) {
 		return host.Epoch{}, err
 	}
 	self = min(self, rule.Peer(size))
-	return host.Epoch{First: 1, Members: set, Self: self, Keys: Keys(int(self)), Pace: pace(), Window: 16, Rotation: set.Rotation()}, nil
+	_, traits := p.Describe()
+	return host.Epoch{First: 1, Members: set, Self: self, Keys: Keys(int(self)), Pace: pace(), Window: 16, Rotation: set.Rotation()}.WithTraits(traits), nil
 }
 
 // baseConfig returns what all simulated replicas have in common.

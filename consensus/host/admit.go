@@ -1,7 +1,6 @@
 package host
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -9,22 +8,11 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
+	"github.com/synodkit/synod/consensus/internal/wire"
 )
-
-// candidate is a fact that has passed every check but that of its signature.
-type candidate struct {
-	*heldFact
-	peer   string
-	bodies []*body
-}
-
-// admission is one batch of facts on its way in.
-type admission struct {
-	candidates []candidate
-	seen       map[string]bool // nil for a single input
-	distant    []dueAt         // rounds beyond the window that got another fact
-}
 
 // ErrNotYet is what Admission.Check returns for a fact that it cannot judge yet. The host neither
 // verifies nor relays the fact, and blames nobody. It keeps it within the peer's Limits.EarlyBytes,
@@ -33,267 +21,228 @@ var ErrNotYet = errors.New("consensus: the fact cannot be judged yet")
 
 var errDropped = errors.New("of no use") // happens between correct replicas
 
-func malformed(err error) error {
-	if errors.Is(err, ErrMessage) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", ErrMessage, err)
+// screener checks the facts and bodies of peers, cheapest check first. A fact that it passes on is signed
+// by a member, within the window, unknown, and accepted by Admission.Check.
+type screener struct {
+	family *family
+	limits Limits
+	epoch  *Epoch
+	gate   *gate.Gate
+	early  *inbox.Early
+	bodies *bodies.Set
+	guard  *voteGuard
+	report *reporter
+
+	// The current batch.
+	candidates []candidate
+	seen       map[string]bool // nil for a single input
+	distant    []gate.Position // rounds beyond the window that got another fact
 }
 
-// receive handles the input of peers, and verifies the signatures of all its facts together.
-func (h *runner) receive(ctx context.Context, ins []input) error {
-	var batch admission
-	if len(ins) > 1 {
-		batch.seen = map[string]bool{}
-	}
-	var bodies []input
-	for _, in := range ins {
-		var err error
-		switch in.kind {
-		case factInput:
-			if refusal := h.screen(&batch, in); errors.Is(refusal, errDropped) {
-				h.status.Stats.Dropped++
-			} else if refusal != nil {
-				h.blame(ctx, in.peer, refusal)
-			}
-		case bodyInput:
-			bodies = append(bodies, in)
-		case decisionInput:
-			err = h.learn(ctx, in)
-		case directInput:
-			h.receiveDirect(ctx, in)
-		}
-		if err != nil {
-			return err
-		}
-	}
-	for _, at := range batch.distant {
-		h.jump(ctx, at)
-	}
-	err := h.admit(ctx, batch.candidates)
-	for _, in := range bodies { // after the facts that name them
-		h.offerBody(in.raw, in.hash)
-	}
-	return err
+// candidate is a fact that has passed every check but that of its signature.
+type candidate struct {
+	*gate.Fact
+	peer   string
+	bodies []*bodies.Body
 }
 
-func (h *runner) blame(ctx context.Context, peer string, violation error) {
-	h.status.Stats.Refused++
-	h.config.Blame(ctx, peer, violation)
+// begin starts a batch of so many inputs.
+func (s *screener) begin(inputs int) {
+	if inputs > 1 {
+		s.seen = map[string]bool{}
+	}
 }
 
-func (h *runner) verify(claims []consensus.Claim) (bad []int) {
-	if len(claims) == 0 {
-		return nil
+// add takes a fact into the batch, keeps it for later, or refuses it. decided says that the current
+// height is being applied.
+func (s *screener) add(ctx context.Context, in inbox.Input, decided bool) {
+	if refusal := s.screen(in, decided); errors.Is(refusal, errDropped) {
+		s.report.Stats.Dropped++
+	} else if refusal != nil {
+		s.report.blame(ctx, in.Peer, refusal)
 	}
-	h.status.Stats.Batches++
-	h.status.Stats.Verified += uint64(len(claims))
-	return h.config.Verify(claims)
 }
 
 // screen makes the checks that need no signature, cheapest first.
-func (h *runner) screen(batch *admission, in input) error {
-	if len(in.raw) > h.config.Limits.FactBytes {
-		return fmt.Errorf("%w: fact of %d bytes, limit is %d", ErrRefused, len(in.raw), h.config.Limits.FactBytes)
+func (s *screener) screen(in inbox.Input, decided bool) error {
+	if len(in.Raw) > s.limits.FactBytes {
+		return fmt.Errorf("%w: fact of %d bytes, limit is %d", ErrRefused, len(in.Raw), s.limits.FactBytes)
 	}
-	w, err := h.family.Format.DecodeFact(in.raw)
+	w, err := s.family.Format.DecodeFact(in.Raw)
 	if err != nil {
-		return malformed(err)
+		return wire.Malformed(err)
 	}
-	f, g := h.family.describeFact(w), h.gate
-	at := dueAt{f.Epoch, f.view}
+	f, g := s.family.describeFact(w), s.gate
+	at := f.Position()
 	switch {
-	case g.outdated(f), len(in.bodies) == 0 && batch.seen[string(in.raw)]:
+	case g.Outdated(f), len(in.Bodies) == 0 && s.seen[string(in.Raw)]:
 		return errDropped
-	case h.forgotten(f): // its signature decides between a forgery and a loss of data
-		batch.candidates = append(batch.candidates, candidate{heldFact: f, peer: in.peer})
+	case s.guard.forgotten(s.gate, f): // its signature decides between a forgery and a loss of data
+		s.candidates = append(s.candidates, candidate{Fact: f, peer: in.Peer})
 		return nil
-	case g.ahead(at):
-		near := at.Height == 0 && at.epoch == g.epoch.Number+1 || at.Height != 0 && at.Height-h.tip.height-1 <= uint64(h.config.Limits.Heights)
-		if near && h.earlyFacts.hold(at, earlyItem{input: in, fact: f}) {
+	case g.Ahead(at):
+		near := at.Height == 0 && at.Epoch == s.epoch.Number+1 || at.Height != 0 && at.Height-g.Applied()-1 <= uint64(s.limits.Heights)
+		if near && s.early.Hold(at, inbox.Item{Input: in, Fact: f}) {
 			return nil
 		}
 		return errDropped
-	case f.Epoch != g.epoch.Number:
-		return fmt.Errorf("%w: %v: epoch %d instead of %d", ErrRefused, f, f.Epoch, g.epoch.Number)
-	case f.Author >= g.epoch.Members.Len():
-		return fmt.Errorf("%w: %v: no member, there are %d", ErrRefused, f, g.epoch.Members.Len())
-	case g.tooFarAboveFloor(f):
-		if !g.beyondWindow(f.view) {
-			h.earlyFacts.hold(at, earlyItem{input: in, fact: f})
+	case f.Epoch != s.epoch.Number:
+		return fmt.Errorf("%w: %v: epoch %d instead of %d", ErrRefused, f, f.Epoch, s.epoch.Number)
+	case f.Author >= s.epoch.Members.Len():
+		return fmt.Errorf("%w: %v: no member, there are %d", ErrRefused, f, s.epoch.Members.Len())
+	case g.TooFarAboveFloor(f):
+		if !g.Beyond(f.View) {
+			s.early.Hold(at, inbox.Item{Input: in, Fact: f})
 		}
 		return errDropped
-	case g.beyondWindow(f.view):
-		if !h.earlyFacts.hold(at, earlyItem{input: in, fact: f}) {
+	case g.Beyond(f.View):
+		if !s.early.Hold(at, inbox.Item{Input: in, Fact: f}) {
 			return errDropped
 		}
-		if at.Height == 0 && !slices.Contains(batch.distant, at) {
-			batch.distant = append(batch.distant, at)
+		if at.Height == 0 && !slices.Contains(s.distant, at) {
+			s.distant = append(s.distant, at)
 		}
 		return nil
-	case at.Height != 0 && h.next != nil: // its height is being applied
+	case at.Height != 0 && decided:
 		return errDropped
-	case !g.wants(f):
-		if slices.ContainsFunc(f.signed.Bodies, h.lacks) {
-			for _, raw := range in.bodies {
-				h.offerBody(raw, nil)
+	case !g.Wants(f):
+		if slices.ContainsFunc(f.Signed.Bodies, s.bodies.Lacks) {
+			for _, raw := range in.Bodies {
+				s.offerBody(raw, nil)
 			}
 		}
 		return errDropped
 	}
-	c, err := h.screenContent(f, in)
+	c, err := s.screenContent(f, in)
 	if err == nil {
-		if batch.candidates = append(batch.candidates, c); batch.seen != nil {
-			batch.seen[string(in.raw)] = true
+		if s.candidates = append(s.candidates, c); s.seen != nil {
+			s.seen[string(in.Raw)] = true
 		}
 	}
 	return err
 }
 
 // screenContent checks the bodies that came with a fact, and makes the protocol's own check.
-func (h *runner) screenContent(f *heldFact, in input) (candidate, error) {
-	c := candidate{heldFact: f, peer: in.peer}
-	for _, raw := range in.bodies {
-		if limit := h.config.Limits.BodyBytes; len(raw) > limit {
-			if slices.Contains(f.signed.Bodies, chain.HashOf(raw)) { // the sender may have a higher limit
+func (s *screener) screenContent(f *gate.Fact, in inbox.Input) (candidate, error) {
+	c := candidate{Fact: f, peer: in.Peer}
+	for _, raw := range in.Bodies {
+		if limit := s.limits.BodyBytes; len(raw) > limit {
+			if slices.Contains(f.Signed.Bodies, chain.HashOf(raw)) { // the sender may have a higher limit
 				return c, errDropped
 			}
-			return c, fmt.Errorf("%w: %d bytes, limit is %d for %v with its body", ErrRefused, len(in.raw)+len(raw), len(in.raw)+limit, f)
+			return c, fmt.Errorf("%w: %d bytes, limit is %d for %v with its body", ErrRefused, len(in.Raw)+len(raw), len(in.Raw)+limit, f)
 		}
 	}
-	if f.kind.check != nil {
-		if err := f.kind.check(h.gate.epoch, f.Fact); errors.Is(err, ErrNotYet) {
-			h.earlyFacts.hold(dueAt{f.Epoch, f.view}, earlyItem{input: in, fact: f})
+	if check := s.family.kinds[f.Pool].check; check != nil {
+		if err := check(*s.epoch, f.Fact); errors.Is(err, ErrNotYet) {
+			s.early.Hold(f.Position(), inbox.Item{Input: in, Fact: f})
 			return c, errDropped
 		} else if err != nil {
 			return c, fmt.Errorf("%w: %v: %w", ErrRefused, f, err)
 		}
 	}
-	for _, raw := range in.bodies {
+	for _, raw := range in.Bodies {
 		if len(raw) == 0 {
 			return c, fmt.Errorf("%w: %v came with an empty body", ErrMessage, f)
 		}
 		hash := chain.HashOf(raw)
-		if !slices.Contains(f.signed.Bodies, hash) {
+		if !slices.Contains(f.Signed.Bodies, hash) {
 			return c, fmt.Errorf("%w: %v does not name the body of %d bytes that came with it", ErrRefused, f, len(raw))
 		}
-		c.bodies = append(c.bodies, h.family.decodeBody(hash, raw))
+		c.bodies = append(c.bodies, bodies.Decode(s.family.Format, hash, raw))
 	}
 	return c, nil
 }
 
-// admit verifies the candidates, and passes the good ones to the journal, the peers and the rules.
-func (h *runner) admit(ctx context.Context, candidates []candidate) error {
+// finish verifies the signatures of the batch together. It passes the good facts to admit, which must add
+// them to the gate, and returns them.
+func (s *screener) finish(ctx context.Context, admit func(context.Context, *gate.Fact)) (admitted []*gate.Fact, _ error) {
+	for _, at := range s.distant {
+		s.jump(ctx, at)
+	}
+	candidates := s.candidates
+	s.candidates, s.seen, s.distant = nil, nil, nil
 	claims := make([]consensus.Claim, len(candidates))
 	for i, c := range candidates {
-		claims[i] = h.family.claim(h.memberID(c.Author), c.Fact)
+		claims[i] = s.claim(c.Fact)
 	}
-	bad := h.verify(claims)
-	var admitted []*heldFact
+	bad := s.report.verify(claims)
 	for i, c := range candidates {
 		if _, forged := slices.BinarySearch(bad, i); forged {
-			h.blame(ctx, c.peer, fmt.Errorf("%w: %v: signature", ErrRefused, c.heldFact))
+			s.report.blame(ctx, c.peer, fmt.Errorf("%w: %v: signature", ErrRefused, c.Fact))
 			continue
 		}
-		if h.forgotten(c.heldFact) {
-			return h.refuseToVote(ctx, c.view.Height)
+		if s.guard.forgotten(s.gate, c.Fact) {
+			return nil, s.guard.refuseToVote(ctx, c.View.Height)
 		}
 		for _, b := range c.bodies {
-			h.addBody(b)
+			s.bodies.Add(b)
 		}
-		if !h.gate.wants(c.heldFact) { // because of an earlier one in the batch
-			h.status.Stats.Dropped++
+		if !s.gate.Wants(c.Fact) { // because of an earlier one in the batch
+			s.report.Stats.Dropped++
 			continue
 		}
-		h.accept(ctx, c.heldFact)
-		h.relay(c.heldFact, c.signed)
-		h.spreadEquivocation(c.heldFact)
-		admitted = append(admitted, c.heldFact)
+		admit(ctx, c.Fact)
+		admitted = append(admitted, c.Fact)
 	}
-	h.record(admitted)
-	return nil
+	return admitted, nil
 }
 
-// accept holds a verified fact of a peer, and passes it to the rules.
-func (h *runner) accept(ctx context.Context, f *heldFact) {
-	h.status.Stats.Admitted++
-	h.hold(ctx, f)
-	if f.kind.checked != nil && len(f.signed.Bodies) == 1 {
-		h.requestValidation(Validate{Height: f.view.Height, Body: f.signed.Bodies[0]}, f)
-		return
-	}
-	h.post(rule.Host, f.kind.toRules(f.Fact))
+func (s *screener) claim(f *gate.Fact) consensus.Claim {
+	return s.family.claim(s.epoch.Members.At(f.Author).ID, f.Fact)
 }
 
-// seal completes a fact that has its signature.
-func (h *runner) seal(f *heldFact) {
-	f.Signature = bytes.Clone(f.Signature) // it may be part of a large buffer
-	f.signed.Raw, f.signed.Origin = h.family.Format.EncodeFact(f.Fact), h.memberID(f.Author)
-}
-
-// hold adds an unknown fact to the gate.
-func (h *runner) hold(ctx context.Context, f *heldFact) {
-	h.seal(f)
-	h.detectOffence(ctx, f)
-	if len(h.gate.held) == 0 {
-		h.scheduleRepeat(ctx)
-	}
-	if f.kind.links != nil {
-		h.addVertex(f)
-	}
-	h.gate.add(f)
-	h.changed.facts = true
-	h.replan = h.replan || len(h.decides) > 0
-	var first chain.Hash
-	if len(f.signed.Bodies) > 0 {
-		first = f.signed.Bodies[0]
-	}
-	if len(f.signed.Bodies) > 0 && !f.kind.lazy {
-		h.proposals, h.replan = append(h.proposals, f), true
-		for _, hash := range f.signed.Bodies {
-			h.need(hash)
-		}
-	}
-	if h.config.Events.On() {
-		h.config.Events(ctx, Event{
-			Kind: EventFact, Epoch: f.Epoch, Height: h.tip.height + 1, Round: f.view.Round,
-			Member: f.signed.Origin, Step: f.step(), Body: first,
-		})
-	}
-}
-
-// jump moves the window to a distant round once a third of the weight has signed facts in it. Peers
+// jump moves the window to a distant round once a correct member must have signed a fact in it. Peers
 // may have forgotten the rounds between. No signature is verified before that many are claimed.
-func (h *runner) jump(ctx context.Context, at dueAt) {
+func (s *screener) jump(ctx context.Context, at gate.Position) {
 	enough := func() bool {
-		spoken := consensus.NewTally[bool](h.tip.set())
-		for _, item := range h.earlyFacts.waiting[at] {
-			spoken.Add(item.fact.Author, true)
+		spoken := consensus.NewTally[bool](s.epoch.Members)
+		for _, item := range s.early.At(at) {
+			spoken.Add(item.Fact.Author, true)
 		}
-		return spoken.HasAny(consensus.OneThird)
+		return spoken.Any() >= s.epoch.thresholds.Witness
 	}
 	if !enough() {
 		return
 	}
-	var open []earlyItem
+	var open []inbox.Item
 	var claims []consensus.Claim
-	for _, item := range h.earlyFacts.remove(at) {
-		if item.verified {
-			h.earlyFacts.hold(at, item)
+	for _, item := range s.early.Remove(at) {
+		if item.Verified {
+			s.early.Hold(at, item)
 		} else {
-			open, claims = append(open, item), append(claims, h.family.claim(h.memberID(item.fact.Author), item.fact.Fact))
+			open, claims = append(open, item), append(claims, s.claim(item.Fact))
 		}
 	}
-	bad := h.verify(claims)
+	bad := s.report.verify(claims)
 	for i, item := range open {
 		if _, forged := slices.BinarySearch(bad, i); forged {
-			h.blame(ctx, item.peer, fmt.Errorf("%w: %v: signature", ErrRefused, item.fact))
+			s.report.blame(ctx, item.Peer, fmt.Errorf("%w: %v: signature", ErrRefused, item.Fact))
 			continue
 		}
-		item.verified = true
-		h.earlyFacts.hold(at, item)
+		item.Verified = true
+		s.early.Hold(at, item)
 	}
 	if enough() {
-		h.gate.reach(at.View)
+		s.gate.Reach(at.View)
+	}
+}
+
+// offerBody takes a peer's body if it is missing. checked is trusted: it must be the hash of raw, or nil.
+func (s *screener) offerBody(raw []byte, checked *chain.Hash) {
+	if len(s.bodies.Missing()) == 0 || len(raw) > BodyBytesMax {
+		s.report.Stats.Dropped++
+		return
+	}
+	if checked == nil {
+		checked = new(chain.HashOf(raw))
+	}
+	switch hash, limit := *checked, s.limits.BodyBytes; {
+	case !s.bodies.Lacks(hash):
+		s.report.Stats.Dropped++
+	case len(raw) > limit: // if it is decided, it comes again with its certificate
+		s.bodies.Add(&bodies.Body{Hash: hash, Malformed: fmt.Errorf("body of %d bytes, limit is %d", len(raw), limit)})
+	default:
+		s.bodies.Add(bodies.Decode(s.family.Format, hash, raw))
 	}
 }

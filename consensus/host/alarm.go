@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
@@ -32,4 +34,42 @@ func (a alarm) ringBy(tx *stm.Tx, deadline time.Time) {
 	if a.rung(tx) || deadline.Before(a.at.Get(tx)) {
 		a.at.Set(tx, deadline)
 	}
+}
+
+// stallTimer says when a replica that decides nothing sends its facts again: the transport may have lost
+// them, or a peer may have been too far behind to keep them. The interval is capped, so the time to
+// recover does not depend on how long an outage lasted.
+type stallTimer struct {
+	window    *gate.Window
+	pace      consensus.Pacemaker
+	roundTime func(round uint64) time.Duration // nil: three timeouts
+
+	at    time.Time
+	count uint // of expiries since the last progress
+}
+
+const stallDoublingsMax = 2
+
+func (t *stallTimer) schedule(now time.Time) {
+	interval := 3 * min(max(t.pace.Timeout(t.window.Round()), time.Millisecond), 24*time.Hour)
+	if t.roundTime != nil {
+		interval = t.roundTime(t.window.Round())
+	}
+	t.at = now.Add(interval << min(t.count, stallDoublingsMax))
+}
+
+// reset is called on progress.
+func (t *stallTimer) reset(now time.Time) {
+	t.count = 0
+	t.schedule(now)
+}
+
+// expire reports whether the time has come, and if so begins the next interval.
+func (t *stallTimer) expire(now time.Time) bool {
+	if now.Before(t.at) {
+		return false
+	}
+	t.count++
+	t.schedule(now)
+	return true
 }

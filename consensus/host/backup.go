@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
 
@@ -30,12 +29,12 @@ func (b Backups) Write(ctx context.Context, w io.Writer, cluster chain.Hash, ind
 	}
 	index = max(index, 1) // at 0, a state machine would count as having the state already
 	header := backupHeader{Cluster: cluster, Index: index, LastIndex: index}
-	stored, err := saveView(ctx, scratch, index, logRecords().Append(nil, header), view)
+	stored, err := scratch.Copy(ctx, index, logRecords().Append(nil, header), view)
 	if err == nil {
 		err = stored.Export(ctx, w)
 		stored.Release(ctx)
 	}
-	return header.describe(), errors.Join(err, clearScratch(ctx, scratch))
+	return header.describe(), errors.Join(err, scratch.Clear(ctx))
 }
 
 // Read verifies a backup, and then gives its state and its uncommitted commands to a machine. After
@@ -45,7 +44,7 @@ func (b Backups) Read(ctx context.Context, backup io.Reader, m StateMachine, acc
 	if err != nil {
 		return err
 	}
-	defer func() { err = errors.Join(err, clearScratch(ctx, scratch)) }()
+	defer func() { err = errors.Join(err, scratch.Clear(ctx)) }()
 	var header backupHeader
 	stored, err := scratch.Import(ctx, backup, func(manifest snapshot.Manifest) error {
 		decoded, _ := logRecords().Decode(manifest.Meta) // nil after an error
@@ -90,8 +89,4 @@ func (h backupHeader) restore(ctx context.Context, stored *snapshot.Snapshot, m 
 // logRecords returns the codec of a log's records. Their order is stored.
 func logRecords() *canon.Codec {
 	return canon.NewCodec(roster.Identity{}, roster.Roster{}, logPosition{}, backupHeader{})
-}
-
-func clearScratch(ctx context.Context, s *snapshot.Store) error {
-	return s.Prune(env.WithoutCancel(ctx), func(snapshot.Manifest) bool { return false })
 }

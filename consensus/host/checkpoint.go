@@ -2,13 +2,12 @@ package host
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/store"
 )
 
 // Checkpoint is a decided height from which a replica can start without the earlier decisions.
@@ -26,63 +25,40 @@ type Checkpoint struct {
 }
 
 // installCheckpoint makes Config.Start the stored tip and snapshot, if it is ahead of the store.
-func (h *runner) installCheckpoint(ctx context.Context, first tip) error {
-	c, before := h.config.Start, h.tip
+func (r *restorer) installCheckpoint(ctx context.Context, first decisions.Tip) error {
+	c := r.config.Start
 	if c == nil {
 		return nil
 	}
-	height := h.family.Format.DecisionHeight(c.Decision)
-	if h.omitsDecision(c) {
+	height := r.family.Format.DecisionHeight(c.Decision)
+	if r.omitsDecision(c) {
 		height = c.Snapshot.Height
 	}
-	if height != 0 && height <= before.height {
+	if height != 0 && height <= r.log.Height() {
 		return nil
 	}
-	at, err := h.checkpointTip(c, first)
+	at, err := r.checkpointTip(c, first)
 	if err != nil {
 		return fmt.Errorf("%w: Start: %w", ErrConfig, err)
 	}
-	if _, err := h.loadParts(0); err != nil {
+	// Until the log has jumped, a restart ignores the snapshot, and needs the earlier ones.
+	if err := r.saver.saveLocal(ctx, at, plainForm, plainView(c.Snapshot)); err != nil {
 		return err
 	}
-	last, _, err := h.stageAppState(ctx, at, c.Snapshot, h.history.parts)
-	if err != nil {
+	if err := r.log.Jump(ctx, at, c.Decision); err != nil {
 		return err
 	}
-	return h.jumpTo(ctx, at, c.Decision, last)
+	return r.saver.dropLocalBelow(ctx, at.Height)
 }
 
-func (h *runner) omitsDecision(c *Checkpoint) bool {
-	return len(c.Decision) == 0 && h.traits.Merges && h.streams == nil
+func (r *restorer) omitsDecision(c *Checkpoint) bool {
+	return len(c.Decision) == 0 && !r.family.shape.chained() && r.app.snapshotter == nil
 }
 
-// jumpTo makes at the stored tip, in one write with the batch last, and drops the decisions before it.
-func (h *runner) jumpTo(ctx context.Context, at tip, decision []byte, last *store.Batch) error {
-	st, before := h.config.Store, h.tip
-	record, err := at.bytes()
-	if err != nil {
-		return err
-	}
-	last.PutShared(h.keys.key(tipKey), record)
-	if len(decision) > 0 {
-		last.PutShared(h.keys.key(decisionKeys, at.height), decision)
-	}
-	if err := writeDurably(ctx, st, last); err != nil {
-		return err
-	}
-	if h.tip = at; before.epoch != at.epoch {
-		err = h.keys.forgetTable(ctx, st, before.epoch)
-	}
-	for _, section := range []string{decisionKeys, proofKeys} { // the log has no gaps
-		err = errors.Join(err, deleteKeys(ctx, st, h.keys.key(section), h.keys.key(section, at.height)))
-	}
-	return err
-}
-
-func (h *runner) checkpointTip(c *Checkpoint, first tip) (t tip, err error) {
-	d := &decision{Decision: wire.Decision{Height: c.Snapshot.Height}}
-	if !h.omitsDecision(c) {
-		if d, err = h.family.decodeDecision(c.Decision); err != nil {
+func (r *restorer) checkpointTip(c *Checkpoint, first decisions.Tip) (t decisions.Tip, err error) {
+	d := &decisions.Decision{Decision: wire.Decision{Height: c.Snapshot.Height}}
+	if !r.omitsDecision(c) {
+		if d, err = r.family.decodeDecision(c.Decision); err != nil {
 			return t, err
 		}
 	}
@@ -95,25 +71,25 @@ func (h *runner) checkpointTip(c *Checkpoint, first tip) (t tip, err error) {
 				i, v.Epoch, v.First, d.Height+1)
 		}
 	}
-	if first.set() != nil && !first.set().Equal(c.Epochs[0].Members) {
-		return t, fmt.Errorf("its first validators are %v instead of %v", c.Epochs[0].Members.Members(), first.set().Members())
+	if first.Members() != nil && !first.Members().Equal(c.Epochs[0].Members) {
+		return t, fmt.Errorf("its first validators are %v instead of %v", c.Epochs[0].Members.Members(), first.Members().Members())
 	}
 	epochs, outcome := c.Epochs, consensus.Outcome{State: c.Snapshot.State}
 	if last := epochs[len(epochs)-1]; last.First > d.Height {
 		epochs, outcome.Members = epochs[:len(epochs)-1], last.Members.Members()
 	}
-	if !h.omitsDecision(c) {
-		if err := h.family.verifyDecision(epochs[len(epochs)-1], d, h.verify); err != nil {
+	if !r.omitsDecision(c) {
+		if err := r.family.verifyDecision(epochs[len(epochs)-1], d, r.verify); err != nil {
 			return t, err
 		}
 	}
-	t = firstTip(h.config.Cluster, epochs[0].Members)
+	t = decisions.FirstTip(r.config.Cluster, epochs[0].Members)
 	for _, v := range epochs[1:] {
-		t.rotation = rotate(t.rotation, v.First-1-t.start).Change(v.Members)
-		t.epoch, t.start = v.Epoch, v.First
+		t.Rotation = rotate(t.Rotation, v.First-1-t.Start).Change(v.Members)
+		t.Epoch, t.Start = v.Epoch, v.First
 	}
-	t.rotation = rotate(t.rotation, d.Height-t.start)
-	return t.after(d, nil, outcome)
+	t.Rotation = rotate(t.Rotation, d.Height-t.Start)
+	return tipAfter(t, d, nil, outcome)
 }
 
 // rotate is r.After(turns), but skips whole cycles, which it finds by Brent's method.

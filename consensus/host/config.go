@@ -145,10 +145,6 @@ func (c *Config) validateFor(p *family) error {
 	if err := c.validate(); err != nil {
 		return err
 	}
-	_, speculates := c.App.(Speculator)
-	_, produces := c.App.(Producer)
-	_, merges := c.App.(Merger)
-	_, mergesByAuthor := c.App.(AuthorMerger)
 	switch {
 	case c.Verify == nil:
 		return fmt.Errorf("%w: Verify is missing", ErrConfig)
@@ -158,16 +154,13 @@ func (c *Config) validateFor(p *family) error {
 		return fmt.Errorf("%w: App is missing", ErrConfig)
 	case c.Store == nil:
 		return fmt.Errorf("%w: Store is missing", ErrConfig)
-	case p.traits.Speculates && !speculates:
-		return fmt.Errorf("%w: %s needs an App that is a host.Speculator, and %T is none", ErrConfig, p.name, c.App)
-	case p.traits.Merges && !merges && !mergesByAuthor:
-		return fmt.Errorf("%w: %s needs an App that is a host.Merger, and %T is none", ErrConfig, p.name, c.App)
-	case p.traits.Gadget && !produces:
-		return fmt.Errorf("%w: %s is a finality gadget and needs an App that is a host.Producer, and %T is none", ErrConfig, p.name, c.App)
 	case p.traits.Ticks && (c.Slots.Length <= 0 || c.Slots.Start.IsZero()):
 		return fmt.Errorf("%w: Slots is %+v, %s needs a start and a positive length", ErrConfig, c.Slots, p.name)
 	case c.Sign != nil && c.Limits.BodyBytes < EnvelopeBytes:
 		return fmt.Errorf("%w: Limits.BodyBytes is %d, a member needs at least %d", ErrConfig, c.Limits.BodyBytes, EnvelopeBytes)
+	}
+	if members, err := consensus.NewSet(c.Members...); err == nil {
+		return p.checkWitness(members)
 	}
 	return nil
 }

@@ -1,13 +1,16 @@
 package host
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/internal/wire"
 )
 
 // Links is the place of a fact in a DAG. See Admission.Links.
@@ -32,89 +35,14 @@ const (
 	shownVerticesMax = 1024
 )
 
-func (p *family) isDAG() bool {
-	return slices.ContainsFunc(p.kinds, func(k *poolKind) bool { return k.links != nil })
-}
-
-// authorOf returns the member in the token of a vertex's body.
-func authorOf(token uint64) int { return int(token >> 48) }
-
-// merge returns the payload of a decision of a protocol with Traits.Merges.
-func (d *factDriver) merge(ctx context.Context, x *decision) ([]byte, error) {
-	m, ok := d.config.App.(AuthorMerger)
-	if !ok {
-		return d.config.App.(Merger).Merge(ctx, payloadsOf(x.bodies))
-	}
-	authors := make([]int, len(x.bodies))
-	for i, b := range x.bodies {
-		authors[i] = b.Author
-	}
-	return m.MergeByAuthor(ctx, payloadsOf(x.bodies), authors)
-}
-
-// spreadEquivocation sends an author's first two vertices of a round to all peers. Those that hear
-// the author would otherwise get the other one only with the repair, and wait for it until then.
-func (h *runner) spreadEquivocation(f *heldFact) {
-	if f.kind.links == nil || !h.gate.epoch.Voting() {
-		return
-	}
-	if pair := h.gate.siblings(f); len(pair) == slotValuesMax {
-		for _, version := range pair {
-			h.feeds.facts = h.feeds.facts.Add(Signed{Raw: version.signed.Raw, Origin: h.config.Self})
-		}
-	}
-}
-
-// addVertex adds a fact to Status.DAG.
-func (h *runner) addVertex(f *heldFact) {
-	v := Vertex{Links: f.kind.links(h.gate.epoch, f.Fact), Round: f.view.Round, Member: f.Author}
-	if len(f.signed.Bodies) > 0 {
-		v.Body = f.signed.Bodies[0]
-	}
-	for _, d := range h.history.recent {
-		v.markOrdered(d)
-	}
-	shown := append(h.status.DAG, v) // published slices end before v
-	h.status.DAG = shown[max(0, len(shown)-min(shownRounds*h.tip.set().Len(), shownVerticesMax)):]
-}
-
-func (v *Vertex) markOrdered(d *decision) {
-	if v.Height == 0 && slices.ContainsFunc(d.bodies, func(b *body) bool { return b.hash == v.Body }) {
+func (v *Vertex) markOrdered(d *decisions.Decision) {
+	if v.Height == 0 && slices.ContainsFunc(d.Decoded, func(b *bodies.Body) bool { return b.Hash == v.Body }) {
 		v.Height = d.Height
 	}
 }
 
-func (h *runner) showOrdered(d *decision) {
-	h.status.DAG = slices.Clone(h.status.DAG)
-	for i := range h.status.DAG {
-		h.status.DAG[i].markOrdered(d)
-	}
-}
-
-// planBatches keeps the undecided bodies that vertices name, and closes the requests for others.
-func (h *runner) planBatches() {
-	named := make(map[chain.Hash]bool, len(h.proposals))
-	for _, f := range h.proposals {
-		for _, hash := range f.signed.Bodies {
-			b := h.bodies[hash]
-			if named[hash] = b == nil || !b.decided; b != nil && !b.decided {
-				h.need(hash)
-				b.named = b.named || b.Author != h.self || f.Author == h.self
-			}
-		}
-	}
-	for _, v := range h.validations {
-		v.closed = v.closed || !named[v.Body]
-	}
-}
-
-// batchBytes returns the size for Built and Validated.
-func (h *runner) batchBytes(b *body) int {
-	if !h.traits.Merges {
-		return 0
-	}
-	return len(b.raw)
-}
+// dagShape is a batchShape whose bodies belong to vertices. Each is stamped with its builder's state.
+type dagShape struct{ batchShape }
 
 // stamp is the state in the envelope of a vertex's body, which has no height of its own.
 func stamp(height uint64, state chain.Hash) chain.Hash {
@@ -122,21 +50,45 @@ func stamp(height uint64, state chain.Hash) chain.Hash {
 	return state
 }
 
-// checkStamps returns ErrDiverged if half of the weight has built on other states than this replica's.
-func (h *runner) checkStamps() error {
-	dissent := consensus.NewTally[bool](h.tip.set())
-	for _, f := range h.proposals {
-		b := h.bodies[f.signed.Bodies[0]]
-		if b == nil || b.malformed != nil {
+func (dagShape) commit(envelope *wire.Body, _ int, at decisions.Tip) {
+	envelope.State = stamp(at.Height, at.State)
+}
+
+func (dagShape) checkOrigin(b *bodies.Body, v Validate) error {
+	if author := int(v.Token >> 48); b.Token != v.Token || b.Author != author {
+		return fmt.Errorf("the body has token %d and author %d instead of %d and %d", b.Token, b.Author, v.Token, author)
+	}
+	return nil
+}
+
+func (dagShape) dissent(proposals []*gate.Fact, held *bodies.Set, log *decisions.Log) consensus.Weight {
+	dissent := consensus.NewTally[bool](log.Tip().Members())
+	for _, f := range proposals {
+		b := held.Get(f.Signed.Bodies[0])
+		if b == nil || b.Malformed != nil {
 			continue
 		}
 		height := binary.BigEndian.Uint64(b.State[:])
-		if age := h.tip.height - height; age < uint64(len(h.states)) && b.State != stamp(height, h.states[len(h.states)-1-int(age)]) {
+		if state, known := log.Digests().At(height); known && b.State != stamp(height, state) {
 			dissent.Add(f.Author, true)
 		}
-		if total := h.tip.set().Total(); dissent.Any() >= total-total/2 {
-			return fmt.Errorf("%w: by height %d, its state differs from that of a weight of %d out of %d", ErrDiverged, h.tip.height, dissent.Any(), total)
+	}
+	return dissent.Any()
+}
+
+// retain keeps the undecided bodies that vertices name. They are fetched only upon Validate.
+func (dagShape) retain(proposals []*gate.Fact, held *bodies.Set, self int) ([]*gate.Fact, map[chain.Hash]bool) {
+	wanted := make(map[chain.Hash]bool, len(proposals))
+	for _, f := range proposals {
+		for _, hash := range f.Signed.Bodies {
+			b := held.Get(hash)
+			if wanted[hash] = b == nil || !b.Decided(); b == nil || b.Decided() {
+				continue
+			}
+			if held.Need(hash); b.Author != self || f.Author == self {
+				held.MarkNamed(b)
+			}
 		}
 	}
-	return nil
+	return nil, wanted
 }

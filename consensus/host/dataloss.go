@@ -7,6 +7,10 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/store"
 )
 
@@ -21,60 +25,87 @@ type abstention struct {
 	VoteFrom uint64
 }
 
+// voteGuard keeps a member that has lost data from contradicting its earlier votes.
+type voteGuard struct {
+	config *Config
+	space  records.Space
+	log    *decisions.Log
+
+	voteFrom uint64
+	member   int // the number of the key that this replica signs with, or -1
+}
+
 // loadAbstention sets the first height to vote at, or refuses a member known to have lost data.
-func (h *runner) loadAbstention(ctx context.Context) error {
+func (v *voteGuard) loadAbstention(ctx context.Context) error {
 	var a abstention
-	raw, err := h.config.Store.Get(h.keys.key(abstentionKey))
+	raw, err := v.space.Get(v.space.Key(records.Abstention))
 	if err == nil {
 		err = chain.Unmarshal(raw, &a)
 	}
 	if err != nil && !errors.Is(err, store.ErrNotFound) {
-		return fmt.Errorf("reading %s: %w", h.keys.key(abstentionKey), err)
+		return fmt.Errorf("reading %s: %w", v.space.Key(records.Abstention), err)
 	}
-	if consensus.ID(a.Self) != h.config.Self {
+	if consensus.ID(a.Self) != v.config.Self {
 		a = abstention{}
 	}
-	if from := h.config.VoteFrom; from != 0 && from != a.VoteFrom {
+	if from := v.config.VoteFrom; from != 0 && from != a.VoteFrom {
 		a.VoteFrom = from
-		if err := h.storeAbstention(ctx, a); err != nil {
+		if err := v.storeAbstention(ctx, a); err != nil {
 			return err
 		}
 	}
-	h.voteFrom = a.VoteFrom
-	if h.config.Sign != nil && a.Lost != 0 && a.VoteFrom <= a.Lost {
-		return h.dataLost(a.Lost)
+	v.voteFrom = a.VoteFrom
+	if v.config.Sign != nil && a.Lost != 0 && a.VoteFrom <= a.Lost {
+		return v.dataLost(a.Lost)
 	}
 	return nil
 }
 
-func (h *runner) storeAbstention(ctx context.Context, a abstention) error {
-	a.Self = []byte(h.config.Self)
+func (v *voteGuard) storeAbstention(ctx context.Context, a abstention) error {
+	a.Self = []byte(v.config.Self)
 	raw, err := chain.Marshal(a)
 	if err != nil {
 		return err
 	}
 	b := new(store.Batch)
-	b.Put(h.keys.key(abstentionKey), raw)
-	return writeDurably(ctx, h.config.Store, b)
+	b.Put(v.space.Key(records.Abstention), raw)
+	return v.space.Commit(ctx, b)
 }
 
-func (h *runner) dataLost(height uint64) error {
+func (v *voteGuard) dataLost(height uint64) error {
 	return fmt.Errorf("%w: %v took part in height %d, and its store, at height %d, has no record of that; %s",
-		ErrDataLost, h.config.Self, height, h.tip.height, dataLossAdvice)
+		ErrDataLost, v.config.Self, height, v.log.Height(), dataLossAdvice)
 }
 
 // refuseToVote records the loss, so that an automatic restart does not vote either, and returns
 // ErrDataLost. height is 0 if it is not known.
-func (h *runner) refuseToVote(ctx context.Context, height uint64) error {
-	height = max(height, h.tip.height+1)
-	return errors.Join(h.dataLost(height), h.storeAbstention(ctx, abstention{Lost: height, VoteFrom: h.voteFrom}))
+func (v *voteGuard) refuseToVote(ctx context.Context, height uint64) error {
+	height = max(height, v.log.Height()+1)
+	return errors.Join(v.dataLost(height), v.storeAbstention(ctx, abstention{Lost: height, VoteFrom: v.voteFrom}))
 }
+
+// beginEpoch returns the member's number for Epoch.Self.
+func (v *voteGuard) beginEpoch() rule.Peer {
+	members := v.log.Tip().Members()
+	if i, ok := members.Index(v.config.Self); !ok || v.config.Sign == nil {
+		v.member = -1
+	} else {
+		v.member = i
+	}
+	if v.mayVote() {
+		return rule.Peer(v.member)
+	}
+	return rule.Peer(members.Len())
+}
+
+// mayVote reports whether this replica may sign at the next height.
+func (v *voteGuard) mayVote() bool { return v.member >= 0 && v.log.Height()+1 >= v.voteFrom }
 
 // forgotten reports whether f is in this member's name, unknown, and at a position where it may still
 // vote. A fact is durable before it is signed, so an intact store knows them all.
-func (h *runner) forgotten(f *heldFact) bool {
-	return f.Author == h.self && f.Epoch == h.tip.epoch && max(f.view.Height, h.tip.height+1) >= h.voteFrom &&
-		!h.gate.outdated(f) && h.gate.find(f) == nil
+func (v *voteGuard) forgotten(g *gate.Gate, f *gate.Fact) bool {
+	return f.Author == v.member && f.Epoch == v.log.Tip().Epoch && max(f.View.Height, v.log.Height()+1) >= v.voteFrom &&
+		!g.Outdated(f) && g.Find(f) == nil
 }
 
 // ForgetUndecided deletes a Family's votes, locks and received facts from a store, and returns the
@@ -86,14 +117,14 @@ func ForgetUndecided(ctx context.Context, p Protocol, st store.Store) (uint64, e
 	if traits.Log {
 		return 0, fmt.Errorf("%w: %s is a crash-tolerant log, whose undecided entries may be committed", ErrConfig, name)
 	}
-	keys := keyspace(name)
-	last, _, err := readTip(st, keys.key(tipKey))
+	space := records.Space{Store: st, Protocol: name}
+	last, _, err := decisions.ReadTip(st, space.Key(records.Tip))
 	if err != nil {
 		return 0, err
 	}
-	from, to := keys.section(journalKeys)
-	if err := deleteKeys(ctx, st, from, to); err != nil {
+	from, to := space.Section(records.Journal)
+	if err := space.DeleteRange(ctx, from, to); err != nil {
 		return 0, err
 	}
-	return last.height, keys.forgetTable(ctx, st, last.epoch)
+	return last.Height, decisions.ForgetRules(ctx, space, last.Epoch)
 }

@@ -1,13 +1,13 @@
 package host
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/vouch"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -22,114 +22,89 @@ import (
 // answers with its snapshots, whose signature does not pass as that of digests.
 const offerOfDigests = 2
 
-// recentDigests are the state digests up to a height, oldest first.
-type recentDigests struct {
-	height  uint64
-	digests []chain.Hash
-}
-
-// complete reports whether no body can commit to an earlier state.
-func (r recentDigests) complete() bool { return uint64(len(r.digests)) > min(stateLagMax, r.height) }
-
-// extendedBy returns a copy with the earlier digests that have enough weight, up to the first gap.
-func (r recentDigests) extendedBy(offered []vouchedSnapshot, enough consensus.Weight) recentDigests {
-	for !r.complete() {
-		height := r.height - uint64(len(r.digests))
-		i := slices.IndexFunc(offered, func(v vouchedSnapshot) bool { return v.Index == height && v.weight >= enough })
-		if i < 0 {
-			break
-		}
-		r.digests = append([]chain.Hash{chain.Hash(offered[i].ID)}, r.digests...)
-	}
-	return r
-}
-
-// digestExchange is what the runner shares with the tasks that serve and fetch digests.
+// digestExchange serves and fetches state digests.
 type digestExchange struct {
-	own     *stm.Var[recentDigests]  // the runner's list, to which it only appends
-	offer   *stm.Var[*snapshotOffer] // the last that was signed
-	wanted  *stm.Var[bool]           // a verdict waits for a digest
-	fetched *stm.Var[recentDigests]
+	enabled bool
+	self    consensus.ID
+	witness func(total consensus.Weight) consensus.Weight
+	members *stm.Var[*consensus.Set]
+	offers  *vouch.Topic
+
+	own     *stm.Var[decisions.Digests]
+	wanted  *stm.Var[bool] // a verdict waits for a digest
+	fetched *stm.Var[decisions.Digests]
 }
 
-func newDigestExchange(name string) digestExchange {
-	return digestExchange{
-		own:     stm.NewVar(recentDigests{}).Label(name + " state digests"),
-		offer:   stm.NewVar[*snapshotOffer](nil),
-		wanted:  stm.NewVar(false).Label(name + " wants digests"),
-		fetched: stm.NewVar(recentDigests{}).Label(name + " fetched digests"),
+func newDigestExchange(p *family, c *Config, members *stm.Var[*consensus.Set]) *digestExchange {
+	return &digestExchange{
+		enabled: p.shape.commitsBelowTip(), self: c.Self, witness: p.traits.Witness, members: members,
+		offers:  newTopic(p, c, "state digests", decisions.StateLagMax+1),
+		own:     stm.NewVar(decisions.Digests{}).Label(p.name + " state digests"),
+		wanted:  stm.NewVar(false).Label(p.name + " wants digests"),
+		fetched: stm.NewVar(decisions.Digests{}).Label(p.name + " fetched digests"),
 	}
 }
 
-func (d *factDriver) commitsToOlderStates() bool { return d.traits.Speculates && d.commitsToState() }
-
-// lacksDigest reports whether b commits to a state that a correct builder could have had, and whose
-// digest this replica does not know.
-func (h *runner) lacksDigest(b *body) bool {
-	_, known := h.stateFor(b)
-	return !known && b.StateLag != 0 && uint64(b.StateLag) <= min(stateLagMax, b.Height)
-}
-
-func (h *runner) awaitDigest(b *body) {
-	h.wantsDigests = true
-	h.status.Waiting = cmp.Or(h.status.Waiting, fmt.Sprintf("members to confirm the state digest of height %d", b.Height-uint64(b.StateLag)))
-}
-
-func (h *runner) publishDigests(tx *stm.Tx) {
-	if !h.commitsToOlderStates() {
+func (x *digestExchange) publish(tx *stm.Tx, own decisions.Digests, changed, wanted bool) {
+	if !x.enabled {
 		return
 	}
-	x := h.gossip.digests
-	if h.changed.decided {
-		x.own.Set(tx, recentDigests{h.tip.height, h.states})
+	if changed {
+		x.own.Set(tx, own)
 	}
-	if x.wanted.Get(tx) != h.wantsDigests {
-		x.wanted.Set(tx, h.wantsDigests)
+	if x.wanted.Get(tx) != wanted {
+		x.wanted.Set(tx, wanted)
 	}
 }
 
-// fetchedDigests returns a longer list than the runner's that ends at the tip, or nil.
-func (h *runner) fetchedDigests(tx *stm.Tx) []chain.Hash {
-	if !h.wantsDigests {
-		return nil
-	}
-	if f := h.gossip.digests.fetched.Get(tx); f.height == h.tip.height && len(f.digests) > len(h.states) {
-		return slices.Clone(f.digests)
+// longerThan returns a fetched list that ends where own does and is longer, or nil.
+func (x *digestExchange) longerThan(tx *stm.Tx, own decisions.Digests) []chain.Hash {
+	if f := x.fetched.Get(tx); f.Height == own.Height && len(f.List) > len(own.List) {
+		return slices.Clone(f.List)
 	}
 	return nil
 }
 
-func (d *factDriver) serveDigests(ctx context.Context) ([]byte, error) {
-	own := d.gossip.digests.own.Load(ctx)
-	if d.config.Sign == nil || len(own.digests) == 0 {
-		return nil, nil
+func (x *digestExchange) serve(ctx context.Context) ([]byte, error) {
+	own := x.own.Load(ctx)
+	names := make([]snapshot.Name, len(own.List))
+	for i, digest := range own.List {
+		names[i] = snapshot.Name{Index: own.Height - uint64(len(names)-1-i), ID: snapshot.Digest(digest)}
 	}
-	names := make([]snapshot.Name, len(own.digests))
-	for i, digest := range own.digests {
-		names[i] = snapshot.Name{Index: own.height - uint64(len(names)-1-i), ID: snapshot.Digest(digest)}
-	}
-	return d.signOffer(ctx, d.gossip.digests.offer, digestList, names)
+	return x.offers.Sign(ctx, names)
 }
 
-// fetchDigests asks each member at most once, while a verdict waits for a digest.
-func (d *factDriver) fetchDigests(ctx context.Context, ask AskSnapshot) error {
-	x := d.gossip.digests
+// fetch asks each member at most once, while a verdict waits for a digest.
+func (x *digestExchange) fetch(ctx context.Context, ask AskSnapshot) error {
 	if !x.wanted.Load(ctx) {
 		return nil
 	}
-	members, known := d.gossip.members.Load(ctx), x.own.Load(ctx)
-	var offered []vouchedSnapshot
+	members, known := x.members.Load(ctx), x.own.Load(ctx)
+	var offered vouch.Tally
 	for _, i := range env.Rand(ctx).Perm(members.Len()) {
-		if members.At(i).ID == d.config.Self {
+		if members.At(i).ID == x.self {
 			continue
 		}
-		raw, _ := ask(ctx, members.At(i).ID, numbersRequest(askOffer, known.height, offerOfDigests)) // no answer is no offer
-		offer, weight := d.decodeOffer(members, digestList, raw)
-		offered = countOffer(offered, offer, weight, 0)
-		known = known.extendedBy(offered, d.enough(members))
-		if err := setVar(ctx, x.fetched, known); err != nil || known.complete() || !x.wanted.Load(ctx) {
+		raw, _ := ask(ctx, members.At(i).ID, numbersRequest(askOffer, known.Height, offerOfDigests)) // no answer is no offer
+		offer, weight := x.offers.Verify(members, raw)
+		offered.Add(offer, weight, 0)
+		known = extendDigests(known, offered, x.witness(members.Total()))
+		if err := setVar(ctx, x.fetched, known); err != nil || known.Complete() || !x.wanted.Load(ctx) {
 			return err
 		}
 	}
 	return nil
+}
+
+// extendDigests returns a copy with the earlier digests that have enough weight, up to the first gap.
+func extendDigests(r decisions.Digests, offered vouch.Tally, enough consensus.Weight) decisions.Digests {
+	for !r.Complete() {
+		height := r.Height - uint64(len(r.List))
+		i := slices.IndexFunc(offered, func(v vouch.Entry) bool { return v.Index == height && v.Weight >= enough })
+		if i < 0 {
+			break
+		}
+		r.List = append([]chain.Hash{chain.Hash(offered[i].ID)}, r.List...)
+	}
+	return r
 }

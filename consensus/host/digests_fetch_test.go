@@ -8,7 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/stm"
 )
@@ -18,21 +18,20 @@ func TestFetchedDigestsNeedAThirdOfTheWeight(t *testing.T) {
 		consensus.Member{ID: "c", Weight: 1}, consensus.Member{ID: "d", Weight: 1})
 	require.NoError(t, err)
 	d, _ := servingDriver(t)
-	d.traits = Traits{Byzantine: true, Speculates: true}
-	x := d.gossip.digests
+	const digestList, snapshotList = "state digests", "snapshots"
+	x := d.digests
 	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
 		d.gossip.members.Set(tx, members)
-		x.own.Set(tx, recentDigests{2, []chain.Hash{{3}}})
+		x.own.Set(tx, decisions.Digests{Height: 2, List: []chain.Hash{{3}}})
 		x.wanted.Set(tx, true)
 		return nil
 	}))
-	list := func(signer consensus.ID, kind listKind, digests ...byte) []byte { // up to height 2
-		o := snapshotOffer{Signer: signer}
+	list := func(signer consensus.ID, subject string, digests ...byte) []byte { // up to height 2
+		var names []snapshot.Name
 		for i, digest := range digests {
-			o.Names = append(o.Names, snapshot.Name{Index: uint64(3 - len(digests) + i), ID: snapshot.Digest{digest}})
+			names = append(names, snapshot.Name{Index: uint64(3 - len(digests) + i), ID: snapshot.Digest{digest}})
 		}
-		o.Signature = hashSignature(signer, d.offerContent(kind, o.Names))
-		return canon.NewCodec(snapshotOffer{}).Append(nil, o)
+		return signedOffer(t, d.family, signer, subject, names)
 	}
 	for name, c := range map[string]struct {
 		second []byte
@@ -49,20 +48,7 @@ func TestFetchedDigestsNeedAThirdOfTheWeight(t *testing.T) {
 	} {
 		answers := map[consensus.ID][]byte{"c": list("c", digestList, 1, 2, 3), "b": c.second}
 		ask := func(_ context.Context, from consensus.ID, _ []byte) ([]byte, error) { return answers[from], nil }
-		require.NoError(t, d.fetchDigests(t.Context(), ask))
-		require.Equal(t, recentDigests{2, c.want}, x.fetched.Load(t.Context()), name)
-	}
-}
-
-// A body that no correct builder makes is refused at once, and causes no request.
-func TestOnlyPossibleDigestsAreAwaited(t *testing.T) {
-	for _, c := range []struct {
-		tip  uint64
-		lag  uint8
-		want bool
-	}{{20, 0, false}, {20, 1, false}, {20, 2, true}, {20, stateLagMax, true}, {20, stateLagMax + 1, false}, {2, 3, true}, {2, 4, false}} {
-		h, b := &runner{tip: tip{height: c.tip}, states: []chain.Hash{{1}}}, new(body)
-		b.Height, b.StateLag = c.tip+1, c.lag
-		require.Equal(t, c.want, h.lacksDigest(b), "%+v", c)
+		require.NoError(t, x.fetch(t.Context(), ask))
+		require.Equal(t, decisions.Digests{Height: 2, List: c.want}, x.fetched.Load(t.Context()), name)
 	}
 }

@@ -5,9 +5,11 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/internal/loop"
+	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/stm"
 )
@@ -19,114 +21,111 @@ const (
 	directVouch          // a height and its decision, which has no proof
 	directRequest        // 0, and a request for the RequestPool
 
-	directHead     = 1 + 8
 	outboxItemsMax = 1024
 )
-
-type directMessage struct {
-	tag     byte
-	number  uint64
-	raw     []byte
-	decoded any
-}
 
 func directHeader(tag byte, number uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte{tag}, number)
 }
 
-func (d *factDriver) decodeDirect(raw []byte) (m directMessage, err error) {
-	if len(raw) < directHead {
-		return m, fmt.Errorf("%w: direct message of %d bytes, the least is %d", ErrMessage, len(raw), directHead)
+func (d *factDriver) decodeDirect(raw []byte) (m inbox.Message, err error) {
+	if len(raw) < inbox.MessageHeadBytes {
+		return m, fmt.Errorf("%w: direct message of %d bytes, the least is %d", ErrMessage, len(raw), inbox.MessageHeadBytes)
 	}
-	m = directMessage{tag: raw[0], number: binary.BigEndian.Uint64(raw[1:]), raw: raw[directHead:]}
+	m = inbox.Message{Tag: raw[0], Number: binary.BigEndian.Uint64(raw[1:]), Raw: raw[inbox.MessageHeadBytes:]}
 	limit := d.config.Limits.FactBytes
-	if m.tag == directVouch || m.tag == directRequest {
-		limit = directHead + decisionBytesMax
+	if m.Tag == directVouch || m.Tag == directRequest {
+		limit = inbox.MessageHeadBytes + decisions.BytesMax
 	}
 	switch {
 	case len(raw) > limit:
 		return m, fmt.Errorf("%w: direct message of %d bytes, limit is %d", ErrRefused, len(raw), limit)
-	case m.tag == directRules && d.family.direct != nil:
-		if m.decoded, err = d.family.direct.Decode(m.raw); err != nil {
-			return m, malformed(err)
+	case m.Tag == directRules && d.family.direct != nil:
+		if m.Decoded, err = d.family.direct.Decode(m.Raw); err != nil {
+			return m, wire.Malformed(err)
 		}
-	case m.tag == directRequest && d.traits.TimesRequests:
-	case m.tag != directAsk && m.tag != directVouch || d.family.proves != nil:
-		return m, fmt.Errorf("%w: %s has no direct message of kind %d", ErrMessage, d.name, m.tag)
+	case m.Tag == directRequest && d.traits.TimesRequests:
+	case m.Tag != directAsk && m.Tag != directVouch || d.family.proves != nil:
+		return m, fmt.Errorf("%w: %s has no direct message of kind %d", ErrMessage, d.name, m.Tag)
 	}
 	return m, nil
 }
 
 func (d *factDriver) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
-	in := input{kind: directInput, peer: string(from)}
+	in := inbox.Input{Kind: inbox.Direct, Peer: string(from)}
 	for _, raw := range messages {
 		m, err := d.decodeDirect(raw)
 		if err != nil {
 			return err
 		}
-		in.direct = append(in.direct, m)
+		in.Messages = append(in.Messages, m)
 	}
 	return d.enqueue(tx, in)
 }
 
-func (h *runner) receiveDirect(ctx context.Context, in input) {
-	from, member := h.tip.set().Index(consensus.ID(in.peer))
+// messenger carries the direct messages of an epoch between members and the components that they are for.
+type messenger struct {
+	family   *family
+	config   *Config
+	epoch    *Epoch
+	log      *decisions.Log
+	decision func(ctx context.Context, height uint64) ([]byte, error)
+	decider  *decider
+	rules    *rulesQueue
+	requests *requestTimer
+	report   *reporter
+
+	letters []letter
+}
+
+// takeLetters returns what has been sent since the last call.
+func (s *messenger) takeLetters() (letters []letter) {
+	letters, s.letters = s.letters, nil
+	return letters
+}
+
+func (s *messenger) receive(ctx context.Context, in inbox.Input) {
+	from, member := s.log.Tip().Members().Index(consensus.ID(in.Peer))
 	answered := false
-	for _, m := range in.direct {
+	for _, m := range in.Messages {
 		switch {
-		case member && m.tag == directRules && m.number == h.tip.epoch:
-			h.post(rule.Peer(from), m.decoded)
-		case member && m.tag == directAsk && !answered:
+		case member && m.Tag == directRules && m.Number == s.epoch.Number:
+			s.rules.postFrom(rule.Peer(from), m.Decoded)
+		case member && m.Tag == directAsk && !answered:
 			answered = true
-			if raw, err := h.Decision(ctx, m.number); err == nil { // a failed store ends Run by itself
-				h.mail(rule.Peer(from), append(directHeader(directVouch, m.number), raw...))
+			if raw, err := s.decision(ctx, m.Number); err == nil { // a failed store ends Run by itself
+				s.mail(rule.Peer(from), append(directHeader(directVouch, m.Number), raw...))
 			}
-		case member && m.tag == directVouch && m.number == h.tip.height+1 && h.next == nil:
-			h.countVoucher(from, m.raw)
-		case member && m.tag == directRequest && h.requests != nil && len(m.raw) <= h.config.Limits.BodyBytes:
-			h.requests.receive(ctx, consensus.ID(in.peer), m.raw)
+		case member && m.Tag == directVouch && m.Number == s.log.Height()+1 && !s.decider.decided():
+			s.decider.countVoucher(from, m.Raw)
+		case member && m.Tag == directRequest && s.requests != nil && len(m.Raw) <= s.config.Limits.BodyBytes:
+			s.requests.receive(ctx, consensus.ID(in.Peer), m.Raw)
 		default: // the sender may be in another epoch
-			h.status.Stats.Dropped++
+			s.report.Stats.Dropped++
 		}
 	}
 }
 
-func (h *runner) sendDirect(m rule.Message) error {
-	if h.family.direct == nil {
-		return fmt.Errorf("%w: %s sent a %T, which is in neither Family.Facts nor Family.Direct", ErrConfig, h.name, m.Body)
+func (s *messenger) send(m rule.Message) error {
+	if s.family.direct == nil {
+		return fmt.Errorf("%w: %s sent a %T, which is in neither Family.Facts nor Family.Direct", ErrConfig, s.family.name, m.Body)
 	}
-	raw := h.family.direct.Append(directHeader(directRules, h.tip.epoch), m.Body)
-	switch e := h.gate.epoch; {
-	case len(raw) > h.config.Limits.FactBytes:
-		return fmt.Errorf("%w: a %T has %d bytes, Limits.FactBytes is %d", ErrConfig, m.Body, len(raw), h.config.Limits.FactBytes)
+	raw := s.family.direct.Append(directHeader(directRules, s.epoch.Number), m.Body)
+	switch e := s.epoch; {
+	case len(raw) > s.config.Limits.FactBytes:
+		return fmt.Errorf("%w: a %T has %d bytes, Limits.FactBytes is %d", ErrConfig, m.Body, len(raw), s.config.Limits.FactBytes)
 	case m.To == e.Self:
-		h.post(e.Self, m.Body)
+		s.rules.postFrom(e.Self, m.Body)
 	case e.Voting():
-		h.mail(m.To, raw)
+		s.mail(m.To, raw)
 	}
 	return nil
 }
 
 // askMembers asks for the next decision of a protocol without proofs.
-func (h *runner) askMembers() {
-	if h.family.proves == nil {
-		h.mail(rule.All, directHeader(directAsk, h.tip.height+1))
-	}
-}
-
-// countVoucher accepts a decision without a proof once a correct member must have sent its bodies.
-func (h *runner) countVoucher(member int, raw []byte) {
-	d, err := h.family.decodeDecision(raw)
-	if err != nil || d.Height != h.tip.height+1 || d.Epoch != h.tip.epoch || len(d.Facts)+len(d.Proof) > 0 {
-		h.status.Stats.Refused++
-		return
-	}
-	if h.vouchers == nil {
-		h.vouchers = consensus.NewTally[chain.Hash](h.tip.set())
-	}
-	hash := chain.HashOf(raw)
-	if h.vouchers.Add(member, hash); !h.traits.Byzantine || h.vouchers.Has(hash, consensus.OneThird) {
-		d.learned, h.next, h.replan = true, d, true
+func (s *messenger) askMembers() {
+	if s.family.proves == nil {
+		s.mail(rule.All, directHeader(directAsk, s.log.Height()+1))
 	}
 }
 
@@ -136,14 +135,16 @@ type letter struct {
 	raw []byte
 }
 
-func (h *runner) mail(to rule.Peer, raw []byte) {
-	first, end := 0, h.tip.set().Len()
+func (s *messenger) mail(to rule.Peer, raw []byte) {
+	members := s.log.Tip().Members()
+	first, end := 0, members.Len()
 	if to != rule.All {
-		first, end = int(to), min(int(to)+1, end)
+		first = int(min(to, rule.Peer(end)))
+		end = min(first+1, end)
 	}
 	for i := first; i < end; i++ {
-		if id := h.memberID(i); id != h.config.Self {
-			h.letters = append(h.letters, letter{id, raw})
+		if id := members.At(i).ID; id != s.config.Self {
+			s.letters = append(s.letters, letter{id, raw})
 		}
 	}
 }

@@ -3,6 +3,8 @@ package host
 import (
 	"errors"
 	"fmt"
+
+	"github.com/synodkit/synod/consensus/internal/wire"
 )
 
 var (
@@ -16,7 +18,7 @@ var (
 	ErrStopped = errors.New("consensus: the replica has stopped")
 
 	// ErrMessage says that bytes are malformed. The peer that sent them is to blame.
-	ErrMessage = errors.New("consensus: malformed message")
+	ErrMessage = wire.ErrMessage
 
 	// ErrRefused says that no correct replica sends such a message. The peer is to blame.
 	ErrRefused = errors.New("consensus: refused")

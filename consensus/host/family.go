@@ -7,6 +7,10 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -42,6 +46,12 @@ type Traits struct {
 	// Quorum returns the weight that progress needs. Describe fills in the default:
 	// consensus.TwoThirds for a Byzantine protocol, and otherwise consensus.Majority.
 	Quorum func(total consensus.Weight) consensus.Weight `json:"-"`
+
+	// Witness returns the least weight that includes a correct member, from 1 to total. The host believes
+	// so many members about a snapshot, a state digest or a decision without a proof, and follows them to
+	// a distant round. It is never derived from Quorum. Describe fills in the default: consensus.OneThird
+	// for a Byzantine protocol, and otherwise 1.
+	Witness func(total consensus.Weight) consensus.Weight `json:"-"`
 }
 
 // Epoch is a run of heights with the same members. Each has a new table.
@@ -63,8 +73,9 @@ type Epoch struct {
 	// Handover is the Decide.Proof that ended the epoch before. It is set until this one has a decision.
 	Handover []byte
 
-	digest     chain.Hash // Digest, if it has been computed
-	signatures *Verifier  // nil in a model
+	digest     chain.Hash      // Digest, if it has been computed
+	signatures *Verifier       // nil in a model
+	thresholds gate.Thresholds // see WithTraits
 
 	// These are set only for Admission.Check.
 
@@ -95,21 +106,12 @@ type Family[P any] struct {
 	// Admission.Check. d.Cites is empty.
 	//
 	// If it is nil, decisions cannot be proved. A member that is behind then takes the word of
-	// members with a third of the weight, or of any member if the protocol is not Byzantine.
+	// members with the weight of Traits.Witness.
 	VerifyDecision func(e Epoch, d Decide, c Certificate) error
 }
 
 // Describe returns the protocol's name and traits.
-func (f Family[P]) Describe() (string, Traits) {
-	t := f.Traits
-	t.Speculates = t.Speculates || t.Forks
-	if t.Quorum == nil && t.Byzantine {
-		t.Quorum = consensus.TwoThirds
-	} else if t.Quorum == nil {
-		t.Quorum = consensus.Majority
-	}
-	return f.Name, t
-}
+func (f Family[P]) Describe() (string, Traits) { return f.Name, f.Traits.withDefaults() }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].
 func (f Family[P]) New(c Config) (*Replica, error) {
@@ -124,10 +126,14 @@ func newFamilyReplica(f Protocol, p *family, c Config) (*Replica, error) {
 	if err := c.validateFor(p); err != nil {
 		return nil, err
 	}
+	app, err := newApplication(p, c.App)
+	if err != nil {
+		return nil, err
+	}
 	r := newReplica(f, c)
 	p.keys = c.Keys
-	r.family = p
-	r.driver = &factDriver{r, newOutboxes()}
+	r.family, r.stored = p, decisions.Reader{Space: records.Space{Store: c.Store, Protocol: p.name}, Archive: app.archive}
+	r.driver = newFactDriver(r, app)
 	r.net = newSessions(r, c.Limits.FactBytes)
 	return &Replica{r}, nil
 }
@@ -138,6 +144,7 @@ type family struct {
 	name    string
 	cluster chain.Hash
 	traits  Traits
+	shape   shape
 	keys    Keys
 	kinds   []*poolKind
 	direct  *canon.Codec
@@ -166,7 +173,7 @@ func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
 	var pools []wire.Pool
 	for _, declared := range f.Facts {
 		k := declared.erased()
-		if k.view == nil || p.poolNumber(k.Name) >= 0 {
+		if k.View == nil || p.poolNumber(k.Name) >= 0 {
 			return nil, fmt.Errorf("%w: pool %q of %s needs a name of its own and Admission.View", ErrConfig, k.Name, f.Name)
 		}
 		p.kinds, pools = append(p.kinds, k), append(pools, k.Pool)
@@ -177,6 +184,7 @@ func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
 	if p.Format == nil {
 		p.Format = wire.NewStandard(cluster, f.Name, pools)
 	}
+	p.shape = chooseShape(p.traits, p.kinds)
 	return p, nil
 }
 
@@ -188,4 +196,10 @@ func (p *family) poolNumber(name string) int {
 		}
 	}
 	return -1
+}
+
+func (p *family) describeFact(w wire.Fact) *gate.Fact { return p.kinds[w.Pool].Describe(w) }
+
+func (p *family) decodeBody(raw []byte) *bodies.Body {
+	return bodies.Decode(p.Format, chain.HashOf(raw), raw)
 }

@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -39,52 +39,52 @@ type Selected struct {
 	Bodies []chain.Hash
 }
 
-// produced is what the host has taken from a Producer in this epoch.
-type produced struct {
-	branch *Branch
-	bodies []*body
+// branchFollower makes bodies of a Producer's payloads.
+type branchFollower struct {
+	producer Producer // nil unless the protocol is a gadget
+	format   wire.Format
+	bodies   *bodies.Set
+	rules    *rulesQueue
+
+	branch  *Branch        // the last that was taken
+	wrapped []*bodies.Body // its bodies
 }
 
-// newBranch returns the producer's branch if it is news.
-func (h *runner) newBranch(tx *stm.Tx) *Branch {
-	if h.traits.Gadget {
-		if b := h.config.App.(Producer).Branch(tx); b != nil && b != h.produced.branch && b.After == h.tip.height {
+// poll returns the producer's branch if it is new and extends the applied height.
+func (f *branchFollower) poll(tx *stm.Tx, applied uint64) *Branch {
+	if f.producer != nil {
+		if b := f.producer.Branch(tx); b != nil && b != f.branch && b.After == applied {
 			return b
 		}
 	}
 	return nil
 }
 
-// takeBranch makes bodies of a producer's payloads, and tells the rules.
-func (h *runner) takeBranch(branch *Branch) {
-	if branch == nil {
-		return
-	}
-	var bodies []*body
+// take tells the rules of a branch. It returns the body that the branch forces, or nil.
+func (f *branchFollower) take(branch *Branch) (forced *bodies.Body) {
+	var wrapped []*bodies.Body
 	selected := Selected{First: branch.After + 1}
 	for _, payload := range branch.Payloads[:min(len(branch.Payloads), BranchMax)] {
-		b := h.addBody(h.wrap(bodies, payload))
-		h.markValid(nil, b)
-		bodies, selected.Bodies = append(bodies, b), append(selected.Bodies, b.hash)
+		b := f.bodies.Add(f.wrap(wrapped, payload))
+		f.bodies.MarkValid(nil, b)
+		wrapped, selected.Bodies = append(wrapped, b), append(selected.Bodies, b.Hash)
 	}
-	h.produced = produced{branch, bodies}
-	h.post(rule.Host, selected)
-	if branch.Forced && len(bodies) > 0 && h.next == nil {
-		d := wire.Decision{Epoch: h.tip.epoch, Height: selected.First, Bodies: [][]byte{bodies[0].raw}}
-		h.next, h.replan = &decision{Decision: d, raw: h.family.Format.EncodeDecision(d), bodies: []*body{bodies[0]}}, true
+	f.branch, f.wrapped = branch, wrapped
+	f.rules.post(selected)
+	if branch.Forced && len(wrapped) > 0 {
+		return wrapped[0]
 	}
+	return nil
 }
 
 // wrap returns the body of a payload on top of pending. It names no author, so it is the same on
 // every replica.
-func (h *runner) wrap(pending []*body, payload []byte) *body {
-	height, parent := h.positionAfter(pending)
-	known := h.produced.bodies
-	if i := slices.IndexFunc(known, func(b *body) bool { return b.Parent == parent && bytes.Equal(b.Payload, payload) }); i >= 0 {
-		return known[i]
+func (f *branchFollower) wrap(pending []*bodies.Body, payload []byte) *bodies.Body {
+	height, parent := f.bodies.PositionAfter(pending)
+	if i := slices.IndexFunc(f.wrapped, func(b *bodies.Body) bool { return b.Parent == parent && bytes.Equal(b.Payload, payload) }); i >= 0 {
+		return f.wrapped[i]
 	}
-	raw := h.family.Format.EncodeBody(wire.Body{Height: height, Parent: parent, Payload: payload})
-	return h.family.decodeBody(chain.HashOf(raw), raw)
+	return bodies.Encode(f.format, wire.Body{Height: height, Parent: parent, Payload: payload})
 }
 
 // isForced reports whether an encoded decision comes from Branch.Forced.

@@ -3,9 +3,13 @@ package host
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/internal/feed"
 	"github.com/synodkit/synod/stm"
 )
@@ -21,50 +25,61 @@ type Signed struct {
 
 // gossipState is what a running Family shares with transports and queries.
 type gossipState struct {
-	inbox    *stm.Var[[]peerQueue]
-	feed     *stm.Var[feed.Feed[Signed]]
-	facts    *stm.Var[[]*heldFact]
+	inbox    inbox.Queue
+	feed     *stm.Var[feed.Feed[gate.Signed]]
+	facts    *stm.Var[[]*gate.Fact]
 	missing  *stm.Var[[]chain.Hash]
 	bodies   *stm.Var[map[chain.Hash][]byte]
-	decided  *stm.Var[decidedRange]
+	decided  *stm.Var[decisions.Range]
 	members  *stm.Var[*consensus.Set]
-	progress *stm.Var[Status]   // without what is derived from the others
-	streams  *stm.Var[*streams] // nil unless it runs with a Snapshotter
-	failed   *stm.Var[error]    // the store's failure, if a query met it first
-	digests  digestExchange
+	progress *stm.Var[Status] // without what is derived from the others
+	failed   *stm.Var[error]  // the store's failure, if a query met it first
 }
 
-func newGossipState(name string) gossipState {
+func newGossipState(name string, queueBytes int) gossipState {
 	return gossipState{
-		inbox:    stm.NewVar[[]peerQueue](nil).Label(name + " inbox"),
-		feed:     stm.NewVar(feed.Feed[Signed]{}).Label(name + " feed"),
-		facts:    stm.NewVar[[]*heldFact](nil).Label(name + " facts"),
+		inbox:    inbox.NewQueue(name+" inbox", queueBytes),
+		feed:     stm.NewVar(feed.Feed[gate.Signed]{}).Label(name + " feed"),
+		facts:    stm.NewVar[[]*gate.Fact](nil).Label(name + " facts"),
 		missing:  stm.NewVar[[]chain.Hash](nil).Label(name + " missing bodies"),
 		bodies:   stm.NewVar[map[chain.Hash][]byte](nil).Label(name + " bodies"),
-		decided:  stm.NewVar(decidedRange{first: 1}).Label(name + " decisions"),
+		decided:  stm.NewVar(decisions.Range{First: 1}).Label(name + " decisions"),
 		members:  stm.NewVar[*consensus.Set](nil).Label(name + " members"),
 		progress: stm.NewVar(Status{Leader: -1}).Label(name + " progress"),
-		streams:  stm.NewVar[*streams](nil).Label(name + " snapshots"),
 		failed:   stm.NewVar[error](nil).Label(name + " store failure"),
-		digests:  newDigestExchange(name),
 	}
 }
 
+func (r *replica) enqueue(tx *stm.Tx, in inbox.Input) error {
+	if r.family == nil {
+		return fmt.Errorf("%w: %s has only direct messages", ErrRefused, r.name)
+	}
+	if r.phase.Get(tx) == afterRun {
+		return ErrStopped
+	}
+	return r.gossip.inbox.Put(tx, in)
+}
+
 func (r *replica) Feed(tx *stm.Tx, cursor uint64) (facts []Signed, next uint64) {
-	return r.gossip.feed.Get(tx).Since(cursor)
+	fresh, next := r.gossip.feed.Get(tx).Since(cursor)
+	facts = slices.Grow(facts, len(fresh))
+	for _, f := range fresh {
+		facts = append(facts, Signed(f))
+	}
+	return facts, next
 }
 
 func (r *replica) Current(tx *stm.Tx) []Signed {
 	held := r.gossip.facts.Get(tx)
 	facts := make([]Signed, len(held))
 	for i, f := range held {
-		facts[i] = f.signed
+		facts[i] = Signed(f.Signed)
 	}
 	return facts
 }
 
 func (r *replica) Receive(tx *stm.Tx, peer string, fact []byte, bodies ...[]byte) error {
-	return r.enqueue(tx, input{kind: factInput, peer: peer, raw: fact, bodies: bodies})
+	return r.enqueue(tx, inbox.Input{Kind: inbox.Fact, Peer: peer, Raw: fact, Bodies: bodies})
 }
 
 func (r *replica) Missing(tx *stm.Tx) []chain.Hash { return r.gossip.missing.Get(tx) }
@@ -73,10 +88,10 @@ func (r *replica) Body(tx *stm.Tx, hash chain.Hash) ([]byte, bool) {
 	if raw, ok := r.gossip.bodies.Get(tx)[hash]; ok {
 		return raw, true
 	}
-	for _, d := range r.gossip.decided.Get(tx).recent {
-		for _, b := range d.bodies {
-			if b.hash == hash {
-				return b.raw, true
+	for _, d := range r.gossip.decided.Get(tx).Recent {
+		for _, b := range d.Decoded {
+			if b.Hash == hash {
+				return b.Raw, true
 			}
 		}
 	}
@@ -84,23 +99,23 @@ func (r *replica) Body(tx *stm.Tx, hash chain.Hash) ([]byte, bool) {
 }
 
 func (r *replica) ReceiveBody(tx *stm.Tx, peer string, body []byte) error {
-	return r.enqueue(tx, input{kind: bodyInput, peer: peer, raw: body})
+	return r.enqueue(tx, inbox.Input{Kind: inbox.Body, Peer: peer, Raw: body})
 }
 
 func (r *replica) Heights(tx *stm.Tx) (first, last uint64) {
 	d := r.gossip.decided.Get(tx)
-	return d.first, d.last
+	return d.First, d.Last
 }
 
 func (r *replica) ReceiveDecision(tx *stm.Tx, peer string, decision []byte) error {
-	return r.enqueue(tx, input{kind: decisionInput, peer: peer, raw: decision})
+	return r.enqueue(tx, inbox.Input{Kind: inbox.Decision, Peer: peer, Raw: decision})
 }
 
 func (r *replica) Learn(ctx context.Context, peer string, height uint64, decision []byte) error {
 	if r.family == nil || r.family.proves == nil {
 		return fmt.Errorf("%w: %s", ErrUnprovable, r.name)
 	}
-	in := input{kind: decisionInput, peer: peer, raw: decision, height: height, refusal: stm.NewVar[error](nil)}
+	in := inbox.Input{Kind: inbox.Decision, Peer: peer, Raw: decision, Height: height, Refusal: stm.NewVar[error](nil)}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		tx.Check(r.Height(tx)+1 >= height || r.phase.Get(tx) == afterRun)
 		return r.enqueue(tx, in)
@@ -109,7 +124,7 @@ func (r *replica) Learn(ctx context.Context, peer string, height uint64, decisio
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		if err := in.refusal.Get(tx); err != nil || r.Height(tx) >= height {
+		if err := in.Refusal.Get(tx); err != nil || r.Height(tx) >= height {
 			return err
 		}
 		tx.Check(r.phase.Get(tx) == afterRun)

@@ -6,6 +6,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -71,18 +72,22 @@ func Facts[S, V comparable](pool string, a Admission[S, V]) *FactKind[S, V] {
 
 // Pool declares the pool in a table, with the epoch's members and weights.
 func (k *FactKind[S, V]) Pool(s *rule.Space, e Epoch) *rule.Pool[S, V] {
-	view, third := k.admission.View, uint64(consensus.OneThird(e.Members.Total()))
+	view, backing := k.admission.View, uint64(e.weights().Backing)
 	return rule.NewPool[S, V](s, k.name, rule.Limits[S]{
 		Authors:  e.Members.Len(),
 		SlotsMax: 1 << 30, // the admission window is the bound
 		Weight:   func(author rule.Peer, _ S) uint64 { return uint64(e.Members.At(int(author)).Weight) },
 		Below:    func(slot, floor S) bool { return view(slot).Compare(view(floor)) < 0 },
-		Also:     func(_ S, weight uint64) bool { return weight >= third },
+		Also:     func(_ S, weight uint64) bool { return weight >= backing },
 	})
 }
 
 // Citation refers to the facts of all authors that have said one value in one slot.
 type Citation struct{ pool, slot, value string }
+
+func (c Citation) key() gate.Citation {
+	return gate.Citation{Pool: c.pool, Slot: c.slot, Value: c.value}
+}
 
 // Cite returns a citation for [Decide].
 func (k *FactKind[S, V]) Cite(slot S, v V) Citation {
@@ -132,59 +137,54 @@ func (k *FactKind[S, V]) typed(f wire.Fact) rule.Fact[S, V] {
 
 // poolKind is a FactKind without its type parameters. The optional functions stay nil.
 type poolKind struct {
-	wire.Pool
-	view      func(slot any) View
-	step      func(slot any) string
+	gate.Kind
 	check     func(Epoch, wire.Fact) error
-	bodies    func(wire.Fact) []chain.Hash
-	lazy      bool
 	checked   func(value any, valid bool) any
-	conflict  func(a, b wire.Fact) bool
 	links     func(Epoch, wire.Fact) Links
-	votes     func(wire.Fact) Citation
-	factsMax  func(members, offenders int) int
 	toRules   func(wire.Fact) any
 	fromRules func(message any) (wire.Fact, bool)
-	floor     func(*rule.Space) View
+	floor     func(*rule.Space) gate.View
 }
 
 func (k *FactKind[S, V]) erased() *poolKind {
 	a := k.admission
 	e := &poolKind{
-		Pool:      wire.Pool{Name: k.name, Slot: wire.CodecOf[S](k.slots), Value: wire.CodecOf[V](k.values)},
-		step:      func(any) string { return k.name },
+		Kind: gate.Kind{
+			Pool: wire.Pool{Name: k.name, Slot: wire.CodecOf[S](k.slots), Value: wire.CodecOf[V](k.values)},
+			Step: func(any) string { return k.name },
+		},
 		toRules:   func(f wire.Fact) any { return rule.PoolFact[S, V]{Pool: k.name, Fact: k.typed(f)} },
 		fromRules: k.fromRules,
-		floor: func(s *rule.Space) View {
+		floor: func(s *rule.Space) gate.View {
 			if slot, ok := rule.FloorOf[S, V](s, k.name); ok {
-				return a.View(slot)
+				return gate.View(a.View(slot))
 			}
-			return View{}
+			return gate.View{}
 		},
 	}
 	if a.View != nil {
-		e.view = func(slot any) View { return a.View(slot.(S)) }
+		e.View = func(slot any) gate.View { return gate.View(a.View(slot.(S))) }
 	}
 	if a.Step != nil {
-		e.step = func(slot any) string { return a.Step(slot.(S)) }
+		e.Step = func(slot any) string { return a.Step(slot.(S)) }
 	}
 	if a.Check != nil {
 		e.check = func(at Epoch, f wire.Fact) error { return a.Check(at, k.typed(f)) }
 	}
-	if e.lazy = a.Lazy; a.Bodies != nil {
-		e.bodies = func(f wire.Fact) []chain.Hash { return a.Bodies(f.Slot.(S), f.Value.(V)) }
+	if e.Lazy = a.Lazy; a.Bodies != nil {
+		e.Bodies = func(f wire.Fact) []chain.Hash { return a.Bodies(f.Slot.(S), f.Value.(V)) }
 	}
 	if a.Links != nil {
 		e.links = func(at Epoch, f wire.Fact) Links { return a.Links(at, k.typed(f)) }
 	}
-	if e.factsMax = a.FactsMax; a.Votes != nil {
-		e.votes = func(f wire.Fact) Citation { return a.Votes(k.typed(f)) }
+	if e.FactsMax = a.FactsMax; a.Votes != nil {
+		e.Votes = func(f wire.Fact) gate.Citation { return a.Votes(k.typed(f)).key() }
 	}
 	if a.Checked != nil {
 		e.checked = func(v any, valid bool) any { return a.Checked(v.(V), valid) }
 	}
 	if a.Conflict != nil {
-		e.conflict = func(x, y wire.Fact) bool {
+		e.Conflict = func(x, y wire.Fact) bool {
 			return a.Conflict(k.typed(x), k.typed(y)) || a.Conflict(k.typed(y), k.typed(x))
 		}
 	}

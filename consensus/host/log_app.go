@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"io"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
@@ -39,7 +38,7 @@ type logApp struct {
 	machine   StateMachine
 	durable   DurableMachine // nil if the machine is none
 	resume    uint64         // the index that a DurableMachine had at the start
-	snapshots *snapshot.Store
+	snapshots *snapshot.Keeper
 	backups   *snapshot.Store
 	roster    *stm.Var[roster.Roster] // position.Roster, for other tasks
 
@@ -62,7 +61,7 @@ func (l *logDriver) openApp(ctx context.Context) (_ *logApp, err error) {
 			return nil, fmt.Errorf("consensus: the state machine's index: %w", err)
 		}
 	}
-	if a.snapshots, err = snapshot.Open(l.config.Store, l.key(logSnapshotKeys)); err != nil {
+	if a.snapshots, err = snapshot.OpenKeeper(l.config.Store, l.key(logSnapshotKeys), streamedApp{a.machine}); err != nil {
 		return nil, err
 	}
 	if a.backups, err = snapshot.Open(l.config.Store, l.key(logBackupKeys)); err != nil {
@@ -80,7 +79,7 @@ func (l *logDriver) openApp(ctx context.Context) (_ *logApp, err error) {
 
 // start brings the state machine to the position that openApp has found.
 func (a *logApp) start(ctx context.Context, first roster.Roster) error {
-	if err := a.clearBackups(ctx); err != nil {
+	if err := a.backups.Clear(ctx); err != nil {
 		return err
 	}
 	at := a.position
@@ -103,9 +102,8 @@ func (a *logApp) restore(ctx context.Context, at logPosition, stored *snapshot.S
 		if stored == nil {
 			return fmt.Errorf("%w: the state machine is at entry %d, but it had synced entry %d", replog.ErrDataLost, a.resume, at.LastCommand)
 		}
-		err := stored.Read(ctx, func(r io.Reader) error { return a.machine.RestoreSnapshot(ctx, at.Index, r) })
-		if err != nil {
-			return fmt.Errorf("consensus: restoring the snapshot at entry %d: %w", at.Index, err)
+		if err := a.snapshots.Restore(ctx, stored); err != nil {
+			return err
 		}
 	}
 	at.CommitTerm = max(at.CommitTerm, a.position.CommitTerm)

@@ -12,7 +12,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -49,7 +48,7 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 	if err != nil {
 		return Backup{}, err
 	}
-	defer func() { err = errors.Join(err, app.clearBackups(env.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, app.backups.Clear(ctx)) }()
 	var stored *snapshot.Snapshot
 	if err := app.exclusive(ctx, nil, func() (err error) { stored, err = app.backUp(ctx, o); return err }); err != nil {
 		return Backup{}, err
@@ -78,17 +77,13 @@ func (l *logDriver) joinedApp(ctx context.Context) (*logApp, error) {
 	})
 }
 
-func (a *logApp) clearBackups(ctx context.Context) error {
-	return a.backups.Prune(ctx, func(snapshot.Manifest) bool { return false })
-}
-
 func (a *logApp) backUp(ctx context.Context, o ExportOptions) (*snapshot.Snapshot, error) {
 	var at logPosition
 	var view SnapshotView
 	var failure error // of this backup, not of the replica
 	err := a.call(ctx, func(ctx context.Context) error {
 		at = a.position
-		view, failure = openView(ctx, a.machine)
+		view, failure = a.snapshots.OpenView(ctx)
 		return nil
 	})
 	if err = errors.Join(err, failure); err != nil {
@@ -142,7 +137,7 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 	if used, err := l.rulesHaveRun(); err != nil || used || l.app.Load(ctx) != nil {
 		return Backup{}, cmp.Or(err, errUsed)
 	}
-	defer func() { err = errors.Join(err, app.clearBackups(env.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, app.backups.Clear(ctx)) }()
 	var header backupHeader
 	stored, err := app.backups.Import(ctx, backup, func(m snapshot.Manifest) (err error) {
 		if header, err = decodeLogRecord[backupHeader](l, m.Meta); err != nil || header.Index > header.LastIndex || header.LastIndex > math.MaxInt64 {
@@ -176,7 +171,7 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 
 func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h backupHeader, first roster.Roster) (err error) {
 	at := logPosition{Index: max(h.LastIndex, 1), Term: 1, CommitTerm: 1, Roster: first}
-	if err := a.snapshots.Prune(ctx, func(snapshot.Manifest) bool { return false }); err != nil {
+	if err := a.snapshots.Clear(ctx); err != nil {
 		return err
 	}
 	// Without an identity, this record keeps Run from founding an empty cluster after a crash.
@@ -188,7 +183,7 @@ func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h bac
 	}
 	var view SnapshotView
 	if a.durable == nil {
-		if view, err = openView(ctx, a.machine); err != nil {
+		if view, err = a.snapshots.OpenView(ctx); err != nil {
 			return err
 		}
 	}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/loop"
-	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -127,7 +126,7 @@ func (a *logApp) keepSnapshots(ctx context.Context) error {
 		var applied uint64
 		err := a.exclusive(ctx, ready, func() error {
 			began, applied = env.Now(ctx), a.log.core.Applied.Load(ctx)
-			return a.checkpoint(ctx)
+			return a.checkpoint(ctx, applied)
 		})
 		if errors.Is(err, ErrSnapshotDeferred) { // failed attempts take at most a tenth of the time
 			retry := began.Add(a.log.config.Pace.First + 10*env.Now(ctx).Sub(began))
@@ -160,14 +159,14 @@ func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
 		if saved || err != nil {
 			return err
 		}
-		return a.checkpoint(ctx)
+		return a.checkpoint(ctx, index)
 	})
 	return index, err
 }
 
 // checkpoint makes the current state durable outside the log, and compacts the log if it may.
-func (a *logApp) checkpoint(ctx context.Context) error {
-	if a.log.core.Applied.Load(ctx) < a.resume {
+func (a *logApp) checkpoint(ctx context.Context, applied uint64) error {
+	if applied < a.resume {
 		return a.snapshotResumed(ctx)
 	}
 	wanted, err := stm.Query(ctx, a.snapshotWanted)
@@ -179,7 +178,7 @@ func (a *logApp) checkpoint(ctx context.Context) error {
 	var view SnapshotView
 	err = a.call(ctx, func(ctx context.Context) (err error) {
 		if at, volume = a.position, a.volume; wanted || a.durable == nil {
-			view, err = openView(ctx, a.machine)
+			view, err = a.snapshots.OpenView(ctx)
 		}
 		return err
 	})
@@ -201,7 +200,7 @@ func (a *logApp) checkpoint(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return a.snapshots.Prune(ctx, func(m snapshot.Manifest) bool { return m.Index >= floor })
+	return a.snapshots.RetainFrom(ctx, floor)
 }
 
 // persist stores a view as the snapshot at a position. Without a view it syncs the DurableMachine.
@@ -212,9 +211,5 @@ func (a *logApp) persist(ctx context.Context, at logPosition, view SnapshotView)
 		}
 		return a.log.saveRecord(ctx, logPositionKey, at)
 	}
-	stored, err := saveView(ctx, a.snapshots, at.Index, a.log.records.Append(nil, at), view)
-	if err == nil {
-		stored.Release(ctx)
-	}
-	return err
+	return a.snapshots.Save(ctx, at.Index, a.log.records.Append(nil, at), view)
 }

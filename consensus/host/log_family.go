@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
@@ -73,7 +72,7 @@ type logRunner func(ctx context.Context, core *logcore.Core, app logcore.App, na
 
 // Describe returns the protocol's name and traits.
 func (f LogFamily[P]) Describe() (string, Traits) {
-	return f.Name, Traits{Log: true, Quorum: consensus.Majority}
+	return f.Name, Traits{Log: true}.withDefaults()
 }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].

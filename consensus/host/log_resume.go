@@ -34,7 +34,7 @@ func (a *logApp) snapshotResumed(ctx context.Context) error {
 			err = at.advance(a.log, next, tail.Entries[next-tail.First])
 		}
 		if err == nil && at.LastCommand == a.resume {
-			view, err = openView(ctx, a.machine)
+			view, err = a.snapshots.OpenView(ctx)
 		}
 		return err
 	})

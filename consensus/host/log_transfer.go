@@ -135,7 +135,7 @@ func (a *logApp) install(ctx context.Context, stored *snapshot.Snapshot) error {
 		if err := a.restore(ctx, at, stored); err != nil {
 			return err
 		}
-		return a.snapshots.Prune(ctx, func(m snapshot.Manifest) bool { return m.Index >= at.Index })
+		return a.snapshots.RetainFrom(ctx, at.Index)
 	}
 	restored, err := stm.Atomically(ctx, func(tx *stm.Tx) (*logcore.Request, error) {
 		return core.Call(tx, restore), core.Offer(tx, rule.Host, at.install())

@@ -2,130 +2,137 @@ package host
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/store"
 )
 
-// open reads the store and brings the application to its tip.
-func (h *runner) open(ctx context.Context) error {
-	// A killed process may have left records that are readable and not synced. Stored votes are about
-	// to be sent, so they must survive a power loss.
-	if err := writeDurably(ctx, h.config.Store, new(store.Batch)); err != nil {
-		return err
-	}
-	first, stored, err := h.loadTips()
-	if err != nil {
-		return err
-	}
-	if err := h.loadAbstention(ctx); err != nil {
-		return err
-	}
-	if err := h.installCheckpoint(ctx, first); err != nil {
-		return err
-	}
-	if err := h.installFetched(ctx); err != nil {
-		return err
-	}
-	if err := h.restore(ctx, first); err != nil {
-		return err
-	}
-	if !stored && h.history.snapshotAt == 0 { // the replay has confirmed it; after a snapshot nobody needs it
-		raw, err := first.bytes()
-		if err != nil {
-			return err
-		}
-		b := new(store.Batch)
-		b.Put(h.keys.key(genesisKey), raw)
-		if err := writeDurably(ctx, h.config.Store, b); err != nil {
-			return err
-		}
-	}
-	h.plantTree()
-	return errors.Join(h.loadDigests(), h.recallBodies(), h.loadJournal(), h.loadHistory(ctx))
+// storedTips are the ends of the chain at a start.
+type storedTips struct {
+	first, last decisions.Tip // first is zero if neither the store nor the configuration has it
+	firstStored bool
 }
 
-// loadTips sets the tip. It returns the one before the first height, which is the zero tip if
-// neither the store nor the configuration has it, and whether the store has it.
-func (h *runner) loadTips() (first tip, stored bool, err error) {
-	if first, stored, err = h.loadTip(genesisKey); err != nil {
-		return tip{}, false, err
-	}
-	last, decided, err := h.loadTip(tipKey)
+func loadTips(space records.Space, c *Config) (storedTips, error) {
+	first, stored, err := loadTip(space, c.Cluster, records.Genesis)
 	if err != nil {
-		return tip{}, false, err
+		return storedTips{}, err
 	}
-	configured, _ := consensus.NewSet(h.config.Members...) // nil if there are none
+	last, decided, err := loadTip(space, c.Cluster, records.Tip)
+	if err != nil {
+		return storedTips{}, err
+	}
+	configured, _ := consensus.NewSet(c.Members...) // nil if there are none
 	switch {
 	case stored:
-		if !decided && configured != nil && !configured.Equal(first.set()) {
-			err = fmt.Errorf("%w: the first validators are %v, the store began with %v", ErrConfig, configured.Members(), first.set().Members())
+		if !decided && configured != nil && !configured.Equal(first.Members()) {
+			err = fmt.Errorf("%w: the first validators are %v, the store began with %v", ErrConfig, configured.Members(), first.Members().Members())
 		}
-	case decided && last.epoch == 0: // a store from before genesisKey
-		first = firstTip(last.cluster, last.set())
-	case !decided && h.config.RequireState && h.config.VoteFrom == 0:
+	case decided && last.Epoch == 0: // a store from before records.Genesis
+		first = decisions.FirstTip(last.Cluster, last.Members())
+	case !decided && c.RequireState && c.VoteFrom == 0:
 		err = fmt.Errorf("%w: RequireState is set and the store is empty; %s", ErrDataLost, dataLossAdvice)
 	case configured != nil:
-		first = firstTip(h.config.Cluster, configured)
+		first = decisions.FirstTip(c.Cluster, configured)
 	}
-	if h.tip = first; decided {
-		h.tip = last
+	if !decided {
+		last = first
 	}
-	return first, stored, err
+	return storedTips{first, last, stored}, err
+}
+
+// restorer brings the application to the tip of the log, before the host's tasks start.
+type restorer struct {
+	family   *family
+	config   *Config
+	space    records.Space
+	app      *application
+	log      *decisions.Log
+	saver    *snapshotSaver
+	exchange *snapshotExchange
+	verify   consensus.Verifier
+}
+
+// restored is what a restorer has found.
+type restored struct {
+	snapshot uint64        // the height of the newest one, or 0
+	resumed  uint64        // a Persistent application's height; below it, its state is not the tip's
+	before   decisions.Tip // the tip before the last, or zero if it is not known
+	digests  decisions.Digests
+}
+
+func (r *restorer) run(ctx context.Context, tips storedTips) (from restored, err error) {
+	if err := r.installCheckpoint(ctx, tips.first); err != nil {
+		return from, err
+	}
+	if r.saver.shared != nil {
+		if err := r.exchange.install(ctx, r.log); err != nil {
+			return from, err
+		}
+	}
+	if from, err = r.restore(ctx, tips.first); err != nil || tips.firstStored || from.snapshot > 0 {
+		return from, err
+	}
+	raw, err := tips.first.Encode() // the replay has confirmed it; after a snapshot nobody needs it
+	if err != nil {
+		return from, err
+	}
+	b := new(store.Batch)
+	b.Put(r.space.Key(records.Genesis), raw)
+	return from, r.space.Commit(ctx, b)
 }
 
 // restore brings the application to the tip: from its own state, the last snapshot or first, through
 // the decisions after that.
-func (h *runner) restore(ctx context.Context, first tip) error {
-	stored := h.tip
-	at, restoreSnapshot, err := h.lastSnapshot(ctx, first)
+func (r *restorer) restore(ctx context.Context, first decisions.Tip) (from restored, _ error) {
+	stored := r.log.Tip()
+	newest, err := r.saver.newest(ctx, first, stored.Height)
 	if err != nil {
-		return err
+		return from, err
 	}
-	if at.set() == nil {
-		return fmt.Errorf("%w: the first validators are missing, and not in the store: %w", ErrConfig, consensus.ErrSet)
+	at := newest.at
+	if from.snapshot = at.Height; at.Members() == nil {
+		return from, fmt.Errorf("%w: the first validators are missing, and not in the store: %w", ErrConfig, consensus.ErrSet)
 	}
-	var has uint64
-	if p, ok := h.config.App.(Persistent); ok {
-		if has, err = p.AppliedHeight(ctx); err != nil {
-			return err
+	if r.app.persistent != nil {
+		if from.resumed, err = r.app.persistent.AppliedHeight(ctx); err != nil {
+			return from, err
 		}
-		h.resumed = has
 	}
-	switch {
-	case has >= stored.height:
+	exact := true
+	switch has := from.resumed; {
+	case has >= stored.Height:
 		at = stored
-	case has > at.height: // each change of members stores a snapshot or a tip
-		if at, err = h.epochTip(at, has); err != nil {
-			return err
-		}
-		at.height = has
-	case has < at.height:
-		if err := restoreSnapshot(); err != nil {
-			return err
-		}
+	case has > at.Height: // each change of members stores a tip, and the replay needs only the members
+		at, err = r.log.EpochTip(at, has)
+		at.Height, exact = has, false
+	case has < at.Height:
+		err = newest.restore(ctx)
 	}
-	if has <= h.history.snapshotAt || has >= stored.height {
-		h.setTip(at)
+	if err != nil {
+		return from, err
 	}
-	for at.height < stored.height {
-		d, err := h.loadDecision(ctx, at.height+1)
+	if exact {
+		from.digests = from.digests.Then(at)
+	}
+	for at.Height < stored.Height {
+		d, err := r.log.Read(ctx, at.Height+1)
 		if err != nil {
-			return err
+			return from, err
 		}
-		if h.streams != nil && has <= h.history.snapshotAt { // otherwise at is not exact
-			h.streams.before = at
+		if exact {
+			from.before = at
 		}
-		if at, err = h.apply(ctx, at, d, h.faulty(at, d)); err != nil {
-			return err
+		if at, err = r.app.apply(ctx, at, d, r.family.faulty(at, d, r.verify)); err != nil {
+			return from, err
 		}
-		h.setTip(at)
+		from.digests = from.digests.Then(at)
 	}
-	if at.state != stored.state || at.value != stored.value || at.epoch != stored.epoch {
-		return fmt.Errorf("%w: the application's state after height %d is not what it was before", ErrDiverged, stored.height)
+	if at.State != stored.State || at.Value != stored.Value || at.Epoch != stored.Epoch {
+		return from, fmt.Errorf("%w: the application's state after height %d is not what it was before", ErrDiverged, stored.Height)
 	}
-	h.tip = stored
-	return nil
+	return from, nil
 }

@@ -2,8 +2,10 @@ package host
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
@@ -19,6 +21,7 @@ type replica struct {
 
 	family *family // nil for a crash-tolerant log, whose gossip stays empty
 	gossip gossipState
+	stored decisions.Reader
 }
 
 // driver is the part of a replica that depends on the shape of its protocol.
@@ -30,6 +33,7 @@ type driver interface {
 	take(tx *stm.Tx, to consensus.ID) [][]byte
 	serveSnapshot(ctx context.Context, from consensus.ID, request []byte) ([]byte, error)
 	fetchSnapshot(ctx context.Context, ask AskSnapshot) error // waits for a need, and makes one attempt
+	snapshotNow(ctx context.Context) (uint64, error)
 	deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error
 }
 
@@ -47,7 +51,7 @@ func newReplica(p Protocol, c Config) *replica {
 	return &replica{
 		name: name, traits: traits, config: c,
 		phase:  stm.NewVar(beforeRun).Label(name + " phase"),
-		gossip: newGossipState(name),
+		gossip: newGossipState(name, c.Limits.QueueBytes),
 	}
 }
 
@@ -66,12 +70,20 @@ func (r *replica) Run(ctx context.Context) error {
 	return r.runWithSessions(ctx)
 }
 
+func (r *replica) SetHistory(ctx context.Context, start *Checkpoint, keep int) error {
+	switch {
+	case r.phase.Load(ctx) != beforeRun:
+		return ErrRunning
+	case keep < 1:
+		return fmt.Errorf("%w: Keep is %d, want 1 or more", ErrConfig, keep)
+	}
+	r.config.Start, r.config.Keep, r.config.SnapshotEvery = start, keep, min(r.config.SnapshotEvery, keep)
+	return nil
+}
+
 func (r *replica) Status(tx *stm.Tx) Status {
 	s := r.driver.status(tx)
 	s.Protocol, s.Running = r.name, r.phase.Get(tx) == duringRun
-	if streams := r.gossip.streams.Get(tx); streams != nil && streams.waiting.Get(tx) != "" {
-		s.Waiting = streams.waiting.Get(tx)
-	}
 	return s
 }
 

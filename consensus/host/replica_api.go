@@ -209,3 +209,11 @@ func (r *Replica) ServeSnapshot(ctx context.Context, from consensus.ID, request 
 func (r *Replica) FetchSnapshots(ctx context.Context, ask AskSnapshot) error {
 	return replicaOf(r).FetchSnapshots(ctx, ask)
 }
+
+// Snapshot stores the application's state now, or syncs a [DurableMachine]. It returns a log index or
+// height, at least that applied before the call, up to which a restart applies nothing again.
+//
+//go:noinline
+func (r *Replica) Snapshot(ctx context.Context) (uint64, error) {
+	return replicaOf(r).driver.snapshotNow(ctx)
+}

@@ -9,7 +9,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/pacing"
-	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
@@ -67,7 +66,10 @@ func (t *RequestTimeouts) validate(pace consensus.Pacemaker) error {
 
 // requestTimer is the task that times a RequestPool. A nil one reports nothing as overdue.
 type requestTimer struct {
-	*factDriver
+	config    *Config
+	members   *stm.Var[*consensus.Set]
+	progress  *stm.Var[Status]
+	outboxes  outboxes
 	pool      RequestPool
 	forwarded outboxes // to this replica, by sender
 	overdue   *stm.Var[bool]
@@ -84,24 +86,17 @@ type timedRequest struct {
 }
 
 func (d *factDriver) newRequestTimer() *requestTimer {
-	pool, ok := d.config.App.(RequestPool)
-	if !ok || !d.traits.TimesRequests || d.config.Sign == nil {
+	if d.app.pool == nil || d.config.Sign == nil {
 		return nil
 	}
 	return &requestTimer{
-		factDriver: d, pool: pool, forwarded: newOutboxes(),
+		config: &d.config, members: d.gossip.members, progress: d.gossip.progress, outboxes: d.outboxes,
+		pool: d.app.pool, forwarded: newOutboxes(),
 		overdue: stm.NewVar(false).Label(d.name + " overdue"), restarted: stm.NewVar(false),
 	}
 }
 
 func (t *requestTimer) anyOverdue(tx *stm.Tx) bool { return t != nil && t.overdue.Get(tx) }
-
-func (h *runner) setOverdue(overdue bool) {
-	if h.overdue != overdue {
-		h.overdue = overdue
-		h.post(rule.Host, Overdue{overdue})
-	}
-}
 
 // restart gives a new leader the full time.
 func (t *requestTimer) restart(ctx context.Context) {
@@ -116,7 +111,7 @@ func (t *requestTimer) restart(ctx context.Context) {
 func (t *requestTimer) receive(ctx context.Context, from consensus.ID, raw []byte) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits, so it cannot fail
 		if _, known := t.forwarded.byMember.Get(tx)[from]; !known {
-			t.forwarded.reset(tx, t.members(tx))
+			t.forwarded.reset(tx, t.members.Get(tx))
 		}
 		t.forwarded.put(tx, []letter{{from, raw}}, t.config.Limits.QueueBytes)
 		return nil
@@ -126,8 +121,8 @@ func (t *requestTimer) receive(ctx context.Context, from consensus.ID, raw []byt
 func (t *requestTimer) run(ctx context.Context) error {
 	for checkAt := env.Now(ctx); ctx.Err() == nil; {
 		received, err := stm.Query(ctx, func(tx *stm.Tx) (received []letter) {
-			tx.Check(t.members(tx) != nil)
-			for _, m := range t.members(tx).Members() {
+			tx.Check(t.members.Get(tx) != nil)
+			for _, m := range t.members.Get(tx).Members() {
 				if box, ok := t.forwarded.byMember.Get(tx)[m.ID]; ok {
 					for _, raw := range box.Take(tx).Values() {
 						received = append(received, letter{m.ID, raw})
@@ -158,8 +153,8 @@ type leadership struct {
 }
 
 func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
-	l := leadership{members: t.members(tx), restarted: t.restarted.Get(tx)}
-	if s := t.gossip.progress.Get(tx); s.Voting && s.Round == 0 && s.Leader >= 0 {
+	l := leadership{members: t.members.Get(tx), restarted: t.restarted.Get(tx)}
+	if s := t.progress.Get(tx); s.Voting && s.Round == 0 && s.Leader >= 0 {
 		l.leader = l.members.At(s.Leader).ID
 	}
 	t.restarted.Set(tx, false)

@@ -2,137 +2,92 @@ package host
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/stm"
 )
 
-// factDriver runs a Family.
-type factDriver struct {
-	*replica
-	outboxes outboxes
-}
-
-// runner is the state of one Run. It belongs to the host's task, which never waits for the two
-// others: that of the rules, and that of the application.
+// runner is the loop of the host's task during one epoch. It waits for an event, passes it to the
+// components, and publishes their changes. It never waits for the rules or the application.
 type runner struct {
-	*factDriver
-	epochState
+	*lasting
+	shared shared
+	family *family
+	app    *application
+	epoch  *Epoch // as Admission.Check gets it; the components only read it
 
-	keys     keyspace
-	tip      tip
-	states   []chain.Hash // the application's digests up to the tip, oldest first
-	history  decisionLog
-	journal  journal
-	voteFrom uint64
-	resumed  uint64 // a Persistent application's height at the start; below it, its state is not the tip's
-	bodies   map[chain.Hash]*body
-	tree     *consensus.Tree[chain.Hash] // the validated bodies above the tip, and their ancestors
-	next     *decision                   // proved, and not yet applied
-	app      appTask
-	alarm    alarm    // for repeatAt
-	streams  *streams // nil unless the application is a Snapshotter
+	table    runningTable
+	link     *rulesLink
+	rules    *rulesQueue
+	gate     *gate.Gate
+	screener *screener
+	facts    *factRouter
+	direct   *messenger
+	evidence *evidencePool
+	verdicts *verdicts
+	proposer *proposer
+	branches *branchFollower
+	decider  *decider
+	pacer    *pacer
+	stall    *stallTimer
 
-	requests *requestTimer // nil unless requests are timed
-
-	inputs         []input
-	earlyFacts     *earlyInput
-	earlyDecisions *earlyInput
-
-	feeds   outFeeds
-	letters []letter
-	status  Status
-	changed struct{ facts, bodies, decided bool } // since the last flush
+	started    bool // the rules have repeated their stored facts, so peers may be heard
+	over       bool
+	logChanged bool // since the last flush
+	flushes    uint
 }
 
-// epochState is what is discarded with the rules.
-type epochState struct {
-	gate      *gate
-	rules     runningTable
-	fromRules *stm.Var[[]rule.Message]
-	toRules   []rule.Message
-	self      int  // the number of the key that this replica signs with, or -1
-	started   bool // the rules have repeated their stored facts, so peers may be heard
-	over      bool
-
-	entered  Entered
-	idle     bool // the rules wait for Work
-	overdue  bool // what the rules were last told
-	emptyAt  time.Time
-	tickAt   time.Time
-	repeatAt time.Time
-	repeats  uint
-
-	mark         markState
-	wantsDigests bool // a validation waits for one
-
-	replan      bool // see plan
-	needed      map[chain.Hash]bool
-	missing     []chain.Hash
-	proposals   []*heldFact // the held facts that name bodies
-	build       *Build
-	prefer      *Prefer
-	produced    produced
-	validations []*validation
-	retryAt     time.Time // of the first validation that was put off
-	decides     map[uint64]Decide
-	vouchers    *consensus.Tally[chain.Hash]
-	offences    []*offence
-	offenders   map[int]bool
+// shared is where a runner meets transports and queries.
+type shared struct {
+	*gossipState
+	outboxes    outboxes
+	outboxBytes int
+	digests     *digestExchange
+	exchange    *snapshotExchange
 }
 
-const (
-	earlyPeersMax     = 1024
-	catchUpPeersMax   = 8
-	catchUpBodiesMax  = 16 // of the largest size, from each of those peers
-	catchUpHeightsMax = 256
-)
-
-func (d *factDriver) runFromStore(ctx context.Context, streams *streams) error {
-	limits := d.config.Limits
-	h := &runner{
-		factDriver: d, streams: streams, keys: keyspace(d.name), bodies: map[chain.Hash]*body{},
-		journal: newJournal(d.config.Store), app: newAppTask(d.name), feeds: d.loadFeeds(ctx),
-		alarm:          alarm{stm.NewVar(time.Time{}).Label(d.name + " alarm")},
-		earlyFacts:     newEarlyInput(limits.EarlyBytes, earlyPeersMax),
-		earlyDecisions: newEarlyInput(catchUpBodiesMax*max(limits.BodyBytes, 1<<20), catchUpPeersMax),
+// begin opens the rules, and tells them where the log ends.
+func (h *runner) begin(ctx context.Context, c *Config) (err error) {
+	e := h.epoch
+	h.report.beginEpoch(*e, env.Now(ctx))
+	h.bodies.BeginEpoch(e.Voting())
+	h.relay.BeginEpoch(h.gate, h.bodies.Get, int(e.Self))
+	h.backlog.ReleaseFacts(func(gate.Position) bool { return true }) // to check their authors
+	wiring := rule.Wiring{Self: e.Self, Cluster: c.Cluster[:], Out: h.link.send, Trace: c.Trace}
+	if e.Voting() {
+		wiring.Store = h.link
 	}
-	if err := h.open(ctx); err != nil {
+	if h.table, h.link.space, err = h.family.open(ctx, *e, wiring); err != nil {
 		return err
 	}
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		s.Go("application", h.app.run)
-		s.Go("alarm", h.alarm.run)
-		if h.requests = d.newRequestTimer(); h.requests != nil {
-			s.Go("requests", h.requests.run)
-		}
-		for {
-			if err := h.runEpoch(ctx); err != nil {
-				return err
-			}
-		}
-	})
+	h.link.floors = h.link.readFloors()
+	h.setFloors(h.link.floors)
+	h.report.emit(ctx, Event{Kind: EventEpoch})
+	h.stall.reset(env.Now(ctx))
+	if last := h.log.Range().Find(e.Applied); last != nil && e.Applied >= e.First {
+		e.LastProof = string(last.Proof)
+		h.facts.postLearned(ctx, last)
+	}
+	h.rules.post(Applied{Height: e.Applied, Restored: true})
+	return h.flush(ctx)
 }
-
-func (d *factDriver) height(tx *stm.Tx) uint64          { return d.gossip.decided.Get(tx).last }
-func (d *factDriver) members(tx *stm.Tx) *consensus.Set { return d.gossip.members.Get(tx) }
-
-func (h *runner) memberID(i int) consensus.ID { return h.tip.set().At(i).ID }
 
 // wakeup is everything that the host has to handle next.
 type wakeup struct {
 	fromRules                 []rule.Message
 	finished                  jobResult
-	queues                    []peerQueue
+	arrivals                  inbox.Arrivals
 	branch                    *Branch
 	digests                   []chain.Hash
+	saves                     *saveState
 	posted                    int
 	work, tick, repeat, retry bool
 	overdueChanged            bool
@@ -141,7 +96,7 @@ type wakeup struct {
 func (h *runner) serve(ctx context.Context) error {
 	for wait := h.wait; !h.over; {
 		if err := ctx.Err(); err != nil { // under a flood the transaction never waits, and would not notice
-			return fmt.Errorf("%s: %w: %w", h.name, err, context.Cause(ctx))
+			return fmt.Errorf("%s: %w: %w", h.family.name, err, context.Cause(ctx))
 		}
 		w, err := stm.Atomically(ctx, wait)
 		if err != nil {
@@ -155,90 +110,85 @@ func (h *runner) serve(ctx context.Context) error {
 }
 
 func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
-	w := wakeup{fromRules: takeAll(tx, h.fromRules), finished: h.app.takeResult(tx), posted: h.offer(tx)}
+	w := wakeup{fromRules: h.link.take(tx), finished: h.task.takeResult(tx), posted: h.rules.offer(tx, h.table), saves: h.snapshots.poll(tx)}
 	backlog := false
-	if h.started && w.posted == len(h.toRules) { // busy rules hold the peers back
-		if backlog = len(h.inputs) > 0; !backlog {
-			w.queues = takeAll(tx, h.gossip.inbox)
+	if h.started && w.posted == h.rules.len() { // busy rules hold the peers back
+		if backlog = h.backlog.Ready(); !backlog {
+			w.arrivals = h.shared.inbox.Take(tx)
 		}
-		w.work = h.idle && h.mark != markAwaited && h.app.free() && h.hasWork(tx) // Config.Work may share the application's state
-		w.branch, w.digests = h.newBranch(tx), h.fetchedDigests(tx)
-		w.tick = h.traits.Ticks && env.Reached(tx, h.tickAt)
-		w.retry = !h.retryAt.IsZero() && env.Reached(tx, h.retryAt)
+		w.work = h.task.free() && h.pacer.workDue(tx) // Config.Work may share the application's state
+		w.branch = h.branches.poll(tx, h.log.Height())
+		if h.verdicts.wantsDigests {
+			w.digests = h.shared.digests.longerThan(tx, h.log.Digests())
+		}
+		w.tick, w.retry = h.pacer.tickDue(tx), h.verdicts.retryDue(tx)
 		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
-		w.overdueChanged = h.overdue != h.requests.anyOverdue(tx)
+		w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
 	}
-	if err := h.streams.interrupt(tx, h.app.free()); err != nil {
+	if h.task.free() && h.shared.exchange.fetched.Get(tx) != nil {
+		return w, errSnapshotFetched
+	}
+	if err := h.shared.failed.Get(tx); err != nil {
 		return w, err
 	}
-	if err := h.gossip.failed.Get(tx); err != nil {
-		return w, err
-	}
-	if len(w.fromRules)+len(w.queues)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil ||
+	if len(w.fromRules)+len(w.arrivals)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
 		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged {
 		return w, nil
 	}
 	return w, stm.ErrRetry
 }
 
-func (h *runner) hasWork(tx *stm.Tx) bool {
-	c := &h.config
-	return c.Work == nil || c.Empty == 0 || c.Work(tx) || c.Empty > 0 && env.Reached(tx, h.emptyAt)
-}
-
 func (h *runner) handle(ctx context.Context, w wakeup) error {
-	h.toRules, h.inputs = slices.Delete(h.toRules, 0, w.posted), appendInputs(h.inputs, w.queues)
-	h.replan = h.replan || w.retry
-	if w.overdueChanged {
-		h.setOverdue(!h.overdue)
+	h.rules.drop(w.posted)
+	h.backlog.Add(w.arrivals)
+	if w.retry || w.digests != nil || w.saves != nil || w.finished != nil {
+		h.replan.raise()
 	}
-	h.takeBranch(w.branch)
+	if w.saves != nil {
+		h.snapshots.update(*w.saves)
+	}
+	if w.overdueChanged {
+		h.pacer.setOverdue(!h.pacer.overdue)
+	}
+	if w.branch != nil {
+		if forced := h.branches.take(w.branch); forced != nil {
+			h.decider.force(forced)
+		}
+	}
 	if w.digests != nil {
-		h.states, h.replan, h.changed.decided = w.digests, true, true
+		h.log.ExtendDigests(w.digests)
+		h.logChanged = true
 	}
 	if w.work {
-		h.idle, h.mark = false, markUnsent
-		h.post(rule.Host, Work{h.entered.View})
+		h.pacer.sendWork()
 	}
 	if w.tick {
-		h.tick(ctx)
+		h.gate.Reach(gate.View{Round: h.pacer.sendTick(env.Now(ctx))})
 	}
-	if w.repeat && !env.Now(ctx).Before(h.repeatAt) {
+	if w.repeat && h.stall.expire(env.Now(ctx)) {
 		h.repeat(ctx)
 	}
 	for _, m := range w.fromRules {
-		if err := h.hear(ctx, m); err != nil {
+		if err := h.fromRules(ctx, m); err != nil {
 			return err
 		}
 	}
 	if w.finished != nil {
-		h.app.busy, h.replan = "", true
-		if err := w.finished(ctx); err != nil {
+		if err := h.task.finish(ctx, w.finished); err != nil {
 			return err
 		}
 	}
-	if len(h.inputs) > 0 && h.started && !h.over {
+	if h.backlog.Ready() && h.started && !h.over {
 		if len(w.fromRules) > 0 || w.finished != nil { // own votes do not wait for others' signatures
 			if err := h.flush(ctx); err != nil {
 				return err
 			}
 		}
-		ins := h.inputs
-		h.inputs = nil
-		if err := h.receive(ctx, ins); err != nil {
+		if err := h.fromPeers(ctx, h.backlog.Take()); err != nil {
 			return err
 		}
 	}
 	return h.flush(ctx)
-}
-
-func (h *runner) tick(ctx context.Context) {
-	s := h.config.Slots
-	age := max(env.Now(ctx).Sub(s.Start), 0)
-	slot := age / s.Length
-	h.tickAt = s.Start.Add(slot * s.Length).Add(s.Length)
-	h.gate.reach(View{Round: uint64(slot)})
-	h.post(rule.Host, Tick{Slot: uint64(slot), Elapsed: age % s.Length, Length: s.Length})
 }
 
 // flush makes all that has been handled visible to the rules, the application and the peers, in
@@ -248,56 +198,64 @@ func (h *runner) flush(ctx context.Context) error {
 		if err := h.plan(ctx); err != nil {
 			return err
 		}
-		if h.gate.moved {
-			h.gate.moved, h.inputs = false, append(h.earlyFacts.release(h.gate.due), h.inputs...)
+		if h.gate.TakeMoved() {
+			h.backlog.ReleaseFacts(h.gate.Due)
 		}
 	}
-	h.status.Stats.Bodies, h.status.Stats.EarlyBytes = len(h.bodies), h.earlyFacts.bytes+h.earlyDecisions.bytes
-	var bodies map[chain.Hash][]byte
-	if h.changed.bodies {
-		bodies = h.servedBodies()
+	if err := h.check(ctx); err != nil {
+		return fmt.Errorf("%s: an invariant of the host is broken: %w", h.family.name, err)
 	}
+	h.report.Stats.Bodies, h.report.Stats.EarlyBytes = h.bodies.Len(), h.backlog.EarlyBytes()
+	factsChanged, served, letters := h.gate.TakeChanged(), h.bodies.TakeChanged(), h.direct.takeLetters()
 	posted, err := stm.Query(ctx, func(tx *stm.Tx) int {
-		g := &h.gossip
-		h.journal.publish(tx)
-		h.app.publish(tx)
-		h.publishFeeds(tx)
+		out := &h.shared
+		h.journal.Publish(tx)
+		h.task.publish(tx)
+		h.relay.Publish(tx)
 		if h.mayRepeat() {
-			h.alarm.ringBy(tx, h.repeatAt)
+			h.alarm.ringBy(tx, h.stall.at)
 		}
-		if h.changed.facts {
-			g.facts.Set(tx, h.gate.held)
+		if factsChanged {
+			out.facts.Set(tx, h.gate.Held())
 		}
-		if h.changed.bodies {
-			g.bodies.Set(tx, bodies)
+		if served != nil {
+			out.bodies.Set(tx, served)
 		}
-		if h.changed.decided {
-			g.decided.Set(tx, h.history.decidedRange)
+		if h.logChanged {
+			out.decided.Set(tx, h.log.Range())
 		}
-		h.publishDigests(tx)
-		if g.members.Get(tx) != h.tip.set() {
-			g.members.Set(tx, h.tip.set())
-			h.outboxes.reset(tx, h.tip.set())
+		out.digests.publish(tx, h.log.Digests(), h.logChanged, h.verdicts.wantsDigests)
+		if members := h.log.Tip().Members(); out.members.Get(tx) != members {
+			out.members.Set(tx, members)
+			out.outboxes.reset(tx, members)
 		}
-		if !slices.Equal(g.missing.Get(tx), h.missing) {
-			g.missing.Set(tx, slices.Clone(h.missing))
+		if !slices.Equal(out.missing.Get(tx), h.bodies.Missing()) {
+			out.missing.Set(tx, slices.Clone(h.bodies.Missing()))
 		}
-		h.outboxes.put(tx, h.letters, h.config.Limits.QueueBytes)
-		g.progress.Set(tx, h.status)
-		return h.offer(tx)
+		out.outboxes.put(tx, letters, out.outboxBytes)
+		out.progress.Set(tx, h.report.Status)
+		return h.rules.offer(tx, h.table)
 	})
-	h.toRules, h.letters, h.journal.staged, h.app.staged = slices.Delete(h.toRules, 0, posted), nil, nil, nil
-	h.changed.facts, h.changed.bodies, h.changed.decided = false, false, false
 	if err != nil {
 		return err
 	}
-	return h.tidyJournal(ctx)
+	h.rules.drop(posted)
+	h.journal.Published()
+	h.task.published()
+	h.logChanged = false
+	return h.journal.Tidy(ctx, h.epoch.Voting())
 }
 
-func (h *runner) emit(ctx context.Context, e Event) {
-	e.Epoch, e.Round = h.tip.epoch, h.entered.Round
-	if e.Height == 0 {
-		e.Height = h.tip.height + 1
+// checkEvery is the number of flushes between checks while nothing is decided. A check reads all state.
+const checkEvery = 64
+
+// check verifies the invariants of the components, in a simulation only.
+func (h *runner) check(ctx context.Context) error {
+	if h.flushes++; !h.logChanged && h.flushes%checkEvery != 0 || seam.From(ctx) == nil {
+		return nil
 	}
-	h.config.Events.Emit(ctx, e)
+	if !h.over && h.gate.Applied() != h.log.Height() {
+		return fmt.Errorf("the gate is at height %d and the log at %d", h.gate.Applied(), h.log.Height())
+	}
+	return errors.Join(h.gate.Check(), h.bodies.Check(), h.log.Check(), h.journal.Check(), h.relay.Check(), h.backlog.Check(), h.decider.check())
 }

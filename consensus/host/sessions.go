@@ -8,6 +8,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/internal/transport"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
@@ -55,17 +58,17 @@ func newSessions(r *replica, messageBytes int) *sessions {
 	c := transport.Config{
 		Group: chain.HashOf(slices.Concat(r.config.Cluster[:], []byte(r.name))),
 		Self:  r.config.Self, Sign: r.config.Sign, Verify: r.config.Verify, Byzantine: r.traits.Byzantine, Members: r.Members,
-		PayloadBytes: r.config.Limits.BodyBytes, MessageBytes: messageBytes, DecisionBytes: decisionBytesMax,
+		PayloadBytes: r.config.Limits.BodyBytes, MessageBytes: messageBytes, DecisionBytes: decisions.BytesMax,
 		Snapshots: r.ServeSnapshot,
 	}
 	if r.family != nil {
 		c.Gossip, c.DirectBytesPerSecond = transported{r}, r.family.directRate
 	}
 	if r.family != nil && r.family.proves == nil { // members send each other whole decisions
-		c.MessageBytes = directHead + decisionBytesMax
+		c.MessageBytes = inbox.MessageHeadBytes + decisions.BytesMax
 	}
 	if r.traits.TimesRequests {
-		c.MessageBytes = max(c.MessageBytes, directHead+r.config.Limits.BodyBytes)
+		c.MessageBytes = max(c.MessageBytes, inbox.MessageHeadBytes+r.config.Limits.BodyBytes)
 	}
 	if r.family == nil || r.traits.TimesRequests || r.family.direct != nil || r.family.proves == nil {
 		c.Direct = transported{r}
@@ -111,14 +114,8 @@ func (r *replica) runWithSessions(ctx context.Context) error {
 // transported is a replica in the terms of package transport.
 type transported struct{ *replica }
 
-// transportFacts leaves out repetitions: the transport repairs losses by itself.
-func transportFacts(all []Signed) (out []transport.Fact) {
-	for _, f := range all {
-		if !f.Repeat {
-			out = append(out, transport.Fact{Raw: f.Raw, Origin: f.Origin, To: f.To, Payloads: f.Bodies})
-		}
-	}
-	return out
+func transportFact(f gate.Signed) transport.Fact {
+	return transport.Fact{Raw: f.Raw, Origin: f.Origin, To: f.To, Payloads: f.Bodies}
 }
 
 // markInvalid marks the errors that are the sender's fault.
@@ -129,13 +126,22 @@ func markInvalid(err error) error {
 	return err
 }
 
-func (t transported) Feed(tx *stm.Tx, cursor uint64) ([]transport.Fact, uint64) {
-	fresh, next := t.replica.Feed(tx, cursor)
-	return transportFacts(fresh), next
+// Feed leaves out repetitions: the transport repairs losses by itself.
+func (t transported) Feed(tx *stm.Tx, cursor uint64) (out []transport.Fact, _ uint64) {
+	fresh, next := t.gossip.feed.Get(tx).Since(cursor)
+	for _, f := range fresh {
+		if !f.Repeat {
+			out = append(out, transportFact(f))
+		}
+	}
+	return out, next
 }
 
-func (t transported) Current(tx *stm.Tx) []transport.Fact {
-	return transportFacts(t.replica.Current(tx))
+func (t transported) Current(tx *stm.Tx) (out []transport.Fact) {
+	for _, f := range t.gossip.facts.Get(tx) {
+		out = append(out, transportFact(f.Signed))
+	}
+	return out
 }
 
 func (t transported) Receive(tx *stm.Tx, from p2p.PeerID, fact []byte) error {
@@ -145,7 +151,7 @@ func (t transported) Receive(tx *stm.Tx, from p2p.PeerID, fact []byte) error {
 func (t transported) Payload(tx *stm.Tx, hash chain.Hash) ([]byte, bool) { return t.Body(tx, hash) }
 
 func (t transported) ReceivePayload(tx *stm.Tx, hash chain.Hash, payload []byte) error {
-	return t.enqueue(tx, input{kind: bodyInput, raw: payload, hash: &hash})
+	return t.enqueue(tx, inbox.Input{Kind: inbox.Body, Raw: payload, Hash: &hash})
 }
 
 // Heights offers no decisions if they cannot be proved. The host then catches up by direct messages.

@@ -20,9 +20,9 @@ var ErrSnapshotDeferred = errors.New("consensus: the snapshot is deferred")
 // task that applies decisions.
 //
 // The consensus.App of a [Family] may be a Snapshotter. The host then calls it in place of
-// App.Snapshot, and a replica whose next decision has been pruned fetches a snapshot. Under a
-// Byzantine protocol it accepts only one that a third of the members it knows, by weight, have
-// signed. So equal states must save equal bytes, and all members need the same Config.SnapshotEvery.
+// App.Snapshot, and a replica whose next decision has been pruned fetches a snapshot. It accepts
+// only one that members it knows have signed with the weight of Traits.Witness.
+// So equal states must save equal bytes, and all members need the same Config.SnapshotEvery.
 type Snapshotter interface {
 	// OpenSnapshot returns a view of the current state that later changes do not affect. It should
 	// return quickly: the view is written in the background. At most one view is open at a time.
@@ -54,23 +54,17 @@ func (b SnapshotBytes) Save(_ context.Context, w io.Writer) error {
 // Release implements SnapshotView.
 func (SnapshotBytes) Release() {}
 
-func openView(ctx context.Context, app Snapshotter) (SnapshotView, error) {
-	view, err := app.OpenSnapshot(ctx)
+// streamedApp is a Snapshotter in the terms of package snapshot.
+type streamedApp struct{ app Snapshotter }
+
+func (a streamedApp) OpenView(ctx context.Context) (snapshot.View, error) {
+	view, err := a.app.OpenSnapshot(ctx)
 	if err == nil && view == nil {
-		err = fmt.Errorf("%w: %T returned no view", ErrConfig, app)
+		err = fmt.Errorf("%w: %T returned no view", ErrConfig, a.app)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("consensus: opening a snapshot: %w", err)
-	}
-	return view, nil
+	return view, err
 }
 
-// saveView stores and releases a view.
-func saveView(ctx context.Context, to *snapshot.Store, index uint64, meta []byte, view SnapshotView) (*snapshot.Snapshot, error) {
-	defer view.Release()
-	stored, err := to.Write(ctx, index, meta, func(w io.Writer) error { return view.Save(ctx, w) })
-	if err != nil {
-		return nil, fmt.Errorf("consensus: saving the snapshot at %d: %w", index, err)
-	}
-	return stored, nil
+func (a streamedApp) Restore(ctx context.Context, m snapshot.Manifest, data io.Reader) error {
+	return a.app.RestoreSnapshot(ctx, m.Index, data)
 }

@@ -11,7 +11,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/stm"
@@ -23,31 +24,44 @@ func hashSignature(author consensus.ID, content []byte) []byte {
 	return hash[:]
 }
 
+func hashVerify(claims []consensus.Claim) (bad []int) {
+	for i, c := range claims {
+		if !bytes.Equal(c.Signature, hashSignature(c.Author, c.Content)) {
+			bad = append(bad, i)
+		}
+	}
+	return bad
+}
+
+func signingConfig(self consensus.ID) *Config {
+	return &Config{Self: self, Sign: func(content []byte) []byte { return hashSignature(self, content) }, Verify: hashVerify}
+}
+
+func signedOffer(t testing.TB, p *family, signer consensus.ID, subject string, names []snapshot.Name) []byte {
+	raw, err := newTopic(p, signingConfig(signer), subject, 0).Sign(t.Context(), names)
+	require.NoError(t, err)
+	return raw
+}
+
 // servingDriver returns member "a", which holds decisions 4 and 5 and a snapshot of height 5.
 func servingDriver(f testing.TB) (*factDriver, snapshot.Name) {
-	d := &factDriver{replica: &replica{name: "fuzz", family: new(family), gossip: newGossipState("fuzz"), config: Config{
-		Self: "a", Store: store.NewMemory(), Sign: func(content []byte) []byte { return hashSignature("a", content) },
-		Verify: func(claims []consensus.Claim) (bad []int) {
-			for i, c := range claims {
-				if !bytes.Equal(c.Signature, hashSignature(c.Author, c.Content)) {
-					bad = append(bad, i)
-				}
-			}
-			return bad
-		},
-	}}}
+	space := records.Space{Store: store.NewMemory(), Protocol: "fuzz"}
+	d := newFactDriver(&replica{
+		family: &family{name: "fuzz", traits: Traits{Byzantine: true}.withDefaults(), shape: pipelineShape{}},
+		gossip: newGossipState("fuzz", 1), config: *signingConfig("a"), stored: decisions.Reader{Space: space},
+	}, nil)
 	d.driver = d
-	snapshots, err := snapshot.Open(d.config.Store, d.name+streamKeys)
+	keeper, err := snapshot.OpenKeeper(space, records.SharedSnapshots, nil)
 	require.NoError(f, err)
-	stored, err := saveView(f.Context(), snapshots, 5, []byte("meta"), SnapshotBytes("state"))
+	stored, err := keeper.Copy(f.Context(), 5, []byte("meta"), SnapshotBytes("state"))
 	require.NoError(f, err)
 	defer stored.Release(f.Context())
+	d.exchange.use(f.Context(), keeper)
 	require.NoError(f, stm.Do(f.Context(), func(tx *stm.Tx) error {
-		d.gossip.streams.Set(tx, &streams{factDriver: d, store: snapshots, offer: stm.NewVar[*snapshotOffer](nil), askedAt: stm.NewVar(uint64(0))})
-		d.gossip.digests.own.Set(tx, recentDigests{5, []chain.Hash{{4}, {5}}})
-		d.gossip.decided.Set(tx, decidedRange{4, 5, []*decision{
-			{Decision: wire.Decision{Height: 4}, raw: []byte("short")},
-			{Decision: wire.Decision{Height: 5}, raw: make([]byte, decisionPieceBytes+1)},
+		d.digests.own.Set(tx, decisions.Digests{Height: 5, List: []chain.Hash{{4}, {5}}})
+		d.gossip.decided.Set(tx, decisions.Range{First: 4, Last: 5, Recent: []*decisions.Decision{
+			{Decision: wire.Decision{Height: 4}, Raw: []byte("short")},
+			{Decision: wire.Decision{Height: 5}, Raw: make([]byte, decisionPieceBytes+1)},
 		}})
 		return nil
 	}))
@@ -87,17 +101,15 @@ func FuzzSnapshotOffer(f *testing.F) {
 	members := unevenRotation(f).Set()
 	genuine, err := d.ServeSnapshot(f.Context(), "b", numbersRequest(askOffer, 0, 0))
 	require.NoError(f, err)
-	offer, weight := d.decodeOffer(members, snapshotList, genuine)
+	offer, weight := d.exchange.offers.Verify(members, genuine)
 	require.Equal(f, []snapshot.Name{name}, offer.Names)
 	require.EqualValues(f, 50, weight)
 	f.Add(genuine)
-	for signer, names := range map[consensus.ID]int{"outsider": 1, "a": streamsMax + 1} {
-		o := snapshotOffer{Names: slices.Repeat(offer.Names, names), Signer: signer}
-		o.Signature = hashSignature(signer, d.offerContent(snapshotList, o.Names))
-		f.Add(canon.NewCodec(snapshotOffer{}).Append(nil, o))
+	for signer, names := range map[consensus.ID]int{"outsider": 1, "a": offeredMax + 1} {
+		f.Add(signedOffer(f, d.family, signer, "snapshots", slices.Repeat(offer.Names, names)))
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) { // no other offer has a member's signature and few enough names
-		if got, weight := d.decodeOffer(members, snapshotList, raw); weight > 0 {
+		if got, weight := d.exchange.offers.Verify(members, raw); weight > 0 {
 			require.Equal(t, offer, got)
 		} else {
 			require.Zero(t, got)
@@ -106,25 +118,25 @@ func FuzzSnapshotOffer(f *testing.F) {
 }
 
 func FuzzStreamMeta(f *testing.F) {
-	at, err := tip{height: 5, start: 1, rotation: unevenRotation(f)}.bytes()
+	at, err := decisions.Tip{Height: 5, Start: 1, Rotation: unevenRotation(f)}.Encode()
 	require.NoError(f, err)
-	seed, err := chain.Marshal(streamMeta{Tip: at, Before: at, Bodies: bodiesDigest(new(decision))})
+	seed, err := chain.Marshal(sharedMeta{Tip: at, Before: at, Bodies: bodiesDigest(new(decisions.Decision))})
 	require.NoError(f, err)
-	_, decoded, err := decodeStreamMeta(seed)
+	_, decoded, err := decodeSharedMeta(seed)
 	require.NoError(f, err)
-	require.EqualValues(f, 5, decoded.height)
+	require.EqualValues(f, 5, decoded.Height)
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		_, at, err := decodeStreamMeta(raw)
+		_, at, err := decodeSharedMeta(raw)
 		if err != nil {
 			return
 		}
-		require.Less(t, at.rotation.Next().Leader(), at.set().Len())
-		stored, err := at.bytes() // a replica stores the tip of a fetched snapshot, and restarts from it
+		require.Less(t, at.Rotation.Next().Leader(), at.Members().Len())
+		stored, err := at.Encode() // a replica stores the tip of a fetched snapshot, and restarts from it
 		require.NoError(t, err)
-		again, err := decodeTip(stored)
+		again, err := decisions.DecodeTip(stored)
 		require.NoError(t, err)
-		require.Equal(t, at.rotation, again.rotation)
+		require.Equal(t, at.Rotation, again.Rotation)
 	})
 }
 

@@ -3,12 +3,16 @@ package host
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/vouch"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -19,40 +23,89 @@ const (
 	askDecision             // two numbers: a height, and an offset into its decision
 )
 
-const decisionPieceBytes = 256 << 10
-
-// snapshotOffer is a member's signed list of its snapshots, or of its recent state digests.
-type snapshotOffer struct {
-	Names     []snapshot.Name
-	Signer    consensus.ID
-	Signature []byte
-}
-
-// listKind says what the names of an offer stand for. It begins the signed content.
-type listKind string
-
-const (
-	snapshotList listKind = "synod/snapshots/"
-	digestList   listKind = "synod/state digests/"
-)
-
-func (k listKind) namesMax() int {
-	if k == digestList {
-		return stateLagMax + 1
-	}
-	return streamsMax
-}
-
-func (d *factDriver) offerContent(kind listKind, names []snapshot.Name) []byte {
-	content := slices.Concat([]byte(string(kind)+d.name+"/"), d.config.Cluster[:])
-	for _, n := range names {
-		content = append(binary.BigEndian.AppendUint64(content, n.Index), n.ID[:]...)
-	}
-	return content
-}
-
 func numbersRequest(kind byte, first, second uint64) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte{kind}, first), second)
+}
+
+const (
+	decisionPieceBytes = 256 << 10
+
+	// Transfers keep older snapshots and the decisions after them, but only within these limits.
+	offeredMax    = 4
+	offeredAgeMax = 100_000 // heights beyond Config.Keep
+)
+
+// sharedMeta is the Meta of a snapshot that peers may fetch. It is the same on all correct members.
+type sharedMeta struct {
+	_           struct{} `cbor:",toarray"`
+	Tip, Before []byte
+	Bodies      []byte // see bodiesDigest
+}
+
+func bodiesDigest(d *decisions.Decision) []byte {
+	var hashes []byte
+	for _, b := range d.Decoded {
+		hashes = append(hashes, b.Hash[:]...)
+	}
+	digest := chain.HashOf(hashes)
+	return digest[:]
+}
+
+func decodeSharedMeta(raw []byte) (meta sharedMeta, at decisions.Tip, err error) {
+	if err = chain.Unmarshal(raw, &meta); err == nil {
+		at, err = decisions.DecodeTip(meta.Tip)
+	}
+	return meta, at, err
+}
+
+func encodeSharedMeta(before decisions.Tip, d *decisions.Decision, after decisions.Tip) ([]byte, error) {
+	rawBefore, err1 := before.Encode()
+	rawAfter, err2 := after.Encode()
+	meta, err3 := chain.Marshal(sharedMeta{Tip: rawAfter, Before: rawBefore, Bodies: bodiesDigest(d)})
+	return meta, errors.Join(err1, err2, err3)
+}
+
+func sharedTip(_ context.Context, stored *snapshot.Snapshot) (decisions.Tip, error) {
+	_, at, err := decodeSharedMeta(stored.Meta)
+	return at, err
+}
+
+// snapshotExchange offers a Family's shared snapshots to peers, and says whose snapshots to trust. It
+// hands the host only a snapshot that a correct member must have signed, with its verified decision.
+type snapshotExchange struct {
+	family   *family
+	config   *Config
+	gossip   *gossipState
+	decision func(ctx context.Context, height uint64) ([]byte, error)
+	offers   *vouch.Topic
+
+	keeper  *stm.Var[*snapshot.Keeper] // nil unless the replica runs with a Snapshotter
+	askedAt *stm.Var[uint64]           // the height at which a member last needed a snapshot
+	fetched *stm.Var[*fetchedSnapshot]
+	waiting *stm.Var[string] // for Status.Waiting
+	failed  snapshot.Name    // a transfer that has stopped advancing; belongs to the task that fetches
+}
+
+func newTopic(p *family, c *Config, subject string, namesMax int) *vouch.Topic {
+	domain := append([]byte("synod/"+subject+"/"+p.name+"/"), c.Cluster[:]...)
+	return vouch.NewTopic(vouch.Config{Domain: domain, NamesMax: namesMax, Self: c.Self, Sign: c.Sign, Verify: c.Verify})
+}
+
+func newSnapshotExchange(p *family, c *Config, g *gossipState, decision func(context.Context, uint64) ([]byte, error)) *snapshotExchange {
+	return &snapshotExchange{
+		family: p, config: c, gossip: g, decision: decision, offers: newTopic(p, c, "snapshots", offeredMax),
+		keeper: stm.NewVar[*snapshot.Keeper](nil), askedAt: stm.NewVar(uint64(0)), fetched: stm.NewVar[*fetchedSnapshot](nil), waiting: stm.NewVar(""),
+	}
+}
+
+// use names the snapshots of a Run, or nil at its end.
+func (s *snapshotExchange) use(ctx context.Context, k *snapshot.Keeper) {
+	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // never waits, so it cannot fail
+		s.keeper.Set(tx, k)
+		s.fetched.Set(tx, nil)
+		s.waiting.Set(tx, "")
+		return nil
+	})
 }
 
 func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
@@ -60,72 +113,53 @@ func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, reque
 		return nil, fmt.Errorf("%w: a snapshot request of %d bytes", ErrMessage, len(request))
 	}
 	if request[0] == askOffer && binary.BigEndian.Uint64(request[9:]) == offerOfDigests {
-		return d.serveDigests(ctx)
+		return d.digests.serve(ctx)
 	}
-	s, decided := d.gossip.streams.Load(ctx), d.gossip.decided.Load(ctx)
-	if s == nil {
+	return d.exchange.serve(ctx, from, request)
+}
+
+// serve answers a request of the right length.
+func (s *snapshotExchange) serve(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
+	k, decided := s.keeper.Load(ctx), s.gossip.decided.Load(ctx)
+	if k == nil {
 		return nil, nil
 	}
 	if request[0] == askOffer && wantsOffer(request, decided) {
-		s.noteRequest(ctx, from, decided.last)
+		s.noteRequest(ctx, from, decided.Last)
 	}
-	names, err := stm.Query(ctx, s.store.List)
-	names = slices.DeleteFunc(names[max(len(names)-streamsMax, 0):], func(n snapshot.Name) bool {
-		return n.Index > decided.last || n.Index < decided.first || decided.last-n.Index > uint64(d.config.Keep)+streamAgeLimit
+	names, err := stm.Query(ctx, k.List)
+	names = slices.DeleteFunc(names[max(len(names)-offeredMax, 0):], func(n snapshot.Name) bool {
+		return n.Index > decided.Last || n.Index < decided.First || decided.Last-n.Index > uint64(s.config.Keep)+offeredAgeMax
 	})
 	if len(names) == 0 {
 		return nil, err
 	}
 	if request[0] == askChunks {
-		return s.store.Serve(ctx, request[1:], names[0].Index)
+		return k.Serve(ctx, request[1:], names[0].Index)
 	}
 	if request[0] == askDecision {
 		height, offset := binary.BigEndian.Uint64(request[1:]), binary.BigEndian.Uint64(request[9:])
-		raw, err := d.Decision(ctx, height)
+		raw, err := s.decision(ctx, height)
 		raw = raw[min(offset, uint64(len(raw))):]
 		return raw[:min(len(raw), decisionPieceBytes)], err
 	}
-	if d.config.Sign == nil || !wantsOffer(request, decided) {
+	if !wantsOffer(request, decided) {
 		return nil, nil
 	}
-	return s.signOffer(ctx, s.offer, snapshotList, names)
-}
-
-// signOffer returns an encoded offer. It keeps the last one: anybody may ask, so a request must not cost a signature.
-func (d *factDriver) signOffer(ctx context.Context, last *stm.Var[*snapshotOffer], kind listKind, names []snapshot.Name) (_ []byte, err error) {
-	offer := last.Load(ctx)
-	if offer == nil || !slices.Equal(offer.Names, names) {
-		offer = &snapshotOffer{names, d.config.Self, d.config.Sign(d.offerContent(kind, names))}
-		err = setVar(ctx, last, offer)
-	}
-	return canon.NewCodec(snapshotOffer{}).Append(nil, *offer), err
+	return s.offers.Sign(ctx, names)
 }
 
 // wantsOffer reports whether the sender of an askOffer needs a decision that this replica or another
 // has pruned.
-func wantsOffer(request []byte, decided decidedRange) bool {
-	return binary.BigEndian.Uint64(request[1:]) < decided.first-1 || binary.BigEndian.Uint64(request[9:]) != 0
+func wantsOffer(request []byte, decided decisions.Range) bool {
+	return binary.BigEndian.Uint64(request[1:]) < decided.First-1 || binary.BigEndian.Uint64(request[9:]) != 0
 }
 
 // noteRequest records for planRescue that a member needs a snapshot. Other peers cannot cause one.
-func (s *streams) noteRequest(ctx context.Context, from consensus.ID, height uint64) {
+func (s *snapshotExchange) noteRequest(ctx context.Context, from consensus.ID, height uint64) {
 	if members := s.gossip.members.Load(ctx); members != nil && s.config.Sign != nil {
 		if _, member := members.Index(from); member {
 			_ = setVar(ctx, s.askedAt, height) // never waits, so it cannot fail
 		}
 	}
-}
-
-// decodeOffer returns an offer and its signer's weight, which is 0 unless the offer is a member's.
-func (d *factDriver) decodeOffer(members *consensus.Set, kind listKind, raw []byte) (snapshotOffer, consensus.Weight) {
-	decoded, _ := canon.NewCodec(snapshotOffer{}).Decode(raw) // nil after an error
-	offer, ok := decoded.(snapshotOffer)
-	i, member := members.Index(offer.Signer)
-	if !ok || !member || len(offer.Names) > kind.namesMax() {
-		return snapshotOffer{}, 0
-	}
-	if bad := d.config.Verify([]consensus.Claim{{Author: offer.Signer, Content: d.offerContent(kind, offer.Names), Signature: offer.Signature}}); len(bad) > 0 {
-		return snapshotOffer{}, 0
-	}
-	return offer, members.At(i).Weight
 }

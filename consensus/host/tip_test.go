@@ -7,8 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
 )
 
 func unevenRotation(t testing.TB) consensus.Rotation {
@@ -28,34 +27,19 @@ func TestRotateSkipsCycles(t *testing.T) {
 }
 
 func FuzzStoredTip(f *testing.F) {
-	want := tip{chain.Hash{1}, 9, chain.Hash{2}, chain.Hash{3}, 1, 7, unevenRotation(f), map[consensus.ID]bool{"\xff\x00": true}}
-	raw, err := want.bytes()
+	want := decisions.Tip{
+		Cluster: chain.Hash{1}, Height: 9, Value: chain.Hash{2}, State: chain.Hash{3}, Epoch: 1, Start: 7,
+		Rotation: unevenRotation(f), Accused: map[consensus.ID]bool{"\xff\x00": true},
+	}
+	raw, err := want.Encode()
 	require.NoError(f, err)
-	got, err := decodeTip(raw)
+	got, err := decisions.DecodeTip(raw)
 	require.NoError(f, err)
 	require.Equal(f, want, got)
 	f.Add(raw)
 	f.Fuzz(func(t *testing.T, raw []byte) {
-		if x, err := decodeTip(raw); err == nil {
-			require.Less(t, x.rotation.Next().Leader(), x.set().Len())
+		if x, err := decisions.DecodeTip(raw); err == nil {
+			require.Less(t, x.Rotation.Next().Leader(), x.Members().Len())
 		}
 	})
-}
-
-func TestLazyOperationsKeepTheirOrderAcrossBatches(t *testing.T) {
-	s, large := newLazyStore(store.NewMemory()), make([]byte, store.BatchBytesMax/2)
-	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		s.add(tx, []store.Op{{Key: []byte("a"), Value: large}, {Key: []byte("b"), Value: large}})
-		s.add(tx, []store.Op{{Key: []byte("a"), Delete: true}, {Key: []byte("c"), Delete: true}})
-		return nil
-	}))
-	b := new(store.Batch)
-	b.PutShared([]byte("c"), large)
-	require.NoError(t, writeDurably(t.Context(), s, b))
-	keys := ""
-	for e, err := range s.Scan(nil, nil) {
-		require.NoError(t, err)
-		keys += string(e.Key)
-	}
-	require.Equal(t, "bc", keys)
 }

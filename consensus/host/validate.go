@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,15 +9,36 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
 )
+
+// verdicts holds the open requests to validate a body. Each gets at most one answer, and a body is in the
+// journal before the rules hear that it is valid.
+type verdicts struct {
+	family   *family
+	app      *application
+	task     *appTask
+	bodies   *bodies.Set
+	log      *decisions.Log
+	evidence *evidencePool
+	rules    *rulesQueue
+	report   *reporter
+	replan   *planFlag
+
+	open         []*validation
+	retryAt      time.Time // of the first request that was put off
+	wantsDigests bool      // a request waits for one
+}
 
 // validation is an open request for a verdict.
 type validation struct {
 	Validate
-	fact      *heldFact // that waits for the verdict; see Admission.Checked
-	since     uint64    // the applied height when it came
+	fact      *gate.Fact // that waits for the verdict; see Admission.Checked
+	since     uint64     // the applied height when it came
 	notBefore time.Time
 	closed    bool
 }
@@ -24,102 +46,101 @@ type validation struct {
 // validationsMax bounds the open requests. Beyond it the oldest is dropped.
 const validationsMax = 1 << 14
 
-func (h *runner) requestValidation(v Validate, waiting *heldFact) {
-	if slices.ContainsFunc(h.validations, func(open *validation) bool { return open.Validate == v && open.fact == waiting && !open.closed }) {
+func (q *verdicts) request(v Validate, waiting *gate.Fact) {
+	if slices.ContainsFunc(q.open, func(open *validation) bool { return open.Validate == v && open.fact == waiting && !open.closed }) {
 		return
 	}
-	if len(h.validations) >= validationsMax {
-		h.validations = slices.Delete(h.validations, 0, 1)
+	if len(q.open) >= validationsMax {
+		q.open = slices.Delete(q.open, 0, 1)
 	}
-	h.validations, h.replan = append(h.validations, &validation{Validate: v, fact: waiting, since: h.tip.height}), true
+	q.open = append(q.open, &validation{Validate: v, fact: waiting, since: q.log.Height()})
+	q.replan.raise()
 }
 
-func (h *runner) planValidations(ctx context.Context) {
-	h.retryAt, h.wantsDigests = time.Time{}, false
+func (q *verdicts) retryDue(tx *stm.Tx) bool {
+	return !q.retryAt.IsZero() && env.Reached(tx, q.retryAt)
+}
+
+// plan answers, starts or closes the requests that are ready. Unless wanted is nil, it closes those for
+// other bodies.
+func (q *verdicts) plan(ctx context.Context, wanted map[chain.Hash]bool) {
+	q.retryAt, q.wantsDigests = time.Time{}, false
 	stuck := map[chain.Hash]bool{}
-	for _, v := range h.validations {
-		decided := v.Height != 0 && v.Height <= h.tip.height && !h.traits.Merges
-		if v.closed = v.closed || decided || h.tip.height-v.since >= patienceHeights; !v.closed {
-			if b, pending, outlook := h.locateRequest(v, stuck); outlook != positionWaits {
-				h.planValidation(ctx, v, b, pending, outlook)
+	for _, v := range q.open {
+		decided := v.Height != 0 && v.Height <= q.log.Height() && q.family.shape.chained()
+		unwanted := wanted != nil && !wanted[v.Body]
+		if v.closed = v.closed || decided || unwanted || q.log.Height()-v.since >= bodies.KeepHeights; !v.closed {
+			if b, pending, outlook := q.locateRequest(v, stuck); outlook != bodies.Waits {
+				q.planValidation(ctx, v, b, pending, outlook)
 			}
 		}
 	}
-	h.validations = slices.DeleteFunc(h.validations, func(v *validation) bool { return v.closed })
+	q.open = slices.DeleteFunc(q.open, func(v *validation) bool { return v.closed })
 }
 
 // locateRequest returns the body of a request and its ancestors. stuck collects the bodies on which
 // nothing can be validated in this plan, so that a long chain of requests takes linear time.
-func (h *runner) locateRequest(v *validation, stuck map[chain.Hash]bool) (b *body, pending []*body, o outlook) {
-	b, height := h.need(v.Body), v.Height
+func (q *verdicts) locateRequest(v *validation, stuck map[chain.Hash]bool) (b *bodies.Body, pending []*bodies.Body, o bodies.Outlook) {
+	b, height := q.bodies.Need(v.Body), v.Height
 	if height == 0 && b != nil && v.Parent != (chain.Hash{}) {
 		height = b.Height
 	}
-	if o = positionWaits; !stuck[v.Parent] || b != nil && b.valid {
-		pending, o = h.locate(height, v.Parent)
+	if o = bodies.Waits; !stuck[v.Parent] || b != nil && b.Valid() {
+		pending, o = q.bodies.Locate(height, v.Parent)
 	}
 	if b == nil {
-		o = positionWaits
+		o = bodies.Waits
 	}
 	truthful := b == nil || b.Parent == v.Parent && b.Height == height
-	if truthful && (o == positionWaits || !h.app.free()) && v.Body != h.tip.value && v.Body != (chain.Hash{}) && !h.traits.Merges {
+	if truthful && (o == bodies.Waits || !q.task.free()) && v.Body != q.log.Tip().Value && v.Body != (chain.Hash{}) && q.family.shape.chained() {
 		stuck[v.Body] = true
 	}
 	return b, pending, o
 }
 
-func (h *runner) planValidation(ctx context.Context, v *validation, b *body, pending []*body, outlook outlook) {
-	height, parent := h.positionAfter(pending)
+func (q *verdicts) planValidation(ctx context.Context, v *validation, b *bodies.Body, pending []*bodies.Body, outlook bodies.Outlook) {
+	height, parent := q.bodies.PositionAfter(pending)
+	origin, commitment := q.family.shape.checkOrigin(b, v.Validate), q.family.shape.checkCommitment(b)
 	switch {
-	case b.malformed != nil:
-		h.answer(ctx, v, b, b.malformed)
-	case b.decided && !h.traits.Merges && v.Height == 0:
+	case b.Malformed != nil:
+		q.answer(ctx, v, b, b.Malformed)
+	case b.Decided() && q.family.shape.chained() && v.Height == 0:
 		v.closed = true
-	case outlook == positionRuledOut:
-		h.answer(ctx, v, b, fmt.Errorf("the body does not extend decision %d", h.tip.height))
+	case outlook == bodies.RuledOut:
+		q.answer(ctx, v, b, fmt.Errorf("the body does not extend decision %d", q.log.Height()))
 	case b.Height != height || b.Parent != parent:
-		h.answer(ctx, v, b, fmt.Errorf("the body is at height %d on %v instead of %d on %v", b.Height, b.Parent, height, parent))
-	case (b.Token != v.Token || b.Author != authorOf(v.Token)) && h.family.isDAG():
-		h.answer(ctx, v, b, fmt.Errorf("the body has token %d and author %d instead of %d and %d", b.Token, b.Author, v.Token, authorOf(v.Token)))
-	case b.valid:
-		h.answer(ctx, v, b, nil)
-	case b.StateLag != 0 && !h.commitsToState():
-		h.answer(ctx, v, b, errors.New("the body commits to a state"))
-	case b.StateLag > 1 && !h.traits.Speculates: // only some replicas could check it, so their verdicts would differ
-		h.answer(ctx, v, b, fmt.Errorf("the body commits to a state %d heights back instead of 1", b.StateLag))
+		q.answer(ctx, v, b, fmt.Errorf("the body is at height %d on %v instead of %d on %v", b.Height, b.Parent, height, parent))
+	case origin != nil:
+		q.answer(ctx, v, b, origin)
+	case b.Valid():
+		q.answer(ctx, v, b, nil)
+	case commitment != nil: // only some replicas could check it, so their verdicts would differ
+		q.answer(ctx, v, b, commitment)
 	case b.StateLag != 0 && int(b.StateLag) <= len(pending): // its builder has applied more than this replica
-	case h.lacksDigest(b):
-		h.awaitDigest(b)
+	case q.log.Digests().Lacks(b):
+		q.wantsDigests = true
+		q.report.Waiting = cmp.Or(q.report.Waiting, fmt.Sprintf("members to confirm the state digest of height %d", b.Height-uint64(b.StateLag)))
 	case env.Now(ctx).Before(v.notBefore):
-		if h.retryAt.IsZero() || v.notBefore.Before(h.retryAt) {
-			h.retryAt = v.notBefore
+		if q.retryAt.IsZero() || v.notBefore.Before(q.retryAt) {
+			q.retryAt = v.notBefore
 		}
-	case h.app.free():
-		if state, known := h.stateFor(b); b.StateLag != 0 && (!known || state != b.State) {
-			h.answer(ctx, v, b, fmt.Errorf("the body commits to state %v, this replica has %v", b.State, state))
-		} else if err := h.checkEvidence(b, pending); err != nil {
-			h.answer(ctx, v, b, err)
+	case q.task.free():
+		if state, known := q.log.Digests().For(b); b.StateLag != 0 && (!known || state != b.State) {
+			q.answer(ctx, v, b, fmt.Errorf("the body commits to state %v, this replica has %v", b.State, state))
+		} else if err := q.evidence.checkEvidence(b, pending); err != nil {
+			q.answer(ctx, v, b, err)
 		} else {
-			h.startValidation(v, b, pending)
+			q.startValidation(v, b, pending)
 		}
 	}
 }
 
-// stateFor returns this replica's digest of the state that b commits to, if it still has it.
-func (h *runner) stateFor(b *body) (chain.Hash, bool) {
-	age := h.tip.height + uint64(b.StateLag) - b.Height
-	if b.StateLag == 0 || age >= uint64(len(h.states)) {
-		return chain.Hash{}, false
-	}
-	return h.states[len(h.states)-1-int(age)], true
-}
-
-func (h *runner) startValidation(v *validation, b *body, pending []*body) {
-	next := h.tip.height + 1
-	h.app.start("the application to validate a payload", func(ctx context.Context) (jobResult, error) {
-		verdict := h.judge(ctx, next, pending, b)
+func (q *verdicts) startValidation(v *validation, b *bodies.Body, pending []*bodies.Body) {
+	next := q.log.Height() + 1
+	q.task.start("the application to validate a payload", func(ctx context.Context) (jobResult, error) {
+		verdict := q.app.judge(ctx, next, pending, b)
 		if errors.Is(verdict, ErrLocal) {
-			return nil, fmt.Errorf("%s: validating height %d: %w", h.name, max(b.Height, next), verdict)
+			return nil, fmt.Errorf("%s: validating height %d: %w", q.family.name, max(b.Height, next), verdict)
 		}
 		return func(ctx context.Context) error {
 			if later := (*Later)(nil); errors.As(verdict, &later) {
@@ -127,37 +148,25 @@ func (h *runner) startValidation(v *validation, b *body, pending []*body) {
 				return nil
 			}
 			if verdict == nil { // a refusal is not remembered: it may depend on the clock
-				h.markValid(pending, b)
+				q.bodies.MarkValid(pending, b)
 			}
-			h.answer(ctx, v, b, verdict)
+			q.answer(ctx, v, b, verdict)
 			return nil
 		}, ctx.Err()
 	})
 }
 
-func (d *factDriver) judge(ctx context.Context, next uint64, pending []*body, b *body) error {
-	switch void := d.followsEpochEnd(pending); {
-	case b.Void != void || void && len(b.Payload) > 0:
-		return errors.New("a body must be an empty placeholder exactly if it follows the end of the epoch")
-	case void:
-		return nil
-	case d.traits.Speculates:
-		return d.config.App.(Speculator).ValidateOn(ctx, payloadsOf(pending), b.Payload)
-	}
-	return d.config.App.Validate(ctx, next, b.Payload)
-}
-
-func (h *runner) answer(ctx context.Context, v *validation, b *body, verdict error) {
+func (q *verdicts) answer(ctx context.Context, v *validation, b *bodies.Body, verdict error) {
 	v.closed = true
-	event := b.event(EventValidated)
+	event := bodyEvent(EventValidated, b)
 	event.Err = verdict
-	h.emit(ctx, event)
+	q.report.emit(ctx, event)
 	if v.fact == nil {
-		h.post(rule.Host, Validated{v.Token, v.Body, verdict == nil, h.batchBytes(b)})
+		q.rules.post(Validated{v.Token, v.Body, verdict == nil, q.family.shape.reportedBytes(b)})
 		return
 	}
-	h.storeBody(h.addBody(b)) // even an invalid one is needed to replay the fact
-	f := v.fact.Fact
-	f.Value = v.fact.kind.checked(f.Value, verdict == nil)
-	h.post(rule.Host, v.fact.kind.toRules(f))
+	q.bodies.Store(b) // even an invalid one is needed to replay the fact
+	f, kind := v.fact.Fact, q.family.kinds[v.fact.Pool]
+	f.Value = kind.checked(f.Value, verdict == nil)
+	q.rules.post(kind.toRules(f))
 }

@@ -7,7 +7,10 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/consensus/rule"
 )
 
 // Validators are the members of an epoch. The first epoch has number 0 and begins at height 1.
@@ -78,47 +81,37 @@ func (v *Verifier) Decision(by Validators, decision []byte) (Proven, error) {
 	if err != nil {
 		return Proven{}, err
 	}
-	for _, b := range d.bodies {
-		if b.malformed != nil {
-			return Proven{}, b.malformed
+	for _, b := range d.Decoded {
+		if b.Malformed != nil {
+			return Proven{}, b.Malformed
 		}
 	}
-	return Proven{d.Height, payloadsOf(d.bodies)}, nil
+	return Proven{d.Height, bodies.Payloads(d.Decoded)}, nil
 }
 
 // Evidence returns nil if e proves an offence, and otherwise consensus.ErrEvidence.
 func (v *Verifier) Evidence(e Evidence) error { return v.family.verifyEvidence(e, v.verify) }
 
-// decision is a decoded decision.
-type decision struct {
-	wire.Decision
-	raw     []byte
-	bodies  []*body
-	learned bool
+func validatorsOf(t decisions.Tip) Validators { return Validators{t.Epoch, t.Start, t.Members()} }
+
+func decideOf(d *decisions.Decision) Decide {
+	return Decide{Height: d.Height, Bodies: d.BodyHashes(), Proof: d.Proof}
 }
 
-func (d *decision) decide() Decide {
-	x := Decide{Height: d.Height, Proof: d.Proof}
-	for _, b := range d.bodies {
-		x.Bodies = append(x.Bodies, b.hash)
-	}
-	return x
-}
-
-func (p *family) decodeDecision(raw []byte) (*decision, error) {
-	if len(raw) > decisionBytesMax {
-		return nil, fmt.Errorf("%w: decision of %d bytes, limit is %d", ErrRefused, len(raw), decisionBytesMax)
+func (p *family) decodeDecision(raw []byte) (*decisions.Decision, error) {
+	if len(raw) > decisions.BytesMax {
+		return nil, fmt.Errorf("%w: decision of %d bytes, limit is %d", ErrRefused, len(raw), decisions.BytesMax)
 	}
 	w, err := p.Format.DecodeDecision(raw)
 	if err != nil {
-		return nil, malformed(err)
+		return nil, wire.Malformed(err)
 	}
-	if len(w.Bodies) != 1 && !p.traits.Merges {
+	if !p.shape.decides(len(w.Bodies)) {
 		return nil, fmt.Errorf("%w: decision %d has %d bodies instead of one", ErrMessage, w.Height, len(w.Bodies))
 	}
-	d := &decision{Decision: w, raw: raw}
+	d := &decisions.Decision{Decision: w, Raw: raw}
 	for i, b := range w.Bodies {
-		d.bodies = append(d.bodies, p.decodeBody(w.Hashes[i], b))
+		d.Decoded = append(d.Decoded, bodies.Decode(p.Format, w.Hashes[i], b))
 	}
 	return d, nil
 }
@@ -127,7 +120,7 @@ func (p *family) decodeDecision(raw []byte) (*decision, error) {
 const certificateBatch = 256
 
 // verifyDecision checks the signatures last, and only if they would suffice.
-func (p *family) verifyDecision(by Validators, d *decision, verify consensus.Verifier) error {
+func (p *family) verifyDecision(by Validators, d *decisions.Decision, verify consensus.Verifier) error {
 	switch {
 	case p.proves == nil:
 		return fmt.Errorf("%w: %s", ErrUnprovable, p.name)
@@ -135,7 +128,7 @@ func (p *family) verifyDecision(by Validators, d *decision, verify consensus.Ver
 		return fmt.Errorf("%w: a verifier of %s needs WithKeys", ErrConfig, p.name)
 	case d.Epoch != by.Epoch || d.Height < by.First:
 		return fmt.Errorf("%w: decision %d is of epoch %d instead of %d, which begins at %d", ErrRefused, d.Height, d.Epoch, by.Epoch, by.First)
-	case slices.ContainsFunc(d.bodies, func(b *body) bool { return b.Void }):
+	case slices.ContainsFunc(d.Decoded, func(b *bodies.Body) bool { return b.Void }):
 		return fmt.Errorf("%w: decision %d follows the end of epoch %d", ErrRefused, d.Height, d.Epoch)
 	}
 	claims, seen := make([]consensus.Claim, len(d.Facts)), map[[2]string]bool{}
@@ -167,9 +160,9 @@ func (p *family) verifyDecision(by Validators, d *decision, verify consensus.Ver
 
 // provingFacts calls Family.VerifyDecision and returns the facts that it has read. Since it is pure,
 // it gives the same result for those alone.
-func (p *family) provingFacts(by Validators, d *decision) ([]wire.Fact, error) {
+func (p *family) provingFacts(by Validators, d *decisions.Decision) ([]wire.Fact, error) {
 	c := Certificate{by.Members, p.kinds, d.Facts, make([]bool, len(d.Facts))}
-	if err := p.proves(p.epochOf(by), d.decide(), c); err != nil || !slices.Contains(c.read, false) {
+	if err := p.proves(p.epochOf(by), decideOf(d), c); err != nil || !slices.Contains(c.read, false) {
 		return d.Facts, err
 	}
 	var facts []wire.Fact
@@ -187,5 +180,5 @@ func (p *family) claim(author consensus.ID, f wire.Fact) consensus.Claim {
 
 func (p *family) epochOf(v Validators) Epoch {
 	seed := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(p.cluster[:], v.Epoch), v.First)
-	return Epoch{Number: v.Epoch, First: v.First, Members: v.Members, Seed: chain.HashOf(seed), Keys: p.keys, Self: observerOf(v.Members)}
+	return Epoch{Number: v.Epoch, First: v.First, Members: v.Members, Seed: chain.HashOf(seed), Keys: p.keys, Self: rule.Peer(v.Members.Len())}
 }

@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/synodkit/synod/stm"
@@ -12,6 +13,7 @@ import (
 // Traits.Ticks members take turns, so one is missing if it has been silent for Limits.Rounds slots.
 func (d *factDriver) status(tx *stm.Tx) Status {
 	s, set := d.gossip.progress.Get(tx), d.members(tx)
+	s.Waiting = cmp.Or(d.exchange.waiting.Get(tx), s.Waiting)
 	if s.Height = d.height(tx); set == nil {
 		return s
 	}
@@ -21,18 +23,18 @@ func (d *factDriver) status(tx *stm.Tx) Status {
 	}
 	awaited, active := "", make([]bool, set.Len())
 	for _, f := range d.gossip.facts.Get(tx) {
-		if d.traits.Ticks && f.view.Round+uint64(d.config.Limits.Rounds) >= s.Round {
+		if d.traits.Ticks && f.View.Round+uint64(d.config.Limits.Rounds) >= s.Round {
 			active[f.Author] = true
 		}
-		if f.view.Round != s.Round {
+		if f.View.Round != s.Round {
 			continue
 		}
 		m := &s.Members[f.Author]
-		if !d.traits.Merges || !slices.Contains(m.Votes, f.step()) { // in a DAG it votes on each vertex
-			m.Votes = append(m.Votes, f.step())
+		if d.family.shape.chained() || !slices.Contains(m.Votes, f.Step()) { // in a DAG it votes on each vertex
+			m.Votes = append(m.Votes, f.Step())
 		}
-		if m.ID == d.config.Self && len(f.signed.Bodies) == 0 && f.signed.To == "" {
-			awaited = f.step()
+		if m.ID == d.config.Self && len(f.Signed.Bodies) == 0 && f.Signed.To == "" {
+			awaited = f.Step()
 		}
 	}
 	if s.Idle || len(d.family.kinds) == 0 {

@@ -153,7 +153,7 @@ func TestSnapshotsOfAnySize(t *testing.T) {
 			r.NoError(r.ended())
 			r.True(bytes.Equal(r.app.state, r.app.restored), size)
 		}
-		r.Zero(r.keys(keyPart))
+		r.Equal(1, r.keys(keyChunk))
 	})
 }
 

@@ -39,7 +39,7 @@ const (
 	keyGenesis  = "tendermint/genesis"
 	keyDecision = "tendermint/decision/"
 	keyJournal  = "tendermint/journal/"
-	keyPart     = "tendermint/part/"
+	keyChunk    = "tendermint/local/c"
 
 	partBytes = 4 << 20
 	recentMax = 8

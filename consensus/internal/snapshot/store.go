@@ -21,6 +21,7 @@ import (
 type Store struct {
 	store   store.Store
 	prefix  string
+	found   int
 	records *stm.Var[[]record] // by ascending serial; replaced, never changed
 	serial  *stm.Var[uint64]   // the last one used
 	wanted  *stm.Var[uint64]
@@ -80,8 +81,12 @@ func Open(st store.Store, prefix string) (*Store, error) {
 		r.id = r.ID()
 	}
 	s.records, s.serial = stm.NewVar(records).Label("snapshots"), stm.NewVar(last)
+	s.found = len(records)
 	return s, nil
 }
+
+// Found returns how many snapshots, complete or not, Open has found.
+func (s *Store) Found() int { return s.found }
 
 func (s *Store) key(kind byte, numbers ...uint64) []byte {
 	key := append([]byte(s.prefix), kind)

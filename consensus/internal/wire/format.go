@@ -1,6 +1,8 @@
 package wire
 
 import (
+	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"time"
@@ -133,4 +135,15 @@ func CodecOf[T any](plan *canon.Plan) Codec {
 			return v, rest, ok
 		},
 	}
+}
+
+// ErrMessage is host.ErrMessage.
+var ErrMessage = errors.New("consensus: malformed message")
+
+// Malformed makes an error of a Format match ErrMessage.
+func Malformed(err error) error {
+	if errors.Is(err, ErrMessage) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", ErrMessage, err)
 }

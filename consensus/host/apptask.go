@@ -3,12 +3,11 @@ package host
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"github.com/synodkit/synod/stm"
 )
 
-// job runs on the application's task. It must not touch the runner's state, and leaves that to its
+// job runs on the application's task. It must not touch the components' state, and leaves that to its
 // result, which runs on the host's task.
 type (
 	job       func(ctx context.Context) (jobResult, error)
@@ -25,8 +24,8 @@ type appTask struct {
 	staged job    // until the next flush
 }
 
-func newAppTask(name string) appTask {
-	return appTask{job: stm.NewVar[job](nil).Label(name + " job"), result: stm.NewVar[jobResult](nil).Label(name + " job result")}
+func newAppTask(name string) *appTask {
+	return &appTask{job: stm.NewVar[job](nil).Label(name + " job"), result: stm.NewVar[jobResult](nil).Label(name + " job result")}
 }
 
 func (a *appTask) run(ctx context.Context) error {
@@ -55,6 +54,7 @@ func (a *appTask) run(ctx context.Context) error {
 
 func (a *appTask) free() bool { return a.busy == "" }
 
+// start stages a job. The task must be free.
 func (a *appTask) start(what string, j job) { a.busy, a.staged = what, j }
 
 func (a *appTask) publish(tx *stm.Tx) {
@@ -71,41 +71,22 @@ func (a *appTask) takeResult(tx *stm.Tx) jobResult {
 	return result
 }
 
-// plan goes through the open requests by priority. It gives the application the first job that is
-// ready, lists the bodies that are missing, and drops those that nothing needs.
-func (h *runner) plan(ctx context.Context) error {
-	if !h.replan {
-		return nil
-	}
-	h.replan, h.missing, h.status.Waiting = false, nil, ""
-	clear(h.needed)
-	planSnapshot := h.planSnapshot
-	if h.streams != nil {
-		planSnapshot = h.planStream
-	}
-	if err := planSnapshot(ctx); err != nil {
-		return err
-	}
-	if err := h.planApply(ctx); err != nil {
-		return err
-	}
-	h.planBuild()
-	fetched := h.proposals
-	if h.family.isDAG() {
-		h.planBatches()
-		fetched = nil
-	}
-	h.planValidations(ctx)
-	h.planPrefer(ctx)
-	for _, f := range fetched {
-		for _, hash := range f.signed.Bodies {
-			h.need(hash)
-		}
-	}
-	h.feeds.incomplete = slices.DeleteFunc(h.feeds.incomplete, h.relayWhole)
-	h.dropBodies(ctx, h.useless)
-	if !h.app.free() {
-		h.status.Waiting = h.app.busy
-	}
-	return nil
+func (a *appTask) published() { a.staged = nil }
+
+// finish frees the task, and acts on the result of its job.
+func (a *appTask) finish(ctx context.Context, result jobResult) error {
+	a.busy = ""
+	return result(ctx)
+}
+
+func noResult(context.Context) error { return nil }
+
+// planFlag is raised by a component when an open request may have become ready or useless.
+type planFlag struct{ raised bool }
+
+func (f *planFlag) raise() { f.raised = true }
+
+func (f *planFlag) take() (raised bool) {
+	raised, f.raised = f.raised, false
+	return raised
 }

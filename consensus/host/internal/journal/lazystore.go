@@ -1,4 +1,4 @@
-package host
+package journal
 
 import (
 	"context"
@@ -62,7 +62,9 @@ func (s lazyStore) Apply(ctx context.Context, b *store.Batch, d store.Durability
 	if list == nil {
 		return s.Store.Apply(ctx, b, d)
 	}
-	defer func() { _ = setVar(env.WithoutCancel(ctx), s.writing, false) }() // never waits, so it cannot fail
+	defer func() { // never waits, so it cannot fail
+		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { s.writing.Set(tx, false); return nil })
+	}()
 	return s.applyAfter(ctx, list, b, d)
 }
 

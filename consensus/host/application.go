@@ -1,0 +1,141 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+)
+
+// application is a consensus.App with the extensions that its protocol uses. The others are nil.
+type application struct {
+	consensus.App
+	speculator  Speculator
+	merger      AuthorMerger
+	producer    Producer
+	pool        RequestPool
+	archive     Archive
+	follower    HeadFollower
+	ender       EpochEnder
+	persistent  Persistent
+	snapshotter Snapshotter
+	proof       func(*decisions.Decision) []byte
+}
+
+// newApplication returns ErrConfig if app lacks an extension that the protocol needs.
+func newApplication(p *family, app consensus.App) (*application, error) {
+	a := &application{App: app, proof: p.shape.proof}
+	a.follower, _ = app.(HeadFollower)
+	a.ender, _ = app.(EpochEnder)
+	a.persistent, _ = app.(Persistent)
+	a.snapshotter, _ = app.(Snapshotter)
+	if p.WholeProof {
+		a.proof = func(d *decisions.Decision) []byte { return d.Raw }
+	}
+	if p.traits.TimesRequests {
+		a.pool, _ = app.(RequestPool)
+	}
+	if p.traits.Speculates {
+		if a.speculator, _ = app.(Speculator); a.speculator == nil {
+			return nil, fmt.Errorf("%w: %s needs an App that is a host.Speculator, and %T is none", ErrConfig, p.name, app)
+		}
+	}
+	if !p.traits.Merges {
+		a.archive, _ = app.(Archive)
+	} else if a.merger = mergerOf(app); a.merger == nil {
+		return nil, fmt.Errorf("%w: %s needs an App that is a host.Merger, and %T is none", ErrConfig, p.name, app)
+	}
+	if p.traits.Gadget {
+		if a.producer, _ = app.(Producer); a.producer == nil {
+			return nil, fmt.Errorf("%w: %s is a finality gadget and needs an App that is a host.Producer, and %T is none", ErrConfig, p.name, app)
+		}
+	}
+	return a, nil
+}
+
+func mergerOf(app consensus.App) AuthorMerger {
+	switch m := app.(type) {
+	case AuthorMerger:
+		return m
+	case Merger:
+		return anonymousMerger{m}
+	}
+	return nil
+}
+
+type anonymousMerger struct{ Merger }
+
+func (m anonymousMerger) MergeByAuthor(ctx context.Context, batches [][]byte, _ []int) ([]byte, error) {
+	return m.Merge(ctx, batches)
+}
+
+func (a *application) followsEpochEnd(pending []*bodies.Body) bool {
+	if a.ender == nil || len(pending) == 0 {
+		return false
+	}
+	parent := pending[len(pending)-1]
+	return parent.Void || a.ender.EndsEpoch(parent.Payload)
+}
+
+func (a *application) prepare(ctx context.Context, next uint64, pending []*bodies.Body, room int) (payload []byte, err error) {
+	if a.speculator != nil {
+		payload, err = a.speculator.PrepareOn(ctx, bodies.Payloads(pending), room)
+	} else {
+		payload, err = a.Prepare(ctx, next, room)
+	}
+	if err == nil && len(payload) > room {
+		err = fmt.Errorf("%w: App.Prepare returned %d bytes, limit is %d", ErrConfig, len(payload), room)
+	}
+	return payload, err
+}
+
+func (a *application) judge(ctx context.Context, next uint64, pending []*bodies.Body, b *bodies.Body) error {
+	switch void := a.followsEpochEnd(pending); {
+	case b.Void != void || void && len(b.Payload) > 0:
+		return errors.New("a body must be an empty placeholder exactly if it follows the end of the epoch")
+	case void:
+		return nil
+	case a.speculator != nil:
+		return a.speculator.ValidateOn(ctx, bodies.Payloads(pending), b.Payload)
+	}
+	return a.Validate(ctx, next, b.Payload)
+}
+
+// apply gives the application the decision after t, and returns the new tip.
+func (a *application) apply(ctx context.Context, t decisions.Tip, d *decisions.Decision, faulty []consensus.Member) (decisions.Tip, error) {
+	payload, err := a.payloadOf(ctx, d)
+	if err != nil {
+		return t, err
+	}
+	outcome, err := a.Apply(ctx, consensus.Decided{Height: d.Height, Payload: payload, Proof: a.proof(d), Faulty: slices.Clone(faulty)})
+	if err != nil {
+		return t, err
+	}
+	return tipAfter(t, d, faulty, outcome)
+}
+
+func (a *application) payloadOf(ctx context.Context, d *decisions.Decision) ([]byte, error) {
+	if a.merger == nil {
+		return d.Decoded[0].Payload, nil
+	}
+	authors := make([]int, len(d.Decoded))
+	for i, b := range d.Decoded {
+		authors[i] = b.Author
+	}
+	return a.merger.MergeByAuthor(ctx, bodies.Payloads(d.Decoded), authors)
+}
+
+func tipAfter(t decisions.Tip, d *decisions.Decision, faulty []consensus.Member, outcome consensus.Outcome) (decisions.Tip, error) {
+	next, err := validatorsOf(t).After(d.Height, outcome.Members)
+	if err != nil {
+		return t, err
+	}
+	if next.Epoch == t.Epoch {
+		return t.After(d, faulty, outcome.State, nil), nil
+	}
+	return t.After(d, faulty, outcome.State, next.Members), nil
+}

@@ -1,0 +1,122 @@
+package decisions
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"maps"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/internal/hostrecord"
+	"github.com/synodkit/synod/store"
+)
+
+// Tip is the end of the applied decisions, and who decides next. It is immutable.
+type Tip struct {
+	Cluster  chain.Hash
+	Height   uint64
+	Value    chain.Hash // the last decided body
+	State    chain.Hash // the hash of the application's digest
+	Epoch    uint64
+	Start    uint64                // the epoch's first height
+	Rotation consensus.Rotation    // at the next height
+	Accused  map[consensus.ID]bool // in this epoch
+}
+
+// FirstTip returns the tip before the first height.
+func FirstTip(cluster chain.Hash, members *consensus.Set) Tip {
+	return Tip{Cluster: cluster, Start: 1, Rotation: members.Rotation()}
+}
+
+// Members returns the members that make the next decision. It is nil for the zero Tip.
+func (t Tip) Members() *consensus.Set { return t.Rotation.Set() }
+
+// Base returns what undecided bodies build on.
+func (t Tip) Base() bodies.Base {
+	return bodies.Base{Height: t.Height, Body: t.Value, Epoch: t.Epoch, Start: t.Start}
+}
+
+// After returns the tip once d has led to a state. Unless successors is nil, they begin an epoch.
+func (t Tip) After(d *Decision, faulty []consensus.Member, state []byte, successors *consensus.Set) Tip {
+	t.Height, t.State = d.Height, chain.HashOf(state)
+	if n := len(d.Decoded); n > 0 {
+		t.Value = d.Decoded[n-1].Hash
+	}
+	if successors != nil {
+		t.Epoch, t.Start, t.Rotation, t.Accused = t.Epoch+1, d.Height+1, t.Rotation.Change(successors), nil
+		return t
+	}
+	if t.Rotation = t.Rotation.Next(); len(faulty) > 0 {
+		t.Accused = maps.Collect(maps.All(t.Accused))
+		for _, m := range faulty {
+			t.Accused[m.ID] = true
+		}
+	}
+	return t
+}
+
+// Encode returns the stored form.
+func (t Tip) Encode() ([]byte, error) {
+	r := hostrecord.Tip{
+		Version: hostrecord.TipVersion, Cluster: t.Cluster[:], Height: t.Height, Value: t.Value[:], State: t.State[:],
+		Epoch: t.Epoch, Start: t.Start, Priorities: t.Rotation.Priorities(), Leader: t.Rotation.Leader(),
+	}
+	for _, m := range t.Members().Members() {
+		id := hex.EncodeToString([]byte(m.ID))
+		r.IDs, r.Weights = append(r.IDs, id), append(r.Weights, uint64(m.Weight))
+		if t.Accused[m.ID] {
+			r.Accused = append(r.Accused, id)
+		}
+	}
+	return chain.Marshal(r)
+}
+
+// DecodeTip reads a result of Encode.
+func DecodeTip(raw []byte) (t Tip, err error) {
+	var r hostrecord.Tip
+	if err := chain.Unmarshal(raw, &r); err != nil {
+		return t, err
+	}
+	members, err := r.Members()
+	if err != nil {
+		return t, fmt.Errorf("%w: stored tip: %w", wire.ErrMessage, err)
+	}
+	if len(r.Cluster) != len(t.Cluster) || len(r.Value) != len(t.Value) || len(r.State) != len(t.State) {
+		return t, fmt.Errorf("%w: stored tip with a field of the wrong length", wire.ErrMessage)
+	}
+	t = Tip{
+		Cluster: chain.Hash(r.Cluster), Height: r.Height, Value: chain.Hash(r.Value), State: chain.Hash(r.State),
+		Epoch: r.Epoch, Start: r.Start, Accused: map[consensus.ID]bool{},
+	}
+	for _, text := range r.Accused {
+		id, err := hex.DecodeString(text)
+		if err != nil {
+			return Tip{}, fmt.Errorf("%w: stored tip: %w", wire.ErrMessage, err)
+		}
+		t.Accused[consensus.ID(id)] = true
+	}
+	set, err := consensus.NewSet(members...)
+	if err != nil {
+		return Tip{}, err
+	}
+	var ok bool
+	if t.Rotation, ok = set.Resume(r.Priorities, r.Leader); !ok {
+		return Tip{}, fmt.Errorf("%w: stored tip with an impossible rotation", wire.ErrMessage)
+	}
+	return t, nil
+}
+
+// ReadTip reads the record under a key.
+func ReadTip(st store.Store, key []byte) (t Tip, found bool, err error) {
+	raw, err := st.Get(key)
+	if errors.Is(err, store.ErrNotFound) {
+		return t, false, nil
+	}
+	if err == nil {
+		t, err = DecodeTip(raw)
+	}
+	return t, err == nil, err
+}

@@ -1,0 +1,227 @@
+package host
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+)
+
+// fromPeers handles the input of peers, and verifies the signatures of all its facts together.
+func (h *runner) fromPeers(ctx context.Context, ins []inbox.Input) error {
+	h.screener.begin(len(ins))
+	for _, in := range ins {
+		switch in.Kind {
+		case inbox.Fact:
+			h.screener.add(ctx, in, h.decider.decided())
+		case inbox.Decision:
+			if err := h.decider.learn(ctx, in); err != nil {
+				return err
+			}
+		case inbox.Direct:
+			h.direct.receive(ctx, in)
+		}
+	}
+	admitted, err := h.screener.finish(ctx, h.facts.admit)
+	if err != nil {
+		return err
+	}
+	h.facts.record(admitted)
+	for _, in := range ins {
+		if in.Kind == inbox.Body { // after the facts that name them
+			h.screener.offerBody(in.Raw, in.Hash)
+		}
+	}
+	return nil
+}
+
+// fromRules handles a message of the rules.
+func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
+	if m.To != rule.Host {
+		for i, k := range h.family.kinds {
+			if f, ok := k.fromRules(m.Body); ok {
+				f.Pool, f.Epoch = i, h.epoch.Number
+				return h.facts.send(ctx, h.family.describeFact(f), m.To)
+			}
+		}
+		return h.direct.send(m)
+	}
+	switch x := m.Body.(type) {
+	case rulesStarted:
+		h.started = true
+		return h.facts.replay(ctx)
+	case outputMark:
+		h.pacer.takeMark()
+	case poolFloors:
+		h.setFloors(x)
+	case Entered:
+		return h.enter(ctx, x)
+	case Build:
+		h.proposer.requestBuild(x)
+		h.replan.raise()
+	case Validate:
+		h.verdicts.request(x, nil)
+	case Prefer:
+		h.proposer.requestPrefer(x)
+		h.replan.raise()
+	case Decide:
+		return h.decider.decide(x)
+	}
+	return nil
+}
+
+func (h *runner) setFloors(floors poolFloors) {
+	h.gate.SetFloors(floors)
+	h.journal.Forget(h.gate.Outdated)
+	h.replan.raise()
+}
+
+func (h *runner) enter(ctx context.Context, e Entered) error {
+	switch applied := h.log.Height(); {
+	case e.Height != 0 && e.Height <= applied:
+		return nil
+	case e.Height > applied+1 && h.started:
+		return fmt.Errorf("%w: %s entered height %d before height %d was applied", rule.ErrBroken, h.family.name, e.Height, e.Height-1)
+	case e.Height > applied+1: // the store has the rules' state, but not the decisions before it
+		return h.guard.refuseToVote(ctx, e.Height)
+	}
+	if e.Leader < 0 || e.Leader >= h.epoch.Members.Len() {
+		e.Leader = -1
+	}
+	now := env.Now(ctx)
+	was := h.pacer.enter(e, now)
+	if h.report.entered(e); was.Idle && !e.Idle {
+		h.report.Since = now
+		h.stall.reset(now)
+	}
+	if h.gate.Reach(gate.View(e.View)); e.View == was.View {
+		return nil
+	}
+	h.epoch.Entered = e.View
+	h.gate.Reconsider() // see ErrNotYet
+	if e.Round > 0 && h.requests != nil {
+		h.requests.restart(ctx)
+		h.pacer.setOverdue(false)
+	}
+	h.report.newRound(ctx)
+	return nil
+}
+
+func (h *runner) mayRepeat() bool {
+	return len(h.gate.Held()) > 0 || h.backlog.Facts.Overflowed() || h.gate.CatchingUp() || h.family.proves == nil
+}
+
+// repeat acts on an expiry of the stallTimer.
+func (h *runner) repeat(ctx context.Context) {
+	if !h.pacer.entered.Idle {
+		h.report.emit(ctx, Event{Kind: EventStalled})
+		if h.snapshots.stalled(h.stall.count) {
+			h.replan.raise()
+		}
+	}
+	h.gate.SetCatchingUp(h.decider.decided())
+	h.backlog.DropOverflowed()
+	h.direct.askMembers()
+	h.relay.Repeat(h.stall.count)
+}
+
+// plan goes through the open requests by priority. It gives the application the first job that is
+// ready, lists the bodies that are missing, and drops those that nothing needs.
+func (h *runner) plan(ctx context.Context) error {
+	if !h.replan.take() {
+		return nil
+	}
+	h.report.Waiting = ""
+	h.bodies.Unmark()
+	if err := h.snapshots.plan(ctx); err != nil {
+		return err
+	}
+	if err := h.planApply(ctx); err != nil {
+		return err
+	}
+	h.proposer.planBuild()
+	fetched, wanted := h.family.shape.retain(h.gate.Proposals(), h.bodies, h.guard.member)
+	h.verdicts.plan(ctx, wanted)
+	h.proposer.planPrefer(ctx)
+	for _, f := range fetched {
+		needBodies(h.bodies, f.Signed.Bodies)
+	}
+	h.relay.SendCompleted()
+	h.report.discarded(ctx, h.bodies.Sweep())
+	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting)
+	return nil
+}
+
+func (h *runner) planApply(ctx context.Context) error {
+	d, err := h.decider.plan()
+	if d == nil {
+		return err
+	}
+	if h.gate.SetCatchingUp(true); !h.task.free() {
+		return nil
+	}
+	before := h.log.Tip()
+	faulty := h.family.faulty(before, d, h.report.verify)
+	if err := h.decider.checkFit(d); err != nil {
+		return err
+	}
+	if err := h.log.Append(ctx, d); err != nil {
+		return err
+	}
+	h.evidence.reportDecidedOffences(ctx, d)
+	h.task.start("the application to apply a decision", func(ctx context.Context) (jobResult, error) {
+		after, err := h.app.apply(ctx, before, d, faulty)
+		return func(ctx context.Context) error { return h.advance(ctx, d, after) }, err
+	})
+	return nil
+}
+
+// advance moves on from a decision that the application has applied.
+func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decisions.Tip) error {
+	for _, b := range d.Decoded {
+		h.bodies.MarkDecided(b)
+	}
+	h.report.decided(ctx, d)
+	h.snapshots.leave(h.log.Tip())
+	if err := h.log.Advance(ctx, d, after); err != nil {
+		return err
+	}
+	own := h.decider.applied()
+	h.pacer.applied()
+	h.logChanged, h.report.Since = true, env.Now(ctx)
+	if d.Learned {
+		h.direct.askMembers()
+	}
+	h.relay.Cut()
+	h.backlog.ReleaseDecisions(d.Height + 1)
+	if after.Epoch != h.epoch.Number || !h.epoch.Voting() && h.guard.mayVote() {
+		h.end(ctx)
+		return nil
+	}
+	h.epoch.Applied, h.epoch.Rotation, h.epoch.LastProof = after.Height, after.Rotation, string(d.Proof)
+	h.bodies.Advance(after.Base())
+	h.gate.Advance(after.Height)
+	h.journal.Forget(h.gate.Outdated)
+	h.gate.SetCatchingUp(!own || h.decider.waiting())
+	h.stall.reset(env.Now(ctx))
+	if !own {
+		h.facts.postLearned(ctx, d)
+	}
+	h.rules.post(Applied{Height: d.Height})
+	return nil
+}
+
+// end discards all that is undecided.
+func (h *runner) end(ctx context.Context) {
+	h.over = true
+	h.rules.drop(h.rules.len())
+	h.gate.Clear()
+	h.report.endEpoch()
+	h.report.discarded(ctx, h.bodies.Reset(h.log.Tip().Base()))
+	h.journal.Forget(func(*gate.Fact) bool { return true })
+}
