@@ -39,8 +39,8 @@ type Usage struct {
 	HeldBytes     int           // room for what the peer may send next, as the session had it at its last read: at least half of its buffer
 }
 
-// Accounts are those of all peers.
-type Accounts struct {
+// accounts implements [Accounts], which documents the exported methods.
+type accounts struct {
 	cfg      Config
 	sessions *stm.Var[persist.Trie[uint64, *Usage]] // the open ones
 	loads    *stm.Var[persist.Trie[p2p.PeerID, load]]
@@ -72,8 +72,7 @@ func (l load) above(level float64) time.Duration {
 	return min(time.Duration(math.Log2(l.level/level)*float64(halfLife)), waitMax)
 }
 
-// New makes empty accounts.
-func New(cfg Config) *Accounts {
+func newAccounts(cfg Config) *accounts {
 	if cfg.BytesPerSecond <= 0 {
 		cfg.BytesPerSecond = 64 << 20
 	}
@@ -83,7 +82,7 @@ func New(cfg Config) *Accounts {
 	if cfg.Greedy == nil {
 		cfg.Greedy = func(context.Context, p2p.PeerID) {}
 	}
-	return &Accounts{
+	return &accounts{
 		cfg:      cfg,
 		sessions: stm.NewVar(persist.Trie[uint64, *Usage]{}).Label("account.sessions"),
 		loads:    stm.NewVar(persist.Trie[p2p.PeerID, load]{}).Label("account.loads"),
@@ -91,8 +90,7 @@ func New(cfg Config) *Accounts {
 	}
 }
 
-// Sessions are the open sessions with what they have cost, by peer and protocol.
-func (a *Accounts) Sessions(tx *stm.Tx) (out []Usage) {
+func (a *accounts) Sessions(tx *stm.Tx) (out []Usage) {
 	for _, u := range a.sessions.Get(tx).All() {
 		out = append(out, *u)
 	}
@@ -102,19 +100,18 @@ func (a *Accounts) Sessions(tx *stm.Tx) (out []Usage) {
 	return out
 }
 
-// Load is what a peer takes, as a part of what the node can take.
-func (a *Accounts) Load(tx *stm.Tx, peer p2p.PeerID) float64 {
+func (a *accounts) Load(tx *stm.Tx, peer p2p.PeerID) float64 {
 	l, _ := a.loads.Get(tx).Get(peer)
 	return l.now(env.Time(tx)).level
 }
 
 // weight is the load that some cost adds: the larger of its shares.
-func (a *Accounts) weight(c cost) float64 {
+func (a *accounts) weight(c cost) float64 {
 	return max(float64(c.read+c.written)/float64(a.cfg.BytesPerSecond), c.handling.Seconds()/a.cfg.Handling)
 }
 
 // post adds what a session has cost since it last told. If it holds the peer up, it gives how long that must now wait.
-func (a *Accounts) post(ctx context.Context, id uint64, more cost, holds bool) (wait time.Duration) {
+func (a *accounts) post(ctx context.Context, id uint64, more cost, holds bool) (wait time.Duration) {
 	var peer p2p.PeerID
 	greedy, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: it never waits
 		all := a.sessions.Get(tx)
@@ -147,7 +144,7 @@ func (a *Accounts) post(ctx context.Context, id uint64, more cost, holds bool) (
 }
 
 // hold is how long a peer must wait now, which is noted.
-func (a *Accounts) hold(tx *stm.Tx, peer p2p.PeerID) (wait time.Duration) {
+func (a *accounts) hold(tx *stm.Tx, peer p2p.PeerID) (wait time.Duration) {
 	l, _ := a.loads.Get(tx).Get(peer)
 	if wait = l.now(env.Time(tx)).above(a.level(tx)); wait > 0 {
 		l.waited += wait
@@ -157,7 +154,7 @@ func (a *Accounts) hold(tx *stm.Tx, peer p2p.PeerID) (wait time.Duration) {
 }
 
 // charge brings all loads up to date and adds to one. A peer that has cost nothing for long is forgotten.
-func (a *Accounts) charge(tx *stm.Tx, peer p2p.PeerID, weight float64) {
+func (a *accounts) charge(tx *stm.Tx, peer p2p.PeerID, weight float64) {
 	const nothing = 1e-6
 	now, loads := env.Time(tx), a.loads.Get(tx)
 	for id, l := range a.loads.Get(tx).All() {
@@ -172,7 +169,7 @@ func (a *Accounts) charge(tx *stm.Tx, peer p2p.PeerID, weight float64) {
 }
 
 // level is what can be served of each load.
-func (a *Accounts) level(tx *stm.Tx) float64 {
+func (a *accounts) level(tx *stm.Tx) float64 {
 	var loads []float64
 	for _, l := range a.loads.Get(tx).All() {
 		loads = append(loads, l.now(env.Time(tx)).level)

@@ -18,15 +18,13 @@ const (
 // handler runs one side of a session.
 type handler = func(context.Context, p2p.Conn) error
 
-// Meter is a middleware (package p2p/middleware): it accounts all sessions of a handler to their peers and a protocol. It is for those that peers open.
-func (a *Accounts) Meter(protocol string) func(next handler) handler {
+func (a *accounts) Meter(protocol string) func(next handler) handler {
 	return a.around(protocol, false)
 }
 
-// Count is Meter for sessions that we open. What comes there we have asked for, so it is no load of the peer's, and never waits.
-func (a *Accounts) Count(protocol string) func(next handler) handler { return a.around(protocol, true) }
+func (a *accounts) Count(protocol string) func(next handler) handler { return a.around(protocol, true) }
 
-func (a *Accounts) around(protocol string, ours bool) func(next handler) handler {
+func (a *accounts) around(protocol string, ours bool) func(next handler) handler {
 	return func(next handler) handler {
 		return func(ctx context.Context, c p2p.Conn) error {
 			s, end := a.Open(ctx, c.Stream, Usage{Peer: c.Peer, Protocol: protocol, Ours: ours})
@@ -37,9 +35,7 @@ func (a *Accounts) around(protocol string, ours bool) func(next handler) handler
 	}
 }
 
-// Open gives a stream that is accounted until end is called: what Meter and Count put round a handler. Of a Usage it takes whose the session is. A peer that has
-// taken more than its share by other sessions waits here already.
-func (a *Accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p2p.Stream, end func()) {
+func (a *accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p2p.Stream, end func()) {
 	u = Usage{Peer: u.Peer, Protocol: u.Protocol, Ours: u.Ours}
 	shielded := env.WithoutCancel(ctx) // nothing here waits, and a session that ends must be counted
 	id, _ := stm.Query(shielded, func(tx *stm.Tx) uint64 {
@@ -107,7 +103,7 @@ type cost struct {
 type meter struct {
 	p2p.Stream
 	clock    env.Clock
-	of       *Accounts
+	of       *accounts
 	settle   func(d deed, more cost) (wait time.Duration) // posts, and waits
 	more     cost
 	posted   time.Duration // when it last told; by the clock's Elapsed, as the next

@@ -40,8 +40,7 @@ type keptScore struct {
 	From int64  // Unix milliseconds
 }
 
-// Restore reads what Keep has written. Call it before the network starts.
-func (l *Ledger) Restore(ctx context.Context, st Store) error {
+func (l *ledger) Restore(ctx context.Context, st Store) error {
 	raw, err := st.Get([]byte(scoresKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil
@@ -76,9 +75,7 @@ func (b board) restore(tx *stm.Tx, all []keptScore) {
 	}
 }
 
-// Keep writes the scores that matter after a restart to the store, until ctx ends: soon after one has got worse, at most every 10 s, and at the end. It returns
-// the error of ctx, or the store's.
-func (l *Ledger) Keep(ctx context.Context, st Store) error {
+func (l *ledger) Keep(ctx context.Context, st Store) error {
 	written := uint64(0)
 	for {
 		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(l.fines.Get(tx) != written); return nil })
@@ -98,7 +95,7 @@ func (l *Ledger) Keep(ctx context.Context, st Store) error {
 	}
 }
 
-func (l *Ledger) write(ctx context.Context, st Store) error {
+func (l *ledger) write(ctx context.Context, st Store) error {
 	k, err := stm.Query(ctx, func(tx *stm.Tx) kept {
 		return kept{Version: keepVersion, Peers: l.peers.kept(tx), Prefixes: l.prefixes.kept(tx)}
 	})

@@ -38,8 +38,8 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// Ledger is the peer ledger.
-type Ledger struct {
+// ledger implements [Ledger], which documents the exported methods.
+type ledger struct {
 	cfg      Config
 	log      *stm.Var[[]*p2p.Violation] // oldest first
 	total    *stm.Var[uint64]
@@ -50,10 +50,9 @@ type Ledger struct {
 	owed     *cell.Mailbox[p2p.PeerID, p2p.PeerID] // peers to disconnect, each once; at most ScoresMax
 }
 
-// NewLedger makes an empty ledger.
-func NewLedger(cfg Config) *Ledger {
+func newLedger(cfg Config) *ledger {
 	cfg = cfg.withDefaults()
-	return &Ledger{
+	return &ledger{
 		cfg:      cfg,
 		log:      stm.NewVar[[]*p2p.Violation](nil).Label("peers.violations"),
 		total:    stm.NewVar(uint64(0)).Label("peers.total"),
@@ -67,12 +66,9 @@ func NewLedger(cfg Config) *Ledger {
 
 func itself(p p2p.PeerID) p2p.PeerID { return p }
 
-// Report takes a violation by a peer whose address is not known: from the end of this call on it is refused. It never waits, and works in a cancelled
-// ctx.
-func (l *Ledger) Report(ctx context.Context, v *p2p.Violation) { l.ReportFrom(ctx, v, netip.Addr{}) }
+func (l *ledger) Report(ctx context.Context, v *p2p.Violation) { l.ReportFrom(ctx, v, netip.Addr{}) }
 
-// ReportFrom is Report for a peer that speaks from an address, whose prefix pays too.
-func (l *Ledger) ReportFrom(ctx context.Context, v *p2p.Violation, from netip.Addr) {
+func (l *ledger) ReportFrom(ctx context.Context, v *p2p.Violation, from netip.Addr) {
 	penalty := PenaltyOf(v.Kind)
 	if errors.Is(v.Err, p2p.ErrUnproven) {
 		penalty = Disagreement
@@ -86,17 +82,16 @@ func (l *Ledger) ReportFrom(ctx context.Context, v *p2p.Violation, from netip.Ad
 	})
 }
 
-// Penalise takes misconduct that is no violation of a protocol.
-func (l *Ledger) Penalise(ctx context.Context, peer p2p.PeerID, p Penalty) {
+func (l *ledger) Penalise(ctx context.Context, peer p2p.PeerID, p Penalty) {
 	l.do(ctx, func(tx *stm.Tx) error { return l.fine(tx, peer, p, netip.Addr{}) })
 }
 
 // do runs what never waits, so that it cannot fail.
-func (l *Ledger) do(ctx context.Context, f func(tx *stm.Tx) error) {
+func (l *ledger) do(ctx context.Context, f func(tx *stm.Tx) error) {
 	_ = stm.Do(env.WithoutCancel(ctx), f)
 }
 
-func (l *Ledger) fine(tx *stm.Tx, peer p2p.PeerID, p Penalty, from netip.Addr) error {
+func (l *ledger) fine(tx *stm.Tx, peer p2p.PeerID, p Penalty, from netip.Addr) error {
 	cost, floor := p.points()
 	before := l.Refused(tx, peer)
 	l.peers.change(tx, string(peer), func(s score, now time.Time) score {
@@ -122,37 +117,29 @@ func (l *Ledger) fine(tx *stm.Tx, peer p2p.PeerID, p Penalty, from netip.Addr) e
 // noRoom is what becomes of a disconnection when ScoresMax others are owed: the peer is refused all the same.
 func noRoom(*stm.Tx) (lost prop.Lost[p2p.PeerID], err error) { return lost, nil }
 
-// Credit rewards what was useful, such as news that nobody had told before, by some points; a score never rises above CreditMax.
-func (l *Ledger) Credit(ctx context.Context, peer p2p.PeerID, points float64) {
+func (l *ledger) Credit(ctx context.Context, peer p2p.PeerID, points float64) {
 	l.do(ctx, func(tx *stm.Tx) error {
 		l.peers.change(tx, string(peer), func(s score, now time.Time) score { return s.credited(points, now, l.cfg) })
 		return nil
 	})
 }
 
-// Score is the peer's standing at the transaction's time, from ScoreMin to CreditMax.
-func (l *Ledger) Score(tx *stm.Tx, peer p2p.PeerID) float64 { return l.peers.score(tx, string(peer)) }
+func (l *ledger) Score(tx *stm.Tx, peer p2p.PeerID) float64 { return l.peers.score(tx, string(peer)) }
 
-// Refused says whether the peer is to be kept out. A transaction that then waits reruns when the refusal ends.
-func (l *Ledger) Refused(tx *stm.Tx, peer p2p.PeerID) bool {
+func (l *ledger) Refused(tx *stm.Tx, peer p2p.PeerID) bool {
 	return l.peers.below(tx, string(peer), RefusedAt)
 }
 
-// RefusedFrom says whether nobody may come from an address for now, because of what others have done from its prefix.
-func (l *Ledger) RefusedFrom(tx *stm.Tx, from netip.Addr) bool {
+func (l *ledger) RefusedFrom(tx *stm.Tx, from netip.Addr) bool {
 	prefix, ok := l.cfg.prefix(from)
 	return ok && l.prefixes.below(tx, prefix, BannedAt)
 }
 
-// Violations are the newest ones remembered, oldest first. Not to be written to.
-func (l *Ledger) Violations(tx *stm.Tx) []*p2p.Violation { return l.log.Get(tx) }
+func (l *ledger) Violations(tx *stm.Tx) []*p2p.Violation { return l.log.Get(tx) }
 
-// Total counts all violations, also those forgotten.
-func (l *Ledger) Total(tx *stm.Tx) uint64 { return l.total.Get(tx) }
+func (l *ledger) Total(tx *stm.Tx) uint64 { return l.total.Get(tx) }
 
-// Enforce disconnects each peer that has come to be refused, by disconnect (a p2p.Network's Disconnect), until ctx ends; it returns the
-// error of ctx. A node runs it as one task.
-func (l *Ledger) Enforce(ctx context.Context, disconnect func(p2p.PeerID, p2p.Code)) error {
+func (l *ledger) Enforce(ctx context.Context, disconnect func(p2p.PeerID, p2p.Code)) error {
 	for {
 		if err := ctx.Err(); err != nil {
 			return err

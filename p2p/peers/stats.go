@@ -15,8 +15,7 @@ type Stats struct {
 	Refusals   uint64 `metric:"refusals_total" help:"Times that a peer came to be refused."`
 }
 
-// Stats looks at every score: it costs as much as there are.
-func (l *Ledger) Stats(tx *stm.Tx) Stats {
+func (l *ledger) Stats(tx *stm.Tx) Stats {
 	s := Stats{
 		Standings:  map[string]int{"banned": 0, "refused": 0, "poor": 0, "neutral": 0, "good": 0},
 		Violations: l.total.Get(tx), Refusals: l.refusals.Get(tx),
