@@ -10,7 +10,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodkit/synod/p2p"
@@ -117,7 +116,9 @@ type HostConfig struct {
 	// none. libp2p keeps its collectors in globals, so all hosts of a process share their values.
 	Metrics prometheus.Registerer
 
-	packets []quicreuse.Option // where QUIC's packets go, in tests; nil is the operating system
+	// packets are the quicreuse.Options by which tests replace the operating system's sockets. Naming
+	// that type here would make every importer compile quic-go's generic types again.
+	packets []any
 }
 
 // Format implements fmt.Formatter. It prints the configuration with an empty Key.

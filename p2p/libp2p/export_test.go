@@ -17,7 +17,9 @@ import (
 
 // Over is c with QUIC's packets going elsewhere.
 func (c HostConfig) Over(packets ...quicreuse.Option) HostConfig {
-	c.packets = packets
+	for _, option := range packets {
+		c.packets = append(c.packets, option)
+	}
 	return c
 }
 

@@ -80,7 +80,10 @@ func (b *builder) addQUIC(sw *swarm.Swarm) (io.Closer, error) {
 		quicreuse.ConnContext(b.admitQUIC),
 		quicreuse.VerifySourceAddress(b.limits.VerifySourceAddress),
 	}
-	conns, err := quicreuse.NewConnManager(reset, token, append(options, b.cfg.packets...)...)
+	for _, option := range b.cfg.packets {
+		options = append(options, option.(quicreuse.Option))
+	}
+	conns, err := quicreuse.NewConnManager(reset, token, options...)
 	if err != nil {
 		return nil, err
 	}

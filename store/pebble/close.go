@@ -9,8 +9,7 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// Close implements [store.Store]. Of a failed store it reports the failure.
-func (db *DB) Close() error {
+func (db *database) Close() error {
 	// Not to be interrupted: what is queued was promised.
 	ctx := context.Background()
 	first, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
@@ -30,7 +29,7 @@ func (db *DB) Close() error {
 }
 
 // shut waits for the readers and closes pebble.
-func (db *DB) shut() error {
+func (db *database) shut() error {
 	db.mu.Lock()
 	db.closed = true
 	if db.readers == 0 {
@@ -55,7 +54,7 @@ func (db *DB) shut() error {
 
 // seal marks the directory as closed. First all that is sealed goes to the disk: pebble syncs what it needs, but not what a failed
 // attempt before has left, nor that files are gone.
-func (db *DB) seal() error {
+func (db *database) seal() error {
 	names, err := engineFiles(db.fuse, db.dir)
 	for _, name := range names {
 		if err == nil && !isTable(name) {
@@ -82,7 +81,7 @@ func (db *DB) seal() error {
 }
 
 // abandon closes pebble, if it is open and can be closed.
-func (db *DB) abandon() error {
+func (db *database) abandon() error {
 	close(db.fuse.closing)
 	if db.pebble == nil || db.wedged.Load() {
 		return nil

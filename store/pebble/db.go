@@ -18,8 +18,8 @@ import (
 	"github.com/synodkit/synod/sync/queue"
 )
 
-// DB is an open store. It implements [store.Store].
-type DB struct {
+// database implements [DB], which documents the exported methods.
+type database struct {
 	dir    string
 	pebble *cockroach.DB
 	lock   *cockroach.Lock
@@ -46,16 +46,13 @@ type DB struct {
 	idle    chan struct{} // closed when the last reader has gone and closed is set
 }
 
-var _ store.Store = (*DB)(nil)
+var _ store.Store = (*database)(nil)
 
-// Dir is the store's directory, with symbolic links resolved.
-func (db *DB) Dir() string { return db.dir }
+func (db *database) Dir() string { return db.dir }
 
-// Failed is the reason why the store has failed, or nil: something to wait for.
-func (db *DB) Failed(tx *stm.Tx) error { return db.failure.Get(tx) }
+func (db *database) Failed(tx *stm.Tx) error { return db.failure.Get(tx) }
 
-// Get implements [store.Store].
-func (db *DB) Get(key []byte) ([]byte, error) {
+func (db *database) Get(key []byte) ([]byte, error) {
 	if err := db.enter(); err != nil {
 		return nil, err
 	}
@@ -71,8 +68,7 @@ func (db *DB) Get(key []byte) ([]byte, error) {
 	return out, closer.Close()
 }
 
-// Scan implements [store.Store].
-func (db *DB) Scan(from, to []byte) iter.Seq2[store.Entry, error] {
+func (db *database) Scan(from, to []byte) iter.Seq2[store.Entry, error] {
 	return func(yield func(store.Entry, error) bool) {
 		if err := db.enter(); err != nil {
 			yield(store.Entry{}, err)
@@ -112,8 +108,7 @@ func (db *DB) Scan(from, to []byte) iter.Seq2[store.Entry, error] {
 	}
 }
 
-// Apply implements [store.Store]. The batch waits in the queue until the writer takes it, with all others there, for one commit.
-func (db *DB) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+func (db *database) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
 	if err := b.Freeze(); err != nil {
 		return nil, err
 	}
@@ -146,7 +141,7 @@ func (db *DB) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*s
 }
 
 // enter admits a reader.
-func (db *DB) enter() error {
+func (db *database) enter() error {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if db.closed {
@@ -159,7 +154,7 @@ func (db *DB) enter() error {
 	return nil
 }
 
-func (db *DB) leave() {
+func (db *database) leave() {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	db.readers--
@@ -169,7 +164,7 @@ func (db *DB) leave() {
 }
 
 // usable reports whether a reader inside may go on.
-func (db *DB) usable() error {
+func (db *database) usable() error {
 	db.mu.Lock()
 	defer db.mu.Unlock()
 	if db.closed {

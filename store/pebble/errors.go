@@ -26,7 +26,7 @@ func openError(dir string, err error) error {
 func corrupt(dir string, err error) error { return fmt.Errorf("%w: %s: %w", ErrCorrupt, dir, err) }
 
 // readError is what Get and Scan report of an error of pebble's.
-func (db *DB) readError(err error) error {
+func (db *database) readError(err error) error {
 	if cockroach.IsCorruptionError(err) {
 		err = corrupt(db.dir, err)
 		db.fuse.blow(err)

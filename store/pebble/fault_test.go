@@ -112,7 +112,7 @@ func TestFailedSyncIsFinal(t *testing.T) {
 	err := with(home, Config{fs: errorfs.Wrap(disk, inject), MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
 		_, err := load(ctx, db, 10)
 		require.NoError(t, err)
-		db.pebble.TestOnlyWaitForCleaning() // a deletion that is under way at the failure may still finish
+		db.impl.(*database).pebble.TestOnlyWaitForCleaning() // a deletion that is under way at the failure may still finish
 		armed.Store(true)
 		first, err := db.Apply(ctx, put("x", "1"), store.Durable)
 		require.NoError(t, err)
@@ -218,7 +218,7 @@ var errBoom = errors.New("boom")
 // Whatever pebble calls fatal is the store's failure and nothing else.
 func TestFatalIsAFailure(t *testing.T) {
 	err := with(home, Config{fs: vfs.NewMem()}, func(ctx context.Context, db *DB) error {
-		logger{db.fuse}.Fatalf("planted: %w", errBoom)
+		logger{db.impl.(*database).fuse}.Fatalf("planted: %w", errBoom)
 		_, err := db.Apply(ctx, put("a", ""), store.Queued)
 		return err
 	})

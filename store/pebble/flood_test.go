@@ -14,9 +14,9 @@ import (
 // waits because there are many of them waits for ever.
 func TestRamp(t *testing.T) {
 	require.NoError(t, with(t.TempDir(), Config{MemTableBytes: 16 << 20}, func(ctx context.Context, db *DB) error {
-		before := db.pebble.Metrics().Flush.Count
+		before := db.impl.(*database).pebble.Metrics().Flush.Count
 		var ticket *store.Ticket
-		for i := uint64(0); db.pebble.Metrics().Flush.Count == before; i++ {
+		for i := uint64(0); db.impl.(*database).pebble.Metrics().Flush.Count == before; i++ {
 			for range 1000 {
 				b := new(store.Batch)
 				b.Put(binary.BigEndian.AppendUint64(nil, i), make([]byte, 200))

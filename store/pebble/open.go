@@ -18,21 +18,16 @@ import (
 	"github.com/synodkit/synod/sync/queue"
 )
 
-// Open opens the store in dir, making it if dir does not exist or is empty, as a resource of s, which is closed in its turn when the
-// scope ends. Its writer is a daemon of s.
-//
-// The error is ErrLocked, ErrCorrupt, ErrForeign or ErrVersion, wrapped with the directory, or the disk's. In none of these
-// cases has anything in dir been changed but a lock file: an existing store is first read without writing.
-func Open(s *registry.Scope, dir string, cfg Config) (*DB, error) {
+func openInScope(s *registry.Scope, dir string, cfg Config) (*database, error) {
 	cfg, err := cfg.withDefaults()
 	if err != nil {
 		return nil, err
 	}
 	var life context.Context // the scope's
-	h, err := registry.Acquire(s, "store "+dir, func(ctx context.Context) (*DB, error) {
+	h, err := registry.Acquire(s, "store "+dir, func(ctx context.Context) (*database, error) {
 		life = ctx
 		return open(ctx, dir, cfg)
-	}, func(_ context.Context, db *DB) error { return db.Close() })
+	}, func(_ context.Context, db *database) error { return db.Close() })
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +38,7 @@ func Open(s *registry.Scope, dir string, cfg Config) (*DB, error) {
 	return db, nil
 }
 
-func open(ctx context.Context, dir string, cfg Config) (*DB, error) {
+func open(ctx context.Context, dir string, cfg Config) (*database, error) {
 	dir, err := prepareDir(cfg.fs, dir)
 	if err != nil {
 		return nil, err
@@ -97,7 +92,7 @@ func lockDir(disk vfs.FS, dir string) (*cockroach.Lock, error) {
 }
 
 // load opens pebble in the locked directory.
-func (db *DB) load(cfg Config, lock *cockroach.Lock) (*scheduler, error) {
+func (db *database) load(cfg Config, lock *cockroach.Lock) (*scheduler, error) {
 	marker, err := readMarker(cfg.fs, db.dir) // again: it may have changed before the lock
 	if err != nil {
 		return nil, err
@@ -128,7 +123,7 @@ func (db *DB) load(cfg Config, lock *cockroach.Lock) (*scheduler, error) {
 
 // create makes an empty store and closes it again: pebble writes its first log, before it knows its own format, without what
 // tells damage from a crash.
-func (db *DB) create(cfg Config, lock *cockroach.Lock) error {
+func (db *database) create(cfg Config, lock *cockroach.Lock) error {
 	err := writeMarker(db.fuse, db.dir, markerCreating)
 	if err == nil {
 		err = removeUnfinished(db.fuse, db.dir)
@@ -166,7 +161,7 @@ func guarded[T any](f func() (T, error)) (out T, err error) {
 
 // options are pebble's, on the given disk. What stalls writes in pebble is off: the writer waits before a commit instead, where
 // it can be told of a failure.
-func (db *DB) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.Options {
+func (db *database) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.Options {
 	changed := func() { db.bump() }
 	o := &cockroach.Options{
 		FS: disk, Lock: lock, Logger: logger{disk}, FormatMajorVersion: format,
@@ -186,8 +181,8 @@ func (db *DB) options(cfg Config, disk *fuse, lock *cockroach.Lock) *cockroach.O
 }
 
 // newDB is a store without pebble in it yet.
-func newDB(ctx context.Context, dir string, cfg Config) *DB {
-	db := &DB{
+func newDB(ctx context.Context, dir string, cfg Config) *database {
+	db := &database{
 		dir: dir, queueMax: cfg.QueueMax, queueBytesMax: cfg.QueueBytesMax, memBytesMax: memTablesMax * uint64(cfg.MemTableBytes),
 		queue:   queue.FIFO(cfg.QueueMax, queue.Wait[item]()).Label("store queue " + dir),
 		room:    gate.NewSemaphore(cfg.QueueBytesMax).Label("store room " + dir),

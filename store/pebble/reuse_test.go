@@ -38,8 +38,8 @@ func TestALogHoldsNothingOfAnEarlierOne(t *testing.T) {
 	require.NoError(t, with(home, Config{fs: disk, MemTableBytes: 1 << 16}, func(ctx context.Context, db *DB) error {
 		for i := range 8 {
 			require.NoError(t, putSized(ctx, db, i, 5000, store.Durable))
-			require.NoError(t, db.pebble.Flush()) // starts a log, and makes the last one available for reuse
-			db.pebble.TestOnlyWaitForCleaning()
+			require.NoError(t, db.impl.(*database).pebble.Flush()) // starts a log, and makes the last one available for reuse
+			db.impl.(*database).pebble.TestOnlyWaitForCleaning()
 			content := files(t, disk.CrashClone(vfs.CrashCloneCfg{}))
 			logs := logsOf(content)
 			newest := slices.Max(logs)

@@ -24,8 +24,7 @@ type Stats struct {
 	FilterMisses      int64   `metric:"pebble_filter_misses_total" help:"Table reads that a Bloom filter let through."`
 }
 
-// Stats returns the current figures, or the error of a closed or failed store.
-func (db *DB) Stats() (Stats, error) {
+func (db *database) Stats() (Stats, error) {
 	if err := db.enter(); err != nil {
 		return Stats{}, err
 	}

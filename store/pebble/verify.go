@@ -61,7 +61,7 @@ type deepCheck func(*cockroach.DB, *cockroach.Options) error
 
 // verify checks an existing store without writing. It reports ErrCorrupt only if the format is
 // known and the operating system delivered everything that was read. more may be nil.
-func (db *DB) verify(cfg Config, lock *cockroach.Lock, marker string, more deepCheck) error {
+func (db *database) verify(cfg Config, lock *cockroach.Lock, marker string, more deepCheck) error {
 	disk := &watchedFS{FS: cfg.fs}
 	readOnly := newFuse(disk, db.dir, nil)
 	readOnly.mode.Store(inspecting)

@@ -161,8 +161,8 @@ func TestBloomFiltersSpareReads(t *testing.T) {
 	require.NoError(t, with(home, Config{fs: vfs.NewMem()}, func(ctx context.Context, db *DB) error {
 		_, err := load(ctx, db, 200)
 		require.NoError(t, err)
-		db.fuse.mode.Store(opening) // no compaction moves the table to the last level
-		require.NoError(t, db.pebble.Flush())
+		db.impl.(*database).fuse.mode.Store(opening) // no compaction moves the table to the last level
+		require.NoError(t, db.impl.(*database).pebble.Flush())
 		for i := range 200 {
 			_, err := db.Get(fmt.Appendf(nil, "k%04dx", i))
 			require.ErrorIs(t, err, store.ErrNotFound)

@@ -28,11 +28,11 @@ type item struct {
 }
 
 // weight is what an item takes of the room in bytes: a batch larger than all of it comes alone.
-func (db *DB) weight(it item) int { return max(1, min(it.batch.SizeBytes(), db.queueBytesMax)) }
+func (db *database) weight(it item) int { return max(1, min(it.batch.SizeBytes(), db.queueBytesMax)) }
 
 // run is the writer. When its scope is cancelled it ends, but not the store: tasks that still apply something on their way out
 // commit it themselves, until Close.
-func (db *DB) run(ctx context.Context, ready func()) error {
+func (db *database) run(ctx context.Context, ready func()) error {
 	free := env.WithoutCancel(ctx)
 	err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(db.duty.TryLock(tx)); return nil })
 	if err != nil {
@@ -54,7 +54,7 @@ func (db *DB) run(ctx context.Context, ready func()) error {
 }
 
 // drain commits until the queue is empty and gives the duty up in the same transaction: whenever it is nobody's, nothing waits.
-func (db *DB) drain(ctx context.Context) {
+func (db *database) drain(ctx context.Context) {
 	for {
 		items, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]item, error) {
 			items := db.rest(tx, nil)
@@ -71,7 +71,7 @@ func (db *DB) drain(ctx context.Context) {
 }
 
 // group waits for a batch and takes all that are there with it, in the order of Apply.
-func (db *DB) group(tx *stm.Tx) ([]item, error) {
+func (db *database) group(tx *stm.Tx) ([]item, error) {
 	first, err := db.queue.Take(tx)
 	if err != nil {
 		return nil, err
@@ -80,7 +80,7 @@ func (db *DB) group(tx *stm.Tx) ([]item, error) {
 }
 
 // rest takes what is in the queue behind what has been taken, and gives the room of all back.
-func (db *DB) rest(tx *stm.Tx, items []item) []item {
+func (db *database) rest(tx *stm.Tx, items []item) []item {
 	items = append(items, prop.Rest(tx, db.queue, db.queueMax)...)
 	for _, it := range items {
 		db.room.Release(tx, db.weight(it))
@@ -90,7 +90,7 @@ func (db *DB) rest(tx *stm.Tx, items []item) []item {
 
 // commit writes a group as one batch of pebble's, syncs if any of it asks for it, and completes the tickets in one
 // transaction.
-func (db *DB) commit(ctx context.Context, items []item) {
+func (db *database) commit(ctx context.Context, items []item) {
 	err := db.makeRoom(ctx)
 	if err == nil {
 		err = db.write(items)
@@ -111,7 +111,7 @@ func (db *DB) commit(ctx context.Context, items []item) {
 	})
 }
 
-func (db *DB) write(items []item) (err error) {
+func (db *database) write(items []item) (err error) {
 	defer func() {
 		if r := recover(); r != nil { // pebble's locks are lost
 			db.wedged.Store(true)
@@ -149,7 +149,7 @@ func (db *DB) write(items []item) (err error) {
 }
 
 // makeRoom waits until pebble's background work has caught up, or the store has failed.
-func (db *DB) makeRoom(ctx context.Context) error {
+func (db *database) makeRoom(ctx context.Context) error {
 	for {
 		if err := db.fuse.cause(); err != nil {
 			return err
