@@ -1,0 +1,102 @@
+package decisions
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/store"
+)
+
+// decode reads a decision that consists of its height.
+func decode(raw []byte) (*Decision, error) {
+	return &Decision{Decision: wire.Decision{Height: uint64(raw[0])}, Raw: raw}, nil
+}
+
+func reopen(t *testing.T, st store.Store) (l *Log, unapplied *Decision) {
+	space := records.Space{Store: st, Protocol: "test"}
+	require.NoError(t, space.Commit(t.Context(), new(store.Batch)))
+	tip, found, err := ReadTip(st, space.Key(records.Tip))
+	if require.NoError(t, err); !found {
+		members, err := consensus.NewSet(consensus.Member{ID: "a", Weight: 1})
+		require.NoError(t, err)
+		tip = FirstTip(chain.Hash{}, members)
+	}
+	l = New(Config{Reader: Reader{Space: space}, Decode: decode, Keep: 3, StoreDigests: true}, tip)
+	unapplied, err = l.Load(t.Context(), Digests{}.Then(tip))
+	require.NoError(t, err)
+	require.NoError(t, l.Check())
+	return l, unapplied
+}
+
+func decideUpTo(t *testing.T, l *Log, height uint64) {
+	for l.Height() < height {
+		d, _ := decode([]byte{byte(l.Height() + 1)})
+		require.NoError(t, l.Append(t.Context(), d))
+		require.NoError(t, l.Advance(t.Context(), d, l.Tip().After(d, nil, d.Raw, nil)))
+		require.NoError(t, l.Check())
+	}
+}
+
+func TestPruningWaitsForASnapshotAndForKeep(t *testing.T) {
+	st := store.NewMemory()
+	l, _ := reopen(t, st)
+	for _, c := range []struct{ snapshot, height, first uint64 }{{0, 20, 1}, {5, 21, 6}, {21, 22, 20}} {
+		l.AllowPruning(c.snapshot)
+		decideUpTo(t, l, c.height)
+		stored, _ := reopen(t, st)
+		require.Equal(t, c.first, l.Range().First)
+		require.Equal(t, c.first, stored.Range().First)
+		require.Equal(t, l.Digests(), stored.Digests())
+	}
+	require.Len(t, l.Range().Recent, recentMax)
+}
+
+func TestRestartFindsAnUnappliedDecisionUnlessTheLogHasJumped(t *testing.T) {
+	st := store.NewMemory()
+	l, _ := reopen(t, st)
+	decideUpTo(t, l, 2)
+	third, _ := decode([]byte{3})
+	require.NoError(t, l.Append(t.Context(), third))
+	l, unapplied := reopen(t, st)
+	require.Equal(t, third, unapplied)
+
+	far, _ := decode([]byte{9})
+	require.NoError(t, l.Jump(t.Context(), l.Tip().After(far, nil, nil, nil), far.Raw))
+	l, unapplied = reopen(t, st)
+	require.Nil(t, unapplied)
+	require.Equal(t, Range{9, 9, []*Decision{far}}, l.Range())
+	require.Len(t, l.Digests().List, 1)
+}
+
+func TestCheckFindsBrokenInvariants(t *testing.T) {
+	for want, damage := range map[string]func(*Log){
+		"the log holds": func(l *Log) { l.held.Last++ },
+		"in the place":  func(l *Log) { slices.Reverse(l.held.Recent) },
+		"digest":        func(l *Log) { l.ExtendDigests([]chain.Hash{{1}}) },
+	} {
+		l, _ := reopen(t, store.NewMemory())
+		decideUpTo(t, l, 2)
+		damage(l)
+		require.ErrorContains(t, l.Check(), want)
+	}
+}
+
+// A body that no correct builder makes is refused at once, and causes no request.
+func TestOnlyPossibleDigestsAreAwaited(t *testing.T) {
+	for _, c := range []struct {
+		tip  uint64
+		lag  uint8
+		want bool
+	}{{20, 0, false}, {20, 1, false}, {20, 2, true}, {20, StateLagMax, true}, {20, StateLagMax + 1, false}, {2, 3, true}, {2, 4, false}} {
+		known, b := Digests{c.tip, []chain.Hash{{1}}}, new(bodies.Body)
+		b.Height, b.StateLag = c.tip+1, c.lag
+		require.Equal(t, c.want, known.Lacks(b), "%+v", c)
+	}
+}
