@@ -20,19 +20,19 @@ type Backups struct {
 	Prefix string      // of keys that nothing else uses
 }
 
-// Write saves a view as a backup at an index, and releases the view.
+// Write saves a view as a backup at an index, and releases the view. A [RepeatableView] is not copied to
+// Store, and stays open until w has taken all of it.
 func (b Backups) Write(ctx context.Context, w io.Writer, cluster chain.Hash, index uint64, view SnapshotView) (Backup, error) {
-	scratch, err := snapshot.Open(b.Store, b.Prefix)
+	scratch, err := snapshot.OpenKeeper(b.Store, b.Prefix, nil)
 	if err != nil {
 		view.Release()
 		return Backup{}, err
 	}
 	index = max(index, 1) // at 0, a state machine would count as having the state already
 	header := backupHeader{Cluster: cluster, Index: index, LastIndex: index}
-	stored, err := scratch.Copy(ctx, index, logRecords().Append(nil, header), view)
+	export, err := scratch.PrepareExport(ctx, scratch.Store, index, logRecords().Append(nil, header), view)
 	if err == nil {
-		err = stored.Export(ctx, w)
-		stored.Release(ctx)
+		err = export(ctx, w)
 	}
 	return header.describe(), errors.Join(err, scratch.Clear(ctx))
 }

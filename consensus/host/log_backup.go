@@ -49,16 +49,12 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 		return Backup{}, err
 	}
 	defer func() { err = errors.Join(err, app.backups.Clear(ctx)) }()
-	var stored *snapshot.Snapshot
-	if err := app.exclusive(ctx, nil, func() (err error) { stored, err = app.backUp(ctx, o); return err }); err != nil {
+	var header backupHeader
+	var export snapshot.Exporter
+	if err := app.exclusive(ctx, nil, func() (err error) { header, export, err = app.backUp(ctx, o); return err }); err != nil {
 		return Backup{}, err
 	}
-	defer stored.Release(ctx)
-	header, err := decodeLogRecord[backupHeader](l, stored.Meta)
-	if err != nil {
-		return Backup{}, err
-	}
-	return header.describe(), stored.Export(ctx, w)
+	return header.describe(), export(ctx, w)
 }
 
 // joinedApp waits until the replica has started, and returns the application of a member.
@@ -77,7 +73,7 @@ func (l *logDriver) joinedApp(ctx context.Context) (*logApp, error) {
 	})
 }
 
-func (a *logApp) backUp(ctx context.Context, o ExportOptions) (*snapshot.Snapshot, error) {
+func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, snapshot.Exporter, error) {
 	var at logPosition
 	var view SnapshotView
 	var failure error // of this backup, not of the replica
@@ -87,17 +83,27 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (*snapshot.Snapsho
 		return nil
 	})
 	if err = errors.Join(err, failure); err != nil {
-		return nil, err
+		return backupHeader{}, nil, err
 	}
-	defer view.Release()
+	header, commands, err := a.backupTail(ctx, at, o)
+	if err != nil {
+		view.Release()
+		return header, nil, err
+	}
+	export, err := a.snapshots.PrepareExport(ctx, a.backups, header.Index, a.log.records.Append(nil, header), snapshot.Prefixed(view, commands...))
+	return header, export, err
+}
+
+// backupTail returns the header of a backup of the state at a position, and the encoded commands after that.
+func (a *logApp) backupTail(ctx context.Context, at logPosition, o ExportOptions) (backupHeader, [][]byte, error) {
 	index := max(at.Index, a.resume)
 	header := backupHeader{Cluster: a.log.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
 	tail, err := a.log.core.ReadTail(ctx, at.Index)
 	if err != nil {
-		return nil, err
+		return header, nil, err
 	}
 	if tail.First != at.Index+1 {
-		return nil, fmt.Errorf("consensus: the log continues at entry %d, but the state ends at entry %d", tail.First, at.Index)
+		return header, nil, fmt.Errorf("consensus: the log continues at entry %d, but the state ends at entry %d", tail.First, at.Index)
 	}
 	var commands [][]byte
 	for i, e := range tail.Entries {
@@ -111,14 +117,7 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (*snapshot.Snapsho
 			commands, header.Commands = append(commands, head, e.Data[1:]), header.Commands+1
 		}
 	}
-	return a.backups.Write(ctx, index, a.log.records.Append(nil, header), func(w io.Writer) error {
-		for _, b := range commands {
-			if _, err := w.Write(b); err != nil {
-				return err
-			}
-		}
-		return view.Save(ctx, w)
-	})
+	return header, commands, nil
 }
 
 func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, err error) {
@@ -187,7 +186,7 @@ func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h bac
 			return err
 		}
 	}
-	return a.persist(ctx, at, view)
+	return a.persist(ctx, at, view, nil)
 }
 
 func (h backupHeader) readCommands(r io.Reader, each func(index uint64, command []byte) error) error {

@@ -9,8 +9,10 @@ import (
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/loop"
+	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -113,7 +115,7 @@ func (a *logApp) snapshotWanted(tx *stm.Tx) bool {
 }
 
 // keepSnapshots compacts the log, and takes the snapshots that members ask for.
-func (a *logApp) keepSnapshots(ctx context.Context) error {
+func (a *logApp) keepSnapshots(ctx context.Context, transfers *registry.Scope) error {
 	ready := func(tx *stm.Tx) bool {
 		if a.resumedWanted(tx) {
 			return true
@@ -126,7 +128,7 @@ func (a *logApp) keepSnapshots(ctx context.Context) error {
 		var applied uint64
 		err := a.exclusive(ctx, ready, func() error {
 			began, applied = env.Now(ctx), a.log.core.Applied.Load(ctx)
-			return a.checkpoint(ctx, applied)
+			return a.checkpoint(ctx, applied, transfers)
 		})
 		if errors.Is(err, ErrSnapshotDeferred) { // failed attempts take at most a tenth of the time
 			retry := began.Add(a.log.config.Pace.First + 10*env.Now(ctx).Sub(began))
@@ -159,15 +161,16 @@ func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
 		if saved || err != nil {
 			return err
 		}
-		return a.checkpoint(ctx, index)
+		return a.checkpoint(ctx, index, nil)
 	})
 	return index, err
 }
 
-// checkpoint makes the current state durable outside the log, and compacts the log if it may.
-func (a *logApp) checkpoint(ctx context.Context, applied uint64) error {
+// checkpoint makes the current state durable outside the log, and compacts the log if it may. Unless
+// transfers is nil, it also serves a member that waits for a snapshot.
+func (a *logApp) checkpoint(ctx context.Context, applied uint64, transfers *registry.Scope) error {
 	if applied < a.resume {
-		return a.snapshotResumed(ctx)
+		return a.snapshotResumed(ctx, transfers)
 	}
 	wanted, err := stm.Query(ctx, a.snapshotWanted)
 	if err != nil {
@@ -177,7 +180,7 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64) error {
 	var volume logVolume
 	var view SnapshotView
 	err = a.call(ctx, func(ctx context.Context) (err error) {
-		if at, volume = a.position, a.volume; wanted || a.durable == nil {
+		if at, volume = a.position, a.volume; wanted && transfers != nil || a.durable == nil {
 			view, err = a.snapshots.OpenView(ctx)
 		}
 		return err
@@ -185,7 +188,7 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := a.persist(ctx, at, view); err != nil {
+	if err := a.persist(ctx, at, view, transfers); err != nil {
 		return err
 	}
 	floor, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
@@ -203,13 +206,26 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64) error {
 	return a.snapshots.RetainFrom(ctx, floor)
 }
 
-// persist stores a view as the snapshot at a position. Without a view it syncs the DurableMachine.
-func (a *logApp) persist(ctx context.Context, at logPosition, view SnapshotView) error {
-	if view == nil {
-		if err := a.durable.Sync(ctx); err != nil {
-			return fmt.Errorf("consensus: syncing the state machine: %w", err)
+// persist makes the state at a position durable: it stores a view, or syncs the DurableMachine. In that case
+// there is a view only for a member that needs it. A repeatable one is sent by a task of transfers.
+func (a *logApp) persist(ctx context.Context, at logPosition, view SnapshotView, transfers *registry.Scope) error {
+	switch meta := a.log.records.Append(nil, at); {
+	case a.durable != nil && snapshot.Repeatable(view):
+		send, err := a.snapshots.Offer(ctx, at.Index, meta, view)
+		if err != nil {
+			return err
 		}
-		return a.log.saveRecord(ctx, logPositionKey, at)
+		transfers.Go("send snapshot", func(ctx context.Context) error {
+			if err := send(ctx); !errors.Is(err, ErrSnapshotDeferred) {
+				return err
+			}
+			return nil // the member asks again
+		})
+	case view != nil:
+		return a.snapshots.Save(ctx, at.Index, meta, view)
 	}
-	return a.snapshots.Save(ctx, at.Index, a.log.records.Append(nil, at), view)
+	if err := a.durable.Sync(ctx); err != nil {
+		return fmt.Errorf("consensus: syncing the state machine: %w", err)
+	}
+	return a.log.saveRecord(ctx, logPositionKey, at)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,7 +22,7 @@ func (a *logApp) resumedWanted(tx *stm.Tx) bool {
 
 // snapshotResumed stores the state with which the machine has started, and compacts nothing. If the
 // log cannot be read now, or does not lead to that state, it only pauses.
-func (a *logApp) snapshotResumed(ctx context.Context) error {
+func (a *logApp) snapshotResumed(ctx context.Context, transfers *registry.Scope) error {
 	core := a.log.core
 	tail, _ := core.ReadTail(ctx, core.Applied.Load(ctx)) // empty after an error
 	var at logPosition
@@ -45,5 +46,5 @@ func (a *logApp) snapshotResumed(ctx context.Context) error {
 		return env.Sleep(ctx, a.log.config.Log.Heartbeat)
 	}
 	at.CommitTerm = max(at.CommitTerm, core.Leadership.Load(ctx).Term) // it learned of the commit no later
-	return a.persist(ctx, at, view)
+	return a.persist(ctx, at, view, transfers)
 }

@@ -101,10 +101,13 @@ func (l *logDriver) run(ctx context.Context) (err error) {
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { l.app.Set(tx, app); return l.publishIdentity(tx, id) }); err != nil {
 		return err
 	}
+	if app.durable != nil {
+		defer app.snapshots.Recall(ctx)
+	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("members", l.followRoster)
 		s.Go("tick", l.tick)
-		s.Go("snapshots", app.keepSnapshots)
+		s.Go("snapshots", func(ctx context.Context) error { return app.keepSnapshots(ctx, s) })
 		return l.runRules(ctx, app)
 	})
 }

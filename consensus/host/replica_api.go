@@ -194,7 +194,8 @@ func (r *Replica) Reachable(tx *stm.Tx, member consensus.ID) bool {
 }
 
 // ServeSnapshot answers a request that [Replica.FetchSnapshots] has made on an authenticated peer.
-// It does not wait. [ErrMessage] is the peer's fault. An empty answer is valid.
+// It waits only for a [RepeatableView], and at most two seconds.
+// [ErrMessage] is the peer's fault. An empty answer is valid.
 //
 //go:noinline
 func (r *Replica) ServeSnapshot(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {

@@ -36,10 +36,23 @@ type Snapshotter interface {
 // SnapshotView is an application's state at one moment.
 type SnapshotView interface {
 	// Save writes the state. It is called at most once, concurrently with the application's methods.
+	// See also RepeatableView.
 	Save(ctx context.Context, w io.Writer) error
 
 	// Release frees the view. It is called exactly once.
 	Release()
+}
+
+// RepeatableView is a view that the host may read where it lies, such as a read transaction of a database.
+// The host then sends the state of a [DurableMachine] to a member, and writes a backup of any state,
+// without a copy in its store.
+type RepeatableView interface {
+	SnapshotView
+
+	// Repeatable reports whether Save may be called several times, also concurrently, and writes the same
+	// bytes each time. Such a view stays open during a transfer and for a minute after it, even while
+	// other views are opened. It is released before RestoreSnapshot.
+	Repeatable() bool
 }
 
 // SnapshotBytes is a SnapshotView of a state that is already encoded. The host does not change it.

@@ -1,5 +1,5 @@
 // Package snapshot keeps snapshots of any size in a store.Store and moves them between members.
-// Every shape of the consensus host uses it.
+// Both drivers of the consensus host use it through a [Keeper], and say only when to save and whom to trust.
 //
 // # Concepts
 //
@@ -12,16 +12,22 @@
 // snapshot for as long as requests keep coming. [Snapshot.Export] and [Store.Import] use a byte
 // stream instead.
 //
+// A [Repeatable] view need not be copied into the store. [Keeper.Offer] and [Keeper.PrepareExport] read it
+// once for its manifest, and again for each receiver. The receiver cannot tell the difference.
+//
 // # Concurrency
 //
-// A Store is safe for concurrent use. A Snapshot belongs to one task.
+// A Store is safe for concurrent use. A Snapshot belongs to one task. Of a Keeper's Offer,
+// PrepareExport and Restore, call one at a time.
 //
 // # Errors
 //
-// [ErrDamaged], [ErrUnavailable], [ErrMalformed], and those of the underlying store.
+// [ErrDamaged], [ErrUnavailable], [ErrMalformed], [ErrNotRepeatable], and those of the store and the
+// application.
 //
 // # Limits
 //
 // An operation holds a few times [AnswerBytesMax] in memory, whatever the snapshot's size. A caller
 // that distrusts the sender needs a trusted [Name], and learns of forged chunks only after the last.
+// A view serves four receivers at a time, and does not outlast a restart.
 package snapshot

@@ -13,13 +13,17 @@ const magic = "synod snapshot 1\n"
 
 // Export writes the snapshot to w in the form that Import reads.
 func (p *Snapshot) Export(ctx context.Context, w io.Writer) error {
-	manifest := p.encode()
+	return p.export(w, func(n uint64) ([]byte, error) { return p.chunk(ctx, n) })
+}
+
+func (m Manifest) export(w io.Writer, chunk func(n uint64) ([]byte, error)) error {
+	manifest := m.encode()
 	head := binary.BigEndian.AppendUint32([]byte(magic), uint32(len(manifest)))
 	if _, err := w.Write(append(head, manifest...)); err != nil {
 		return err
 	}
-	for n := range p.chunks() {
-		sealed, err := p.chunk(ctx, n)
+	for n := range m.chunks() {
+		sealed, err := chunk(n)
 		if err != nil {
 			return err
 		}

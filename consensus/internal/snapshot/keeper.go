@@ -27,7 +27,9 @@ type App interface {
 // when to save, and which sources to trust.
 type Keeper struct {
 	*Store
-	app App
+	app   App
+	loans *stm.Var[[]*loan]
+	lent  bool // there has been a loan
 }
 
 // OpenKeeper is Open for the snapshots of an application.
@@ -36,7 +38,7 @@ func OpenKeeper(st store.Store, prefix string, app App) (*Keeper, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Keeper{s, app}, nil
+	return &Keeper{Store: s, app: app, loans: stm.NewVar[[]*loan](nil)}, nil
 }
 
 // OpenView returns the application's current state. Call it on the task that changes that state.
@@ -58,7 +60,11 @@ func (k *Keeper) Save(ctx context.Context, index uint64, meta []byte, view View)
 }
 
 // Restore replaces the application's state. If the application refuses the snapshot, that stays stored.
+// It first recalls the views that are still being read.
 func (k *Keeper) Restore(ctx context.Context, p *Snapshot) error {
+	if k.lent {
+		k.Recall(ctx)
+	}
 	if err := p.Read(ctx, func(r io.Reader) error { return k.app.Restore(ctx, p.Manifest, r) }); err != nil {
 		return fmt.Errorf("consensus: restoring the snapshot at %d: %w", p.Index, err)
 	}
@@ -114,6 +120,8 @@ type prefixed struct {
 	View
 	prefix [][]byte
 }
+
+func (p prefixed) Repeatable() bool { return Repeatable(p.View) }
 
 func (p prefixed) Save(ctx context.Context, w io.Writer) error {
 	for _, b := range p.prefix {

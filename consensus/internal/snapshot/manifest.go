@@ -93,3 +93,10 @@ func extend(chain Digest, sealed []byte) Digest {
 	h.Write(sealed)
 	return Digest(h.Sum(nil))
 }
+
+func checkMeta(meta []byte) error {
+	if len(meta) > MetaBytesMax {
+		return fmt.Errorf("snapshot: metadata is %d bytes, limit is %d", len(meta), MetaBytesMax)
+	}
+	return nil
+}

@@ -46,6 +46,7 @@ type record struct {
 
 	pins   int
 	leased time.Time // until then a member may ask for more of it
+	loan   *loan     // if set, nothing is stored, and only Serve reads it
 }
 
 const recordBytes = 1 + 8 + len(Digest{})
@@ -101,6 +102,14 @@ func (s *Store) putRecord(b *store.Batch, r record) {
 	b.Put(s.key('r', r.serial), seal(append(value, r.chain[:]...), 0))
 }
 
+// insert adds a record under a new serial.
+func (s *Store) insert(tx *stm.Tx, r record) record {
+	r.serial = s.serial.Get(tx) + 1
+	s.serial.Set(tx, r.serial)
+	s.records.Set(tx, append(slices.Clip(s.records.Get(tx)), r))
+	return r
+}
+
 // update changes the record with this serial, if there is one.
 func (s *Store) update(tx *stm.Tx, serial uint64, change func(record) record) {
 	records := slices.Clone(s.records.Get(tx))
@@ -114,7 +123,7 @@ func (s *Store) update(tx *stm.Tx, serial uint64, change func(record) record) {
 
 // updateNow is update in a transaction of its own, which neither waits nor fails.
 func (s *Store) updateNow(ctx context.Context, serial uint64, change func(record) record) {
-	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { s.update(tx, serial, change); return nil })
+	commit(ctx, func(tx *stm.Tx) { s.update(tx, serial, change) })
 }
 
 // newest returns the matching record with the highest index, and among those the last written.
@@ -162,9 +171,11 @@ func (s *Store) Receiving(tx *stm.Tx) (stored, size uint64) {
 	return min(r.stored*chunkBytes, r.Size), r.Size
 }
 
-// Pin returns the newest complete snapshot with an index from least to most, or nil.
+// Pin returns the newest stored snapshot with an index from least to most, or nil.
 func (s *Store) Pin(tx *stm.Tx, least, most uint64) *Snapshot {
-	return s.pin(tx, func(r record) bool { return r.state == complete && least <= r.Index && r.Index <= most })
+	return s.pin(tx, func(r record) bool {
+		return r.state == complete && r.loan == nil && least <= r.Index && r.Index <= most
+	})
 }
 
 func (s *Store) pin(tx *stm.Tx, match func(record) bool) *Snapshot {
@@ -187,7 +198,7 @@ func (s *Store) prune(ctx context.Context, keep func(record) bool) error {
 	for {
 		victim, err := stm.Query(ctx, func(tx *stm.Tx) *Snapshot {
 			victim := s.pin(tx, func(r record) bool {
-				return r.pins == 0 && (r.state == garbage || !keep(r) && !r.leased.After(now))
+				return r.pins == 0 && r.loan == nil && (r.state == garbage || !keep(r) && !r.leased.After(now))
 			})
 			if victim != nil {
 				s.update(tx, victim.serial, func(r record) record { r.state = garbage; return r })

@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -51,24 +50,25 @@ func (s *Store) Wanted(tx *stm.Tx) uint64 {
 	return 0
 }
 
-// Serve answers one request of Fetch. It offers no snapshot below index floor. It does not wait.
+// Serve answers one request of Fetch. It offers no snapshot below index floor. It waits only for a
+// view of Keeper.Offer, and at most two seconds.
 func (s *Store) Serve(ctx context.Context, raw []byte, floor uint64) ([]byte, error) {
 	if len(raw) != RequestBytes || raw[16] > chunksMax {
 		return nil, fmt.Errorf("%w: a request of %d bytes; it must have %d and ask for at most %d chunks", ErrMalformed, len(raw), RequestBytes, chunksMax)
 	}
 	q := request{max(binary.BigEndian.Uint64(raw), floor, 1), binary.BigEndian.Uint64(raw[8:]), raw[16], Digest(raw[17:])}
-	until := env.Now(ctx).Add(lease)
+	now := env.Now(ctx)
 	p, err := stm.Query(ctx, func(tx *stm.Tx) *Snapshot {
 		p := s.pin(tx, func(r record) bool { return r.state == complete && r.id == q.id && r.Index >= q.least })
 		if p == nil && q.count == 0 {
-			p = s.Pin(tx, q.least, math.MaxUint64)
+			p = s.pin(tx, func(r record) bool { return r.state == complete && r.Index >= q.least })
 		}
 		if p == nil {
 			s.wanted.Set(tx, q.least)
 			return nil
 		}
 		s.wanted.Set(tx, 0)
-		s.update(tx, p.serial, func(r record) record { r.leased = until; return r })
+		s.update(tx, p.serial, func(r record) record { r.leased = now.Add(lease); return r })
 		return p
 	})
 	if p == nil {
@@ -81,10 +81,14 @@ func (s *Store) Serve(ctx context.Context, raw []byte, floor uint64) ([]byte, er
 	if q.from >= p.chunks() || uint64(q.count) > p.chunks()-q.from {
 		return nil, fmt.Errorf("%w: a request for %d chunks from %d of %d", ErrMalformed, q.count, q.from, p.chunks())
 	}
+	chunk := p.chunk
+	if p.loan != nil {
+		chunk = func(ctx context.Context, n uint64) ([]byte, error) { return p.loan.chunk(ctx, n, now.Add(readLimit)) }
+	}
 	answer := make([]byte, 0, int(q.count)*p.sealedBytes(q.from))
 	for n := range uint64(q.count) {
-		sealed, err := p.chunk(ctx, q.from+n)
-		if errors.Is(err, ErrDamaged) { // the next request asks for a new snapshot
+		sealed, err := chunk(ctx, q.from+n)
+		if errors.Is(err, ErrDamaged) || errors.Is(err, ErrUnavailable) { // the next request asks for a manifest again
 			return nil, nil
 		} else if err != nil {
 			return nil, err
@@ -152,7 +156,7 @@ func (s *Store) resume(ctx context.Context, m Manifest) (*appender, error) {
 		return nil, err
 	}
 	p, err := stm.Query(ctx, func(tx *stm.Tx) *Snapshot {
-		return s.pin(tx, func(r record) bool { return r.state != garbage && r.id == id && r.pins == 0 })
+		return s.pin(tx, func(r record) bool { return r.state != garbage && r.id == id && r.pins == 0 && r.loan == nil })
 	})
 	if p != nil || err != nil {
 		return &appender{Snapshot: p, batch: new(store.Batch)}, err

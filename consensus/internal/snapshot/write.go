@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"slices"
 
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -15,8 +14,8 @@ const batchBytes = 1 << 20
 
 // Write stores what produce writes as the snapshot at index, and returns it once it is durable.
 func (s *Store) Write(ctx context.Context, index uint64, meta []byte, produce func(io.Writer) error) (*Snapshot, error) {
-	if len(meta) > MetaBytesMax {
-		return nil, fmt.Errorf("snapshot: metadata is %d bytes, limit is %d", len(meta), MetaBytesMax)
+	if err := checkMeta(meta); err != nil {
+		return nil, err
 	}
 	a, err := s.create(ctx, record{Manifest: Manifest{Index: index, Meta: meta}})
 	if err != nil {
@@ -66,13 +65,8 @@ type appender struct {
 }
 
 func (s *Store) create(ctx context.Context, first record) (*appender, error) {
-	r, err := stm.Query(ctx, func(tx *stm.Tx) record {
-		r := first
-		r.serial, r.pins = s.serial.Get(tx)+1, 1
-		s.serial.Set(tx, r.serial)
-		s.records.Set(tx, append(slices.Clip(s.records.Get(tx)), r))
-		return r
-	})
+	first.pins = 1
+	r, err := stm.Query(ctx, func(tx *stm.Tx) record { return s.insert(tx, first) })
 	return &appender{Snapshot: &Snapshot{r, s}, batch: new(store.Batch)}, err
 }
 
