@@ -21,7 +21,9 @@
 // Rules that draw lots or generate threshold keys get [Keys] in their [Epoch].
 //
 // A crash-tolerant log is a [LogFamily], whose rules use package replog; see [Replica.Log]. An
-// application with a large state is a [Snapshotter].
+// application with a large state is a [Snapshotter], and one on disk may return a [RepeatableView].
+//
+// Every fault threshold of the host comes from Traits.Quorum and Traits.Witness.
 //
 // For a Family the host guarantees that:
 //
@@ -42,6 +44,28 @@
 // that are behind, and carries direct messages from [Replica.Take] to [Replica.Deliver]. It may lose,
 // repeat and reorder messages. A [Verifier] checks decisions without a replica, and a [Checkpoint]
 // lets a replica start from one.
+//
+// # Components
+//
+// A replica has one of two drivers. That of a Family runs three tasks: the rules, the application, and a
+// runner that passes events between them and these components. Each owns the state beside its name, and
+// none refers to the runner:
+//
+//	internal/inbox      unchecked and early input of peers
+//	screener            the batch of facts that is being checked
+//	internal/gate       admitted facts, and the window of rounds
+//	internal/journal    the stored copy of received facts and bodies
+//	internal/relay      the feeds that transports read
+//	internal/bodies     undecided bodies, and which are valid or missing
+//	verdicts, proposer  open Validate, Build and Prefer requests
+//	decider             decisions that are not applied yet
+//	internal/decisions  the decision log, its tip and the state digests
+//
+// The protocol's shape and the application's extensions are resolved once, in New. In a simulation the
+// runner checks the components' invariants after each decision. The driver of a LogFamily applies entries
+// to a [StateMachine] and keeps the member list. Both drivers save, retain, transfer and restore snapshots
+// through consensus/internal/snapshot. docs/architecture.md lists the smaller components, and follows a
+// service command through them.
 //
 // # Concurrency
 //

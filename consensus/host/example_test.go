@@ -1,0 +1,117 @@
+package host_test
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/smartbft"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// history is an application whose state is all decided payloads.
+type history struct{ text string }
+
+func (h *history) Prepare(_ context.Context, height uint64, _ int) ([]byte, error) {
+	return fmt.Appendf(nil, "[block %d]", height), nil
+}
+
+func (h *history) Validate(context.Context, uint64, []byte) error { return nil }
+
+func (h *history) Apply(_ context.Context, d consensus.Decided) (consensus.Outcome, error) {
+	h.text += string(d.Payload)
+	return consensus.Outcome{State: []byte(h.text)}, nil
+}
+
+func (h *history) Snapshot(context.Context) (consensus.Snapshot, error) {
+	return consensus.Snapshot{State: []byte(h.text), Data: []byte(h.text)}, nil
+}
+
+func (h *history) Restore(_ context.Context, s consensus.Snapshot) error {
+	h.text = string(s.Data)
+	return nil
+}
+
+// verifyEd25519 checks the signatures of members whose IDs are their public keys.
+func verifyEd25519(claims []consensus.Claim) (bad []int) {
+	for i, c := range claims {
+		if len(c.Author) != ed25519.PublicKeySize || !ed25519.Verify([]byte(c.Author), c.Content, c.Signature) {
+			bad = append(bad, i)
+		}
+	}
+	return bad
+}
+
+// Four replicas decide blocks over a simulated network, and a third party verifies one. In production the
+// network comes from p2p/libp2p, the store from store/pebble, and the keys are random.
+func Example() {
+	protocol, cluster := smartbft.Protocol(), chain.HashOf([]byte("example"))
+	addresses := []string{"a", "b", "c", "d"}
+	var keys []ed25519.PrivateKey
+	var members []consensus.Member
+	for _, address := range addresses {
+		key := ed25519.NewKeyFromSeed(bytes.Repeat([]byte(address), ed25519.SeedSize))
+		keys, members = append(keys, key), append(members, consensus.Member{ID: consensus.ID(key.Public().(ed25519.PublicKey)), Weight: 1})
+	}
+
+	var decision []byte
+	done := errors.New("done") // an error ends the scope's tasks
+	run := func(ctx context.Context, scope *registry.Scope) error {
+		network := simnet.New(simnet.Config{Latency: 10 * time.Millisecond})
+		var replicas []*host.Replica
+		for i, address := range addresses {
+			replica, err := protocol.New(host.Config{
+				Cluster: cluster, Members: members, Self: members[i].ID, App: new(history), Store: store.NewMemory(),
+				Sign: func(content []byte) []byte { return ed25519.Sign(keys[i], content) }, Verify: verifyEd25519,
+			})
+			if err != nil {
+				return err
+			}
+			endpoint, err := network.Join(ctx, p2p.PeerID(address), simnet.NodeConfig{})
+			if err != nil {
+				return err
+			}
+			scope.Go("replica", replica.Run)
+			scope.Go("sessions", func(ctx context.Context) error { return host.Serve(ctx, endpoint, addresses, replica) })
+			replicas = append(replicas, replica)
+		}
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(replicas[0].Height(tx) >= 3)
+			return nil
+		})
+		if err == nil {
+			decision, err = replicas[0].Decision(ctx, 3)
+		}
+		return cmp.Or(err, done)
+	}
+	if err := sim.Run(1, func(ctx context.Context) error { return registry.Run(ctx, run) }).Err; !errors.Is(err, done) {
+		panic(err)
+	}
+
+	validators, err := consensus.NewSet(members...)
+	if err != nil {
+		panic(err)
+	}
+	verifier, err := host.NewVerifier(protocol, cluster, verifyEd25519)
+	if err != nil {
+		panic(err)
+	}
+	proven, err := verifier.Decision(host.Validators{First: 1, Members: validators}, decision)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Printf("height %d: %s\n", proven.Height, proven.Payloads[0])
+	// Output: height 3: [block 3]
+}
