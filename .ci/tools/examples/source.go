@@ -110,7 +110,9 @@ func (s *source) collect(function string, kept declarations) (private string) {
 		}
 		if named, ok := o.Type().(*types.Named); ok && named.Obj() == o {
 			for method := range named.Methods() {
-				queue = append(queue, method)
+				if method.Exported() { // it may be called through an interface
+					queue = append(queue, method)
+				}
 			}
 		}
 	}
