@@ -80,6 +80,7 @@ func (p *protocol) family() host.Family[*state] {
 		Direct:         canon.NewCodec(blockRequest{}, block{}),
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,
+		Recover:        recoverState,
 	}
 }
 

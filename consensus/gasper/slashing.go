@@ -26,7 +26,7 @@ func (p protection) withFinal(epoch uint64) protection { return p.withAttestatio
 
 // restartedAfter reports whether all members were restored from a backup after a block's slot, and
 // so have lost the blocks that justify a later checkpoint. With withFinal none could attest again.
-// Package node/recovery writes such a record, only with Config.Unsafe. No member does: a Finality of 1
+// Only recoverState writes such a record. No rule does: a Finality of 1
 // would mean a final block in epoch 0. The next finality signature replaces it.
 func (p protection) restartedAfter(slot uint64) bool { return p.Finality == 1 && p.Slot > slot+1 }
 

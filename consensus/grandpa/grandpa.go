@@ -29,6 +29,7 @@ func (p *protocol) family() host.Family[*state] {
 		Facts:          []host.Kind{p.prevote, p.precommit, p.hint, p.suggestion},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,
+		Recover:        recoverState,
 	}
 }
 

@@ -10,11 +10,19 @@ type (
 )
 
 func (f Family[P]) erased() anyFamily {
-	return anyFamily{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision}
+	return anyFamily{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision, eraseHook(f.Recover)}
 }
 
 func (f LogFamily[P]) erased() anyLogFamily {
-	return anyLogFamily{f.Name, f.Messages, eraseTables(f.Table), f.WriteBytes, f.Changes, f.Numbers, f.Fixed}
+	return anyLogFamily{f.Name, f.Messages, eraseTables(f.Table), f.WriteBytes, f.Changes, f.Numbers, f.Fixed, eraseHook(f.Recover)}
+}
+
+//go:noinline
+func eraseHook[P any](hook func(*rule.Tx, P, Recovery) error) func(*rule.Tx, any, Recovery) error {
+	if hook == nil {
+		return nil
+	}
+	return func(tx *rule.Tx, state any, r Recovery) error { p, _ := state.(P); return hook(tx, p, r) }
 }
 
 // eraseTables returns nil if table is nil.

@@ -43,6 +43,9 @@ type Traits struct {
 	// has applied that. Replicas that know their Status can then answer reads without ordering them.
 	FastReads bool
 
+	// Recovers says that the protocol has a Recover hook. Describe sets it.
+	Recovers bool `json:"-"`
+
 	// Quorum returns the weight that progress needs. Describe fills in the default:
 	// consensus.TwoThirds for a Byzantine protocol, and otherwise consensus.Majority.
 	Quorum func(total consensus.Weight) consensus.Weight `json:"-"`
@@ -108,10 +111,19 @@ type Family[P any] struct {
 	// If it is nil, decisions cannot be proved. A member that is behind then takes the word of
 	// members with the weight of Traits.Witness.
 	VerifyDecision func(e Epoch, d Decide, c Certificate) error
+
+	// Recover is optional. It writes the durable cells that a member needs to go on from a copy of a
+	// store, after [Recover] has discarded all undecided votes. It runs as a rule's action on an empty
+	// table, whose Epoch has no Keys. Facts that it says are sent at the next start, and other messages
+	// are dropped. An error refuses the recovery.
+	Recover func(tx *rule.Tx, state P, r Recovery) error
 }
 
 // Describe returns the protocol's name and traits.
-func (f Family[P]) Describe() (string, Traits) { return f.Name, f.Traits.withDefaults() }
+func (f Family[P]) Describe() (string, Traits) {
+	f.Traits.Recovers = f.Recover != nil
+	return f.Name, f.Traits.withDefaults()
+}
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].
 func (f Family[P]) New(c Config) (*Replica, error) {

@@ -35,16 +35,38 @@ type LogFamily[P any] struct {
 	// Fixed, if set, is a form of the protocol with the same name but another store, which runs in
 	// place of these rules in a blockchain node. Clear it in a copy whose rules you change.
 	Fixed Protocol
+
+	// Recover is optional. Setting it declares that a member which has lost its store may continue with
+	// another member's durable cells, if those include entries that were committed after it stopped.
+	// [Recover] runs it as a rule's action on such cells, perhaps more than once, and drops its messages.
+	// An error refuses the recovery.
+	Recover func(tx *rule.Tx, state P, r Recovery) error
 }
 
-// FixedForm returns Fixed, or nil if that is unset or has another name.
-func (f LogFamily[P]) FixedForm() Protocol {
-	if f.Fixed != nil {
-		if name, _ := f.Fixed.Describe(); name == f.Name {
-			return f.Fixed
-		}
+// FixedForm returns Fixed, or nil if that is unset or has another name. If Fixed is Raft's and would not
+// run f's Table and Recover, the result's New returns [ErrConfig].
+func (f LogFamily[P]) FixedForm() Protocol { return fixedForm(f.Name, f.Fixed, f.Table, f.Recover) }
+
+func fixedForm(name string, fixed Protocol, table, hook any) Protocol {
+	if fixed == nil {
+		return nil
 	}
-	return nil
+	if own, _ := fixed.Describe(); own != name {
+		return nil
+	}
+	if form, ok := fixed.(interface{ StandsFor(table, hook any) bool }); ok && !form.StandsFor(table, hook) {
+		return outdatedForm{fixed}
+	}
+	return fixed
+}
+
+// outdatedForm is the fixed form of a protocol whose rules were replaced.
+type outdatedForm struct{ Protocol }
+
+func (f outdatedForm) New(Config) (*Replica, error) {
+	name, _ := f.Describe()
+	return nil, fmt.Errorf("%w: the Table or Recover of %s was replaced, but LogFamily.Fixed would run the original rules; "+
+		"set Fixed to nil to run yours on a new chain", ErrConfig, name)
 }
 
 // VoterChanges says how a log protocol changes its voters. Learners can always come and go.
@@ -72,7 +94,7 @@ type logRunner func(ctx context.Context, core *logcore.Core, app logcore.App, na
 
 // Describe returns the protocol's name and traits.
 func (f LogFamily[P]) Describe() (string, Traits) {
-	return f.Name, Traits{Log: true}.withDefaults()
+	return f.Name, Traits{Log: true, Recovers: f.Recover != nil}.withDefaults()
 }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].

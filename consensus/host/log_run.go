@@ -127,13 +127,27 @@ func (l *logDriver) runRules(ctx context.Context, app *logApp) error {
 	if err != nil {
 		return err
 	}
-	c, from := l.config.Log, app.position
-	setup := replog.Setup{
+	from := app.position
+	return l.protocol.run(ctx, l.core, app, l.tableName(), l.setup(ctx, id), l.wiring(id), func(tx *stm.Tx) (first []any) {
+		l.core.Voters.Set(tx, id.Roster.Config)
+		if from.Index > 0 {
+			first = append(first, from.install())
+		}
+		return append(first, replog.Peers{Members: l.roster(tx).Numbers()})
+	})
+}
+
+func (l *logDriver) setup(ctx context.Context, id *roster.Identity) replog.Setup {
+	c := l.config.Log
+	return replog.Setup{
 		Voters: id.First.Config.Voters, Election: l.config.Pace.First, Heartbeat: c.Heartbeat, Lease: c.Lease,
 		EntryBytes: 1 + max(c.CommandBytes, roster.BytesMax), MessageBytes: c.MessageBytes, FlightBytes: c.FlightBytes,
 		Random: env.Rand(ctx).Float64,
 	}
-	wiring := rule.Wiring{
+}
+
+func (l *logDriver) wiring(id *roster.Identity) rule.Wiring {
+	return rule.Wiring{
 		Self: id.Self.Number, Cluster: fmt.Appendf(nil, "log/%x", id.Roster.Origin), Store: l.config.Store, Trace: l.config.Trace,
 		WriteBytes: func(m rule.Message) int {
 			if m.From != rule.Host {
@@ -143,13 +157,6 @@ func (l *logDriver) runRules(ctx context.Context, app *logApp) error {
 			return logcore.EntryOverhead + len(p.Data)
 		},
 	}
-	return l.protocol.run(ctx, l.core, app, l.tableName(), setup, wiring, func(tx *stm.Tx) (first []any) {
-		l.core.Voters.Set(tx, id.Roster.Config)
-		if from.Index > 0 {
-			first = append(first, from.install())
-		}
-		return append(first, replog.Peers{Members: l.roster(tx).Numbers()})
-	})
 }
 
 // openIdentity checks whose store this is, and founds the cluster at the first start.

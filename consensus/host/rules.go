@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -24,7 +24,7 @@ func (f anyFamily) openTable(ctx context.Context, e Epoch, w rule.Wiring) (runni
 	var space *rule.Space
 	t := f.Table(e)
 	declare := t.New
-	t.Name, t.New = hostrecord.TableName(f.Name, e.Number), func(s *rule.Space) any { space = s; return declare(s) }
+	t.Name, t.New = records.TableName(f.Name, e.Number), func(s *rule.Space) any { space = s; return declare(s) }
 	t.Rules = append([]rule.Rule[any]{ruleReturnMark()}, t.Rules...) // first, so that no other rule sees a mark
 	m, err := rule.Open(ctx, t, w)
 	return m, space, err

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"reflect"
 	"slices"
 
 	"github.com/synodkit/synod/consensus/host"
@@ -22,6 +23,13 @@ import (
 func FixedProtocol() host.Protocol { return fixedProtocol{logFamily()} }
 
 type fixedProtocol struct{ host.LogFamily[*Server] }
+
+// StandsFor reports whether these are the Table and the Recover of [Protocol]. Neither is a closure, so
+// its code identifies it.
+func (p fixedProtocol) StandsFor(table, hook any) bool {
+	code := func(f any) uintptr { return reflect.ValueOf(f).Pointer() }
+	return code(table) == code(p.Table) && code(hook) == code(p.Recover)
+}
 
 func (p fixedProtocol) New(c host.Config) (*host.Replica, error) {
 	l := c.Log

@@ -9,7 +9,8 @@ import (
 
 // Protocol returns Raft for the consensus host, which adds member IDs, learners, streamed snapshots,
 // backups and sessions. Its replicas share neither stores nor clusters with those of [New].
-// In a blockchain node, [FixedProtocol] runs in its place.
+// In a blockchain node, [FixedProtocol] runs in its place. A node refuses a copy with other rules
+// unless its Fixed is nil or it has another name.
 func Protocol() host.LogFamily[*Server] {
 	f := logFamily()
 	f.Fixed = FixedProtocol()
@@ -20,14 +21,21 @@ func Protocol() host.LogFamily[*Server] {
 func logFamily() host.LogFamily[*Server] {
 	return host.LogFamily[*Server]{
 		Name: "raft", Messages: Wire(), WriteBytes: writeBytes, Changes: host.JointChanges, Numbers: ServersMax,
-		Table: func(s replog.Setup) rule.Table[*Server] {
-			o := Options{
-				Servers: SetOf(s.Voters...), Election: s.Election, Heartbeat: s.Heartbeat, Lease: s.Lease,
-				EntryBytes: s.EntryBytes, MessageBytes: s.MessageBytes, FlightBytes: s.FlightBytes, Random: s.Random,
-			}
-			return opaque.Table[Server](table(o, protocolHost, ruleClient[replog.Propose](), hostRules()))
-		},
+		Table: hostTable, Recover: keepState,
 	}
+}
+
+// keepState lets a recovering member continue with another member's term, vote and log as they are. A
+// majority without it holds the newest entries of that log. So the log has every committed entry that
+// the member acknowledged, and a candidate that holds one of its forgotten votes cannot win.
+func keepState(*rule.Tx, *Server, host.Recovery) error { return nil }
+
+func hostTable(s replog.Setup) rule.Table[*Server] {
+	o := Options{
+		Servers: SetOf(s.Voters...), Election: s.Election, Heartbeat: s.Heartbeat, Lease: s.Lease,
+		EntryBytes: s.EntryBytes, MessageBytes: s.MessageBytes, FlightBytes: s.FlightBytes, Random: s.Random,
+	}
+	return opaque.Table[Server](table(o, protocolHost, ruleClient[replog.Propose](), hostRules()))
 }
 
 func hostRules() []rule.Rule[*server] {

@@ -61,3 +61,17 @@ func TestLogRestartsFromOneCheckpoint(t *testing.T) {
 		c.Unblamed(1, 2, 3)
 	})
 }
+
+func TestLogRestartsFromAFullNodesCheckpoint(t *testing.T) {
+	simulate(t, "raft", func(c *cluster) {
+		c.Start(0, 1, 2, 4)
+		c.Reach(6, 4)
+		saved, height := c.Checkpoint(4), c.Height(4)
+		c.Crash(0, 1, 2, 4)
+		for i := range validators {
+			c.NoError(c.restore(i, saved, true))
+		}
+		c.Start(1, 2, 3)
+		c.finalizeSame(height+2, 1, 2, 3)
+	})
+}

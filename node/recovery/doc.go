@@ -21,9 +21,11 @@
 //   - Tendermint continues above those blocks, at a height where it cannot have voted. So do
 //     the other BFT protocols, given as Config.Protocol.
 //   - GRANDPA, given as Config.Protocol, needs 33 final ones, and continues in a later round.
-//   - Raft continues with the other member's term, vote and log. A majority without this member holds
-//     those blocks. So the log has every committed entry that the member acknowledged, and a candidate
-//     that holds one of its forgotten votes lacks the blocks and cannot win.
+//   - Raft continues with the other member's term, vote and log. So does any log protocol with a
+//     Recover hook, given as Config.Protocol.
+//
+// This package checks the checkpoint's age by the protocol's traits. What the rules store is left to
+// the Recover hook of a host.Family or host.LogFamily, which a protocol of your own can set too.
 //
 // # Concurrency
 //

@@ -47,16 +47,16 @@ func wrapProtocol[Q, P any](p host.Protocol, wrap func(P) Q, part func(Q) P) hos
 
 func wrapFamily[Q, P any](f host.Family[P], wrap func(P) Q, part func(Q) P) host.Family[Q] {
 	return host.Family[Q]{
-		Table: wrapTables(f.Table, wrap, part),
-		Name:  f.Name, Traits: f.Traits, Facts: f.Facts, VerifyDecision: f.VerifyDecision,
+		Table: wrapTables(f.Table, wrap, part), Recover: wrapHook(f.Recover, part),
+		Name: f.Name, Traits: f.Traits, Facts: f.Facts, VerifyDecision: f.VerifyDecision,
 		Direct: f.Direct, DirectBytesPerSecond: f.DirectBytesPerSecond,
 	}
 }
 
 func wrapLogFamily[Q, P any](f host.LogFamily[P], wrap func(P) Q, part func(Q) P) host.LogFamily[Q] {
 	return host.LogFamily[Q]{
-		Table: wrapTables(f.Table, wrap, part),
-		Name:  f.Name, Messages: f.Messages, WriteBytes: f.WriteBytes, Changes: f.Changes, Numbers: f.Numbers, Fixed: f.Fixed,
+		Table: wrapTables(f.Table, wrap, part), Recover: wrapHook(f.Recover, part),
+		Name: f.Name, Messages: f.Messages, WriteBytes: f.WriteBytes, Changes: f.Changes, Numbers: f.Numbers, Fixed: f.Fixed,
 	}
 }
 
@@ -74,6 +74,14 @@ func wrapProperty[Q, P, R any](f func(*rule.Tx, []P) R, part func(Q) P) func(*ru
 		return nil
 	}
 	return func(tx *rule.Tx, qs []Q) R { return f(tx, parts(qs, part)) }
+}
+
+//go:noinline
+func wrapHook[Q, P any](hook func(*rule.Tx, P, host.Recovery) error, part func(Q) P) func(*rule.Tx, Q, host.Recovery) error {
+	if hook == nil {
+		return nil
+	}
+	return func(tx *rule.Tx, q Q, r host.Recovery) error { return hook(tx, part(q), r) }
 }
 
 func parts[Q, P any](qs []Q, part func(Q) P) []P {

@@ -139,6 +139,18 @@ func (s *standard) DecodeDecision(raw []byte) (Decision, error) {
 	return d, nil
 }
 
+// DecisionProof returns the Proof of an encoded decision whose payload may be cut off. Only the standard
+// format has one.
+func DecisionProof(f Format, raw []byte) ([]byte, error) {
+	if _, ok := f.(*standard); !ok {
+		return nil, nil
+	}
+	r := reader{rest: raw}
+	r.take(8 + 8) // height and epoch
+	proof := r.sized()
+	return proof, r.err
+}
+
 func (s *standard) DecisionHeight(raw []byte) uint64 { return (&reader{rest: raw}).number(8) }
 
 func (s *standard) EncodeEntry(facts [][]byte) (b []byte) {

@@ -9,7 +9,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
@@ -166,7 +165,7 @@ func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) error {
 
 // ForgetRules deletes what the rules of an epoch have stored.
 func ForgetRules(ctx context.Context, space records.Space, epoch uint64) error {
-	return rule.Table[struct{}]{Name: hostrecord.TableName(space.Protocol, epoch)}.Forget(ctx, space.Store)
+	return rule.Table[struct{}]{Name: records.TableName(space.Protocol, epoch)}.Forget(ctx, space.Store)
 }
 
 // StoreEpochTip stores the tip for EpochTip if it begins an epoch.

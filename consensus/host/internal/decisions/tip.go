@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
@@ -60,8 +59,8 @@ func (t Tip) After(d *Decision, faulty []consensus.Member, state []byte, success
 
 // Encode returns the stored form.
 func (t Tip) Encode() ([]byte, error) {
-	r := hostrecord.Tip{
-		Version: hostrecord.TipVersion, Cluster: t.Cluster[:], Height: t.Height, Value: t.Value[:], State: t.State[:],
+	r := storedTip{
+		Version: tipVersion, Cluster: t.Cluster[:], Height: t.Height, Value: t.Value[:], State: t.State[:],
 		Epoch: t.Epoch, Start: t.Start, Priorities: t.Rotation.Priorities(), Leader: t.Rotation.Leader(),
 	}
 	for _, m := range t.Members().Members() {
@@ -76,11 +75,11 @@ func (t Tip) Encode() ([]byte, error) {
 
 // DecodeTip reads a result of Encode.
 func DecodeTip(raw []byte) (t Tip, err error) {
-	var r hostrecord.Tip
+	var r storedTip
 	if err := chain.Unmarshal(raw, &r); err != nil {
 		return t, err
 	}
-	members, err := r.Members()
+	members, err := r.members()
 	if err != nil {
 		return t, fmt.Errorf("%w: stored tip: %w", wire.ErrMessage, err)
 	}

@@ -3,19 +3,19 @@ package records
 import (
 	"context"
 	"encoding/binary"
+	"fmt"
 
-	"github.com/synodkit/synod/internal/hostrecord"
 	"github.com/synodkit/synod/store"
 )
 
 // What follows the protocol's name in a key. Numbers have 8 bytes.
 const (
-	Genesis         = hostrecord.GenesisKey
-	Tip             = hostrecord.TipKey
-	EpochTips       = "/epoch/" // height; the tips at which members changed
+	Genesis         = "/genesis" // the tip before the first height
+	Tip             = "/tip"     // the tip after the last applied decision
+	EpochTips       = "/epoch/"  // height; the tips at which members changed
 	Digests         = "/digests"
-	Decisions       = hostrecord.DecisionKeys
-	Proofs          = hostrecord.ProofKeys
+	Decisions       = "/decision/" // height
+	Proofs          = "/proof/"    // height; a decision whose payload the application keeps
 	Abstention      = "/abstention"
 	Journal         = "/journal/"   // height, number
 	ValidBodies     = "/block/"     // height, hash
@@ -40,8 +40,15 @@ type Space struct {
 
 // Key returns the key of a record.
 func (s Space) Key(name string, numbers ...uint64) []byte {
-	return hostrecord.Key(s.Protocol, name, numbers...)
+	key := append(append(make([]byte, 0, 64), s.Protocol...), name...)
+	for _, n := range numbers {
+		key = binary.BigEndian.AppendUint64(key, n)
+	}
+	return key
 }
+
+// TableName returns the name under which the rules of an epoch store their state.
+func TableName(protocol string, epoch uint64) string { return fmt.Sprintf("%s-%d", protocol, epoch) }
 
 // Section returns the range of the keys that begin with a name.
 func (s Space) Section(name string) (from, to []byte) {

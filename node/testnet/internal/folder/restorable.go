@@ -20,7 +20,7 @@ func CheckRestorable(name string, traits host.Traits, unsafe bool) error {
 	switch {
 	case traits.Merges:
 		return fmt.Errorf("a %s validator cannot be restored from a checkpoint: %s", name, dagWayBack)
-	case traits.Log && name != "raft" && !unsafe:
+	case traits.Log && !traits.Recovers && !unsafe:
 		return fmt.Errorf("one %s validator cannot be restored alone: %s", name, logWayBack)
 	}
 	return nil

@@ -1,4 +1,4 @@
-package hostrecord
+package decisions
 
 import (
 	"encoding/hex"
@@ -7,12 +7,12 @@ import (
 	"github.com/synodkit/synod/consensus"
 )
 
-// TipVersion is the only Tip.Version.
-const TipVersion = 1
+// tipVersion is the only storedTip.Version.
+const tipVersion = 1
 
-// Tip is the last applied decision and the members that make the next. It is stored with
+// storedTip is the last applied decision and the members that make the next. It is stored with
 // chain.Marshal. IDs are in hexadecimal.
-type Tip struct {
+type storedTip struct {
 	_          struct{} `cbor:",toarray"`
 	Version    uint
 	Cluster    []byte
@@ -28,10 +28,10 @@ type Tip struct {
 	Accused    []string
 }
 
-// Members returns the members, or an error if the record has another version or a malformed list.
-func (t Tip) Members() ([]consensus.Member, error) {
-	if t.Version != TipVersion {
-		return nil, fmt.Errorf("version %d instead of %d", t.Version, TipVersion)
+// members returns the members, or an error if the record has another version or a malformed list.
+func (t storedTip) members() ([]consensus.Member, error) {
+	if t.Version != tipVersion {
+		return nil, fmt.Errorf("version %d instead of %d", t.Version, tipVersion)
 	}
 	if len(t.IDs) != len(t.Weights) {
 		return nil, fmt.Errorf("%d members and %d weights", len(t.IDs), len(t.Weights))

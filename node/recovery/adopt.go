@@ -1,0 +1,131 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/store"
+)
+
+// adopt turns the checkpoint's consensus state into one that the validator can continue from.
+func (c Config) adopt(ctx context.Context, st store.Store) error {
+	stored, err := node.StoredConsensus(st, c.Genesis)
+	if err != nil {
+		return err
+	}
+	e, err := c.engineOf(stored)
+	if err == nil && e.genesisOnly && !c.inGenesis() {
+		err = fmt.Errorf("recovery: Config.Key %v is not in the genesis", c.Key.Public())
+	}
+	if err == nil && e.producer != nil {
+		err = e.producer(ctx, st, c.Key.Public(), c.Genesis.SlotAt(c.latestClock()))
+	}
+	if err == nil && e.protocol != nil {
+		err = c.adoptVotes(ctx, st, e.protocol)
+	}
+	if errors.Is(err, host.ErrNeedsRestart) {
+		return fmt.Errorf("%w; stop all members and restore each from the same checkpoint with Config.Unsafe: %w", errNoWay(stored), err)
+	}
+	return err
+}
+
+// adoptVotes lets a protocol of the host recover, and checks that the chain is recent enough for its shape.
+func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol) error {
+	_, traits := p.Describe()
+	if dropsLog := traits.Log && (!traits.Recovers || !c.inGenesis()); !dropsLog {
+		if err := c.checkAge(st, env.Now(ctx)); err != nil {
+			return err
+		}
+	}
+	ends, _, err := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}.Ends()
+	if err != nil {
+		return err
+	}
+	public, last := c.Key.Public(), max(c.Genesis.SlotAt(c.latestClock()), ends.Tip.Point.Slot)
+	member := host.RecoverConfig{Store: st, Self: consensus.ID(public[:]), Restart: c.Unsafe, Slot: uint64(last)}
+	for _, key := range c.Genesis.Keys {
+		member.Members = append(member.Members, consensus.ID(key))
+	}
+	switch final, err := host.Recover(ctx, p, member); {
+	case err != nil || traits.Log:
+		return err
+	case traits.Gadget:
+		return c.checkFinalAge(st, ends, final, host.BranchMax)
+	case traits.Forks:
+		return c.checkFinalAge(st, ends, final, 0)
+	default:
+		return c.dropUndecided(ctx, st, final)
+	}
+}
+
+// checkAge looks at the tip's parent, because a consensus engine may record a block only after the
+// chain has it.
+func (c Config) checkAge(st store.Store, now time.Time) error {
+	if c.Unsafe {
+		return nil
+	}
+	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
+	ends, _, err := stored.Ends()
+	if err != nil {
+		return err
+	}
+	present := c
+	if present.Stopped = now; ends.Tip.Point.Slot >= present.SafeSlot() { // its slots then say nothing of its age
+		return fmt.Errorf("recovery: the checkpoint's last block is %v ahead of this clock, but the clock skew allowed for is %v",
+			c.Genesis.SlotStart(ends.Tip.Point.Slot).Sub(now).Round(time.Second), present.latestClock().Sub(now))
+	}
+	if ends.Tip.BlockNo >= 2 {
+		parent, err := stored.Header(ends.Tip.BlockNo - 1)
+		if err != nil || parent.Slot() >= c.SafeSlot() {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: it ends at slot %d, want two blocks from slot %d (%s) on", ErrTooOld,
+		ends.Tip.Point.Slot, c.SafeSlot(), c.Genesis.SlotStart(c.SafeSlot()).UTC().Format(time.RFC3339))
+}
+
+// checkFinalAge is for a validator that resumes in the round or slot of the last final block. A round
+// finalizes at most depth blocks more, so it began after the validator stopped if the block so far
+// below was made after then.
+func (c Config) checkFinalAge(st store.Store, ends disk.Ends, final, depth uint64) error {
+	if c.Unsafe {
+		return nil
+	}
+	if final >= uint64(max(ends.Base, 1))+depth {
+		h, err := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}.Header(chain.BlockNo(final - depth))
+		if err != nil || h.Slot() >= c.SafeSlot() {
+			return err
+		}
+	}
+	return fmt.Errorf("%w: block %d is its last final one, want %d stored final blocks from slot %d on", ErrTooOld, final, depth+1, c.SafeSlot())
+}
+
+// dropUndecided ends the chain at a height. A checkpoint that was taken while a decision was being
+// applied has that decision's block already.
+func (c Config) dropUndecided(ctx context.Context, st store.Store, height uint64) error {
+	stored, decided := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}, chain.BlockNo(height)
+	ends, _, err := stored.Ends()
+	if err != nil || ends.Tip.BlockNo <= decided {
+		return err
+	}
+	tip := c.Genesis.Tip()
+	if decided > 0 {
+		header, err := stored.Header(decided)
+		if err != nil {
+			return err
+		}
+		tip = header.Tip()
+	}
+	b := stored.Move(decided, ends.Tip.BlockNo, nil, 0)
+	stored.End(b, disk.Ends{Base: ends.Base, Anchor: min(ends.Anchor, decided), Tip: tip})
+	_, err = st.Apply(ctx, b, store.Queued) // durable with the removal of the mark
+	return err
+}

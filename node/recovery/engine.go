@@ -1,0 +1,88 @@
+package recovery
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/babe"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/consensus/praos"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/store"
+)
+
+// engine is the parts of a node's engine that sign. Only one with a finality gadget has both.
+type engine struct {
+	producer    skipSlots
+	protocol    host.Protocol
+	genesisOnly bool // it takes no key outside the genesis
+}
+
+// skipSlots keeps a block producer from signing in any slot up to last.
+type skipSlots func(ctx context.Context, st store.Store, key sign.PublicKey, last chain.Slot) error
+
+// engineOf returns the engine that has written a store, given the name that it has recorded there.
+func (c Config) engineOf(stored string) (e engine, _ error) {
+	if e = c.builtIn(stored); c.Protocol != nil {
+		name, traits := c.Protocol.Describe()
+		producer, combined := strings.CutPrefix(stored, name+"-")
+		switch {
+		case traits.Merges || traits.Forks && !traits.Gadget && !traits.Ticks:
+			// Nothing bounds what such a protocol may have signed.
+		case traits.Gadget && stored == name: // the gadget's name alone stands for BABE, as in the catalogue
+			e = engine{producer: babe.SkipThrough, protocol: c.Protocol}
+		case traits.Gadget && combined && c.builtIn(producer).producer != nil:
+			e = engine{producer: c.builtIn(producer).producer, protocol: c.Protocol}
+		case stored == name:
+			e = engine{protocol: c.Protocol}
+		case !traits.Log && !traits.Forks:
+			return e, &node.IdentityError{Field: "consensus", Ours: name, Stored: stored}
+		}
+	}
+	if e.producer == nil && e.protocol == nil {
+		return e, errNoWay(stored)
+	}
+	return e, nil
+}
+
+func errNoWay(engine string) error {
+	return fmt.Errorf("recovery: no safe way to rejoin is known for the consensus protocol %q", engine)
+}
+
+// builtIn returns an engine that needs no Config.Protocol, or the zero engine. Only its stored name
+// identifies it. These are the block producers, which do not run on the host, and the two engines of
+// package order, whose stores the host can recover without their rules.
+func (c Config) builtIn(name string) engine {
+	if praos.IsName(name) {
+		return engine{producer: praos.SkipThrough}
+	}
+	if family, _, _ := strings.Cut(name, "-"); family == (babe.Params{}).Name() {
+		return engine{producer: babe.SkipThrough}
+	}
+	return map[string]engine{
+		"leaderschedule": {producer: c.skipTurns, genesisOnly: true},
+		"tendermint":     {protocol: described{name: name}, genesisOnly: true},
+		"raft":           {protocol: described{name: name, traits: host.Traits{Log: true, Recovers: true}}, genesisOnly: true},
+	}[name]
+}
+
+// described is a protocol that cannot run, because only its description is known.
+type described struct {
+	host.Protocol
+	name   string
+	traits host.Traits
+}
+
+func (d described) Describe() (string, host.Traits) { return d.name, d.traits }
+
+func (c Config) skipTurns(ctx context.Context, st store.Store, _ sign.PublicKey, last chain.Slot) error {
+	schedule, err := leaderschedule.New(c.Genesis)
+	if err != nil || !c.inGenesis() {
+		return err
+	}
+	return leaderschedule.SkipThrough(ctx, schedule, c.Key, st, last)
+}
