@@ -1,20 +1,17 @@
 package service
 
 import (
-	"bufio"
 	"bytes"
-	"cmp"
 	"context"
-	"fmt"
-	"io"
-	"math"
+	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/service/internal/audit"
 	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // Keys of the records that a Durable machine stores.
@@ -23,36 +20,58 @@ const (
 	sessionRecords = "s"
 )
 
-const (
-	snapshotMagic   = "synod service 1"
-	positionVersion = 1
-)
-
-// applier is the replicated state: the user's machine and the client sessions. It is a
-// host.StateMachine whose commands are batches. Its methods are called one at a time.
+// applier is the replicated state: the user's machine, the client sessions, the active level and the
+// agreed time. Once the replica runs, it is used only within exclusive.
 type applier struct {
-	machine Snapshotter
-	durable Durable // nil if the machine is not
-	run     func(ctx context.Context, index uint64, command []byte) ([]byte, error)
-	clock   *stm.Var[uint64] // sessions.Clock, for other tasks
+	state     machineState
+	durable   Durable // nil if the machine is not
+	run       runFunc
+	supported level
+	auditor   *audit.Auditor
+	lock      *gate.Semaphore
+
+	// These are for other tasks.
+	clock       *stm.Var[uint64] // sessions.Clock
+	active      *stm.Var[level]
+	activatedAt *stm.Var[uint64] // the index of the last activation that followed a command
+	deferred    *stm.Var[error]  // why the last snapshot was not saved
 
 	used     bool // a Durable machine had records at the start
 	sessions *session.Table
+	level    level
+	now      uint64     // the agreed time
+	before   uint64     // now, at the last commit
 	index    uint64     // of the last log entry or height
 	extra    []byte     // replicated state of the orderer
 	changes  []store.Op // of the records, since the last commit
 }
 
-func newApplier(m Snapshotter) *applier {
-	a := &applier{machine: m, clock: stm.NewVar(uint64(0))}
-	a.durable, _ = m.(Durable)
-	a.setSessions(0, 0, nil)
+func newApplier(ctx context.Context, state machineState, supported level, run runFunc) *applier {
+	a := &applier{
+		state: state, run: run, supported: supported, auditor: audit.New(), lock: gate.NewSemaphore(1),
+		clock: stm.NewVar(uint64(0)), active: stm.NewVar(level{}), activatedAt: stm.NewVar(uint64(0)), deferred: stm.NewVar[error](nil),
+	}
+	a.durable, _ = state.machine.(Durable)
+	a.resume(ctx, position{level: level{format: plainFormat}}, nil)
 	return a
 }
 
-func (a *applier) setSessions(clock, evicted uint64, records []*session.Record) {
-	a.sessions = session.NewTable(clock, evicted, records)
+func (a *applier) exclusive(ctx context.Context, f func(context.Context) error) error {
+	return a.lock.With(ctx, 1, f)
+}
+
+func (a *applier) position() position {
+	return position{a.level, a.index, a.sessions.Clock, a.sessions.Evicted, a.extra, a.now}
+}
+
+func (a *applier) resume(ctx context.Context, p position, records []*session.Record) {
+	a.level, a.index, a.extra, a.now, a.before = p.level, p.index, p.extra, p.now, p.now
+	a.sessions = session.NewTable(p.clock, p.evicted, records)
 	a.sessions.Changed = a.noteSession
+	update(ctx, func(tx *stm.Tx) {
+		a.clock.Set(tx, p.clock)
+		a.active.Set(tx, p.level)
+	})
 }
 
 func (a *applier) noteSession(id chain.Hash, r *session.Record) {
@@ -66,36 +85,19 @@ func (a *applier) noteSession(id chain.Hash, r *session.Record) {
 	a.changes = append(a.changes, op)
 }
 
-func (a *applier) encodePosition() []byte {
-	var raw []byte
-	for _, n := range []uint64{positionVersion, a.index, a.sessions.Clock, a.sessions.Evicted} {
-		raw = cbor.AppendUint(raw, n)
-	}
-	return cbor.AppendBytes(raw, a.extra)
-}
-
-func (a *applier) decodePosition(raw []byte, records []*session.Record) error {
-	r := cbor.NewReader("service position", raw)
-	r.Uint(positionVersion)
-	a.index = r.Uint(math.MaxUint64)
-	a.setSessions(r.Uint(math.MaxUint64), r.Uint(math.MaxUint64), records)
-	a.extra = r.Bytes(len(raw))
-	return r.End()
-}
-
 // load reads the records of a Durable machine.
 func (a *applier) load(ctx context.Context) error {
 	if a.durable == nil {
 		return nil
 	}
-	position := a.encodePosition()
+	stored := a.position().encode()
 	var records []*session.Record
 	for e, err := range a.durable.Records(ctx) {
 		if err != nil {
 			return err
 		}
 		if a.used = true; string(e.Key) == positionRecord {
-			position = bytes.Clone(e.Value)
+			stored = bytes.Clone(e.Value)
 			continue
 		}
 		record, err := session.DecodeRecord(e.Value)
@@ -104,136 +106,72 @@ func (a *applier) load(ctx context.Context) error {
 		}
 		records = append(records, record)
 	}
-	err := a.decodePosition(position, records)
-	set(ctx, a.clock, a.sessions.Clock)
-	return err
+	p, err := decodePosition(stored, a.supported)
+	if err != nil {
+		return err
+	}
+	if a.resume(ctx, p, records); !p.level.sparse() {
+		return nil
+	}
+	return a.state.normalize(ctx, (*codec.Schema).Normalize)
 }
 
-// Apply implements host.StateMachine.
-func (a *applier) Apply(ctx context.Context, index uint64, raw []byte) ([]byte, error) {
-	batch, err := session.DecodeBatch(raw)
-	if err != nil {
-		return nil, err
+// activate raises the level at an entry or a height. It fails if this member does not support it.
+func (a *applier) activate(ctx context.Context, index uint64, target level) error {
+	if a.level.covers(target) {
+		return nil
 	}
-	outcome, err := a.applyBatch(ctx, batch)
-	if err != nil {
-		return nil, err
+	if err := a.supported.require(target); err != nil {
+		return err
 	}
-	return outcome, a.commit(ctx, index)
+	adjust := (*codec.Schema).Normalize
+	if a.sessions.Clock > 0 { // some members may have restored their state, and others not
+		adjust = (*codec.Schema).Inherit
+		set(ctx, a.activatedAt, index)
+	}
+	if !a.level.sparse() {
+		if err := a.state.normalize(ctx, adjust); err != nil {
+			return err
+		}
+	}
+	a.level = level{max(a.level.format, target.format), max(a.level.version, target.version)}
+	set(ctx, a.active, a.level)
+	return nil
 }
 
-func (a *applier) applyBatch(ctx context.Context, b session.Batch) ([]byte, error) {
-	return a.sessions.Apply(b, func(clock uint64, command []byte) ([]byte, error) { return a.run(ctx, clock, command) })
+func (a *applier) applyContext(ctx context.Context) context.Context {
+	return ApplyContext(ctx, a.level.version, time.Unix(0, int64(a.now)))
+}
+
+// applyBatch returns the encoded session.Outcome. From format 2 on the commands are sparse, so the digest
+// that a key records stays the same when their type gains a field.
+func (a *applier) applyBatch(ctx context.Context, b session.Batch, run runFunc) ([]byte, error) {
+	if a.level.sparse() {
+		if ctx = a.applyContext(ctx); b.Keyed && !a.sessions.Repeats(b) {
+			b.Sequence = shortDigest(b.Commands[0])
+		}
+	}
+	return a.sessions.Apply(b, func(clock uint64, command []byte) ([]byte, error) { return run(ctx, clock, command, a.level) })
 }
 
 // commit ends a log entry or a height.
 func (a *applier) commit(ctx context.Context, index uint64) error {
 	a.index = index
 	set(ctx, a.clock, a.sessions.Clock)
-	if a.durable == nil {
-		return nil
+	if a.durable != nil {
+		if err := a.commitRecords(ctx, store.Op{Key: []byte(positionRecord), Value: a.position().encode()}); err != nil {
+			return err
+		}
 	}
-	return a.commitRecords(ctx, store.Op{Key: []byte(positionRecord), Value: a.encodePosition()})
+	if period := uint64(a.auditor.Period.Load(ctx)); a.now/period != a.before/period {
+		a.startAudit(ctx)
+	}
+	a.before = a.now
+	return nil
 }
 
 func (a *applier) commitRecords(ctx context.Context, position store.Op) error {
 	changes := append(a.changes, position)
 	a.changes = nil
 	return a.durable.Commit(ctx, changes)
-}
-
-// stateView saves frames with the magic, the position and each session, an empty frame, and then
-// the machine's view.
-type stateView struct {
-	View
-	position []byte
-	records  []*session.Record
-}
-
-// OpenSnapshot implements host.Snapshotter.
-func (a *applier) OpenSnapshot(ctx context.Context) (View, error) {
-	view, err := a.machine.OpenSnapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if view == nil {
-		return nil, fmt.Errorf("%w: OpenSnapshot of %T returned no view", ErrConfig, a.machine)
-	}
-	return stateView{view, a.encodePosition(), a.sessions.Records()}, nil
-}
-
-func (v stateView) Save(ctx context.Context, w io.Writer) error {
-	buffered := bufio.NewWriter(w)
-	err := codec.WriteFrames(buffered, []byte(snapshotMagic), v.position)
-	for i := 0; i < len(v.records) && err == nil; i++ {
-		err = codec.WriteFrames(buffered, v.records[i].Encode())
-	}
-	if err := cmp.Or(err, codec.WriteFrames(buffered, nil), buffered.Flush()); err != nil {
-		return err
-	}
-	return v.View.Save(ctx, w)
-}
-
-// RestoreSnapshot implements host.Snapshotter.
-func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
-	buffered := bufio.NewReader(r)
-	position, records, err := readSessions(buffered)
-	if err != nil {
-		return err
-	}
-	if err := a.deleteRecords(ctx); err != nil {
-		return err
-	}
-	if err := a.decodePosition(position, records); err != nil {
-		return fmt.Errorf("%w: %w", ErrDamaged, err)
-	}
-	if err := a.machine.RestoreSnapshot(ctx, buffered); err != nil {
-		return err
-	}
-	for _, record := range records {
-		a.noteSession(record.Session, record)
-	}
-	if err := a.commit(ctx, index); err != nil || a.durable == nil {
-		return err
-	}
-	return a.durable.Sync(ctx)
-}
-
-// deleteRecords makes a Durable machine count as empty, so that an interrupted restore is repeated.
-func (a *applier) deleteRecords(ctx context.Context) error {
-	if a.durable == nil {
-		return nil
-	}
-	for _, record := range a.sessions.Records() {
-		a.noteSession(record.Session, nil)
-	}
-	if err := a.commitRecords(ctx, store.Op{Key: []byte(positionRecord), Delete: true}); err != nil {
-		return err
-	}
-	return a.durable.Sync(ctx)
-}
-
-func readSessions(r *bufio.Reader) (position []byte, records []*session.Record, _ error) {
-	head, err := r.Peek(1 + len(snapshotMagic))
-	if err != nil && err != io.EOF {
-		return nil, nil, err
-	}
-	if !bytes.HasSuffix(head, []byte(snapshotMagic)) {
-		return nil, nil, fmt.Errorf("%w: %q does not begin a snapshot of a service of this version", ErrDamaged, head)
-	}
-	_, _ = r.Discard(len(head)) // they are buffered
-	if position, err = codec.ReadFrame(r); err != nil {
-		return nil, nil, err
-	}
-	for {
-		raw, err := codec.ReadFrame(r)
-		if err != nil || len(raw) == 0 {
-			return position, records, err
-		}
-		record, err := session.DecodeRecord(raw)
-		if err != nil {
-			return nil, nil, fmt.Errorf("%w: %w", ErrDamaged, err)
-		}
-		records = append(records, record)
-	}
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -35,6 +36,29 @@ func (r *Replica[C, R]) Backup(ctx context.Context, w io.Writer) (Backup, error)
 	return Backup{b.LastTerm, b.LastIndex}, fromHost(err)
 }
 
+// Snapshot saves this replica's state now, or syncs a [Durable] machine. After a restart it then applies
+// none of the commands again that were acknowledged before the call. It needs a quorum. The error names
+// a value that cannot be saved.
+func (r *Replica[C, R]) Snapshot(ctx context.Context) error {
+	if err := r.Barrier(ctx); err != nil {
+		return err
+	}
+	return r.group.snapshot(ctx)
+}
+
+func (g *group) snapshot(ctx context.Context) error {
+	var applied uint64
+	if err := g.applier.exclusive(ctx, func(context.Context) error { applied = g.applier.index; return nil }); err != nil {
+		return err
+	}
+	// The host may not have noted the last block yet.
+	if err := await(ctx, func(tx *stm.Tx) bool { return g.height(tx) >= applied || g.sender.stopped.Get(tx) }); err != nil {
+		return err
+	}
+	_, err := g.host.Load(ctx).Snapshot(ctx)
+	return fromHost(err)
+}
+
 // Fence ends a cluster for good, as the first step of a recovery from a lost quorum. The replica
 // stops talking to the others and refuses requests with [ErrFenced], also after a restart. A member
 // that reaches a fenced voter fences itself; under a Byzantine protocol it takes a third of the
@@ -51,7 +75,9 @@ func (g *group) fence(ctx context.Context) error {
 // WriteBackup writes a state that no replica runs as a backup, so that a cluster can begin with data
 // from another system. The backup passes through scratch, which may be store.NewMemory().
 func WriteBackup(ctx context.Context, w io.Writer, state Snapshotter, scratch store.Store) error {
-	view, err := newApplier(state).OpenSnapshot(ctx)
+	a := newApplier(ctx, inspectMachine(ctx, state, false, 0), level{format: newestFormat}, nil)
+	a.level = a.supported
+	view, err := a.OpenSnapshot(ctx)
 	if err != nil {
 		return err
 	}

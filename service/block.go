@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -30,20 +31,24 @@ type blockOrderer struct {
 	pending    *itemPool
 	flights    inflight.Tracker // belongs to the host's application task
 	membership *stm.Var[membership]
-	applying   *gate.Semaphore // the applier and the fields below
+	clock      blockClock
 	backingUp  *gate.Semaphore
 	changing   *gate.Semaphore // held by the request that sets intent
 	intent     *stm.Var[*intent]
 
-	cluster chain.Hash // in signatures
-	results chain.Hash // of all outcomes so far, which shows a machine that is not deterministic
-	seeded  bool       // the machine has the genesis state
+	// These belong to the applier.
+	cluster     chain.Hash // in signatures
+	results     chain.Hash // of all outcomes so far, which shows a machine that is not deterministic
+	seeded      bool       // the machine has the genesis state
+	undecodable error      // of the last command that was rejected for that reason
+	rejectedAt  uint64     // its height
 }
 
 func newBlockOrderer(g *group) *blockOrderer {
 	return &blockOrderer{
 		group: g, pending: newItemPool(), membership: stm.NewVar(membership{}).Label("service members"),
-		applying: gate.NewSemaphore(1), backingUp: gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil),
+		clock:     blockClock{stm.NewVar(uint64(0)), stm.NewVar(clockItem{})},
+		backingUp: gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil),
 	}
 }
 
@@ -82,7 +87,7 @@ func (o *blockOrderer) prepareHost(ctx context.Context, first genesis) (err erro
 		app = durableBlockApp{blockApp{o}}
 	}
 	domain := sign.Domain{Kind: "service consensus", Version: 1, Genesis: o.cluster}
-	o.replica, err = o.newHost(host.Config{
+	o.replica, err = o.newHost(ctx, host.Config{
 		Cluster: o.cluster, Members: validators(first.Founders), App: app, Store: keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"},
 		Sign: func(content []byte) []byte { return domain.Sign(o.key(), content) }, Verify: verifier(domain),
 		Keys: keyring.New(o.key(), func(id consensus.ID) (sign.PublicKey, error) { return publicKeyOf(ID(id)) }),
@@ -108,12 +113,16 @@ func (o *blockOrderer) run(ctx context.Context) error {
 	others := func(tx *stm.Tx) []ID {
 		return slices.DeleteFunc(idsOf(votersOf(o.members(tx))), func(id ID) bool { return id == o.self })
 	}
-	return o.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
+	err := o.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			s.Go("approvals", o.keepApproval)
 			return forEach(ctx, others, o.offerTo)
 		})
 	})
+	if errors.Is(err, host.ErrDiverged) && o.undecodable != nil {
+		return fmt.Errorf("%w, after this rejection: %w", err, o.undecodable)
+	}
+	return err
 }
 
 // replaying reports whether the host has yet to reach its stored tip. The membership is then a
@@ -147,7 +156,10 @@ func (o *blockOrderer) seeds(tx *stm.Tx) []Member {
 func (o *blockOrderer) order(ctx context.Context, request wire.Request) (response wire.Response, err error) {
 	switch request.Op {
 	case wire.Propose:
-		response.Body, err = o.decide(ctx, batchItem, request.Body)
+		var clock clockItem
+		if clock, err = o.admit(ctx, request); err == nil {
+			response.Body, err = o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, request.Body))
+		}
 	case wire.Barrier:
 		_, err = o.decide(ctx, barrierItem, nil)
 	case wire.Change:
@@ -172,7 +184,14 @@ func (o *blockOrderer) itemLifetime(size int) time.Duration {
 
 // decide makes a new item, and returns the result of its first application.
 func (o *blockOrderer) decide(ctx context.Context, kind byte, body []byte) ([]byte, error) {
-	item := newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime(len(body))))
+	return o.decideAfter(ctx, clockItem{}, o.ownItem(ctx, kind, body))
+}
+
+func (o *blockOrderer) ownItem(ctx context.Context, kind byte, body []byte) *item {
+	return newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime(len(body))))
+}
+
+func (o *blockOrderer) decideAfter(ctx context.Context, clock clockItem, item *item) ([]byte, error) {
 	item.outcome = stm.NewVar[*proposalOutcome](nil)
 	ended := func(tx *stm.Tx) error {
 		if o.sender.stopped.Get(tx) {
@@ -181,6 +200,7 @@ func (o *blockOrderer) decide(ctx context.Context, kind byte, body []byte) ([]by
 		return cmp.Or(o.standing(tx), o.disowned(tx, ErrNotMember))
 	}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
+		o.offerClock(tx, clock)
 		if err := ended(tx); err != nil || o.members(tx) != nil && o.pending.add(tx, item) {
 			return err
 		}
@@ -233,10 +253,10 @@ func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup 
 	if peek(ctx, o.members) == nil {
 		return backup, fmt.Errorf("%w: %s has not joined yet", ErrNotMember, o.self)
 	}
-	err = o.backingUp.With(ctx, 1, func(ctx context.Context) error {
+	write := func() error {
 		var view View
 		var height uint64
-		err := o.applying.With(ctx, 1, func(ctx context.Context) (err error) {
+		err := o.applier.exclusive(ctx, func(ctx context.Context) (err error) {
 			if err = o.plantSeed(ctx); err == nil {
 				height = o.applier.index
 				view, err = o.applier.OpenSnapshot(ctx)
@@ -247,6 +267,7 @@ func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup 
 			backup, err = o.backups().Write(ctx, w, o.digest, height, view)
 		}
 		return err
-	})
+	}
+	err = o.backingUp.With(ctx, 1, func(ctx context.Context) error { return o.applier.auditor.Without(ctx, write) })
 	return backup, err
 }

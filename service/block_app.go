@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -69,7 +70,7 @@ func (a blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte, 
 }
 
 func (a blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
-	err = a.applying.With(ctx, 1, func(ctx context.Context) error {
+	err = a.applier.exclusive(ctx, func(ctx context.Context) error {
 		switch at := a.applier.index; {
 		case d.Height < at:
 			return fmt.Errorf("%w: the state machine is at height %d, but the store only at %d", ErrDataLost, at, d.Height-1)
@@ -102,6 +103,8 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 		switch hashes[n] = chain.HashOf(raw); raw[0] {
 		case batchItem:
 			results[n], err = a.applyBatch(ctx, raw[itemHeadBytes:])
+		case barrierItem:
+			results[n], err = a.applyEvidence(ctx, d.Height, members.Members, raw[itemHeadBytes:])
 		case approvalItem:
 			members, results[n] = a.applyApproval(members, raw[itemHeadBytes:])
 			changed = true
@@ -156,7 +159,32 @@ func (a blockApp) applyBatch(ctx context.Context, raw []byte) ([]byte, error) {
 	if batch.Keyed && (len(batch.Commands) > 1 || batch.Sequence != shortDigest(batch.Commands[0])) {
 		return nil, nil
 	}
-	return a.applier.applyBatch(ctx, batch)
+	if a.applier.level.sparse() {
+		buffer := make([]byte, 0, len(raw))
+		for i, command := range batch.Commands {
+			if pruned, err := a.admission.commands.Prune(buffer, command, ""); err == nil { // otherwise decoding fails too
+				batch.Commands[i], buffer = pruned, pruned[len(pruned):]
+			}
+		}
+	}
+	return a.applier.applyBatch(ctx, batch, a.runOrReject)
+}
+
+// runOrReject rejects a command that cannot be decoded, since a faulty member may have ordered it. If
+// the others can decode it, the digest of the results stops this member, but only after it has stored
+// that digest. So it asks them first, once per height, and stops while another program can still resume.
+func (a blockApp) runOrReject(ctx context.Context, index uint64, command []byte, active level) ([]byte, error) {
+	result, err := a.applier.run(ctx, index, command, active)
+	if _, ok := errors.AsType[*undecodableError](err); !ok {
+		return result, err
+	}
+	if height := a.applier.index + 1; a.rejectedAt != height {
+		if a.admission.decodedElsewhere(ctx, command) || ctx.Err() != nil {
+			return nil, cmp.Or(ctx.Err(), err)
+		}
+		a.undecodable, a.rejectedAt = err, height
+	}
+	return wrongTypeResult(), nil
 }
 
 // loadExtra reads the orderer's part of the replicated state.
@@ -170,7 +198,7 @@ func (o *blockOrderer) loadExtra(ctx context.Context) error {
 }
 
 func (a blockApp) OpenSnapshot(ctx context.Context) (view View, err error) {
-	err = a.applying.With(ctx, 1, func(ctx context.Context) (err error) {
+	err = a.applier.exclusive(ctx, func(ctx context.Context) (err error) {
 		if a.applier.durable != nil { // a machine behind the snapshot would be restored at the next start
 			if err := a.applier.durable.Sync(ctx); err != nil {
 				return err
@@ -192,7 +220,7 @@ func (a blockApp) RestoreSnapshot(ctx context.Context, height uint64, r io.Reade
 		})
 		return a.loadExtra(ctx)
 	}
-	return a.backingUp.With(ctx, 1, func(ctx context.Context) error { return a.applying.With(ctx, 1, restore) })
+	return a.backingUp.With(ctx, 1, func(ctx context.Context) error { return a.applier.exclusive(ctx, restore) })
 }
 
 // Snapshot is not called for a host.Snapshotter.

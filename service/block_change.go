@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
@@ -49,7 +48,7 @@ func (o *blockOrderer) change(ctx context.Context, request wire.Request) error {
 			return fmt.Errorf("%w: %s is a learner", ErrNeedsApproval, o.self)
 		}
 		i := &intent{change: c, digest: digest, version: m.Version, expires: env.Now(ctx).Add(max(approvalLifetime, request.Within))}
-		if err := o.applying.With(ctx, 1, func(context.Context) error { i.height = o.applier.index; return nil }); err != nil {
+		if err := o.applier.exclusive(ctx, func(context.Context) error { i.height = o.applier.index; return nil }); err != nil {
 			return err
 		}
 		set(ctx, o.intent, i)
@@ -100,7 +99,7 @@ func (o *blockOrderer) awaitChange(ctx context.Context, i *intent) error {
 // a removed member may hold the only copy of the decision that has removed it.
 func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
 	var height uint64
-	if err := o.applying.With(ctx, 1, func(context.Context) error { height = o.applier.index; return nil }); err != nil {
+	if err := o.applier.exclusive(ctx, func(context.Context) error { height = o.applier.index; return nil }); err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
@@ -116,7 +115,7 @@ func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
 				silent = append(silent, m.ID)
 			}
 		}
-		switch quorum := int(o.traits.Quorum(consensus.Weight(len(voters)))); {
+		switch quorum := o.quorum(len(voters)); {
 		case informed >= quorum:
 			return nil
 		case repeated && len(voters)-len(silent) < quorum:
@@ -132,7 +131,7 @@ func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
 func (o *blockOrderer) blockers(tx *stm.Tx, m membership, i *intent, bad func(probe) bool) []ID {
 	from, to := votersOf(m.Members), votersOf(i.change.after(m.Members))
 	ids := slices.DeleteFunc(idsOf(to), func(id ID) bool { return id == o.self || !bad(o.probes.Get(tx)[id]) })
-	spare := len(to) - int(o.traits.Quorum(consensus.Weight(len(to))))
+	spare := len(to) - o.quorum(len(to))
 	if len(ids) > spare || slices.ContainsFunc(ids, func(id ID) bool { return !hasMember(from, id) }) {
 		return ids
 	}

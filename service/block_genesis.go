@@ -140,6 +140,10 @@ func (o *blockOrderer) fetchSeed(ctx context.Context, first genesis) error {
 
 func (o *blockOrderer) readSeed(ctx context.Context, first genesis, accept func(host.Backup) error) error {
 	err := o.backups().Read(ctx, &seedReader{store: o.store, chunks: first.SeedChunks}, seedMachine{o.applier}, accept)
+	if err == nil && first.Skip > 0 {
+		o.applier.sessions.Clock += first.Skip
+		err = o.applier.commit(ctx, 0)
+	}
 	o.seeded = err == nil
 	return err
 }
@@ -148,7 +152,7 @@ func (o *blockOrderer) readSeed(ctx context.Context, first genesis, accept func(
 type seedMachine struct{ *applier }
 
 func (m seedMachine) Apply(ctx context.Context, _ uint64, batch []byte) ([]byte, error) {
-	return m.applier.Apply(ctx, 0, batch)
+	return m.applier.applyEntry(ctx, 0, batch)
 }
 
 func (m seedMachine) RestoreSnapshot(ctx context.Context, _ uint64, r io.Reader) error {

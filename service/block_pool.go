@@ -39,7 +39,8 @@ type item struct {
 	expires time.Time
 	outcome *stm.Var[*proposalOutcome] // nil unless it is this replica's
 
-	read func(context.Context) ([]byte, error) // of an ordered read; see answerReads
+	read  func(context.Context) ([]byte, error) // of an ordered read; see answerReads
+	clock *item                                 // that this replica has put before a shared item, and that is of no use after it
 }
 
 func newItem(raw []byte, origin ID, expires time.Time) *item {
@@ -120,6 +121,9 @@ func (p *itemPool) remove(tx *stm.Tx, hash chain.Hash) *item {
 func (p *itemPool) finish(tx *stm.Tx, hash chain.Hash, outcome proposalOutcome) {
 	if i := p.remove(tx, hash); i != nil && i.outcome != nil {
 		i.outcome.Set(tx, &outcome)
+		if i.clock != nil {
+			p.remove(tx, i.clock.hash)
+		}
 	}
 	s := p.state.Get(tx)
 	if s.recent[0].Len() >= recentItems {

@@ -32,7 +32,11 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 		if err := g.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
-		return o.decideShared(ctx, batchItem, request.Nonce, request.Body, nil)
+		clock, err := o.admit(ctx, request)
+		if err != nil {
+			return nil, err
+		}
+		return o.decideShared(ctx, clock, batchItem, request.Nonce, request.Body, nil)
 	}
 	h, err := g.handler(request.Name)
 	if err != nil {
@@ -42,7 +46,7 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 	if len(request.Nonce) == 0 {
 		return o.readFast(ctx, request.Voters, read)
 	}
-	if answer, err := o.decideShared(ctx, barrierItem, request.Nonce, nil, read); err != nil || len(answer) > 0 {
+	if answer, err := o.decideShared(ctx, clockItem{}, barrierItem, request.Nonce, nil, read); err != nil || len(answer) > 0 {
 		return answer, err
 	}
 	return h.run(ctx, request.Body, true)
@@ -69,16 +73,19 @@ func (o *blockOrderer) readFast(ctx context.Context, voters uint64, read func(co
 
 // decideShared is decide for an item that all replicas make from the client's nonce, so that it is
 // ordered once. The item outlives the call, for the host's request timeouts.
-func (o *blockOrderer) decideShared(ctx context.Context, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
+func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
 	if len(shared) != nonceBytes {
 		return nil, fmt.Errorf("%w: a nonce of %d bytes instead of %d", ErrInvalid, len(shared), nonceBytes)
+	}
+	if clock.item != nil {
+		clock.origin = clientOrigin // the proposer has its own
 	}
 	outcome := stm.NewVar[*proposalOutcome](nil)
 	for origin, added := clientOrigin, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
 		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime(len(body))))
-		i.outcome, i.read = outcome, read
+		i.outcome, i.read, i.clock = outcome, read, clock.item
 		var err error
-		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { return o.pending.adopt(tx, i) }); err != nil {
+		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { o.offerClock(tx, clock); return o.pending.adopt(tx, i) }); err != nil {
 			return nil, err
 		}
 	}

@@ -80,6 +80,7 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 		c.Pinned = c.Pinned || c.Quorum
 		r := newRemote(c, peers)
 		client.sender = newSender(r, c.Timeout, remoteBytesPerTimeout)
+		client.sender.optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
 		if c.Quorum {
 			q := newQuorumRemote(r)
 			client.sender.endpoint = q

@@ -49,6 +49,22 @@ type Config struct {
 	// before that, start again with the same backup.
 	Restore io.Reader
 
+	// SkipIndexes, with Restore, leaves out so many indexes of Machine.Apply after the backup's last.
+	// Set it above the number of commands that may have followed the backup, so that fencing tokens made
+	// from the index keep increasing. Give all of Peers the same value, of at most 2^48.
+	SkipIndexes uint64
+
+	// Version is the highest version of the application that this program supports. Raise it when Apply
+	// or a type changes. Once all members support a version the cluster activates it for good: Apply sees
+	// it through [Version], and a program with a lower one stops with [ErrIncompatible]. If it is positive,
+	// Open also refuses a machine with a container that its snapshots leave out.
+	Version uint64
+
+	// Canonical promises that equal states save equal bytes, as Byzantine protocols always require.
+	// Members then compare their whole states. Otherwise they compare only Maps and Values, without
+	// byte slices and types that encode themselves. See MemberStatus.Error.
+	Canonical bool
+
 	// Queries are those that clients may ask.
 	Queries []Handler
 
@@ -81,9 +97,10 @@ const (
 )
 
 const (
-	defaultCluster = "default"
-	timeoutMin     = time.Millisecond
-	timeoutMax     = time.Hour
+	defaultCluster        = "default"
+	timeoutMin            = time.Millisecond
+	timeoutMax            = time.Hour
+	skipMax        uint64 = 1 << 48
 )
 
 func (c *Config) validate() error {
@@ -98,6 +115,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: CommandBytes is %d, it must be from 1 to %d", ErrConfig, c.CommandBytes, session.CommandBytesMax)
 	case c.Join && c.Restore != nil:
 		return fmt.Errorf("%w: Restore founds a cluster, so it excludes Join", ErrConfig)
+	case c.SkipIndexes > skipMax:
+		return fmt.Errorf("%w: SkipIndexes is %d, limit is %d", ErrConfig, c.SkipIndexes, skipMax)
 	case len(c.Peers) > membersMax:
 		return fmt.Errorf("%w: Peers lists %d members, limit is %d", ErrConfig, len(c.Peers), membersMax)
 	}

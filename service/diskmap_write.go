@@ -153,7 +153,7 @@ func (m *DiskMap) finishJournal(ctx context.Context) error {
 // OpenSnapshot implements [Snapshotter]. It copies nothing.
 func (m *DiskMap) OpenSnapshot(ctx context.Context) (View, error) {
 	s := m.state.Load(ctx)
-	return ViewFunc(func(w io.Writer) error {
+	return viewOf(section{part: part{kind: diskMapKind}, owner: m, save: func(w io.Writer, _ codec.Form) error {
 		buffered := bufio.NewWriter(w)
 		for e, err := range m.scanOnce(&s, dataSection, "") {
 			if err == nil {
@@ -164,7 +164,7 @@ func (m *DiskMap) OpenSnapshot(ctx context.Context) (View, error) {
 			}
 		}
 		return buffered.Flush()
-	}), nil
+	}}), nil
 }
 
 // RestoreSnapshot implements [Snapshotter]. Transactions that use the map wait meanwhile.

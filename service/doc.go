@@ -10,6 +10,10 @@
 // query that waits is a watch. [Map], [Value] and [DiskMap] are states with snapshots. [Dial] returns
 // a [Client] for another process, which reads through a named [Query].
 //
+// An application changes through Config.Version, which [Version] shows to Apply once all members support
+// it. A member never skips a command or a part of a snapshot that it cannot decode: it stops with
+// [ErrIncompatible]. docs/guides/change-a-service.md is the guide, also to [Now] and leases.
+//
 // Members and clients are known by the [ID] of their key, which every connection proves. Only members
 // exchange consensus messages, and Config.Authorize decides what others may do.
 //

@@ -17,7 +17,8 @@ var (
 	// error is ErrRejected or ErrResult.
 	ErrUncertain = errors.New("service: the request may have taken effect")
 
-	// ErrRejected is the state machine's refusal of a command or a query. See [Reject].
+	// ErrRejected is the state machine's refusal of a command or a query (see [Reject]), or says that a
+	// member cannot decode it.
 	ErrRejected = errors.New("service: rejected")
 
 	// ErrResult says that a command has reached the state machine, but its result is too large, cannot
@@ -42,6 +43,8 @@ var (
 	ErrConfig         = errors.New("service: configuration")
 	ErrDataLost       = errors.New("service: the member has lost data")
 	ErrDamaged        = errors.New("service: damaged snapshot or backup")
+	ErrNotLeader      = errors.New("service: not the leader")                                // see Replica.ProposeAsLeader
+	ErrIncompatible   = errors.New("service: the data needs another version of the program") // which can resume from it
 )
 
 // Reject turns err into the answer to a command: if Machine.Apply returns it, the caller gets its

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -28,15 +29,18 @@ type group struct {
 	configured []address   // Config.Peers
 	store      store.Store // the group's own keys
 
-	applier *applier
-	orderer orderer
-	sender  *sender
-	pool    *wire.Pool
+	applier   *applier
+	orderer   orderer
+	admission admission
+	activator activator
+	sender    *sender
+	pool      *wire.Pool
 
 	identity     *stm.Var[*identity]
 	identityLock *gate.Semaphore
 	host         *stm.Var[*host.Replica] // nil until it runs
-	contacts     *stm.Var[[]address]     // the peers that the host may talk to
+	signer       *stm.Var[statementSigner]
+	contacts     *stm.Var[[]address] // the peers that the host may talk to
 	probes       *stm.Var[map[ID]probe]
 	directions   *stm.Var[directions]
 	nextBarrier  *stm.Var[*sharedBarrier] // nil while nobody waits
@@ -59,6 +63,11 @@ type orderer interface {
 	// the index that this replica must reach.
 	order(ctx context.Context, request wire.Request) (wire.Response, error)
 
+	// activate orders the activation of a level that the members have just announced. mayActivate reports
+	// whether that is this member's job.
+	activate(ctx context.Context, target level, answers []announcement) error
+	mayActivate(tx *stm.Tx) bool
+
 	// awaitHandover follows a completed change of members. It returns once the voters no longer
 	// need the removed members. If the request is repeated, on a replica that the change has removed,
 	// it does not wait for voters that are silent: they may have left since.
@@ -67,7 +76,7 @@ type orderer interface {
 	backUp(ctx context.Context, w io.Writer, uncommitted bool) (host.Backup, error)
 }
 
-func newGroup(c Config, a *applier) (*group, error) {
+func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 	configured, err := c.Node.parse.all(c.Peers)
 	if err != nil {
 		return nil, fmt.Errorf("%w: Peers: %w", ErrConfig, err)
@@ -78,6 +87,7 @@ func newGroup(c Config, a *applier) (*group, error) {
 		host:        stm.NewVar[*host.Replica](nil).Label("service host"),
 		contacts:    stm.NewVar[[]address](nil).Label("service contacts"),
 		probes:      stm.NewVar(map[ID]probe{}).Label("service probes"),
+		signer:      stm.NewVar(statementSigner{}),
 		directions:  stm.NewVar(directions{}),
 		nextBarrier: stm.NewVar[*sharedBarrier](nil).Label("service barrier"),
 	}
@@ -85,6 +95,9 @@ func newGroup(c Config, a *applier) (*group, error) {
 	g.name, g.digest = groupName(c.Cluster, c.Group)
 	g.pool = wire.NewPool(c.Node.config.Network, g.name, g.digest)
 	g.sender = newSender(g, c.Timeout, localBytesPerTimeout)
+	g.sender.optionals = commands.Optionals(wire.NameBytesMax)
+	g.admission = admission{g, commands, shortDigest(appendUints(nil, c.Version, commands.Fingerprint())), stm.NewVar[[]earlierType](nil)}
+	g.activator = activator{g, gate.NewSemaphore(1)}
 	if g.protocol, g.traits = c.Protocol.Describe(); g.traits.Log {
 		g.orderer = newLogOrderer(g)
 	} else {
@@ -102,6 +115,9 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 		return fmt.Errorf("service: reading the state machine's records: %w", err)
 	}
 	id, stored, err := g.loadIdentity()
+	if err == nil {
+		err = g.admission.loadEarlierTypes(ctx, &id)
+	}
 	if err != nil {
 		return err
 	}
@@ -113,6 +129,11 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 	if err != nil {
 		return fromHost(err)
 	}
+	if !stored && !id.Joiner {
+		if id.FirstIndex = g.applier.sessions.Clock + 1; g.traits.Log { // see activator.mustSkip
+			id.FirstIndex += id.Genesis.Skip
+		}
+	}
 	if err := g.changeIdentity(ctx, func(stored *identity) { *stored = id }); err != nil {
 		return err
 	}
@@ -123,6 +144,11 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 	s.Go("barriers", g.runBarriers)
 	s.Go("contacts", g.followContacts)
 	s.Go("probes", func(ctx context.Context) error { return forEach(ctx, g.peerIDs, g.probe) })
+	s.Go("activation", g.activator.run)
+	s.Go("activation snapshots", g.saveAfterActivations)
+	s.Go("identity", g.recordUpgrades)
+	s.Go("audits", g.applier.auditor.Run)
+	s.Go("idle audits", g.applier.auditWhenIdle)
 	s.Go("consensus", g.orderer.run)
 	return await(ctx, func(tx *stm.Tx) bool {
 		h := g.host.Get(tx)
@@ -131,11 +157,12 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 }
 
 // newHost completes the configuration of a host, and makes it.
-func (g *group) newHost(c host.Config) (*host.Replica, error) {
+func (g *group) newHost(ctx context.Context, c host.Config) (*host.Replica, error) {
 	c.Self, c.Pace = consensus.ID(g.self), consensus.Pacemaker{First: g.config.Timeout, Ratio: 1.5, Max: serveTimeoutsMax * g.config.Timeout}
 	if g.config.Tune != nil {
 		g.config.Tune(&c)
 	}
+	set(ctx, g.signer, statementSigner{c.Sign, c.Verify})
 	return g.config.Protocol.New(c)
 }
 
@@ -169,11 +196,16 @@ func (g *group) seeds() []Member {
 
 // witnesses returns how many of n members include a correct one.
 func (g *group) witnesses(n int) int {
+	if g.traits.Witness != nil {
+		return max(int(g.traits.Witness(consensus.Weight(n))), 1)
+	}
 	if !g.traits.Byzantine {
 		return 1
 	}
 	return max(int(consensus.OneThird(consensus.Weight(n))), 1)
 }
+
+func (g *group) quorum(voters int) int { return int(g.traits.Quorum(consensus.Weight(voters))) }
 
 func (g *group) height(tx *stm.Tx) uint64 {
 	if h := g.host.Get(tx); h != nil {

@@ -8,18 +8,19 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/codec"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
 const (
-	identityKey     = "identity"
-	restoringKey    = "restoring" // from the start of a restore until the identity is stored
-	identityVersion = 1
+	identityKey  = "identity"
+	restoringKey = "restoring" // from the start of a restore until the identity is stored
 )
 
 // identity says whose a group's stored state is. It is stored as JSON.
 type identity struct {
-	Version  int        `json:"version"` // 0 until it is loaded
+	Version  int        `json:"version"` // the active format; 0 until it is loaded
 	Cluster  string     `json:"cluster"`
 	Protocol string     `json:"protocol"`
 	Self     ID         `json:"self"`
@@ -27,7 +28,18 @@ type identity struct {
 	Genesis  genesis    `json:"genesis"`  // zero for a joiner that has not needed it
 	Replaces chain.Hash `json:"replaces"` // the group whose backup this one began with
 	Fenced   bool       `json:"fenced"`
+
+	AppVersion uint64 `json:"app_version,omitempty"` // the active version
+	Build      uint64 `json:"build,omitempty"`       // the last admission.build that all members had
+	FirstIndex uint64 `json:"first_index,omitempty"` // of the cluster's first command; 0 if this member has not founded it, or did in format 1
+
+	Commands map[uint64]codec.Description `json:"commands,omitempty"` // their type, by version
 }
+
+// indexFloor returns an index that all commands of the cluster exceed.
+func (id *identity) indexFloor() uint64 { return max(id.FirstIndex, 1) - 1 }
+
+func (id *identity) level() level { return level{uint64(id.Version), id.AppVersion} }
 
 // genesis is how a cluster began.
 type genesis struct {
@@ -36,11 +48,16 @@ type genesis struct {
 	// The digest of the backup that it began with, if any. Only a blockOrderer keeps its chunks.
 	Seed       chain.Hash `json:"seed"`
 	SeedChunks uint64     `json:"seed_chunks"`
+	Skip       uint64     `json:"skip,omitempty"` // Config.SkipIndexes
 }
 
 // digest is the same on all members. It leaves out addresses, in which they may differ.
 func (g genesis) digest() chain.Hash {
-	return chain.HashOf(fmt.Appendf(nil, "%q %x %d", idsOf(g.Founders), g.Seed[:], g.SeedChunks))
+	content := fmt.Appendf(nil, "%q %x %d", idsOf(g.Founders), g.Seed[:], g.SeedChunks)
+	if g.Skip > 0 {
+		content = fmt.Appendf(content, " %d", g.Skip)
+	}
+	return chain.HashOf(content)
 }
 
 // readIdentity returns store.ErrNotFound if a group's store has no identity.
@@ -63,8 +80,8 @@ func (g *group) loadIdentity() (id identity, stored bool, _ error) {
 	switch c := g.config; {
 	case err != nil:
 		err = fmt.Errorf("service: reading the identity of %q: %w", g.name, err)
-	case id.Version != identityVersion:
-		err = fmt.Errorf("%w: the store has format %d, this version reads %d", ErrConfig, id.Version, identityVersion)
+	case id.Version < plainFormat || id.Version > newestFormat:
+		err = fmt.Errorf("%w: the store has format %d, this version reads up to %d", ErrConfig, id.Version, newestFormat)
 	case id.Cluster != c.Cluster:
 		err = fmt.Errorf("%w: the store belongs to cluster %q, not %q", ErrOtherCluster, id.Cluster, c.Cluster)
 	case id.Protocol != g.protocol:
@@ -75,6 +92,8 @@ func (g *group) loadIdentity() (id identity, stored bool, _ error) {
 		err = errNotListed(g.self, true)
 	case c.Restore != nil && id.Replaces == chain.Hash{}:
 		err = fmt.Errorf("%w: Restore needs a new directory, and this one has a state of cluster %q", ErrConfig, id.Cluster)
+	default:
+		err = g.applier.supported.require(id.level())
 	}
 	return id, true, err
 }
@@ -88,7 +107,7 @@ func errNotListed(self ID, used bool) error {
 
 func (g *group) newIdentity() (identity, error) {
 	c := g.config
-	id := identity{Version: identityVersion, Cluster: c.Cluster, Protocol: g.protocol, Self: g.self, Joiner: c.Join}
+	id := identity{Version: plainFormat, Cluster: c.Cluster, Protocol: g.protocol, Self: g.self, Joiner: c.Join, Build: g.admission.build}
 	interrupted, err := g.restoring()
 	switch _, listed := findAddress(g.configured, g.self); {
 	case err != nil:
@@ -103,6 +122,9 @@ func (g *group) newIdentity() (identity, error) {
 		return id, nil
 	case !listed:
 		return id, errNotListed(g.self, false)
+	}
+	if c.Restore != nil {
+		id.Genesis.Skip = c.SkipIndexes
 	}
 	id.Genesis.Founders = membersAt(g.configured, false)
 	sortMembers(id.Genesis.Founders)
@@ -127,4 +149,25 @@ func (g *group) changeIdentity(ctx context.Context, change func(*identity)) erro
 		set(ctx, g.identity, &id)
 		return nil
 	})
+}
+
+// recordUpgrades stores the active level, so that an older program refuses the store before it takes
+// part, and notes when all members run this one's build.
+func (g *group) recordUpgrades(ctx context.Context) error {
+	raised := func(tx *stm.Tx) bool { return !g.identity.Get(tx).level().covers(g.applier.active.Get(tx)) }
+	settled := func(tx *stm.Tx) bool { return g.identity.Get(tx).Build != g.admission.build && g.admission.uniform(tx) }
+	for {
+		if err := await(ctx, func(tx *stm.Tx) bool { return raised(tx) || settled(tx) }); err != nil {
+			return err
+		}
+		active, uniform := g.applier.active.Load(ctx), peek(ctx, settled)
+		err := g.changeIdentity(ctx, func(id *identity) {
+			if id.Version, id.AppVersion = max(id.Version, int(active.format)), max(id.AppVersion, active.version); uniform {
+				id.Build = g.admission.build
+			}
+		})
+		if err != nil {
+			return err
+		}
+	}
 }

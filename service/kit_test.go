@@ -104,6 +104,7 @@ type world struct {
 	net     *simnet.Net
 	config  Config
 	durable bool
+	program program
 	uplink  int // bytes per second of each member; 0 is unlimited
 	keys    byte
 	access  map[ID]Access
@@ -178,6 +179,7 @@ type testMember struct {
 	disks   []*simdisk.Disk // the second is a DiskMap's
 	stores  []store.Store   // open on the disks
 	machine tally
+	program program               // if it is not nil, it runs in place of the tally
 	onApply func(context.Context) // may be nil
 	task    *registry.Task[error]
 	doomed  bool // a failure after the start is the task's result, and does not fail the test
@@ -187,7 +189,7 @@ func (w *world) byzantine() bool { _, traits := w.config.Protocol.Describe(); re
 
 func (w *world) newMember() *testMember {
 	w.keys++
-	m := &testMember{world: w, key: sign.KeyFromSeed([32]byte{w.keys}), config: w.config}
+	m := &testMember{world: w, key: sign.KeyFromSeed([32]byte{w.keys}), config: w.config, program: w.program}
 	m.id = IDOf(m.key.Public())
 	m.wipe()
 	return m
@@ -207,14 +209,22 @@ func addressesOf(members ...*testMember) (addresses []string) {
 	return addresses
 }
 
-// cluster starts enough voters to tolerate one fault. The first is the leader, if there is one.
-func (w *world) cluster() []*testMember {
+// founders returns enough voters to tolerate one fault, without starting them.
+func (w *world) founders() []*testMember {
 	members := []*testMember{w.newMember(), w.newMember(), w.newMember()}
 	for catalog.Of(w.config.Protocol, "", nil).Tolerates(len(members)) == 0 {
 		members = append(members, w.newMember())
 	}
 	for _, m := range members {
 		m.config.Peers = addressesOf(members...)
+	}
+	return members
+}
+
+// cluster starts the founders. The first is the leader, if there is one.
+func (w *world) cluster() []*testMember {
+	members := w.founders()
+	for _, m := range members {
 		w.NoError(m.start())
 	}
 	w.NoError(members[0].Barrier(w.ctx))
@@ -304,6 +314,13 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 	m.stores = []store.Store{st}
 	c.Node, err = NewNode(ctx, s, NodeConfig{Network: network, Store: st, Key: m.key})
 	w.NoError(err)
+	if m.program != nil {
+		g, err := m.program(ctx, s, c)
+		if err == nil { // the methods that take no command work for any program
+			m.Replica = &Replica[increment, counted]{&Client[increment, counted]{sender: g.sender}, g}
+		}
+		return err
+	}
 	if m.machine = (memoryTally{NewMap[string, int]()}); len(m.disks) > 1 {
 		st, err := m.disks[1].Open(ctx)
 		w.NoError(err)

@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // logOrderer orders requests in a crash-tolerant log. Each batch is an entry, and followers forward
@@ -26,6 +27,8 @@ type logOrderer struct {
 	*group
 	replica *host.Replica // set by open
 	reign   *stm.Var[reign]
+
+	leaderWrites *gate.Semaphore // bytes
 }
 
 // reign is the time in which this replica knows one leader.
@@ -34,25 +37,19 @@ type reign struct {
 	onEnd  func(func()) (stop func() bool) // like env.AfterFunc
 }
 
-// durableApplier is a host.DurableMachine.
-type durableApplier struct{ *applier }
-
-func (a durableApplier) AppliedIndex(context.Context) (uint64, error) { return a.index, nil }
-func (a durableApplier) Sync(ctx context.Context) error               { return a.durable.Sync(ctx) }
-
 func newLogOrderer(g *group) *logOrderer {
-	return &logOrderer{group: g, reign: stm.NewVar(reign{}).Label("service leader")}
+	return &logOrderer{group: g, reign: stm.NewVar(reign{}).Label("service leader"), leaderWrites: gate.NewSemaphore(leaderWriteBytes)}
 }
 
 func (o *logOrderer) open(ctx context.Context, id *identity, backup io.Reader) (err error) {
 	c := host.LogConfig{
-		Machine: o.applier, Group: o.config.Group, Members: logMembers(membersAt(o.configured, false)), Join: id.Joiner,
-		CommandBytes: session.BatchBytesMax,
+		Machine: logMachine{o.applier}, Group: o.config.Group, Members: logMembers(membersAt(o.configured, false)), Join: id.Joiner,
+		CommandBytes: entryHeadBytesMax + session.BatchBytesMax,
 	}
 	if o.applier.durable != nil {
-		c.Machine = durableApplier{o.applier}
+		c.Machine = durableLogMachine{logMachine{o.applier}}
 	}
-	if o.replica, err = o.newHost(host.Config{Cluster: o.digest, Store: o.config.Node.Store(), Log: c}); err != nil || backup == nil {
+	if o.replica, err = o.newHost(ctx, host.Config{Cluster: o.digest, Store: o.config.Node.Store(), Log: c}); err != nil || backup == nil {
 		return err
 	}
 	digest := sha256.New()
@@ -161,7 +158,8 @@ func (o *logOrderer) order(ctx context.Context, request wire.Request) (wire.Resp
 func (o *logOrderer) lead(ctx context.Context, request wire.Request) (response wire.Response, err error) {
 	switch l := o.replica.Log(); request.Op {
 	case wire.Propose:
-		response.Body, err = l.Propose(ctx, request.Body)
+		response.Body, err = o.propose(ctx, request)
+		return response, err
 	case wire.Barrier:
 		response.Index, err = l.Read(ctx)
 	case wire.Transfer:

@@ -15,15 +15,15 @@ import (
 )
 
 // Machine is a replicated state machine with commands of type C and results of type R. Embed a
-// [Map], a [Value] or a [DiskMap] to get every method but Apply. Its methods are called one at a
-// time. Unless it is [Durable] it starts empty, and the replica restores it.
+// [Map], a [Value], a [DiskMap] or the result of [Combine] to get every method but Apply. Its methods are
+// called one at a time. Unless it is [Durable] it starts empty, and the replica restores it.
 //
 // Commands and results are encoded as CBOR. Their fields must be exported and not of interface
 // types, unless the type has MarshalBinary and UnmarshalBinary.
 type Machine[C, R any] interface {
 	// Apply carries out a committed command. Its effect and its result must depend only on the
-	// commands so far. index counts them from 1, also across backups. An error stops the replica,
-	// unless it comes from [Reject].
+	// commands so far, [Version] and [Now]. index counts them from 1, also across backups. An error or
+	// a panic stops the replica, unless it comes from [Reject].
 	Apply(ctx context.Context, index uint64, command C) (R, error)
 
 	Snapshotter
@@ -32,8 +32,8 @@ type Machine[C, R any] interface {
 // Snapshotter streams a state of any size.
 type Snapshotter interface {
 	// OpenSnapshot quickly returns a view that later commands do not change. It is saved in the
-	// background. Under a Byzantine protocol equal states must save equal bytes, and two views may
-	// be open at once.
+	// background. Under a Byzantine protocol or with Config.Canonical, equal states must save equal
+	// bytes, and two views may be open at once.
 	OpenSnapshot(ctx context.Context) (View, error)
 
 	// RestoreSnapshot replaces the state by what a view has saved. No view is open meanwhile.
@@ -107,27 +107,43 @@ func checkSize(command []byte, limit int) error {
 	return nil
 }
 
-// run decodes a command, calls f and encodes what it returns. The texts here become part of the
-// replicated state, so they hold nothing that depends on a library's version.
+// run decodes a command, calls f and encodes what it returns. Both are in the plain form.
 func (c codecs[C, R]) run(raw []byte, f func(C) (R, error)) ([]byte, error) {
 	command, err := c.command.Decode(raw)
 	if err != nil {
-		return append([]byte{resultRejected}, "service: the request is not of the type that the replica expects"...), nil
+		return wrongTypeResult(), nil
 	}
 	result, err := f(command)
-	if errors.Is(err, ErrRejected) {
-		text := err.Error()
-		return append([]byte{resultRejected}, text[:min(len(text), wire.ErrorBytesMax)]...), nil
-	} else if err != nil {
+	if err != nil {
+		return rejectedResult(err)
+	}
+	return valueResult(c.result.Encode(result)), nil
+}
+
+// The texts of results become part of the replicated state, so they hold nothing that depends on a
+// library's version.
+const wrongTypeText = "service: the request is not of the type that the replica expects"
+
+func wrongTypeResult() []byte { return append([]byte{resultRejected}, wrongTypeText...) }
+
+// rejectedResult returns the result for an error of Reject, and passes any other on.
+func rejectedResult(err error) ([]byte, error) {
+	if !errors.Is(err, ErrRejected) {
 		return nil, err
 	}
-	switch raw, err = c.result.Encode(result); {
+	text := err.Error()
+	return append([]byte{resultRejected}, text[:min(len(text), wire.ErrorBytesMax)]...), nil
+}
+
+// valueResult returns the result for what an encoder has returned. It copies raw.
+func valueResult(raw []byte, err error) []byte {
+	switch {
 	case err != nil:
-		return append([]byte{resultLost}, "it cannot be encoded"...), nil
+		return append([]byte{resultLost}, "it cannot be encoded"...)
 	case len(raw) > session.ResultBytesMax:
-		return fmt.Appendf([]byte{resultLost}, "it has %d bytes, limit is %d", len(raw), session.ResultBytesMax), nil
+		return fmt.Appendf([]byte{resultLost}, "it has %d bytes, limit is %d", len(raw), session.ResultBytesMax)
 	}
-	return append(append(make([]byte, 0, 1+len(raw)), resultValue), raw...), nil
+	return append(append(make([]byte, 0, 1+len(raw)), resultValue), raw...)
 }
 
 func (c codecs[C, R]) decodeResult(raw []byte, err error) (zero R, _ error) {

@@ -16,21 +16,13 @@ import (
 // are shared with readers and snapshots, so replace them instead of changing what they point to.
 type Map[K cmp.Ordered, V any] struct {
 	entries *stm.Var[persist.Sorted[K, V]]
-	keys    codec.Codec[K]
-	values  codec.Codec[V]
+	keys    *codec.Schema
+	values  valueType
 }
 
 // NewMap returns an empty map. It panics if K or V cannot be encoded (see [Machine]).
 func NewMap[K cmp.Ordered, V any]() *Map[K, V] {
-	return &Map[K, V]{stm.NewVar(persist.NewSorted[K, V](cmp.Compare)).Label("service.Map"), mustCodec[K](), mustCodec[V]()}
-}
-
-func mustCodec[T any]() codec.Codec[T] {
-	c, err := codec.New[T]()
-	if err != nil {
-		panic("service: " + err.Error())
-	}
-	return c
+	return &Map[K, V]{stm.NewVar(persist.NewSorted[K, V](cmp.Compare)).Label("service.Map"), mustSchema[K](), newValueType(mustSchema[V]())}
 }
 
 // Get returns a key's value, and whether it has one.
@@ -39,9 +31,10 @@ func (m *Map[K, V]) Get(tx *stm.Tx, key K) (V, bool) { return m.entries.Get(tx).
 // Entries returns the immutable contents, for counting and iteration.
 func (m *Map[K, V]) Entries(tx *stm.Tx) persist.Sorted[K, V] { return m.entries.Get(tx) }
 
-// Set gives a key a value.
+// Set gives a key a value. Times in it keep their instant and their offset, but not the name and the
+// rules of their zone, since a snapshot could not restore those.
 func (m *Map[K, V]) Set(tx *stm.Tx, key K, value V) {
-	m.entries.Set(tx, m.entries.Get(tx).Set(key, value))
+	m.entries.Set(tx, m.entries.Get(tx).Set(key, normalized(tx, m.values, value)))
 }
 
 // Delete removes a key, if it is there.
@@ -49,77 +42,73 @@ func (m *Map[K, V]) Delete(tx *stm.Tx, key K) { m.entries.Set(tx, m.entries.Get(
 
 // OpenSnapshot implements [Snapshotter]. It copies nothing.
 func (m *Map[K, V]) OpenSnapshot(ctx context.Context) (View, error) {
-	entries := m.entries.Load(ctx)
-	return ViewFunc(func(w io.Writer) error {
-		buffered := bufio.NewWriter(w)
-		for k, v := range entries.All() {
-			key, keyErr := m.keys.Encode(k)
-			value, valueErr := m.values.Encode(v)
-			if err := cmp.Or(keyErr, valueErr); err != nil {
-				return fmt.Errorf("service: encoding the value of key %.200q: %w", fmt.Sprint(k), err)
-			}
-			if err := codec.WriteFrames(buffered, key, value); err != nil {
-				return err
-			}
-		}
-		return buffered.Flush()
-	}), nil
+	return viewOf(peek(ctx, m.capture)), nil
 }
 
 // RestoreSnapshot implements [Snapshotter].
 func (m *Map[K, V]) RestoreSnapshot(ctx context.Context, r io.Reader) error {
-	entries := persist.NewSorted[K, V](cmp.Compare).Edit()
-	err := codec.ReadPairs(r, func(key, value []byte) error {
-		k, keyErr := m.keys.Decode(key)
-		v, valueErr := m.values.Decode(value)
-		entries.Set(k, v)
-		return cmp.Or(keyErr, valueErr)
-	})
-	if err == nil {
-		set(ctx, m.entries, entries.Sorted())
+	return restoreContainer(ctx, m, r)
+}
+
+func (m *Map[K, V]) capture(tx *stm.Tx) section {
+	entries := m.entries.Get(tx)
+	return section{
+		part: part{kind: mapKind}, owner: m, fingerprint: 31*m.keys.Fingerprint() + m.values.Fingerprint(),
+		unused: func() bool { return entries.Len() == 0 },
+		save:   func(w io.Writer, form codec.Form) error { return m.save(entries, bufio.NewWriter(w), form) },
 	}
-	return err
 }
 
-// Value is one immutable value in memory, and a [Snapshotter]. Only Machine.Apply may set it.
-type Value[T any] struct {
-	value *stm.Var[T]
-	codec codec.Codec[T]
-}
-
-// NewValue returns a Value, which must begin the same on all replicas. It panics if T cannot be
-// encoded (see [Machine]).
-func NewValue[T any](initial T) *Value[T] {
-	return &Value[T]{stm.NewVar(initial).Label("service.Value"), mustCodec[T]()}
-}
-
-// Get returns the value.
-func (v *Value[T]) Get(tx *stm.Tx) T { return v.value.Get(tx) }
-
-// Set replaces the value.
-func (v *Value[T]) Set(tx *stm.Tx, value T) { v.value.Set(tx, value) }
-
-// OpenSnapshot implements [Snapshotter].
-func (v *Value[T]) OpenSnapshot(ctx context.Context) (View, error) {
-	value := v.value.Load(ctx)
-	return ViewFunc(func(w io.Writer) error {
-		raw, err := v.codec.Encode(value)
-		if err == nil {
-			_, err = w.Write(raw)
+func (m *Map[K, V]) save(entries persist.Sorted[K, V], w *bufio.Writer, form codec.Form) (err error) {
+	var k K
+	var v V
+	var key, value []byte
+	for k, v = range entries.All() {
+		if key, err = m.keys.Save(key, &k, form); err == nil {
+			value, err = m.values.Save(value, &v, form)
 		}
-		return err
-	}), nil
+		if err != nil {
+			return errUnsavable(valueOfKey(k), err)
+		}
+		if err := codec.WriteFrames(w, key, value); err != nil {
+			return err
+		}
+	}
+	return w.Flush()
 }
 
-// RestoreSnapshot implements [Snapshotter].
-func (v *Value[T]) RestoreSnapshot(ctx context.Context, r io.Reader) error {
-	raw, err := io.ReadAll(r)
-	if err != nil {
-		return err
+func valueOfKey(key any) string { return fmt.Sprintf("the value of key %.200q", fmt.Sprint(key)) }
+
+func (m *Map[K, V]) load(r io.Reader, check codec.Check) (_ func(*stm.Tx), err error) {
+	entries := persist.NewSorted[K, V](cmp.Compare).Edit()
+	if r != nil {
+		err = codec.ReadPairs(r, func(key, value []byte) error {
+			var k K
+			var v V
+			if err := m.keys.Decode(key, &k, check); err != nil {
+				return errUnreadable("a key", m.keys, err)
+			}
+			if err := m.values.Decode(value, &v, check); err != nil {
+				return errUnreadable(valueOfKey(k), m.values.Schema, err)
+			}
+			entries.Set(k, v)
+			return nil
+		})
 	}
-	value, err := v.codec.Decode(raw)
-	if err == nil {
-		set(ctx, v.value, value)
+	loaded := entries.Sorted()
+	return func(tx *stm.Tx) { m.entries.Set(tx, loaded) }, err
+}
+
+func (m *Map[K, V]) normalize(ctx context.Context, adjust adjustFunc) {
+	entries := m.entries.Load(ctx)
+	adjusted := entries.Edit()
+	var k K
+	var v V
+	for k, v = range entries.All() {
+		if adjust(m.values.Schema, &v) {
+			adjusted.Set(k, v)
+		}
 	}
-	return err
+	set(ctx, m.entries, adjusted.Sorted())
+	set(ctx, m.values.normalizing, true)
 }

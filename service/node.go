@@ -168,7 +168,7 @@ func (n *Node) register(s *registry.Scope, g *group) error {
 			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.config.Group)
 		}
 		for _, o := range groups {
-			if sameDiskMap(o.applier.machine, g.applier.machine) {
+			if sameDiskMap(o.applier.state.machine, g.applier.state.machine) {
 				return nil, fmt.Errorf("%w: groups %q and %q use the same DiskMap; open one of another name", ErrConfig, o.config.Group, g.config.Group)
 			}
 		}

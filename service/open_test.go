@@ -102,7 +102,16 @@ func FuzzDecoders(f *testing.F) {
 	request, _ := (&wire.Request{Op: wire.Propose, Body: batch}).AppendTo(nil)
 	response, _ := (&wire.Response{Error: "e", Addresses: []string{"a"}}).AppendTo(nil)
 	var backup bytes.Buffer
-	view, _ := newApplier(NewMap[string, int]()).OpenSnapshot(f.Context())
+	fresh := func(ctx context.Context) *applier {
+		state := Combine(map[string]Snapshotter{"a": NewMap[string, int]()})
+		a := newApplier(ctx, inspectMachine(ctx, state, false, 0), level{format: newestFormat}, nil)
+		a.level = a.supported
+		return a
+	}
+	f.Add(logEntry{level: level{format: sparseFormat}, kind: activationEntry}.encode())
+	f.Add(announcement{}.encode())
+	f.Add(evidence{statements: []statement{{author: "a"}}}.encode())
+	view, _ := fresh(f.Context()).OpenSnapshot(f.Context())
 	require.NoError(f, view.Save(f.Context(), &backup))
 	for _, seed := range [][]byte{batch, request, response, backup.Bytes(), session.Outcome{}.Encode(), new(session.Record).Encode(), cbor.AppendBytes(nil, batch)} {
 		f.Add(seed)
@@ -126,7 +135,14 @@ func FuzzDecoders(f *testing.F) {
 		if r, err := session.DecodeRecord(raw); err == nil {
 			require.Equal(t, raw, r.Encode())
 		}
+		if e, err := decodeLogEntry(raw); err == nil && e.level.sparse() {
+			require.Equal(t, raw, e.encode())
+		}
+		if e, ok := decodeEvidence(raw, []Member{{ID: "a"}, {ID: "b"}}); ok {
+			require.Equal(t, raw, e.encode())
+		}
 		_, _ = splitItems(raw, payloadItemsMax) // these must not panic
-		_ = newApplier(NewMap[string, int]()).RestoreSnapshot(t.Context(), 1, bytes.NewReader(raw))
+		_, _ = decodeAnnouncement(raw)
+		_ = fresh(t.Context()).RestoreSnapshot(t.Context(), 1, bytes.NewReader(raw))
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service/internal/wire"
@@ -58,13 +59,23 @@ func (g *group) followContacts(ctx context.Context) error {
 // probe is what the last ping has shown of a peer.
 type probe struct {
 	err      error
-	failures int    // in a row, and either all refusals or none
-	applied  uint64 // at its last answer
-	ahead    int64  // of this replica, at that time
+	failures int           // in a row, and either all refusals or none
+	applied  uint64        // at its last answer
+	ahead    int64         // of this replica, at that time
+	took     time.Duration // its last answer
+
+	announcement // in its last answer; without its signature unless that is valid
 }
 
 // silent reports whether several pings in a row have failed, and not because the peer is starting.
 func (p probe) silent() bool { return p.failures >= attemptTimeouts && !errors.Is(p.err, errNotReady) }
+
+// patience returns the time for the next ping. It grows once the peer counts as silent, so that
+// announcements also cross links that are slower than the timeout.
+func (p probe) patience(timeout time.Duration) time.Duration {
+	timeouts := time.Duration(min(max(attemptTimeouts, 2*p.failures-2), attemptTimeoutsMax))
+	return max(timeouts*timeout, min(3*p.took, attemptTimeoutsMax*timeout))
+}
 
 // probe pings a peer once per timeout, and as soon as it connects.
 func (g *group) probe(ctx context.Context, peer ID) error {
@@ -82,13 +93,14 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 		if peek(ctx, g.orderer.members) == nil { // refusals before this replica has joined do not disown it
 			p.failures = 0
 		}
-		if applied, err := g.ping(ctx, peer); err != nil {
+		if answer, err := g.ping(ctx, peer, p.patience(g.config.Timeout)); err != nil {
 			if errors.Is(err, ErrUnavailable) != errors.Is(p.err, ErrUnavailable) {
 				p.failures = 0
 			}
 			p.err, p.failures = err, p.failures+1
 		} else {
-			p = probe{applied: applied, ahead: int64(applied - height)}
+			p = answer
+			p.ahead = int64(p.applied - height)
 		}
 		edit(func(probes map[ID]probe) { probes[peer] = p })
 		if errors.Is(p.err, ErrFenced) && peek(ctx, g.fenceReported) {
@@ -117,22 +129,30 @@ func (g *group) ask(ctx context.Context, peer ID, request wire.Request) (wire.Re
 // errNotReady marks the ping of a replica that runs, but is starting or has not joined yet.
 var errNotReady = errors.New("service: not ready")
 
-func (g *group) ping(ctx context.Context, peer ID) (applied uint64, _ error) {
-	response, err := g.ask(ctx, peer, wire.Request{Op: wire.Ping, Within: attemptTimeouts * g.config.Timeout})
+func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p probe, _ error) {
+	began := env.Now(ctx)
+	response, err := g.ask(ctx, peer, wire.Request{Op: wire.Ping, Name: announceRequest, Within: within})
 	if response.Error != "" && errors.Is(err, ErrUnavailable) {
 		err = marked(err, errNotReady)
 	}
 	if err != nil {
-		return 0, withCertainty(err, false)
+		return p, withCertainty(err, false)
 	}
-	theirs, ours := string(response.Body), peek(ctx, g.origin)
+	theirs, announced, _ := strings.Cut(string(response.Body), "\n")
+	ours := peek(ctx, g.origin)
 	if protocol, _, _ := strings.Cut(theirs, " "); protocol != g.protocol {
-		return 0, fmt.Errorf("%w: %s runs %.64q, not %s", ErrOtherCluster, peer, protocol, g.protocol)
+		return p, fmt.Errorf("%w: %s runs %.64q, not %s", ErrOtherCluster, peer, protocol, g.protocol)
 	}
 	if theirs != ours && theirs != g.protocol && ours != g.protocol {
-		return 0, fmt.Errorf("%w: %s began with other Peers or another backup; to add a member, start it in a new directory with Join", ErrOtherCluster, peer)
+		return p, fmt.Errorf("%w: %s began with other Peers or another backup (or SkipIndexes); to add a member, start it in a new directory with Join", ErrOtherCluster, peer)
 	}
-	return response.Index, nil
+	if p.announcement, err = decodeAnnouncement([]byte(announced)); err != nil {
+		return p, unavailable("the answer of %s is malformed: %v", peer, err)
+	}
+	if p.applied, p.took, p.author = response.Index, env.Now(ctx).Sub(began), peer; !g.signer.Load(ctx).valid(p.statement) {
+		p.signature = nil
+	}
+	return p, nil
 }
 
 // origin returns the protocol's name and, if this replica knows it, the digest of the genesis.

@@ -116,11 +116,11 @@ func TestFastReadsNeedTheLargerQuorum(t *testing.T) {
 // delay makes each of a member's commands take a while.
 func (m *testMember) delay(d time.Duration) {
 	run := m.group.applier.run
-	m.group.applier.run = func(ctx context.Context, index uint64, command []byte) ([]byte, error) {
+	m.group.applier.run = func(ctx context.Context, index uint64, command []byte, active level) ([]byte, error) {
 		if err := env.Sleep(ctx, d); err != nil {
 			return nil, err
 		}
-		return run(ctx, index, command)
+		return run(ctx, index, command, active)
 	}
 }
 

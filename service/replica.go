@@ -24,6 +24,10 @@ type Replica[C, R any] struct {
 // Open starts a replica that runs until s closes. It does not wait for the other members. If the
 // store or the machine fails later, so does s. ctx bounds only the start.
 func Open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[C, R]) (*Replica[C, R], error) {
+	return open(ctx, s, c, m, level{newestFormat, c.Version})
+}
+
+func open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[C, R], supported level) (*Replica[C, R], error) {
 	codecs, err := newCodecs[C, R]()
 	if err := cmp.Or(err, c.validate()); err != nil {
 		return nil, err
@@ -31,10 +35,12 @@ func Open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[
 	if m == nil {
 		return nil, fmt.Errorf("%w: the machine is nil", ErrConfig)
 	}
-	a := newApplier(m)
-	a.run = func(ctx context.Context, index uint64, raw []byte) ([]byte, error) {
-		return codecs.run(raw, func(command C) (R, error) { return m.Apply(ctx, index, command) })
+	_, traits := c.Protocol.Describe()
+	state, commands := inspectMachine(ctx, m, c.Canonical || traits.Byzantine, c.Version), codecs.command.Schema()
+	if err := state.unsavedError(); err != nil && c.Version > 0 {
+		return nil, err
 	}
+	a := newApplier(ctx, state, supported, executor(m, codecs, commands))
 	var g *group
 	err = daemon(ctx, s, strings.TrimSpace("service "+c.Group), func(ctx context.Context, s *registry.Scope) (err error) {
 		if c.Node == nil {
@@ -42,7 +48,7 @@ func Open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[
 				return err
 			}
 		}
-		if g, err = newGroup(c, a); err != nil {
+		if g, err = newGroup(c, a, commands); err != nil {
 			return err
 		}
 		return g.start(ctx, s)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
@@ -35,6 +36,8 @@ type sender struct {
 	queued   *stm.Cond
 	clock    *stm.Var[clockReading]
 	stopped  *stm.Var[bool]
+
+	optionals codec.Optionals // of the commands
 }
 
 // clockReading is a count of commands that the cluster had reached at a time.
@@ -129,7 +132,7 @@ func (s *sender) refreshClock(ctx context.Context, wanted func(*stm.Tx) bool) er
 
 // propose returns the results of the first commands of a batch. The others have not been applied.
 func (s *sender) propose(ctx context.Context, batch session.Batch, wanted func(*stm.Tx) bool) ([][]byte, error) {
-	response, uncertain, err := s.repeat(ctx, wire.Request{Op: wire.Propose, Body: batch.Encode()}, wanted)
+	response, uncertain, err := s.repeat(ctx, wire.Request{Op: wire.Propose, Name: string(s.optionals), Body: batch.Encode()}, wanted)
 	if err != nil {
 		return nil, err
 	}

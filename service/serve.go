@@ -83,7 +83,7 @@ func (g *group) authorize(ctx context.Context, peer ID, op wire.Op) error {
 		return nil
 	case !joined:
 		return unavailable("%s has not joined yet", g.self)
-	case access == NoAccess || !member && (op == wire.Ping || op == wire.Offer || op == wire.Genesis || op == wire.Seed):
+	case access == NoAccess || !member && (op == wire.Ping || op == wire.Offer || op == wire.Genesis || op == wire.Seed || op == wire.Decode):
 		return marked(fmt.Errorf("%w: %s is neither a member of %q nor authorized by %s", ErrDenied, peer, g.name, g.self), ErrNotMember)
 	case access < needed:
 		return fmt.Errorf("%w: %s may not %s %q", ErrDenied, peer, action, g.name)
@@ -123,7 +123,14 @@ func (g *group) handle(ctx context.Context, request wire.Request) (response wire
 	}
 	switch request.Op {
 	case wire.Ping:
-		return wire.Response{Index: peek(ctx, g.height), Body: []byte(peek(ctx, g.origin))}, nil
+		response = wire.Response{Index: peek(ctx, g.height), Body: []byte(peek(ctx, g.origin))}
+		if request.Name == announceRequest {
+			response.Body = slices.Concat(response.Body, []byte("\n"), g.announce(ctx).encode())
+		}
+		return response, nil
+	case wire.Decode:
+		response.Body, err = g.admission.answer(request)
+		return response, err
 	case wire.Query:
 		response.Body, err = g.query(ctx, request)
 		return response, err

@@ -23,6 +23,13 @@ type Status struct {
 	State    string `json:"state"` // what the replica waits for, in words
 
 	Members []MemberStatus `json:"members"`
+
+	Version uint64 `json:"version"` // the active version of the application; see Config.Version
+	Format  uint64 `json:"format"`  // the active format of this package: 1, and 2 once all members support it
+
+	// Warnings need an operator's attention: a value that no snapshot can hold, a container that
+	// snapshots leave out, or members that hold up a version.
+	Warnings []string `json:"warnings,omitempty"`
 }
 
 // MemberStatus is what a member answered to the last ping. There is one per Config.Timeout.
@@ -30,7 +37,10 @@ type MemberStatus struct {
 	Member
 	Lag       uint64 `json:"lag"` // entries or heights behind the most advanced member
 	Reachable bool   `json:"reachable"`
-	Error     string `json:"error,omitempty"` // why it is not
+	Error     string `json:"error,omitempty"` // why it is not, or after which command its state differs from the others'
+
+	Version uint64 `json:"version"` // its Config.Version
+	Format  uint64 `json:"format"`  // the highest that it supports; 0 if it has not answered yet
 }
 
 func (g *group) hostStatus(tx *stm.Tx) host.Status {
@@ -55,13 +65,18 @@ func (g *group) status(tx *stm.Tx) Status {
 	s := Status{
 		Cluster: g.config.Cluster, Group: g.config.Group, Protocol: g.protocol, Self: g.self, Term: g.hostStatus(tx).Round,
 		Applied: g.height(tx), Commands: g.applier.clock.Get(tx), Fenced: g.identity.Get(tx).Fenced, State: g.state(tx),
-		Members: []MemberStatus{},
+		Members: []MemberStatus{}, Version: g.applier.active.Get(tx).version, Format: g.applier.active.Get(tx).format, Warnings: g.warnings(tx),
 	}
 	s.Leader, _ = g.leader(tx)
 	var ahead []int64
-	for _, m := range g.members(tx) {
-		p, probed := g.probes.Get(tx)[m.ID]
-		member := MemberStatus{Member: m, Reachable: m.ID == g.self || probed && p.err == nil}
+	members := g.members(tx)
+	for _, m := range members {
+		p := g.probes.Get(tx)[m.ID]
+		last, reachable := g.announced(tx, m.ID)
+		member := MemberStatus{Member: m, Reachable: reachable, Error: g.divergence(tx, m.ID, members), Version: last.supported.version, Format: last.supported.format}
+		if m.ID == g.self && member.Error != "" {
+			s.State = member.Error + "; " + s.State
+		}
 		if p.err != nil {
 			member.Error = p.err.Error()
 		}
@@ -74,6 +89,19 @@ func (g *group) status(tx *stm.Tx) Status {
 		s.Members[i].Lag = uint64(slices.Max(ahead) - ahead[i])
 	}
 	return s
+}
+
+func (g *group) warnings(tx *stm.Tx) (all []string) {
+	if err := g.applier.deferred.Get(tx); err != nil {
+		all = append(all, fmt.Sprintf("the log grows, because the state cannot be saved: %v", err))
+	}
+	if err := g.applier.state.unsavedError(); err != nil {
+		all = append(all, err.Error())
+	}
+	if waiting := g.activator.waitsFor(tx); waiting != "" {
+		all = append(all, waiting)
+	}
+	return all
 }
 
 func (g *group) state(tx *stm.Tx) string {

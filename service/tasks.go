@@ -67,6 +67,29 @@ func forEach(ctx context.Context, listed func(*stm.Tx) []ID, run func(context.Co
 	})
 }
 
+// gather calls f for all IDs at once, and returns the values that it has marked as wanted. It cancels the
+// remaining calls once enough, which may be nil, holds. The values are incomplete if ctx has ended.
+func gather[T any](ctx context.Context, ids []ID, enough func(*stm.Tx, []T) bool, f func(context.Context, ID) (_ T, wanted bool)) []T {
+	values, open := stm.NewVar[[]T](nil), stm.NewVar(len(ids))
+	ctx, cancel := env.WithCancel(ctx)
+	_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { // it fails only with the end of ctx
+		defer cancel()
+		for _, id := range ids {
+			s.Go(string(id), func(ctx context.Context) error {
+				value, wanted := f(ctx, id)
+				update(ctx, func(tx *stm.Tx) {
+					if open.Set(tx, open.Get(tx)-1); wanted {
+						values.Set(tx, append(slices.Clip(values.Get(tx)), value))
+					}
+				})
+				return nil
+			})
+		}
+		return await(ctx, func(tx *stm.Tx) bool { return open.Get(tx) == 0 || enough != nil && enough(tx, values.Get(tx)) })
+	})
+	return values.Load(ctx)
+}
+
 // daemon runs start in a scope of its own, which lasts until s closes. If start fails, everything
 // that it acquired is released before daemon returns.
 func daemon(ctx context.Context, s *registry.Scope, name string, start func(context.Context, *registry.Scope) error) error {

@@ -36,7 +36,7 @@ func ReadFrame(r *bufio.Reader) ([]byte, error) {
 	return part, nil
 }
 
-// ReadPairs calls each for every two frames, until r ends.
+// ReadPairs calls each for every two frames, until r ends. If r is a default bufio.Reader, each may read from it too.
 func ReadPairs(r io.Reader, each func(key, value []byte) error) error {
 	for buffered := bufio.NewReader(r); ; {
 		key, err := ReadFrame(buffered)

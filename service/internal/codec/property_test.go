@@ -227,6 +227,9 @@ func TestOlderTypeReadsAllOrNothing(t *testing.T) {
 		raw, read := save(t, s, v, Sparse), older.New()
 		err := older.Decode(raw, read, Exact)
 		require.Equal(t, dump(v.Field(0)) == dump(reflect.Zero(v.Field(0).Type())), err == nil, "%v", err)
+		described, describeErr := older.Describe().Schema()
+		require.NoError(t, describeErr)
+		require.Equal(t, err == nil, described.Decode(raw, described.New(), Exact) == nil, "its description")
 		if err == nil {
 			require.Equal(t, raw, save(t, older, reflect.ValueOf(read).Elem(), Sparse))
 		}

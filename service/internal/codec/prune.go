@@ -120,7 +120,7 @@ func (p *pruner) fields(s *shape, n uint64, parent []byte) (zero bool) {
 		f := s.fieldFor(key)
 		if f == nil {
 			if !p.skipField(parent, key) || p.exact {
-				p.err = fmt.Errorf("%v has no field %s", s.typ, describe(key))
+				p.err = fmt.Errorf("%v has no field %s", s.name(), describe(key))
 			}
 			continue
 		}
@@ -128,7 +128,7 @@ func (p *pruner) fields(s *shape, n uint64, parent []byte) (zero bool) {
 		case !p.value(f.shape, key) || f.indirect:
 			count++
 		case p.exact && p.err == nil && f.kind != opaqueKind:
-			p.err = fmt.Errorf("field %s of %v is set, but a %v cannot tell its value from none", describe(key), s.typ, f.typ)
+			p.err = fmt.Errorf("field %s of %v is set, but a %v cannot tell its value from none", describe(key), s.name(), f.typ)
 		default:
 			p.out = p.out[:start]
 		}

@@ -54,6 +54,13 @@ type slot struct {
 	flattened bool // an embedded pointer
 }
 
+func (s *shape) name() string {
+	if s.typ.Name() == "" {
+		return "the " + s.typ.Kind().String()
+	}
+	return s.typ.String()
+}
+
 func (s *shape) nillable() bool {
 	return s.kind == pointerKind || s.kind == mapKind || s.kind == listKind && s.typ.Kind() == reflect.Slice
 }

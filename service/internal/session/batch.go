@@ -31,8 +31,12 @@ type Batch struct {
 }
 
 // Encode returns the batch's bytes.
-func (b Batch) Encode() []byte {
-	raw := cbor.AppendBytes(cbor.AppendUint(make([]byte, 0, 64+listBytes(b.Commands)), batchVersion), b.Session[:])
+func (b Batch) Encode() []byte { return b.EncodeAfter(nil) }
+
+// EncodeAfter returns a copy of head with the batch's bytes after it.
+func (b Batch) EncodeAfter(head []byte) []byte {
+	raw := append(make([]byte, 0, len(head)+64+listBytes(b.Commands)), head...)
+	raw = cbor.AppendBytes(cbor.AppendUint(raw, batchVersion), b.Session[:])
 	return appendList(cbor.AppendUint(cbor.AppendBool(cbor.AppendUint(raw, b.Sequence), b.Keyed), b.Since), b.Commands)
 }
 

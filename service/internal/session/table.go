@@ -79,6 +79,12 @@ func (t *Table) Records() []*Record {
 	return records
 }
 
+// Repeats reports whether a batch has the sequence number of its session's last one.
+func (t *Table) Repeats(b Batch) bool {
+	e := t.byID[b.Session].byUse
+	return e != nil && e.Value.(*Record).Sequence == b.Sequence
+}
+
 // Apply runs the commands of a batch unless that may have happened before, and returns the encoded
 // Outcome, which must not be changed. After an error of run the table is unusable.
 func (t *Table) Apply(b Batch, run func(clock uint64, command []byte) ([]byte, error)) ([]byte, error) {

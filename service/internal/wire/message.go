@@ -14,8 +14,8 @@ type Op uint8
 // The requests, and what their bodies hold.
 const (
 	Hello    Op = iota // Name is the group, and the body its digest
-	Ping               // answered with the replica's origin
-	Propose            // a session.Batch, answered with its Outcome
+	Ping               // answered with the replica's origin, and its announcement if Name asks for it
+	Propose            // a session.Batch, answered with its Outcome; Name may be the codec.Optionals of the commands
 	Barrier            // answered once the replica has all that was acknowledged before
 	Query              // Name and an argument, answered after a barrier; with no body if it still waits
 	Status             // answered in JSON
@@ -24,6 +24,7 @@ const (
 	Offer              // items for the next proposal
 	Genesis            // answered with how the cluster began
 	Seed               // the number of a chunk of the backup that the cluster began with
+	Decode             // as Propose, but only answered with a digest of the decoded batch
 )
 
 // Limits of the fields.

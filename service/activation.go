@@ -1,0 +1,164 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
+)
+
+// activator raises the cluster's level once all members support a higher one. Before the first
+// command a quorum suffices, so that a new cluster starts at its founders' level although one is down.
+type activator struct {
+	group *group
+	busy  *gate.Semaphore
+}
+
+// ready returns the level that all members have announced. It is zero while one is unreachable.
+func (a activator) ready(tx *stm.Tx) level {
+	members, ready := a.group.orderer.members(tx), a.group.applier.supported
+	if members == nil {
+		return level{}
+	}
+	for _, m := range members {
+		last, current := a.group.announced(tx, m.ID)
+		if !current {
+			return level{}
+		}
+		ready = ready.common(last.supported)
+	}
+	return ready
+}
+
+// behind reports whether this member supports more than the active level.
+func (a activator) behind(tx *stm.Tx) bool {
+	return !a.group.applier.active.Get(tx).covers(a.group.applier.supported)
+}
+
+// founding reports whether this member has founded the cluster, and knows of no command since.
+func (a activator) founding(tx *stm.Tx) bool {
+	return a.group.applier.clock.Get(tx) < a.group.identity.Get(tx).FirstIndex
+}
+
+// mustSkip reports whether a log has yet to apply Config.SkipIndexes. Under the other protocols that is
+// part of restoring the seed.
+func (a activator) mustSkip(tx *stm.Tx) bool {
+	id := a.group.identity.Get(tx)
+	return a.group.traits.Log && id.Genesis.Skip > 0 && a.group.applier.clock.Get(tx) < id.indexFloor()
+}
+
+// beforeCommand makes the activation of a new cluster precede its first command.
+func (a activator) beforeCommand(ctx context.Context) error {
+	return a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) })
+}
+
+func (a activator) run(ctx context.Context) error {
+	g := a.group
+	due := func(tx *stm.Tx) bool {
+		return (a.behind(tx) && !g.applier.active.Get(tx).covers(a.ready(tx)) || a.mustSkip(tx)) && g.orderer.mayActivate(tx) && g.standing(tx) == nil
+	}
+	done := func(tx *stm.Tx) bool { return !a.behind(tx) && !a.mustSkip(tx) }
+	for {
+		if err := await(ctx, func(tx *stm.Tx) bool { return done(tx) || due(tx) }); err != nil || peek(ctx, done) {
+			return err
+		}
+		limited, cancel := env.WithTimeout(ctx, longestAttempt(g.config.Timeout, 0))
+		_ = a.attempt(limited, due) // it is repeated, and Status shows whom it waits for
+		cancel()
+		if err := env.Sleep(ctx, g.config.Timeout); err != nil {
+			return err
+		}
+	}
+}
+
+// attempt activates what the members support, if that is due.
+func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
+	if !peek(ctx, due) {
+		return nil
+	}
+	return withCertainty(a.busy.With(ctx, 1, func(ctx context.Context) error {
+		if !peek(ctx, due) {
+			return nil
+		}
+		if a.group.traits.Log { // nobody checks a leader's activation, so it must be up to date
+			if err := a.group.barrier(ctx, longestAttempt(a.group.config.Timeout, 0)); err != nil || !peek(ctx, due) {
+				return err
+			}
+		}
+		target, answers, err := a.survey(ctx)
+		active := a.group.applier.active.Load(ctx)
+		if err != nil || active.covers(target) && !peek(ctx, a.mustSkip) {
+			return err
+		}
+		return a.group.orderer.activate(ctx, target, answers)
+	}), false)
+}
+
+// survey pings the members afresh, since one may have been rolled back, and returns their common level.
+func (a activator) survey(ctx context.Context) (level, []announcement, error) {
+	g, members := a.group, peek(ctx, a.group.orderer.members)
+	voters, patience := votersOf(members), env.Now(ctx).Add(g.config.Timeout)
+	enough := func(tx *stm.Tx, answers []announcement) bool {
+		voting := slices.DeleteFunc(slices.Clone(answers), func(x announcement) bool { return !hasMember(voters, x.author) })
+		return len(answers) == len(members) || a.founding(tx) && len(voting) >= g.quorum(len(voters))
+	}
+	answers := gather(ctx, idsOf(members),
+		func(tx *stm.Tx, answers []announcement) bool { return enough(tx, answers) && env.Reached(tx, patience) },
+		func(ctx context.Context, id ID) (announcement, bool) {
+			if id == g.self {
+				return g.announce(ctx), true
+			}
+			p, err := g.ping(ctx, id, longestAttempt(g.config.Timeout, 0))
+			return p.announcement, err == nil
+		})
+	if ctx.Err() != nil || !peek(ctx, func(tx *stm.Tx) bool { return enough(tx, answers) }) {
+		return level{}, nil, unavailable("only %d of %d members have announced their version", len(answers), len(members))
+	}
+	target := g.applier.supported
+	for _, answer := range answers {
+		target = target.common(answer.supported)
+	}
+	return target, answers, nil
+}
+
+// waitsFor describes the members that hold back this one's level, or returns "".
+func (a activator) waitsFor(tx *stm.Tx) string {
+	own := a.group.applier.supported
+	if !a.behind(tx) {
+		return ""
+	}
+	ids := slices.DeleteFunc(idsOf(a.group.orderer.members(tx)), func(id ID) bool {
+		last, current := a.group.announced(tx, id)
+		return current && last.supported.covers(own)
+	})
+	if len(ids) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("version %d in format %d is not active until %v run it or are removed", own.version, own.format, ids)
+}
+
+// saveAfterActivations takes a snapshot after each activation, so that later programs need not replay
+// the commands from before it.
+func (g *group) saveAfterActivations(ctx context.Context) error {
+	for saved, pause := uint64(0), g.config.Timeout; ; {
+		wanted, err := stm.Query(ctx, func(tx *stm.Tx) uint64 {
+			at := g.applier.activatedAt.Get(tx)
+			tx.Check(at > saved && g.height(tx) >= at)
+			return at
+		})
+		if err != nil {
+			return err
+		}
+		if g.snapshot(ctx) == nil {
+			saved = wanted
+			continue
+		}
+		pause = min(2*pause, timeoutMax) // Status shows the failure
+		if err := env.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,48 @@
+package service
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/audit"
+	"github.com/synodkit/synod/stm"
+)
+
+// startAudit has the current state hashed in the background.
+func (a *applier) startAudit(ctx context.Context) {
+	if a.level.sparse() && a.state.scheme != 0 && a.sessions.Clock > 0 {
+		a.auditor.Start(ctx, a.sessions.Clock, func() (audit.View, error) { return a.state.open(ctx, a.state.auditForm) })
+	}
+}
+
+// auditWhenIdle covers the last commands before a pause, in which the agreed time stands still.
+func (a *applier) auditWhenIdle(ctx context.Context) error {
+	for {
+		before := a.clock.Load(ctx)
+		if err := env.Sleep(ctx, a.auditor.Period.Load(ctx)/2); err != nil {
+			return err
+		}
+		if a.clock.Load(ctx) == before {
+			_ = a.exclusive(ctx, func(ctx context.Context) error { a.startAudit(ctx); return nil }) // Sleep checks ctx
+		}
+	}
+}
+
+// divergence returns a description if a reachable member's state differs from the others', or "".
+func (g *group) divergence(tx *stm.Tx, id ID, members []Member) string {
+	suspect, current := g.announced(tx, id)
+	if !current || len(suspect.digests) == 0 {
+		return ""
+	}
+	var all [][]audit.Digest
+	for _, m := range members {
+		if a, current := g.announced(tx, m.ID); current && a.scheme == suspect.scheme && (m.ID == id || !m.Learner || !g.traits.Byzantine) {
+			all = append(all, a.digests)
+		}
+	}
+	if index, found := audit.Dissent(suspect.digests, all, g.witnesses(len(votersOf(members)))); found {
+		return fmt.Sprintf("service: %s has diverged: its state after command %d differs from that of other members", id, index)
+	}
+	return ""
+}

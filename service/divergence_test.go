@@ -1,0 +1,73 @@
+package service
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/stm"
+)
+
+// storing returns a program that stores one value for every command.
+func storing[V any](value V) program {
+	return build(atVersion(0), func(tx *stm.Tx, m *Map[string, V], key string) { m.Set(tx, key, value) })
+}
+
+// splitCluster has the second member store another value for the first command.
+func splitCluster[V any](w *world, usual, odd V) []*testMember {
+	w.program = storing(usual)
+	members := w.cluster()
+	w.deploy(storing(odd), members[1])
+	send(w, clientOf[string](members[0]), "lock")
+	return members
+}
+
+func (w *world) expectDiverged(members []*testMember, text string) {
+	for _, m := range members {
+		for _, s := range m.status().Members {
+			if s.ID == members[1].id {
+				w.Contains(s.Error, fmt.Sprint(s.ID, " has diverged: its state after command ", text))
+			} else {
+				w.Empty(s.Error)
+			}
+		}
+	}
+	w.Contains(members[1].status().State, "has diverged")
+}
+
+func TestDivergenceOfAnIdleCluster(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := splitCluster(w, "alice", "bob")
+		w.sleep(63 * time.Second)
+		w.expectDiverged(members, "1 ")
+
+		w.deploy(w.program, members[1])
+		send(w, clientOf[string](members[0]), "lock")
+		w.expectHealthy(members...)
+	})
+}
+
+func TestDivergenceOfBytesUnderLoad(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.config.Canonical = !w.byzantine()
+		members := splitCluster(w, []byte("alice"), []byte("bob"))
+		client := clientOf[string](members[0])
+		for range 8 {
+			send(w, client, "other")
+			w.sleep(10 * time.Second)
+		}
+		w.expectDiverged(members, "")
+	})
+}
+
+func TestEqualStatesMayDifferInBytesAndZones(t *testing.T) {
+	type document struct {
+		Encoded []byte
+		At      time.Time
+	}
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		at := time.Unix(9, 0).UTC()
+		w.expectHealthy(splitCluster(w, document{[]byte("a=1,b=2"), at}, document{[]byte("b=2,a=1"), at.In(time.FixedZone("", 3600))})...)
+	})
+}

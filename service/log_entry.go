@@ -1,0 +1,111 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/service/internal/session"
+)
+
+// The kinds of a logEntry. The values are stored.
+const (
+	batchEntry      uint64 = iota
+	leaderEntry            // one command that is never repeated, and so needs no session
+	activationEntry        // no commands
+)
+
+const entryHeadBytesMax = 5 * 9
+
+// logEntry is an entry of a crash-tolerant log. Its first byte is its format. In format 1 it is only a batch.
+type logEntry struct {
+	level level // that it activates, or at which the leader has admitted it
+	kind  uint64
+	stamp uint64 // the leader's clock
+	floor uint64 // for an activation: later commands get a higher index
+	batch session.Batch
+}
+
+func (e logEntry) encode() []byte {
+	head := appendUints(make([]byte, 0, entryHeadBytesMax), e.level.format, e.level.version, e.kind, e.stamp)
+	if e.kind == activationEntry {
+		return appendUints(head, e.floor)
+	}
+	return e.batch.EncodeAfter(head)
+}
+
+func decodeLogEntry(raw []byte) (e logEntry, err error) {
+	r := cbor.NewReader("entry", raw)
+	if readUints(&r, &e.level.format); !e.level.sparse() {
+		e.batch, err = session.DecodeBatch(raw)
+		return e, err
+	}
+	if readUints(&r, &e.level.version, &e.kind, &e.stamp); e.kind > activationEntry {
+		return e, fmt.Errorf("%w: an entry of format %d has the unknown kind %d", ErrIncompatible, e.level.format, e.kind)
+	}
+	if e.kind == activationEntry {
+		readUints(&r, &e.floor)
+		return e, r.End()
+	}
+	if e.batch, err = session.DecodeBatch(r.Rest()); r.Err() != nil {
+		return e, r.Err()
+	}
+	return e, err
+}
+
+// applyEntry returns the encoded session.Outcome, or the result of a leaderEntry.
+//
+// If an activation has overtaken the entry, a leader
+// that may run an outdated program has vouched for its commands. Every member then passes over it, and
+// the empty outcome has the batch admitted again.
+func (a *applier) applyEntry(ctx context.Context, index uint64, raw []byte) (outcome []byte, _ error) {
+	e, err := decodeLogEntry(raw)
+	if err != nil {
+		return nil, err
+	}
+	switch a.now = max(a.now, e.stamp); {
+	case e.kind == activationEntry:
+		err = a.activate(ctx, index, e.level)
+		a.sessions.Clock = max(a.sessions.Clock, e.floor)
+	case e.level != a.level:
+	case e.kind == leaderEntry:
+		a.sessions.Clock++
+		outcome, err = a.run(a.applyContext(ctx), a.sessions.Clock, e.batch.Commands[0], a.level)
+	default:
+		outcome, err = a.applyBatch(ctx, e.batch, a.run)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return outcome, a.commit(ctx, index)
+}
+
+// logMachine is a host.StateMachine.
+type logMachine struct{ applier *applier }
+
+func (m logMachine) Apply(ctx context.Context, index uint64, raw []byte) (outcome []byte, err error) {
+	err = m.applier.exclusive(ctx, func(ctx context.Context) (err error) {
+		outcome, err = m.applier.applyEntry(ctx, index, raw)
+		return err
+	})
+	return outcome, err
+}
+
+func (m logMachine) OpenSnapshot(ctx context.Context) (view View, err error) {
+	err = m.applier.exclusive(ctx, func(ctx context.Context) (err error) {
+		view, err = m.applier.OpenSnapshot(ctx)
+		return err
+	})
+	return view, err
+}
+
+func (m logMachine) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
+	return m.applier.exclusive(ctx, func(ctx context.Context) error { return m.applier.RestoreSnapshot(ctx, index, r) })
+}
+
+// durableLogMachine is a host.DurableMachine.
+type durableLogMachine struct{ logMachine }
+
+func (m durableLogMachine) AppliedIndex(context.Context) (uint64, error) { return m.applier.index, nil }
+func (m durableLogMachine) Sync(ctx context.Context) error               { return m.applier.durable.Sync(ctx) }

@@ -1,0 +1,139 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"reflect"
+	"slices"
+
+	"github.com/synodkit/synod/service/internal/codec"
+)
+
+// machineState saves and restores the user's machine. If that consists of this package's containers,
+// it is managed: its snapshots name their parts, and its values are normalized. A custom Snapshotter
+// keeps its own bytes and values.
+type machineState struct {
+	machine Snapshotter
+	managed bool
+	parts   []part
+	unsaved []string // the fields with containers that its snapshots leave out
+
+	auditForm codec.Form
+	scheme    uint64 // equal on members whose digests are comparable; 0 if the state is not audited
+}
+
+// inspectMachine opens a view to learn what a machine saves, if it has any container. canonical says
+// that equal states save equal bytes within a version.
+func inspectMachine(ctx context.Context, m Snapshotter, canonical bool, version uint64) machineState {
+	s, fields := machineState{machine: m, auditForm: codec.Outline}, containerFields(m)
+	var sections []section
+	if len(fields) > 0 {
+		sections, _ = s.sections(ctx) // a failure is reported when a snapshot is due
+	}
+	layout := appendUints(nil, version)
+	for _, x := range sections {
+		s.managed, s.parts = true, append(s.parts, x.part)
+		layout = fmt.Appendln(layout, x.part, x.fingerprint)
+		fields = slices.DeleteFunc(fields, func(f containerField) bool { return f.address == reflect.ValueOf(x.owner).Pointer() })
+	}
+	for _, f := range fields {
+		if s.managed && !f.derived {
+			s.unsaved = append(s.unsaved, f.path)
+		}
+	}
+	if slices.Sort(s.unsaved); canonical {
+		s.auditForm = codec.Comparable
+	}
+	if canonical || s.managed && s.parts[0].kind != diskMapKind {
+		s.scheme = shortDigest(append(layout, byte(s.auditForm))) | 1
+	}
+	return s
+}
+
+// unsavedError returns nil if the snapshots cover all containers.
+func (s machineState) unsavedError() error {
+	if len(s.unsaved) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: the snapshots of %T leave out %q; use Combine, or the field tag `service:\"derived\"` if the machine rebuilds it",
+		ErrConfig, s.machine, s.unsaved)
+}
+
+// open returns a view, which has the form if the machine is managed.
+func (s machineState) open(ctx context.Context, form codec.Form) (View, error) {
+	view, err := s.machine.OpenSnapshot(ctx)
+	if err == nil && view == nil {
+		err = fmt.Errorf("%w: OpenSnapshot of %T returned no view", ErrConfig, s.machine)
+	}
+	if v, ok := view.(*containerView); ok && s.managed {
+		view = &containerView{v.sections, form}
+	}
+	return view, err
+}
+
+func (s machineState) sections(ctx context.Context) ([]section, error) {
+	view, err := s.open(ctx, codec.Plain)
+	if err != nil {
+		return nil, err
+	}
+	defer view.Release()
+	if v, ok := view.(*containerView); ok {
+		return v.sections, nil
+	}
+	return nil, nil
+}
+
+// normalize begins format 2. See memoryContainer.
+func (s machineState) normalize(ctx context.Context, adjust adjustFunc) error {
+	if !s.managed {
+		return nil
+	}
+	sections, err := s.sections(ctx)
+	for _, x := range sections {
+		if c, ok := x.owner.(memoryContainer); ok && x.name != "" && x.unused() { // no snapshot has changed it, and none will
+			c.normalize(ctx, (*codec.Schema).Normalize)
+		} else if ok {
+			c.normalize(ctx, adjust)
+		}
+	}
+	return err
+}
+
+// partsOf returns what a snapshot of format 2 says about a view.
+func partsOf(view View) (parts []part) {
+	v, ok := view.(*containerView)
+	if !ok || v.form != codec.Sparse {
+		return []part{{kind: customKind}}
+	}
+	for _, s := range v.used() {
+		parts = append(parts, s.part)
+	}
+	return parts
+}
+
+// accepts returns an error if the machine has no place for a part. A custom Snapshotter may convert
+// anything. Containers in memory may try its bytes, since they change nothing unless they read them all.
+func (s machineState) accepts(parts []part) error {
+	for _, p := range parts {
+		if s.managed && !slices.Contains(s.parts, p) && (p.kind != customKind || s.parts[0].kind == diskMapKind) {
+			return fmt.Errorf("%w; it has %v", errNoPlace(p), s.parts)
+		}
+	}
+	return nil
+}
+
+// restore reads the machine's part of a snapshot.
+func (s machineState) restore(ctx context.Context, h snapshotHeader, r io.Reader) error {
+	if !h.level.sparse() {
+		return s.machine.RestoreSnapshot(ctx, r)
+	}
+	check := codec.Exact
+	if slices.Contains(h.parts, part{kind: customKind}) {
+		check = codec.IgnoreZero
+	}
+	if err := s.machine.RestoreSnapshot(context.WithValue(ctx, checkKey{}, check), r); err != nil {
+		return err
+	}
+	return s.normalize(ctx, (*codec.Schema).Normalize)
+}

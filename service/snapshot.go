@@ -1,0 +1,193 @@
+package service
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/service/internal/codec"
+	"github.com/synodkit/synod/service/internal/session"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// snapshotMagic is followed by the digit of the format.
+const snapshotMagic = "synod service "
+
+// position is the replicated state apart from the machine and the session records. It is stored.
+type position struct {
+	level                 level
+	index, clock, evicted uint64
+	extra                 []byte
+	now                   uint64
+}
+
+func (p position) encode() []byte {
+	raw := cbor.AppendBytes(appendUints(make([]byte, 0, 64+len(p.extra)), p.level.format, p.index, p.clock, p.evicted), p.extra)
+	if p.level.sparse() {
+		raw = appendUints(raw, p.level.version, p.now)
+	}
+	return raw
+}
+
+// decodePosition refuses a level beyond the supported one. The result shares memory with raw.
+func decodePosition(raw []byte, supported level) (p position, _ error) {
+	r := cbor.NewReader("service position", raw)
+	readUints(&r, &p.level.format, &p.index, &p.clock, &p.evicted)
+	if p.extra = r.Bytes(len(raw)); p.level.sparse() {
+		readUints(&r, &p.level.version, &p.now)
+	}
+	return p, cmp.Or(supported.require(p.level), damaged(r.End()))
+}
+
+func damaged(err error) error {
+	if err == nil {
+		return nil
+	}
+	return fmt.Errorf("%w: %w", ErrDamaged, err)
+}
+
+// snapshotHeader precedes the machine's bytes. It is frames with the magic, the position and each
+// session, and an empty frame. From format 2 on, a frame with the name and kind of each part follows.
+type snapshotHeader struct {
+	position
+	records []*session.Record
+	parts   []part
+}
+
+func (h snapshotHeader) write(w io.Writer) error {
+	buffered := bufio.NewWriter(w)
+	err := codec.WriteFrames(buffered, fmt.Append([]byte(snapshotMagic), h.level.format), h.encode())
+	for i := 0; i < len(h.records) && err == nil; i++ {
+		err = codec.WriteFrames(buffered, h.records[i].Encode())
+	}
+	end := [][]byte{nil}
+	if h.level.sparse() {
+		list := cbor.AppendArray(nil, len(h.parts))
+		for _, p := range h.parts {
+			list = cbor.AppendBytes(cbor.AppendBytes(list, []byte(p.name)), []byte(p.kind))
+		}
+		end = append(end, list)
+	}
+	return cmp.Or(err, codec.WriteFrames(buffered, end...), buffered.Flush())
+}
+
+func readSnapshotHeader(r *bufio.Reader, supported level) (h snapshotHeader, _ error) {
+	head, err := r.Peek(1 + len(snapshotMagic) + 1)
+	if err != nil && err != io.EOF {
+		return h, err
+	}
+	if err != nil || !bytes.HasPrefix(head[1:], []byte(snapshotMagic)) {
+		return h, fmt.Errorf("%w: %q does not begin a snapshot of a service", ErrDamaged, head)
+	}
+	_, _ = r.Discard(len(head)) // they are buffered
+	raw, err := codec.ReadFrame(r)
+	if err == nil {
+		h.position, err = decodePosition(raw, supported)
+	}
+	if err == nil {
+		h.records, err = readRecords(r)
+	}
+	if err == nil && h.level.sparse() {
+		h.parts, err = readParts(r)
+	}
+	return h, err
+}
+
+func readRecords(r *bufio.Reader) (records []*session.Record, _ error) {
+	for {
+		raw, err := codec.ReadFrame(r)
+		if err != nil || len(raw) == 0 {
+			return records, err
+		}
+		record, err := session.DecodeRecord(raw)
+		if err != nil {
+			return nil, damaged(err)
+		}
+		records = append(records, record)
+	}
+}
+
+func readParts(from *bufio.Reader) (parts []part, _ error) {
+	raw, err := codec.ReadFrame(from)
+	r := cbor.NewReader("snapshot parts", raw)
+	for range r.List(len(raw), 2) {
+		parts = append(parts, part{string(r.Bytes(len(raw))), string(r.Bytes(len(raw)))})
+	}
+	return parts, cmp.Or(err, damaged(r.End()))
+}
+
+// stateView is the whole replicated state.
+type stateView struct {
+	View
+	header   snapshotHeader
+	deferred *stm.Var[error]
+}
+
+func (v stateView) Save(ctx context.Context, w io.Writer) error {
+	v.header.parts = partsOf(v.View)
+	if err := v.header.write(w); err != nil {
+		return err
+	}
+	err := v.View.Save(ctx, w)
+	if err == nil || errors.Is(err, host.ErrSnapshotDeferred) {
+		set(ctx, v.deferred, err)
+	}
+	return err
+}
+
+// OpenSnapshot implements host.Snapshotter.
+func (a *applier) OpenSnapshot(ctx context.Context) (View, error) {
+	form := codec.Plain
+	if a.level.sparse() {
+		form = codec.Sparse
+	}
+	view, err := a.state.open(ctx, form)
+	if err != nil {
+		return nil, err
+	}
+	return stateView{view, snapshotHeader{position: a.position(), records: a.sessions.Records()}, a.deferred}, nil
+}
+
+// RestoreSnapshot implements host.Snapshotter. It changes nothing unless the header fits this program.
+func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
+	buffered := bufio.NewReader(r)
+	h, err := readSnapshotHeader(buffered, a.supported)
+	if err := cmp.Or(err, a.state.accepts(h.parts)); err != nil {
+		return err
+	}
+	if err := a.deleteRecords(ctx); err != nil {
+		return err
+	}
+	if err := a.auditor.Without(ctx, func() error { return a.state.restore(ctx, h, buffered) }); err != nil {
+		return err
+	}
+	a.resume(ctx, h.position, h.records)
+	for _, record := range h.records {
+		a.noteSession(record.Session, record)
+	}
+	if err := a.commit(ctx, index); err != nil || a.durable == nil {
+		return err
+	}
+	return a.durable.Sync(ctx)
+}
+
+// deleteRecords makes a Durable machine count as empty, so that an interrupted restore is repeated.
+func (a *applier) deleteRecords(ctx context.Context) error {
+	if a.durable == nil {
+		return nil
+	}
+	for _, record := range a.sessions.Records() {
+		a.noteSession(record.Session, nil)
+	}
+	if err := a.commitRecords(ctx, store.Op{Key: []byte(positionRecord), Delete: true}); err != nil {
+		return err
+	}
+	return a.durable.Sync(ctx)
+}

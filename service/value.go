@@ -1,0 +1,84 @@
+package service
+
+import (
+	"context"
+	"io"
+
+	"github.com/synodkit/synod/service/internal/codec"
+	"github.com/synodkit/synod/stm"
+)
+
+// Value is one immutable value in memory, and a [Snapshotter]. Only Machine.Apply may set it.
+type Value[T any] struct {
+	value   *stm.Var[T]
+	written *stm.Var[bool]
+	initial *T
+	values  valueType
+}
+
+// NewValue returns a Value, which must begin the same on all replicas and in all versions. It panics if
+// T cannot be encoded (see [Machine]).
+func NewValue[T any](initial T) *Value[T] {
+	return &Value[T]{stm.NewVar(initial).Label("service.Value"), stm.NewVar(false), &initial, newValueType(mustSchema[T]())}
+}
+
+// Get returns the value.
+func (v *Value[T]) Get(tx *stm.Tx) T { return v.value.Get(tx) }
+
+// Set replaces the value. It treats times as [Map.Set] does.
+func (v *Value[T]) Set(tx *stm.Tx, value T) {
+	if v.value.Set(tx, normalized(tx, v.values, value)); !v.written.Get(tx) {
+		v.written.Set(tx, true)
+	}
+}
+
+// OpenSnapshot implements [Snapshotter].
+func (v *Value[T]) OpenSnapshot(ctx context.Context) (View, error) {
+	return viewOf(peek(ctx, v.capture)), nil
+}
+
+// RestoreSnapshot implements [Snapshotter].
+func (v *Value[T]) RestoreSnapshot(ctx context.Context, r io.Reader) error {
+	return restoreContainer(ctx, v, r)
+}
+
+func (v *Value[T]) capture(tx *stm.Tx) section {
+	value, written := v.value.Get(tx), v.written.Get(tx)
+	return section{
+		part: part{kind: valueKind}, owner: v, fingerprint: v.values.Fingerprint(),
+		unused: func() bool { return !written || v.values.IsZero(v.initial) && v.values.IsZero(&value) },
+		save: func(w io.Writer, form codec.Form) error {
+			raw, err := v.values.Save(nil, &value, form)
+			if err != nil {
+				return errUnsavable("the Value", err)
+			}
+			_, err = w.Write(raw)
+			return err
+		},
+	}
+}
+
+func (v *Value[T]) load(r io.Reader, check codec.Check) (func(*stm.Tx), error) {
+	value := v.initial
+	if r != nil {
+		raw, err := io.ReadAll(r)
+		if err != nil {
+			return nil, err
+		}
+		value = new(T)
+		if err := v.values.Decode(raw, value, check); err != nil {
+			return nil, errUnreadable("the Value", v.values.Schema, err)
+		}
+	}
+	return func(tx *stm.Tx) {
+		v.value.Set(tx, *value)
+		v.written.Set(tx, r != nil)
+	}, nil
+}
+
+func (v *Value[T]) normalize(ctx context.Context, adjust adjustFunc) {
+	if value := v.value.Load(ctx); adjust(v.values.Schema, &value) {
+		set(ctx, v.value, value)
+	}
+	set(ctx, v.values.normalizing, true)
+}
