@@ -41,7 +41,8 @@ type Snapshotter interface {
 	RestoreSnapshot(ctx context.Context, r io.Reader) error
 }
 
-// View is a state at one moment.
+// View is a state at one moment. If it is a host.RepeatableView, backups need no copy in the store, and
+// neither does the transfer of a [Durable] machine under a crash-tolerant log.
 type View = host.SnapshotView
 
 // ViewFunc is a [View] that has nothing to release.

@@ -142,6 +142,12 @@ func (v stateView) Save(ctx context.Context, w io.Writer) error {
 	return err
 }
 
+// Repeatable implements host.RepeatableView.
+func (v stateView) Repeatable() bool {
+	r, ok := v.View.(host.RepeatableView)
+	return ok && r.Repeatable()
+}
+
 // OpenSnapshot implements host.Snapshotter.
 func (a *applier) OpenSnapshot(ctx context.Context) (View, error) {
 	form := codec.Plain
