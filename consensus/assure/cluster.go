@@ -185,9 +185,27 @@ func (n *Network) Reach(ctx context.Context, height uint64, nodes ...int) error 
 			if tx.Check(env.Reached(tx, deadline)); r != nil {
 				why = r.Status(tx).Explain(nil)
 			}
+			others := each(n.nodes, func(m *machine) *host.Replica { return m.replica.Get(tx) })
+			others[i] = nil
+			why += obstacles(tx, others)
 			return fmt.Errorf("%w: node %d is below height %d after %v: %s", ErrNoProgress, i, height, patience, why)
 		})
 	})
+}
+
+// obstacles lists what running replicas wait for besides votes, such as a missing rule, once each.
+func obstacles(tx *stm.Tx, replicas []*host.Replica) (text string) {
+	seen := map[string]bool{"": true}
+	for node, r := range replicas {
+		if r == nil {
+			continue
+		}
+		if s := r.Status(tx); s.Running && !seen[s.Waiting] {
+			seen[s.Waiting] = true
+			text += fmt.Sprintf("; node %d waits for %s", node, s.Waiting)
+		}
+	}
+	return text
 }
 
 // Leader waits as Reach does, until one of the nodes of a log protocol takes itself for the leader.

@@ -47,8 +47,21 @@ func (s Suite) factCampaign(traits host.Traits) campaign.Protocol {
 	}
 	if !traits.Byzantine {
 		p.Faults &^= campaign.Twins
+	} else if traits.Witness != nil {
+		p.NoTwins = func(n int) bool { return traits.Witness(consensus.Weight(n)) == 1 }
 	}
 	return p
+}
+
+// smallestTolerant returns the size of the smallest cluster that tolerates each kind of fault, or 7
+// if none that can be simulated does.
+func smallestTolerant(p campaign.Protocol) int {
+	for n := 3; n <= nodesMax/2; n++ {
+		if p.Tolerates(n) > 0 && (p.NoTwins == nil || !p.NoTwins(n)) {
+			return n
+		}
+	}
+	return 7
 }
 
 func factNetworks(p campaign.Protocol) Simulations {
@@ -56,10 +69,7 @@ func factNetworks(p campaign.Protocol) Simulations {
 		crashes, partitions = campaign.Crashes, campaign.Partitions
 		disks, twins        = campaign.DiskErrors | campaign.DiskStalls, campaign.Twins
 	)
-	n := 3 // the smallest cluster that tolerates a fault
-	for n < 7 && p.Tolerates(n) == 0 {
-		n++
-	}
+	n := smallestTolerant(p)
 	p.Sizes = []int{1, 2, 3, n, n, n, n, n, n, n, n + 1, n + 3}
 	all := Simulations{
 		"everything":             p.Run,

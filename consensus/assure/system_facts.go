@@ -29,6 +29,8 @@ type factSystem struct {
 	wanted  membership       // by the operator
 	inForce *stm.Var[uint64] // the latest version of the membership under which a height was decided
 
+	replicas []*host.Replica // the latest of each node
+
 	verifier   *host.Verifier
 	validators []host.Validators // of each height, from 1
 }
@@ -43,14 +45,14 @@ func (s Suite) factSystem(ctx context.Context, c *campaign.Cluster) campaign.Sys
 	}
 	f := &factSystem{
 		stage: s.newStage(ctx, c), merges: traits.Merges, endsEpochs: !traits.Merges && env.Rand(ctx).IntN(2) == 0,
-		pending: stm.NewVar[[][]byte](nil), inForce: stm.NewVar(uint64(0)),
+		pending: stm.NewVar[[][]byte](nil), inForce: stm.NewVar(uint64(0)), replicas: make([]*host.Replica, c.Nodes()),
 	}
 	bodies := 60
 	if traits.Merges { // each of the recent decisions has some of every member
 		bodies *= c.Nodes()
 	}
 	return f.connect(campaign.System{
-		Run: f.run, Submit: f.submit, Reconfigure: f.reconfigure, Budget: f.budget,
+		Run: f.run, Submit: f.submit, Reconfigure: f.reconfigure, Budget: f.budget, Explain: f.explain,
 		MemoryBytes: 128<<10 + 128<<10*c.Nodes() + bodies*pendingMax*c.PayloadBytes + 2*c.StateBytes,
 	})
 }
@@ -87,6 +89,7 @@ func (s *factSystem) run(ctx context.Context, in campaign.Incarnation) error {
 		}
 		if err == nil {
 			s.Track(in.Node, r)
+			s.replicas[in.Node] = r
 			err = s.serve(ctx, in.Node, r)
 		}
 		switch {
@@ -102,6 +105,11 @@ func (s *factSystem) run(ctx context.Context, in campaign.Incarnation) error {
 			return err
 		}
 	}
+}
+
+func (s *factSystem) explain(ctx context.Context) string {
+	why, _ := stm.Query(ctx, func(tx *stm.Tx) string { return obstacles(tx, s.replicas) }) // it does not wait
+	return why
 }
 
 // edit changes options as an operator might.

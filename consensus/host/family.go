@@ -161,7 +161,7 @@ type family struct {
 	kinds   []*poolKind
 	direct  *canon.Codec
 	proves  func(Epoch, Decide, Certificate) error
-	open    tableOpener
+	table   func(Epoch) rule.Table[any]
 
 	directRate int
 }
@@ -171,7 +171,7 @@ const poolsMax = 256
 func (f Family[P]) bind(cluster chain.Hash) (*family, error) { return f.erased().bind(cluster) }
 
 func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
-	p := &family{cluster: cluster, direct: f.Direct, proves: f.VerifyDecision, open: f.openTable}
+	p := &family{cluster: cluster, direct: f.Direct, proves: f.VerifyDecision, table: f.Table}
 	p.name, p.traits = Family[any](f).Describe()
 	p.directRate = f.DirectBytesPerSecond
 	switch {

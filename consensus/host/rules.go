@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/consensus/host/internal/gate"
-	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -18,13 +17,10 @@ type runningTable interface {
 	Why(ctx context.Context, rule string) ([]string, error)
 }
 
-type tableOpener func(context.Context, Epoch, rule.Wiring) (runningTable, *rule.Space, error)
-
-func (f anyFamily) openTable(ctx context.Context, e Epoch, w rule.Wiring) (runningTable, *rule.Space, error) {
+func openTable(ctx context.Context, t rule.Table[any], name string, w rule.Wiring) (runningTable, *rule.Space, error) {
 	var space *rule.Space
-	t := f.Table(e)
 	declare := t.New
-	t.Name, t.New = records.TableName(f.Name, e.Number), func(s *rule.Space) any { space = s; return declare(s) }
+	t.Name, t.New = name, func(s *rule.Space) any { space = s; return declare(s) }
 	t.Rules = append([]rule.Rule[any]{ruleReturnMark()}, t.Rules...) // first, so that no other rule sees a mark
 	m, err := rule.Open(ctx, t, w)
 	return m, space, err

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/host/internal/inbox"
+	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/seam"
@@ -38,6 +39,7 @@ type runner struct {
 	decider  *decider
 	pacer    *pacer
 	stall    *stallTimer
+	omitted  *omissions
 
 	started    bool // the rules have repeated their stored facts, so peers may be heard
 	over       bool
@@ -65,7 +67,9 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	if e.Voting() {
 		wiring.Store = h.link
 	}
-	if h.table, h.link.space, err = h.family.open(ctx, *e, wiring); err != nil {
+	table := h.family.table(*e)
+	h.omitted = newOmissions(table.Rules, h.family.traits, e.Self)
+	if h.table, h.link.space, err = openTable(ctx, table, records.TableName(h.family.name, e.Number), wiring); err != nil {
 		return err
 	}
 	h.link.floors = h.link.readFloors()
@@ -75,6 +79,7 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	if last := h.log.Range().Find(e.Applied); last != nil && e.Applied >= e.First {
 		e.LastProof = string(last.Proof)
 		h.facts.postLearned(ctx, last)
+		h.omitted.applied(true)
 	}
 	h.rules.post(Applied{Height: e.Applied, Restored: true})
 	return h.flush(ctx)
@@ -206,6 +211,10 @@ func (h *runner) flush(ctx context.Context) error {
 		return fmt.Errorf("%s: an invariant of the host is broken: %w", h.family.name, err)
 	}
 	h.report.Stats.Bodies, h.report.Stats.EarlyBytes = h.bodies.Len(), h.backlog.EarlyBytes()
+	status := h.report.Status
+	if status.Waiting == "" && h.started && !h.over {
+		status.Waiting = h.omitted.missing()
+	}
 	factsChanged, served, letters := h.gate.TakeChanged(), h.bodies.TakeChanged(), h.direct.takeLetters()
 	posted, err := stm.Query(ctx, func(tx *stm.Tx) int {
 		out := &h.shared
@@ -233,7 +242,7 @@ func (h *runner) flush(ctx context.Context) error {
 			out.missing.Set(tx, slices.Clone(h.bodies.Missing()))
 		}
 		out.outboxes.put(tx, letters, out.outboxBytes)
-		out.progress.Set(tx, h.report.Status)
+		out.progress.Set(tx, status)
 		return h.rules.offer(tx, h.table)
 	})
 	if err != nil {

@@ -51,6 +51,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 		}
 		return h.direct.send(m)
 	}
+	h.omitted.sent(m.Body, h.log.Height())
 	switch x := m.Body.(type) {
 	case rulesStarted:
 		h.started = true
@@ -193,6 +194,7 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	}
 	own := h.decider.applied()
 	h.pacer.applied()
+	h.omitted.applied(!own)
 	h.logChanged, h.report.Since = true, env.Now(ctx)
 	if d.Learned {
 		h.direct.askMembers()

@@ -118,7 +118,7 @@ func (c *Cluster) await(ctx context.Context, holds func() bool) bool {
 func (c *Cluster) isQuorum(nodes Set, configs ...Set) bool {
 	nodes &^= c.byzantine
 	for _, members := range configs {
-		if (members &^ nodes).Len() > c.protocol.Tolerates(members.Len()) {
+		if (members&^nodes).Len() > c.protocol.Tolerates(members.Len()) || members&c.byzantine != 0 && !c.protocol.toleratesTwins(members.Len()) {
 			return false
 		}
 	}

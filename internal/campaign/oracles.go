@@ -91,9 +91,16 @@ func (c *Cluster) Restarted() { c.usage.Recoveries++ }
 func (c *Cluster) requireProgress(ctx context.Context, quorum Set) {
 	next := len(c.transactions)
 	if !c.await(ctx, func() bool { return c.newest >= next }) {
-		c.Fail(fmt.Errorf("%w: no new transaction decided in %v with %v healthy and connected; indexes: %v",
-			ErrNoProgress, c.protocol.Bound, quorum, c.indexes()))
+		c.Fail(fmt.Errorf("%w: no new transaction decided in %v with %v healthy and connected; indexes: %v%s",
+			ErrNoProgress, c.protocol.Bound, quorum, c.indexes(), c.explain(ctx)))
 	}
+}
+
+func (c *Cluster) explain(ctx context.Context) string {
+	if c.system.Explain == nil || c.failure != nil {
+		return ""
+	}
+	return c.system.Explain(ctx)
 }
 
 // requireCaughtUp waits until every honest member has what is decided now.
@@ -101,8 +108,8 @@ func (c *Cluster) requireCaughtUp(ctx context.Context) {
 	top := c.top
 	for _, i := range (c.members() &^ c.lost &^ c.byzantine).List() {
 		if !c.await(ctx, func() bool { return c.nodes[i].reached >= top }) {
-			c.Fail(fmt.Errorf("%w: node %d did not reach index %d in %v; indexes: %v",
-				ErrNoProgress, i, top, c.protocol.Bound, c.indexes()))
+			c.Fail(fmt.Errorf("%w: node %d did not reach index %d in %v; indexes: %v%s",
+				ErrNoProgress, i, top, c.protocol.Bound, c.indexes(), c.explain(ctx)))
 		}
 	}
 }

@@ -111,7 +111,7 @@ func (p Protocol) plan(r *rand.Rand) Plan {
 		Latency:      p.Timeout / time.Duration(10+r.IntN(20)),
 		PayloadBytes: smallPayload,
 	}
-	if p.Tolerates(plan.Members) == 0 {
+	if !p.toleratesTwins(plan.Members) {
 		plan.Faults &^= Twins
 	}
 	if plan.Faults.Has(Twins) {

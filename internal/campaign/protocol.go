@@ -17,6 +17,9 @@ type Protocol struct {
 	Faults    Faults                // from which each seed draws its mix
 	Always    Faults                // in every mix
 
+	// NoTwins, if set, reports that so many members tolerate a crash at most, and no Byzantine member.
+	NoTwins func(members int) bool
+
 	// Stepwise says that voters change one at a time, in an order of the protocol's choice.
 	Stepwise bool
 
@@ -30,6 +33,10 @@ type Protocol struct {
 
 	// New builds the adapter for one run, before any node starts.
 	New func(ctx context.Context, c *Cluster) System
+}
+
+func (p Protocol) toleratesTwins(members int) bool {
+	return p.Tolerates(members) > 0 && (p.NoTwins == nil || !p.NoTwins(members))
 }
 
 // System is the adapter of one run. It reports to the oracles through the methods of [Cluster].
@@ -53,6 +60,9 @@ type System struct {
 	// can go on without anybody else. After an error the change may still take effect. ctx ends
 	// after twenty timeouts. Calls do not overlap. It is required for Reconfigurations.
 	Reconfigure func(ctx context.Context, members Set) error
+
+	// Explain, if set, returns what the nodes wait for. It is appended to an [ErrNoProgress].
+	Explain func(ctx context.Context) string
 
 	// Budget returns how many bytes all nodes together may have sent so far.
 	Budget func(Usage) int

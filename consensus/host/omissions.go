@@ -1,0 +1,112 @@
+package host
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/rule"
+)
+
+// omissions names a rule or trait that a protocol lacks, for Status.Waiting. A protocol may ignore
+// messages on purpose, so nothing is refused, and each decision of the rules clears the suspicion.
+type omissions struct {
+	traits Traits
+	self   rule.Peer
+	takes  struct{ built, validated, work, learned, applied bool } // the table has a rule for it
+
+	found string
+
+	// What the rules have sent since they were opened.
+	entered, built, validated bool
+	view                      View
+	decided                   uint64 // the highest height
+	rounds, led               int    // without any decision
+}
+
+// silentRounds is after how many rounds without any decision an unused request counts as missing.
+const silentRounds = 8
+
+func newOmissions(rules []rule.Rule[any], traits Traits, self rule.Peer) *omissions {
+	takes := func(message any) bool {
+		return slices.ContainsFunc(rules, func(r rule.Rule[any]) bool { return r.Takes(reflect.TypeOf(message)) })
+	}
+	o := &omissions{traits: traits, self: self}
+	o.takes.built, o.takes.validated, o.takes.work = takes(Built{}), takes(Validated{}), takes(Work{})
+	o.takes.learned, o.takes.applied = takes(Learned{}), takes(Applied{})
+	if !takes(struct{}{}) { // a rule for all messages expects none in particular
+		o.note(takes(Tick{}) && !traits.Ticks, "host.Tick, which needs Traits.Ticks")
+		o.note(takes(Selected{}) && !traits.Gadget, "host.Selected, which needs Traits.Gadget")
+	}
+	o.note(traits.Ticks && !takes(Tick{}), "a rule that takes host.Tick")
+	o.note(traits.Gadget && !takes(Selected{}), "a rule that takes host.Selected")
+	return o
+}
+
+// note keeps the first finding, since later ones may follow from it.
+func (o *omissions) note(missing bool, what string) {
+	if missing && o.found == "" {
+		o.found = what
+	}
+}
+
+// sent looks at a message from the rules to the host.
+func (o *omissions) sent(message any, applied uint64) {
+	switch m := message.(type) {
+	case Entered:
+		o.note(m.Idle && !o.takes.work, "a rule that takes host.Work")
+		if m.View != o.view {
+			if o.rounds++; m.Leader == int(o.self) {
+				o.led++
+			}
+		}
+		o.entered, o.view = true, m.View
+	case Build:
+		o.built = true
+		o.note(!o.takes.built, "a rule that takes host.Built")
+		o.checkParent(m.Height, m.Parent, applied)
+	case Validate:
+		o.validated = true
+		o.note(!o.takes.validated, "a rule that takes host.Validated")
+		o.checkParent(m.Height, m.Parent, applied)
+	case Prefer:
+		o.note(!o.traits.Speculates, "Traits.Forks, which host.Prefer needs")
+	case Decide:
+		if m.Height > o.decided {
+			o.decided, o.found = m.Height, ""
+		}
+	}
+}
+
+func (o *omissions) checkParent(height uint64, parent chain.Hash, applied uint64) {
+	undecided := parent != chain.Hash{} && height > max(applied, o.decided)+1
+	o.note(undecided && !o.traits.Speculates && !o.traits.Merges, "Traits.Speculates, which a body on an undecided parent needs")
+}
+
+// applied notes a decision in the log. It is learned unless the rules have made it since they were opened.
+func (o *omissions) applied(learned bool) {
+	o.rounds, o.led = 0, 0
+	o.note(!o.takes.applied && o.view.Height > 0, "a rule that takes host.Applied")
+	o.note(!o.takes.learned && learned && o.traits.Speculates, "a rule that takes host.Learned")
+}
+
+// missing returns what the replica waits for, or "".
+func (o *omissions) missing() string {
+	switch {
+	case o.found != "" || o.decided > 0 || o.traits.Ticks: // slots pass without any quorum
+		return o.found
+	case !o.entered && !o.takes.applied:
+		return "a rule that takes host.Applied and sends host.Entered"
+	case !o.entered:
+		return "the rules to send host.Entered"
+	case o.rounds < silentRounds || o.traits.Gadget:
+		return ""
+	case !o.built && o.led > 1:
+		return "the rules to send host.Build"
+	case o.built && !o.validated && o.takes.validated:
+		return "the rules to send host.Validate"
+	case o.built && o.rounds >= 4*silentRounds:
+		return "the rules to send host.Decide"
+	}
+	return ""
+}
