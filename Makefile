@@ -1,8 +1,6 @@
 # The same Go commands as .ci/run, one a target. Nothing here is needed to build,
 # test or contribute: CONTRIBUTING.md gives each command in full.
 
-CONCURRENT = ./stm/... ./env/... ./registry/... ./trace/... ./sim/... ./store/... ./sync/... ./p2p/... ./chainsel/... ./mempool/... ./chain/sign ./consensus/rule ./consensus/raft ./consensus/tendermint ./node/...
-
 # The packages whose tests know -long: those that import internal/long.
 LONG = $$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
 
@@ -25,7 +23,7 @@ test:
 	go test ./...
 
 race:
-	go test -race $(CONCURRENT)
+	bash .ci/race
 
 tidy: fmt mod
 	go test ./internal/tidy
