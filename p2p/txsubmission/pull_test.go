@@ -208,6 +208,9 @@ func TestCancelPull(t *testing.T) {
 		"in Offer": {serving(newPool(all...)), func(_ *pool, cfg *Config) {
 			cfg.offer(func(ctx context.Context, _ []byte) error { return env.Sleep(ctx, time.Hour) })
 		}},
+		"during a refusal": {serving(newPool(all...)), func(_ *pool, cfg *Config) {
+			cfg.offer(func(ctx context.Context, _ []byte) error { _ = env.Sleep(ctx, time.Hour); return errRefused })
+		}},
 		"waiting for room to ask":   {serving(newPool(all...)), func(p *pool, _ *Config) { p.bytesMax = 1 }},
 		"waiting for room to offer": {serving(newPool(all...)), func(p *pool, _ *Config) { p.countMax = 2 }},
 		"pausing":                   {serving(newPool(loose(1, WindowMax, 100)...)), func(_ *pool, cfg *Config) { cfg.offer(func(context.Context, []byte) error { return errRefused }) }},

@@ -73,7 +73,7 @@ func (p *pull) offer(ctx context.Context, a Announced, raw []byte) error {
 			p.window.accepted()
 			return nil
 		case ctx.Err() != nil:
-			return err
+			return fmt.Errorf("%w: %w", ctx.Err(), context.Cause(ctx)) // err may be an ordinary refusal
 		case cfg.Blame(err):
 			return p.s.Invalid(err)
 		case !cfg.Full(err):
