@@ -74,10 +74,10 @@ func (p *program) visit(dir string, entry fs.DirEntry, err error) error {
 	return nil
 }
 
-// addExamples puts a package's Examples into a new package below it. An Example without an output
-// comment is only compiled, as with go test.
+// addExamples puts a package's Examples into a new package below it, with the same name because
+// they may print that. An Example without an output comment is only compiled, as with go test.
 func (p *program) addExamples(dir string, s *source) {
-	kept, target, alias, run := declarations{}, path.Join(dir, "released_"+s.pkg.Name()), fmt.Sprint("p", len(p.imports)), false
+	kept, target, alias, run := declarations{}, path.Join(dir, "released", s.pkg.Name()), fmt.Sprint("p", len(p.imports)), false
 	for _, e := range s.examples() {
 		name := "Example" + e.Name
 		if private := s.collect(name, declarations{}); private != "" {

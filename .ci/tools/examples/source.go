@@ -130,7 +130,7 @@ func (s *source) print(file *ast.File, kept declarations) string {
 			continue
 		}
 		from, to := s.fset.Position(d.Pos()), s.fset.Position(d.End())
-		fmt.Fprintf(&body, "//line ../%s:%d\n%s\n", filepath.Base(from.Filename), from.Line, text[from.Offset:to.Offset])
+		fmt.Fprintf(&body, "//line %s:%d\n%s\n", filepath.Base(from.Filename), from.Line, text[from.Offset:to.Offset])
 		for _, o := range s.usedBy(d) {
 			if name, ok := o.(*types.PkgName); ok {
 				imports[fmt.Sprintf("import %s %q\n", name.Name(), name.Imported().Path())] = true
