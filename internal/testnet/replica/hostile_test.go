@@ -70,6 +70,7 @@ func TestHostileTransfers(t *testing.T) {
 
 // TestReplayed: a transfer that has been made is refused, in the same bytes and in others; one that is pending may be handed in again.
 func TestReplayed(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 100*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		r, c := started(t, ctx, s, configOf(h, 0))
@@ -151,6 +152,7 @@ func TestFull(t *testing.T) {
 
 // TestHostileClients: who sends nothing, or half, or never reads, does not keep a node from answering others, nor from ending.
 func TestHostileClients(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 20*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		r, c := started(t, ctx, s, configOf(h, 0))
@@ -175,6 +177,7 @@ func TestHostileClients(t *testing.T) {
 
 // TestConnectionsBounded: above the limit a connection waits until another is closed.
 func TestConnectionsBounded(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, time.Hour)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		r, c := started(t, ctx, s, configOf(h, 0))

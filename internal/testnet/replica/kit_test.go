@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"flag"
 	"io"
 	"net"
 	"net/http"
@@ -23,7 +24,12 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	if err := flag.Set("test.parallel", "4"); err != nil { // the parallel tests mostly wait for slots
+		panic(err)
+	}
+	registrytest.NoLeaks(m)
+}
 
 // errDone ends a test's scope.
 var errDone = errors.New("done")

@@ -45,6 +45,7 @@ func audible(t *testing.T) {
 
 // TestNearby: two nodes that know no address of each other find each other, and one chain.
 func TestNearby(t *testing.T) {
+	t.Parallel()
 	if !netns.Enter(t) {
 		return
 	}
@@ -67,6 +68,7 @@ func TestNearby(t *testing.T) {
 
 // TestJoinNearby: a node that knows no address begins with the state of one that it hears.
 func TestJoinNearby(t *testing.T) {
+	t.Parallel()
 	if !netns.Enter(t) {
 		return
 	}

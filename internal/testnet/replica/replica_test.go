@@ -25,6 +25,7 @@ import (
 
 // TestTransfer: what one node accepts over HTTP is in a block of the other, on both transports.
 func TestTransfer(t *testing.T) {
+	t.Parallel()
 	for _, transport := range []libp2p.Transport{libp2p.TCP, libp2p.QUIC} {
 		t.Run(string(transport), func(t *testing.T) {
 			h := newHome(t, 1, 100*time.Millisecond) // one validator, so that no fork replaces the block
@@ -145,6 +146,7 @@ func TestRefused(t *testing.T) {
 
 // TestCut: Refuse and Disconnect together cut a peer off, and it comes back when it is refused no more.
 func TestCut(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 2, 50*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		cut := stm.NewVar(false)
@@ -181,6 +183,7 @@ func TestCut(t *testing.T) {
 
 // TestHashes: blocks too deep for a rollback are read from the store, and link with those in memory.
 func TestHashes(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 20*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		cfg := configOf(h, 0)
@@ -214,6 +217,7 @@ func TestHashes(t *testing.T) {
 
 // TestJoin: a replica with an empty store begins with the state of one that has a long chain, and shows what it has of it.
 func TestJoin(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 20*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		cfg := configOf(h, 0)
@@ -247,6 +251,7 @@ func TestJoin(t *testing.T) {
 
 // TestLongList: a list ends with the block that makes it long, so that no answer is larger than a client reads.
 func TestLongList(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 20*time.Millisecond)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		cfg := configOf(h, 0)
@@ -273,6 +278,7 @@ func TestLongList(t *testing.T) {
 
 // TestObserved: metrics, scopes and logs show the node.
 func TestObserved(t *testing.T) {
+	t.Parallel()
 	h := newHome(t, 1, 20*time.Millisecond)
 	var log syncBuffer
 	within(t, func(ctx context.Context, s *registry.Scope) {

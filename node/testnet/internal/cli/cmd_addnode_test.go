@@ -33,6 +33,7 @@ func whileUp(t *testing.T, f func(banner string), args ...string) {
 }
 
 func TestAddedNodeDialsAllRunningNodes(t *testing.T) {
+	t.Parallel()
 	dir, _ := initFolders(t, 3, "--slot", "1h", "--transport", "quic")
 	whileUp(t, func(banner string) {
 		mustRun(t, "add-node", "--home", dir)

@@ -74,6 +74,7 @@ func waitFor(t *testing.T, url string, want func(api.Status) bool) api.Status {
 
 // TestProcesses: init, three nodes as processes, transfers between them; one is killed and started again; then all end in order and leave nothing.
 func TestProcesses(t *testing.T) {
+	t.Parallel()
 	for _, transport := range []string{"tcp", "quic"} {
 		t.Run(transport, func(t *testing.T) { testProcesses(t, transport) })
 	}
@@ -129,6 +130,7 @@ func testProcesses(t *testing.T, transport string) {
 
 // TestAcceptedSurvivesKill: status 0 of tx send means that not even SIGKILL right after it loses the transfer.
 func TestAcceptedSurvivesKill(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	status, _, stderr := command(t.Context(), "init", "--nodes", "1", "--out", dir, "--slot", "1h")
 	require.Equal(t, 0, status, stderr)

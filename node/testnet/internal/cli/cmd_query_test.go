@@ -11,6 +11,7 @@ import (
 )
 
 func TestStatusAndChain(t *testing.T) {
+	t.Parallel()
 	withNodeRunning(t, "50ms", func(dir, url string) {
 		waitFor(t, url, func(s api.Status) bool { return s.Height >= 12 })
 		status, stdout, stderr := command(t.Context(), "status", "--node", url)

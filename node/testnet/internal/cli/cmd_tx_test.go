@@ -25,6 +25,7 @@ func sendArgs(dir, url string, more ...string) []string {
 
 // TestSendWaits: status 0 is a transfer in a block, printed as a line or as JSON; host:port is enough for --node.
 func TestSendWaits(t *testing.T) {
+	t.Parallel()
 	withNodeRunning(t, "100ms", func(dir, url string) {
 		status, stdout, stderr := command(t.Context(), sendArgs(dir, strings.TrimPrefix(url, "http://"), "--wait", "--fee", "3")...)
 		require.Equal(t, 0, status, stderr)
@@ -92,6 +93,7 @@ func TestSendRefused(t *testing.T) {
 
 // TestSendWaitsInVain: a transfer that a node refuses later, forgets, or goes down with, is status 1 with the reason.
 func TestSendWaitsInVain(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	status, _, stderr := command(t.Context(), "init", "--nodes", "1", "--out", dir)
 	require.Equal(t, 0, status, stderr)

@@ -46,6 +46,7 @@ func TestConsensus(t *testing.T) {
 	t.Parallel()
 	for _, way := range []string{"tendermint", "raft", "jolteon"}[:long.N(2, 3)] {
 		t.Run(way, func(t *testing.T) {
+			t.Parallel()
 			status, stdout, stderr := isolated(t.Context(), "up", "--consensus", way, "--nodes", "4", "--slot", "80ms", "--until-block", "12",
 				"--load", "40", "--kill-restart", "--partition", "--json")
 			require.Equal(t, 0, status, stderr)
@@ -80,6 +81,7 @@ func TestFaultsOnDisk(t *testing.T) {
 
 // TestInterruptedFaults: an interrupt ends the run in the middle of everything, and nothing is left behind.
 func TestInterruptedFaults(t *testing.T) {
+	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()
 	out, status := newOutput(), -1

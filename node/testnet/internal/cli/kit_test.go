@@ -27,8 +27,7 @@ func onAnyPorts(args []string) []string {
 	return args
 }
 
-// isolated is command for tests that may run in parallel. A command that counts goroutines or locks
-// a store gets a process of its own.
+// isolated is like command, but one that runs nodes or opens a store gets a process of its own.
 func isolated(ctx context.Context, args ...string) (status int, stdout, stderr string) {
 	if !slices.Contains([]string{"up", "scenario", "node", "store"}, args[0]) && args[0][0] != '-' {
 		return command(ctx, args...)

@@ -20,7 +20,7 @@ func TestMain(m *testing.M) {
 	if err := os.Setenv(childMark, "1"); err != nil { // every process started from here on is one
 		panic(err)
 	}
-	if err := flag.Set("test.parallel", "4"); err != nil { // the parallel tests mostly wait for slots
+	if err := flag.Set("test.parallel", "8"); err != nil { // the parallel tests mostly wait for slots
 		panic(err)
 	}
 	registrytest.NoLeaks(m)

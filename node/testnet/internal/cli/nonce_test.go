@@ -32,6 +32,7 @@ func sendAtOnce(t *testing.T, commands [][]string) []uint64 {
 }
 
 func TestConcurrentPaymentsGetTheirOwnNonces(t *testing.T) {
+	t.Parallel()
 	dir, folders := initFolders(t, 2, "--slot", "1h")
 	urls := []string{spawn(t, folders[0]).ready.HTTP, spawn(t, folders[1]).ready.HTTP}
 	waitFor(t, urls[0], func(s api.Status) bool { return s.Peers == 1 })

@@ -21,6 +21,7 @@ import (
 )
 
 func TestBackupAndReset(t *testing.T) {
+	t.Parallel()
 	dir, folders := initFolders(t, 1)
 	saved, n := filepath.Join(t.TempDir(), "saved"), spawn(t, folders[0], "--http", "127.0.0.1:0")
 	before := statusAbove(t, n, 0)
@@ -75,6 +76,7 @@ func TestPinNeedsAJoin(t *testing.T) {
 }
 
 func TestNodeRunsFromMountedFiles(t *testing.T) {
+	t.Parallel()
 	_, folders := initFolders(t, 2, "--consensus", "tendermint")
 	mount, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
 	for _, file := range []string{home.GenesisFile, home.ConfigFile, home.LeaderFile, home.HostFile} {

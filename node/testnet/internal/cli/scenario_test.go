@@ -25,6 +25,7 @@ func TestOneScenarioRunsEverywhere(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []string{"--simulate", "--processes", "--processes=false"}[:long.N(2, 3)] {
 		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
 			s := decoded[summary](t, lastLine(mustRun(t, "scenario", scenarios+"quorum.yaml", "--json", mode)))
 			require.Equal(t, []int{2, 1}, []int{s.Restarts, s.Partitions})
 		})

@@ -57,6 +57,7 @@ func lastLine(s string) string {
 
 // TestUp: three nodes over real libp2p agree, and everything ends.
 func TestUp(t *testing.T) {
+	t.Parallel()
 	status, stdout, stderr := command(t.Context(), "up", "--nodes", "3", "--slot", "60ms", "--until-block", "5", "--json")
 	require.Equal(t, 0, status, stderr)
 	require.Empty(t, stderr)
@@ -82,6 +83,7 @@ func TestSaysHowItEnded(t *testing.T) {
 
 // TestContinue: with a data directory a second run goes on where the first ended; --seed prints its warning.
 func TestContinue(t *testing.T) {
+	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	flags := []string{"--nodes", "2", "--slot", "50ms", "--seed", "4", "--json", "--data-dir", dir, "--until-block"}
 	status, first, stderr := command(t.Context(), append(flags, "4")...)
@@ -109,6 +111,7 @@ func TestContinue(t *testing.T) {
 
 // TestHTTPAndLock: a running network answers on its ports; nobody else may use its directory; an interrupt ends it in order.
 func TestHTTPAndLock(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	ctx, interrupt := context.WithCancel(t.Context())
 	out, status := newOutput(), -1

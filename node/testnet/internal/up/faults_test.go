@@ -18,6 +18,7 @@ import (
 
 // TestPlantedFaults: a fault that does not bite fails the run, and says which evidence is missing.
 func TestPlantedFaults(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		o     Options
 		limit time.Duration
@@ -41,6 +42,7 @@ func TestPlantedFaults(t *testing.T) {
 
 // TestPlantedLoss: a node that promises to keep transfers and does not is found out.
 func TestPlantedLoss(t *testing.T) {
+	t.Parallel()
 	liar := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -71,6 +73,7 @@ func TestPlantedLoss(t *testing.T) {
 
 // TestPlantedRefusal: a load of which nothing is accepted shows nothing, and says why.
 func TestPlantedRefusal(t *testing.T) {
+	t.Parallel()
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPost {
 			w.WriteHeader(http.StatusBadRequest)

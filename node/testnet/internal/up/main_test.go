@@ -1,6 +1,7 @@
 package up_test
 
 import (
+	"flag"
 	"os"
 	"testing"
 
@@ -17,6 +18,9 @@ func TestMain(m *testing.M) {
 		cli.Main(cointest.App())
 	}
 	if err := os.Setenv(childMark, "1"); err != nil { // every process started from here on is one
+		panic(err)
+	}
+	if err := flag.Set("test.parallel", "4"); err != nil { // the parallel tests mostly wait for slots
 		panic(err)
 	}
 	registrytest.NoLeaks(m)

@@ -28,6 +28,7 @@ func (f *forkedNode) Headers(ctx context.Context, from uint64, limit int) ([]api
 }
 
 func TestForkAfterTheGoal(t *testing.T) {
+	t.Parallel()
 	other := func(page []api.Header) []api.Header { page[0].Hash[0]++; return page }
 	shorter := func(page []api.Header) []api.Header { return page[:1] }
 	for name, tc := range map[string]struct {

@@ -28,6 +28,7 @@ func given(o Options) Options {
 
 // TestDiscover: nodes that know the first one alone find the others.
 func TestDiscover(t *testing.T) {
+	t.Parallel()
 	_, err := planted(t, Options{Nodes: 4, Settings: Settings{Discover: true}, plant: plant{running: func(ctx context.Context, n *network) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
 			for i := range n.Len() {
@@ -70,6 +71,7 @@ func (accusing) Violations(*stm.Tx) []string { return []string{"a peer"} }
 
 // TestPlantedViolation: one recorded violation fails a run that converged, even after a restart.
 func TestPlantedViolation(t *testing.T) {
+	t.Parallel()
 	s, err := planted(t, Options{Nodes: 1, plant: plant{running: func(ctx context.Context, n *network) error { return n.cluster.Restart(ctx, 0) },
 		launch: func(l *cluster.Launch) {
 			if announce := l.Up; l.Previous.URL == "" {
@@ -86,6 +88,7 @@ func TestPlantedViolation(t *testing.T) {
 
 // TestPlantedGoroutine: a goroutine that outlives the run fails it.
 func TestPlantedGoroutine(t *testing.T) {
+	t.Parallel()
 	end := make(chan struct{})
 	defer close(end)
 	s, err := planted(t, Options{Nodes: 1, plant: plant{running: func(context.Context, *network) error {
@@ -117,6 +120,7 @@ func TestGoroutinesOfTheCallerAreNoLeak(t *testing.T) {
 
 // TestPlantedFork: nodes that cannot hear each other make chains of their own; the run ends, and says where they differ.
 func TestPlantedFork(t *testing.T) {
+	t.Parallel()
 	s, err := planted(t, Options{Nodes: 2, limits: limits{stall: time.Second}, plant: plant{dials: func(int, int) []int { return nil }}})
 	require.ErrorContains(t, err, "chains differ at block 1: node0 has ")
 	require.False(t, s.Converged)
