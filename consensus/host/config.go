@@ -136,7 +136,8 @@ func (c *Config) validate() error {
 	return c.Requests.validate(c.Pace)
 }
 
-func (c *Config) validateFor(p *family) error {
+// validateConfig is no method of Config, so that importers cannot reach family: see [opaque].
+func validateConfig(c *Config, p *family) error {
 	// A stable leader never waits for a member that lags. Unless that keeps the facts which arrive
 	// while it fetches decisions, it has to fetch again and again, and never votes.
 	if p.traits.TimesRequests {

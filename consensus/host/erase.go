@@ -9,8 +9,9 @@ type (
 	anyLogFamily LogFamily[any]
 )
 
-func (f Family[P]) erased() anyFamily {
-	return anyFamily{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision, eraseHook(f.Recover)}
+// erased does not return an anyFamily, whose methods would lead importers to the host's internals.
+func (f Family[P]) erased() Family[any] {
+	return Family[any]{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision, eraseHook(f.Recover)}
 }
 
 func (f LogFamily[P]) erased() anyLogFamily {

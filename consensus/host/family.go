@@ -127,15 +127,15 @@ func (f Family[P]) Describe() (string, Traits) {
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].
 func (f Family[P]) New(c Config) (*Replica, error) {
-	p, err := f.bind(c.Cluster)
+	return newFamilyReplica(f, c)
+}
+
+func newFamilyReplica(f Protocol, c Config) (*Replica, error) {
+	p, err := familyOf(f, c.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	return newFamilyReplica(f, p, c)
-}
-
-func newFamilyReplica(f Protocol, p *family, c Config) (*Replica, error) {
-	if err := c.validateFor(p); err != nil {
+	if err := validateConfig(&c, p); err != nil {
 		return nil, err
 	}
 	app, err := newApplication(p, c.App)
@@ -167,8 +167,6 @@ type family struct {
 }
 
 const poolsMax = 256
-
-func (f Family[P]) bind(cluster chain.Hash) (*family, error) { return f.erased().bind(cluster) }
 
 func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
 	p := &family{cluster: cluster, direct: f.Direct, proves: f.VerifyDecision, table: f.Table}

@@ -54,7 +54,7 @@ func Recover(ctx context.Context, p Protocol, c RecoverConfig) (applied uint64, 
 		return 0, fmt.Errorf("%w: Recover needs a protocol, Store and Self", ErrConfig)
 	}
 	name, traits := p.Describe()
-	family, isFamily := p.(interface{ erased() anyFamily })
+	family, isFamily := p.(interface{ erased() Family[any] })
 	log, isLog := p.(interface{ erased() anyLogFamily })
 	switch {
 	case isLog:
@@ -65,7 +65,7 @@ func Recover(ctx context.Context, p Protocol, c RecoverConfig) (applied uint64, 
 	if applied, err = ForgetUndecided(ctx, p, c.Store); err != nil || !isFamily || family.erased().Recover == nil {
 		return applied, err
 	}
-	return applied, family.erased().recoverRules(ctx, c)
+	return applied, anyFamily(family.erased()).recoverRules(ctx, c)
 }
 
 // recoverRules runs the hook on the empty table of the current epoch, if c.Self votes in that.

@@ -54,14 +54,12 @@ func NewVerifier(p Protocol, cluster chain.Hash, verify consensus.Verifier) (*Ve
 }
 
 func familyOf(p Protocol, cluster chain.Hash) (*family, error) {
-	f, ok := p.(interface {
-		bind(chain.Hash) (*family, error)
-	})
+	f, ok := p.(interface{ erased() Family[any] })
 	if !ok {
 		name, _ := p.Describe()
 		return nil, fmt.Errorf("%w: %s", ErrUnprovable, name)
 	}
-	return f.bind(cluster)
+	return anyFamily(f.erased()).bind(cluster)
 }
 
 // Proven is the content of a verified decision.

@@ -33,6 +33,12 @@ import (
 	"github.com/synodkit/synod/trace/promsink"
 )
 
+// transport is a *libp2p.Network. As a field, that type would make importers compile its queues again.
+type transport interface {
+	node.Network
+	Addrs() []string
+}
+
 // Replica is a node with what surrounds it. Made by [Listen].
 type Replica struct {
 	cfg      Config
@@ -40,7 +46,7 @@ type Replica struct {
 	listener *Listener
 	store    store.Store
 	guard    *recovery.Guard // nil without Config.GuardFile
-	network  *libp2p.Network
+	network  transport
 	peers    *peers.Ledger
 	prepared *app.Prepared
 	url      string
@@ -176,7 +182,7 @@ func openStore(s *registry.Scope, cfg Config) (store.Store, error) {
 }
 
 // bind makes the libp2p host and the network on it.
-func (r *Replica) bind(ctx context.Context, s *registry.Scope) (*libp2p.Network, error) {
+func (r *Replica) bind(ctx context.Context, s *registry.Scope) (transport, error) {
 	refuse, seed := r.refusal(ctx), r.cfg.Keys.Host.Seed()
 	h, err := registry.Acquire(s, "libp2p host", func(context.Context) (host.Host, error) {
 		c := libp2p.HostConfig{
