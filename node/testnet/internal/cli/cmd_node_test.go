@@ -95,7 +95,7 @@ func testProcesses(t *testing.T, transport string) {
 	got := send(t, dir, nodes[1], "alice", "bob", 500)
 	var stdout string
 	waitFor(t, nodes[2].ready.HTTP, func(api.Status) bool { // its block may lose against another, and the next one take it
-		status, stdout, stderr = command(t.Context(), "chain", "--node", nodes[2].ready.HTTP, "--from", "1")
+		status, stdout, stderr = command(t.Context(), "chain", "--node", nodes[2].ready.HTTP, "--from", "1", "--limit", "1000")
 		require.Equal(t, 0, status, stderr)
 		return strings.Contains(stdout, fmt.Sprintf("  %v %v pays %v 500, fee 1, nonce 0\n", got.Hash, got.From, got.To))
 	})
