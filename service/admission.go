@@ -76,11 +76,11 @@ type panel struct {
 	vetoes    int  // how many refusals count
 }
 
-// panel gives a single member a veto only while this one is being upgraded. Otherwise one Byzantine
-// member could stop all writes at any time by announcing another build.
+// panel gives a single member a veto only while this one is being upgraded or its version is not active yet.
+// Otherwise one Byzantine member could stop all writes at any time by announcing another build.
 func (a admission) panel(tx *stm.Tx) panel {
 	g, p := a.group, panel{vetoes: 1}
-	upgrading, mixed := g.identity.Get(tx).Build != a.build, false
+	upgrading, mixed := g.identity.Get(tx).Build != a.build || g.activator.behind(tx), false
 	for _, last := range g.probes.Get(tx) {
 		mixed = mixed || last.err == nil && last.build != a.build
 	}
@@ -141,14 +141,14 @@ func (a admission) ask(ctx context.Context, peer ID, proposal wire.Request) (wir
 }
 
 // decodedElsewhere reports whether a correct voter confirms that it can decode a command.
-func (a admission) decodedElsewhere(ctx context.Context, command []byte) bool {
+func (a admission) decodedElsewhere(ctx context.Context, command []byte, sender codec.Optionals) bool {
 	g, voters := a.group, idsOf(votersOf(peek(ctx, a.group.orderer.members)))
 	witnesses := g.witnesses(len(voters))
 	others := slices.DeleteFunc(voters, func(id ID) bool { return peek(ctx, func(tx *stm.Tx) bool { return a.sameBuild(tx, id) }) })
 	if len(others) < witnesses {
 		return false
 	}
-	proposal := wire.Request{Body: session.Batch{Commands: [][]byte{command}}.Encode()}
+	proposal := wire.Request{Name: string(sender), Body: session.Batch{Commands: [][]byte{command}}.Encode()}
 	enough := func(_ *stm.Tx, readers []ID) bool { return len(readers) >= witnesses }
 	return enough(nil, gather(ctx, others, enough, func(ctx context.Context, peer ID) (ID, bool) {
 		_ = awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { _, current := g.announced(tx, peer); return current }) // after a start

@@ -23,7 +23,11 @@ func (a admission) loadEarlierTypes(ctx context.Context, id *identity) error {
 	own := a.group.config.Version
 	kept := map[uint64]codec.Description{own: a.commands.Describe()}
 	var earlier []earlierType
-	for _, version := range slices.Sorted(maps.Keys(id.Commands)) {
+	versions := slices.Sorted(maps.Keys(id.Commands))
+	if len(versions) > 0 && !a.group.traits.Log {
+		id.noteFormerType(id.Commands[slices.Max(versions)], kept[own])
+	}
+	for _, version := range versions {
 		if version < id.AppVersion || version >= own {
 			continue
 		}

@@ -116,6 +116,7 @@ func (o *blockOrderer) run(ctx context.Context) error {
 	err := o.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			s.Go("approvals", o.keepApproval)
+			s.Go("former type", o.forgetFormerType)
 			return forEach(ctx, others, o.offerTo)
 		})
 	})
@@ -156,10 +157,11 @@ func (o *blockOrderer) seeds(tx *stm.Tx) []Member {
 func (o *blockOrderer) order(ctx context.Context, request wire.Request) (response wire.Response, err error) {
 	switch request.Op {
 	case wire.Propose:
-		var clock clockItem
-		if clock, err = o.admit(ctx, request); err == nil {
-			response.Body, err = o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, request.Body))
+		body, clock, refusal := o.admit(ctx, request)
+		if refusal != nil {
+			return response, refusal
 		}
+		response.Body, err = o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, body))
 	case wire.Barrier:
 		_, err = o.decide(ctx, barrierItem, nil)
 	case wire.Change:

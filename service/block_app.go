@@ -2,7 +2,6 @@ package service
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"errors"
@@ -13,7 +12,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -141,50 +139,6 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 		}
 	})
 	return nil
-}
-
-func (a blockApp) applyBatch(ctx context.Context, raw []byte) ([]byte, error) {
-	batch, malformed := session.DecodeBatch(raw)
-	if malformed != nil {
-		return nil, nil // only a faulty member offers that, so nobody waits for it
-	}
-	// A faulty member could reuse a session's ID, and have the client answered with the results of
-	// other commands. So a batch is known by its content, and no key can name such a session.
-	if a.traits.Byzantine && !batch.Keyed {
-		batch.Session = chain.HashOf(raw)
-		batch.Session[0] |= contentSessionBit
-	} else if batch.Keyed && batch.Session[0]&contentSessionBit != 0 {
-		return nil, nil
-	}
-	if batch.Keyed && (len(batch.Commands) > 1 || batch.Sequence != shortDigest(batch.Commands[0])) {
-		return nil, nil
-	}
-	if a.applier.level.sparse() {
-		buffer := make([]byte, 0, len(raw))
-		for i, command := range batch.Commands {
-			if pruned, err := a.admission.commands.Prune(buffer, command, ""); err == nil { // otherwise decoding fails too
-				batch.Commands[i], buffer = pruned, pruned[len(pruned):]
-			}
-		}
-	}
-	return a.applier.applyBatch(ctx, batch, a.runOrReject)
-}
-
-// runOrReject rejects a command that cannot be decoded, since a faulty member may have ordered it. If
-// the others can decode it, the digest of the results stops this member, but only after it has stored
-// that digest. So it asks them first, once per height, and stops while another program can still resume.
-func (a blockApp) runOrReject(ctx context.Context, index uint64, command []byte, active level) ([]byte, error) {
-	result, err := a.applier.run(ctx, index, command, active)
-	if _, ok := errors.AsType[*undecodableError](err); !ok {
-		return result, err
-	}
-	if height := a.applier.index + 1; a.rejectedAt != height {
-		if a.admission.decodedElsewhere(ctx, command) || ctx.Err() != nil {
-			return nil, cmp.Or(ctx.Err(), err)
-		}
-		a.undecodable, a.rejectedAt = err, height
-	}
-	return wrongTypeResult(), nil
 }
 
 // loadExtra reads the orderer's part of the replicated state.

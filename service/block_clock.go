@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -20,10 +19,10 @@ type clockItem struct {
 	stamp uint64
 }
 
-// admit checks a batch, and returns the item that must precede it so that the agreed time is recent.
-func (o *blockOrderer) admit(ctx context.Context, request wire.Request) (clockItem, error) {
-	if _, err := o.admission.admit(ctx, request); err != nil || !o.applier.active.Load(ctx).sparse() {
-		return clockItem{}, err
+// recentClock returns the item that must precede a batch so that the agreed time is recent.
+func (o *blockOrderer) recentClock(ctx context.Context) (clockItem, error) {
+	if !o.applier.active.Load(ctx).sparse() {
+		return clockItem{}, nil
 	}
 	voters := votersOf(peek(ctx, o.members))
 	witnesses := o.witnesses(len(voters))

@@ -32,11 +32,11 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 		if err := g.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
-		clock, err := o.admit(ctx, request)
+		body, clock, err := o.admit(ctx, request)
 		if err != nil {
 			return nil, err
 		}
-		return o.decideShared(ctx, clock, batchItem, request.Nonce, request.Body, nil)
+		return o.decideShared(ctx, clock, batchItem, request.Nonce, body, nil)
 	}
 	h, err := g.handler(request.Name)
 	if err != nil {

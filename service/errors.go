@@ -129,6 +129,9 @@ func fromHost(err error) error {
 	if errors.Is(err, host.ErrDataLost) || errors.Is(err, host.ErrNotMember) {
 		err = fmt.Errorf("%w (a member of a service can return only with a new directory, and so a new ID)", err)
 	}
+	if errors.Is(err, host.ErrDataLost) {
+		err = fmt.Errorf("%w; but if the program has dropped or renamed its DiskMap or other Durable machine, start the earlier program instead", err)
+	}
 	for _, pair := range [][2]error{
 		{host.ErrDamagedSnapshot, ErrDamaged}, {host.ErrDataLost, ErrDataLost}, {host.ErrOtherCluster, ErrOtherCluster},
 		{host.ErrNotMember, ErrNotMember}, {host.ErrConfig, ErrConfig}, {host.ErrStopped, ErrStopped},

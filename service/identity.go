@@ -33,7 +33,8 @@ type identity struct {
 	Build      uint64 `json:"build,omitempty"`       // the last admission.build that all members had
 	FirstIndex uint64 `json:"first_index,omitempty"` // of the cluster's first command; 0 if this member has not founded it, or did in format 1
 
-	Commands map[uint64]codec.Description `json:"commands,omitempty"` // their type, by version
+	Commands      map[uint64]codec.Description `json:"commands,omitempty"`       // their type, by version
+	FormerCommand *codec.Description           `json:"former_command,omitempty"` // see blockOrderer.needsFormerType
 }
 
 // indexFloor returns an index that all commands of the cluster exceed.

@@ -33,13 +33,17 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 
 func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.Request) (logEntry, error) {
 	batch, err := o.admission.admit(ctx, request)
-	return logEntry{level: o.applier.active.Load(ctx), kind: kind, stamp: stampOf(env.Now(ctx)), batch: batch}, err
+	e := logEntry{level: o.applier.active.Load(ctx), kind: kind, batch: batch}
+	if err == nil && e.level.sparse() {
+		e.stamp = o.stamp(ctx)
+	}
+	return e, err
 }
 
 func (o *logOrderer) mayActivate(tx *stm.Tx) bool { return o.reign.Get(tx).leader == o.self }
 
 func (o *logOrderer) activate(ctx context.Context, target level, _ []announcement) error {
-	e := logEntry{level: target, kind: activationEntry, stamp: stampOf(env.Now(ctx)), floor: o.identity.Load(ctx).indexFloor()}
+	e := logEntry{level: target, kind: activationEntry, stamp: o.stamp(ctx), floor: o.identity.Load(ctx).indexFloor()}
 	_, err := o.replica.Log().Propose(ctx, e.encode())
 	return fromLog(err)
 }

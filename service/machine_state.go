@@ -23,13 +23,13 @@ type machineState struct {
 	scheme    uint64 // equal on members whose digests are comparable; 0 if the state is not audited
 }
 
-// inspectMachine opens a view to learn what a machine saves, if it has any container. canonical says
+// inspectMachine opens views to learn what a machine saves, if it has any container. canonical says
 // that equal states save equal bytes within a version.
 func inspectMachine(ctx context.Context, m Snapshotter, canonical bool, version uint64) machineState {
 	s, fields := machineState{machine: m, auditForm: codec.Outline}, containerFields(m)
 	var sections []section
 	if len(fields) > 0 {
-		sections, _ = s.sections(ctx) // a failure is reported when a snapshot is due
+		sections = s.lastingSections(ctx)
 	}
 	layout := appendUints(nil, version)
 	for _, x := range sections {
@@ -45,7 +45,13 @@ func inspectMachine(ctx context.Context, m Snapshotter, canonical bool, version 
 	if slices.Sort(s.unsaved); canonical {
 		s.auditForm = codec.Comparable
 	}
-	if canonical || s.managed && s.parts[0].kind != diskMapKind {
+	inMemory := s.managed && s.parts[0].kind != diskMapKind
+	// A version must store what the one before does until it is active, and added fields and parts change
+	// no bytes. So a mistake shows while a rollback is still possible.
+	if version > 0 && inMemory {
+		layout = nil
+	}
+	if canonical || inMemory {
 		s.scheme = shortDigest(append(layout, byte(s.auditForm))) | 1
 	}
 	return s
@@ -82,6 +88,19 @@ func (s machineState) sections(ctx context.Context) ([]section, error) {
 		return v.sections, nil
 	}
 	return nil, nil
+}
+
+// lastingSections returns none if the machine fills a temporary container for each view, which makes it
+// a custom Snapshotter.
+func (s machineState) lastingSections(ctx context.Context) []section {
+	first, _ := s.sections(ctx) // a failure is reported when a snapshot is due
+	if len(first) == 0 {
+		return nil
+	}
+	if again, _ := s.sections(ctx); !slices.EqualFunc(first, again, func(a, b section) bool { return a.owner == b.owner }) {
+		return nil
+	}
+	return first
 }
 
 // normalize begins format 2. See memoryContainer.

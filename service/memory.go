@@ -32,7 +32,8 @@ func (m *Map[K, V]) Get(tx *stm.Tx, key K) (V, bool) { return m.entries.Get(tx).
 func (m *Map[K, V]) Entries(tx *stm.Tx) persist.Sorted[K, V] { return m.entries.Get(tx) }
 
 // Set gives a key a value. Times in it keep their instant and their offset, but not the name and the
-// rules of their zone, since a snapshot could not restore those.
+// rules of their zone, since a snapshot could not restore those. Set may therefore store a copy, so
+// complete a value before you set it.
 func (m *Map[K, V]) Set(tx *stm.Tx, key K, value V) {
 	m.entries.Set(tx, m.entries.Get(tx).Set(key, normalized(tx, m.values, value)))
 }

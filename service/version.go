@@ -72,7 +72,8 @@ func Version(ctx context.Context) uint64 {
 }
 
 // Now returns the agreed time within Machine.Apply, in UTC. It is the same for a command on every
-// member and in every replay, and never decreases. Under a log protocol it follows the leader's clock.
+// member and in every replay, and never decreases. Under a log protocol it follows the leader's clock,
+// or that of a majority of the voters if the leader's is over a minute ahead of theirs.
 // Under a Byzantine protocol it is a time that a correct voter's clock has reached, and usually lags
 // by less than twice Config.Timeout.
 //
