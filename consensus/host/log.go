@@ -6,10 +6,9 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/canon"
-	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -22,35 +21,51 @@ var (
 	ErrNotMember = errors.New("consensus: not a member")
 )
 
-// logDriver implements [Log].
+// logDriver runs a LogFamily. It connects the components, starts their tasks and opens the application.
+// No component refers to it.
 type logDriver struct {
 	public   Log
-	config   Config
-	protocol logProtocol
-	records  *canon.Codec // what the host stores
-	core     *logcore.Core
-	peers    logPeers
-	shots    logSnapshots
+	config   *Config
+	protocol *logProtocol
 	fixed    bool // it is driven by a fixedLog
 
+	core       *logcore.Core
+	store      *logStore
+	membership *logMembership
+	peers      *logPeers
+	requests   *logRequests
+	changer    *memberChanger
+	readers    *snapshotReaders
+	fetcher    *logFetcher
+	monitor    *logMonitor
+	shots      logSnapshots
 	app        *stm.Var[*logApp] // nil until the state machine is restored
-	changing   *stm.Var[bool]    // a call of ChangeMembers runs
-	lastChange *stm.Var[*logcore.Request]
-	activity   *stm.Var[logActivity]
 }
 
-func newLog(c Config, p logProtocol) *logDriver {
+func newLog(c *Config, p *logProtocol, fixed bool) *logDriver {
 	l := &logDriver{
-		config: c, protocol: p, peers: newLogPeers(), shots: newLogSnapshots(),
-		records:    logRecords(),
-		app:        stm.NewVar[*logApp](nil).Label("log application"),
-		changing:   stm.NewVar(false),
-		lastChange: stm.NewVar[*logcore.Request](nil),
-		activity:   stm.NewVar(logActivity{}),
+		config: c, protocol: p, fixed: fixed, store: newLogStore(c, p), shots: newLogSnapshots(),
+		app: stm.NewVar[*logApp](nil).Label("log application"),
 	}
 	l.public = Log{l}
-	name := func(tx *stm.Tx, p rule.Peer) string { return l.roster(tx).ID(p).String() }
+	name := func(tx *stm.Tx, p rule.Peer) string { return l.membership.roster(tx).ID(p).String() }
 	l.core = logcore.New(logcore.Config{Election: c.Pace.First, FlightBytes: c.Log.FlightBytes, ErrStopped: ErrStopped, Name: name})
+	l.membership = newLogMembership(c, l.core)
+	l.peers = newLogPeers(l.core, l.store, l.membership)
+	l.requests = &logRequests{config: c, core: l.core, membership: l.membership, fixed: fixed}
+	l.readers = &snapshotReaders{config: c, core: l.core, membership: l.membership, list: stm.NewVar[[]snapshotReader](nil)}
+	l.fetcher = &logFetcher{
+		config: c, protocol: p, core: l.core, store: l.store, membership: l.membership, app: l.app,
+		busy: stm.NewVar(false), failure: stm.NewVar(""),
+	}
+	l.changer = &memberChanger{
+		config: c, protocol: p, core: l.core, store: l.store, membership: l.membership, requests: l.requests, readers: l.readers,
+		app: l.app, fixed: fixed, changing: stm.NewVar(false), lastChange: stm.NewVar[*logcore.Request](nil),
+	}
+	l.monitor = &logMonitor{
+		config: c, core: l.core, membership: l.membership, peers: l.peers, readers: l.readers, fetcher: l.fetcher,
+		compacted: l.shots.compacted, app: l.app, activity: stm.NewVar(logActivity{}),
+	}
 	return l
 }
 
@@ -62,107 +77,73 @@ func (r *replica) Log() *logDriver {
 	return l
 }
 
-func (l *logDriver) Leader(tx *stm.Tx) (consensus.ID, bool) {
-	if p, known := l.core.Leader(tx); known && l.peers.identity.Get(tx).Active() {
-		id := l.roster(tx).ID(p)
-		return id, id != ""
+func (l *logDriver) status(tx *stm.Tx) Status          { return l.monitor.status(tx) }
+func (l *logDriver) height(tx *stm.Tx) uint64          { return l.core.Applied.Get(tx) }
+func (l *logDriver) members(tx *stm.Tx) *consensus.Set { return l.membership.set.Get(tx) }
+
+func (l *logDriver) take(tx *stm.Tx, to consensus.ID) [][]byte { return l.peers.take(tx, to) }
+
+func (l *logDriver) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
+	if l.app.Get(tx) == nil || l.core.Stopped.Get(tx) != nil {
+		return nil // lost, as if the replica were down
 	}
-	return "", false
+	return l.peers.deliver(tx, from, messages)
 }
 
-func (l *logDriver) Applied(tx *stm.Tx) uint64 { return l.core.Applied.Get(tx) }
-
-// Proposal is a command on its way through the log.
-type Proposal struct {
-	log     *Log
-	request *logcore.Request
+func (l *logDriver) fetchSnapshot(ctx context.Context, ask AskSnapshot) error {
+	return l.fetcher.fetch(ctx, ask)
 }
 
-func (l *logDriver) Submit(ctx context.Context, command []byte) (Proposal, error) {
-	body, size, err := l.proposalBody(ctx, command)
-	if err != nil {
-		return Proposal{}, err
+func (l *logDriver) serveSnapshot(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
+	app, now := l.app.Load(ctx), env.Now(ctx)
+	if app == nil || l.core.Stopped.Load(ctx) != nil {
+		return nil, nil
 	}
-	r, err := l.core.Submit(ctx, size, body)
-	return Proposal{&l.public, r}, err
-}
-
-// proposalBody checks a command, and returns the constructor of its message and the size of its entry.
-func (l *logDriver) proposalBody(ctx context.Context, command []byte) (func(id uint64) any, int, error) {
-	if limit := l.config.Log.CommandBytes; len(command) > limit {
-		return nil, 0, logcore.Declined(replog.ErrTooLarge, "%d bytes, limit is %d (Log.CommandBytes)", len(command), limit)
-	}
-	if err := l.checkLeads(ctx); err != nil {
-		return nil, 0, err
-	}
-	data := append(append(make([]byte, 0, 1+len(command)), commandEntry), command...)
-	if l.fixed {
-		data = data[1:]
-	}
-	return func(id uint64) any { return replog.Propose{ID: id, Data: data} }, len(data), nil
-}
-
-// Result returns what the state machine has answered, or stm.ErrRetry until it has.
-func (p Proposal) Result(tx *stm.Tx) ([]byte, error) {
-	result, err := logOf(p.log).core.Result(tx, p.request)
-	b, _ := result.([]byte)
-	return b, err
-}
-
-func (l *logDriver) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	p, err := l.Submit(ctx, command)
+	floor, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
+		if err := l.readers.note(tx, from, now); err != nil {
+			return 0, err
+		}
+		return l.shots.compacted.Get(tx).index, nil
+	})
 	if err != nil {
 		return nil, err
 	}
-	return stm.Atomically(ctx, p.Result)
+	return app.snapshots.Serve(ctx, request, floor)
 }
 
-func (l *logDriver) ProposeInTerm(ctx context.Context, term uint64, command []byte) ([]byte, error) {
-	body, _, err := l.proposalBody(ctx, command)
+// snapshotNow implements [Replica.Snapshot].
+func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
+	a, err := l.joinedApp(ctx)
 	if err != nil {
-		return nil, err
-	}
-	r, err := l.core.SubmitInTerm(ctx, term, body)
-	if err != nil {
-		return nil, err
-	}
-	return stm.Atomically(ctx, Proposal{&l.public, r}.Result)
-}
-
-func (l *logDriver) Read(ctx context.Context) (index uint64, err error) {
-	if err := l.checkLeads(ctx); err != nil {
 		return 0, err
 	}
-	return l.core.Read(ctx)
-}
-
-func (l *logDriver) TransferLeadership(ctx context.Context, to consensus.ID) error {
-	if err := l.checkLeads(ctx); err != nil {
-		return err
-	}
-	r := l.peers.identity.Load(ctx).Roster
-	m, ok := r.Find(to)
-	if !ok || !r.Config.Has(m.Number) || to == l.config.Self {
-		return logcore.Declined(replog.ErrInvalidTarget, "%v is not another voter", to)
-	}
-	return l.core.Transfer(ctx, m.Number)
-}
-
-// checkLeads declines a request early, and names the leader by its ID. The rules check again.
-func (l *logDriver) checkLeads(ctx context.Context) error {
-	return stm.Do(ctx, func(tx *stm.Tx) error {
-		if l.core.Leads(tx) {
-			return nil
-		}
-		if err := l.core.Stopped.Get(tx); err != nil {
+	ready := func(tx *stm.Tx) bool { return a.roster.Get(tx).Version > 0 && l.core.Applied.Get(tx) >= a.resume }
+	err = a.exclusive(ctx, ready, func() error {
+		index = l.core.Applied.Load(ctx)
+		saved, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+			latest, _ := a.snapshots.Latest(tx)
+			return max(latest.Index, l.shots.compacted.Get(tx).index) >= index
+		})
+		if saved || err != nil {
 			return err
 		}
-		if leader, known := l.Leader(tx); known {
-			return logcore.Declined(replog.ErrNotLeader, "the leader is %v", leader)
+		return a.checkpoint(ctx, index, nil)
+	})
+	return index, err
+}
+
+// joinedApp waits until the replica has started, and returns the application of a member.
+func (l *logDriver) joinedApp(ctx context.Context) (*logApp, error) {
+	if l.fixed {
+		return nil, errFixedMembers
+	}
+	return stm.Atomically(ctx, func(tx *stm.Tx) (*logApp, error) {
+		if err := l.core.Stopped.Get(tx); err != nil {
+			return nil, err
 		}
-		if id := l.peers.identity.Get(tx); id.Joined() && !id.Active() {
-			return fmt.Errorf("%w: %w", ErrNotMember, logcore.Declined(replog.ErrNotLeader, "%v was removed", l.config.Self))
+		if tx.Check(l.app.Get(tx) != nil); !l.membership.identity.Get(tx).Joined() {
+			return nil, fmt.Errorf("%w: %v has not joined yet", ErrNotMember, l.config.Self)
 		}
-		return logcore.Declined(replog.ErrNotLeader, "no leader is known")
+		return l.app.Get(tx), nil
 	})
 }

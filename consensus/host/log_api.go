@@ -23,14 +23,14 @@ func logOf(l *Log) *logDriver { return l.impl.(*logDriver) }
 //
 //go:noinline
 func (l *Log) Leader(tx *stm.Tx) (consensus.ID, bool) {
-	return logOf(l).Leader(tx)
+	return logOf(l).membership.Leader(tx)
 }
 
 // Applied returns the index of the last entry that the state machine has.
 //
 //go:noinline
 func (l *Log) Applied(tx *stm.Tx) uint64 {
-	return logOf(l).Applied(tx)
+	return logOf(l).core.Applied.Get(tx)
 }
 
 // Submit queues a copy of a command, and waits only for room. Of the commands that one task submits to
@@ -40,14 +40,14 @@ func (l *Log) Applied(tx *stm.Tx) uint64 {
 //
 //go:noinline
 func (l *Log) Submit(ctx context.Context, command []byte) (Proposal, error) {
-	return logOf(l).Submit(ctx, command)
+	return logOf(l).requests.Submit(ctx, command)
 }
 
 // Propose is Submit, and waits for the result.
 //
 //go:noinline
 func (l *Log) Propose(ctx context.Context, command []byte) ([]byte, error) {
-	return logOf(l).Propose(ctx, command)
+	return logOf(l).requests.Propose(ctx, command)
 }
 
 // ProposeInTerm is Propose, but appends the command only while this replica leads in that term
@@ -56,7 +56,7 @@ func (l *Log) Propose(ctx context.Context, command []byte) ([]byte, error) {
 //
 //go:noinline
 func (l *Log) ProposeInTerm(ctx context.Context, term uint64, command []byte) ([]byte, error) {
-	return logOf(l).ProposeInTerm(ctx, term, command)
+	return logOf(l).requests.ProposeInTerm(ctx, term, command)
 }
 
 // Read waits until the state machine has every command that was answered anywhere before the call.
@@ -64,14 +64,14 @@ func (l *Log) ProposeInTerm(ctx context.Context, term uint64, command []byte) ([
 //
 //go:noinline
 func (l *Log) Read(ctx context.Context) (index uint64, err error) {
-	return logOf(l).Read(ctx)
+	return logOf(l).requests.Read(ctx)
 }
 
 // TransferLeadership asks another voter to take over, and returns nil once it leads.
 //
 //go:noinline
 func (l *Log) TransferLeadership(ctx context.Context, to consensus.ID) error {
-	return logOf(l).TransferLeadership(ctx, to)
+	return logOf(l).requests.TransferLeadership(ctx, to)
 }
 
 // Export writes a checksummed backup of what this replica has applied. It works on any running
@@ -98,7 +98,7 @@ func (l *Log) Bootstrap(ctx context.Context, backup io.Reader) (Backup, error) {
 //
 //go:noinline
 func (l *Log) Members(tx *stm.Tx) (members []LogMember) {
-	return logOf(l).Members(tx)
+	return logOf(l).membership.Members(tx)
 }
 
 // ChangeMembers changes the members, and returns once the change is committed. A new member runs
@@ -110,7 +110,7 @@ func (l *Log) Members(tx *stm.Tx) (members []LogMember) {
 //
 //go:noinline
 func (l *Log) ChangeMembers(ctx context.Context, change MemberChange) error {
-	return logOf(l).ChangeMembers(ctx, change)
+	return logOf(l).changer.ChangeMembers(ctx, change)
 }
 
 // Peers returns the replicas that a transport should connect to: the other members, and those of
@@ -118,7 +118,7 @@ func (l *Log) ChangeMembers(ctx context.Context, change MemberChange) error {
 //
 //go:noinline
 func (l *Log) Peers(tx *stm.Tx) []LogMember {
-	return logOf(l).Peers(tx)
+	return logOf(l).membership.Peers(tx)
 }
 
 // MessageBytes returns the size of the largest message that a transport must carry. It does not
@@ -126,5 +126,5 @@ func (l *Log) Peers(tx *stm.Tx) []LogMember {
 //
 //go:noinline
 func (l *Log) MessageBytes() int {
-	return logOf(l).MessageBytes()
+	return logFrameBytesMax
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // The first byte of a proposal's data. The values are stored.
@@ -32,9 +31,18 @@ func (p logPosition) install() replog.Install {
 	return replog.Install{Index: p.Index, Term: p.Term, CommitTerm: p.CommitTerm, Config: p.Roster.Config}
 }
 
-// logApp applies a log's entries to the state machine and the roster.
+// logApp applies a log's entries to the state machine and the roster, and owns their snapshots. The
+// machine gets each command once and in order, and the log is compacted only up to a durable state.
 type logApp struct {
-	log       *logDriver
+	config     *Config
+	protocol   *logProtocol
+	core       *logcore.Core
+	store      *logStore
+	membership *logMembership
+	peers      *logPeers
+	readers    *snapshotReaders
+
+	shots     logSnapshots
 	machine   StateMachine
 	durable   DurableMachine // nil if the machine is none
 	resume    uint64         // the index that a DurableMachine had at the start
@@ -49,33 +57,6 @@ type logApp struct {
 
 // logVolume counts the entries that were applied since the start.
 type logVolume struct{ entries, bytes uint64 }
-
-// openApp finds the position from which the replica continues. It changes nothing.
-func (l *logDriver) openApp(ctx context.Context) (_ *logApp, err error) {
-	a := &logApp{log: l, machine: l.config.Log.Machine, roster: stm.NewVar(roster.Roster{})}
-	if err := store.CheckRestored(l.config.Store); err != nil {
-		return nil, err
-	}
-	if a.durable, _ = a.machine.(DurableMachine); a.durable != nil {
-		if a.resume, err = a.durable.AppliedIndex(ctx); err != nil {
-			return nil, fmt.Errorf("consensus: the state machine's index: %w", err)
-		}
-	}
-	if a.snapshots, err = snapshot.OpenKeeper(l.config.Store, l.key(logSnapshotKeys), streamedApp{a.machine}); err != nil {
-		return nil, err
-	}
-	if a.backups, err = snapshot.Open(l.config.Store, l.key(logBackupKeys)); err != nil {
-		return nil, err
-	}
-	if a.position, err = loadLogRecord[logPosition](l, logPositionKey); err != nil {
-		return nil, err
-	}
-	latest, err := stm.Query(ctx, func(tx *stm.Tx) snapshot.Manifest { m, _ := a.snapshots.Latest(tx); return m })
-	if latest.Index >= max(a.position.Index, 1) {
-		a.position, err = decodeLogRecord[logPosition](l, latest.Meta)
-	}
-	return a, err
-}
 
 // start brings the state machine to the position that openApp has found.
 func (a *logApp) start(ctx context.Context, first roster.Roster) error {
@@ -108,8 +89,8 @@ func (a *logApp) restore(ctx context.Context, at logPosition, stored *snapshot.S
 	}
 	at.CommitTerm = max(at.CommitTerm, a.position.CommitTerm)
 	a.position = at
-	a.log.core.Restored(at.Index)
-	if err := loop.Set(ctx, a.log.shots.compacted, compaction{at.Index, a.volume}); err != nil {
+	a.core.Restored(at.Index)
+	if err := loop.Set(ctx, a.shots.compacted, compaction{at.Index, a.volume}); err != nil {
 		return err
 	}
 	return a.setRoster(ctx, at.Roster)
@@ -120,7 +101,7 @@ func (a *logApp) setRoster(ctx context.Context, r roster.Roster) error {
 	a.emit(ctx, Event{Kind: EventEpoch})
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		a.roster.Set(tx, r)
-		a.log.deferFrame(tx, deferredFrame{Frame: roster.Frame{Body: r}, from: a.log.config.Self, bytes: 1})
+		a.peers.deferFrame(tx, deferredFrame{Frame: roster.Frame{Body: r}, from: a.config.Self, bytes: 1})
 		return nil
 	})
 }
@@ -129,7 +110,7 @@ func (a *logApp) setRoster(ctx context.Context, r roster.Roster) error {
 func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, error) {
 	p, version := &a.position, a.position.Roster.Version
 	a.volume = logVolume{a.volume.entries + 1, a.volume.bytes + logcore.EntryOverhead + uint64(len(e.Data))}
-	switch err := p.advance(a.log, index, e); {
+	switch err := p.advance(a.store, index, e); {
 	case err != nil:
 		return nil, err
 	case p.Roster.Version != version:
@@ -146,7 +127,7 @@ func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, 
 }
 
 // advance moves the position past the next committed entry.
-func (p *logPosition) advance(l *logDriver, index uint64, e replog.Entry) (err error) {
+func (p *logPosition) advance(s *logStore, index uint64, e replog.Entry) (err error) {
 	p.Index, p.Term, p.CommitTerm = index, e.Term, max(p.CommitTerm, e.Term)
 	r := p.Roster
 	switch {
@@ -157,14 +138,14 @@ func (p *logPosition) advance(l *logDriver, index uint64, e replog.Entry) (err e
 	case len(e.Data) == 0 || e.Data[0] > rosterEntry:
 		return fmt.Errorf("consensus: entry %d is of an unknown kind", index)
 	case e.Data[0] == rosterEntry:
-		r, err = decodeLogRecord[roster.Roster](l, e.Data[1:])
+		r, err = decodeLogRecord[roster.Roster](s, e.Data[1:])
 	default:
 		p.LastCommand = index
 		return nil
 	}
 	if err == nil {
 		r = r.At(index)
-		err = r.Check(l.protocol.numbers)
+		err = r.Check(s.protocol.numbers)
 	}
 	if err != nil {
 		return fmt.Errorf("consensus: entry %d: %w", index, err)
@@ -177,7 +158,7 @@ func (p *logPosition) advance(l *logDriver, index uint64, e replog.Entry) (err e
 func (a *logApp) Applied(ctx context.Context, _ uint64) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		if a.compactionDue(tx, a.volume) {
-			a.log.shots.volume.Set(tx, a.volume)
+			a.shots.volume.Set(tx, a.volume)
 		}
 		return nil
 	})
@@ -187,12 +168,12 @@ func (a *logApp) Applied(ctx context.Context, _ uint64) error {
 func (a *logApp) Handle(ctx context.Context, message any) error {
 	m, ok := message.(replog.Leadership)
 	if !ok {
-		return fmt.Errorf("%w: the rules of %s sent the host a %T, which package replog does not define", ErrConfig, a.log.protocol.name, message)
+		return fmt.Errorf("%w: the rules of %s sent the host a %T, which package replog does not define", ErrConfig, a.protocol.name, message)
 	}
 	event := Event{Kind: EventRound}
 	if m.Known {
 		a.position.CommitTerm = max(a.position.CommitTerm, m.Term)
-		event.Member = a.log.peers.identity.Load(ctx).Roster.ID(m.Leader)
+		event.Member = a.membership.identity.Load(ctx).Roster.ID(m.Leader)
 	}
 	event.Round = m.Term
 	a.emit(ctx, event)
@@ -200,7 +181,7 @@ func (a *logApp) Handle(ctx context.Context, message any) error {
 }
 
 func (a *logApp) emit(ctx context.Context, e Event) {
-	if events := a.log.config.Events; events.On() {
+	if events := a.config.Events; events.On() {
 		e.Epoch, e.Height, e.Round = logEpoch(a.position.Roster), a.position.Index, max(e.Round, a.position.Term)
 		events.Emit(ctx, e)
 	}
@@ -209,9 +190,9 @@ func (a *logApp) emit(ctx context.Context, e Event) {
 // call runs f on the task that applies, and returns only when f has ended or will never run. An
 // error of f stops the replica.
 func (a *logApp) call(ctx context.Context, f func(context.Context) error) error {
-	request, err := stm.Query(ctx, func(tx *stm.Tx) *logcore.Request { return a.log.core.Call(tx, f) })
+	request, err := stm.Query(ctx, func(tx *stm.Tx) *logcore.Request { return a.core.Call(tx, f) })
 	if err != nil {
 		return err
 	}
-	return a.log.core.Await(ctx, request)
+	return a.core.Await(ctx, request)
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
-	"github.com/synodkit/synod/stm"
 )
 
 // Backup describes what [Log.Export] has written.
@@ -57,22 +56,6 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 	return header.describe(), export(ctx, w)
 }
 
-// joinedApp waits until the replica has started, and returns the application of a member.
-func (l *logDriver) joinedApp(ctx context.Context) (*logApp, error) {
-	if l.fixed {
-		return nil, errFixedMembers
-	}
-	return stm.Atomically(ctx, func(tx *stm.Tx) (*logApp, error) {
-		if err := l.core.Stopped.Get(tx); err != nil {
-			return nil, err
-		}
-		if tx.Check(l.app.Get(tx) != nil); !l.peers.identity.Get(tx).Joined() {
-			return nil, fmt.Errorf("%w: %v has not joined yet", ErrNotMember, l.config.Self)
-		}
-		return l.app.Get(tx), nil
-	})
-}
-
 func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, snapshot.Exporter, error) {
 	var at logPosition
 	var view SnapshotView
@@ -90,15 +73,15 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, sna
 		view.Release()
 		return header, nil, err
 	}
-	export, err := a.snapshots.PrepareExport(ctx, a.backups, header.Index, a.log.records.Append(nil, header), snapshot.Prefixed(view, commands...))
+	export, err := a.snapshots.PrepareExport(ctx, a.backups, header.Index, a.store.codec.Append(nil, header), snapshot.Prefixed(view, commands...))
 	return header, export, err
 }
 
 // backupTail returns the header of a backup of the state at a position, and the encoded commands after that.
 func (a *logApp) backupTail(ctx context.Context, at logPosition, o ExportOptions) (backupHeader, [][]byte, error) {
 	index := max(at.Index, a.resume)
-	header := backupHeader{Cluster: a.log.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
-	tail, err := a.log.core.ReadTail(ctx, at.Index)
+	header := backupHeader{Cluster: a.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
+	tail, err := a.core.ReadTail(ctx, at.Index)
 	if err != nil {
 		return header, nil, err
 	}
@@ -128,25 +111,25 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 	if err != nil {
 		return Backup{}, err
 	}
-	id, err := loadLogRecord[roster.Identity](l, logIdentityKey)
+	id, err := loadLogRecord[roster.Identity](l.store, logIdentityKey)
 	if err != nil {
 		return Backup{}, err
 	}
 	errUsed := fmt.Errorf("%w: Bootstrap needs an empty store and a replica that has not run", ErrConfig)
-	if used, err := l.rulesHaveRun(); err != nil || used || l.app.Load(ctx) != nil {
+	if used, err := l.store.rulesHaveRun(); err != nil || used || l.app.Load(ctx) != nil {
 		return Backup{}, cmp.Or(err, errUsed)
 	}
 	defer func() { err = errors.Join(err, app.backups.Clear(ctx)) }()
 	var header backupHeader
 	stored, err := app.backups.Import(ctx, backup, func(m snapshot.Manifest) (err error) {
-		if header, err = decodeLogRecord[backupHeader](l, m.Meta); err != nil || header.Index > header.LastIndex || header.LastIndex > math.MaxInt64 {
+		if header, err = decodeLogRecord[backupHeader](l.store, m.Meta); err != nil || header.Index > header.LastIndex || header.LastIndex > math.MaxInt64 {
 			return fmt.Errorf("%w: it is no backup of a log", ErrDamagedSnapshot)
 		}
 		if header.Cluster == l.config.Cluster {
 			return fmt.Errorf("%w: Cluster is %v, as in the backup; a restored cluster needs a new one", ErrConfig, header.Cluster)
 		}
 		name := m.ID()
-		fresh, err := l.found(ctx, name[:])
+		fresh, err := l.store.found(ctx, name[:])
 		if !id.Joined() {
 			id = fresh
 		} else if err == nil && (fresh.First.Origin != id.First.Origin || fresh.Self.ID != id.Self.ID) {
@@ -159,13 +142,13 @@ func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, 
 	}
 	defer stored.Release(ctx)
 	// If this repeats a Bootstrap, the store must not look complete while it is filled again.
-	if err := l.saveRecord(ctx, logIdentityKey, roster.Identity{}); err != nil {
+	if err := l.store.saveRecord(ctx, logIdentityKey, roster.Identity{}); err != nil {
 		return Backup{}, err
 	}
 	if err := app.bootstrap(ctx, stored, header, id.First); err != nil {
 		return Backup{}, err
 	}
-	return header.describe(), l.saveRecord(ctx, logIdentityKey, id)
+	return header.describe(), l.store.saveRecord(ctx, logIdentityKey, id)
 }
 
 func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h backupHeader, first roster.Roster) (err error) {
@@ -174,7 +157,7 @@ func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h bac
 		return err
 	}
 	// Without an identity, this record keeps Run from founding an empty cluster after a crash.
-	if err := a.log.saveRecord(ctx, logPositionKey, logPosition{Index: 1}); err != nil {
+	if err := a.store.saveRecord(ctx, logPositionKey, logPosition{Index: 1}); err != nil {
 		return err
 	}
 	if at.LastCommand, err = h.restore(ctx, stored, a.machine); err != nil {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/consensus/host/replog"
@@ -23,21 +22,17 @@ const (
 	catchUpBytesMin  = 64 << 20
 )
 
-// logSnapshots coordinates compactions, transfers and backups.
+// logSnapshots is the state of logApp that exists before the store is opened. Only logApp writes it.
 type logSnapshots struct {
 	busy      *stm.Var[bool]      // a view is open, or the state machine is being synced or restored
 	volume    *stm.Var[logVolume] // kept current only while a compaction is due
 	compacted *stm.Var[compaction]
-	readers   *stm.Var[[]snapshotReader]
-	fetching  *stm.Var[bool]
-	fetchErr  *stm.Var[string]
 }
 
 func newLogSnapshots() logSnapshots {
 	return logSnapshots{
 		busy: stm.NewVar(false).Label("log snapshot busy"), volume: stm.NewVar(logVolume{}).Label("log volume"),
-		compacted: stm.NewVar(compaction{}), readers: stm.NewVar[[]snapshotReader](nil),
-		fetching: stm.NewVar(false), fetchErr: stm.NewVar(""),
+		compacted: stm.NewVar(compaction{}),
 	}
 }
 
@@ -47,26 +42,14 @@ type compaction struct {
 	volume logVolume
 }
 
-// snapshotReader is a member that catches up from this replica's snapshot, and then needs the log
-// after it.
-type snapshotReader struct {
-	peer          rule.Peer
-	began, active time.Time
-	match, target uint64 // at the last tick: its index and ours
-}
-
-func (s logSnapshots) serves(tx *stm.Tx, p rule.Peer) bool {
-	return slices.ContainsFunc(s.readers.Get(tx), func(r snapshotReader) bool { return r.peer == p })
-}
-
 // exclusive waits for ready and for its turn with the state machine's snapshot methods, and calls f.
 func (a *logApp) exclusive(ctx context.Context, ready func(*stm.Tx) bool, f func() error) error {
-	busy := a.log.shots.busy
+	busy := a.shots.busy
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if err := a.log.core.Stopped.Get(tx); err != nil {
+		if err := a.core.Stopped.Get(tx); err != nil {
 			return err
 		}
-		tx.Check(!busy.Get(tx) && a.log.core.Running(tx) && (ready == nil || ready(tx)))
+		tx.Check(!busy.Get(tx) && a.core.Running(tx) && (ready == nil || ready(tx)))
 		busy.Set(tx, true)
 		return nil
 	})
@@ -79,13 +62,13 @@ func (a *logApp) exclusive(ctx context.Context, ready func(*stm.Tx) bool, f func
 
 // growth returns by how much the log has grown since its last compaction.
 func (a *logApp) growth(tx *stm.Tx, now logVolume) logVolume {
-	was := a.log.shots.compacted.Get(tx).volume
+	was := a.shots.compacted.Get(tx).volume
 	return logVolume{now.entries - min(now.entries, was.entries), now.bytes - min(now.bytes, was.bytes)}
 }
 
 func (a *logApp) compactionDue(tx *stm.Tx, now logVolume) bool {
 	grown := a.growth(tx, now)
-	if every := a.log.config.Log.SnapshotEvery; every > 0 {
+	if every := a.config.Log.SnapshotEvery; every > 0 {
 		return grown.entries >= uint64(every) && !a.logNeeded(tx, grown)
 	}
 	if grown.entries < compactEntries && grown.bytes < compactBytes {
@@ -98,10 +81,10 @@ func (a *logApp) compactionDue(tx *stm.Tx, now logVolume) bool {
 // logNeeded reports whether a compaction must wait for a member that catches up. If the log were
 // compacted faster than a snapshot can be sent, that member would start over without end.
 func (a *logApp) logNeeded(tx *stm.Tx, grown logVolume) bool {
-	if len(a.log.shots.readers.Get(tx)) == 0 {
+	if a.readers.empty(tx) {
 		return false
 	}
-	if limit := a.log.config.Log.CatchUpBytes; limit > 0 {
+	if limit := a.config.Log.CatchUpBytes; limit > 0 {
 		return grown.bytes <= uint64(limit)
 	}
 	latest, _ := a.snapshots.Latest(tx)
@@ -111,7 +94,7 @@ func (a *logApp) logNeeded(tx *stm.Tx, grown logVolume) bool {
 // snapshotWanted reports whether a member waits for a snapshot that can be taken now.
 func (a *logApp) snapshotWanted(tx *stm.Tx) bool {
 	wanted := a.snapshots.Wanted(tx)
-	return wanted > 0 && a.log.Applied(tx) >= wanted
+	return wanted > 0 && a.core.Applied.Get(tx) >= wanted
 }
 
 // keepSnapshots compacts the log, and takes the snapshots that members ask for.
@@ -120,20 +103,20 @@ func (a *logApp) keepSnapshots(ctx context.Context, transfers *registry.Scope) e
 		if a.resumedWanted(tx) {
 			return true
 		}
-		return (a.snapshotWanted(tx) || a.compactionDue(tx, a.log.shots.volume.Get(tx))) &&
-			a.roster.Get(tx).Version > 0 && a.log.Applied(tx) >= a.resume
+		return (a.snapshotWanted(tx) || a.compactionDue(tx, a.shots.volume.Get(tx))) &&
+			a.roster.Get(tx).Version > 0 && a.core.Applied.Get(tx) >= a.resume
 	}
 	for {
 		var began time.Time
 		var applied uint64
 		err := a.exclusive(ctx, ready, func() error {
-			began, applied = env.Now(ctx), a.log.core.Applied.Load(ctx)
+			began, applied = env.Now(ctx), a.core.Applied.Load(ctx)
 			return a.checkpoint(ctx, applied, transfers)
 		})
 		if errors.Is(err, ErrSnapshotDeferred) { // failed attempts take at most a tenth of the time
-			retry := began.Add(a.log.config.Pace.First + 10*env.Now(ctx).Sub(began))
+			retry := began.Add(a.config.Pace.First + 10*env.Now(ctx).Sub(began))
 			err = stm.Do(ctx, func(tx *stm.Tx) error {
-				tx.Check(env.Reached(tx, retry) && a.log.Applied(tx) > applied)
+				tx.Check(env.Reached(tx, retry) && a.core.Applied.Get(tx) > applied)
 				return nil
 			})
 		}
@@ -143,27 +126,6 @@ func (a *logApp) keepSnapshots(ctx context.Context, transfers *registry.Scope) e
 			return err
 		}
 	}
-}
-
-// snapshotNow implements [Replica.Snapshot].
-func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
-	a, err := l.joinedApp(ctx)
-	if err != nil {
-		return 0, err
-	}
-	ready := func(tx *stm.Tx) bool { return a.roster.Get(tx).Version > 0 && l.Applied(tx) >= a.resume }
-	err = a.exclusive(ctx, ready, func() error {
-		index = l.core.Applied.Load(ctx)
-		saved, err := stm.Query(ctx, func(tx *stm.Tx) bool {
-			latest, _ := a.snapshots.Latest(tx)
-			return max(latest.Index, l.shots.compacted.Get(tx).index) >= index
-		})
-		if saved || err != nil {
-			return err
-		}
-		return a.checkpoint(ctx, index, nil)
-	})
-	return index, err
 }
 
 // checkpoint makes the current state durable outside the log, and compacts the log if it may. Unless
@@ -192,13 +154,13 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64, transfers *regi
 		return err
 	}
 	floor, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
-		grown, compacted := a.growth(tx, volume), a.log.shots.compacted
+		grown, compacted := a.growth(tx, volume), a.shots.compacted
 		if grown.entries == 0 || a.logNeeded(tx, grown) {
 			return compacted.Get(tx).index, nil
 		}
 		compacted.Set(tx, compaction{at.Index, volume})
-		keep := min(at.Index, uint64(a.log.config.Log.Trailing), trailingBytesMax/(grown.bytes/grown.entries))
-		return at.Index, a.log.core.Offer(tx, rule.Host, replog.Compact{Index: at.Index, Term: at.Term, Config: at.Roster.Config, Keep: keep})
+		keep := min(at.Index, uint64(a.config.Log.Trailing), trailingBytesMax/(grown.bytes/grown.entries))
+		return at.Index, a.core.Offer(tx, rule.Host, replog.Compact{Index: at.Index, Term: at.Term, Config: at.Roster.Config, Keep: keep})
 	})
 	if err != nil {
 		return err
@@ -209,7 +171,7 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64, transfers *regi
 // persist makes the state at a position durable: it stores a view, or syncs the DurableMachine. In that case
 // there is a view only for a member that needs it. A repeatable one is sent by a task of transfers.
 func (a *logApp) persist(ctx context.Context, at logPosition, view SnapshotView, transfers *registry.Scope) error {
-	switch meta := a.log.records.Append(nil, at); {
+	switch meta := a.store.codec.Append(nil, at); {
 	case a.durable != nil && snapshot.Repeatable(view):
 		send, err := a.snapshots.Offer(ctx, at.Index, meta, view)
 		if err != nil {
@@ -227,5 +189,5 @@ func (a *logApp) persist(ctx context.Context, at logPosition, view SnapshotView,
 	if err := a.durable.Sync(ctx); err != nil {
 		return fmt.Errorf("consensus: syncing the state machine: %w", err)
 	}
-	return a.log.saveRecord(ctx, logPositionKey, at)
+	return a.store.saveRecord(ctx, logPositionKey, at)
 }

@@ -124,11 +124,11 @@ func (f anyLogFamily) newReplica(typed Protocol, c Config) (*Replica, error) {
 
 func newLogReplica(f Protocol, c Config, messages *canon.Codec, p logProtocol) *Replica {
 	r := newReplica(f, c)
-	r.driver = newLog(c, p)
-	if runner, ok := c.Log.Machine.(logcore.Fixed); ok {
-		r.Log().fixed = true
+	runner, fixed := c.Log.Machine.(logcore.Fixed)
+	r.driver = newLog(&c, &p, fixed)
+	if fixed {
 		r.driver = &fixedLog{r.Log(), runner, messages}
 	}
-	r.net = newSessions(r, r.Log().MessageBytes())
+	r.net = newSessions(r, logFrameBytesMax)
 	return &Replica{r}
 }

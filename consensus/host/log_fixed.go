@@ -44,18 +44,18 @@ func (l *fixedLog) run(ctx context.Context) (err error) {
 		return fmt.Errorf("%w: Run was called before: make a new Replica", ErrConfig)
 	}
 	defer func() { l.core.Stop(ctx, err) }()
-	switch stored, err := loadLogRecord[roster.Identity](l.logDriver, logIdentityKey); {
+	switch stored, err := loadLogRecord[roster.Identity](l.store, logIdentityKey); {
 	case err != nil:
 		return err
 	case stored.Joined():
 		return fmt.Errorf("%w: the store has a log whose members can change, and this form of %s has fixed ones", ErrOtherCluster, l.protocol.name)
 	}
 	id := l.identity()
-	if err := stm.Do(ctx, func(tx *stm.Tx) error { return l.publishIdentity(tx, id) }); err != nil {
+	if err := stm.Do(ctx, func(tx *stm.Tx) error { return l.peers.publishIdentity(tx, id) }); err != nil {
 		return err
 	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		s.Go("tick", l.tick)
+		s.Go("tick", l.monitor.tick)
 		s.Go("report leaders", func(ctx context.Context) error { return l.reportLeaders(ctx, id.Roster) })
 		return l.runner.RunFixed(ctx, l.core)
 	})
@@ -79,7 +79,7 @@ func (l *fixedLog) reportLeaders(ctx context.Context, members roster.Roster) err
 }
 
 func (l *fixedLog) take(tx *stm.Tx, to consensus.ID) (messages [][]byte) {
-	if m, ok := l.roster(tx).Find(to); ok {
+	if m, ok := l.membership.roster(tx).Find(to); ok {
 		for _, body := range l.core.Take(tx, m.Number) {
 			messages = append(messages, l.codec.Append(nil, body))
 		}
@@ -91,7 +91,7 @@ func (l *fixedLog) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) err
 	if len(messages) == 0 || !l.core.Running(tx) {
 		return nil // lost, as if the replica were down
 	}
-	link := l.link(tx, from)
+	link := l.peers.link(tx, from)
 	if link == nil {
 		return fmt.Errorf("%w: %w: %v", ErrRefused, ErrNotMember, from)
 	}
@@ -106,6 +106,6 @@ func (l *fixedLog) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) err
 	if !link.heard.Get(tx) {
 		link.heard.Set(tx, true)
 	}
-	m, _ := l.roster(tx).Find(from)
+	m, _ := l.membership.roster(tx).Find(from)
 	return l.core.Offer(tx, m.Number, bodies...)
 }

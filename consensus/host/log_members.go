@@ -26,41 +26,50 @@ type MemberChange struct {
 	Remove  []consensus.ID
 }
 
-func (l *logDriver) Members(tx *stm.Tx) (members []LogMember) {
-	r := l.roster(tx)
-	for _, m := range r.Members {
-		members = append(members, LogMember{ID: m.ID, Meta: m.Meta, Learner: !r.Config.Has(m.Number)})
-	}
-	return members
+// memberChanger owns the change of members that this leader is making. There is at most one, also after
+// its caller has given up, and all its entries are of one term.
+type memberChanger struct {
+	config     *Config
+	protocol   *logProtocol
+	core       *logcore.Core
+	store      *logStore
+	membership *logMembership
+	requests   *logRequests
+	readers    *snapshotReaders
+	app        *stm.Var[*logApp]
+	fixed      bool
+
+	changing   *stm.Var[bool] // a call of ChangeMembers runs
+	lastChange *stm.Var[*logcore.Request]
 }
 
-func (l *logDriver) ChangeMembers(ctx context.Context, change MemberChange) error {
-	if l.fixed {
+func (mc *memberChanger) ChangeMembers(ctx context.Context, change MemberChange) error {
+	if mc.fixed {
 		return errFixedMembers
 	}
 	term, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
-		if err := l.core.Stopped.Get(tx); err != nil {
+		if err := mc.core.Stopped.Get(tx); err != nil {
 			return 0, err
 		}
-		if last := l.lastChange.Get(tx); l.changing.Get(tx) || last != nil && !last.Done(tx) {
+		if last := mc.lastChange.Get(tx); mc.changing.Get(tx) || last != nil && !last.Done(tx) {
 			return 0, logcore.Declined(replog.ErrChangeInProgress, "an earlier call has not finished")
 		}
-		l.changing.Set(tx, true)
-		return l.core.Leadership.Get(tx).Term, nil
+		mc.changing.Set(tx, true)
+		return mc.core.Leadership.Get(tx).Term, nil
 	})
 	if err != nil {
 		return err
 	}
-	defer func() { _ = loop.Set(env.WithoutCancel(ctx), l.changing, false) }() // never waits, so it cannot fail
-	next, voters, err := l.planChange(ctx, change)
+	defer func() { _ = loop.Set(env.WithoutCancel(ctx), mc.changing, false) }() // never waits, so it cannot fail
+	next, voters, err := mc.planChange(ctx, change)
 	if err != nil {
 		return err
 	}
-	data := l.records.Append([]byte{rosterEntry}, next)
-	if err := l.commitChange(ctx, term, func(id uint64) any { return replog.Propose{ID: id, Data: data} }); err != nil {
+	data := mc.store.codec.Append([]byte{rosterEntry}, next)
+	if err := mc.commitChange(ctx, term, func(id uint64) any { return replog.Propose{ID: id, Data: data} }); err != nil {
 		return err
 	}
-	err = l.changeVoters(ctx, term, next.Config.Voters, voters)
+	err = mc.changeVoters(ctx, term, next.Config.Voters, voters)
 	if e, ok := errors.AsType[*replog.RequestError](err); ok {
 		return logcore.Uncertain(e.Cause, "%s; the change is partly done", e.Detail)
 	}
@@ -68,51 +77,51 @@ func (l *logDriver) ChangeMembers(ctx context.Context, change MemberChange) erro
 }
 
 // planChange works on the roster after a read barrier, which no entry of an earlier leader can alter.
-func (l *logDriver) planChange(ctx context.Context, c MemberChange) (next roster.Roster, voters []rule.Peer, err error) {
-	if _, err := l.Read(ctx); err != nil {
+func (mc *memberChanger) planChange(ctx context.Context, c MemberChange) (next roster.Roster, voters []rule.Peer, err error) {
+	if _, err := mc.requests.Read(ctx); err != nil {
 		return next, nil, err
 	}
-	now := l.app.Load(ctx).roster.Load(ctx)
+	now := mc.app.Load(ctx).roster.Load(ctx)
 	if len(now.Config.Outgoing) > 0 {
 		return next, nil, logcore.Declined(replog.ErrChangeInProgress, "an earlier leader has begun one")
 	}
-	next, voters, err = now.Plan(roster.Change{Add: additionsOf(c.Add), Promote: c.Promote, Demote: c.Demote, Remove: c.Remove}, l.protocol.numbers)
+	next, voters, err = now.Plan(roster.Change{Add: additionsOf(c.Add), Promote: c.Promote, Demote: c.Demote, Remove: c.Remove}, mc.protocol.numbers)
 	if err != nil {
 		return next, nil, logcore.Declined(replog.ErrInvalidTarget, "%v", err)
 	}
-	if l.protocol.changes == FixedVoters && !slices.Equal(voters, now.Config.Voters) {
-		return next, nil, logcore.Declined(replog.ErrUnsupported, "%s cannot change its voters", l.protocol.name)
+	if mc.protocol.changes == FixedVoters && !slices.Equal(voters, now.Config.Voters) {
+		return next, nil, logcore.Declined(replog.ErrUnsupported, "%s cannot change its voters", mc.protocol.name)
 	}
 	return next, voters, nil
 }
 
 // commitChange commits one entry of a change, and waits until Members shows it.
-func (l *logDriver) commitChange(ctx context.Context, term uint64, body func(id uint64) any) error {
-	request, err := l.core.SubmitInTerm(ctx, term, body)
+func (mc *memberChanger) commitChange(ctx context.Context, term uint64, body func(id uint64) any) error {
+	request, err := mc.core.SubmitInTerm(ctx, term, body)
 	if err != nil {
 		return err
 	}
-	if err := loop.Set(env.WithoutCancel(ctx), l.lastChange, request); err != nil {
+	if err := loop.Set(env.WithoutCancel(ctx), mc.lastChange, request); err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		if _, err := l.core.Result(tx, request); err != nil || l.roster(tx).Version >= l.app.Get(tx).roster.Get(tx).Version {
+		if _, err := mc.core.Result(tx, request); err != nil || mc.membership.roster(tx).Version >= mc.app.Get(tx).roster.Get(tx).Version {
 			return err
 		}
-		return l.core.KeepWaiting(tx)
+		return mc.core.KeepWaiting(tx)
 	})
 }
 
-func (l *logDriver) changeVoters(ctx context.Context, term uint64, from, to []rule.Peer) error {
-	steps := roster.Steps(from, to, l.peers.identity.Load(ctx).Self.Number)
-	if l.protocol.changes == JointChanges && len(steps) > 1 {
+func (mc *memberChanger) changeVoters(ctx context.Context, term uint64, from, to []rule.Peer) error {
+	steps := roster.Steps(from, to, mc.membership.identity.Load(ctx).Self.Number)
+	if mc.protocol.changes == JointChanges && len(steps) > 1 {
 		steps = [][]rule.Peer{to}
 	}
 	for _, voters := range steps {
-		if err := l.awaitVoters(ctx, term, from, voters); err != nil {
+		if err := mc.awaitVoters(ctx, term, from, voters); err != nil {
 			return err
 		}
-		if err := l.commitChange(ctx, term, func(id uint64) any { return replog.Reconfigure{ID: id, Voters: voters} }); err != nil {
+		if err := mc.commitChange(ctx, term, func(id uint64) any { return replog.Reconfigure{ID: id, Voters: voters} }); err != nil {
 			return err
 		}
 		from = voters
@@ -129,18 +138,18 @@ type voterLag struct {
 
 // awaitVoters waits until the joining voters and a majority of all new voters have the last entry
 // of this change. Without them the change would halt the cluster.
-func (l *logDriver) awaitVoters(ctx context.Context, term uint64, from, to []rule.Peer) error {
-	target, timeout := l.core.Applied.Load(ctx), catchUpTimeouts*l.config.Pace.First
+func (mc *memberChanger) awaitVoters(ctx context.Context, term uint64, from, to []rule.Peer) error {
+	target, timeout := mc.core.Applied.Load(ctx), catchUpTimeouts*mc.config.Pace.First
 	var last voterLag
 	for advanced := env.Now(ctx); ; {
 		lag, err := stm.Atomically(ctx, func(tx *stm.Tx) (voterLag, error) {
-			if err := l.core.KeepWaiting(tx); !errors.Is(err, stm.ErrRetry) {
+			if err := mc.core.KeepWaiting(tx); !errors.Is(err, stm.ErrRetry) {
 				return voterLag{}, err
 			}
-			if !l.core.Leads(tx) || l.core.Leadership.Get(tx).Term != term {
+			if !mc.core.Leads(tx) || mc.core.Leadership.Get(tx).Term != term {
 				return voterLag{}, logcore.Uncertain(replog.ErrLeadershipLost, "term %d is over", term)
 			}
-			return l.voterLag(tx, from, to, target), nil
+			return mc.voterLag(tx, from, to, target), nil
 		})
 		if err != nil || len(lag.behind) == 0 {
 			return err
@@ -150,17 +159,17 @@ func (l *logDriver) awaitVoters(ctx context.Context, term uint64, from, to []rul
 		} else if now.Sub(advanced) >= timeout && !lag.fetching {
 			return logcore.Uncertain(replog.ErrUnreachable, "%v made no progress for %v", lag.behind, timeout)
 		}
-		if err := env.Sleep(ctx, l.config.Log.Heartbeat); err != nil {
+		if err := env.Sleep(ctx, mc.config.Log.Heartbeat); err != nil {
 			return err
 		}
 	}
 }
 
-func (l *logDriver) voterLag(tx *stm.Tx, from, to []rule.Peer, target uint64) (lag voterLag) {
+func (mc *memberChanger) voterLag(tx *stm.Tx, from, to []rule.Peer, target uint64) (lag voterLag) {
 	joiner := false
 	for _, p := range to {
-		if id, match := l.roster(tx).ID(p), l.match(tx, p); id != l.config.Self && match < target {
-			lag = voterLag{append(lag.behind, id), lag.matched + match, lag.fetching || l.shots.serves(tx, p)}
+		if id, match := mc.membership.roster(tx).ID(p), matchIndex(tx, mc.core, p); id != mc.config.Self && match < target {
+			lag = voterLag{append(lag.behind, id), lag.matched + match, lag.fetching || mc.readers.serves(tx, p)}
 			joiner = joiner || !slices.Contains(from, p)
 		}
 	}
@@ -170,9 +179,9 @@ func (l *logDriver) voterLag(tx *stm.Tx, from, to []rule.Peer, target uint64) (l
 	return lag
 }
 
-// match returns how much of this leader's log another member has.
-func (l *logDriver) match(tx *stm.Tx, p rule.Peer) uint64 {
-	for _, m := range l.core.Progress.Get(tx).Members {
+// matchIndex returns how much of this leader's log another member has.
+func matchIndex(tx *stm.Tx, core *logcore.Core, p rule.Peer) uint64 {
+	for _, m := range core.Progress.Get(tx).Members {
 		if m.Peer == p {
 			return m.Index
 		}

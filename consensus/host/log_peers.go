@@ -2,33 +2,39 @@ package host
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/stm"
 )
 
-// logPeers is the state of a log's exchange with other members.
+// logFrameBytesMax bounds a message between members, whatever their configurations.
+const logFrameBytesMax = logCommandBytesMax + logMessageBytesMax
+
+// logPeers owns the links to other members, and is the only writer of the logMembership's identity.
+// Every other member has a link. The rules get a frame only from a current member, in the order of
+// arrival, and after the store has accepted the change of identity that the frame causes.
 type logPeers struct {
-	identity  *stm.Var[*roster.Identity] // as stored
-	set       *stm.Var[*consensus.Set]
-	contacts  *stm.Var[*consensus.Set] // see publishContacts
-	farewells *stm.Var[[]farewell]
-	links     *stm.Var[[]*logLink] // nil before Run
+	config     *Config
+	protocol   *logProtocol
+	core       *logcore.Core
+	store      *logStore
+	membership *logMembership
+
+	links *stm.Var[[]*logLink] // nil before Run
 
 	// Frames that change the identity wait for its write, and so do those behind them.
 	deferred      loop.Queue[deferredFrame]
 	deferredBytes *stm.Var[int] // queued or being handled
 }
 
-func newLogPeers() logPeers {
-	return logPeers{
-		identity: stm.NewVar(new(roster.Identity)).Label("log members"), set: stm.NewVar[*consensus.Set](nil),
-		contacts: stm.NewVar[*consensus.Set](nil), farewells: stm.NewVar[[]farewell](nil), links: stm.NewVar[[]*logLink](nil),
-		deferred: loop.NewQueue[deferredFrame]("log deferred frames"), deferredBytes: stm.NewVar(0),
+func newLogPeers(core *logcore.Core, s *logStore, membership *logMembership) *logPeers {
+	return &logPeers{
+		config: s.config, protocol: s.protocol, core: core, store: s, membership: membership,
+		links: stm.NewVar[[]*logLink](nil), deferred: loop.NewQueue[deferredFrame]("log deferred frames"), deferredBytes: stm.NewVar(0),
 	}
 }
 
@@ -54,12 +60,8 @@ type linkState struct {
 	emptied uint64 // a nonce to refuse
 }
 
-func (l *logDriver) roster(tx *stm.Tx) roster.Roster { return l.peers.identity.Get(tx).Roster }
-
-func (l *logDriver) members(tx *stm.Tx) *consensus.Set { return l.peers.set.Get(tx) }
-
-func (l *logDriver) link(tx *stm.Tx, id consensus.ID) *logLink {
-	for _, link := range l.peers.links.Get(tx) {
+func (p *logPeers) link(tx *stm.Tx, id consensus.ID) *logLink {
+	for _, link := range p.links.Get(tx) {
 		if link.id == id {
 			return link
 		}
@@ -67,31 +69,19 @@ func (l *logDriver) link(tx *stm.Tx, id consensus.ID) *logLink {
 	return nil
 }
 
-func (l *logDriver) Peers(tx *stm.Tx) []LogMember {
-	r, peers := l.roster(tx), l.Members(tx)
-	for _, m := range l.config.Log.Members {
-		if r.Index(m.ID) < 0 && !slices.Contains(r.Departed, m.ID) {
-			peers = append(peers, m)
-		}
-	}
-	return slices.DeleteFunc(peers, func(m LogMember) bool { return m.ID == l.config.Self })
-}
-
-func (l *logDriver) MessageBytes() int { return logCommandBytesMax + logMessageBytesMax }
-
-func (l *logDriver) take(tx *stm.Tx, to consensus.ID) [][]byte {
-	id, link := l.peers.identity.Get(tx), l.link(tx, to)
+func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
+	id, link := p.membership.identity.Get(tx), p.link(tx, to)
 	if link == nil {
 		return nil
 	}
 	bodies := link.greetings(tx, &id.Roster)
 	frame := roster.Frame{Origin: id.Roster.Origin, Version: id.Roster.Version}
 	if m, ok := id.Roster.Find(to); ok && id.Active() {
-		frame.Nonce, bodies = id.Nonce, append(bodies, l.core.Take(tx, m.Number)...)
+		frame.Nonce, bodies = id.Nonce, append(bodies, p.core.Take(tx, m.Number)...)
 	}
 	var messages [][]byte
 	for _, frame.Body = range bodies {
-		messages = append(messages, l.protocol.codec.Encode(frame))
+		messages = append(messages, p.protocol.codec.Encode(frame))
 	}
 	return messages
 }
@@ -113,53 +103,50 @@ func (link *logLink) greetings(tx *stm.Tx, ours *roster.Roster) (bodies []any) {
 	return bodies
 }
 
-func (l *logDriver) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
-	if l.app.Get(tx) == nil || l.core.Stopped.Get(tx) != nil {
-		return nil // lost, as if the replica were down
-	}
-	id, link := l.peers.identity.Get(tx), l.link(tx, from)
+func (p *logPeers) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
+	id, link := p.membership.identity.Get(tx), p.link(tx, from)
 	var bodies []any
 	for i, raw := range messages {
-		f, err := l.admit(id, from, link != nil, raw)
+		f, err := p.admit(id, from, link != nil, raw)
 		if err != nil || link == nil {
 			return err
 		}
-		if waiting := l.peers.deferredBytes.Get(tx); waiting > 0 || l.identityAfter(id, from, f, 1) != id {
+		if waiting := p.deferredBytes.Get(tx); waiting > 0 || p.identityAfter(id, from, f, 1) != id {
 			tx.Check(i > 0 || waiting < deferredBytesMax)
-			l.deferFrame(tx, deferredFrame{f, from, len(raw)})
+			p.deferFrame(tx, deferredFrame{f, from, len(raw)})
 		} else if link.receive(tx, id, f) {
 			bodies = append(bodies, f.Body)
 		}
 	}
 	m, _ := id.Roster.Find(from)
-	return l.core.Offer(tx, m.Number, bodies...)
+	return p.core.Offer(tx, m.Number, bodies...)
 }
 
 // arriving tells the rules of a long message. That is dropped if they have no room.
-func (l *logDriver) arriving(tx *stm.Tx, from consensus.ID) {
-	if m, ok := l.roster(tx).Find(from); ok {
-		_ = l.core.Offer(tx, m.Number, replog.Arriving{})
+func (p *logPeers) arriving(tx *stm.Tx, from consensus.ID) {
+	if m, ok := p.membership.roster(tx).Find(from); ok {
+		_ = p.core.Offer(tx, m.Number, replog.Arriving{})
 	}
 }
 
-func (l *logDriver) deferFrame(tx *stm.Tx, d deferredFrame) {
-	l.peers.deferred.Put(tx, d, d.bytes)
-	l.peers.deferredBytes.Set(tx, l.peers.deferredBytes.Get(tx)+d.bytes)
+func (p *logPeers) deferFrame(tx *stm.Tx, d deferredFrame) {
+	p.deferred.Put(tx, d, d.bytes)
+	p.deferredBytes.Set(tx, p.deferredBytes.Get(tx)+d.bytes)
 }
 
 // admit decodes a frame. An unknown sender with a newer roster is not at fault, since it may have
 // joined meanwhile. It is ignored until a known member confirms that.
-func (l *logDriver) admit(id *roster.Identity, from consensus.ID, known bool, raw []byte) (roster.Frame, error) {
-	if len(raw) > l.MessageBytes() {
-		return roster.Frame{}, fmt.Errorf("%w: %d bytes, limit is %d", ErrMessage, len(raw), l.MessageBytes())
+func (p *logPeers) admit(id *roster.Identity, from consensus.ID, known bool, raw []byte) (roster.Frame, error) {
+	if len(raw) > logFrameBytesMax {
+		return roster.Frame{}, fmt.Errorf("%w: %d bytes, limit is %d", ErrMessage, len(raw), logFrameBytesMax)
 	}
-	f, err := l.protocol.codec.Decode(raw)
+	f, err := p.protocol.codec.Decode(raw)
 	r, isRoster := f.Body.(roster.Roster)
 	switch {
 	case err != nil:
 		return f, fmt.Errorf("%w: %w", ErrMessage, err)
-	case isRoster && r.Cluster != l.config.Cluster:
-		return f, fmt.Errorf("%w: %w: %v is in cluster %v, not %v", ErrRefused, ErrOtherCluster, from, r.Cluster, l.config.Cluster)
+	case isRoster && r.Cluster != p.config.Cluster:
+		return f, fmt.Errorf("%w: %w: %v is in cluster %v, not %v", ErrRefused, ErrOtherCluster, from, r.Cluster, p.config.Cluster)
 	case id.Joined() && f.Version > 0 && f.Origin != id.Roster.Origin:
 		return f, fmt.Errorf("%w: %w: %v began with another cluster name, protocol, first members or backup", ErrRefused, ErrOtherCluster, from)
 	case !known && id.Joined() && f.Version <= id.Roster.Version:
@@ -196,4 +183,20 @@ func (link *logLink) receive(tx *stm.Tx, id *roster.Identity, f roster.Frame) bo
 		link.heard.Set(tx, true)
 	}
 	return current && f.FromRules()
+}
+
+// reviewLinks returns the peers that were heard since the last call, and has greetings repeated.
+func (p *logPeers) reviewLinks(tx *stm.Tx) (heard []consensus.ID) {
+	for _, link := range p.links.Get(tx) {
+		alive := link.heard.Get(tx)
+		if alive {
+			heard = append(heard, link.id)
+			link.heard.Set(tx, false)
+		}
+		if s := link.state.Get(tx); s.greeted && (alive || p.membership.roster(tx).Index(link.id) >= 0) {
+			s.greeted = false
+			link.state.Set(tx, s)
+		}
+	}
+	return heard
 }

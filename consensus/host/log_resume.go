@@ -16,14 +16,14 @@ import (
 // resumedWanted reports whether a member waits for a snapshot that snapshotResumed can take.
 func (a *logApp) resumedWanted(tx *stm.Tx) bool {
 	wanted := a.snapshots.Wanted(tx)
-	return wanted > 0 && wanted <= a.resume && a.log.Applied(tx) < a.resume &&
-		a.roster.Get(tx).Version > 0 && a.log.core.Leadership.Get(tx).Term > 0
+	return wanted > 0 && wanted <= a.resume && a.core.Applied.Get(tx) < a.resume &&
+		a.roster.Get(tx).Version > 0 && a.core.Leadership.Get(tx).Term > 0
 }
 
 // snapshotResumed stores the state with which the machine has started, and compacts nothing. If the
 // log cannot be read now, or does not lead to that state, it only pauses.
 func (a *logApp) snapshotResumed(ctx context.Context, transfers *registry.Scope) error {
-	core := a.log.core
+	core := a.core
 	tail, _ := core.ReadTail(ctx, core.Applied.Load(ctx)) // empty after an error
 	var at logPosition
 	var view SnapshotView
@@ -32,7 +32,7 @@ func (a *logApp) snapshotResumed(ctx context.Context, transfers *registry.Scope)
 			return nil
 		}
 		for next := at.Index + 1; next <= a.resume && err == nil; next++ {
-			err = at.advance(a.log, next, tail.Entries[next-tail.First])
+			err = at.advance(a.store, next, tail.Entries[next-tail.First])
 		}
 		if err == nil && at.LastCommand == a.resume {
 			view, err = a.snapshots.OpenView(ctx)
@@ -43,7 +43,7 @@ func (a *logApp) snapshotResumed(ctx context.Context, transfers *registry.Scope)
 		return err
 	}
 	if view == nil {
-		return env.Sleep(ctx, a.log.config.Log.Heartbeat)
+		return env.Sleep(ctx, a.config.Log.Heartbeat)
 	}
 	at.CommitTerm = max(at.CommitTerm, core.Leadership.Load(ctx).Term) // it learned of the commit no later
 	return a.persist(ctx, at, view, transfers)

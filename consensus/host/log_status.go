@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -48,75 +49,70 @@ const logStalledTicks = 4
 
 func logEpoch(r roster.Roster) uint64 { return max(r.Version, 1) - 1 }
 
+// logMonitor owns the record of recent activity, from which it makes the Status and reports stalls. No
+// logic depends on that record. Its tick also has the other components expire what is outdated.
+type logMonitor struct {
+	config     *Config
+	core       *logcore.Core
+	membership *logMembership
+	peers      *logPeers
+	readers    *snapshotReaders
+	fetcher    *logFetcher
+	compacted  *stm.Var[compaction]
+	app        *stm.Var[*logApp]
+
+	activity *stm.Var[logActivity]
+}
+
 // tick does the periodic work, once per election timeout.
-func (l *logDriver) tick(ctx context.Context) error {
+func (mon *logMonitor) tick(ctx context.Context) error {
 	for {
 		stalled, err := stm.Query(ctx, func(tx *stm.Tx) *Event {
-			l.reviewReaders(tx)
-			if farewells := l.peers.farewells.Get(tx); len(farewells) > 0 {
-				l.publishContacts(tx, farewells)
-			}
-			a := l.activity.Get(tx)
-			a.heard, a.stuck = [2][]consensus.ID{l.reviewLinks(tx), a.heard[0]}, a.stuck+1
-			if applied := l.Applied(tx); applied != a.applied || l.idle(tx) || a.since.IsZero() {
+			mon.readers.review(tx)
+			mon.membership.expireFarewells(tx)
+			a := mon.activity.Get(tx)
+			a.heard, a.stuck = [2][]consensus.ID{mon.peers.reviewLinks(tx), a.heard[0]}, a.stuck+1
+			if applied := mon.core.Applied.Get(tx); applied != a.applied || mon.idle(tx) || a.since.IsZero() {
 				a.applied, a.since, a.stuck = applied, env.Time(tx), 0
 			}
-			if l.activity.Set(tx, a); a.stuck != logStalledTicks {
+			if mon.activity.Set(tx, a); a.stuck != logStalledTicks {
 				return nil
 			}
-			return &Event{Kind: EventStalled, Epoch: logEpoch(l.roster(tx)), Height: a.applied + 1, Round: l.core.Leadership.Get(tx).Term}
+			return &Event{Kind: EventStalled, Epoch: logEpoch(mon.membership.roster(tx)), Height: a.applied + 1, Round: mon.core.Leadership.Get(tx).Term}
 		})
 		if err != nil {
 			return err
 		}
 		if stalled != nil {
-			l.config.Events.Emit(ctx, *stalled)
+			mon.config.Events.Emit(ctx, *stalled)
 		}
-		if err := env.Sleep(ctx, l.config.Pace.First); err != nil {
+		if err := env.Sleep(ctx, mon.config.Pace.First); err != nil {
 			return err
 		}
 	}
 }
 
-// reviewLinks returns the peers that were heard since the last call, and has greetings repeated.
-func (l *logDriver) reviewLinks(tx *stm.Tx) (heard []consensus.ID) {
-	for _, link := range l.peers.links.Get(tx) {
-		alive := link.heard.Get(tx)
-		if alive {
-			heard = append(heard, link.id)
-			link.heard.Set(tx, false)
-		}
-		if s := link.state.Get(tx); s.greeted && (alive || l.roster(tx).Index(link.id) >= 0) {
-			s.greeted = false
-			link.state.Set(tx, s)
-		}
-	}
-	return heard
+func (mon *logMonitor) idle(tx *stm.Tx) bool {
+	_, led := mon.membership.Leader(tx)
+	return led && !mon.fetcher.busy.Get(tx) && mon.core.Applied.Get(tx) >= max(mon.core.Committed.Get(tx), mon.core.Progress.Get(tx).Last)
 }
 
-func (l *logDriver) idle(tx *stm.Tx) bool {
-	_, led := l.Leader(tx)
-	return led && !l.shots.fetching.Get(tx) && l.Applied(tx) >= max(l.core.Committed.Get(tx), l.core.Progress.Get(tx).Last)
-}
-
-func (l *logDriver) height(tx *stm.Tx) uint64 { return l.Applied(tx) }
-
-func (l *logDriver) status(tx *stm.Tx) Status {
-	id, activity := l.peers.identity.Get(tx), l.activity.Get(tx)
-	r, leads, last := id.Roster, l.core.Leads(tx), l.core.Progress.Get(tx).Last
-	leader, led := l.Leader(tx)
+func (mon *logMonitor) status(tx *stm.Tx) Status {
+	id, activity := mon.membership.identity.Get(tx), mon.activity.Get(tx)
+	r, leads, last := id.Roster, mon.core.Leads(tx), mon.core.Progress.Get(tx).Last
+	leader, led := mon.membership.Leader(tx)
 	s := Status{
 		Voting: id.Active() && r.Config.Has(id.Self.Number),
-		Epoch:  logEpoch(r), Height: l.Applied(tx), Round: l.core.Leadership.Get(tx).Term, Leader: r.Index(leader),
-		Quorum: consensus.Majority(consensus.Weight(len(r.Config.Voters))), Idle: l.idle(tx), Since: activity.since,
+		Epoch:  logEpoch(r), Height: mon.core.Applied.Get(tx), Round: mon.core.Leadership.Get(tx).Term, Leader: r.Index(leader),
+		Quorum: consensus.Majority(consensus.Weight(len(r.Config.Voters))), Idle: mon.idle(tx), Since: activity.since,
 		Log: &LogStatus{
-			Committed: max(l.core.Committed.Get(tx), l.Applied(tx)), Compacted: l.shots.compacted.Get(tx).index,
+			Committed: max(mon.core.Committed.Get(tx), mon.core.Applied.Get(tx)), Compacted: mon.compacted.Get(tx).index,
 			Removed: id.Joined() && !id.Active(),
 		},
 	}
-	s.Stats.Decided, s.Stats.Rounds = l.core.Counts(tx)
+	s.Stats.Decided, s.Stats.Rounds = mon.core.Counts(tx)
 	heard := func(peer consensus.ID) bool { // a follower hears only its leader, and misses nobody
-		return peer == l.config.Self || led && !leads || l.link(tx, peer).heard.Get(tx) ||
+		return peer == mon.config.Self || led && !leads || mon.peers.link(tx, peer).heard.Get(tx) ||
 			slices.Contains(activity.heard[0], peer) || slices.Contains(activity.heard[1], peer)
 	}
 	for i, m := range r.Members {
@@ -126,8 +122,8 @@ func (l *logDriver) status(tx *stm.Tx) Status {
 				s.Missing = append(s.Missing, i)
 			}
 		}
-		if detail.Match = last; leads && m.ID != l.config.Self {
-			detail.Match, detail.CatchingUp = min(l.match(tx, m.Number), last), l.shots.serves(tx, m.Number)
+		if detail.Match = last; leads && m.ID != mon.config.Self {
+			detail.Match, detail.CatchingUp = min(matchIndex(tx, mon.core, m.Number), last), mon.readers.serves(tx, m.Number)
 			detail.Lag = last - detail.Match
 		}
 		s.Members, s.Log.Members = append(s.Members, memberStatus(member)), append(s.Log.Members, detail)
@@ -135,11 +131,11 @@ func (l *logDriver) status(tx *stm.Tx) Status {
 	switch {
 	case !id.Active():
 		s.Waiting = "a cluster to add this replica"
-	case l.core.Stalled.Get(tx):
+	case mon.core.Stalled.Get(tx):
 		s.Waiting = "the disk"
-	case l.shots.fetching.Get(tx) || l.core.Fetch.Get(tx) != nil:
-		s.Log.ReceivedBytes, s.Log.SnapshotBytes = l.app.Get(tx).snapshots.Receiving(tx)
-		s.Log.SnapshotError = l.shots.fetchErr.Get(tx)
+	case mon.fetcher.busy.Get(tx) || mon.core.Fetch.Get(tx) != nil:
+		s.Log.ReceivedBytes, s.Log.SnapshotBytes = mon.app.Get(tx).snapshots.Receiving(tx)
+		s.Log.SnapshotError = mon.fetcher.failure.Get(tx)
 		s.Waiting = "a snapshot"
 	case s.Height < s.Log.Committed:
 		s.Waiting = fmt.Sprintf("the state machine to reach entry %d", s.Log.Committed)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
@@ -17,7 +16,7 @@ func (f anyLogFamily) recoverLog(ctx context.Context, c RecoverConfig, traits Tr
 	if err := config.validateForLog(); err != nil {
 		return err
 	}
-	l := newLog(config, logProtocol{name: f.Name})
+	l := newLogStore(&config, &logProtocol{name: f.Name})
 	id, err := loadLogRecord[roster.Identity](l, logIdentityKey)
 	if err != nil {
 		return err
@@ -45,7 +44,7 @@ func (f anyLogFamily) recoverLog(ctx context.Context, c RecoverConfig, traits Tr
 
 // adoptLog gives self the log and the vote of the member with identity donor. It takes the nonce by which
 // the others know its lost store, or they would report the loss.
-func (f anyLogFamily) adoptLog(ctx context.Context, l *logDriver, donor *roster.Identity, self roster.Member, c RecoverConfig) error {
+func (f anyLogFamily) adoptLog(ctx context.Context, l *logStore, donor *roster.Identity, self roster.Member, c RecoverConfig) error {
 	id := donor.WithNonce(donor.Self, donor.Nonce)
 	id.Self, id.Nonce = self, cmp.Or(id.NonceOf(self), env.Rand(ctx).Uint64()|1)
 	if err := l.saveRecord(ctx, logIdentityKey, *id); err != nil {
@@ -54,17 +53,7 @@ func (f anyLogFamily) adoptLog(ctx context.Context, l *logDriver, donor *roster.
 	if err := rule.Reassign(ctx, c.Store, l.tableName(), self.Number); err != nil {
 		return err
 	}
-	table := f.Table(l.setup(ctx, id))
+	table := f.Table(logSetup(ctx, l.config, id))
 	table.Name = l.tableName()
-	return runRecoverHook(ctx, table, l.wiring(id), f.Recover, Recovery{Restart: c.Restart, Slot: c.Slot})
-}
-
-// forget deletes the log, and then its roster and snapshots. The members found a new log at their next start.
-func (l *logDriver) forget(ctx context.Context) error {
-	if err := (rule.Table[any]{Name: l.tableName()}).Forget(ctx, l.config.Store); err != nil {
-		return err
-	}
-	space := records.Space{Store: l.config.Store}
-	from, to := space.Section(l.key(""))
-	return space.DeleteRange(ctx, from, to)
+	return runRecoverHook(ctx, table, l.protocol.wiring(l.config, id), f.Recover, Recovery{Restart: c.Restart, Slot: c.Slot})
 }

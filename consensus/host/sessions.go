@@ -74,7 +74,7 @@ func newSessions(r *replica, messageBytes int) *sessions {
 		c.Direct = transported{r}
 	}
 	if l := r.Log(); l != nil {
-		c.Members = l.peers.contacts.Get
+		c.Members = l.membership.contacts.Get
 		if l.fixed { // its messages differ, and carry the snapshots
 			c.Group, c.Snapshots = chain.HashOf(append(c.Group[:], "fixed"...)), nil
 		}
@@ -180,7 +180,7 @@ func (t transported) Deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) e
 
 func (t transported) Arriving(tx *stm.Tx, from consensus.ID) {
 	if l := t.Log(); l != nil {
-		l.arriving(tx, from)
+		l.peers.arriving(tx, from)
 	}
 }
 

@@ -1,0 +1,73 @@
+package host
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/internal/logcore"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// snapshotReaders owns the list of members for which compaction waits. A member is listed at most once,
+// and only until a review finds it caught up, silent or removed.
+type snapshotReaders struct {
+	config     *Config
+	core       *logcore.Core
+	membership *logMembership
+
+	list *stm.Var[[]snapshotReader]
+}
+
+// snapshotReader is a member that catches up from this replica's snapshot, and then needs the log
+// after it.
+type snapshotReader struct {
+	peer          rule.Peer
+	began, active time.Time
+	match, target uint64 // at the last tick: its index and ours
+}
+
+func (s *snapshotReaders) serves(tx *stm.Tx, p rule.Peer) bool {
+	return slices.ContainsFunc(s.list.Get(tx), func(r snapshotReader) bool { return r.peer == p })
+}
+
+func (s *snapshotReaders) empty(tx *stm.Tx) bool { return len(s.list.Get(tx)) == 0 }
+
+// note records a member's request for a part of a snapshot.
+func (s *snapshotReaders) note(tx *stm.Tx, from consensus.ID, now time.Time) error {
+	m, ok := s.membership.roster(tx).Find(from)
+	if !ok {
+		return fmt.Errorf("%w: %v asks for a snapshot", ErrNotMember, from)
+	}
+	readers := slices.Clone(s.list.Get(tx))
+	if i := slices.IndexFunc(readers, func(r snapshotReader) bool { return r.peer == m.Number }); i >= 0 {
+		readers[i].active = now
+	} else {
+		readers = append(readers, snapshotReader{peer: m.Number, began: now, active: now, target: math.MaxUint64})
+	}
+	s.list.Set(tx, readers)
+	return nil
+}
+
+// review forgets the members that have caught up or fallen silent. A member may be silent for
+// longer after a long transfer, since it has to restore that snapshot.
+func (s *snapshotReaders) review(tx *stm.Tx) {
+	var readers []snapshotReader
+	now := env.Time(tx)
+	for _, r := range s.list.Get(tx) {
+		match := matchIndex(tx, s.core, r.peer)
+		if match > r.match {
+			r.active = now
+		}
+		caughtUp := match >= r.target
+		r.match, r.target = match, s.core.Applied.Get(tx)
+		if !caughtUp && s.membership.roster(tx).ID(r.peer) != "" && now.Sub(r.active) < catchUpTimeouts*s.config.Pace.First+r.active.Sub(r.began) {
+			readers = append(readers, r)
+		}
+	}
+	s.list.Set(tx, readers)
+}
