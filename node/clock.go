@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
@@ -67,7 +68,11 @@ func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {
 	if len(readings) == 0 {
 		return 0
 	}
-	return medianOffset(nc.view.validators.Get(tx), nc.cfg.Engine.Key.Public(), readings, env.Time(tx))
+	epoch, witness := nc.view.validators.Get(tx), uint64(0)
+	if of := nc.cfg.Engine.Witness; of != nil {
+		witness = uint64(of(consensus.Weight(epoch.Total())))
+	}
+	return medianOffset(epoch, witness, nc.cfg.Engine.Key.Public(), readings, env.Time(tx))
 }
 
 // PeerClocks returns how far the clock of each connected validator is ahead of this node's, in
@@ -91,9 +96,9 @@ func (nc *networkClock) peerClocks(tx *stm.Tx) (offsets []time.Duration) {
 }
 
 // medianOffset returns the largest correction that more than half of the weight supports. Unknown
-// clocks count as agreeing with ours, unless they are so few that faulty validators are a minority
-// of the rest.
-func medianOffset(epoch ledger.Epoch, self sign.PublicKey, readings map[sign.PublicKey]clockReading, now time.Time) time.Duration {
+// clocks count as agreeing with ours, unless they have under a third of the weight. The supporters
+// must also have the weight witness, so that one of them is correct.
+func medianOffset(epoch ledger.Epoch, witness uint64, self sign.PublicKey, readings map[sign.PublicKey]clockReading, now time.Time) time.Duration {
 	type vote struct {
 		offset time.Duration
 		weight uint64
@@ -119,7 +124,7 @@ func medianOffset(epoch ledger.Epoch, self sign.PublicKey, readings map[sign.Pub
 		} else {
 			behind += v.weight
 		}
-		if 2*max(ahead, behind) > known {
+		if support := max(ahead, behind); 2*support > known && support >= witness {
 			return v.offset
 		}
 	}

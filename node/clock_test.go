@@ -32,6 +32,21 @@ func TestMedianOffset(t *testing.T) {
 		for i, d := range x.others {
 			readings[sign.PublicKey{byte(i + 1)}] = clockReading{now.Add(d * time.Second), now}
 		}
-		require.Equal(t, x.want*time.Second, medianOffset(epoch, sign.PublicKey{}, readings, now.Add(time.Minute)), name)
+		require.Equal(t, x.want*time.Second, medianOffset(epoch, 0, sign.PublicKey{}, readings, now.Add(time.Minute)), name)
+	}
+}
+
+// Three of seven are a majority of five known clocks, but a 2f+1 protocol lets all three be faulty.
+func TestMedianOffsetNeedsTheWitnessWeight(t *testing.T) {
+	now, readings := time.Unix(1e9, 0), map[sign.PublicKey]clockReading{}
+	var epoch ledger.Epoch
+	for i := range byte(7) {
+		epoch.Validators = append(epoch.Validators, ledger.Validator{Key: sign.PublicKey{i}, Weight: 1})
+	}
+	for i, d := range []time.Duration{0, time.Hour, time.Hour, time.Hour} {
+		readings[sign.PublicKey{byte(i + 1)}] = clockReading{now.Add(d), now}
+	}
+	for witness, want := range map[uint64]time.Duration{2: time.Hour, 3: time.Hour, 4: 0} {
+		require.Equal(t, want, medianOffset(epoch, witness, sign.PublicKey{}, readings, now), witness)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -29,6 +30,9 @@ type Engine struct {
 	Stake bool
 	// NetworkTime makes the node read the other validators' clocks, for [Tree.ClockOffset].
 	NetworkTime bool
+	// Witness, if set, is the protocol's host.Traits.Witness. Validators with less weight cannot move
+	// the network time. That always takes over a third, and a majority of the clocks that are known.
+	Witness func(total consensus.Weight) consensus.Weight
 
 	// Forks is set by protocols that select among signed chains. The node then runs chain-sync and
 	// block-fetch. Without it, headers are not signed and the engine appends each decided block.

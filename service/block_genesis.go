@@ -29,13 +29,29 @@ func seedKey(n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{seed
 
 // seedWitnesses returns how many of n seeds must agree. The cluster may have one more member than a
 // joiner lists, such as the one that it replaces. Only a single seed is trusted by itself.
-func (o *blockOrderer) seedWitnesses(n int) int { return min(o.witnesses(max(n+1, 4)), n) }
+func (o *blockOrderer) seedWitnesses(n int) int {
+	if o.traits.Byzantine {
+		return min(max(o.witnesses(n+1), 2), n)
+	}
+	return min(o.witnesses(n+1), n)
+}
 
-// snapshotTrust returns the seeds, or nil once this replica has joined. The host wants offers from a
-// third of the weight. This replica makes none to itself, and its weight raises that to seedWitnesses.
+// seedPaddingMax ends the search for a protocol that trusts a single member at any size.
+const seedPaddingMax = 1024
+
+// seedPadding returns the weight to add to n seeds, so that Traits.Witness of the sum is seedWitnesses.
+func (o *blockOrderer) seedPadding(n int) (weight int) {
+	for weight < seedPaddingMax && o.witnesses(n+weight) < o.seedWitnesses(n) {
+		weight++
+	}
+	return weight
+}
+
+// snapshotTrust returns the seeds, or nil once this replica has joined. The host wants offers with the
+// weight of Traits.Witness. This replica makes none to itself, and its weight raises that to seedWitnesses.
 func (o *blockOrderer) snapshotTrust(tx *stm.Tx) *consensus.Set {
 	seeds := validators(o.seeds(tx))
-	if rest := 3*o.seedWitnesses(len(seeds)) - len(seeds); rest > 0 {
+	if rest := o.seedPadding(len(seeds)); rest > 0 {
 		seeds = append(seeds, consensus.Member{ID: consensus.ID(o.self), Weight: consensus.Weight(rest)})
 	}
 	trusted, _ := consensus.NewSet(seeds...) // nil if there are none

@@ -28,7 +28,11 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 		return nil, fmt.Errorf("%w: ClientConfig.Quorum needs a Byzantine protocol, and %s is none", ErrInvalid, g.protocol)
 	case request.Op != wire.Query && request.Op != wire.Propose:
 		return nil, fmt.Errorf("%w: a request of kind %d has no reply quorum", ErrInvalid, request.Op)
-	case request.Op == wire.Propose:
+	}
+	if err := g.checkReplyQuorum(len(votersOf(peek(ctx, o.members)))); err != nil {
+		return nil, err
+	}
+	if request.Op == wire.Propose {
 		if err := g.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
@@ -52,6 +56,21 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 	return h.run(ctx, request.Body, true)
 }
 
+// checkReplyQuorum refuses a client that expects fewer faulty voters than the protocol tolerates.
+func (g *group) checkReplyQuorum(voters int) error {
+	if faulty, _ := replyQuorum(voters); voters > 0 && g.witnesses(voters)-1 > faulty {
+		return fmt.Errorf("%w: %s tolerates %d faulty voters of %d, and ClientConfig.Quorum at most %d",
+			ErrInvalid, g.protocol, g.witnesses(voters)-1, voters, faulty)
+	}
+	return nil
+}
+
+// quorumsIntersect reports whether a quorum of replies and one of votes share a correct voter.
+func (g *group) quorumsIntersect(voters int) bool {
+	_, replies := replyQuorum(voters)
+	return replies+g.quorum(voters)-voters >= g.witnesses(voters)
+}
+
 // readFast answers without ordering anything, once the replica has applied all that it has voted for.
 // A quorum of such answers has one from a correct member that voted for the last decision, so it is
 // up to date even with a write that only one replica has acknowledged. Where that does not hold,
@@ -61,11 +80,12 @@ func (o *blockOrderer) readFast(ctx context.Context, voters uint64, read func(co
 	if !o.traits.FastReads || !began.Voting {
 		return nil, nil
 	}
-	sameVoters, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+	safe, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		tx.Check(began.Idle || o.height(tx) > began.Height || o.hostStatus(tx).Idle)
-		return votersDigest(idsOf(votersOf(o.members(tx)))) == voters
+		ids := idsOf(votersOf(o.members(tx)))
+		return votersDigest(ids) == voters && o.quorumsIntersect(len(ids))
 	})
-	if !sameVoters {
+	if !safe {
 		return nil, err
 	}
 	return read(ctx)

@@ -47,6 +47,7 @@ type ClientConfig struct {
 	// ⌈(n+f+1)/2⌉ equal replies, where f = ⌊(n-1)/3⌋ of them may lie. Queries must be deterministic. If
 	// Peers are exactly the voters and the protocol has host.Traits.FastReads, a query is ordered only
 	// if the replies differ. Status and administration still trust one member. It implies Pinned.
+	// Members answer [ErrInvalid] if their protocol tolerates more than f, by its host.Traits.Witness.
 	Quorum bool
 
 	// These are as in Config.

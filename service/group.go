@@ -195,15 +195,7 @@ func (g *group) seeds() []Member {
 }
 
 // witnesses returns how many of n members include a correct one.
-func (g *group) witnesses(n int) int {
-	if g.traits.Witness != nil {
-		return max(int(g.traits.Witness(consensus.Weight(n))), 1)
-	}
-	if !g.traits.Byzantine {
-		return 1
-	}
-	return max(int(consensus.OneThird(consensus.Weight(n))), 1)
-}
+func (g *group) witnesses(n int) int { return int(g.traits.WitnessWeight(consensus.Weight(n))) }
 
 func (g *group) quorum(voters int) int { return int(g.traits.Quorum(consensus.Weight(voters))) }
 

@@ -45,8 +45,14 @@ type reply struct {
 	err error
 }
 
-// newQuorumRemote waits for ⌈(n+f+1)/2⌉ equal replies. With f+1, a faulty and a lagging replica
-// could agree on a stale read.
+// replyQuorum returns how many of n voters a client takes to be faulty, and the ⌈(n+f+1)/2⌉ equal
+// replies that it waits for. With f+1, a faulty and a lagging replica could agree on a stale read.
+// The client does not know the protocol, so members check these numbers: see checkReplyQuorum.
+func replyQuorum(n int) (faulty, quorum int) {
+	faulty = (n - 1) / 3
+	return faulty, (n+faulty)/2 + 1
+}
+
 func newQuorumRemote(r *remote) *quorumRemote {
 	q := &quorumRemote{remote: r, polls: stm.NewVar[[]*poll](nil), stopped: stm.NewVar(false), failure: stm.NewVar[error](nil)}
 	var ids []ID
@@ -55,8 +61,8 @@ func newQuorumRemote(r *remote) *quorumRemote {
 			ids, q.voters = append(ids, a.id), append(q.voters, &voterLink{a, stm.NewVar(0), stm.NewVar(0)})
 		}
 	}
-	q.digest, q.faulty = votersDigest(ids), (len(ids)-1)/3
-	q.quorum = (len(ids)+q.faulty)/2 + 1
+	q.digest = votersDigest(ids)
+	q.faulty, q.quorum = replyQuorum(len(ids))
 	return q
 }
 

@@ -23,6 +23,11 @@ func (t Traits) withDefaults() Traits {
 	return t
 }
 
+// WitnessWeight returns Witness of total, or its default if it is nil. The result is at least 1.
+func (t Traits) WitnessWeight(total consensus.Weight) consensus.Weight {
+	return max(t.withDefaults().Witness(max(total, 1)), 1)
+}
+
 // WithTraits returns the epoch with the thresholds of a protocol, which [FactKind.Pool] needs. The host
 // and package assure call it. An epoch that is made without it has the defaults of a Byzantine protocol.
 func (e Epoch) WithTraits(t Traits) Epoch {

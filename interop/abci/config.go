@@ -36,7 +36,8 @@ type Config struct {
 	Retain int
 
 	// StateSync restores an empty application from a snapshot in place of a replay. More than a third
-	// of Trust must vouch for it. Trust defaults to the last known validators, by power.
+	// of Trust must vouch for it, unless the protocol sets host.Traits.Witness.
+	// Trust defaults to the last known validators, by power.
 	StateSync bool
 	Trust     []sign.PublicKey
 

@@ -15,8 +15,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 )
 
-// syncer fetches and verifies snapshots. Nothing that it returns rests on less than a third of the
-// trusted power.
+// syncer fetches and verifies snapshots. Nothing that it returns rests on less trusted power than needed.
 type syncer struct {
 	*Node
 	trusted  validators
@@ -46,7 +45,15 @@ func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]b
 	return asker.Ask(q)
 }
 
-func (s *syncer) enough(power int64) bool { return power > s.trusted.total()/3 }
+// needed returns the power that must vouch. Counting one more unit of power makes the default strictly
+// more than a third, as in CometBFT.
+func (s *syncer) needed() int64 {
+	_, traits := s.config.Protocol.Describe()
+	total := consensus.Weight(s.trusted.total())
+	return int64(min(traits.WitnessWeight(total+1), max(total, 1)))
+}
+
+func (s *syncer) enough(power int64) bool { return power >= s.needed() }
 
 func (s *syncer) reject(peer p2p.PeerID, err error) {
 	s.config.Report(fmt.Errorf("%w: from %s: %w", ErrSnapshot, peer, err))
@@ -179,7 +186,7 @@ func (s *syncer) fetchChunk(ctx context.Context, c *candidate, index uint32) ([]
 			}
 		}
 		if c.sources = append(c.sources, dissenters...); !s.enough(power) {
-			return fmt.Errorf("its hash %v is confirmed by power %d of %d, want more than a third", hash, power, s.trusted.total())
+			return fmt.Errorf("its hash %v is confirmed by power %d of %d, want %d", hash, power, s.trusted.total(), s.needed())
 		}
 		return nil
 	})

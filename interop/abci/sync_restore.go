@@ -59,7 +59,7 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 			n.config.Report(err)
 		}
 		if surveys%surveysPerReport == 0 {
-			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that a third of the trusted validators offer; %d peers are connected", len(peers)))
+			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d offer; %d peers are connected", s.needed(), len(peers)))
 		}
 		err = env.Sleep(ctx, retryPause)
 	}

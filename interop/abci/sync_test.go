@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
@@ -108,4 +109,19 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		require.NoError(t, s.install(ctx, offered, n.genesis.state))
 		require.Equal(t, offered.State.Height, app.restored.Load())
 	}
+}
+
+func TestStateSyncNeedsTheWitnessWeight(t *testing.T) {
+	p := tendermint.Protocol()
+	needed := func(total int64) int64 {
+		return (&syncer{Node: &Node{config: Config{Protocol: p}}, trusted: validators{{Power: total}}}).needed()
+	}
+	for total := range int64(20) {
+		require.Equal(t, total/3+1, needed(total))
+	}
+	p.Traits.Witness = func(total consensus.Weight) consensus.Weight { return (total-1)/5 + 1 }
+	require.EqualValues(t, 3, needed(11))
+	p.Traits.Witness = consensus.Majority
+	require.EqualValues(t, 6, needed(10))
+	require.EqualValues(t, 1, needed(1))
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/internal/signing"
@@ -33,7 +34,8 @@ const (
 // attester collects proofs for the blocks of a DAG chain, in their order. Consensus never waits for it.
 type attester struct {
 	*adapter
-	window *stm.Var[proofWindow]
+	witness signing.Witness
+	window  *stm.Var[proofWindow]
 
 	// These belong to run.
 	swept    chain.BlockNo
@@ -55,8 +57,9 @@ type openBlock struct {
 
 // attestBlocks makes attestations the engine's proofs. It returns a task that collects them while it
 // runs another.
-func (a *adapter) attestBlocks(e *node.Engine, other func(context.Context, *node.Tree) error) func(context.Context, *node.Tree) error {
-	at := &attester{adapter: a, window: stm.NewVar(proofWindow{}).Label("hosted.attestations")}
+func (a *adapter) attestBlocks(e *node.Engine, traits host.Traits, other func(context.Context, *node.Tree) error) func(context.Context, *node.Tree) error {
+	witness := signing.WitnessOf(traits.Byzantine, traits.WitnessWeight)
+	at := &attester{adapter: a, witness: witness, window: stm.NewVar(proofWindow{}).Label("hosted.attestations")}
 	e.Finality.Height, e.Finality.Proof, e.Sessions = at.proved, a.storedProof, append(e.Sessions, at.session())
 	return func(ctx context.Context, t *node.Tree) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
@@ -108,7 +111,7 @@ func (a *attester) run(ctx context.Context, t *node.Tree) error {
 // resume begins after the last proof. After a crash the chain may be shorter, and a transition that
 // it has stored again lacks its proof.
 func (a *attester) resume(ctx context.Context, t *node.Tree) error {
-	w := proofWindow{by: signing.NewSigners(signing.Attestations(a.Genesis.Hash()), 0, 0, light.GenesisTrust(a.Genesis).Validators)}
+	w := proofWindow{by: signing.NewSigners(signing.Attestations(a.Genesis.Hash()), a.witness, 0, 0, light.GenesisTrust(a.Genesis).Validators)}
 	switch raw, err := a.Store.Get([]byte(provedKey)); {
 	case errors.Is(err, store.ErrNotFound):
 		if joined, err := t.Checkpoint(); err == nil { // the engine has read it before

@@ -54,7 +54,7 @@ func newEngine(p host.Protocol, c Config, gadget *gadgetApp) (*node.Engine, erro
 		return nil, err
 	}
 	a := &adapter{Config: c, name: name, started: stm.NewVar[*node.Tree](nil).Label("hosted.started")}
-	e := &node.Engine{Name: name, Key: c.Key, NetworkTime: true, Finality: &node.Finality{Verifier: verifier}}
+	e := &node.Engine{Name: name, Key: c.Key, NetworkTime: true, Witness: traits.WitnessWeight, Finality: &node.Finality{Verifier: verifier}}
 	if traits.Log {
 		err = a.completeLog(e, p)
 	} else {

@@ -32,9 +32,9 @@ type Verifier func(by Trust, b chain.Block, proof []byte) error
 func NewVerifier(p host.Protocol, g chain.Genesis) (Verifier, error) {
 	name, traits := p.Describe()
 	if traits.Merges {
-		domain := signing.Attestations(g.Hash())
+		domain, witness := signing.Attestations(g.Hash()), signing.WitnessOf(traits.Byzantine, traits.WitnessWeight)
 		return func(by Trust, b chain.Block, proof []byte) error {
-			return signing.NewSigners(domain, by.Changes, by.After, by.Validators).CheckProof(b.Header.Hash(), proof)
+			return signing.NewSigners(domain, witness, by.Changes, by.After, by.Validators).CheckProof(b.Header.Hash(), proof)
 		}, nil
 	}
 	if traits.Log {

@@ -28,13 +28,26 @@ type Signers struct {
 
 	domain  sign.Domain
 	weights map[sign.PublicKey]uint64
-	needed  uint64 // over a third: a correct validator signs only what is decided
+	witness Witness
+	needed  uint64 // includes a correct validator, which signs only what is decided
+}
+
+// Witness returns the weight of the attestations in a proof.
+type Witness func(total consensus.Weight) consensus.Weight
+
+// WitnessOf returns the Witness for a protocol's traits. A protocol that tolerates only crashes needs
+// a third, since its stored proofs have that weight and a proof may have no surplus.
+func WitnessOf(byzantine bool, witness Witness) Witness {
+	if !byzantine {
+		return consensus.OneThird
+	}
+	return witness
 }
 
 // NewSigners returns the signers of an epoch. The domain is that of [Attestations].
-func NewSigners(domain sign.Domain, changes uint64, after chain.BlockNo, validators []ledger.Validator) *Signers {
+func NewSigners(domain sign.Domain, witness Witness, changes uint64, after chain.BlockNo, validators []ledger.Validator) *Signers {
 	total := ledger.Epoch{Validators: validators}.Total()
-	s := &Signers{changes, after, domain, map[sign.PublicKey]uint64{}, uint64(consensus.OneThird(consensus.Weight(total)))}
+	s := &Signers{changes, after, domain, map[sign.PublicKey]uint64{}, witness, uint64(witness(consensus.Weight(total)))}
 	for _, v := range validators {
 		s.weights[v.Key] = v.Weight
 	}
@@ -43,7 +56,7 @@ func NewSigners(domain sign.Domain, changes uint64, after chain.BlockNo, validat
 
 // Next returns the signers that a transition at a height names.
 func (s *Signers) Next(height chain.BlockNo, validators []ledger.Validator) *Signers {
-	return NewSigners(s.domain, s.Changes+1, height, validators)
+	return NewSigners(s.domain, s.witness, s.Changes+1, height, validators)
 }
 
 // Enough reports whether verified attestations amount to a proof.
