@@ -105,8 +105,8 @@ func (o *omissions) missing() string {
 		return "the rules to send host.Build"
 	case o.built && !o.validated && o.takes.validated:
 		return "the rules to send host.Validate"
-	case o.built && o.rounds >= 4*silentRounds:
-		return "the rules to send host.Decide"
+	case o.built && o.rounds >= 4*silentRounds: // a round may end with fewer votes than a decision needs
+		return "a quorum that can decide, or for the rules to send host.Decide"
 	}
 	return ""
 }

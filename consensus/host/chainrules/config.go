@@ -70,7 +70,23 @@ func (q Quorum) require(field string) {
 	}
 }
 
-func (q Quorum) in(e host.Epoch) uint64 { return uint64(q.Weight(e.Members.Total())) }
+// among returns the weight for an epoch's members. It refuses one that needs no vote, or cannot be reached.
+func (q Quorum) among(e host.Epoch, field string) (consensus.Weight, error) {
+	total := e.Members.Total()
+	weight := q.Weight(total)
+	if weight < 1 || weight > total {
+		return 0, fmt.Errorf("chainrules: Config.%s.Weight is %d, it must be from 1 to the total weight, %d", field, weight, total)
+	}
+	return weight, nil
+}
+
+func (q Quorum) in(e host.Epoch, field string) uint64 {
+	weight, err := q.among(e, field)
+	if err != nil {
+		panic(err)
+	}
+	return uint64(weight)
+}
 
 // Position is the host.Admission.View of a pool whose slots are views that go on across heights.
 func Position(view uint64) host.View { return host.View{Round: view} }
@@ -120,10 +136,14 @@ func (c Config) checkProposal(e host.Epoch, f rule.Fact[uint64, Block]) error {
 }
 
 func (p *protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificate) error {
+	quorum, err := p.Finalize.among(e, "Finalize")
+	if err != nil {
+		return err
+	}
 	path, err := p.proofs.Path(d)
 	if err != nil {
 		return err
 	}
 	last := path[len(path)-1]
-	return CheckWeight(d, p.finalize.Weight(c, last.View, last), p.Finalize.Weight(e.Members.Total()))
+	return CheckWeight(d, p.finalize.Weight(c, last.View, last), quorum)
 }

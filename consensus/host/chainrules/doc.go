@@ -19,7 +19,8 @@
 //
 // # Errors
 //
-// A bad proof is consensus.ErrCertificate. An incomplete Config causes a panic that names the field.
+// A bad proof is consensus.ErrCertificate. An incomplete Config causes a panic that names the field. So
+// does a weight of 0 or above the total, when the rules start.
 //
 // # Limits
 //

@@ -28,7 +28,7 @@ type State struct {
 func (p *protocol) newState(space *rule.Space, e host.Epoch) *State {
 	s := &State{
 		Epoch: e, protocol: p,
-		NotarizeQuorum: p.Notarize.in(e), FinalizeQuorum: p.Finalize.in(e), NullifyQuorum: p.Nullify.in(e),
+		NotarizeQuorum: p.Notarize.in(e, "Notarize"), FinalizeQuorum: p.Finalize.in(e, "Finalize"), NullifyQuorum: p.Nullify.in(e, "Nullify"),
 
 		View:      rule.Durable(space, "view", uint64(1)),
 		Final:     rule.Volatile(space, "final", Block{Height: e.First - 1}),
