@@ -31,18 +31,18 @@ func executor[C, R any](m Machine[C, R], c codecs[C, R], commands *codec.Schema)
 		form = codec.Plain
 	}
 	var buffer [1 << 10]byte
-	return func(ctx context.Context, index uint64, raw []byte, active level) ([]byte, error) {
+	command, result := new(C), new(R) // reused, since commands run one at a time
+	return func(ctx context.Context, index uint64, raw []byte, active level) (_ []byte, err error) {
 		if !active.sparse() {
 			return c.run(raw, func(command C) (R, error) { return m.Apply(ctx, index, command) })
 		}
-		var command C
-		if err := commands.Decode(raw, &command, codec.Exact); err != nil {
+		defer func() { *command, *result = *new(C), *new(R) }()
+		if err := commands.Decode(raw, command, codec.Exact); err != nil {
 			return nil, &undecodableError{index, commands, err}
 		}
-		result, err := m.Apply(ctx, index, command)
-		if err != nil {
+		if *result, err = m.Apply(ctx, index, *command); err != nil {
 			return rejectedResult(err)
 		}
-		return valueResult(results.Append(buffer[:0], &result, form)), nil
+		return valueResult(results.Append(buffer[:0], result, form)), nil
 	}
 }
