@@ -41,9 +41,9 @@ func TestVersionIsActivatedOnceAllMembersSupportIt(t *testing.T) {
 		w.EqualValues(2, last.status().Version)
 
 		w.ErrorContains(last.failureWith(v1), "version 2 is active, and Config.Version is 1")
-		replayed := 0
-		w.deploy(build(atVersion(2), func(*stm.Tx, *Map[string, job2], job2) { replayed++ }), last)
-		w.Equal(1, replayed, "the activation has taken a snapshot")
+		replayed := stm.NewVar(0)
+		w.deploy(build(atVersion(2), func(tx *stm.Tx, _ *Map[string, job2], _ job2) { replayed.Set(tx, replayed.Get(tx)+1) }), last)
+		w.Equal(1, replayed.Load(w.ctx), "the activation has taken a snapshot")
 
 		joiner := w.joiner(members...)
 		joiner.doomed = true

@@ -17,18 +17,17 @@ const clockLeadMax = time.Minute
 func (o *logOrderer) stamp(ctx context.Context) uint64 {
 	now := env.Now(ctx)
 	own, earliest := stampOf(now), stampOf(now.Add(-clockLeadMax))
-	var behind []ID
-	for id, last := range o.probes.Load(ctx) {
-		if last.stamp < earliest {
-			behind = append(behind, id)
-		}
+	probes, suspect := o.probes.Load(ctx), false
+	behind := func(last probe) bool { return last.stamp < earliest && last.supported.format != plainFormat } // that format tells no time
+	for _, last := range probes {
+		suspect = suspect || behind(last)
 	}
-	if len(behind) == 0 {
+	if !suspect {
 		return own
 	}
 	voters := idsOf(votersOf(peek(ctx, o.members)))
 	majority := len(voters)/2 + 1
-	if voters = slices.DeleteFunc(voters, func(id ID) bool { return !slices.Contains(behind, id) }); len(voters) < majority {
+	if voters = slices.DeleteFunc(voters, func(id ID) bool { return id == o.self || !behind(probes[id]) }); len(voters) < majority {
 		return own
 	}
 	enough := func(_ *stm.Tx, stamps []uint64) bool { return len(stamps) >= majority }
