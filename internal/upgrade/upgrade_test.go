@@ -6,10 +6,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 )
 
 // A network stored by the release opens with its blocks, stake and pending transfers, and continues.
+// Half of its nodes are killed and half are stopped. With -long, it also ends in each way alone.
 func TestStoredNetwork(t *testing.T) {
 	r, ledgers := needRelease(t), "plain"
 	if r.staking {
@@ -17,14 +19,14 @@ func TestStoredNetwork(t *testing.T) {
 	}
 	forEach(t, r.protocols, func(t *testing.T, protocol string) {
 		forEach(t, ledgers, func(t *testing.T, ledger string) {
-			forEach(t, "stopped killed", func(t *testing.T, ending string) {
-				testStoredNetwork(t, protocol, ledger == "staking", endings[ending])
+			forEach(t, []string{"mixed", "mixed stopped killed"}[long.N(0, 1)], func(t *testing.T, ending string) {
+				testStoredNetwork(t, protocol, ledger == "staking", map[string]int{"mixed": size / 2, "killed": size}[ending])
 			})
 		})
 	})
 }
 
-func testStoredNetwork(t *testing.T, protocol string, staking bool, signal syscall.Signal) {
+func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) {
 	w := newNetwork(t, protocol, staking)
 	l := newLoad(w)
 	w.start(released(testnet), w.nodes...)
@@ -37,7 +39,8 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, signal sysca
 	w.awaitFinality()
 	stored := w.chain(w.nodes[0])[:8]
 	l.advance(4) // leaves transfers pending
-	stop(signal, w.nodes...)
+	stop(syscall.SIGKILL, w.nodes[:killed]...)
+	stop(syscall.SIGTERM, w.nodes[killed:]...)
 
 	// Each node first opens alone, so that it cannot fetch from a peer what it failed to read.
 	for _, n := range w.nodes {
