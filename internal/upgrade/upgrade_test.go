@@ -1,6 +1,8 @@
 package upgrade
 
 import (
+	"encoding/json"
+	"maps"
 	"syscall"
 	"testing"
 
@@ -59,7 +61,13 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 func (w *network) requirePrefix(n *server, want []api.Block) {
 	w.t.Helper()
 	got := w.chain(n)
-	require.Equal(w.t, want, got[:min(len(got), len(want))], "blocks of %s", n.name)
+	got = got[:min(len(got), len(want))]
+	for i, b := range got { // today's transfers may have more keys
+		for j, transfer := range b.Transfers[:min(len(b.Transfers), len(want[i].Transfers))] {
+			maps.DeleteFunc(transfer.Fields, func(key string, _ json.RawMessage) bool { return want[i].Transfers[j].Fields[key] == nil })
+		}
+	}
+	require.Equal(w.t, want, got, "blocks of %s", n.name)
 }
 
 // A quorum is three of the four nodes. So finality with two of each version, or with one node down,
