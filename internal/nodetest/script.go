@@ -48,24 +48,29 @@ func (n *Network) FailNow() { panic(cmp.Or(n.failure, errAborted)) }
 // Must aborts the script if err is not nil. It must not be called in a transaction.
 func (n *Network) Must(err error) {
 	if err != nil {
-		nodes, _ := stm.Query(n.Ctx, n.describe) // empty if the script's context has ended
-		n.Errorf("%w%s\n%s", err, nodes, debug.Stack())
+		n.Errorf("%w%s\n%s", err, n.describe(), debug.Stack())
 		n.FailNow()
 	}
 }
 
-func (n *Network) describe(tx *stm.Tx) string {
+func (n *Network) describe() string {
 	var text strings.Builder
 	for i, m := range n.At {
-		fmt.Fprintf(&text, "\n%d: error %v, warnings %.300v", i, m.Err(tx), m.Warned())
-		if running := m.running.Get(tx); running != nil {
-			fmt.Fprintf(&text, ", at %v", running.Tip(tx))
-			if s, ok := running.Consensus(tx); ok {
-				fmt.Fprintf(&text, ", %s", s.Explain(nil))
-			}
-		}
+		status, _ := stm.Query(n.Ctx, m.describe) // cannot fail: it never waits
+		fmt.Fprintf(&text, "\n%d: warnings %.300v, %s", i, m.Warned(), status)
 	}
 	return text.String()
+}
+
+func (m *Machine) describe(tx *stm.Tx) string {
+	text := fmt.Sprint("error ", m.Err(tx))
+	if running := m.running.Get(tx); running != nil {
+		text += fmt.Sprint(", at ", running.Tip(tx))
+		if s, ok := running.Consensus(tx); ok {
+			text += ", " + s.Explain(nil)
+		}
+	}
+	return text
 }
 
 // Script is a Network, a Cluster, or a type that embeds one.
