@@ -31,6 +31,7 @@ type Signer struct {
 	rules  *Rules
 	creds  Credentials
 	issuer sign.PrivateKey // zero if it is offline
+	public sign.PublicKey  // of the issuer; apart from creds, which Evolve writes
 	record slotlottery.Record
 	last   chain.Slot
 }
@@ -63,6 +64,7 @@ func (s *Signer) open(st store.Store) (_ *Signer, err error) {
 	if err := store.CheckRestored(st); err != nil {
 		return nil, fmt.Errorf("praos: %w", err)
 	}
+	s.public = s.creds.Certificate.Issuer
 	s.record = slotlottery.RecordOf(protocolName, st, s.Issuer())
 	if s.last, err = s.record.Read(); err != nil {
 		return nil, err
@@ -70,8 +72,8 @@ func (s *Signer) open(st store.Store) (_ *Signer, err error) {
 	return s, nil
 }
 
-// Issuer returns the validator's public key.
-func (s *Signer) Issuer() sign.PublicKey { return s.creds.Certificate.Issuer }
+// Issuer returns the validator's public key. Any task may call it at any time.
+func (s *Signer) Issuer() sign.PublicKey { return s.public }
 
 // Evolve moves the signing key to a slot's period. Call it also while making no blocks, so that old
 // secrets do not linger. The error is [ErrCertificate] or that of Credentials.Save.
