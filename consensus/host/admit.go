@@ -134,7 +134,7 @@ func (s *screener) screenContent(f *gate.Fact, in inbox.Input) (candidate, error
 		}
 	}
 	if check := s.family.kinds[f.Pool].check; check != nil {
-		if err := check(*s.epoch, f.Fact); errors.Is(err, ErrNotYet) {
+		if err := checkUnderVersions(check, *s.epoch, s.family.traits.Version, f.Fact); errors.Is(err, ErrNotYet) {
 			s.early.Hold(f.Position(), inbox.Item{Input: in, Fact: f})
 			return c, errDropped
 		} else if err != nil {

@@ -62,6 +62,9 @@ type Config struct {
 	// in place of those of the last applied height. They may all have been replaced: see Snapshotter.
 	SnapshotTrust func(tx *stm.Tx) *consensus.Set
 
+	// Versions limits the versions of the rules that the replica runs. The zero value suits most networks.
+	Versions VersionConfig
+
 	// Log configures a LogFamily, which needs no App.
 	Log LogConfig
 

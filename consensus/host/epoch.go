@@ -47,6 +47,7 @@ func (d *factDriver) nextEpoch(parts *lasting) *Epoch {
 	c, tip := &d.config, parts.log.Tip()
 	e := d.family.epochOf(validatorsOf(tip)).WithTraits(d.traits)
 	e.Self, e.Pace, e.Window, e.Applied, e.Rotation = parts.guard.beginEpoch(), c.Pace, uint64(c.Limits.Rounds), tip.Height, tip.Rotation
+	e.Version = min(c.Versions.Floor, d.traits.Version)
 	e.signatures, e.digest = &Verifier{family: d.family, verify: c.Verify}, e.Digest()
 	if last := parts.log.Range().Find(tip.Height); last != nil && tip.Height < e.First {
 		e.Handover = last.Proof

@@ -46,6 +46,10 @@ type Traits struct {
 	// Recovers says that the protocol has a Recover hook. Describe sets it.
 	Recovers bool `json:"-"`
 
+	// Version is the newest version of a Family's rules. Its table implements every version from 0 to
+	// this one: see Epoch.Version.
+	Version uint32 `json:"-"`
+
 	// Quorum returns the weight that progress needs. Describe fills in the default:
 	// consensus.TwoThirds for a Byzantine protocol, and otherwise consensus.Majority.
 	Quorum func(total consensus.Weight) consensus.Weight `json:"-"`
@@ -72,6 +76,16 @@ type Epoch struct {
 	Window   uint64             // Limits.Rounds
 	Applied  uint64             // the last applied height
 	Rotation consensus.Rotation // by weight, one turn per height, at Applied+1
+
+	// Version is the version of the rules that this replica runs, at most Traits.Version. Replicas switch
+	// one by one, even within a height, by reopening their stored table as after a restart. All versions
+	// therefore share durable cells, vote slots and locks, and any mixture of them must be safe. Rules for
+	// which it is not use Version only to propose a value that announces the change, and follow the
+	// decided values.
+	//
+	// The host admits a fact if Admission.Check accepts it under this version or an older one. It keeps a
+	// fact that only a newer version accepts until it has switched. VerifyDecision gets no version.
+	Version uint32
 
 	// Handover is the Decide.Proof that ended the epoch before. It is set until this one has a decision.
 	Handover []byte
