@@ -32,8 +32,9 @@ const LedgerBytesMax = 256 << 10
 const (
 	genesisKeysMax  = 1024
 	genesisTextMax  = 64 // of the network name and of the nonce, bytes
-	genesisBytesMax = genesisKeysMax*(keyBytes+2) + 2*genesisTextMax + LedgerBytesMax + 64
+	genesisBytesMax = genesisKeysMax*(keyBytes+2+9) + 2*genesisTextMax + LedgerBytesMax + 64
 	keyBytes        = 32
+	weightMax       = uint64(1) << 59 // of all keys together, as ledger.WeightMax
 	slotMax         = 24 * time.Hour
 	lastSecond      = 253402300799 // 9999-12-31T23:59:59Z: no instant lies later
 )
@@ -46,6 +47,10 @@ type Genesis struct {
 	Keys       [][]byte      // ed25519 public keys of the leaders, in order, 32 bytes each
 	Nonce      []byte        // at most 64 bytes; tells networks apart that agree in all else
 	Ledger     []byte        // what the ledger starts from, in its own encoding; opaque here, at most LedgerBytesMax bytes
+
+	// Weights holds the voting weight of each key. If it is empty, each key has weight 1, and the
+	// field is left out of the encoding and the hash.
+	Weights []uint64 `json:",omitempty"`
 }
 
 // Validate reports the first field that is not valid, as a *GenesisError.
@@ -79,19 +84,40 @@ func (g Genesis) Validate() error {
 	if n := len(g.Ledger); n > LedgerBytesMax {
 		return bad("Ledger", "has %d bytes, at most %d", n, LedgerBytesMax)
 	}
+	if n := len(g.Weights); n != 0 && n != len(g.Keys) {
+		return bad("Weights", "are %d for %d keys", n, len(g.Keys))
+	}
+	var total uint64
+	for i, w := range g.Weights {
+		if w == 0 || w > weightMax-total {
+			return bad("Weights", "hold %d at %d: each must be at least 1, and their sum at most %d", w, i, weightMax)
+		}
+		total += w
+	}
 	return nil
 }
 
 // Bytes is the canonical encoding of a valid genesis.
 func (g Genesis) Bytes() []byte {
-	b := cbor.AppendText(cbor.AppendArray(nil, 6), g.Network)
+	fields := 6
+	if len(g.Weights) > 0 {
+		fields++
+	}
+	b := cbor.AppendText(cbor.AppendArray(nil, fields), g.Network)
 	b = cbor.AppendUint(b, uint64(g.Start.UnixMilli()))
 	b = cbor.AppendUint(b, uint64(g.SlotLength.Milliseconds()))
 	b = cbor.AppendArray(b, len(g.Keys))
 	for _, k := range g.Keys {
 		b = cbor.AppendBytes(b, k)
 	}
-	return cbor.AppendBytes(cbor.AppendBytes(b, g.Nonce), g.Ledger)
+	b = cbor.AppendBytes(cbor.AppendBytes(b, g.Nonce), g.Ledger)
+	if len(g.Weights) > 0 {
+		b = cbor.AppendArray(b, len(g.Weights))
+		for _, w := range g.Weights {
+			b = cbor.AppendUint(b, w)
+		}
+	}
+	return b
 }
 
 // DecodeGenesis decodes a genesis and validates it. What Ledger says is for the ledger to judge.
@@ -100,7 +126,12 @@ func DecodeGenesis(b []byte) (Genesis, error) {
 		return Genesis{}, fmt.Errorf("%w: genesis: %d bytes, at most %d", ErrTooLong, len(b), genesisBytesMax)
 	}
 	r := cbor.NewReader("genesis", b)
-	r.Array(6)
+	fields, peek := 6, r
+	weighted := peek.List(fields+1, 1) > fields
+	if weighted {
+		fields++
+	}
+	r.Array(fields)
 	network, start, slot := r.Text(genesisTextMax), r.Uint(lastSecond*1000), r.Uint(uint64(slotMax.Milliseconds()))
 	g := Genesis{Network: network, Start: time.UnixMilli(int64(start)).UTC(), SlotLength: time.Duration(slot) * time.Millisecond}
 	for range r.List(genesisKeysMax, keyBytes) {
@@ -110,6 +141,12 @@ func DecodeGenesis(b []byte) (Genesis, error) {
 	}
 	g.Nonce = append([]byte{}, r.Bytes(genesisTextMax)...)
 	g.Ledger = append(g.Ledger, r.Bytes(LedgerBytesMax)...)
+	if weighted {
+		r.Array(len(g.Keys))
+		for range g.Keys {
+			g.Weights = append(g.Weights, r.Uint(math.MaxUint64))
+		}
+	}
 	if err := r.End(); err != nil {
 		return Genesis{}, err
 	}

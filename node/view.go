@@ -33,7 +33,7 @@ func newChainView(cfg *settings) (*chainView, error) {
 	}
 	exec := execution.New(cfg.Ledger, extensions, genesis)
 	if first, _ := exec.EpochAt(cfg.Initial, 0); cfg.votesFinalize() && !first.SameSet(genesis) {
-		return nil, fmt.Errorf("node: Config.Initial: %w: slot 0 must have the genesis keys, each with weight 1", ledger.ErrValidators)
+		return nil, fmt.Errorf("node: Config.Initial: %w: slot 0 must have the genesis keys, each with weight 1 or as in Genesis.Weights", ledger.ErrValidators)
 	}
 	return &chainView{cfg: cfg, exec: exec, validators: stm.NewVar(genesis).Label("node.validators")}, nil
 }

@@ -48,11 +48,14 @@ type Staked[S any] interface {
 	EpochAt(s S, slot chain.Slot) (e Epoch, settled bool)
 }
 
-// GenesisEpoch returns epoch 0 of a valid genesis: its keys, in order, each with weight 1.
+// GenesisEpoch returns epoch 0 of a valid genesis: its keys, in order, with their weights.
 func GenesisEpoch(g chain.Genesis) Epoch {
 	e := Epoch{Validators: make([]Validator, len(g.Keys))}
 	for i, key := range g.Keys {
 		e.Validators[i].Weight = 1
+		if i < len(g.Weights) {
+			e.Validators[i].Weight = g.Weights[i]
+		}
 		copy(e.Validators[i].Key[:], key)
 	}
 	return e
