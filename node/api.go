@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -63,6 +64,9 @@ func (n *Node[S, X]) Pool() *mempool.Pool[S, X] { return (*mempool.Pool[S, X])(n
 
 // Tip is the end of the selected chain.
 func (n *Node[S, X]) Tip(tx *stm.Tx) chain.Tip { return n.parts.Tip(tx) }
+
+// Health returns the monitor that holds what is wrong with the node.
+func (n *Node[S, X]) Health() *health.Monitor { return n.parts.Health() }
 
 // Bodies brings the blocks: ask it whom it asks for which, and why not others. It belongs to the node, which runs it.
 func (n *Node[S, X]) Bodies() *blockfetch.Client { return n.parts.Bodies() }

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/governor"
@@ -107,6 +108,10 @@ type Config[S, X any] struct {
 
 	RetryMin, RetryMax time.Duration // pauses between attempts to reach a peer; default 200 ms to 10 s
 
+	// Health receives the node's conditions. The default is a new monitor. Supply one to observe
+	// [Join] and [Start] while they run.
+	Health *health.Monitor
+
 	Trace Tracers
 }
 
@@ -126,6 +131,9 @@ type Tracers struct {
 func (c *settings) complete() error {
 	if err := c.Genesis.Validate(); err != nil {
 		return fmt.Errorf("node: Config.Genesis: %w", err)
+	}
+	if c.Health == nil {
+		c.Health = health.NewMonitor()
 	}
 	if c.BodyBytesMax == 0 {
 		c.BodyBytesMax = bodyBytesDefault

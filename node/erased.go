@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/erase"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
@@ -34,6 +35,7 @@ type erasedNode interface {
 	Chain() *chainsel.Chain[any]
 	Pool() *mempool.Pool[any, any]
 	Tip(tx *stm.Tx) chain.Tip
+	Health() *health.Monitor
 	Bodies() *blockfetch.Client
 	Peers(tx *stm.Tx) []p2p.PeerID
 	Known(tx *stm.Tx) []governor.Peer
@@ -85,6 +87,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
+		Health: c.Health,
 	}}
 	if c.Ledger != nil {
 		l := &erasedLedger[S, X]{c.Ledger}

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -20,6 +21,8 @@ import (
 )
 
 func (n *assembly) Bodies() *blockfetch.Client { return n.forkSync.bodies }
+
+func (n *assembly) Health() *health.Monitor { return n.cfg.Health }
 
 func (n *assembly) Violations(tx *stm.Tx) []*p2p.Violation { return n.cfg.Peers.Violations(tx) }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/stm"
 )
@@ -18,7 +19,7 @@ func TreeOf(c Chain) *Tree {
 	if t, ok := c.(*Tree); ok {
 		return t
 	}
-	return &Tree{Chain: c, impl: plainTree{c}}
+	return &Tree{health: health.NewMonitor(), Chain: c, impl: plainTree{c}}
 }
 
 type plainTree struct{ Chain }

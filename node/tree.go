@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
@@ -22,8 +23,9 @@ import (
 // Block then end at the finalized block.
 type Tree struct {
 	Chain
-	impl  treeImpl
-	trace Tracers
+	impl   treeImpl
+	trace  Tracers
+	health *health.Monitor
 }
 
 // treeImpl is a nodeTree or a plainTree.
@@ -92,6 +94,9 @@ func (t *Tree) ClockOffset(tx *stm.Tx) time.Duration { return t.impl.ClockOffset
 
 // Warn emits an event, at most once a minute for each kind.
 func (t *Tree) Warn(ctx context.Context, e PeerEvent) { t.impl.warn(ctx, "engine "+e.Kind.String(), e) }
+
+// Health is [Node.Health]. An engine reports there why it does not vote.
+func (t *Tree) Health() *health.Monitor { return t.health }
 
 // Events returns the node's Tracers.Consensus.
 func (t *Tree) Events() trace.Tracer[host.Event] { return t.trace.Consensus }

@@ -1,0 +1,42 @@
+package health
+
+// Kind names a condition in logs, JSON and metric labels.
+type Kind string
+
+// The kinds that a node reports.
+const (
+	Halted       Kind = "halted"        // execution has stopped at a height, on purpose
+	Forked       Kind = "forked"        // peers have other final blocks
+	Syncing      Kind = "syncing"       // the node fetches a state, or replays its store
+	Pruned       Kind = "pruned"        // peers no longer store the blocks that the node needs
+	WrongGenesis Kind = "wrong_genesis" // peers have another genesis or consensus protocol
+	WrongVersion Kind = "wrong_version" // peers need another release
+	WrongClock   Kind = "wrong_clock"   // peers contradict the node's clock
+	DiskFull     Kind = "disk_full"     // the store's disk is nearly full
+	Behind       Kind = "behind"        // the node lacks recent blocks
+	NoQuorum     Kind = "no_quorum"     // the chain does not grow, or nothing becomes final
+	NoPeers      Kind = "no_peers"      // the node needs peers and has none
+	NotVoting    Kind = "not_voting"    // a validator takes no part in consensus
+)
+
+// Kinds returns the kinds that a node reports, with causes before their symptoms.
+func Kinds() []Kind {
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Behind, NoQuorum, NoPeers, NotVoting}
+}
+
+// Condition is one thing that is wrong with a node.
+type Condition struct {
+	Kind   Kind   `json:"kind"`
+	Cause  string `json:"cause"`  // what the node has observed, with values
+	Remedy string `json:"remedy"` // what the operator should do
+	// Warning says that the node still does its job, and stays ready.
+	Warning bool `json:"warning,omitempty"`
+}
+
+// Error returns the kind, the cause and the remedy as one line.
+func (c Condition) Error() string {
+	if c.Remedy == "" {
+		return string(c.Kind) + ": " + c.Cause
+	}
+	return string(c.Kind) + ": " + c.Cause + "; " + c.Remedy
+}
