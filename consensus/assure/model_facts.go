@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -45,7 +46,7 @@ type request struct {
 const heightsMax = 16
 
 func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spec[anyState], m host.Model[anyState]) error {
-	e, err := Epoch(f, m.Members, 0)
+	e, err := modelEpoch(f, m)
 	switch {
 	case err != nil:
 		return err
@@ -82,6 +83,24 @@ func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spe
 		return slices.ContainsFunc(ms, func(m *modelMember) bool { return m.Decided(tx) > 0 })
 	}
 	return err
+}
+
+// modelEpoch returns the first epoch with the model's weights, as member 0 sees it.
+func modelEpoch(p host.Protocol, m host.Model[anyState]) (host.Epoch, error) {
+	e, err := Epoch(p, m.Members, 0)
+	if err != nil || m.Weights == nil {
+		return e, err
+	}
+	var weighted []consensus.Member
+	for i, weight := range m.Weights {
+		weighted = append(weighted, consensus.Member{ID: ID(i), Weight: weight})
+	}
+	if e.Members, err = consensus.NewSet(weighted...); err != nil {
+		return e, err
+	}
+	_, traits := p.Describe()
+	e.Rotation = e.Members.Rotation()
+	return e.WithTraits(traits), nil
 }
 
 func factMoves(slow, ticks bool) (moves []rule.Rule[[]*factHost]) {

@@ -40,6 +40,9 @@ func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Mo
 	if f.Table == nil {
 		return errors.New("the protocol has no Table")
 	}
+	if m.Weights != nil {
+		return errors.New("it has Weights, but a log counts its voters")
+	}
 	b := logBounds{terms: m.Rounds, entries: m.Heights, joint: f.Changes == host.JointChanges, requests: [...]int{m.Commands, m.Reads, m.Changes, m.Transfers, m.Compactions}}
 	for p := range rule.Peer(m.Members) {
 		b.peers = append(b.peers, p)

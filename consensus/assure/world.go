@@ -141,6 +141,8 @@ func validate(m host.Model[anyState]) error {
 		return fmt.Errorf("it has %d Members, want 1 to %d", m.Members, modelMembersMax)
 	case len(m.Faulty) >= m.Members || len(m.Faulty) > 0 && slices.Max(m.Faulty) >= rule.Peer(m.Members):
 		return fmt.Errorf("its Faulty are %v, want fewer than all of %d members", m.Faulty, m.Members)
+	case m.Weights != nil && len(m.Weights) != m.Members:
+		return fmt.Errorf("it has %d Weights for %d Members", len(m.Weights), m.Members)
 	case m.Joiners < 0 || m.Joiners >= m.Members:
 		return fmt.Errorf("it has %d Joiners, want 0 to %d", m.Joiners, m.Members-1)
 	case min(m.Crashes, m.Steps, m.States) < 0:

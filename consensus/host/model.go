@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -37,7 +38,8 @@ type Spec[P any] struct {
 
 	// Listed gives a reason for each gap that would otherwise fail the check. The key is RULE for a
 	// rule that never fires, RULE/CONJUNCT for a conjunct whose deletion breaks nothing, and
-	// "forget CELL" for a durable cell whose loss breaks nothing.
+	// "forget CELL" for a durable cell whose loss breaks nothing. "progress", or "progress in MODEL",
+	// says why correct members may fail to decide on a timely network.
 	Listed map[string]string
 }
 
@@ -53,11 +55,15 @@ type FailureRate struct {
 // reordered, and a running timer may expire at any moment.
 type Model[P any] struct {
 	Name    string
-	Members int         // of weight 1 each
+	Members int         // of weight 1 each, unless Weights is set
 	Faulty  []rule.Peer // Byzantine; in a log they are down
 	Rounds  uint64      // the last round, term or slot that a member may report; 0: no bound
 	Heights uint64      // the last height that a member may decide; 0: no bound
 	Crashes int         // in all
+
+	// Weights has the weight of each member of a Family. Walks by rounds also try other weights. They
+	// check Spec.Invariant with those only if some model has Weights, since it may count members.
+	Weights []consensus.Weight
 
 	Protocol Protocol // if set, it replaces Spec.Protocol: the same rules with smaller parameters
 
@@ -91,7 +97,7 @@ type Model[P any] struct {
 
 // CheckOptions select the extent of a verification.
 type CheckOptions struct {
-	Seeds int    // of each simulated network; 0 skips them
+	Seeds int    // of each simulated network, which 0 skips, and of the walks of each model
 	Long  bool   // include the long models, and allow ten times the states and steps
 	Drop  string // RULE/CONJUNCT: only delete this conjunct, and return what breaks
 

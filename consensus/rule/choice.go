@@ -15,6 +15,7 @@ type choices struct {
 	guessed bool
 
 	random  func() float64 // extends the path at random; nil: with first options
+	steered *steered       // if set, its scheduler decides what has arrived and expired
 	arrival float64        // the probability that a fact has arrived
 	expiry  float64        // the probability that a running timer has expired
 	horizon float64        // timers that are set for longer expire rarely

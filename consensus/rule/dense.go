@@ -28,6 +28,7 @@ type dense struct {
 // row is one slot. It lists the facts met in any state; the vector says which exist in this one.
 type row struct {
 	slot    slotID
+	id      int        // unique among all pools
 	at      int        // in dense.cells
 	facts   [][]*entry // by author
 	values  []*entry   // the distinct values: their marks hold the order of arrival
@@ -37,6 +38,7 @@ type row struct {
 // entry is one fact.
 type entry struct {
 	receipt
+	row    *row
 	author Peer
 	value  valueID
 	number int    // what the author's cell holds once it has said this
@@ -81,7 +83,10 @@ func (d *dense) row(slot slotID) *row {
 		if at == len(d.cells) {
 			panic(tooSmall{d.name, len(d.rows)})
 		}
-		r = &row{slot: slot, at: at, facts: make([][]*entry, d.authors), unnamed: make([]entry, d.authors)}
+		r = &row{slot: slot, id: int(d.off) + at, at: at, facts: make([][]*entry, d.authors), unnamed: make([]entry, d.authors)}
+		for a := range r.unnamed {
+			r.unnamed[a] = entry{row: r, author: Peer(a)}
+		}
 		d.rows = append(d.rows, r)
 		d.bySlot[slot] = r
 	}
@@ -101,7 +106,7 @@ func (d *dense) entry(r *row, author Peer, v valueID) *entry {
 	if i < 0 {
 		i, r.values = len(r.values), append(r.values, &entry{value: v})
 	}
-	e := &entry{author: author, value: v, number: len(r.facts[author]) + 1, forged: d.unlisted[author], first: r.values[i]}
+	e := &entry{row: r, author: author, value: v, number: len(r.facts[author]) + 1, forged: d.unlisted[author], first: r.values[i]}
 	r.facts[author] = append(r.facts[author], e)
 	return e
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 
+	"github.com/synodkit/synod/consensus/internal/steer"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -145,3 +146,8 @@ func (m *Machine[P]) Begin() { m.untyped.Begin() }
 // InTurn reports whether, under World.Turns, a process is between two messages of one turn or before
 // its first turn. Nobody can observe such a state, so invariants and goals do not apply to it.
 func (m *Machine[P]) InTurn() bool { return m.untyped.InTurn() }
+
+// Steer lets a scheduler choose the steps from the current state on. It is for package consensus/assure.
+func (m *Machine[P]) Steer(s steer.Scheduler) steer.Machine {
+	return m.untyped.steer(s, func(i int) { m.ps[i] = unbox[P](m.untyped.ps[i]) })
+}

@@ -59,6 +59,7 @@ type process struct {
 	space  *Space
 	rules  []clause
 	local  []byte                  // its cells in the vector
+	offset uintptr                 // of local
 	checks map[string]*localChecks // by the content of local
 	check  *localChecks            // of the current state
 }
@@ -92,7 +93,8 @@ func build(w *World[any]) (built *machine) {
 	m.variants.labels = map[string]uint32{}
 	m.fired, m.viewBudget = make([]int, len(w.Table.Rules)), viewsAtFirst
 	for _, self := range w.Peers {
-		m.addProcess(self)
+		p := m.newProcess(self)
+		m.procs, m.ps = append(m.procs, p), append(m.ps, p.p)
 	}
 	if w.Forget != "" && !slices.Contains(m.Durable(), w.Forget) {
 		panic(fmt.Sprintf("rule: World.Forget is %q; the durable cells are %q", w.Forget, m.Durable()))
@@ -126,14 +128,14 @@ func build(w *World[any]) (built *machine) {
 	return m
 }
 
-func (m *machine) addProcess(self Peer) {
+func (m *machine) newProcess(self Peer) process {
 	s, from := &Space{self: self, vec: m.vec}, m.vec.used
-	p := process{p: m.world.Table.New(s), space: s, checks: map[string]*localChecks{}}
+	p := process{p: m.world.Table.New(s), space: s, offset: from, checks: map[string]*localChecks{}}
 	s.sealed, p.local = true, m.vec.bytes(from, m.vec.used-from)
 	for _, r := range m.world.Table.Rules {
 		p.rules = append(p.rules, r.make(p.p))
 	}
-	m.procs, m.ps = append(m.procs, p), append(m.ps, p.p)
+	return p
 }
 
 // connectPools places the pools and the views. A turn fires every rule that holds, so it depends on

@@ -209,6 +209,9 @@ func (m *machine) post(msg Message, set []uint64, injected bool) {
 		return
 	}
 	m.vec.trial.output(id, 0)
+	if s := m.vec.now.steered; s != nil {
+		s.post(id)
+	}
 	if !m.consumed(msg) {
 		m.net.put(set, id, false)
 		return

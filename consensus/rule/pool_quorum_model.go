@@ -65,7 +65,7 @@ func (p *modelPool) quorumArrived(r *row, es []*entry, weight uint64) bool {
 		return true
 	case have+open < weight, value.absent == now.instant && weight >= value.missed && have == value.had:
 		return false
-	case !now.flip(true, now.arrival):
+	case !now.flip(true, p.quorumOdds(undecided, weight-have)):
 		if now.records() {
 			value.absent, value.missed, value.had = now.instant, weight, have
 		}
@@ -73,10 +73,24 @@ func (p *modelPool) quorumArrived(r *row, es []*entry, weight uint64) bool {
 	}
 	for _, e := range undecided {
 		w := p.weight(e.author, r.slot)
-		if open -= w; have < weight && (have+open < weight || now.flip(true, 0.7)) {
+		if open -= w; have < weight && (have+open < weight || now.flip(true, now.odds(e, 0.7))) {
 			have += w
 			p.sp.setRank(&e.receipt, markReceived)
 		}
 	}
 	return true
+}
+
+// quorumOdds returns the probability that facts of the missing weight have arrived among es.
+func (p *modelPool) quorumOdds(es []*entry, missing uint64) float64 {
+	now, sum := &p.sp.vec.now, uint64(0)
+	if now.steered == nil {
+		return now.arrival
+	}
+	for _, e := range es {
+		if now.steered.arrived(e) {
+			sum += p.weight(e.author, e.row.slot)
+		}
+	}
+	return certain(sum >= missing)
 }

@@ -30,6 +30,7 @@ func (t *Timer) Arm(tx *Tx, d time.Duration) {
 	t.set(tx, max(tx.now+min(int64(max(d, 0)), math.MaxInt64-tx.now), 1))
 	if t.model != nil && d > 0 {
 		t.model.duration = float64(d)
+		t.model.arming++
 		t.setPhase(running)
 	} else if t.model != nil {
 		t.setPhase(expired)

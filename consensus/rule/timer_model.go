@@ -16,6 +16,7 @@ type timerModel struct {
 	phase    *phases // in the vector; nil under World.UntrackedTimers
 	possible phases  // given the answers of this step
 	step     uint64
+	arming   uint64  // counts the calls of Arm in any state
 	duration float64 // of the last Arm in any state: it only biases walks
 }
 
@@ -59,7 +60,9 @@ func (t *Timer) in(tx *Tx, asked phases) bool {
 		return possible&asked != 0
 	}
 	p := 0.5
-	if tx.resting {
+	if vec.now.steered != nil {
+		p = 0
+	} else if tx.resting {
 		if p = vec.now.expiry; t.model.duration > vec.now.horizon {
 			p *= rareWeight
 		}

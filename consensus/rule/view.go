@@ -60,14 +60,14 @@ func (s *Space) setRank(r *receipt, rank byte) {
 }
 
 // arrived reports whether a fact that exists has been received, and chooses if that is still open.
-func (s *Space) arrived(r *receipt) bool {
-	now := &s.vec.now
+func (s *Space) arrived(e *entry) bool {
+	now, r := &s.vec.now, &e.receipt
 	switch {
 	case s.rank(r) != 0:
 		return true
 	case r.absent == now.instant:
 		return false
-	case now.flip(true, now.arrival):
+	case now.flip(true, now.odds(e, now.arrival)):
 		s.setRank(r, markReceived)
 		return true
 	case now.records():
@@ -113,7 +113,7 @@ func (p *modelPool) exists(tx *Tx, r *row, e *entry) bool {
 
 // receives reports whether tx sees e, which exists.
 func (p *modelPool) receives(tx *Tx, e *entry) bool {
-	return !p.sp.partial(tx) || e.author == p.sp.self || p.sp.arrived(&e.receipt)
+	return !p.sp.partial(tx) || e.author == p.sp.self || p.sp.arrived(e)
 }
 
 // receivesAny reports whether tx sees one of es, which exist. No more arrive than the answer needs.
@@ -183,7 +183,7 @@ func (p *modelPool) modelSpoke(tx *Tx, r *row, author Peer) bool {
 	if p.dense.unlisted[author] {
 		return !p.sp.partial(tx) ||
 			slices.ContainsFunc(r.facts[author], func(e *entry) bool { return p.sp.rank(&e.receipt) != 0 }) ||
-			p.sp.arrived(&r.unnamed[author].receipt)
+			p.sp.arrived(&r.unnamed[author])
 	}
 	es := make([]*entry, 0, 4)
 	for _, e := range r.facts[author] {

@@ -28,7 +28,7 @@ func WrapModel[Q, P any](m host.Model[P], wrap func(P) Q, part func(Q) P) host.M
 		Protocol: wrapProtocol(m.Protocol, wrap, part), Goal: wrapProperty(m.Goal, part), Bound: wrapProperty(m.Bound, part),
 		Moves: rule.Embed(m.Moves, func(qs []Q) []P { return parts(qs, part) }),
 
-		Name: m.Name, Members: m.Members, Faulty: m.Faulty, Rounds: m.Rounds, Heights: m.Heights, Crashes: m.Crashes,
+		Name: m.Name, Members: m.Members, Weights: m.Weights, Faulty: m.Faulty, Rounds: m.Rounds, Heights: m.Heights, Crashes: m.Crashes,
 		Steps: m.Steps, States: m.States, Long: m.Long, Omit: m.Omit, Joiners: m.Joiners,
 		Turns: m.Turns, Once: m.Once, Unsynced: m.Unsynced, UntrackedTimers: m.UntrackedTimers, SlowHost: m.SlowHost,
 		Commands: m.Commands, Reads: m.Reads, Changes: m.Changes, Transfers: m.Transfers, Compactions: m.Compactions,
