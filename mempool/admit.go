@@ -14,7 +14,7 @@ func (p *pool[S, X]) Submit(ctx context.Context, raw []byte) (chain.Hash, error)
 	a := admission[S, X]{p: p, id: chain.HashOf(raw), size: len(raw), own: true}
 	l, err := a.run(ctx, raw)
 	if err != nil || l == nil {
-		return a.id, err
+		return a.id, p.unlessIncluded(ctx, a.id, err)
 	}
 	return a.id, p.awaitDurable(ctx, l)
 }

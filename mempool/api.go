@@ -60,7 +60,15 @@ func (p *Pool[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Has
 func (p *Pool[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) { return p.pool.Bytes(tx, id) }
 
 // Status is where a transaction stands. What was included or refused is forgotten after HistoryMax others, unless it is in the journal.
+// With Config.Index, it looks up an unknown or refused transaction there, which may read the disk.
 func (p *Pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status { return p.pool.Status(tx, id) }
+
+// Journaled reports whether a transaction is in the journal. A [Refused] one may then become pending
+// again without a client's help, at a new tip or after a restart.
+func (p *Pool[S, X]) Journaled(tx *stm.Tx, id chain.Hash) bool { return p.pool.Journaled(tx, id) }
+
+// Limits returns Config.Limits with the defaults filled in.
+func (p *Pool[S, X]) Limits() Limits { return p.pool.Limits() }
 
 // Stats are the pool's sizes and counts.
 func (p *Pool[S, X]) Stats(tx *stm.Tx) Stats { return p.pool.Stats(tx) }
@@ -68,7 +76,8 @@ func (p *Pool[S, X]) Stats(tx *stm.Tx) Stats { return p.pool.Stats(tx) }
 // Reject has pending transactions removed, with those that depend on them; it ignores other IDs. It
 // does not wait for the removal, after which their stage is [Refused], or [Queued] for the later
 // nonces of a [Sequencer]. A local one is not tried again at new tips, but stays in the journal for
-// K blocks, so that a restart with a repaired ledger brings it back.
+// K blocks, so that a restart with a repaired ledger brings it back. If its reason wraps ErrFull, it
+// leaves the journal at once.
 //
 // It fails with ErrClosed, with the error of ctx, or if a reason is nil.
 func (p *Pool[S, X]) Reject(ctx context.Context, rejections ...Rejection) error {

@@ -60,6 +60,8 @@ func (p *pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 	for i, entry := range entries {
 		if entry != nil && receipts[i].Err == nil {
 			receipts[i].Err = p.awaitDurable(ctx, entry)
+		} else {
+			receipts[i].Err = p.unlessIncluded(ctx, receipts[i].ID, receipts[i].Err)
 		}
 	}
 	return receipts

@@ -45,7 +45,11 @@ type Limits struct {
 	// The queue for nonce gaps of a [Sequencer], beside the pending transactions. Peers share half of it.
 	QueueMax      int // transactions; default 1024
 	QueueBytesMax int // their bytes; default 4 MiB
-	QueueAgeMax   int // blocks after which a remote one expires; default 256. Local ones have AgeMax
+	QueueAgeMax   int // blocks after which a remote one expires; default 256
+
+	// LocalQueueAgeMax is the same for a local one, which then leaves the journal. The default is
+	// AgeMax, which lets clients fill the queue for ever, so set it on a node that serves strangers.
+	LocalQueueAgeMax int
 }
 
 // The defaults of Limits.
@@ -85,6 +89,13 @@ type Config[S, X any] struct {
 	// Final says that a selected block is never rolled back or lost, as with BFT protocols and Raft. Its
 	// transactions then leave the journal and memory at once, not after K blocks.
 	Final bool
+
+	// Index, if set, lets Status and Submit recognize included transactions beyond Limits.HistoryMax.
+	Index Index
+
+	// DropMalformed makes Open refuse and delete the journal entries that Ledger.Parse rejects, as a
+	// new release of a ledger may. Otherwise Open fails with a *CorruptError.
+	DropMalformed bool
 }
 
 // complete fills in defaults and checks.
@@ -138,6 +149,7 @@ func (l *Limits) complete() error {
 		complete("QueueMax", &l.QueueMax, queueDefault, limitMax),
 		complete("QueueBytesMax", &l.QueueBytesMax, queueBytesDefault, limitMax),
 		complete("QueueAgeMax", &l.QueueAgeMax, queueAgeDefault, limitMax),
+		complete("LocalQueueAgeMax", &l.LocalQueueAgeMax, l.AgeMax, limitMax),
 	)
 }
 

@@ -62,7 +62,7 @@
 // # Errors
 //
 // [MalformedError] is for bytes that this version of the ledger cannot parse; [RefusedError] depends on the state and blames nobody; [ErrFull] and [ErrKnown] say that nothing
-// has changed. [CorruptError] names an entry of the journal that Open cannot use, and leaves it as it is.
+// has changed. [CorruptError] names an entry of the journal that Open cannot use, and leaves it as it is; see Config.DropMalformed.
 // An error of Check that wraps ledger.ErrLocal refuses nothing. The check is repeated if the selection has moved on;
 // otherwise the pool stops and ends its scope.
 //
@@ -78,8 +78,8 @@
 //   - CostMax: as the limits in count and bytes;
 //   - AgeMax: refused with [ErrExpired], a local one too, whose journal entry ends K blocks later;
 //   - QueueMax, QueueBytesMax: ErrFull to a local client, and the ledger's refusal to a peer. Nothing is evicted;
-//   - QueueAgeMax: a queued remote transaction is refused with [ErrExpired];
-//   - HistoryMax: what was included or refused longest ago is forgotten, [Unknown] then, and fetched again if it is offered. At the end of a move
+//   - QueueAgeMax, LocalQueueAgeMax: a queued transaction is refused with [ErrExpired];
+//   - HistoryMax: what was included or refused longest ago is forgotten, [Unknown] then unless an [Index] has it, and fetched again if it is offered. At the end of a move
 //     there may be as many more for a moment.
 //
 // In memory, beside the bytes of the transactions and what Parse makes of them: 512 bytes for one that is pending or in the journal, 256 for one in the history.

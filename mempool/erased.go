@@ -23,6 +23,8 @@ type erasedPool interface {
 	Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool)
 	Status(tx *stm.Tx, id chain.Hash) Status
 	Stats(tx *stm.Tx) Stats
+	Journaled(tx *stm.Tx, id chain.Hash) bool
+	Limits() Limits
 	Reject(ctx context.Context, rejections ...Rejection) error
 	erasedLane(name string) erasedLane
 	erasedSnapshot(tx *stm.Tx) (tip chain.Tip, state any, size share, entries erasedEntries)
@@ -100,7 +102,10 @@ func openErased(ctx context.Context, s *registry.Scope, cfg Config[any, any]) (e
 
 // eraseConfig copies every field of c. A field that is nil stays nil.
 func eraseConfig[S, X any](c Config[S, X]) Config[any, any] {
-	e := Config[any, any]{Block: c.Block, Store: c.Store, K: c.K, Limits: c.Limits, Tracer: c.Tracer, Final: c.Final}
+	e := Config[any, any]{
+		Block: c.Block, Store: c.Store, K: c.K, Limits: c.Limits, Tracer: c.Tracer, Final: c.Final,
+		Index: c.Index, DropMalformed: c.DropMalformed,
+	}
 	if c.Ledger != nil {
 		e.Ledger = eraseLedger(c.Ledger)
 	}

@@ -21,7 +21,9 @@ func openIdle[S, X any](ctx context.Context, cfg Config[S, X]) (*Pool[S, X], *sy
 }
 
 func TestErasingKeepsEveryConfigField(t *testing.T) {
-	require.Empty(t, erasetest.LostFields(newWorld(3).config(store.NewMemory()), eraseConfig))
+	cfg := newWorld(3).config(store.NewMemory())
+	cfg.Index = struct{ Index }{}
+	require.Empty(t, erasetest.LostFields(cfg, eraseConfig))
 	require.Zero(t, eraseConfig(Config[int, int]{}))
 }
 

@@ -1,8 +1,10 @@
 package mempool
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
@@ -109,7 +111,7 @@ const portion = 128
 
 // release ends the journal entries of what is final or K blocks deep on the chain, or aside since K blocks.
 func (t *syncer[S, X]) release(ctx context.Context, included []fate[X]) error {
-	old := append(t.kept.takeDeep(t.known.Tip(), t.p.cfg.K), t.takeFinal(included)...)
+	old := slices.Concat(t.kept.takeDeep(t.known.Tip(), t.p.cfg.K), t.takeFinal(included), t.takeEvicted())
 	for len(old) > 0 {
 		n := min(len(old), portion)
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
@@ -137,6 +139,10 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 	for n > 0 {
 		old := t.history.pop(min(n, portion))
 		n -= len(old)
+		newest := slices.MaxFunc(old, func(a, b past) int { return cmp.Compare(a.at.BlockNo, b.at.BlockNo) })
+		if err := t.p.awaitIndex(ctx, newest.at.BlockNo); err != nil {
+			return err
+		}
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			for i, p := range old {
 				if i%preloadMax == 0 {

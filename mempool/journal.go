@@ -163,22 +163,25 @@ func (j *journal[X]) commit(ctx context.Context, changes []change[X]) error {
 
 var errKey = errors.New("not a number of eight bytes")
 
-// load reads the journal, in order. Nothing else uses it meanwhile.
-func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error)) ([]*local[X], error) {
-	var out []*local[X]
+// load reads the journal, in order. Nothing else uses it meanwhile. If lenient, it returns the
+// entries that do not parse instead of failing.
+func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error), lenient bool) (out []*local[X], malformed []loaded[X], _ error) {
 	var twice []*local[X]
 	var u usage
 	seen := map[chain.Hash]bool{}
-	decoded := pipeline.Map(j.entries, pipeline.PoolConfig{}, func(_ context.Context, e store.Entry) (*local[X], error) {
+	decoded := pipeline.Map(j.entries, pipeline.PoolConfig{}, func(_ context.Context, e store.Entry) (loaded[X], error) {
 		l, err := j.decode(e, parse) // checks a signature, so on all cores
-		if err != nil {
-			return nil, &CorruptError{e.Key, err}
+		if err != nil && (!lenient || l == nil || isLocal(err)) {
+			return loaded[X]{}, &CorruptError{e.Key, err}
 		}
-		return l, nil
+		return loaded[X]{l, err}, nil
 	})
-	err := decoded(ctx, func(l *local[X]) error {
+	err := decoded(ctx, func(e loaded[X]) error {
+		l := e.local
 		u = usage{u.count + 1, u.bytes + len(l.item.raw), l.number + 1}
-		if seen[l.item.id] {
+		if e.err != nil {
+			malformed = append(malformed, e)
+		} else if seen[l.item.id] {
 			twice = append(twice, l)
 		} else {
 			seen[l.item.id], out = true, append(out, l)
@@ -186,9 +189,9 @@ func (j *journal[X]) load(ctx context.Context, parse func([]byte) (X, error)) ([
 		return nil
 	})
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	return out, stm.Do(ctx, func(tx *stm.Tx) error {
+	return out, malformed, stm.Do(ctx, func(tx *stm.Tx) error {
 		j.usage.Set(tx, u)
 		for _, l := range twice {
 			j.leave(tx, l)
@@ -210,18 +213,15 @@ func (j *journal[X]) entries(_ context.Context, emit func(store.Entry) error) er
 	return nil
 }
 
-// decode is one entry.
+// decode is one entry, also with an error of parse.
 func (j *journal[X]) decode(e store.Entry, parse func([]byte) (X, error)) (*local[X], error) {
 	number := e.Key[len(prefix):]
 	if len(number) != 8 {
 		return nil, errKey
 	}
 	x, err := parse(e.Value)
-	if err != nil {
-		return nil, err
-	}
 	it := &item[X]{id: chain.HashOf(e.Value), raw: e.Value, x: x}
-	return &local[X]{item: it, number: binary.BigEndian.Uint64(number), durable: gate.NewLatch(0)}, nil
+	return &local[X]{item: it, number: binary.BigEndian.Uint64(number), durable: gate.NewLatch(0)}, err
 }
 
 // end is the first key after all with a prefix; nil if there is none.

@@ -56,7 +56,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	p.gaps = stm.NewVar(newGaps[X]()).Label("mempool.gaps")
 	p.unblocked = queue.Unbounded[sequence](&p.unblocks).Label("mempool.unblocked")
 	p.progress = stm.NewVar(promotions{}).Label("mempool.promotions")
-	locals, err := p.journal.load(ctx, cfg.Ledger.Parse)
+	locals, malformed, err := p.journal.load(ctx, cfg.Ledger.Parse, cfg.DropMalformed)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -64,7 +64,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 	if err := t.resume(ctx, locals); err != nil {
 		return nil, nil, err
 	}
-	return p, t, nil
+	return p, t, t.dropMalformed(ctx, malformed)
 }
 
 func (p *pool[S, X]) start(ctx context.Context, s *registry.Scope, t *syncer[S, X]) error {
@@ -136,10 +136,12 @@ func (p *pool[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) {
 func (p *pool[S, X]) Status(tx *stm.Tx, id chain.Hash) Status {
 	r := p.index.find(tx, id)
 	if r == nil {
-		return Status{}
+		return p.withIndex(tx, id, Status{})
 	}
-	return Status{Stage: r.stage, At: r.at(), Err: r.err()}
+	return p.withIndex(tx, id, Status{Stage: r.stage, At: r.at(), Err: r.err()})
 }
+
+func (p *pool[S, X]) Limits() Limits { return p.cfg.Limits }
 
 func (p *pool[S, X]) Stats(tx *stm.Tx) Stats {
 	st, c, u := p.totals.Get(tx), p.content.Get(tx), p.journal.usage.Get(tx)

@@ -41,16 +41,16 @@ func (t *syncer[S, X]) reviewQueue(ctx context.Context) error {
 	return t.promote(ctx, slices.DeleteFunc(g.sorted(), func(at sequence) bool {
 		it, _ := g.items.Get(at)
 		_, err := t.p.cfg.Ledger.Check(c.state, it.x)
-		return errors.Is(err, ErrEarly) && !t.queuedTooLong(c.tip, it, false)
+		return errors.Is(err, ErrEarly) && !t.queuedTooLong(c.tip, it, false) && !t.queuedTooLong(c.tip, it, true)
 	}))
 }
 
 func (t *syncer[S, X]) queuedTooLong(tip chain.Tip, it *item[X], isOwn bool) bool {
-	limit := t.p.cfg.Limits.AgeMax
-	if !isOwn {
-		limit = min(limit, t.p.cfg.Limits.QueueAgeMax)
+	limit := t.p.cfg.Limits.QueueAgeMax
+	if isOwn {
+		limit = t.p.cfg.Limits.LocalQueueAgeMax
 	}
-	return tip.BlockNo >= it.born+chain.BlockNo(limit)
+	return tip.BlockNo >= it.born+chain.BlockNo(min(limit, t.p.cfg.Limits.AgeMax))
 }
 
 // promote checks the queued transactions with these nonces again, and the successors of those that
@@ -99,8 +99,15 @@ func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
 		p.extend(tx, c, &pending, state)
 		return t.put(tx, record[X]{id: it.id, stage: Pending, item: &pending}), nil
 	case err == nil || errors.Is(err, ErrEarly) || isOwn && p.gaps.Get(tx).holdsBefore(at):
-		if !t.queuedTooLong(c.tip, it, isOwn) {
+		lacksOnlyRoom := err == nil && isOwn && c.tip.BlockNo < it.born+chain.BlockNo(p.cfg.Limits.AgeMax)
+		if lacksOnlyRoom || !t.queuedTooLong(c.tip, it, isOwn) {
 			return f, nil
+		}
+		if isOwn && p.cfg.Limits.LocalQueueAgeMax < p.cfg.Limits.AgeMax { // or the next move would queue it again
+			r := *p.index.find(tx, it.id)
+			p.journal.leave(tx, r.local)
+			r.local = nil
+			p.index.put(tx, &r)
 		}
 		err = ErrExpired
 	}

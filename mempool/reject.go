@@ -51,6 +51,17 @@ func (t *syncer[S, X]) excludeRejected(m *move[S, X]) {
 	}
 }
 
+// takeEvicted returns the journal entries that were rejected to make room.
+func (t *syncer[S, X]) takeEvicted() (out []*kept[X]) {
+	for _, r := range t.rejected {
+		if k := t.kept.aside[r.item.id]; k != nil && isFull(r.err) {
+			out = append(out, k)
+			t.kept.remove(r.item.id)
+		}
+	}
+	return out
+}
+
 // forgetRejected ends a move. Only the rejections of journal entries are needed again.
 func (t *syncer[S, X]) forgetRejected() {
 	t.rejected = slices.DeleteFunc(t.rejected, func(r refusal[X]) bool { return t.kept.aside[r.item.id] == nil })

@@ -31,7 +31,7 @@ func (s Stage) String() string {
 type Status struct {
 	Stage Stage
 	At    chain.Tip // Included: the block; Refused: the tip on which it was
-	Err   error     // Refused: why, a *RefusedError; wraps ErrFull if it gave way to others
+	Err   error     // Refused: why, a *RefusedError; wraps ErrFull if it gave way to others. Unknown: a failure of Config.Index
 }
 
 // Stats are the sizes of a pool, and counts since Open. Its tags are for package trace/promsink.

@@ -130,6 +130,9 @@ func (t *syncer[S, X]) follow(ctx context.Context, to target[S]) error {
 		}
 		return err
 	}
+	if err := t.p.awaitIndexFor(ctx, m); err != nil {
+		return err
+	}
 	t.excludeReplaced(ctx, m)
 	t.excludeRejected(m)
 	if m.blind {

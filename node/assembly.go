@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/txindex"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -34,6 +35,7 @@ type assembly struct {
 	// open adds these.
 	discovery     *discovery
 	evidence      *evidence
+	index         *txindex.Index // nil with Config.NoIndex
 	pool          *mempool.Pool[any, any]
 	authenticator *authenticator
 	clock         *networkClock
@@ -116,7 +118,7 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 	if err := n.members.openClaims(ctx); err != nil {
 		return err
 	}
-	if n.pool, err = n.cfg.openPool(ctx, s, n.cfg, n.view.chain); err != nil {
+	if err := n.openPool(ctx, s); err != nil {
 		return err
 	}
 	return n.connect()
@@ -133,6 +135,7 @@ func (n *assembly) connect() (err error) {
 	n.proposer = &proposer{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, pool: n.pool,
 		made: stm.NewVar[[]chain.Hash](nil).Label("node.made"), forged: stm.NewVar(uint64(0)).Label("node.forged"),
+		omitted: omissions{stm.NewVar[map[chain.Hash]bool](nil).Label("node.omitted")},
 	}
 	n.appender = &appender{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, clock: n.clock, proposer: n.proposer, pool: n.pool,

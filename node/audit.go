@@ -65,9 +65,7 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 	if err != nil || len(pending) == 0 {
 		return err
 	}
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder {
-		return pr.builder(tx, max(pr.cfg.Genesis.SlotAt(env.Time(tx)), pr.view.Tip(tx).Point.Slot+1))
-	})
+	b, err := stm.Query(ctx, pr.nextBuilder)
 	if err != nil {
 		return err
 	}
@@ -77,5 +75,5 @@ func (pr *proposer) screenPending(ctx context.Context, entries []mempool.Entry[a
 	if _, rejected := b.Screen(pending); len(rejected) > 0 {
 		return pr.settle(ctx, execution.Draft{Err: cmp.Or(b.Local, rejected[0].Err), Rejected: rejected})
 	}
-	return nil
+	return pr.evictOmitted(ctx, b, pending)
 }

@@ -106,6 +106,10 @@ type Config[S, X any] struct {
 	// and at most txsubmission.TxBytesMax, since a larger one would not travel; default 64 KiB, or as much as those and BytesMax allow.
 	Mempool mempool.Limits
 
+	// NoIndex turns off the stored index of transactions. The node then knows only the newest
+	// Mempool.HistoryMax of them, and after a restart only those of the last K blocks.
+	NoIndex bool
+
 	RetryMin, RetryMax time.Duration // pauses between attempts to reach a peer; default 200 ms to 10 s
 
 	// Health receives the node's conditions. The default is a new monitor. Supply one to observe

@@ -34,12 +34,16 @@ func (t *Tree) Derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain
 }
 
 func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int, _ error) {
-	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder { return pr.builder(tx, 0) })
+	b, err := stm.Query(ctx, pr.nextBuilder)
+	if err != nil {
+		return nil, 0, err
+	}
+	withheld, err := pr.omitted.withheld(ctx, b)
 	if err != nil {
 		return nil, 0, err
 	}
 	describer := pr.cfg.extensions.Describer
-	for _, e := range b.Pool.FitEntries(b.On.Tip, b.On.State, proposableBytesMax) {
+	for _, e := range b.Pool.FitWithout(withheld, b.On.Tip, b.On.State, proposableBytesMax) {
 		p := Proposable{ID: e.ID, Raw: e.Raw}
 		if describer != nil {
 			if parts := describer.Traits(e.X).Parts; len(parts) > 0 {
@@ -59,12 +63,16 @@ func (pr *proposer) derive(ctx context.Context, slot chain.Slot, txs [][]byte) (
 	if slot <= b.On.Tip.Point.Slot {
 		return chain.Block{}, fmt.Errorf("%w: slot %d after %v", ErrNotNext, slot, b.On.Tip)
 	}
-	d := b.BuildFrom(b.Admissible(txs))
+	entries := b.Admissible(txs)
+	d := b.BuildFrom(entries)
 	if err := pr.settle(ctx, d); err != nil {
 		return chain.Block{}, err
 	}
 	if d.Block.Header == nil {
 		return chain.Block{}, fmt.Errorf("node: the ledger accepts no block after %v, not even an empty one: %w", b.On.Tip, d.Err)
+	}
+	if err := pr.omitted.note(ctx, b.Pool, b.Omitted(entries, d.Block.Body)); err != nil {
+		return chain.Block{}, err
 	}
 	block, err := pr.sealed(ctx, b, d.Block)
 	if err != nil || pr.cfg.Engine.Key.IsZero() {

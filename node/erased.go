@@ -36,6 +36,7 @@ type erasedNode interface {
 	Pool() *mempool.Pool[any, any]
 	Tip(tx *stm.Tx) chain.Tip
 	Health() *health.Monitor
+	TxStatus(tx *stm.Tx, id chain.Hash) TxStatus
 	Bodies() *blockfetch.Client
 	Peers(tx *stm.Tx) []p2p.PeerID
 	Known(tx *stm.Tx) []governor.Peer
@@ -82,7 +83,7 @@ func joinErased(ctx context.Context, cfg *settings) (chain.Tip, error) {
 func eraseSettings[S, X any](c Config[S, X]) *settings {
 	e := &settings{Config: Config[any, any]{
 		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
-		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers,
+		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers, NoIndex: c.NoIndex,
 		SnapshotEvery: c.SnapshotEvery, Retain: c.Retain, JoinBytesMax: c.JoinBytesMax,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
@@ -138,9 +139,10 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	return e
 }
 
-func (l *erasedLedger[S, X]) openPool(ctx context.Context, s *registry.Scope, cfg *settings, on *chainsel.Chain[any]) (*mempool.Pool[any, any], error) {
+func (l *erasedLedger[S, X]) openPool(ctx context.Context, s *registry.Scope, cfg *settings, on *chainsel.Chain[any], index mempool.Index) (*mempool.Pool[any, any], error) {
 	pool, err := mempool.Open(ctx, s, mempool.Config[S, X]{
 		Ledger: l.typed, Block: on.Block, Store: cfg.Store, K: cfg.K, Limits: cfg.Mempool, Tracer: cfg.Trace.Mempool, Final: !cfg.rollsBack(),
+		Index: index, DropMalformed: true,
 		Selection: func(tx *stm.Tx) (chain.Fragment, S) {
 			sel := on.Selection(tx)
 			return sel.Fragment, erase.To[S](sel.State)

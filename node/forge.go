@@ -31,7 +31,7 @@ func (pr *proposer) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 		if pr.failed {
 			return b.Body(nil)
 		}
-		body := b.Body(b.Candidates())
+		_, body := b.Fill()
 		if len(body) > chain.BodyBytesMax {
 			pr.careful = true
 			return b.Body(nil)

@@ -35,6 +35,9 @@ func (s sieve) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*
 	const prefix = len("chain/h") // and "chain/b"
 	old := new(store.Batch)
 	for op := range b.Ops() {
+		if strings.HasPrefix(string(op.Key), "node/tx/") { // the index grows with the chain
+			old.Delete(op.Key)
+		}
 		if len(op.Key) != prefix+8 || op.Delete || !strings.HasPrefix(string(op.Key), "chain/") {
 			continue
 		}

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
@@ -22,8 +23,10 @@ type proposer struct {
 	view   *chainView
 	pool   *mempool.Pool[any, any]
 
-	made   *stm.Var[[]chain.Hash] // the newest blocks made here
-	forged *stm.Var[uint64]
+	made     *stm.Var[[]chain.Hash] // the newest blocks made here
+	forged   *stm.Var[uint64]
+	omitted  omissions
+	crowding crowding // belongs to the audit
 	forging
 }
 
@@ -152,6 +155,11 @@ func (pr *proposer) builder(tx *stm.Tx, slot chain.Slot) *execution.Builder {
 	return &execution.Builder{
 		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot, BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil,
 	}
+}
+
+// nextBuilder returns a builder for the earliest slot that the next block can have.
+func (pr *proposer) nextBuilder(tx *stm.Tx) *execution.Builder {
+	return pr.builder(tx, max(pr.cfg.Genesis.SlotAt(env.Time(tx)), pr.view.Tip(tx).Point.Slot+1))
 }
 
 func (pr *proposer) countForged(ctx context.Context) error {

@@ -16,7 +16,7 @@ type settings struct {
 	extensions execution.Extensions
 
 	// openPool opens the mempool on the user's own ledger, whose optional interfaces the pool needs.
-	openPool func(context.Context, *registry.Scope, *settings, *chainsel.Chain[any]) (*mempool.Pool[any, any], error)
+	openPool func(context.Context, *registry.Scope, *settings, *chainsel.Chain[any], mempool.Index) (*mempool.Pool[any, any], error)
 }
 
 // rollsBack reports whether selected blocks can leave the chain again.

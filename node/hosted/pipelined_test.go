@@ -26,6 +26,13 @@ func TestValidatorVotesOnPendingBlocksAfterStateSync(t *testing.T) {
 		c.Reach(5, 0)
 		c.Crash(5)
 		c.Sleep(2 * time.Second)
+		for try := 0; nodetest.Query(c, c.Node(0).Chain().Snapshot).BlockNo+1 < c.Height(0); try++ {
+			c.Less(try, 20, "the last snapshot was always skipped, as it is while another is being written")
+			c.Start(5)
+			c.Reach(c.Height(0)+8, 0)
+			c.Crash(5)
+			c.Sleep(2 * time.Second)
+		}
 		stalled := c.Height(0)
 
 		c.Wipe(5)

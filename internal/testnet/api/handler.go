@@ -153,7 +153,9 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusPreconditionFailed, err)
 		return
 	}
-	reply(w, http.StatusAccepted, Receipt{id}, err)
+	if !replyIncluded(w, err) {
+		reply(w, http.StatusAccepted, Receipt{id}, err)
+	}
 }
 
 func (h *handler) tx(w http.ResponseWriter, r *http.Request) {
@@ -164,7 +166,7 @@ func (h *handler) tx(w http.ResponseWriter, r *http.Request) {
 	}
 	t, err := stm.Query(r.Context(), func(tx *stm.Tx) Tx { return h.node.Tx(tx, id) })
 	if err == nil && t.Stage == Unknown {
-		refuse(w, http.StatusNotFound, fmt.Errorf("%v is unknown here", id))
+		replyUnknown(w, id, t)
 		return
 	}
 	reply(w, http.StatusOK, t, err)

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
@@ -23,7 +24,12 @@ type backloggedPool struct{ bytes, submitted int }
 
 func (p *backloggedPool) Stats(*stm.Tx) mempool.Stats { return mempool.Stats{SizeBytes: p.bytes} }
 
-func (*backloggedPool) Status(*stm.Tx, chain.Hash) mempool.Status { return mempool.Status{} }
+func (p *backloggedPool) Has(*stm.Tx, chain.Hash) bool { return p.submitted > 0 }
+
+// emptyChain includes no transaction.
+type emptyChain struct{ Core }
+
+func (emptyChain) TxStatus(*stm.Tx, chain.Hash) node.TxStatus { return node.TxStatus{} }
 
 func (p *backloggedPool) SubmitBatch(_ context.Context, raws [][]byte) []mempool.Receipt {
 	p.submitted += len(raws)
@@ -33,7 +39,7 @@ func (p *backloggedPool) SubmitBatch(_ context.Context, raws [][]byte) []mempool
 func TestBatchesWaitAndAreRefusedUnderOverload(t *testing.T) {
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		p, batch := &backloggedPool{bytes: 101}, [][]byte{{1}, {2}}
-		n := &Node{pool: p, blockBytes: 100, batches: gate.NewSemaphore(batchesMax)}
+		n := &Node{Core: emptyChain{}, pool: p, blockBytes: 100, batches: gate.NewSemaphore(batchesMax)}
 		for range batchesMax + 1 { // a refusal must return its permit
 			began := env.Now(ctx)
 			assert.ErrorIs(t, n.SubmitBatch(ctx, batch)[1], mempool.ErrFull)

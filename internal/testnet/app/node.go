@@ -154,6 +154,7 @@ type Core interface {
 	Violations(tx *stm.Tx) []*p2p.Violation
 	Rollbacks(tx *stm.Tx) uint64
 	Forged(tx *stm.Tx) uint64
+	TxStatus(tx *stm.Tx, id chain.Hash) node.TxStatus
 	Epoch(tx *stm.Tx) ledger.Epoch
 	Learn(ctx context.Context, address string) error
 }
@@ -167,7 +168,7 @@ type Chain interface {
 
 type pool interface {
 	SubmitBatch(ctx context.Context, raws [][]byte) []mempool.Receipt
-	Status(tx *stm.Tx, id chain.Hash) mempool.Status
+	Has(tx *stm.Tx, id chain.Hash) bool
 	Stats(tx *stm.Tx) mempool.Stats
 }
 

@@ -28,6 +28,8 @@ func (n *Node) submit(ctx context.Context, raws [][]byte) []error {
 	for i, r := range n.pool.SubmitBatch(ctx, fresh) {
 		if errors.Is(r.Err, mempool.ErrMalformed) || errors.Is(r.Err, mempool.ErrRefused) {
 			r.Err = &api.InvalidError{Reason: reason(r.Err)}
+		} else if r.Err == nil {
+			r.Err = n.included(ctx, r.ID, false)
 		}
 		errs[places[i]] = r.Err
 	}
@@ -41,8 +43,20 @@ func (n *Node) screen(ctx context.Context, id chain.Hash) error {
 			return err
 		}
 	}
-	if t, err := stm.Query(ctx, func(tx *stm.Tx) api.Tx { return n.Tx(tx, id) }); err == nil && t.Stage == api.Included {
-		return &api.InvalidError{Reason: fmt.Errorf("%v is in block %d already", id, t.Block.Height)}
+	return n.included(ctx, id, true)
+}
+
+// included returns an error for a transfer that is in a block and that the pool does, or does not,
+// have in memory. Asking the latter only after the submission spares new transfers a read of the index.
+func (n *Node) included(ctx context.Context, id chain.Hash, inMemory bool) error {
+	t, err := stm.Query(ctx, func(tx *stm.Tx) (t api.Tx) {
+		if n.pool.Has(tx, id) == inMemory {
+			t = n.Tx(tx, id)
+		}
+		return t
+	})
+	if err == nil && t.Stage == api.Included {
+		return &api.InvalidError{Reason: &api.IncludedError{Tx: t}}
 	}
 	return nil
 }
@@ -60,10 +74,17 @@ func reason(err error) error {
 	return err
 }
 
-// Tx is what the node knows of a transfer. It forgets those in old blocks.
+// Tx is what the node knows of a transfer.
 func (n *Node) Tx(tx *stm.Tx, id chain.Hash) api.Tx {
-	t := api.Tx{Hash: id, Stage: api.Unknown}
-	switch s := n.pool.Status(tx, id); s.Stage {
+	s := n.Core.TxStatus(tx, id)
+	t := api.Tx{Hash: id, Stage: api.Unknown, Final: s.Final, Retrying: s.Retrying}
+	if s.SearchedFrom > 1 {
+		t.SearchedFrom = uint64(s.SearchedFrom)
+	}
+	if s.Err != nil {
+		t.Reason = fmt.Sprint(reason(s.Err))
+	}
+	switch s.Stage {
 	case mempool.Pending:
 		t.Stage = api.Pending
 	case mempool.Queued:
@@ -71,7 +92,7 @@ func (n *Node) Tx(tx *stm.Tx, id chain.Hash) api.Tx {
 	case mempool.Included:
 		t.Stage, t.Block = api.Included, &api.Place{Height: uint64(s.At.BlockNo), Slot: uint64(s.At.Point.Slot), Hash: s.At.Point.Hash}
 	case mempool.Refused:
-		t.Stage, t.Reason = api.Refused, fmt.Sprint(reason(s.Err))
+		t.Stage = api.Refused
 	}
 	return t
 }

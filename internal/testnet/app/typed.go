@@ -33,6 +33,9 @@ type states interface {
 	prove(ctx context.Context, address string) (api.Proof, error)
 }
 
+// localQueueAge is how many blocks a client's transaction waits for an earlier nonce.
+const localQueueAge = 256
+
 type typed[S, X any] struct {
 	spec spec.Ledger[S, X]
 	base node.Config[S, X]
@@ -46,6 +49,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.Network, c.Peers, c.Dial, c.Targets = l.Network, l.Peers, l.Dial, l.Targets
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)
+	c.Mempool.LocalQueueAgeMax = cmp.Or(c.Mempool.LocalQueueAgeMax, localQueueAge)
 	if limit := p.cfg.BodyBytes; limit > 0 {
 		c.BodyBytesMax, c.Mempool.TxBytesMax = limit, min(c.Mempool.TxBytesMax, limit)
 	}

@@ -84,6 +84,7 @@ func TestReplayed(t *testing.T) {
 		require.Equal(t, api.Included, settled(t, ctx, r, x).Stage)
 		_, err = c.Submit(ctx, x.Bytes())
 		require.ErrorContains(t, err, "is in block")
+		require.ErrorContains(t, err, "included: ")
 		require.ErrorContains(t, err, "(HTTP 400)")
 		_, err = c.Submit(ctx, pay(h, 0, func(t *coin.Transfer) { t.Amount++ }).Bytes())
 		require.ErrorContains(t, err, "has made its transfer of nonce 0 already, the next is 1")

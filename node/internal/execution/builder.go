@@ -53,7 +53,11 @@ func (b *Builder) Body(entries []mempool.Entry[any]) []byte {
 
 // Block returns the block that holds these transactions, without executing it.
 func (b *Builder) Block(entries []mempool.Entry[any]) (chain.Block, error) {
-	body, tip := b.Body(entries), b.On.Tip
+	return b.blockOf(b.Body(entries))
+}
+
+func (b *Builder) blockOf(body []byte) (chain.Block, error) {
+	tip := b.On.Tip
 	var proof []byte
 	if b.Signed { // a ledger may rely on the length of a leader's signature
 		proof = make([]byte, sign.SignatureBytes)
@@ -69,7 +73,11 @@ func (b *Builder) Block(entries []mempool.Entry[any]) (chain.Block, error) {
 
 // Try returns the block of these transactions if the ledger accepts it.
 func (b *Builder) Try(entries ...mempool.Entry[any]) (chain.Block, error) {
-	block, err := b.Block(entries)
+	return b.tryBody(b.Body(entries))
+}
+
+func (b *Builder) tryBody(body []byte) (chain.Block, error) {
+	block, err := b.blockOf(body)
 	if err == nil {
 		err = b.Execute(block)
 	}
@@ -103,11 +111,15 @@ func (b *Builder) check(s any, x any) (any, error) {
 }
 
 // Build makes a block that the ledger accepts, leaving out the transactions that it does not.
-func (b *Builder) Build() Draft { return b.BuildFrom(b.Candidates()) }
+func (b *Builder) Build() Draft { return b.build(b.Fill()) }
 
 // BuildFrom is like Build for the given transactions.
-func (b *Builder) BuildFrom(entries []mempool.Entry[any]) (d Draft) {
-	if d.Block, d.Err = b.Try(entries...); d.Err == nil {
+func (b *Builder) BuildFrom(entries []mempool.Entry[any]) Draft {
+	return b.build(entries, b.Body(entries))
+}
+
+func (b *Builder) build(entries []mempool.Entry[any], body []byte) (d Draft) {
+	if d.Block, d.Err = b.tryBody(body); d.Err == nil {
 		return d
 	}
 	if empty, err := b.Try(); err == nil { // otherwise a refusal says nothing about a transaction

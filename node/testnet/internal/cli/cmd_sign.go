@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/textfile"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
@@ -76,7 +77,10 @@ func (p *program) newSubmit() *cobra.Command {
 			}
 			return withNode(o.node, func(n *api.Client) error {
 				if _, err := n.Submit(cmd.Context(), raw); err != nil {
-					return err
+					known, _ := n.Tx(cmd.Context(), chain.HashOf(raw)) // if this fails, the first error stands
+					if o.retried = known.Stage == api.Included || known.Retrying; !o.retried {
+						return err
+					}
 				}
 				return p.follow(cmd.Context(), n, o, raw)
 			})

@@ -21,12 +21,13 @@ type sendOptions struct {
 	node       string
 	wait, json bool
 	timeout    time.Duration
+	retried    bool // the node had the transaction before
 }
 
 func (o *sendOptions) flags(cmd *cobra.Command) {
 	nodeFlag(cmd, &o.node)
 	jsonFlag(cmd, &o.json)
-	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until it is in a block, or refused")
+	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until it is in a block, or the node has given it up")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "with --wait: how long at most (0: until Ctrl-C)")
 }
 
@@ -77,6 +78,12 @@ func txText(t api.Tx, content string) string {
 	case t.Reason != "":
 		text += ": " + api.Printable(t.Reason)
 	}
+	switch {
+	case t.Final:
+		text += ", final"
+	case t.Retrying:
+		text += "; the node offers it again if it becomes valid"
+	}
 	return text
 }
 
@@ -85,10 +92,10 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	shown := p.app.Transfer(raw)
 	t := api.Tx{Hash: shown.Hash, Stage: api.Pending}
 	if o.wait {
-		if t, err = o.await(ctx, n, t.Hash); err != nil {
+		if t, err = o.await(ctx, n, t.Hash, p.warn); err != nil {
 			return fmt.Errorf("%v was accepted, but %w", shown.Hash, err)
 		}
-	} else if known, err := n.Tx(ctx, t.Hash); err == nil && known.Stage == api.Queued { // it is accepted even if this fails
+	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
 		t = known
 	}
 	if o.json {
@@ -97,19 +104,20 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	} else {
 		_, err = fmt.Fprintln(p.stdout, txText(t, p.app.Line(shown)))
 	}
-	if t.Stage == api.Refused {
+	if t.Stage == api.Refused && !t.Retrying {
 		return fmt.Errorf("%v was refused: %s", t.Hash, api.Printable(t.Reason))
 	}
 	return err
 }
 
 // await asks again whenever the node says that something has changed.
-func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash) (api.Tx, error) {
+func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash, warn func(string, ...any)) (api.Tx, error) {
 	if o.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = withTimeout(ctx, o.timeout, fmt.Errorf("%v have passed", o.timeout))
 		defer cancel()
 	}
+	var warned string
 	for _, err := range n.Watch(ctx) {
 		if ctx.Err() != nil {
 			err = fmt.Errorf("is not in a block yet: %w", context.Cause(ctx))
@@ -123,6 +131,11 @@ func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash) (a
 			return t, err
 		case t.Stage == api.Unknown:
 			return t, errors.New("the node has forgotten it")
+		case t.Retrying:
+			if t.Reason != warned {
+				warn("still waiting: %s", txText(t, ""))
+			}
+			warned = t.Reason
 		case t.Stage == api.Included, t.Stage == api.Refused:
 			return t, nil
 		}

@@ -104,6 +104,7 @@ func TestSendWaitsInVain(t *testing.T) {
 		want   string
 	}{
 		"refused":   {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","reason":"too late"}`, id) }, "was refused: too late"},
+		"retrying":  {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","retrying":true}`, id) }, "the node has ended its events"},
 		"forgotten": {func(string) string { return "" }, "was accepted, but the node has forgotten it"},
 		"ended":     {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"pending"}`, id) }, "the node has ended its events"},
 	} {

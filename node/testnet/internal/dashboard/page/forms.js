@@ -28,10 +28,10 @@ async function send() {
     });
     byId("query").value = hash;
     for (; mine === sends; await sleep(500)) {
-      const { stage, block, reason } = await find(hash).then(({ text }) => JSON.parse(text), () => ({}));
+      const { stage, block, reason, retrying } = await find(hash).then(({ text }) => JSON.parse(text), () => ({}));
       if (stage === "included") return show(`included in block ${block.height}`, "good");
-      if (stage === "refused") return show(`refused: ${reason}`, "bad");
-      show("accepted, waiting for a block", "quiet");
+      if (stage === "refused" && !retrying) return show(`refused: ${reason}`, "bad");
+      show(retrying ? `refused for now, may be offered again: ${reason}` : "accepted, waiting for a block", "quiet");
     }
   } catch (error) {
     show(error.message, "bad");
