@@ -62,7 +62,7 @@ type Config struct {
 	// in place of those of the last applied height. They may all have been replaced: see Snapshotter.
 	SnapshotTrust func(tx *stm.Tx) *consensus.Set
 
-	// Versions limits the versions of the rules that the replica runs. The zero value suits most networks.
+	// Versions says when a Family switches to newer rules. By default only a new network does.
 	Versions VersionConfig
 
 	// Log configures a LogFamily, which needs no App.
@@ -146,7 +146,7 @@ func validateConfig(c *Config, p *family) error {
 	if p.traits.TimesRequests {
 		c.Limits.Heights = positiveOr(c.Limits.Heights, 8)
 	}
-	if err := c.validate(); err != nil {
+	if err := cmp.Or(c.validate(), c.Versions.validate(p.name, p.traits.Version)); err != nil {
 		return err
 	}
 	switch {

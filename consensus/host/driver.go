@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/host/internal/journal"
 	"github.com/synodkit/synod/consensus/host/internal/records"
@@ -71,6 +72,9 @@ type lasting struct {
 	alarm     alarm         // for the stallTimer
 	report    *reporter
 	replan    *planFlag
+	versions  *versionKeeper
+	notes     map[string]string
+	inherited []*gate.Fact // by a table that is reopened within its epoch
 }
 
 const (
@@ -90,6 +94,9 @@ func (d *factDriver) runFromStore(ctx context.Context, shared *snapshot.Keeper) 
 		saver.start(s)
 		s.Go("application", parts.task.run)
 		s.Go("alarm", parts.alarm.run)
+		if d.traits.Version > 0 {
+			s.Go("versions", d.versions.run)
+		}
 		if parts.requests != nil {
 			s.Go("requests", parts.requests.run)
 		}
@@ -111,7 +118,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 			Facts:     inbox.NewEarly(c.Limits.EarlyBytes, earlyPeersMax),
 			Decisions: inbox.NewEarly(catchUpBodiesMax*max(c.Limits.BodyBytes, 1<<20), catchUpPeersMax),
 		},
-		task: newAppTask(d.name), requests: d.newRequestTimer(), replan: new(planFlag),
+		task: newAppTask(d.name), requests: d.newRequestTimer(), replan: new(planFlag), versions: d.versions, notes: map[string]string{},
 		alarm: alarm{stm.NewVar(time.Time{}).Label(d.name + " alarm")},
 	}
 	// A killed process may have left records that are readable and not synced. Stored votes are about
@@ -120,6 +127,9 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 		return nil, nil, err
 	}
 	tips, err := loadTips(space, c)
+	if err == nil {
+		err = d.versions.load(ctx, tips)
+	}
 	if err != nil {
 		return nil, nil, err
 	}

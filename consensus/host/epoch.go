@@ -3,17 +3,19 @@ package host
 import (
 	"context"
 	"errors"
+	"maps"
 
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 var errEpochOver = errors.New("the epoch is over")
 
-// runEpoch runs the rules until the members change, or until the replica may begin to vote.
+// runEpoch runs the rules until the members or the version change, or the replica may begin to vote.
 func (d *factDriver) runEpoch(ctx context.Context, parts *lasting, unapplied *decisions.Decision) error {
 	tip := parts.log.Tip()
 	if err := d.family.checkWitness(tip.Members()); err != nil {
@@ -24,7 +26,7 @@ func (d *factDriver) runEpoch(ctx context.Context, parts *lasting, unapplied *de
 			return err
 		}
 	}
-	h := d.newRunner(parts, d.nextEpoch(parts), unapplied)
+	h := d.newRunner(parts, d.nextEpoch(ctx, parts), unapplied)
 	if err := h.begin(ctx, &d.config); err != nil {
 		return err
 	}
@@ -39,15 +41,18 @@ func (d *factDriver) runEpoch(ctx context.Context, parts *lasting, unapplied *de
 	if panicked := (*registry.PanicError)(nil); !errors.Is(err, errEpochOver) || errors.Is(err, rule.ErrBroken) || errors.As(err, &panicked) {
 		return err
 	}
-	return parts.journal.Flush(ctx) // forgetting the table must see all of it
+	if err := parts.journal.Flush(ctx); err != nil || !h.switched { // forgetting the table must see all of it
+		return err
+	}
+	return d.stored.Space.Commit(ctx, new(store.Batch)) // the next table sends the stored votes
 }
 
 // nextEpoch describes the epoch of the height after the tip.
-func (d *factDriver) nextEpoch(parts *lasting) *Epoch {
+func (d *factDriver) nextEpoch(ctx context.Context, parts *lasting) *Epoch {
 	c, tip := &d.config, parts.log.Tip()
 	e := d.family.epochOf(validatorsOf(tip)).WithTraits(d.traits)
 	e.Self, e.Pace, e.Window, e.Applied, e.Rotation = parts.guard.beginEpoch(), c.Pace, uint64(c.Limits.Rounds), tip.Height, tip.Rotation
-	e.Version = min(c.Versions.Floor, d.traits.Version)
+	e.Version, e.Notes = d.versions.own.Load(ctx).Running, maps.Clone(parts.notes)
 	e.signatures, e.digest = &Verifier{family: d.family, verify: c.Verify}, e.Digest()
 	if last := parts.log.Range().Find(tip.Height); last != nil && tip.Height < e.First {
 		e.Handover = last.Proof

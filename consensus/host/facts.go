@@ -158,7 +158,7 @@ func (r *factRouter) postLearned(ctx context.Context, d *decisions.Decision) {
 		}
 	}
 	for _, f := range facts {
-		if check := r.family.kinds[f.Pool].check; !g.Beyond(f.View) && g.Wants(f) && (check == nil || check(*r.epoch, f.Fact) == nil) {
+		if check := r.family.kinds[f.Pool].check; !g.Beyond(f.View) && g.Wants(f) && (check == nil || checkUnderVersions(check, *r.epoch, r.epoch.Version, f.Fact) == nil) {
 			r.accept(ctx, f)
 			admitted = append(admitted, f)
 		}

@@ -87,6 +87,9 @@ type Epoch struct {
 	// fact that only a newer version accepts until it has switched. VerifyDecision gets no version.
 	Version uint32
 
+	// Notes holds the last [Note] of each key from earlier tables. A restart of the replica loses them.
+	Notes map[string]string
+
 	// Handover is the Decide.Proof that ended the epoch before. It is set until this one has a decision.
 	Handover []byte
 
@@ -159,6 +162,7 @@ func newFamilyReplica(f Protocol, c Config) (*Replica, error) {
 	r := newReplica(f, c)
 	p.keys = c.Keys
 	r.family, r.stored = p, decisions.Reader{Space: records.Space{Store: c.Store, Protocol: p.name}, Archive: app.archive}
+	r.versions = newVersionKeeper(r)
 	r.driver = newFactDriver(r, app)
 	r.net = newSessions(r, c.Limits.FactBytes)
 	return &Replica{r}, nil

@@ -81,7 +81,9 @@ func (r *restorer) run(ctx context.Context, tips storedTips) (from restored, err
 		return from, err
 	}
 	b := new(store.Batch)
-	b.Put(r.space.Key(records.Genesis), raw)
+	if err := decisions.PutFirst(r.space, b, raw); err != nil {
+		return from, err
+	}
 	return from, r.space.Commit(ctx, b)
 }
 

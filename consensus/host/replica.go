@@ -22,6 +22,8 @@ type replica struct {
 	family *family // nil for a crash-tolerant log, whose gossip stays empty
 	gossip gossipState
 	stored decisions.Reader
+
+	versions *versionKeeper // nil for a log
 }
 
 // driver is the part of a replica that depends on the shape of its protocol.

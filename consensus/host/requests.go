@@ -167,10 +167,10 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	if l.restarted {
 		t.timed = nil
 	}
-	var pending []Request
-	if err == nil && l.leader != "" {
-		pending, err = t.pool.PendingRequests(ctx, timedRequestsMax)
+	if err != nil || l.leader == "" { // the timers outlast the moment between two epochs
+		return err
 	}
+	pending, err := t.pool.PendingRequests(ctx, timedRequestsMax)
 	if err != nil {
 		return err
 	}

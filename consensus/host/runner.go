@@ -43,6 +43,7 @@ type runner struct {
 
 	started    bool // the rules have repeated their stored facts, so peers may be heard
 	over       bool
+	switched   bool // the table has ended for a newer version, and the epoch goes on
 	logChanged bool // since the last flush
 	flushes    uint
 }
@@ -95,6 +96,7 @@ type wakeup struct {
 	saves                     *saveState
 	posted                    int
 	work, tick, repeat, retry bool
+	newVersion                bool
 	overdueChanged            bool
 }
 
@@ -130,6 +132,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
 		w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
 	}
+	w.newVersion = h.started && h.epoch.Version < h.family.traits.Version && h.epoch.Version < h.versions.own.Get(tx).Running
 	if h.task.free() && h.shared.exchange.fetched.Get(tx) != nil {
 		return w, errSnapshotFetched
 	}
@@ -137,7 +140,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		return w, err
 	}
 	if len(w.fromRules)+len(w.arrivals)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
-		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged {
+		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged || w.newVersion && h.maySwitch() {
 		return w, nil
 	}
 	return w, stm.ErrRetry
@@ -182,6 +185,9 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 		if err := h.task.finish(ctx, w.finished); err != nil {
 			return err
 		}
+	}
+	if w.newVersion && h.maySwitch() {
+		h.endForSwitch()
 	}
 	if h.backlog.Ready() && h.started && !h.over {
 		if len(w.fromRules) > 0 || w.finished != nil { // own votes do not wait for others' signatures

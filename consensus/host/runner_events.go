@@ -55,7 +55,10 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	switch x := m.Body.(type) {
 	case rulesStarted:
 		h.started = true
+		h.inheritFacts(ctx)
 		return h.facts.replay(ctx)
+	case Note:
+		h.notes[x.Key] = x.Value
 	case outputMark:
 		h.pacer.takeMark()
 	case poolFloors:

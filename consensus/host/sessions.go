@@ -67,6 +67,9 @@ func newSessions(r *replica, messageBytes int) *sessions {
 	if r.family != nil && r.family.proves == nil { // members send each other whole decisions
 		c.MessageBytes = inbox.MessageHeadBytes + decisions.BytesMax
 	}
+	if r.traits.Version > 0 && r.versions != nil {
+		c.Versions, c.NewestVersion = r.versions.own.Get, r.traits.Version
+	}
 	if r.traits.TimesRequests {
 		c.MessageBytes = max(c.MessageBytes, inbox.MessageHeadBytes+r.config.Limits.BodyBytes)
 	}

@@ -28,6 +28,8 @@ type Status struct {
 	Stats    Stats            `json:"stats"`
 	Log      *LogStatus       `json:"log,omitempty"` // nil without Traits.Log
 	DAG      []Vertex         `json:"dag,omitempty"` // the newest, by arrival; shared, so do not change it
+
+	Rules *VersionStatus `json:"rules,omitempty"` // nil if the protocol has only one version
 }
 
 // MemberStatus is a member and what it has said in the current round.

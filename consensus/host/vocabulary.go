@@ -71,6 +71,11 @@ type Validated struct {
 // Prefer names the head that the fork choice has selected, for a [HeadFollower].
 type Prefer struct{ Head chain.Hash }
 
+// Note leaves a value for this replica's next tables, in Epoch.Notes. It is for local observations that
+// should outlast a change of members, such as who is slow. What members must agree on belongs in
+// Decide.Proof: see Epoch.Handover. Use a fixed set of keys.
+type Note struct{ Key, Value string }
+
 // Decide makes bodies final at a height. Decisions may be sent in any order and repeatedly. The
 // host applies one once it has the bodies, and the cited facts satisfy Family.VerifyDecision.
 //

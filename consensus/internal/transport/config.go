@@ -41,6 +41,9 @@ type Config struct {
 	Gossip    Gossip
 	Direct    Direct
 	Snapshots Snapshots
+	Versions  func(tx *stm.Tx) Versions // this replica's, which only rise
+
+	NewestVersion uint32 // of the rules that this program has
 }
 
 // Fact is a signed message without the payloads that it names.

@@ -17,6 +17,7 @@
 //   - consensus-direct brings messages between members, along shortest paths. These avoid a relay
 //     that has sent no keep-alive for three seconds. Each 64 KiB of a long record count as one.
 //   - consensus-snapshot carries the requests of snapshot transfers along the same paths.
+//   - consensus-versions brings the members' signed statements about rule versions. A peer may lack it.
 //
 // The origin of a payload pushes it with its fact if it has at most 16 KiB, and a relay if it has at
 // most 1 KiB. A larger one has up to 64 parts, whose hashes the origin signs in a manifest. Each

@@ -31,6 +31,7 @@ const (
 	fetchKind
 	directKind
 	snapshotKind
+	versionsKind
 	kinds
 )
 
@@ -43,6 +44,8 @@ func (k kind) protocol() *table.Protocol {
 		return streamProtocol("consensus-subscribe", table.Initiator)
 	case fetchKind:
 		return requestProtocol("consensus-fetch")
+	case versionsKind:
+		return streamProtocol("consensus-versions", table.Responder)
 	case directKind:
 		return streamProtocol("consensus-direct", table.Responder)
 	}

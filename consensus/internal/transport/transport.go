@@ -33,6 +33,7 @@ type Transport struct {
 	gossip    *gossip
 	direct    *direct
 	snapshots *snapshots
+	versions  *versionGossip
 }
 
 // sides are the initiator and the responder of a protocol, after the hellos.
@@ -63,6 +64,11 @@ func New(c Config) *Transport {
 	if c.Snapshots != nil {
 		t.snapshots = newSnapshots(&t.config, t.direct)
 		t.sides[snapshotKind] = sides{t.snapshots.fetch, t.snapshots.serve}
+	}
+	t.sides[versionsKind].serve = sendNoVersions
+	if c.Versions != nil {
+		t.versions = newVersionGossip(&t.config)
+		t.sides[versionsKind] = sides{t.versions.receive, t.versions.send}
 	}
 	return t
 }
@@ -99,6 +105,9 @@ func (t *Transport) Run(ctx context.Context) error {
 			s.Go("gossip", t.gossip.run)
 			s.Go("catch-up", t.gossip.learn)
 		}
+		if t.versions != nil {
+			s.Go("versions", t.versions.run)
+		}
 		if t.direct != nil {
 			s.Go("routing", t.direct.routing.run)
 			s.Go("keep-alive", t.direct.probe)
@@ -123,6 +132,9 @@ func (t *Transport) Sessions() []Session {
 		start := func(ctx context.Context, c p2p.Conn) error { return t.start(ctx, k, c) }
 		if k == directKind && t.config.DirectBytesPerSecond > 0 { // we open it, but the peer sets the pace
 			start = t.direct.accounts.Meter(k.protocol().ID())(start)
+		}
+		if k == versionsKind {
+			start = optional(start)
 		}
 		all = append(all, Session{
 			Protocol: k.protocol(),
@@ -207,7 +219,7 @@ func (t *Transport) authenticate(k kind, l *link, theirs *hello) error {
 	switch {
 	case c.Verify == nil:
 		l.id = consensus.ID(l.Peer())
-	case theirs.id == "" || k == subscribeKind || k == fetchKind: // these treat all peers alike
+	case theirs.id == "" || k == subscribeKind || k == fetchKind || k == versionsKind: // these treat all peers alike
 	case !c.verify(theirs.id, "peer", []byte(l.Peer()), theirs.proof):
 		return l.Invalid(fmt.Errorf("%w: %s claims to be %v", ErrIdentity, l.Peer(), theirs.id))
 	case theirs.id == c.Self: // validly signed, so an operator's mistake

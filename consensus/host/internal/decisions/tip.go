@@ -111,7 +111,8 @@ func DecodeTip(raw []byte) (t Tip, err error) {
 // ReadTip reads the record under a key.
 func ReadTip(st store.Store, key []byte) (t Tip, found bool, err error) {
 	raw, err := st.Get(key)
-	if errors.Is(err, store.ErrNotFound) {
+	raw, marked := unmark(raw)
+	if errors.Is(err, store.ErrNotFound) || marked && len(raw) == 0 {
 		return t, false, nil
 	}
 	if err == nil {

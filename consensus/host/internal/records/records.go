@@ -17,6 +17,7 @@ const (
 	Decisions       = "/decision/" // height
 	Proofs          = "/proof/"    // height; a decision whose payload the application keeps
 	Abstention      = "/abstention"
+	Versions        = "/version"    // of the rules
 	Journal         = "/journal/"   // height, number
 	ValidBodies     = "/block/"     // height, hash
 	OtherBodies     = "/unchecked/" // height, hash

@@ -1,0 +1,158 @@
+package host
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/internal/transport"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// versionKeeper decides which version of the rules a replica runs. Its versions only rise, and each is
+// durable before the rules or the peers learn of it.
+type versionKeeper struct {
+	config  *Config
+	traits  Traits
+	space   records.Space
+	members *stm.Var[*consensus.Set]
+	stated  func(*stm.Tx, consensus.ID) transport.Versions // by another member
+	own     *stm.Var[transport.Versions]
+}
+
+type storedVersions struct {
+	_              struct{} `cbor:",toarray"`
+	Running, Ready uint32
+}
+
+func newVersionKeeper(r *replica) *versionKeeper {
+	return &versionKeeper{
+		config: &r.config, traits: r.traits, space: r.stored.Space, members: r.gossip.members,
+		stated: func(tx *stm.Tx, id consensus.ID) transport.Versions { return r.net.VersionsOf(tx, id) },
+		own:    stm.NewVar(transport.Versions{}).Label(r.name + " rule versions"),
+	}
+}
+
+// load reads the versions and applies the configuration. It must precede all writes to a new store.
+func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
+	var stored storedVersions
+	raw, err := k.space.Get(k.space.Key(records.Versions))
+	if err == nil {
+		err = chain.Unmarshal(raw, &stored)
+	}
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return fmt.Errorf("reading %s: %w", k.space.Key(records.Versions), err)
+	}
+	c := k.config.Versions
+	v := transport.Versions{Running: max(stored.Running, c.Floor), Supported: c.Limit(k.traits.Version)}
+	if stored.Running > v.Supported {
+		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
+	}
+	if v.Ready = min(max(stored.Ready, c.Ready, v.Running), v.Supported); k.founds(tips) {
+		v.Ready = v.Supported
+	}
+	if members := tips.last.Members(); members != nil { // it may be a quorum by itself
+		if v, err = stm.Query(ctx, func(tx *stm.Tx) transport.Versions { return k.next(tx, v, members) }); err != nil {
+			return err
+		}
+	}
+	if v.Running == stored.Running && v.Ready == stored.Ready {
+		return setVar(ctx, k.own, v)
+	}
+	return k.save(ctx, v)
+}
+
+// founds reports whether this is the first start of one of the first members. Members that join later
+// or have lost their store follow the others, so replacing machines does not switch an old network.
+func (k *versionKeeper) founds(tips storedTips) bool {
+	c := k.config
+	used := tips.firstStored || tips.last.Height > 0 || k.space.Has(records.Abstention) || k.space.Has(records.Journal)
+	return !used && c.VoteFrom == 0 && c.Start == nil && slices.ContainsFunc(c.Members, func(m consensus.Member) bool { return m.ID == c.Self })
+}
+
+func (k *versionKeeper) save(ctx context.Context, v transport.Versions) error {
+	b := new(store.Batch)
+	raw, err := chain.Marshal(storedVersions{Running: v.Running, Ready: v.Ready})
+	if b.Put(k.space.Key(records.Versions), raw); err == nil && v.Running > 0 {
+		err = decisions.Mark(k.space, b)
+	}
+	if err == nil {
+		err = k.space.Commit(ctx, b)
+	}
+	if err != nil {
+		return err
+	}
+	return setVar(ctx, k.own, v)
+}
+
+// run follows the members' statements until the replica runs the newest version that it supports.
+func (k *versionKeeper) run(ctx context.Context) error {
+	for own := k.own.Load(ctx); own.Running < own.Supported; {
+		next, err := stm.Query(ctx, func(tx *stm.Tx) transport.Versions {
+			tx.Check(k.members.Get(tx) != nil)
+			next := k.next(tx, own, k.members.Get(tx))
+			tx.Check(next != own)
+			return next
+		})
+		if own = next; err == nil {
+			err = k.save(ctx, next)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// next returns own with the newest version for which a quorum is ready, or which a correct member runs.
+// The second case serves those who come after a part of that quorum has left.
+func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consensus.Set) transport.Versions {
+	for version := own.Supported; version > own.Running; version-- {
+		var ready, running consensus.Weight
+		for _, m := range members.Members() {
+			v := k.of(tx, own, m.ID)
+			if v.Ready >= version {
+				ready += m.Weight
+			}
+			if v.Running >= version {
+				running += m.Weight
+			}
+		}
+		if ready >= k.traits.Quorum(members.Total()) || running >= k.traits.WitnessWeight(members.Total()) {
+			return transport.Versions{Running: version, Ready: max(own.Ready, version), Supported: own.Supported}
+		}
+	}
+	return own
+}
+
+func (k *versionKeeper) of(tx *stm.Tx, own transport.Versions, member consensus.ID) transport.Versions {
+	if member == k.config.Self && k.config.Sign != nil {
+		return own
+	}
+	return k.stated(tx, member)
+}
+
+// status returns nil for a protocol with one version.
+func (k *versionKeeper) status(tx *stm.Tx, members *consensus.Set) *VersionStatus {
+	if k.traits.Version == 0 {
+		return nil
+	}
+	own := k.own.Get(tx)
+	s := &VersionStatus{Running: own.Running, Ready: own.Ready, Supported: own.Supported}
+	for i := range members.Len() {
+		v := k.of(tx, own, members.At(i).ID)
+		if s.Seen = max(s.Seen, v.Running); own.Running < own.Supported && v.Supported < own.Supported {
+			s.Unsupported = append(s.Unsupported, i)
+		}
+		if own.Running < own.Supported && v.Ready < own.Supported {
+			s.Unready = append(s.Unready, i)
+		}
+	}
+	return s
+}

@@ -1,0 +1,221 @@
+package transport
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// Versions is what a member states about the versions of its rules.
+type Versions struct{ Running, Ready, Supported uint32 }
+
+// supersedes orders a member's statements. Versions above limit count as equal, so that a faulty member
+// cannot keep the network relaying.
+func (v Versions) supersedes(old Versions, limit uint32) bool {
+	rank := func(v Versions) []uint32 {
+		return []uint32{min(v.Running, limit), min(v.Ready, limit), min(v.Supported, limit)}
+	}
+	return slices.Compare(rank(v), rank(old)) > 0
+}
+
+func (v Versions) appendTo(b []byte) []byte {
+	return cbor.AppendUint(cbor.AppendUint(cbor.AppendUint(b, uint64(v.Running)), uint64(v.Ready)), uint64(v.Supported))
+}
+
+// statement is a member's signed Versions.
+type statement struct {
+	Versions
+	author    consensus.ID
+	signature []byte
+}
+
+// statements has the newest statement of each member. It is immutable.
+type statements struct{ by map[consensus.ID]statement }
+
+const (
+	statementsBytesMax = 2 << 20
+	statementsPause    = 250 * time.Millisecond // between two lists to a peer
+	statementPurpose   = "versions"
+)
+
+func (s *statements) encode() (b []byte) {
+	for _, id := range slices.Sorted(maps.Keys(s.by)) {
+		b = cbor.AppendBytes(s.by[id].appendTo(appendID(b, id)), s.by[id].signature)
+	}
+	return b
+}
+
+// decodeStatements reads a list in ascending order of authors.
+func decodeStatements(raw []byte) (list []statement, _ error) {
+	r := cbor.NewReader("version statements", raw)
+	version := func() uint32 { return uint32(r.Uint(math.MaxUint32)) }
+	for r.Err() == nil && len(r.Rest()) > 0 && len(list) <= consensus.MembersMax {
+		s := statement{author: readID(&r), Versions: Versions{version(), version(), version()}, signature: bytes.Clone(r.Bytes(proofBytesMax))}
+		if r.Err() == nil && len(list) > 0 && s.author <= list[len(list)-1].author {
+			return nil, fmt.Errorf("transport: the version statement of %v is repeated or out of order", s.author)
+		}
+		list = append(list, s)
+	}
+	return list, r.End()
+}
+
+// versionGossip spreads the members' statements. A session carries the whole list after each change.
+type versionGossip struct {
+	*Config
+	known  *stm.Var[*statements]
+	roster *stm.Var[*consensus.Set] // the members; it ignores changes of weight
+}
+
+func newVersionGossip(c *Config) *versionGossip {
+	return &versionGossip{c, stm.NewVar(new(statements)).Label("transport.versions"), stm.NewVar[*consensus.Set](nil).Label("transport.roster")}
+}
+
+// VersionsOf returns the newest statement of a member, or zero if none has arrived.
+func (t *Transport) VersionsOf(tx *stm.Tx, member consensus.ID) Versions {
+	return t.versions.known.Get(tx).by[member].Versions
+}
+
+// run signs this replica's statements, and forgets those of members that have left.
+func (g *versionGossip) run(ctx context.Context) error {
+	for signed := (Versions{}); ; {
+		own, err := stm.Query(ctx, func(tx *stm.Tx) Versions {
+			if members := g.Members(tx); !sameIDs(members, g.roster.Get(tx)) {
+				g.roster.Set(tx, members)
+				g.store(tx)
+			} else {
+				tx.Check(g.Versions(tx) != signed)
+			}
+			return g.Versions(tx)
+		})
+		if err != nil {
+			return err
+		}
+		if own != signed && g.Sign != nil {
+			s := statement{own, g.Self, g.sign(statementPurpose, own.appendTo(nil))}
+			update(ctx, func(tx *stm.Tx) { g.store(tx, s) })
+		}
+		signed = own
+	}
+}
+
+func sameIDs(a, b *consensus.Set) bool {
+	return a == b || a != nil && b != nil && slices.EqualFunc(a.Members(), b.Members(), func(x, y consensus.Member) bool { return x.ID == y.ID })
+}
+
+// store adds verified statements, and drops those of other replicas that are no members.
+func (g *versionGossip) store(tx *stm.Tx, verified ...statement) {
+	was := g.known.Get(tx).by
+	by := maps.Collect(maps.All(was))
+	for _, s := range verified {
+		if s.supersedes(by[s.author].Versions, g.NewestVersion) {
+			by[s.author] = s
+		}
+	}
+	members := g.roster.Get(tx)
+	maps.DeleteFunc(by, func(id consensus.ID, _ statement) bool { return id != g.Self && !isMember(members, id) })
+	if !maps.EqualFunc(by, was, func(a, b statement) bool { return a.Versions == b.Versions }) {
+		g.known.Set(tx, &statements{by})
+	}
+}
+
+func (g *versionGossip) send(ctx context.Context, l *link) error {
+	var sent *statements
+	for notBefore := env.Now(ctx); ; notBefore = env.Now(ctx).Add(statementsPause) {
+		next, err := p2p.Wait(ctx, l.Session, func(tx *stm.Tx) *statements {
+			known := g.known.Get(tx)
+			tx.Check(known != sent && len(known.by) > 0 && env.Reached(tx, notBefore))
+			return known
+		})
+		if sent = next; err == nil {
+			err = l.write(next.encode())
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// sendNoVersions serves a peer whose program has more versions of a protocol than the only one here.
+func sendNoVersions(ctx context.Context, l *link) error {
+	_, err := p2p.Wait(ctx, l.Session, stm.Retry[bool])
+	return err
+}
+
+// receive keeps a peer's last list, and reads it again when the members change: the peer may be in a
+// later epoch.
+func (g *versionGossip) receive(ctx context.Context, l *link) error {
+	latest := stm.NewVar[*[]statement](nil)
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		s.Go("verify", func(ctx context.Context) error { return g.verifyLists(ctx, l, latest) })
+		for {
+			record, err := l.read(statementsBytesMax, nil)
+			if err != nil {
+				return err
+			}
+			list, err := decodeStatements(record)
+			if err != nil {
+				return l.Invalid(err)
+			}
+			update(ctx, func(tx *stm.Tx) { latest.Set(tx, &list) })
+			if err := env.Sleep(ctx, summaryPause); err != nil {
+				return err
+			}
+		}
+	})
+}
+
+func (g *versionGossip) verifyLists(ctx context.Context, l *link, latest *stm.Var[*[]statement]) error {
+	type input struct {
+		list    *[]statement
+		members *consensus.Set
+	}
+	for done := (input{}); ; {
+		in, err := stm.Query(ctx, func(tx *stm.Tx) input {
+			in := input{latest.Get(tx), g.roster.Get(tx)}
+			tx.Check(in != done && in.list != nil)
+			return in
+		})
+		if err != nil {
+			return err
+		}
+		var verified []statement
+		known := g.known.Load(ctx)
+		for _, s := range *in.list {
+			if s.author == g.Self || !isMember(in.members, s.author) || !s.supersedes(known.by[s.author].Versions, g.NewestVersion) {
+				continue
+			}
+			if !g.verify(s.author, statementPurpose, s.appendTo(nil), s.signature) {
+				err := fmt.Errorf("%w: the signature of the version statement of %v", ErrInvalid, s.author)
+				l.blame(ctx, err)
+				return err
+			}
+			verified = append(verified, s)
+		}
+		if done = in; len(verified) > 0 {
+			update(ctx, func(tx *stm.Tx) { g.store(tx, verified...) })
+		}
+	}
+}
+
+// optional makes a session idle if the peer lacks its protocol, as earlier releases do. Its end would
+// also end the other sessions with that peer.
+func optional(start func(context.Context, p2p.Conn) error) func(context.Context, p2p.Conn) error {
+	return func(ctx context.Context, c p2p.Conn) error {
+		if err := start(ctx, c); !errors.Is(err, p2p.ErrProtocol) {
+			return err
+		}
+		return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
+	}
+}
