@@ -151,6 +151,7 @@ func (h *factHost) receive(tx *rule.Tx, message any) {
 		h.ask(tx, request{"validate", m})
 	case host.Decide:
 		h.decide(tx, decision{m.Height, m.Bodies, m.Proof})
+	case host.Note: // a model has one epoch
 	case host.Prefer:
 		if slices.Contains(m.Head[:], host.InvalidPayload) {
 			h.fail(tx, validity, "prefers %v", m.Head)

@@ -37,7 +37,7 @@ func (s *state) checkCertified(tx *rule.Tx, certified []block) (final uint64, er
 		switch parent := indexOfRound(certified, b.ParentRound); {
 		case b.Round == certified[i].Round:
 			return 0, fmt.Errorf("both %v and %v have a QC", certified[i], b)
-		case parent < 0 || b != s.child(s.epoch, certified[parent], b.Round, b.Body):
+		case parent < 0 || !s.election.wellFormed(certified[parent], b):
 			return 0, fmt.Errorf("%v has a QC, and is not the child of a certified block", b)
 		case b.ParentRound < final:
 			return 0, fmt.Errorf("%v has a QC, and does not extend the final block of round %d", b, final)
@@ -66,7 +66,8 @@ func (s *state) checkRound(tx *rule.Tx, certified []block) error {
 		return fmt.Errorf("%v is in round %d, and the round before has no certificate", s.epoch.Self, round)
 	}
 	b, proposed := s.proposals.Own(tx, round)
-	if proposed && (s.schedule.proposer(s.epoch, b) != s.epoch.Self || !s.justified(tx, b)) {
+	parent := indexOfRound(certified, b.ParentRound)
+	if proposed && (parent < 0 || s.election.leader(certified[parent], round, b.Excluded.lasting()) != s.epoch.Self || !s.justified(tx, b)) {
 		return fmt.Errorf("%v has proposed %v, which others must refuse", s.epoch.Self, b)
 	}
 	return nil

@@ -6,9 +6,33 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
+
+func (p *protocol) child(e host.Epoch, parent block, round uint64, body chain.Hash) block {
+	return p.electionOf(e).child(parent, round, body, e.Version > 0)
+}
+
+func TestReputationOutlastsTheEpoch(t *testing.T) {
+	p, e := newProtocol(OrderVotes, byWeight), epochOf(t, 1, 1, 1, 1, 1)
+	e.Version = 1
+	last := p.child(e, genesis(e), 2, bodyOf(2)) // member 1 has failed
+	var err error
+	e.Members, err = consensus.NewSet(e.Members.Members()[1:]...)
+	require.NoError(t, err)
+	e.Rotation = e.Members.Rotation()
+	for e.First = 2; e.First <= 41; e.First++ {
+		e.Number, e.Applied, e.Handover = e.Number+1, e.First-1, p.proofs.Decision([]block{last}).Proof
+		require.Equal(t, e.First == 41, p.electionOf(e).leader(genesis(e), 1, true) == 0, "its turn at height %d", e.First)
+		require.True(t, p.electionOf(e).child(genesis(e), 1, bodyOf(1), false).Excluded.lasting(), "no leader can go back")
+		last = p.child(e, genesis(e), 1, bodyOf(1))
+	}
+	e.Version, e.First = 0, last.Height
+	require.ErrorContains(t, checkBlock(e, rule.Fact[uint64, block]{Slot: 1, Value: last}), "version 1")
+}
 
 // In 140 rounds, two crashed members of seven have 40 turns, and there are two periods.
 func TestCrashedLeaderFailsOncePerPeriod(t *testing.T) {
@@ -42,7 +66,7 @@ func TestEveryChildIsAdmittedFromItsLeaderOnly(t *testing.T) {
 		for parent := genesis(e); parent.Height < 500; {
 			round := parent.Round + 1 + random.Uint64N(2)*random.Uint64N(10)
 			b := p.child(e, parent, round, bodyOf(round))
-			f := rule.Fact[uint64, block]{Author: p.schedule.leader(e, parent, round), Slot: round, Value: b}
+			f := rule.Fact[uint64, block]{Author: p.electionOf(e).leader(parent, round, false), Slot: round, Value: b}
 			require.NoError(t, p.schedule.checkProposal(e, f))
 			var excluded consensus.Weight
 			for _, member := range b.Excluded {

@@ -2,11 +2,13 @@ package jolteon
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/chainrules"
+	"github.com/synodkit/synod/consensus/internal/leaders"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -67,7 +69,13 @@ func newMessages(s schedule) messages {
 }
 
 func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
-	switch b, limit := f.Value, exclusionBytesMax*e.Members.Len(); {
+	b, limit := f.Value, exclusionBytesMax*e.Members.Len()
+	if b.Excluded.lasting() {
+		limit = len(lastingTag) + leaders.NameBytes*e.Members.Len()
+	}
+	switch {
+	case b.Excluded.lasting() && e.Version == 0:
+		return errors.New("jolteon: a block is of version 1 of the rules")
 	case b.Round != f.Slot:
 		return fmt.Errorf("jolteon: a message of round %d has a block of round %d", f.Slot, b.Round)
 	case b.ParentRound >= b.Round:
@@ -80,13 +88,19 @@ func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
 	return nil
 }
 
-// checkProposal takes the block's exclusions on trust. RegisterProposal checks them once the parent
-// is known.
+// checkProposal takes the block's exclusions on trust, and in version 1 the leader that follows from its
+// parent. RegisterProposal checks both once the parent is known.
 func (s schedule) checkProposal(e host.Epoch, f rule.Fact[uint64, block]) error {
 	if err := checkBlock(e, f); err != nil {
 		return err
 	}
-	if leader := s.proposer(e, f.Value); f.Author != leader {
+	b, leader := f.Value, f.Author
+	if !b.consecutive() {
+		leader = s.afterTimeout(e, b.Round, b.Excluded.lasting())
+	} else if !b.Excluded.lasting() {
+		leader = s.originalLeader(e, b.Excluded, b.Round)
+	}
+	if f.Author != leader {
 		return fmt.Errorf("jolteon: member %d proposes in round %d, whose leader is %d", f.Author, f.Slot, leader)
 	}
 	return nil

@@ -18,7 +18,7 @@ func ruleBuild() rule.Rule[*state] {
 		},
 		func(tx *rule.Tx, s *state) {
 			parent := s.high.Get(tx)
-			b := s.child(s.epoch, parent, s.round.Get(tx), chain.Hash{})
+			b := s.election.child(parent, s.round.Get(tx), chain.Hash{}, s.switched)
 			s.draft.Set(tx, b)
 			tx.Early(rule.Host, host.Build{Token: b.Round, Height: b.Height, Parent: parent.Body})
 		})
@@ -62,12 +62,17 @@ func ruleRegisterProposal() rule.Rule[*state] {
 }
 
 // leadersProposals returns the proposals of the current round. If the round before has both a QC
-// and a TC, each may have its own leader. Admission has checked that a block is by its proposer.
+// and a TC, each may have its own leader. Admission has checked the proposer of a block after a TC.
 func leadersProposals(tx *rule.Tx, s *state) []block {
-	round, leader := s.round.Get(tx), s.leader(tx)
+	round, leader, high := s.round.Get(tx), s.leader(tx), s.high.Get(tx)
 	blocks := s.proposals.By(tx, leader, round)
-	if scheduled := s.schedule(s.epoch, round); scheduled != leader {
-		blocks = append(blocks, s.proposals.By(tx, scheduled, round)...)
+	_, lasting := s.election.reputation(high)
+	if scheduled := s.schedule.afterTimeout(s.epoch, round, lasting || s.switched); scheduled != leader {
+		for _, b := range s.proposals.By(tx, scheduled, round) {
+			if !b.consecutive() {
+				blocks = append(blocks, b)
+			}
+		}
 	}
 	return blocks
 }
@@ -76,7 +81,7 @@ func leadersProposals(tx *rule.Tx, s *state) []block {
 // extends the committed one.
 func (s *state) connects(tx *rule.Tx, b block) bool {
 	parent, ok := s.certified(tx, b.ParentRound)
-	return ok && b == s.child(s.epoch, parent, b.Round, b.Body) && s.branch(tx, b) != nil
+	return ok && s.election.wellFormed(parent, b) && s.branch(tx, b) != nil
 }
 
 // justified reports whether b's parent is of the round before, or as high as all QCs in its TC.
@@ -97,7 +102,7 @@ func ruleVoteBlock() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state, _ host.Validated) {
 			b, to := s.candidate.Get(tx), rule.All
 			if s.variant == LeaderVotes {
-				to = s.schedule.leader(s.epoch, b, b.Round+1)
+				to = s.election.leader(b, b.Round+1, s.switched)
 			}
 			s.votes.SendTo(tx, to, b.Round, b)
 		})

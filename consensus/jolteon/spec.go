@@ -86,12 +86,12 @@ func lastIsSilent(tx *rule.Tx, members []*state) bool {
 func (p *protocol) faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
 	var proposals []rule.Fact[uint64, block]
 	var timeouts []rule.Fact[uint64, uint64]
-	blocks := []block{genesis(e)}
+	blocks, el, switched := []block{genesis(e)}, p.electionOf(e), e.Version > 0
 	for round := uint64(1); round <= m.Rounds; round++ {
 		for _, parent := range slices.Clone(blocks) {
-			leader := p.schedule.leader(e, parent, round)
+			leader := el.leader(parent, round, switched)
 			with := func(payload byte) block {
-				return p.child(e, parent, round, host.ModelBody(parent.Body, round, payload))
+				return el.child(parent, round, host.ModelBody(parent.Body, round, payload), switched)
 			}
 			if !slices.Contains(m.Faulty, leader) {
 				blocks = append(blocks, with('a'+byte(leader)))

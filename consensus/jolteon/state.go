@@ -15,6 +15,8 @@ type State opaque.State
 type state struct {
 	*protocol
 	epoch         host.Epoch
+	election      *election
+	switched      bool // the replica proposes blocks of version 1
 	quorum, third uint64
 
 	// Durable, as are the replica's own messages in the pools.
@@ -36,6 +38,8 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 	return &state{
 		protocol: p,
 		epoch:    e,
+		election: p.electionOf(e),
+		switched: e.Version > 0,
 		quorum:   uint64(consensus.TwoThirds(e.Members.Total())),
 		third:    uint64(consensus.OneThird(e.Members.Total())),
 
@@ -91,5 +95,5 @@ func (s *state) hasTC(tx *rule.Tx, round, highest uint64) bool {
 
 // leader returns the member that may extend the highest QC in the current round.
 func (s *state) leader(tx *rule.Tx) rule.Peer {
-	return s.schedule.leader(s.epoch, s.high.Get(tx), s.round.Get(tx))
+	return s.election.leader(s.high.Get(tx), s.round.Get(tx), s.switched)
 }

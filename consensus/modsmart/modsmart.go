@@ -1,7 +1,6 @@
 package modsmart
 
 import (
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pbft"
@@ -77,10 +76,5 @@ func names(protocol string) pbft.Names {
 // policy implements pbft.Policy.
 type policy struct{}
 
-// Leader moves on by one member with each regency (LCManager.getNewLeader).
-func (policy) Leader(members *consensus.Set, last pbft.Value, round uint64) rule.Peer {
-	return rule.Peer((uint64(last.Leader) + round) % uint64(members.Len()))
-}
-
-// Rotations allows none: the leader changes only by a fault.
-func (policy) Rotations(*consensus.Set, pbft.Value, uint64) []string { return []string{""} }
+// TurnLength is 0: the leader changes only by a fault.
+func (policy) TurnLength() byte { return 0 }

@@ -22,8 +22,8 @@ type state struct {
 }
 
 func newState(space *rule.Space, phases *pbft.State) *state {
-	s := &state{phases, space.Timer("heartbeat timer"), rule.Volatile(space, "responsive", nobody)}
-	phases.Rotation = s.proposedRotation
+	s := &state{phases, space.Timer("heartbeat timer"), rule.Volatile(space, "responsive", notedResponsive(phases.Epoch))}
+	phases.Redeemed, phases.Deciding = s.responsive.Get, s.noteResponsive
 	return s
 }
 

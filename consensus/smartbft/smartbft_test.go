@@ -1,17 +1,13 @@
 package smartbft
 
 import (
-	"fmt"
-	"math"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/pbft"
-	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -54,49 +50,4 @@ func TestCheckInFlight(t *testing.T) {
 	} {
 		require.Equal(t, row[1], outcome(row[0]), row[0])
 	}
-}
-
-func weighted(t *testing.T, weights string) *consensus.Set {
-	var members []consensus.Member
-	for i, w := range weights {
-		members = append(members, consensus.Member{ID: consensus.ID(fmt.Sprint(i)), Weight: consensus.Weight(w - '0')})
-	}
-	set, err := consensus.NewSet(members...)
-	require.NoError(t, err)
-	return set
-}
-
-func decisionBy(leader rule.Peer, decisions byte, blacklist ...rule.Peer) pbft.Value {
-	return pbft.Value{Leader: leader, Rotation: rotation{decisions, blacklist}.encodeWithout(nobody)}
-}
-
-func TestBlacklist(t *testing.T) {
-	for name, c := range map[string]struct {
-		weights string
-		last    pbft.Value
-		round   uint64
-		want    pbft.Value
-	}{
-		"the first decision":           {"1111", pbft.Value{}, 0, decisionBy(0, 1)},
-		"within a turn":                {"1111", decisionBy(1, 2, 2), 0, decisionBy(1, 3, 2)},
-		"a turn is skipped":            {"1111", decisionBy(1, 3, 2), 0, decisionBy(3, 1, 2)},
-		"two leaders fail":             {"1111111111", decisionBy(0, 3), 2, decisionBy(3, 1, 1, 2)},
-		"the oldest entry makes room":  {"1111", decisionBy(2, 1, 1), 1, decisionBy(3, 1, 2)},
-		"the new leader is not listed": {"1111", decisionBy(0, 1), 4, decisionBy(0, 1, 3)},
-		"a third is too heavy":         {"21111", decisionBy(0, 1), 1, decisionBy(1, 1)},
-		"one member":                   {"1", decisionBy(0, 3), 2, decisionBy(0, 1)},
-		"the last round":               {"1111", decisionBy(0, 1), math.MaxUint64, decisionBy(3, 1, 2)},
-	} {
-		members := weighted(t, c.weights)
-		got := pbft.Value{Leader: policy{}.Leader(members, c.last, c.round), Rotation: policy{}.Rotations(members, c.last, c.round)[0]}
-		require.Equal(t, c.want, got, name)
-	}
-}
-
-func TestOneMemberIsRedeemedPerTurn(t *testing.T) {
-	members := weighted(t, "1111111")
-	want := []string{decisionBy(1, 1, 4, 5).Rotation, decisionBy(1, 1, 5).Rotation, decisionBy(1, 1, 4).Rotation}
-	require.Equal(t, want, policy{}.Rotations(members, decisionBy(0, 3, 4, 5), 0))
-	require.Len(t, policy{}.Rotations(members, decisionBy(0, 1, 4, 5), 0), 1)
-	require.Len(t, policy{}.Rotations(members, decisionBy(0, 3, 4, 5), 1), 1)
 }

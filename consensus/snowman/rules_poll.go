@@ -102,8 +102,8 @@ func ruleChits() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state, c chits) {
 			if slices.Contains(s.benched.Get(tx), tx.From()) {
 				s.noteLateAnswer(tx, c.Batch)
+				s.setBenched(tx, slices.DeleteFunc(slices.Clone(s.benched.Get(tx)), func(m rule.Peer) bool { return m == tx.From() }))
 			}
-			remove(tx, s.benched, func(m rule.Peer) bool { return m == tx.From() })
 			s.noteFrontier(tx, c.Applied)
 			s.noteHint(tx, preference(c))
 			if b := s.batch.Get(tx); c.Batch == b.Number && b.awaits(tx.From()) {
@@ -124,7 +124,7 @@ func ruleQueryFailed() rule.Rule[*state] {
 			b.Overdue = true
 			s.batch.Set(tx, b)
 			s.noteTimeout(tx)
-			s.benched.Set(tx, union(s.benched.Get(tx), b.awaited()))
+			s.setBenched(tx, union(s.benched.Get(tx), b.awaited()))
 			s.ask(tx, s.benched.Get(tx))
 		})
 }

@@ -15,10 +15,24 @@ type draft struct {
 	Parent chain.Hash
 }
 
+// proposers returns the members that have a turn at a height, in order. Whoever moves stake can steer a
+// predictable draw, so in version 1 of the rules the host's rotation names the first once stake has moved.
+func (s *state) proposers(height uint64) []rule.Peer {
+	drawn := s.stakes.proposers(s.epoch.Seed, height)
+	if s.epoch.Version == 0 || s.epoch.Number == 0 {
+		return drawn
+	}
+	first, ok := s.turns.At(height)
+	if !ok {
+		return drawn
+	}
+	return upTo(slices.Insert(slices.DeleteFunc(drawn, func(m rule.Peer) bool { return m == first }), 0, first), windows)
+}
+
 // inWindow reports whether the turns of all responsive members before the proposer have passed.
 func (s *state) inWindow(tx *rule.Tx, o offer) bool {
 	before, skipped := 0, s.skipped(tx)
-	for _, m := range s.stakes.proposers(s.epoch.Seed, o.Block.Height) {
+	for _, m := range s.proposers(o.Block.Height) {
 		if m == o.By {
 			break
 		}
@@ -73,7 +87,7 @@ func ruleReport() rule.Rule[*state] {
 		},
 		func(tx *rule.Tx, s *state) {
 			next := s.applied.Get(tx) + 1
-			e := host.Entered{View: viewOf(next), Leader: int(s.stakes.proposers(s.epoch.Seed, next)[0]), Idle: s.idle(tx)}
+			e := host.Entered{View: viewOf(next), Leader: int(s.proposers(next)[0]), Idle: s.idle(tx)}
 			s.reported.Set(tx, e)
 			tx.Early(rule.Host, e)
 		})

@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/leaders"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
@@ -21,6 +22,8 @@ type state struct {
 	parameters       Parameters
 	epoch            host.Epoch
 	stakes           stakes
+	names            leaders.Names
+	turns            *leaders.Sequence
 	twoThirds, third uint64
 	timeout          time.Duration // of a proposer's window, and the shortest of a query
 
@@ -54,8 +57,10 @@ type state struct {
 }
 
 func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *state {
+	names := leaders.NamesOf(e.Members)
 	return &state{
 		messages: m, parameters: p, epoch: e, stakes: stakesOf(e.Members),
+		names: names, turns: leaders.NewSequence(e.Rotation, e.Applied+1),
 		twoThirds: uint64(consensus.TwoThirds(e.Members.Total())),
 		third:     uint64(consensus.OneThird(e.Members.Total())),
 		timeout:   pacing.Interval(e.Pace, 0),
@@ -71,8 +76,8 @@ func newState(space *rule.Space, p Parameters, m messages, e host.Epoch) *state 
 
 		streaks:    rule.Volatile[[]int](space, "confidence", nil),
 		batch:      rule.Volatile(space, "polls", batch{}),
-		benched:    rule.Volatile[[]rule.Peer](space, "benched", nil),
-		backoff:    rule.Volatile(space, "backoff", backoff{}),
+		benched:    rule.Volatile(space, "benched", names.Decode(e.Notes[benchedNote])),
+		backoff:    rule.Volatile(space, "backoff", notedBackoff(e)),
 		queryTimer: space.Timer("query timer"),
 		pauseTimer: space.Timer("pause timer"),
 

@@ -32,13 +32,13 @@ func (s *state) noteTimeout(tx *rule.Tx) {
 // noteLateAnswer takes the answer of a benched member. A member that is down sends none.
 func (s *state) noteLateAnswer(tx *rule.Tx, batch uint64) {
 	if b := s.backoff.Get(tx); batch > b.Doubled && batch <= b.TimedOut {
-		s.backoff.Set(tx, backoff{min(b.Doublings+1, doublingsMax), b.TimedOut, s.batch.Get(tx).Number})
+		s.setDoublings(tx, backoff{min(b.Doublings+1, doublingsMax), b.TimedOut, s.batch.Get(tx).Number})
 	}
 }
 
 func (s *state) relaxTimeout(tx *rule.Tx, applied uint64) {
 	if b := s.backoff.Get(tx); b.Doublings > 0 && applied%halveEvery == 0 {
 		b.Doublings--
-		s.backoff.Set(tx, b)
+		s.setDoublings(tx, b)
 	}
 }

@@ -16,7 +16,8 @@ func invariant(tx *rule.Tx, members []*State) error {
 			return fmt.Errorf("%v %w", s.Epoch.Self, err)
 		}
 		for _, other := range members {
-			if s.Position(tx) == other.Position(tx) && s.Leader(tx) != other.Leader(tx) {
+			switching := s.byzantine && s.turn(tx).lasting != other.turn(tx).lasting
+			if !switching && s.Position(tx) == other.Position(tx) && s.Leader(tx) != other.Leader(tx) {
 				return fmt.Errorf("%v and %v follow different leaders at %v", s.Epoch.Self, other.Epoch.Self, s.Position(tx))
 			}
 		}
@@ -53,7 +54,7 @@ func (s *State) checkRound(tx *rule.Tx) error {
 	if _, reported := s.reports.Own(tx, s.slot(tx, at.Round+1)); reported {
 		return fmt.Errorf("is back in round %d, which it has left", at.Round)
 	}
-	if v, proposed := s.proposals.Own(tx, at); proposed && !s.Leads(tx) {
+	if v, proposed := s.proposals.Own(tx, at); proposed && !s.Leads(tx) && s.succession.turnAt(s.last.Get(tx), at, false).leader != s.Epoch.Self {
 		return fmt.Errorf("has proposed %v, and is not the leader", v)
 	}
 	if v, voted := s.firstVotes().Own(tx, at); voted && !s.sound(tx, v) {

@@ -1,6 +1,7 @@
 package pbft
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/chainrules"
+	"github.com/synodkit/synod/consensus/internal/leaders"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -16,7 +18,7 @@ type Value struct {
 	Body     chain.Hash
 	Round    uint64    // in which it was first proposed
 	Leader   rule.Peer // of that round
-	Rotation string    // what else the policy needs to name the next leader
+	Rotation string    // the rest of its turn
 }
 
 // String is the value as traces and counterexamples show it.
@@ -27,9 +29,6 @@ type Vote struct {
 	Timestamp uint64 // the round plus one
 	Value     Value
 }
-
-// rotationBytes bounds Value.Rotation, for each member.
-const rotationBytes = 4
 
 func viewOf(slot host.View) host.View { return slot }
 
@@ -44,13 +43,20 @@ func checkSlot(e host.Epoch, slot host.View) error {
 }
 
 func checkValue(e host.Epoch, slot host.View, v Value) error {
-	switch n := e.Members.Len(); {
+	n := e.Members.Len()
+	limit := numberBytes * n
+	if e.Version > 0 {
+		limit = leaderEnd + leaders.NameBytes*n
+	}
+	switch {
 	case v.Round > slot.Round:
 		return fmt.Errorf("a value of round %d occurs in round %d", v.Round, slot.Round)
 	case v.Leader >= rule.Peer(n):
 		return fmt.Errorf("a value names leader %d, there are %d members", v.Leader, n)
-	case len(v.Rotation) > rotationBytes*n:
-		return fmt.Errorf("a value has %d bytes of rotation, limit is %d", len(v.Rotation), rotationBytes*n)
+	case v.lasting() && e.Version == 0:
+		return errors.New("a value is of version 1 of the rules")
+	case len(v.Rotation) > limit:
+		return fmt.Errorf("a value has %d bytes of rotation, limit is %d", len(v.Rotation), limit)
 	}
 	return checkSlot(e, slot)
 }
@@ -79,14 +85,19 @@ func (p *Protocol) checkProposal(e host.Epoch, f rule.Fact[host.View, Value]) er
 	if err := checkVote(e, f); err != nil {
 		return err
 	}
-	v, last := f.Value, p.provenValue([]byte(e.LastProof))
-	if leader := p.policy.Leader(e.Members, last, f.Slot.Round); f.Author != leader {
+	v, last, s := f.Value, p.provenValue([]byte(e.LastProof)), p.successionOf(e)
+	if leader := s.current(last, f.Slot).leader; f.Author != leader {
 		return fmt.Errorf("member %d proposes in round %d, whose leader is %d", f.Author, f.Slot.Round, leader)
 	}
-	if leader := p.policy.Leader(e.Members, last, v.Round); v.Leader != leader {
-		return fmt.Errorf("a value names leader %d for round %d, whose leader is %d", v.Leader, v.Round, leader)
+	switched := s.switched
+	if switched && v.Round < f.Slot.Round { // the leader may have to keep a value of version 0
+		switched = v.lasting()
 	}
-	if !slices.Contains(p.policy.Rotations(e.Members, last, v.Round), v.Rotation) {
+	t := s.turnAt(last, host.View{Height: f.Slot.Height, Round: v.Round}, switched)
+	if v.Leader != t.leader {
+		return fmt.Errorf("a value names leader %d for round %d, whose leader is %d", v.Leader, v.Round, t.leader)
+	}
+	if !s.allows(t, v) {
 		return fmt.Errorf("the rotation %x does not follow from the last decision's %x", v.Rotation, last.Rotation)
 	}
 	return nil

@@ -12,19 +12,19 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-type inOrder struct{ Policy }
-
-func (inOrder) Leader(_ *consensus.Set, last Value, round uint64) rule.Peer {
-	return (last.Leader + rule.Peer(round)) % 3
+// turnsOf is a policy with turns of a length.
+type turnsOf struct {
+	Policy
+	length byte
 }
 
-func (inOrder) Rotations(*consensus.Set, Value, uint64) []string { return []string{""} }
+func (p turnsOf) TurnLength() byte { return p.length }
 
 // As TestBadViewDataMessage, TestBadNewViewMessage and TestValidateInFlight in SmartBFT.
 func TestAdmission(t *testing.T) {
 	members, err := consensus.NewSet(consensus.Member{ID: "a", Weight: 1}, consensus.Member{ID: "b", Weight: 1}, consensus.Member{ID: "c", Weight: 1})
 	require.NoError(t, err)
-	p, at := New(Names{}, inOrder{}, true), host.View{Height: 2, Round: 1}
+	p, at := New(Names{}, turnsOf{}, true), host.View{Height: 2, Round: 1}
 	e := host.Epoch{First: 1, Members: members, LastProof: string(p.proofs.Append(nil, Vote{1, Value{Leader: 1}}))}
 	proposal := func(author rule.Peer, v Value) error {
 		return p.checkProposal(e, rule.Fact[host.View, Value]{Author: author, Slot: at, Value: v})

@@ -19,13 +19,11 @@ type Names struct {
 	Reject, TimeOut, NoteOverdue, Complain, Join, Install, Repropose     string
 }
 
-// Policy is what the protocols do differently. Its methods are pure. last is the decision of the
-// height before, or the zero Value at the start of an epoch.
+// Policy is what the protocols do differently. Its methods are pure.
 type Policy interface {
-	// Leader returns the leader of a round.
-	Leader(members *consensus.Set, last Value, round uint64) rule.Peer
-	// Rotations returns what Value.Rotation may be in a value that is new in a round.
-	Rotations(members *consensus.Set, last Value, round uint64) []string
+	// TurnLength returns the number of decisions after which the leader rotates. Leaders that fail then go
+	// on a blacklist. With 0 a leader stays until it fails.
+	TurnLength() byte
 	// Binds reports whether a correct member has prepared v, and no other value can have been decided.
 	Binds(r Reports, v Vote) bool
 	// Unbound reports whether no value can have been decided.
@@ -59,7 +57,7 @@ func New(n Names, policy Policy, byzantine bool) *Protocol {
 func Family[P any](p *Protocol, rules []rule.Rule[P], extend func(*rule.Space, *State) P) host.Family[P] {
 	return host.Family[P]{
 		Name:           p.names.Protocol,
-		Traits:         host.Traits{Byzantine: p.byzantine, TimesRequests: true, FastReads: p.byzantine},
+		Traits:         host.Traits{Byzantine: p.byzantine, TimesRequests: true, FastReads: p.byzantine, Version: 1},
 		Facts:          []host.Kind{p.proposal, p.prepare, p.commit, p.complaint, p.report},
 		VerifyDecision: p.verifyDecision,
 		Table: func(e host.Epoch) rule.Table[P] {

@@ -1,6 +1,8 @@
 package pbft
 
 import (
+	"fmt"
+
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -62,8 +64,18 @@ func ruleInstall(name string) rule.Rule[*State] {
 				s.Complain(tx)
 				s.reports.Say(tx, next, s.lastCommit(tx, next.Round))
 			}
-			s.enter(tx, next)
+			if s.enter(tx, next); s.Epoch.Version > 0 {
+				tx.Early(rule.Host, host.Note{Key: changeNote, Value: fmt.Sprint(next.Height, next.Round)})
+			}
 		})
+}
+
+const changeNote = "leader change"
+
+// notedChange returns the round that the replica's last leader change began, in any epoch.
+func notedChange(e host.Epoch) (at host.View) {
+	_, _ = fmt.Sscan(e.Notes[changeNote], &at.Height, &at.Round) // zero without a note
+	return at
 }
 
 // ruleRepropose proposes a value that may have been decided in an earlier round.

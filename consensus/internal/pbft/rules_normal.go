@@ -17,6 +17,9 @@ func ruleStart(name string) rule.Rule[*State] {
 			was, last := s.Position(tx), s.decided.Get(tx).Value
 			if s.last.Set(tx, last); m.Height < was.Height {
 				s.enter(tx, was)
+				if was == (host.View{Height: s.Epoch.First}) && s.succession.handover.lasting() {
+					s.keepReplaced(tx, notedChange(s.Epoch), s.succession.handover)
+				}
 				return
 			}
 			next := host.View{Height: m.Height + 1}
@@ -26,10 +29,16 @@ func ruleStart(name string) rule.Rule[*State] {
 			s.complaints.Floor(tx, next)
 			s.reports.Floor(tx, next)
 			s.enter(tx, next)
-			if m.Height == was.Height && was.Round > last.Round && s.Leader(tx) == last.Leader && s.MayComplain(tx) {
-				s.Complain(tx)
-			}
+			s.keepReplaced(tx, was, last)
 		})
+}
+
+// keepReplaced complains if the leader is one that the replica had left behind at the height before.
+func (s *State) keepReplaced(tx *rule.Tx, was host.View, last Value) {
+	replaced := was.Height+1 == s.Position(tx).Height && was.Round > last.Round
+	if replaced && s.Leader(tx) == s.succession.decode(last).leader && s.MayComplain(tx) {
+		s.Complain(tx)
+	}
 }
 
 // ruleLearn takes a decision that the host has verified: a forwarded one, or that of a snapshot.
@@ -76,14 +85,16 @@ func rulePropose(name string) rule.Rule[*State] {
 			return tx.Given("for this round", s.Position(tx) == host.View{Height: m.Height, Round: m.Token})
 		},
 		func(tx *rule.Tx, s *State, m host.Built) {
-			at := s.Position(tx)
-			v := Value{Body: m.Body, Round: at.Round, Leader: s.Epoch.Self}
-			if s.Rotation != nil {
-				v.Rotation = s.Rotation(tx)
+			at, redeemed := s.Position(tx), Nobody
+			if s.Redeemed != nil {
+				redeemed = s.Redeemed(tx)
 			}
+			v := s.succession.value(s.turn(tx), m.Body, at.Round, redeemed)
 			s.candidate.Set(tx, Vote{at.Round + 1, v})
 			s.proposals.Say(tx, at, v)
-			s.firstVotes().Say(tx, at, v)
+			if s.maySign(tx, s.firstVotes(), at) { // before it switched, it may have voted for another leader
+				s.firstVotes().Say(tx, at, v)
+			}
 		})
 }
 
@@ -146,6 +157,9 @@ func ruleDecide(name string) rule.Rule[*State] {
 		func(tx *rule.Tx, s *State, v Vote) {
 			at := s.slot(tx, v.Timestamp-1)
 			s.decided.Set(tx, decision{at.Height, v.Value})
+			if s.Deciding != nil {
+				s.Deciding(tx)
+			}
 			tx.Early(rule.Host, host.Decide{
 				Height: at.Height, Bodies: []chain.Hash{v.Value.Body},
 				Cites: []host.Citation{s.commit.Cite(at, v.Value)}, Proof: s.proofs.Append(nil, v),

@@ -111,10 +111,12 @@ type adversary struct {
 // the last decided one, or any earlier value. Its accomplices prepare and report all of them.
 func (a *adversary) list(height uint64, last Value) {
 	var values []Value
+	s := a.successionOf(a.epoch)
 	for round := range a.rounds + 1 {
-		at, leader := host.View{Height: height, Round: round}, a.policy.Leader(a.epoch.Members, last, round)
+		at := host.View{Height: height, Round: round}
 		a.listReports(at, values)
-		v, payloads := Value{last.Body, round, leader, a.policy.Rotations(a.epoch.Members, last, round)[0]}, []byte{'a' + byte(leader)}
+		v := s.value(s.current(last, at), last.Body, round, Nobody)
+		leader, payloads := v.Leader, []byte{'a' + byte(v.Leader)}
 		if slices.Contains(a.faulty, leader) {
 			if payloads = []byte{'x', 'y', host.InvalidPayload}; height > 1 {
 				values = append(values, v)

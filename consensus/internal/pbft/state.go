@@ -12,8 +12,12 @@ type State struct {
 	Thresholds
 	Epoch host.Epoch
 
-	// Rotation, if set, returns Value.Rotation for a new value in the current round.
-	Rotation func(*rule.Tx) string
+	// Redeemed, if set, returns the member that a new value should take off the blacklist, or Nobody.
+	// Deciding, if set, runs before each decision is sent.
+	Redeemed func(*rule.Tx) rule.Peer
+	Deciding func(*rule.Tx)
+
+	succession *succession
 
 	position *rule.Var[host.View] // durable, as are the replica's own messages
 
@@ -36,7 +40,7 @@ type decision struct {
 
 func newState(space *rule.Space, p *Protocol, e host.Epoch) *State {
 	return &State{
-		Protocol: p, Thresholds: p.thresholds(e.Members), Epoch: e,
+		Protocol: p, Thresholds: p.thresholds(e.Members), Epoch: e, succession: p.successionOf(e),
 
 		position: rule.Durable(space, "position", host.View{Height: e.First}),
 
@@ -58,13 +62,15 @@ func newState(space *rule.Space, p *Protocol, e host.Epoch) *State {
 // Position returns the current height and round.
 func (s *State) Position(tx *rule.Tx) host.View { return s.position.Get(tx) }
 
-// Last returns the decision of the height before.
-func (s *State) Last(tx *rule.Tx) Value { return s.last.Get(tx) }
+// Blacklist returns the members that the last decision leaves without turns, oldest first.
+func (s *State) Blacklist(tx *rule.Tx) []rule.Peer {
+	return s.succession.turnAfter(s.last.Get(tx)).blacklist
+}
+
+func (s *State) turn(tx *rule.Tx) turn { return s.succession.current(s.last.Get(tx), s.Position(tx)) }
 
 // Leader returns the leader of the current round.
-func (s *State) Leader(tx *rule.Tx) rule.Peer {
-	return s.policy.Leader(s.Epoch.Members, s.Last(tx), s.Position(tx).Round)
-}
+func (s *State) Leader(tx *rule.Tx) rule.Peer { return s.turn(tx).leader }
 
 // Leads reports whether this replica is the leader.
 func (s *State) Leads(tx *rule.Tx) bool { return s.Leader(tx) == s.Epoch.Self }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 	"testing"
 	"time"
 
@@ -93,6 +94,9 @@ func (r *recording) runCluster(ctx context.Context, p host.Protocol, test func(c
 		blame := c.Blame
 		*c = r.configFor(node, stores[node])
 		c.Blame = blame
+		if v := reflect.ValueOf(c).Elem().FieldByName("Versions"); v.IsValid() { // b2de3a6 has only version 0, and no such field
+			v.FieldByName("Ceiling").Set(reflect.ValueOf(new(uint32)))
+		}
 	}}
 	err = cluster.Run(ctx, test)
 	for i, st := range stores {
