@@ -35,6 +35,7 @@ func (s Suite) Networks() Simulations {
 		p.Faults &^= campaign.Reconfigurations | campaign.Replacements
 	}
 	all := mixes(p)
+	maps.Copy(all, s.movingStake())
 	maps.Copy(all, s.MoreNetworks)
 	return all
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/wire"
@@ -73,6 +74,7 @@ type messenger struct {
 	decider  *decider
 	rules    *rulesQueue
 	requests *requestTimer
+	early    *inbox.Early
 	report   *reporter
 
 	letters []letter
@@ -91,6 +93,8 @@ func (s *messenger) receive(ctx context.Context, in inbox.Input) {
 		switch {
 		case member && m.Tag == directRules && m.Number == s.epoch.Number:
 			s.rules.postFrom(rule.Peer(from), m.Decoded)
+		case member && m.Tag == directRules && m.Number == s.epoch.Number+1: // the sender has applied a change first
+			s.early.Hold(gate.Position{Epoch: m.Number}, inbox.Item{Input: inbox.Input{Kind: inbox.Direct, Peer: in.Peer, Messages: []inbox.Message{m}}})
 		case member && m.Tag == directAsk && !answered:
 			answered = true
 			if raw, err := s.decision(ctx, m.Number); err == nil { // a failed store ends Run by itself

@@ -88,7 +88,7 @@ func (d *factDriver) newRunner(l *lasting, e *Epoch, unapplied *decisions.Decisi
 	}
 	h.direct = &messenger{
 		family: p, config: c, epoch: e, log: l.log, decision: d.Decision,
-		decider: h.decider, rules: rules, requests: l.requests, report: l.report,
+		decider: h.decider, rules: rules, requests: l.requests, early: l.backlog.Facts, report: l.report,
 	}
 	h.facts = &factRouter{
 		family: p, config: c, epoch: e, gate: g, bodies: l.bodies, journal: l.journal, relay: l.relay, rules: rules,

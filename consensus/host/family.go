@@ -46,6 +46,10 @@ type Traits struct {
 	// Recovers says that the protocol has a Recover hook. Describe sets it.
 	Recovers bool `json:"-"`
 
+	// Weighted says that the newest rules choose leaders by weight, however often the members change.
+	// Package assure then checks inclusion, and with Rotates the shares of blocks, while stake moves.
+	Weighted bool `json:"-"`
+
 	// Version is the newest version of a Family's rules. Its table implements every version from 0 to
 	// this one: see Epoch.Version.
 	Version uint32 `json:"-"`

@@ -1,0 +1,141 @@
+package assure
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/smartbft"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+)
+
+// rollout is a network whose operators restart nodes with other versions.
+type rollout struct {
+	*require.Assertions
+	network  *Network
+	versions [5]host.VersionConfig
+}
+
+func oldNetwork(t *testing.T) *rollout {
+	r := &rollout{Assertions: require.New(t)}
+	for node := range r.versions {
+		r.versions[node].Ceiling = new(uint32)
+	}
+	return r
+}
+
+func (r *rollout) configure(node int, c *host.Config) { c.Versions = r.versions[node] }
+
+func (r *rollout) restart(ctx context.Context, v host.VersionConfig, nodes ...int) {
+	for _, node := range nodes {
+		r.versions[node] = v
+		r.NoError(r.network.Stop(ctx, node))
+		r.NoError(r.network.Start(ctx, node))
+	}
+	r.NoError(env.Sleep(ctx, 2*timeout))
+}
+
+func (r *rollout) rules(ctx context.Context, node int) *host.VersionStatus {
+	s, err := stm.Query(ctx, func(tx *stm.Tx) host.Status { return r.network.Replica(tx, node).Status(tx) })
+	r.NoError(err)
+	return s.Rules
+}
+
+func (r *rollout) runIdle(test func(context.Context)) error {
+	c := Cluster{Protocol: smartbft.Protocol(), Members: 4, Spares: 1, Configure: func(node int, c *host.Config) {
+		c.Versions, c.Work, c.Empty = r.versions[node], func(*stm.Tx) bool { return false }, -1
+	}}
+	return sim.Run(1, func(ctx context.Context) error {
+		return c.Run(ctx, func(ctx context.Context, n *Network) error {
+			r.network = n
+			r.restart(ctx, host.VersionConfig{})
+			test(ctx)
+			return nil
+		})
+	}).Err
+}
+
+func TestNewNetworkRunsTheNewestVersion(t *testing.T) {
+	r := &rollout{Assertions: require.New(t)}
+	r.versions[3].Ceiling = new(uint32)
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		for _, node := range []int{0, 1, 2, 4} {
+			r.Equal(&host.VersionStatus{Running: 1, Ready: 1, Supported: 1, Seen: 1}, r.rules(ctx, node))
+		}
+		r.Contains(r.rules(ctx, 3).Advice(), "raise its ceiling")
+
+		r.NoError(r.network.Stop(ctx))
+		r.restart(ctx, host.VersionConfig{}, 0, 3)
+		r.EqualValues(1, r.rules(ctx, 0).Running, "it is stored")
+		r.Zero(r.rules(ctx, 3).Running, "one member may lie")
+		r.restart(ctx, host.VersionConfig{}, 1)
+		r.EqualValues(1, r.rules(ctx, 3).Running, "two cannot")
+	}))
+}
+
+func TestOldNetworkSwitchesOnlyWhenAQuorumAsks(t *testing.T) {
+	r := oldNetwork(t)
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		r.restart(ctx, host.VersionConfig{}, 0, 1, 2, 4)
+		r.Equal([]int{3}, r.rules(ctx, 4).Unsupported)
+		r.restart(ctx, host.VersionConfig{}, 3)
+		r.Contains(r.rules(ctx, 4).Advice(), "all members support rule version 1")
+		r.restart(ctx, host.VersionConfig{Ready: 1}, 0, 1, 4)
+		r.Equal(&host.VersionStatus{Ready: 1, Supported: 1, Unready: []int{2, 3}}, r.rules(ctx, 4))
+		r.restart(ctx, host.VersionConfig{Ready: 1}, 2)
+		for node := range r.versions {
+			r.EqualValues(1, r.rules(ctx, node).Running, "without any decision")
+		}
+	}))
+}
+
+func TestImpossibleVersionsAreRefused(t *testing.T) {
+	for want, v := range map[string]host.VersionConfig{
+		"the newest of smartbft is 1":         {Ready: 2},
+		"the ceiling is 0":                    {Floor: 1, Ceiling: new(uint32)},
+		"the store has switched to version 1": {Ceiling: new(uint32)},
+	} {
+		r := &rollout{Assertions: require.New(t)}
+		err := r.runIdle(func(ctx context.Context) {
+			r.versions[0] = v
+			if r.NoError(r.network.Stop(ctx, 0)); r.network.Start(ctx, 0) == nil {
+				_ = env.Sleep(ctx, timeout) // the failure ends it
+			}
+		})
+		r.ErrorIs(err, host.ErrConfig)
+		r.ErrorContains(err, want)
+	}
+}
+
+// Stake moves in every block, a validator is dead, and the others restart at random moments.
+func TestRunningNetworkSwitches(t *testing.T) {
+	forProtocols(t, func(t *testing.T, p host.Protocol) {
+		for seed := range long.Seeds(1, 500) {
+			r, w := oldNetwork(t), &stakeWorld{online: []consensus.Weight{100, 200, 250, 300}, offline: []consensus.Weight{20}}
+			_, traits := p.Describe()
+			r.NoError(sim.Run(seed, func(ctx context.Context) error {
+				return w.run(ctx, Suite{Protocol: p, Configure: r.configure}, func(ctx context.Context, n *Network) error {
+					r.network = n
+					for _, node := range env.Rand(ctx).Perm(4) {
+						r.versions[node] = host.VersionConfig{Ready: traits.Version}
+						r.NoError(env.Sleep(ctx, timeout/10+time.Duration(env.Rand(ctx).Int64N(int64(2*timeout)))))
+						r.NoError(n.Stop(ctx, node))
+						r.NoError(n.Start(ctx, node))
+					}
+					r.NoError(n.Reach(ctx, uint64(len(w.makers)+10)), "seed %d", seed)
+					for node := range w.online {
+						r.Empty(r.rules(ctx, node).Advice(), "seed %d", seed)
+					}
+					return nil
+				})
+			}).Err, "seed %d", seed)
+		}
+	}, weightedProtocols()...)
+}
