@@ -94,7 +94,7 @@ func TestThresholdAgainstTheFormula(t *testing.T) {
 }
 
 func TestSlotsGoByStakeAndNoneIsEmpty(t *testing.T) {
-	n, slots := newNetwork(t, Params{EpochSlots: 20}), long.N(200, 20_000)
+	n, slots := newNetwork(t, Params{EpochSlots: 20, UpgradeSlot: 100}), long.N(200, 20_000)
 	var tip *chain.Header
 	counts := map[bool]map[sign.PublicKey]float64{true: {}, false: {}}
 	for slot := range chain.Slot(slots) {
@@ -172,7 +172,7 @@ func TestForgedHeaders(t *testing.T) {
 		"other randomness": {ErrProof, func(d *digest) { d.current[0]++ }},
 		"chosen future":    {ErrLink, func(d *digest) { d.next[0]++ }},
 		"inflated weight":  {ErrLink, func(d *digest) { d.primaries++ }},
-		"lost lottery":     {ErrNotAuthor, func(d *digest) { d.kind = primarySlot; d.chainState = d.after(d) }},
+		"lost lottery":     {ErrNotAuthor, func(d *digest) { d.kind = primarySlot; d.chainState = n.after(d.chainState, d, 1) }},
 	} {
 		d := digestOf(h)
 		c.change(&d)

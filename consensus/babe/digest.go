@@ -16,6 +16,9 @@ const (
 	secondarySlot = 3 // with a VRF output
 )
 
+// upgradedBit, in the byte of the kind, marks a header of version 1.
+const upgradedBit = 0x80
+
 // A header's proof is the digest and a signature. All sizes are fixed, so it has one encoding.
 const (
 	digestBytes = 1 + 8 + 32 + ecvrf.ProofSize + 3*32
@@ -34,6 +37,7 @@ type chainState struct {
 	primaries     uint64     // the weight of the chain
 	current, next chain.Hash // the randomness of this epoch, and that announced for the next
 	outputs       chain.Hash // accumulates the VRF outputs of this epoch's primary blocks
+	upgraded      bool       // the chain follows version 1 of the rules
 }
 
 func (d *digest) arrays() [][]byte {
@@ -41,13 +45,18 @@ func (d *digest) arrays() [][]byte {
 }
 
 func (d *digest) bytes() []byte {
-	return append(binary.BigEndian.AppendUint64([]byte{d.kind}, d.primaries), slices.Concat(d.arrays()...)...)
+	kind := d.kind
+	if d.upgraded {
+		kind |= upgradedBit
+	}
+	return append(binary.BigEndian.AppendUint64([]byte{kind}, d.primaries), slices.Concat(d.arrays()...)...)
 }
 
 // digestOf returns the zero digest if the length is wrong, which CheckHeader refuses.
 func digestOf(h *chain.Header) (d digest) {
 	if raw := h.Proof(); len(raw) == proofBytes {
-		d.kind, d.primaries, raw = raw[0], binary.BigEndian.Uint64(raw[1:]), raw[9:]
+		d.kind, d.upgraded = raw[0]&^upgradedBit, raw[0]&upgradedBit != 0
+		d.primaries, raw = binary.BigEndian.Uint64(raw[1:]), raw[9:]
 		for _, array := range d.arrays() {
 			raw = raw[copy(array, raw):]
 		}

@@ -8,8 +8,10 @@
 // block, so that no slot need stay empty. The best chain has the most primary blocks, and then the
 // most blocks.
 //
-// The VRF outputs of one epoch's primary blocks make the randomness of the epoch after the next. Every
-// header carries the running values, so its parent and the stake suffice to check it.
+// The VRF outputs of one epoch's primary blocks make the randomness of the epoch after the next. In
+// version 1 of the rules, those of its first two thirds also change that of the next, whose stake is settled
+// by then. Every header carries its version and
+// the running values, so its parent and the stake suffice to check it.
 //
 // # Concurrency
 //

@@ -16,7 +16,16 @@ type Params struct {
 	EpochSlots chain.Slot
 	// PrimaryOnly turns secondary slots off.
 	PrimaryOnly bool
+
+	// FirstVersion is the version of the rules, 0 or 1, that a Signer gives block 1. Later blocks inherit
+	// the version of their parent, so nodes may differ in this field.
+	FirstVersion uint32
+	// UpgradeSlot, if positive, is the slot from which a chain that began with version 0 has version 1.
+	UpgradeSlot chain.Slot
 }
+
+// NewestVersion is the newest version of the rules.
+const NewestVersion = 1
 
 const primaryMax = 900
 
@@ -26,8 +35,9 @@ func (p Params) withDefaults() Params {
 }
 
 // Name returns "babe" for the defaults, and otherwise adds a digest of the parameters. Handshakes and
-// stores compare it.
+// stores compare it. It does not depend on the versions.
 func (p Params) Name() string {
+	p.FirstVersion, p.UpgradeSlot = 0, 0
 	if p = p.withDefaults(); p == (Params{}).withDefaults() {
 		return "babe"
 	}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"math/bits"
 	"slices"
 
 	"github.com/oasisprotocol/curve25519-voi/primitives/ed25519/extra/ecvrf"
@@ -39,6 +40,9 @@ type Rules struct {
 func New(g chain.Genesis, p Params) (*Rules, error) {
 	if p = p.withDefaults(); p.PrimaryPerMille > primaryMax {
 		return nil, fmt.Errorf("babe: Params.PrimaryPerMille is %d, want 1 to %d", p.PrimaryPerMille, primaryMax)
+	}
+	if p.FirstVersion > NewestVersion {
+		return nil, fmt.Errorf("babe: Params.FirstVersion is %d, the newest is %d", p.FirstVersion, NewestVersion)
 	}
 	if err := g.Validate(); err != nil {
 		return nil, err
@@ -74,8 +78,11 @@ func (r *Rules) CheckHeader(h *chain.Header) error {
 // CheckLink checks the randomness and the claim of a header that has passed CheckHeader
 // (Verify-Slot-Winner). parent is nil for block 1, and stake is that of the header's slot.
 func (r *Rules) CheckLink(parent, h *chain.Header, stake ledger.Epoch) error {
-	d := digestOf(h)
-	if d.chainState != r.stateAt(parent, h.Slot()).after(&d) {
+	d, before := digestOf(h), r.stateAt(parent, h.Slot())
+	if before.upgraded = before.upgraded || parent == nil && d.upgraded; d.upgraded != before.upgraded {
+		return fmt.Errorf("%w: header %v has another version of the rules than the upgrade slot %d gives it", ErrLink, h, r.params.UpgradeSlot)
+	}
+	if d.chainState != r.after(before, &d, h.Slot()) {
 		return fmt.Errorf("%w: header %v", ErrLink, h)
 	}
 	if !r.entitled(&d, h.Slot(), stake) {
@@ -87,10 +94,12 @@ func (r *Rules) CheckLink(parent, h *chain.Header, stake ledger.Epoch) error {
 // stateAt returns the state at the start of a slot after parent (Epoch Randomness). The announced
 // randomness serves the next epoch that has a block, however many were empty.
 func (r *Rules) stateAt(parent *chain.Header, slot chain.Slot) chainState {
+	due := r.params.UpgradeSlot > 0 && slot >= r.params.UpgradeSlot
 	if parent == nil {
-		return chainState{current: r.seal.Genesis, next: r.seal.Genesis}
+		return chainState{current: r.seal.Genesis, next: r.seal.Genesis, upgraded: due}
 	}
 	s := digestOf(parent).chainState
+	s.upgraded = s.upgraded || due
 	if slot/r.params.EpochSlots > parent.Slot()/r.params.EpochSlots {
 		s.current, s.next, s.outputs = s.next, mix(s.next, s.outputs), chain.Hash{}
 	}
@@ -99,9 +108,15 @@ func (r *Rules) stateAt(parent *chain.Header, slot chain.Slot) chainState {
 
 // after returns the state after a block. As in Substrate, a secondary block adds no randomness, so its
 // author cannot bias that by withholding it.
-func (s chainState) after(d *digest) chainState {
+//
+// The next epoch's stake is settled when this one begins. In version 1 its randomness goes on changing
+// for two thirds of this epoch, so that no key or stake can be chosen to suit it.
+func (r *Rules) after(s chainState, d *digest, slot chain.Slot) chainState {
 	if d.kind == primarySlot {
 		s.primaries, s.outputs = s.primaries+1, mix(s.outputs, d.output("randomness"))
+		if length := r.params.EpochSlots; s.upgraded && slot%length < length-length/3 {
+			s.next = mix(s.next, s.outputs)
+		}
 	}
 	return s
 }
@@ -124,13 +139,17 @@ func (r *Rules) entitled(d *digest, slot chain.Slot, stake ledger.Epoch) bool {
 		value := d.output("lottery")
 		return new(big.Int).SetBytes(value[:]).Cmp(r.lottery.Threshold(weight, total)) < 0
 	}
-	return !r.params.PrimaryOnly && secondaryAuthor(slotSeed(d.current, slot), stake) == d.author
+	return !r.params.PrimaryOnly && secondaryAuthor(slotSeed(d.current, slot), stake, d.upgraded) == d.author
 }
 
-// secondaryAuthor picks by weight, so that splitting a stake among keys gains nothing.
-func secondaryAuthor(seed []byte, stake ledger.Epoch) sign.PublicKey {
-	n := new(big.Int).SetBytes(seed)
-	unit := n.Mod(n, new(big.Int).SetUint64(stake.Total())).Uint64()
+// secondaryAuthor picks by weight, so that splitting a stake among keys gains nothing. Version 1 draws a
+// fraction of the stake: with the remainder of version 0, one more unit of stake redraws all slots.
+func secondaryAuthor(seed []byte, stake ledger.Epoch, upgraded bool) sign.PublicKey {
+	unit, _ := bits.Mul64(binary.BigEndian.Uint64(seed), stake.Total())
+	if !upgraded {
+		n := new(big.Int).SetBytes(seed)
+		unit = n.Mod(n, new(big.Int).SetUint64(stake.Total())).Uint64()
+	}
 	for _, v := range stake.Validators {
 		if unit < v.Weight {
 			return v.Key

@@ -73,12 +73,13 @@ func (s *Signer) Forge(ctx context.Context, parent *chain.Header, slot chain.Slo
 // the VRF and the seal: the VRF derives its secret nonce from 32 bytes, and signed messages are longer.
 func (s *Signer) claim(parent *chain.Header, slot chain.Slot, stake ledger.Epoch) (_ digest, entitled bool) {
 	d, seed := digest{kind: primarySlot, author: s.key.Public(), chainState: s.rules.stateAt(parent, slot)}, s.key.Seed()
+	d.upgraded = d.upgraded || parent == nil && s.rules.params.FirstVersion > 0
 	copy(d.vrf[:], ecvrf.Prove(append(seed[:], d.author[:]...), slotSeed(d.current, slot)))
 	if entitled = s.rules.entitled(&d, slot, stake); !entitled {
 		d.kind = secondarySlot
 		entitled = s.rules.entitled(&d, slot, stake)
 	}
-	d.chainState = d.after(&d)
+	d.chainState = s.rules.after(d.chainState, &d, slot)
 	return d, entitled
 }
 
