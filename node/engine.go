@@ -46,6 +46,8 @@ type Engine struct {
 	Finality *Finality
 	// Status, if set, answers [Node.Consensus].
 	Status func(tx *stm.Tx) host.Status
+	// Rules, if set, returns that status's rule versions alone. They change far less often.
+	Rules func(tx *stm.Tx) *host.VersionStatus
 
 	// VerifyEvidence returns nil if the evidence proves an offence. It must be a pure function.
 	// Without it, all evidence is refused.

@@ -44,6 +44,10 @@ type Config struct {
 	// Protocol orders the commands. Its decisions must be final. The default is raft.Protocol().
 	Protocol host.Protocol
 
+	// Rules says when an existing cluster switches to a newer version of Protocol's rules. That is
+	// independent of Version.
+	Rules host.VersionConfig
+
 	// Restore is a backup from which a new cluster begins. Give the same one to all of Peers, with a
 	// Cluster other than the backup's. It is not read once the member has been restored. After a crash
 	// before that, start again with the same backup.
@@ -108,7 +112,9 @@ func (c *Config) validate() error {
 	if c.Protocol == nil {
 		c.Protocol = raft.Protocol()
 	}
-	switch {
+	switch name, traits := c.Protocol.Describe(); {
+	case max(c.Rules.Ready, c.Rules.Floor) > c.Rules.Limit(traits.Version):
+		return fmt.Errorf("%w: Rules asks for version %d, %s and the ceiling allow %d", ErrConfig, max(c.Rules.Ready, c.Rules.Floor), name, c.Rules.Limit(traits.Version))
 	case c.Node != nil && c.Dir+c.Listen != "":
 		return fmt.Errorf("%w: Node replaces Dir and Listen, which are %q and %q", ErrConfig, c.Dir, c.Listen)
 	case c.CommandBytes < 0 || c.CommandBytes > session.CommandBytesMax:

@@ -159,7 +159,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 // newHost completes the configuration of a host, and makes it.
 func (g *group) newHost(ctx context.Context, c host.Config) (*host.Replica, error) {
 	c.Self, c.Pace = consensus.ID(g.self), consensus.Pacemaker{First: g.config.Timeout, Ratio: 1.5, Max: serveTimeoutsMax * g.config.Timeout}
-	if g.config.Tune != nil {
+	if c.Versions = g.config.Rules; g.config.Tune != nil {
 		g.config.Tune(&c)
 	}
 	set(ctx, g.signer, statementSigner{c.Sign, c.Verify})

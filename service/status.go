@@ -27,6 +27,10 @@ type Status struct {
 	Version uint64 `json:"version"` // the active version of the application; see Config.Version
 	Format  uint64 `json:"format"`  // the active format of this package: 1, and 2 once all members support it
 
+	// Rules is nil unless the protocol has several versions: see Config.Rules. Its lists count the voters
+	// in the order of their IDs.
+	Rules *host.VersionStatus `json:"rules,omitempty"`
+
 	// Warnings need an operator's attention: a value that no snapshot can hold, a container that
 	// snapshots leave out, or members that hold up a version.
 	Warnings []string `json:"warnings,omitempty"`
@@ -68,6 +72,7 @@ func (g *group) status(tx *stm.Tx) Status {
 		Members: []MemberStatus{}, Version: g.applier.active.Get(tx).version, Format: g.applier.active.Get(tx).format, Warnings: g.warnings(tx),
 	}
 	s.Leader, _ = g.leader(tx)
+	s.Rules = g.hostStatus(tx).Rules
 	var ahead []int64
 	members := g.members(tx)
 	for _, m := range members {

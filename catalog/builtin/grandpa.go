@@ -27,5 +27,5 @@ func withGrandpa(name, summary string, producer func(catalog.EngineConfig) (*nod
 }
 
 func babe(c catalog.EngineConfig) (*node.Engine, error) {
-	return babeengine.New(babeengine.Config{Genesis: c.Genesis, Key: c.Key, Store: c.Store, Standby: c.Standby})
+	return babeengine.New(babeengine.Config{Genesis: c.Genesis, Key: c.Key, Store: c.Store, Standby: c.Standby, Versions: c.Versions})
 }

@@ -48,6 +48,13 @@ func (r *Replica) Status(tx *stm.Tx) Status {
 	return replicaOf(r).Status(tx)
 }
 
+// Rules returns Status.Rules, without depending on the votes.
+//
+//go:noinline
+func (r *Replica) Rules(tx *stm.Tx) *VersionStatus {
+	return replicaOf(r).versions.status(tx)
+}
+
 // Height returns the last height that is decided and applied.
 //
 //go:noinline

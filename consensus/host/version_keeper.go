@@ -138,12 +138,12 @@ func (k *versionKeeper) of(tx *stm.Tx, own transport.Versions, member consensus.
 	return k.stated(tx, member)
 }
 
-// status returns nil for a protocol with one version.
-func (k *versionKeeper) status(tx *stm.Tx, members *consensus.Set) *VersionStatus {
-	if k.traits.Version == 0 {
+// status returns nil for a protocol with one version, and until the members are known.
+func (k *versionKeeper) status(tx *stm.Tx) *VersionStatus {
+	if k == nil || k.traits.Version == 0 || k.members.Get(tx) == nil {
 		return nil
 	}
-	own := k.own.Get(tx)
+	own, members := k.own.Get(tx), k.members.Get(tx)
 	s := &VersionStatus{Running: own.Running, Ready: own.Ready, Supported: own.Supported}
 	for i := range members.Len() {
 		v := k.of(tx, own, members.At(i).ID)

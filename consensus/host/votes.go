@@ -17,7 +17,7 @@ func (d *factDriver) status(tx *stm.Tx) Status {
 	if s.Height = d.height(tx); set == nil {
 		return s
 	}
-	s.Rules = d.versions.status(tx, set)
+	s.Rules = d.versions.status(tx)
 	s.Quorum = d.traits.Quorum(set.Total())
 	for _, m := range set.Members() {
 		s.Members = append(s.Members, memberStatus(m))

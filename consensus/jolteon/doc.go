@@ -16,7 +16,8 @@
 // the host discards the descendants of that block and starts the rules again at round 1.
 //
 // Leaders take turns by weight. Leader reputation passes the turns of a member whose round has failed
-// to the next member, until the next reset. With n members there is one every 10n+1 rounds.
+// to the others, until the next reset. With n members there is one every 10n+1 rounds. In version 0 of
+// the rules, each epoch is a reset too, and all these turns go to the next member.
 //
 // # Concurrency
 //

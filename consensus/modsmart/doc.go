@@ -27,8 +27,9 @@
 //
 // # Limits
 //
-// A replica keeps the messages of one instance. Leaders follow each other in the order of the
-// members, whatever their weights, and each epoch begins with the first.
+// A replica keeps the messages of one instance. Leaders are predictable: they follow the order of
+// the members if weights are equal, and are otherwise drawn by weight. Version 0 of the rules ignores
+// weights, and begins each epoch with the first member.
 //
 // # Sources
 //

@@ -27,8 +27,9 @@
 //
 // # Limits
 //
-// A replica keeps the messages of one height. The blacklist holds less than a third of the weight,
-// and each epoch begins without one. Turns do not depend on weights. Heartbeats are direct messages,
+// A replica keeps the messages of one height. The blacklist holds less than a third of the weight.
+// Turns go by weight and are predictable. Version 0 of the rules ignores weights, and begins each epoch
+// with the first member and without a blacklist. Heartbeats are direct messages,
 // sent once per timeout of a first round, so members need routes to each other through members.
 //
 // # Sources

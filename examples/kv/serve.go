@@ -67,6 +67,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.StringVar(&o.restore, "restore", "", "found a cluster from this backup file; needs a new --cluster")
 	f.DurationVar(&o.Timeout, "timeout", time.Second, "the timeout of an election or a round")
 	f.Uint16Var(&o.snapshotEvery, "snapshot-every", 0, "log entries or heights between snapshots, the same on all members (default: automatic)")
+	f.Uint32Var(&o.Rules.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	cobra.CheckErr(cmd.MarkFlagRequired("dir"))
 	return cmd
 }

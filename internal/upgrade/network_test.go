@@ -23,6 +23,7 @@ type network struct {
 	dir      string
 	protocol string
 	nodes    []*server
+	flags    []string // of the next starts, beyond those of the release
 }
 
 func newNetwork(t *testing.T, protocol string, staking bool) *network {
@@ -45,7 +46,7 @@ func (w *network) start(binary string, nodes ...*server) {
 	w.t.Helper()
 	for _, n := range nodes {
 		args := []string{"node", "--home", filepath.Join(w.dir, n.name), "--consensus", w.protocol, "--log-level", "warn", "--until-stdin-closes"}
-		n.start(binary, append(args, strings.Fields(releases[*commit].nodeFlags)...)...)
+		n.start(binary, slices.Concat(args, strings.Fields(releases[*commit].nodeFlags), w.flags)...)
 	}
 	awaitAnswers(nodes...)
 }

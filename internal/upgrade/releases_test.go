@@ -26,6 +26,7 @@ func current(program string) string  { return filepath.Join(*currentDir, program
 type release struct {
 	protocols, shapes               string // all of the testnet's protocols, and one of each shape
 	serviceProtocols, serviceShapes string
+	outdatedRules                   string // the protocols whose validators can ask for newer rules
 	staking                         bool
 	nodeFlags                       string
 	routes                          string // that answer in JSON and need no hash or address
@@ -43,6 +44,7 @@ var releases = map[string]release{
 		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
 		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		serviceShapes:    "raft modsmart jolteon mysticeti",
+		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman",
 		staking:          true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /block/1 /validators /health /throughput /peers",

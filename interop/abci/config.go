@@ -44,6 +44,9 @@ type Config struct {
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its store.
 	VoteFrom uint64
 
+	// Versions says when an existing network switches to newer consensus rules.
+	Versions host.VersionConfig
+
 	// These are optional. They may be called by several tasks at once and must not block.
 	Committed func(Status) // after each block
 	Report    func(error)  // a problem that the node outlives

@@ -133,7 +133,7 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
 		Sign: func(content []byte) []byte { return n.domain("consensus").Sign(c.Key, content) }, Verify: n.verify, Keys: keyring.New(c.Key, nil),
 		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2}, Work: a.work, Empty: -1,
-		Start: start, VoteFrom: c.VoteFrom, Limits: host.Limits{BodyBytes: bodyBytesMax},
+		Start: start, VoteFrom: c.VoteFrom, Versions: c.Versions, Limits: host.Limits{BodyBytes: bodyBytesMax},
 		Keep: cmp.Or(c.Retain, math.MaxInt), SnapshotEvery: c.Retain,
 	})
 }

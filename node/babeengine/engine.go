@@ -1,6 +1,7 @@
 package babeengine
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -8,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/babe"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/internal/forging"
 	"github.com/synodkit/synod/stm"
@@ -21,6 +23,10 @@ type Config struct {
 	Key     sign.PrivateKey // makes blocks in the epochs in which it has stake
 	Store   store.Store     // the node's
 	Standby bool            // allows a Key that has no stake at the genesis
+
+	// Versions sets the versions in Params. A new chain begins with the newest one that Ceiling allows, and
+	// an existing chain switches at Slot.
+	Versions host.VersionConfig
 }
 
 type engine struct {
@@ -32,6 +38,10 @@ type engine struct {
 // New returns an engine with the name c.Params.Name(). What depends on the ledger or the store is
 // checked by node.Start.
 func New(c Config) (*node.Engine, error) {
+	c.Params.FirstVersion, c.Params.UpgradeSlot = c.Versions.Limit(babe.NewestVersion), cmp.Or(chain.Slot(c.Versions.Slot), c.Params.UpgradeSlot)
+	if c.Params.FirstVersion == 0 && c.Params.UpgradeSlot > 0 {
+		return nil, fmt.Errorf("babeengine: version 1 of the rules is to begin at slot %d, the ceiling is 0", c.Params.UpgradeSlot)
+	}
 	rules, err := babe.New(c.Genesis, c.Params)
 	if err != nil {
 		return nil, err

@@ -39,6 +39,8 @@ type Config struct {
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its votes. Peers
 	// accept its new store only after node.RenewStore.
 	VoteFrom uint64
+	// Versions says when an existing network switches to newer rules.
+	Versions host.VersionConfig
 }
 
 const (

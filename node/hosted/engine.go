@@ -64,7 +64,7 @@ func newEngine(p host.Protocol, c Config, gadget *gadgetApp) (*node.Engine, erro
 		return nil, err
 	}
 	if a.replica != nil {
-		e.Status = a.replica.Status
+		e.Status, e.Rules = a.replica.Status, a.replica.Rules
 		for _, s := range a.replica.Sessions() {
 			e.Sessions = append(e.Sessions, node.Session{Protocol: s.Protocol, Start: s.Start, Serve: s.Serve, Since: node.VersionHost, MembersOnly: traits.Log})
 		}
@@ -77,7 +77,7 @@ func (a *adapter) hostConfig() host.Config {
 	domain := signing.Votes(a.name, a.Genesis.Hash())
 	cfg := host.Config{
 		Cluster: domain.Genesis, Members: signing.Members(ledger.GenesisEpoch(a.Genesis).Validators),
-		Verify: signing.Verifier(domain), Keys: keyring.New(a.Key, nil), Store: a.Store, VoteFrom: a.VoteFrom,
+		Verify: signing.Verifier(domain), Keys: keyring.New(a.Key, nil), Store: a.Store, VoteFrom: a.VoteFrom, Versions: a.Versions,
 		Pace:  consensus.Pacemaker{First: a.Timeout, Step: a.Timeout / 2},
 		Slots: host.Slots{Start: a.Genesis.Start, Length: a.Genesis.SlotLength},
 		Blame: func(ctx context.Context, peer string, err error) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/store"
 )
 
@@ -26,6 +27,8 @@ type Config struct {
 	Timeout  time.Duration // of a first round or an election; default two slots, at least 500 ms
 	Standby  bool          // allows a Key that is not in the genesis
 	VoteFrom uint64        // the first height to vote at, after a loss of data
+
+	Versions host.VersionConfig // when an existing network switches to newer rules
 }
 
 // ErrMember says that a key is not in the genesis.

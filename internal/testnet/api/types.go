@@ -29,6 +29,9 @@ type Status struct {
 	Final      uint64     `json:"final,omitempty"`  // height below which nothing is rolled back
 	Oldest     uint64     `json:"oldest,omitempty"` // lowest height that is kept, after state sync or pruning
 	Stall      string     `json:"stall,omitempty"`  // why the chain has stopped growing
+
+	Rules       uint32 `json:"rules,omitempty"`        // the version of the consensus rules that the node runs
+	RulesAdvice string `json:"rules_advice,omitempty"` // what a newer version waits for
 }
 
 // Mempool counts the pending transfers of a node.

@@ -87,6 +87,7 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 	p.engine, err = p.protocol.Engine(catalog.EngineConfig{
 		Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Standby: cfg.Standby,
 		Timeout: time.Duration(cfg.Timeout), Interval: time.Duration(cfg.Interval),
+		Versions: host.VersionConfig{Ready: cfg.Rules, Ceiling: cfg.RulesCeiling, Slot: cfg.RulesSlot},
 	})
 	if err != nil {
 		return nil, err
@@ -127,6 +128,7 @@ func (p *Prepared) Start(ctx context.Context, l Links) (*Node, error) {
 	if in := p.cfg.Faults; in != nil {
 		p.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.Network) })
 	}
+	n.rules = p.engine.Rules
 	return n, nil
 }
 
@@ -181,6 +183,7 @@ type Node struct {
 	batches      *gate.Semaphore
 	blockBytes   int
 	states       states
+	rules        func(*stm.Tx) *host.VersionStatus // may be nil
 	transactions func(chain.Block) ([][]byte, error)
 
 	app      *App

@@ -16,6 +16,11 @@ func (n *Node) Status(tx *stm.Tx) api.Status {
 	v.Peers, v.Rollbacks, v.Violations, v.Forged = len(c.Peers(tx)), c.Rollbacks(tx), len(c.Violations(tx)), c.Forged(tx)
 	v.Mempool, v.Stall = api.Mempool{Count: pool.Count, Bytes: pool.SizeBytes}, n.stall.Get(tx)
 	v.Final, v.Oldest = uint64(c.Finalized(tx).BlockNo), uint64(n.Chain.Base(tx).BlockNo)
+	if n.rules != nil {
+		if rules := n.rules(tx); rules != nil {
+			v.Rules, v.RulesAdvice = rules.Running, rules.Advice()
+		}
+	}
 	return v
 }
 

@@ -34,6 +34,12 @@ func CheckTuning(t home.Tuning, protocol catalog.Entry, slot time.Duration) erro
 		return &TuningError{"depth", fmt.Sprintf("%d: want at most %d", t.Depth, depthMax)}
 	case t.SnapshotEvery > snapshotEveryMax:
 		return &TuningError{"snapshot_every", fmt.Sprintf("%d: want at most %d", t.SnapshotEvery, snapshotEveryMax)}
+	case t.Rules > protocol.Traits.Version:
+		return &TuningError{"rules", fmt.Sprintf("%d: the newest version of the rules of %s is %d", t.Rules, protocol.Name, protocol.Traits.Version)}
+	case t.RulesCeiling != nil && t.Rules > *t.RulesCeiling:
+		return &TuningError{"rules", fmt.Sprintf("%d: want at most the ceiling, %d", t.Rules, *t.RulesCeiling)}
+	case t.RulesSlot > 0 && !protocol.Traits.Gadget:
+		return &TuningError{"rules_slot", fmt.Sprintf("%d: want 0, because %s does not make its blocks with BABE", t.RulesSlot, protocol.Name)}
 	case protocol.Traits.Ticks && time.Duration(t.Interval) > slot:
 		return &TuningError{"block_interval", fmt.Sprintf("%v: want at most the slot of %v, because %s makes a block in each slot", t.Interval, slot, protocol.Name)}
 	}

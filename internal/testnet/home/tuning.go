@@ -13,6 +13,11 @@ type Tuning struct {
 	Retain        uint32   `json:"retain,omitempty"`            // blocks to keep; the default is all
 	SnapshotEvery uint32   `json:"snapshot_every,omitempty"`    // blocks between state snapshots
 	Depth         uint32   `json:"depth,omitempty"`             // of the deepest rollback, in blocks
+
+	// These are Ready, Ceiling and Slot of host.VersionConfig.
+	Rules        uint32  `json:"rules,omitempty"`
+	RulesCeiling *uint32 `json:"rules_ceiling,omitempty"`
+	RulesSlot    uint64  `json:"rules_slot,omitempty"`
 }
 
 // Or returns t with its zero fields taken from other.
@@ -20,6 +25,7 @@ func (t Tuning) Or(other Tuning) Tuning {
 	return Tuning{
 		Timeout: cmp.Or(t.Timeout, other.Timeout), Interval: cmp.Or(t.Interval, other.Interval),
 		Retain: cmp.Or(t.Retain, other.Retain), SnapshotEvery: cmp.Or(t.SnapshotEvery, other.SnapshotEvery), Depth: cmp.Or(t.Depth, other.Depth),
+		Rules: cmp.Or(t.Rules, other.Rules), RulesCeiling: cmp.Or(t.RulesCeiling, other.RulesCeiling), RulesSlot: cmp.Or(t.RulesSlot, other.RulesSlot),
 	}
 }
 
@@ -32,7 +38,8 @@ func (t Tuning) Over(other Tuning, given func(flag string) bool) Tuning {
 	return t.Or(Tuning{
 		Timeout: unless(given("consensus-timeout"), other.Timeout), Interval: unless(given("block-interval"), other.Interval),
 		Retain: unless(given("retain"), other.Retain), SnapshotEvery: unless(given("snapshot-every"), other.SnapshotEvery),
-		Depth: unless(given("depth"), other.Depth),
+		Depth: unless(given("depth"), other.Depth), Rules: unless(given("rules"), other.Rules),
+		RulesCeiling: unless(given("rules-ceiling"), other.RulesCeiling), RulesSlot: unless(given("rules-slot"), other.RulesSlot),
 	})
 }
 

@@ -74,7 +74,12 @@ func statusText(s api.Status) string {
 }
 
 func (p *program) newStatus() *cobra.Command {
-	return lookup(p, &cobra.Command{Use: "status", Short: "Show a node's status", Args: noArguments}, "/status", statusText)
+	return lookup(p, &cobra.Command{Use: "status", Short: "Show a node's status", Args: noArguments}, "/status", func(s api.Status) string {
+		if s.RulesAdvice == "" {
+			return statusText(s)
+		}
+		return statusText(s) + "\n" + api.Printable(s.RulesAdvice)
+	})
 }
 
 func (p *program) newBlock() *cobra.Command {

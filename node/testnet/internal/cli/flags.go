@@ -1,8 +1,10 @@
 package cli
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"strconv"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
@@ -43,6 +45,18 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Uint32Var(&t.Retain, "retain", 0, "prune all but about this many blocks (default: keep all)")
 	f.Uint32Var(&t.Depth, "depth", 0, "deepest rollback in blocks; snapshots and pruning stay below it (default: up to 2160)")
 	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: the ledger's)")
+	f.Uint32Var(&t.Rules, "rules", 0, "switch an existing network to this version of the consensus rules, once a quorum asks for it")
+	f.Uint64Var(&t.RulesSlot, "rules-slot", 0, "switch an existing BABE chain to its newer rules at this slot; the same on all nodes")
+	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules (default: none)", func(text string) error {
+		if t.RulesCeiling = nil; text == "none" {
+			return nil
+		}
+		version, err := strconv.ParseUint(text, 10, 32)
+		if t.RulesCeiling = new(uint32(version)); err != nil {
+			return errors.New(`want a version from 0, or "none"`)
+		}
+		return nil
+	})
 }
 
 func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {

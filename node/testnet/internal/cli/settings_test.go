@@ -44,6 +44,7 @@ func TestTuningIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 	network, _ := initFolders(t, 1, "--consensus", "gasper")
 	for want, args := range map[string][]string{
 		"--depth 51726: want at most 51725":              {"--depth", "51726"},
+		"--rules 9: the newest version of the rules of ": {"--rules", "9"},
 		"--snapshot-every 1048577: want at most 1048576": {"--snapshot-every", "1048577"},
 		"--block-interval 5s: want at most the slot of ": {"--block-interval", "5s"},
 	} {

@@ -39,11 +39,16 @@ func (s Settings) Apply(c replica.Config) replica.Config {
 // args returns the settings as flags of a child. t is its complete tuning, since the flags replace
 // all of that in its config.json.
 func (s Settings) args(t home.Tuning) []string {
+	ceiling := "none"
+	if t.RulesCeiling != nil {
+		ceiling = fmt.Sprint(*t.RulesCeiling)
+	}
 	return []string{
 		"--consensus=" + s.Consensus, "--log-level=" + s.LogLevel, "--otlp=" + s.OTLP,
 		fmt.Sprint("--discover=", s.Discover), fmt.Sprint("--first-start=", s.FirstStart), fmt.Sprint("--pprof=", s.Pprof),
 		fmt.Sprint("--consensus-timeout=", t.Timeout), fmt.Sprint("--block-interval=", t.Interval),
 		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),
+		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
 	}
 }
 

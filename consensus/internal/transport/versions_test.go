@@ -1,0 +1,65 @@
+package transport
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+func stating(v Versions) func(*Config) {
+	return func(c *Config) { c.Versions, c.NewestVersion = func(*stm.Tx) Versions { return v }, 1 }
+}
+
+func TestVersionsAreRelayedAndReadAgainInLaterEpochs(t *testing.T) {
+	ready := Versions{Ready: 1, Supported: 1}
+	simulate(t, plan{nodes: 4, members: 3, linked: line, tune: stating(ready)}, func(w *world) {
+		w.within(0, w.nodes, func(tx *stm.Tx, f *fake) bool { return f.VersionsOf(tx, idOf(0)) == ready })
+		w.within(0, w.nodes[:3], func(tx *stm.Tx, f *fake) bool { return f.VersionsOf(tx, idOf(3)) == Versions{} })
+		for _, f := range slices.Backward(w.nodes) {
+			w.do(func(tx *stm.Tx) { f.members.Set(tx, membersOf(0, 1, 2, 3)) })
+			w.within(0, []*fake{f}, func(tx *stm.Tx, f *fake) bool { return f.VersionsOf(tx, idOf(3)) == ready })
+			w.sleep(time.Second)
+		}
+	})
+}
+
+func TestForgedVersionsAreAViolation(t *testing.T) {
+	simulate(t, plan{nodes: 3, linked: line, tune: stating(Versions{Supported: 1})}, func(w *world) {
+		w.do(func(tx *stm.Tx) {
+			w.nodes[1].versions.store(tx, statement{Versions{1, 1, 1}, idOf(2), []byte("forged")})
+		})
+		w.sleep(time.Second)
+		w.within(0, w.nodes[:1], func(tx *stm.Tx, f *fake) bool { return f.VersionsOf(tx, idOf(2)).Ready == 0 })
+		w.check(errors.Is(errors.Join(w.nodes[0].reports...), ErrInvalid), "reports: %v", w.nodes[0].reports)
+	})
+	require.False(t, Versions{9, 9, 9}.supersedes(Versions{1, 1, 1}, 1), "a member could make its peers relay without end")
+}
+
+func TestSessionIdlesIfThePeerLacksIt(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for failure, want := range map[error]error{p2p.ErrProtocol: context.Canceled, p2p.ErrGone: p2p.ErrGone} {
+		require.ErrorIs(t, optional(func(context.Context, p2p.Conn) error { return failure })(ctx, p2p.Conn{}), want)
+	}
+}
+
+func FuzzStatements(f *testing.F) {
+	f.Add((&statements{map[consensus.ID]statement{"a": {Versions{0, 1, 2}, "a", []byte("x")}, "b": {}}}).encode())
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		if list, err := decodeStatements(raw); err == nil {
+			again := statements{map[consensus.ID]statement{}}
+			for _, s := range list {
+				again.by[s.author] = s
+			}
+			require.Equal(t, string(raw), string(again.encode()))
+		}
+	})
+}
