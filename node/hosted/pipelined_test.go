@@ -1,9 +1,11 @@
 package hosted_test
 
 import (
+	"io"
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/hosted"
@@ -26,7 +28,13 @@ func TestValidatorVotesOnPendingBlocksAfterStateSync(t *testing.T) {
 		c.Reach(5, 0)
 		c.Crash(5)
 		c.Sleep(2 * time.Second)
-		for try := 0; nodetest.Query(c, c.Node(0).Chain().Snapshot).BlockNo+1 < c.Height(0); try++ {
+		offered := func() chain.BlockNo {
+			s, err := c.Node(0).Chain().OpenSnapshot(c.Ctx, 0)
+			c.Must(err)
+			c.Must(s.State.(io.Closer).Close())
+			return s.After.Header.BlockNo()
+		}
+		for try := 0; offered()+1 < c.Height(0); try++ {
 			c.Less(try, 20, "the last snapshot was always skipped, as it is while another is being written")
 			c.Start(5)
 			c.Reach(c.Height(0)+8, 0)
