@@ -21,7 +21,7 @@ var ErrNoStaking = errors.New("coin: the genesis has no staking and no proofs")
 type Staking struct {
 	EpochSlots   uint64 // slots per epoch; default 100
 	UnbondEpochs uint64 // how long stake can still be slashed after it has stopped voting; default 2
-	GenesisStake uint64 // bonded for each key of the genesis, on top of the allocations; default 1000
+	GenesisStake uint64 // bonded for each unit of weight in the genesis, on top of the allocations; default 1000
 	StakeMin     uint64 // the smallest bond; default 100
 	SlashPercent uint64 // of an offender's stake, which is burned; default 10
 }
@@ -105,7 +105,10 @@ func (r *stakingRules) emptyTree() state.Tree {
 func (r *stakingRules) initial(allocations State, first ledger.Epoch) (State, error) {
 	book := &stakeBook{current: first}
 	for _, v := range first.Validators {
-		book.stakes = append(book.stakes, Stake{Key: v.Key, Bonded: r.GenesisStake})
+		if v.Weight > ledger.WeightMax/r.GenesisStake {
+			return State{}, genesisError("bonds %d times the weight %d, limit is %d", r.GenesisStake, v.Weight, ledger.WeightMax)
+		}
+		book.stakes = append(book.stakes, Stake{Key: v.Key, Bonded: v.Weight * r.GenesisStake})
 	}
 	book.next = book.elect(1)
 	if err := book.next.Validate(); err != nil {

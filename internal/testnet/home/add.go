@@ -11,13 +11,14 @@ import (
 	"strconv"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 )
 
 // Addition is what AddNode needs beside the new node's configuration.
 type Addition struct {
 	// Running holds addresses of running nodes. They are preferred to those in the other folders.
 	Running []string
+	// Taken holds ports that are in use, although no configuration names them.
+	Taken []int
 	// Given reports whether a flag was given, as for [Tuning.Over].
 	Given func(flag string) bool
 	// Check may refuse the completed configuration before anything is written.
@@ -49,19 +50,28 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 		return Node{}, err
 	}
 	folder := filepath.Join(dir, c.Name)
-	var keys [2]sign.PrivateKey
-	for k, file := range []string{LeaderFile, HostFile} {
-		if keys[k], err = (Params{}).key("", ""); err == nil {
-			keys[k], err = Params{}.placeKey(filepath.Join(folder, file), keys[k])
-		}
-		if err != nil {
-			return Node{}, err
-		}
+	keys, err := placeNodeKeys(folder)
+	if err == nil {
+		err = WriteNode(folder, g, keys, c)
 	}
-	if err := WriteNode(folder, g, Keys{Leader: keys[0], Host: keys[1]}, c); err != nil {
+	if err != nil {
 		return Node{}, err
 	}
 	return LoadNode(folder)
+}
+
+// placeNodeKeys draws the keys that a node's folder lacks, and returns both.
+func placeNodeKeys(folder string) (Keys, error) {
+	for _, file := range []string{LeaderFile, HostFile} {
+		key, err := Params{}.key("", "")
+		if err == nil {
+			_, err = Params{}.placeKey(filepath.Join(folder, file), key)
+		}
+		if err != nil {
+			return Keys{}, err
+		}
+	}
+	return readKeys(folder)
 }
 
 // completeFrom takes transport, protocol and peers from the nodes in dir, and picks unused ports.
@@ -92,7 +102,7 @@ func (c *NodeConfig) completeFrom(dir string, a Addition) error {
 		listening = append(listening, other.Listen+"/p2p/"+other.PeerID) // no folder lists a single or an added node as a peer
 	}
 	free := func(port int) int {
-		for used[port] {
+		for used[port] || slices.Contains(a.Taken, port) {
 			port++
 		}
 		used[port] = true
@@ -132,6 +142,12 @@ func (c NodeConfig) Ports() (listen, web int) {
 	_, text, _ := net.SplitHostPort(c.HTTP)
 	web, _ = strconv.Atoi(text)
 	return e.port, web
+}
+
+// AddressAt returns where peers dial the node if it runs on a host.
+func (c NodeConfig) AddressAt(host string) string {
+	port, _ := c.Ports()
+	return multiaddress(host, c.Transport, port) + "/p2p/" + c.PeerID
 }
 
 // Loopback returns the multiaddress of a port on 127.0.0.1.

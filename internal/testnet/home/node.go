@@ -162,11 +162,15 @@ func listed(g chain.Genesis, key string) bool {
 
 // Mistake returns the error for a field of the node's configuration file, with its line.
 func (n Node) Mistake(field string, err error) error {
+	return mistake(filepath.Join(n.Dir, ConfigFile), n.lines, field, err)
+}
+
+func mistake(path string, lines textfile.Lines, field string, err error) error {
 	where := "the field is missing"
-	if line, ok := n.lines[field]; ok {
+	if line, ok := lines[field]; ok {
 		where = fmt.Sprintf("line %d", line)
 	}
-	return &ConfigError{filepath.Join(n.Dir, ConfigFile), field, fmt.Sprintf("%v (%s)", err, where)}
+	return &ConfigError{path, field, fmt.Sprintf("%v (%s)", err, where)}
 }
 
 // ReadConfig reads a node's configuration without checking its values.
@@ -175,17 +179,23 @@ func ReadConfig(dir string) (NodeConfig, error) {
 	return n.Config, err
 }
 
-func readConfig(dir string) (Node, error) {
-	n, path := Node{Dir: dir, Data: dir}, filepath.Join(dir, ConfigFile)
-	raw, err := readFile(path, configBytesMax, anyFile)
-	if errors.Is(err, fs.ErrNotExist) {
+func readConfig(dir string) (n Node, err error) {
+	n = Node{Dir: dir, Data: dir}
+	if n.lines, err = readJSON(filepath.Join(dir, ConfigFile), &n.Config); errors.Is(err, fs.ErrNotExist) {
 		return n, fmt.Errorf("%s is no node's folder, such as %s of what init wrote: %w", dir, NodeName(0), err)
 	}
+	return n, err
+}
+
+// readJSON reads a file that people edit, and returns the line of each field.
+func readJSON[T any](path string, into *T) (textfile.Lines, error) {
+	raw, err := readFile(path, configBytesMax, anyFile)
 	if err != nil {
-		return n, err
+		return nil, err
 	}
-	if n.lines, err = textfile.DecodeJSON(raw, &n.Config); err != nil {
-		return n, fmt.Errorf("%s: %w", path, err)
+	lines, err := textfile.DecodeJSON(raw, into)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
 	}
-	return n, nil
+	return lines, nil
 }

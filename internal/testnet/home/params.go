@@ -32,6 +32,8 @@ type Params struct {
 	Network string // in the genesis; the default is [Network]
 	// Ledger returns the Ledger field of a genesis that funds the accounts. Nil leaves it empty.
 	Ledger func(g chain.Genesis, accounts []sign.PublicKey) ([]byte, error)
+	// Check, if set, may refuse the genesis before it is written.
+	Check func(chain.Genesis) error
 
 	Consensus string   // if empty, the first start of the nodes decides
 	Transport string   // "tcp" if empty, or "quic"
@@ -133,7 +135,7 @@ func (p Params) key(kind, which string) (sign.PrivateKey, error) {
 
 // genesis is the one that p describes, of the keys in h.
 func (p Params) genesis(h Home) (chain.Genesis, error) {
-	g := chain.Genesis{Network: cmp.Or(p.Network, Network), Start: p.Start.UTC().Truncate(time.Millisecond), SlotLength: p.Slot}
+	g := p.emptyGenesis()
 	if p.Seed != nil {
 		g.Nonce = fmt.Appendf(nil, "%s%d", seedMark, *p.Seed)
 	} else {
@@ -143,9 +145,6 @@ func (p Params) genesis(h Home) (chain.Genesis, error) {
 		public := k.Leader.Public()
 		g.Keys = append(g.Keys, public[:])
 	}
-	if err := g.Validate(); err != nil || p.Ledger == nil {
-		return g, err
-	}
 	var funded []sign.PublicKey
 	for _, a := range h.Accounts {
 		funded = append(funded, a.Key.Public())
@@ -153,7 +152,22 @@ func (p Params) genesis(h Home) (chain.Genesis, error) {
 	for _, k := range h.Load {
 		funded = append(funded, k.Public())
 	}
-	var err error
+	return p.completeGenesis(g, funded)
+}
+
+func (p Params) emptyGenesis() chain.Genesis {
+	return chain.Genesis{Network: cmp.Or(p.Network, Network), Start: p.Start.UTC().Truncate(time.Millisecond), SlotLength: p.Slot}
+}
+
+// completeGenesis checks a genesis that has its keys, and adds the ledger's part.
+func (p Params) completeGenesis(g chain.Genesis, funded []sign.PublicKey) (chain.Genesis, error) {
+	err := g.Validate()
+	if err == nil && p.Check != nil {
+		err = p.Check(g)
+	}
+	if err != nil || p.Ledger == nil {
+		return g, err
+	}
 	if g.Ledger, err = p.Ledger(g, funded); err != nil {
 		return g, err
 	}

@@ -1,0 +1,241 @@
+package home
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/textfile"
+)
+
+// The public files from which independent operators start a network.
+const (
+	ValidatorFile = "validator.json" // what one operator publishes
+	networkFile   = "network.json"   // what all of them need beside the genesis
+)
+
+// Validator is the content of a ValidatorFile.
+type Validator struct {
+	Key     string `json:"key"` // public, in hexadecimal
+	Weight  uint64 `json:"weight"`
+	Address string `json:"address"` // multiaddress with peer ID
+}
+
+// assembled is the content of a networkFile.
+type assembled struct {
+	Genesis   chain.Hash `json:"genesis"`
+	Consensus string     `json:"consensus"`
+	Addresses []string   `json:"addresses"` // in the order of the genesis keys
+	Tuning
+}
+
+// PrepareValidator writes a validator's keys and its ValidatorFile to dir. It keeps keys that are there.
+func PrepareValidator(dir, address string, weight uint64) (v Validator, err error) {
+	at, err := parseDialable(address)
+	switch {
+	case err != nil:
+		return v, fmt.Errorf("--address: %w", err)
+	case at.peer != "":
+		return v, fmt.Errorf("--address: %.200q has a peer id, which follows from the new key", address)
+	case weight == 0:
+		return v, errors.New("--weight 0: want 1 or more")
+	case Exists(dir):
+		return v, fmt.Errorf("%s belongs to a network already", dir)
+	}
+	keys, err := placeNodeKeys(dir)
+	if err != nil {
+		return v, err
+	}
+	v = Validator{Key: keys.Leader.Public().String(), Weight: weight, Address: at.base + "/p2p/" + PeerID(keys.Host.Public())}
+	text, _ := json.MarshalIndent(v, "", "  ") // strings and numbers always encode
+	return v, Replace(filepath.Join(dir, ValidatorFile), append(text, '\n'), 0o644)
+}
+
+func parseDialable(address string) (endpoint, error) {
+	e, err := parseEndpoint(address)
+	if err == nil && (e.port == 0 || net.ParseIP(e.host).IsUnspecified()) {
+		err = fmt.Errorf("%.200q: want the host and the port that the others dial", address)
+	}
+	return e, err
+}
+
+// validatorEntry is a checked ValidatorFile.
+type validatorEntry struct {
+	Validator
+	key   sign.PublicKey
+	at    endpoint
+	path  string
+	lines textfile.Lines
+}
+
+func (v validatorEntry) mistake(field, format string, args ...any) error {
+	return mistake(v.path, v.lines, field, fmt.Errorf(format, args...))
+}
+
+func readValidator(path string) (v validatorEntry, err error) {
+	v.path = path
+	if v.lines, err = readJSON(path, &v.Validator); err != nil {
+		return v, err
+	}
+	raw, err := hex.DecodeString(v.Key)
+	if err == nil {
+		v.key, err = sign.ParsePublicKey(raw)
+	}
+	if err != nil {
+		return v, v.mistake("key", "%.80q is no public key of 64 hexadecimal digits: %w", v.Key, err)
+	}
+	switch v.at, err = parseDialable(v.Address); {
+	case err != nil:
+		return v, v.mistake("address", "%w", err)
+	case v.at.peer == "":
+		return v, v.mistake("address", "%.200q has no /p2p/<peer id>", v.Address)
+	case v.Weight == 0:
+		return v, v.mistake("weight", "want 1 or more")
+	}
+	return v, nil
+}
+
+func readValidators(files []string) (all []validatorEntry, _ error) {
+	if len(files) == 0 || len(files) > NodesMax {
+		return nil, fmt.Errorf("%d files: want the %s of 1 to %d validators", len(files), ValidatorFile, NodesMax)
+	}
+	for _, file := range files {
+		v, err := readValidator(file)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range all {
+			switch {
+			case v.key == other.key:
+				return nil, v.mistake("key", "%s has it too", other.path)
+			case v.at.base == other.at.base || v.at.peer == other.at.peer:
+				return nil, v.mistake("address", "%s has the same host and port, or the same peer id", other.path)
+			case v.at.transport != other.at.transport:
+				return nil, v.mistake("address", "the transport is %s, but in %s it is %s", v.at.transport, other.path, other.at.transport)
+			}
+		}
+		all = append(all, v)
+	}
+	return all, nil
+}
+
+// Assemble writes the public files of a network to dir, from the ValidatorFile of each operator. The
+// genesis funds the validators' keys. It depends only on the arguments, so anybody can reproduce it.
+func Assemble(dir string, files []string, p Params) (chain.Genesis, error) {
+	g := p.emptyGenesis()
+	validators, err := readValidators(files)
+	if err != nil {
+		return g, err
+	}
+	network := assembled{Consensus: p.Consensus, Tuning: p.Tuning}
+	var funded []sign.PublicKey
+	for _, v := range validators {
+		g.Keys, g.Weights = append(g.Keys, v.key[:]), append(g.Weights, v.Weight)
+		funded, network.Addresses = append(funded, v.key), append(network.Addresses, v.Address)
+	}
+	if g, err = p.completeGenesis(g, funded); err != nil {
+		return g, err
+	}
+	network.Genesis = g.Hash()
+	text, err := json.MarshalIndent(network, "", "  ")
+	if err := cmp.Or(err, os.MkdirAll(dir, 0o755)); err != nil {
+		return g, err
+	}
+	if err := writeOnce(filepath.Join(dir, GenesisFile), g.Bytes()); err != nil {
+		return g, err
+	}
+	return g, writeOnce(filepath.Join(dir, networkFile), append(text, '\n'))
+}
+
+// Install makes a node's folder of one that PrepareValidator wrote. from is the result of Assemble,
+// and must list the validator as it was published. Only Listen and HTTP of c are used, and may be empty.
+func Install(dir, from string, c NodeConfig, check func(chain.Genesis, NodeConfig) error) (Node, error) {
+	g, network, err := readAssembled(from)
+	if err != nil {
+		return Node{}, err
+	}
+	own, err := readValidator(filepath.Join(dir, ValidatorFile))
+	keys, keysErr := readKeys(dir)
+	if err := cmp.Or(err, keysErr); err != nil {
+		return Node{}, err
+	}
+	i, err := own.indexIn(g, network, keys)
+	if err != nil {
+		return Node{}, err
+	}
+	c = NodeConfig{
+		Name: NodeName(i), Transport: own.at.transport, Consensus: network.Consensus, Tuning: network.Tuning,
+		Listen: cmp.Or(c.Listen, own.at.listenAddress()), HTTP: cmp.Or(c.HTTP, net.JoinHostPort(local, strconv.Itoa(HTTPPort))),
+	}
+	for _, j := range neighbours(i, len(g.Keys)) {
+		c.Peers = append(c.Peers, network.Addresses[j])
+	}
+	if field, err := c.checkAddresses(); err != nil {
+		return Node{}, fmt.Errorf("%s: %w", field, err)
+	}
+	if err := check(g, c); err != nil {
+		return Node{}, err
+	}
+	if err := WriteNode(dir, g, keys, c); err != nil {
+		return Node{}, err
+	}
+	return LoadNode(dir)
+}
+
+// listenAddress returns what a node that is dialled at e listens on.
+func (e endpoint) listenAddress() string {
+	if strings.HasPrefix(e.base, "/dns6/") {
+		return multiaddress("::", e.transport, e.port)
+	}
+	return multiaddress(interfaces(e.host), e.transport, e.port)
+}
+
+func readAssembled(dir string) (g chain.Genesis, network assembled, err error) {
+	if g, err = ReadGenesis(dir); err != nil {
+		return g, network, err
+	}
+	path := filepath.Join(dir, networkFile)
+	lines, err := readJSON(path, &network)
+	switch {
+	case err != nil:
+	case network.Genesis != g.Hash():
+		err = mistake(path, lines, "genesis", fmt.Errorf("%v, but %s has %v", network.Genesis, GenesisFile, g.Hash()))
+	case len(network.Addresses) != len(g.Keys):
+		err = mistake(path, lines, "addresses", fmt.Errorf("are %d, but the genesis has %d keys", len(network.Addresses), len(g.Keys)))
+	}
+	return g, network, err
+}
+
+// indexIn returns the validator's position in a network that lists it unchanged.
+func (v validatorEntry) indexIn(g chain.Genesis, network assembled, keys Keys) (int, error) {
+	i := slices.IndexFunc(g.Keys, func(k []byte) bool { return bytes.Equal(k, v.key[:]) })
+	switch {
+	case v.key != keys.Leader.Public():
+		return 0, v.mistake("key", "%s holds another key", LeaderFile)
+	case v.at.peer != PeerID(keys.Host.Public()):
+		return 0, v.mistake("address", "%s holds the key of another peer id", HostFile)
+	case i < 0:
+		return 0, v.mistake("key", "the genesis does not list it")
+	case network.Addresses[i] != v.Address:
+		return 0, v.mistake("address", "the others would dial %.200q", network.Addresses[i])
+	}
+	weight := uint64(1)
+	if len(g.Weights) > 0 {
+		weight = g.Weights[i]
+	}
+	if weight != v.Weight {
+		return 0, v.mistake("weight", "%d, but the genesis gives this key %d", v.Weight, weight)
+	}
+	return i, nil
+}

@@ -1,0 +1,115 @@
+package cli
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/up"
+	"github.com/synodkit/synod/store"
+)
+
+func (p *program) newGenesis() *cobra.Command {
+	cmd := &cobra.Command{Use: "genesis", Short: "Start a network whose operators each keep their own keys", RunE: oneOfSeveral}
+	cmd.AddCommand(p.newGenesisPrepare(), p.newGenesisAssemble(), p.newGenesisInstall())
+	return cmd
+}
+
+func (p *program) newGenesisPrepare() *cobra.Command {
+	cmd := &cobra.Command{Use: "prepare --home DIR --address ADDRESS", Short: "Step 1, each operator: make keys and a public " + home.ValidatorFile, Args: noArguments}
+	dir := cmd.Flags().String("home", "", "the node's folder; keys that are there are kept")
+	address := cmd.Flags().String("address", "", "multiaddress that the others dial, such as /dns4/a.example/tcp/7600")
+	weight := cmd.Flags().Uint64("weight", 1, "voting weight")
+	_ = errors.Join(cmd.MarkFlagRequired("home"), cmd.MarkFlagRequired("address"))
+	cmd.RunE = func(*cobra.Command, []string) error {
+		v, err := home.PrepareValidator(*dir, *address, *weight)
+		if err == nil {
+			_, err = fmt.Fprintf(p.stdout, "key %s: publish %s, and no other file\n", v.Key, filepath.Join(*dir, home.ValidatorFile))
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) newGenesisAssemble() *cobra.Command {
+	var params home.Params
+	cmd := &cobra.Command{Use: "assemble --consensus NAME FILE...", Short: "Step 2, anybody: make the genesis from each operator's " + home.ValidatorFile}
+	f := cmd.Flags()
+	tuningFlags(f, &params.Tuning)
+	out := f.String("out", "genesis", "directory to write; it holds no secret")
+	f.StringVar(&params.Consensus, "consensus", "", p.app.ProtocolNames())
+	f.DurationVar(&params.Slot, "slot", time.Second, "length of a slot")
+	start := f.String("start-time", "", "when the chain starts, such as 2030-01-31T12:00:00Z (default: now)")
+	_ = cmd.MarkFlagRequired("consensus")
+	options := p.fieldFlags(cmd, p.app.Options)
+	cmd.RunE = func(cmd *cobra.Command, files []string) (err error) {
+		if params.Start, err = time.Parse(time.RFC3339, cmp.Or(*start, env.Now(cmd.Context()).Format(time.RFC3339))); err != nil {
+			return fmt.Errorf("--start-time %.80q: want a time with its zone, such as 2030-01-31T12:00:00Z", *start)
+		}
+		if err := up.CheckSlot(params.Slot); err != nil {
+			return err
+		}
+		params.Check = func(g chain.Genesis) error {
+			return p.checkAssembled(g, home.NodeConfig{Consensus: params.Consensus, Tuning: params.Tuning})
+		}
+		g, err := home.Assemble(*out, files, p.app.Params(params, options()))
+		if err == nil {
+			_, err = fmt.Fprintf(p.stdout, "%sSend %s to every operator.\n", genesisText(g, params.Consensus), *out)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) newGenesisInstall() *cobra.Command {
+	var c home.NodeConfig
+	cmd := &cobra.Command{Use: "install --home DIR", Short: "Step 3, each operator: check the genesis and complete the node's folder", Args: noArguments}
+	f := cmd.Flags()
+	dir, from := f.String("home", "", "the folder that prepare wrote"), f.String("from", "genesis", "the directory that assemble wrote")
+	f.StringVar(&c.Listen, "listen", "", "multiaddress to listen on (default: the published port)")
+	f.StringVar(&c.HTTP, "http", "", "host:port of the HTTP interface (default: 127.0.0.1:7700)")
+	_ = cmd.MarkFlagRequired("home")
+	cmd.RunE = func(*cobra.Command, []string) error {
+		if err := home.CheckNetwork(*from, p.app.Network()); err != nil {
+			return err
+		}
+		n, err := home.Install(*dir, *from, c, p.checkAssembled)
+		if err == nil {
+			_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",
+				genesisText(n.Genesis, n.Config.Consensus), n.Config.Name, up.CommandLine("node", "--home", up.Absolute(n.Dir)))
+		}
+		return err
+	}
+	return cmd
+}
+
+// checkAssembled also refuses weights that the protocol would ignore.
+func (p *program) checkAssembled(g chain.Genesis, c home.NodeConfig) error {
+	if err := p.checkAdded(g, c); err != nil || len(g.Weights) == 0 || slices.Min(g.Weights) == slices.Max(g.Weights) {
+		return err
+	}
+	protocol, _ := p.app.Protocol(c.Consensus, len(g.Keys)) // checkAdded has found it
+	engine, err := protocol.Engine(catalog.EngineConfig{Genesis: g, Store: store.NewMemory()})
+	if err == nil && !engine.Stake {
+		err = fmt.Errorf("the weights are %v, but %s treats all validators alike: use equal weights or another --consensus", g.Weights, protocol.Name)
+	}
+	return err
+}
+
+func genesisText(g chain.Genesis, protocol string) string {
+	text := fmt.Sprintf("genesis %s, %s, slots of %v from %s\n", g.Hash(), protocol, g.SlotLength, g.Start.Format(time.RFC3339Nano))
+	for i, v := range ledger.GenesisEpoch(g).Validators {
+		text += fmt.Sprintf("  %s %s weight %d\n", home.NodeName(i), v.Key, v.Weight)
+	}
+	return text
+}

@@ -1,0 +1,72 @@
+package cli
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testport"
+)
+
+// prepared returns the folders of operators with these weights, and their public files.
+func prepared(t *testing.T, weights ...string) (dirs, files []string) {
+	port := testport.Reserve(t, len(weights))
+	for i, weight := range weights {
+		dir := t.TempDir()
+		mustRun(t, "genesis", "prepare", "--home", dir, "--address", home.Loopback("tcp", port+i), "--weight", weight)
+		dirs, files = append(dirs, dir), append(files, filepath.Join(dir, home.ValidatorFile))
+	}
+	return dirs, files
+}
+
+func assembling(out string, more ...string) []string {
+	return append([]string{"genesis", "assemble", "--out", out, "--consensus", "tendermint", "--slot", "50ms"}, more...)
+}
+
+// Two of four validators are a quorum only by their weights, also after the ledger has elected them.
+func TestIndependentOperatorsStartANetwork(t *testing.T) {
+	t.Parallel()
+	dirs, files := prepared(t, "30", "1", "20", "1")
+	out := t.TempDir()
+	mustRun(t, assembling(out, append(files, "--epoch-slots", "2")...)...)
+	var url string
+	for _, dir := range []string{dirs[0], dirs[2]} {
+		mustRun(t, "genesis", "install", "--home", dir, "--from", out, "--http", "127.0.0.1:0")
+		url = spawn(t, dir).ready.HTTP
+	}
+	waitFor(t, url, func(s api.Status) bool { return s.Height > 4 })
+	require.EqualValues(t, 30_000, decoded[api.Validators](t, mustRun(t, "validators", "--node", url, "--json")).Validators[0].Weight)
+	mustRun(t, "tx", "bond", "--home", dirs[2], "--node", url, "--from", "node2", "--amount", "5", "--wait")
+}
+
+func TestGenesisMistakes(t *testing.T) {
+	dirs, files := prepared(t, "2", "1", "1")
+	out := filepath.Join(t.TempDir(), "genesis")
+	original, err := os.ReadFile(files[0])
+	require.NoError(t, err)
+	edited := func(pattern, with string) string {
+		return scenarioFile(t, regexp.MustCompile(pattern).ReplaceAllString(string(original), with))
+	}
+	for want, args := range map[string][]string{
+		"0 files":                          nil,
+		"has it too (line 2)":              {files[0], files[0]},
+		"weight: want 1 or more (line 3)":  {edited(`: 2,`, ": 0,")},
+		"their sum at most":                {edited(`: 2,`, ": 18446744073709551615,")},
+		"is no public key":                 {edited(`"key": "..`, `"key": "`)},
+		"that the others dial":             {edited(`127\.0\.0\.1`, "0.0.0.0")},
+		"the transport is quic":            {files[1], edited(`tcp/\d+`, "udp/1/quic-v1")},
+		"raft treats all validators alike": {files[0], files[1], "--consensus", "raft"},
+	} {
+		mustFail(t, want, assembling(out, args...)...)
+		require.NoDirExists(t, out)
+	}
+	args := assembling(out, edited(`: 2,`, ": 1,"), files[1], "--start-time", "2030-01-31T12:00:00Z")
+	require.Equal(t, mustRun(t, args...), mustRun(t, args...), "the genesis is reproducible")
+	mustFail(t, "weight: 2, but the genesis gives this key 1", "genesis", "install", "--home", dirs[0], "--from", out)
+	mustFail(t, "the genesis does not list it", "genesis", "install", "--home", dirs[2], "--from", out)
+}
