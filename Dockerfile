@@ -8,9 +8,22 @@ COPY go.mod go.sum ./
 RUN grep -q '=> *[./]' go.mod || go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -o /synod "$MAIN"
+# Collects the licence notices of Go, and of each linked package up to the root of its module.
+RUN set -e; out=/licenses; mkdir -p "$out/go"; cp "$(go env GOROOT)/LICENSE" "$out/go"; \
+    packages=$(CGO_ENABLED=0 go list -deps -f '{{with .Module}}{{.Path}} {{$.ImportPath}} {{$.Dir}}{{end}}' "$MAIN"); \
+    echo "$packages" | while read -r module package dir; do \
+        while true; do \
+            for file in "$dir"/[Ll][Ii][Cc][Ee][Nn]* "$dir"/UNLICENSE* "$dir"/COPY* "$dir"/NOTICE* "$dir"/PATENTS*; do \
+                if [ -f "$file" ]; then install -D -m 644 -t "$out/$package" "$file"; fi; \
+            done; \
+            [ "$package" != "$module" ] || break; \
+            package=${package%/*}; dir=${dir%/*}; \
+        done; \
+    done
 
 FROM scratch
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
+COPY --from=build /licenses /licenses
 COPY --from=build /synod /synod
 USER 65532:65532
 EXPOSE 7600/tcp 7600/udp 7700/tcp

@@ -105,15 +105,16 @@ func TestKubernetes(t *testing.T) {
 	dir := initNetwork(t, "--deploy", "kubernetes", "--name", "no") // which YAML reads as false unless it is quoted
 	k := apiServer(t)
 	k("apply", "--validate=strict", "-f", filepath.Join(dir, "kubernetes.yaml"), "-f", "../../deploy/campaign.yaml")
-	require.Equal(t, "3", string(k("get", "pdb", "no", "-ojsonpath={.spec.minAvailable}")))
+	require.Equal(t, "3 AlwaysAllow", string(k("get", "pdb", "no", "-ojsonpath={.spec.minAvailable} {.spec.unhealthyPodEvictionPolicy}")))
 	require.Contains(t, string(k("get", "job", "synod-campaign", "-ojsonpath={..args}")),
 		`/`+string(k("get", "job", "synod-campaign", "-ojsonpath={.spec.completions}"))+`"`, "one shard per completion")
 
-	var containers []container
+	var containers []*container
 	for _, set := range decode[struct{ Items []statefulSet }](t, k("get", "-ojson", "statefulsets")).Items {
 		pod := set.Spec.Template.Spec
 		node := pod.Containers[0]
-		c := container{
+		c := &container{
+			volume: t.TempDir(), restore: decode[[]string](t, k("get", "cronjob", set.Metadata.Name+"-fix", "-ojsonpath={.spec..args}")),
 			host: set.Metadata.Name + "-0." + set.Spec.ServiceName, root: t.TempDir(), writable: node.VolumeMounts[1].MountPath, args: node.Args,
 			probes: []string{node.StartupProbe.HTTPGet.Path, node.LivenessProbe.HTTPGet.Path, node.ReadinessProbe.HTTPGet.Path},
 		}
@@ -125,5 +126,12 @@ func TestKubernetes(t *testing.T) {
 		project(t, k, pod.Volumes[0].Projected, filepath.Join(c.root, node.VolumeMounts[0].MountPath))
 		containers = append(containers, c)
 	}
-	runContainers(t, containers)
+	runContainers(t, containers, "no-http")
+	backup := filepath.Join(t.TempDir(), "backup")
+	run(t, binary(), "backup", "--home", filepath.Join(dir, "node1"), "--node", address(1)+":7700", "--out", backup)
+	run(t, binary(), "store", "verify", "--from", filepath.Join(backup, "checkpoint"))
+
+	k("create", "job", "restore", "--from=cronjob/no-node2-fix")
+	require.Equal(t, "data-no-node2-0", string(k("get", "job", "restore", "-ojsonpath={.spec..claimName}")))
+	loseVolume(t, containers, t.TempDir())
 }

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -36,22 +38,11 @@ func (p *program) newAddNode() *cobra.Command {
 	)
 	cmd := &cobra.Command{Use: "add-node", Short: "Write the folder of another node, which votes once its key has stake", Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		dir = folder.OpenWallet(p.app, dir).Dir
-		a := home.Addition{Given: cmd.Flags().Changed, Check: p.checkAdded}
-		if len(c.Peers) == 0 {
-			var err error
-			if c.Consensus, a.Running, err = learnNetwork(cmd.Context(), dir, url); err != nil {
-				return err
-			}
-		}
-		n, err := home.AddNode(dir, c, a)
+		result, err := p.addNode(cmd, folder.OpenWallet(p.app, dir).Dir, url, c)
 		if err != nil {
 			return err
 		}
-		return show(p.stdout, added{
-			Name: n.Config.Name, Home: n.Dir, HTTP: "http://" + n.Config.HTTP, Account: p.app.Address(n.Keys.Leader.Public()),
-			Command: up.CommandLine("node", "--home", up.Absolute(n.Dir)),
-		}, asJSON)
+		return show(p.stdout, result, asJSON)
 	}
 	f := cmd.Flags()
 	p.homeFlag(f, &dir)
@@ -63,6 +54,40 @@ func (p *program) newAddNode() *cobra.Command {
 	f.StringVar(&c.HTTP, "http", "", "host:port of the HTTP interface (default: the next port)")
 	cmd.MarkFlagsMutuallyExclusive("node", "peer")
 	return cmd
+}
+
+// addNode also adds the node to the network's deployment file, unless flags give it addresses of its own.
+func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig) (added, error) {
+	a := home.Addition{Given: cmd.Flags().Changed, Check: p.checkAdded}
+	d, err := readDeployment(dir)
+	if d != nil {
+		a.Taken = slices.Collect(maps.Values(d.ports))
+	}
+	if slices.ContainsFunc([]string{"node", "peer", "listen", "http"}, a.Given) {
+		d, err = nil, nil
+	}
+	if d != nil {
+		a.Running, err = d.configure(dir, &c)
+	} else if err == nil && len(c.Peers) == 0 {
+		c.Consensus, a.Running, err = learnNetwork(cmd.Context(), dir, url)
+	}
+	if err != nil {
+		return added{}, err
+	}
+	n, err := home.AddNode(dir, c, a)
+	if err != nil {
+		return added{}, err
+	}
+	result := added{
+		Name: n.Config.Name, Home: n.Dir, HTTP: "http://" + n.Config.HTTP, Account: p.app.Address(n.Keys.Leader.Public()),
+		Command: up.CommandLine("node", "--home", up.Absolute(n.Dir)),
+	}
+	if d != nil {
+		if result.HTTP, result.Command, err = d.add(n); err != nil {
+			err = fmt.Errorf("%s is written, but could not be added to %s: %w", n.Dir, d.path, err)
+		}
+	}
+	return result, err
 }
 
 // checkAdded refuses a configuration with which the new node could not start.

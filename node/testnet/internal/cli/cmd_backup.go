@@ -98,7 +98,9 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	}
 	switch lock, err := folder.TryLock(n.Data); {
 	case errors.Is(err, folder.ErrInUse):
-		o.node = cmp.Or(o.node, folder.LastEndpoints(n.Data).URL, n.Config.HTTP)
+		if o.node == "" {
+			o.node = cmp.Or(publishedURL(ctx, n), folder.LastEndpoints(n.Data).URL, n.Config.HTTP)
+		}
 	case err != nil:
 		return err
 	default:

@@ -46,13 +46,16 @@ func (o deployOptions) Hosts(nodes int) ([]string, error) {
 	}
 	var hosts []string
 	for i := range min(nodes, home.NodesMax) {
-		host := home.NodeName(i)
-		if o.Target == Kubernetes {
-			host = fmt.Sprintf("%s-%s-0.%s", o.Name, host, o.Name)
-		}
-		hosts = append(hosts, host)
+		hosts = append(hosts, o.host(home.NodeName(i)))
 	}
 	return hosts, nil
+}
+
+func (o deployOptions) host(node string) string {
+	if o.Target == Kubernetes {
+		return fmt.Sprintf("%s-%s-0.%s", o.Name, node, o.Name)
+	}
+	return node
 }
 
 // deployedNetwork is the data of the templates.
@@ -80,34 +83,41 @@ func (o deployOptions) Write(h home.Home, p home.Params, quorum int) (string, er
 		n.User = fmt.Sprintf("%d:%d", os.Getuid(), os.Getgid())
 	}
 	for i := range h.Nodes {
-		m, err := readMember(h, i)
+		role := "validator"
+		if i >= len(h.Genesis.Keys) {
+			role = "full-node"
+		}
+		m, err := readMember(h.NodeDir(i), role)
 		if err != nil {
 			return "", err
 		}
 		m.HostPort = p.HTTPPort + i
 		n.Members = append(n.Members, m)
 	}
-	file := o.Target + ".yaml"
-	functions := template.FuncMap{"quote": strconv.QuoteToASCII, "base64": base64.StdEncoding.EncodeToString}
-	var out bytes.Buffer
-	if err := template.Must(template.New(file+".tmpl").Funcs(functions).ParseFS(templates, file+".tmpl")).Execute(&out, n); err != nil {
+	text, err := n.render(o.Target + ".yaml.tmpl")
+	if err != nil {
 		return "", err
 	}
-	path := filepath.Join(h.Dir, file)
-	return path, writePrivate(path, out.Bytes())
+	path := filepath.Join(h.Dir, o.Target+".yaml")
+	return path, writePrivate(path, text)
 }
 
-func readMember(h home.Home, i int) (m deployedNode, err error) {
-	m = deployedNode{Name: home.NodeName(i), Role: "validator", Keys: map[string][]byte{}}
-	if i >= len(h.Genesis.Keys) {
-		m.Role = "full-node"
-	}
+// render executes the target's template, or a block of it.
+func (n deployedNetwork) render(name string) ([]byte, error) {
+	functions := template.FuncMap{"quote": strconv.QuoteToASCII, "base64": base64.StdEncoding.EncodeToString}
+	var out bytes.Buffer
+	err := template.Must(template.New("").Funcs(functions).ParseFS(templates, n.Target+".yaml.tmpl")).ExecuteTemplate(&out, name, n)
+	return out.Bytes(), err
+}
+
+func readMember(dir, role string) (m deployedNode, err error) {
+	m = deployedNode{Name: filepath.Base(dir), Role: role, Keys: map[string][]byte{}}
 	for _, file := range []string{home.HostFile, home.LeaderFile} {
-		if m.Keys[file], err = os.ReadFile(filepath.Join(h.NodeDir(i), file)); err != nil {
+		if m.Keys[file], err = os.ReadFile(filepath.Join(dir, file)); err != nil {
 			return m, err
 		}
 	}
-	m.Config, err = os.ReadFile(filepath.Join(h.NodeDir(i), home.ConfigFile))
+	m.Config, err = os.ReadFile(filepath.Join(dir, home.ConfigFile))
 	return m, err
 }
 

@@ -46,3 +46,31 @@ func TestEachKeyIsInOneSecretAndEditsAreKept(t *testing.T) {
 	_, err = o.Write(h, p, 2)
 	require.ErrorIs(t, err, os.ErrExist)
 }
+
+func TestAddNodeExtendsAnEditedDeployment(t *testing.T) {
+	for target, host := range map[string]string{Compose: "node1", Kubernetes: "synod-node1-0.synod"} {
+		dir := t.TempDir()
+		mustRun(t, "init", "--out", dir, "--nodes", "2", "--deploy", target)
+		d, err := readDeployment(dir)
+		require.NoError(t, err)
+		edits := strings.NewReplacer(deployImageDefault, "mine:2", `"127.0.0.1:7701:7700"`, `{target: 7700, published: 7701}, "9000:7600"`, "\n", "\r\n")
+		require.NoError(t, os.WriteFile(d.path, []byte(edits.Replace("\ufeff# my note\n"+string(d.text)+"x-mine: true")), 0o600))
+
+		inside := decoded[added](t, mustRun(t, "add-node", "--home", dir, "--json"))
+		c, err := home.ReadConfig(inside.Home)
+		require.NoError(t, err)
+		require.Contains(t, c.Peers[1], "/dns4/"+host+"/tcp/7600/")
+		outside := decoded[added](t, mustRun(t, "add-node", "--home", dir, "--json", "--peer", c.Peers[0]))
+		mustRun(t, "add-node", "--home", dir)
+
+		d, err = readDeployment(dir)
+		require.NoError(t, err)
+		require.Len(t, d.ports, 4)
+		require.Regexp(t, `(?s)# my note.*x-mine: true`, string(d.text))
+		require.NotContains(t, string(d.text), deployImageDefault)
+		if target == Compose {
+			require.Equal(t, map[string]int{"node0": 7700, "node1": 7701, "node2": 7702, "node4": 7704}, d.ports)
+			require.Equal(t, "http://127.0.0.1:7703", outside.HTTP)
+		}
+	}
+}
