@@ -13,15 +13,25 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "The chain has stopped on {{ $labels.instance }}. GET /ready gives the reason."}
       - alert: SynodNodeIsolated
-        expr: synod_peers == 0 and on () count(up{job="synod"}) > 1
+        expr: synod_health{condition="no_peers"} > 0
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has no peer. See GET /peers."}
+      - alert: SynodNodeNeedsRepair
+        expr: synod_health{condition!~"starting|syncing|behind|no_quorum|no_peers"} == 2
+        for: 1m
+        labels: {severity: critical}
+        annotations: {summary: "{{ $labels.instance }} reports {{ $labels.condition }}. GET /conditions gives cause and remedy."}
+      - alert: SynodNodeWarning
+        expr: synod_health == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} warns of {{ $labels.condition }}. GET /conditions gives cause and remedy."}
       - alert: SynodNodeBehind
-        expr: scalar(max(synod_height offset 1m)) - synod_height > 10
+        expr: max without (condition) (synod_health{condition=~"starting|syncing|behind"}) > 0
         for: 5m
         labels: {severity: warning}
-        annotations: {summary: "{{ $labels.instance }} lacks {{ $value }} blocks that others had a minute ago."}
+        annotations: {summary: "{{ $labels.instance }} has not caught up. GET /conditions shows its progress."}
       - alert: SynodInvalidBlocks
         expr: increase(synod_blocks_invalid_total[10m]) > 0
         labels: {severity: critical}

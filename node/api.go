@@ -68,6 +68,12 @@ func (n *Node[S, X]) Tip(tx *stm.Tx) chain.Tip { return n.parts.Tip(tx) }
 // Health returns the monitor that holds what is wrong with the node.
 func (n *Node[S, X]) Health() *health.Monitor { return n.parts.Health() }
 
+// Stalled reports whether the node's chain, or its finality, has stood still for Engine.StallAfter.
+func (n *Node[S, X]) Stalled(tx *stm.Tx) bool { return n.parts.Stalled(tx) }
+
+// Explain says in one line what the node's next block waits for.
+func (n *Node[S, X]) Explain(tx *stm.Tx) string { return n.parts.Explain(tx) }
+
 // Bodies brings the blocks: ask it whom it asks for which, and why not others. It belongs to the node, which runs it.
 func (n *Node[S, X]) Bodies() *blockfetch.Client { return n.parts.Bodies() }
 

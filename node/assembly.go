@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
+	"github.com/synodkit/synod/trace"
 )
 
 // assembly connects the components of a node and starts their tasks. It has no state of its own, and
@@ -24,6 +25,7 @@ import (
 type assembly struct {
 	// Join needs only these.
 	cfg          *settings
+	mismatches   *mismatches
 	alerts       *alerts
 	certificates certificateStore
 	view         *chainView
@@ -46,6 +48,7 @@ type assembly struct {
 	txRelay       *txRelay
 	follower      *follower
 	acceptor      *acceptor
+	diagnoser     *diagnoser
 }
 
 // newAssembly validates cfg and makes the components that need no chain. It starts nothing.
@@ -53,7 +56,8 @@ func newAssembly(cfg *settings) (_ *assembly, err error) {
 	if err := cfg.complete(); err != nil {
 		return nil, err
 	}
-	n := &assembly{cfg: cfg, alerts: newAlerts(cfg.Trace.Peer), certificates: certificateStore{cfg.Store}}
+	n := &assembly{cfg: cfg, mismatches: newMismatches(cfg), certificates: certificateStore{cfg.Store}}
+	n.alerts = newAlerts(trace.Tee(cfg.Trace.Peer, n.mismatches.observe))
 	if n.view, err = newChainView(cfg); err != nil {
 		return nil, err
 	}
@@ -176,6 +180,8 @@ func (n *assembly) start(s *registry.Scope) {
 	if network, ok := cfg.Network.(retainer); ok {
 		s.Go("retain", func(ctx context.Context) error { return n.discovery.retain(ctx, network) })
 	}
+	s.Go("diagnose", n.diagnoser.run)
+	s.Go("survey", n.diagnoser.surveyor.run)
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)

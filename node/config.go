@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/mempool"
@@ -113,8 +114,10 @@ type Config[S, X any] struct {
 	RetryMin, RetryMax time.Duration // pauses between attempts to reach a peer; default 200 ms to 10 s
 
 	// Health receives the node's conditions. The default is a new monitor. Supply one to observe
-	// [Join] and [Start] while they run.
+	// [Join] and [Start] while they run. It serves one Start.
 	Health *health.Monitor
+	// ValidatorName, if set, names a validator in conditions. The ID holds its public key.
+	ValidatorName func(consensus.ID) string
 
 	Trace Tracers
 }

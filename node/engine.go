@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 	"errors"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -48,6 +49,9 @@ type Engine struct {
 	Status func(tx *stm.Tx) host.Status
 	// Rules, if set, returns that status's rule versions alone. They change far less often.
 	Rules func(tx *stm.Tx) *host.VersionStatus
+	// StallAfter is how long a working network may go without a block, or without finality if that
+	// lags. The node waits at least 10 s and 10 slots; if chains fork, 30 slots and two per genesis key.
+	StallAfter time.Duration
 
 	// VerifyEvidence returns nil if the evidence proves an offence. It must be a pure function.
 	// Without it, all evidence is refused.

@@ -37,6 +37,8 @@ type erasedNode interface {
 	Tip(tx *stm.Tx) chain.Tip
 	Health() *health.Monitor
 	TxStatus(tx *stm.Tx, id chain.Hash) TxStatus
+	Stalled(tx *stm.Tx) bool
+	Explain(tx *stm.Tx) string
 	Bodies() *blockfetch.Client
 	Peers(tx *stm.Tx) []p2p.PeerID
 	Known(tx *stm.Tx) []governor.Peer
@@ -63,6 +65,9 @@ func startErased(ctx context.Context, s *registry.Scope, cfg *settings) (erasedN
 	if err == nil {
 		err = n.open(ctx, s)
 	}
+	if err == nil {
+		n.diagnoser, err = n.newDiagnoser(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -88,7 +93,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
-		Health: c.Health,
+		Health: c.Health, ValidatorName: c.ValidatorName,
 	}}
 	if c.Ledger != nil {
 		l := &erasedLedger[S, X]{c.Ledger}

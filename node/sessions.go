@@ -32,6 +32,7 @@ func (e *Engine) Protocols() []string {
 		handshake.Protocol(), chainsync.Protocol(), blockfetch.Protocol(), txsubmission.Protocol(), keepalive.Protocol(), statesync.Protocol(), peersharing.Protocol(),
 		memberProtocol().Protocol(), validatorProtocol().Protocol(), clockProtocol().Protocol(), certificateProtocol().Protocol(),
 		txsubmission.ProtocolV2(),
+		progressProtocol().Protocol(),
 	} {
 		out = append(out, p.ID())
 	}
@@ -53,6 +54,7 @@ func (n *assembly) responders() map[string]side {
 		txsubmission.ProtocolV2().ID():        n.txRelay.serveTxs(txsubmission.ServeV2),
 		memberProtocol().Protocol().ID():      n.members.serve,
 		validatorProtocol().Protocol().ID():   n.members.serveValidator,
+		progressProtocol().Protocol().ID():    n.view.serveProgress,
 		clockProtocol().Protocol().ID():       serveClock,
 		certificateProtocol().Protocol().ID(): n.prover.serveCertificates,
 	}

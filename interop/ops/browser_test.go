@@ -121,7 +121,7 @@ func TestVotesAndStall(t *testing.T) {
 	p.shows("#nodes td:nth-child(7)", `^(node\d\|?){4}$`)
 	p.press("Kill node2")
 	p.press("Pause node3")
-	p.shows("#nodes td:nth-child(2)", `running\|running\|down\|paused`)
+	p.shows("#nodes td:nth-child(2)", `(running, no quorum\|){2}down\|paused`)
 	p.shows("#stall", `no quorum at height \d+, round \d+: no votes from node[23], node[23]`)
 	p.shows("#nodes td:nth-child(8)", `pre(vote|commit) 2/4`)
 	p.screenshot("stall")

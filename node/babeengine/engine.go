@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -52,7 +53,11 @@ func New(c Config) (*node.Engine, error) {
 		CheckHeader: func(h *chain.Header) error { return e.rules.CheckHeader(h) },
 		CheckLink:   func(parent, h *chain.Header, stake ledger.Epoch) error { return e.rules.CheckLink(parent, h, stake) },
 	}
-	return &node.Engine{Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence, Run: e.run}, nil
+	out := &node.Engine{Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence, Run: e.run}
+	if c.Params.PrimaryOnly { // the time of 15 blocks
+		out.StallAfter = time.Duration(15*1000/cmp.Or(c.Params.PrimaryPerMille, 250)) * c.Genesis.SlotLength
+	}
+	return out, nil
 }
 
 // open aligns the epochs with the ledger's, so that stake is settled before its randomness is known.

@@ -17,11 +17,12 @@ const (
 	NoQuorum     Kind = "no_quorum"     // the chain does not grow, or nothing becomes final
 	NoPeers      Kind = "no_peers"      // the node needs peers and has none
 	NotVoting    Kind = "not_voting"    // a validator takes no part in consensus
+	Starting     Kind = "starting"      // the node has not yet seen the chain grow, or not yet voted
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Behind, NoQuorum, NoPeers, NotVoting}
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Behind, NoQuorum, NoPeers, NotVoting, Starting}
 }
 
 // Condition is one thing that is wrong with a node.
@@ -39,4 +40,9 @@ func (c Condition) Error() string {
 		return string(c.Kind) + ": " + c.Cause
 	}
 	return string(c.Kind) + ": " + c.Cause + "; " + c.Remedy
+}
+
+// Disk is implemented by a store that knows its disk's space, in bytes. A node needs it for [DiskFull].
+type Disk interface {
+	DiskSpace() (free, total uint64, err error)
 }

@@ -55,6 +55,7 @@ func newEngine(p host.Protocol, c Config, gadget *gadgetApp) (*node.Engine, erro
 	}
 	a := &adapter{Config: c, name: name, started: stm.NewVar[*node.Tree](nil).Label("hosted.started")}
 	e := &node.Engine{Name: name, Key: c.Key, NetworkTime: true, Witness: traits.WitnessWeight, Finality: &node.Finality{Verifier: verifier}}
+	e.StallAfter = max(10*c.Interval, 5*c.Timeout) + max(c.Idle, 0)
 	if traits.Log {
 		err = a.completeLog(e, p)
 	} else {

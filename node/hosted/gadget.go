@@ -30,6 +30,7 @@ func NewGadget(p host.Protocol, producer *node.Engine, c Config) (*node.Engine, 
 	e := *votes
 	e.Name, e.Sessions = votes.Name+"-"+producer.Name, slices.Concat(votes.Sessions, producer.Sessions)
 	e.Forks, e.ExternalFinality, e.NetworkTime = producer.Forks, true, producer.NetworkTime
+	e.StallAfter = max(e.StallAfter, producer.StallAfter)
 	if e.Finality.Proof = g.justification; e.Key.IsZero() {
 		e.Key = producer.Key
 	}

@@ -81,7 +81,10 @@ func New(c Config) (*node.Engine, error) {
 		Compare:     func(a, b *chain.Header) int { return e.rules.Compare(a, b) },
 		Vouch:       func(h *chain.Header, after []*chain.Header) error { return e.rules.Vouch(h, after, e.cfg.JoinStake) },
 	}
-	return &node.Engine{Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: e.forks, VerifyEvidence: e.forks.VerifyEvidence, Run: e.run}, nil
+	return &node.Engine{
+		Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: e.forks, VerifyEvidence: e.forks.VerifyEvidence, Run: e.run,
+		StallAfter: time.Duration(c.Params.SlotsFor(15)) * c.Genesis.SlotLength,
+	}, nil
 }
 
 // open fits the rules to the node. Nonces must change when stake does: a key that is bonded while

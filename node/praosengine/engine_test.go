@@ -118,6 +118,7 @@ func TestValidatorFollowsAfterItsCertificateExpires(t *testing.T) {
 		c.start(2, 0)
 		c.pass(15)
 		c.ErrorIs(c.warned(1), praos.ErrCertificate)
+		c.Equal(2, nodetest.Query(c, c.Node(1).Health().Stats).Conditions["not_voting"])
 		c.ErrorContains(c.warned(2), params.Name(), "other parameters")
 		c.agree(0, 1)
 	})

@@ -1,6 +1,9 @@
 package api
 
-import "github.com/synodkit/synod/chain"
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/health"
+)
 
 // Limits of the interface.
 const (
@@ -32,6 +35,8 @@ type Status struct {
 
 	Rules       uint32 `json:"rules,omitempty"`        // the version of the consensus rules that the node runs
 	RulesAdvice string `json:"rules_advice,omitempty"` // what a newer version waits for
+
+	Health health.Condition `json:"health,omitzero"` // the first of /conditions
 }
 
 // Mempool counts the pending transfers of a node.

@@ -7,15 +7,14 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/stm"
 )
 
-// name returns what people call a validator.
-func (n *Node) name(id consensus.ID) string {
-	if i := slices.IndexFunc(n.cfg.Genesis.Keys, func(key []byte) bool { return string(key) == string(id) }); i >= 0 {
+// validatorName returns what people call a validator.
+func (c *Config) validatorName(id consensus.ID) string {
+	if i := slices.IndexFunc(c.Genesis.Keys, func(key []byte) bool { return string(key) == string(id) }); i >= 0 {
 		return home.NodeName(i)
 	}
 	return fmt.Sprintf("%.4x", string(id))
@@ -27,7 +26,7 @@ func (n *Node) Validators(tx *stm.Tx) api.Validators {
 	out := api.Validators{Epoch: epoch.Number, Hash: epoch.SetHash()}
 	for _, v := range epoch.Validators {
 		out.Validators = append(out.Validators, api.Validator{
-			Name: n.name(consensus.ID(v.Key[:])), Key: v.Key.String(), Address: n.app.Address(v.Key), Weight: v.Weight,
+			Name: n.cfg.validatorName(consensus.ID(v.Key[:])), Key: v.Key.String(), Address: n.app.Address(v.Key), Weight: v.Weight,
 		})
 	}
 	return out
@@ -37,9 +36,9 @@ func (n *Node) Validators(tx *stm.Tx) api.Validators {
 func (n *Node) Consensus(tx *stm.Tx) api.Consensus {
 	c := api.Consensus{
 		Protocol: n.protocol.Name, Epoch: n.Core.Epoch(tx).Number, Height: uint64(n.Core.Tip(tx).BlockNo), Voting: n.isValidator(tx),
-		Members: []api.Member{}, Missing: []string{}, Explanation: n.explain(tx), Stalled: n.stall.Get(tx) != "",
+		Members: []api.Member{}, Missing: []string{}, Explanation: n.Core.Explain(tx), Stalled: n.Core.Stalled(tx),
 	}
-	s, ok := n.hostStatus(tx)
+	s, ok := n.Core.Consensus(tx)
 	if !ok {
 		for _, v := range n.Validators(tx).Validators {
 			c.Members = append(c.Members, api.Member{Name: v.Name, Key: v.Key, Weight: v.Weight, Votes: []string{}})
@@ -48,7 +47,7 @@ func (n *Node) Consensus(tx *stm.Tx) api.Consensus {
 	}
 	c.Round, c.Voting, c.Quorum = s.Round, s.Voting, uint64(s.Quorum)
 	for i, m := range s.Members {
-		name := n.name(m.ID)
+		name := n.cfg.validatorName(m.ID)
 		c.Members = append(c.Members, api.Member{Name: name, Key: m.Key, Weight: uint64(m.Weight), Votes: append([]string{}, m.Votes...)})
 		if i == s.Leader {
 			c.Leader = name
@@ -57,16 +56,9 @@ func (n *Node) Consensus(tx *stm.Tx) api.Consensus {
 	for _, i := range s.Missing {
 		c.Missing = append(c.Missing, c.Members[i].Name)
 	}
+	slices.SortFunc(c.Missing, byName)
 	slices.SortFunc(c.Members, func(a, b api.Member) int { return byName(a.Name, b.Name) })
 	return c
-}
-
-// hostStatus returns the host's status with the missing voters in the order of their names.
-func (n *Node) hostStatus(tx *stm.Tx) (host.Status, bool) {
-	s, ok := n.Core.Consensus(tx)
-	s.Height = uint64(n.Core.Finalized(tx).BlockNo) // a log also counts entries that are no blocks
-	s.Missing = slices.SortedFunc(slices.Values(s.Missing), func(i, j int) int { return byName(n.name(s.Members[i].ID), n.name(s.Members[j].ID)) })
-	return s, ok
 }
 
 // byName puts node9 before node10.

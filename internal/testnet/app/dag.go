@@ -16,7 +16,7 @@ func (n *Node) DAG(tx *stm.Tx) api.DAG {
 		return out
 	}
 	for _, m := range s.Members {
-		out.Members = append(out.Members, n.name(m.ID))
+		out.Members = append(out.Members, n.cfg.validatorName(m.ID))
 	}
 	index := map[chain.Hash]int{}
 	for i, v := range s.DAG {

@@ -17,6 +17,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p"
@@ -26,7 +27,6 @@ import (
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/gate"
-	"github.com/synodkit/synod/trace"
 )
 
 // redialMax bounds the pause between dials where faults are injected, so that healing shows soon.
@@ -44,7 +44,7 @@ type Config struct {
 
 	Faults *fault.Injector
 	Trace  node.Tracers
-	Stalls trace.Tracer[Stall]
+	Health *health.Monitor
 
 	Mempool mempool.Limits // instead of the ledger's
 	Listed  int            // instead of api.TransfersMax
@@ -92,6 +92,7 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 	if err != nil {
 		return nil, err
 	}
+	p.engine.StallAfter = max(p.engine.StallAfter, StallAfter(cfg.Genesis, cfg.Tuning, p.protocol))
 	if err := p.engine.InitStore(ctx, cfg.Store, cfg.Genesis); err != nil {
 		return nil, err
 	}
@@ -123,8 +124,7 @@ func (p *Prepared) Start(ctx context.Context, l Links) (*Node, error) {
 		return nil, err
 	}
 	n.app, n.cfg, n.protocol, n.identity = p.app, p.cfg, p.protocol, p.Identity()
-	n.identity.PeerID, n.stall = string(l.Network.Self()), stm.NewVar("").Label("app.stall")
-	p.scope.Go("stalls", n.watchStalls)
+	n.identity.PeerID = string(l.Network.Self())
 	if in := p.cfg.Faults; in != nil {
 		p.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.Network) })
 	}
@@ -146,6 +146,9 @@ func (p *Prepared) Refusal(ctx context.Context, scores *peers.Ledger) func(p2p.P
 // Core is the part of a *node.Node that does not depend on the ledger's types.
 type Core interface {
 	light.Source
+	Health() *health.Monitor
+	Stalled(tx *stm.Tx) bool
+	Explain(tx *stm.Tx) string
 	Consensus(tx *stm.Tx) (host.Status, bool)
 	Tip(tx *stm.Tx) chain.Tip
 	Finalized(tx *stm.Tx) chain.Tip
@@ -190,5 +193,4 @@ type Node struct {
 	cfg      Config
 	protocol catalog.Entry
 	identity api.Status
-	stall    *stm.Var[string]
 }

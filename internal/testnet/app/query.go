@@ -14,7 +14,8 @@ func (n *Node) Status(tx *stm.Tx) api.Status {
 	v, c, tip, pool := n.identity, n.Core, n.Core.Tip(tx), n.pool.Stats(tx)
 	v.Height, v.Slot, v.Tip, v.Root = uint64(tip.BlockNo), uint64(tip.Point.Slot), tip.Point.Hash, n.states.root(tx)
 	v.Peers, v.Rollbacks, v.Violations, v.Forged = len(c.Peers(tx)), c.Rollbacks(tx), len(c.Violations(tx)), c.Forged(tx)
-	v.Mempool, v.Stall = api.Mempool{Count: pool.Count, Bytes: pool.SizeBytes}, n.stall.Get(tx)
+	v.Mempool, v.Stall = api.Mempool{Count: pool.Count, Bytes: pool.SizeBytes}, n.stall(tx)
+	v.Health = n.condition(tx)
 	v.Final, v.Oldest = uint64(c.Finalized(tx).BlockNo), uint64(n.Chain.Base(tx).BlockNo)
 	if n.rules != nil {
 		if rules := n.rules(tx); rules != nil {

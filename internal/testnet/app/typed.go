@@ -46,6 +46,7 @@ func (t typed[S, X]) savesStates() bool { return t.base.Encode != nil || t.base.
 func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c := t.base
 	c.Genesis, c.Store, c.Engine, c.Trace = p.cfg.Genesis, p.cfg.Store, p.engine, p.cfg.Trace
+	c.Health, c.ValidatorName = cmp.Or(p.cfg.Health, c.Health), p.cfg.validatorName
 	c.Network, c.Peers, c.Dial, c.Targets = l.Network, l.Peers, l.Dial, l.Targets
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)

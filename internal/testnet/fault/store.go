@@ -3,9 +3,11 @@ package fault
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -35,4 +37,12 @@ func (f faultyStore) Apply(ctx context.Context, b *store.Batch, d store.Durabili
 		}
 	}
 	return f.Store.Apply(ctx, b, d)
+}
+
+// DiskSpace implements health.Disk if the store does.
+func (f faultyStore) DiskSpace() (free, total uint64, err error) {
+	if disk, ok := f.Store.(health.Disk); ok {
+		return disk.DiskSpace()
+	}
+	return 0, 0, errors.ErrUnsupported
 }

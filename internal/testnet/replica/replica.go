@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/meter"
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -52,6 +53,7 @@ type Replica struct {
 	url      string
 	genesis  chain.Hash
 	metrics  metrics
+	health   *health.Monitor
 	meter    meter.Meter
 	spans    *tracing.Exporter      // nil without Config.OTLP
 	node     *stm.Var[*app.Node]    // nil until it runs
@@ -68,6 +70,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 		cfg: cfg, scope: s, genesis: cfg.Genesis.Hash(), peers: peers.NewLedger(peers.Config{}), metrics: newMetrics(),
 		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name), routes: stm.NewVar[http.Handler](nil),
 	}
+	r.watchHealth(ctx)
 	if err := r.exportSpans(); err != nil {
 		return nil, err
 	}
@@ -80,7 +83,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	}
 	r.prepared, err = cfg.App.Prepare(ctx, s, app.Config{
 		Name: cfg.Name, Genesis: cfg.Genesis, Key: cfg.Keys.Leader, Consensus: cfg.Consensus, Store: r.store, Tuning: cfg.Tuning,
-		Standby: cfg.Standby, Faults: cfg.Faults, Trace: r.tracers(), Stalls: r.logStall, Mempool: cfg.limits, Listed: cfg.listed,
+		Standby: cfg.Standby, Faults: cfg.Faults, Trace: r.tracers(), Health: r.health, Mempool: cfg.limits, Listed: cfg.listed,
 	})
 	if err != nil {
 		return nil, r.locate(err)

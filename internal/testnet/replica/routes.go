@@ -77,9 +77,8 @@ func (r *Replica) healthRoute() api.Route {
 func (r *Replica) healthRoutes(n *app.Node) []api.Route {
 	return []api.Route{
 		r.healthRoute(),
-		api.JSON("GET /ready", "200 while it follows a growing chain", func(req *http.Request) (api.Probe, error) {
-			return api.Probe{OK: true}, stm.Do(req.Context(), n.Ready)
-		}),
+		r.readyRoute(),
+		r.conditionsRoute(),
 		api.JSON("GET /consensus", "Round, leader, votes and missing voters", func(req *http.Request) (api.Consensus, error) {
 			return stm.Query(req.Context(), n.Consensus)
 		}),

@@ -1,8 +1,10 @@
 package replica
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -19,9 +21,10 @@ var errStarting = errors.New("the node is starting: state sync or the replay of 
 // state sync. Probes are answered at once. Other requests wait, since most starts are short.
 func (r *Replica) serveHTTP(w http.ResponseWriter, req *http.Request) {
 	until := env.Now(req.Context()).Add(startWait)
+	probe := slices.Contains([]string{"/health", "/ready", "/conditions", "/metrics"}, req.URL.Path)
 	routes, _ := stm.Query(req.Context(), func(tx *stm.Tx) http.Handler { // nil if the request has ended
 		routes := r.routes.Get(tx)
-		tx.Check(routes != nil || req.URL.Path == "/health" || req.URL.Path == "/ready" || env.Reached(tx, until))
+		tx.Check(routes != nil || probe || env.Reached(tx, until))
 		return routes
 	})
 	switch {
@@ -29,7 +32,11 @@ func (r *Replica) serveHTTP(w http.ResponseWriter, req *http.Request) {
 		routes.ServeHTTP(w, req)
 	case req.URL.Path == "/health":
 		r.healthRoute().Handler(w, req)
+	case req.URL.Path == "/conditions":
+		r.conditionsRoute().Handler(w, req)
+	case req.URL.Path == "/metrics":
+		r.metrics.handler.ServeHTTP(w, req)
 	default:
-		api.Unavailable(w, errStarting)
+		api.Unavailable(w, cmp.Or(stm.Do(req.Context(), r.health.Ready), errStarting))
 	}
 }

@@ -1,14 +1,12 @@
 package replica
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
-	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
@@ -45,17 +43,6 @@ func logged[E any](r *Replica, component string) trace.Tracer[E] {
 
 func (r *Replica) log() slog.Handler {
 	return r.cfg.Log.WithAttrs([]slog.Attr{slog.String("logger", "synod"), slog.String("node", r.cfg.Name)})
-}
-
-// logStall logs the end of a stall at the same level as its beginning, so that both are seen.
-func (r *Replica) logStall(ctx context.Context, s app.Stall) {
-	level := slog.LevelError
-	if r.cfg.Faults != nil {
-		level = slog.LevelWarn
-	}
-	if r.cfg.Log != nil {
-		slog.New(r.log()).Log(ctx, level, cmp.Or(s.Reason, "the chain grows again"), "height", s.Height, "stalled_for", s.For.String())
-	}
 }
 
 func (r *Replica) exportSpans() (err error) {

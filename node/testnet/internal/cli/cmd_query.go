@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 )
 
@@ -67,10 +68,19 @@ func lookup[T any](p *program, cmd *cobra.Command, route string, text func(T) st
 func statusText(s api.Status) string {
 	line := fmt.Sprintf("%s height %d slot %d tip %s peers %d pending %d forged %d rollbacks %d violations %d genesis %s",
 		s.Name, s.Height, s.Slot, s.Tip, s.Peers, s.Mempool.Count, s.Forged, s.Rollbacks, s.Violations, s.Genesis)
-	if s.Stall != "" {
-		return api.Printable(line) + "\nstalled: " + api.Printable(s.Stall)
+	line = api.Printable(line)
+	switch c := s.Health; {
+	case s.Stall != "":
+		line += "\nstalled: " + api.Printable(strings.TrimSuffix(s.Stall+"; "+c.Remedy, "; "))
+	case c.Kind != "" && c.Kind != health.Starting:
+		line += "\n" + api.Printable(c.Error())
 	}
-	return api.Printable(line)
+	return line
+}
+
+func (p *program) newReady() *cobra.Command {
+	cmd := &cobra.Command{Use: "ready", Short: "Fail with cause and remedy unless a node is ready", Args: noArguments}
+	return lookup(p, cmd, "/ready", func(api.Probe) string { return "ready" })
 }
 
 func (p *program) newStatus() *cobra.Command {

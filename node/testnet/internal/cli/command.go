@@ -74,8 +74,8 @@ func (p *program) newCommand() *cobra.Command {
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version, root.PersistentPreRunE = strings.TrimPrefix(p.version().String(), p.app.Name+" "), p.checkNetwork
 	root.AddCommand(
-		p.newUp("up"), p.newScenario(), p.newCompare(), p.newInit(), p.newNode(), p.newAddNode(), p.newKeys(), p.newTx(),
-		p.newStatus(), p.newChain(), p.newBlock(), p.newQuery(), p.newValidators(), p.newLight(),
+		p.newUp("up"), p.newScenario(), p.newCompare(), p.newInit(), p.newGenesis(), p.newNode(), p.newAddNode(), p.newKeys(), p.newTx(),
+		p.newStatus(), p.newReady(), p.newChain(), p.newBlock(), p.newQuery(), p.newValidators(), p.newLight(),
 		p.newStore(), p.newBackup(), p.newReset(), p.newVersion(),
 	)
 	decimal.Flags(root)

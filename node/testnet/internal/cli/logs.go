@@ -1,9 +1,11 @@
 package cli
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 
 	golog "github.com/ipfs/go-log/v2"
 	"github.com/libp2p/go-libp2p/gologshim"
@@ -22,10 +24,38 @@ func setupLogs(level string) (_ slog.Handler, err error) {
 		c.Format = golog.PlaintextOutput
 	}
 	golog.SetupLogging(c)
-	gologshim.SetDefaultHandler(golog.SlogHandler())
+	gologshim.SetDefaultHandler(errorTexts{golog.SlogHandler()})
 	if _, chosen := c.SubsystemLevels["swarm2"]; !chosen && c.Level >= golog.LevelWarn {
 		// When a host is closed its swarm reports the end of its own listener as an error.
 		err = golog.SetLogLevel("swarm2", "panic")
 	}
-	return golog.SlogHandler(), err
+	return errorTexts{golog.SlogHandler()}, err
+}
+
+// errorTexts logs an error as its text. go-log encodes it as JSON, which is {} for most errors.
+type errorTexts struct{ slog.Handler }
+
+func (h errorTexts) Handle(ctx context.Context, r slog.Record) error {
+	out := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
+	out.AddAttrs(withErrorTexts(slices.Collect(r.Attrs))...)
+	return h.Handler.Handle(ctx, out)
+}
+
+func (h errorTexts) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return errorTexts{h.Handler.WithAttrs(withErrorTexts(attrs))}
+}
+
+func (h errorTexts) WithGroup(name string) slog.Handler { return errorTexts{h.Handler.WithGroup(name)} }
+
+func withErrorTexts(attrs []slog.Attr) []slog.Attr {
+	attrs = slices.Clone(attrs)
+	for i, a := range attrs {
+		switch v := a.Value.Resolve().Any().(type) {
+		case error:
+			attrs[i].Value = slog.StringValue(fmt.Sprint(v))
+		case []slog.Attr:
+			attrs[i].Value = slog.GroupValue(withErrorTexts(v)...)
+		}
+	}
+	return attrs
 }

@@ -7,23 +7,27 @@ import { drawPlots } from "./plots.js";
 import { drawTopology } from "./topology.js";
 import { arrange, drawTree } from "./tree.js";
 
+const unready = ({ status }) => status.health && !status.health.warning;
+
 function verdict(live, chains) {
   if (live.length === 0) return ["No node answers", "bad"];
   if (chains > 1) return [`Forked into ${chains} chains`, "fork"];
   if (live.every((n) => n.status.stall)) return ["Stalled", "bad"];
+  if (live.some((n) => n.status.health?.kind === "forked")) return ["Forked", "fork"];
+  if (live.some(unready)) return [`${live.filter(unready).length} not ready`, "bad"];
   return ["One chain", "good"];
 }
 
 function draw(state) {
   const { nodes } = state, live = nodes.filter((n) => !n.silent);
   const { tree, chains } = arrange(state);
-  const stalled = live.find((n) => n.status.stall);
+  const worst = live.find((n) => n.status.stall) ?? live.find(unready) ?? live.find((n) => n.status.health);
   const protocol = nodes.find((n) => n.status.consensus)?.status.consensus ?? "starting";
   const height = Math.max(...nodes.map((n) => n.status.height));
   const final = Math.max(...nodes.map((n) => n.status.final ?? 0));
   setText(byId("summary"), `${protocol} · ${live.length} of ${nodes.length} nodes · height ${height} · final ${final}`);
   setText(byId("verdict"), ...verdict(live, chains));
-  setText(byId("stall"), stalled ? `${stalled.name}: ${stalled.status.stall}` : "");
+  setText(byId("stall"), worst ? `${worst.name}: ${worst.status.health?.cause}; ${worst.status.health?.remedy}` : "");
   drawTree(tree);
   drawDAG(state.dag);
   drawTopology(nodes);

@@ -44,7 +44,10 @@ export function drawNodes(nodes) {
     const { cells } = table.rows[i] ?? addRow(name, i);
     const members = consensus.members ?? [];
     const shown = state === "running" && silent ? "silent" : state;
-    setText(cells[1], split ? `${shown}, side ${group}` : shown, shown);
+    const health = shown === "running" && status.health;
+    const words = [shown, split && `side ${group}`, health && health.kind.replaceAll("_", " ")];
+    setText(cells[1], words.filter(Boolean).join(", "), health && !health.warning ? "bad" : shown);
+    cells[1].title = health ? `${health.cause}; ${health.remedy}` : "";
     [
       status.height, status.final ?? 0, status.tip.slice(0, 8), consensus.round ?? "–", consensus.leader || "–",
       countVotes(members), status.peers, status.mempool.count,

@@ -1,0 +1,58 @@
+package replica
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace/promsink"
+)
+
+// watchHealth makes the node's monitor, with its metrics and its log. They also cover state sync.
+func (r *Replica) watchHealth(ctx context.Context) {
+	r.health = health.NewMonitor()
+	r.health.Report(ctx, health.Condition{Kind: health.Starting, Cause: errStarting.Error(), Remedy: "wait"})
+	promsink.Watch(r.metrics, r.health.Stats)
+	if r.cfg.Log != nil {
+		r.scope.Go("health", func(ctx context.Context) error { return r.health.Watch(ctx, r.logHealth) })
+	}
+}
+
+// logHealth logs at the default level, unless a controller shows the conditions. The end of a
+// condition has the level of its beginning, so that both are seen.
+func (r *Replica) logHealth(ctx context.Context, e health.Event) {
+	level := slog.LevelError
+	if r.cfg.Faults != nil {
+		level = slog.LevelWarn
+	}
+	log, ended := slog.New(r.log()).With("condition", string(e.Kind)), "no longer holds: "+e.Cause
+	if n := r.node.Load(ctx); n != nil && e.Kind == health.NoQuorum {
+		s, _ := stm.Query(ctx, n.Status) // never waits
+		log = log.With("height", s.Height, "stalled_for", (r.prepared.StallAfter() + e.For).Round(time.Second).String())
+		if s.Stall == "" {
+			ended = "the chain grows again"
+		}
+	}
+	if e.Ended {
+		log.Log(ctx, level, ended)
+	} else {
+		log.Log(ctx, level, e.Cause, "remedy", e.Remedy)
+	}
+}
+
+func (r *Replica) readyRoute() api.Route {
+	return api.JSON("GET /ready", "200 while it takes part in a growing chain", func(req *http.Request) (api.Probe, error) {
+		return api.Probe{OK: true}, stm.Do(req.Context(), r.health.Ready)
+	})
+}
+
+func (r *Replica) conditionsRoute() api.Route {
+	return api.JSON("GET /conditions", "What is wrong, with cause and remedy", func(req *http.Request) ([]health.Condition, error) {
+		all, err := stm.Query(req.Context(), r.health.Conditions)
+		return append([]health.Condition{}, all...), err
+	})
+}

@@ -1,0 +1,167 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+)
+
+const stallMin = 10 * time.Second
+
+// stallAfter returns how long a working network may go without progress.
+func (c *settings) stallAfter() time.Duration {
+	slots := 10
+	if c.rollsBack() { // absent or unlucky leaders leave slots empty
+		slots = max(30, 2*len(c.Genesis.Keys))
+	}
+	return max(stallMin, time.Duration(slots)*c.Genesis.SlotLength, c.Engine.StallAfter)
+}
+
+// diagnoser writes the conditions that follow from the chain, the peers and the machine to the health
+// monitor. It never replaces or clears a condition that another component has reported.
+type diagnoser struct {
+	cfg        *settings
+	view       *chainView
+	members    *members
+	clock      *networkClock
+	follower   *follower
+	surveyor   *surveyor
+	mismatches *mismatches
+
+	stalled *stm.Var[bool]
+	last    diagnosis // belongs to run
+}
+
+// diagnosis is what one examination hands to the next.
+type diagnosis struct {
+	at       time.Duration // by the monotonic clock
+	progress chain.Tip
+	still    time.Duration // since progress has moved
+	isolated bool
+
+	caughtUp bool          // with a block that is newer than the start
+	activity uint64        // of the engine, when the node caught up
+	passive  time.Duration // since then, for as long as the engine has done nothing
+
+	found []health.Condition
+}
+
+// newDiagnoser makes the first diagnosis, so that a node is never ready for lack of one.
+func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
+	d = &diagnoser{
+		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches,
+		surveyor: &surveyor{
+			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
+			latest: stm.NewVar(survey{}).Label("node.survey"),
+		},
+		stalled: stm.NewVar(false).Label("node.stalled"),
+	}
+	d.last.at = env.ClockOf(ctx).Elapsed()
+	if d.last.progress, err = stm.Query(ctx, n.view.progress); err != nil {
+		return nil, err
+	}
+	return d, d.examine(ctx)
+}
+
+// interval is the longest time between two examinations.
+func (d *diagnoser) interval() time.Duration {
+	return min(max(time.Second, d.cfg.Genesis.SlotLength), stallMin)
+}
+
+// run keeps the diagnosis current. A healthy node is not examined after each block.
+func (d *diagnoser) run(ctx context.Context) (err error) {
+	for err == nil {
+		timer := env.NewTimer(ctx, d.interval())
+		unready := slices.ContainsFunc(d.last.found, func(c health.Condition) bool { return !c.Warning })
+		err = stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(timer.Fired(tx) || d.isolated(tx) != d.last.isolated || unready && d.view.progress(tx) != d.last.progress)
+			return nil
+		})
+		if timer.Stop(); err == nil {
+			err = d.examine(ctx)
+		}
+		if err == nil {
+			err = ctx.Err()
+		}
+	}
+	// A probe may outlive this node.
+	d.cfg.Health.Report(ctx, health.Condition{Kind: health.Starting, Cause: "the node has stopped", Remedy: "start it again"})
+	return err
+}
+
+func (d *diagnoser) examine(ctx context.Context) error {
+	now, disk := env.ClockOf(ctx).Elapsed(), d.checkDisk()
+	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
+		next := d.advance(tx, now)
+		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkClock(tx), disk)
+		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next))
+		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
+		d.publish(tx, next.found)
+		if stalled := next.still >= d.cfg.stallAfter(); stalled != d.stalled.Get(tx) {
+			d.stalled.Set(tx, stalled)
+		}
+		return next
+	})
+	if err == nil {
+		d.last = next
+	}
+	return err
+}
+
+// advance updates what depends on earlier examinations. Time for which the process was suspended
+// does not count.
+func (d *diagnoser) advance(tx *stm.Tx, now time.Duration) diagnosis {
+	next, passed := d.last, min(now-d.last.at, d.interval())
+	next.at, next.progress, next.isolated = now, d.view.progress(tx), d.isolated(tx)
+	next.still, next.passive = next.still+passed, next.passive+passed
+	moved := next.progress != d.last.progress
+	if moved {
+		next.still = 0
+	}
+	if d.checkBehind(tx, next).Kind != "" {
+		next.caughtUp = false
+	} else if moved && !next.caughtUp && (d.surveyor.latest.Get(tx).done || !d.needsPeers(tx)) {
+		next.caughtUp, next.activity, next.passive = true, activityOf(d.engineStatus(tx)), 0
+	}
+	return next
+}
+
+// publish replaces the conditions of the last diagnosis by the first of each kind in found.
+func (d *diagnoser) publish(tx *stm.Tx, found []health.Condition) {
+	for _, kind := range health.Kinds() {
+		if held, ok := d.cfg.Health.Get(tx, kind); ok && kind != health.Starting && !slices.Contains(d.last.found, held) {
+			continue
+		}
+		if i := slices.IndexFunc(found, func(c health.Condition) bool { return c.Kind == kind }); i >= 0 {
+			d.cfg.Health.Set(tx, found[i])
+		} else {
+			d.cfg.Health.Clear(tx, kind)
+		}
+	}
+}
+
+// isolated reports whether the node needs peers and has none.
+func (d *diagnoser) isolated(tx *stm.Tx) bool {
+	return len(d.follower.Peers(tx)) == 0 && d.needsPeers(tx)
+}
+
+func (d *diagnoser) needsPeers(tx *stm.Tx) bool {
+	return d.view.ownWeight(tx) < d.view.validators.Get(tx).Total()
+}
+
+// ownWeight returns the node's voting weight.
+func (v *chainView) ownWeight(tx *stm.Tx) uint64 {
+	if v.cfg.Engine.Key.IsZero() {
+		return 0
+	}
+	return v.validators.Get(tx).WeightOf(v.cfg.Engine.Key.Public())
+}
+
+func (n *assembly) Stalled(tx *stm.Tx) bool { return n.diagnoser.stalled.Get(tx) }
+
+func (n *assembly) Explain(tx *stm.Tx) string { return n.diagnoser.explain(tx) }

@@ -1,0 +1,180 @@
+package node
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+)
+
+// Each check returns the zero Condition if it finds nothing.
+
+// checkFork fails readiness unless the node's own side has more weight, or else more nodes.
+func (d *diagnoser) checkFork(tx *stm.Tx) health.Condition {
+	var others []peerProgress
+	answers, ours, theirs := d.surveyor.latest.Get(tx).answers, d.view.ownWeight(tx), uint64(0)
+	for _, a := range answers {
+		key, _ := d.members.keyOf(tx, a.peer)
+		if weight := d.view.validators.Get(tx).WeightOf(key); a.conflict > 0 {
+			others, theirs = append(others, a), theirs+weight
+		} else {
+			ours += weight
+		}
+	}
+	if len(others) == 0 {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.Forked, Warning: ours > theirs || theirs == 0 && 2*len(others) <= len(answers),
+		Cause: fmt.Sprintf("%d of %d peers are on another fork: the final block %d of %s is not ours; their weight is %d, and that of this side %d",
+			len(others), len(answers), others[0].conflict, others[0].peer, theirs, ours),
+		Remedy: "the chains cannot merge, so keep one and restore the nodes of the other from it",
+	}
+}
+
+func (d *diagnoser) checkClock(tx *stm.Tx) health.Condition {
+	offset := d.clock.ClockOffset(tx)
+	if offset.Abs() < clockWarning {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.WrongClock, Warning: true,
+		Cause:  fmt.Sprintf("this node's clock is off by %v from the median of the validators", -offset.Round(time.Second)),
+		Remedy: "set the clock, and run NTP",
+	}
+}
+
+// checkDisk warns below 1 GiB, but not above a tenth of a small disk, and below 1% of a large one.
+func (d *diagnoser) checkDisk() health.Condition {
+	disk, ok := d.cfg.Store.(health.Disk)
+	if !ok {
+		return health.Condition{}
+	}
+	free, total, err := disk.DiskSpace()
+	if err != nil || free >= max(total/100, min(total/10, 1<<30)) { // a broken store ends the node
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.DiskFull, Warning: true,
+		Cause:  fmt.Sprintf("the store's disk has %d of %d MiB free", free>>20, total>>20),
+		Remedy: "enlarge it or retain fewer blocks, since the node stops when it is full",
+	}
+}
+
+func checkPeers(now diagnosis) health.Condition {
+	if !now.isolated {
+		return health.Condition{}
+	}
+	return health.Condition{Kind: health.NoPeers, Cause: "no peer is connected", Remedy: "check that the peers run, their addresses, and the firewall"}
+}
+
+// checkProgress blames the network for a stall only if nothing on this node explains it.
+func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
+	switch behind := d.checkBehind(tx, now); {
+	case behind.Kind != "":
+		return behind
+	case now.still >= d.cfg.stallAfter() && d.localCause(tx).Kind == "":
+		return health.Condition{Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them"}
+	case !now.caughtUp:
+		return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}
+	}
+	return health.Condition{}
+}
+
+// checkBehind gives a node that follows the chain the time between two surveys to fetch a block.
+func (d *diagnoser) checkBehind(tx *stm.Tx, now diagnosis) health.Condition {
+	const lacking = "catching up: this node is at block %d, and most of its peers have block %d"
+	peers, own, limit := d.surveyor.latest.Get(tx), now.progress.BlockNo, d.cfg.stallAfter()
+	c := health.Condition{Kind: health.Behind, Remedy: "wait; if the gap does not shrink, check this node's disk, processor, network and clock"}
+	tip := d.view.Tip(tx)
+	switch age := env.Time(tx).Add(d.clock.ClockOffset(tx)).Sub(d.cfg.Genesis.SlotStart(tip.Point.Slot)); {
+	case own < peers.earlier, own < peers.reached && (!now.caughtUp || now.still >= limit):
+		c.Cause = fmt.Sprintf(lacking, own, peers.reached)
+	case tip.BlockNo < peers.tip && !now.caughtUp && now.still < limit:
+		c.Cause = fmt.Sprintf(lacking, tip.BlockNo, peers.tip)
+	case tip.BlockNo > 0 && now.still < limit && age-now.still > limit:
+		c.Cause = fmt.Sprintf("catching up: block %d is %v old", tip.BlockNo, age.Round(time.Second))
+	default:
+		return health.Condition{}
+	}
+	return c
+}
+
+// checkVoting keeps a validator unready until it has taken part at the end of the chain. A block
+// producer without votes takes part as soon as it has caught up.
+func (d *diagnoser) checkVoting(tx *stm.Tx, now diagnosis) health.Condition {
+	if !now.caughtUp || d.cfg.Engine.Status == nil || d.view.ownWeight(tx) == 0 {
+		return health.Condition{}
+	}
+	switch s := d.engineStatus(tx); {
+	case !s.Voting:
+		return health.Condition{
+			Kind: health.NotVoting, Cause: "this validator follows the chain without voting",
+			Remedy: "wait until its stake is final and the chain has passed all heights at which it may have voted",
+		}
+	case activityOf(s) != now.activity, s.Stats == host.Stats{}: // an engine need not count
+		return health.Condition{}
+	case now.passive < d.cfg.stallAfter():
+		return health.Condition{Kind: health.Starting, Cause: "this validator has caught up, but not voted yet", Remedy: "wait"}
+	}
+	return health.Condition{
+		Kind: health.NotVoting, Cause: "this validator has not voted since it caught up", Remedy: "check its connections to the other validators",
+	}
+}
+
+// activityOf counts what a replica has signed, and what it has decided by its own rules.
+func activityOf(s host.Status) uint64 { return s.Stats.Signed + s.Stats.Decided - s.Stats.Learned }
+
+func (d *diagnoser) engineStatus(tx *stm.Tx) host.Status {
+	if d.cfg.Engine.Status == nil {
+		return host.Status{}
+	}
+	return d.cfg.Engine.Status(tx)
+}
+
+// localCause returns a condition that stops this node whatever the other validators do.
+func (d *diagnoser) localCause(tx *stm.Tx) health.Condition {
+	for _, kind := range []health.Kind{health.Halted, health.Forked, health.Syncing, health.Pruned, health.WrongGenesis, health.WrongVersion} {
+		if c, ok := d.cfg.Health.Get(tx, kind); ok && !c.Warning {
+			return c
+		}
+	}
+	return health.Condition{}
+}
+
+func (d *diagnoser) explain(tx *stm.Tx) string {
+	behind, _ := d.cfg.Health.Get(tx, health.Behind)
+	return cmp.Or(d.localCause(tx).Cause, behind.Cause, d.explainWait(tx))
+}
+
+// explainWait says what the node needs from the network for its next block.
+func (d *diagnoser) explainWait(tx *stm.Tx) string {
+	next, final := d.view.Tip(tx).BlockNo+1, d.view.progress(tx).BlockNo
+	switch s, peers := d.engineStatus(tx), len(d.follower.Peers(tx)); {
+	case env.Time(tx).Before(d.cfg.Genesis.Start):
+		return fmt.Sprintf("no block at height %d: the genesis starts at %s, after this node's clock", next, d.cfg.Genesis.Start.Format(time.RFC3339))
+	case s.Voting:
+		name := d.cfg.ValidatorName
+		if name == nil {
+			name = consensus.ID.String
+		}
+		s.Height = uint64(final) // a log also counts entries that are no blocks
+		s.Missing = slices.SortedFunc(slices.Values(s.Missing), func(i, j int) int {
+			a, b := name(s.Members[i].ID), name(s.Members[j].ID)
+			return cmp.Or(len(a)-len(b), cmp.Compare(a, b))
+		})
+		return s.Explain(name)
+	case peers == 0:
+		return fmt.Sprintf("no block at height %d: no peer is connected", next)
+	case final+1 < next:
+		return fmt.Sprintf("no finality at height %d: none of %d peers has a certificate", final+1, peers)
+	default:
+		return fmt.Sprintf("no block at height %d: none of %d peers has one", next, peers)
+	}
+}

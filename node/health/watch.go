@@ -1,0 +1,82 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace"
+)
+
+const (
+	grace  = 10 * time.Second
+	repeat = time.Minute
+)
+
+// Event reports a condition that has begun, still holds, or has ended.
+type Event struct {
+	Condition
+	For   time.Duration // since it began
+	Ended bool
+}
+
+// episode is a condition that Watch knows of. Its times are of the monotonic clock.
+type episode struct {
+	Condition
+	began, due time.Duration
+	emitted    bool
+}
+
+// Watch emits the events for a log until ctx ends: a condition when it begins, again every minute,
+// and when it ends. The conditions that a normal start passes through are emitted only once they
+// have lasted 10 s, and [Starting] never. [Syncing] is repeated every 10 s, to show its progress.
+func (m *Monitor) Watch(ctx context.Context, to trace.Tracer[Event]) error {
+	var open []episode
+	for ctx.Err() == nil {
+		current, now, pause := m.conditions.Load(ctx), env.ClockOf(ctx).Elapsed(), time.Hour
+		var next []episode
+		for _, c := range current {
+			e := episode{began: now, due: now + c.Kind.delay()}
+			if i := slices.IndexFunc(open, func(e episode) bool { return e.Kind == c.Kind }); i >= 0 {
+				e = open[i]
+				open = slices.Delete(open, i, i+1)
+			}
+			if e.Condition = c; c.Kind == Starting {
+				continue
+			}
+			if now >= e.due {
+				to.Emit(ctx, Event{Condition: c, For: now - e.began})
+				e.due, e.emitted = now+c.Kind.period(), true
+			}
+			next, pause = append(next, e), min(pause, e.due-now)
+		}
+		for _, e := range open {
+			if e.emitted {
+				to.Emit(ctx, Event{Condition: e.Condition, For: now - e.began, Ended: true})
+			}
+		}
+		open = next
+		timer := env.NewTimer(ctx, pause)
+		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(timer.Fired(tx) || !slices.Equal(current, m.conditions.Get(tx))); return nil })
+		if timer.Stop(); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (k Kind) delay() time.Duration {
+	if k == Syncing || k == Behind || k == NoPeers || k == NotVoting {
+		return grace
+	}
+	return 0
+}
+
+func (k Kind) period() time.Duration {
+	if k == Syncing {
+		return grace
+	}
+	return repeat
+}

@@ -1,0 +1,170 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// surveyTimeout is how long a survey waits for answers. Silence is not held against a peer.
+const surveyTimeout = 5 * time.Second
+
+type (
+	progressQuestion struct {
+		_     struct{} `cbor:",toarray"`
+		Final uint64   // the asker's final height
+	}
+	progressAnswer struct {
+		_        struct{} `cbor:",toarray"`
+		Tip      uint64
+		Progress uint64     // the height of chainView.progress
+		Shared   uint64     // the lower of the two final heights
+		Hash     chain.Hash // of that block; zero if it is not stored
+	}
+)
+
+func progressProtocol() request.Kind[progressQuestion, progressAnswer] {
+	return request.Kind[progressQuestion, progressAnswer]{Name: "progress", Version: 1, QuestionBytes: 16, AnswerBytes: 96, Within: time.Minute}
+}
+
+// peerProgress is what a peer has said of its chain. Nothing proves it, so only diagnosis may use it.
+type peerProgress struct {
+	peer          p2p.PeerID
+	tip, progress chain.BlockNo
+	conflict      chain.BlockNo // a height at which its final block is not ours, or 0
+}
+
+// survey holds the peers' latest answers.
+type survey struct {
+	done    bool // false before the first survey
+	answers []peerProgress
+	tip     chain.BlockNo // that more than half of them have reached
+	reached chain.BlockNo // the same for their progress
+	earlier chain.BlockNo // the same, one survey before
+}
+
+// surveyor compares this node's chain with those of its peers, in the same way for every engine.
+type surveyor struct {
+	cfg      *settings
+	view     *chainView
+	links    *links
+	conduct  *conduct
+	follower *follower
+
+	latest *stm.Var[survey]
+}
+
+// progress returns the block that has to keep moving. A chain that grows without finality is stalled.
+func (v *chainView) progress(tx *stm.Tx) chain.Tip {
+	if v.cfg.Engine.ExternalFinality {
+		return v.Finalized(tx)
+	}
+	return v.Tip(tx)
+}
+
+// storedHash returns the hash of a selected block, or zero if it is not stored.
+func (v *chainView) storedHash(ctx context.Context, height uint64) chain.Hash {
+	if h, err := v.chain.At(ctx, chain.BlockNo(height)); err == nil {
+		return h.Hash()
+	}
+	return chain.Hash{}
+}
+
+func (v *chainView) serveProgress(ctx context.Context, c p2p.Conn) error {
+	return progressProtocol().Serve(ctx, c, func(ctx context.Context, q progressQuestion) (progressAnswer, error) {
+		a, err := stm.Query(ctx, func(tx *stm.Tx) progressAnswer {
+			return progressAnswer{
+				Tip: uint64(v.Tip(tx).BlockNo), Progress: uint64(v.progress(tx).BlockNo), Shared: min(q.Final, uint64(v.Finalized(tx).BlockNo)),
+			}
+		})
+		a.Hash = v.storedHash(ctx, a.Shared)
+		return a, err
+	})
+}
+
+// run surveys the peers twice per stall limit, so that a stall is explained by answers from within it.
+func (s *surveyor) run(ctx context.Context) error {
+	for {
+		peers, err := stm.Query(ctx, func(tx *stm.Tx) []p2p.PeerID {
+			peers := s.follower.Peers(tx)
+			tx.Check(len(peers) > 0 || len(s.latest.Get(tx).answers) > 0)
+			return peers
+		})
+		if err == nil {
+			err = s.askAll(ctx, s.witnesses(ctx, peers))
+		}
+		if err == nil {
+			err = env.Sleep(ctx, s.cfg.stallAfter()/2)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// witnesses returns the validators and configured peers. Anybody can be one of the other peers, so
+// they count only for a node that has no better ones and is no validator.
+func (s *surveyor) witnesses(ctx context.Context, peers []p2p.PeerID) []p2p.PeerID {
+	known := slices.DeleteFunc(slices.Clone(peers), func(p p2p.PeerID) bool { return !s.conduct.essential(ctx, p) })
+	if weight, _ := stm.Query(ctx, s.view.ownWeight); len(known) == 0 && weight == 0 { // the query never waits
+		return peers
+	}
+	return known
+}
+
+func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
+	answers, before := make([]peerProgress, len(peers)), s.latest.Load(ctx)
+	err := registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
+		for i, peer := range peers {
+			scope.Go(string(peer), func(ctx context.Context) (err error) {
+				answers[i], err = s.ask(ctx, peer)
+				return contained(err) // earlier releases lack the protocol
+			})
+		}
+		return nil
+	}, registry.WithName("survey"))
+	if err != nil {
+		return err
+	}
+	next := survey{done: true, answers: slices.DeleteFunc(answers, func(a peerProgress) bool { return a.peer == "" })}
+	var tips, heights []chain.BlockNo
+	for _, a := range next.answers {
+		if a.conflict == 0 {
+			tips, heights = append(tips, a.tip), append(heights, a.progress)
+		}
+	}
+	next.tip, next.reached = lowerMedian(tips), lowerMedian(heights)
+	next.earlier = min(before.reached, next.reached)
+	return stm.Do(ctx, func(tx *stm.Tx) error { s.latest.Set(tx, next); return nil })
+}
+
+func lowerMedian(heights []chain.BlockNo) chain.BlockNo {
+	if slices.Sort(heights); len(heights) > 0 {
+		return heights[(len(heights)-1)/2]
+	}
+	return 0
+}
+
+func (s *surveyor) ask(ctx context.Context, peer p2p.PeerID) (peerProgress, error) {
+	ctx, cancel := env.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	final, _ := stm.Query(ctx, s.view.Finalized) // never waits
+	a, err := askOnce(ctx, s.links, peer, progressProtocol(), progressQuestion{Final: uint64(final.BlockNo)})
+	if err != nil {
+		return peerProgress{}, err
+	}
+	p := peerProgress{peer: peer, tip: chain.BlockNo(a.Tip), progress: chain.BlockNo(a.Progress)}
+	if unknown := (chain.Hash{}); a.Shared <= uint64(final.BlockNo) && a.Hash != unknown {
+		if ours := s.view.storedHash(ctx, a.Shared); ours != unknown && ours != a.Hash {
+			p.conflict = chain.BlockNo(a.Shared)
+		}
+	}
+	return p, nil
+}
