@@ -51,7 +51,7 @@ func (p *program) newUp(use string) *cobra.Command {
 	cmd := &cobra.Command{Use: use, Short: "Start the nodes and show them until Ctrl-C, or until a block", Args: noArguments}
 	f := cmd.Flags()
 	f.Uint64Var(&o.Until, "until-block", 0, "end when all nodes hold the same chain up to this block (0: run until Ctrl-C)")
-	f.DurationVar(&o.For, "for", 0, "end when all nodes hold the same chain after this time")
+	f.DurationVar(&o.For, "for", 0, "end when all nodes are ready and agree on a new block after this time")
 	f.IntVar(&o.Load, "load", 0, "signed transactions per second, over HTTP to random nodes")
 	f.BoolVar(&o.Kill, "kill-restart", false, "run one node as a process of its own, kill it (SIGKILL) after it has forged, and restart it")
 	f.BoolVar(&o.Partition, "partition", false, "cut a minority of the nodes off for a while, and heal")

@@ -62,6 +62,11 @@ func TestEveryExpectationCanFail(t *testing.T) {
 		"height: 2":            "{fail: {nodes: [0, 1], point: store.stall}}",
 		"transactions: 1":      "{fail: {nodes: [0, 1], point: tx.submit}}, {load: 2}",
 		"agree: true":          "{partition: 0}, {wait: 3s}",
+		"final: 1":             "heal",
+		"stake: 2, nodes: 0":   "heal",
+		"stake: 0, nodes: 0":   "heal",
+		"health: ready":        "{kill: 1}, {wait: 1s}",
+		"health: forked":       "heal",
 		"fork: true":           "heal",
 		"halt: 2s":             "heal",
 		"stall: block":         "heal",
@@ -71,6 +76,29 @@ func TestEveryExpectationCanFail(t *testing.T) {
 		name, _, _ := strings.Cut(condition, ":")
 		mustFail(t, file+": line 2: expect: "+name, "scenario", file, "--simulate")
 	}
+}
+
+func TestAPauseIsNoHalt(t *testing.T) {
+	file := scenarioFile(t, "{consensus: tendermint, nodes: 4, steps: [kill: 3, expect: {halt: 2s, within: 12s}]}")
+	mustFail(t, "halt 2s did not hold", "scenario", file, "--simulate")
+}
+
+func TestStakeMovesToAnAddedNode(t *testing.T) {
+	for _, mode := range []string{"--simulate", "--processes"}[:long.N(1, 2)] {
+		mustRun(t, "scenario", scenarios+"stake.yaml", mode)
+	}
+}
+
+func TestSimulatedFaultsTakeEffect(t *testing.T) {
+	file := func(steps string) string {
+		return scenarioFile(t, "{consensus: tendermint, nodes: 4, steps: [expect: {blocks: 1}, "+steps+"]}")
+	}
+	const quick = "expect: {blocks: 4, within: 6s}"
+	mustRun(t, "scenario", file("delay: 1s, loss: 60%, delay: 0s, loss: 0, "+quick), "--simulate")
+	mustFail(t, "blocks 4 did not hold", "scenario", file("delay: 1s, "+quick), "--simulate")
+	mustFail(t, "blocks 4 did not hold", "scenario", file("loss: 60%, "+quick), "--simulate")
+	mustRun(t, "scenario", file("clock: {node: 1, skew: -1m}, expect: {health: wrong_clock, node: 1}"), "--simulate")
+	mustFail(t, "delay: needs --simulate", "scenario", file("delay: 1s"))
 }
 
 func TestScenarioMistakesNameLineAndField(t *testing.T) {
@@ -89,6 +117,11 @@ func TestScenarioMistakesNameLineAndField(t *testing.T) {
 		"steps:\n- heal\n\t- wait: 1s":                  "line 3: \"\\t- wait: 1s\": indent with spaces",
 		"steps:\n-\u00a0wait:\u00a05":                   `line 2: wait: "5"`,
 		"steps:\n  - heal\n  - heal\n - heal":           "line 4: ",
+		"steps:\n- add: node5":                          `line 2: add: "node5": want node0 to node4 (the setting full-nodes`,
+		"steps:\n- loss: 0.1":                           `line 2: loss: "0.1": want a percentage`,
+		"steps:\n- clock: {node: 1}":                    "line 2: clock: want nodes and skew",
+		"steps:\n- tx: {bond: {from: bob}}":             "line 2: bond: amount is missing",
+		"steps:\n- tx: {bond: {from: eve, amount: 1}}":  `line 2: tx: from is "eve"`,
 		"steps:\n- kill: &a [*a]":                       "line 2: kill: ",
 		"steps:\n- partition: [[1], [1]]":               "line 2: partition: node1 is in two groups",
 		"steps:\n- expect: {agree: false}":              `line 2: agree: "false": want true`,

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
@@ -23,7 +24,7 @@ const (
 	Starting State = "starting"
 	Running  State = "running"
 	Paused   State = "paused"
-	Stopped  State = "stopped" // killed
+	Stopped  State = "stopped" // killed, or not added yet
 	Failed   State = "failed"  // ended at a fail point
 )
 
@@ -36,6 +37,9 @@ type Node struct {
 	Restarts   int
 	Exit       Exit // of the previous incarnation
 }
+
+// Ready reports whether the node runs, and would pass its readiness probe.
+func (n Node) Ready() bool { return n.State == Running && (n.Health.Kind == "" || n.Health.Warning) }
 
 // Cluster controls the nodes of a network.
 type Cluster struct {
@@ -54,16 +58,20 @@ type member struct {
 	violations []string // of earlier incarnations
 }
 
-// Start starts the nodes in s, one after the other, and returns once all answer.
-func Start(ctx context.Context, s *registry.Scope, nodes int, driver Driver, topology Topology) (*Cluster, error) {
+// Start starts the nodes in s, one after the other, and returns once all answer. The nodes in
+// later wait for [Cluster.Add].
+func Start(ctx context.Context, s *registry.Scope, nodes int, driver Driver, topology Topology, later ...int) (*Cluster, error) {
 	c := &Cluster{driver: driver, topology: topology, commands: gate.NewSemaphore(1).Label("cluster.commands")}
 	for i := range nodes {
 		n := Node{Status: api.Status{Name: home.NodeName(i)}, State: Starting}
+		if slices.Contains(later, i) {
+			n.State = Stopped
+		}
 		c.members = append(c.members, stm.NewVar(member{Node: n}).Label("cluster."+n.Name))
 	}
 	for i := range nodes {
 		s.Go(home.NodeName(i), func(ctx context.Context) error { return c.supervise(ctx, i) })
-		if err := c.await(ctx, i, Running); err != nil {
+		if err := c.await(ctx, i, Running, Stopped); err != nil {
 			return nil, err
 		}
 	}
@@ -108,6 +116,7 @@ func (c *Cluster) launch(tx *stm.Tx, i int) Launch {
 func (c *Cluster) ended(tx *stm.Tx, i int, exit Exit) {
 	m, n := c.members[i].Get(tx), c.Node(tx, i)
 	n.State, n.Exit, n.URL, n.Peers, n.PID, n.Stall = Failed, exit, "", 0, 0, ""
+	n.Health = health.Condition{}
 	if m.killed {
 		n.State = Stopped
 	}

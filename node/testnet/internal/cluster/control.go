@@ -83,6 +83,17 @@ func (c *Cluster) Restart(ctx context.Context, i int) error {
 	}, Running, Paused, Stopped, Failed)
 }
 
+// Add starts a node for the first time, and waits until it answers.
+func (c *Cluster) Add(ctx context.Context, i int) error {
+	return c.command(ctx, "add", i, func(Instance) error {
+		err := cmp.Or(c.update(ctx, i, func(m *member) { m.State = Starting }), c.await(ctx, i, Running))
+		for j := range c.members { // its side of a partition learns its address only now
+			err = cmp.Or(err, c.inject(ctx, j))
+		}
+		return err
+	}, Stopped)
+}
+
 // Pause suspends a node.
 func (c *Cluster) Pause(ctx context.Context, i int) error {
 	return c.command(ctx, "pause", i, func(in Instance) error { return c.switchPause(ctx, i, in, Running, Paused) }, Running)

@@ -59,6 +59,7 @@ type Handle interface {
 	Tx(ctx context.Context, id chain.Hash) (api.Tx, error)
 	Submit(ctx context.Context, raw []byte) (chain.Hash, error)
 	Account(ctx context.Context, address string) (api.Account, error)
+	Validators(ctx context.Context) (api.Validators, error)
 }
 
 // Direct is the Handle of a node in this process.
@@ -67,6 +68,11 @@ type Direct struct{ *app.Node }
 // Tx implements Handle.
 func (d Direct) Tx(ctx context.Context, id chain.Hash) (api.Tx, error) {
 	return stm.Query(ctx, func(tx *stm.Tx) api.Tx { return d.Node.Tx(tx, id) })
+}
+
+// Validators implements Handle.
+func (d Direct) Validators(ctx context.Context) (api.Validators, error) {
+	return stm.Query(ctx, d.Node.Validators)
 }
 
 // Violations implements Handle.

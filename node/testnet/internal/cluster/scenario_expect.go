@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -19,19 +21,20 @@ import (
 type expectation struct {
 	Value  // the condition
 	count  int
+	weight uint64        // of stake
 	quiet  time.Duration // of halt
 	nodes  []int         // nil: those that run when the step begins
 	within time.Duration
 }
 
 func (s *Script) expect(v Value) (action, error) {
-	conditions := []string{"blocks", "height", "transactions", "agree", "fork", "halt", "stall", "down"}
+	conditions := []string{"blocks", "height", "transactions", "agree", "fork", "halt", "stall", "down", "final", "stake", "health"}
 	entries, err := v.entries(append(conditions, "nodes", "node", "within")...)
 	var e expectation
 	for i := 0; i < len(entries) && err == nil; i++ {
 		switch entry := entries[i]; {
 		case entry.Field == "nodes", entry.Field == "node":
-			e.nodes, err = entry.nodes(s.nodes)
+			e.nodes, err = entry.nodes(s.target.Nodes)
 		case entry.Field == "within":
 			e.within, err = entry.duration()
 		case e.node != nil:
@@ -45,7 +48,7 @@ func (s *Script) expect(v Value) (action, error) {
 		return nil, err
 	case e.node == nil:
 		return nil, v.Errorf("want one of %s", strings.Join(conditions, ", "))
-	case e.Field == "down" && e.nodes == nil:
+	case (e.Field == "down" || e.Field == "stake") && e.nodes == nil:
 		return nil, e.Errorf("name the nodes")
 	case e.Field == "transactions" && (s.RateMax == 0 || e.nodes != nil):
 		return nil, e.Errorf("needs a load step before it, and takes no nodes")
@@ -55,8 +58,16 @@ func (s *Script) expect(v Value) (action, error) {
 
 func (e *expectation) read(v Value) (err error) {
 	switch e.Value = v; v.Field {
-	case "blocks", "height", "transactions":
+	case "blocks", "height", "transactions", "final":
 		e.count, err = v.number(1, math.MaxInt32)
+	case "stake":
+		if e.weight, err = strconv.ParseUint(v.Text(), 10, 64); err != nil {
+			err = v.Errorf("%.40q: want a voting weight, or 0 for none", v.Text())
+		}
+	case "health":
+		if v.Text() != "ready" && !slices.Contains(health.Kinds(), health.Kind(v.Text())) {
+			err = v.Errorf("%.40q: want ready or one of %v", v.Text(), health.Kinds())
+		}
 	case "halt":
 		e.quiet, err = v.duration()
 	case "stall":
@@ -94,15 +105,15 @@ func (e expectation) run(ctx context.Context, n Network) error {
 	var seen []string
 	for _, i := range e.nodes {
 		a := after[i]
-		seen = append(seen, strings.TrimSuffix(fmt.Sprintf("%s is %s at height %d, from %d (%s)", a.Name, a.State, a.Height, before[i].Height, a.Stall), " ()"))
+		seen = append(seen, strings.TrimSuffix(fmt.Sprintf("%s is %s at height %d, from %d (%s)", a.Name, a.State, a.Height, before[i].Height, a.Health.Cause), " ()"))
 	}
 	return cmp.Or(err, fmt.Errorf("%s %s did not hold within %v: %s", e.Field, e.summary(), e.within, strings.Join(seen, "; ")))
 }
 
 func (e expectation) await(ctx context.Context, n Network, before []Node) (bool, error) {
-	var top uint64
+	var top, final uint64
 	for _, i := range e.nodes {
-		top = max(top, before[i].Height)
+		top, final = max(top, before[i].Height), max(final, before[i].Final)
 	}
 	each := func(holds func(Node) bool) (bool, error) {
 		return Within(ctx, e.within, func(tx *stm.Tx) bool {
@@ -112,6 +123,14 @@ func (e expectation) await(ctx context.Context, n Network, before []Node) (bool,
 	switch e.Field {
 	case "blocks":
 		return each(func(x Node) bool { return x.Height >= top+uint64(e.count) })
+	case "final":
+		return each(func(x Node) bool { return x.Final >= final+uint64(e.count) })
+	case "health":
+		return each(func(x Node) bool {
+			return e.Text() == "ready" && x.Ready() || x.State == Running && string(x.Health.Kind) == e.Text()
+		})
+	case "stake":
+		return poll(ctx, e.within, func() (bool, error) { return e.staked(ctx, n) })
 	case "height":
 		return each(func(x Node) bool { return x.Height >= uint64(e.count) })
 	case "stall":
@@ -154,8 +173,10 @@ func (e expectation) heights(tx *stm.Tx, n Network) (out []uint64) {
 	return out
 }
 
-// halts waits for a quiet period, since blocks that were under way at a fault may still arrive.
+// halts waits for a quiet period, since blocks that were under way at a fault may still arrive. It
+// must outlast the pauses of a working network, such as a dead proposer's turn.
 func (e expectation) halts(ctx context.Context, n Network) (bool, error) {
+	e.quiet = max(e.quiet, n.StallAfter)
 	for left := e.within; left > 0; {
 		began := env.Now(ctx)
 		heights, err := stm.Query(ctx, func(tx *stm.Tx) []uint64 { return e.heights(tx, n) })
@@ -169,4 +190,21 @@ func (e expectation) halts(ctx context.Context, n Network) (bool, error) {
 		left -= min(e.quiet, env.Now(ctx).Sub(began))
 	}
 	return false, nil
+}
+
+// staked reports whether each node's key has the weight on the longest chain.
+func (e expectation) staked(ctx context.Context, n Network) (bool, error) {
+	h, err := stm.Query(ctx, n.foremost)
+	if h == nil {
+		return false, err
+	}
+	set, err := h.Validators(ctx)
+	weights := map[string]uint64{}
+	for _, v := range set.Validators {
+		weights[v.Key] = v.Weight
+	}
+	return !slices.ContainsFunc(e.nodes, func(i int) bool {
+		key := n.Home.Nodes[i].Leader
+		return key.IsZero() && e.weight > 0 || !key.IsZero() && weights[key.Public().String()] != e.weight
+	}), err
 }

@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testnet/app"
 )
 
 // FuzzFile checks that no file panics, and that every error names it.
@@ -11,10 +13,11 @@ func FuzzFile(f *testing.F) {
 	f.Add([]byte("nodes: 2\nsteps:\n- heal\n- load: 1\n- partition: [[0], [1]]\n- fail: {node: 1, point: p}\n- expect: {blocks: 1, within: 1s}"))
 	f.Add([]byte("\xff\xfes\x00:\x00"))
 	f.Add([]byte("steps: &a [*a, {kill: []}, {}]"))
+	f.Add([]byte("steps: [add: 2, delay: 1s, loss: 5%, clock: {node: 1, skew: -1s}, tx: {}]"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		file, err := parseScenario("s.yaml", raw, []string{"nodes"})
 		if err == nil {
-			_, err = file.Check(3, []string{"p"})
+			_, err = file.Check(Target{Nodes: 3, Simulated: true, App: &app.App{FailPoints: []string{"p"}}})
 		}
 		if err != nil {
 			require.ErrorContains(t, err, "s.yaml: ")

@@ -10,17 +10,26 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/load"
 	"github.com/synodkit/synod/stm"
 )
 
 // Script is a checked scenario.
 type Script struct {
-	RateMax int // the highest load that a step asks for
+	RateMax int   // the highest load that a step asks for
+	Added   []int // the nodes that only a step starts
 
-	nodes  int
-	points []string
+	target Target
 	steps  []step
+}
+
+// Target is what is known of a network before it exists.
+type Target struct {
+	App       *app.App
+	Nodes     int
+	Simulated bool
 }
 
 type step struct {
@@ -33,18 +42,21 @@ type action func(ctx context.Context, n Network) error
 // Network is what a script acts on.
 type Network struct {
 	*Cluster
-	Load     *load.Load    // nil if no load is asked for
-	Patience time.Duration // the default of "within"
-	Slot     time.Duration
+	Load       *load.Load    // nil if no load is asked for
+	Patience   time.Duration // the default of "within"
+	Slot       time.Duration
+	StallAfter time.Duration // the longest pause of a working network
+	Home       home.Home
+	Simulation *Simulation // nil with real nodes
 	// Done is called after each step, with its verb and a line about it.
 	Done func(ctx context.Context, verb, line string) error
 }
 
-// Check returns the script for a network of so many nodes with these fail points.
-func (f *Scenario) Check(nodes int, points []string) (*Script, error) {
-	s := &Script{nodes: nodes, points: points}
+// Check returns the script for a network.
+func (f *Scenario) Check(t Target) (*Script, error) {
+	s := &Script{target: t}
 	for _, item := range f.steps.items() {
-		entries, err := item.entries("load", "wait", "kill", "restart", "pause", "resume", "partition", "heal", "fail", "clear", "expect")
+		entries, err := item.entries(strings.Fields("load wait kill restart pause resume partition heal fail clear expect add tx delay loss clock")...)
 		if item.Text() == "heal" {
 			entries, err = []Value{item.child("heal", item.line, new(yaml.Node))}, nil
 		}
@@ -99,6 +111,12 @@ func (s *Script) action(v Value) (action, error) {
 		return s.partition(v)
 	case "fail":
 		return s.fail(v)
+	case "add":
+		return s.add(v)
+	case "tx":
+		return s.tx(v)
+	case "delay", "loss", "clock":
+		return s.environment(v)
 	case "expect":
 		return s.expect(v)
 	}
@@ -110,7 +128,7 @@ func (s *Script) action(v Value) (action, error) {
 type command func(n Network, ctx context.Context, node int) error
 
 func (s *Script) onNodes(v Value, do command) (action, error) {
-	nodes, err := v.nodes(s.nodes)
+	nodes, err := v.nodes(s.target.Nodes)
 	return func(ctx context.Context, n Network) error {
 		for _, i := range nodes {
 			if err := do(n, ctx, i); err != nil {
@@ -130,11 +148,11 @@ func (s *Script) partition(v Value) (action, error) {
 	var groups [][]int
 	seen := map[int]bool{}
 	for _, list := range lists {
-		group, err := list.nodes(s.nodes)
+		group, err := list.nodes(s.target.Nodes)
 		if err != nil {
 			return nil, err
 		}
-		if len(group) == s.nodes {
+		if len(group) == s.target.Nodes {
 			return nil, list.Errorf("all nodes are on one side")
 		}
 		for _, i := range group {
@@ -149,14 +167,26 @@ func (s *Script) partition(v Value) (action, error) {
 }
 
 func (s *Script) fail(v Value) (action, error) {
-	entries, err := v.entries("nodes", "node", "point")
-	at := slices.IndexFunc(entries, func(e Value) bool { return e.Field == "point" })
-	if len(entries) != 2 || at < 0 {
-		return nil, cmp.Or(err, v.Errorf("want nodes and point"))
+	nodes, point, err := v.nodesAnd("point")
+	if err != nil {
+		return nil, err
 	}
-	point := entries[at].Text()
-	if !slices.Contains(s.points, point) {
-		return nil, entries[at].Errorf("%.40q: want one of %s", point, strings.Join(s.points, ", "))
+	if points := s.target.App.FailPoints; !slices.Contains(points, point.Text()) {
+		return nil, point.Errorf("%.40q: want one of %s", point.Text(), strings.Join(points, ", "))
 	}
-	return s.onNodes(entries[1-at], func(n Network, ctx context.Context, i int) error { return n.Fail(ctx, i, point) })
+	return s.onNodes(nodes, func(n Network, ctx context.Context, i int) error { return n.Fail(ctx, i, point.Text()) })
+}
+
+func (s *Script) add(v Value) (action, error) {
+	nodes, err := v.nodes(s.target.Nodes)
+	if err != nil {
+		return nil, fmt.Errorf("%w (the setting full-nodes must include the nodes that are added)", err)
+	}
+	for _, i := range nodes {
+		if slices.Contains(s.Added, i) {
+			return nil, v.Errorf("node%d is added twice", i)
+		}
+		s.Added = append(s.Added, i)
+	}
+	return s.onNodes(v, Network.Add)
 }

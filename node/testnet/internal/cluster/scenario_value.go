@@ -78,6 +78,24 @@ func (v Value) duration() (time.Duration, error) {
 	return d, nil
 }
 
+func (v Value) durationIn(least, most time.Duration) (time.Duration, error) {
+	d, err := time.ParseDuration(v.Text())
+	if err != nil || d < least || d > most {
+		return 0, v.Errorf("%.40q: want a duration with a unit, from %v to %v", v.Text(), least, most)
+	}
+	return d, nil
+}
+
+// nodesAnd reads a mapping of nodes and one other field.
+func (v Value) nodesAnd(field string) (nodes, other Value, _ error) {
+	entries, err := v.entries("nodes", "node", field)
+	at := slices.IndexFunc(entries, func(e Value) bool { return e.Field == field })
+	if len(entries) != 2 || at < 0 {
+		return v, v, cmp.Or(err, v.Errorf("want nodes and %s", field))
+	}
+	return entries[1-at], entries[at], nil
+}
+
 // flag accepts a field that is true or has no value.
 func (v Value) flag() error {
 	on := true

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"math/rand/v2"
 	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
@@ -25,6 +27,7 @@ const (
 	delayMedian = time.Millisecond
 	delayP99    = 10 * time.Millisecond
 	idleTimeout = 20 * time.Second
+	retransmit  = 200 * time.Millisecond
 	diskWrite   = 100 * time.Microsecond
 	diskSync    = 2 * time.Millisecond
 )
@@ -39,18 +42,55 @@ type machine struct {
 	*simnode.Node
 	disk *simdisk.Disk
 	net  *simnet.Net
+	skew time.Duration
 }
 
-// SimulatedDriver returns the driver of a network in ctx's simulation. Each node gets a copy of common.
-func SimulatedDriver(ctx context.Context, a *app.App, h home.Home, common app.Config) Driver {
-	network := simnet.New(simnet.Config{Delay: simnet.LogNormal(delayMedian, delayP99), IdleTimeout: idleTimeout})
-	var machines []machine
-	for i := range h.Nodes {
+// Simulation is the machines of a simulated network, and the links between them.
+type Simulation struct {
+	machines []machine
+	delay    time.Duration // added to each way
+	loss     float64       // the probability that a segment is lost
+}
+
+// NewSimulation returns so many machines in ctx's simulation.
+func NewSimulation(ctx context.Context, nodes int) *Simulation {
+	s, usual := new(Simulation), simnet.LogNormal(delayMedian, delayP99)
+	network := simnet.New(simnet.Config{Delay: func(r *rand.Rand) time.Duration { return usual(r) + s.extraDelay(r) }, IdleTimeout: idleTimeout})
+	for i := range nodes {
 		disk := simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync})
-		machines = append(machines, machine{simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk, network})
+		s.machines = append(s.machines, machine{Node: simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk: disk, net: network})
 	}
+	return s
+}
+
+// extraDelay includes the retransmissions of a segment, as simnet.Config.Loss does for a fixed rate.
+func (s *Simulation) extraDelay(r *rand.Rand) time.Duration {
+	d := s.delay
+	for wait := retransmit; s.loss > 0 && wait < idleTimeout && r.Float64() < s.loss; wait *= 2 {
+		d += wait
+	}
+	return d
+}
+
+func (s *Simulation) setSkew(i int, skew time.Duration) {
+	if m := &s.machines[i]; skew != m.skew {
+		m.StepClock(skew - m.skew)
+		m.skew = skew
+	}
+}
+
+// Restore ends all delay, loss and clock skew.
+func (s *Simulation) Restore() {
+	s.delay, s.loss = 0, 0
+	for i := range s.machines {
+		s.setSkew(i, 0)
+	}
+}
+
+// Driver returns the driver of a network on these machines. Each node gets a copy of common.
+func (s *Simulation) Driver(a *app.App, h home.Home, common app.Config) Driver {
 	return func(ctx context.Context, l Launch) (Exit, error) {
-		m, cfg, shielded := machines[l.Index], common, env.WithoutCancel(ctx)
+		m, cfg, shielded := s.machines[l.Index], common, env.WithoutCancel(ctx)
 		cfg.Name, cfg.Genesis, cfg.Key, cfg.Faults = m.Name(), h.Genesis, h.Nodes[l.Index].Leader, fault.New(l.Faults)
 		err := m.Start(shielded, func(ctx context.Context) error {
 			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { return m.boot(ctx, s, a, cfg, l) })
@@ -58,7 +98,7 @@ func SimulatedDriver(ctx context.Context, a *app.App, h home.Home, common app.Co
 		if err == nil {
 			err = m.Wait(ctx)
 		}
-		cleanup := errors.Join(m.Crash(shielded), m.disk.PowerLoss(shielded), network.Drop(shielded, p2p.PeerID(m.Name())))
+		cleanup := errors.Join(m.Crash(shielded), m.disk.PowerLoss(shielded), m.net.Drop(shielded, p2p.PeerID(m.Name())))
 		return Exit{Killed: errors.Is(err, simnode.ErrCrashed)}, cmp.Or(cleanup, err)
 	}
 }
@@ -78,7 +118,13 @@ func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg ap
 	if err != nil {
 		return err
 	}
-	n, err := prepared.Start(ctx, app.Links{Network: network, Peers: scores, Dial: l.Dial})
+	links := app.Links{Network: network, Peers: scores, Dial: l.Dial}
+	if l.Index >= len(cfg.Genesis.Keys) { // as with real nodes
+		if _, err := prepared.Join(ctx, links); err != nil && !errors.Is(err, node.ErrNotJoined) {
+			return err
+		}
+	}
+	n, err := prepared.Start(ctx, links)
 	if err != nil {
 		return err
 	}

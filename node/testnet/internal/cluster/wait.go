@@ -26,3 +26,16 @@ func Within(ctx context.Context, limit time.Duration, holds func(*stm.Tx) bool) 
 		}
 	}
 }
+
+// poll is Within for a condition that only a request to a node can test.
+func poll(ctx context.Context, limit time.Duration, holds func() (bool, error)) (bool, error) {
+	const pause = 100 * time.Millisecond
+	for ; ; limit -= pause {
+		if held, err := holds(); held || err != nil || limit <= 0 {
+			return held && err == nil, err
+		}
+		if err := env.Sleep(ctx, pause); err != nil {
+			return false, err
+		}
+	}
+}

@@ -34,6 +34,10 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 	fmt.Fprintf(out, "%d nodes, slots of %v, genesis %s, keys from %s, chains %s\n",
 		len(nodes), r.home.Genesis.SlotLength, short(r.home.Genesis.Hash()), origin(r.home), where)
 	for _, v := range nodes {
+		if v.State == cluster.Stopped {
+			fmt.Fprintf(out, "%s is added later\n", v.Name)
+			continue
+		}
 		place := v.Address
 		if v.PID != 0 {
 			place = fmt.Sprintf("process %d %s", v.PID, place)

@@ -153,3 +153,7 @@ func (c child) Violations(tx *stm.Tx) []string {
 func (c child) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
 	return c.Chain(ctx, from, limit)
 }
+
+func (c child) Validators(ctx context.Context) (api.Validators, error) {
+	return api.Get[api.Validators](ctx, c.Client, "/validators")
+}

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
@@ -39,8 +40,11 @@ func (r *run) open(ctx context.Context, dir string) (err error) {
 	if err := r.check(); err != nil {
 		return err
 	}
+	r.stallAfter = app.StallAfter(g, o.Tuning, r.protocol)
 	for _, n := range configured { // the flags are valid, so a bad value is the file's
-		if bad, ok := errors.AsType[*app.TuningError](app.CheckTuning(o.Over(n.Config.Tuning, o.Explicit), r.protocol, o.Slot)); ok {
+		tuning := o.Over(n.Config.Tuning, o.Explicit)
+		r.stallAfter = max(r.stallAfter, app.StallAfter(g, tuning, r.protocol))
+		if bad, ok := errors.AsType[*app.TuningError](app.CheckTuning(tuning, r.protocol, o.Slot)); ok {
 			return n.Mistake(bad.Field, errors.New(bad.Problem))
 		}
 	}
@@ -54,7 +58,7 @@ func (r *run) check() (err error) {
 		return err
 	}
 	if r.rate = o.Load; o.Scenario != nil {
-		if r.script, err = o.Scenario.Check(o.Nodes+o.FullNodes, r.app.FailPoints); err != nil {
+		if r.script, err = o.Scenario.Check(cluster.Target{App: r.app, Nodes: o.Nodes + o.FullNodes, Simulated: o.Simulate}); err != nil {
 			return err
 		}
 		r.rate = r.script.RateMax

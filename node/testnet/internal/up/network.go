@@ -42,12 +42,16 @@ func (r *run) startNetwork(ctx context.Context, s *registry.Scope) (*network, er
 	if o.plant.dials != nil {
 		topology = o.plant.dials
 	}
+	var later []int
+	if r.script != nil {
+		later = r.script.Added
+	}
 	c, err := cluster.Start(ctx, s, len(r.home.Nodes), func(ctx context.Context, l cluster.Launch) (cluster.Exit, error) {
 		if o.plant.launch != nil {
 			o.plant.launch(&l)
 		}
 		return r.driver(ctx, l)
-	}, topology)
+	}, topology, later...)
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,9 @@ import (
 // verdict also shows that the network has recovered.
 func (n *network) play(ctx context.Context) (plannedFault, error) {
 	r := n.run
-	target := cluster.Network{Cluster: n.cluster, Patience: r.options.limits.fault, Slot: r.options.Slot}
+	target := cluster.Network{
+		Cluster: n.cluster, Patience: r.options.limits.fault, Slot: r.options.Slot, StallAfter: r.stallAfter, Home: r.home, Simulation: r.simulation,
+	}
 	target.Done = func(ctx context.Context, verb, line string) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
 			n.steps.Set(tx, append(slices.Clone(n.steps.Get(tx)), plannedFault{name: scenarioFault, verb: verb, said: line}))
@@ -29,6 +31,9 @@ func (n *network) play(ctx context.Context) (plannedFault, error) {
 	f := plannedFault{name: scenarioFault, said: "all steps passed"}
 	if f.failure = r.script.Run(ctx, target); f.failure != nil {
 		f.said = "a step failed"
+	}
+	if r.simulation != nil {
+		r.simulation.Restore()
 	}
 	if err := cmp.Or(ctx.Err(), n.cluster.Restore(ctx)); err != nil {
 		return f, err
@@ -47,7 +52,8 @@ func simulate(user context.Context, a *app.App, o Options, stdout io.Writer) err
 			if err := r.open(ctx, ""); err != nil {
 				return err
 			}
-			r.driver = cluster.SimulatedDriver(ctx, a, r.home, app.Config{Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true})
+			r.simulation = cluster.NewSimulation(ctx, len(r.home.Nodes))
+			r.driver = r.simulation.Driver(a, r.home, app.Config{Consensus: r.protocol.Name, Tuning: o.Tuning, Standby: true})
 			return r.run(ctx, user)
 		})
 		if err == nil {

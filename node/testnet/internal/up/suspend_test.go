@@ -26,7 +26,7 @@ func TestSuspendedNetworkReachesItsGoal(t *testing.T) {
 			return err
 		}
 		running, laptop := stm.NewVar[*network](nil), simnode.New(ctx, "laptop", simnode.Clock{})
-		r.driver = cluster.SimulatedDriver(ctx, r.app, r.home, app.Config{})
+		r.driver = cluster.NewSimulation(ctx, len(r.home.Nodes)).Driver(r.app, r.home, app.Config{})
 		r.options.plant.running = func(ctx context.Context, n *network) error {
 			return stm.Do(ctx, func(tx *stm.Tx) error { running.Set(tx, n); return nil })
 		}

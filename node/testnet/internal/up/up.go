@@ -106,6 +106,9 @@ type run struct {
 	start    time.Time
 	traffic  *traffic // nil without --load
 
+	simulation *cluster.Simulation // nil with real nodes
+	stallAfter time.Duration       // the longest pause of a working network
+
 	reports []report
 	end     ending
 }

@@ -45,7 +45,7 @@ func TestStall(t *testing.T) {
 	o := given(Options{Nodes: 1, Slot: time.Hour, Transport: "tcp", Until: 1, JSON: true, limits: limits{stall: 20 * time.Millisecond}})
 	var out bytes.Buffer
 	err := Run(t.Context(), cointest.App(), o, &out, io.Discard)
-	require.EqualError(t, err, "block 1 was not reached (the shortest chain did not grow for 20ms): node0 at 0")
+	require.ErrorContains(t, err, "block 1 was not reached (the shortest chain did not grow for 20ms): node0 at 0")
 	require.Contains(t, lastLine(out.String()), `"converged":false`)
 }
 

@@ -24,9 +24,10 @@ func (r report) height() uint64 { return uint64(len(r.hashes)) }
 
 // ending is what is known of the run as a whole.
 type ending struct {
-	until   uint64 // the block that had to be reached; 0: none was asked for
-	final   uint64 // the block that had to be finalized, if finality lags
-	stopped string // why the run ended before that; empty when it did not
+	until   uint64   // the block that had to be reached; 0: none was asked for
+	final   uint64   // the block that had to be finalized, if finality lags
+	stopped string   // why the run ended before that; empty when it did not
+	unready []string // what the nodes said then
 	leaks   []string
 	elapsed time.Duration
 	first   time.Duration // until the first block; 0: there was none
@@ -102,6 +103,7 @@ func judge(reports []report, end ending) (summary, error) {
 	s.Converged = fork == "" && s.Height >= upTo
 	if end.until > 0 {
 		reasons = append(reasons, fork, unfinalized(reports, end.final), recorded(reports))
+		reasons = append(reasons, end.unready...)
 	}
 	reasons = append(reasons, toothless(&s, end)...)
 	if end.traded != nil {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/load"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
 )
 
@@ -50,7 +51,19 @@ func (m moment) disturbed() bool {
 }
 
 // done reports whether nothing is waited for any more.
-func (m moment) done() bool { return m.goal > 0 && m.agreed && m.calm && m.finalized() == m.finalGoal }
+func (m moment) done() bool {
+	return m.goal > 0 && m.agreed && m.calm && m.finalized() == m.finalGoal && len(m.unready()) == 0
+}
+
+// unready explains each running node that is not ready. A halt is ordered, so it is judged by the goal alone.
+func (m moment) unready() (reasons []string) {
+	for _, v := range m.views {
+		if v.State == cluster.Running && !v.Ready() && (v.Health.Kind != health.Halted || v.Height < m.goal) {
+			reasons = append(reasons, fmt.Sprintf("%s is not ready (%s: %s)", v.Name, v.Health.Kind, v.Health.Cause))
+		}
+	}
+	return reasons
+}
 
 // lowest and highest are the heights of the shortest and the longest chain.
 func (m moment) lowest() uint64 {
@@ -97,26 +110,30 @@ func (s *shared) Write(p []byte) (int, error) {
 
 // display shows moments: redrawn in place on a terminal, as lines elsewhere.
 type display struct {
-	out    terminal
-	drawn  int // lines of the table on the screen
-	last   uint64
-	told   int             // of the faults
-	brief  bool            // print no line per block
-	stalls map[string]bool // the nodes whose present stall has been explained
+	out   terminal
+	drawn int // lines of the table on the screen
+	last  uint64
+	told  int                    // of the faults
+	brief bool                   // print no line per block
+	shown map[string]health.Kind // the condition of each node that has been explained
 }
 
-// news returns the faults that have ended, and the stalls that have begun, since the last call.
+// news returns the faults that have ended, and the conditions that have begun, since the last call.
 func (d *display) news(m moment) (lines []string) {
 	for _, f := range m.faults[d.told:] {
 		lines = append(lines, f.words())
 	}
-	stalls := map[string]bool{}
+	shown := map[string]health.Kind{}
 	for _, v := range m.views {
-		if stalls[v.Name] = v.Stall != "" && v.State == cluster.Running; stalls[v.Name] && !d.stalls[v.Name] {
-			lines = append(lines, v.Name+": "+v.Stall)
+		passing := []health.Kind{"", health.Starting, health.NoPeers, health.Behind} // the table shows peers and heights
+		if v.State != cluster.Running || v.Stall == "" && slices.Contains(passing, v.Health.Kind) {
+			continue
+		}
+		if shown[v.Name] = v.Health.Kind; d.shown[v.Name] != v.Health.Kind {
+			lines = append(lines, v.Name+": "+v.Health.Cause+"; "+v.Health.Remedy)
 		}
 	}
-	d.told, d.stalls = len(m.faults), stalls
+	d.told, d.shown = len(m.faults), shown
 	return lines
 }
 

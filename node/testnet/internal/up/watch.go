@@ -47,9 +47,10 @@ func (w *watcher) watch(ctx, user context.Context) (stopped string, err error) {
 		case last.done():
 			return "", nil
 		case late:
+			w.network.run.end.unready = last.unready()
 			return fmt.Sprintf("the shortest chain did not grow for %v", w.progress.limit), nil
-		case last.goal == 0 && w.over(env.Now(ctx)):
-			err = stm.Do(ctx, func(tx *stm.Tx) error { w.network.goal.Set(tx, max(1, last.highest())); return nil })
+		case last.goal == 0 && w.over(env.Now(ctx)): // only a new block shows that the chain lives
+			err = stm.Do(ctx, func(tx *stm.Tx) error { w.network.goal.Set(tx, last.highest()+1); return nil })
 			if err != nil {
 				return "", err
 			}
