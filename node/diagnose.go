@@ -116,7 +116,7 @@ func (d *diagnoser) examine(ctx context.Context) error {
 // advance updates what depends on earlier examinations. Time for which the process was suspended
 // does not count.
 func (d *diagnoser) advance(tx *stm.Tx, now time.Duration) diagnosis {
-	next, passed := d.last, min(now-d.last.at, d.interval())
+	next, passed := d.last, min(max(now-d.last.at, 0), d.interval())
 	next.at, next.progress, next.isolated = now, d.view.progress(tx), d.isolated(tx)
 	next.still, next.passive = next.still+passed, next.passive+passed
 	moved := next.progress != d.last.progress

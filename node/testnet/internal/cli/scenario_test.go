@@ -97,7 +97,7 @@ func TestSimulatedFaultsTakeEffect(t *testing.T) {
 	mustRun(t, "scenario", file("delay: 1s, loss: 60%, delay: 0s, loss: 0, "+quick), "--simulate")
 	mustFail(t, "blocks 4 did not hold", "scenario", file("delay: 1s, "+quick), "--simulate")
 	mustFail(t, "blocks 4 did not hold", "scenario", file("loss: 60%, "+quick), "--simulate")
-	mustRun(t, "scenario", file("clock: {node: 1, skew: -1m}, expect: {health: wrong_clock, node: 1}"), "--simulate")
+	mustRun(t, "scenario", file("clock: {node: 1, skew: -5s}, expect: {health: wrong_clock, node: 1}"), "--simulate")
 	mustFail(t, "delay: needs --simulate", "scenario", file("delay: 1s"))
 }
 
