@@ -118,10 +118,12 @@ func (d *diagnoser) checkVoting(tx *stm.Tx, now diagnosis) health.Condition {
 			Kind: health.NotVoting, Cause: "this validator follows the chain without voting",
 			Remedy: "wait until its stake is final and the chain has passed all heights at which it may have voted",
 		}
-	case activityOf(s) != now.activity, s.Stats == host.Stats{}: // an engine need not count
+	case activityOf(s) != now.activity:
 		return health.Condition{}
 	case now.passive < d.cfg.stallAfter():
 		return health.Condition{Kind: health.Starting, Cause: "this validator has caught up, but not voted yet", Remedy: "wait"}
+	case s.Stats == host.Stats{}: // an engine need not count
+		return health.Condition{}
 	}
 	return health.Condition{
 		Kind: health.NotVoting, Cause: "this validator has not voted since it caught up", Remedy: "check its connections to the other validators",
