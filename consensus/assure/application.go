@@ -155,7 +155,7 @@ func (a *application) Apply(ctx context.Context, d consensus.Decided) (out conse
 		s.Fail(fmt.Errorf("%w: node %d at height %d: %w", ErrInvalid, a.node, d.Height, err))
 	}
 	if a.state = a.after(d.Payload); a.state.Members != before.Members {
-		out.Members = members(a.state.Members.Nodes)
+		out.Members = s.members(a.state.Members.Nodes)
 	}
 	if out.State = a.state.digest(); s.Byzantine(a.node) {
 		return out, nil

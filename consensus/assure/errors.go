@@ -3,6 +3,7 @@ package assure
 import (
 	"errors"
 
+	"github.com/synodkit/synod/consensus/internal/adversary"
 	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/sim/history"
 )
@@ -13,9 +14,13 @@ var (
 	ErrNoProgress      = campaign.ErrNoProgress     // a healthy quorum did not decide, or a member did not catch up
 	ErrNotLinearizable = history.ErrNotLinearizable // a read is stale, or a command took effect twice or after it was declined
 
-	ErrInvalid  = errors.New("assure: invalid decision")
+	ErrInvalid = adversary.ErrInvalid // an invalid payload was decided, or a genuine proof does not verify
+	ErrAccused = adversary.ErrAccused // a correct member has contradicted itself
+	ErrForged  = adversary.ErrForged  // an invalid proof verifies
+	ErrQuorum  = adversary.ErrQuorum  // members with too little weight have decided
+	ErrDeposed = adversary.ErrDeposed // faulty members alone have changed the leader
+
 	ErrContract = errors.New("assure: the contract with the host is broken")
-	ErrAccused  = errors.New("assure: a correct member has contradicted itself")
 	ErrLatency  = errors.New("assure: unexpected latency")
 )
 

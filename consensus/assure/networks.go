@@ -23,6 +23,9 @@ import (
 // A run fails if correct members disagree or decide something invalid, if the history is not
 // linearizable, if a connected quorum makes no progress, if a correct member is blamed or exits, or if
 // traffic or memory exceeds its bound.
+//
+// "proofs", "quorums", "leaders", "slow" and "adversary" replace the sessions by a network that chooses
+// the fate of each message. Configure cannot change their members. See docs/testing.md.
 func (s Suite) Networks() Simulations {
 	_, traits := s.Protocol.Describe()
 	p, mixes := logcampaign.Campaign(s.logSystem), logcampaign.Networks
@@ -36,6 +39,10 @@ func (s Suite) Networks() Simulations {
 	}
 	all := mixes(p)
 	maps.Copy(all, s.movingStake())
+	if !traits.Log { // the members of a log have no weights
+		all["weights"] = weighted(p, traits).Run
+	}
+	maps.Copy(all, s.attacks(traits))
 	maps.Copy(all, s.MoreNetworks)
 	return all
 }
@@ -109,6 +116,10 @@ func (s Suite) newStage(ctx context.Context, c *campaign.Cluster) *stage {
 func (s *stage) config(in campaign.Incarnation) host.Config {
 	c := baseConfig(s.Identity(in.Node), s.Members, s.began)
 	c.Store, c.Blame = in.Store, s.blame(in.Node)
+	if s.Weights != nil {
+		_, traits := s.suite.Protocol.Describe()
+		c.Members, c.Versions.Floor = s.members(1<<s.Members-1), traits.Version
+	}
 	return c
 }
 

@@ -156,6 +156,9 @@ func newFamilyReplica(f Protocol, c Config) (*Replica, error) {
 	if err != nil {
 		return nil, err
 	}
+	if inspector, ok := c.App.(wire.Inspector); ok {
+		inspector.Inspect(p.messages())
+	}
 	if err := validateConfig(&c, p); err != nil {
 		return nil, err
 	}

@@ -104,6 +104,9 @@ type CheckOptions struct {
 	// Shards divides the seeds among so many runs, of which this is number Shard, from 0. Only shard 0
 	// checks latencies and models.
 	Shard, Shards int
+
+	// Network, if set, names the only simulation to run. An unknown name is an error that lists them all.
+	Network string
 }
 
 // InvalidPayload marks a [ModelBody] that the application refuses.

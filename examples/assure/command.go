@@ -6,11 +6,13 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/decimal"
 )
 
@@ -19,6 +21,7 @@ func execute(ctx context.Context, protocols catalog.Catalog, args []string, stdo
 	protocols = protocols.Where(func(e catalog.Entry) bool { return e.Check != nil })
 	var name, shard string
 	var o host.CheckOptions
+	var limit time.Duration
 	c := &cobra.Command{
 		Use:           "assure",
 		Short:         "What is known of a protocol's rules, and how",
@@ -36,7 +39,16 @@ func execute(ctx context.Context, protocols catalog.Catalog, args []string, stdo
 			if o.Shard, o.Shards, err = parseShard(shard); err != nil {
 				return err
 			}
-			return e.Check(cmd.Context(), cmd.OutOrStdout(), o)
+			if limit < 0 {
+				return fmt.Errorf("assure: --timeout is %v, and must be at least 0", limit)
+			}
+			ctx := cmd.Context()
+			if limit > 0 {
+				var cancel context.CancelFunc
+				ctx, cancel = env.WithTimeout(ctx, limit)
+				defer cancel()
+			}
+			return e.Check(ctx, cmd.OutOrStdout(), o)
 		},
 	}
 	c.Flags().StringVar(&name, "family", "tendermint", "the protocol: "+strings.Join(protocols.Names(), ", "))
@@ -44,6 +56,8 @@ func execute(ctx context.Context, protocols catalog.Catalog, args []string, stdo
 	c.Flags().IntVar(&o.Seeds, "seeds", 5, "of each network in trouble: thousands take hours")
 	c.Flags().BoolVar(&o.Long, "long", false, "also check the large models")
 	c.Flags().StringVar(&shard, "shard", "0/1", "I/N: run the seeds that are I modulo N; only shard 0 checks the models")
+	c.Flags().StringVar(&o.Network, "network", "", "run only the simulation of this name, such as adversary")
+	c.Flags().DurationVar(&limit, "timeout", 0, "stop after this time with an incomplete verdict; 0 leaves only the limits on seeds, states and steps")
 	decimal.Flags(c)
 	c.SetArgs(args)
 	c.SetOut(stdout)

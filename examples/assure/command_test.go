@@ -35,7 +35,7 @@ func TestDropNamesTheConjunct(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	for _, args := range [][]string{{"--family", "paxos"}, {"--drop", "nothing"}, {"--what"}, {"extra"}, {"--seeds", "-1"},
-		{"--shard", "2/2"}, {"--shard", "1"}, {"--shard", "0/0"}, {"--shard", "-1/2"}} {
+		{"--network", "adversery"}, {"--timeout", "-1s"}, {"--shard", "2/2"}, {"--shard", "1"}, {"--shard", "0/0"}, {"--shard", "-1/2"}} {
 		status, stdout, stderr := run(args...)
 		require.Equal(t, 1, status, args)
 		require.Empty(t, stdout)

@@ -118,11 +118,19 @@ func (c *Cluster) await(ctx context.Context, holds func() bool) bool {
 func (c *Cluster) isQuorum(nodes Set, configs ...Set) bool {
 	nodes &^= c.byzantine
 	for _, members := range configs {
-		if (members&^nodes).Len() > c.protocol.Tolerates(members.Len()) || members&c.byzantine != 0 && !c.protocol.toleratesTwins(members.Len()) {
+		if !c.survives(members, members&^nodes) {
 			return false
 		}
 	}
 	return c.connected(nodes)
+}
+
+// survives reports whether members make progress without some of them.
+func (c *Cluster) survives(members, absent Set) bool {
+	if c.Weights != nil {
+		return c.protocol.Survives(c.Weight(members), c.Weight(absent), c.Weight(members&c.byzantine))
+	}
+	return absent.Len() <= c.protocol.Tolerates(members.Len()) && (members&c.byzantine == 0 || c.protocol.toleratesTwins(members.Len()))
 }
 
 // drawQuorum returns a random quorum, as small as one pass over the nodes makes it.

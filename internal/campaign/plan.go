@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/sim/simnode"
 )
 
@@ -60,6 +61,8 @@ type Plan struct {
 	Spares  int // run from the start and may be added later
 	Twins   int // further nodes with node 0's identity, which makes it Byzantine
 
+	Weights []consensus.Weight // of the members; nil: 1 each
+
 	Latency        time.Duration // one way; a message takes up to twice this
 	BytesPerSecond int           // of each direction of a link; 0 is unlimited
 	PayloadBytes   int           // of a transaction
@@ -79,6 +82,17 @@ const (
 // Nodes returns the number of nodes of all kinds.
 func (p Plan) Nodes() int { return p.Members + p.Spares + p.Twins }
 
+// Weight returns what some nodes weigh together.
+func (p Plan) Weight(nodes Set) (sum consensus.Weight) {
+	if p.Weights == nil {
+		return consensus.Weight(nodes.Len())
+	}
+	for _, i := range nodes.List() {
+		sum += p.Weights[i]
+	}
+	return sum
+}
+
 // Identity returns the node whose key and name a node uses: 0 for a twin, otherwise its own number.
 func (p Plan) Identity(node int) int {
 	if node >= p.Members+p.Spares {
@@ -94,6 +108,9 @@ func (p Plan) Byzantine(node int) bool { return p.Twins > 0 && p.Identity(node) 
 func (p Plan) String() string {
 	s := fmt.Sprintf("%d members, %d spares, %d twins, latency %v, %d bytes/s; faults: %v",
 		p.Members, p.Spares, p.Twins, p.Latency, p.BytesPerSecond, p.Faults)
+	if p.Weights != nil {
+		s += fmt.Sprint("; weights: ", p.Weights)
+	}
 	if p.Faults.Has(SparseTopology) {
 		s += fmt.Sprint("; peers: ", p.Peers)
 	}
@@ -117,7 +134,9 @@ func (p Protocol) plan(r *rand.Rand) Plan {
 	if plan.Faults.Has(Twins) {
 		plan.Twins = 1 + r.IntN(2)
 	}
-	if plan.Faults.Has(Reconfigurations) {
+	if p.Weigh != nil {
+		plan.Weights = p.Weigh(r, plan.Members)
+	} else if plan.Faults.Has(Reconfigurations) {
 		plan.Spares = r.IntN(3)
 	}
 	if plan.Faults.Has(LimitedBandwidth) {

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/store"
 )
@@ -19,6 +20,11 @@ type Protocol struct {
 
 	// NoTwins, if set, reports that so many members tolerate a crash at most, and no Byzantine member.
 	NoTwins func(members int) bool
+
+	// Weigh, if set, draws the weights of the first members, and there are no spares. Survives then says
+	// whether members make progress without some of their weight, of which some is Byzantine.
+	Weigh    func(r *rand.Rand, members int) []consensus.Weight
+	Survives func(total, absent, byzantine consensus.Weight) bool
 
 	// Stepwise says that voters change one at a time, in an order of the protocol's choice.
 	Stepwise bool

@@ -21,6 +21,9 @@ func TestFaults(t *testing.T) {
 		if name == "everything" {
 			continue // TestCampaign
 		}
+		if name == "adversary" && !long.On() {
+			continue // a seed is many runs; package adversary makes a few
+		}
 		t.Run(name, func(t *testing.T) {
 			faults, err := scenario.Seeds(long.Seeds(2, 300), run)
 			require.NoError(t, err)

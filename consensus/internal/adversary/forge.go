@@ -1,0 +1,133 @@
+package adversary
+
+import (
+	"bytes"
+	"math"
+	"math/rand/v2"
+	"reflect"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/internal/wire"
+)
+
+// signed returns a statement with the signature of a member.
+func (w *network) signed(f wire.Fact, member int) wire.Fact {
+	if f.Author = member; w.nodes[member].config.Sign != nil {
+		f.Signature = w.nodes[member].config.Sign(w.format.Content(f))
+	}
+	return f
+}
+
+// forge has every faulty member sign a statement. It returns nothing if that cannot be encoded.
+func (w *network) forge(f wire.Fact) (forged []*message) {
+	for _, member := range w.faulty.List() {
+		if m := w.parse(w.format.EncodeFact(w.signed(f, member))); m != nil {
+			w.keep(m, w.now)
+			forged = append(forged, m)
+		}
+	}
+	return forged
+}
+
+// attributed returns a statement in the name of each member but one, without valid signatures. Only
+// the replicas of faulty members accept those.
+func (w *network) attributed(f wire.Fact, except int) (facts []wire.Fact) {
+	f.Signature = make([]byte, len(f.Signature))
+	for f.Author = range w.members {
+		if f.Author != except {
+			facts = append(facts, f)
+		}
+	}
+	return facts
+}
+
+// withoutSigner replaces a faulty member's votes in a decision, so that its replicas can learn that.
+func (w *network) withoutSigner(raw []byte, member int) []byte {
+	d, err := w.format.DecodeDecision(raw)
+	i := slices.IndexFunc(d.Facts, func(f wire.Fact) bool { return f.Author == member })
+	if err != nil || i < 0 {
+		return raw
+	}
+	d.Facts = w.attributed(d.Facts[i], member)
+	return w.format.EncodeDecision(d)
+}
+
+// withBody returns a fact that names another body. Its signature is no longer valid.
+func (w *network) withBody(f wire.Fact, old, other chain.Hash) wire.Fact {
+	if changed, err := w.format.DecodeFact(bytes.ReplaceAll(w.format.EncodeFact(f), old[:], other[:])); err == nil {
+		return changed
+	}
+	return f
+}
+
+// altered returns a message with a stale value, or with one field changed.
+func (w *network) altered(m *message) wire.Fact {
+	f, donors := m.Fact, []*message{m}
+	for _, other := range w.recent() {
+		if other.Height == m.Height && reflect.TypeOf(other.Value) == reflect.TypeOf(m.Value) {
+			donors = append(donors, other)
+		}
+	}
+	switch donor := pick(w.rand, donors...); w.rand.IntN(6) {
+	case 0:
+		f.Value = donor.Value
+	case 1:
+		f.Slot = mutate(w.rand, f.Slot, f.Slot)
+	case 2:
+		f.Value = mutate(w.rand, donor.Value, f.Value)
+	default:
+		f.Value = mutate(w.rand, f.Value, donor.Value)
+	}
+	return f
+}
+
+// fields returns a copy of v, and its innermost fields, which can be set even if they are private.
+func fields(v any) (whole reflect.Value, all []reflect.Value) {
+	whole = reflect.New(reflect.TypeOf(v)).Elem()
+	whole.Set(reflect.ValueOf(v))
+	var visit func(reflect.Value)
+	visit = func(v reflect.Value) {
+		if v.Kind() != reflect.Struct {
+			all = append(all, reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem())
+			return
+		}
+		for i := range v.NumField() {
+			visit(v.Field(i))
+		}
+	}
+	visit(whole)
+	return whole, all
+}
+
+// add changes a field if it is an integer, and reports whether it is.
+func add(field reflect.Value, n int64) bool {
+	switch {
+	case field.CanInt():
+		field.SetInt(field.Int() + n)
+	case field.CanUint():
+		field.SetUint(field.Uint() + uint64(n))
+	}
+	return field.CanInt() || field.CanUint()
+}
+
+// mutate changes one field of v: to that of the donor, to a number nearby or far away, or to less.
+func mutate(r *rand.Rand, v, donor any) any {
+	whole, own := fields(v)
+	if len(own) == 0 {
+		return v
+	}
+	_, others := fields(donor)
+	switch i := r.IntN(len(own)); {
+	case !own[i].Equal(others[i]) && r.IntN(3) > 0:
+		own[i].Set(others[i])
+	case add(own[i], pick[int64](r, -2, -1, -1, 1, 1, 1, 2, 3, math.MaxInt32)):
+	case own[i].Kind() == reflect.String: // often a packed list
+		s := own[i].String()
+		parts := 2 + r.IntN(3)
+		own[i].SetString(pick(r, "", s[:len(s)/parts], s[len(s)/parts:], string(bytes.Repeat([]byte(s[:len(s)/parts]), parts))))
+	default:
+		own[i].SetZero()
+	}
+	return whole.Interface()
+}
