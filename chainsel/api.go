@@ -38,6 +38,26 @@ func Begin[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
 	return beginErased(ctx, eraseConfig(cfg), s)
 }
 
+// Jump is [Chain.Jump] for a store that is not open, with or without a chain. If the chain begins at
+// the snapshot's block already, it only finishes deleting the older blocks.
+func Jump[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error {
+	return jumpErased(ctx, eraseConfig(cfg), s)
+}
+
+// Jump replaces the whole chain by a snapshot of a block above the finalized one, in one durable
+// batch. The caller must know that the block is final, as for [Begin]. Followers become Pruned.
+//
+// After an *InvalidError or [ErrConflict] the chain is as it was. Config.Decode may delete the states
+// in Config.States, so after any other error or a crash, give the same snapshot to the function [Jump]
+// before the next [Open].
+func (c *Chain[S]) Jump(ctx context.Context, s chain.Snapshot) error { return c.db.Jump(ctx, s) }
+
+// OpenSnapshotAt is like [Chain.OpenSnapshot] for the state after a given block, without headers. It
+// also finds a state in Config.States that is kept only because another reader has it open.
+func (c *Chain[S]) OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (chain.Snapshot, error) {
+	return c.db.OpenSnapshotAt(ctx, n)
+}
+
 // Selection returns the selected chain with its ledger states.
 func (c *Chain[S]) Selection(tx *stm.Tx) Selection[S] {
 	fragment, state, history := c.db.selected(tx)

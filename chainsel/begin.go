@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -29,26 +31,29 @@ func beginAt[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error 
 	case err != nil:
 	case begun:
 		err = errors.New("chainsel: the store holds a chain already")
-	case cfg.Decode == nil:
-		err = errors.New("chainsel: Config.Decode is missing")
 	default:
 		err = d.Sweep(ctx) // what an attempt before has left
 	}
 	if err != nil {
 		return err
 	}
+	_, err = replaceStored(ctx, &cfg, s, 0, 0)
+	return err
+}
+
+// storeState decodes the state of a snapshot and stores it, without the manifest that it returns.
+func storeState[S any](ctx context.Context, cfg *Config[S], s chain.Snapshot) (state S, written disk.Snapshot, err error) {
 	at := s.After.Header.Tip()
 	if err := cfg.check(s.After); err != nil {
-		return &InvalidError{at, err}
+		return state, written, &InvalidError{at, err}
 	}
 	d := cfg.disk()
 	w := d.StateWriter(at, func(b *store.Batch) error { return applied(ctx, d.Store, b, store.Written) })
-	var state S
 	if cfg.States == nil {
 		s.State = io.TeeReader(s.State, w)
 	}
 	err = decodeAll(s.State, s, cfg.decodeTo(&state))
-	written := w.Finish()
+	written = w.Finish()
 	if errors.Is(err, ledger.ErrLocal) {
 		written.Err = err
 	} else if err == nil && cfg.States != nil {
@@ -56,16 +61,13 @@ func beginAt[S any](ctx context.Context, cfg Config[S], s chain.Snapshot) error 
 	}
 	switch {
 	case written.Err != nil:
-		return fmt.Errorf("chainsel: storing a snapshot of %v: %w", at, written.Err)
+		err = fmt.Errorf("chainsel: storing a snapshot of %v: %w", at, written.Err)
 	case ctx.Err() != nil:
-		return context.Cause(ctx)
+		err = context.Cause(ctx)
 	case err != nil:
-		return &InvalidError{at, err}
+		err = &InvalidError{at, err}
 	}
-	if err := applied(ctx, d.Store, d.Begin(s.After, written), store.Durable); err != nil {
-		return fmt.Errorf("chainsel: storing a snapshot of %v: %w", at, err)
-	}
-	return nil
+	return state, written, err
 }
 
 // errBytes says that a state is not as long as was said.
@@ -107,6 +109,29 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 		return s, err
 	}
 	return s, fmt.Errorf("%w: no snapshot with %d blocks on it", ErrNotFound, depth)
+}
+
+func (c *database[S]) OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (s chain.Snapshot, err error) {
+	stored, err := c.disk.Snapshots()
+	if err == nil {
+		s.After, err = c.BlockAt(ctx, n)
+	}
+	if err != nil {
+		return s, err
+	}
+	at, sel := s.After.Header.Tip(), c.sel.Load(ctx)
+	i := slices.IndexFunc(stored, func(x disk.Snapshot) bool { return x.Err == nil && x.At == at })
+	// Readers that take turns must not hold up pruning for ever.
+	held := slices.Contains(c.keeper.exports.Load(ctx), n) && sel.Tip().BlockNo-n <= chain.BlockNo(max(c.cfg.Retain, pruneMax))
+	switch {
+	case i < 0 && !held:
+		err = fmt.Errorf("%w: no snapshot of block %d", ErrNotFound, n)
+	case i < 0 || c.cfg.saved(stored[i]):
+		s.State, s.Bytes, err = c.keeper.export(ctx, at)
+	default:
+		s.State, s.Bytes = c.disk.State(stored[i]), stored[i].Bytes
+	}
+	return s, err
 }
 
 // support adds the block of a snapshot and the headers on it.

@@ -36,17 +36,17 @@ func (t *selector[S]) ruledOut(h *held[S]) bool {
 
 // obey carries out the waiting command, if there is one. Its error ends the selection task.
 func (t *selector[S]) obey(ctx context.Context) error {
-	if !t.c.cfg.ExternalFinality {
-		return nil
-	}
 	cmd := t.c.command.Load(ctx)
 	if cmd == nil {
 		return nil
 	}
 	var err error
-	if cmd.finalize {
+	switch {
+	case cmd.snapshot != nil:
+		err = t.jump(ctx, *cmd.snapshot)
+	case cmd.finalize:
 		err = t.finalize(ctx, cmd.branch[0])
-	} else {
+	default:
 		err = t.prefer(ctx, cmd.branch)
 	}
 	if err != nil && !errors.Is(err, ErrConflict) && !errors.Is(err, ErrInvalid) && !errors.Is(err, ErrLimit) {

@@ -25,6 +25,8 @@ type erasedChain interface {
 	Declined(tx *stm.Tx) []Event
 	Snapshot(tx *stm.Tx) chain.Tip
 	OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error)
+	OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (chain.Snapshot, error)
+	Jump(ctx context.Context, s chain.Snapshot) error
 	Finalized(tx *stm.Tx) chain.Tip
 	Prefer(ctx context.Context, branch []chain.Block) error
 	Finalize(ctx context.Context, b chain.Block) error
@@ -74,6 +76,11 @@ func begunErased(cfg Config[any]) (bool, error) { return hasBegun(cfg) }
 //go:noinline
 func beginErased(ctx context.Context, cfg Config[any], s chain.Snapshot) error {
 	return beginAt(ctx, cfg, s)
+}
+
+//go:noinline
+func jumpErased(ctx context.Context, cfg Config[any], s chain.Snapshot) error {
+	return jumpStored(ctx, cfg, s)
 }
 
 type erasedLedger func(any, chain.Block) (any, error)

@@ -14,10 +14,11 @@ import (
 // ErrConflict says that a block is not known to descend from the finalized block.
 var ErrConflict = errors.New("chainsel: the block does not extend the finalized chain")
 
-// command is a call of Prefer or Finalize for the selection task.
+// command is a call of Prefer, Finalize or Jump for the selection task.
 type command struct {
 	branch   []chain.Block
 	finalize bool
+	snapshot *chain.Snapshot
 	done     *stm.Var[bool]
 	refusal  error // written before done
 }
@@ -58,6 +59,11 @@ func (c *database[S]) direct(ctx context.Context, cmd *command) error {
 			return &InvalidError{b.Header.Tip(), err}
 		}
 	}
+	return c.await(ctx, cmd)
+}
+
+// await hands a command to the selection task and returns its refusal.
+func (c *database[S]) await(ctx context.Context, cmd *command) error {
 	cmd.done = stm.NewVar(false)
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		if err := c.ended.Get(tx); err != nil {

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/cell"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 const (
@@ -43,6 +44,7 @@ type keeper[S any] struct {
 	last    chain.BlockNo                         // of the newest that was due; belongs to the selection task
 	useless []chain.BlockNo                       // what Open could not use
 
+	writing  *gate.Semaphore           // held while a snapshot is written, here or by a jump
 	floor    *stm.Var[chain.BlockNo]   // no snapshot needs a block or a state below it
 	exports  *stm.Var[[]chain.BlockNo] // saved states that are being served
 	measured *stm.Var[disk.Snapshot]   // the last of them, with its length
@@ -60,6 +62,7 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		next: cell.NewMailbox(1, func(*snapshot[S]) struct{} { return struct{}{} }, newest).Label("chainsel.next"),
 		kept: stm.NewVar(r.used).Label("chainsel.kept"),
 		last: last, useless: r.useless, states: cfg.States, atTip: cfg.SaveTip,
+		writing:  gate.NewSemaphore(1).Label("chainsel.writing"),
 		floor:    stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
 		exports:  stm.NewVar[[]chain.BlockNo](nil).Label("chainsel.exports"),
 		measured: stm.NewVar(disk.Snapshot{}).Label("chainsel.measured"),
@@ -112,11 +115,21 @@ func (k *keeper[S]) run(ctx context.Context) error {
 			return fmt.Errorf("chainsel: deleting a snapshot: %w", err)
 		}
 	}
-	err := k.disk.Sweep(ctx)
+	err := k.writing.With(ctx, 1, k.disk.Sweep)
 	for err == nil {
-		err = k.next.Work(ctx, k.keep)
+		err = k.next.Work(ctx, k.keepUnlessPassed)
 	}
 	return err
+}
+
+// keepUnlessPassed skips a snapshot that was due before a jump.
+func (k *keeper[S]) keepUnlessPassed(ctx context.Context, s *snapshot[S]) error {
+	return k.writing.With(ctx, 1, func(ctx context.Context) error {
+		if s.at.BlockNo < k.floor.Load(ctx) {
+			return nil
+		}
+		return k.keep(ctx, s)
+	})
 }
 
 // keep writes a snapshot: its parts, and when they are on their way the manifest, durably, in one batch with the end of those it supplants.
