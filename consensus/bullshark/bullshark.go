@@ -54,7 +54,7 @@ func family() host.Family[*state] {
 	s := shape()
 	s.Vouchers = func(r dag.Ref) host.Citation { return vote.Cite(position{r.Round, r.Author}, r.Digest) }
 	p := dag.New(s)
-	return dag.Family(p, func(e host.Epoch) rule.Table[*state] {
+	return dag.Family(p, shared, func(e host.Epoch) rule.Table[*state] {
 		return rule.Table[*state]{
 			Name: p.Name,
 			New: func(space *rule.Space) *state {

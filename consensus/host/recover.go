@@ -158,3 +158,11 @@ func (s rulesOnly) Get(key []byte) ([]byte, error) {
 	}
 	return s.Store.Get(key)
 }
+
+// Abstain keeps a recovered member of a [Family] from voting below a height, as Config.VoteFrom does. With
+// 0 it lifts what the store holds. No replica may be running on the store.
+func Abstain(ctx context.Context, p Protocol, st store.Store, self consensus.ID, voteFrom uint64) error {
+	name, _ := p.Describe()
+	guard := voteGuard{config: &Config{Self: self}, space: records.Space{Store: st, Protocol: name}}
+	return guard.storeAbstention(ctx, abstention{VoteFrom: voteFrom})
+}

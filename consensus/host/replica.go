@@ -74,7 +74,7 @@ func (r *replica) Run(ctx context.Context) error {
 
 func (r *replica) SetHistory(ctx context.Context, start *Checkpoint, keep int) error {
 	switch {
-	case r.phase.Load(ctx) != beforeRun:
+	case r.phase.Load(ctx) == duringRun:
 		return ErrRunning
 	case keep < 1:
 		return fmt.Errorf("%w: Keep is %d, want 1 or more", ErrConfig, keep)

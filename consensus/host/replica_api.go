@@ -169,7 +169,7 @@ func (r *Replica) Learn(ctx context.Context, peer string, height uint64, decisio
 }
 
 // SetHistory replaces Config.Start and Config.Keep, for callers that learn them only after New. It
-// lowers Config.SnapshotEvery to keep. It returns [ErrRunning] once Run has been called.
+// lowers Config.SnapshotEvery to keep. It returns [ErrRunning] while Run is running.
 //
 //go:noinline
 func (r *Replica) SetHistory(ctx context.Context, start *Checkpoint, keep int) error {

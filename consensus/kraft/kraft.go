@@ -16,8 +16,13 @@ import (
 func Protocol() host.LogFamily[*Server] { return opaque.LogFamily[Server](family()) }
 
 func family() host.LogFamily[*server] {
-	return host.LogFamily[*server]{Name: "kraft", Messages: codec(), Table: table, WriteBytes: writeBytes, Changes: host.SingleChanges}
+	return host.LogFamily[*server]{Name: "kraft", Messages: codec(), Table: table, WriteBytes: writeBytes, Changes: host.SingleChanges, Recover: keepState}
 }
+
+// keepState lets a recovering member continue with another member's epoch, vote and log as they are. A
+// majority without it has fetched the newest entries of that log. So the log reaches every offset that
+// the leader has on record for it, and a candidate that holds one of its forgotten votes cannot win.
+func keepState(*rule.Tx, *server, host.Recovery) error { return nil }
 
 func table(setup replog.Setup) rule.Table[*server] {
 	return rule.Table[*server]{

@@ -55,7 +55,7 @@ func family(s dag.Shape) host.Family[*state] {
 	claim, echo := claimKind(), echoKind()
 	s.Vouchers = func(r dag.Ref) host.Citation { return echo.Cite(r, struct{}{}) }
 	p := dag.New(s)
-	return dag.Family(p, func(e host.Epoch) rule.Table[*state] {
+	return dag.Family(p, shared, func(e host.Epoch) rule.Table[*state] {
 		return rule.Table[*state]{
 			Name: p.Name,
 			New: func(space *rule.Space) *state {

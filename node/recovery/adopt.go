@@ -54,17 +54,29 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 	for _, key := range c.Genesis.Keys {
 		member.Members = append(member.Members, consensus.ID(key))
 	}
-	switch final, err := host.Recover(ctx, p, member); {
+	final, err := host.Recover(ctx, p, member)
+	var voteFrom uint64
+	switch {
 	case err != nil || traits.Log:
 		return err
 	case traits.Gadget:
-		return c.checkFinalAge(st, ends, final, host.BranchMax)
+		voteFrom, err = c.checkFinalAge(st, ends, final, host.BranchMax)
 	case traits.Forks:
-		return c.checkFinalAge(st, ends, final, 0)
+		voteFrom, err = c.checkFinalAge(st, ends, final, 0)
 	default:
-		return c.dropUndecided(ctx, st, final)
+		if err = c.dropUndecided(ctx, st, final); traits.Merges && !c.Unsafe {
+			voteFrom = final + dagMargin + 1
+		}
 	}
+	if err != nil {
+		return err
+	}
+	return host.Abstain(ctx, p, st, member.Self, voteFrom)
 }
+
+// dagMargin is the number of decisions for which the validator of a DAG stays silent. It may have signed
+// a few rounds beyond the last decision, and peers relay an unordered vertex for up to 16 more.
+const dagMargin = 32
 
 // checkAge looks at the tip's parent, because a consensus engine may record a block only after the
 // chain has it.
@@ -94,18 +106,19 @@ func (c Config) checkAge(st store.Store, now time.Time) error {
 
 // checkFinalAge is for a validator that resumes in the round or slot of the last final block. A round
 // finalizes at most depth blocks more, so it began after the validator stopped if the block so far
-// below was made after then.
-func (c Config) checkFinalAge(st store.Store, ends disk.Ends, final, depth uint64) error {
+// below was made after then. If that block is pruned, the oldest one counts instead, and the result is
+// the height from which the validator may vote.
+func (c Config) checkFinalAge(st store.Store, ends disk.Ends, final, depth uint64) (voteFrom uint64, _ error) {
 	if c.Unsafe {
-		return nil
+		return 0, nil
 	}
-	if final >= uint64(max(ends.Base, 1))+depth {
-		h, err := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}.Header(chain.BlockNo(final - depth))
+	if first := max(uint64(ends.Base), final-min(final, depth)); first > 0 && first <= final {
+		h, err := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}.Header(chain.BlockNo(first))
 		if err != nil || h.Slot() >= c.SafeSlot() {
-			return err
+			return first + depth + 1, err
 		}
 	}
-	return fmt.Errorf("%w: block %d is its last final one, want %d stored final blocks from slot %d on", ErrTooOld, final, depth+1, c.SafeSlot())
+	return 0, fmt.Errorf("%w: block %d is its last final one, want %d stored final blocks from slot %d on", ErrTooOld, final, depth+1, c.SafeSlot())
 }
 
 // dropUndecided ends the chain at a height. A checkpoint that was taken while a decision was being

@@ -21,8 +21,9 @@
 //   - Tendermint continues above those blocks, at a height where it cannot have voted. So do
 //     the other BFT protocols, given as Config.Protocol.
 //   - GRANDPA, given as Config.Protocol, needs 33 final ones, and continues in a later round.
-//   - Raft continues with the other member's term, vote and log. So does any log protocol with a
-//     Recover hook, given as Config.Protocol.
+//   - Raft continues with the other member's term, vote and log. So do Zab, KRaft and any log
+//     protocol with a Recover hook, given as Config.Protocol.
+//   - Mysticeti and Bullshark follow 32 more decisions before they sign again.
 //
 // This package checks the checkpoint's age by the protocol's traits. What the rules store is left to
 // the Recover hook of a host.Family or host.LogFamily, which a protocol of your own can set too.
@@ -40,6 +41,6 @@
 // A Guard cannot notice that its file was rolled back together with the store, that a key runs in
 // two places, or the loss of only the last two seconds before a crash. Rejoin trusts the checkpoint
 // and a bound on clock skew. If the other members have no quorum, no checkpoint can qualify and
-// there is no safe way back: see Config.Unsafe. Zab and KRaft always need that. Rejoin refuses a DAG
-// protocol, whose next round needs vertices that only their authors' own stores hold.
+// there is no safe way back: see Config.Unsafe. Bullshark assumes that the validator did not stop
+// more than 50 rounds after the last decision; the host ends a replica that meets a forgotten vote.
 package recovery

@@ -31,7 +31,7 @@ func (c Config) engineOf(stored string) (e engine, _ error) {
 		name, traits := c.Protocol.Describe()
 		producer, combined := strings.CutPrefix(stored, name+"-")
 		switch {
-		case traits.Merges || traits.Forks && !traits.Gadget && !traits.Ticks:
+		case traits.Merges && !traits.Recovers || traits.Forks && !traits.Gadget && !traits.Ticks:
 			// Nothing bounds what such a protocol may have signed.
 		case traits.Gadget && stored == name: // the gadget's name alone stands for BABE, as in the catalogue
 			e = engine{producer: babe.SkipThrough, protocol: c.Protocol}

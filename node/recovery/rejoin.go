@@ -40,8 +40,8 @@ type Config struct {
 
 	// Unsafe accepts a checkpoint of any age. The validator may then vote twice, and blocks decided
 	// since the checkpoint may be decided again differently. Use it only to restart a network whose
-	// members are ALL stopped, each from the same checkpoint. A log protocol without a Recover hook,
-	// such as Zab or KRaft, has no other way back.
+	// members are ALL stopped, each from the same checkpoint. A log protocol without a Recover hook
+	// has no other way back.
 	Unsafe bool
 }
 

@@ -66,13 +66,14 @@ func New(s Shape) *Protocol {
 }
 
 // Family returns p for the host. The table's state must declare a [State] before the pools of more.
-func Family[P any](p *Protocol, table func(host.Epoch) rule.Table[P], more ...host.Kind) host.Family[P] {
+func Family[P any](p *Protocol, shared func(P) *State, table func(host.Epoch) rule.Table[P], more ...host.Kind) host.Family[P] {
 	return host.Family[P]{
 		Name:           p.Name,
 		Traits:         host.Traits{Byzantine: true, Rotates: true, Merges: true},
 		Facts:          append([]host.Kind{p.header, p.commitVote}, more...),
 		Table:          table,
 		VerifyDecision: p.verifyDecision,
+		Recover:        func(tx *rule.Tx, state P, r host.Recovery) error { return shared(state).Recover(tx, r) },
 	}
 }
 

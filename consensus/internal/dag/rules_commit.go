@@ -72,10 +72,14 @@ func rulePrune() rule.Rule[*State] {
 		commits := s.unapplied.Get(tx)
 		if i := slices.IndexFunc(commits, func(c Commit) bool { return c.Height == m.Height }); i >= 0 {
 			s.unapplied.Set(tx, commits[i+1:])
-			s.commitVotes.Floor(tx, CommitVote{Round: commits[i].Round + 1})
-			if s.headers.Floor(tx, commits[i].floor()); s.OnPrune != nil {
-				s.OnPrune(tx, commits[i].floor())
-			}
+			s.prune(tx, commits[i])
 		}
 	})
+}
+
+func (s *State) prune(tx *rule.Tx, c Commit) {
+	s.commitVotes.Floor(tx, CommitVote{Round: c.Round + 1})
+	if s.headers.Floor(tx, c.floor()); s.OnPrune != nil {
+		s.OnPrune(tx, c.floor())
+	}
 }

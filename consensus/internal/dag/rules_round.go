@@ -18,8 +18,9 @@ const (
 func ruleRecover() rule.Rule[*State] {
 	return rule.On("Recover",
 		func(tx *rule.Tx, _ *State, m host.Applied) bool { return tx.Given("after a start", m.Restored) },
-		func(tx *rule.Tx, s *State, _ host.Applied) {
-			for round := s.committed.Get(tx).floor(); round <= s.proposed.Get(tx); round++ {
+		func(tx *rule.Tx, s *State, m host.Applied) {
+			s.beginNewGraph(tx, m.Height)
+			for round := s.firstStored(tx, m.Height); round <= s.proposed.Get(tx); round++ {
 				if h, ok := s.headers.Own(tx, round); ok {
 					s.add(tx, Signed{Author: s.Epoch.Self, Slot: round, Value: h}, Stored)
 				}

@@ -84,6 +84,9 @@ func (l *Log) Load(ctx context.Context, replayed Digests) (unapplied *Decision, 
 			return nil, err
 		}
 	}
+	if err := l.closeGap(ctx); err != nil {
+		return nil, err
+	}
 	if omitted := l.config.MayStartEmpty && l.held.First > last; last > 0 && !omitted {
 		d, err := l.Read(ctx, last)
 		if err != nil {
@@ -157,10 +160,31 @@ func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) error {
 	if l.tip = at; before.Epoch != at.Epoch {
 		err = ForgetRules(ctx, space, before.Epoch)
 	}
-	for _, section := range []string{records.Decisions, records.Proofs} { // the log has no gaps
-		err = errors.Join(err, space.DeleteRange(ctx, space.Key(section), space.Key(section, at.Height)))
+	return errors.Join(err, l.deleteBelow(ctx, at.Height)) // the log has no gaps
+}
+
+func (l *Log) deleteBelow(ctx context.Context, height uint64) (err error) {
+	space := l.config.Space
+	for _, section := range []string{records.Decisions, records.Proofs} {
+		err = errors.Join(err, space.DeleteRange(ctx, space.Key(section), space.Key(section, height)))
 	}
 	return err
+}
+
+// closeGap deletes the old decisions that a crash in Jump has left.
+func (l *Log) closeGap(ctx context.Context) error {
+	space, last := l.config.Space, l.tip.Height
+	for height := last; height > l.held.First && height+1 >= last; height-- {
+		_, err := space.Get(space.Key(records.Proofs, height))
+		if errors.Is(err, store.ErrNotFound) {
+			_, err = space.Get(space.Key(records.Decisions, height))
+		}
+		if errors.Is(err, store.ErrNotFound) && (height < last || l.config.MayStartEmpty) {
+			l.held.First = height + 1
+			return l.deleteBelow(ctx, height)
+		}
+	}
+	return nil // a read that has failed fails again when the decision is needed
 }
 
 // ForgetRules deletes what the rules of an epoch have stored.
