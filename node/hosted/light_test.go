@@ -76,6 +76,21 @@ func TestLightClientRefusesForgeries(t *testing.T) {
 				refuses(name, light.GenesisTrust(c.Genesis), tampering{Source: source, transition: forge})
 			}
 		}
+		if later := honest.Trust(); later.After > 1 {
+			got, err := c.lightClient(light.Config{Source: source, Trust: &later}).Verify(c.Ctx, 1)
+			c.NoError(err, "a block before the trusted set")
+			c.EqualValues(1, got.Height())
+			for _, name := range []string{"no block", "other body", "other header"} {
+				forged := tampering{Source: source, block: func(x *light.Certificate) error {
+					if x.Height() > 1 {
+						return nil
+					}
+					return forgeries()[name](x)
+				}}
+				_, err = c.lightClient(light.Config{Source: forged, Trust: &later}).Verify(c.Ctx, 1)
+				c.ErrorIs(err, light.ErrForged, name)
+			}
+		}
 		strangers := honest.Trust()
 		strangers.Validators = []ledger.Validator{{Key: key(5).Public(), Weight: 1}}
 		refuses("other signers", strangers, tampering{Source: source})

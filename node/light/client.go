@@ -69,7 +69,13 @@ func (c *Client) TrustAt(height chain.BlockNo) (Trust, bool) {
 }
 
 // Verify returns the verified certificate of a height, or the source's newest for 0.
+//
+// A block from before the oldest set that is still trusted is verified through the hashes of its
+// descendants, at one request for each. Its certificate then has neither Proof nor Next.
 func (c *Client) Verify(ctx context.Context, height chain.BlockNo) (Certificate, error) {
+	if i := slices.IndexFunc(c.sets, func(t Trust) bool { return c.checkAge(ctx, t, height) == nil }); i >= 0 && height > 0 && height <= c.sets[i].After {
+		return c.verifyAncestor(ctx, height, c.sets[i].After+1)
+	}
 	target, err := c.cfg.Source.Certificate(ctx, height)
 	switch {
 	case err != nil:
@@ -84,6 +90,33 @@ func (c *Client) Verify(ctx context.Context, height chain.BlockNo) (Certificate,
 		return Certificate{}, err
 	}
 	return target, nil
+}
+
+// verifyAncestor follows the hashes back from a block that a trusted set has signed.
+func (c *Client) verifyAncestor(ctx context.Context, height, signed chain.BlockNo) (Certificate, error) {
+	child, err := c.Verify(ctx, signed)
+	for n := signed - 1; err == nil && n >= height; n-- {
+		var parent Certificate
+		if parent, err = c.cfg.Source.Certificate(ctx, n); err != nil {
+			break
+		}
+		if h := parent.Block.Header; h == nil || h.Hash() != child.Block.Header.Prev() {
+			err = fmt.Errorf("%w: the answer is not the parent of block %d", ErrForged, n+1)
+		} else if child.Block, err = chain.NewBlock(h, parent.Block.Body); err != nil {
+			err = fmt.Errorf("%w: block %d: %w", ErrForged, n, err)
+		}
+	}
+	if err != nil {
+		return Certificate{}, err
+	}
+	return Certificate{Block: child.Block}, nil
+}
+
+func (c *Client) checkAge(ctx context.Context, by Trust, height chain.BlockNo) error {
+	if age := env.Now(ctx).Sub(c.cfg.Genesis.SlotStart(by.Slot)); c.cfg.TrustPeriod > 0 && age > c.cfg.TrustPeriod {
+		return fmt.Errorf("%w: the validators of block %d were last seen %v ago, limit is %v", ErrExpired, height, age, c.cfg.TrustPeriod)
+	}
+	return nil
 }
 
 // advance verifies the transitions below a height.
@@ -113,8 +146,8 @@ func (c *Client) adopt(ctx context.Context, cert Certificate) error {
 	if !ok {
 		return fmt.Errorf("%w: block %d is before the trusted set, which begins at %d", ErrNotFound, cert.Height(), c.sets[0].After+1)
 	}
-	if age := env.Now(ctx).Sub(c.cfg.Genesis.SlotStart(by.Slot)); c.cfg.TrustPeriod > 0 && age > c.cfg.TrustPeriod {
-		return fmt.Errorf("%w: the validators of block %d were last seen %v ago, limit is %v", ErrExpired, cert.Height(), age, c.cfg.TrustPeriod)
+	if err := c.checkAge(ctx, by, cert.Height()); err != nil {
+		return err
 	}
 	next, err := c.cfg.Verifier.Verify(by, cert)
 	if err != nil || by.Changes != c.Trust().Changes {
