@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -87,9 +86,4 @@ func (a *alerts) witnessed(ctx context.Context, err error) error {
 		return nil
 	}
 	return err
-}
-
-func (a *alerts) warnPruned(ctx context.Context, peer p2p.PeerID, oldest chain.BlockNo) {
-	err := fmt.Errorf("%w: its oldest is %d; connect to a node that retains more, or use state sync (a validator: node/recovery)", ErrPruned, oldest)
-	a.warn(ctx, "pruned", PeerEvent{Kind: Pruned, Peer: peer, Err: err})
 }

@@ -45,6 +45,9 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 // With Engine.Finality, a key that is or was a validator gets ErrNotJoined: an empty store lacks its
 // votes. Use package node/recovery. If it has certainly never signed, Join with an engine without it.
 //
+// A large state comes in parts from several peers, and a later Join resumes it. Join asks a peer that is
+// busy or loses its connection again, until a minute passes without progress, which Config.Health shows.
+//
 // So the addresses may come from anywhere, such as package p2p/mdns. Join looks for none itself: a stranger may take an hour over a state of 1 GiB, and how long to
 // wait for one is the caller's to say.
 //

@@ -3,13 +3,16 @@ package node
 import (
 	"context"
 	"fmt"
+	"io"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/staging"
 	"github.com/synodkit/synod/node/internal/txindex"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -33,6 +36,7 @@ type assembly struct {
 	conduct      *conduct
 	links        *links
 	greeter      *greeter
+	installer    installer
 
 	// open adds these.
 	discovery     *discovery
@@ -46,6 +50,8 @@ type assembly struct {
 	appender      *appender
 	forkSync      *forkSync
 	txRelay       *txRelay
+	snapshots     *snapshotServer
+	pruning       *pruning
 	follower      *follower
 	acceptor      *acceptor
 	diagnoser     *diagnoser
@@ -64,6 +70,7 @@ func newAssembly(cfg *settings) (_ *assembly, err error) {
 	if l := cfg.extensions.Slashing; l != nil {
 		l.SetEvidenceVerifier(cfg.Engine.verifyEvidence)
 	}
+	n.installer = installer{n.view, staging.Area{Store: cfg.Store}, n.certificates}
 	n.members = newMembers(cfg, n.alerts)
 	n.conduct = &conduct{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, members: n.members,
@@ -91,9 +98,15 @@ func (n *assembly) newJoiner() *joiner {
 		followed: func(*stm.Tx, p2p.PeerID) bool { return false },
 	}
 	return &joiner{
-		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, conduct: n.conduct, greeter: n.greeter,
-		acceptor: n.acceptor, certificates: n.certificates,
+		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, greeter: n.greeter,
+		acceptor: n.acceptor, installer: n.installer, sync: n.newStateSync(),
 	}
+}
+
+// newStateSync returns one that trusts the genesis and the configured pins.
+func (n *assembly) newStateSync() *stateSync {
+	trust := &syncTrust{cfg: n.cfg, view: n.view, links: n.links, area: n.installer.area, from: light.GenesisTrust(n.cfg.Genesis), pin: n.cfg.pin()}
+	return &stateSync{cfg: n.cfg, links: n.links, area: n.installer.area, trust: trust, install: n.installer.install}
 }
 
 // open resumes the chain, then the transactions that wait for it, and makes the other components.
@@ -106,6 +119,9 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 		return err
 	}
 	if err := n.cfg.Peers.Restore(ctx, n.cfg.Store); err != nil {
+		return err
+	}
+	if err := n.installer.finish(ctx); err != nil {
 		return err
 	}
 	if n.view.chain, err = chainsel.Open(ctx, s, n.view.chainConfig()); err != nil {
@@ -135,7 +151,7 @@ func (n *assembly) connect() (err error) {
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, members: n.members,
 		clocks: stm.NewVar[map[sign.PublicKey]clockReading](nil).Label("node.clocks"),
 	}
-	n.prover = &prover{cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, certificates: n.certificates}
+	n.prover = &prover{cfg: n.cfg, view: n.view, certificates: n.certificates}
 	n.proposer = &proposer{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, pool: n.pool,
 		made: stm.NewVar[[]chain.Hash](nil).Label("node.made"), forged: stm.NewVar(uint64(0)).Label("node.forged"),
@@ -150,10 +166,15 @@ func (n *assembly) connect() (err error) {
 		candidates: chainsync.NewCandidates(), highest: stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 	}
 	n.txRelay = &txRelay{cfg: n.cfg, alerts: n.alerts, links: n.links, pool: n.pool}
+	n.snapshots = &snapshotServer{n.view, stm.NewVar[io.Closer](nil).Label("node.held snapshot")}
+	n.pruning = &pruning{
+		cfg: n.cfg, view: n.view, links: n.links, members: n.members, candidates: n.forkSync.candidates, followed: n.Peers,
+		oldest: stm.NewVar[map[p2p.PeerID]chain.BlockNo](nil).Label("node.oldest"), jumpedTo: stm.NewVar(chain.BlockNo(0)),
+	}
 	n.follower = &follower{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, greeter: n.greeter, members: n.members,
 		authenticator: n.authenticator, clock: n.clock, discovery: n.discovery, forkSync: n.forkSync,
-		txRelay: n.txRelay, prover: n.prover,
+		txRelay: n.txRelay, pruning: n.pruning,
 		following: stm.NewVar[map[p2p.PeerID]followed](nil).Label("node.following"),
 	}
 	n.acceptor = &acceptor{
@@ -182,6 +203,8 @@ func (n *assembly) start(s *registry.Scope) {
 	}
 	s.Go("diagnose", n.diagnoser.run)
 	s.Go("survey", n.diagnoser.surveyor.run)
+	s.Go("held snapshots", n.snapshots.release)
+	s.Go("catch up", (&catchUp{cfg: cfg, alerts: n.alerts, view: n.view, pruning: n.pruning, installer: n.installer, newSync: n.newStateSync}).run)
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)

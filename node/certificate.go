@@ -25,13 +25,10 @@ type Finality struct {
 	Verifier light.Verifier
 }
 
-// prover serves the certificates of final blocks to light clients and peers. It also asks peers
-// whether they have pruned the blocks that this node needs.
+// prover serves the certificates of final blocks to light clients and peers.
 type prover struct {
 	cfg          *settings
-	alerts       *alerts
 	view         *chainView
-	links        *links
 	certificates certificateStore
 }
 

@@ -19,8 +19,8 @@ const (
 )
 
 // certificateStore keeps the certificates that outlive pruning: one for each validator change, and
-// one for the block at which the node has joined. Each is written before its block and becomes
-// durable with it. A missing certificate gives light.ErrNotFound.
+// one for the block of the last state sync. No crash leaves such a block without its
+// certificate. A missing certificate gives light.ErrNotFound.
 type certificateStore struct{ db store.Store }
 
 func transitionKey(height chain.BlockNo) []byte {
@@ -60,12 +60,25 @@ func (s certificateStore) Checkpoint() (light.Certificate, error) {
 	return s.get([]byte(checkpointKey))
 }
 
-// PutCheckpoint stores the certificate of the block at which the node joins.
-func (s certificateStore) PutCheckpoint(ctx context.Context, c light.Certificate) error {
-	return s.put(ctx, []byte(checkpointKey), c)
+// TrustAfter returns the validators that follow a final block.
+func (s certificateStore) TrustAfter(g chain.Genesis, at chain.Tip) (light.Trust, error) {
+	trust := light.GenesisTrust(g)
+	trust.Slot = at.Point.Slot
+	for e, err := range s.db.Scan(transitionKey(0), transitionKey(at.BlockNo+1)) {
+		if err != nil {
+			return trust, fmt.Errorf("node: reading the validator changes: %w", err)
+		}
+		trust.Changes, trust.After = trust.Changes+1, chain.BlockNo(binary.BigEndian.Uint64(e.Key[len(transitionPrefix):]))
+	}
+	if trust.Changes == 0 {
+		return trust, nil
+	}
+	last, err := s.Transition(trust.After)
+	trust.Validators = last.Next
+	return trust, err
 }
 
-// Clear deletes what an unfinished Join has stored.
+// Clear deletes what an unfinished Join of an earlier release has stored.
 func (s certificateStore) Clear(ctx context.Context) error {
 	b := new(store.Batch)
 	for e, err := range s.db.Scan([]byte(certificatePrefix), []byte(certificatePrefix+"\xff")) {

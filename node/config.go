@@ -76,15 +76,19 @@ type Config[S, X any] struct {
 	// States keeps final states on disk, in place of encoded snapshots.
 	States ledger.States[S]
 	// Retain is how many of the newest blocks are kept at least; 0 keeps all. It needs Encode or
-	// States. A peer that falls further behind than its peers retain must [Join] again, or use package
-	// node/recovery if it is a validator.
+	// States. A node that falls further behind than its peers retain takes a snapshot: see CatchUp.
 	Retain int
-	// JoinBytesMax bounds the encoded state that Join accepts. The default is 1 GiB.
+	// JoinBytesMax bounds the encoded state that state sync accepts. The default is 1 GiB.
 	JoinBytesMax uint64
 	// JoinValidators, if set, is the ledger.Epoch.SetHash of the validators that must have certified
-	// the block that Join starts from. Get it from a source that you trust: without it, former
+	// the block of a snapshot, or a later one. Get it from a source that you trust: without it, former
 	// validators could certify another history. With it, a Join that fails returns [ErrPinnedJoin].
 	JoinValidators chain.Hash
+	// JoinBlock is a pin like JoinValidators that works with every engine: the hash of a block that
+	// must be the snapshot's or descend from it. Use the newest block of a node that you trust.
+	JoinBlock chain.Hash
+	// CatchUp controls state sync into a store that has a chain.
+	CatchUp CatchUpConfig
 
 	Dial    []string         // addresses to keep connected to, and to start from when Targets ask for more
 	Targets governor.Targets // how many peers to find besides; the zero value finds none, and follows whoever is connected
@@ -152,6 +156,7 @@ func (c *settings) complete() error {
 			c.Mempool.TxBytesMax = min(c.Mempool.TxBytesMax, c.Mempool.BytesMax)
 		}
 	}
+	c.replacing = stm.NewVar(false).Label("node.replacing")
 	if c.RetryMin == 0 {
 		c.RetryMin = 200 * time.Millisecond
 	}
@@ -167,6 +172,8 @@ func (c *settings) complete() error {
 		return errors.New("node: Config.Ledger is missing")
 	case c.K < 1:
 		return fmt.Errorf("node: Config.K is %d, want 1 or more", c.K)
+	case c.CatchUp.TrustPeriod < 0:
+		return fmt.Errorf("node: Config.CatchUp.TrustPeriod is %v, want 0 or more", c.CatchUp.TrustPeriod)
 	case c.Peers == nil:
 		return errors.New("node: Config.Peers is missing")
 	case c.BodyBytesMax < 1 || c.BodyBytesMax > chain.BodyBytesMax:

@@ -45,6 +45,10 @@ type Engine struct {
 
 	// Finality gives an engine that finalizes blocks certificates, and thereby state sync and light clients.
 	Finality *Finality
+	// Suspend lets a running node with Finality catch up by state sync. It calls replace while the
+	// engine neither builds nor appends blocks, and returns its error. The engine then goes on from
+	// [Tree.Checkpoint], and must remember what it has signed.
+	Suspend func(ctx context.Context, replace func(context.Context) error) error
 	// Status, if set, answers [Node.Consensus].
 	Status func(tx *stm.Tx) host.Status
 	// Rules, if set, returns that status's rule versions alone. They change far less often.
@@ -90,6 +94,8 @@ type Forks struct {
 	// Vouch returns nil if the headers prove to a node without a chain that the block they follow
 	// is final. They are linked and have passed CheckHeader only. Without it, [Join] fails.
 	Vouch func(block *chain.Header, after []*chain.Header) error
+	// VouchWith, if set, replaces Vouch on a node that has a chain, and gets the stake at its tip.
+	VouchWith func(block *chain.Header, after []*chain.Header, stake ledger.Epoch) error
 }
 
 // Candidate is the checked headers of a peer's chain.

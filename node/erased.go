@@ -90,6 +90,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
 		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers, NoIndex: c.NoIndex,
 		SnapshotEvery: c.SnapshotEvery, Retain: c.Retain, JoinBytesMax: c.JoinBytesMax,
+		JoinBlock: c.JoinBlock, CatchUp: c.CatchUp,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
@@ -149,6 +150,7 @@ func (l *erasedLedger[S, X]) openPool(ctx context.Context, s *registry.Scope, cf
 		Ledger: l.typed, Block: on.Block, Store: cfg.Store, K: cfg.K, Limits: cfg.Mempool, Tracer: cfg.Trace.Mempool, Final: !cfg.rollsBack(),
 		Index: index, DropMalformed: true,
 		Selection: func(tx *stm.Tx) (chain.Fragment, S) {
+			tx.Check(!cfg.replacing.Get(tx))
 			sel := on.Selection(tx)
 			return sel.Fragment, erase.To[S](sel.State)
 		},

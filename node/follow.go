@@ -36,7 +36,7 @@ type follower struct {
 	discovery     *discovery
 	forkSync      *forkSync
 	txRelay       *txRelay
-	prover        *prover
+	pruning       *pruning
 
 	following *stm.Var[map[p2p.PeerID]followed]
 }
@@ -66,6 +66,7 @@ func (f *follower) followAll(ctx context.Context, s *registry.Scope) error {
 
 // follow keeps sessions with one peer while it is connected.
 func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
+	defer f.pruning.note(env.WithoutCancel(ctx), peer, 0)
 	pause := pauses{min: f.cfg.RetryMin, max: f.cfg.RetryMax}
 	for {
 		since := env.Now(ctx)
@@ -133,9 +134,6 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 		}
 		if e := f.cfg.Engine; version >= VersionHost && e.NetworkTime && !e.Key.IsZero() {
 			s.Go("clock", func(ctx context.Context) error { return f.clock.watchClock(ctx, peer) })
-		}
-		if version >= VersionHost && f.cfg.Engine.Finality != nil {
-			s.Go("pruned", func(ctx context.Context) error { return f.prover.watchPruning(ctx, peer) })
 		}
 		rtt := keepalive.NewRTT()
 		err = stm.Do(ctx, func(tx *stm.Tx) error {
@@ -211,6 +209,9 @@ func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2
 		case wanted:
 			start(x.Protocol, x.Start)
 		}
+	}
+	if version >= VersionHost {
+		s.Go("pruning", func(ctx context.Context) error { return f.pruning.watch(ctx, peer) })
 	}
 	if f.cfg.Engine.Forks != nil {
 		start(chainsync.Protocol(), f.forkSync.followChain)

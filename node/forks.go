@@ -67,7 +67,6 @@ func (fs *forkSync) followChain(ctx context.Context, c p2p.Conn) error {
 	cfg := chainsync.ClientConfig{
 		Candidates: fs.candidates, Selection: fs.view.fragment, Check: fs.checkFrom(c.Peer), Prove: fs.cfg.Engine.Forks.CheckBatch, K: fs.cfg.K, DeepFork: fs.alerts.warnFork,
 		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil,
-		Pruned: func(ctx context.Context, oldest chain.BlockNo) { fs.alerts.warnPruned(ctx, c.Peer, oldest) },
 	}
 	if fs.cfg.Engine.Forks.CheckLink != nil {
 		cfg.Check = func(ctx context.Context, h *chain.Header) error { return fs.conduct.checkSigned(ctx, c.Peer, h) }

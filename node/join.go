@@ -1,43 +1,47 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/handshake"
-	"github.com/synodkit/synod/p2p/statesync"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 )
 
 // ErrNotJoined says that no peer had a state to begin with. [Start] then applies the chain from the genesis.
 var ErrNotJoined = errors.New("node: no peer has a state to begin with")
 
-// ErrPinnedJoin takes the place of [ErrNotJoined] if Config.JoinValidators is set. Do not call [Start]
-// after it: a replay from the genesis would accept the history that the pin is to rule out.
+// ErrPinnedJoin takes the place of [ErrNotJoined] if Config.JoinValidators or Config.JoinBlock is set,
+// or if the trust period requires one. Do not call [Start] after it:
+// a replay from the genesis would accept the history that the pin is to rule out.
 var ErrPinnedJoin = errors.New("node: no state from the pinned validators, and no replay while they are pinned")
 
 // errJoined ends Join's scope.
 var errJoined = errors.New("node: joined")
 
-// joiner fetches a peer's state into a store without a chain. The store gets a chain only once the
-// block is known to be final and the state has been decoded.
+// joinPatience is how long Join goes on without progress while peers are busy or their links break.
+const joinPatience = time.Minute
+
+// joiner runs state sync on a store without a chain, before the node starts.
 type joiner struct {
-	cfg          *settings
-	alerts       *alerts
-	view         *chainView
-	links        *links
-	conduct      *conduct
-	greeter      *greeter
-	acceptor     *acceptor
-	certificates certificateStore
+	cfg       *settings
+	alerts    *alerts
+	view      *chainView
+	links     *links
+	greeter   *greeter
+	acceptor  *acceptor
+	installer installer
+	sync      *stateSync
 }
 
 // run implements [Join].
@@ -46,21 +50,29 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	if err := checkIdentity(ctx, cfg.Store, cfg.Genesis, j.cfg.Engine.Name); err != nil {
 		return at, err
 	}
+	if err := j.installer.finish(ctx); err != nil {
+		return at, err
+	}
 	if begun, err := chainsel.Begun(j.view.chainConfig()); begun || err != nil {
 		return at, err
 	}
-	if !j.cfg.votesFinalize() && j.pinned() {
-		return at, fmt.Errorf("%w: engine %q has no certificates, so it cannot check Config.JoinValidators", ErrPinnedJoin, j.cfg.Engine.Name)
-	}
-	if j.cfg.votesFinalize() && j.cfg.Engine.Finality == nil || !j.cfg.votesFinalize() && j.cfg.Engine.Forks.Vouch == nil {
-		return at, fmt.Errorf("%w: engine %q cannot prove a block final", j.notJoined(), j.cfg.Engine.Name)
+	if err := j.sync.trust.checkEngine(); err != nil {
+		return at, fmt.Errorf("%w: %w", j.notJoined(), err)
 	}
 	if j.cfg.votesFinalize() && j.inGenesis() { // a snapshot would skip the votes that reveal a lost store
 		return at, fmt.Errorf("%w: a validator of the genesis may have voted, so it must replay the chain or use node/recovery", j.notJoined())
 	}
-	if j.cfg.Genesis.SlotAt(env.Now(ctx)) <= chain.Slot(j.joinDepth()) {
+	if j.cfg.Genesis.SlotAt(env.Now(ctx)) <= chain.Slot(cfg.joinDepth()) {
 		return at, fmt.Errorf("%w: the chain is too young", j.notJoined())
 	}
+	if err := j.sync.trust.checkPeriod(env.Now(ctx)); err != nil {
+		return at, fmt.Errorf("%w: %w", ErrPinnedJoin, err)
+	}
+	if err := cmp.Or(j.installer.certificates.Clear(ctx), j.sync.load()); err != nil {
+		return at, err
+	}
+	j.sync.trust.mayVoteAfter = j.refuseValidator
+	defer cfg.Health.Resolve(ctx, health.Syncing)
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
 		s.Go("enforce", func(ctx context.Context) error { return cfg.Peers.Enforce(ctx, cfg.Network.Disconnect) })
 		s.Go("accept", func(ctx context.Context) error { return j.acceptor.accept(ctx, s) }) // peers get a handshake, and no more
@@ -75,11 +87,14 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	return at, nil
 }
 
-func (j *joiner) pinned() bool { return j.cfg.JoinValidators != chain.Hash{} }
+func (j *joiner) refuseValidator(since chain.BlockNo, _ *chain.Header) error {
+	return ownFailure(fmt.Errorf("%w: this node's key became a validator at block %d and may have voted, "+
+		"so it must replay the chain or use node/recovery", j.notJoined(), since))
+}
 
 // notJoined returns the sentinel of a join that has found no state.
 func (j *joiner) notJoined() error {
-	if j.pinned() {
+	if j.sync.trust.pinned() {
 		return ErrPinnedJoin
 	}
 	return ErrNotJoined
@@ -94,43 +109,75 @@ func (j *joiner) inGenesis() bool {
 	return slices.ContainsFunc(j.cfg.Genesis.Keys, func(k []byte) bool { return slices.Equal(k, own[:]) })
 }
 
-// joinDepth is how many headers must stand on the block of a state.
-func (j *joiner) joinDepth() int { return max(j.cfg.K, len(j.cfg.Genesis.Keys)) }
-
 type dialled struct {
 	peer p2p.PeerID
 	err  error
 }
 
-// join dials all peers at once, since it takes long to see that one is down, and asks one after another.
+// join asks the peers in rounds. It goes on with those that were busy or lost their connection.
 func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err error) {
-	var dials []*registry.Task[dialled]
-	for _, addr := range j.cfg.Dial {
-		dials = append(dials, registry.Fork(s, "dial", func(ctx context.Context) (d dialled, _ error) {
-			d.peer, d.err = j.cfg.Network.Connect(ctx, addr)
-			return d, nil
-		}))
-	}
-	failed := j.notJoined()
-	for i, addr := range j.cfg.Dial {
-		d, err := dials[i].Wait(ctx)
-		if err = errors.Join(err, d.err); err == nil {
-			at, err = j.joinBy(ctx, d.peer)
-		}
-		if ctx.Err() != nil {
-			return at, ctx.Err()
-		}
-		if err == nil || errors.Is(err, errStore) {
+	failures, pause := map[string]error{}, pauses{min: j.cfg.RetryMin, max: j.cfg.RetryMax}
+	var most uint64 // parts staged
+	var giveUp time.Time
+	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
+		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
 			return at, err
 		}
-		j.alerts.emit(ctx, PeerEvent{Kind: Unreached, Peer: d.peer, Addr: addr, Err: err})
-		failed = fmt.Errorf("%w; %s: %w", failed, addr, err)
+		if staged := j.sync.staged(ctx); staged > most || giveUp.IsZero() {
+			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
+		}
+		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !errors.As(failures[addr], new(transient)) })
+		if len(addrs) == 0 || env.Now(ctx).After(giveUp) {
+			break
+		}
+		j.cfg.Health.Report(ctx, syncing("about to try %s again: %v", addrs[0], failures[addrs[0]]))
+		if err := env.Sleep(ctx, pause.next(ctx)); err != nil {
+			return at, err
+		}
 	}
-	return at, failed
+	err = j.notJoined()
+	for _, addr := range j.cfg.Dial {
+		err = fmt.Errorf("%w; %s: %w", err, addr, failures[addr])
+	}
+	if j.sync.current == nil { // only transitions can be staged
+		err = cmp.Or(j.sync.area.Clear(ctx), err)
+	}
+	return at, err
+}
+
+// round dials all peers at once, since it takes long to see that one is down, and asks one after
+// another. It notes why each has failed, and returns the zero Tip if all have.
+func (j *joiner) round(ctx context.Context, s *registry.Scope, addrs []string, failures map[string]error) (at chain.Tip, _ error) {
+	var dials []*registry.Task[dialled]
+	for _, addr := range addrs {
+		dials = append(dials, registry.Fork(s, "dial", func(ctx context.Context) (dialled, error) { return j.dial(ctx, addr), nil }))
+	}
+	greeted := func(tx *stm.Tx) (peers []p2p.PeerID) {
+		for _, dial := range dials {
+			if d, _, done := dial.Poll(tx); done && d.err == nil && !slices.Contains(peers, d.peer) {
+				peers = append(peers, d.peer)
+			}
+		}
+		return peers
+	}
+	for i, addr := range addrs {
+		d, err := dials[i].Wait(ctx)
+		if err = errors.Join(err, d.err); err == nil {
+			at, err = j.sync.from(ctx, d.peer, greeted)
+		} else if failures[addr] != nil { // it has answered before
+			err = transient{err}
+		}
+		if err == nil || isFatal(ctx, err) {
+			return at, cmp.Or(ctx.Err(), err)
+		}
+		j.alerts.emit(ctx, PeerEvent{Kind: Unreached, Peer: d.peer, Addr: addr, Err: err})
+		failures[addr] = err
+	}
+	return at, nil
 }
 
 // errStore marks a failure of our own, with which no other peer can help.
-var errStore = errors.New("node: joining")
+var errStore = errors.New("node: state sync")
 
 func ownFailure(err error) error {
 	if err == nil {
@@ -139,59 +186,17 @@ func ownFailure(err error) error {
 	return fmt.Errorf("%w: %w", errStore, err)
 }
 
-func (j *joiner) joinBy(ctx context.Context, peer p2p.PeerID) (at chain.Tip, err error) {
-	var version uint16
-	err = j.links.initiate(ctx, peer, handshake.Protocol(), func(ctx context.Context, c p2p.Conn) (err error) {
-		version, err = handshake.Propose(ctx, c, j.greeter.shake)
+// dial connects to a peer and greets it.
+func (j *joiner) dial(ctx context.Context, addr string) dialled {
+	peer, err := j.cfg.Network.Connect(ctx, addr)
+	if err != nil {
+		return dialled{peer, err}
+	}
+	return dialled{peer, j.links.initiate(ctx, peer, handshake.Protocol(), func(ctx context.Context, c p2p.Conn) error {
+		version, err := handshake.Propose(ctx, c, j.greeter.shake)
+		if err == nil && j.cfg.Engine.Forks == nil && version < VersionHost {
+			err = fmt.Errorf("node: the peer has version %d, state sync with %s needs %d", version, j.cfg.Engine.Name, VersionHost)
+		}
 		return err
-	})
-	switch {
-	case err != nil:
-		return at, err
-	case j.cfg.Engine.Forks == nil && version < VersionHost:
-		return at, fmt.Errorf("node: the peer has version %d, state sync with %s needs %d", version, j.cfg.Engine.Name, VersionHost)
-	case j.cfg.votesFinalize():
-		return j.joinCertified(ctx, peer)
-	}
-	cfg := statesync.Config{Depth: j.joinDepth(), Check: func(ctx context.Context, h *chain.Header) error { return j.checkJoined(ctx, peer, h) }}
-	return j.fetchState(ctx, peer, cfg, func(s chain.Snapshot) error { return j.cfg.Engine.Forks.Vouch(s.After.Header, s.Headers) })
-}
-
-// fetchState stores a peer's snapshot if final accepts its block.
-func (j *joiner) fetchState(ctx context.Context, peer p2p.PeerID, cfg statesync.Config, final func(chain.Snapshot) error) (at chain.Tip, err error) {
-	cfg.BytesMax = j.cfg.JoinBytesMax
-	cfg.Blame = func(err error) bool { return errors.Is(err, chainsel.ErrInvalid) || errors.Is(err, light.ErrForged) }
-	cfg.Use = func(ctx context.Context, s chain.Snapshot) error {
-		if err := final(s); err != nil {
-			return err
-		}
-		if rooted := j.cfg.extensions.Rooted; rooted != nil {
-			if _, ok := rooted.BlockRoot(s.After); !ok {
-				return fmt.Errorf("node: block %v has no state root, so its snapshot cannot be verified", s.After.Header.Tip())
-			}
-		}
-		err := chainsel.Begin(ctx, j.view.chainConfig(), s)
-		if errors.Is(err, chainsel.ErrInvalid) {
-			return err
-		}
-		if err == nil {
-			at = s.After.Header.Tip()
-		}
-		return ownFailure(err)
-	}
-	err = j.links.initiate(ctx, peer, statesync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return statesync.Fetch(ctx, c, cfg) })
-	if at.BlockNo > 0 { // the state is stored, however the session has ended
-		return at, nil
-	}
-	return at, err
-}
-
-// checkJoined judges a header that comes with a state. One whose slot is about to begin is waited for.
-func (j *joiner) checkJoined(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
-	err := j.conduct.checkSigned(ctx, peer, h)
-	var later *chainsync.Later
-	if errors.As(err, &later) {
-		return env.Sleep(ctx, later.At.Sub(env.Now(ctx)))
-	}
-	return err
+	})}
 }

@@ -8,10 +8,10 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/node/internal/staging"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
-	"github.com/synodkit/synod/p2p/statesync"
 )
 
 type (
@@ -33,9 +33,10 @@ func certificateProtocol() request.Kind[certificateQuestion, certificateAnswer] 
 	}
 }
 
-// peerSource is a peer as a light.Source.
+// peerSource is a peer as a light.Source. Transitions that are staged are not downloaded again.
 type peerSource struct {
 	request.Asker[certificateQuestion, certificateAnswer]
+	trust *syncTrust
 }
 
 func (p peerSource) Certificate(_ context.Context, height chain.BlockNo) (light.Certificate, error) {
@@ -43,6 +44,10 @@ func (p peerSource) Certificate(_ context.Context, height chain.BlockNo) (light.
 }
 
 func (p peerSource) Transition(_ context.Context, after chain.BlockNo) (light.Certificate, error) {
+	if c, err := stagedTransition(p.trust.area, after); !errors.Is(err, light.ErrNotFound) {
+		p.trust.reused = true
+		return c, err
+	}
 	return p.get(certificateQuestion{Transition: true, Height: uint64(after)})
 }
 
@@ -57,57 +62,91 @@ func (p peerSource) get(q certificateQuestion) (light.Certificate, error) {
 	return light.DecodeCertificate(a.Certificate)
 }
 
-// joinCertified runs a light client against a peer, and takes the state of a verified block.
-func (j *joiner) joinCertified(ctx context.Context, peer p2p.PeerID) (at chain.Tip, err error) {
-	if err := j.certificates.Clear(ctx); err != nil {
-		return at, ownFailure(err)
-	}
-	err = j.links.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
-		source := peerSource{certificateProtocol().Start(ctx, c)}
+// certifier verifies one peer's snapshot with a light client.
+type certifier struct {
+	*syncTrust
+	peer   p2p.PeerID
+	client *light.Client
+	newest chain.BlockNo // that the client has verified
+}
+
+// withCertificates is withPeer for an engine with Finality.
+func (v *syncTrust) withCertificates(ctx context.Context, peer p2p.PeerID, fetch func(verifyOffer) error) error {
+	return v.links.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, conn p2p.Conn) (err error) {
+		source, c := peerSource{certificateProtocol().Start(ctx, conn), v}, &certifier{syncTrust: v, peer: peer}
 		defer func() { _ = source.Close() }() // its error has been returned
-		client, err := light.New(light.Config{
-			Genesis: j.cfg.Genesis, Verifier: j.cfg.Engine.Finality.Verifier, Source: source,
-			Verified: func(ctx context.Context, t light.Certificate) error {
-				if key := j.cfg.Engine.Key; !key.IsZero() && (ledger.Epoch{Validators: t.Next}).WeightOf(key.Public()) > 0 {
-					return ownFailure(fmt.Errorf("%w: this node's key became a validator at block %d and may have voted, "+
-						"so it must replay the chain or use node/recovery", j.notJoined(), t.Height()))
-				}
-				return ownFailure(j.certificates.PutTransition(ctx, t))
-			},
-		})
+		c.client, err = light.New(light.Config{Genesis: v.cfg.Genesis, Verifier: v.cfg.Engine.Finality.Verifier, Source: source, Trust: &v.from, Verified: c.stage})
 		if err != nil {
 			return err
 		}
-		if _, err := client.Verify(ctx, 0); err != nil { // first, as it may take longer than a snapshot lasts
+		newest, err := c.client.Verify(ctx, 0) // first, as it may take longer than a snapshot lasts
+		if err != nil {
 			return err
 		}
-		check := func(_ context.Context, h *chain.Header) error {
-			return p2p.Unproven(j.view.chainConfig().CheckHeader(h))
-		}
-		at, err = j.fetchState(ctx, peer, statesync.Config{Check: check}, func(s chain.Snapshot) error {
-			return j.certify(ctx, client, s.After.Header)
-		})
-		return err
+		c.newest = newest.Height()
+		return fetch(c.certify)
 	})
-	if err != nil && ctx.Err() == nil {
-		err = errors.Join(err, ownFailure(j.certificates.Clear(ctx)))
-	}
-	return at, err
 }
 
-// certify verifies the block of a snapshot, and stores its certificate for the engine.
-func (j *joiner) certify(ctx context.Context, client *light.Client, h *chain.Header) error {
-	c, err := client.Verify(ctx, h.BlockNo())
+func (c *certifier) stage(ctx context.Context, t light.Certificate) error {
+	c.cfg.Health.Report(ctx, syncing("verifying the validator change at block %d", t.Height()))
+	return c.area.PutTransition(ctx, c.client.Trust().After, t.Bytes())
+}
+
+// certify implements verifyOffer.
+func (c *certifier) certify(ctx context.Context, s chain.Snapshot) (*staging.Target, error) {
+	t, err := c.target(ctx, c.peer, s)
+	if err != nil {
+		return nil, err
+	}
+	h := s.After.Header
+	decided, err := c.client.Verify(ctx, h.BlockNo())
+	if err != nil {
+		return nil, err
+	}
+	if decided.Block.Header.Hash() != h.Hash() {
+		return nil, fmt.Errorf("%w: the snapshot is of block %v, but %v was decided", light.ErrForged, h, decided.Block.Header)
+	}
+	t.Certificate, c.newest = decided.Bytes(), max(c.newest, h.BlockNo())
+	if key := c.cfg.Engine.Key; c.mayVoteAfter != nil && !key.IsZero() {
+		if first, ok := c.firstHeight(1, func(e ledger.Epoch) bool { return e.WeightOf(key.Public()) > 0 }); ok {
+			err = c.mayVoteAfter(first-1, h)
+		}
+	}
+	if err == nil && c.pinned() && c.cfg.JoinValidators != (chain.Hash{}) {
+		err = c.checkPinnedSet(ctx, h)
+	}
+	return t, err
+}
+
+// firstHeight returns the first height, from one on, whose validators match.
+func (c *certifier) firstHeight(from chain.BlockNo, match func(ledger.Epoch) bool) (first chain.BlockNo, found bool) {
+	for set, ok := c.client.Trust(), true; ok; set, ok = c.client.TrustAt(set.After) {
+		if match(ledger.Epoch{Validators: set.Validators}) {
+			first, found = max(from, set.After+1), true
+		}
+		if set.After < from {
+			break
+		}
+	}
+	return first, found
+}
+
+// checkPinnedSet requires that the pinned validators have signed h or a descendant. A transition that
+// names them proves nothing, because former validators can forge one.
+func (c *certifier) checkPinnedSet(ctx context.Context, h *chain.Header) error {
+	want := c.cfg.JoinValidators
+	first, ok := c.firstHeight(h.BlockNo(), func(e ledger.Epoch) bool { return e.SetHash() == want })
+	unmet := fmt.Errorf("%w: %w: the set %x of Config.JoinValidators has signed none of the blocks %d to %d", errPinUnmet, ledger.ErrValidators, want[:], h.BlockNo(), c.newest)
+	switch {
+	case !ok:
+		return unmet
+	case first > c.newest: // it has only just taken office
+		return transient{unmet}
+	}
+	signed, err := c.client.Verify(ctx, first)
 	if err != nil {
 		return err
 	}
-	if c.Block.Header.Hash() != h.Hash() {
-		return fmt.Errorf("%w: the snapshot is of block %v, but %v was decided", light.ErrForged, h, c.Block.Header)
-	}
-	by, _ := client.TrustAt(h.BlockNo())
-	got, want := ledger.Epoch{Validators: by.Validators}.SetHash(), j.cfg.JoinValidators
-	if j.pinned() && got != want {
-		return fmt.Errorf("%w: block %v was decided by the set %x, Config.JoinValidators is %x", ledger.ErrValidators, h, got[:], want[:])
-	}
-	return ownFailure(j.certificates.PutCheckpoint(ctx, c))
+	return c.link(ctx, c.peer, h, signed.Block.Header.Hash())
 }

@@ -40,6 +40,12 @@ func (t nodeTree) Block(ctx context.Context, number chain.BlockNo) (chain.Block,
 	return t.parts.view.chain.BlockAt(ctx, number)
 }
 
+// body makes a block producer wait while its chain is one that the network has left behind.
+func (t nodeTree) body(tx *stm.Tx, slot chain.Slot) func() []byte {
+	tx.Check(!t.parts.pruning.stranded(tx))
+	return t.proposer.body(tx, slot)
+}
+
 func (t nodeTree) Accuse(ctx context.Context, e *Equivocation) error {
 	return t.parts.alerts.witnessed(ctx, t.parts.evidence.keep(ctx, e))
 }

@@ -152,6 +152,7 @@ func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
 }
 
 func (pr *proposer) builder(tx *stm.Tx, slot chain.Slot) *execution.Builder {
+	tx.Check(!pr.cfg.replacing.Get(tx))
 	return &execution.Builder{
 		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot, BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil,
 	}

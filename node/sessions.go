@@ -31,6 +31,7 @@ func (e *Engine) Protocols() []string {
 	for _, p := range []*table.Protocol{
 		handshake.Protocol(), chainsync.Protocol(), blockfetch.Protocol(), txsubmission.Protocol(), keepalive.Protocol(), statesync.Protocol(), peersharing.Protocol(),
 		memberProtocol().Protocol(), validatorProtocol().Protocol(), clockProtocol().Protocol(), certificateProtocol().Protocol(),
+		snapshotProtocol().Protocol(),
 		txsubmission.ProtocolV2(),
 		progressProtocol().Protocol(),
 	} {
@@ -61,6 +62,7 @@ func (n *assembly) responders() map[string]side {
 	for _, x := range n.cfg.Engine.Sessions {
 		all[x.Protocol.ID()] = x.Serve
 	}
+	all[snapshotProtocol().Protocol().ID()] = n.snapshots.serve
 	all[statesync.Protocol().ID()] = func(ctx context.Context, c p2p.Conn) error { return statesync.Serve(ctx, c, n.view.chain) }
 	if n.cfg.Engine.Forks == nil {
 		all[chainsync.Protocol().ID()] = n.greeter.refuseChainSync

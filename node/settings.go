@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 )
 
 // settings is a Config without type parameters. All components read it, and none changes it after
@@ -14,6 +15,10 @@ import (
 type settings struct {
 	Config[any, any]
 	extensions execution.Extensions
+
+	// replacing is set while a snapshot is installed. The ledger may then delete the selection's states,
+	// so the pool and the builders wait instead of taking a read error for a broken disk.
+	replacing *stm.Var[bool]
 
 	// openPool opens the mempool on the user's own ledger, whose optional interfaces the pool needs.
 	openPool func(context.Context, *registry.Scope, *settings, *chainsel.Chain[any], mempool.Index) (*mempool.Pool[any, any], error)

@@ -70,7 +70,7 @@ func (t *Tree) Add(ctx context.Context, b chain.Block) error { return t.impl.add
 func (t *Tree) Has(ctx context.Context, block chain.Hash) bool { return t.impl.has(ctx, block) }
 
 // Body reads the tip and the mempool in tx. Call the result outside of tx for the body of a block
-// on that tip.
+// on that tip. It retries while most peers have pruned the blocks after that tip.
 func (t *Tree) Body(tx *stm.Tx, slot chain.Slot) func() []byte { return t.impl.body(tx, slot) }
 
 // Submit hands a block that this node has signed to chain selection. Losing to another block is no
@@ -139,7 +139,7 @@ func (t *Tree) ProveTransition(ctx context.Context, height chain.BlockNo, proof 
 	return t.impl.proveTransition(ctx, height, proof)
 }
 
-// Checkpoint returns the certificate of the block at which the node has joined, or light.ErrNotFound.
+// Checkpoint returns the certificate of the block of the last state sync, or light.ErrNotFound.
 func (t *Tree) Checkpoint() (light.Certificate, error) { return t.impl.checkpoint() }
 
 // Retention returns for how many of the newest blocks the engine should keep proofs; 0 means all.

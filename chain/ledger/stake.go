@@ -33,6 +33,12 @@ type Epoch struct {
 	Validators []Validator // in the same order on all nodes
 }
 
+// OptionalStake is a [Staked] ledger whose genesis can turn staking off.
+type OptionalStake interface {
+	// HasStake returns false if the validators are those of the genesis for ever.
+	HasStake() bool
+}
+
 // Staked is a ledger whose state names the validators.
 type Staked[S any] interface {
 	// EpochAt returns the epoch of a slot, assuming that no block lies between s and that slot.

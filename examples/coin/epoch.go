@@ -55,6 +55,9 @@ func (l Ledger) EpochAt(s State, slot chain.Slot) (e ledger.Epoch, settled bool)
 	return book.elect(number), false
 }
 
+// HasStake implements ledger.OptionalStake.
+func (l Ledger) HasStake() bool { return l.staking != nil }
+
 // beginBlock starts the slot's epoch if it is new, and pays out the stake that has finished unbonding.
 // Epochs without a block do not count for that: no evidence could enter the chain in them.
 func (l Ledger) beginBlock(s State, slot chain.Slot) State {

@@ -114,15 +114,15 @@ func (a *attester) resume(ctx context.Context, t *node.Tree) error {
 	w := proofWindow{by: signing.NewSigners(signing.Attestations(a.Genesis.Hash()), a.witness, 0, 0, light.GenesisTrust(a.Genesis).Validators)}
 	switch raw, err := a.Store.Get([]byte(provedKey)); {
 	case errors.Is(err, store.ErrNotFound):
-		if joined, err := t.Checkpoint(); err == nil { // the engine has read it before
-			w.proved = joined.Height()
-		}
 	case err != nil:
 		return fmt.Errorf("hosted: reading %s: %w", provedKey, err)
 	case len(raw) != 8:
 		return fmt.Errorf("hosted: %s has %d bytes, want 8", provedKey, len(raw))
 	default:
 		w.proved = chain.BlockNo(binary.BigEndian.Uint64(raw))
+	}
+	if joined, err := t.Checkpoint(); err == nil { // the engine has read it before
+		w.proved = max(w.proved, joined.Height())
 	}
 	tip, err := stm.Query(ctx, a.height)
 	if err != nil {

@@ -55,18 +55,24 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	if traits.Merges { // a decision proves batches, and not their block
 		cfg.App, beside = &batchApp{app: blocks}, a.attestBlocks(e, traits, beside)
 	}
-	e.Run = func(ctx context.Context, t *node.Tree) error {
+	runOnce := func(ctx context.Context, t *node.Tree) error {
 		start, err := checkpoint(ctx, t, cfg.Members)
 		if err != nil {
 			return err
 		}
-		if blocks.chain = t; start != nil && traits.Merges {
+		if blocks.applied = (chain.Tip{}); start != nil && traits.Merges {
 			start.Decision = nil
 		}
 		if err := a.replica.SetHistory(ctx, start, cmp.Or(t.Retention(), math.MaxInt)); err != nil {
 			return err
 		}
 		return a.run(ctx, t, func(ctx context.Context) error { return beside(ctx, t) })
+	}
+	suspender := newSuspender()
+	e.Suspend = suspender.suspend
+	e.Run = func(ctx context.Context, t *node.Tree) error {
+		blocks.chain = t
+		return suspender.run(ctx, func(ctx context.Context) error { return runOnce(ctx, t) })
 	}
 	a.replica, err = p.New(cfg)
 	return err

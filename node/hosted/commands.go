@@ -126,6 +126,15 @@ func (m *machine) appendBlock(ctx context.Context, b chain.Block) error {
 	if err != nil {
 		return err
 	}
+	return m.gap.Exclusive(ctx, func(ctx context.Context) error { return m.appendNext(ctx, b) })
+}
+
+// appendNext appends a block that leaves no gap. State sync may have taken the chain beyond it.
+func (m *machine) appendNext(ctx context.Context, b chain.Block) error {
+	tip, err := stm.Query(ctx, m.chain.Tip)
+	if err != nil {
+		return err
+	}
 	switch err := m.chain.Append(ctx, b); {
 	case err == nil:
 		return m.logClock.noteBlock(ctx, m.Genesis.SlotStart(b.Header.Slot()))

@@ -29,7 +29,7 @@ type machine struct {
 // completeLog completes the engine of a crash-tolerant log.
 func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	f := newFeed(a, e.Finality.Verifier)
-	e.Finality.Height, e.Finality.Proof = a.height, f.proof
+	e.Finality.Height, e.Finality.Proof, e.Suspend = a.height, f.proof, f.gap.Exclusive
 	e.Sessions = []node.Session{{Protocol: feedProtocol().Protocol(), Start: f.pull, Serve: f.serve, Since: node.VersionHost}}
 	if a.Key.IsZero() {
 		if a.Store == nil {

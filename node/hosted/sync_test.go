@@ -49,7 +49,7 @@ func TestStateSyncAndPruning(t *testing.T) {
 
 func TestNodeBehindPrunedPeersSaysSo(t *testing.T) {
 	simulate(t, sample("raft leaderschedule", every+more), func(c *cluster) {
-		c.Tune = retain
+		c.Tune = func(_ int, cfg *config, _ *hosted.Config) { cfg.Retain, cfg.CatchUp.Manual = 8, true }
 		c.Start(0, 1, 2, 3)
 		c.Reach(18, 0)
 		c.Start(4)

@@ -80,6 +80,9 @@ func New(c Config) (*node.Engine, error) {
 		CheckLink:   func(parent, h *chain.Header, stake ledger.Epoch) error { return e.rules.CheckLink(parent, h, stake) },
 		Compare:     func(a, b *chain.Header) int { return e.rules.Compare(a, b) },
 		Vouch:       func(h *chain.Header, after []*chain.Header) error { return e.rules.Vouch(h, after, e.cfg.JoinStake) },
+		VouchWith: func(h *chain.Header, after []*chain.Header, stake ledger.Epoch) error {
+			return e.rules.Vouch(h, after, stake)
+		},
 	}
 	return &node.Engine{
 		Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: e.forks, VerifyEvidence: e.forks.VerifyEvidence, Run: e.run,

@@ -59,7 +59,9 @@ type Links struct {
 	Dial    []string
 	Targets governor.Targets
 
-	JoinValidators chain.Hash // as in node.Config
+	// These are as in node.Config.
+	JoinValidators, JoinBlock chain.Hash
+	CatchUp                   node.CatchUpConfig
 }
 
 // Prepared is a node whose store, ledger and consensus engine are open.

@@ -22,6 +22,7 @@ type opened interface {
 	join(ctx context.Context, p *Prepared, l Links) (asked bool, err error)
 	start(ctx context.Context, p *Prepared, l Links) (*Node, error)
 	savesStates() bool
+	validatorsChange() bool
 }
 
 // states reads the ledger's state in a running node.
@@ -49,6 +50,8 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.Health, c.ValidatorName = cmp.Or(p.cfg.Health, c.Health), p.cfg.validatorName
 	c.Network, c.Peers, c.Dial, c.Targets = l.Network, l.Peers, l.Dial, l.Targets
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
+	l.CatchUp.TrustPeriod, l.CatchUp.Manual = cmp.Or(l.CatchUp.TrustPeriod, c.CatchUp.TrustPeriod), l.CatchUp.Manual || c.CatchUp.Manual
+	c.JoinBlock, c.CatchUp = cmp.Or(l.JoinBlock, c.JoinBlock), l.CatchUp
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)
 	c.Mempool.LocalQueueAgeMax = cmp.Or(c.Mempool.LocalQueueAgeMax, localQueueAge)
 	if limit := p.cfg.BodyBytes; limit > 0 {
@@ -68,7 +71,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 func (t typed[S, X]) join(ctx context.Context, p *Prepared, l Links) (asked bool, err error) {
 	c := t.config(p, l)
 	if c.Decode == nil {
-		if err = node.ErrNotJoined; c.JoinValidators != (chain.Hash{}) {
+		if err = node.ErrNotJoined; cmp.Or(c.JoinValidators, c.JoinBlock) != (chain.Hash{}) {
 			err = node.ErrPinnedJoin
 		}
 		return false, fmt.Errorf("%w: the ledger cannot decode a state", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -33,7 +34,9 @@ type Config struct {
 	Nearby    bool                  // find peers in the local network too, by multicast DNS; needs Targets
 	Join      bool                  // begin an empty store with the state that a peer gives out, if one does, and not with the genesis; with Nearby, of one in the local network if need be
 
-	JoinValidators chain.Hash // as in node.Config
+	// These are as in node.Config.
+	JoinValidators, JoinBlock chain.Hash
+	CatchUp                   node.CatchUpConfig
 
 	// GuardFile is a file outside Dir by which Listen notices that the store was emptied or replaced by
 	// an older copy (package node/recovery). Empty turns that off.

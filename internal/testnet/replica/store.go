@@ -10,7 +10,7 @@ import (
 
 // openGuard refuses a validator's store that has lost data.
 func (r *Replica) openGuard(ctx context.Context) (err error) {
-	if r.cfg.GuardFile == "" || r.cfg.Keys.Leader.IsZero() {
+	if r.cfg.GuardFile == "" || !r.prepared.CanVote() {
 		return nil
 	}
 	r.guard, err = recovery.OpenGuard(ctx, r.cfg.GuardFile, r.store, r.cfg.Keys.Leader.Public())

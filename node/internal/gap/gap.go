@@ -130,6 +130,11 @@ func (g *Gap) append(ctx context.Context, from chain.BlockNo, blocks [][]byte, a
 	return added, err
 }
 
+// Exclusive calls f while no session appends, and no other call of Exclusive runs.
+func (g *Gap) Exclusive(ctx context.Context, f func(context.Context) error) error {
+	return g.appending.With(ctx, 1, f)
+}
+
 // Fail records why no peer can fill the gap.
 func (g *Gap) Fail(ctx context.Context, cause error) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error { g.failed.Set(tx, cause); return nil })

@@ -18,10 +18,7 @@ import (
 
 const backupHelp = `Copy the genesis, configuration and KEYS of a network or of one node to a new directory, with a
 checkpoint of each store. Nodes may be running. A node in the copy refuses to start until
-"store restore" has given it a store, so that it cannot sign twice by accident.
-
-A validator of a DAG protocol (mysticeti, bullshark) cannot be restored from a checkpoint. Back up
-such a network by copying all its folders while ALL members are stopped.`
+"store restore" has given it a store, so that it cannot sign twice by accident.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.
 const checkpointFile = "checkpoint"

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -26,11 +28,13 @@ import (
 // nodeOptions is what the command line of node asks for.
 type nodeOptions struct {
 	up.Settings
-	home, data string
-	instead    home.NodeConfig // of what the folder's says
-	mdns       bool
-	join       bool
-	trusted    chain.Hash
+	home, data  string
+	instead     home.NodeConfig // of what the folder's says
+	mdns        bool
+	join        bool
+	trusted     chain.Hash
+	joinBlock   string
+	trustPeriod time.Duration
 
 	// For a parent process.
 	untilStdin bool
@@ -55,10 +59,12 @@ func (p *program) newNode() *cobra.Command {
 	f.StringVar(&o.instead.HTTP, "http", "", "host:port of the HTTP interface, instead of the one in config.json")
 	f.StringArrayVar(&o.instead.Peers, "peer", nil, "multiaddress of a peer, instead of those in config.json; may be repeated")
 	f.BoolVar(&o.mdns, "mdns", false, "find peers in the local network too, by multicast DNS; without any peer if need be")
-	f.BoolVar(&o.join, "join", true, "begin an empty store with the state of a peer, if one has a snapshot; else with the genesis")
-	f.Func("join-validators", "start an empty store only from a state under the validator set with this `hash`, as validators prints it", func(text string) error {
+	f.BoolVar(&o.join, "join", true, "take a peer's snapshot into an empty store, and when peers have pruned the blocks that the node needs")
+	f.Func("join-validators", "take a snapshot only if it is confirmed by the validator set with this `hash`, as validators prints it", func(text string) error {
 		return o.trusted.UnmarshalText([]byte(text))
 	})
+	f.StringVar(&o.joinBlock, "join-block", "", "take a snapshot only if it leads to the block with this `hash`, or to the tip of the node at this URL")
+	f.DurationVar(&o.trustPeriod, "trust-period", 0, "need --join-block for a snapshot once the last final block is older than this (default: no limit)")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
 	f.StringVar(&o.faults, "faults", "", "the first faults as JSON; standard input gives later ones, and only --peer is dialled")
 	f.BoolVar(&o.anyHTTP, "any-http", false, "take any HTTP port if the given one is in use")
@@ -70,12 +76,18 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	if !o.join && o.trusted != (chain.Hash{}) {
 		return errors.New("--join=false replays from the genesis, which --join-validators forbids")
 	}
+	if !o.join && o.joinBlock != "" {
+		return errors.New("--join=false replays from the genesis, which --join-block forbids")
+	}
+	if o.trustPeriod < 0 {
+		return fmt.Errorf("--trust-period %v: want 0 or more", o.trustPeriod)
+	}
 	where := folder.Place{Home: o.home, Data: o.data}
 	log, err := setupLogs(o.LogLevel)
 	if err != nil {
 		return err
 	}
-	n, err := p.loadNode(o)
+	n, err := p.loadNode(ctx, o)
 	if err != nil {
 		return folder.WithWayOut(err, p.app, where)
 	}
@@ -87,6 +99,10 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		App: p.app, Name: n.Config.Name, Genesis: n.Genesis, Keys: n.Keys, Tuning: n.Config.Tuning, Log: log, Join: o.join, Nearby: o.mdns,
 		Listen: n.Config.Listen, HTTP: n.Config.HTTP, AnyHTTP: o.anyHTTP, Transport: libp2p.Transport(n.Config.Transport), JoinValidators: o.trusted,
 	})
+	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join}
+	if cfg.JoinBlock, err = o.pinnedBlock(ctx); err != nil {
+		return err
+	}
 	if o.faults != "" {
 		var first fault.Set
 		if err := json.Unmarshal([]byte(o.faults), &first); err != nil {
@@ -110,16 +126,20 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	return folder.WithWayOut(err, p.app, where)
 }
 
-func (p *program) loadNode(o nodeOptions) (home.Node, error) {
+func (p *program) loadNode(ctx context.Context, o nodeOptions) (home.Node, error) {
 	if o.faults != "" && o.instead.Peers == nil {
 		o.instead.Peers = []string{}
 	}
 	o.instead.HTTP = strings.TrimPrefix(o.instead.HTTP, "http://")
 	n, err := folder.Load(p.app, o.home, o.data, o.instead)
-	if err != nil && (!errors.Is(err, home.ErrNoStore) || !n.Keys.Leader.IsZero()) {
+	if err != nil && !errors.Is(err, home.ErrNoStore) {
 		return n, err
 	}
-	if err := folder.CheckData(n, o.FirstStart); err != nil {
+	canVote := folder.CanVote(ctx, p.app, n)
+	if err != nil && canVote {
+		return n, err
+	}
+	if err := folder.CheckData(n, canVote, o.FirstStart); err != nil {
 		return n, err
 	}
 	if err := folder.CheckPlace(folder.Place{Home: o.home, Data: o.data}); err != nil { // only a full node gets here

@@ -24,7 +24,8 @@ import (
 	"github.com/synodkit/synod/store/pebble"
 )
 
-const restoreHelp = `Rebuild the empty db/ of a stopped node so that it cannot sign twice.
+const restoreHelp = `Rebuild the db/ of a stopped node so that it cannot sign twice. It works with every protocol.
+The db/ must be empty, unless --replace moves it aside.
 
 If the protocol forks, any checkpoint of the network will do. The others need the checkpoint
 of another member, with blocks decided after this node stopped. --node waits for such blocks. With
@@ -32,18 +33,17 @@ of another member, with blocks decided after this node stopped. --node waits for
 
 If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
 and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
-For zab and kraft this is the only way.
 
-A validator of a DAG protocol (mysticeti, bullshark) cannot be restored. Back up such a network by
-copying all its folders while ALL members are stopped.`
+A node that cannot vote needs no restore: start it with an empty db/.`
 
 // stoppedFile keeps, between attempts to restore, the time at which the node was found stopped.
 const stoppedFile = "restore.json"
 
 type restoreOptions struct {
 	storeOptions
-	skew, timeout time.Duration
-	unsafe        bool
+	skew, timeout   time.Duration
+	unsafe, replace bool
+	follower        bool // the node cannot vote
 }
 
 func (p *program) newRestore() *cobra.Command {
@@ -54,6 +54,7 @@ func (p *program) newRestore() *cobra.Command {
 	f.DurationVar(&o.skew, "clock-skew", 5*time.Second, "how far any member's clock may be ahead of this machine's")
 	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
+	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/")
 	o.command(cmd, "restored", o.restore, "node", "from")
 	_ = cmd.MarkFlagRequired("home")
 	return cmd
@@ -70,9 +71,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	if err != nil && !errors.Is(err, home.ErrNoStore) {
 		return sum, err
 	}
-	if n.Keys.Leader.IsZero() {
-		return sum, fmt.Errorf("%s has no validator key and needs no restore: start it with an empty %s", n.Config.Name, n.Store())
-	}
+	o.follower = !folder.CanVote(ctx, o.app, n)
 	if o.data == "" || folder.DataElsewhere(o.home) != "" { // a read-only folder may keep an old store for ever
 		if err := folder.CheckPlace(o.place()); err != nil {
 			return sum, err
@@ -89,6 +88,11 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		return sum, fmt.Errorf("stop the node first: %w", err)
 	}
 	defer unlock()
+	if o.replace {
+		if err := o.moveAside(n.Store()); err != nil {
+			return sum, err
+		}
+	}
 	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n)
@@ -96,7 +100,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	})
 	switch {
 	case errors.Is(err, store.ErrNotEmpty), errors.Is(err, pebble.ErrCorrupt), errors.Is(err, pebble.ErrForeign):
-		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first", err, n.Store())
+		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
 	case errors.Is(err, recovery.ErrTooOld):
 		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
 	case err != nil:
@@ -113,7 +117,7 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 	if cfg.Stopped, err = stoppedSince(o.dataDir(), env.Now(ctx)); err != nil {
 		return sum, err
 	}
-	if o.node != "" && !o.unsafe {
+	if o.node != "" && !o.unsafe && !o.follower {
 		if err := withNode(o.node, func(c *api.Client) error { return o.awaitNewBlocks(ctx, c, cfg) }); err != nil {
 			return sum, err
 		}
@@ -133,7 +137,28 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 	if err := home.RecordConsensus(o.dataDir(), protocol); err != nil {
 		return sum, err
 	}
+	if o.follower {
+		return sum, store.AcceptRestored(ctx, st)
+	}
 	return sum, recovery.Rejoin(ctx, st, cfg)
+}
+
+// moveAside renames a store, if there is one. The caller holds the folder's lock.
+func (o *restoreOptions) moveAside(dir string) error {
+	if entries, _ := os.ReadDir(dir); len(entries) == 0 { // opening it reports any error
+		return nil
+	}
+	for i := 1; ; i++ {
+		old := fmt.Sprint(dir, ".old-", i)
+		if _, err := os.Lstat(old); err == nil {
+			continue
+		}
+		if err := os.Rename(dir, old); err != nil {
+			return fmt.Errorf("--replace: %w", err)
+		}
+		o.warn("the old store is in %s: delete it once the node runs", old)
+		return nil
+	}
 }
 
 // stoppedSince returns the time of the first attempt to restore since the node last ran. The caller

@@ -41,6 +41,9 @@ func (o *restoreOptions) restorable(protocol string, n home.Node) (entry catalog
 	if entry, err = o.app.Protocol(protocol, len(n.Genesis.Keys)); err != nil {
 		return entry, fmt.Errorf("the checkpoint's consensus %w", err)
 	}
+	if o.follower {
+		return entry, nil
+	}
 	return entry, folder.CheckRestorable(entry.Name, entry.Traits, o.unsafe || outsideGenesis(n))
 }
 

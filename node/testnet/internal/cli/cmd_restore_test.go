@@ -16,8 +16,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-func TestRestoreRefusesAProtocolBeforeItWrites(t *testing.T) {
-	for protocol, remedy := range map[string]string{"zab": "--unsafe-allow-old for each", "mysticeti": "a copy of all their folders"} {
+func TestBackupOfALogOrADAGRestores(t *testing.T) {
+	for _, protocol := range []string{"zab", "mysticeti"} {
 		_, folders := initFolders(t, 1) // its config.json names no protocol, and so only the checkpoint does
 		nodeDir, saved := folders[0], filepath.Join(t.TempDir(), "saved")
 		g, err := home.ReadGenesis(nodeDir)
@@ -28,17 +28,15 @@ func TestRestoreRefusesAProtocolBeforeItWrites(t *testing.T) {
 		require.NoError(t, home.RecordConsensus(nodeDir, protocol))
 		status, _, stderr := command(t.Context(), "backup", "--home", nodeDir, "--out", saved)
 		require.Zero(t, status, stderr)
-		restore := []string{"store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile)}
-		if protocol == "mysticeti" {
-			require.Contains(t, stderr, "cannot be restored")
-			restore = append(restore, "--unsafe-allow-old")
-		}
-		failsEarly(t, remedy, restore...)
-		require.NoDirExists(t, folder.StoreDir(saved))
-		if protocol == "zab" {
-			status, _, stderr = command(t.Context(), append(restore, "--unsafe-allow-old")...)
-			require.Zero(t, status, stderr)
-		}
+		require.Empty(t, stderr)
+		restore := []string{"store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old"}
+		status, _, stderr = command(t.Context(), restore...)
+		require.Zero(t, status, stderr)
+
+		failsEarly(t, "add --replace", restore...)
+		status, _, stderr = command(t.Context(), append(restore, "--replace")...)
+		require.Zero(t, status, stderr)
+		require.DirExists(t, folder.StoreDir(saved)+".old-1")
 	}
 }
 
@@ -47,11 +45,7 @@ func TestAdviceFitsEachProtocol(t *testing.T) {
 	require.NoError(t, os.Remove(folder.StoreDir(folders[0])))
 	for _, e := range cointest.App().Protocols {
 		require.NoError(t, home.RecordConsensus(folders[0], e.Name))
-		want := "--node <URL of a running member>"
-		if err := folder.CheckRestorable(e.Name, e.Traits, false); err != nil {
-			want = err.Error()
-		}
-		failsEarly(t, want, "node", "--home", folders[0])
+		failsEarly(t, "--node <URL of a running member>", "node", "--home", folders[0])
 	}
 }
 
@@ -59,6 +53,7 @@ func TestAdviceFitsTheLedgersOwnProtocols(t *testing.T) {
 	_, folders := initFolders(t, 1)
 	a := cointest.App()
 	for _, e := range a.Protocols {
+		e.Traits.Recovers = false
 		want := folder.CheckRestorable("own", e.Traits, false)
 		if want == nil {
 			continue

@@ -31,7 +31,7 @@ func ListenNode(ctx context.Context, s *registry.Scope, n home.Node, cfg replica
 	if err := lockIn(s, n.Dir); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
-	r, err := Listen(ctx, s, n.Data, cfg, stderr)
+	r, err := Listen(ctx, s, n.Data, withRemedies(cfg, Place{Home: n.Dir, Data: n.Data}), stderr)
 	if err != nil {
 		return nil, err
 	}

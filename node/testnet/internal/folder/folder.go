@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,7 +53,9 @@ func Listen(ctx context.Context, s *registry.Scope, dir string, cfg replica.Conf
 	if dir == "" {
 		return replica.Listen(ctx, s, cfg)
 	}
-	cfg.Dir = StoreDir(dir)
+	if cfg.Dir = StoreDir(dir); cfg.CatchUp.PinRemedy == "" {
+		cfg = withRemedies(cfg, Place{Home: dir})
+	}
 	if err := lockIn(s, dir); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", cfg.Dir, err)
 	}
@@ -134,10 +137,10 @@ func Load(a *app.App, dir, data string, instead home.NodeConfig) (home.Node, err
 	return n, err
 }
 
-// CheckData is CheckNotEmptied for a node that may have a separate data directory. A node without a
-// validator key has signed nothing, so it may start afresh.
-func CheckData(n home.Node, firstStart bool) error {
-	if n.Keys.Leader.IsZero() {
+// CheckData is CheckNotEmptied for a node that may have a separate data directory. A node that cannot
+// vote has signed nothing, so it may start afresh.
+func CheckData(n home.Node, canVote, firstStart bool) error {
+	if !canVote {
 		_, err := pebble.Exists(n.Store())
 		return err
 	}
@@ -151,4 +154,10 @@ func CheckData(n home.Node, firstStart bool) error {
 		return fmt.Errorf("%w: %s is empty, but the node has run before", recovery.ErrStale, n.Store())
 	}
 	return CheckNotEmptied(n.Data, firstStart)
+}
+
+// CanVote is app.App.CanVote for the node of a folder.
+func CanVote(ctx context.Context, a *app.App, n home.Node) bool {
+	recorded, _ := home.ReadConsensus(n.Data) // without a protocol the answer is yes
+	return a.CanVote(ctx, n.Genesis, cmp.Or(n.Config.Consensus, recorded), n.Keys.Leader)
 }

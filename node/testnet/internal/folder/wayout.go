@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/store"
@@ -63,6 +64,16 @@ func wayBack(a *app.App, at Place) string {
 	}
 	restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
 	return ", or move db/ aside and run: " + restore + " --node <URL of a running member>"
+}
+
+// withRemedies names the commands that repair a node which cannot catch up by itself.
+func withRemedies(cfg replica.Config, at Place) replica.Config {
+	command := func(words ...string) string {
+		return "stop the node and run: " + ShellLine(slices.Concat([]string{cfg.App.Name}, words, at.flags())...)
+	}
+	cfg.CatchUp.PinRemedy = command("node") + " --join-block <URL of a node that you trust>"
+	cfg.CatchUp.RestoreRemedy = command("store", "restore") + " --replace --node <URL of a member that you trust>"
+	return cfg
 }
 
 // ShellLine returns a line that a POSIX shell splits into these words.

@@ -114,7 +114,8 @@ func checkFolders(ctx context.Context, a *app.App, o Options, h home.Home) (stri
 	var places []folder.Place
 	for i := 0; h.Dir != "" && i < len(h.Nodes); i++ {
 		at := folder.Place{Home: h.NodeDir(i)}
-		if err := folder.CheckNotEmptied(at.Home, o.FirstStart); err != nil {
+		recorded, _ := home.ReadConsensus(at.Home) // ChooseConsensus reports the error
+		if err := folder.CheckNotEmptied(at.Home, o.FirstStart); err != nil && a.CanVote(ctx, h.Genesis, recorded, h.Nodes[i].Leader) {
 			return "", folder.WithWayOut(err, a, at)
 		}
 		places = append(places, at)

@@ -1,0 +1,254 @@
+package node
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/internal/staging"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/statesync"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// CatchUpConfig controls how a running node returns once its peers have pruned the blocks that it
+// needs. It then replaces its chain and state by a peer's snapshot, and keeps all that it has signed.
+// Where that is unsafe, it makes no blocks and reports health.Pruned. The zero value is ready to use.
+type CatchUpConfig struct {
+	// TrustPeriod is how old the node's last final block may be for its validators to vouch for a
+	// snapshot, also in [Join]. Beyond it, the node needs Config.JoinBlock or Config.JoinValidators.
+	// Set it below the ledger's unbonding period. The default is no limit, under which validators
+	// that have withdrawn their stake can lead the node onto another history at no cost.
+	TrustPeriod time.Duration
+
+	// Manual makes the node take a snapshot only with a pin. So does a Config.Retain of 0 once the
+	// node has blocks to lose.
+	Manual bool
+
+	// PinRemedy and RestoreRemedy replace the remedies of health.Pruned, so that a program can name
+	// its own commands: the first sets Config.JoinBlock, and the second runs package recovery.
+	PinRemedy, RestoreRemedy string
+}
+
+const (
+	// stallAfter is how long the chain must stand still before a snapshot replaces it.
+	stallAfter = 2 * time.Second
+
+	// voteMargin covers clock skew and blocks that are accepted early, as in package recovery.
+	voteMargin = 10 * time.Second
+)
+
+// catchUp is the task that brings a running node past its peers' pruning.
+type catchUp struct {
+	cfg       *settings
+	alerts    *alerts
+	view      *chainView
+	pruning   *pruning
+	installer installer
+	newSync   func() *stateSync
+
+	started time.Time
+}
+
+func (c *catchUp) run(ctx context.Context) error {
+	c.started = env.Now(ctx)
+	for {
+		at, err := c.awaitStall(ctx)
+		if err == nil {
+			err = c.repair(ctx, at)
+		}
+		if err != nil {
+			return cmp.Or(ctx.Err(), err)
+		}
+	}
+}
+
+// awaitStall returns the final block once it stands still below a peer's oldest. Meanwhile it deletes
+// a staged snapshot that the chain has overtaken.
+func (c *catchUp) awaitStall(ctx context.Context) (chain.Tip, error) {
+	left, err := c.installer.area.Target()
+	overtaken := func(final chain.Tip) bool { return left != nil && final.BlockNo >= left.Block.Header.BlockNo() }
+	for err == nil {
+		var at chain.Tip
+		at, err = stm.Query(ctx, func(tx *stm.Tx) chain.Tip {
+			tx.Check(len(c.pruning.ahead(tx)) > 0 || left != nil && overtaken(c.view.Finalized(tx)))
+			return c.view.Finalized(tx)
+		})
+		if overtaken(at) {
+			left, err = nil, c.installer.area.Clear(ctx)
+		} else if err = cmp.Or(err, env.Sleep(ctx, stallAfter)); len(c.sources(ctx, at)) > 0 {
+			return at, err
+		}
+	}
+	return chain.Tip{}, err
+}
+
+// sources returns the peers that have pruned what follows a block, or none if the chain has moved on.
+func (c *catchUp) sources(ctx context.Context, at chain.Tip) []p2p.PeerID {
+	peers, _ := stm.Query(ctx, func(tx *stm.Tx) []p2p.PeerID { // fails only when the node ends
+		if c.view.Finalized(tx) != at {
+			return nil
+		}
+		return c.pruning.ahead(tx)
+	})
+	return peers
+}
+
+// repair tries the peers in turn for as long as the chain stays at a block.
+func (c *catchUp) repair(ctx context.Context, at chain.Tip) error {
+	defer c.cfg.Health.Resolve(ctx, health.Pruned)
+	s, err := c.prepare(ctx, at)
+	for turn, pause := 0, (pauses{min: c.cfg.RetryMin, max: c.cfg.RetryMax}); err == nil; turn++ {
+		peers := c.sources(ctx, at)
+		if len(peers) == 0 {
+			return nil
+		}
+		peer, obstacle := peers[turn%len(peers)], c.choosePin(ctx, s.trust)
+		if obstacle == nil && s.current == nil {
+			obstacle = s.load()
+		}
+		if obstacle == nil {
+			_, obstacle = s.from(ctx, peer, c.pruning.ahead)
+			c.cfg.Health.Resolve(ctx, health.Syncing)
+		}
+		if obstacle == nil || isFatal(ctx, obstacle) {
+			return obstacle
+		}
+		c.report(ctx, at, peer, obstacle)
+		err = env.Sleep(ctx, pause.next(ctx))
+	}
+	return err
+}
+
+// prepare returns a state sync that trusts the validators after the node's final block.
+func (c *catchUp) prepare(ctx context.Context, at chain.Tip) (s *stateSync, err error) {
+	s = c.newSync()
+	s.install = func(ctx context.Context, t *staging.Target) error { return c.install(ctx, at, t) }
+	if s.trust.from, err = c.installer.certificates.TrustAfter(c.cfg.Genesis, at); err != nil {
+		return nil, err
+	}
+	if at.BlockNo == 0 {
+		s.trust.mayVoteAfter = c.checkFresh
+	}
+	return s, stm.Do(ctx, func(tx *stm.Tx) error {
+		if s.trust.above = at.BlockNo; !c.cfg.votesFinalize() {
+			s.trust.above = c.view.Tip(tx).BlockNo
+		}
+		if at.BlockNo > 0 {
+			s.trust.stake = c.view.Epoch(tx)
+		}
+		return nil
+	})
+}
+
+// checkFresh is for a validator without blocks, which may have lost a store. A snapshot skips the
+// certificates that would reveal that, so it must be of a height that began after this start.
+func (c *catchUp) checkFresh(_ chain.BlockNo, h *chain.Header) error {
+	if safe := c.cfg.Genesis.SlotAt(c.started.Add(voteMargin)) + leaderschedule.AheadMax; h.Slot() <= safe {
+		return transient{fmt.Errorf("node: a validator with an empty store waits for a snapshot after slot %d, the peer's is of slot %d", safe, h.Slot())}
+	}
+	return nil
+}
+
+// choosePin decides whether the configured pins apply, and returns why no snapshot can be taken. A
+// pin binds until a state sync has satisfied it. Later it serves only where the node needs one.
+func (c *catchUp) choosePin(ctx context.Context, v *syncTrust) error {
+	switch {
+	case c.cfg.Decode == nil || c.cfg.extensions.Rooted == nil:
+		return errors.New("node: the ledger has no Decode or no state roots, so a snapshot cannot be verified")
+	case c.cfg.votesFinalize() && c.cfg.Engine.Suspend == nil:
+		return fmt.Errorf("node: engine %q has no Suspend, so it cannot continue from a snapshot", c.cfg.Engine.Name)
+	}
+	used, err := c.cfg.Store.Get([]byte(usedPinKey))
+	if err != nil && !errors.Is(err, store.ErrNotFound) {
+		return ownFailure(err)
+	}
+	v.pin = chain.Hash{}
+	unsafe := cmp.Or(v.checkPeriod(env.Now(ctx)), stm.Do(ctx, c.checkAutomatic))
+	if pin := c.cfg.pin(); pin != v.pin && (unsafe != nil || !bytes.Equal(used, pin[:])) {
+		v.pin, unsafe = pin, nil
+	}
+	return cmp.Or(unsafe, v.checkEngine())
+}
+
+// checkAutomatic returns an error if only the operator may give up the node's chain.
+func (c *catchUp) checkAutomatic(tx *stm.Tx) error {
+	final := c.view.Finalized(tx)
+	switch {
+	case c.cfg.CatchUp.Manual:
+		return fmt.Errorf("%w: automatic state sync is off", errNeedsPin)
+	case final == c.view.chain.Base(tx): // the genesis, or a verified snapshot
+		return nil
+	case c.cfg.Retain == 0:
+		return fmt.Errorf("%w: this node keeps all blocks, and a snapshot would delete them; an archive needs a peer that keeps all too", errNeedsPin)
+	case c.cfg.votesFinalize():
+		return nil
+	}
+	// The link to the snapshot is pruned. Blocks by half of the weight show instead that the final
+	// block was not on a minority's fork.
+	epoch, authors, weight := c.view.Epoch(tx), map[sign.PublicKey]bool{}, uint64(0)
+	for h := range c.view.fragment(tx).From(final.Point) {
+		if author := c.cfg.Engine.Forks.Author(h); !authors[author] {
+			authors[author], weight = true, weight+epoch.WeightOf(author)
+		}
+	}
+	if 2*weight < epoch.Total() {
+		return fmt.Errorf("%w: the final block %d may be on a private fork: validators of weight %d of %d have built on it, want half",
+			errNeedsPin, final.BlockNo, weight, epoch.Total())
+	}
+	return nil
+}
+
+// install replaces the chain, unless it has moved on from a block, while nothing builds on its states.
+func (c *catchUp) install(ctx context.Context, at chain.Tip, t *staging.Target) error {
+	replace := func(ctx context.Context) error {
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			if final := c.view.Finalized(tx); final != at {
+				return fmt.Errorf("%w: the chain has gone on to block %d by itself", chainsel.ErrConflict, final.BlockNo)
+			}
+			c.cfg.replacing.Set(tx, true)
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		if err = c.installer.install(ctx, t); isFatal(ctx, err) {
+			return err
+		} else if err == nil {
+			c.view.exec.Pending.Decided(t.Block.Header.Tip())
+			err = setVar(ctx, c.pruning.jumpedTo, t.Block.Header.BlockNo())
+		}
+		return cmp.Or(setVar(ctx, c.cfg.replacing, false), err)
+	}
+	if suspend := c.cfg.Engine.Suspend; suspend != nil {
+		return suspend(ctx, replace)
+	}
+	return replace(ctx)
+}
+
+// report tells the operator why the node is still behind. A minority's word does not fail readiness.
+func (c *catchUp) report(ctx context.Context, at chain.Tip, peer p2p.PeerID, obstacle error) {
+	remedy := cmp.Or(c.cfg.CatchUp.RestoreRemedy, "stop the node and restore it from a trusted node's checkpoint (package node/recovery)")
+	switch {
+	case errors.Is(obstacle, errNeedsPin), errors.Is(obstacle, errPinUnmet):
+		remedy = cmp.Or(c.cfg.CatchUp.PinRemedy, "restart the node with the hash of a trusted node's newest block as Config.JoinBlock")
+	case errors.As(obstacle, new(transient)), errors.Is(obstacle, statesync.ErrNone):
+		remedy = "the node keeps trying; if this lasts, " + remedy
+	}
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
+		cause := fmt.Sprintf("peers no longer store the blocks after %d: %v", at.BlockNo, obstacle)
+		c.cfg.Health.Set(tx, health.Condition{Kind: health.Pruned, Cause: cause, Remedy: remedy, Warning: !c.pruning.stranded(tx)})
+		return nil
+	})
+	c.alerts.warn(ctx, "pruned", PeerEvent{Kind: Pruned, Peer: peer, Err: fmt.Errorf("%w: %w; %s", ErrPruned, obstacle, remedy)})
+}

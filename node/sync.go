@@ -1,0 +1,160 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/node/internal/staging"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/statesync"
+	"github.com/synodkit/synod/stm"
+)
+
+// transient marks a failure after which the same peer is worth asking again.
+type transient struct{ error }
+
+func (e transient) Unwrap() error { return e.error }
+
+// isFatal reports whether an error of state sync is this node's own, so that no other peer can help.
+func isFatal(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, ledger.ErrLocal) || errors.Is(err, errStore) || contained(err) != nil
+}
+
+// stateSync brings a store to a peer's snapshot, for Join and for a running node. It verifies the
+// snapshot's block, stages the state, and only then installs it. It belongs to one task.
+type stateSync struct {
+	cfg     *settings
+	links   *links
+	area    staging.Area
+	trust   *syncTrust
+	install func(context.Context, *staging.Target) error
+
+	current *download // nil if nothing is staged
+	// single is set once parts from several peers have made an invalid state. One of them lies, or
+	// the ledger's encoding differs among nodes.
+	single bool
+}
+
+// load takes up the download that an earlier run has left, if the node would still accept its block.
+func (s *stateSync) load() error {
+	t, err := s.area.Target()
+	if t != nil && t.Pin == s.trust.pin && t.Block.Header.BlockNo() > s.trust.above {
+		s.current, err = newDownload(s.links, s.area, t)
+	}
+	return err
+}
+
+// from makes one attempt with a peer. Helpers are asked for parts too, and may include the peer.
+func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, helpers func(*stm.Tx) []p2p.PeerID) (chain.Tip, error) {
+	sources := func() []p2p.PeerID {
+		others, _ := stm.Query(ctx, helpers) // fails only when the node ends
+		return append([]p2p.PeerID{peer}, slices.DeleteFunc(others, func(p p2p.PeerID) bool { return p == peer || s.single })...)
+	}
+	if err := s.fetch(ctx, peer, sources); err != nil {
+		if errors.Is(err, p2p.ErrGone) {
+			err = transient{err}
+		}
+		return chain.Tip{}, err
+	}
+	d := s.current
+	s.current = nil
+	s.cfg.Health.Report(ctx, syncing("installing the state after block %d", d.target.Block.Header.BlockNo()))
+	switch err, source := s.install(ctx, d.target), d.onlySource(ctx); {
+	case err == nil:
+		return d.target.Block.Header.Tip(), nil
+	case !errors.Is(err, chainsel.ErrInvalid):
+		return chain.Tip{}, err
+	case source == "" && d.target.Bytes > 0:
+		s.single = true
+		return chain.Tip{}, transient{err}
+	default: // unproven, because its version may encode states differently
+		v := &p2p.Violation{Peer: cmp.Or(source, peer), Protocol: statesync.Protocol().Name, State: statesync.StateState, Kind: p2p.Invalid, Err: p2p.Unproven(err)}
+		s.links.conduct.report(ctx, v)
+		return chain.Tip{}, v
+	}
+}
+
+// fetch completes the staged snapshot. If the sources cannot add to it, it takes the peer's offer.
+func (s *stateSync) fetch(ctx context.Context, peer p2p.PeerID, sources func() []p2p.PeerID) error {
+	if d := s.current; d != nil && (!s.single || d.onlySource(ctx) == peer) {
+		before := d.staged.Load(ctx)
+		if err := d.fromPeers(ctx, sources()); err == nil || isFatal(ctx, err) {
+			return err
+		} else if d.staged.Load(ctx) > before && !errors.Is(err, statesync.ErrSlow) {
+			return transient{err}
+		}
+	}
+	before := s.current
+	err := s.trust.withPeer(ctx, peer, func(verify verifyOffer) error { return s.takeOffer(ctx, peer, verify) })
+	if errors.Is(err, light.ErrForged) || errors.Is(err, errPinUnmet) { // the staged transitions may be the false ones
+		if s.current = nil; s.trust.reused {
+			err = transient{err}
+		}
+		return errors.Join(err, s.area.Clear(ctx))
+	}
+	if s.current == before || isFatal(ctx, err) {
+		return err
+	}
+	if errors.Is(err, errInParts) {
+		err = s.current.fromPeers(ctx, sources())
+	}
+	if s.current.complete(ctx) { // however the session has ended
+		return nil
+	}
+	return transient{err}
+}
+
+// errInParts ends a statesync session whose state is to be fetched by the snapshot protocol.
+var errInParts = errors.New("node: the state is fetched in parts")
+
+// takeOffer makes a peer's snapshot the current download. It also stages the state if that is one
+// part, or if the peer cannot send parts.
+func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verifyOffer) error {
+	cfg := s.trust.offerConfig(peer)
+	cfg.Use = func(ctx context.Context, offer chain.Snapshot) error {
+		t, err := verify(ctx, offer)
+		if err == nil {
+			err = s.begin(ctx, t)
+		}
+		if err != nil {
+			return err
+		}
+		if t.Parts() > 1 {
+			if _, err := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders}); err == nil {
+				return errInParts
+			}
+		}
+		return s.current.fromStream(ctx, peer, offer.State)
+	}
+	err := s.links.initiate(ctx, peer, statesync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return statesync.Fetch(ctx, c, cfg) })
+	if errors.Is(err, statesync.ErrNone) { // which a busy peer answers too
+		if a, _ := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askOffer, Number: uint64(cfg.Depth)}); a.Busy || a.Found {
+			return transient{errBusy}
+		}
+	}
+	return err
+}
+
+func (s *stateSync) begin(ctx context.Context, t *staging.Target) (err error) {
+	if err := s.area.Begin(ctx, t); err != nil {
+		return err
+	}
+	if s.current, err = newDownload(s.links, s.area, t); err != nil {
+		return err
+	}
+	return stm.Do(ctx, s.current.showProgress)
+}
+
+// staged returns the number of parts of the current download that have arrived.
+func (s *stateSync) staged(ctx context.Context) uint64 {
+	if s.current == nil {
+		return 0
+	}
+	return s.current.staged.Load(ctx)
+}

@@ -1,0 +1,164 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/internal/staging"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/statesync"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// sourcesMax is the number of peers that a state is fetched from at one time.
+const sourcesMax = 4
+
+var errBusy = errors.New("node: the peer serves its state to too many others")
+
+// download fetches the missing parts of one snapshot into the staging area.
+type download struct {
+	links  *links
+	area   staging.Area
+	health *health.Monitor
+	target *staging.Target
+
+	missing *stm.Var[[]uint64]     // the parts that no peer is being asked for, ascending
+	staged  *stm.Var[uint64]       // the number of parts in the area
+	sources *stm.Var[[]p2p.PeerID] // that have sent parts
+	resumed bool                   // some parts are from before the start
+}
+
+func newDownload(l *links, area staging.Area, t *staging.Target) (*download, error) {
+	missing, err := area.Missing(t)
+	staged := t.Parts() - uint64(len(missing))
+	return &download{
+		links: l, area: area, health: l.cfg.Health, target: t, resumed: staged > 0,
+		missing: stm.NewVar(missing), staged: stm.NewVar(staged), sources: stm.NewVar[[]p2p.PeerID](nil),
+	}, err
+}
+
+func (d *download) complete(ctx context.Context) bool { return d.staged.Load(ctx) == d.target.Parts() }
+
+// onlySource returns the peer that has sent all parts, or "".
+func (d *download) onlySource(ctx context.Context) p2p.PeerID {
+	if sources := d.sources.Load(ctx); len(sources) == 1 && !d.resumed {
+		return sources[0]
+	}
+	return ""
+}
+
+func (d *download) showProgress(tx *stm.Tx) error {
+	t := d.target
+	d.health.Set(tx, syncing("fetching the state after block %d: %d of %d bytes, from %d peers",
+		t.Block.Header.BlockNo(), min(d.staged.Get(tx)*staging.PartBytes, t.Bytes), t.Bytes, len(d.sources.Get(tx))))
+	return nil
+}
+
+func syncing(format string, args ...any) health.Condition {
+	return health.Condition{Kind: health.Syncing, Cause: "state sync is " + fmt.Sprintf(format, args...), Remedy: "wait"}
+}
+
+// take removes the first missing part from an index on, and returns false if there is none.
+func (d *download) take(ctx context.Context, from uint64) (index uint64, ok bool) {
+	err := stm.Do(ctx, func(tx *stm.Tx) error {
+		missing := d.missing.Get(tx)
+		i, _ := slices.BinarySearch(missing, from)
+		if ok = i < len(missing); ok {
+			index = missing[i]
+			d.missing.Set(tx, slices.Concat(missing[:i], missing[i+1:]))
+		}
+		return nil
+	})
+	return index, ok && err == nil
+}
+
+// fill stages missing parts in ascending order, as get returns them from a peer.
+func (d *download) fill(ctx context.Context, peer p2p.PeerID, get func(index uint64) ([]byte, error)) error {
+	for index, ok := d.take(ctx, 0); ok; index, ok = d.take(ctx, index) {
+		part, err := get(index)
+		if err == nil {
+			err = d.area.PutPart(ctx, index, part)
+		}
+		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // never waits
+			if missing := d.missing.Get(tx); err != nil {
+				i, _ := slices.BinarySearch(missing, index)
+				d.missing.Set(tx, slices.Concat(missing[:i], []uint64{index}, missing[i:]))
+				return nil
+			}
+			if sources := d.sources.Get(tx); !slices.Contains(sources, peer) {
+				d.sources.Set(tx, append(slices.Clone(sources), peer))
+			}
+			d.staged.Set(tx, d.staged.Get(tx)+1)
+			return d.showProgress(tx)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+// fromStream stages a whole state. No part of it may be staged yet.
+func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Reader) error {
+	return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
+		part := make([]byte, d.target.PartLen(index))
+		_, err := io.ReadFull(state, part)
+		return part, err
+	})
+}
+
+func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) error {
+	return d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
+		asker, t, began, received := snapshotProtocol().Start(ctx, c), d.target, env.Now(ctx), uint64(0)
+		defer func() { _ = asker.Close() }() // its error has been returned
+		return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
+			if env.Now(ctx).Sub(began) > transferLimit(received) {
+				return nil, statesync.ErrSlow
+			}
+			a, err := asker.Ask(snapshotQuestion{Kind: askPart, Height: uint64(t.Block.Header.BlockNo()), Number: index})
+			switch {
+			case err != nil:
+				return nil, err
+			case a.Busy:
+				return nil, errBusy
+			case a.Block != t.Block.Header.Hash() || a.Bytes != t.Bytes || len(a.Items) != 1 || uint64(len(a.Items[0])) != t.PartLen(index):
+				return nil, statesync.ErrNone
+			}
+			received += t.PartLen(index)
+			return a.Items[0], nil
+		})
+	})
+}
+
+// fromPeers asks several peers at a time, until the state is complete or each of them has failed.
+func (d *download) fromPeers(ctx context.Context, peers []p2p.PeerID) (failed error) {
+	for peers = slices.Clone(peers); len(peers) > 0 && !d.complete(ctx); {
+		asked := peers[:min(len(peers), sourcesMax)]
+		errs := make([]error, len(asked))
+		err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			for i, peer := range asked {
+				s.Go("parts", func(ctx context.Context) error { errs[i] = d.fromPeer(ctx, peer); return nil })
+			}
+			return nil
+		})
+		if failed = errors.Join(failed, errors.Join(errs...)); err != nil || isFatal(ctx, failed) {
+			return cmp.Or(err, ctx.Err(), failed)
+		}
+		for i, err := range slices.Backward(errs) {
+			if err != nil {
+				peers = slices.Delete(peers, i, i+1)
+			}
+		}
+	}
+	if d.complete(ctx) {
+		return nil
+	}
+	return cmp.Or(failed, statesync.ErrNone)
+}

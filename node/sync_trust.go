@@ -1,0 +1,172 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/internal/staging"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/statesync"
+)
+
+var (
+	// errNeedsPin says that a snapshot could be verified if the operator named a block to trust.
+	errNeedsPin = errors.New("node: no snapshot can be trusted automatically")
+	errPinUnmet = errors.New("node: the snapshot does not lead to the pin")
+)
+
+// linkMax bounds the headers between a snapshot and a pinned block.
+const linkMax = 1 << 21
+
+// syncTrust decides whether the block of a peer's snapshot is final on the right chain.
+type syncTrust struct {
+	cfg   *settings
+	view  *chainView
+	links *links
+	area  staging.Area
+
+	from  light.Trust   // the node's own last validators
+	stake ledger.Epoch  // the same, for Forks.VouchWith; zero on a node without blocks
+	above chain.BlockNo // a snapshot must be newer
+	pin   chain.Hash    // settings.pin, or zero if the pins do not apply
+
+	// mayVoteAfter is set if the store may lack votes of the node's key. It judges the snapshot of a
+	// chain on which that key has been a validator since a block.
+	mayVoteAfter func(since chain.BlockNo, h *chain.Header) error
+	reused       bool // the last attempt relied on transitions of an earlier one
+}
+
+// verifyOffer returns the target for a snapshot that can be trusted.
+type verifyOffer func(context.Context, chain.Snapshot) (*staging.Target, error)
+
+// pin identifies the configured pins. It is zero if there are none.
+func (c *settings) pin() (id chain.Hash) {
+	if c.JoinValidators != id || c.JoinBlock != id {
+		id = chain.HashOf(slices.Concat(c.JoinValidators[:], c.JoinBlock[:]))
+	}
+	return id
+}
+
+// joinDepth is how many headers must stand on the block of a state.
+func (c *settings) joinDepth() int { return max(c.K, len(c.Genesis.Keys)) }
+
+func (v *syncTrust) pinned() bool { return v.pin != chain.Hash{} }
+
+// checkEngine returns an error if the engine cannot verify any snapshot.
+func (v *syncTrust) checkEngine() error {
+	switch c := v.cfg; {
+	case c.Decode == nil:
+		return errors.New("the ledger has no Config.Decode")
+	case !c.votesFinalize() && v.pinned() && c.JoinValidators != (chain.Hash{}):
+		return fmt.Errorf("engine %q has no certificates, so it cannot check Config.JoinValidators", c.Engine.Name)
+	case c.votesFinalize() && c.Engine.Finality == nil, !c.votesFinalize() && c.Engine.Forks.Vouch == nil && !v.pinned():
+		return fmt.Errorf("engine %q cannot prove a block final", c.Engine.Name)
+	}
+	return nil
+}
+
+// checkPeriod returns an error if the node's validators are too old to be trusted without a pin.
+func (v *syncTrust) checkPeriod(now time.Time) error {
+	age, limit := now.Sub(v.cfg.Genesis.SlotStart(v.from.Slot)), v.cfg.CatchUp.TrustPeriod
+	if limit == 0 || age <= limit || v.pinned() {
+		return nil
+	}
+	return fmt.Errorf("%w: %w: this node's validators were last seen %v ago, the trust period is %v", errNeedsPin, light.ErrExpired, age.Round(time.Second), limit)
+}
+
+func (v *syncTrust) offerConfig(peer p2p.PeerID) statesync.Config {
+	cfg := statesync.Config{
+		BytesMax: v.cfg.JoinBytesMax,
+		Blame:    func(err error) bool { return errors.Is(err, light.ErrForged) && !v.reused },
+		Check: func(_ context.Context, h *chain.Header) error {
+			return p2p.Unproven(v.view.chainConfig().CheckHeader(h))
+		},
+	}
+	if !v.cfg.votesFinalize() {
+		cfg.Depth = v.cfg.joinDepth()
+		cfg.Check = func(ctx context.Context, h *chain.Header) error {
+			err := v.links.conduct.checkSigned(ctx, peer, h)
+			if later, ok := errors.AsType[*chainsync.Later](err); ok {
+				return env.Sleep(ctx, later.At.Sub(env.Now(ctx)))
+			}
+			return err
+		}
+	}
+	return cfg
+}
+
+// withPeer calls fetch with the function that verifies a peer's offer.
+func (v *syncTrust) withPeer(ctx context.Context, peer p2p.PeerID, fetch func(verifyOffer) error) error {
+	if v.reused = false; v.cfg.votesFinalize() {
+		return v.withCertificates(ctx, peer, fetch)
+	}
+	return fetch(func(ctx context.Context, s chain.Snapshot) (*staging.Target, error) {
+		if err := v.vouch(s); err != nil {
+			return nil, fmt.Errorf("%w: %w", errNeedsPin, err)
+		}
+		return v.target(ctx, peer, s)
+	})
+}
+
+func (v *syncTrust) vouch(s chain.Snapshot) error {
+	switch forks := v.cfg.Engine.Forks; {
+	case v.pinned():
+		return nil
+	case forks.VouchWith != nil && len(v.stake.Validators) > 0:
+		return forks.VouchWith(s.After.Header, s.Headers, v.stake)
+	default:
+		return forks.Vouch(s.After.Header, s.Headers)
+	}
+}
+
+// target makes the checks that all engines share.
+func (v *syncTrust) target(ctx context.Context, peer p2p.PeerID, s chain.Snapshot) (*staging.Target, error) {
+	h := s.After.Header
+	if h.BlockNo() <= v.above {
+		return nil, fmt.Errorf("node: the peer's snapshot is of block %d, want one above %d", h.BlockNo(), v.above)
+	}
+	if rooted := v.cfg.extensions.Rooted; rooted != nil {
+		if _, ok := rooted.BlockRoot(s.After); !ok {
+			return nil, fmt.Errorf("node: block %v has no state root, so its snapshot cannot be verified", h.Tip())
+		}
+	}
+	if v.pinned() && v.cfg.JoinBlock != (chain.Hash{}) {
+		if err := v.link(ctx, peer, h, v.cfg.JoinBlock); err != nil {
+			return nil, err
+		}
+	}
+	return &staging.Target{Block: s.After, Bytes: s.Bytes, After: v.from.After, Pin: v.pin}, nil
+}
+
+// link returns nil if a peer's headers show that a trusted block is from, or descends from it.
+func (v *syncTrust) link(ctx context.Context, peer p2p.PeerID, from *chain.Header, trusted chain.Hash) error {
+	for last, more := from, true; last.Hash() != trusted; {
+		if !more || last.BlockNo()-from.BlockNo() > linkMax {
+			return fmt.Errorf("%w: the peer's blocks %d to %d lack block %v, which is older or on another chain", errPinUnmet, from.BlockNo(), last.BlockNo(), trusted)
+		}
+		a, err := askOnce(ctx, v.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(last.BlockNo()) + 1, Number: headersPerAnswer})
+		if err != nil {
+			return err
+		}
+		more = len(a.Items) == headersPerAnswer
+		for i := 0; i < len(a.Items) && last.Hash() != trusted; i++ {
+			next, err := chain.DecodeHeader(a.Items[i])
+			if err == nil {
+				err = checkFollows(last.Tip(), next)
+			}
+			if err != nil {
+				return fmt.Errorf("%w: %w", errPinUnmet, err)
+			}
+			last = next
+		}
+	}
+	return nil
+}
