@@ -8,7 +8,7 @@ type App interface {
 	// Prepare makes a payload to propose on top of what is applied, at most bytes long. It does not wait for work: an empty payload is one.
 	Prepare(ctx context.Context, height uint64, bytes int) ([]byte, error)
 
-	// Validate judges a payload that another proposes on top of what is applied. An error refuses it.
+	// Validate judges a payload, also one of its own Prepare, on top of what is applied. An error refuses it.
 	Validate(ctx context.Context, height uint64, payload []byte) error
 
 	// Apply carries out what was decided. It is called for each height once and in order, and after a crash again for heights

@@ -139,7 +139,7 @@ func newProtocol(params Params) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "algorand",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, Keyed: true, Quorum: p.params.quorum},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Keyed: true, Quorum: p.params.quorum},
 		Facts:          []host.Kind{p.proposal, p.vote},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

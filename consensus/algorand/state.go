@@ -99,18 +99,20 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 	s.votes.Say(tx, at, vote{v, c})
 }
 
-// In period 0 the filter timeout is a quarter of the pacemaker's, and later a half.
+// In period 0 the filter timeout is a quarter of the configured timeout, and later a half. Every round
+// waits for it, so it grows only as far as proposals need, whose blocks may come later.
 const filterDivisor = 4
 
 // armTimers starts the current step (abft-state-transitions-new-step).
 func (s *state) armTimers(tx *rule.Tx) {
 	at := s.at(tx, s.step.Get(tx))
-	timeout := s.epoch.Pace.Timeout(at.Period)
+	timeout := s.epoch.Timeout(at.Period)
+	least, proposals := s.epoch.Pace.Timeout(at.Period), s.epoch.ProposalDelay()*5/4
 	switch {
 	case at.Step == propose && at.Period == 0:
-		s.timer.Arm(tx, timeout/filterDivisor)
+		s.timer.Arm(tx, max(least/filterDivisor, proposals))
 	case at.Step == propose:
-		s.timer.Arm(tx, timeout/2)
+		s.timer.Arm(tx, max(least/2, proposals))
 	case at.Step == cert:
 		s.timer.Arm(tx, timeout)
 	default:

@@ -43,6 +43,7 @@ func (s Suite) Networks() Simulations {
 		all["weights"] = weighted(p, traits).Run
 	}
 	maps.Copy(all, s.attacks(traits))
+	maps.Copy(all, s.slowNetworks(traits))
 	maps.Copy(all, s.MoreNetworks)
 	return all
 }

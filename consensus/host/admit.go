@@ -24,14 +24,15 @@ var errDropped = errors.New("of no use") // happens between correct replicas
 // screener checks the facts and bodies of peers, cheapest check first. A fact that it passes on is signed
 // by a member, within the window, unknown, and accepted by Admission.Check.
 type screener struct {
-	family *family
-	limits Limits
-	epoch  *Epoch
-	gate   *gate.Gate
-	early  *inbox.Early
-	bodies *bodies.Set
-	guard  *voteGuard
-	report *reporter
+	family   *family
+	limits   Limits
+	epoch    *Epoch
+	gate     *gate.Gate
+	early    *inbox.Early
+	bodies   *bodies.Set
+	guard    *voteGuard
+	report   *reporter
+	evidence *evidencePool
 
 	// The current batch.
 	candidates []candidate
@@ -56,7 +57,7 @@ func (s *screener) begin(inputs int) {
 // add takes a fact into the batch, keeps it for later, or refuses it. decided says that the current
 // height is being applied.
 func (s *screener) add(ctx context.Context, in inbox.Input, decided bool) {
-	if refusal := s.screen(in, decided); errors.Is(refusal, errDropped) {
+	if refusal := s.screen(ctx, in, decided); errors.Is(refusal, errDropped) {
 		s.report.Stats.Dropped++
 	} else if refusal != nil {
 		s.report.blame(ctx, in.Peer, refusal)
@@ -64,7 +65,7 @@ func (s *screener) add(ctx context.Context, in inbox.Input, decided bool) {
 }
 
 // screen makes the checks that need no signature, cheapest first.
-func (s *screener) screen(in inbox.Input, decided bool) error {
+func (s *screener) screen(ctx context.Context, in inbox.Input, decided bool) error {
 	if len(in.Raw) > s.limits.FactBytes {
 		return fmt.Errorf("%w: fact of %d bytes, limit is %d", ErrRefused, len(in.Raw), s.limits.FactBytes)
 	}
@@ -75,7 +76,9 @@ func (s *screener) screen(in inbox.Input, decided bool) error {
 	f, g := s.family.describeFact(w), s.gate
 	at := f.Position()
 	switch {
-	case g.Outdated(f), len(in.Bodies) == 0 && s.seen[string(in.Raw)]:
+	case g.Outdated(f):
+		return s.evidence.examineLate(ctx, in, f)
+	case len(in.Bodies) == 0 && s.seen[string(in.Raw)]:
 		return errDropped
 	case s.guard.forgotten(s.gate, f): // its signature decides between a forgery and a loss of data
 		s.candidates = append(s.candidates, candidate{Fact: f, peer: in.Peer})
@@ -104,7 +107,7 @@ func (s *screener) screen(in inbox.Input, decided bool) error {
 		}
 		return nil
 	case at.Height != 0 && decided:
-		return errDropped
+		return s.evidence.examineLate(ctx, in, f)
 	case !g.Wants(f):
 		if slices.ContainsFunc(f.Signed.Bodies, s.bodies.Lacks) {
 			for _, raw := range in.Bodies {

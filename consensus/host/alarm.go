@@ -42,6 +42,7 @@ func (a alarm) ringBy(tx *stm.Tx, deadline time.Time) {
 type stallTimer struct {
 	window    *gate.Window
 	pace      consensus.Pacemaker
+	delays    *delays
 	roundTime func(round uint64) time.Duration // nil: three timeouts
 
 	at    time.Time
@@ -55,6 +56,7 @@ func (t *stallTimer) schedule(now time.Time) {
 	if t.roundTime != nil {
 		interval = t.roundTime(t.window.Round())
 	}
+	interval += 3 * t.delays.extension()
 	t.at = now.Add(interval << min(t.count, stallDoublingsMax))
 }
 

@@ -62,8 +62,8 @@ type Persistent interface {
 	AppliedHeight(ctx context.Context) (uint64, error)
 }
 
-// Later is an error of Validate or ValidateOn that puts the verdict off. The host asks again after
-// Wait, and goes on with other work meanwhile.
+// Later is an error of Validate or ValidateOn that puts the verdict off, or of Prepare or PrepareOn that
+// puts the payload off. The host asks again after Wait, and goes on with other work meanwhile.
 type Later struct{ Wait time.Duration }
 
 // Error says how long the verdict is put off.

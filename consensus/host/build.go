@@ -2,11 +2,16 @@ package host
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
 )
 
 // proposer holds the rules' last Build and Prefer until the application can work at their positions, or a
@@ -15,6 +20,8 @@ type proposer struct {
 	family    *family
 	self      int
 	bodyBytes int
+	pause     time.Duration // before a refused payload is prepared again
+	watch     *stopwatch
 	app       *application
 	task      *appTask
 	bodies    *bodies.Set
@@ -23,44 +30,94 @@ type proposer struct {
 	rules     *rulesQueue
 	report    *reporter
 
-	build  *Build
-	prefer *Prefer
+	build   *buildRequest
+	prefer  *Prefer
+	retryAt time.Time // zero unless the Build waits for its time
 }
 
-func (p *proposer) requestBuild(x Build)   { p.build = &x }
-func (p *proposer) requestPrefer(x Prefer) { p.prefer = &x }
+// buildRequest is open until the application has accepted a payload of its own.
+type buildRequest struct {
+	Build
+	draft     *bodies.Body // whose verdict the application has put off
+	notBefore time.Time
+}
 
-func (p *proposer) planBuild() {
-	if p.build == nil {
+func (p *proposer) requestBuild(x Build)   { p.build = &buildRequest{Build: x} }
+func (p *proposer) requestPrefer(x Prefer) { p.prefer = &x }
+func (p *proposer) abandon()               { p.build = nil }
+
+func (p *proposer) retryDue(tx *stm.Tx) bool {
+	return !p.retryAt.IsZero() && env.Reached(tx, p.retryAt)
+}
+
+func (p *proposer) planBuild(now time.Time) {
+	if p.retryAt = (time.Time{}); p.build == nil {
 		return
 	}
-	pending, outlook := p.bodies.Locate(p.build.Height, p.build.Parent)
-	if outlook == bodies.RuledOut {
+	switch pending, outlook := p.bodies.Locate(p.build.Height, p.build.Parent); {
+	case outlook == bodies.RuledOut:
 		p.build = nil
+	case now.Before(p.build.notBefore):
+		p.retryAt = p.build.notBefore
+	case outlook == bodies.Ready && p.task.free():
+		p.startBuild(p.build, pending)
 	}
-	if outlook != bodies.Ready || !p.task.free() {
-		return
+}
+
+// startBuild has the application prepare a payload, and validate it like any other. A member that took a
+// bad payload of its own for valid could use up its only proposal, or vote for nothing else.
+func (p *proposer) startBuild(r *buildRequest, pending []*bodies.Body) {
+	envelope, next, b, room := wire.Body{Token: r.Token, Author: p.self}, p.log.Height()+1, r.draft, p.bodyBytes
+	if b == nil {
+		envelope.Height, envelope.Parent = p.bodies.PositionAfter(pending)
+		p.family.shape.commit(&envelope, len(pending), p.log.Tip())
+		room -= p.evidence.addEvidence(&envelope, pending)
 	}
-	envelope, next := wire.Body{Token: p.build.Token, Author: p.self}, p.log.Height()+1
-	envelope.Height, envelope.Parent = p.bodies.PositionAfter(pending)
-	p.family.shape.commit(&envelope, len(pending), p.log.Tip())
-	room := p.bodyBytes - p.evidence.addEvidence(&envelope, pending)
-	p.build = nil
-	p.task.start("the application to prepare a payload", func(ctx context.Context) (jobResult, error) {
-		var err error
-		if envelope.Void = p.app.followsEpochEnd(pending); !envelope.Void {
-			if envelope.Payload, err = p.app.prepare(ctx, next, pending, room); err != nil {
+	p.task.start("the application to prepare a payload", func(ctx context.Context) (_ jobResult, err error) {
+		began := env.Now(ctx)
+		if b == nil {
+			if envelope.Void = p.app.followsEpochEnd(pending); !envelope.Void {
+				envelope.Payload, err = p.app.prepare(ctx, next, pending, room)
+			}
+			if later, putOff := errors.AsType[*Later](err); putOff {
+				return func(ctx context.Context) error { p.finishBuild(ctx, r, pending, nil, later); return nil }, nil
+			} else if err != nil {
 				return nil, err
 			}
+			b = bodies.Encode(p.family.Format, envelope)
 		}
-		b := bodies.Encode(p.family.Format, envelope)
+		verdict := p.app.judge(ctx, next, pending, b)
+		if errors.Is(verdict, ErrLocal) {
+			return nil, fmt.Errorf("%s: validating height %d: %w", p.family.name, max(b.Height, next), verdict)
+		}
+		took := env.Now(ctx).Sub(began)
 		return func(ctx context.Context) error {
-			p.bodies.MarkValid(pending, b)
-			p.report.emit(ctx, bodyEvent(EventBuilt, b))
-			p.rules.post(Built{envelope.Token, b.Height, b.Hash, p.family.shape.reportedBytes(b)})
+			if r.draft == nil {
+				p.watch.built(took)
+			}
+			p.finishBuild(ctx, r, pending, b, verdict)
 			return nil
-		}, nil
+		}, ctx.Err()
 	})
+}
+
+func (p *proposer) finishBuild(ctx context.Context, r *buildRequest, pending []*bodies.Body, b *bodies.Body, verdict error) {
+	switch later, putOff := errors.AsType[*Later](verdict); {
+	case putOff:
+		r.draft, r.notBefore = b, env.Now(ctx).Add(max(later.Wait, time.Millisecond))
+	case verdict != nil:
+		r.draft, r.notBefore = nil, env.Now(ctx).Add(max(p.pause, time.Millisecond))
+		event := bodyEvent(EventValidated, b)
+		event.Err = fmt.Errorf("the application refuses its own payload: %w", verdict)
+		p.report.emit(ctx, event)
+	default:
+		if p.build == r {
+			p.build = nil
+		}
+		p.bodies.MarkValid(pending, b)
+		p.report.emit(ctx, bodyEvent(EventBuilt, b))
+		p.rules.post(Built{r.Token, b.Height, b.Hash, p.family.shape.reportedBytes(b)})
+	}
 }
 
 func (p *proposer) planPrefer(ctx context.Context) {

@@ -112,7 +112,7 @@ func (acceptingApp) Validate(context.Context, uint64, []byte) error { return nil
 func TestVerdictsDoNotWaitForEachOtherAndComeOnce(t *testing.T) {
 	p, set, report := emptyChain(t)
 	q := &verdicts{
-		family: p, app: &application{App: acceptingApp{}}, task: newAppTask("test"),
+		family: p, app: &application{App: acceptingApp{}}, task: newAppTask("test"), watch: new(stopwatch),
 		bodies: set, log: report.log, rules: new(rulesQueue), report: report, replan: new(planFlag),
 	}
 	good, misplaced := set.Add(bodies.Encode(p.Format, wire.Body{Height: 1})), set.Add(bodies.Encode(p.Format, wire.Body{Height: 2}))

@@ -27,11 +27,16 @@ type Config struct {
 	App     consensus.App // and the extensions that the protocol's traits require
 	Store   store.Store   // under the protocol's name, and under "rule/" and that name
 
-	// Pace is the timeout of a round. The default is 1s, and 500ms more in each further round.
+	// Pace is the least timeout of a round: see [Epoch.Timeout]. The default is 1s, and 500ms more in each
+	// further round.
 	Pace consensus.Pacemaker
 
 	// Slots is the clock of a protocol with Traits.Ticks.
 	Slots Slots
+
+	// Clock, if set, corrects the time of Slots. It returns what to add to the local clock, and false while
+	// the time is in doubt. No slot begins meanwhile, so nothing is signed for one that is far ahead.
+	Clock func(tx *stm.Tx) (offset time.Duration, trusted bool)
 
 	// Work reports whether there is something to propose; nil: always. Idle rules are woken without
 	// work after Empty, and never if Empty is negative.

@@ -66,6 +66,8 @@ type lasting struct {
 	relay     *relay.Relay
 	backlog   *inbox.Backlog
 	guard     *voteGuard
+	evidence  *evidencePool
+	pacemaker *pacemaker
 	snapshots *snapshotSchedule
 	task      *appTask
 	requests  *requestTimer // nil unless requests are timed
@@ -112,13 +114,15 @@ func (d *factDriver) runFromStore(ctx context.Context, shared *snapshot.Keeper) 
 // kept from being applied, or nil.
 func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lasting, *decisions.Decision, error) {
 	c, p, space := &d.config, d.family, d.stored.Space
+	pace := newPacemaker(c.Pace)
 	l := &lasting{
 		relay: relay.New(ctx, relay.Feeds{Facts: d.gossip.feed, Own: p.Own, Relayed: p.Relayed}),
 		backlog: &inbox.Backlog{
 			Facts:     inbox.NewEarly(c.Limits.EarlyBytes, earlyPeersMax),
 			Decisions: inbox.NewEarly(catchUpBodiesMax*max(c.Limits.BodyBytes, 1<<20), catchUpPeersMax),
 		},
-		task: newAppTask(d.name), requests: d.newRequestTimer(), replan: new(planFlag), versions: d.versions, notes: map[string]string{},
+		task: newAppTask(d.name), pacemaker: pace, requests: d.newRequestTimer(&pace.delays), replan: new(planFlag),
+		versions: d.versions, notes: map[string]string{},
 		alarm: alarm{stm.NewVar(time.Time{}).Label(d.name + " alarm")},
 	}
 	// A killed process may have left records that are readable and not synced. Stored votes are about
@@ -151,6 +155,10 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 	}
 	l.snapshots = newSnapshotSchedule(saver, l.log, l.task, d.exchange.askedAt, from)
 	if l.journal, err = journal.Open(space, p.Format); err != nil {
+		return nil, nil, err
+	}
+	l.evidence = &evidencePool{family: p, config: c, space: space, journal: l.journal, log: l.log, relay: l.relay, report: l.report}
+	if err := l.evidence.load(); err != nil {
 		return nil, nil, err
 	}
 	l.bodies, err = bodies.Open(bodies.Config{

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/internal/pacing"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -54,6 +55,7 @@ func (d *factDriver) nextEpoch(ctx context.Context, parts *lasting) *Epoch {
 	e.Self, e.Pace, e.Window, e.Applied, e.Rotation = parts.guard.beginEpoch(), c.Pace, uint64(c.Limits.Rounds), tip.Height, tip.Rotation
 	e.Version, e.Notes = d.versions.own.Load(ctx).Running, maps.Clone(parts.notes)
 	e.signatures, e.digest = &Verifier{family: d.family, verify: c.Verify}, e.Digest()
+	e.delays = &parts.pacemaker.delays
 	if last := parts.log.Range().Find(tip.Height); last != nil && tip.Height < e.First {
 		e.Handover = last.Proof
 	}
@@ -70,16 +72,20 @@ func (d *factDriver) newRunner(l *lasting, e *Epoch, unapplied *decisions.Decisi
 	h.shared = shared{&d.gossip, d.outboxes, c.Limits.QueueBytes, d.digests, d.exchange}
 	h.link = &rulesLink{Store: l.journal.Store(), kinds: p.kinds, out: stm.NewVar[[]rule.Message](nil).Label(d.name + " rules' output")}
 	h.pacer = newPacer(c, *e, clocked, rules)
-	h.stall = &stallTimer{window: &g.Window, pace: c.Pace, roundTime: p.RoundTime}
+	h.stall = &stallTimer{window: &g.Window, pace: c.Pace, delays: e.delays, roundTime: p.RoundTime}
 	h.branches = &branchFollower{producer: d.app.producer, format: p.Format, bodies: l.bodies, rules: rules}
-	h.evidence = &evidencePool{family: p, config: c, gate: g, log: l.log, report: l.report}
-	h.screener = &screener{family: p, limits: c.Limits, epoch: e, gate: g, early: l.backlog.Facts, bodies: l.bodies, guard: l.guard, report: l.report}
+	if h.watch = new(stopwatch); p.shape.chained() && !p.traits.Forks {
+		h.watch.pacemaker, h.watch.self = l.pacemaker, int(e.Self)
+	}
+	h.screener = &screener{
+		family: p, limits: c.Limits, epoch: e, gate: g, early: l.backlog.Facts, bodies: l.bodies, guard: l.guard, evidence: l.evidence, report: l.report,
+	}
 	h.proposer = &proposer{
-		family: p, self: int(e.Self), bodyBytes: c.Limits.BodyBytes, app: d.app, task: l.task,
+		family: p, self: int(e.Self), bodyBytes: c.Limits.BodyBytes, pause: pacing.Interval(c.Pace, 0) / 2, app: d.app, task: l.task, watch: h.watch,
 		bodies: l.bodies, log: l.log, evidence: h.evidence, rules: rules, report: l.report,
 	}
 	h.verdicts = &verdicts{
-		family: p, app: d.app, task: l.task,
+		family: p, app: d.app, task: l.task, watch: h.watch,
 		bodies: l.bodies, log: l.log, evidence: h.evidence, rules: rules, report: l.report, replan: l.replan,
 	}
 	h.decider = &decider{
@@ -91,7 +97,7 @@ func (d *factDriver) newRunner(l *lasting, e *Epoch, unapplied *decisions.Decisi
 		decider: h.decider, rules: rules, requests: l.requests, early: l.backlog.Facts, report: l.report,
 	}
 	h.facts = &factRouter{
-		family: p, config: c, epoch: e, gate: g, bodies: l.bodies, journal: l.journal, relay: l.relay, rules: rules,
+		family: p, config: c, epoch: e, gate: g, bodies: l.bodies, journal: l.journal, relay: l.relay, rules: rules, watch: h.watch,
 		verdicts: h.verdicts, evidence: h.evidence, decider: h.decider, guard: l.guard, stall: h.stall, report: l.report, replan: l.replan,
 	}
 	return h

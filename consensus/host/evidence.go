@@ -1,13 +1,11 @@
 package host
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/internal/wire"
@@ -20,15 +18,15 @@ type Evidence struct {
 	Place         string // for people; not verified
 }
 
-// offence is evidence that waits for a body of this replica to carry it to the application.
-type offence struct {
-	facts [2]wire.Fact
-	tries int
-}
+const evidenceEpochs = 256
 
-// offenceTriesMax bounds the bodies that carry one offence. A replica that started from a checkpoint
-// does not know of earlier accusations, and the others refuse a body that repeats one.
-const offenceTriesMax = 8
+// evidenceAge returns for how many epochs after its own a body may carry evidence.
+func evidenceAge(version uint32) uint64 {
+	if version == 0 {
+		return 0
+	}
+	return evidenceEpochs
+}
 
 func (p *family) verifyEvidence(e Evidence, verify consensus.Verifier) error {
 	first, errFirst := p.Format.DecodeFact(e.First)
@@ -49,9 +47,10 @@ func (p *family) verifyOffence(by consensus.ID, facts [2]wire.Fact, verify conse
 	return nil
 }
 
-// offender returns the member of t's epoch against whom the facts are evidence.
+// offender returns the member of t's epoch against whom the facts are evidence. Facts of an earlier epoch
+// have the number that the member has now. The result does not depend on the version that is running.
 func (p *family) offender(t decisions.Tip, facts [2]wire.Fact, verify consensus.Verifier) (consensus.Member, error) {
-	if f := facts[0]; f.Epoch != t.Epoch || f.Author >= t.Members().Len() {
+	if f := facts[0]; f.Epoch > t.Epoch || t.Epoch-f.Epoch > evidenceAge(p.traits.Version) || f.Author >= t.Members().Len() {
 		return consensus.Member{}, fmt.Errorf("%w: member %d of epoch %d, and epoch %d has %d", consensus.ErrEvidence, f.Author, f.Epoch, t.Epoch, t.Members().Len())
 	}
 	m := t.Members().At(facts[0].Author)
@@ -68,88 +67,4 @@ func (p *family) faulty(t decisions.Tip, d *decisions.Decision, verify consensus
 		}
 	}
 	return members
-}
-
-// evidencePool reports each offender of an epoch once, and keeps the evidence until a body carries it.
-type evidencePool struct {
-	family *family
-	config *Config
-	gate   *gate.Gate
-	log    *decisions.Log
-	report *reporter
-
-	offences []*offence
-}
-
-func (p *evidencePool) memberID(i int) consensus.ID { return p.log.Tip().Members().At(i).ID }
-
-func (p *evidencePool) detectOffence(ctx context.Context, f *gate.Fact) {
-	if rival := p.gate.Rival(f); rival != nil {
-		p.reportOffence(ctx, [2]wire.Fact{rival.Fact, f.Fact})
-	}
-}
-
-// reportOffence takes verified evidence, once for each offender.
-func (p *evidencePool) reportOffence(ctx context.Context, facts [2]wire.Fact) {
-	f, format := p.family.describeFact(facts[1]), p.family.Format
-	if !p.gate.AddOffender(f.Author) {
-		return
-	}
-	p.offences = append(p.offences, &offence{facts: facts})
-	p.report.Stats.Offences++
-	p.report.emit(ctx, Event{Kind: EventOffence, Member: p.memberID(f.Author), Step: f.Step()})
-	if p.config.Evidence != nil {
-		p.config.Evidence(ctx, Evidence{p.memberID(f.Author), format.EncodeFact(facts[0]), format.EncodeFact(facts[1]), f.Place()})
-	}
-}
-
-// reportDecidedOffences reports the evidence in a decision that this replica has not seen itself.
-func (p *evidencePool) reportDecidedOffences(ctx context.Context, d *decisions.Decision) {
-	for _, b := range d.Decoded {
-		for _, e := range b.Evidence {
-			if _, err := p.family.offender(p.log.Tip(), e, p.report.verify); err == nil {
-				p.reportOffence(ctx, e)
-			}
-		}
-	}
-}
-
-func accuses(evidence [][2]wire.Fact, member int) bool {
-	return slices.ContainsFunc(evidence, func(e [2]wire.Fact) bool { return e[0].Author == member })
-}
-
-// accused reports whether the chain up to the end of pending has evidence against a member.
-func (p *evidencePool) accused(member int, pending []*bodies.Body) bool {
-	return p.log.Tip().Accused[p.memberID(member)] || slices.ContainsFunc(pending, func(b *bodies.Body) bool { return accuses(b.Evidence, member) })
-}
-
-// addEvidence puts new evidence into an envelope, and returns the bytes to reserve for that.
-func (p *evidencePool) addEvidence(envelope *wire.Body, pending []*bodies.Body) (reserved int) {
-	reserved = EnvelopeBytes
-	for _, o := range p.offences {
-		if len(envelope.Evidence) == wire.EvidenceMax || o.tries == offenceTriesMax || p.accused(o.facts[0].Author, pending) {
-			continue
-		}
-		larger := *envelope
-		larger.Evidence = append(larger.Evidence, o.facts)
-		if size := len(p.family.Format.EncodeBody(larger)); size <= max(EnvelopeBytes, p.config.Limits.BodyBytes/4) {
-			*envelope, reserved = larger, max(reserved, size)
-			o.tries++
-		}
-	}
-	return reserved
-}
-
-// checkEvidence refuses a body whose evidence proves nothing, or nothing new.
-func (p *evidencePool) checkEvidence(b *bodies.Body, pending []*bodies.Body) error {
-	for i, e := range b.Evidence {
-		m, err := p.family.offender(p.log.Tip(), e, p.report.verify)
-		if err != nil {
-			return err
-		}
-		if accuses(b.Evidence[:i], e[0].Author) || p.family.shape.chained() && p.accused(e[0].Author, pending) {
-			return fmt.Errorf("%w: %v is accused already", consensus.ErrEvidence, m.ID)
-		}
-	}
-	return nil
 }

@@ -35,6 +35,7 @@ type factRouter struct {
 	decider  *decider
 	guard    *voteGuard
 	stall    *stallTimer
+	watch    *stopwatch
 	report   *reporter
 	replan   *planFlag
 }
@@ -82,6 +83,7 @@ func (r *factRouter) hold(ctx context.Context, f *gate.Fact) {
 		r.report.vertex(f, links(*r.epoch, f.Fact))
 	}
 	r.gate.Add(f)
+	r.watch.see(f, env.Now(ctx))
 	if f.Proposes() {
 		needBodies(r.bodies, f.Signed.Bodies)
 	}

@@ -43,6 +43,11 @@ type Traits struct {
 	// has applied that. Replicas that know their Status can then answer reads without ordering them.
 	FastReads bool
 
+	// AbandonsRounds says that the rules need no answer to a Build or a Validate once they have entered a
+	// later view, unless they ask again. The host then stops working on it, and stops fetching the bodies
+	// of earlier proposals. A call of the application that has begun still ends, and is answered.
+	AbandonsRounds bool `json:"-"`
+
 	// Recovers says that the protocol has a Recover hook. Describe sets it.
 	Recovers bool `json:"-"`
 
@@ -99,6 +104,7 @@ type Epoch struct {
 
 	digest     chain.Hash      // Digest, if it has been computed
 	signatures *Verifier       // nil in a model
+	delays     *delays         // nil in a model
 	thresholds gate.Thresholds // see WithTraits
 
 	// These are set only for Admission.Check.

@@ -53,7 +53,17 @@ func (p *pacer) sendWork() {
 	p.rules.post(Work{p.entered.View})
 }
 
-func (p *pacer) tickDue(tx *stm.Tx) bool { return p.clocked && env.Reached(tx, p.tickAt) }
+// tickDue also returns the corrected time.
+func (p *pacer) tickDue(tx *stm.Tx) (now time.Time, due bool) {
+	offset, trusted := time.Duration(0), p.clocked
+	if p.clocked && p.config.Clock != nil {
+		offset, trusted = p.config.Clock(tx)
+	}
+	if !trusted || !env.Reached(tx, p.tickAt.Add(-offset)) {
+		return now, false
+	}
+	return env.Time(tx).Add(offset), true
+}
 
 // sendTick returns the current slot.
 func (p *pacer) sendTick(now time.Time) uint64 {

@@ -38,6 +38,7 @@ type Request struct {
 // RequestTimeouts follow each other while a request is pending. The host checks them once per
 // Forward. They stand still during a leader change, and then start again. A large request takes
 // long to arrive, and copies would delay it further, so they begin one Complain later per 256 KiB.
+// They grow with [Epoch.Timeout], by the same multiples as in their defaults.
 type RequestTimeouts struct {
 	Forward  time.Duration // until it is sent to the leader; default a quarter of a first round's timeout
 	Complain time.Duration // until it is sent to all members and is [Overdue]; default 4 such timeouts
@@ -70,6 +71,7 @@ type requestTimer struct {
 	members   *stm.Var[*consensus.Set]
 	progress  *stm.Var[Status]
 	outboxes  outboxes
+	delays    *delays
 	pool      RequestPool
 	forwarded outboxes // to this replica, by sender
 	overdue   *stm.Var[bool]
@@ -85,13 +87,13 @@ type timedRequest struct {
 	dropped     bool
 }
 
-func (d *factDriver) newRequestTimer() *requestTimer {
+func (d *factDriver) newRequestTimer(measured *delays) *requestTimer {
 	if d.app.pool == nil || d.config.Sign == nil {
 		return nil
 	}
 	return &requestTimer{
 		config: &d.config, members: d.gossip.members, progress: d.gossip.progress, outboxes: d.outboxes,
-		pool: d.app.pool, forwarded: newOutboxes(),
+		delays: measured, pool: d.app.pool, forwarded: newOutboxes(),
 		overdue: stm.NewVar(false).Label(d.name + " overdue"), restarted: stm.NewVar(false),
 	}
 }
@@ -176,6 +178,8 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	}
 	var letters []letter
 	timed, limits, overdue := make(map[chain.Hash]timedRequest, len(pending)), t.config.Requests, false
+	extra := t.delays.extension()
+	limits.Forward, limits.Complain, limits.Drop = limits.Forward+extra/4, limits.Complain+4*extra, limits.Drop+60*extra
 	for _, request := range pending {
 		r := cmp.Or(t.timed[request.ID], timedRequest{since: now})
 		transfer := time.Duration(len(request.Raw)/bytesPerComplain) * limits.Complain

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
@@ -32,7 +33,7 @@ type runner struct {
 	screener *screener
 	facts    *factRouter
 	direct   *messenger
-	evidence *evidencePool
+	watch    *stopwatch
 	verdicts *verdicts
 	proposer *proposer
 	branches *branchFollower
@@ -61,6 +62,8 @@ type shared struct {
 func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	e := h.epoch
 	h.report.beginEpoch(*e, env.Now(ctx))
+	h.evidence.beginEpoch(e, h.gate)
+	h.pacemaker.advance(e.Applied, e.Members, e.thresholds.Witness)
 	h.bodies.BeginEpoch(e.Voting())
 	h.relay.BeginEpoch(h.gate, h.bodies.Get, int(e.Self))
 	h.backlog.ReleaseFacts(func(gate.Position) bool { return true }) // to check their authors
@@ -94,6 +97,7 @@ type wakeup struct {
 	branch                    *Branch
 	digests                   []chain.Hash
 	saves                     *saveState
+	slotTime                  time.Time // with tick
 	posted                    int
 	work, tick, repeat, retry bool
 	newVersion                bool
@@ -128,7 +132,8 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		if h.verdicts.wantsDigests {
 			w.digests = h.shared.digests.longerThan(tx, h.log.Digests())
 		}
-		w.tick, w.retry = h.pacer.tickDue(tx), h.verdicts.retryDue(tx)
+		w.slotTime, w.tick = h.pacer.tickDue(tx)
+		w.retry = h.verdicts.retryDue(tx) || h.proposer.retryDue(tx)
 		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
 		w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
 	}
@@ -171,7 +176,7 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 		h.pacer.sendWork()
 	}
 	if w.tick {
-		h.gate.Reach(gate.View{Round: h.pacer.sendTick(env.Now(ctx))})
+		h.gate.Reach(gate.View{Round: h.pacer.sendTick(w.slotTime)})
 	}
 	if w.repeat && h.stall.expire(env.Now(ctx)) {
 		h.repeat(ctx)

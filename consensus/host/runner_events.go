@@ -74,6 +74,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 		h.proposer.requestPrefer(x)
 		h.replan.raise()
 	case Decide:
+		h.watch.decided(x, env.Now(ctx))
 		return h.decider.decide(x)
 	}
 	return nil
@@ -107,6 +108,11 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 		return nil
 	}
 	h.epoch.Entered = e.View
+	if h.family.traits.AbandonsRounds {
+		h.proposer.abandon()
+		h.verdicts.current = gate.View(e.View)
+		h.replan.raise()
+	}
 	h.gate.Reconsider() // see ErrNotYet
 	if e.Round > 0 && h.requests != nil {
 		h.requests.restart(ctx)
@@ -148,13 +154,16 @@ func (h *runner) plan(ctx context.Context) error {
 	if err := h.planApply(ctx); err != nil {
 		return err
 	}
-	h.proposer.planBuild()
+	h.proposer.planBuild(env.Now(ctx))
 	fetched, wanted := h.family.shape.retain(h.gate.Proposals(), h.bodies, h.guard.member)
 	h.verdicts.plan(ctx, wanted)
 	h.proposer.planPrefer(ctx)
 	for _, f := range fetched {
-		needBodies(h.bodies, f.Signed.Bodies)
+		if !h.verdicts.abandoned(f.View) || h.bodies.Get(firstBody(f)) != nil {
+			needBodies(h.bodies, f.Signed.Bodies)
+		}
 	}
+	h.watch.trackFetches(h.bodies, h.gate, env.Now(ctx))
 	h.relay.SendCompleted()
 	h.report.discarded(ctx, h.bodies.Sweep())
 	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting)
@@ -177,7 +186,7 @@ func (h *runner) planApply(ctx context.Context) error {
 	if err := h.log.Append(ctx, d); err != nil {
 		return err
 	}
-	h.evidence.reportDecidedOffences(ctx, d)
+	h.evidence.decided(ctx, d)
 	h.task.start("the application to apply a decision", func(ctx context.Context) (jobResult, error) {
 		after, err := h.app.apply(ctx, before, d, faulty)
 		return func(ctx context.Context) error { return h.advance(ctx, d, after) }, err
@@ -210,6 +219,7 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	}
 	h.epoch.Applied, h.epoch.Rotation, h.epoch.LastProof = after.Height, after.Rotation, string(d.Proof)
 	h.bodies.Advance(after.Base())
+	h.pacemaker.advance(after.Height, h.epoch.Members, h.epoch.thresholds.Witness)
 	h.gate.Advance(after.Height)
 	h.journal.Forget(h.gate.Outdated)
 	h.gate.SetCatchingUp(!own || h.decider.waiting())

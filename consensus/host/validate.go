@@ -25,10 +25,12 @@ type verdicts struct {
 	bodies   *bodies.Set
 	log      *decisions.Log
 	evidence *evidencePool
+	watch    *stopwatch
 	rules    *rulesQueue
 	report   *reporter
 	replan   *planFlag
 
+	current      gate.View // of the rules; zero without Traits.AbandonsRounds
 	open         []*validation
 	retryAt      time.Time // of the first request that was put off
 	wantsDigests bool      // a request waits for one
@@ -39,6 +41,7 @@ type validation struct {
 	Validate
 	fact      *gate.Fact // that waits for the verdict; see Admission.Checked
 	since     uint64     // the applied height when it came
+	view      gate.View  // for which it was last asked
 	notBefore time.Time
 	closed    bool
 }
@@ -47,14 +50,32 @@ type validation struct {
 const validationsMax = 1 << 14
 
 func (q *verdicts) request(v Validate, waiting *gate.Fact) {
-	if slices.ContainsFunc(q.open, func(open *validation) bool { return open.Validate == v && open.fact == waiting && !open.closed }) {
-		return
+	view := q.current
+	if waiting != nil {
+		view = waiting.View
+	}
+	for _, open := range q.open {
+		if open.Validate == v && open.fact == waiting && !open.closed {
+			if open.view != view {
+				open.view = view
+				q.replan.raise()
+			}
+			return
+		}
 	}
 	if len(q.open) >= validationsMax {
 		q.open = slices.Delete(q.open, 0, 1)
 	}
-	q.open = append(q.open, &validation{Validate: v, fact: waiting, since: q.log.Height()})
+	q.open = append(q.open, &validation{Validate: v, fact: waiting, view: view, since: q.log.Height()})
 	q.replan.raise()
+}
+
+// abandoned reports whether the work for a view gives way to that for a later one.
+func (q *verdicts) abandoned(v gate.View) bool { return v.Compare(q.current) < 0 }
+
+// suspended reports whether a request is abandoned and would take work. Its body is kept if it has come.
+func (q *verdicts) suspended(v *validation) bool {
+	return q.abandoned(v.view) && (q.bodies.Get(v.Body) == nil || !q.bodies.Need(v.Body).Valid())
 }
 
 func (q *verdicts) retryDue(tx *stm.Tx) bool {
@@ -69,7 +90,7 @@ func (q *verdicts) plan(ctx context.Context, wanted map[chain.Hash]bool) {
 	for _, v := range q.open {
 		decided := v.Height != 0 && v.Height <= q.log.Height() && q.family.shape.chained()
 		unwanted := wanted != nil && !wanted[v.Body]
-		if v.closed = v.closed || decided || unwanted || q.log.Height()-v.since >= bodies.KeepHeights; !v.closed {
+		if v.closed = v.closed || decided || unwanted || q.log.Height()-v.since >= bodies.KeepHeights; !v.closed && !q.suspended(v) {
 			if b, pending, outlook := q.locateRequest(v, stuck); outlook != bodies.Waits {
 				q.planValidation(ctx, v, b, pending, outlook)
 			}
@@ -101,6 +122,9 @@ func (q *verdicts) locateRequest(v *validation, stuck map[chain.Hash]bool) (b *b
 func (q *verdicts) planValidation(ctx context.Context, v *validation, b *bodies.Body, pending []*bodies.Body, outlook bodies.Outlook) {
 	height, parent := q.bodies.PositionAfter(pending)
 	origin, commitment := q.family.shape.checkOrigin(b, v.Validate), q.family.shape.checkCommitment(b)
+	if held := q.evidence.notBefore(b, env.Now(ctx)); held.After(v.notBefore) {
+		v.notBefore = held
+	}
 	switch {
 	case b.Malformed != nil:
 		q.answer(ctx, v, b, b.Malformed)
@@ -138,7 +162,9 @@ func (q *verdicts) planValidation(ctx context.Context, v *validation, b *bodies.
 func (q *verdicts) startValidation(v *validation, b *bodies.Body, pending []*bodies.Body) {
 	next := q.log.Height() + 1
 	q.task.start("the application to validate a payload", func(ctx context.Context) (jobResult, error) {
+		began := env.Now(ctx)
 		verdict := q.app.judge(ctx, next, pending, b)
+		took := env.Now(ctx).Sub(began)
 		if errors.Is(verdict, ErrLocal) {
 			return nil, fmt.Errorf("%s: validating height %d: %w", q.family.name, max(b.Height, next), verdict)
 		}
@@ -149,6 +175,7 @@ func (q *verdicts) startValidation(v *validation, b *bodies.Body, pending []*bod
 			}
 			if verdict == nil { // a refusal is not remembered: it may depend on the clock
 				q.bodies.MarkValid(pending, b)
+				q.watch.validated(b.Hash, took)
 			}
 			q.answer(ctx, v, b, verdict)
 			return nil

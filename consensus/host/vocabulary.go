@@ -45,7 +45,8 @@ type Build struct {
 	Parent chain.Hash // zero: the body that is decided at Height-1
 }
 
-// Built answers [Build]. The body counts as valid, and is durable before any later fact leaves.
+// Built answers [Build] once the application has validated a payload of its own. After a refusal the host
+// has another prepared. The body is durable before any later fact leaves.
 type Built struct {
 	Token, Height uint64
 	Body          chain.Hash

@@ -58,7 +58,7 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "icc",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, Speculates: true, Keyed: true},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Speculates: true, Keyed: true},
 		Facts:          []host.Kind{p.proposal, p.notarization, p.finalization, p.beaconShare, p.transcript, p.dealing, p.complaint},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

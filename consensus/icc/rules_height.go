@@ -38,7 +38,7 @@ func (s *state) report(tx *rule.Tx) {
 func (s *state) armTimer(tx *rule.Tx) { s.timer.Arm(tx, s.timeout(tx)) }
 
 // timeout is longer the further finality lags (get_adjusted_notary_delay in notary.rs).
-func (s *state) timeout(tx *rule.Tx) time.Duration { return s.epoch.Pace.Timeout(s.finalityLag(tx)) }
+func (s *state) timeout(tx *rule.Tx) time.Duration { return s.epoch.Timeout(s.finalityLag(tx)) }
 
 func (s *state) finalityLag(tx *rule.Tx) uint64 {
 	tip := s.tip.Get(tx).Height

@@ -122,11 +122,11 @@ func TestMessageDelays(t *testing.T) {
 	}
 }
 
-// Only member 0 accepts the blocks of member 3, so it executes a block that then loses.
+// Of the others, only member 0 accepts the blocks of member 3, so it executes a block that then loses.
 func TestSpeculationIsRolledBack(t *testing.T) {
 	eachVariant(t, func(t *testing.T, v Variant) {
 		loses := func(payload []byte) bool { return bytes.HasSuffix(payload, []byte("by 3")) }
-		c := &cluster{refuses: func(node int, payload []byte) bool { return node != 0 && loses(payload) }}
+		c := &cluster{refuses: func(node int, payload []byte) bool { return node != 0 && node != 3 && loses(payload) }}
 		c.run(t, v, func(ctx context.Context) {
 			require.NoError(t, c.Reach(ctx, 10))
 			require.EqualValues(t, 1, c.status(ctx, t, 0).Stats.Discarded)

@@ -131,7 +131,7 @@ func (s *state) startRound(tx *rule.Tx) {
 func (s *state) wake(tx *rule.Tx) {
 	round := s.round.Get(tx)
 	backoff := round - min(round, s.committed.Get(tx).Round+pipelineRounds)
-	s.timer.Arm(tx, s.epoch.Pace.Timeout(backoff))
+	s.timer.Arm(tx, s.epoch.Timeout(backoff))
 	tx.Early(rule.Host, host.Entered{View: chainrules.Position(round), Leader: int(s.leader(tx))})
 }
 

@@ -50,7 +50,7 @@ func ruleOpenWindow() rule.Rule[*state] {
 			return tx.Given("between windows", !s.windowTimer.Armed(tx) && s.window.Get(tx) < windows) &&
 				tx.Given("a block is wanted", s.hasWork.Get(tx) || len(offers(tx, s)) > 0)
 		},
-		func(tx *rule.Tx, s *state) { s.windowTimer.Arm(tx, s.timeout) })
+		func(tx *rule.Tx, s *state) { s.windowTimer.Arm(tx, max(s.timeout, s.epoch.Timeout(0))) })
 }
 
 // ruleNextWindow admits one more proposer (the windows of proposervm).

@@ -106,6 +106,7 @@ type settings struct {
 	height Height                                        // to begin with
 	window int                                           // rounds beyond one's own in which others are heard
 	times  timeouts
+	paced  func(round uint64) time.Duration // if set, it takes the place of times.propose
 	facts  *host.FactKind[slot, said]
 	first  initial
 }
@@ -239,7 +240,11 @@ func (m *machine) startRound(tx *rule.Tx, r Round) {
 }
 
 func (m *machine) arm(tx *rule.Tx, t *rule.Timer, p consensus.Pacemaker) {
-	t.Arm(tx, max(p.Timeout(uint64(m.round.Get(tx))), time.Nanosecond))
+	timeout := p.Timeout
+	if t == m.timeoutPropose && m.settings.paced != nil {
+		timeout = m.settings.paced
+	}
+	t.Arm(tx, max(timeout(uint64(m.round.Get(tx))), time.Nanosecond))
 }
 
 // tell reports the machine's position to the host, and calls getValue() if it needs a value. Neither

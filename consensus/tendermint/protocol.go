@@ -32,14 +32,14 @@ func protocol(times timeouts, options wire.Options) host.Family[*machine] {
 	options.Format, options.SignatureBytes = format{}, signatureBytes
 	return host.Family[*machine]{
 		Name:   protocolName,
-		Traits: host.Traits{Byzantine: true, Rotates: true, Weighted: true, Version: 1},
+		Traits: host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Weighted: true, Version: 1},
 		Facts:  []host.Kind{releasedKind{facts, options}},
 		Table: func(e host.Epoch) rule.Table[*machine] {
 			leaders := newSequence(e.Rotation, Height(e.Applied+1))
 			return table(settings{
 				set: e.Members, share: consensus.TwoThirds, height: Height(e.First), window: int(e.Window), facts: facts,
 				leader: func(h Height, r Round) rule.Peer { return rule.Peer(leaders.of(h, r)) },
-				times:  cmp.Or(times, timeouts{e.Pace, e.Pace, e.Pace}),
+				times:  cmp.Or(times, timeouts{e.Pace, e.Pace, e.Pace}), paced: e.Timeout,
 			}, received())
 		},
 		VerifyDecision: func(e host.Epoch, d host.Decide, c host.Certificate) error {

@@ -23,6 +23,7 @@ type adapter struct {
 	*Node
 	committedAt, proposedAt *stm.Var[time.Time]
 	held                    map[proposalID]time.Time // until when each stale block waits; the host makes one call at a time
+	processed               []byte                   // the payload of the last Prepare, until the next Validate
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {

@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -66,7 +67,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	b.Txs = r.Txs
 	b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
 	payload := encode(b)
-	// The host takes its own body to be valid, but ABCI lets the proposer process it too.
+	// The host would validate it next. Doing so here lets a filler take the place of a rejected block.
 	if err := a.Validate(ctx, 0, payload); errors.Is(err, host.ErrLocal) {
 		return nil, err
 	} else if err != nil {
@@ -74,6 +75,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		set(ctx, a.committedAt, env.Now(ctx)) // pause before the next attempt
 		return nil, nil
 	}
+	a.processed = payload
 	return payload, nil
 }
 
@@ -86,7 +88,8 @@ func (a *adapter) ValidateOn(ctx context.Context, pending [][]byte, payload []by
 }
 
 func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error {
-	if len(payload) == 0 {
+	processed := a.processed
+	if a.processed = nil; len(payload) == 0 || bytes.Equal(payload, processed) {
 		return nil
 	}
 	s := a.state.Load(ctx)

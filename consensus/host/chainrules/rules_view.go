@@ -13,7 +13,7 @@ func (s *State) Enter(tx *rule.Tx, view uint64, idle bool) {
 		s.Timer.Stop(tx)
 	} else {
 		failed := view - min(view, s.Final.Get(tx).View+2)
-		s.Timer.Arm(tx, s.Epoch.Pace.Timeout(failed))
+		s.Timer.Arm(tx, s.Epoch.Timeout(failed))
 	}
 	tx.Send(rule.Host, host.Entered{View: Position(view), Leader: int(s.Leader(view)), Idle: idle})
 }

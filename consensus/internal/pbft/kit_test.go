@@ -152,8 +152,9 @@ func (a *wordApp) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	return payload, nil
 }
 
-func (*wordApp) Validate(_ context.Context, _ uint64, payload []byte) error {
-	if bytes.Contains(payload, []byte("invalid")) {
+// Validate accepts all payloads of its own, so that invalid ones are proposed.
+func (a *wordApp) Validate(_ context.Context, _ uint64, payload []byte) error {
+	if bytes.Contains(payload, []byte("invalid")) && !bytes.HasPrefix(payload, fmt.Append(nil, a.node)) {
 		return assure.ErrInvalid
 	}
 	return nil

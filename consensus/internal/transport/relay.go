@@ -161,11 +161,28 @@ func (g *gossip) repair(ctx context.Context, s *sink, known summary) {
 	if waiting := s.out.waiting.Load(ctx); waiting != nil && waiting.bytes > repairBacklogMax {
 		return // what it lacks may be in there, and another copy would only delay it
 	}
-	for _, f := range g.currentFacts(ctx) {
+	var all []Fact
+	update(ctx, func(tx *stm.Tx) { all = g.Gossip.Current(tx) })
+	for _, f := range repairRange(all, s.id, known) {
 		if (f.To == "" || f.To == s.id) && !known.has(fingerprint(known.salt, f.Raw)) {
 			g.sendFact(f, s)
 		}
 	}
+}
+
+// repairRange returns the facts to compare with a peer's summary. If there are more than a summary holds,
+// they are those around the newest one that the peer has received, since it admits only the next rounds.
+// The very newest follow them, for a peer that can jump there.
+func repairRange(all []Fact, peer consensus.ID, known summary) []Fact {
+	if len(all) <= fingerprintsMax {
+		return all
+	}
+	at := len(all)
+	for at > 0 && (all[at-1].Origin == peer || !known.has(fingerprint(known.salt, all[at-1].Raw))) {
+		at--
+	}
+	to := min(at+fingerprintsMax/4, len(all))
+	return slices.Concat(all[max(at-fingerprintsMax/2, 0):to], all[max(to, len(all)-fingerprintsMax/16):])
 }
 
 // announceHeights adds our heights to what a peer is sent anyway, or sends them alone after a delay.

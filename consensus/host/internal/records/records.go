@@ -18,6 +18,7 @@ const (
 	Proofs          = "/proof/"    // height; a decision whose payload the application keeps
 	Abstention      = "/abstention"
 	Versions        = "/version"    // of the rules
+	Convictions     = "/convicted/" // member ID; the epoch of its newest decided offence
 	Journal         = "/journal/"   // height, number
 	ValidBodies     = "/block/"     // height, hash
 	OtherBodies     = "/unchecked/" // height, hash

@@ -62,12 +62,15 @@ func (r *Relay) Send(f *gate.Fact, as gate.Signed) {
 	}
 }
 
+// Forward sends another member's fact once more, without its bodies.
+func (r *Relay) Forward(as gate.Signed) { r.facts = r.facts.Add(as) }
+
 // SpreadEquivocation sends both facts to all peers if f is its author's second in a view. Those that hear
 // the author would otherwise get the other one only with the repair, and wait for it until then.
 func (r *Relay) SpreadEquivocation(f *gate.Fact, self consensus.ID) {
 	if pair := r.gate.Siblings(f); len(pair) == gate.SlotValuesMax {
 		for _, version := range pair {
-			r.facts = r.facts.Add(gate.Signed{Raw: version.Signed.Raw, Origin: self})
+			r.Forward(gate.Signed{Raw: version.Signed.Raw, Origin: self})
 		}
 	}
 }

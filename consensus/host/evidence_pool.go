@@ -1,0 +1,242 @@
+package host
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/bodies"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
+	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/host/internal/relay"
+	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/env"
+)
+
+// evidencePool reports each offender of an epoch once, and keeps the evidence until a body carries it.
+// It outlasts epochs.
+type evidencePool struct {
+	family  *family
+	config  *Config
+	space   records.Space
+	journal bodies.Journal
+	log     *decisions.Log
+	relay   *relay.Relay
+	report  *reporter
+	epoch   *Epoch
+	gate    *gate.Gate
+
+	watch     voteWatch
+	offences  []*offence               // the newest of each offender
+	convicted map[consensus.ID]uint64  // the epoch of each member's newest decided offence; stored
+	heldUntil map[chain.Hash]time.Time // see notBefore
+}
+
+// offence is evidence that waits for a body of this replica to carry it to the application.
+type offence struct {
+	by    consensus.ID
+	facts [2]wire.Fact
+	tries int // in this epoch
+}
+
+const (
+	// offenceTriesMax bounds the bodies that carry one offence. A replica that started from a checkpoint
+	// does not know of earlier accusations, and the others refuse a body that repeats one.
+	offenceTriesMax = 8
+
+	repeatHoldTimeouts = 8 // see notBefore
+)
+
+// load reads the stored convictions.
+func (p *evidencePool) load() error {
+	p.convicted, p.heldUntil = map[consensus.ID]uint64{}, map[chain.Hash]time.Time{}
+	for e, err := range p.space.Scan(p.space.Section(records.Convictions)) {
+		if err != nil {
+			return err
+		}
+		if len(e.Value) != 8 {
+			return fmt.Errorf("%w: the record %q has %d bytes instead of 8", ErrMessage, e.Key, len(e.Value))
+		}
+		p.convicted[consensus.ID(e.Key[len(p.key("")):])] = binary.BigEndian.Uint64(e.Value)
+	}
+	return nil
+}
+
+func (p *evidencePool) key(id consensus.ID) []byte {
+	return append(p.space.Key(records.Convictions), id...)
+}
+
+// beginEpoch forgets what has become too old for a body.
+func (p *evidencePool) beginEpoch(e *Epoch, g *gate.Gate) {
+	p.epoch, p.gate = e, g
+	p.offences = slices.DeleteFunc(p.offences, func(o *offence) bool {
+		o.tries = 0
+		return e.Number-o.facts[0].Epoch > evidenceEpochs
+	})
+	for _, id := range slices.Sorted(maps.Keys(p.convicted)) {
+		if e.Number-p.convicted[id] > evidenceEpochs {
+			delete(p.convicted, id)
+			p.journal.Delete(p.key(id))
+		}
+	}
+}
+
+// detectOffence examines a verified fact before it enters the gate.
+func (p *evidencePool) detectOffence(ctx context.Context, f *gate.Fact) {
+	if rival := p.gate.Rival(f); rival != nil {
+		p.discover(ctx, p.epoch.Members.At(f.Author).ID, [2]wire.Fact{rival.Fact, f.Fact})
+	}
+}
+
+// examineLate examines a fact that has come too late for the rules. It verifies signatures only if they
+// would prove a new offence, and returns errDropped unless they are false.
+func (p *evidencePool) examineLate(ctx context.Context, in inbox.Input, f *gate.Fact) error {
+	rival, by := p.watch.rival(in.Peer, f)
+	if len(in.Raw) <= watchedFactBytes {
+		p.watch.remember(in.Peer, f)
+	}
+	if rival == nil || p.reported(by, f.Epoch) {
+		return errDropped
+	}
+	facts := [2]wire.Fact{rival.Fact, f.Fact}
+	if err := p.family.verifyOffence(by, facts, p.report.verify); err != nil {
+		return fmt.Errorf("%w: %v: %w", ErrRefused, f, err)
+	}
+	p.discover(ctx, by, facts)
+	return errDropped
+}
+
+// discover also sends new evidence to all peers, since this replica may never propose. A DAG spreads
+// equivocations by itself.
+func (p *evidencePool) discover(ctx context.Context, by consensus.ID, facts [2]wire.Fact) {
+	if p.reportOffence(ctx, by, facts) && p.family.shape.chained() && p.epoch.Voting() {
+		for _, f := range facts {
+			p.relay.Forward(gate.Signed{Raw: p.family.Format.EncodeFact(f), Origin: p.config.Self})
+		}
+	}
+}
+
+func (p *evidencePool) reported(by consensus.ID, epoch uint64) bool {
+	return slices.ContainsFunc(p.offences, func(o *offence) bool { return o.by == by && o.facts[0].Epoch >= epoch })
+}
+
+// reportOffence takes verified evidence, and reports whether it is new.
+func (p *evidencePool) reportOffence(ctx context.Context, by consensus.ID, facts [2]wire.Fact) bool {
+	f, format := p.family.describeFact(facts[1]), p.family.Format
+	if f.Epoch == p.epoch.Number {
+		p.gate.AddOffender(f.Author)
+	}
+	if p.reported(by, f.Epoch) {
+		return false
+	}
+	for i := range facts {
+		facts[i].Signature = slices.Clone(facts[i].Signature) // it may be part of a body
+	}
+	p.offences = append(slices.DeleteFunc(p.offences, func(o *offence) bool { return o.by == by }), &offence{by: by, facts: facts})
+	p.report.Stats.Offences++
+	p.report.emit(ctx, Event{Kind: EventOffence, Member: by, Step: f.Step()})
+	if p.config.Evidence != nil {
+		p.config.Evidence(ctx, Evidence{by, format.EncodeFact(facts[0]), format.EncodeFact(facts[1]), f.Place()})
+	}
+	return true
+}
+
+// decided records the evidence in the next decision, and has a sample of its height's facts compared.
+func (p *evidencePool) decided(ctx context.Context, d *decisions.Decision) {
+	clear(p.heldUntil)
+	for _, b := range d.Decoded {
+		for _, e := range b.Evidence {
+			if m, err := p.family.offender(p.log.Tip(), e, p.report.verify); err == nil {
+				p.reportOffence(ctx, m.ID, e)
+				p.convicted[m.ID] = max(p.convicted[m.ID], e[0].Epoch)
+				p.journal.Put(p.key(m.ID), binary.BigEndian.AppendUint64(nil, p.convicted[m.ID]))
+			}
+		}
+	}
+	if !p.family.traits.Byzantine || !p.family.shape.chained() || !p.epoch.Voting() {
+		return
+	}
+	p.watch.keep(p.epoch.Number, p.epoch.Members, p.gate.Held())
+	facts, to := p.watch.sample(int(p.epoch.Self), env.Rand(ctx))
+	for _, f := range facts {
+		p.relay.Forward(gate.Signed{Raw: f.Signed.Raw, Origin: p.config.Self, To: to})
+	}
+}
+
+func accuses(evidence [][2]wire.Fact, member int) bool {
+	return slices.ContainsFunc(evidence, func(e [2]wire.Fact) bool { return e[0].Author == member })
+}
+
+// accused reports whether this epoch's chain up to the end of pending has evidence against a member.
+func (p *evidencePool) accused(member int, pending []*bodies.Body) bool {
+	return p.log.Tip().Accused[p.epoch.Members.At(member).ID] ||
+		slices.ContainsFunc(pending, func(b *bodies.Body) bool { return accuses(b.Evidence, member) })
+}
+
+// repeats reports whether evidence of an earlier epoch is known to have been decided before.
+func (p *evidencePool) repeats(e [2]wire.Fact) bool {
+	if e[0].Epoch >= p.epoch.Number || e[0].Author >= p.epoch.Members.Len() {
+		return false
+	}
+	last, convicted := p.convicted[p.epoch.Members.At(e[0].Author).ID]
+	return convicted && e[0].Epoch <= last
+}
+
+func (p *evidencePool) inTime(e [2]wire.Fact) bool {
+	return p.epoch.Number-e[0].Epoch <= evidenceAge(p.epoch.Version)
+}
+
+// addEvidence puts new evidence into an envelope, and returns the bytes to reserve for that.
+func (p *evidencePool) addEvidence(envelope *wire.Body, pending []*bodies.Body) (reserved int) {
+	reserved = EnvelopeBytes
+	for _, o := range p.offences {
+		member, stays := p.epoch.Members.Index(o.by)
+		o.facts[0].Author, o.facts[1].Author = member, member // signatures do not cover the number
+		full := len(envelope.Evidence) == wire.EvidenceMax || o.tries == offenceTriesMax
+		if full || !stays || !p.inTime(o.facts) || p.repeats(o.facts) || p.accused(member, pending) {
+			continue
+		}
+		larger := *envelope
+		larger.Evidence = append(larger.Evidence, o.facts)
+		if size := len(p.family.Format.EncodeBody(larger)); size <= max(EnvelopeBytes, p.config.Limits.BodyBytes/4) {
+			*envelope, reserved = larger, max(reserved, size)
+			o.tries++
+		}
+	}
+	return reserved
+}
+
+// checkEvidence refuses a body whose evidence proves nothing, or nothing new in this epoch.
+func (p *evidencePool) checkEvidence(b *bodies.Body, pending []*bodies.Body) error {
+	for i, e := range b.Evidence {
+		switch m, err := p.family.offender(p.log.Tip(), e, p.report.verify); {
+		case err != nil:
+			return err
+		case !p.inTime(e):
+			return fmt.Errorf("%w: rules of version %d take none of epoch %d in epoch %d", consensus.ErrEvidence, p.epoch.Version, e[0].Epoch, p.epoch.Number)
+		case accuses(b.Evidence[:i], e[0].Author) || p.family.shape.chained() && p.accused(e[0].Author, pending):
+			return fmt.Errorf("%w: %v is accused already", consensus.ErrEvidence, m.ID)
+		}
+	}
+	return nil
+}
+
+// notBefore returns until when the verdict on a body is put off, or zero. A body that repeats the evidence
+// of an earlier epoch loses its round that way. It cannot be refused for good: replicas that started from
+// a snapshot do not know the repetition, and verdicts that differ for ever can halt a protocol.
+func (p *evidencePool) notBefore(b *bodies.Body, now time.Time) time.Time {
+	if len(b.Evidence) == 0 || !slices.ContainsFunc(b.Evidence, p.repeats) {
+		return time.Time{}
+	}
+	if _, held := p.heldUntil[b.Hash]; !held {
+		p.heldUntil[b.Hash] = now.Add(repeatHoldTimeouts * min(p.epoch.Timeout(p.gate.Round()+1), time.Hour))
+	}
+	return p.heldUntil[b.Hash]
+}

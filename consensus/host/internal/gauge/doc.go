@@ -1,0 +1,10 @@
+// Package gauge shares a measured duration with rules, which can read no stm.Var.
+//
+// # Concurrency
+//
+// Any task may read or set a gauge.
+//
+// # Limits
+//
+// Nobody can wait for a change.
+package gauge

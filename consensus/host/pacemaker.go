@@ -1,0 +1,154 @@
+package host
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host/internal/gauge"
+)
+
+// Timeout returns how long the rules should wait for a round to succeed after so many have failed. It is
+// Pace.Timeout, lengthened if a first round would have less than twice the time that recent proposals
+// took to be built, fetched, validated and voted on. It never exceeds Pace.Max.
+//
+// Silent members do not lengthen it, and neither do slow ones with less weight than Traits.Witness.
+// The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
+// or with Traits.Forks or Traits.Merges.
+func (e Epoch) Timeout(failed uint64) time.Duration {
+	return capped(e.Pace, e.Pace.Timeout(failed)+e.delays.extension())
+}
+
+// ProposalDelay returns how long after the start of a round a proposal is expected, without its body. It
+// is measured as for [Epoch.Timeout], and is 0 at first.
+func (e Epoch) ProposalDelay() time.Duration {
+	if e.delays == nil {
+		return 0
+	}
+	return capped(e.Pace, e.delays.proposal.Get())
+}
+
+func capped(p consensus.Pacemaker, d time.Duration) time.Duration {
+	if p.Max > 0 {
+		return min(d, p.Max)
+	}
+	return d
+}
+
+// delays is what the pacemaker shares with other tasks. Nobody waits for it to change.
+type delays struct{ extra, proposal gauge.Duration }
+
+// extension returns what is added to each configured timeout.
+func (d *delays) extension() time.Duration {
+	if d == nil {
+		return 0
+	}
+	return d.extra.Get()
+}
+
+// phase is a part of a round that is timed for each proposer.
+type phase int
+
+const (
+	transferPhase phase = iota // fetching and validating the body
+	votingPhase                // from this replica's last vote to the decision: about one message delay
+	phases
+)
+
+const (
+	// A sample counts for at most sampleGrowth first timeouts, so that one pause of the process has
+	// little effect, and never for more than sampleMax.
+	sampleGrowth = 4
+	sampleMax    = time.Minute
+
+	// A proposer's samples expire after sampleHeights, and sampleTurns more for each member.
+	sampleHeights = 256
+	sampleTurns   = 4
+)
+
+// pacemaker estimates how long a round with a correct proposer takes. It outlasts epochs.
+type pacemaker struct {
+	delays
+	pace    consensus.Pacemaker
+	members *consensus.Set
+	witness consensus.Weight
+	height  uint64
+
+	build   time.Duration // of this replica
+	samples map[consensus.ID]sample
+}
+
+type sample struct {
+	took   [phases]time.Duration
+	height uint64
+}
+
+func newPacemaker(pace consensus.Pacemaker) *pacemaker {
+	return &pacemaker{pace: pace, samples: map[consensus.ID]sample{}}
+}
+
+// advance names the applied height and the members that make the next decision.
+func (p *pacemaker) advance(height uint64, members *consensus.Set, witness consensus.Weight) {
+	p.height, p.members, p.witness = height, members, witness
+	maps.DeleteFunc(p.samples, func(_ consensus.ID, s sample) bool {
+		return height-s.height > sampleHeights+sampleTurns*uint64(members.Len())
+	})
+	p.publish()
+}
+
+// blend follows a rise at once and a fall by halves, since empty blocks often come between full ones.
+func (p *pacemaker) blend(before, took time.Duration) time.Duration {
+	timeout := min(cmp.Or(p.pace.First, p.pace.Step), sampleMax) + p.extension()
+	return max(min(took, sampleGrowth*timeout, sampleMax), before/2)
+}
+
+func (p *pacemaker) observeBuild(took time.Duration) {
+	p.build = p.blend(p.build, took)
+	p.publish()
+}
+
+func (p *pacemaker) observe(proposer int, of phase, took time.Duration) {
+	id := p.members.At(proposer).ID
+	s := p.samples[id]
+	s.took[of], s.height = p.blend(s.took[of], took), p.height
+	p.samples[id] = s
+	p.publish()
+}
+
+// observeAtLeast takes the time that an unfinished transfer has had.
+func (p *pacemaker) observeAtLeast(proposer int, took time.Duration) {
+	if took > p.samples[p.members.At(proposer).ID].took[transferPhase] {
+		p.observe(proposer, transferPhase, took)
+	}
+}
+
+// witnessed returns the longest time that the proposals of a correct member must have reached.
+func (p *pacemaker) witnessed(of phase) time.Duration {
+	type vote struct {
+		took   time.Duration
+		weight consensus.Weight
+	}
+	votes := make([]vote, 0, 16)
+	for i := range p.members.Len() {
+		m := p.members.At(i)
+		votes = append(votes, vote{p.samples[m.ID].took[of], m.Weight})
+	}
+	slices.SortFunc(votes, func(a, b vote) int { return cmp.Compare(b.took, a.took) })
+	var weight consensus.Weight
+	for _, v := range votes {
+		if weight += v.weight; weight >= p.witness {
+			return v.took
+		}
+	}
+	return 0
+}
+
+// publish counts two message delays for a round, so that its timeout has four.
+func (p *pacemaker) publish() {
+	message := p.witnessed(votingPhase)
+	round := p.build + p.witnessed(transferPhase) + 2*message
+	p.extra.Set(max(2*round-p.pace.First, 0))
+	p.proposal.Set(p.build + message)
+}

@@ -1,0 +1,131 @@
+package progress
+
+import (
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/assure"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
+)
+
+func TestSlowLinks(t *testing.T) {
+	each(t, all, func(t *testing.T, p host.Protocol) {
+		for seed := range long.Seeds(3, 30) {
+			assert.NoError(t, assure.Suite{Protocol: p}.SlowLinks(seed).Err, "seed %d", seed)
+		}
+	})
+}
+
+// withEpoch returns Tendermint, whose table gets the result of edit.
+func withEpoch(edit func(host.Epoch) host.Epoch) host.Family[*tendermint.Machine] {
+	p := tendermint.Protocol()
+	table := p.Table
+	p.Table = func(e host.Epoch) rule.Table[*tendermint.Machine] { return table(edit(e)) }
+	return p
+}
+
+func unmeasured(e host.Epoch) host.Epoch {
+	return host.Epoch{First: e.First, Members: e.Members, Self: e.Self, Pace: e.Pace, Window: e.Window, Applied: e.Applied, Rotation: e.Rotation}
+}
+
+func TestSlowLinksObjectsToFixedTimeouts(t *testing.T) {
+	require.ErrorIs(t, assure.Suite{Protocol: withEpoch(unmeasured)}.SlowLinks(0).Err, assure.ErrSlow)
+}
+
+func shifting(applied uint64) []consensus.Weight {
+	return []consensus.Weight{100, 100, 100, 100 + consensus.Weight(applied%2)}
+}
+
+func TestEmptyBlocksDoNotCrowdOutSlowOnes(t *testing.T) {
+	each(t, "tendermint jolteon smartbft algorand icc snowman", func(t *testing.T, p host.Protocol) {
+		c := &cluster{prepare: func(node int) (time.Duration, bool) { return time.Duration(min(3-node, 1)) * 3 * time.Second, false }}
+		c.run(t, p, func() error { return c.Reach(c.ctx, 20) })
+		require.Less(t, c.made[3], 14, "blocks by maker: %v", c.made)
+	})
+}
+
+func TestTimeoutFollowsOnlyAThirdOfTheWeightAndFallsAgain(t *testing.T) {
+	var epoch host.Epoch
+	p := withEpoch(func(e host.Epoch) host.Epoch {
+		if e.Self == 0 {
+			epoch = e
+		}
+		return e
+	})
+	slowFrom := 3
+	c := &cluster{weights: shifting, validate: func(node, maker int, _ bool) (time.Duration, error) {
+		if maker >= slowFrom && node != maker {
+			return 900 * time.Millisecond, nil
+		}
+		return 0, nil
+	}}
+	c.run(t, p, func() (err error) {
+		for _, slowFrom = range []int{3, 2, 4} {
+			err = errors.Join(err, c.Reach(c.ctx, c.height()+12))
+			assert.Equal(t, slowFrom == 2, epoch.Timeout(0) > time.Second, "%d slow makers give %v", 4-slowFrom, epoch.Timeout(0))
+		}
+		return err
+	})
+}
+
+// Node 0 is busy with one verdict while the others go through many rounds. Timeouts are fixed.
+func TestAbandonedRoundsGiveWay(t *testing.T) {
+	for _, abandons := range []bool{true, false} {
+		p, verdicts := withEpoch(unmeasured), 0
+		p.Traits.AbandonsRounds = abandons
+		c := &cluster{validate: func(node, maker int, _ bool) (took time.Duration, _ error) {
+			if node == maker {
+				return 0, nil
+			}
+			if node == 0 {
+				if verdicts++; verdicts == 1 {
+					took = 30 * time.Second
+				}
+			}
+			return took, errBad
+		}}
+		c.run(t, p, func() error { return env.Sleep(c.ctx, 33*time.Second) })
+		require.Equal(t, abandons, verdicts <= 3, "%d verdicts", verdicts)
+	}
+}
+
+func TestOwnBadPayloadsDoNotHaltAQuorum(t *testing.T) {
+	each(t, withVotes, func(t *testing.T, p host.Protocol) {
+		badFrom := 4
+		c := &cluster{prepare: func(node int) (time.Duration, bool) { return 0, node >= badFrom }}
+		c.run(t, p, func() error {
+			err := errors.Join(c.Stop(c.ctx, 3), c.Reach(c.ctx, 2, 0))
+			badFrom = 1
+			err = errors.Join(err, c.Reach(c.ctx, 8, 0))
+			badFrom = 0
+			err = errors.Join(err, env.Sleep(c.ctx, 10*time.Second))
+			badFrom = 4
+			return errors.Join(err, c.Reach(c.ctx, c.height()+3, 0, 1, 2))
+		})
+	})
+}
+
+func TestOwnPayloadThatIsPutOffIsNotPreparedAgain(t *testing.T) {
+	prepared, judged := 0, 0
+	c := &cluster{
+		prepare: func(node int) (time.Duration, bool) { prepared += 1 - min(node, 1); return 0, false },
+		validate: func(int, int, bool) (time.Duration, error) {
+			if judged++; judged < 3 {
+				return 0, &host.Later{Wait: 100 * time.Millisecond}
+			}
+			return 0, nil
+		},
+	}
+	c.run(t, tendermint.Protocol(), func() error { return c.Reach(c.ctx, 1) })
+	require.Equal(t, 1, prepared)
+	require.Equal(t, [4]int{1}, c.made)
+}
