@@ -117,7 +117,7 @@ func (n *Node[S, X]) Transition(ctx context.Context, after chain.BlockNo) (light
 }
 
 // ClockOffset returns what to add to this node's clock to get the weighted median of the clocks of
-// the validators that it is connected to. It is 0 without Engine.NetworkTime, and on a full node.
+// the validators that it is connected to. It is 0 without Engine.NetworkTime.
 func (n *Node[S, X]) ClockOffset(tx *stm.Tx) time.Duration { return n.parts.ClockOffset(tx) }
 
 // Consensus returns the engine's view of consensus, with its counters, or false if it has none.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -149,7 +150,7 @@ func (n *assembly) connect() (err error) {
 	n.authenticator = &authenticator{alerts: n.alerts, view: n.view, links: n.links, conduct: n.conduct, members: n.members}
 	n.clock = &networkClock{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, members: n.members,
-		clocks: stm.NewVar[map[sign.PublicKey]clockReading](nil).Label("node.clocks"),
+		clocks: stm.NewVar[map[sign.PublicKey]clockReading](nil).Label("node.clocks"), graceFrom: stm.NewVar(time.Time{}),
 	}
 	n.prover = &prover{cfg: n.cfg, view: n.view, certificates: n.certificates}
 	n.proposer = &proposer{

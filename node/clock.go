@@ -60,7 +60,8 @@ type networkClock struct {
 	links   *links
 	members *members
 
-	clocks *stm.Var[map[sign.PublicKey]clockReading]
+	clocks    *stm.Var[map[sign.PublicKey]clockReading]
+	graceFrom *stm.Var[time.Time] // see beginGrace
 }
 
 func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {
@@ -72,7 +73,15 @@ func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {
 	if of := nc.cfg.Engine.Witness; of != nil {
 		witness = uint64(of(consensus.Weight(epoch.Total())))
 	}
-	return medianOffset(epoch, witness, nc.cfg.Engine.Key.Public(), readings, env.Time(tx))
+	return medianOffset(epoch, witness, nc.self(), readings, env.Time(tx))
+}
+
+// self returns the node's key, which is zero on a full node.
+func (nc *networkClock) self() (key sign.PublicKey) {
+	if !nc.cfg.Engine.Key.IsZero() {
+		key = nc.cfg.Engine.Key.Public()
+	}
+	return key
 }
 
 // PeerClocks returns how far the clock of each connected validator is ahead of this node's, in
@@ -142,6 +151,9 @@ func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
 		return err
 	}
 	defer func() { // cannot fail: it never waits
+		if r, ok := nc.clocks.Load(ctx)[key]; ok && r.outdated(env.Now(ctx)) { // a jump may have ended the session
+			nc.beginGrace(ctx)
+		}
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { nc.clocks.Set(tx, without(nc.clocks.Get(tx), key)); return nil })
 	}()
 	for {
@@ -152,7 +164,7 @@ func (nc *networkClock) watchClock(ctx context.Context, peer p2p.PeerID) error {
 			})
 			if offset.Abs() >= clockWarning {
 				nc.alerts.warn(ctx, "own clock", PeerEvent{Kind: Disagreed, Peer: nc.cfg.Network.Self(), Err: fmt.Errorf(
-					"node: this node's clock is off by %v; blocks get the median time of the validators", -offset.Round(time.Millisecond))})
+					"node: this node's clock is off by %v from the median time of the validators", -offset.Round(time.Millisecond))})
 			}
 		}
 		if err := env.Sleep(ctx, clockEvery); err != nil {

@@ -29,7 +29,8 @@ type Engine struct {
 
 	// Stake says that the engine takes its validators from a ledger.Staked ledger.
 	Stake bool
-	// NetworkTime makes the node read the other validators' clocks, for [Tree.ClockOffset].
+	// NetworkTime makes the node read the other validators' clocks, for [Tree.ClockOffset] and
+	// [Tree.TimeTrusted].
 	NetworkTime bool
 	// Witness, if set, is the protocol's host.Traits.Witness. Validators with less weight cannot move
 	// the network time. That always takes over a third, and a majority of the clocks that are known.
@@ -144,6 +145,7 @@ func EngineOf(o Order) *Engine {
 
 // runEngine reports no failure if the node's shutdown reached the chain before the engine.
 func (n *assembly) runEngine(ctx context.Context) error {
+	n.clock.beginGrace(ctx)
 	err := n.cfg.Engine.Run(ctx, newTree(n))
 	if errors.Is(err, chainsel.ErrClosed) && ctx.Err() != nil {
 		return ctx.Err()

@@ -132,7 +132,7 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 				return err
 			}
 		}
-		if e := f.cfg.Engine; version >= VersionHost && e.NetworkTime && !e.Key.IsZero() {
+		if version >= VersionHost && f.cfg.Engine.NetworkTime {
 			s.Go("clock", func(ctx context.Context) error { return f.clock.watchClock(ctx, peer) })
 		}
 		rtt := keepalive.NewRTT()

@@ -35,9 +35,9 @@ func steps(t *testing.T, slot time.Duration, blocks chain.BlockNo, beside func(c
 	return r.Steps
 }
 
-// TestNothingPolls: what an idle network does in a longer slot is the slot's block as ever, and more keepalive pings: nothing else comes with time.
+// TestNothingPolls: what an idle network does in a longer slot is the slot's block as ever, and more keepalive pings and clock readings: nothing else comes with time.
 func TestNothingPolls(t *testing.T) {
-	const longer, pairs, most = 8, 20, 2 // seconds; directed pairs of five nodes; steps a second that pings of a pair take, generously
+	const longer, pairs, most = 8, 20, 3 // seconds; directed pairs of five nodes; steps a second that these of a pair take, generously
 	added := func(beside func(ctx context.Context) error) int {
 		perSlot := func(slot time.Duration) int { return (steps(t, slot, 60, beside) - steps(t, slot, 20, beside)) / 40 }
 		short, long := perSlot(time.Second), perSlot((1+longer)*time.Second)

@@ -35,7 +35,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 		Author:      func(h *chain.Header) sign.PublicKey { return schedule.Key(schedule.Leader(h.Slot())) },
 		Vouch:       func(block *chain.Header, after []*chain.Header) error { return schedule.Vouched(block.Slot(), after) },
 	}
-	e := &Engine{Name: leadersByTurn, Key: c.Key, Forks: forks, VerifyEvidence: forks.VerifyEvidence}
+	e := &Engine{Name: leadersByTurn, Key: c.Key, NetworkTime: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence}
 	if c.Key.IsZero() {
 		e.Run = func(context.Context, *Tree) error { return nil }
 		return e, nil
@@ -55,7 +55,8 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 			c.Tracer = t.trace.Forger
 		}
 		body := func(tx *stm.Tx, slot chain.Slot, _ chain.Tip) func() []byte { return t.Body(tx, slot) }
-		return leaderschedule.Forger{Signer: signer, Tip: t.Tip, Body: body, Submit: t.Submit, Tracer: c.Tracer}.Run(ctx)
+		tip := func(tx *stm.Tx) chain.Tip { tx.Check(t.TimeTrusted(tx, 0)); return t.Tip(tx) }
+		return leaderschedule.Forger{Signer: signer, Tip: tip, Body: body, Submit: t.Submit, Tracer: c.Tracer}.Run(ctx)
 	}
 	return e, nil
 }

@@ -53,7 +53,7 @@ func New(c Config) (*node.Engine, error) {
 		CheckHeader: func(h *chain.Header) error { return e.rules.CheckHeader(h) },
 		CheckLink:   func(parent, h *chain.Header, stake ledger.Epoch) error { return e.rules.CheckLink(parent, h, stake) },
 	}
-	out := &node.Engine{Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence, Run: e.run}
+	out := &node.Engine{Name: c.Params.Name(), Key: c.Key, Stake: true, NetworkTime: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence, Run: e.run}
 	if c.Params.PrimaryOnly { // the time of 15 blocks
 		out.StallAfter = time.Duration(15*1000/cmp.Or(c.Params.PrimaryPerMille, 250)) * c.Genesis.SlotLength
 	}

@@ -31,6 +31,7 @@ type app struct {
 
 	// These belong to the host's application task.
 	applied chain.Tip               // the last block applied since the start
+	made    chain.Tip               // the last block that this node has prepared
 	held    map[chain.Tip]time.Time // until when each stale block waits
 	last    chain.Block             // the last one decoded, which usually is the next to be applied
 	raw     []byte                  // its encoding
@@ -159,7 +160,7 @@ func (a *app) prepare(ctx context.Context, height uint64, pending [][]byte) ([]b
 	if err != nil {
 		return nil, err
 	}
-	a.last, a.raw = b, b.Bytes()
+	a.last, a.raw, a.made = b, b.Bytes(), b.Header.Tip()
 	return a.raw, nil
 }
 
@@ -194,7 +195,13 @@ func (a *app) validate(ctx context.Context, height uint64, pending [][]byte, pay
 	if err := a.add(ctx, parent, b); err != nil {
 		return err
 	}
-	return a.checkTime(ctx, b.Header)
+	switch {
+	case b.Header.Tip() != a.made:
+		return a.checkTime(ctx, b.Header)
+	case b.Header.Slot() == parent.Point.Slot+1: // no block could be earlier
+		return nil
+	}
+	return a.checkOwnTime(ctx, b.Header.Slot())
 }
 
 func (a *app) raiseHead(ctx context.Context, payload []byte) error {

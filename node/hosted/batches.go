@@ -1,6 +1,7 @@
 package hosted
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -52,6 +53,7 @@ func decodeBatch(raw []byte, txsMax int) (batch, error) {
 type batchApp struct {
 	*app
 	flights inflight.Tracker // belongs to the host's application task
+	fresh   []byte           // the batch of the last Prepare, until the host has had it validated
 }
 
 var _ host.AuthorMerger = (*batchApp)(nil)
@@ -81,7 +83,8 @@ func (a *batchApp) Prepare(ctx context.Context, _ uint64, limit int) ([]byte, er
 	for _, i := range picked[:min(len(picked), batchTxsMax)] {
 		b.txs = append(b.txs, pending[i].Raw)
 	}
-	return b.encode(), nil
+	a.fresh = b.encode()
+	return a.fresh, nil
 }
 
 // Validate checks only the form, because all nodes must come to the same verdict whatever their tips.
@@ -90,6 +93,10 @@ func (a *batchApp) Validate(ctx context.Context, _ uint64, payload []byte) error
 	b, err := decodeBatch(payload, batchTxsMax)
 	if err != nil {
 		return err
+	}
+	if bytes.Equal(payload, a.fresh) {
+		a.fresh = nil
+		return a.checkOwnTime(ctx, b.slot)
 	}
 	now, err := stm.Query(ctx, a.now)
 	if err != nil {

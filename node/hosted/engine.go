@@ -81,6 +81,7 @@ func (a *adapter) hostConfig() host.Config {
 		Verify: signing.Verifier(domain), Keys: keyring.New(a.Key, nil), Store: a.Store, VoteFrom: a.VoteFrom, Versions: a.Versions,
 		Pace:  consensus.Pacemaker{First: a.Timeout, Step: a.Timeout / 2},
 		Slots: host.Slots{Start: a.Genesis.Start, Length: a.Genesis.SlotLength},
+		Clock: a.clock,
 		Blame: func(ctx context.Context, peer string, err error) {
 			if t := a.started.Load(ctx); t != nil {
 				t.Blame(ctx, p2p.PeerID(peer), err)

@@ -23,6 +23,23 @@ func (a *adapter) clockOffset(tx *stm.Tx) time.Duration {
 	return a.tree(tx).ClockOffset(tx)
 }
 
+// clock is host.Config.Clock.
+func (a *adapter) clock(tx *stm.Tx) (offset time.Duration, trusted bool) {
+	offset = a.clockOffset(tx)
+	return offset, a.Key.IsZero() || a.tree(tx).TimeTrusted(tx, offset)
+}
+
+// checkOwnTime refuses a payload of this node whose time is in doubt, or has been corrected since it was
+// made. The host then has another one made.
+func (a *adapter) checkOwnTime(ctx context.Context, slot chain.Slot) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		if _, trusted := a.clock(tx); !trusted || slot > a.Genesis.SlotAt(a.now(tx).Add(clockTolerance)) {
+			return fmt.Errorf("hosted: the validators' clocks do not confirm that slot %d has begun", slot)
+		}
+		return nil
+	})
+}
+
 // now returns the validators' median time.
 func (a *adapter) now(tx *stm.Tx) time.Time { return env.Time(tx).Add(a.clockOffset(tx)) }
 

@@ -85,7 +85,7 @@ func New(c Config) (*node.Engine, error) {
 		},
 	}
 	return &node.Engine{
-		Name: c.Params.Name(), Key: c.Key, Stake: true, Forks: e.forks, VerifyEvidence: e.forks.VerifyEvidence, Run: e.run,
+		Name: c.Params.Name(), Key: c.Key, Stake: true, NetworkTime: true, Forks: e.forks, VerifyEvidence: e.forks.VerifyEvidence, Run: e.run,
 		StallAfter: time.Duration(c.Params.SlotsFor(15)) * c.Genesis.SlotLength,
 	}, nil
 }

@@ -28,8 +28,10 @@ type Turn struct {
 }
 
 // Next waits for another slot than last. That may be an earlier one, after the clock was set back.
+// It also waits while the clock is in doubt: neither a signature nor the evolution of a key can be undone.
 func Next(tx *stm.Tx, t *node.Tree, g chain.Genesis, last chain.Slot) Turn {
 	tx.Check(g.SlotAt(env.Time(tx)) != last || env.Reached(tx, g.SlotStart(last+1)))
+	tx.Check(t.TimeTrusted(tx, 0))
 	now, headers := Turn{Slot: g.SlotAt(env.Time(tx))}, t.Headers(tx)
 	if n := headers.Len(); n > 0 {
 		now.parent = headers.At(n - 1)
