@@ -70,8 +70,9 @@ func (c *cluster) members(applied uint64) []consensus.Member {
 }
 
 func (c *cluster) run(t *testing.T, p host.Protocol, script func() error) {
+	_, traits := p.Describe()
 	setup := assure.Cluster{Protocol: p, Members: 4, Configure: func(node int, config *host.Config) {
-		config.App, config.Members, config.Versions.Floor = app{config.App, c, node}, c.members(0), 1
+		config.App, config.Members, config.Versions.Floor = app{config.App, c, node}, c.members(0), traits.Version
 		if c.configure != nil {
 			c.configure(node, config)
 		}
