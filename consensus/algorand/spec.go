@@ -2,6 +2,7 @@ package algorand
 
 import (
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
@@ -40,7 +41,7 @@ func models() []host.Model[*state] {
 	return []host.Model[*state]{
 		{
 			Name:    "one period without a deadline, an equivocating proposer, one correct member silent",
-			Members: 4, Faulty: faulty, Rounds: 1, Heights: 1, Bound: lastIsSilent,
+			Members: 4, Weights: []consensus.Weight{2, 2, 2, 2}, Faulty: faulty, Rounds: 1, Heights: 1, Bound: lastIsSilent,
 			Omit: []string{"WakeOnMessage", "Recovery", "FastRecovery", "Proposals"},
 		},
 		{

@@ -1,7 +1,9 @@
 package assure
 
 import (
+	"context"
 	"fmt"
+	"io"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
@@ -33,9 +35,19 @@ func eraseModel[P any](m host.Model[P]) host.Model[anyState] {
 func Of[P any](s host.Spec[P]) Suite { return newSuite(s.Protocol, eraseSpec(s)) }
 
 // Explore searches or walks one model. If without is not empty, it names a conjunct to delete first,
-// as RULE/CONJUNCT: a test shows that way that a known bug returns without its guard.
+// as RULE/CONJUNCT: a test shows that way that a known bug returns without its guard. A conjunct
+// that the model never evaluates gives [ErrSpec].
 func Explore[P any](s host.Spec[P], m host.Model[P], without string) (r explore.Result) {
 	return exploreModel(eraseSpec(s), eraseModel(m), without)
+}
+
+// WalkRounds walks a specification's models round by round, with partitions, crashes, other weights
+// and members that switch their rule version. After each walk the network becomes timely and the
+// faulty fall silent. It returns [ErrNoProgress] unless all correct members then decide again.
+//
+// The Rules of [Of] include this check. It uses only the Seeds and Long of o, and prints its results to w.
+func WalkRounds[P any](ctx context.Context, w io.Writer, s host.Spec[P], o host.CheckOptions) error {
+	return walkRounds(ctx, w, eraseSpec(s), o)
 }
 
 // World returns a protocol's rules together with a model of the host, for package explore. It

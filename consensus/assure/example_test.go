@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
@@ -12,6 +13,7 @@ import (
 
 // voter is a member of a protocol for one height: member 3 proposes, and three of four votes decide.
 type voter struct {
+	quorum           uint64
 	leads            bool
 	proposals, votes *rule.Pool[uint64, chain.Hash]
 	asked, decided   *rule.Var[bool]
@@ -38,7 +40,7 @@ func votingRules() []rule.Rule[*voter] {
 			return tx.Given("valid", m.Valid) && tx.Given("once", silent(tx, v.votes))
 		}, func(tx *rule.Tx, v *voter, m host.Validated) { v.votes.Say(tx, 1, m.Body) }),
 		rule.For("decide", proposed, func(tx *rule.Tx, v *voter, b chain.Hash) bool {
-			return tx.Given("once", !v.decided.Get(tx)) && tx.Given("quorum", v.votes.Weight(tx, 1, b) >= 3)
+			return tx.Given("once", !v.decided.Get(tx)) && tx.Given("quorum", v.votes.Weight(tx, 1, b) >= v.quorum)
 		}, func(tx *rule.Tx, v *voter, b chain.Hash) {
 			v.decided.Set(tx, true)
 			tx.Send(rule.Host, host.Decide{Height: 1, Bodies: []chain.Hash{b}})
@@ -54,7 +56,7 @@ func voting(payloads string) host.Spec[*voter] {
 		Protocol: host.Family[*voter]{Name: "voting", Traits: host.Traits{Byzantine: true}, Facts: []host.Kind{proposals, votes},
 			Table: func(e host.Epoch) rule.Table[*voter] {
 				return rule.Table[*voter]{Rules: votingRules(), New: func(s *rule.Space) *voter {
-					return &voter{e.Self == 3, proposals.Pool(s, e), votes.Pool(s, e), rule.Volatile(s, "asked", false), rule.Volatile(s, "decided", false)}
+					return &voter{uint64(consensus.TwoThirds(e.Members.Total())), e.Self == 3, proposals.Pool(s, e), votes.Pool(s, e), rule.Volatile(s, "asked", false), rule.Volatile(s, "decided", false)}
 				}}
 			}},
 		FaultyFacts: func(_ host.Epoch, m host.Model[*voter]) []rule.FaultyFacts {

@@ -18,6 +18,7 @@ type factHost struct {
 	*ghost
 	merges, slow    bool
 	rounds, heights uint64
+	unapplied       uint64 // the first height that is never applied
 
 	decided  *rule.Var[[]decision] // by the rules, ever; by height
 	log      *rule.Var[[]decision] // applied
@@ -45,7 +46,7 @@ type request struct {
 // heightsMax is the length of the longest chain that host.ModelBody can name.
 const heightsMax = 16
 
-func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spec[anyState], m host.Model[anyState]) error {
+func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spec[anyState], m host.Model[anyState], rounds *roundSetup) error {
 	e, err := modelEpoch(f, m)
 	switch {
 	case err != nil:
@@ -56,17 +57,31 @@ func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spe
 		return errors.New("it is Unsynced, but facts always wait for the disk")
 	}
 	e.Window = cmp.Or(m.Rounds, e.Window)
+	heights := min(cmp.Or(m.Heights, heightsMax), heightsMax)
+	versions, moves, unapplied := []uint32{f.Traits.Version}, factMoves(m.SlowHost, f.Traits.Ticks), heights
+	if rounds != nil {
+		versions, unapplied = slices.Compact([]uint32{rounds.from, rounds.to}), heightsMax
+		moves = append(factMoves(true, false), onlyIf(f.Traits.Ticks, moveNextSlot())...)
+	}
 	var tables []rule.Table[anyState]
-	for ; int(e.Self) < m.Members; e.Self++ {
-		e.Keys = Keys(int(e.Self))
-		tables = append(tables, f.Table(e))
+	for _, e.Version = range versions {
+		for e.Self = 0; int(e.Self) < m.Members; e.Self++ {
+			e.Keys = Keys(int(e.Self))
+			tables = append(tables, f.Table(e))
+		}
+		if s.FaultyFacts != nil && len(m.Faulty) > 0 {
+			w.FaultyFacts = append(w.FaultyFacts, s.FaultyFacts(e, m)...)
+		}
 	}
-	if s.FaultyFacts != nil && len(m.Faulty) > 0 {
-		w.FaultyFacts = s.FaultyFacts(e, m)
+	which := func(p rule.Peer) int {
+		if rounds != nil && rounds.upgraded[p] {
+			return m.Members + int(p)
+		}
+		return int(p)
 	}
-	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *modelMember) {
+	w.Table, err = hostedTable(f.Name, tables, which, func(s *rule.Space, member *modelMember) {
 		member.facts = &factHost{
-			ghost: member.ghost, merges: f.Traits.Merges, slow: m.SlowHost, rounds: m.Rounds, heights: min(cmp.Or(m.Heights, heightsMax), heightsMax),
+			ghost: member.ghost, merges: f.Traits.Merges, slow: m.SlowHost, rounds: m.Rounds, heights: heights, unapplied: unapplied,
 			decided: rule.History[[]decision](s, "host.decided", nil), log: rule.History[[]decision](s, "host.applied", nil),
 			starts: rule.History(s, "host.starts", uint8(0)), slot: rule.History(s, "host.slot", uint64(0)),
 			waiting: rule.Volatile(s, "host.waiting", uint32(0)), requests: rule.Volatile[[]request](s, "host.requests", nil),
@@ -77,7 +92,7 @@ func modelFacts(w *rule.World[*modelMember], f host.Family[anyState], s host.Spe
 	}
 	w.Host = func(tx *rule.Tx, m *modelMember, msg rule.Message) { m.facts.receive(tx, msg.Body) }
 	w.Start = func(tx *rule.Tx, m *modelMember) { m.facts.start(tx) }
-	w.Moves = append(w.Moves, rule.Embed(factMoves(m.SlowHost, f.Traits.Ticks), hosts)...)
+	w.Moves = append(w.Moves, rule.Embed(moves, hosts)...)
 	w.Invariant = func(tx *rule.Tx, ms []*modelMember) error { return decisionsAgree(tx, hosts(ms)) }
 	w.Goal = func(tx *rule.Tx, ms []*modelMember) bool {
 		return slices.ContainsFunc(ms, func(m *modelMember) bool { return m.Decided(tx) > 0 })
@@ -113,13 +128,15 @@ func factMoves(slow, ticks bool) (moves []rule.Rule[[]*factHost]) {
 	if ticks {
 		moves = append(moves, move("tick", func(h *factHost, tx *rule.Tx, _ []*factHost) []uint64 {
 			return []uint64{h.slot.Get(tx) + 1, h.slot.Get(tx) + 2} // a slot may be skipped
-		}, func(h *factHost, tx *rule.Tx, _ []*factHost, slot uint64) {
-			h.within(tx, slot, h.rounds)
-			h.slot.Set(tx, slot)
-			h.tell(tx, host.Tick{Slot: slot, Length: timeout})
-		}))
+		}, (*factHost).tick))
 	}
 	return moves
+}
+
+func (h *factHost) tick(tx *rule.Tx, _ []*factHost, slot uint64) {
+	h.within(tx, slot, h.rounds)
+	h.slot.Set(tx, slot)
+	h.tell(tx, host.Tick{Slot: slot, Length: timeout})
 }
 
 func (h *factHost) applied(tx *rule.Tx) uint64 { return uint64(len(h.log.Get(tx))) }
@@ -230,7 +247,7 @@ func (h *factHost) decide(tx *rule.Tx, d decision) {
 		if h.within(tx, d.Height, h.heights); !known {
 			h.decided.Set(tx, slices.Insert(slices.Clone(ds), at, d))
 		}
-		if d.Height > h.applied(tx) && d.Height < h.heights { // applying the last would begin another
+		if d.Height > h.applied(tx) && d.Height < h.unapplied { // applying the last would begin another
 			h.waiting.Set(tx, h.waiting.Get(tx)|1<<d.Height)
 		}
 	}
@@ -246,7 +263,7 @@ func (h *factHost) applicable(tx *rule.Tx, _ []*factHost) []decision {
 func (h *factHost) learnable(tx *rule.Tx, from []*factHost) (next []decision) {
 	for _, other := range from {
 		for _, d := range other.decided.Get(tx) {
-			if d.Height == h.applied(tx)+1 && d.Height < h.heights {
+			if d.Height == h.applied(tx)+1 && d.Height < h.unapplied {
 				next = append(next, d)
 			}
 		}

@@ -23,6 +23,7 @@ type logHost struct {
 	used      *rule.Var[[requestKinds]uint8]
 	reported  *rule.Var[uint64] // the commit index of this incarnation
 	office    *rule.Var[office]
+	probes    *rule.Var[uint64] // the ID of the last; only in walks by rounds
 	fetch     *rule.Var[replog.FetchSnapshot]
 }
 
@@ -36,7 +37,7 @@ type logBounds struct {
 // office is what the host knows of a member's current leadership.
 type office struct{ Leading, Read, Changing bool }
 
-func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Model[anyState]) (err error) {
+func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Model[anyState], byRounds bool) (err error) {
 	if f.Table == nil {
 		return errors.New("the protocol has no Table")
 	}
@@ -55,7 +56,7 @@ func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Mo
 		}
 		return f.Table(s)
 	})
-	w.Table, err = hostedTable(f.Name, tables, func(s *rule.Space, member *modelMember) {
+	w.Table, err = hostedTable(f.Name, tables, func(p rule.Peer) int { return int(p) }, func(s *rule.Space, member *modelMember) {
 		member.log = &logHost{
 			ghost: member.ghost, logBounds: b,
 			committed: rule.History[[]replog.Entry](s, "host.committed", nil), snapshot: rule.History(s, "host.snapshot", uint64(0)),
@@ -63,11 +64,14 @@ func modelLog(w *rule.World[*modelMember], f host.LogFamily[anyState], m host.Mo
 			used: rule.History(s, "host.requests", [requestKinds]uint8{}), reported: rule.Volatile(s, "host.reported", uint64(0)),
 			office: rule.Volatile(s, "host.office", office{}), fetch: rule.Volatile(s, "host.fetch", replog.FetchSnapshot{}),
 		}
+		if byRounds {
+			member.log.probes = rule.History(s, "host.probes", uint64(0))
+		}
 	})
 	hosts := func(ms []*modelMember) []*logHost { return each(ms, func(m *modelMember) *logHost { return m.log }) }
 	w.Host = func(tx *rule.Tx, m *modelMember, msg rule.Message) { m.log.receive(tx, msg.Body) }
 	w.Start = func(tx *rule.Tx, m *modelMember) { m.log.start(tx) }
-	w.Moves = append(w.Moves, rule.Embed(b.moves(), hosts)...)
+	w.Moves = append(w.Moves, rule.Embed(append(b.moves(), onlyIf(byRounds, moveProbe())...), hosts)...)
 	w.Invariant = func(tx *rule.Tx, ms []*modelMember) error { return logsAgree(tx, hosts(ms)) }
 	w.Goal = func(tx *rule.Tx, ms []*modelMember) bool {
 		return slices.ContainsFunc(longest(tx, hosts(ms)).committed.Get(tx), func(e replog.Entry) bool { return m.Commands == 0 || len(e.Data) > 0 })

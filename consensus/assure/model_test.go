@@ -51,7 +51,7 @@ func TestWalkedModelsOfOneNameKeepTheirSteps(t *testing.T) {
 	s.Models[1].Steps = 1
 	var out strings.Builder
 	require.Error(t, assure.Of(s).Rules(t.Context(), &out, host.CheckOptions{}), "so few steps leave gaps")
-	require.Regexp(t, "^30 random steps.*\n1 random steps", out.String())
+	require.Regexp(t, "(?m)^30 random steps.*\n1 random steps", out.String())
 }
 
 // A member votes, restarts and gets the other proposal.

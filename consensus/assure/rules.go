@@ -3,6 +3,7 @@ package assure
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -18,7 +19,7 @@ const longFactor = 10
 
 // checkRules checks all models of a specification, and their mutants.
 func checkRules(ctx context.Context, out io.Writer, s host.Spec[anyState], o host.CheckOptions) error {
-	a := explore.Assurance[*modelMember]{Listed: s.Listed, Strict: true, DeepSteps: map[string]int{}}
+	a := explore.Assurance[*modelMember]{Listed: s.Listed, Strict: true, Seeds: o.Seeds, DeepSteps: map[string]int{}}
 	scale := 1
 	if o.Long {
 		scale = longFactor
@@ -46,6 +47,11 @@ func checkRules(ctx context.Context, out io.Writer, s host.Spec[anyState], o hos
 	if _, isLog := s.Protocol.(host.LogFamily[anyState]); !isLog {
 		a.Listed = withEntry(a.Listed, "Unsynced", "(a model with facts cannot lose unsynced writes; the simulations do)")
 	}
+	if o.Drop == "" {
+		if err := walkRounds(ctx, out, s, o); err != nil {
+			return err
+		}
+	}
 	return readableError(a.Run(ctx, readableWriter{out}, o.Drop))
 }
 
@@ -64,6 +70,9 @@ func exploreModel(s host.Spec[anyState], m host.Model[anyState], without string)
 		r = explore.WalkWithout(w, 0, m.Steps, c.Rule, c.Name)
 	default:
 		r = explore.Without(w, c.Rule, c.Name)
+	}
+	if errors.Is(r.Err, explore.ErrNoConjunct) {
+		r.Err = fmt.Errorf("%w: %w", ErrSpec, r.Err)
 	}
 	r.Err = readableError(r.Err)
 	return r

@@ -97,6 +97,11 @@ const (
 )
 
 func newWorld(s host.Spec[anyState], m host.Model[anyState]) (rule.World[*modelMember], error) {
+	return buildWorld(s, m, nil)
+}
+
+// buildWorld returns a world for walks by rounds, or for package explore if rounds is nil.
+func buildWorld(s host.Spec[anyState], m host.Model[anyState], rounds *roundSetup) (rule.World[*modelMember], error) {
 	w := rule.World[*modelMember]{
 		Faulty: m.Faulty, Crashes: m.Crashes, StatesMax: cmp.Or(m.States, defaultStates), MessagesMax: math.MaxUint16,
 		Turns: m.Turns, Unbatched: m.Steps == 0, Once: m.Once, Unsynced: m.Unsynced, UntrackedTimers: m.UntrackedTimers,
@@ -117,9 +122,9 @@ func newWorld(s host.Spec[anyState], m host.Model[anyState]) (rule.World[*modelM
 	if err == nil {
 		switch p := s.Protocol.(type) {
 		case host.Family[anyState]:
-			err = modelFacts(&w, p, s, m)
+			err = modelFacts(&w, p, s, m, rounds)
 		case host.LogFamily[anyState]:
-			err = modelLog(&w, p, m)
+			err = modelLog(&w, p, m, rounds != nil)
 		default:
 			err = fmt.Errorf("the protocol is a %T, want a host.Family or a host.LogFamily with the state type of the Spec", p)
 		}
@@ -166,14 +171,14 @@ func omit(t *rule.Table[*modelMember], prefixes []string) error {
 	return nil
 }
 
-// hostedTable runs the table of each member, by its number, beside the host that addHost declares.
-func hostedTable(name string, tables []rule.Table[anyState], addHost func(*rule.Space, *modelMember)) (rule.Table[*modelMember], error) {
+// hostedTable runs the table that which selects for a member, beside the host that addHost declares.
+func hostedTable(name string, tables []rule.Table[anyState], which func(rule.Peer) int, addHost func(*rule.Space, *modelMember)) (rule.Table[*modelMember], error) {
 	rules, err := rule.Select(each(tables, func(t rule.Table[anyState]) []rule.Rule[*modelMember] {
 		return rule.Embed(t.Rules, (*modelMember).rulesState)
 	}),
-		func(m *modelMember) int { return int(m.self) })
+		func(m *modelMember) int { return which(m.self) })
 	return rule.Table[*modelMember]{Name: name, Rules: rules, New: func(s *rule.Space) *modelMember {
-		m := &modelMember{state: tables[s.Self()].New(s)}
+		m := &modelMember{state: tables[which(s.Self())].New(s)}
 		m.ghost = &ghost{s.Self(), rule.History(s, "host.outside", false), rule.History(s, "host.breach", breach{})}
 		addHost(s, m)
 		return m

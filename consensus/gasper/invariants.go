@@ -44,7 +44,7 @@ func (s *state) checkSigned(tx *rule.Tx, lastSlot uint64) (err error) {
 		if !ok {
 			continue
 		}
-		if slices.ContainsFunc(earlier, func(b attestation) bool { return slashable(a, b) }) {
+		if slices.ContainsFunc(earlier, func(b attestation) bool { return violatesCasper(a, b) || violatesCasper(b, a) }) {
 			return fmt.Errorf("%v is slashable for %v after %v", s.setup.Self, a, earlier)
 		}
 		if earlier = append(earlier, a); slot == s.slot.Get(tx) {
@@ -69,4 +69,13 @@ func (s *state) checkTrust(tx *rule.Tx, members []*state) error {
 		return fmt.Errorf("%v has decided %v, which no correct member has finalized", s.setup.Self, decided.Root)
 	}
 	return nil
+}
+
+// violatesCasper states the two commandments apart from the rules' own test: no two votes for one
+// target epoch, and no vote within the span of another.
+func violatesCasper(outer, inner attestation) bool {
+	if outer.Target.Epoch == inner.Target.Epoch {
+		return outer != inner
+	}
+	return outer.Source.Epoch < inner.Source.Epoch && inner.Target.Epoch < outer.Target.Epoch
 }

@@ -3,6 +3,7 @@ package gasper
 import (
 	"slices"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
@@ -46,7 +47,7 @@ func models() []host.Model[*state] {
 		},
 		{
 			Name:     "one member, ten epochs, two crashes, a slow host",
-			Protocol: withSlots(1), Members: 1, Rounds: 10, Crashes: 2, SlowHost: true, Steps: 1500, Bound: inStep,
+			Protocol: withSlots(1), Members: 1, Weights: []consensus.Weight{2}, Rounds: 10, Crashes: 2, SlowHost: true, Steps: 1500, Bound: inStep,
 		},
 		{
 			Name:     "four members, one Byzantine, nine epochs, clocks in step, two crashes",

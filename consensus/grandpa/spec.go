@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
@@ -48,7 +49,7 @@ func models() []host.Model[*state] {
 	return []host.Model[*state]{
 		{
 			Name:    "one round, two voters, a crash",
-			Members: 2, Rounds: 1, Heights: 1, Crashes: 1,
+			Members: 2, Weights: []consensus.Weight{2, 2}, Rounds: 1, Heights: 1, Crashes: 1,
 		},
 		{
 			Name:    "two rounds, one voter, a crash",
@@ -115,15 +116,19 @@ func invariant(tx *rule.Tx, voters []*state) error {
 	return nil
 }
 
-// finalizable returns the blocks that lack only Byzantine precommits for a quorum, all weights being 1.
+// finalizable returns the blocks that lack only Byzantine precommits for a quorum.
 func finalizable(tx *rule.Tx, voters []*state, round uint64) (blocks []finalBlock) {
-	support := map[finalBlock]int{}
+	weight := func(s *state) uint64 { return uint64(s.epoch.Members.At(int(s.epoch.Self)).Weight) }
+	support, byzantine := map[finalBlock]uint64{}, uint64(voters[0].epoch.Members.Total())
+	for _, s := range voters {
+		byzantine -= weight(s)
+	}
 	for _, s := range voters {
 		vote, _ := s.precommits.Own(tx, round)
 		for height := vote.After + 1; height <= vote.height(); height++ {
 			body, _ := vote.at(height)
 			b := finalBlock{height, round, body}
-			if support[b]++; support[b]+s.epoch.Members.Len()-len(voters) == int(s.quorum) {
+			if support[b] += weight(s); support[b]+byzantine >= paperQuorum(s) && !slices.Contains(blocks, b) {
 				blocks = append(blocks, b)
 			}
 		}
@@ -134,9 +139,13 @@ func finalizable(tx *rule.Tx, voters []*state, round uint64) (blocks []finalBloc
 // lemmas requires that a voter leaves a round only after a quorum has precommitted in it.
 func lemmas(tx *rule.Tx, voters []*state) error {
 	for _, s := range voters {
-		if left := s.round.Get(tx) - 1; left > 0 && s.precommits.WeightAny(tx, left) < s.quorum {
+		if left := s.round.Get(tx) - 1; left > 0 && s.precommits.WeightAny(tx, left) < paperQuorum(s) {
 			return fmt.Errorf("%v has left round %d, which has no quorum of precommits", s.epoch.Self, left)
 		}
 	}
 	return nil
 }
+
+// paperQuorum is more than two thirds of the weight. Invariants share no threshold or predicate with
+// the rules, so that a mistake in one cannot hide itself.
+func paperQuorum(s *state) uint64 { return uint64(s.epoch.Members.Total())*2/3 + 1 }

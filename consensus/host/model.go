@@ -20,6 +20,10 @@ type Spec[P any] struct {
 	// whose deletion breaks only a lemma does not count as necessary.
 	Invariant, Lemmas func(tx *rule.Tx, members []P) error
 
+	// SwitchInvariant replaces both in the walks in which members switch to a newer Epoch.Version one
+	// by one. It must not assume that they agree on what differs between versions, such as the leader.
+	SwitchInvariant func(tx *rule.Tx, members []P) error
+
 	// FaultyFacts lists what m.Faulty may send, with bodies from [ModelBody]. List only what passes
 	// Admission.Check, and as Admission.Checked returns it. In a pool without a list they send
 	// whatever a rule asks for.

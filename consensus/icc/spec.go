@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/internal/threshold"
@@ -54,7 +55,7 @@ func models() []host.Model[*state] {
 	return []host.Model[*state]{
 		{
 			Name:    malformedBlocks,
-			Members: 4, Faulty: []rule.Peer{1}, Rounds: 1, Omit: oneRank, Bound: firstHeightOf(1),
+			Members: 4, Weights: []consensus.Weight{2, 2, 2, 2}, Faulty: []rule.Peer{1}, Rounds: 1, Omit: oneRank, Bound: firstHeightOf(1),
 			Goal: func(tx *rule.Tx, members []*state) bool {
 				return members[0].signedRival(tx, block{origin: origin{Height: 1}})
 			},

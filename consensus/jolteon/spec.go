@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
@@ -19,6 +20,8 @@ func (v Variant) Spec() host.Spec[*State] { return opaque.Spec[State](newProtoco
 
 func (p *protocol) spec() host.Spec[*state] {
 	return host.Spec[*state]{
+		SwitchInvariant: invariant,
+
 		Protocol:    p.family(),
 		Models:      models(),
 		Invariant:   invariant,
@@ -52,7 +55,7 @@ func models() []host.Model[*state] {
 	return []host.Model[*state]{
 		{
 			Name:    "one round, an equivocating leader, a crash, no timeouts",
-			Members: 4, Faulty: []rule.Peer{1}, Rounds: 1, Crashes: 1, Goal: certifies(1),
+			Members: 4, Weights: []consensus.Weight{2, 2, 2, 2}, Faulty: []rule.Peer{1}, Rounds: 1, Crashes: 1, Goal: certifies(1),
 			Omit: []string{"TimerExpired", "EnoughTimeouts"},
 		},
 		{

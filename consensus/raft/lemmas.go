@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 
 	"github.com/synodkit/synod/consensus/rule"
@@ -37,7 +38,8 @@ func properties(tx *rule.Tx, ss []*server) error {
 // winnable is what the question before an election is for (section 9.6), between two servers: who stands has not been refused.
 func winnable(tx *rule.Tx, ss []*server) error {
 	for i, s := range ss {
-		if s.is(tx, candidate) && !ss[1-i].upToDate(tx, s.log.Last(tx), s.lastTerm(tx)) {
+		voter := ss[1-i]
+		if s.is(tx, candidate) && cmp.Or(cmp.Compare(s.lastTerm(tx), voter.lastTerm(tx)), cmp.Compare(s.log.Last(tx), voter.log.Last(tx))) < 0 {
 			return errHopeless
 		}
 	}
@@ -93,6 +95,7 @@ func common(tx *rule.Tx, s, t *server) Index {
 // single is about one server, and what it believes of others.
 func single(tx *rule.Tx, ss []*server, s *server) error {
 	leads, c := s.is(tx, leader), s.commitIndex.Get(tx)
+	change, _ := s.log.At(tx, s.config(tx).At)
 	switch {
 	case c > s.log.Last(tx):
 		return errors.New("committed what is not there")
@@ -100,7 +103,7 @@ func single(tx *rule.Tx, ss []*server, s *server) error {
 		return errors.New("a follower counts votes")
 	case !leads && s.round.Get(tx)+s.confirmed.Get(tx) != 0:
 		return errors.New("a follower asks whether it leads")
-	case leads && s.configs.Get(tx)[1].At > c && s.ofThisTerm(tx, s.config(tx).At): // a new leader may not know what is committed
+	case leads && s.configs.Get(tx)[1].At > c && change.Term == s.currentTerm.Get(tx): // a new leader may not know what is committed
 		return errors.New("two changes of members at once")
 	case !s.orderly(tx):
 		return errors.New("members change without a joint configuration between")
@@ -141,7 +144,8 @@ func (s *server) orderly(tx *rule.Tx) bool {
 func replicated(tx *rule.Tx, ss []*server, s *server, i Index) bool {
 	c := s.config(tx)
 	inLog := c.At > s.log.Base(tx) // a snapshot does not say where its configuration began
-	return majority(c.New, holders(tx, ss, s, i)) && (!inLog || c.quorum(holders(tx, ss, s, c.At)))
+	most := func(of Servers, at Index) bool { return (of & holders(tx, ss, s, at)).Len() > of.Len()/2 }
+	return most(c.New, i) && (!inLog || most(c.New, c.At) && (c.Old == 0 || most(c.Old, c.At)))
 }
 
 // holders are the servers that have s's entry at i, on disk.

@@ -31,14 +31,18 @@ func (m *machine) steer(scheduler steer.Scheduler, reopened func(int)) steer.Mac
 
 // post notes a message for each of its receivers.
 func (s *steered) post(id int) {
+	msg := s.m.net.msgs[id]
+	fact := slices.ContainsFunc(s.m.procs[0].space.pools, func(p *modelPool) bool { _, ok := p.types.unwrap(msg.Body); return ok })
 	for pi, self := range s.m.world.Peers {
-		if msg := s.m.net.msgs[id]; msg.reaches(self) {
-			s.sent = append(s.sent, steer.Message{Step: steer.Step{Kind: steer.Deliver, Process: pi, Index: id}, From: int(msg.From)})
+		if msg.reaches(self) {
+			s.sent = append(s.sent, steer.Message{Step: steer.Step{Kind: steer.Deliver, Process: pi, Index: id}, From: int(msg.From), Fact: fact})
 		}
 	}
 }
 
 func (s *steered) Sent() []steer.Message { return s.sent }
+
+func (s *steered) HasTimers() bool { return len(s.m.procs[0].space.timers) > 0 }
 
 func (s *steered) Timers() (timers []steer.Timer) {
 	for pi, p := range s.m.procs {

@@ -35,10 +35,10 @@ func (s *state) checkTree(tx *rule.Tx) error {
 func (s *state) checkAccepted(tx *rule.Tx) error {
 	decided, first := s.decided.Get(tx), s.epoch.First
 	if decided >= first {
-		if own := s.chainFrom(tx, decided); len(own) > 0 && s.acceptances.Weight(tx, decided, own[0]) < s.twoThirds {
+		if own := s.chainFrom(tx, decided); len(own) > 0 && s.acceptances.Weight(tx, decided, own[0]) < paperQuorum(s) {
 			return fmt.Errorf("has decided height %d, and votes for %v without a certificate", decided, own)
 		}
-	} else if id, signed := s.acceptances.Own(tx, first); signed && len(s.acceptances.Quorums(tx, first, s.twoThirds)) == 0 {
+	} else if id, signed := s.acceptances.Own(tx, first); signed && len(s.acceptances.Quorums(tx, first, paperQuorum(s))) == 0 {
 		if own := s.chainFrom(tx, first); len(own) == 0 || own[0] != id {
 			return fmt.Errorf("has accepted %v, and votes for %v", id, own)
 		}
@@ -47,5 +47,9 @@ func (s *state) checkAccepted(tx *rule.Tx) error {
 }
 
 func followsCorrectMember(before, after *rule.Tx, s *state) bool {
-	return s.acceptances.Weight(before, s.branches.Get(before).root.Height+1, s.branches.Get(after).root.ID) >= s.third
+	return s.acceptances.Weight(before, s.branches.Get(before).root.Height+1, s.branches.Get(after).root.ID) > uint64(s.epoch.Members.Total()-1)/3
 }
+
+// paperQuorum is more than two thirds of the weight. Invariants share no threshold or predicate with
+// the rules, so that a mistake in one cannot hide itself.
+func paperQuorum(s *state) uint64 { return uint64(s.epoch.Members.Total())*2/3 + 1 }

@@ -2,6 +2,7 @@ package snowman
 
 import (
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/opaque"
 	"github.com/synodkit/synod/consensus/rule"
@@ -14,6 +15,8 @@ func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
 
 func newSpec() host.Spec[*state] {
 	return host.Spec[*state]{
+		SwitchInvariant: invariant,
+
 		Protocol:    family(Defaults()),
 		Models:      models(),
 		Invariant:   invariant,
@@ -21,6 +24,9 @@ func newSpec() host.Spec[*state] {
 		PollBytes:   512,
 		Rates:       rates(),
 		Listed: map[string]string{
+			"progress in " + equivocating: singleDraws,
+			"progress in " + twoMembers:   singleDraws,
+
 			"Start/after a start":                  "liveness: each decision would abandon the open polls",
 			"Bootstrapped/caught up with 2f+1":     "economy: a member that is behind would propose stale blocks",
 			"AskFrontiers/due while bootstrapping": "economy: it would ask without end",
@@ -42,7 +48,13 @@ func newSpec() host.Spec[*state] {
 	}
 }
 
-// models accept a block on a single draw. Sampling then fails all the time, which covers whatever a
+const (
+	equivocating = "three heights, an equivocating proposer, two crashes"
+	twoMembers   = "three heights, two members, two crashes, a slow host"
+	singleDraws  = "members that accept on a single draw can accept rival blocks, which halts the chain"
+)
+
+// models, but for the last, accept a block on a single draw. Sampling then fails all the time, which covers whatever a
 // Byzantine member could achieve by its answers, and decisions must agree nevertheless.
 func models() []host.Model[*state] {
 	p := withThresholds(1, 1, 1, 1)
@@ -51,15 +63,20 @@ func models() []host.Model[*state] {
 	return []host.Model[*state]{
 		{
 			Name:     "one member, one height, a crash",
-			Protocol: reckless, Members: 1, Heights: 1, Crashes: 1, States: 500, Omit: []string{"OpenWindow", "QueryFailed"},
+			Protocol: reckless, Members: 1, Weights: []consensus.Weight{2}, Heights: 1, Crashes: 1, States: 500, Omit: []string{"OpenWindow", "QueryFailed"},
 		},
 		{
-			Name:     "three heights, an equivocating proposer, two crashes",
+			Name:     equivocating,
 			Protocol: reckless, Members: 4, Faulty: []rule.Peer{0}, Heights: 3, Crashes: 2, Once: true, Steps: 3000,
 		},
 		{
-			Name:     "three heights, two members, two crashes, a slow host",
+			Name:     twoMembers,
 			Protocol: reckless, Members: 2, Heights: 3, Crashes: 2, Once: true, SlowHost: true, Steps: 3000,
+		},
+		{
+			Name:    "the default parameters, four correct members, two crashes",
+			Members: 4, Heights: 2, Crashes: 2, Once: true, Steps: 300,
+			Goal: func(tx *rule.Tx, members []*state) bool { return len(members[0].branches.Get(tx).blocks) > 0 },
 		},
 	}
 }

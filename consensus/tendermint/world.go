@@ -190,7 +190,7 @@ func (b modelBounds) promises(tx *rule.Tx, ms []*machine) error {
 			first = d
 		}
 		for r := range Round(b.Rounds) {
-			if s, ok := m.said.Own(tx, m.at(tx, r, Proposal)); ok && (!m.leads(tx, r) || s.ValidRound >= r) {
+			if s, ok := m.said.Own(tx, m.at(tx, r, Proposal)); ok && (b.leader(0, r) != m.self || s.ValidRound >= r) {
 				return errRefused
 			}
 		}
@@ -227,7 +227,7 @@ func (l lemmas) one(tx *rule.Tx, m *machine) error {
 		return errors.New("a prevote against the lock without a polka that is newer, and older than the round")
 	case s == propose && valid.Round == r:
 		return errors.New("valid in this round before the prevote")
-	case !valid.none() && m.votes(tx, valid.Round, Prevote, valid.Value) < m.quorum():
+	case !valid.none() && !backed(tx, m, valid.Round, Prevote, valid.Value):
 		return errors.New("valid without a polka")
 	case (m.decided.Get(tx) == Value{}) == (s == done):
 		return errors.New("a validator goes on after its decision")
@@ -242,7 +242,7 @@ func (l lemmas) disloyal(tx *rule.Tx, m *machine, lock choice, r Round) bool {
 		return false
 	}
 	for vr := lock.Round; vr < r; vr++ {
-		if m.votes(tx, vr, Prevote, v) >= m.quorum() {
+		if backed(tx, m, vr, Prevote, v) {
 			return false
 		}
 	}
@@ -258,7 +258,7 @@ func (m *machine) ownVote(tx *rule.Tx, r Round, k Kind) Value {
 func (l lemmas) round(tx *rule.Tx, m *machine, r Round) error {
 	if s, ok := m.said.Own(tx, m.at(tx, r, Proposal)); ok {
 		switch {
-		case s.ValidRound != NoRound && m.votes(tx, s.ValidRound, Prevote, s.Value) < m.quorum():
+		case s.ValidRound != NoRound && !backed(tx, m, s.ValidRound, Prevote, s.Value):
 			return errors.New("a validRound without a polka")
 		case s.Invalid:
 			return errors.New("a proposal of what is not valid")
@@ -268,7 +268,7 @@ func (l lemmas) round(tx *rule.Tx, m *machine, r Round) error {
 		switch {
 		case int(s.Value[0]) > l.b.Values:
 			return errors.New("a prevote for what is not valid")
-		case !m.proposedEver(tx, r, said{Value: s.Value}):
+		case !l.wasProposed(tx, m, r, s.Value):
 			return errors.New("a prevote for what nobody proposed")
 		}
 	}
@@ -277,14 +277,24 @@ func (l lemmas) round(tx *rule.Tx, m *machine, r Round) error {
 		switch {
 		case !voted:
 			return errors.New("a precommit before the prevote")
-		case m.anyVotes(tx, r, Prevote) < m.quorum():
+		case !attended(tx, m, r, Prevote):
 			return errors.New("a precommit without 2f+1 prevotes")
-		case s.Value != (Value{}) && m.votes(tx, r, Prevote, s.Value) < m.quorum():
+		case s.Value != (Value{}) && !backed(tx, m, r, Prevote, s.Value):
 			return errors.New("a precommit without a polka")
 		}
 	}
-	if r > 0 && m.round.Get(tx) >= r && m.anyVotes(tx, r-1, Precommit) < m.quorum() {
+	if r > 0 && m.round.Get(tx) >= r && !attended(tx, m, r-1, Precommit) {
 		return errors.New("a round entered without 2f+1 precommits of the one before")
 	}
 	return nil
+}
+
+// wasProposed reports whether the proposer of round r has proposed v, with any validRound.
+func (l lemmas) wasProposed(tx *rule.Tx, m *machine, r Round, v Value) bool {
+	for vr := NoRound; vr < r; vr++ {
+		if m.said.Has(tx, l.b.leader(0, r), slot{m.height.Get(tx), r, Proposal}, said{Value: v, ValidRound: vr}) {
+			return true
+		}
+	}
+	return false
 }

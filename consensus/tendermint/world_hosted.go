@@ -108,7 +108,7 @@ func (b modelBounds) hostMoves(d *domains) []rule.Rule[[]*machine] {
 func (b modelBounds) certificates(tx *rule.Tx, m *machine, h Height, d *domains) (out []host.Learned) {
 	for r := range Round(b.Rounds) {
 		for _, s := range d.fresh {
-			if m.said.Weight(tx, slot{h, r, Precommit}, vote(s.Value)) >= m.quorum() {
+			if m.said.Weight(tx, slot{h, r, Precommit}, vote(s.Value)) >= paperQuorum(m) {
 				out = append(out, host.Learned{Decide: host.Decide{Height: uint64(h), Bodies: []chain.Hash{chain.Hash(s.Value)}}})
 			}
 		}

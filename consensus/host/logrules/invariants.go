@@ -21,7 +21,7 @@ func CheckLogs(tx *rule.Tx, logs []*Log) error {
 			}
 			ours, _ := a.entries.At(tx, index)
 			for _, b := range logs[:i] {
-				if theirs, ok := b.entries.At(tx, index); ok && theirs.Term == ours.Term && (theirs.ID != ours.ID || !b.Has(tx, before)) {
+				if theirs, ok := b.entries.At(tx, index); ok && theirs.Term == ours.Term && (theirs.ID != ours.ID || b.position(tx, before.Index) != before) {
 					return fmt.Errorf("%v and %v share position %v, but not the entries up to it", a.self, b.self, at)
 				}
 			}
@@ -49,14 +49,22 @@ func CheckLeader(tx *rule.Tx, leader *Log, logs []*Log) error {
 	for _, witness := range logs {
 		at := witness.position(tx, witness.Committed(tx))
 		lacks := func(p rule.Peer) bool {
-			return slices.ContainsFunc(logs, func(l *Log) bool { return l.self == p && at.Index >= l.Base(tx).Index && !l.Has(tx, at) })
+			return slices.ContainsFunc(logs, func(l *Log) bool {
+				return l.self == p && at.Index >= l.Base(tx).Index && l.position(tx, at.Index) != at
+			})
 		}
 		if lacks(leader.self) {
 			return fmt.Errorf("leader %v lacks entry %v, which %v has committed", leader.self, at, witness.self)
 		}
-		if leader.Config(tx).Quorum(lacks) {
+		if c := leader.Config(tx); most(c.Voters, lacks) && (len(c.Outgoing) == 0 || most(c.Outgoing, lacks)) {
 			return fmt.Errorf("a quorum lacks entry %v, which %v has committed", at, witness.self)
 		}
 	}
 	return nil
+}
+
+// most reports whether more than half of the voters meet a condition. It does not rely on
+// Config.Quorum, which the rules use.
+func most(voters []rule.Peer, meets func(rule.Peer) bool) bool {
+	return 2*len(slices.DeleteFunc(slices.Clone(voters), meets)) < len(voters)
 }

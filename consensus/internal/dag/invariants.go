@@ -26,8 +26,11 @@ func (s *State) checkGraph(tx *rule.Tx) error {
 			return fmt.Errorf("%v has gone back to height %d", s.Epoch.Self, commits[1].Height)
 		}
 	}
-	for _, v := range s.near(tx, func(v *Vertex) bool { return v.Accepted && !s.Settled(tx, v) }) {
-		if slices.Contains(v.Batch[:], host.InvalidPayload) || !s.HasHistory(tx, v) {
+	g, c := s.Graph(tx), s.committed.Get(tx)
+	open := func(r Ref) bool { return r.Round >= c.Horizon && r.Round > c.Ordered[r.Author] }
+	missing := func(r Ref) bool { v := g.Find(r); return open(r) && (v == nil || !v.Accepted) }
+	for _, v := range s.near(tx, func(v *Vertex) bool { return v.Accepted && open(v.Ref) }) {
+		if slices.Contains(v.Batch[:], host.InvalidPayload) || slices.ContainsFunc(v.Parents, missing) {
 			return fmt.Errorf("%v has accepted %v without a valid batch or without its history", s.Epoch.Self, v)
 		}
 	}
@@ -61,7 +64,7 @@ func (s *State) checkVerdicts(tx *rule.Tx, other *State) error {
 		if leader, decided := other.verdict(tx, v.Slot); decided && leader != v.Leader {
 			return fmt.Errorf("slot %v is %v at %v and %v at %v", v.Slot, v.Leader, s.Epoch.Self, leader, other.Epoch.Self)
 		}
-		if _, anchored := s.Anchor(tx, v.Slot); !v.Direct && !anchored {
+		if !v.Direct && !anchored(tx, s, v.Slot) {
 			return fmt.Errorf("%v has decided slot %v without an anchor", s.Epoch.Self, v.Slot)
 		}
 		if !v.Direct || v.Slot.Round <= other.committed.Get(tx).Round {
@@ -82,8 +85,23 @@ func (s *State) checkEarlyVote(tx *rule.Tx, other *State) error {
 	if expected.Height != committed.Height || slices.Equal(expected.Leaders, committed.Leaders) {
 		return nil
 	}
-	if _, vote := s.proof(expected); len(s.commitVotes.Quorums(tx, vote, s.Quorum)) > 0 {
+	if _, vote := s.proof(expected); len(s.commitVotes.Quorums(tx, vote, paperQuorum(s))) > 0 {
 		return fmt.Errorf("height %d is certified with %v and committed with %v", expected.Height, expected.Leaders, committed.Leaders)
 	}
 	return nil
 }
+
+// anchored reports whether the first slot after a slot's wave that is not skipped is committed.
+func anchored(tx *rule.Tx, s *State, slot Slot) bool {
+	for round := slot.Round + s.Wave; ; round++ {
+		for _, later := range s.slotsOf(round) {
+			if leader, decided := s.verdict(tx, later); !decided || leader != (Ref{}) {
+				return decided
+			}
+		}
+	}
+}
+
+// paperQuorum is more than two thirds of the weight. Invariants share no threshold or predicate with
+// the rules, so that a mistake in one cannot hide itself.
+func paperQuorum(s *State) uint64 { return uint64(s.Epoch.Members.Total())*2/3 + 1 }

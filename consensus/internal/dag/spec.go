@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -20,7 +21,7 @@ func Spec[P any](f host.Family[P], shared func(P) *State) host.Spec[P] {
 	models := []host.Model[P]{
 		{
 			Name:    "one round, an equivocator with an invalid batch, a crash, only one member listens",
-			Members: 4, Faulty: []rule.Peer{1}, Rounds: 2, Crashes: 1, Turns: true,
+			Members: 4, Weights: []consensus.Weight{2, 2, 2, 2}, Faulty: []rule.Peer{1}, Rounds: 2, Crashes: 1, Turns: true,
 			Goal:  func(tx *rule.Tx, ms []P) bool { return shared(ms[0]).Graph(tx).acceptedBy(2, 1) != nil },
 			Bound: func(tx *rule.Tx, ms []P) bool { return onlyFirstListens(tx, states(ms)) },
 		},

@@ -9,6 +9,8 @@ import (
 func WrapSpec[Q, P any](s host.Spec[P], wrap func(P) Q, part func(Q) P) host.Spec[Q] {
 	out := host.Spec[Q]{
 		Protocol: wrapProtocol(s.Protocol, wrap, part), Invariant: wrapProperty(s.Invariant, part), Lemmas: wrapProperty(s.Lemmas, part),
+		SwitchInvariant: wrapProperty(s.SwitchInvariant, part),
+
 		Delays: s.Delays, PollBytes: s.PollBytes, Rates: s.Rates, Listed: s.Listed,
 	}
 	for _, m := range s.Models {

@@ -3,6 +3,7 @@ package pbft
 import (
 	"slices"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -22,6 +23,8 @@ func Spec[P any](p *Protocol, f host.Family[P], shared func(P) *State, omit ...s
 		return slices.ContainsFunc(s.quorums(tx, s.commits), func(v Vote) bool { return v.Timestamp > 1 })
 	}
 	spec := host.Spec[P]{
+		SwitchInvariant: func(tx *rule.Tx, members []P) error { return safety(tx, states(members)) },
+
 		Protocol: f, Delays: 3, Listed: p.listed(),
 		Invariant: func(tx *rule.Tx, members []P) error { return invariant(tx, states(members)) },
 		FaultyFacts: func(e host.Epoch, m host.Model[P]) []rule.FaultyFacts {
@@ -31,18 +34,19 @@ func Spec[P any](p *Protocol, f host.Family[P], shared func(P) *State, omit ...s
 		},
 	}
 	if !p.byzantine {
+		spec.SwitchInvariant = spec.Invariant // its safety needs one leader per round
 		spec.Listed[n.Examine+"/sound"] = "a leader that can only crash proposes nothing else"
 		spec.Listed[n.Prepare+"/not voted"] = "a leader that can only crash proposes once"
 		spec.Listed["forget "+n.Prepares] = "(this mode has none)"
 		spec.Delays, spec.Models = 2, []host.Model[P]{
-			{Name: "two rounds", Members: 3, Heights: 1, Rounds: 1, Goal: changed, Omit: omit},
+			{Name: "two rounds", Members: 3, Weights: []consensus.Weight{2, 2, 2}, Heights: 1, Rounds: 1, Goal: changed, Omit: omit},
 			{Name: "three heights, a slow host", Members: 3, Heights: 3, Rounds: 3, Crashes: 3, SlowHost: true, Moves: moves, Steps: 10_000},
 		}
 		return spec
 	}
 	spec.Models = []host.Model[P]{{
 		Name:    "one round, an equivocating leader",
-		Members: 4, Faulty: []rule.Peer{0}, Heights: 1,
+		Members: 4, Weights: []consensus.Weight{2, 2, 2, 2}, Faulty: []rule.Peer{0}, Heights: 1,
 		Omit: append([]string{n.TimeOut, n.Reject, n.Complain, n.Join, n.Install}, omit...),
 	}, {
 		Name:    "a change to a Byzantine leader, one correct member silent",

@@ -45,7 +45,8 @@ type Step struct {
 // Message is one copy of a message for one receiver.
 type Message struct {
 	Step
-	From int // a rule.Peer
+	From int  // a rule.Peer
+	Fact bool // it carries a fact of a pool
 }
 
 // Timer is a running timer.
@@ -65,6 +66,9 @@ type Machine interface {
 
 	// Timers returns the running timers.
 	Timers() []Timer
+
+	// HasTimers reports whether the table declares any.
+	HasTimers() bool
 
 	// Reopen makes a process again with Table.New and keeps its state. The new instance must declare
 	// the same cells. A Crash should follow.

@@ -23,9 +23,25 @@ func Suite() assure.Suite {
 }
 
 func checkRules(ctx context.Context, w io.Writer, o host.CheckOptions) error {
+	if o.Drop == "" {
+		if err := assure.WalkRounds(ctx, w, roundSpec(), o); err != nil {
+			return err
+		}
+	}
 	a := known()
+	a.Seeds = o.Seeds
 	a.SkipListed = !o.Long
 	return a.Run(ctx, w, o.Drop)
+}
+
+// roundSpec puts all rules on the model of the host, which checks logs and reads from outside.
+func roundSpec() host.Spec[*raft.Server] {
+	return host.Spec[*raft.Server]{Protocol: raft.Protocol(), Models: []host.Model[*raft.Server]{
+		{Name: "three servers, reads, transfers, snapshots and crashes", Members: 3, Crashes: 6, Steps: 40_000,
+			Commands: 10, Reads: 60, Transfers: 6, Compactions: 2},
+		{Name: "four servers that change the voters", Members: 4, Joiners: 1, Crashes: 4, Steps: 20_000,
+			Commands: 6, Reads: 30, Changes: 4, Compactions: 2},
+	}}
 }
 
 func known() explore.Assurance[*raft.Server] {

@@ -38,6 +38,10 @@ type Assurance[P any] struct {
 	// SkipListed does not delete the conjuncts that Listed has a reason for. Their mutants survive
 	// every model, so they take most of the time.
 	SkipListed bool
+
+	// Seeds is the number of seeds, from Seed on, with which each Deep model is walked; default 1.
+	// Mutants are judged with the first.
+	Seeds int
 }
 
 // Named is a world and what is in it.
@@ -59,9 +63,6 @@ func (a Assurance[P]) Run(ctx context.Context, w io.Writer, drop string) error {
 func (u *audit) run(drop string) error {
 	if drop != "" {
 		return u.drop(drop)
-	}
-	if err := u.forget(); err != nil {
-		return err
 	}
 	return u.all()
 }

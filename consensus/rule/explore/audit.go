@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	verdicts "github.com/synodkit/synod/internal/verdict"
 )
 
 const (
@@ -26,11 +27,15 @@ type audit struct {
 	stopped func() error
 	printed time.Time
 	doing   string // for progress lines
+
+	note        func(verdicts.Extent, string)
+	skipMutants bool
 }
 
 // start returns an audit whose models report their progress and stop with ctx.
 func start(ctx context.Context, a anyAssurance, out io.Writer) *audit {
 	u := &audit{anyAssurance: a, out: out, clock: env.ClockOf(ctx), stopped: ctx.Err, printed: env.Now(ctx)}
+	u.note, u.skipMutants = func(e verdicts.Extent, check string) { verdicts.Note(ctx, e, check) }, verdicts.SkipsMutants(ctx)
 	u.Steps = cmp.Or(u.Steps, defaultSteps)
 	for _, models := range []*[]Named[any]{&u.Worlds, &u.Unmutated, &u.Deep, &u.Forgotten} {
 		for i, n := range *models {
@@ -90,7 +95,33 @@ func (u *audit) all() error {
 	if err != nil {
 		return err
 	}
+	if err := u.moreSeeds(walked); err != nil || u.skipMutants {
+		return err
+	}
+	if err := u.forget(); err != nil {
+		return err
+	}
 	return errors.Join(u.coverage(slices.Concat(searched, unmutated, walked)), u.forgetEach(slices.Concat(searched, walked)), u.mutate(searched, walked))
+}
+
+// moreSeeds walks the deep models from the seeds after the first.
+func (u *audit) moreSeeds(walked []base) error {
+	if u.Seeds <= 1 {
+		return nil
+	}
+	for i, b := range walked {
+		name, steps := u.Deep[i].Name, 0
+		for n := range uint64(u.Seeds - 1) {
+			r := walk(&b.world, u.Seed+1+n, b.steps, hooks{})
+			if steps += r.Transitions; r.failed() {
+				return u.failure("%s, seed %d, without a mutation: %w", name, u.Seed+1+n, r.Err)
+			}
+		}
+		size := fmt.Sprintf("%d random steps from %d more seeds", steps, u.Seeds-1)
+		u.print("%s: %s", size, name)
+		u.note(verdicts.Walked, fmt.Sprintf("model %s: %s", name, size))
+	}
+	return nil
 }
 
 func (u *audit) walkBase(n Named[any]) base {
@@ -102,7 +133,7 @@ func (u *audit) walkBase(n Named[any]) base {
 // baselines checks models of the table as it is.
 func (u *audit) baselines(models []Named[any], check func(Named[any]) base) (bases []base, err error) {
 	for _, n := range models {
-		b := check(n)
+		b, extent := check(n), verdicts.Exhausted
 		size := fmt.Sprintf("%d states, %d transitions", b.States, b.Transitions)
 		switch {
 		case b.failed():
@@ -110,11 +141,13 @@ func (u *audit) baselines(models []Named[any], check func(Named[any]) base) (bas
 		case u.Strict && n.World.Goal != nil && b.Goals == 0:
 			return nil, u.failure("%s, in %d states: %w", n.Name, b.States, ErrNoGoal)
 		case b.walked:
+			extent = verdicts.Walked
 			size = fmt.Sprintf("%d random steps from seed %d, up to %d deep", b.Transitions, u.Seed, b.Depth)
 		case b.Err != nil:
-			size = "the first " + size
+			size, extent = "the first "+size, verdicts.CutOff
 		}
 		u.print("%s, %d at the goal: %s", size, b.Goals, n.Name)
+		u.note(extent, fmt.Sprintf("model %s: %s", n.Name, size))
 		if n := b.Caveats.SampledViews; n > 0 {
 			u.print("for %d steps, the shared view was compared with a sample of the partial views only", n)
 		}
@@ -220,13 +253,13 @@ func (u *audit) rejudge(v *Verdict, searched, walked []base) (note string, err e
 			continue
 		}
 		w, at := b.world, len(searched)+len(u.Unmutated)+i
-		r := WalkWithout(w, u.Seed, b.steps, c.Rule, c.Name)
+		r := walkMutant(w, u.Seed, b.steps, c)
 		if errors.Is(r.Err, ErrLemma) {
 			if v.Fate != Lemma {
 				*v = verdict(c, at, r)
 			}
 			w.Lemmas = nil
-			r = WalkWithout(w, u.Seed, b.steps, c.Rule, c.Name)
+			r = walkMutant(w, u.Seed, b.steps, c)
 		}
 		if r.interrupted() {
 			return "", r.Err

@@ -18,7 +18,7 @@ func (u *audit) drop(drop string) error {
 	}
 	for _, n := range u.Worlds {
 		n.World.StatesMax = glance
-		r := Without(n.World, c.Rule, c.Name)
+		r := runMutant(n.World, c)
 		if r.Err == nil && r.Goals == 0 && Run(n.World).Goals > 0 {
 			return u.failure("without %q: %w", drop, ErrNoGoal)
 		}

@@ -22,7 +22,7 @@ type anyAssurance Assurance[any]
 func (a Assurance[P]) erased() anyAssurance {
 	return anyAssurance{
 		a.Name, erasedModels(a.Worlds), erasedModels(a.Forgotten), a.Listed, erasedModels(a.Unmutated), erasedModels(a.Deep),
-		a.Steps, a.Seed, a.DeepSteps, a.Strict, a.SkipListed,
+		a.Steps, a.Seed, a.DeepSteps, a.Strict, a.SkipListed, a.Seeds,
 	}
 }
 

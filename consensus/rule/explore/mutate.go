@@ -199,7 +199,7 @@ func judge(bases []base, c Conjunct) (Verdict, error) {
 		}
 		if w.Lemmas != nil && lemma == nil && b.matters[c] {
 			w.StatesMax = promised(w, b).StatesMax
-			if r := Without(w, c.Rule, c.Name); errors.Is(r.Err, ErrLemma) {
+			if r := runMutant(w, c); errors.Is(r.Err, ErrLemma) {
 				lemma = &Verdict{c.Rule, c.Name, Lemma, i, r.Err, r.States}
 			} else if r.interrupted() {
 				return v, r.Err

@@ -84,10 +84,13 @@ func (r Result) interrupted() bool {
 // Run looks at all states of w, breadth first, so that a violation comes with a shortest story.
 func Run[P any](w rule.World[P]) Result { return run(erased(w), hooks{}) }
 
-// Without is Run with one named conjunct of one rule deleted.
+// Without is Run with one named conjunct of one rule deleted. If the model never evaluates that
+// conjunct, the result is [ErrNoConjunct].
 func Without[P any](w rule.World[P], name, conjunct string) Result {
-	return run(erased(w), dropping(Conjunct{name, conjunct}))
+	return checkWithout(erased(w), Conjunct{name, conjunct}, run)
 }
+
+func runMutant(w rule.World[any], c Conjunct) Result { return run(&w, dropping(c)) }
 
 // run leaves in w what Grow has learnt.
 func run(w *rule.World[any], h hooks) Result { return lastSearch(w, h).res }

@@ -33,9 +33,13 @@ func Walk[P any](w rule.World[P], seed uint64, steps int) Result {
 	return walk(erased(w), seed, steps, hooks{})
 }
 
-// WalkWithout is Walk with one named conjunct of one rule deleted.
+// WalkWithout is Walk with one named conjunct of one rule deleted, as for [Without].
 func WalkWithout[P any](w rule.World[P], seed uint64, steps int, name, conjunct string) Result {
-	return walk(erased(w), seed, steps, dropping(Conjunct{name, conjunct}))
+	return checkWithout(erased(w), Conjunct{name, conjunct}, func(w *rule.World[any], h hooks) Result { return walk(w, seed, steps, h) })
+}
+
+func walkMutant(w rule.World[any], seed uint64, steps int, c Conjunct) Result {
+	return walk(&w, seed, steps, dropping(c))
 }
 
 func walk(w *rule.World[any], seed uint64, steps int, h hooks) Result {

@@ -19,7 +19,13 @@ func Suite() assure.Suite {
 }
 
 func checkRules(ctx context.Context, w io.Writer, o host.CheckOptions) error {
+	if o.Drop == "" {
+		if err := assure.WalkRounds(ctx, w, tendermint.RoundSpec(), o); err != nil {
+			return err
+		}
+	}
 	a := known()
+	a.Seeds = o.Seeds
 	if !o.Long {
 		a.Unmutated, a.SkipListed = nil, true
 	}
