@@ -54,7 +54,7 @@ func (o *omissions) note(missing bool, what string) {
 func (o *omissions) sent(message any, applied uint64) {
 	switch m := message.(type) {
 	case Entered:
-		o.note(m.Idle && !o.takes.work, "a rule that takes host.Work")
+		o.note(m.Idle && !o.takes.work && !o.traits.Gadget, "a rule that takes host.Work") // Selected wakes a gadget
 		if m.View != o.view {
 			if o.rounds++; m.Leader == int(o.self) {
 				o.led++

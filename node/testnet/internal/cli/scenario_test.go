@@ -87,6 +87,9 @@ func TestStakeMovesToAnAddedNode(t *testing.T) {
 	for _, mode := range []string{"--simulate", "--processes"}[:long.N(1, 2)] {
 		mustRun(t, "scenario", scenarios+"stake.yaml", mode)
 	}
+	out := mustRun(t, "scenario", scenarios+"stake.yaml", "--simulate", "--consensus", "grandpa")
+	require.Contains(t, out, "no votes from")
+	require.NotContains(t, out, "a rule that takes")
 }
 
 func TestSimulatedFaultsTakeEffect(t *testing.T) {
