@@ -92,9 +92,27 @@ func (p *Params) committee(s step) Committee {
 	return p.Next
 }
 
-// samples reports whether voters are drawn by lot. Otherwise all of the weight votes.
+// samples reports whether a committee that is drawn by lot can make a bundle.
 func (p *Params) samples(total consensus.Weight) bool {
 	return uint64(total) > max(p.Soft.Size, p.Cert.Size, p.Next.Size, p.Late.Size, p.Redo.Size, p.Down.Size)
+}
+
+// standard reports whether the committees are those of the specification.
+func (p *Params) standard() bool {
+	d := DefaultParams()
+	d.Proposers, d.NextSteps, d.Insecure = p.Proposers, p.NextSteps, p.Insecure
+	return *p == d
+}
+
+// weighs reports whether over two thirds of the weight make a bundle. From version 1 on, all members then
+// vote: a committee with more seats than there are members saves few messages, and tolerates fewer faults.
+func (p *Params) weighs(members *consensus.Set) bool {
+	return !p.samples(members.Total()) || p.standard() && uint64(members.Len()) <= p.Cert.Size
+}
+
+// drawsVoters reports whether a member needs a seat to vote.
+func (p *Params) drawsVoters(e host.Epoch) bool {
+	return p.samples(e.Members.Total()) && (e.Version == 0 || !p.weighs(e.Members))
 }
 
 // threshold returns the seats that make a bundle.
@@ -106,7 +124,7 @@ func (p *Params) threshold(total consensus.Weight, s step) uint64 {
 }
 
 func (p *Params) quorum(total consensus.Weight) consensus.Weight {
-	if p.samples(total) {
+	if p.samples(total) && !p.standard() {
 		return total - total/5
 	}
 	return consensus.TwoThirds(total)
@@ -122,7 +140,7 @@ type protocol struct {
 }
 
 func newProtocol(params Params) *protocol {
-	p := &protocol{params: params, recoverySteps: []step{late, redo, down}, proofs: canon.NewCodec(proof{})}
+	p := &protocol{params: params, recoverySteps: []step{late, redo, down}, proofs: canon.NewCodec(proof{}, decided{})}
 	for i := range step(params.NextSteps) {
 		p.recoverySteps = append(p.recoverySteps, next+i)
 	}
@@ -139,7 +157,7 @@ func newProtocol(params Params) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "algorand",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Keyed: true, Quorum: p.params.quorum},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Keyed: true, Weighted: true, Version: 1, Quorum: p.params.quorum},
 		Facts:          []host.Kind{p.proposal, p.vote},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

@@ -1,9 +1,11 @@
 package algorand
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
@@ -57,12 +59,16 @@ func (s *state) appendBundles(all []bundle, tx *rule.Tx, at slot) []bundle {
 		return all
 	}
 	votes, seats := s.votes.Values(tx, at), uint64(0)
-	for _, v := range votes {
+	for i, v := range votes {
 		seats += v.Credential.Seats
+		if b := (bundle{at, v.Value}); (i == 0 || votes[i-1].Value != v.Value) && !slices.Contains(all, b) && s.hasWeight(tx, b) {
+			all = append(all, b)
+		}
 	}
 	if seats < needed {
 		return all
 	}
+	votes = seated(votes)
 	t := tallyOf(votes)
 	for _, v := range votes {
 		if b := (bundle{at, v.Value}); t.of(v.Value) >= needed && !slices.Contains(all, b) {
@@ -72,13 +78,25 @@ func (s *state) appendBundles(all []bundle, tx *rule.Tx, at slot) []bundle {
 	return all
 }
 
+// hasWeight reports whether b is a bundle by weight. Votes of version 0 count, since their slots are used.
+func (s *state) hasWeight(tx *rule.Tx, b bundle) bool {
+	return !s.drawn && s.votes.WeightWhere(tx, b.At, func(v vote) bool { return v.Value == b.Value }) >= uint64(consensus.TwoThirds(s.epoch.Members.Total()))
+}
+
+func seated(votes []vote) []vote {
+	return slices.DeleteFunc(votes, func(v vote) bool { return v.Credential.Seats == 0 })
+}
+
 // cite returns the votes of a bundle.
 func (s *state) cite(tx *rule.Tx, b bundle) (cites []host.Citation) {
 	if !s.sampled {
 		return []host.Citation{s.vote.Cite(b.At, vote{Value: b.Value})}
 	}
-	votes := s.votes.Values(tx, b.At)
-	t := tallyOf(votes)
+	votes, t := s.votes.Values(tx, b.At), tally{}
+	if !s.hasWeight(tx, b) {
+		votes = seated(votes)
+		t = tallyOf(votes)
+	}
 	for _, v := range votes {
 		if v.Value == b.Value || t.votesBy[v.Credential.Voter] > 1 {
 			cites = append(cites, s.vote.Cite(b.At, v))
@@ -94,12 +112,39 @@ type proof struct {
 	Seeds  seeds
 }
 
-func (p *protocol) decodeProof(raw []byte) (proof, error) {
+// decided is a proof of either version. Without a lottery it is encoded as a plain proof.
+type decided struct {
+	proof
+	Lottery *lottery
+}
+
+func (d decided) basis() chain.Hash {
+	if d.Lottery == nil {
+		return d.Seeds.id()
+	}
+	return d.Lottery.basis(d.Seeds)
+}
+
+func (p *protocol) encodeProof(d decided) []byte {
+	if d.Lottery == nil {
+		return p.proofs.Append(nil, d.proof)
+	}
+	return p.proofs.Append(nil, d)
+}
+
+func (p *protocol) decodeProof(raw []byte) (decided, error) {
 	decoded, err := p.proofs.Decode(raw)
 	if err != nil {
-		return proof{}, fmt.Errorf("algorand: proof: %w", err)
+		return decided{}, fmt.Errorf("algorand: proof: %w", err)
 	}
-	return decoded.(proof), nil
+	if plain, ok := decoded.(proof); ok {
+		return decided{proof: plain}, nil
+	}
+	d := decoded.(decided)
+	if d.Lottery == nil { // replicas of version 0 could not read it
+		return d, errors.New("algorand: a proof of version 1 has no lottery")
+	}
+	return d, nil
 }
 
 // verifyDecision takes the seeds from the proof. Correct members vote only for values that are based
@@ -109,19 +154,36 @@ func (p *protocol) verifyDecision(e host.Epoch, d host.Decide, c host.Certificat
 	if err != nil {
 		return err
 	}
-	if x.Value.Body != d.Bodies[0] || x.Seeds.Round != d.Height || x.Value.Basis != x.Seeds.id() || x.Seeds.Epoch != e.Digest() {
+	if x.Value.Body != d.Bodies[0] || x.Seeds.Round != d.Height || x.Value.Basis != x.basis() || x.Seeds.Epoch != e.Digest() {
 		return fmt.Errorf("%w: it is for another block, round, seed or set of members", consensus.ErrCertificate)
 	}
 	at, seats := slot{d.Height, x.Period, cert}, uint64(0)
 	if !p.params.samples(e.Members.Total()) {
 		seats = uint64(p.vote.Weight(c, at, vote{Value: x.Value}))
-	} else if seats, err = p.provenSeats(e, x, at, p.vote.Cited(c)); err != nil {
+	} else if facts := p.vote.Cited(c); p.params.weighs(e.Members) && p.provesWeight(e, x.Seeds, bundle{at, x.Value}, facts) {
+		return nil
+	} else if seats, err = p.provenSeats(e, x.proof, at, facts); err != nil {
 		return fmt.Errorf("%w: %w", consensus.ErrCertificate, err)
 	}
 	if needed := p.params.threshold(e.Members.Total(), cert); seats < needed {
 		return fmt.Errorf("%w: %d seats certify round %d, the threshold is %d", consensus.ErrCertificate, seats, d.Height, needed)
 	}
 	return nil
+}
+
+// provesWeight reports whether the facts are nothing but votes for b, by over two thirds of the weight.
+// An equivocator may have two with credentials, and one without.
+func (p *protocol) provesWeight(e host.Epoch, q seeds, b bundle, facts []rule.Fact[slot, vote]) bool {
+	voters, votesBy := consensus.NewTally[bool](e.Members), map[rule.Peer]int{}
+	for _, f := range facts {
+		if votesBy[f.Author]++; f.Slot != b.At || f.Value.Value != b.Value || votesBy[f.Author] > 3 {
+			return false
+		}
+		voters.Add(int(f.Author), true)
+	}
+	return voters.HasAny(consensus.TwoThirds) && !slices.ContainsFunc(facts, func(f rule.Fact[slot, vote]) bool {
+		return f.Value.Credential != credential{} && p.checkVoteWith(e, q, f) != nil
+	})
 }
 
 // provenSeats verifies the credentials of a sampled bundle, and refuses votes that add nothing to it.

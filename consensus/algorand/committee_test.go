@@ -159,7 +159,7 @@ func TestSampledWithRealKeys(t *testing.T) {
 	var decision []byte
 	cluster := assure.Cluster{Protocol: Protocol(), Members: 3, Configure: func(node int, c *host.Config) {
 		scaleWeights(node, c)
-		c.Keys = ruletest.RealKeys(node, 3)
+		c.Keys, c.Versions.Ceiling = ruletest.RealKeys(node, 3), new(uint32)
 		config = *c
 	}}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
@@ -185,8 +185,11 @@ func TestSampledNetworks(t *testing.T) {
 	}
 	family := Protocol()
 	family.Traits.Quorum = func(n consensus.Weight) consensus.Weight { return n - n/7 }
-	run := assure.Suite{Protocol: family, FixedMembers: true, Configure: scaleWeights}.Networks()["twins and all"]
+	version := uint32(0)
+	configure := func(node int, c *host.Config) { scaleWeights(node, c); c.Versions.Ceiling = &version }
+	run := assure.Suite{Protocol: family, FixedMembers: true, Configure: configure}.Networks()["twins and all"]
 	for seed := range long.Seeds(0, 20) {
+		version = uint32(seed % 2)
 		require.NoError(t, run(seed).Err, "seed %d", seed)
 	}
 }

@@ -58,7 +58,7 @@ func (p *player) at(period uint64, s step) slot { return slot{p.seeds.Round, per
 func (p *player) block(period uint64, payload string) (proposal, []byte) {
 	body, all := ruletest.Body(p.seeds.Round, p.parent, payload), []proposal(nil)
 	for member := 1; member <= 3; member++ {
-		all = append(all, p.proposeNew(p.epoch(member), p.seeds, p.at(period, propose), chain.HashOf(body)))
+		all = append(all, p.proposeNew(p.epoch(member), p.seeds.tickets(), p.at(period, propose), chain.HashOf(body)))
 	}
 	return slices.MinFunc(all, func(a, b proposal) int { return bytes.Compare(a.Priority[:], b.Priority[:]) }), body
 }
@@ -71,7 +71,7 @@ func (p *player) ballot(member int, at slot, v value) vote {
 	if p.unit == 1 {
 		return vote{Value: v}
 	}
-	c, _ := p.draw(p.epoch(member), p.seeds, at)
+	c, _ := p.draw(p.epoch(member), p.seeds.tickets(), at)
 	return vote{v, c}
 }
 

@@ -51,7 +51,7 @@ type value struct {
 	Proposer   rule.Peer // the original one
 	Period     uint64    // the original one
 	Body, Seed chain.Hash
-	Basis      chain.Hash // the id of the round's seeds
+	Basis      chain.Hash // commits to the round's seeds, and in version 1 to its lottery
 }
 
 func (v value) isBottom() bool { return v == value{} }
@@ -79,27 +79,33 @@ type proposal struct {
 	SeedProof string // only in period 0
 }
 
-// admit applies the relay rule for periods (abft-relay-rules-votes), and returns the round's seeds.
-// The host has applied the one for rounds.
-func (p *protocol) admit(e host.Epoch, at slot) (seeds, error) {
+// admit applies the relay rule for periods (abft-relay-rules-votes). The host has applied the one for rounds.
+func admit(e host.Epoch, at slot) error {
 	if at.Round != e.Applied+1 {
-		return seeds{}, fmt.Errorf("algorand: a message of round %d in round %d", at.Round, e.Applied+1)
+		return fmt.Errorf("algorand: a message of round %d in round %d", at.Round, e.Applied+1)
 	}
 	if at.Period > 1 && (e.Entered.Height != at.Round || at.Period > e.Entered.Round+1) {
-		return seeds{}, host.ErrNotYet
+		return host.ErrNotYet
 	}
+	return nil
+}
+
+func (p *protocol) currentSeeds(e host.Epoch) seeds {
 	if e.LastProof == "" {
-		return firstSeeds(e), nil
+		return firstSeeds(e)
 	}
-	last, err := p.decodeProof([]byte(e.LastProof))
-	return last.Seeds.after(last.Value), err
+	last, _ := p.decodeProof([]byte(e.LastProof)) // verified
+	return last.Seeds.after(last.Value)
 }
 
 // checkVote is the validity of abft-messages-votes.
 func (p *protocol) checkVote(e host.Epoch, f rule.Fact[slot, vote]) error {
-	q, err := p.admit(e, f.Slot)
-	if err != nil {
+	if err := admit(e, f.Slot); err != nil {
 		return err
+	}
+	var q seeds
+	if p.params.drawsVoters(e) {
+		q = p.currentSeeds(e)
 	}
 	return p.checkVoteWith(e, q, f)
 }
@@ -110,8 +116,8 @@ func (p *protocol) checkVoteWith(e host.Epoch, q seeds, f rule.Fact[slot, vote])
 		err = fmt.Errorf("algorand: a vote in step %q; there are soft, cert, %d next steps, late, redo and down", s, p.params.NextSteps)
 	case (s < next || s >= late) && v.isBottom() != (s == down):
 		err = fmt.Errorf("algorand: a %v vote for %v", s, v)
-	case p.params.samples(e.Members.Total()):
-		_, err = p.checkCredential(e, q, f.Slot, f.Author, f.Value.Credential)
+	case p.params.drawsVoters(e):
+		_, err = p.checkCredential(e, q.tickets(), f.Slot, f.Author, f.Value.Credential)
 	case f.Value.Credential != credential{}:
 		err = fmt.Errorf("algorand: a vote has a credential, but a total weight of %d is not sampled", e.Members.Total())
 	}
@@ -121,14 +127,18 @@ func (p *protocol) checkVoteWith(e host.Epoch, q seeds, f rule.Fact[slot, vote])
 // checkProposal leaves the seed of a reproposal unchecked: it gets votes only if it has a bundle.
 func (p *protocol) checkProposal(e host.Epoch, f rule.Fact[slot, proposal]) error {
 	at, x, v := f.Slot, f.Value, f.Value.Value
-	q, err := p.admit(e, at)
-	switch {
-	case err != nil:
+	if err := admit(e, at); err != nil {
 		return err
+	}
+	q := p.currentSeeds(e).tickets()
+	if e.Version > 0 && v.Basis != q.basis {
+		q = p.currentLottery(e).tickets(e, q.seeds, at.Period)
+	}
+	switch {
 	case at.Step != propose || v.Period > at.Period || v.Period == at.Period && v.Proposer != f.Author:
 		return fmt.Errorf("algorand: member %d proposes in %v a value of member %d and period %d", f.Author, at, v.Proposer, v.Period)
-	case v.Basis != q.id():
-		return fmt.Errorf("algorand: a proposal is based on seeds %v instead of %v", v.Basis, q.id())
+	case v.Basis != q.basis:
+		return fmt.Errorf("algorand: a proposal is based on seeds %v instead of %v", v.Basis, q.basis)
 	case at.Period > 0 && x.SeedProof != "":
 		return fmt.Errorf("algorand: a proposal of period %d has a seed proof", at.Period)
 	}

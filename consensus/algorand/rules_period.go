@@ -24,12 +24,20 @@ func certBundles(tx *rule.Tx, s *state) (all []bundle) {
 }
 
 func (s *state) commit(tx *rule.Tx, b bundle) {
-	q := s.seeds.Get(tx)
-	s.seeds.Set(tx, q.after(b.Value))
+	d := decided{proof: proof{b.At.Period, b.Value, s.seeds.Get(tx)}}
+	if b.Value.Basis != d.basis() {
+		d.Lottery = new(s.lottery.Get(tx))
+	}
+	s.follow(tx, d)
 	tx.Early(rule.Host, host.Decide{
 		Height: b.At.Round, Bodies: []chain.Hash{b.Value.Body}, Cites: s.cite(tx, b),
-		Proof: s.proofs.Append(nil, proof{b.At.Period, b.Value, q}),
+		Proof: s.encodeProof(d),
 	})
+}
+
+func (s *state) follow(tx *rule.Tx, d decided) {
+	s.seeds.Set(tx, d.Seeds.after(d.Value))
+	s.lottery.Set(tx, lotteryAfter(s.epoch, d))
 }
 
 // ruleLearn is abft-broadcast-rules-commit for a bundle that the host has verified.
@@ -38,7 +46,7 @@ func ruleLearn() rule.Rule[*state] {
 		func(*rule.Tx, *state, host.Learned) bool { return true },
 		func(tx *rule.Tx, s *state, m host.Learned) {
 			if x, err := s.decodeProof(m.Proof); err == nil {
-				s.seeds.Set(tx, x.Seeds.after(x.Value))
+				s.follow(tx, x)
 			}
 		})
 }
@@ -134,7 +142,7 @@ func (s *state) begin(tx *rule.Tx) {
 	if !s.mayPropose(tx) {
 		return
 	}
-	switch x := s.propose(s.epoch, s.seeds.Get(tx), at, s.pinned.Get(tx)); {
+	switch x := s.propose(s.epoch, s.proposerTickets(tx, s.pinned.Get(tx)), at, s.pinned.Get(tx)); {
 	case x.Credential.Seats == 0:
 	case x.Value.isBottom():
 		tx.Early(rule.Host, host.Build{Token: at.Period, Height: at.Round})

@@ -14,7 +14,7 @@ func ruleProposals() rule.Rule[*state] {
 		},
 		func(tx *rule.Tx, s *state, m host.Built) {
 			at := s.at(tx, propose)
-			s.proposals.Say(tx, at, s.proposeNew(s.epoch, s.seeds.Get(tx), at, m.Body))
+			s.proposals.Say(tx, at, s.proposeNew(s.epoch, s.proposerTickets(tx, value{}), at, m.Body))
 		})
 }
 
@@ -23,17 +23,17 @@ func (s *state) mayPropose(tx *rule.Tx) bool {
 	return !proposed && s.undecided(tx) && s.step.Get(tx) <= cert
 }
 
-func (p *protocol) propose(e host.Epoch, q seeds, at slot, v value) proposal {
+func (p *protocol) propose(e host.Epoch, q tickets, at slot, v value) proposal {
 	c, output := p.draw(e, q, at)
 	return proposal{vote: vote{v, c}, Priority: priority(output, c.Seats)}
 }
 
-func (p *protocol) proposeNew(e host.Epoch, q seeds, at slot, body chain.Hash) proposal {
+func (p *protocol) proposeNew(e host.Epoch, q tickets, at slot, body chain.Hash) proposal {
 	output, seedProof := chain.Hash{}, []byte(nil)
 	if at.Period == 0 {
 		output, seedProof = e.Keys.Prove(q.seedInput())
 	}
-	x := p.propose(e, q, at, value{e.Self, at.Period, body, q.derive(at.Period, e.Members.At(int(e.Self)).ID, output), q.id()})
+	x := p.propose(e, q, at, value{e.Self, at.Period, body, q.derive(at.Period, e.Members.At(int(e.Self)).ID, output), q.basis})
 	x.SeedProof = string(seedProof)
 	return x
 }

@@ -66,7 +66,7 @@ func (p *player) outcome(event string, x proposal, body []byte) string {
 	case "soft vote":
 		p.hear(p.voteOf(1, 0, soft, value{Proposer: 1})) // new in every state
 	case "reproposal":
-		p.hear(p.proposalOf(1, p.propose(p.epoch(1), p.seeds, p.at(1, propose), x.Value)))
+		p.hear(p.proposalOf(1, p.propose(p.epoch(1), p.seeds.tickets(), p.at(1, propose), x.Value)))
 	case "proposal":
 		p.hear(p.proposalOf(0, x))
 	case "payload":
@@ -115,7 +115,7 @@ func TestRecoveryVotesFollowWhatIsKnown(t *testing.T) {
 		y, _ := p.block(1, "y")
 		p.hear(append(p.bundleOf(0, late, x.Value), p.proposalOf(1, y))...)
 		p.Wait(time.Minute)
-		require.True(t, p.Relays(p.proposalOf(1, p.propose(p.epoch(0), p.seeds, p.at(1, propose), x.Value))))
+		require.True(t, p.Relays(p.proposalOf(1, p.propose(p.epoch(0), p.seeds.tickets(), p.at(1, propose), x.Value))))
 		require.True(t, p.voted(1, soft, x.Value) && p.voted(1, next, x.Value) && p.voted(1, redo, x.Value))
 		require.False(t, p.voted(1, down, value{}))
 
@@ -145,7 +145,7 @@ func TestOnlyTheBestBlockIsFetched(t *testing.T) {
 	eachMode(t, func(p *player) {
 		x, body := p.block(0, "x")
 		other := ruletest.Body(1, chain.Hash{}, "y")
-		worse := p.proposalOf(0, p.proposeNew(p.epoch(int(x.Value.Proposer%3+1)), p.seeds, p.at(0, propose), chain.HashOf(other)))
+		worse := p.proposalOf(0, p.proposeNew(p.epoch(int(x.Value.Proposer%3+1)), p.seeds.tickets(), p.at(0, propose), chain.HashOf(other)))
 		p.hear(p.proposalOf(0, x), worse)
 		require.True(t, p.Relays(worse))
 		require.False(t, p.Offer(other))

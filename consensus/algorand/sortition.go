@@ -78,26 +78,27 @@ type credential struct {
 	Proof string
 }
 
-func (p *protocol) seats(e host.Epoch, member rule.Peer, s step, output chain.Hash) uint64 {
-	return sortition(output, uint64(e.Members.At(int(member)).Weight), uint64(e.Members.Total()), p.params.committee(s).Size)
+func (p *protocol) seats(e host.Epoch, q tickets, member rule.Peer, s step, output chain.Hash) uint64 {
+	stake, total := q.stake(e, member)
+	return sortition(output, stake, total, p.params.committee(s).Size)
 }
 
 // draw returns the replica's credential, which may have no seat, and its VRF output.
-func (p *protocol) draw(e host.Epoch, q seeds, at slot) (credential, chain.Hash) {
+func (p *protocol) draw(e host.Epoch, q tickets, at slot) (credential, chain.Hash) {
 	if !e.Voting() {
 		return credential{}, chain.Hash{}
 	}
 	output, proof := e.Keys.Prove(q.ticketInput(at))
-	return credential{e.Self, p.seats(e, e.Self, at.Step, output), string(proof)}, output
+	return credential{e.Self, p.seats(e, q, e.Self, at.Step, output), string(proof)}, output
 }
 
 // checkCredential returns the VRF output of a credential with at least one seat.
-func (p *protocol) checkCredential(e host.Epoch, q seeds, at slot, author rule.Peer, c credential) (chain.Hash, error) {
+func (p *protocol) checkCredential(e host.Epoch, q tickets, at slot, author rule.Peer, c credential) (chain.Hash, error) {
 	output, ok := e.Keys.Verify(e.Members.At(int(author)).ID, q.ticketInput(at), []byte(c.Proof))
 	if !ok || c.Voter != author {
 		return output, fmt.Errorf("algorand: the credential is not that of member %d for %v", author, at)
 	}
-	if seats := p.seats(e, author, at.Step, output); seats != c.Seats || seats == 0 {
+	if seats := p.seats(e, q, author, at.Step, output); seats != c.Seats || seats == 0 {
 		return output, fmt.Errorf("algorand: member %d speaks with %d seats in %v, and has won %d", author, c.Seats, at, seats)
 	}
 	return output, nil

@@ -79,10 +79,14 @@ func lastIsSilent(tx *rule.Tx, members []*state) bool {
 // faultyFacts gives a Byzantine member the best priority in each period of the first round, for two
 // valid blocks and an invalid one. Votes need no list.
 func faultyFacts(e host.Epoch, m host.Model[*state]) []rule.FaultyFacts {
+	basis := firstSeeds(e).id()
+	if e.Version > 0 {
+		basis = newLottery(e, e.First).basis(firstSeeds(e))
+	}
 	var proposals []rule.Fact[slot, proposal]
 	for period := range m.Rounds + 1 {
 		for _, payload := range []byte{'x', 'y', host.InvalidPayload} {
-			v := value{Proposer: m.Faulty[0], Period: period, Body: host.ModelBody(chain.Hash{}, period, payload), Basis: firstSeeds(e).id()}
+			v := value{Proposer: m.Faulty[0], Period: period, Body: host.ModelBody(chain.Hash{}, period, payload), Basis: basis}
 			proposals = append(proposals, rule.Fact[slot, proposal]{Author: v.Proposer, Slot: slot{1, period, propose}, Value: proposal{vote: vote{Value: v}}})
 		}
 	}

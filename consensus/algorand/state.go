@@ -20,7 +20,8 @@ type State opaque.State
 type state struct {
 	*protocol
 	epoch   host.Epoch
-	sampled bool
+	sampled bool // see Params.samples
+	drawn   bool // see Params.drawsVoters
 
 	// Durable, as are the replica's own messages in the pools.
 	round, period *rule.Var[uint64]
@@ -28,11 +29,12 @@ type state struct {
 	pinned        *rule.Var[value] // what the period is bound to, or bottom
 	committable   *rule.Var[value] // the staged value, once its block is valid and stored
 
-	seeds     *rule.Var[seeds] // of the first undecided round; the host restores them
-	certified *rule.Var[bool]  // the replica has drawn for this period's cert step
-	frozen    *rule.Var[value] // the last frozen value whose block was asked for
-	staged    *rule.Var[value] // the same for the staged value
-	timer     *rule.Timer      // ends the step; unarmed while the replica is idle
+	seeds     *rule.Var[seeds]   // of the first undecided round; the host restores them
+	lottery   *rule.Var[lottery] // the same
+	certified *rule.Var[bool]    // the replica has drawn for this period's cert step
+	frozen    *rule.Var[value]   // the last frozen value whose block was asked for
+	staged    *rule.Var[value]   // the same for the staged value
+	timer     *rule.Timer        // ends the step; unarmed while the replica is idle
 	fastTimer *rule.Timer
 
 	proposals *rule.Pool[slot, proposal]
@@ -41,7 +43,7 @@ type state struct {
 
 func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 	return &state{
-		protocol: p, epoch: e, sampled: p.params.samples(e.Members.Total()),
+		protocol: p, epoch: e, sampled: p.params.samples(e.Members.Total()), drawn: p.params.drawsVoters(e),
 
 		round:       rule.Durable(space, "round", e.First),
 		period:      rule.Durable(space, "period", uint64(0)),
@@ -50,6 +52,7 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 		committable: rule.Durable(space, "committable", value{}),
 
 		seeds:     rule.Volatile(space, "seeds", firstSeeds(e)),
+		lottery:   rule.Volatile(space, "lottery", p.currentLottery(e)),
 		certified: rule.Volatile(space, "certified", false),
 		frozen:    rule.Volatile(space, "frozen", value{}),
 		staged:    rule.Volatile(space, "staged", value{}),
@@ -68,11 +71,16 @@ func (s *state) at(tx *rule.Tx, one step) slot { return slot{s.round.Get(tx), s.
 func (s *state) undecided(tx *rule.Tx) bool { return s.seeds.Get(tx).Round == s.round.Get(tx) }
 
 // best returns the frozen value: that of the period's proposal with the lowest priority, or bottom.
+// Version 1 ignores the proposals of version 0, whose priorities can be chosen.
 func (s *state) best(tx *rule.Tx) value {
 	at, best := s.at(tx, propose), proposal{}
+	old := s.seeds.Get(tx).id()
 	for member := range rule.Peer(s.epoch.Members.Len()) {
 		own := s.proposals.By(tx, member, at)
-		if len(own) == 1 && (best.Value.isBottom() || bytes.Compare(own[0].Priority[:], best.Priority[:]) < 0) {
+		if len(own) != 1 || (own[0].Value.Basis == old) != (s.epoch.Version == 0) {
+			continue
+		}
+		if best.Value.isBottom() || bytes.Compare(own[0].Priority[:], best.Priority[:]) < 0 {
 			best = own[0]
 		}
 	}
@@ -91,8 +99,10 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 		return
 	}
 	at, c := s.at(tx, one), credential{}
-	if s.sampled {
-		if c, _ = s.draw(s.epoch, s.seeds.Get(tx), at); c.Seats == 0 {
+	if own, voted := s.votes.Own(tx, at); voted { // perhaps under another version
+		c = own.Credential
+	} else if s.drawn {
+		if c, _ = s.draw(s.epoch, s.seeds.Get(tx).tickets(), at); c.Seats == 0 {
 			return
 		}
 	}

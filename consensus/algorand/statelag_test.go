@@ -23,7 +23,7 @@ func TestBlockMayCommitOnlyToItsParentsState(t *testing.T) {
 			p.Wait(time.Second)
 
 			body = wire.NewStandard(chain.Hash{}, "", nil).EncodeBody(wire.Body{Height: 2, Parent: p.parent, StateLag: lag, State: state})
-			second := p.proposeNew(p.epoch(1), p.seeds, p.at(0, propose), chain.HashOf(body))
+			second := p.proposeNew(p.epoch(1), p.seeds.tickets(), p.at(0, propose), chain.HashOf(body))
 			p.hear(p.bundleOf(0, soft, second.Value)...)
 			p.Offer(body)
 			require.Equal(t, lag == 1, p.voted(0, cert, second.Value), "lag %d", lag)
