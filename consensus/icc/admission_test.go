@@ -15,16 +15,18 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
+func (n *notary) holder(e host.Epoch) threshold.Member { return n.member(e, committeeOf(e, false)) }
+
 func (n *notary) dealingOf(member int, open ...uint16) threshold.Sharing {
-	return n.member(n.epoch(member)).Deal(open)
+	return n.holder(n.epoch(member)).Deal(open)
 }
 
 func (n *notary) sum(dealings ...threshold.Sharing) threshold.Sharing {
-	return n.group(n.epoch(0)).Sum(dealings)
+	return n.holder(n.epoch(0)).Sum(dealings)
 }
 
 func (n *notary) shareOf(key threshold.Sharing, member int, height uint64) string {
-	return n.member(n.epoch(member)).Signer(key)(beaconMessage(n.epoch(0), height))
+	return n.holder(n.epoch(member)).Signer(key)(beaconMessage(n.epoch(0), height))
 }
 
 // keyed returns the package of an active first block.
@@ -80,7 +82,7 @@ func TestFalseArtifactsAreViolations(t *testing.T) {
 			"a message of height 0":       ruletest.Fact(transcriptPool, 1, uint64(0), x.Key),
 			"in an epoch from height 1":   ruletest.Fact(beaconPool, 1, uint64(0), signature("")),
 			"has a block of":              ruletest.Fact(notarizationPool, 1, origin{1, 3}, b),
-			"with 4 members":              ruletest.Fact(finalizationPool, 1, uint64(1), block{origin: origin{1, 4}}),
+			"with 4 members":              ruletest.Fact(finalizationPool, 1, uint64(1), block{origin: origin{1, 4 * attemptsMax}}),
 			"is by member 2":              ruletest.Fact(dealingPool, 1, setupSlot(0), n.dealingOf(2)),
 			"0 commitments and 0 shares":  ruletest.Fact(dealingPool, 1, setupSlot(0), threshold.Sharing("junk")),
 			"a complaint about member 4":  ruletest.Fact(complaintPool, 1, setupSlot(4), struct{}{}),
@@ -119,8 +121,8 @@ func TestOnlyASumOfSignedDealingsIsSupported(t *testing.T) {
 			if !honest {
 				dealer.Keys = assure.Keys(1)
 			}
-			transcript := n.sum(n.dealingOf(1), n.member(dealer).Deal([]uint16{0}))
-			require.NotNil(t, n.member(n.epoch(0)).Signer(transcript))
+			transcript := n.sum(n.dealingOf(1), n.holder(dealer).Deal([]uint16{0}))
+			require.NotNil(t, n.holder(n.epoch(0)).Signer(transcript))
 			n.Receive("peer", ruletest.Fact(transcriptPool, 1, uint64(1), transcript),
 				ruletest.Fact(dealingPool, 1, setupSlot(0), n.dealingOf(1)), ruletest.Fact(dealingPool, 2, setupSlot(1), n.dealingOf(2, 0)))
 			require.Equal(t, honest, n.Relays(ruletest.Fact(transcriptPool, 0, uint64(1), transcript)))

@@ -16,19 +16,29 @@ func beaconMessage(e host.Epoch, height uint64) []byte {
 }
 
 // ranking returns the members by rank: a draw by weight without replacement, or without a beacon, a
-// rotation (membership.rs).
+// rotation (membership.rs). In version 1 that rotation is by weight: a public draw of rank 0 could be won
+// by moving stake.
 func ranking(e host.Epoch, height uint64, beacon signature) []rule.Peer {
 	order := make([]rule.Peer, e.Members.Len())
 	for i := range order {
 		order[i] = rule.Peer(e.Members.RoundRobin(height + uint64(i)))
 	}
-	if beacon == "" {
-		return order
-	}
 	weight := func(i int) uint64 { return uint64(e.Members.At(int(order[i])).Weight) }
 	random, left := chain.HashOf([]byte(beacon)), uint64(e.Members.Total())
+	if beacon == "" {
+		if !rotatesByWeight(e) {
+			return order
+		}
+		random = chain.HashOf(beaconMessage(e, height))
+	}
 	for rank := range order {
 		ticket, i := bits.Rem64(binary.BigEndian.Uint64(random[:]), binary.BigEndian.Uint64(random[8:]), left), rank
+		if e.Version > 0 { // unlike a remainder, this hardly changes with one unit of stake
+			ticket, _ = bits.Mul64(binary.BigEndian.Uint64(random[:]), left)
+		}
+		if beacon == "" && rank == 0 {
+			ticket, i = 0, slices.Index(order, publicLeader(e, height))
+		}
 		for ; ticket >= weight(i); i++ {
 			ticket -= weight(i)
 		}
@@ -36,6 +46,52 @@ func ranking(e host.Epoch, height uint64, beacon signature) []rule.Peer {
 		order[rank], order[i] = order[i], order[rank]
 	}
 	return order
+}
+
+func rotatesByWeight(e host.Epoch) bool {
+	for i := 1; e.Version > 0 && i < e.Members.Len(); i++ {
+		if e.Members.At(i).Weight != e.Members.At(0).Weight {
+			return true
+		}
+	}
+	return false
+}
+
+// publicLeader has rank 0 at a height without a beacon, and offers its transcript.
+func publicLeader(e host.Epoch, height uint64) rule.Peer {
+	if rotatesByWeight(e) {
+		return rule.Peer(e.Rotation.After(int(height - min(height, e.Applied+1))).Leader())
+	}
+	return rule.Peer(e.Members.RoundRobin(height))
+}
+
+// rankOf returns the rank that a block must have.
+func rankOf(e host.Epoch, b block) uint32 {
+	member := b.Maker % rule.Peer(e.Members.Len())
+	return uint32(b.Maker-member) + uint32(slices.Index(ranking(e, b.Height, b.Beacon), member))
+}
+
+// heldKey is what a replica derives from the final transcript.
+type heldKey struct {
+	threshold int
+	shares    [][]int             // by member of the epoch
+	sign      func([]byte) string // nil without a share, or if a dealer has cheated it: the supporters suffice
+}
+
+func (s *state) held(transcript threshold.Sharing) heldKey {
+	h, known := s.heldKeys[transcript]
+	if known || transcript == "" {
+		return h
+	}
+	key := s.decodeKey(s.epoch, transcript)
+	for _, m := range s.epoch.Members.Members() {
+		h.shares = append(h.shares, key.Committee.sharesOf(m.ID))
+	}
+	if h.threshold = int(key.Committee.Threshold); s.epoch.Voting() && len(h.shares[s.epoch.Self]) > 0 {
+		h.sign = s.member(s.epoch, key.Committee).Signer(key.Sum)
+	}
+	s.heldKeys[transcript] = h
+	return h
 }
 
 // turn is the ranking for the children of the tip.
@@ -67,10 +123,7 @@ func ruleBeaconMaker() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state, key threshold.Sharing) {
 			height := max(s.shared.Get(tx)+1, s.height(tx))
 			s.shared.Set(tx, height)
-			if _, tried := s.signers[key]; !tried {
-				s.signers[key] = s.holder.Signer(key)
-			}
-			if sign := s.signers[key]; sign != nil { // otherwise a dealer has cheated it, and the supporters suffice
+			if sign := s.held(key).sign; sign != nil {
 				s.beaconShares.Say(tx, height, signature(sign(beaconMessage(s.epoch, height))))
 			}
 		})
@@ -81,24 +134,26 @@ func ruleBeaconAggregator() rule.Rule[*state] {
 	return rule.Upon("BeaconAggregator",
 		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no ranking", !s.turn.Get(tx).Known) &&
-				tx.Given("threshold of shares", len(s.sharers(tx)) == s.holder.Threshold)
+				tx.Given("threshold of shares", s.hasBeacon(tx))
 		},
 		func(tx *rule.Tx, s *state) {
-			signers, shares := s.sharers(tx), []string(nil)
-			for _, member := range signers {
-				shares = append(shares, string(s.beaconShares.By(tx, rule.Peer(member), s.height(tx))[0]))
-			}
-			s.rankBy(tx, signature(s.scheme.Combine(signers, shares)))
+			s.rankBy(tx, signature(s.scheme.Combine(s.shares(tx))))
 			s.report(tx)
 		})
 }
 
-// sharers returns up to a threshold of the members that have shared this height's beacon.
-func (s *state) sharers(tx *rule.Tx) (members []int) {
-	for member := rule.Peer(0); member < s.members && len(members) < s.holder.Threshold; member++ {
-		if len(s.beaconShares.By(tx, member, s.height(tx))) > 0 {
-			members = append(members, int(member))
+func (s *state) hasBeacon(tx *rule.Tx) bool {
+	numbers, _ := s.shares(tx)
+	return len(numbers) > 0 && len(numbers) >= s.held(s.key.Get(tx)).threshold
+}
+
+// shares returns those of this height's beacon, from no more members than the threshold needs.
+func (s *state) shares(tx *rule.Tx) (numbers []int, signatures []string) {
+	key := s.held(s.key.Get(tx))
+	for member := rule.Peer(0); member < s.members && len(numbers) < key.threshold; member++ {
+		if signed, own := s.beaconShares.By(tx, member, s.height(tx)), key.shares[member]; len(signed) > 0 {
+			numbers, signatures = append(numbers, own...), append(signatures, signed[0].split(len(own))...)
 		}
 	}
-	return members
+	return numbers, signatures
 }

@@ -39,7 +39,7 @@ func (s *subnet) run(t *testing.T, scheme *threshold.Scheme, test func(ctx conte
 	}
 	cluster := assure.Cluster{Protocol: family, Members: 4, Spares: s.spares, Configure: func(node int, c *host.Config) {
 		c.App, c.Keys = subnetApp{c.App, c.App.(host.Speculator), s, node}, s.keys(node)
-		c.SnapshotEvery, c.Keep = 5, 5
+		c.SnapshotEvery, c.Keep, c.Versions.Floor = 5, 5, 1
 	}}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		return cluster.Run(ctx, func(ctx context.Context, n *assure.Network) error { s.Network = n; return test(ctx) })
@@ -68,14 +68,14 @@ func (a subnetApp) RestoreSnapshot(_ context.Context, _ uint64, r io.Reader) err
 	return err
 }
 
-func TestEachEpochGeneratesItsOwnBLSKey(t *testing.T) {
+func TestOtherMembersGenerateTheirOwnBLSKey(t *testing.T) {
 	s := &subnet{
 		spares: 1, keys: func(node int) host.Keys { return ruletest.RealKeys(node, 5) },
 		changes: map[uint64][]consensus.Member{8: ruletest.Epoch(0, 1, 2, 3, 3, 3).Members.Members()[1:]},
 	}
 	s.run(t, threshold.BLS(), func(ctx context.Context) error { return s.Reach(ctx, 16) })
 	first, second := s.packages[8], s.packages[16]
-	require.True(t, threshold.BLS().Verify(first.Key, threshold.Whole, beaconMessage(ruletest.Epoch(0, 1), 8), string(first.Path[0].Beacon)))
+	require.True(t, threshold.BLS().Verify(newProtocol(nil).decodeKey(host.Epoch{}, first.Key).Sum, threshold.Whole, beaconMessage(ruletest.Epoch(0, 1), 8), string(first.Path[0].Beacon)))
 	require.Empty(t, s.packages[9].Key)
 	require.Len(t, second.Path[0].Beacon, 48)
 	require.NotEqual(t, first.Key, second.Key)
@@ -152,7 +152,9 @@ func TestCheatingDealerCannotPreventTheKey(t *testing.T) {
 	}}
 	s.run(t, threshold.Insecure(), func(ctx context.Context) error { return s.Reach(ctx, 15) })
 	require.NotEmpty(t, s.packages[15].Path[0].Beacon)
-	parts, err := threshold.Group{Scheme: threshold.Insecure(), Members: 4, Threshold: 2}.Parts(s.packages[15].Key)
+	p, e := newProtocol(threshold.Insecure()), ruletest.Epoch(0, 1, 1, 1, 1)
+	key := p.decodeKey(e, s.packages[15].Key)
+	parts, err := p.member(e, key.Committee).Parts(key.Sum)
 	require.NoError(t, err)
 	for _, part := range parts {
 		if part.Dealer == 0 {

@@ -21,6 +21,7 @@ func Protocol() host.Family[*State] {
 type protocol struct {
 	scheme   *threshold.Scheme
 	packages *canon.Codec
+	keys     *canon.Codec // see sharedKey
 
 	// A slot is a height, unless it says otherwise.
 	proposal, finalization *host.FactKind[uint64, block]
@@ -32,15 +33,22 @@ type protocol struct {
 }
 
 func newProtocol(scheme *threshold.Scheme) *protocol {
-	p := &protocol{scheme: scheme, packages: canon.NewCodec(catchUpPackage{})}
+	p := &protocol{scheme: scheme, packages: canon.NewCodec(catchUpPackage{}), keys: canon.NewCodec(struct{}{}, sharedKey{})}
 	p.proposal = host.Facts("proposal", host.Admission[uint64, block]{
-		View: chainrules.Position, Check: p.checkProposal, Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
+		View: proposalView, Check: p.checkProposal,
+		Bodies: func(slot uint64, b block) []chain.Hash {
+			if _, attempt := splitSlot(slot); attempt > 0 { // it is fetched once that attempt has begun
+				return nil
+			}
+			return []chain.Hash{b.Body}
+		},
 	})
 	p.notarization = host.Facts("notarization", host.Admission[origin, block]{
 		View:  func(o origin) host.View { return chainrules.Position(o.Height) },
-		Check: func(e host.Epoch, f rule.Fact[origin, block]) error { return checkBlock(e, f.Slot, f.Value) },
+		Check: checkNotarization,
 
-		FactsMax: func(members, _ int) int { return 2 * members }, // for each maker a share, and one as evidence
+		// A share for each maker in 16 attempts, or for two makers in all of them.
+		FactsMax: func(members, _ int) int { return 16*members + 2*attemptsMax },
 	})
 	p.finalization = host.Facts("finalization", host.Admission[uint64, block]{
 		View: chainrules.Position,
@@ -58,7 +66,7 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           "icc",
-		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Speculates: true, Keyed: true},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, AbandonsRounds: true, Speculates: true, Keyed: true, Weighted: true, Version: 1},
 		Facts:          []host.Kind{p.proposal, p.notarization, p.finalization, p.beaconShare, p.transcript, p.dealing, p.complaint},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,

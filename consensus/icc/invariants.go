@@ -68,7 +68,7 @@ func (s *state) checkKey(tx *rule.Tx) error {
 		return fmt.Errorf("%v lacks the transcript of its final block", self)
 	case s.shared.Get(tx) > height+1:
 		return fmt.Errorf("%v has shared beacon %d at height %d", self, s.shared.Get(tx), height)
-	case beacon != "" && key != "" && !s.scheme.Verify(key, threshold.Whole, beaconMessage(s.epoch, height), string(beacon)):
+	case beacon != "" && key != "" && !s.scheme.Verify(s.decodeKey(s.epoch, key).Sum, threshold.Whole, beaconMessage(s.epoch, height), string(beacon)):
 		return fmt.Errorf("%v ranks height %d by a false beacon", self, height)
 	}
 	return nil

@@ -2,6 +2,7 @@ package icc
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -20,13 +21,21 @@ type origin struct {
 	Maker  rule.Peer
 }
 
-// signature is a beacon, or a share of one.
+// signature is a beacon, or a member's shares of one.
 type signature string
 
 const signatureBytesMax = 48
 
 // String is the beginning of the signature.
 func (s signature) String() string { return fmt.Sprintf("%.4x", string(s)) }
+
+// split returns so many parts of about equal length.
+func (s signature) split(count int) (parts []string) {
+	for i := range count {
+		parts = append(parts, string(s[len(s)/count*i:len(s)-len(s)/count*(count-1-i)]))
+	}
+	return parts
+}
 
 // block is a block header. Shares repeat it, so a notarization is of use without the proposal.
 type block struct {
@@ -68,7 +77,7 @@ func checkBlock(e host.Epoch, at origin, b block) error {
 	switch {
 	case b.origin != at:
 		return fmt.Errorf("icc: a message for %+v has a block of %+v", at, b.origin)
-	case b.Height < e.First || b.Maker >= rule.Peer(e.Members.Len()):
+	case b.Height < e.First || b.Maker >= makersMax(e):
 		return fmt.Errorf("icc: a block of %+v, in an epoch from height %d with %d members", at, e.First, e.Members.Len())
 	case len(b.Beacon) > signatureBytesMax:
 		return fmt.Errorf("icc: a beacon has %d bytes, limit is %d", len(b.Beacon), signatureBytesMax)
@@ -76,13 +85,24 @@ func checkBlock(e host.Epoch, at origin, b block) error {
 	return nil
 }
 
+func checkNotarization(e host.Epoch, f rule.Fact[origin, block]) error {
+	if e.Version > 0 && f.Value == retryMark(f.Slot.Height) && f.Slot == f.Value.origin {
+		return checkHeight(e, f.Slot.Height)
+	}
+	return checkBlock(e, f.Slot, f.Value)
+}
+
 // checkProposal verifies all that does not depend on the parent (validator.rs).
 func (p *protocol) checkProposal(e host.Epoch, f rule.Fact[uint64, block]) error {
 	b := f.Value
-	if err := checkBlock(e, origin{f.Slot, f.Author}, b); err != nil {
+	height, attempt := splitSlot(f.Slot)
+	if err := checkBlock(e, origin{height, f.Author + rule.Peer(attempt)*rule.Peer(e.Members.Len())}, b); err != nil {
 		return err
 	}
-	if rank := slices.Index(ranking(e, b.Height, b.Beacon), b.Maker); b.Rank != uint32(rank) {
+	if e.Version > 0 && height <= e.Applied { // the rotation has moved on, and the floor is about to
+		return host.ErrNotYet
+	}
+	if rank := rankOf(e, b); b.Rank != rank {
 		return fmt.Errorf("icc: member %d claims rank %d at height %d, and has rank %d", b.Maker, b.Rank, b.Height, rank)
 	}
 	if b.Beacon != "" {
@@ -100,10 +120,20 @@ func (p *protocol) checkSignature(e host.Epoch, signer int, height uint64, s sig
 		return err
 	}
 	last, _ := p.decodePackage([]byte(e.LastProof)) // zero before the epoch's first decision
+	if e.LastProof == "" {
+		last.Key = p.inheritedKey(e)
+	}
 	if last.Key == "" {
 		return host.ErrNotYet
 	}
-	if !p.scheme.Verify(last.Key, signer, beaconMessage(e, height), string(s)) {
+	key, shares := p.decodeKey(e, last.Key), []int{threshold.Whole}
+	if signer != threshold.Whole {
+		shares = key.Committee.sharesOf(e.Members.At(signer).ID)
+	}
+	verifies := func(share int, part string) bool {
+		return p.scheme.Verify(key.Sum, share, beaconMessage(e, height), part)
+	}
+	if len(shares) == 0 || !slices.EqualFunc(shares, s.split(len(shares)), verifies) {
 		return fmt.Errorf("icc: the beacon signature %v of height %d does not verify with key %v", s, height, last.Key)
 	}
 	return nil
@@ -115,15 +145,18 @@ type setupSlot uint16
 // setupOver is the floor once the key is final.
 const setupOver setupSlot = math.MaxUint16
 
+// dealingSlot keeps the versions apart: a member deals again when it switches.
+func dealingSlot(e host.Epoch, open int) setupSlot { return setupSlot(e.Version)<<15 + setupSlot(open) }
+
 func (s setupSlot) view() host.View { return host.View{Round: uint64(s / setupOver)} }
 
 func (p *protocol) checkDealing(e host.Epoch, f rule.Fact[setupSlot, threshold.Sharing]) error {
-	part, err := p.group(e).CheckDealing(f.Value)
+	part, err := p.member(e, committeeOf(e, e.Version > 0)).CheckDealing(f.Value)
 	if err != nil {
 		return fmt.Errorf("icc: %w", err)
 	}
-	if rule.Peer(part.Dealer) != f.Author || len(part.Open) != int(f.Slot) {
-		return fmt.Errorf("icc: a dealing is by member %d with %d open shares, instead of %d with %d", part.Dealer, len(part.Open), f.Author, f.Slot)
+	if rule.Peer(part.Dealer) != f.Author || dealingSlot(e, len(part.Open)) != f.Slot {
+		return fmt.Errorf("icc: a dealing is by member %d with %d open shares, instead of %d in slot %d", part.Dealer, len(part.Open), f.Author, f.Slot)
 	}
 	return nil
 }
@@ -137,7 +170,14 @@ func checkComplaint(e host.Epoch, f rule.Fact[setupSlot, struct{}]) error {
 
 // checkTranscript requires a correct dealer, without whom the others would know the key.
 func (p *protocol) checkTranscript(e host.Epoch, f rule.Fact[uint64, threshold.Sharing]) error {
-	parts, err := p.group(e).Parts(f.Value)
+	weighted := isWeighted(f.Value) && e.Version > 0
+	key := sharedKey{committeeOf(e, weighted), f.Value}
+	if weighted {
+		if key.Sum = p.decodeKey(e, f.Value).Sum; p.encodeKey(key) != f.Value {
+			return errors.New("icc: a transcript is for other members, weights or shares")
+		}
+	}
+	parts, err := p.member(e, key.Committee).Parts(key.Sum)
 	if err != nil {
 		return fmt.Errorf("icc: %w", err)
 	}

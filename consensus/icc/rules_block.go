@@ -16,24 +16,25 @@ func ruleBlockMaker() rule.Rule[*state] {
 	return rule.Upon("BlockMaker",
 		func(tx *rule.Tx, s *state) bool {
 			own := s.turn.Get(tx)
-			return tx.Given("once", !s.building.Get(tx) && chainrules.MaySign(tx, s.epoch, s.proposals, s.height(tx))) &&
-				tx.Given("rank is due", own.Known && own.Rank < s.due.Get(tx)) &&
+			own.Rank += s.firstRank(tx)
+			return tx.Given("once", !s.building.Get(tx) && chainrules.MaySign(tx, s.epoch, s.proposals, s.ownSlot(tx))) &&
+				tx.Given("rank is due", own.Known && own.Rank < s.due.Get(tx) && !s.awaitsKey(tx)) &&
 				tx.Given("no better block", !s.outranked(tx, own.Rank))
 		},
 		func(tx *rule.Tx, s *state) {
 			s.building.Set(tx, true)
-			tx.Early(rule.Host, host.Build{Token: s.height(tx), Height: s.height(tx), Parent: s.tip.Get(tx).Body})
+			tx.Early(rule.Host, host.Build{Token: s.ownSlot(tx), Height: s.height(tx), Parent: s.tip.Get(tx).Body})
 		})
 }
 
 // rulePropose broadcasts the block (block_maker.rs).
 func rulePropose() rule.Rule[*state] {
 	return rule.On("Propose",
-		func(tx *rule.Tx, s *state, m host.Built) bool { return tx.Given("awaited", m.Token == s.height(tx)) },
+		func(tx *rule.Tx, s *state, m host.Built) bool { return tx.Given("awaited", m.Token == s.ownSlot(tx)) },
 		func(tx *rule.Tx, s *state, m host.Built) {
-			parent, own := s.tip.Get(tx), s.turn.Get(tx)
+			parent, own, first := s.tip.Get(tx), s.turn.Get(tx), s.firstRank(tx)
 			b := block{
-				origin: origin{s.height(tx), s.epoch.Self}, Rank: own.Rank, Beacon: own.Beacon, Parent: parent.ID(), Body: m.Body,
+				origin: origin{s.height(tx), rule.Peer(first) + s.epoch.Self}, Rank: first + own.Rank, Beacon: own.Beacon, Parent: parent.ID(), Body: m.Body,
 				Key: parent.Key, Active: parent.Active || s.isFinalKey(tx, parent.Key),
 			}
 			if b.Key == (chain.Hash{}) {
@@ -44,17 +45,18 @@ func rulePropose() rule.Rule[*state] {
 					s.complaints.Attach(tx, dealer, struct{}{})
 				}
 			}
-			s.proposals.Say(tx, b.Height, b)
+			s.proposals.Say(tx, s.ownSlot(tx), b)
 		})
 }
 
 // ruleValidator has the application execute a proposal whose dependencies have come (validator.rs).
+// The host also admits the ranks of an older version, of which a maker must not have the choice.
 func ruleValidator() rule.Rule[*state] {
 	return rule.For("Validator", unvalidated,
 		func(tx *rule.Tx, s *state, b block) bool {
 			parent, known := s.parent(tx, b)
 			return tx.Given("notarized parent", known) &&
-				tx.Given("continues the key set-up", s.continuesSetup(tx, parent, b))
+				tx.Given("continues the key set-up", s.continuesSetup(tx, parent, b) && b.Rank == rankOf(s.epoch, b))
 		},
 		func(tx *rule.Tx, s *state, b block) {
 			all := append(slices.Clone(s.candidates.Get(tx)), candidate{Block: b})
@@ -71,13 +73,13 @@ func (s *state) validate(tx *rule.Tx, b block) {
 }
 
 // token tells verdicts apart, since a maker can put another's body on a wrong parent.
-func (o origin) token() uint64 { return o.Height*consensus.MembersMax + uint64(o.Maker) }
+func (o origin) token() uint64 { return o.Height*attemptsMax*consensus.MembersMax + uint64(o.Maker) }
 
 // unvalidated returns the proposals of this height whose makers have no candidate.
 func unvalidated(tx *rule.Tx, s *state) (blocks []block) {
-	for maker := range s.members {
+	for maker := range rule.Peer(s.firstRank(tx)) + s.members {
 		if !slices.ContainsFunc(s.candidates.Get(tx), func(c candidate) bool { return c.Block.Maker == maker }) {
-			blocks = append(blocks, s.proposals.By(tx, maker, s.height(tx))...)
+			blocks = append(blocks, s.made(tx, origin{s.height(tx), maker})...)
 		}
 	}
 	return blocks
@@ -107,5 +109,10 @@ func ruleNotary() rule.Rule[*state] {
 				tx.Given("not disqualified", !s.disqualified(tx, c.Block.origin)) &&
 				tx.Given("no better block", !s.outranked(tx, c.Block.Rank))
 		},
-		func(tx *rule.Tx, s *state, c candidate) { s.notarizations.Say(tx, c.Block.origin, c.Block) })
+		func(tx *rule.Tx, s *state, c candidate) {
+			if mark := retryMark(c.Block.Height); c.Block.Maker >= s.members {
+				s.notarizations.Say(tx, mark.origin, mark)
+			}
+			s.notarizations.Say(tx, c.Block.origin, c.Block)
+		})
 }

@@ -22,6 +22,7 @@ func ruleNotarized() rule.Rule[*state] {
 func (s *state) enter(tx *rule.Tx, tip block) {
 	s.tip.Set(tx, tip)
 	s.due.Set(tx, 0)
+	s.attempt.Set(tx, attempt{})
 	s.building.Set(tx, false)
 	s.candidates.Set(tx, nil)
 	if s.turn.Set(tx, turn{Leader: -1}); !tip.Active {
@@ -69,25 +70,28 @@ func ruleWake() rule.Rule[*state] {
 //
 // A height that outlasts the last rank may be stuck on a block that only some members accept. Each
 // further timeout then asks the application again about the blocks that it has not accepted. If the
-// notaries are split, it also stops one more rank from outranking the others.
+// notaries are split, it also stops one more rank from outranking the others. After that,
+// version 1 begins another attempt.
 func ruleRankDelay() rule.Rule[*state] {
 	return rule.Upon("RankDelay",
 		func(tx *rule.Tx, s *state) bool {
-			due := s.due.Get(tx)
-			return tx.Given("a rank is waiting", due > 0 && (due < uint32(s.members) || s.split(tx) || len(s.unaccepted(tx)) > 0)) &&
+			due := s.due.Get(tx) - s.firstRank(tx)
+			return tx.Given("a rank is waiting", due > 0 && (due < uint32(s.members) || s.split(tx) || len(s.unaccepted(tx)) > 0 || s.mayRetry(tx))) &&
 				tx.Given("timeout", s.timer.Expired(tx))
 		},
 		func(tx *rule.Tx, s *state) {
-			if s.due.Get(tx) < uint32(s.members) {
+			if s.due.Get(tx) < s.firstRank(tx)+uint32(s.members) {
 				s.admitRank(tx)
 				return
 			}
 			for _, b := range s.unaccepted(tx) {
 				s.validate(tx, b)
 			}
-			s.timer.Arm(tx, pacing.Interval(s.epoch.Pace, s.finalityLag(tx)))
+			s.timer.Arm(tx, max(s.timeout(tx), pacing.Interval(s.epoch.Pace, s.finalityLag(tx))))
 			if s.split(tx) {
 				s.due.Set(tx, s.due.Get(tx)+1)
+			} else if s.mayRetry(tx) {
+				s.retry(tx)
 			}
 		})
 }
@@ -97,9 +101,9 @@ func ruleRankDelay() rule.Rule[*state] {
 func (s *state) split(tx *rule.Tx) bool {
 	origins := make([]origin, s.members)
 	for maker := range s.members {
-		origins[maker] = origin{s.height(tx), maker}
+		origins[maker] = origin{s.height(tx), rule.Peer(s.firstRank(tx)) + maker}
 	}
-	return s.due.Get(tx) < 2*uint32(s.members)-1 && s.notarizations.WeightAny(tx, origins...) >= s.quorum
+	return s.due.Get(tx) < s.firstRank(tx)+2*uint32(s.members)-1 && s.notarizations.WeightAny(tx, origins...) >= s.quorum
 }
 
 // unaccepted returns the candidates that the application has refused, or has not judged yet.
@@ -136,7 +140,8 @@ func (s *state) signedRival(tx *rule.Tx, b block) bool {
 			return true
 		}
 	}
-	return false
+	_, retried := s.notarizations.Own(tx, retryMark(b.Height).origin)
+	return retried
 }
 
 // ruleFinalized decides the first block on the way to a finalization (deliver_batches in finalizer.rs).

@@ -1,12 +1,10 @@
 package icc
 
 import (
-	"cmp"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/chainrules"
 	"github.com/synodkit/synod/consensus/internal/threshold"
 	"github.com/synodkit/synod/consensus/rule"
@@ -18,22 +16,24 @@ import (
 // transcriptHeights is for how many heights after its own a transcript may be named.
 const transcriptHeights = 2
 
-// group has the highest threshold that any third of the weight reaches, and so the correct
-// supporters of a transcript.
-func (p *protocol) group(e host.Epoch) threshold.Group {
-	members, g := e.Members.Members(), threshold.Group{Scheme: p.scheme, Members: e.Members.Len()}
-	slices.SortFunc(members, func(a, b consensus.Member) int { return cmp.Compare(b.Weight, a.Weight) })
-	for weight := consensus.Weight(0); weight < consensus.OneThird(e.Members.Total()); g.Threshold++ {
-		weight += members[g.Threshold].Weight
+// awaitsKey reports whether the first maker of an epoch gives the set-up one timeout to end. Otherwise there
+// would never be a key while each block ends an epoch. Only one epoch in four waits, and only after one
+// without a key, because a Byzantine dealer can spoil the first transcript.
+func (s *state) awaitsKey(tx *rule.Tx) bool {
+	e := s.epoch
+	if e.Version == 0 || e.Seed[0]%4 != 0 || s.members == 1 || s.height(tx) != e.First || s.due.Get(tx) > 1 {
+		return false
 	}
-	return g
+	last, err := s.decodePackage(e.Handover)
+	return err == nil && last.Key == "" && len(s.supported(tx, e.First)) == 0
 }
 
-func (p *protocol) member(e host.Epoch) threshold.Member {
-	digest := e.Digest()
-	return threshold.Member{Group: p.group(e), Self: int(e.Self), Secret: func(other int, purpose string) [32]byte {
-		return e.Keys.Secret(e.Members.At(other).ID, slices.Concat([]byte("synod/icc/key/1"), digest[:], []byte(purpose)))
-	}}
+// transcriptFor returns the transcript with a sum of dealings.
+func (s *state) transcriptFor(sum threshold.Sharing) threshold.Sharing {
+	if s.epoch.Version == 0 {
+		return sum
+	}
+	return s.encodeKey(sharedKey{s.committee, sum})
 }
 
 // setupHeights returns the heights at which a member takes part in the set-up: none once the key is
@@ -60,23 +60,19 @@ func ruleDeal() rule.Rule[*state] {
 	return rule.Upon("KeyDeal",
 		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no key yet", len(setupHeights(tx, s)) > 0) &&
-				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.dealings, setupSlot(len(s.accusers(tx, s.epoch.Self)))))
+				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.dealings, dealingSlot(s.epoch, len(s.accusers(tx, s.epoch.Self)))))
 		},
 		func(tx *rule.Tx, s *state) {
 			open := s.accusers(tx, s.epoch.Self)
-			s.dealings.Say(tx, setupSlot(len(open)), s.holder.Deal(open))
+			s.dealings.Say(tx, dealingSlot(s.epoch, len(open)), s.holder.Deal(open))
 		})
-}
-
-func (s *state) offerer(height uint64) rule.Peer {
-	return rule.Peer(s.epoch.Members.RoundRobin(height))
 }
 
 // ruleOffer offers a transcript (step 2). Its dealings go with it: a dealer may have left members out.
 func ruleOffer() rule.Rule[*state] {
 	return rule.For("KeyOffer", setupHeights,
 		func(tx *rule.Tx, s *state, height uint64) bool {
-			return tx.Given("its turn", height == s.height(tx) && s.offerer(height) == s.epoch.Self) &&
+			return tx.Given("its turn", height == s.height(tx) && publicLeader(s.epoch, height) == s.epoch.Self) &&
 				tx.Given("once", chainrules.MaySign(tx, s.epoch, s.transcripts, height)) &&
 				tx.Given("enough dealings", s.undisputed(tx) != nil)
 		},
@@ -95,7 +91,7 @@ func (s *state) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
 	var weight consensus.Weight
 	for dealer := range s.members {
 		accusers := s.accusers(tx, dealer)
-		own := s.dealings.By(tx, dealer, setupSlot(len(accusers)))
+		own := s.dealings.By(tx, dealer, dealingSlot(s.epoch, len(accusers)))
 		if len(own) != 1 {
 			continue
 		}
@@ -117,22 +113,26 @@ func ruleSupport() rule.Rule[*state] {
 		},
 		func(tx *rule.Tx, s *state, o offer) {
 			s.judged.Set(tx, o.Height)
-			s.examine(tx, o.Height, o.Transcript)
+			s.examine(tx, o.Height, o.Sum)
 		})
 }
 
 type offer struct {
-	Height     uint64
-	Transcript threshold.Sharing
+	Height uint64
+	Sum    threshold.Sharing
 }
 
-// offers returns those whose dealings have come.
+// offers returns those of the replica's version whose dealings have come.
 func offers(tx *rule.Tx, s *state) (all []offer) {
 	for _, height := range setupHeights(tx, s) {
-		for _, transcript := range s.transcripts.By(tx, s.offerer(height), height) {
-			parts, _ := s.holder.Parts(transcript) // admitted
+		for _, transcript := range s.transcripts.By(tx, publicLeader(s.epoch, height), height) {
+			if isWeighted(transcript) != (s.epoch.Version > 0) {
+				continue
+			}
+			sum := s.decodeKey(s.epoch, transcript).Sum
+			parts, _ := s.holder.Parts(sum) // admitted
 			if !slices.ContainsFunc(parts, func(p threshold.Part) bool { return len(s.dealingsOf(tx, p)) == 0 }) {
-				all = append(all, offer{height, transcript})
+				all = append(all, offer{height, sum})
 			}
 		}
 	}
@@ -140,25 +140,25 @@ func offers(tx *rule.Tx, s *state) (all []offer) {
 }
 
 func (s *state) dealingsOf(tx *rule.Tx, p threshold.Part) []threshold.Sharing {
-	return s.dealings.By(tx, rule.Peer(p.Dealer), setupSlot(len(p.Open)))
+	return s.dealings.By(tx, rule.Peer(p.Dealer), dealingSlot(s.epoch, len(p.Open)))
 }
 
 func (s *state) attach(tx *rule.Tx, p threshold.Part) {
 	for _, dealing := range s.dealingsOf(tx, p) {
-		s.dealings.Attach(tx, setupSlot(len(p.Open)), dealing)
+		s.dealings.Attach(tx, dealingSlot(s.epoch, len(p.Open)), dealing)
 	}
 }
 
 // examine supports a transcript that is the sum of its dealings and gives the replica its share.
 // Otherwise it complains about each dealer that has equivocated or sent it a wrong share.
-func (s *state) examine(tx *rule.Tx, height uint64, transcript threshold.Sharing) {
-	parts, _ := s.holder.Parts(transcript)
+func (s *state) examine(tx *rule.Tx, height uint64, sum threshold.Sharing) {
+	parts, _ := s.holder.Parts(sum)
 	var dealings []threshold.Sharing
 	for _, part := range parts {
 		dealings = append(dealings, s.dealingsOf(tx, part)[0])
 	}
-	if s.holder.Sum(dealings) == transcript && s.holder.Signer(transcript) != nil {
-		s.transcripts.Say(tx, height, transcript)
+	if s.holder.Sum(dealings) == sum && s.holder.Signer(sum) != nil {
+		s.transcripts.Say(tx, height, s.transcriptFor(sum))
 		return
 	}
 	for i, part := range parts {
@@ -173,6 +173,11 @@ func (s *state) examine(tx *rule.Tx, height uint64, transcript threshold.Sharing
 func (s *state) supported(tx *rule.Tx, height uint64) (all []threshold.Sharing) {
 	for h := height - min(height, transcriptHeights); h < height; h++ {
 		all = append(all, s.transcripts.Quorums(tx, h, s.quorum)...)
+	}
+	for _, transcript := range s.transcripts.Quorums(tx, height, s.quorum) { // see awaitsKey
+		if isWeighted(transcript) {
+			all = append(all, transcript)
+		}
 	}
 	return all
 }

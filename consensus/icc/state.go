@@ -16,11 +16,12 @@ type State opaque.State
 // state holds the cells of a State.
 type state struct {
 	*protocol
-	epoch   host.Epoch
-	quorum  uint64
-	members rule.Peer
-	holder  threshold.Member
-	signers map[threshold.Sharing]func([]byte) string // caches holder.Signer of the final key
+	epoch     host.Epoch
+	quorum    uint64
+	members   rule.Peer
+	committee committee // for a new key
+	holder    threshold.Member
+	heldKeys  map[threshold.Sharing]heldKey // see held
 
 	// Durable, as are the replica's own messages in the pools.
 	tip *rule.Var[block] // the first notarized block of the greatest height
@@ -35,6 +36,7 @@ type state struct {
 	// These are about the height after the tip.
 	turn       *rule.Var[turn]
 	due        *rule.Var[uint32] // the ranks below it have waited long enough; 0 while idle
+	attempt    *rule.Var[attempt]
 	building   *rule.Var[bool]
 	candidates *rule.Var[[]candidate] // by rank
 	timer      *rule.Timer
@@ -54,18 +56,21 @@ type candidate struct {
 }
 
 func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
+	root, key, c := genesis(e), p.inheritedKey(e), committeeOf(e, e.Version > 0)
+	root.Key, root.Active = key.ID(), key != ""
 	return &state{
 		protocol: p, epoch: e, quorum: uint64(consensus.TwoThirds(e.Members.Total())), members: rule.Peer(e.Members.Len()),
-		holder: p.member(e), signers: map[threshold.Sharing]func([]byte) string{},
+		committee: c, holder: p.member(e, c), heldKeys: map[threshold.Sharing]heldKey{},
 
-		tip:    rule.Durable(space, "tip", genesis(e)),
-		final:  rule.Volatile(space, "final", genesis(e)),
-		key:    rule.Volatile(space, "key", threshold.Sharing("")),
+		tip:    rule.Durable(space, "tip", root),
+		final:  rule.Volatile(space, "final", root),
+		key:    rule.Volatile(space, "key", key),
 		shared: rule.Volatile(space, "shared", uint64(0)),
 		judged: rule.Volatile(space, "judged", uint64(0)),
 
 		turn:       rule.Volatile(space, "turn", turn{}),
 		due:        rule.Volatile(space, "due", uint32(0)),
+		attempt:    rule.Volatile(space, "attempt", attempt{}),
 		building:   rule.Volatile(space, "building", false),
 		candidates: rule.Volatile[[]candidate](space, "candidates", nil),
 		timer:      space.Timer("rank timer"),
@@ -85,7 +90,7 @@ func (s *state) height(tx *rule.Tx) uint64 { return s.tip.Get(tx).Height + 1 }
 
 // notarized includes the blocks of disqualified makers: others may have built on them.
 func (s *state) notarized(tx *rule.Tx, height uint64) (blocks []block) {
-	for maker := range s.members {
+	for maker := range rule.Peer(1+s.lastAttempt(tx, height)) * s.members {
 		blocks = append(blocks, s.notarizations.Quorums(tx, origin{height, maker}, s.quorum)...)
 	}
 	return blocks
@@ -108,7 +113,7 @@ func (s *state) parent(tx *rule.Tx, b block) (block, bool) {
 
 // disqualified reports whether the replica holds two proposals of an origin.
 func (s *state) disqualified(tx *rule.Tx, o origin) bool {
-	return len(s.proposals.By(tx, o.Maker, o.Height)) > 1
+	return len(s.made(tx, o)) > 1
 }
 
 // outranked reports whether a qualified maker has a validated block of a lower rank. With n

@@ -3,7 +3,7 @@
 // # Concepts
 //
 // A member deals a [Sharing]: commitments to the coefficients of a secret polynomial, and its value
-// for each member, encrypted by adding a one-time pad that only the two know. Sharings add up. If one
+// for each share of each member, encrypted by adding a one-time pad that only the two know. Sharings add up. If one
 // of the dealers of a sum is correct, no party ever holds its secret key. A member recovers its share
 // from the public sum and its own long-term key, so there is no secret to store.
 //
@@ -22,7 +22,7 @@
 // # Limits
 //
 // The last dealer can bias the public key, but cannot predict signatures. The library's scalar
-// multiplication is not constant-time. A sharing has 32 bytes per member and 100 per coefficient.
+// multiplication is not constant-time. A sharing has 32 bytes per share and 100 per coefficient.
 //
 // # Sources
 //

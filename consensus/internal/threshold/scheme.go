@@ -27,7 +27,7 @@ func Insecure() *Scheme {
 	return &Scheme{curve: field{}, keyBytes: fr.Bytes, codec: canon.NewCodec(sharing{})}
 }
 
-// Whole is the signer of a combined signature. Member i holds the polynomial's value at i+1.
+// Whole is the signer of a combined signature. Share i is the polynomial's value at i+1.
 const Whole = -1
 
 // Verify reports whether signature is that of a member's share of a key, or of the [Whole] key.
@@ -58,7 +58,7 @@ func powers(signer, n int) []fr.Element {
 }
 
 // Combine interpolates the signature of the whole key. It needs the verified signatures of a
-// threshold of distinct members, and returns the same for any such set.
+// threshold of distinct shares, and returns the same for any such set.
 func (s *Scheme) Combine(signers []int, signatures []string) string {
 	factors := make([]fr.Element, len(signers))
 	for i, signer := range signers {

@@ -46,17 +46,18 @@ func (s *Scheme) decode(raw Sharing) sharing {
 	return x
 }
 
-// Group is the members that share a key, of which any Threshold can sign.
+// Group is the members that share a key. Any Threshold of its shares can sign.
 type Group struct {
 	*Scheme
 	Members, Threshold int
+	Owners             []int // the member that holds each share
 }
 
 // Parts checks the form of a sharing, and returns the dealings that it claims to be the sum of.
 func (g Group) Parts(raw Sharing) ([]Part, error) {
 	x := g.decode(raw)
-	if len(x.Commitments) != g.Threshold || len(x.Shares) != g.Members {
-		return nil, fmt.Errorf("a sharing has %d commitments and %d shares instead of %d and %d", len(x.Commitments), len(x.Shares), g.Threshold, g.Members)
+	if len(x.Commitments) != g.Threshold || len(x.Shares) != len(g.Owners) {
+		return nil, fmt.Errorf("a sharing has %d commitments and %d shares instead of %d and %d", len(x.Commitments), len(x.Shares), g.Threshold, len(g.Owners))
 	}
 	for _, c := range x.Commitments {
 		if len(c) != g.keyBytes {
@@ -96,8 +97,11 @@ func (g Group) CheckDealing(raw Sharing) (Part, error) {
 	// One linear combination checks all open shares. Its weights follow from the whole dealing.
 	x, factors, combined := g.decode(raw), make(fr.Vector, g.Threshold), fr.Element{}
 	challenge, weight := hashToScalar([]byte(raw)), fr.One()
-	for _, member := range parts[0].Open {
-		share, row := x.share(int(member)), fr.Vector(powers(int(member), g.Threshold))
+	for i, owner := range g.Owners {
+		if !slices.Contains(parts[0].Open, uint16(owner)) {
+			continue
+		}
+		share, row := x.share(i), fr.Vector(powers(i, g.Threshold))
 		combined.Add(&combined, share.Mul(&share, &weight))
 		row.ScalarMul(row, &weight)
 		factors.Add(factors, row)
@@ -115,7 +119,7 @@ func (g Group) CheckDealing(raw Sharing) (Part, error) {
 
 // Sum adds checked dealings, which must be ascending by dealer.
 func (g Group) Sum(dealings []Sharing) Sharing {
-	sum, columns := sharing{Shares: make([][fr.Bytes]byte, g.Members)}, make([][]string, g.Threshold)
+	sum, columns := sharing{Shares: make([][fr.Bytes]byte, len(g.Owners))}, make([][]string, g.Threshold)
 	for _, raw := range dealings {
 		x := g.decode(raw)
 		sum.Parts = append(sum.Parts, x.Parts...)
@@ -157,7 +161,8 @@ func (m Member) scalar(other int, purpose string) fr.Element {
 }
 
 // pad returns what encrypts a share. m is its dealer or its recipient.
-func (m Member) pad(p Part, recipient int) fr.Element {
+func (m Member) pad(p Part, share int) fr.Element {
+	recipient := m.Owners[share]
 	if slices.Contains(p.Open, uint16(recipient)) {
 		return fr.Element{}
 	}
@@ -165,7 +170,7 @@ func (m Member) pad(p Part, recipient int) fr.Element {
 	if other == m.Self {
 		other = int(p.Dealer)
 	}
-	return m.scalar(other, fmt.Sprintf("pad from %d to %d", p.Dealer, recipient))
+	return m.scalar(other, fmt.Sprintf("pad from %d to %d", p.Dealer, share))
 }
 
 // Deal returns the member's dealing with some shares open. The polynomial is always the same.
@@ -175,24 +180,36 @@ func (m Member) Deal(open []uint16) Sharing {
 		coefficients[i] = m.scalar(m.Self, fmt.Sprint("coefficient ", i))
 		x.Commitments = append(x.Commitments, m.curve.publicKey(coefficients[i]))
 	}
-	for recipient := range m.Members {
-		share, pad := coefficients.InnerProduct(powers(recipient, m.Threshold)), m.pad(x.Parts[0], recipient)
+	for i := range m.Owners {
+		share, pad := coefficients.InnerProduct(powers(i, m.Threshold)), m.pad(x.Parts[0], i)
 		x.Shares = append(x.Shares, share.Add(&share, &pad).Bytes())
 	}
 	return Sharing(m.codec.Append(nil, x))
 }
 
-// Signer decrypts the member's share, and returns a function that signs with it. It returns nil if
-// the share does not match the commitments.
+// Signer decrypts the member's shares, and returns a function that concatenates a signature of each. It
+// returns nil if a share does not match the commitments.
 func (m Member) Signer(raw Sharing) func(message []byte) string {
-	x := m.decode(raw)
-	share := x.share(m.Self)
-	for _, p := range x.Parts {
-		pad := m.pad(p, m.Self)
-		share.Sub(&share, &pad)
+	x, shares := m.decode(raw), []fr.Element(nil)
+	for i, owner := range m.Owners {
+		if owner != m.Self {
+			continue
+		}
+		share := x.share(i)
+		for _, p := range x.Parts {
+			pad := m.pad(p, i)
+			share.Sub(&share, &pad)
+		}
+		if m.curve.publicKey(share) != m.keyOf(x, i) {
+			return nil
+		}
+		shares = append(shares, share)
 	}
-	if m.curve.publicKey(share) != m.keyOf(x, m.Self) {
-		return nil
+	return func(message []byte) string {
+		var signatures []byte
+		for _, share := range shares {
+			signatures = append(signatures, m.curve.sign(share, message)...)
+		}
+		return string(signatures)
 	}
-	return func(message []byte) string { return m.curve.sign(share, message) }
 }

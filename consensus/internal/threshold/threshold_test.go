@@ -34,7 +34,7 @@ func TestPublishedBeacon(t *testing.T) {
 
 func TestExactlyAThresholdSigns(t *testing.T) {
 	for _, scheme := range []*Scheme{BLS(), Insecure()} {
-		g, message := Group{scheme, 5, 3}, []byte("message")
+		g, message := Group{scheme, 5, 3, []int{0, 1, 2, 3, 4}}, []byte("message")
 		key := g.Sum([]Sharing{memberOf(g, 0).Deal(nil), memberOf(g, 3).Deal([]uint16{1})})
 		var shares []string
 		for i := range g.Members {
@@ -58,7 +58,7 @@ func TestExactlyAThresholdSigns(t *testing.T) {
 
 // With a threshold of 1, each member learns every dealer's secret, and can deal its negation.
 func TestSharesOfACancelledKeyVerify(t *testing.T) {
-	g, message := Group{BLS(), 3, 1}, []byte("message")
+	g, message := Group{BLS(), 3, 1, []int{0, 1, 2}}, []byte("message")
 	honest, cheat := memberOf(g, 0).Deal(nil), memberOf(g, 2)
 	share, pad := g.decode(honest).share(2), cheat.pad(Part{Dealer: 0}, 2)
 	negation := *pad.Sub(&pad, &share)
@@ -79,7 +79,7 @@ func TestSharesOfACancelledKeyVerify(t *testing.T) {
 }
 
 func TestMalformedDealings(t *testing.T) {
-	g := Group{BLS(), 4, 2}
+	g := Group{BLS(), 4, 2, []int{0, 1, 2, 3}}
 	good := memberOf(g, 0).Deal([]uint16{1, 2})
 	for _, dealing := range []Sharing{good, memberOf(g, 0).Deal(nil)} {
 		_, err := g.CheckDealing(dealing)
@@ -104,7 +104,7 @@ func TestMalformedDealings(t *testing.T) {
 
 // Whatever passes the check can be added up and decrypted.
 func FuzzDealing(f *testing.F) {
-	g := Group{Insecure(), 4, 2}
+	g := Group{Insecure(), 4, 2, []int{0, 1, 2, 3}}
 	f.Add(string(memberOf(g, 0).Deal([]uint16{1})))
 	f.Fuzz(func(t *testing.T, raw string) {
 		part, _ := g.CheckDealing(Sharing(raw)) // zero after an error
