@@ -26,7 +26,7 @@ import (
 func weightedProtocols() []host.Protocol {
 	return []host.Protocol{
 		tendermint.Protocol(), jolteon.Protocol(), jolteon.BroadcastVotes.Protocol(), jolteon.LeaderVotes.Protocol(),
-		modsmart.Protocol(), modsmart.CrashProtocol(), smartbft.Protocol(), snowman.Protocol(), algorand.Protocol(), icc.Protocol(),
+		modsmart.Protocol(), modsmart.CrashProtocol(), smartbft.Protocol(), snowman.Protocol(), algorand.Protocol(), icc.Spec().Protocol,
 	}
 }
 

@@ -101,3 +101,17 @@ func TestSplitVotesReachTheApplication(t *testing.T) {
 		require.Equal(t, []consensus.Member{{ID: assure.ID(3), Weight: 1}}, d.faulty)
 	})
 }
+
+// One replica gets the second vote three epochs late, and again once the evidence is decided.
+func TestLateEvidenceIsDecidedOnceAcrossChanges(t *testing.T) {
+	each(t, withVotes, func(t *testing.T, p host.Protocol) {
+		d := newDoubleVoter(p, 1)
+		d.run(t, p, func() error {
+			pair, err := d.next()
+			return errors.Join(err, d.tell(2, pair[0]), d.Reach(d.ctx, 3), d.tell(2, pair[1]), d.Reach(d.ctx, 7),
+				d.tell(1, pair[0]), d.tell(1, pair[1]), d.Reach(d.ctx, 14))
+		})
+		require.Len(t, d.faulty, 1)
+		require.Equal(t, assure.ID(3), d.faulty[0].ID)
+	})
+}

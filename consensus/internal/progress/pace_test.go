@@ -129,3 +129,24 @@ func TestOwnPayloadThatIsPutOffIsNotPreparedAgain(t *testing.T) {
 	require.Equal(t, 1, prepared)
 	require.Equal(t, [4]int{1}, c.made)
 }
+
+// For a minute each member accepts only its own payloads, so all proposals of ICC's first attempts are used up.
+func TestChainResumesAfterAllProposalsWereRefused(t *testing.T) {
+	each(t, withVotes, func(t *testing.T, p host.Protocol) {
+		broken := true
+		c := &cluster{
+			prepare: func(int) (time.Duration, bool) { return 0, broken },
+			validate: func(node, maker int, bad bool) (time.Duration, error) {
+				if bad && node != maker {
+					return 0, errBad
+				}
+				return 0, nil
+			},
+		}
+		c.run(t, p, func() error {
+			err := env.Sleep(c.ctx, time.Minute)
+			broken = false
+			return errors.Join(err, c.Stop(c.ctx, 1, 2), c.Start(c.ctx), c.Reach(c.ctx, 3))
+		})
+	})
+}
