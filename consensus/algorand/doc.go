@@ -15,8 +15,9 @@
 // member learns its seats from its verifiable random function (VRF) of the round's seed. Agreement
 // then holds with overwhelming probability while less than a fifth of the weight is Byzantine.
 //
-// If the total weight is no more than the largest committee in [Params], all of it votes, and the
-// VRF chooses only proposers and seeds. A bundle is then more than two thirds of the weight, and
+// If the total weight is no more than the largest committee in [Params], all of it votes. From version 1
+// of the rules on, that is also so for up to 1,500 members with the standard committees. The
+// VRF then chooses only proposers and seeds. A bundle is then more than two thirds of the weight, and
 // agreement is certain while less than a third is Byzantine.
 //
 // # Concurrency
@@ -44,8 +45,9 @@
 //     round, and no filter on the steps of relayed votes.
 //   - Votes of later rounds, and beyond the next period, wait unverified in a bounded buffer for each
 //     peer. The host fetches only the blocks of the frozen and the staged value.
-//   - Timeouts follow host.Config.Pace, and the filter timeout is not dynamic. A round can be idle.
+//   - Timeouts follow host.Epoch.Timeout and ProposalDelay. A round can be idle.
 //   - An equivocating proposer is ignored. A soft bundle that starts a period pins its value.
-//   - There is no balance lookback. Seeds start afresh with each change of members, and tickets
-//     depend on the keys and weights of all members. The VRF is that of RFC 9381.
+//   - Only the proposers of period 0 have a balance lookback. The seeds of committees, and in version 0
+//     of proposers, start afresh with each change of members, and depend on the keys and weights of
+//     all members. The VRF is that of RFC 9381.
 package algorand

@@ -58,6 +58,8 @@
 //	internal/relay      the feeds that transports read
 //	internal/bodies     undecided bodies, and which are valid or missing
 //	verdicts, proposer  open Validate, Build and Prefer requests
+//	pacemaker           the measured delays behind [Epoch.Timeout]
+//	evidencePool        offences, and the votes of the last heights
 //	decider             decisions that are not applied yet
 //	internal/decisions  the decision log, its tip and the state digests
 //

@@ -20,8 +20,8 @@
 // Each decision's proof is a catch-up package: the header with its beacon, and the key transcript.
 // With a snapshot of the application, that is all that a member needs to take part from there.
 //
-// The members generate the beacon's key at the start of each epoch, so there is no trusted dealer,
-// and each change of members makes a new key:
+// The members generate the beacon's key themselves, so there is no trusted dealer. They make a new
+// one when up to a sixteenth of the weight has moved, and in version 0 of the rules in each epoch:
 //
 //  1. Each member deals shares of a secret of its own, encrypted for their recipients.
 //  2. Members take turns to offer a transcript: the sum of dealings from a third of the weight.
@@ -42,14 +42,16 @@
 //
 // # Limits
 //
-// Each member has one share of the key. The threshold is the fewest members that hold a third of the
-// weight: f+1 with equal weights. That many light members can predict ranks, and so can whoever later
-// learns their keys. Each share costs each replica a pairing check. A dealing has about 65 bytes per
-// member, and must fit host.Limits.FactBytes. Memory grows with the heights that are notarized and
+// Members hold shares by weight, or in version 0 one each. Any third of the weight has a threshold of
+// them, and a quarter may: see docs/security.md. They can predict ranks, and so can whoever later
+// learns their keys. Each share costs each replica a pairing check. A transcript has about 65 bytes per
+// share and 50 per member, and
+// must fit host.Limits.FactBytes. Memory grows with the heights that are notarized and
 // not applied, and so do the timeouts while they are not final.
 //
 // A block that only some members accept can hold up its height for one timeout per member and more.
 // Then the application is asked again, and one rank after another stops outranking the later ones.
+// From version 1 on, members then make new blocks, in up to 128 attempts with doubling pauses.
 // All correct members must in the end accept the block of a correct maker.
 //
 // # Sources

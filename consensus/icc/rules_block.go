@@ -39,7 +39,9 @@ func rulePropose() rule.Rule[*state] {
 			}
 			if b.Key == (chain.Hash{}) {
 				for _, supported := range s.supported(tx, b.Height) {
-					b.Key = supported.ID()
+					if isWeighted(supported) == (s.epoch.Version > 0) {
+						b.Key = supported.ID()
+					}
 				}
 				for dealer := range setupSlot(s.members) { // an accuser may have hidden its complaint from the dealer
 					s.complaints.Attach(tx, dealer, struct{}{})

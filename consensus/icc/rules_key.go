@@ -21,7 +21,7 @@ const transcriptHeights = 2
 // without a key, because a Byzantine dealer can spoil the first transcript.
 func (s *state) awaitsKey(tx *rule.Tx) bool {
 	e := s.epoch
-	if e.Version == 0 || e.Seed[0]%4 != 0 || s.members == 1 || s.height(tx) != e.First || s.due.Get(tx) > 1 {
+	if e.Version == 0 || e.Number == 0 || e.Seed[0]%4 != 0 || s.members == 1 || s.height(tx) != e.First || s.due.Get(tx) > 1 {
 		return false
 	}
 	last, err := s.decodePackage(e.Handover)

@@ -8,7 +8,7 @@
 // A member keeps a [Tree] of valid blocks and prefers one chain. A poll draws K members by stake and
 // asks for theirs. AlphaPreference votes change the preference, and Beta consecutive polls with
 // AlphaConfidence votes accept a block. Polls run concurrently, and each ends as soon as the missing
-// answers cannot matter. Proposers are chosen by stake, and take turns of one Config.Pace timeout.
+// answers cannot matter. Proposers are chosen by stake, and take turns of one Epoch.Timeout.
 // They build on undecided blocks, so the application must be a host.Speculator.
 //
 // Correct members accept the same blocks only with high probability: see [Parameters.Risk]. They sign
