@@ -16,7 +16,7 @@ type Chain[S any] struct{ db erasedChain }
 // Open resumes the chain that the store holds and starts the selection task in s. It checks all of the chain, or with snapshots (Config.Encode) what comes
 // after the newest one that is of use. An empty store means the genesis.
 //
-// Errors: a field of cfg; a *disk.CorruptError naming what the store holds wrong, of which nothing is changed; the store's; that of ctx.
+// Errors: a field of cfg; a *disk.CorruptError naming what the store holds wrong, of which nothing is changed; ErrRejected; the store's; that of ctx.
 func Open[S any](ctx context.Context, s *registry.Scope, cfg Config[S]) (*Chain[S], error) {
 	db, err := openErased(ctx, s, eraseConfig(cfg))
 	if db == nil {

@@ -81,6 +81,10 @@ func (t *selector[S]) validate(ctx context.Context, tip *held[S]) (fault *held[S
 		if errors.Is(err, ledger.ErrLocal) {
 			return nil, fmt.Errorf("chainsel: applying block %v: %w", h.tip(), err)
 		}
+		if errors.Is(err, ledger.ErrHalt) { // no verdict: the block stays, so that it is not fetched again
+			t.fate[h.hash()] = Result{Verdict: NotBetter, Err: fmt.Errorf("%w: %w", ErrLimit, err)}
+			return h, nil
+		}
 		if err != nil {
 			t.reject(h, err)
 			return h, nil

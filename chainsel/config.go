@@ -62,6 +62,12 @@ type Config[S any] struct {
 	// Retain is how many of the newest blocks are kept at least; 0 keeps all. The blocks after the
 	// older snapshot are always kept, so it needs Encode or States.
 	Retain int
+	// RetainStates keeps the snapshots that Chain.StateAt needs for so many of the newest blocks, and
+	// the blocks after them. A lower Retain takes its place. With SaveTip, a Selection then has only
+	// the state at its tip.
+	RetainStates int
+	// SaveNow, if set, says that the state at the tip is due at once, as at a halt. It needs SnapshotAtEnd.
+	SaveNow func(tip chain.Tip, s S) bool
 
 	// Encode and Decode are the codec of states, for snapshots: with them, Open replays what comes after the newest snapshot instead of everything. Both or
 	// neither. Encode yields the encoding in pieces, which it may reuse. Decode reads it and must not panic on any bytes; after is the block after which the state
@@ -108,15 +114,19 @@ func (c *Config[S]) complete() error {
 		return bad("Ledger", "is missing")
 	case c.Store == nil:
 		return bad("Store", "is missing")
+	case c.RetainStates < 0:
+		return bad("RetainStates", "is %d, want 0 or more", c.RetainStates)
+	case c.SaveNow != nil && !c.SnapshotAtEnd:
+		return bad("SaveNow", "needs Config.SnapshotAtEnd")
 	case c.Retain < 0:
 		return bad("Retain", "is %d, want 0 or more", c.Retain)
 	case c.Retain > 0 && c.Encode == nil && c.States == nil:
 		return bad("Retain", "needs Config.Encode or Config.States: a pruned chain restarts from a snapshot")
 	case c.ExternalFinality && (c.SnapshotAtEnd || c.SaveTip):
 		return bad("ExternalFinality", "excludes Config.SnapshotAtEnd and SaveTip: it needs the states before the tip")
-	case c.SnapshotAtEnd && c.States != nil:
-		return bad("SnapshotAtEnd", "excludes Config.States, which saves final states only")
-	case c.SnapshotAtEnd && c.Encode == nil:
+	case c.SnapshotAtEnd && c.States != nil && !c.SaveTip:
+		return bad("SnapshotAtEnd", "excludes Config.States, which saves final states only, unless SaveTip is set")
+	case c.SnapshotAtEnd && c.Encode == nil && c.States == nil:
 		return bad("SnapshotAtEnd", "needs Config.Encode")
 	case (c.Encode == nil) != (c.Decode == nil):
 		return bad("Encode", "and Config.Decode come together: one is missing")

@@ -49,7 +49,8 @@
 //
 // A block may be refused with a [Verdict], which blames nobody, or as [Invalid] with an [InvalidError], which blames who made it,
 // and who relayed it if relaying asks for validation. [Open] gives a *disk.CorruptError for a stored chain that is not whole, and
-// leaves it as it is. An error that wraps ledger.ErrLocal is no verdict: it ends the scope.
+// leaves it as it is; intact data that the ledger refuses gives [ErrRejected]. An error that wraps ledger.ErrLocal is no verdict: it ends the scope.
+// One that wraps ledger.ErrHalt only leaves the block unselected.
 //
 // # Limits
 //

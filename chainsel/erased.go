@@ -38,6 +38,7 @@ type erasedChain interface {
 	Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error]
 	BlockAt(ctx context.Context, n chain.BlockNo) (chain.Block, error)
 	SnapshotEvery() int
+	stateAt(ctx context.Context, n chain.BlockNo) (chain.Tip, any, error)
 	selected(tx *stm.Tx) (chain.Fragment, any, erasedSelection)
 }
 
@@ -93,13 +94,16 @@ func eraseConfig[S any](c Config[S]) Config[any] {
 		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
 		Genesis: c.Genesis, K: c.K, Order: c.Order, Store: c.Store, Durability: c.Durability,
 		CheckHeader: c.CheckHeader, CompareHeaders: c.CompareHeaders,
-		ExternalFinality: c.ExternalFinality, SaveTip: c.SaveTip, Retain: c.Retain,
+		ExternalFinality: c.ExternalFinality, SaveTip: c.SaveTip, Retain: c.Retain, RetainStates: c.RetainStates,
 		SnapshotEvery: c.SnapshotEvery, SnapshotAtEnd: c.SnapshotAtEnd, QueueMax: c.QueueMax,
 		VolatileMax: c.VolatileMax, VolatileBytesMax: c.VolatileBytesMax, InvalidMax: c.InvalidMax,
 		FollowersMax: c.FollowersMax, RangeMax: c.RangeMax, LogMax: c.LogMax, Tracer: c.Tracer,
 	}
 	if l := c.Ledger; l != nil {
 		e.Ledger = erasedLedger(func(s any, b chain.Block) (any, error) { return l.Apply(erase.To[S](s), b) })
+	}
+	if due := c.SaveNow; due != nil {
+		e.SaveNow = func(tip chain.Tip, s any) bool { return due(tip, erase.To[S](s)) }
 	}
 	if check := c.CheckLink; check != nil {
 		e.CheckLink = func(parent, h *chain.Header, before any) error { return check(parent, h, erase.To[S](before)) }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
-	"github.com/synodkit/synod/chainsel/disk"
 )
 
 // compare orders two chains by their last headers.
@@ -59,11 +58,11 @@ func (t *selector[S]) parent(ctx context.Context, h *chain.Header) (*chain.Heade
 	return t.c.At(ctx, h.BlockNo()-1)
 }
 
-// replayError returns the error for a stored block that the ledger does not apply. A local failure
-// and a differing root say nothing against the store.
-func replayError(d disk.Chain, h *chain.Header, err error) error {
-	if errors.Is(err, ledger.ErrLocal) || errors.As(err, new(*ledger.RootError)) {
+// replayError returns the error for a stored block that the ledger does not apply. The block has
+// matched its hashes, so that says nothing against the store.
+func replayError(h *chain.Header, err error) error {
+	if errors.Is(err, ledger.ErrLocal) || errors.Is(err, ledger.ErrHalt) {
 		return fmt.Errorf("chainsel: applying stored block %d: %w", h.BlockNo(), err)
 	}
-	return d.Corrupt(fmt.Sprintf("block %d", h.BlockNo()), err)
+	return fmt.Errorf("%w: block %d was accepted under other rules (run that release, or roll back below the block): %w", ErrRejected, h.BlockNo(), err)
 }

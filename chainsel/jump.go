@@ -53,6 +53,7 @@ func (t *selector[S]) jump(ctx context.Context, s chain.Snapshot) error {
 	return c.keeper.writing.With(ctx, 1, func(ctx context.Context) error {
 		state, err := replaceStored(ctx, &c.cfg, s, max(t.sel.Fragment.Anchor().BlockNo, t.final.BlockNo), t.sel.Tip().BlockNo)
 		if err != nil {
+			t.torn = ctx.Err() != nil || !errors.Is(err, ErrInvalid) && !errors.Is(err, ErrConflict)
 			return err
 		}
 		at := s.After.Header.Tip()

@@ -1,6 +1,7 @@
 package chainsel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,6 +38,8 @@ type keeper[S any] struct {
 	states ledger.States[S] // without it and encode there are no snapshots
 	every  chain.BlockNo
 	atTip  bool
+	retain chain.BlockNo           // see Config.RetainStates
+	now    func(chain.Tip, S) bool // Config.SaveNow
 	emit   func(ctx context.Context, e Event)
 
 	next    *cell.Mailbox[struct{}, *snapshot[S]] // to be written: put by the selection task, the newest in the place of one that waits
@@ -62,7 +65,8 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		next: cell.NewMailbox(1, func(*snapshot[S]) struct{} { return struct{}{} }, newest).Label("chainsel.next"),
 		kept: stm.NewVar(r.used).Label("chainsel.kept"),
 		last: last, useless: r.useless, states: cfg.States, atTip: cfg.SaveTip,
-		writing:  gate.NewSemaphore(1).Label("chainsel.writing"),
+		writing: gate.NewSemaphore(1).Label("chainsel.writing"),
+		now:     cfg.SaveNow, retain: chain.BlockNo(min(cfg.RetainStates, cmp.Or(cfg.Retain, cfg.RetainStates))),
 		floor:    stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
 		exports:  stm.NewVar[[]chain.BlockNo](nil).Label("chainsel.exports"),
 		measured: stm.NewVar(disk.Snapshot{}).Label("chainsel.measured"),
@@ -73,10 +77,11 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 func (k *keeper[S]) due(sel *selection[S]) *snapshot[S] {
 	anchor := sel.Fragment.Anchor()
 	at, state, known := anchor, sel.states[0], sel.unknown == 0
-	if k.atTip {
+	urgent := k.now != nil && sel.Tip().BlockNo > k.last && k.now(sel.Tip(), sel.State)
+	if k.atTip || urgent {
 		at, state, known = sel.Tip(), sel.State, true
 	}
-	if k.encode == nil && k.states == nil || !known || at.BlockNo < k.last+k.every {
+	if k.encode == nil && k.states == nil || !known || at.BlockNo < k.last+k.every && !urgent {
 		return nil
 	}
 	k.last = at.BlockNo
@@ -190,6 +195,7 @@ func (k *keeper[S]) supplant(b *store.Batch, s *snapshot[S]) error {
 		case n > s.anchor && (!atEnd || oldest || k.atTip):
 		case n <= s.anchor && final > 0:
 			final--
+		case k.retain > 0 && (i == 0 || stored[i-1].At.BlockNo+k.retain > s.at.BlockNo): // the next one is too new
 		default:
 			k.disk.Drop(b, n)
 		}

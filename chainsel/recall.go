@@ -1,6 +1,7 @@
 package chainsel
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,16 +53,19 @@ func stateBefore[S any](ctx context.Context, cfg *Config[S], d disk.Chain, n cha
 	if err != nil {
 		return 0, state, err
 	}
+	var rejected error
 	for _, s := range all {
 		if s.At.BlockNo > n || s.Err != nil {
 			continue
 		}
 		if state, err := restored(ctx, cfg, d, s); err == nil || errors.Is(err, ledger.ErrLocal) {
 			return s.At.BlockNo, state, err
+		} else if errors.Is(err, ErrRejected) {
+			rejected = err
 		}
 	}
 	if d.Base > 0 {
-		return 0, state, d.Corrupt("snapshots", fmt.Errorf("none of a block up to %d is of use", n))
+		return 0, state, cmp.Or(rejected, d.Corrupt("snapshots", fmt.Errorf("none of a block up to %d is of use", n)))
 	}
 	return 0, cfg.Initial, nil
 }

@@ -16,12 +16,13 @@ const readAhead = 256
 
 // resumption is how Open goes on from what a store holds.
 type resumption[S any] struct {
-	cfg     *Config[S]
-	disk    disk.Chain
-	ends    disk.Ends
-	used    chain.Tip       // of the snapshot that was used; zero if none
-	cause   error           // why the last of useless could not be used
-	useless []chain.BlockNo // snapshots that could not be
+	cfg      *Config[S]
+	disk     disk.Chain
+	ends     disk.Ends
+	used     chain.Tip       // of the snapshot that was used; zero if none
+	cause    error           // why the last of useless could not be used
+	rejected error           // the first such cause that is an ErrRejected
+	useless  []chain.BlockNo // snapshots that could not be
 }
 
 // resume reads the stored chain and checks it: links, headers, bodies, and what the ledger says; from the newest snapshot that is of use, or all
@@ -39,10 +40,17 @@ func (r *resumption[S]) resume(ctx context.Context) (*selection[S], error) {
 	if sel, err := r.near(ctx); sel != nil || err != nil {
 		return sel, err
 	}
+	if ends.Base > 0 && r.rejected != nil {
+		return nil, r.rejected
+	}
 	if ends.Base > 0 {
 		return nil, r.disk.Corrupt("snapshots", errors.Join(fmt.Errorf("none is of use, and what is before block %d was never stored or is pruned", ends.Base), r.cause))
 	}
-	return r.replayAll(ctx, start)
+	sel, err := r.replayAll(ctx, start)
+	if r.rejected != nil && (errors.Is(err, ErrRejected) || errors.Is(err, ledger.ErrHalt)) {
+		err = r.rejected // a ledger need not know the rules of the first blocks
+	}
+	return sel, err
 }
 
 // near resumes from the newest snapshot that is of use. Nil, and no error, if there is none.
@@ -63,6 +71,12 @@ func (r *resumption[S]) near(ctx context.Context) (*selection[S], error) {
 			r.used = s.At
 			r.cfg.Tracer.Emit(ctx, Event{Snapshot: snapshotUsed, Block: s.At, Tip: sel.Tip()})
 			return sel, nil
+		}
+		if errors.Is(err, ledger.ErrHalt) { // an older snapshot would lead to the same block
+			return nil, err
+		}
+		if r.rejected == nil && errors.Is(err, ErrRejected) {
+			r.rejected = err
 		}
 		r.useless, r.cause = append(r.useless, s.At.BlockNo), err
 		r.cfg.Tracer.Emit(ctx, Event{Snapshot: snapshotUnusable, Block: s.At, Err: err})
@@ -100,16 +114,22 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 	if err != nil {
 		return state, err
 	}
-	switch {
-	case cfg.saved(s):
-		return state, d.Restore(s, after, func(io.Reader, chain.Block) (err error) {
-			state, err = cfg.States.Load(ctx, s.At)
-			return err
-		})
-	case cfg.Decode == nil:
-		return state, errors.New("chainsel: Config.Decode is missing")
+	var refusal error // kept from Restore, which then goes on to tell whether the snapshot is intact
+	err = d.Restore(s, after, func(r io.Reader, after chain.Block) error {
+		switch {
+		case cfg.saved(s):
+			state, refusal = cfg.States.Load(ctx, s.At)
+		case cfg.Decode == nil:
+			refusal = errors.New("chainsel: Config.Decode is missing")
+		default:
+			state, refusal = cfg.Decode(r, after)
+		}
+		return nil
+	})
+	if err == nil && refusal != nil && !errors.Is(refusal, ledger.ErrLocal) {
+		return state, fmt.Errorf("%w: the snapshot of block %d: %w", ErrRejected, s.At.BlockNo, refusal)
 	}
-	return state, d.Restore(s, after, cfg.decodeTo(&state))
+	return state, errors.Join(refusal, err)
 }
 
 // replayAll adds all stored blocks after sel.
@@ -141,13 +161,16 @@ func (r *resumption[S]) replay(sel *selection[S], b chain.Block) (*selection[S],
 	}
 	state, err := r.cfg.Ledger.Apply(sel.State, b)
 	if err != nil {
-		return nil, replayError(r.disk, h, err)
+		return nil, replayError(h, err)
 	}
 	keep := 0
 	if h.BlockNo() > r.ends.Anchor {
 		keep = int(min(h.BlockNo()-r.ends.Anchor, chain.BlockNo(r.cfg.K)))
 	}
 	out, _, err := sel.grown(sel.Fragment.Len()-1, []*chain.Header{h}, []S{state}, keep)
+	if err == nil {
+		r.cfg.forgetOldStates(out)
+	}
 	return out, err
 }
 
@@ -158,7 +181,7 @@ func reapplied[S any](cfg *Config[S], d disk.Chain, before S, h *chain.Header) (
 		return after, err
 	}
 	if after, err = cfg.Ledger.Apply(before, b); err != nil {
-		return after, replayError(d, h, err)
+		return after, replayError(h, err)
 	}
 	return after, nil
 }

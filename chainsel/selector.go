@@ -22,6 +22,7 @@ type selector[S any] struct {
 	last Switch
 
 	final chain.Tip // zero without Config.ExternalFinality
+	torn  bool      // a jump was interrupted, so the store may be ahead of sel, which must not be saved
 
 	batch  []*Added              // of this round
 	fate   map[chain.Hash]Result // of blocks that left or never entered the volatile part in this round
@@ -55,7 +56,7 @@ func (t *selector[S]) start(ctx context.Context, s *registry.Scope) error {
 // run is the selection task. It ends with ctx, or with the first failure of the store.
 func (t *selector[S]) run(ctx context.Context) (err error) {
 	defer func() {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil && !t.torn {
 			t.c.end = t.sel
 		}
 		t.c.close(ctx, t.batch, err)

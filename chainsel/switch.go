@@ -44,6 +44,7 @@ func (t *selector[S]) next(m *move[S]) (sel *selection[S], passed []chain.Hash, 
 	}
 	if sel, passed, err = t.sel.grown(m.at, headers, states, t.c.cfg.K); err == nil && len(m.path) > 0 {
 		sel.newest = m.path[len(m.path)-1].block
+		t.c.cfg.forgetOldStates(sel)
 	}
 	return sel, passed, err
 }

@@ -68,6 +68,7 @@ func (a *appender) add(ctx context.Context, b chain.Block) error {
 		return err
 	}
 	switch _, err = a.execute(ctx, parent, b); {
+	case a.view.noteHalt(ctx, err):
 	case errors.Is(err, ledger.ErrLocal):
 		return a.alerts.stop(ctx, fmt.Errorf("node: applying block %v: %w", b.Header, err))
 	case err != nil && !a.proposer.own(ctx, b.Header):
@@ -99,6 +100,9 @@ func (a *appender) extend(ctx context.Context, b chain.Block, valid func(parent,
 		return fmt.Errorf("%w: %v after %v", ErrNotNext, h.Tip(), head.Tip)
 	}
 	after, err := a.execute(ctx, head, b)
+	if a.view.noteHalt(ctx, err) {
+		return awaitShutdown(ctx)
+	}
 	if errors.Is(err, ledger.ErrLocal) {
 		return a.alerts.stop(ctx, fmt.Errorf("node: applying block %v: %w", h, err))
 	} else if err != nil {

@@ -119,6 +119,9 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 	if err := checkIdentity(ctx, n.cfg.Store, n.cfg.Genesis, n.cfg.Engine.Name); err != nil {
 		return err
 	}
+	if err := n.view.armHalt(); err != nil {
+		return err
+	}
 	if err := n.cfg.Peers.Restore(ctx, n.cfg.Store); err != nil {
 		return err
 	}
@@ -209,6 +212,9 @@ func (n *assembly) start(s *registry.Scope) {
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)
+	}
+	if cfg.HaltAt > 0 || cfg.extensions.Halt != nil {
+		s.Go("halt", n.view.watchHalt)
 	}
 	if n.view.exec.Staked() {
 		s.Go("validators", n.view.trackValidators)

@@ -75,6 +75,13 @@ type Config[S, X any] struct {
 
 	// States keeps final states on disk, in place of encoded snapshots.
 	States ledger.States[S]
+	// RetainStates is for how many of the newest blocks Chain.StateAt has the state, if that is more
+	// than K. It costs one snapshot per SnapshotEvery blocks. A lower Retain takes its place.
+	// With States and blocks that are final at once, only the state at the tip then stays in memory.
+	RetainStates int
+	// HaltAt, if set, is the last block that the node executes. It then proposes and accepts no
+	// other, blames nobody, keeps serving, and reports health.Halted.
+	HaltAt chain.BlockNo
 	// Retain is how many of the newest blocks are kept at least; 0 keeps all. It needs Encode or
 	// States. A node that falls further behind than its peers retain takes a snapshot: see CatchUp.
 	Retain int
@@ -164,7 +171,7 @@ func (c *settings) complete() error {
 		c.RetryMax = max(10*time.Second, c.RetryMin)
 	}
 	switch {
-	case c.Network == nil:
+	case c.Network == nil && !c.offline:
 		return errors.New("node: Config.Network is missing")
 	case c.Store == nil:
 		return errors.New("node: Config.Store is missing")
@@ -174,7 +181,7 @@ func (c *settings) complete() error {
 		return fmt.Errorf("node: Config.K is %d, want 1 or more", c.K)
 	case c.CatchUp.TrustPeriod < 0:
 		return fmt.Errorf("node: Config.CatchUp.TrustPeriod is %v, want 0 or more", c.CatchUp.TrustPeriod)
-	case c.Peers == nil:
+	case c.Peers == nil && !c.offline:
 		return errors.New("node: Config.Peers is missing")
 	case c.BodyBytesMax < 1 || c.BodyBytesMax > chain.BodyBytesMax:
 		return fmt.Errorf("node: Config.BodyBytesMax is %d instead of 1 to %d", c.BodyBytesMax, chain.BodyBytesMax)

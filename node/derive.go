@@ -65,6 +65,9 @@ func (pr *proposer) derive(ctx context.Context, slot chain.Slot, txs [][]byte) (
 	}
 	entries := b.Admissible(txs)
 	d := b.BuildFrom(entries)
+	if pr.view.noteHalt(ctx, d.Err) {
+		return chain.Block{}, awaitShutdown(ctx)
+	}
 	if err := pr.settle(ctx, d); err != nil {
 		return chain.Block{}, err
 	}

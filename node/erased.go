@@ -93,6 +93,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		JoinBlock: c.JoinBlock, CatchUp: c.CatchUp,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
+		HaltAt: c.HaltAt, RetainStates: c.RetainStates,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
 		Health: c.Health, ValidatorName: c.ValidatorName,
 	}}
@@ -138,6 +139,9 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	}
 	if d, ok := l.typed.(mempool.Describer[X]); ok {
 		e.Describer = erasedDescriber(func(x any) mempool.Traits { return d.Traits(erase.To[X](x)) })
+	}
+	if h, ok := l.typed.(ledger.Halting[S]); ok {
+		e.Halt = func(s any) error { return h.Halt(erase.To[S](s)) }
 	}
 	if f, ok := l.typed.(ForcingLedger[S]); ok {
 		e.ForcedChange = func(s any) (at, delay chain.BlockNo) { return f.ForcedChange(erase.To[S](s)) }

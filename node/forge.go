@@ -23,6 +23,9 @@ func (pr *proposer) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 	b := pr.builder(tx, slot)
 	return func() []byte {
 		pr.draft = execution.Draft{}
+		if pr.draft.Err = pr.view.exec.Halt(b.On.Tip.BlockNo, b.On.State); pr.draft.Err != nil {
+			return nil
+		}
 		if pr.careful {
 			if pr.draft = b.Build(); pr.draft.Block.Header != nil {
 				return pr.draft.Block.Body
@@ -43,6 +46,9 @@ func (pr *proposer) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 // submit hands a forged block to chain selection. That it lost against another block of the moment is no failure; that it is invalid is one, of
 // the ledger, whose Body made what Apply refuses.
 func (pr *proposer) submit(ctx context.Context, b chain.Block) error {
+	if pr.view.noteHalt(ctx, pr.draft.Err) { // the block never leaves this node
+		return pr.draft.Err
+	}
 	r, err := pr.view.offer(ctx, b)
 	if err != nil {
 		return err

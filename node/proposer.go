@@ -97,6 +97,9 @@ func (pr *proposer) taken(ctx context.Context, last execution.Executed, seen cha
 }
 
 func (pr *proposer) makeWith(ctx context.Context, b *execution.Builder) (chain.Block, error) {
+	if err := pr.view.exec.Halt(b.On.Tip.BlockNo, b.On.State); pr.view.noteHalt(ctx, err) {
+		return chain.Block{}, err
+	}
 	d := b.Build()
 	err := pr.settle(ctx, d)
 	switch {
@@ -142,6 +145,9 @@ func (pr *proposer) sealed(ctx context.Context, b *execution.Builder, block chai
 func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
 	if d.Err == nil {
 		return nil
+	}
+	if pr.view.noteHalt(ctx, d.Err) {
+		return d.Err
 	}
 	if errors.Is(d.Err, ledger.ErrLocal) {
 		return pr.alerts.stop(ctx, fmt.Errorf("node: building a block: %w", d.Err))

@@ -15,6 +15,7 @@ import (
 type settings struct {
 	Config[any, any]
 	extensions execution.Extensions
+	offline    bool // only the store is used, as by Rollback and Export
 
 	// replacing is set while a snapshot is installed. The ledger may then delete the selection's states,
 	// so the pool and the builders wait instead of taking a read error for a broken disk.

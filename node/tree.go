@@ -56,6 +56,7 @@ type treeImpl interface {
 
 // MakeOn is like Make, on the tip or on a block that was added. It also adds the new block, unless
 // the ledger refuses it. The error is [ErrNotNext] if the parent is unknown or not before the slot.
+// After ledger.ErrHalt the engine should propose nothing, and go on.
 func (t *Tree) MakeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error) {
 	return t.impl.makeOn(ctx, parent, slot)
 }

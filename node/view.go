@@ -101,11 +101,15 @@ func (v *chainView) chainConfig() chainsel.Config[any] {
 		Genesis: v.cfg.Genesis.Tip(), K: v.cfg.K, Ledger: v.exec, Initial: v.cfg.Initial, Store: v.cfg.Store,
 		Encode: v.cfg.Encode, Decode: v.exec.Checked(v.cfg.Decode), States: v.cfg.States, Retain: v.cfg.Retain,
 		SnapshotEvery: v.cfg.SnapshotEvery, SnapshotAtEnd: v.cfg.Encode != nil && v.cfg.States == nil && !v.cfg.Engine.ExternalFinality,
-		Order: v.cfg.Prefer, Tracer: v.cfg.Trace.Chain, ExternalFinality: v.cfg.Engine.ExternalFinality,
+		RetainStates: v.cfg.RetainStates,
+		Order:        v.cfg.Prefer, Tracer: v.cfg.Trace.Chain, ExternalFinality: v.cfg.Engine.ExternalFinality,
 	}
 	if v.cfg.Engine.Forks == nil {
 		c.CheckHeader, c.Durability = v.exec.CheckUnsigned, store.Visible // the engine has the block again after a crash
 		c.SaveTip = c.States != nil && !c.ExternalFinality
+		if c.SnapshotAtEnd = c.SnapshotAtEnd || c.SaveTip; c.SnapshotAtEnd { // the next release may lack the rules to replay
+			c.SaveNow = func(tip chain.Tip, s any) bool { return v.exec.Halt(tip.BlockNo, s) != nil }
+		}
 		return c
 	}
 	c.CheckHeader, c.CompareHeaders = v.cfg.Engine.Forks.CheckHeader, v.cfg.Engine.Forks.Compare

@@ -140,6 +140,10 @@ func (db *DB) commit(ctx context.Context, t Tree, at chain.Tip, rewind bool) err
 		case taken && v.At == at && v.Tree.Root() == t.Root():
 			db.release(t.root)
 			return nil
+		case taken && rewind && at.BlockNo > 0: // the node was rolled back, and has executed the block again
+			if err := db.truncate(ctx, at.BlockNo-1); err != nil {
+				return err
+			}
 		case taken:
 			return fmt.Errorf("%w: cannot commit root %v at %v: root %v is committed at %v", ErrVersion, t.Root(), at, v.Tree.Root(), v.At)
 		case at.BlockNo < last.At.BlockNo && !rewind:

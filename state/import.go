@@ -91,13 +91,19 @@ func (im *Importer) merge(siblings []chain.Hash, entries []*entry) error {
 	if err != nil {
 		return err
 	}
+	im.tree.root = root
+	im.advance(siblings)
+	return nil
+}
+
+// advance replaces the subtree of a verified chunk by the siblings that the chunk announces.
+func (im *Importer) advance(siblings []chain.Hash) {
 	last := len(im.missing) - 1
 	depth := im.missing[last].depth
-	im.tree.root, im.missing, im.chunks = root, im.missing[:last], im.chunks+1
+	im.missing, im.chunks = im.missing[:last], im.chunks+1
 	for i, h := range siblings {
 		im.expect(h, depth+1+i)
 	}
-	return nil
 }
 
 func (im *Importer) checkWhole() error {

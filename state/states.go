@@ -15,8 +15,8 @@ type States[S any] struct {
 	FromTree func(Tree) (S, error)
 }
 
-// Save commits s. A node that resumed from an older version may save a new height below the newest
-// one; the versions above that height are then deleted.
+// Save commits s. A node that resumed from an older version may save another state at or below the
+// newest height; the versions from that height on are then deleted.
 func (x States[S]) Save(ctx context.Context, at chain.Tip, s S) error {
 	return x.DB.commit(ctx, x.ToTree(s), at, true)
 }

@@ -6,6 +6,7 @@
 //   - [Rooted]: blocks commit to the state. Nodes compare roots, and light clients trust them.
 //   - [Staked]: the state names the validators and their weights, by epoch.
 //   - [Slashing]: proof of equivocation enters the chain as a transaction.
+//   - [Halting]: the state says that the next block needs another release.
 //   - [States]: the state lives on disk. This one is a field of the node's Config.
 //
 // # Concurrency
@@ -14,8 +15,9 @@
 //
 // # Errors
 //
-// An error of Apply makes the block invalid, unless it wraps [ErrLocal]. A *[RootError] names two
-// roots that differ. [ErrValidators] and [ErrEvidence] reject an epoch and a proof.
+// An error of Apply makes the block invalid, unless it wraps [ErrLocal] or [ErrHalt].
+// A *[RootError] names two roots that differ.
+// [ErrValidators] and [ErrEvidence] reject an epoch and a proof.
 //
 // # Limits
 //

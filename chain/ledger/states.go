@@ -18,7 +18,8 @@ type States[S any] interface {
 	// Save makes the state after a final block durable. One task calls it, about every
 	// SnapshotEvery blocks, while others use s and its descendants. Heights rise, but after a crash
 	// the node may resume from any unreleased state and save heights again. It also saves the result
-	// of Decode after state sync. An error stops the node.
+	// of Decode after state sync. After a rollback, the state of a height may differ from the one
+	// saved before, and replaces it. An error stops the node.
 	Save(ctx context.Context, at chain.Tip, s S) error
 
 	// Load returns a state that was saved and not released.

@@ -145,6 +145,8 @@ func (a *app) prepare(ctx context.Context, height uint64, pending [][]byte) ([]b
 	parent, err := a.parent(ctx, pending)
 	if errors.Is(err, host.ErrLocal) {
 		return nil, err
+	} else if errors.Is(err, ledger.ErrHalt) {
+		return nil, &host.Later{Wait: a.Timeout}
 	} else if err != nil {
 		return nil, ctx.Err() // the round is lost; Apply reports the divergence if the ancestor is decided
 	}
@@ -157,7 +159,9 @@ func (a *app) prepare(ctx context.Context, height uint64, pending [][]byte) ([]b
 		return nil, err
 	}
 	b, err := a.chain.MakeOn(ctx, parent.Point.Hash, slot)
-	if err != nil {
+	if errors.Is(err, ledger.ErrHalt) {
+		return nil, &host.Later{Wait: a.Timeout}
+	} else if err != nil {
 		return nil, err
 	}
 	a.last, a.raw, a.made = b, b.Bytes(), b.Header.Tip()

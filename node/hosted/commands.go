@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/env"
@@ -83,13 +85,26 @@ func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
 // commitBlock is commit for a new block. If our own ledger refuses it, the slot is lost.
 func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, error) {
 	b, err := m.chain.Make(ctx, slot)
-	if err != nil {
+	if errors.Is(err, ledger.ErrHalt) {
+		return 0, m.stepAside(ctx)
+	} else if err != nil {
 		return 0, err
 	}
 	if m.chain.Check(ctx, b) != nil {
 		return 0, env.Sleep(ctx, max(m.Genesis.SlotLength, m.Timeout/10))
 	}
 	return m.commit(ctx, b.Bytes())
+}
+
+// stepAside offers the leadership of a halted member to a random one, which may be able to go on.
+func (m *machine) stepAside(ctx context.Context) error {
+	if err := env.Sleep(ctx, m.Timeout); err != nil {
+		return err
+	}
+	if to := consensus.ID(m.Genesis.Keys[env.Rand(ctx).IntN(len(m.Genesis.Keys))]); to != m.self {
+		_ = m.replica.Log().TransferLeadership(ctx, to) // if that member is down, the next attempt draws again
+	}
+	return ctx.Err()
 }
 
 // commit replicates a command and returns its index, or 0 if no marker covers it.

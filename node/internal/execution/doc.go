@@ -10,7 +10,8 @@
 //
 // # Errors
 //
-// An error that wraps ledger.ErrLocal is a failure of this node. Any other makes the block invalid.
+// An error that wraps ledger.ErrLocal is a failure of this node, and one that wraps ledger.ErrHalt
+// is no verdict either. Any other makes the block invalid.
 //
 // # Limits
 //

@@ -13,6 +13,7 @@ import (
 // Executor applies blocks with the checks that the ledger's optional interfaces allow.
 type Executor struct {
 	Pending Pending
+	HaltAt  chain.BlockNo // the last block to execute, or 0; set before any other use
 
 	base    Ledger
 	ext     Extensions
@@ -34,6 +35,9 @@ func (x *Executor) Genesis() ledger.Epoch { return x.genesis }
 func (x *Executor) Apply(s any, b chain.Block) (any, error) {
 	if known, ok := x.Pending.Get(b.Header.Hash()); ok {
 		return known.State, nil
+	}
+	if err := x.Halt(b.Header.BlockNo()-1, s); err != nil {
+		return s, err
 	}
 	after, err := x.base.Apply(s, b)
 	if roots, ok := errors.AsType[*ledger.RootError](err); ok && roots.Height == 0 {

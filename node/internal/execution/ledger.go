@@ -20,5 +20,6 @@ type Extensions struct {
 	Slashing     ledger.Slashing
 	Describer    mempool.Describer[any]
 	Verifier     mempool.BatchVerifier
+	Halt         func(s any) error                     // of a ledger.Halting
 	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
 }
