@@ -164,7 +164,7 @@ func (h *handler) tx(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusBadRequest, err)
 		return
 	}
-	t, err := stm.Query(r.Context(), func(tx *stm.Tx) Tx { return h.node.Tx(tx, id) })
+	t, err := h.findTx(r.Context(), id)
 	if err == nil && t.Stage == Unknown {
 		replyUnknown(w, id, t)
 		return

@@ -85,6 +85,8 @@ type Tx struct {
 	Block  *Place     `json:"block,omitempty"`  // where it is included
 	Reason string     `json:"reason,omitempty"` // why it is refused
 
+	Receipt *Result `json:"receipt,omitempty"` // of an included one, if the ledger records receipts
+
 	Final        bool   `json:"final,omitempty"`         // its block cannot be rolled back
 	Retrying     bool   `json:"retrying,omitempty"`      // it is refused for now, and the node may offer it again
 	SearchedFrom uint64 `json:"searched_from,omitempty"` // it may be in a block below this height, which the node cannot search

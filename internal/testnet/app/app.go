@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -33,6 +34,10 @@ type App struct {
 	Protocols  catalog.Catalog
 	Verify     func(g chain.Genesis, b chain.Block, address string, proof []byte) (spec.Account, error)
 
+	VerifyQuery func(g chain.Genesis, b chain.Block, key string, proof []byte) (string, bool, error)
+	CheckState  func(r io.Reader, root chain.Hash) error
+
+	receipt func(chain.Block, chain.Hash) (spec.Receipt, error)
 	genesis func(spec.Setup) ([]byte, error)
 	open    func(context.Context, spec.Node) (opened, error)
 }
@@ -41,7 +46,7 @@ type App struct {
 func New[S, X any](l spec.Ledger[S, X]) (*App, error) {
 	a := &App{
 		Name: l.Name, Wallet: l.Wallet, Options: l.Options, FailPoints: append(fault.Points(), l.FailPoints...), genesis: l.Genesis,
-		Protocols: l.Protocols, Verify: l.Verify,
+		Protocols: l.Protocols, Verify: l.Verify, VerifyQuery: l.VerifyQuery, CheckState: l.CheckState, receipt: l.Receipt,
 		open: func(ctx context.Context, n spec.Node) (opened, error) {
 			cfg, err := l.Open(ctx, n)
 			return typed[S, X]{l, cfg}, err
@@ -117,7 +122,7 @@ func (a *App) Params(p home.Params, options spec.Args) home.Params {
 			if err != nil {
 				return nil, err
 			}
-			return a.genesis(spec.Setup{Genesis: g, Accounts: accounts, Options: options})
+			return a.genesis(spec.Setup{Genesis: g, Accounts: accounts, Options: options, State: p.From.Root})
 		}
 	}
 	return p

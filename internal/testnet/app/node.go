@@ -40,6 +40,7 @@ type Config struct {
 	Standby   bool            // Key need not be in the genesis
 	Consensus string
 	Store     store.Store
+	StateFile string // may hold the exported state that the genesis names
 	home.Tuning
 
 	Faults *fault.Injector
@@ -98,7 +99,10 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 	if err := p.engine.InitStore(ctx, cfg.Store, cfg.Genesis); err != nil {
 		return nil, err
 	}
-	p.ledger, err = a.open(ctx, spec.Node{Name: cfg.Name, Genesis: cfg.Genesis, Store: cfg.Store, Scope: s})
+	p.ledger, err = a.open(ctx, spec.Node{
+		Name: cfg.Name, Genesis: cfg.Genesis, Store: cfg.Store, Scope: s,
+		Lottery: p.engine.Stake && p.engine.Forks != nil, State: exportedState(cfg.StateFile),
+	})
 	if err == nil && cfg.Retain > 0 && !p.ledger.savesStates() {
 		return nil, withSources("retain", &TuningError{"retain", fmt.Sprintf("%d: want 0, because this ledger cannot save a state to restart from", cfg.Retain)})
 	}
@@ -186,6 +190,7 @@ type Node struct {
 
 	pool         pool
 	batches      *gate.Semaphore
+	pastLookups  *gate.Semaphore
 	blockBytes   int
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil

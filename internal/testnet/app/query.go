@@ -38,11 +38,6 @@ func (n *Node) Peers(tx *stm.Tx) []api.Peer {
 	return out
 }
 
-// Query looks up a value of the ledger.
-func (n *Node) Query(ctx context.Context, key string) (api.Value, error) {
-	return n.states.query(ctx, key)
-}
-
 // HashAt is the hash of the selected block with a number; false if it is older than what is in memory, or not there.
 func (n *Node) HashAt(tx *stm.Tx, number uint64) (chain.Hash, bool) {
 	frag := n.states.fragment(tx)

@@ -105,11 +105,3 @@ func (n *Node) Account(ctx context.Context, address string) (api.Account, error)
 	has, err := n.states.account(ctx, address)
 	return api.Account{Address: address, Balance: has.Balance, Next: has.Next}, err
 }
-
-// Prove returns the ledger's proof of an account at the tip.
-func (n *Node) Prove(ctx context.Context, address string) (api.Proof, error) {
-	if err := n.app.CheckAddress(address); err != nil {
-		return api.Proof{}, &api.InvalidError{Reason: err}
-	}
-	return n.states.prove(ctx, address)
-}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"math"
 	"sync/atomic"
 
 	"github.com/synodkit/synod/chain"
@@ -23,6 +25,8 @@ type opened interface {
 	start(ctx context.Context, p *Prepared, l Links) (*Node, error)
 	savesStates() bool
 	validatorsChange() bool
+	rollback(ctx context.Context, p *Prepared, height chain.BlockNo) (chain.Tip, error)
+	export(ctx context.Context, p *Prepared, height chain.BlockNo, w io.Writer) (node.ExportHeader, error)
 }
 
 // states reads the ledger's state in a running node.
@@ -30,8 +34,7 @@ type states interface {
 	fragment(tx *stm.Tx) chain.Fragment
 	root(tx *stm.Tx) chain.Hash
 	account(ctx context.Context, address string) (spec.Account, error)
-	query(ctx context.Context, key string) (api.Value, error)
-	prove(ctx context.Context, address string) (api.Proof, error)
+	at(ctx context.Context, height chain.BlockNo) (ledgerState, chain.BlockNo, error)
 }
 
 // localQueueAge is how many blocks a client's transaction waits for an earlier nonce.
@@ -57,6 +60,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	if limit := p.cfg.BodyBytes; limit > 0 {
 		c.BodyBytesMax, c.Mempool.TxBytesMax = limit, min(c.Mempool.TxBytesMax, limit)
 	}
+	c.HaltAt, c.RetainStates = cmp.Or(chain.BlockNo(p.cfg.HaltAt), c.HaltAt), cmp.Or(int(min(p.cfg.RetainStates, math.MaxInt32)), c.RetainStates)
 	c.SnapshotEvery = cmp.Or(int(p.cfg.SnapshotEvery), c.SnapshotEvery, min((c.Retain+1)/2, K))
 	if c.K == 0 && !p.protocol.Traits.Forks && (c.States != nil || c.SnapshotEvery > 0) {
 		c.K = shallowK
@@ -93,8 +97,16 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 	}
 	return &Node{
 		Core: n, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
-		batches: gate.NewSemaphore(batchesMax), blockBytes: cmp.Or(t.base.BodyBytesMax, defaultBlockBytes),
+		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(t.base.BodyBytesMax, defaultBlockBytes),
 	}, nil
+}
+
+func (t typed[S, X]) rollback(ctx context.Context, p *Prepared, height chain.BlockNo) (chain.Tip, error) {
+	return node.Rollback(ctx, t.config(p, Links{}), height)
+}
+
+func (t typed[S, X]) export(ctx context.Context, p *Prepared, height chain.BlockNo, w io.Writer) (node.ExportHeader, error) {
+	return node.Export(ctx, t.config(p, Links{}), height, w)
 }
 
 type typedStates[S, X any] struct {
@@ -126,32 +138,42 @@ func (t typedStates[S, X]) account(ctx context.Context, address string) (spec.Ac
 	return selected, cmp.Or(err, pendingErr)
 }
 
-func (t typedStates[S, X]) query(ctx context.Context, key string) (api.Value, error) {
-	if t.spec.Query == nil {
-		return api.Value{}, api.NotFound("this ledger has no queries")
+func (t typedStates[S, X]) at(ctx context.Context, height chain.BlockNo) (ledgerState, chain.BlockNo, error) {
+	if height > 0 {
+		_, state, err := t.node.Chain().StateAt(ctx, height)
+		return &typedState[S, X]{&t.spec, state}, height, err
 	}
 	selection, err := stm.Query(ctx, t.node.Selection)
-	if err != nil {
-		return api.Value{}, err
-	}
-	height := uint64(selection.Tip().BlockNo)
-	value, found, err := t.spec.Query(selection.State, key)
-	if err == nil && !found {
-		err = api.NotFound("%.200q has no value at height %d", key, height)
-	}
-	return api.Value{Key: key, Value: value, Height: height}, err
+	return &typedState[S, X]{&t.spec, selection.State}, selection.Tip().BlockNo, err
 }
 
-func (t typedStates[S, X]) prove(ctx context.Context, address string) (p api.Proof, err error) {
-	if t.spec.Prove == nil {
+type typedState[S, X any] struct {
+	spec  *spec.Ledger[S, X]
+	state S
+}
+
+func (t *typedState[S, X]) query(key string) (string, bool, error) {
+	if t.spec.Query == nil {
+		return "", false, api.NotFound("this ledger has no queries")
+	}
+	return t.spec.Query(t.state, key)
+}
+
+func (t *typedState[S, X]) proveQuery(key string) (api.Proof, error) {
+	return t.prove(t.spec.ProveQuery, key)
+}
+
+func (t *typedState[S, X]) proveAccount(address string) (api.Proof, error) {
+	return t.prove(t.spec.Prove, address)
+}
+
+func (t *typedState[S, X]) prove(prove func(S, string) ([]byte, error), key string) (p api.Proof, err error) {
+	if prove == nil {
 		return p, api.NotFound("this ledger has no proofs")
 	}
-	state, err := stm.Query(ctx, func(tx *stm.Tx) S {
-		p.Height, p.Root = uint64(t.node.Tip(tx).BlockNo), t.root(tx)
-		return t.node.Selection(tx).State
-	})
-	if err == nil {
-		p.Proof, err = t.spec.Prove(state, address)
+	if t.spec.Root != nil {
+		p.Root = t.spec.Root(t.state)
 	}
+	p.Proof, err = prove(t.state, key)
 	return p, err
 }

@@ -52,6 +52,9 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 	folder := filepath.Join(dir, c.Name)
 	keys, err := placeNodeKeys(folder)
 	if err == nil {
+		err = placeState(folder, filepath.Join(dir, NodeName(0), StateFile))
+	}
+	if err == nil {
 		err = WriteNode(folder, g, keys, c)
 	}
 	if err != nil {

@@ -155,6 +155,9 @@ func Assemble(dir string, files []string, p Params) (chain.Genesis, error) {
 	if err := writeOnce(filepath.Join(dir, GenesisFile), g.Bytes()); err != nil {
 		return g, err
 	}
+	if err := placeState(dir, p.From.File); err != nil {
+		return g, err
+	}
 	return g, writeOnce(filepath.Join(dir, networkFile), append(text, '\n'))
 }
 
@@ -188,6 +191,9 @@ func Install(dir, from string, c NodeConfig, check func(chain.Genesis, NodeConfi
 		return Node{}, err
 	}
 	if err := WriteNode(dir, g, keys, c); err != nil {
+		return Node{}, err
+	}
+	if err := placeState(dir, filepath.Join(from, StateFile)); err != nil {
 		return Node{}, err
 	}
 	return LoadNode(dir)

@@ -48,6 +48,9 @@ func Create(dir string, p Params) (Home, error) {
 		return h, err
 	}
 	for i, k := range h.Nodes {
+		if err := placeState(h.NodeDir(i), p.From.File); err != nil {
+			return h, err
+		}
 		if err := WriteNode(h.NodeDir(i), h.Genesis, k, p.configOf(h, i)); err != nil {
 			return h, err
 		}

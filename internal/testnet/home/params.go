@@ -28,6 +28,7 @@ type Params struct {
 	Accounts  []string  // named accounts that the genesis funds; nil is alice, bob and carol
 	FullNodes int       // beside the Nodes validators
 	Tuning    Tuning
+	From      Predecessor
 
 	Network string // in the genesis; the default is [Network]
 	// Ledger returns the Ledger field of a genesis that funds the accounts. Nil leaves it empty.
@@ -104,6 +105,9 @@ func (p Params) drawKeys(h *Home, place func(file string, key sign.PrivateKey) (
 		}
 		var k sign.PrivateKey
 		if k, failed = p.key(kind, which); failed == nil {
+			k, failed = p.From.keyFor(h.Dir, file, k)
+		}
+		if failed == nil {
 			k, failed = place(file, k)
 		}
 		return k
@@ -145,6 +149,7 @@ func (p Params) genesis(h Home) (chain.Genesis, error) {
 		public := k.Leader.Public()
 		g.Keys = append(g.Keys, public[:])
 	}
+	g.Weights = p.From.weightsOf(g.Keys)
 	var funded []sign.PublicKey
 	for _, a := range h.Accounts {
 		funded = append(funded, a.Key.Public())

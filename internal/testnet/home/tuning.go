@@ -13,6 +13,8 @@ type Tuning struct {
 	Retain        uint32   `json:"retain,omitempty"`            // blocks to keep; the default is all
 	SnapshotEvery uint32   `json:"snapshot_every,omitempty"`    // blocks between state snapshots
 	Depth         uint32   `json:"depth,omitempty"`             // of the deepest rollback, in blocks
+	RetainStates  uint32   `json:"retain_states,omitempty"`     // blocks whose states can be queried
+	HaltAt        uint64   `json:"halt_at,omitempty"`           // the last block to execute
 
 	// These are Ready, Ceiling and Slot of host.VersionConfig.
 	Rules        uint32  `json:"rules,omitempty"`
@@ -25,6 +27,7 @@ func (t Tuning) Or(other Tuning) Tuning {
 	return Tuning{
 		Timeout: cmp.Or(t.Timeout, other.Timeout), Interval: cmp.Or(t.Interval, other.Interval),
 		Retain: cmp.Or(t.Retain, other.Retain), SnapshotEvery: cmp.Or(t.SnapshotEvery, other.SnapshotEvery), Depth: cmp.Or(t.Depth, other.Depth),
+		RetainStates: cmp.Or(t.RetainStates, other.RetainStates), HaltAt: cmp.Or(t.HaltAt, other.HaltAt),
 		Rules: cmp.Or(t.Rules, other.Rules), RulesCeiling: cmp.Or(t.RulesCeiling, other.RulesCeiling), RulesSlot: cmp.Or(t.RulesSlot, other.RulesSlot),
 	}
 }
@@ -38,7 +41,8 @@ func (t Tuning) Over(other Tuning, given func(flag string) bool) Tuning {
 	return t.Or(Tuning{
 		Timeout: unless(given("consensus-timeout"), other.Timeout), Interval: unless(given("block-interval"), other.Interval),
 		Retain: unless(given("retain"), other.Retain), SnapshotEvery: unless(given("snapshot-every"), other.SnapshotEvery),
-		Depth: unless(given("depth"), other.Depth), Rules: unless(given("rules"), other.Rules),
+		Depth: unless(given("depth"), other.Depth), RetainStates: unless(given("retain-states"), other.RetainStates),
+		HaltAt: unless(given("halt-at"), other.HaltAt), Rules: unless(given("rules"), other.Rules),
 		RulesCeiling: unless(given("rules-ceiling"), other.RulesCeiling), RulesSlot: unless(given("rules-slot"), other.RulesSlot),
 	})
 }

@@ -41,6 +41,7 @@ type Config struct {
 	// GuardFile is a file outside Dir by which Listen notices that the store was emptied or replaced by
 	// an older copy (package node/recovery). Empty turns that off.
 	GuardFile string
+	StateFile string // as in app.Config
 
 	Log slog.Handler // of the node's events; nil is off
 

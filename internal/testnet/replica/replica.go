@@ -82,7 +82,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 		return nil, err
 	}
 	r.prepared, err = cfg.App.Prepare(ctx, s, app.Config{
-		Name: cfg.Name, Genesis: cfg.Genesis, Key: cfg.Keys.Leader, Consensus: cfg.Consensus, Store: r.store, Tuning: cfg.Tuning,
+		Name: cfg.Name, Genesis: cfg.Genesis, Key: cfg.Keys.Leader, Consensus: cfg.Consensus, Store: r.store, Tuning: cfg.Tuning, StateFile: cfg.StateFile,
 		Standby: cfg.Standby, Faults: cfg.Faults, Trace: r.tracers(), Health: r.health, Mempool: cfg.limits, Listed: cfg.listed,
 	})
 	if err != nil {

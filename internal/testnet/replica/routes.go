@@ -1,9 +1,11 @@
 package replica
 
 import (
+	"context"
 	"net/http"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/meter"
@@ -40,6 +42,17 @@ type served struct {
 // Status implements api.Node.
 func (s served) Status(tx *stm.Tx) api.Status { return s.replica.Status(tx) }
 
+// atHeight returns a route that reads the state at the tip, or at its parameter height.
+func atHeight[T any](pattern, summary, wildcard string, read func(context.Context, string, chain.BlockNo) (T, error)) api.Route {
+	return api.JSON(pattern, summary, func(r *http.Request) (none T, _ error) {
+		height, err := api.Height(r)
+		if err != nil {
+			return none, err
+		}
+		return read(r.Context(), r.PathValue(wildcard), height)
+	}, "height")
+}
+
 func chainRoutes(n *app.Node) []api.Route {
 	certificates := lighthttp.Handler(n.Core).ServeHTTP
 	return []api.Route{
@@ -58,12 +71,9 @@ func chainRoutes(n *app.Node) []api.Route {
 		api.JSON("GET /validators", "Validators and their weights", func(r *http.Request) (api.Validators, error) {
 			return stm.Query(r.Context(), n.Validators)
 		}),
-		api.JSON("GET /proof/{address}", "A proof of an account at the tip", func(r *http.Request) (api.Proof, error) {
-			return n.Prove(r.Context(), r.PathValue("address"))
-		}),
-		api.JSON("GET /query/{key...}", "A value of the ledger", func(r *http.Request) (api.Value, error) {
-			return n.Query(r.Context(), r.PathValue("key"))
-		}),
+		atHeight("GET /proof/{address}", "A proof of an account", "address", n.Prove),
+		atHeight("GET /query/{key...}", "A value of the ledger", "key", n.QueryAt),
+		atHeight("GET /query-proof/{key...}", "A proof of such a value", "key", n.ProveQuery),
 	}
 }
 

@@ -2,6 +2,8 @@ package spec
 
 import (
 	"context"
+	"errors"
+	"io"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
@@ -43,6 +45,17 @@ type Ledger[S, X any] struct {
 	// certified; the proof comes from a node that may lie.
 	Verify func(g chain.Genesis, b chain.Block, address string, proof []byte) (Account, error)
 
+	// ProveQuery and VerifyQuery are the same for the answer of Query.
+	ProveQuery  func(s S, key string) ([]byte, error)
+	VerifyQuery func(g chain.Genesis, b chain.Block, key string, proof []byte) (value string, found bool, err error)
+	// Receipt returns the result that a block records for a transaction. The error is nil only if
+	// the block holds that transaction. Light clients call it on a certified block.
+	Receipt func(b chain.Block, tx chain.Hash) (Receipt, error)
+
+	// CheckState returns nil if r is the whole encoding of the state with that root. A ledger that
+	// sets it can start a network from an exported state: see Setup.State and Node.State.
+	CheckState func(r io.Reader, root chain.Hash) error
+
 	Wallet Wallet
 
 	// Protocols are the values of --consensus, of which the first is the default. Nil stands for
@@ -55,6 +68,7 @@ type Setup struct {
 	Genesis  chain.Genesis    // complete but for its Ledger field
 	Accounts []sign.PublicKey // to be funded: the named accounts, then the load generator's
 	Options  Args             // the values of Ledger.Options
+	State    chain.Hash       // the root of the exported state to start from, or zero
 }
 
 // Node is what a ledger may use of the node that opens it.
@@ -63,6 +77,13 @@ type Node struct {
 	Genesis chain.Genesis
 	Store   store.Store     // the node's own; keep the ledger's keys under a prefix
 	Scope   *registry.Scope // ends after the node has stopped
+
+	// Lottery says that the consensus protocol draws leaders by stake, as Praos and BABE do. It needs
+	// stake that is settled an epoch ahead.
+	Lottery bool
+	// State opens the node's copy of the file that node.Export wrote for Setup.State. It is nil if
+	// the node has none. The ledger must check the content against its genesis.
+	State func() (io.ReadCloser, error)
 }
 
 // Account is the state of one address.
@@ -70,3 +91,6 @@ type Account struct {
 	Balance uint64
 	Next    uint64 // nonce of its next transaction
 }
+
+// ErrQuery marks an error of Ledger.Query or ProveQuery as the client's fault.
+var ErrQuery = errors.New("invalid query")

@@ -51,6 +51,7 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 	f.DurationVar(&params.Slot, "slot", time.Second, "length of a slot")
 	start := f.String("start-time", "", "when the chain starts, such as 2030-01-31T12:00:00Z (default: now)")
 	_ = cmd.MarkFlagRequired("consensus")
+	p.stateFlag(cmd, &params.From)
 	options := p.fieldFlags(cmd, p.app.Options)
 	cmd.RunE = func(cmd *cobra.Command, files []string) (err error) {
 		if params.Start, err = time.Parse(time.RFC3339, cmp.Or(*start, env.Now(cmd.Context()).Format(time.RFC3339))); err != nil {

@@ -60,6 +60,9 @@ func (p *program) newInit() *cobra.Command {
 	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
 	f.StringVar(&o.deploy.Image, "image", deployImageDefault, "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
+	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
+		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")
+	}
 	options = p.fieldFlags(cmd, p.app.Options)
 	return cmd
 }

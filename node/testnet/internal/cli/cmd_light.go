@@ -1,27 +1,24 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/light/lighthttp"
-	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
 type lightOptions struct {
 	node, home, consensus string
+	query, tx             string
 	height                uint64
 	timeout               time.Duration
 	json                  bool
@@ -30,10 +27,12 @@ type lightOptions struct {
 // verified is what light prints.
 type verified struct {
 	api.Place
-	Time       time.Time    `json:"time"`
-	Validators int          `json:"validators"`
-	Changes    uint64       `json:"validator_changes"`
-	Account    *api.Account `json:"account,omitempty"`
+	Time       time.Time      `json:"time"`
+	Validators int            `json:"validators"`
+	Changes    uint64         `json:"validator_changes"`
+	Account    *api.Account   `json:"account,omitempty"`
+	Entry      *verifiedEntry `json:"entry,omitempty"`
+	Receipt    *api.Result    `json:"receipt,omitempty"`
 }
 
 func (v verified) String() string {
@@ -41,15 +40,23 @@ func (v verified) String() string {
 	if a := v.Account; a != nil {
 		text += fmt.Sprintf("\nverified %s balance %d next nonce %d", a.Address, a.Balance, a.Next)
 	}
+	if e := v.Entry; e != nil && e.Found {
+		text += fmt.Sprintf("\nverified %s is %s", e.Key, valueText(e.Value))
+	} else if e != nil {
+		text += fmt.Sprintf("\nverified %s has no value", e.Key)
+	}
+	if v.Receipt != nil {
+		text += "\nverified receipt: " + v.Receipt.String()
+	}
 	return text
 }
 
 func (p *program) newLight() *cobra.Command {
 	var o lightOptions
-	cmd := &cobra.Command{Use: "light [ACCOUNT]", Short: "Verify a block, and a balance, trusting only the genesis", Args: cobra.MaximumNArgs(1)}
+	cmd := &cobra.Command{Use: "light [ACCOUNT]", Short: "Verify a block, and a balance, value or receipt, trusting only the genesis", Args: cobra.MaximumNArgs(1)}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if len(args) > 0 && o.height > 0 {
-			return errors.New("--height: a node proves accounts only at its tip")
+		if len(args) > 0 && o.query+o.tx != "" {
+			return errors.New("give only one of an account, --query and --tx")
 		}
 		ctx, cancel := withTimeout(cmd.Context(), o.timeout, fmt.Errorf("--timeout: %v have passed", o.timeout))
 		defer cancel()
@@ -66,6 +73,10 @@ func (p *program) newLight() *cobra.Command {
 	p.homeFlag(cmd.Flags(), &o.home)
 	cmd.Flags().StringVar(&o.consensus, "consensus", "", "the network's protocol (default: that of the directory)")
 	cmd.Flags().Uint64Var(&o.height, "height", 0, "the block to verify (default: the newest)")
+	cmd.Flags().StringVar(&o.query, "query", "", "verify the answer to this query")
+	cmd.Flags().StringVar(&o.tx, "tx", "", "verify the receipt of the transaction with this hash")
+	cmd.MarkFlagsMutuallyExclusive("tx", "query")
+	cmd.MarkFlagsMutuallyExclusive("tx", "height")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "how long it may take")
 	return cmd
 }
@@ -103,12 +114,7 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	if err != nil {
 		return v, err
 	}
-	var certificate light.Certificate
-	if account == "" {
-		certificate, err = client.Verify(ctx, chain.BlockNo(o.height))
-	} else if account, err = folder.OpenWallet(p.app, o.home).Address(account); err == nil {
-		certificate, v.Account, err = p.verifyAccount(ctx, n, client, g, account)
-	}
+	certificate, err := lightCheck{p.app, n, client, g, chain.BlockNo(o.height), &v}.run(ctx, o, account)
 	if err != nil {
 		return v, err
 	}
@@ -117,29 +123,6 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	v.Place = api.Place{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash()}
 	v.Time, v.Validators, v.Changes = g.SlotStart(h.Slot()), len(trust.Validators), trust.Changes
 	return v, nil
-}
-
-// certificatePause is the time between requests for a certificate that lags behind its block.
-const certificatePause = 100 * time.Millisecond
-
-func (p *program) verifyAccount(ctx context.Context, n *api.Client, client *light.Client, g chain.Genesis, address string) (light.Certificate, *api.Account, error) {
-	if p.app.Verify == nil {
-		return light.Certificate{}, nil, errors.New("this ledger has no proofs")
-	}
-	proof, err := api.Get[api.Proof](ctx, n, "/proof/"+url.PathEscape(address))
-	if err != nil || proof.Height == 0 {
-		return light.Certificate{}, nil, cmp.Or(err, errors.New("the node has no block yet"))
-	}
-	for {
-		c, err := client.Verify(ctx, chain.BlockNo(proof.Height))
-		if errors.Is(err, light.ErrNotFound) && env.Sleep(ctx, certificatePause) == nil {
-			continue
-		} else if err != nil {
-			return c, nil, err
-		}
-		has, err := p.app.Verify(g, c.Block, address, proof.Proof)
-		return c, &api.Account{Address: address, Balance: has.Balance, Next: has.Next}, err
-	}
 }
 
 func (p *program) newValidators() *cobra.Command {

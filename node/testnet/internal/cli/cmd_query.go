@@ -51,7 +51,11 @@ func lookup[T any](p *program, cmd *cobra.Command, route string, text func(T) st
 	jsonFlag(cmd, &asJSON)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return withNode(base, func(n *api.Client) error {
-			body, err := api.Get[T](cmd.Context(), n, route+url.PathEscape(strings.Join(args, "")))
+			path := route + url.PathEscape(strings.Join(args, ""))
+			if cmd.Flags().Changed("height") {
+				path += "?height=" + cmd.Flag("height").Value.String()
+			}
+			body, err := api.Get[T](cmd.Context(), n, path)
 			switch {
 			case err != nil:
 			case asJSON:
@@ -99,12 +103,15 @@ func (p *program) newBlock() *cobra.Command {
 
 func (p *program) newQuery() *cobra.Command {
 	cmd := &cobra.Command{Use: "query KEY", Short: "Look up a value of the ledger", Args: exactlyOne("key")}
-	return lookup(p, cmd, "/query/", func(v api.Value) string {
-		if strings.ContainsFunc(v.Value, unicode.IsControl) {
-			return strconv.Quote(v.Value)
-		}
-		return v.Value
-	})
+	cmd.Flags().Uint64("height", 0, "look into the state after this block (default: the tip)")
+	return lookup(p, cmd, "/query/", func(v api.Value) string { return valueText(v.Value) })
+}
+
+func valueText(value string) string {
+	if strings.ContainsFunc(value, unicode.IsControl) {
+		return strconv.Quote(value)
+	}
+	return value
 }
 
 func (p *program) blockText(b api.Block) string {

@@ -18,8 +18,8 @@ import (
 )
 
 func (p *program) newStore() *cobra.Command {
-	cmd := &cobra.Command{Use: "store", Short: "A node's store: checkpoint, verify, restore", RunE: oneOfSeveral}
-	cmd.AddCommand(p.newCheckpoint(), p.newVerify(), p.newRestore())
+	cmd := &cobra.Command{Use: "store", Short: "A node's store: checkpoint, verify, restore, rollback, export", RunE: oneOfSeveral}
+	cmd.AddCommand(p.newCheckpoint(), p.newVerify(), p.newRestore(), p.newRollback(), p.newExport())
 	return cmd
 }
 
@@ -115,27 +115,34 @@ func (o *storeOptions) explain(err error) error {
 	return folder.WithWayOut(err, o.app, o.place())
 }
 
-// checkpoint gives the file its name only when it is whole and on disk.
-func (o *storeOptions) checkpoint(ctx context.Context) (store.Summary, error) {
-	if _, err := os.Lstat(o.file); err == nil {
-		return store.Summary{}, fmt.Errorf("--out: %s exists already", o.file)
+func (o *storeOptions) checkpoint(ctx context.Context) (sum store.Summary, err error) {
+	err = writeWhole(o.file, func(f *os.File) (err error) {
+		sum, err = o.write(ctx, f)
+		return err
+	})
+	return sum, err
+}
+
+// writeWhole gives a new file its name only when it is whole and on disk.
+func writeWhole(path string, write func(*os.File) error) error {
+	if _, err := os.Lstat(path); err == nil {
+		return fmt.Errorf("--out: %s exists already", path)
 	}
-	f, err := os.CreateTemp(filepath.Dir(o.file), ".new-*")
+	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
 	if err != nil {
-		return store.Summary{}, fmt.Errorf("--out: %w", err)
+		return fmt.Errorf("--out: %w", err)
 	}
 	defer os.Remove(f.Name())
-	sum, err := o.write(ctx, f)
-	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
-		return sum, err
+	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
+		return err
 	}
-	if err := os.Rename(f.Name(), o.file); err != nil {
-		return sum, err
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
 	}
-	if dir, err := os.Open(filepath.Dir(o.file)); err == nil {
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
 		_ = errors.Join(dir.Sync(), dir.Close()) // not every file system can sync a directory
 	}
-	return sum, nil
+	return nil
 }
 
 func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summary, err error) {

@@ -50,7 +50,7 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 	var o sendOptions
 	cmd := &cobra.Command{
 		Use: action.Name, Short: action.Summary, Args: noArguments,
-		Long: action.Summary + "\n\nExit status 0 means that the transaction is durable on the node or, with --wait, in a block.",
+		Long: action.Summary + "\n\nExit status 0 means that the transaction is durable on the node or, with --wait, in a block without a failed receipt.",
 	}
 	o.flags(cmd)
 	draft := p.draftFlags(cmd, action)
@@ -84,6 +84,9 @@ func txText(t api.Tx, content string) string {
 	case t.Retrying:
 		text += "; the node offers it again if it becomes valid"
 	}
+	if t.Receipt != nil {
+		text += "; " + t.Receipt.String()
+	}
 	return text
 }
 
@@ -103,6 +106,9 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 		err = cmp.Or(json.Unmarshal(stage, &shown.Fields), json.NewEncoder(p.stdout).Encode(shown))
 	} else {
 		_, err = fmt.Fprintln(p.stdout, txText(t, p.app.Line(shown)))
+	}
+	if t.Receipt != nil && t.Receipt.Failure != "" {
+		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
 	}
 	if t.Stage == api.Refused && !t.Retrying {
 		return fmt.Errorf("%v was refused: %s", t.Hash, api.Printable(t.Reason))

@@ -43,6 +43,8 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Var(&t.Timeout, "consensus-timeout", "how long a round or an election waits (default: two slots, at least 500ms)")
 	f.Var(&t.Interval, "block-interval", "least time between decided blocks (default: one slot)")
 	f.Uint32Var(&t.Retain, "retain", 0, "prune all but about this many blocks (default: keep all)")
+	f.Uint32Var(&t.RetainStates, "retain-states", 0, "keep the states of this many blocks for query --height (default: the ledger's)")
+	f.Uint64Var(&t.HaltAt, "halt-at", 0, "execute no block after this one, but keep serving")
 	f.Uint32Var(&t.Depth, "depth", 0, "deepest rollback in blocks; snapshots and pruning stay below it (default: up to 2160)")
 	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: the ledger's)")
 	f.Uint32Var(&t.Rules, "rules", 0, "switch an existing network to this version of the consensus rules, once a quorum asks for it")

@@ -20,6 +20,7 @@ import (
 // ListenNode is [Listen] for a node that may have a separate data directory. Such a node also locks
 // its folder and leaves notes there, for the commands that are given only the folder.
 func ListenNode(ctx context.Context, s *registry.Scope, n home.Node, cfg replica.Config, stderr io.Writer) (*replica.Replica, error) {
+	cfg.StateFile = filepath.Join(n.Dir, home.StateFile)
 	if sameDir(n.Dir, n.Data) {
 		return Listen(ctx, s, n.Data, cfg, stderr)
 	}

@@ -56,6 +56,7 @@ func Listen(ctx context.Context, s *registry.Scope, dir string, cfg replica.Conf
 	if cfg.Dir = StoreDir(dir); cfg.CatchUp.PinRemedy == "" {
 		cfg = withRemedies(cfg, Place{Home: dir})
 	}
+	cfg.StateFile = cmp.Or(cfg.StateFile, filepath.Join(dir, home.StateFile))
 	if err := lockIn(s, dir); err != nil {
 		return nil, fmt.Errorf("opening %s: %w", cfg.Dir, err)
 	}

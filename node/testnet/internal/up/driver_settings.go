@@ -48,6 +48,7 @@ func (s Settings) args(t home.Tuning) []string {
 		fmt.Sprint("--discover=", s.Discover), fmt.Sprint("--first-start=", s.FirstStart), fmt.Sprint("--pprof=", s.Pprof),
 		fmt.Sprint("--consensus-timeout=", t.Timeout), fmt.Sprint("--block-interval=", t.Interval),
 		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),
+		fmt.Sprint("--retain-states=", t.RetainStates), fmt.Sprint("--halt-at=", t.HaltAt),
 		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
 	}
 }

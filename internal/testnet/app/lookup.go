@@ -1,0 +1,112 @@
+package app
+
+import (
+	"context"
+	"errors"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+// pastLookupsMax bounds the concurrent lookups at a height, each of which may replay blocks.
+const pastLookupsMax = 2
+
+// ledgerState is the ledger's state after one block.
+type ledgerState interface {
+	query(key string) (value string, found bool, err error)
+	proveQuery(key string) (api.Proof, error)
+	proveAccount(address string) (api.Proof, error)
+}
+
+// stateAt returns the state at a height, or at the tip for 0, with its height.
+func (n *Node) stateAt(ctx context.Context, height chain.BlockNo) (s ledgerState, _ uint64, err error) {
+	find := func(ctx context.Context) (err error) {
+		s, height, err = n.states.at(ctx, height)
+		return err
+	}
+	if height == 0 {
+		err = find(ctx)
+	} else {
+		err = n.pastLookups.With(ctx, 1, find)
+	}
+	if errors.Is(err, chainsel.ErrNotFound) || errors.Is(err, ledger.ErrHalt) {
+		err = api.NotFound("%v", err)
+	}
+	return s, uint64(height), err
+}
+
+// Query looks up a value of the ledger at the tip.
+func (n *Node) Query(ctx context.Context, key string) (api.Value, error) {
+	return n.QueryAt(ctx, key, 0)
+}
+
+// QueryAt looks up a value of the ledger at a height, or at the tip for 0.
+func (n *Node) QueryAt(ctx context.Context, key string, height chain.BlockNo) (api.Value, error) {
+	s, at, err := n.stateAt(ctx, height)
+	if err != nil {
+		return api.Value{}, err
+	}
+	value, found, err := s.query(key)
+	if err == nil && !found {
+		err = api.NotFound("%.200q has no value at height %d", key, at)
+	}
+	return api.Value{Key: key, Value: value, Height: at}, blameClient(err)
+}
+
+// ProveQuery returns the ledger's proof of the answer of QueryAt.
+func (n *Node) ProveQuery(ctx context.Context, key string, height chain.BlockNo) (api.Proof, error) {
+	return n.prove(ctx, ledgerState.proveQuery, key, height)
+}
+
+// Prove returns the ledger's proof of an account at a height, or at the tip for 0.
+func (n *Node) Prove(ctx context.Context, address string, height chain.BlockNo) (api.Proof, error) {
+	if err := n.app.CheckAddress(address); err != nil {
+		return api.Proof{}, &api.InvalidError{Reason: err}
+	}
+	return n.prove(ctx, ledgerState.proveAccount, address, height)
+}
+
+func (n *Node) prove(ctx context.Context, prove func(ledgerState, string) (api.Proof, error), key string, height chain.BlockNo) (api.Proof, error) {
+	s, at, err := n.stateAt(ctx, height)
+	if err != nil {
+		return api.Proof{}, err
+	}
+	p, err := prove(s, key)
+	p.Height = at
+	return p, blameClient(err)
+}
+
+func blameClient(err error) error {
+	if errors.Is(err, spec.ErrQuery) {
+		return &api.InvalidError{Reason: err}
+	}
+	return err
+}
+
+// Result implements api.ResultReader. The receipt of a pruned block is gone.
+func (n *Node) Result(ctx context.Context, t api.Tx) (*api.Result, error) {
+	if n.app.receipt == nil || t.Block.Height < uint64(n.Oldest(ctx)) {
+		return nil, nil
+	}
+	b, err := n.Chain.Block(ctx, chain.Point{Slot: chain.Slot(t.Block.Slot), Hash: t.Block.Hash})
+	if err != nil {
+		return nil, err
+	}
+	return n.app.Result(b, t.Hash)
+}
+
+// Result returns the receipt that a block records for a transaction.
+func (a *App) Result(b chain.Block, tx chain.Hash) (*api.Result, error) {
+	if a.receipt == nil {
+		return nil, errors.New("this ledger has no receipts")
+	}
+	r, err := a.receipt(b, tx)
+	result := &api.Result{Failure: r.Failure, Reason: r.Reason}
+	for _, e := range r.Events {
+		result.Events = append(result.Events, api.ResultEvent(e))
+	}
+	return result, err
+}

@@ -1,0 +1,74 @@
+package home
+
+import (
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+// StateFile is the file in a node's folder with the exported state that its genesis names.
+const StateFile = "genesis.state"
+
+// Predecessor is what a new network takes over from an earlier one.
+type Predecessor struct {
+	File    string // the exported state
+	Root    chain.Hash
+	Weights map[sign.PublicKey]uint64 // of its validators
+	Keys    string                    // its directory, if the new network is to have the same keys
+}
+
+// weightsOf returns the exported weights of the keys, or nil unless all of them were validators.
+func (p Predecessor) weightsOf(keys [][]byte) (weights []uint64) {
+	for _, key := range keys {
+		weights = append(weights, p.Weights[sign.PublicKey(key)])
+	}
+	if slices.Contains(weights, 0) || slices.Max(weights) == 1 {
+		return nil
+	}
+	return weights
+}
+
+// keyFor returns the earlier network's key for a file below dir, or drawn if it has none.
+func (p Predecessor) keyFor(dir, file string, drawn sign.PrivateKey) (sign.PrivateKey, error) {
+	name, err := filepath.Rel(dir, file)
+	if err != nil || p.Keys == "" {
+		return drawn, err
+	}
+	key, err := ReadKey(filepath.Join(p.Keys, name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return drawn, nil
+	}
+	return key, err
+}
+
+// placeState gives a folder the exported state in a file, if there is such a file. It copies only
+// where it cannot link.
+func placeState(dir, file string) error {
+	from, err := os.Open(file)
+	if file == "" || errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer from.Close()
+	path := filepath.Join(dir, StateFile)
+	if target, err := filepath.EvalSymlinks(file); err == nil && os.Link(target, path) == nil {
+		return nil
+	}
+	to, err := os.CreateTemp(dir, newPrefix+"*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(to.Name())
+	_, err = io.Copy(to, from)
+	if err = errors.Join(err, to.Chmod(0o644), to.Sync(), to.Close()); err != nil {
+		return err
+	}
+	return os.Rename(to.Name(), path)
+}
