@@ -1,0 +1,103 @@
+package kvledger
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/roundtrip"
+)
+
+// action is one kind of transaction.
+type action struct {
+	name, help string
+	args       reflect.Type // a struct
+	field      int          // of the transaction type that points to args; -1 if args is that type
+}
+
+func actionsOf(t reflect.Type) (all []action, _ error) {
+	if t.Kind() != reflect.Struct {
+		return nil, errors.New("want a struct")
+	}
+	if err := roundtrip.CheckType(t); err != nil {
+		return nil, err
+	}
+	for f := range t.Fields() {
+		if !f.IsExported() || f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct {
+			continue
+		}
+		name := flagName(f.Name)
+		if slices.ContainsFunc(all, func(a action) bool { return a.name == name }) {
+			return nil, fmt.Errorf("two fields have the name %s", name)
+		}
+		all = append(all, action{name, f.Tag.Get("help"), f.Type.Elem(), f.Index[0]})
+	}
+	if len(all) == 0 || len(all) < t.NumField() {
+		return []action{{name: "send", args: t, field: -1}}, nil
+	}
+	return all, nil
+}
+
+// flagName turns SetOwner into set-owner.
+func flagName(field string) string {
+	var name strings.Builder
+	var last rune
+	for _, r := range field {
+		if unicode.IsUpper(r) && unicode.IsLower(last) {
+			name.WriteByte('-')
+		}
+		name.WriteRune(unicode.ToLower(r))
+		last = r
+	}
+	return name.String()
+}
+
+// signValue signs the transaction that tx points to.
+func signValue(r *rules, e Envelope, tx any) ([]byte, error) {
+	if err := r.complete(); err != nil {
+		return nil, err
+	}
+	value := reflect.ValueOf(tx).Elem()
+	set := slices.DeleteFunc(slices.Clone(r.actions), func(a action) bool { return !a.argsIn(value).IsValid() })
+	if len(set) != 1 {
+		return nil, fmt.Errorf("%w: %d fields of %v are set, want 1", ErrMalformed, len(set), r.txType)
+	}
+	return signTx(e, r.version, set[0].name, set[0].argsIn(value))
+}
+
+// argsIn returns the action's part of a transaction, or the zero Value if it is of another kind.
+func (a action) argsIn(tx reflect.Value) reflect.Value {
+	if a.field < 0 {
+		return tx
+	}
+	return tx.Field(a.field).Elem()
+}
+
+// decode returns a pointer to a new value of the transaction type of x's version. Each execution
+// gets its own, since Execute may change it.
+func (r *rules) decode(x *transaction) (a action, tx reflect.Value, err error) {
+	own := r.of(x.version)
+	if own == nil {
+		return a, tx, fmt.Errorf("%w: the transaction is for version %d, this program has %d", ErrVersion, x.version, r.version)
+	}
+	i := slices.IndexFunc(own.actions, func(a action) bool { return a.name == x.action })
+	if i < 0 {
+		return a, tx, fmt.Errorf("%w: unknown action %.80q", ErrMalformed, x.action)
+	}
+	defer func() {
+		if p := recover(); p != nil {
+			err = fmt.Errorf("%w: the decoder of %s panicked: %v", ErrMalformed, x.action, p)
+		}
+	}()
+	if a, tx = own.actions[i], reflect.New(own.txType); a.field >= 0 {
+		tx.Elem().Field(a.field).Set(reflect.New(a.args))
+	}
+	if err := chain.Unmarshal(x.args, a.argsIn(tx.Elem()).Addr().Interface()); err != nil {
+		return a, tx, fmt.Errorf("%w: %s: %w", ErrMalformed, a.name, err)
+	}
+	return a, tx, nil
+}

@@ -1,0 +1,149 @@
+package kvledger_test
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+func usage() (cpu time.Duration, peakBytes int64) {
+	var u syscall.Rusage
+	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // cannot fail with these arguments
+	return time.Duration(u.Utime.Nano() + u.Stime.Nano()), int64(u.Maxrss) << 10
+}
+
+func numbered(i int) sign.PublicKey { return sign.PublicKey(chain.HashOf(fmt.Append(nil, i))) }
+
+func opener(app kvledger.App[op], tune func(*config)) nodetest.Opener[kvledger.State, kvledger.Tx] {
+	return func(ctx context.Context, g chain.Genesis, st store.Store) (config, error) {
+		cfg, err := app.Open(ctx, spec.Node{Genesis: g, Store: st})
+		tune(&cfg)
+		return cfg, err
+	}
+}
+
+// withNodes runs Tendermint validators on Pebble, in real time, until body returns.
+func withNodes[S, X any](b *testing.B, count int, genesis []byte, open nodetest.Opener[S, X], idle time.Duration,
+	body func(context.Context, chain.Hash, []*node.Node[S, X])) {
+	err := registry.Run(b.Context(), func(ctx context.Context, s *registry.Scope) error {
+		var db store.Store
+		setup := nodetest.Setup{Validators: count, Engine: must(builtin.Catalog().Lookup("tendermint")).Engine}
+		c := nodetest.New(ctx, setup, func(ctx context.Context, g chain.Genesis, _ store.Store) (node.Config[S, X], error) {
+			db = must(pebble.Open(s, b.TempDir(), pebble.Config{}))
+			return open(ctx, g, db)
+		})
+		c.Genesis.Ledger, c.Genesis.SlotLength = genesis, 10*time.Millisecond
+		c.Tune = func(_ int, cfg *node.Config[S, X], e *catalog.EngineConfig) {
+			cfg.Store, cfg.K = db, 64
+			e.Store, e.Timeout, e.Idle = db, 10*time.Second, idle
+		}
+		var nodes []*node.Node[S, X]
+		for _, i := range c.All() {
+			nodes = append(nodes, must(c.Launch(ctx, s, i, must(c.Config(ctx, i)))))
+		}
+		body(ctx, c.Genesis.Hash(), nodes)
+		return io.EOF // ends the nodes
+	})
+	require.ErrorIs(b, err, io.EOF)
+}
+
+// BenchmarkPayments sends 40,000 payments from 500 accounts to 5,000 others through four Tendermint
+// nodes on Pebble, in one process. Compare payments per CPU second, which other load affects least.
+func BenchmarkPayments(b *testing.B) {
+	const senders, recipients = 500, 5000
+	b.Run("staked coin", func(b *testing.B) {
+		genesis := must(coin.EncodeGenesis(coin.Staking{EpochSlots: 1 << 30}, nodetest.Funds(senders, funds)))
+		open := func(ctx context.Context, g chain.Genesis, st store.Store) (node.Config[coin.State, coin.Transfer], error) {
+			cfg, err := nodetest.OpenCoin(ctx, g, st)
+			cfg.SnapshotEvery, cfg.Mempool = 16, mempool.Limits{} // as in the testnet
+			return cfg, err
+		}
+		benchmarkNodes(b, genesis, open, func(g chain.Hash, i int) []byte {
+			return coin.Sign(key(i%senders), g, coin.Transfer{To: coin.AddressOf(numbered(i % recipients)), Amount: 1, Fee: 1, Nonce: uint64(i / senders)}).Bytes()
+		})
+	})
+	for _, name := range []string{"kvledger", "kvledger without index"} {
+		b.Run(name, func(b *testing.B) {
+			app := bank(nil)
+			open := opener(app, func(cfg *config) { cfg.NoIndex = name != "kvledger" })
+			benchmarkNodes(b, app.Genesis(funded(senders)), open, func(g chain.Hash, i int) []byte {
+				e := kvledger.Envelope{Genesis: g, Key: key(i % senders), Fee: 1, Nonce: uint64(i / senders)}
+				return must(app.Sign(e, op{Pay: &payment{numbered(i % recipients), 1}}))
+			})
+		})
+	}
+}
+
+func benchmarkNodes[S, X any](b *testing.B, genesis []byte, open nodetest.Opener[S, X], signed func(chain.Hash, int) []byte) {
+	const payments, batch, inFlight = 40_000, 1000, 4000
+	for b.Loop() {
+		withNodes(b, 4, genesis, open, time.Minute, func(ctx context.Context, hash chain.Hash, nodes []*node.Node[S, X]) {
+			raws := make([][]byte, payments)
+			for i := range raws {
+				raws[i] = signed(hash, i)
+			}
+			start := time.Now()
+			before, _ := usage()
+			for sent := 0; sent < payments+inFlight; sent += batch {
+				for _, n := range nodes {
+					must(stm.Query(ctx, func(tx *stm.Tx) bool {
+						tx.Check(sent < inFlight || n.Pool().Status(tx, chain.HashOf(raws[sent-inFlight+batch-1])).Stage == mempool.Included)
+						return true
+					}))
+				}
+				for _, r := range nodes[0].Pool().SubmitBatch(ctx, raws[min(sent, payments):min(sent+batch, payments)]) {
+					must(r, r.Err)
+				}
+			}
+			after, _ := usage()
+			b.ReportMetric(payments/time.Since(start).Seconds(), "payments/s")
+			b.ReportMetric(payments/(after-before).Seconds(), "payments/cpu-s")
+		})
+	}
+}
+
+// BenchmarkEntriesOnDisk adds 100,000 entries with random keys (a million with -long) in blocks of
+// 1,500 on one Tendermint node. Peak memory is that of the whole process:
+// run it alone.
+func BenchmarkEntriesOnDisk(b *testing.B) {
+	const perBlock = 1500
+	blocks, app := chain.BlockNo(long.N(100_000, 1_000_000)/perBlock+1), bank(nil)
+	app.Begin = func(c *kvledger.Context) error {
+		for i := range perBlock {
+			balances.Set(c, numbered(int(c.Height)*perBlock+i), 1)
+		}
+		return nil
+	}
+	for b.Loop() {
+		withNodes(b, 1, nil, opener(app, func(cfg *config) { cfg.HaltAt = blocks }), 0, func(ctx context.Context, _ chain.Hash, nodes []*replica) {
+			last := must(stm.Query(ctx, func(tx *stm.Tx) kvledger.State {
+				tx.Check(nodes[0].Chain().Snapshot(tx).BlockNo == blocks)
+				return nodes[0].Selection(tx).State
+			}))
+			require.EqualValues(b, 1, view(last, func(c *kvledger.Context) uint64 { return balance(c, numbered(perBlock)) }))
+		})
+	}
+	_, peak := usage()
+	b.ReportMetric(float64(peak)/1e6, "peak-MB")
+}

@@ -1,0 +1,108 @@
+package kvledger
+
+import (
+	"fmt"
+	"math"
+	"runtime/debug"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+// The costs that App.Budget documents.
+const (
+	readCost     = 1
+	writeCost    = 2
+	indexCost    = 8
+	bytesPerCost = 256
+	unlimited    = math.MaxInt64
+
+	textOverhead = 8 // what each string of an event counts beside its bytes
+)
+
+// Context gives a function of the application access to the state. It is valid until that function
+// returns, and is not safe for concurrent use.
+type Context struct {
+	Sender sign.PublicKey // has signed the transaction; zero outside Charge and Execute
+	Fee    uint64
+	Height chain.BlockNo
+	Time   time.Time // of the block, in UTC and whole seconds; on admission, that of the last block
+
+	draft      *draft
+	budget     int64
+	spent      int64
+	events     []Event
+	eventBytes int
+}
+
+// call runs a function of the application. It turns a panic or an aborted operation into an error.
+func (c *Context) call(budget int64, f func(*Context) error) (err error) {
+	if f == nil {
+		return nil
+	}
+	c.budget, c.spent = budget, 0
+	defer func() {
+		if p := recover(); c.draft.aborted != nil {
+			err = c.draft.aborted
+		} else if p != nil {
+			err = &failure{Panicked, "the application panicked", fmt.Errorf("%v", p), debug.Stack()}
+		}
+		c.draft.aborted = nil
+		c.draft.work += min(c.spent, budget)
+	}()
+	return f(c)
+}
+
+func (c *Context) spend(cost int) {
+	if c.spent += int64(cost); c.spent > c.budget {
+		c.draft.abort(&failure{kind: OverBudget, reason: fmt.Sprintf("the work exceeds the budget of %d", c.budget)})
+	}
+}
+
+// Emit adds an event to the transaction's receipt or, in Begin and Migrate, to the block's events.
+// Each string counts its length and 8 more towards [EventBytesMax]. Beyond that a transaction fails.
+// A block must not, so it records one event of kind "truncated" in place of the rest.
+func (c *Context) Emit(kind string, values ...string) {
+	truncated := c.eventBytes > EventBytesMax
+	c.eventBytes = min(c.eventBytes, EventBytesMax) + textOverhead + len(kind)
+	for _, v := range values {
+		c.eventBytes += textOverhead + len(v)
+	}
+	switch {
+	case c.eventBytes <= EventBytesMax:
+		c.events = append(c.events, Event{Kind: kind, Values: slices.Clone(values)})
+	case c.budget != unlimited:
+		c.draft.abort(overLimit("events", c.eventBytes, EventBytesMax))
+	case !truncated:
+		c.events = append(c.events, Event{Kind: "truncated"})
+	}
+}
+
+// Nonce returns the nonce of an account's next transaction.
+func (c *Context) Nonce(account sign.PublicKey) uint64 {
+	c.spend(readCost)
+	return c.draft.number(noncePrefix + string(account[:]))
+}
+
+// Version returns the version that the chain runs, and the height at which the next one is
+// scheduled, or 0.
+func (c *Context) Version() (version uint32, upgradeAt chain.BlockNo) {
+	return c.draft.head.Version, c.draft.head.UpgradeAt
+}
+
+// Upgrade schedules the next version of the application to execute the blocks from a height on.
+// Nodes without that version halt before that block, so check who is asking. It replaces an earlier
+// schedule, and height 0 cancels it. The error is a [Refusal].
+func (c *Context) Upgrade(version uint32, height chain.BlockNo) error {
+	h := &c.draft.head
+	switch {
+	case version != h.Version+1:
+		return refusef("the next version is %d, not %d", h.Version+1, version)
+	case height != 0 && height <= h.Height:
+		return refusef("the upgrade height is %d, want more than %d", height, h.Height)
+	}
+	h.UpgradeAt = height
+	return nil
+}

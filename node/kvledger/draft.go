@@ -1,0 +1,135 @@
+package kvledger
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/state"
+)
+
+// The keys of the state tree.
+const (
+	headKey        = "h"
+	stakeKey       = "s"
+	noncePrefix    = "n" // and an account
+	standingPrefix = "v" // and the key of a present or former validator
+	entryPrefix    = "t" // and a table's name, a slash and an encoded key
+	indexPrefix    = "i" // and a table's name, a slash and a node of its index
+)
+
+// draft collects changes to a state. An empty value stands for an absent entry.
+type draft struct {
+	read   func(key string) (string, error)
+	head   head
+	stake  *stake // nil until a view needs it
+	writes map[string]string
+
+	undoable bool
+	undo     []change
+	work     int64 // spent by all calls
+	aborted  error // ends the running call
+}
+
+// change is what a write has replaced in draft.writes.
+type change struct {
+	key, value string
+	written    bool
+}
+
+// abort unwinds to Context.call. A local failure outranks all others, since it is no verdict.
+func (d *draft) abort(err error) {
+	if d.aborted == nil || errors.Is(err, ledger.ErrLocal) {
+		d.aborted = err
+	}
+	panic(err)
+}
+
+// Get implements keyindex.Store. It must run within Context.call.
+func (d *draft) Get(key string) string {
+	if value, ok := d.writes[key]; ok {
+		return value
+	}
+	value, err := d.read(key)
+	if err != nil {
+		d.abort(err)
+	}
+	return value
+}
+
+// Set implements keyindex.Store.
+func (d *draft) Set(key, value string) {
+	if d.undoable {
+		old, written := d.writes[key]
+		d.undo = append(d.undo, change{key, old, written})
+	}
+	d.writes[key] = value
+}
+
+func (d *draft) number(key string) uint64 {
+	n, _ := binary.Uvarint([]byte(d.Get(key))) // 0 if absent
+	return n
+}
+
+func (d *draft) setNumber(key string, n uint64) { d.Set(key, string(binary.AppendUvarint(nil, n))) }
+
+// try runs f, and takes back its changes if it fails. Calls do not nest.
+func (d *draft) try(f func() error) error {
+	head, stake := d.head, d.stake
+	d.undoable, d.undo = true, d.undo[:0]
+	err := f()
+	if d.undoable = false; err == nil {
+		return nil
+	}
+	d.head, d.stake = head, stake
+	for _, c := range slices.Backward(d.undo) {
+		if c.written {
+			d.writes[c.key] = c.value
+		} else {
+			delete(d.writes, c.key)
+		}
+	}
+	return err
+}
+
+func (d *draft) newContext() *Context {
+	return &Context{Height: d.head.Height, Time: time.Unix(d.head.Time, 0).UTC(), draft: d}
+}
+
+// seal returns the state that results from the changes to parent.
+func (d *draft) seal(parent State) (State, error) {
+	d.Set(headKey, encodeRecord(d.head))
+	if d.stake != parent.stake {
+		d.Set(stakeKey, encodeRecord(d.stake))
+	}
+	changes := make([]state.Entry, 0, len(d.writes))
+	for key, value := range d.writes { // Update sorts them
+		changes = append(changes, state.Entry{Key: []byte(key), Value: []byte(value)})
+	}
+	tree, err := parent.tree.Update(changes...)
+	head := d.head // a pointer into d would keep its writes in memory
+	return State{tree: tree, head: &head, stake: d.stake}, err
+}
+
+func encodeRecord(record any) string {
+	raw, err := chain.Marshal(record)
+	if err != nil {
+		panic(err) // this package's records always encode
+	}
+	return string(raw)
+}
+
+func readRecord(read func(string) (string, error), key string, record any) error {
+	raw, err := read(key)
+	if err != nil {
+		return err
+	}
+	if err := chain.Unmarshal([]byte(raw), record); err != nil {
+		return fmt.Errorf("kvledger: the state is not in a format that this program reads: record %q: %w", key, err)
+	}
+	return nil
+}

@@ -1,0 +1,148 @@
+package kvledger
+
+import (
+	"fmt"
+	"math"
+	"reflect"
+	"strings"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
+	"github.com/synodkit/synod/node/kvledger/internal/keyindex"
+)
+
+const tableNameMax = 64
+
+// entries implements a Table in one Context. Its methods take pointers to keys and values.
+type entries struct {
+	c    *Context
+	name string
+}
+
+func checkTableName(name string) error {
+	if name == "" || len(name) > tableNameMax || strings.ContainsAny(name, "/:@") {
+		return fmt.Errorf(`kvledger: the table name is %.80q, want 1 to %d bytes and none of "/:@"`, name, tableNameMax)
+	}
+	return nil
+}
+
+func openTable(c *Context, name string) entries {
+	if err := checkTableName(name); err != nil {
+		panic(err)
+	}
+	return entries{c, name}
+}
+
+func (t entries) index() keyindex.Index {
+	return keyindex.Index{Store: t.c.draft, Prefix: indexPrefix + t.name + "/"}
+}
+
+func (t entries) treeKey(encoded string) string { return entryPrefix + t.name + "/" + encoded }
+
+func (t entries) badEncoding(problem string, cause error) {
+	t.c.draft.abort(&failure{kind: BadEncoding, reason: "table " + t.name + ": " + problem, cause: cause})
+}
+
+func (t entries) encodeKey(key any) string {
+	raw, err := keycodec.Append(nil, reflect.ValueOf(key).Elem())
+	if err != nil {
+		t.badEncoding("the key cannot be encoded", err)
+	}
+	if len(raw) > KeyBytesMax {
+		t.c.draft.abort(overLimit("key of table "+t.name, len(raw), KeyBytesMax))
+	}
+	return string(raw)
+}
+
+func (t entries) decodeValue(raw string, value any) {
+	var err error
+	if n, ok := value.(*uint64); ok { // balances are common enough to skip reflection
+		r := cbor.NewReader("value", []byte(raw))
+		*n = r.Uint(math.MaxUint64)
+		err = r.End()
+	} else {
+		err = chain.Unmarshal([]byte(raw), value)
+	}
+	if err != nil {
+		t.badEncoding("a value was written with another type, and needs a migration", err)
+	}
+}
+
+func (t entries) read(encoded string) string {
+	raw := t.c.draft.Get(t.treeKey(encoded))
+	t.c.spend(readCost + len(raw)/bytesPerCost)
+	return raw
+}
+
+func (t entries) get(key, value any) bool {
+	raw := t.read(t.encodeKey(key))
+	if raw != "" {
+		t.decodeValue(raw, value)
+	}
+	return raw != ""
+}
+
+func (t entries) set(key, value any) {
+	if n, ok := value.(*uint64); ok {
+		t.write(key, string(cbor.AppendUint(nil, *n)))
+		return
+	}
+	raw, err := chain.Marshal(value)
+	if err != nil {
+		t.badEncoding("the value cannot be encoded", err)
+	}
+	if len(raw) > ValueBytesMax {
+		t.c.draft.abort(overLimit("value of table "+t.name, len(raw), ValueBytesMax))
+	}
+	t.write(key, string(raw))
+}
+
+// write stores an encoded value, or deletes the entry if raw is empty.
+func (t entries) write(key any, raw string) {
+	encoded := t.encodeKey(key)
+	at := t.treeKey(encoded)
+	old := t.c.draft.Get(at)
+	t.c.spend(writeCost + max(len(old), len(raw))/bytesPerCost)
+	switch {
+	case old == raw:
+		return
+	case old == "":
+		t.c.spend(indexCost)
+		t.index().Insert(encoded)
+	case raw == "":
+		t.c.spend(indexCost)
+		t.index().Delete(encoded)
+	}
+	t.c.draft.Set(at, raw)
+}
+
+// scan sets key and calls visit for each entry between two bounds, either of which may be nil.
+func (t entries) scan(from, to, key any, visit func(raw string) bool) {
+	var next, end string
+	if from != nil {
+		next = t.encodeKey(from)
+	}
+	if to != nil {
+		end = t.encodeKey(to)
+	}
+	for {
+		t.c.spend(readCost)
+		batch := t.index().Seek(next)
+		if len(batch) == 0 {
+			return
+		}
+		for _, encoded := range batch {
+			if to != nil && encoded >= end {
+				return
+			}
+			if !keycodec.Decode(encoded, reflect.ValueOf(key).Elem()) {
+				t.badEncoding("a key was written with another type", nil)
+			}
+			if raw := t.read(encoded); raw != "" && !visit(raw) { // visit may have deleted it
+				return
+			}
+		}
+		next = batch[len(batch)-1] + "\x00"
+	}
+}

@@ -1,0 +1,117 @@
+package kvledger
+
+import (
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/state"
+)
+
+// Genesis is the application's part of a chain's genesis. An empty Ledger field stands for the zero
+// Genesis and version 0.
+type Genesis struct {
+	Accounts []sign.PublicKey // for App.Init; the testnet lists its named accounts, then its load generator's
+	Data     []byte           // anything else for App.Init
+
+	// EpochSlots delays changes of weight to the epoch after the next. With 0 they decide the next
+	// block, except that under a lottery 0 stands for 43,200.
+	EpochSlots uint64
+
+	// State is the root of an exported state, whose tables and nonces take the place of App.Init.
+	// Heights start again at 0, and the validators are those of the new genesis. If the state is one
+	// version behind, block 1 migrates it.
+	State chain.Hash
+}
+
+const (
+	genesisFormat     = 1
+	lotteryEpochSlots = 43_200 // 10·K/f for the defaults of Praos
+)
+
+func encodeGenesis(version uint32, g Genesis) []byte {
+	b := cbor.AppendUint(cbor.AppendUint(cbor.AppendArray(nil, 6), genesisFormat), uint64(version))
+	b = cbor.AppendBytes(cbor.AppendBytes(cbor.AppendUint(b, g.EpochSlots), g.State[:]), g.Data)
+	b = cbor.AppendArray(b, len(g.Accounts))
+	for _, key := range g.Accounts {
+		b = cbor.AppendBytes(b, key[:])
+	}
+	return b
+}
+
+func decodeGenesis(raw []byte) (version uint32, g Genesis, _ error) {
+	if len(raw) == 0 {
+		return 0, g, nil
+	}
+	r := cbor.NewReader("genesis", raw)
+	r.Array(6)
+	if format := r.Uint(math.MaxUint64); format != genesisFormat {
+		r.Fail(cbor.ErrEncoding, "format %d, this build reads %d", format, genesisFormat)
+	}
+	cbor.SetUint(&r, &version)
+	cbor.SetUint(&r, &g.EpochSlots)
+	r.Fixed(g.State[:])
+	cbor.SetBytes(&r, &g.Data)
+	g.Accounts = make([]sign.PublicKey, r.List(chain.LedgerBytesMax, len(sign.PublicKey{})))
+	for i := range g.Accounts {
+		r.Fixed(g.Accounts[i][:])
+	}
+	if err := r.End(); err != nil {
+		return 0, g, &chain.GenesisError{Field: "Ledger", Problem: "is not that of a kvledger application: " + err.Error()}
+	}
+	return version, g, nil
+}
+
+// initial returns the state at the genesis. tree is empty, or the exported state that g names. A node
+// that lacks that state or the first rules gets a state without content: it can still resume or join.
+func (l *chainLedger) initial(version uint32, g Genesis, tree state.Tree) (State, error) {
+	first := ledger.GenesisEpoch(l.genesis).Validators
+	s := State{tree: tree, head: &head{Time: l.genesis.Start.Unix(), Version: version}, stake: &stake{Current: first, Next: first, Wanted: first}}
+	r, exported := l.rules.of(version), g.State != chain.Hash{}
+	switch {
+	case tree.Root() != g.State:
+		s.missing = fmt.Errorf("%w: the chain starts from the exported state with root %v: give this node that file, or use state sync", ledger.ErrHalt, g.State)
+		return s, nil
+	case r == nil:
+		s.missing = fmt.Errorf("%w: the chain starts with version %d of %s, and this is version %d: run a release that has version %d, or use state sync",
+			ledger.ErrHalt, version, l.rules.name, l.rules.version, version)
+		return s, nil
+	}
+	d := s.newDraft()
+	err := d.newContext().call(unlimited, func(c *Context) error {
+		for _, v := range first {
+			d.setNumber(standingPrefix+string(v.Key[:]), bonded)
+		}
+		if exported {
+			return continueVersion(d)
+		}
+		if r.init == nil {
+			return nil
+		}
+		return r.init(c, g)
+	})
+	if err == nil && d.stake != s.stake {
+		err = errors.New("App.Init changes the validators, which only the genesis may name")
+	}
+	if err != nil {
+		return State{}, fmt.Errorf("kvledger: making the genesis state: %w", withStack(err))
+	}
+	return d.seal(State{tree: tree})
+}
+
+// continueVersion schedules the migration of an exported state that is one version behind.
+func continueVersion(d *draft) error {
+	var old head
+	if err := readRecord(d.read, headKey, &old); err != nil || old.Version == d.head.Version {
+		return err
+	}
+	if old.Version+1 != d.head.Version {
+		return fmt.Errorf("%w: the genesis has version %d, but its exported state needs %d or %d", ErrVersion, d.head.Version, old.Version, old.Version+1)
+	}
+	d.head.Version, d.head.UpgradeAt = old.Version, 1
+	return nil
+}

@@ -1,0 +1,121 @@
+package kvledgertest
+
+import (
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/store"
+)
+
+// blocks is the part of a Chain that does not depend on the transaction type.
+type blocks struct {
+	t                   testing.TB
+	genesis             chain.Genesis
+	proposer, validator node.Ledger[kvledger.State, kvledger.Tx]
+
+	tip   chain.Tip
+	last  chain.Block
+	state kvledger.State
+}
+
+func newBlocks(t testing.TB, content []byte) *blocks {
+	g := nodetest.Genesis(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC), validators)
+	g.Ledger = content
+	return &blocks{t: t, genesis: g, tip: g.Tip()}
+}
+
+func (b *blocks) must(what string, err error) {
+	b.t.Helper()
+	if err != nil {
+		b.t.Fatalf("kvledgertest: %s: %v", what, err)
+	}
+}
+
+func (b *blocks) logFailure(tx chain.Hash, cause error) {
+	b.t.Logf("transaction %v failed: %v", tx, cause)
+}
+
+func (b *blocks) open(proposer, validator kvledger.Release) {
+	b.t.Helper()
+	var opened [2]node.Config[kvledger.State, kvledger.Tx]
+	for i, release := range []kvledger.Release{proposer, validator} {
+		var err error
+		opened[i], err = release.Open(b.t.Context(), spec.Node{Genesis: b.genesis, Store: store.NewMemory()})
+		b.must("opening the application", err)
+		opened[i].Ledger.(ledger.Slashing).SetEvidenceVerifier(func(ledger.Evidence) error { return nil })
+	}
+	if opened[0].Initial.Root() != opened[1].Initial.Root() {
+		b.t.Fatalf("kvledgertest: App.Init is not deterministic")
+	}
+	if b.proposer == nil {
+		b.state = opened[0].Initial
+	}
+	b.proposer, b.validator = opened[0].Ledger, opened[1].Ledger
+}
+
+func (b *blocks) envelope(key sign.PrivateKey, fee uint64) kvledger.Envelope {
+	e := kvledger.Envelope{Genesis: b.genesis.Hash(), Key: key, Fee: fee}
+	b.View(func(c *kvledger.Context) { e.Nonce = c.Nonce(key.Public()) })
+	return e
+}
+
+func (b *blocks) extend(slots chain.Slot, txs ...kvledger.Tx) {
+	b.t.Helper()
+	slot := b.tip.Point.Slot + slots
+	body := b.proposer.Body(b.state, slot, txs)
+	fields := chain.Fields{Slot: slot, BlockNo: b.tip.BlockNo + 1, Prev: b.tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body))}
+	block := chain.Block{Header: chain.NewHeader(fields, nil), Body: body}
+	after, err := b.proposer.Apply(b.state, block)
+	b.must("making a block", err)
+	_, err = b.validator.Apply(b.state, block)
+	b.must("the application is not deterministic", err)
+	b.tip, b.last, b.state = block.Header.Tip(), block, after
+}
+
+// Submit is like Send for a transaction that is signed already.
+func (b *blocks) Submit(raw []byte) (kvledger.Receipt, error) {
+	b.t.Helper()
+	tx, err := b.proposer.Parse(raw)
+	if err == nil {
+		_, err = b.proposer.Check(b.state, tx)
+	}
+	if err != nil {
+		return kvledger.Receipt{}, err
+	}
+	b.extend(1, tx)
+	return kvledger.ReceiptOf(b.last, chain.HashOf(raw))
+}
+
+// Accuse is like Send for valid evidence against a key.
+func (b *blocks) Accuse(offender sign.PublicKey) (kvledger.Receipt, error) {
+	b.t.Helper()
+	return b.Submit(b.proposer.(ledger.Slashing).EvidenceTransaction(ledger.Evidence{Offender: offender}))
+}
+
+// Advance adds an empty block, d after the last one and at least one slot.
+func (b *blocks) Advance(d time.Duration) {
+	b.t.Helper()
+	b.extend(chain.Slot(max(d/b.genesis.SlotLength, 1)))
+}
+
+// View lets a function read the tables after the last block.
+func (b *blocks) View(read func(*kvledger.Context)) {
+	b.t.Helper()
+	b.must("reading the state", b.state.View(func(c *kvledger.Context) error { read(c); return nil }))
+}
+
+// Genesis returns the chain's genesis.
+func (b *blocks) Genesis() chain.Genesis { return b.genesis }
+
+// Block returns the last block.
+func (b *blocks) Block() chain.Block { return b.last }
+
+// State returns the state after the last block.
+func (b *blocks) State() kvledger.State { return b.state }

@@ -1,0 +1,63 @@
+package kvledgertest
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/node/kvledger"
+)
+
+// Simulation describes simulated runs of an application. Next is required.
+type Simulation[T any] struct {
+	// Next returns a transaction that Key(sender) will sign, with App.DefaultFee. It must leave a quorum
+	// of the weight with the validators, since only they run nodes.
+	Next func(r *rand.Rand, sender int) T
+	// Invariant, if set, must return nil on the state of every node after each fault and at the end.
+	Invariant func(*kvledger.Context) error
+
+	Genesis   kvledger.Genesis
+	Protocols catalog.Catalog // the default is all of builtin.Catalog
+	Seed      uint64
+	Faults    int // in each run; the default is 3
+}
+
+// Simulate runs four validators under each protocol. While transactions arrive, nodes lose power, are
+// cut off and restart. It returns an error if a node fails, refuses another's block or breaks the
+// invariant, if an accepted transaction is lost, if none succeeds, or if the nodes end up disagreeing.
+func Simulate[T any](app kvledger.App[T], s Simulation[T]) error {
+	if s.Next == nil {
+		return errors.New("kvledgertest: Simulation.Next is missing")
+	}
+	return simulate(s.Protocols, plan{
+		app: app, genesis: s.Genesis, invariant: s.Invariant, seed: s.Seed, faults: s.Faults,
+		sign: func(r *rand.Rand, sender int, e kvledger.Envelope) ([]byte, error) {
+			e.Fee = app.DefaultFee
+			return app.Sign(e, s.Next(r, sender))
+		},
+	})
+}
+
+// plan is a Simulation without its type parameter.
+type plan struct {
+	app       kvledger.Release
+	genesis   kvledger.Genesis
+	sign      func(r *rand.Rand, sender int, e kvledger.Envelope) ([]byte, error)
+	invariant func(*kvledger.Context) error
+	seed      uint64
+	faults    int
+}
+
+func simulate(protocols catalog.Catalog, p plan) error {
+	if len(protocols) == 0 {
+		protocols = builtin.Catalog()
+	}
+	for _, protocol := range protocols {
+		if err := p.runOn(protocol); err != nil {
+			return fmt.Errorf("kvledgertest: %s: %w", protocol.Name, err)
+		}
+	}
+	return nil
+}

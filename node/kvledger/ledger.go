@@ -1,0 +1,165 @@
+package kvledger
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"math"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/mempool"
+)
+
+// chainLedger is the node.Ledger of an application on one chain.
+type chainLedger struct {
+	*verifier
+	rules      *rules // the newest
+	genesis    chain.Genesis
+	epochSlots uint64
+	proposals  proposals
+}
+
+var _ interface {
+	ledger.Rooted[State]
+	ledger.Staked[State]
+	ledger.Halting[State]
+	ledger.Slashing
+	mempool.Describer[Tx]
+	mempool.Sequencer[Tx]
+	mempool.BatchVerifier
+} = (*chainLedger)(nil)
+
+func (l *chainLedger) Parse(raw []byte) (Tx, error) {
+	x, err := decodeTx(raw)
+	if err == nil && x.evidence == nil {
+		_, _, err = l.rules.decode(x)
+	}
+	if err != nil {
+		return Tx{}, err
+	}
+	return Tx{x}, l.verify(x)
+}
+
+func (l *chainLedger) Check(s State, tx Tx) (State, error) {
+	r, err := l.rules.after(*s.head)
+	if err != nil || r.version != s.head.Version {
+		return s, fmt.Errorf("%w: this node takes no transaction until block %d, which needs another version", ErrVersion, s.head.Height+1)
+	}
+	d := s.newDraft()
+	d.head.Height++
+	if _, err := r.admit(d, tx.parsed); err != nil {
+		return s, err
+	}
+	return s.withPending(d.writes), nil
+}
+
+func (l *chainLedger) Body(s State, slot chain.Slot, txs []Tx) []byte {
+	content, after, err := l.build(s, slot, txs)
+	raw := content.encode()
+	l.proposals.add(&proposal{s.Root(), slot, bytes.Clone(raw), after, err})
+	return raw
+}
+
+// build leaves out what does not fit, and what an earlier transaction has made unable to pay.
+func (l *chainLedger) build(s State, slot chain.Slot, txs []Tx) (body, State, error) {
+	e, err := l.begin(s, slot)
+	if err != nil {
+		return body{}, s, err
+	}
+	for _, tx := range txs {
+		if err := e.add(tx.parsed); errors.Is(err, ledger.ErrLocal) {
+			return body{}, s, err
+		}
+	}
+	after, err := e.end()
+	return e.body, after, err
+}
+
+func (l *chainLedger) Apply(s State, b chain.Block) (State, error) {
+	if made := l.proposals.find(s, b); made != nil {
+		return made.after, made.err
+	}
+	if err := l.Halt(s); err != nil {
+		return s, err
+	}
+	content, txs, err := l.verifiedBody(b)
+	if err != nil {
+		return s, err
+	}
+	e, err := l.begin(s, b.Header.Slot())
+	if err != nil {
+		return s, err
+	}
+	for i, x := range txs {
+		if err := e.add(x); err != nil {
+			return s, fmt.Errorf("transaction %d: %w", i, err)
+		}
+	}
+	switch after, err := e.end(); {
+	case err != nil:
+		return s, err
+	case after.Root() != content.root:
+		return s, &ledger.RootError{Height: b.Header.BlockNo(), Block: content.root, Local: after.Root()}
+	case !bytes.Equal(e.body.results, content.results):
+		return s, errors.New("kvledger: the block's receipts are not those of its transactions")
+	default:
+		return after, nil
+	}
+}
+
+func (l *chainLedger) verifiedBody(b chain.Block) (body, []*transaction, error) {
+	content, err := decodeBody(b.Body)
+	if err != nil {
+		return content, nil, err
+	}
+	txs := make([]*transaction, len(content.txs))
+	for i, raw := range content.txs {
+		if txs[i], err = decodeTx(raw); err != nil {
+			return content, nil, fmt.Errorf("transaction %d: %w", i, err)
+		}
+	}
+	return content, txs, l.verify(txs...)
+}
+
+func (*chainLedger) Transactions(b chain.Block) ([][]byte, error) {
+	content, err := decodeBody(b.Body)
+	return content.txs, err
+}
+
+func (*chainLedger) BlockRoot(b chain.Block) (chain.Hash, bool) { return blockRoot(b) }
+
+func (*chainLedger) StateRoot(s State) chain.Hash { return s.Root() }
+
+func (l *chainLedger) EpochAt(s State, slot chain.Slot) (ledger.Epoch, bool) {
+	return s.stake.epochAt(slot, l.epochSlots)
+}
+
+func (l *chainLedger) Halt(s State) error {
+	if errors.Is(s.missing, ledger.ErrHalt) {
+		return s.missing
+	}
+	_, err := l.rules.after(*s.head)
+	return err
+}
+
+func (*chainLedger) EvidenceTransaction(e ledger.Evidence) []byte { return encodeEvidence(e) }
+
+// Traits names only the sender as a part, although Charge may read more. That is safe because the
+// ledger is not mempool.Parted, and Body checks each transaction again.
+func (*chainLedger) Traits(tx Tx) mempool.Traits {
+	x := tx.parsed
+	if x.evidence != nil { // fees must not crowd it out
+		return mempool.Traits{Value: math.MaxUint64, Parts: []string{stakeKey}}
+	}
+	place := string(binary.BigEndian.AppendUint64(x.sender[:], x.nonce))
+	return mempool.Traits{Value: x.fee, Place: place, Parts: []string{place[:len(x.sender)]}}
+}
+
+func (*chainLedger) Sequence(tx Tx) (sender string, nonce uint64) {
+	if tx.parsed.evidence != nil {
+		return "", 0
+	}
+	return string(tx.parsed.sender[:]), tx.parsed.nonce
+}

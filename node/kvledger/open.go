@@ -1,0 +1,88 @@
+package kvledger
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/state"
+)
+
+// Defaults of a node, in blocks.
+const (
+	saveEvery    = 8 // unsaved changes stay in memory
+	retainStates = 256
+	queueAgeMax  = 256 // of a transaction that waits for a missing nonce
+)
+
+const cacheBytes = 32 << 20
+
+func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx], _ error) {
+	version, g, err := decodeGenesis(n.Genesis.Ledger)
+	if err = cmp.Or(r.complete(), n.Genesis.Validate(), err); err != nil {
+		return cfg, err
+	}
+	db, err := state.Open(ctx, n.Store, state.Config{CacheBytes: cacheBytes})
+	if err != nil {
+		return cfg, err
+	}
+	l := &chainLedger{
+		rules: r, genesis: n.Genesis, epochSlots: g.EpochSlots,
+		verifier: &verifier{domain: domainOf(n.Genesis.Hash()), known: sign.NewKnown(verifiedMax)},
+	}
+	if n.Lottery {
+		l.epochSlots = cmp.Or(g.EpochSlots, lotteryEpochSlots)
+	}
+	exported, err := exportedTree(ctx, db, n, g.State)
+	if err != nil {
+		return cfg, fmt.Errorf("kvledger: importing the genesis state: %w", err)
+	}
+	if cfg.Initial, err = l.initial(version, g, exported); err != nil {
+		return cfg, err
+	}
+	unpin := exported.Pin() // a rollback may replay the chain from it
+	cfg.Ledger, cfg.Encode, cfg.SnapshotEvery, cfg.RetainStates = l, State.encode, saveEvery, retainStates
+	cfg.Mempool.LocalQueueAgeMax = queueAgeMax
+	cfg.States = state.States[State]{DB: db, ToTree: func(s State) state.Tree { return s.tree }, FromTree: stateOf}
+	cfg.Decode = func(from io.Reader, after chain.Block) (State, error) {
+		root, ok := blockRoot(after)
+		if !ok {
+			return State{}, fmt.Errorf("kvledger: block %d holds no state root", after.Header.BlockNo())
+		}
+		tree, err := db.Import(ctx, from, root, after.Header.Tip())
+		if err != nil {
+			return State{}, err
+		}
+		unpin() // the import has replaced all versions
+		return stateOf(tree)
+	}
+	return cfg, nil
+}
+
+// exportedTree returns the exported state with a root, which it imports at a node's first start. It
+// returns the empty tree if the root is zero or the node has no such state.
+func exportedTree(ctx context.Context, db *state.DB, n spec.Node, root chain.Hash) (state.Tree, error) {
+	if first, err := db.At(0); err == nil && first.Tree.Root() == root {
+		return first.Tree, nil
+	}
+	if _, joined := db.Latest(); joined || n.State == nil || root == (chain.Hash{}) {
+		return db.Empty(), nil
+	}
+	file, err := n.State()
+	if err != nil {
+		return state.Tree{}, err
+	}
+	defer file.Close()
+	switch header, err := node.ReadExport(file); {
+	case err != nil:
+		return state.Tree{}, err
+	case header.Root != root:
+		return state.Tree{}, fmt.Errorf("the file has root %v, the genesis names %v", header.Root, root)
+	}
+	return db.Import(ctx, file, root, n.Genesis.Tip())
+}

@@ -1,0 +1,78 @@
+package kvledger
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+const budgetDefault = 10_000
+
+// rules is an App without its type parameter, so that all that uses it is compiled once.
+type rules struct {
+	name    string
+	txType  reflect.Type
+	actions []action // set by complete
+
+	execute                func(c *Context, tx any) error // tx points to a txType
+	charge, begin, migrate func(*Context) error
+	init                   func(*Context, Genesis) error
+	punish                 func(*Context, sign.PublicKey) error
+	budget                 int64
+
+	version   uint32
+	upgradeAt chain.BlockNo
+	previous  *rules
+
+	balance    func(*Context, sign.PublicKey) uint64
+	defaultFee uint64
+	onFailure  func(chain.Hash, error)
+}
+
+// complete checks this version and the earlier ones, and fills in defaults.
+func (r *rules) complete() (err error) {
+	switch {
+	case r.actions != nil: // complete already, and perhaps shared by several nodes
+		return nil
+	case r.execute == nil:
+		return fmt.Errorf("kvledger: App.Execute of version %d is missing", r.version)
+	case r.version == 0 && (r.previous != nil || r.migrate != nil || r.upgradeAt != 0):
+		return errors.New("kvledger: App.Version is 0, but Previous, Migrate and UpgradeAt need 1 or more")
+	case r.previous != nil && r.previous.version != r.version-1:
+		return fmt.Errorf("kvledger: App.Previous has version %d, want %d", r.previous.version, r.version-1)
+	}
+	r.budget = cmp.Or(r.budget, budgetDefault)
+	if r.actions, err = actionsOf(r.txType); err != nil {
+		return fmt.Errorf("kvledger: transaction type %v: %w", r.txType, err)
+	}
+	if r.previous == nil {
+		return nil
+	}
+	return r.previous.complete()
+}
+
+// of returns the rules of a version, or nil if this program lacks them.
+func (r *rules) of(version uint32) *rules {
+	for r != nil && r.version != version {
+		r = r.previous
+	}
+	return r
+}
+
+// after returns the rules of the block after h. The error wraps ledger.ErrHalt.
+func (r *rules) after(h head) (*rules, error) {
+	height, version := h.Height+1, h.Version
+	if next := r.of(version + 1); h.UpgradeAt == height || next != nil && next.upgradeAt == height {
+		version++
+	}
+	if found := r.of(version); found != nil {
+		return found, nil
+	}
+	return nil, fmt.Errorf("%w: block %d needs version %d of %s, and this is version %d: run a release that has version %d",
+		ledger.ErrHalt, height, version, r.name, r.version, version)
+}

@@ -1,0 +1,66 @@
+package kvledger
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/state"
+)
+
+func newSpec(r *rules, tables []Queryable) spec.Ledger[State, Tx] {
+	q, err := newQueries(tables)
+	if err = cmp.Or(r.complete(), err); err != nil {
+		panic(err)
+	}
+	return spec.Ledger[State, Tx]{
+		Name: r.name, Wallet: r.wallet(), Root: State.Root, Receipt: ReceiptOf, CheckState: state.VerifyExport,
+		Options: []spec.Field{{
+			Name: "epoch-slots", Kind: spec.Number, Default: "0",
+			Help: "delay changes of stake by two epochs of so many slots (default: no delay, or 43200 slots under a lottery)",
+		}},
+		Genesis: func(s spec.Setup) ([]byte, error) {
+			return encodeGenesis(r.version, Genesis{Accounts: s.Accounts, EpochSlots: s.Options.Number("epoch-slots"), State: s.State}), nil
+		},
+		Open: func(ctx context.Context, n spec.Node) (node.Config[State, Tx], error) { return open(ctx, r, n) },
+
+		Account: func(s State, address string) (a spec.Account, err error) {
+			err = s.View(r.readAccount(address, &a))
+			return a, err
+		},
+		Prove: func(s State, address string) ([]byte, error) {
+			return s.Prove(r.readAccount(address, new(spec.Account)))
+		},
+		Verify: func(_ chain.Genesis, b chain.Block, address string, proof []byte) (a spec.Account, err error) {
+			err = Verify(b, proof, r.readAccount(address, &a))
+			return a, err
+		},
+
+		Query: func(s State, key string) (value string, found bool, err error) {
+			err = s.View(q.reader(key, &value))
+			return value, value != "", err
+		},
+		ProveQuery: func(s State, key string) ([]byte, error) { return s.Prove(q.reader(key, new(string))) },
+		VerifyQuery: func(_ chain.Genesis, b chain.Block, key string, proof []byte) (value string, found bool, err error) {
+			err = Verify(b, proof, q.reader(key, &value))
+			return value, value != "", err
+		},
+	}
+}
+
+func (r *rules) readAccount(address string, into *spec.Account) func(*Context) error {
+	return func(c *Context) error {
+		var key sign.PublicKey
+		if err := key.UnmarshalText([]byte(address)); err != nil {
+			return err
+		}
+		into.Next = c.Nonce(key)
+		if active := cmp.Or(r.of(c.draft.head.Version), r); active.balance != nil {
+			into.Balance = active.balance(c, key)
+		}
+		return nil
+	}
+}

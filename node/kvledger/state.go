@@ -1,0 +1,87 @@
+package kvledger
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/state"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// State is the state after a block. It is immutable and safe for concurrent use.
+type State struct {
+	tree  state.Tree
+	head  *head  // also in the tree
+	stake *stake // also in the tree
+
+	// pending holds the fees and nonces of a mempool, as a pendingWrites. As a field, that generic
+	// type would be compiled again by every importer.
+	pending any
+	// missing says why this node lacks the content of the genesis state.
+	missing error
+}
+
+type pendingWrites = persist.Trie[string, string]
+
+// head describes the block that led to a state.
+type head struct {
+	_         struct{} `cbor:",toarray"`
+	Height    chain.BlockNo
+	Time      int64 // Unix seconds
+	Version   uint32
+	UpgradeAt chain.BlockNo
+	Results   chain.Hash // of the receipts, so that nodes that differ only in those differ in the root
+}
+
+func stateOf(tree state.Tree) (State, error) {
+	s := State{tree: tree, head: new(head), stake: new(stake)}
+	return s, cmp.Or(readRecord(s.read, headKey, s.head), readRecord(s.read, stakeKey, s.stake))
+}
+
+// Root returns the digest of the state, which its block holds too.
+func (s State) Root() chain.Hash { return s.tree.Root() }
+
+// View runs a function that reads tables, and returns its error or that of a read. Any changes that
+// the function makes are discarded.
+func (s State) View(read func(*Context) error) error {
+	return s.newDraft().newContext().call(unlimited, read)
+}
+
+func (s State) newDraft() *draft {
+	return &draft{read: s.read, head: *s.head, stake: s.stake, writes: map[string]string{}}
+}
+
+func (s State) read(key string) (string, error) {
+	if s.missing != nil {
+		return "", s.missing
+	}
+	if pending, ok := s.pending.(pendingWrites); ok {
+		if value, ok := pending.Get(key); ok {
+			return value, nil
+		}
+	}
+	value, err := s.tree.Get([]byte(key))
+	return string(value), err
+}
+
+// withPending adds writes without hashing them.
+func (s State) withPending(writes map[string]string) State {
+	pending, _ := s.pending.(pendingWrites)
+	for key, value := range writes {
+		pending = pending.Set(key, value)
+	}
+	s.pending = pending
+	return s
+}
+
+// encode yields the chunks of the tree. A read error ends it early, which no decoder accepts.
+func (s State) encode() iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for chunk, err := range s.tree.Export() {
+			if err != nil || !yield(chunk) {
+				return
+			}
+		}
+	}
+}

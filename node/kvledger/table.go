@@ -1,0 +1,69 @@
+package kvledger
+
+import (
+	"iter"
+	"reflect"
+
+	"github.com/synodkit/synod/chain"
+)
+
+// Table names an ordered map in the state. Declare it as a constant:
+//
+//	const balances kvledger.Table[sign.PublicKey, uint64] = "balances"
+//
+// A name has 1 to 64 bytes and none of "/:@". K is a string, an integer, or an array or struct of
+// those, and sorts field by field. V must suit chain.Marshal. Values are copied in and out. To change
+// V, declare the name with both types and rewrite the entries in App.Migrate; another K needs another name.
+type Table[K comparable, V any] string
+
+// Get returns a key's value, or the zero value and false.
+func (t Table[K, V]) Get(c *Context, key K) (value V, found bool) {
+	found = openTable(c, string(t)).get(&key, &value)
+	return value, found
+}
+
+// Set adds or replaces an entry.
+func (t Table[K, V]) Set(c *Context, key K, value V) { openTable(c, string(t)).set(&key, &value) }
+
+// Delete removes an entry, if there is one.
+func (t Table[K, V]) Delete(c *Context, key K) { openTable(c, string(t)).write(&key, "") }
+
+// All yields the entries in the order of their keys. The loop may change the table. An entry that it
+// adds may or may not be yielded, but alike on all nodes.
+func (t Table[K, V]) All(c *Context) iter.Seq2[K, V] { return t.between(c, nil, nil) }
+
+// From is like All for the keys that are not below from.
+func (t Table[K, V]) From(c *Context, from K) iter.Seq2[K, V] { return t.between(c, &from, nil) }
+
+// Range is like All for the keys that are not below from, and below to.
+func (t Table[K, V]) Range(c *Context, from, to K) iter.Seq2[K, V] { return t.between(c, &from, &to) }
+
+func (t Table[K, V]) between(c *Context, from, to any) iter.Seq2[K, V] {
+	return func(yield func(K, V) bool) {
+		var key K
+		var value V
+		table := openTable(c, string(t))
+		table.scan(from, to, &key, func(raw string) bool {
+			table.decodeValue(raw, &value)
+			return yield(key, value)
+		})
+	}
+}
+
+// Prove returns a proof of a key's value or absence. [State.Prove] also proves ranges.
+func (t Table[K, V]) Prove(s State, key K) ([]byte, error) {
+	return s.Prove(func(c *Context) error { t.Get(c, key); return nil })
+}
+
+// Verify returns what a proof from Prove shows in the state after a trusted block.
+func (t Table[K, V]) Verify(b chain.Block, key K, proof []byte) (value V, found bool, err error) {
+	err = Verify(b, proof, func(c *Context) error { value, found = t.Get(c, key); return nil })
+	return value, found, err
+}
+
+// Queryable is a [Table] of any types.
+type Queryable interface{ schema() schema }
+
+func (t Table[K, V]) schema() schema {
+	return schema{string(t), reflect.TypeFor[K](), reflect.TypeFor[V]()}
+}

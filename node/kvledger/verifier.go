@@ -1,0 +1,84 @@
+package kvledger
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+const (
+	batchMax    = 512     // signatures that are verified together
+	verifiedMax = 1 << 16 // transactions remembered in each of two generations: twice a default mempool
+)
+
+// verifier checks signatures and evidence. It remembers good signatures, so that a transaction from
+// the mempool is not verified again in its block.
+type verifier struct {
+	domain   sign.Domain
+	known    *sign.Known
+	evidence atomic.Pointer[func(ledger.Evidence) error]
+}
+
+// SetEvidenceVerifier implements ledger.Slashing.
+func (v *verifier) SetEvidenceVerifier(verify func(ledger.Evidence) error) { v.evidence.Store(&verify) }
+
+// VerifyBatch implements mempool.BatchVerifier.
+func (v *verifier) VerifyBatch(raws [][]byte) {
+	txs := make([]*transaction, 0, len(raws))
+	for _, raw := range raws {
+		if x, err := decodeTx(raw); err == nil && x.evidence == nil {
+			txs = append(txs, x)
+		}
+	}
+	_ = v.verify(txs...) // Parse reports the invalid ones
+}
+
+func (v *verifier) verify(txs ...*transaction) error {
+	var unknown []*transaction
+	for _, x := range txs {
+		if x.evidence != nil {
+			if err := v.verifyEvidence(*x.evidence); err != nil {
+				return err
+			}
+		} else if !v.known.Has(x.id) {
+			unknown = append(unknown, x)
+		}
+	}
+	for batch := range slices.Chunk(unknown, batchMax) {
+		if err := v.verifySignatures(batch); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *verifier) verifyEvidence(e ledger.Evidence) error {
+	if verify := v.evidence.Load(); verify != nil {
+		return (*verify)(e)
+	}
+	return fmt.Errorf("%w: the consensus protocol defines none", ledger.ErrEvidence)
+}
+
+func (v *verifier) verifySignatures(txs []*transaction) error {
+	var batch sign.Batch
+	for _, x := range txs {
+		batch.Add(v.domain, x.sender, x.signed, x.signature)
+	}
+	err := batch.Verify()
+	forged, named := errors.AsType[*sign.BatchError](err)
+	if err != nil && !named {
+		return err
+	}
+	for i, x := range txs {
+		if named && slices.Contains(forged.Bad, i) {
+			err = fmt.Errorf("kvledger: %w: %v has not signed this for genesis %v", sign.ErrSignature, x.sender, v.domain.Genesis)
+		} else {
+			v.known.Add(x.id)
+		}
+	}
+	return err
+}

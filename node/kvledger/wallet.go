@@ -1,0 +1,107 @@
+package kvledger
+
+import (
+	"cmp"
+	"fmt"
+	"iter"
+	"reflect"
+	"strconv"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+const feeFlag = "fee"
+
+// wallet derives the testnet's transaction commands from the transaction type.
+func (r *rules) wallet() spec.Wallet {
+	w := spec.Wallet{Describe: r.describe, Load: r.load}
+	for _, a := range r.actions {
+		command := spec.Action{
+			Name: a.name, Summary: cmp.Or(a.help, "Send the transaction "+a.name),
+			Sign: func(req spec.Request) ([]byte, error) { return r.signRequest(a, req) },
+		}
+		for field := range flagsOf(reflect.New(a.args).Elem()) {
+			command.Fields = append(command.Fields, field)
+		}
+		fee := spec.Field{Name: feeFlag, Kind: spec.Number, Default: strconv.FormatUint(r.defaultFee, 10), Help: "higher fees go first"}
+		command.Fields = append(command.Fields, fee)
+		w.Actions = append(w.Actions, command)
+	}
+	return w
+}
+
+// flagsOf yields the exported fields of an action's arguments, each with its flag.
+func flagsOf(args reflect.Value) iter.Seq2[spec.Field, reflect.Value] {
+	return func(yield func(spec.Field, reflect.Value) bool) {
+		for f, value := range args.Fields() {
+			if !f.IsExported() {
+				continue
+			}
+			field := spec.Field{
+				Name: cmp.Or(f.Tag.Get("flag"), flagName(f.Name)), Kind: spec.Text,
+				Help: cmp.Or(f.Tag.Get("help"), f.Type.String()), Default: f.Tag.Get("default"),
+			}
+			switch _, own := value.Addr().Interface().(textual); {
+			case f.Type == reflect.TypeFor[sign.PublicKey]():
+				field.Kind, field.Example = spec.Address, "bob"
+			case !own && value.CanUint():
+				field.Kind, field.Example = spec.Number, "1"
+			case !own && value.Kind() == reflect.String:
+				field.Example = exampleText
+			}
+			if !yield(field, value) {
+				return
+			}
+		}
+	}
+}
+
+const exampleText = "example"
+
+func (r *rules) signRequest(a action, req spec.Request) ([]byte, error) {
+	args := reflect.New(a.args).Elem()
+	for field, value := range flagsOf(args) {
+		if n := req.Args.Number(field.Name); field.Kind == spec.Number && value.OverflowUint(n) {
+			return nil, fmt.Errorf("%s is %d, limit is %d", field.Name, n, uint64(1)<<value.Type().Bits()-1)
+		}
+		if err := parseText(req.Args[field.Name], value); err != nil {
+			return nil, fmt.Errorf("%s: %w", field.Name, err)
+		}
+	}
+	return signTx(Envelope{req.Genesis, req.Key, req.Nonce, req.Args.Number(feeFlag)}, r.version, a.name, args)
+}
+
+func (r *rules) describe(raw []byte) (spec.Description, error) {
+	x, err := decodeTx(raw)
+	if err != nil {
+		return spec.Description{}, err
+	}
+	if x.evidence != nil {
+		return spec.Description{Action: "evidence", Args: spec.Args{"offender": x.evidence.Offender.String()}}, nil
+	}
+	d := spec.Description{Action: x.action, From: x.sender.String(), Nonce: x.nonce, Args: spec.Args{feeFlag: strconv.FormatUint(x.fee, 10)}}
+	a, tx, err := r.decode(x)
+	if err != nil {
+		return spec.Description{}, err
+	}
+	for field, value := range flagsOf(a.argsIn(tx.Elem())) {
+		d.Args[field.Name] = formatText(value)
+	}
+	return d, nil
+}
+
+// load makes up arguments for the first action. Any will do, since a failed transaction is included too.
+func (r *rules) load(from, to string, nonce uint64) spec.Args {
+	args := spec.Args{feeFlag: strconv.FormatUint(r.defaultFee, 10)}
+	for field, zero := range flagsOf(reflect.New(r.actions[0].args).Elem()) {
+		made := cmp.Or(field.Example, formatText(zero))
+		if field.Kind == spec.Address {
+			made = to
+		} else if made == exampleText {
+			made = fmt.Sprintf("%.8s-%d", from, nonce)
+		}
+		args[field.Name] = cmp.Or(field.Default, made)
+	}
+	return args
+}
