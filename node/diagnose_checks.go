@@ -38,16 +38,23 @@ func (d *diagnoser) checkFork(tx *stm.Tx) health.Condition {
 	}
 }
 
+// checkClock only warns for as long as the node can work with its clock, or with the corrected one.
 func (d *diagnoser) checkClock(tx *stm.Tx) health.Condition {
-	offset := d.clock.ClockOffset(tx)
-	if offset.Abs() < clockWarning {
+	offset, peers := d.clock.ClockOffset(tx), d.clock.peerClocks(tx)
+	correction := offset
+	if d.cfg.Engine.Forks != nil { // its slots follow the local clock
+		correction = 0
+	}
+	c := health.Condition{Kind: health.WrongClock, Warning: d.clock.trusts(tx, correction), Remedy: "set the clock, and run NTP"}
+	switch {
+	case offset.Abs() >= clockWarning:
+		c.Cause = fmt.Sprintf("this node's clock is off by %v from the median of the validators", -offset.Round(time.Second))
+	case !c.Warning && len(peers) > 0 && peers[0] < -clockDoubt:
+		c.Cause = fmt.Sprintf("this node's clock is %v ahead of a validator's, and too few others confirm it", -peers[0].Round(time.Second))
+	default:
 		return health.Condition{}
 	}
-	return health.Condition{
-		Kind: health.WrongClock, Warning: true,
-		Cause:  fmt.Sprintf("this node's clock is off by %v from the median of the validators", -offset.Round(time.Second)),
-		Remedy: "set the clock, and run NTP",
-	}
+	return c
 }
 
 // checkDisk warns below 1 GiB, but not above a tenth of a small disk, and below 1% of a large one.
@@ -142,7 +149,7 @@ func (d *diagnoser) engineStatus(tx *stm.Tx) host.Status {
 
 // localCause returns a condition that stops this node whatever the other validators do.
 func (d *diagnoser) localCause(tx *stm.Tx) health.Condition {
-	for _, kind := range []health.Kind{health.Halted, health.Forked, health.Syncing, health.Pruned, health.WrongGenesis, health.WrongVersion} {
+	for _, kind := range []health.Kind{health.Halted, health.Forked, health.Syncing, health.Pruned, health.WrongGenesis, health.WrongVersion, health.WrongClock} {
 		if c, ok := d.cfg.Health.Get(tx, kind); ok && !c.Warning {
 			return c
 		}

@@ -199,6 +199,23 @@ func TestAnAbstainingValidatorIsNotReady(t *testing.T) {
 	})
 }
 
+func TestAClockThatStopsASignerFailsReadiness(t *testing.T) {
+	for _, tc := range []struct {
+		protocol   string
+		validators int
+		ready      bool
+	}{{"tendermint", 4, true}, {"leaderschedule", 4, false}, {"leaderschedule", 2, false}} {
+		simulate(t, tc.protocol, tc.validators, 0, func(n network) {
+			n.At[1].StepClock(time.Hour)
+			n.Start(n.All()...)
+			n.stayHealthy(5, 0)
+			c := n.await(health.WrongClock, 1)
+			require.Equal(n, tc.ready, c.Warning, "%+v", tc)
+			require.Contains(n, c.Cause, "1h0m0s")
+		})
+	}
+}
+
 type smallDisk struct {
 	store.Store
 	free *uint64
