@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/internal/erase"
+	"github.com/synodkit/synod/stm"
 )
 
 // ErrRejected reports that the ledger does not accept a stored block or snapshot. That points to a
@@ -118,10 +119,18 @@ func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip,
 	return at, state, fmt.Errorf("%w: the state at height %d is not retained: %w", ErrNotFound, n, cause)
 }
 
+func (c *Config[S]) keepsTipOnly() bool { return c.SaveTip && c.States != nil && c.RetainStates > 0 }
+
+// savingLags reports whether new blocks must wait, because one snapshot is being written and the next
+// is due. That bounds the unsaved changes, and the blocks that StateAt replays.
+func (c *database[S]) savingLags(tx *stm.Tx, tip chain.Tip) bool {
+	return c.cfg.keepsTipOnly() && tip.BlockNo >= c.keeper.kept.Get(tx).BlockNo+2*c.keeper.every
+}
+
 // forgetOldStates leaves a new selection only the state at its tip, if the others are needed only by
 // StateAt, which can compute them. A state that was never saved holds its changes in memory.
 func (c *Config[S]) forgetOldStates(sel *selection[S]) {
-	if c.SaveTip && c.RetainStates > 0 {
+	if c.keepsTipOnly() {
 		sel.unknown, sel.states = len(sel.states)-1, make([]S, len(sel.states))
 		sel.states[sel.unknown] = sel.State
 	}

@@ -89,7 +89,7 @@ func (t *selector[S]) take(tx *stm.Tx) ([]*Added, error) {
 		return nil, err
 	}
 	q := t.c.queue.Get(tx)
-	if q.waiting.Len() == 0 && t.c.command.Get(tx) == nil {
+	if (q.waiting.Len() == 0 || t.c.savingLags(tx, t.sel.Tip())) && t.c.command.Get(tx) == nil {
 		return nil, stm.ErrRetry
 	}
 	t.c.queue.Set(tx, queue{taken: q.waiting})

@@ -130,6 +130,9 @@ func (v *syncTrust) vouch(s chain.Snapshot) error {
 // target makes the checks that all engines share.
 func (v *syncTrust) target(ctx context.Context, peer p2p.PeerID, s chain.Snapshot) (*staging.Target, error) {
 	h := s.After.Header
+	if limit := v.cfg.HaltAt; limit > 0 && h.BlockNo() > limit {
+		return nil, fmt.Errorf("node: the peer's snapshot is of block %d, and this node is configured to halt at %d", h.BlockNo(), limit)
+	}
 	if h.BlockNo() <= v.above {
 		return nil, fmt.Errorf("node: the peer's snapshot is of block %d, want one above %d", h.BlockNo(), v.above)
 	}

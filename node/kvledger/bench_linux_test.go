@@ -2,8 +2,12 @@ package kvledger_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -123,27 +127,68 @@ func benchmarkNodes[S, X any](b *testing.B, genesis []byte, open nodetest.Opener
 	}
 }
 
-// BenchmarkEntriesOnDisk adds 100,000 entries with random keys (a million with -long) in blocks of
-// 1,500 on one Tendermint node. Peak memory is that of the whole process:
-// run it alone.
+// exportMark makes BenchmarkEntriesOnDisk only write its input, to the file that it names.
+const exportMark = "SYNOD_KVLEDGER_EXPORT"
+
+// BenchmarkEntriesOnDisk starts a node from an export of 100,000 entries (a million with -long). The
+// node then adds 48 blocks of 1,500 random keys as fast as it can. Peak memory is that of the whole
+// process, so run it alone; a child process makes the export.
 func BenchmarkEntriesOnDisk(b *testing.B) {
-	const perBlock = 1500
-	blocks, app := chain.BlockNo(long.N(100_000, 1_000_000)/perBlock+1), bank(nil)
+	const blocks, perBlock = 48, 1500
+	if file := os.Getenv(exportMark); file != "" {
+		exportEntries(b, long.N(100_000, 1_000_000), file)
+		return
+	}
+	file := filepath.Join(b.TempDir(), "state")
+	child := exec.CommandContext(b.Context(), os.Args[0], "-test.run=^$", "-test.bench=EntriesOnDisk", "-test.benchtime=1x", fmt.Sprint("-long=", long.On()))
+	child.Env = append(os.Environ(), exportMark+"="+file)
+	out, err := child.CombinedOutput()
+	require.NoError(b, err, "%s", out)
+	exported := must(os.Open(file))
+	defer exported.Close()
+
+	app := bank(nil)
+	genesis := app.Genesis(kvledger.Genesis{State: must(node.ReadExport(exported)).Root})
 	app.Begin = func(c *kvledger.Context) error {
 		for i := range perBlock {
-			balances.Set(c, numbered(int(c.Height)*perBlock+i), 1)
+			balances.Set(c, numbered(-int(c.Height)*perBlock-i), 1)
 		}
 		return nil
 	}
+	open := func(ctx context.Context, g chain.Genesis, st store.Store) (config, error) {
+		must(0, (&node.Engine{Name: "tendermint"}).InitStore(ctx, st, g))
+		cfg, err := app.Open(ctx, spec.Node{Genesis: g, Store: st, State: func() (io.ReadCloser, error) { return os.Open(file) }})
+		cfg.HaltAt = blocks
+		return cfg, err
+	}
 	for b.Loop() {
-		withNodes(b, 1, nil, opener(app, func(cfg *config) { cfg.HaltAt = blocks }), 0, func(ctx context.Context, _ chain.Hash, nodes []*replica) {
+		withNodes(b, 1, genesis, open, 0, func(ctx context.Context, _ chain.Hash, nodes []*replica) {
 			last := must(stm.Query(ctx, func(tx *stm.Tx) kvledger.State {
 				tx.Check(nodes[0].Chain().Snapshot(tx).BlockNo == blocks)
 				return nodes[0].Selection(tx).State
 			}))
-			require.EqualValues(b, 1, view(last, func(c *kvledger.Context) uint64 { return balance(c, numbered(perBlock)) }))
+			require.EqualValues(b, 2, view(last, func(c *kvledger.Context) uint64 { return balance(c, numbered(0)) + balance(c, numbered(-perBlock)) }))
 		})
 	}
 	_, peak := usage()
 	b.ReportMetric(float64(peak)/1e6, "peak-MB")
+}
+
+func exportEntries(b *testing.B, entries int, file string) {
+	app := bank(nil)
+	app.Init = func(c *kvledger.Context, _ kvledger.Genesis) error {
+		for i := range entries {
+			balances.Set(c, numbered(i), 1)
+		}
+		return nil
+	}
+	cfg, out := openBare(app, kvledger.Genesis{}, store.NewMemory()).config, must(os.Create(file))
+	cfg.K = 4
+	err := nodetest.Simulate(1, nodetest.Setup{Validators: 1}, nodetest.Fixed(cfg), func(c *cluster) {
+		c.Start(0)
+		c.Reach(1, 0)
+		c.Crash(0)
+		must(node.Export(c.Ctx, must(c.Config(c.Ctx, 0)), 1, out))
+	})
+	require.NoError(b, errors.Join(err, out.Close()))
 }

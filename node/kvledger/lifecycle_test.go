@@ -2,6 +2,8 @@ package kvledger_test
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"io"
 	"testing"
 	"time"
@@ -10,7 +12,9 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
@@ -86,6 +90,49 @@ func TestOneNodeHaltsWhileTheOthersUpgrade(t *testing.T) {
 			n.Agree(14, n.All()...)
 			require.EqualValues(n, 2*funds, balanceIn(n.state(0), 1))
 		})
+	})
+}
+
+func TestHaltedNodeTakesNoLaterSnapshot(t *testing.T) {
+	simulate(t, "tendermint", 1, bank(nil), func(n *network) {
+		n.Add()
+		n.install(bank(nil), 1)
+		n.depth, n.retain, n.haltAt[1] = 4, 8, 5
+		n.Start(0, 1)
+		n.Reach(3, 1)
+		n.Stop(1)
+		n.Reach(50, 0)
+		n.Start(1)
+		n.Reach(70, 0)
+		require.LessOrEqual(n, int(n.Height(1)), 5)
+		require.ErrorContains(n, n.At[1].Warned(node.Pruned), "configured to halt at 5")
+		n.Stop(1)
+		clear(n.haltAt)
+		n.Start(1)
+		n.Agree(75, 0, 1)
+	})
+}
+
+type slowStates struct{ ledger.States[kvledger.State] }
+
+func (s slowStates) Save(ctx context.Context, at chain.Tip, state kvledger.State) error {
+	return cmp.Or(env.Sleep(ctx, 20*time.Second), s.States.Save(ctx, at, state))
+}
+
+func TestUnsavedStatesAreBounded(t *testing.T) {
+	simulate(t, "tendermint", 1, bank(nil), func(n *network) {
+		n.BeforeStart = func(i int, cfg *config) {
+			n.configure(i, cfg)
+			cfg.States = slowStates{cfg.States}
+		}
+		n.Start(0)
+		for height := range chain.BlockNo(20) {
+			n.Reach(height+1, 0)
+			require.LessOrEqual(n, int(n.Height(0)-nodetest.Query(n, n.Node(0).Chain().Snapshot).BlockNo), 2*4)
+		}
+		selection := nodetest.Query(n, n.Node(0).Selection)
+		_, held := selection.StateAt(selection.Fragment.At(18).Point())
+		require.False(n, held)
 	})
 }
 
