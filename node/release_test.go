@@ -16,7 +16,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/state"
+	merkle "github.com/synodkit/synod/state"
 	"github.com/synodkit/synod/store"
 )
 
@@ -24,27 +24,27 @@ import (
 // a wrong step.
 type stepLedger func(height chain.BlockNo) (step byte, err error)
 
-type stepCluster = nodetest.Cluster[state.Tree, struct{}]
+type stepCluster = nodetest.Cluster[merkle.Tree, struct{}]
 
-func (stepLedger) Parse([]byte) (struct{}, error)                     { return struct{}{}, io.EOF }
-func (stepLedger) Check(s state.Tree, _ struct{}) (state.Tree, error) { return s, nil }
-func (stepLedger) Body(state.Tree, chain.Slot, []struct{}) []byte     { return []byte{0} }
-func (stepLedger) Transactions(chain.Block) ([][]byte, error)         { return nil, nil }
+func (stepLedger) Parse([]byte) (struct{}, error)                       { return struct{}{}, io.EOF }
+func (stepLedger) Check(s merkle.Tree, _ struct{}) (merkle.Tree, error) { return s, nil }
+func (stepLedger) Body(merkle.Tree, chain.Slot, []struct{}) []byte      { return []byte{0} }
+func (stepLedger) Transactions(chain.Block) ([][]byte, error)           { return nil, nil }
 
-func (l stepLedger) Apply(s state.Tree, b chain.Block) (state.Tree, error) {
+func (l stepLedger) Apply(s merkle.Tree, b chain.Block) (merkle.Tree, error) {
 	step, refusal := l(b.Header.BlockNo())
 	steps, err := s.Get([]byte("steps"))
 	if err = cmp.Or(refusal, err); err != nil {
 		return s, err
 	}
-	return s.Update(state.Entry{Key: []byte("steps"), Value: append(steps, step)})
+	return s.Update(merkle.Entry{Key: []byte("steps"), Value: append(steps, step)})
 }
 
-func (l stepLedger) open(ctx context.Context, _ chain.Genesis, st store.Store) (cfg node.Config[state.Tree, struct{}], _ error) {
-	db, err := state.Open(ctx, st, state.Config{})
+func (l stepLedger) open(ctx context.Context, _ chain.Genesis, st store.Store) (cfg node.Config[merkle.Tree, struct{}], _ error) {
+	db, err := merkle.Open(ctx, st, merkle.Config{})
 	cfg.Ledger, cfg.Initial, cfg.K, cfg.SnapshotEvery = l, db.Empty(), 8, 4
-	cfg.States = state.States[state.Tree]{
-		DB: db, ToTree: func(t state.Tree) state.Tree { return t }, FromTree: func(t state.Tree) (state.Tree, error) { return t, nil },
+	cfg.States = merkle.States[merkle.Tree]{
+		DB: db, ToTree: func(t merkle.Tree) merkle.Tree { return t }, FromTree: func(t merkle.Tree) (merkle.Tree, error) { return t, nil },
 	}
 	return cfg, err
 }
@@ -102,11 +102,11 @@ func TestRollbackRepairsASavedState(t *testing.T) {
 }
 
 func TestRejectedDataIsNotCalledCorrupt(t *testing.T) {
-	type config = node.Config[state.Tree, struct{}]
+	type config = node.Config[merkle.Tree, struct{}]
 	blocks := func(_ int, cfg *config) { cfg.Ledger = stepsBetween(0, 0, io.EOF) }
 	states := func(_ int, cfg *config) {
-		s := cfg.States.(state.States[state.Tree])
-		s.FromTree = func(t state.Tree) (state.Tree, error) { return t, io.EOF }
+		s := cfg.States.(merkle.States[merkle.Tree])
+		s.FromTree = func(t merkle.Tree) (merkle.Tree, error) { return t, io.EOF }
 		cfg.States = s
 	}
 	for retain, releases := range map[int][]func(int, *config){0: {blocks}, 8: {blocks, states}} {
