@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/smartbft"
+	"github.com/synodkit/synod/consensus/snowman"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/sim"
@@ -21,6 +22,7 @@ type rollout struct {
 	*require.Assertions
 	network  *Network
 	versions [5]host.VersionConfig
+	voteFrom uint64
 }
 
 func oldNetwork(t *testing.T) *rollout {
@@ -50,6 +52,7 @@ func (r *rollout) rules(ctx context.Context, node int) *host.VersionStatus {
 
 func (r *rollout) runIdle(test func(context.Context)) error {
 	c := Cluster{Protocol: smartbft.Protocol(), Members: 4, Spares: 1, Configure: func(node int, c *host.Config) {
+		c.VoteFrom = r.voteFrom
 		c.Versions, c.Work, c.Empty = r.versions[node], func(*stm.Tx) bool { return false }, -1
 	}}
 	return sim.Run(1, func(ctx context.Context) error {
@@ -138,4 +141,34 @@ func TestRunningNetworkSwitches(t *testing.T) {
 			}).Err, "seed %d", seed)
 		}
 	}, weightedProtocols()...)
+}
+
+func TestEmptyStoresDoNotSwitchAnOldNetwork(t *testing.T) {
+	r := &rollout{Assertions: require.New(t), voteFrom: 1}
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		r.Equal([]int{0, 1, 2, 3}, r.rules(ctx, 0).Unready)
+	}))
+	r.voteFrom, r.versions[0].Ceiling, r.versions[1].Ceiling = 0, new(uint32), new(uint32)
+	r.NoError(r.runIdle(func(ctx context.Context) { r.Zero(r.rules(ctx, 4).Ready, "it is none of the first members") }))
+}
+
+// Two members ask from the start, and each other one when it returns from a crash.
+func TestSwitchDuringFaults(t *testing.T) {
+	protocols := weightedProtocols()
+	if !long.On() {
+		protocols = []host.Protocol{smartbft.Protocol()}
+	}
+	forProtocols(t, func(t *testing.T, p host.Protocol) {
+		_, traits := p.Describe()
+		for seed := range long.Seeds(1, 1000) {
+			asks := map[int]bool{0: true, 1: true}
+			runs := Suite{Protocol: p, PollBytes: snowman.Spec().PollBytes, Configure: func(node int, c *host.Config) {
+				if c.VoteFrom = max(c.VoteFrom, 1); asks[node] { // with VoteFrom, it does not found a network
+					c.Versions.Ready = traits.Version
+				}
+				asks[node] = true
+			}}.Networks()
+			require.NoError(t, runs[[]string{"weights", "everything"}[seed%2]](seed).Err, "seed %d", seed)
+		}
+	}, protocols...)
 }

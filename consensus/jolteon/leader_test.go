@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -79,4 +80,16 @@ func TestEveryChildIsAdmittedFromItsLeaderOnly(t *testing.T) {
 			parent = b
 		}
 	}
+}
+
+func TestMovingStakeAmongKeysWinsNoTurns(t *testing.T) {
+	p := newProtocol(OrderVotes, byWeight)
+	share := func(last exclusions) float64 {
+		return ruletest.HopperShare(func(e host.Epoch) rule.Peer {
+			e.Handover = p.proofs.Decision([]block{{Excluded: last}}).Proof
+			return p.electionOf(e).leader(genesis(e), 1, false)
+		})
+	}
+	require.Greater(t, share(""), 0.9)
+	require.Less(t, share(lastingTag), 0.06)
 }

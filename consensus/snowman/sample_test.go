@@ -10,6 +10,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/leaders"
+	"github.com/synodkit/synod/consensus/internal/ruletest"
+	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/internal/long"
 )
 
@@ -75,4 +78,16 @@ func TestLargerAdversariesDelayDecisions(t *testing.T) {
 		_, conflict := contest{withThresholds(80, 41, alphaConfidence, 4), members, 18}.run(0, contestPolls)
 		require.Equal(t, want, conflict)
 	}
+}
+
+func TestMovingStakeAmongKeysWinsNoTurns(t *testing.T) {
+	share := func(version uint32) float64 {
+		return ruletest.HopperShare(func(e host.Epoch) rule.Peer {
+			e.Version = version
+			s := state{epoch: e, stakes: stakesOf(e.Members), turns: leaders.NewSequence(e.Rotation, e.First)}
+			return s.proposers(e.First)[0]
+		})
+	}
+	require.Greater(t, share(0), 0.9)
+	require.Less(t, share(1), 0.06)
 }

@@ -3,7 +3,7 @@
 // # Concepts
 //
 // Regular turns follow the host's rotation, through a [Sequence]. A member earns them with its weight
-// over time, so it gains nothing by moving stake just before a turn. Only the replacement for a failed
+// over time, and cannot get one by moving stake to the right key. Only the replacement for a failed
 // leader is a [Draw], which is predictable. [Names] lets a decided value refer to members across epochs.
 //
 // # Concurrency

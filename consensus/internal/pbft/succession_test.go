@@ -3,6 +3,8 @@ package pbft
 import (
 	"fmt"
 	"math"
+	"reflect"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -10,7 +12,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 )
 
 func weighted(t *testing.T, weights string) *consensus.Set {
@@ -105,4 +109,56 @@ func TestVersionsOfValues(t *testing.T) {
 	for version := range uint32(2) {
 		require.ErrorContains(t, check(version, true, 0, old), "does not follow", "nor switch it back")
 	}
+}
+
+// Timing its stake lets a member have the turn for any of three heights.
+func TestMovingStakeAmongKeysWinsFewTurns(t *testing.T) {
+	p := rotating()
+	require.Less(t, ruletest.HopperShare(func(e host.Epoch) rule.Peer { return p.successionOf(e).byRotation(e.First, nil) }), 0.15)
+}
+
+// With these weights, the host's rotation names the same member at every third height.
+func TestTurnsFollowWeight(t *testing.T) {
+	set, made := weighted(t, "12"), make([]float64, 2)
+	s, last := rotating().successionOf(host.Epoch{Members: set, Rotation: set.Rotation(), Version: 1}), Value{}
+	for height := range uint64(9000) {
+		last = s.value(s.current(last, host.View{Height: height + 1}), chain.Hash{1}, 0, Nobody)
+		made[last.Leader]++
+	}
+	require.InDeltaSlice(t, []float64{3000, 6000}, made, 250)
+}
+
+func tableOf(p *Protocol, e host.Epoch) rule.Table[*State] {
+	return Family(p, p.Rules(), func(_ *rule.Space, s *State) *State { return s }).Table(e)
+}
+
+// stable returns a protocol whose messages and rules are named after their fields.
+func stable() *Protocol {
+	var n Names
+	for i, v := 0, reflect.ValueOf(&n).Elem(); i < v.NumField(); i++ {
+		v.Field(i).SetString(strings.ToLower(v.Type().Field(i).Name) + "-x")
+	}
+	return New(n, turnsOf{}, true)
+}
+
+func TestReplacedLeaderDoesNotReturnInTheNextEpoch(t *testing.T) {
+	p, e := stable(), host.Epoch{First: 5, Applied: 4, Members: weighted(t, "1111"), Version: 1}
+	e.Handover = p.proofs.Append(nil, Vote{1, p.successionOf(e).value(turn{leader: 2, decisions: 1, lasting: true}, chain.Hash{1}, 0, Nobody)})
+	for change, complaints := range map[string]int{"": 0, "3 1": 0, "4 1": 1} {
+		e.Notes = map[string]string{changeNote: change}
+		require.NoError(t, tabletest.Run(tableOf(p, e), 0, func(m *tabletest.Member[*State]) {
+			m.Receive(rule.Host, host.Applied{Height: 4, Restored: true})
+			require.Len(t, m.Sent(rule.All), complaints)
+		}))
+	}
+}
+
+func TestNewLeaderKeepsTheVoteThatItCastBeforeItSwitched(t *testing.T) {
+	e := host.Epoch{First: 1, Members: weighted(t, "1111"), Version: 1}
+	require.NoError(t, tabletest.Run(tableOf(stable(), e), 0, func(m *tabletest.Member[*State]) {
+		m.Receive(rule.Host, host.Applied{Restored: true})
+		m.Do(func(tx *rule.Tx, s *State) { s.prepares.Say(tx, s.Position(tx), Value{Body: chain.Hash{1}, Leader: 1}) })
+		m.Receive(rule.Host, host.Built{Height: 1, Body: chain.Hash{2}})
+		require.Len(t, m.Sent(rule.All), 2, "that vote and the proposal")
+	}))
 }

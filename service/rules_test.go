@@ -1,0 +1,33 @@
+package service
+
+import (
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/modsmart"
+)
+
+func TestRuleVersions(t *testing.T) {
+	simulate(t, 1, modsmart.Protocol(), func(w *world) {
+		m := w.cluster()[0]
+		w.add(m.Client, 2)
+		w.EqualValues(1, m.status().Rules.Running, "a new cluster")
+	})
+	simulate(t, 1, modsmart.Protocol(), func(w *world) {
+		w.config.Rules.Ceiling = new(uint32)
+		members := w.cluster()
+		for version := range uint32(2) {
+			for _, m := range members {
+				m.crash()
+				m.config.Rules = host.VersionConfig{Ready: version}
+				w.NoError(m.start())
+				w.add(m.Client, 1)
+			}
+			w.sleep(3 * time.Second)
+			w.Equal(version, members[0].status().Rules.Running)
+		}
+		w.Equal(2*len(members), members[0].read())
+		w.ErrorContains((&Config{Rules: host.VersionConfig{Ready: 1}}).validate(), "raft and the ceiling allow 0")
+	})
+}
