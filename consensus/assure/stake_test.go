@@ -24,10 +24,14 @@ import (
 )
 
 func weightedProtocols() []host.Protocol {
-	return []host.Protocol{
-		tendermint.Protocol(), jolteon.Protocol(), jolteon.BroadcastVotes.Protocol(), jolteon.LeaderVotes.Protocol(),
-		modsmart.Protocol(), modsmart.CrashProtocol(), smartbft.Protocol(), snowman.Protocol(), algorand.Protocol(), icc.Spec().Protocol,
+	all := []host.Protocol{
+		tendermint.Protocol(), jolteon.Protocol(), modsmart.Protocol(), modsmart.CrashProtocol(),
+		smartbft.Protocol(), snowman.Protocol(), algorand.Protocol(), icc.Spec().Protocol,
 	}
+	if long.On() {
+		all = append(all, jolteon.BroadcastVotes.Protocol(), jolteon.LeaderVotes.Protocol())
+	}
+	return all
 }
 
 func forProtocols(t *testing.T, test func(*testing.T, host.Protocol), protocols ...host.Protocol) {
@@ -42,6 +46,7 @@ func keepVersion0(_ int, c *host.Config) { c.Versions.Ceiling = new(uint32) }
 func TestMovingStake(t *testing.T) {
 	forProtocols(t, func(t *testing.T, p host.Protocol) {
 		runs := Suite{Protocol: p}.movingStake()
+		require.NotEmpty(t, runs)
 		for name, run := range runs {
 			for seed := range long.Seeds(1, 200) {
 				require.NoError(t, run(seed).Err, "%s, seed %d", name, seed)

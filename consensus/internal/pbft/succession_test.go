@@ -159,6 +159,6 @@ func TestNewLeaderKeepsTheVoteThatItCastBeforeItSwitched(t *testing.T) {
 		m.Receive(rule.Host, host.Applied{Restored: true})
 		m.Do(func(tx *rule.Tx, s *State) { s.prepares.Say(tx, s.Position(tx), Value{Body: chain.Hash{1}, Leader: 1}) })
 		m.Receive(rule.Host, host.Built{Height: 1, Body: chain.Hash{2}})
-		require.Len(t, m.Sent(rule.All), 2, "that vote and the proposal")
+		require.Len(t, m.Sent(rule.All), 1, "only the proposal")
 	}))
 }
