@@ -17,7 +17,7 @@ var (
 	ErrInvalid = adversary.ErrInvalid // an invalid payload was decided, or a genuine proof does not verify
 	ErrAccused = adversary.ErrAccused // a correct member has contradicted itself
 	ErrForged  = adversary.ErrForged  // an invalid proof verifies
-	ErrQuorum  = adversary.ErrQuorum  // members with too little weight have decided
+	ErrQuorum  = adversary.ErrQuorum  // too little weight counts as a quorum
 	ErrDeposed = adversary.ErrDeposed // faulty members alone have changed the leader
 
 	ErrContract = errors.New("assure: the contract with the host is broken")

@@ -20,6 +20,7 @@ func rates() []host.FailureRate {
 	return []host.FailureRate{
 		prematureAcceptance(Defaults(), 80),
 		prematureAcceptance(withThresholds(20, 11, 15, 4), 70),
+		prematureAcceptanceOfChild(withThresholds(20, 11, 15, 4), 70),
 		contest{withThresholds(20, 11, 15, 1), 50, 9}.conflicts(100),
 		contest{withThresholds(20, 11, 15, 4), 50, 9}.conflicts(100),
 		contest{Defaults(), 7, 1}.conflicts(200),
@@ -53,18 +54,36 @@ func prematureAcceptance(p Parameters, percent uint64) host.FailureRate {
 	}
 	return host.FailureRate{
 		Name: fmt.Sprintf("%s: accepted with %d%% of the stake (the bound is exact)", p.thresholds(), percent), Bound: streak(percent) + streak(100-percent), Trials: 5000,
-		Fails: func(seed uint64) bool {
-			random, t := rand.New(rand.NewPCG(seed, percent)), treeOfRivals(p, 0)
-			for polls := 0; polls < p.Beta && len(t.streaks) == polls; polls++ {
-				votes := []Vote{{Block: rival(0)}, {Block: rival(1)}}
-				for _, member := range (stakes{percent, 100}).sample(p.K, random.IntN) {
-					votes[member].Count++
-				}
-				t.RecordPoll(votes)
-			}
-			return t.Processing() == 0
-		},
+		Fails: func(seed uint64) bool { return acceptsAtOnce(treeOfRivals(p, 0), seed, percent) },
 	}
+}
+
+// prematureAcceptanceOfChild puts the rivals on an undecided parent. Every poll succeeds for that, which
+// must not raise the confidence in either of them.
+func prematureAcceptanceOfChild(p Parameters, percent uint64) host.FailureRate {
+	rate := prematureAcceptance(p, percent)
+	rate.Name += ", on an undecided parent"
+	rate.Fails = func(seed uint64) bool {
+		t, parent := &Tree{parameters: p}, chain.Hash{2}
+		t.Add(parent, chain.Hash{})
+		t.Add(rival(0), parent)
+		t.Add(rival(1), parent)
+		return acceptsAtOnce(t, seed, percent)
+	}
+	return rate
+}
+
+// acceptsAtOnce reports whether Beta polls of a divided stake decide between the rivals.
+func acceptsAtOnce(t *Tree, seed, percent uint64) bool {
+	p, random := t.parameters, rand.New(rand.NewPCG(seed, percent))
+	for polls := 0; polls < p.Beta && len(t.streaks) == polls; polls++ {
+		votes := []Vote{{Block: rival(0)}, {Block: rival(1)}}
+		for _, member := range (stakes{percent, 100}).sample(p.K, random.IntN) {
+			votes[member].Count++
+		}
+		t.RecordPoll(votes)
+	}
+	return t.Processing() == 0
 }
 
 // contest is the setting of Risk. The correct members start evenly divided. The faulty ones see

@@ -16,10 +16,13 @@ type attack struct {
 	*network
 	plan *schedule
 
-	crashOneIn int // messages are followed by a restart of their author
-	alterOneIn int // messages get an altered copy
-	rivals     int // further bodies that a faulty leader proposes
-	twinHears  map[string]bool
+	crashOneIn  int // messages are followed by a restart of their author
+	alterOneIn  int // messages get an altered copy
+	rivals      int // further bodies that a faulty leader proposes
+	twinHears   map[string]bool
+	staleBy     uint64 // rounds by which imitated proposals are out of date
+	concealFrom uint64 // the first height that may become a secret
+	secret      *secret
 
 	views    map[view]bool // in which correct members have signed
 	signedAt time.Duration // when they last did, or the adversary gave way
@@ -39,13 +42,15 @@ func (s Subject) Rounds(seed uint64) *sim.Report {
 			rounds *= 3
 		}
 		a.play(ctx, rounds)
-		if !c.oneIn(3) {
+		if a.secret != nil || c.oneIn(2) {
 			c.logf("new rounds are timely, and old messages are still withheld")
 			a.plan.timely = true
 			a.play(ctx, 4)
 		}
+		a.checkDAG(ctx)
 		a.heal(ctx)
 		a.reach(ctx, c.top+2, patience, "the network is timely again")
+		a.checkDAG(ctx)
 		if p := newProofs(a.network); p != nil {
 			p.checkFalseClaims()
 		}
@@ -68,8 +73,15 @@ func newAttack(ctx context.Context, c *cluster) *attack {
 		crashOneIn: pick(r, 0, 0, 0, 20, 5), alterOneIn: pick(r, 0, 0, 4, 1), rivals: pick(r, 0, 1, 1, len(weights)),
 	}
 	w.said, w.disturb = a.route, a.delayDirect
+	a.staleBy, a.concealFrom = pick[uint64](r, 0, 0, 0, 1, 2), pick[uint64](r, 1, 1, 2, 3)
+	if !c.oneIn(3) && !c.traits.Merges {
+		w.review = a.conceal
+	}
 	w.join(ctx, len(weights), observer)
-	if f > 0 {
+	if c.traits.Merges && !c.oneIn(3) { // its votes are the links of its proposals
+		a.plan.onlyProposals, a.plan.splitOneIn, a.plan.holdOneIn, a.alterOneIn = true, 0, 0, 0
+	}
+	if f > 0 && !a.plan.onlyProposals {
 		w.deceiver = newDeceiver(ctx, w, 2)
 		if w.deceiver.votes = c.oneIn(5); c.oneIn(3) {
 			a.twinHears = map[string]bool{}
@@ -96,6 +108,9 @@ func (a *attack) play(ctx context.Context, rounds int) {
 		limit /= 10
 	}
 	a.runUntil(ctx, limit, func() bool {
+		if a.secret != nil && a.secret.restartAt == a.now {
+			a.crashing = slices.DeleteFunc(slices.Clone(a.nodes), func(n *node) bool { return n.role != correct })
+		}
 		for _, n := range a.crashing {
 			a.restart(ctx, n)
 			for _, m := range a.recent() {
@@ -120,7 +135,10 @@ func (a *attack) giveWay() {
 		if d.fact == nil || d.fact.received.Has(d.to.number) || !a.views[d.fact.view()] || released[d.to.number] >= a.stalls*a.stalls {
 			continue
 		}
-		d.due = a.now
+		if a.secret.covers(d.fact) && a.stalls < 3 && (d.fact.proposes() || !d.from.honest() || released[d.to.number] > 0) {
+			continue
+		}
+		d.due, d.conceded = a.now, true
 		if released[d.to.number]++; d.to.role == correct {
 			a.logf("%v now receives from %d: %v", d.to, d.fact.Author, d.fact)
 		}
@@ -136,9 +154,9 @@ func (a *attack) giveWay() {
 func (a *attack) heal(ctx context.Context) {
 	silent := !a.oneIn(4)
 	a.logf("the network is timely; faulty members are silent: %t", silent)
-	a.disturb, a.crashOneIn, a.buildTime, a.validateTime = nil, 0, tick/2, 0
+	a.disturb, a.review, a.crashOneIn, a.buildTime, a.validateTime = nil, nil, 0, tick/2, 0
 	for _, n := range a.nodes {
-		if n.role == observer || silent && !n.honest() {
+		if silent && !n.honest() {
 			a.stop(ctx, n)
 		}
 	}
@@ -158,13 +176,20 @@ func (a *attack) delayDirect(from, to *node) time.Duration {
 
 // route decides who gets a new message, and what the faulty members make of it.
 func (a *attack) route(from *node, m *message) {
+	if m.proposes() {
+		a.plan.proposals[m.Step] = true
+	}
 	switch from.role {
 	case correct:
 		a.routeGenuine(from, m)
-		if !m.proposes() {
+		switch {
+		case a.faulty == 0:
+		case !m.proposes():
 			a.spread(from, m.Fact, copied)
-		} else if a.oneIn(4) {
-			a.spread(from, a.rival(m, 0), mutated) // in place of the leader
+		case a.traits.Merges && a.rivals > 0:
+			a.imitate(from, m)
+		case a.oneIn(4):
+			a.spread(from, a.imitation(m, 0), mutated) // in place of the leader
 		}
 	case twin:
 		a.routeFaulty(from, m, deceived)
@@ -181,6 +206,11 @@ func (a *attack) routeGenuine(from *node, m *message) {
 	if a.oneIn(a.crashOneIn) && !slices.Contains(a.crashing, from) {
 		a.crashing = append(a.crashing, from)
 	}
+	for i := range a.pending {
+		if d := &a.pending[i]; d.due > tooLate && d.to == from && !a.secret.covers(d.fact) && (d.fact.Step != m.Step && !a.traits.Merges || d.fact.Round < m.Round) {
+			d.due = 0
+		}
+	}
 	if _, drawn := a.twinHears[m.Step]; !drawn && a.twinHears != nil {
 		a.twinHears[m.Step] = !a.oneIn(3)
 	}
@@ -195,7 +225,11 @@ func (a *attack) routeGenuine(from *node, m *message) {
 func (a *attack) routeFaulty(from *node, m *message, s source) {
 	m.routed = ^campaign.Set(0)
 	f := m.Fact
-	if m.proposes() && a.oneIn(2*a.alterOneIn) {
+	switch {
+	case !m.proposes():
+	case a.traits.Merges && a.rivals > 0: // imitations take its place
+		return
+	case a.oneIn(2 * a.alterOneIn):
 		f = a.altered(m)
 	}
 	late := a.spread(from, f, s)

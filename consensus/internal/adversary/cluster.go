@@ -24,7 +24,7 @@ var (
 	ErrInvalid = errors.New("assure: invalid decision")
 	ErrAccused = errors.New("assure: a correct member has contradicted itself")
 	ErrForged  = errors.New("assure: an invalid proof verifies")
-	ErrQuorum  = errors.New("assure: too little weight has decided")
+	ErrQuorum  = errors.New("assure: too little weight counts as a quorum")
 	ErrDeposed = errors.New("assure: faulty members have deposed a correct leader")
 )
 
@@ -69,6 +69,7 @@ type node struct {
 	height  uint64        // applied
 	cursor  uint64        // in its feed
 	view    view          // entered last
+	leads   bool          // that view
 }
 
 // String names the node in a report, and as a peer.

@@ -15,6 +15,7 @@ import (
 
 const (
 	withheld    = 1000 * time.Hour // the delay of a message that waits for the adversary
+	tooLate     = 2 * withheld     // that of one that waits until its receiver has signed something else
 	repairEvery = 3 * timeout
 	batchMax    = 32 // deliveries in one transaction, so that they fit into a replica's queue
 )
@@ -22,7 +23,8 @@ const (
 // delivery is one of a fact, a body, a decision or a direct message on its way.
 type delivery struct {
 	from, to *node
-	due      time.Duration
+	due      time.Duration // 0: ahead of all others in this tick
+	conceded bool          // the adversary has had to let it through
 
 	fact                   *message
 	body, decision, direct []byte
@@ -49,13 +51,20 @@ func (w *network) step(ctx context.Context) {
 		w.deceiver.answer()
 	}
 	for _, n := range w.nodes {
-		// Honest nodes get the time to decide by their own rules.
-		if d, known := w.learnable[n.height+1]; known && (!n.honest() || w.disturb == nil && w.now > d.at+timeout+w.latency) {
+		// Correct members get the time to decide by their own rules.
+		if d, known := w.learnable[n.height+1]; known && (n.role != correct || w.disturb == nil && w.now > d.at+timeout+w.latency) {
 			w.catchUp(n)
 		}
 	}
 	if w.disturb == nil && w.now >= w.repairedAt+repairEvery+w.latency {
 		w.repair(ctx)
+	}
+	if first := takeDue(&w.pending, 0); len(first) > 0 {
+		w.deliver(ctx, first)
+		w.fail(env.Sleep(ctx, time.Nanosecond))
+	}
+	if w.review != nil {
+		w.review()
 	}
 	w.deliver(ctx, takeDue(&w.pending, w.now))
 }
@@ -110,7 +119,7 @@ func (w *network) forward(ctx context.Context, o output) {
 }
 
 func (w *network) forwardFact(ctx context.Context, from *node, s host.Signed) {
-	if s.Origin != from.config.Self && (from.role != correct || w.disturb != nil) {
+	if s.Repeat && w.disturb != nil || s.Origin != from.config.Self && (from.role != correct || w.disturb != nil) {
 		return
 	}
 	for _, hash := range s.Bodies {
@@ -157,8 +166,12 @@ func (w *network) body(ctx context.Context, hash chain.Hash) []byte {
 
 // send routes a fact. No replica gets one in its own name, which it would take for a loss of data.
 func (w *network) send(from, to *node, m *message, delay time.Duration) {
+	d := delivery{from: from, to: to, due: w.now + w.latency + delay, fact: m}
+	if to.role == observer {
+		d.due = 0
+	}
 	if m.routed |= 1 << to.number; m.Author != to.member {
-		w.pending = append(w.pending, delivery{from: from, to: to, due: w.now + w.latency + delay, fact: m})
+		w.pending = append(w.pending, d)
 	}
 }
 

@@ -61,6 +61,28 @@ func (w *network) withBody(f wire.Fact, old, other chain.Hash) wire.Fact {
 	return f
 }
 
+// imitation returns a proposal as the first faulty member would make it in the author's place, knowing
+// only what the author knew so many rounds earlier.
+func (w *network) imitation(m *message, staleBy uint64) wire.Fact {
+	b, err := w.format.DecodeBody(w.bodies[m.Bodies[0]])
+	if err != nil {
+		return m.Fact
+	}
+	if b.Author = w.faulty.List()[0]; w.traits.Merges { // see host.Admission.Links
+		b.Token = uint64(b.Author)<<48 | b.Token&(1<<48-1)
+	}
+	body, _ := w.sibling(w.keepBody(b), 0, w.oneIn(16))
+	model := m
+	for _, old := range w.messages {
+		if old.Author == m.Author && old.Step == m.Step && old.proposes() && old.Round+staleBy == m.Round {
+			model = old
+		}
+	}
+	f := m.Fact
+	f.Value = model.Value
+	return w.withBody(f, model.Bodies[0], body)
+}
+
 // altered returns a message with a stale value, or with one field changed.
 func (w *network) altered(m *message) wire.Fact {
 	f, donors := m.Fact, []*message{m}

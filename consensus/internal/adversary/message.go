@@ -85,7 +85,12 @@ func (a *archive) sibling(of chain.Hash, number int, invalid bool) (chain.Hash, 
 	if invalid {
 		b.Payload[invalidAt] = 1
 	}
+	return a.keepBody(b), true
+}
+
+func (a *archive) keepBody(b wire.Body) chain.Hash {
 	raw := a.format.EncodeBody(b)
-	a.bodies[chain.HashOf(raw)] = raw
-	return chain.HashOf(raw), true
+	hash := chain.HashOf(raw)
+	a.bodies[hash] = raw
+	return hash
 }

@@ -34,6 +34,8 @@ type network struct {
 	// disturb is set while the network is asynchronous, and returns the delay of a direct message.
 	// Members then neither relay facts nor catch up by themselves.
 	disturb func(from, to *node) time.Duration
+	// review may change what is pending, once the observer has handled the messages of a tick.
+	review func()
 
 	deceiver   *deceiver // nil without a twin
 	pending    []delivery
@@ -121,7 +123,7 @@ func (w *network) watch(n *node, c *host.Config) {
 	events := c.Events
 	c.Events = func(ctx context.Context, e host.Event) {
 		if e.Kind == host.EventRound && n.role == correct {
-			n.view = view{e.Epoch, e.Height, e.Round}
+			n.view, n.leads = view{e.Epoch, e.Height, e.Round}, e.Member == c.Self
 			w.leaders = append(w.leaders, leadership{n.view, e.Member})
 		}
 		if events != nil {

@@ -20,8 +20,8 @@ func (s Subject) Proofs(seed uint64) *sim.Report {
 		const heights = 3 // of each epoch
 		size := smallestSize(c.traits) + 1
 		w := newNetwork(ctx, c, equal(size), 0)
-		if w.singly = true; !c.FixedMembers {
-			w.changeAt, w.nextMembers = heights, c.weighted(DrawWeights(c.rand, c.traits, size))
+		if w.singly = true; !c.FixedMembers { // three seeds give each magnitude
+			w.changeAt, w.nextMembers = heights, c.weighted(drawWeights(c.rand, c.traits, size, totalOf(13*seed)))
 		}
 		c.start(ctx, c.nodes...)
 		w.reach(ctx, heights, patience, "nothing has failed")

@@ -22,7 +22,7 @@ func (s Subject) Quorums(seed uint64) *sim.Report {
 			c.start(ctx, c.nodes[i])
 		}
 		if w.runUntil(ctx, 20*timeout, func() bool { return c.top > 0 }) {
-			c.fail(fmt.Errorf("%w: members %v with %d of %d, while %d may be faulty", ErrQuorum, groups[0], light, total, Tolerated(c.traits, total)))
+			c.fail(fmt.Errorf("%w: members %v decide with %d of %d, while %d may be faulty", ErrQuorum, groups[0], light, total, Tolerated(c.traits, total)))
 		}
 		for _, i := range groups[1].List() {
 			c.start(ctx, c.nodes[i])

@@ -26,6 +26,8 @@ const (
 	onlyTarget audience = "only the target"
 	notTarget  audience = "all but the target"
 	unheard    audience = "everyone, unless the target sends it"
+	leaderless audience = "everyone, but the leader's only some"
+	onlyAuthor audience = "only the author of the original"
 	byChance   audience = "each by chance"
 )
 
@@ -47,6 +49,8 @@ type round struct {
 	target *node
 	timely bool
 	steps  map[step]treatment
+
+	imitated campaign.Set // nodes that have been sent a vertex of the faulty member
 }
 
 // schedule draws the plan of each round when its first message appears. A run has habits, since most
@@ -58,15 +62,20 @@ type schedule struct {
 	splitOneIn int // rounds have a partition
 	moveOneIn  int // rounds have a new target
 	strayOneIn int // steps depart from the habit
+	holdOneIn  int // delays have no end
 	habits     map[step]treatment
 	rounds     map[view]*round
 	timely     bool // for rounds that begin from now on
+
+	onlyProposals bool            // are disturbed
+	proposals     map[string]bool // by the name of the step
 }
 
 func newSchedule(c *cluster, side campaign.Set) *schedule {
 	return &schedule{
-		cluster: c, side: side, habits: map[step]treatment{}, rounds: map[view]*round{},
+		cluster: c, side: side, habits: map[step]treatment{}, rounds: map[view]*round{}, proposals: map[string]bool{},
 		splitOneIn: pick(c.rand, 0, 0, 0, 0, 4, 4, 2, 1), moveOneIn: pick(c.rand, 1, 1, 4), strayOneIn: pick(c.rand, 2, 3, 8),
+		holdOneIn: pick(c.rand, 0, 3, 2, 1),
 	}
 }
 
@@ -88,9 +97,18 @@ func (s *schedule) round(v view) *round {
 }
 
 func (s *schedule) draw(from source) treatment {
-	t := treatment{everyone, pick(s.rand, withheld, withheld, withheld, s.upTo(4*tick), s.upTo(2*timeout), s.upTo(8*timeout))}
+	t := treatment{everyone, pick(s.rand, tooLate, tooLate, s.upTo(4*tick), s.upTo(2*timeout), s.upTo(8*timeout))}
+	if s.oneIn(s.holdOneIn) {
+		t.delay = withheld
+	}
 	if !s.oneIn(2) || from == mutated && s.oneIn(2) {
 		t.audience = pick(s.rand, nobody, nobody, onlyTarget, onlyTarget, notTarget, notTarget, unheard, byChance)
+		if from == copied && s.oneIn(3) {
+			t.audience = onlyAuthor
+		}
+	}
+	if from == genuine && s.onlyProposals && !s.oneIn(3) {
+		t.audience = leaderless
 	}
 	return t
 }
@@ -105,7 +123,7 @@ func (s *schedule) treatment(v view, of step) treatment {
 		s.habits[of] = s.draw(of.source)
 	}
 	switch t = s.habits[of]; {
-	case r.timely && (of.source == genuine || of.source == copied):
+	case r.timely && (of.source == genuine || of.source == copied), s.onlyProposals && !s.proposals[of.name]:
 		t.audience = everyone
 	case s.oneIn(s.strayOneIn):
 		t = s.draw(of.source)
@@ -125,7 +143,8 @@ func (s *schedule) delay(v view, of step, from, to *node) time.Duration {
 	case r.side.Has(from.member) != r.side.Has(to.member) != (from.role == twin && r.side != 0):
 		return withheld
 	case a == everyone, a == onlyTarget && to == r.target, a == notTarget && to != r.target,
-		a == unheard && from != r.target, a == byChance && s.oneIn(2):
+		a == unheard && from != r.target, a == onlyAuthor && to == from,
+		a == leaderless && (!from.leads || to != r.target && !s.oneIn(3)), a == byChance && s.oneIn(2):
 		return 0
 	}
 	return t.delay

@@ -27,12 +27,14 @@ const (
 // terms is an adversary that turns on each leader of a log, some ticks after its election.
 type terms struct {
 	*cluster
-	clients *clients
-	options host.LogConfig
-	delays  map[[2]*node]time.Duration // by sender and receiver
-	pending []delivery
-	leading campaign.Set // the nodes that take themselves for the leader
-	elected *node        // the last to begin with that
+	clients  *clients
+	options  host.LogConfig
+	delays   map[[2]*node]time.Duration // by sender and receiver
+	pending  []delivery
+	leading  campaign.Set     // the nodes that take themselves for the leader
+	elected  *node            // the last to begin with that
+	leaderOf map[uint64]*node // by term
+	changes  bool             // leaders are asked to change the voters
 }
 
 var errFinished = errors.New("finished")
@@ -65,9 +67,10 @@ func newTerms(ctx context.Context, c *cluster) *terms {
 		MessageBytes: messageBytes, FlightBytes: pick(r, 1, 16) * messageBytes, SnapshotEvery: pick(r, 0, 0, 4), Trailing: 1,
 	}}
 	c.members, c.run = c.weighted(equal(pick(r, 3, 3, 3, 3, 4, 5))), t.runReplica
-	disk := simdisk.Config{SyncTime: pick(r, 0, 0, 3*tick/2)}
+	t.leaderOf, t.changes = map[uint64]*node{}, !c.FixedMembers && c.oneIn(3)
+	slowSync := pick(r, 0, 3*tick/2, 7*tick/2)
 	for i := range c.members {
-		c.add(ctx, i, correct, simnode.Clock{DriftPPM: pick[int64](r, -driftPPM, driftPPM)}, disk)
+		c.add(ctx, i, correct, simnode.Clock{DriftPPM: pick[int64](r, -driftPPM, driftPPM)}, simdisk.Config{SyncTime: pick(r, 0, slowSync, slowSync)})
 	}
 	c.logf("the lease is %v", t.options.Lease)
 	return t
@@ -106,6 +109,16 @@ func (t *terms) play(ctx context.Context, reign time.Duration) {
 		return
 	}
 	leader, other := t.elected, pick(t.rand, t.nodes...)
+	if leader != before && t.oneIn(6) { // its voters lose what they have not stored yet
+		t.connect()
+		t.isolate(leader, withheld, withheld)
+		for _, n := range t.nodes {
+			if n != leader && n != before {
+				t.restart(ctx, n)
+			}
+		}
+		return
+	}
 	if leader == before || t.oneIn(4) {
 		t.connect()
 		if other != leader && t.oneIn(2) {
@@ -115,6 +128,14 @@ func (t *terms) play(ctx context.Context, reign time.Duration) {
 	if !t.oneIn(4) {
 		t.runUntil(ctx, t.upTo(reign), func() bool { return false })
 	}
+	if t.changes && t.oneIn(2) {
+		t.clients.changeVoters(leader, campaign.Set(t.rand.Uint64()|t.rand.Uint64())&(1<<len(t.nodes)-1)|1<<other.number)
+		t.runUntil(ctx, t.upTo(8*tick), func() bool { return false })
+	}
+	t.disturb(ctx, leader, other)
+}
+
+func (t *terms) disturb(ctx context.Context, leader, other *node) {
 	t.connect()
 	switch t.rand.IntN(8) {
 	case 0:
@@ -172,13 +193,28 @@ func (t *terms) runUntil(ctx context.Context, limit time.Duration, done func() b
 		leading, err := stm.Query(ctx, t.leaders)
 		t.fail(err)
 		for _, i := range (leading &^ t.leading).List() {
-			t.elected = t.nodes[i]
-			t.logf("%v leads", t.elected)
+			t.noteLeader(ctx, t.nodes[i])
 		}
 		t.leading = leading
 		t.clients.call(leading)
 	}
 	return done()
+}
+
+// noteLeader requires that a term has one leader.
+func (t *terms) noteLeader(ctx context.Context, n *node) {
+	if t.elected = n; n.replica == nil {
+		return
+	}
+	s, err := stm.Query(ctx, n.replica.Status)
+	if t.fail(err); s.Leader < 0 || s.Members[s.Leader].ID != n.config.Self {
+		return
+	}
+	t.logf("%v leads term %d", n, s.Round)
+	if first := t.leaderOf[s.Round]; first != nil && first != n {
+		t.fail(fmt.Errorf("%w: %v and %v both lead term %d", campaign.ErrDisagreement, first, n, s.Round))
+	}
+	t.leaderOf[s.Round] = n
 }
 
 func (t *terms) leaders(tx *stm.Tx) (leading campaign.Set) {

@@ -87,6 +87,18 @@ func (c *clients) transfer(from, to *node) {
 	})
 }
 
+// changeVoters keeps the other members as learners.
+func (c *clients) changeVoters(leader *node, voters campaign.Set) {
+	c.logf("%v is to make %v the voters", leader, voters)
+	var change host.MemberChange
+	for i, m := range c.members {
+		change.Add = append(change.Add, host.LogMember{ID: m.ID, Learner: !voters.Has(i)})
+	}
+	c.begin(leader, func(ctx context.Context, _ *node, r *host.Replica) {
+		_ = r.Log().ChangeMembers(ctx, change) // the adversary is about to disturb it
+	})
+}
+
 func (c *clients) observe(n *node, call string, index, least uint64) {
 	if index < least {
 		c.fail(fmt.Errorf("%w: a %s on %v took effect at index %d, before %d", history.ErrNotLinearizable, call, n, index, least))

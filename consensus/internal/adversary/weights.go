@@ -66,7 +66,11 @@ func shuffle(r *rand.Rand, groups ...[]consensus.Weight) ([]consensus.Weight, []
 
 // DrawWeights returns the weights of two or more members. The first has as much as may fail.
 func DrawWeights(r *rand.Rand, t host.Traits, members int) []consensus.Weight {
-	total := max(totalOf(r.Uint64()), 3*consensus.Weight(members))
+	return drawWeights(r, t, members, totalOf(r.Uint64()))
+}
+
+func drawWeights(r *rand.Rand, t host.Traits, members int, total consensus.Weight) []consensus.Weight {
+	total = max(total, 3*consensus.Weight(members))
 	first := Tolerated(t, total)
 	if first == 0 {
 		first = max(total-min(t.Quorum(total), total), 1)
