@@ -15,6 +15,7 @@
 //
 // [Suite.Networks] runs replicas with their sessions in package sim, under crashes, partitions, pauses,
 // disk faults, narrow links, clock skew, membership changes and, for a Byzantine protocol, twins.
+// It also forges proofs, varies weights, and lets an adversary choose the fate of each message.
 // [Suite.Latencies] counts message delays, and [Cluster.CheckMemory] looks for growth in long runs.
 //
 // For a protocol's own tests, [Explore] checks one model with or without a guard, a [Script] replays a

@@ -10,7 +10,8 @@
 //
 // It exits with 0 if everything is as it must be, and with 1 if not, saying what is wrong. With --drop it deletes one conjunct, and exits
 // with 1 naming it and the violation that follows, or with 0 if nothing does. A run shows its progress. --long adds the large
-// models, and --shard divides the seeds among several machines.
+// models, and --shard divides the seeds among several machines. --network runs one simulation, and --timeout
+// limits the time. The last line says PASS, FAIL or INCOMPLETE.
 //
 // It runs the checks of package consensus/assure on the protocols of package catalog/builtin.
 package main
