@@ -104,7 +104,7 @@ func newAttack(ctx context.Context, c *cluster) *attack {
 func (a *attack) play(ctx context.Context, rounds int) {
 	a.step(ctx)
 	last, limit := len(a.views)+rounds, time.Duration(rounds)*15*timeout
-	if a.format.Direct { // polls go on while rounds are held up
+	if a.format.Direct && !a.traits.Ticks { // polls go on while rounds are held up
 		limit /= 10
 	}
 	a.runUntil(ctx, limit, func() bool {

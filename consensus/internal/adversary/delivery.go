@@ -106,15 +106,20 @@ func (w *network) forward(ctx context.Context, o output) {
 		}
 	}
 	for _, d := range o.direct {
-		if d.due = w.now + w.latency; w.disturb != nil {
-			if w.oneIn(8) {
-				w.pending = append(w.pending, delivery{from: from, to: d.to, due: d.due + w.disturb(from, d.to), direct: d.direct})
-			}
-			d.due += w.disturb(from, d.to)
+		if w.disturb != nil && w.oneIn(8) {
+			w.sendDirect(d)
 		}
-		if d.due < withheld {
-			w.pending = append(w.pending, d)
-		}
+		w.sendDirect(d)
+	}
+}
+
+// sendDirect loses a message that the adversary would withhold.
+func (w *network) sendDirect(d delivery) {
+	if d.due = w.now + w.latency; w.disturb != nil {
+		d.due += w.disturb(d.from, d.to)
+	}
+	if d.due < withheld {
+		w.pending = append(w.pending, d)
 	}
 }
 
