@@ -77,6 +77,9 @@ func (c *catchUp) run(ctx context.Context) error {
 // a staged snapshot that the chain has overtaken.
 func (c *catchUp) awaitStall(ctx context.Context) (chain.Tip, error) {
 	left, err := c.installer.area.Target()
+	if left == nil && err == nil { // a failed attempt may have staged transitions
+		err = c.installer.area.Clear(ctx)
+	}
 	overtaken := func(final chain.Tip) bool { return left != nil && final.BlockNo >= left.Block.Header.BlockNo() }
 	for err == nil {
 		var at chain.Tip
@@ -177,6 +180,9 @@ func (c *catchUp) choosePin(ctx context.Context, v *syncTrust) error {
 	unsafe := cmp.Or(v.checkPeriod(env.Now(ctx)), stm.Do(ctx, c.checkAutomatic))
 	if pin := c.cfg.pin(); pin != v.pin && (unsafe != nil || !bytes.Equal(used, pin[:])) {
 		v.pin, unsafe = pin, nil
+	}
+	if (unsafe != nil || v.pinned()) && v.mayVoteAfter != nil && c.cfg.votesFinalize() && c.cfg.inGenesis() {
+		return errors.New("node: a validator with an empty store needs a snapshot from after its start, which no pin can name")
 	}
 	return cmp.Or(unsafe, v.checkEngine())
 }

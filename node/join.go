@@ -59,7 +59,7 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	if err := j.sync.trust.checkEngine(); err != nil {
 		return at, fmt.Errorf("%w: %w", j.notJoined(), err)
 	}
-	if j.cfg.votesFinalize() && j.inGenesis() { // a snapshot would skip the votes that reveal a lost store
+	if j.cfg.votesFinalize() && cfg.inGenesis() { // a snapshot would skip the votes that reveal a lost store
 		return at, fmt.Errorf("%w: a validator of the genesis may have voted, so it must replay the chain or use node/recovery", j.notJoined())
 	}
 	if j.cfg.Genesis.SlotAt(env.Now(ctx)) <= chain.Slot(cfg.joinDepth()) {
@@ -101,12 +101,8 @@ func (j *joiner) notJoined() error {
 }
 
 // inGenesis reports whether the node signs with a key of the genesis.
-func (j *joiner) inGenesis() bool {
-	if j.cfg.Engine.Key.IsZero() {
-		return false
-	}
-	own := j.cfg.Engine.Key.Public()
-	return slices.ContainsFunc(j.cfg.Genesis.Keys, func(k []byte) bool { return slices.Equal(k, own[:]) })
+func (c *settings) inGenesis() bool {
+	return !c.Engine.Key.IsZero() && genesisIndex(c.Genesis, c.Engine.Key.Public()) != NoMember
 }
 
 type dialled struct {

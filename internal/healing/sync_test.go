@@ -139,7 +139,15 @@ func (c *cluster) strand() {
 }
 
 func TestCrashAtEachWriteOfACatchUp(t *testing.T) {
-	simulateNamed(t, "tendermint", func(c *cluster) {
+	t.Run("state on disk", func(t *testing.T) { crashAtEachWrite(t, "tendermint", true) })
+	t.Run("encoded snapshots", func(t *testing.T) { crashAtEachWrite(t, "kraft", false) })
+}
+
+func crashAtEachWrite(t *testing.T, protocol string, staking bool) {
+	simulateNamed(t, protocol, func(c *cluster) {
+		if !staking {
+			c.Genesis.Ledger = nil
+		}
 		c.Start(0, 1, 2, victim)
 		c.Reach(6, victim)
 		disk := new(dying)
@@ -207,6 +215,18 @@ func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
 	}
 }
 
+func TestMinorityCannotStopBlockProduction(t *testing.T) {
+	simulateNamed(t, "leaderschedule", func(c *cluster) {
+		c.Start(0, 1, 2, 3)
+		c.Reach(4, 0, 1, 2, 3)
+		c.Crash(1, 2, 3)
+		c.await("a pruned private chain", func() bool { return c.status(0).Oldest > 20 })
+		c.Start(1, 2, 3)
+		c.Reach(15, 1, 2, 3)
+		c.Less(c.status(1).Height, uint64(20), "it must not take the minority's snapshot")
+	})
+}
+
 func TestUsedPinDoesNotBindTheNextCatchUp(t *testing.T) {
 	simulateNamed(t, "raft", func(c *cluster) {
 		c.Start(0, 1, 2, victim)
@@ -227,6 +247,12 @@ func TestLateValidatorTakesOnlyANewSnapshot(t *testing.T) {
 	simulateNamed(t, "tendermint", func(c *cluster) {
 		c.Start(0, 1, 2)
 		c.Reach(18, 0)
+		c.adjust = func(_ int, cfg *config) { cfg.CatchUp.TrustPeriod = time.Second }
+		c.Start(victim)
+		c.Contains(c.condition(victim, health.Pruned, "no pin can name").Remedy, "node/recovery")
+		c.Crash(victim)
+
+		c.adjust = nil
 		mayHaveVoted := c.status(0).Height + 1
 		c.Start(victim)
 		c.Reach(1, victim)

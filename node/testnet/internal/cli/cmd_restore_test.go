@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,6 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/store"
 )
@@ -64,4 +66,27 @@ func TestAdviceFitsTheLedgersOwnProtocols(t *testing.T) {
 		require.ErrorContains(t, folder.WithWayOut(node.ErrStoreLost, a, folder.Place{Home: folders[0]}), want.Error())
 	}
 	require.Len(t, a.Protocols, 1, "no protocol needs other advice")
+}
+
+func TestOnlyAKeyThatCanVoteNeedsItsStore(t *testing.T) {
+	for flags, canVote := range map[string]bool{"mysticeti": false, "zab --epoch-slots 10": false, "mysticeti --epoch-slots 10": true} {
+		dir, _ := initFolders(t, 1, strings.Fields("--full-nodes 1 --p2p-port 7600 --http-port 7700 --consensus "+flags)...) // nothing listens
+		for i, refused := range []bool{true, canVote} {
+			nodeDir := filepath.Join(dir, home.NodeName(i))
+			require.NoError(t, os.WriteFile(folder.GuardFile(nodeDir), []byte("5\n"), 0o644))
+			_, err := (&program{app: cointest.App()}).loadNode(t.Context(), nodeOptions{home: nodeDir})
+			if refused {
+				require.ErrorIs(t, err, recovery.ErrStale, flags)
+			} else {
+				require.NoError(t, err, flags)
+			}
+		}
+	}
+}
+
+func TestBadTrustFlagsAreRefused(t *testing.T) {
+	_, folders := initFolders(t, 1)
+	failsEarly(t, "want a block's hash", "node", "--home", folders[0], "--join-block", "abc")
+	failsEarly(t, "the URL of a running node", "node", "--home", folders[0], "--join-block", closedPort(t))
+	failsEarly(t, "want 0 or more", "node", "--home", folders[0], "--trust-period", "-1s")
 }
