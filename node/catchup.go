@@ -178,11 +178,11 @@ func (c *catchUp) choosePin(ctx context.Context, v *syncTrust) error {
 	}
 	v.pin = chain.Hash{}
 	unsafe := cmp.Or(v.checkPeriod(env.Now(ctx)), stm.Do(ctx, c.checkAutomatic))
-	if pin := c.cfg.pin(); pin != v.pin && (unsafe != nil || !bytes.Equal(used, pin[:])) {
+	if pin := c.cfg.pin(); pin != v.pin && (unsafe != nil || c.cfg.JoinBlockFrom != nil || !bytes.Equal(used, pin[:])) {
 		v.pin, unsafe = pin, nil
 	}
-	if (unsafe != nil || v.pinned()) && v.mayVoteAfter != nil && c.cfg.votesFinalize() && c.cfg.inGenesis() {
-		return errors.New("node: a validator with an empty store needs a snapshot from after its start, which no pin can name")
+	if (unsafe != nil || v.pinned()) && c.cfg.JoinBlockFrom == nil && v.mayVoteAfter != nil && c.cfg.votesFinalize() && c.cfg.inGenesis() {
+		return errors.New("node: a validator with an empty store needs a snapshot from after its start, which no fixed pin can name")
 	}
 	return cmp.Or(unsafe, v.checkEngine())
 }

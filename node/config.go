@@ -1,6 +1,7 @@
 package node
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -94,6 +95,9 @@ type Config[S, X any] struct {
 	// JoinBlock is a pin like JoinValidators that works with every engine: the hash of a block that
 	// must be the snapshot's or descend from it. Use the newest block of a node that you trust.
 	JoinBlock chain.Hash
+	// JoinBlockFrom, if set, replaces JoinBlock by asking such a node whenever a snapshot is verified.
+	// This pin cannot become outdated, and binds every state sync.
+	JoinBlockFrom func(context.Context) (chain.Hash, error)
 	// CatchUp controls state sync into a store that has a chain.
 	CatchUp CatchUpConfig
 

@@ -84,6 +84,7 @@ func checkPeers(now diagnosis) health.Condition {
 // checkProgress blames the network for a stall only if nothing on this node explains it.
 func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 	switch behind := d.checkBehind(tx, now); {
+	case d.localCause(tx).Kind == health.Pruned: // waiting would not help
 	case behind.Kind != "":
 		return behind
 	case now.still >= d.cfg.stallAfter() && d.localCause(tx).Kind == "":

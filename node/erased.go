@@ -90,7 +90,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		Initial: c.Initial, States: erase.States(c.States), Encode: erase.Encoder(c.Encode), Decode: erase.Decoder(c.Decode),
 		Genesis: c.Genesis, K: c.K, Store: c.Store, Network: c.Network, Peers: c.Peers, NoIndex: c.NoIndex,
 		SnapshotEvery: c.SnapshotEvery, Retain: c.Retain, JoinBytesMax: c.JoinBytesMax,
-		JoinBlock: c.JoinBlock, CatchUp: c.CatchUp,
+		JoinBlock: c.JoinBlock, JoinBlockFrom: c.JoinBlockFrom, CatchUp: c.CatchUp,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
 		HaltAt: c.HaltAt, RetainStates: c.RetainStates,

@@ -86,6 +86,9 @@ func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 		}
 		f.alerts.emit(ctx, PeerEvent{Kind: kind, Peer: peer, Err: err})
 		pause.lasted(env.Now(ctx).Sub(since))
+		if f.pruning.oldest.Load(ctx)[peer] > 0 { // it ends our sessions as it prunes, and we need it right after a jump
+			pause.last = min(pause.last, f.cfg.RetryMin)
+		}
 		gone, err := f.rest(ctx, peer, &pause)
 		if err != nil || gone {
 			return err

@@ -111,3 +111,10 @@ func (p *pruning) stranded(tx *stm.Tx) bool {
 	own := p.cfg.Engine.Key
 	return 2*len(ahead) > len(followed) && (own.IsZero() || 2*epoch.WeightOf(own.Public()) <= epoch.Total())
 }
+
+// atSnapshot reports whether the chain still ends at the snapshot that it has jumped to. Peers have at
+// least K more blocks.
+func (p *pruning) atSnapshot(tx *stm.Tx) bool {
+	at := p.jumpedTo.Get(tx)
+	return at > 0 && p.view.Tip(tx).BlockNo == at
+}

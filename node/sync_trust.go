@@ -49,7 +49,7 @@ type verifyOffer func(context.Context, chain.Snapshot) (*staging.Target, error)
 
 // pin identifies the configured pins. It is zero if there are none.
 func (c *settings) pin() (id chain.Hash) {
-	if c.JoinValidators != id || c.JoinBlock != id {
+	if c.JoinValidators != id || c.JoinBlock != id || c.JoinBlockFrom != nil {
 		id = chain.HashOf(slices.Concat(c.JoinValidators[:], c.JoinBlock[:]))
 	}
 	return id
@@ -141,12 +141,27 @@ func (v *syncTrust) target(ctx context.Context, peer p2p.PeerID, s chain.Snapsho
 			return nil, fmt.Errorf("node: block %v has no state root, so its snapshot cannot be verified", h.Tip())
 		}
 	}
-	if v.pinned() && v.cfg.JoinBlock != (chain.Hash{}) {
-		if err := v.link(ctx, peer, h, v.cfg.JoinBlock); err != nil {
-			return nil, err
-		}
+	if err := v.checkPinnedBlock(ctx, peer, h); err != nil {
+		return nil, err
 	}
 	return &staging.Target{Block: s.After, Bytes: s.Bytes, After: v.from.After, Pin: v.pin}, nil
+}
+
+func (v *syncTrust) checkPinnedBlock(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	if v.cfg.JoinBlockFrom == nil {
+		if !v.pinned() || v.cfg.JoinBlock == (chain.Hash{}) {
+			return nil
+		}
+		return v.link(ctx, peer, h, v.cfg.JoinBlock)
+	}
+	trusted, err := v.cfg.JoinBlockFrom(ctx)
+	if err != nil {
+		return transient{fmt.Errorf("%w: asking the trusted node: %w", errNeedsPin, err)}
+	}
+	if err := v.link(ctx, peer, h, trusted); err != nil {
+		return transient{err} // the peer may not have that block yet
+	}
+	return nil
 }
 
 // link returns nil if a peer's headers show that a trusted block is from, or descends from it.

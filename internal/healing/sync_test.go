@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -215,6 +216,27 @@ func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
 	}
 }
 
+func TestTrustedNodeIsAskedAgain(t *testing.T) {
+	simulateNamed(t, "leaderschedule", func(c *cluster) {
+		c.Start(0, 1, victim)
+		c.Reach(4, victim)
+		c.strand() // two leaders of four prove no snapshot
+		trusted, down := c.Node(0), errors.New("it is down")
+		c.adjust = func(_ int, cfg *config) {
+			cfg.JoinBlockFrom = func(ctx context.Context) (chain.Hash, error) {
+				tip, err := stm.Query(ctx, trusted.Tip)
+				return tip.Point.Hash, errors.Join(err, down)
+			}
+		}
+		c.Start(victim)
+		c.condition(victim, health.Pruned, down.Error())
+		c.Reach(c.Height(0)+16, 0)
+		down = nil
+		c.requireSynced(victim)
+		c.check(0, 1, victim)
+	})
+}
+
 func TestMinorityCannotStopBlockProduction(t *testing.T) {
 	simulateNamed(t, "leaderschedule", func(c *cluster) {
 		c.Start(0, 1, 2, 3)
@@ -249,7 +271,7 @@ func TestLateValidatorTakesOnlyANewSnapshot(t *testing.T) {
 		c.Reach(18, 0)
 		c.adjust = func(_ int, cfg *config) { cfg.CatchUp.TrustPeriod = time.Second }
 		c.Start(victim)
-		c.Contains(c.condition(victim, health.Pruned, "no pin can name").Remedy, "node/recovery")
+		c.Contains(c.condition(victim, health.Pruned, "no fixed pin can name").Remedy, "node/recovery")
 		c.Crash(victim)
 
 		c.adjust = nil

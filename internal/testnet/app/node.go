@@ -62,6 +62,7 @@ type Links struct {
 
 	// These are as in node.Config.
 	JoinValidators, JoinBlock chain.Hash
+	JoinBlockFrom             func(context.Context) (chain.Hash, error)
 	CatchUp                   node.CatchUpConfig
 }
 

@@ -55,6 +55,9 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
 	l.CatchUp.TrustPeriod, l.CatchUp.Manual = cmp.Or(l.CatchUp.TrustPeriod, c.CatchUp.TrustPeriod), l.CatchUp.Manual || c.CatchUp.Manual
 	c.JoinBlock, c.CatchUp = cmp.Or(l.JoinBlock, c.JoinBlock), l.CatchUp
+	if l.JoinBlockFrom != nil {
+		c.JoinBlockFrom = l.JoinBlockFrom
+	}
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)
 	c.Mempool.LocalQueueAgeMax = cmp.Or(c.Mempool.LocalQueueAgeMax, localQueueAge)
 	if limit := p.cfg.BodyBytes; limit > 0 {
@@ -75,7 +78,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 func (t typed[S, X]) join(ctx context.Context, p *Prepared, l Links) (asked bool, err error) {
 	c := t.config(p, l)
 	if c.Decode == nil {
-		if err = node.ErrNotJoined; cmp.Or(c.JoinValidators, c.JoinBlock) != (chain.Hash{}) {
+		if err = node.ErrNotJoined; cmp.Or(c.JoinValidators, c.JoinBlock) != (chain.Hash{}) || c.JoinBlockFrom != nil {
 			err = node.ErrPinnedJoin
 		}
 		return false, fmt.Errorf("%w: the ledger cannot decode a state", err)

@@ -1,6 +1,7 @@
 package replica
 
 import (
+	"context"
 	"errors"
 	"log/slog"
 	"net/http"
@@ -36,6 +37,7 @@ type Config struct {
 
 	// These are as in node.Config.
 	JoinValidators, JoinBlock chain.Hash
+	JoinBlockFrom             func(context.Context) (chain.Hash, error)
 	CatchUp                   node.CatchUpConfig
 
 	// GuardFile is a file outside Dir by which Listen notices that the store was emptied or replaced by

@@ -101,7 +101,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 func (r *Replica) Start(ctx context.Context, dial []string) error {
 	r.listener.Serve(r.scope, http.HandlerFunc(r.serveHTTP))
 	links := app.Links{Network: r.network, Peers: r.peers, Dial: dial, Targets: r.cfg.Targets, JoinValidators: r.cfg.JoinValidators}
-	links.JoinBlock, links.CatchUp = r.cfg.JoinBlock, r.cfg.CatchUp
+	links.JoinBlock, links.JoinBlockFrom, links.CatchUp = r.cfg.JoinBlock, r.cfg.JoinBlockFrom, r.cfg.CatchUp
 	if r.cfg.Join {
 		if err := r.join(ctx, links); err != nil {
 			return err

@@ -100,7 +100,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		Listen: n.Config.Listen, HTTP: n.Config.HTTP, AnyHTTP: o.anyHTTP, Transport: libp2p.Transport(n.Config.Transport), JoinValidators: o.trusted,
 	})
 	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join}
-	if cfg.JoinBlock, err = o.pinnedBlock(ctx); err != nil {
+	if err := o.pinBlock(ctx, &cfg); err != nil {
 		return err
 	}
 	if o.faults != "" {

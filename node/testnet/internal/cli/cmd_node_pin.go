@@ -7,24 +7,31 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
-// pinnedBlock returns the block that --join-block names: a hash, or the tip of the node at a URL.
-func (o nodeOptions) pinnedBlock(ctx context.Context) (pin chain.Hash, err error) {
+// pinBlock applies --join-block: a hash, or the URL of a node whose tip is trusted.
+func (o nodeOptions) pinBlock(ctx context.Context, cfg *replica.Config) (err error) {
 	switch {
 	case o.joinBlock == "":
 	case strings.Contains(o.joinBlock, ":"):
-		err = withNode(o.joinBlock, func(c *api.Client) error {
-			status, err := folder.SameNetwork(ctx, c, o.home)
-			pin = status.Tip
-			return err
-		})
+		cfg.JoinBlockFrom = o.trustedTip
+		_, err = o.trustedTip(ctx)
 	default:
-		err = pin.UnmarshalText([]byte(o.joinBlock))
+		err = cfg.JoinBlock.UnmarshalText([]byte(o.joinBlock))
 	}
 	if err != nil {
-		return pin, fmt.Errorf("--join-block %.100q: want a block's hash, or the URL of a running node: %w", o.joinBlock, err)
+		return fmt.Errorf("--join-block %.100q: want a block's hash, or the URL of a running node: %w", o.joinBlock, err)
 	}
-	return pin, nil
+	return nil
+}
+
+func (o nodeOptions) trustedTip(ctx context.Context) (tip chain.Hash, _ error) {
+	err := withNode(o.joinBlock, func(c *api.Client) error {
+		status, err := folder.SameNetwork(ctx, c, o.home)
+		tip = status.Tip
+		return err
+	})
+	return tip, err
 }
