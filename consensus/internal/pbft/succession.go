@@ -1,6 +1,7 @@
 package pbft
 
 import (
+	"math/bits"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -77,13 +78,17 @@ func (s *succession) turnAt(last Value, at host.View, switched bool) turn {
 
 // byRotation gives a turn to the member that the host's rotation names for one of its heights. Always
 // taking the first would favour some members whenever the rotation's period is a multiple of the length.
+// The choice stays for one turn per member, so that similar weights take turns evenly. It then moves by the
+// golden ratio, which no period is in step with.
 func (s *succession) byRotation(height uint64, blacklist []rule.Peer) rule.Peer {
-	seed := leaders.Derive(s.seed, height)
-	offset := (uint64(seed[0])<<8 | uint64(seed[1])) % uint64(max(s.turnLength, 1))
+	const goldenRatio = 0x9e3779b97f4a7c15 // its fractional part, of 2^64
+	length := uint64(max(s.turnLength, 1))
+	lap := height / (length * uint64(s.members.Len()))
+	offset, _ := bits.Mul64(lap*goldenRatio, length)
 	if leader, ok := s.turns.At(height + offset); ok && !slices.Contains(blacklist, leader) {
 		return leader
 	}
-	return leaders.Draw(s.members, seed, 0, blacklist...)
+	return leaders.Draw(s.members, leaders.Derive(s.seed, height), 0, blacklist...)
 }
 
 // inOrder returns the next member outside the blacklist.

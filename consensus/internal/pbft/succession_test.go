@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -117,15 +118,37 @@ func TestMovingStakeAmongKeysWinsFewTurns(t *testing.T) {
 	require.Less(t, ruletest.HopperShare(func(e host.Epoch) rule.Peer { return p.successionOf(e).byRotation(e.First, nil) }), 0.15)
 }
 
-// With these weights, the host's rotation names the same member at every third height.
-func TestTurnsFollowWeight(t *testing.T) {
-	set, made := weighted(t, "12"), make([]float64, 2)
+// leadersOf returns who makes each block while nobody fails.
+func leadersOf(set *consensus.Set, heights uint64) (all []rule.Peer) {
 	s, last := rotating().successionOf(host.Epoch{Members: set, Rotation: set.Rotation(), Version: 1}), Value{}
-	for height := range uint64(9000) {
+	for height := range heights {
 		last = s.value(s.current(last, host.View{Height: height + 1}), chain.Hash{1}, 0, Nobody)
-		made[last.Leader]++
+		all = append(all, last.Leader)
 	}
-	require.InDeltaSlice(t, []float64{3000, 6000}, made, 250)
+	return all
+}
+
+// With these weights, the period of the host's rotation is a multiple of a turn.
+func TestTurnsFollowWeight(t *testing.T) {
+	for _, weights := range []string{"12", "1224", "1236", "99981"} {
+		set, shares := weighted(t, weights), make([]float64, len(weights))
+		for _, leader := range leadersOf(set, 9000) {
+			shares[leader] += 1.0 / 9000
+		}
+		for i, m := range set.Members() {
+			require.InDelta(t, float64(m.Weight)/float64(set.Total()), shares[i], 0.01, weights)
+		}
+	}
+}
+
+func TestSimilarWeightsTakeTurnsEvenly(t *testing.T) {
+	set, err := consensus.NewSet([]consensus.Member{{ID: "a", Weight: 1001}, {ID: "b", Weight: 1000}, {ID: "c", Weight: 1000}, {ID: "d", Weight: 1000}}...)
+	require.NoError(t, err)
+	for blocks := range slices.Chunk(leadersOf(set, 3000), 30) {
+		for member := range rule.Peer(4) {
+			require.InDelta(t, 7.5, len(blocks)-len(without(blocks, member)), 4.5, "%v", blocks)
+		}
+	}
 }
 
 func tableOf(p *Protocol, e host.Epoch) rule.Table[*State] {
