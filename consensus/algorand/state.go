@@ -110,7 +110,8 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 }
 
 // In period 0 the filter timeout is a quarter of the configured timeout, and later a half. Every round
-// waits for it, so it grows only as far as proposals need, whose blocks may come later.
+// waits for it, so it grows only as far as proposals need, whose blocks may come later. Odd periods
+// leave that out: members measure different delays, and the filter of one may outlast another's deadline.
 const filterDivisor = 4
 
 // armTimers starts the current step (abft-state-transitions-new-step).
@@ -121,6 +122,8 @@ func (s *state) armTimers(tx *rule.Tx) {
 	switch {
 	case at.Step == propose && at.Period == 0:
 		s.timer.Arm(tx, max(least/filterDivisor, proposals))
+	case at.Step == propose && at.Period%2 == 1:
+		s.timer.Arm(tx, least/2)
 	case at.Step == propose:
 		s.timer.Arm(tx, max(least/2, proposals))
 	case at.Step == cert:

@@ -112,6 +112,9 @@ func (p *pacemaker) observeBuild(took time.Duration) {
 func (p *pacemaker) observe(proposer int, of phase, took time.Duration) {
 	id := p.members.At(proposer).ID
 	s := p.samples[id]
+	if of == votingPhase { // it includes any outage of the quorum
+		took = min(took, max(2*s.took[of], cmp.Or(p.pace.First, p.pace.Step)))
+	}
 	s.took[of], s.height = p.blend(s.took[of], took), p.height
 	p.samples[id] = s
 	p.publish()

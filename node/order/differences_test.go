@@ -214,7 +214,7 @@ func TestWrongClockIsNoViolation(t *testing.T) {
 				c.ErrorContains(errors.Join(c.At[0].Warned(node.Disagreed), c.At[2].Warned(node.Disagreed)), "clock")
 				for i := range 3 {
 					c.Unblamed(i)
-					c.LessOrEqual(len(c.At[i].Warnings()), 1)
+					c.LessOrEqual(len(c.At[i].Warnings()), 1+i/2) // node 2 also measures its own error
 				}
 				c.Crash(2)
 				c.setClock(2, 0)

@@ -17,11 +17,14 @@ import (
 	"github.com/synodkit/synod/internal/long"
 )
 
+// By default each protocol meets one of the three causes.
 func TestSlowLinks(t *testing.T) {
+	var first uint64
 	each(t, all, func(t *testing.T, p host.Protocol) {
-		for seed := range long.Seeds(3, 30) {
-			assert.NoError(t, assure.Suite{Protocol: p}.SlowLinks(seed).Err, "seed %d", seed)
+		for seed := range long.Seeds(1, 30) {
+			assert.NoError(t, assure.Suite{Protocol: p}.SlowLinks(first+seed).Err, "seed %d", first+seed)
 		}
+		first++
 	})
 }
 
@@ -50,6 +53,14 @@ func TestEmptyBlocksDoNotCrowdOutSlowOnes(t *testing.T) {
 		c := &cluster{prepare: func(node int) (time.Duration, bool) { return time.Duration(min(3-node, 1)) * 3 * time.Second, false }}
 		c.run(t, p, func() error { return c.Reach(c.ctx, 20) })
 		require.Less(t, c.made[3], 14, "blocks by maker: %v", c.made)
+	})
+}
+
+// The quorum needs one member that has measured no delay, and two that have.
+func TestMembersWithDifferentTimeoutsDecide(t *testing.T) {
+	each(t, withVotes, func(t *testing.T, p host.Protocol) {
+		c := &cluster{prepare: func(node int) (time.Duration, bool) { return time.Duration(min(node, 1)) * 3 * time.Second, false }}
+		c.run(t, p, func() error { return errors.Join(c.Stop(c.ctx, 3), c.Reach(c.ctx, 6, 0, 1, 2)) })
 	})
 }
 
