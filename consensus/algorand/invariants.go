@@ -28,7 +28,7 @@ func invariant(tx *rule.Tx, members []*state) (err error) {
 func (s *state) checkBundles(tx *rule.Tx) error {
 	var certified, first bundle
 	for period := range s.period.Get(tx) + 1 {
-		for _, b := range append(s.bundles(tx, period, cert, soft), s.bundles(tx, period, s.recoverySteps...)...) {
+		for _, b := range append(signedBundles(tx, s, period, cert, soft), signedBundles(tx, s, period, s.recoverySteps...)...) {
 			switch {
 			case certified.At.Step == cert && b.Value != certified.Value:
 				return fmt.Errorf("the bundle %v follows %v", b, certified)
@@ -49,7 +49,8 @@ func (s *state) checkBundles(tx *rule.Tx) error {
 // checkPromises holds the reasons for checkBundles, which break in fewer steps.
 func (s *state) checkPromises(tx *rule.Tx) error {
 	self, at := s.epoch.Self, s.at(tx, s.step.Get(tx))
-	if at.Period > 0 && s.pinned.Get(tx).isBottom() && !s.carriedOver(tx, value{}) {
+	forBottom := func(b bundle) bool { return b.Value.isBottom() }
+	if at.Period > 0 && s.pinned.Get(tx).isBottom() && !slices.ContainsFunc(signedBundles(tx, s, at.Period-1, s.recoverySteps...), forBottom) {
 		return fmt.Errorf("%v is free in %v without a bundle for bottom", self, at)
 	}
 	if v := s.committable.Get(tx); slices.Contains(v.Body[:], host.InvalidPayload) {
@@ -71,4 +72,19 @@ func (s *state) checkPromises(tx *rule.Tx) error {
 		}
 	}
 	return nil
+}
+
+// signedBundles returns the bundles of some steps. Where all weight votes, it counts apart from the
+// rules, so that a mistake in their threshold cannot hide itself.
+func signedBundles(tx *rule.Tx, s *state, period uint64, steps ...step) (all []bundle) {
+	if s.sampled {
+		return s.bundles(tx, period, steps...)
+	}
+	for _, one := range steps {
+		at := slot{s.round.Get(tx), period, one}
+		for _, v := range s.votes.Quorums(tx, at, uint64(s.epoch.Members.Total())*2/3+1) {
+			all = append(all, bundle{at, v.Value})
+		}
+	}
+	return all
 }

@@ -19,6 +19,8 @@ func newSpec() host.Spec[*state] {
 	params.NextSteps = 2
 	const delaysPerTimeout = 100 // in package assure
 	return host.Spec[*state]{
+		SwitchInvariant: invariant,
+
 		Protocol:    newProtocol(params).family(),
 		Models:      models(),
 		Invariant:   invariant,

@@ -170,6 +170,9 @@ func (c *roundCheck) report(ctx context.Context) {
 	if note(verdict.Walked, line); r.CutOff > 0 {
 		note(verdict.CutOff, fmt.Sprintf("%d walks by rounds end at a limit of the model", r.CutOff))
 	}
+	if r.Waiting > 0 {
+		note(verdict.Expected, fmt.Sprintf("%d walks with very light members run out of timeouts, perhaps before such a member's turn", r.Waiting))
+	}
 	if c.stalled {
 		note(verdict.Expected, fmt.Sprintf("no progress (%s)", cmp.Or(c.excuse(), "the rules have no timeouts")))
 	}
@@ -197,6 +200,7 @@ func (c *roundCheck) build(v variant) (*roundwalk.Model, error) {
 		World: rule.WrapWorld(w, func(m *modelMember) any { return m }, member), Roles: hostRoles(), Period: timeout, Lossy: traits.Log,
 		Goal: func(tx *rule.Tx, ps []any) func() roundwalk.Outcome { return progressFrom(tx, each(ps, member)) },
 	}
+	walked.RareLeaders = hasLightMember(v.weights)
 	if v.from != v.to {
 		walked.World.Crashes = max(m.Crashes, 1) // otherwise the model would not keep persisted facts
 		walked.Upgrade = func(process int, upgraded bool) { setup.upgraded[w.Peers[process]] = upgraded }

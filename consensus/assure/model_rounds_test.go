@@ -65,6 +65,14 @@ func TestRoundsFindStalls(t *testing.T) {
 	}
 }
 
+func TestRoundsCountWaitsForLightProposers(t *testing.T) {
+	var out strings.Builder
+	s := editedTendermint(0, func(e host.Epoch, table tableOfEpoch) validatorTable { return table(e) })
+	s.Models[0].Weights, s.Models[0].Steps = []consensus.Weight{501, 1001, 1, 1}, 6000
+	require.NoError(t, assure.WalkRounds(t.Context(), &out, s, host.CheckOptions{}))
+	require.Contains(t, out.String(), "very light members run out of timeouts")
+}
+
 func TestRoundsFindStallOfLog(t *testing.T) {
 	f := raft.Protocol()
 	table := f.Table

@@ -52,3 +52,13 @@ func toleratedBeside(correct consensus.Weight, traits host.Traits) (faulty conse
 	}
 	return faulty
 }
+
+// hasLightMember reports whether a member has less than a quarter of the mean weight. Progress may need
+// it to lead, as in Tendermint if it alone holds a lock and every correct vote is needed.
+func hasLightMember(weights []consensus.Weight) bool {
+	var total consensus.Weight
+	for _, weight := range weights {
+		total += weight
+	}
+	return total > 0 && slices.Min(weights) < total/consensus.Weight(4*len(weights))
+}

@@ -17,8 +17,8 @@ func invariant(tx *rule.Tx, members []*state) (err error) {
 		last = max(last, m.height(tx))
 	}
 	for height := s.epoch.First; height <= last; height++ {
-		for _, b := range s.finalizations.Quorums(tx, height, s.quorum) {
-			if all := s.notarized(tx, height); !slices.Equal(all, []block{b}) {
+		for _, b := range s.finalizations.Quorums(tx, height, paperQuorum(s)) {
+			if all := withQuorum(tx, s, height); !slices.Equal(all, []block{b}) {
 				return fmt.Errorf("%v is finalized, and the notarized blocks are %v", b, all)
 			}
 		}
@@ -36,19 +36,16 @@ func (s *state) checkShares(tx *rule.Tx) error {
 	if b, signed := s.finalizations.Own(tx, height); signed {
 		return fmt.Errorf("%v has finalized %v, and may still notarize at that height", self, b)
 	}
-	if b, signed := s.finalizations.Own(tx, height-1); signed && s.signedRival(tx, b) {
+	if b, signed := s.finalizations.Own(tx, height-1); signed && slices.ContainsFunc(sharesOf(tx, s, b.Height), func(other block) bool { return other != b }) {
 		return fmt.Errorf("%v has finalized %v, and notarized another block", self, b)
 	}
-	blocks := s.proposals.By(tx, self, height)
-	for maker := range s.members {
-		blocks = append(blocks, s.notarizations.By(tx, self, origin{height, maker})...)
-	}
-	for _, b := range blocks {
-		parent, known := s.parent(tx, b)
+	for _, b := range append(s.proposals.By(tx, self, height), sharesOf(tx, s, height)...) {
+		parents := append(withQuorum(tx, s, height-1), genesis(s.epoch))
+		parent := slices.IndexFunc(parents, func(p block) bool { return p.Height+1 == height && p.ID() == b.Parent })
 		switch payload := b.Body[2*height-1]; {
-		case !known || payload == 0 || payload == host.InvalidPayload:
+		case parent < 0 || payload == 0 || payload == host.InvalidPayload:
 			return fmt.Errorf("%v has signed %v, which is no valid child of a notarized block", self, b)
-		case b.Key != parent.Key && len(s.supported(tx, height)) == 0:
+		case b.Key != parents[parent].Key && !keyHasQuorum(tx, s, b):
 			return fmt.Errorf("%v has signed %v, whose key no quorum supports", self, b)
 		}
 	}
@@ -72,4 +69,36 @@ func (s *state) checkKey(tx *rule.Tx) error {
 		return fmt.Errorf("%v ranks height %d by a false beacon", self, height)
 	}
 	return nil
+}
+
+// paperQuorum is more than two thirds of the weight. Invariants share no threshold or predicate with
+// the rules, so that a mistake in one cannot hide itself.
+func paperQuorum(s *state) uint64 { return uint64(s.epoch.Members.Total())*2/3 + 1 }
+
+// originsAt returns the makers, of any attempt, for which a correct member has a share at a height.
+func originsAt(tx *rule.Tx, s *state, height uint64) []origin {
+	return slices.DeleteFunc(s.notarizations.Slots(tx), func(o origin) bool { return o.Height != height || o == retryMark(height).origin })
+}
+
+// withQuorum returns the notarized blocks of a height.
+func withQuorum(tx *rule.Tx, s *state, height uint64) (blocks []block) {
+	for _, o := range originsAt(tx, s, height) {
+		blocks = append(blocks, s.notarizations.Quorums(tx, o, paperQuorum(s))...)
+	}
+	return blocks
+}
+
+// sharesOf returns the blocks of a height for which the replica has signed a notarization share.
+func sharesOf(tx *rule.Tx, s *state, height uint64) (blocks []block) {
+	for _, o := range originsAt(tx, s, height) {
+		blocks = append(blocks, s.notarizations.By(tx, s.epoch.Self, o)...)
+	}
+	return blocks
+}
+
+// keyHasQuorum reports whether a quorum has supported the transcript that b names.
+func keyHasQuorum(tx *rule.Tx, s *state, b block) bool {
+	return slices.ContainsFunc(s.transcripts.Slots(tx), func(height uint64) bool {
+		return slices.ContainsFunc(s.transcripts.Quorums(tx, height, paperQuorum(s)), func(t threshold.Sharing) bool { return t.ID() == b.Key })
+	})
 }

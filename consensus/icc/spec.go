@@ -19,6 +19,8 @@ func Spec() host.Spec[*State] { return opaque.Spec[State](newSpec()) }
 
 func newSpec() host.Spec[*state] {
 	return host.Spec[*state]{
+		SwitchInvariant: invariant,
+
 		Protocol:    newProtocol(threshold.Insecure()).family(),
 		Models:      models(),
 		Invariant:   invariant,

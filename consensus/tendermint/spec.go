@@ -78,7 +78,7 @@ func attended(tx *rule.Tx, m *machine, r Round, k Kind) bool {
 	return m.said.WeightAny(tx, slot{m.height.Get(tx), r, k}) >= paperQuorum(m)
 }
 
-// locksHold states the locking rule on the signed votes alone. A precommit needs a polka, and binds
+// locksHold states the locking rule on the signed votes. A precommit needs a polka, and binds
 // later prevotes until another value has one.
 func locksHold(tx *rule.Tx, ms []*machine) error {
 	for _, m := range ms {
@@ -95,6 +95,9 @@ func locksHold(tx *rule.Tx, ms []*machine) error {
 			if r > 0 && !attended(tx, m, r-1, Precommit) {
 				return fmt.Errorf("%v has left round %d, which has no quorum of precommits", m.self, r-1)
 			}
+		}
+		if held, valid := m.locked.Get(tx), m.valid.Get(tx); held != lock || valid.Round < lock.Round {
+			return fmt.Errorf("%v has last precommitted %v, but is locked on %v with the valid value %v", m.self, lock, held, valid)
 		}
 	}
 	return nil

@@ -52,7 +52,8 @@ func (s *State) checkRound(tx *rule.Tx) error {
 		return fmt.Errorf("%v has lost its header of round %d, which a quorum may need", s.Epoch.Self, last)
 	}
 	if h, ok := s.headers.Own(tx, last); ok {
-		return CheckHeader(s.Epoch, Signed{Author: s.Epoch.Self, Slot: last, Value: h})
+		own := Signed{Author: s.Epoch.Self, Slot: last, Value: h}
+		return cmp.Or(CheckHeader(s.Epoch, own), checkParents(s, NewVertex(own)))
 	}
 	return nil
 }
@@ -105,3 +106,17 @@ func anchored(tx *rule.Tx, s *State, slot Slot) bool {
 // paperQuorum is more than two thirds of the weight. Invariants share no threshold or predicate with
 // the rules, so that a mistake in one cannot hide itself.
 func paperQuorum(s *State) uint64 { return uint64(s.Epoch.Members.Total())*2/3 + 1 }
+
+// checkParents requires links to a quorum of the round before.
+func checkParents(s *State, v Vertex) error {
+	var weight uint64
+	for member := range s.Epoch.Members.Len() {
+		if slices.ContainsFunc(v.Parents, func(p Ref) bool { return int(p.Author) == member && p.Round+1 == v.Round }) {
+			weight += uint64(s.Epoch.Members.At(member).Weight)
+		}
+	}
+	if v.Round > 1 && weight < paperQuorum(s) {
+		return fmt.Errorf("%v links to a weight of %d in the round before, and the quorum is %d", v.Ref, weight, paperQuorum(s))
+	}
+	return nil
+}

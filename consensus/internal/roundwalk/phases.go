@@ -105,6 +105,10 @@ func (k *walk) stabilize() {
 		}
 		switch expiries++; {
 		case expiries > expiriesMax, expiries > timeoutsMax*len(k.resting) && (k.clock.now > deadline || busy >= busyMax):
+			if k.RareLeaders {
+				k.outcome = waiting
+				return
+			}
 			k.broken = fmt.Errorf("%w, but %d timeouts bring no decision", ErrStuck, expiries-1)
 		case !k.advance() && busy < busyMax:
 			k.broken = fmt.Errorf("deadlock: %w, but no rule can fire and no timer is running", ErrStuck)

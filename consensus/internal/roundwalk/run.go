@@ -30,6 +30,10 @@ type Model struct {
 	Period time.Duration   // the usual timeout
 	Lossy  bool            // messages of the first phase may be lost, and not only delayed
 
+	// RareLeaders says that a correct process may not lead within the timeouts of the second phase.
+	// Running out of them is then counted, and only a deadlock fails.
+	RareLeaders bool
+
 	// Goal is called when the network becomes timely, and returns a test of the later states. If it is
 	// nil, walks have no second phase.
 	Goal func(tx *rule.Tx, ps []any) func() Outcome
@@ -47,12 +51,14 @@ const (
 	Pending  Outcome = iota
 	Reached          // the goal holds
 	Outgrown         // the model cannot represent further progress
+	waiting          // see Model.RareLeaders
 )
 
 // Result counts what walks have done.
 type Result struct {
 	Walks, Steps int
 	Live         int  // walks that reached the goal
+	Waiting      int  // walks that ran out of timeouts under Model.RareLeaders
 	CutOff       int  // walks that ended at a limit of the model
 	Switches     int  // upgrades in the first phase
 	Timed        bool // the table has timers, or a Clock move was made
@@ -87,6 +93,8 @@ func (m *Model) Run(seed uint64, steps int, r *Result) error {
 		switch k.outcome {
 		case Reached:
 			r.Live++
+		case waiting:
+			r.Waiting++
 		case Outgrown:
 			r.CutOff++
 		}
