@@ -64,7 +64,7 @@ type Config[S any] struct {
 	Retain int
 	// RetainStates keeps the snapshots that Chain.StateAt needs for so many of the newest blocks, and
 	// the blocks after them. A lower Retain takes its place. With SaveTip, a Selection then has only
-	// the state at its tip, and blocks wait while saving lags by two snapshots.
+	// the state at its tip, and only two blocks may follow a snapshot that is still being written.
 	RetainStates int
 	// SaveNow, if set, says that the state at the tip is due at once, as at a halt. It needs SnapshotAtEnd.
 	SaveNow func(tip chain.Tip, s S) bool

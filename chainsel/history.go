@@ -121,10 +121,13 @@ func (h history[S]) nearest(ctx context.Context, n chain.BlockNo) (at chain.Tip,
 
 func (c *Config[S]) keepsTipOnly() bool { return c.SaveTip && c.States != nil && c.RetainStates > 0 }
 
-// savingLags reports whether new blocks must wait, because one snapshot is being written and the next
-// is due. That bounds the unsaved changes, and the blocks that StateAt replays.
+// savingLagMax is how many blocks may follow a snapshot that is still being written.
+const savingLagMax = 2
+
+// savingLags reports whether new blocks must wait for a snapshot. That bounds the
+// unsaved changes, and the blocks that StateAt replays.
 func (c *database[S]) savingLags(tx *stm.Tx, tip chain.Tip) bool {
-	return c.cfg.keepsTipOnly() && tip.BlockNo >= c.keeper.kept.Get(tx).BlockNo+2*c.keeper.every
+	return c.cfg.keepsTipOnly() && tip.BlockNo >= c.keeper.kept.Get(tx).BlockNo+c.keeper.every+savingLagMax
 }
 
 // forgetOldStates leaves a new selection only the state at its tip, if the others are needed only by

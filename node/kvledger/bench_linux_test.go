@@ -131,10 +131,10 @@ func benchmarkNodes[S, X any](b *testing.B, genesis []byte, open nodetest.Opener
 const exportMark = "SYNOD_KVLEDGER_EXPORT"
 
 // BenchmarkEntriesOnDisk starts a node from an export of 100,000 entries (a million with -long). The
-// node then adds 48 blocks of 1,500 random keys as fast as it can. Peak memory is that of the whole
+// node then adds 32 blocks of 1,500 random keys as fast as it can. Peak memory is that of the whole
 // process, so run it alone; a child process makes the export.
 func BenchmarkEntriesOnDisk(b *testing.B) {
-	const blocks, perBlock = 48, 1500
+	const blocks, perBlock = 32, 1500
 	if file := os.Getenv(exportMark); file != "" {
 		exportEntries(b, long.N(100_000, 1_000_000), file)
 		return

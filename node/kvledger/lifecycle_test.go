@@ -128,7 +128,7 @@ func TestUnsavedStatesAreBounded(t *testing.T) {
 		n.Start(0)
 		for height := range chain.BlockNo(20) {
 			n.Reach(height+1, 0)
-			require.LessOrEqual(n, int(n.Height(0)-nodetest.Query(n, n.Node(0).Chain().Snapshot).BlockNo), 2*4)
+			require.LessOrEqual(n, int(n.Height(0)-nodetest.Query(n, n.Node(0).Chain().Snapshot).BlockNo), 4+2)
 		}
 		selection := nodetest.Query(n, n.Node(0).Selection)
 		_, held := selection.StateAt(selection.Fragment.At(18).Point())
