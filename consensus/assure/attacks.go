@@ -27,11 +27,11 @@ func (s Suite) attacks(traits host.Traits) Simulations {
 	subject := adversary.Subject{Protocol: s.Protocol, FixedMembers: s.FixedMembers, Configure: s.Configure,
 		Identity: func(member int, start time.Time) host.Config { return baseConfig(member, 0, start) }}
 	if traits.Log {
-		return Simulations{"adversary": batch(attackRunsMax, subject.Terms)}
+		return Simulations{"adversary": batch(attackRunsMax, 2*attackStepsMax, subject.Terms)} // its steps are cheaper
 	}
-	all := Simulations{"proofs": subject.Proofs, "quorums": batch(4, subject.Quorums), "adversary": batch(attackRunsMax, subject.Rounds)}
+	all := Simulations{"proofs": subject.Proofs, "quorums": batch(4, attackStepsMax, subject.Quorums), "adversary": batch(attackRunsMax, attackStepsMax, subject.Rounds)}
 	if traits.Byzantine {
-		all["leaders"] = batch(2, subject.Leaders)
+		all["leaders"] = batch(2, attackStepsMax, subject.Leaders)
 	}
 	if !traits.Ticks { // slots do not grow
 		all["slow"] = subject.Slow
@@ -40,10 +40,10 @@ func (s Suite) attacks(traits host.Traits) Simulations {
 }
 
 // batch makes several runs for each seed, and counts them among the faults.
-func batch(runs uint64, run func(seed uint64) *sim.Report) func(seed uint64) *sim.Report {
+func batch(runs uint64, steps int, run func(seed uint64) *sim.Report) func(seed uint64) *sim.Report {
 	return func(seed uint64) *sim.Report {
 		sum := &sim.Report{Seed: seed, Faults: map[string]int{}}
-		for i := uint64(0); i < runs && sum.Steps < attackStepsMax && sum.Err == nil; i++ {
+		for i := uint64(0); i < runs && sum.Steps < steps && sum.Err == nil; i++ {
 			r := run(seed*runs + i)
 			sum.Hash, sum.Steps, sum.Elapsed = 31*sum.Hash+r.Hash, sum.Steps+r.Steps, sum.Elapsed+r.Elapsed
 			if sum.Faults["runs"]++; r.Err != nil {

@@ -126,11 +126,11 @@ func (t *terms) play(ctx context.Context, reign time.Duration) {
 		}
 	}
 	if !t.oneIn(4) {
-		t.runUntil(ctx, t.upTo(reign), func() bool { return false })
+		t.wait(ctx, t.upTo(reign))
 	}
 	if t.changes && t.oneIn(2) {
 		t.clients.changeVoters(leader, campaign.Set(t.rand.Uint64()|t.rand.Uint64())&(1<<len(t.nodes)-1)|1<<other.number)
-		t.runUntil(ctx, t.upTo(8*tick), func() bool { return false })
+		t.wait(ctx, t.upTo(8*tick))
 	}
 	t.disturb(ctx, leader, other)
 }
@@ -147,7 +147,7 @@ func (t *terms) disturb(ctx context.Context, leader, other *node) {
 		t.isolate(leader, withheld, withheld)
 	case 1:
 		t.clients.transfer(leader, other)
-		t.runUntil(ctx, t.upTo(4*tick), func() bool { return false })
+		t.wait(ctx, t.upTo(4*tick))
 		t.isolate(leader, pick(t.rand, withheld, t.upTo(2*timeout)), withheld)
 	case 2:
 		t.logf("the link between %v and %v fails", leader, other)
@@ -156,10 +156,16 @@ func (t *terms) disturb(ctx context.Context, leader, other *node) {
 		t.restart(ctx, pick(t.rand, t.nodes...))
 		t.isolate(leader, withheld, withheld)
 	case 3, 4: // answers are still on their way when its messages stop
+		if t.options.Lease > 0 {
+			t.wait(ctx, timeout/2) // until it has one
+		}
 		late := timeout/2 + t.upTo(timeout/2)
 		t.isolate(leader, 0, late)
-		t.runUntil(ctx, t.upTo(5*tick), func() bool { return false })
+		t.wait(ctx, t.upTo(5*tick))
 		t.isolate(leader, withheld, late)
+		if t.options.Lease > 0 { // a successor works undisturbed for as long as it may answer reads
+			t.runUntil(ctx, 3*timeout, func() bool { return !t.leading.Has(leader.number) })
+		}
 	default:
 		t.isolate(leader, pick(t.rand, withheld, withheld, t.upTo(6*timeout)), pick(t.rand, withheld, withheld, t.upTo(6*timeout)))
 	}
@@ -183,6 +189,10 @@ func (t *terms) heal(ctx context.Context) {
 	if !t.runUntil(ctx, patience, func() bool { return t.slowest().height > top && t.clients.observed > top }) {
 		t.fail(fmt.Errorf("%w: %v has applied nothing above index %d after %v of a timely network", campaign.ErrNoProgress, t.slowest(), top, patience))
 	}
+}
+
+func (t *terms) wait(ctx context.Context, d time.Duration) {
+	t.runUntil(ctx, d, func() bool { return false })
 }
 
 // runUntil checks done before it routes a tick's messages, so that a new leader's first can be lost.

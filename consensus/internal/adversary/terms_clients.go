@@ -40,7 +40,7 @@ func (c *clients) call(leading campaign.Set) {
 		if !leading.Has(n.number) && !c.oneIn(40) {
 			continue
 		}
-		if c.oneIn(c.writeOneIn) {
+		if c.oneIn(c.writeOneIn) || leading.Len() > 1 && n.config.Log.Lease > 0 {
 			c.begin(n, c.write)
 		}
 		if leading.Len() > 1 || c.oneIn(2) {
