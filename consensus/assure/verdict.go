@@ -28,8 +28,7 @@ func printVerdict(ctx context.Context, w io.Writer, r *verdict.Record, err error
 	case ctx.Err() != nil && errors.Is(err, ctx.Err()):
 		fmt.Fprintf(w, "INCOMPLETE: stopped before the end (%v); %s\n", context.Cause(ctx), covered)
 	case err != nil:
-		finding, _, _ := strings.Cut(err.Error(), "\n")
-		fmt.Fprintf(w, "FAIL: %s\n", finding)
+		fmt.Fprintf(w, "FAIL: stopped at the first finding; %s\n", covered)
 	case len(r[verdict.CutOff])+len(r[verdict.Expected])+len(r[verdict.Skipped]) > 0:
 		fmt.Fprintf(w, "INCOMPLETE: no new finding; %s\n", covered)
 	default:

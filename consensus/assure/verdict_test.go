@@ -36,7 +36,7 @@ func TestTheLastLineIsTheVerdict(t *testing.T) {
 		want    string
 	}{
 		{one, verdict.Exhausted, nil, "PASS: .*exhausted 1, walked 0"},
-		{one, verdict.Walked, io.EOF, "FAIL: EOF"},
+		{one, verdict.Walked, io.EOF, "FAIL: .*walked 1"},
 		{one, verdict.CutOff, nil, "Cut off:\n  a model\nINCOMPLETE: .*cut off 1"},
 		{host.CheckOptions{}, verdict.Exhausted, nil, "Not run:\n  the networks\nINCOMPLETE"},
 		{host.CheckOptions{Seeds: 2, Shards: 2}, verdict.Exhausted, nil, "INCOMPLETE"},
