@@ -168,6 +168,9 @@ func (f *follower) whileActive(ctx context.Context, peer p2p.PeerID, version uin
 		f.alerts.emit(ctx, PeerEvent{Kind: Following, Peer: peer})
 		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			f.startSessions(ctx, s, peer, version)
+			if version >= VersionHost { // in this task, which saves a stack for each peer
+				return f.pruning.watch(ctx, peer, f.discovery.active)
+			}
 			if err := await(ctx, false); err != nil {
 				return err
 			}
@@ -212,9 +215,6 @@ func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2
 		case wanted:
 			start(x.Protocol, x.Start)
 		}
-	}
-	if version >= VersionHost {
-		s.Go("pruning", func(ctx context.Context) error { return f.pruning.watch(ctx, peer) })
 	}
 	if f.cfg.Engine.Forks != nil {
 		start(chainsync.Protocol(), f.forkSync.followChain)

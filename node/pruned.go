@@ -36,13 +36,17 @@ type pruning struct {
 	jumpedTo *stm.Var[chain.BlockNo]                // the last snapshot installed since the start
 }
 
-// watch asks for a peer's oldest block while the node gets nothing from it. It never returns nil.
-func (p *pruning) watch(ctx context.Context, peer p2p.PeerID) error {
+// watch asks for a peer's oldest block while the node gets nothing from it. It returns errResting
+// once the peer is not active, and never nil.
+func (p *pruning) watch(ctx context.Context, peer p2p.PeerID, active func(*stm.Tx, p2p.PeerID) bool) error {
 	jumpedTo := p.jumpedTo.Load(ctx)
 	for pause := min(p.cfg.Genesis.SlotLength, time.Second); ; pause = min(2*pause, pruningPauseMax) {
 		before, _ := stm.Query(ctx, p.view.Finalized) // fails only when the wait below does
 		timer := env.NewTimer(ctx, pause)
 		stuck, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
+			if !active(tx, peer) {
+				return false, errResting
+			}
 			if p.jumpedTo.Get(tx) != jumpedTo {
 				return false, errJumped
 			}
