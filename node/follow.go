@@ -19,7 +19,8 @@ import (
 
 // followed is how far a follower is. The zero value is one that starts, or pauses between two attempts.
 type followed struct {
-	rtt *keepalive.RTT // once the peer has accepted our handshake
+	rtt     *keepalive.RTT // once the peer has accepted our handshake
+	version uint16
 }
 
 // follower runs the sessions that this node opens. Each peer has at most one task here, and is in
@@ -140,7 +141,7 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 		}
 		rtt := keepalive.NewRTT()
 		err = stm.Do(ctx, func(tx *stm.Tx) error {
-			f.following.Set(tx, with(f.following.Get(tx), peer, followed{rtt}))
+			f.following.Set(tx, with(f.following.Get(tx), peer, followed{rtt, version}))
 			return nil
 		})
 		if err != nil {
@@ -220,6 +221,11 @@ func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2
 		start(chainsync.Protocol(), f.forkSync.followChain)
 		start(blockfetch.Protocol(), f.forkSync.bodies.Fetch)
 	}
+}
+
+// speaks reports whether a followed peer has agreed on at least that version.
+func (f *follower) speaks(ctx context.Context, peer p2p.PeerID, version uint16) bool {
+	return f.following.Load(ctx)[peer].version >= version
 }
 
 // has reports whether a peer has a task here.

@@ -123,9 +123,12 @@ func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
 	answers, before := make([]peerProgress, len(peers)), s.latest.Load(ctx)
 	err := registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
 		for i, peer := range peers {
+			if !s.follower.speaks(ctx, peer, versionTxWindow) {
+				continue
+			}
 			scope.Go(string(peer), func(ctx context.Context) (err error) {
 				answers[i], err = s.ask(ctx, peer)
-				return contained(err) // earlier releases lack the protocol
+				return contained(err) // b2de3a6 has that version, but lacks the protocol
 			})
 		}
 		return nil
