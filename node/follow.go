@@ -136,7 +136,8 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 				return err
 			}
 		}
-		if version >= VersionHost && f.cfg.Engine.NetworkTime {
+		_, member := f.members.peers.Load(ctx)[peer]
+		if version >= VersionHost && f.cfg.Engine.NetworkTime && (member || f.view.exec.Staked()) { // no other becomes a validator
 			s.Go("clock", func(ctx context.Context) error { return f.clock.watchClock(ctx, peer) })
 		}
 		rtt := keepalive.NewRTT()
