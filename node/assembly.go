@@ -84,6 +84,7 @@ func newAssembly(cfg *settings) (_ *assembly, err error) {
 	n.links = &links{
 		cfg: n.cfg, conduct: n.conduct,
 		sessions: peers.NewSessions(), accounts: account.New(limits),
+		certifying: stm.NewVar[map[p2p.PeerID]bool](nil).Label("node.certifying"),
 	}
 	n.greeter = &greeter{
 		cfg: n.cfg, links: n.links,

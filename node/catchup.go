@@ -127,6 +127,9 @@ func (c *catchUp) repair(ctx context.Context, at chain.Tip) error {
 		if obstacle == nil || isFatal(ctx, obstacle) {
 			return obstacle
 		}
+		if len(c.sources(ctx, at)) == 0 { // the chain has moved on meanwhile, so nothing needs repair
+			return nil
+		}
 		c.report(ctx, at, peer, obstacle)
 		err = env.Sleep(ctx, pause.next(ctx))
 	}
@@ -248,7 +251,7 @@ func (c *catchUp) report(ctx context.Context, at chain.Tip, peer p2p.PeerID, obs
 	switch {
 	case errors.Is(obstacle, errNeedsPin), errors.Is(obstacle, errPinUnmet):
 		remedy = cmp.Or(c.cfg.CatchUp.PinRemedy, "restart the node with the hash of a trusted node's newest block as Config.JoinBlock")
-	case errors.As(obstacle, new(transient)), errors.Is(obstacle, statesync.ErrNone):
+	case errors.As(obstacle, new(transient)), errors.As(obstacle, new(*p2p.ResetError)), errors.Is(obstacle, statesync.ErrNone):
 		remedy = "the node keeps trying; if this lasts, " + remedy
 	}
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends

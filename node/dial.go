@@ -23,6 +23,8 @@ type links struct {
 
 	sessions *peers.Sessions
 	accounts *account.Accounts
+
+	certifying *stm.Var[map[p2p.PeerID]bool] // the peers that askCertificates has a session with
 }
 
 func (l *links) connected(tx *stm.Tx, peer p2p.PeerID) bool {

@@ -8,10 +8,12 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/internal/staging"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/stm"
 )
 
 type (
@@ -33,9 +35,36 @@ func certificateProtocol() request.Kind[certificateQuestion, certificateAnswer] 
 	}
 }
 
+type certificateAsker = request.Asker[certificateQuestion, certificateAnswer]
+
+// askCertificates runs a session of the certificate protocol. Callers take turns, because a second
+// session with the same peer would end the first.
+func (l *links) askCertificates(ctx context.Context, peer p2p.PeerID, ask func(context.Context, certificateAsker) error) error {
+	mark := func(ctx context.Context, busy bool) error {
+		return stm.Do(ctx, func(tx *stm.Tx) error {
+			if all := l.certifying.Get(tx); busy {
+				tx.Check(!all[peer])
+				l.certifying.Set(tx, with(all, peer, true))
+			} else {
+				l.certifying.Set(tx, without(all, peer))
+			}
+			return nil
+		})
+	}
+	if err := mark(ctx, true); err != nil {
+		return err
+	}
+	defer func() { _ = mark(env.WithoutCancel(ctx), false) }() // it never waits
+	return l.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, conn p2p.Conn) error {
+		asker := certificateProtocol().Start(ctx, conn)
+		defer func() { _ = asker.Close() }() // the answers count however the session ends
+		return ask(ctx, asker)
+	})
+}
+
 // peerSource is a peer as a light.Source. Transitions that are staged are not downloaded again.
 type peerSource struct {
-	request.Asker[certificateQuestion, certificateAnswer]
+	certificateAsker
 	trust *syncTrust
 }
 
@@ -72,9 +101,8 @@ type certifier struct {
 
 // withCertificates is withPeer for an engine with Finality.
 func (v *syncTrust) withCertificates(ctx context.Context, peer p2p.PeerID, fetch func(verifyOffer) error) error {
-	return v.links.initiate(ctx, peer, certificateProtocol().Protocol(), func(ctx context.Context, conn p2p.Conn) (err error) {
-		source, c := peerSource{certificateProtocol().Start(ctx, conn), v}, &certifier{syncTrust: v, peer: peer}
-		defer func() { _ = source.Close() }() // its error has been returned
+	return v.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) (err error) {
+		source, c := peerSource{asker, v}, &certifier{syncTrust: v, peer: peer}
 		c.client, err = light.New(light.Config{Genesis: v.cfg.Genesis, Verifier: v.cfg.Engine.Finality.Verifier, Source: source, Trust: &v.from, Verified: c.stage})
 		if err != nil {
 			return err

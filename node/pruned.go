@@ -58,11 +58,20 @@ func (p *pruning) watch(ctx context.Context, peer p2p.PeerID, active func(*stm.T
 			return err
 		}
 		if stuck {
-			if a, err := askOnce(ctx, p.links, peer, certificateProtocol(), certificateQuestion{Height: math.MaxUint64}); err == nil {
-				p.note(ctx, peer, chain.BlockNo(a.Base))
-			}
+			p.ask(ctx, peer)
 		}
 	}
+}
+
+// ask notes a peer's oldest block, if it answers.
+func (p *pruning) ask(ctx context.Context, peer p2p.PeerID) {
+	_ = p.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
+		a, err := asker.Ask(certificateQuestion{Height: math.MaxUint64})
+		if err == nil {
+			p.note(ctx, peer, chain.BlockNo(a.Base))
+		}
+		return err
+	})
 }
 
 // note records an answer, or with 0 forgets it. It outlasts the sessions, which such a peer keeps ending.
