@@ -42,7 +42,7 @@ func buildReleases(ctx context.Context, t *testing.T) (first, next, faulty relea
 	}
 	program, addition := read("main.go"), read("release1_test.go")
 	require.LessOrEqual(t, strings.Count(program, "\n"), 60)
-	upgraded := strings.Replace(program, "app().Spec(names,", "nextApp().Spec(records,", 1)
+	upgraded := strings.Replace(program, "app().Spec(names,", "nextApp().Spec(records, names,", 1)
 	version := regexp.MustCompile(`(?m)^go .*`).FindString(read("../../go.mod"))
 	for name, text := range map[string]string{
 		"go.mod":        "module example.com/names\n\n" + version + "\n",

@@ -91,6 +91,9 @@ func (a App[T]) Open(ctx context.Context, n spec.Node) (node.Config[State, Tx], 
 // Spec describes the application to package testnet. Clients can query the given tables: "names/alice"
 // is one entry, "names" the first hundred, and "names:alice" a hundred from that key on. "@version" is
 // the chain's version and its scheduled upgrade. Spec panics if the App or a table is not valid.
+//
+// If an upgrade changes a table's value type, give both declarations, the newer one first. Otherwise
+// the values before the upgrade are shown as strings in CBOR's diagnostic notation.
 func (a App[T]) Spec(tables ...Queryable) spec.Ledger[State, Tx] { return newSpec(a.erased(), tables) }
 
 func (a App[T]) erased() *rules {

@@ -2,16 +2,15 @@ package kvledger
 
 import (
 	"cmp"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"reflect"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
-	fxamacker "github.com/fxamacker/cbor/v2"
-
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/roundtrip"
 	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -27,6 +26,7 @@ const (
 type schema struct {
 	name       string
 	key, value reflect.Type
+	others     []reflect.Type // of the values in other versions
 }
 
 // queries answers the textual queries that App.Spec documents, from tables by name.
@@ -36,12 +36,15 @@ func newQueries(tables []Queryable) (queries, error) {
 	q := queries{}
 	for _, t := range tables {
 		s := t.schema()
-		if _, twice := q[s.name]; twice {
-			return nil, fmt.Errorf("kvledger: two tables have the name %q", s.name)
-		}
 		_, err := keycodec.Append(nil, reflect.New(s.key).Elem())
 		if err = cmp.Or(checkTableName(s.name), err, roundtrip.CheckType(s.value)); err != nil {
 			return nil, fmt.Errorf("kvledger: table %q: %w", s.name, err)
+		}
+		if first, twice := q[s.name]; twice {
+			if first.key != s.key || first.value == s.value {
+				return nil, fmt.Errorf("kvledger: two tables have the name %q; versions of one table differ only in the type of their values", s.name)
+			}
+			s.value, s.others = first.value, append(first.others, s.value)
 		}
 		q[s.name] = s
 	}
@@ -62,7 +65,8 @@ func (q queries) answer(c *Context, query string) (string, error) {
 		return fmt.Sprintf(`{"version":%d,"upgrade_at":%d}`, version, upgradeAt), nil
 	}
 	end := strings.IndexAny(query+"/", "/:")
-	s, ok := q[query[:end]]
+	name, encoded := strings.CutSuffix(query[:end], "@")
+	s, ok := q[name]
 	if !ok {
 		return "", fmt.Errorf("%w: there is no table %.80q, only %q", spec.ErrQuery, query[:end], slices.Sorted(maps.Keys(q)))
 	}
@@ -70,7 +74,11 @@ func (q queries) answer(c *Context, query string) (string, error) {
 	if end == len(query) {
 		return s.list(table, nil)
 	}
-	if err := parseText(query[end+1:], key.Elem()); err != nil {
+	parse := parseText
+	if encoded {
+		parse = parseEncodedKey
+	}
+	if err := parse(query[end+1:], key.Elem()); err != nil {
 		return "", fmt.Errorf("%w: the key of table %s: %w", spec.ErrQuery, s.name, err)
 	}
 	if raw, _ := keycodec.Append(nil, key.Elem()); len(raw) > KeyBytesMax { // newQueries has checked the type
@@ -88,6 +96,7 @@ func (q queries) answer(c *Context, query string) (string, error) {
 func (s schema) list(table entries, from any) (string, error) {
 	type entry struct {
 		Key   string          `json:"key"`
+		Query string          `json:"query,omitempty"` // for this entry, if Key does not name it
 		Value json.RawMessage `json:"value"`
 	}
 	page := struct {
@@ -97,25 +106,34 @@ func (s schema) list(table entries, from any) (string, error) {
 	key, size := reflect.New(s.key), 0
 	table.scan(from, nil, key.Interface(), func(raw string) bool {
 		if len(page.Entries) == listedMax || size >= listedBytesMax {
-			page.Next = s.name + ":" + formatText(key.Elem())
+			page.Next, _ = s.queryFor(":", key.Elem())
 			return false
 		}
-		page.Entries, size = append(page.Entries, entry{formatText(key.Elem()), s.render(raw)}), size+len(raw)
+		e := entry{Key: formatText(key.Elem()), Value: s.render(raw)}
+		if query, encoded := s.queryFor("/", key.Elem()); encoded {
+			e.Query = query
+		}
+		page.Entries, size = append(page.Entries, e), size+len(raw)
 		return true
 	})
 	text, err := json.Marshal(page)
 	return string(text), err
 }
 
-// render returns a stored value as JSON. One that has the type of another version, or no JSON form,
-// becomes a string in CBOR's diagnostic notation.
-func (s schema) render(raw string) []byte {
-	if value := reflect.New(s.value).Interface(); chain.Unmarshal([]byte(raw), value) == nil {
-		if text, err := json.Marshal(value); err == nil {
-			return text
-		}
+// queryFor returns the query that names a key. It holds the key's encoding in hexadecimal if the text
+// form would not survive JSON or a command line, as with a string of arbitrary bytes.
+func (s schema) queryFor(separator string, key reflect.Value) (query string, encoded bool) {
+	text, back := formatText(key), reflect.New(s.key).Elem()
+	if utf8.ValidString(text) && !strings.Contains(text, "\x00") && parseText(text, back) == nil && back.Equal(key) {
+		return s.name + separator + text, false
 	}
-	notation, _ := fxamacker.Diagnose([]byte(raw)) // chain.Marshal wrote it
-	text, _ := json.Marshal(notation)              // a string always encodes
-	return text
+	raw, _ := keycodec.Append(nil, key) // newQueries has checked the type
+	return s.name + "@" + separator + hex.EncodeToString(raw), true
+}
+
+func parseEncodedKey(text string, key reflect.Value) error {
+	if raw, err := hex.DecodeString(text); err != nil || !keycodec.Decode(string(raw), key) {
+		return fmt.Errorf("%.80q: want an encoded %v in hexadecimal, as a listing gives it", text, key.Type())
+	}
+	return nil
 }

@@ -1,6 +1,8 @@
 package kvledger_test
 
 import (
+	"cmp"
+	"encoding/json"
 	"maps"
 	"strings"
 	"testing"
@@ -71,7 +73,7 @@ func TestQueries(t *testing.T) {
 		require.NoError(t, err)
 		require.Equal(t, value, proven)
 	}
-	for _, query := range []string{"", "cubes/1", "squares/x", "squares/1 2", "balances/00", "notes/" + strings.Repeat("x", 300)} {
+	for _, query := range []string{"", "cubes/1", "squares/x", "squares@/x", "squares@:00", "squares/1 2", "balances/00", "notes/" + strings.Repeat("x", 300)} {
 		_, _, err := l.Query(ch.State(), query)
 		require.ErrorIs(t, err, spec.ErrQuery, query)
 	}
@@ -97,4 +99,51 @@ func TestWalletFollowsFromTheType(t *testing.T) {
 	args["count"] = "256"
 	_, err := w.Actions[0].Sign(spec.Request{Key: key(1), Args: args})
 	require.EqualError(t, err, "count is 256, limit is 255")
+}
+
+func TestQueryOfAnEarlierValueType(t *testing.T) {
+	const next kvledger.Table[int, struct{ Square, Cube int }] = "squares"
+	value, _, err := bank(nil).Spec(next, squares).Query(squaresChain(t).State(), "squares/4")
+	require.NoError(t, err)
+	require.Equal(t, "16", value)
+	require.Panics(t, func() { bank(nil).Spec(squares, squares) })
+	require.Panics(t, func() { bank(nil).Spec(squares, kvledger.Table[string, bool]("squares")) })
+}
+
+func TestPagesOfBinaryKeys(t *testing.T) {
+	const plain kvledger.Table[string, int] = "plain"
+	const nested kvledger.Table[[1]string, int] = "nested"
+	app := bank(scripts{"": func(c *kvledger.Context) error {
+		for i := range 256 {
+			key := string([]byte{byte(i)})
+			plain.Set(c, key, i)
+			nested.Set(c, [1]string{key}, i)
+		}
+		return nil
+	}})
+	ch, l := kvledgertest.New(t, app, kvledger.Genesis{}), app.Spec(plain, nested)
+	require.Empty(t, must(ch.Send(key(0), run(""))))
+	ask := func(query string, into any) {
+		answer, _, err := l.VerifyQuery(ch.Genesis(), ch.Block(), query, must(l.ProveQuery(ch.State(), query)))
+		require.NoError(t, err)
+		require.NoError(t, json.Unmarshal([]byte(answer), into), query)
+	}
+	for _, table := range []string{"plain", "nested"} {
+		seen := 0
+		for query := table; query != ""; {
+			var page struct {
+				Entries []struct{ Key, Query string }
+				Next    string
+			}
+			ask(query, &page)
+			for _, e := range page.Entries {
+				var value int
+				ask(cmp.Or(e.Query, table+"/"+e.Key), &value)
+				require.Equal(t, seen, value)
+				seen++
+			}
+			query = page.Next
+		}
+		require.Equal(t, 256, seen)
+	}
 }

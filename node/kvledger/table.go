@@ -65,5 +65,5 @@ func (t Table[K, V]) Verify(b chain.Block, key K, proof []byte) (value V, found 
 type Queryable interface{ schema() schema }
 
 func (t Table[K, V]) schema() schema {
-	return schema{string(t), reflect.TypeFor[K](), reflect.TypeFor[V]()}
+	return schema{name: string(t), key: reflect.TypeFor[K](), value: reflect.TypeFor[V]()}
 }
