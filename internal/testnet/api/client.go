@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -75,11 +74,17 @@ func (c *Client) Submit(ctx context.Context, raw []byte) (chain.Hash, error) {
 
 // Tx asks for a transfer. One that the node does not know is Unknown, and no error.
 func (c *Client) Tx(ctx context.Context, id chain.Hash) (Tx, error) {
-	t := Tx{Hash: id}
-	err := c.do(ctx, http.MethodGet, "/tx/"+id.String(), nil, &t)
-	if answer := (*StatusError)(nil); errors.As(err, &answer) && answer.Status == http.StatusNotFound {
-		return Tx{Hash: id, Stage: Unknown}, nil
+	t, path := Tx{Hash: id}, "/tx/"+id.String()
+	res, err := c.send(ctx, http.MethodGet, path, nil)
+	if err != nil {
+		return t, err
 	}
+	if res.StatusCode == http.StatusNotFound {
+		defer res.Body.Close()
+		_ = json.NewDecoder(io.LimitReader(res.Body, answerBytesMax)).Decode(&t) // the body is optional
+		return Tx{Hash: id, Stage: Unknown, SearchedFrom: t.SearchedFrom}, nil
+	}
+	err = c.decode(res, path, &t)
 	return t, err
 }
 

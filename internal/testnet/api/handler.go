@@ -153,9 +153,11 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
 		refuse(w, http.StatusPreconditionFailed, err)
 		return
 	}
-	if !replyIncluded(w, err) {
-		reply(w, http.StatusAccepted, Receipt{id}, err)
+	if errors.As(err, new(*InvalidError)) {
+		h.replyInvalid(r.Context(), w, chain.HashOf(raw), err)
+		return
 	}
+	reply(w, http.StatusAccepted, Receipt{id}, err)
 }
 
 func (h *handler) tx(w http.ResponseWriter, r *http.Request) {

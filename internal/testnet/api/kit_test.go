@@ -66,6 +66,8 @@ func (f *fake) Tx(_ *stm.Tx, id chain.Hash) Tx {
 		return Tx{Hash: id, Stage: Pending}
 	case chain.HashOf([]byte("included")):
 		return Tx{Hash: id, Stage: Included, Block: &Place{Height: 3, Slot: 9}}
+	case chain.HashOf([]byte("pruned")):
+		return Tx{Hash: id, Stage: Unknown, SearchedFrom: 78}
 	case chain.HashOf([]byte("refused")):
 		return Tx{Hash: id, Stage: Refused, Reason: "poor"}
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
@@ -23,13 +24,16 @@ type txFailure struct {
 	Tx
 }
 
-// replyIncluded answers an IncludedError, and reports whether err is one.
-func replyIncluded(w http.ResponseWriter, err error) bool {
-	included, ok := errors.AsType[*IncludedError](err)
-	if ok {
-		reply(w, http.StatusBadRequest, txFailure{failure{err.Error()}, included.Tx}, nil)
+// replyInvalid refuses a submission. If the transaction is in a block, or may be in one that the node
+// cannot search, the answer says so.
+func (h *handler) replyInvalid(ctx context.Context, w http.ResponseWriter, id chain.Hash, err error) {
+	var body any = failure{err.Error()}
+	if included, ok := errors.AsType[*IncludedError](err); ok {
+		body = txFailure{failure{err.Error()}, included.Tx}
+	} else if t, _ := h.findTx(ctx, id); t.SearchedFrom > 0 { // the refusal stands even if this fails
+		body = txFailure{failure{err.Error()}, t}
 	}
-	return ok
+	reply(w, http.StatusBadRequest, body, nil)
 }
 
 // replyUnknown says why a transaction was not found.

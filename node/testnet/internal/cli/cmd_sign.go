@@ -79,7 +79,7 @@ func (p *program) newSubmit() *cobra.Command {
 				if _, err := n.Submit(cmd.Context(), raw); err != nil {
 					known, _ := n.Tx(cmd.Context(), chain.HashOf(raw)) // if this fails, the first error stands
 					if o.retried = known.Stage == api.Included || known.Retrying; !o.retried {
-						return err
+						return fmt.Errorf("%w%s", err, unsearched(known))
 					}
 				}
 				return p.follow(cmd.Context(), n, o, raw)

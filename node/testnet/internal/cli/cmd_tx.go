@@ -87,7 +87,16 @@ func txText(t api.Tx, content string) string {
 	if t.Receipt != nil {
 		text += "; " + t.Receipt.String()
 	}
-	return text
+	return text + unsearched(t)
+}
+
+// unsearched qualifies a refusal. A ledger also refuses a transaction because it has executed it,
+// which a node without that block cannot know.
+func unsearched(t api.Tx) string {
+	if t.SearchedFrom == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; if it is older than the retained history, it may be in a block below %d", t.SearchedFrom)
 }
 
 // follow prints a transaction that the node has accepted, after waiting for it if asked to.
@@ -111,7 +120,7 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
 	}
 	if t.Stage == api.Refused && !t.Retrying {
-		return fmt.Errorf("%v was refused: %s", t.Hash, api.Printable(t.Reason))
+		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))
 	}
 	return err
 }
@@ -136,7 +145,7 @@ func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash, wa
 		case err != nil:
 			return t, err
 		case t.Stage == api.Unknown:
-			return t, errors.New("the node has forgotten it")
+			return t, errors.New("the node has forgotten it" + unsearched(t))
 		case t.Retrying:
 			if t.Reason != warned {
 				warn("still waiting: %s", txText(t, ""))

@@ -105,6 +105,7 @@ func TestSendWaitsInVain(t *testing.T) {
 	}{
 		"refused":   {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","reason":"too late"}`, id) }, "was refused: too late"},
 		"retrying":  {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"refused","retrying":true}`, id) }, "the node has ended its events"},
+		"skipped":   {func(string) string { return `{"stage":"refused","searched_from":78}` }, "may be in a block below 78"},
 		"forgotten": {func(string) string { return "" }, "was accepted, but the node has forgotten it"},
 		"ended":     {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"pending"}`, id) }, "the node has ended its events"},
 	} {
@@ -146,4 +147,15 @@ func TestWaitPollsANodeThatHasNoRoomForAStream(t *testing.T) {
 	server := httptest.NewServer(mux)
 	defer server.Close()
 	require.Contains(t, mustRun(t, "tx", "submit", "00", "--node", server.URL, "--wait"), " included")
+}
+
+func TestRetryOfAPrunedTransaction(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("POST /tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) })
+	mux.HandleFunc("GET /tx/{id}", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"stage":"unknown","searched_from":78}`, http.StatusNotFound)
+	})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	mustFail(t, "may be in a block below 78", "tx", "submit", "00", "--node", server.URL)
 }
