@@ -40,6 +40,9 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 	if _, err := os.Lstat(AccountFile(dir, c.Name)); err == nil {
 		return Node{}, fmt.Errorf("the new node would be %s, which is the name of an account: rename %s first", c.Name, AccountFile(dir, c.Name))
 	}
+	if err := c.completeFromAssembled(dir, &a); err != nil {
+		return Node{}, err
+	}
 	if err := c.completeFrom(dir, a); err != nil {
 		return Node{}, err
 	}
@@ -51,8 +54,10 @@ func AddNode(dir string, c NodeConfig, a Addition) (Node, error) {
 	}
 	folder := filepath.Join(dir, c.Name)
 	keys, err := placeNodeKeys(folder)
-	if err == nil {
-		err = placeState(folder, filepath.Join(dir, NodeName(0), StateFile))
+	for _, source := range []string{dir, filepath.Join(dir, NodeName(0))} { // as Assemble or init leaves it
+		if err == nil {
+			err = placeState(folder, filepath.Join(source, StateFile))
+		}
 	}
 	if err == nil {
 		err = WriteNode(folder, g, keys, c)
@@ -75,6 +80,17 @@ func placeNodeKeys(folder string) (Keys, error) {
 		}
 	}
 	return readKeys(folder)
+}
+
+// completeFromAssembled takes protocol, tuning and peers from dir, if that is a result of Assemble.
+func (c *NodeConfig) completeFromAssembled(dir string, a *Addition) error {
+	if !isAssembled(dir) {
+		return nil
+	}
+	_, network, err := readAssembled(dir)
+	c.Consensus, c.Tuning = cmp.Or(c.Consensus, network.Consensus), c.Over(network.Tuning, a.Given)
+	a.Running = slices.Concat(a.Running, network.Addresses)
+	return err
 }
 
 // completeFrom takes transport, protocol and peers from the nodes in dir, and picks unused ports.

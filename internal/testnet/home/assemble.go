@@ -207,6 +207,12 @@ func (e endpoint) listenAddress() string {
 	return multiaddress(interfaces(e.host), e.transport, e.port)
 }
 
+// isAssembled reports whether Assemble has written dir. Elsewhere, a file of that name is not ours.
+func isAssembled(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, networkFile))
+	return err == nil && !IsNode(dir) && !IsNode(filepath.Join(dir, NodeName(0)))
+}
+
 func readAssembled(dir string) (g chain.Genesis, network assembled, err error) {
 	if g, err = ReadGenesis(dir); err != nil {
 		return g, network, err

@@ -12,8 +12,13 @@ import (
 const consensusFile = "consensus"
 
 // ReadConsensus returns the protocol that a node's folder names, in its configuration or else by
-// [RecordConsensus]. It returns "" if the folder names none.
+// [RecordConsensus]. It returns "" if the folder names none. It also takes a result of [Assemble].
 func ReadConsensus(dir string) (string, error) {
+	if isAssembled(dir) {
+		if _, network, err := readAssembled(dir); err == nil {
+			return network.Consensus, nil
+		}
+	}
 	// LoadNode reports what is wrong with a configuration; a network that runs in one process needs none.
 	if c, err := ReadConfig(dir); err == nil && c.Consensus != "" {
 		return c.Consensus, nil

@@ -42,6 +42,20 @@ func TestIndependentOperatorsStartANetwork(t *testing.T) {
 	waitFor(t, url, func(s api.Status) bool { return s.Height > 4 })
 	require.EqualValues(t, 30_000, decoded[api.Validators](t, mustRun(t, "validators", "--node", url, "--json")).Validators[0].Weight)
 	mustRun(t, "tx", "bond", "--home", dirs[2], "--node", url, "--from", "node2", "--amount", "5", "--wait")
+	mustRun(t, "light", "--home", out, "--node", url)
+}
+
+func TestAddNodeToAnAssembledGenesis(t *testing.T) {
+	_, files := prepared(t, "1", "1")
+	out := t.TempDir()
+	mustRun(t, assembling(out, append(files, "--depth", "7")...)...)
+	require.NoError(t, os.WriteFile(filepath.Join(out, home.StateFile), nil, 0o644))
+	n, err := home.LoadNode(decoded[added](t, mustRun(t, "add-node", "--home", out, "--json")).Home)
+	require.NoError(t, err)
+	require.Equal(t, "tendermint", n.Config.Consensus)
+	require.EqualValues(t, 7, n.Config.Depth)
+	require.Len(t, n.Config.Peers, 2)
+	require.FileExists(t, filepath.Join(n.Dir, home.StateFile))
 }
 
 func TestGenesisMistakes(t *testing.T) {
