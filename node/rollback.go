@@ -35,7 +35,8 @@ func rollback(ctx context.Context, cfg *settings, height chain.BlockNo) (chain.T
 	}
 	tip, err := chainsel.Rewind(ctx, v.chainConfig(), height, max(height, final))
 	if errors.Is(err, chainsel.ErrRejected) {
-		err = fmt.Errorf("node: a rollback keeps the blocks up to %d, and those up to %d are final; to undo a final block, export the state before it: %w",
+		err = fmt.Errorf("node: a rollback keeps the blocks up to %d, and those up to %d are final; if the other nodes have other blocks, "+
+			"restore this one from them; to undo a final block everywhere, export the state before it: %w",
 			max(height, final), final, err)
 	}
 	return tip, err

@@ -10,6 +10,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
@@ -89,4 +91,9 @@ func TestBadTrustFlagsAreRefused(t *testing.T) {
 	failsEarly(t, "want a block's hash", "node", "--home", folders[0], "--join-block", "abc")
 	failsEarly(t, "the URL of a running node", "node", "--home", folders[0], "--join-block", closedPort(t))
 	failsEarly(t, "want 0 or more", "node", "--home", folders[0], "--trust-period", "-1s")
+}
+
+func TestDivergedReplicaIsToldToRestore(t *testing.T) {
+	err := folder.WithWayOut(host.ErrDiverged, &app.App{Name: "names"}, folder.Place{Home: "node3"})
+	require.ErrorContains(t, err, "names store restore --home node3 --replace --node")
 }

@@ -35,6 +35,10 @@ func WithWayOut(err error, a *app.App, at Place) error {
 	if errors.Is(err, node.ErrDiverged) {
 		return fmt.Errorf("%w; the store is intact: start the node again with the ledger that the others run", err)
 	}
+	if errors.Is(err, host.ErrDiverged) {
+		restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
+		return fmt.Errorf("%w; its final blocks are not the network's, so take the release that the others run, and run: %s --replace --node <URL of a member that you trust>", err, restore)
+	}
 	for _, loss := range []error{
 		recovery.ErrStale, store.ErrRestored, store.ErrRestoreIncomplete, pebble.ErrCorrupt, home.ErrNoStore,
 		node.ErrStoreLost, raft.ErrDataLost, tendermint.ErrDataLost, host.ErrDataLost,
