@@ -161,6 +161,7 @@ func (n *assembly) connect() (err error) {
 		cfg: n.cfg, alerts: n.alerts, view: n.view, pool: n.pool,
 		made: stm.NewVar[[]chain.Hash](nil).Label("node.made"), forged: stm.NewVar(uint64(0)).Label("node.forged"),
 		omitted: omissions{stm.NewVar[map[chain.Hash]bool](nil).Label("node.omitted")},
+		refused: stm.NewVar(failedBuild{}).Label("node.failedBuild"),
 	}
 	n.appender = &appender{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, clock: n.clock, proposer: n.proposer, pool: n.pool,

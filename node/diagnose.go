@@ -32,6 +32,7 @@ type diagnoser struct {
 	follower   *follower
 	surveyor   *surveyor
 	mismatches *mismatches
+	proposer   *proposer
 
 	stalled *stm.Var[bool]
 	last    diagnosis // belongs to run
@@ -54,7 +55,7 @@ type diagnosis struct {
 // newDiagnoser makes the first diagnosis, so that a node is never ready for lack of one.
 func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
 	d = &diagnoser{
-		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches,
+		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches, proposer: n.proposer,
 		surveyor: &surveyor{
 			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
 			latest: stm.NewVar(survey{}).Label("node.survey"),

@@ -88,6 +88,12 @@ func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 	case behind.Kind != "":
 		return behind
 	case now.still >= d.cfg.stallAfter() && d.localCause(tx).Kind == "":
+		if failed := d.proposer.refused.Get(tx); failed.err != nil && failed.tip == d.view.Tip(tx) {
+			return health.Condition{
+				Kind: health.NoQuorum, Cause: fmt.Sprintf("the ledger accepts no new block: %v", failed.err),
+				Remedy: "restart the validators with a repaired release",
+			}
+		}
 		return health.Condition{Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them"}
 	case !now.caughtUp:
 		return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}

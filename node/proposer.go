@@ -25,9 +25,16 @@ type proposer struct {
 
 	made     *stm.Var[[]chain.Hash] // the newest blocks made here
 	forged   *stm.Var[uint64]
+	refused  *stm.Var[failedBuild]
 	omitted  omissions
 	crowding crowding // belongs to the audit
 	forging
+}
+
+// failedBuild is the last refusal of an own block for which no transaction was to blame.
+type failedBuild struct {
+	tip chain.Tip // of the node at that time
+	err error
 }
 
 // Waiting looks at the pool once it knows of the tip: until then it still has what is in the last block.
@@ -154,6 +161,9 @@ func (pr *proposer) settle(ctx context.Context, d execution.Draft) error {
 	}
 	pr.alerts.warn(ctx, "own block", PeerEvent{Kind: OwnBlockRefused, Peer: pr.cfg.Network.Self(), Err: fmt.Errorf(
 		"node: the ledger refuses a block of its own making, %d transactions are rejected: %w", len(d.Rejected), d.Err)})
+	if d.Block.Header == nil && len(d.Rejected) == 0 {
+		return stm.Do(ctx, func(tx *stm.Tx) error { pr.refused.Set(tx, failedBuild{pr.view.Tip(tx), d.Err}); return nil })
+	}
 	return pr.pool.Reject(ctx, d.Rejected...)
 }
 
