@@ -91,14 +91,16 @@ func (p *evidencePool) beginEpoch(e *Epoch, g *gate.Gate) {
 // detectOffence examines a verified fact before it enters the gate.
 func (p *evidencePool) detectOffence(ctx context.Context, f *gate.Fact) {
 	if rival := p.gate.Rival(f); rival != nil {
-		p.discover(ctx, p.epoch.Members.At(f.Author).ID, [2]wire.Fact{rival.Fact, f.Fact})
+		if facts := [2]wire.Fact{rival.Fact, f.Fact}; p.reportOffence(ctx, p.epoch.Members.At(f.Author).ID, facts) {
+			p.spread(facts)
+		}
 	}
 }
 
 // examineLate examines a fact that has come too late for the rules. It verifies signatures only if they
 // would prove a new offence, and returns errDropped unless they are false.
 func (p *evidencePool) examineLate(ctx context.Context, in inbox.Input, f *gate.Fact) error {
-	rival, by := p.watch.rival(in.Peer, f)
+	rival, by, admitted := p.watch.rival(in.Peer, f)
 	if len(in.Raw) <= watchedFactBytes {
 		p.watch.remember(in.Peer, f)
 	}
@@ -109,14 +111,22 @@ func (p *evidencePool) examineLate(ctx context.Context, in inbox.Input, f *gate.
 	if err := p.family.verifyOffence(by, facts, p.report.verify); err != nil {
 		return fmt.Errorf("%w: %v: %w", ErrRefused, f, err)
 	}
-	p.discover(ctx, by, facts)
+	if p.reportOffence(ctx, by, facts) && admitted != nil && rival.View == f.View && p.admissible(*admitted, f) {
+		p.spread(facts)
+	}
 	return errDropped
 }
 
-// discover also sends new evidence to all peers, since this replica may never propose. A DAG spreads
-// equivocations by itself.
-func (p *evidencePool) discover(ctx context.Context, by consensus.ID, facts [2]wire.Fact) {
-	if p.reportOffence(ctx, by, facts) && p.family.shape.chained() && p.epoch.Voting() {
+func (p *evidencePool) admissible(e Epoch, f *gate.Fact) bool {
+	check := p.family.kinds[f.Pool].check
+	return check == nil || checkUnderVersions(check, e, e.Version, f.Fact) == nil
+}
+
+// spread sends new evidence to all peers, since this replica may never propose. A DAG spreads equivocations
+// by itself. Both facts must have passed Admission.Check, or a peer that is still in their view would blame
+// this replica.
+func (p *evidencePool) spread(facts [2]wire.Fact) {
+	if p.family.shape.chained() && p.epoch.Voting() {
 		for _, f := range facts {
 			p.relay.Forward(gate.Signed{Raw: p.family.Format.EncodeFact(f), Origin: p.config.Self})
 		}
@@ -163,7 +173,7 @@ func (p *evidencePool) decided(ctx context.Context, d *decisions.Decision) {
 	if !p.family.traits.Byzantine || !p.family.shape.chained() || !p.epoch.Voting() {
 		return
 	}
-	p.watch.keep(p.epoch.Number, p.epoch.Members, p.gate.Held())
+	p.watch.keep(*p.epoch, p.gate.Held())
 	facts, to := p.watch.sample(int(p.epoch.Self), env.Rand(ctx))
 	for _, f := range facts {
 		p.relay.Forward(gate.Signed{Raw: f.Signed.Raw, Origin: p.config.Self, To: to})

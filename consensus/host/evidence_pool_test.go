@@ -10,8 +10,13 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/host/internal/relay"
+	"github.com/synodkit/synod/consensus/internal/feed"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -54,4 +59,40 @@ func TestEvidenceOfAnEarlierEpoch(t *testing.T) {
 	require.NoError(t, p.checkEvidence(b, nil), "the verdict must not depend on the history")
 	require.Equal(t, now.Add(8*time.Second), p.notBefore(b, now))
 	require.Equal(t, now.Add(8*time.Second), p.notBefore(b, now.Add(time.Hour)))
+}
+
+// A peer that has not decided yet checks what is forwarded, and blames the sender for an invalid vote.
+func TestOnlyAdmissibleLateVotesAreForwarded(t *testing.T) {
+	const invalid = 13
+	kind := Facts("vote", Admission[uint64, uint64]{
+		View: func(height uint64) View { return View{Height: height} },
+		Check: func(e Epoch, f rule.Fact[uint64, uint64]) error {
+			if f.Value == invalid || f.Slot != e.Applied+1 {
+				return ErrRefused
+			}
+			return nil
+		},
+	}).erased()
+	f, _, report := emptyChain(t)
+	f.kinds, f.Format = []*poolKind{kind}, wire.NewStandard(f.cluster, "test", []wire.Pool{kind.Pool})
+	report.config.Verify = func([]consensus.Claim) []int { return nil }
+	ctx, members := t.Context(), report.log.Tip().Members()
+	vote := func(author int, value uint64) *gate.Fact {
+		return f.describeFact(wire.Fact{Author: author, Slot: uint64(1), Value: value})
+	}
+	forwards := func(late ...*gate.Fact) bool {
+		out := stm.NewVar(feed.Feed[gate.Signed]{})
+		p := &evidencePool{family: f, config: report.config, report: report, relay: relay.New(ctx, relay.Feeds{Facts: out})}
+		p.watch.keep(Epoch{Members: members}, []*gate.Fact{vote(1, 1)})
+		p.beginEpoch(&Epoch{Number: 1, Applied: 1, Members: members}, new(gate.Gate))
+		for _, v := range late {
+			require.ErrorIs(t, p.examineLate(ctx, inbox.Input{Peer: "peer"}, v), errDropped)
+		}
+		require.Len(t, p.offences, 1, "it is evidence in any case")
+		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { p.relay.Publish(tx); return nil }))
+		return out.Load(ctx).End() == 2
+	}
+	require.True(t, forwards(vote(1, 2)))
+	require.False(t, forwards(vote(1, invalid)))
+	require.False(t, forwards(vote(2, invalid), vote(2, 1)))
 }

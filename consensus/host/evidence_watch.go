@@ -26,37 +26,38 @@ type voteWatch struct {
 }
 
 type watchedHeight struct {
-	epoch   uint64
-	members *consensus.Set
-	facts   []*gate.Fact
+	epoch Epoch // as it was before the decision
+	facts []*gate.Fact
 }
 
 // keep takes the facts that the gate holds at a decision.
-func (w *voteWatch) keep(epoch uint64, members *consensus.Set, facts []*gate.Fact) {
+func (w *voteWatch) keep(epoch Epoch, facts []*gate.Fact) {
 	if len(facts) > watchedFactsMax {
 		facts = slices.Clone(facts[len(facts)-watchedFactsMax:])
 	}
-	w.heights = append(slices.Delete(w.heights, 0, len(w.heights)/watchedHeights), watchedHeight{epoch, members, facts})
+	w.heights = append(slices.Delete(w.heights, 0, len(w.heights)/watchedHeights), watchedHeight{epoch, facts})
 }
 
 // rival returns a fact that conflicts with a peer's late one, and their author. It may be the same peer's
-// previous fact, since that is how evidence spreads. Without a conflict it returns nil.
-func (w *voteWatch) rival(peer string, f *gate.Fact) (rival *gate.Fact, author consensus.ID) {
-	for _, h := range w.heights {
-		if h.epoch != f.Epoch || f.Author >= h.members.Len() {
+// previous fact, since that is how evidence spreads. Without a conflict it returns nil. admitted is the
+// epoch in which this replica has admitted the rival, or nil.
+func (w *voteWatch) rival(peer string, f *gate.Fact) (rival *gate.Fact, author consensus.ID, admitted *Epoch) {
+	for i := range w.heights {
+		h := &w.heights[i]
+		if h.epoch.Number != f.Epoch || f.Author >= h.epoch.Members.Len() {
 			continue
 		}
-		author = h.members.At(f.Author).ID
+		author = h.epoch.Members.At(f.Author).ID
 		for _, other := range h.facts {
 			if other.Author == f.Author && gate.Conflicting(other, f) {
-				return other, author
+				return other, author, &h.epoch
 			}
 		}
 	}
 	if previous := w.last[peer]; author != "" && previous != nil && gate.Conflicting(previous, f) {
-		return previous, author
+		return previous, author, nil
 	}
-	return nil, ""
+	return nil, "", nil
 }
 
 // remember keeps a peer's late fact until its next one.
@@ -71,7 +72,7 @@ func (w *voteWatch) remember(peer string, f *gate.Fact) {
 // sample returns some facts of the last height by one random member, and a third member to send them to.
 func (w *voteWatch) sample(self int, random *rand.Rand) (facts []*gate.Fact, to consensus.ID) {
 	h := w.heights[len(w.heights)-1]
-	n := h.members.Len()
+	n := h.epoch.Members.Len()
 	if n < 3 {
 		return nil, ""
 	}
@@ -83,5 +84,5 @@ func (w *voteWatch) sample(self int, random *rand.Rand) (facts []*gate.Fact, to 
 		}
 	}
 	random.Shuffle(len(facts), func(i, j int) { facts[i], facts[j] = facts[j], facts[i] })
-	return facts[:min(len(facts), sampledFacts)], h.members.At((self + 1 + second) % n).ID
+	return facts[:min(len(facts), sampledFacts)], h.epoch.Members.At((self + 1 + second) % n).ID
 }
