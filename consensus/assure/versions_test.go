@@ -172,3 +172,43 @@ func TestSwitchDuringFaults(t *testing.T) {
 		}
 	}, protocols...)
 }
+
+// reweighing gives the members other weights at a height.
+type reweighing struct {
+	consensus.App
+	height  uint64
+	members []consensus.Member
+}
+
+func (a reweighing) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
+	out, err := a.App.Apply(ctx, d)
+	if d.Height == a.height {
+		out.Members = a.members
+	}
+	return out, err
+}
+
+// Members 0 and 1 were a quorum at first, and have half of the weight when they ask.
+func TestCatchingUpDoesNotSwitchByOldWeights(t *testing.T) {
+	r := &rollout{Assertions: require.New(t)}
+	weighing := func(first consensus.Weight) []consensus.Member {
+		return []consensus.Member{{ID: ID(0), Weight: first}, {ID: ID(1), Weight: first}, {ID: ID(2), Weight: 1}, {ID: ID(3), Weight: 1}}
+	}
+	c := Cluster{Protocol: smartbft.Protocol(), Members: 4, Spares: 1, Latency: timeout / 10, Configure: func(node int, c *host.Config) {
+		c.Versions, c.VoteFrom, c.Members, c.App = r.versions[node], 1, weighing(10), reweighing{c.App, 10, weighing(1)}
+	}}
+	r.NoError(sim.Run(1, func(ctx context.Context) error {
+		return c.Run(ctx, func(ctx context.Context, n *Network) error {
+			r.network = n
+			r.NoError(n.Stop(ctx, 4))
+			r.NoError(n.Reach(ctx, 12, 0, 1, 2, 3))
+			r.restart(ctx, host.VersionConfig{Ready: 1}, 0, 1)
+			r.NoError(n.Start(ctx, 4))
+			r.NoError(n.Reach(ctx, 12, 4))
+			r.Equal(&host.VersionStatus{Supported: 1, Unready: []int{2, 3}}, r.rules(ctx, 4))
+			r.restart(ctx, host.VersionConfig{Ready: 1}, 2)
+			r.EqualValues(1, r.rules(ctx, 4).Running)
+			return nil
+		})
+	}).Err)
+}

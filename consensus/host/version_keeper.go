@@ -22,6 +22,7 @@ type versionKeeper struct {
 	traits  Traits
 	space   records.Space
 	members *stm.Var[*consensus.Set]
+	epoch   func(*stm.Tx) uint64                           // of members
 	stated  func(*stm.Tx, consensus.ID) transport.Versions // by another member
 	own     *stm.Var[transport.Versions]
 }
@@ -34,6 +35,7 @@ type storedVersions struct {
 func newVersionKeeper(r *replica) *versionKeeper {
 	return &versionKeeper{
 		config: &r.config, traits: r.traits, space: r.stored.Space, members: r.gossip.members,
+		epoch:  func(tx *stm.Tx) uint64 { return r.gossip.progress.Get(tx).Epoch },
 		stated: func(tx *stm.Tx, id consensus.ID) transport.Versions { return r.net.VersionsOf(tx, id) },
 		own:    stm.NewVar(transport.Versions{}).Label(r.name + " rule versions"),
 	}
@@ -50,7 +52,7 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 		return fmt.Errorf("reading %s: %w", k.space.Key(records.Versions), err)
 	}
 	c := k.config.Versions
-	v := transport.Versions{Running: max(stored.Running, c.Floor), Supported: c.Limit(k.traits.Version)}
+	v := transport.Versions{Running: max(stored.Running, c.Floor), Supported: c.Limit(k.traits.Version), Epoch: tips.last.Epoch}
 	if stored.Running > v.Supported {
 		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
 	}
@@ -112,20 +114,23 @@ func (k *versionKeeper) run(ctx context.Context) error {
 
 // next returns own with the newest version for which a quorum is ready, or which a correct member runs.
 // The second case serves those who come after a part of that quorum has left.
+//
+// A statement counts only from its epoch on. A replica that catches up passes through old weights, under
+// which a minority of today may be a quorum.
 func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consensus.Set) transport.Versions {
 	for version := own.Supported; version > own.Running; version-- {
 		var ready, running consensus.Weight
 		for _, m := range members.Members() {
 			v := k.of(tx, own, m.ID)
-			if v.Ready >= version {
-				ready += m.Weight
+			if v.Ready < version || v.Epoch > own.Epoch && v.Epoch > k.epoch(tx) {
+				continue
 			}
-			if v.Running >= version {
+			if ready += m.Weight; v.Running >= version {
 				running += m.Weight
 			}
 		}
 		if ready >= k.traits.Quorum(members.Total()) || running >= k.traits.WitnessWeight(members.Total()) {
-			return transport.Versions{Running: version, Ready: max(own.Ready, version), Supported: own.Supported}
+			return transport.Versions{Running: version, Ready: max(own.Ready, version), Supported: own.Supported, Epoch: max(own.Epoch, k.epoch(tx))}
 		}
 	}
 	return own

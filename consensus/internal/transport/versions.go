@@ -19,7 +19,10 @@ import (
 )
 
 // Versions is what a member states about the versions of its rules.
-type Versions struct{ Running, Ready, Supported uint32 }
+type Versions struct {
+	Running, Ready, Supported uint32
+	Epoch                     uint64 // that the member had reached when it said so
+}
 
 // supersedes orders a member's statements. Versions above limit count as equal, so that a faulty member
 // cannot keep the network relaying.
@@ -31,7 +34,10 @@ func (v Versions) supersedes(old Versions, limit uint32) bool {
 }
 
 func (v Versions) appendTo(b []byte) []byte {
-	return cbor.AppendUint(cbor.AppendUint(cbor.AppendUint(b, uint64(v.Running)), uint64(v.Ready)), uint64(v.Supported))
+	for _, n := range [...]uint64{uint64(v.Running), uint64(v.Ready), uint64(v.Supported), v.Epoch} {
+		b = cbor.AppendUint(b, n)
+	}
+	return b
 }
 
 // statement is a member's signed Versions.
@@ -62,7 +68,7 @@ func decodeStatements(raw []byte) (list []statement, _ error) {
 	r := cbor.NewReader("version statements", raw)
 	version := func() uint32 { return uint32(r.Uint(math.MaxUint32)) }
 	for r.Err() == nil && len(r.Rest()) > 0 && len(list) <= consensus.MembersMax {
-		s := statement{author: readID(&r), Versions: Versions{version(), version(), version()}, signature: bytes.Clone(r.Bytes(proofBytesMax))}
+		s := statement{author: readID(&r), Versions: Versions{version(), version(), version(), r.Uint(math.MaxUint64)}, signature: bytes.Clone(r.Bytes(proofBytesMax))}
 		if r.Err() == nil && len(list) > 0 && s.author <= list[len(list)-1].author {
 			return nil, fmt.Errorf("transport: the version statement of %v is repeated or out of order", s.author)
 		}

@@ -34,13 +34,13 @@ func TestVersionsAreRelayedAndReadAgainInLaterEpochs(t *testing.T) {
 func TestForgedVersionsAreAViolation(t *testing.T) {
 	simulate(t, plan{nodes: 3, linked: line, tune: stating(Versions{Supported: 1})}, func(w *world) {
 		w.do(func(tx *stm.Tx) {
-			w.nodes[1].versions.store(tx, statement{Versions{1, 1, 1}, idOf(2), []byte("forged")})
+			w.nodes[1].versions.store(tx, statement{Versions{1, 1, 1, 0}, idOf(2), []byte("forged")})
 		})
 		w.sleep(time.Second)
 		w.within(0, w.nodes[:1], func(tx *stm.Tx, f *fake) bool { return f.VersionsOf(tx, idOf(2)).Ready == 0 })
 		w.check(errors.Is(errors.Join(w.nodes[0].reports...), ErrInvalid), "reports: %v", w.nodes[0].reports)
 	})
-	require.False(t, Versions{9, 9, 9}.supersedes(Versions{1, 1, 1}, 1), "a member could make its peers relay without end")
+	require.False(t, Versions{9, 9, 9, 9}.supersedes(Versions{1, 1, 1, 0}, 1), "a member could make its peers relay without end")
 }
 
 func TestSessionIdlesIfThePeerLacksIt(t *testing.T) {
@@ -52,7 +52,7 @@ func TestSessionIdlesIfThePeerLacksIt(t *testing.T) {
 }
 
 func FuzzStatements(f *testing.F) {
-	f.Add((&statements{map[consensus.ID]statement{"a": {Versions{0, 1, 2}, "a", []byte("x")}, "b": {}}}).encode())
+	f.Add((&statements{map[consensus.ID]statement{"a": {Versions{0, 1, 2, 3}, "a", []byte("x")}, "b": {}}}).encode())
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		if list, err := decodeStatements(raw); err == nil {
 			again := statements{map[consensus.ID]statement{}}
