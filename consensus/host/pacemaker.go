@@ -77,6 +77,7 @@ type pacemaker struct {
 	height  uint64
 
 	build   time.Duration // of this replica
+	builtAt uint64        // the height of that sample
 	samples map[consensus.ID]sample
 }
 
@@ -92,9 +93,11 @@ func newPacemaker(pace consensus.Pacemaker) *pacemaker {
 // advance names the applied height and the members that make the next decision.
 func (p *pacemaker) advance(height uint64, members *consensus.Set, witness consensus.Weight) {
 	p.height, p.members, p.witness = height, members, witness
-	maps.DeleteFunc(p.samples, func(_ consensus.ID, s sample) bool {
-		return height-s.height > sampleHeights+sampleTurns*uint64(members.Len())
-	})
+	life := sampleHeights + sampleTurns*uint64(members.Len())
+	maps.DeleteFunc(p.samples, func(_ consensus.ID, s sample) bool { return height-s.height > life })
+	if height-p.builtAt > life { // a former leader, or a member with little weight, may never build again
+		p.build = 0
+	}
 	p.publish()
 }
 
@@ -105,7 +108,7 @@ func (p *pacemaker) blend(before, took time.Duration) time.Duration {
 }
 
 func (p *pacemaker) observeBuild(took time.Duration) {
-	p.build = p.blend(p.build, took)
+	p.build, p.builtAt = p.blend(p.build, took), p.height
 	p.publish()
 }
 

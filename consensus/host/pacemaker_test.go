@@ -23,4 +23,10 @@ func TestSamplesAreCappedAndExpire(t *testing.T) {
 	require.Equal(t, time.Minute, e.Timeout(0))
 	p.advance(2*sampleHeights, members, 1)
 	require.Equal(t, time.Second, e.Timeout(0))
+
+	p.observeBuild(3 * time.Second)
+	p.advance(3*sampleHeights, members, 1)
+	require.Equal(t, 6*time.Second, e.Timeout(0))
+	p.advance(4*sampleHeights, members, 1)
+	require.Equal(t, time.Second, e.Timeout(0))
 }
