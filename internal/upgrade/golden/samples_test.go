@@ -20,7 +20,9 @@ func TestReleasedSamples(t *testing.T) {
 	forEachFile(t, ".txt", func(t *testing.T, _ string, content []byte) {
 		for line := range strings.Lines(string(content)) {
 			name, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
-			if name == "algorand/quorum" { // version 1 needs two thirds of large stakes too; no certificate depends on this trait
+			// Version 1 needs two thirds of large stakes too, and no certificate depends on this trait.
+			// The release, which has no versions, also runs this test.
+			if _, versioned := reflect.TypeFor[host.Traits]().FieldByName("Version"); versioned && name == "algorand/quorum" {
 				want = strings.Replace(want, "879609302221", "733007751851", 1)
 			}
 			require.Contains(t, today, name)
