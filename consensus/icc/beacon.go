@@ -79,10 +79,13 @@ type heldKey struct {
 }
 
 func (s *state) held(transcript threshold.Sharing) heldKey {
-	h, known := s.heldKeys[transcript]
-	if known || transcript == "" {
-		return h
+	if transcript == "" {
+		return heldKey{}
 	}
+	return s.heldKeys.Get(transcript, func() heldKey { return s.deriveKey(transcript) })
+}
+
+func (s *state) deriveKey(transcript threshold.Sharing) (h heldKey) {
 	key := s.decodeKey(s.epoch, transcript)
 	for _, m := range s.epoch.Members.Members() {
 		h.shares = append(h.shares, key.Committee.sharesOf(m.ID))
@@ -90,7 +93,6 @@ func (s *state) held(transcript threshold.Sharing) heldKey {
 	if h.threshold = int(key.Committee.Threshold); s.epoch.Voting() && len(h.shares[s.epoch.Self]) > 0 {
 		h.sign = s.member(s.epoch, key.Committee).Signer(key.Sum)
 	}
-	s.heldKeys[transcript] = h
 	return h
 }
 

@@ -21,7 +21,7 @@ type state struct {
 	members   rule.Peer
 	committee committee // for a new key
 	holder    threshold.Member
-	heldKeys  map[threshold.Sharing]heldKey // see held
+	heldKeys  threshold.Memo[threshold.Sharing, heldKey] // see held
 
 	// Durable, as are the replica's own messages in the pools.
 	tip *rule.Var[block] // the first notarized block of the greatest height
@@ -60,7 +60,7 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 	root.Key, root.Active = key.ID(), key != ""
 	return &state{
 		protocol: p, epoch: e, quorum: uint64(consensus.TwoThirds(e.Members.Total())), members: rule.Peer(e.Members.Len()),
-		committee: c, holder: p.member(e, c), heldKeys: map[threshold.Sharing]heldKey{},
+		committee: c, holder: p.member(e, c),
 
 		tip:    rule.Durable(space, "tip", root),
 		final:  rule.Volatile(space, "final", root),

@@ -15,8 +15,8 @@ type Scheme struct {
 	curve      curve
 	keyBytes   int
 	codec      *canon.Codec
-	keys       memo[string]
-	signatures memo[bool]
+	keys       Memo[chain.Hash, string]
+	signatures Memo[chain.Hash, bool]
 }
 
 // BLS returns threshold signatures on BLS12-381.
@@ -32,9 +32,9 @@ const Whole = -1
 
 // Verify reports whether signature is that of a member's share of a key, or of the [Whole] key.
 func (s *Scheme) Verify(key Sharing, signer int, message []byte, signature string) bool {
-	public := s.keys.get(fmt.Appendf(nil, "%d %s", signer, string(key)), func() string { return s.keyOf(s.decode(key), signer) })
+	public := s.keys.Get(chain.HashOf(fmt.Appendf(nil, "%d %s", signer, string(key))), func() string { return s.keyOf(s.decode(key), signer) })
 	claim := fmt.Appendf(nil, "%d %d %s%s%s", len(public), len(message), public, message, signature)
-	return public != "" && s.signatures.get(claim, func() bool { return s.curve.verify(public, message, signature) })
+	return public != "" && s.signatures.Get(chain.HashOf(claim), func() bool { return s.curve.verify(public, message, signature) })
 }
 
 // keyOf returns a signer's public key, or "" if a commitment is no point.
@@ -75,16 +75,16 @@ func (s *Scheme) Combine(signers []int, signatures []string) string {
 	return whole
 }
 
-// memo caches a pure function, and starts afresh when it is full.
-type memo[T any] struct {
+// Memo caches a pure function, and starts afresh when it is full. It is safe for concurrent use.
+type Memo[K comparable, T any] struct {
 	mu      sync.Mutex
-	results map[chain.Hash]T
+	results map[K]T
 }
 
 const memoMax = 1024
 
-func (m *memo[T]) get(argument []byte, compute func() T) T {
-	id := chain.HashOf(argument)
+// Get returns the cached result for id, or that of compute.
+func (m *Memo[K, T]) Get(id K, compute func() T) T {
 	m.mu.Lock()
 	result, known := m.results[id]
 	m.mu.Unlock()
@@ -95,7 +95,7 @@ func (m *memo[T]) get(argument []byte, compute func() T) T {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.results == nil || len(m.results) >= memoMax {
-		m.results = map[chain.Hash]T{}
+		m.results = map[K]T{}
 	}
 	m.results[id] = result
 	return result
