@@ -29,7 +29,10 @@ func (s Suite) attacks(traits host.Traits) Simulations {
 	if traits.Log {
 		return Simulations{"adversary": batch(attackRunsMax, 2*attackStepsMax, subject.Terms)} // its steps are cheaper
 	}
-	all := Simulations{"proofs": subject.Proofs, "quorums": batch(4, attackStepsMax, subject.Quorums), "adversary": batch(attackRunsMax, attackStepsMax, subject.Rounds)}
+	all := Simulations{
+		"proofs": proofsOfAllVersions(subject, traits.Version), "quorums": batch(4, attackStepsMax, subject.Quorums),
+		"adversary": batch(attackRunsMax, attackStepsMax, subject.Rounds),
+	}
 	if traits.Byzantine {
 		all["leaders"] = batch(2, attackStepsMax, subject.Leaders)
 	}
@@ -37,6 +40,26 @@ func (s Suite) attacks(traits host.Traits) Simulations {
 		all["slow"] = subject.Slow
 	}
 	return all
+}
+
+// proofsOfAllVersions also attacks the proofs of older rules, which verifiers accept for ever.
+func proofsOfAllVersions(subject adversary.Subject, newest uint32) func(seed uint64) *sim.Report {
+	return func(seed uint64) *sim.Report {
+		report := subject.Proofs(seed)
+		for version := uint32(0); version < newest && report.Err == nil; version++ {
+			older := subject
+			older.Configure = func(member int, c *host.Config) {
+				c.Versions = host.VersionConfig{Floor: version, Ceiling: &version}
+				if subject.Configure != nil {
+					subject.Configure(member, c)
+				}
+			}
+			if r := older.Proofs(seed); r.Err != nil {
+				r.Err, report = fmt.Errorf("rules of version %d: %w", version, r.Err), r
+			}
+		}
+		return report
+	}
 }
 
 // batch makes several runs for each seed, and counts them among the faults.
