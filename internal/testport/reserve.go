@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"runtime"
+	"syscall"
 	"testing"
 )
 
@@ -38,6 +40,12 @@ func Reserve(t testing.TB, n int) int {
 
 // Free reports whether nothing uses any of n ports on 127.0.0.1.
 func Free(first, n int) bool {
+	// A child that a parallel test forks meanwhile would hold the probing socket until its exec. On some
+	// other systems, package net takes this lock itself.
+	if runtime.GOOS == "linux" {
+		syscall.ForkLock.RLock()
+		defer syscall.ForkLock.RUnlock()
+	}
 	for port := first; port < first+n; port++ {
 		l, err := net.Listen("tcp", Address(port))
 		if err != nil {
