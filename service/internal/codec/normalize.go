@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"bytes"
 	"reflect"
 	"slices"
 	"sync/atomic"
@@ -37,8 +38,24 @@ func (s *Schema) Normalize(pointer any) bool { return s.normalize(pointer, refle
 // Inherit is Normalize, but also drops what the plain form would, such as an empty map with the tag
 // omitempty. The value is then the same whether or not it has ever passed through that form.
 func (s *Schema) Inherit(pointer any) bool {
-	_, restored := s.roundTrip(reflect.ValueOf(pointer).Elem())
-	return s.normalize(pointer, restored)
+	return s.normalize(pointer, s.settled(reflect.ValueOf(pointer).Elem()))
+}
+
+// roundTripsMax bounds the work on a type whose own encoding never settles.
+const roundTripsMax = 16
+
+// settled passes a value through the plain form until that changes nothing. One loss can cause another:
+// a struct that has lost a pointer may be zero, and is then omitted as a whole.
+func (s *Schema) settled(v reflect.Value) reflect.Value {
+	raw, restored := s.roundTrip(v)
+	for trips := 1; trips < roundTripsMax && restored.IsValid(); trips++ {
+		nextRaw, next := s.roundTrip(restored)
+		if !next.IsValid() || bytes.Equal(raw, nextRaw) {
+			break
+		}
+		raw, restored = nextRaw, next
+	}
+	return restored
 }
 
 func (s *Schema) normalize(pointer any, restored reflect.Value) bool {

@@ -235,3 +235,17 @@ func TestOlderTypeReadsAllOrNothing(t *testing.T) {
 		}
 	})
 }
+
+// The first round trip drops the marker. Only then is the struct zero, so the second drops the sign.
+func TestInheritFollowsLossesThatTakeSeveralRestarts(t *testing.T) {
+	type part struct {
+		*Marker
+		X float64
+	}
+	type whole struct {
+		Part part `cbor:",omitzero"`
+	}
+	v := whole{part{&Marker{}, math.Copysign(0, -1)}}
+	schemaOf(t, reflect.TypeOf(v)).Inherit(&v)
+	require.False(t, math.Signbit(v.Part.X))
+}
