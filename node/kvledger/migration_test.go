@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/kvledger"
@@ -12,19 +14,21 @@ import (
 )
 
 func TestFailedMigrationExplainsTheStall(t *testing.T) {
+	const cause = "App.Migrate to version 1: no such table"
 	next := secondRelease()
 	next.Previous, next.UpgradeAt = firstRelease(), 3
 	next.Migrate = func(*kvledger.Context) error { return errors.New("no such table") }
 	eachProtocol(t, func(t *testing.T, e catalog.Entry) {
-		if e.Traits.Merges {
-			t.Skip("the node stops with the error")
-		}
 		simulate(t, e.Name, 1, firstRelease(), func(n *network) {
 			n.install(next, 0)
 			n.Start(0)
+			if e.Traits.Merges { // the block is decided already, so the node cannot wait for another
+				require.ErrorContains(n, n.Ended(0), cause)
+				return
+			}
 			n.Await(0, "the cause", func(tx *stm.Tx, r *replica) bool {
 				c, _ := r.Health().Get(tx, health.NoQuorum)
-				return strings.Contains(c.Cause, "App.Migrate to version 1: no such table")
+				return strings.Contains(c.Cause, cause)
 			})
 		})
 	})
