@@ -29,9 +29,12 @@
 // The optional interfaces of package chain/ledger add state roots, stake and slashing. Config.States
 // keeps the state on disk, and Config.Retain prunes blocks.
 //
-// [Join], called before anytart on an empty store, begins with the ledger's state of a peer instead of the genesis.
+// [Join], called before Start on an empty store, begins with the ledger's state of a peer instead of the genesis.
+// A running node does the same once its peers have pruned the blocks that it needs; see [CatchUpConfig].
+// [Node.Health] says why a node is not ready. Config.HaltAt, [Rollback] and [Export] serve upgrades.
 //
 // A program hands its own clients' transactions to [Node.Pool], whose Submit returns once they are durable.
+// [Node.TxStatus] finds them in any retained block.
 //
 // A violation goes to the peer ledger, ends the connection, and the peer is neither dialled nor accepted while the ledger refuses it.
 // Whatever ends one peer's sessions leaves the others alone; only a failure of this node itself (its store, a panic) ends the scope.
@@ -86,6 +89,7 @@
 // Below "node/store/": [generation, store ID, creation time, signature] of this member and of each that it has met.
 // A validator outside the genesis has its key in place of a number. Below "node/certificate/": the
 // light.Certificate of each validator change, and of the block at which the node has joined.
+// Below "node/tx/": the transaction index. At "node/sync/" and "node/pin": the progress of state sync.
 // Chain selection, pool and signer keep the rest.
 //
 // # Limits

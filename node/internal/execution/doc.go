@@ -16,4 +16,5 @@
 // # Limits
 //
 // Pending holds [PendingMax] states. A build tries each transaction alone, and then 64 blocks at most.
+// If Body omits transactions, it is offered the rest of the pool, a block's worth at a time.
 package execution

@@ -17,7 +17,7 @@
 //
 // # Limits
 //
-// The task holds one block in memory. A transaction takes 65 bytes before compression, and a block 49.
+// The task holds one block in memory. docs/transactions.md gives the size on disk.
 //
 // # Stored form
 //
