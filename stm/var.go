@@ -2,6 +2,7 @@ package stm
 
 import (
 	"context"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/synodkit/synod/internal/seam"
@@ -18,7 +19,8 @@ func NewVar[T any](initial T) *Var[T] {
 }
 
 // Init makes a zero Var that is a field of a struct or an element of a slice the same as one from
-// [NewVar], without an allocation of its own. It must come before any other use of v, which it returns.
+// [NewVar], without an allocation of its own. It returns v. A Var that was used before gets the new value
+// too, but Init is no transaction: nothing may be using v or waiting for it.
 //
 //go:noinline
 func (v *Var[T]) Init(initial T) *Var[T] {
@@ -32,8 +34,11 @@ func (c *core) setKind(t valueType) kind {
 }
 
 func (c *core) init(w uint64, p unsafe.Pointer) {
-	if w != 0 || p != nil {
-		c.publish(w, p)
+	if c.word.Load() != w {
+		c.word.Store(w)
+	}
+	if atomic.LoadPointer(&c.ptr) != p {
+		atomic.StorePointer(&c.ptr, p)
 	}
 	if seam.Running() {
 		c.born()
