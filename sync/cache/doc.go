@@ -8,9 +8,9 @@
 // # Concurrency
 //
 // A Cache is safe for concurrent use and starts no tasks: a load runs on one of its callers. If
-// that caller is cancelled or panics, one waiter takes over with its own function, so no caller
-// receives another's cancellation. Values are shared and must not be modified. A load must not ask
-// for its own key.
+// that caller is cancelled or panics, the waiter with the most time left takes over with its own
+// function, so no caller receives another's cancellation. Values are shared and must not be
+// modified. A load must not ask for its own key.
 //
 // # Errors
 //

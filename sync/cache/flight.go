@@ -2,28 +2,25 @@ package cache
 
 import (
 	"context"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
-// flight is the load of one key, shared by its callers.
+// flight is the load of one key, shared by its callers. Until there is a result, one of them loads.
 type flight[V any] struct {
-	callers *stm.Var[int] // meaningful until there is a result
-	loading *stm.Var[bool]
+	waiters *stm.Var[waiters]
 	result  *stm.Var[*result[V]]
-	idle    *stm.Cond // nobody is loading: there is a result, or a waiter must take over
+}
+
+func newFlight[V any]() *flight[V] {
+	return &flight[V]{stm.NewVar(noWaiters()), stm.NewVar[*result[V]](nil).Label("cache.loading")}
 }
 
 type result[V any] struct {
 	value V
 	err   error
-}
-
-func newFlight[V any]() *flight[V] {
-	f := &flight[V]{callers: stm.NewVar(1), loading: stm.NewVar(true).Label("cache.loading"), result: stm.NewVar[*result[V]](nil)}
-	f.idle = stm.NewCond(func(tx *stm.Tx) bool { return !f.loading.Get(tx) })
-	return f
 }
 
 // Get returns the value stored for key. Otherwise it waits for the load in progress, or calls load
@@ -32,14 +29,15 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 	if same := key; same != key { // a NaN could be neither found nor evicted
 		return load(ctx)
 	}
-	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key) })
+	deadline, _ := ctx.Deadline()
+	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline) })
 	if err != nil || at.flight == nil {
 		return at.value, err
 	}
-	if !at.first {
-		r, err := stm.Atomically(ctx, at.flight.await)
+	if at.waiter != nil {
+		r, err := stm.Atomically(ctx, at.await)
 		if err != nil {
-			commit(ctx, func(tx *stm.Tx) { c.leave(tx, key, at.flight) })
+			commit(ctx, func(tx *stm.Tx) { c.leave(tx, key, at) })
 			return at.value, err
 		}
 		if r != nil {
@@ -49,36 +47,33 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 	return c.lead(ctx, key, at.flight, load)
 }
 
-// lookup is a stored value, or else the flight that the caller has joined or, if first, begun.
+// lookup is a stored value, or else the flight that the caller has joined or begun.
 type lookup[V any] struct {
 	value  V
 	flight *flight[V]
-	first  bool
+	waiter *waiter // nil if the caller began the flight
 }
 
-func (c *Cache[K, V]) join(tx *stm.Tx, key K) lookup[V] {
+func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time) lookup[V] {
 	if v, ok := c.Peek(tx, key); ok {
 		return lookup[V]{value: v}
 	}
 	flights := c.flights.Get(tx)
-	f, ok := flights.Get(key)
-	if ok {
-		f.callers.Set(tx, f.callers.Get(tx)+1)
-	} else {
-		f = newFlight[V]()
-		c.flights.Set(tx, flights.Set(key, f))
+	if f, ok := flights.Get(key); ok {
+		all, me := f.waiters.Get(tx).with(deadline)
+		f.waiters.Set(tx, all)
+		return lookup[V]{flight: f, waiter: me}
 	}
-	return lookup[V]{flight: f, first: !ok}
+	f := newFlight[V]()
+	c.flights.Set(tx, flights.Set(key, f))
+	return lookup[V]{flight: f}
 }
 
-// await returns the flight's result, or nil if the caller has taken over the load.
-func (f *flight[V]) await(tx *stm.Tx) (*result[V], error) {
-	if !f.idle.Holds(tx) {
+// await returns the flight's result, or nil if the caller must take over the load.
+func (at lookup[V]) await(tx *stm.Tx) (*result[V], error) {
+	r := at.flight.result.Get(tx)
+	if r == nil && !at.waiter.chosen.Get(tx) {
 		return nil, stm.ErrRetry
-	}
-	r := f.result.Get(tx)
-	if r == nil {
-		f.loading.Set(tx, true)
 	}
 	return r, nil
 }
@@ -88,11 +83,9 @@ func (c *Cache[K, V]) lead(ctx context.Context, key K, f *flight[V], load func(c
 	var r *result[V]
 	weight := 1
 	defer commit(ctx, func(tx *stm.Tx) {
-		f.loading.Set(tx, false)
-		f.result.Set(tx, r)
 		if r == nil {
-			c.leave(tx, key, f)
-		} else if c.remove(tx, key, f) && r.err == nil {
+			c.handOn(tx, key, f)
+		} else if f.result.Set(tx, r); c.remove(tx, key, f) && r.err == nil {
 			c.store(tx, key, r.value, weight)
 		}
 	})
@@ -113,9 +106,22 @@ func ended(ctx context.Context) bool {
 	return ctx.Err() != nil || ok && !env.Now(ctx).Before(deadline)
 }
 
-func (c *Cache[K, V]) leave(tx *stm.Tx, key K, f *flight[V]) {
-	left := f.callers.Get(tx) - 1
-	if f.callers.Set(tx, left); left == 0 {
+// leave withdraws a waiter, which may have been chosen just as its context ended.
+func (c *Cache[K, V]) leave(tx *stm.Tx, key K, at lookup[V]) {
+	if f := at.flight; at.waiter.chosen.Get(tx) {
+		c.handOn(tx, key, f)
+	} else {
+		f.waiters.Set(tx, f.waiters.Get(tx).without(at.waiter))
+	}
+}
+
+// handOn chooses the waiter that loads next, or ends the flight if there is none.
+func (c *Cache[K, V]) handOn(tx *stm.Tx, key K, f *flight[V]) {
+	all := f.waiters.Get(tx)
+	if next := all.successor(); next != nil {
+		next.chosen.Set(tx, true)
+		f.waiters.Set(tx, all.without(next))
+	} else {
 		c.remove(tx, key, f)
 	}
 }
