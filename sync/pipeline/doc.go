@@ -22,7 +22,8 @@
 // # Errors
 //
 // An error keeps its place in the order: the consumer receives every earlier result and then the
-// error, as from a sequential loop. Later values may have been processed by then. A panic in a
+// error, as from a sequential loop. Later values may have been processed by then. Their calls that
+// still run are cancelled with the error as the cause, as are the earlier stages. A panic in a
 // worker or an earlier stage becomes a *registry.PanicError. It does not wait for its place, since
 // earlier calls may depend on the one that panicked: it cancels them, and their values are dropped.
 // An invalid configuration panics.

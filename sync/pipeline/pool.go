@@ -147,8 +147,9 @@ func (p *Pool[I, O]) Take(tx *stm.Tx) (none O, err error) {
 var errStarted = errors.New("pipeline: Pool.Run was called twice")
 
 // Run runs the workers until the pool is closed and every value is processed, or a call fails. It
-// returns nil then, because Take reports that failure in its order. It returns an error if ctx ends
-// or a call panics. Call it once, as a task: scope.Go("verify", pool.Run).
+// returns nil then, because Take reports that failure in its order. The failure cancels the calls
+// for later values, with itself as the cause, and lets earlier ones finish. Run returns an error if
+// ctx ends or a call panics. Call it once, as a task: scope.Go("verify", pool.Run).
 func (p *Pool[I, O]) Run(ctx context.Context) error {
 	shielded, workers := env.WithoutCancel(ctx), runtime.GOMAXPROCS(0)
 	if seam.From(ctx) != nil {
@@ -165,25 +166,32 @@ func (p *Pool[I, O]) Run(ctx context.Context) error {
 		return err
 	}
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		for range min(cmp.Or(p.cfg.Workers, workers), p.cfg.Capacity) {
-			s.Go("pool worker", p.worker)
+		all := newWorkers(min(cmp.Or(p.cfg.Workers, workers), p.cfg.Capacity))
+		for _, me := range all {
+			s.Go("pool worker", func(ctx context.Context) error { return p.serve(ctx, me, all) })
 		}
-		return ctx.Err()
+		return ended(ctx)
 	})
 	_ = stm.Do(shielded, func(tx *stm.Tx) error { p.stopped.Set(tx, asResult(err)); return nil }) // never waits
 	return err
 }
 
-func (p *Pool[I, O]) worker(ctx context.Context) error {
+func (p *Pool[I, O]) serve(ctx context.Context, me *worker, all []*worker) error {
 	shielded := env.WithoutCancel(ctx)
+	var calls context.Context
+	calls, me.cancel = env.WithCancelCause(ctx)
+	defer me.cancel(nil)
 	for ctx.Err() == nil {
-		c, err := stm.Atomically(ctx, p.claim)
+		c, err := stm.Atomically(ctx, func(tx *stm.Tx) (claimed[I, O], error) { return p.claim(tx, me) })
 		if err != nil || c.job == nil {
 			return err
 		}
-		out, err := p.f(ctx, c.in)
+		out, err := p.f(calls, c.in)
 		if err != nil && ctx.Err() != nil {
-			return err // Take reports why the pool stopped, not its echo
+			return withCause(ctx, err) // Take reports why the pool stopped, not its echo
+		}
+		if err != nil && calls.Err() != nil {
+			break // an earlier call failed, so nobody can take this result
 		}
 		result := &jobState[I, O]{next: c.next, out: out, err: asResult(err), done: true}
 		_ = stm.Do(shielded, func(tx *stm.Tx) error { // never waits
@@ -192,8 +200,11 @@ func (p *Pool[I, O]) worker(ctx context.Context) error {
 			}
 			return nil
 		})
+		if result.err != nil {
+			cancelAfter(shielded, all, c.seq, result.err)
+		}
 	}
-	return ctx.Err()
+	return ended(ctx)
 }
 
 type claimed[I, O any] struct {
@@ -202,7 +213,7 @@ type claimed[I, O any] struct {
 }
 
 // claim returns the next job to start, or the zero value if there will be none.
-func (p *Pool[I, O]) claim(tx *stm.Tx) (none claimed[I, O], err error) {
+func (p *Pool[I, O]) claim(tx *stm.Tx, by *worker) (none claimed[I, O], err error) {
 	if !p.work.Holds(tx) {
 		return none, stm.ErrRetry
 	}
@@ -212,6 +223,7 @@ func (p *Pool[I, O]) claim(tx *stm.Tx) (none claimed[I, O], err error) {
 		return none, nil
 	}
 	p.pending.Set(tx, s.next)
+	by.seq.Set(tx, j.seq)
 	return claimed[I, O]{j, s}, nil
 }
 

@@ -21,7 +21,7 @@ type Stream[T any] func(ctx context.Context, emit func(T) error) error
 func Values[T any](seq iter.Seq[T]) Stream[T] {
 	return func(ctx context.Context, emit func(T) error) error {
 		for v := range seq {
-			if err := ctx.Err(); err != nil {
+			if err := ended(ctx); err != nil {
 				return err
 			}
 			if err := emit(v); err != nil {
@@ -68,8 +68,8 @@ func Batch[T any](in Stream[T], cfg BatchConfig[T]) Stream[[]T] {
 func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out Stream[O], emit func(O) error, work func(context.Context) error) error {
 	var upstream, downstream, workers error
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		ctx, cancel := env.WithCancel(ctx)
-		defer cancel()
+		ctx, cancel := env.WithCancelCause(ctx)
+		defer func() { cancel(downstream) }()
 		if work != nil {
 			s.Go("stage workers", func(context.Context) error { workers = work(ctx); return nil })
 		}
@@ -85,12 +85,12 @@ func connect[I, O any](ctx context.Context, in Stream[I], sink prop.Sink[I], out
 			downstream = errors.Join(downstream, cause) // a panic is reported even if it comes later in the order
 		}
 	}
-	return cmp.Or(err, downstream, upstream)
+	return withCause(ctx, cmp.Or(err, downstream, upstream))
 }
 
 func feed[T any](ctx context.Context, in Stream[T], sink prop.Sink[T]) error {
 	return in(ctx, func(v T) error {
-		if err := ctx.Err(); err != nil {
+		if err := ended(ctx); err != nil {
 			return err
 		}
 		_, err := prop.Send(ctx, sink, v)
