@@ -11,6 +11,7 @@ import (
 // A member is missing if it lacks the step of this replica's last vote in the round. Before the
 // replica has broadcast one, a member is missing if it has said nothing in the round. With
 // Traits.Ticks members take turns, so one is missing if it has been silent for Limits.Rounds slots.
+// Neither the replica itself nor a member that has reached a later round is missing.
 func (d *factDriver) status(tx *stm.Tx) Status {
 	s, set := d.gossip.progress.Get(tx), d.members(tx)
 	s.Waiting = cmp.Or(d.exchange.waiting.Get(tx), s.Waiting)
@@ -24,7 +25,7 @@ func (d *factDriver) status(tx *stm.Tx) Status {
 	}
 	awaited, active := "", make([]bool, set.Len())
 	for _, f := range d.gossip.facts.Get(tx) {
-		if d.traits.Ticks && f.View.Round+uint64(d.config.Limits.Rounds) >= s.Round {
+		if f.View.Round > s.Round || d.traits.Ticks && f.View.Round+uint64(d.config.Limits.Rounds) >= s.Round {
 			active[f.Author] = true
 		}
 		if f.View.Round != s.Round {
@@ -42,7 +43,7 @@ func (d *factDriver) status(tx *stm.Tx) Status {
 		return s
 	}
 	for i, m := range s.Members {
-		if !active[i] && (len(m.Votes) == 0 || awaited != "" && !slices.Contains(m.Votes, awaited)) {
+		if !active[i] && m.ID != d.config.Self && (len(m.Votes) == 0 || awaited != "" && !slices.Contains(m.Votes, awaited)) {
 			s.Missing = append(s.Missing, i)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/ruletap"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/trace"
@@ -73,6 +74,8 @@ type module struct {
 	lastType reflect.Type // and its entry in kinds
 	lastKind []*armed
 	random   *rand.Rand
+
+	observer ruletap.Observer // may be nil
 }
 
 func openModule(ctx context.Context, t Table[any], w Wiring) (_ *module, state any, _ error) {
@@ -102,7 +105,7 @@ func openModule(ctx context.Context, t Table[any], w Wiring) (_ *module, state a
 		a.all, a.domain.rule = &m.summaries[i], &m.summaries[i]
 		a.fresh()
 	}
-	m.tx.out, m.random = m, env.Rand(ctx)
+	m.tx.out, m.random, m.observer = m, env.Rand(ctx), ruletap.From(ctx)
 	m.hold.delta.prefix = prefix(t.Name)
 	return m, state, nil
 }
@@ -136,6 +139,10 @@ func (m *module) Offer(tx *stm.Tx, from Peer, bodies ...any) bool {
 
 func (m *module) Run(ctx context.Context) error {
 	defer m.unwind()
+	if m.observer != nil {
+		stopped := m.observer.Running(m)
+		defer stopped()
+	}
 	for _, p := range m.space.hears {
 		if ms := p.again(); len(ms) > 0 {
 			if err := m.w.Out(ctx, ms); err != nil {
@@ -160,10 +167,11 @@ func (m *module) Run(ctx context.Context) error {
 type question struct {
 	rule   string
 	answer *stm.Var[[]string]
+	waits  *stm.Var[[]ruletap.Wait] // set instead of the others to ask about all rules
 }
 
 func (m *module) Why(ctx context.Context, rule string) ([]string, error) {
-	q := &question{rule, stm.NewVar[[]string](nil)}
+	q := &question{rule: rule, answer: stm.NewVar[[]string](nil)}
 	if err := m.Post(ctx, Host, q); err != nil {
 		return nil, err
 	}
@@ -175,6 +183,10 @@ func (m *module) Why(ctx context.Context, rule string) ([]string, error) {
 }
 
 func (m *module) answer(tx *stm.Tx, q *question) {
+	if q.waits != nil {
+		q.waits.Set(tx, m.waits())
+		return
+	}
 	as := []string{}
 	for _, a := range m.rules {
 		if a.name == q.rule {

@@ -83,7 +83,11 @@ func (t *Timer) Expired(tx *Tx) bool {
 	if t.model != nil {
 		return t.in(tx, expired)
 	}
-	return t.at != 0 && tx.now >= t.at
+	over := t.at != 0 && tx.now >= t.at
+	if over && tx.probe != nil {
+		tx.probe.expired = t.name
+	}
+	return over
 }
 
 // due is the earliest instant after now at which a timer expires; 0 if there is none.

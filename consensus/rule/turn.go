@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/ruletap"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -57,6 +58,9 @@ type turn struct {
 	release bool // a held turn's ticket is done
 	awake   bool // not waiting for the disk alone
 	asked   []*question
+
+	watched  bool // by the module's observer
+	observed []ruletap.Firing
 }
 
 // event is a firing, to be traced once it has happened.
@@ -153,6 +157,7 @@ func (m *module) reset(stx *stm.Tx) {
 	clear(t.backlog[t.queued:])
 	t.backlog, t.batch = t.backlog[:t.queued], 0
 	t.taken, t.release, t.err = nil, false, nil
+	t.watched, t.observed = m.observer != nil && m.observer.Watching(), nil
 	m.forgetGuards()
 }
 
@@ -244,6 +249,9 @@ func (m *module) message(body any) {
 		if !a.hear(&m.tx, body) {
 			continue
 		}
+		if m.turn.watched {
+			m.observeFiring(a, func() bool { return a.hear(&m.tx, body) })
+		}
 		m.fire(a, "", body)
 		a.take(&m.tx, body)
 		if !a.keep {
@@ -330,6 +338,9 @@ func (m *module) act(a *armed, i int) error {
 	if m.w.Trace.On() {
 		binding = a.show(i)
 	}
+	if m.turn.watched {
+		m.observeFiring(a, func() bool { return a.when(&m.tx, i) })
+	}
 	m.fire(a, binding, nil)
 	a.do(&m.tx, i)
 	m.wrote(m.tx.writes)
@@ -367,6 +378,9 @@ func (m *module) tell(ctx context.Context) {
 	}
 	for _, e := range m.turn.fired {
 		m.w.Trace.Emit(ctx, Fired{m.table.Name, m.w.Self, m.turn.number, e.rule.name, e.binding, e.message})
+	}
+	for _, f := range m.turn.observed {
+		m.observer.Fired(ctx, f)
 	}
 }
 

@@ -94,6 +94,7 @@ type probe struct {
 	drop    string                // this conjunct holds
 	blocked string                // the first that does not
 	seen    func(conjunct string) // told of each; may be nil
+	expired string                // the last timer that was found expired
 }
 
 func (p *probe) given(name string, ok bool) bool {

@@ -1,0 +1,72 @@
+package rule
+
+import (
+	"context"
+	"slices"
+
+	"github.com/synodkit/synod/internal/ruletap"
+	"github.com/synodkit/synod/stm"
+)
+
+// An observed module learns the names of conditions by evaluating a guard once more. Guards have no
+// effects, so observing does not change a run.
+
+// observeFiring records a rule whose guard holds, before its action runs.
+func (m *module) observeFiring(a *armed, guard func() bool) {
+	f := ruletap.Firing{Rule: a.name}
+	m.tx.probe = &probe{seen: func(condition string) { f.Held = append(f.Held, condition) }}
+	defer func() { m.tx.probe = nil }()
+	guard()
+	f.Timer = m.tx.probe.expired
+	m.turn.observed = append(m.turn.observed, f)
+}
+
+// Waits implements ruletap.Table.
+func (m *module) Waits(ctx context.Context) ([]ruletap.Wait, error) {
+	q := &question{waits: stm.NewVar[[]ruletap.Wait](nil)}
+	if err := m.Post(ctx, Host, q); err != nil {
+		return nil, err
+	}
+	return stm.Query(ctx, func(tx *stm.Tx) []ruletap.Wait {
+		waits := q.waits.Get(tx)
+		tx.Check(waits != nil)
+		return waits
+	})
+}
+
+// waits describes a module at rest. It never returns nil.
+func (m *module) waits() []ruletap.Wait {
+	all := []ruletap.Wait{}
+	for _, a := range m.rules {
+		var best ruletap.Wait
+		bindings := 1
+		if a.bind != nil {
+			bindings = a.bind(&m.tx)
+		}
+		for i := range bindings {
+			if w := m.waitOf(a, i); w.Condition != "" && len(w.Held) >= len(best.Held) {
+				best = w
+			}
+		}
+		if best.Condition != "" {
+			all = append(all, best)
+		}
+	}
+	return all
+}
+
+// waitOf returns the zero Wait unless a named condition blocks binding i.
+func (m *module) waitOf(a *armed, i int) (w ruletap.Wait) {
+	tx := &m.tx
+	tx.probe = &probe{seen: func(condition string) {
+		w.Held, w.Messages = append(w.Held, condition), len(tx.lists().topics) > 0
+		w.Timer = slices.ContainsFunc(m.space.timers, func(t *Timer) bool { return tx.reads&t.bit != 0 })
+		tx.watch()
+	}}
+	defer func() { tx.probe, tx.watching = nil, false }()
+	if tx.watch(); a.when(tx, i) || tx.probe.blocked == "" {
+		return ruletap.Wait{}
+	}
+	w.Rule, w.Held, w.Condition = a.name, w.Held[:len(w.Held)-1], tx.probe.blocked
+	return w
+}
