@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"errors"
+	"iter"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
@@ -13,6 +15,8 @@ import (
 type treePool interface {
 	nextTransactions(ctx context.Context, count int) ([]host.Request, error)
 	offerTransaction(ctx context.Context, lane string, raw []byte) error
+	pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte]
+	blockTransactions(b chain.Block) ([][]byte, error)
 }
 
 // NextTransactions returns the first transactions of a block that this node would make now, at most count.
@@ -24,6 +28,32 @@ func (t *Tree) NextTransactions(ctx context.Context, count int) ([]host.Request,
 // The errors are those of mempool.Lane.Offer.
 func (t *Tree) OfferTransaction(ctx context.Context, lane string, raw []byte) error {
 	return t.impl.(treePool).offerTransaction(ctx, lane, raw)
+}
+
+// PendingTransactions returns a snapshot of the mempool, as IDs and bytes that must not be changed.
+// Iterate over it outside of tx.
+func (t *Tree) PendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
+	return t.impl.(treePool).pendingTransactions(tx)
+}
+
+// BlockTransactions returns the transactions that the ledger finds in a block.
+func (t *Tree) BlockTransactions(b chain.Block) ([][]byte, error) {
+	return t.impl.(treePool).blockTransactions(b)
+}
+
+func (pr *proposer) pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
+	snapshot := pr.pool.Snapshot(tx)
+	return func(yield func(chain.Hash, []byte) bool) {
+		for e := range snapshot.All() {
+			if !yield(e.ID, e.Raw) {
+				return
+			}
+		}
+	}
+}
+
+func (pr *proposer) blockTransactions(b chain.Block) ([][]byte, error) {
+	return pr.cfg.Ledger.Transactions(b)
 }
 
 func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []host.Request, _ error) {
@@ -45,6 +75,12 @@ func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []hos
 func (pr *proposer) offerTransaction(ctx context.Context, lane string, raw []byte) error {
 	return pr.pool.Lane(lane).Offer(ctx, raw)
 }
+
+func (plainTree) pendingTransactions(*stm.Tx) iter.Seq2[chain.Hash, []byte] {
+	return func(func(chain.Hash, []byte) bool) {}
+}
+
+func (plainTree) blockTransactions(chain.Block) ([][]byte, error) { return nil, errors.ErrUnsupported }
 
 func (plainTree) nextTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }
 

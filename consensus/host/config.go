@@ -46,6 +46,9 @@ type Config struct {
 	// Requests are the timeouts for an App that is a RequestPool.
 	Requests RequestTimeouts
 
+	// Mempool, if set, lets the sessions of a Family send compact blocks.
+	Mempool Mempool
+
 	// Start is where a replica begins whose store has not reached that height.
 	Start *Checkpoint
 

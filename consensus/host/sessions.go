@@ -64,6 +64,9 @@ func newSessions(r *replica, messageBytes int) *sessions {
 	if r.family != nil {
 		c.Gossip, c.DirectBytesPerSecond = transported{r}, r.family.directRate
 	}
+	if r.family != nil && r.config.Mempool != nil {
+		c.Mempool = bodyMempool{r.config.Mempool, r.family.Format}
+	}
 	if r.family != nil && r.family.proves == nil { // members send each other whole decisions
 		c.MessageBytes = inbox.MessageHeadBytes + decisions.BytesMax
 	}

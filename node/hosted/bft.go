@@ -34,6 +34,9 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	if gadget != nil {
 		gadget.blocks, cfg.App, cfg.Work = blocks, gadget, func(*stm.Tx) bool { return false }
 	}
+	if gadget == nil { // a gadget's blocks travel by block-fetch
+		cfg.Mempool = nodeMempool{a, traits.Merges}
+	}
 	cfg.Requests = a.requestTimeouts()
 	cfg.Evidence = func(ctx context.Context, x host.Evidence) {
 		_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends

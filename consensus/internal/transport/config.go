@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 	"errors"
+	"iter"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
@@ -42,6 +43,8 @@ type Config struct {
 	Direct    Direct
 	Snapshots Snapshots
 	Versions  func(tx *stm.Tx) Versions // this replica's, which only rise
+
+	Mempool Mempool // nil: no compact blocks
 
 	NewestVersion uint32 // of the rules that this program has
 }
@@ -83,6 +86,12 @@ type Gossip interface {
 	// Learn verifies what a peer sent as the decision of a height, and returns once the next one may
 	// follow. One task calls it, in order of height. A height that is decided already is no error.
 	Learn(ctx context.Context, from p2p.PeerID, height uint64, decision []byte) error
+}
+
+// Mempool lets payloads travel as recipes. See host.Mempool.
+type Mempool interface {
+	Transactions(ctx context.Context, payload []byte) [][]byte
+	Pending(ctx context.Context) iter.Seq2[chain.Hash, []byte]
 }
 
 // Direct is a replica that exchanges unsigned messages with other members. They may get lost.

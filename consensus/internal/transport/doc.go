@@ -26,6 +26,11 @@
 // It asks the origin for all of them if that origin's earlier transfers say that relays would be slower.
 // Without a usable manifest a payload is fetched whole from one peer.
 //
+// With a [Mempool] the origin also pushes a recipe, which names the payload's transactions by short
+// IDs. Replicas further away ask one peer for it. A replica keeps the rebuilt parts that match the
+// manifest, and asks only for the cells, each a 64th of a part, that the others lack. A false recipe
+// or cell only makes it fetch whole parts. Recipes go to the peers whose subscription asks for them.
+//
 // A [Router] runs the sessions of several groups over one network, without a node.
 //
 // # Concurrency

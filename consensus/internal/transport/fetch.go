@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"slices"
@@ -144,7 +145,7 @@ func (g *gossip) runJob(ctx context.Context, f *fetcher, j *job) error {
 		}
 		total += len(item)
 		size := total
-		if err := g.post(ctx, func(context.Context) { j.bytes = size; g.itemArrived(f, j, item) }); err != nil {
+		if err := g.post(ctx, func(ctx context.Context) { j.bytes = size; g.itemArrived(ctx, f, j, item) }); err != nil {
 			return err
 		}
 	}
@@ -165,10 +166,18 @@ func (j *job) check(n, before int, item []byte) error {
 	return nil
 }
 
-func (g *gossip) itemArrived(f *fetcher, j *job, item []byte) {
+func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byte) {
 	switch {
 	case j.tag == tagParts:
 		g.addPart(j.target, j.manifest, j.parts[j.received], item)
+	case j.tag == tagCells:
+		g.addCells(j.target, j.manifest, j.parts[j.received], item)
+	case j.tag == tagRecipe:
+		if c, err := decodeRecipe(item); err != nil {
+			f.link.blame(ctx, err)
+		} else {
+			g.rebuild(ctx, j.target, j.manifest, c)
+		}
 	case j.tag == tagDecisions:
 		g.addDecision(&fetchedDecision{j.from + uint64(j.received), item, f})
 	case j.target.data == nil:
@@ -226,10 +235,8 @@ func (g *gossip) item(ctx context.Context, q query, n int) ([]byte, error) {
 	}
 	served, _ := g.served.Load(ctx).Get(q.payload)
 	switch {
-	case q.tag == tagParts && served.root == q.root && int(q.parts[n]) < len(served.parts):
-		return served.parts[q.parts[n]], nil
-	case q.tag == tagParts:
-		return nil, nil
+	case q.tag != tagWhole:
+		return served.item(q, n), nil
 	case served.whole != nil:
 		return served.whole, nil
 	}
@@ -240,4 +247,19 @@ func (g *gossip) item(ctx context.Context, q query, n int) ([]byte, error) {
 		}
 		return data
 	})
+}
+
+// item returns item n of a query that refers to a manifest, or nil.
+func (s servedParts) item(q query, n int) []byte {
+	switch {
+	case s.root != q.root:
+		return nil
+	case q.tag == tagRecipe && s.recipe != nil:
+		return s.recipe.record
+	case q.tag == tagRecipe || int(q.parts[n]) >= len(s.parts) || s.parts[q.parts[n]] == nil:
+		return nil
+	case q.tag == tagCells:
+		return bytes.Join(q.cells[n].of(s.parts[q.parts[n]]), nil)
+	}
+	return s.parts[q.parts[n]]
 }

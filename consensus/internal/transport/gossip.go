@@ -26,6 +26,7 @@ type gossip struct {
 	served   *stm.Var[persist.Trie[chain.Hash, servedParts]]
 	learning *stm.Var[*fetchedDecision]      // for the catch-up task
 	near     *stm.Var[map[consensus.ID]bool] // the members that send us their facts themselves
+	features features                        // that we subscribe with
 
 	// The rest belongs to the gossip task.
 	now, wake time.Time // wake is zero if nothing is due
@@ -56,9 +57,24 @@ type peer struct {
 	fetcher      *fetcher
 }
 
+// negotiate lets our votes session use the features of the peer's present subscription. p may be nil.
+func (p *peer) negotiate() {
+	if p == nil || p.sink == nil {
+		return
+	}
+	if p.sink.features = 0; p.subscription != nil {
+		p.sink.features = features(p.subscription.near.salt)
+	}
+}
+
 func newGossip(c *Config) *gossip {
+	understood := featureHeightsFact
+	if c.Mempool != nil {
+		understood |= featureRecipes
+	}
 	return &gossip{
 		Config:   c,
+		features: understood,
 		events:   stm.NewVar(persist.NewSeq[event](0)).Label("transport.events"),
 		served:   stm.NewVar(persist.Trie[chain.Hash, servedParts]{}).Label("transport.parts"),
 		learning: stm.NewVar[*fetchedDecision](nil).Label("transport.learning"),
@@ -89,6 +105,7 @@ func attach[T any](ctx context.Context, g *gossip, l *link, field func(*peer) **
 			g.peers = append(g.peers, p)
 		}
 		*field(p) = state
+		p.negotiate()
 		g.reviewSubscription()
 	})
 	if err != nil {
@@ -97,6 +114,7 @@ func attach[T any](ctx context.Context, g *gossip, l *link, field func(*peer) **
 	detach := func(context.Context) {
 		if p := g.peer(id); p != nil && *field(p) == state {
 			*field(p) = nil
+			p.negotiate()
 			g.peers = slices.DeleteFunc(g.peers, func(p *peer) bool { return *p == peer{id: p.id} })
 			g.reviewSubscription()
 		}

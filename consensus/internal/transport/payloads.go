@@ -49,6 +49,7 @@ type payload struct {
 	parts    [][]byte
 	have     partSet
 	asked    partSet // requested at least once
+	compactState
 
 	wanted    bool
 	movedAt   time.Time    // when it became wanted or a part arrived
@@ -59,9 +60,10 @@ type payload struct {
 
 // servedParts is an immutable copy of a payload's parts, for the sessions that serve them.
 type servedParts struct {
-	root  chain.Hash
-	parts [][]byte // nil where missing
-	whole []byte   // nil until complete
+	root   chain.Hash
+	parts  [][]byte // nil where missing
+	whole  []byte   // nil until complete
+	recipe *recipe  // may be nil
 }
 
 func (g *gossip) payload(hash chain.Hash) *payload {
@@ -123,6 +125,7 @@ func (g *gossip) distribute(ctx context.Context, p *payload, f Fact) {
 	if canSign && g.isOwn(f) && len(p.data) > partBytesMin && (p.manifest == nil || p.manifest.author != g.Self) {
 		p.manifest = newManifest(g.Config, p.hash, p.data)
 		p.parts, p.have = p.manifest.split(p.data), p.manifest.all()
+		p.compactState = compactState{recipe: g.ownRecipe(ctx, p)}
 		g.serveParts(p)
 	}
 }
@@ -139,7 +142,7 @@ func (g *gossip) loadPayload(ctx context.Context, p *payload) (ok bool) {
 
 // complete sets the data of a payload that did not come in parts, and fills in those that match.
 func (p *payload) complete(data []byte) {
-	if p.data = data; data == nil {
+	if p.data, p.draft = data, nil; data == nil {
 		p.data = []byte{}
 	}
 	if m := p.manifest; m != nil && m.size == len(data) {
@@ -187,9 +190,10 @@ func (g *gossip) addPart(p *payload, m *manifest, i byte, part []byte) {
 	p.movedAt, g.payloads.movedAt = g.now, g.now
 	if p.have == m.all() {
 		if data := bytes.Join(p.parts, nil); chain.HashOf(data) == p.hash {
-			p.data, p.parts = data, m.split(data)
+			p.data, p.parts, p.draft = data, m.split(data), nil
 		} else { // the origin's fault, not that of the peers that relayed the parts
 			p.manifest, p.parts, p.have, p.asked, p.forged = nil, nil, 0, 0, true
+			p.compactState = compactState{}
 		}
 	}
 	g.partsChanged(p)
@@ -205,12 +209,12 @@ func (g *gossip) partsChanged(p *payload) {
 }
 
 func (g *gossip) serveParts(p *payload) {
-	served := servedParts{p.announcement().root, slices.Clone(p.parts), p.data}
+	served := servedParts{p.announcement().root, slices.Clone(p.parts), p.data, p.recipe}
 	g.effects = append(g.effects, func(tx *stm.Tx) { g.served.Set(tx, g.served.Get(tx).Set(p.hash, served)) })
 }
 
 func (p *payload) announcement() have {
-	h := have{payload: p.hash, parts: p.have, complete: p.data != nil}
+	h := have{payload: p.hash, parts: p.have, complete: p.data != nil, compact: p.recipe != nil}
 	if p.manifest != nil {
 		h.root = p.manifest.root
 	}
@@ -219,7 +223,7 @@ func (p *payload) announcement() have {
 
 // introduce sends what precedes a fact that names the payload. Each receiver is told to start at
 // another part, so that the origin's first copy already covers the whole payload.
-func (p *payload) introduce(own bool, receivers []*sink) {
+func (g *gossip) introduce(p *payload, own bool, receivers []*sink) {
 	var record []byte
 	pushed := p.data != nil && (len(p.data) <= relayInlineBytes || own && len(p.data) <= partBytesMin)
 	if pushed {
@@ -231,9 +235,12 @@ func (p *payload) introduce(own bool, receivers []*sink) {
 		if record != nil {
 			s.send(record)
 		}
+		if recipe := g.pushable(p); own && recipe != nil && s.features&featureRecipes != 0 {
+			s.send(recipe)
+		}
 		if h := p.announcement(); !pushed && (h.complete || h.parts != 0) {
 			h.start = uint64(i * len(p.parts) / len(receivers))
-			s.send(h.encode())
+			s.announce(h)
 		}
 	}
 }
@@ -246,12 +253,11 @@ func (g *gossip) announceParts() {
 	}
 	for _, p := range s.changed {
 		ours := p.announcement()
-		record := ours.encode()
 		for _, to := range g.peers {
 			theirs := to.offer(p.hash)
 			needless := theirs.complete || !ours.complete && theirs.root == ours.root && ours.parts&^theirs.parts == 0
 			if to.sink != nil && !needless {
-				to.sink.send(record)
+				to.sink.announce(ours)
 			}
 		}
 	}
@@ -306,8 +312,12 @@ func (g *gossip) prunePayloads() {
 }
 
 func (p *payload) bytes() int {
+	size := len(p.data)
 	if p.manifest != nil {
-		return max(p.manifest.size, len(p.data))
+		size = max(size, p.manifest.size)
 	}
-	return len(p.data)
+	if p.recipe != nil {
+		size += len(p.recipe.record)
+	}
+	return size
 }

@@ -24,6 +24,21 @@ const (
 	tagParts
 	tagWhole
 	tagDecisions
+
+	// These go only to a peer that has shown that it knows them: see features.
+	tagRecipe      // a recipe, or the request for one
+	tagHaveCompact // tagHave from a peer that also serves the recipe and cells
+	tagCells
+	tagHeightsFact // heights, and then the bytes of a fact
+)
+
+// features are the additions to the votes session that a subscriber understands. They travel in the
+// salt of tagNear, which b2de3a6 sends as zero and ignores. Unknown bits are ignored.
+type features uint64
+
+const (
+	featureHeightsFact features = 1 << iota
+	featureRecipes
 )
 
 const (
@@ -42,10 +57,14 @@ type have struct {
 	parts    partSet
 	complete bool
 	start    uint64 // the part at which the origin wants this receiver to begin
+	compact  bool   // the sender has the recipe
 }
 
 func (h have) encode() []byte {
 	b := appendHash(appendHash([]byte{tagHave}, h.payload), h.root)
+	if h.compact {
+		b[0] = tagHaveCompact
+	}
 	return cbor.AppendUint(cbor.AppendBool(cbor.AppendUint(b, uint64(h.parts)), h.complete), h.start)
 }
 
@@ -56,6 +75,16 @@ func (h heights) encode() []byte {
 	return cbor.AppendUint(cbor.AppendUint([]byte{tagHeights}, h.first), h.last)
 }
 
+// heightsFact saves the heights a record of their own.
+type heightsFact struct {
+	heights
+	fact []byte
+}
+
+func (h heightsFact) encode() []byte {
+	return slices.Concat([]byte{tagHeightsFact}, h.heights.encode()[1:], h.fact)
+}
+
 // inline is a payload that is pushed whole.
 type inline struct {
 	hash chain.Hash
@@ -64,7 +93,8 @@ type inline struct {
 
 func (p inline) encode() []byte { return tagged(tagInline, p.data) }
 
-// notice is a record of the votes session other than a fact: inline, *manifest, have or heights.
+// notice is a record of the votes session other than a bare fact: inline, *manifest, *recipe, have,
+// heights or heightsFact.
 type notice interface{ encode() []byte }
 
 func decodeNotice(record []byte) (notice, error) {
@@ -79,8 +109,12 @@ func decodeNotice(record []byte) (notice, error) {
 		return inline{chain.HashOf(data), data}, nil
 	case tagManifest:
 		n = readManifest(&r)
-	case tagHave:
-		n = have{readHash(&r), readHash(&r), partSet(readUint(&r)), r.Bool(), r.Uint(partsMax - 1)}
+	case tagRecipe:
+		return decodeRecipe(record)
+	case tagHeightsFact:
+		return heightsFact{heights{r.Uint(heightMax), r.Uint(heightMax)}, r.Rest()}, r.Err()
+	case tagHave, tagHaveCompact:
+		n = have{readHash(&r), readHash(&r), partSet(readUint(&r)), r.Bool(), r.Uint(partsMax - 1), tag == tagHaveCompact}
 	case tagHeights:
 		n = heights{r.Uint(heightMax), r.Uint(heightMax)}
 	default:
@@ -92,7 +126,7 @@ func decodeNotice(record []byte) (notice, error) {
 // summary is a record of the subscribe session: a set of members or of facts.
 type summary struct {
 	tag          byte
-	height, salt uint64   // for tagRepair
+	height, salt uint64   // for tagRepair; with tagNear, salt holds the features
 	fingerprints []uint64 // sorted
 }
 
@@ -134,14 +168,15 @@ func decodeSummary(record []byte) (summary, error) {
 // query is a request of the fetch session. The answer is a prefix of the items asked for.
 type query struct {
 	tag           byte
-	payload, root chain.Hash // payload for tagWhole, both for tagParts
+	payload, root chain.Hash // payload for tagWhole, both for tagParts, tagCells and tagRecipe
 	parts         []byte     // their numbers, in the order wanted
+	cells         []cellSet  // of each part, for tagCells
 	from, count   uint64     // heights, for tagDecisions
 }
 
 func (q query) items() int {
 	switch q.tag {
-	case tagParts:
+	case tagParts, tagCells:
 		return len(q.parts)
 	case tagDecisions:
 		return int(q.count)
@@ -152,8 +187,14 @@ func (q query) items() int {
 func (q query) encode() []byte {
 	b := []byte{q.tag}
 	switch q.tag {
-	case tagParts:
-		return cbor.AppendBytes(appendHash(appendHash(b, q.payload), q.root), q.parts)
+	case tagParts, tagCells:
+		b = cbor.AppendBytes(appendHash(appendHash(b, q.payload), q.root), q.parts)
+		for _, cells := range q.cells {
+			b = cbor.AppendUint(b, uint64(cells))
+		}
+		return b
+	case tagRecipe:
+		return appendHash(appendHash(b, q.payload), q.root)
 	case tagDecisions:
 		return cbor.AppendUint(cbor.AppendUint(b, q.from), q.count)
 	}
@@ -166,6 +207,13 @@ func decodeQuery(b []byte) (query, error) {
 	switch q.tag {
 	case tagParts:
 		q.payload, q.root, q.parts = readHash(&r), readHash(&r), r.Bytes(partsMax)
+	case tagCells:
+		q.payload, q.root, q.parts = readHash(&r), readHash(&r), r.Bytes(partsMax)
+		for range q.parts {
+			q.cells = append(q.cells, cellSet(readUint(&r)))
+		}
+	case tagRecipe:
+		q.payload, q.root = readHash(&r), readHash(&r)
 	case tagWhole:
 		q.payload = readHash(&r)
 	case tagDecisions:

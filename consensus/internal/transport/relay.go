@@ -77,7 +77,7 @@ func (g *gossip) sendFact(f Fact, receivers ...*sink) {
 	}
 	for _, hash := range f.Payloads {
 		if p := g.payloads.byHash[hash]; p != nil {
-			p.introduce(g.isOwn(f), receivers)
+			g.introduce(p, g.isOwn(f), receivers)
 		}
 	}
 	record := tagged(tagFact, f.Raw)
@@ -111,7 +111,7 @@ func (g *gossip) subscribe() {
 	changed := !slices.Equal(near, r.near)
 	r.near, r.subscribeAt = near, time.Time{}
 	g.effects = append(g.effects, func(tx *stm.Tx) { g.near.Set(tx, ids) })
-	record := summary{tag: tagNear, fingerprints: near}.encode()
+	record := summary{tag: tagNear, salt: uint64(g.features), fingerprints: near}.encode()
 	for _, p := range g.peers {
 		if s := p.control; s != nil && (changed || !s.greeted) {
 			s.greeted = true
@@ -199,8 +199,7 @@ func (g *gossip) announceHeights() {
 			if len(s.pending) == 0 && !g.reached(s.tellAt) {
 				continue
 			}
-			s.told = g.seen.heights
-			s.send(s.told.encode())
+			s.tell(g.seen.heights)
 		}
 		s.tellAt = time.Time{}
 	}

@@ -26,6 +26,9 @@ func (g *gossip) fetchPayloads(ctx context.Context) {
 		if suppliers == nil {
 			suppliers = g.suppliers(ctx)
 		}
+		if p.manifest != nil && g.fetchRecipe(ctx, p, suppliers) || p.data != nil {
+			continue
+		}
 		if p.manifest != nil {
 			g.fetchParts(ctx, p, suppliers)
 		}
@@ -95,9 +98,17 @@ func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) 
 			if rank == rankOrigin && originIsFaster(from.fetcher, m, need) {
 				count = partsMax
 			}
+			gapsOnly := p.draft != nil && o.compact
+			if gapsOnly {
+				count *= p.draft.saving(need & o.parts)
+			}
 			parts := pick(need&o.parts, start, count)
+			q := query{tag: tagParts, payload: p.hash, root: m.root, parts: parts}
+			if gapsOnly {
+				q = p.draft.narrow(q)
+			}
 			g.assign(from.fetcher, &job{
-				query:  query{tag: tagParts, payload: p.hash, root: m.root, parts: parts},
+				query:  q,
 				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0, fromOrigin: rank == rankOrigin,
 			})
 			need, p.asked = need&^setOf(parts), p.asked|setOf(parts)

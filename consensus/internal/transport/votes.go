@@ -38,13 +38,18 @@ type offer struct {
 	have
 	inline   []byte
 	manifest *manifest // not verified yet
+	recipe   *recipe
 }
 
 func (o offer) bytes() int {
-	if o.manifest == nil {
-		return len(o.inline)
+	size := len(o.inline)
+	if o.manifest != nil {
+		size += len(o.manifest.signature) + 2*len(o.manifest.hashes)*len(o.root)
 	}
-	return len(o.inline) + len(o.manifest.signature) + 2*len(o.manifest.hashes)*len(o.root)
+	if o.recipe != nil {
+		size += len(o.recipe.record)
+	}
+	return size
 }
 
 func (s *source) edit(hash chain.Hash, change func(*offer)) {
@@ -76,6 +81,8 @@ func (s *source) note(n notice) {
 		s.edit(n.payload, func(o *offer) { o.have = n })
 	case inline:
 		s.edit(n.hash, func(o *offer) { o.inline = n.data })
+	case *recipe:
+		s.edit(n.payload, func(o *offer) { o.recipe = n })
 	case *manifest:
 		s.edit(n.payload, func(o *offer) { o.manifest = n })
 	}
@@ -88,11 +95,31 @@ type sink struct {
 	pending [][]byte // of this turn
 	greeted bool     // it has been sent the present state
 
+	features features // of the peer's subscription
+
 	told   heights
 	tellAt time.Time // when the heights go out even without a fact; zero if the peer knows them
 }
 
 func (s *sink) send(record []byte) { s.pending = append(s.pending, record) }
+
+// announce sends h in a form that the peer understands.
+func (s *sink) announce(h have) {
+	h.compact = h.compact && s.features&featureRecipes != 0
+	s.send(h.encode())
+}
+
+// tell sends our heights, if possible in the record of a small fact that goes out in this turn.
+func (s *sink) tell(h heights) {
+	s.told = h
+	if n := len(s.pending); n > 0 && s.features&featureHeightsFact != 0 {
+		if last := s.pending[n-1]; last[0] == tagFact && len(last) <= partBytesMin/2 {
+			s.pending[n-1] = heightsFact{h, last[1:]}.encode()
+			return
+		}
+	}
+	s.send(h.encode())
+}
 
 // subscriber is what a peer has asked for.
 type subscriber struct {
@@ -121,13 +148,16 @@ func (g *gossip) receiveVotes(ctx context.Context, l *link) error {
 	})
 }
 
+// voteRecordBytes is the limit of a record in the votes session.
+func (c *Config) voteRecordBytes() int { return 1 + max(c.MessageBytes, partBytesMin) }
+
 // receiveBatch hands over the records that have arrived: facts to the replica, the others to the
 // gossip task.
 func (g *gossip) receiveBatch(ctx context.Context, s *source) error {
 	var raws [][]byte
 	var notices []notice
 	for n, size := 0, 0; n == 0 || n < receiveBatch && size < chunkBytes && s.link.Ready(); n++ {
-		record, err := s.link.read(1+max(g.MessageBytes, partBytesMin), nil)
+		record, err := s.link.read(g.voteRecordBytes(), nil)
 		if err != nil {
 			return err
 		}
@@ -139,6 +169,9 @@ func (g *gossip) receiveBatch(ctx context.Context, s *source) error {
 		decoded, err := decodeNotice(record)
 		if err != nil {
 			return s.link.Invalid(err)
+		}
+		if both, ok := decoded.(heightsFact); ok {
+			raws, decoded = append(raws, both.fact), both.heights
 		}
 		notices = append(notices, decoded)
 	}
@@ -192,6 +225,7 @@ func (g *gossip) receiveSubscription(ctx context.Context, l *link) error {
 			err = g.post(ctx, func(ctx context.Context) {
 				if m.tag == tagNear {
 					s.near = m
+					g.peer(id).negotiate()
 				} else if p := g.peer(id); p != nil && p.sink != nil && !g.now.Before(s.repairAt) {
 					s.repairAt = g.now.Add(repairMin / 4)
 					g.repair(ctx, p.sink, m)

@@ -1,0 +1,30 @@
+package traffic
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/synodkit/synod/internal/long"
+)
+
+// Every byte on the network counts, including votes and announcements.
+func TestATransactionCrossesEachLinkAboutOnce(t *testing.T) {
+	protocols := []string{"tendermint", "mysticeti", "bullshark", "jolteon", "modsmart", "smartbft", "algorand", "icc", "gasper"}
+	validators := long.N(4, 10)
+	for _, protocol := range protocols[:long.N(2, len(protocols))] {
+		for _, size := range []int{250, 32_000} {
+			t.Run(fmt.Sprint(protocol, "/", size), func(t *testing.T) {
+				simulate(t, protocol, validators, func(c *cluster) {
+					c.boot()
+					c.reset()
+					before := c.Net.TotalBytesSent()
+					c.load(5, 225_000/size, size)
+					c.drain()
+					copies := float64(c.Net.TotalBytesSent()-before) / float64(c.included()*size*(validators-1))
+					t.Logf("%.2f copies per receiver; bytes: %v", copies, c.bytes)
+					c.LessOrEqual(copies, 1.2+45*float64(validators)/float64(size))
+				})
+			})
+		}
+	}
+}
