@@ -24,7 +24,7 @@ var _ treePool = nodeTree{}
 
 func newTree(n *assembly) *Tree {
 	t := &nodeTree{n.proposer, n.appender, n}
-	return &Tree{Chain: t, impl: t, trace: n.cfg.Trace, health: n.cfg.Health}
+	return &Tree{Chain: t, impl: t, trace: n.cfg.Trace, health: n.cfg.Health, k: n.cfg.K}
 }
 
 func (t nodeTree) Self() p2p.PeerID { return t.parts.cfg.Network.Self() }

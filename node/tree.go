@@ -26,6 +26,7 @@ type Tree struct {
 	impl   treeImpl
 	trace  Tracers
 	health *health.Monitor
+	k      int
 }
 
 // treeImpl is a nodeTree or a plainTree.
@@ -83,6 +84,9 @@ func (t *Tree) EpochAt(tx *stm.Tx, slot chain.Slot) ledger.Epoch { return t.impl
 
 // Headers returns the newest K headers of the chain.
 func (t *Tree) Headers(tx *stm.Tx) chain.Fragment { return t.impl.fragment(tx) }
+
+// K returns Config.K. With Engine.ExternalFinality the tip is at most so many blocks above the final one.
+func (t *Tree) K() int { return t.k }
 
 // Candidates returns the chains of the peers that the node follows by chain-sync.
 func (t *Tree) Candidates(tx *stm.Tx) []Candidate { return t.impl.allCandidates(tx) }

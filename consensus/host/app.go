@@ -41,6 +41,7 @@ type HeadFollower interface {
 // members. The host then fills the descendants of that payload with placeholders, which never reach
 // the application and never verify as decisions. Without it, such descendants are discarded too,
 // but a verifier that has missed the change could be shown a certificate for one.
+// With Traits.Adopts the descendants may have payloads, which the next members decide.
 type EpochEnder interface {
 	// EndsEpoch must be pure, and true only if Apply returns other members for this payload.
 	EndsEpoch(payload []byte) bool

@@ -24,11 +24,12 @@ type application struct {
 	persistent  Persistent
 	snapshotter Snapshotter
 	proof       func(*decisions.Decision) []byte
+	adopts      bool // Traits.Adopts
 }
 
 // newApplication returns ErrConfig if app lacks an extension that the protocol needs.
 func newApplication(p *family, app consensus.App) (*application, error) {
-	a := &application{App: app, proof: p.shape.proof}
+	a := &application{App: app, proof: p.shape.proof, adopts: p.traits.Adopts}
 	a.follower, _ = app.(HeadFollower)
 	a.ender, _ = app.(EpochEnder)
 	a.persistent, _ = app.(Persistent)
@@ -94,7 +95,7 @@ func (a *application) prepare(ctx context.Context, next uint64, pending []*bodie
 }
 
 func (a *application) judge(ctx context.Context, next uint64, pending []*bodies.Body, b *bodies.Body) error {
-	switch void := a.followsEpochEnd(pending); {
+	switch void := a.followsEpochEnd(pending) && (b.Void || !a.mayContinue(pending)); {
 	case b.Void != void || void && len(b.Payload) > 0:
 		return errors.New("a body must be an empty placeholder exactly if it follows the end of the epoch")
 	case void:

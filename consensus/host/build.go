@@ -76,7 +76,8 @@ func (p *proposer) startBuild(r *buildRequest, pending []*bodies.Body) {
 	p.task.start("the application to prepare a payload", func(ctx context.Context) (_ jobResult, err error) {
 		began := env.Now(ctx)
 		if b == nil {
-			if envelope.Void = p.app.followsEpochEnd(pending); !envelope.Void {
+			continues := r.Continue && p.app.mayContinue(pending)
+			if envelope.Void = !continues && p.app.followsEpochEnd(pending); !envelope.Void {
 				envelope.Payload, err = p.app.prepare(ctx, next, pending, room)
 			}
 			if later, putOff := errors.AsType[*Later](err); putOff {
@@ -103,6 +104,11 @@ func (p *proposer) startBuild(r *buildRequest, pending []*bodies.Body) {
 
 func (p *proposer) finishBuild(ctx context.Context, r *buildRequest, pending []*bodies.Body, b *bodies.Body, verdict error) {
 	switch later, putOff := errors.AsType[*Later](verdict); {
+	case putOff && b == nil && r.Continue:
+		if p.build == r {
+			p.build = nil
+		}
+		p.rules.post(Built{Token: r.Token})
 	case putOff:
 		r.draft, r.notBefore = b, env.Now(ctx).Add(max(later.Wait, time.Millisecond))
 	case verdict != nil:

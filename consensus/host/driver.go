@@ -162,7 +162,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 		return nil, nil, err
 	}
 	l.bodies, err = bodies.Open(bodies.Config{
-		Layout: p.shape.layout(), Format: p.Format, Space: space, Journal: l.journal, Arrived: l.replan.raise,
+		Layout: p.shape.layout(), Format: p.Format, Space: space, Journal: l.journal, Arrived: l.replan.raise, Adopts: p.traits.Adopts,
 	}, l.log.Tip().Base())
 	if err != nil {
 		return nil, nil, err

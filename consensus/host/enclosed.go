@@ -8,8 +8,8 @@ import (
 
 // Authentic reports whether the Proof of each fact is its author's signature in this pool and epoch.
 // It is for facts that travel inside others, such as votes in a block, and does not call
-// Admission.Check. e must be the epoch that Family.Table was given. A model has no signatures, so
-// there every fact of a member is authentic.
+// Admission.Check. e must be the epoch that Family.Table was given, or a copy with the Number and
+// Members of an earlier one. A model has no signatures, so there every fact of a member is authentic.
 func (k *FactKind[S, V]) Authentic(e Epoch, facts ...rule.Fact[S, V]) bool {
 	var claims []consensus.Claim
 	for _, f := range facts {

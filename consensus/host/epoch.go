@@ -57,8 +57,11 @@ func (d *factDriver) nextEpoch(ctx context.Context, parts *lasting) *Epoch {
 	e.signatures, e.digest = &Verifier{family: d.family, verify: c.Verify}, e.Digest()
 	e.delays = &parts.pacemaker.delays
 	if last := parts.log.Range().Find(tip.Height); last != nil && tip.Height < e.First {
-		e.Handover = last.Proof
+		if e.Handover = last.Proof; d.traits.Adopts {
+			e.HandoverSignatures = signaturesOf(last)
+		}
 	}
+	e.Undecided = d.app.undecided(parts.bodies)
 	return &e
 }
 

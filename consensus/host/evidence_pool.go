@@ -227,6 +227,8 @@ func (p *evidencePool) addEvidence(envelope *wire.Body, pending []*bodies.Body) 
 func (p *evidencePool) checkEvidence(b *bodies.Body, pending []*bodies.Body) error {
 	for i, e := range b.Evidence {
 		switch m, err := p.family.offender(p.log.Tip(), e, p.report.verify); {
+		case err != nil && p.family.traits.Adopts && p.epoch.Version > 0 && e[0].Epoch < p.epoch.Number:
+			// An adopted body numbers the offender as its own epoch did. It stays valid, and accuses nobody.
 		case err != nil:
 			return err
 		case !p.inTime(e):

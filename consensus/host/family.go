@@ -48,6 +48,11 @@ type Traits struct {
 	// of earlier proposals. A call of the application that has begun still ends, and is answered.
 	AbandonsRounds bool `json:"-"`
 
+	// Adopts says that the chain of a protocol with Forks may go on with payloads after one that ends the
+	// epoch: see [EpochEnder]. The host keeps those for the next members, in Epoch.Undecided. The rules
+	// must certify none of them, and must check Validated.Placeholder where they want placeholders.
+	Adopts bool `json:"-"`
+
 	// Recovers says that the protocol has a Recover hook. Describe sets it.
 	Recovers bool `json:"-"`
 
@@ -101,6 +106,12 @@ type Epoch struct {
 
 	// Handover is the Decide.Proof that ended the epoch before. It is set until this one has a decision.
 	Handover []byte
+
+	// These are set with Traits.Adopts. HandoverSignatures has a signature of each author in the certificate
+	// of Handover, by its number in the epoch before. Undecided lists the valid bodies that the replica
+	// holds when the table opens, by height. They need no Validate.
+	HandoverSignatures map[int][]byte
+	Undecided          []HeldBody
 
 	digest     chain.Hash      // Digest, if it has been computed
 	signatures *Verifier       // nil in a model
@@ -208,6 +219,8 @@ func (f anyFamily) bind(cluster chain.Hash) (*family, error) {
 		return nil, fmt.Errorf(`%w: Family.Name is %q, it must consist of a-z, 0-9 and "-", and not be "rule"`, ErrConfig, f.Name)
 	case f.Table == nil:
 		return nil, fmt.Errorf("%w: Family.Table of %s is missing", ErrConfig, f.Name)
+	case f.Traits.Adopts && f.Traits.Merges:
+		return nil, fmt.Errorf("%w: %s has Traits.Adopts, and with Traits.Merges no body has descendants", ErrConfig, f.Name)
 	case len(f.Facts) > poolsMax:
 		return nil, fmt.Errorf("%w: %s has %d pools, limit is %d", ErrConfig, f.Name, len(f.Facts), poolsMax)
 	}

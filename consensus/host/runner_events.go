@@ -196,6 +196,10 @@ func (h *runner) planApply(ctx context.Context) error {
 
 // advance moves on from a decision that the application has applied.
 func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decisions.Tip) error {
+	handsOver := h.app.handsOver(d)
+	if handsOver && after.Epoch == h.epoch.Number {
+		return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members", ErrDiverged, d.Height)
+	}
 	for _, b := range d.Decoded {
 		h.bodies.MarkDecided(b)
 	}
@@ -214,7 +218,7 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	h.relay.Cut()
 	h.backlog.ReleaseDecisions(d.Height + 1)
 	if after.Epoch != h.epoch.Number || !h.epoch.Voting() && h.guard.mayVote() {
-		h.end(ctx)
+		h.end(ctx, handsOver)
 		return nil
 	}
 	h.epoch.Applied, h.epoch.Rotation, h.epoch.LastProof = after.Height, after.Rotation, string(d.Proof)
@@ -231,12 +235,16 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	return nil
 }
 
-// end discards all that is undecided.
-func (h *runner) end(ctx context.Context) {
+// end discards all that is undecided, except for the bodies that it hands over.
+func (h *runner) end(ctx context.Context, handsOver bool) {
 	h.over = true
 	h.rules.drop(h.rules.len())
 	h.gate.Clear()
 	h.report.endEpoch()
-	h.report.discarded(ctx, h.bodies.Reset(h.log.Tip().Base()))
+	if base := h.log.Tip().Base(); handsOver {
+		h.report.discarded(ctx, h.bodies.HandOver(base))
+	} else {
+		h.report.discarded(ctx, h.bodies.Reset(base))
+	}
 	h.journal.Forget(func(*gate.Fact) bool { return true })
 }

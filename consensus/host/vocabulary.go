@@ -43,6 +43,10 @@ type Build struct {
 	Token  uint64     // returned in the answer and part of the body; usually the round
 	Height uint64     // 0: the parent's plus one, or Epoch.First if Parent is zero too
 	Parent chain.Hash // zero: the body that is decided at Height-1
+
+	// Continue, with Traits.Adopts, asks for a payload even after one that ends the epoch. If the
+	// application puts the payload off with [Later], the answer comes at once and has a zero Body.
+	Continue bool
 }
 
 // Built answers [Build] once the application has validated a payload of its own. After a refusal the host
@@ -67,6 +71,9 @@ type Validated struct {
 	Body  chain.Hash
 	Valid bool
 	Bytes int // as in Built
+
+	// With Traits.Adopts a valid body has Bytes and these: its payload changes the members, or it has none.
+	Ends, Placeholder bool
 }
 
 // Prefer names the head that the fork choice has selected, for a [HeadFollower].

@@ -29,7 +29,7 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	cfg.Limits.BodyBytes = blockBytesMax + 8<<10 // with the host's envelope
 	_, traits := p.Describe()
 	if traits.Forks {
-		cfg.App, blocks.forks, e.ExternalFinality = forkApp{blocks}, true, true
+		cfg.App, blocks.forks, e.ExternalFinality = forkApp{blocks, traits.Adopts}, true, true
 	}
 	if gadget != nil {
 		gadget.blocks, cfg.App, cfg.Work = blocks, gadget, func(*stm.Tx) bool { return false }

@@ -7,11 +7,29 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/stm"
 )
 
 // forkApp is the application of a protocol with Traits.Forks. The node's tip follows the head.
-type forkApp struct{ *app }
+type forkApp struct {
+	*app
+	adopts bool // Traits.Adopts
+}
+
+// pendingMin is how many blocks may await finality even if K is less. The node keeps their states.
+const pendingMin = 48
+
+// PrepareOn makes no block that the tip could not follow. Rules of version 0 need payloads to regain
+// finality, so they always get one.
+func (a forkApp) PrepareOn(ctx context.Context, pending [][]byte, bytes int) ([]byte, error) {
+	if a.adopts && len(pending) >= max(a.chain.K(), pendingMin) {
+		if s, err := stm.Query(ctx, a.replica.Status); err == nil && s.Rules != nil && s.Rules.Running > 0 {
+			return nil, &host.Later{Wait: a.Timeout}
+		}
+	}
+	return a.app.PrepareOn(ctx, pending, bytes)
+}
 
 // Prefer implements host.HeadFollower. A head that is in the selected chain changes nothing: after a
 // restart the rules pass through old heads, and the node should not roll back for those.

@@ -20,13 +20,14 @@ type Journal interface {
 	Delete(key []byte)
 }
 
-// Config is what a Set is made with. All fields are required.
+// Config is what a Set is made with. All fields but Adopts are required.
 type Config struct {
 	Layout  Layout
 	Format  wire.Format
 	Space   records.Space
 	Journal Journal
 	Arrived func() // is called for each new body
+	Adopts  bool   // a verdict on a body with evidence outlasts its epoch
 }
 
 // Base is the last decision, on which all undecided bodies build.
@@ -64,7 +65,7 @@ func Open(c Config, base Base) (*Set, error) {
 				continue
 			}
 			// A verdict on placeholders and evidence may be of an epoch that has ended.
-			b.valid = section == records.ValidBodies && !b.Void && (len(b.Evidence) == 0 || b.Evidence[0][0].Epoch == base.Epoch)
+			b.valid = section == records.ValidBodies && !b.Void && (c.Adopts || len(b.Evidence) == 0 || b.Evidence[0][0].Epoch == base.Epoch)
 			b.key, b.decided, all = e.Key, b.Height != 0 && b.Height <= base.Height, append(all, b)
 		}
 	}
@@ -76,7 +77,23 @@ func Open(c Config, base Base) (*Set, error) {
 }
 
 // BeginEpoch says whether the replica votes. Only then are bodies stored.
-func (s *Set) BeginEpoch(voting bool) { s.voting, s.changed = voting, true }
+func (s *Set) BeginEpoch(voting bool) {
+	s.voting, s.changed = voting, true
+	for _, b := range s.Undecided() { // a new member has inherited them
+		s.Store(b)
+	}
+}
+
+// Undecided returns the valid bodies that descend from the last decision, by height.
+func (s *Set) Undecided() (all []*Body) {
+	for _, b := range s.held {
+		if b.valid && !b.decided && s.tree.Has(b.Hash) {
+			all = append(all, b)
+		}
+	}
+	slices.SortFunc(all, compare)
+	return all
+}
 
 // Len returns the number of bodies.
 func (s *Set) Len() int { return len(s.held) }
@@ -170,6 +187,13 @@ func (s *Set) Reset(base Base) (discarded []*Body) {
 	s.base, s.tree, s.changed = base, consensus.NewTree(base.Body, base.Height, math.MaxInt), true
 	s.Unmark()
 	return s.drop(func(*Body) bool { return true })
+}
+
+// HandOver is like Reset, but keeps the payloads that descend from the new base.
+func (s *Set) HandOver(base Base) (discarded []*Body) {
+	s.Advance(base)
+	s.Unmark()
+	return s.drop(func(b *Body) bool { return b.Void || b.decided || !s.tree.Has(b.Hash) })
 }
 
 // Unmark forgets which bodies are needed.
