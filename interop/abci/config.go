@@ -47,6 +47,10 @@ type Config struct {
 	// Versions says when an existing network switches to newer consensus rules.
 	Versions host.VersionConfig
 
+	// CORSOrigins lists the web origins whose pages may use the RPC, such as "https://*.example.com"
+	// or "*". The default is none.
+	CORSOrigins []string
+
 	// These are optional. They may be called by several tasks at once and must not block.
 	Committed func(Status) // after each block
 	Report    func(error)  // a problem that the node outlives
@@ -86,7 +90,7 @@ func (c *Config) complete() error {
 	if c.Report == nil {
 		c.Report = func(error) {}
 	}
-	return cmp.Or(checkAddress(c.App), CheckProtocol(c.Protocol))
+	return cmp.Or(checkAddress(c.App), CheckProtocol(c.Protocol), checkOrigins(c.CORSOrigins))
 }
 
 func checkAddress(app string) error {

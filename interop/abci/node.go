@@ -29,6 +29,9 @@ type Node struct {
 	pool    *mempool
 	started atomic.Bool
 
+	index      *indexer
+	websockets *websockets
+
 	state       *stm.Var[state]         // after the last Commit or filler
 	prunedBelow *stm.Var[int64]         // a height
 	replica     *stm.Var[*host.Replica] // nil until the application has caught up
@@ -63,7 +66,7 @@ func New(c Config) (*Node, error) {
 		config: c, genesis: g, blocks: blockStore{c.Store}, state: stm.NewVar(state{}).Label("abci.state"),
 		prunedBelow: stm.NewVar(int64(0)), replica: stm.NewVar[*host.Replica](nil),
 	}
-	n.pool = newMempool(n)
+	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
 	}
@@ -108,6 +111,9 @@ func (n *Node) Run(ctx context.Context) error {
 		set(ctx, n.replica, replica)
 		s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
 		s.Go("gossip", n.gossip)
+		startedAt := tip.Height
+		s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
+		s.Go("websockets", n.websockets.run)
 		s.Go("stalls", n.reportStalls)
 		if err = replica.Run(ctx); errors.Is(err, host.ErrDiverged) {
 			tip = n.state.Load(ctx)

@@ -190,13 +190,13 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	require.Equal(t, kvstore.CodeTypeInvalidTxFormat, checked.Code)
 
 	for cause, err := range map[string]error{
-		"already exists":                 errorOf(n.rpc.BroadcastTxAsync(ctx, tx)),
-		"1048577 bytes, limit":           errorOf(n.rpc.BroadcastTxSync(ctx, append(tx, 'v'))),
-		"height is 999":                  errorOf(n.rpc.Block(ctx, new(int64(999)))),
-		"page is 2":                      errorOf(n.rpc.Validators(ctx, nil, new(2), nil)),
-		"hash has 1 bytes":               errorOf(n.rpc.Tx(ctx, []byte{1}, false)),
-		"not found":                      errorOf(n.rpc.Tx(ctx, hashOf(nil), false)),
-		"not supported: route tx_search": errorOf(n.rpc.TxSearch(ctx, "tx.height=1", false, nil, nil, "")),
+		"already exists":              errorOf(n.rpc.BroadcastTxAsync(ctx, tx)),
+		"1048577 bytes, limit":        errorOf(n.rpc.BroadcastTxSync(ctx, append(tx, 'v'))),
+		"height is 999":               errorOf(n.rpc.Block(ctx, new(int64(999)))),
+		"page is 2":                   errorOf(n.rpc.Validators(ctx, nil, new(2), nil)),
+		"hash has 1 bytes":            errorOf(n.rpc.Tx(ctx, []byte{1}, false)),
+		"not found":                   errorOf(n.rpc.Tx(ctx, hashOf(nil), false)),
+		"not supported: route commit": errorOf(n.rpc.Commit(ctx, nil)),
 	} {
 		require.ErrorContains(t, err, cause)
 	}

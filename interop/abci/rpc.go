@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync"
 	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
@@ -16,48 +17,62 @@ import (
 	"github.com/cometbft/cometbft/rpc/jsonrpc/server"
 	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
 	"github.com/cometbft/cometbft/types"
+	"github.com/gorilla/websocket"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
 const (
-	commitWait = 10 * time.Second
+	commitWait      = 10 * time.Second
+	requestBytesMax = 2 * txBytesMax // in base64
 
-	unsupportedRoutes = `websocket subscribe unsubscribe unsubscribe_all net_info blockchain genesis genesis_chunked
-		block_by_hash commit header header_by_hash tx_search block_search dump_consensus_state consensus_state
-		unconfirmed_txs broadcast_evidence dial_seeds dial_peers unsafe_flush_mempool`
+	websocketRoutes   = `websocket subscribe unsubscribe unsubscribe_all`
+	unsupportedRoutes = `commit dump_consensus_state consensus_state broadcast_evidence dial_seeds dial_peers unsafe_flush_mempool`
 )
 
-// Handler serves a part of CometBFT's RPC, as JSON-RPC and as GET requests, without authentication.
+var (
+	errStarting = errors.New("abci: the node is starting")
+	errStopping = errors.New("abci: the node is stopping")
+)
+
+// Handler serves CometBFT's RPC to clients of v0.38 and v1.0, as JSON-RPC, as GET requests and over
+// websockets, without authentication. The reference is docs/abci-rpc.md.
 // It answers with status 503 until the application has caught up with the store.
 func (n *Node) Handler() http.Handler {
 	routes, mux, limits := n.routes(), http.NewServeMux(), server.DefaultConfig()
 	for name := range strings.FieldsSeq(unsupportedRoutes) {
-		routes[name] = server.NewRPCFunc(func(*jsonrpc.Context) (*struct{}, error) {
-			return nil, fmt.Errorf("%w: route %s", ErrUnsupported, name)
-		}, "")
+		routes[name] = failingRoute(fmt.Errorf("%w: route %s", ErrUnsupported, name))
 	}
 	server.RegisterRPCFuncs(mux, routes, log.NewNopLogger())
-	limits.MaxBodyBytes = 2 * txBytesMax // in base64
-	handler := server.PreChecksHandler(server.RecoverAndLogHandler(mux, log.NewNopLogger()), limits)
-	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if n.replica.Load(r.Context()) != nil {
-			handler.ServeHTTP(w, r)
-			return
+	limits.MaxBodyBytes = requestBytesMax
+	calls := server.PreChecksHandler(server.RecoverAndLogHandler(mux, log.NewNopLogger()), limits)
+	return withCORS(n.config.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case n.replica.Load(r.Context()) == nil:
+			refuse(w, http.StatusServiceUnavailable, errStarting)
+		case strings.TrimPrefix(r.URL.Path, "/v1") == "/websocket" && websocket.IsWebSocketUpgrade(r):
+			rpc{n}.serveWebsocket(w, r, calls)
+		default:
+			calls.ServeHTTP(w, r)
 		}
-		starting := jsonrpc.RPCServerError(jsonrpc.JSONRPCIntID(-1), errors.New("abci: the node is starting"))
-		_ = server.WriteRPCResponseHTTPError(w, http.StatusServiceUnavailable, starting) // the client has left
-	})
+	}))
+}
+
+func refuse(w http.ResponseWriter, status int, cause error) {
+	_ = server.WriteRPCResponseHTTPError(w, status, jsonrpc.RPCServerError(jsonrpc.JSONRPCIntID(-1), cause)) // the client has left
+}
+
+func failingRoute(cause error) *server.RPCFunc {
+	return server.NewRPCFunc(func(*jsonrpc.Context) (*struct{}, error) { return nil, cause }, "")
 }
 
 // rpc has the functions of the routes.
 type rpc struct{ *Node }
 
 func (n *Node) routes() map[string]*server.RPCFunc {
-	r := rpc{n}
-	return map[string]*server.RPCFunc{
+	r, genesis := rpc{n}, genesisRoutes(sync.OnceValues(n.genesis.show))
+	routes := map[string]*server.RPCFunc{
 		"health":              server.NewRPCFunc(r.health, ""),
 		"status":              server.NewRPCFunc(r.status, ""),
 		"abci_info":           server.NewRPCFunc(r.info, ""),
@@ -72,7 +87,21 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 		"block_results":       server.NewRPCFunc(r.blockResults, "height"),
 		"validators":          server.NewRPCFunc(r.validators, "height,page,per_page"),
 		"consensus_params":    server.NewRPCFunc(r.params, "height"),
+		"unconfirmed_txs":     server.NewRPCFunc(r.unconfirmedTxs, "limit"),
+		"tx_search":           server.NewRPCFunc(r.txSearch, "query,prove,page,per_page,order_by"),
+		"block_search":        server.NewRPCFunc(r.blockSearch, "query,page,per_page,order_by"),
+		"block_by_hash":       server.NewRPCFunc(r.blockByHash, "hash"),
+		"header":              server.NewRPCFunc(r.header, "height"),
+		"header_by_hash":      server.NewRPCFunc(r.headerByHash, "hash"),
+		"blockchain":          server.NewRPCFunc(r.blockchain, "minHeight,maxHeight"),
+		"net_info":            server.NewRPCFunc(r.netInfo, ""),
+		"genesis":             server.NewRPCFunc(genesis.whole, ""),
+		"genesis_chunked":     server.NewRPCFunc(genesis.chunk, "chunk"),
 	}
+	for name := range strings.FieldsSeq(websocketRoutes) {
+		routes[name] = failingRoute(fmt.Errorf("route %s needs a websocket connection to /websocket", name))
+	}
+	return routes
 }
 
 func (r rpc) health(*jsonrpc.Context) (*results.ResultHealth, error) {
@@ -120,10 +149,7 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 		return result, err
 	}
 	for seen := checkedAt; ; {
-		height, err := stm.Query(ctx, func(tx *stm.Tx) int64 {
-			tx.Check(r.state.Get(tx).Height > seen)
-			return r.state.Get(tx).Height
-		})
+		height, err := r.heightAbove(ctx, seen)
 		if err != nil {
 			return nil, fmt.Errorf("timed out waiting for tx %X to be included in a block (limit is %v): %w", raw.Hash(), commitWait, err)
 		}
@@ -146,10 +172,21 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 }
 
 func (r rpc) unconfirmed(c *jsonrpc.Context) (*results.ResultUnconfirmedTxs, error) {
-	entries := r.pool.entries.Load(c.Context())
+	return countPooled(r.pool.entries.Load(c.Context())), nil
+}
+
+func countPooled(entries []pooledTx) *results.ResultUnconfirmedTxs {
 	result := &results.ResultUnconfirmedTxs{Count: len(entries), Total: len(entries)}
 	for _, e := range entries {
 		result.TotalBytes += int64(len(e.raw))
 	}
+	return result
+}
+
+func (r rpc) unconfirmedTxs(c *jsonrpc.Context, limit *int) (*results.ResultUnconfirmedTxs, error) {
+	entries := r.pool.entries.Load(c.Context())
+	result := countPooled(entries)
+	result.Count = min(len(entries), pageOf(nil, limit).size)
+	result.Txs = types.ToTxs(rawTxs(entries[:result.Count]))
 	return result, nil
 }

@@ -71,6 +71,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.StringVar(&o.RPC, "rpc", "", "HOST:PORT for clients")
 	f.StringSliceVar(&o.Peers, "peers", nil, "multiaddresses to stay connected to, each with /p2p/ID")
 	f.StringSliceVar(&o.config.Requires, "require", nil, "refuse to start without these ABCI calls and RPC routes")
+	f.StringSliceVar(&o.config.CORSOrigins, "cors", nil, "web origins whose pages may use the RPC, or *")
 	f.DurationVar(&o.config.Timeout, "timeout", 0, "timeout of a first round (default 1s)")
 	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default 100ms)")
 	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default 1s)")

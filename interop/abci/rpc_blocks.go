@@ -1,0 +1,149 @@
+package abci
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	cometbytes "github.com/cometbft/cometbft/libs/bytes"
+	results "github.com/cometbft/cometbft/rpc/core/types"
+	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
+)
+
+const blockMetasMax = 20
+
+// height checks a requested height. The default and the limit are ahead blocks beyond the last.
+func (r rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, error) {
+	first, last := r.genesis.request.InitialHeight, r.state.Load(c.Context()).Height+ahead
+	height := *cmp.Or(requested, &last)
+	if first <= height && height <= last {
+		return height, nil
+	}
+	err := fmt.Errorf("height is %d, want %d to %d", height, first, last)
+	if height > last { // clients wait for a block when they see these words
+		return 0, fmt.Errorf("%w: height %d must be less than or equal to the current blockchain height %d", err, height, last)
+	}
+	return 0, r.explainPruned(c.Context(), height, err)
+}
+
+// earliest returns the state after the oldest block that can be shown, or else the last state.
+func (r rpc) earliest(ctx context.Context) (state, error) {
+	oldest, err := r.blocks.firstStates(r.prunedBelow.Load(ctx))
+	s := r.state.Load(ctx)
+	if len(oldest) == 2 && oldest[1].Height < s.Height { // a header needs the state before it
+		s = oldest[1]
+	}
+	return s, err
+}
+
+// explainPruned adds CometBFT's words, from which clients learn where to start, to an error.
+func (r rpc) explainPruned(ctx context.Context, height int64, err error) error {
+	if err == nil {
+		return nil
+	}
+	if first, unknown := r.earliest(ctx); unknown == nil && height < first.Height {
+		return fmt.Errorf("%w: height %d is not available, lowest height is %d", err, height, first.Height)
+	}
+	return err
+}
+
+// showID describes a block as its only part. Before the first block, the ID is empty.
+func showID(hash chain.Hash) types.BlockID {
+	if hash == (chain.Hash{}) {
+		return types.BlockID{}
+	}
+	return types.BlockID{Hash: hash[:], PartSetHeader: types.PartSetHeader{Total: 1, Hash: hash[:]}}
+}
+
+// showCommit lists a validator as absent unless the block holds its signature.
+func showCommit(b block, before state) *types.Commit {
+	commit := &types.Commit{BlockID: showID(b.Previous), Signatures: []types.CommitSig{}}
+	if len(before.Last) == 0 {
+		return commit
+	}
+	commit.Height = before.Height
+	for range before.Last {
+		commit.Signatures = append(commit.Signatures, types.NewCommitSigAbsent())
+	}
+	return commit
+}
+
+func (r rpc) showBlock(height int64) (*results.ResultBlock, error) {
+	b, before, _, err := r.blocks.blockAt(height)
+	if err != nil {
+		return nil, err
+	}
+	shown, params := types.MakeBlock(height, types.ToTxs(b.Txs), showCommit(b, before), []types.Evidence{}), before.params()
+	shown.Version.App = params.Version.App
+	shown.Populate(shown.Version, r.genesis.request.ChainId, timeOf(b.Time), showID(b.Previous),
+		before.Validators.comet().Hash(), before.Next.comet().Hash(), params.Hash(), before.AppHash, before.Results, addressOf(b.Proposer))
+	return &results.ResultBlock{BlockID: showID(b.hash), Block: shown}, nil
+}
+
+func (r rpc) block(c *jsonrpc.Context, requested *int64) (*results.ResultBlock, error) {
+	height, err := r.height(c, requested, 0)
+	if err != nil {
+		return nil, err
+	}
+	shown, err := r.showBlock(height)
+	return shown, r.explainPruned(c.Context(), height, err)
+}
+
+// blockByHash answers an unknown hash with a null block, as CometBFT does.
+func (r rpc) blockByHash(c *jsonrpc.Context, hash []byte) (*results.ResultBlock, error) {
+	if len(hash) != len(chain.Hash{}) {
+		return nil, fmt.Errorf("hash has %d bytes, want %d", len(hash), len(chain.Hash{}))
+	}
+	if err := r.index.await(c.Context(), r.state.Load(c.Context()).Height); err != nil {
+		return nil, err
+	}
+	height, err := r.index.Lookup(hash)
+	if err != nil || height == 0 {
+		return &results.ResultBlock{}, err
+	}
+	shown, err := r.showBlock(height)
+	if errors.Is(err, store.ErrNotFound) || err == nil && !bytes.Equal(shown.BlockID.Hash, hash) {
+		return &results.ResultBlock{}, nil
+	}
+	return shown, err
+}
+
+func headerOf(b *results.ResultBlock, err error) (*results.ResultHeader, error) {
+	if err != nil || b.Block == nil {
+		return &results.ResultHeader{}, err
+	}
+	return &results.ResultHeader{Header: &b.Block.Header}, nil
+}
+
+func (r rpc) header(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
+	return headerOf(r.block(c, height))
+}
+
+func (r rpc) headerByHash(c *jsonrpc.Context, hash cometbytes.HexBytes) (*results.ResultHeader, error) {
+	return headerOf(r.blockByHash(c, hash))
+}
+
+// blockchain lists the newest retained blocks of a range. A bound of 0 is open.
+func (r rpc) blockchain(c *jsonrpc.Context, low, high int64) (*results.ResultBlockchainInfo, error) {
+	last := r.state.Load(c.Context()).Height
+	if high = min(cmp.Or(high, last), last); low < 0 || low > high {
+		return nil, fmt.Errorf("minHeight is %d and maxHeight %d, want 0 <= minHeight <= maxHeight <= %d", low, high, last)
+	}
+	info := &results.ResultBlockchainInfo{LastHeight: last, BlockMetas: []*types.BlockMeta{}}
+	for height := high; height >= max(low, 1, high-blockMetasMax+1); height-- {
+		switch b, err := r.showBlock(height); {
+		case err == nil:
+			meta := &types.BlockMeta{BlockID: b.BlockID, BlockSize: b.Block.Size(), Header: b.Block.Header, NumTxs: len(b.Block.Txs)}
+			info.BlockMetas = append(info.BlockMetas, meta)
+		case height == high || !errors.Is(err, store.ErrNotFound):
+			return nil, r.explainPruned(c.Context(), height, err)
+		}
+	}
+	return info, nil
+}
