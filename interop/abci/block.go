@@ -1,11 +1,11 @@
 package abci
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
-	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -28,6 +28,7 @@ type block struct {
 	Proposer  sign.PublicKey
 	Txs       [][]byte
 	Signature []byte
+	Commit    *lastCommit // nil at version 0
 
 	hash chain.Hash // of the payload
 }
@@ -78,21 +79,17 @@ func (s state) nextBlock(payload []byte, domain sign.Domain) (block, error) {
 	case s.Validators.power(b.Proposer) == 0:
 		return b, fmt.Errorf("proposer %v is not a validator", b.Proposer)
 	}
-	if err := s.checkSize(b.Txs); err != nil {
+	if err := cmp.Or(s.checkCommit(b.Commit), s.checkSize(b.Txs)); err != nil {
 		return b, err
 	}
 	return b, domain.Verify(b.Proposer, b.signedContent(), b.Signature)
 }
 
-// finalizeRequest describes the next block. Its last commit lists all validators: a certificate has
-// only the fastest quorum, and applications would punish the others for downtime.
+// finalizeRequest describes the next block.
 func (s state) finalizeRequest(b block) *pb.FinalizeBlockRequest {
 	r := &pb.FinalizeBlockRequest{
 		Txs: b.Txs, Hash: b.hash[:], Height: b.Height, SyncingToHeight: b.Height, Time: timeOf(b.Time),
-		NextValidatorsHash: s.Next.comet().Hash(), ProposerAddress: addressOf(b.Proposer),
-	}
-	for _, v := range s.Last {
-		r.DecidedLastCommit.Votes = append(r.DecidedLastCommit.Votes, pb.VoteInfo{Validator: v.proto(), BlockIdFlag: typespb.BlockIDFlagCommit})
+		NextValidatorsHash: s.Next.comet().Hash(), ProposerAddress: addressOf(b.Proposer), DecidedLastCommit: s.commitInfo(b),
 	}
 	for _, o := range s.Offences {
 		r.Misbehavior = append(r.Misbehavior, pb.Misbehavior{
@@ -110,7 +107,8 @@ func (s state) processRequest(b block) *pb.ProcessProposalRequest {
 	}
 }
 
-func (s state) prepareRequest(b block) *pb.PrepareProposalRequest {
+// prepareRequest takes the votes of the block's commit, if it has one.
+func (s state) prepareRequest(b block, votes []vote) *pb.PrepareProposalRequest {
 	f := s.finalizeRequest(b)
 	r := &pb.PrepareProposalRequest{
 		MaxTxBytes: s.txRoom(), Txs: f.Txs, Height: f.Height, Time: f.Time,
@@ -118,6 +116,9 @@ func (s state) prepareRequest(b block) *pb.PrepareProposalRequest {
 	}
 	for _, v := range f.DecidedLastCommit.Votes {
 		r.LocalLastCommit.Votes = append(r.LocalLastCommit.Votes, pb.ExtendedVoteInfo{Validator: v.Validator, BlockIdFlag: v.BlockIdFlag})
+	}
+	for i, v := range votes {
+		r.LocalLastCommit.Votes[i].VoteExtension, r.LocalLastCommit.Votes[i].ExtensionSignature = v.Extension, v.ExtensionSignature
 	}
 	return r
 }

@@ -22,6 +22,7 @@ const (
 	commitKey     = "abci/commit"     // whether Commit is due; only for an application that reports blocks early
 	checkpointKey = "abci/checkpoint" // the decision that state sync has reached
 	retainKey     = "abci/retain"     // the application's last retain_height other than 0
+	voteKey       = "abci/vote"       // this node's last vote with an extension
 	payloadKeys   = "abci/payload/"   // by decision
 	stateKeys     = "abci/state/"     // by height: the state after that block
 	responseKeys  = "abci/response/"  // by height: FinalizeBlockResponse without its transaction results
@@ -103,7 +104,7 @@ func (w *writer) putResults(ctx context.Context, b block, r pb.FinalizeBlockResp
 		hash := sha256.Sum256(b.Txs[i])
 		if !result.IsErr() {
 			succeeded[hash] = true
-		} else if earlier, err := load[txPosition](w.store, txKey(hash)); succeeded[hash] || err == nil && !earlier.Failed {
+		} else if earlier, err := load[txPosition](w.store, txKey(hash)); succeeded[hash] || err == nil && !earlier.Failed && earlier.Height < b.Height {
 			continue
 		}
 		w.put(ctx, txKey(hash), encode(txPosition{Height: b.Height, Index: int64(i), Failed: result.IsErr()}))

@@ -16,7 +16,7 @@ import (
 // Config describes a [Node]. The fields up to Network are required.
 type Config struct {
 	App      string          // "tcp://HOST:PORT" or "unix://PATH"
-	Genesis  []byte          // a genesis.json of CometBFT v0.38 or v1.0
+	Genesis  []byte          // a genesis.json of the Cosmos SDK, or of CometBFT v0.38 or v1.0
 	Protocol host.Protocol   // see [CheckProtocol]
 	Key      sign.PrivateKey // the node votes while this is a validator's key
 	Store    store.Store
@@ -31,12 +31,17 @@ type Config struct {
 	Interval      time.Duration // least pause between blocks; default 100ms
 	EmptyInterval time.Duration // pause before a block without transactions; default 1s
 
+	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
+	// quorum. A slower one counts as absent from the last commit. The default is 1s.
+	CommitWait time.Duration
+
 	// Retain is the number of decisions to keep; 0 keeps all. Blocks from the application's
 	// retain_height on are kept too.
 	Retain int
 
 	// StateSync restores an empty application from a snapshot in place of a replay. More than a third
 	// of Trust must vouch for it, unless the protocol sets host.Traits.Witness.
+	// If those do not offer one themselves, it comes from Peers, with their signatures of its app hash.
 	// Trust defaults to the last known validators, by power.
 	StateSync bool
 	Trust     []sign.PublicKey
@@ -44,7 +49,8 @@ type Config struct {
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its store.
 	VoteFrom uint64
 
-	// Versions says when an existing network switches to newer consensus rules.
+	// Versions says when an existing network switches to newer consensus rules, and with them to blocks
+	// that carry the signers and the app hash of the block before.
 	Versions host.VersionConfig
 
 	// CORSOrigins lists the web origins whose pages may use the RPC, such as "https://*.example.com"
@@ -79,11 +85,14 @@ func (c *Config) complete() error {
 		return fmt.Errorf("%w: Protocol, Key, Store and Network are required", ErrConfig)
 	case min(c.Timeout, c.Interval, c.EmptyInterval) < 0:
 		return fmt.Errorf("%w: Timeout is %v, Interval %v and EmptyInterval %v, want 0 or more", ErrConfig, c.Timeout, c.Interval, c.EmptyInterval)
+	case c.CommitWait < 0 || c.CommitWait > time.Hour:
+		return fmt.Errorf("%w: CommitWait is %v, want 0 to 1h", ErrConfig, c.CommitWait)
 	case c.Retain < 0:
 		return fmt.Errorf("%w: Retain is %d, want 0 or more", ErrConfig, c.Retain)
 	}
 	c.Timeout, c.Interval = cmp.Or(c.Timeout, time.Second), cmp.Or(c.Interval, 100*time.Millisecond)
 	c.EmptyInterval = max(cmp.Or(c.EmptyInterval, time.Second), c.Interval)
+	c.CommitWait = cmp.Or(c.CommitWait, time.Second)
 	if c.Committed == nil {
 		c.Committed = func(Status) {}
 	}
@@ -106,7 +115,7 @@ func checkAddress(app string) error {
 }
 
 const supportedCalls = `Echo Flush Info InitChain Query CheckTx PrepareProposal ProcessProposal FinalizeBlock Commit
-	ListSnapshots OfferSnapshot LoadSnapshotChunk ApplySnapshotChunk`
+	ListSnapshots OfferSnapshot LoadSnapshotChunk ApplySnapshotChunk ExtendVote VerifyVoteExtension commit_votes`
 
 func (n *Node) checkRequirements() error {
 	routes := n.routes()

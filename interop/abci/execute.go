@@ -9,6 +9,7 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -27,7 +28,6 @@ type adapter struct {
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
-	ctx = env.WithoutCancel(ctx) // do not stop between FinalizeBlock and Commit
 	s := a.state.Load(ctx)
 	if d.Height == s.Decision { // a crash came before the host had noted it
 		return s.outcome(), nil
@@ -38,10 +38,13 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 	s, w := s.afterDecision(d), a.blocks.writer()
 	w.put(ctx, keyOf(payloadKeys, d.Height), d.Payload)
 	b, filler := s.nextBlock(d.Payload, a.domain("block"))
+	if errors.Is(filler, errOtherResults) {
+		return consensus.Outcome{}, fmt.Errorf("%w: %w; fix the application and roll it back", host.ErrDiverged, filler)
+	}
 	if filler != nil { // or an invalid block, which all nodes skip alike
 		w.put(ctx, []byte(tipKey), encode(s))
 		set(ctx, a.state, s)
-		return s.outcome(), w.flush(ctx, store.Queued)
+		return s.outcome(), w.flush(env.WithoutCancel(ctx), store.Queued)
 	}
 	if err := a.execute(ctx, w, s, b); err != nil {
 		return consensus.Outcome{}, fmt.Errorf("block %d: %w", b.Height, err)
@@ -51,6 +54,15 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 }
 
 func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
+	if err := n.castVote(ctx, w, s, b); err != nil {
+		return err
+	}
+	given, err := n.verifyExtensions(ctx, s, b)
+	if err != nil {
+		return err
+	}
+	ctx = env.WithoutCancel(ctx) // do not stop between FinalizeBlock and Commit
+	set(ctx, n.verdicts, given)
 	r, next, err := n.finalize(ctx, w, s, b)
 	if err != nil {
 		return err

@@ -25,13 +25,13 @@ type genesis struct {
 }
 
 func parseGenesis(raw []byte) (g genesis, err error) {
-	doc, err := decodeGenesis(raw)
+	doc, extendFrom, err := decodeGenesis(raw)
 	if err != nil {
 		return g, err
 	}
 	params := doc.ConsensusParams.ToProto()
 	//lint:ignore SA1019 ABCI 2.0 applications expect this section
-	params.Abci = &typespb.ABCIParams{}
+	params.Abci = &typespb.ABCIParams{VoteExtensionsEnableHeight: extendFrom}
 	g.request = pb.InitChainRequest{Time: doc.GenesisTime, ChainId: doc.ChainID, ConsensusParams: &params, InitialHeight: doc.InitialHeight}
 	for _, v := range doc.Validators {
 		g.request.Validators = append(g.request.Validators, pb.ValidatorUpdate{Power: v.Power, PubKeyType: v.PubKey.Type(), PubKeyBytes: v.PubKey.Bytes()})
@@ -49,30 +49,38 @@ func parseGenesis(raw []byte) (g genesis, err error) {
 	return g, cmp.Or(err1, err2)
 }
 
-func decodeGenesis(raw []byte) (doc types.GenesisDoc, err error) {
+// decodeGenesis also returns vote_extensions_enable_height of v0.38, which the parser of v1.0 ignores.
+func decodeGenesis(raw []byte) (doc types.GenesisDoc, extendFrom int64, err error) {
 	if raw, err = textfile.Decode(raw); err != nil {
-		return doc, err
+		return doc, 0, err
 	}
-	var ignored struct { // by the parser of CometBFT v1.0
-		Consensus json.RawMessage
-		Params    struct {
+	raw, appState, err := cometGenesis(raw)
+	if err != nil {
+		return doc, 0, err
+	}
+	var old struct {
+		Params struct {
 			ABCI struct {
 				Height json.Number `json:"vote_extensions_enable_height"`
 			}
 		} `json:"consensus_params"`
 	}
-	if err := json.Unmarshal(raw, &ignored); err != nil {
-		return doc, err
+	if err := cmp.Or(json.Unmarshal(raw, &old), cometjson.Unmarshal(raw, &doc)); err != nil {
+		return doc, 0, err
 	}
-	if ignored.Consensus != nil {
-		return doc, errors.New(`the "consensus" section is the Cosmos SDK's: move its fields to "consensus_params" and "validators"`)
+	if extendFrom, err = cmp.Or(old.Params.ABCI.Height, "0").Int64(); err != nil {
+		return doc, 0, fmt.Errorf("vote_extensions_enable_height: %w", err)
 	}
-	if err := cometjson.Unmarshal(raw, &doc); err != nil {
-		return doc, err
+	if extendFrom != 0 && doc.ConsensusParams != nil && doc.ConsensusParams.Feature.VoteExtensionsEnableHeight != 0 {
+		return doc, 0, errors.New(`vote_extensions_enable_height is set in both "abci" and "feature"`)
 	}
-	switch height, _ := ignored.Params.ABCI.Height.Int64(); { // 0 if it is absent
-	case height != 0:
-		return doc, errVoteExtensions(height)
+	doc.AppState = appState
+	doc, err = completeGenesis(doc)
+	return doc, extendFrom, err
+}
+
+func completeGenesis(doc types.GenesisDoc) (_ types.GenesisDoc, err error) {
+	switch {
 	case doc.GenesisTime.Year() < 1970 || doc.GenesisTime.Year() > 2200:
 		return doc, fmt.Errorf("genesis_time is %v, want a year from 1970 to 2200", doc.GenesisTime)
 	case doc.InitialHeight > math.MaxInt64/2:

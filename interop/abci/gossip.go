@@ -38,7 +38,7 @@ func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (i
 }
 
 // gossip runs one sender for each connected peer.
-func (n *Node) gossip(ctx context.Context) error {
+func (n *Node) gossip(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
 	served := stm.NewVar[[]p2p.PeerID](nil).Label("abci.gossip")
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for ctx.Err() == nil {
@@ -55,7 +55,7 @@ func (n *Node) gossip(ctx context.Context) error {
 				return err
 			}
 			s.Go(string(peer), func(ctx context.Context) error {
-				_ = n.sendTxs(ctx, peer) // the next sender starts from the oldest transaction
+				_ = send(ctx, peer) // the next sender starts from the beginning
 				if err := env.Sleep(ctx, retryPause); err != nil {
 					return err
 				}

@@ -77,6 +77,7 @@ type cluster struct {
 	*testing.T
 	net  *simnet.Net
 	base Config
+	wrap func(host.Network) host.Network // optional
 }
 
 func newCluster(t *testing.T, p host.Protocol, validators int) *cluster {
@@ -104,6 +105,9 @@ func (c *cluster) config(i int, app string, st store.Store) Config {
 	require.NoError(c, err)
 	config := c.base
 	config.App, config.Key, config.Store, config.Network = app, testKey(i), st, network
+	if c.wrap != nil {
+		config.Network = c.wrap(network)
+	}
 	return config
 }
 

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -32,8 +33,10 @@ type Node struct {
 	index      *indexer
 	websockets *websockets
 
-	state       *stm.Var[state]         // after the last Commit or filler
-	prunedBelow *stm.Var[int64]         // a height
+	state       *stm.Var[state] // after the last Commit or filler
+	prunedBelow *stm.Var[int64] // a height
+	votes       *stm.Var[voteSet]
+	verdicts    *stm.Var[verdicts]      // for the last block
 	replica     *stm.Var[*host.Replica] // nil until the application has caught up
 
 	app          *socket.Client // set before replica
@@ -44,13 +47,13 @@ type Node struct {
 type Status struct {
 	Height   int64
 	Decision uint64 // the height in package host, which also counts fillers
-	AppHash  []byte // must not be modified
+	AppHash  []byte // must not be modified; the chain's only once the next block is committed
 	Power    int64  // of this node in the next block
 }
 
 // ProtocolIDs returns the protocols that a node's network must accept.
 func ProtocolIDs() []string {
-	return append(host.ProtocolIDs(), gossipProtocol().Protocol().ID(), syncProtocol().Protocol().ID())
+	return append(host.ProtocolIDs(), gossipProtocol().Protocol().ID(), syncProtocol().Protocol().ID(), voteProtocol().Protocol().ID())
 }
 
 // New checks a configuration. It touches neither the store nor the application.
@@ -65,6 +68,7 @@ func New(c Config) (*Node, error) {
 	n := &Node{
 		config: c, genesis: g, blocks: blockStore{c.Store}, state: stm.NewVar(state{}).Label("abci.state"),
 		prunedBelow: stm.NewVar(int64(0)), replica: stm.NewVar[*host.Replica](nil),
+		votes: stm.NewVar(voteSet{}).Label("abci.votes"), verdicts: stm.NewVar[verdicts](nil),
 	}
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
 	if err := n.checkRequirements(); err != nil {
@@ -88,7 +92,7 @@ func (n *Node) Run(ctx context.Context) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
 		broken := stm.NewVar[error](nil)
 		network, address, _ := strings.Cut(n.config.App, "://")
-		if n.app, err = socket.Dial(ctx, s, network, address, func(err error) { set(ctx, broken, err) }); err != nil {
+		if n.app, err = socket.Dial(ctx, s, network, address, n.config.Report, func(err error) { set(ctx, broken, err) }); err != nil {
 			return err
 		}
 		s.Go("application", func(ctx context.Context) error {
@@ -108,12 +112,17 @@ func (n *Node) Run(ctx context.Context) error {
 			return err
 		}
 		set(ctx, n.state, tip)
+		if err := n.recastVote(ctx, tip); err != nil {
+			return err
+		}
 		set(ctx, n.replica, replica)
 		s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
-		s.Go("gossip", n.gossip)
 		startedAt := tip.Height
 		s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
 		s.Go("websockets", n.websockets.run)
+		s.Go("gossip", func(ctx context.Context) error { return n.gossip(ctx, n.sendTxs) })
+		s.Go("votes", func(ctx context.Context) error { return n.gossip(ctx, n.sendOwnVotes) })
+		s.Go("relay", func(ctx context.Context) error { return n.gossip(ctx, n.relayVotes) })
 		s.Go("stalls", n.reportStalls)
 		if err = replica.Run(ctx); errors.Is(err, host.ErrDiverged) {
 			tip = n.state.Load(ctx)
@@ -135,6 +144,12 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 		return nil, err
 	}
 	c, a, self := n.config, n.newAdapter(ctx), n.config.Key.Public()
+	if tip.Version == 0 && len(tip.Last) > 0 && c.Versions.Ready == 0 && slices.Contains(c.Requires, "commit_votes") {
+		return nil, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
+	}
+	if _, traits := c.Protocol.Describe(); traits.Version == 0 && c.Versions.Ready == 1 {
+		c.Versions.Ready = 0 // only the blocks have a version 1
+	}
 	return c.Protocol.New(host.Config{
 		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
 		Sign: func(content []byte) []byte { return n.domain("consensus").Sign(c.Key, content) }, Verify: n.verify, Keys: keyring.New(c.Key, nil),
@@ -171,6 +186,8 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 		_ = syncProtocol().Serve(ctx, conn, n.answerSync)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():
 		_ = gossipProtocol().Serve(ctx, conn, func(ctx context.Context, txs [][]byte) (int, error) { return n.receiveTxs(ctx, in.Peer, txs) })
+	case ready && in.Protocol == voteProtocol().Protocol().ID():
+		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) { return n.receiveVotes(ctx, in.Peer, votes) })
 	default:
 		in.Stream.Reset(p2p.CodeShutdown)
 	}
@@ -189,7 +206,7 @@ func (n *Node) reportStalls(ctx context.Context) error {
 			return err
 		}
 		if status, err := stm.Query(ctx, n.replica.Load(ctx).Status); err == nil && n.state.Load(ctx).Height == height {
-			n.config.Report(fmt.Errorf("abci: no block after %d for %v; consensus: %s", height, n.stallTime(), status.Explain(nil)))
+			n.config.Report(fmt.Errorf("abci: no block after %d for %v; consensus: %s%s", height, n.stallTime(), status.Explain(nil), n.explainVotes(ctx)))
 		}
 	}
 }

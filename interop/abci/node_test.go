@@ -88,8 +88,7 @@ func TestInvalidValidatorUpdateChangesNothing(t *testing.T) {
 func TestRefusalsNameTheCause(t *testing.T) {
 	genesis := func(old, new string) func(*cluster) { return func(c *cluster) { c.editGenesis(old, new) } }
 	for cause, edit := range map[string]func(*cluster){
-		"ExtendVote":         genesis(`"vote_extensions_enable_height":"0"`, `"vote_extensions_enable_height":"9"`),
-		"height is 7":        genesis(`"block":`, `"abci":{"vote_extensions_enable_height":"7"},"block":`),
+		"Got: -7":            genesis(`"block":`, `"abci":{"vote_extensions_enable_height":"-7"},"block":`),
 		"secp256k1":          genesis(`["ed25519"]`, `["secp256k1"]`),
 		"genesis_time":       genesis(`genesis_time`, `time`),
 		"no pub_key":         genesis(`"pub_key"`, `"key"`),
@@ -107,10 +106,10 @@ func TestRefusalsNameTheCause(t *testing.T) {
 		require.ErrorContains(t, err, cause)
 	}
 	params := types.DefaultConsensusParams().ToProto()
-	params.Feature.VoteExtensionsEnableHeight.Value = 100
+	params.Validator.PubKeyTypes = []string{"secp256k1"}
 	err := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{onInit: comet.InitChainResponse{ConsensusParams: &params}}).failure()
 	require.ErrorIs(t, err, ErrUnsupported)
-	require.ErrorContains(t, err, "ExtendVote")
+	require.ErrorContains(t, err, "secp256k1")
 	require.ErrorIs(t, newCluster(t, tendermint.Protocol(), 0).start(0, &journal{}).failure(), ErrValidatorUpdate)
 }
 
@@ -159,6 +158,7 @@ func TestMismatchesStopTheNode(t *testing.T) {
 	err := c.start(1, wrong()).failure()
 	require.ErrorIs(t, err, host.ErrDiverged)
 	require.ErrorContains(t, err, "block 1, app hash BAD0")
+	n.reach(2) // it confirms block 1
 	n.stop()
 	require.ErrorContains(t, c.startOn(0, serveApp(t, wrong()), n.config.Store).failure(), "app hash after block 1 is BAD0, the chain's is")
 	require.ErrorContains(t, c.startOn(0, n.config.App, store.NewMemory()).failure(), "but the node has 0")

@@ -21,7 +21,12 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	if len(a.pool.entries.Get(tx)) > 0 {
 		pause = a.config.Interval
 	}
-	return env.Reached(tx, a.genesis.request.Time) && env.Reached(tx, a.committedAt.Get(tx).Add(pause))
+	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
+		return false
+	}
+	s := a.state.Get(tx)
+	_, suffice := a.lastVotes(tx, s)
+	return suffice || !a.usesCommit(tx, s)
 }
 
 // work gives a proposed block an interval to be decided, before fillers push it through a pipeline.
@@ -49,15 +54,29 @@ func (a *adapter) PrepareOn(ctx context.Context, pending [][]byte, room int) ([]
 }
 
 func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
-	if due, err := stm.Query(ctx, a.blockDue); !due {
-		return nil, err
+	type plan struct {
+		due, commits bool
+		votes        []vote
 	}
 	s := a.state.Load(ctx)
+	p, err := stm.Query(ctx, func(tx *stm.Tx) plan {
+		p := plan{due: a.blockDue(tx), commits: a.usesCommit(tx, s)}
+		if p.commits {
+			p.votes, _ = a.lastVotes(tx, s)
+		}
+		return p
+	})
+	if !p.due {
+		return nil, err
+	}
 	b := block{
 		Height: s.Height + 1, Time: max(env.Now(ctx).UnixNano(), s.Time+1), Previous: s.Hash,
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
 	}
-	r, err := a.app.PrepareProposal(s.prepareRequest(b))
+	if p.commits {
+		b.Commit = s.newCommit(p.votes)
+	}
+	r, err := a.app.PrepareProposal(s.prepareRequest(b, p.votes))
 	if err != nil {
 		return nil, err
 	}
@@ -94,6 +113,12 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	}
 	s := a.state.Load(ctx)
 	b, err := s.nextBlock(payload, a.domain("block"))
+	if errors.Is(err, errOtherResults) {
+		a.config.Report(fmt.Errorf("abci: refusing the proposal of %X: %w", addressOf(b.Proposer), err))
+	}
+	if err == nil && b.Commit != nil {
+		err = a.verifyCommit(ctx, s, b.Commit)
+	}
 	if err != nil {
 		return err
 	}
@@ -109,4 +134,11 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 		return errors.New("ProcessProposal has rejected the block")
 	}
 	return nil
+}
+
+func (a *adapter) verifyCommit(ctx context.Context, s state, c *lastCommit) error {
+	if uses, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return a.usesCommit(tx, s) }); !uses {
+		return &host.Later{Wait: retryPause} // its proposer may have switched first
+	}
+	return a.verifySignatures(s.lastID(), s.Last, c.Signatures, s.Last, a.quorum(s.Last))
 }

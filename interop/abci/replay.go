@@ -52,19 +52,19 @@ func (n *Node) handshake(ctx context.Context) (state, error) {
 	case height == 0 && n.config.StateSync:
 		at, err = n.stateSync(ctx, tip)
 	case height == 0:
-		at, err = n.initChain(ctx, stored)
+		at, err = n.initChain(ctx, tip, stored)
 	case height < 0 || height > tip.Height || !stored:
 		err = fmt.Errorf("%w: it reports block %d, but the node has %d; restart the application, or reset it if the block is committed",
 			ErrApplication, height, tip.Height)
 	default:
-		at, err = n.resume(ctx, height, info.LastBlockAppHash)
+		at, err = n.resume(ctx, tip, height, info.LastBlockAppHash)
 	}
-	if err == nil && (!stored || at.Height > tip.Height) {
+	if err == nil && (tip.Decision == 0 || at.Height > tip.Height) {
 		return at, nil
 	}
 	for height := at.Height + 1; err == nil && height <= tip.Height; height++ {
 		if err = ctx.Err(); err == nil {
-			err = n.replay(env.WithoutCancel(ctx), height, tip.Height)
+			tip, err = n.replay(env.WithoutCancel(ctx), tip, height)
 		}
 	}
 	if errors.Is(err, store.ErrNotFound) {
@@ -74,7 +74,7 @@ func (n *Node) handshake(ctx context.Context) (state, error) {
 	return tip, err
 }
 
-func (n *Node) initChain(ctx context.Context, stored bool) (before state, err error) {
+func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before state, err error) {
 	if stored {
 		if before, err = n.blocks.stateAt(n.genesis.state.Height); err != nil {
 			return before, err
@@ -88,7 +88,7 @@ func (n *Node) initChain(ctx context.Context, stored bool) (before state, err er
 	if err != nil {
 		return s, fmt.Errorf("InitChain: %w", err)
 	}
-	if stored {
+	if unconfirmed := tip.Decision == 0 && slices.Equal(s.Validators, before.Validators); stored && !unconfirmed {
 		return s, checkReplayed(s, before)
 	}
 	w := n.blocks.writer()
@@ -98,12 +98,15 @@ func (n *Node) initChain(ctx context.Context, stored bool) (before state, err er
 }
 
 // resume checks the application's last block, and commits it if that may still be due.
-func (n *Node) resume(ctx context.Context, height int64, appHash []byte) (state, error) {
+func (n *Node) resume(ctx context.Context, tip state, height int64, appHash []byte) (state, error) {
 	s, err := n.blocks.stateAt(height)
 	if err != nil {
 		return s, err
 	}
-	if err := s.checkAppHash(appHash); err != nil {
+	if err := s.checkAppHash(appHash); err != nil && tip.unconfirmed(height) {
+		return s, fmt.Errorf("%w: its app hash after block %d is %X, and was %X; no quorum has confirmed either to this node, so roll the application back",
+			host.ErrDiverged, height, appHash, s.AppHash)
+	} else if err != nil {
 		return s, err
 	}
 	due, err := load[bool](n.blocks, []byte(commitKey))
@@ -115,10 +118,11 @@ func (n *Node) resume(ctx context.Context, height int64, appHash []byte) (state,
 	return s, err
 }
 
-func (n *Node) replay(ctx context.Context, height, last int64) error {
+// replay executes a stored block again. It returns the tip, whose results that may have replaced.
+func (n *Node) replay(ctx context.Context, tip state, height int64) (state, error) {
 	b, before, after, err := n.blocks.blockAt(height)
 	if err != nil {
-		return err
+		return tip, err
 	}
 	// An early report would match a stored block, so the note must precede FinalizeBlock.
 	w := n.blocks.writer()
@@ -126,15 +130,18 @@ func (n *Node) replay(ctx context.Context, height, last int64) error {
 		w.put(ctx, []byte(commitKey), encode(true))
 		w.err = w.flush(ctx, store.Written)
 	}
-	_, again, err := n.finalize(ctx, w, before, b)
+	r, again, err := n.finalize(ctx, w, before, b)
 	if err != nil {
-		return fmt.Errorf("replaying block %d of %d: %w", height, last, err)
+		return tip, fmt.Errorf("replaying block %d of %d: %w", height, tip.Height, err)
 	}
-	if err := errors.Join(checkReplayed(again, after), w.flush(ctx, store.Written)); err != nil {
-		return err
+	if err = checkReplayed(again, after); err != nil && tip.unconfirmed(height) {
+		tip, err = n.replaceResults(ctx, w, tip, after.withResults(again), b, r)
+	}
+	if err := errors.Join(err, w.flush(ctx, store.Written)); err != nil {
+		return tip, err
 	}
 	_, err = n.commit(ctx)
-	return err
+	return tip, err
 }
 
 func (s state) checkAppHash(got []byte) error {

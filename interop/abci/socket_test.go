@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	abciserver "github.com/cometbft/cometbft/abci/server"
 	comet "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta1"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta2"
@@ -74,4 +75,24 @@ func TestOtherServersAreRefused(t *testing.T) {
 		require.ErrorIs(t, err, ErrApplication)
 		require.ErrorContains(t, err, cause)
 	}
+}
+
+func TestNodeWaitsForItsApplication(t *testing.T) {
+	t.Parallel()
+	c, address, reports := newCluster(t, tendermint.Protocol(), 1), "unix://"+SocketPath(t), make(chan error, 100)
+	require.ErrorContains(t, c.startOn(0, "tcp://127.0.0.1:99999", store.NewMemory()).failure(), "invalid port")
+	c.base.Report = func(err error) {
+		select {
+		case reports <- err:
+		default:
+		}
+	}
+	n := c.startOn(0, address, store.NewMemory())
+	for range 2 {
+		require.ErrorContains(t, <-reports, "waiting for the application")
+	}
+	server := abciserver.NewSocketServer(address, &journal{})
+	require.NoError(t, server.Start())
+	defer func() { n.stop(); _ = server.Stop() }()
+	n.reach(2)
 }

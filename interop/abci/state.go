@@ -1,7 +1,6 @@
 package abci
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -15,7 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 )
 
-// state is what all nodes agree on after a decision. It is immutable.
+// state describes the chain after a decision. It is immutable.
 type state struct {
 	_        struct{} `cbor:",toarray"`
 	Decision uint64
@@ -36,6 +35,8 @@ type state struct {
 	// Offences go to the application with block H+1. Those that fillers bring meanwhile wait in
 	// Reported, because that block may have been proposed already.
 	Offences, Reported []offence
+
+	Version uint8 // see version.go
 }
 
 type offence struct {
@@ -56,7 +57,11 @@ func (s state) epoch() epoch {
 	return epoch{First: s.EpochFirst, Validators: s.Validators, Previous: s.PreviousEpoch}
 }
 
+// outcome leaves out the results of the last block, which only the next one confirms.
 func (s state) outcome() consensus.Outcome {
+	if s.Version > 0 {
+		s = s.withResults(state{})
+	}
 	hash := digest(s)
 	return consensus.Outcome{State: hash[:], Members: s.Validators.members()}
 }
@@ -83,14 +88,21 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	if next.Params, err = s.updatedParams(r.ConsensusParamUpdates); err != nil {
 		return s, err
 	}
+	if s.extendsVotes(b.Height) != next.extendsVotes(b.Height) {
+		return s, fmt.Errorf("%w: vote_extensions_enable_height changes from %d to %d, but only later blocks than %d may be affected",
+			ErrApplication, s.params().Feature.VoteExtensionsEnableHeight, next.params().Feature.VoteExtensionsEnableHeight, b.Height)
+	}
 	next.Height, next.Time, next.Hash, next.AppHash, next.Results = b.Height, b.Time, b.hash, r.AppHash, types.NewResults(r.TxResults).Hash()
 	next.Last, next.Validators = s.Validators, s.Next
 	if !slices.Equal(s.Validators, s.Next) {
 		next.Epoch, next.EpochFirst, next.PreviousEpoch = s.Epoch+1, s.Decision+1, digest(s.epoch())
 	}
-	// Applications may have forgotten a validator that they have removed. CometBFT's kvstore panics.
-	next.Offences = slices.DeleteFunc(slices.Clone(s.Reported), func(o offence) bool { return next.Next.power(o.Validator.Key) == 0 })
-	next.Reported = nil
+	next.Offences, next.Reported = s.Reported, nil
+	if b.Commit != nil {
+		next.Version = 1
+	} else { // version 0 does not report a validator that is leaving
+		next.Offences = slices.DeleteFunc(slices.Clone(s.Reported), func(o offence) bool { return next.Next.power(o.Validator.Key) == 0 })
+	}
 	return next, nil
 }
 
@@ -106,8 +118,8 @@ func (s state) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {
 	}
 	p := s.params().Update(update)
 	//lint:ignore SA1019 ABCI 2.0 applications use this section
-	if height := cmp.Or(p.Feature.VoteExtensionsEnableHeight, update.GetAbci().GetVoteExtensionsEnableHeight()); height != 0 {
-		return nil, errVoteExtensions(height)
+	if old := update.GetAbci(); old != nil && update.GetFeature().GetVoteExtensionsEnableHeight().GetValue() == 0 {
+		p.Feature.VoteExtensionsEnableHeight = old.VoteExtensionsEnableHeight
 	}
 	if !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) {
 		return nil, fmt.Errorf("%w: pub_key_types %q, want ed25519", ErrUnsupported, p.Validator.PubKeyTypes)
@@ -117,10 +129,6 @@ func (s state) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {
 	}
 	encoded := p.ToProto()
 	return encoded.Marshal()
-}
-
-func errVoteExtensions(height int64) error {
-	return fmt.Errorf("%w: ExtendVote and VerifyVoteExtension (vote_extensions_enable_height is %d, want 0)", ErrUnsupported, height)
 }
 
 // encode takes the records of this package, all of which have an encoding.

@@ -15,7 +15,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 )
 
-// syncer fetches and verifies snapshots. Nothing that it returns rests on less trusted power than needed.
+// syncer fetches and verifies snapshots. No state that it returns rests on less trusted power than needed.
 type syncer struct {
 	*Node
 	trusted  validators
@@ -28,12 +28,13 @@ type source struct {
 	key  sign.PublicKey
 }
 
-// candidate is a snapshot and the trusted validators that offer it.
+// candidate is a snapshot and the peers that offer it.
 type candidate struct {
 	snapshot
 	id      chain.Hash
 	sources []source
 	power   int64
+	proven  bool // a stateProof stands in for the power of the sources
 }
 
 func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
@@ -45,11 +46,13 @@ func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]b
 	return asker.Ask(q)
 }
 
-// needed returns the power that must vouch. Counting one more unit of power makes the default strictly
+func (s *syncer) needed() int64 { return s.witnessPower(s.trusted) }
+
+// witnessPower returns the power that must vouch. Counting one more unit of power makes the default strictly
 // more than a third, as in CometBFT.
-func (s *syncer) needed() int64 {
-	_, traits := s.config.Protocol.Describe()
-	total := consensus.Weight(s.trusted.total())
+func (n *Node) witnessPower(of validators) int64 {
+	_, traits := n.config.Protocol.Describe()
+	total := consensus.Weight(of.total())
 	return int64(min(traits.WitnessWeight(total+1), max(total, 1)))
 }
 
@@ -60,7 +63,11 @@ func (s *syncer) reject(peer p2p.PeerID, err error) {
 }
 
 // survey returns the snapshots that enough validators offer, newest first.
-func (s *syncer) survey(ctx context.Context, peers []p2p.PeerID) (all []*candidate) {
+func (s *syncer) survey(ctx context.Context, peers []p2p.PeerID) []*candidate {
+	return slices.DeleteFunc(s.collectOffers(ctx, peers, false), func(c *candidate) bool { return !s.enough(c.power) })
+}
+
+func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untrustedToo bool) (all []*candidate) {
 	for _, peer := range peers {
 		raw, err := s.ask(ctx, peer, syncRequest{Kind: askOffers})
 		if err != nil { // it may be starting
@@ -72,14 +79,14 @@ func (s *syncer) survey(ctx context.Context, peers []p2p.PeerID) (all []*candida
 		}
 		if err != nil {
 			s.reject(peer, fmt.Errorf("forged offer: %w", err))
-		} else if power := s.trusted.power(o.Key); power > 0 {
+		} else if power := s.trusted.power(o.Key); power > 0 || untrustedToo {
 			for _, offered := range o.Snapshots[:min(len(o.Snapshots), offersMax)] {
 				all = countOffer(all, offered, source{peer, o.Key}, power)
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b *candidate) int { return cmp.Compare(b.State.Height, a.State.Height) })
-	return slices.DeleteFunc(all, func(c *candidate) bool { return !s.enough(c.power) })
+	return all
 }
 
 func countOffer(all []*candidate, offered snapshot, by source, power int64) []*candidate {
@@ -168,13 +175,16 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate, epochs []epoch
 	return decision, err
 }
 
-// fetchChunk returns a chunk whose hash enough validators confirm. An application need not verify
-// chunks before it stores them.
+// fetchChunk returns a chunk whose hash enough validators confirm, if they are its sources. An
+// application need not verify chunks before it stores them.
 func (s *syncer) fetchChunk(ctx context.Context, c *candidate, index uint32) ([]byte, error) {
 	q := syncRequest{Kind: askChunk, Number: uint64(c.State.Height), Format: c.Format, Chunk: index}
 	confirm := q
 	confirm.Kind = askChunkHash
 	return s.fetch(ctx, c, fmt.Sprintf("chunk %d", index), q, func(chunk []byte) error {
+		if c.proven {
+			return nil
+		}
 		hash, power := chain.HashOf(chunk), s.trusted.power(c.sources[0].key)
 		var dissenters []source
 		for i := 1; i < len(c.sources) && !s.enough(power); {

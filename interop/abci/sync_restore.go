@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,6 +20,7 @@ import (
 
 const (
 	attemptsMax      = 5  // for one snapshot, or one chunk
+	surveysPerProof  = 10 // gives validators time to connect, since they also confirm chunks
 	surveysPerReport = 25 // while no snapshot is found
 )
 
@@ -31,6 +33,9 @@ func (n *Node) newSyncer(tip state) (s *syncer, err error) {
 	}
 	if len(s.trusted) == 0 {
 		s.trusted = tip.Validators
+	}
+	if len(s.trusted) == 0 {
+		s.trusted = gentxValidators(n.genesis.request.AppStateBytes)
 	}
 	if len(s.trusted) == 0 {
 		return nil, fmt.Errorf("%w: the genesis has no validators, so state sync needs Trust", ErrConfig)
@@ -48,8 +53,13 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 	attempts := map[chain.Hash]int{}
 	for surveys := 1; err == nil; surveys++ {
 		peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
-		for _, c := range s.survey(ctx, peers) {
-			if _, pruned := n.blocks.stateAt(c.State.Height); attempts[c.id] == attemptsMax || c.State.Height <= tip.Height && pruned != nil {
+		found := s.survey(ctx, peers)
+		if len(found) == 0 && surveys%surveysPerProof == 0 {
+			found = s.surveyProven(ctx, peers)
+		}
+		for _, c := range found {
+			own, pruned := n.blocks.stateAt(c.State.Height)
+			if attempts[c.id] == attemptsMax || c.State.Height <= tip.Height && cmp.Or(pruned, checkReplayed(c.State, own)) != nil {
 				continue
 			}
 			attempts[c.id]++
@@ -59,7 +69,7 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 			n.config.Report(err)
 		}
 		if surveys%surveysPerReport == 0 {
-			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d offer; %d peers are connected", s.needed(), len(peers)))
+			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d vouch for; %d peers are connected", s.needed(), len(peers)))
 		}
 		err = env.Sleep(ctx, retryPause)
 	}

@@ -26,6 +26,7 @@ const (
 	askEpochs   // from Number downwards
 	askChunk    // Number is the snapshot's height
 	askChunkHash
+	askStateProof // Number is the snapshot's height
 )
 
 type syncRequest struct {
@@ -59,11 +60,13 @@ func syncProtocol() request.Kind[syncRequest, []byte] {
 func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	switch q.Kind {
 	case askOffers:
-		return n.listOffers()
+		return n.listOffers(n.state.Load(ctx))
 	case askDecision:
 		return n.replica.Load(ctx).Decision(ctx, q.Number)
 	case askEpochs:
 		return n.listEpochs(q.Number)
+	case askStateProof:
+		return n.proveState(int64(q.Number)), nil
 	case askChunk:
 		return n.loadChunk(q)
 	case askChunkHash:
@@ -74,7 +77,7 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	return nil, fmt.Errorf("abci: unknown state sync request %d", q.Kind)
 }
 
-func (n *Node) listOffers() ([]byte, error) {
+func (n *Node) listOffers(tip state) ([]byte, error) {
 	r, err := n.app.ListSnapshots()
 	if err != nil {
 		return nil, err
@@ -82,7 +85,7 @@ func (n *Node) listOffers() ([]byte, error) {
 	o := offers{Key: n.config.Key.Public(), Signature: n.domain("peer").Sign(n.config.Key, []byte(n.config.Network.Self()))}
 	slices.SortStableFunc(r.Snapshots, func(a, b *pb.Snapshot) int { return cmp.Compare(b.Height, a.Height) })
 	for _, s := range r.Snapshots[:min(len(r.Snapshots), offersMax)] {
-		if at, err := n.blocks.stateAt(int64(s.Height)); err == nil && at.Decision > 0 {
+		if at, err := n.blocks.stateAt(int64(s.Height)); err == nil && at.Decision > 0 && at.Height < tip.Height { // it is confirmed
 			o.Snapshots = append(o.Snapshots, snapshot{State: at, Format: s.Format, Chunks: s.Chunks, Hash: s.Hash, Metadata: s.Metadata})
 		}
 	}

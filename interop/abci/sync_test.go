@@ -125,3 +125,31 @@ func TestStateSyncNeedsTheWitnessWeight(t *testing.T) {
 	require.EqualValues(t, 6, needed(10))
 	require.EqualValues(t, 1, needed(1))
 }
+
+func TestStateSyncBehindASentry(t *testing.T) {
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		c, ctx := newCluster(t, p, 2), t.Context()
+		c.base.Peers = []string{"node2"}
+		c.start(0, &journal{})
+		c.start(1, &journal{})
+		sentry := c.start(2, &journal{})
+		sentry.reach(7)
+		c.base.StateSync = true
+		app := &journal{}
+		c.start(3, app).include("through the sentry")
+		require.Positive(t, app.restored.Load())
+
+		s, err := sentry.newSyncer(sentry.genesis.state)
+		require.NoError(t, err)
+		require.Empty(t, s.surveyProven(ctx, []p2p.PeerID{"node0"}), "it is not among the configured peers")
+		at, err := sentry.blocks.stateAt(5)
+		require.NoError(t, err)
+		require.NoError(t, s.verifyState(at, sentry.proveState(5)))
+		at.AppHash, at.Validators = []byte{0xBA, 0xD0}, validators{{Key: testKey(2).Public(), Power: 100}}
+		require.ErrorContains(t, s.verifyState(at, sentry.proveState(5)), "another state")
+		forged, err := decodeBlock(encode(block{Height: 6, Commit: at.newCommit(nil)}))
+		require.NoError(t, err)
+		proof := stateProof{Payload: encode(forged), Signatures: [][]byte{sentry.newVote(at.idOf(forged)).Signature}}
+		require.ErrorContains(t, s.verifyState(at, encode(proof)), "signed by power 0 of 20")
+	})
+}

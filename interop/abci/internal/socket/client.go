@@ -2,9 +2,12 @@ package socket
 
 import (
 	"bufio"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
+	"syscall"
 	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
@@ -15,7 +18,7 @@ import (
 )
 
 const (
-	startWait   = 5 * time.Second // for the application to listen, and to echo
+	reportPause = 5 * time.Second // while the application is starting
 	redialPause = 50 * time.Millisecond
 	stopGrace   = 5 * time.Second // so that a stopping node commits the block that it has begun
 )
@@ -24,37 +27,51 @@ const (
 // singly, because the application would carry them out anyway.
 type Client struct{ consensus, mempool, info, snapshot *conn }
 
-// Dial connects until s closes. fail is called when a connection breaks. Calls fail soon after ctx ends.
-func Dial(ctx context.Context, s *registry.Scope, network, address string, fail func(error)) (*Client, error) {
+// Dial connects until s closes. It waits for the application without a limit, and says so to report.
+// fail is called when a connection breaks. Calls fail soon after ctx ends.
+func Dial(ctx context.Context, s *registry.Scope, network, address string, report, fail func(error)) (*Client, error) {
 	c := new(Client)
 	for _, slot := range []**conn{&c.consensus, &c.mempool, &c.info, &c.snapshot} {
 		handle, err := registry.Acquire(s, "ABCI connection",
-			func(context.Context) (net.Conn, error) { return connect(ctx, network, address) },
+			func(context.Context) (net.Conn, error) { return connect(ctx, network, address, report) },
 			func(_ context.Context, c net.Conn) error { _ = c.Close(); return nil }) // a broken one is closed already
 		if err != nil {
 			return nil, err
 		}
 		socket := handle.Value()
 		opened := &conn{socket: socket, reader: bufio.NewReader(socket), fail: func(error) {}}
-		_ = socket.SetDeadline(time.Now().Add(startWait)) // these fail only on a closed socket
-		if _, err := opened.exchange(method{"Echo", 1, 2}, appendField(nil, 1, []byte("synod"))); err != nil {
-			return nil, fmt.Errorf("%w; %s must serve the socket protocol of ABCI 2, and not gRPC", err, address)
+		if err := opened.greet(ctx, address, report); err != nil {
+			return nil, err
 		}
-		_ = socket.SetDeadline(time.Time{})
 		env.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Now().Add(stopGrace)) })
 		opened.fail, *slot = fail, opened
 	}
 	return c, nil
 }
 
-func connect(ctx context.Context, network, address string) (net.Conn, error) {
-	for until := time.Now().Add(startWait); ; {
-		c, err := (&net.Dialer{Timeout: startWait}).DialContext(ctx, network, address)
+// greet waits for the answer to Echo. An application may listen long before it serves.
+func (c *conn) greet(ctx context.Context, address string, report func(error)) error {
+	advice := address + " must serve the socket protocol of ABCI 2, and not gRPC"
+	defer env.AfterFunc(ctx, func() { _ = c.socket.SetDeadline(time.Now()) })() // it fails only on a closed socket
+	defer time.AfterFunc(reportPause, func() { report(fmt.Errorf("abci: waiting for the application to answer; %s", advice)) }).Stop()
+	if _, err := c.exchange(method{"Echo", 1, 2}, appendField(nil, 1, []byte("synod"))); err != nil {
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w; %s", err, advice))
+	}
+	return nil
+}
+
+func connect(ctx context.Context, network, address string, report func(error)) (net.Conn, error) {
+	for reportAt := time.Now().Add(time.Second); ; {
+		c, err := (&net.Dialer{Timeout: reportPause}).DialContext(ctx, network, address)
 		if err == nil {
 			return c, nil
 		}
-		if time.Now().After(until) {
-			return nil, fmt.Errorf("%w: no connection within %v: %w", ErrApplication, startWait, err)
+		if _, malformed := errors.AsType[*net.AddrError](err); malformed || errors.Is(err, syscall.EINVAL) {
+			return nil, fmt.Errorf("%w: %w", ErrApplication, err)
+		}
+		if time.Now().After(reportAt) {
+			report(fmt.Errorf("abci: waiting for the application: %w", err))
+			reportAt = time.Now().Add(reportPause)
 		}
 		if err := env.Sleep(ctx, redialPause); err != nil {
 			return nil, err
@@ -130,6 +147,16 @@ func (c *Client) PrepareProposal(r *pb.PrepareProposalRequest) (*pb.PreparePropo
 // ProcessProposal asks whether a block is valid.
 func (c *Client) ProcessProposal(r *pb.ProcessProposalRequest) (*pb.ProcessProposalResponse, error) {
 	return call[pb.ProcessProposalResponse](c.consensus, method{"ProcessProposal", 17, 18}, r)
+}
+
+// ExtendVote returns the application's data for this validator's vote.
+func (c *Client) ExtendVote(r *pb.ExtendVoteRequest) (*pb.ExtendVoteResponse, error) {
+	return call[pb.ExtendVoteResponse](c.consensus, method{"ExtendVote", 18, 19}, r)
+}
+
+// VerifyVoteExtension asks whether another validator's data is valid.
+func (c *Client) VerifyVoteExtension(r *pb.VerifyVoteExtensionRequest) (*pb.VerifyVoteExtensionResponse, error) {
+	return call[pb.VerifyVoteExtensionResponse](c.consensus, method{"VerifyVoteExtension", 19, 20}, r)
 }
 
 // FinalizeBlock executes a decided block.

@@ -1,0 +1,120 @@
+package abci
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+)
+
+// lastCommit is what a block says about the one before: what it has led to, and who has signed it.
+// Deciding the block confirms those results.
+type lastCommit struct {
+	_          struct{} `cbor:",toarray"`
+	AppHash    []byte
+	State      chain.Hash // see state.blockDigest
+	Signatures [][]byte   // one for each of state.Last; empty for an absent validator
+}
+
+var errOtherResults = errors.New("the results differ")
+
+// blockDigest covers all of a state that does not change between blocks.
+func (s state) blockDigest() chain.Hash {
+	s.Decision, s.Reported = 0, nil
+	return digest(s)
+}
+
+func (s state) newCommit(votes []vote) *lastCommit {
+	c := &lastCommit{AppHash: s.AppHash, State: s.blockDigest()}
+	for _, v := range votes {
+		c.Signatures = append(c.Signatures, v.Signature)
+	}
+	return c
+}
+
+// checkCommit checks all of the next block's commit but the signatures.
+func (s state) checkCommit(c *lastCommit) error {
+	switch {
+	case c == nil && s.needsCommit():
+		return errors.New("the block has no last commit")
+	case c == nil:
+	case !bytes.Equal(c.AppHash, s.AppHash):
+		return fmt.Errorf("%w: block %d builds on app hash %.64X, and this node has %X", errOtherResults, s.Height+1, c.AppHash, s.AppHash)
+	case c.State != s.blockDigest():
+		return fmt.Errorf("%w: block %d builds on other transaction results, validators or parameters than this node has", errOtherResults, s.Height+1)
+	case len(c.Signatures) != len(s.Last):
+		return fmt.Errorf("the last commit has %d entries for %d validators", len(c.Signatures), len(s.Last))
+	}
+	return nil
+}
+
+// quorum returns the power that a commit needs. It is never more than a decision needs.
+func (n *Node) quorum(signers validators) int64 {
+	if len(signers) == 0 {
+		return 0
+	}
+	_, traits := n.config.Protocol.Describe()
+	total := consensus.Weight(signers.total())
+	if traits.Quorum == nil {
+		return int64(consensus.TwoThirds(total))
+	}
+	return int64(min(traits.Quorum(total), consensus.TwoThirds(total)))
+}
+
+// verifySignatures checks that members of trusted with the needed power have signed a block.
+// The signatures are in the order of signers.
+func (n *Node) verifySignatures(of blockID, signers validators, signatures [][]byte, trusted validators, needed int64) error {
+	if len(signatures) != len(signers) {
+		return fmt.Errorf("the commit of block %d has %d entries for %d validators", of.Height, len(signatures), len(signers))
+	}
+	var batch sign.Batch
+	content, signed := encode(of), map[sign.PublicKey]bool{}
+	for i, signature := range signatures {
+		if len(signature) > 0 {
+			batch.Add(n.domain("commit"), signers[i].Key, content, signature)
+			signed[signers[i].Key] = true
+		}
+	}
+	var power int64
+	for _, v := range trusted {
+		if signed[v.Key] {
+			power += v.Power
+		}
+	}
+	if power < needed {
+		return fmt.Errorf("block %d is signed by power %d of %d, want %d", of.Height, power, trusted.total(), needed)
+	}
+	return batch.Verify()
+}
+
+// lastSignatures returns one signature for each of before.Last, or nil where the block has none.
+func (b block) lastSignatures(before state) (round int32, signatures [][]byte) {
+	signatures = make([][]byte, len(before.Last))
+	for i := range signatures {
+		if b.Commit != nil && len(b.Commit.Signatures[i]) > 0 {
+			signatures[i] = b.Commit.Signatures[i]
+		}
+	}
+	return 0, signatures
+}
+
+// commitInfo lists the signers for the application. A block of version 0 names none, and counts as
+// signed by all.
+func (s state) commitInfo(b block) (info pb.CommitInfo) {
+	round, signatures := b.lastSignatures(s)
+	for i, v := range s.Last {
+		flag := typespb.BlockIDFlagCommit
+		if b.Commit != nil && signatures[i] == nil {
+			flag = typespb.BlockIDFlagAbsent
+		}
+		info.Votes = append(info.Votes, pb.VoteInfo{Validator: v.proto(), BlockIdFlag: flag})
+	}
+	info.Round = round
+	return info
+}

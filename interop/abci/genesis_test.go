@@ -1,0 +1,39 @@
+package abci
+
+import (
+	"encoding/base64"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
+	key := func(i int) string { return base64.StdEncoding.EncodeToString(update(i, 0).PubKeyBytes) }
+	gentx := func(i int) string {
+		return fmt.Sprintf(`{"body":{"messages":[{"pubkey":{"key":%q},"value":{"amount":"%d%030d"}}]}}`, key(i), i, 0)
+	}
+	appState := `{ "<": 1, "genutil": {"gen_txs": [` + gentx(1) + "," + gentx(3) + `]} }`
+	head := `{"genesis_time":"2024-01-01T00:00:00Z","chain_id":"c","app_state":` + appState
+	rest := `{"block":{"max_bytes":"9000","max_gas":"-1"},"evidence":{"max_age_num_blocks":"1","max_age_duration":"1"},
+		"validator":{"pub_key_types":["ed25519"]},"abci":{"vote_extensions_enable_height":"9"}},
+		"validators":[{"pub_key":{"type":"tendermint/PubKeyEd25519","value":"` + key(0) + `"},"power":"5"}]}`
+	sdk := head + `,"initial_height":7,"app_hash":"utA=","consensus":{"params":` + rest + "}"
+	got, err := parseGenesis([]byte(sdk))
+	require.NoError(t, err)
+	want, err := parseGenesis([]byte(head + `,"initial_height":"7","app_hash":"BAD0","consensus_params":` + rest))
+	require.NoError(t, err)
+	require.Equal(t, want, got)
+	require.Equal(t, appState, string(got.request.AppStateBytes))
+	require.True(t, got.state.extendsVotes(9))
+	require.Equal(t, validators{{Key: testKey(1).Public(), Power: 1 << 38}, {Key: testKey(3).Public(), Power: 3 << 38}}, gentxValidators([]byte(appState)))
+
+	for cause, file := range map[string]string{
+		"also has":     strings.Replace(sdk, `"chain_id"`, `"consensus_params":{},"chain_id"`, 1),
+		"app_hash":     strings.Replace(sdk, "utA=", "?", 1),
+		"genesis_time": "null",
+	} {
+		require.ErrorContains(t, errorOf(parseGenesis([]byte(file))), cause)
+	}
+}

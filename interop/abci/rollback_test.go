@@ -1,0 +1,56 @@
+package abci
+
+import (
+	"testing"
+
+	comet "github.com/cometbft/cometbft/abci/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/host"
+)
+
+// badRelease has another app hash and other validators after block 3.
+func badRelease() *journal {
+	return &journal{onFinalize: func(q *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
+		if q.Height == 3 {
+			r.AppHash, r.ValidatorUpdates = []byte{0xBA, 0xD0}, []comet.ValidatorUpdate{update(9, 1000)}
+		}
+	}}
+}
+
+func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 2)
+		good, bad := c.start(0, &journal{}), c.start(1, badRelease())
+		bad.reach(3)
+		bad.stop()
+		confirmed, err := LastConfirmed(bad.config.Store)
+		require.NoError(t, err)
+		require.EqualValues(t, 2, confirmed.Height)
+		require.ErrorContains(t, c.startOn(1, bad.config.App, bad.config.Store).failure(), "roll the application back")
+
+		fixed := c.startOn(1, serveApp(t, &journal{}), bad.config.Store)
+		fixed.reach(6)
+		want, err := good.rpc.BlockResults(t.Context(), new(int64(3)))
+		require.NoError(t, err)
+		got, err := fixed.rpc.BlockResults(t.Context(), new(int64(3)))
+		require.NoError(t, err)
+		require.Equal(t, want, got)
+
+		fixed.stop()
+		require.ErrorContains(t, c.startOn(1, serveApp(t, badRelease()), bad.config.Store).failure(), "after block 3 is BAD0, the chain's is")
+	})
+}
+
+func TestOutvotedNodeRejoinsAfterARollback(t *testing.T) {
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 4)
+		for i := range 3 {
+			c.start(i, &journal{})
+		}
+		bad := c.start(3, badRelease())
+		require.ErrorIs(t, bad.failure(), host.ErrDiverged)
+		require.EqualValues(t, 3, bad.height())
+		c.startOn(3, serveApp(t, &journal{}), bad.config.Store).reach(6)
+	})
+}

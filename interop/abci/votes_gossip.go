@@ -1,0 +1,158 @@
+package abci
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	gossipVotesMax = 1024 // in one message
+	voteOverhead   = 256  // the most that a vote has beside its extension
+
+	relayPause    = 10 * time.Millisecond // collects the votes of others into one message
+	relayBytesMax = 4 << 10               // more is first announced, since the peer may have it
+)
+
+// The answers to a vote. A vote without a signature is an announcement.
+const (
+	voteKnown  = iota
+	voteWanted // it was only announced
+	voteEarly  // its signer is no validator at the receiver's height
+)
+
+// voteProtocol sends votes, and gets one answer for each.
+func voteProtocol() request.Kind[[]vote, []byte] {
+	return request.Kind[[]vote, []byte]{
+		Name: "abci-votes", Version: 1, Within: time.Minute,
+		QuestionBytes: extensionBytesMax + gossipVotesMax*voteOverhead, AnswerBytes: gossipVotesMax + 16,
+	}
+}
+
+func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+	if len(votes) > gossipVotesMax {
+		return nil, fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
+	}
+	s, all, fresh, answers := n.state.Load(ctx), n.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
+	known := s.validatorKeys()
+	for i, v := range votes {
+		switch {
+		case v.Block.Height <= max(all[v.Key].Block.Height, fresh[v.Key].Block.Height):
+		case !known[v.Key]:
+			if v.Block.Height > s.Height {
+				answers[i] = voteEarly
+			}
+		case len(v.Signature) == 0:
+			answers[i] = voteWanted
+		default:
+			if err := n.verifyVote(v); err != nil {
+				return nil, fmt.Errorf("abci: the vote of %v for block %d: %w", v.Key, v.Block.Height, err)
+			}
+			v.from = from
+			fresh[v.Key] = v
+		}
+	}
+	if len(fresh) == 0 {
+		return answers, nil
+	}
+	return answers, n.addVotes(ctx, slices.Collect(maps.Values(fresh))...)
+}
+
+// voteSender sends a peer either this node's votes or those of the others. With a session each, the
+// former never wait for the answer to the latter.
+type voteSender struct {
+	*Node
+	peer   p2p.PeerID
+	relays bool
+	sent   map[sign.PublicKey]int64 // heights
+}
+
+func (n *Node) sendOwnVotes(ctx context.Context, peer p2p.PeerID) error {
+	return voteSender{n, peer, false, map[sign.PublicKey]int64{}}.run(ctx)
+}
+
+func (n *Node) relayVotes(ctx context.Context, peer p2p.PeerID) error {
+	return voteSender{n, peer, true, map[sign.PublicKey]int64{}}.run(ctx)
+}
+
+func (s voteSender) run(ctx context.Context) error {
+	asker, err := startSession(ctx, s.config.Network, s.peer, voteProtocol())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = asker.Close() }() // the session has failed
+	for err == nil {
+		err = stm.Do(ctx, func(tx *stm.Tx) error {
+			if !slices.Contains(s.config.Network.Connected(tx), s.peer) {
+				return p2p.ErrGone
+			}
+			_, size := s.unsent(s.votes.Get(tx))
+			tx.Check(size > 0)
+			return nil
+		})
+		if err == nil && s.relays {
+			err = env.Sleep(ctx, relayPause)
+		}
+		if err == nil {
+			err = s.sendBatch(ctx, asker)
+		}
+	}
+	return err
+}
+
+// unsent returns the votes for one message.
+func (s voteSender) unsent(all voteSet) (batch []vote, size int) {
+	self := s.config.Key.Public()
+	for key, v := range all {
+		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= extensionBytesMax
+		if fits && s.relays == (key != self) && v.from != s.peer && v.Block.Height > s.sent[key] {
+			batch, size = append(batch, v), size+len(v.Extension)+voteOverhead
+		}
+	}
+	return batch, size
+}
+
+func (s voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, []byte]) error {
+	all := s.votes.Load(ctx)
+	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ int64) bool { return all[key].Signature == nil })
+	batch, size := s.unsent(all)
+	if s.relays && size > relayBytesMax {
+		for i, v := range batch {
+			batch[i] = vote{Key: v.Key, Block: v.Block}
+		}
+	}
+	early := false
+	for len(batch) > 0 {
+		answers, err := asker.Ask(batch)
+		if err != nil {
+			return err
+		}
+		if len(answers) != len(batch) {
+			return fmt.Errorf("abci: %d answers to %d votes", len(answers), len(batch))
+		}
+		var wanted []vote
+		for i, v := range batch {
+			switch {
+			case answers[i] == voteEarly:
+				early = true
+			case answers[i] == voteWanted && v.Signature == nil:
+				wanted = append(wanted, all[v.Key])
+			default:
+				s.sent[v.Key] = v.Block.Height
+			}
+		}
+		batch = wanted
+	}
+	if early {
+		return env.Sleep(ctx, retryPause)
+	}
+	return nil
+}
