@@ -20,7 +20,7 @@ import (
 func Main(protocols catalog.Catalog) {
 	root := &cobra.Command{Use: "synod-abci", Short: "Run an ABCI 2 application on Synod", SilenceUsage: true, SilenceErrors: true}
 	root.CompletionOptions.DisableDefaultCmd = true
-	root.AddCommand(initCommand(protocols), startCommand(protocols), idCommand())
+	root.AddCommand(initCommand(protocols), startCommand(protocols), upCommand(protocols), rollbackCommand(), idCommand())
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := root.ExecuteContext(ctx)
 	stop()

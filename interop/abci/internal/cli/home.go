@@ -30,18 +30,19 @@ const (
 	storeDir     = "data/synod"
 )
 
-// settings is the content of settingsFile. The flags of the same names override it.
+// settings is the content of settingsFile. It overrides cometFile, and the flags override both.
 type settings struct {
 	Consensus string   `json:"consensus"`
-	App       string   `json:"app"`
-	Listen    string   `json:"listen"`
-	RPC       string   `json:"rpc"`
+	App       string   `json:"app,omitempty"`
+	Listen    string   `json:"listen,omitempty"`
+	RPC       string   `json:"rpc,omitempty"`
 	Peers     []string `json:"peers"`
 }
 
-// defaultSettings gives node 0 CometBFT's ports, and each further node the next ten.
-func defaultSettings(node int) settings {
-	port := 26656 + 10*node
+const defaultPort = 26656 // CometBFT's
+
+// settingsAt takes three ports from the given one on.
+func settingsAt(port int) settings {
 	return settings{
 		Consensus: "tendermint", Listen: fmt.Sprintf("/ip4/127.0.0.1/tcp/%d", port),
 		RPC: fmt.Sprintf("127.0.0.1:%d", port+1), App: fmt.Sprintf("tcp://127.0.0.1:%d", port+2),
@@ -49,7 +50,11 @@ func defaultSettings(node int) settings {
 }
 
 func loadSettings(home string) (settings, error) {
-	s, path := defaultSettings(0), filepath.Join(home, settingsFile)
+	comet, err := loadCometConfig(home)
+	if err != nil {
+		return settings{}, err
+	}
+	s, path := comet.settings(), filepath.Join(home, settingsFile)
 	raw, err := os.ReadFile(path)
 	if err == nil {
 		_, err = textfile.DecodeJSON(raw, &s)
@@ -67,7 +72,11 @@ type storedKey struct {
 }
 
 func loadKey(home string) (key sign.PrivateKey, err error) {
-	path := filepath.Join(home, keyFile)
+	comet, err := loadCometConfig(home)
+	if err != nil {
+		return key, err
+	}
+	path := comet.Key
 	raw, err := os.ReadFile(path)
 	if err != nil {
 		return key, err

@@ -50,10 +50,13 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	var o startOptions
 	c := &cobra.Command{
 		Use: "start", Short: "Run a node beside its application",
-		Long: "Run a node beside its application. --consensus, --app, --listen, --rpc and --peers override " + settingsFile + ".",
+		Long: "Run a node beside its application. --consensus, --app, --listen, --rpc and --peers override " + settingsFile + " and " + cometFile + ".",
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
 			if err := o.load(protocols, c.Flags().Changed("peers")); err != nil {
+				return err
+			}
+			if err := o.loadComet(c.Flags().Changed); err != nil {
 				return err
 			}
 			err := registry.Run(c.Context(), o.run)
@@ -75,6 +78,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.DurationVar(&o.config.Timeout, "timeout", 0, "timeout of a first round (default 1s)")
 	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default 100ms)")
 	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default 1s)")
+	f.DurationVar(&o.config.CommitWait, "commit-wait", 0, "longest wait for the signatures of slow validators (default 1s)")
 	f.IntVar(&o.config.Retain, "retain", 0, "decisions to keep (default all)")
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
@@ -119,7 +123,25 @@ func (o *startOptions) load(protocols catalog.Catalog, peersGiven bool) error {
 	c.Committed = func(s abci.Status) {
 		o.log.Info("committed", "height", s.Height, "decision", s.Decision, "app_hash", fmt.Sprintf("%X", s.AppHash))
 	}
-	c.Genesis, err = os.ReadFile(filepath.Join(o.home, genesisFile))
+	return nil
+}
+
+// loadComet reads the genesis, and the options of cometFile for which no flag is given.
+func (o *startOptions) loadComet(given func(flag string) bool) error {
+	comet, err := loadCometConfig(o.home)
+	if err != nil {
+		return err
+	}
+	if comet.Signer != "" {
+		o.log.Warn("remote signers are not supported: ignoring priv_validator_laddr, and signing with " + comet.Key)
+	}
+	if comet.P2P.Peers != "" && len(o.config.Peers) == 0 {
+		o.log.Warn("persistent_peers has CometBFT's node IDs, which cannot be dialled: use --peers, with the IDs that synod-abci id prints")
+	}
+	if !given("state-sync") {
+		o.config.StateSync = comet.StateSync.Enable
+	}
+	o.config.Genesis, err = os.ReadFile(comet.Genesis)
 	return err
 }
 
