@@ -1,5 +1,5 @@
 // Package abci runs an unmodified ABCI 2 application, in any language, on Synod's BFT protocols. It
-// takes CometBFT's place at the application's socket and serves a part of its RPC. The command is
+// takes CometBFT's place at the application's socket and serves its RPC. The command is
 // cmd/synod-abci, and the manual is docs/guides/abci.md.
 //
 // # Concepts
@@ -7,6 +7,9 @@
 // A [Node] has a consensus replica, a mempool and a block store. ABCI cannot build on an undecided
 // block, so a pipelined protocol decides empty fillers between blocks. The application never sees
 // them: its heights count blocks, and those of package host count decisions.
+//
+// Validators sign each decided block. The next block carries those signatures and the app hash, which is
+// the chain's only from then on: see [LastConfirmed].
 //
 // A block and its results are durable before Commit. At a start the node replays the blocks that the
 // application lacks, or restores a snapshot that validators vouch for.
@@ -24,5 +27,5 @@
 // # Limits
 //
 // A transaction has at most 1 MiB, and a block 4 MiB of them. The mempool holds 5,000 transactions
-// or 64 MiB, in memory. There are no vote extensions, and the last commit lists every validator.
+// or 64 MiB, in memory. A vote extension has at most 1 MiB.
 package abci

@@ -8,8 +8,8 @@ require (
 	github.com/cometbft/cometbft/api v1.0.0
 	github.com/gorilla/websocket v1.5.3
 	github.com/libp2p/go-libp2p v0.51.0
-	github.com/rs/cors v1.11.1
 	github.com/pelletier/go-toml/v2 v2.2.4
+	github.com/rs/cors v1.11.1
 	github.com/spf13/cobra v1.10.2
 	github.com/stretchr/testify v1.12.1
 	github.com/syndtr/goleveldb v1.0.1-0.20210819022825-2ae1ddf74ef7

@@ -138,6 +138,9 @@ func (o *startOptions) loadComet(given func(flag string) bool) error {
 	if comet.P2P.Peers != "" && len(o.config.Peers) == 0 {
 		o.log.Warn("persistent_peers has CometBFT's node IDs, which cannot be dialled: use --peers, with the IDs that synod-abci id prints")
 	}
+	if !given("cors") {
+		o.config.CORSOrigins = comet.RPC.Origins
+	}
 	if !given("state-sync") {
 		o.config.StateSync = comet.StateSync.Enable
 	}

@@ -1,0 +1,60 @@
+package main
+
+import (
+	"io"
+
+	appv1 "cosmossdk.io/api/cosmos/app/v1alpha1"
+	evidencemodule "cosmossdk.io/api/cosmos/evidence/module/v1"
+	upgrademodule "cosmossdk.io/api/cosmos/upgrade/module/v1"
+	"cosmossdk.io/depinject"
+	"cosmossdk.io/depinject/appconfig"
+	"cosmossdk.io/log"
+	_ "cosmossdk.io/x/evidence"
+	_ "cosmossdk.io/x/upgrade"
+	upgradekeeper "cosmossdk.io/x/upgrade/keeper"
+	dbm "github.com/cosmos/cosmos-db"
+	"github.com/cosmos/cosmos-sdk/runtime"
+	"github.com/cosmos/cosmos-sdk/server"
+	servertypes "github.com/cosmos/cosmos-sdk/server/types"
+	cf "github.com/cosmos/cosmos-sdk/testutil/configurator"
+	"github.com/cosmos/cosmos-sdk/types/module"
+	_ "github.com/cosmos/cosmos-sdk/x/auth"
+	_ "github.com/cosmos/cosmos-sdk/x/auth/tx/config"
+	_ "github.com/cosmos/cosmos-sdk/x/bank"
+	_ "github.com/cosmos/cosmos-sdk/x/consensus"
+	_ "github.com/cosmos/cosmos-sdk/x/distribution"
+	"github.com/cosmos/cosmos-sdk/x/genutil"
+	genutiltypes "github.com/cosmos/cosmos-sdk/x/genutil/types"
+	_ "github.com/cosmos/cosmos-sdk/x/gov"
+	_ "github.com/cosmos/cosmos-sdk/x/mint"
+	_ "github.com/cosmos/cosmos-sdk/x/slashing"
+	_ "github.com/cosmos/cosmos-sdk/x/staking"
+	stakingkeeper "github.com/cosmos/cosmos-sdk/x/staking/keeper"
+)
+
+// wiring lists the modules of the chain.
+func wiring(logger log.Logger) depinject.Config {
+	more := func(c *cf.Config) {
+		c.ModuleConfigs["evidence"] = &appv1.ModuleConfig{Name: "evidence", Config: appconfig.WrapAny(&evidencemodule.Module{})}
+		c.ModuleConfigs["upgrade"] = &appv1.ModuleConfig{Name: "upgrade", Config: appconfig.WrapAny(&upgrademodule.Module{})}
+	}
+	return depinject.Configs(
+		cf.NewAppConfig(cf.AuthModule(), cf.BankModule(), cf.StakingModule(), cf.SlashingModule(), cf.DistributionModule(),
+			cf.MintModule(), cf.GovModule(), cf.GenutilModule(), cf.ConsensusModule(), cf.TxModule(), more),
+		depinject.Supply(logger, map[string]module.AppModuleBasic{
+			"genutil": genutil.NewAppModuleBasic(genutiltypes.DefaultMessageValidator),
+		}))
+}
+
+// newApp builds the application.
+func newApp(logger log.Logger, db dbm.DB, traces io.Writer, options servertypes.AppOptions) servertypes.Application {
+	var builder *runtime.AppBuilder
+	var upgrades *upgradekeeper.Keeper
+	var staking *stakingkeeper.Keeper
+	must(depinject.Inject(depinject.Configs(wiring(logger), depinject.Supply(options)), &builder, &upgrades, &staking))
+	app := builder.Build(db, traces, server.DefaultBaseappOptions(options)...)
+	handleUpgrade(app, upgrades)
+	extendVotes(app, staking)
+	must(app.Load(true))
+	return app
+}
