@@ -77,7 +77,11 @@ func (t *selector[S]) validate(ctx context.Context, tip *held[S]) (fault *held[S
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		next, err := t.apply(ctx, state, h.block)
+		b, err := t.c.whole(h.block)
+		if err != nil {
+			return nil, err
+		}
+		next, err := t.apply(ctx, state, b)
 		if errors.Is(err, ledger.ErrLocal) {
 			return nil, fmt.Errorf("chainsel: applying block %v: %w", h.tip(), err)
 		}
@@ -89,7 +93,7 @@ func (t *selector[S]) validate(ctx context.Context, tip *held[S]) (fault *held[S
 			t.reject(h, err)
 			return h, nil
 		}
-		h.valid, h.state = true, next
+		t.vol.accept(h, next)
 		state = next
 	}
 	return nil, nil

@@ -23,7 +23,8 @@ const (
 	logDefault           = 64
 	countMax             = 1 << 20
 	// batchReserve is what a switch's batch holds beyond bodies: keys, headers' framing and deletions, per block of the volatile part and of the last K.
-	batchReserve = 128
+	batchReserve   = 128
+	operationBytes = batchReserve + 2*len(disk.Prefix)
 )
 
 // Config configures [Open]. Ledger, Store and K have no default. A limit that is 0 takes its default.
@@ -88,6 +89,11 @@ type Config[S any] struct {
 	RangeMax         int // blocks of one Range, default 256; longer ones fail with ErrLimit
 	LogMax           int // switches, and declined chains, remembered with their reasons, default 64 each; the oldest goes
 
+	// StagedBytesMax enlarges the volatile part by room in the store, where its bodies move when
+	// VolatileBytesMax is reached. It also raises the default of VolatileMax to 2K, as far as one batch
+	// allows. With 0, a fork must fit into memory.
+	StagedBytesMax int64
+
 	Tracer trace.Tracer[Event]
 }
 
@@ -118,6 +124,8 @@ func (c *Config[S]) complete() error {
 		return bad("RetainStates", "is %d, want 0 or more", c.RetainStates)
 	case c.SaveNow != nil && !c.SnapshotAtEnd:
 		return bad("SaveNow", "needs Config.SnapshotAtEnd")
+	case c.StagedBytesMax < 0:
+		return bad("StagedBytesMax", "is %d, want 0 or more", c.StagedBytesMax)
 	case c.Retain < 0:
 		return bad("Retain", "is %d, want 0 or more", c.Retain)
 	case c.Retain > 0 && c.Encode == nil && c.States == nil:
@@ -137,7 +145,7 @@ func (c *Config[S]) complete() error {
 		def  int
 	}{
 		{"QueueMax", &c.QueueMax, queueDefault},
-		{"VolatileMax", &c.VolatileMax, volatileDefault},
+		{"VolatileMax", &c.VolatileMax, c.defaultVolatileMax()},
 		{"InvalidMax", &c.InvalidMax, invalidDefault},
 		{"FollowersMax", &c.FollowersMax, followersDefault},
 		{"RangeMax", &c.RangeMax, rangeDefault},
@@ -155,13 +163,20 @@ func (c *Config[S]) complete() error {
 	return c.completeBytes(bad)
 }
 
+func (c *Config[S]) defaultVolatileMax() int {
+	if c.StagedBytesMax == 0 {
+		return volatileDefault
+	}
+	fit := (store.BatchBytesMax-max(c.VolatileBytesMax, volatileBytesDefault))/operationBytes - c.K - 1
+	return max(volatileDefault, min(2*c.K, fit))
+}
+
 // completeBytes checks that a switch always fits into one batch: its blocks are all in the volatile part.
 func (c *Config[S]) completeBytes(bad func(field, format string, args ...any) error) error {
 	if c.VolatileBytesMax == 0 {
 		c.VolatileBytesMax = volatileBytesDefault
 	}
-	operation := batchReserve + 2*len(disk.Prefix)
-	most := store.BatchBytesMax - operation*(c.K+c.VolatileMax+1)
+	most := store.BatchBytesMax - operationBytes*(c.K+c.VolatileMax+1)
 	if c.VolatileBytesMax < 1 || c.VolatileBytesMax > most {
 		return bad("VolatileBytesMax", "is %d instead of 1 to %d, so that with K = %d and VolatileMax = %d every switch fits into one batch",
 			c.VolatileBytesMax, most, c.K, c.VolatileMax)

@@ -44,6 +44,8 @@ func (t *selector[S]) obey(ctx context.Context) error {
 	switch {
 	case cmd.snapshot != nil:
 		err = t.jump(ctx, *cmd.snapshot)
+	case cmd.execute != nil:
+		err = t.execute(ctx, *cmd.execute)
 	case cmd.finalize:
 		err = t.finalize(ctx, cmd.branch[0])
 	default:
@@ -53,7 +55,9 @@ func (t *selector[S]) obey(ctx context.Context) error {
 		return err
 	}
 	cmd.refusal = err
-	t.vol.evict(t.evicted)
+	if err := t.trim(ctx); err != nil {
+		return err
+	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		t.publish(tx)
 		t.c.command.Set(tx, nil)
@@ -121,17 +125,10 @@ func (t *selector[S]) selectBlock(ctx context.Context, hash chain.Hash) error {
 	if at, selected := t.sel.find(hash); selected {
 		return t.commit(ctx, &move[S]{at: at, why: whyDirected})
 	}
-	tip := t.vol.by[hash]
-	if t.ruledOut(tip) {
-		return t.conflict(tip.block)
-	}
-	switch fault, err := t.validate(ctx, tip); {
-	case err != nil:
+	if err := t.execute(ctx, hash); err != nil {
 		return err
-	case fault != nil:
-		return t.fate[fault.hash()].Err
 	}
-	m, err := t.moveTo(tip)
+	m, err := t.moveTo(t.vol.by[hash])
 	if err != nil {
 		return err
 	}

@@ -33,6 +33,8 @@
 // [Chain.Finalize] forbids the rollback of a block, and the chain stops growing K blocks above that one.
 // Both calls take the blocks themselves, since the volatile part may have dropped them.
 //
+// [Chain.Execute] applies a fork without selecting it, for header rules that depend on the fork's own state.
+//
 // [Chain.Switches] and [Chain.Declined] say why the selection moved to another chain, and why it did not.
 //
 // A [Follower] walks along the selection step by step, for a server of headers; [Chain.Range] reads blocks, for a server of
@@ -66,7 +68,8 @@
 //   - the memory of invalid blocks is full: the oldest is forgotten, and is judged again if it comes again;
 //   - followers, length of a range: [ErrLimit].
 //
-// Since all blocks of a fork must be in the volatile part at once, a fork whose bodies exceed VolatileBytesMax is not switched to.
+// Since all blocks of a fork must be in the volatile part at once, a fork whose bodies exceed VolatileBytesMax plus
+// StagedBytesMax is not switched to. A switch to staged bodies is still one batch.
 // One who may sign headers can drive an honest fork out of the volatile part by sending as many blocks as that holds between two
 // of the fork's blocks; no flood takes away what is selected.
 //
@@ -76,7 +79,7 @@
 //
 // # Stored form
 //
-// That of package disk. Only the selection is stored.
+// That of package disk. Only the selection outlasts a restart.
 //
 // # Testing
 //

@@ -30,6 +30,8 @@ type erasedChain interface {
 	Finalized(tx *stm.Tx) chain.Tip
 	Prefer(ctx context.Context, branch []chain.Block) error
 	Finalize(ctx context.Context, b chain.Block) error
+	Execute(ctx context.Context, block chain.Hash) error
+	forkState(tx *stm.Tx, block chain.Hash) (any, bool)
 	NewFollower(ctx context.Context) (*Follower, error)
 	Base(tx *stm.Tx) chain.Tip
 	AddBlock(ctx context.Context, b chain.Block) (*Added, error)
@@ -96,7 +98,7 @@ func eraseConfig[S any](c Config[S]) Config[any] {
 		CheckHeader: c.CheckHeader, CompareHeaders: c.CompareHeaders,
 		ExternalFinality: c.ExternalFinality, SaveTip: c.SaveTip, Retain: c.Retain, RetainStates: c.RetainStates,
 		SnapshotEvery: c.SnapshotEvery, SnapshotAtEnd: c.SnapshotAtEnd, QueueMax: c.QueueMax,
-		VolatileMax: c.VolatileMax, VolatileBytesMax: c.VolatileBytesMax, InvalidMax: c.InvalidMax,
+		VolatileMax: c.VolatileMax, VolatileBytesMax: c.VolatileBytesMax, StagedBytesMax: c.StagedBytesMax, InvalidMax: c.InvalidMax,
 		FollowersMax: c.FollowersMax, RangeMax: c.RangeMax, LogMax: c.LogMax, Tracer: c.Tracer,
 	}
 	if l := c.Ledger; l != nil {

@@ -14,11 +14,12 @@ import (
 // ErrConflict says that a block is not known to descend from the finalized block.
 var ErrConflict = errors.New("chainsel: the block does not extend the finalized chain")
 
-// command is a call of Prefer, Finalize or Jump for the selection task.
+// command is a call of Prefer, Finalize, Execute or Jump for the selection task.
 type command struct {
 	branch   []chain.Block
 	finalize bool
 	snapshot *chain.Snapshot
+	execute  *chain.Hash
 	done     *stm.Var[bool]
 	refusal  error // written before done
 }

@@ -57,7 +57,7 @@ func (t *selector[S]) jump(ctx context.Context, s chain.Snapshot) error {
 			return err
 		}
 		at := s.After.Header.Tip()
-		t.sel, t.vol, c.keeper.last = newSelection(at, state), newVolatile[S](c.cfg.VolatileMax, c.cfg.VolatileBytesMax), at.BlockNo
+		t.sel, t.vol, c.keeper.last = newSelection(at, state), newVolatile(&c.cfg), at.BlockNo
 		if c.cfg.ExternalFinality {
 			t.final = at
 		}
@@ -72,7 +72,10 @@ func (t *selector[S]) jump(ctx context.Context, s chain.Snapshot) error {
 		if err != nil {
 			return err
 		}
-		return deleteBelow(ctx, c.disk, at.BlockNo)
+		if err := deleteBelow(ctx, c.disk, at.BlockNo); err != nil {
+			return err
+		}
+		return t.unstageAll(ctx)
 	})
 }
 

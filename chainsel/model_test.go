@@ -36,7 +36,7 @@ func drawForest(t *rapid.T, n, spread int) *forest {
 
 		back := rapid.IntRange(0, min(len(tips), spread)-1).Draw(t, "parent")
 		parent := tips[len(tips)-1-back]
-		body := fmt.Sprintf("block %d", i)
+		body := fmt.Sprintf("block %500d", i)
 		fields := chain.Fields{Slot: parent.Point.Slot + 1, BlockNo: parent.BlockNo + 1, Prev: parent.Point.Hash}
 		switch rapid.IntRange(0, 19).Draw(t, "fault") {
 		case 0:
@@ -129,6 +129,9 @@ func TestModel(t *testing.T) {
 		deliveries = rapid.Permutation(deliveries).Draw(t, "order")
 		cfg := config(store.NewMemory())
 		cfg.K = 100
+		if rapid.Bool().Draw(t, "staging") { // memory for all headers, and hardly more
+			cfg.VolatileBytesMax, cfg.StagedBytesMax = len(f.blocks)*len(f.blocks[0].Header.Bytes())+100, 1<<20
+		}
 		inPairs := rapid.Bool().Draw(t, "pairs")
 		open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
 			var open []*Added
@@ -160,6 +163,10 @@ func TestModel(t *testing.T) {
 				require.NoError(t, err)
 			}
 			require.NoError(t, f.checkSelection(query(ctx, c.Selection), cfg.K))
+			if cfg.StagedBytesMax > 0 { // rolled-back blocks that exceed the memory are fetched again
+				best, _ := f.chainTo(f.best().Point.Hash)
+				add(t, ctx, c, best...)
+			}
 			require.Equal(t, f.best(), query(ctx, c.Tip))
 		})
 		cfg.Store = cfg.Store.(*store.Memory).Reopen()

@@ -39,7 +39,7 @@ type selector[S any] struct {
 
 func newSelector[S any](c *database[S], sel *selection[S]) *selector[S] {
 	t := &selector[S]{
-		c: c, sel: sel, vol: newVolatile[S](c.cfg.VolatileMax, c.cfg.VolatileBytesMax), bad: rejects{max: c.cfg.InvalidMax},
+		c: c, sel: sel, vol: newVolatile(&c.cfg), bad: rejects{max: c.cfg.InvalidMax},
 	}
 	t.commit = t.durably
 	return t
@@ -61,6 +61,9 @@ func (t *selector[S]) run(ctx context.Context) (err error) {
 		}
 		t.c.close(ctx, t.batch, err)
 	}()
+	if err := t.unstageAll(ctx); err != nil {
+		return err
+	}
 	if t.c.cfg.ExternalFinality {
 		t.final = t.c.final.Load(ctx)
 		if t.sel.unknown > 0 { // the store was last used in the other mode
@@ -105,7 +108,9 @@ func (t *selector[S]) round(ctx context.Context, batch []*Added) error {
 			h.came = a.came
 		}
 	}
-	t.vol.evict(t.evicted)
+	if err := t.trim(ctx); err != nil {
+		return err
+	}
 	if err := t.show(ctx, batch); err != nil {
 		return err
 	}

@@ -164,7 +164,9 @@ func (c *database[S]) body(ctx context.Context, h *chain.Header) (chain.Block, e
 	}
 	for range 2 {
 		if p, ok := c.volatile.Load(ctx).Get(h.Hash()); ok {
-			return p.block, nil
+			if b, err := c.whole(p.block); err == nil { // a staged body may have just left
+				return b, nil
+			}
 		}
 		stored, err := c.disk.Header(h.BlockNo())
 		if err == nil && stored.Hash() == h.Hash() {

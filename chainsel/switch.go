@@ -33,7 +33,10 @@ func (t *selector[S]) durably(ctx context.Context, m *move[S]) error {
 		return nil
 	})
 	t.due = nil
-	return err
+	if err != nil {
+		return err
+	}
+	return t.trim(ctx)
 }
 
 // next is the selection after a move.
@@ -43,7 +46,7 @@ func (t *selector[S]) next(m *move[S]) (sel *selection[S], passed []chain.Hash, 
 		headers[i], states[i] = h.block.Header, h.state
 	}
 	if sel, passed, err = t.sel.grown(m.at, headers, states, t.c.cfg.K); err == nil && len(m.path) > 0 {
-		sel.newest = m.path[len(m.path)-1].block
+		sel.newest, err = t.c.whole(m.path[len(m.path)-1].block)
 		t.c.cfg.forgetOldStates(sel)
 	}
 	return sel, passed, err
@@ -70,7 +73,7 @@ func (t *selector[S]) keepRolledBack(ctx context.Context, m *move[S]) error {
 		}
 		h := t.vol.add(b, true)
 		if i+1 >= t.sel.unknown {
-			h.valid, h.state = true, t.sel.states[i+1]
+			t.vol.accept(h, t.sel.states[i+1])
 		}
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
@@ -96,6 +99,11 @@ func (t *selector[S]) persist(ctx context.Context, m *move[S], sel *selection[S]
 	}
 	stored, anchor := t.c.stored(t.c.base.Load(ctx)), sel.Fragment.Anchor().BlockNo
 	batch := stored.Move(t.sel.tipAt(m.at).BlockNo, t.sel.Tip().BlockNo, blocks, anchor)
+	for _, b := range blocks {
+		if isStaged(b) { // readers then fall back on the staged body
+			batch.Delete(stored.Key('b', b.Header.BlockNo()))
+		}
+	}
 	if len(blocks) == 0 { // Move takes the tip from the last block
 		stored.End(batch, disk.Ends{Base: stored.Base, Anchor: anchor, Tip: sel.Tip()})
 	}

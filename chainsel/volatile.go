@@ -6,17 +6,17 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/stm/persist"
 )
 
 // held is one block of the volatile part.
 type held[S any] struct {
-	block  chain.Block
-	size   int
-	seq    uint64    // of arrival
-	came   time.Time // zero if that is not known
-	linked bool      // its predecessors reach the selection
-	valid  bool      // the ledger has accepted it and all before it; state is the ledger's after it
+	block  chain.Block // without its body once that is staged
+	seq    uint64      // of arrival
+	came   time.Time   // zero if that is not known
+	linked bool        // its predecessors reach the selection
+	valid  bool        // the ledger has accepted it and all before it; state is the ledger's after it
 	state  S
 	leaf   int // its index among the leaves, -1 while it has successors here
 }
@@ -31,29 +31,39 @@ func blockBytes(b chain.Block) int { return len(b.Header.Bytes()) + len(b.Body) 
 // shown is the version of it that others see. Links are by hash alone, so blocks move between it and the selection without being relinked.
 type volatile[S any] struct {
 	max, bytesMax int
+	stagedMax     int64
 
 	by     map[chain.Hash]*held[S]
 	kids   map[chain.Hash][]*held[S] // by the predecessor's hash, wherever that is; in order of arrival
 	leaves leaves[S]
-	bytes  int
+	bytes  int // in memory
 	seq    uint64
 	shown  *persist.TrieEdit[chain.Hash, place]
+
+	headerBytes int           // the part of bytes that cannot be staged
+	staged      int64         // bytes of bodies in the store
+	released    []disk.Staged // still in the store, though their blocks have left
 }
 
 // place is what others see of a block of the volatile part.
 type place struct {
 	block  chain.Block
 	linked bool
+	valid  bool
+	state  any
 }
 
-func newVolatile[S any](max, bytesMax int) *volatile[S] {
-	return &volatile[S]{max: max, bytesMax: bytesMax, by: map[chain.Hash]*held[S]{}, kids: map[chain.Hash][]*held[S]{}, shown: trie[place]{}.Edit()}
+func newVolatile[S any](c *Config[S]) *volatile[S] {
+	return &volatile[S]{
+		max: c.VolatileMax, bytesMax: c.VolatileBytesMax, stagedMax: c.StagedBytesMax,
+		by: map[chain.Hash]*held[S]{}, kids: map[chain.Hash][]*held[S]{}, shown: trie[place]{}.Edit(),
+	}
 }
 
 // add puts in a block that is not there yet. It may leave the volatile part over its limits, until evict.
 func (v *volatile[S]) add(b chain.Block, linked bool) *held[S] {
 	v.seq++
-	h := &held[S]{block: b, size: blockBytes(b), seq: v.seq, linked: linked, leaf: -1}
+	h := &held[S]{block: b, seq: v.seq, linked: linked, leaf: -1}
 	prev := b.Header.Prev()
 	if p := v.by[prev]; p != nil && p.leaf >= 0 {
 		heap.Remove(&v.leaves, p.leaf)
@@ -63,16 +73,35 @@ func (v *volatile[S]) add(b chain.Block, linked bool) *held[S] {
 	if len(v.kids[h.hash()]) == 0 {
 		heap.Push(&v.leaves, h)
 	}
-	v.bytes += h.size
-	v.shown.Set(h.hash(), place{b, linked})
+	v.bytes += blockBytes(b)
+	v.headerBytes += len(b.Header.Bytes())
+	v.show(h)
 	return h
+}
+
+func (v *volatile[S]) show(h *held[S]) {
+	v.shown.Set(h.hash(), place{h.block, h.linked, h.valid, h.state})
+}
+
+// accept records the state after a valid block.
+func (v *volatile[S]) accept(h *held[S], state S) {
+	h.valid, h.state = true, state
+	v.show(h)
+}
+
+// dropBody frees the memory of a body that is being staged.
+func (v *volatile[S]) dropBody(h *held[S]) {
+	v.bytes -= len(h.block.Body)
+	v.staged += int64(len(h.block.Body))
+	h.block.Body = nil
+	v.show(h)
 }
 
 // link marks a block as reaching the selection.
 func (v *volatile[S]) link(h *held[S]) {
 	if !h.linked {
 		h.linked = true
-		v.shown.Set(h.hash(), place{h.block, true})
+		v.show(h)
 	}
 }
 
@@ -92,7 +121,12 @@ func (v *volatile[S]) remove(h *held[S]) {
 		heap.Remove(&v.leaves, h.leaf)
 	}
 	delete(v.by, h.hash())
-	v.bytes -= h.size
+	v.bytes -= blockBytes(h.block)
+	v.headerBytes -= len(h.block.Header.Bytes())
+	if isStaged(h.block) {
+		v.staged -= int64(h.block.Header.Fields().BodySize)
+		v.released = append(v.released, disk.Staged{BlockNo: h.tip().BlockNo, Hash: h.hash()})
+	}
 	v.shown.Delete(h.hash())
 }
 
@@ -124,9 +158,9 @@ func (v *volatile[S]) tips(h *held[S]) []*held[S] {
 	return out
 }
 
-// evict takes out blocks, in the order of the leaves, until the limits hold, and shows each to gone.
+// evict takes out blocks, in the order of the leaves, until staging can meet the limits, and shows each to gone.
 func (v *volatile[S]) evict(gone func(*held[S])) {
-	for len(v.by) > v.max || v.bytes > v.bytesMax {
+	for len(v.by) > v.max || v.headerBytes > v.bytesMax || v.staged+int64(v.bytes-v.bytesMax) > v.stagedMax {
 		h := v.leaves.all[0]
 		gone(h)
 		v.remove(h)

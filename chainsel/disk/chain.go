@@ -105,7 +105,7 @@ func (d Chain) Start() (chain.Tip, error) {
 
 // Block joins a stored body to its header.
 func (d Chain) Block(h *chain.Header) (chain.Block, error) {
-	body, err := d.Store.Get(d.Key('b', h.BlockNo()))
+	body, err := d.body(h)
 	if err != nil {
 		return chain.Block{}, d.missing("body", h.BlockNo(), err)
 	}

@@ -7,6 +7,7 @@
 //
 //	h number          header
 //	b number          body
+//	v number hash     a [Staged] body: of a fork, or of the chain just after a switch
 //	t                 [Ends]: where the chain begins and ends, and of which genesis it is
 //	f                 the finalized block, with external finality
 //	s number chunk    a part of the encoded state after that block; the chunk's number has four bytes
