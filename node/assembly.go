@@ -187,6 +187,7 @@ func (n *assembly) connect() (err error) {
 		cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter,
 		handlers: n.responders(), followed: n.follower.has,
 	}
+	n.forkSync.rivals = newRivals(n.forkSync)
 	if n.forkSync.bodies, err = n.forkSync.newBodies(n.follower.RTT); err != nil {
 		return err
 	}
@@ -214,6 +215,9 @@ func (n *assembly) start(s *registry.Scope) {
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)
+	}
+	if n.forkSync.forecasts() {
+		s.Go("rivals", n.forkSync.rivals.run)
 	}
 	if cfg.HaltAt > 0 || cfg.extensions.Halt != nil {
 		s.Go("halt", n.view.watchHalt)

@@ -41,7 +41,7 @@
 // A ban needs proof of malice, such as a forged signature. A transaction that the ledger cannot parse
 // or refuses costs the peer a growing pause, and a signed header from the future costs it nothing. A
 // chain with a block that the ledger refuses costs a short refusal (p2p.ErrUnproven). [Disagreed],
-// [DeepFork], [StoreLost] and [OwnBlockRefused] are emitted at most once a minute for each cause.
+// [DeepFork], [ForkAbandoned], [StoreLost] and [OwnBlockRefused] are emitted at most once a minute for each cause.
 // A member or a peer of Config.Dial that misses a time limit is disconnected, but not refused.
 //
 // [Ledger] is the user's: what its Body makes, its Apply must accept. If it does not, the node leaves

@@ -104,7 +104,7 @@ type Candidate struct {
 	Peer    p2p.PeerID
 	Headers chain.Fragment
 
-	// These are set only for an engine with Forks.Limit.
+	// These are set only for an engine with Forks.Limit, or with Forks.CheckLink and stake.
 	Idle bool          // the peer has said that it has no further header
 	Held *chain.Header // the next header, while it waits for the ledger to know its stake
 }

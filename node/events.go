@@ -25,11 +25,12 @@ const (
 	OwnBlockRefused                          // the ledger's Apply refuses what its Check and Body have made; Peer is this node
 	Pruned                                   // the peer no longer stores the blocks that we need: Err wraps ErrPruned
 	EngineWarning                            // the consensus engine needs the operator's attention; Peer is empty
+	ForkAbandoned                            // the stake on the peer's fork could not be computed; the node tries again
 )
 
 // String is the kind in one word.
 func (k PeerEventKind) String() string {
-	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated", "store lost", "disagreed", "deep fork", "own block refused", "pruned", "engine warning"}
+	words := [...]string{"none", "following", "ended", "mismatched", "violated", "unreached", "served", "equivocated", "store lost", "disagreed", "deep fork", "own block refused", "pruned", "engine warning", "fork abandoned"}
 	if int(k) < len(words) {
 		return words[k]
 	}
@@ -62,7 +63,7 @@ func (e PeerEvent) Level() slog.Level {
 	switch e.Kind {
 	case Violated, Equivocated, StoreLost:
 		return slog.LevelError
-	case Mismatched, Disagreed, DeepFork, OwnBlockRefused, Pruned, EngineWarning:
+	case Mismatched, Disagreed, DeepFork, OwnBlockRefused, Pruned, EngineWarning, ForkAbandoned:
 		return slog.LevelWarn
 	case Following:
 		return slog.LevelInfo

@@ -51,6 +51,7 @@ type forkSync struct {
 
 	candidates *chainsync.Candidates
 	bodies     *blockfetch.Client
+	rivals     *rivals
 	highest    *stm.Var[chain.BlockNo] // of all headers that peers have announced
 }
 
@@ -66,15 +67,17 @@ func (fs *forkSync) allCandidates(tx *stm.Tx) (all []Candidate) {
 func (fs *forkSync) followChain(ctx context.Context, c p2p.Conn) error {
 	cfg := chainsync.ClientConfig{
 		Candidates: fs.candidates, Selection: fs.view.fragment, Check: fs.checkFrom(c.Peer), Prove: fs.cfg.Engine.Forks.CheckBatch, K: fs.cfg.K, DeepFork: fs.alerts.warnFork,
-		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil,
+		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil || fs.forecasts(),
 	}
 	if fs.cfg.Engine.Forks.CheckLink != nil {
 		cfg.Check = func(ctx context.Context, h *chain.Header) error { return fs.conduct.checkSigned(ctx, c.Peer, h) }
 		cfg.CheckLink = func(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) func(context.Context) error {
-			epoch, ok := fs.forecast(tx, candidate, h)
+			epoch, err := fs.forecast(tx, c.Peer, candidate, h)
 			return func(ctx context.Context) error {
-				if !ok {
-					return blameless{fmt.Errorf("node: the stake for header %v is unknown: its chain left ours too long ago", h)}
+				if err != nil {
+					err := fmt.Errorf("node: the stake for header %v is unknown, and its fork is abandoned: %w", h, err)
+					fs.alerts.warn(ctx, "rival", PeerEvent{Kind: ForkAbandoned, Peer: c.Peer, Err: err})
+					return blameless{err}
 				}
 				if err := fs.checkLinked(ctx, candidate, h, epoch); err != nil {
 					return err
@@ -86,26 +89,44 @@ func (fs *forkSync) followChain(ctx context.Context, c p2p.Conn) error {
 	return chainsync.Follow(ctx, c, cfg)
 }
 
-// forecast returns the epoch of a header after a candidate, from the newest state that the candidate
-// shares with the selection. It waits while adopting the candidate's blocks could settle it,
-// unless the header is valid by the unsettled stake: a fork that has outlasted the forecast could
-// otherwise never be adopted. The true stake is checked before the block is applied.
-func (fs *forkSync) forecast(tx *stm.Tx, candidate chain.Fragment, h *chain.Header) (ledger.Epoch, bool) {
+// forecasts reports whether headers are checked against stake that can move.
+func (fs *forkSync) forecasts() bool {
+	return fs.cfg.Engine.Forks != nil && fs.cfg.Engine.Forks.CheckLink != nil && fs.view.exec.Staked()
+}
+
+// forecast returns the epoch of a header after a candidate, from the newest known state on that
+// candidate. If the stake is unsettled there and the header is not valid by it, forecast waits until
+// more of the candidate is selected, or executed as a rival. The true stake is checked before the
+// block is applied.
+func (fs *forkSync) forecast(tx *stm.Tx, peer p2p.PeerID, candidate chain.Fragment, h *chain.Header) (ledger.Epoch, error) {
 	if !fs.view.exec.Staked() {
-		return fs.view.exec.Genesis(), true
+		return fs.view.exec.Genesis(), nil
 	}
 	sel := fs.view.chain.Selection(tx)
 	shared, ok := candidate.Intersect(sel.Fragment)
 	state, known := sel.StateAt(shared)
 	if !ok || !known {
-		return ledger.Epoch{}, false
+		return ledger.Epoch{}, errRivalFinal
 	}
 	epoch, settled := fs.view.exec.EpochAt(state, h.Slot())
-	if settled || shared == candidate.Tip().Point || fs.cfg.Engine.Forks.CheckLink(candidate.At(candidate.Len()-1), h, epoch) == nil {
-		return epoch, true
+	if settled || shared == candidate.Tip().Point {
+		return epoch, nil
 	}
-	tx.Check(candidate.Tip().BlockNo < sel.Tip().BlockNo)
-	return ledger.Epoch{}, false
+	executed := fs.view.executed(tx, candidate, shared)
+	if executed > 0 {
+		if state, ok := fs.view.chain.ForkState(tx, candidate.At(executed-1).Hash()); ok {
+			epoch, settled = fs.view.exec.EpochAt(state, h.Slot())
+		}
+	}
+	if settled || executed == candidate.Len() || fs.cfg.Engine.Forks.CheckLink(candidate.At(candidate.Len()-1), h, epoch) == nil {
+		return epoch, nil
+	}
+	if shared.Slot < fs.view.Finalized(tx).Point.Slot {
+		return ledger.Epoch{}, errRivalFinal
+	}
+	cause := fs.rivals.abandoned.Get(tx)[rival{peer, h}]
+	tx.Check(cause != nil)
+	return ledger.Epoch{}, cause
 }
 
 // checkLinked runs Forks.CheckLink on the next header of a candidate.
@@ -159,6 +180,7 @@ func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool
 		Selection:  fs.view.fragment,
 		Candidates: fs.offered,
 		Better:     fs.view.chain.Better,
+		Wanted:     fs.rivals.wanted.Get,
 		Has:        fs.view.chain.Has,
 		Invalid:    fs.view.chain.Invalid,
 		Deliver:    fs.deliver,

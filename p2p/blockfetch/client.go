@@ -25,6 +25,8 @@ type Config struct {
 
 	// CompareHeaders, if set, replaces Better for chains that have a header: positive if a is better.
 	CompareHeaders func(a, b *chain.Header) int
+	// Wanted, if set, returns the tip of a candidate to fetch even if it is not better, or the zero Tip.
+	Wanted func(tx *stm.Tx) chain.Tip
 
 	RTT   func(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) // measured by others, such as package keepalive; default: nothing is known
 	Score func(tx *stm.Tx, peer p2p.PeerID) float64               // conduct, as package peers scores it: who is below 0 is asked later; default 0

@@ -14,6 +14,7 @@ type decision struct {
 	c      *Client
 	now    time.Time
 	ours   chain.Fragment
+	wanted chain.Tip  // counts as better than ours
 	offers []offer    // one a session
 	owed   []*request // under way
 	chains []offered  // better than ours
@@ -83,6 +84,9 @@ func (d *decision) gather(tx *stm.Tx, all []*fetch) bool {
 		return false
 	}
 	d.ours = d.c.cfg.Selection(tx)
+	if d.c.cfg.Wanted != nil {
+		d.wanted = d.c.cfg.Wanted(tx)
+	}
 	ours, next := d.ours.Tip(), 0
 	for peer, theirs := range d.c.cfg.Candidates(tx) {
 		if i := d.chain(&theirs, &ours); i >= 0 {
@@ -123,7 +127,7 @@ func (d *decision) chain(theirs *chain.Fragment, ours *chain.Tip) int {
 			return i
 		}
 	}
-	if tip == *ours || !d.better(theirs, &d.ours) {
+	if tip == *ours || (tip != d.wanted || tip.BlockNo == 0) && !d.better(theirs, &d.ours) {
 		return -1
 	}
 	d.chains = append(d.chains, offered{Fragment: *theirs, tip: tip})
