@@ -67,9 +67,14 @@ func showCommit(b block, before state) *types.Commit {
 	if len(before.Last) == 0 {
 		return commit
 	}
-	commit.Height = before.Height
-	for range before.Last {
-		commit.Signatures = append(commit.Signatures, types.NewCommitSigAbsent())
+	round, signatures := b.lastSignatures(before)
+	commit.Height, commit.Round = before.Height, round
+	for i, signature := range signatures {
+		shown := types.NewCommitSigAbsent()
+		if signature != nil {
+			shown = types.CommitSig{BlockIDFlag: types.BlockIDFlagCommit, ValidatorAddress: addressOf(before.Last[i].Key), Signature: signature}
+		}
+		commit.Signatures = append(commit.Signatures, shown)
 	}
 	return commit
 }

@@ -90,7 +90,11 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 			header, err := n.rpc.HeaderByHash(ctx, b.BlockID.Hash)
 			require.NoError(t, err)
 			require.Equal(t, &b.Block.Header, header.Header)
-			previous = b.BlockID
+			if previous = b.BlockID; height > first {
+				before, err := n.blocks.stateAt(height - 1)
+				require.NoError(t, err)
+				require.NoError(t, n.domain("commit").Verify(testKey(0).Public(), encode(before.lastID()), b.Block.LastCommit.Signatures[0].Signature))
+			}
 		}
 		unknown, err := n.rpc.BlockByHash(ctx, hashOf(nil))
 		require.NoError(t, err)
