@@ -29,12 +29,13 @@ func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (i
 	if len(txs) > gossipTxsMax {
 		return 0, fmt.Errorf("abci: %d transactions in one message, limit is %d", len(txs), gossipTxsMax)
 	}
-	for i, raw := range txs {
-		if _, _, err := n.pool.add(ctx, raw, from); errors.Is(err, errPoolFull) {
+	outcomes, _, err := n.pool.addAll(ctx, txs, from)
+	for i, o := range outcomes {
+		if errors.Is(o.err, errPoolFull) {
 			return i, nil
 		}
 	}
-	return len(txs), ctx.Err()
+	return len(outcomes), err
 }
 
 // gossip runs one sender for each connected peer.
@@ -75,17 +76,27 @@ func (n *Node) sendTxs(ctx context.Context, peer p2p.PeerID) error {
 		return err
 	}
 	defer func() { _ = asker.Close() }() // the session has failed
+	resend := resender{at: env.Now(ctx).Add(n.resendPause())}
 	for sent := uint64(0); ; {
 		batch, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]pooledTx, error) {
 			if !slices.Contains(n.config.Network.Connected(tx), peer) {
 				return nil, p2p.ErrGone
 			}
 			batch := batchAfter(n.pool.entries.Get(tx), sent)
-			tx.Check(len(batch) > 0)
+			tx.Check(len(batch) > 0 || env.Reached(tx, resend.at))
 			return batch, nil
 		})
 		if err != nil {
 			return err
+		}
+		if len(batch) == 0 || env.Now(ctx).After(resend.at) {
+			if stuck := resend.next(n.pool.entries.Load(ctx)); len(stuck) > 0 {
+				if _, err := asker.Ask(rawTxs(stuck)); err != nil {
+					return err
+				}
+			}
+			resend.at = env.Now(ctx).Add(n.resendPause())
+			continue
 		}
 		sent = batch[len(batch)-1].sequence
 		if batch = slices.DeleteFunc(slices.Clone(batch), func(e pooledTx) bool { return e.from == peer }); len(batch) == 0 {
@@ -99,6 +110,33 @@ func (n *Node) sendTxs(ctx context.Context, peer p2p.PeerID) error {
 			return err
 		}
 	}
+}
+
+// resender offers a peer one message of old transactions after each pause in which the oldest has not
+// left the pool. A peer that was a block behind may have refused them, and only a validator could
+// propose them itself.
+type resender struct {
+	at           time.Time
+	oldest, sent uint64 // sequence numbers
+}
+
+func (n *Node) resendPause() time.Duration {
+	return max(2*n.config.Timeout, n.config.Interval, retryPause)
+}
+
+func (r *resender) next(entries []pooledTx) []pooledTx {
+	if len(entries) == 0 {
+		return nil
+	}
+	if entries[0].sequence != r.oldest {
+		r.oldest, r.sent = entries[0].sequence, 0
+		return nil
+	}
+	batch := batchAfter(entries, r.sent)
+	if r.sent = 0; len(batch) > 0 && batch[len(batch)-1].sequence < entries[len(entries)-1].sequence {
+		r.sent = batch[len(batch)-1].sequence
+	}
+	return batch
 }
 
 // batchAfter returns the entries after a sequence number that fit into one message.

@@ -53,41 +53,81 @@ func newMempool(n *Node) *mempool {
 	return &mempool{node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"), lock: gate.NewSemaphore(1), known: map[txHash]bool{}}
 }
 
-// add returns the application's verdict and the height at which it was given.
-func (p *mempool) add(ctx context.Context, raw []byte, from p2p.PeerID) (verdict pb.CheckTxResponse, height int64, err error) {
-	e := pooledTx{raw: raw, hash: sha256.Sum256(raw), from: from}
-	err = p.lock.With(ctx, 1, func(ctx context.Context) error {
-		s := p.node.state.Load(ctx)
-		if err := p.admissible(e, s); err != nil {
-			return err
-		}
-		verdicts, err := p.node.app.CheckTx(pb.CHECK_TX_TYPE_CHECK, raw)
-		if err != nil {
-			return err
-		}
-		if verdict, height, e.gas = verdicts[0], s.Height, verdicts[0].GasWanted; verdict.IsErr() {
-			return nil
-		}
-		if err := s.capacity().check(e); err != nil {
-			return err
-		}
-		p.sequence++
-		e.sequence, p.known[e.hash], p.bytes = p.sequence, true, p.bytes+len(raw)
-		set(ctx, p.entries, append(p.entries.Load(ctx), e))
-		return nil
-	})
-	return verdict, height, err
+// admission is the outcome for one transaction: an error, or else the application's verdict.
+type admission struct {
+	verdict pb.CheckTxResponse
+	err     error
 }
 
-func (p *mempool) admissible(e pooledTx, s state) error {
+// add returns the application's verdict and the height at which it was given.
+func (p *mempool) add(ctx context.Context, raw []byte, from p2p.PeerID) (pb.CheckTxResponse, int64, error) {
+	outcomes, height, err := p.addAll(ctx, [][]byte{raw}, from)
+	if err != nil {
+		return pb.CheckTxResponse{}, 0, err
+	}
+	return outcomes[0].verdict, height, outcomes[0].err
+}
+
+// addAll checks transactions in one exchange with the application. The outcomes end with the first
+// that finds the pool full, since the later ones may depend on it.
+func (p *mempool) addAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outcomes []admission, height int64, err error) {
+	err = p.lock.With(ctx, 1, func(ctx context.Context) error {
+		s := p.node.state.Load(ctx)
+		var candidates []pooledTx
+		var positions []int
+		room := s.capacity()
+		for i, raw := range txs {
+			e := pooledTx{raw: raw, hash: sha256.Sum256(raw), from: from}
+			err := p.admissible(e, room, s.Height)
+			if outcomes = append(outcomes, admission{err: err}); errors.Is(err, errPoolFull) {
+				break
+			} else if err == nil {
+				p.known[e.hash], p.bytes = true, p.bytes+len(raw)
+				candidates, positions = append(candidates, e), append(positions, i)
+			}
+		}
+		verdicts, err := p.check(pb.CHECK_TX_TYPE_CHECK, candidates)
+		var accepted []pooledTx
+		for i, e := range candidates {
+			o := &outcomes[positions[i]]
+			if o.err = err; err == nil {
+				if o.verdict, e.gas = verdicts[i], verdicts[i].GasWanted; o.verdict.IsOK() {
+					o.err = room.check(e)
+				}
+			}
+			if o.err != nil || o.verdict.IsErr() {
+				delete(p.known, e.hash)
+				p.bytes -= len(e.raw)
+				continue
+			}
+			p.sequence++
+			e.sequence = p.sequence
+			accepted = append(accepted, e)
+		}
+		if height = s.Height; len(accepted) > 0 {
+			set(ctx, p.entries, append(p.entries.Load(ctx), accepted...))
+		}
+		return nil
+	})
+	return outcomes, height, err
+}
+
+func (p *mempool) check(kind pb.CheckTxType, entries []pooledTx) ([]pb.CheckTxResponse, error) {
+	if len(entries) == 0 {
+		return nil, nil
+	}
+	return p.node.app.CheckTx(kind, rawTxs(entries)...)
+}
+
+func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 	if p.known[e.hash] {
 		return errKnownTx
 	}
-	if err := s.capacity().check(e); err != nil {
+	if err := room.check(e); err != nil {
 		return err
 	}
 	switch at, err := load[txPosition](p.node.blocks, txKey(e.hash)); {
-	case err == nil && !at.Failed && s.Height-at.Height < repeatWindow:
+	case err == nil && !at.Failed && height-at.Height < repeatWindow:
 		return fmt.Errorf("%w: it is in block %d", errKnownTx, at.Height)
 	case err != nil && !errors.Is(err, store.ErrNotFound):
 		return err
@@ -137,7 +177,7 @@ func (p *mempool) update(ctx context.Context, included [][]byte, commit func() e
 			delete(p.known, sha256.Sum256(raw))
 		}
 		rest := slices.DeleteFunc(slices.Clone(p.entries.Load(ctx)), func(e pooledTx) bool { return !p.known[e.hash] })
-		verdicts, err := p.node.app.CheckTx(pb.CHECK_TX_TYPE_RECHECK, rawTxs(rest)...)
+		verdicts, err := p.check(pb.CHECK_TX_TYPE_RECHECK, rest)
 		if err != nil {
 			return err
 		}
