@@ -2,6 +2,7 @@ package load
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/synodkit/synod/examples/testnet/internal/convert"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -14,6 +15,9 @@ type Load struct{ shared *shared.Load }
 
 // New prepares a load; it sends nothing yet.
 func New(cfg Config) (*Load, error) {
+	if cfg.Rate < 1 || cfg.Rate > RateMax {
+		return nil, fmt.Errorf("load: Config.Rate is %d, want 1 to %d", cfg.Rate, RateMax)
+	}
 	c := shared.Config{Rate: cfg.Rate, Make: cfg.Make, Nodes: cfg.Nodes, Slot: cfg.Slot, Tip: cfg.Tip, K: cfg.K}
 	for _, a := range cfg.Accounts {
 		c.Accounts = append(c.Accounts, a.String())

@@ -11,8 +11,8 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// RateMax is the greatest rate that can be asked for.
-const RateMax = 10_000
+// RateMax is the greatest rate that can be asked for. It is far above what a machine can sign.
+const RateMax = 1_000_000
 
 // Config describes a load. Only Reach may be nil.
 type Config struct {

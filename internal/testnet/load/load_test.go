@@ -224,7 +224,7 @@ func TestConfig(t *testing.T) {
 	good := newLoad(t, n).cfg
 	for want, spoil := range map[string]func(*Config){
 		"Config.Rate is 0":         func(c *Config) { c.Rate = 0 },
-		"Config.Rate is 10001":     func(c *Config) { c.Rate = 10001 },
+		"Config.Rate is 1000001":   func(c *Config) { c.Rate = RateMax + 1 },
 		"Config.Accounts is empty": func(c *Config) { c.Accounts = nil },
 		"Config.K is 0":            func(c *Config) { c.K = 0 },
 		"lacks a function":         func(c *Config) { c.Make = nil },

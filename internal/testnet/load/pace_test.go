@@ -39,6 +39,16 @@ func TestPaceKeeps(t *testing.T) {
 	})
 }
 
+func TestTheHighestRateLastsForDays(t *testing.T) {
+	p := &pace{start: start, rate: RateMax}
+	for minute := range time.Duration(3000) {
+		out, skipped := p.due(start.Add((minute+1)*time.Minute), p.burst())
+		require.Equal(t, 60*RateMax, out+skipped)
+	}
+	out, _ := p.due(p.start.Add(3*time.Hour), p.burst())
+	require.Equal(t, p.burst(), out, "after a suspension")
+}
+
 func TestLatencies(t *testing.T) {
 	var l latencies
 	require.Equal(t, 0, l.quantile(0.5))
