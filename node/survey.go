@@ -16,6 +16,9 @@ import (
 // surveyTimeout is how long a survey waits for answers. Silence is not held against a peer.
 const surveyTimeout = 5 * time.Second
 
+// surveysSkippedMax is how many surveys in a row a healthy node leaves out.
+const surveysSkippedMax = 3
+
 type (
 	progressQuestion struct {
 		_     struct{} `cbor:",toarray"`
@@ -101,12 +104,34 @@ func (s *surveyor) run(ctx context.Context) error {
 			err = s.askAll(ctx, s.witnesses(ctx, peers))
 		}
 		if err == nil {
-			err = env.Sleep(ctx, s.cfg.stallAfter()/2)
+			err = s.rest(ctx, peers)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// rest waits for the next survey. It skips some while there is nothing to explain: the peers are the
+// same and have agreed, and the chain keeps making fresh blocks.
+func (s *surveyor) rest(ctx context.Context, asked []p2p.PeerID) error {
+	period := s.cfg.stallAfter() / 2
+	for range 1 + surveysSkippedMax {
+		before, _ := stm.Query(ctx, s.view.progress) // never waits
+		if err := env.Sleep(ctx, period); err != nil {
+			return err
+		}
+		calm, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+			now := s.view.progress(tx)
+			fresh := now != before && env.Time(tx).Sub(s.cfg.Genesis.SlotStart(now.Point.Slot)).Abs() < period/2
+			disagrees := func(a peerProgress) bool { return a.conflict > 0 || a.progress > now.BlockNo }
+			return fresh && slices.Equal(asked, s.follower.Peers(tx)) && !slices.ContainsFunc(s.latest.Get(tx).answers, disagrees)
+		})
+		if !calm || err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // witnesses returns the validators and configured peers. Anybody can be one of the other peers, so

@@ -176,7 +176,7 @@ func (p *evidencePool) decided(ctx context.Context, d *decisions.Decision) {
 	p.watch.keep(*p.epoch, p.gate.Held())
 	facts, to := p.watch.sample(int(p.epoch.Self), env.Rand(ctx))
 	for _, f := range facts {
-		p.relay.Forward(gate.Signed{Raw: f.Signed.Raw, Origin: p.config.Self, To: to})
+		p.relay.Forward(gate.Signed{Raw: f.Signed.Raw, Origin: p.config.Self, To: to, Sample: true})
 	}
 }
 

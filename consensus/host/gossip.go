@@ -23,6 +23,8 @@ type Signed struct {
 	Repeat bool         // it is sent again because nothing was decided for long
 }
 
+func exportSigned(f gate.Signed) Signed { return Signed{f.Raw, f.Origin, f.To, f.Bodies, f.Repeat} }
+
 // gossipState is what a running Family shares with transports and queries.
 type gossipState struct {
 	inbox    inbox.Queue
@@ -64,7 +66,7 @@ func (r *replica) Feed(tx *stm.Tx, cursor uint64) (facts []Signed, next uint64) 
 	fresh, next := r.gossip.feed.Get(tx).Since(cursor)
 	facts = slices.Grow(facts, len(fresh))
 	for _, f := range fresh {
-		facts = append(facts, Signed(f))
+		facts = append(facts, exportSigned(f))
 	}
 	return facts, next
 }
@@ -73,7 +75,7 @@ func (r *replica) Current(tx *stm.Tx) []Signed {
 	held := r.gossip.facts.Get(tx)
 	facts := make([]Signed, len(held))
 	for i, f := range held {
-		facts[i] = Signed(f.Signed)
+		facts[i] = exportSigned(f.Signed)
 	}
 	return facts
 }

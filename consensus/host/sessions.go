@@ -121,7 +121,7 @@ func (r *replica) runWithSessions(ctx context.Context) error {
 type transported struct{ *replica }
 
 func transportFact(f gate.Signed) transport.Fact {
-	return transport.Fact{Raw: f.Raw, Origin: f.Origin, To: f.To, Payloads: f.Bodies}
+	return transport.Fact{Raw: f.Raw, Origin: f.Origin, To: f.To, Payloads: f.Bodies, Sample: f.Sample}
 }
 
 // markInvalid marks the errors that are the sender's fault.

@@ -28,3 +28,19 @@ func TestATransactionCrossesEachLinkAboutOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestIdleTendermintMessages(t *testing.T) {
+	const blocks = 40
+	simulate(t, "tendermint", 4, func(c *cluster) {
+		c.boot()
+		c.Reach(5, 0)
+		c.reset()
+		c.Reach(5+blocks, 0)
+		total := 0
+		for _, n := range c.messages {
+			total += n
+		}
+		t.Logf("%.1f messages per block; in all: %v", float64(total)/blocks, c.messages)
+		c.LessOrEqual(total, 36*blocks)
+	})
+}

@@ -59,6 +59,8 @@ type Fact struct {
 	To consensus.ID
 	// Payloads are those that the origin distributes with the fact: set for proposals, not for votes.
 	Payloads []chain.Hash
+	// Sample marks a fact that only serves to detect equivocation. It waits briefly for other records.
+	Sample bool
 }
 
 // Gossip is a replica that exchanges facts, payloads and decisions. A payload's name is chain.HashOf.

@@ -8,7 +8,7 @@
 // exchange of hellos, which name the group and prove the sender's ID by a signature over its peer ID.
 // Membership is looked up at each use, so it may change while a session lasts.
 //
-//   - consensus-votes brings facts, small payloads, manifests and announcements.
+//   - consensus-votes brings facts, small payloads, manifests and announcements. Small ones share a message.
 //   - consensus-subscribe tells the peer which members are connected to us. It relays the facts of all
 //     others at once. While the height stands still, one peer at a time is sent a summary of our facts
 //     and answers with those that we lack.

@@ -68,7 +68,7 @@ func (p *peer) negotiate() {
 }
 
 func newGossip(c *Config) *gossip {
-	understood := featureHeightsFact
+	understood := featureBundles
 	if c.Mempool != nil {
 		understood |= featureRecipes
 	}
@@ -179,6 +179,7 @@ func (g *gossip) run(ctx context.Context) error {
 		g.fetchPayloads(ctx)
 		g.announceParts()
 		g.announceHeights()
+		g.releasePostponed()
 		g.subscribe()
 		g.requestRepair(ctx)
 		g.commit(ctx)
@@ -191,7 +192,7 @@ func (g *gossip) run(ctx context.Context) error {
 
 // advanced notes that the replica has decided another height.
 func (g *gossip) advanced() {
-	g.relay.repairEvery, g.relay.repairAt = repairMin, g.now.Add(repairMin)
+	g.relay.advanced(g.now)
 	g.catchUp.movedAt = g.now
 	g.prunePayloads()
 }
@@ -213,7 +214,9 @@ func (g *gossip) commit(ctx context.Context) {
 		for _, s := range [...]*sink{p.sink, p.control} {
 			if s != nil && len(s.pending) > 0 {
 				records := s.pending
-				s.pending = nil
+				if s.pending = nil; s.features&featureBundles != 0 {
+					records = bundle(records)
+				}
 				g.effects = append(g.effects, func(tx *stm.Tx) { s.out.put(tx, records...) })
 			}
 		}

@@ -3,6 +3,7 @@ package transport
 import (
 	"cmp"
 	"context"
+	"slices"
 	"testing"
 	"time"
 
@@ -250,4 +251,27 @@ func TestCatchUpWaitsForASlowReplica(t *testing.T) {
 		held := len(w.nodes[0].gossip.catchUp.fetched)
 		w.check(held > 0 && held <= aheadMax, "%d decisions are held", held)
 	})
+}
+
+func TestASampleWaitsBrieflyForOtherRecords(t *testing.T) {
+	for name, release := range map[string]func(w *world){
+		"time":    func(w *world) { w.sleep(heightsDelay) },
+		"a fact":  func(w *world) { w.propose(0, nil) },
+		"heights": func(w *world) { w.do(func(tx *stm.Tx) { w.nodes[0].decisions.Set(tx, postponedHeights) }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			noRepair := func(_ int, f *fake) { f.sides[subscribeKind].start = silent }
+			simulate(t, plan{nodes: 2, tamper: noRepair}, func(w *world) {
+				w.do(func(tx *stm.Tx) {
+					w.nodes[0].facts.Set(tx, []Fact{{Raw: []byte(idOf(0)), Origin: idOf(0), Sample: true}})
+				})
+				w.sleep(5 * latency)
+				w.within(0, w.nodes[1:], hasFacts(0))
+				release(w)
+				w.within(latency, w.nodes[1:], func(tx *stm.Tx, f *fake) bool {
+					return slices.ContainsFunc(f.facts.Get(tx), func(x Fact) bool { return len(x.Payloads) == 0 })
+				})
+			})
+		})
+	}
 }

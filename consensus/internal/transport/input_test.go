@@ -43,6 +43,8 @@ func TestBadInputIsAViolation(t *testing.T) {
 		"is not signed by member02":        proposal(100_000),
 		"a run with 5 bytes of IDs":        votes(run{length: 99, ids: make([]byte, 5)}.appendTo(newRecipe(chain.Hash{}, nil, nil).record)),
 		"a recipe for at least 2147483648": votes(run{length: 1 << 30, ids: make([]byte, 12)}.appendTo(newRecipe(chain.Hash{}, nil, nil).record)),
+		"a bundle of 0 records":            votes([]byte{tagBundle, 0x80}),
+		"unknown tag 13":                   votes(bundle(append(bundle([][]byte{{1}, {1}}), []byte{1}))...),
 		"an empty record":                  directly(nil),
 		"not signed by its sender":         directly(envelope{from: idOf(2), to: idOf(0)}.encode()),
 		"links of member02 are not signed": directly((&linkState{member: idOf(2), sequence: 99}).encode()),
@@ -136,7 +138,7 @@ func FuzzDecoders(f *testing.F) {
 		greeting, have{parts: 5, start: 2}.encode(), heights{1, 300}.encode(), inline{data: []byte("x")}.encode(),
 		newManifest(&Config{Self: "a"}, chain.Hash{}, make([]byte, 40_000)).encode(),
 		newRecipe(chain.Hash{}, noise(1, 99), [][]byte{noise(1, 99)[9:60]}).encode(), have{compact: true}.encode(),
-		heightsFact{heights{1, 2}, []byte("x")}.encode(), query{tag: tagRecipe}.encode(), query{tag: tagCells, parts: []byte{1}, cells: []cellSet{5}}.encode(),
+		bundle([][]byte{{1}, {2, 3}})[0], query{tag: tagRecipe}.encode(), query{tag: tagCells, parts: []byte{1}, cells: []cellSet{5}}.encode(),
 		summary{tagRepair, 1, 2, []uint64{3, 1 << 60}}.encode(),
 		query{tag: tagParts, parts: []byte{1}}.encode(), query{tag: tagWhole}.encode(), query{tag: tagDecisions, count: 2}.encode(),
 		envelope{from: "a", to: "b"}.encode()[1:], (&linkState{member: "a", neighbours: []consensus.ID{"b"}}).encode()[1:],
@@ -153,6 +155,9 @@ func FuzzDecoders(f *testing.F) {
 		}
 		if c, err := decodeRecipe(b); err == nil && c.size < 1<<20 {
 			require.Len(t, c.expand(pool(nil).Pending(t.Context()), func(_, _ int) {}), c.size)
+		}
+		if records, err := unbundle(b); err == nil && len(b) <= bundleBytesMax/2 {
+			require.Equal(t, [][]byte{b}, bundle(records))
 		}
 		if s, err := decodeSummary(b); err == nil {
 			require.Equal(t, b, s.encode())

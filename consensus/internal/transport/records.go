@@ -29,7 +29,7 @@ const (
 	tagRecipe      // a recipe, or the request for one
 	tagHaveCompact // tagHave from a peer that also serves the recipe and cells
 	tagCells
-	tagHeightsFact // heights, and then the bytes of a fact
+	tagBundle // several small records
 )
 
 // features are the additions to the votes session that a subscriber understands. They travel in the
@@ -37,7 +37,7 @@ const (
 type features uint64
 
 const (
-	featureHeightsFact features = 1 << iota
+	featureBundles features = 1 << iota
 	featureRecipes
 )
 
@@ -75,16 +75,6 @@ func (h heights) encode() []byte {
 	return cbor.AppendUint(cbor.AppendUint([]byte{tagHeights}, h.first), h.last)
 }
 
-// heightsFact saves the heights a record of their own.
-type heightsFact struct {
-	heights
-	fact []byte
-}
-
-func (h heightsFact) encode() []byte {
-	return slices.Concat([]byte{tagHeightsFact}, h.heights.encode()[1:], h.fact)
-}
-
 // inline is a payload that is pushed whole.
 type inline struct {
 	hash chain.Hash
@@ -93,8 +83,8 @@ type inline struct {
 
 func (p inline) encode() []byte { return tagged(tagInline, p.data) }
 
-// notice is a record of the votes session other than a bare fact: inline, *manifest, *recipe, have,
-// heights or heightsFact.
+// notice is a record of the votes session other than a fact or a bundle: inline, *manifest, *recipe,
+// have or heights.
 type notice interface{ encode() []byte }
 
 func decodeNotice(record []byte) (notice, error) {
@@ -111,8 +101,6 @@ func decodeNotice(record []byte) (notice, error) {
 		n = readManifest(&r)
 	case tagRecipe:
 		return decodeRecipe(record)
-	case tagHeightsFact:
-		return heightsFact{heights{r.Uint(heightMax), r.Uint(heightMax)}, r.Rest()}, r.Err()
 	case tagHave, tagHaveCompact:
 		n = have{readHash(&r), readHash(&r), partSet(readUint(&r)), r.Bool(), r.Uint(partsMax - 1), tag == tagHaveCompact}
 	case tagHeights:

@@ -13,6 +13,8 @@ import (
 const (
 	subscribeDelay = 20 * time.Millisecond // changes of the connections within it are sent together
 	heightsDelay   = 1250 * time.Millisecond
+	// A sample is compared with the facts of a few heights only, so it waits for no more than these.
+	postponedHeights = 2
 
 	// While the height stands still, one peer at a time is asked for missing facts.
 	repairMin = 500 * time.Millisecond
@@ -28,6 +30,20 @@ type relayState struct {
 	repairAt    time.Time
 	repairEvery time.Duration
 	repairNext  int // index of the peer to ask
+
+	repairedAt, advancedAt time.Time     // of the last request for repair, and of the last decision
+	lastHeight             time.Duration // between the last two decisions
+}
+
+// advanced plans the first repair of a new height. The usual pause between blocks is no stall, unless
+// the last decision may have needed a repair.
+func (r *relayState) advanced(now time.Time) {
+	took := min(now.Sub(r.advancedAt), repairMax)
+	if now.Sub(r.repairedAt) < repairMin/2 {
+		took = 0
+	}
+	wait := max(repairMin, min(min(took, r.lastHeight)*9/8, repairMax))
+	r.repairEvery, r.repairAt, r.advancedAt, r.lastHeight = repairMin, now.Add(wait), now, took
 }
 
 func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self }
@@ -37,7 +53,7 @@ func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self 
 func (g *gossip) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, f := range fresh {
 		g.relayFact(f)
-		if soon := g.now.Add(repairMin); g.isOwn(f) && soon.Before(g.relay.repairAt) {
+		if soon := g.now.Add(repairMin); g.isOwn(f) && !f.Sample && soon.Before(g.relay.repairAt) {
 			g.relay.repairEvery, g.relay.repairAt = repairMin, soon
 		}
 	}
@@ -82,7 +98,21 @@ func (g *gossip) sendFact(f Fact, receivers ...*sink) {
 	}
 	record := tagged(tagFact, f.Raw)
 	for _, s := range receivers {
-		s.send(record)
+		if f.Sample {
+			s.postpone(record, g.now.Add(heightsDelay), g.seen.heights.last+postponedHeights)
+		} else {
+			s.send(record)
+		}
+	}
+}
+
+// releasePostponed adds the postponed records to what a peer is sent anyway, or sends them alone once due.
+func (g *gossip) releasePostponed() {
+	for _, p := range g.peers {
+		s := p.sink
+		if s != nil && len(s.postponed) > 0 && (len(s.pending) > 0 || g.seen.heights.last >= s.releaseHeight || g.reached(s.releaseAt)) {
+			s.pending, s.postponed = append(s.pending, s.postponed...), nil
+		}
 	}
 }
 
@@ -134,7 +164,7 @@ func (g *gossip) requestRepair(ctx context.Context) {
 		return
 	}
 	r.repairEvery = min(max(r.repairEvery*5/4, repairMin), repairMax)
-	r.repairAt = g.now.Add(r.repairEvery)
+	r.repairedAt, r.repairAt = g.now, g.now.Add(r.repairEvery)
 	g.reached(r.repairAt)
 	for range g.peers {
 		r.repairNext = (r.repairNext + 1) % len(g.peers)
@@ -199,7 +229,8 @@ func (g *gossip) announceHeights() {
 			if len(s.pending) == 0 && !g.reached(s.tellAt) {
 				continue
 			}
-			s.tell(g.seen.heights)
+			s.told = g.seen.heights
+			s.send(s.told.encode())
 		}
 		s.tellAt = time.Time{}
 	}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 )
@@ -25,4 +26,20 @@ func TestRepairOfALongHeightBeginsWhereThePeerIs(t *testing.T) {
 		require.Equal(t, all[has], sent[0])
 		require.Less(t, len(sent), fingerprintsMax/2)
 	}
+}
+
+func TestRepairWaitsOutTheUsualPauseBetweenBlocks(t *testing.T) {
+	var r relayState
+	now := time.Unix(1, 0)
+	decideAfter := func(d time.Duration) time.Duration {
+		now = now.Add(d)
+		r.advanced(now)
+		return r.repairAt.Sub(now)
+	}
+	require.Equal(t, repairMin, decideAfter(time.Second))
+	require.Equal(t, 1125*time.Millisecond, decideAfter(time.Second))
+	require.Equal(t, 1125*time.Millisecond, decideAfter(time.Hour), "one slow height is not usual")
+	require.Equal(t, repairMax, decideAfter(time.Hour))
+	r.repairedAt = r.repairAt
+	require.Equal(t, repairMin, decideAfter(repairMax+2*latency), "the repair has brought the decision")
 }

@@ -97,6 +97,10 @@ type sink struct {
 
 	features features // of the peer's subscription
 
+	postponed     [][]byte
+	releaseAt     time.Time
+	releaseHeight uint64
+
 	told   heights
 	tellAt time.Time // when the heights go out even without a fact; zero if the peer knows them
 }
@@ -109,16 +113,12 @@ func (s *sink) announce(h have) {
 	s.send(h.encode())
 }
 
-// tell sends our heights, if possible in the record of a small fact that goes out in this turn.
-func (s *sink) tell(h heights) {
-	s.told = h
-	if n := len(s.pending); n > 0 && s.features&featureHeightsFact != 0 {
-		if last := s.pending[n-1]; last[0] == tagFact && len(last) <= partBytesMin/2 {
-			s.pending[n-1] = heightsFact{h, last[1:]}.encode()
-			return
-		}
+// postpone keeps a record until the peer is sent another, but no longer than until an instant or a height.
+func (s *sink) postpone(record []byte, until time.Time, height uint64) {
+	if len(s.postponed) == 0 {
+		s.releaseAt, s.releaseHeight = until, height
 	}
-	s.send(h.encode())
+	s.postponed = append(s.postponed, record)
 }
 
 // subscriber is what a peer has asked for.
@@ -156,24 +156,27 @@ func (c *Config) voteRecordBytes() int { return 1 + max(c.MessageBytes, partByte
 func (g *gossip) receiveBatch(ctx context.Context, s *source) error {
 	var raws [][]byte
 	var notices []notice
-	for n, size := 0, 0; n == 0 || n < receiveBatch && size < chunkBytes && s.link.Ready(); n++ {
+	for n, size := 0, 0; n == 0 || n < receiveBatch && size < chunkBytes && s.link.Ready(); n = len(raws) + len(notices) {
 		record, err := s.link.read(g.voteRecordBytes(), nil)
 		if err != nil {
 			return err
 		}
 		size += len(record)
-		if len(record) > 0 && record[0] == tagFact {
-			raws = append(raws, record[1:])
-			continue
-		}
-		decoded, err := decodeNotice(record)
+		records, err := unbundle(record)
 		if err != nil {
 			return s.link.Invalid(err)
 		}
-		if both, ok := decoded.(heightsFact); ok {
-			raws, decoded = append(raws, both.fact), both.heights
+		for _, record := range records {
+			if len(record) > 0 && record[0] == tagFact {
+				raws = append(raws, record[1:])
+				continue
+			}
+			decoded, err := decodeNotice(record)
+			if err != nil {
+				return s.link.Invalid(err)
+			}
+			notices = append(notices, decoded)
 		}
-		notices = append(notices, decoded)
 	}
 	if len(notices) > 0 {
 		err := g.post(ctx, func(context.Context) {

@@ -26,12 +26,13 @@ type Position struct {
 // Citation refers to the facts of all authors that have signed one value in one slot. Both are encoded.
 type Citation struct{ Pool, Slot, Value string }
 
-// Signed is host.Signed.
+// Signed is host.Signed, with a hint for the sessions.
 type Signed struct {
 	Raw        []byte
 	Origin, To consensus.ID
 	Bodies     []chain.Hash
 	Repeat     bool
+	Sample     bool // it only serves to detect equivocation, and is not urgent
 }
 
 // Kind describes the facts of a pool, as host.Admission does. View and Step are required.
