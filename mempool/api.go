@@ -119,6 +119,10 @@ func (l Lane[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash
 	return l.lane.After(tx, ticket)
 }
 
+// From returns the name of the lane that the transaction at a ticket came by. It is empty if that came by
+// no lane or is not pending.
+func (l Lane[S, X]) From(tx *stm.Tx, ticket uint64) string { return l.lane.From(tx, ticket) }
+
 // Urgent reports whether a transaction was added after that ticket that came by no lane, a local client's say: nobody else tells the peer of it.
 func (l Lane[S, X]) Urgent(tx *stm.Tx, ticket uint64) bool { return l.lane.Urgent(tx, ticket) }
 

@@ -38,6 +38,7 @@ type erasedLane interface {
 	Offer(ctx context.Context, raw []byte) error
 	Held(tx *stm.Tx) (count, bytes int)
 	After(tx *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool)
+	From(tx *stm.Tx, ticket uint64) string
 	Urgent(tx *stm.Tx, ticket uint64) bool
 	Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool)
 	erasedAnew(tx *stm.Tx) erasedLane

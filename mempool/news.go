@@ -21,6 +21,13 @@ func (l peerLane[S, X]) After(tx *stm.Tx, ticket uint64) (next uint64, id chain.
 	}
 }
 
+func (l peerLane[S, X]) From(tx *stm.Tx, ticket uint64) string {
+	if it, ok := l.pool.content.Get(tx).order.Get(ticket); ok {
+		return it.lane
+	}
+	return ""
+}
+
 func (l peerLane[S, X]) Urgent(tx *stm.Tx, ticket uint64) bool { return l.pool.own.Get(tx) > ticket }
 
 func (l peerLane[S, X]) Bytes(tx *stm.Tx, id chain.Hash) ([]byte, bool) { return l.pool.Bytes(tx, id) }

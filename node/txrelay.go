@@ -39,7 +39,7 @@ func (r *txRelay) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.So
 			c.Stream.Reset(p2p.CodeShutdown)
 			return err
 		}
-		return serve(ctx, c, lane)
+		return serve(ctx, c, relaySource{lane, r.cfg.Network})
 	}
 }
 
@@ -55,6 +55,16 @@ func (r *txRelay) pullTxs(ctx context.Context, peer p2p.PeerID, version uint16) 
 func forgedTransaction(err error) bool {
 	return errors.Is(err, mempool.ErrMalformed) && errors.Is(err, sign.ErrSignature)
 }
+
+// relaySource is the pool as a peer is told of it.
+type relaySource struct {
+	mempool.Lane[any, any]
+	network p2p.Connections
+}
+
+var _ txsubmission.RelaySource = relaySource{}
+
+func (s relaySource) Peers(tx *stm.Tx) int { return len(s.network.Connected(tx)) }
 
 // peerSink is a peer's lane into the pool, which warns of transactions that the ledger cannot parse.
 type peerSink struct {

@@ -3,6 +3,7 @@ package traffic
 import (
 	"context"
 	"encoding/binary"
+	"flag"
 	"io"
 	"iter"
 	"slices"
@@ -22,6 +23,8 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim/simnet"
 )
+
+var seed = flag.Uint64("seed", 1, "of the simulations")
 
 func TestMain(m *testing.M) {
 	long.CollectLess()
@@ -59,7 +62,7 @@ func simulate(t *testing.T, protocol string, validators int, body func(c *cluste
 			return s, err
 		},
 	})
-	require.NoError(t, nodetest.Simulate(1, setup, open, func(nodes *nodetest.Cluster[nonces, payment]) {
+	require.NoError(t, nodetest.Simulate(*seed, setup, open, func(nodes *nodetest.Cluster[nonces, payment]) {
 		c := &cluster{Cluster: nodes, Assertions: require.New(nodes)}
 		c.reset()
 		c.BeforeStart = func(_ int, cfg *node.Config[nonces, payment]) { cfg.Network = countedNetwork{cfg.Network, c} }
@@ -83,14 +86,20 @@ func (c *cluster) pay(account, size int) chain.Hash {
 	return c.Submit(account%len(c.At), newPayment(account, c.next[account]-1, size))
 }
 
+const stepsPerSecond = 10
+
+// step submits payments of the next accounts, and waits for the next step.
+func (c *cluster) step(count, size int) {
+	for range count {
+		c.pay(c.next.total()%accounts, size)
+	}
+	c.Sleep(time.Second / stepsPerSecond)
+}
+
 // load submits payments at an even rate.
 func (c *cluster) load(seconds, perSecond, size int) {
-	const stepsPerSecond = 10
-	for step, sent := 1, 0; step <= seconds*stepsPerSecond; step++ {
-		for ; sent < step*perSecond/stepsPerSecond; sent++ {
-			c.pay(c.next.total()%accounts, size)
-		}
-		c.Sleep(time.Second / stepsPerSecond)
+	for i := range seconds * stepsPerSecond {
+		c.step((i+1)*perSecond/stepsPerSecond-i*perSecond/stepsPerSecond, size)
 	}
 }
 

@@ -23,6 +23,13 @@
 // the peer asks for nothing of that. What is urgent ([Source].Urgent: a local client's transactions, say) goes out at once, and takes the rest along. So a busy
 // network costs a peer two or three rounds a second at most, not one for each transaction, and what comes after a quiet time waits for nothing.
 //
+// With a [RelaySource] the announcements of a transaction do not grow with the number of peers. A route is
+// the way from the peer that brought a transaction to the peer of a session. While that peer asks for fewer than
+// one in eight of a route's transactions, they are held back until the session's next turn, and announced
+// then if they are still pending. Turns come at random, at most 4 s per peer and two minutes apart, and
+// repetitions wait for them too. Local transactions are never held back. So other peers can delay a
+// transaction by one turn, but cannot hide it.
+//
 // A [Client] is shared by a node's sessions, each of which is a [Client.Pull]. A step is decided in one transaction over the window, the
 // [Sink] and what all sessions have asked for: the oldest ids that nobody need fetch are settled, and the next ones are leased and
 // asked for, up to the first that another session is fetching or that the sink has no room for. That one blocks those behind it, so that

@@ -35,7 +35,7 @@ func TestRepetitionsBackOffAndEnd(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			for range s.announce(b).IDs {
+			for range s.announce(ctx, b).IDs {
 				seconds = append(seconds, second)
 			}
 			if err := env.Sleep(ctx, time.Second); err != nil {

@@ -1,6 +1,7 @@
 package txsubmission
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -38,6 +39,9 @@ func runServer(ctx context.Context, c p2p.Conn, src Source, v version, repeat re
 	idle, session := v.responder(ctx, c)
 	defer func() { _ = session.Close(closeLimit) }() // if it has not ended by an error of its own, what was sent still arrives
 	s := &server{s: session, src: src, rest: restMin, repeat: repeat}
+	if repeat.interval > 0 {
+		s.routes.src, _ = src.(RelaySource)
+	}
 	for {
 		m, err := idle.Recv()
 		if err != nil {
@@ -67,6 +71,7 @@ type server struct {
 	rest        time.Duration // after an answer with few ids
 	rested      time.Time     // before this only urgent ones are announced to who waits
 	repeat      repeater
+	routes      routes
 	outstanding []announcement // announced and not acknowledged, oldest first; at most the window
 	buffer      []Announced    // of the last answer, which has been encoded; next reuses it
 }
@@ -76,6 +81,7 @@ type announcement struct {
 	Announced
 	urgent bool // it, or one announced with it
 	asked  bool
+	route  *route // nil for a local transaction
 }
 
 // The server rests after an answer with few ids; after WindowMax or more not at all. So what comes after a quiet time is announced at once, and on a busy network a peer
@@ -83,6 +89,8 @@ type announcement struct {
 const (
 	restMin = 500 * time.Millisecond
 	restMax = 2 * time.Second
+
+	restMuted = 100 * time.Millisecond // after it has held back all that was new
 )
 
 // awaited announces what there is, once there is something.
@@ -96,9 +104,13 @@ func (s *server) awaited(ctx context.Context, m *ResponderIdleAwaitIDs) (idle Re
 		if err != nil {
 			return idle, err
 		}
-		if s.ticket, s.repeat = b.ticket, b.repeat; len(b.ids) > 0 {
-			s.rested = env.Now(ctx).Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
-			return m.Next.ReplyIDs(s.announce(b))
+		reply, now := s.announce(ctx, b), env.Now(ctx)
+		if len(b.ids) > 0 {
+			s.rested = now.Add(s.rest * time.Duration(WindowMax-len(b.ids)) / WindowMax)
+			return m.Next.ReplyIDs(reply)
+		}
+		if b.heldBack && now.Before(s.repeat.turn) { // or each transaction would wake every session
+			s.rested = now.Add(restMuted)
 		}
 	}
 }
@@ -123,7 +135,7 @@ func (s *server) requested(ctx context.Context, m *ResponderIdleRequestIDs) (idl
 	if err != nil {
 		return idle, err
 	}
-	return m.Next.ReplyIDs(s.announce(b))
+	return m.Next.ReplyIDs(s.announce(ctx, b))
 }
 
 // acknowledge forgets the oldest ids, and learns whether it was of use to tell of them. That so many are outstanding is a rule of the table.
@@ -138,42 +150,63 @@ func (s *server) acknowledge(ack uint16) {
 	case told:
 		s.rest = min(2*s.rest, restMax)
 	}
+	if settleRoutes(s.outstanding[:ack]) {
+		s.repeat.turn = time.Time{} // what follows may depend on what was held back
+	}
 	s.outstanding = append(s.outstanding[:0], s.outstanding[ack:]...)
 }
 
-func (s *server) announce(b *batch) *MsgReplyIDs {
-	s.ticket, s.repeat, s.buffer = b.ticket, b.repeat, b.ids
-	for _, a := range b.ids {
-		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent})
+// announce moves the session past a batch, and returns the batch's message.
+func (s *server) announce(ctx context.Context, b *batch) *MsgReplyIDs {
+	if s.ticket, s.repeat, s.buffer = b.ticket, b.repeat, b.ids; b.tookTurn {
+		s.repeat.turn = s.routes.nextTurn(ctx)
+	}
+	for i, a := range b.ids {
+		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent, route: s.routes.named(b.from[i])})
 	}
 	return &MsgReplyIDs{IDs: b.ids}
 }
 
 // batch is what is announced next, and the ticket where it ends.
 type batch struct {
-	ids    []Announced
-	ticket uint64
-	urgent bool     // one of them is
-	repeat repeater // after this batch
+	ids      []Announced
+	from     []string // the route of each
+	ticket   uint64
+	urgent   bool     // one of them is
+	heldBack bool     // it leaves out ids of muted routes
+	tookTurn bool     // it begins a sweep
+	repeat   repeater // after this batch
 }
+
+func (b *batch) add(a Announced, from string) { b.ids, b.from = append(b.ids, a), append(b.from, from) }
 
 // next takes up to most ids.
 func (s *server) next(tx *stm.Tx, most int) *batch {
-	b := &batch{ids: s.buffer[:0], ticket: s.ticket, urgent: s.src.Urgent(tx, s.ticket)}
-	for len(b.ids) < most {
+	b := &batch{ids: s.buffer[:0], ticket: s.ticket, urgent: s.src.Urgent(tx, s.ticket), repeat: s.repeat.begin(tx, s.src, s.ticket)}
+	b.tookTurn = b.repeat.sweeping && !s.repeat.sweeping
+	fresh := most
+	if b.repeat.sweeping && b.repeat.overdue {
+		fresh /= 2 // a flood of new transactions must not keep the others from the peer
+	}
+	for len(b.ids) < fresh {
 		ticket, id, bytes, ok := s.src.After(tx, b.ticket)
 		if !ok {
 			break
 		}
-		b.ticket = ticket
-		if bytes > 0 && bytes <= TxBytesMax {
-			b.ids = append(b.ids, Announced{ID: id, Bytes: uint32(bytes)})
+		if b.ticket = ticket; bytes <= 0 || bytes > TxBytesMax {
+			continue
+		}
+		if from := s.routes.from(tx, ticket); s.routes.muted(from) {
+			b.heldBack, b.repeat.held = true, cmp.Or(b.repeat.held, ticket)
+		} else {
+			b.add(Announced{ID: id, Bytes: uint32(bytes)}, from)
 		}
 	}
 	// Repetitions get the room that new ids leave, but go first: the new ones may depend on them.
-	repeat, again := s.repeat.step(tx, s.src, s.ticket, most-len(b.ids))
-	if b.repeat = repeat.plan(tx, b.ticket); len(again) > 0 {
-		b.ids = append(again, b.ids...)
+	var again batch
+	repeat := b.repeat.step(tx, s.src, most-len(b.ids), func(ticket uint64, a Announced) { again.add(a, s.routes.from(tx, ticket)) })
+	if b.repeat = repeat.plan(tx, b.ticket); len(again.ids) > 0 {
+		b.ids, b.from = append(again.ids, b.ids...), append(again.from, b.from...)
 	}
 	return b
 }

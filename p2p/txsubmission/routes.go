@@ -1,0 +1,99 @@
+package txsubmission
+
+import (
+	"context"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// RelaySource is a [Source] that knows where its transactions came from. With one, [ServeRepeating] and
+// [ServeV2] hold back the announcements that the peer has proved not to need.
+type RelaySource interface {
+	Source
+	// From names the peer that brought the transaction at a ticket. It is empty for a local one.
+	From(tx *stm.Tx, ticket uint64) string
+	// Peers returns the number of this node's peers.
+	Peers(tx *stm.Tx) int
+}
+
+const (
+	// An announcement costs its route one credit, and earns creditPerRequest if the peer asks for it.
+	creditPerRequest = 8
+	creditInitial    = 8
+	creditMax        = 512
+	routesMax        = 256 // of a session, which then starts anew
+
+	// The wait between a session's turns is random, up to so much for each peer. A node is thus offered
+	// all that its peers have held back about every two seconds, however many they are.
+	turnWaitPerPeer = 4 * time.Second
+	turnWaitMax     = 2 * time.Minute
+)
+
+// route is the way of transactions from one peer, through this node, to the peer of a session.
+type route struct {
+	credit int
+	muted  bool // its announcements wait for the session's next turn
+}
+
+// routes are those of one session. Without a source it holds nothing back.
+type routes struct {
+	src    RelaySource
+	byPeer map[string]*route
+}
+
+// from returns the name of a transaction's route, which is empty if it has none.
+func (rs *routes) from(tx *stm.Tx, ticket uint64) string {
+	if rs.src == nil {
+		return ""
+	}
+	return rs.src.From(tx, ticket)
+}
+
+func (rs *routes) muted(from string) bool {
+	r := rs.byPeer[from]
+	return r != nil && r.muted
+}
+
+// named returns a route, which it adds if necessary, or nil for the empty name.
+func (rs *routes) named(from string) *route {
+	r := rs.byPeer[from]
+	if r == nil && from != "" {
+		if rs.byPeer == nil || len(rs.byPeer) == routesMax {
+			rs.byPeer = map[string]*route{}
+		}
+		r = &route{credit: creditInitial}
+		rs.byPeer[from] = r
+	}
+	return r
+}
+
+// nextTurn returns the time of the turn after one that begins now.
+func (rs *routes) nextTurn(ctx context.Context) time.Time {
+	if rs.src == nil {
+		return time.Time{}
+	}
+	peers, _ := stm.Query(ctx, rs.src.Peers) // fails only when the session ends
+	longest := min(time.Duration(max(peers, 1))*turnWaitPerPeer, turnWaitMax)
+	return env.Now(ctx).Add(time.Duration(env.Rand(ctx).Int64N(int64(longest))))
+}
+
+// settleRoutes charges acknowledged announcements to their routes, and reports whether a muted one has
+// turned out to be needed.
+func settleRoutes(acknowledged []announcement) (reopened bool) {
+	for _, a := range acknowledged {
+		if r := a.route; r != nil {
+			if r.credit--; a.asked {
+				r.credit += creditPerRequest
+			}
+		}
+	}
+	for _, a := range acknowledged {
+		if r := a.route; r != nil {
+			reopened = reopened || r.muted && r.credit > 0
+			r.credit, r.muted = min(max(r.credit, 0), creditMax), r.credit <= 0
+		}
+	}
+	return reopened
+}

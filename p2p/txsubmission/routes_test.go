@@ -1,0 +1,109 @@
+package txsubmission
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+)
+
+// relaying is a server at a node with ten peers, and its source. An ID is the transaction's ticket.
+type relaying struct {
+	Source
+	server *server
+	ctx    context.Context
+	lanes  []string // by ticket, from 1
+}
+
+const longestTurn = 10 * turnWaitPerPeer
+
+func (*relaying) Urgent(*stm.Tx, uint64) bool            { return false }
+func (*relaying) Peers(*stm.Tx) int                      { return 10 }
+func (r *relaying) From(_ *stm.Tx, ticket uint64) string { return r.lanes[ticket-1] }
+
+func (r *relaying) After(_ *stm.Tx, ticket uint64) (next uint64, id chain.Hash, bytes int, ok bool) {
+	binary.BigEndian.PutUint64(id[:], ticket+1)
+	return ticket + 1, id, 10, ticket < uint64(len(r.lanes))
+}
+
+// add returns the ticket of the last transaction that it adds.
+func (r *relaying) add(lane string, count int) uint64 {
+	for range count {
+		r.lanes = append(r.lanes, lane)
+	}
+	return uint64(len(r.lanes))
+}
+
+// round returns the tickets of one answer. The peer asks for all of them, or for none.
+func (r *relaying) round(ask bool) (tickets []uint64) {
+	s := r.server
+	b, _ := stm.Query(r.ctx, func(tx *stm.Tx) *batch { return s.next(tx, WindowMax) })
+	for i, a := range s.announce(r.ctx, b).IDs {
+		tickets, s.outstanding[i].asked = append(tickets, binary.BigEndian.Uint64(a.ID[:])), ask
+	}
+	s.acknowledge(uint16(len(tickets)))
+	return tickets
+}
+
+// withMutedRoute runs body once route "a" is muted and the session has just had a turn.
+func withMutedRoute(t *testing.T, body func(r *relaying)) {
+	for seed := range uint64(5) {
+		require.NoError(t, sim.Run(seed, func(ctx context.Context) error {
+			r := &relaying{ctx: ctx}
+			r.server = &server{src: r, routes: routes{src: r}, repeat: repeater{interval: time.Hour}}
+			r.add("a", creditInitial)
+			require.Len(t, r.round(false), creditInitial)
+			r.add("a", 1)
+			require.Len(t, append(r.round(false), r.round(false)...), 1, "the first turn comes at once")
+			body(r)
+			return nil
+		}).Err)
+	}
+}
+
+func TestOnlyTheMutedRouteIsHeldBack(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		r.add("a", 100)
+		want := []uint64{r.add("", 1), r.add("b", 1)}
+		require.Equal(t, want, r.round(false))
+		require.Empty(t, r.round(false))
+	})
+}
+
+func TestAFloodCannotHideWhatWasHeldBack(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		hidden := r.add("a", 1)
+		r.add("", 100*WindowMax)
+		require.NotContains(t, r.round(true), hidden)
+		require.NoError(t, env.Sleep(r.ctx, longestTurn))
+		require.Contains(t, r.round(true), hidden)
+	})
+}
+
+func TestARouteReopensWhenThePeerAsks(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		first := r.add("a", 1)
+		require.Empty(t, r.round(true))
+		require.NoError(t, env.Sleep(r.ctx, longestTurn))
+		second := r.add("a", 1)
+		require.Equal(t, []uint64{first}, r.round(true))
+		third := r.add("a", 1)
+		require.Equal(t, []uint64{second, third}, r.round(true))
+	})
+}
+
+func TestRoutesAreBounded(t *testing.T) {
+	var rs routes
+	for i := range 3 * routesMax {
+		rs.named(fmt.Sprint(i))
+	}
+	require.Len(t, rs.byPeer, routesMax)
+}
