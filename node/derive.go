@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node/internal/execution"
@@ -42,8 +43,13 @@ func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int,
 	if err != nil {
 		return nil, 0, err
 	}
+	taken, err := pr.taken(ctx, b.On, b.Pool.Tip.BlockNo)
+	if err != nil {
+		return nil, 0, err
+	}
+	maps.Copy(taken, withheld)
 	describer := pr.cfg.extensions.Describer
-	for _, e := range b.Pool.FitWithout(withheld, b.On.Tip, b.On.State, proposableBytesMax) {
+	for _, e := range b.Pool.FitWithout(taken, b.On.Tip, b.On.State, proposableBytesMax) {
 		p := Proposable{ID: e.ID, Raw: e.Raw}
 		if describer != nil {
 			if parts := describer.Traits(e.X).Parts; len(parts) > 0 {

@@ -35,7 +35,7 @@ func (s Suite) movingStake() Simulations {
 		return nil
 	}
 	all := Simulations{"stake: inclusion": func(seed uint64) *sim.Report { return sim.Run(seed, s.checkInclusion) }}
-	if traits.Rotates {
+	if traits.Rotates && !traits.Merges { // a merged block has no single maker
 		all["stake: shares"] = func(seed uint64) *sim.Report { return sim.Run(seed, s.checkShares) }
 	}
 	return all
@@ -48,7 +48,7 @@ func shuffled(ctx context.Context, weights ...consensus.Weight) []consensus.Weig
 
 // checkInclusion submits one transaction after another. Thirteen validators with the lowest IDs and a
 // twelfth of the stake are offline. Under a Byzantine protocol, one that has just led leaves all
-// transactions out. Where the host forwards requests, only one validator gets each.
+// transactions out. Where the host forwards requests or all propose at once, only one validator gets each.
 func (s Suite) checkInclusion(ctx context.Context) error {
 	_, traits := s.Protocol.Describe()
 	w := &stakeWorld{online: shuffled(ctx, 3000, 21_000, 22_000, 23_000, 23_000), offline: append(slices.Repeat([]consensus.Weight{20}, 12), 8000)}
@@ -60,7 +60,7 @@ func (s Suite) checkInclusion(ctx context.Context) error {
 			if w.request == 3 && traits.Byzantine {
 				w.censor = w.makers[len(w.makers)-1]
 			}
-			if w.holders = n.all(); traits.TimesRequests {
+			if w.holders = n.all(); traits.TimesRequests || traits.Merges {
 				w.holders = 1 << ((w.censor + 1 + env.Rand(ctx).IntN(len(w.online)-1)) % len(w.online))
 			}
 			if err := w.awaitInclusion(ctx); err != nil {

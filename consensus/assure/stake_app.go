@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
@@ -73,6 +74,11 @@ func (a *stakeApp) Prepare(ctx context.Context, _ uint64, bytes int) ([]byte, er
 
 func (a *stakeApp) PrepareOn(ctx context.Context, _ [][]byte, _ int) ([]byte, error) {
 	return binary.BigEndian.AppendUint64([]byte{byte(a.node), a.pending(ctx)}, env.Rand(ctx).Uint64()), nil
+}
+
+// Merge keeps the first batch with the newest transaction.
+func (*stakeApp) Merge(_ context.Context, batches [][]byte) ([]byte, error) {
+	return slices.MaxFunc(batches, func(a, b []byte) int { return int(a[1]) - int(b[1]) }), nil
 }
 
 func (a *stakeApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {

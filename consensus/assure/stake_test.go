@@ -11,10 +11,12 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/algorand"
+	"github.com/synodkit/synod/consensus/bullshark"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/icc"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/modsmart"
+	"github.com/synodkit/synod/consensus/mysticeti"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/consensus/snowman"
 	"github.com/synodkit/synod/consensus/tendermint"
@@ -27,6 +29,7 @@ func weightedProtocols() []host.Protocol {
 	all := []host.Protocol{
 		tendermint.Protocol(), jolteon.Protocol(), modsmart.Protocol(), modsmart.CrashProtocol(),
 		smartbft.Protocol(), snowman.Protocol(), algorand.Protocol(), icc.Spec().Protocol,
+		mysticeti.Protocol(), bullshark.Protocol(),
 	}
 	if long.On() {
 		all = append(all, jolteon.BroadcastVotes.Protocol(), jolteon.LeaderVotes.Protocol())

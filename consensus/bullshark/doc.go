@@ -17,6 +17,7 @@
 //
 // The application's Validate must not depend on its state. A batch may be dropped, and several may
 // hold the same transaction. Config.Work must stay true until the member's transactions are applied.
+// For a host.SlotMerger, a decision spans the rounds of one block, and a batch is kept for 16 rounds.
 //
 // # Concurrency
 //

@@ -31,6 +31,20 @@ type AuthorMerger interface {
 	MergeByAuthor(ctx context.Context, batches [][]byte, authors []int) ([]byte, error)
 }
 
+// SlotMerger is a [Merger] or an [AuthorMerger] that makes at most one block per slot of its clock.
+// Under a protocol with Traits.MergesBySlot, a decision then waits a few rounds for a batch of a newer
+// slot, and orders whole batches of at most [SlotBytesMax] in all. The others wait for the next decision.
+//
+// Either all members' applications implement it, or none. Validate must put off a batch from the future.
+type SlotMerger interface {
+	// BatchSlot returns the slot in which a batch was made. It must be pure and quick, and accept any
+	// bytes. It may be called by any task.
+	BatchSlot(batch []byte) uint64
+}
+
+// SlotBytesMax bounds the bodies of one decision for a [SlotMerger]. A larger body is never ordered.
+const SlotBytesMax = 768 << 10
+
 // HeadFollower is a consensus.App that follows the fork choice.
 type HeadFollower interface {
 	// Prefer gets the undecided payloads up to the selected head, oldest first.

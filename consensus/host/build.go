@@ -122,7 +122,7 @@ func (p *proposer) finishBuild(ctx context.Context, r *buildRequest, pending []*
 		}
 		p.bodies.MarkValid(pending, b)
 		p.report.emit(ctx, bodyEvent(EventBuilt, b))
-		p.rules.post(Built{r.Token, b.Height, b.Hash, p.family.shape.reportedBytes(b)})
+		p.rules.post(Built{r.Token, b.Height, b.Hash, p.family.shape.reportedBytes(b), p.app.tickOf(b)})
 	}
 }
 

@@ -92,3 +92,11 @@ func (dagShape) retain(proposals []*gate.Fact, held *bodies.Set, self int) ([]*g
 	}
 	return nil, wanted
 }
+
+// tickOf returns the Tick of Built and Validated.
+func (a *application) tickOf(b *bodies.Body) uint64 {
+	if slots, ok := a.App.(SlotMerger); ok {
+		return slots.BatchSlot(b.Payload) + 1
+	}
+	return 0
+}

@@ -53,6 +53,9 @@ type Traits struct {
 	// must certify none of them, and must check Validated.Placeholder where they want placeholders.
 	Adopts bool `json:"-"`
 
+	// MergesBySlot says that from version 1 on the rules pace and bound their decisions for a SlotMerger.
+	MergesBySlot bool `json:"-"`
+
 	// Recovers says that the protocol has a Recover hook. Describe sets it.
 	Recovers bool `json:"-"`
 

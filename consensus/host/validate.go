@@ -189,7 +189,7 @@ func (q *verdicts) answer(ctx context.Context, v *validation, b *bodies.Body, ve
 	event.Err = verdict
 	q.report.emit(ctx, event)
 	if v.fact == nil {
-		q.rules.post(q.app.describe(Validated{Token: v.Token, Body: v.Body, Valid: verdict == nil, Bytes: q.family.shape.reportedBytes(b)}, b))
+		q.rules.post(q.app.describe(Validated{Token: v.Token, Body: v.Body, Valid: verdict == nil, Bytes: q.family.shape.reportedBytes(b), Tick: q.app.tickOf(b)}, b))
 		return
 	}
 	q.bodies.Store(b) // even an invalid one is needed to replay the fact

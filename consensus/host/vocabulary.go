@@ -54,7 +54,8 @@ type Build struct {
 type Built struct {
 	Token, Height uint64
 	Body          chain.Hash
-	Bytes         int // of the body; set only with Traits.Merges, and 0 in a model
+	Bytes         int    // of the body; set only with Traits.Merges, and 0 in a model
+	Tick          uint64 // the slot of a SlotMerger's batch plus one, and otherwise 0
 }
 
 // Validate asks whether a body is valid at a position, given as in [Build]. The host fetches the
@@ -70,7 +71,8 @@ type Validated struct {
 	Token uint64
 	Body  chain.Hash
 	Valid bool
-	Bytes int // as in Built
+	Bytes int    // as in Built
+	Tick  uint64 // as in Built, if the body is valid
 
 	// With Traits.Adopts a valid body has Bytes and these: its payload changes the members, or it has none.
 	Ends, Placeholder bool

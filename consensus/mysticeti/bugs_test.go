@@ -117,8 +117,8 @@ func TestWastedEarlyVoteIsReplaced(t *testing.T) {
 // A commit that never happens must stay short of a quorum, even with the vote of the equivocator d.
 func TestOnlyRealCommitsCanBeCertified(t *testing.T) {
 	wasted := 0
-	for seed := range long.Seeds(5, 2000) {
-		correct := asynchronousRun(t, rand.New(rand.NewPCG(seed, 0)))
+	for seed := range long.Seeds(6, 2000) {
+		correct := asynchronousRun(t, rand.New(rand.NewPCG(seed, 0)), int(seed%4))
 		votes, decided, last := map[dag.CommitVote]int{}, map[chain.Hash]bool{}, uint64(0)
 		for _, r := range correct {
 			common := min(len(r.Decided), len(correct[0].Decided))
@@ -144,14 +144,20 @@ func TestOnlyRealCommitsCanBeCertified(t *testing.T) {
 	t.Logf("%d early votes were wasted", wasted)
 }
 
-// asynchronousRun returns the members a, b and c after a run in which headers arrive in any order.
-func asynchronousRun(t *testing.T, random *rand.Rand) (correct []*dagtest.Replica) {
+// asynchronousRun returns the members a, b and c after a run in which headers arrive in any order. So
+// many of them have switched to version 1.
+func asynchronousRun(t *testing.T, random *rand.Rand, switched int) (correct []*dagtest.Replica) {
 	for i := range 3 {
-		correct = append(correct, dagtest.Start(t, family(shape(defaultLeaders)), dagtest.Epoch(t, 4, i)))
+		e := dagtest.Epoch(t, 4, i)
+		if i < switched {
+			e.Version = 1
+		}
+		correct = append(correct, dagtest.Start(t, family(shape(defaultLeaders)), e))
 	}
 	var queues [3][]dag.Signed
-	for range 400 {
+	for step := range uint64(400) {
 		i := random.IntN(3)
+		correct[i].Tick = 1 + step/50
 		if q := queues[i]; len(q) > 0 {
 			k := random.IntN(len(q))
 			correct[i].Receive(q[k])

@@ -22,6 +22,7 @@
 // The application's Validate must give the same verdict on every member and at any time, and all
 // members need the same Limits.BodyBytes. A batch may be dropped, and several may hold the same
 // transaction. Config.Work must stay true until the member's transactions are applied.
+// For a host.SlotMerger, a decision spans the rounds of one block, and a batch is kept for 24 rounds.
 //
 // # Concurrency
 //

@@ -33,6 +33,7 @@ func deliver(r *dagtest.Replica, h dag.Signed) {
 // observe shows an observer each header twice.
 func observe(t *testing.T, s dag.Shape, headers []dag.Signed) *dagtest.Replica {
 	e := dagtest.Epoch(t, 4, 4)
+	e.Version = 1
 	r := dagtest.Start(t, family(s), e)
 	for _, h := range slices.Concat(headers, headers) {
 		require.NoError(t, dag.CheckHeader(e, h))

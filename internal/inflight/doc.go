@@ -3,12 +3,15 @@
 // of several rounds.
 //
 // A transaction belongs to one member, and is left alone while a batch with it is in flight. If no
-// such batch appears, the number of members that propose it doubles with each round. The choice
+// such batch appears, the number of members that propose it doubles with each step. The choice
 // affects only traffic and latency: the application must still ignore repetitions.
+//
+// A [Tracker] counts rounds as steps. A [Planner] counts blocks, assigns the owners, and limits each
+// member to its share of a block.
 //
 // # Concurrency
 //
-// A Tracker belongs to one task.
+// A Tracker or Planner belongs to one task.
 //
 // # Errors
 //
@@ -17,5 +20,5 @@
 // # Limits
 //
 // A Tracker remembers the last candidates, and others up to 131,072 in all. A Byzantine member can
-// hold a transaction up once, for six rounds.
+// hold a transaction up once, for six steps.
 package inflight

@@ -44,7 +44,7 @@ var releases = map[string]release{
 		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
 		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		serviceShapes:    "raft modsmart jolteon mysticeti",
-		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman",
+		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti",
 		staking:          true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /block/1 /validators /health /throughput /peers",

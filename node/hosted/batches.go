@@ -3,14 +3,12 @@ package hosted
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
-	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
@@ -52,39 +50,23 @@ func decodeBatch(raw []byte, txsMax int) (batch, error) {
 // transactions, and every node derives one block from each decision.
 type batchApp struct {
 	*app
-	flights inflight.Tracker // belongs to the host's application task
-	fresh   []byte           // the batch of the last Prepare, until the host has had it validated
+	bySlot bool // Traits.MergesBySlot
+
+	// These belong to the host's application task.
+	planner inflight.Planner
+	slots   batchClock
+	fresh   []byte // the batch of the last Prepare, until the host has had it validated
+	authors []int  // of the last merged batches
 }
 
-var _ host.AuthorMerger = (*batchApp)(nil)
+var (
+	_ host.AuthorMerger = (*batchApp)(nil)
+	_ host.SlotMerger   = (*batchApp)(nil)
+)
 
-// Prepare divides the transactions among the validators by sender, which keeps nonces in order.
-func (a *batchApp) Prepare(ctx context.Context, _ uint64, limit int) ([]byte, error) {
-	pending, room, err := a.chain.Proposable(ctx)
-	if err != nil {
-		return nil, err
-	}
-	now, err := stm.Query(ctx, a.now)
-	if err != nil {
-		return nil, err
-	}
-	epoch, err := stm.Query(ctx, func(tx *stm.Tx) ledger.Epoch { return a.chain.EpochAt(tx, 0) })
-	if err != nil {
-		return nil, err
-	}
-	self := slices.IndexFunc(epoch.Validators, func(v ledger.Validator) bool { return v.Key == a.Key.Public() })
-	candidates := make([]inflight.Candidate, len(pending))
-	for i, p := range pending {
-		draw := chain.HashOf([]byte(p.Part))
-		rank := (uint(binary.BigEndian.Uint16(draw[:])) + uint(max(self, 0))) % uint(len(epoch.Validators))
-		candidates[i] = inflight.Candidate{ID: p.ID, Bytes: itemHeadBytes + len(p.Raw), Group: p.Part, Rank: rank}
-	}
-	b, picked := batch{slot: a.Genesis.SlotAt(now)}, a.flights.Pick(candidates, min(room+itemHeadBytes, limit-itemHeadBytes))
-	for _, i := range picked[:min(len(picked), batchTxsMax)] {
-		b.txs = append(b.txs, pending[i].Raw)
-	}
-	a.fresh = b.encode()
-	return a.fresh, nil
+func (*batchApp) BatchSlot(payload []byte) uint64 {
+	r := cbor.NewReader("batch", payload)
+	return r.Uint(math.MaxInt64)
 }
 
 // Validate checks only the form, because all nodes must come to the same verdict whatever their tips.
@@ -106,8 +88,9 @@ func (a *batchApp) Validate(ctx context.Context, _ uint64, payload []byte) error
 		a.warnTime(ctx, fmt.Errorf("hosted: a batch of slot %d came in slot %d: its maker's clock is fast, or ours is slow", b.slot, a.Genesis.SlotAt(now)))
 		return &host.Later{Wait: clockTolerance}
 	}
+	a.slots.see(b.slot)
 	for _, tx := range b.txs {
-		a.flights.Seen(chain.HashOf(tx))
+		a.planner.Seen(chain.HashOf(tx))
 	}
 	return nil
 }
@@ -122,7 +105,7 @@ func (a *batchApp) MergeByAuthor(_ context.Context, payloads [][]byte, authors [
 			owners = append(owners, slices.Repeat(authors[i:i+1], len(b.txs))...)
 		}
 	}
-	merged.txs = sharesFirst(merged.txs, owners)
+	merged.txs, a.authors = sharesFirst(merged.txs, owners), authors
 	return merged.encode(), nil
 }
 
@@ -136,7 +119,8 @@ func (a *batchApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Ou
 	}
 	outcome, err := a.app.Apply(ctx, consensus.Decided{Height: d.Height, Payload: block})
 	if outcome.Members != nil { // the host discards the undecided batches
-		a.flights = inflight.Tracker{}
+		a.planner.Discarded()
+		a.slots.served = false
 	}
 	return outcome, err
 }
@@ -152,14 +136,16 @@ func (a *batchApp) derive(ctx context.Context, payload []byte) ([]byte, error) {
 	slot, err := stm.Query(ctx, func(tx *stm.Tx) chain.Slot {
 		next := a.tip(tx).Point.Slot + 1
 		tx.Check(a.reached(tx, a.Genesis.SlotStart(next)) || env.Reached(tx, limit))
-		a.head.Set(tx, a.Genesis.SlotAt(a.now(tx))) // the next round is due from now, and not from the batches' time
+		if rules := a.replica.Rules(tx); !a.bySlot || rules == nil || rules.Running == 0 {
+			a.head.Set(tx, a.Genesis.SlotAt(a.now(tx))) // any round can make a block, so the next waits for a slot
+		}
 		return max(merged.slot, next)
 	})
 	if err != nil {
 		return nil, err
 	}
-	for _, tx := range merged.txs {
-		a.flights.Ordered(chain.HashOf(tx))
+	if err := a.noteDecision(ctx, slot, merged.txs); err != nil {
+		return nil, err
 	}
 	b, err := a.chain.Derive(ctx, slot, merged.txs)
 	if err != nil {

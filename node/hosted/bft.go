@@ -56,7 +56,7 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	e.Finality.Proof = a.decisionProof
 	beside := func(ctx context.Context, t *node.Tree) error { return accuse(ctx, t, offences) }
 	if traits.Merges { // a decision proves batches, and not their block
-		cfg.App, beside = &batchApp{app: blocks}, a.attestBlocks(e, traits, beside)
+		cfg.App, beside = &batchApp{app: blocks, bySlot: traits.MergesBySlot}, a.attestBlocks(e, traits, beside)
 	}
 	runOnce := func(ctx context.Context, t *node.Tree) error {
 		start, err := checkpoint(ctx, t, cfg.Members)

@@ -76,6 +76,7 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 
 // dagMargin is the number of decisions for which the validator of a DAG stays silent. It may have signed
 // a few rounds beyond the last decision, and peers relay an unordered vertex for up to 16 more.
+// Under rule version 1 it is 8 more of each, and a decision spans at least two rounds.
 const dagMargin = 32
 
 // checkAge looks at the tip's parent, because a consensus engine may record a block only after the

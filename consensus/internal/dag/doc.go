@@ -11,6 +11,9 @@
 // Some members lead a round, and each has a [Slot] that is committed or skipped. Once all slots of
 // the next round are decided, the unordered history of its committed leaders is one decision.
 //
+// Headers of version 1 carry the tick of a host.SlotMerger. A decision then passes over rounds until
+// their history has a new tick, and takes only the batches that fit into a block.
+//
 // A [Commit] records what has been ordered, and below which round nothing will be. The next commit
 // is a function of that record and the leaders alone, so it cannot depend on what a replica still
 // holds. The record is also all that a replica needs to resume from a decision.
@@ -31,6 +34,6 @@
 // # Limits
 //
 // A history of more than 24 MiB or 4,096 batches is spread over several decisions. A batch is dropped
-// if it is not ordered within Shape.Depth rounds, or before a later one of its author. The
-// application must then propose its content again.
+// if it is not ordered within Shape.Depth rounds (eight more with ticks), or before a later one of its
+// author. The application must then propose its content again.
 package dag

@@ -11,7 +11,7 @@ import (
 // BatchState is what a replica knows of a vertex's batch.
 type BatchState uint8
 
-// A Stored batch is valid and has the size that its header states.
+// A Stored batch is valid and has the size and any tick that its header states.
 const (
 	Unknown BatchState = iota
 	Requested
@@ -25,13 +25,16 @@ type Vertex struct {
 	Batch    chain.Hash
 	Bytes    uint32
 	Parents  []Ref // by author
+	Version  uint32
+	Tick     uint64
 	State    BatchState
 	Accepted bool
 }
 
 // NewVertex returns the vertex of a header.
 func NewVertex(f Signed) Vertex {
-	return Vertex{Ref: RefOf(f), Batch: f.Value.Batch, Bytes: f.Value.Bytes, Parents: f.Value.parents()}
+	version, tick := f.Value.trailer()
+	return Vertex{Ref: RefOf(f), Batch: f.Value.Batch, Bytes: f.Value.Bytes, Parents: f.Value.parents(), Version: version, Tick: tick}
 }
 
 // Vote returns the leader's vertex that v links to, or the zero Ref.

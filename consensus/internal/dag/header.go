@@ -34,6 +34,7 @@ func (r Ref) compare(other Ref) int {
 
 const (
 	refBytes  = 8 + 2 + len(chain.Hash{})
+	tickBytes = 8
 	roundBits = 48
 )
 
@@ -52,7 +53,7 @@ func appendRefs(raw []byte, refs ...Ref) []byte {
 type Header struct {
 	Batch chain.Hash
 	Bytes uint32 // of the batch
-	Links string // the encoded parents, which keeps headers comparable
+	Links string // the encoded parents, which keeps headers comparable; in version 1 the tick follows
 }
 
 // Signed is a header with its author, and its round as the slot.
@@ -61,6 +62,19 @@ type Signed = rule.Fact[uint64, Header]
 // NewHeader returns a header. The parents must be sorted by author.
 func NewHeader(batch chain.Hash, size int, parents []Ref) Header {
 	return Header{batch, uint32(size), string(appendRefs(nil, parents...))}
+}
+
+// WithTick turns a header of version 0 into one of version 1. tick is that of host.Built.
+func (h Header) WithTick(tick uint64) Header {
+	h.Links += string(binary.BigEndian.AppendUint64(nil, tick))
+	return h
+}
+
+func (h Header) trailer() (version uint32, tick uint64) {
+	if len(h.Links)%refBytes != tickBytes {
+		return 0, 0
+	}
+	return 1, binary.BigEndian.Uint64([]byte(h.Links[len(h.Links)-tickBytes:]))
 }
 
 // String is the header as traces and counterexamples show it.
@@ -82,13 +96,17 @@ func RefOf(f Signed) Ref {
 
 // CheckHeader refuses a header that no correct member signs.
 func CheckHeader(e host.Epoch, f Signed) error {
+	linkBytes := len(f.Value.Links)
+	if version, _ := f.Value.trailer(); version > 0 && e.Version > 0 {
+		linkBytes -= tickBytes
+	}
 	switch h, n := f.Value, e.Members.Len(); {
 	case f.Slot == 0 || f.Slot >= 1<<roundBits:
 		return fmt.Errorf("dag: a header of round %d, outside of 1 to 2^%d-1", f.Slot, roundBits)
 	case h.Bytes > host.BodyBytesMax:
 		return fmt.Errorf("dag: a batch of %d bytes, limit is %d", h.Bytes, host.BodyBytesMax)
-	case len(h.Links)%refBytes != 0 || len(h.Links) > n*refBytes:
-		return fmt.Errorf("dag: %d bytes of links, want at most %d links of %d bytes", len(h.Links), n, refBytes)
+	case linkBytes%refBytes != 0 || linkBytes > n*refBytes:
+		return fmt.Errorf("dag: %d bytes of links, want at most %d links of %d bytes", linkBytes, n, refBytes)
 	}
 	var strong consensus.Weight
 	var next rule.Peer

@@ -61,7 +61,7 @@ func New(s Shape) *Protocol {
 		commitVote: host.Facts("commit", host.Admission[CommitVote, struct{}]{
 			View: func(v CommitVote) host.View { return host.View{Round: v.Round} },
 		}),
-		proofs: canon.NewCodec(Commit{}),
+		proofs: canon.NewCodec(plainCommit{}, Commit{}),
 	}
 }
 
@@ -69,7 +69,7 @@ func New(s Shape) *Protocol {
 func Family[P any](p *Protocol, shared func(P) *State, table func(host.Epoch) rule.Table[P], more ...host.Kind) host.Family[P] {
 	return host.Family[P]{
 		Name:           p.Name,
-		Traits:         host.Traits{Byzantine: true, Rotates: true, Merges: true},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, Merges: true, MergesBySlot: true, Weighted: true, Version: 1},
 		Facts:          append([]host.Kind{p.header, p.commitVote}, more...),
 		Table:          table,
 		VerifyDecision: p.verifyDecision,
@@ -96,17 +96,29 @@ func (s Shape) links(e host.Epoch, f Signed) host.Links {
 
 // proof returns the encoding of a commit, and the vote for it.
 func (p *Protocol) proof(c Commit) ([]byte, CommitVote) {
-	raw := p.proofs.Append(nil, c)
+	var encoded any = c
+	if c.Tick == 0 {
+		encoded = plainCommit{c.Height, c.Round, c.Horizon, c.Ordered, c.Leaders, c.Batches}
+	}
+	raw := p.proofs.Append(nil, encoded)
 	return raw, CommitVote{c.Leaders[0].Round, chain.HashOf(raw)}
+}
+
+func (p *Protocol) decodeProof(raw []byte) (Commit, error) {
+	decoded, err := p.proofs.Decode(raw)
+	if c, plain := decoded.(plainCommit); plain {
+		return Commit{c.Height, c.Round, c.Horizon, c.Ordered, c.Leaders, c.Batches, 0}, nil
+	}
+	c, _ := decoded.(Commit)
+	return c, err
 }
 
 // CommitOf returns the commit in a decision's proof, if it is of that height and those batches.
 func (p *Protocol) CommitOf(d host.Decide) (Commit, error) {
-	decoded, err := p.proofs.Decode(d.Proof)
+	c, err := p.decodeProof(d.Proof)
 	if err != nil {
 		return Commit{}, fmt.Errorf("%s: proof: %w", p.Name, err)
 	}
-	c := decoded.(Commit)
 	if c.Height != d.Height || len(c.Leaders) == 0 || c.Batches != digestOf(d.Bodies) {
 		return Commit{}, fmt.Errorf("%s: the proof, of height %d with %d leaders, is not for the batches of height %d", p.Name, c.Height, len(c.Leaders), d.Height)
 	}

@@ -28,11 +28,11 @@ func (s *State) Recover(tx *rule.Tx, r host.Recovery) error {
 	}
 	multiple := uint64(2)
 	if len(r.Proof) > 0 {
-		last, err := s.proofs.Decode(r.Proof)
+		last, err := s.decodeProof(r.Proof)
 		if err != nil {
 			return fmt.Errorf("%s: the proof of height %d: %w", s.Name, r.Height, err)
 		}
-		multiple += last.(Commit).Round / restartGap
+		multiple += last.Round / restartGap
 	} else if r.Height >= s.Epoch.First {
 		return fmt.Errorf("%s: the backup lacks decision %d, as it does directly after a state sync; take another", s.Name, r.Height)
 	}

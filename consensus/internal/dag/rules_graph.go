@@ -52,7 +52,7 @@ func ruleStoreBatch() rule.Rule[*State] {
 		for _, v := range s.Graph(tx).Round(m.Token % (1 << roundBits)) {
 			switch {
 			case v.Batch != m.Body || token(v.Round, v.Author) != m.Token || v.State == Stored:
-			case m.Valid && m.Bytes == int(v.Bytes):
+			case m.Valid && m.Bytes == int(v.Bytes) && (v.Version == 0 || m.Tick == v.Tick):
 				s.setState(tx, *v, Stored)
 			default:
 				s.setState(tx, *v, Refused)

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// A leader without a vertex in so many rounds before its own is taken to be down.
-	silentRounds = 3
+	// A leader without a vertex in so many rounds before its own is taken to be down or slow.
+	silentRounds = 1
 	// After so many rounds without a commit, all leaders are awaited and the timeout grows.
 	stalledRounds = 12
 )
@@ -61,8 +61,11 @@ func (s *State) jumpLimit(tx *rule.Tx) uint64 {
 }
 
 func (s *State) stalledFor(tx *rule.Tx) uint64 {
-	round := s.round.Get(tx)
-	return round - min(round, s.committed.Get(tx).Round+stalledRounds)
+	round, last := s.round.Get(tx), s.committed.Get(tx)
+	if last.Tick > 0 { // leaders may have committed without closing a decision
+		last.Round += spanMax
+	}
+	return round - min(round, last.Round+stalledRounds)
 }
 
 // ruleWakeOnWork begins a round for the member's own sake. The originals are never idle.
@@ -101,8 +104,21 @@ func ruleBuild() rule.Rule[*State] {
 }
 
 func (s *State) parents(tx *rule.Tx) []Ref {
-	return s.Graph(tx).parents(s.round.Get(tx), len(s.weights))
+	g := s.Graph(tx)
+	parents := g.parents(s.round.Get(tx), len(s.weights))
+	if s.round.Get(tx) == 2 && s.reopened() {
+		current := slices.DeleteFunc(slices.Clone(parents), func(p Ref) bool { return g.Find(p).Version == 0 })
+		if s.Weight(g.Round(1), func(v *Vertex) bool { return slices.Contains(current, v.Ref) }) >= s.Quorum {
+			return current
+		}
+	}
+	return parents
 }
+
+// reopened reports whether the graph follows a change of members, under version 1. A leader of its
+// first round then closes a decision only with a header of version 0. A Byzantine one could thus keep
+// all other batches out while the members change in every block, so such headers get no early link.
+func (s *State) reopened() bool { return s.Epoch.Version > 0 && s.Epoch.First > 1 }
 
 // ready reports whether a header made now links to the member's last one, to the leaders of the
 // previous round, and to enough votes on those of the round before that.
@@ -110,6 +126,9 @@ func (s *State) ready(tx *rule.Tx) bool {
 	g, round := s.Graph(tx), s.round.Get(tx)
 	if slices.ContainsFunc(g.Round(s.proposed.Get(tx)), func(v *Vertex) bool { return v.Author == s.Epoch.Self && !v.Accepted }) {
 		return false
+	}
+	if round == 2 && s.reopened() {
+		return !slices.ContainsFunc(s.parents(tx), func(p Ref) bool { return g.Find(p).Version == 0 })
 	}
 	if round < 2 || s.top.Get(tx) >= round { // a quorum has done the waiting
 		return true
@@ -138,6 +157,9 @@ func rulePropose() rule.Rule[*State] {
 			parents = s.parents(tx)
 		}
 		h := NewHeader(m.Body, m.Bytes, parents)
+		if s.Epoch.Version > 0 {
+			h = h.WithTick(m.Tick)
+		}
 		s.headers.Say(tx, round, h)
 		s.add(tx, Signed{Author: s.Epoch.Self, Slot: round, Value: h}, Stored)
 		s.proposed.Set(tx, round)

@@ -98,10 +98,13 @@ func (s *State) seenFrom(g Graph, anchor Ref, slot Slot) Ref {
 	return s.supportedBy(g, g.walk([]Ref{anchor}, strong), slot)
 }
 
-// nextLeaders returns the committed leaders of the next round that has any. It returns nil if a slot
-// up to that round is undecided. With early, a slot that the member supports counts as committed.
+// nextLeaders returns the committed leaders of the next round that closes a decision. It returns nil
+// if a slot up to that round is undecided. With early, a slot that the member supports counts as committed.
 func (s *State) nextLeaders(tx *rule.Tx, early bool) (leaders []Ref) {
-	for round := s.committed.Get(tx).Round + 1; leaders == nil; round++ {
+	last := s.committed.Get(tx)
+	closes := func(leader Ref) bool { return last.closedBy(s.Graph(tx), leader) }
+	for round := last.Round + 1; !slices.ContainsFunc(leaders, closes); round++ {
+		leaders = leaders[:0]
 		for _, slot := range s.slotsOf(round) {
 			leader, decided := s.verdict(tx, slot)
 			if !decided && early {

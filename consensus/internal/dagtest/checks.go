@@ -45,6 +45,14 @@ func Verify[P any](t *testing.T, spec host.Spec[P]) {
 		_, err := scenario.Seeds(long.Seeds(1, 2000), suite.Networks()["everything"])
 		check(t, err)
 	})
+	t.Run("faults with slots", func(t *testing.T) {
+		_, err := scenario.Seeds(long.Seeds(1, 500), assure.Suite{Protocol: spec.Protocol, Configure: withSlots}.Networks()["everything"])
+		check(t, err)
+	})
+	t.Run("slow links", func(t *testing.T) {
+		_, err := scenario.Seeds(long.Seeds(3, 60), suite.SlowLinks)
+		check(t, err)
+	})
 	t.Run("memory", func(t *testing.T) {
 		if !long.On() {
 			t.Skip("needs -long")

@@ -19,7 +19,12 @@ import (
 // Parse returns the headers of a DAG. Rounds are separated by ";". Members are the letters from a on,
 // and a capital is an equivocator's second header. "ab:acd" gives a and b links to the latest earlier
 // headers of a, c and d, and "ab" alone to all first headers of the round before. Batches spell "3a".
-func Parse(text string) (headers []dag.Signed) {
+func Parse(text string) []dag.Signed { return ParseWith(text, unchanged) }
+
+func unchanged(f dag.Signed) dag.Header { return f.Value }
+
+// ParseWith is like Parse, and lets edit change each header before others link to it.
+func ParseWith(text string, edit func(dag.Signed) dag.Header) (headers []dag.Signed) {
 	latest, previous := map[rune]dag.Ref{}, ""
 	for i, line := range strings.Split(text, ";") {
 		earlier, current := maps.Clone(latest), ""
@@ -31,6 +36,7 @@ func Parse(text string) (headers []dag.Signed) {
 			}
 			for _, name := range authors {
 				f := Header(uint64(i+1), name, parents)
+				f.Value = edit(f)
 				if headers, latest[name] = append(headers, f), dag.RefOf(f); unicode.IsLower(name) {
 					current += string(name)
 				}
@@ -52,7 +58,7 @@ func Full(rounds int) string { return strings.Repeat("; abcd", rounds) }
 
 // randomDAG has four members and sparse links. Nobody else links to c for up to 25 rounds, which is
 // beyond the depth of garbage collection. If equivocates is set, d has two headers in each round.
-func randomDAG(random *rand.Rand, equivocates bool) []dag.Signed {
+func randomDAG(random *rand.Rand, equivocates bool, edit func(dag.Signed) dag.Header) []dag.Signed {
 	authors, text, shunned := "abcd", "", random.IntN(26)
 	if equivocates {
 		authors += "D"
@@ -70,14 +76,32 @@ func randomDAG(random *rand.Rand, equivocates bool) []dag.Signed {
 			text += fmt.Sprintf(" %c:%s", author, links)
 		}
 	}
-	return Parse(authors + text + Full(8))
+	return ParseWith(authors+text+Full(16), edit)
+}
+
+// switching lets the members begin version 1 one by one, with skewed clocks and more bytes than blocks
+// hold. d goes back and forth.
+func switching(random *rand.Rand) func(dag.Signed) dag.Header {
+	from, pace := random.Perm(12), 1+random.Uint64N(10)
+	return func(f dag.Signed) dag.Header {
+		if f.Slot < uint64(from[f.Author]) || f.Author == 3 && random.IntN(2) == 0 {
+			return f.Value
+		}
+		f.Value.Bytes = random.Uint32N(host.SlotBytesMax / 10)
+		return f.Value.WithTick(1 + (f.Slot+random.Uint64N(3))/pace)
+	}
 }
 
 // SameOrder requires that a random DAG has one order, with no batch twice, however its headers arrive,
 // whenever a replica prunes, and from whichever decision it resumes. deliver makes a header acceptable.
 func SameOrder[P any](t *testing.T, f host.Family[P], seed uint64, equivocates bool, deliver func(*Replica, dag.Signed)) {
 	random := rand.New(rand.NewPCG(seed, 0))
-	headers, observer := randomDAG(random, equivocates), Epoch(t, 4, 4)
+	sameOrder(t, f, seed, randomDAG(random, equivocates, unchanged), deliver)
+	sameOrder(t, f, seed, randomDAG(random, equivocates, switching(random)), deliver)
+}
+
+func sameOrder[P any](t *testing.T, f host.Family[P], seed uint64, headers []dag.Signed, deliver func(*Replica, dag.Signed)) {
+	random, observer := rand.New(rand.NewPCG(seed, 1)), Epoch(t, 4, 4)
 	unpruned := Start(t, f, observer)
 	for _, h := range headers {
 		deliver(unpruned, h)

@@ -39,16 +39,18 @@ type Replica struct {
 	Sent    []rule.Message // to peers
 	Fired   []string       // rules with their bindings
 	Starved bool           // no batch of another member arrives
+	Tick    uint64         // of its next batch
 
 	t       *testing.T
 	turn    func(message any)
 	answers []any
 	build   *host.Build
+	stated  map[chain.Hash]dag.Vertex // by batch; headers of version 1 are taken at their word
 }
 
 // Start returns a replica that has just started, and has learned these decisions.
 func Start[P any](t *testing.T, f host.Family[P], e host.Epoch, learned ...host.Decide) *Replica {
-	r := &Replica{t: t}
+	r := &Replica{t: t, stated: map[chain.Hash]dag.Vertex{}}
 	m, err := rule.Open(t.Context(), f.Table(e), rule.Wiring{Self: e.Self, Out: r.take,
 		Trace: func(_ context.Context, f rule.Fired) { r.Fired = append(r.Fired, f.Rule+" "+f.Binding) }})
 	check(t, err)
@@ -73,8 +75,8 @@ func (r *Replica) take(_ context.Context, ms []rule.Message) error {
 				r.answers = append(r.answers, host.Work{View: x.View})
 			}
 		case host.Validate:
-			if !r.Starved {
-				r.answers = append(r.answers, host.Validated{Token: x.Token, Body: x.Body, Valid: true})
+			if v := r.stated[x.Body]; !r.Starved {
+				r.answers = append(r.answers, host.Validated{Token: x.Token, Body: x.Body, Valid: true, Bytes: int(v.Bytes), Tick: v.Tick})
 			}
 		case host.Build:
 			r.build = &x
@@ -89,6 +91,9 @@ func (r *Replica) take(_ context.Context, ms []rule.Message) error {
 
 // Receive runs the rules on a message, and on the host's answers other than Built and Applied.
 func (r *Replica) Receive(message any) {
+	if f, ok := message.(dag.Signed); ok && dag.NewVertex(f).Version > 0 {
+		r.stated[f.Value.Batch] = dag.NewVertex(f)
+	}
 	for r.answers = append(r.answers, message); len(r.answers) > 0; r.answers = r.answers[1:] {
 		r.turn(r.answers[0])
 	}
@@ -101,7 +106,7 @@ func (r *Replica) Propose() (f dag.Signed, ok bool) {
 	}
 	token, before := r.build.Token, len(r.Sent)
 	r.build = nil
-	r.Receive(host.Built{Token: token, Body: Batch(fmt.Sprint(token))})
+	r.Receive(host.Built{Token: token, Body: Batch(fmt.Sprint(token)), Tick: r.Tick})
 	if len(r.Sent) > before {
 		f, ok = r.Sent[before].Body.(dag.Signed)
 	}

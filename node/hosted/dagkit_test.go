@@ -1,0 +1,182 @@
+package hosted_test
+
+import (
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"io"
+	"iter"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/hosted"
+	"github.com/synodkit/synod/sim/simdisk"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
+)
+
+const paddedSenders = 64
+
+// paddedLedger has unsigned transactions of any size: a sender, a nonce and padding.
+type paddedLedger struct {
+	validators []ledger.Validator
+	moving     bool // each block changes the stakes
+}
+
+type paddedState struct {
+	Nonces        [paddedSenders]uint32
+	Count, Height uint64
+}
+
+func (paddedLedger) Parse(raw []byte) ([]byte, error) { return raw, nil }
+
+func (paddedLedger) Traits(tx []byte) mempool.Traits {
+	return mempool.Traits{Parts: []string{string(tx[:1])}}
+}
+
+func (paddedLedger) Check(s paddedState, tx []byte) (paddedState, error) {
+	if binary.BigEndian.Uint32(tx[1:]) != s.Nonces[tx[0]] {
+		return s, errors.New("wrong nonce")
+	}
+	s.Nonces[tx[0]]++
+	s.Count++
+	return s, nil
+}
+
+func (paddedLedger) Body(_ paddedState, _ chain.Slot, txs [][]byte) (body []byte) {
+	for _, tx := range txs {
+		body = cbor.AppendBytes(body, tx)
+	}
+	return body
+}
+
+func (paddedLedger) Transactions(b chain.Block) (txs [][]byte, _ error) {
+	r := cbor.NewReader("body", b.Body)
+	for r.Err() == nil && len(r.Rest()) > 0 {
+		txs = append(txs, r.Bytes(chain.BodyBytesMax))
+	}
+	return txs, r.Err()
+}
+
+func (l paddedLedger) Apply(s paddedState, b chain.Block) (paddedState, error) {
+	txs, err := l.Transactions(b)
+	for i := 0; err == nil && i < len(txs); i++ {
+		s, err = l.Check(s, txs[i])
+	}
+	s.Height++
+	return s, err
+}
+
+func (l paddedLedger) EpochAt(s paddedState, _ chain.Slot) (ledger.Epoch, bool) {
+	e := ledger.Epoch{Validators: slices.Clone(l.validators)}
+	if l.moving && s.Height > 0 {
+		e.Number = s.Height
+		for i := range e.Validators {
+			e.Validators[i].Weight = uint64(1000+100*i) + s.Height
+		}
+	}
+	return e, true
+}
+
+// paddedPlan describes validators that are 20 ms apart.
+type paddedPlan struct {
+	protocol   string
+	members    int           // default 4
+	slot       time.Duration // default 1 s
+	uplink     int           // bytes per second
+	blockBytes int
+	moving     bool
+	seed       uint64
+}
+
+type paddedCluster struct {
+	*nodetest.Cluster[paddedState, []byte]
+	*require.Assertions
+	engine hosted.Config // the timing and the versions for the next start
+	nonces [paddedSenders]uint32
+}
+
+func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
+	t.Helper()
+	setup := nodetest.Setup{
+		Validators: cmp.Or(p.members, 4), Engine: engineOf(p.protocol), Disk: &simdisk.Config{SyncTime: 2 * time.Millisecond},
+		Net:  simnet.Config{Latency: 20 * time.Millisecond, Jitter: 5 * time.Millisecond},
+		Link: simnet.NodeConfig{AcceptMax: 1024, BytesPerSecond: p.uplink},
+	}
+	cfg := node.Config[paddedState, []byte]{
+		K: 100, BodyBytesMax: p.blockBytes,
+		Ledger: paddedLedger{ledger.GenesisEpoch(nodetest.Genesis(time.Time{}, setup.Validators)).Validators, p.moving},
+		Encode: func(s paddedState) iter.Seq[[]byte] {
+			raw, _ := binary.Append(nil, binary.BigEndian, s) // its size is fixed
+			return slices.Values([][]byte{raw})
+		},
+		Decode: func(r io.Reader, _ chain.Block) (s paddedState, err error) {
+			err = binary.Read(r, binary.BigEndian, &s)
+			return s, err
+		},
+	}
+	require.NoError(t, nodetest.Simulate(p.seed, setup, nodetest.Fixed(cfg), func(nodes *nodetest.Cluster[paddedState, []byte]) {
+		c := &paddedCluster{Cluster: nodes, Assertions: require.New(nodes)}
+		c.Genesis.SlotLength = cmp.Or(p.slot, time.Second)
+		c.Tune = func(_ int, _ *node.Config[paddedState, []byte], h *hosted.Config) {
+			h.Timeout, h.Idle, h.Interval, h.Versions = c.engine.Timeout, c.engine.Idle, c.engine.Interval, c.engine.Versions
+		}
+		body(c)
+	}), "%+v", p)
+}
+
+func (c *paddedCluster) state(i int) paddedState { return nodetest.Query(c, c.Node(i).Selection).State }
+
+func (c *paddedCluster) pay(at, sender, size int) error {
+	tx := make([]byte, size)
+	tx[0] = byte(sender)
+	binary.BigEndian.PutUint32(tx[1:], c.nonces[sender])
+	_, err := c.Node(at).Pool().Submit(c.Ctx, tx)
+	if err == nil {
+		c.nonces[sender]++
+	}
+	return err
+}
+
+// latencies submits transactions to node 0, one after the other and at different points of a slot. It
+// returns the sorted times until their inclusion.
+func (c *paddedCluster) latencies(count int) (all []time.Duration) {
+	for sender := range count {
+		c.Sleep(c.Genesis.SlotLength*time.Duration(37*sender%100)/100 + time.Duration(sender)*7*time.Millisecond)
+		began := env.Now(c.Ctx)
+		c.NoError(c.pay(0, sender, 8))
+		c.Await(0, "inclusion", func(tx *stm.Tx, n *node.Node[paddedState, []byte]) bool {
+			return n.Selection(tx).State.Nonces[sender] == c.nonces[sender]
+		})
+		all = append(all, env.Now(c.Ctx).Sub(began).Round(time.Millisecond))
+	}
+	slices.Sort(all)
+	return all
+}
+
+// saturate keeps 4 MB pending at the first so many nodes. It returns the included bytes per second, and
+// how often each was sent to each other validator.
+func (c *paddedCluster) saturate(d time.Duration, size, nodes int) (rate int, copies float64) {
+	count, sent := c.state(0).Count, c.Net.TotalBytesSent()
+	for end := env.Now(c.Ctx).Add(d); env.Now(c.Ctx).Before(end); c.Sleep(50 * time.Millisecond) {
+		for at := range nodes {
+			included := c.state(at).Nonces
+			for sender := at; sender < paddedSenders; sender += nodes {
+				for int(c.nonces[sender]-included[sender]) < 64_000/size && c.pay(at, sender, size) == nil {
+				}
+			}
+		}
+	}
+	bytes := float64(c.state(0).Count-count) * float64(size)
+	return int(bytes / d.Seconds()), float64(c.Net.TotalBytesSent()-sent) / bytes / float64(len(c.At)-1)
+}
