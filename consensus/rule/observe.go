@@ -38,28 +38,38 @@ func (m *module) Waits(ctx context.Context) ([]ruletap.Wait, error) {
 func (m *module) waits() []ruletap.Wait {
 	all := []ruletap.Wait{}
 	for _, a := range m.rules {
-		var best ruletap.Wait
-		bindings := 1
-		if a.bind != nil {
-			bindings = a.bind(&m.tx)
-		}
+		bindings, counted := m.domainOf(a)
+		best := ruletap.Wait{Rule: a.name, Votes: counted && bindings == 0}
 		for i := range bindings {
 			if w := m.waitOf(a, i); w.Condition != "" && len(w.Held) >= len(best.Held) {
 				best = w
 			}
 		}
-		if best.Condition != "" {
+		if best.Condition != "" || best.Votes {
 			all = append(all, best)
 		}
 	}
 	return all
 }
 
+// domainOf returns the number of a rule's bindings, and whether finding them counts votes.
+func (m *module) domainOf(a *armed) (bindings int, counted bool) {
+	if a.bind == nil {
+		return 1, false
+	}
+	tx := &m.tx
+	tx.probe = new(probe)
+	defer func() { tx.probe, tx.watching = nil, false }()
+	tx.watch()
+	bindings = a.bind(tx)
+	return bindings, tx.probe.counted
+}
+
 // waitOf returns the zero Wait unless a named condition blocks binding i.
 func (m *module) waitOf(a *armed, i int) (w ruletap.Wait) {
 	tx := &m.tx
 	tx.probe = &probe{seen: func(condition string) {
-		w.Held, w.Messages = append(w.Held, condition), len(tx.lists().topics) > 0
+		w.Held, w.Votes, tx.probe.counted = append(w.Held, condition), tx.probe.counted, false
 		w.Timer = slices.ContainsFunc(m.space.timers, func(t *Timer) bool { return tx.reads&t.bit != 0 })
 		tx.watch()
 	}}

@@ -95,6 +95,7 @@ type probe struct {
 	blocked string                // the first that does not
 	seen    func(conjunct string) // told of each; may be nil
 	expired string                // the last timer that was found expired
+	counted bool                  // a pool was asked who has voted
 }
 
 func (p *probe) given(name string, ok bool) bool {

@@ -106,6 +106,9 @@ func (p *Pool[S, V]) topic(a aspect, slot, detail uint64) topic {
 func (p *Pool[S, V]) read(tx *Tx, a aspect, slot S, detail uint64) {
 	if tx.watching {
 		tx.lists().topics = append(tx.lists().topics, p.topic(a, p.places.hash(p.seed, slot), detail))
+		if tx.probe != nil && (a == wholeSlot || a == oneValue) {
+			tx.probe.counted = true
+		}
 	}
 }
 

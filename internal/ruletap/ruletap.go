@@ -29,8 +29,8 @@ type Firing struct {
 type Wait struct {
 	Rule      string
 	Held      []string // the conditions before Condition
-	Condition string   // the first that is false
-	Messages  bool     // Condition reads a pool of signed messages
+	Condition string   // the first that is false; empty if the rule has no binding
+	Votes     bool     // Condition, or else the search for bindings, counts the votes in a pool
 	Timer     bool     // Condition reads a timer
 }
 
