@@ -3,10 +3,8 @@ package node
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/health"
@@ -176,16 +174,8 @@ func (d *diagnoser) explainWait(tx *stm.Tx) string {
 	case env.Time(tx).Before(d.cfg.Genesis.Start):
 		return fmt.Sprintf("no block at height %d: the genesis starts at %s, after this node's clock", next, d.cfg.Genesis.Start.Format(time.RFC3339))
 	case s.Voting:
-		name := d.cfg.ValidatorName
-		if name == nil {
-			name = consensus.ID.String
-		}
 		s.Height = uint64(final) // a log also counts entries that are no blocks
-		s.Missing = slices.SortedFunc(slices.Values(s.Missing), func(i, j int) int {
-			a, b := name(s.Members[i].ID), name(s.Members[j].ID)
-			return cmp.Or(len(a)-len(b), cmp.Compare(a, b))
-		})
-		return s.Explain(name)
+		return d.explainVotes(tx, s)
 	case peers == 0:
 		return fmt.Sprintf("no block at height %d: no peer is connected", next)
 	case final+1 < next:

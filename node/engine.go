@@ -157,5 +157,11 @@ func (n *assembly) Consensus(tx *stm.Tx) (host.Status, bool) {
 	if n.cfg.Engine.Status == nil {
 		return host.Status{}, false
 	}
-	return n.cfg.Engine.Status(tx), true
+	s := n.cfg.Engine.Status(tx)
+	if s.Voting && n.Stalled(tx) { // name the same members as the node's health does
+		if absent, noQuorum := n.diagnoser.absentVoters(tx, s); noQuorum {
+			s.Missing = absent
+		}
+	}
+	return s, true
 }

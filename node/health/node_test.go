@@ -177,7 +177,7 @@ func TestAStuckNodeDoesNotBlameTheOthers(t *testing.T) {
 		require.Contains(n, nodetest.Query(n, n.Node(3).Explain), "most of its peers have block")
 
 		n.Crash(2)
-		require.Contains(n, n.await(health.NoQuorum, 0).Cause, "no votes from")
+		require.Regexp(n, `no votes from [^(]*\(connected\)[^(]*$`, n.await(health.NoQuorum, 0).Cause)
 		reported := []health.Condition{{Kind: health.Halted}, {Kind: health.NotVoting}}
 		for _, c := range reported {
 			n.Node(0).Health().Report(n.Ctx, c)
