@@ -37,6 +37,7 @@ type erasedNode interface {
 	Tip(tx *stm.Tx) chain.Tip
 	Health() *health.Monitor
 	TxStatus(tx *stm.Tx, id chain.Hash) TxStatus
+	TxsWithPrefix(ctx context.Context, digits string, limit int) ([]chain.Hash, error)
 	Stalled(tx *stm.Tx) bool
 	Explain(tx *stm.Tx) string
 	Bodies() *blockfetch.Client

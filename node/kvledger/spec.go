@@ -3,6 +3,8 @@ package kvledger
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -39,6 +41,7 @@ func newSpec(r *rules, tables []Queryable) spec.Ledger[State, Tx] {
 			return a, err
 		},
 
+		Tables: slices.Sorted(maps.Keys(q)),
 		Query: func(s State, key string) (value string, found bool, err error) {
 			err = s.View(q.reader(key, &value))
 			return value, value != "", err

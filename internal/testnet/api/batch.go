@@ -32,6 +32,13 @@ type BatchResult struct {
 	Hash   chain.Hash `json:"hash"` // zero if the transaction is not hexadecimal
 	Status int        `json:"status"`
 	Error  string     `json:"error,omitempty"`
+
+	// These are as in [Tx]. They are set for an invalid transaction that is, or may be, in a block.
+	Stage        Stage  `json:"stage,omitempty"`
+	Block        *Place `json:"block,omitempty"`
+	Final        bool   `json:"final,omitempty"`
+	Retrying     bool   `json:"retrying,omitempty"`
+	SearchedFrom uint64 `json:"searched_from,omitempty"`
 }
 
 // BatchSubmitter takes transactions in order, and returns for each what Submit would.
@@ -39,7 +46,7 @@ type BatchSubmitter interface {
 	SubmitBatch(ctx context.Context, raws [][]byte) []error
 }
 
-func batchRoute(node BatchSubmitter) Route {
+func (h *handler) batchRoute(node BatchSubmitter) Route {
 	route := JSON("POST /txs", "Submit signed transactions in order", func(r *http.Request) (out BatchResults, _ error) {
 		txs, err := readBatch(r)
 		if err != nil {
@@ -61,8 +68,12 @@ func batchRoute(node BatchSubmitter) Route {
 			raws, results = append(raws, raw), append(results, result)
 		}
 		for i, err := range node.SubmitBatch(r.Context(), raws) {
+			result := results[i]
 			if err != nil {
-				results[i].Status, results[i].Error = statusOf(err)
+				result.Status, result.Error = statusOf(err)
+			}
+			if t, ok := h.history(r.Context(), result.Hash, err); ok {
+				result.Stage, result.Block, result.Final, result.Retrying, result.SearchedFrom = t.Stage, t.Block, t.Final, t.Retrying, t.SearchedFrom
 			}
 		}
 		return out, nil

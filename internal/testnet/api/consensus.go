@@ -16,6 +16,9 @@ type Consensus struct {
 	Missing     []string `json:"missing"`     // members whose vote the node waits for
 	Explanation string   `json:"explanation"` // what the node waits for
 	Stalled     bool     `json:"stalled"`
+
+	Self        string `json:"self,omitempty"` // the name of this node's key
+	StartHeight uint64 `json:"start_height"`   // from which Status.Forged counts
 }
 
 // Member is a validator.

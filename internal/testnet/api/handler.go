@@ -79,18 +79,19 @@ func NewHandler(n Node, extra Extra) http.Handler {
 		if strings.HasPrefix(r.Pattern, http.MethodPost) {
 			bodyMax = SignedBytesMax
 		}
-		mux.Handle(r.Pattern, http.MaxBytesHandler(admit.guard(r.Handler), bodyMax))
+		mux.Handle(r.Pattern, http.MaxBytesHandler(admit.guard(r.serve), bodyMax))
 	}
 	return mux
 }
 
 func (h *handler) routes(extra Extra) []Route {
+	withTx := reflect.TypeFor[txFailure]()
 	routes := []Route{
 		JSON("GET /status", "Height, tip, peers and mempool", func(r *http.Request) (Status, error) { return stm.Query(r.Context(), h.node.Status) }),
 		{Pattern: "GET /events", Summary: "The status after each change", Media: eventsType, Handler: h.events},
 		{Pattern: "GET /chain", Summary: "Blocks of the selected chain", Query: []string{"from", "limit"}, Body: reflect.TypeFor[Blocks](), Handler: h.lists.guard(h.chain)},
-		{Pattern: "POST /tx", Summary: "Submit a signed transaction", Body: reflect.TypeFor[Receipt](), Handler: h.submit},
-		{Pattern: "GET /tx/{hash}", Summary: "What became of a transaction", Body: reflect.TypeFor[Tx](), Handler: h.tx},
+		{Pattern: "POST /tx", Summary: "Submit a signed transaction", Body: reflect.TypeFor[Receipt](), Failure: withTx, Handler: h.submit},
+		{Pattern: "GET /tx/{hash}", Summary: "What became of a transaction", Body: reflect.TypeFor[Tx](), Failure: withTx, Handler: h.tx},
 		JSON("GET /account/{address}", "Balance and next nonce", func(r *http.Request) (Account, error) {
 			return h.node.Account(r.Context(), r.PathValue("address"))
 		}),
@@ -101,7 +102,7 @@ func (h *handler) routes(extra Extra) []Route {
 		}},
 	}
 	if node, ok := h.node.(BatchSubmitter); ok {
-		routes = append(routes, batchRoute(node))
+		routes = append(routes, h.batchRoute(node))
 	}
 	if extra.Checkpoint != nil {
 		routes = append(routes, Route{
@@ -161,9 +162,9 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *handler) tx(w http.ResponseWriter, r *http.Request) {
-	var id chain.Hash
-	if err := id.UnmarshalText([]byte(r.PathValue("hash"))); err != nil {
-		refuse(w, http.StatusBadRequest, err)
+	id, err := h.txHash(r.Context(), r.PathValue("hash"))
+	if err != nil {
+		reply(w, 0, nil, err)
 		return
 	}
 	t, err := h.findTx(r.Context(), id)

@@ -14,6 +14,7 @@ type Header struct {
 	Slot   uint64     `json:"slot"`
 	Hash   chain.Hash `json:"hash"`
 	Prev   chain.Hash `json:"prev"`
+	Author string     `json:"author,omitempty"` // a validator's name, if the protocol signs headers
 }
 
 // Headers lists headers of the selected chain from a height on, or from the oldest that is kept.

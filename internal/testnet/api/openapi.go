@@ -28,7 +28,7 @@ func operation(r Route, method, path string) object {
 		}
 	}
 	for _, name := range r.Query {
-		parameters = append(parameters, object{"name": name, "in": "query", "schema": object{"type": "integer"}})
+		parameters = append(parameters, object{"name": name, "in": "query", "schema": schema(reflect.TypeFor[uint64]())})
 	}
 	op, success, content := object{"summary": r.Summary, "parameters": parameters}, "200", object{r.Media: object{}}
 	if r.Body != nil {
@@ -40,12 +40,19 @@ func operation(r Route, method, path string) object {
 		body := jsonContent(reflect.TypeFor[Signed]())
 		body[binaryType] = object{"schema": object{"type": "string", "format": "binary"}}
 		op["requestBody"], success = object{"required": true, "content": body}, "202"
+		op["parameters"] = append(parameters, object{
+			"name": "If-None-Match", "in": "header", "description": "With *, a duplicate gets status 412.", "schema": object{"type": "string"},
+		})
+	}
+	failures := jsonContent(cmp.Or(r.Failure, reflect.TypeFor[failure]()))
+	if r.Body == nil { // other packages serve these, and explain their errors in text
+		failures["text/plain"] = object{"schema": object{"type": "string"}}
 	}
 	op["responses"] = object{
 		success: object{"description": "Success", "content": content},
 		"default": object{
 			"description": "400: invalid. 404: unknown. 412: duplicate. 413: too large. 503: try again later.",
-			"content":     jsonContent(reflect.TypeFor[failure]()),
+			"content":     failures,
 		},
 	}
 	return op
@@ -65,15 +72,17 @@ func schema(t reflect.Type) object {
 	case kind == reflect.Bool:
 		return object{"type": "boolean"}
 	case kind == reflect.Float64:
-		return object{"type": "number"}
+		return object{"type": "number", "format": "double"}
 	case kind == reflect.Slice && t.Elem().Kind() == reflect.Uint8:
 		return object{"type": "string", "format": "byte", "nullable": true}
 	case kind == reflect.Slice, kind == reflect.Array:
 		return object{"type": "array", "items": schema(t.Elem()), "nullable": true}
 	case kind == reflect.Map:
 		return object{"type": "object"}
+	case kind == reflect.Uint64:
+		return object{"type": "integer", "format": "uint64", "minimum": 0}
 	case kind != reflect.Struct:
-		return object{"type": "integer"}
+		return object{"type": "integer", "format": "int64"}
 	}
 	properties := object{}
 	for _, f := range reflect.VisibleFields(t) {

@@ -21,7 +21,18 @@ type Route struct {
 	Request reflect.Type // of a JSON request other than one signed transaction
 	Body    reflect.Type // of a JSON response
 	Media   string       // type of any other response
+	Failure reflect.Type // of a JSON error that says more than its reason
 	Handler http.HandlerFunc
+}
+
+// serve answers HEAD for a stream or a download without running the handler. Its output would be
+// discarded, and the connection would stay busy until it ends.
+func (r Route) serve(w http.ResponseWriter, req *http.Request) {
+	if req.Method == http.MethodHead && (r.Media == eventsType || r.Media == binaryType) {
+		w.Header().Set("Content-Type", r.Media)
+		return
+	}
+	r.Handler(w, req)
 }
 
 // JSON returns a route that answers with the result of f. A *[StatusError] sets the status, an

@@ -28,12 +28,22 @@ type txFailure struct {
 // cannot search, the answer says so.
 func (h *handler) replyInvalid(ctx context.Context, w http.ResponseWriter, id chain.Hash, err error) {
 	var body any = failure{err.Error()}
-	if included, ok := errors.AsType[*IncludedError](err); ok {
-		body = txFailure{failure{err.Error()}, included.Tx}
-	} else if t, _ := h.findTx(ctx, id); t.SearchedFrom > 0 { // the refusal stands even if this fails
+	if t, ok := h.history(ctx, id, err); ok {
 		body = txFailure{failure{err.Error()}, t}
 	}
 	reply(w, http.StatusBadRequest, body, nil)
+}
+
+// history returns the status of a transaction that was refused as invalid, and whether it is in a
+// block or may be in one that the node cannot search.
+func (h *handler) history(ctx context.Context, id chain.Hash, refusal error) (t Tx, ok bool) {
+	if included, ok := errors.AsType[*IncludedError](refusal); ok {
+		return included.Tx, true
+	}
+	if _, invalid := errors.AsType[*InvalidError](refusal); invalid {
+		t, _ = h.findTx(ctx, id) // the refusal stands even if this fails
+	}
+	return t, t.SearchedFrom > 0
 }
 
 // replyUnknown says why a transaction was not found.

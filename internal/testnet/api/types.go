@@ -59,6 +59,7 @@ type Block struct {
 	Prev      chain.Hash `json:"prev"`
 	BodyBytes int        `json:"body_bytes"`
 	Transfers []Transfer `json:"transfers"`
+	Author    string     `json:"author,omitempty"` // a validator's name, if the protocol signs headers
 }
 
 // Receipt is the answer to POST /tx: the transfer is durable on this node.

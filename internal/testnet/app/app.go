@@ -37,6 +37,7 @@ type App struct {
 	VerifyQuery func(g chain.Genesis, b chain.Block, key string, proof []byte) (string, bool, error)
 	CheckState  func(r io.Reader, root chain.Hash) error
 
+	tables  []string
 	receipt func(chain.Block, chain.Hash) (spec.Receipt, error)
 	genesis func(spec.Setup) ([]byte, error)
 	open    func(context.Context, spec.Node) (opened, error)
@@ -46,7 +47,7 @@ type App struct {
 func New[S, X any](l spec.Ledger[S, X]) (*App, error) {
 	a := &App{
 		Name: l.Name, Wallet: l.Wallet, Options: l.Options, FailPoints: append(fault.Points(), l.FailPoints...), genesis: l.Genesis,
-		Protocols: l.Protocols, Verify: l.Verify, VerifyQuery: l.VerifyQuery, CheckState: l.CheckState, receipt: l.Receipt,
+		Protocols: l.Protocols, Verify: l.Verify, VerifyQuery: l.VerifyQuery, CheckState: l.CheckState, receipt: l.Receipt, tables: l.Tables,
 		open: func(ctx context.Context, n spec.Node) (opened, error) {
 			cfg, err := l.Open(ctx, n)
 			return typed[S, X]{l, cfg}, err

@@ -58,6 +58,7 @@ func (n *Node) block(b chain.Block, describe func([]byte) api.Transfer) (api.Blo
 	h := b.Header
 	shown := api.Block{
 		Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev(), BodyBytes: len(b.Body), Transfers: []api.Transfer{},
+		Author: n.author(h),
 	}
 	all, err := n.transactions(b)
 	if err != nil {
@@ -69,25 +70,29 @@ func (n *Node) block(b chain.Block, describe func([]byte) api.Transfer) (api.Blo
 	return shown, nil
 }
 
-// prefixMin is the length of the short hashes that commands print.
-const prefixMin = 8
-
-// FindBlock returns the selected block with a height, or with a hash that begins with id.
+// FindBlock returns the selected block with a height, or with a hash that begins with id. The id
+// "latest" stands for the tip.
 func (n *Node) FindBlock(ctx context.Context, id string) (api.Block, error) {
 	tip, err := stm.Query(ctx, n.Core.Tip)
 	if err != nil {
 		return api.Block{}, err
 	}
-	prefix := strings.TrimPrefix(strings.ToLower(id), "0x")
-	isHash := len(prefix) >= prefixMin && len(prefix) <= 2*len(chain.Hash{}) && strings.Trim(prefix, "0123456789abcdef") == ""
+	prefix, isHash := api.HashPrefix(id)
 	height, err := strconv.ParseUint(id, 10, 64)
 	switch {
+	case strings.EqualFold(id, "latest"):
+		height = uint64(tip.BlockNo)
+	case isHash && strings.HasPrefix(n.identity.Genesis.String(), prefix):
+		return api.Block{}, api.NotFound("%s is the hash of the genesis, which comes before block 1", prefix)
 	case isHash && (err != nil || id[0] == '0' || height > uint64(tip.BlockNo)):
 		if height, err = n.heightOf(ctx, prefix, uint64(tip.BlockNo)); err != nil {
 			return api.Block{}, err
 		}
 	case err != nil:
-		return api.Block{}, &api.InvalidError{Reason: fmt.Errorf("%.80q: want a height, or at least %d digits of a hash", id, prefixMin)}
+		return api.Block{}, &api.InvalidError{Reason: fmt.Errorf("%.80q: want a height, latest, or at least %d digits of a hash", id, api.PrefixMin)}
+	}
+	if tip.BlockNo == 0 {
+		return api.Block{}, api.NotFound("no block %.80s: this node has no block yet", id)
 	}
 	blocks, err := n.Blocks(ctx, max(height, 1), 1)
 	if err == nil && len(blocks) == 1 && blocks[0].Height == height {

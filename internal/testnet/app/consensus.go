@@ -37,6 +37,7 @@ func (n *Node) Consensus(tx *stm.Tx) api.Consensus {
 	c := api.Consensus{
 		Protocol: n.protocol.Name, Epoch: n.Core.Epoch(tx).Number, Height: uint64(n.Core.Tip(tx).BlockNo), Voting: n.isValidator(tx),
 		Members: []api.Member{}, Missing: []string{}, Explanation: n.Core.Explain(tx), Stalled: n.Core.Stalled(tx),
+		Self: n.ownName(), StartHeight: uint64(n.startedAt.BlockNo),
 	}
 	s, ok := n.Core.Consensus(tx)
 	if !ok {

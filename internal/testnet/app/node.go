@@ -135,8 +135,9 @@ func (p *Prepared) Start(ctx context.Context, l Links) (*Node, error) {
 	if in := p.cfg.Faults; in != nil {
 		p.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.Network) })
 	}
-	n.rules = p.engine.Rules
-	return n, nil
+	n.rules, n.forks = p.engine.Rules, p.engine.Forks
+	n.startedAt, err = stm.Query(ctx, n.Core.Tip)
+	return n, err
 }
 
 // Refusal returns the transport's test for peers that are banned or cut off. It outlives ctx.
@@ -167,6 +168,7 @@ type Core interface {
 	Rollbacks(tx *stm.Tx) uint64
 	Forged(tx *stm.Tx) uint64
 	TxStatus(tx *stm.Tx, id chain.Hash) node.TxStatus
+	TxsWithPrefix(ctx context.Context, digits string, limit int) ([]chain.Hash, error)
 	Epoch(tx *stm.Tx) ledger.Epoch
 	Learn(ctx context.Context, address string) error
 }
@@ -195,6 +197,8 @@ type Node struct {
 	blockBytes   int
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil
+	forks        *node.Forks                       // may be nil
+	startedAt    chain.Tip
 	transactions func(chain.Block) ([][]byte, error)
 
 	app      *App

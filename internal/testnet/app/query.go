@@ -52,7 +52,7 @@ func (n *Node) HashAt(tx *stm.Tx, number uint64) (chain.Hash, bool) {
 func (n *Node) Headers(ctx context.Context, from uint64, limit int) ([]api.Header, error) {
 	out := []api.Header{}
 	err := n.headers(ctx, from, func(h *chain.Header) bool {
-		out = append(out, api.Header{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev()})
+		out = append(out, api.Header{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev(), Author: n.author(h)})
 		return len(out) < limit
 	})
 	return out, err

@@ -51,6 +51,7 @@ type Config struct {
 	Standby bool             // the leader key need not be in the genesis
 	OTLP    string           // URL of a receiver of spans; empty is off
 	Store   store.Store      // instead of Dir; it stays open
+	CORS    []string         // origins whose pages may call the HTTP interface, from api.ParseOrigin
 	Pprof   http.HandlerFunc // serves /debug/pprof/; nil is off
 	// Sharers is how many HTTP servers share the process's descriptors. The default is 1.
 	Sharers int

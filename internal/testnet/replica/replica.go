@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/meter"
+	"github.com/synodkit/synod/internal/testnet/timeline"
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -55,6 +56,7 @@ type Replica struct {
 	metrics  metrics
 	health   *health.Monitor
 	meter    meter.Meter
+	timeline *timeline.Recorder
 	spans    *tracing.Exporter      // nil without Config.OTLP
 	node     *stm.Var[*app.Node]    // nil until it runs
 	routes   *stm.Var[http.Handler] // the same
@@ -88,6 +90,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	if err != nil {
 		return nil, r.locate(err)
 	}
+	r.timeline = r.prepared.RecordTimeline()
 	if r.network, err = r.bind(ctx, s); err != nil {
 		return nil, err
 	}
@@ -99,7 +102,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 
 // Start runs the node, which keeps connected to the given addresses, and answers over HTTP.
 func (r *Replica) Start(ctx context.Context, dial []string) error {
-	r.listener.Serve(r.scope, http.HandlerFunc(r.serveHTTP))
+	r.listener.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, http.HandlerFunc(r.serveHTTP)))
 	links := app.Links{Network: r.network, Peers: r.peers, Dial: dial, Targets: r.cfg.Targets, JoinValidators: r.cfg.JoinValidators}
 	links.JoinBlock, links.JoinBlockFrom, links.CatchUp = r.cfg.JoinBlock, r.cfg.JoinBlockFrom, r.cfg.CatchUp
 	if r.cfg.Join {

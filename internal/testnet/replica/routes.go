@@ -16,7 +16,7 @@ import (
 
 // handler returns the node's HTTP interface.
 func (r *Replica) handler(n *app.Node) http.Handler {
-	routes := slices.Concat(chainRoutes(n), r.healthRoutes(n))
+	routes := slices.Concat(chainRoutes(n), r.healthRoutes(n), r.explorerRoutes(n))
 	if r.cfg.Pprof != nil {
 		routes = append(routes, api.Route{Pattern: "GET /debug/pprof/{profile...}", Summary: "Go profiles", Media: "application/octet-stream", Handler: r.cfg.Pprof})
 	}
@@ -57,7 +57,7 @@ func chainRoutes(n *app.Node) []api.Route {
 	certificates := lighthttp.Handler(n.Core).ServeHTTP
 	return []api.Route{
 		{Pattern: "GET /light/certificate/{height}", Summary: "A block's certificate; height may be latest", Media: "application/cbor", Handler: certificates},
-		{Pattern: "GET /light/transitions", Summary: "That of the next validator change", Query: []string{"after"}, Media: "application/cbor", Handler: certificates},
+		{Pattern: "GET /light/transitions", Summary: "The certificate of the next validator change", Query: []string{"after"}, Media: "application/cbor", Handler: certificates},
 		api.JSON("GET /headers", "Blocks without their transactions", func(r *http.Request) ([]api.Header, error) {
 			from, limit, err := api.Span(r.URL.RawQuery)
 			if err != nil {
@@ -65,7 +65,7 @@ func chainRoutes(n *app.Node) []api.Route {
 			}
 			return n.Headers(r.Context(), from, limit)
 		}, "from", "limit"),
-		api.JSON("GET /block/{id}", "A block by height or hash prefix", func(r *http.Request) (api.Block, error) {
+		api.JSON("GET /block/{id}", "A block by height or hash prefix, or latest", func(r *http.Request) (api.Block, error) {
 			return n.FindBlock(r.Context(), r.PathValue("id"))
 		}),
 		api.JSON("GET /validators", "Validators and their weights", func(r *http.Request) (api.Validators, error) {
@@ -73,7 +73,7 @@ func chainRoutes(n *app.Node) []api.Route {
 		}),
 		atHeight("GET /proof/{address}", "A proof of an account", "address", n.Prove),
 		atHeight("GET /query/{key...}", "A value of the ledger", "key", n.QueryAt),
-		atHeight("GET /query-proof/{key...}", "A proof of such a value", "key", n.ProveQuery),
+		atHeight("GET /query-proof/{key...}", "A proof of a value of the ledger", "key", n.ProveQuery),
 	}
 }
 

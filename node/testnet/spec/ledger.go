@@ -36,6 +36,9 @@ type Ledger[S, X any] struct {
 	Account func(s S, address string) (Account, error)
 	// Query looks up anything else, for the query command and route.
 	Query func(s S, key string) (value string, found bool, err error)
+	// Tables lists the keys of Query that the dashboard offers for browsing. It shows an answer of the
+	// form {"entries": [{"key", "value"}], "next"} as a table whose entries are at "table/key".
+	Tables []string
 	// Root returns the digest of a state. It runs in transactions and must not read the disk.
 	Root func(s S) chain.Hash
 

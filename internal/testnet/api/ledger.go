@@ -1,0 +1,8 @@
+package api
+
+// Ledger is the body of /ledger: what an explorer needs to know of a node's ledger.
+type Ledger struct {
+	Name      string              `json:"name"`
+	Tables    []string            `json:"tables"`    // keys for /query
+	Addresses map[string][]string `json:"addresses"` // by action, the fields that hold an address
+}

@@ -1,0 +1,62 @@
+package app
+
+import (
+	"context"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/ruletap"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/timeline"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/trace"
+)
+
+// RecordTimeline connects a recorder to the node's events and rule tables. Call it before Start.
+func (p *Prepared) RecordTimeline() *timeline.Recorder {
+	r, run, t := timeline.New(p.cfg.validatorName), p.engine.Run, &p.cfg.Trace
+	p.engine.Run = func(ctx context.Context, tree *node.Tree) error { return run(ruletap.With(ctx, r), tree) }
+	t.Consensus, t.Chain = trace.Tee(t.Consensus, r.Consensus), trace.Tee(t.Chain, r.Chain)
+	return r
+}
+
+// Ledger describes the ledger to an explorer.
+func (a *App) Ledger() api.Ledger {
+	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.tables...), Addresses: map[string][]string{}}
+	for _, action := range a.Actions {
+		for _, f := range action.Fields {
+			if f.Kind == spec.Address {
+				l.Addresses[action.Name] = append(l.Addresses[action.Name], f.Name)
+			}
+		}
+	}
+	return l
+}
+
+// TxsWithPrefix implements api.PrefixFinder.
+func (n *Node) TxsWithPrefix(ctx context.Context, digits string, limit int) (found []chain.Hash, err error) {
+	err = n.pastLookups.With(ctx, 1, func(ctx context.Context) error {
+		found, err = n.Core.TxsWithPrefix(ctx, digits, limit)
+		return err
+	})
+	return found, err
+}
+
+// author returns the name of the validator that signed a header, or "" if headers are not signed.
+func (n *Node) author(h *chain.Header) string {
+	if n.forks == nil {
+		return ""
+	}
+	key := n.forks.Author(h)
+	return n.cfg.validatorName(consensus.ID(key[:]))
+}
+
+// ownName returns the name of the node's key, or "" if it has none.
+func (n *Node) ownName() string {
+	if n.cfg.Key.IsZero() {
+		return ""
+	}
+	key := n.cfg.Key.Public()
+	return n.cfg.validatorName(consensus.ID(key[:]))
+}
