@@ -24,10 +24,11 @@ import (
 
 const (
 	binaryVariable = "SYNOD_TESTNET"
+	dashboardLine  = `(?i)dashboard.*(http://[\d.]+:\d+)`
 	timeout        = 2 * time.Minute // ends a test that hangs
 )
 
-// TestMain installs the command outside the checkout, built as the Dockerfile builds it.
+// TestMain installs the commands outside the checkout, built as the Dockerfile builds them.
 func TestMain(m *testing.M) {
 	if binary() == "" {
 		dir, err := os.MkdirTemp("", "synod-ops")
@@ -35,7 +36,7 @@ func TestMain(m *testing.M) {
 			log.Fatal(err)
 		}
 		defer os.RemoveAll(dir)
-		install := exec.Command("go", "-C", "../..", "install", "./examples/testnet")
+		install := exec.Command("go", "-C", "../..", "install", "./examples/testnet", "./examples/names")
 		install.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0")
 		if out, err := install.CombinedOutput(); err != nil {
 			log.Panicf("%v: %s", err, out)
@@ -105,7 +106,13 @@ func (s server) printed(t *testing.T, pattern string) (group string) {
 // up starts a testnet and returns the URL of its dashboard.
 func up(t *testing.T, flags ...string) string {
 	t.Helper()
-	return start(t, binary(), append([]string{"up"}, flags...)...).printed(t, `(?i)dashboard.*(http://[\d.]+:\d+)`)
+	return start(t, binary(), append([]string{"up"}, flags...)...).printed(t, dashboardLine)
+}
+
+// attach starts a dashboard for running nodes, and returns its URL.
+func attach(t *testing.T, nodes ...string) string {
+	t.Helper()
+	return start(t, binary(), append([]string{"dashboard"}, nodes...)...).printed(t, dashboardLine)
 }
 
 func eventually(t *testing.T, check func(*assert.CollectT)) {

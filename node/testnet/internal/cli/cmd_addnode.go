@@ -36,7 +36,7 @@ func (p *program) newAddNode() *cobra.Command {
 		dir, url string
 		asJSON   bool
 	)
-	cmd := &cobra.Command{Use: "add-node", Short: "Write the folder of another node, which votes once its key has stake", Args: noArguments}
+	cmd := &cobra.Command{Use: "add-node", Short: "Create the folder of a new node, which votes once its key has stake", Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		result, err := p.addNode(cmd, folder.OpenWallet(p.app, dir).Dir, url, c)
 		if err != nil {

@@ -31,7 +31,7 @@ func (p *program) newInit() *cobra.Command {
 	var options func() spec.Args
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write a network's genesis, keys and one folder a node, to be run by node",
+		Short: "Create a network's genesis, its keys and a folder for each node",
 		Args:  noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if cmd.Flags().Changed("seed") {
@@ -45,18 +45,18 @@ func (p *program) newInit() *cobra.Command {
 	f := cmd.Flags()
 	tuningFlags(f, &o.params.Tuning)
 	f.StringVar(&o.out, "out", p.app.Network(), "directory to write; nothing in it is ever overwritten")
-	f.IntVar(&o.params.Nodes, "nodes", 3, "how many validators")
-	f.IntVar(&o.params.FullNodes, "full-nodes", 0, "how many nodes follow without voting")
-	f.DurationVar(&o.params.Slot, "slot", time.Second, "length of a slot")
-	f.StringSliceVar(&o.params.Hosts, "hosts", nil, "where each node runs: one address or name a node, with commas (default: all on 127.0.0.1)")
+	f.IntVar(&o.params.Nodes, "nodes", 3, "number of validators")
+	f.IntVar(&o.params.FullNodes, "full-nodes", 0, "number of extra nodes that follow the chain without voting")
+	f.DurationVar(&o.params.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
+	f.StringSliceVar(&o.params.Hosts, "hosts", nil, "the host name or IP address of each node, separated by commas (default: all on 127.0.0.1)")
 	f.StringVar(&o.params.Transport, "transport", "tcp", "tcp or quic")
-	f.StringVar(&o.params.Consensus, "consensus", "", p.app.ProtocolNames()+" (default: decided by the first start of the nodes)")
+	f.StringVar(&o.params.Consensus, "consensus", "", "consensus protocol; the protocols command lists them (default: chosen when the nodes first start)")
 	f.StringSliceVar(&o.params.Accounts, "accounts", []string{"alice", "bob", "carol"}, "names of accounts that the genesis funds")
 	f.IntVar(&o.params.P2PPort, "p2p-port", 7600, "libp2p port of the first node on a host; the next ones follow")
 	f.IntVar(&o.params.HTTPPort, "http-port", 7700, "HTTP port of the first node on a host, on loopback; the next ones follow")
 	f.Uint64Var(&o.seed, "seed", 0, "derive all keys from this number: for experiments only (default: random keys)")
 	f.BoolVar(&o.json, "json", false, "print a JSON object instead of a line")
-	f.StringVar(&o.deploy.Target, "deploy", "", "also write a file for compose or kubernetes")
+	f.StringVar(&o.deploy.Target, "deploy", "", "also write a deployment file: compose or kubernetes")
 	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
 	f.StringVar(&o.deploy.Image, "image", deployImageDefault, "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")

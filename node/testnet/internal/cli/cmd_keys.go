@@ -32,7 +32,7 @@ func (k keyLine) String() string {
 func (p *program) newKeys() *cobra.Command {
 	var dir string
 	var asJSON bool
-	cmd := &cobra.Command{Use: "keys", Short: "Named keys of accounts: list, new, show", RunE: oneOfSeveral}
+	cmd := &cobra.Command{Use: "keys", Short: "Create, list and show account keys", RunE: oneOfSeveral}
 	p.homeFlag(cmd.PersistentFlags(), &dir)
 	cmd.PersistentFlags().BoolVar(&asJSON, "json", false, "print JSON")
 	cmd.AddCommand(
@@ -41,7 +41,7 @@ func (p *program) newKeys() *cobra.Command {
 			RunE: func(*cobra.Command, []string) error { return p.listKeys(dir, asJSON) },
 		},
 		&cobra.Command{
-			Use: "new NAME", Short: "Draw a key and keep it under a name", Args: exactlyOne("name"),
+			Use: "new NAME", Short: "Generate a key and save it under a name", Args: exactlyOne("name"),
 			RunE: func(_ *cobra.Command, args []string) error {
 				w := folder.OpenWallet(p.app, dir)
 				p.warnOfHiddenNodes(w.Dir, args[0])
@@ -60,7 +60,7 @@ func (p *program) newKeys() *cobra.Command {
 func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 	var url string
 	cmd := &cobra.Command{
-		Use: "show (NAME | ADDRESS)", Short: "Show an address and, with --node, what it has", Args: exactlyOne("name"),
+		Use: "show (NAME | ADDRESS)", Short: "Show an address and, with --node, its balance and next nonce", Args: exactlyOne("name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w := folder.OpenWallet(p.app, *dir)
 			key, err := w.Key(args[0])

@@ -75,7 +75,7 @@ func (r rolledBack) String() string {
 
 func (p *program) newRollback() *cobra.Command {
 	o := &storeOptions{program: p}
-	cmd := &cobra.Command{Use: "rollback --home DIR --height N", Short: "Forget what a faulty release has computed; run it with the repaired one"}
+	cmd := &cobra.Command{Use: "rollback --home DIR --height N", Short: "Discard the state that a faulty release computed; run this with the repaired release"}
 	o.stoppedFlags(cmd)
 	height := cmd.Flags().Uint64("height", 0, "the last block that was executed correctly")
 	_ = cmd.MarkFlagRequired("height")

@@ -77,7 +77,7 @@ func (p *program) newLight() *cobra.Command {
 	cmd.Flags().StringVar(&o.tx, "tx", "", "verify the receipt of the transaction with this hash")
 	cmd.MarkFlagsMutuallyExclusive("tx", "query")
 	cmd.MarkFlagsMutuallyExclusive("tx", "height")
-	cmd.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "how long it may take")
+	cmd.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "give up after this time")
 	return cmd
 }
 

@@ -46,25 +46,25 @@ func (p *program) newNode() *cobra.Command {
 	var o nodeOptions
 	cmd := &cobra.Command{
 		Use:   "node --home DIR",
-		Short: "Run one node until SIGINT or SIGTERM; its first line says where it listens",
+		Short: "Run one node from its folder until Ctrl-C or SIGTERM",
 		Args:  noArguments,
 		RunE:  func(cmd *cobra.Command, _ []string) error { return p.runNode(cmd.Context(), o) },
 	}
 	f := cmd.Flags()
 	p.settingsFlags(f, &o.Settings)
 	f.StringVar(&o.home, "home", "", "the node's folder, as init wrote it")
-	f.StringVar(&o.data, "data-dir", "", "write here instead, so that the folder can be read-only")
+	f.StringVar(&o.data, "data-dir", "", "store data here instead of in --home, so that the folder can be read-only")
 	f.StringVar(&o.instead.Transport, "transport", "", "tcp or quic, instead of the one in config.json")
 	f.StringVar(&o.instead.Listen, "listen", "", "multiaddress to listen on, instead of the one in config.json")
 	f.StringVar(&o.instead.HTTP, "http", "", "host:port of the HTTP interface, instead of the one in config.json")
 	f.StringArrayVar(&o.instead.Peers, "peer", nil, "multiaddress of a peer, instead of those in config.json; may be repeated")
-	f.BoolVar(&o.mdns, "mdns", false, "find peers in the local network too, by multicast DNS; without any peer if need be")
-	f.BoolVar(&o.join, "join", true, "take a peer's snapshot into an empty store, and when peers have pruned the blocks that the node needs")
+	f.BoolVar(&o.mdns, "mdns", false, "also find peers on the local network by multicast DNS; then no --peer is needed")
+	f.BoolVar(&o.join, "join", true, "sync from a peer's snapshot if the store is empty, or if peers have pruned the blocks that the node needs")
 	f.Func("join-validators", "take a snapshot only if it is confirmed by the validator set with this `hash`, as validators prints it", func(text string) error {
 		return o.trusted.UnmarshalText([]byte(text))
 	})
 	f.StringVar(&o.joinBlock, "join-block", "", "take a snapshot only if it leads to the block with this `hash`, or to the tip of the node at this URL")
-	f.DurationVar(&o.trustPeriod, "trust-period", 0, "need --join-block for a snapshot once the last final block is older than this (default: no limit)")
+	f.DurationVar(&o.trustPeriod, "trust-period", 0, "require --join-block for a snapshot once the last final block is older than this (default: no limit)")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
 	f.StringVar(&o.faults, "faults", "", "the first faults as JSON; standard input gives later ones, and only --peer is dialled")
 	f.BoolVar(&o.anyHTTP, "any-http", false, "take any HTTP port if the given one is in use")

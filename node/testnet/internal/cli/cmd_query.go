@@ -20,11 +20,11 @@ import (
 const nodeDefault = "http://127.0.0.1:7700"
 
 func nodeFlag(cmd *cobra.Command, to *string) {
-	cmd.Flags().StringVar(to, "node", nodeDefault, "URL of the node's HTTP interface")
+	cmd.Flags().StringVar(to, "node", nodeDefault, "URL, host:port or local port of the node's HTTP interface")
 }
 
-// withNode asks a node. It accepts every form in which a command prints a node's URL.
-func withNode(url string, f func(*api.Client) error) error {
+// nodeURL accepts every form in which a command prints a node's URL.
+func nodeURL(url string) string {
 	var line up.Ready
 	if json.Unmarshal([]byte(url), &line) == nil {
 		url = line.HTTP
@@ -35,7 +35,12 @@ func withNode(url string, f func(*api.Client) error) error {
 	if !strings.Contains(url, "://") {
 		url = "http://" + url
 	}
-	c, err := api.NewClient(strings.TrimSuffix(url, "/status"))
+	return strings.TrimSuffix(url, "/status")
+}
+
+// withNode asks a node.
+func withNode(url string, f func(*api.Client) error) error {
+	c, err := api.NewClient(nodeURL(url))
 	if err != nil {
 		return fmt.Errorf("--node: %w", err)
 	}
@@ -83,7 +88,7 @@ func statusText(s api.Status) string {
 }
 
 func (p *program) newReady() *cobra.Command {
-	cmd := &cobra.Command{Use: "ready", Short: "Fail with cause and remedy unless a node is ready", Args: noArguments}
+	cmd := &cobra.Command{Use: "ready", Short: "Check that a node is ready, or say why not and what to do", Args: noArguments}
 	return lookup(p, cmd, "/ready", func(api.Probe) string { return "ready" })
 }
 
@@ -97,13 +102,13 @@ func (p *program) newStatus() *cobra.Command {
 }
 
 func (p *program) newBlock() *cobra.Command {
-	cmd := &cobra.Command{Use: "block (HEIGHT | HASH)", Short: "Show one block; eight digits of its hash are enough", Args: exactlyOne("block")}
+	cmd := &cobra.Command{Use: "block (HEIGHT | HASH | latest)", Short: "Show one block; eight digits of its hash are enough", Args: exactlyOne("block")}
 	return lookup(p, cmd, "/block/", p.blockText)
 }
 
 func (p *program) newQuery() *cobra.Command {
 	cmd := &cobra.Command{Use: "query KEY", Short: "Look up a value of the ledger", Args: exactlyOne("key")}
-	cmd.Flags().Uint64("height", 0, "look into the state after this block (default: the tip)")
+	cmd.Flags().Uint64("height", 0, "read the state after this block (default: the tip)")
 	return lookup(p, cmd, "/query/", func(v api.Value) string { return valueText(v.Value) })
 }
 
@@ -133,7 +138,7 @@ type chainOptions struct {
 func (p *program) newChain() *cobra.Command {
 	var o chainOptions
 	cmd := &cobra.Command{
-		Use: "chain", Short: "Show blocks of a node's chain, with their transfers", Args: noArguments,
+		Use: "chain", Short: "Show blocks of a node's chain, with their transactions", Args: noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if o.limit < 1 || o.limit > api.BlocksMax {
 				return fmt.Errorf("--limit %d: want 1 to %d", o.limit, api.BlocksMax)
@@ -143,8 +148,8 @@ func (p *program) newChain() *cobra.Command {
 	}
 	f := cmd.Flags()
 	nodeFlag(cmd, &o.node)
-	f.Uint64Var(&o.from, "from", 0, "number of the first block (0: the newest ones)")
-	f.IntVar(&o.limit, "limit", 10, "how many")
+	f.Uint64Var(&o.from, "from", 0, "height of the first block (default: show the newest blocks)")
+	f.IntVar(&o.limit, "limit", 10, "number of blocks")
 	f.BoolVar(&o.json, "json", false, "print the blocks as JSON")
 	return cmd
 }

@@ -42,7 +42,7 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 	var nonce uint64
 	cmd := &cobra.Command{Use: name, Short: "Print a signed transaction as JSON, for tx submit or POST /tx", Args: noArguments}
 	nodeFlag(cmd, &url)
-	cmd.Flags().Bool("json", true, "print JSON, as always")
+	cmd.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	cmd.Flags().Uint64Var(&nonce, "nonce", 0, "sign offline with this nonce (default: ask --node)")
 	draft := p.draftFlags(cmd, action)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -67,7 +67,7 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 func (p *program) newSubmit() *cobra.Command {
 	var o sendOptions
 	cmd := &cobra.Command{
-		Use: "submit [FILE | JSON | HEX]", Short: "Hand a signed transaction to a node; the default is standard input", Args: cobra.MaximumNArgs(1),
+		Use: "submit [FILE | JSON | HEX]", Short: "Submit a signed transaction, by default from standard input", Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			raw, err := awaitInput(cmd.Context(), "the transaction", func() ([]byte, error) {
 				return readSigned(append(args, "-")[0], cmd.InOrStdin())

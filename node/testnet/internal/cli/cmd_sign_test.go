@@ -49,7 +49,10 @@ func TestCommandsAcceptWhatOthersPrint(t *testing.T) {
 		mustRun(t, "tx", "submit", decoded[api.Signed](t, signed()).Tx, "--node", url)
 		got := decoded[sent](t, mustRun(t, "tx", "submit", scenarioFile(t, "\ufeff"+signed()), "--node", url, "--wait", "--json"))
 
-		require.Contains(t, mustRun(t, "tx", "show", got.Hash.String(), "--node", url), " included, block ")
+		for _, digits := range []int{8, 9, 41, 64} {
+			require.Contains(t, mustRun(t, "tx", "show", got.Hash.String()[:digits], "--node", url), got.Hash.String()+" included, block ")
+		}
+		require.Regexp(t, `^block [1-9]`, mustRun(t, "block", "latest", "--node", url))
 		for _, id := range []string{fmt.Sprint(got.Block.Height), got.Block.Hash.String(), got.Block.Hash.String()[:8]} {
 			require.Contains(t, mustRun(t, "block", id, "--node", url), got.Hash.String())
 		}

@@ -18,7 +18,7 @@ import (
 )
 
 func (p *program) newStore() *cobra.Command {
-	cmd := &cobra.Command{Use: "store", Short: "A node's store: checkpoint, verify, restore, rollback, export", RunE: oneOfSeveral}
+	cmd := &cobra.Command{Use: "store", Short: "Save, verify, restore, roll back or export a node's store", RunE: oneOfSeveral}
 	cmd.AddCommand(p.newCheckpoint(), p.newVerify(), p.newRestore(), p.newRollback(), p.newExport())
 	return cmd
 }

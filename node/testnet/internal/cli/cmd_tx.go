@@ -27,13 +27,13 @@ type sendOptions struct {
 func (o *sendOptions) flags(cmd *cobra.Command) {
 	nodeFlag(cmd, &o.node)
 	jsonFlag(cmd, &o.json)
-	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until it is in a block, or the node has given it up")
-	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "with --wait: how long at most (0: until Ctrl-C)")
+	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until the transaction is in a block, or the node has dropped it")
+	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "with --wait: give up after this time (default: wait until Ctrl-C)")
 }
 
 func (p *program) newTx() *cobra.Command {
 	cmd := &cobra.Command{Use: "tx", Short: "Send, sign, submit and look up transactions", RunE: oneOfSeveral}
-	find := &cobra.Command{Use: "show HASH", Short: "Show what became of a transaction", Args: exactlyOne("hash")}
+	find := &cobra.Command{Use: "show HASH", Short: "Show a transaction's status and receipt; eight digits of its hash are enough", Args: exactlyOne("hash")}
 	cmd.AddCommand(p.newSubmit(), lookup(p, find, "/tx/", func(t api.Tx) string { return txText(t, "") }))
 	if first, ok := p.app.Action(""); ok {
 		signing := p.newSign("sign", first)

@@ -20,15 +20,15 @@ import (
 func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func(args []string) error) {
 	f := cmd.Flags()
 	p.settingsFlags(f, &o.Settings)
-	f.IntVar(&o.Nodes, "nodes", 5, "how many validators")
-	f.IntVar(&o.FullNodes, "full-nodes", 0, "how many nodes follow without voting")
-	f.DurationVar(&o.Slot, "slot", time.Second, "length of a slot")
-	f.StringVar(&o.DataDir, "data-dir", "", "keep genesis, keys and chains here and continue them (default: only while it runs)")
+	f.IntVar(&o.Nodes, "nodes", 5, "number of validators")
+	f.IntVar(&o.FullNodes, "full-nodes", 0, "number of extra nodes that follow the chain without voting")
+	f.DurationVar(&o.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
+	f.StringVar(&o.DataDir, "data-dir", "", "store the network here, and resume it on the next run (default: discard it on exit)")
 	f.Uint64Var(&o.Seed, "seed", 0, "derive all keys from this number: for experiments only (default: random keys)")
-	f.BoolVar(&o.JSON, "json", false, "print one JSON object as the last line")
+	f.BoolVar(&o.JSON, "json", false, "print a JSON summary as the last line")
 	f.IntVar(&o.BasePort, "base-port", 0, "node i serves HTTP on this port plus i; 0 for any (default: 7700, or any port that is free)")
 	f.StringVar(&o.Transport, "transport", "tcp", "tcp or quic; without this flag, an existing --data-dir keeps its own")
-	f.IntVar(&o.DashboardPort, "dashboard-port", up.DashboardPort, "port of the dashboard, on loopback; if the default is in use, any")
+	f.IntVar(&o.DashboardPort, "dashboard-port", up.DashboardPort, "local port of the dashboard; 0 for any free port")
 	f.BoolVar(&o.Processes, "processes", false, "run each node as a process of its own")
 	options := p.fieldFlags(cmd, p.app.Options)
 	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
@@ -48,22 +48,22 @@ func (p *program) networkCommand(cmd *cobra.Command, o *up.Options, prepare func
 
 func (p *program) newUp(use string) *cobra.Command {
 	var o up.Options
-	cmd := &cobra.Command{Use: use, Short: "Start the nodes and show them until Ctrl-C, or until a block", Args: noArguments}
+	cmd := &cobra.Command{Use: use, Short: "Start a local network with a dashboard, and run it until Ctrl-C", Args: noArguments}
 	f := cmd.Flags()
 	f.Uint64Var(&o.Until, "until-block", 0, "end when all nodes hold the same chain up to this block (0: run until Ctrl-C)")
-	f.DurationVar(&o.For, "for", 0, "end when all nodes are ready and agree on a new block after this time")
-	f.IntVar(&o.Load, "load", 0, "signed transactions per second, over HTTP to random nodes")
-	f.BoolVar(&o.Kill, "kill-restart", false, "run one node as a process of its own, kill it (SIGKILL) after it has forged, and restart it")
-	f.BoolVar(&o.Partition, "partition", false, "cut a minority of the nodes off for a while, and heal")
+	f.DurationVar(&o.For, "for", 0, "run for this long, then end once all nodes are ready and agree on a new block")
+	f.IntVar(&o.Load, "load", 0, "generate this many transactions per second")
+	f.BoolVar(&o.Kill, "kill-restart", false, "kill one node's process (SIGKILL) after it has made a block, then restart it")
+	f.BoolVar(&o.Partition, "partition", false, "cut a minority of the nodes off for a while, then reconnect them")
 	p.networkCommand(cmd, &o, func([]string) error { return nil })
 	return cmd
 }
 
 func (p *program) newScenario() *cobra.Command {
 	var o up.Options
-	cmd := &cobra.Command{Use: "scenario FILE", Short: "Run a file of load, faults and expectations", Args: exactlyOne("file")}
+	cmd := &cobra.Command{Use: "scenario FILE", Short: "Run a scenario: a YAML file of traffic, faults and expected results", Args: exactlyOne("file")}
 	cmd.Flags().BoolVar(&o.Simulate, "simulate", false, "run in the deterministic simulator; --seed selects the run")
-	cmd.Flags().IntVar(&o.Runs, "runs", 1, "with --simulate: how many consecutive seeds")
+	cmd.Flags().IntVar(&o.Runs, "runs", 1, "with --simulate: number of runs, with consecutive seeds")
 	var applied []cluster.Value
 	p.networkCommand(cmd, &o, func(args []string) (err error) {
 		o.Scenario, applied, err = p.readScenario(cmd.Context(), args[0], cmd.Flags())

@@ -69,15 +69,17 @@ func oneLine(err error) string {
 // newCommand builds the command line: the bare command is up.
 func (p *program) newCommand() *cobra.Command {
 	root := p.newUp(p.app.Name)
-	root.Short = "A Synod network over libp2p on loopback, or its parts"
+	root.Short = "Run, inspect and operate a Synod network. Without a command, this runs up, whose flags are listed below."
 	root.SilenceErrors, root.SilenceUsage = true, true
 	root.CompletionOptions.HiddenDefaultCmd = true
 	root.Version, root.PersistentPreRunE = strings.TrimPrefix(p.version().String(), p.app.Name+" "), p.checkNetwork
-	root.AddCommand(
-		p.newUp("up"), p.newScenario(), p.newCompare(), p.newInit(), p.newGenesis(), p.newNode(), p.newAddNode(), p.newKeys(), p.newTx(),
-		p.newStatus(), p.newReady(), p.newChain(), p.newBlock(), p.newQuery(), p.newValidators(), p.newLight(),
-		p.newStore(), p.newBackup(), p.newReset(), p.newVersion(),
-	)
+	addGroup(root, "Local Network", p.newUp("up"), p.newScenario(), p.newProtocols(), p.newCompare())
+	addGroup(root, "Wallet", p.newKeys(), p.newTx())
+	addGroup(root, "Inspection", p.newDashboard(), p.newStatus(), p.newReady(), p.newChain(), p.newBlock(), p.newQuery(), p.newValidators(), p.newLight())
+	addGroup(root, "Deployment", p.newInit(), p.newGenesis(), p.newNode(), p.newAddNode())
+	addGroup(root, "Maintenance", p.newStore(), p.newBackup(), p.newReset())
+	root.AddCommand(p.newVersion())
+	completeHelp(root, p.examples())
 	decimal.Flags(root)
 	return root
 }

@@ -5,10 +5,12 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/node/testnet/internal/up"
@@ -41,12 +43,12 @@ func (p *program) fieldFlags(cmd *cobra.Command, fields []spec.Field) func() spe
 
 func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Var(&t.Timeout, "consensus-timeout", "how long a round or an election waits (default: two slots, at least 500ms)")
-	f.Var(&t.Interval, "block-interval", "least time between decided blocks (default: one slot)")
+	f.Var(&t.Interval, "block-interval", "minimum time between decided blocks (default: one slot)")
 	f.Uint32Var(&t.Retain, "retain", 0, "prune all but about this many blocks (default: keep all)")
-	f.Uint32Var(&t.RetainStates, "retain-states", 0, "keep the states of this many blocks for query --height (default: the ledger's)")
+	f.Uint32Var(&t.RetainStates, "retain-states", 0, "keep the states of this many blocks for query --height (default: set by the ledger)")
 	f.Uint64Var(&t.HaltAt, "halt-at", 0, "execute no block after this one, but keep serving")
 	f.Uint32Var(&t.Depth, "depth", 0, "deepest rollback in blocks; snapshots and pruning stay below it (default: up to 2160)")
-	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: the ledger's)")
+	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: set by the ledger)")
 	f.Uint32Var(&t.Rules, "rules", 0, "switch an existing network to this version of the consensus rules, once a quorum asks for it")
 	f.Uint64Var(&t.RulesSlot, "rules-slot", 0, "switch an existing BABE chain to its newer rules at this slot; the same on all nodes")
 	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules (default: none)", func(text string) error {
@@ -64,12 +66,22 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	tuningFlags(f, &s.Tuning)
 	s.Explicit = f.Changed
-	f.StringVar(&s.Consensus, "consensus", "", p.app.ProtocolNames()+" (default: that of the directory, else the first)")
+	f.StringVar(&s.Consensus, "consensus", "", "consensus protocol; the protocols command lists them (default: an existing network's, else "+p.app.Protocols[0].Name+")")
 	f.StringVar(&s.LogLevel, "log-level", "", "debug, info, warn or error (default: GOLOG_LOG_LEVEL, else error)")
-	f.BoolVar(&s.Discover, "discover", false, "find more peers than those given; with up, nodes are given only the first")
+	f.BoolVar(&s.Discover, "discover", false, "discover further peers; under up, each node then starts knowing only node0")
 	f.BoolVar(&s.FirstStart, "first-start", false, "confirm that an empty db/ in a folder of an earlier release has never been used")
 	f.StringVar(&s.OTLP, "otlp", tracing.FromEnv(os.Getenv), "export OpenTelemetry spans to this OTLP/HTTP URL")
 	f.BoolVar(&s.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/")
+	f.Func("cors", "let web pages from this `origin` call the HTTP interface; may be repeated, or * for all", func(list string) error {
+		for text := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+			origin, err := api.ParseOrigin(text)
+			if err != nil {
+				return err
+			}
+			s.CORS = append(s.CORS, origin)
+		}
+		return nil
+	})
 }
 
 func (p *program) homeFlag(f *pflag.FlagSet, to *string) {

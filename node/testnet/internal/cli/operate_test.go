@@ -103,7 +103,7 @@ func TestNodeRunsFromMountedFiles(t *testing.T) {
 
 	_, text = request(t, "GET", n.ready.HTTP+"/openapi.json", "", "")
 	paths := decoded[struct{ Paths map[string]json.RawMessage }](t, text).Paths
-	require.Contains(t, string(paths["/account/{address}"]), `"next_nonce":{"type":"integer"}`)
+	require.Contains(t, string(paths["/account/{address}"]), `"next_nonce":{"format":"uint64","minimum":0,"type":"integer"}`)
 	require.Contains(t, string(paths["/tx"]), `"requestBody"`)
 	require.Equal(t, 200, get(n, "/"))
 

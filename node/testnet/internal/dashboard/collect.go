@@ -3,22 +3,17 @@ package dashboard
 import (
 	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/internal/testnet/meter"
 	"github.com/synodkit/synod/registry"
 )
 
-const (
-	nodeTimeout = 2 * time.Second
-	treeDepth   = 24
-)
+const treeDepth = 24
 
 // state is the body of /api/state.
 type state struct {
@@ -26,6 +21,11 @@ type state struct {
 	Nodes  []nodeState  `json:"nodes"`
 	Blocks []api.Header `json:"blocks"` // by height
 	DAG    *dagState    `json:"dag,omitempty"`
+
+	Chains   []branch `json:"chains"`
+	Verdict  verdict  `json:"verdict"`
+	Minority []int    `json:"minority"`          // the nodes that a default partition cuts off
+	Traffic  *bool    `json:"traffic,omitempty"` // whether it is on; nil if there is no switch
 }
 
 // dagState is one node's view of the DAG.
@@ -34,29 +34,12 @@ type dagState struct {
 	api.DAG
 }
 
-// nodeState is a node with its last answers.
-type nodeState struct {
-	Node
-	Status    api.Status    `json:"status"`
-	Consensus api.Consensus `json:"consensus"`
-	Totals    meter.Totals  `json:"totals"`
-	Peers     []string      `json:"peers"` // IDs of those connected
-	Silent    bool          `json:"silent"`
-}
-
 // collector gathers the state. Calls of collect must not overlap.
 type collector struct {
 	nodes   func(context.Context) ([]Node, error)
 	sources []*source
 	lastDAG *dagState
 	blocks  map[chain.Hash]api.Header
-}
-
-// source is the connection to one node.
-type source struct {
-	client  *api.Client
-	last    nodeState
-	headers []api.Header // fetched by the last poll
 }
 
 func newCollector(nodes func(context.Context) ([]Node, error)) *collector {
@@ -74,21 +57,23 @@ func (c *collector) collect(ctx context.Context) (state, error) {
 	out := state{Millis: env.Now(ctx).UnixMilli()}
 	err = registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
 		for i, n := range nodes {
-			scope.Go(n.Name, func(ctx context.Context) error {
-				s := c.sources[i]
-				s.last.Node, s.headers = n, nil
-				s.last.Silent = n.State != Running || s.poll(ctx, c.blocks) != nil
+			scope.Go(fmt.Sprint("node ", i), func(ctx context.Context) error {
+				c.sources[i].update(ctx, n, c.blocks)
 				return nil
 			})
 		}
 		return nil
 	})
-	for _, s := range c.sources[:len(nodes)] {
-		out.Nodes = append(out.Nodes, s.last)
+	for _, s := range c.sources {
 		for _, h := range s.headers {
 			c.blocks[h.Hash] = h
 		}
 	}
+	out.Chains = c.groupByChain(ctx)
+	for _, s := range c.sources {
+		out.Nodes = append(out.Nodes, s.last)
+	}
+	out.Verdict, out.Minority = judge(out.Nodes), minority(out.Nodes)
 	maps.DeleteFunc(c.blocks, func(_ chain.Hash, h api.Header) bool {
 		return !slices.ContainsFunc(out.Nodes, func(n nodeState) bool {
 			return h.Height < n.Status.Height+treeDepth && n.Status.Height < h.Height+treeDepth
@@ -120,47 +105,6 @@ func (c *collector) dag(ctx context.Context, nodes []nodeState) *dagState {
 		c.lastDAG = &dagState{nodes[best].Name, dag}
 	}
 	return c.lastDAG
-}
-
-// poll asks a running node. It only reads known.
-func (s *source) poll(ctx context.Context, known map[chain.Hash]api.Header) (err error) {
-	ctx, cancel := env.WithTimeout(ctx, nodeTimeout)
-	defer cancel()
-	if s.client == nil || s.client.URL() != s.last.URL {
-		s.close()
-		if s.client, err = api.NewClient(s.last.URL); err != nil {
-			return err
-		}
-	}
-	var peers api.Peers
-	err = errors.Join(
-		refresh(ctx, s.client, "/status", &s.last.Status), refresh(ctx, s.client, "/consensus", &s.last.Consensus),
-		refresh(ctx, s.client, "/throughput", &s.last.Totals), refresh(ctx, s.client, "/peers", &peers))
-	s.last.Peers = nil
-	for _, p := range peers.Peers {
-		if p.Connected {
-			s.last.Peers = append(s.last.Peers, p.ID)
-		}
-	}
-	if _, ok := known[s.last.Status.Tip]; !ok && err == nil {
-		s.headers, err = s.client.Headers(ctx, max(s.last.Status.Height, treeDepth)-treeDepth+1, treeDepth)
-	}
-	return err
-}
-
-// refresh leaves into as it is after an error.
-func refresh[T any](ctx context.Context, c *api.Client, path string, into *T) error {
-	fresh, err := api.Get[T](ctx, c, path)
-	if err == nil {
-		*into = fresh
-	}
-	return err
-}
-
-func (s *source) close() {
-	if s.client != nil {
-		s.client.Close()
-	}
 }
 
 func (c *collector) close() {

@@ -1,10 +1,13 @@
-// Package dashboard serves the web page of a running testnet, and the routes that control it.
+// Package dashboard serves the web page of a running network, and the routes that control a testnet.
 //
 // # Concepts
 //
 // The page polls GET /api/state, which is gathered from the nodes' own HTTP interfaces. Nothing is
-// gathered while nobody looks, and all viewers share one result. Rounds, leaders and votes come
-// from the consensus host's status, so the package knows no protocol.
+// gathered while nobody looks, and all viewers share one result. The package knows no protocol and no
+// ledger: conditions come from the nodes' health model, timelines from their rule tables, and pages
+// from what the ledger says of itself. Without Config.Control there is no route that changes anything.
+//
+// The page is plain ES modules, typed with JSDoc. page/main.js is the place to start reading.
 //
 // # Concurrency
 //
@@ -13,7 +16,7 @@
 // # Errors
 //
 // A failed request gets {"error": reason}. Requests from another machine, for a host name other
-// than loopback, or from a page of another origin get status 403.
+// than loopback, or from a page of another origin get status 403, unless the dashboard is public.
 //
 // # Limits
 //

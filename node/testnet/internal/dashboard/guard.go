@@ -13,13 +13,19 @@ import (
 const policy = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
 	"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'"
 
-// LocalOnly refuses requests that another machine or another web site has caused.
-func LocalOnly(next http.Handler) http.Handler {
-	origins := http.NewCrossOriginProtection()
+func withPolicy(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Security-Policy", policy)
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		w.Header().Set("Cache-Control", "no-store")
+		next.ServeHTTP(w, r)
+	})
+}
+
+// LocalOnly refuses requests that another machine or another web site has caused.
+func LocalOnly(next http.Handler) http.Handler {
+	origins := http.NewCrossOriginProtection()
+	return withPolicy(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var reason string
 		switch origin := r.Header.Get("Origin"); {
 		case !loopback(r.RemoteAddr):
@@ -35,7 +41,7 @@ func LocalOnly(next http.Handler) http.Handler {
 		w.Header().Set("Content-Type", "application/json")
 		w.WriteHeader(http.StatusForbidden)
 		_ = json.NewEncoder(w).Encode(map[string]string{"error": reason}) // only the client's connection can fail
-	})
+	}))
 }
 
 func loopback(hostPort string) bool {

@@ -31,8 +31,15 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "%d nodes, slots of %v, genesis %s, keys from %s, chains %s\n",
-		len(nodes), r.home.Genesis.SlotLength, short(r.home.Genesis.Hash()), origin(r.home), where)
+	count, keys := fmt.Sprint(len(nodes), " nodes"), "random keys"
+	if len(nodes) == 1 {
+		count = "1 node"
+	}
+	if seed, ok := r.home.Seed(); ok {
+		keys = "keys from --seed " + seed
+	}
+	fmt.Fprintf(out, "%s, slots of %v, genesis %s, consensus %s, %s, chains %s\n",
+		count, r.home.Genesis.SlotLength, short(r.home.Genesis.Hash()), r.protocol.Name, keys, where)
 	for _, v := range nodes {
 		if v.State == cluster.Stopped {
 			fmt.Fprintf(out, "%s is added later\n", v.Name)
@@ -65,13 +72,19 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 func (r *run) suggestion(url string) string {
 	action, accounts := r.app.Actions[0], r.home.Accounts
 	args := []string{"tx", action.Name, "--home", Absolute(r.home.Dir), "--node", url, "--from", accounts[0].Name}
-	examples := map[spec.Kind]string{spec.Address: accounts[1%len(accounts)].Name, spec.Number: "1", spec.Text: "hello"}
+	args = append(args, ExampleFlags(action, accounts[1%len(accounts)].Name)...)
+	return CommandLine(append(args, "--wait")...)
+}
+
+// ExampleFlags returns a flag and a value for each required field of an action.
+func ExampleFlags(action spec.Action, account string) (args []string) {
+	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "hello"}
 	for _, f := range action.Fields {
 		if f.Default == "" {
 			args = append(args, "--"+f.Name, cmp.Or(f.Example, examples[f.Kind]))
 		}
 	}
-	return CommandLine(append(args, "--wait")...)
+	return args
 }
 
 // Absolute returns a path that is valid in any directory, if the working directory is known.

@@ -27,9 +27,7 @@ func (n *network) serveDashboard(s *registry.Scope) (string, error) {
 	if !exact && o.Explicit("base-port") {
 		port = 0
 	}
-	page := dashboard.New(n.dashboardConfig())
-	_, err := registry.Acquire(s, "dashboard", func(context.Context) (*dashboard.Dashboard, error) { return page, nil },
-		func(context.Context, *dashboard.Dashboard) error { page.Close(); return nil })
+	page, err := dashboard.Open(s, n.dashboardConfig())
 	if err != nil {
 		return "", err
 	}
@@ -41,7 +39,7 @@ func (n *network) serveDashboard(s *registry.Scope) (string, error) {
 	mux.Handle("/", page)
 	// Commands accept the dashboard's URL as that of a node.
 	proxy := api.Proxy(n.runningNode)
-	for route := range strings.FieldsSeq("status events chain tx tx/ account/ block/ query/ peers validators proof/ light/ checkpoint") {
+	for route := range strings.FieldsSeq("status ready events chain tx txs tx/ account/ block/ query/ peers validators proof/ query-proof/ light/ checkpoint") {
 		mux.Handle("/"+route, dashboard.LocalOnly(proxy))
 	}
 	listener.Serve(s, mux)
@@ -55,7 +53,7 @@ func (n *network) runningNode(ctx context.Context) string {
 
 func (n *network) dashboardConfig() dashboard.Config {
 	a, h := n.run.app, n.run.home
-	c := dashboard.Config{Network: a.Name, Control: n.cluster, Actions: a.Actions, Nodes: n.dashboardNodes}
+	c := dashboard.Config{Network: a.Name, Control: n.cluster, Traffic: n.trafficOn, Actions: a.Actions, Nodes: n.dashboardNodes}
 	for _, account := range h.Accounts {
 		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
 	}

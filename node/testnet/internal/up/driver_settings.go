@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/pprof"
+	"strings"
 
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
@@ -19,6 +20,7 @@ type Settings struct {
 	Discover   bool
 	FirstStart bool
 	Pprof      bool
+	CORS       []string
 
 	Explicit func(flag string) bool // reports whether a flag was given; nil if none was
 }
@@ -26,6 +28,7 @@ type Settings struct {
 // Apply returns c with the settings, which take precedence over its Tuning.
 func (s Settings) Apply(c replica.Config) replica.Config {
 	c.Consensus, c.OTLP, c.Tuning = s.Consensus, s.OTLP, s.Over(c.Tuning, s.Explicit)
+	c.CORS = s.CORS
 	c.Standby = true // package home has checked the key
 	if s.Discover || c.Nearby {
 		c.Targets = governor.Targets{Known: 100, Established: 4, Active: 8}
@@ -44,7 +47,7 @@ func (s Settings) args(t home.Tuning) []string {
 		ceiling = fmt.Sprint(*t.RulesCeiling)
 	}
 	return []string{
-		"--consensus=" + s.Consensus, "--log-level=" + s.LogLevel, "--otlp=" + s.OTLP,
+		"--consensus=" + s.Consensus, "--log-level=" + s.LogLevel, "--otlp=" + s.OTLP, "--cors=" + strings.Join(s.CORS, ","),
 		fmt.Sprint("--discover=", s.Discover), fmt.Sprint("--first-start=", s.FirstStart), fmt.Sprint("--pprof=", s.Pprof),
 		fmt.Sprint("--consensus-timeout=", t.Timeout), fmt.Sprint("--block-interval=", t.Interval),
 		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),

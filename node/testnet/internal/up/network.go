@@ -31,6 +31,8 @@ type network struct {
 	goal  *stm.Var[uint64]              // the block that all must agree on; 0: none yet
 	bites *stm.Var[[]plannedFault]      // what the planned faults have come to, so far
 	steps *stm.Var[[]plannedFault]      // the steps of the scenario that are done
+
+	trafficOn *stm.Var[bool] // the dashboard's switch; may be nil
 }
 
 // startNetwork starts every node and waits until all are up.
@@ -56,7 +58,7 @@ func (r *run) startNetwork(ctx context.Context, s *registry.Scope) (*network, er
 		return nil, err
 	}
 	n := &network{
-		chains: c, run: r, cluster: c,
+		chains: c, run: r, cluster: c, trafficOn: r.newTrafficSwitch(),
 		goal:  stm.NewVar(o.Until).Label("testnet.goal"),
 		bites: stm.NewVar[[]plannedFault](nil).Label("testnet.faults"),
 		steps: stm.NewVar[[]plannedFault](nil).Label("testnet.steps"),

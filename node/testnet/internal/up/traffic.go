@@ -28,7 +28,7 @@ type traffic struct {
 func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic, error) {
 	a, h, genesis := n.run.app, n.run.home, n.run.home.Genesis.Hash()
 	cfg := load.Config{
-		Rate: n.run.rate, Nodes: n.targets, SkipDown: true, Batches: true, Slot: h.Genesis.SlotAt, K: n.settledDepth(),
+		Rate: cmp.Or(n.run.rate, switchedRate), Nodes: n.targets, SkipDown: true, Batches: true, Slot: h.Genesis.SlotAt, K: n.settledDepth(),
 		Tip: func(tx *stm.Tx) chain.Hash { return n.longest(tx).Status(tx).Tip }, Chain: n.blocks,
 	}
 	for _, key := range h.Load {

@@ -156,6 +156,9 @@ func (n *network) begin(ctx context.Context, s *registry.Scope) (*watcher, error
 			return nil, err
 		}
 	}
+	if n.trafficOn != nil {
+		s.Go("traffic switch", func(ctx context.Context) error { return n.followSwitch(ctx, s) })
+	}
 	s.Go("faults", n.wreak)
 	return w, nil
 }

@@ -1,61 +1,60 @@
-import { call, sleep } from "./api.js";
-import { drawDAG } from "./dag.js";
-import { byId, setText } from "./dom.js";
-import { setUpForms } from "./forms.js";
-import { drawNodes } from "./nodes.js";
-import { drawPlots } from "./plots.js";
-import { drawTopology } from "./topology.js";
-import { arrange, drawTree } from "./tree.js";
+// Polls the network's state, and hands it to the header, the overview and the explorer's router.
 
-const unready = ({ status }) => status.health && !status.health.warning;
+/** @import { State, World } from "./lib/types.js" */
+import { drawControls } from "./controls.js";
+import { startRouter } from "./explorer/router.js";
+import { drawHeader, drawLost } from "./header.js";
+import { find, get, ifAbsent, messageOf, Refusal, sleep } from "./lib/api.js";
+import { bestNode } from "./lib/state.js";
+import { drawNotices } from "./notices.js";
+import { drawOverview } from "./overview/overview.js";
+import { addSample } from "./overview/samples.js";
+import { setUpWallet } from "./overview/wallet.js";
 
-function verdict(live, chains) {
-  if (live.length === 0) return ["No node answers", "bad"];
-  if (chains > 1) return [`Forked into ${chains} chains`, "fork"];
-  if (live.every((n) => n.status.stall)) return ["Stalled", "bad"];
-  if (live.some((n) => n.status.health?.kind === "forked")) return ["Forked", "fork"];
-  if (live.some(unready)) return [`${live.filter(unready).length} not ready`, "bad"];
-  return ["One chain", "good"];
+/** @type {World | undefined} */
+let world;
+
+/** Asks for the ledger's description until a node has answered. @param {World} world */
+async function describeLedger(world) {
+  if (world.ledger.name || bestNode(world.state).silent) return;
+  const found = await find("ledger", "", {}).catch(ifAbsent); // older releases have none
+  world.ledger = found?.value ?? { ...world.ledger, name: world.network.network };
 }
 
-function draw(state) {
-  const { nodes } = state, live = nodes.filter((n) => !n.silent);
-  const { tree, chains } = arrange(state);
-  const worst = live.find((n) => n.status.stall) ?? live.find(unready) ?? live.find((n) => n.status.health);
-  const protocol = nodes.find((n) => n.status.consensus)?.status.consensus ?? "starting";
-  const height = Math.max(...nodes.map((n) => n.status.height));
-  const final = Math.max(...nodes.map((n) => n.status.final ?? 0));
-  setText(byId("summary"), `${protocol} · ${live.length} of ${nodes.length} nodes · height ${height} · final ${final}`);
-  setText(byId("verdict"), ...verdict(live, chains));
-  setText(byId("stall"), worst ? `${worst.name}: ${worst.status.health?.cause}; ${worst.status.health?.remedy}` : "");
-  drawTree(tree);
-  drawDAG(state.dag);
-  drawTopology(nodes);
-  drawPlots(state);
-  drawNodes(nodes);
+async function load() {
+  /** @type {State} */
+  const state = await get("state");
+  const next = world ?? { state, network: await get("network"), ledger: { name: "", tables: [], addresses: {} } };
+  next.state = state;
+  await describeLedger(next);
+  return next;
 }
 
-// run polls one request at a time, and less often for large networks.
+/** @param {World} loaded */
+function draw(loaded) {
+  addSample(loaded.state);
+  if (!world) {
+    world = loaded;
+    setUpWallet(loaded);
+    startRouter(loaded, () => drawOverview(loaded));
+    addEventListener("resize", () => drawOverview(loaded));
+  }
+  drawHeader(loaded);
+  drawControls(loaded);
+  drawNotices(loaded.state);
+  drawOverview(loaded);
+}
+
+/** Polls one request at a time, less often for large networks, and not while the tab is hidden. */
 async function run() {
-  let network, lost = false;
-  for (let pause = 500; ; await sleep(pause)) {
-    if (document.hidden && network) continue;
-    let state;
-    try {
-      state = await call("state");
-      if (!network) {
-        network = await call("network");
-        setText(byId("network"), network.network);
-        setUpForms(network.accounts ?? [], network.actions ?? []);
-      }
-    } catch (error) {
-      lost = error instanceof TypeError;
-      setText(byId("verdict"), lost ? "The testnet has stopped" : error.message, "bad");
-      continue;
-    }
-    if (lost) return location.reload(); // another network may be running here now
-    draw(state);
-    pause = Math.max(400, 20 * state.nodes.length);
+  for (let lost = false; ; await sleep(Math.max(400, 20 * (world?.state.nodes.length ?? 0)))) {
+    if (document.hidden && world) continue;
+    const loaded = await load().catch((error) => {
+      lost ||= !(error instanceof Refusal);
+      drawLost(lost ? "The dashboard has stopped" : messageOf(error));
+    });
+    if (loaded && lost) return location.reload(); // another network may be running here now
+    if (loaded) draw(loaded);
   }
 }
 

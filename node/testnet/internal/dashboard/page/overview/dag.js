@@ -1,16 +1,20 @@
-import { byId, setText, svg } from "./dom.js";
+/** @import { DAG, Vertex } from "../lib/types.js" */
+import { byId, patch, svg } from "../lib/dom.js";
 
-const left = 96, top = 34, column = 76, row = 28, radius = 10;
+const left = 76, top = 34, column = 76, row = 28, radius = 10;
 
-// drawDAG draws one node's view, with a row for each member and a column for each round.
+/** Draws one node's view, with a row for each member and a column for each round. @param {DAG} [dag] */
 export function drawDAG(dag) {
   byId("dag-panel").hidden = !dag;
   if (!dag) return;
   const canvas = byId("dag"), { node, members, vertices } = dag;
   const columns = Math.max(2, Math.floor((canvas.clientWidth - left - 2 * radius) / column) + 1);
   const rounds = [...new Set(vertices.map((v) => v.round))].sort((a, b) => a - b).slice(-columns);
-  const x = (v) => left + rounds.indexOf(v.round) * column, y = (v) => top + members.indexOf(v.member) * row;
-  const links = { thin: "", link: "" }, cells = new Map();
+  const x = (/** @type {{round: number}} */ v) => left + rounds.indexOf(v.round) * column;
+  const y = (/** @type {{member: string}} */ v) => top + members.indexOf(v.member) * row;
+  const links = { thin: "", link: "" };
+  /** @type {Map<string, Vertex[]>} */
+  const cells = new Map();
   for (const v of vertices.filter((v) => rounds.includes(v.round))) {
     const place = `${x(v)} ${y(v)}`;
     cells.set(place, [...(cells.get(place) ?? []), v]);
@@ -26,9 +30,9 @@ export function drawDAG(dag) {
       svg("circle", { r: radius }),
       svg("text", { y: 4 }, v.height ? String(v.height).slice(-2) : ""));
   });
-  setText(byId("dag-node"), `at ${node}`);
-  canvas.setAttribute("height", top + (members.length - 0.5) * row);
-  canvas.replaceChildren(
+  patch(byId("dag-node"), `at ${node}`);
+  canvas.setAttribute("height", String(top + (members.length - 0.5) * row));
+  patch(canvas,
     ...Object.entries(links).map(([kind, d]) => svg("path", { class: kind, d })),
     ...members.map((member) => svg("text", { class: "axis", x: left - 30, y: y({ member }) + 4 }, member)),
     svg("text", { class: "axis", x: left - 30, y: 12 }, "round"),

@@ -1,0 +1,75 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
+	"github.com/synodkit/synod/node/testnet/internal/up"
+)
+
+// addGroup adds commands under a heading of the help.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title + " Commands:"})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+	}
+	root.AddCommand(commands...)
+}
+
+// examples returns command lines, without the program's name, by the command in whose help they appear.
+func (p *program) examples() map[string][]string {
+	dir, protocol := p.app.Network(), p.app.Protocols[min(1, len(p.app.Protocols)-1)].Name
+	all := map[string][]string{
+		"":           {"up", "protocols", "up --consensus " + protocol + " --nodes 4", "block latest"},
+		"up":         {"up --consensus " + protocol + " --nodes 4", "up --data-dir net --processes", "up --partition --until-block 30"},
+		"scenario":   {"scenario faults.yaml", "scenario faults.yaml --simulate --runs 100"},
+		"compare":    {"compare --consensus " + protocol + " --nodes 4,16"},
+		"protocols":  {"protocols --nodes 4"},
+		"dashboard":  {"dashboard 7700 7701 7702", "dashboard --listen :7800 http://node0:7700 http://node1:7700"},
+		"init":       {"init --nodes 4 --consensus " + protocol, "init --consensus " + protocol + " --deploy compose --out net"},
+		"node":       {"node --home " + dir + "/node0", "node --home " + dir + "/node0 --cors http://localhost:5173"},
+		"add-node":   {"add-node --node 7700"},
+		"status":     {"status --node 7701"},
+		"ready":      {"ready --node http://127.0.0.1:7701"},
+		"chain":      {"chain --from 1 --limit 5"},
+		"block":      {"block latest", "block 12", "block 3fa91c07 --json"},
+		"query":      {"query KEY --height 12"},
+		"validators": {"validators --json"},
+		"light":      {"light alice", "light --height 12"},
+		"keys":       {"keys new dora", "keys show alice --node 7700"},
+		"tx":         {"tx show 3fa91c07", "tx submit signed.json --wait"},
+		"store":      {"store checkpoint --node 7700 --out node0.checkpoint", "store verify --from node0.checkpoint"},
+		"backup":     {"backup --out saved"},
+		"reset":      {"reset --home " + dir + " --yes"},
+		"genesis": {
+			"genesis prepare --home a --address /dns4/a.example/tcp/7600",
+			"genesis assemble --consensus " + protocol + " a/" + home.ValidatorFile + " b/" + home.ValidatorFile, "genesis install --home a",
+		},
+	}
+	for _, action := range p.app.Actions {
+		line := "tx " + action.Name + " --from alice " + folder.ShellLine(append(up.ExampleFlags(action, "bob"), "--wait")...)
+		all["tx"], all["tx "+action.Name] = append(all["tx"], line), []string{line}
+	}
+	return all
+}
+
+// completeHelp gives cmd and its subcommands their examples. Where a flag explains its default in
+// words, it hides the zero value that stands for that default.
+func completeHelp(cmd *cobra.Command, examples map[string][]string) {
+	program, path, _ := strings.Cut(cmd.CommandPath(), " ")
+	if lines := examples[path]; len(lines) > 0 {
+		cmd.Example = "  " + program + " " + strings.Join(lines, "\n  "+program+" ")
+	}
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.DefValue == "0s" && strings.Contains(f.Usage, "(default: ") {
+			f.DefValue = "0"
+		}
+	})
+	for _, sub := range cmd.Commands() {
+		completeHelp(sub, examples)
+	}
+}

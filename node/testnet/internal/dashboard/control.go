@@ -1,0 +1,132 @@
+package dashboard
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/stm"
+)
+
+// Controller injects and repairs faults. Nodes are numbered as Config.Nodes lists them.
+type Controller interface {
+	Kill(ctx context.Context, node int) error
+	Restart(ctx context.Context, node int) error
+	Pause(ctx context.Context, node int) error
+	Resume(ctx context.Context, node int) error
+	Partition(ctx context.Context, groups [][]int) error
+	Heal(ctx context.Context) error
+}
+
+// Order is a transaction that the page's form asks for.
+type Order struct {
+	Node   int       `json:"node"`
+	Action string    `json:"action"`
+	From   string    `json:"from"` // one of Config.Accounts
+	Args   spec.Args `json:"args"` // as typed; an address may be an account's name
+}
+
+func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
+	o, err := decode[Order](r)
+	if err != nil {
+		return receipt, err
+	}
+	n, err := d.node(r.Context(), o.Node)
+	if err != nil {
+		return receipt, err
+	}
+	if !slices.ContainsFunc(d.config.Accounts, func(a Account) bool { return a.Name == o.From }) {
+		return receipt, invalid("from is %.80q, which is no account of this network", o.From)
+	}
+	client, err := connect(n)
+	if err != nil {
+		return receipt, err
+	}
+	defer client.Close()
+	receipt.Hash, err = d.config.Send(r.Context(), client, o)
+	return receipt, refusal(err)
+}
+
+// target is the body of a control request.
+type target struct {
+	Node   *int    `json:"node"`
+	Groups [][]int `json:"groups"`
+}
+
+func (d *Dashboard) control(r *http.Request) (api.Probe, error) {
+	t, err := decode[target](r)
+	if err != nil {
+		return api.Probe{}, err
+	}
+	ctx, c, fault := r.Context(), d.config.Control, r.PathValue("fault")
+	onNode := map[string]func(context.Context, int) error{"kill": c.Kill, "restart": c.Restart, "pause": c.Pause, "resume": c.Resume}[fault]
+	switch {
+	case fault == "heal":
+		err = c.Heal(ctx)
+	case fault == "partition":
+		err = c.Partition(ctx, t.Groups)
+	case onNode == nil:
+		err = api.NotFound("%.40q: want kill, restart, pause, resume, partition or heal", fault)
+	case t.Node == nil:
+		err = invalid("node is missing")
+	default:
+		if _, err = d.node(ctx, *t.Node); err == nil {
+			err = onNode(ctx, *t.Node)
+		}
+	}
+	return api.Probe{OK: true}, refusal(err)
+}
+
+// switchTraffic starts or stops the generated transactions.
+func (d *Dashboard) switchTraffic(r *http.Request) (api.Probe, error) {
+	body, err := decode[struct {
+		On *bool `json:"on"`
+	}](r)
+	switch {
+	case err != nil:
+	case d.config.Traffic == nil:
+		err = invalid("the ledger generates no traffic, or a scenario controls it")
+	case body.On == nil:
+		err = invalid("on is missing, want true or false")
+	default:
+		err = stm.Do(r.Context(), func(tx *stm.Tx) error { d.config.Traffic.Set(tx, *body.On); return nil })
+	}
+	return api.Probe{OK: true}, err
+}
+
+func (d *Dashboard) node(ctx context.Context, i int) (Node, error) {
+	nodes, err := d.config.Nodes(ctx)
+	if err != nil {
+		return Node{}, err
+	}
+	if i < 0 || i >= len(nodes) {
+		return Node{}, invalid("node is %d, want 0 to %d", i, len(nodes)-1)
+	}
+	return nodes[i], nil
+}
+
+func decode[T any](r *http.Request) (body T, err error) {
+	decoder := json.NewDecoder(r.Body)
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&body); err != nil {
+		return body, invalid("want a JSON object of at most 256 KiB: %w", err)
+	}
+	return body, nil
+}
+
+func invalid(format string, args ...any) error {
+	return &api.InvalidError{Reason: fmt.Errorf(format, args...)}
+}
+
+// refusal gives status 400 to an error that has no status.
+func refusal(err error) error {
+	if err == nil || errors.As(err, new(*api.StatusError)) {
+		return err
+	}
+	return &api.InvalidError{Reason: err}
+}

@@ -1,0 +1,124 @@
+package dashboard
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/api"
+)
+
+const (
+	queryBytesMax = 4096
+	lookUpTimeout = 5 * time.Second  // at one node
+	findTimeout   = 15 * time.Second // at all; below the server's limit
+)
+
+// found is the result of a look-up. It is text, because JavaScript would round large numbers.
+type found struct {
+	Kind string `json:"kind"`
+	Node string `json:"node"`
+	Text string `json:"text"`
+}
+
+// find looks q up, first at the node that the request names. Without a kind, it tries a block, a
+// transaction, an account and a query of the ledger.
+func (d *Dashboard) find(r *http.Request) (found, error) {
+	ctx, cancel := env.WithTimeout(r.Context(), findTimeout)
+	defer cancel()
+	id, kinds := r.FormValue("q"), []string{r.FormValue("kind")}
+	if kinds[0] == "" {
+		id, kinds = strings.TrimSpace(id), []string{"block", "tx", "account", "query"}
+	}
+	if i := slices.IndexFunc(d.config.Accounts, func(a Account) bool { return a.Name == id }); i >= 0 && slices.Contains(kinds, "account") {
+		id, kinds = d.config.Accounts[i].Address, []string{"account"}
+	}
+	nodes, err := d.recentNodes(ctx)
+	if err != nil {
+		return found{}, err
+	}
+	var refused, failed error
+	for _, kind := range kinds {
+		path, err := routeOf(kind, id)
+		if err != nil {
+			return found{}, err
+		}
+		for _, n := range worthAsking(nodes, r.FormValue("node"), kind) {
+			switch raw, err := ask[json.RawMessage](ctx, n.Node, path); {
+			case err == nil:
+				text, err := json.MarshalIndent(raw, "", "  ")
+				return found{kind, n.Name, string(text)}, err
+			case hasStatus(err, http.StatusNotFound), hasStatus(err, http.StatusBadRequest):
+				refused = cmp.Or(refused, err)
+			default:
+				failed = cmp.Or(failed, err)
+			}
+		}
+	}
+	if refused != nil && len(kinds) > 1 {
+		refused = api.NotFound("no running node has a block, transaction, account or entry %.200q", id)
+	}
+	return found{}, cmp.Or(failed, refused, api.NotFound("no node answers"))
+}
+
+// routeOf returns the node's route for a look-up. The page can reach no other.
+func routeOf(kind, id string) (string, error) {
+	switch kind {
+	case "validators", "ledger":
+		return "/" + kind, nil
+	case "headers", "chain":
+		from, limit, _ := strings.Cut(id, "+")
+		return "/" + kind + "?" + url.Values{"from": {from}, "limit": {limit}}.Encode(), nil
+	case "block", "tx", "account", "query":
+		if id == "" || len(id) > queryBytesMax {
+			return "", invalid("the search has %d bytes, want a height, hash, account or key of 1 to %d", len(id), queryBytesMax)
+		}
+		return "/" + kind + "/" + strings.ReplaceAll(url.PathEscape(id), ".", "%2E"), nil // ".." must not move up
+	}
+	return "", invalid("kind is %.40q, want block, tx, account, query, validators, ledger, headers or chain", kind)
+}
+
+// worthAsking returns the preferred node, and then the others that answer, best first. It leaves out
+// those that would repeat an answer.
+func worthAsking(nodes []nodeState, preferred, kind string) (out []nodeState) {
+	nodes = slices.SortedStableFunc(slices.Values(nodes), bestFirst)
+	if i := slices.IndexFunc(nodes, func(n nodeState) bool { return n.Name == preferred }); i >= 0 {
+		nodes = slices.Concat(nodes[i:i+1], nodes[:i], nodes[i+1:])
+	}
+	for _, n := range nodes {
+		// Each node has a mempool of its own. An entry that the best node lacks is absent, whatever a
+		// node that lags still holds.
+		repeats := kind != "tx" && slices.ContainsFunc(out, func(asked nodeState) bool {
+			return kind == "query" || asked.Status.Tip == n.Status.Tip && asked.Status.Oldest <= n.Status.Oldest
+		})
+		if !n.Silent && !repeats {
+			out = append(out, n)
+		}
+	}
+	return out
+}
+
+// ask gets one route of a node.
+func ask[T any](ctx context.Context, n Node, path string) (body T, _ error) {
+	client, err := connect(n)
+	if err != nil {
+		return body, err
+	}
+	defer client.Close()
+	ctx, cancel := env.WithTimeout(ctx, lookUpTimeout)
+	defer cancel()
+	return api.Get[T](ctx, client, path)
+}
+
+func connect(n Node) (*api.Client, error) {
+	if n.State != Running {
+		return nil, invalid("%s is %s", n.Name, n.State)
+	}
+	return api.NewClient(n.URL)
+}

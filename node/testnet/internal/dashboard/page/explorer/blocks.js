@@ -1,0 +1,33 @@
+/** @import { Page, Visit } from "../lib/types.js" */
+import { find } from "../lib/api.js";
+import { grouped, short } from "../lib/format.js";
+import { bestNode } from "../lib/state.js";
+import { badge, card, code, heading, link, note, pager, table } from "../lib/widgets.js";
+
+const perPage = 15;
+
+/** @param {boolean} final */
+export const finality = (final) => (final ? badge("final", "good") : badge("not final yet", "selected"));
+
+/** Returns a run of blocks, newest first. A node answers in parts if they are full. @param {number} first @param {number} last @param {Visit} visit */
+async function blocksBetween(first, last, visit) {
+  const all = [];
+  while (first <= last) {
+    const { blocks } = (await find("chain", `${first}+${last - first + 1}`, visit)).value;
+    all.push(...blocks);
+    first = (blocks.at(-1)?.height ?? last) + 1;
+  }
+  return all.reverse();
+}
+
+/** Lists the blocks up to a height, or the newest. @param {Visit} visit @returns {Promise<Page>} */
+export async function blocksPage(visit) {
+  const { height, final = 0, oldest = 1 } = bestNode(visit.state).status;
+  const last = Math.min(height, parseInt(visit.id) || height), first = Math.max(oldest, last - perPage + 1);
+  const rows = (await blocksBetween(first, last, visit)).map((b) => ({
+    Height: link("block", b.height), Hash: code(short(b.hash)), Slot: b.slot, Author: b.author && link("validators", b.author),
+    Transactions: grouped(b.transfers.length), Bytes: grouped(b.body_bytes), Status: finality(b.height <= final),
+  }));
+  const links = pager(first > oldest && link("blocks", first - 1, "← Older"), last < height && link("blocks", last + perPage, "Newer →"));
+  return { content: [card(heading("Blocks", links), rows.length > 0 ? table(rows) : note("There are no blocks here."))], live: last === height };
+}

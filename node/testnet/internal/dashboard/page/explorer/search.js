@@ -1,0 +1,13 @@
+/** @import { Page, Visit } from "../lib/types.js" */
+import { get, parseExact } from "../lib/api.js";
+import { bestNode } from "../lib/state.js";
+import { address } from "../lib/widgets.js";
+
+/** Finds out what a text names, and leads to its page. @param {Visit} visit @returns {Promise<Page>} */
+export async function searchPage({ id, state, signal }) {
+  const { status, consensus } = bestNode(state);
+  if (consensus.members?.some((m) => m.name === id)) return { content: [], redirect: address("validators", id) };
+  if (id === String(status.height + 1)) return { content: [], redirect: address("block", id) };
+  const { kind, text } = await get("find", { q: id }, signal), found = parseExact(text);
+  return { content: [], redirect: address(kind, found.hash ?? found.address ?? found.key) };
+}

@@ -1,0 +1,38 @@
+/** @import { Page, Transaction, TxStatus, Visit, World } from "../lib/types.js" */
+import { find, ifAbsent } from "../lib/api.js";
+import { html } from "../lib/dom.js";
+import { short } from "../lib/format.js";
+import { badge, card, code, facts, heading, link, table } from "../lib/widgets.js";
+import { accountLink } from "./accounts.js";
+import { finality } from "./blocks.js";
+
+/** Says what became of a transaction. One in a block can still have failed. @param {TxStatus} status */
+export function outcome({ stage, receipt, retrying }) {
+  if (receipt) return receipt.failure ? badge("failed", "bad") : badge("succeeded", "good");
+  if (retrying) return badge("refused for now", "warn");
+  return badge(stage, stage === "included" ? "good" : stage === "refused" ? "bad" : "quiet");
+}
+
+/** Returns what the ledger says of a transaction, with links for its addresses. @param {Transaction} tx @param {World} world */
+export function fieldsOf(tx, { ledger, network }) {
+  const addresses = ["from", ...(new Map(Object.entries(ledger.addresses)).get(String(tx.action)) ?? [])];
+  const names = [...new Set(["action", ...addresses, ...Object.keys(tx)])].filter((name) => name !== "hash" && name in tx);
+  return Object.fromEntries(names.map((name) => [name, addresses.includes(name) ? accountLink(String(tx[name]), network) : tx[name]]));
+}
+
+/** @param {Visit} visit @returns {Promise<Page>} */
+export async function transactionPage(visit) {
+  const { node, value: status } = await find("tx", visit.id, visit), { hash, block, receipt, final = false } = status;
+  const body = block && (await find("block", String(block.height), { ...visit, node }).catch(ifAbsent)); // it may be pruned
+  const tx = body?.value.transfers.find((t) => t.hash === hash), fields = tx && Object.keys(tx).length > 1 && fieldsOf(tx, visit);
+  const summary = facts({
+    Status: html("span", {}, outcome(status), ` on ${node}`), Failure: receipt?.failure, Reason: receipt?.reason ?? status.reason, Hash: code(hash),
+    Block: block && html("span", {}, link("block", block.height, block.height, { node }), " ", finality(final)),
+    History: status.searched_from && `It may be in a block below ${status.searched_from}, which this node cannot search.`,
+  });
+  const events = receipt?.events?.map((e) => ({ Event: e.kind, Values: html("div", { class: "pairs" }, ...(e.values ?? []).map(code)) }));
+  return {
+    content: [card(heading(`Transaction ${short(hash)}`), summary), fields && card(heading("Content"), facts(fields)), events && card(heading("Events"), table(events))],
+    live: !final,
+  };
+}

@@ -1,0 +1,32 @@
+/** @import { World } from "./lib/types.js" */
+import { byId, html, patch } from "./lib/dom.js";
+import { grouped } from "./lib/format.js";
+import { bestNode } from "./lib/state.js";
+
+/** @param {string} text @param {string} tone */
+function drawVerdict(text, tone) {
+  patch(byId("verdict"), text);
+  byId("verdict").className = `badge ${tone}`;
+  document.title = `${text} · Synod`;
+}
+
+/** Draws the verdict and the main figures. @param {World} world */
+export function drawHeader({ state, ledger }) {
+  const { nodes, verdict } = state, { status } = bestNode(state);
+  const figures = {
+    Consensus: status.consensus,
+    Nodes: `${nodes.filter((n) => !n.silent).length} of ${nodes.length}`,
+    Height: grouped(status.height),
+    Final: status.final && grouped(status.final),
+  };
+  document.body.classList.remove("stale");
+  drawVerdict(verdict.text, verdict.tone);
+  patch(byId("network"), ledger.name);
+  patch(byId("summary"), ...Object.entries(figures).map(([name, value]) => value && html("div", {}, html("dt", {}, name), " ", html("dd", {}, value))));
+}
+
+/** Marks all that is shown as out of date. @param {string} reason */
+export function drawLost(reason) {
+  document.body.classList.add("stale");
+  drawVerdict(reason, "bad");
+}

@@ -1,0 +1,17 @@
+/** The beginning of a hash, which commands and the search accept. @param {string} hash */
+export const short = (hash) => hash.slice(0, 8);
+
+/** @param {number | string} integer */
+export const grouped = (integer) => BigInt(integer).toLocaleString("en");
+
+/** @param {number} value */
+export const rounded = (value) => Number(value.toPrecision(2));
+
+/** @param {number} micros */
+export const duration = (micros) => (micros < 1e6 ? `${rounded(micros / 1e3)} ms` : `${rounded(micros / 1e6)} s`);
+
+/** @param {number} micros since the start of a timeline */
+export const instant = (micros) => `${(micros / 1000).toFixed(1)} ms`;
+
+/** Lists the first few names, and counts the rest. @param {string[]} names */
+export const some = (names) => (names.length > 5 ? `${names.slice(0, 4).join(", ")} and ${names.length - 4} more` : names.join(", "));

@@ -1,0 +1,83 @@
+// The JSON that the server sends, as far as the page reads it. The Go types document the fields.
+
+/**
+ * @typedef {{name: string, help: string, kind: string, default?: string, example?: string}} Field
+ * @typedef {{name: string, address: string}} NamedAccount
+ * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
+ * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>}} Ledger
+ */
+
+/**
+ * @typedef {object} State
+ * @property {number} millis
+ * @property {NodeState[]} nodes
+ * @property {?Header[]} blocks
+ * @property {{head: number, shared?: number}[]} chains
+ * @property {{text: string, tone: string}} verdict
+ * @property {number[]} minority
+ * @property {boolean} [traffic]
+ * @property {DAG} [dag]
+ */
+
+/**
+ * @typedef {object} NodeState
+ * @property {string} name
+ * @property {string} url
+ * @property {"running" | "paused" | "down"} state
+ * @property {number} group
+ * @property {number} chain
+ * @property {boolean} silent
+ * @property {string} [error]
+ * @property {Status} status
+ * @property {?{kind: string, cause: string, remedy: string, warning?: boolean}[]} conditions
+ * @property {Consensus} consensus
+ * @property {?Wait[]} waits
+ * @property {{included: number, seconds: number}} totals
+ * @property {?string[]} peers
+ */
+
+/**
+ * @typedef {{name: string, peer_id: string, genesis: string, height: number, tip: string, peers: number, forged: number,
+ *   mempool: {count: number}, consensus?: string, final?: number, oldest?: number, stall?: string}} Status
+ * @typedef {{round: number, leader: string, quorum: number, self?: string, start_height: number,
+ *   members: ?{name: string, votes: string[]}[]}} Consensus
+ * @typedef {{round: number, member: string, leader: boolean, height: number, parents: number[]}} Vertex
+ * @typedef {{node: string, members: string[], vertices: Vertex[]}} DAG
+ */
+
+/**
+ * @typedef {{height: number, slot: number, hash: string, prev: string, author?: string}} Header
+ * @typedef {{hash: string, [field: string]: string | number}} Transaction
+ * @typedef {Header & {body_bytes: number, transfers: Transaction[]}} Block
+ * @typedef {{failure?: string, reason?: string, events?: {kind: string, values?: string[]}[]}} Receipt
+ * @typedef {{hash: string, stage: string, block?: {height: number, hash: string}, reason?: string, receipt?: Receipt,
+ *   final?: boolean, retrying?: boolean, searched_from?: number}} TxStatus
+ * @typedef {{name: string, key: string, address: string, weight: number | string}} Validator
+ */
+
+/**
+ * @typedef {object} Answers The result of each kind of look-up.
+ * @property {Block} block
+ * @property {{blocks: Block[]}} chain
+ * @property {Header[]} headers
+ * @property {TxStatus} tx
+ * @property {{address: string, balance: number | string, next_nonce: number | string}} account
+ * @property {{key: string, value: string, height: number}} query
+ * @property {{epoch: number, hash: string, validators: Validator[]}} validators
+ * @property {Ledger} ledger
+ */
+
+/**
+ * @typedef {{rule: string, held?: string[], condition: string}} Wait
+ * @typedef {{micros: number, kind: string, name: string, member?: string, round?: number, held?: string[], detail?: string}} Step
+ * @typedef {{node: string, self: string, steps: ?Step[], waits: ?Wait[], partial?: boolean, dropped?: number, note?: string}} Lane
+ */
+
+/**
+ * @typedef {Node | string | number | false | null | undefined} Content What an element can hold; the last three are left out.
+ * @typedef {{state: State, network: Network, ledger: Ledger}} World
+ * @typedef {World & {id: string, params: URLSearchParams, node: string, signal: AbortSignal}} Visit The request for a page.
+ * @typedef {{content: Content[], live?: boolean, redirect?: string}} Page A live page is loaded again and again.
+ */
+
+export {};

@@ -1,0 +1,30 @@
+/** @import { NodeState, State } from "./lib/types.js" */
+import { byId, html, patch } from "./lib/dom.js";
+import { some } from "./lib/format.js";
+import { healthOf } from "./lib/state.js";
+import { code, link } from "./lib/widgets.js";
+
+/** Returns what is wrong with a node, unless it is only starting or was stopped on purpose. @param {NodeState} node */
+function troubleOf({ conditions, error }) {
+  const first = conditions?.find((c) => !c.warning) ?? conditions?.[0];
+  if (!first) return error;
+  return first.kind === "starting" ? undefined : [first.cause, first.remedy].filter(Boolean).join("; ");
+}
+
+/** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes */
+function notice(nodes) {
+  const [first] = nodes, [kind, tone] = healthOf(first), waits = (kind === "no quorum" && first.waits) || [];
+  const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(w.rule)]);
+  const alike = nodes.filter((n) => troubleOf(n) === troubleOf(first)), others = nodes.filter((n) => !alike.includes(n));
+  return html("div", { class: `notice ${tone}` },
+    html("strong", {}, `${some(alike.map((n) => n.name))}: `),
+    html("span", {}, `${troubleOf(first)}.`, others.length > 0 && ` Also ${kind}: ${some(others.map((n) => n.name))}.`),
+    waits.length > 0 && html("p", {}, `${first.name} waits for `, ...likeliest, ". ",
+      link("block", first.status.height + 1, "See the timeline")));
+}
+
+/** Draws the causes and remedies that the nodes' health model reports. @param {State} state */
+export function drawNotices({ nodes }) {
+  const kinds = Map.groupBy(nodes.filter(troubleOf), (n) => healthOf(n).join());
+  patch(byId("notices"), ...[...kinds.values()].map(notice));
+}

@@ -1,0 +1,56 @@
+// The history behind the plots, since the page was opened.
+
+/** @import { NodeState, State } from "../lib/types.js" */
+import { partitioned } from "../lib/state.js";
+
+/**
+ * @typedef {object} Sample
+ * @property {number} millis
+ * @property {number[]} heights by node; NaN while it is silent
+ * @property {number} included running sum over the network
+ * @property {number} seconds running sum of their latencies
+ * @property {number} throughput moving average
+ * @property {number} latency moving average; NaN without transactions
+ * @property {{text: string, tone: string}[]} faults that began or ended since the sample before
+ */
+
+const keptMillis = 120_000, averagedMillis = 4_000;
+
+/** Oldest first. @type {Sample[]} */
+export let samples = [];
+
+/** @type {State | undefined} */
+let previous;
+
+/** @param {NodeState} node */
+const liveness = ({ state, silent }) => (state !== "running" ? state : silent ? "silent" : "back");
+
+/** Compares two states, so that it finds faults whoever has caused them. @param {State} before @param {State} now */
+function faultsBetween(before, now) {
+  const changed = Map.groupBy(now.nodes.filter((n, i) => liveness(n) !== liveness(before.nodes[i])), liveness);
+  const faults = [...changed].map(([change, nodes]) => ({
+    text: `${nodes.length > 1 ? `${nodes.length} nodes` : nodes[0].name} ${change}`, tone: change === "back" ? "good" : "bad",
+  }));
+  if (now.nodes.some((n, i) => n.group !== before.nodes[i].group)) {
+    faults.push(partitioned(now) ? { text: "partition", tone: "warn" } : { text: "healed", tone: "good" });
+  }
+  return faults;
+}
+
+/** @param {State} state */
+export function addSample(state) {
+  const { millis, nodes } = state, before = previous ?? state;
+  let { included, seconds } = samples.at(-1) ?? { included: 0, seconds: 0 };
+  nodes.forEach(({ totals }, i) => {
+    const old = before.nodes[i];
+    if (old.silent || totals.included < old.totals.included) return; // a restart resets the counters
+    included += totals.included - old.totals.included;
+    seconds += totals.seconds - old.totals.seconds;
+  });
+  const base = samples.findLast((s) => s.millis <= millis - averagedMillis) ?? samples[0] ?? { millis, included, seconds };
+  samples = [...samples.filter((s) => s.millis > millis - keptMillis), {
+    millis, included, seconds, heights: nodes.map((n) => (n.silent ? NaN : n.status.height)), faults: faultsBetween(before, state),
+    throughput: (1000 * (included - base.included)) / (millis - base.millis), latency: (seconds - base.seconds) / (included - base.included),
+  }];
+  previous = state;
+}

@@ -1,0 +1,34 @@
+// Words and colours for the steps of a timeline.
+
+/** @import { Lane, Step } from "../lib/types.js" */
+import { short } from "../lib/format.js";
+
+/** The names of votes in the order in which they first appeared, so that each keeps its colour. @type {string[]} */
+const votes = [];
+
+/** @param {Step} step */
+export const isMessage = ({ kind }) => kind === "proposal" || kind === "vote";
+
+/** Returns the class that colours a step. @param {Step} step */
+export function toneOf({ kind, name }) {
+  if (kind !== "vote") return kind === "proposal" ? "hue0" : ["block", "timeout", "rule"].find((k) => k === kind) ?? "host";
+  if (!votes.includes(name)) votes.push(name);
+  return `hue${1 + (votes.indexOf(name) % 4)}`;
+}
+
+/** The host's events; any other appears by its name. */
+const hostEvents = new Map(Object.entries({
+  epoch: "started the rules", built: "built a block", validated: "checked a block", preferred: "preferred a branch",
+  discarded: "discarded a block", stalled: "repeated its messages", offence: "found an offence",
+}));
+
+/** @param {Step} step @param {Lane} lane */
+export function describe(step, { self }) {
+  const { kind, name, member, round = 0, detail } = step;
+  if (isMessage(step)) return member === self ? `sent ${name}, round ${round}` : `received ${name} of ${member}, round ${round}`;
+  if (kind === "rule") return `fired ${name}`;
+  if (kind === "timeout") return `fired ${name}, as ${detail} expired`;
+  if (kind === "block") return `${name} ${detail ? `block ${short(detail)}` : "a later block"}`;
+  if (name === "round") return `entered round ${round}${member ? `, led by ${member}` : ""}`;
+  return [hostEvents.get(name) ?? name, member, detail].filter(Boolean).join(": ");
+}
