@@ -35,6 +35,7 @@ import (
 // wiring lists the modules of the chain.
 func wiring(logger log.Logger) depinject.Config {
 	more := func(c *cf.Config) {
+		c.PreBlockersOrder = []string{"upgrade", "auth"}
 		c.ModuleConfigs["evidence"] = &appv1.ModuleConfig{Name: "evidence", Config: appconfig.WrapAny(&evidencemodule.Module{})}
 		c.ModuleConfigs["upgrade"] = &appv1.ModuleConfig{Name: "upgrade", Config: appconfig.WrapAny(&upgrademodule.Module{})}
 	}

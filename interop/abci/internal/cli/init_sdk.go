@@ -37,7 +37,9 @@ func (b sdkBinary) run(ctx context.Context, home string, args ...string) ([]byte
 	return stdout.Bytes(), nil
 }
 
+// lastLines returns the end of an output, without the stack trace of a panic.
 func lastLines(output []byte) string {
+	output, _, _ = bytes.Cut(output, []byte("\n\ngoroutine "))
 	lines := strings.Split(strings.TrimSpace(string(output)), "\n")
 	return strings.TrimRight("\n"+strings.Join(lines[max(0, len(lines)-5):], "\n"), "\n")
 }
