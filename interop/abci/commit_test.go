@@ -70,7 +70,7 @@ func (s distantStream) Write(p []byte) (int, error) {
 }
 
 func TestDistantValidatorSignsEveryBlock(t *testing.T) {
-	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
 		c, log := newCluster(t, p, 4), new(signersLog)
 		c.base.CommitWait = patience
 		n := c.start(0, &journal{onFinalize: log.record})

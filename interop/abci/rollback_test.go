@@ -1,13 +1,26 @@
 package abci
 
 import (
+	"errors"
 	"testing"
+	"time"
 
 	comet "github.com/cometbft/cometbft/abci/types"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/stm"
 )
+
+func onEveryProtocol(t *testing.T, test func(*testing.T, host.Protocol)) {
+	for _, e := range builtin.Catalog() {
+		if CheckProtocol(e.Protocol) == nil {
+			name, _ := e.Protocol.Describe()
+			t.Run(name, func(t *testing.T) { t.Parallel(); test(t, e.Protocol) })
+		}
+	}
+}
 
 // badRelease has another app hash and other validators after block 3.
 func badRelease() *journal {
@@ -19,10 +32,16 @@ func badRelease() *journal {
 }
 
 func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
-	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
 		c := newCluster(t, p, 2)
+		refused := stm.NewVar(false)
+		c.base.Report = func(err error) {
+			if errors.Is(err, errOtherResults) {
+				set(t.Context(), refused, true)
+			}
+		}
 		good, bad := c.start(0, &journal{}), c.start(1, badRelease())
-		bad.reach(3)
+		require.Eventually(t, func() bool { return refused.Load(t.Context()) }, patience, time.Millisecond)
 		bad.stop()
 		confirmed, err := LastConfirmed(bad.config.Store)
 		require.NoError(t, err)
@@ -31,6 +50,7 @@ func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
 
 		fixed := c.startOn(1, serveApp(t, &journal{}), bad.config.Store)
 		fixed.reach(6)
+		good.reach(6)
 		want, err := good.rpc.BlockResults(t.Context(), new(int64(3)))
 		require.NoError(t, err)
 		got, err := fixed.rpc.BlockResults(t.Context(), new(int64(3)))

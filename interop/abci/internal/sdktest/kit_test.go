@@ -1,0 +1,184 @@
+package sdktest
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testport"
+)
+
+var programs = flag.String("programs", "", "the directory of synod-abci, sdkapp and cosmjs")
+
+const patience = 2 * time.Minute
+
+func program(name string) string { return filepath.Join(*programs, name) }
+
+func decode[T any](t require.TestingT, text string) (v T) {
+	require.NoError(t, json.Unmarshal([]byte(text), &v), text)
+	return v
+}
+
+func read(t require.TestingT, path string) string {
+	raw, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(raw)
+}
+
+func eventually(t *testing.T, check func(*assert.CollectT)) {
+	t.Helper()
+	require.EventuallyWithT(t, check, patience, 100*time.Millisecond)
+}
+
+func run(t *testing.T, path string, args ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	c, stderr := exec.CommandContext(ctx, path, args...), new(bytes.Buffer)
+	c.Stderr = stderr
+	out, err := c.Output()
+	require.NoError(t, err, "%v: %s%s", args, out, stderr)
+	return string(out)
+}
+
+type process struct {
+	t     *testing.T
+	log   string
+	stop  func()
+	ended context.Context
+}
+
+func spawn(t *testing.T, environment []string, name string, args ...string) process {
+	out, err := os.Create(filepath.Join(t.TempDir(), name+".log"))
+	require.NoError(t, err)
+	defer out.Close()
+	ctx, cancel := context.WithCancel(t.Context())
+	c := exec.CommandContext(ctx, program(name), args...)
+	c.Env, c.Stdout, c.Stderr, c.WaitDelay = append(os.Environ(), environment...), out, out, patience
+	c.Cancel = func() error { return c.Process.Signal(os.Interrupt) }
+	ended, end := context.WithCancel(context.Background())
+	p := process{t, out.Name(), func() { cancel(); <-ended.Done() }, ended}
+	require.NoError(t, c.Start())
+	go func() { _ = c.Wait(); end() }()
+	t.Cleanup(func() {
+		if p.stop(); t.Failed() {
+			text := read(t, p.log)
+			t.Logf("%s %v:\n%s", name, args, text[max(0, len(text)-1000):])
+		}
+	})
+	return p
+}
+
+func (p process) expect(pattern string) {
+	p.t.Helper()
+	found := func() bool { return regexp.MustCompile(pattern).MatchString(read(p.t, p.log)) }
+	require.Eventually(p.t, func() bool { return p.ended.Err() != nil || found() }, patience, 100*time.Millisecond, "no %q in the log", pattern)
+	require.True(p.t, found(), "the process has ended without %q", pattern)
+}
+
+// machine is a node and its application.
+type machine struct {
+	t         *testing.T
+	home      string
+	port      int
+	app, node process
+}
+
+// newMachines also returns the flags with which init or up writes their directories.
+func newMachines(t *testing.T, count int) (all []*machine, flags []string) {
+	if *programs == "" {
+		t.Skip("run bash .ci/cosmos")
+	}
+	home, port := t.TempDir(), testport.Reserve(t, 10*count)
+	for i := range count {
+		all = append(all, &machine{t: t, home: filepath.Join(home, fmt.Sprint("node", i)), port: port + 10*i})
+	}
+	return all, []string{"--home", home, "--port", strconv.Itoa(port), "--binary", program("sdkapp")}
+}
+
+func (m *machine) address(offset int) string { return fmt.Sprint("127.0.0.1:", m.port+offset) }
+
+// edit replaces what follows each pattern in a file of the configuration, up to a comma or a line's end.
+func (m *machine) edit(file string, values map[string]string) {
+	path := filepath.Join(m.home, "config", file)
+	text := read(m.t, path)
+	for before, value := range values {
+		pattern := regexp.MustCompile("(" + before + `)[^,\n]*`)
+		require.True(m.t, pattern.MatchString(text), before)
+		text = pattern.ReplaceAllString(text, "${1}"+value)
+	}
+	require.NoError(m.t, os.WriteFile(path, []byte(text), 0o600))
+}
+
+// start starts the node first, so it has to wait for the application.
+func (m *machine) start(release []string, flags ...string) {
+	m.node = spawn(m.t, nil, "synod-abci", append([]string{"start", "--home", m.home, "--empty-interval", "300ms", "--commit-wait", "5s"}, flags...)...)
+	m.app = spawn(m.t, release, "sdkapp", "start", "--home", m.home, "--with-comet=false", "--address", "tcp://"+m.address(2))
+}
+
+func (m *machine) stop() { m.node.stop(); m.app.stop() }
+
+func (m *machine) cli(args ...string) string {
+	m.t.Helper()
+	return run(m.t, program("sdkapp"), append(args, "--home", m.home, "--output", "json")...)
+}
+
+type txResponse struct {
+	TxHash string
+	Code   int
+	Log    string `json:"raw_log"`
+}
+
+// transact sends a transaction, waits until it has succeeded, and returns its hash.
+func (m *machine) transact(args ...string) string {
+	m.t.Helper()
+	sent := decode[txResponse](m.t, m.cli(append(append([]string{"tx"}, args...), "--from", "validator", "--gas", "auto", "--gas-adjustment", "2", "--yes")...))
+	require.Zero(m.t, sent.Code, sent.Log)
+	done := decode[txResponse](m.t, m.cli("query", "wait-tx", sent.TxHash, "--timeout", "1m"))
+	require.Zero(m.t, done.Code, done.Log)
+	return sent.TxHash
+}
+
+// rest waits until a route of the SDK's REST server answers with a pattern, and returns its last group.
+func (m *machine) rest(route, pattern string) (found string) {
+	m.t.Helper()
+	eventually(m.t, func(t *assert.CollectT) {
+		r, err := http.Get("http://" + m.address(3) + "/cosmos/" + route)
+		require.NoError(t, err)
+		defer r.Body.Close()
+		body, _ := io.ReadAll(r.Body)
+		groups := regexp.MustCompile(pattern).FindStringSubmatch(string(bytes.Join(bytes.Fields(body), nil)))
+		require.True(t, r.StatusCode == http.StatusOK && groups != nil, "%s: no %s in %s", route, pattern, body)
+		found = groups[len(groups)-1]
+	})
+	return found
+}
+
+type account struct{ Address, Mnemonic string }
+
+func (m *machine) account() account {
+	return decode[account](m.t, read(m.t, filepath.Join(m.home, "account.json")))
+}
+
+func (m *machine) operator() string {
+	return decode[account](m.t, m.cli("keys", "show", "validator", "--bech", "val")).Address
+}
+
+func (m *machine) peerAddress() string {
+	id := regexp.MustCompile(`peer (\S+)`).FindStringSubmatch(run(m.t, program("synod-abci"), "id", "--home", m.home))[1]
+	return fmt.Sprintf("/ip4/127.0.0.1/tcp/%d/p2p/%s", m.port, id)
+}

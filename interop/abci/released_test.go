@@ -1,0 +1,45 @@
+package abci
+
+import (
+	"os"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/store"
+)
+
+// Each file has a genesis and the store of a b2de3a6 node that ran a journal, whose app hash covers
+// every byte of every FinalizeBlock request. Validator 1 was added with power 1, and never ran.
+func TestReleasedStoreReplaysAndSwitches(t *testing.T) {
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		name, _ := p.Describe()
+		raw, err := os.ReadFile("testdata/b2de3a6-" + name + ".cbor")
+		require.NoError(t, err)
+		var released struct {
+			Genesis []byte
+			Records [][2][]byte
+		}
+		require.NoError(t, chain.Unmarshal(raw, &released))
+		c, st := newCluster(t, p, 1), store.NewMemory()
+		w := blockStore{st}.writer()
+		for _, record := range released.Records {
+			w.put(t.Context(), record[0], record[1])
+		}
+		require.NoError(t, w.flush(t.Context(), store.Durable))
+		c.base.Genesis, c.base.Requires = released.Genesis, []string{"commit_votes"}
+		require.ErrorIs(t, c.startOn(0, serveApp(t, &journal{}), st).failure(), ErrUnsupported)
+
+		for ready, want := range [][]int{{0, 1}, {0}} {
+			c.base.Requires, c.base.Versions.Ready = nil, uint32(ready)
+			log := new(signersLog)
+			n := c.startOn(0, serveApp(t, &journal{onFinalize: log.record}), st)
+			n.reach(5)
+			n.reach(n.height() + 3)
+			n.stop()
+			require.Equal(t, [][]int{{0, 1}, want}, [][]int{log.of(4), log.of(n.height() - 1)})
+		}
+	})
+}
