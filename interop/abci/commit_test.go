@@ -161,6 +161,7 @@ func TestFalseCommitsAndVotesAreRefused(t *testing.T) {
 	}
 	for cause, edit := range map[string]func(*vote){
 		"signature":         func(v *vote) { v.Block.Height++ },
+		"sign: ":            func(v *vote) { v.Result.State[0]++ },
 		"does not announce": func(v *vote) { v.Extension = []byte{1} },
 		"the extension":     func(v *vote) { *v = testVote(a.Node, 0, blockID{Height: 2, Extended: true}) },
 	} {
@@ -172,6 +173,12 @@ func TestFalseCommitsAndVotesAreRefused(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteEarly}, answers)
 	require.Empty(t, a.votes.Load(ctx))
+
+	first := testVote(a.Node, 0, blockID{Height: 2, Extended: true})
+	second := first
+	second.Extension, second.Result.Signed = []byte("unverified"), 1
+	require.NoError(t, a.addVotes(ctx, first, second))
+	require.Empty(t, a.votes.Load(ctx)[first.Key].Extension)
 }
 
 func TestOffenderDoesNotEscapeByLeaving(t *testing.T) {

@@ -54,7 +54,8 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 }
 
 func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
-	if err := n.castVote(ctx, w, s, b); err != nil {
+	own, err := n.castVote(ctx, w, s, b)
+	if err != nil {
 		return err
 	}
 	given, err := n.verifyExtensions(ctx, s, b)
@@ -64,6 +65,9 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 	ctx = env.WithoutCancel(ctx) // do not stop between FinalizeBlock and Commit
 	set(ctx, n.verdicts, given)
 	r, next, err := n.finalize(ctx, w, s, b)
+	if err == nil {
+		err = n.sendResult(ctx, own, next) // it travels during Commit
+	}
 	if err != nil {
 		return err
 	}

@@ -1,7 +1,7 @@
 package abci
 
 import (
-	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,7 +10,6 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/stm"
 )
 
 func onEveryProtocol(t *testing.T, test func(*testing.T, host.Protocol)) {
@@ -34,14 +33,11 @@ func badRelease() *journal {
 func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
 	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
 		c := newCluster(t, p, 2)
-		refused := stm.NewVar(false)
-		c.base.Report = func(err error) {
-			if errors.Is(err, errOtherResults) {
-				set(t.Context(), refused, true)
-			}
-		}
 		good, bad := c.start(0, &journal{}), c.start(1, badRelease())
-		require.Eventually(t, func() bool { return refused.Load(t.Context()) }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return strings.HasSuffix(good.explainVotes(t.Context()), "with app hash BAD0") }, patience, time.Millisecond)
+		a := good.newAdapter(t.Context())
+		require.NoError(t, errorOf(a.Prepare(t.Context(), 0, 0)))
+		require.Nil(t, a.processed, "a block was proposed on results that no quorum has")
 		bad.stop()
 		confirmed, err := LastConfirmed(bad.config.Store)
 		require.NoError(t, err)

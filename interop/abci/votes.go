@@ -3,7 +3,6 @@ package abci
 import (
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"time"
 
@@ -37,8 +36,18 @@ type vote struct {
 	Block                         blockID
 	Signature                     []byte
 	Extension, ExtensionSignature []byte
+	Result                        voteResult
 
 	from p2p.PeerID
+}
+
+// announcement returns the fields by which votes are compared.
+func (v vote) announcement() vote {
+	return vote{Key: v.Key, Block: v.Block, Result: voteResult{Signed: v.Result.Signed}}
+}
+
+func (v vote) replaces(old vote) bool {
+	return v.Block.Height > old.Block.Height || v.Block == old.Block && v.Result.Signed > old.Result.Signed
 }
 
 // voteSet has the newest verified vote of each validator. It is immutable. Older votes are of no use,
@@ -51,7 +60,10 @@ func (n *Node) addVotes(ctx context.Context, votes ...vote) error {
 		all, known := maps.Clone(n.votes.Get(tx)), n.state.Get(tx).validatorKeys()
 		maps.DeleteFunc(all, func(key sign.PublicKey, _ vote) bool { return !known[key] })
 		for _, v := range votes {
-			if v.Block.Height > all[v.Key].Block.Height {
+			if old := all[v.Key]; v.replaces(old) {
+				if v.Block == old.Block { // the application may have judged the first extension
+					v.Extension, v.ExtensionSignature = old.Extension, old.ExtensionSignature
+				}
 				all[v.Key] = v
 			}
 		}
@@ -74,21 +86,22 @@ func (n *Node) newVote(id blockID) vote {
 	return vote{Key: n.config.Key.Public(), Block: id, Signature: n.domain("commit").Sign(n.config.Key, encode(id))}
 }
 
-// castVote signs a block before it is executed, so that the vote travels meanwhile.
-func (n *Node) castVote(ctx context.Context, w *writer, s state, b block) error {
+// castVote signs a block before it is executed, unless the vote is of no use. Only a vote with an
+// extension is sent ahead of its result.
+func (n *Node) castVote(ctx context.Context, w *writer, s state, b block) (v vote, _ error) {
 	id := s.idOf(b)
 	tooLate := blockID{Height: id.Height, Time: id.Time + int64(n.config.CommitWait)}
 	if s.Validators.power(n.config.Key.Public()) == 0 || n.passed(n.votes.Load(ctx), s.Validators, tooLate) {
-		return nil
+		return v, nil
 	}
-	v := n.newVote(id)
-	if id.Extended {
-		if err := n.extendVote(&v, s, b); err != nil {
-			return err
-		}
-		w.put(ctx, []byte(voteKey), encode(v))
+	if v = n.newVote(id); !id.Extended {
+		return v, nil
 	}
-	return n.addVotes(ctx, v)
+	if err := n.extendVote(&v, s, b); err != nil {
+		return v, err
+	}
+	w.put(ctx, []byte(voteKey), encode(v))
+	return v, n.addVotes(ctx, v)
 }
 
 // recastVote repeats the vote for the last block after a start.
@@ -98,7 +111,7 @@ func (n *Node) recastVote(ctx context.Context, tip state) error {
 		return nil
 	}
 	if !id.Extended {
-		return n.addVotes(ctx, n.newVote(id))
+		return n.sendResult(ctx, n.newVote(id), tip)
 	}
 	v, err := load[vote](n.blocks, []byte(voteKey))
 	if errors.Is(err, store.ErrNotFound) {
@@ -106,7 +119,7 @@ func (n *Node) recastVote(ctx context.Context, tip state) error {
 	} else if err != nil {
 		return err
 	}
-	return n.addVotes(ctx, v)
+	return n.sendResult(ctx, v, tip)
 }
 
 // passed reports whether a correct validator has signed a block after the height and time of id.
@@ -147,19 +160,12 @@ func (all voteSet) tally(signers validators, id blockID, counts func(sign.Public
 // lastVotes returns the votes for the commit of the next block, and whether they suffice to propose it.
 func (a *adapter) lastVotes(tx *stm.Tx, s state) (_ []vote, suffice bool) {
 	all, id, verdicts, quorum := a.votes.Get(tx), s.lastID(), a.verdicts.Get(tx), a.quorum(s.Last)
+	if agreed, _ := all.agreement(s); agreed < quorum {
+		return nil, false
+	}
 	if votes, power := all.tally(s.Last, id, verdicts.accepted); power >= quorum {
 		return votes, true
 	}
 	votes, power := all.tally(s.Last, id, verdicts.notRejected)
 	return votes, power >= quorum && (!a.awaitsVote(all, s.Last, id) || env.Reached(tx, a.committedAt.Get(tx).Add(a.config.CommitWait)))
-}
-
-// explainVotes returns a clause for the report of a stall if the next block lacks its commit.
-func (n *Node) explainVotes(ctx context.Context) string {
-	s := n.state.Load(ctx)
-	_, power := n.votes.Load(ctx).tally(s.Last, s.lastID(), n.verdicts.Load(ctx).notRejected)
-	if !s.needsCommit() || power >= n.quorum(s.Last) {
-		return ""
-	}
-	return fmt.Sprintf("; block %d is signed by power %d of %d, want %d", s.Height, power, s.Last.total(), n.quorum(s.Last))
 }

@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -57,7 +58,7 @@ func (n *Node) verifyVote(v vote) error {
 	case v.Block.Extended && !cometkeys.PubKey(v.Key[:]).VerifySignature(n.extensionContent(v), v.ExtensionSignature):
 		return fmt.Errorf("the extension: %w", sign.ErrSignature)
 	}
-	return n.domain("commit").Verify(v.Key, encode(v.Block), v.Signature)
+	return cmp.Or(n.domain("commit").Verify(v.Key, encode(v.Block), v.Signature), n.verifyResult(v))
 }
 
 // verdicts has the application's answers to the extensions of one block.

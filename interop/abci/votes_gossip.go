@@ -16,10 +16,10 @@ import (
 
 const (
 	gossipVotesMax = 1024 // in one message
-	voteOverhead   = 256  // the most that a vote has beside its extension
+	voteOverhead   = 400  // the most that a vote has beside its extension
 
 	relayPause    = 10 * time.Millisecond // collects the votes of others into one message
-	relayBytesMax = 4 << 10               // more is first announced, since the peer may have it
+	relayBytesMax = 8 << 10               // more is first announced, since the peer may have it
 )
 
 // The answers to a vote. A vote without a signature is an announcement.
@@ -45,7 +45,7 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 	known := s.validatorKeys()
 	for i, v := range votes {
 		switch {
-		case v.Block.Height <= max(all[v.Key].Block.Height, fresh[v.Key].Block.Height):
+		case !v.replaces(all[v.Key]) || !v.replaces(fresh[v.Key]):
 		case !known[v.Key]:
 			if v.Block.Height > s.Height {
 				answers[i] = voteEarly
@@ -72,15 +72,15 @@ type voteSender struct {
 	*Node
 	peer   p2p.PeerID
 	relays bool
-	sent   map[sign.PublicKey]int64 // heights
+	sent   map[sign.PublicKey]vote // announcements
 }
 
 func (n *Node) sendOwnVotes(ctx context.Context, peer p2p.PeerID) error {
-	return voteSender{n, peer, false, map[sign.PublicKey]int64{}}.run(ctx)
+	return voteSender{n, peer, false, map[sign.PublicKey]vote{}}.run(ctx)
 }
 
 func (n *Node) relayVotes(ctx context.Context, peer p2p.PeerID) error {
-	return voteSender{n, peer, true, map[sign.PublicKey]int64{}}.run(ctx)
+	return voteSender{n, peer, true, map[sign.PublicKey]vote{}}.run(ctx)
 }
 
 func (s voteSender) run(ctx context.Context) error {
@@ -113,7 +113,7 @@ func (s voteSender) unsent(all voteSet) (batch []vote, size int) {
 	self := s.config.Key.Public()
 	for key, v := range all {
 		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= extensionBytesMax
-		if fits && s.relays == (key != self) && v.from != s.peer && v.Block.Height > s.sent[key] {
+		if fits && s.relays == (key != self) && v.from != s.peer && v.replaces(s.sent[key]) {
 			batch, size = append(batch, v), size+len(v.Extension)+voteOverhead
 		}
 	}
@@ -122,11 +122,11 @@ func (s voteSender) unsent(all voteSet) (batch []vote, size int) {
 
 func (s voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, []byte]) error {
 	all := s.votes.Load(ctx)
-	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ int64) bool { return all[key].Signature == nil })
+	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ vote) bool { return all[key].Signature == nil })
 	batch, size := s.unsent(all)
 	if s.relays && size > relayBytesMax {
 		for i, v := range batch {
-			batch[i] = vote{Key: v.Key, Block: v.Block}
+			batch[i] = v.announcement()
 		}
 	}
 	early := false
@@ -146,7 +146,7 @@ func (s voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, [
 			case answers[i] == voteWanted && v.Signature == nil:
 				wanted = append(wanted, all[v.Key])
 			default:
-				s.sent[v.Key] = v.Block.Height
+				s.sent[v.Key] = v.announcement()
 			}
 		}
 		batch = wanted

@@ -76,7 +76,7 @@ func TestLifeOfAChainOnTendermint(t *testing.T) {
 		m.stop()
 		m.start(release)
 	}
-	whale.node.expect(fmt.Sprintf("block %d builds on app hash", height+1))
+	whale.node.expect(fmt.Sprintf("no block after %d .* the results differ", height))
 
 	t.Log("a rollback undoes that release")
 	whale.stop()
