@@ -78,8 +78,7 @@ func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, 
 func cometState(at abci.Status) *statepb.State {
 	key := make(ed25519.PubKey, ed25519.PubKeySize)
 	v := &typespb.Validator{Address: key.Address(), VotingPower: 1}
-	//lint:ignore SA1019 CometBFT v0.38 reads this field
-	v.PubKey = &cryptopb.PublicKey{Sum: &cryptopb.PublicKey_Ed25519{Ed25519: key}}
+	v.PubKey = &cryptopb.PublicKey{Sum: &cryptopb.PublicKey_Ed25519{Ed25519: key}} // the field of v0.38
 	set := &typespb.ValidatorSet{Validators: []*typespb.Validator{v}, Proposer: v}
 	return &statepb.State{
 		LastBlockHeight: at.Height, AppHash: at.AppHash,

@@ -117,7 +117,7 @@ func useCosmJS(t *testing.T, m *machine) {
 // period has at most 50 blocks.
 func proposeUpgrade(t *testing.T, m *machine) int {
 	authority := m.rest("upgrade/v1beta1/authority", `"address":"(\w+)"`)
-	height := decode[int](t, m.rest("base/tendermint/v1beta1/blocks/latest", `"height":"(\d+)"`))/10*10 + 70
+	height := decode[int](t, m.rest("base/tendermint/v1beta1/blocks/latest", `"height":"(\d+)"`))/10*10 + 80
 	file := filepath.Join(t.TempDir(), "proposal.json")
 	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `{"title": "v2", "summary": "v2", "deposit": "10000000stake", "messages": [
 		{"@type": "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade", "authority": %q, "plan": {"name": "v2", "height": "%d"}}]}`, authority, height), 0o600))
