@@ -57,7 +57,7 @@ type Replica struct {
 	health   *health.Monitor
 	meter    meter.Meter
 	timeline *timeline.Recorder
-	spans    *tracing.Exporter      // nil without Config.OTLP
+	spans    *tracing.Provider      // nil without Config.OTLP
 	node     *stm.Var[*app.Node]    // nil until it runs
 	routes   *stm.Var[http.Handler] // the same
 }
@@ -73,7 +73,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name), routes: stm.NewVar[http.Handler](nil),
 	}
 	r.watchHealth(ctx)
-	if err := r.exportSpans(); err != nil {
+	if err := r.exportSpans(ctx); err != nil {
 		return nil, err
 	}
 	if r.listener, err = ListenHTTP(s, cfg.HTTP, cfg.AnyHTTP, cfg.Sharers); err != nil {

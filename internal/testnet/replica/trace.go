@@ -45,15 +45,15 @@ func (r *Replica) log() slog.Handler {
 	return r.cfg.Log.WithAttrs([]slog.Attr{slog.String("logger", "synod"), slog.String("node", r.cfg.Name)})
 }
 
-func (r *Replica) exportSpans() (err error) {
+func (r *Replica) exportSpans(ctx context.Context) (err error) {
 	if r.cfg.OTLP == "" {
 		return nil
 	}
-	c := tracing.Config{Endpoint: r.cfg.OTLP, Node: r.cfg.Name, Genesis: r.cfg.Genesis}
+	c := tracing.Config{Endpoint: r.cfg.OTLP, Node: r.cfg.Name, Network: r.cfg.Genesis.Network, Warn: func(error) {}}
 	if r.cfg.Log != nil {
 		c.Warn = func(err error) { slog.New(r.log()).Error("spans were not exported", "err", err) }
 	}
-	if r.spans, err = tracing.New(c); err == nil {
+	if r.spans, err = tracing.New(ctx, c); r.spans != nil {
 		r.scope.Go("spans", r.spans.Run)
 	}
 	return err

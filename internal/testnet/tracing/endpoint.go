@@ -1,0 +1,71 @@
+package tracing
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc"
+	"go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracehttp"
+	sdk "go.opentelemetry.io/otel/sdk/trace"
+)
+
+const tracesPath = "/v1/traces"
+
+// FromEnv returns the endpoint that OpenTelemetry's environment variables name, or "".
+func FromEnv(getenv func(string) string) string {
+	exporters := strings.ToLower(cmp.Or(getenv("OTEL_TRACES_EXPORTER"), "otlp"))
+	if strings.EqualFold(getenv("OTEL_SDK_DISABLED"), "true") || !strings.Contains(exporters, "otlp") {
+		return ""
+	}
+	base := strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
+	if base != "" && !wantsGRPC(getenv) {
+		base = strings.TrimSuffix(base, "/") + tracesPath
+	}
+	return cmp.Or(strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")), base)
+}
+
+func wantsGRPC(getenv func(string) string) bool {
+	return strings.EqualFold(cmp.Or(getenv("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"), getenv("OTEL_EXPORTER_OTLP_PROTOCOL")), "grpc")
+}
+
+func newExporter(ctx context.Context, endpoint string, grpc bool) (sdk.SpanExporter, error) {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		if _, _, err := net.SplitHostPort(endpoint); err == nil && grpc {
+			return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpoint(endpoint))
+		}
+		return nil, fmt.Errorf("OTLP endpoint %.200q: want an HTTP URL such as http://localhost:4318", endpoint)
+	}
+	if grpc {
+		return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(endpoint))
+	}
+	if u.Path == "" || u.Path == "/" {
+		u.Path = tracesPath
+	}
+	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.String())}
+	if u.User != nil || u.RawQuery != "" {
+		options = append(options, otlptracehttp.WithHTTPClient(&http.Client{Transport: wholeURL{u}, Timeout: 10 * time.Second}))
+	}
+	return otlptracehttp.New(ctx, options...)
+}
+
+// wholeURL adds the endpoint's credentials and query to requests, since the SDK leaves them out.
+type wholeURL struct{ endpoint *url.URL }
+
+func (w wholeURL) RoundTrip(r *http.Request) (*http.Response, error) {
+	if r.Response == nil { // a redirect may lead to another host
+		r = r.Clone(r.Context())
+		r.URL.RawQuery = w.endpoint.RawQuery
+		if user := w.endpoint.User; user != nil {
+			password, _ := user.Password()
+			r.SetBasicAuth(user.Username(), password)
+		}
+	}
+	return http.DefaultTransport.RoundTrip(r)
+}
