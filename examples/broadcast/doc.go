@@ -1,4 +1,4 @@
-// Command broadcast has Bracha's reliable broadcast (Asynchronous Byzantine Agreement Protocols, 1987) in two forms, and runs both: one sender tells three others a
+// Command broadcast has Bracha's reliable broadcast (Asynchronous Byzantine Agreement Protocols, 1987) in three forms, and runs them: one sender tells three others a
 // value, and even if one of the four lies, all correct ones deliver the same value or none does.
 //
 //	go run ./examples/broadcast
@@ -10,4 +10,7 @@
 //
 // blocking.go is one function that waits. Take it when there is one way through, from the first line to the last, as for a client, a handshake or a recovery: it is
 // shorter, and its state is where it stands. Here it already has to say twice what may come before what.
+//
+// machine.go is a sequential state machine. Take that form for code that exists already. campaign.go tests
+// it under crashes, partitions and an equivocating sender, with properties of its own.
 package main

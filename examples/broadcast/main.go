@@ -24,7 +24,7 @@ func main() {
 		fmt.Println(form.name, "deliver", got)
 		err = errors.Join(err, failed)
 	}
-	if err != nil {
+	if err = errors.Join(err, runCampaign()); err != nil {
 		fmt.Fprintln(os.Stderr, "broadcast:", err)
 		os.Exit(1)
 	}

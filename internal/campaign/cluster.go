@@ -31,6 +31,8 @@ type Cluster struct {
 	sessions int           // connections made so far
 	faulted  *stm.Var[int] // changes with every crash and repair
 
+	shrinkable bool // faults are incidents of the simulator
+
 	lost      Set // never return
 	byzantine Set
 	configs   []Set // every configuration that may be in force, the latest last
@@ -49,6 +51,9 @@ type Cluster struct {
 type world interface {
 	Arm(site string)
 	Fired(site string)
+	Begin(incident string) bool
+	Detail(text string)
+	End()
 	Instant() time.Time
 	Local(t time.Time) time.Time
 }
@@ -74,6 +79,12 @@ type link struct {
 }
 
 func newCluster(ctx context.Context, p Protocol, seed uint64) *Cluster {
+	if p.Bound <= 0 {
+		p.Bound = 60 * p.Timeout
+	}
+	if p.Episodes <= 0 {
+		p.Episodes = 3
+	}
 	r := rand.New(rand.NewPCG(seed, 0x63616d706169676e))
 	c := &Cluster{
 		Plan: p.plan(r), protocol: p, world: seam.From(ctx).(world), rand: r,

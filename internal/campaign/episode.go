@@ -38,7 +38,9 @@ func (c *Cluster) run(ctx context.Context) error {
 		for left := c.protocol.Episodes; left > 0 && c.failure == nil; left-- {
 			c.episode(ctx, left == 1)
 		}
-		c.requireResolved(ctx)
+		if c.system.Recovered == nil {
+			c.requireResolved(ctx)
+		}
 		c.checkMemory(ctx)
 		return errFinished
 	})
@@ -57,7 +59,7 @@ func (c *Cluster) run(ctx context.Context) error {
 
 func (c *Cluster) episode(ctx context.Context, last bool) {
 	for range 1 + c.rand.IntN(6) {
-		c.inject(ctx)
+		c.incident(ctx)
 		c.sleep(ctx, c.interval())
 	}
 	quorum := c.drawQuorum()

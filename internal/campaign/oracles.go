@@ -89,10 +89,23 @@ func (c *Cluster) Restarted() { c.usage.Recoveries++ }
 
 // requireProgress waits for the decision of a transaction that has yet to be submitted.
 func (c *Cluster) requireProgress(ctx context.Context, quorum Set) {
+	if c.system.Recovered != nil {
+		c.requireRecovered(ctx, quorum)
+		return
+	}
 	next := len(c.transactions)
 	if !c.await(ctx, func() bool { return c.newest >= next }) {
 		c.Fail(fmt.Errorf("%w: no new transaction decided in %v with %v healthy and connected; indexes: %v%s",
 			ErrNoProgress, c.protocol.Bound, quorum, c.indexes(), c.explain(ctx)))
+	}
+}
+
+func (c *Cluster) requireRecovered(ctx context.Context, healthy Set) {
+	healthy &^= c.byzantine
+	next := len(c.transactions)
+	var last error
+	if !c.await(ctx, func() bool { last = c.system.Recovered(ctx, healthy, next); return last == nil }) {
+		c.Fail(fmt.Errorf("%w in %v with %v healthy and connected: %w", ErrNoProgress, c.protocol.Bound, healthy, last))
 	}
 }
 
@@ -105,6 +118,10 @@ func (c *Cluster) explain(ctx context.Context) string {
 
 // requireCaughtUp waits until every honest member has what is decided now.
 func (c *Cluster) requireCaughtUp(ctx context.Context) {
+	if c.system.Recovered != nil {
+		c.requireRecovered(ctx, c.remaining())
+		return
+	}
 	top := c.top
 	for _, i := range (c.members() &^ c.lost &^ c.byzantine).List() {
 		if !c.await(ctx, func() bool { return c.nodes[i].reached >= top }) {

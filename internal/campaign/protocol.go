@@ -67,6 +67,10 @@ type System struct {
 	// after twenty timeouts. Calls do not overlap. It is required for Reconfigurations.
 	Reconfigure func(ctx context.Context, members Set) error
 
+	// Recovered, if set, replaces the oracles of progress. After each repair it must return nil within
+	// the bound. next is the number of the first transaction that is submitted after the repair.
+	Recovered func(ctx context.Context, healthy Set, next int) error
+
 	// Explain, if set, returns what the nodes wait for. It is appended to an [ErrNoProgress].
 	Explain func(ctx context.Context) string
 
@@ -109,12 +113,6 @@ func (p Protocol) Run(seed uint64) *sim.Report {
 
 // Measure is like Run, but takes options for the simulator and also returns the final usage.
 func (p Protocol) Measure(seed uint64, opts ...sim.Option) (*sim.Report, Usage) {
-	if p.Bound <= 0 {
-		p.Bound = 60 * p.Timeout
-	}
-	if p.Episodes <= 0 {
-		p.Episodes = 3
-	}
 	var usage Usage
 	report := sim.Run(seed, func(ctx context.Context) error {
 		c := newCluster(ctx, p, seed)
