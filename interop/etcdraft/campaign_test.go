@@ -3,6 +3,7 @@ package etcdraft
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"testing"
 	"time"
@@ -78,11 +79,12 @@ func (c *cluster) applied(node int, e *raftpb.Entry) {
 	c.newest[node] = max(c.newest[node], number)
 }
 
+// progress needs all nodes only after a complete repair: Raft does not relay to a node that is cut off
+// from its leader.
 func (c *cluster) progress(_ *stm.Tx, r campaign.Repair) error {
-	for _, i := range r.Healthy {
-		if c.newest[i] <= r.FirstRequest {
-			return fmt.Errorf("node %d has applied no request after number %d", i, r.FirstRequest)
-		}
+	behind := slices.DeleteFunc(slices.Clone(r.Healthy), func(i int) bool { return c.newest[i] > r.FirstRequest })
+	if len(behind) == len(r.Healthy) || r.Complete && len(behind) > 0 {
+		return fmt.Errorf("nodes %v have applied no request after number %d", behind, r.FirstRequest)
 	}
 	return nil
 }

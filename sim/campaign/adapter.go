@@ -103,8 +103,9 @@ func (a *adapter) recovered(ctx context.Context, healthy engine.Set, next int) e
 	if a.system.Eventually == nil {
 		return env.Sleep(ctx, 5*a.timeout) // a violation may show only after the repair
 	}
-	r := Repair{Healthy: healthy.List(), FirstRequest: next}
+	r := Repair{Healthy: healthy.List(), FirstRequest: next, Complete: true}
 	for node := range a.cluster.Members {
+		r.Complete = r.Complete && (healthy.Has(node) || a.cluster.Lost(node) || a.cluster.Byzantine(node))
 		if !a.cluster.Responsive(node) && !a.cluster.Byzantine(node) {
 			r.Down = append(r.Down, node)
 		}

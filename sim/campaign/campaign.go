@@ -71,6 +71,10 @@ type Repair struct {
 	Healthy      []int // correct nodes that run and are connected through each other
 	Down         []int // nodes that are crashed, paused or lost
 	FirstRequest int   // the number of the first request after the repair
+
+	// Complete says that all nodes which are not lost are healthy. Otherwise a healthy node may still
+	// depend on another that it cannot reach, such as a leader.
+	Complete bool
 }
 
 const sizeMax = 60
