@@ -122,6 +122,15 @@ type Config[S, X any] struct {
 	// and at most txsubmission.TxBytesMax, since a larger one would not travel; default 64 KiB, or as much as those and BytesMax allow.
 	Mempool mempool.Limits
 
+	// Select, if set, returns the transactions that this node proposes, best first: some of the pending
+	// ones, and any from a source of its own. The node skips those that are malformed, repeated, too large
+	// or invalid in their place, and takes the rest until the block is full. Select is called concurrently,
+	// also for blocks that are never made, and must not wait. A source must therefore offer a transaction
+	// until the state shows it, and not afterwards.
+	Select func(Proposal[S, X]) [][]byte
+	// Supplies, if set, reports whether Select has transactions of its own. It wakes an idle chain.
+	Supplies func(*stm.Tx) bool
+
 	// NoIndex turns off the stored index of transactions. The node then knows only the newest
 	// Mempool.HistoryMax of them, and after a restart only those of the last K blocks.
 	NoIndex bool

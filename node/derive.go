@@ -18,6 +18,8 @@ type Proposable struct {
 	ID   chain.Hash
 	Raw  []byte // must not be changed
 	Part string // the first of its mempool.Traits.Parts, such as the sender; may be empty
+
+	Supplied bool // by Config.Select and not by the mempool, so other nodes may not have it
 }
 
 // Proposable returns the best pending transactions, in an order that is valid on the tip, and
@@ -43,14 +45,14 @@ func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int,
 	if err != nil {
 		return nil, 0, err
 	}
-	taken, err := pr.taken(ctx, b.On, b.Pool.Tip.BlockNo)
-	if err != nil {
+	if b.Taken, err = pr.taken(ctx, b.On, b.Pool.Tip.BlockNo); err != nil {
 		return nil, 0, err
 	}
-	maps.Copy(taken, withheld)
+	maps.Copy(b.Taken, withheld)
 	describer := pr.cfg.extensions.Describer
-	for _, e := range b.Pool.FitWithout(taken, b.On.Tip, b.On.State, proposableBytesMax) {
-		p := Proposable{ID: e.ID, Raw: e.Raw}
+	best, supplied := b.Best(proposableBytesMax), b.Supplied()
+	for _, e := range best {
+		p := Proposable{ID: e.ID, Raw: e.Raw, Supplied: supplied[e.ID]}
 		if describer != nil {
 			if parts := describer.Traits(e.X).Parts; len(parts) > 0 {
 				p.Part = parts[0]

@@ -96,8 +96,17 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
 		HaltAt: c.HaltAt, RetainStates: c.RetainStates,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
-		Health: c.Health, ValidatorName: c.ValidatorName,
+		Health: c.Health, ValidatorName: c.ValidatorName, Supplies: c.Supplies,
 	}}
+	if choose := c.Select; choose != nil {
+		e.Select = func(p Proposal[any, any]) [][]byte {
+			pending := make([]mempool.Entry[X], len(p.Pending))
+			for i, e := range p.Pending {
+				pending[i] = mempool.Entry[X]{ID: e.ID, Ticket: e.Ticket, Raw: e.Raw, X: erase.To[X](e.X)}
+			}
+			return choose(Proposal[S, X]{p.Parent, erase.To[S](p.State), p.Slot, p.BytesMax, pending})
+		}
+	}
 	if c.Ledger != nil {
 		l := &erasedLedger[S, X]{c.Ledger}
 		e.Ledger, e.extensions, e.openPool = l, l.extensions(), l.openPool

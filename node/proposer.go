@@ -40,7 +40,7 @@ type failedBuild struct {
 // Waiting looks at the pool once it knows of the tip: until then it still has what is in the last block.
 func (pr *proposer) Waiting(tx *stm.Tx) bool {
 	s := pr.pool.Snapshot(tx)
-	return s.Len > 0 && s.Tip == pr.view.Tip(tx)
+	return s.Len > 0 && s.Tip == pr.view.Tip(tx) || pr.cfg.Supplies != nil && pr.cfg.Supplies(tx)
 }
 
 func (pr *proposer) own(ctx context.Context, h *chain.Header) bool {
@@ -171,6 +171,7 @@ func (pr *proposer) builder(tx *stm.Tx, slot chain.Slot) *execution.Builder {
 	tx.Check(!pr.cfg.replacing.Get(tx))
 	return &execution.Builder{
 		Executor: pr.view.exec, On: pr.view.head(tx), Pool: pr.pool.Snapshot(tx), Slot: slot, BodyBytesMax: pr.cfg.BodyBytesMax, Signed: pr.cfg.Engine.Forks != nil,
+		Select: pr.selector(),
 	}
 }
 

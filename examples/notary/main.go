@@ -15,7 +15,7 @@ func notary() spec.Ledger[state, record] {
 	return spec.Ledger[state, record]{
 		Name: "notary",
 		Open: func(_ context.Context, n spec.Node) (node.Config[state, record], error) {
-			return node.Config[state, record]{Ledger: rules{n.Genesis.Hash()}}, nil
+			return node.Config[state, record]{Ledger: rules{n.Genesis.Hash()}, Select: takeTurns}, nil
 		},
 		Account: state.account,
 		Query:   state.text,

@@ -18,6 +18,8 @@ type Candidate struct {
 	Group string // its transactions may depend on the earlier ones
 	Rank  uint   // of this member for the group: 0 if it is the owner, 1 if it is the first substitute
 
+	Private bool // other members may not have it, so a [Planner] makes this member its owner
+
 	grace uint64 // further steps that substitutes leave to the owner
 }
 

@@ -46,7 +46,9 @@ func (p *Planner) Plan(pending []Candidate, members []string, self int, l Limits
 	for i := range pending {
 		c := &pending[i]
 		rank, known := groups[c.Group]
-		if !known {
+		if c.Private {
+			rank, c.Group = 0, "private/"+c.Group
+		} else if !known {
 			draw := chain.HashOf([]byte(c.Group))
 			rank = ranks[(int(binary.BigEndian.Uint16(draw[:]))+self)%len(members)]
 			groups[c.Group] = rank

@@ -68,7 +68,7 @@ func (a *batchApp) pick(ctx context.Context, limit int) (txs [][]byte, _ error) 
 	}
 	candidates := make([]inflight.Candidate, len(pending))
 	for i, p := range pending {
-		candidates[i] = inflight.Candidate{ID: p.ID, Bytes: itemHeadBytes + len(p.Raw), Group: p.Part}
+		candidates[i] = inflight.Candidate{ID: p.ID, Bytes: itemHeadBytes + len(p.Raw), Group: p.Part, Private: p.Supplied}
 	}
 	limits := inflight.Limits{Block: max(host.SlotBytesMax-host.EnvelopeBytes-len(members)*envelopesBytes, host.SlotBytesMax/2)}
 	limits.Batch = min(room+itemHeadBytes, limit-itemHeadBytes, limits.Block)

@@ -17,12 +17,16 @@ const (
 
 // Admissible returns the transactions that are valid in this order and fit. The pool only saves
 // parsing them, and thus checking their signatures, a second time.
-func (b *Builder) Admissible(txs [][]byte) (entries []mempool.Entry[any]) {
+func (b *Builder) Admissible(txs [][]byte) []mempool.Entry[any] {
+	return b.admissible(txs, DerivedBytesMax)
+}
+
+func (b *Builder) admissible(txs [][]byte, room int) (entries []mempool.Entry[any]) {
 	parsed, taken := make(map[chain.Hash]any, b.Pool.Len), map[chain.Hash]bool{}
 	for e := range b.Pool.All() {
 		parsed[e.ID] = e.X
 	}
-	state, room := b.On.State, DerivedBytesMax
+	state := b.On.State
 	var ids []chain.Hash
 	for i, raw := range txs {
 		if i%verifyMax == 0 {

@@ -24,10 +24,12 @@ type Builder struct {
 	Taken        map[chain.Hash]bool // transactions of the pool that an ancestor holds
 	BodyBytesMax int                 // of the transactions in a block
 	Signed       bool                // the engine will sign the header
+	Select       Selector            // nil: the order of the pool
 
 	// The methods set these.
-	Tried Executed // the last block that the ledger accepted
-	Local error    // the first local failure, after which no refusal is a verdict
+	selected []mempool.Entry[any]
+	Tried    Executed // the last block that the ledger accepted
+	Local    error    // the first local failure, after which no refusal is a verdict
 }
 
 // Draft is the result of a build.
@@ -39,7 +41,7 @@ type Draft struct {
 
 // Candidates returns the pending transactions that fit into the block.
 func (b *Builder) Candidates() []mempool.Entry[any] {
-	return b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, b.BodyBytesMax)
+	return b.Best(b.BodyBytesMax)
 }
 
 // Body returns the body that holds these transactions.

@@ -2,6 +2,7 @@ package execution
 
 import (
 	"bytes"
+	"math"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -17,7 +18,7 @@ import (
 func (b *Builder) Fill() (entries []mempool.Entry[any], body []byte) {
 	entries = b.Candidates()
 	body = b.Body(entries)
-	if len(entries) == b.Pool.Len {
+	if len(entries) == b.Pool.Len && b.Select == nil {
 		return entries, body
 	}
 	held, enough := b.transactions(body), b.BodyBytesMax-b.BodyBytesMax/4
@@ -28,7 +29,7 @@ func (b *Builder) Fill() (entries []mempool.Entry[any], body []byte) {
 	for _, e := range entries {
 		offered[e.ID] = true
 	}
-	rest := slices.DeleteFunc(b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, b.Pool.SizeBytes),
+	rest := slices.DeleteFunc(b.Best(math.MaxInt),
 		func(e mempool.Entry[any]) bool { return offered[e.ID] })
 	for kept := among(entries, held); len(rest) > 0 && entryBytes(kept) < enough && b.Local == nil; {
 		var fresh []mempool.Entry[any]
