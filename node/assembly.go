@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/internal/staging"
 	"github.com/synodkit/synod/node/internal/txindex"
 	"github.com/synodkit/synod/node/light"
@@ -227,6 +228,9 @@ func (n *assembly) start(s *registry.Scope) {
 	}
 	if l := cfg.extensions.Slashing; l != nil {
 		s.Go("evidence", func(ctx context.Context) error { return n.evidence.reportEvidence(ctx, l, n.pool, n.alerts) })
+	}
+	if guard := signing.GuardOf(n.members.key); guard != nil {
+		s.Go("signer", signerWatch{cfg, n.members, guard}.run)
 	}
 	s.Go("engine", n.runEngine)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
@@ -45,12 +46,12 @@ type members struct {
 	alerts *alerts
 
 	domain sign.Domain
-	self   memberAnswer                    // without Remembered
+	key    sign.PrivateKey
+	own    stm.Var[identityProof]
 	peers  *stm.Var[map[p2p.PeerID]uint64] // the newest peer that proved to be each member
 	claims *storeClaims
 
-	standby validatorAnswer                         // like self, for a key that is not in the genesis
-	bonded  *stm.Var[map[p2p.PeerID]sign.PublicKey] // like peers, for validators with such keys
+	bonded *stm.Var[map[p2p.PeerID]sign.PublicKey] // like peers, for validators with such keys
 }
 
 func newMembers(cfg *settings, alerts *alerts) *members {
@@ -67,36 +68,58 @@ func (m *members) openClaims(ctx context.Context) (err error) {
 		return err
 	}
 	key := m.cfg.Engine.Key
-	votes := !key.IsZero() && m.cfg.Engine.Forks == nil
 	if _, hasKey := m.cfg.Order.(voter); key.IsZero() && m.cfg.Order != nil && !hasKey {
 		key = m.cfg.Key
 	}
 	if key.IsZero() {
 		return nil
 	}
+	m.key = signing.Guarded(key)
+	if err := m.prove(ctx, m.key); !errors.Is(err, sign.ErrSigner) {
+		return err
+	}
+	return ctx.Err() // the node starts anonymously, and its signerWatch tries again
+}
+
+// identityProof is this node's answers, without Remembered. standby is for a key outside the genesis.
+type identityProof struct {
+	self    memberAnswer
+	standby validatorAnswer
+}
+
+func (p identityProof) proven() bool { return len(p.self.Proof)+len(p.standby.Proof) > 0 }
+
+// prove signs this node's answer. Without a signature, the answer still says whose record to ask for.
+func (m *members) prove(ctx context.Context, key sign.PrivateKey) error {
 	var claim storeClaim
-	if votes {
+	proof, err := m.domain.SignContext(ctx, key, []byte(m.cfg.Network.Self()))
+	if m.own.Load(ctx).proven() {
+		return err
+	}
+	if votes := !m.cfg.Engine.Key.IsZero() && m.cfg.Engine.Forks == nil; votes && err == nil {
 		claim, err = m.claims.claimOwn(ctx, key)
 	}
-	proof := m.domain.Sign(key, []byte(m.cfg.Network.Self()))
+	if err != nil {
+		proof, claim = nil, storeClaim{}
+	}
 	if index := genesisIndex(m.cfg.Genesis, key.Public()); index != NoMember {
-		m.self = memberAnswer{Member: index, Proof: proof, Store: claim}
+		m.own.Store(ctx, identityProof{self: memberAnswer{Member: index, Proof: proof, Store: claim}})
 	} else {
-		m.standby = validatorAnswer{Key: key.Public(), Proof: proof, Store: claim}
+		m.own.Store(ctx, identityProof{standby: validatorAnswer{Key: key.Public(), Proof: proof, Store: claim}})
 	}
 	return err
 }
 
 func (m *members) serve(ctx context.Context, c p2p.Conn) error {
 	return memberProtocol().Serve(ctx, c, func(ctx context.Context, q memberQuestion) (memberAnswer, error) {
-		answer := m.self
+		answer := m.own.Load(ctx).self
 		answer.Remembered = m.claims.of(ctx, fmt.Sprint(q.Member))
 		return answer, nil
 	})
 }
 
 // verifyAnswer checks every signature that admit relies on.
-func (m *members) verifyAnswer(peer p2p.PeerID, a memberAnswer) error {
+func (m *members) verifyAnswer(peer p2p.PeerID, asked uint64, a memberAnswer) error {
 	if count := uint64(len(m.cfg.Genesis.Keys)); a.Member >= count {
 		return fmt.Errorf("node: the peer claims to be member %d, the genesis has %d members", a.Member, count)
 	}
@@ -106,18 +129,18 @@ func (m *members) verifyAnswer(peer p2p.PeerID, a memberAnswer) error {
 			return fmt.Errorf("node: the peer claims to be member %d: %w", a.Member, err)
 		}
 	}
-	if err := m.claims.verify(sign.PublicKey(m.cfg.Genesis.Keys[m.self.Member]), a.Remembered); err != nil {
-		return fmt.Errorf("node: the peer's record of member %d: %w", m.self.Member, err)
+	if err := m.claims.verify(sign.PublicKey(m.cfg.Genesis.Keys[asked]), a.Remembered); err != nil {
+		return fmt.Errorf("node: the peer's record of member %d: %w", asked, err)
 	}
 	return nil
 }
 
 // admit acts on a verified answer.
 func (m *members) admit(ctx context.Context, peer p2p.PeerID, a memberAnswer) error {
-	if a.Remembered.excludes(m.self.Store) {
+	if self := m.own.Load(ctx).self; a.Remembered.excludes(self.Store) {
 		lost := fmt.Errorf("%w: peer %s knows this node, member %d, with another store. It could vote twice and fork the chain. "+
 			"Put the original store back (not an older copy), or rejoin from another member's checkpoint (package node/recovery)",
-			ErrStoreLost, peer, m.self.Member)
+			ErrStoreLost, peer, self.Member)
 		return m.alerts.stop(ctx, lost)
 	}
 	if len(a.Proof) == 0 {

@@ -24,8 +24,8 @@ func TestMemberAnswersNeedTheirSignatures(t *testing.T) {
 		return c
 	}
 	good := memberAnswer{Member: 1, Proof: m.domain.Sign(theirs, []byte("peer")), Store: claim(theirs), Remembered: claim(ours)}
-	require.NoError(t, m.verifyAnswer("peer", good))
-	require.Error(t, m.verifyAnswer("another", good))
+	require.NoError(t, m.verifyAnswer("peer", 0, good))
+	require.Error(t, m.verifyAnswer("another", 0, good))
 	for name, alter := range map[string]func(*memberAnswer){
 		"no such member":      func(a *memberAnswer) { a.Member = 2 },
 		"another member":      func(a *memberAnswer) { a.Member = 0 },
@@ -35,6 +35,6 @@ func TestMemberAnswersNeedTheirSignatures(t *testing.T) {
 	} {
 		answer := good
 		alter(&answer)
-		require.Error(t, m.verifyAnswer("peer", answer), name)
+		require.Error(t, m.verifyAnswer("peer", 0, answer), name)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/leaderschedule"
+	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/trace"
@@ -35,6 +36,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 		Author:      func(h *chain.Header) sign.PublicKey { return schedule.Key(schedule.Leader(h.Slot())) },
 		Vouch:       func(block *chain.Header, after []*chain.Header) error { return schedule.Vouched(block.Slot(), after) },
 	}
+	c.Key = signing.Guarded(c.Key)
 	e := &Engine{Name: leadersByTurn, Key: c.Key, NetworkTime: true, Forks: forks, VerifyEvidence: forks.VerifyEvidence}
 	if c.Key.IsZero() {
 		e.Run = func(context.Context, *Tree) error { return nil }

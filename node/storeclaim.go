@@ -106,7 +106,7 @@ func (s *storeClaims) verify(key sign.PublicKey, c storeClaim) error {
 
 // claimOwn returns this node's claim, which is durable by then. It is kept apart from those of
 // peers, so that a copy of a peer's store does not pass for the original.
-func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (storeClaim, error) {
+func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (_ storeClaim, err error) {
 	public := key.Public()
 	at := fmt.Sprintf("%s%x", ownPrefix, public[:])
 	stored := s.byKey.Load(ctx)
@@ -115,7 +115,9 @@ func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (storeC
 		return own, nil
 	}
 	c.ID, c.Created = env.Rand(ctx).Uint64(), env.Now(ctx).UnixMilli()
-	c.Signature = s.domain.Sign(key, c.content())
+	if c.Signature, err = s.domain.SignContext(ctx, key, c.content()); err != nil {
+		return c, err
+	}
 	b := new(store.Batch)
 	b.Delete([]byte(renewalKey))
 	return c, writeClaim(ctx, s.store, b, at, c)

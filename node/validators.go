@@ -49,7 +49,7 @@ func validatorProtocol() request.Kind[validatorQuestion, validatorAnswer] {
 
 func (m *members) serveValidator(ctx context.Context, c p2p.Conn) error {
 	return validatorProtocol().Serve(ctx, c, func(ctx context.Context, q validatorQuestion) (validatorAnswer, error) {
-		answer := m.standby
+		answer := m.own.Load(ctx).standby
 		answer.Remembered = m.claims.of(ctx, q.Key.String())
 		return answer, nil
 	})
@@ -67,12 +67,12 @@ type authenticator struct {
 
 // identifyValidator runs the validator protocol. After an error the peer must not be followed.
 func (au *authenticator) identifyValidator(ctx context.Context, s *registry.Scope, peer p2p.PeerID) error {
-	m := au.members
-	a, err := askOnce(ctx, au.links, peer, validatorProtocol(), validatorQuestion{Key: m.standby.Key})
+	m, standby := au.members, au.members.own.Load(ctx).standby
+	a, err := askOnce(ctx, au.links, peer, validatorProtocol(), validatorQuestion{Key: standby.Key})
 	if err != nil {
 		return err
 	}
-	err = m.claims.verify(m.standby.Key, a.Remembered)
+	err = m.claims.verify(standby.Key, a.Remembered)
 	if len(a.Proof) > 0 {
 		err = errors.Join(err, m.domain.Verify(a.Key, []byte(peer), a.Proof), m.claims.verify(a.Key, a.Store))
 	}
@@ -82,9 +82,9 @@ func (au *authenticator) identifyValidator(ctx context.Context, s *registry.Scop
 		return v
 	}
 	switch {
-	case a.Remembered.excludes(m.standby.Store):
+	case a.Remembered.excludes(standby.Store):
 		return au.alerts.stop(ctx, fmt.Errorf("%w: peer %s knows validator %v with another store, so it could vote twice. "+
-			"Put the original store back, or bond a new key", ErrStoreLost, peer, m.standby.Key))
+			"Put the original store back, or bond a new key", ErrStoreLost, peer, standby.Key))
 	case len(a.Proof) == 0:
 		return nil
 	case m.claims.of(ctx, a.Key.String()).excludes(a.Store):
@@ -130,11 +130,12 @@ func (au *authenticator) identify(ctx context.Context, peer p2p.PeerID, version 
 	if version < versionMembers {
 		return nil
 	}
-	answer, err := askOnce(ctx, au.links, peer, memberProtocol(), memberQuestion{Member: au.members.self.Member})
+	asked := au.members.own.Load(ctx).self.Member
+	answer, err := askOnce(ctx, au.links, peer, memberProtocol(), memberQuestion{Member: asked})
 	if err != nil {
 		return err
 	}
-	if err := au.members.verifyAnswer(peer, answer); err != nil {
+	if err := au.members.verifyAnswer(peer, asked, answer); err != nil {
 		v := &p2p.Violation{Peer: peer, Protocol: memberProtocol().Name, State: "Asked", Kind: p2p.Invalid, Err: err}
 		au.conduct.report(ctx, v)
 		return v

@@ -57,6 +57,9 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 	if c.Network == nil || c.Store == nil {
 		return nil, fmt.Errorf("%w: a node needs a Network and a Store", ErrConfig)
 	}
+	if c.Key.Signer() != nil {
+		return nil, fmt.Errorf("%w: a service %w: a member's key is its network identity", ErrConfig, sign.ErrExternal)
+	}
 	if err := store.CheckRestored(c.Store); err != nil {
 		return nil, err
 	}

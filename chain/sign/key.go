@@ -46,6 +46,8 @@ func (k *PublicKey) UnmarshalText(b []byte) error {
 type PrivateKey struct {
 	_   [0]func()            // == would compare addresses
 	key **ed25519.PrivateKey // fmt follows one pointer when it reports a wrong verb, but never two
+
+	external **external // set in place of key by ExternalKey
 }
 
 // GenerateKey makes a key of 32 bytes read from r, which must be a cryptographic source of randomness (or, for a
@@ -67,12 +69,20 @@ func KeyFromSeed(seed [ed25519.SeedSize]byte) PrivateKey {
 func (k PrivateKey) Seed() [ed25519.SeedSize]byte { return [ed25519.SeedSize]byte(k.must().Seed()) }
 
 // Public is the key that verifies.
-func (k PrivateKey) Public() PublicKey { return PublicKey(k.must()[ed25519.SeedSize:]) }
+func (k PrivateKey) Public() PublicKey {
+	if k.external != nil {
+		return (*k.external).public
+	}
+	return PublicKey(k.must()[ed25519.SeedSize:])
+}
 
 // IsZero reports that there is no key.
-func (k PrivateKey) IsZero() bool { return k.key == nil }
+func (k PrivateKey) IsZero() bool { return k.key == nil && k.external == nil }
 
 func (k PrivateKey) must() ed25519.PrivateKey {
+	if k.external != nil {
+		panic("sign: the key is held by a Signer: use Domain.SignContext")
+	}
 	if k.key == nil {
 		panic("sign: use of the zero PrivateKey")
 	}

@@ -29,6 +29,9 @@ func OpenSigner(r *Rules, key sign.PrivateKey, st store.Store) (*Signer, error) 
 	if key.IsZero() || st == nil {
 		return nil, errors.New("babe: a signer needs a key and a store")
 	}
+	if key.Signer() != nil {
+		return nil, fmt.Errorf("babe %w: it needs the secret for its VRF", sign.ErrExternal)
+	}
 	if err := store.CheckRestored(st); err != nil {
 		return nil, fmt.Errorf("babe: %w", err)
 	}

@@ -27,6 +27,11 @@ type Config struct {
 	App     consensus.App // and the extensions that the protocol's traits require
 	Store   store.Store   // under the protocol's name, and under "rule/" and that name
 
+	// Signer replaces Sign for a key that lives elsewhere. It may fail, and may wait for a short while. The
+	// replica keeps following meanwhile, and asks again for the votes that still matter. If it fails in
+	// SetPeerID, peers do not know the replica as a member until a later call succeeds and they reconnect.
+	Signer func(ctx context.Context, content []byte) ([]byte, error)
+
 	// Pace is the least timeout of a round: see [Epoch.Timeout]. The default is 1s, and 500ms more in each
 	// further round.
 	Pace consensus.Pacemaker
@@ -168,7 +173,7 @@ func validateConfig(c *Config, p *family) error {
 		return fmt.Errorf("%w: Store is missing", ErrConfig)
 	case p.traits.Ticks && (c.Slots.Length <= 0 || c.Slots.Start.IsZero()):
 		return fmt.Errorf("%w: Slots is %+v, %s needs a start and a positive length", ErrConfig, c.Slots, p.name)
-	case c.Sign != nil && c.Limits.BodyBytes < EnvelopeBytes:
+	case c.hasKey() && c.Limits.BodyBytes < EnvelopeBytes:
 		return fmt.Errorf("%w: Limits.BodyBytes is %d, a member needs at least %d", ErrConfig, c.Limits.BodyBytes, EnvelopeBytes)
 	}
 	if members, err := consensus.NewSet(c.Members...); err == nil {

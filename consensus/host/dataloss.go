@@ -33,6 +33,8 @@ type voteGuard struct {
 
 	voteFrom uint64
 	member   int // the number of the key that this replica signs with, or -1
+
+	unsigned *signingQueue // its facts are stored, but not yet in the gate
 }
 
 // loadAbstention sets the first height to vote at, or refuses a member known to have lost data.
@@ -55,7 +57,7 @@ func (v *voteGuard) loadAbstention(ctx context.Context) error {
 		}
 	}
 	v.voteFrom = a.VoteFrom
-	if v.config.Sign != nil && a.Lost != 0 && a.VoteFrom <= a.Lost {
+	if v.config.hasKey() && a.Lost != 0 && a.VoteFrom <= a.Lost {
 		return v.dataLost(a.Lost)
 	}
 	return nil
@@ -87,7 +89,7 @@ func (v *voteGuard) refuseToVote(ctx context.Context, height uint64) error {
 // beginEpoch returns the member's number for Epoch.Self.
 func (v *voteGuard) beginEpoch() rule.Peer {
 	members := v.log.Tip().Members()
-	if i, ok := members.Index(v.config.Self); !ok || v.config.Sign == nil {
+	if i, ok := members.Index(v.config.Self); !ok || !v.config.hasKey() {
 		v.member = -1
 	} else {
 		v.member = i
@@ -105,7 +107,7 @@ func (v *voteGuard) mayVote() bool { return v.member >= 0 && v.log.Height()+1 >=
 // vote. A fact is durable before it is signed, so an intact store knows them all.
 func (v *voteGuard) forgotten(g *gate.Gate, f *gate.Fact) bool {
 	return f.Author == v.member && f.Epoch == v.log.Tip().Epoch && max(f.View.Height, v.log.Height()+1) >= v.voteFrom &&
-		!g.Outdated(f) && g.Find(f) == nil
+		!g.Outdated(f) && g.Find(f) == nil && !v.unsigned.has(f)
 }
 
 // ForgetUndecided deletes a Family's votes, locks and received facts from a store, and returns the

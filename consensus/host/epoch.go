@@ -33,6 +33,9 @@ func (d *factDriver) runEpoch(ctx context.Context, parts *lasting, unapplied *de
 	}
 	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		s.Go("rules", h.table.Run)
+		if q := h.facts.unsigned; q != nil {
+			s.Go("signer", q.run)
+		}
 		s.Go("start", func(ctx context.Context) error { return h.link.announceStart(ctx, h.table) })
 		if err := h.serve(ctx); err != nil {
 			return err
@@ -102,6 +105,10 @@ func (d *factDriver) newRunner(l *lasting, e *Epoch, unapplied *decisions.Decisi
 	h.facts = &factRouter{
 		family: p, config: c, epoch: e, gate: g, bodies: l.bodies, journal: l.journal, relay: l.relay, rules: rules, watch: h.watch,
 		verdicts: h.verdicts, evidence: h.evidence, decider: h.decider, guard: l.guard, stall: h.stall, report: l.report, replan: l.replan,
+	}
+	if c.Signer != nil {
+		h.facts.unsigned = &signingQueue{family: p, gate: g, sign: c.Signer}
+		l.guard.unsigned = h.facts.unsigned
 	}
 	return h
 }

@@ -38,6 +38,7 @@ type factRouter struct {
 	watch    *stopwatch
 	report   *reporter
 	replan   *planFlag
+	unsigned *signingQueue
 }
 
 // admit passes a peer's fact to the rules and to other peers. record must follow.
@@ -99,8 +100,9 @@ func needBodies(set *bodies.Set, hashes []chain.Hash) {
 	}
 }
 
-// send sends a fact that the rules have said or attached. It is durable by now.
-func (r *factRouter) send(ctx context.Context, f *gate.Fact, to rule.Peer) error {
+// send sends a fact that the rules have said or attached. It is durable by now. signed says that it
+// comes back from an external signer.
+func (r *factRouter) send(ctx context.Context, f *gate.Fact, to rule.Peer, signed bool) error {
 	if f.View.Height != 0 && f.View.Height != r.gate.Applied()+1 {
 		return nil
 	}
@@ -110,6 +112,9 @@ func (r *factRouter) send(ctx context.Context, f *gate.Fact, to rule.Peer) error
 	addressee := f.Signed.To
 	if known := r.gate.Find(f); known != nil {
 		f = known
+	} else if r.unsigned != nil && rule.Peer(f.Author) == r.epoch.Self && !signed {
+		r.unsigned.add(f, to)
+		return nil
 	} else if err := r.sign(ctx, f); err != nil {
 		return err
 	}
@@ -128,7 +133,9 @@ func (r *factRouter) send(ctx context.Context, f *gate.Fact, to rule.Peer) error
 func (r *factRouter) sign(ctx context.Context, f *gate.Fact) error {
 	if rule.Peer(f.Author) == r.epoch.Self {
 		r.report.Stats.Signed++
-		f.Signature = r.config.Sign(r.family.Format.Content(f.Fact))
+		if r.unsigned == nil {
+			f.Signature = r.config.Sign(r.family.Format.Content(f.Fact))
+		}
 		if want := r.family.SignatureBytes; want != 0 && len(f.Signature) != want {
 			return fmt.Errorf("%w: Sign returned %d bytes, a signature of %s has %d", ErrConfig, len(f.Signature), r.family.name, want)
 		}

@@ -88,7 +88,7 @@ type timedRequest struct {
 }
 
 func (d *factDriver) newRequestTimer(measured *delays) *requestTimer {
-	if d.app.pool == nil || d.config.Sign == nil {
+	if d.app.pool == nil || !d.config.hasKey() {
 		return nil
 	}
 	return &requestTimer{

@@ -97,6 +97,7 @@ type wakeup struct {
 	branch                    *Branch
 	digests                   []chain.Hash
 	saves                     *saveState
+	signatures                [][]byte
 	slotTime                  time.Time // with tick
 	posted                    int
 	work, tick, repeat, retry bool
@@ -137,6 +138,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		w.repeat = h.mayRepeat() && h.alarm.rung(tx)
 		w.overdueChanged = h.pacer.overdue != h.requests.anyOverdue(tx)
 	}
+	w.signatures = h.facts.unsigned.poll(tx)
 	w.newVersion = h.started && h.epoch.Version < h.family.traits.Version && h.epoch.Version < h.versions.own.Get(tx).Running
 	if h.task.free() && h.shared.exchange.fetched.Get(tx) != nil {
 		return w, errSnapshotFetched
@@ -144,7 +146,7 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 	if err := h.shared.failed.Get(tx); err != nil {
 		return w, err
 	}
-	if len(w.fromRules)+len(w.arrivals)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
+	if len(w.fromRules)+len(w.arrivals)+len(w.signatures)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
 		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged || w.newVersion && h.maySwitch() {
 		return w, nil
 	}
@@ -180,6 +182,11 @@ func (h *runner) handle(ctx context.Context, w wakeup) error {
 	}
 	if w.repeat && h.stall.expire(env.Now(ctx)) {
 		h.repeat(ctx)
+	}
+	for _, u := range h.facts.unsigned.complete(w.signatures) {
+		if err := h.facts.send(ctx, u.fact, u.to, true); err != nil {
+			return err
+		}
 	}
 	for _, m := range w.fromRules {
 		if err := h.fromRules(ctx, m); err != nil {
@@ -260,6 +267,7 @@ func (h *runner) flush(ctx context.Context) error {
 		return err
 	}
 	h.rules.drop(posted)
+	h.facts.unsigned.request(ctx)
 	h.journal.Published()
 	h.task.published()
 	h.logChanged = false

@@ -46,7 +46,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 		for i, k := range h.family.kinds {
 			if f, ok := k.fromRules(m.Body); ok {
 				f.Pool, f.Epoch = i, h.epoch.Number
-				return h.facts.send(ctx, h.family.describeFact(f), m.To)
+				return h.facts.send(ctx, h.family.describeFact(f), m.To, false)
 			}
 		}
 		return h.direct.send(m)
@@ -163,6 +163,7 @@ func (h *runner) plan(ctx context.Context) error {
 			needBodies(h.bodies, f.Signed.Bodies)
 		}
 	}
+	h.facts.unsigned.keepBodies(h.bodies)
 	h.watch.trackFetches(h.bodies, h.gate, env.Now(ctx))
 	h.relay.SendCompleted()
 	h.report.discarded(ctx, h.bodies.Sweep())

@@ -57,7 +57,7 @@ type sessions struct {
 func newSessions(r *replica, messageBytes int) *sessions {
 	c := transport.Config{
 		Group: chain.HashOf(slices.Concat(r.config.Cluster[:], []byte(r.name))),
-		Self:  r.config.Self, Sign: r.config.Sign, Verify: r.config.Verify, Byzantine: r.traits.Byzantine, Members: r.Members,
+		Self:  r.config.Self, Sign: r.config.signFunc(), Verify: r.config.Verify, Byzantine: r.traits.Byzantine, Members: r.Members,
 		PayloadBytes: r.config.Limits.BodyBytes, MessageBytes: messageBytes, DecisionBytes: decisions.BytesMax,
 		Snapshots: r.ServeSnapshot,
 	}

@@ -88,7 +88,7 @@ type snapshotExchange struct {
 
 func newTopic(p *family, c *Config, subject string, namesMax int) *vouch.Topic {
 	domain := append([]byte("synod/"+subject+"/"+p.name+"/"), c.Cluster[:]...)
-	return vouch.NewTopic(vouch.Config{Domain: domain, NamesMax: namesMax, Self: c.Self, Sign: c.Sign, Verify: c.Verify})
+	return vouch.NewTopic(vouch.Config{Domain: domain, NamesMax: namesMax, Self: c.Self, Sign: c.signFunc(), Verify: c.Verify})
 }
 
 func newSnapshotExchange(p *family, c *Config, g *gossipState, decision func(context.Context, uint64) ([]byte, error)) *snapshotExchange {
@@ -157,7 +157,7 @@ func wantsOffer(request []byte, decided decisions.Range) bool {
 
 // noteRequest records for planRescue that a member needs a snapshot. Other peers cannot cause one.
 func (s *snapshotExchange) noteRequest(ctx context.Context, from consensus.ID, height uint64) {
-	if members := s.gossip.members.Load(ctx); members != nil && s.config.Sign != nil {
+	if members := s.gossip.members.Load(ctx); members != nil && s.config.hasKey() {
 		if _, member := members.Index(from); member {
 			_ = setVar(ctx, s.askedAt, height) // never waits, so it cannot fail
 		}

@@ -137,7 +137,7 @@ func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consen
 }
 
 func (k *versionKeeper) of(tx *stm.Tx, own transport.Versions, member consensus.ID) transport.Versions {
-	if member == k.config.Self && k.config.Sign != nil {
+	if member == k.config.Self && k.config.hasKey() {
 		return own
 	}
 	return k.stated(tx, member)

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
@@ -140,7 +141,7 @@ func (e *addError) Unwrap() error { return e.err }
 
 func benign(err error) bool {
 	var added *addError
-	return errors.Is(err, ErrTipAhead) || errors.Is(err, ErrSigned) || errors.As(err, &added)
+	return errors.Is(err, ErrTipAhead) || errors.Is(err, ErrSigned) || errors.Is(err, sign.ErrSigner) || errors.As(err, &added)
 }
 
 func (f Forger) forge(ctx context.Context, p plan) (chain.Tip, error) {

@@ -88,7 +88,11 @@ func (g *Signer) Sign(ctx context.Context, f chain.Fields) (*chain.Header, error
 	if err := g.reserve(ctx, f.Slot); err != nil {
 		return nil, fmt.Errorf("leaderschedule: reserving slot %d: %w", f.Slot, err)
 	}
-	return chain.NewHeader(f, g.schedule.domain.Sign(g.key, f.Content())), nil
+	signature, err := g.schedule.domain.SignContext(ctx, g.key, f.Content())
+	if err != nil {
+		return nil, err
+	}
+	return chain.NewHeader(f, signature), nil
 }
 
 // release ends a reservation, also after the end of ctx.

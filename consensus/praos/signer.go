@@ -61,6 +61,9 @@ func OpenCertifiedSigner(r *Rules, c Credentials, st store.Store) (*Signer, erro
 }
 
 func (s *Signer) open(st store.Store) (_ *Signer, err error) {
+	if s.creds.VRF.Signer() != nil {
+		return nil, fmt.Errorf("praos %w: it needs the secret for its VRF; Credentials keep the validator's key offline", sign.ErrExternal)
+	}
 	if err := store.CheckRestored(st); err != nil {
 		return nil, fmt.Errorf("praos: %w", err)
 	}

@@ -81,6 +81,8 @@ func CheckProtocol(p host.Protocol) error {
 
 func (c *Config) complete() error {
 	switch {
+	case c.Key.Signer() != nil:
+		return fmt.Errorf("abci: an ABCI node %w", sign.ErrExternal)
 	case c.Protocol == nil || c.Key.IsZero() || c.Store == nil || c.Network == nil:
 		return fmt.Errorf("%w: Protocol, Key, Store and Network are required", ErrConfig)
 	case min(c.Timeout, c.Interval, c.EmptyInterval) < 0:

@@ -13,6 +13,7 @@ const (
 	WrongVersion Kind = "wrong_version" // peers need another release
 	WrongClock   Kind = "wrong_clock"   // peers contradict the node's clock
 	DiskFull     Kind = "disk_full"     // the store's disk is nearly full
+	Signer       Kind = "signer"        // the external signer of a validator fails or is slow
 	Behind       Kind = "behind"        // the node lacks recent blocks
 	NoQuorum     Kind = "no_quorum"     // the chain does not grow, or nothing becomes final
 	NoPeers      Kind = "no_peers"      // the node needs peers and has none
@@ -22,7 +23,7 @@ const (
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Behind, NoQuorum, NoPeers, NotVoting, Starting}
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting}
 }
 
 // Condition is one thing that is wrong with a node.

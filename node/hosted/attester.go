@@ -64,6 +64,9 @@ func (a *adapter) attestBlocks(e *node.Engine, traits host.Traits, other func(co
 	return func(ctx context.Context, t *node.Tree) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			s.Go("attestations", func(ctx context.Context) error { return at.run(ctx, t) })
+			if a.Key.Signer() != nil {
+				s.Go("sign attestations", at.signLate)
+			}
 			return other(ctx, t)
 		})
 	}

@@ -46,6 +46,10 @@ func newEngine(p host.Protocol, c Config, gadget *gadgetApp) (*node.Engine, erro
 	if len(name) > sign.KindBytesMax {
 		return nil, fmt.Errorf("hosted: the protocol's name has %d bytes, limit is %d", len(name), sign.KindBytesMax)
 	}
+	if traits.Keyed && c.Key.Signer() != nil {
+		return nil, fmt.Errorf("hosted: %s %w: it needs the secret to draw lots or to share secrets", name, sign.ErrExternal)
+	}
+	c.Key = signing.Guarded(c.Key)
 	if err := c.complete(traits); err != nil {
 		return nil, err
 	}
@@ -97,6 +101,11 @@ func (a *adapter) hostConfig() host.Config {
 		public := a.Key.Public()
 		cfg.Self, cfg.Sign = consensus.ID(public[:]), func(content []byte) []byte { return domain.Sign(a.Key, content) }
 	}
+	if a.Key.Signer() != nil {
+		cfg.Sign, cfg.Signer = nil, func(ctx context.Context, content []byte) ([]byte, error) {
+			return domain.SignContext(ctx, a.Key, content)
+		}
+	}
 	return cfg
 }
 
@@ -107,7 +116,9 @@ func (a *adapter) run(ctx context.Context, t *node.Tree, beside func(context.Con
 	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		if a.replica != nil {
-			if err := a.replica.SetPeerID(ctx, t.Self()); err != nil {
+			if err := a.replica.SetPeerID(ctx, t.Self()); errors.Is(err, sign.ErrSigner) {
+				s.Go("identify", func(ctx context.Context) error { return a.identifyLate(ctx, t) })
+			} else if err != nil {
 				return err
 			}
 			s.Go("replica", a.replica.Run)

@@ -64,7 +64,11 @@ func newFeed(a *adapter, v light.Verifier) *feed {
 func (f *feed) proof(ctx context.Context, h *chain.Header) ([]byte, error) {
 	if !f.Key.IsZero() {
 		public, hash := f.Key.Public(), h.Hash()
-		return append(public[:], f.domain.Sign(f.Key, hash[:])...), nil
+		signature, err := f.domain.SignContext(ctx, f.Key, hash[:])
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", light.ErrNotFound, err) // another member can give one
+		}
+		return append(public[:], signature...), nil
 	}
 	return f.storedProof(ctx, h)
 }
@@ -91,6 +95,9 @@ func (f *feed) answer(ctx context.Context, stream p2p.Stream, q feedQuestion) (f
 		if err == nil {
 			raw := c.Bytes()
 			a.Certificates, size = append(a.Certificates, raw), size+len(raw)
+		}
+		if f.Key.Signer() != nil && env.Now(ctx).After(until) { // a slow signer shortens the answer
+			break
 		}
 	}
 	if errors.Is(err, chainsel.ErrNotFound) || errors.Is(err, light.ErrNotFound) {

@@ -19,6 +19,9 @@ import (
 // producer, which may be any engine with Forks. Its name is theirs, joined by "-". The voters are the
 // ledger's validators after the last final block. Config.Idle and Config.Interval have no effect.
 func NewGadget(p host.Protocol, producer *node.Engine, c Config) (*node.Engine, error) {
+	if producer != nil && producer.Key.Signer() != nil && c.Key.Signer() != nil && producer.Key.Public() == c.Key.Public() {
+		c.Key = producer.Key // they share one guard, which the node watches
+	}
 	if producer == nil || producer.Forks == nil || producer.Run == nil || producer.ExternalFinality {
 		return nil, errors.New("hosted: a gadget's producer must be an engine with Forks and Run, and without finality of its own")
 	}

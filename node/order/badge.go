@@ -40,6 +40,9 @@ func newDoor(c Config) (*door, error) {
 
 // openWith makes an engine's Run open the door, and run tasks beside itself.
 func (d *door) openWith(e *node.Engine, tasks ...func(context.Context) error) {
+	if d.Key.Signer() != nil {
+		d.Key = e.Key // the engine's has a timeout
+	}
 	run := e.Run
 	e.Run = func(ctx context.Context, t *node.Tree) error {
 		if err := stm.Do(ctx, func(tx *stm.Tx) error { d.up.Set(tx, t); return nil }); err != nil {
@@ -67,7 +70,8 @@ func (d *door) badge(ctx context.Context) (badge, error) {
 	if err != nil || d.Key.IsZero() {
 		return badge{}, err
 	}
-	return badge{Member: uint16(d.self), Signature: d.domain.Sign(d.Key, []byte(c.Self()))}, nil
+	signature, err := d.domain.SignContext(ctx, d.Key, []byte(c.Self()))
+	return badge{Member: uint16(d.self), Signature: signature}, err
 }
 
 // admit is which member a peer is. Who shows another's badge, or none, is to blame.

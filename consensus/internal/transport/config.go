@@ -23,7 +23,7 @@ type Config struct {
 	Self consensus.ID
 	// Sign and Verify prove IDs. The transport signs only contents that begin with
 	// "synod/transport/". If Verify is nil, a replica's ID is its p2p.PeerID.
-	Sign   func(content []byte) []byte
+	Sign   func(ctx context.Context, content []byte) ([]byte, error)
 	Verify consensus.Verifier
 	// Byzantine makes members sign what other members forward for them.
 	Byzantine bool

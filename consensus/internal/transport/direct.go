@@ -156,7 +156,11 @@ func (s *directSender) writeOwn(ctx context.Context, out outgoing) error {
 			if outdated && len(m) > shortBytes {
 				continue
 			}
-			if err := s.link.write(s.encode(batch.to, m)); err != nil {
+			record, err := s.encode(ctx, batch.to, m)
+			if err != nil {
+				continue // the signer has failed, and direct messages may be lost
+			}
+			if err := s.link.write(record); err != nil {
 				return err
 			}
 			unchecked += len(m)
@@ -166,16 +170,16 @@ func (s *directSender) writeOwn(ctx context.Context, out outgoing) error {
 }
 
 // encode returns a record that is valid until the next call.
-func (s *directSender) encode(to consensus.ID, message []byte) []byte {
+func (s *directSender) encode(ctx context.Context, to consensus.ID, message []byte) (_ []byte, err error) {
 	if to == s.link.id {
 		s.buffer = append(append(s.buffer[:0], tagMessage), message...)
-		return s.buffer
+		return s.buffer, nil
 	}
 	e := envelope{from: s.Self, to: to, message: message}
 	if s.Byzantine {
-		e.signature = s.sign("envelope", e.content())
+		e.signature, err = s.sign(ctx, "envelope", e.content())
 	}
-	return e.encode()
+	return e.encode(), err
 }
 
 // directReceiver is a session in which a neighbour sends to us.

@@ -97,7 +97,7 @@ func newFake(i int, members *consensus.Set, tune func(*Config)) *fake {
 		outgoing: stm.NewVar(persist.Trie[consensus.ID, [][]byte]{}), inbox: stm.NewVar[[]string](nil), stalled: stm.NewVar(false),
 	}
 	c := Config{
-		Self: idOf(i), Sign: func(b []byte) []byte { return signature(idOf(i), b) }, Verify: verifyClaims, Members: f.members.Get,
+		Self: idOf(i), Sign: func(_ context.Context, b []byte) ([]byte, error) { return signature(idOf(i), b), nil }, Verify: verifyClaims, Members: f.members.Get,
 		PayloadBytes: 4 << 20, MessageBytes: 256 << 10, DecisionBytes: 1 << 20, Gossip: f, Direct: f,
 		Snapshots: func(_ context.Context, _ consensus.ID, q []byte) ([]byte, error) {
 			return noise(byte(i), len(q)<<20), nil

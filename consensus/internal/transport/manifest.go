@@ -49,7 +49,6 @@ func newManifest(c *Config, hash chain.Hash, payload []byte) *manifest {
 		m.hashes = append(m.hashes, chain.HashOf(part))
 	}
 	m.root = chain.HashOf(m.content())
-	m.signature = c.sign("manifest", m.root[:])
 	return m
 }
 

@@ -123,7 +123,12 @@ func (g *gossip) distribute(ctx context.Context, p *payload, f Fact) {
 	}
 	canSign := g.Sign != nil || g.Verify == nil // a follower may have a member's ID without its key
 	if canSign && g.isOwn(f) && len(p.data) > partBytesMin && (p.manifest == nil || p.manifest.author != g.Self) {
-		p.manifest = newManifest(g.Config, p.hash, p.data)
+		m := newManifest(g.Config, p.hash, p.data)
+		signature, err := g.sign(ctx, "manifest", m.root[:])
+		if err != nil {
+			return // peers fetch the payload whole
+		}
+		m.signature, p.manifest = signature, m
 		p.parts, p.have = p.manifest.split(p.data), p.manifest.all()
 		p.compactState = compactState{recipe: g.ownRecipe(ctx, p)}
 		g.serveParts(p)

@@ -167,10 +167,13 @@ func (r *routing) run(ctx context.Context) error {
 		if stored, ok := states.Get(r.Self); outdated || ok && stored != own {
 			own = &linkState{member: r.Self, sequence: min(cmp.Or(stored, own).sequence+1, heightMax), neighbours: linked, silent: silent}
 			if r.Byzantine {
-				own.signature, refreshAt = r.sign("links", own.content()), env.Now(ctx).Add(refreshEvery)
+				refreshAt = env.Now(ctx).Add(refreshEvery)
+				if own.signature, err = r.sign(ctx, "links", own.content()); err != nil {
+					refreshAt = env.Now(ctx).Add(signRetry) // until then only this replica uses its links
+				}
 			}
 			update(ctx, func(tx *stm.Tx) {
-				if now, _ := r.states.Get(tx).Get(r.Self); now == stored {
+				if now, _ := r.states.Get(tx).Get(r.Self); now == stored && err == nil {
 					r.store(tx, own)
 				}
 			})

@@ -74,7 +74,7 @@ func New(c Config) *Transport {
 }
 
 // SetPeerID tells the transport the identity of its network. Run and the sessions wait for it.
-func (t *Transport) SetPeerID(ctx context.Context, self p2p.PeerID) error {
+func (t *Transport) SetPeerID(ctx context.Context, self p2p.PeerID) (err error) {
 	c := &t.config
 	h := &hello{group: c.Group}
 	switch {
@@ -83,10 +83,12 @@ func (t *Transport) SetPeerID(ctx context.Context, self p2p.PeerID) error {
 	case c.Verify == nil && c.Self != "" && c.Self != consensus.ID(self):
 		return fmt.Errorf("transport: without signatures the replica's ID %q must be its peer ID %q", string(c.Self), self)
 	case c.Verify != nil && c.Sign != nil:
-		h.id, h.proof = c.Self, c.sign("peer", []byte(self))
+		if h.proof, err = c.sign(ctx, "peer", []byte(self)); err == nil { // otherwise sessions are anonymous
+			h.id = c.Self
+		}
 	}
 	update(ctx, func(tx *stm.Tx) { t.hello.Set(tx, h) })
-	return nil
+	return err
 }
 
 func (t *Transport) ownHello(tx *stm.Tx) *hello {
@@ -236,11 +238,14 @@ func (c *Config) signedContent(purpose string, content []byte) []byte {
 	return slices.Concat([]byte("synod/transport/"+purpose+"/"), c.Group[:], digest[:])
 }
 
-func (c *Config) sign(purpose string, content []byte) []byte {
+// signRetry is the pause after a signer has failed.
+const signRetry = time.Second
+
+func (c *Config) sign(ctx context.Context, purpose string, content []byte) ([]byte, error) {
 	if c.Sign == nil {
-		return nil
+		return nil, nil
 	}
-	return c.Sign(c.signedContent(purpose, content))
+	return c.Sign(ctx, c.signedContent(purpose, content))
 }
 
 func (c *Config) verify(author consensus.ID, purpose string, content, signature []byte) bool {

@@ -109,7 +109,14 @@ func (g *versionGossip) run(ctx context.Context) error {
 			return err
 		}
 		if own != signed && g.Sign != nil {
-			s := statement{own, g.Self, g.sign(statementPurpose, own.appendTo(nil))}
+			signature, err := g.sign(ctx, statementPurpose, own.appendTo(nil))
+			if err != nil {
+				if err := env.Sleep(ctx, signRetry); err != nil {
+					return err
+				}
+				continue
+			}
+			s := statement{own, g.Self, signature}
 			update(ctx, func(tx *stm.Tx) { g.store(tx, s) })
 		}
 		signed = own

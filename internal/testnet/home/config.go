@@ -28,6 +28,9 @@ type NodeConfig struct {
 	Consensus string `json:"consensus,omitempty"`
 	// Standby allows a leader key that the genesis does not list. The node votes once the key has stake.
 	Standby bool `json:"standby,omitempty"`
+	// Signer is the Unix socket of a signer that holds the leader key, from the node's folder. LeaderKey is
+	// then not read.
+	Signer string `json:"signer,omitempty"`
 	Tuning
 }
 

@@ -220,6 +220,9 @@ func CheckNetwork(dir, want string) error {
 const genesisBytesMax = 1 << 20 // chain says what is valid; this bounds what is read to find out
 
 func readKeys(dir string) (k Keys, err error) {
+	if n, err := LoadNode(dir); n.Config.Signer != "" {
+		return n.Keys, err
+	}
 	if k.Leader, err = ReadKey(filepath.Join(dir, LeaderFile)); err != nil {
 		return k, err
 	}

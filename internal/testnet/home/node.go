@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/chain/sign/unixsigner"
 	"github.com/synodkit/synod/internal/testnet/textfile"
 )
 
@@ -136,11 +137,21 @@ func (n Node) Override(c NodeConfig) (Node, error) {
 // loadKeys reads both keys and names the field that one of them contradicts.
 func (n *Node) loadKeys() (field string, err error) {
 	c := n.Config
-	if c.Leader != "" || c.LeaderKey != "" {
+	if c.Leader != "" || c.LeaderKey != "" || c.Signer != "" {
 		if !c.Standby && !listed(n.Genesis, c.Leader) {
 			return "leader", fmt.Errorf("%.80q is not a key of the genesis, and standby is not set", c.Leader)
 		}
-		if n.Keys.Leader, err = ReadKey(KeyPath(n.Dir, c.LeaderKey)); err != nil {
+		if c.Signer != "" {
+			var public sign.PublicKey
+			if err := public.UnmarshalText([]byte(c.Leader)); err != nil {
+				return "leader", err
+			}
+			socket := unixsigner.Socket(KeyPath(n.Dir, c.Signer))
+			if err := socket.Validate(); err != nil {
+				return "signer", err
+			}
+			n.Keys.Leader = sign.ExternalKey(public, socket)
+		} else if n.Keys.Leader, err = ReadKey(KeyPath(n.Dir, c.LeaderKey)); err != nil {
 			return "leader_key", err
 		}
 		if got := n.Keys.Leader.Public().String(); got != c.Leader {

@@ -1,6 +1,7 @@
 package signing
 
 import (
+	"context"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -80,13 +81,25 @@ func (s *Signers) content(block chain.Hash) []byte {
 	return binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(block[:], s.Changes), uint64(s.After))
 }
 
-// Attest returns the key's attestation, or nil if it is no signer.
+// Attest returns the key's attestation, or nil if it is no signer or is external.
 func (s *Signers) Attest(key sign.PrivateKey, block chain.Hash) []byte {
-	if key.IsZero() || s.weights[key.Public()] == 0 {
+	if key.IsZero() || key.Signer() != nil || s.weights[key.Public()] == 0 {
 		return nil
 	}
 	public := key.Public()
 	return slices.Concat(public[:], s.domain.Sign(key, s.content(block)))
+}
+
+// Wants reports whether a key's attestation would bring the held ones closer to a proof.
+func (s *Signers) Wants(held []byte, key sign.PublicKey) bool {
+	return len(s.Missing(held, append(key[:], make([]byte, sign.SignatureBytes)...))) > 0
+}
+
+// AttestExternally returns the attestation of an external key.
+func (s *Signers) AttestExternally(ctx context.Context, key sign.PrivateKey, block chain.Hash) ([]byte, error) {
+	public := key.Public()
+	signature, err := s.domain.SignContext(ctx, key, s.content(block))
+	return slices.Concat(public[:], signature), err
 }
 
 func (s *Signers) weight(proof []byte) (sum uint64) {

@@ -23,7 +23,7 @@ type Config struct {
 	Domain   []byte // begins the signed content: what the names stand for, the protocol and the cluster
 	NamesMax int
 	Self     consensus.ID
-	Sign     func(content []byte) []byte // nil: the replica offers nothing
+	Sign     func(ctx context.Context, content []byte) ([]byte, error) // nil: the replica offers nothing
 	Verify   consensus.Verifier
 }
 
@@ -53,7 +53,10 @@ func (t *Topic) Sign(ctx context.Context, names []snapshot.Name) (_ []byte, err 
 	}
 	offer := t.last.Load(ctx)
 	if offer == nil || !slices.Equal(offer.Names, names) {
-		offer = &Offer{names, t.config.Self, t.config.Sign(t.content(names))}
+		offer = &Offer{Names: names, Signer: t.config.Self}
+		if offer.Signature, err = t.config.Sign(ctx, t.content(names)); err != nil {
+			return nil, ctx.Err() // other members can vouch while the signer is away
+		}
 		err = stm.Do(ctx, func(tx *stm.Tx) error { t.last.Set(tx, offer); return nil })
 	}
 	return t.codec.Append(nil, *offer), err

@@ -2,6 +2,7 @@ package vouch
 
 import (
 	"bytes"
+	"context"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,7 +13,7 @@ import (
 
 func topic(self consensus.ID, domain string) *Topic {
 	return NewTopic(Config{
-		Domain: []byte(domain), NamesMax: 2, Self: self, Sign: func(content []byte) []byte { return content },
+		Domain: []byte(domain), NamesMax: 2, Self: self, Sign: func(_ context.Context, content []byte) ([]byte, error) { return content, nil },
 		Verify: func(claims []consensus.Claim) []int {
 			if bytes.Equal(claims[0].Content, claims[0].Signature) {
 				return nil

@@ -1,0 +1,79 @@
+package signing
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// Timeout is how long a node waits for a signature of an external signer.
+const Timeout = 2 * time.Second
+
+// Guard stands between a node and an external signer. After a failure it refuses at once until the node
+// calls Recovered, so that a signer which hangs holds up each task at most once.
+type Guard struct {
+	key     sign.PrivateKey
+	failure stm.Var[error]
+	latency stm.Var[time.Duration] // a moving average
+
+	// Anonymous is set when the engine has at last proved its identity, and peers know it without.
+	Anonymous stm.Var[bool]
+}
+
+// Guarded puts an external key behind a Guard, unless it has one. It returns other keys as they are.
+func Guarded(key sign.PrivateKey) sign.PrivateKey {
+	if key.Signer() == nil || GuardOf(key) != nil {
+		return key
+	}
+	return sign.ExternalKey(key.Public(), &Guard{key: key})
+}
+
+// GuardOf returns the guard of a key, or nil.
+func GuardOf(key sign.PrivateKey) *Guard {
+	g, _ := key.Signer().(*Guard)
+	return g
+}
+
+// Sign implements sign.Signer.
+func (g *Guard) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.Signature, error) {
+	if err := g.failure.Load(ctx); err != nil {
+		return nil, err
+	}
+	return probe{g}.Sign(ctx, d, content)
+}
+
+// ProbeKey returns a key that asks the signer even after a failure.
+func (g *Guard) ProbeKey() sign.PrivateKey { return sign.ExternalKey(g.key.Public(), probe{g}) }
+
+// Recovered lets requests reach the signer again.
+func (g *Guard) Recovered(ctx context.Context) { g.failure.Store(ctx, nil) }
+
+// Failure returns the last error since Recovered, or nil.
+func (g *Guard) Failure(tx *stm.Tx) error { return g.failure.Get(tx) }
+
+// Latency returns how long recent signatures took.
+func (g *Guard) Latency(tx *stm.Tx) time.Duration { return g.latency.Get(tx) }
+
+type probe struct{ *Guard }
+
+func (p probe) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.Signature, error) {
+	limited, cancel := env.WithTimeout(ctx, Timeout)
+	defer cancel()
+	clock := env.ClockOf(ctx)
+	began := clock.Elapsed()
+	signature, err := d.SignContext(limited, p.key, content)
+	switch took := clock.Elapsed() - began; {
+	case err == nil:
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { p.latency.Set(tx, (3*p.latency.Get(tx)+took)/4); return nil }) // never waits
+	case ctx.Err() == nil:
+		if limited.Err() != nil {
+			err = fmt.Errorf("%w: no answer within %v", sign.ErrSigner, Timeout)
+		}
+		p.failure.Store(ctx, err)
+	}
+	return signature, err
+}
