@@ -12,6 +12,11 @@
 //
 // Both sides are safe for concurrent use.
 //
+// # Errors
+//
+// The handler answers 400 to a malformed request and 403 for a domain that is not allowed. A node shows the
+// text in its health.
+//
 // # Limits
 //
 // Whoever can open the socket gets signatures in the allowed domains. The signer does not detect double
