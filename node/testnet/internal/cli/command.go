@@ -76,7 +76,7 @@ func (p *program) newCommand() *cobra.Command {
 	addGroup(root, "Local Network", p.newUp("up"), p.newScenario(), p.newProtocols(), p.newCompare())
 	addGroup(root, "Wallet", p.newKeys(), p.newTx())
 	addGroup(root, "Inspection", p.newDashboard(), p.newStatus(), p.newReady(), p.newChain(), p.newBlock(), p.newQuery(), p.newValidators(), p.newLight())
-	addGroup(root, "Deployment", p.newInit(), p.newGenesis(), p.newNode(), p.newAddNode())
+	addGroup(root, "Deployment", p.newInit(), p.newGenesis(), p.newNode(), p.newSigner(), p.newAddNode())
 	addGroup(root, "Maintenance", p.newStore(), p.newBackup(), p.newReset())
 	root.AddCommand(p.newVersion())
 	completeHelp(root, p.examples())

@@ -32,6 +32,7 @@ func (p *program) examples() map[string][]string {
 		"dashboard":  {"dashboard 7700 7701 7702", "dashboard --listen :7800 http://node0:7700 http://node1:7700"},
 		"init":       {"init --nodes 4 --consensus " + protocol, "init --consensus " + protocol + " --deploy compose --out net"},
 		"node":       {"node --home " + dir + "/node0", "node --home " + dir + "/node0 --cors http://localhost:5173"},
+		"signer":     {"signer --home vault"},
 		"add-node":   {"add-node --node 7700"},
 		"status":     {"status --node 7701"},
 		"ready":      {"ready --node http://127.0.0.1:7701"},
