@@ -5,7 +5,6 @@ import (
 	"math/bits"
 	"slices"
 
-	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -20,23 +19,32 @@ type backing struct {
 	Member rule.Peer
 }
 
-// allowances returns for each member how many more blocks may be charged to it. A member starts with two
+// allowances returns for each member how many more bytes may be charged to it. A member starts with two
 // full chains, and gains one whenever the time without a decision doubles. Correct members that were
 // led across many forks can therefore always make the others import their head in the end.
-func (s *state) allowances(tx *rule.Tx) []int {
+func (s *state) allowances(tx *rule.Tx) []int64 {
 	slot, full := s.slot.Get(tx), fullEpochs*s.slots
 	waited := slot - min(slot, s.anchor(tx).Slot)
-	left := slices.Repeat([]int{int(full) * max(2, bits.Len64(waited/full))}, s.setup.Members.Len())
+	left := slices.Repeat([]int64{int64(s.fullBytes()) * int64(max(2, bits.Len64(waited/full)))}, s.setup.Members.Len())
 	for _, e := range s.tree.Get(tx)[1:] {
 		if e.Charged {
-			left[e.Payer]--
+			left[e.Payer] -= s.cost(e)
 		}
 	}
 	return left
 }
 
+// cost returns what a block takes of an allowance. Its share of a chain of small blocks is the least.
+func (c beaconChain) cost(e *entry) int64 {
+	if e.form() == formOriginal {
+		return largeBytes
+	}
+	full := c.fullBytes()
+	return int64(min(full, max(e.OwnBytes+e.Unchecked*largeBytes, full/payloadsMax)))
+}
+
 // mayPay is always true of the replica itself, which backs only what it has validated before.
-func (s *state) mayPay(member rule.Peer, left []int) bool {
+func (s *state) mayPay(member rule.Peer, left []int64) bool {
 	return member == s.setup.Self || left[member] > 0
 }
 
@@ -45,42 +53,44 @@ func (c beaconChain) recordsMajority(depth uint64, parent, e *entry) bool {
 	return c.worthRecording(depth, c.advance(parent, e.State.epoch()), e.State)
 }
 
-// fitsChain is mayExtend for a received block, whose parent has this depth. A majority of many members
+// fitsChain is mayRecord for a received block, whose parent has this depth. A majority of many members
 // takes several blocks.
 func (c beaconChain) fitsChain(depth uint64, parent, e *entry) bool {
 	return depth < fullEpochs*c.slots || len(e.Attestations) > attestationBytesMax/2 || c.recordsMajority(depth, parent, e)
 }
 
-// requestValidation returns a deferred entry as validating if it is free or a member can pay, and then
-// updates left. One block of each proposer on each parent is free if it records a majority: the leak
-// needs any number of those, and ends with finality.
-func (s *state) requestValidation(tx *rule.Tx, e entry, left []int) entry {
+// requestValidation starts on the bodies of a deferred entry if it is free or a member can pay. It then
+// updates left and returns true. Of the blocks that a full chain takes, one of each proposer on each parent
+// is free if it records a majority: the leak needs any number of those, and ends with finality.
+func (s *state) requestValidation(tx *rule.Tx, e entry, left []int64) bool {
 	t, author := s.tree.Get(tx), proposer(s.setup, e.Slot)
 	parent := t.parent(e.block)
-	depth := parent.Height - t[0].Height
-	if !s.fitsChain(depth, parent, &e) {
-		return e
+	depth, records := parent.Height-t[0].Height, e.form() == formOriginal
+	if e.form() == formEmpty {
+		depth, records = parent.Empties, true
+	}
+	if records && !s.fitsChain(depth, parent, &e) || e.form() == formPayload && !s.takesPayload(t[0], parent) {
+		return false
 	}
 	payer := author
-	free := s.recordsMajority(depth, parent, &e) && !slices.ContainsFunc(t.at(e.Height), func(rival *entry) bool {
+	free := records && s.recordsMajority(depth, parent, &e) && !slices.ContainsFunc(t.at(e.Height), func(rival *entry) bool {
 		return (rival.Status == validating || rival.Status == imported) && !rival.Charged && rival.Payer == author && rival.Parent == e.Parent
 	})
 	if !free && !s.mayPay(author, left) {
 		backings := s.backings.Get(tx)
 		i, backed := slices.BinarySearchFunc(backings, backing{Root: e.Root}, compareBackings)
 		if !backed || !s.mayPay(backings[i].Member, left) {
-			return e
+			return false
 		}
 		payer = backings[i].Member
 	}
 	if e.Payer = author; !free && payer != s.setup.Self {
 		e.Payer, e.Charged = payer, true
-		left[payer]--
+		left[payer] -= s.cost(&e)
 	}
-	e.Status, e.Request = validating, s.requests.Get(tx)+1
-	s.requests.Set(tx, e.Request)
-	tx.Early(rule.Host, host.Validate{Token: e.Request, Height: e.Height, Body: e.Body, Parent: parent.Body})
-	return e
+	e.Status = validating
+	s.checkBodies(tx, e)
+	return true
 }
 
 func compareBackings(a, b backing) int { return bytes.Compare(a.Root[:], b.Root[:]) }
@@ -95,15 +105,13 @@ func (s *state) retryDeferred(tx *rule.Tx) {
 	left := s.allowances(tx)
 	s.backings.Set(tx, s.findBackings(tx, blocks, left))
 	for _, e := range blocks {
-		if next := s.requestValidation(tx, *e, left); next.Status != deferred {
-			s.tree.Set(tx, s.tree.Get(tx).with(next))
-		}
+		s.requestValidation(tx, *e, left)
 	}
 }
 
 // findBackings returns a member that can pay for each deferred or waiting block that has one, sorted by
 // root. The replica's last vote comes first: after a restart it cannot attest without that vote's source.
-func (s *state) findBackings(tx *rule.Tx, deferredBlocks tree, left []int) (found []backing) {
+func (s *state) findBackings(tx *rule.Tx, deferredBlocks tree, left []int64) (found []backing) {
 	parents, tips := map[root]root{}, []backing{{s.lastVoted.Get(tx), s.setup.Self}}
 	for _, e := range deferredBlocks {
 		parents[e.Root] = e.Parent

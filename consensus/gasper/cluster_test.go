@@ -224,7 +224,7 @@ func TestMemory(t *testing.T) {
 	var bodies, facts int
 	usage, err := assure.Cluster{Protocol: p, Members: 4}.CheckMemory(assure.MemoryCheck{
 		Heights: long.N(64, 100_000), Outage: long.N(96, 10_000),
-		OutageBytes: long.N(256, 64) << 10, // a long run has reached the limit of blocks at its first sample
+		OutageBytes: long.N(512, 0) << 10, // a long run reaches the limit of blocks, and must level off
 		Each: func(ctx context.Context, n *assure.Network) error {
 			held, err := stm.Query(ctx, func(tx *stm.Tx) [2]int {
 				r := n.Replica(tx, 1)
@@ -236,6 +236,7 @@ func TestMemory(t *testing.T) {
 	})
 	t.Log(usage)
 	require.NoError(t, err)
-	require.Equal(t, fullEpochs*long.N(2, defaultSlots), bodies, "at the end of the outage")
-	require.LessOrEqual(t, facts, bodies+4*(keptEpochs+1), "two members attest and sign finality")
+	require.LessOrEqual(t, bodies, payloadsMax, "at the end of the outage")
+	require.GreaterOrEqual(t, bodies, long.N(fullEpochs*defaultSlots, payloadsMax))
+	require.LessOrEqual(t, facts, bodies+long.N(0, fullEpochs*defaultSlots)+4*(keptEpochs+1), "two members attest and sign finality")
 }

@@ -26,6 +26,12 @@
 //
 // The application must be a host.Speculator. As a host.HeadFollower it also sees the head.
 //
+// # Changes of members
+//
+// If the application is a host.EpochEnder, members go on making payloads after a block that changes them,
+// but certify none of those. The first block of their successors adopts the payloads and the leak's
+// penalties. Without that extension, or under version 0 of the rules, a change discards both.
+//
 // # Concurrency
 //
 // A protocol is immutable, and any number of replicas may share it.
@@ -37,10 +43,13 @@
 // # Limits
 //
 // A replica keeps the blocks and votes after the last applied block, and no vote for more than eight
-// epochs: it detects no offence further back. A chain is full once it has twelve epochs' worth of blocks
-// that are not applied. It then takes only blocks that record the attestations of a majority.
+// epochs: it detects no offence further back. A chain is full once it has 1,024 payloads that are not
+// applied, or 1 MiB for each slot of twelve epochs; no payload counts for more than 1 MiB. The number is less
+// with over 590 members or under four slots per epoch. Empty blocks then carry the attestations, as they do
+// when the application puts a payload off. After twelve epochs' worth of those in a row, or under version 0
+// of any blocks, a chain takes only blocks that record the attestations of a majority.
 //
-// Apart from such blocks, a replica fetches two full chains' worth of payloads on the word of one
+// Apart from such blocks, a replica fetches two full chains' worth of bytes on the word of one
 // member, and one more whenever the time without a decision doubles. Further blocks wait until another
 // member votes for them or builds on them. Their signed headers are kept until the next decision: a
 // Byzantine proposer can add two in each of its slots, each of up to host.Limits.FactBytes.
@@ -49,6 +58,8 @@
 // finality on that chain, but yields no evidence.
 //
 // A block holds about 400 attestations with 64-byte signatures, which bounds the size of a committee.
+// An adoption holds the signatures of a majority. With longer ones or more than 1,024 members, raise
+// host.Limits.FactBytes.
 //
 // # Sources
 //
@@ -61,7 +72,7 @@
 //     Only epochs with such a majority leak. Two sides of a partition cannot both finalize, unless
 //     a member votes on both.
 //   - There are no rewards, deposits or exits. A leaked balance recovers by attesting. The application
-//     changes members and punishes offences, and a change discards the unfinalized blocks.
+//     changes members and punishes offences.
 //   - Duties derive from host.Epoch.Seed and are predictable. There is no RANDAO.
 //   - Signatures are not aggregated. Blocks include only attestations of their own chain's targets,
 //     until the end of the next epoch.

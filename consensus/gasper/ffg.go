@@ -10,7 +10,17 @@ import (
 // beaconChain is the state transition for one set of members. Its methods are pure.
 type beaconChain struct {
 	*protocol
-	setup host.Epoch
+	setup     host.Epoch
+	inherited *inheritance
+	held      map[root]host.HeldBody // setup.Undecided, by body
+}
+
+func newChain(p *protocol, e host.Epoch) beaconChain {
+	c := beaconChain{p, e, p.inheritanceOf(e), map[root]host.HeldBody{}}
+	for _, b := range e.Undecided {
+		c.held[b.Body] = b
+	}
+	return c
 }
 
 // beaconState is the part of BeaconState that consensus needs. It is immutable.

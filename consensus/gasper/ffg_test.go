@@ -157,14 +157,14 @@ func FuzzDecoders(f *testing.F) {
 	c := chainOf(Config{}, 4)
 	blocks := c.attested(6)
 	f.Add([]byte(blocks[6].Attestations))
-	f.Add(c.decisions(blocks[1:], 0)[0].Proof)
+	f.Add(c.decisions(blocks[1:], position{Slot: 0}, nil)[0].Proof)
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		b := blocks[6].block
 		b.Attestations = string(raw)
 		if state, valid := c.transition(blocks[5], b, never); valid {
 			require.Equal(t, blocks[6].State, state)
 		}
-		if p, ok := c.decodeProof(raw); ok {
+		if p, _, ok := c.decodeProof(raw); ok {
 			require.True(t, slices.Equal(raw, c.codec.Append(nil, p)))
 		}
 	})

@@ -48,7 +48,9 @@ func TestMemoryUnderABlockFlood(t *testing.T) {
 			return table
 		}
 		seconds, limit := long.N(90, 760), long.N(36, 72)+2*fullEpochs // with the correct member's own forks
-		c := assure.Cluster{Protocol: p, Members: 2, Configure: func(_ int, c *host.Config) { c.Members[0].Weight = 4 }}
+		c := assure.Cluster{Protocol: p, Members: 2, Configure: func(_ int, c *host.Config) {
+			c.Members[0].Weight, c.Versions.Ceiling = 4, new(uint32(0)) // every body counts as large; see TestLimitsCountBytes
+		}}
 		simulate(t, c, func(ctx context.Context, n *assure.Network) error {
 			assert.NoError(t, env.Sleep(ctx, time.Duration(seconds)*time.Second))
 			held, err := stm.Query(ctx, func(tx *stm.Tx) [2]int {

@@ -59,7 +59,9 @@ type protocol struct {
 func newProtocol(c Config) *protocol {
 	p := &protocol{
 		slots: cmp.Or(c.SlotsPerEpoch, defaultSlots), quotient: cmp.Or(c.InactivityPenaltyQuotient, defaultQuotient),
-		codec: canon.NewCodec([]included{}, beaconState{}, proof{}),
+		codec: canon.NewCodec( // the positions are signed and stored: see form
+			[]included{}, beaconState{}, proof{}, payloadVotes{}, emptyVotes{}, adoption{}, adoptedMark(true), handover{}, handoverProof{},
+		),
 	}
 	p.declareFacts()
 	return p
@@ -75,7 +77,7 @@ func (p *protocol) name() string {
 func (p *protocol) family() host.Family[*state] {
 	return host.Family[*state]{
 		Name:           p.name(),
-		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Ticks: true},
+		Traits:         host.Traits{Byzantine: true, Rotates: true, Forks: true, Ticks: true, Adopts: true, Version: 1},
 		Facts:          []host.Kind{p.blockKind, p.attestationKind, p.finalityKind},
 		Direct:         canon.NewCodec(blockRequest{}, block{}),
 		Table:          p.table,
@@ -91,9 +93,9 @@ func (p *protocol) table(e host.Epoch) rule.Table[*state] {
 		New:  func(space *rule.Space) *state { return newState(space, p, e) },
 		Rules: []rule.Rule[*state]{
 			ruleLearn(), rulePrune(), ruleRequestBlocks(), ruleServeBlock(), ruleReceiveBlock(),
-			ruleOnTick(), ruleStateTransition(), ruleOnBlock(), ruleProposerBoost(),
+			ruleOnTick(), ruleStateTransition(), ruleOnBlock(onValidated), ruleProposerBoost(),
 			ruleOnAttesterSlashing(), ruleOnAttestation(), ruleGetHead(),
-			ruleBuild(), rulePropose(), ruleAttest(), ruleSignFinality(), ruleDecide(),
+			ruleAdopt(), ruleBuild(), rulePropose(), ruleAttest(), ruleOfferHandover(), ruleSignFinality(), ruleDecide(),
 		},
 	}
 }

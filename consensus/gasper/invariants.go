@@ -28,7 +28,7 @@ func invariant(tx *rule.Tx, members []*state) (err error) {
 			}
 			justified[c.Epoch] = c.Root
 		}
-		err = cmp.Or(err, m.checkSigned(tx, last), m.checkTrust(tx, members))
+		err = cmp.Or(err, m.checkSigned(tx, last), m.checkTrust(tx, members), m.checkHandover(tx))
 	}
 	return err
 }

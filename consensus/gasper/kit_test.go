@@ -33,11 +33,11 @@ func chainOf(c Config, n int, weights ...consensus.Weight) beaconChain {
 	if err != nil {
 		panic(err)
 	}
-	return beaconChain{newProtocol(c), host.Epoch{First: 1, Members: set}}
+	return newChain(newProtocol(c), host.Epoch{First: 1, Members: set})
 }
 
 func (c beaconChain) extend(parent *entry, slot uint64, payload byte, votes ...vote) *entry {
-	b, state := c.child(parent, slot, votes)
+	b, state := c.child(parent, c.nextForm(parent), slot, votes)
 	b.Body = chain.Hash{payload}
 	return &entry{block: b, Root: b.root(), State: state, Status: imported}
 }
@@ -72,7 +72,8 @@ type member struct {
 	module *rule.Module[*state]
 	sent   []any
 
-	refuses bool // its host finds payloads invalid
+	refuses   bool // its host finds payloads invalid
+	bodyBytes int  // the size that its host reports
 }
 
 type query func(*rule.Tx, *state)
@@ -134,7 +135,7 @@ func (m *member) out(ctx context.Context, messages []rule.Message) (err error) {
 	for _, msg := range messages {
 		m.sent = append(m.sent, msg.Body)
 		if v, ok := msg.Body.(host.Validate); ok {
-			err = errors.Join(err, m.module.Post(ctx, rule.Host, host.Validated{Token: v.Token, Body: v.Body, Valid: !m.refuses}))
+			err = errors.Join(err, m.module.Post(ctx, rule.Host, host.Validated{Token: v.Token, Body: v.Body, Valid: !m.refuses, Bytes: m.bodyBytes}))
 		}
 	}
 	return err

@@ -4,6 +4,7 @@ import (
 	"math/bits"
 	"slices"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -23,8 +24,9 @@ type leak struct {
 type penalty struct{ Score, Lost uint64 }
 
 // stake is a member's balance without a leak. It is scaled so that a weight of 1 can leak gradually.
-func (c beaconChain) stake(member int) uint64 {
-	set := c.setup.Members
+func (c beaconChain) stake(member int) uint64 { return stakeIn(c.setup.Members, member) }
+
+func stakeIn(set *consensus.Set, member int) uint64 {
 	return uint64(set.At(member).Weight * max(1, 1<<56/set.Total()))
 }
 

@@ -23,7 +23,7 @@ type block struct {
 	Parent       root
 	Body         chain.Hash
 	State        chain.Hash // of the beaconState after it
-	Attestations string     // an encoded []included
+	Attestations string     // encoded; see form
 }
 
 // digest covers all but the parent, so that a proof of ancestry takes one hash per block.
@@ -85,6 +85,9 @@ func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
 	}
 	if want := proposer(e, f.Slot); f.Author != want {
 		return fmt.Errorf("gasper: member %d proposes in slot %d, whose proposer is %d", f.Author, f.Slot, want)
+	}
+	if version := f.Value.form().version(); version > e.Version {
+		return fmt.Errorf("gasper: a block of rule version %d under version %d", version, e.Version)
 	}
 	return nil
 }

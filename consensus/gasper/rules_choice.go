@@ -21,12 +21,16 @@ func ruleOnTick() rule.Rule[*state] {
 		func(*rule.Tx, *state, host.Tick) bool { return true },
 		func(tx *rule.Tx, s *state, m host.Tick) {
 			before := s.epoch(tx)
+			if s.slot.Get(tx) == 0 {
+				s.grown.Set(tx, m.Slot)
+			}
 			s.slot.Set(tx, m.Slot)
 			s.boost.Set(tx, forkchoice.Boost{})
 			s.deadline.Arm(tx, m.Length/3-m.Elapsed)
 			if s.epoch(tx) != before {
 				s.forgetVotes(tx)
 				s.validateAgain(tx)
+				s.watchCongestion(tx)
 			}
 			s.retryDeferred(tx)
 			tx.Early(rule.Host, host.Entered{View: host.View{Round: m.Slot}, Leader: int(proposer(s.setup, m.Slot))})
@@ -60,7 +64,7 @@ func (s *state) validateAgain(tx *rule.Tx) {
 	}
 	for _, e := range t {
 		if e.Status == validating && followed[e.Root] {
-			tx.Early(rule.Host, host.Validate{Token: e.Request, Height: e.Height, Body: e.Body, Parent: t.parent(e.block).Body})
+			tx.Early(rule.Host, e.nextValidation(t.parent(e.block)))
 		}
 	}
 }
@@ -81,7 +85,7 @@ func (s *state) waitingBlocks(tx *rule.Tx) (blocks []block) {
 
 func connectedBlocks(tx *rule.Tx, s *state) []block {
 	t := s.tree.Get(tx)
-	return slices.DeleteFunc(s.waitingBlocks(tx), func(b block) bool { return t.parent(b) == nil })
+	return slices.DeleteFunc(s.waitingBlocks(tx), func(b block) bool { return t.parent(b) == nil || b.form().version() > s.setup.Version })
 }
 
 // ruleStateTransition is the first half of on_block. It checks a block whose parent is known, and has
@@ -92,12 +96,10 @@ func ruleStateTransition() rule.Rule[*state] {
 			return tx.Given("not from the future", b.Slot <= s.slot.Get(tx))
 		},
 		func(tx *rule.Tx, s *state, b block) {
-			e, parent := entry{block: b, Root: b.root(), Status: invalid}, s.tree.Get(tx).parent(b)
-			if state, valid := s.transition(parent, b, func(v vote) bool { return s.admitted(tx, v) }); valid {
-				e.State, e.Status = state, deferred
-				e = s.requestValidation(tx, e, s.allowances(tx))
+			e := s.examine(s.tree.Get(tx).parent(b), b, func(v vote) bool { return s.admitted(tx, v) })
+			if e.Status == invalid || !s.requestValidation(tx, e, s.allowances(tx)) {
+				s.tree.Set(tx, s.tree.Get(tx).with(e))
 			}
-			s.tree.Set(tx, s.tree.Get(tx).with(e))
 		})
 }
 
@@ -109,21 +111,21 @@ func (s *state) admitted(tx *rule.Tx, v vote) bool {
 
 // ruleOnBlock adds a valid block to the fork choice (on_block). One with an invalid payload
 // waits for validateAgain.
-func ruleOnBlock() rule.Rule[*state] {
+func ruleOnBlock(action func(*rule.Tx, *state, host.Validated)) rule.Rule[*state] {
 	return rule.On("on_block",
 		func(tx *rule.Tx, _ *state, m host.Validated) bool { return tx.Given("valid payload", m.Valid) },
-		func(tx *rule.Tx, s *state, m host.Validated) {
-			t := s.tree.Get(tx)
-			i := slices.IndexFunc(t, func(e *entry) bool { return e.Request == m.Token })
-			if i < 0 {
-				return // pruned meanwhile
-			}
-			e, choice := *t[i], s.choice.Get(tx)
-			e.Status, e.Request = imported, 0
-			s.tree.Set(tx, t.with(e))
-			choice.Add(s.pulledUp(&e), e.Parent)
-			s.reweigh(tx, choice)
-		})
+		action)
+}
+
+func onValidated(tx *rule.Tx, s *state, m host.Validated) {
+	t := s.tree.Get(tx)
+	i := slices.IndexFunc(t, func(e *entry) bool { return e.Request == m.Token })
+	if i < 0 {
+		return // pruned meanwhile
+	}
+	e, parent := *t[i], t.parent(t[i].block)
+	body := host.HeldBody{Height: e.nextValidation(parent).Height, Bytes: m.Bytes, Ends: m.Ends, Placeholder: m.Placeholder}
+	s.checkBodies(tx, s.accept(parent, e, body))
 }
 
 // currentBlocks returns the roots of this slot's imported blocks.
@@ -200,5 +202,8 @@ func ruleGetHead() rule.Rule[*state] {
 			head := s.head(tx)
 			s.preferred.Set(tx, head.Root)
 			tx.Early(rule.Host, host.Prefer{Head: head.Body})
+			if head.FirstChange > 0 {
+				tx.Early(rule.Host, host.Note{Key: headNote, Value: string(head.Body[:])})
+			}
 		})
 }

@@ -3,15 +3,9 @@ package gasper
 import (
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
-)
-
-const (
-	// fullEpochs is how many epochs' worth of blocks may await finality before proposers hold back.
-	fullEpochs = 12
-	// leakBlocksMax leaves room to finalize below the host's limit of undecided ancestors.
-	leakBlocksMax = 3072
 )
 
 // ruleBuild asks for a payload on the head (validator.md, "Block proposal").
@@ -25,7 +19,11 @@ func ruleBuild() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state) {
 			slot, head := s.slot.Get(tx), s.head(tx)
 			s.draft.Set(tx, position{slot, head.Root})
-			tx.Early(rule.Host, host.Build{Token: slot, Height: head.Height + 1, Parent: head.Body})
+			if f := s.nextForm(head); f == formOriginal || s.wantsPayload(tx, head) {
+				tx.Early(rule.Host, host.Build{Token: slot, Height: head.Height + 1, Parent: head.Body, Continue: f == formPayload})
+			} else {
+				s.proposeEmpty(tx, head, slot)
+			}
 		})
 }
 
@@ -44,25 +42,11 @@ func (s *state) extending(tx *rule.Tx) bool {
 	return slices.ContainsFunc(s.tree.Get(tx).at(own.Height), func(e *entry) bool { return e.Status == validating && e.block == own })
 }
 
-// mayExtend bounds the chain during a loss of finality. It cannot simply stop, because only blocks
-// justify and leak.
-func (s *state) mayExtend(tx *rule.Tx, head *entry) bool {
-	slot, depth := s.slot.Get(tx), head.Height-s.anchor(tx).Height
-	if head.Slot >= slot || depth < fullEpochs*s.slots {
-		return head.Slot < slot
-	}
-	before := s.advance(head, s.epoch(tx))
-	after := before
-	for _, v := range s.recentVotes(tx) {
-		after, _ = after.include(v, slot)
-	}
-	return s.worthRecording(depth, before, after)
-}
-
-// worthRecording reports whether the attestations between two states of an epoch bring finality closer.
-func (c beaconChain) worthRecording(depth uint64, before, after beaconState) bool {
-	known := after.Previous.Attesters
-	return known != before.Previous.Attesters && c.isMajority(known) && (depth < leakBlocksMax || c.justifies(after.Leak, known))
+// catchingUp reports whether the replica has just started on an old chain, or is importing one. Its blocks
+// and votes would start a fork from there, which could replace all that the others have built meanwhile.
+func (s *state) catchingUp(tx *rule.Tx) bool {
+	slot, highest := s.slot.Get(tx), s.tree.Get(tx).highest()
+	return highest.form() != formOriginal && slot <= s.grown.Get(tx)+1 && highest.Slot+2*max(s.slots, defaultSlots) < slot
 }
 
 // rulePropose signs the block, even if it is late: an application that needs more than a slot would
@@ -78,11 +62,27 @@ func rulePropose() rule.Rule[*state] {
 			if parent == nil {
 				return // pruned meanwhile
 			}
-			b, _ := s.child(parent, m.Token, s.recentVotes(tx))
+			if m.Body == (chain.Hash{}) { // the application has halted, or can hold no more
+				s.proposeEmpty(tx, parent, m.Token)
+				return
+			}
+			b, _ := s.child(parent, s.nextForm(parent), m.Token, s.recentVotes(tx))
 			b.Body = m.Body
-			s.signed.Set(tx, s.signed.Get(tx).withBlock(b.Slot))
-			s.blocks.Say(tx, b.Slot, b)
+			s.propose(tx, b)
 		})
+}
+
+// proposeEmpty ends the draft of a slot that gets no payload.
+func (s *state) proposeEmpty(tx *rule.Tx, parent *entry, slot uint64) {
+	if s.draft.Set(tx, position{Slot: slot}); s.signed.Get(tx).allowsBlock(slot) && s.wantsEmpty(tx, parent) {
+		b, _ := s.child(parent, formEmpty, slot, s.recentVotes(tx))
+		s.propose(tx, b)
+	}
+}
+
+func (s *state) propose(tx *rule.Tx, b block) {
+	s.signed.Set(tx, s.signed.Get(tx).withBlock(b.Slot))
+	s.blocks.Say(tx, b.Slot, b)
 }
 
 // ruleAttest votes once the slot's block has come, or a third of the slot has passed (validator.md,
@@ -91,16 +91,28 @@ func ruleAttest() rule.Rule[*state] {
 	return rule.Upon("attest",
 		func(tx *rule.Tx, s *state) bool {
 			return tx.Given("no double vote", s.signed.Get(tx).allowsTarget(s.epoch(tx))) &&
-				tx.Given("in the committee", s.setup.Voting() && s.committeeSlot(s.setup, s.epoch(tx), s.setup.Self) == s.slot.Get(tx)) &&
-				tx.Given("due", s.anchor(tx).Slot <= s.slot.Get(tx) && (len(currentBlocks(tx, s)) > 0 || s.deadline.Expired(tx))) &&
+				tx.Given("in the committee", s.setup.Voting() && s.inCommittee(tx)) &&
+				tx.Given("due", s.attestationDue(tx)) &&
 				tx.Given("no surround vote", s.signed.Get(tx).allowsSource(s.attestationFor(s.head(tx), s.epoch(tx)).Source.Epoch))
 		},
 		func(tx *rule.Tx, s *state) {
 			a := s.attestationFor(s.head(tx), s.epoch(tx))
 			s.signed.Set(tx, s.signed.Get(tx).withAttestation(a.Source.Epoch, a.Target.Epoch))
 			s.lastVoted.Set(tx, a.Head)
-			s.attestations.Say(tx, s.slot.Get(tx), a)
+			s.attestations.Say(tx, min(s.slot.Get(tx), s.committeeSlot(s.setup, s.epoch(tx), s.setup.Self)), a)
 		})
+}
+
+// inCommittee reports whether this is the member's slot. Those whose slot came before an adoption in the
+// same epoch attest late.
+func (s *state) inCommittee(tx *rule.Tx) bool {
+	own, slot := s.committeeSlot(s.setup, s.epoch(tx), s.setup.Self), s.slot.Get(tx)
+	return own == slot || own < slot && s.head(tx).form() == formAdoption && s.head(tx).Slot >= own
+}
+
+func (s *state) attestationDue(tx *rule.Tx) bool {
+	return s.anchor(tx).Slot <= s.slot.Get(tx) && (len(currentBlocks(tx, s)) > 0 || s.deadline.Expired(tx)) &&
+		!s.awaitsAdoption(s.head(tx)) && !s.catchingUp(tx)
 }
 
 func (c beaconChain) attestationFor(head *entry, epoch uint64) attestation {

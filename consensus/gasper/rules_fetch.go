@@ -37,7 +37,7 @@ func (s *state) missingBlocks(tx *rule.Tx) (missing []root) {
 		seen[e.Root] = true
 	}
 	for _, b := range s.waitingBlocks(tx) {
-		if seen[b.root()] = true; b.Height > s.anchor(tx).Height+1 {
+		if seen[b.root()] = true; mayLackParent(b, s.anchor(tx)) {
 			missing = append(missing, b.Parent)
 		}
 	}
@@ -49,6 +49,14 @@ func (s *state) missingBlocks(tx *rule.Tx) (missing []root) {
 		seen[r] = true
 		return known
 	})
+}
+
+// mayLackParent reports whether a block's parent can be a signed block after the anchor.
+func mayLackParent(b block, anchor *entry) bool {
+	if b.form() == formOriginal {
+		return b.Height > anchor.Height+1
+	}
+	return b.form() != formAdoption && b.Height >= anchor.Height
 }
 
 func ruleRequestBlocks() rule.Rule[*state] {

@@ -1,6 +1,7 @@
 package gasper
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
@@ -24,11 +25,24 @@ func ruleSignFinality() rule.Rule[*state] {
 		})
 }
 
+// unappliedFinality returns the value to sign. It certifies nothing after a change of members, so a
+// verifier that has missed the change cannot be led past it.
 func unappliedFinality(tx *rule.Tx, s *state) []root {
-	if e := s.tree.Get(tx)[1:].find(s.checkpoints(tx).Finalized.Root); e != nil {
+	if e := s.finalized(tx); e.FirstChange == 0 && e.Height > s.anchor(tx).Height {
 		return []root{e.Root}
 	}
+	if o := s.offerFrom(tx, s.checkpoints(tx)); o != nil {
+		return []root{o.Vote}
+	}
 	return nil
+}
+
+// claimed returns the imported block that a finality vote calls final, or nil.
+func (s *state) claimed(tx *rule.Tx, vote root) *entry {
+	if o := s.offerOf(tx, vote); o != nil {
+		vote = o.From.Finalized.Root
+	}
+	return s.tree.Get(tx)[1:].find(vote)
 }
 
 // ruleDecide gives the host the blocks up to a finalized checkpoint. A newer certificate for the same
@@ -40,7 +54,12 @@ func ruleDecide() rule.Rule[*state] {
 		},
 		func(tx *rule.Tx, s *state, c position) {
 			s.decided.Set(tx, c)
-			for _, d := range s.decisions(s.tree.Get(tx).branch(c.Root), c.Slot) {
+			final, o := s.claimed(tx, c.Root), s.offerOf(tx, c.Root)
+			path := s.decidable(tx, final.Root)
+			if o != nil {
+				path = path.upTo(final.FirstChange)
+			}
+			for _, d := range s.decisions(path, c, o) {
 				tx.Early(rule.Host, d)
 			}
 		})
@@ -48,14 +67,14 @@ func ruleDecide() rule.Rule[*state] {
 
 // finalityClaims returns the imported blocks that somebody has called final since the last certificate.
 func finalityClaims(tx *rule.Tx, s *state) (claims []position) {
-	t, decided := s.tree.Get(tx)[1:], s.decided.Get(tx)
-	last := t.find(decided.Root)
+	decided := s.decided.Get(tx)
+	last := s.claimed(tx, decided.Root)
 	for _, slot := range s.finality.Slots(tx) {
 		if slot <= decided.Slot {
 			continue
 		}
 		for _, r := range s.finality.Values(tx, slot) {
-			if e := t.find(r); e != nil && (last == nil || e.Height >= last.Height) {
+			if e := s.claimed(tx, r); e != nil && (last == nil || e.Height >= last.Height) {
 				claims = append(claims, position{slot, r})
 			}
 		}
@@ -69,10 +88,17 @@ func ruleLearn() rule.Rule[*state] {
 	return rule.On("get_forkchoice_store",
 		func(*rule.Tx, *state, host.Learned) bool { return true },
 		func(tx *rule.Tx, s *state, m host.Learned) {
-			if p, ok := s.decodeProof(m.Proof); ok && m.Height > s.anchor(tx).Height {
-				s.setAnchor(tx, &entry{block: p.Block, Root: p.Block.root(), State: p.State, Status: imported})
+			if p, _, ok := s.decodeProof(m.Proof); ok && m.Height > s.anchor(tx).Height && !s.hasAdopted(tx, p.Block) {
+				learned := &entry{block: p.Block, Root: p.Block.root(), State: p.State, Status: imported}
+				s.setAnchor(tx, cmp.Or(s.tree.Get(tx).find(learned.Root), learned))
 			}
 		})
+}
+
+// hasAdopted reports whether a block is a part of the head's adoption. The anchor then moves when all of
+// that is applied.
+func (s *state) hasAdopted(tx *rule.Tx, b block) bool {
+	return b.form() == formAdopted && s.decidable(tx, s.head(tx).Root).find(b.root()) != nil
 }
 
 // rulePrune forgets all that does not descend from an applied block; the specification's store only
@@ -82,13 +108,15 @@ func rulePrune() rule.Rule[*state] {
 		func(*rule.Tx, *state, host.Applied) bool { return true },
 		func(tx *rule.Tx, s *state, m host.Applied) {
 			for _, e := range s.tree.Get(tx).branch(s.decided.Get(tx).Root).at(m.Height) {
-				s.setAnchor(tx, e)
+				if e.form() != formEmpty { // a restart begins at the block with the body
+					s.setAnchor(tx, e)
+				}
 			}
 			if !m.Restored {
 				return
 			}
 			s.reweigh(tx, s.choice.Get(tx)) // for the stored equivocators
-			if p, ok := s.decodeProof(s.setup.Handover); ok {
+			if p, _, ok := s.decodeProof(s.setup.Handover); ok {
 				s.blocks.Floor(tx, p.Block.Slot+1)
 			}
 		})
@@ -97,8 +125,9 @@ func rulePrune() rule.Rule[*state] {
 func (s *state) setAnchor(tx *rule.Tx, anchor *entry) {
 	t, choice := s.tree.Get(tx), s.choice.Get(tx)
 	if t.find(anchor.Root) == nil {
-		choice = s.newChoice(anchor)
+		t, choice = nil, s.newChoice(anchor)
 	}
+	s.backoff.Set(tx, 0)
 	choice.Prune(anchor.Root)
 	s.tree.Set(tx, t.from(anchor))
 	s.reweigh(tx, choice)

@@ -138,7 +138,7 @@ func TestHonestVotesAreNotSearchedForOffenders(t *testing.T) {
 func TestEmptyStoreIsSafeAfterADecision(t *testing.T) {
 	play(t, func(m *member) {
 		blocks := m.attested(19)
-		m.receive(host.Learned{Decide: m.decisions(blocks[13:], 0)[0]})
+		m.receive(host.Learned{Decide: m.decisions(blocks[13:], position{Slot: 0}, nil)[0]})
 		assert.Empty(t, m.duty(6), "the lost store may have had a source up to 3")
 		m.blocks(blocks[14:]...)
 		assert.Equal(t, "4>7", m.duty(7))

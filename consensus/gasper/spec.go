@@ -18,7 +18,7 @@ func newSpec() host.Spec[*state] {
 	return host.Spec[*state]{
 		Protocol:  newProtocol(Config{}).family(),
 		Models:    models(),
-		Invariant: invariant,
+		Invariant: invariant, SwitchInvariant: invariant,
 		FaultyFacts: func(host.Epoch, host.Model[*state]) []rule.FaultyFacts { // see byzantineMove
 			return []rule.FaultyFacts{rule.MaySay[uint64, block]("block"), rule.MaySay[uint64, attestation]("attestation"), rule.MaySay[uint64, root]("finality")}
 		},
@@ -32,6 +32,8 @@ func newSpec() host.Spec[*state] {
 			"forget block":                      "(liveness: it is repeated after a restart; the slashing protection keeps its promise)",
 			"forget attestation":                "(the same)",
 			"forget finality":                   "(the same)",
+
+			"progress in " + adoptedChangeModel: "members decide nothing after their handover",
 		},
 	}
 }
@@ -59,9 +61,10 @@ func models() []host.Model[*state] {
 			Goal: func(tx *rule.Tx, ms []*state) bool { return ms[0].head(tx).Height > 1 },
 		},
 	}
+	all = slices.Insert(all, 3, handoverModels()...)
 	for i := range all {
 		if all[i].Omit = []string{"blocks_by_root"}; len(all[i].Faulty) > 0 { // a model relays every block
-			all[i].Moves = []rule.Rule[[]*state]{byzantineMove()}
+			all[i].Moves = append(all[i].Moves, byzantineMove())
 		}
 	}
 	return all
@@ -87,7 +90,7 @@ func inStep(tx *rule.Tx, members []*state) bool {
 }
 
 // byzantineMove has the Byzantine member sign for any block that a correct one has imported: it attests
-// to it, calls it final, and in its own slots extends it with two valid payloads and an invalid one.
+// to it, calls it final, and in its own slots extends it with no payload, two valid ones and an invalid one.
 // These facts cannot be listed in advance, since a root depends on the attestations in its chain.
 func byzantineMove() rule.Rule[[]*state] {
 	return rule.For("Byzantine",
@@ -106,7 +109,9 @@ func byzantineMove() rule.Rule[[]*state] {
 			if proposer(s.setup, slot) != byzantine || e.Slot == slot {
 				return
 			}
-			b, _ := s.child(e, slot, s.recentVotes(tx))
+			b, _ := s.child(e, formEmpty, slot, s.recentVotes(tx))
+			tx.Inject(byzantine, rule.All, rule.Fact[uint64, block]{Author: byzantine, Slot: slot, Value: b})
+			b, _ = s.child(e, s.nextForm(e), slot, s.recentVotes(tx))
 			for _, payload := range []byte{'x', 'y', host.InvalidPayload} {
 				b.Body = host.ModelBody(e.Body, slot, payload)
 				tx.Inject(byzantine, rule.All, rule.Fact[uint64, block]{Author: byzantine, Slot: slot, Value: b})

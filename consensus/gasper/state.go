@@ -34,6 +34,9 @@ type state struct {
 	preferred *rule.Var[root]
 	draft     *rule.Var[position] // the slot and the parent of the last host.Build
 	decided   *rule.Var[position] // the last certificate that the host was given
+	offers    *rule.Var[[]offer]  // the newest
+	grown     *rule.Var[uint64]   // the slot in which the table began, or last imported a block of a new height
+	backoff   *rule.Var[uint64]   // the slot at which it ends; see watchCongestion
 
 	blocks       *rule.Pool[uint64, block]
 	attestations *rule.Pool[uint64, attestation]
@@ -46,7 +49,7 @@ type position struct {
 }
 
 func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
-	c := beaconChain{p, e}
+	c := newChain(p, e)
 	genesis := c.genesis()
 	return &state{
 		beaconChain: c,
@@ -67,6 +70,9 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 		preferred: rule.Volatile(space, "preferred", genesis.Root),
 		draft:     rule.Volatile(space, "draft", position{}),
 		decided:   rule.Volatile(space, "decided", position{}),
+		offers:    rule.Volatile[[]offer](space, "offers", nil),
+		grown:     rule.Volatile(space, "grown", uint64(0)),
+		backoff:   rule.Volatile(space, "backoff", uint64(0)),
 
 		blocks:       p.blockKind.Pool(space, e),
 		attestations: p.attestationKind.Pool(space, e),

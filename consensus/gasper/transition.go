@@ -37,8 +37,9 @@ func (s beaconState) include(v vote, slot uint64) (beaconState, bool) {
 	return s, true
 }
 
-// child returns a block without a body that includes as many of the votes as it can, and its state.
-func (c beaconChain) child(parent *entry, slot uint64, votes []vote) (block, beaconState) {
+// child returns a block that includes as many of the votes as it can, and its state. Unless the block is
+// empty, the caller adds the body.
+func (c beaconChain) child(parent *entry, f form, slot uint64, votes []vote) (block, beaconState) {
 	var list []included
 	state, room, author := c.advance(parent, slot/c.slots), attestationBytesMax-listBytes, proposer(c.setup, slot)
 	for _, v := range votes {
@@ -50,16 +51,16 @@ func (c beaconChain) child(parent *entry, slot uint64, votes []vote) (block, bea
 			state, list, room = next, append(list, included{v.Author, v.Slot, v.Value.Head, v.Proof}), room-size
 		}
 	}
-	return block{
-		Slot: slot, Height: parent.Height + 1, Parent: parent.Root,
-		State: c.stateHash(state), Attestations: string(c.codec.Append(nil, list)),
-	}, state
+	b := block{Slot: slot, Height: parent.Height + 1, Parent: parent.Root, State: c.stateHash(state), Attestations: c.encodeVotes(f, list)}
+	if f == formEmpty {
+		b.Height, b.Body = parent.Height, parent.Body
+	}
+	return b, state
 }
 
 // votesIn decodes the attestations of a block, given a state of its chain and epoch.
 func (c beaconChain) votesIn(b block, s beaconState) (votes []vote, ok bool) {
-	decoded, _ := c.codec.Decode([]byte(b.Attestations))
-	list, ok := decoded.([]included)
+	list, ok := c.decodeVotes(b)
 	for _, a := range list {
 		l := s.linkOf(a.Slot / c.slots)
 		if l == nil || a.Author >= rule.Peer(c.setup.Members.Len()) {
@@ -70,12 +71,32 @@ func (c beaconChain) votesIn(b block, s beaconState) (votes []vote, ok bool) {
 	return votes, ok
 }
 
+// examine returns the entry of a received block: invalid, or deferred until its bodies are asked for.
+func (c beaconChain) examine(parent *entry, b block, admitted func(vote) bool) entry {
+	e, valid := entry{block: b, Root: b.root()}, false
+	if b.form() == formAdoption {
+		e, valid = c.checkAdoption(parent, b)
+	} else {
+		e.State, valid = c.transition(parent, b, admitted)
+	}
+	if !valid {
+		return entry{block: b, Root: b.root(), Status: invalid}
+	}
+	if e.Status, e.extent, e.Unchecked = deferred, parent.extent, b.Height-parent.Height; b.form() == formEmpty {
+		e.Empties++
+	}
+	return e
+}
+
 // transition is state_transition. admitted reports whether the host has verified a vote with exactly
 // that signature, which saves doing it again.
 func (c beaconChain) transition(parent *entry, b block, admitted func(vote) bool) (_ beaconState, valid bool) {
 	state, author := c.advance(parent, b.Slot/c.slots), proposer(c.setup, b.Slot)
 	votes, ok := c.votesIn(b, state)
 	if !ok || b.Slot <= parent.Slot || len(b.Attestations) > attestationBytesMax {
+		return state, false
+	}
+	if !c.mayFollow(parent, b.form()) || b.form() == formEmpty && b.Body != parent.Body {
 		return state, false
 	}
 	var unverified []vote

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sort"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -25,6 +26,11 @@ type entry struct {
 	State   beaconState
 	Status  status
 	Request uint64 // the token of its host.Validate, while it is validating
+
+	extent                 // up to its last checked body
+	Adopted   []chain.Hash // the bodies of an adoption that follow the anchor
+	Unchecked uint64       // how many of its bodies await a verdict
+	OwnBytes  uint64       // what the others add to the extent
 
 	Payer   rule.Peer // its proposer, unless it is charged to another member
 	Charged bool      // it counts against the payer's allowance
@@ -56,7 +62,28 @@ func (t tree) find(r root) *entry {
 	return nil
 }
 
-func (t tree) parent(b block) *entry { return t.at(b.Height - 1).find(b.Parent) }
+// parent returns the imported block that b extends, or nil. For an adoption that is the anchor, until a
+// signed block is applied.
+func (t tree) parent(b block) *entry {
+	switch f := b.form(); {
+	case f == formEmpty && b.Slot > t[0].Slot:
+		return t.at(b.Height).find(b.Parent)
+	case f == formAdoption && t[0].Slot == 0 && b.Slot > 0 && b.Height >= t[0].Height:
+		return t[0]
+	case f == formOriginal || f == formPayload:
+		return t.at(b.Height - 1).find(b.Parent)
+	}
+	return nil
+}
+
+// highest returns the latest imported block of the greatest height.
+func (t tree) highest() *entry {
+	i := len(t) - 1
+	for t[i].Status != imported {
+		i--
+	}
+	return t[i]
+}
 
 func (t tree) has(b block) bool {
 	rivals := t.at(b.Height).equal(func(e *entry) int { return cmp.Compare(e.Slot, b.Slot) })
@@ -77,7 +104,7 @@ func (t tree) with(e entry) tree {
 
 // branch returns the blocks after the anchor up to one with this root, oldest first.
 func (t tree) branch(r root) (path tree) {
-	for e := t.find(r); e != nil && e.Height > t[0].Height; e = t.parent(e.block) {
+	for e := t.find(r); e != nil && e.Root != t[0].Root; e = t.parent(e.block) {
 		path = append(path, e)
 	}
 	slices.Reverse(path)

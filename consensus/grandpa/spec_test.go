@@ -1,6 +1,7 @@
 package grandpa
 
 import (
+	"errors"
 	"maps"
 	"slices"
 	"testing"
@@ -12,6 +13,15 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 )
+
+// Timeouts grow with each fruitless round, so slow blocks cost rate and never progress.
+func TestSlowLinksDoNotHalt(t *testing.T) {
+	for seed := range long.Seeds(1, 30) {
+		if err := assure.Of(Spec()).SlowLinks(seed).Err; !errors.Is(err, assure.ErrSlow) {
+			require.NoError(t, err, "seed %d", seed)
+		}
+	}
+}
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 

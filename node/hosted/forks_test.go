@@ -7,7 +7,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
@@ -49,11 +48,8 @@ func TestTipFollowsTheForkChoice(t *testing.T) {
 
 // K is less than the lag of finality here.
 func TestForksWithValidatorChangesAndStateSync(t *testing.T) {
-	if !long.On() {
-		t.Skip("needs -long")
-	}
 	simulate(t, "gasper", func(c *cluster) {
-		c.Tune = func(i int, _ *config, h *hosted.Config) { h.Key, h.Standby = key(i), true }
+		c.Tune = func(i int, cfg *config, h *hosted.Config) { h.Key, h.Standby, cfg.Retain = key(i), true, 32 }
 		c.Start(0, 1, 2, 3)
 		c.finalizeSame(12, 0)
 		c.At[4].Join = true
@@ -66,6 +62,9 @@ func TestForksWithValidatorChangesAndStateSync(t *testing.T) {
 		c.Start(1, 2, 4)
 		c.finalizeSame(height+12, 1, 2, 4)
 		c.Unblamed(1, 2, 4)
+		c.Positive(nodetest.Query(c, c.Node(1).Chain().Base).BlockNo, "pruned")
+		_, err := c.lightClient(light.Config{Source: c.Node(1)}).Verify(c.Ctx, 0)
+		c.NoError(err)
 	})
 }
 
