@@ -43,6 +43,7 @@ type mempool struct {
 	node    *Node
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
+	queue    *gate.Semaphore // see inTurn
 	lock     *gate.Semaphore // for CheckTx, Commit and the fields below
 	known    map[txHash]bool
 	bytes    int
@@ -50,7 +51,16 @@ type mempool struct {
 }
 
 func newMempool(n *Node) *mempool {
-	return &mempool{node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"), lock: gate.NewSemaphore(1), known: map[txHash]bool{}}
+	return &mempool{
+		node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
+		queue: gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
+	}
+}
+
+// inTurn runs a check under the lock. Clients and peers queue before the lock, so that Commit waits
+// for one of them at most, and the others need no recheck.
+func (p *mempool) inTurn(ctx context.Context, check func(context.Context) error) error {
+	return p.queue.With(ctx, 1, func(ctx context.Context) error { return p.lock.With(ctx, 1, check) })
 }
 
 // admission is the outcome for one transaction: an error, or else the application's verdict.
@@ -71,7 +81,7 @@ func (p *mempool) add(ctx context.Context, raw []byte, from p2p.PeerID) (pb.Chec
 // addAll checks transactions in one exchange with the application. The outcomes end with the first
 // that finds the pool full, since the later ones may depend on it.
 func (p *mempool) addAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outcomes []admission, height int64, err error) {
-	err = p.lock.With(ctx, 1, func(ctx context.Context) error {
+	err = p.inTurn(ctx, func(ctx context.Context) error {
 		s := p.node.state.Load(ctx)
 		var candidates []pooledTx
 		var positions []int
