@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 	"testing"
 
@@ -162,6 +163,9 @@ func TestSearchPagesAndProofs(t *testing.T) {
 		require.ErrorContains(t, errorOf(n.rpc.TxSearch(ctx, "tx.height>0", false, &number, nil, "")), "page should be within [1, 4] range")
 	}
 	require.ErrorContains(t, errorOf(n.rpc.BlockSearch(ctx, "block.height>0", nil, nil, "up")), `order_by is "up"`)
+
+	large := events.Item{Height: n.include("large " + strings.Repeat("x", pageBytesMax/pageSizeMax/2))}
+	require.ErrorContains(t, errorOf(rpc{n.Node}.showTxs(slices.Repeat([]events.Item{large}, pageSizeMax), true)), "lower per_page")
 }
 
 func TestIndexRecoversAtAStart(t *testing.T) {
