@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"encoding/json"
 	"fmt"
 	"net"
 	"path/filepath"
@@ -48,6 +49,21 @@ func (n abciNode) commit(tx string) []string {
 	return []string{"/tx?hash=0x" + r.Hash, "/block" + at, "/block_results" + at, "/validators" + at, "/consensus_params" + at}
 }
 
+// stableFields decodes an answer without the fields that b2de3a6 lacked or filled with placeholders.
+func stableFields(t *testing.T, answer string) (root map[string]any) {
+	noParent := `"` + strings.Repeat("0", 64) + `"`
+	require.NoError(t, json.Unmarshal([]byte(strings.ReplaceAll(answer, noParent, `""`)), &root))
+	for path := range strings.FieldsSeq(`block_id.parts block.header.last_block_id.parts block.header.last_commit_hash
+		block.last_commit.block_id block.last_commit.signatures block.evidence consensus_params.abci`) {
+		object, keys := root, strings.Split("result."+path, ".")
+		for _, key := range keys[:len(keys)-1] {
+			object, _ = object[key].(map[string]any)
+		}
+		delete(object, keys[len(keys)-1])
+	}
+	return root
+}
+
 func TestABCIStore(t *testing.T) {
 	needRelease(t)
 	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
@@ -64,8 +80,10 @@ func TestABCIStore(t *testing.T) {
 			n.start(current(abci))
 			n.commit("after=upgrade")
 			for route, before := range history {
-				require.JSONEq(t, before, n.get(route), route)
+				require.Equal(t, stableFields(t, before), stableFields(t, n.get(route)), route)
+				require.Empty(t, missing(t, jsonKey, before, n.get(route)), route)
 			}
+			require.Contains(t, n.get(`/tx_search?query="app.key='name'"`), `"total_count":"1"`)
 			for route, before := range present {
 				require.Empty(t, missing(t, jsonKey, before, n.get(route)), route)
 			}
