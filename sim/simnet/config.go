@@ -4,6 +4,8 @@ import (
 	"math"
 	"math/rand/v2"
 	"time"
+
+	"github.com/synodkit/synod/p2p"
 )
 
 // Config is how a link behaves. The zero value is a link without delay, with a window of 256 KiB.
@@ -16,6 +18,17 @@ type Config struct {
 	Loss           float64                          // chance that a segment is lost and sent again, after RTO, then twice that, and so on
 	RTO            time.Duration                    // default 200 ms
 	IdleTimeout    time.Duration                    // a connection that has heard nothing for so long, because it is clogged, is gone; 0 is never
+
+	// DelayBetween, if set, returns the Delay between two addresses of a Net. It serves both directions.
+	DelayBetween func(a, b p2p.PeerID) func(r *rand.Rand) time.Duration
+}
+
+// between returns the configuration of one link of a Net.
+func (c Config) between(a, b p2p.PeerID) Config {
+	if c.DelayBetween != nil {
+		c.Delay = c.DelayBetween(a, b)
+	}
+	return c
 }
 
 const (

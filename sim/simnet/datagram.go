@@ -42,9 +42,9 @@ func (n *Node) Send(ctx context.Context, to p2p.PeerID, data []byte) error {
 	var delays []time.Duration
 	d := n.cfg.Datagrams
 	if !n.world.happens(LossFault, d.Loss) {
-		delays = append(delays, n.trip())
+		delays = append(delays, n.trip(to))
 		if n.world.happens(DuplicateFault, d.Duplicate) {
-			delays = append(delays, n.trip())
+			delays = append(delays, n.trip(to))
 		}
 	}
 	data = slices.Clone(data)
@@ -71,7 +71,10 @@ func (n *Node) Send(ctx context.Context, to p2p.PeerID, data []byte) error {
 	return err
 }
 
-func (n *Node) trip() time.Duration { return n.net.cfg.oneWay(n.world.draws(n.net.cfg)) }
+func (n *Node) trip(to p2p.PeerID) time.Duration {
+	cfg := n.net.cfg.between(n.id, to)
+	return cfg.oneWay(n.world.draws(cfg))
+}
 
 func (m mail) with(x arriving, most int) mail {
 	if most <= 0 {

@@ -100,7 +100,7 @@ func (n *Node) Connect(ctx context.Context, addr string) (p2p.PeerID, error) {
 	case connected:
 		return peer, nil
 	}
-	trip := NewLink(ctx, n.net.cfg)
+	trip := NewLink(ctx, n.net.cfg.between(n.id, at))
 	if err := env.Sleep(ctx, trip.delay()+trip.delay()); err != nil {
 		return "", err
 	}
@@ -156,7 +156,7 @@ func (n *Node) join(tx *stm.Tx, at p2p.PeerID, patience time.Time) error {
 			stale.at.cut(tx, stale.at.conns.Get(tx)[i])
 		}
 	}
-	link := newLink(n.world, n.net.cfg, n.sends(), other.sends())
+	link := newLink(n.world, n.net.cfg.between(n.id, other.id), n.sends(), other.sends())
 	link.there.from, link.there.to = n.id, at
 	link.back.from, link.back.to = at, n.id
 	link.there.sent, link.back.sent = n.sent, other.sent
@@ -194,7 +194,7 @@ func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.
 		mine p2p.Stream
 		full *Stream // no room at the other side
 	}
-	delays := n.delays()
+	delays := n.delays(peer)
 	o, err := stm.Atomically(ctx, func(tx *stm.Tx) (opened, error) {
 		c, ok := n.to(tx, peer)
 		if !ok {
@@ -222,8 +222,8 @@ func (n *Node) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.
 }
 
 // delays draws how long news of a stream takes.
-func (n *Node) delays() time.Duration {
-	return (&Link{cfg: n.net.cfg.withDefaults(), world: n.world}).delay()
+func (n *Node) delays(to p2p.PeerID) time.Duration {
+	return (&Link{cfg: n.net.cfg.between(n.id, to).withDefaults(), world: n.world}).delay()
 }
 
 // Accept implements p2p.Network.

@@ -38,6 +38,9 @@ func (n *Node) Peers(tx *stm.Tx) []api.Peer {
 	return out
 }
 
+// Transactions returns those of a block.
+func (n *Node) Transactions(b chain.Block) ([][]byte, error) { return n.transactions(b) }
+
 // HashAt is the hash of the selected block with a number; false if it is older than what is in memory, or not there.
 func (n *Node) HashAt(tx *stm.Tx, number uint64) (chain.Hash, bool) {
 	frag := n.states.fragment(tx)

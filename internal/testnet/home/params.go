@@ -27,6 +27,7 @@ type Params struct {
 	Seed      *uint64   // derive all keys from it, for experiments; nil draws them
 	Accounts  []string  // named accounts that the genesis funds; nil is alice, bob and carol
 	FullNodes int       // beside the Nodes validators
+	Weights   []uint64  // of the validators; nil takes those of From
 	Tuning    Tuning
 	From      Predecessor
 
@@ -149,7 +150,9 @@ func (p Params) genesis(h Home) (chain.Genesis, error) {
 		public := k.Leader.Public()
 		g.Keys = append(g.Keys, public[:])
 	}
-	g.Weights = p.From.weightsOf(g.Keys)
+	if g.Weights = p.Weights; g.Weights == nil {
+		g.Weights = p.From.weightsOf(g.Keys)
+	}
 	var funded []sign.PublicKey
 	for _, a := range h.Accounts {
 		funded = append(funded, a.Key.Public())

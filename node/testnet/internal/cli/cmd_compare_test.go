@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,7 +34,8 @@ type comparison struct {
 func runCompare(ctx context.Context, t *testing.T, a *app.App, flags string) (c comparison) {
 	var stdout, stderr bytes.Buffer
 	dir := t.TempDir()
-	c.err = Run(ctx, a, append([]string{"compare", "--out", dir, "--budget", "0", "--blocks", "4"}, strings.Fields(flags)...), &stdout, &stderr)
+	flags = "--budget 0 --blocks 4 --block-txs 8 --samples 3 --seeds 1 " + flags
+	c.err = Run(ctx, a, append([]string{"compare", "--out", dir}, strings.Fields(flags)...), &stdout, &stderr)
 	page, _ := os.ReadFile(filepath.Join(dir, "compare.html"))
 	if raw, err := os.ReadFile(filepath.Join(dir, "compare.json")); err == nil {
 		require.NoError(t, json.Unmarshal(raw, &c.Report))
@@ -62,6 +64,7 @@ func TestCompareFiguresFollowTheProtocols(t *testing.T) {
 	require.Greater(t, *log.Crash, timeout/2, "the leader is the one to crash")
 
 	require.InEpsilon(t, 1.5*slot+3*delay, *longest.Latency, 0.2)
+	require.InEpsilon(t, blockTxs, *longest.Throughput, 0.1, "the wait for finality does not count")
 	require.Equal(t, 4.0+1, *longest.Signed*4*blockTxs, "four blocks and one to confirm")
 
 	require.True(t, c.Simulated)
@@ -70,12 +73,47 @@ func TestCompareFiguresFollowTheProtocols(t *testing.T) {
 		require.Contains(t, text, "4 nodes, WAN (simulated)")
 		require.Contains(t, text, "leaderschedule*")
 	}
-	require.Equal(t, 10, strings.Count(c.page, "<title>raft, 4 nodes, wan: "), "a mark in each plot")
+	require.Equal(t, 12, strings.Count(c.page, "<title>raft, 4 nodes, wan: "), "a mark in each plot")
 
 	again := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint --nodes 04 --json")
 	require.True(t, json.Valid([]byte(again.stdout)))
 	require.Equal(t, bft, again.Results[1])
 	require.Less(t, *again.Results[0].Latency, delay)
+}
+
+func TestCompareGivesADAGNoMoreRoom(t *testing.T) {
+	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,mysticeti --nodes 4 --network wan --faults none --samples 1 --blocks 20")
+	require.NoError(t, c.err, c.stderr)
+	require.Equal(t, 8.0, *c.Results[0].Filled)
+	require.InEpsilon(t, 8, *c.Results[1].Filled, 0.3)
+}
+
+func TestCompareChargesTheProcessor(t *testing.T) {
+	run := func(cost string) compare.Result {
+		const flags = "--consensus tendermint --nodes 2 --network lan --faults none --samples 1 --sign-cost 0 --verify-cost 0 --hash-cost 0 "
+		c := runCompare(t.Context(), t, cointest.App(), flags+cost)
+		require.NoError(t, c.err, c.stderr)
+		return c.Results[0]
+	}
+	free, signing, verifying := run(""), run("--sign-cost 10ms"), run("--verify-cost 10ms")
+	require.Zero(t, *free.CPU)
+	require.InEpsilon(t, *free.Latency+3*10, *signing.Latency, 0.35, "a proposal and two votes")
+	require.InEpsilon(t, 100*8/(8+2.5), *verifying.Throughput, 0.25, "eight transactions, two votes and every other proposal")
+	require.Less(t, *run("--hash-cost 10ms").Throughput, *free.Throughput/2)
+}
+
+func TestCompareRanksOverSeedsWithinFaultModels(t *testing.T) {
+	const flags = "--nodes 4 --network regions --faults none --blocks 2 "
+	c := runCompare(t.Context(), t, cointest.App(), flags+"--consensus raft,algorand,tendermint --seeds 3")
+	require.NoError(t, c.err, c.stderr)
+	seeds := c.Results[0].BySeed["latency_median_ms"]
+	require.Len(t, seeds, 3)
+	require.Greater(t, *c.Results[0].Latency, slices.Min(seeds))
+	require.Less(t, *c.Results[0].Latency, slices.Max(seeds))
+	require.Greater(t, slices.Min(seeds), 2*35.0, "a round trip between the nearest regions")
+	require.Equal(t, seeds[2], *runCompare(t.Context(), t, cointest.App(), flags+"--consensus raft --seed 3").Results[0].Latency)
+	require.Regexp(t, `(?s)Byzantine faults.*\ntendermint +\d+ \(\d+-\d+\).*\nalgorand.*Lowest latency: tendermint\..*Crash faults.*\nraft`, c.stdout)
+	require.Regexp(t, `(?s)Latency against throughput.*Lowest latency: tendermint\..*60µs to check.*Messages per transaction`, c.page)
 }
 
 func TestCompareShowsRunsThatDoNotFinish(t *testing.T) {
@@ -145,6 +183,8 @@ func TestCompareRefusesBadFlags(t *testing.T) {
 		"--faults none,crash": `--faults "none"`,
 		"--block-txs 0":       "--block-txs 0",
 		"--blocks 99999":      "want 1 to 12500",
+		"--seeds 0":           "--seeds 0: want 1 to 100",
+		"--verify-cost -1ms":  "--verify-cost -1ms: want 0 to 100ms",
 		"--budget -1s":        "--budget -1s",
 		"--out=":              `--out ""`,
 	} {

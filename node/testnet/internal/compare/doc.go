@@ -13,5 +13,5 @@
 //
 // # Limits
 //
-// Computation takes no simulated time. Each combination is run once, with one seed.
+// Of all computation, only signatures and hashing take simulated time: see [Costs].
 package compare

@@ -20,14 +20,16 @@ type Options struct {
 	Networks  []string  `json:"network"`
 	Faults    []string  `json:"faults"`
 	Ledger    spec.Args `json:"ledger"`
-	Seed      uint64    `json:"seed"`
+	Seed      uint64    `json:"seed"` // the first
+	Seeds     int       `json:"seeds"`
+	Costs     Costs     `json:"cpu"`
 
 	Samples       int `json:"samples"`       // transactions that are timed one by one
 	Blocks        int `json:"blocks"`        // in the backlog
 	BlockTxs      int `json:"block_txs"`     // that fit into a block
 	Confirmations int `json:"confirmations"` // that stand for finality on a longest chain
 
-	Budget *time.Duration `json:"-"` // real time for one run; 0 is no limit, and nil depends on the size
+	Budget *time.Duration `json:"-"` // real time for one seed of a run; 0 is no limit, and nil depends on the size
 	Jobs   int            `json:"-"` // simultaneous runs
 }
 
@@ -37,15 +39,22 @@ const (
 	noFault        = "none"
 
 	backlogMax = 100_000
+	costMax    = 100 * time.Millisecond
 )
 
 // Defaults returns the options that compare all of a ledger's protocols.
 func Defaults(a *app.App) Options {
 	return Options{
 		Protocols: a.Protocols.Names(), Nodes: []int{4, 16}, Networks: []string{"lan", "wan"}, Faults: []string{partitionFault, crashFault},
-		Seed: 1, Samples: 3, Blocks: 8, BlockTxs: 8, Confirmations: 6, Jobs: 1,
+		Seed: 1, Seeds: rankedSeeds, Samples: 8, Blocks: 16, BlockTxs: 16, Confirmations: 6, Jobs: 1,
+		Costs: Costs{Sign: 25 * time.Microsecond, Verify: 60 * time.Microsecond, Hash: 2 * time.Microsecond},
 	}
 }
+
+// room returns the transactions that fit into a block. A DAG needs one for each validator.
+func (o Options) room(nodes int) int { return max(o.BlockTxs, nodes) }
+
+func (o Options) backlog(nodes int) int { return min(o.Blocks*o.room(nodes), backlogMax) }
 
 // budget grows by default as the work of a voting protocol does.
 func (o Options) budget(nodes int) time.Duration {
@@ -71,7 +80,8 @@ func (o Options) Check(a *app.App) error {
 		err = cmp.Or(err, checkNames("faults", o.Faults, Defaults(a).Faults))
 	}
 	return cmp.Or(err, checkList("nodes", o.Nodes),
-		checkNames("consensus", o.Protocols, a.Protocols.Names()), checkNames("network", o.Networks, Defaults(a).Networks),
+		checkNames("consensus", o.Protocols, a.Protocols.Names()), checkNames("network", o.Networks, Networks()),
+		checkCost("sign-cost", o.Costs.Sign), checkCost("verify-cost", o.Costs.Verify), checkCost("hash-cost", o.Costs.Hash), checkRange("seeds", o.Seeds, 100),
 		checkRange("samples", o.Samples, 10_000), checkRange("block-txs", o.BlockTxs, backlogMax),
 		checkRange("blocks", o.Blocks, backlogMax/max(o.BlockTxs, 1)), checkRange("confirmations", o.Confirmations, 100), checkRange("jobs", o.Jobs, 256))
 }
@@ -79,6 +89,13 @@ func (o Options) Check(a *app.App) error {
 func checkRange(flag string, value, limit int) error {
 	if value < 1 || value > limit {
 		return fmt.Errorf("--%s %d: want 1 to %d", flag, value, limit)
+	}
+	return nil
+}
+
+func checkCost(flag string, cost time.Duration) error {
+	if cost < 0 || cost > costMax {
+		return fmt.Errorf("--%s %v: want 0 to %v", flag, cost, costMax)
 	}
 	return nil
 }
@@ -102,24 +119,4 @@ func checkNames(flag string, names, known []string) error {
 		}
 	}
 	return checkList(flag, names)
-}
-
-// profile is a simulated network and the timing that suits it.
-type profile struct {
-	delay, delayP99 time.Duration // one way
-	megabits        int           // that a node can send per second
-	timeout         time.Duration // of a round or an election
-	slot            time.Duration // of protocols that make blocks by the clock
-}
-
-func profileOf(network string) profile {
-	if network == "wan" {
-		return profile{40 * time.Millisecond, 150 * time.Millisecond, 100, 2 * time.Second, time.Second}
-	}
-	return profile{500 * time.Microsecond, 2 * time.Millisecond, 1000, 500 * time.Millisecond, 100 * time.Millisecond}
-}
-
-func (p profile) String() string {
-	return fmt.Sprintf("one-way delay %v (99th percentile %v), %d Mbit/s per node, timeout %v, slots of %v where a protocol needs them",
-		p.delay, p.delayP99, p.megabits, p.timeout, p.slot)
 }

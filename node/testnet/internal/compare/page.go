@@ -51,12 +51,16 @@ func (r Report) WriteHTML(w io.Writer) error {
 	page := struct {
 		Report
 		Outcomes []string
+		Scatters []scatter
 		Sections []section
 	}{Report: r}
 	for _, s := range []Status{OK, Failed, OverBudget, Skipped, Interrupted} {
 		if n := r.Count(s); n > 0 {
 			page.Outcomes = append(page.Outcomes, fmt.Sprintf("%d %s", n, s))
 		}
+	}
+	for results := range slices.Chunk(r.Results, len(r.Options.Protocols)) {
+		page.Scatters = append(page.Scatters, scatterOf(results))
 	}
 	for _, network := range r.Options.Networks {
 		page.Sections = append(page.Sections, r.section(network))
@@ -72,7 +76,12 @@ func (r Report) section(network string) section {
 	s := section{Title: strings.ToUpper(network)}
 	results := slices.DeleteFunc(slices.Clone(r.Results), func(r Result) bool { return r.Network != network })
 	bySize := slices.Collect(slices.Chunk(results, len(r.Options.Protocols)))
+	rows := map[string]int{} // all plots have the order of the smallest size
+	for i, r := range sorted(bySize[0]) {
+		rows[r.Protocol] = i
+	}
 	for i, results := range bySize {
+		slices.SortFunc(results, func(a, b Result) int { return rows[a.Protocol] - rows[b.Protocol] })
 		s.Legend = append(s.Legend, mark{Text: fmt.Sprintf("%d nodes", results[0].Nodes), Series: i % seriesCount})
 		s.Grids = append(s.Grids, gridOf(results))
 	}
@@ -98,10 +107,10 @@ func plotOf(bySize [][]Result, column int) plot {
 				p.Rows = append(p.Rows, mark{Y: y, Text: r.label()})
 			}
 			m := mark{X: zeroX, Y: y + 6*offset/len(bySize), Series: size % seriesCount, Text: fmt.Sprintf("%s: %v (%s)", r.name(), f, r.verdict())}
-			if m.Missing = f.value == nil; m.Missing {
+			if m.Missing = *f.field == nil; m.Missing {
 				m.X, m.Y = missingX+18*offset/len(bySize), y
-			} else if *f.value > 0 {
-				m.X = position(math.Log10(*f.value))
+			} else if **f.field > 0 {
+				m.X = position(math.Log10(**f.field))
 			}
 			p.Marks = append(p.Marks, m)
 		}
@@ -113,7 +122,7 @@ func plotOf(bySize [][]Result, column int) plot {
 func decades(results []Result, column int) (low, high float64) {
 	var exponents []float64
 	for _, r := range results {
-		if v := r.figures()[column].value; v != nil && *v > 0 {
+		if v := *r.figures()[column].field; v != nil && *v > 0 {
 			exponents = append(exponents, math.Log10(*v))
 		}
 	}

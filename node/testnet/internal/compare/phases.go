@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
@@ -17,8 +18,11 @@ import (
 // partitionTimeouts is the length of the partition. It does not end just as a timer does.
 const partitionTimeouts = 2.25
 
+// overlapRoom is the least room in a block at which samples of different slots do not queue.
+const overlapRoom = 8
+
 func (w *world) measure(ctx context.Context) error {
-	if w.byDepth() {
+	if byDepth(w.entry) {
 		w.result.Confirmations = w.options.Confirmations
 	}
 	for _, phase := range []struct {
@@ -70,36 +74,57 @@ func (w *world) warmUp(ctx context.Context) error {
 	return err
 }
 
+// latency times single transactions. Under a protocol that makes blocks by the clock they follow a
+// slot apart, and otherwise each waits for the one before.
 func (w *world) latency(ctx context.Context) error {
 	var all []time.Duration
-	for i := range w.options.Samples {
-		// Spread the samples over the slot, or each would arrive just after a block.
-		g, now := w.home.Genesis, env.Now(ctx)
-		offset := g.SlotLength * time.Duration(2*i+1) / time.Duration(2*w.options.Samples)
-		if err := env.Sleep(ctx, g.SlotStart(g.SlotAt(now.Add(w.settling()-offset))+1).Sub(now)+offset); err != nil {
-			return err
-		}
+	sample := func(ctx context.Context) error {
 		took, err := w.finalize(ctx, 1)
-		if err != nil {
-			return err
-		}
 		all = append(all, took...)
+		return err
 	}
-	slices.Sort(all)
-	w.result.Latency, w.result.LatencyMax = milliseconds(all[len(all)/2]), milliseconds(all[len(all)-1])
-	return nil
+	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		for i := range w.options.Samples {
+			// Spread the samples over the slot, or each would arrive just after a block.
+			g, now := w.home.Genesis, env.Now(ctx)
+			offset := g.SlotLength * time.Duration(2*i+1) / time.Duration(2*w.options.Samples)
+			if err := env.Sleep(ctx, g.SlotStart(g.SlotAt(now.Add(w.settling()-offset))+1).Sub(now)+offset); err != nil {
+				return err
+			}
+			if g.SlotLength == w.profile.slot && w.result.BlockTxs >= overlapRoom {
+				s.Go("sample", sample)
+			} else if err := sample(ctx); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err == nil {
+		w.result.Latency, w.result.LatencyMax = milliseconds(median(all)), milliseconds(slices.Max(all))
+	}
+	return err
 }
 
+// throughput saturates the protocol with a backlog at every node.
 func (w *world) throughput(ctx context.Context) error {
-	count, r := w.options.Blocks*w.options.BlockTxs, w.result
+	r, began := w.result, env.Now(ctx)
+	count, height := w.options.backlog(r.Nodes), w.includedUpTo
 	before, err1 := w.totals(ctx)
-	took, err2 := w.finalize(ctx, count)
+	_, err2 := w.finalize(ctx, count)
 	after, err3 := w.totals(ctx)
 	if err := cmp.Or(err1, err2, err3); err != nil {
 		return err
 	}
+	var rates []float64
+	for _, m := range w.machines {
+		if err := w.await(ctx, "the last block", func(tx *stm.Tx) bool { return m.followed.Get(tx) == m.node.Core.Tip(tx) }); err != nil {
+			return err
+		}
+		perSecond, perBlock := steadyRate(m.blocks[height:], began, count)
+		rates, r.Filled = append(rates, perSecond), &perBlock
+	}
 	perTx := func(n int64) *float64 { return new(float64(n) / float64(count)) }
-	r.Throughput = new(float64(count) / max(took[len(took)/2], time.Microsecond).Seconds())
+	r.Throughput, r.CPU = new(median(rates)), perTx(after.Busy-before.Busy)
 	r.Messages, r.Bytes, r.Syncs = perTx(after.Messages-before.Messages), perTx(after.Bytes-before.Bytes), perTx(after.Syncs-before.Syncs)
 	if e := w.machines[0].engine; e.Status != nil || e.Forks != nil { // other engines do not tell
 		r.Signed, r.Verified = perTx(after.Signed-before.Signed), perTx(after.Verified-before.Verified)
@@ -147,7 +172,7 @@ func (w *world) crash(ctx context.Context) error {
 		return err
 	}
 	i, err := stm.Query(ctx, w.leader)
-	if err != nil {
+	if err != nil || !w.quorumWithout(i) {
 		return err
 	}
 	victim := w.machines[i]
@@ -156,6 +181,15 @@ func (w *world) crash(ctx context.Context) error {
 		w.result.Crash, err = w.recovery(ctx)
 	}
 	return err
+}
+
+// quorumWithout reports whether the stake of the other validators is enough to go on.
+func (w *world) quorumWithout(i int) bool {
+	quorum, stake := w.entry.Traits.Quorum, ledger.GenesisEpoch(w.home.Genesis)
+	if quorum == nil || !w.machines[i].engine.Stake {
+		return true
+	}
+	return stake.Total()-stake.WeightOf(w.home.Nodes[i].Leader.Public()) >= uint64(quorum(consensus.Weight(stake.Total())))
 }
 
 // leader returns the machine that the first one takes for the leader, or else the first.

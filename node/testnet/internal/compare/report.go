@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
 
 	"github.com/synodkit/synod/internal/testnet/api"
 )
@@ -33,14 +32,17 @@ const (
 	Interrupted Status = "interrupted"
 )
 
-// Result is one run. A figure that was not measured is nil. Report.Notes defines the figures.
+// Result is one run, over all seeds. A figure that was not measured is nil. Report.Notes defines the figures.
 type Result struct {
-	Protocol      string `json:"consensus"`
-	Nodes         int    `json:"nodes"`
-	Network       string `json:"network"`
-	Status        Status `json:"status"`
-	Reason        string `json:"reason,omitempty"`
-	Confirmations int    `json:"confirmations,omitempty"` // if they stand for finality
+	Protocol      string  `json:"consensus"`
+	Nodes         int     `json:"nodes"`
+	Network       string  `json:"network"`
+	Status        Status  `json:"status"`
+	Reason        string  `json:"reason,omitempty"`
+	Confirmations int     `json:"confirmations,omitempty"` // if they stand for finality
+	FaultModel    string  `json:"fault_model"`
+	BlockTxs      int     `json:"block_txs"`
+	LastSeed      *uint64 `json:"last_seed,omitempty"` // of a run that has ended early
 
 	Latency    *float64 `json:"latency_median_ms"`
 	LatencyMax *float64 `json:"latency_max_ms"`
@@ -52,37 +54,65 @@ type Result struct {
 	Syncs      *float64 `json:"disk_syncs_per_tx"`
 	Partition  *float64 `json:"partition_recovery_ms"`
 	Crash      *float64 `json:"crash_recovery_ms"`
+	CPU        *float64 `json:"cpu_us_per_tx"`
+	Filled     *float64 `json:"txs_per_block"`
+
+	BySeed map[string][]float64 `json:"by_seed"` // by the figures' keys
 }
 
 // figure is one column of the table, and one plot.
 type figure struct {
-	column, title string
-	value         *float64
+	key, column, title string
+	field              **float64
+	seeds              []float64
 }
 
-func (r Result) figures() []figure {
+const (
+	latencyColumn    = 0
+	throughputColumn = 2
+	latencyMaxKey    = "latency_max_ms"
+)
+
+func (r *Result) figures() []figure {
+	of := func(field **float64, key, column, title string) figure {
+		return figure{key, column, title, field, r.BySeed[key]}
+	}
 	return []figure{
-		{"latency ms", "Median latency, ms", r.Latency},
-		{"max ms", "Highest latency, ms", r.LatencyMax},
-		{"tx/s", "Throughput, transactions per second", r.Throughput},
-		{"msgs/tx", "Messages per transaction", r.Messages},
-		{"bytes/tx", "Bytes per transaction", r.Bytes},
-		{"signed/tx", "Signatures made per transaction", r.Signed},
-		{"checked/tx", "Signatures checked per transaction", r.Verified},
-		{"syncs/tx", "Disk syncs per transaction", r.Syncs},
-		{"partition ms", "Recovery from a partition, ms", r.Partition},
-		{"crash ms", "Recovery from a crash, ms", r.Crash},
+		of(&r.Latency, "latency_median_ms", "latency ms", "Median latency, ms"),
+		of(&r.LatencyMax, latencyMaxKey, "max ms", "Highest latency, ms"),
+		of(&r.Throughput, "txs_per_second", "tx/s", "Throughput, transactions per second"),
+		of(&r.Messages, "messages_per_tx", "msgs/tx", "Messages per transaction"),
+		of(&r.Bytes, "bytes_per_tx", "bytes/tx", "Bytes per transaction"),
+		of(&r.Signed, "signatures_made_per_tx", "signed/tx", "Signatures made per transaction"),
+		of(&r.Verified, "signatures_checked_per_tx", "checked/tx", "Signatures checked per transaction"),
+		of(&r.Syncs, "disk_syncs_per_tx", "syncs/tx", "Disk syncs per transaction"),
+		of(&r.Partition, "partition_recovery_ms", "partition ms", "Recovery from a partition, ms"),
+		of(&r.Crash, "crash_recovery_ms", "crash ms", "Recovery from a crash, ms"),
+		of(&r.CPU, "cpu_us_per_tx", "cpu µs/tx", "CPU time per transaction, µs"),
+		of(&r.Filled, "txs_per_block", "tx/block", "Transactions per block at saturation"),
 	}
 }
 
 func (f figure) String() string {
-	switch {
-	case f.value == nil:
+	if *f.field == nil {
 		return "-"
-	case *f.value >= 100:
-		return strconv.FormatFloat(*f.value, 'f', 0, 64)
 	}
-	return strconv.FormatFloat(*f.value, 'g', 3, 64)
+	return number(**f.field)
+}
+
+// spread returns the range over the seeds, if there are several.
+func (f figure) spread() string {
+	if len(f.seeds) < 2 {
+		return ""
+	}
+	return number(slices.Min(f.seeds)) + "-" + number(slices.Max(f.seeds))
+}
+
+func number(v float64) string {
+	if v >= 100 {
+		return strconv.FormatFloat(v, 'f', 0, 64)
+	}
+	return strconv.FormatFloat(v, 'g', 3, 64)
 }
 
 func (r Result) name() string { return fmt.Sprintf("%s, %d nodes, %s", r.Protocol, r.Nodes, r.Network) }
@@ -100,20 +130,28 @@ func (r Result) verdict() string {
 		return string(r.Status)
 	}
 	line, _, _ := strings.Cut(r.Reason, "\n")
-	return fmt.Sprintf("%s: %.300s", r.Status, api.Printable(line))
+	text := fmt.Sprintf("%s: %.300s", r.Status, api.Printable(line))
+	if r.LastSeed != nil {
+		text += fmt.Sprintf(" (seed %d)", *r.LastSeed)
+	}
+	return text
 }
 
 func (o Options) notes() []string {
 	notes := []string{
-		"All figures are simulated. Computation takes no time, so they rank protocols and do not predict a machine's capacity.",
-		fmt.Sprintf("Latency: until a node has a transaction final; %d transactions, one at a time. Every node is given every transaction.", o.Samples),
-		fmt.Sprintf("Throughput: a backlog of %d transactions, with room for %d in a block, until the median node has it final. "+
-			"A DAG has about that room in each validator's batch. A short backlog understates protocols with slow finality.", o.Blocks*o.BlockTxs, o.BlockTxs),
+		"All figures are simulated. They compare protocols under equal limits, and do not predict a machine's capacity.",
+		fmt.Sprintf("A figure is the median over the seeds (--seeds %d), beside their range. A protocol wins only within its fault model, "+
+			"and only if its 95%% confidence interval, of at least ±%v%%, overlaps no other.", o.Seeds, 100*noiseMin),
+		fmt.Sprintf("Latency: until a node has a transaction final; %d single transactions per seed, without other load. Every node is given every transaction.", o.Samples),
+		fmt.Sprintf("Throughput: the rate at saturation, in the middle of a backlog of %d blocks. Every protocol has room for %d transactions in a block, "+
+			"or one per validator if that is more; a DAG's validators share it. Raise --block-txs to reach the limit of the CPU.", o.Blocks, o.BlockTxs),
+		fmt.Sprintf("CPU: a node has one core, which takes %v to sign, %v to check a vote, a header or a block's transaction, and %v to hash "+
+			"1 KiB of a block or of what it receives. Other work, such as VRFs and threshold signatures, is free.", o.Costs.Sign, o.Costs.Verify, o.Costs.Hash),
 		"Costs: sums over all nodes for that backlog, mempool included. Signatures are those of consensus messages and headers.",
 		fmt.Sprintf("Recovery: until a new transaction is final everywhere, after a split in halves for %v timeouts, "+
 			"and after the leader (if none is known, the first node) loses power.", partitionTimeouts),
 		fmt.Sprintf("A protocol with a star has no votes: %d confirmations stand for finality. A dash was not measured, or does not apply.", o.Confirmations),
-		fmt.Sprintf("Up to %d nodes are fully connected; more have %d peers each. A disk sync takes %v. Seed %d.", meshMax, 2*sparseDials, diskSync, o.Seed),
+		fmt.Sprintf("Up to %d nodes are fully connected; more have %d peers each. A disk sync takes %v. The first seed is %d.", meshMax, 2*sparseDials, diskSync, o.Seed),
 	}
 	for _, network := range o.Networks {
 		notes = append(notes, fmt.Sprintf("%s: %v.", strings.ToUpper(network), profileOf(network)))
@@ -129,47 +167,6 @@ func (r Report) Count(s Status) (n int) {
 		}
 	}
 	return n
-}
-
-// grid is the results of one size and network as text. Its first row has the headings.
-type grid struct {
-	Title string
-	Rows  [][]string
-}
-
-func gridOf(results []Result) grid {
-	g := grid{Title: fmt.Sprintf("%d nodes, %s (simulated)", results[0].Nodes, strings.ToUpper(results[0].Network))}
-	headings := []string{"protocol"}
-	for _, f := range results[0].figures() {
-		headings = append(headings, f.column)
-	}
-	g.Rows = append(g.Rows, append(headings, "status"))
-	for _, r := range results {
-		row := []string{r.label()}
-		for _, f := range r.figures() {
-			row = append(row, f.String())
-		}
-		g.Rows = append(g.Rows, append(row, r.verdict()))
-	}
-	return g
-}
-
-// WriteTable writes one table for each size and network, and the notes.
-func (r Report) WriteTable(w io.Writer) error {
-	var text strings.Builder
-	for results := range slices.Chunk(r.Results, len(r.Options.Protocols)) {
-		g := gridOf(results)
-		fmt.Fprintln(&text, g.Title)
-		for _, row := range g.Rows {
-			fmt.Fprintln(&text, strings.Join(row, "\t"))
-		}
-		fmt.Fprintln(&text)
-	}
-	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	if _, err := fmt.Fprintln(table, text.String()+strings.Join(r.Notes, "\n")); err != nil {
-		return err
-	}
-	return table.Flush()
 }
 
 // WriteJSON writes the report as one object.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/registry"
@@ -27,12 +28,16 @@ func Run(ctx context.Context, a *app.App, o Options, progress io.Writer) (Report
 	for _, nodes := range o.Nodes {
 		for _, network := range o.Networks {
 			for _, protocol := range o.Protocols {
-				report.Results = append(report.Results, Result{Protocol: protocol, Nodes: nodes, Network: network, Status: Interrupted})
+				entry := a.Protocols[slices.Index(a.Protocols.Names(), protocol)]
+				report.Results = append(report.Results, Result{
+					Protocol: protocol, FaultModel: faultModelOf(entry), Nodes: nodes, Network: network, BlockTxs: o.room(nodes),
+					Status: Interrupted, BySeed: map[string][]float64{},
+				})
 			}
 		}
 	}
 	p := &printer{w: progress, total: len(report.Results)}
-	fmt.Fprintf(progress, "simulating %d runs, %d at a time\n", p.total, min(o.Jobs, p.total))
+	fmt.Fprintf(progress, "simulating %d runs with --seeds %d, %d at a time\n", p.total, o.Seeds, min(o.Jobs, p.total))
 	var taken atomic.Int64
 	work := func(context.Context) error {
 		for i := int(taken.Add(1)); i <= p.total && ctx.Err() == nil; i = int(taken.Add(1)) {
@@ -51,13 +56,28 @@ func Run(ctx context.Context, a *app.App, o Options, progress io.Writer) (Report
 	return report, err
 }
 
-// run fills in a result. A run that ends early keeps the figures of the phases that it has finished.
+// run fills in a result. A run that ends early keeps the figures of the seeds and phases that it has finished.
 func (r *Result) run(ctx context.Context, a *app.App, o Options, p *printer) {
 	entry, err := a.Protocol(r.Protocol, r.Nodes)
 	if err != nil {
 		r.Status, r.Reason = Skipped, err.Error()
 		return
 	}
+	blank := *r
+	for range o.Seeds {
+		one := blank
+		one.simulate(ctx, a, entry, o, p)
+		r.add(&one)
+		if r.Status, r.Reason = one.Status, one.Reason; r.Status != OK {
+			r.LastSeed = &o.Seed
+			return
+		}
+		o.Seed++
+	}
+}
+
+// simulate fills in the figures of o.Seed.
+func (r *Result) simulate(ctx context.Context, a *app.App, entry catalog.Entry, o Options, p *printer) {
 	limited, budget := ctx, o.budget(r.Nodes)
 	if budget > 0 {
 		var cancel context.CancelFunc

@@ -28,7 +28,7 @@ const (
 // signTransactions makes all transactions of the run, from the accounts in turn.
 func (w *world) signTransactions() error {
 	a, o, keys, genesis := w.app, w.options, w.home.Load, w.home.Genesis.Hash()
-	for i := range o.Samples + o.Blocks*o.BlockTxs + extraTxs {
+	for i := range o.Samples + o.backlog(w.result.Nodes) + extraTxs {
 		from, to, nonce := keys[i%len(keys)], keys[(i+1)%len(keys)], uint64(i/len(keys))
 		args, err := a.CheckArgs(a.Actions[0].Fields, a.Load(a.Address(from.Public()), a.Address(to.Public()), nonce))
 		if err != nil {
@@ -38,12 +38,12 @@ func (w *world) signTransactions() error {
 		if err != nil {
 			return fmt.Errorf("the ledger's Sign: %w", err)
 		}
-		w.txs, w.blockBytes = append(w.txs, raw), max(w.blockBytes, o.BlockTxs*len(raw))
-		if w.blockBytes > chain.BodyBytesMax {
-			return fmt.Errorf("--block-txs %d makes blocks of %d bytes, limit is %d", o.BlockTxs, w.blockBytes, chain.BodyBytesMax)
+		w.txs, w.txBytes = append(w.txs, raw), max(w.txBytes, len(raw))
+		if size := int64(w.result.BlockTxs) * int64(w.txBytes); size > chain.BodyBytesMax {
+			return fmt.Errorf("--block-txs %d makes blocks of %d bytes, limit is %d", w.result.BlockTxs, size, chain.BodyBytesMax)
 		}
 	}
-	if largest := w.blockBytes / o.BlockTxs; len(w.txs) > usualPoolTxs || len(w.txs)*largest > usualPoolBytes {
+	if largest := w.txBytes; len(w.txs) > usualPoolTxs || len(w.txs)*largest > usualPoolBytes {
 		w.mempool = mempool.Limits{CountMax: 2 * len(w.txs), BytesMax: min(2*len(w.txs)*largest, poolBytesMax), TxBytesMax: largest}
 	}
 	return nil
@@ -72,16 +72,14 @@ func (w *world) submit(s *registry.Scope, count int) (ids []chain.Hash) {
 	return ids
 }
 
-// byDepth reports whether the protocol is a longest chain, which no votes make final.
-func (w *world) byDepth() bool { return w.entry.Traits.Forks && w.entry.Traits.Quorum == nil }
-
 // finalBlock returns a transaction's block once that is final on a machine, and nil until then.
 func (w *world) finalBlock(tx *stm.Tx, m *machine, id chain.Hash) *api.Place {
 	block := m.node.Tx(tx, id).Block
 	if block == nil {
 		return nil
 	}
-	if s := m.node.Status(tx); block.Height <= s.Final || w.byDepth() && block.Height+uint64(w.options.Confirmations) <= s.Height+1 {
+	height, core := chain.BlockNo(block.Height), m.node.Core
+	if height <= core.Finalized(tx).BlockNo || byDepth(w.entry) && height+chain.BlockNo(w.options.Confirmations) <= core.Tip(tx).BlockNo+1 {
 		return block
 	}
 	return nil
@@ -110,8 +108,9 @@ func (w *world) finalize(ctx context.Context, count int) (took []time.Duration, 
 	if err != nil {
 		return nil, err
 	}
-	return took, w.await(ctx, "the nodes to agree on a transaction's block", func(tx *stm.Tx) bool {
-		first := w.finalBlock(tx, w.machines[0], ids[count-1])
+	var first *api.Place
+	err = w.await(ctx, "the nodes to agree on a transaction's block", func(tx *stm.Tx) bool {
+		first = w.finalBlock(tx, w.machines[0], ids[count-1])
 		for _, m := range w.machines {
 			if block := w.finalBlock(tx, m, ids[count-1]); block == nil || *block != *first {
 				return false
@@ -119,6 +118,10 @@ func (w *world) finalize(ctx context.Context, count int) (took []time.Duration, 
 		}
 		return true
 	})
+	if err == nil {
+		w.includedUpTo = max(w.includedUpTo, first.Height)
+	}
+	return took, err
 }
 
 func (w *world) await(ctx context.Context, what string, holds func(*stm.Tx) bool) error {

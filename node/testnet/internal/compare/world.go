@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -49,13 +50,15 @@ type world struct {
 	stopped atomic.Bool // set from outside the simulation
 	phase   string
 
-	home       home.Home
-	net        *simnet.Net
-	machines   []*machine // those that have not been crashed
-	txs        [][]byte   // not yet submitted
-	blockBytes int
-	mempool    mempool.Limits // zero for the ledger's own
-	counts     counts
+	home     home.Home
+	net      *simnet.Net
+	machines []*machine     // those that have not been crashed
+	txs      [][]byte       // not yet submitted
+	txBytes  int            // of the largest
+	mempool  mempool.Limits // zero for the ledger's own
+	counts   counts
+
+	includedUpTo uint64 // the height of the last transaction that was awaited
 }
 
 type machine struct {
@@ -64,6 +67,11 @@ type machine struct {
 	life   *simnode.Node
 	node   *app.Node
 	engine *node.Engine
+
+	cpu          processor
+	headerChecks int64
+	blocks       []adoption          // by height, from 1
+	followed     *stm.Var[chain.Tip] // the last of them
 }
 
 func (w *world) run(ctx context.Context) (err error) {
@@ -72,13 +80,14 @@ func (w *world) run(ctx context.Context) (err error) {
 		slot = p.slot
 	}
 	params := home.Params{Nodes: w.result.Nodes, Slot: slot, Start: env.Now(ctx).Add(connectTimeouts * p.timeout), Seed: &w.options.Seed}
+	params.Weights = p.weights(params.Nodes)
 	if w.home, err = home.New(w.app.Params(params, w.options.Ledger)); err != nil {
 		return err
 	}
 	if err := w.signTransactions(); err != nil {
 		return err
 	}
-	w.net = simnet.New(simnet.Config{Delay: simnet.LogNormal(p.delay, p.delayP99)})
+	w.net = simnet.New(p.links(params.Nodes))
 	defer func() {
 		for _, m := range w.machines {
 			err = cmp.Or(err, m.life.Crash(ctx))
@@ -99,7 +108,7 @@ func (w *world) run(ctx context.Context) (err error) {
 // watch ends the run when it is stopped or a node fails.
 func (w *world) watch(ctx context.Context, ready func()) error {
 	for ready(); !w.stopped.Load(); {
-		next, machines := env.Now(ctx).Add(w.profile.delay), w.machines
+		next, machines := env.Now(ctx).Add(w.profile.delayP99), w.machines
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			if !env.Reached(tx, next) {
 				return stm.ErrRetry
@@ -121,12 +130,14 @@ func (w *world) watch(ctx context.Context, ready func()) error {
 func (w *world) start(ctx context.Context, number int) error {
 	name, up := home.NodeName(number), stm.NewVar(false)
 	m := &machine{number: number, id: p2p.PeerID(name), life: simnode.New(ctx, name, simnode.Clock{})}
+	m.cpu.costs, m.followed = w.options.Costs, stm.NewVar(w.home.Genesis.Tip())
 	w.machines = append(w.machines, m)
 	err := m.life.Start(env.WithoutCancel(ctx), func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			if err := w.boot(ctx, s, m); err != nil {
 				return err
 			}
+			s.Go("blocks", m.followBlocks)
 			return stm.Do(ctx, func(tx *stm.Tx) error { up.Set(tx, true); return nil })
 		})
 	})
@@ -145,14 +156,14 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	entry.Engine = func(c catalog.EngineConfig) (_ *node.Engine, err error) {
 		c.Timeout, c.Idle = w.profile.timeout, idleTimeouts*w.profile.timeout
 		if m.engine, err = w.entry.Engine(c); err == nil {
-			w.countHeaderChecks(m.engine)
+			m.countHeaderChecks(m.engine)
 		}
 		return m.engine, err
 	}
 	a.Protocols = catalog.Catalog{entry}
 	prepared, err := a.Prepare(ctx, s, app.Config{
-		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: disk, BodyBytes: w.blockBytes,
-		Mempool: w.mempool,
+		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
+		BodyBytes: w.proposalTxs(m) * w.txBytes, Mempool: w.mempool,
 	})
 	if err != nil {
 		return err
@@ -164,7 +175,7 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	if err != nil {
 		return err
 	}
-	links.Network = countedNetwork{network, &w.counts}
+	links.Network = &countedNetwork{network, w.tapOf(ctx, m)}
 	for other := range m.number { // those are up already
 		if linked(other, m.number, w.result.Nodes) {
 			links.Dial = append(links.Dial, home.NodeName(other))
@@ -172,6 +183,15 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	}
 	m.node, err = prepared.Start(ctx, links)
 	return err
+}
+
+// proposalTxs returns the transactions that a machine may propose for one block. The validators of
+// a DAG share the room that a leader has alone.
+func (w *world) proposalTxs(m *machine) int {
+	if w.entry.Traits.Merges {
+		return (w.result.BlockTxs + m.number) / w.result.Nodes
+	}
+	return w.result.BlockTxs
 }
 
 // linked reports whether nodes i < j of n are connected. A large network is a ring with chords whose
