@@ -129,9 +129,10 @@ func TestSnowmanSendsMoreThanTendermint(t *testing.T) {
 
 func TestLogsSendLessThanTendermint(t *testing.T) {
 	tendermint := backlog(t, "tendermint", 5)
-	for _, protocol := range []string{"raft", "zab", "kraft"} {
-		require.Less(t, backlog(t, protocol, 5).messages, tendermint.messages/2)
-	}
+	raft, zab, kraft := backlog(t, "raft", 5), backlog(t, "zab", 5), backlog(t, "kraft", 5)
+	require.Less(t, max(raft.messages, zab.messages, kraft.messages), tendermint.messages/2)
+	require.InEpsilon(t, raft.took, zab.took, 0.2)
+	require.Greater(t, kraft.took, raft.took)
 }
 
 // outage returns by how many blocks the chain and its final part grow while some of five validators
