@@ -97,7 +97,7 @@ func TestCompareChargesTheProcessor(t *testing.T) {
 	}
 	free, signing, verifying := run(""), run("--sign-cost 10ms"), run("--verify-cost 10ms")
 	require.Zero(t, *free.CPU)
-	require.InEpsilon(t, *free.Latency+3*10, *signing.Latency, 0.35, "a proposal and two votes")
+	require.InDelta(t, *free.Latency+4*10, *signing.Latency, 15, "three to five signatures follow each other")
 	require.InEpsilon(t, 100*8/(8+2.5), *verifying.Throughput, 0.25, "eight transactions, two votes and every other proposal")
 	require.Less(t, *run("--hash-cost 10ms").Throughput, *free.Throughput/2)
 }
