@@ -37,7 +37,7 @@ func (p *program) newCompare() *cobra.Command {
 	f.IntVar(&o.Blocks, "blocks", o.Blocks, "full blocks in the backlog that measures throughput and costs")
 	f.IntVar(&o.BlockTxs, "block-txs", o.BlockTxs, "transactions that fit into a block, at least one per validator")
 	f.IntVar(&o.Confirmations, "confirmations", o.Confirmations, "blocks that stand for finality in a protocol without votes")
-	budget := f.Duration("budget", 0, "real time for each seed of a run, or 0 for no limit (default: 30s, rising to 10m at 100 nodes)")
+	budget := f.Duration("budget", 0, "real time for each seed of a run, or 0 for no limit (default: 30s, rising to 10m at 25 nodes)")
 	f.IntVar(&o.Jobs, "jobs", min(runtime.GOMAXPROCS(0), compareJobs), "simultaneous runs")
 	f.StringVar(&dir, "out", "synod-compare", "directory for compare.txt, compare.json and compare.html, which are replaced")
 	jsonFlag(cmd, &asJSON)

@@ -46,7 +46,7 @@ const (
 func Defaults(a *app.App) Options {
 	return Options{
 		Protocols: a.Protocols.Names(), Nodes: []int{4, 16}, Networks: []string{"lan", "wan"}, Faults: []string{partitionFault, crashFault},
-		Seed: 1, Seeds: rankedSeeds, Samples: 8, Blocks: 16, BlockTxs: 16, Confirmations: 6, Jobs: 1,
+		Seed: 1, Seeds: rankedSeeds, Samples: 6, Blocks: 12, BlockTxs: 16, Confirmations: 6, Jobs: 1,
 		Costs: Costs{Sign: 25 * time.Microsecond, Verify: 60 * time.Microsecond, Hash: 2 * time.Microsecond},
 	}
 }
@@ -61,7 +61,7 @@ func (o Options) budget(nodes int) time.Duration {
 	if o.Budget != nil {
 		return *o.Budget
 	}
-	return max(30*time.Second, time.Duration(nodes*nodes)*60*time.Millisecond)
+	return min(max(30*time.Second, time.Duration(nodes*nodes)*time.Second), 10*time.Minute)
 }
 
 // Check returns an error that names the first invalid option by its flag.

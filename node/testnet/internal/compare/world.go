@@ -163,7 +163,7 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	a.Protocols = catalog.Catalog{entry}
 	prepared, err := a.Prepare(ctx, s, app.Config{
 		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
-		BodyBytes: w.proposalTxs(m) * w.txBytes, Mempool: w.mempool,
+		BodyBytes: w.proposalBytes(m), Mempool: w.mempool,
 	})
 	if err != nil {
 		return err
@@ -185,13 +185,15 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	return err
 }
 
-// proposalTxs returns the transactions that a machine may propose for one block. The validators of
+// proposalBytes returns how much a machine may propose for one block. The validators of
 // a DAG share the room that a leader has alone.
-func (w *world) proposalTxs(m *machine) int {
+func (w *world) proposalBytes(m *machine) int {
 	if w.entry.Traits.Merges {
-		return (w.result.BlockTxs + m.number) / w.result.Nodes
+		const framing = 9 // a batch counts this for each transaction but the first
+		share := (w.result.BlockTxs + m.number) / w.result.Nodes
+		return min(share*(w.txBytes+framing)-framing, chain.BodyBytesMax)
 	}
-	return w.result.BlockTxs
+	return w.result.BlockTxs * w.txBytes
 }
 
 // linked reports whether nodes i < j of n are connected. A large network is a ring with chords whose
