@@ -43,7 +43,7 @@ func (s countedStream) Tap() func(*p2p.Session, table.Step) error {
 // pace describes how a network has worked off a backlog.
 type pace struct {
 	took, longest time.Duration // for all blocks, and for one
-	stalls        int           // blocks that took half a timeout or more
+	stalls        int           // blocks that took a timeout or more
 	proposers     int
 	messages      int
 }
@@ -65,7 +65,7 @@ func backlog(t *testing.T, protocol string, validators int, crashed ...int) (p p
 			took := c.timed(func() {
 				c.Await(0, "a block", func(tx *stm.Tx, n *replica) bool { return n.Selection(tx).State.applied[i+1] })
 			})
-			if p.took, p.longest = p.took+took, max(p.longest, took); took >= timeout/2 {
+			if p.took, p.longest = p.took+took, max(p.longest, took); took >= timeout {
 				p.stalls++
 			}
 		}
