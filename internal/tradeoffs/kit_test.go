@@ -47,9 +47,10 @@ type plan struct {
 type cluster struct {
 	*nodetest.Cluster[state, bond]
 	*require.Assertions
-	entry   catalog.Entry
-	padding int
-	sent    byte // the number of the last transaction
+	entry    catalog.Entry
+	padding  int
+	transfer time.Duration // of the longer branch of a partition
+	sent     byte          // the number of the last transaction
 }
 
 // run gives a script a network whose nodes have not started.

@@ -47,7 +47,7 @@ func (c *cluster) unite(t *testing.T) {
 	c.Heal()
 	took := c.timed(func() { c.Agree(1, c.All()...) })
 	t.Logf("one tip after %v, at height %d", took, c.Height(0))
-	c.LessOrEqual(took, healingMax)
+	c.LessOrEqual(took, healingMax+c.transfer)
 	if height := c.Height(0); c.entry.FinalityLags() {
 		for _, i := range c.All() {
 			c.Await(i, "finality", func(tx *stm.Tx, n *replica) bool { return n.Finalized(tx).BlockNo >= height })
@@ -117,6 +117,26 @@ func TestPartitionHealsAcrossLargeBranches(t *testing.T) {
 		c.Crash(0, 1)
 		c.Start(0, 1)
 		c.Agree(height, 0, 1)
+	})
+}
+
+// Hundreds of full blocks must cross links of 100 Mbit/s.
+func TestLongLoadedPartitionHealsWithinItsTransferTime(t *testing.T) {
+	if !long.On() {
+		t.Skip("needs -long")
+	}
+	const blockBytes, bytesPerSecond = 128 << 10, 100_000_000 / 8
+	forking(t, "", plan{validators: 4}, 1, func(t *testing.T, c *cluster) {
+		for _, m := range c.At {
+			m.Link.BytesPerSecond = bytesPerSecond
+		}
+		c.split(2, 3)
+		c.bond(0, 0, 3)
+		c.bond(3, 3, 2)
+		c.padding = blockBytes
+		c.Sleep(14 * time.Minute)
+		c.transfer = time.Duration(max(c.Height(0), c.Height(3))) * blockBytes * time.Second / bytesPerSecond
+		c.unite(t)
 	})
 }
 

@@ -5,7 +5,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestNoWinnerWithinTheNoise(t *testing.T) {
 	of := func(name string, seeds []float64) Result {
