@@ -29,7 +29,7 @@ func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic
 	a, h, genesis := n.run.app, n.run.home, n.run.home.Genesis.Hash()
 	cfg := load.Config{
 		Rate: cmp.Or(n.run.rate, switchedRate), Nodes: n.targets, SkipDown: true, Batches: true, Slot: h.Genesis.SlotAt, K: n.settledDepth(),
-		Tip: func(tx *stm.Tx) chain.Hash { return n.longest(tx).Status(tx).Tip }, Chain: n.blocks,
+		Tip: func(tx *stm.Tx) chain.Hash { return tipOf(tx, n.longest(tx)).Point.Hash }, Chain: n.blocks,
 	}
 	for _, key := range h.Load {
 		cfg.Accounts = append(cfg.Accounts, a.Address(key.Public()))
@@ -66,16 +66,26 @@ func (n *network) settledDepth() int {
 
 // longest waits for a running node, and returns the first with the longest chain.
 func (n *network) longest(tx *stm.Tx) (best cluster.Handle) {
-	var top uint64
+	var top chain.BlockNo
 	for i := range n.Len() {
 		if h := n.cluster.Handle(tx, i); h != nil {
-			if height := h.Status(tx).Height; best == nil || height > top {
+			if height := tipOf(tx, h).BlockNo; best == nil || height > top {
 				best, top = h, height
 			}
 		}
 	}
 	tx.Check(best != nil)
 	return best
+}
+
+// tipOf returns the number and hash of a node's tip. For a node in this process it avoids the status,
+// which would wake the caller at each change of the mempool.
+func tipOf(tx *stm.Tx, h cluster.Handle) chain.Tip {
+	if near, ok := h.(cluster.Direct); ok {
+		return near.Core.Tip(tx)
+	}
+	s := h.Status(tx)
+	return chain.Tip{BlockNo: chain.BlockNo(s.Height), Point: chain.Point{Hash: s.Tip}}
 }
 
 // hashLister is a node in this process, which can list blocks without decoding their transfers.
