@@ -29,15 +29,37 @@ func newLoad(w *network) *load {
 
 func (l *load) payee() coin.Address { return coin.AddressOf(l.home.Load[size].Public()) }
 
+func (l *load) transfer(account int, nonce uint64) []byte {
+	t := coin.Transfer{To: l.payee(), Amount: 1, Fee: coin.FeeMin, Nonce: nonce}
+	return coin.Sign(l.home.Load[account], l.home.Genesis.Hash(), t).Bytes()
+}
+
+// bursts gives one node after the other enough transfers for a compact block.
+func (l *load) bursts() {
+	for i, n := range l.nodes {
+		var raws [][]byte
+		for k := range uint64(150) {
+			raws = append(raws, l.transfer(i, l.nonces[i]+k))
+		}
+		client, err := api.NewClient(n.url())
+		require.NoError(l.t, err)
+		for k, err := range client.SubmitBatch(l.t.Context(), raws) {
+			require.NoError(l.t, err)
+			l.nonces[i]++
+			l.accepted = append(l.accepted, chain.HashOf(raws[k]))
+		}
+		client.Close()
+		l.advance(1)
+	}
+}
+
 // submit sends one transfer to a node and reports whether the node accepted it.
 func (l *load) submit(n *server) bool {
 	ctx, i := l.t.Context(), slices.Index(l.nodes, n)
-	t := coin.Sign(l.home.Load[i], l.home.Genesis.Hash(),
-		coin.Transfer{To: l.payee(), Amount: 1, Fee: coin.FeeMin, Nonce: l.nonces[i]})
 	client, err := api.NewClient(n.url())
 	require.NoError(l.t, err)
 	defer client.Close()
-	id, err := client.Submit(ctx, t.Bytes())
+	id, err := client.Submit(ctx, l.transfer(i, l.nonces[i]))
 	if err != nil {
 		return false // the next call sends the same transfer again
 	}

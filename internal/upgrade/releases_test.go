@@ -28,6 +28,7 @@ type release struct {
 	serviceProtocols, serviceShapes string
 	outdatedRules                   string // the protocols whose validators can ask for newer rules
 	staking                         bool
+	batches                         bool // nodes serve POST /txs
 	nodeFlags                       string
 	routes                          string // that answer in JSON and need no hash or address
 }
@@ -46,6 +47,7 @@ var releases = map[string]release{
 		serviceShapes:    "raft modsmart jolteon mysticeti",
 		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti",
 		staking:          true,
+		batches:          true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /block/1 /validators /health /throughput /peers",
 	},

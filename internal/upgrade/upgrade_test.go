@@ -84,6 +84,9 @@ func TestRollingUpgrade(t *testing.T) {
 			l.advance(4)
 			w.start(current(testnet), n)
 			l.advance(4)
+			if r.batches && i == 1 { // two nodes of each version
+				l.bursts()
+			}
 			l.settle()
 			if r.staking && i == 0 { // the weights change while the versions are mixed
 				w.bond()
