@@ -103,6 +103,13 @@ func (c *cluster) load(seconds, perSecond, size int) {
 	}
 }
 
+// saturate keeps 4 MB of payments pending.
+func (c *cluster) saturate(seconds, size int) {
+	for range seconds * stepsPerSecond {
+		c.step(4_000_000/size-c.next.total()+c.included(), size)
+	}
+}
+
 // drain waits until all payments are in blocks.
 func (c *cluster) drain() {
 	for i := 0; c.included() < c.next.total(); i++ {

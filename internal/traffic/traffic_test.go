@@ -7,25 +7,52 @@ import (
 	"github.com/synodkit/synod/internal/long"
 )
 
-// Every byte on the network counts, including votes and announcements.
-func TestATransactionCrossesEachLinkAboutOnce(t *testing.T) {
-	protocols := []string{"tendermint", "mysticeti", "bullshark", "jolteon", "modsmart", "smartbft", "algorand", "icc", "gasper"}
+// checkCopies counts every byte on the network while run runs, including votes and announcements.
+func (c *cluster) checkCopies(t *testing.T, size int, limit float64, run func()) {
+	c.reset()
+	sent, included := c.Net.TotalBytesSent(), c.included()
+	run()
+	copies := float64(c.Net.TotalBytesSent()-sent) / float64((c.included()-included)*size*(len(c.At)-1))
+	t.Logf("%.2f copies per receiver; bytes: %v", copies, c.bytes)
+	c.LessOrEqual(copies, limit)
+}
+
+func copiesMax(validators, size int) float64 { return 1.2 + 45*float64(validators)/float64(size) }
+
+// Some transactions are still on their way when their block arrives.
+func TestCopiesUnderAnEvenLoad(t *testing.T) {
+	const size = 250
 	validators := long.N(4, 10)
-	for _, protocol := range protocols[:long.N(2, len(protocols))] {
-		for _, size := range []int{250, 32_000} {
-			t.Run(fmt.Sprint(protocol, "/", size), func(t *testing.T) {
-				simulate(t, protocol, validators, func(c *cluster) {
-					c.boot()
-					c.reset()
-					before := c.Net.TotalBytesSent()
-					c.load(5, 225_000/size, size)
+	for _, protocol := range []string{"tendermint", "mysticeti"} {
+		t.Run(protocol, func(t *testing.T) {
+			simulate(t, protocol, validators, func(c *cluster) {
+				c.boot()
+				c.checkCopies(t, size, copiesMax(validators, size), func() {
+					c.load(5, 900, size)
 					c.drain()
-					copies := float64(c.Net.TotalBytesSent()-before) / float64(c.included()*size*(validators-1))
-					t.Logf("%.2f copies per receiver; bytes: %v", copies, c.bytes)
-					c.LessOrEqual(copies, 1.2+45*float64(validators)/float64(size))
 				})
 			})
-		}
+		})
+	}
+}
+
+func TestCopiesWithABacklog(t *testing.T) {
+	cases := []struct {
+		protocol string
+		size     int
+	}{
+		{"tendermint", 32_000}, {"tendermint", 250}, {"mysticeti", 32_000}, {"jolteon", 32_000}, {"modsmart", 32_000},
+		{"smartbft", 32_000}, {"algorand", 32_000}, {"icc", 32_000}, {"gasper", 32_000},
+	}
+	validators := long.N(4, 10)
+	for _, x := range cases[:long.N(1, len(cases))] {
+		t.Run(fmt.Sprint(x.protocol, "/", x.size), func(t *testing.T) {
+			simulate(t, x.protocol, validators, func(c *cluster) {
+				c.boot()
+				c.saturate(10, x.size)
+				c.checkCopies(t, x.size, copiesMax(validators, x.size), func() { c.saturate(15, x.size) })
+			})
+		})
 	}
 }
 

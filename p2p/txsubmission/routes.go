@@ -29,6 +29,9 @@ const (
 	// all that its peers have held back about every two seconds, however many they are.
 	turnWaitPerPeer = 4 * time.Second
 	turnWaitMax     = 2 * time.Minute
+	// Each ID of a turn that the peer did not need adds so much for each peer. A large backlog then costs
+	// a node about 1,000 IDs per second.
+	turnWaitPerID = time.Millisecond
 )
 
 // route is the way of transactions from one peer, through this node, to the peer of a session.
@@ -41,6 +44,9 @@ type route struct {
 type routes struct {
 	src    RelaySource
 	byPeer map[string]*route
+
+	peers    int // when the last turn began
+	lastTurn time.Time
 }
 
 // from returns the name of a transaction's route, which is empty if it has none.
@@ -75,8 +81,20 @@ func (rs *routes) nextTurn(ctx context.Context) time.Time {
 		return time.Time{}
 	}
 	peers, _ := stm.Query(ctx, rs.src.Peers) // fails only when the session ends
-	longest := min(time.Duration(max(peers, 1))*turnWaitPerPeer, turnWaitMax)
-	return env.Now(ctx).Add(time.Duration(env.Rand(ctx).Int64N(int64(longest))))
+	rs.peers, rs.lastTurn = max(peers, 1), env.Now(ctx)
+	longest := min(time.Duration(rs.peers)*turnWaitPerPeer, turnWaitMax)
+	return rs.lastTurn.Add(time.Duration(env.Rand(ctx).Int64N(int64(longest))))
+}
+
+// postpone returns the time of the next turn, given these acknowledgements of the last one.
+func (rs *routes) postpone(turn time.Time, acknowledged []announcement) time.Time {
+	wait := turn.Sub(rs.lastTurn)
+	for _, a := range acknowledged {
+		if a.swept && !a.asked {
+			wait += time.Duration(rs.peers) * turnWaitPerID
+		}
+	}
+	return rs.lastTurn.Add(min(wait, turnWaitMax))
 }
 
 // settleRoutes charges acknowledged announcements to their routes, and reports whether a muted one has

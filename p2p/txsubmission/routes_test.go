@@ -23,7 +23,7 @@ type relaying struct {
 	lanes  []string // by ticket, from 1
 }
 
-const longestTurn = 10 * turnWaitPerPeer
+const longestTurn = 10 * (turnWaitPerPeer + turnWaitPerID)
 
 func (*relaying) Urgent(*stm.Tx, uint64) bool            { return false }
 func (*relaying) Peers(*stm.Tx) int                      { return 10 }
@@ -97,6 +97,21 @@ func TestARouteReopensWhenThePeerAsks(t *testing.T) {
 		require.Equal(t, []uint64{first}, r.round(true))
 		third := r.add("a", 1)
 		require.Equal(t, []uint64{second, third}, r.round(true))
+	})
+}
+
+func TestANeedlessBacklogPostponesTheNextTurn(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		r.add("a", 20_000)
+		require.Empty(t, r.round(false))
+		require.NoError(t, env.Sleep(r.ctx, longestTurn))
+		for len(r.round(false)) > 0 {
+		}
+		hidden := r.add("a", 1)
+		require.NoError(t, env.Sleep(r.ctx, turnWaitMax-time.Second))
+		require.Empty(t, append(r.round(false), r.round(false)...))
+		require.NoError(t, env.Sleep(r.ctx, time.Second))
+		require.Equal(t, []uint64{hidden}, r.round(false))
 	})
 }
 

@@ -81,6 +81,7 @@ type announcement struct {
 	Announced
 	urgent bool // it, or one announced with it
 	asked  bool
+	swept  bool   // it was announced in a turn
 	route  *route // nil for a local transaction
 }
 
@@ -150,8 +151,9 @@ func (s *server) acknowledge(ack uint16) {
 	case told:
 		s.rest = min(2*s.rest, restMax)
 	}
+	s.repeat.turn = s.routes.postpone(s.repeat.turn, s.outstanding[:ack])
 	if settleRoutes(s.outstanding[:ack]) {
-		s.repeat.turn = time.Time{} // what follows may depend on what was held back
+		s.repeat.turn = s.routes.lastTurn // at once: what follows may depend on what was held back
 	}
 	s.outstanding = append(s.outstanding[:0], s.outstanding[ack:]...)
 }
@@ -162,7 +164,7 @@ func (s *server) announce(ctx context.Context, b *batch) *MsgReplyIDs {
 		s.repeat.turn = s.routes.nextTurn(ctx)
 	}
 	for i, a := range b.ids {
-		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent, route: s.routes.named(b.from[i])})
+		s.outstanding = append(s.outstanding, announcement{Announced: a, urgent: b.urgent, swept: i < b.swept, route: s.routes.named(b.from[i])})
 	}
 	return &MsgReplyIDs{IDs: b.ids}
 }
@@ -171,6 +173,7 @@ func (s *server) announce(ctx context.Context, b *batch) *MsgReplyIDs {
 type batch struct {
 	ids      []Announced
 	from     []string // the route of each
+	swept    int      // so many of the first belong to a sweep
 	ticket   uint64
 	urgent   bool     // one of them is
 	heldBack bool     // it leaves out ids of muted routes
@@ -206,7 +209,7 @@ func (s *server) next(tx *stm.Tx, most int) *batch {
 	var again batch
 	repeat := b.repeat.step(tx, s.src, most-len(b.ids), func(ticket uint64, a Announced) { again.add(a, s.routes.from(tx, ticket)) })
 	if b.repeat = repeat.plan(tx, b.ticket); len(again.ids) > 0 {
-		b.ids, b.from = append(again.ids, b.ids...), append(again.from, b.from...)
+		b.ids, b.from, b.swept = append(again.ids, b.ids...), append(again.from, b.from...), len(again.ids)
 	}
 	return b
 }
