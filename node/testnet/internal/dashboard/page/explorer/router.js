@@ -42,8 +42,8 @@ async function show(world, signal) {
     if (signal.aborted) return; // a slow answer must not replace a newer page
     if (redirect) return location.replace(redirect);
     patch(byId("page"), ...content);
-    if (!live) return;
-    do await sleep(refreshMillis); while (document.hidden);
+    const width = innerWidth; // diagrams are drawn to fit it
+    do await sleep(refreshMillis); while (!signal.aborted && (document.hidden || (!live && width === innerWidth)));
   }
 }
 

@@ -23,7 +23,7 @@ export async function blockShares(visit) {
     return counted(headers.map((h) => h.author), `Shares count the authors of the last ${headers.length} blocks.`);
   }
   return {
-    source: "Headers name no author here, so each node reports the blocks that it has made since it started.",
+    source: "Headers name no author here, so each node reports the blocks that it has made since it started. Equal proposals count for each maker.",
     of(name) {
       const node = nodes.find((n) => n.consensus.self === name && !n.silent);
       return node && [node.status.forged, node.status.height - node.consensus.start_height];
