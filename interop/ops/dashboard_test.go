@@ -51,6 +51,10 @@ func TestBrowserLongFork(t *testing.T) {
 	p.click("#heal")
 	p.shows("#verdict.good", "One chain")
 	p.shows("#heights .fault", "healed")
+	require.Equal(t, "a final 0,b selected 0,x abandoned 1", p.MustEval(`async () => (await import("/overview/arrange.js")).arrange({
+		nodes: [{ chain: 0, status: { height: 2, final: 1, tip: "b" } }], chains: [{}],
+		blocks: [{ height: 1, hash: "a" }, { height: 2, hash: "x", prev: "a" }, { height: 2, hash: "b", prev: "a" }],
+	}).map((b) => [b.hash, b.kind, b.lane].join(" ")).join()`).Str(), "abandoned blocks scroll by too fast to be awaited")
 	p.follow("Validators")
 	p.shows("#page td[data-label=Made]", `^([1-9]\d* of \d+\|){4}`)
 }

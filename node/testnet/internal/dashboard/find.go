@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"net/url"
 	"slices"
@@ -61,10 +62,10 @@ func (d *Dashboard) find(r *http.Request) (found, error) {
 			}
 		}
 	}
-	if refused != nil && len(kinds) > 1 {
+	if len(kinds) > 1 {
 		refused = api.NotFound("no running node has a block, transaction, account or entry %.200q", id)
 	}
-	return found{}, cmp.Or(failed, refused, api.NotFound("no node answers"))
+	return found{}, cmp.Or(failed, refused, errors.New("no node answers"))
 }
 
 // routeOf returns the node's route for a look-up. The page can reach no other.

@@ -47,7 +47,7 @@ func (s *source) update(ctx context.Context, n Node, known map[chain.Hash]api.He
 	last := &s.last
 	last.Node, last.Conditions, last.Waits, last.Error, s.headers = n, nil, nil, "", nil
 	if last.Silent = n.State != Running; !last.Silent {
-		if err := s.poll(ctx, known); err != nil {
+		if err := s.pollHealth(ctx); err != nil {
 			if request, ok := errors.AsType[*url.Error](err); ok {
 				err = request.Err // the route is of no interest
 			}
@@ -56,10 +56,12 @@ func (s *source) update(ctx context.Context, n Node, known map[chain.Hash]api.He
 	}
 	if last.Name = cmp.Or(n.Name, last.Status.Name, n.URL); last.Silent {
 		s.renewed = time.Time{}
+		return
 	}
+	s.pollDetails(ctx, known)
 }
 
-func (s *source) poll(ctx context.Context, known map[chain.Hash]api.Header) (err error) {
+func (s *source) pollHealth(ctx context.Context) (err error) {
 	ctx, cancel := env.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
 	if s.client == nil || s.client.URL() != s.last.URL {
@@ -68,7 +70,7 @@ func (s *source) poll(ctx context.Context, known map[chain.Hash]api.Header) (err
 			return err
 		}
 	}
-	c, last, peers := s.client, &s.last, api.Peers{}
+	c, last := s.client, &s.last
 	// During state sync a node answers only the first of these.
 	if err := cmp.Or(optional(refresh(ctx, c, "/conditions", &last.Conditions)), refresh(ctx, c, "/status", &last.Status)); err != nil {
 		return err
@@ -76,25 +78,33 @@ func (s *source) poll(ctx context.Context, known map[chain.Hash]api.Header) (err
 	if len(last.Conditions) == 0 && last.Status.Stall != "" { // an older release has no conditions
 		last.Conditions = []health.Condition{{Kind: health.NoQuorum, Cause: last.Status.Stall}}
 	}
-	err = cmp.Or(optional(refresh(ctx, c, "/consensus", &last.Consensus)),
-		optional(refresh(ctx, c, "/throughput", &last.Totals)), optional(refresh(ctx, c, "/peers", &peers)))
-	last.Peers = nil
-	for _, p := range peers.Peers {
-		if p.Connected {
-			last.Peers = append(last.Peers, p.ID)
+	return nil
+}
+
+// pollDetails asks for all else. The node has answered, so what fails here keeps its last value.
+func (s *source) pollDetails(ctx context.Context, known map[chain.Hash]api.Header) {
+	ctx, cancel := env.WithTimeout(ctx, 2*nodeTimeout)
+	defer cancel()
+	c, last := s.client, &s.last
+	if _, ok := known[last.Status.Tip]; !ok {
+		s.headers, _ = headers(ctx, c, max(last.Status.Height, treeDepth)-treeDepth+1, treeDepth)
+	}
+	_ = refresh(ctx, c, "/consensus", &last.Consensus)
+	_ = refresh(ctx, c, "/throughput", &last.Totals)
+	if peers, err := api.Get[api.Peers](ctx, c, "/peers"); err == nil {
+		last.Peers = nil
+		for _, p := range peers.Peers {
+			if p.Connected {
+				last.Peers = append(last.Peers, p.ID)
+			}
 		}
 	}
-	if _, ok := known[last.Status.Tip]; !ok && err == nil {
-		s.headers, err = headers(ctx, c, max(last.Status.Height, treeDepth)-treeDepth+1, treeDepth)
-	}
-	// The rest only explains, so the node is not silent if it fails.
 	if now := env.Now(ctx); now.Sub(s.renewed).Abs() > renewEvery && optional(refresh(ctx, c, "/timeline/0", new(api.Timeline))) == nil {
 		s.renewed = now
 	}
 	if last.Status.Stall != "" {
 		_ = refresh(ctx, c, "/waits", &last.Waits)
 	}
-	return err
 }
 
 // headers also works with the first release, which lists only whole blocks.

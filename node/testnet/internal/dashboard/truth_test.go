@@ -37,6 +37,8 @@ func (f fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	status := api.Status{Genesis: f.hash(0), Height: f.height, Tip: f.hash(f.height)}
 	if body, ok := map[string]any{"/status": status, "/headers": headers, "/conditions": f.conditions}[r.URL.Path]; ok {
 		_ = json.NewEncoder(w).Encode(body)
+	} else if r.URL.Path == "/peers" { // a detail that fails must not make the node silent
+		w.WriteHeader(http.StatusServiceUnavailable)
 	} else {
 		http.NotFound(w, r)
 	}

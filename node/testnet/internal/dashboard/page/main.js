@@ -26,7 +26,7 @@ async function load() {
   const state = await get("state");
   const next = world ?? { state, network: await get("network"), ledger: { name: "", tables: [], addresses: {} } };
   next.state = state;
-  await describeLedger(next);
+  await describeLedger(next).catch(() => {}); // the next poll asks again
   return next;
 }
 
