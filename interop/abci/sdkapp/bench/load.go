@@ -86,7 +86,9 @@ type endpoint struct {
 
 // connect waits until the node is connected to all others and has made some blocks.
 func connect(ctx context.Context, tasks *errgroup.Group, url string) (*endpoint, error) {
-	client, err := rpc.NewWithClient(url, "/websocket", &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 32, MaxConnsPerHost: 32}})
+	// CometBFT closes a connection that has been idle for 10 s, which would race with a request.
+	transport := &http.Transport{MaxIdleConnsPerHost: 32, MaxConnsPerHost: 32, IdleConnTimeout: 3 * time.Second}
+	client, err := rpc.NewWithClient(url, "/websocket", &http.Client{Transport: transport})
 	if err != nil {
 		return nil, err
 	}

@@ -99,7 +99,8 @@ func tuneComet(path string, s setting, peers []string) error {
 	for key, value := range map[string]string{
 		"timeout_commit": s.pause, "skip_timeout_commit": fmt.Sprint(s.pause == "0s"),
 		"peer_gossip_sleep_duration": s.gossip, "flush_throttle_timeout": s.flush,
-		"send_rate": "100000000", "recv_rate": "100000000", "max_packet_msg_payload_size": "16384",
+		"timeout_broadcast_tx_commit": "60s", // also the time limit of every other answer
+		"send_rate":                   "100000000", "recv_rate": "100000000", "max_packet_msg_payload_size": "16384",
 		"persistent_peers": strings.Join(peers, ","), "pex": "false", "allow_duplicate_ip": "true", "addr_book_strict": "false", "pprof_laddr": "",
 	} {
 		line := regexp.MustCompile(`(?m)^` + key + ` = .*$`)
