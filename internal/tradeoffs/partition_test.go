@@ -105,7 +105,7 @@ func TestFinalityOverrulesABetterChain(t *testing.T) {
 
 // Both branches exceed chain selection's memory and a batch of the store.
 func TestPartitionHealsAcrossLargeBranches(t *testing.T) {
-	forking(t, "praos", plan{validators: 2}, 1, func(t *testing.T, c *cluster) {
+	forking(t, "praos gasper", plan{validators: 2}, 1, func(t *testing.T, c *cluster) {
 		c.split(1)
 		c.padding, c.Timeout = 1_000_000, 5*time.Minute
 		c.bond(0, 0, 40)
@@ -136,6 +136,9 @@ func TestLongLoadedPartitionHealsWithinItsTransferTime(t *testing.T) {
 		c.padding = blockBytes
 		c.Sleep(14 * time.Minute)
 		c.transfer = time.Duration(max(c.Height(0), c.Height(3))) * blockBytes * time.Second / bytesPerSecond
+		if c.entry.Traits.Ticks { // Gasper asks a peer for one body at a time
+			c.transfer += time.Duration(c.Height(0)) * 2 * delay
+		}
 		c.unite(t)
 	})
 }

@@ -181,6 +181,9 @@ func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byt
 	case j.tag == tagDecisions:
 		g.addDecision(&fetchedDecision{j.from + uint64(j.received), item, f})
 	case j.target.data == nil:
+		if !j.announced {
+			g.found = find{f, g.now, g.seen.heights.last}
+		}
 		j.target.complete(item)
 		g.partsChanged(j.target)
 	}

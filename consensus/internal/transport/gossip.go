@@ -37,6 +37,7 @@ type gossip struct {
 	payloads  payloadSet
 	catchUp   catchUpState
 	speed     speed
+	found     find
 }
 
 // replicaState is what the gossip task has last read from the replica.

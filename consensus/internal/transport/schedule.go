@@ -137,14 +137,34 @@ func pick(s partSet, start, n int) (parts []byte) {
 // What makes a peer a good choice for a whole payload.
 const (
 	scoreReliable = 1 << iota
+	scoreFinder
 	scoreAnnounced
 )
+
+// find is the last search that succeeded. A replica that imports a fork asks for its payloads one by
+// one, and may have forgotten their announcements. The next search therefore starts at once, at the same peer.
+type find struct {
+	by     *fetcher
+	at     time.Time
+	height uint64
+}
+
+// finder returns the session to ask for a payload without waiting for announcements, or nil.
+func (g *gossip) finder(p *payload) *fetcher {
+	if p.oversize || g.found.height != g.seen.heights.last || g.now.Sub(g.found.at) > searchAfter {
+		return nil
+	}
+	if slices.ContainsFunc(g.peers, func(from *peer) bool { o := from.offer(p.hash); return o.complete || o.parts != 0 }) {
+		return nil
+	}
+	return g.found.by
+}
 
 // fetchWhole asks one peer for the whole payload if there is no manifest, or if nobody delivers its
 // parts. Only the payload's own hash is trusted then.
 func (g *gossip) fetchWhole(p *payload, suppliers []*peer) {
 	var best *peer
-	bestScore, repeated := -1, false
+	bestScore, repeated, finder := -1, false, g.finder(p)
 	for _, from := range suppliers {
 		if j := from.fetcher.job; j != nil {
 			if j.target == p && !j.overdue && j.tag == tagWhole {
@@ -156,6 +176,8 @@ func (g *gossip) fetchWhole(p *payload, suppliers []*peer) {
 		score := 0
 		if from.offer(p.hash).complete {
 			score |= scoreAnnounced
+		} else if from.fetcher == finder {
+			score |= scoreFinder
 		}
 		if !g.suspect(from.fetcher) {
 			score |= scoreReliable
@@ -175,7 +197,11 @@ func (g *gossip) fetchWhole(p *payload, suppliers []*peer) {
 		wait = suspectFor
 	}
 	announced := p.manifest == nil && !p.oversize && bestScore >= scoreAnnounced
-	if (announced || g.reached(p.movedAt.Add(wait))) && best != nil {
+	continued := best != nil && best.fetcher == finder
+	if (announced || continued || g.reached(p.movedAt.Add(wait))) && best != nil {
+		if continued {
+			g.found = find{}
+		}
 		p.tried = append(p.tried, best.id)
 		g.assign(best.fetcher, &job{query: query{tag: tagWhole, payload: p.hash}, target: p, itemBytes: g.PayloadBytes, repeated: repeated})
 	}
