@@ -88,11 +88,12 @@ func (l paddedLedger) EpochAt(s paddedState, _ chain.Slot) (ledger.Epoch, bool) 
 	return e, true
 }
 
-// paddedPlan describes validators that are 20 ms apart.
+// paddedPlan describes a network of validators.
 type paddedPlan struct {
 	protocol   string
 	members    int           // default 4
 	slot       time.Duration // default 1 s
+	latency    time.Duration // default 20 ms
 	uplink     int           // bytes per second
 	blockBytes int
 	moving     bool
@@ -102,15 +103,17 @@ type paddedPlan struct {
 type paddedCluster struct {
 	*nodetest.Cluster[paddedState, []byte]
 	*require.Assertions
-	engine hosted.Config // the timing and the versions for the next start
-	nonces [paddedSenders]uint32
+	protocol string
+	engine   hosted.Config // the timing and the versions for the next start
+	nonces   [paddedSenders]uint32
 }
 
 func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 	t.Helper()
+	p.latency = cmp.Or(p.latency, 20*time.Millisecond)
 	setup := nodetest.Setup{
 		Validators: cmp.Or(p.members, 4), Engine: engineOf(p.protocol), Disk: &simdisk.Config{SyncTime: 2 * time.Millisecond},
-		Net:  simnet.Config{Latency: 20 * time.Millisecond, Jitter: 5 * time.Millisecond},
+		Net:  simnet.Config{Latency: p.latency, Jitter: p.latency / 4},
 		Link: simnet.NodeConfig{AcceptMax: 1024, BytesPerSecond: p.uplink},
 	}
 	cfg := node.Config[paddedState, []byte]{
@@ -126,7 +129,7 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 		},
 	}
 	require.NoError(t, nodetest.Simulate(p.seed, setup, nodetest.Fixed(cfg), func(nodes *nodetest.Cluster[paddedState, []byte]) {
-		c := &paddedCluster{Cluster: nodes, Assertions: require.New(nodes)}
+		c := &paddedCluster{Cluster: nodes, Assertions: require.New(nodes), protocol: p.protocol}
 		c.Genesis.SlotLength = cmp.Or(p.slot, time.Second)
 		c.Tune = func(_ int, _ *node.Config[paddedState, []byte], h *hosted.Config) {
 			h.Timeout, h.Idle, h.Interval, h.Versions = c.engine.Timeout, c.engine.Idle, c.engine.Interval, c.engine.Versions

@@ -8,8 +8,9 @@ import (
 )
 
 const (
-	// A leader without a vertex in so many rounds before its own is taken to be down or slow.
-	silentRounds = 1
+	// A member that falls a whole round behind the quorum is not awaited for so many rounds. They
+	// outlast a block, because a slow member catches up while the others wait for the next slot.
+	slowRounds = spanMax
 	// After so many rounds without a commit, all leaders are awaited and the timeout grows.
 	stalledRounds = 12
 )
@@ -52,6 +53,7 @@ func ruleAdvance() rule.Rule[*State] {
 		},
 		func(tx *rule.Tx, s *State, round uint64) {
 			s.enter(tx, round, idle)
+			s.noteSlowMembers(tx, round)
 			s.timer.Arm(tx, s.Epoch.Pace.Timeout(s.stalledFor(tx)))
 		})
 }
@@ -141,12 +143,22 @@ func (s *State) ready(tx *rule.Tx) bool {
 // awaits reports whether a slot is worth a timeout. A leader that is down thus costs one, and not
 // one for each of its turns.
 func (s *State) awaits(tx *rule.Tx, slot Slot) bool {
-	c, since := s.committed.Get(tx), slot.Round-min(slot.Round, silentRounds)
-	live := c.Ordered[slot.Leader] >= since || s.stalledFor(tx) > 0
-	for round := since; round <= slot.Round && !live; round++ {
-		live = s.Graph(tx).acceptedBy(slot.Leader, round) != nil
+	timely := s.round.Get(tx) > s.slowUntil.Get(tx)[slot.Leader]
+	return (timely || s.stalledFor(tx) > 0) && slot.Round > s.committed.Get(tx).Round
+}
+
+// noteSlowMembers marks those that have no vertex in the two rounds before the one that begins.
+func (s *State) noteSlowMembers(tx *rule.Tx, round uint64) {
+	newest, until := slices.Clone(s.committed.Get(tx).Ordered), slices.Clone(s.slowUntil.Get(tx))
+	for _, p := range s.Graph(tx).parents(round+1, len(newest)) {
+		newest[p.Author] = max(newest[p.Author], p.Round)
 	}
-	return live && slot.Round > c.Round
+	for member := range until {
+		if newest[member]+2 < round {
+			until[member] = round + slowRounds
+		}
+	}
+	s.slowUntil.Set(tx, until)
 }
 
 // rulePropose signs the header (try_new_block in Mysticeti, make_header in Narwhal).

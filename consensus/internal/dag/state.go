@@ -43,6 +43,8 @@ type State struct {
 	phase *rule.Var[phase]
 	draft *rule.Var[[]Ref] // the parents when the batch was requested
 	timer *rule.Timer
+
+	slowUntil *rule.Var[[]uint64] // by member, the last round in which it is not awaited as a leader
 }
 
 // NewState declares the shared state.
@@ -65,6 +67,8 @@ func (p *Protocol) NewState(space *rule.Space, e host.Epoch) *State {
 		phase: rule.Volatile(space, "phase", recovering),
 		draft: rule.Volatile[[]Ref](space, "draft", nil),
 		timer: space.Timer("leader timer"),
+
+		slowUntil: rule.Volatile(space, "slow until", make([]uint64, e.Members.Len())),
 	}
 }
 
