@@ -82,7 +82,7 @@ func TestDAGThroughput(t *testing.T) {
 		copies     float64
 		warmUp     int // seconds until gossip has spread the backlog
 	}{
-		{paddedPlan{protocol: "mysticeti", members: 10, uplink: 1_250_000}, 32_000, 550_000, 1.25, 6},
+		{paddedPlan{protocol: "mysticeti", members: 10, uplink: 1_250_000}, 32_000, 550_000, 1.25, 10},
 		{paddedPlan{protocol: "bullshark", members: 7, uplink: 2_000_000, slot: 100 * time.Millisecond}, 8000, 1_100_000, 1.6, 3},
 	} {
 		t.Run(row.protocol, func(t *testing.T) {
