@@ -54,6 +54,7 @@ type world interface {
 	Begin(incident string) bool
 	Detail(text string)
 	End()
+	Fail(err error)
 	Instant() time.Time
 	Local(t time.Time) time.Time
 }

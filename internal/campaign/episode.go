@@ -40,6 +40,8 @@ func (c *Cluster) run(ctx context.Context) error {
 		}
 		if c.system.Recovered == nil {
 			c.requireResolved(ctx)
+		} else {
+			c.sleep(ctx, 5*c.protocol.Timeout) // a node that has just restarted may yet violate safety
 		}
 		c.checkMemory(ctx)
 		return errFinished
@@ -54,6 +56,11 @@ func (c *Cluster) run(ctx context.Context) error {
 	if c.failure == nil {
 		return nil
 	}
+	return c.history()
+}
+
+// history returns the failure with the plan and the faults so far.
+func (c *Cluster) history() error {
 	return fmt.Errorf("%w\nplan: %v\n%s", c.failure, c.Plan, strings.Join(c.log, "\n"))
 }
 

@@ -29,6 +29,9 @@ func (c *Cluster) Fail(err error) {
 	if err != nil && c.failure == nil {
 		c.failure = err
 		c.Logf("FAILED")
+		if c.shrinkable { // the last steps of a report must show the failure, not the shutdown
+			c.world.Fail(&failure{c.history(), err})
+		}
 	}
 }
 

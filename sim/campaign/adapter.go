@@ -16,19 +16,24 @@ import (
 
 // adapter runs a System on the engine's machines, which it joins with a simulated network.
 type adapter struct {
-	cluster *engine.Cluster
-	system  System
-	timeout time.Duration
-	net     *simnet.Net
+	cluster   *engine.Cluster
+	system    System
+	timeout   time.Duration
+	net       *simnet.Net
+	datagrams simnet.DatagramConfig
 }
 
-func adapt(ctx context.Context, c *engine.Cluster, s System, timeout time.Duration) engine.System {
+func adapt(ctx context.Context, c *engine.Cluster, s System, config Campaign) engine.System {
 	if s.Run == nil || s.Always == nil && s.Eventually == nil {
 		c.Fail(errors.New("campaign: System needs Run, and Always or Eventually"))
 		s.Run = func(context.Context, Node) error { return nil }
 	}
+	a := &adapter{cluster: c, system: s, timeout: config.Timeout}
+	if config.Faults&LossyDatagrams != 0 && env.Rand(ctx).IntN(2) == 0 {
+		a.datagrams = simnet.DatagramConfig{Loss: 0.05, Duplicate: 0.05}
+	}
 	// A cut link holds data back. The short idle timeout makes longer partitions lose it.
-	a := &adapter{c, s, timeout, simnet.New(simnet.Config{Latency: c.Latency, Jitter: c.Latency, BytesPerSecond: c.BytesPerSecond, IdleTimeout: 2 * timeout})}
+	a.net = simnet.New(simnet.Config{Latency: c.Latency, Jitter: c.Latency, BytesPerSecond: c.BytesPerSecond, IdleTimeout: 2 * a.timeout})
 	for from, peers := range c.Peers {
 		for to := range c.Nodes() {
 			if from != to && !peers.Has(to) {
@@ -61,7 +66,7 @@ func (a *adapter) run(ctx context.Context, in engine.Incarnation) (err error) {
 		}
 		n.addresses[id] = string(ID(peer))
 	}
-	if n.Network, err = a.net.Join(ctx, ID(n.Index), simnet.NodeConfig{Address: ID(in.Node), AcceptMax: 1024}); err != nil {
+	if n.Network, err = a.net.Join(ctx, ID(n.Index), simnet.NodeConfig{Address: ID(in.Node), AcceptMax: 1024, Datagrams: a.datagrams}); err != nil {
 		return err
 	}
 	return a.system.Run(ctx, n)

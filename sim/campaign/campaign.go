@@ -27,8 +27,10 @@ const (
 	ClockSkew        = Faults(engine.ClockSkew)        // clocks drift, and are wrong by up to two timeouts
 	SparseTopology   = Faults(engine.SparseTopology)   // nodes reach only their neighbours
 	Twins            = Faults(engine.Twins)            // node 0 is Byzantine: it runs as several copies
+	LossyDatagrams   = Faults(1 << 31)                 // throughout half of the runs, 5% of datagrams are lost and 5% come twice
 
-	// DefaultFaults leaves out the kinds that need a protocol which relays or tolerates Byzantine nodes.
+	// DefaultFaults leaves out the kinds that need a protocol which relays, tolerates Byzantine nodes
+	// or sends datagrams.
 	DefaultFaults = Crashes | Partitions | Pauses | DiskStalls | DiskErrors | Losses | LimitedBandwidth | ClockSkew
 )
 
@@ -85,9 +87,10 @@ func (c Campaign) Run(ctx context.Context) error {
 		return err
 	}
 	return engine.Protocol{
-		Sizes: c.Sizes, Tolerates: c.Tolerates, Faults: engine.Faults(c.Faults), Timeout: c.Timeout, Bound: c.Bound, Episodes: c.Episodes,
+		Sizes: c.Sizes, Tolerates: c.Tolerates, Faults: engine.Faults(c.Faults &^ LossyDatagrams),
+		Timeout: c.Timeout, Bound: c.Bound, Episodes: c.Episodes,
 		New: func(ctx context.Context, cluster *engine.Cluster) engine.System {
-			return adapt(ctx, cluster, c.New(ctx, cluster.Members), c.Timeout)
+			return adapt(ctx, cluster, c.New(ctx, cluster.Members), c)
 		},
 	}.Scenario(ctx)
 }
@@ -111,7 +114,7 @@ func (c *Campaign) complete() error {
 	if c.Faults = cmp.Or(c.Faults, DefaultFaults); !tolerant {
 		c.Faults &^= Losses
 	}
-	switch unknown := c.Faults &^ (DefaultFaults | SparseTopology | Twins); {
+	switch unknown := c.Faults &^ (DefaultFaults | SparseTopology | Twins | LossyDatagrams); {
 	case c.New == nil:
 		return errors.New("campaign: New is nil")
 	case c.Timeout < time.Millisecond || c.Timeout > time.Hour:
@@ -120,6 +123,8 @@ func (c *Campaign) complete() error {
 		return fmt.Errorf("campaign: Bound is %v and Episodes is %d, minimum is 0", c.Bound, c.Episodes)
 	case unknown != 0:
 		return fmt.Errorf("campaign: Faults has the unknown bits %#x", uint32(unknown))
+	case c.Faults == 0:
+		return errors.New("campaign: Losses needs Tolerates to be at least 1")
 	case c.Faults&Twins != 0 && !tolerant:
 		return errors.New("campaign: Twins needs Tolerates to be at least 1")
 	}

@@ -9,7 +9,8 @@
 // A seed draws the number of nodes, a subset of the [Faults], latency and clocks. The run is a sequence
 // of episodes. Each injects a burst of faults, repairs only as many nodes as the protocol needs, and
 // waits for System.Eventually. Some episodes, and always the last, then repair all nodes that are not
-// lost and wait again. System.Always must hold throughout.
+// lost and wait again. System.Always must hold throughout,
+// and the run goes on for five more timeouts to check it.
 //
 // # Concurrency
 //
