@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -31,11 +32,12 @@ type links struct {
 	scope    *registry.Scope
 	inbox    *mailbox
 	outboxes map[p2p.PeerID]*mailbox // used only by the machine's task
+	own      []letter                // from the machine to itself; used only by its task
 }
 
 func newLinks(c Config) *links {
 	return &links{
-		Config: c, protocol: protocol(c.Name, c.MessageBytesMax),
+		Config: c, protocol: protocol(c.Name),
 		inbox: &mailbox{bytesMax: 4 * c.MessageBytesMax}, outboxes: map[p2p.PeerID]*mailbox{},
 	}
 }
@@ -53,8 +55,10 @@ func (l *links) send(ctx context.Context, messages []Message) error {
 			return fmt.Errorf("machine: a message to %v has %d bytes, Config.MessageBytesMax is %d", m.To, len(m.Body), l.MessageBytesMax)
 		}
 		if m.To == self {
-			m.Body = bytes.Clone(m.Body) // the receiver owns its bytes
-		} else if _, known := l.Peers(m.To); !known {
+			l.own = append(l.own, letter{self, bytes.Clone(m.Body)}) // the receiver owns its bytes
+			continue
+		}
+		if _, known := l.Peers(m.To); !known {
 			l.Dropped.Emit(ctx, Dropped{m.To, errStranger})
 			continue
 		}
@@ -67,9 +71,6 @@ func (l *links) send(ctx context.Context, messages []Message) error {
 }
 
 func (l *links) outbox(peer p2p.PeerID) *mailbox {
-	if peer == l.Network.Self() {
-		return l.inbox
-	}
 	box := l.outboxes[peer]
 	if box == nil {
 		box = &mailbox{bytesMax: l.inbox.bytesMax}
@@ -104,7 +105,7 @@ func (l *links) sendSession(ctx context.Context, peer p2p.PeerID, next []letter,
 	defer func() { _ = s.Close(closeTimeout) }() // its error has been returned
 	for ; err == nil; next, err = p2p.Wait(ctx, s, box.await) {
 		for _, m := range next {
-			if err := s.Send(&frame{m.body}); err != nil {
+			if err := sendMessage(s, m.body); err != nil {
 				return err
 			}
 		}
@@ -148,7 +149,7 @@ func (l *links) accept(ctx context.Context) error {
 			old.Cancel(nil)
 		}
 		sessions[in.Peer] = registry.Fork(l.scope, "receive", func(ctx context.Context) (none struct{}, _ error) {
-			if err := l.receiveSession(ctx, in); err != nil && ctx.Err() == nil {
+			if err := l.receiveSession(ctx, in); err != io.EOF && ctx.Err() == nil {
 				l.Dropped.Emit(ctx, Dropped{in.Peer, err})
 			}
 			return none, nil
@@ -160,15 +161,14 @@ func (l *links) receiveSession(ctx context.Context, in p2p.Incoming) error {
 	s := p2p.NewSession(ctx, l.protocol, table.Responder, p2p.Conn{Peer: in.Peer, Stream: in.Stream})
 	defer func() { _ = s.Close(closeTimeout) }() // its error has been returned
 	for {
-		received, err := s.Recv()
-		m, more := received.(*frame)
-		if err != nil || !more {
+		body, err := receiveMessage(s, l.MessageBytesMax)
+		if err != nil {
 			return err
 		}
 		if _, known := l.Peers(in.Peer); !known {
 			return errStranger
 		}
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(l.inbox.put(tx, letter{in.Peer, m.body})); return nil }); err != nil {
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(l.inbox.put(tx, letter{in.Peer, body})); return nil }); err != nil {
 			return err
 		}
 	}

@@ -29,7 +29,7 @@ type Output struct {
 	Then     func(ctx context.Context) error // runs on the machine's task, for example to answer clients
 }
 
-// Message is sent to a peer, or to the node itself. Body must not be modified afterwards.
+// Message is sent to a peer, or without loss to the node itself. Body must not be modified afterwards.
 type Message struct {
 	To   p2p.PeerID
 	Body []byte
@@ -68,7 +68,7 @@ func (c *Config) complete() error {
 	case c.MessageBytesMax < 0 || c.MessageBytesMax > messageBytesLimit:
 		return fmt.Errorf("machine: Config.MessageBytesMax is %d, must be from 1 to %d", c.MessageBytesMax, messageBytesLimit)
 	}
-	if err := protocol(c.Name, c.MessageBytesMax).Validate(); err != nil {
+	if err := protocol(c.Name).Validate(); err != nil {
 		return fmt.Errorf("machine: Config.Name: %w", err)
 	}
 	return nil

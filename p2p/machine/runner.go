@@ -108,12 +108,13 @@ type inputs struct {
 func (r *Runner) step(ctx context.Context, tick time.Time) (time.Time, error) {
 	in, err := stm.Query(ctx, func(tx *stm.Tx) inputs {
 		in := inputs{r.links.inbox.takeAll(tx), prop.Rest(tx, r.calls, queuedMax), env.Reached(tx, tick)}
-		tx.Check(in.tick || len(in.messages)+len(in.calls) > 0)
+		tx.Check(in.tick || len(in.messages)+len(in.calls)+len(r.links.own) > 0)
 		return in
 	})
 	if err != nil {
 		return tick, err
 	}
+	in.messages, r.links.own = append(r.links.own, in.messages...), nil
 	for _, m := range in.messages {
 		if err := r.machine.Receive(m.peer, m.body); err != nil {
 			r.config.Dropped.Emit(ctx, Dropped{m.peer, err})

@@ -3,6 +3,8 @@ package machine_test
 import (
 	"context"
 	"errors"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -35,9 +37,13 @@ type member struct {
 type joinFunc func(self, peer p2p.PeerID) *member
 
 func simulate(t *testing.T, script func(ctx context.Context, net *simnet.Net, join joinFunc)) {
+	simulateOn(t, simnet.Config{Latency: time.Millisecond}, 1<<16, script)
+}
+
+func simulateOn(t *testing.T, config simnet.Config, bytesMax int, script func(context.Context, *simnet.Net, joinFunc)) {
 	over := errors.New("over")
 	simtest.Check(t, func(ctx context.Context) error {
-		net := simnet.New(simnet.Config{Latency: time.Millisecond})
+		net := simnet.New(config)
 		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			script(ctx, net, func(self, peer p2p.PeerID) *member {
 				m := &member{disk: simdisk.New(simdisk.Config{})}
@@ -47,7 +53,7 @@ func simulate(t *testing.T, script func(ctx context.Context, net *simnet.Net, jo
 				st, err := m.disk.Open(ctx)
 				require.NoError(t, err)
 				m.Runner, err = machine.New(machine.Config{
-					Name: "greeter", Network: network, Store: st, MessageBytesMax: 1 << 16,
+					Name: "greeter", Network: network, Store: st, MessageBytesMax: bytesMax,
 					Peers:   func(id p2p.PeerID) (string, bool) { return string(id), id != "stranger" },
 					Dropped: func(context.Context, machine.Dropped) { m.dropped++ },
 				}, &m.greeter)
@@ -117,5 +123,42 @@ func TestMessageSizes(t *testing.T) {
 		assert.ErrorIs(t, a.emit(ctx, nil, "b", make([]byte, 1<<16+1)), machine.ErrStopped)
 		wait(ctx)
 		assert.ErrorContains(t, a.ended, "has 65537 bytes, Config.MessageBytesMax is 65536")
+	})
+}
+
+func TestLargeMessageCrossesASlowLink(t *testing.T) {
+	snapshot := strings.Repeat("0123456789", 100_000)
+	simulateOn(t, simnet.Config{BytesPerSecond: 16_000}, len(snapshot), func(ctx context.Context, _ *simnet.Net, join joinFunc) {
+		a, b := join("a", "stranger"), join("b", "stranger")
+		assert.NoError(t, errors.Join(a.emit(ctx, nil, "b", []byte(snapshot)), env.Sleep(ctx, 80*time.Second)))
+		assert.True(t, slices.Equal([]string{snapshot}, b.received))
+	})
+}
+
+func TestMessagesToItselfAreNeverLost(t *testing.T) {
+	simulate(t, func(ctx context.Context, _ *simnet.Net, join joinFunc) {
+		a := join("a", "stranger")
+		assert.NoError(t, a.Do(ctx, func() error {
+			a.out.Messages = append(slices.Repeat([]machine.Message{{To: "a"}}, 2000), machine.Message{To: "a", Body: []byte("last")})
+			return nil
+		}))
+		wait(ctx)
+		assert.Equal(t, []string{"last"}, a.received) // a greeter stores the last of a batch
+	})
+}
+
+func TestReceiverEnforcesItsOwnLimit(t *testing.T) {
+	simulate(t, func(ctx context.Context, net *simnet.Net, join joinFunc) {
+		b := join("b", "stranger")
+		network, err := net.Join(ctx, "a", simnet.NodeConfig{})
+		assert.NoError(t, err)
+		a, err := machine.New(
+			machine.Config{Name: "greeter", Network: network, Peers: func(id p2p.PeerID) (string, bool) { return "b", id == "b" }},
+			&greeter{out: machine.Output{Messages: []machine.Message{{To: "b", Body: make([]byte, 1<<16+1)}}}})
+		assert.NoError(t, err)
+		ctx, cancel := env.WithTimeout(ctx, time.Second)
+		defer cancel()
+		assert.Error(t, a.Run(ctx))
+		assert.Empty(t, b.received)
 	})
 }
