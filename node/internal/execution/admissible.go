@@ -18,10 +18,12 @@ const (
 // Admissible returns the transactions that are valid in this order and fit. The pool only saves
 // parsing them, and thus checking their signatures, a second time.
 func (b *Builder) Admissible(txs [][]byte) []mempool.Entry[any] {
-	return b.admissible(txs, DerivedBytesMax)
+	return b.admissible(txs, DerivedBytesMax, DerivedBytesMax)
 }
 
-func (b *Builder) admissible(txs [][]byte, room int) (entries []mempool.Entry[any]) {
+// admissible skips what exceeds the room that is left, and ends at the first valid transaction that
+// exceeds what is left of limit.
+func (b *Builder) admissible(txs [][]byte, room, limit int) (entries []mempool.Entry[any]) {
 	parsed, taken := make(map[chain.Hash]any, b.Pool.Len), map[chain.Hash]bool{}
 	for e := range b.Pool.All() {
 		parsed[e.ID] = e.X
@@ -44,6 +46,9 @@ func (b *Builder) admissible(txs [][]byte, room int) (entries []mempool.Entry[an
 			parsed[id] = x
 		}
 		if next, err := b.check(state, parsed[id]); err == nil {
+			if limit -= len(raw); limit < 0 {
+				break
+			}
 			entries = append(entries, mempool.Entry[any]{ID: id, Raw: raw, X: parsed[id]})
 			state, room, taken[id] = next, room-len(raw), true
 		}

@@ -27,9 +27,10 @@ type Builder struct {
 	Select       Selector            // nil: the order of the pool
 
 	// The methods set these.
-	selected []mempool.Entry[any]
-	Tried    Executed // the last block that the ledger accepted
-	Local    error    // the first local failure, after which no refusal is a verdict
+	chosen   [][]byte             // by Select
+	selected []mempool.Entry[any] // by the last call of Best
+	Tried    Executed             // the last block that the ledger accepted
+	Local    error                // the first local failure, after which no refusal is a verdict
 }
 
 // Draft is the result of a build.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/registry/registrytest"
 )
 
@@ -84,3 +85,23 @@ func TestADecisionKeepsOnlyTheStatesOfItsDescendants(t *testing.T) {
 }
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+// counting accepts every transaction, and counts those that it parses.
+type counting struct {
+	letters
+	parsed int
+}
+
+func (l *counting) Parse(raw []byte) (any, error) { l.parsed++; return string(raw), nil }
+
+func TestABacklogIsParsedOnlyUntilTheBlockIsFull(t *testing.T) {
+	l := new(counting)
+	b := &Builder{Executor: New(l, Extensions{}, ledger.Epoch{}), On: Executed{State: ""}, BodyBytesMax: 40}
+	b.Select = func(*Builder, []mempool.Entry[any]) [][]byte { panic("the choice is made once") }
+	for i := range 1000 {
+		b.chosen = append(b.chosen, fmt.Appendf(nil, "%04d", i))
+	}
+	require.Len(t, b.Candidates(), 10)
+	require.Equal(t, 11, l.parsed)
+	require.Len(t, b.Best(4000), 1000)
+}

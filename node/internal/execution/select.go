@@ -16,18 +16,14 @@ func (b *Builder) Best(bytesMax int) []mempool.Entry[any] {
 	if b.Select == nil {
 		return b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, bytesMax)
 	}
-	if b.selected == nil {
-		chosen := slices.Clone(b.Select(b, b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, math.MaxInt)))
-		chosen = slices.DeleteFunc(chosen, func(raw []byte) bool {
+	if b.chosen == nil {
+		chosen := append([][]byte{}, b.Select(b, b.Pool.FitWithout(b.Taken, b.On.Tip, b.On.State, math.MaxInt))...)
+		b.chosen = slices.DeleteFunc(chosen, func(raw []byte) bool {
 			return len(raw) == 0 || len(raw) > b.BodyBytesMax || len(b.Taken) > 0 && b.Taken[chain.HashOf(raw)]
 		})
-		b.selected = append([]mempool.Entry[any]{}, b.admissible(chosen, math.MaxInt)...)
 	}
-	n := 0
-	for ; n < len(b.selected) && len(b.selected[n].Raw) <= bytesMax; n++ {
-		bytesMax -= len(b.selected[n].Raw)
-	}
-	return slices.Clone(b.selected[:n])
+	b.selected = b.admissible(b.chosen, math.MaxInt, bytesMax)
+	return slices.Clone(b.selected)
 }
 
 // Supplied returns the IDs of the selected transactions that are not in the pool. Call it after Best.
