@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -68,7 +69,7 @@ func (w signerWatch) probe(ctx context.Context) error {
 func (w signerWatch) report(tx *stm.Tx) error {
 	c := health.Condition{Kind: health.Signer, Remedy: "check the signer and the connection to it; the node needs no restart"}
 	limit := min(max(w.cfg.Genesis.SlotLength/4, 50*time.Millisecond), signing.Timeout/2)
-	if err := w.guard.Failure(tx); err != nil {
+	if err := cmp.Or(w.guard.Failure(tx), w.guard.Refusal(tx)); err != nil {
 		c.Cause = err.Error()
 	} else if latency := w.guard.Latency(tx); latency > limit {
 		c.Cause, c.Warning = fmt.Sprintf("a signature takes %v, and more than %v can cost votes", latency.Round(time.Millisecond), limit), true

@@ -13,16 +13,19 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chain/sign/unixsigner"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
@@ -111,6 +114,34 @@ func failSigners(c *wordCluster, e catalog.Entry) {
 		_, err := c.Node(0).Certificate(c.Ctx, height)
 		c.Must(err)
 	}
+}
+
+// picky refuses one kind of domain.
+type picky struct {
+	vault
+	refused string
+}
+
+func (p *picky) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.Signature, error) {
+	if d.Kind == p.refused {
+		return nil, errors.New("not allowed")
+	}
+	return p.vault.Sign(ctx, d, content)
+}
+
+func TestSignerThatRefusesOnlyVotesShowsInHealth(t *testing.T) {
+	p := &picky{vault{key: nodetest.Key(1)}, "tendermint"}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return solo(ctx, sign.ExternalKey(p.key.Public(), p), node.Config[string, string]{}, func(ctx context.Context, n *wordNode) error {
+			for _, want := range []string{"not allowed", "^$"} {
+				_ = env.Sleep(ctx, 7*time.Second)
+				cause, _ := stm.Query(ctx, func(tx *stm.Tx) string { c, _ := n.Health().Get(tx, health.Signer); return c.Cause })
+				assert.Regexp(t, want, cause)
+				p.refused = ""
+			}
+			return nil
+		})
+	}).Err)
 }
 
 func TestSignerInAnotherProcess(t *testing.T) {

@@ -16,9 +16,11 @@ const Timeout = 2 * time.Second
 // Guard stands between a node and an external signer. After a failure it refuses at once until the node
 // calls Recovered, so that a signer which hangs holds up each task at most once.
 type Guard struct {
-	key     sign.PrivateKey
-	failure stm.Var[error]
-	latency stm.Var[time.Duration] // a moving average
+	key      sign.PrivateKey
+	failure  stm.Var[error]
+	latency  stm.Var[time.Duration] // a moving average
+	probes   stm.Var[int]           // calls of Recovered
+	refusals stm.Var[[]refusal]     // of the kinds whose last request failed
 
 	// Anonymous is set when the engine has at last proved its identity, and peers know it without.
 	Anonymous stm.Var[bool]
@@ -43,14 +45,22 @@ func (g *Guard) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.S
 	if err := g.failure.Load(ctx); err != nil {
 		return nil, err
 	}
-	return probe{g}.Sign(ctx, d, content)
+	probes := g.probes.Load(ctx)
+	signature, err := probe{g}.Sign(ctx, d, content)
+	if ctx.Err() == nil {
+		g.record(ctx, refusal{kind: d.Kind, err: err, probes: probes, expires: env.Now(ctx).Add(refusalMemory)})
+	}
+	return signature, err
 }
 
 // ProbeKey returns a key that asks the signer even after a failure.
 func (g *Guard) ProbeKey() sign.PrivateKey { return sign.ExternalKey(g.key.Public(), probe{g}) }
 
-// Recovered lets requests reach the signer again.
-func (g *Guard) Recovered(ctx context.Context) { g.failure.Store(ctx, nil) }
+// Recovered lets requests reach the signer again. Only one task may call it.
+func (g *Guard) Recovered(ctx context.Context) {
+	g.probes.Store(ctx, g.probes.Load(ctx)+1)
+	g.failure.Store(ctx, nil)
+}
 
 // Failure returns the last error since Recovered, or nil.
 func (g *Guard) Failure(tx *stm.Tx) error { return g.failure.Get(tx) }
