@@ -42,6 +42,9 @@ func WriteNode(dir string, g chain.Genesis, k Keys, c NodeConfig) error {
 		c.Leader, c.LeaderKey = k.Leader.Public().String(), LeaderFile
 		c.Standby = !listed(g, c.Leader)
 	}
+	if socket, ok := k.Leader.Signer().(unixsigner.Socket); ok && c.Signer == "" {
+		c.Signer = string(socket)
+	}
 	c.Genesis, c.PeerID, c.HostKey = g.Hash(), PeerID(k.Host.Public()), HostFile
 	if c.Peers == nil {
 		c.Peers = []string{}
@@ -67,9 +70,9 @@ func WriteNode(dir string, g chain.Genesis, k Keys, c NodeConfig) error {
 	return writeOnce(filepath.Join(dir, ConfigFile), append(text, '\n'))
 }
 
-// placeSame writes a key, unless it is there.
+// placeSame writes a key, unless it is there or a signer holds it.
 func placeSame(path string, key sign.PrivateKey) error {
-	if key.IsZero() {
+	if key.IsZero() || key.Signer() != nil {
 		return nil
 	}
 	found, err := ReadKey(path)
@@ -142,15 +145,9 @@ func (n *Node) loadKeys() (field string, err error) {
 			return "leader", fmt.Errorf("%.80q is not a key of the genesis, and standby is not set", c.Leader)
 		}
 		if c.Signer != "" {
-			var public sign.PublicKey
-			if err := public.UnmarshalText([]byte(c.Leader)); err != nil {
-				return "leader", err
+			if n.Keys.Leader, field, err = c.externalKey(n.Dir); err != nil {
+				return field, err
 			}
-			socket := unixsigner.Socket(KeyPath(n.Dir, c.Signer))
-			if err := socket.Validate(); err != nil {
-				return "signer", err
-			}
-			n.Keys.Leader = sign.ExternalKey(public, socket)
 		} else if n.Keys.Leader, err = ReadKey(KeyPath(n.Dir, c.LeaderKey)); err != nil {
 			return "leader_key", err
 		}
@@ -165,6 +162,16 @@ func (n *Node) loadKeys() (field string, err error) {
 		return "host_key", fmt.Errorf("%s holds the key of %s, but peer_id is %.80q", c.HostKey, got, c.PeerID)
 	}
 	return "", nil
+}
+
+// externalKey returns the key that the signer of the node in dir holds, or names the field that is wrong.
+func (c NodeConfig) externalKey(dir string) (key sign.PrivateKey, field string, _ error) {
+	var public sign.PublicKey
+	if err := public.UnmarshalText([]byte(c.Leader)); err != nil {
+		return key, "leader", err
+	}
+	socket := unixsigner.Socket(KeyPath(dir, c.Signer))
+	return sign.ExternalKey(public, socket), "signer", socket.Validate()
 }
 
 func listed(g chain.Genesis, key string) bool {

@@ -284,3 +284,24 @@ func TestEditedFolder(t *testing.T) {
 	_, err = LoadNodeWith(dir, NodeConfig{Listen: Loopback(tcp, 0)})
 	require.NoError(t, err)
 }
+
+func TestSuccessorKeepsAKeyThatASignerHolds(t *testing.T) {
+	p, socket := params(1), filepath.Join(os.TempDir(), "signer.sock") // never dialled
+	old, err := Create(t.TempDir(), p)
+	require.NoError(t, err)
+	c, err := ReadConfig(old.NodeDir(0))
+	require.NoError(t, err)
+	c.Signer = socket
+	text, err := json.Marshal(c)
+	require.NoError(t, err)
+	require.NoError(t, os.WriteFile(filepath.Join(old.NodeDir(0), ConfigFile), text, 0o600))
+	require.NoError(t, os.Remove(filepath.Join(old.NodeDir(0), LeaderFile)))
+
+	p.From.Keys = old.Dir
+	next, err := Create(t.TempDir(), p)
+	require.NoError(t, err)
+	require.Equal(t, old.Genesis.Keys, next.Genesis.Keys)
+	n, err := LoadNode(next.NodeDir(0))
+	require.NoError(t, err)
+	require.Equal(t, socket, n.Config.Signer)
+}

@@ -40,6 +40,14 @@ func (p Predecessor) keyFor(dir, file string, drawn sign.PrivateKey) (sign.Priva
 	if err != nil || p.Keys == "" {
 		return drawn, err
 	}
+	folder, err := filepath.Abs(filepath.Join(p.Keys, filepath.Dir(name)))
+	if err != nil {
+		return drawn, err
+	}
+	if c, _ := ReadConfig(folder); c.Signer != "" && filepath.Base(name) == LeaderFile { // not every folder is a node's
+		key, _, err := c.externalKey(folder)
+		return key, err
+	}
 	key, err := ReadKey(filepath.Join(p.Keys, name))
 	if errors.Is(err, fs.ErrNotExist) {
 		return drawn, nil

@@ -44,4 +44,18 @@ func TestSignerSignsOnlyForItsNode(t *testing.T) {
 	require.Zero(t, status, stderr)
 	_, _, stderr = command(ctx, "signer", "--home", dir)
 	require.Contains(t, stderr, "another program listens")
+
+	status, _, stderr = command(ctx, "backup", "--home", network, "--out", filepath.Join(dir, "backup"))
+	require.Zero(t, status, stderr)
+	copied, err := home.ReadConfig(filepath.Join(dir, "backup", "node0"))
+	require.NoError(t, err)
+	require.Equal(t, n.Config, copied)
+
+	transfer := func(dir, from, to string) string {
+		_, _, stderr := command(ctx, "tx", "sign", "--home", dir, "--from", from, "--to", to, "--amount", "1", "--nonce", "0")
+		return stderr
+	}
+	require.Empty(t, transfer(network, "alice", "node0"))
+	require.Contains(t, transfer(network, "node0", "alice"), "a signer holds the key of node0")
+	require.Empty(t, transfer(dir, "leader", "leader"))
 }

@@ -124,6 +124,9 @@ func (t txStep) submit(ctx context.Context, n Network, h Handle) (id chain.Hash,
 	if r.Key.IsZero() {
 		return id, fmt.Errorf("from is %.40q: want the name of an account or a node", t.from)
 	}
+	if r.Key.Signer() != nil {
+		return id, fmt.Errorf("from is %s, whose key is held by a signer that signs no transactions", t.from)
+	}
 	if r.Args, err = t.resolve(n.key); err != nil {
 		return id, err
 	}

@@ -5,9 +5,11 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -15,7 +17,7 @@ import (
 )
 
 // Wallet is the keys in a network's directory: the named accounts, and each node's validator key
-// under the node's name.
+// under the node's name. In a signer's directory it is the one key, named "leader".
 type Wallet struct {
 	App *app.App
 	Dir string
@@ -43,11 +45,14 @@ func (w Wallet) Key(id string) (Key, error) {
 	for _, name := range names {
 		files = append(files, home.AccountFile(w.Dir, name))
 	}
-	nodes, _ := home.NodeDirs(w.Dir) // err says why the directory cannot be read
-	for _, dir := range append(nodes, w.Dir) {
-		if c, err := home.ReadConfig(dir); err == nil && c.LeaderKey != "" {
+	for _, dir := range w.folders() {
+		if c, err := home.ReadConfig(dir); err == nil && c.LeaderKey != "" && c.Signer == "" {
 			names, files = append(names, c.Name), append(files, home.KeyPath(dir, c.LeaderKey))
 		}
+	}
+	own := filepath.Join(w.Dir, home.LeaderFile)
+	if _, missing := os.Stat(own); missing == nil && len(names) == 0 {
+		names, files, err = []string{"leader"}, []string{own}, nil
 	}
 	for i, name := range names {
 		secret, err := home.ReadKey(files[i])
@@ -58,7 +63,27 @@ func (w Wallet) Key(id string) (Key, error) {
 			return Key{home.Account{Name: name, Key: secret}, w.App.Address(secret.Public()), files[i]}, nil
 		}
 	}
+	if w.externalAddress(id) != "" {
+		return Key{}, fmt.Errorf("a signer holds the key of %s: use --from leader with the signer's --home", id)
+	}
 	return Key{}, cmp.Or(err, fmt.Errorf("%s has no key %.80q (there are: %s)", w.Dir, id, strings.Join(names, ", ")))
+}
+
+// folders returns the directories that may be a node's.
+func (w Wallet) folders() []string {
+	nodes, _ := home.NodeDirs(w.Dir) // home.AccountNames says why the directory cannot be read
+	return append(nodes, w.Dir)
+}
+
+// externalAddress returns the address of a named node whose key a signer holds, or "".
+func (w Wallet) externalAddress(name string) string {
+	for _, dir := range w.folders() {
+		var public sign.PublicKey
+		if c, err := home.ReadConfig(dir); err == nil && c.Name == name && c.Signer != "" && public.UnmarshalText([]byte(c.Leader)) == nil {
+			return w.App.Address(public)
+		}
+	}
+	return ""
 }
 
 // Address returns an address unchanged, and the address of a key's name.
@@ -69,6 +94,10 @@ func (w Wallet) Address(id string) (string, error) {
 	}
 	key, keyErr := w.Key(id)
 	if keyErr != nil {
+		_, noAccount := os.Lstat(home.AccountFile(w.Dir, id)) // an account hides a node, even if it is unreadable
+		if address := w.externalAddress(id); address != "" && noAccount != nil {
+			return address, nil
+		}
 		return "", fmt.Errorf("%.80q is neither an address nor the name of a key: %w; %w", id, err, keyErr)
 	}
 	return key.Address, nil
