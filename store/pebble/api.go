@@ -21,6 +21,7 @@ type databaseMethods interface {
 	Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error)
 	Close() error
 	Stats() (Stats, error)
+	Reclaim(ctx context.Context) error
 }
 
 // Open opens the store in dir, making it if dir does not exist or is empty, as a resource of s, which is closed in its turn when the
