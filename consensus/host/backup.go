@@ -20,6 +20,20 @@ type Backups struct {
 	Prefix string      // of keys that nothing else uses
 }
 
+// BackupWriter is a destination of [Log.Export] or [Backups.Write] that wants the description before the
+// first byte, for example to send it as headers.
+type BackupWriter interface {
+	io.Writer
+	BeginBackup(Backup)
+}
+
+func (h backupHeader) announce(w io.Writer) io.Writer {
+	if b, ok := w.(BackupWriter); ok {
+		b.BeginBackup(h.describe())
+	}
+	return w
+}
+
 // Write saves a view as a backup at an index, and releases the view. A [RepeatableView] is not copied to
 // Store, and stays open until w has taken all of it.
 func (b Backups) Write(ctx context.Context, w io.Writer, cluster chain.Hash, index uint64, view SnapshotView) (Backup, error) {
@@ -32,7 +46,7 @@ func (b Backups) Write(ctx context.Context, w io.Writer, cluster chain.Hash, ind
 	header := backupHeader{Cluster: cluster, Index: index, LastIndex: index}
 	export, err := scratch.PrepareExport(ctx, scratch.Store, index, logRecords().Append(nil, header), view)
 	if err == nil {
-		err = export(ctx, w)
+		err = export(ctx, header.announce(w))
 	}
 	return header.describe(), errors.Join(err, scratch.Clear(ctx))
 }

@@ -75,6 +75,15 @@ type Config struct {
 	// in place of those of the last applied height. They may all have been replaced: see Snapshotter.
 	SnapshotTrust func(tx *stm.Tx) *consensus.Set
 
+	// SnapshotOnDemand, while it returns true, has a Family store no snapshots for its peers. When a peer
+	// needs one, the members open a RepeatableView at a common height and send from that. Nothing at all is
+	// then copied of a Persistent application, whose OpenSnapshot must make its state durable.
+	SnapshotOnDemand func(tx *stm.Tx) bool
+
+	// PruneTo returns a height or an index up to which history may be deleted in spite of Keep and
+	// Log.Trailing, for example while the disk is nearly full. What follows the last snapshot stays.
+	PruneTo func(tx *stm.Tx) uint64
+
 	// Versions says when a Family switches to newer rules. By default only a new network does.
 	Versions VersionConfig
 

@@ -31,7 +31,7 @@ type factDriver struct {
 
 func newFactDriver(r *replica, app *application) *factDriver {
 	d := &factDriver{replica: r, app: app, outboxes: newOutboxes(), saves: stm.NewVar(saveState{}).Label(r.name + " snapshots")}
-	d.exchange = newSnapshotExchange(r.family, &r.config, &r.gossip, r.Decision)
+	d.exchange = newSnapshotExchange(r.family, &r.config, &r.gossip, r.Decision, d.saves)
 	d.digests = newDigestExchange(r.family, &r.config, r.gossip.members)
 	return d
 }

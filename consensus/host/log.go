@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -44,7 +45,7 @@ type logDriver struct {
 
 func newLog(c *Config, p *logProtocol, fixed bool) *logDriver {
 	l := &logDriver{
-		config: c, protocol: p, fixed: fixed, store: newLogStore(c, p), shots: newLogSnapshots(),
+		config: c, protocol: p, fixed: fixed, store: newLogStore(c, p), shots: newLogSnapshots(c.Log.Replay && !fixed),
 		app: stm.NewVar[*logApp](nil).Label("log application"),
 	}
 	l.public = Log{l}
@@ -64,7 +65,7 @@ func newLog(c *Config, p *logProtocol, fixed bool) *logDriver {
 	}
 	l.monitor = &logMonitor{
 		config: c, core: l.core, membership: l.membership, peers: l.peers, readers: l.readers, fetcher: l.fetcher,
-		compacted: l.shots.compacted, app: l.app, activity: stm.NewVar(logActivity{}),
+		compacted: l.shots.compacted, replaying: l.shots.replaying, app: l.app, activity: stm.NewVar(logActivity{}),
 	}
 	return l
 }
@@ -108,7 +109,8 @@ func (l *logDriver) serveSnapshot(ctx context.Context, from consensus.ID, reques
 	if err != nil {
 		return nil, err
 	}
-	return app.snapshots.Serve(ctx, request, floor)
+	answer, err := app.snapshots.Serve(ctx, request, floor)
+	return answer, cmp.Or(stopIfStoreFailed(ctx, l.core, l.config.Store, err), err)
 }
 
 // snapshotNow implements [Replica.Snapshot].
@@ -117,7 +119,9 @@ func (l *logDriver) snapshotNow(ctx context.Context) (index uint64, _ error) {
 	if err != nil {
 		return 0, err
 	}
-	ready := func(tx *stm.Tx) bool { return a.roster.Get(tx).Version > 0 && l.core.Applied.Get(tx) >= a.resume }
+	ready := func(tx *stm.Tx) bool {
+		return a.roster.Get(tx).Version > 0 && l.core.Applied.Get(tx) >= a.resumed.Get(tx)
+	}
 	err = a.exclusive(ctx, ready, func() error {
 		index = l.core.Applied.Load(ctx)
 		saved, err := stm.Query(ctx, func(tx *stm.Tx) bool {

@@ -76,7 +76,7 @@ func (l *Log) TransferLeadership(ctx context.Context, to consensus.ID) error {
 
 // Export writes a checksummed backup of what this replica has applied. It works on any running
 // member, also without a quorum. To include every acknowledged command, call [Log.Read] first.
-// The backup passes through the store, so that a slow w holds nothing up.
+// Unless the view is a [RepeatableView], the backup passes through the store. A slow w holds nothing up.
 //
 //go:noinline
 func (l *Log) Export(ctx context.Context, w io.Writer, o ExportOptions) (Backup, error) {
@@ -119,6 +119,17 @@ func (l *Log) ChangeMembers(ctx context.Context, change MemberChange) error {
 //go:noinline
 func (l *Log) Peers(tx *stm.Tx) []LogMember {
 	return logOf(l).membership.Peers(tx)
+}
+
+// Introduce trusts a replica to report the current membership, like one of LogConfig.Members, until the
+// members next change. Call it with proof that the replica was added while this one was away.
+//
+//go:noinline
+func (l *Log) Introduce(tx *stm.Tx, m LogMember) error {
+	if logOf(l).fixed {
+		return errFixedMembers
+	}
+	return logOf(l).peers.introduce(tx, m)
 }
 
 // MessageBytes returns the size of the largest message that a transport must carry. It does not

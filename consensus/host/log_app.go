@@ -44,13 +44,14 @@ type logApp struct {
 
 	shots     logSnapshots
 	machine   StateMachine
-	durable   DurableMachine // nil if the machine is none
-	resume    uint64         // the index that a DurableMachine had at the start
+	durable   DurableMachine   // nil if the machine is none
+	resumed   *stm.Var[uint64] // resume, for other tasks
 	snapshots *snapshot.Keeper
 	backups   *snapshot.Store
 	roster    *stm.Var[roster.Roster] // position.Roster, for other tasks
 
 	// These belong to the task that applies.
+	resume   uint64 // the index that the machine had at the start, from its own disk or from a replay
 	position logPosition
 	volume   logVolume
 }

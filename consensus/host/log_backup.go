@@ -53,7 +53,7 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 	if err := app.exclusive(ctx, nil, func() (err error) { header, export, err = app.backUp(ctx, o); return err }); err != nil {
 		return Backup{}, err
 	}
-	return header.describe(), export(ctx, w)
+	return header.describe(), export(ctx, header.announce(w))
 }
 
 func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, snapshot.Exporter, error) {
@@ -79,7 +79,7 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, sna
 
 // backupTail returns the header of a backup of the state at a position, and the encoded commands after that.
 func (a *logApp) backupTail(ctx context.Context, at logPosition, o ExportOptions) (backupHeader, [][]byte, error) {
-	index := max(at.Index, a.resume)
+	index := max(at.Index, a.resumed.Load(ctx))
 	header := backupHeader{Cluster: a.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
 	tail, err := a.core.ReadTail(ctx, at.Index)
 	if err != nil {

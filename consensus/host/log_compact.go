@@ -27,12 +27,13 @@ type logSnapshots struct {
 	busy      *stm.Var[bool]      // a view is open, or the state machine is being synced or restored
 	volume    *stm.Var[logVolume] // kept current only while a compaction is due
 	compacted *stm.Var[compaction]
+	replaying *stm.Var[bool]
 }
 
-func newLogSnapshots() logSnapshots {
+func newLogSnapshots(replay bool) logSnapshots {
 	return logSnapshots{
 		busy: stm.NewVar(false).Label("log snapshot busy"), volume: stm.NewVar(logVolume{}).Label("log volume"),
-		compacted: stm.NewVar(compaction{}),
+		compacted: stm.NewVar(compaction{}), replaying: stm.NewVar(replay),
 	}
 }
 
@@ -104,7 +105,7 @@ func (a *logApp) keepSnapshots(ctx context.Context, transfers *registry.Scope) e
 			return true
 		}
 		return (a.snapshotWanted(tx) || a.compactionDue(tx, a.shots.volume.Get(tx))) &&
-			a.roster.Get(tx).Version > 0 && a.core.Applied.Get(tx) >= a.resume
+			a.roster.Get(tx).Version > 0 && a.core.Applied.Get(tx) >= a.resumed.Get(tx)
 	}
 	for {
 		var began time.Time
@@ -131,7 +132,7 @@ func (a *logApp) keepSnapshots(ctx context.Context, transfers *registry.Scope) e
 // checkpoint makes the current state durable outside the log, and compacts the log if it may. Unless
 // transfers is nil, it also serves a member that waits for a snapshot.
 func (a *logApp) checkpoint(ctx context.Context, applied uint64, transfers *registry.Scope) error {
-	if applied < a.resume {
+	if applied < a.resumed.Load(ctx) {
 		return a.snapshotResumed(ctx, transfers)
 	}
 	wanted, err := stm.Query(ctx, a.snapshotWanted)
@@ -160,6 +161,9 @@ func (a *logApp) checkpoint(ctx context.Context, applied uint64, transfers *regi
 		}
 		compacted.Set(tx, compaction{at.Index, volume})
 		keep := min(at.Index, uint64(a.config.Log.Trailing), trailingBytesMax/(grown.bytes/grown.entries))
+		if a.config.PruneTo != nil {
+			keep = min(keep, at.Index-min(at.Index, a.config.PruneTo(tx)))
+		}
 		return at.Index, a.core.Offer(tx, rule.Host, replog.Compact{Index: at.Index, Term: at.Term, Config: at.Roster.Config, Keep: keep})
 	})
 	if err != nil {

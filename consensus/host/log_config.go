@@ -10,6 +10,8 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/roster"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
 )
 
 // StateMachine is the application of a log protocol. One task calls its methods. Unless it is a
@@ -66,7 +68,15 @@ type LogConfig struct {
 	// Join makes a replica with an empty store wait until a running cluster adds it.
 	Join bool
 
+	// Replay has a replica note how far it has applied, once per election timeout and when it stops. After
+	// a restart it gives the machine those commands again without waiting for a leader.
+	Replay bool
+
 	Heartbeat time.Duration // default: a tenth of the election timeout
+
+	// Quiet, while it returns true, lets a leader without a Lease send only two heartbeats per election
+	// timeout. All quiet logs of a process send them at the same instants, which saves CPU. It may be nil.
+	Quiet func(tx *stm.Tx) bool
 
 	// Lease is how long a confirmed leader answers reads alone. It must be shorter than every
 	// member's election timeout by more than their clocks drift. The default is no lease.
@@ -138,6 +148,15 @@ func (c *Config) validateForLog() error {
 		}
 	}
 	return nil
+}
+
+// quietPause returns the time until the next multiple of a period if the log is quiet, and otherwise 0.
+func (c *LogConfig) quietPause(tx *stm.Tx, period time.Duration) time.Duration {
+	if c.Lease > 0 || c.Quiet == nil || !c.Quiet(tx) {
+		return 0
+	}
+	now := env.Time(tx)
+	return now.Truncate(period).Add(period).Sub(now)
 }
 
 func isLogName(s string) bool {

@@ -19,16 +19,18 @@ type logMembership struct {
 	config *Config
 	core   *logcore.Core
 
-	identity  *stm.Var[*roster.Identity] // as stored
-	set       *stm.Var[*consensus.Set]   // nil without members
-	contacts  *stm.Var[*consensus.Set]   // see publishContacts
-	farewells *stm.Var[[]farewell]
+	identity   *stm.Var[*roster.Identity] // as stored
+	set        *stm.Var[*consensus.Set]   // nil without members
+	contacts   *stm.Var[*consensus.Set]   // see publishContacts
+	farewells  *stm.Var[[]farewell]
+	introduced *stm.Var[[]LogMember] // since the roster last changed; see Log.Introduce
 }
 
 func newLogMembership(c *Config, core *logcore.Core) *logMembership {
 	return &logMembership{
 		config: c, core: core, identity: stm.NewVar(new(roster.Identity)).Label("log members"),
 		set: stm.NewVar[*consensus.Set](nil), contacts: stm.NewVar[*consensus.Set](nil), farewells: stm.NewVar[[]farewell](nil),
+		introduced: stm.NewVar[[]LogMember](nil),
 	}
 }
 
@@ -44,7 +46,7 @@ func (ms *logMembership) Members(tx *stm.Tx) (members []LogMember) {
 
 func (ms *logMembership) Peers(tx *stm.Tx) []LogMember {
 	r, peers := ms.roster(tx), ms.Members(tx)
-	for _, m := range ms.config.Log.Members {
+	for _, m := range slices.Concat(ms.config.Log.Members, ms.introduced.Get(tx)) {
 		if r.Index(m.ID) < 0 && !slices.Contains(r.Departed, m.ID) {
 			peers = append(peers, m)
 		}
@@ -64,6 +66,9 @@ func (ms *logMembership) Leader(tx *stm.Tx) (consensus.ID, bool) {
 func (ms *logMembership) publish(tx *stm.Tx, id *roster.Identity) roster.Roster {
 	before := ms.roster(tx)
 	ms.identity.Set(tx, id)
+	if id.Roster.Version != before.Version {
+		ms.introduced.Set(tx, nil)
+	}
 	var members []consensus.Member
 	for _, m := range id.Roster.Members {
 		members = append(members, consensus.Member{ID: m.ID, Weight: 1})

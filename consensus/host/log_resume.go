@@ -16,7 +16,7 @@ import (
 // resumedWanted reports whether a member waits for a snapshot that snapshotResumed can take.
 func (a *logApp) resumedWanted(tx *stm.Tx) bool {
 	wanted := a.snapshots.Wanted(tx)
-	return wanted > 0 && wanted <= a.resume && a.core.Applied.Get(tx) < a.resume &&
+	return wanted > 0 && wanted <= a.resumed.Get(tx) && a.core.Applied.Get(tx) < a.resumed.Get(tx) &&
 		a.roster.Get(tx).Version > 0 && a.core.Leadership.Get(tx).Term > 0
 }
 

@@ -2,6 +2,7 @@ package host
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/consensus"
@@ -139,4 +140,17 @@ func (p *logPeers) publishIdentity(tx *stm.Tx, id *roster.Identity) error {
 		p.core.SetPeers(tx, id.Roster.Numbers())
 	}
 	return p.core.Offer(tx, rule.Host, replog.Peers{Members: id.Roster.Numbers()})
+}
+
+// introduce implements [Log.Introduce].
+func (p *logPeers) introduce(tx *stm.Tx, m LogMember) error {
+	id, known := p.membership.identity.Get(tx), p.membership.introduced.Get(tx)
+	if err := roster.CheckMember(m.ID, m.Meta); err != nil || m.ID == p.config.Self || p.link(tx, m.ID) != nil {
+		return err
+	}
+	if !id.Joined() {
+		return fmt.Errorf("%w: %v has not joined yet", ErrNotMember, p.config.Self)
+	}
+	p.membership.introduced.Set(tx, append(slices.Clone(known[max(len(known)+1-replog.MembersMax, 0):]), m))
+	return p.publishIdentity(tx, id)
 }

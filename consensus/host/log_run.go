@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
@@ -47,6 +48,9 @@ func (l *logDriver) run(ctx context.Context) (err error) {
 		s.Go("members", l.peers.followRoster)
 		s.Go("tick", l.monitor.tick)
 		s.Go("snapshots", func(ctx context.Context) error { return app.keepSnapshots(ctx, s) })
+		if l.config.Log.Replay {
+			s.Go("replay", app.replayAndRecord)
+		}
 		return l.runRules(ctx, app)
 	})
 }
@@ -65,6 +69,7 @@ func (l *logDriver) openApp(ctx context.Context) (_ *logApp, err error) {
 			return nil, fmt.Errorf("consensus: the state machine's index: %w", err)
 		}
 	}
+	a.resumed = stm.NewVar(a.resume)
 	if a.snapshots, err = snapshot.OpenKeeper(l.config.Store, l.store.key(logSnapshotKeys), streamedApp{a.machine}); err != nil {
 		return nil, err
 	}
@@ -108,10 +113,14 @@ func (l *logDriver) runRules(ctx context.Context, app *logApp) error {
 
 func logSetup(ctx context.Context, config *Config, id *roster.Identity) replog.Setup {
 	c := config.Log
+	var quiet func(*rule.Tx) time.Duration
+	if c.Quiet != nil {
+		quiet = func(tx *rule.Tx) time.Duration { return c.quietPause(tx.Outer(), config.Pace.First/2) }
+	}
 	return replog.Setup{
 		Voters: id.First.Config.Voters, Election: config.Pace.First, Heartbeat: c.Heartbeat, Lease: c.Lease,
 		EntryBytes: 1 + max(c.CommandBytes, roster.BytesMax), MessageBytes: c.MessageBytes, FlightBytes: c.FlightBytes,
-		Random: env.Rand(ctx).Float64,
+		Random: env.Rand(ctx).Float64, Quiet: quiet,
 	}
 }
 

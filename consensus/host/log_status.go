@@ -1,6 +1,7 @@
 package host
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -17,9 +18,10 @@ import (
 // term, Height the last applied index, and Epoch the index of the last change of members.
 type LogStatus struct {
 	Committed uint64            `json:"committed"`
-	Compacted uint64            `json:"compacted"` // the index of the last compaction
-	Members   []LogMemberStatus `json:"members"`   // in the order of Status.Members
-	Removed   bool              `json:"removed"`   // this replica is no longer a member
+	Compacted uint64            `json:"compacted"`           // the index of the last compaction
+	Members   []LogMemberStatus `json:"members"`             // in the order of Status.Members
+	Removed   bool              `json:"removed"`             // this replica is no longer a member
+	Replaying bool              `json:"replaying,omitempty"` // see LogConfig.Replay
 
 	// Of a snapshot that is being received.
 	ReceivedBytes uint64 `json:"received_bytes,omitempty"`
@@ -59,6 +61,7 @@ type logMonitor struct {
 	readers    *snapshotReaders
 	fetcher    *logFetcher
 	compacted  *stm.Var[compaction]
+	replaying  *stm.Var[bool]
 	app        *stm.Var[*logApp]
 
 	activity *stm.Var[logActivity]
@@ -67,7 +70,9 @@ type logMonitor struct {
 // tick does the periodic work, once per election timeout.
 func (mon *logMonitor) tick(ctx context.Context) error {
 	for {
+		var pause time.Duration
 		stalled, err := stm.Query(ctx, func(tx *stm.Tx) *Event {
+			pause = mon.config.Log.quietPause(tx, mon.config.Pace.First)
 			mon.readers.review(tx)
 			mon.membership.expireFarewells(tx)
 			a := mon.activity.Get(tx)
@@ -86,7 +91,7 @@ func (mon *logMonitor) tick(ctx context.Context) error {
 		if stalled != nil {
 			mon.config.Events.Emit(ctx, *stalled)
 		}
-		if err := env.Sleep(ctx, mon.config.Pace.First); err != nil {
+		if err := env.Sleep(ctx, cmp.Or(pause, mon.config.Pace.First)); err != nil {
 			return err
 		}
 	}
@@ -107,7 +112,7 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 		Quorum: consensus.Majority(consensus.Weight(len(r.Config.Voters))), Idle: mon.idle(tx), Since: activity.since,
 		Log: &LogStatus{
 			Committed: max(mon.core.Committed.Get(tx), mon.core.Applied.Get(tx)), Compacted: mon.compacted.Get(tx).index,
-			Removed: id.Joined() && !id.Active(),
+			Removed: id.Joined() && !id.Active(), Replaying: mon.replaying.Get(tx),
 		},
 	}
 	s.Stats.Decided, s.Stats.Rounds = mon.core.Counts(tx)

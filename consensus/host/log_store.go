@@ -22,6 +22,7 @@ const (
 	logIdentityKey  = "identity"
 	logProtocolKey  = "protocol"
 	logPositionKey  = "position" // up to which a DurableMachine was synced
+	logAppliedKey   = "applied"  // see LogConfig.Replay
 	logSnapshotKeys = "snapshots/"
 	logBackupKeys   = "backup/" // while one is exported or imported
 )
@@ -167,4 +168,13 @@ func (s *logStore) forget(ctx context.Context) error {
 	space := records.Space{Store: s.config.Store}
 	from, to := space.Section(s.key(""))
 	return space.DeleteRange(ctx, from, to)
+}
+
+// DeleteLog deletes all that a log protocol has stored for a LogConfig.Group. No replica may be running on
+// it, and the member can return only with LogConfig.Join. If it fails, call it again.
+func DeleteLog(ctx context.Context, st store.Store, protocol, group string) error {
+	if protocol == "" || !isLogName(protocol) || !isLogName(group) {
+		return fmt.Errorf("%w: %q and %q are not the names of a protocol and a group", ErrConfig, protocol, group)
+	}
+	return newLogStore(&Config{Store: st, Log: LogConfig{Group: group}}, &logProtocol{name: protocol}).forget(ctx)
 }

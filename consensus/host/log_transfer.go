@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // logFetcher owns the download of a snapshot that the rules have asked for. One runs at a time, and the
@@ -43,17 +44,39 @@ func (f *logFetcher) fetch(ctx context.Context, ask AskSnapshot) error {
 	defer func() { _ = setVar(env.WithoutCancel(ctx), f.busy, false) }() // never waits, so it cannot fail
 	app := f.app.Load(ctx)
 	stored, err := f.download(ctx, app.snapshots, *wanted, ask)
-	if failure := storeFailure(f.config.Store, err); failure != nil {
-		return errors.Join(failure, stm.Do(ctx, func(tx *stm.Tx) error {
-			f.core.Call(tx, func(context.Context) error { return failure })
-			return nil
-		}))
+	if failure := stopIfStoreFailed(ctx, f.core, f.config.Store, err); failure != nil {
+		return failure
 	}
 	if err != nil {
 		return errors.Join(setVar(ctx, f.failure, err.Error()), env.Sleep(ctx, f.config.Log.Heartbeat))
 	}
-	defer stored.Release(ctx)
-	return app.exclusive(ctx, nil, func() error { return app.install(ctx, stored) })
+	err = app.exclusive(ctx, nil, func() error { return app.install(ctx, stored) })
+	if stored.Release(ctx); err != nil || app.durable == nil {
+		return err
+	}
+	return app.exclusive(ctx, nil, func() error { return app.dropInstalled(ctx, stored.Index) })
+}
+
+// stopIfStoreFailed ends Run if storeFailure returns an error, and returns that.
+func stopIfStoreFailed(ctx context.Context, core *logcore.Core, s store.Store, transfer error) error {
+	failure := storeFailure(s, transfer)
+	if failure == nil {
+		return nil
+	}
+	return errors.Join(failure, stm.Do(ctx, func(tx *stm.Tx) error {
+		core.Call(tx, func(context.Context) error { return failure })
+		return nil
+	}))
+}
+
+// dropInstalled deletes a received snapshot, of which a DurableMachine now has its own copy.
+func (a *logApp) dropInstalled(ctx context.Context, index uint64) error {
+	return a.call(ctx, func(ctx context.Context) error {
+		if err := a.persist(ctx, a.position, nil, nil); err != nil {
+			return err
+		}
+		return a.snapshots.RetainFrom(ctx, index+1)
+	})
 }
 
 // download returns a snapshot that meets the rules' request. After a change of leader it stays with

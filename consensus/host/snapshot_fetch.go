@@ -57,6 +57,9 @@ func (s *snapshotExchange) fetchIfPruned(ctx context.Context, k *snapshot.Keeper
 	if s.gossip.decided.Load(ctx).Last != height {
 		return setVar(ctx, s.waiting, "")
 	}
+	if err := k.Room(ctx); err != nil {
+		return setVar(ctx, s.waiting, fmt.Sprintf("a snapshot (%v)", err))
+	}
 	found, ok := s.survey(ctx, k, ask, height)
 	if !ok {
 		return nil

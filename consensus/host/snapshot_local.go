@@ -19,6 +19,7 @@ import (
 const (
 	plainForm    = "plain"    // [tip] [consensus.Snapshot.State] consensus.Snapshot.Data
 	streamedForm = "streamed" // [tip] what a SnapshotView wrote
+	syncedForm   = "synced"   // [tip], whose state a Persistent application has made durable
 )
 
 // localApp gives any application the methods of a Snapshotter.
@@ -50,6 +51,8 @@ func (a localApp) Restore(ctx context.Context, m snapshot.Manifest, r io.Reader)
 		return err
 	case form == streamedForm && a.snapshotter != nil:
 		return a.snapshotter.RestoreSnapshot(ctx, m.Index, r)
+	case form == syncedForm:
+		return fmt.Errorf("%w: the application lacks height %d, which it had made durable", ErrDataLost, m.Index)
 	case form != plainForm:
 		return fmt.Errorf("%w: its form is %q, which %T cannot read", ErrConfig, form, a.App)
 	}

@@ -78,6 +78,7 @@ type snapshotExchange struct {
 	gossip   *gossipState
 	decision func(ctx context.Context, height uint64) ([]byte, error)
 	offers   *vouch.Topic
+	saves    *stm.Var[saveState]
 
 	keeper  *stm.Var[*snapshot.Keeper] // nil unless the replica runs with a Snapshotter
 	askedAt *stm.Var[uint64]           // the height at which a member last needed a snapshot
@@ -91,9 +92,9 @@ func newTopic(p *family, c *Config, subject string, namesMax int) *vouch.Topic {
 	return vouch.NewTopic(vouch.Config{Domain: domain, NamesMax: namesMax, Self: c.Self, Sign: c.signFunc(), Verify: c.Verify})
 }
 
-func newSnapshotExchange(p *family, c *Config, g *gossipState, decision func(context.Context, uint64) ([]byte, error)) *snapshotExchange {
+func newSnapshotExchange(p *family, c *Config, g *gossipState, decision func(context.Context, uint64) ([]byte, error), saves *stm.Var[saveState]) *snapshotExchange {
 	return &snapshotExchange{
-		family: p, config: c, gossip: g, decision: decision, offers: newTopic(p, c, "snapshots", offeredMax),
+		family: p, config: c, gossip: g, decision: decision, saves: saves, offers: newTopic(p, c, "snapshots", offeredMax),
 		keeper: stm.NewVar[*snapshot.Keeper](nil), askedAt: stm.NewVar(uint64(0)), fetched: stm.NewVar[*fetchedSnapshot](nil), waiting: stm.NewVar(""),
 	}
 }
@@ -115,7 +116,11 @@ func (d *factDriver) serveSnapshot(ctx context.Context, from consensus.ID, reque
 	if request[0] == askOffer && binary.BigEndian.Uint64(request[9:]) == offerOfDigests {
 		return d.digests.serve(ctx)
 	}
-	return d.exchange.serve(ctx, from, request)
+	answer, err := d.exchange.serve(ctx, from, request)
+	if failure := storeFailure(d.config.Store, err); failure != nil {
+		err = errors.Join(failure, setVar(ctx, d.gossip.failed, failure))
+	}
+	return answer, err
 }
 
 // serve answers a request of the right length.
@@ -131,6 +136,9 @@ func (s *snapshotExchange) serve(ctx context.Context, from consensus.ID, request
 	names = slices.DeleteFunc(names[max(len(names)-offeredMax, 0):], func(n snapshot.Name) bool {
 		return n.Index > decided.Last || n.Index < decided.First || decided.Last-n.Index > uint64(s.config.Keep)+offeredAgeMax
 	})
+	if request[0] == askOffer && wantsOffer(request, decided) && optional(ctx, s.config.SnapshotOnDemand) {
+		return s.offerOnDemand(ctx, k, names, decided.Last)
+	}
 	if len(names) == 0 {
 		return nil, err
 	}

@@ -20,6 +20,7 @@ const sharedSnapshotsKept = 2
 // snapshotSaver stores the snapshots of a Family in the background, one at a time, and finds the newest
 // at a start. It gives up decisions and older snapshots only once a newer snapshot is durable.
 type snapshotSaver struct {
+	config *Config
 	space  records.Space
 	app    localApp
 	every  uint64
@@ -30,6 +31,7 @@ type snapshotSaver struct {
 	scope    *registry.Scope
 	unsaved  snapshot.View // opened, and not yet taken by its task
 	used     bool          // a view has been opened
+	lent     bool          // a view has been offered to peers
 	anyLocal bool          // a local snapshot has been found or saved
 }
 
@@ -41,6 +43,7 @@ type saveState struct {
 	prunable uint64        // no snapshot needs the decisions up to this height
 	took     time.Duration // to save the last snapshot
 	deferred *deferredSave // the last one
+	demand   snapshotDemand
 }
 
 type deferredSave struct {
@@ -55,7 +58,7 @@ func (d *factDriver) openSaver(shared *snapshot.Keeper) (*snapshotSaver, error) 
 		return nil, err
 	}
 	return &snapshotSaver{
-		space: space, app: app, every: uint64(d.config.SnapshotEvery), local: local, shared: shared, state: d.saves, anyLocal: local.Found() > 0,
+		config: &d.config, space: space, app: app, every: uint64(d.config.SnapshotEvery), local: local, shared: shared, state: d.saves, anyLocal: local.Found() > 0,
 	}, nil
 }
 
@@ -71,6 +74,9 @@ func (s *snapshotSaver) stop(ctx context.Context) {
 	if s.unsaved != nil {
 		s.unsaved.Release()
 		s.unsaved = nil
+	}
+	if s.lent {
+		s.shared.Recall(ctx)
 	}
 	if s.used {
 		s.change(ctx, func(state saveState) saveState { state.busy = false; return state })
@@ -93,10 +99,16 @@ func (s *snapshotSaver) begin(ctx context.Context, at decisions.Tip, meta []byte
 }
 
 func (s *snapshotSaver) save(ctx context.Context, at decisions.Tip, meta []byte, view snapshot.View) (err error) {
-	began := env.Now(ctx)
-	if meta != nil {
+	began, onDemand := env.Now(ctx), s.onDemand(ctx)
+	switch {
+	case meta != nil && onDemand && snapshot.Repeatable(view):
+		return s.lend(ctx, at.Height, meta, view)
+	case meta != nil:
 		err = s.shared.Save(ctx, at.Height, meta, view)
-	} else {
+	case onDemand && s.app.persistent != nil:
+		view.Release()
+		err = s.saveLocal(ctx, at, syncedForm, SnapshotBytes(nil))
+	default:
 		err = s.saveLocal(ctx, at, s.app.form(), view)
 	}
 	if errors.Is(err, ErrSnapshotDeferred) {
@@ -142,6 +154,8 @@ func (s *snapshotSaver) retain(ctx context.Context, height uint64, shared bool) 
 		prunable = max(prunable, 1) - 1
 	case s.shared == nil:
 		prunable = height
+	case s.onDemand(ctx):
+		prunable, err = s.retainLent(ctx, height)
 	}
 	if err == nil && s.space.Has(records.EpochTips) {
 		err = s.space.DeleteRange(ctx, s.space.Key(records.EpochTips), s.space.Key(records.EpochTips, prunable+1))

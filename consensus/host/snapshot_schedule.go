@@ -25,6 +25,9 @@ type snapshotSchedule struct {
 	stalling      bool          // see planRescue
 	stride        uint64        // heights between shared snapshots
 	intervalBegan time.Time     // when the last multiple of Config.SnapshotEvery was applied
+
+	served   time.Time // of the last snapshotDemand for which a view was opened
+	onDemand bool      // Config.SnapshotOnDemand, at the last plan
 }
 
 // stallsBeforeRescue is the number of expiries of the stallTimer after which the chain may be waiting
@@ -67,9 +70,15 @@ func (s *snapshotSchedule) plan(ctx context.Context) (err error) {
 	if !s.task.free() {
 		return nil
 	}
+	if s.onDemand = s.saver.onDemand(ctx); s.onDemand {
+		if err := s.planOnDemand(ctx); err != nil {
+			return err
+		}
+	}
+	s.log.Unwanted(optional(ctx, s.saver.config.PruneTo))
 	if height := s.log.Height(); height > s.planned {
 		s.planned, err = height, s.planHeight(ctx, height)
-	} else if s.stalling {
+	} else if s.stalling && !s.onDemand {
 		s.stalling, err = false, s.planRescue(ctx, height)
 	}
 	if err == nil && s.task.free() && !s.state.busy {
@@ -86,7 +95,7 @@ func (s *snapshotSchedule) planHeight(ctx context.Context, height uint64) error 
 			return err
 		}
 	}
-	if s.saver.shared == nil || height%s.saver.every != 0 {
+	if s.saver.shared == nil || s.onDemand || height%s.saver.every != 0 {
 		return nil
 	}
 	if s.shortenStride(env.Now(ctx)); height%s.stride != 0 || !s.canShare() {
@@ -135,7 +144,7 @@ func (s *snapshotSchedule) planLocal(ctx context.Context) {
 		wanted = false
 	}
 	due := height/every > s.opened/every || s.saver.app.persistent != nil && s.log.Tip().Start-1 > s.opened
-	if (due && s.saver.shared == nil || wanted) && height >= s.start.resumed {
+	if (due && (s.saver.shared == nil || s.onDemand) || wanted) && height >= s.start.resumed {
 		s.open(nil)
 	}
 }
@@ -155,7 +164,9 @@ func (s *snapshotSchedule) share() error {
 
 func (s *snapshotSchedule) open(meta []byte) {
 	at := s.log.Tip()
-	s.opened = at.Height
+	if meta == nil || !s.onDemand {
+		s.opened = at.Height
+	}
 	s.task.start("the application to open a snapshot", func(ctx context.Context) (jobResult, error) {
 		return noResult, s.saver.begin(ctx, at, meta)
 	})

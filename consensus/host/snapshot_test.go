@@ -156,7 +156,7 @@ func TestStoreFailsDuringASnapshotTransfer(t *testing.T) {
 		})
 	}).Err
 	require.ErrorIs(t, err, store.ErrFailed)
-	require.ErrorContains(t, err, "storing a snapshot")
+	require.ErrorContains(t, err, "transferring a snapshot")
 }
 
 func TestSnapshotOfASingleValidatorIsNotTrusted(t *testing.T) {

@@ -49,7 +49,7 @@ func storeFailure(s store.Store, transfer error) error {
 		return nil
 	}
 	if _, err := s.Get([]byte("probe")); errors.Is(err, store.ErrFailed) {
-		return fmt.Errorf("consensus: storing a snapshot: %w", err)
+		return fmt.Errorf("consensus: transferring a snapshot: %w", err)
 	}
 	return nil
 }

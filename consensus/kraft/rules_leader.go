@@ -79,7 +79,7 @@ func quorumRules() []rule.Rule[*server] {
 		rule.Upon("host: report progress", func(tx *rule.Tx, s *server) bool {
 			return tx.Given("is due", s.is(tx, leader) && s.report.Expired(tx))
 		}, func(tx *rule.Tx, s *server) {
-			s.report.Arm(tx, s.setup.Heartbeat)
+			s.report.Arm(tx, s.setup.NextHeartbeat(tx))
 			s.requests.ReportProgress(tx, s.endOffset)
 		}),
 	}

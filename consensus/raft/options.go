@@ -20,6 +20,8 @@ type Options struct {
 	Trailing     int // entries kept behind a snapshot for servers that are slow; default 4096
 
 	Random func() float64 // in [0, 1); nil: a fixed sequence for each number
+
+	nextHeartbeat func(*rule.Tx) time.Duration // may be nil; see replog.Setup.NextHeartbeat
 }
 
 // uncommittedMax is how many entries a leader takes ahead of the commit index.

@@ -33,7 +33,7 @@ func keepState(*rule.Tx, *Server, host.Recovery) error { return nil }
 func hostTable(s replog.Setup) rule.Table[*Server] {
 	o := Options{
 		Servers: SetOf(s.Voters...), Election: s.Election, Heartbeat: s.Heartbeat, Lease: s.Lease,
-		EntryBytes: s.EntryBytes, MessageBytes: s.MessageBytes, FlightBytes: s.FlightBytes, Random: s.Random,
+		EntryBytes: s.EntryBytes, MessageBytes: s.MessageBytes, FlightBytes: s.FlightBytes, Random: s.Random, nextHeartbeat: s.NextHeartbeat,
 	}
 	return opaque.Table[Server](table(o, protocolHost, ruleClient[replog.Propose](), hostRules()))
 }

@@ -63,7 +63,11 @@ func ruleHeartbeat() rule.Rule[*server] {
 		s.askAll(tx)
 		s.reportProgress(tx)
 		s.ticks.Set(tx, s.ticks.Get(tx)+1)
-		s.heartbeat.Arm(tx, s.options.Heartbeat)
+		if next := s.options.nextHeartbeat; next != nil {
+			s.heartbeat.Arm(tx, next(tx))
+		} else {
+			s.heartbeat.Arm(tx, s.options.Heartbeat)
+		}
 		if s.options.Lease > 0 && s.confirmed.Get(tx) >= s.leaseOf.Get(tx) {
 			s.leaseOf.Set(tx, s.round.Get(tx))
 			s.leasing.Arm(tx, s.options.Lease)

@@ -51,7 +51,7 @@ func timeoutRules() []rule.Rule[*server] {
 }
 
 func (s *server) pingAll(tx *rule.Tx) {
-	s.tick.Arm(tx, s.setup.Heartbeat)
+	s.tick.Arm(tx, s.setup.NextHeartbeat(tx))
 	for _, p := range s.history.Others(tx) {
 		l := s.learners.Get(tx, p)
 		if l.Stage < restoring {

@@ -1,6 +1,7 @@
 package replog
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/synodkit/synod/consensus/rule"
@@ -22,6 +23,18 @@ type Setup struct {
 	FlightBytes  int // of entries sent to one member and not yet acknowledged
 
 	Random func() float64 // in [0, 1), for timeouts
+
+	// Quiet may be nil. While the log is idle it returns the time until the next heartbeat, which is then
+	// up to half of Election, and otherwise 0. Rules may ignore it. See NextHeartbeat.
+	Quiet func(*rule.Tx) time.Duration
+}
+
+// NextHeartbeat returns how long a leader may wait from now until its next heartbeat.
+func (s Setup) NextHeartbeat(tx *rule.Tx) time.Duration {
+	if s.Quiet == nil {
+		return s.Heartbeat
+	}
+	return cmp.Or(s.Quiet(tx), s.Heartbeat)
 }
 
 // Entry is one position of the log. Rules may store and send it as it is.

@@ -208,12 +208,17 @@ func (c *Core) indispensable(tx *stm.Tx, self rule.Peer) bool {
 // App may be waiting for the same disk, and then no further command reaches the log.
 func (c *Core) probeDisk(ctx context.Context, disk loop.Disk, table string) error {
 	for {
-		applied := c.Applied.Load(ctx)
-		behind := applied < c.Committed.Load(ctx)
+		applied, err := stm.Query(ctx, func(tx *stm.Tx) uint64 {
+			tx.Check(c.Leads(tx) && c.Applied.Get(tx) < c.Committed.Get(tx))
+			return c.Applied.Get(tx)
+		})
+		if err != nil {
+			return err
+		}
 		if err := env.Sleep(ctx, c.config.Election/2); err != nil {
 			return err
 		}
-		if !behind || !c.leads.Load(ctx) || c.Applied.Load(ctx) != applied {
+		if !c.leads.Load(ctx) || c.Applied.Load(ctx) != applied {
 			continue
 		}
 		b := new(store.Batch)

@@ -62,14 +62,20 @@ func (d Disk) flushed(ctx context.Context) error {
 // Watch sets stalled while a write has taken longer than timeout, unless tolerate holds. It runs
 // until ctx ends.
 func (d Disk) Watch(ctx context.Context, timeout time.Duration, stalled *stm.Var[bool], tolerate func(*stm.Tx) bool) error {
+	var complete uint64 // writes
 	for {
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(d.writes.Get(tx).begun > complete); return nil }); err != nil {
+			return err
+		}
 		if err := env.Sleep(ctx, timeout/4); err != nil {
 			return err
 		}
+		begun := d.writes.Load(ctx).begun
 		limited, cancel := env.WithTimeout(ctx, timeout)
 		err := d.flushed(limited)
 		cancel()
 		if err == nil || ctx.Err() != nil {
+			complete = begun
 			continue
 		}
 		marked, err := stm.Query(ctx, func(tx *stm.Tx) bool {

@@ -152,6 +152,16 @@ func (k *Keeper) Offer(ctx context.Context, index uint64, meta []byte, view View
 	}, nil
 }
 
+// Renew keeps the views of Offer that have these names for another minute.
+func (k *Keeper) Renew(tx *stm.Tx, names []Name) {
+	until := env.Time(tx).Add(lease)
+	for _, r := range k.records.Get(tx) {
+		if r.loan != nil && slices.Contains(names, Name{r.Index, r.id}) {
+			k.update(tx, r.serial, func(r record) record { r.leased = until; return r })
+		}
+	}
+}
+
 // Exporter writes a snapshot in the form that Import reads. It must be called exactly once.
 type Exporter func(ctx context.Context, w io.Writer) error
 

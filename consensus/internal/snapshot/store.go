@@ -25,6 +25,7 @@ type Store struct {
 	records *stm.Var[[]record] // by ascending serial; replaced, never changed
 	serial  *stm.Var[uint64]   // the last one used
 	wanted  *stm.Var[uint64]
+	lacking shortage // belongs to the task that fetches
 }
 
 // state says what a record's chunks are good for. Its values are stored.

@@ -123,6 +123,9 @@ func (s *Store) FetchNamed(ctx context.Context, name Name, ask Ask) (*Snapshot, 
 }
 
 func (s *Store) fetch(ctx context.Context, least uint64, preferred Digest, ask Ask, accept func(Manifest) error) (*Snapshot, error) {
+	if err := s.Room(ctx); err != nil {
+		return nil, err
+	}
 	start := env.Now(ctx)
 	answer, err := ask(ctx, request{least: least, id: preferred}.encode())
 	if err != nil {
@@ -145,6 +148,10 @@ func (s *Store) fetch(ctx context.Context, least uint64, preferred Digest, ask A
 	a, err := s.resume(ctx, m)
 	if err != nil {
 		return nil, err
+	}
+	s.lacking = shortage{m.Size - min(a.stored*chunkBytes, m.Size), start.Add(shortageLasts)}
+	if err := s.Room(ctx); err != nil {
+		return a.finish(ctx, err)
 	}
 	return a.finish(ctx, a.download(ctx, ask, roundTrip))
 }

@@ -36,6 +36,7 @@ type Log struct {
 	held     Range
 	writes   [recentMax]*store.Ticket // of the recent decisions, by height modulo recentMax
 	prunable uint64
+	unwanted uint64 // see Unwanted
 }
 
 // New returns the log that ends at the stored tip. Load must be called before the first Append.
@@ -115,6 +116,9 @@ func (l *Log) Append(ctx context.Context, d *Decision) error {
 // AllowPruning says that neither a restart nor a snapshot needs the decisions up to a height.
 func (l *Log) AllowPruning(height uint64) { l.prunable = max(l.prunable, height) }
 
+// Unwanted says that Config.Keep does not protect the decisions up to a height.
+func (l *Log) Unwanted(height uint64) { l.unwanted = height }
+
 // Advance records that d is applied, and prunes the decisions that are older than Config.Keep.
 func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 	raw, err := after.Encode()
@@ -127,7 +131,7 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 	if l.config.StoreDigests {
 		b.PutShared(space.Key(records.Digests), l.digests.encode())
 	}
-	for ; b.Len() < records.DeletesMax && held.First <= l.prunable && d.Height-held.First >= l.config.Keep; held.First++ {
+	for ; b.Len() < records.DeletesMax && held.First <= l.prunable && (d.Height-held.First >= l.config.Keep || held.First <= l.unwanted); held.First++ {
 		b.Delete(space.Key(records.Decisions, held.First))
 		b.Delete(space.Key(records.Proofs, held.First))
 	}
