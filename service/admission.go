@@ -32,6 +32,9 @@ func (a admission) admit(ctx context.Context, request wire.Request) (session.Bat
 		err = a.checkEarlierTypes(ctx, batch)
 	}
 	if err == nil {
+		err = a.group.quota.admit(ctx, batch, request.Voters != 0)
+	}
+	if err == nil {
 		err = a.consult(ctx, request, batch)
 	}
 	if errors.Is(err, ErrRejected) && len(batch.Commands) > 1 { // clients of every release then split the batch

@@ -61,6 +61,8 @@ type announcement struct {
 	build   uint64 // see admission.build
 	scheme  uint64 // see machineState.scheme
 	digests []audit.Digest
+	room    int64  // see room.bytes; -1 within the reserve
+	hops    uint64 // see group.route
 }
 
 func (a announcement) encode() []byte {
@@ -68,12 +70,12 @@ func (a announcement) encode() []byte {
 	for _, d := range a.digests {
 		b = appendUints(b, d.Index, d.Sum)
 	}
-	return b
+	return appendUints(b, uint64(a.room+1), a.hops)
 }
 
 // decodeAnnouncement ignores what a later release may append.
 func decodeAnnouncement(raw []byte) (a announcement, _ error) {
-	if len(raw) == 0 {
+	if a.room = unlimitedRoom; len(raw) == 0 {
 		a.supported.format = plainFormat
 		return a, nil
 	}
@@ -84,6 +86,9 @@ func decodeAnnouncement(raw []byte) (a announcement, _ error) {
 	for i := range a.digests {
 		readUints(&r, &a.digests[i].Index, &a.digests[i].Sum)
 	}
+	if len(r.Rest()) > 0 {
+		a.room, a.hops = int64(r.Uint(uint64(unlimitedRoom+1)))-1, r.Uint(hopsMax)
+	}
 	return a, r.Err()
 }
 
@@ -92,8 +97,13 @@ func (g *group) announce(ctx context.Context) announcement {
 	a := peek(ctx, func(tx *stm.Tx) announcement {
 		a, _ := g.announced(tx, g.self)
 		a.ready, a.first, a.stamp = g.activator.ready(tx), g.identity.Get(tx).FirstIndex, stampOf(env.Time(tx))
+		if g.traits.Log {
+			leader, _ := g.leader(tx)
+			_, a.hops = g.route(tx, leader)
+		}
 		return a
 	})
+	a.room = max(g.quota.current(ctx, 0).bytes, -1)
 	if sign := g.signer.Load(ctx).sign; sign != nil {
 		a.signature = sign(a.content())
 	}
@@ -103,7 +113,7 @@ func (g *group) announce(ctx context.Context) announcement {
 // announced returns a member's last announcement, and whether it has answered the last ping.
 func (g *group) announced(tx *stm.Tx, id ID) (announcement, bool) {
 	if a := g.applier; id == g.self {
-		return announcement{statement{author: id, supported: a.supported}, g.admission.build, a.state.scheme, a.auditor.Digests.Get(tx)}, true
+		return announcement{statement: statement{author: id, supported: a.supported}, build: g.admission.build, scheme: a.state.scheme, digests: a.auditor.Digests.Get(tx)}, true
 	}
 	p, probed := g.probes.Get(tx)[id]
 	return p.announcement, probed && p.err == nil

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service/internal/audit"
 	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/session"
@@ -28,6 +29,7 @@ type applier struct {
 	run       runFunc
 	supported level
 	auditor   *audit.Auditor
+	meter     meter
 	lock      *gate.Semaphore
 
 	// These are for other tasks.
@@ -48,7 +50,7 @@ type applier struct {
 
 func newApplier(ctx context.Context, state machineState, supported level, run runFunc) *applier {
 	a := &applier{
-		state: state, run: run, supported: supported, auditor: audit.New(), lock: gate.NewSemaphore(1),
+		state: state, run: run, supported: supported, auditor: audit.New(), lock: gate.NewSemaphore(1), meter: meter{work: stm.NewVar(work{})},
 		clock: stm.NewVar(uint64(0)), active: stm.NewVar(level{}), activatedAt: stm.NewVar(uint64(0)), deferred: stm.NewVar[error](nil),
 	}
 	a.durable, _ = state.machine.(Durable)
@@ -151,7 +153,10 @@ func (a *applier) applyBatch(ctx context.Context, b session.Batch, run runFunc) 
 			b.Sequence = shortDigest(b.Commands[0])
 		}
 	}
-	return a.sessions.Apply(b, func(clock uint64, command []byte) ([]byte, error) { return run(ctx, clock, command, a.level) })
+	began, before := env.Now(ctx), a.sessions.Clock
+	outcome, err := a.sessions.Apply(b, func(clock uint64, command []byte) ([]byte, error) { return run(ctx, clock, command, a.level) })
+	a.meter.record(ctx, began, b.Commands, before, a.sessions.Clock, err)
+	return outcome, err
 }
 
 // commit ends a log entry or a height.

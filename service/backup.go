@@ -20,7 +20,8 @@ type Backup struct {
 }
 
 // Backup writes a checksummed backup for Config.Restore, while the replica goes on. It includes the
-// client sessions and every command acknowledged before the call, and fits any protocol.
+// client sessions and every command acknowledged before the call, and fits any protocol. w may be a
+// host.BackupWriter.
 //
 // It needs a quorum, unless the replica is fenced, and may then lack acknowledged commands. Under a
 // log protocol it has this replica's whole log, including entries not known to be committed. Under

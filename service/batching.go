@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
@@ -19,8 +20,9 @@ const (
 
 // proposal is a command whose caller waits.
 type proposal struct {
-	command []byte
-	outcome *stm.Var[*proposalOutcome] // also set by a caller that gives up
+	command  []byte
+	deadline time.Time                  // zero if it has none
+	outcome  *stm.Var[*proposalOutcome] // also set by a caller that gives up
 }
 
 type proposalOutcome struct {
@@ -33,7 +35,8 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 	if ctx.Err() != nil {
 		return nil, s.gaveUp(ctx, false)
 	}
-	p := &proposal{command, stm.NewVar[*proposalOutcome](nil)}
+	deadline, _ := ctx.Deadline()
+	p := &proposal{command, deadline, stm.NewVar[*proposalOutcome](nil)}
 	place, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
 		if s.stopped.Get(tx) {
 			return 0, ErrStopped
@@ -128,7 +131,8 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 		for _, p := range proposals {
 			next.Commands = append(next.Commands, p.command)
 		}
-		switch results, err := s.propose(ctx, next, wanted); {
+		results, err := s.propose(ctx, next, slices.MinFunc(proposals, byDeadline).deadline, wanted)
+		switch f, overloaded := errors.AsType[forecast](err); {
 		case err == nil:
 			update(ctx, func(tx *stm.Tx) {
 				for i, result := range results {
@@ -136,6 +140,8 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 				}
 			})
 			proposals = proposals[len(results):]
+		case overloaded && !errors.Is(err, ErrUncertain):
+			proposals = peek(ctx, func(tx *stm.Tx) []*proposal { return s.shed(tx, proposals, f) })
 		case errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrUncertain) && len(proposals) > 1: // only one may be at fault
 			s.send(ctx, batch, proposals[:len(proposals)/2])
 			proposals = proposals[len(proposals)/2:]

@@ -18,8 +18,10 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/inflight"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/sync/gate"
 )
 
@@ -35,6 +37,7 @@ type blockOrderer struct {
 	backingUp  *gate.Semaphore
 	changing   *gate.Semaphore // held by the request that sets intent
 	intent     *stm.Var[*intent]
+	returning  *stm.Var[bool] // see awaitReturn
 
 	// These belong to the applier.
 	cluster     chain.Hash // in signatures
@@ -46,9 +49,9 @@ type blockOrderer struct {
 
 func newBlockOrderer(g *group) *blockOrderer {
 	return &blockOrderer{
-		group: g, pending: newItemPool(), membership: stm.NewVar(membership{}).Label("service members"),
+		group: g, pending: newItemPool(g.throttle.offered), membership: stm.NewVar(membership{}).Label("service members"),
 		clock:     blockClock{stm.NewVar(uint64(0)), stm.NewVar(clockItem{})},
-		backingUp: gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil),
+		backingUp: gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), returning: stm.NewVar(false),
 	}
 }
 
@@ -71,10 +74,11 @@ func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader)
 	if len(id.Genesis.Founders) == 0 {
 		return nil
 	}
-	return o.prepareHost(ctx, id.Genesis)
+	return o.prepareHost(ctx, id.Genesis, id.VoteFrom)
 }
 
-func (o *blockOrderer) prepareHost(ctx context.Context, first genesis) (err error) {
+func (o *blockOrderer) prepareHost(ctx context.Context, first genesis, voteFrom uint64) (err error) {
+	set(ctx, o.returning, voteFrom > 0)
 	digest := first.digest()
 	o.cluster = chain.HashOf(slices.Concat(o.digest[:], digest[:]))
 	if o.applier.index == 0 {
@@ -86,15 +90,38 @@ func (o *blockOrderer) prepareHost(ctx context.Context, first genesis) (err erro
 	if o.applier.durable != nil {
 		app = durableBlockApp{blockApp{o}}
 	}
+	repeatable := o.repeatable(ctx)
 	domain := sign.Domain{Kind: "service consensus", Version: 1, Genesis: o.cluster}
 	o.replica, err = o.newHost(ctx, host.Config{
 		Cluster: o.cluster, Members: validators(first.Founders), App: app, Store: keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"},
 		Sign: func(content []byte) []byte { return domain.Sign(o.key(), content) }, Verify: verifier(domain),
 		Keys: keyring.New(o.key(), func(id consensus.ID) (sign.PublicKey, error) { return publicKeyOf(ID(id)) }),
 		Work: o.pending.hasWork, Empty: -1, Limits: host.Limits{BodyBytes: payloadBytesMax + host.EnvelopeBytes},
-		SnapshotTrust: o.snapshotTrust,
+		SnapshotTrust: o.snapshotTrust, VoteFrom: voteFrom,
+		// Until format 2 a member may be rolled back to a release that needs the periodic snapshots.
+		SnapshotOnDemand: func(tx *stm.Tx) bool { return repeatable && o.applier.active.Get(tx).sparse() },
 	})
 	return err
+}
+
+// repeatable reports whether the machine's views can be sent without a copy.
+func (o *blockOrderer) repeatable(ctx context.Context) bool {
+	if s := o.applier.state; s.managed || o.applier.durable == nil {
+		return s.repeatable
+	}
+	view, err := o.applier.state.open(ctx, codec.Plain)
+	if err != nil {
+		return false // it is reported when a snapshot is due
+	}
+	defer view.Release()
+	return stateView{View: view}.Repeatable()
+}
+
+// leave has the last decisions written, so that the machine has them again after a restart.
+func (o *blockOrderer) leave(ctx context.Context) {
+	ctx, cancel := env.WithTimeout(ctx, o.config.Timeout)
+	defer cancel()
+	_ = newBatchWriter(o.store).flush(ctx, store.Durable) // the others have them too
 }
 
 func (o *blockOrderer) run(ctx context.Context) error {
@@ -103,10 +130,14 @@ func (o *blockOrderer) run(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := o.changeIdentity(ctx, func(id *identity) { id.Genesis = first }); err != nil {
+		voteFrom, err := o.fetchVoteFrom(ctx)
+		if err != nil {
 			return err
 		}
-		if err := o.prepareHost(ctx, first); err != nil {
+		if err := o.changeIdentity(ctx, func(id *identity) { id.Genesis, id.VoteFrom = first, voteFrom }); err != nil {
+			return err
+		}
+		if err := o.prepareHost(ctx, first, voteFrom); err != nil {
 			return fromHost(err)
 		}
 	}
@@ -116,6 +147,7 @@ func (o *blockOrderer) run(ctx context.Context) error {
 	err := o.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			s.Go("approvals", o.keepApproval)
+			s.Go("return", o.awaitReturn)
 			s.Go("former type", o.forgetFormerType)
 			return forEach(ctx, others, o.offerTo)
 		})
@@ -136,7 +168,7 @@ func (o *blockOrderer) replaying(tx *stm.Tx) bool {
 }
 
 func (o *blockOrderer) members(tx *stm.Tx) []Member {
-	if m := o.membership.Get(tx); !o.replaying(tx) && (hasMember(m.Members, o.self) || slices.Contains(m.Departed, o.self)) {
+	if m := o.membership.Get(tx); !o.replaying(tx) && !o.returning.Get(tx) && (hasMember(m.Members, o.self) || slices.Contains(m.Departed, o.self)) {
 		return m.Members
 	}
 	return nil
@@ -157,11 +189,11 @@ func (o *blockOrderer) seeds(tx *stm.Tx) []Member {
 func (o *blockOrderer) order(ctx context.Context, request wire.Request) (response wire.Response, err error) {
 	switch request.Op {
 	case wire.Propose:
-		body, clock, refusal := o.admit(ctx, request)
-		if refusal != nil {
-			return response, refusal
-		}
-		response.Body, err = o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, body))
+		response.Body, err = o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
+			return o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, body))
+		})
+	case wire.Forecast:
+		err = o.throttle.answer(ctx, request)
 	case wire.Barrier:
 		_, err = o.decide(ctx, barrierItem, nil)
 	case wire.Change:
@@ -169,6 +201,7 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	case wire.Offer:
 		err = o.pending.receive(ctx, ID(request.Name), request.Body, o.itemLifetime(len(request.Body)))
 	case wire.Genesis:
+		response.Index = peek(ctx, func(tx *stm.Tx) uint64 { return o.learnerHeight(tx, ID(request.Name)) })
 		response.Body, err = json.Marshal(o.identity.Load(ctx).Genesis)
 	case wire.Seed:
 		response.Body, err = o.store.Get(append([]byte{seedSection}, request.Body...))

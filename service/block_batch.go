@@ -15,15 +15,33 @@ import (
 	"github.com/synodkit/synod/service/internal/wire"
 )
 
-// admit checks a proposal. It returns the body of its item, and the item that must precede that.
-func (o *blockOrderer) admit(ctx context.Context, request wire.Request) (body []byte, clock clockItem, err error) {
-	if _, err = o.admission.admit(ctx, request); err == nil {
-		body, err = o.batchBody(ctx, request)
+// propose checks a proposal, and gives decide the body of its item and the item that must precede that.
+func (o *blockOrderer) propose(ctx context.Context, request wire.Request, decide func(clockItem, []byte) ([]byte, error)) ([]byte, error) {
+	batch, err := o.admission.admit(ctx, request)
+	if err != nil {
+		return nil, err
 	}
-	if err == nil {
-		clock, err = o.recentClock(ctx)
+	body, err := o.batchBody(ctx, request)
+	if err != nil {
+		return nil, err
 	}
-	return body, clock, err
+	clock, err := o.recentClock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return o.throttle.pass(ctx, batch, request.Budget, func() ([]byte, error) { return decide(clock, body) })
+}
+
+// commandsIn returns the number of commands in an item.
+func commandsIn(raw []byte) int {
+	if raw[0] != batchItem {
+		return 0
+	}
+	_, encoded := splitBatchBody(raw[itemHeadBytes:], level{format: newestFormat})
+	if batch, err := session.DecodeBatch(encoded); err == nil {
+		return len(batch.Commands)
+	}
+	return 0
 }
 
 // batchBody returns the body of a proposal's item. From format 2 on, the sender's codec.Optionals precede

@@ -39,7 +39,7 @@ func (o *blockOrderer) change(ctx context.Context, request wire.Request) error {
 		}
 		m := o.membership.Load(ctx)
 		digest, err := c.digest()
-		switch err := cmp.Or(err, m.check(c)); {
+		switch err := cmp.Or(err, m.check(c, o.applier.active.Load(ctx))); {
 		case err != nil:
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		case c.done(m.Members):
@@ -163,7 +163,7 @@ func (o *blockOrderer) nextApproval(tx *stm.Tx) approval {
 	own := m.Approvals[o.self]
 	a := approval{Version: m.Version, Serial: own.Serial + 1, Voter: o.self}
 	i := o.intent.Get(tx)
-	if i == nil || i.version != m.Version || env.Reached(tx, i.expires) || m.check(i.change) != nil {
+	if i == nil || i.version != m.Version || env.Reached(tx, i.expires) || m.check(i.change, o.applier.active.Get(tx)) != nil {
 		tx.Check(own.Change != chain.Hash{})
 		return a
 	}

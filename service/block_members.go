@@ -55,7 +55,7 @@ func validators(members []Member) (voters []consensus.Member) {
 }
 
 // check returns why a change cannot be made.
-func (m membership) check(c parsedChange) error {
+func (m membership) check(c parsedChange, active level) error {
 	named := slices.Concat(c.Promote, c.Demote, c.Remove)
 	for _, id := range named {
 		if repeated := slices.Contains(m.Departed, id) && slices.Contains(c.Remove, id); !hasMember(m.Members, id) && !repeated {
@@ -66,8 +66,8 @@ func (m membership) check(c parsedChange) error {
 		if _, err := publicKeyOf(added.ID); err != nil {
 			return err
 		}
-		if slices.Contains(m.Departed, added.ID) {
-			return fmt.Errorf("%s was removed, and can return only with a new key", added.ID)
+		if slices.Contains(m.Departed, added.ID) && !active.sparse() {
+			return fmt.Errorf("%s was removed, and can return only with a new key until all members run this release", added.ID)
 		}
 		named = append(named, added.ID)
 	}
@@ -139,7 +139,7 @@ func (o *blockOrderer) applyApproval(m membership, raw []byte) (membership, []by
 	}
 	change, content, err := a.digests()
 	key, keyErr := publicKeyOf(a.Voter)
-	if err != nil || keyErr != nil || o.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change) != nil {
+	if err != nil || keyErr != nil || o.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, o.applier.level) != nil {
 		return m, nil
 	}
 	m.Approvals = maps.Collect(maps.All(m.Approvals))

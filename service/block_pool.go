@@ -37,6 +37,7 @@ type item struct {
 	hash    chain.Hash
 	origin  ID
 	expires time.Time
+	offered int                        // its commands, if another member has sent it
 	outcome *stm.Var[*proposalOutcome] // nil unless it is this replica's
 
 	read  func(context.Context) ([]byte, error) // of an ordered read; see answerReads
@@ -70,7 +71,10 @@ func splitItems(payload []byte, limit int) (items [][]byte, _ error) {
 }
 
 // itemPool holds the items that are not applied yet. An origin repeats what is dropped here.
-type itemPool struct{ state *stm.Var[poolState] }
+type itemPool struct {
+	state   *stm.Var[poolState]
+	offered *stm.Var[int] // the sum of item.offered
+}
 
 type poolState struct {
 	items  persist.Seq[*item] // by arrival
@@ -79,7 +83,9 @@ type poolState struct {
 	recent [2]persist.Trie[chain.Hash, struct{}] // newest first
 }
 
-func newItemPool() *itemPool { return &itemPool{stm.NewVar(poolState{}).Label("service items")} }
+func newItemPool(offered *stm.Var[int]) *itemPool {
+	return &itemPool{stm.NewVar(poolState{}).Label("service items"), offered}
+}
 
 // add reports false if the item's origin has used up its room.
 func (p *itemPool) add(tx *stm.Tx, i *item) bool {
@@ -94,6 +100,7 @@ func (p *itemPool) add(tx *stm.Tx, i *item) bool {
 		return false
 	}
 	p.state.Set(tx, poolState{s.items.Append(i), s.places.Set(i.hash, s.items.Hi()), s.bytes.Set(i.origin, used+i.size()), s.recent})
+	p.offered.Set(tx, p.offered.Get(tx)+i.offered)
 	return true
 }
 
@@ -114,6 +121,7 @@ func (p *itemPool) remove(tx *stm.Tx, hash chain.Hash) *item {
 		s.items = s.items.Drop(s.items.Hi())
 	}
 	p.state.Set(tx, s)
+	p.offered.Set(tx, p.offered.Get(tx)-i.offered)
 	return i
 }
 
@@ -164,7 +172,8 @@ func (p *itemPool) receive(ctx context.Context, origin ID, payload []byte, lifet
 	}
 	var items []*item
 	for _, raw := range parts {
-		items = append(items, newItem(bytes.Clone(raw), origin, env.Now(ctx).Add(lifetime)))
+		i := newItem(bytes.Clone(raw), origin, env.Now(ctx).Add(lifetime))
+		i.offered, items = commandsIn(raw), append(items, i)
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		p.expire(tx)

@@ -36,11 +36,9 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 		if err := g.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
-		body, clock, err := o.admit(ctx, request)
-		if err != nil {
-			return nil, err
-		}
-		return o.decideShared(ctx, clock, batchItem, request.Nonce, body, nil)
+		return o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
+			return o.decideShared(ctx, clock, batchItem, request.Nonce, body, nil)
+		})
 	}
 	h, err := g.handler(request.Name)
 	if err != nil {
@@ -53,7 +51,7 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 	if answer, err := o.decideShared(ctx, clockItem{}, barrierItem, request.Nonce, nil, read); err != nil || len(answer) > 0 {
 		return answer, err
 	}
-	return h.run(ctx, request.Body, true)
+	return h.run(ctx, request.Body, !request.Forwarded)
 }
 
 // checkReplyQuorum refuses a client that expects fewer faulty voters than the protocol tolerates.

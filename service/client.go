@@ -24,6 +24,7 @@ type Client[C, R any] struct {
 	sender       *sender
 	codecs       codecs[C, R]
 	commandBytes int
+	life         *lifetime
 }
 
 // ClientConfig describes a client in another process than the replicas.
@@ -53,9 +54,10 @@ type ClientConfig struct {
 	// These are as in Config.
 	Cluster, Group string
 	Timeout        time.Duration
+	Trace          Tracers // only Call is used
 }
 
-// Dial returns a client that lasts until s closes. It connects at its first request.
+// Dial returns a client that lasts until s closes, or until Close. s may be nil. It connects at its first request.
 func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Client[C, R], error) {
 	c.Cluster, c.Timeout = cmp.Or(c.Cluster, defaultCluster), cmp.Or(c.Timeout, time.Second)
 	codecs, err := newCodecs[C, R]()
@@ -71,8 +73,8 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 	case (c.Network == nil) == (c.Dir == ""):
 		return nil, fmt.Errorf("%w: a client needs either Dir or Network", ErrConfig)
 	}
-	client := &Client[C, R]{codecs: codecs, commandBytes: session.CommandBytesMax}
-	err = daemon(ctx, s, "service client", func(_ context.Context, s *registry.Scope) (err error) {
+	client := &Client[C, R]{codecs: codecs, commandBytes: session.CommandBytesMax, life: newLifetime("service client")}
+	client.life.start = func(_ context.Context, s *registry.Scope) (err error) {
 		if c.Network == nil {
 			if c.Network, err = openClientNetwork(s, c.Dir, peers); err != nil {
 				return err
@@ -82,6 +84,7 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 		r := newRemote(c, peers)
 		client.sender = newSender(r, c.Timeout, remoteBytesPerTimeout)
 		client.sender.optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
+		client.sender.group, client.sender.events = c.Group, c.Trace.Call
 		if c.Quorum {
 			q := newQuorumRemote(r)
 			client.sender.endpoint = q
@@ -92,12 +95,17 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 			return client.sender.run(ctx)
 		})
 		return nil
-	})
-	if err != nil {
+	}
+	if err := client.life.open(ctx, s); err != nil {
 		return nil, err
 	}
 	return client, nil
 }
+
+// Close stops the client, or the replica that it belongs to, and waits until everything is released. A
+// leader first hands over, for at most Config.Timeout. Open requests fail with [ErrStopped]. It returns
+// the failure that has stopped a replica earlier, if any. ctx bounds only the wait. Close may be repeated.
+func (c *Client[C, R]) Close(ctx context.Context) error { return c.life.close(ctx) }
 
 func openClientNetwork(s *registry.Scope, dir string, peers []address) (p2p.Network, error) {
 	key, err := loadKey(dir)
@@ -114,8 +122,10 @@ func openClientNetwork(s *registry.Scope, dir string, peers []address) (p2p.Netw
 func (c *Client[C, R]) requests() *sender { return c.sender }
 
 // Propose applies a command exactly once and returns its result. By then a quorum has it on disk. If
-// ctx ends after the command was sent, the error matches [ErrUncertain].
-func (c *Client[C, R]) Propose(ctx context.Context, command C) (zero R, _ error) {
+// ctx ends after the command was sent, the error matches [ErrUncertain]. If the cluster is too busy to
+// answer before the deadline of ctx, it fails early with [ErrOverloaded]. Without a deadline it waits.
+func (c *Client[C, R]) Propose(ctx context.Context, command C) (zero R, err error) {
+	defer c.sender.observe(ctx, "propose", "")(&err)
 	raw, err := c.codecs.encodeCommand(command, c.commandBytes)
 	if err != nil {
 		return zero, err
@@ -127,7 +137,8 @@ func (c *Client[C, R]) Propose(ctx context.Context, command C) (zero R, _ error)
 // after [ErrUncertain] or a restart, returns the first result. With another command it returns
 // [ErrKeyReused], and if a large first result has been dropped, [ErrResult]. A key counts as a
 // session, and is forgotten like one (see Limits).
-func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (zero R, _ error) {
+func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (zero R, err error) {
+	defer c.sender.observe(ctx, "propose", "")(&err)
 	if key == "" {
 		return zero, fmt.Errorf("%w: the idempotency key is empty", ErrInvalid)
 	}
@@ -148,31 +159,34 @@ func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (
 // its approval after ten minutes, at a restart, and when it is asked for another change. A member
 // that is asked again for its own removal returns nil if a quorum of the voters confirms it. If too
 // few of them answer, the error matches both [ErrNotMember] and [ErrUnreachable].
-func (c *Client[C, R]) ChangeMembers(ctx context.Context, change MemberChange) error {
+func (c *Client[C, R]) ChangeMembers(ctx context.Context, change MemberChange) (err error) {
+	defer c.sender.observe(ctx, "change", "")(&err)
 	body, err := json.Marshal(change)
 	if err := cmp.Or(err, checkSize(body, session.CommandBytesMax)); err != nil {
 		return err
 	}
-	return c.administer(ctx, wire.Request{Op: wire.Change, Body: body})
+	return c.administer(ctx, wire.Barrier, wire.Request{Op: wire.Change, Body: body, Within: changeTimeouts * c.sender.timeout})
 }
 
-// TransferLeadership returns once a voter leads. Protocols that cannot do that give [ErrInvalid].
-func (c *Client[C, R]) TransferLeadership(ctx context.Context, to ID) error {
-	return c.administer(ctx, wire.Request{Op: wire.Transfer, Name: string(to)})
+// TransferLeadership returns once a voter leads, even if the leader's Apply hangs.
+// Protocols that cannot do that give [ErrInvalid].
+func (c *Client[C, R]) TransferLeadership(ctx context.Context, to ID) (err error) {
+	defer c.sender.observe(ctx, "transfer", "")(&err)
+	return c.administer(ctx, wire.Status, wire.Request{Op: wire.Transfer, Name: string(to), Within: 2 * attemptTimeouts * c.sender.timeout})
 }
 
-// administer first finds a replica that works, because the request itself may take long.
-func (c *Client[C, R]) administer(ctx context.Context, request wire.Request) error {
-	if _, err := c.sender.call(ctx, wire.Request{Op: wire.Barrier}); err != nil && !errors.Is(err, ErrNotMember) {
+// administer first finds a replica that answers a probe, because the request itself may take long.
+func (c *Client[C, R]) administer(ctx context.Context, probe wire.Op, request wire.Request) error {
+	if _, err := c.sender.call(ctx, wire.Request{Op: probe}); err != nil && !errors.Is(err, ErrNotMember) {
 		return err
 	}
-	request.Within = changeTimeouts * c.sender.timeout
 	_, err := c.sender.call(ctx, request)
 	return err
 }
 
 // FetchStatus returns the view of the replica that answers. It needs no quorum.
-func (c *Client[C, R]) FetchStatus(ctx context.Context) (status Status, _ error) {
+func (c *Client[C, R]) FetchStatus(ctx context.Context) (status Status, err error) {
+	defer c.sender.observe(ctx, "status", "")(&err)
 	response, err := c.sender.call(ctx, wire.Request{Op: wire.Status})
 	if err == nil {
 		err = json.Unmarshal(response.Body, &status)

@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
@@ -82,6 +85,19 @@ type Config struct {
 
 	// CommandBytes bounds an encoded command. The default is 1 MiB, and the maximum 4 MiB.
 	CommandBytes int
+
+	// DiskReserve is the free space in bytes that commands must leave on this member's disks, beyond what
+	// its next snapshot needs. Once a voter has less, commands fail with [ErrNoSpace], except those of a
+	// [Reclaimer]. Reads, backups and changes of members go on, and writes resume when there is room. The
+	// default is a tenth of the disk, but at most 512 MiB. A negative value turns the check off. It needs a
+	// store with a DiskSpace method like pebble's, which a [Durable] machine may have too.
+	DiskReserve int64
+
+	// Logger gets each [ChangeEvent]. Metrics gets the metrics synod_service_*, with the labels cluster,
+	// group and member, until the replica stops. Both may be nil.
+	Logger  *slog.Logger
+	Metrics prometheus.Registerer
+	Trace   Tracers
 
 	// Tune may change the settings of the consensus host, such as SnapshotEvery, Log.Lease and
 	// Events. It must leave the identity, the members, the application and the size limits alone.

@@ -35,6 +35,7 @@ type section struct {
 	owner       Snapshotter
 	fingerprint uint64      // of its types
 	unused      func() bool // whether a restore without this section gives the same contents
+	repeatable  bool        // save writes the same bytes each time
 	save        func(w io.Writer, form codec.Form) error
 }
 
@@ -84,6 +85,7 @@ func normalized[T any](tx *stm.Tx, t valueType, value T) T {
 type containerView struct {
 	sections []section
 	form     codec.Form
+	pin      *diskPin // may be nil
 }
 
 func viewOf(sections ...section) *containerView { return &containerView{sections: sections} }
@@ -101,7 +103,11 @@ func (v *containerView) Save(_ context.Context, w io.Writer) error {
 	return saveCombined(w, used, v.form)
 }
 
-func (*containerView) Release() {}
+func (v *containerView) Release() {
+	if v.pin != nil {
+		v.pin.released.Store(true)
+	}
+}
 
 // checkKey is the context key of the codec.Check that fits the snapshot being restored.
 type checkKey struct{}

@@ -2,6 +2,7 @@ package service
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/synodkit/synod/service/internal/striped"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
 	"github.com/synodkit/synod/store"
@@ -28,6 +30,7 @@ const (
 	journalSection = 'j' // a write that exceeds one batch
 	journalDone    = 'm' // present while a complete journal is being applied
 	recordSection  = 'r'
+	undoSection    = 'u' // see diskPin
 )
 
 // DiskMap is an ordered map in a store, for a state that does not fit in memory. It is a
@@ -36,7 +39,22 @@ const (
 type DiskMap struct {
 	store   keyspace
 	state   *stm.Var[diskState]
+	recent  *stm.Var[recentChanges]
+	pins    *stm.Var[[]*diskPin] // oldest first
 	writing *gate.Semaphore
+}
+
+// recentChanges is a diskState by key, so that a watch depends only on the keys that it gets. It is
+// replaced after each flush.
+type recentChanges struct {
+	*striped.Map[string, []byte]
+	version *diskVersion
+}
+
+// install sets a state that has another version.
+func (m *DiskMap) install(tx *stm.Tx, s diskState) {
+	m.state.Set(tx, s)
+	m.recent.Set(tx, recentChanges{striped.New(s.committed.All(), s.open.All()), s.version})
 }
 
 // diskLayer holds changes by stored key. A nil value is a deletion.
@@ -49,6 +67,7 @@ type diskState struct {
 	open, committed, flushing diskLayer
 	committedBytes            int
 	version                   *diskVersion
+	gaps                      diskGaps
 }
 
 // diskVersion lets a reader undo what the store has received since the reader's state. Versions
@@ -60,7 +79,7 @@ type diskVersion struct {
 }
 
 func newDiskState(v *diskVersion) diskState {
-	return diskState{newDiskLayer(), newDiskLayer(), newDiskLayer(), 0, v}
+	return diskState{newDiskLayer(), newDiskLayer(), newDiskLayer(), 0, v, newDiskGaps()}
 }
 
 // OpenDiskMap opens the map of a name in a store, which may be [Node.Store]. A store of its own keeps
@@ -69,12 +88,19 @@ func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, er
 	if err := checkName("the name of a DiskMap", name); err != nil {
 		return nil, err
 	}
-	m := &DiskMap{keyspace{st, "diskmap/" + name + "/"}, stm.NewVar(newDiskState(new(diskVersion))).Label("service.DiskMap"), gate.NewSemaphore(1)}
-	if err := m.finishJournal(ctx); err != nil {
+	first := new(diskVersion)
+	m := &DiskMap{
+		store: diskMapKeys(st, name), state: stm.NewVar(newDiskState(first)).Label("service.DiskMap"),
+		recent: stm.NewVar(recentChanges{striped.New[string, []byte](), first}).Label("service.DiskMap"),
+		pins:   stm.NewVar[[]*diskPin](nil), writing: gate.NewSemaphore(1),
+	}
+	if err := cmp.Or(m.finishJournal(ctx), newBatchWriter(m.store).clear(ctx, undoSection)); err != nil {
 		return nil, err
 	}
 	return m, nil
 }
+
+func diskMapKeys(st store.Store, name string) keyspace { return keyspace{st, "diskmap/" + name + "/"} }
 
 func (m *DiskMap) diskKeys() keyspace { return m.store }
 
@@ -96,8 +122,11 @@ func (m *DiskMap) current(tx *stm.Tx) diskState {
 // layers returns what hides the store's contents, by priority. Call it after reading the store. It
 // returns stm.ErrRetry if a restore has begun since.
 func (s diskState) layers() ([]diskLayer, error) {
-	layers := []diskLayer{s.open, s.committed, s.flushing}
-	for v := s.version.next.Load(); v != nil; v = v.next.Load() {
+	return s.version.appendUndo([]diskLayer{s.open, s.committed, s.flushing})
+}
+
+func (v *diskVersion) appendUndo(layers []diskLayer) ([]diskLayer, error) {
+	for v := v.next.Load(); v != nil; v = v.next.Load() {
 		if v.restoring {
 			return nil, stm.ErrRetry
 		}
@@ -116,13 +145,15 @@ func findInLayers(key string, layers ...diskLayer) ([]byte, bool) {
 }
 
 // Get returns a copy of a key's value, which is nil only if there is none. An error is the store's.
+// A watch that uses it sleeps through changes of other keys, until those are flushed to the store.
 func (m *DiskMap) Get(tx *stm.Tx, key string) ([]byte, error) {
-	s, key := m.current(tx), string(dataSection)+key
-	if value, ok := findInLayers(key, s.open, s.committed, s.flushing); ok {
-		return value, nil
+	recent, key := m.recent.Get(tx), string(dataSection)+key
+	tx.Check(!recent.version.restoring)
+	if value, ok := recent.Get(tx, key); ok {
+		return bytes.Clone(value), nil
 	}
 	stored, err := m.stored(key)
-	layers, outdated := s.layers()
+	layers, outdated := recent.version.appendUndo(nil)
 	tx.Check(outdated == nil)
 	if value, ok := findInLayers(key, layers...); ok {
 		return value, nil
@@ -160,17 +191,23 @@ func (m *DiskMap) Delete(tx *stm.Tx, key string) {
 }
 
 func (m *DiskMap) change(tx *stm.Tx, key string, value []byte) {
-	s := m.current(tx)
-	s.open = s.open.Set(string(dataSection)+key, value)
+	s, key := m.current(tx), string(dataSection)+key
+	if value != nil {
+		s.gaps = s.gaps.fill(key)
+	} else if next, err := m.keyAfter(s, key); err == nil { // a gap is only a short cut
+		s.gaps = s.gaps.widen(key, next)
+	}
+	s.open = s.open.Set(key, value)
 	m.state.Set(tx, s)
+	m.recent.Get(tx).Set(tx, key, value)
 }
 
 // From yields copies of the entries from a key on, in order. Use it within the transaction. A pair
-// with an error is the last.
+// with an error is the last. A watch that uses it runs after each change.
 func (m *DiskMap) From(tx *stm.Tx, key string) iter.Seq2[store.Entry, error] {
 	s := m.current(tx)
 	return func(yield func(store.Entry, error) bool) {
-		for e, err := range m.scanOnce(new(s), dataSection, key) {
+		for e, err := range m.scanAroundGaps(s, string(dataSection)+key) {
 			if tx.Check(err != stm.ErrRetry); !yield(e, err) {
 				return
 			}
@@ -178,10 +215,14 @@ func (m *DiskMap) From(tx *stm.Tx, key string) iter.Seq2[store.Entry, error] {
 	}
 }
 
-// scanOnce yields the entries of a section from a key on, as they are in a state. It clears
+// scanOnce yields the entries between two stored keys, as they are in a state. It clears
 // s.version once the store's scan has begun, so that a long scan does not keep later versions alive.
-func (m *DiskMap) scanOnce(s *diskState, section byte, from string) iter.Seq2[store.Entry, error] {
-	start, end := string(section)+from, string(section+1)
+func (m *DiskMap) scanOnce(s *diskState, start, end string) iter.Seq2[store.Entry, error] {
+	return s.overlay(m.store.Scan([]byte(start), []byte(end)), start, end)
+}
+
+// overlay applies a state's changes to what a scan of the store yields.
+func (s *diskState) overlay(entries iter.Seq2[store.Entry, error], start, end string) iter.Seq2[store.Entry, error] {
 	return func(yield func(store.Entry, error) bool) {
 		var layers []diskLayer
 		var changed string // the next key in the layers, or end
@@ -205,7 +246,7 @@ func (m *DiskMap) scanOnce(s *diskState, section byte, from string) iter.Seq2[st
 			}
 			return hidden || yield(store.Entry{Key: []byte(key[1:]), Value: stored}, nil)
 		}
-		for e, err := range m.store.Scan([]byte(start), []byte(end)) {
+		for e, err := range entries {
 			if !advance(string(e.Key), e.Value, err) {
 				return
 			}

@@ -51,7 +51,7 @@ func (m *DiskMap) Commit(ctx context.Context, records []store.Op) error {
 // Records implements [Durable].
 func (m *DiskMap) Records(ctx context.Context) iter.Seq2[store.Entry, error] {
 	return func(yield func(store.Entry, error) bool) {
-		m.scanOnce(new(m.state.Load(ctx)), recordSection, "")(yield)
+		m.scanOnce(new(m.state.Load(ctx)), string(recordSection), string(recordSection+1))(yield)
 	}
 }
 
@@ -66,12 +66,15 @@ func (m *DiskMap) Sync(ctx context.Context) error {
 // flush moves the committed changes to the store, atomically. The caller holds m.writing.
 func (m *DiskMap) flush(ctx context.Context) error {
 	ctx = env.WithoutCancel(ctx)
+	if err := m.dropReleasedPins(ctx); err != nil {
+		return err
+	}
 	before, err := stm.Atomically(ctx, func(tx *stm.Tx) (diskState, error) {
 		s := m.state.Get(tx)
 		if s.flushing.Len() > 0 {
 			return s, fmt.Errorf("%w: an earlier write of the DiskMap did not finish", store.ErrFailed)
 		}
-		m.state.Set(tx, diskState{s.open, newDiskLayer(), s.committed, 0, s.version})
+		m.state.Set(tx, diskState{s.open, newDiskLayer(), s.committed, 0, s.version, s.gaps.largest()})
 		return s, nil
 	})
 	if err != nil || before.committed.Len() == 0 {
@@ -86,6 +89,11 @@ func (m *DiskMap) flush(ctx context.Context) error {
 		overwrote.Set(key, value)
 	}
 	next := &diskVersion{overwrote: overwrote.Sorted()}
+	for _, p := range m.pins.Load(ctx) { // a later pin has these changes in its own state
+		if err := p.preserve(ctx, next.overwrote); err != nil {
+			return err
+		}
+	}
 	before.version.next.Store(next)
 	if err := m.write(ctx, before.committed, before.committedBytes > store.BatchBytesMax); err != nil {
 		return err
@@ -93,7 +101,7 @@ func (m *DiskMap) flush(ctx context.Context) error {
 	update(ctx, func(tx *stm.Tx) {
 		s := m.state.Get(tx)
 		s.flushing, s.version = newDiskLayer(), next
-		m.state.Set(tx, s)
+		m.install(tx, s)
 	})
 	return nil
 }
@@ -152,10 +160,13 @@ func (m *DiskMap) finishJournal(ctx context.Context) error {
 
 // OpenSnapshot implements [Snapshotter]. It copies nothing.
 func (m *DiskMap) OpenSnapshot(ctx context.Context) (View, error) {
-	s := m.state.Load(ctx)
-	return viewOf(section{part: part{kind: diskMapKind}, owner: m, save: func(w io.Writer, _ codec.Form) error {
+	return viewOf(m.section(m.scanOnce(new(m.state.Load(ctx)), dataStart, dataEnd))), nil
+}
+
+func (m *DiskMap) section(entries iter.Seq2[store.Entry, error]) section {
+	return section{part: part{kind: diskMapKind}, owner: m, save: func(w io.Writer, _ codec.Form) error {
 		buffered := bufio.NewWriter(w)
-		for e, err := range m.scanOnce(&s, dataSection, "") {
+		for e, err := range entries {
 			if err == nil {
 				err = codec.WriteFrames(buffered, e.Key, e.Value)
 			}
@@ -164,7 +175,7 @@ func (m *DiskMap) OpenSnapshot(ctx context.Context) (View, error) {
 			}
 		}
 		return buffered.Flush()
-	}}), nil
+	}}
 }
 
 // RestoreSnapshot implements [Snapshotter]. Transactions that use the map wait meanwhile.
@@ -174,7 +185,7 @@ func (m *DiskMap) RestoreSnapshot(ctx context.Context, r io.Reader) error {
 			return err
 		}
 		before, restoring := m.state.Load(ctx).version, &diskVersion{restoring: true}
-		set(ctx, m.state, newDiskState(restoring))
+		update(ctx, func(tx *stm.Tx) { m.install(tx, newDiskState(restoring)) })
 		before.next.Store(restoring)
 		w := newBatchWriter(m.store)
 		if err := w.clear(ctx, dataSection); err != nil {
@@ -185,7 +196,7 @@ func (m *DiskMap) RestoreSnapshot(ctx context.Context, r io.Reader) error {
 			err = w.flush(ctx, store.Visible)
 		}
 		if err == nil {
-			set(ctx, m.state, newDiskState(new(diskVersion)))
+			update(ctx, func(tx *stm.Tx) { m.install(tx, newDiskState(new(diskVersion))) })
 		}
 		return err
 	})

@@ -24,13 +24,15 @@
 // # Concurrency
 //
 // All methods of a Replica, a Client and a Node may be called from any task. They run until the
-// scope that opened them closes. Concurrent commands are applied in no particular order.
+// scope that opened them closes, or until Close; the scope may be nil.
+// Concurrent commands are applied in no particular order.
 //
 // # Errors
 //
 // A request is retried until its context ends, so give it a deadline. The error then matches the
 // context's and [ErrUnavailable], and says what the cluster waits for. [ErrUncertain] tells whether
-// the request may have taken effect. The other sentinels name causes that a retry does not cure.
+// the request may have taken effect. [ErrOverloaded] and [ErrNoSpace] refuse a command early, and pass
+// when there is capacity or space again. The other sentinels name causes that a retry does not cure.
 //
 // # Limits
 //
@@ -45,8 +47,8 @@
 // Those that still arrive, and further answers, are refused and tried again.
 // Other peers get 16 streams each and 256 in all.
 //
-// A node takes 1,024 connections. A client of Dial runs 1,024 queries and as many calls of
-// ProposeOnce at a time, and further ones wait. Each change of a Map or a DiskMap wakes all its watches.
+// A node takes 1,024 connections. A client of Dial runs 1,024 queries, 1,024 watches and 1,024 calls of
+// ProposeOnce at a time, and further ones wait. A watch that lists a Map or a DiskMap runs after each change of it.
 //
 // Under a Byzantine protocol every member may write, and a client trusts the member that answers it
 // unless ClientConfig.Quorum is set.

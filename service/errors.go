@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/service/internal/wire"
@@ -45,6 +46,13 @@ var (
 	ErrDamaged        = errors.New("service: damaged snapshot or backup")
 	ErrNotLeader      = errors.New("service: not the leader")                                // see Replica.ProposeAsLeader
 	ErrIncompatible   = errors.New("service: the data needs another version of the program") // which can resume from it
+
+	// ErrOverloaded refuses a command that would not be answered before its context's deadline, because of
+	// the commands ahead of it. It has not been applied. The error also matches ErrUnavailable.
+	ErrOverloaded = errors.New("service: overloaded")
+
+	// ErrNoSpace refuses a command because a voter's disk is nearly full. See Config.DiskReserve.
+	ErrNoSpace = errors.New("service: a disk is nearly full")
 )
 
 // Reject turns err into the answer to a command: if Machine.Apply returns it, the caller gets its
@@ -77,7 +85,7 @@ func unavailable(format string, args ...any) error {
 func sentCauses() []error {
 	return []error{
 		ErrUncertain, ErrRejected, ErrResult, ErrUnavailable, ErrTooLarge, ErrInvalid, ErrDenied,
-		ErrNotMember, ErrOtherCluster, ErrFenced, ErrUnreachable, ErrNeedsApproval,
+		ErrNotMember, ErrOtherCluster, ErrFenced, ErrUnreachable, ErrNeedsApproval, ErrOverloaded, ErrNoSpace,
 	}
 }
 
@@ -88,6 +96,9 @@ func failure(err error) wire.Response {
 		if errors.Is(err, cause) {
 			response.Causes |= 1 << bit
 		}
+	}
+	if f, ok := errors.AsType[forecast](err); ok {
+		response.Index, response.Clock = uint64(f.backlog), uint64(f.each)
 	}
 	return response
 }
@@ -101,6 +112,8 @@ func received(response wire.Response, err error) (wire.Response, error) {
 		return response, marked(unavailable("%v", err), ErrUncertain)
 	case response.Error == "":
 		return response, nil
+	case response.Causes == wire.Overloaded:
+		return response, forecast{time.Duration(min(response.Index, uint64(timeoutMax))), time.Duration(min(response.Clock, uint64(timeoutMax)))}
 	}
 	remote := &markedError{text: response.Error}
 	for bit, cause := range sentCauses() {
@@ -127,7 +140,7 @@ func withCertainty(err error, uncertain bool) error {
 // fromHost makes the error that stopped a host match this package's sentinel too.
 func fromHost(err error) error {
 	if errors.Is(err, host.ErrDataLost) || errors.Is(err, host.ErrNotMember) {
-		err = fmt.Errorf("%w (a member of a service can return only with a new directory, and so a new ID)", err)
+		err = fmt.Errorf("%w (a member of a service can return only with a new directory, and so a new ID, or after its removal and Node.DeleteGroup)", err)
 	}
 	if errors.Is(err, host.ErrDataLost) {
 		err = fmt.Errorf("%w; but if the program has dropped or renamed its DiskMap or other Durable machine, start the earlier program instead", err)

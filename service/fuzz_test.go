@@ -13,7 +13,7 @@ import (
 // Only a signed approval changes anything, and no change leaves invalid members. With resign, the
 // named voter is faulty and signs whatever the input holds.
 func FuzzApproval(f *testing.F) {
-	o, keys := &blockOrderer{group: &group{traits: host.Traits{Byzantine: true}}}, map[ID]sign.PrivateKey{}
+	o, keys := &blockOrderer{group: &group{traits: host.Traits{Byzantine: true}, applier: new(applier)}}, map[ID]sign.PrivateKey{}
 	var all []Member
 	for i := range byte(4) {
 		key := sign.KeyFromSeed([32]byte{i})

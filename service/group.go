@@ -33,6 +33,9 @@ type group struct {
 	orderer   orderer
 	admission admission
 	activator activator
+	throttle  throttle
+	quota     quota
+	life      *lifetime
 	sender    *sender
 	pool      *wire.Pool
 
@@ -52,6 +55,7 @@ type orderer interface {
 	// open prepares the host and completes a new identity. backup may be nil.
 	open(ctx context.Context, id *identity, backup io.Reader) error
 	run(ctx context.Context) error
+	leave(ctx context.Context) // precedes an orderly end of run
 
 	members(tx *stm.Tx) []Member // nil until this replica has joined
 	seeds(tx *stm.Tx) []Member   // replicas to talk to, even if they are not known as members
@@ -97,6 +101,7 @@ func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 	g.sender = newSender(g, c.Timeout, localBytesPerTimeout)
 	g.sender.optionals = commands.Optionals(wire.NameBytesMax)
 	g.admission = admission{g, commands, shortDigest(appendUints(nil, c.Version, commands.Fingerprint())), stm.NewVar[[]earlierType](nil)}
+	g.throttle, g.quota = throttle{stm.NewVar(backlog{}), a.meter.work, stm.NewVar(0)}, newQuota(g)
 	g.activator = activator{g, gate.NewSemaphore(1)}
 	if g.protocol, g.traits = c.Protocol.Describe(); g.traits.Log {
 		g.orderer = newLogOrderer(g)
@@ -106,9 +111,13 @@ func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 	return g, nil
 }
 
-// start runs the group's tasks in s. A founder returns once its host has read the store.
+// start runs the group's tasks in s. It returns once the host has read the store, unless that has to
+// wait for the other members.
 func (g *group) start(ctx context.Context, s *registry.Scope) error {
 	if err := g.config.Node.register(s, g); err != nil {
+		return err
+	}
+	if err := g.connectTracers(s); err != nil {
 		return err
 	}
 	if err := g.applier.load(ctx); err != nil {
@@ -134,6 +143,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 			id.FirstIndex += id.Genesis.Skip
 		}
 	}
+	id.DiskMap = g.sharedDiskMap()
 	if err := g.changeIdentity(ctx, func(stored *identity) { *stored = id }); err != nil {
 		return err
 	}
@@ -149,17 +159,28 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 	s.Go("identity", g.recordUpgrades)
 	s.Go("audits", g.applier.auditor.Run)
 	s.Go("idle audits", g.applier.auditWhenIdle)
+	s.Go("quota", g.quota.run)
+	s.Go("changes", g.reportChanges)
 	s.Go("consensus", g.orderer.run)
 	return await(ctx, func(tx *stm.Tx) bool {
 		h := g.host.Get(tx)
-		return id.Joiner || h != nil && h.Members(tx) != nil
+		if g.traits.Log {
+			return h != nil && !h.Status(tx).Log.Replaying
+		}
+		needsPeers := id.Joiner && (len(id.Genesis.Founders) == 0 || id.Genesis.SeedChunks > 0)
+		return needsPeers || h != nil && h.Members(tx) != nil
 	})
+}
+
+func (g *group) joined(tx *stm.Tx) bool {
+	_, joined := g.orderer.lookUp(tx, g.self)
+	return joined
 }
 
 // newHost completes the configuration of a host, and makes it.
 func (g *group) newHost(ctx context.Context, c host.Config) (*host.Replica, error) {
 	c.Self, c.Pace = consensus.ID(g.self), consensus.Pacemaker{First: g.config.Timeout, Ratio: 1.5, Max: serveTimeoutsMax * g.config.Timeout}
-	if c.Versions = g.config.Rules; g.config.Tune != nil {
+	if c.Versions, c.PruneTo = g.config.Rules, g.quota.pruneTo; g.config.Tune != nil {
 		g.config.Tune(&c)
 	}
 	set(ctx, g.signer, statementSigner{c.Sign, c.Verify})

@@ -35,6 +35,11 @@ type identity struct {
 
 	Commands      map[uint64]codec.Description `json:"commands,omitempty"`       // their type, by version
 	FormerCommand *codec.Description           `json:"former_command,omitempty"` // see blockOrderer.needsFormerType
+
+	Vouchers  []voucher `json:"vouchers,omitempty"`
+	DiskMap   string    `json:"disk_map,omitempty"`  // the prefix of the machine's keys, if they are in the node's store
+	Returning bool      `json:"returning,omitempty"` // this node has had a replica of the cluster, and deleted it
+	VoteFrom  uint64    `json:"vote_from,omitempty"` // a height above all at which that replica was a voter
 }
 
 // indexFloor returns an index that all commands of the cluster exceed.
@@ -110,6 +115,9 @@ func (g *group) newIdentity() (identity, error) {
 	c := g.config
 	id := identity{Version: plainFormat, Cluster: c.Cluster, Protocol: g.protocol, Self: g.self, Joiner: c.Join, Build: g.admission.build}
 	interrupted, err := g.restoring()
+	if err == nil {
+		id.Returning, err = g.checkDeletion()
+	}
 	switch _, listed := findAddress(g.configured, g.self); {
 	case err != nil:
 		return id, err

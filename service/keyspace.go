@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"iter"
 
 	"github.com/synodkit/synod/store"
@@ -52,6 +53,14 @@ func (k keyspace) Apply(ctx context.Context, b *store.Batch, d store.Durability)
 	return k.store.Apply(ctx, prefixed, d)
 }
 
+// DiskSpace implements disk if the store does.
+func (k keyspace) DiskSpace() (free, total uint64, err error) {
+	if d, ok := k.store.(disk); ok {
+		return d.DiskSpace()
+	}
+	return 0, 0, errors.ErrUnsupported
+}
+
 // Close leaves the store to its owner.
 func (keyspace) Close() error { return nil }
 
@@ -79,7 +88,11 @@ func (w *batchWriter) put(ctx context.Context, key string, value []byte) error {
 
 // clear deletes the keys that begin with a byte.
 func (w *batchWriter) clear(ctx context.Context, section byte) error {
-	for e, err := range w.store.Scan([]byte{section}, []byte{section + 1}) {
+	return w.clearRange(ctx, []byte{section}, []byte{section + 1})
+}
+
+func (w *batchWriter) clearRange(ctx context.Context, from, to []byte) error {
+	for e, err := range w.store.Scan(from, to) {
 		if err == nil {
 			err = w.put(ctx, string(e.Key), nil)
 		}

@@ -99,15 +99,16 @@ func (m diskTally) Apply(ctx context.Context, _ uint64, c increment) (counted, e
 // world is a simulated network and the settings of the members that are made next.
 type world struct {
 	*require.Assertions
-	ctx     context.Context
-	scope   *registry.Scope
-	net     *simnet.Net
-	config  Config
-	durable bool
-	program program
-	uplink  int // bytes per second of each member; 0 is unlimited
-	keys    byte
-	access  map[ID]Access
+	ctx      context.Context
+	scope    *registry.Scope
+	net      *simnet.Net
+	config   Config
+	durable  bool
+	program  program
+	uplink   int // bytes per second of each member; 0 is unlimited
+	capacity int // of each member's first disk; 0 is unlimited
+	keys     byte
+	access   map[ID]Access
 }
 
 type inSimulation struct{ *testing.T }
@@ -170,6 +171,14 @@ func everyProtocol(t *testing.T, script func(w *world)) {
 	})
 }
 
+func everyLog(t *testing.T, script func(w *world)) {
+	forProtocols(t, nil, func(t *testing.T, p host.Protocol) {
+		if _, traits := p.Describe(); traits.Log {
+			simulate(t, 1, p, script)
+		}
+	})
+}
+
 type testMember struct {
 	*Replica[increment, counted]
 	world   *world
@@ -196,7 +205,7 @@ func (w *world) newMember() *testMember {
 }
 
 func (m *testMember) wipe() {
-	m.disks = []*simdisk.Disk{simdisk.New(simdisk.Config{SyncTime: time.Millisecond})}
+	m.disks = []*simdisk.Disk{simdisk.New(simdisk.Config{SyncTime: time.Millisecond, CapacityBytes: m.world.capacity})}
 	if m.world.durable {
 		m.disks = append(m.disks, simdisk.New(simdisk.Config{SyncTime: time.Millisecond}))
 	}
@@ -342,11 +351,23 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 
 // crash stops the member and drops what it has not synced.
 func (m *testMember) crash() {
+	if m.Replica != nil {
+		m.group.life.leave = nil
+	}
 	m.task.Cancel(context.Canceled)
 	for _, disk := range m.disks {
 		m.world.NoError(disk.PowerLoss(m.world.ctx))
 	}
 	_, _ = m.task.Wait(m.world.ctx)
+}
+
+// stop ends the member's scope, and then its process.
+func (m *testMember) stop() {
+	m.task.Cancel(context.Canceled)
+	_, _ = m.task.Wait(m.world.ctx)
+	for _, disk := range m.disks {
+		m.world.NoError(disk.Kill(m.world.ctx))
+	}
 }
 
 func (m *testMember) status() Status { return peek(m.world.ctx, m.Status) }

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
@@ -44,7 +45,7 @@ func newLogOrderer(g *group) *logOrderer {
 func (o *logOrderer) open(ctx context.Context, id *identity, backup io.Reader) (err error) {
 	c := host.LogConfig{
 		Machine: logMachine{o.applier}, Group: o.config.Group, Members: logMembers(membersAt(o.configured, false)), Join: id.Joiner,
-		CommandBytes: entryHeadBytesMax + session.BatchBytesMax,
+		CommandBytes: entryHeadBytesMax + session.BatchBytesMax, Replay: true, Quiet: o.quiet,
 	}
 	if o.applier.durable != nil {
 		c.Machine = durableLogMachine{logMachine{o.applier}}
@@ -62,7 +63,12 @@ func (o *logOrderer) open(ctx context.Context, id *identity, backup io.Reader) (
 }
 
 func (o *logOrderer) run(ctx context.Context) error {
-	return o.runHost(ctx, o.replica, "leader", o.followLeader)
+	return o.runHost(ctx, o.replica, "leader", func(ctx context.Context) error {
+		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+			s.Go("stuck", o.yieldWhenStuck)
+			return o.followLeader(ctx)
+		})
+	})
 }
 
 // directions tell clients where the members are.
@@ -129,7 +135,7 @@ func (o *logOrderer) seeds(tx *stm.Tx) []Member {
 func (o *logOrderer) order(ctx context.Context, request wire.Request) (wire.Response, error) {
 	now, err := stm.Atomically(ctx, func(tx *stm.Tx) (reign, error) {
 		switch now := o.reign.Get(tx); {
-		case now.leader == o.self, now.leader != "" && !request.Forwarded:
+		case now.leader == o.self, now.leader != "" && (!request.Forwarded || request.Relays > 0):
 			return now, nil
 		case request.Forwarded || o.sender.stopped.Get(tx):
 			return now, unavailable("%s is not the leader", o.self)
@@ -147,8 +153,7 @@ func (o *logOrderer) order(ctx context.Context, request wire.Request) (wire.Resp
 	defer cancel()
 	stop := now.onEnd(cancel)
 	defer stop()
-	request.Forwarded, request.Known = true, 0
-	response, err := received(o.pool.Call(ctx, now.leader, "", request))
+	response, err := o.forward(ctx, now.leader, request)
 	if errors.Is(err, ErrNotMember) || errors.Is(err, ErrOtherCluster) { // the leader may be the one that has left
 		err = marked(err, ErrUnavailable)
 	}
@@ -173,12 +178,23 @@ func (o *logOrderer) lead(ctx context.Context, request wire.Request) (response w
 		if invalid != nil {
 			return response, invalid
 		}
+		if next := c.after(peek(ctx, o.members)); !hasMember(votersOf(next), o.self) && o.handOver(ctx, next) {
+			return o.orderAsFollower(ctx, request)
+		}
 		err = l.ChangeMembers(ctx, host.MemberChange{Add: logMembers(c.Add), Promote: hostIDs(c.Promote), Demote: hostIDs(c.Demote), Remove: hostIDs(c.Remove)})
 		return response, o.withProbes(ctx, fromLog(err), c.after(peek(ctx, o.members)))
 	default:
 		return response, fmt.Errorf("%w: %s has no request of kind %d", ErrInvalid, o.protocol, request.Op)
 	}
 	return response, fromLog(err)
+}
+
+// orderAsFollower passes a request on to the member to which this one has just handed over.
+func (o *logOrderer) orderAsFollower(ctx context.Context, request wire.Request) (wire.Response, error) {
+	if err := await(ctx, func(tx *stm.Tx) bool { return o.reign.Get(tx).leader != o.self }); err != nil {
+		return wire.Response{}, err
+	}
+	return o.order(ctx, request)
 }
 
 // withProbes adds to an ErrUnreachable why the first of some members does not answer.

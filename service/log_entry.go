@@ -6,6 +6,7 @@ import (
 	"io"
 
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service/internal/session"
 )
 
@@ -70,8 +71,10 @@ func (a *applier) applyEntry(ctx context.Context, index uint64, raw []byte) (out
 		a.sessions.Clock = max(a.sessions.Clock, e.floor)
 	case e.level != a.level:
 	case e.kind == leaderEntry:
+		began := env.Now(ctx)
 		a.sessions.Clock++
 		outcome, err = a.run(a.applyContext(ctx), a.sessions.Clock, e.batch.Commands[0], a.level)
+		a.meter.record(ctx, began, e.batch.Commands, a.sessions.Clock-1, a.sessions.Clock, err)
 	default:
 		outcome, err = a.applyBatch(ctx, e.batch, a.run)
 	}

@@ -24,11 +24,14 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 	if e.level.sparse() {
 		raw = e.encode()
 	}
-	outcome, err := o.replica.Log().Propose(ctx, raw)
+	outcome, err := o.throttle.pass(ctx, e.batch, request.Budget, func() ([]byte, error) {
+		outcome, err := o.replica.Log().Propose(ctx, raw)
+		return outcome, fromLog(err)
+	})
 	if err == nil && len(outcome) == 0 {
 		return nil, unavailable("a new version was activated before the command")
 	}
-	return outcome, fromLog(err)
+	return outcome, err
 }
 
 func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.Request) (logEntry, error) {
@@ -58,7 +61,8 @@ func (r *Replica[C, R]) LeaderTerm(tx *stm.Tx) (term uint64, leads bool) {
 // that it times. The command enters the log only while this replica leads in that term, and so precedes
 // all commands of later leaders. It is never forwarded. Otherwise the error matches [ErrNotLeader], or
 // [ErrUncertain] if the command was appended. Protocols that are not logs give [ErrInvalid].
-func (r *Replica[C, R]) ProposeAsLeader(ctx context.Context, term uint64, command C) (zero R, _ error) {
+func (r *Replica[C, R]) ProposeAsLeader(ctx context.Context, term uint64, command C) (zero R, err error) {
+	defer r.sender.observe(ctx, "propose", "")(&err)
 	o, ok := r.group.orderer.(*logOrderer)
 	if !ok {
 		return zero, fmt.Errorf("%w: %s has no lasting leader", ErrInvalid, r.group.protocol)

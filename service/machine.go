@@ -42,7 +42,7 @@ type Snapshotter interface {
 }
 
 // View is a state at one moment. If it is a host.RepeatableView, backups need no copy in the store, and
-// neither does the transfer of a [Durable] machine under a crash-tolerant log.
+// neither does the transfer of a [Durable] machine. That holds for this package's containers.
 type View = host.SnapshotView
 
 // ViewFunc is a [View] that has nothing to release.

@@ -14,10 +14,12 @@ import (
 // it is managed: its snapshots name their parts, and its values are normalized. A custom Snapshotter
 // keeps its own bytes and values.
 type machineState struct {
-	machine Snapshotter
-	managed bool
-	parts   []part
-	unsaved []string // the fields with containers that its snapshots leave out
+	machine    Snapshotter
+	managed    bool
+	parts      []part
+	disk       *DiskMap // if that is what it saves
+	repeatable bool     // it is managed, and the views of openRepeatable are so
+	unsaved    []string // the fields with containers that its snapshots leave out
 
 	auditForm codec.Form
 	scheme    uint64 // equal on members whose digests are comparable; 0 if the state is not audited
@@ -32,7 +34,10 @@ func inspectMachine(ctx context.Context, m Snapshotter, canonical bool, version 
 		sections = s.lastingSections(ctx)
 	}
 	layout := appendUints(nil, version)
+	s.repeatable = len(sections) > 0
 	for _, x := range sections {
+		s.disk, _ = x.owner.(*DiskMap)
+		s.repeatable = s.repeatable && (x.repeatable || canonical || s.disk != nil)
 		s.managed, s.parts = true, append(s.parts, x.part)
 		layout = fmt.Appendln(layout, x.part, x.fingerprint)
 		fields = slices.DeleteFunc(fields, func(f containerField) bool { return f.address == reflect.ValueOf(x.owner).Pointer() })
@@ -73,9 +78,23 @@ func (s machineState) open(ctx context.Context, form codec.Form) (View, error) {
 		err = fmt.Errorf("%w: OpenSnapshot of %T returned no view", ErrConfig, s.machine)
 	}
 	if v, ok := view.(*containerView); ok && s.managed {
-		view = &containerView{v.sections, form}
+		view = &containerView{sections: v.sections, form: form}
 	}
 	return view, err
+}
+
+// openRepeatable is open, and reports whether the view can be saved several times.
+func (s machineState) openRepeatable(ctx context.Context, form codec.Form) (View, bool, error) {
+	view, err := s.open(ctx, form)
+	v, ours := view.(*containerView)
+	if err != nil || !ours || !s.repeatable {
+		return view, false, err
+	}
+	if s.disk != nil {
+		v.pin = s.disk.pin(ctx)
+		v.sections = []section{s.disk.section(v.pin.entries)}
+	}
+	return v, true, nil
 }
 
 func (s machineState) sections(ctx context.Context) ([]section, error) {

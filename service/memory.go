@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/synodkit/synod/service/internal/codec"
+	"github.com/synodkit/synod/service/internal/striped"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
 )
@@ -16,30 +17,40 @@ import (
 // are shared with readers and snapshots, so replace them instead of changing what they point to.
 type Map[K cmp.Ordered, V any] struct {
 	entries *stm.Var[persist.Sorted[K, V]]
+	byKey   *stm.Var[*striped.Map[K, V]] // the same entries, so that a watch depends only on its keys
 	keys    *codec.Schema
 	values  valueType
 }
 
 // NewMap returns an empty map. It panics if K or V cannot be encoded (see [Machine]).
 func NewMap[K cmp.Ordered, V any]() *Map[K, V] {
-	return &Map[K, V]{stm.NewVar(persist.NewSorted[K, V](cmp.Compare)).Label("service.Map"), mustSchema[K](), newValueType(mustSchema[V]())}
+	return &Map[K, V]{
+		stm.NewVar(persist.NewSorted[K, V](cmp.Compare)).Label("service.Map"), stm.NewVar(striped.New[K, V]()).Label("service.Map"),
+		mustSchema[K](), newValueType(mustSchema[V]()),
+	}
 }
 
-// Get returns a key's value, and whether it has one.
-func (m *Map[K, V]) Get(tx *stm.Tx, key K) (V, bool) { return m.entries.Get(tx).Get(key) }
+// Get returns a key's value, and whether it has one. A watch that uses it sleeps through changes of other keys.
+func (m *Map[K, V]) Get(tx *stm.Tx, key K) (V, bool) { return m.byKey.Get(tx).Get(tx, key) }
 
-// Entries returns the immutable contents, for counting and iteration.
+// Entries returns the immutable contents, for counting and iteration. A watch that uses it runs after each change.
 func (m *Map[K, V]) Entries(tx *stm.Tx) persist.Sorted[K, V] { return m.entries.Get(tx) }
 
 // Set gives a key a value. Times in it keep their instant and their offset, but not the name and the
 // rules of their zone, since a snapshot could not restore those. Set may therefore store a copy, so
 // complete a value before you set it.
 func (m *Map[K, V]) Set(tx *stm.Tx, key K, value V) {
-	m.entries.Set(tx, m.entries.Get(tx).Set(key, normalized(tx, m.values, value)))
+	value = normalized(tx, m.values, value)
+	m.entries.Set(tx, m.entries.Get(tx).Set(key, value))
+	m.byKey.Get(tx).Set(tx, key, value)
 }
 
 // Delete removes a key, if it is there.
-func (m *Map[K, V]) Delete(tx *stm.Tx, key K) { m.entries.Set(tx, m.entries.Get(tx).Delete(key)) }
+func (m *Map[K, V]) Delete(tx *stm.Tx, key K) {
+	if m.byKey.Get(tx).Delete(tx, key) {
+		m.entries.Set(tx, m.entries.Get(tx).Delete(key))
+	}
+}
 
 // OpenSnapshot implements [Snapshotter]. It copies nothing.
 func (m *Map[K, V]) OpenSnapshot(ctx context.Context) (View, error) {
@@ -55,8 +66,9 @@ func (m *Map[K, V]) capture(tx *stm.Tx) section {
 	entries := m.entries.Get(tx)
 	return section{
 		part: part{kind: mapKind}, owner: m, fingerprint: 31*m.keys.Fingerprint() + m.values.Fingerprint(),
-		unused: func() bool { return entries.Len() == 0 },
-		save:   func(w io.Writer, form codec.Form) error { return m.save(entries, bufio.NewWriter(w), form) },
+		repeatable: m.keys.Repeatable() && m.values.Repeatable(),
+		unused:     func() bool { return entries.Len() == 0 },
+		save:       func(w io.Writer, form codec.Form) error { return m.save(entries, bufio.NewWriter(w), form) },
 	}
 }
 
@@ -96,20 +108,31 @@ func (m *Map[K, V]) load(r io.Reader, check codec.Check) (_ func(*stm.Tx), err e
 			return nil
 		})
 	}
-	loaded := entries.Sorted()
-	return func(tx *stm.Tx) { m.entries.Set(tx, loaded) }, err
+	return m.replacement(entries.Sorted()), err
+}
+
+// replacement returns the change that installs other contents.
+func (m *Map[K, V]) replacement(entries persist.Sorted[K, V]) func(*stm.Tx) {
+	byKey := striped.New(entries.All())
+	return func(tx *stm.Tx) {
+		m.entries.Set(tx, entries)
+		m.byKey.Set(tx, byKey)
+	}
 }
 
 func (m *Map[K, V]) normalize(ctx context.Context, adjust adjustFunc) {
 	entries := m.entries.Load(ctx)
-	adjusted := entries.Edit()
+	adjusted, changed := entries.Edit(), false
 	var k K
 	var v V
 	for k, v = range entries.All() {
 		if adjust(m.values.Schema, &v) {
 			adjusted.Set(k, v)
+			changed = true
 		}
 	}
-	set(ctx, m.entries, adjusted.Sorted())
+	if changed {
+		update(ctx, m.replacement(adjusted.Sorted()))
+	}
 	set(ctx, m.values.normalizing, true)
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"crypto/ed25519"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -30,12 +31,14 @@ const (
 
 // Node is a store and a network that any number of groups share. See Config.Node.
 type Node struct {
-	config  NodeConfig
-	parse   addressParser
-	router  *host.Router
-	server  *wire.Server
-	groups  *stm.Var[[]*group]
-	started time.Time
+	config   NodeConfig
+	parse    addressParser
+	router   *host.Router
+	server   *wire.Server
+	groups   *stm.Var[[]*group]
+	deleting *stm.Var[[]string] // groups
+	started  time.Time
+	life     *lifetime
 }
 
 // NodeConfig is what [NewNode] needs.
@@ -45,14 +48,16 @@ type NodeConfig struct {
 	Network host.Network
 	Store   store.Store
 
-	// Key is needed by protocols that sign. The network's identity must then be its [IDOf].
+	// Key is needed by protocols that sign, and lets the member of a log vouch for a new one to those
+	// that were away. The network's identity must then be its [IDOf].
 	Key sign.PrivateKey
 }
 
 // ProtocolIDs returns the protocols that a node's network must accept.
 func ProtocolIDs() []string { return append(host.ProtocolIDs(), wire.Protocol().ID()) }
 
-// NewNode runs a node on any network and store, such as the simulator's, until s closes.
+// NewNode runs a node on any network and store, such as the simulator's, until s closes or until
+// Close. s may be nil.
 func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error) {
 	if c.Network == nil || c.Store == nil {
 		return nil, fmt.Errorf("%w: a node needs a Network and a Store", ErrConfig)
@@ -66,13 +71,38 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 	n := &Node{config: c, parse: parserFor(c.Network), groups: stm.NewVar[[]*group](nil).Label("service groups"), started: env.Now(ctx)}
 	n.server = n.newServer()
 	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve})
-	return n, s.Daemon(ctx, "service router", func(ctx context.Context, ready func()) error {
-		ready()
-		return n.router.Run(ctx)
-	})
+	life := newLifetime("service router")
+	n.life, n.deleting = life, stm.NewVar[[]string](nil)
+	life.start = func(_ context.Context, s *registry.Scope) error {
+		s.Go("run", func(ctx context.Context) error {
+			if err := n.router.Run(ctx); !life.cancelled() { // the network may have ended with the scope
+				return err
+			}
+			return nil
+		})
+		return nil
+	}
+	return n, life.openBelow(ctx, s)
 }
 
-// OpenNode runs a node on pebble and libp2p until s closes. dir and listen are as in [Config].
+// Close closes the node's replicas and then the node, as [Client.Close] does. A store and a network that
+// were given to [NewNode] stay open.
+func (n *Node) Close(ctx context.Context) error {
+	groups := peek(ctx, func(tx *stm.Tx) []*group {
+		for _, g := range n.groups.Get(tx) {
+			g.life.closed.Set(tx, true)
+		}
+		return n.groups.Get(tx)
+	})
+	var errs []error
+	for _, g := range groups {
+		errs = append(errs, g.life.wait(ctx))
+	}
+	return errors.Join(append(errs, n.life.close(ctx))...)
+}
+
+// OpenNode runs a node on pebble and libp2p until s closes or until Close. s may be nil.
+// dir and listen are as in [Config].
 func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node, error) {
 	place, err := multiaddressOf(listen)
 	if err != nil {
@@ -83,7 +113,8 @@ func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node
 		return nil, err
 	}
 	var n *Node
-	err = daemon(ctx, s, "service node", func(ctx context.Context, s *registry.Scope) (err error) {
+	life := newLifetime("service node")
+	life.start = func(ctx context.Context, s *registry.Scope) (err error) {
 		if c.Store, err = openStore(s, dir); err != nil {
 			return err
 		}
@@ -93,10 +124,11 @@ func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node
 		}
 		n, err = NewNode(ctx, s, c)
 		return err
-	})
-	if err != nil {
+	}
+	if err := life.openBelow(ctx, s); err != nil {
 		return nil, err
 	}
+	n.life = life
 	return n, nil
 }
 
@@ -169,6 +201,12 @@ func (n *Node) register(s *registry.Scope, g *group) error {
 		groups := n.groups.Get(tx)
 		if slices.ContainsFunc(groups, func(o *group) bool { return o.config.Group == g.config.Group }) {
 			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.config.Group)
+		}
+		if n.life.closed.Get(tx) || n.life.result.Get(tx) != nil {
+			return nil, fmt.Errorf("%w: the node is closed", ErrStopped)
+		}
+		if slices.Contains(n.deleting.Get(tx), g.config.Group) {
+			return nil, fmt.Errorf("%w: group %q is being deleted", ErrConfig, g.config.Group)
 		}
 		for _, o := range groups {
 			if sameDiskMap(o.applier.state.machine, g.applier.state.machine) {

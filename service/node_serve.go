@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/service/internal/wire"
@@ -48,12 +49,17 @@ func (n *Node) knows(ctx context.Context, peer ID) bool {
 }
 
 func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request) wire.Response {
+	digestBytes := min(len(hello.Body), len(chain.Hash{}))
+	voucher := hello.Body[digestBytes:]
+	hello.Body = hello.Body[:digestBytes]
 	g, err := n.find(ctx, hello)
 	switch {
 	case ctx.Err() != nil:
 		return failure(unavailable("%s is stopping", n.ID()))
 	case err != nil:
 		return failure(err)
+	case request.Op == wire.Hello && len(voucher) > 0:
+		g.acceptVoucher(ctx, peer, voucher)
 	}
 	return g.serve(ctx, peer, request)
 }
@@ -86,6 +92,9 @@ func (n *Node) find(ctx context.Context, hello wire.Request) (*group, error) {
 		}
 		if !env.Reached(tx, n.started.Add(startGrace)) {
 			return nil, stm.ErrRetry
+		}
+		if live {
+			return nil, unavailable("%s has not opened its replica of %q", n.ID(), hello.Name)
 		}
 		return nil, fmt.Errorf("%w: %s runs no replica of %q", ErrOtherCluster, n.ID(), hello.Name)
 	})

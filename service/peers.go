@@ -62,6 +62,7 @@ type probe struct {
 	failures int           // in a row, and either all refusals or none
 	applied  uint64        // at its last answer
 	ahead    int64         // of this replica, at that time
+	idle     int           // answers in a row with the same index
 	took     time.Duration // its last answer
 
 	announcement // in its last answer; without its signature unless that is valid
@@ -77,7 +78,7 @@ func (p probe) patience(timeout time.Duration) time.Duration {
 	return max(timeouts*timeout, min(3*p.took, attemptTimeoutsMax*timeout))
 }
 
-// probe pings a peer once per timeout, and as soon as it connects.
+// probe pings a peer once per timeout, and as soon as it connects or this replica joins.
 func (g *group) probe(ctx context.Context, peer ID) error {
 	edit := func(change func(map[ID]probe)) {
 		update(ctx, func(tx *stm.Tx) {
@@ -89,8 +90,8 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 	defer edit(func(probes map[ID]probe) { delete(probes, peer) })
 	connected := func(tx *stm.Tx) bool { return slices.Contains(g.config.Node.config.Network.Connected(tx), peer) }
 	for p := (probe{}); ctx.Err() == nil; {
-		was, height := peek(ctx, connected), peek(ctx, g.height)
-		if peek(ctx, g.orderer.members) == nil { // refusals before this replica has joined do not disown it
+		was, height, joined := peek(ctx, connected), peek(ctx, g.height), peek(ctx, g.joined)
+		if !joined { // refusals before this replica has joined do not disown it
 			p.failures = 0
 		}
 		if answer, err := g.ping(ctx, peer, p.patience(g.config.Timeout)); err != nil {
@@ -99,6 +100,9 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 			}
 			p.err, p.failures = err, p.failures+1
 		} else {
+			if answer.applied == p.applied && p.err == nil {
+				answer.idle = min(p.idle+1, quietPings)
+			}
 			p = answer
 			p.ahead = int64(p.applied - height)
 		}
@@ -108,7 +112,10 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 				return err
 			}
 		}
-		_ = awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { return connected(tx) != was }) // the loop checks ctx
+		if err := g.exchangeVouchers(ctx, peer, p); err != nil {
+			return err
+		}
+		g.pause(ctx, p, func(tx *stm.Tx) bool { return connected(tx) != was || !joined && g.joined(tx) })
 	}
 	return ctx.Err()
 }
@@ -129,7 +136,12 @@ func (g *group) ask(ctx context.Context, peer ID, request wire.Request) (wire.Re
 // errNotReady marks the ping of a replica that runs, but is starting or has not joined yet.
 var errNotReady = errors.New("service: not ready")
 
-func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p probe, _ error) {
+func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p probe, err error) {
+	defer func() {
+		if ctx.Err() == nil {
+			g.quota.note(ctx, peer, p.room, err)
+		}
+	}()
 	began := env.Now(ctx)
 	response, err := g.ask(ctx, peer, wire.Request{Op: wire.Ping, Name: announceRequest, Within: within})
 	if response.Error != "" && errors.Is(err, ErrUnavailable) {

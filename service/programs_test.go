@@ -79,7 +79,7 @@ func clientOf[C any](members ...*testMember) *Client[C, receipt] {
 	codecs, err := newCodecs[C, receipt]()
 	w.NoError(err)
 	plain.sender.optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
-	return &Client[C, receipt]{plain.sender, codecs, plain.commandBytes}
+	return &Client[C, receipt]{plain.sender, codecs, plain.commandBytes, nil}
 }
 
 func send[C any](w *world, c *Client[C, receipt], command C) receipt {

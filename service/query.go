@@ -67,7 +67,8 @@ type Caller interface{ requests() *sender }
 
 // Ask returns the query's answer. It waits as long as the handler does, or until ctx ends, and moves
 // to another replica if its own fails or is cut off.
-func (q Query[Q, A]) Ask(ctx context.Context, c Caller, argument Q) (zero A, _ error) {
+func (q Query[Q, A]) Ask(ctx context.Context, c Caller, argument Q) (zero A, err error) {
+	defer c.requests().observe(ctx, "query", string(q))(&err)
 	codecs, err := newCodecs[Q, A]()
 	if err != nil {
 		return zero, err
@@ -76,8 +77,8 @@ func (q Query[Q, A]) Ask(ctx context.Context, c Caller, argument Q) (zero A, _ e
 	if err != nil {
 		return zero, err
 	}
-	for {
-		response, err := c.requests().call(ctx, wire.Request{Op: wire.Query, Name: string(q), Body: raw})
+	for first := true; ; first = false {
+		response, err := c.requests().call(ctx, wire.Request{Op: wire.Query, Name: string(q), Body: raw, Forwarded: first})
 		if err != nil || len(response.Body) > 0 {
 			return codecs.decodeResult(response.Body, err)
 		}
@@ -94,7 +95,7 @@ func (g *group) query(ctx context.Context, request wire.Request) ([]byte, error)
 	if err := g.barrier(ctx, request.Within); err != nil {
 		return nil, err
 	}
-	return h.run(ctx, request.Body, true)
+	return h.run(ctx, request.Body, !request.Forwarded)
 }
 
 func (g *group) handler(name string) (Handler, error) {

@@ -24,13 +24,14 @@ type quorumRemote struct {
 
 	polls   *stm.Var[[]*poll] // not yet sent
 	stopped *stm.Var[bool]
-	failure *stm.Var[error] // of the last poll
+	failure *stm.Var[error]     // of the last poll
+	slowAt  *stm.Var[time.Time] // when a proposal last took much of its budget, or was refused
 }
 
 // voterLink counts the open calls to a voter. As in remote, watches must not take all streams.
 type voterLink struct {
 	address
-	queries, others *stm.Var[int]
+	watches, others *stm.Var[int]
 }
 
 // poll is one request to all voters.
@@ -55,6 +56,7 @@ func replyQuorum(n int) (faulty, quorum int) {
 
 func newQuorumRemote(r *remote) *quorumRemote {
 	q := &quorumRemote{remote: r, polls: stm.NewVar[[]*poll](nil), stopped: stm.NewVar(false), failure: stm.NewVar[error](nil)}
+	q.slowAt = stm.NewVar(time.Time{})
 	var ids []ID
 	for _, a := range r.configured {
 		if !slices.Contains(ids, a.id) {
@@ -91,8 +93,8 @@ func (q *quorumRemote) run(ctx context.Context) error {
 
 func (q *quorumRemote) call(ctx context.Context, v *voterLink, p *poll) error {
 	open := v.others
-	if p.request.Op == wire.Query {
-		open = v.queries
+	if isWatch(p.request) {
+		open = v.watches
 	}
 	wanted, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		if p.over.Get(tx) {
@@ -126,17 +128,41 @@ func (q *quorumRemote) attempt(ctx context.Context, request wire.Request) (wire.
 			return response, err
 		}
 	case wire.Propose:
+		if err := q.askForecast(ctx, request); err != nil {
+			return wire.Response{}, err
+		}
 	default:
 		return q.remote.attempt(ctx, request)
 	}
-	request.Voters, request.Nonce = q.digest, nonce(ctx)
+	began, budget := env.Now(ctx), request.Budget
+	request.Voters, request.Nonce, request.Budget = q.digest, nonce(ctx), 0
 	response, err := q.ask(ctx, request, false)
+	if now := env.Now(ctx); budget > 0 && now.Sub(began) > budget/8 {
+		set(ctx, q.slowAt, now)
+	}
 	if err == nil && request.Op == wire.Propose {
 		if outcome, _ := session.DecodeOutcome(response.Body); outcome.Verdict == session.Expired {
 			err = marked(ErrSessionExpired, ErrUncertain) // a faulty voter may have ordered a copy before
 		}
 	}
 	return response, err
+}
+
+// askForecast returns the voters' refusal of a proposal, if they have recently been slow. They cannot refuse
+// the proposal itself, since a single one that takes it may have it ordered.
+func (q *quorumRemote) askForecast(ctx context.Context, proposal wire.Request) error {
+	if proposal.Budget == 0 || env.Now(ctx).Sub(q.slowAt.Load(ctx)) > catchUpTimeouts*q.config.Timeout {
+		return nil
+	}
+	batch, _ := session.DecodeBatch(proposal.Body) // the sender has encoded it
+	request := wire.Request{Op: wire.Forecast, Budget: proposal.Budget, Body: appendUints(nil, uint64(len(batch.Commands))), Within: q.config.Timeout}
+	limited, cancel := env.WithTimeout(ctx, q.config.Timeout/2)
+	defer cancel()
+	if _, err := q.ask(limited, request, true); errors.Is(err, ErrOverloaded) {
+		set(ctx, q.slowAt, env.Now(ctx))
+		return err
+	}
+	return nil
 }
 
 // ask returns the reply that a quorum agrees on. If it is impatient and the first quorum of answers

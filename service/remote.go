@@ -20,8 +20,8 @@ type remote struct {
 	pool       *wire.Pool
 	route      *stm.Var[route]
 
-	// Watches must not take all streams, or a write that would end them could not be sent.
-	queries, others *gate.Semaphore
+	// Watches must not take all streams, or they would hold up reads, and the write that would end them.
+	watches, queries, others *gate.Semaphore
 }
 
 // route is the replicas in the order in which a client tries them.
@@ -42,13 +42,18 @@ func newRemote(c ClientConfig, peers []address) *remote {
 	name, digest := groupName(c.Cluster, c.Group)
 	return &remote{
 		config: c, configured: peers, pool: wire.NewPool(c.Network, name, digest), route: stm.NewVar(route{addresses: peers, known: unknownRoute}),
-		queries: gate.NewSemaphore(streamsMax / 4), others: gate.NewSemaphore(streamsMax / 4),
+		watches: gate.NewSemaphore(streamsMax / 4), queries: gate.NewSemaphore(streamsMax / 4), others: gate.NewSemaphore(streamsMax / 4),
 	}
 }
 
+// isWatch reports whether a request is a query that has been found to wait.
+func isWatch(request wire.Request) bool { return request.Op == wire.Query && !request.Forwarded }
+
 func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Response, error) {
 	streams := r.others
-	if request.Op == wire.Query {
+	if isWatch(request) {
+		streams = r.watches
+	} else if request.Op == wire.Query {
 		streams = r.queries
 	}
 	if err := streams.Acquire(ctx, 1); err != nil {
@@ -81,9 +86,8 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 			return response, err
 		}
 		last = marked(err, ErrUnavailable)
-		// Callers with short deadlines must get past a silent replica too. If it was only a watch that
-		// ran out, they lose nothing but the shortest way.
-		if !errors.Is(ctx.Err(), context.Canceled) {
+		// Callers with short deadlines must get past a silent replica too. A watch that runs out shows nothing.
+		if ctx.Err() == nil || !errors.Is(ctx.Err(), context.Canceled) && !isWatch(request) {
 			r.demote(ctx, a, last)
 		}
 		if ctx.Err() != nil || errors.Is(err, ErrUncertain) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store/pebble"
@@ -21,8 +22,9 @@ type Replica[C, R any] struct {
 	group *group
 }
 
-// Open starts a replica that runs until s closes. It does not wait for the other members. If the
-// store or the machine fails later, so does s. ctx bounds only the start.
+// Open starts a replica that runs until s closes, or until [Client.Close]. s may be nil. It does not wait
+// for the other members, but the machine has what it had applied before an orderly stop. If the store or
+// the machine fails later, so does s, and [Replica.Wait] returns why. ctx bounds only the start.
 func Open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[C, R]) (*Replica[C, R], error) {
 	return open(ctx, s, c, m, level{newestFormat, c.Version})
 }
@@ -41,8 +43,24 @@ func open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[
 		return nil, err
 	}
 	a := newApplier(ctx, state, supported, executor(m, codecs, commands))
+	var reclaims func([]byte) bool
+	if r, ok := m.(Reclaimer[C]); ok {
+		reclaims = func(raw []byte) bool {
+			var command C
+			return commands.Decode(raw, &command, codec.Exact) == nil && r.Reclaims(command)
+		}
+	}
+	g, err := openGroup(ctx, s, c, a, commands, reclaims)
+	if err != nil {
+		return nil, err
+	}
+	return &Replica[C, R]{&Client[C, R]{g.sender, codecs, c.CommandBytes, g.life}, g}, nil
+}
+
+func openGroup(ctx context.Context, s *registry.Scope, c Config, a *applier, commands *codec.Schema, reclaims func([]byte) bool) (*group, error) {
 	var g *group
-	err = daemon(ctx, s, strings.TrimSpace("service "+c.Group), func(ctx context.Context, s *registry.Scope) (err error) {
+	life := newLifetime(strings.TrimSpace("service " + c.Group))
+	life.start = func(ctx context.Context, s *registry.Scope) (err error) {
 		if c.Node == nil {
 			if c.Node, err = openOwnNode(ctx, s, c); err != nil {
 				return err
@@ -51,13 +69,20 @@ func open[C, R any](ctx context.Context, s *registry.Scope, c Config, m Machine[
 		if g, err = newGroup(c, a, commands); err != nil {
 			return err
 		}
+		if g.life, life.leave, life.stopped = life, g.orderer.leave, g.reportStop; reclaims != nil {
+			g.quota.reclaims = reclaims
+		}
 		return g.start(ctx, s)
-	})
-	if err != nil {
+	}
+	if err := life.open(ctx, s); err != nil {
 		return nil, err
 	}
-	return &Replica[C, R]{&Client[C, R]{g.sender, codecs, c.CommandBytes}, g}, nil
+	return g, nil
 }
+
+// Wait returns once the replica has stopped and released everything: nil after Close or the end of its
+// scope, and otherwise the failure that has stopped it. If ctx ends first, it returns that error.
+func (r *Replica[C, R]) Wait(ctx context.Context) error { return r.group.life.wait(ctx) }
 
 func openOwnNode(ctx context.Context, s *registry.Scope, c Config) (*Node, error) {
 	peers, err := parserFor(nil).all(c.Peers)
@@ -87,8 +112,9 @@ func (r *Replica[C, R]) Node() *Node { return r.group.config.Node }
 // Barrier waits until this replica's machine has every command that was acknowledged anywhere
 // before the call. A query of the machine that follows it is linearizable, also on a follower or a
 // learner. Concurrent calls share their messages.
-func (r *Replica[C, R]) Barrier(ctx context.Context) error {
-	_, err := r.sender.call(ctx, wire.Request{Op: wire.Barrier})
+func (r *Replica[C, R]) Barrier(ctx context.Context) (err error) {
+	defer r.sender.observe(ctx, "barrier", "")(&err)
+	_, err = r.sender.call(ctx, wire.Request{Op: wire.Barrier})
 	return err
 }
 

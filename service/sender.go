@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
+	"github.com/synodkit/synod/trace"
 )
 
 // endpoint is the local replica, or a cluster on the network.
@@ -38,6 +39,8 @@ type sender struct {
 	stopped  *stm.Var[bool]
 
 	optionals codec.Optionals // of the commands
+	group     string
+	events    trace.Tracer[CallEvent]
 }
 
 // clockReading is a count of commands that the cluster had reached at a time.
@@ -94,6 +97,11 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 			request.Within *= 2
 		}
 		_ = env.Sleep(ctx, pause) // the loop checks ctx
+		if uncertain {            // only its answer can tell what has become of it
+			request.Budget = 0
+		} else if request.Budget > 0 {
+			request.Budget = budgetUntil(ctx, began.Add(request.Budget))
+		}
 	}
 }
 
@@ -131,9 +139,12 @@ func (s *sender) refreshClock(ctx context.Context, wanted func(*stm.Tx) bool) er
 }
 
 // propose returns the results of the first commands of a batch. The others have not been applied.
-func (s *sender) propose(ctx context.Context, batch session.Batch, wanted func(*stm.Tx) bool) ([][]byte, error) {
-	response, uncertain, err := s.repeat(ctx, wire.Request{Op: wire.Propose, Name: string(s.optionals), Body: batch.Encode()}, wanted)
-	if err != nil {
+func (s *sender) propose(ctx context.Context, batch session.Batch, deadline time.Time, wanted func(*stm.Tx) bool) ([][]byte, error) {
+	request := wire.Request{Op: wire.Propose, Name: string(s.optionals), Body: batch.Encode(), Budget: budgetUntil(ctx, deadline)}
+	response, uncertain, err := s.repeat(ctx, request, wanted)
+	if errors.Is(err, ErrOverloaded) {
+		return nil, marked(err, ErrUnavailable)
+	} else if err != nil {
 		return nil, err
 	}
 	switch outcome, err := session.DecodeOutcome(response.Body); {
@@ -154,9 +165,9 @@ func (s *sender) proposeOnce(ctx context.Context, key string, command []byte) ([
 	}
 	batch := session.Batch{Session: chain.HashOf([]byte(key)), Sequence: shortDigest(command), Keyed: true, Commands: [][]byte{command}}
 	batch.Session[0] &^= contentSessionBit
-	for {
+	for deadline, _ := ctx.Deadline(); ; {
 		batch.Since = max(batch.Since, s.clock.Load(ctx).clock)
-		if results, err := s.propose(ctx, batch, nil); err != nil {
+		if results, err := s.propose(ctx, batch, deadline, nil); err != nil {
 			return nil, err
 		} else if len(results) > 0 {
 			return results[0], nil

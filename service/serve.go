@@ -17,7 +17,7 @@ func (g *group) serve(ctx context.Context, peer ID, request wire.Request) wire.R
 	if err := g.authorize(ctx, peer, request.Op); err != nil {
 		return failure(err)
 	}
-	if request.Op == wire.Offer {
+	if request.Op == wire.Offer || request.Op == wire.Vouch || request.Op == wire.Genesis {
 		request.Name = string(peer)
 	}
 	request.Within = min(request.Within, serveTimeoutsMax*g.config.Timeout)
@@ -40,10 +40,11 @@ func (g *group) serve(ctx context.Context, peer ID, request wire.Request) wire.R
 }
 
 // confirmMember checks against the current members a write that only membership allows, since this
-// replica may not have seen the peer's removal yet. Only the leader takes a log's forwarded requests.
+// replica may not have seen the peer's removal yet. Only the leader takes a log's forwarded requests,
+// unless they have relays left.
 func (g *group) confirmMember(ctx context.Context, peer ID, request wire.Request) error {
 	needed, _ := accessFor(request.Op)
-	if needed == ReadAccess || g.traits.Log && request.Forwarded || g.config.Authorize != nil && g.config.Authorize(peer) >= needed {
+	if needed == ReadAccess || g.traits.Log && request.Forwarded && request.Relays == 0 || g.config.Authorize != nil && g.config.Authorize(peer) >= needed {
 		return nil
 	}
 	if _, err := g.attempt(ctx, wire.Request{Op: wire.Barrier, Within: request.Within}); err != nil {
@@ -122,7 +123,13 @@ func (g *group) handle(ctx context.Context, request wire.Request) (response wire
 		return response, err
 	}
 	switch request.Op {
+	case wire.Vouch:
+		response.Body, err = g.vouch(ctx, ID(request.Name))
+		return response, err
 	case wire.Ping:
+		if g.life.leaving.Load(ctx) { // so that no leader hands over to it
+			return response, unavailable("%s is stopping", g.self)
+		}
 		response = wire.Response{Index: peek(ctx, g.height), Body: []byte(peek(ctx, g.origin))}
 		if request.Name == announceRequest {
 			response.Body = slices.Concat(response.Body, []byte("\n"), g.announce(ctx).encode())

@@ -126,11 +126,14 @@ func readParts(from *bufio.Reader) (parts []part, _ error) {
 // stateView is the whole replicated state.
 type stateView struct {
 	View
-	header   snapshotHeader
-	deferred *stm.Var[error]
+	header     snapshotHeader
+	deferred   *stm.Var[error]
+	repeatable bool
+	saved      func(ctx context.Context, size int64) // may be nil
 }
 
-func (v stateView) Save(ctx context.Context, w io.Writer) error {
+func (v stateView) Save(ctx context.Context, to io.Writer) error {
+	w := &byteCounter{Writer: to}
 	v.header.parts = partsOf(v.View)
 	if err := v.header.write(w); err != nil {
 		return err
@@ -139,13 +142,26 @@ func (v stateView) Save(ctx context.Context, w io.Writer) error {
 	if err == nil || errors.Is(err, host.ErrSnapshotDeferred) {
 		set(ctx, v.deferred, err)
 	}
+	if err == nil && v.saved != nil {
+		v.saved(ctx, w.bytes)
+	}
 	return err
+}
+
+type byteCounter struct {
+	io.Writer
+	bytes int64
+}
+
+func (w *byteCounter) Write(p []byte) (int, error) {
+	w.bytes += int64(len(p))
+	return w.Writer.Write(p)
 }
 
 // Repeatable implements host.RepeatableView.
 func (v stateView) Repeatable() bool {
 	r, ok := v.View.(host.RepeatableView)
-	return ok && r.Repeatable()
+	return v.repeatable || ok && r.Repeatable()
 }
 
 // OpenSnapshot implements host.Snapshotter.
@@ -154,16 +170,17 @@ func (a *applier) OpenSnapshot(ctx context.Context) (View, error) {
 	if a.level.sparse() {
 		form = codec.Sparse
 	}
-	view, err := a.state.open(ctx, form)
+	view, repeatable, err := a.state.openRepeatable(ctx, form)
 	if err != nil {
 		return nil, err
 	}
-	return stateView{view, snapshotHeader{position: a.position(), records: a.sessions.Records()}, a.deferred}, nil
+	return stateView{view, snapshotHeader{position: a.position(), records: a.sessions.Records()}, a.deferred, repeatable, a.meter.sizeRecorder(ctx)}, nil
 }
 
 // RestoreSnapshot implements host.Snapshotter. It changes nothing unless the header fits this program.
 func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
-	buffered := bufio.NewReader(r)
+	read := &byteCounter{Writer: io.Discard}
+	buffered := bufio.NewReader(io.TeeReader(r, read))
 	h, err := readSnapshotHeader(buffered, a.supported)
 	if err := cmp.Or(err, a.state.accepts(h.parts)); err != nil {
 		return err
@@ -174,6 +191,7 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 	if err := a.auditor.Without(ctx, func() error { return a.state.restore(ctx, h, buffered) }); err != nil {
 		return err
 	}
+	a.meter.sizeRecorder(ctx)(ctx, read.bytes)
 	a.resume(ctx, h.position, h.records)
 	for _, record := range h.records {
 		a.noteSession(record.Session, record)

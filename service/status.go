@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -32,11 +33,12 @@ type Status struct {
 	Rules *host.VersionStatus `json:"rules,omitempty"`
 
 	// Warnings need an operator's attention: a value that no snapshot can hold, a container that
-	// snapshots leave out, or members that hold up a version.
+	// snapshots leave out, members that hold up a version, or a disk that is nearly full.
 	Warnings []string `json:"warnings,omitempty"`
 }
 
-// MemberStatus is what a member answered to the last ping. There is one per Config.Timeout.
+// MemberStatus is what a member answered to the last ping. There is one per Config.Timeout, or per ten
+// while a log is idle on a node with eight groups or more.
 type MemberStatus struct {
 	Member
 	Lag       uint64 `json:"lag"` // entries or heights behind the most advanced member
@@ -103,6 +105,9 @@ func (g *group) warnings(tx *stm.Tx) (all []string) {
 	if err := g.applier.state.unsavedError(); err != nil {
 		all = append(all, err.Error())
 	}
+	if err := g.quota.refusal(tx); err != nil {
+		all = append(all, err.Error())
+	}
 	if waiting := g.activator.waitsFor(tx); waiting != "" {
 		all = append(all, waiting)
 	}
@@ -119,8 +124,32 @@ func (g *group) state(tx *stm.Tx) string {
 				return fmt.Sprintf("waiting to join (%v)", err)
 			}
 		}
+		if g.identity.Get(tx).Returning && g.host.Get(tx) == nil {
+			return "waiting to join; a deleted replica must be removed from the cluster before it is added again"
+		}
 	}
-	return g.hostStatus(tx).Explain(nil)
+	s := g.hostStatus(tx)
+	if s.Log != nil && s.Log.SnapshotError != "" {
+		s.Waiting += " (" + s.Log.SnapshotError + ")"
+	}
+	return s.Explain(nil) + g.remedy(tx)
+}
+
+// remedy says what to do if this replica or another may have missed a change of members, or returns "".
+func (g *group) remedy(tx *stm.Tx) string {
+	s, voters := g.hostStatus(tx), idsOf(votersOf(g.orderer.members(tx)))
+	lost := slices.DeleteFunc(slices.Clone(voters), func(id ID) bool { return !g.probes.Get(tx)[id].silent() })
+	if len(lost) == 0 || len(voters)-len(lost) >= g.quorum(len(voters)) || g.traits.Log && s.Leader >= 0 {
+		return ""
+	}
+	who := g.self
+	if i := slices.IndexFunc(lost, func(id ID) bool { return errors.Is(g.probes.Get(tx)[id].err, ErrNotMember) }); i >= 0 {
+		who = lost[i]
+	}
+	if g.traits.Log {
+		return fmt.Sprintf("; if members were replaced while %s was away, restart it with the current ones in Config.Peers", who)
+	}
+	return fmt.Sprintf("; if members were replaced while %s was away, bring back one that it knows, replace it, or restore a backup", who)
 }
 
 // explain returns the error of a request that has run out of time.

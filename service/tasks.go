@@ -89,17 +89,3 @@ func gather[T any](ctx context.Context, ids []ID, enough func(*stm.Tx, []T) bool
 	})
 	return values.Load(ctx)
 }
-
-// daemon runs start in a scope of its own, which lasts until s closes. If start fails, everything
-// that it acquired is released before daemon returns.
-func daemon(ctx context.Context, s *registry.Scope, name string, start func(context.Context, *registry.Scope) error) error {
-	return s.Daemon(ctx, name, func(ctx context.Context, ready func()) error {
-		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			if err := start(ctx, s); err != nil {
-				return err
-			}
-			ready()
-			return await(ctx, func(*stm.Tx) bool { return false })
-		})
-	})
-}

@@ -45,7 +45,7 @@ func (v *Value[T]) RestoreSnapshot(ctx context.Context, r io.Reader) error {
 func (v *Value[T]) capture(tx *stm.Tx) section {
 	value, written := v.value.Get(tx), v.written.Get(tx)
 	return section{
-		part: part{kind: valueKind}, owner: v, fingerprint: v.values.Fingerprint(),
+		part: part{kind: valueKind}, owner: v, fingerprint: v.values.Fingerprint(), repeatable: v.values.Repeatable(),
 		unused: func() bool { return !written || v.values.IsZero(v.initial) && v.values.IsZero(&value) },
 		save: func(w io.Writer, form codec.Form) error {
 			raw, err := v.values.Save(nil, &value, form)

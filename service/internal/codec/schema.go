@@ -13,6 +13,7 @@ type Schema struct {
 	root        *shape
 	fingerprint uint64
 	fallible    bool // some values may be encoded and yet not decode
+	custom      bool // some part encodes itself
 	oneWay      bool // some part has an encoding method without the decoding method
 }
 
@@ -25,6 +26,7 @@ func newSchema(t reflect.Type, l library) *Schema {
 	for _, sh := range b.all {
 		fmt.Fprintln(digest, sh.kind, sh.typ.Kind(), sh.length, slices.Index(b.all, sh.key), slices.Index(b.all, sh.elem))
 		if sh.kind == opaqueKind {
+			s.custom = true
 			fmt.Fprintln(digest, sh.typ, sh.typ.Size())
 		}
 		for _, f := range sh.fields {
@@ -43,6 +45,9 @@ func (s *Schema) Fingerprint() uint64 { return s.fingerprint }
 
 // OneWay reports whether the sparse form bypasses an encoding method, because nothing decodes its output.
 func (s *Schema) OneWay() bool { return s.oneWay }
+
+// Repeatable reports whether a value always gets the same bytes. A type that encodes itself may not ensure that.
+func (s *Schema) Repeatable() bool { return !s.custom && !s.oneWay }
 
 // Form is a way to encode a value.
 type Form uint8

@@ -13,7 +13,7 @@ type Op uint8
 
 // The requests, and what their bodies hold.
 const (
-	Hello    Op = iota // Name is the group, and the body its digest
+	Hello    Op = iota // Name is the group, and the body its digest, which a voucher may follow
 	Ping               // answered with the replica's origin, and its announcement if Name asks for it
 	Propose            // a session.Batch, answered with its Outcome; Name may be the codec.Optionals of the commands
 	Barrier            // answered once the replica has all that was acknowledged before
@@ -25,7 +25,16 @@ const (
 	Genesis            // answered with how the cluster began
 	Seed               // the number of a chunk of the backup that the cluster began with
 	Decode             // as Propose, but only answered with a digest of the decoded batch
+	Forecast           // a number of commands, refused if a Propose of as many would be for its Budget
+	Vouch              // answered with a signed statement that the caller is a member
 )
+
+// extended is the Index of the answer to a Hello if the server reads Request.Budget and Request.Relays.
+const extended = 1
+
+// Overloaded is the bit in Response.Causes of a refusal for the Budget. The stream stays open. Index and
+// Clock are then the nanoseconds that the backlog takes, and that each further command would.
+const Overloaded = 1 << 12
 
 // Limits of the fields.
 const (
@@ -37,7 +46,7 @@ const (
 // Request is a call.
 type Request struct {
 	Op        Op
-	Forwarded bool          // by a follower, so it must not be forwarded again
+	Forwarded bool          // by a follower; for a Query, it must be answered without waiting
 	Within    time.Duration // after which the replica gives up and says why
 	Known     uint64        // the last Response.Known that the caller has
 	Name      string
@@ -46,6 +55,10 @@ type Request struct {
 	// These are for a Propose or a Query that goes to all voters, and are sent only if Voters is set.
 	Voters uint64 // a digest of those that the caller knows
 	Nonce  []byte // of the item that orders it; none for a fast read
+
+	// These are sent only if one is set, and a Pool clears them for a server of an earlier release.
+	Budget time.Duration // until the first caller of a Propose gives up; 0 if it must not be refused
+	Relays uint8         // how often a Forwarded request may be forwarded again
 }
 
 // Response answers a Request.
@@ -61,6 +74,8 @@ type Response struct {
 	Addresses []string // the leader's first; left out if the caller has them
 }
 
+func (m *Response) endsStream() bool { return m.Error != "" && m.Causes != Overloaded }
+
 // Tag implements table.Message.
 func (*Request) Tag() byte { return 0 }
 
@@ -69,8 +84,12 @@ func (m *Request) AppendTo(b []byte) ([]byte, error) {
 	b = cbor.AppendBool(cbor.AppendUint(b, uint64(m.Op)), m.Forwarded)
 	b = cbor.AppendUint(cbor.AppendUint(b, uint64(m.Within)), m.Known)
 	b = cbor.AppendBytes(cbor.AppendBytes(b, []byte(m.Name)), m.Body)
-	if m.Voters != 0 {
+	more := m.Budget != 0 || m.Relays != 0
+	if m.Voters != 0 || more {
 		b = cbor.AppendBytes(cbor.AppendUint(b, m.Voters), m.Nonce)
+	}
+	if more {
+		b = cbor.AppendUint(cbor.AppendUint(b, uint64(m.Budget)), uint64(m.Relays))
 	}
 	return b, nil
 }
@@ -84,7 +103,11 @@ func (m *Request) ParseFrom(b []byte) error {
 	}
 	if len(r.Rest()) > 0 {
 		m.Voters, m.Nonce = r.Uint(math.MaxUint64), bytes.Clone(r.Bytes(NameBytesMax))
-		if m.Voters == 0 {
+		if len(r.Rest()) > 0 {
+			if m.Budget, m.Relays = time.Duration(r.Uint(math.MaxInt64)), uint8(r.Uint(math.MaxUint8)); m.Budget == 0 && m.Relays == 0 {
+				r.Fail(cbor.ErrEncoding, "the budget and the relays are 0, which is sent by leaving them out")
+			}
+		} else if m.Voters == 0 {
 			r.Fail(cbor.ErrEncoding, "the digest of the voters is 0, which is sent by leaving it out")
 		}
 	}

@@ -73,6 +73,18 @@ func (p *Pool) Call(ctx context.Context, peer p2p.PeerID, address string, reques
 	return response, err
 }
 
+// Introduce shows a voucher to a connected peer that refuses this pool's calls.
+func (p *Pool) Introduce(ctx context.Context, peer p2p.PeerID, voucher []byte) error {
+	s, err := p.open(ctx, peer, "")
+	if err != nil {
+		return err
+	}
+	defer s.abort()
+	defer env.AfterFunc(ctx, func() { s.raw.Reset(p2p.CodeShutdown) })()
+	_, err = s.ask(Request{Op: Hello, Name: p.hello.Name, Body: slices.Concat(p.hello.Body, voucher)})
+	return err
+}
+
 // addPending changes the bytes that are on their way to a peer. It waits for room to add some.
 func (p *Pool) addPending(ctx context.Context, peer p2p.PeerID, size int) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
@@ -98,12 +110,16 @@ func (p *Pool) exchange(ctx context.Context, s *stream, request Request) (_ Resp
 		if response.Error != "" {
 			return response, false, nil
 		}
+		s.extended = response.Index >= extended
+	}
+	if !s.extended {
+		request.Budget, request.Relays = 0, 0
 	}
 	response, err := s.ask(request)
 	if err != nil {
 		return response, false, fmt.Errorf("no answer from %s: %w", s.Peer(), cmp.Or(ctx.Err(), err))
 	}
-	return response, response.Error == "", nil // see Server.Serve
+	return response, !response.endsStream(), nil // see Server.Serve
 }
 
 func (p *Pool) take(ctx context.Context, peer p2p.PeerID, address string) (*stream, error) {

@@ -114,7 +114,10 @@ func (in *inbound) run(ctx context.Context) {
 		}
 		hello = cmp.Or(hello, request)
 		response := in.reserve(ctx, in.config.Answer(ctx, in.Peer(), *hello, *request))
-		if in.Send(&response) != nil || response.Error != "" || in.shrink(ctx) != nil {
+		if request.Op == Hello {
+			response.Index = extended
+		}
+		if in.Send(&response) != nil || response.endsStream() || in.shrink(ctx) != nil {
 			return
 		}
 		in.release(ctx)

@@ -1,0 +1,141 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace"
+)
+
+// Tracers take the events of a replica or a client. Each may be nil, is called by several tasks at once,
+// and must not block.
+type Tracers struct {
+	Call   trace.Tracer[CallEvent]
+	Apply  trace.Tracer[ApplyEvent]
+	Change trace.Tracer[ChangeEvent]
+}
+
+// CallEvent is a finished call of a [Client] or a [Replica], with all its retries. It is emitted with the
+// caller's context.
+type CallEvent struct {
+	Group string
+	Kind  string        // propose, query, barrier (also for Read), change, transfer or status
+	Name  string        // of a query
+	Took  time.Duration `metric:"duration" help:"Duration of calls that were made on this member."`
+	Err   error
+}
+
+// ApplyEvent is a batch of commands that the machine has applied, also in a replay.
+type ApplyEvent struct {
+	Group    string
+	Index    uint64 // of the last command
+	Commands int
+	Took     time.Duration `metric:"duration" help:"Time that the state machine took for a batch."`
+	Err      error         // it stops the replica
+}
+
+// ChangeEvent is something that an operator should know. The replica looks for changes once per
+// Config.Timeout, and when it learns of another leader.
+type ChangeEvent struct {
+	Group   string
+	Kind    string // started, leader, members, version, problem, resolved or stopped
+	Detail  string
+	Warning bool
+}
+
+// observe returns the function that ends a call.
+func (s *sender) observe(ctx context.Context, kind, name string) func(*error) {
+	if !s.events.On() {
+		return func(*error) {}
+	}
+	began := env.Now(ctx)
+	return func(err *error) { s.events(ctx, CallEvent{s.group, kind, name, env.Now(ctx).Sub(began), *err}) }
+}
+
+// connectTracers adds the logger and the metrics to Config.Trace, and hands the tracers out.
+func (g *group) connectTracers(s *registry.Scope) error {
+	t := &g.config.Trace
+	if g.config.Logger != nil {
+		logger := g.config.Logger.With("cluster", g.name, "member", string(g.self))
+		t.Change = trace.Tee(t.Change, func(ctx context.Context, e ChangeEvent) {
+			level := slog.LevelInfo
+			if e.Warning {
+				level = slog.LevelWarn
+			}
+			logger.Log(ctx, level, "service: "+e.Kind, "detail", e.Detail)
+		})
+	}
+	err := g.registerMetrics(s)
+	g.sender.group, g.sender.events = g.config.Group, t.Call
+	g.applier.meter.group, g.applier.meter.events = g.config.Group, t.Apply
+	return err
+}
+
+// facts returns the events that would lead to the present state.
+func (g *group) facts(tx *stm.Tx) (all []ChangeEvent) {
+	add := func(kind, format string, args ...any) {
+		all = append(all, ChangeEvent{g.config.Group, kind, fmt.Sprintf(format, args...), kind == "problem"})
+	}
+	s, members := g.status(tx), g.orderer.members(tx)
+	add("started", "%s", g.protocol)
+	if members != nil {
+		add("members", "%v, of which %d vote", idsOf(members), len(votersOf(members)))
+		add("version", "%d in format %d", s.Version, s.Format)
+	}
+	if g.traits.Log {
+		add("leader", "%s in term %d", cmp.Or(s.Leader, "none"), s.Term)
+	}
+	for _, m := range s.Members {
+		if g.probes.Get(tx)[m.ID].failures >= attemptTimeouts {
+			add("problem", "%s does not answer", m.ID)
+		} else if m.Reachable && m.Error != "" {
+			add("problem", "%s", m.Error)
+		}
+	}
+	if err := cmp.Or(g.standing(tx), g.disowned(tx, ErrNotMember), g.disowned(tx, ErrOtherCluster)); err != nil {
+		add("problem", "%v", err)
+	} else if remedy := g.remedy(tx); remedy != "" {
+		add("problem", "no quorum answers%s", remedy)
+	}
+	for _, warning := range s.Warnings {
+		add("problem", "%s", warning)
+	}
+	return all
+}
+
+func (g *group) reportChanges(ctx context.Context) error {
+	events := g.config.Trace.Change
+	for before := []ChangeEvent(nil); events.On(); {
+		leader, now := g.directions.Load(ctx).digest, peek(ctx, g.facts)
+		for _, e := range before {
+			if e.Warning && !slices.Contains(now, e) {
+				events(ctx, ChangeEvent{e.Group, "resolved", e.Detail, false})
+			}
+		}
+		for _, e := range now {
+			if !slices.Contains(before, e) {
+				events(ctx, e)
+			}
+		}
+		before = now
+		if err := awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { return g.directions.Get(tx).digest != leader }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (g *group) reportStop(ctx context.Context, failure error) {
+	e := ChangeEvent{g.config.Group, "stopped", "closed", failure != nil}
+	if failure != nil {
+		e.Detail = failure.Error()
+	}
+	g.config.Trace.Change.Emit(ctx, e)
+}

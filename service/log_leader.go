@@ -1,0 +1,101 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/wire"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	hopsMax = 8
+
+	// stuckTimeouts is how long a leader may apply nothing while another voter is ahead of it.
+	stuckTimeouts = 5
+)
+
+// answers reports whether a peer is connected, and has not failed its last ping.
+func (g *group) answers(tx *stm.Tx, peer ID) bool {
+	return g.probes.Get(tx)[peer].err == nil && slices.Contains(g.config.Node.config.Network.Connected(tx), peer)
+}
+
+// route returns the member to which requests for the leader go, and the number of links on that way. Without
+// a known way it returns the leader and 0.
+func (g *group) route(tx *stm.Tx, leader ID) (via ID, hops uint64) {
+	if leader == "" || leader == g.self {
+		return leader, 0
+	}
+	if g.answers(tx, leader) {
+		return leader, 1
+	}
+	via = leader
+	for _, m := range g.orderer.members(tx) {
+		if theirs := g.probes.Get(tx)[m.ID].hops; theirs > 0 && theirs+1 < cmp.Or(hops, hopsMax+1) && g.answers(tx, m.ID) {
+			via, hops = m.ID, theirs+1
+		}
+	}
+	return via, hops
+}
+
+// forward sends a request towards the leader. Each member on the way has fewer relays left, so a request
+// cannot circle.
+func (o *logOrderer) forward(ctx context.Context, leader ID, request wire.Request) (wire.Response, error) {
+	var via ID
+	var hops uint64
+	update(ctx, func(tx *stm.Tx) { via, hops = o.route(tx, leader) })
+	if request.Forwarded && hops > uint64(request.Relays) {
+		via, hops = leader, 1
+	}
+	request.Forwarded, request.Known, request.Relays = true, 0, uint8(max(hops, 1)-1)
+	return received(o.pool.Call(ctx, via, "", request))
+}
+
+// handOver makes the most advanced of some members the leader, if this replica leads and one of them
+// answers. It reports whether that has succeeded, and takes at most a timeout.
+func (o *logOrderer) handOver(ctx context.Context, members []Member) bool {
+	candidates := peek(ctx, func(tx *stm.Tx) []ID {
+		leader, _ := o.leader(tx)
+		return slices.DeleteFunc(idsOf(votersOf(members)), func(id ID) bool {
+			connected := slices.Contains(o.config.Node.config.Network.Connected(tx), id)
+			return leader != o.self || !connected || !hasMember(votersOf(o.members(tx)), id)
+		})
+	})
+	if len(candidates) == 0 {
+		return false
+	}
+	ctx, cancel := env.WithTimeout(ctx, o.config.Timeout)
+	defer cancel()
+	patience := env.Now(ctx).Add(o.config.Timeout / 20)
+	answers := gather(ctx, candidates, func(tx *stm.Tx, answers []probe) bool { return len(answers) > 0 && env.Reached(tx, patience) },
+		func(ctx context.Context, id ID) (probe, bool) {
+			p, err := o.ping(ctx, id, o.config.Timeout)
+			return p, err == nil
+		})
+	if len(answers) == 0 {
+		return false
+	}
+	best := slices.MaxFunc(answers, func(a, b probe) int { return cmp.Compare(a.applied, b.applied) })
+	return o.replica.Log().TransferLeadership(ctx, consensus.ID(best.author)) == nil
+}
+
+func (o *logOrderer) leave(ctx context.Context) { o.handOver(ctx, peek(ctx, o.members)) }
+
+// yieldWhenStuck hands over if this leader's Apply hangs and that of another voter does not.
+func (o *logOrderer) yieldWhenStuck(ctx context.Context) error {
+	for {
+		if err := await(ctx, func(tx *stm.Tx) bool { return o.reign.Get(tx).leader == o.self }); err != nil {
+			return err
+		}
+		probes, height, commands := o.probes.Load(ctx), peek(ctx, o.height), o.applier.clock.Load(ctx)
+		if err := env.Sleep(ctx, stuckTimeouts*o.config.Timeout); err != nil {
+			return err
+		}
+		if peek(ctx, o.height) == height && o.applier.clock.Load(ctx) == commands {
+			o.handOver(ctx, slices.DeleteFunc(peek(ctx, o.members), func(m Member) bool { return probes[m.ID].applied <= height }))
+		}
+	}
+}

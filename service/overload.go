@@ -1,0 +1,188 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/session"
+	"github.com/synodkit/synod/service/internal/wire"
+	"github.com/synodkit/synod/stm"
+)
+
+// forecast is how long new commands would take. As an error, it says that this is too long.
+type forecast struct {
+	backlog time.Duration // until the commands ahead are answered; 0 if there are none
+	each    time.Duration
+}
+
+func (f forecast) Error() string {
+	return fmt.Sprintf("%v: the backlog takes about %v and each further command %v, which the deadline does not leave",
+		ErrOverloaded, f.backlog.Round(time.Millisecond), f.each.Round(time.Microsecond))
+}
+
+func (forecast) Unwrap() error { return ErrOverloaded }
+
+// fits reports whether so many commands take at most three quarters of a budget. A single command with
+// none ahead always does, so that a wrong estimate is corrected.
+func (f forecast) fits(commands int, budget time.Duration) bool {
+	return f.backlog == 0 && commands == 1 || f.backlog+time.Duration(commands)*f.each <= budget-budget/4
+}
+
+// backlog is what a member has admitted and not yet answered, and how earlier batches have fared.
+type backlog struct {
+	commands  int
+	bytes     int64
+	refused   uint64 // batches
+	refusedAt time.Time
+
+	answered samples       // their latencies, with the commands that they had and that were ahead of them
+	at       time.Time     // of the last answer
+	fastest  time.Duration // about the latency without a queue
+	caution  time.Duration // sixteenths by which the time of Apply is raised; see learn
+}
+
+const cautionMax = 32
+
+// learn becomes more cautious after a late answer. Long blocks can make a protocol's rounds fail, which
+// costs more than their commands.
+func (b *backlog) learn(took, budget time.Duration) {
+	if budget > 0 && took >= budget-budget/16 {
+		b.caution = min(b.caution+4, cautionMax)
+	} else if budget > 0 && took < budget/2 {
+		b.caution = max(b.caution-1, 0)
+	}
+}
+
+// queueing returns the time per command that the latencies show, if all recent batches have met a queue
+// that matters for a budget. That covers a bottleneck other than Apply, such as a disk or a link.
+func (b backlog) queueing(now time.Time, budget time.Duration) time.Duration {
+	each, standing := b.answered[0].each(), now.Sub(b.at) <= budget
+	var waited sample
+	for _, s := range b.answered {
+		each, standing = min(each, s.each()), standing && s.took >= max(budget/8, 2*b.fastest)
+		waited = sample{waited.took + max(s.took-b.fastest, 0), waited.commands + s.commands}
+	}
+	switch {
+	case standing:
+		return each
+	case now.Sub(b.refusedAt) <= budget: // only the refusals have shortened the queue
+		return min(each, waited.each())
+	}
+	return 0
+}
+
+// throttle refuses a batch before it is ordered if its callers would give up before the answer.
+type throttle struct {
+	backlog *stm.Var[backlog]
+	work    *stm.Var[work]
+	offered *stm.Var[int] // the pending commands that other members have admitted
+}
+
+// check returns a forecast if commands do not fit a budget. All fit a budget of 0.
+func (t throttle) check(tx *stm.Tx, commands int, budget time.Duration) error {
+	if budget == 0 {
+		return nil
+	}
+	b := t.backlog.Get(tx)
+	f := forecast{each: max(t.work.Get(tx).batches.typical()*(16+b.caution)/16, b.queueing(env.Time(tx), budget))}
+	if ahead := b.commands + t.offered.Get(tx); ahead > 0 {
+		f.backlog = time.Duration(ahead)*f.each + min(b.fastest, budget/4)
+	}
+	if f.fits(commands, budget) {
+		return nil
+	}
+	b.refused, b.refusedAt = b.refused+1, env.Time(tx)
+	t.backlog.Set(tx, b)
+	return f
+}
+
+// pass calls order, unless the batch does not fit the budget.
+func (t throttle) pass(ctx context.Context, batch session.Batch, budget time.Duration, order func() ([]byte, error)) ([]byte, error) {
+	began, commands, size := env.Now(ctx), len(batch.Commands), storedBytes(batch.Commands)
+	var queued int
+	refusal := peek(ctx, func(tx *stm.Tx) error {
+		if err := t.check(tx, commands, budget); err != nil {
+			return err
+		}
+		b := t.backlog.Get(tx)
+		b.commands, b.bytes = b.commands+commands, b.bytes+size
+		queued = b.commands + t.offered.Get(tx)
+		t.backlog.Set(tx, b)
+		return nil
+	})
+	if refusal != nil {
+		return nil, refusal
+	}
+	outcome, err := order()
+	now := env.Now(ctx)
+	update(ctx, func(tx *stm.Tx) {
+		b, took := t.backlog.Get(tx), now.Sub(began)
+		b.learn(took, budget)
+		if b.commands, b.bytes = b.commands-commands, b.bytes-size; err == nil {
+			if queued == 1 { // the network may have become slower
+				b.fastest += b.fastest / 4
+			}
+			b.answered, b.at, b.fastest = b.answered.with(sample{took, queued}), now, min(cmp.Or(b.fastest, took), took)
+		}
+		t.backlog.Set(tx, b)
+	})
+	return outcome, err
+}
+
+// answer handles a wire.Forecast.
+func (t throttle) answer(ctx context.Context, request wire.Request) error {
+	r := cbor.NewReader("forecast", request.Body)
+	commands := int(r.Uint(session.CommandsMax))
+	if err := r.End(); err != nil {
+		return fmt.Errorf("%w: %w", ErrInvalid, err)
+	}
+	return peek(ctx, func(tx *stm.Tx) error { return t.check(tx, commands, request.Budget) })
+}
+
+// budgetUntil returns the time that is left, or 0 if the deadline is zero.
+func budgetUntil(ctx context.Context, deadline time.Time) time.Duration {
+	if deadline.IsZero() {
+		return 0
+	}
+	return max(deadline.Sub(env.Now(ctx)), 1)
+}
+
+// byDeadline orders proposals from the most to the least urgent.
+func byDeadline(a, b *proposal) int {
+	if a.deadline.IsZero() || b.deadline.IsZero() {
+		return b.deadline.Compare(a.deadline)
+	}
+	return a.deadline.Compare(b.deadline)
+}
+
+// shed follows the refusal of a batch, and returns what is left of it. Of its proposals and the queued ones,
+// it fails the most urgent until the others fit with a margin.
+func (s *sender) shed(tx *stm.Tx, batch []*proposal, f forecast) []*proposal {
+	answered := func(p *proposal) bool { return p.outcome.Get(tx) != nil }
+	queue, waiting := s.queue.Get(tx), slices.DeleteFunc(slices.Clone(batch), answered)
+	for _, p := range queue.All() {
+		waiting = append(waiting, p)
+	}
+	slices.SortStableFunc(waiting, byDeadline)
+	refused := 0
+	for ; refused < len(waiting) && !waiting[refused].deadline.IsZero(); refused++ {
+		if left := waiting[refused].deadline.Sub(env.Time(tx)); f.fits(len(waiting)-refused, left-left/8) {
+			break
+		}
+	}
+	failProposals(tx, waiting[:refused], marked(f, ErrUnavailable))
+	if !slices.ContainsFunc(batch, answered) { // the same batch must not be sent again
+		failProposals(tx, []*proposal{slices.MinFunc(batch, byDeadline)}, marked(f, ErrUnavailable))
+	}
+	for place, p := range queue.All() {
+		if answered(p) {
+			s.queue.Set(tx, s.queue.Get(tx).Delete(place))
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(batch), answered)
+}

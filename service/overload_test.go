@@ -1,0 +1,148 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// offered counts what has become of the calls of an open load.
+type offered struct{ answered, refused, late int }
+
+// offer makes a call with a deadline of two seconds at each interval, and waits for the last.
+func (w *world) offer(calls int, interval time.Duration, call func(ctx context.Context, n int) error) (o offered) {
+	for n := range calls {
+		w.scope.Go("caller", func(context.Context) error {
+			switch err := w.within(2*time.Second, func(ctx context.Context) error { return call(ctx, n) }); {
+			case err == nil:
+				o.answered++
+			case errors.Is(err, ErrOverloaded) && errors.Is(err, ErrUnavailable) && !errors.Is(err, ErrUncertain):
+				o.refused++
+			default:
+				o.late++
+			}
+			return nil
+		})
+		w.sleep(interval)
+	}
+	w.sleep(3 * time.Second)
+	return o
+}
+
+// slowCluster starts members whose Apply takes some time.
+func (w *world) slowCluster(each time.Duration) []*testMember {
+	members := w.founders()
+	for _, m := range members {
+		m.onApply = func(ctx context.Context) { _ = env.Sleep(ctx, each) }
+		w.NoError(m.start())
+	}
+	w.add(members[0].Client, 1)
+	return members
+}
+
+func TestOverloadKeepsGoodput(t *testing.T) {
+	const each, capacity = 50 * time.Millisecond, 300 // commands in the time of the test
+	forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
+		for _, callers := range []string{"one client", "all members", "keys", "quorum"} {
+			if _, traits := p.Describe(); callers == "quorum" && !traits.Byzantine {
+				continue
+			}
+			t.Run(callers, func(t *testing.T) {
+				simulate(t, 1, p, func(w *world) {
+					members := w.slowCluster(each)
+					client, _ := w.client(WriteAccess, ClientConfig{Peers: addressesOf(members...), Quorum: callers == "quorum"})
+					o := w.offer(3*capacity, each/3, func(ctx context.Context, n int) error {
+						switch callers {
+						case "all members":
+							return second(members[n%len(members)].Propose(ctx, increment{Name: "n"}))
+						case "keys":
+							return second(client.ProposeOnce(ctx, strconv.Itoa(n), increment{Name: "n"}))
+						}
+						return second(client.Propose(ctx, increment{Name: "n"}))
+					})
+					possible := capacity + int(2*time.Second/each) // until the last deadline
+					t.Logf("%+v: %d%% of the capacity", o, 100*o.answered/possible)
+					if name, _ := p.Describe(); name == "algorand" { // it pauses between blocks, and a deadline spans only two
+						possible /= 3
+					}
+					w.GreaterOrEqual(o.answered, possible*8/10)
+					w.Less(o.late, o.refused/4)
+					w.LessOrEqual(members[0].read()-1, o.answered+o.late, "a refused command is not applied")
+				})
+			})
+		}
+	})
+}
+
+func TestOverloadOfALinkOrAFastMachine(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.uplink, w.config.Tune = 40*(8<<10), nil // 20 commands per second to two followers
+		leader := w.cluster()[0]
+		o := w.offer(1800, time.Second/60, func(ctx context.Context, _ int) error {
+			return second(leader.Propose(ctx, increment{Name: "n", Padding: make([]byte, 8<<10)}))
+		})
+		t.Logf("link: %+v", o)
+		w.GreaterOrEqual(o.answered, 480)
+	})
+	simulate(t, 1, raft.Protocol(), func(w *world) { // the backlog is then in the client's queue
+		client := w.admin(w.slowCluster(time.Millisecond)...)
+		o := w.offer(24_000, time.Millisecond/3, func(ctx context.Context, _ int) error { return second(client.Propose(ctx, increment{Name: "n"})) })
+		t.Logf("fast machine: %+v", o)
+		w.GreaterOrEqual(o.answered, 8000)
+	})
+}
+
+func TestNothingIsRefusedBelowCapacityOrWithoutADeadline(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := w.slowCluster(50 * time.Millisecond)
+		client := w.admin(members...)
+		propose := func(ctx context.Context, _ int) error { return second(client.Propose(ctx, increment{Name: "n"})) }
+		w.Equal(offered{answered: 50}, w.offer(50, 100*time.Millisecond, propose))
+		w.Zero(w.offer(100, 0, func(ctx context.Context, n int) error { return propose(env.WithoutCancel(ctx), n) }).refused)
+		w.NoError(await(w.ctx, func(tx *stm.Tx) bool { return members[0].machine.count(tx, "n") == 151 }))
+	})
+}
+
+func TestWritesWakeOnlyTheirWatches(t *testing.T) {
+	for _, durable := range []bool{false, true} {
+		everyProtocol(t, func(w *world) {
+			w.durable, w.config.Tune = durable, nil
+			m, runs, ended := w.cluster()[1], 0, 0
+			w.add(m.Client, 1)
+			for i := range 100 {
+				w.scope.Go("watch", func(ctx context.Context) error {
+					if second(Read(ctx, m.Replica, func(tx *stm.Tx) bool { runs++; tx.Check(m.machine.count(tx, strconv.Itoa(i)) > 0); return true })) == nil {
+						ended++
+					}
+					return nil
+				})
+			}
+			w.sleep(3 * time.Second)
+			runs = 0
+			w.add(m.Client, 10)
+			w.NoError(second(m.Propose(w.ctx, increment{Name: "7"})))
+			w.sleep(3 * time.Second)
+			w.Less(runs, 50)
+			w.Equal(1, ended)
+		})
+	}
+}
+
+func TestWatchesDoNotDelayReads(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		client := w.admin(w.cluster()...)
+		for range streamsMax/4 + 50 {
+			w.scope.Go("watch", func(ctx context.Context) error { _, _ = countQuery.Ask(ctx, client, threshold{"never", 1}); return nil })
+			w.sleep(time.Millisecond)
+		}
+		w.sleep(200 * time.Millisecond)
+		w.NoError(w.within(100*time.Millisecond, func(ctx context.Context) error { return second(countQuery.Ask(ctx, client, threshold{})) }))
+	})
+}

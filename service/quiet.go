@@ -1,0 +1,39 @@
+package service
+
+import (
+	"context"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// On a node with many groups, heartbeats and pings of idle logs would take most of the CPU. Those logs
+// become quiet: they send fewer, and at common instants. The first command ends that.
+const (
+	quietGroups   = 8  // on the node
+	quietPings    = 2  // that have found nothing new
+	quietTimeouts = 10 // between pings
+)
+
+// quiet reports whether all members that answer have had the same entries for a while.
+func (g *group) quiet(tx *stm.Tx) bool {
+	if !g.traits.Log || len(g.config.Node.groups.Get(tx)) < quietGroups {
+		return false
+	}
+	for _, p := range g.probes.Get(tx) {
+		if p.failures < attemptTimeouts && (p.err != nil || p.idle < quietPings || p.applied != g.height(tx)) {
+			return false
+		}
+	}
+	return g.throttle.backlog.Get(tx).commands == 0
+}
+
+// pause waits until the next ping is due, something has changed, or ctx ends.
+func (g *group) pause(ctx context.Context, last probe, changed func(*stm.Tx) bool) {
+	if last.err != nil || last.room < 0 || !peek(ctx, g.quiet) {
+		_ = awaitFor(ctx, g.config.Timeout, changed)
+		return
+	}
+	due := env.Now(ctx).Truncate(g.config.Timeout).Add(quietTimeouts * g.config.Timeout)
+	_ = await(ctx, func(tx *stm.Tx) bool { return changed(tx) || !g.quiet(tx) || env.Reached(tx, due) })
+}

@@ -1,0 +1,154 @@
+package service
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strconv"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// blobs stores the padding of each command under its name, and deletes the name if there is none.
+type blobs struct{ *DiskMap }
+
+func (blobs) Reclaims(c increment) bool { return len(c.Padding) == 0 }
+
+func (m blobs) Apply(ctx context.Context, _ uint64, c increment) (counted, error) {
+	return counted{}, stm.Do(ctx, func(tx *stm.Tx) error {
+		if len(c.Padding) == 0 {
+			m.Delete(tx, c.Name)
+			return nil
+		}
+		return m.Set(tx, c.Name, c.Padding)
+	})
+}
+
+type memoryBlobs struct{ *Map[string, []byte] }
+
+func (memoryBlobs) Reclaims(c increment) bool { return len(c.Padding) == 0 }
+
+func (m memoryBlobs) Apply(ctx context.Context, _ uint64, c increment) (counted, error) {
+	return stm.Query(ctx, func(tx *stm.Tx) counted { m.Set(tx, c.Name, c.Padding); return counted{} })
+}
+
+func blobProgram(onDisk bool) program {
+	return func(ctx context.Context, s *registry.Scope, c Config) (*group, error) {
+		var m Machine[increment, counted] = memoryBlobs{NewMap[string, []byte]()}
+		if onDisk {
+			data, err := OpenDiskMap(ctx, c.Node.Store(), "blobs")
+			if m = (blobs{data}); err != nil {
+				return nil, err
+			}
+		}
+		r, err := Open(ctx, s, c, m)
+		if err != nil {
+			return nil, err
+		}
+		return r.group, nil
+	}
+}
+
+const blobBytes = 16 << 10
+
+func (w *world) putBlob(c *Client[increment, counted], n, size int) error {
+	return second(c.Propose(w.ctx, increment{Name: strconv.Itoa(n), Padding: make([]byte, size)}))
+}
+
+// fill writes new blobs until they are refused for good, and returns their number.
+func (w *world) fill(c *Client[increment, counted]) (n int) {
+	for refused := false; ; {
+		err := w.putBlob(c, n, blobBytes)
+		if err == nil {
+			n, refused = n+1, false
+			continue
+		}
+		w.ErrorIs(err, ErrNoSpace)
+		if w.NotErrorIs(err, ErrUncertain); refused {
+			return n
+		}
+		refused = true
+		w.sleep(10 * time.Second)
+	}
+}
+
+func TestQuotaRefusesWritesAndHasAWayOut(t *testing.T) {
+	for _, onDisk := range []bool{true, false} {
+		everyProtocol(t, func(w *world) {
+			tune := w.config.Tune
+			w.config.Tune = func(c *host.Config) {
+				tune(c)
+				c.SnapshotEvery, c.Keep, c.Log.SnapshotEvery, c.Log.Trailing = 0, 0, 0, 0
+			}
+			w.capacity, w.program = 100*blobBytes, blobProgram(onDisk)
+			members := w.cluster()
+			client := w.admin(members...)
+			n := w.fill(client)
+			w.Greater(n, map[bool]int{true: 70, false: 35}[onDisk], "the log has been compacted")
+			w.Contains(fmt.Sprint(members[0].status().Warnings), noSpaceRemedy)
+			w.NoError(second(members[1].Backup(w.ctx, io.Discard)))
+			for i := range 12 {
+				w.NoError(w.putBlob(client, i, 0))
+			}
+			w.sleep(10 * time.Second)
+			w.NoError(w.putBlob(client, 0, blobBytes))
+			w.Empty(members[0].status().Warnings)
+		})
+	}
+}
+
+func TestQuotaProtectsAFollowerWithASmallerDisk(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.program = blobProgram(true)
+		members := w.cluster()
+		client := w.admin(members...)
+		w.capacity = 100 * blobBytes
+		small := w.joiner(members...)
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{Add: addressesOf(small)}))
+		w.fill(client)
+		w.ErrorContains(w.putBlob(client, 0, blobBytes), string(small.id))
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{Remove: []ID{small.id}}))
+		w.NoError(w.putBlob(client, 0, blobBytes))
+	})
+}
+
+// The senders have no room for a copy, and have been restarted since the last command.
+func TestTransferNeedsNoCopyAtTheSender(t *testing.T) {
+	for _, receiverBlobs := range []int{0, 100} {
+		everyProtocol(t, func(w *world) {
+			w.capacity, w.program = 100*blobBytes, blobProgram(true)
+			members := w.founders()
+			lagging, others := members[0], members[1:]
+			w.capacity = receiverBlobs * blobBytes
+			lagging.wipe()
+			for _, m := range members {
+				w.NoError(m.start())
+			}
+			client := w.admin(others...)
+			for i := range 55 {
+				w.NoError(w.putBlob(client, i, blobBytes))
+			}
+			lagging.stop()
+			for range 20 {
+				w.NoError(w.putBlob(client, -1, 1))
+			}
+			for _, m := range others {
+				m.stop()
+				w.NoError(m.start())
+			}
+			w.sleep(5 * time.Second)
+			w.NoError(lagging.start())
+			if w.sleep(30 * time.Second); receiverBlobs == 0 {
+				w.EqualValues(75, lagging.status().Commands, lagging.status().State)
+			} else {
+				w.Contains(lagging.status().State, "enlarge the disk")
+			}
+			w.NoError(w.putBlob(client, 0, blobBytes))
+		})
+	}
+}
