@@ -14,6 +14,8 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/synodkit/synod/service"
 )
 
@@ -23,19 +25,21 @@ const (
 	commandBytesMax = 2*valueBytesMax + 2*keyBytesMax
 
 	requestLimit = 10 * time.Second
+	healthLimit  = 3 * time.Second
 	adminLimit   = time.Hour // a new member may have much to catch up on
 )
 
 // api is a member's HTTP interface.
-type api struct {
-	member
-	dir string // for temporary files
-}
+type api struct{ member }
 
 type handlerFunc func(ctx context.Context, w http.ResponseWriter, r *http.Request) error
 
 func (a api) handler() http.Handler {
 	mux := http.NewServeMux()
+	mux.Handle("GET /kv", route(a.list, requestLimit, "prefix", "after", "limit", "stale"))
+	mux.Handle("GET /kv/{$}", route(a.list, requestLimit, "prefix", "after", "limit", "stale"))
+	mux.Handle("GET /health", route(a.health, healthLimit))
+	mux.Handle("GET /metrics", promhttp.HandlerFor(a.metrics, promhttp.HandlerOpts{}))
 	mux.Handle("GET /kv/{key...}", route(a.read, requestLimit, "stale"))
 	mux.Handle("PUT /kv/{key...}", route(a.write, requestLimit, "if", "if-revision"))
 	mux.Handle("DELETE /kv/{key...}", route(a.write, requestLimit, "if", "if-revision"))
@@ -64,6 +68,9 @@ func route(handle handlerFunc, limit time.Duration, parameters ...string) http.H
 			ctx, cancel := context.WithTimeout(r.Context(), limit)
 			defer cancel()
 			err = handle(ctx, w, r)
+		}
+		if errors.Is(err, service.ErrOverloaded) {
+			w.Header().Set("Retry-After", "1")
 		}
 		if err != nil {
 			reply(w, statusOf(err), failure{err.Error(), errors.Is(err, service.ErrUncertain) || errors.Is(err, service.ErrResult)})
@@ -112,6 +119,8 @@ func invalid(format string, args ...any) error {
 func statusOf(err error) int {
 	switch {
 	case errors.Is(err, service.ErrUnavailable):
+	case errors.Is(err, service.ErrNoSpace):
+		return http.StatusInsufficientStorage
 	case errors.Is(err, service.ErrInvalid):
 		return http.StatusBadRequest
 	case errors.Is(err, service.ErrTooLarge):

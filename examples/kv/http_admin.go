@@ -7,9 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"os"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/stm"
 )
@@ -70,26 +70,52 @@ func (a api) transfer(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	return a.status(ctx, w, r)
 }
 
-// backup goes through a file, so that the status and the headers describe a complete backup.
+// backup streams. After a failure it breaks the connection, so that no client takes a part for the whole.
 func (a api) backup(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
 	if err := a.checkQuorumUnlessTimed(ctx, r); err != nil && !errors.Is(err, service.ErrFenced) {
 		return err
 	}
-	file, err := os.CreateTemp(a.dir, ".backup-")
-	if err != nil {
-		return err
+	response := &backupResponse{ResponseWriter: w}
+	response.deadline, _ = ctx.Deadline()
+	_, err := a.Backup(ctx, response)
+	if err != nil && response.begun {
+		panic(http.ErrAbortHandler)
 	}
-	defer os.Remove(file.Name())
-	defer file.Close()
-	backup, err := a.Backup(ctx, file)
-	if err != nil {
-		return err
-	}
+	return err
+}
+
+// backupResponse is a host.BackupWriter.
+type backupResponse struct {
+	http.ResponseWriter
+	deadline time.Time // for a client that stops reading
+	begun    bool
+}
+
+func (w *backupResponse) BeginBackup(b host.Backup) {
+	w.begun = true
+	_ = http.NewResponseController(w.ResponseWriter).SetWriteDeadline(w.deadline) // not every writer has one
 	w.Header().Set("Content-Type", "application/octet-stream")
-	w.Header().Set("Backup-Term", fmt.Sprint(backup.Term))
-	w.Header().Set("Backup-Index", fmt.Sprint(backup.Index))
-	r.Header.Del("Range") // each request gets another backup
-	http.ServeContent(w, r, "", time.Time{}, file)
+	w.Header().Set("Backup-Term", fmt.Sprint(b.LastTerm))
+	w.Header().Set("Backup-Index", fmt.Sprint(b.LastIndex))
+}
+
+// health succeeds if this member can serve a linearizable read, and has not diverged.
+func (a api) health(ctx context.Context, w http.ResponseWriter, _ *http.Request) error {
+	status, err := service.Read(ctx, a.Replica, a.Status)
+	for _, m := range status.Members {
+		if m.ID == status.Self && m.Error != "" {
+			err = errors.New(m.Error)
+		}
+	}
+	code, body := http.StatusOK, struct {
+		Healthy  bool     `json:"healthy"`
+		Error    string   `json:"error,omitempty"`
+		Warnings []string `json:"warnings,omitempty"`
+	}{Healthy: err == nil, Warnings: status.Warnings}
+	if err != nil {
+		code, body.Error = http.StatusServiceUnavailable, err.Error()
+	}
+	reply(w, code, body)
 	return nil
 }
 

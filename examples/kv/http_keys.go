@@ -11,23 +11,38 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func (a api) read(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
-	stale, err := strconv.ParseBool(cmp.Or(r.Form.Get("stale"), "false"))
-	if err != nil {
+// catchUp makes the next query linearizable, unless the request allows a stale one.
+func (a api) catchUp(ctx context.Context, r *http.Request) error {
+	switch stale, err := strconv.ParseBool(cmp.Or(r.Form.Get("stale"), "false")); {
+	case err != nil:
 		return invalid("stale is %q, it must be true or false", r.Form.Get("stale"))
+	case stale:
+		return nil
 	}
-	var e entry
-	if stale {
-		e, err = stm.Query(ctx, a.values.lookup(r.PathValue("key")))
-	} else {
-		e, err = a.get(ctx, r.PathValue("key"))
+	return a.Barrier(ctx)
+}
+
+func (a api) read(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
+	match, err1 := parseCondition(r, "If-Match")
+	noneMatch, err2 := parseCondition(r, "If-None-Match")
+	if err := cmp.Or(err1, err2); err != nil {
+		return err
 	}
-	if err == nil && e.Revision == 0 {
+	if err := a.catchUp(ctx, r); err != nil {
+		return err
+	}
+	e, _ := stm.Query(ctx, a.values.lookup(r.PathValue("key"))) // it does not wait
+	switch setETag(w, e); {
+	case e.Revision == 0:
 		reply(w, http.StatusNotFound, e)
-	} else if err == nil {
+	case !match.allows(e):
+		reply(w, http.StatusPreconditionFailed, e)
+	case !noneMatch.allows(e):
+		w.WriteHeader(http.StatusNotModified)
+	default:
 		reply(w, http.StatusOK, e)
 	}
-	return err
+	return nil
 }
 
 func (a api) write(ctx context.Context, w http.ResponseWriter, r *http.Request) error {
@@ -45,13 +60,16 @@ func (a api) write(ctx context.Context, w http.ResponseWriter, r *http.Request) 
 			return invalid("if-revision is %q, it must be a number", r.Form.Get("if-revision"))
 		}
 	}
+	if err := a.addConditions(ctx, &c, r); err != nil {
+		return err
+	}
 	var answer result
 	if key := r.Header.Get("Idempotency-Key"); key != "" {
 		answer, err = a.ProposeOnce(ctx, key, c)
 	} else {
 		answer, err = a.Propose(ctx, c)
 	}
-	if err == nil && !answer.Changed {
+	if setETag(w, answer.entry); err == nil && !answer.Changed {
 		reply(w, http.StatusPreconditionFailed, answer)
 	} else if err == nil {
 		reply(w, http.StatusOK, answer)

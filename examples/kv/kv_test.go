@@ -84,6 +84,10 @@ func exchanges() []exchange {
 		{"PUT //kv/a//b", "x", 400, "only a key may contain"},
 		{"PUT /status/../kv/a//b", "x", 400, "only a key may contain"},
 		{"GET /status", "", 200, `"lag":`},
+		{"GET /health", "", 200, `{"healthy":true`},
+		{"GET /metrics", "", 200, "synod_service_commands_total{"},
+		{"GET /kv/", "", 200, `{"entries":[]}`},
+		{"GET /kv?limit=0", "", 400, "from 1 to 10000"},
 		{"GET /members", "", 200, `"learner":false`},
 		{"POST /members", `{"ad": []}`, 400, "unknown field"},
 		{"POST /members", `{"add": ["nowhere"]}`, 400, "ID@HOST:PORT"},
@@ -93,6 +97,7 @@ func exchanges() []exchange {
 		{"POST /fence?cluster=default", "", 200, `"fenced":true`},
 		{"GET /kv/a/b", "", 410, "fenced"},
 		{"GET /kv/a/b?stale=true", "", 404, ""},
+		{"GET /health", "", 503, "fenced"},
 		{"GET /backup", "", 200, "synod snapshot"},
 	}
 }
@@ -108,25 +113,28 @@ func TestDroppedResultIsAConflictThatMayHaveTakenEffect(t *testing.T) {
 func TestHTTP(t *testing.T) {
 	protocol, err := protocols().Lookup("raft")
 	require.NoError(t, err)
-	require.NoError(t, localCluster(t.Context(), protocol, func(ctx context.Context, members []localMember) error {
-		server := httptest.NewServer(api{members[1].member, t.TempDir()}.handler())
+	require.NoError(t, localCluster(t.Context(), protocol, func(ctx context.Context, members []member) error {
+		server := httptest.NewServer(api{members[1]}.handler())
 		defer server.Close()
 		watch, err := server.Client().Get(server.URL + "/watch/a/b")
 		require.NoError(t, err)
 		defer watch.Body.Close()
-		lines, handler := json.NewDecoder(watch.Body), api{members[0].member, t.TempDir()}.handler()
+		lines, handler := json.NewDecoder(watch.Body), api{members[0]}.handler()
 		var seen entry
 		require.NoError(t, lines.Decode(&seen))
 		for _, x := range exchanges() {
 			if x.request == "POST /fence" {
-				checkKeysAsGiven(ctx, t, members[0].member, server)
-				checkTimeoutReplacesTheQuorumCheck(ctx, t, members[0].member)
+				checkConditions(ctx, t, handler)
+				checkListing(ctx, t, handler)
+				checkKeysAsGiven(ctx, t, members[0], server)
+				checkTimeoutReplacesTheQuorumCheck(ctx, t, members[0])
 			}
 			method, target, _ := strings.Cut(x.request, " ")
 			w := httptest.NewRecorder()
 			handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, target, strings.NewReader(x.body)))
 			require.Equal(t, x.status, w.Code, "%s: %s", x.request, w.Body)
 			require.Contains(t, w.Body.String(), x.want, x.request)
+			require.Equal(t, x.request == "GET /backup", w.Result().Header.Get("Backup-Index") != "")
 			if r := (result{}); json.Unmarshal(w.Body.Bytes(), &r) == nil && r.Changed {
 				require.NoError(t, lines.Decode(&seen))
 				require.Equal(t, r.entry, seen)
@@ -143,11 +151,11 @@ func TestKeyOutlivesItsLargeResult(t *testing.T) {
 	}
 	protocol, err := protocols().Lookup("raft")
 	require.NoError(t, err)
-	require.NoError(t, localCluster(t.Context(), protocol, func(ctx context.Context, members []localMember) error {
+	require.NoError(t, localCluster(t.Context(), protocol, func(ctx context.Context, members []member) error {
 		put := func(n int) int {
 			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, "PUT", "/kv/a?timeout=1m", strings.NewReader(strings.Repeat("v", valueBytesMax)))
 			r.Header.Set("Idempotency-Key", strconv.Itoa(n))
-			api{member: members[n%len(members)].member}.handler().ServeHTTP(w, r)
+			api{member: members[n%len(members)]}.handler().ServeHTTP(w, r)
 			return w.Code
 		}
 		for n := range 20 {

@@ -24,10 +24,13 @@ import (
 const serveHelp = `Run one member. A write is on a quorum's disks before it is answered. Any member takes any request:
 
   GET    /kv/KEY              linearizable read; ?stale=true reads this member's copy without a quorum
+  GET    /kv?prefix=P         keys and values in order; ?limit=N (1,000) and ?after=KEY page, and "next" is the next page
   PUT    /kv/KEY              the body is the value; ?if=VALUE or ?if-revision=N compares and swaps
   DELETE /kv/KEY              with the same conditions; revision 0 means that the key is absent
   GET    /watch/KEY           a JSON line now and after changes, of which rapid ones may be merged
   GET    /status              leader, term, members and their lag
+  GET    /health              200 if this member can serve a linearizable read, and otherwise 503 with the cause
+  GET    /metrics             for Prometheus
   GET    /members
   POST   /members             {"add": [ADDRESS], "add_learners": [ADDRESS], "promote": [ID], "demote": [ID], "remove": [ID]}
   DELETE /members/ID
@@ -37,6 +40,9 @@ const serveHelp = `Run one member. A write is on a quorum's disks before it is a
 
 KEY is the rest of the path, percent-decoded once and otherwise as given: a//b and a/../b are keys of
 their own. Many clients remove "." and ".." before they send; use curl --path-as-is, or write / as %2F.
+
+A key's ETag is its revision in double quotes. GET, PUT and DELETE obey If-Match and If-None-Match.
+While a disk is nearly full, PUT gets status 507 and DELETE works. Overload gives 503 with Retry-After.
 
 A write with the header Idempotency-Key can be repeated safely while it is among the last 65,536 keys and
 sessions. If its answer was large and is no longer kept, the repetition gets status 409 and has no effect.
@@ -66,6 +72,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.BoolVar(&o.Join, "join", false, "wait to be added to the running cluster of --peers")
 	f.StringVar(&o.restore, "restore", "", "found a cluster from this backup file; needs a new --cluster")
 	f.DurationVar(&o.Timeout, "timeout", time.Second, "the timeout of an election or a round")
+	f.Int64Var(&o.DiskReserve, "disk-reserve", 0, "bytes that writes must leave free on the disk, or -1 for none (default: a tenth, at most 512 MiB)")
 	f.Uint16Var(&o.snapshotEvery, "snapshot-every", 0, "log entries or heights between snapshots, the same on all members (default: automatic)")
 	f.Uint32Var(&o.Rules.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	cobra.CheckErr(cmd.MarkFlagRequired("dir"))
@@ -101,7 +108,7 @@ func serve(stop context.Context, o serveOptions, out io.Writer) error {
 			return err
 		}
 		server := &http.Server{
-			Handler: api{m, o.Dir}.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
+			Handler: api{m}.handler(), ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 2 * time.Minute,
 			BaseContext: func(net.Listener) context.Context { return ctx },
 		}
 		s.Go("http", func(context.Context) error {
@@ -135,6 +142,9 @@ func reportChanges(ctx context.Context, m member, out io.Writer) {
 				if other.Error != "" {
 					line += "\n  " + other.Error
 				}
+			}
+			for _, warning := range status.Warnings {
+				line += "\n  " + warning
 			}
 			return line
 		})

@@ -2,6 +2,10 @@ package main
 
 import (
 	"context"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
@@ -18,9 +22,17 @@ type entry struct {
 type command struct {
 	Key        string
 	Value      string
-	Delete     bool    `cbor:",omitempty"`
-	If         *string `cbor:",omitempty"` // the key has this value
-	IfRevision *uint64 `cbor:",omitempty"`
+	Delete     bool     `cbor:",omitempty"`
+	If         *string  `cbor:",omitempty"` // the key has this value
+	IfRevision *uint64  `cbor:",omitempty"`
+	IfAny      []uint64 `cbor:",omitempty"` // it has one of these revisions
+	IfNone     []uint64 `cbor:",omitempty"` // and none of these
+}
+
+// allows reports whether the conditions hold for a key's entry.
+func (c command) allows(e entry) bool {
+	return (c.If == nil || e.Revision != 0 && *c.If == e.Value) && (c.IfRevision == nil || *c.IfRevision == e.Revision) &&
+		(len(c.IfAny) == 0 || slices.Contains(c.IfAny, e.Revision)) && !slices.Contains(c.IfNone, e.Revision)
 }
 
 // result is a key's entry after a command.
@@ -35,9 +47,9 @@ type values struct{ *service.Map[string, entry] }
 
 func (v values) Apply(ctx context.Context, index uint64, c command) (result, error) {
 	return stm.Query(ctx, func(tx *stm.Tx) result {
-		old, found := v.Get(tx, c.Key)
+		old, _ := v.Get(tx, c.Key)
 		switch {
-		case c.If != nil && (!found || *c.If != old.Value), c.IfRevision != nil && *c.IfRevision != old.Revision:
+		case !c.allows(old):
 			return result{entry: old}
 		case c.Delete:
 			v.Delete(tx, c.Key)
@@ -48,6 +60,9 @@ func (v values) Apply(ctx context.Context, index uint64, c command) (result, err
 	})
 }
 
+// Reclaims implements service.Reclaimer, so that keys can be deleted when a disk is nearly full.
+func (values) Reclaims(c command) bool { return c.Delete }
+
 // lookup returns the query for a key.
 func (v values) lookup(key string) func(*stm.Tx) entry {
 	return func(tx *stm.Tx) entry { e, _ := v.Get(tx, key); return e }
@@ -56,13 +71,17 @@ func (v values) lookup(key string) func(*stm.Tx) entry {
 // member is a replica of the map.
 type member struct {
 	*service.Replica[command, result]
-	values values
+	values  values
+	metrics *prometheus.Registry
 }
 
 func openMember(ctx context.Context, s *registry.Scope, c service.Config) (member, error) {
 	v := values{service.NewMap[string, entry]()}
+	metrics := prometheus.NewRegistry()
+	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	c.Metrics = metrics
 	replica, err := service.Open(ctx, s, c, v)
-	return member{replica, v}, err
+	return member{replica, v, metrics}, err
 }
 
 func (m member) get(ctx context.Context, key string) (entry, error) {

@@ -25,14 +25,8 @@ func clusterSize(protocol catalog.Entry) int {
 	return n
 }
 
-// localMember is a member in this process.
-type localMember struct {
-	member
-	task *registry.Task[struct{}]
-}
-
 // localCluster runs members on loopback, in a temporary directory, until body returns.
-func localCluster(ctx context.Context, protocol catalog.Entry, body func(context.Context, []localMember) error) error {
+func localCluster(ctx context.Context, protocol catalog.Entry, body func(context.Context, []member) error) error {
 	dir, err := os.MkdirTemp("", "kv-")
 	if err != nil {
 		return err
@@ -48,43 +42,21 @@ func localCluster(ctx context.Context, protocol catalog.Entry, body func(context
 			}
 			nodes, c.Peers = append(nodes, node), append(c.Peers, node.Addresses()[0])
 		}
-		var members []localMember
+		var members []member
 		for _, c.Node = range nodes {
-			m, err := startLocal(ctx, s, c)
+			m, err := openMember(ctx, s, c)
 			if err != nil {
 				return err
 			}
-			defer m.task.Cancel(context.Canceled)
 			members = append(members, m)
 		}
 		return body(ctx, members)
 	})
 }
 
-// startLocal opens a member in a scope of its own, so that it can be stopped alone.
-func startLocal(ctx context.Context, s *registry.Scope, c service.Config) (localMember, error) {
-	opened := stm.NewVar[*member](nil)
-	task := registry.Fork(s, "member", func(ctx context.Context) (struct{}, error) {
-		return struct{}{}, registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			m, err := openMember(ctx, s, c)
-			if err == nil {
-				err = stm.Do(ctx, func(tx *stm.Tx) error { opened.Set(tx, &m); return nil })
-			}
-			if err == nil {
-				<-ctx.Done()
-			}
-			return err
-		})
-	})
-	return stm.Query(ctx, func(tx *stm.Tx) localMember {
-		tx.Check(opened.Get(tx) != nil)
-		return localMember{*opened.Get(tx), task}
-	})
-}
-
 // tour writes, stops the leader, and finds everything at another member.
 func tour(ctx context.Context, protocol catalog.Entry, w io.Writer) error {
-	return localCluster(ctx, protocol, func(ctx context.Context, members []localMember) (err error) {
+	return localCluster(ctx, protocol, func(ctx context.Context, members []member) (err error) {
 		var last result
 		for _, c := range []command{{Key: "ada", Value: "1"}, {Key: "grace", Value: "2"}, {Key: "ada", Value: "3", If: new("1")}} {
 			if last, err = members[0].Propose(ctx, c); err != nil {
@@ -97,9 +69,10 @@ func tour(ctx context.Context, protocol catalog.Entry, w io.Writer) error {
 		if err != nil {
 			return err
 		}
-		leader := max(slices.IndexFunc(members, func(m localMember) bool { return m.Node().ID() == status.Leader }), 0)
-		members[leader].task.Cancel(context.Canceled)
-		_, _ = members[leader].task.Wait(ctx) // it reports the cancellation
+		leader := max(slices.IndexFunc(members, func(m member) bool { return m.Node().ID() == status.Leader }), 0)
+		if err := members[leader].Close(ctx); err != nil {
+			return err
+		}
 		fmt.Fprintln(w, "the leader is down")
 
 		for _, name := range []string{"ada", "grace"} {
