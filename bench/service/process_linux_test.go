@@ -31,6 +31,7 @@ type childConfig struct {
 	Peers   []string
 	Disk    bool
 	Join    bool
+	Groups  int // idle ones beside the first
 	Profile string
 }
 

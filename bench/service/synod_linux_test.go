@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
-	"sync"
+	"strconv"
 	"testing"
 
 	"github.com/synodkit/synod/consensus/host"
@@ -51,6 +51,14 @@ func runSynod(c childConfig) {
 			m, config.Queries = disk, []service.Handler{getQuery.Handle(disk.Get)}
 		}
 		r := must(service.Open(ctx, s, config, m))
+		var others []client
+		for n := range c.Groups {
+			config.Dir, config.Node, config.Group = "", r.Node(), strconv.Itoa(n)
+			others = append(others, must(service.Open(ctx, s, config, memoryMachine{service.NewMap[string, []byte]()})).Client)
+		}
+		for _, other := range others {
+			check(writerOf(other)(keyName(0), nil))
+		}
 		obey(func() bool { return must(stm.Query(ctx, r.Status)).Leader == r.Node().ID() }, writerOf(r.Client))
 		return nil
 	}))
@@ -83,15 +91,7 @@ func startSynod(protocol string) func(*testing.B) cluster {
 // dial returns a client with a key and a libp2p host of its own.
 func dial(b *testing.B, address string, pinned bool) client {
 	config := service.ClientConfig{Dir: b.TempDir(), Peers: []string{address}, Pinned: pinned}
-	dialled, stop := make(chan client), make(chan struct{})
-	var running sync.WaitGroup
-	running.Go(func() {
-		check(registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-			dialled <- must(service.Dial[put, uint64](ctx, s, config))
-			<-stop
-			return nil
-		}))
-	})
-	b.Cleanup(func() { close(stop); running.Wait() })
-	return <-dialled
+	c := must(service.Dial[put, uint64](b.Context(), nil, config))
+	b.Cleanup(func() { check(c.Close(context.Background())) })
+	return c
 }
