@@ -46,7 +46,7 @@ func (n *Node) Handler() http.Handler {
 	}
 	server.RegisterRPCFuncs(mux, routes, log.NewNopLogger())
 	limits.MaxBodyBytes = requestBytesMax
-	calls := server.PreChecksHandler(server.RecoverAndLogHandler(mux, log.NewNopLogger()), limits)
+	calls := server.PreChecksHandler(server.RecoverAndLogHandler(withParams(mux), log.NewNopLogger()), limits)
 	return withCORS(n.config.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case n.replica.Load(r.Context()) == nil:

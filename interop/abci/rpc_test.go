@@ -243,3 +243,20 @@ func TestCORS(t *testing.T) {
 		require.ErrorIs(t, checkOrigins([]string{origin}), ErrConfig, origin)
 	}
 }
+
+func TestCallsMayOmitParams(t *testing.T) {
+	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
+	n.reach(2)
+	for body, want := range map[string]string{
+		`{"id":7,"method":"block"}`:                              `^\{.*"id":7,"result":\{"block_id"`,
+		`[{"id":1,"method":"health"},{"id":2,"method":"tx"}]`:    `^\[.*"id":1,"result".*"id":2,.*hash has 0 bytes`,
+		`{"id":7,"method":"validators","Params":{"height":"1"}}`: `"block_height":"1"`,
+		`{"id":7,"method":"block"`:                               `Parse error`,
+	} {
+		r, err := http.Post(n.rpc.Remote(), "application/json", strings.NewReader(body))
+		require.NoError(t, err)
+		answer, _ := io.ReadAll(r.Body)
+		require.NoError(t, r.Body.Close())
+		require.Regexp(t, want, string(answer))
+	}
+}
