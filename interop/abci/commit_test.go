@@ -181,13 +181,6 @@ func TestFalseCommitsAndVotesAreRefused(t *testing.T) {
 	require.Empty(t, a.votes.Load(ctx)[first.Key].Extension)
 }
 
-func TestOffenderDoesNotEscapeByLeaving(t *testing.T) {
-	a, ctx := idleAdapter(t, &journal{}), t.Context()
-	faulty := validators{{Key: testKey(2).Public(), Power: 10}}.members()
-	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.signedBlock(ctx, nil, "power 2 0"), Faulty: faulty})))
-	require.Len(t, a.state.Load(ctx).finalizeRequest(block{}).Misbehavior, 1)
-}
-
 // oracle extends its votes from block 2 on, rejects those of validator 3, and checks what it is given
 // as the Cosmos SDK does.
 type oracle struct {

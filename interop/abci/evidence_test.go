@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/cometbft/cometbft/abci/example/kvstore"
 	comet "github.com/cometbft/cometbft/abci/types"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/stretchr/testify/require"
@@ -13,6 +14,24 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/stm"
 )
+
+// receiveDoubleVote hands the node two conflicting prevotes for the height that it has just decided.
+func (n *testNode) receiveDoubleVote(offender int, epochsAgo uint64) {
+	replica, key := n.replica.Load(n.t.Context()), testKey(offender).Public()
+	require.NoError(n.t, stm.Do(n.t.Context(), func(tx *stm.Tx) (err error) {
+		s := replica.Status(tx)
+		author, _ := replica.Members(tx).Index(consensus.ID(key[:]))
+		for value := range byte(2) {
+			vote := tendermint.Message{
+				Kind: tendermint.Prevote, Epoch: s.Epoch - epochsAgo, Height: tendermint.Height(s.Height),
+				ValidRound: tendermint.NoRound, Value: tendermint.Value{value}, Author: author,
+			}
+			vote.Signature = n.domain("consensus").Sign(testKey(offender), vote.Content())
+			err = errors.Join(err, replica.Receive(tx, "test", vote.Bytes()))
+		}
+		return err
+	}))
+}
 
 // A power changes in every block. Validator 3 is down, and one node gets its double vote of a past height.
 func TestDoubleVoteIsReportedWhilePowerMoves(t *testing.T) {
@@ -26,21 +45,32 @@ func TestDoubleVoteIsReportedWhilePowerMoves(t *testing.T) {
 		}})
 	}
 	n.reach(5)
-	replica, key := n.replica.Load(t.Context()), testKey(3).Public()
-	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) (err error) {
-		s := replica.Status(tx)
-		author, _ := replica.Members(tx).Index(consensus.ID(key[:]))
-		for value := range byte(2) {
-			vote := tendermint.Message{
-				Kind: tendermint.Prevote, Epoch: s.Epoch - 1, Height: tendermint.Height(s.Height),
-				ValidRound: tendermint.NoRound, Value: tendermint.Value{value}, Author: author,
-			}
-			vote.Signature = n.domain("consensus").Sign(testKey(3), vote.Content())
-			err = errors.Join(err, replica.Receive(tx, "test", vote.Bytes()))
-		}
-		return err
-	}))
+	n.receiveDoubleVote(3, 1)
 	n.reach(n.height() + 10)
 	require.NotNil(t, reported.Load())
-	require.EqualValues(t, ed25519.PubKey(key[:]).Address(), reported.Load().Validator.Address)
+	require.EqualValues(t, ed25519.PubKey(update(3, 0).PubKeyBytes).Address(), reported.Load().Validator.Address)
+}
+
+// accuseAndRemove decides evidence against validators 1 and 2 with a transaction that removes 2, and one more block.
+func accuseAndRemove(t *testing.T, a *adapter, removal string) {
+	ctx, faulty := t.Context(), validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.members()
+	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.signedBlock(ctx, nil, removal), Faulty: faulty})))
+	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 2, Payload: a.signedBlock(ctx, nil)})))
+}
+
+func TestKVStoreSurvivesAnOffenderThatItHasRemoved(t *testing.T) {
+	a := idleAdapter(t, kvstore.NewInMemoryApplication())
+	accuseAndRemove(t, a, powerTx(2, 0))
+	require.EqualValues(t, 9, a.state.Load(t.Context()).Next.power(testKey(1).Public()))
+}
+
+func TestOffenderDoesNotEscapeAnEvidenceModuleByLeaving(t *testing.T) {
+	c, reported := newCluster(t, tendermint.Protocol(), 3), new(atomic.Int64)
+	c.editGenesis(`"chain_id"`, `"app_state":{"evidence":{"evidence":[]}},"chain_id"`)
+	n := c.start(3, &journal{onFinalize: func(r *comet.FinalizeBlockRequest, _ *comet.FinalizeBlockResponse) {
+		reported.Add(int64(len(r.Misbehavior)))
+	}})
+	n.reach(0)
+	accuseAndRemove(t, n.newAdapter(t.Context()), "power 2 0")
+	require.EqualValues(t, 2, reported.Load())
 }

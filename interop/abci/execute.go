@@ -95,7 +95,7 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 // Some applications, such as CometBFT's kvstore, report a block in Info before its Commit. After a
 // crash their height does not tell whether Commit has arrived, so the store notes that it is due.
 func (n *Node) finalize(ctx context.Context, w *writer, s state, b block) (*pb.FinalizeBlockResponse, state, error) {
-	r, err := n.app.FinalizeBlock(s.finalizeRequest(b))
+	r, err := n.app.FinalizeBlock(n.reportable(s).finalizeRequest(b))
 	if err != nil {
 		return nil, s, err
 	}

@@ -22,6 +22,8 @@ type genesis struct {
 	request pb.InitChainRequest
 	state   state      // before InitChain, which may supply the validators
 	hash    chain.Hash // independent of the file's white space
+
+	evidenceModule bool
 }
 
 func parseGenesis(raw []byte) (g genesis, err error) {
@@ -43,6 +45,7 @@ func parseGenesis(raw []byte) (g genesis, err error) {
 	if g.state.Validators, err = g.state.Validators.updated(g.request.Validators); err != nil {
 		return g, err
 	}
+	g.evidenceModule = hasEvidenceModule(doc.AppState)
 	request, err1 := g.request.Marshal()
 	appState, err2 := json.Marshal(doc.AppState)
 	g.hash, g.request.AppStateBytes = digest([][]byte{request, appState, doc.AppHash}), doc.AppState

@@ -63,6 +63,12 @@ func liftConsensus(fields map[string]json.RawMessage) error {
 	return nil
 }
 
+// hasEvidenceModule reports whether app_state has the section of the SDK's x/evidence.
+func hasEvidenceModule(appState []byte) bool {
+	var app struct{ Evidence *struct{} }
+	return json.Unmarshal(appState, &app) == nil && app.Evidence != nil
+}
+
 // gentxValidators returns the validators that the genesis transactions of an SDK chain create, with
 // powers in proportion to their stakes. State sync needs them without a call of InitChain.
 func gentxValidators(appState []byte) (all validators) {

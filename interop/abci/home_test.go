@@ -38,3 +38,15 @@ func TestConfigTOMLApplies(t *testing.T) {
 	require.NoError(t, os.WriteFile(file("config.toml"), append(config, "\n[rpc"...), 0o600))
 	spawn(t, "synod-abci", "start", "--home", m.home).expect("config.toml:6: ")
 }
+
+func TestReleasedHomeIgnoresConfigTOML(t *testing.T) {
+	t.Parallel()
+	root := t.TempDir()
+	require.NoError(t, spawn(t, "synod-abci", "init", "--home", root).Wait())
+	m := &machine{t: t, home: filepath.Join(root, "node0")}
+	m.startApp()
+	config := "priv_validator_key_file = 'other.json'\nstatesync.enable = true"
+	require.NoError(t, os.WriteFile(filepath.Join(m.home, "config", "config.toml"), []byte(config), 0o600))
+	node := spawn(t, "synod-abci", "start", "--home", m.home, "--app", m.socket, "--rpc", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0")
+	node.expect("(?s)ignoring config/config.toml.*committed")
+}

@@ -76,7 +76,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	if p.commits {
 		b.Commit = s.newCommit(p.votes)
 	}
-	r, err := a.app.PrepareProposal(s.prepareRequest(b, p.votes))
+	r, err := a.app.PrepareProposal(a.reportable(s).prepareRequest(b, p.votes))
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +125,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err := a.checkTime(ctx, b); err != nil {
 		return err
 	}
-	switch r, err := a.app.ProcessProposal(s.processRequest(b)); {
+	switch r, err := a.app.ProcessProposal(a.reportable(s).processRequest(b)); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	case r.IsStatusUnknown():

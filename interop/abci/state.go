@@ -101,9 +101,22 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	if b.Commit != nil {
 		next.Version = 1
 	} else { // version 0 does not report a validator that is leaving
-		next.Offences = slices.DeleteFunc(slices.Clone(s.Reported), func(o offence) bool { return next.Next.power(o.Validator.Key) == 0 })
+		next.Offences = next.offencesOfStaying()
 	}
 	return next, nil
+}
+
+func (s state) offencesOfStaying() []offence {
+	return slices.DeleteFunc(slices.Clone(s.Offences), func(o offence) bool { return s.Next.power(o.Validator.Key) == 0 })
+}
+
+// reportable returns s with only the offences that the application can take. One without an evidence
+// module may have forgotten a validator that it has removed: CometBFT's kvstore then panics.
+func (n *Node) reportable(s state) state {
+	if !n.genesis.evidenceModule {
+		s.Offences = s.offencesOfStaying()
+	}
+	return s
 }
 
 func (s state) params() types.ConsensusParams {

@@ -33,7 +33,7 @@ func (n *Node) extensionContent(v vote) []byte {
 }
 
 func (n *Node) extendVote(v *vote, s state, b block) error {
-	f := s.finalizeRequest(b)
+	f := n.reportable(s).finalizeRequest(b)
 	r, err := n.app.ExtendVote(&pb.ExtendVoteRequest{
 		Hash: f.Hash, Height: f.Height, Time: f.Time, Txs: f.Txs, ProposedLastCommit: f.DecidedLastCommit,
 		Misbehavior: f.Misbehavior, NextValidatorsHash: f.NextValidatorsHash, ProposerAddress: f.ProposerAddress,

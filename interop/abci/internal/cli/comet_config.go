@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -33,10 +34,32 @@ type cometConfig struct {
 		Peers   string `toml:"persistent_peers"`
 	}
 	StateSync struct{ Enable bool }
+
+	ignored bool // the file exists, and does not apply
 }
 
-// loadCometConfig returns the defaults if there is no file. Its paths include home.
+// loadCometConfig returns what applies to a node. The file is ignored beside a genesis in CometBFT's format:
+// b2de3a6 ran such homes without reading it, and they must keep their key and their loopback addresses.
 func loadCometConfig(home string) (cometConfig, error) {
+	genesis := filepath.Join(home, genesisFile)
+	if _, err := os.Stat(filepath.Join(home, cometFile)); err == nil && isCometGenesis(genesis) {
+		return cometConfig{Genesis: genesis, Key: filepath.Join(home, keyFile), ignored: true}, nil
+	}
+	return readCometConfig(home)
+}
+
+// isCometGenesis reports whether the file is JSON without the SDK's "consensus" section.
+func isCometGenesis(path string) bool {
+	raw, err := os.ReadFile(path)
+	if err == nil {
+		raw, err = textfile.Decode(raw)
+	}
+	var doc struct{ Consensus *struct{} }
+	return err == nil && json.Unmarshal(raw, &doc) == nil && doc.Consensus == nil
+}
+
+// readCometConfig returns the defaults if there is no file. Its paths include home.
+func readCometConfig(home string) (cometConfig, error) {
 	c, path := cometConfig{Genesis: genesisFile, Key: keyFile, DBDir: "data", Backend: "goleveldb"}, filepath.Join(home, cometFile)
 	raw, err := os.ReadFile(path)
 	if err == nil {

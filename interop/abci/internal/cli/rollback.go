@@ -42,7 +42,7 @@ func rollbackCommand() *cobra.Command {
 // rollBack runs the chain's own rollback command. That takes the height from CometBFT's two databases,
 // so they exist while it runs.
 func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, app sdkBinary) error {
-	config, err := loadCometConfig(home)
+	config, err := readCometConfig(home) // as the application does
 	if err != nil {
 		return err
 	}

@@ -132,6 +132,9 @@ func (o *startOptions) loadComet(given func(flag string) bool) error {
 	if err != nil {
 		return err
 	}
+	if comet.ignored {
+		o.log.Info("ignoring " + cometFile + ", because the genesis is not in the Cosmos SDK's format: use flags or " + settingsFile)
+	}
 	if comet.Signer != "" {
 		o.log.Warn("remote signers are not supported: ignoring priv_validator_laddr, and signing with " + comet.Key)
 	}
