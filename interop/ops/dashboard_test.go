@@ -59,6 +59,18 @@ func TestBrowserLongFork(t *testing.T) {
 	p.shows("#page td[data-label=Made]", `^([1-9]\d* of \d+\|){4}`)
 }
 
+// Under Algorand several validators propose the same empty block.
+func TestBrowserSharesAddUp(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
+	p := open(t, up(t, "--consensus", "algorand", "--nodes", "4", "--slot", "500ms"))
+	p.follow("Validators")
+	p.shows("#page td[data-label=Made]", `^(\d+ of \d\d+\|?){4}$`)
+	require.InDelta(t, 100, p.MustEval(`() => [...document.querySelectorAll('#page td[data-label="Share of blocks"]')]
+		.reduce((sum, cell) => sum + parseFloat(cell.textContent), 0)`).Num(), 0.3)
+}
+
 func TestBrowserStall(t *testing.T) {
 	if !netns.Enter(t) {
 		return

@@ -23,10 +23,22 @@ export async function blockShares(visit) {
     return counted(headers.map((h) => h.author), `Shares count the authors of the last ${headers.length} blocks.`);
   }
   return {
-    source: "Headers name no author here, so each node reports the blocks that it has made since it started. Equal proposals count for each maker.",
+    source: "Headers name no author here, so each node reports the blocks that it has made since it started. Equal proposals count as made by each, and shares are scaled to at most 100% in all.",
     of(name) {
       const node = nodes.find((n) => n.consensus.self === name && !n.silent);
       return node && [node.status.forged, node.status.height - node.consensus.start_height];
     },
   };
+}
+
+/**
+ * Returns each validator's part of the blocks. Reports overlap if several nodes make equal blocks, or have
+ * counted over different times. The parts are then scaled down to one whole.
+ * @param {ReturnType<Shares["of"]>[]} counts
+ */
+export function fractions(counts) {
+  const rates = counts.map((count) => (count && count[1] > 0 ? count[0] / count[1] : undefined));
+  let sum = 0;
+  for (const rate of rates) sum += rate ?? 0;
+  return rates.map((rate) => rate && rate / Math.max(1, sum));
 }

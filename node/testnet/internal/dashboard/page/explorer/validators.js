@@ -5,7 +5,7 @@ import { grouped } from "../lib/format.js";
 import { healthOf } from "../lib/state.js";
 import { badge, card, code, facts, heading, link, note, table } from "../lib/widgets.js";
 import { accountLink } from "./accounts.js";
-import { blockShares } from "./shares.js";
+import { blockShares, fractions } from "./shares.js";
 
 /** @param {number} part @param {number} whole */
 const share = (part, whole) => whole > 0 && html("span", {}, html("meter", { value: part / whole, "aria-hidden": "true" }), `${((100 * part) / whole).toFixed(1)}%`);
@@ -16,11 +16,12 @@ export async function validatorsPage(visit) {
   const [{ value: { epoch, validators } }, shares] = await Promise.all([find("validators", "", visit), blockShares(visit)]);
   const total = validators.reduce((sum, v) => sum + Number(v.weight), 0);
   validators.sort((a, b) => Number(b.weight) - Number(a.weight) || a.name.localeCompare(b.name, "en", { numeric: true }));
-  const rows = validators.map(({ name, address, weight }) => {
-    const node = state.nodes.find((n) => n.consensus.self === name), made = shares.of(name);
+  const counts = validators.map((v) => shares.of(v.name)), parts = fractions(counts);
+  const rows = validators.map(({ name, address, weight }, i) => {
+    const node = state.nodes.find((n) => n.consensus.self === name), made = counts[i], part = parts[i];
     return {
       Validator: link("validators", name), State: node && badge(...healthOf(node)), Account: accountLink(address, network), Stake: grouped(weight),
-      "Share of stake": share(Number(weight), total), "Share of blocks": made && share(...made), Made: made ? made.join(" of ") : "unknown",
+      "Share of stake": share(Number(weight), total), "Share of blocks": part !== undefined && share(part, 1), Made: made ? made.join(" of ") : "unknown",
     };
   });
   if (!id) return { content: [card(heading("Validators", note(`Epoch ${epoch}`)), table(rows), note(shares.source))], live: true };
