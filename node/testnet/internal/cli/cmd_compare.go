@@ -41,14 +41,9 @@ func (p *program) newCompare() *cobra.Command {
 	f.IntVar(&o.Jobs, "jobs", min(runtime.GOMAXPROCS(0), compareJobs), "simultaneous runs")
 	f.StringVar(&dir, "out", "synod-compare", "directory for compare.txt, compare.json and compare.html, which are replaced")
 	jsonFlag(cmd, &asJSON)
-	// A ledger whose option has the name of one of these flags can still use the other commands.
-	own := &program{app: p.app, stdout: p.stdout, stderr: p.stderr, invalid: p.invalid}
-	options := own.fieldFlags(cmd, p.app.Options)
+	options := p.fieldFlags(cmd, p.app.Options)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		if own.invalid != nil {
-			return own.invalid
-		}
-		if o.Ledger = options(); f.Changed("budget") {
+		if o.Ledger = options(); ownFlagGiven(f, "budget") {
 			o.Budget = budget
 		}
 		return p.compare(cmd.Context(), o, dir, asJSON)

@@ -145,7 +145,7 @@ func (p *program) stateFlag(cmd *cobra.Command, from *home.Predecessor) {
 		if from.Keys != "" && !home.Exists(from.Keys) {
 			return fmt.Errorf("--keys-from: %s holds no network", from.Keys)
 		}
-		if !cmd.Flags().Changed("state") {
+		if !ownFlagGiven(cmd.Flags(), "state") {
 			return nil
 		}
 		h, err := p.app.CheckExport(from.File)

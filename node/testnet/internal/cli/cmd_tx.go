@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"strings"
 	"time"
 
@@ -111,8 +111,7 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 		t = known
 	}
 	if o.json {
-		stage, _ := json.Marshal(t) // a Tx always encodes
-		err = cmp.Or(json.Unmarshal(stage, &shown.Fields), json.NewEncoder(p.stdout).Encode(shown))
+		err = json.NewEncoder(p.stdout).Encode(withStatus(shown, t))
 	} else {
 		_, err = fmt.Fprintln(p.stdout, txText(t, p.app.Line(shown)))
 	}
@@ -123,6 +122,14 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))
 	}
 	return err
+}
+
+// withStatus adds a transaction's status to its fields. A field named like a key of the status keeps its value.
+func withStatus(shown api.Transfer, t api.Tx) (all api.Transfer) {
+	status, _ := json.Marshal(t) // a Tx always encodes, as an object
+	_ = json.Unmarshal(status, &all)
+	maps.Copy(all.Fields, shown.Fields)
+	return all
 }
 
 // await asks again whenever the node says that something has changed.

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"errors"
-	"fmt"
 	"os"
 	"strconv"
 	"strings"
@@ -14,32 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/node/testnet/internal/up"
-	"github.com/synodkit/synod/node/testnet/spec"
 )
-
-// fieldFlags defines a flag for each field, and returns a function that reads those that were given.
-func (p *program) fieldFlags(cmd *cobra.Command, fields []spec.Field) func() spec.Args {
-	f := cmd.Flags()
-	for _, field := range fields {
-		switch {
-		case f.Lookup(field.Name) != nil:
-			p.invalid = fmt.Errorf("the ledger's field %s has the name of a flag of %s", field.Name, cmd.Name())
-		case field.Kind == spec.Number:
-			f.Uint64(field.Name, spec.Args{field.Name: field.Default}.Number(field.Name), field.Help)
-		default:
-			f.String(field.Name, field.Default, field.Help)
-		}
-	}
-	return func() spec.Args {
-		args := spec.Args{}
-		for _, field := range fields {
-			if flag := f.Lookup(field.Name); flag.Changed {
-				args[field.Name] = flag.Value.String()
-			}
-		}
-		return args
-	}
-}
 
 func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Var(&t.Timeout, "consensus-timeout", "how long a round or an election waits (default: two slots, at least 500ms)")
@@ -65,7 +39,7 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 
 func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	tuningFlags(f, &s.Tuning)
-	s.Explicit = f.Changed
+	s.Explicit = func(name string) bool { return ownFlagGiven(f, name) }
 	f.StringVar(&s.Consensus, "consensus", "", "consensus protocol; the protocols command lists them (default: an existing network's, else "+p.app.Protocols[0].Name+")")
 	f.StringVar(&s.LogLevel, "log-level", "", "debug, info, warn or error (default: GOLOG_LOG_LEVEL, else error)")
 	f.BoolVar(&s.Discover, "discover", false, "discover further peers; under up, each node then starts knowing only node0")
