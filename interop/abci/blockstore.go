@@ -20,6 +20,7 @@ const (
 	identityKey   = "abci/identity"
 	tipKey        = "abci/tip"        // the last state; written after all else of its decision
 	commitKey     = "abci/commit"     // whether Commit is due; only for an application that reports blocks early
+	inDoubtKey    = "abci/doubt"      // exists while the application has not answered the Commit of the last block
 	checkpointKey = "abci/checkpoint" // the decision that state sync has reached
 	retainKey     = "abci/retain"     // the application's last retain_height other than 0
 	voteKey       = "abci/vote"       // this node's last vote with an extension

@@ -72,6 +72,9 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 		return err
 	}
 	w.putResults(ctx, b, *r, n.config.Report)
+	if next.Version > 0 {
+		w.put(ctx, []byte(inDoubtKey), encode(true))
+	}
 	w.putState(ctx, next)
 	if err := w.flush(ctx, store.Durable); err != nil {
 		return err
@@ -119,6 +122,7 @@ func (n *Node) commit(ctx context.Context) (retainHeight int64, _ error) {
 		return 0, err
 	}
 	w := n.blocks.writer()
+	w.batch.Delete([]byte(inDoubtKey))
 	if n.reportsEarly == nil || *n.reportsEarly {
 		w.put(ctx, []byte(commitKey), encode(false))
 	} else {

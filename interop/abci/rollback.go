@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/store"
 )
 
@@ -26,6 +27,14 @@ func LastConfirmed(st store.Store) (Status, error) {
 	return Status{Height: s.Height, Decision: s.Decision, AppHash: s.AppHash}, err
 }
 
+// NoteRollback records in a stopped node's store that its application was taken back to [LastConfirmed].
+// Without it, the node refuses new results for a block whose Commit was interrupted.
+func NoteRollback(ctx context.Context, st store.Store) error {
+	w := blockStore{st}.writer()
+	w.batch.Delete([]byte(inDoubtKey))
+	return w.flush(ctx, store.Durable)
+}
+
 // withResults returns s with all that the application's last response has determined in another state.
 func (s state) withResults(of state) state {
 	s.AppHash, s.Results, s.Params, s.Next = of.AppHash, of.Results, of.Params, of.Next
@@ -38,6 +47,13 @@ func (s state) unconfirmed(height int64) bool { return height == s.Height && s.V
 
 // replaceResults stores what the last block has led to in its second execution, and returns the new tip.
 func (n *Node) replaceResults(ctx context.Context, w *writer, tip, after state, b block, r *pb.FinalizeBlockResponse) (state, error) {
+	// The Cosmos SDK keeps the writes of a block without Commit, and executes it again on top of them.
+	if _, err := n.blocks.Get([]byte(inDoubtKey)); err == nil {
+		return tip, fmt.Errorf("%w: block %d was interrupted before Commit, and now has other results; restart the application, "+
+			"which may have applied it twice, or roll it back if its release has changed", host.ErrDiverged, b.Height)
+	} else if !errors.Is(err, store.ErrNotFound) {
+		return tip, err
+	}
 	n.config.Report(fmt.Errorf("abci: replacing the unconfirmed results of block %d: the app hash was %X, and is %X", b.Height, tip.AppHash, after.AppHash))
 	tip = tip.withResults(after)
 	w.putResults(ctx, b, *r, n.config.Report)

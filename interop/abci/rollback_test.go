@@ -1,6 +1,8 @@
 package abci
 
 import (
+	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
 )
 
 func onEveryProtocol(t *testing.T, test func(*testing.T, host.Protocol)) {
@@ -69,4 +72,40 @@ func TestOutvotedNodeRejoinsAfterARollback(t *testing.T) {
 		require.EqualValues(t, 3, bad.height())
 		c.startOn(3, serveApp(t, &journal{}), bad.config.Store).reach(6)
 	})
+}
+
+// doubling loses the first Commit of block 3, and then gives that block another app hash.
+type doubling struct {
+	journal
+	runs int // of block 3
+}
+
+func (d *doubling) FinalizeBlock(ctx context.Context, q *comet.FinalizeBlockRequest) (*comet.FinalizeBlockResponse, error) {
+	if q.Height == 3 {
+		if d.runs++; d.runs > 1 {
+			return &comet.FinalizeBlockResponse{AppHash: []byte("twice")}, nil
+		}
+	}
+	return d.journal.FinalizeBlock(ctx, q)
+}
+
+func (d *doubling) Commit(ctx context.Context, q *comet.CommitRequest) (*comet.CommitResponse, error) {
+	if d.runs == 1 {
+		return nil, errors.New("lost")
+	}
+	return d.journal.Commit(ctx, q)
+}
+
+func TestInterruptedBlockKeepsItsResultsUntilARollback(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	n := c.start(0, &doubling{})
+	require.ErrorContains(t, n.failure(), "Commit")
+	for range 2 { // as under a supervisor
+		n.stop()
+		n = c.startOn(0, n.config.App, n.config.Store)
+		require.ErrorContains(t, n.await(func(s Status) bool { return s.Height >= 3 }), "restart the application")
+	}
+	n.stop()
+	require.NoError(t, NoteRollback(t.Context(), n.config.Store))
+	c.startOn(0, n.config.App, n.config.Store).reach(4)
 }

@@ -69,6 +69,9 @@ func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, 
 		_, err = app.run(ctx, home, "rollback")
 	}
 	if err == nil {
+		err = abci.NoteRollback(ctx, db)
+	}
+	if err == nil {
 		_, err = fmt.Fprintf(w, "the application is back at block %d, app hash %X\n", to.Height, to.AppHash)
 	}
 	return err
