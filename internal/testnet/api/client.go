@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
@@ -31,6 +32,9 @@ func NewClient(base string) (*Client, error) {
 	u, err := url.Parse(base)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
 		return nil, fmt.Errorf("api: %.200q is not the URL of a node, such as http://127.0.0.1:7700", base)
+	}
+	if _, err := strconv.ParseUint(u.Port(), 10, 16); err != nil && u.Port() != "" {
+		return nil, fmt.Errorf("api: the port of %.200q is too large, limit is 65535", base)
 	}
 	return &Client{base: strings.TrimRight(u.String(), "/"), http: &http.Client{
 		Transport: &http.Transport{

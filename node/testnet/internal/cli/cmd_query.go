@@ -29,7 +29,7 @@ func nodeURL(url string) string {
 	if json.Unmarshal([]byte(url), &line) == nil {
 		url = line.HTTP
 	}
-	if _, err := strconv.ParseUint(url, 10, 16); err == nil {
+	if _, err := strconv.ParseUint(url, 10, 64); err == nil {
 		url = "127.0.0.1:" + url
 	}
 	if !strings.Contains(url, "://") {

@@ -42,7 +42,10 @@ func TestDashboardChecksItsNodes(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, nodes, 2)
 	require.Equal(t, "http://node1:7700", nodes[1].URL)
-	for text, want := range map[string]string{"ftp://node": "is not the URL of a node", "": "is not the URL of a node", "http://me:secret@node": "password"} {
+	for text, want := range map[string]string{
+		"77000": "limit is 65535", "node:77000": "limit is 65535",
+		"ftp://node": "is not the URL of a node", "": "is not the URL of a node", "http://me:secret@node": "password",
+	} {
 		_, err := attachedNodes([]string{text})
 		require.ErrorContains(t, err, want)
 	}
