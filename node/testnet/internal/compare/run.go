@@ -38,6 +38,9 @@ func Run(ctx context.Context, a *app.App, o Options, progress io.Writer) (Report
 	}
 	p := &printer{w: progress, total: len(report.Results)}
 	fmt.Fprintf(progress, "simulating %d runs with --seeds %d, %d at a time\n", p.total, o.Seeds, min(o.Jobs, p.total))
+	if p.total > 10 && slices.Max(o.Nodes) > 10 {
+		fmt.Fprintln(progress, "this can take half an hour; for a first look, use --nodes 4 --network wan")
+	}
 	var taken atomic.Int64
 	work := func(context.Context) error {
 		for i := int(taken.Add(1)); i <= p.total && ctx.Err() == nil; i = int(taken.Add(1)) {
