@@ -39,7 +39,7 @@ func TestRoundsInWhichATransactionIsProposed(t *testing.T) {
 
 func TestGroupsStayInOrder(t *testing.T) {
 	var tracker Tracker
-	pending := []Candidate{{chain.Hash{0}, 1, "a", 0, 0}, {chain.Hash{1}, 5, "a", 0, 0}, {chain.Hash{2}, 1, "a", 0, 0}, {chain.Hash{3}, 1, "b", 0, 0}}
+	pending := []Candidate{{chain.Hash{0}, 1, "a", 0, false, 0}, {chain.Hash{1}, 5, "a", 0, false, 0}, {chain.Hash{2}, 1, "a", 0, false, 0}, {chain.Hash{3}, 1, "b", 0, false, 0}}
 	require.Equal(t, []int{0, 3}, tracker.Pick(pending, 5))
 	require.Equal(t, []int{1, 2}, tracker.Pick(pending, 10))
 	tracker.Ordered(pending[0].ID)
