@@ -47,9 +47,31 @@ func (w *world) slowCluster(each time.Duration) []*testMember {
 	return members
 }
 
+// usableShare returns the highest load, in percent of what Apply can do, at which a service that refuses
+// nothing answers every call within two seconds.
+func usableShare(t *testing.T, p host.Protocol, each time.Duration) (percent int) {
+	simulate(t, 1, p, func(w *world) {
+		client := w.admin(w.slowCluster(each)...)
+		unrefused := func(ctx context.Context, _ int) error {
+			return errors.Join(second(client.Propose(env.WithoutCancel(ctx), increment{Name: "n"})), ctx.Err())
+		}
+		for percent = 0; percent < 100; percent += 5 {
+			if next := percent + 5; w.offer(3*next, 100*each/time.Duration(next), unrefused).answered < 3*next {
+				break
+			}
+		}
+		w.Positive(percent)
+	})
+	return percent
+}
+
 func TestOverloadKeepsGoodput(t *testing.T) {
-	const each, capacity = 50 * time.Millisecond, 300 // commands in the time of the test
+	const each = 50 * time.Millisecond
 	forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
+		usable, capacity := 100, 300 // commands that Apply can do in the time of the test
+		if name, _ := p.Describe(); name == "algorand" { // it pauses between blocks, so Apply is not the only limit
+			usable, capacity = usableShare(t, p, each), 4*capacity // the estimate takes some of its long rounds to settle
+		}
 		for _, callers := range []string{"one client", "all members", "keys", "quorum"} {
 			if _, traits := p.Describe(); callers == "quorum" && !traits.Byzantine {
 				continue
@@ -68,10 +90,8 @@ func TestOverloadKeepsGoodput(t *testing.T) {
 						return second(client.Propose(ctx, increment{Name: "n"}))
 					})
 					possible := capacity + int(2*time.Second/each) // until the last deadline
-					t.Logf("%+v: %d%% of the capacity", o, 100*o.answered/possible)
-					if name, _ := p.Describe(); name == "algorand" { // it pauses between blocks, and a deadline spans only two
-						possible /= 3
-					}
+					possible = possible * usable / 100
+					t.Logf("%+v: %d%% of the capacity, which is %d%% of Apply's", o, 100*o.answered/possible, usable)
 					w.GreaterOrEqual(o.answered, possible*8/10)
 					w.Less(o.late, o.refused/4)
 					w.LessOrEqual(members[0].read()-1, o.answered+o.late, "a refused command is not applied")

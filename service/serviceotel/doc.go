@@ -6,9 +6,13 @@
 // # Concepts
 //
 // Each call is a child of the span in the caller's context, and covers all its retries. Each applied batch
-// of commands is a trace of its own: no trace context travels with a command.
+// of commands is a trace of its own.
 //
 // # Concurrency
 //
 // The tracers end spans on the service's own tasks, so use a batching span processor.
+//
+// # Limits
+//
+// No trace context travels with a command, so a call is not linked to the spans of other members.
 package serviceotel
