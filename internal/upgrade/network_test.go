@@ -69,6 +69,9 @@ func (w *network) chain(n *server) (blocks []api.Block) {
 	w.t.Helper()
 	for {
 		page := getJSON[api.Blocks](n, fmt.Sprintf("/chain?from=%d&limit=%d", len(blocks)+1, api.BlocksMax)).Blocks
+		for i := range page {
+			page[i].Author = "" // the releases lack this key
+		}
 		if blocks = append(blocks, page...); len(page) < api.BlocksMax {
 			return blocks
 		}
