@@ -30,7 +30,7 @@ func TestImports(t *testing.T) {
 		}
 		for _, i := range f.Imports {
 			imported, _ := strconv.Unquote(i.Path.Value)
-			if strings.HasPrefix(path, "pipeline/") && imported == module+"registry" { // it owns its workers
+			if (strings.HasPrefix(path, "pipeline/") || strings.HasPrefix(path, "dataflow/")) && imported == module+"registry" { // they own their tasks
 				continue
 			}
 			first, _, _ := strings.Cut(imported, "/")
