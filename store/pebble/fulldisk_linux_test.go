@@ -74,6 +74,26 @@ func TestReallyFullDisk(t *testing.T) {
 	}
 }
 
+func TestLogsDoNotKeepASmallDiskFull(t *testing.T) {
+	dir := os.Getenv(mountPointVariable)
+	if dir == "" {
+		rerunInMountNamespace(t)
+		return
+	}
+	if err := syscall.Mount("tmpfs", dir, "tmpfs", 0, "size=100m"); err != nil {
+		t.Skip("cannot mount a tmpfs:", err)
+	}
+	require.NoError(t, with(dir, Config{}, func(ctx context.Context, db *DB) error {
+		for range 120 {
+			require.NoError(t, putSized(ctx, db, 0, 100_000, store.Durable))
+		}
+		require.NoError(t, db.Reclaim(ctx))
+		free, total, err := db.DiskSpace()
+		require.Less(t, total-free, uint64(2<<20))
+		return err
+	}))
+}
+
 // fillDisk writes incompressible values until that fails, and returns the durable ones.
 func fillDisk(dir string, cfg Config) (durable []string, err error) {
 	random, value := rand.NewChaCha8([32]byte{}), make([]byte, 5000)

@@ -77,7 +77,13 @@ func (m *muteFile) SyncData() error { return m.do(func() error { return m.file.S
 
 func (m *muteFile) SyncTo(int64) (bool, error) { return true, m.SyncData() }
 
+// Preallocate does nothing on a disk with little room. Each log would take the size of a memtable at once,
+// even if it stays empty, and leave no room for a flush.
 func (m *muteFile) Preallocate(off, length int64) error {
+	const logsMin = 64
+	if usage, err := vfs.Default.GetDiskUsage(m.fuse.dir); err == nil && usage.AvailBytes/logsMin < uint64(length) {
+		return nil
+	}
 	return m.do(func() error { _ = m.file.Preallocate(off, length); return nil })
 }
 

@@ -21,14 +21,12 @@ func (db *database) Reclaim(ctx context.Context) error {
 		return err
 	}
 	defer db.leave()
-	flushed, err := guarded(db.pebble.AsyncFlush)
-	if err != nil {
-		return err
-	}
-	select {
-	case <-flushed:
-	case <-ctx.Done():
-		return ctx.Err()
+	// Pebble keeps flushed logs for reuse, and each flush replaces the oldest one with an empty one.
+	logs := db.pebble.Metrics().WAL
+	for range logs.Files + logs.ObsoleteFiles + 1 {
+		if err := db.flushMemTables(ctx); err != nil {
+			return err
+		}
 	}
 	levels, err := db.pebble.SSTables()
 	bounds := reclaimBounds(slices.Concat(levels...))
@@ -38,6 +36,19 @@ func (db *database) Reclaim(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+func (db *database) flushMemTables(ctx context.Context) error {
+	flushed, err := guarded(db.pebble.AsyncFlush)
+	if err != nil {
+		return err
+	}
+	select {
+	case <-flushed:
+		return db.usable()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 }
 
 // reclaimBounds returns ascending keys that divide the tables into steps.
