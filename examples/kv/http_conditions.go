@@ -40,7 +40,7 @@ func parseCondition(r *http.Request, name string) (c command, _ error) {
 	for rest != "" || revisions == nil {
 		tag := entityTag.FindStringSubmatch(rest)
 		if tag == nil {
-			return c, invalid(`%s is %.100q, it must be * or revisions in double quotes, as in the ETag header`, name, given)
+			return c, invalid(`%s is <%.100s>, it must be * or revisions in double quotes, as in the ETag header`, name, given)
 		}
 		revision, _ := strconv.ParseUint(tag[2], 10, 64)
 		if weak := tag[1] != ""; revision == 0 || strconv.FormatUint(revision, 10) != tag[2] || weak && !negated {
