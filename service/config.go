@@ -89,7 +89,8 @@ type Config struct {
 	// DiskReserve is the free space in bytes that commands must leave on this member's disks, beyond what
 	// its next snapshot needs. Once a voter has less, commands fail with [ErrNoSpace], except those of a
 	// [Reclaimer]. Reads, backups and changes of members go on, and writes resume when there is room. The
-	// default is a tenth of the disk, but at most 512 MiB. A negative value turns the check off. It needs a
+	// default is a tenth of the disk, but at most 512 MiB. Pebble needs room to work, so with it the default
+	// is at least 256 MiB, or a third of a disk under 768 MiB. A negative value turns the check off. It needs a
 	// store with a DiskSpace method like pebble's, which a [Durable] machine may have too.
 	DiskReserve int64
 

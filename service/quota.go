@@ -25,8 +25,35 @@ type disk interface {
 	DiskSpace() (free, total uint64, err error)
 }
 
+// compacter is a store like pebble. For a while it holds copies of what is written, in its write-ahead logs
+// and during compactions, and it frees deleted values late.
+type compacter interface {
+	Reclaim(context.Context) error
+}
+
+func compacts(d disk) bool {
+	keys, _ := d.(keyspace)
+	_, ok := keys.store.(compacter)
+	return ok
+}
+
+// roomOn returns the room on a disk to which pending bytes will be written. reserve is Config.DiskReserve.
+func roomOn(d disk, free, total, pending, reserve int64) room {
+	usual, copies := min(total/10, defaultReserveMax), int64(0)
+	if compacts(d) {
+		usual, copies = max(usual, min(total/3, compacterBytes)), min(3*pending, compacterBytes) // a log, a compaction, and commands not yet in tables
+	}
+	if reserve > 0 { // the operator's choice counts
+		copies = min(copies, reserve)
+	}
+	reserve = min(cmp.Or(reserve, usual), unlimitedRoom)
+	// Commands may overshoot a little, which must not prevent the snapshot.
+	return room{bytes: free - pending - max(reserve, copies), reserve: reserve, free: free, fitsSnapshot: free-pending >= copies-copies/8}
+}
+
 const (
 	defaultReserveMax = 512 << 20
+	compacterBytes    = 256 << 20 // the working room of a compacter
 
 	// writeFactor is how often a command may be stored: in the log, in the state, and for a diskPin.
 	writeFactor = 3
@@ -37,9 +64,12 @@ const (
 // room is a measurement of a member's fullest disk.
 type room struct {
 	bytes   int64 // above the reserve; negative within it
-	reserve int64 // known only of this member
 	applied int64 // this member's work.bytes at that time
 	at      time.Time
+
+	// These are known only of this member.
+	reserve, free int64
+	fitsSnapshot  bool // or flush, if that may use the reserve
 }
 
 // lasts reports whether there is certainly room left once work.bytes has reached a number.
@@ -63,12 +93,11 @@ func (q quota) low(tx *stm.Tx) bool { return q.own.Get(tx).bytes < 0 }
 func (q quota) measure(ctx context.Context) room {
 	a, reserve := q.group.applier, q.group.config.DiskReserve
 	w := a.meter.work.Load(ctx)
-	least := room{bytes: unlimitedRoom, applied: w.bytes, at: env.Now(ctx)}
+	least := room{bytes: unlimitedRoom, fitsSnapshot: true}
 	consider := func(d disk, pending int64) {
 		if free, total, err := d.DiskSpace(); err == nil && total > 0 && reserve >= 0 { // a store reports its own failure
-			kept := min(cmp.Or(reserve, int64(min(total/10, defaultReserveMax))), unlimitedRoom)
-			if left := int64(min(free, uint64(unlimitedRoom))) - pending - kept; left < least.bytes {
-				least.bytes, least.reserve = left, kept
+			if r := roomOn(d, int64(min(free, uint64(unlimitedRoom))), int64(min(total, uint64(unlimitedRoom))), pending, reserve); r.bytes < least.bytes {
+				least = r
 			}
 		}
 	}
@@ -82,6 +111,7 @@ func (q quota) measure(ctx context.Context) room {
 	} else if d, ok := a.durable.(disk); ok {
 		consider(d, 0)
 	}
+	least.applied, least.at = w.bytes, env.Now(ctx)
 	set(ctx, q.own, least)
 	return least
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"io"
 	"slices"
 
 	"github.com/synodkit/synod/env"
@@ -33,7 +34,8 @@ func (q quota) pruneTo(tx *stm.Tx) uint64 {
 // run frees space while this member is within its reserve, and again after each further command.
 func (q quota) run(ctx context.Context) error {
 	g := q.group
-	for commands, height := uint64(0), uint64(0); ctx.Err() == nil; {
+	var commands, height uint64            // at the last attempt
+	for owed := false; ctx.Err() == nil; { // whether that attempt took no snapshot
 		if q.measure(ctx).bytes >= 0 {
 			_ = awaitFor(ctx, measureTimeouts*g.config.Timeout, q.low) // the loop checks ctx
 			continue
@@ -42,13 +44,14 @@ func (q quota) run(ctx context.Context) error {
 		if err := env.Sleep(ctx, g.config.Timeout+g.config.Timeout/2); err != nil { // for the pings that pruneTo needs
 			return err
 		}
-		if now == commands && peek(ctx, g.height) < height+reclaimHeights && !q.hasReleasedPins(ctx) {
+		due := now != commands || peek(ctx, g.height) >= height+reclaimHeights ||
+			q.measure(ctx).fitsSnapshot && (owed || q.hasReleasedPins(ctx))
+		if !due || peek(ctx, g.orderer.members) == nil {
 			continue
 		}
 		began := env.Now(ctx)
-		if q.reclaim(ctx) == nil { // the host reports a failure of the store or the machine
-			commands, height = now, peek(ctx, g.height)
-		}
+		owed = !q.reclaim(ctx)
+		commands, height = now, peek(ctx, g.height)
 		q.measure(ctx)
 		_ = env.Sleep(ctx, 4*env.Now(ctx).Sub(began)) // the loop checks ctx
 	}
@@ -60,23 +63,56 @@ func (q quota) hasReleasedPins(ctx context.Context) bool {
 	return m != nil && slices.ContainsFunc(m.pins.Load(ctx), func(p *diskPin) bool { return p.released.Load() })
 }
 
-// reclaim compacts the log, and has the stores give back what is deleted.
-func (q quota) reclaim(ctx context.Context) (err error) {
-	g, own := q.group, q.measure(ctx)
-	if peek(ctx, g.orderer.members) == nil || own.bytes+own.reserve < 0 {
-		return ErrNoSpace // the snapshot would fill the disk
+// reclaim compacts the log, and has the stores give back what is deleted. It reports whether it has done
+// both. The host reports a failure of the store or the machine.
+func (q quota) reclaim(ctx context.Context) bool {
+	g := q.group
+	var err error
+	own := q.measure(ctx)
+	// A compaction makes room for the snapshot, but needs some itself.
+	tight := !own.fitsSnapshot || g.applier.durable == nil && own.free < compacterBytes
+	if tight && own.free >= min(own.reserve, compacterBytes)/2 {
+		err = q.compactStores(ctx)
+	}
+	if !q.measure(ctx).fitsSnapshot {
+		err = cmp.Or(err, q.measureState(ctx))
+	}
+	if own = q.measure(ctx); err != nil || !own.fitsSnapshot || own.bytes >= 0 {
+		return false
 	}
 	if err = g.snapshot(ctx); err == nil && !g.traits.Log { // decisions are pruned with the next one
 		limited, cancel := env.WithTimeout(ctx, attemptTimeouts*g.config.Timeout)
 		_ = g.barrier(limited, attemptTimeouts*g.config.Timeout) // any later block does as well
 		cancel()
 	}
-	stores := []store.Store{g.config.Node.Store()}
 	if m := g.applier.state.disk; m != nil {
-		stores, err = append(stores, m.store.store), cmp.Or(err, m.Sync(ctx))
+		err = cmp.Or(err, m.Sync(ctx))
+	}
+	return cmp.Or(err, q.compactStores(ctx)) == nil
+}
+
+// measureState corrects the estimate of the next snapshot, which deletions do not lower. It skips a custom
+// Snapshotter, which may not allow another view.
+func (q quota) measureState(ctx context.Context) error {
+	a := q.group.applier
+	if !a.state.managed || a.durable != nil {
+		return nil
+	}
+	view, err := logMachine{a}.OpenSnapshot(ctx)
+	if err != nil {
+		return err
+	}
+	defer view.Release()
+	return view.Save(ctx, io.Discard) // it tells the meter
+}
+
+func (q quota) compactStores(ctx context.Context) (err error) {
+	stores := []store.Store{q.group.config.Node.Store()}
+	if m := q.group.applier.state.disk; m != nil {
+		stores = append(stores, m.store.store)
 	}
 	for _, st := range stores {
-		if r, ok := st.(interface{ Reclaim(context.Context) error }); ok {
+		if r, ok := st.(compacter); ok {
 			err = cmp.Or(err, newBatchWriter(st).flush(ctx, store.Visible), r.Reclaim(ctx))
 		}
 	}

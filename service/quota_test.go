@@ -8,10 +8,14 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
 )
 
 // blobs stores the padding of each command under its name, and deletes the name if there is none.
@@ -77,14 +81,18 @@ func (w *world) fill(c *Client[increment, counted]) (n int) {
 	}
 }
 
+func (w *world) useDefaultSnapshots() {
+	tune := w.config.Tune
+	w.config.Tune = func(c *host.Config) {
+		tune(c)
+		c.SnapshotEvery, c.Keep, c.Log.SnapshotEvery, c.Log.Trailing = 0, 0, 0, 0
+	}
+}
+
 func TestQuotaRefusesWritesAndHasAWayOut(t *testing.T) {
 	for _, onDisk := range []bool{true, false} {
 		everyProtocol(t, func(w *world) {
-			tune := w.config.Tune
-			w.config.Tune = func(c *host.Config) {
-				tune(c)
-				c.SnapshotEvery, c.Keep, c.Log.SnapshotEvery, c.Log.Trailing = 0, 0, 0, 0
-			}
+			w.useDefaultSnapshots()
 			w.capacity, w.program = 100*blobBytes, blobProgram(onDisk)
 			members := w.cluster()
 			client := w.admin(members...)
@@ -151,4 +159,62 @@ func TestTransferNeedsNoCopyAtTheSender(t *testing.T) {
 			w.NoError(w.putBlob(client, 0, blobBytes))
 		})
 	}
+}
+
+// crowded is a store whose disk also holds other files, and deleted values that only Reclaim frees.
+type crowded struct {
+	store.Store
+	files, garbage uint64
+	reclaims       int
+}
+
+func (c *crowded) DiskSpace() (free, total uint64, err error) {
+	free, total, err = c.Store.(disk).DiskSpace()
+	return free - min(free, c.files+c.garbage), total, err
+}
+
+func (c *crowded) Reclaim(context.Context) error {
+	c.garbage, c.reclaims = 0, c.reclaims+1
+	return nil
+}
+
+func TestDefaultReserveCoversTheStoresWorkingRoom(t *testing.T) {
+	for _, c := range []struct{ total, pending, reserve, room int64 }{ // in MiB, on an empty disk
+		{120, 0, 0, 80}, {1000, 0, 0, 744}, {3000, 0, 0, 2700}, {10_000, 1000, 0, 8488}, {240, 50, 0, 40}, {240, 70, 10, 160},
+	} {
+		got := roomOn(keyspace{store: new(pebble.DB)}, c.total<<20, c.total<<20, c.pending<<20, c.reserve<<20)
+		require.Equal(t, c.room<<20, got.bytes, "%+v", c)
+	}
+}
+
+func TestQuotaHasAWayOutWhenNoSnapshotFits(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		var stores []*crowded
+		w.useDefaultSnapshots()
+		w.capacity, w.config.DiskReserve = 100*blobBytes, 5*blobBytes
+		w.program = func(ctx context.Context, s *registry.Scope, c Config) (*group, error) {
+			st := &crowded{Store: c.Node.Store()}
+			c.Node.config.Store, stores = st, append(stores, st)
+			return blobProgram(false)(ctx, s, c)
+		}
+		client := w.admin(w.cluster()...)
+		for i := range 30 {
+			w.NoError(w.putBlob(client, i, blobBytes))
+		}
+		stores[0].garbage = 50 * blobBytes
+		w.sleep(20 * time.Second)
+		w.NoError(w.putBlob(client, 0, 1), "the store is compacted first")
+
+		stores[0].files = 55 * blobBytes
+		w.sleep(20 * time.Second)
+		w.ErrorIs(w.putBlob(client, 0, 1), ErrNoSpace)
+		before := stores[0].reclaims
+		w.sleep(20 * time.Second)
+		w.Equal(before, stores[0].reclaims, "an idle member does not rewrite its store again")
+		for i := range 25 {
+			w.NoError(w.putBlob(client, i, 0))
+		}
+		w.sleep(20 * time.Second)
+		w.NoError(w.putBlob(client, 0, 1), "the smaller state fits")
+	})
 }

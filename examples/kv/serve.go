@@ -72,7 +72,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.BoolVar(&o.Join, "join", false, "wait to be added to the running cluster of --peers")
 	f.StringVar(&o.restore, "restore", "", "found a cluster from this backup file; needs a new --cluster")
 	f.DurationVar(&o.Timeout, "timeout", time.Second, "the timeout of an election or a round")
-	f.Int64Var(&o.DiskReserve, "disk-reserve", 0, "bytes that writes must leave free on the disk, or -1 for none (default: a tenth, at most 512 MiB)")
+	f.Int64Var(&o.DiskReserve, "disk-reserve", 0, "bytes that writes must leave free on the disk, or -1 for none (default: 256 to 512 MiB, at most a third)")
 	f.Uint16Var(&o.snapshotEvery, "snapshot-every", 0, "log entries or heights between snapshots, the same on all members (default: automatic)")
 	f.Uint32Var(&o.Rules.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	cobra.CheckErr(cmd.MarkFlagRequired("dir"))
