@@ -20,8 +20,9 @@ func (g *group) quiet(tx *stm.Tx) bool {
 	if !g.traits.Log || len(g.config.Node.groups.Get(tx)) < quietGroups {
 		return false
 	}
+	height := g.height(tx)
 	for _, p := range g.probes.Get(tx) {
-		if p.failures < attemptTimeouts && (p.err != nil || p.idle < quietPings || p.applied != g.height(tx)) {
+		if p.failures < attemptTimeouts && (p.err != nil || p.idle < quietPings || p.applied != height) {
 			return false
 		}
 	}
