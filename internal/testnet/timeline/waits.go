@@ -22,12 +22,18 @@ const (
 
 // tables is a node's running rule tables.
 type tables struct {
-	recent *cache.Cache[struct{}, []api.Wait]
+	recent answerCache
 
 	mu      sync.Mutex
 	running []ruletap.Table
 }
 
+// answerCache hides the cache's generic type, which every ledger's program would otherwise compile again.
+type answerCache interface {
+	Get(ctx context.Context, key struct{}, load func(context.Context) ([]api.Wait, error)) ([]api.Wait, error)
+}
+
+//go:noinline
 func newTables() *tables {
 	return &tables{recent: cache.New[struct{}](cache.Config[[]api.Wait]{Capacity: 1, TTL: answerReuse})}
 }
