@@ -68,7 +68,7 @@ func usableShare(t *testing.T, p host.Protocol, each time.Duration) (percent int
 func TestOverloadKeepsGoodput(t *testing.T) {
 	const each = 50 * time.Millisecond
 	forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
-		usable, capacity := 100, 300 // commands that Apply can do in the time of the test
+		usable, capacity := 100, 300                     // commands that Apply can do in the time of the test
 		if name, _ := p.Describe(); name == "algorand" { // it pauses between blocks, so Apply is not the only limit
 			usable, capacity = usableShare(t, p, each), 4*capacity // the estimate takes some of its long rounds to settle
 		}
