@@ -24,6 +24,8 @@
 //
 // [ErrSignature] for every signature that is not valid, malformed lengths included; a [BatchError] tells which of a batch. [ErrKey] for
 // malformed keys. Signing panics if the kind is empty or longer than [KindBytesMax]: kinds are constants of a program.
+// A key from [ExternalKey] signs only with [Domain.SignContext], which can fail with [ErrSigner];
+// Domain.Sign and Seed panic on it.
 //
 // # Limits
 //

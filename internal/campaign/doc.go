@@ -23,6 +23,9 @@
 //   - [ErrBanned], [ErrExited]: an honest node was banned, or stopped by itself.
 //   - [ErrMemory]: a node retains more than System.MemoryBytes.
 //
+// System.Recovered replaces the checks of progress and of unresolved transactions, for protocols that
+// decide nothing.
+//
 // A failure lists the plan and the faults injected. The same seed repeats it.
 //
 // # Concurrency

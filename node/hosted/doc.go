@@ -41,7 +41,8 @@
 // # Errors
 //
 // [New] returns [ErrMember], or names the field at fault. The engine ends its node with
-// node.ErrDiverged, ledger.ErrLocal, or an error of the host or the store.
+// node.ErrDiverged, ledger.ErrLocal, or an error of the host or the store. A failing external signer
+// does not end it. New returns sign.ErrExternal if the protocol needs the secret of such a key.
 //
 // # Stored form
 //

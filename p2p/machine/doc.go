@@ -27,5 +27,6 @@
 //
 // # Limits
 //
-// The inbox and the queue of each peer hold 1,024 messages and four times Config.MessageBytesMax.
+// The inbox and the queue of each peer hold 1,024 messages and four times Config.MessageBytesMax. A peer
+// that has left keeps an idle task until Run ends.
 package machine
