@@ -28,7 +28,7 @@ func (c *Cluster) checkMemory(ctx context.Context) {
 		if root == nil {
 			continue
 		}
-		size, err := stm.Query(ctx, func(tx *stm.Tx) int { return reachableBytes(tx, root) })
+		size, err := stm.Query(ctx, func(tx *stm.Tx) int { return ReachableBytes(tx, root) })
 		c.Fail(err)
 		c.usage.MemoryShare = max(c.usage.MemoryShare, float64(size)/float64(c.system.MemoryBytes))
 		if size > c.system.MemoryBytes {
@@ -54,7 +54,8 @@ type object struct {
 	length int
 }
 
-func reachableBytes(tx *stm.Tx, root any) int {
+// ReachableBytes returns the size of what root refers to, as [Cluster.Track] describes.
+func ReachableBytes(tx *stm.Tx, root any) int {
 	w := walker{tx: reflect.ValueOf(tx), visited: map[object]bool{}, arrays: map[uintptr]int{}, getters: map[reflect.Type]reflect.Value{}}
 	w.walk(reflect.ValueOf(root))
 	w.tx = reflect.Value{} // reading Vars in the order of a map would make runs of one seed differ
