@@ -39,5 +39,5 @@
 // # Sources
 //
 // Rules name their counterparts in MystenLabs/narwhal, consensus/src/bullshark.rs and primary/src.
-// The differences are listed in docs/consensus.md.
+// The differences are listed in docs/protocols/dag.md.
 package bullshark

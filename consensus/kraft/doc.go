@@ -14,7 +14,7 @@
 // A member is unattached, follower, prospective, candidate, leader or resigned. A voter whose fetches
 // fail asks for pre-votes before it raises the epoch. A leader announces itself with BeginQuorumEpoch.
 // It resigns with EndQuorumEpoch when a majority stops fetching, after a restart, and when it is
-// removed. Voters change one at a time. docs/consensus.md lists the differences from Kafka.
+// removed. Voters change one at a time. docs/protocols/kraft.md lists the differences from Kafka.
 //
 // # Concurrency
 //

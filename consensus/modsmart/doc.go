@@ -33,6 +33,6 @@
 //
 // # Sources
 //
-// The rules and predicates are named after bft-smart/library at 681cec8. docs/consensus.md lists the
+// The rules and predicates are named after bft-smart/library at 681cec8. docs/protocols/modsmart.md lists the
 // differences. The messages are not BFT-SMaRt's wire format.
 package modsmart

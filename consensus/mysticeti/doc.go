@@ -45,5 +45,5 @@
 // # Sources
 //
 // Rules name their counterparts in MystenLabs/mysticeti at 3b78b12, mysticeti-core/src. The
-// differences are listed in docs/consensus.md.
+// differences are listed in docs/protocols/dag.md.
 package mysticeti

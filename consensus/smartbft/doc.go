@@ -34,6 +34,6 @@
 //
 // # Sources
 //
-// The rules are named after hyperledger-labs/SmartBFT v1.0.1, internal/bft. docs/consensus.md lists
+// The rules are named after hyperledger-labs/SmartBFT v1.0.1, internal/bft. docs/protocols/smartbft.md lists
 // the differences. The messages are not that library's wire format.
 package smartbft

@@ -16,7 +16,7 @@
 //     their arrival. Observers, the host's learners, get only committed entries.
 //
 // ZooKeeper relies on TCP for order. Here each synchronization begins a numbered session, and a
-// follower that notices a lost message asks for a new one. docs/consensus.md lists all differences.
+// follower that notices a lost message asks for a new one. docs/protocols/zab.md lists all differences.
 //
 // # Concurrency
 //

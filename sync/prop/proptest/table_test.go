@@ -74,7 +74,7 @@ func row(name string, p prop.Props) string {
 	return fmt.Sprintf("| %s | %s | %s | %s | %s | %s |\n", name, p.Order, bound, full, to, waiting)
 }
 
-// TestTable compares the table of docs/concurrency.md with the Props that the other tests check. To write it anew:
+// TestTable compares the table of sync/README.md with the Props that the other tests check. To write it anew:
 // go test ./sync/prop/proptest -run TestTable -rewrite
 func TestTable(t *testing.T) {
 	var b strings.Builder
@@ -83,5 +83,5 @@ func TestTable(t *testing.T) {
 	for _, p := range primitives() {
 		b.WriteString(row(p.name, p.of.Props()))
 	}
-	made.Part(t, "../../../docs/concurrency.md", "from Props", b.String())
+	made.Part(t, "../../README.md", "from Props", b.String())
 }
