@@ -40,6 +40,7 @@ type state struct {
 	steps   int  // that batches have taken, of all stores
 	dark    int  // the step at which the power fails; 0 is never
 	draw    int  // of what is kept then
+	resized int  // the capacity in place of Config.CapacityBytes, if it is not 0
 }
 
 // batch is an accepted batch.
@@ -157,11 +158,11 @@ func (s *state) keep(cfg *Config, kept int, power bool) {
 	if cfg.bugs.holes && kept > 0 && kept < len(all) {
 		all = all[1:]
 	}
-	*s = state{opened: s.opened, durable: s.durable, seen: s.durable, written: all[:kept], steps: s.steps, paused: s.paused}
+	*s = state{opened: s.opened, durable: s.durable, seen: s.durable, written: all[:kept], steps: s.steps, paused: s.paused, resized: s.resized}
 	s.bytes = sizeOf(s.seen)
 	for i, b := range s.written {
 		bytes := s.bytes + growth(s.seen, b.ops)
-		if cfg.CapacityBytes > 0 && bytes > cfg.CapacityBytes { // its write could not have completed
+		if capacity := s.capacity(cfg); capacity > 0 && bytes > capacity { // its write could not have completed
 			s.written = s.written[:i]
 			break
 		}

@@ -134,7 +134,7 @@ func over(err error) bool { return errors.Is(err, store.ErrClosed) || errors.Is(
 
 // fits counts b in, if there is a limit, and reports whether it is kept.
 func (h *handle) fits(s *state, b *batch) bool {
-	capacity := h.disk.cfg.CapacityBytes
+	capacity := s.capacity(&h.disk.cfg)
 	if capacity > 0 {
 		s.bytes += growth(s.seen, b.ops)
 	}
