@@ -26,7 +26,11 @@ func (c Clock) Elapsed() time.Duration {
 	if c.world == nil {
 		return time.Since(origin)
 	}
-	return time.Duration(c.world.Now().UnixNano())
+	elapsed := time.Duration(c.world.Now().UnixNano())
+	if w, ok := c.world.(interface{ Stepped() time.Duration }); ok {
+		elapsed -= w.Stepped()
+	}
+	return elapsed
 }
 
 // origin is where production's Elapsed begins. Nobody writes it.

@@ -112,8 +112,6 @@ func (e *engine) InTx(on bool) { e.inTx, e.silent = on, e.silent && !on }
 // Transacting reports whether a transaction's body runs.
 func (e *engine) Transacting() bool { return e.inTx }
 
-func (e *engine) clock() time.Time { return atTime(e.local(e.now)) }
-
 func (e *engine) Now() time.Time {
 	e.check()
 	if e.delay.Hidden && e.delay.overtaken > 0 && !e.cur.beside && seam.ProgramReadsClock() {

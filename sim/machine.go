@@ -20,6 +20,9 @@ type machine struct {
 	drift int64 // parts per million
 	rand  *rand.Rand
 
+	monotonic bool          // its readings have a monotonic part
+	stepped   time.Duration // the part of skew that StepClock has added
+
 	current *life // the latest
 }
 
@@ -47,7 +50,10 @@ func (e *engine) SetClock(name string, skew time.Duration, drift int64) {
 }
 
 // StepClock moves the clock of the named machine by d.
-func (e *engine) StepClock(name string, d time.Duration) { e.adjust(name).skew += d }
+func (e *engine) StepClock(name string, d time.Duration) {
+	m := e.adjust(name)
+	m.skew, m.stepped = m.skew+d, m.stepped+d
+}
 
 // SetDrift changes the rate of the named machine's clock and keeps its present reading.
 func (e *engine) SetDrift(name string, drift int64) {
@@ -210,7 +216,7 @@ func (e *engine) Local(t time.Time) time.Time { return atTime(e.local(sinceEpoch
 func (e *engine) Instant() time.Time { return atTime(e.now) }
 
 // True is the virtual time at which the running task's clock shows t.
-func (e *engine) True(t time.Time) time.Time { return atTime(e.truth(sinceEpoch(t))) }
+func (e *engine) True(t time.Time) time.Time { return atTime(e.dueAt(t)) }
 
 func atTime(d time.Duration) time.Time { return time.Unix(epochSeconds, int64(d)).UTC() }
 

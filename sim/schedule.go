@@ -120,7 +120,7 @@ func (e *engine) Park(tok *seam.Token) {
 		e.step.Opaque = true
 	}
 	if !tok.At.IsZero() {
-		e.rouse(t, e.truth(sinceEpoch(tok.At)))
+		e.rouse(t, e.dueAt(tok.At))
 	}
 	defer e.disarm(t)
 	if t.beside {

@@ -23,9 +23,14 @@ func (n *Node) setPaused(ctx context.Context, paused bool) error {
 }
 
 // StepClock moves the node's clock forwards or backwards by d. The change outlasts restarts.
-// A simulated machine has no separate monotonic clock, so durations measured across the step
-// include it. Waits that have already begun do not end sooner.
+// Without [Node.UseMonotonicClock], durations measured across the step include it, and a sleep
+// that began before a step backwards lasts that much longer. No wait ends sooner.
 func (n *Node) StepClock(d time.Duration) { n.world.StepClock(n.name, d) }
+
+// UseMonotonicClock makes the node's clock behave as a real one does: its readings have a monotonic
+// part, as those of time.Now have, so that sleeps, timeouts and measured durations ignore
+// [Node.StepClock]. Call it before the first start. Compare such readings with Equal, not with ==.
+func (n *Node) UseMonotonicClock() { n.world.UseMonotonicClock(n.name) }
 
 const driftMax = 100_000
 

@@ -1,0 +1,39 @@
+package simnode_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnode"
+)
+
+func TestMonotonicClockIgnoresSteps(t *testing.T) {
+	for _, step := range []time.Duration{-6 * time.Hour, 6 * time.Hour} {
+		r := sim.Run(1, func(ctx context.Context) error {
+			n, start := simnode.New(ctx, "a", simnode.Clock{}), env.Now(ctx)
+			n.UseMonotonicClock()
+			err := n.Start(ctx, func(ctx context.Context) error {
+				before, elapsed := env.Now(ctx), env.ClockOf(ctx).Elapsed()
+				assert.Equal(t, start, before.Round(0))
+				err := errors.Join(env.Sleep(ctx, 2*time.Second), env.Sleep(ctx, time.Second))
+				after := env.Now(ctx)
+				assert.Equal(t, 3*time.Second, after.Sub(before))
+				assert.Equal(t, 3*time.Second, env.ClockOf(ctx).Elapsed()-elapsed)
+				assert.Equal(t, 3*time.Second+step, after.Round(0).Sub(before))
+				return err
+			})
+			err = errors.Join(err, env.Sleep(ctx, time.Second))
+			n.StepClock(step)
+			return errors.Join(err, n.Wait(ctx))
+		})
+		require.NoError(t, r.Err)
+		require.Equal(t, 3*time.Second, r.Elapsed)
+	}
+}
