@@ -18,10 +18,13 @@ import (
 // adopt turns the checkpoint's consensus state into one that the validator can continue from.
 func (c Config) adopt(ctx context.Context, st store.Store) error {
 	stored, err := node.StoredConsensus(st, c.Genesis)
-	if err != nil {
+	if err != nil || c.Follower && !c.Unsafe {
 		return err
 	}
 	e, err := c.engineOf(stored)
+	if c.Follower {
+		e = engine{protocol: e.protocol} // it signs nothing
+	}
 	if err == nil && e.genesisOnly && !c.inGenesis() {
 		err = fmt.Errorf("recovery: Config.Key %v is not in the genesis", c.Key.Public())
 	}
@@ -49,7 +52,7 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 	if err != nil {
 		return err
 	}
-	public, last := c.Key.Public(), max(c.Genesis.SlotAt(c.latestClock()), ends.Tip.Point.Slot)
+	public, last := c.self(), max(c.Genesis.SlotAt(c.latestClock()), ends.Tip.Point.Slot)
 	member := host.RecoverConfig{Store: st, Self: consensus.ID(public[:]), Restart: c.Unsafe, Slot: uint64(last)}
 	for _, key := range c.Genesis.Keys {
 		member.Members = append(member.Members, consensus.ID(key))

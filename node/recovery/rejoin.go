@@ -38,6 +38,11 @@ type Config struct {
 	// GuardFile is the path given to [OpenGuard], if the node has a guard.
 	GuardFile string
 
+	// Follower says that the node can never vote, and needs neither Key nor Stopped. When all members are
+	// restored, with Unsafe, Rejoin removes the undecided votes and blocks from its copy too. It would
+	// otherwise show the validators votes that they have forgotten, and they would stop.
+	Follower bool
+
 	// Unsafe accepts a checkpoint of any age. The validator may then vote twice, and blocks decided
 	// since the checkpoint may be decided again differently. Use it only to restart a network whose
 	// members are ALL stopped, each from the same checkpoint. A log protocol without a Recover hook
@@ -57,6 +62,7 @@ func (c Config) SafeSlot() chain.Slot {
 
 func (c Config) validate() error {
 	switch {
+	case c.Follower:
 	case c.Key.IsZero():
 		return errors.New("recovery: Config.Key is missing")
 	case c.Stopped.IsZero():
@@ -67,8 +73,16 @@ func (c Config) validate() error {
 	return c.Genesis.Validate()
 }
 
+// self returns the node's key. That of a follower is no member's.
+func (c Config) self() sign.PublicKey {
+	if c.Follower {
+		return sign.PublicKey{}
+	}
+	return c.Key.Public()
+}
+
 func (c Config) inGenesis() bool {
-	public := c.Key.Public()
+	public := c.self()
 	return slices.ContainsFunc(c.Genesis.Keys, func(k []byte) bool { return bytes.Equal(k, public[:]) })
 }
 
@@ -84,6 +98,9 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 	}
 	if err := c.adopt(ctx, st); err != nil {
 		return err
+	}
+	if c.Follower {
+		return store.AcceptRestored(ctx, st)
 	}
 	if err := node.RenewStore(ctx, st, uint64(max(1, env.Now(ctx).UnixMilli()))); err != nil {
 		return err

@@ -93,7 +93,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 			return sum, err
 		}
 	}
-	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe}
+	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe, Follower: o.follower}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n)
 		return err
@@ -136,9 +136,6 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 	cfg.Protocol = entry.Protocol
 	if err := home.RecordConsensus(o.dataDir(), protocol); err != nil {
 		return sum, err
-	}
-	if o.follower {
-		return sum, store.AcceptRestored(ctx, st)
 	}
 	return sum, recovery.Rejoin(ctx, st, cfg)
 }
