@@ -50,7 +50,13 @@ type Config struct {
 	Mempool mempool.Limits // instead of the ledger's
 	Listed  int            // instead of api.TransfersMax
 
-	BodyBytes int // instead of the ledger's BodyBytesMax
+	BodyBytes int           // instead of the ledger's BodyBytesMax
+	RetryMax  time.Duration // instead of the ledger's
+	NoIndex   bool          // as in node.Config
+
+	// These are as in catalog.EngineConfig.
+	Recent int
+	Idle   time.Duration
 }
 
 // Links connects a node to its peers.
@@ -89,7 +95,7 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 		return nil, withSources(bad.Field, bad)
 	}
 	p.engine, err = p.protocol.Engine(catalog.EngineConfig{
-		Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Standby: cfg.Standby,
+		Genesis: cfg.Genesis, Key: cfg.Key, Store: cfg.Store, Standby: cfg.Standby, Recent: cfg.Recent, Idle: cfg.Idle,
 		Timeout: time.Duration(cfg.Timeout), Interval: time.Duration(cfg.Interval),
 		Versions: host.VersionConfig{Ready: cfg.Rules, Ceiling: cfg.RulesCeiling, Slot: cfg.RulesSlot},
 	})
@@ -109,6 +115,9 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 	}
 	return p, err
 }
+
+// CanSyncState reports whether the ledger can serve a snapshot, and verify a peer's.
+func (p *Prepared) CanSyncState() bool { return p.ledger.syncsStates() }
 
 // Protocols returns the session protocols that the node's transport must accept.
 func (p *Prepared) Protocols() []string { return p.engine.Protocols() }

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -24,6 +25,7 @@ type opened interface {
 	join(ctx context.Context, p *Prepared, l Links) (asked bool, err error)
 	start(ctx context.Context, p *Prepared, l Links) (*Node, error)
 	savesStates() bool
+	syncsStates() bool
 	validatorsChange() bool
 	rollback(ctx context.Context, p *Prepared, height chain.BlockNo) (chain.Tip, error)
 	export(ctx context.Context, p *Prepared, height chain.BlockNo, w io.Writer) (node.ExportHeader, error)
@@ -47,6 +49,11 @@ type typed[S, X any] struct {
 
 func (t typed[S, X]) savesStates() bool { return t.base.Encode != nil || t.base.States != nil }
 
+func (t typed[S, X]) syncsStates() bool {
+	_, rooted := t.base.Ledger.(ledger.Rooted[S])
+	return rooted && t.base.Decode != nil && t.savesStates()
+}
+
 func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c := t.base
 	c.Genesis, c.Store, c.Engine, c.Trace = p.cfg.Genesis, p.cfg.Store, p.engine, p.cfg.Trace
@@ -69,6 +76,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 		c.K = shallowK
 	}
 	c.K = cmp.Or(int(p.cfg.Depth), c.K, K)
+	c.RetryMax, c.NoIndex = cmp.Or(p.cfg.RetryMax, c.RetryMax), p.cfg.NoIndex || c.NoIndex
 	if p.cfg.Faults != nil && c.RetryMax == 0 {
 		c.RetryMax = max(redialMax, c.RetryMin)
 	}

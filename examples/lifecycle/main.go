@@ -1,0 +1,8 @@
+package main
+
+import (
+	"github.com/synodkit/synod/internal/lifechain"
+	"github.com/synodkit/synod/sim/lifecycle"
+)
+
+func main() { lifecycle.Main(lifechain.Chain()) }

@@ -1,0 +1,173 @@
+package chains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/home"
+)
+
+// The events of this file are the changes that operators make on purpose.
+
+// join starts a new machine, which bonds its key once it is ready.
+func (w *network) join(ctx context.Context, r *rand.Rand) error {
+	i := slices.IndexFunc(w.members, func(m *member) bool { return !m.wanted && query(ctx, m.Lives) == 0 })
+	if i < 0 || w.members[i].wanted {
+		return nil
+	}
+	m := w.members[i]
+	w.Logf(ctx, "%s joins", m.name)
+	m.wanted, m.release = true, w.ledger.Releases[w.newest]
+	if !w.canStake() {
+		return nil
+	}
+	err := w.await(ctx, oracleCatchUp, w.patience(), func() error {
+		if m.ready(ctx) {
+			return nil
+		}
+		return fmt.Errorf("the new %s is not ready", m.name)
+	})
+	if weight := w.drawWeight(r); err == nil && w.askWeight(ctx, m, weight) {
+		w.Logf(ctx, "%s bonds a weight of %d", m.name, weight)
+	}
+	return err
+}
+
+// leave lets a validator withdraw its stake. Its node runs until that has taken effect.
+func (w *network) leave(ctx context.Context, r *rand.Rand) error {
+	staked := w.membersWhere(func(m *member) bool { return m.stake.asked > 0 })
+	if !w.canStake() || len(staked) < 3 {
+		return nil
+	}
+	if m := pick(r, staked...); w.askWeight(ctx, m, 0) {
+		w.Logf(ctx, "%s withdraws its stake", m.name)
+		m.leaving = true
+	}
+	return nil
+}
+
+// retire turns off the machines of validators that have left. The network must be healthy.
+func (w *network) retire(ctx context.Context) error {
+	for _, m := range w.membersWhere(func(m *member) bool { return m.leaving && m.stake.most == 0 }) {
+		if m.wanted = false; !w.tolerable() {
+			m.wanted = true
+			continue
+		}
+		w.Logf(ctx, "%s is turned off for good", m.name)
+		w.Reach(pathLeft)
+		if err := w.takeDown(ctx, m, stopped); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restartEach changes and restarts the nodes one at a time.
+func (w *network) restartEach(ctx context.Context, r *rand.Rand, nodes []*member, change func(*member)) error {
+	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
+	for _, m := range nodes {
+		if change(m); m.busy && m.node == nil {
+			continue // the change takes effect at its next start
+		}
+		for m.busy {
+			if err := w.sleep(ctx, 1); err != nil {
+				return err
+			}
+		}
+		m.busy = true
+		err := w.takeDown(ctx, m, stopped)
+		m.busy = false
+		if err := cmp.Or(err, w.sleep(ctx, 3)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// upgrade schedules the next release. Some nodes get it ahead of time, and one of those may be rolled
+// back again. The others get it from their operators once they have halted.
+func (w *network) upgrade(ctx context.Context, r *rand.Rand) error {
+	voters := w.membersWhere(func(m *member) bool { return m.stake.least > 0 && m.answers() && len(m.account.open()) == 0 })
+	if w.active+1 == len(w.ledger.Releases) || len(voters) == 0 {
+		return nil
+	}
+	done := w.hold("release")
+	if done == nil {
+		return nil
+	}
+	defer done()
+	voter, old, next := pick(r, voters...), w.ledger.Releases[w.active], w.ledger.Releases[w.active+1]
+	x, height := voter.account.add(Call{}), w.history.height()+chain.BlockNo(w.finalityLag()+8+r.IntN(16))
+	x.call, x.optional, w.newest = w.ledger.Upgrade(height), true, w.active+1
+	voter.upgrading = true
+	defer func() { voter.upgrading = false }()
+
+	share := pick(r, 0, 2, 3) // of three
+	early := w.membersWhere(func(*member) bool { return r.IntN(3) < share })
+	w.Logf(ctx, "release %d is scheduled for block %d, and %d nodes get it now", w.newest, height, len(early))
+	err := w.restartEach(ctx, r, early, func(m *member) { m.release = next })
+	if len(early) > 0 && err == nil && r.IntN(2) == 0 && early[0].answers() && query(ctx, early[0].node.Core.Tip).BlockNo+5 < height && !early[0].busy {
+		w.Logf(ctx, "%s is rolled back to release %d", early[0].name, w.active)
+		w.Reach(pathDowngraded)
+		err = w.restartEach(ctx, r, early[:1], func(m *member) { m.release = old })
+	}
+	if err != nil {
+		return err
+	}
+	err = w.await(ctx, oracleProgress, w.patience()+w.timeFor(int(height-min(height, w.history.height()))), func() error {
+		if x.dropped || x.height > 0 && w.history.height() >= height {
+			return nil
+		}
+		return errors.Join(fmt.Errorf("the upgrade at block %d is not final", height), w.notFinal(ctx, voter.account, int(x.nonce)+1))
+	})
+	if err == nil && !x.dropped && x.height < height {
+		w.Logf(ctx, "release %d is in force", w.newest)
+		w.Reach(pathUpgraded)
+		w.active++
+	}
+	return err
+}
+
+// rulesPlan is what the operators have configured about the versions of the protocol's rules.
+type rulesPlan struct {
+	capped   bool // at version 0
+	ready    uint32
+	switched bool // all nodes have reported the newest version
+}
+
+func (p rulesPlan) apply(t *home.Tuning) {
+	if t.Rules = p.ready; p.capped {
+		t.RulesCeiling = new(uint32)
+	}
+}
+
+// switchRules lifts the ceiling on all nodes, and then asks for the newest rules.
+func (w *network) switchRules(ctx context.Context, r *rand.Rand) error {
+	if !w.rules.capped {
+		return nil
+	}
+	w.Logf(ctx, "the operators lift the ceiling of the rules")
+	w.rules.capped = false
+	if err := w.restartEach(ctx, r, w.present(), func(*member) {}); err != nil {
+		return err
+	}
+	w.Logf(ctx, "the operators ask for rule version %d", w.protocol.Traits.Version)
+	w.rules.ready = w.protocol.Traits.Version
+	return w.restartEach(ctx, r, w.present(), func(*member) {})
+}
+
+// finalityLag is how many blocks the tip is usually ahead of the final one.
+func (w *network) finalityLag() int {
+	switch {
+	case w.protocol.byDepth():
+		return w.depth
+	case w.protocol.Traits.Ticks:
+		return 12
+	}
+	return 2
+}

@@ -1,0 +1,85 @@
+package chains
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
+)
+
+// Ledger is a lifecycle.Chain without its type parameters.
+type Ledger struct {
+	Releases []*app.App
+	Rooted   bool // its states have roots
+	Options  func(epochSlots uint64) spec.Args
+	Next     func(r *rand.Rand) Call
+	Stake    func(have, want uint64) Call
+	Upgrade  func(height chain.BlockNo) Call
+	Faulty   func(release int, height chain.BlockNo) (*app.App, error)
+}
+
+// Call is a transaction before it is signed.
+type Call struct {
+	Action string
+	Args   spec.Args
+}
+
+// Subjects returns one subject for each protocol of the first release.
+func (l Ledger) Subjects() (subjects []trial.Subject, _ error) {
+	switch {
+	case len(l.Releases) == 0:
+		return nil, errors.New("the Chain has no Releases")
+	case len(l.Releases[0].Actions) == 0:
+		return nil, errors.New("the ledger has no Wallet.Actions, so clients cannot sign transactions")
+	case l.Next == nil && l.Releases[0].Load == nil:
+		return nil, errors.New("the Chain has no Next and its ledger no Wallet.Load, want one of them")
+	case len(l.Releases) > 1 && l.Upgrade == nil:
+		return nil, fmt.Errorf("the Chain has %d Releases, but no Upgrade to schedule them", len(l.Releases))
+	}
+	for _, entry := range l.Releases[0].Protocols {
+		p, err := describe(entry)
+		if err != nil {
+			return nil, fmt.Errorf("protocol %s: %w", entry.Name, err)
+		}
+		subjects = append(subjects, trial.Subject{
+			Name: l.Releases[0].Name + "/" + p.Name, Paths: l.paths(p),
+			Run: func(ctx context.Context, t *trial.Trial) error { return run(ctx, t, l, p) },
+		})
+	}
+	return subjects, nil
+}
+
+const epochOption = "epoch-slots"
+
+func (l Ledger) genesisOptions(epochSlots uint64) spec.Args {
+	if l.Options != nil {
+		return l.Options(epochSlots)
+	}
+	if slices.ContainsFunc(l.Releases[0].Options, func(f spec.Field) bool { return f.Name == epochOption }) {
+		return spec.Args{epochOption: strconv.FormatUint(epochSlots, 10)}
+	}
+	return nil
+}
+
+// sign encodes a call for one release.
+func (l Ledger) sign(release int, c Call, r spec.Request) (raw []byte, err error) {
+	a := l.Releases[release]
+	action, ok := a.Action(c.Action)
+	if !ok {
+		return nil, fmt.Errorf("release %d has no action %q", release, c.Action)
+	}
+	if r.Args, err = a.CheckArgs(action.Fields, c.Args); err == nil {
+		raw, err = action.Sign(r)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("signing %s for release %d: %w", action.Name, release, err)
+	}
+	return raw, nil
+}

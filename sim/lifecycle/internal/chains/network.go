@@ -1,0 +1,171 @@
+package chains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	spares      = 2 // machines that may join later
+	clientCount = 6
+	idleTimeout = 20 * time.Second // after which a silent connection is closed
+)
+
+// network is one run: the machines, and all that the campaign knows to be true of them.
+type network struct {
+	*trial.Trial
+	options
+	ledger   Ledger
+	protocol protocol
+	genesis  chain.Genesis
+	net      *simnet.Net
+	lag      time.Duration // added to the latency by a fault
+
+	members  []*member
+	accounts []*account // the clients', then the members'
+	history  history
+
+	// Clients sign for the releases from active to newest. New machines get the newest.
+	active, newest int
+	rules          rulesPlan
+	accusation     error           // the first of a correct node
+	held           map[string]bool // what only one event may change at a time
+}
+
+var errEnded = errors.New("the run has ended")
+
+// run is the life of one network.
+func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol) error {
+	w := &network{Trial: t, options: drawOptions(t.Rand("options"), p), ledger: l, protocol: p, held: map[string]bool{}}
+	if err := w.found(ctx); err != nil {
+		return err
+	}
+	w.Logf(ctx, "%v", w.options)
+	var verdict error
+	_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error { // the first task to end gives the verdict
+		start := func(name string, task func(context.Context) error) {
+			s.Go(name, func(ctx context.Context) error {
+				err := task(ctx)
+				verdict = cmp.Or(verdict, err, errEnded)
+				return errEnded
+			})
+		}
+		start("episodes", w.live)
+		start("observer", w.observe)
+		for _, m := range w.members {
+			start("operator of "+m.name, func(ctx context.Context) error { return w.operate(ctx, m) })
+		}
+		for _, a := range w.accounts {
+			start(a.name, func(ctx context.Context) error { return w.serve(ctx, a) })
+		}
+		return nil
+	})
+	if verdict != errEnded {
+		w.describeMembers(ctx)
+	} else {
+		verdict = nil
+	}
+	for _, m := range w.members {
+		verdict = errors.Join(verdict, m.Crash(ctx), m.disk.PowerLoss(ctx))
+	}
+	return verdict
+}
+
+func keyOf(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)}) }
+
+// found makes the machines, the accounts and the genesis. The operators start the nodes.
+func (w *network) found(ctx context.Context) (err error) {
+	w.net = simnet.New(simnet.Config{IdleTimeout: idleTimeout, Delay: func(r *rand.Rand) time.Duration {
+		return w.latency + time.Duration(r.Int64N(int64(w.latency/2))) + w.lag
+	}})
+	w.genesis = chain.Genesis{Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: w.slot, Weights: w.weights}
+	w.rules.capped = w.oldRules
+	machines := w.validators + w.fullNodes + spares
+	var funded []sign.PublicKey
+	for i := range clientCount {
+		w.accounts = append(w.accounts, w.newAccount(keyOf(machines+i), true))
+	}
+	for i := range machines {
+		m := w.newMember(ctx, i, home.NodeName(i))
+		m.wanted, m.account = i < machines-spares, w.newAccount(m.key, false)
+		w.members, w.accounts = append(w.members, m), append(w.accounts, m.account)
+		if public := m.key.Public(); i < w.validators {
+			w.genesis.Keys = append(w.genesis.Keys, public[:])
+		}
+	}
+	for _, a := range w.accounts {
+		funded = append(funded, a.key.Public())
+	}
+	p := w.ledger.Releases[0].Params(home.Params{}, w.ledger.genesisOptions(w.epochSlots))
+	if w.genesis.Network = p.Network; p.Ledger != nil {
+		w.genesis.Ledger, err = p.Ledger(w.genesis, funded)
+	}
+	if err != nil {
+		return err
+	}
+	w.history = newHistory(w.genesis)
+	return w.probeLedger(ctx)
+}
+
+// sleep lets so many slots pass.
+func (w *network) sleep(ctx context.Context, slots int) error {
+	return env.Sleep(ctx, time.Duration(slots)*w.slot)
+}
+
+// await polls once per slot until missing returns nil. After the limit, the oracle objects.
+func (w *network) await(ctx context.Context, oracle string, limit time.Duration, missing func() error) error {
+	for due := env.Now(ctx).Add(limit); ; {
+		err := missing()
+		if err == nil {
+			return nil
+		}
+		if env.Now(ctx).After(due) {
+			return trial.Violated(oracle, "after %v, %v", limit, err)
+		}
+		if err := w.sleep(ctx, 1); err != nil {
+			return err
+		}
+	}
+}
+
+// membersWhere returns the members of the network that have a property.
+func (w *network) membersWhere(holds func(*member) bool) []*member {
+	return slices.DeleteFunc(slices.Clone(w.members), func(m *member) bool { return !m.wanted || !holds(m) })
+}
+
+// present returns the machines that have joined and not left.
+func (w *network) present() []*member { return w.membersWhere(func(*member) bool { return true }) }
+
+// query runs a query that never waits.
+func query[T any](ctx context.Context, f func(*stm.Tx) T) T {
+	v, _ := stm.Query(env.WithoutCancel(ctx), f) // cannot fail
+	return v
+}
+
+// describeMembers ends the history of a failed run.
+func (w *network) describeMembers(ctx context.Context) {
+	for _, m := range w.present() {
+		n := m.node
+		if n == nil {
+			w.Logf(ctx, "%s is down or starting: %v %v", m.name, query(ctx, m.Err), query(ctx, m.health.Conditions))
+			continue
+		}
+		s := query(ctx, n.Status)
+		w.Logf(ctx, "%s: weight %d, tip %d %.4x, final %d, oldest %d, %d peers, %d pending; %s; %v; last warning: %v", m.name,
+			query(ctx, n.Core.Epoch).WeightOf(m.key.Public()), s.Height, s.Tip[:], s.Final, s.Oldest, s.Peers, s.Mempool.Count,
+			query(ctx, n.Core.Explain), query(ctx, m.health.Conditions), m.warning)
+	}
+}

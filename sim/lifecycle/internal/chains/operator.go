@@ -1,0 +1,190 @@
+package chains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
+	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/stm"
+)
+
+// The remedies that nodes print for the condition "pruned".
+const (
+	remedyPin     = "pin a block"
+	remedyRestore = "restore the store"
+)
+
+// operatorPatience is how long an operator lets a node try by itself when the remedy begins with that.
+const operatorPatience = 90 * time.Second
+
+// operate is the operator of one machine. It restarts the node and follows the remedies that the node
+// and the manual give. A message for which the run has no cause is a violation.
+func (w *network) operate(ctx context.Context, m *member) error {
+	for {
+		if m.wanted && !m.busy {
+			m.busy = true
+			err := w.tend(ctx, m)
+			if m.busy = false; err != nil {
+				return err
+			}
+		}
+		if err := w.sleep(ctx, 1); err != nil {
+			return err
+		}
+	}
+}
+
+func (w *network) tend(ctx context.Context, m *member) error {
+	if query(ctx, m.Up) {
+		return w.followRemedy(ctx, m)
+	}
+	if err := w.handleExit(ctx, m); err != nil {
+		return err
+	}
+	if m.lost {
+		if err := w.replaceDisk(ctx, m); err != nil {
+			return err
+		}
+	}
+	return w.start(ctx, m)
+}
+
+// handleExit deals with the error of a node that has ended by itself, if it has.
+func (w *network) handleExit(ctx context.Context, m *member) error {
+	var lives int
+	exit := query(ctx, func(tx *stm.Tx) error {
+		if lives = m.Lives(tx); m.Up(tx) || lives == m.exitSeen {
+			return simnode.ErrUp
+		}
+		return m.Err(tx)
+	})
+	if errors.Is(exit, simnode.ErrUp) {
+		return nil
+	}
+	w.Logf(ctx, "%s has ended: %.300v", m.name, exit)
+	if err := w.release(ctx, m, killed); err != nil {
+		return err
+	}
+	faulty := m.faultyAt > 0
+	switch {
+	case errors.Is(exit, errInjected):
+		w.Reach(pathWriteFailed)
+	case errors.Is(exit, syscall.ENOSPC) && m.everFilled:
+		w.Reach(pathDiskFull)
+		return w.enlarge(ctx, m)
+	case errors.Is(exit, node.ErrPinnedJoin) && w.trustPeriod > 0:
+		w.pinBlock(ctx, m)
+	case errors.Is(exit, host.ErrDiverged) && faulty && w.protocol.Traits.Merges:
+		m.lost = true
+	case (errors.Is(exit, node.ErrDiverged) || errors.Is(exit, host.ErrDiverged)) && faulty:
+		w.Reach(pathDiverged)
+	case errors.Is(exit, chainsel.ErrRejected) && faulty:
+		return w.rollBack(ctx, m)
+	default:
+		return trial.Violated(oracleExit, "%s has ended without a cause that the manual names: %v", m.name, exit)
+	}
+	return nil
+}
+
+func (w *network) enlarge(ctx context.Context, m *member) error {
+	w.Logf(ctx, "the operator enlarges the disk of %s", m.name)
+	m.filled = false
+	return m.disk.Resize(ctx, diskBytes)
+}
+
+// rollBack removes what a faulty release has stored. If that is final, the node needs a restore.
+func (w *network) rollBack(ctx context.Context, m *member) error {
+	err := w.offline(ctx, m, func(ctx context.Context, p *app.Prepared) error {
+		_, err := p.Rollback(ctx, m.faultyAt-1)
+		return err
+	})
+	w.Logf(ctx, "the operator rolls %s back to block %d: %v", m.name, m.faultyAt-1, err)
+	switch {
+	case err == nil:
+		w.Reach(pathRolledBack)
+	case errors.Is(err, chainsel.ErrRejected), errors.Is(err, chainsel.ErrNotFound):
+		m.lost = true
+	case ctx.Err() == nil:
+		return trial.Violated(oracleRemedy, "the rollback of %s fails: %v", m.name, err)
+	}
+	return ctx.Err()
+}
+
+// pinBlock gives a node the newest final block of a healthy one, for its next start.
+func (w *network) pinBlock(ctx context.Context, m *member) {
+	if source := w.trustedNode(ctx, m); source != nil {
+		final := query(ctx, source.node.Core.Tip)
+		w.Logf(ctx, "the operator of %s pins block %d of %s", m.name, final.BlockNo, source.name)
+		w.Reach(pathPinned)
+		m.pin = final.Point.Hash
+	}
+}
+
+// trustedNode returns a healthy node other than m, or nil.
+func (w *network) trustedNode(ctx context.Context, m *member) *member {
+	for _, other := range w.membersWhere(func(other *member) bool { return other != m && !other.away }) {
+		if other.ready(ctx) && other.answers() {
+			return other
+		}
+	}
+	return nil
+}
+
+// followRemedy acts on the conditions of a running node.
+func (w *network) followRemedy(ctx context.Context, m *member) error {
+	if m.filled && m.node != nil { // the event has ended with the node's warning
+		if err := env.Sleep(ctx, w.slot); err != nil || m.node == nil {
+			return err
+		}
+		return w.enlarge(ctx, m)
+	}
+	for _, c := range query(ctx, m.health.Conditions) {
+		switch {
+		case c.Warning:
+		case c.Kind == health.Halted && m.release != w.ledger.Releases[w.newest]:
+			w.Logf(ctx, "%s has halted, and the operator installs release %d: %s", m.name, w.newest, c.Cause)
+			m.release = w.ledger.Releases[w.newest]
+			return w.takeDown(ctx, m, stopped)
+		case c.Kind == health.Forked && m.faultyAt > 0:
+			w.Logf(ctx, "%s says: %v", m.name, c)
+			m.lost = true
+			return w.takeDown(ctx, m, stopped)
+		case c.Kind == health.Pruned:
+			return w.followPruningRemedy(ctx, m, c)
+		}
+	}
+	m.watch.prunedSince = time.Time{}
+	return nil
+}
+
+func (w *network) followPruningRemedy(ctx context.Context, m *member, c health.Condition) error {
+	m.watch.prunedSince = cmp.Or(m.watch.prunedSince, env.Now(ctx))
+	patience := 10 * w.slot
+	if c.Remedy != remedyPin && c.Remedy != remedyRestore {
+		patience = operatorPatience
+	}
+	if env.Now(ctx).Sub(m.watch.prunedSince) < patience || w.trustedNode(ctx, m) == nil {
+		return nil
+	}
+	w.Logf(ctx, "%s says: %v", m.name, c)
+	if w.prunes(m) && !w.protocol.byDepth() && w.trustPeriod == 0 {
+		return trial.Violated(oracleCatchUp, "%s should catch up by itself, and says: %v", m.name, c)
+	}
+	if strings.HasSuffix(c.Remedy, remedyPin) {
+		w.pinBlock(ctx, m)
+	} else {
+		m.lost = true
+	}
+	return w.takeDown(ctx, m, stopped)
+}

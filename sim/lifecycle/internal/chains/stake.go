@@ -1,0 +1,121 @@
+package chains
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+)
+
+// stake is the range in which a member's weight lies now and after all changes that were asked for.
+type stake struct {
+	least, most uint64
+	asked       uint64    // by the last change
+	at          time.Time // of the last change
+}
+
+func (s *stake) include(weight uint64) { s.least, s.most = min(s.least, weight), max(s.most, weight) }
+
+// settleStake narrows the ranges to the weights of an epoch, where no change can be under way.
+func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
+	delay := time.Duration(3*w.epochSlots) * w.slot
+	for _, m := range w.members {
+		weight := epoch.WeightOf(m.key.Public())
+		if !w.protocol.staked {
+			weight = min(weight, 1)
+		}
+		if len(m.account.open()) > 0 {
+			m.stake.at = env.Now(ctx)
+		}
+		if m.stake.include(weight); len(m.account.open()) == 0 && !env.Now(ctx).Before(m.stake.at.Add(delay)) {
+			m.stake = stake{least: weight, most: weight, asked: weight}
+		}
+	}
+}
+
+// tolerable reports whether the members that are not away keep a quorum, however the changes of stake
+// turn out. With forks they must also be most of the genesis keys, which may be the block producers.
+func (w *network) tolerable() bool {
+	var working, away uint64
+	producers := 0
+	for _, m := range w.members {
+		if m.away || !m.wanted {
+			away += m.stake.most
+			continue
+		}
+		if working += m.stake.least; m.index < w.validators {
+			producers++
+		}
+	}
+	return working > 0 && working >= w.protocol.quorum(working+away) && (!w.protocol.Traits.Forks || 2*producers > w.validators)
+}
+
+// claim reserves a random idle member that has a property, or returns nil.
+func (w *network) claim(r *rand.Rand, holds func(*member) bool) *member {
+	idle := w.membersWhere(func(m *member) bool { return !m.busy && !m.lost && holds(m) })
+	if len(idle) == 0 {
+		return nil
+	}
+	m := pick(r, idle...)
+	m.busy = true
+	return m
+}
+
+// claimAway is claim for a fault that lasts, and that the others must be able to bear.
+func (w *network) claimAway(r *rand.Rand, holds func(*member) bool) *member {
+	m := w.claim(r, func(m *member) bool {
+		if m.away || !holds(m) {
+			return false
+		}
+		m.away = true
+		defer func() { m.away = false }()
+		return w.tolerable()
+	})
+	if m != nil {
+		m.away = true
+	}
+	return m
+}
+
+// canStake reports whether the manual promises progress while stake moves.
+func (w *network) canStake() bool {
+	return w.ledger.Stake != nil && w.protocol.staked && (!w.oldRules || w.rules.switched)
+}
+
+// askWeight lets a member change its weight, unless that could leave the network without a quorum.
+func (w *network) askWeight(ctx context.Context, m *member, weight uint64) bool {
+	before := m.stake
+	if m.stake.include(weight); !w.tolerable() || weight == before.asked || m.accused || m.upgrading || len(m.account.open()) > 0 {
+		m.stake = before
+		return false
+	}
+	m.account.add(w.ledger.Stake(before.asked, weight)).optional = true
+	m.stake.asked, m.stake.at = weight, env.Now(ctx)
+	return true
+}
+
+// drawWeight returns a weight near that of a random validator.
+func (w *network) drawWeight(r *rand.Rand) uint64 {
+	usual := pick(r, w.membersWhere(func(m *member) bool { return m.stake.least > 0 })...).stake.least
+	return 1 + usual/2 + r.Uint64N(usual+1)
+}
+
+// moveStake changes the validators' weights in almost every block for a while.
+func (w *network) moveStake(ctx context.Context, r *rand.Rand) error {
+	if !w.canStake() {
+		return nil
+	}
+	slots := pick(r, 3, 20, 60)
+	w.Logf(ctx, "stake moves for %d slots", slots)
+	for range slots {
+		if staked := w.membersWhere(func(m *member) bool { return m.stake.asked > 0 }); len(staked) > 0 {
+			w.askWeight(ctx, pick(r, staked...), w.drawWeight(r))
+		}
+		if err := w.sleep(ctx, 1); err != nil {
+			return err
+		}
+	}
+	return nil
+}

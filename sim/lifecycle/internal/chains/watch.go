@@ -1,0 +1,109 @@
+package chains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
+	"github.com/synodkit/synod/stm"
+)
+
+// The oracles of this file hold at all times, also during faults.
+
+// watch is what the observer remembers of one incarnation of a node.
+type watch struct {
+	progress    chain.Tip     // the final block, or the tip if blocks are final by depth
+	readySince  time.Time     // since when it has been ready at that block
+	first       chain.BlockNo // its progress when it was first seen
+	conditions  []health.Kind
+	prunedSince time.Time
+}
+
+// observe looks at every correct node once per slot.
+func (w *network) observe(ctx context.Context) error {
+	for {
+		for _, m := range w.members {
+			if m.answers() && !w.isByzantine(m) {
+				if err := w.follow(ctx, m); err != nil {
+					return err
+				}
+			}
+			if n := m.node; m.answers() {
+				if err := w.watchHealth(ctx, m, n); err != nil {
+					return err
+				}
+			}
+		}
+		if err := cmp.Or(w.accusation, w.sleep(ctx, 1)); err != nil {
+			return err
+		}
+	}
+}
+
+// stallTime is how long a node waits before it reports a stall.
+func (w *network) stallTime() time.Duration {
+	timeout := cmp.Or(w.timeout, 2*w.slot)
+	return max(app.StallAfter(w.genesis, w.config(w.members[0], nil).Tuning, w.protocol.Entry), max(10*max(w.interval, w.slot), 5*timeout)+w.idle)
+}
+
+// watchHealth requires that a node which is stuck does not say that it is ready.
+func (w *network) watchHealth(ctx context.Context, m *member, n *app.Node) error {
+	var progress, base chain.Tip
+	var ready bool
+	conditions := query(ctx, func(tx *stm.Tx) []health.Condition {
+		if progress, base, ready = n.Core.Finalized(tx), n.Chain.Base(tx), m.health.Ready(tx) == nil; w.protocol.byDepth() {
+			progress = n.Core.Tip(tx)
+		}
+		return m.health.Conditions(tx)
+	})
+	if m.node != n {
+		return nil
+	}
+	var kinds []health.Kind
+	for _, c := range conditions {
+		if kinds = append(kinds, c.Kind); !slices.Contains(m.watch.conditions, c.Kind) {
+			w.Reach(pathOf(c.Kind))
+		}
+	}
+	if m.watch.progress != (chain.Tip{}) && base.BlockNo > m.watch.progress.BlockNo {
+		w.Reach(pathJump)
+	}
+	now := env.Now(ctx)
+	m.watch.first = cmp.Or(m.watch.first, progress.BlockNo)
+	if !ready || progress != m.watch.progress {
+		m.watch.readySince = now
+	}
+	m.watch.progress, m.watch.conditions, m.watch.readySince = progress, kinds, cmp.Or(m.watch.readySince, now)
+	if stuck := now.Sub(m.watch.readySince); stuck > w.stallTime()+10*w.slot {
+		return trial.Violated(oracleHealth, "%s is ready, and has been at block %d for %v", m.name, progress.BlockNo, stuck)
+	}
+	return nil
+}
+
+// checkAccusation requires that no correct node is accused of malice by another.
+func (w *network) checkAccusation(by *member, e node.PeerEvent) {
+	if w.isByzantine(by) || w.accusation != nil {
+		return
+	}
+	if proof, ok := errors.AsType[*node.Equivocation](e.Err); ok && e.Kind == node.Equivocated {
+		if !slices.ContainsFunc(w.members, func(m *member) bool { return m.accused && m.key.Public() == proof.Key }) {
+			w.accusation = trial.Violated(oracleBlame, "%s has proof against a correct validator: %v", by.name, proof)
+		}
+	}
+	v, ok := errors.AsType[*p2p.Violation](e.Err)
+	if !ok || e.Kind != node.Violated || v.Kind == p2p.Timeout || v.Kind == p2p.Stalled || errors.Is(v, p2p.ErrUnproven) {
+		return
+	}
+	if slices.ContainsFunc(w.members, func(m *member) bool { return m.address() == v.Peer && !m.accused }) {
+		w.accusation = trial.Violated(oracleBlame, "%s bans a correct node: %v", by.name, v)
+	}
+}
