@@ -130,7 +130,7 @@ func TestSnowmanSendsMoreThanTendermint(t *testing.T) {
 func TestLogsSendLessThanTendermint(t *testing.T) {
 	tendermint := backlog(t, "tendermint", 5)
 	raft, zab, kraft := backlog(t, "raft", 5), backlog(t, "zab", 5), backlog(t, "kraft", 5)
-	require.Less(t, max(raft.messages, zab.messages, kraft.messages), tendermint.messages/2)
+	require.Less(t, max(raft.messages, zab.messages, kraft.messages), tendermint.messages*2/3)
 	require.InEpsilon(t, raft.took, zab.took, 0.2)
 	require.Greater(t, kraft.took, raft.took)
 }

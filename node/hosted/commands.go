@@ -41,8 +41,7 @@ func (m *machine) propose(ctx context.Context) error {
 	for {
 		since := env.Now(ctx)
 		slot, err := stm.Query(ctx, func(tx *stm.Tx) (slot chain.Slot) {
-			leader, known := m.replica.Log().Leader(tx)
-			tx.Check(known && leader == m.self)
+			tx.Check(m.leads(tx))
 			if last != 0 && last == m.replica.Log().Applied(tx) && last < marked+markEvery { // otherwise a marker is due
 				slot = m.nextSlot(tx, since)
 			}
@@ -70,6 +69,11 @@ func (m *machine) propose(ctx context.Context) error {
 	}
 }
 
+func (m *machine) leads(tx *stm.Tx) bool {
+	leader, known := m.replica.Log().Leader(tx)
+	return known && leader == m.self
+}
+
 // nextSlot waits until a block is due and returns its slot. If a leader with a fast clock has left
 // the chain in the future, blocks go on at half the rate until our clock has caught up.
 func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
@@ -82,7 +86,8 @@ func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
 	return m.slotAfter(tx, tip.Point.Slot)
 }
 
-// commitBlock is commit for a new block. If our own ledger refuses it, the slot is lost.
+// commitBlock is commit for a new block. If our own ledger refuses it, the slot is lost. If those of
+// the others do, so is the leadership.
 func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, error) {
 	b, err := m.chain.Make(ctx, slot)
 	if errors.Is(err, ledger.ErrHalt) {
@@ -93,10 +98,15 @@ func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, err
 	if m.chain.Check(ctx, b) != nil {
 		return 0, env.Sleep(ctx, max(m.Genesis.SlotLength, m.Timeout/10))
 	}
+	if err := m.review.approve(ctx, b, m.leads); errors.Is(err, errNotAccepted) {
+		return 0, m.stepAside(ctx)
+	} else if err != nil {
+		return 0, err
+	}
 	return m.commit(ctx, b.Bytes())
 }
 
-// stepAside offers the leadership of a halted member to a random one, which may be able to go on.
+// stepAside offers the leadership of a member that can make no block to a random one, which may be able to.
 func (m *machine) stepAside(ctx context.Context) error {
 	if err := env.Sleep(ctx, m.Timeout); err != nil {
 		return err
@@ -152,6 +162,7 @@ func (m *machine) appendNext(ctx context.Context, b chain.Block) error {
 	}
 	switch err := m.chain.Append(ctx, b); {
 	case err == nil:
+		m.review.withdrawReport(ctx)
 		return m.logClock.noteBlock(ctx, m.Genesis.SlotStart(b.Header.Slot()))
 	case errors.Is(err, node.ErrNotNext) && b.Header.BlockNo() <= tip.BlockNo:
 		return nil // its leader did not know of the last block yet; every member skips it

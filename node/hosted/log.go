@@ -21,6 +21,7 @@ type machine struct {
 	*adapter
 	chain   *node.Tree // set before the replica runs
 	gap     *gap.Gap
+	review  *review
 	self    consensus.ID
 	marker  []byte // see checkedMarker
 	checked uint64 // the last entry applied if a marker covers it, else 0; belongs to Apply
@@ -42,7 +43,8 @@ func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	}
 	a.logClock = newLogClock()
 	cfg := a.hostConfig()
-	m := &machine{adapter: a, gap: f.gap, self: cfg.Self, marker: checkedMarker()}
+	m := &machine{adapter: a, gap: f.gap, review: newReview(a, f.gap), self: cfg.Self, marker: checkedMarker()}
+	e.Sessions = append(e.Sessions, m.review.session())
 	cfg.Log = host.LogConfig{Machine: m, CommandBytes: blockBytesMax, SnapshotEvery: a.Recent, Trailing: a.Recent}
 	for _, member := range cfg.Members {
 		cfg.Log.Members = append(cfg.Log.Members, host.LogMember{ID: member.ID})

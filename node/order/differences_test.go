@@ -167,7 +167,11 @@ func TestRaftMemberStopsAtABlockThatItsLedgerRefuses(t *testing.T) {
 		ledgers := make([]struct {
 			node.Ledger[coin.State, coin.Transfer]
 		}, 3)
-		c.BeforeStart = func(i int, cfg *core.Config) { ledgers[i].Ledger, cfg.Ledger = cfg.Ledger, &ledgers[i] }
+		c.BeforeStart = func(i int, cfg *core.Config) {
+			ledgers[i].Ledger, cfg.Ledger = cfg.Ledger, &ledgers[i]
+			e := node.EngineOf(cfg.Order) // as in a release whose leader commits blocks without a review
+			e.Sessions = slices.DeleteFunc(e.Sessions, func(s node.Session) bool { return s.Protocol.Name == "review" })
+		}
 		c.Start(c.All()...)
 		c.converge(15*time.Second, 2, c.All()...)
 		leader := c.raftLeader()

@@ -143,13 +143,14 @@ func TestLinksSlowUplinks(t *testing.T) {
 	})
 }
 
-// The leader needs 4 s to send a block to both followers, which is several election timeouts.
+// The leader needs 4 s to send a block to both followers, which is several election timeouts. The
+// review by one of them takes 2 s more.
 func TestLinksRaftBlockOutlastsTheElectionTimeout(t *testing.T) {
 	wan{validators: 3, blockBytes: 500_000, uplink: 250_000, protocols: []host.Protocol{raft.Protocol()}}.run(t, func(w *wan) {
 		w.start(3)
 		w.growth(5)
 		blocks := w.growth(40)
-		w.expect(blocks >= 8, "%d blocks in 40 s", blocks)
+		w.expect(blocks >= 6, "%d blocks in 40 s", blocks)
 	})
 }
 
