@@ -107,7 +107,7 @@ func (s *Session) write(size int) error {
 		n, err := s.conn.Stream.Write(left)
 		left = left[n:]
 		if err != nil {
-			if err = s.writeFailed(err); err != nil {
+			if err = s.writeFailed(n, err); err != nil {
 				return err
 			}
 		}
@@ -125,11 +125,15 @@ func (s *Session) write(size int) error {
 }
 
 // writeFailed tells a peer that does not read from a connection that is lost. Nil: go on writing.
-func (s *Session) writeFailed(err error) error {
+// The peer has taken n bytes of this write. A long message gets the time limit for each outBytes, as short ones do.
+func (s *Session) writeFailed(n int, err error) error {
 	if s.cancelled() != nil || errors.Is(err, ErrGone) || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return s.fail(err)
 	}
 	over, failed := s.writes.passed(writeTimeout)
+	if over && n >= outBytes {
+		over, failed = false, s.writes.extend(writeTimeout)
+	}
 	switch {
 	case failed != nil:
 		return s.fail(failed)
@@ -139,7 +143,7 @@ func (s *Session) writeFailed(err error) error {
 	if _, gone := s.probe(); gone != nil {
 		return s.fail(gone)
 	}
-	return s.violate(s.at.Name, Stalled, fmt.Errorf("nothing read for %v: %w", writeTimeout, err))
+	return s.violate(s.at.Name, Stalled, fmt.Errorf("%d bytes read in %v, want at least %d: %w", n, writeTimeout, outBytes, err))
 }
 
 // keep is how large an empty buffer may stay: as the frames of the present state, so that a stream of large messages does not make it anew for each.

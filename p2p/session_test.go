@@ -354,3 +354,30 @@ func TestCloseLimit(t *testing.T) {
 	require.NoError(t, rep.Err)
 	require.GreaterOrEqual(t, rep.Elapsed, 3*time.Second)
 }
+
+// The reader takes a message of 1 MiB in over two minutes, or so slowly that it counts as stalled.
+func TestLongWriteLastsWhileItProgresses(t *testing.T) {
+	const size = 1 << 20
+	proto := Echo()
+	proto.States[0].BytesMax = 2 * size
+	for perSecond, want := range map[int]p2p.ViolationKind{8 << 10: 0, 100: p2p.Stalled} {
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			a, b := link(ctx).Pipe()
+			return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+				scope.Go("reader", func(ctx context.Context) error {
+					for buffer := make([]byte, perSecond); second(io.ReadFull(b, buffer)) == nil; {
+						if err := env.Sleep(ctx, time.Second); err != nil {
+							return err
+						}
+					}
+					return nil
+				})
+				defer a.Reset(p2p.CodeShutdown)
+				s := p2p.NewSession(ctx, proto, table.Initiator, p2p.Conn{Peer: "peer", Stream: a})
+				defer func() { _ = s.Close(0) }()
+				err := errors.Join(s.Send(&Say{word{Text: string(make([]byte, size))}}), s.Flush())
+				return check(kind(err) == want && (err == nil) == (want == 0), "at %d bytes per second: ended by %v", perSecond, err)
+			})
+		}).Err)
+	}
+}
