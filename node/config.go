@@ -131,6 +131,11 @@ type Config[S, X any] struct {
 	// Supplies, if set, reports whether Select has transactions of its own. It wakes an idle chain.
 	Supplies func(*stm.Tx) bool
 
+	// ClaimStore makes a block producer without votes, such as one of RoundRobin or Praos, tell its peers
+	// which store it signs with. If it comes back with another, they refuse it, and it stops with
+	// [ErrStoreLost]. A validator that votes always does so. Set it unless the store is in memory.
+	ClaimStore bool
+
 	// NoIndex turns off the stored index of transactions. The node then knows only the newest
 	// Mempool.HistoryMax of them, and after a restart only those of the last K blocks.
 	NoIndex bool

@@ -94,7 +94,7 @@ func eraseSettings[S, X any](c Config[S, X]) *settings {
 		JoinBlock: c.JoinBlock, JoinBlockFrom: c.JoinBlockFrom, CatchUp: c.CatchUp,
 		JoinValidators: c.JoinValidators, Dial: c.Dial, Targets: c.Targets, Account: c.Account,
 		Engine: c.Engine, Order: c.Order, Prefer: c.Prefer, Key: c.Key, BodyBytesMax: c.BodyBytesMax,
-		HaltAt: c.HaltAt, RetainStates: c.RetainStates,
+		HaltAt: c.HaltAt, RetainStates: c.RetainStates, ClaimStore: c.ClaimStore,
 		Mempool: c.Mempool, RetryMin: c.RetryMin, RetryMax: c.RetryMax, Trace: c.Trace,
 		Health: c.Health, ValidatorName: c.ValidatorName, Supplies: c.Supplies,
 	}}

@@ -25,7 +25,7 @@ type (
 		_          struct{}   `cbor:",toarray"`
 		Member     uint64     // the responder's index in the genesis
 		Proof      []byte     // that member's signature of the responder's peer ID; empty without a key
-		Store      storeClaim // the responder's; zero if it does not vote
+		Store      storeClaim // the responder's; zero if it makes no claim
 		Remembered storeClaim // the asker's, as the responder knows it; zero if it knows none
 	}
 )
@@ -96,7 +96,7 @@ func (m *members) prove(ctx context.Context, key sign.PrivateKey) error {
 	if m.own.Load(ctx).proven() {
 		return err
 	}
-	if votes := !m.cfg.Engine.Key.IsZero() && m.cfg.Engine.Forks == nil; votes && err == nil {
+	if claims := !m.cfg.Engine.Key.IsZero() && (m.cfg.votesFinalize() || m.cfg.ClaimStore); claims && err == nil {
 		claim, err = m.claims.claimOwn(ctx, key)
 	}
 	if err != nil {
