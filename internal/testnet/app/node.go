@@ -111,7 +111,7 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 		Lottery: p.engine.Stake && p.engine.Forks != nil, State: exportedState(cfg.StateFile),
 	})
 	if err == nil && cfg.Retain > 0 && !p.ledger.savesStates() {
-		return nil, withSources("retain", &TuningError{"retain", fmt.Sprintf("%d: want 0, because this ledger cannot save a state to restart from", cfg.Retain)})
+		return nil, withSources("retain", cannotPrune(cfg.Retain))
 	}
 	return p, err
 }

@@ -1,12 +1,17 @@
 package app
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
 )
 
 // The limits of package chainsel, which does not export them. A test starts a node at these limits.
@@ -44,6 +49,39 @@ func CheckTuning(t home.Tuning, protocol catalog.Entry, slot time.Duration) erro
 		return &TuningError{"block_interval", fmt.Sprintf("%v: want at most the slot of %v, because %s makes a block in each slot", t.Interval, slot, protocol.Name)}
 	}
 	return nil
+}
+
+// CheckRetain returns a *[TuningError] if t prunes blocks, and the ledger of that genesis cannot save its
+// state. It opens the ledger on a store in memory, and leaves any other error to a node's start.
+func (a *App) CheckRetain(ctx context.Context, g chain.Genesis, t home.Tuning) (bad error) {
+	if t.Retain == 0 {
+		return nil
+	}
+	_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		l, err := a.open(ctx, spec.Node{Name: home.NodeName(0), Genesis: g, Store: store.NewMemory(), Scope: s})
+		if err == nil && !l.savesStates() {
+			bad = cannotPrune(t.Retain)
+		}
+		return errAnswered
+	})
+	return bad
+}
+
+// CheckNewRetain is CheckRetain for a network that is not written yet.
+func (a *App) CheckNewRetain(ctx context.Context, p home.Params) error {
+	if p.Tuning.Retain == 0 {
+		return nil
+	}
+	p.From.Keys = ""
+	h, err := home.New(p)
+	if err != nil {
+		return nil // writing the network reports it
+	}
+	return a.CheckRetain(ctx, h.Genesis, p.Tuning)
+}
+
+func cannotPrune(retain uint32) error {
+	return &TuningError{"retain", fmt.Sprintf("%d: want 0, because this ledger cannot save a state to restart from", retain)}
 }
 
 // withSources names both sources of a setting, for a node that gets them merged.

@@ -58,7 +58,7 @@ func (p *program) newAddNode() *cobra.Command {
 
 // addNode also adds the node to the network's deployment file, unless flags give it addresses of its own.
 func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig) (added, error) {
-	a := home.Addition{Given: cmd.Flags().Changed, Check: p.checkAdded}
+	a := home.Addition{Given: cmd.Flags().Changed, Check: func(g chain.Genesis, c home.NodeConfig) error { return p.checkAdded(cmd.Context(), g, c) }}
 	d, err := readDeployment(dir)
 	if d != nil {
 		a.Taken = slices.Collect(maps.Values(d.ports))
@@ -91,12 +91,12 @@ func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig
 }
 
 // checkAdded refuses a configuration with which the new node could not start.
-func (p *program) checkAdded(g chain.Genesis, c home.NodeConfig) error {
+func (p *program) checkAdded(ctx context.Context, g chain.Genesis, c home.NodeConfig) error {
 	protocol, err := p.app.Protocol(c.Consensus, len(g.Keys))
 	if err != nil {
 		return fmt.Errorf("consensus %w", err)
 	}
-	return app.CheckTuning(c.Tuning, protocol, g.SlotLength)
+	return cmp.Or(app.CheckTuning(c.Tuning, protocol, g.SlotLength), p.app.CheckRetain(ctx, g, c.Tuning))
 }
 
 // runningAt returns where the node in dir listens, or the zero value if it does not run.

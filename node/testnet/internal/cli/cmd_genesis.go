@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -61,7 +62,7 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 			return err
 		}
 		params.Check = func(g chain.Genesis) error {
-			return p.checkAssembled(g, home.NodeConfig{Consensus: params.Consensus, Tuning: params.Tuning})
+			return p.checkAssembled(cmd.Context(), g, home.NodeConfig{Consensus: params.Consensus, Tuning: params.Tuning})
 		}
 		g, err := home.Assemble(*out, files, p.app.Params(params, options()))
 		if err == nil {
@@ -84,7 +85,7 @@ func (p *program) newGenesisInstall() *cobra.Command {
 		if err := home.CheckNetwork(*from, p.app.Network()); err != nil {
 			return err
 		}
-		n, err := home.Install(*dir, *from, c, p.checkAssembled)
+		n, err := home.Install(*dir, *from, c, func(g chain.Genesis, c home.NodeConfig) error { return p.checkAssembled(cmd.Context(), g, c) })
 		if err == nil {
 			_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",
 				genesisText(n.Genesis, n.Config.Consensus), n.Config.Name, up.CommandLine("node", "--home", up.Absolute(n.Dir)))
@@ -95,8 +96,8 @@ func (p *program) newGenesisInstall() *cobra.Command {
 }
 
 // checkAssembled also refuses weights that the protocol would ignore.
-func (p *program) checkAssembled(g chain.Genesis, c home.NodeConfig) error {
-	if err := p.checkAdded(g, c); err != nil || len(g.Weights) == 0 || slices.Min(g.Weights) == slices.Max(g.Weights) {
+func (p *program) checkAssembled(ctx context.Context, g chain.Genesis, c home.NodeConfig) error {
+	if err := p.checkAdded(ctx, g, c); err != nil || len(g.Weights) == 0 || slices.Min(g.Weights) == slices.Max(g.Weights) {
 		return err
 	}
 	protocol, _ := p.app.Protocol(c.Consensus, len(g.Keys)) // checkAdded has found it

@@ -39,6 +39,9 @@ func (p *program) newInit() *cobra.Command {
 			}
 			o.params.Start = env.Now(cmd.Context())
 			o.params = p.app.Params(o.params, options())
+			if err := p.app.CheckNewRetain(cmd.Context(), o.params); err != nil {
+				return err
+			}
 			return p.initialise(o)
 		},
 	}

@@ -40,6 +40,7 @@ type nodeOptions struct {
 	untilStdin bool
 	faults     string
 	anyHTTP    bool
+	catchUp    bool
 }
 
 func (p *program) newNode() *cobra.Command {
@@ -68,7 +69,8 @@ func (p *program) newNode() *cobra.Command {
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
 	f.StringVar(&o.faults, "faults", "", "the first faults as JSON; standard input gives later ones, and only --peer is dialled")
 	f.BoolVar(&o.anyHTTP, "any-http", false, "take any HTTP port if the given one is in use")
-	_ = errors.Join(f.MarkHidden("until-stdin-closes"), f.MarkHidden("faults"), f.MarkHidden("any-http"), cmd.MarkFlagRequired("home"))
+	f.BoolVar(&o.catchUp, "catch-up", false, "take a snapshot if peers have pruned the blocks that the node needs, also with --join=false")
+	_ = errors.Join(f.MarkHidden("until-stdin-closes"), f.MarkHidden("faults"), f.MarkHidden("any-http"), f.MarkHidden("catch-up"), cmd.MarkFlagRequired("home"))
 	return cmd
 }
 
@@ -99,7 +101,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		App: p.app, Name: n.Config.Name, Genesis: n.Genesis, Keys: n.Keys, Tuning: n.Config.Tuning, Log: log, Join: o.join, Nearby: o.mdns,
 		Listen: n.Config.Listen, HTTP: n.Config.HTTP, AnyHTTP: o.anyHTTP, Transport: libp2p.Transport(n.Config.Transport), JoinValidators: o.trusted,
 	})
-	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join}
+	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join && !o.catchUp}
 	if err := o.pinBlock(ctx, &cfg); err != nil {
 		return err
 	}

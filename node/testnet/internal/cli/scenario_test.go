@@ -56,6 +56,15 @@ func TestEveryProtocolExplainsAStall(t *testing.T) {
 	}
 }
 
+func TestANodeReturnsAfterItsPeersHavePruned(t *testing.T) {
+	t.Parallel()
+	file := scenarioFile(t, `{nodes: 3, slot: 50ms, retain: 8, depth: 4, snapshot-every: 4, steps: [{expect: {height: 6}}, {kill: node2},
+		{expect: {blocks: 40}}, {restart: node2}, {expect: {blocks: 2}}, {expect: {agree: true}}]}`)
+	for _, mode := range []string{"--simulate", "--processes"} {
+		mustRun(t, "scenario", file, "--consensus", "raft", mode)
+	}
+}
+
 func TestEveryExpectationCanFail(t *testing.T) {
 	for condition, before := range map[string]string{
 		"blocks: 1, nodes: 0":  "{pause: 0}",

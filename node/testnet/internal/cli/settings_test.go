@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"context"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,7 +10,10 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // withSetting returns a configuration with one more entry, on line 2.
@@ -60,6 +65,26 @@ func TestTuningIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 		}
 	}
 	whileUp(t, func(string) {}, "--nodes", "1", "--slot", "1h", "--depth", "51725", "--snapshot-every", "1048576")
+}
+
+func TestRetainNeedsALedgerThatSavesItsState(t *testing.T) {
+	ledger := core.Spec()
+	open := ledger.Open
+	ledger.Open = func(ctx context.Context, n spec.Node) (core.Config, error) {
+		cfg, err := open(ctx, n)
+		cfg.Encode, cfg.States = nil, nil
+		return cfg, err
+	}
+	a, err := app.New(ledger)
+	require.NoError(t, err)
+	network, _ := initFolders(t, 1)
+	dir := filepath.Join(t.TempDir(), "net")
+	for _, args := range [][]string{{"init", "--out", dir}, {"up", "--data-dir", dir}, {"add-node", "--home", network}} {
+		err := Run(t.Context(), a, onAnyPorts(append(args, "--retain", "10")), io.Discard, io.Discard)
+		require.ErrorContains(t, err, "--retain 10: want 0, because this ledger cannot save a state")
+		require.NoDirExists(t, dir)
+		require.NoDirExists(t, filepath.Join(network, "node1"))
+	}
 }
 
 func TestAFlagOfZeroOverridesTheFile(t *testing.T) {

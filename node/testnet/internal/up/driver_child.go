@@ -36,7 +36,7 @@ func (c driverConfig) runChild(ctx context.Context, l cluster.Launch, cfg replic
 	}
 	args := append([]string{
 		"node", "--home", c.Home.NodeDir(l.Index), "--listen", cfg.Listen, "--http", cfg.HTTP, "--transport", c.Transport,
-		"--until-stdin-closes", "--faults", string(faults), fmt.Sprint("--any-http=", cfg.AnyHTTP), fmt.Sprint("--join=", cfg.Join),
+		"--until-stdin-closes", "--catch-up", "--faults", string(faults), fmt.Sprint("--any-http=", cfg.AnyHTTP), fmt.Sprint("--join=", cfg.Join),
 	}, c.args(cfg.Tuning)...)
 	for _, peer := range l.Dial {
 		args = append(args, "--peer", peer)

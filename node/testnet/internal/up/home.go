@@ -18,7 +18,7 @@ import (
 func (r *run) open(ctx context.Context, dir string) (err error) {
 	a, o := r.app, &r.options
 	r.start = env.Now(ctx)
-	if r.home, err = openHome(a, *o, dir, r.start); err != nil {
+	if r.home, err = openHome(ctx, a, *o, dir, r.start); err != nil {
 		return err
 	}
 	configured, err := loadConfigs(r.home)
@@ -69,12 +69,17 @@ func (r *run) check() (err error) {
 	return nil
 }
 
-func openHome(a *app.App, o Options, dir string, now time.Time) (home.Home, error) {
+func openHome(ctx context.Context, a *app.App, o Options, dir string, now time.Time) (home.Home, error) {
 	p := a.Params(home.Params{
 		Nodes: o.Nodes, FullNodes: o.FullNodes, Slot: o.Slot, Start: now, Transport: o.Transport, Consensus: o.Consensus, Tuning: o.Tuning,
 	}, o.Ledger)
 	if o.seeded() {
 		p.Seed = &o.Seed
+	}
+	if dir == "" || !home.Exists(dir) {
+		if err := a.CheckNewRetain(ctx, p); err != nil {
+			return home.Home{}, err
+		}
 	}
 	switch {
 	case dir == "":
