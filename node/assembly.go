@@ -156,6 +156,7 @@ func (n *assembly) connect() (err error) {
 	n.clock = &networkClock{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, members: n.members,
 		clocks: stm.NewVar[map[sign.PublicKey]clockReading](nil).Label("node.clocks"), graceFrom: stm.NewVar(time.Time{}),
+		witness: stm.NewVar(clockReading{}),
 	}
 	n.prover = &prover{cfg: n.cfg, view: n.view, certificates: n.certificates}
 	n.proposer = &proposer{
@@ -219,6 +220,9 @@ func (n *assembly) start(s *registry.Scope) {
 	}
 	if n.forkSync.forecasts() {
 		s.Go("rivals", n.forkSync.rivals.run)
+	}
+	if cfg.Engine.NetworkTime && !cfg.Engine.Key.IsZero() {
+		s.Go("clock witness", clockWitness{n.clock, n.follower}.run)
 	}
 	if cfg.HaltAt > 0 || cfg.extensions.Halt != nil {
 		s.Go("halt", n.view.watchHalt)

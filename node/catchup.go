@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/internal/staging"
+	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/statesync"
 	"github.com/synodkit/synod/stm"
@@ -249,6 +250,8 @@ func (c *catchUp) install(ctx context.Context, at chain.Tip, t *staging.Target) 
 func (c *catchUp) report(ctx context.Context, at chain.Tip, peer p2p.PeerID, obstacle error) {
 	remedy := cmp.Or(c.cfg.CatchUp.RestoreRemedy, "stop the node and restore it from a trusted node's checkpoint (package node/recovery)")
 	switch {
+	case c.cfg.extensions.ForcedChange != nil && errors.Is(obstacle, light.ErrForged):
+		obstacle = fmt.Errorf("no snapshot can be verified across a forced change of voters, which may be the reason: %w", obstacle)
 	case errors.Is(obstacle, errNeedsPin), errors.Is(obstacle, errPinUnmet):
 		remedy = cmp.Or(c.cfg.CatchUp.PinRemedy, "restart the node with the hash of a trusted node's newest block as Config.JoinBlock")
 	case errors.As(obstacle, new(transient)), errors.As(obstacle, new(*p2p.ResetError)), errors.Is(obstacle, statesync.ErrNone):

@@ -61,7 +61,8 @@ type networkClock struct {
 	members *members
 
 	clocks    *stm.Var[map[sign.PublicKey]clockReading]
-	graceFrom *stm.Var[time.Time] // see beginGrace
+	graceFrom *stm.Var[time.Time]    // see beginGrace
+	witness   *stm.Var[clockReading] // see clockWitness
 }
 
 func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {

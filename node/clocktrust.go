@@ -22,7 +22,8 @@ const (
 //
 // A time is not trusted if the validators' median is more than 30 seconds away from it. If it is that far
 // ahead of the tip, it also needs the clocks of half of the weight, or after ten seconds those of most of
-// the connected weight. Without Engine.NetworkTime the result is always true.
+// the connected weight. Over ten minutes ahead of the tip, the clock of at least one peer must have reached
+// it too. Without Engine.NetworkTime the result is always true.
 func (t *Tree) TimeTrusted(tx *stm.Tx, offset time.Duration) bool {
 	n, ok := t.impl.(*nodeTree)
 	if !ok || n.parts.clock.trusts(tx, offset) {
@@ -39,12 +40,16 @@ func (nc *networkClock) trusts(tx *stm.Tx, offset time.Duration) bool {
 	if (nc.ClockOffset(tx) - offset).Abs() > clockDoubt {
 		return false
 	}
-	c := timeClaim{now: env.Time(tx), offset: offset, tip: nc.cfg.Genesis.SlotStart(nc.view.Tip(tx).Point.Slot + 1)}
+	c := nc.claim(tx, offset)
 	if c.now.Add(offset).Sub(c.tip) <= clockDoubt {
 		return true
 	}
 	confirming, doubting, total := c.weigh(nc.view.validators.Get(tx), nc.self(), nc.clocks.Get(tx))
-	return confirming > total/2 || confirming > doubting && c.now.Sub(nc.graceFrom.Get(tx)).Abs() >= clockGrace
+	return confirming > total/2 || confirming > doubting && c.now.Sub(nc.graceFrom.Get(tx)).Abs() >= clockGrace && nc.witnessed(tx, c)
+}
+
+func (nc *networkClock) claim(tx *stm.Tx, offset time.Duration) timeClaim {
+	return timeClaim{now: env.Time(tx), offset: offset, tip: nc.cfg.Genesis.SlotStart(nc.view.Tip(tx).Point.Slot + 1)}
 }
 
 // beginGrace gives the validators time to contradict this node's clock.

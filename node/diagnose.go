@@ -99,7 +99,7 @@ func (d *diagnoser) examine(ctx context.Context) error {
 	now, disk := env.ClockOf(ctx).Elapsed(), d.checkDisk()
 	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
 		next := d.advance(tx, now)
-		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkClock(tx), disk)
+		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
 		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next))
 		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 		d.publish(tx, next.found)

@@ -44,11 +44,13 @@ func (d *diagnoser) checkClock(tx *stm.Tx) health.Condition {
 		correction = 0
 	}
 	c := health.Condition{Kind: health.WrongClock, Warning: d.clock.trusts(tx, correction), Remedy: "set the clock, and run NTP"}
-	switch {
+	switch witness := d.clock.witness.Get(tx).offset(env.Time(tx)); {
 	case offset.Abs() >= clockWarning:
 		c.Cause = fmt.Sprintf("this node's clock is off by %v from the median of the validators", -offset.Round(time.Second))
 	case !c.Warning && len(peers) > 0 && peers[0] < -clockDoubt:
 		c.Cause = fmt.Sprintf("this node's clock is %v ahead of a validator's, and too few others confirm it", -peers[0].Round(time.Second))
+	case !c.Warning && witness < -clockDoubt:
+		c.Cause = fmt.Sprintf("this node's clock is %v ahead of a peer's, and no other confirms it", -witness.Round(time.Second))
 	default:
 		return health.Condition{}
 	}
@@ -92,7 +94,9 @@ func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 				Remedy: "restart the validators with a repaired release",
 			}
 		}
-		return health.Condition{Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them"}
+		return cmp.Or(d.checkDelay(tx), health.Condition{
+			Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them",
+		})
 	case !now.caughtUp:
 		return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}
 	}
@@ -164,7 +168,7 @@ func (d *diagnoser) localCause(tx *stm.Tx) health.Condition {
 
 func (d *diagnoser) explain(tx *stm.Tx) string {
 	behind, _ := d.cfg.Health.Get(tx, health.Behind)
-	return cmp.Or(d.localCause(tx).Cause, behind.Cause, d.explainWait(tx))
+	return cmp.Or(d.localCause(tx).Cause, behind.Cause, d.checkDelay(tx).Cause, d.explainWait(tx))
 }
 
 // explainWait says what the node needs from the network for its next block.

@@ -1,0 +1,86 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+// clockAloneMax is how far a validator's clock may be ahead of its tip while no other clock confirms it.
+// A wrong clock thus silences it for no longer than this.
+const clockAloneMax = 10 * time.Minute
+
+// witnessed reports whether a claim needs no second clock, or has one. Any peer can confirm a time, but
+// only validators can contradict it, so a stranger cannot stop a validator from signing.
+func (nc *networkClock) witnessed(tx *stm.Tx, c timeClaim) bool {
+	if c.now.Add(c.offset).Sub(c.tip) <= max(clockAloneMax, nc.cfg.stallAfter()) || c.confirmedBy(nc.witness.Get(tx)) {
+		return true
+	}
+	for _, r := range nc.clocks.Get(tx) {
+		if c.confirmedBy(r) {
+			return true
+		}
+	}
+	return false
+}
+
+func (c timeClaim) confirmedBy(r clockReading) bool {
+	return !r.ours.IsZero() && !r.outdated(c.now) && r.offset(c.now) >= c.offset-clockDoubt
+}
+
+// clockWitness reads the clocks of other peers while a validator's tip is old and it knows no validator's
+// clock, as behind sentries. It keeps the first that confirms this node's, or else the last.
+type clockWitness struct {
+	clock    *networkClock
+	follower *follower
+}
+
+func (w clockWitness) run(ctx context.Context) error {
+	nc := w.clock
+	for {
+		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			tx.Check(len(nc.clocks.Get(tx)) == 0 && len(w.follower.Peers(tx)) > 0)
+			return nil
+		})
+		if err == nil {
+			err = env.Sleep(ctx, clockRecheck)
+		}
+		if err != nil {
+			return err
+		}
+		peers, _ := stm.Query(ctx, w.due) // never waits
+		for _, peer := range peers {
+			if r, ok := w.read(ctx, peer); ok {
+				if nc.witness.Store(ctx, r); (timeClaim{now: env.Now(ctx)}).confirmedBy(r) {
+					break
+				}
+			}
+		}
+	}
+}
+
+// due returns the peers to ask, or none if no new reading is needed.
+func (w clockWitness) due(tx *stm.Tx) []p2p.PeerID {
+	c, r := w.clock.claim(tx, 0), w.clock.witness.Get(tx)
+	if c.now.Sub(c.tip) <= clockDoubt || c.confirmedBy(r) && c.now.Sub(r.ours) < clockEvery {
+		return nil
+	}
+	return w.follower.Peers(tx)
+}
+
+// read leaves validators to watchClock. A peer of a version without the protocol counts as agreeing.
+func (w clockWitness) read(ctx context.Context, peer p2p.PeerID) (clockReading, bool) {
+	if now, f := env.Now(ctx), w.follower.following.Load(ctx)[peer]; f.rtt != nil && f.version < VersionHost {
+		return clockReading{theirs: now.Round(0), ours: now}, true
+	}
+	if validator, _ := stm.Query(ctx, func(tx *stm.Tx) bool { _, ok := w.clock.members.keyOf(tx, peer); return ok }); validator { // never waits
+		return clockReading{}, false
+	}
+	ctx, cancel := env.WithTimeout(ctx, surveyTimeout)
+	defer cancel()
+	r, err := w.clock.readClock(ctx, peer)
+	return r, err == nil
+}
