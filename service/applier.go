@@ -31,6 +31,7 @@ type applier struct {
 	auditor   *audit.Auditor
 	meter     meter
 	lock      *gate.Semaphore
+	guardCopy copyGuard // nil outside a replica
 
 	// These are for other tasks.
 	clock       *stm.Var[uint64] // sessions.Clock

@@ -39,7 +39,7 @@ func (r *Replica[C, R]) Backup(ctx context.Context, w io.Writer) (Backup, error)
 
 // Snapshot saves this replica's state now, or syncs a [Durable] machine. After a restart it then applies
 // none of the commands again that were acknowledged before the call. It needs a quorum. The error names
-// a value that cannot be saved.
+// a value that cannot be saved, or matches [ErrNoSpace] if the snapshot does not fit.
 func (r *Replica[C, R]) Snapshot(ctx context.Context) error {
 	if err := r.Barrier(ctx); err != nil {
 		return err
@@ -57,6 +57,9 @@ func (g *group) snapshot(ctx context.Context) error {
 		return err
 	}
 	_, err := g.host.Load(ctx).Snapshot(ctx)
+	if errors.Is(err, ErrNoSpace) && g.quota.measure(ctx).fitsSnapshot { // the attempt has corrected the estimate
+		_, err = g.host.Load(ctx).Snapshot(ctx)
+	}
 	return fromHost(err)
 }
 

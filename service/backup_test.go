@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/stm"
@@ -218,5 +219,28 @@ func TestCrashAtEachStepOfARestore(t *testing.T) {
 			}
 			w.Positive(interrupted)
 		}
+	})
+}
+
+func TestJoinerOfARestoredClusterHasItsStateAfterARestart(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		old := w.cluster()
+		w.add(old[0].Client, 2)
+		var backup bytes.Buffer
+		w.NoError(second(old[0].Backup(w.ctx, &backup)))
+		w.config.Cluster = "restored"
+		members := w.founders()
+		for _, m := range members {
+			m.config.Restore = bytes.NewReader(backup.Bytes())
+			w.NoError(m.start())
+		}
+		joiner := w.joiner(members...)
+		w.NoError(w.admin(members...).ChangeMembers(w.ctx, MemberChange{Add: addressesOf(joiner)}))
+		w.add(joiner.Client, 1)
+		w.Equal(3, joiner.read())
+		joiner.stop()
+		joiner.onApply = func(ctx context.Context) { _ = env.Sleep(ctx, time.Millisecond) }
+		w.NoError(joiner.start())
+		w.EqualValues(3, joiner.status().Commands)
 	})
 }

@@ -93,7 +93,7 @@ func (o *blockOrderer) prepareHost(ctx context.Context, first genesis, voteFrom 
 	repeatable := o.repeatable(ctx)
 	domain := sign.Domain{Kind: "service consensus", Version: 1, Genesis: o.cluster}
 	o.replica, err = o.newHost(ctx, host.Config{
-		Cluster: o.cluster, Members: validators(first.Founders), App: app, Store: keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"},
+		Cluster: o.cluster, Members: validators(first.Founders), App: app, Store: o.quota.guarded(keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"}),
 		Sign: func(content []byte) []byte { return domain.Sign(o.key(), content) }, Verify: verifier(domain),
 		Keys: keyring.New(o.key(), func(id consensus.ID) (sign.PublicKey, error) { return publicKeyOf(ID(id)) }),
 		Work: o.pending.hasWork, Empty: -1, Limits: host.Limits{BodyBytes: payloadBytesMax + host.EnvelopeBytes},

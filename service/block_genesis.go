@@ -125,6 +125,7 @@ func (o *blockOrderer) plantSeed(ctx context.Context) error {
 	digest := sha256.New()
 	_, err := io.Copy(digest, &seedReader{store: o.store, chunks: id.Genesis.SeedChunks})
 	if id.Joiner && (err != nil || chain.Hash(digest.Sum(nil)) != id.Genesis.Seed) {
+		set(ctx, o.lacksSeed, true)
 		err = o.fetchSeed(ctx, id.Genesis)
 	}
 	if err != nil {

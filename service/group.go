@@ -47,6 +47,7 @@ type group struct {
 	probes       *stm.Var[map[ID]probe]
 	directions   *stm.Var[directions]
 	nextBarrier  *stm.Var[*sharedBarrier] // nil while nobody waits
+	lacksSeed    *stm.Var[bool]           // a joiner has had to ask its peers for the cluster's first backup
 	refused      *stm.Cond                // the voters disown this replica; a Cond, so that a ping does not wake every watch
 }
 
@@ -93,6 +94,7 @@ func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 		probes:      stm.NewVar(map[ID]probe{}).Label("service probes"),
 		signer:      stm.NewVar(statementSigner{}),
 		directions:  stm.NewVar(directions{}),
+		lacksSeed:   stm.NewVar(false),
 		nextBarrier: stm.NewVar[*sharedBarrier](nil).Label("service barrier"),
 	}
 	g.refused = stm.NewCond(func(tx *stm.Tx) bool { return g.disowned(tx, ErrNotMember) != nil })
@@ -102,6 +104,7 @@ func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 	g.sender.optionals = commands.Optionals(wire.NameBytesMax)
 	g.admission = admission{g, commands, shortDigest(appendUints(nil, c.Version, commands.Fingerprint())), stm.NewVar[[]earlierType](nil)}
 	g.throttle, g.quota = throttle{stm.NewVar(backlog{}), a.meter.work, stm.NewVar(0)}, newQuota(g)
+	a.guardCopy = g.quota.guardCopy
 	g.activator = activator{g, gate.NewSemaphore(1)}
 	if g.protocol, g.traits = c.Protocol.Describe(); g.traits.Log {
 		g.orderer = newLogOrderer(g)
@@ -167,7 +170,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 		if g.traits.Log {
 			return h != nil && !h.Status(tx).Log.Replaying
 		}
-		needsPeers := id.Joiner && (len(id.Genesis.Founders) == 0 || id.Genesis.SeedChunks > 0)
+		needsPeers := id.Joiner && len(id.Genesis.Founders) == 0 || g.lacksSeed.Get(tx)
 		return needsPeers || h != nil && h.Members(tx) != nil
 	})
 }
@@ -225,6 +228,17 @@ func (g *group) height(tx *stm.Tx) uint64 {
 		return h.Height(tx)
 	}
 	return 0
+}
+
+func (g *group) err(tx *stm.Tx) error {
+	missedRemoval := g.refused.Holds(tx)
+	if g.sender.stopped.Get(tx) {
+		return ErrStopped
+	}
+	if err := g.standing(tx); err != nil || !missedRemoval {
+		return err
+	}
+	return g.disowned(tx, ErrNotMember)
 }
 
 // standing returns why this replica no longer serves requests, or nil.

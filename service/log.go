@@ -50,7 +50,7 @@ func (o *logOrderer) open(ctx context.Context, id *identity, backup io.Reader) (
 	if o.applier.durable != nil {
 		c.Machine = durableLogMachine{logMachine{o.applier}}
 	}
-	if o.replica, err = o.newHost(ctx, host.Config{Cluster: o.digest, Store: o.config.Node.Store(), Log: c}); err != nil || backup == nil {
+	if o.replica, err = o.newHost(ctx, host.Config{Cluster: o.digest, Store: o.quota.guarded(o.config.Node.Store()), Log: c}); err != nil || backup == nil {
 		return err
 	}
 	digest := sha256.New()

@@ -26,7 +26,7 @@ func (g *group) peerIDs(tx *stm.Tx) []ID {
 // admits reports whether the host may have sessions with a peer.
 func (g *group) admits(tx *stm.Tx, peer ID) bool {
 	_, ok := findAddress(g.contacts.Get(tx), peer)
-	return ok && !g.identity.Get(tx).Fenced
+	return ok && !g.identity.Get(tx).Fenced && !g.quota.paused.Get(tx)
 }
 
 // followContacts publishes the peers' addresses. A removed member stays for a moment, so that it

@@ -81,10 +81,11 @@ type quota struct {
 	reclaims func(command []byte) bool
 	own      *stm.Var[room]
 	others   *stm.Var[persist.Trie[ID, room]] // of those that have answered their last ping
+	guard
 }
 
 func newQuota(g *group) quota {
-	return quota{g, func([]byte) bool { return false }, stm.NewVar(room{}), stm.NewVar(persist.Trie[ID, room]{})}
+	return quota{g, func([]byte) bool { return false }, stm.NewVar(room{}), stm.NewVar(persist.Trie[ID, room]{}), newGuard()}
 }
 
 func (q quota) low(tx *stm.Tx) bool { return q.own.Get(tx).bytes < 0 }
@@ -93,27 +94,44 @@ func (q quota) low(tx *stm.Tx) bool { return q.own.Get(tx).bytes < 0 }
 func (q quota) measure(ctx context.Context) room {
 	a, reserve := q.group.applier, q.group.config.DiskReserve
 	w := a.meter.work.Load(ctx)
-	least := room{bytes: unlimitedRoom, fitsSnapshot: true}
-	consider := func(d disk, pending int64) {
-		if free, total, err := d.DiskSpace(); err == nil && total > 0 && reserve >= 0 { // a store reports its own failure
-			if r := roomOn(d, int64(min(free, uint64(unlimitedRoom))), int64(min(total, uint64(unlimitedRoom))), pending, reserve); r.bytes < least.bytes {
+	least, above, step := room{bytes: unlimitedRoom, fitsSnapshot: true}, unlimitedRoom, unlimitedRoom
+	consider := func(d disk, snapshot, flush int64) {
+		if free, total, ok := spaceOf(d); ok && reserve >= 0 {
+			r, floor := roomOn(d, free, total, snapshot+flush, reserve), q.floor(total)
+			if r.fitsSnapshot = r.fitsSnapshot && (snapshot == 0 || free-snapshot >= floor); r.bytes < least.bytes {
 				least = r
 			}
+			if q.pruning.Load(ctx) {
+				floor /= 2
+			}
+			above, step = min(above, free-flush-floor), min(step, floor) // other programs may write too
 		}
 	}
 	if log := (keyspace{store: q.group.config.Node.Store()}); a.durable == nil {
-		consider(log, w.snapshotBytes())
+		consider(log, w.snapshotBytes(), 0)
 	} else {
-		consider(log, 0)
+		consider(log, 0, 0)
 	}
 	if m := a.state.disk; m != nil {
-		consider(m.store, int64(m.state.Load(ctx).committedBytes))
+		consider(m.store, 0, int64(m.state.Load(ctx).committedBytes))
 	} else if d, ok := a.durable.(disk); ok {
-		consider(d, 0)
+		consider(d, 0, 0)
 	}
 	least.applied, least.at = w.bytes, env.Now(ctx)
-	set(ctx, q.own, least)
+	q.unmeasured.Store(min(above, step) / writeFactor)
+	update(ctx, func(tx *stm.Tx) {
+		q.own.Set(tx, least)
+		if paused := q.paused.Get(tx); paused != (above < 0) {
+			q.paused.Set(tx, !paused)
+		}
+	})
 	return least
+}
+
+// spaceOf reports false if a disk does not tell. A store reports its own failure.
+func spaceOf(d disk) (free, total int64, ok bool) {
+	f, t, err := d.DiskSpace()
+	return int64(min(f, uint64(unlimitedRoom))), int64(min(t, uint64(unlimitedRoom))), err == nil && t > 0
 }
 
 // current is measure, unless a recent measurement leaves room for so many more bytes.

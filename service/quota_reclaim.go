@@ -3,7 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
-	"io"
+	"errors"
 	"slices"
 
 	"github.com/synodkit/synod/env"
@@ -19,7 +19,11 @@ const (
 // pruneTo implements host.Config.PruneTo. It spares what a reachable member still needs, since that may
 // have no room for a snapshot either.
 func (q quota) pruneTo(tx *stm.Tx) uint64 {
-	if !q.low(tx) {
+	var coming int64 // a snapshot that is being stored, and may have no older one to replace
+	if a := q.group.applier; a.durable == nil {
+		coming = a.meter.work.Get(tx).snapshotBytes()
+	}
+	if own := q.own.Get(tx); own.at.IsZero() || own.bytes >= coming {
 		return 0
 	}
 	height := q.group.height(tx)
@@ -37,6 +41,9 @@ func (q quota) run(ctx context.Context) error {
 	var commands, height uint64            // at the last attempt
 	for owed := false; ctx.Err() == nil; { // whether that attempt took no snapshot
 		if q.measure(ctx).bytes >= 0 {
+			if q.postponed.Swap(false) { // a member may wait for it, and the host tries again only after a command
+				_ = g.snapshot(ctx) // the host reports a failure of the store or the machine
+			}
 			_ = awaitFor(ctx, measureTimeouts*g.config.Timeout, q.low) // the loop checks ctx
 			continue
 		}
@@ -74,36 +81,23 @@ func (q quota) reclaim(ctx context.Context) bool {
 	if tight && own.free >= min(own.reserve, compacterBytes)/2 {
 		err = q.compactStores(ctx)
 	}
-	if !q.measure(ctx).fitsSnapshot {
-		err = cmp.Or(err, q.measureState(ctx))
-	}
-	if own = q.measure(ctx); err != nil || !own.fitsSnapshot || own.bytes >= 0 {
+	if own = q.measure(ctx); err != nil || own.bytes >= 0 || g.applier.durable != nil && !own.fitsSnapshot {
 		return false
 	}
-	if err = g.snapshot(ctx); err == nil && !g.traits.Log { // decisions are pruned with the next one
+	if err = g.snapshot(ctx); errors.Is(err, ErrNoSpace) { // it has measured the state, which deletions may have shrunk
+		return false
+	} else if err == nil && !g.traits.Log { // decisions are pruned with the next one
+		set(ctx, q.pruning, true)
+		q.measure(ctx)
 		limited, cancel := env.WithTimeout(ctx, attemptTimeouts*g.config.Timeout)
 		_ = g.barrier(limited, attemptTimeouts*g.config.Timeout) // any later block does as well
 		cancel()
+		set(ctx, q.pruning, false)
 	}
 	if m := g.applier.state.disk; m != nil {
 		err = cmp.Or(err, m.Sync(ctx))
 	}
 	return cmp.Or(err, q.compactStores(ctx)) == nil
-}
-
-// measureState corrects the estimate of the next snapshot, which deletions do not lower. It skips a custom
-// Snapshotter, which may not allow another view.
-func (q quota) measureState(ctx context.Context) error {
-	a := q.group.applier
-	if !a.state.managed || a.durable != nil {
-		return nil
-	}
-	view, err := logMachine{a}.OpenSnapshot(ctx)
-	if err != nil {
-		return err
-	}
-	defer view.Release()
-	return view.Save(ctx, io.Discard) // it tells the meter
 }
 
 func (q quota) compactStores(ctx context.Context) (err error) {

@@ -76,6 +76,7 @@ func TestMemberThatMissedItsRemovalEndsWatchesAndCalls(t *testing.T) {
 			return ended
 		}), ErrNotMember)
 		w.True(hasMember(peek(w.ctx, m.Members), m.id), "it has not learnt of the change")
+		w.ErrorIs(peek(w.ctx, m.Err), ErrNotMember)
 		w.refusesAllCalls(m, members[1].id)
 	})
 }

@@ -126,25 +126,17 @@ func Read[T, C, R any](ctx context.Context, r *Replica[C, R], query func(*stm.Tx
 		return zero, err
 	}
 	return stm.Atomically(ctx, func(tx *stm.Tx) (T, error) {
-		missedRemoval := r.group.refused.Holds(tx)
 		if err := r.Err(tx); err != nil {
 			return zero, err
-		}
-		if missedRemoval {
-			return zero, r.group.disowned(tx, ErrNotMember)
 		}
 		return query(tx), nil
 	})
 }
 
 // Err returns nil while the replica takes part, and otherwise an error that matches [ErrStopped],
-// [ErrFenced] or, after its removal, [ErrNotMember].
-func (r *Replica[C, R]) Err(tx *stm.Tx) error {
-	if r.sender.stopped.Get(tx) {
-		return ErrStopped
-	}
-	return r.group.standing(tx)
-}
+// [ErrFenced] or, after its removal, [ErrNotMember]. A member that has missed its removal reports it
+// once half of the voters that it knows refuse it.
+func (r *Replica[C, R]) Err(tx *stm.Tx) error { return r.group.err(tx) }
 
 // Members returns the members by ID, as far as this replica knows. It returns nil until it has joined.
 func (r *Replica[C, R]) Members(tx *stm.Tx) []Member { return r.group.members(tx) }

@@ -130,16 +130,24 @@ type stateView struct {
 	deferred   *stm.Var[error]
 	repeatable bool
 	saved      func(ctx context.Context, size int64) // may be nil
+	guard      copyGuard                             // may be nil
 }
 
 func (v stateView) Save(ctx context.Context, to io.Writer) error {
+	if _, stored := to.(interface{ Stored() }); stored && v.guard != nil {
+		return v.guard(ctx, v, to)
+	}
+	return v.save(ctx, to)
+}
+
+func (v stateView) save(ctx context.Context, to io.Writer) error {
 	w := &byteCounter{Writer: to}
 	v.header.parts = partsOf(v.View)
 	if err := v.header.write(w); err != nil {
 		return err
 	}
 	err := v.View.Save(ctx, w)
-	if err == nil || errors.Is(err, host.ErrSnapshotDeferred) {
+	if err == nil || errors.Is(err, host.ErrSnapshotDeferred) && !errors.Is(err, ErrNoSpace) {
 		set(ctx, v.deferred, err)
 	}
 	if err == nil && v.saved != nil {
@@ -174,7 +182,7 @@ func (a *applier) OpenSnapshot(ctx context.Context) (View, error) {
 	if err != nil {
 		return nil, err
 	}
-	return stateView{view, snapshotHeader{position: a.position(), records: a.sessions.Records()}, a.deferred, repeatable, a.meter.sizeRecorder(ctx)}, nil
+	return stateView{view, snapshotHeader{position: a.position(), records: a.sessions.Records()}, a.deferred, repeatable, a.meter.sizeRecorder(ctx), a.guardCopy}, nil
 }
 
 // RestoreSnapshot implements host.Snapshotter. It changes nothing unless the header fits this program.

@@ -105,7 +105,7 @@ func (g *group) warnings(tx *stm.Tx) (all []string) {
 	if err := g.applier.state.unsavedError(); err != nil {
 		all = append(all, err.Error())
 	}
-	if err := g.quota.refusal(tx); err != nil {
+	if err := cmp.Or(g.quota.pause(tx), g.quota.refusal(tx)); err != nil {
 		all = append(all, err.Error())
 	}
 	if waiting := g.activator.waitsFor(tx); waiting != "" {
@@ -115,7 +115,7 @@ func (g *group) warnings(tx *stm.Tx) (all []string) {
 }
 
 func (g *group) state(tx *stm.Tx) string {
-	if err := cmp.Or(g.standing(tx), g.disowned(tx, ErrNotMember), g.disowned(tx, ErrOtherCluster)); err != nil {
+	if err := cmp.Or(g.standing(tx), g.disowned(tx, ErrNotMember), g.disowned(tx, ErrOtherCluster), g.quota.pause(tx)); err != nil {
 		return err.Error()
 	}
 	if g.orderer.members(tx) == nil {

@@ -36,7 +36,8 @@ type Snapshotter interface {
 // SnapshotView is an application's state at one moment.
 type SnapshotView interface {
 	// Save writes the state. It is called at most once, concurrently with the application's methods.
-	// See also RepeatableView.
+	// See also RepeatableView. If the bytes go into the host's store, w has a method Stored(), so that
+	// a view can return ErrSnapshotDeferred instead of filling the disk.
 	Save(ctx context.Context, w io.Writer) error
 
 	// Release frees the view. It is called exactly once.

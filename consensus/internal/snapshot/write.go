@@ -25,12 +25,17 @@ func (s *Store) Write(ctx context.Context, index uint64, meta []byte, produce fu
 		a.Size += uint64(len(data))
 		return a.add(ctx, seal(data, a.stored))
 	}}
-	if err = produce(w); err == nil {
+	if err = produce(storedWriter{w}); err == nil {
 		err = w.finish()
 	}
 	a.Digest = a.chain
 	return a.finish(ctx, err)
 }
+
+// storedWriter tells a view that its bytes take room in the store. See host.SnapshotView.
+type storedWriter struct{ io.Writer }
+
+func (storedWriter) Stored() {}
 
 // chunker cuts a stream into chunks, whose memory it gives to emit.
 type chunker struct {

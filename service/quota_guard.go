@@ -1,0 +1,102 @@
+package service
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"sync/atomic"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// guard is the part of a quota by which a member protects its own disks. Refusing commands does not
+// suffice: the others may ignore this member's shortage, or have ordered the commands while it was away.
+type guard struct {
+	paused     *stm.Var[bool] // a disk is below its floor, so the host talks to nobody
+	pruning    *stm.Var[bool] // the next block frees space, and may use half of the floor
+	unmeasured *atomic.Int64  // what the host may still write before the next measurement
+	postponed  *atomic.Bool   // a snapshot has not fitted
+}
+
+func newGuard() guard {
+	return guard{stm.NewVar(false).Label("service disk floor"), stm.NewVar(false), new(atomic.Int64), new(atomic.Bool)}
+}
+
+// floor returns the free space that the host must leave on a disk of a size.
+func (q quota) floor(total int64) int64 {
+	usual := min(total/10, defaultReserveMax)
+	return max(min(cmp.Or(q.group.config.DiskReserve, usual), usual), 0) / 4
+}
+
+// pause returns why this member does not follow the others, or nil.
+func (q quota) pause(tx *stm.Tx) error {
+	if !q.paused.Get(tx) {
+		return nil
+	}
+	return fmt.Errorf("%w: %s has stopped following the others, since it has used most of its reserve; enlarge the disk, replace the member, or lower Config.DiskReserve",
+		ErrNoSpace, q.group.self)
+}
+
+// guardedStore is the host's store.
+type guardedStore struct {
+	store.Store
+	quota quota
+}
+
+func (q quota) guarded(st store.Store) store.Store { return guardedStore{st, q} }
+
+func (s guardedStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	if s.quota.unmeasured.Add(-int64(b.SizeBytes())) < 0 {
+		s.quota.measure(ctx)
+	}
+	return s.Store.Apply(ctx, b, d)
+}
+
+// DiskSpace leaves out the floor, so that the host fetches no snapshot that would need it.
+func (s guardedStore) DiskSpace() (free, total uint64, err error) {
+	free, total, err = keyspace{store: s.Store}.DiskSpace()
+	return free - min(free, uint64(s.quota.floor(int64(min(total, uint64(unlimitedRoom)))))), total, err
+}
+
+// copyGuard saves a view to a writer that leads into the node's store, if it fits.
+type copyGuard func(ctx context.Context, view stateView, to io.Writer) error
+
+// guardCopy implements copyGuard. If the estimate does not fit it measures the view instead, since deletions
+// do not lower the estimate. The host allows a view one pass, so only the next one can then be stored.
+func (q quota) guardCopy(ctx context.Context, view stateView, to io.Writer) (err error) {
+	if q.group.applier.durable != nil || q.measure(ctx).fitsSnapshot {
+		err = view.save(ctx, &guardedWriter{Writer: to, quota: q})
+	} else if err = view.save(ctx, io.Discard); err == nil {
+		err = q.errNoRoom()
+	}
+	q.postponed.Store(errors.Is(err, ErrNoSpace))
+	return err
+}
+
+func (q quota) errNoRoom() error {
+	return marked(fmt.Errorf("%w: %s has no room for a snapshot; %s", ErrNoSpace, q.group.self, noSpaceRemedy), host.ErrSnapshotDeferred)
+}
+
+// guardedWriter stops a snapshot that outgrows its estimate before it reaches the floor.
+type guardedWriter struct {
+	io.Writer
+	quota quota
+	left  int64 // until the next measurement
+}
+
+func (w *guardedWriter) Write(p []byte) (int, error) {
+	if w.left -= int64(len(p)); w.left < 0 {
+		free, _, ok := spaceOf(guardedStore{w.quota.group.config.Node.Store(), w.quota})
+		if !ok || w.quota.group.config.DiskReserve < 0 {
+			free = unlimitedRoom
+		}
+		if w.left = free/2 - int64(len(p)); free < int64(len(p)) {
+			return 0, w.quota.errNoRoom()
+		}
+	}
+	return w.Writer.Write(p)
+}
