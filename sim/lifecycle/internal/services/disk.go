@@ -1,0 +1,79 @@
+package services
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/synodkit/synod/sim/simdisk"
+	"github.com/synodkit/synod/store"
+)
+
+const diskBytes = 1 << 30
+
+// disk is a simulated disk that other programs can fill.
+type disk struct {
+	*simdisk.Disk
+	owner *member
+	store store.Store // the last one opened
+	limit int         // what the other programs leave; 0 while there are none
+}
+
+func newDisk(m *member) *disk {
+	return &disk{owner: m, Disk: simdisk.New(simdisk.Config{WriteTime: m.w.Sync / 10, SyncTime: m.w.Sync, Jitter: m.w.Sync / 2, CapacityBytes: diskBytes})}
+}
+
+func (d *disk) open(ctx context.Context) (_ store.Store, err error) {
+	d.store, err = d.Open(ctx)
+	return sharedStore{d.store, d}, err
+}
+
+func (d *disk) used() int {
+	space, ok := d.store.(interface {
+		DiskSpace() (free, total uint64, err error)
+	})
+	if !ok {
+		return 0
+	}
+	free, total, _ := space.DiskSpace() // the figures also hold for a dead store
+	return int(total - free)
+}
+
+// breakdown returns the bytes that are stored under each prefix of printable characters.
+func (d *disk) breakdown() map[string]int {
+	sizes := map[string]int{}
+	for e, err := range d.store.Scan(nil, nil) {
+		if err != nil {
+			break
+		}
+		end := bytes.IndexFunc(append(slices.Clip(e.Key), 0), func(r rune) bool { return r < '-' || r > 'z' })
+		sizes[string(e.Key[:end])] += len(e.Key) + len(e.Value)
+	}
+	return sizes
+}
+
+// sharedStore is a store on a disk.
+type sharedStore struct {
+	store.Store
+	disk *disk
+}
+
+// DiskSpace reports a filled disk with the size whose default reserve is options.Reserve.
+func (s sharedStore) DiskSpace() (free, total uint64, err error) {
+	if d := s.disk; d.limit > 0 {
+		return uint64(max(d.limit-d.used(), 0)), uint64(10 * d.owner.w.Reserve), nil
+	}
+	return uint64(diskBytes - s.disk.used()), diskBytes, nil
+}
+
+func (s sharedStore) Apply(ctx context.Context, b *store.Batch, durability store.Durability) (*store.Ticket, error) {
+	s.disk.judge()
+	return s.Store.Apply(ctx, b, durability)
+}
+
+// judge objects if the member has filled its disk.
+func (d *disk) judge() {
+	if used := d.used(); d.limit > 0 && used > d.limit {
+		d.owner.w.violate("disk reserve", "%s has written %d bytes to a disk with room for %d, in spite of a reserve of %d", d.owner, used, d.limit, d.owner.w.Reserve)
+	}
+}
