@@ -9,10 +9,12 @@ import (
 	"strings"
 )
 
-// bug is a flaw to put into a protocol.
+// bug is a flaw to put into a protocol, a node or the service.
 type bug struct {
 	Name     string `json:"name"`
 	Protocol string `json:"protocol"` // its package under consensus
+	Subject  string `json:"subject"`  // in place of Protocol: the subjects of the life-cycle campaign to run
+	Undoes   string `json:"undoes"`   // the commit whose fix the edits take back
 	Harm     string `json:"harm"`
 	Harmless string `json:"harmless"` // if set, why there is nothing to find
 	Edits    []edit `json:"edits"`

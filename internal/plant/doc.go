@@ -1,14 +1,18 @@
-// Command plant measures package assure. It puts one bug at a time into a protocol, verifies the protocol
-// until the first finding, and prints the score. Run it in the root of the module:
+// Command plant measures package assure and the life-cycle campaign. It puts one bug at a time into the
+// code, runs the check until the first finding, and prints the score. Run it in the root of the module:
 //
 //	go run ./internal/plant
 //	go run ./internal/plant -run raft-lease -v
+//	go run ./internal/plant -bugs internal/plant/reverts.json -seeds 40
 //
 // # Concepts
 //
 // A bug in bugs.json replaces texts that occur once in their files. The compiler sees the edits through
 // an overlay, so the sources stay as they are. Each protocol must first pass without a bug. Guards are
 // not deleted, and only a counterexample counts as a finding.
+//
+// A bug in reverts.json takes back an earlier fix, and names subjects of the life-cycle campaign. The
+// run that fails with it must pass without it.
 //
 // # Concurrency
 //

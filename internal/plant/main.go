@@ -60,7 +60,7 @@ func (s scorer) score(bugs []bug) error {
 	var unexpected []string
 	passed := map[string]bool{}
 	for _, b := range bugs {
-		if s.control && !passed[b.Protocol] {
+		if s.control && b.Subject == "" && !passed[b.Protocol] {
 			if err := s.checkControl(b.Protocol); err != nil {
 				return err
 			}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"go/parser"
 	"go/token"
 	"io"
@@ -17,7 +18,9 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 func TestEveryBugStillApplies(t *testing.T) {
 	bugs, err := selectBugs("bugs.json", "")
 	require.NoError(t, err)
-	for _, b := range bugs {
+	reverts, err := selectBugs("reverts.json", "")
+	require.NoError(t, err)
+	for _, b := range append(bugs, reverts...) {
 		t.Run(b.Name, func(t *testing.T) {
 			require.DirExists(t, "../../consensus/"+b.Protocol)
 			files, err := b.apply("../..")
@@ -49,4 +52,12 @@ func TestScore(t *testing.T) {
 
 	s.out, outcomes["p without a bug"] = io.Discard, outcome{found: true, report: "a fork"}
 	require.ErrorContains(t, s.score([]bug{{Name: "a", Protocol: "p"}}), "does not pass: a fork")
+}
+
+func TestFirstFailure(t *testing.T) {
+	const failure = "FAIL a/b, seed 3:\n 1s  a crash\nError: progress: none\nReplay it with:\n  go run . --subject a/b --seed %d\n\n"
+	replay, objection, found := firstFailure(fmt.Sprintf(failure+failure, 3, 4))
+	require.Equal(t, []any{"--subject a/b --seed 3", "progress: none", true}, []any{replay, objection, found})
+	_, _, found = firstFailure("PASS: 3 runs")
+	require.False(t, found)
 }

@@ -66,6 +66,9 @@ func (e effort) try(b bug) (outcome, error) {
 	if err != nil {
 		return outcome{}, err
 	}
+	if b.Subject != "" {
+		return e.tryLifecycle(b, files)
+	}
 	pkg, suite := b.Protocol, "assure.Of(protocol.Spec())"
 	if _, err := os.Stat(filepath.Join("consensus", pkg, "assure")); err == nil {
 		pkg, suite = pkg+"/assure", "protocol.Suite()"
@@ -76,13 +79,9 @@ func (e effort) try(b bug) (outcome, error) {
 		return outcome{}, err
 	}
 	defer os.RemoveAll(dir)
-	overlay, err := writeOverlay(dir, files)
+	binary, err := build(dir, "./internal/plant/check", files)
 	if err != nil {
-		return outcome{}, err
-	}
-	binary := filepath.Join(dir, "check.exe")
-	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", binary, "./internal/plant/check").CombinedOutput(); err != nil {
-		return outcome{}, fmt.Errorf("%s: %w\n%s", b.Name, err, out)
+		return outcome{}, fmt.Errorf("%s: %w", b.Name, err)
 	}
 	var report strings.Builder
 	check := exec.Command(binary)
@@ -92,6 +91,19 @@ func (e effort) try(b bug) (outcome, error) {
 	}
 	s := check.ProcessState
 	return outcome{s.ExitCode() == statusFound, report.String(), s.UserTime() + s.SystemTime()}, nil
+}
+
+// build compiles a command with some files replaced, and returns the path of the program in dir.
+func build(dir, command string, files map[string]string) (string, error) {
+	overlay, err := writeOverlay(dir, files)
+	if err != nil {
+		return "", err
+	}
+	binary := filepath.Join(dir, "check.exe")
+	if out, err := exec.Command("go", "build", "-overlay", overlay, "-o", binary, command).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%w\n%s", err, out)
+	}
+	return binary, nil
 }
 
 func writeOverlay(dir string, files map[string]string) (path string, err error) {

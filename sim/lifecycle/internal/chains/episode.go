@@ -25,7 +25,7 @@ func drawEvent(r *rand.Rand) event {
 
 // drawSolitaryEvent returns an event that needs a healthy network, or nil.
 func drawSolitaryEvent(r *rand.Rand) event {
-	return pick[event](r, (*network).outage, (*network).blackout, (*network).restoreAll, nil, nil, nil, nil, nil)
+	return pick[event](r, (*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum, nil, nil, nil)
 }
 
 // live runs the episodes. The oracles judge the network after each.

@@ -28,6 +28,7 @@ const (
 	oracleOnce      = "each transaction runs once"
 	oracleProgress  = "progress"
 	oracleRemedy    = "remedies work"
+	oracleTakesPart = "every validator takes part"
 	oracleState     = "equal states"
 )
 
@@ -138,7 +139,7 @@ func txStatus(ctx context.Context, n *app.Node, id chain.Hash) api.Tx {
 }
 
 // checkKnown asks a node for the newest final transactions of each account. It must name their blocks,
-// or say that they are older than what it can search.
+// or say that it has pruned them.
 func (w *network) checkKnown(ctx context.Context, m *member, n *app.Node, height chain.BlockNo) error {
 	const asked = 8
 	for _, a := range w.accounts {
@@ -147,8 +148,8 @@ func (w *network) checkKnown(ctx context.Context, m *member, n *app.Node, height
 				break
 			}
 			s := txStatus(ctx, n, x.id)
-			found := s.Block != nil && s.Block.Height == uint64(x.height)
-			if !found && s.SearchedFrom <= uint64(x.height) || !found && x.height > n.Oldest(ctx) && !w.prunes(m) && m.disks == 0 {
+			found, pruned := s.Block != nil && s.Block.Height == uint64(x.height), x.height <= n.Oldest(ctx) && s.SearchedFrom > uint64(x.height)
+			if !found && !pruned && m.node == n {
 				return trial.Violated(oracleKnown, "transaction %d of %s is in block %d, and %s says %+v", x.nonce, a.name, x.height, m.name, s)
 			}
 		}
@@ -159,8 +160,11 @@ func (w *network) checkKnown(ctx context.Context, m *member, n *app.Node, height
 // inclusionTimeouts bounds the time from an acknowledgement to a block, in a healthy network.
 const inclusionTimeouts = 30
 
+// probe returns the client that measures inclusion. No overload involves it.
+func (w *network) probe() *account { return w.accounts[clientCount-1] }
+
 func (w *network) checkInclusion(ctx context.Context) error {
-	a := w.accounts[clientCount-1]
+	a := w.probe()
 	x := w.addLoad(a)
 	return w.await(ctx, oracleInclusion, inclusionTimeouts*max(w.timeout, 2*w.slot), func() error {
 		if x.height > 0 || x.acknowledged && a.node.answers() && txStatus(ctx, a.node.node, x.id).Stage == api.Included {

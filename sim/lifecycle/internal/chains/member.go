@@ -43,6 +43,7 @@ type member struct {
 	wanted     bool         // it has joined the network, and not left
 	busy       bool         // an event or its operator is at work on it
 	away       bool         // the network must make progress without it until the end of the episode
+	absences   int          // how often it has been away
 	lost       bool         // its operator must restore it
 	paused     bool
 	leaving    bool          // it has withdrawn its stake

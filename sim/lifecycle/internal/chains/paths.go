@@ -11,6 +11,7 @@ import (
 
 // The rare paths, apart from the conditions that nodes report.
 const (
+	pathBareQuorum   = "chain: a bare quorum goes on"
 	pathDiskFull     = "chain: a node stops on a full disk"
 	pathDiverged     = "chain: a node notices that it has diverged"
 	pathDowngraded   = "chain: a node returns to the release before"
@@ -36,7 +37,7 @@ func pathOf(k health.Kind) string { return "chain: a node reports " + string(k) 
 // paths returns those that a ledger can reach under a protocol.
 func (l Ledger) paths(p protocol) []string {
 	all := []string{
-		pathDiskFull, pathMempoolFull, pathRestored, pathRestoredAll, pathWriteFailed,
+		pathBareQuorum, pathDiskFull, pathMempoolFull, pathRestored, pathRestoredAll, pathWriteFailed,
 		pathOf(health.Behind), pathOf(health.DiskFull), pathOf(health.NoPeers),
 	}
 	add := func(holds bool, paths ...string) {

@@ -75,6 +75,7 @@ func (w *network) claimAway(r *rand.Rand, holds func(*member) bool) *member {
 	})
 	if m != nil {
 		m.away = true
+		m.absences++
 	}
 	return m
 }

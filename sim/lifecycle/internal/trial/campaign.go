@@ -32,6 +32,7 @@ type Campaign struct {
 	For           time.Duration // no run starts after this time; 0 is no limit
 	Parallel      int
 	ShrinkRuns    int    // spent on each failure
+	Stop          bool   // no run starts after a failure
 	AllPaths      bool   // fail if a path is never reached
 	Program       string // the start of a command that replays a run
 
@@ -39,6 +40,7 @@ type Campaign struct {
 	out     io.Writer
 	tallies map[string]*tally // by subject
 	paths   map[string]int
+	failed  bool
 }
 
 type tally struct {
@@ -85,7 +87,7 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 				continue
 			}
 			for _, s := range c.Subjects {
-				if ctx.Err() != nil || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
+				if ctx.Err() != nil || c.Stop && c.failed || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
 					return
 				}
 			}
@@ -112,7 +114,8 @@ func (c *Campaign) run(ctx context.Context, s Subject, seed uint64) {
 		return
 	}
 	t.failed++
-	fmt.Fprintf(c.out, "FAIL %s, seed %d, with %d of %d events:\n%s%v\nReplay it with:\n  %s\n\n", s.Name, seed,
+	c.failed = true
+	fmt.Fprintf(c.out, "FAIL %s, seed %d, with %d of %d events:\n%sError: %v\nReplay it with:\n  %s\n\n", s.Name, seed,
 		len(shrunk.result.Events), len(first.result.Events), shrunk.history, shrunk.result.Err, c.replay(s, shrunk.plan))
 }
 
