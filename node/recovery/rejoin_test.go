@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/consensus/leaderschedule"
@@ -155,4 +156,26 @@ func TestChainAheadOfTheClockProvesNothing(t *testing.T) {
 	require.NoError(t, err)
 	err = recovery.Rejoin(ctx, restoredCopy(ctx, t, st), recovery.Config{Genesis: g, Key: keyOf(1), Stopped: g.Start})
 	require.ErrorContains(t, err, "ahead of this clock")
+}
+
+func TestFollowerForgetsTheUndecidedVotesOfABackup(t *testing.T) {
+	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
+	setup := nodetest.Setup{
+		Validators: members, FullNodes: 1, Net: simnet.Config{Latency: 20 * time.Millisecond},
+		Engine: catalog.Of(tendermint.Protocol(), "", nil).Engine,
+	}
+	require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {
+		c.Start(c.All()...)
+		grow(c, 3*time.Second, c.All()...)
+		c.Stop(2, 3)
+		c.Sleep(10 * time.Second) // node 0 stores the prevote of node 1
+		backup := c.Checkpoint(0)
+		c.Stop(0, 1, members)
+		for i, m := range c.At {
+			cfg := recovery.Config{Genesis: c.Genesis, Key: m.Key, Stopped: env.Now(c.Ctx), Unsafe: true, Follower: i == members}
+			require.NoError(c, c.Rejoin(i, backup, cfg))
+		}
+		c.Start(c.All()...)
+		grow(c, 3*time.Second, c.All()...)
+	}))
 }

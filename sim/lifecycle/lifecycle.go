@@ -27,14 +27,19 @@ func Main(applications ...Application) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	env.AfterFunc(ctx, stop)
-	if err := Run(ctx, os.Args[1:], os.Stdout, applications...); err != nil {
+	if err := run(ctx, program(), os.Args[1:], os.Stdout, applications); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
 // Run is [Main] for tests. It takes the arguments without the program's name, and writes to out.
+// For a failed run it prints the arguments that replay it.
 func Run(ctx context.Context, args []string, out io.Writer, applications ...Application) error {
+	return run(ctx, "", args, out, applications)
+}
+
+func run(ctx context.Context, program string, args []string, out io.Writer, applications []Application) error {
 	var subjects []trial.Subject
 	for _, a := range applications {
 		more, err := a.subjects()
@@ -43,7 +48,7 @@ func Run(ctx context.Context, args []string, out io.Writer, applications ...Appl
 		}
 		subjects = slices.Concat(subjects, more)
 	}
-	if err := trial.Command(ctx, program(), subjects, args, out); err != nil {
+	if err := trial.Command(ctx, program, subjects, args, out); err != nil {
 		return fmt.Errorf("lifecycle: %w", err)
 	}
 	return nil

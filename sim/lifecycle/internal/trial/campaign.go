@@ -40,7 +40,8 @@ type Campaign struct {
 	out     io.Writer
 	tallies map[string]*tally // by subject
 	paths   map[string]int
-	failed  bool
+	total   tally
+	noted   time.Time // when the progress was last printed
 }
 
 type tally struct {
@@ -52,6 +53,7 @@ type tally struct {
 // before any gets the next.
 func (c *Campaign) Run(ctx context.Context, out io.Writer) error {
 	c.out, c.tallies, c.paths = out, map[string]*tally{}, map[string]int{}
+	c.noted = env.Now(ctx)
 	for _, s := range c.Subjects {
 		c.tallies[s.Name] = new(tally)
 		for _, path := range s.Paths {
@@ -87,7 +89,7 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 				continue
 			}
 			for _, s := range c.Subjects {
-				if ctx.Err() != nil || c.Stop && c.failed || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
+				if ctx.Err() != nil || c.Stop && c.total.failed > 0 || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
 					return
 				}
 			}
@@ -111,17 +113,22 @@ func (c *Campaign) run(ctx context.Context, s Subject, seed uint64) {
 	t.elapsed += first.result.Elapsed
 	if first.result.Err == nil {
 		t.passed++
+		c.total.passed++
+		if now := env.Now(ctx); now.Sub(c.noted) >= time.Minute {
+			c.noted = now
+			fmt.Fprintf(c.out, "At seed %d, %d runs have passed and %d have failed.\n", seed, c.total.passed, c.total.failed)
+		}
 		return
 	}
 	t.failed++
-	c.failed = true
+	c.total.failed++
 	fmt.Fprintf(c.out, "FAIL %s, seed %d, with %d of %d events:\n%sError: %v\nReplay it with:\n  %s\n\n", s.Name, seed,
 		len(shrunk.result.Events), len(first.result.Events), shrunk.history, shrunk.result.Err, c.replay(s, shrunk.plan))
 }
 
 // replay returns the command that repeats a run.
 func (c *Campaign) replay(s Subject, p Plan) string {
-	command := fmt.Sprintf("%s --subject %s --seed %d --episodes %d", c.Program, quoted(s.Name), p.Seed, p.Episodes)
+	command := strings.TrimSpace(fmt.Sprintf("%s --subject %s --seed %d --episodes %d", c.Program, quoted(s.Name), p.Seed, p.Episodes))
 	if p.Events == nil {
 		return command
 	}
@@ -144,11 +151,9 @@ func quoted(text string) string {
 }
 
 func (c *Campaign) summarize() error {
-	var total tally
 	fmt.Fprintf(c.out, "%-32s %7s %7s %14s\n", "Subject", "Passed", "Failed", "Virtual time")
 	for _, s := range c.Subjects {
 		t := c.tallies[s.Name]
-		total.passed, total.failed = total.passed+t.passed, total.failed+t.failed
 		fmt.Fprintf(c.out, "%-32s %7d %7d %14v\n", s.Name, t.passed, t.failed, t.elapsed.Round(time.Second))
 	}
 	var unreached []string
@@ -159,12 +164,12 @@ func (c *Campaign) summarize() error {
 			unreached = append(unreached, path)
 		}
 	}
-	runs := total.passed + total.failed
+	runs := c.total.passed + c.total.failed
 	switch {
 	case runs == 0:
 		return errors.New("no run was made: the shard has none of the seeds, or the campaign was stopped at once")
-	case total.failed > 0:
-		return fmt.Errorf("%w: %d of %d", ErrFailed, total.failed, runs)
+	case c.total.failed > 0:
+		return fmt.Errorf("%w: %d of %d", ErrFailed, c.total.failed, runs)
 	case c.AllPaths && len(unreached) > 0:
 		return fmt.Errorf("%w in %d runs: %s", ErrUnreached, runs, strings.Join(unreached, "; "))
 	}
