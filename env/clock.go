@@ -41,10 +41,21 @@ func Time(tx *stm.Tx) time.Time { return tx.Now() }
 
 // Reached reports whether the world's time is at or past at. If it is not, and the transaction then has to wait, in
 // whatever alternative, the wait ends at that instant too.
+//
+// An instant without a monotonic reading, such as the start of a slot, is one of the wall clock. Nothing reports that this
+// clock was set, so the wait for such an instant compares it with the clock again once per second.
 func Reached(tx *stm.Tx, at time.Time) bool {
-	if !tx.Now().Before(at) {
+	now := tx.Now()
+	if !now.Before(at) {
 		return true
+	}
+	if !isMonotonic(at) && isMonotonic(now) && at.Sub(now) > wallClockRecheck {
+		at = now.Add(wallClockRecheck)
 	}
 	tx.WakeAt(at)
 	return false
 }
+
+const wallClockRecheck = time.Second
+
+func isMonotonic(t time.Time) bool { return t != t.Round(0) } // Round removes the monotonic reading

@@ -35,8 +35,8 @@
 //
 // # Limits
 //
-// A pass is evidence within the bounds, not a proof. Models cover safety in one epoch, with at most 16
-// members of equal weight and 16 heights. They have no signatures, proofs, admission or durations, and
+// A pass is evidence within the bounds, not a proof. Models cover one epoch, with at most 16
+// members and 16 heights. They have no signatures, proofs, admission or durations, and
 // Epoch.Applied stays 0 across a crash; the simulations cover these. Any disagreement fails a run, so
 // a protocol with probabilistic safety needs parameters that make one negligible. Its
 // Spec.Rates measure how often it fails with others.

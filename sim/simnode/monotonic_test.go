@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/stm"
 )
 
 func TestMonotonicClockIgnoresSteps(t *testing.T) {
@@ -36,4 +37,19 @@ func TestMonotonicClockIgnoresSteps(t *testing.T) {
 		require.NoError(t, r.Err)
 		require.Equal(t, 3*time.Second, r.Elapsed)
 	}
+}
+
+func TestWaitForTheWallClockNoticesACorrection(t *testing.T) {
+	r := sim.Run(1, func(ctx context.Context) error {
+		n, due := simnode.New(ctx, "a", simnode.Clock{Skew: -6 * time.Hour}), env.Now(ctx).Add(5*time.Second)
+		n.UseMonotonicClock()
+		err := n.Start(ctx, func(ctx context.Context) error {
+			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(env.Reached(tx, due)); return nil })
+		})
+		err = errors.Join(err, env.Sleep(ctx, 1500*time.Millisecond))
+		n.StepClock(6 * time.Hour)
+		return errors.Join(err, n.Wait(ctx))
+	})
+	require.NoError(t, r.Err)
+	require.Equal(t, 5*time.Second, r.Elapsed)
 }
