@@ -131,6 +131,12 @@ func (a *appender) storeDecided(ctx context.Context, b chain.Block) error {
 		return err
 	case r.Err != nil:
 		return fmt.Errorf("node: block %v: %w", b.Header.Tip(), r.Err)
+	case r.Verdict == chainsel.NotBetter: // an offer from before the engine was suspended still waits for the disk
+		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(a.view.Tip(tx).BlockNo >= b.Header.BlockNo()); return nil })
+		if err != nil {
+			return err
+		}
+		return a.checkStored(ctx, b.Header)
 	case r.Verdict != chainsel.Extended:
 		return fmt.Errorf("node: block %v: %v", b.Header.Tip(), r.Verdict)
 	}

@@ -114,6 +114,8 @@ func (d *diagnoser) checkBehind(tx *stm.Tx, now diagnosis) health.Condition {
 		c.Cause = fmt.Sprintf(lacking, own, peers.reached)
 	case tip.BlockNo < peers.tip && !now.caughtUp && now.still < limit:
 		c.Cause = fmt.Sprintf(lacking, tip.BlockNo, peers.tip)
+	case peers.reached > 0 && own >= peers.reached: // a slow network decides its blocks late
+		return health.Condition{}
 	case tip.BlockNo > 0 && now.still < limit && age-now.still > limit:
 		c.Cause = fmt.Sprintf("catching up: block %d is %v old", tip.BlockNo, age.Round(time.Second))
 	default:

@@ -2,6 +2,7 @@ package healing
 
 import (
 	"testing"
+	"time"
 
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/health"
@@ -25,5 +26,19 @@ func TestSlowCatchUpNeedsOneAttempt(t *testing.T) {
 			tx.Check(failed || n.Tip(tx).BlockNo > goal)
 			return obstacle
 		}))
+	})
+}
+
+// The node begins a state sync while its last block still waits for the disk, and then goes on with that block.
+func TestDiskStallsUntilPeersHavePruned(t *testing.T) {
+	simulateNamed(t, "mysticeti", func(c *cluster) {
+		c.start(c.All()...)
+		advance(c, c.All()...)
+		c.Must(c.At[victim].Disk.Pause(c.Ctx))
+		left := c.status(0).Height
+		c.await("pruning", func() bool { return c.status(0).Oldest > left+4 })
+		c.Sleep(10 * time.Second)
+		c.Must(c.At[victim].Disk.Resume(c.Ctx))
+		advance(c, c.All()...)
 	})
 }

@@ -71,6 +71,9 @@ func (w *network) mayHaveQuorum() bool {
 			working += m.stake.most
 		}
 	}
+	if w.protocol.Traits.Ticks { // the balances of absent validators leak until a majority suffices
+		return working > away
+	}
 	return working > 0 && working >= min(w.protocol.quorum(working+away), 2*(working+away)/3+1)
 }
 
