@@ -104,10 +104,12 @@ func TestKubernetes(t *testing.T) {
 	}
 	dir := initNetwork(t, "--deploy", "kubernetes", "--name", "no") // which YAML reads as false unless it is quoted
 	k := apiServer(t)
-	k("apply", "--validate=strict", "-f", filepath.Join(dir, "kubernetes.yaml"), "-f", "../../deploy/campaign.yaml")
+	k("apply", "--validate=strict", "-f", filepath.Join(dir, "kubernetes.yaml"), "-f", "../../deploy/campaign.yaml", "-f", "../../deploy/lifecycle.yaml")
 	require.Equal(t, "3 AlwaysAllow", string(k("get", "pdb", "no", "-ojsonpath={.spec.minAvailable} {.spec.unhealthyPodEvictionPolicy}")))
-	require.Contains(t, string(k("get", "job", "synod-campaign", "-ojsonpath={..args}")),
-		`/`+string(k("get", "job", "synod-campaign", "-ojsonpath={.spec.completions}"))+`"`, "one shard per completion")
+	for _, job := range []string{"synod-campaign", "synod-lifecycle"} {
+		require.Contains(t, string(k("get", "job", job, "-ojsonpath={..args}")),
+			`/`+string(k("get", "job", job, "-ojsonpath={.spec.completions}"))+`"`, "one shard per completion")
+	}
 
 	var containers []*container
 	for _, set := range decode[struct{ Items []statefulSet }](t, k("get", "-ojson", "statefulsets")).Items {
