@@ -109,6 +109,25 @@ func TestRestartWithoutAQuorumHasWhatWasApplied(t *testing.T) {
 	}
 }
 
+// The member stops while it applies several entries in a row.
+func TestRestartHasWhatASlowApplyHadDone(t *testing.T) {
+	everyLog(t, func(w *world) {
+		w.useDefaultSnapshots()
+		members := w.cluster()
+		m := members[1]
+		m.stop()
+		w.add(members[0].Client, 6)
+		m.onApply = func(ctx context.Context) { _ = env.Sleep(ctx, time.Second) }
+		w.NoError(m.start())
+		w.NoError(await(w.ctx, func(tx *stm.Tx) bool { return m.Status(tx).Commands >= 3 }))
+		w.sleep(time.Second / 2)
+		m.stop()
+		w.NoError(w.net.Part(w.ctx, m.id))
+		w.NoError(m.start())
+		w.GreaterOrEqual(m.status().Commands, uint64(3))
+	})
+}
+
 func TestLeaderStopsIfItsSnapshotHasRotted(t *testing.T) {
 	everyLog(t, func(w *world) {
 		m := w.cluster()

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"sync/atomic"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
@@ -49,6 +50,7 @@ type logApp struct {
 	snapshots *snapshot.Keeper
 	backups   *snapshot.Store
 	roster    *stm.Var[roster.Roster] // position.Roster, for other tasks
+	executed  atomic.Uint64           // the last command that the machine has applied; core.Applied follows it by up to a batch
 
 	// These belong to the task that applies.
 	resume   uint64 // the index that the machine had at the start, from its own disk or from a replay
@@ -123,6 +125,7 @@ func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, 
 	if err != nil {
 		return nil, fmt.Errorf("consensus: applying entry %d: %w", index, err)
 	}
+	a.executed.Store(index)
 	a.emit(ctx, Event{Kind: EventDecided})
 	return result, nil
 }
