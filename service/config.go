@@ -94,9 +94,9 @@ type Config struct {
 	// store with a DiskSpace method like pebble's, which a [Durable] machine may have too.
 	//
 	// A learner's disk stops no commands, and under a Byzantine protocol neither do those of f voters. So
-	// every member also guards a floor: a quarter of the reserve, and at most of the default's tenth. It
-	// stores no snapshot below that. If its disk still gets there, it stops following the others until
-	// there is room again, and its Status says so.
+	// every member also guards a floor: a quarter of the reserve, but at most a fortieth of the disk and
+	// 128 MiB. It stores no snapshot below that. If its disk still gets there, it stops following the
+	// others until there is room again, and its Status says so.
 	DiskReserve int64
 
 	// Logger gets each [ChangeEvent]. Metrics gets the metrics synod_service_*, with the labels cluster,
