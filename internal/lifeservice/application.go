@@ -52,9 +52,11 @@ func releases(r *rand.Rand) []lifecycle.ServiceRelease {
 	return []lifecycle.ServiceRelease{
 		release(1, in, commandV1.newest, record.v1, recordV1.newest),
 		release(2, in, commandV2.newest, record.v2, recordV2.newest),
-		release(3, in, func(c command) command { return c }, func(r record) record { return r }, func(r record) record { return r }),
+		release(3, in, func(c command) command { return c }, same, same),
 	}
 }
+
+func same(r record) record { return r }
 
 // release returns a program with the commands C and the stored values V.
 func release[C, V any](version uint64, in storage, upgrade func(C) command, narrow func(record) V, widen func(V) record) lifecycle.ServiceRelease {
@@ -65,8 +67,8 @@ func release[C, V any](version uint64, in storage, upgrade func(C) command, narr
 			data, err := service.OpenDiskMap(ctx, st, "table")
 			m.table = diskTable{data}
 			return durableMachine[C]{m, data}, err
-		case inCustom:
-			m.table = customTable{newMapTable(version, narrow, widen)}
+		case inCustom: // it must save equal bytes in all releases, so they share one layout
+			m.table = customTable{newMapTable(1, same, same)}
 		default:
 			m.table = newMapTable(version, narrow, widen)
 		}

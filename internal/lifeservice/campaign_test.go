@@ -36,7 +36,6 @@ func TestRunsAreDeterministic(t *testing.T) {
 }
 
 func plainMachine() machine[command] {
-	same := func(r record) record { return r }
 	return machine[command]{newMapTable(3, same, same), func(c command) command { return c }}
 }
 

@@ -89,7 +89,7 @@ func (w *world) leader(ctx context.Context) (leader *member) {
 // choose returns a random member that no event has claimed, often the leader, or nil.
 func (w *world) choose(ctx context.Context, r *rand.Rand) *member {
 	free := those(w.members, func(m *member) bool { return !m.claimed })
-	if leader := w.leader(ctx); oneIn(r, 3) && slices.Contains(free, leader) {
+	if leader := w.leader(ctx); oneIn(r, 2) && slices.Contains(free, leader) {
 		return leader
 	}
 	if len(free) == 0 {
@@ -102,7 +102,7 @@ func (w *world) choose(ctx context.Context, r *rand.Rand) *member {
 func (w *world) claim(ctx context.Context, m *member) (release func()) {
 	for m.claimed && w.sleep(ctx, w.Timeout) {
 	}
-	m.claimed, w.disturbed = true, w.now()
+	m.claimed, w.disturbed, w.wrongClock = true, w.now(), w.wrongClock || w.clocksAhead > 0
 	return func() { m.claimed, w.disturbed = false, w.now() }
 }
 

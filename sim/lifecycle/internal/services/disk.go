@@ -2,6 +2,7 @@ package services
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
@@ -58,12 +59,11 @@ type sharedStore struct {
 	disk *disk
 }
 
-// DiskSpace reports a filled disk with the size whose default reserve is options.Reserve.
+// DiskSpace always reports the size whose default reserve is options.Reserve, since a disk that fills
+// keeps its size. Until it fills, its free space is ample.
 func (s sharedStore) DiskSpace() (free, total uint64, err error) {
-	if d := s.disk; d.limit > 0 {
-		return uint64(max(d.limit-d.used(), 0)), uint64(10 * d.owner.w.Reserve), nil
-	}
-	return uint64(diskBytes - s.disk.used()), diskBytes, nil
+	d := s.disk
+	return uint64(max(cmp.Or(d.limit, diskBytes)-d.used(), 0)), uint64(10 * d.owner.w.Reserve), nil
 }
 
 func (s sharedStore) Apply(ctx context.Context, b *store.Batch, durability store.Durability) (*store.Ticket, error) {

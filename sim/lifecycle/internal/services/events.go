@@ -34,6 +34,7 @@ func (w *world) events() []event {
 		{"wrong clock", 3, false, w.onMember(w.moveClock)},
 		{"partition", 4, false, w.partition},
 		{"broken link", 3, false, w.onMember(w.breakLink)},
+		{"slow uplink", 2, false, w.onMember(w.throttle)},
 		{"filling disks", 4, false, w.fillDisks},
 		{"overload", 2, false, w.overload},
 		{"snapshot", 1, false, w.snapshot},
@@ -44,6 +45,7 @@ func (w *world) events() []event {
 		{"upgrade", weightIf(len(w.releases) > 1, 6), true, w.upgrade},
 		{"newer rules", weightIf(w.OldRules, 6), true, w.switchRules},
 		{"backup", 2, false, w.backUp},
+		{"divergence", weightIf((w.Canonical || w.traits.Byzantine) && w.Timeout >= time.Second, 2), false, w.diverge},
 		{"lost quorum", 1, false, w.loseQuorum},
 	}
 }

@@ -125,8 +125,10 @@ func (w *world) moveClock(ctx context.Context, r *rand.Rand, m *member) {
 	}
 	step := pick(r, w.between(r, -3, 3), time.Hour, 365*24*time.Hour, -time.Hour)
 	w.logf("the clock of %s jumps by %v", m, step)
-	if step >= time.Hour && (!w.alone || len(w.voters()) < 3) { // no majority of correct clocks may answer
-		w.wrongClock = true
+	if step >= time.Hour { // the agreed time is safe only while a majority of correct clocks answers
+		claimed := those(w.members, func(m *member) bool { return m.claimed || m.behind })
+		w.clocksAhead, w.wrongClock = w.clocksAhead+1, w.wrongClock || w.operating || len(claimed) > 1 || len(w.voters()) < 3
+		defer func() { w.clocksAhead-- }()
 	}
 	move := func(by time.Duration) {
 		if by > -time.Hour {

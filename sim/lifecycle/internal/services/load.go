@@ -36,6 +36,7 @@ type client struct {
 	pinned  *member // or nil
 	rand    *rand.Rand
 	waiting time.Time // since when its calls have gone unanswered; zero if the last one was
+	kind    int       // of those calls
 	err     error     // of the last call
 }
 
@@ -133,12 +134,12 @@ func (c *client) read(ctx context.Context, local bool) (err error) {
 	return err
 }
 
-// call makes one call of a random kind.
+// call makes one call. It keeps to a kind until that is answered, so that reads do not hide stuck writes.
 func (c *client) call(ctx context.Context) {
 	if c.waiting.IsZero() {
-		c.waiting = c.w.now()
+		c.waiting, c.kind = c.w.now(), c.rand.IntN(10)
 	}
-	switch kind := c.rand.IntN(10); {
+	switch kind := c.kind; {
 	case kind < 5:
 		c.err = c.write(ctx, callTimeouts, pick(c.rand, 0, c.rand.IntN(c.w.Padding+1)))
 	case kind < 6:
@@ -149,6 +150,17 @@ func (c *client) call(ctx context.Context) {
 	if c.err == nil {
 		c.waiting = time.Time{}
 	}
+}
+
+// rest waits for the time of the next call. That is soon after a failure, and under a log after any change of the faults.
+func (c *client) rest(ctx context.Context, d time.Duration) bool {
+	w := c.w
+	for end, before := w.now().Add(d), w.disturbed; w.sleep(ctx, min(end.Sub(w.now()), w.timeouts(2))); {
+		if !w.now().Before(end) || !c.waiting.IsZero() || w.traits.Log && w.disturbed != before {
+			return true
+		}
+	}
+	return false
 }
 
 // load is the clients of an episode.
@@ -188,7 +200,7 @@ func (w *world) startLoad(ctx context.Context, s *registry.Scope, r *rand.Rand) 
 			most *= len(w.members)
 		}
 		spawn(s, func(context.Context) {
-			for w.sleep(loaded, w.between(c.rand, 0, most)) {
+			for c.rest(loaded, w.between(c.rand, 0, most)) {
 				c.call(loaded)
 			}
 			l.tasks--

@@ -31,17 +31,19 @@ type member struct {
 	node    *simnode.Node
 	disks   []*disk // the last is the machine's
 
-	peers   []string
-	join    bool
-	backup  *backup
-	release int
-	version uint64 // Config.Version
-	rules   host.VersionConfig
+	peers       []string
+	join        bool
+	backup      *backup
+	deleteFirst bool // the next start calls Node.DeleteGroup
+	release     int
+	version     uint64 // Config.Version
+	rules       host.VersionConfig
 
 	learner bool
 	claimed bool
 	relayed bool           // it is claimed, but can reach the leader through others
 	behind  bool           // it may have missed a change of members, and need the operator
+	tainted bool           // it applies each command twice, and the oracles ignore it
 	mayStop bool           // an event has given it a reason to stop by itself
 	hung    *stm.Var[bool] // Apply does not return
 	process *process       // nil while it is down
@@ -112,6 +114,9 @@ func (m *member) open(ctx context.Context, s *registry.Scope, network *simnet.No
 	c := m.config(p)
 	if c.Node, err = service.NewNode(ctx, s, service.NodeConfig{Network: network, Store: st, Key: m.key}); err == nil && len(m.disks) > 1 {
 		st, err = m.disks[1].open(ctx)
+	}
+	if err == nil && m.deleteFirst {
+		m.deleteFirst, err = false, c.Node.DeleteGroup(ctx, c.Group)
 	}
 	if err != nil {
 		return err

@@ -66,7 +66,23 @@ func (w *world) retire(ctx context.Context, r *rand.Rand, m *member, replace boo
 		w.Reach(pathRemoved)
 	}
 	w.logf("the operator stops %s", m)
+	durable := m.running() == nil || m.process.durable
 	m.stop(ctx)
+	if informed && (!durable || w.SecondDisk) && len(w.members) < membersMax && oneIn(r, 2) {
+		w.readmit(ctx, r, m)
+	}
+}
+
+// readmit deletes a removed member's replica and its machine's disk, and adds it again under the same key.
+func (w *world) readmit(ctx context.Context, r *rand.Rand, m *member) {
+	w.logf("the operator deletes the replica of %s, and starts it with Join", m)
+	if w.SecondDisk {
+		m.disks[1] = newDisk(m)
+	}
+	m.peers, m.join, m.backup, m.deleteFirst, m.learner, m.behind = addresses(w.voters()), true, nil, true, false, true
+	m.start(ctx)
+	w.change(ctx, r, service.MemberChange{Add: []string{string(m.id)}}, func() { w.members = append(w.members, m) })
+	w.Reach(pathReturned)
 }
 
 // loseDisk destroys a member that the quorum can do without.
@@ -107,7 +123,7 @@ func (w *world) replace(ctx context.Context, r *rand.Rand, old *member) {
 // change repeats a change until it succeeds, and then records it.
 func (w *world) change(ctx context.Context, r *rand.Rand, change service.MemberChange, record func()) {
 	w.logf("the operator asks for the change %s", w.named(fmt.Sprintf("%+v", change)))
-	w.changes++
+	w.changes, w.wrongClock = w.changes+1, w.wrongClock || w.clocksAhead > 0
 	var err error
 	done := w.eventually(ctx, 2*repairTimeouts, func() bool {
 		w.withClient(ctx, r, func(ctx context.Context, c *client) {

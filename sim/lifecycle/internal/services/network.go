@@ -66,6 +66,16 @@ func (w *world) partition(ctx context.Context, r *rand.Rand) {
 	heal()
 }
 
+// throttle lets a member send only a few commands per timeout.
+func (w *world) throttle(ctx context.Context, r *rand.Rand, m *member) {
+	defer w.suspendPromise()() // a slow leader is not replaced
+	rate := max(int(float64(w.Reserve/pick(r, 16, 64))/w.Timeout.Seconds()), 1)
+	w.logf("%s sends %d bytes per second", m, rate)
+	w.must(ctx, w.net.Throttle(ctx, m.address, rate))
+	w.sleep(ctx, w.duration(r))
+	w.must(ctx, w.net.Throttle(ctx, m.address, 0))
+}
+
 // breakLink cuts a member off from one other, often the leader. A log's member then relays its requests.
 func (w *world) breakLink(ctx context.Context, r *rand.Rand, m *member) {
 	others := w.others(m)

@@ -19,7 +19,7 @@ func (w *world) fillDisks(ctx context.Context, r *rand.Rand) {
 		struck = []*member{pick(r, w.members...)}
 	}
 	struck = those(struck, func(m *member) bool { return m.running() != nil && m.disks[0].limit == 0 })
-	free := w.Reserve * pick(r, 3, 5, 8) / 4
+	free := w.Reserve * pick(r, 2, 3, 5, 8) / 4
 	w.logf("other programs leave %d kB on the disks of %v", free>>10, struck)
 	for _, m := range struck {
 		for _, d := range m.disks {
@@ -29,6 +29,9 @@ func (w *world) fillDisks(ctx context.Context, r *rand.Rand) {
 	w.burst(ctx, r, 40, w.Reserve/16, w.between(r, 10, 30))
 	for _, m := range struck {
 		w.judgeWarning(ctx, m)
+		if s, _ := m.status(ctx); strings.Contains(s.State, "has stopped following") {
+			w.Reach(pathPaused)
+		}
 	}
 	w.logf("the operator enlarges the disks of %v", struck)
 	for _, m := range struck {

@@ -66,6 +66,11 @@ func (p *process) apply(ctx context.Context, index uint64, id int, command any, 
 			return err
 		}
 	}
+	if m.tainted {
+		_, _ = apply() // the second call gives the result
+		_, err := apply()
+		return err
+	}
 	if p.unchecked {
 		before, err := stm.Atomically(ctx, p.state)
 		if err != nil {

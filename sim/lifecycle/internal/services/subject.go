@@ -24,6 +24,9 @@ const (
 	pathRole        = "service: a member changes its role"
 	pathRemoved     = "service: a removed member says so"
 	pathMissed      = "service: a member learns of a removal that it missed"
+	pathReturned    = "service: a deleted replica returns"
+	pathPaused      = "service: a member stops following to protect its disk"
+	pathDiverged    = "service: a diverged member is named"
 	pathRestored    = "service: a backup is restored"
 	pathFenced      = "service: a lost quorum is recovered"
 
@@ -85,13 +88,13 @@ func checkReleases(releases []Release) error {
 func pathsOf(traits host.Traits, releases int) []string {
 	paths := []string{
 		pathTransfer, pathDiskFailure, pathUncertain, pathRepeated, pathOverloaded, pathNoSpace,
-		pathJoined, pathRole, pathRemoved, pathMissed, pathRestored, pathFenced, pathRestart,
+		pathJoined, pathRole, pathRemoved, pathMissed, pathRestored, pathFenced, pathRestart, pathReturned, pathPaused,
 	}
 	if traits.Log {
 		paths = append(paths, pathHandover, pathLeadership)
 	}
 	if traits.Byzantine {
-		paths = append(paths, pathOffence)
+		paths = append(paths, pathOffence, pathDiverged)
 	}
 	if traits.Version > 0 {
 		paths = append(paths, pathRules)

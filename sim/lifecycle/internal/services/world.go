@@ -46,14 +46,15 @@ type world struct {
 	rules   host.VersionConfig // the same
 
 	// These describe the present episode.
-	alone      bool          // it has one event
-	operating  bool          // an event changes members or programs; such events take turns
-	unpromised int           // events during which the manual does not promise progress
-	disturbed  time.Time     // when a fault last began or ended
-	premature  bool          // clients may be ahead of the active version
-	applyTime  time.Duration // of each command
-	wrongClock bool          // the agreed time may have run ahead
-	afterwards func(context.Context)
+	alone       bool          // it has one event
+	operating   bool          // an event changes members or programs; such events take turns
+	unpromised  int           // events during which the manual does not promise progress
+	disturbed   time.Time     // when a fault last began or ended
+	premature   bool          // clients may be ahead of the active version
+	applyTime   time.Duration // of each command
+	clocksAhead int           // by an hour or more
+	wrongClock  bool          // the agreed time may have run ahead
+	afterwards  func(context.Context)
 }
 
 func (w *world) run(ctx context.Context) error {
