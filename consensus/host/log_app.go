@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
-	"sync/atomic"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/logcore"
 	"github.com/synodkit/synod/consensus/internal/loop"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -50,7 +50,7 @@ type logApp struct {
 	snapshots *snapshot.Keeper
 	backups   *snapshot.Store
 	roster    *stm.Var[roster.Roster] // position.Roster, for other tasks
-	executed  atomic.Uint64           // the last command that the machine has applied; core.Applied follows it by up to a batch
+	executed  *stm.Var[uint64]        // the last command that the machine has applied; core.Applied follows it by up to a batch
 
 	// These belong to the task that applies.
 	resume   uint64 // the index that the machine had at the start, from its own disk or from a replay
@@ -125,7 +125,9 @@ func (a *logApp) Apply(ctx context.Context, index uint64, e replog.Entry) (any, 
 	if err != nil {
 		return nil, fmt.Errorf("consensus: applying entry %d: %w", index, err)
 	}
-	a.executed.Store(index)
+	if a.config.Log.Replay {
+		_ = setVar(env.WithoutCancel(ctx), a.executed, index) // never waits, so it cannot fail
+	}
 	a.emit(ctx, Event{Kind: EventDecided})
 	return result, nil
 }

@@ -29,7 +29,7 @@ func (a *logApp) replayAndRecord(ctx context.Context) error {
 		if err == nil {
 			err = env.Sleep(ctx, a.config.Pace.First)
 		}
-		if applied := max(a.core.Applied.Load(ctx), a.executed.Load()); applied > stored.Index {
+		if applied := max(a.core.Applied.Load(ctx), a.executed.Load(ctx)); applied > stored.Index {
 			stored.Index = applied
 			a.recordApplied(ctx, stored)
 		}

@@ -69,7 +69,7 @@ func (l *logDriver) openApp(ctx context.Context) (_ *logApp, err error) {
 			return nil, fmt.Errorf("consensus: the state machine's index: %w", err)
 		}
 	}
-	a.resumed = stm.NewVar(a.resume)
+	a.resumed, a.executed = stm.NewVar(a.resume), stm.NewVar(uint64(0))
 	if a.snapshots, err = snapshot.OpenKeeper(l.config.Store, l.store.key(logSnapshotKeys), streamedApp{a.machine}); err != nil {
 		return nil, err
 	}
