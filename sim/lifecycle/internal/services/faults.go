@@ -112,10 +112,9 @@ func (w *world) hang(ctx context.Context, r *rand.Rand, m *member) {
 	set(ctx, m.hung, false)
 }
 
-// moveClock lets a clock drift or jump. A simulated machine has no monotonic clock, so a clock is set
-// back by much only while its member is down, and does not jump at all under a lease.
+// moveClock lets a clock drift or jump.
 func (w *world) moveClock(ctx context.Context, r *rand.Rand, m *member) {
-	if w.Lease > 0 || oneIn(r, 4) {
+	if oneIn(r, 4) {
 		drift := pick[int64](r, -50_000, 50_000)
 		w.logf("the clock of %s drifts by %d ppm", m, drift)
 		w.must(ctx, m.node.SetDrift(drift))
@@ -130,17 +129,10 @@ func (w *world) moveClock(ctx context.Context, r *rand.Rand, m *member) {
 		w.clocksAhead, w.wrongClock = w.clocksAhead+1, w.wrongClock || w.operating || len(claimed) > 1 || len(w.voters()) < 3
 		defer func() { w.clocksAhead-- }()
 	}
-	move := func(by time.Duration) {
-		if by > -time.Hour {
-			m.node.StepClock(by)
-			return
-		}
-		m.restart(ctx, 0, func() { m.node.StepClock(by) })
-	}
-	move(step)
+	m.node.StepClock(step)
 	w.sleep(ctx, w.duration(r))
 	w.logf("the operator corrects the clock of %s", m)
-	move(-step)
+	m.node.StepClock(-step)
 }
 
 func (w *world) snapshot(ctx context.Context, r *rand.Rand) {

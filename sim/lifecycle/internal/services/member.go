@@ -58,6 +58,7 @@ func (w *world) newMember(ctx context.Context, r *rand.Rand) *member {
 	}
 	m.id = service.IDOf(m.key.Public())
 	m.address, m.node = m.id, simnode.New(ctx, m.name, simnode.Clock{Skew: w.between(r, 0, 1) / 10, DriftPPM: r.Int64N(201) - 100})
+	m.node.UseMonotonicClock()
 	if m.disks = []*disk{newDisk(m)}; w.SecondDisk {
 		m.disks = append(m.disks, newDisk(m))
 	}
