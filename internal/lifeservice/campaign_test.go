@@ -79,9 +79,9 @@ func TestOraclesFindFaultyMachines(t *testing.T) {
 		app := lifecycle.Service[command, result]{Command: drawCommand, Releases: func(*rand.Rand) []lifecycle.ServiceRelease {
 			return []lifecycle.ServiceRelease{lifecycle.NewServiceRelease(3, func(context.Context, store.Store) (faulty, error) { return open(), nil })}
 		}}
-		out, err := run(t, app, "--seeds 4 --episodes 3 --shrink 0")
+		out, err := run(t, app, "--seeds 2 --first 2 --episodes 3 --shrink 0")
 		require.Error(t, err, oracle)
-		require.Contains(t, out, "\n"+oracle+": ")
+		require.Contains(t, out, "Error: "+oracle+": ")
 	}
 }
 
