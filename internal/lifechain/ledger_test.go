@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
@@ -82,14 +83,17 @@ func TestOraclesObject(t *testing.T) {
 		}
 		return open(ctx, n)
 	}
+	failing := altered(func(spec.Node, *config) {})
+	failing.Releases[0].Receipt = func(chain.Block, chain.Hash) (spec.Receipt, error) { return spec.Receipt{Failure: "panicked"}, nil }
 	for want, c := range map[string]ledger{
+		"transactions succeed":          failing,
 		"inclusion":                     censoring,
 		"final transactions stay known": forgetful,
-		"no unexplained exit":           diverging,
+		"equal states":                  diverging,
 	} {
 		out, err := campaign(t, c, "--subject smartbft --seeds 10 --stop --parallel 1 --shrink 0")
 		require.Error(t, err, want)
-		require.Contains(t, out, "Error: "+want)
+		require.Contains(t, out, want+": ")
 	}
 }
 

@@ -52,7 +52,7 @@ func (c Chain[S, X]) subjects() ([]trial.Subject, error) {
 		if err != nil {
 			return nil, err
 		}
-		l.Releases, l.Rooted = append(l.Releases, a), release.Root != nil
+		l.Releases, l.Rooted, l.Receipt = append(l.Releases, a), release.Root != nil, release.Receipt
 	}
 	if c.Next != nil {
 		l.Next = func(r *rand.Rand) chains.Call { return chains.Call(c.Next(r)) }

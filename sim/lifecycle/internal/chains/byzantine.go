@@ -38,8 +38,8 @@ func (w *network) twins(ctx context.Context, r *rand.Rand) error {
 		deaf.refuses = append(deaf.refuses, other.address())
 	}
 	err := cmp.Or(w.start(ctx, m), w.start(ctx, twin), w.sleep(ctx, slots))
-	for _, copy := range []*member{m, twin} { // either may have stopped on seeing the other's votes
-		err = cmp.Or(err, w.release(env.WithoutCancel(ctx), copy, powerLoss))
+	for _, machine := range []*member{m, twin} { // either may have stopped on seeing the other's votes
+		err = cmp.Or(err, w.freeMachine(env.WithoutCancel(ctx), machine, powerLoss))
 	}
 	m.node, m.refuses, m.lost = nil, nil, true
 	return err
@@ -66,7 +66,7 @@ func (w *network) faultyRelease(ctx context.Context, r *rand.Rand) error {
 		return err
 	}
 	w.Logf(ctx, "%s runs a release with a bug from block %d on, for %d slots", m.name, from, slots)
-	m.release, m.faultyAt = faulty, from
+	m.release, m.faultyAt, w.hadFaulty = faulty, from, true
 	if err := cmp.Or(w.start(ctx, m), w.sleep(ctx, slots), w.handleExit(ctx, m)); err != nil {
 		return err
 	}

@@ -17,7 +17,7 @@ import (
 // join starts a new machine, which bonds its key once it is ready.
 func (w *network) join(ctx context.Context, r *rand.Rand) error {
 	i := slices.IndexFunc(w.members, func(m *member) bool { return !m.wanted && query(ctx, m.Lives) == 0 })
-	if i < 0 || w.members[i].wanted {
+	if i < 0 {
 		return nil
 	}
 	m := w.members[i]
@@ -111,7 +111,8 @@ func (w *network) upgrade(ctx context.Context, r *rand.Rand) error {
 	early := w.membersWhere(func(*member) bool { return r.IntN(3) < share })
 	w.Logf(ctx, "release %d is scheduled for block %d, and %d nodes get it now", w.newest, height, len(early))
 	err := w.restartEach(ctx, r, early, func(m *member) { m.release = next })
-	if len(early) > 0 && err == nil && r.IntN(2) == 0 && early[0].answers() && query(ctx, early[0].node.Core.Tip).BlockNo+5 < height && !early[0].busy {
+	wellBefore := func(m *member) bool { return m.answers() && query(ctx, m.node.Core.Tip).BlockNo+5 < height && !m.busy }
+	if len(early) > 0 && err == nil && r.IntN(2) == 0 && wellBefore(early[0]) {
 		w.Logf(ctx, "%s is rolled back to release %d", early[0].name, w.active)
 		w.Reach(pathDowngraded)
 		err = w.restartEach(ctx, r, early[:1], func(m *member) { m.release = old })

@@ -43,8 +43,6 @@ func (w *network) crash(ctx context.Context, r *rand.Rand) error {
 	return nil
 }
 
-func (m *member) unclaim() { m.busy = false }
-
 func (w *network) pause(ctx context.Context, r *rand.Rand) error {
 	m := w.claim(r, (*member).answers)
 	if m == nil {

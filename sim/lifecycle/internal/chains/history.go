@@ -13,6 +13,9 @@ type history struct {
 	blocks []finalBlock              // by height, from the genesis
 	roots  map[chain.Hash]chain.Hash // of the state after a block
 	sent   map[chain.Hash]*transaction
+
+	succeeded bool // a transaction of a client
+	failures  int  // before that
 }
 
 type finalBlock struct {
@@ -78,6 +81,28 @@ func (w *network) appendFinal(b chain.Block, raws [][]byte) error {
 		}
 		x.id, x.height = id, h.height()
 		x.account.final++
+		if err := w.checkReceipt(b, x); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// failuresMax is how many transactions of the clients may fail before the first succeeds.
+const failuresMax = 20
+
+// checkReceipt objects to a load that tests nothing, because the ledger fails all of it.
+func (w *network) checkReceipt(b chain.Block, x *transaction) error {
+	h := &w.history
+	if w.ledger.Receipt == nil || !x.account.client || h.succeeded {
+		return nil
+	}
+	r, err := w.ledger.Receipt(b, x.id)
+	if h.succeeded = r.Failure == ""; err != nil || h.succeeded {
+		return err
+	}
+	if h.failures++; h.failures >= failuresMax {
+		return trial.Violated(oracleSuccess, "the first %d transactions have all failed, the last with %q: %s", h.failures, r.Failure, r.Reason)
 	}
 	return nil
 }

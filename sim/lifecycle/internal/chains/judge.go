@@ -28,6 +28,7 @@ const (
 	oracleOnce      = "each transaction runs once"
 	oracleProgress  = "progress"
 	oracleRemedy    = "remedies work"
+	oracleSuccess   = "transactions succeed"
 	oracleTakesPart = "every validator takes part"
 	oracleState     = "equal states"
 )

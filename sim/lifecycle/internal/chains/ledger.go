@@ -17,7 +17,8 @@ import (
 // Ledger is a lifecycle.Chain without its type parameters.
 type Ledger struct {
 	Releases []*app.App
-	Rooted   bool // its states have roots
+	Rooted   bool                                                     // its states have roots
+	Receipt  func(b chain.Block, tx chain.Hash) (spec.Receipt, error) // may be nil
 	Options  func(epochSlots uint64) spec.Args
 	Next     func(r *rand.Rand) Call
 	Stake    func(have, want uint64) Call

@@ -2,23 +2,15 @@ package chains
 
 import (
 	"context"
-	"errors"
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
-	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
-	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/store"
 )
@@ -35,25 +27,30 @@ type member struct {
 	stake   stake
 	weight  uint64 // when the network was last healthy
 
-	disk       *simdisk.Disk
-	disks      int // how many it has lost
-	release    *app.App
-	pin        chain.Hash   // for state sync, at the next start
-	refuses    []p2p.PeerID // during a fault, the machines with which it has no connection
-	wanted     bool         // it has joined the network, and not left
-	busy       bool         // an event or its operator is at work on it
-	away       bool         // the network must make progress without it until the end of the episode
-	absences   int          // how often it has been away
-	lost       bool         // its operator must restore it
+	// These are the machine and its configuration.
+	disk    *simdisk.Disk
+	disks   int // how many it has lost
+	release *app.App
+	pin     chain.Hash // for state sync, at the next start
+
+	// These say what the campaign does with it.
+	wanted    bool // it has joined the network, and not left
+	busy      bool // an event or its operator is at work on it
+	away      bool // the network must make progress without it until the end of the episode
+	absences  int  // how often it has been away
+	leaving   bool // it has withdrawn its stake
+	upgrading bool // it has scheduled an upgrade, so it must stay a validator
+	lost      bool // its operator must restore it
+	exitSeen  int  // the last incarnation whose end has been dealt with
+
+	// These are the faults that it has, or has had.
 	paused     bool
-	leaving    bool          // it has withdrawn its stake
-	upgrading  bool          // it has scheduled an upgrade, so it must stay a validator
+	refuses    []p2p.PeerID  // the machines with which it has no connection while it has a twin
 	accused    bool          // its key has run on two machines
 	faultyAt   chain.BlockNo // since the last repair, it has run a release with a bug from this height on
 	skew       time.Duration // of its clock
 	filled     bool          // its disk is nearly full
-	everFilled bool
-	exitSeen   int // the last incarnation whose end has been dealt with
+	everFilled bool          // the node may therefore end for lack of space, even after the disk was enlarged
 
 	// These belong to the current incarnation. node is nil until it has started.
 	node    *app.Node
@@ -87,141 +84,4 @@ func (m *member) ready(ctx context.Context) bool {
 
 func (w *network) prunes(m *member) bool { return w.retain > 0 && m.index != w.archive }
 
-// config returns the settings of a node, as its operator would write them.
-func (w *network) config(m *member, st store.Store) app.Config {
-	cfg := app.Config{
-		Name: m.name, Genesis: w.genesis, Key: m.key, Standby: true, Consensus: w.protocol.Name, Store: st, Health: m.health,
-		Tuning: home.Tuning{
-			Timeout: home.Duration(w.timeout), Interval: home.Duration(w.interval),
-			Depth: uint32(w.depth), SnapshotEvery: uint32(w.snapshotEvery),
-		},
-		BodyBytes: w.bodyBytes, Mempool: mempool.Limits{CountMax: w.pending}, RetryMax: w.retryMax, Recent: w.recent, Idle: w.idle,
-		Trace: w.tracers(m),
-	}
-	if m.index >= w.validators && m.index < w.validators+w.fullNodes {
-		cfg.Key = sign.PrivateKey{}
-	}
-	if w.prunes(m) {
-		cfg.Retain = uint32(w.retain)
-	}
-	w.rules.apply(&cfg.Tuning)
-	return cfg
-}
-
-// start starts the node of a machine that is down, and does not wait for it.
-func (w *network) start(ctx context.Context, m *member) error {
-	m.health, m.watch = health.NewMonitor(), watch{}
-	return m.Start(ctx, func(ctx context.Context) error {
-		defer func() { m.node = nil }()
-		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { return w.boot(ctx, s, m) })
-	})
-}
-
-// boot takes the steps of the testnet's node command.
-func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error {
-	disk, err := registry.Acquire(s, "disk", m.disk.Open, func(_ context.Context, st store.Store) error { return st.Close() })
-	if err != nil {
-		return err
-	}
-	m.store = disk.Value()
-	prepared, err := m.release.Prepare(ctx, s, w.config(m, m.store))
-	if err != nil {
-		return err
-	}
-	links := app.Links{
-		Peers: peers.NewLedger(peers.Config{}), JoinBlock: m.pin,
-		CatchUp: node.CatchUpConfig{TrustPeriod: w.trustPeriod, PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
-	}
-	for _, other := range w.members {
-		if other.index != m.index {
-			links.Dial = append(links.Dial, other.name)
-		}
-	}
-	banned := prepared.Refusal(ctx, links.Peers)
-	refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || banned(p) }
-	links.Network, err = w.net.Join(ctx, m.address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
-	if err != nil {
-		return err
-	}
-	if m.index >= w.validators {
-		if _, err := prepared.Join(ctx, links); err != nil && !errors.Is(err, node.ErrNotJoined) {
-			return err
-		}
-	}
-	m.node, err = prepared.Start(ctx, links)
-	return err
-}
-
-// The ways in which a node goes down.
-type ending string
-
-const (
-	stopped   ending = "is stopped"
-	killed    ending = "is killed"
-	powerLoss ending = "loses power"
-	vanished  ending = "loses power unnoticed"
-)
-
-// stopTimeout is how long a supervisor waits for a node to stop before it kills the process.
-const stopTimeout = 30 * time.Second
-
-// takeDown ends a node, unless it has ended by itself. An error of that kind is not hidden.
-func (w *network) takeDown(ctx context.Context, m *member, how ending) error {
-	if err := w.handleExit(ctx, m); err != nil {
-		return err
-	}
-	if how == stopped {
-		limited, cancel := env.WithTimeout(ctx, stopTimeout)
-		_ = m.Stop(limited, errEnded) // how it ends does not matter any more
-		cancel()
-	}
-	m.node, m.paused = nil, false
-	return w.release(ctx, m, how)
-}
-
-// release frees what a node has held: its tasks, its disk and its connections.
-func (w *network) release(ctx context.Context, m *member, how ending) error {
-	loseDisk, loseLinks := m.disk.Kill, w.net.Drop
-	if how == powerLoss || how == vanished {
-		loseDisk = m.disk.PowerLoss
-	}
-	if how == vanished {
-		loseLinks = w.net.Vanish
-	}
-	err := m.Crash(ctx)
-	m.exitSeen = query(ctx, m.Lives)
-	return errors.Join(err, loseDisk(ctx), loseLinks(ctx, m.address()))
-}
-
-// offline runs a command on the store of a node that is down.
-func (w *network) offline(ctx context.Context, m *member, command func(context.Context, *app.Prepared) error) error {
-	st, err := m.disk.Open(ctx)
-	if err != nil {
-		return err
-	}
-	var result error
-	_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { // ends the ledger's tasks
-		var p *app.Prepared
-		if p, result = m.release.Prepare(ctx, s, w.config(m, st)); result == nil {
-			result = command(ctx, p)
-		}
-		return errEnded
-	})
-	return errors.Join(result, st.Close())
-}
-
-// probeLedger turns pruning off for a ledger that cannot save and verify a state.
-func (w *network) probeLedger(ctx context.Context) error {
-	retain := w.retain
-	w.retain = 0
-	err := w.offline(ctx, w.newMember(ctx, 0, "probe"), func(_ context.Context, p *app.Prepared) error {
-		if p.CanSyncState() {
-			w.retain = retain
-		}
-		return nil
-	})
-	if w.retain == 0 {
-		w.trustPeriod = 0
-	}
-	return err
-}
+func (m *member) unclaim() { m.busy = false }

@@ -41,6 +41,7 @@ type network struct {
 	// Clients sign for the releases from active to newest. New machines get the newest.
 	active, newest int
 	rules          rulesPlan
+	hadFaulty      bool            // a node has run a release with a bug
 	accusation     error           // the first of a correct node
 	held           map[string]bool // what only one event may change at a time
 }
@@ -164,8 +165,11 @@ func (w *network) describeMembers(ctx context.Context) {
 			continue
 		}
 		s := query(ctx, n.Status)
-		w.Logf(ctx, "%s: weight %d, tip %d %.4x, final %d, oldest %d, %d peers, %d pending; %s; %v; last warning: %v", m.name,
+		w.Logf(ctx, "%s: weight %d, tip %d %.4x, final %d, oldest %d, %d peers, %d pending; %s; conditions: %v", m.name,
 			query(ctx, n.Core.Epoch).WeightOf(m.key.Public()), s.Height, s.Tip[:], s.Final, s.Oldest, s.Peers, s.Mempool.Count,
-			query(ctx, n.Core.Explain), query(ctx, m.health.Conditions), m.warning)
+			query(ctx, n.Core.Explain), query(ctx, m.health.Conditions))
+		if m.warning.Kind != 0 {
+			w.Logf(ctx, "the last warning of %s was: %v: %v", m.name, m.warning.Kind, m.warning.Err)
+		}
 	}
 }

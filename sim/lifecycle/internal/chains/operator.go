@@ -73,7 +73,7 @@ func (w *network) handleExit(ctx context.Context, m *member) error {
 		return nil
 	}
 	w.Logf(ctx, "%s has ended: %.300v", m.name, exit)
-	if err := w.release(ctx, m, killed); err != nil {
+	if err := w.freeMachine(ctx, m, killed); err != nil {
 		return err
 	}
 	faulty := m.faultyAt > 0

@@ -86,7 +86,7 @@ func (o options) window() int { return o.retain + o.depth + 3*o.snapshotEvery }
 func (o options) String() string {
 	return fmt.Sprintf("%d validators with weights %v, %d full nodes; slot %v, latency %v, sync %v, timeout %v, idle %v, interval %v, "+
 		"redial %v; epochs of %d slots; depth %d, retain %d, archive %d, snapshot every %d, recent %d, trust period %v; "+
-		"block %d bytes, mempool %d; old rules %t",
+		"block %d bytes, mempool %d; old rules %t (0, -1 and [] mean the default or none)",
 		o.validators, o.weights, o.fullNodes, o.slot, o.latency, o.sync, o.timeout, o.idle, o.interval,
 		o.retryMax, o.epochSlots, o.depth, o.retain, o.archive, o.snapshotEvery, o.recent, o.trustPeriod,
 		o.bodyBytes, o.pending, o.oldRules)

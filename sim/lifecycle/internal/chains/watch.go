@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
@@ -89,10 +90,13 @@ func (w *network) watchHealth(ctx context.Context, m *member, n *app.Node) error
 	return nil
 }
 
-// checkAccusation requires that no correct node is accused of malice by another.
+// checkAccusation requires that no correct node is accused by another of malice, or of a wrong state.
 func (w *network) checkAccusation(by *member, e node.PeerEvent) {
 	if w.isByzantine(by) || w.accusation != nil {
 		return
+	}
+	if differs, ok := errors.AsType[*ledger.RootError](e.Err); ok && !w.hadFaulty {
+		w.accusation = trial.Violated(oracleState, "%s refuses a correct node's block, so the ledger is not deterministic: %v", by.name, differs)
 	}
 	if proof, ok := errors.AsType[*node.Equivocation](e.Err); ok && e.Kind == node.Equivocated {
 		if !slices.ContainsFunc(w.members, func(m *member) bool { return m.accused && m.key.Public() == proof.Key }) {

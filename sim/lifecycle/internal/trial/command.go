@@ -148,6 +148,9 @@ func (c *command) repeat(out io.Writer) error {
 		}
 	}
 	r := c.Subjects[0].Try(p, out)
+	if i := slices.IndexFunc(p.Events, func(n int) bool { return !slices.Contains(r.Events, n) }); r.Err == nil && i >= 0 {
+		return fmt.Errorf("--events has %d, and a run of %d episodes has no such event", p.Events[i], p.Episodes)
+	}
 	if r.Err == nil {
 		fmt.Fprintf(out, "PASS: %v of virtual time, run %016x\n", r.Elapsed, r.Hash)
 	}

@@ -112,14 +112,15 @@ func TestStopEndsTheCampaign(t *testing.T) {
 
 func TestBadArguments(t *testing.T) {
 	for args, want := range map[string]string{
-		"--seeds 0":                         "minimum is 1",
-		"--for -1s":                         "minimum is 0",
-		"--shard 2/2":                       "0 <= I < N",
-		"--subject to":                      "must be one of app/toy, b",
-		"--events 1":                        "needs --seed",
-		"--seed 1":                          "needs one --subject",
-		"--seed 1 --seeds 2":                "cannot be combined",
-		"--subject toy --seed 1 --events x": "numbers with commas",
+		"--seeds 0":                          "minimum is 1",
+		"--for -1s":                          "minimum is 0",
+		"--shard 2/2":                        "0 <= I < N",
+		"--subject to":                       "must be one of app/toy, b",
+		"--events 1":                         "needs --seed",
+		"--subject toy --seed 2 --events 99": "no such event",
+		"--seed 1":                           "needs one --subject",
+		"--seed 1 --seeds 2":                 "cannot be combined",
+		"--subject toy --seed 1 --events x":  "numbers with commas",
 	} {
 		_, err := execute(t, args, needing(), Subject{Name: "b"})
 		require.ErrorContains(t, err, want, args)
