@@ -12,7 +12,7 @@ import (
 )
 
 type guestOp struct { // Exactly one field is set.
-	Sign  *struct{ Name string }
+	Enter *struct{ Name string }
 	Stake *struct{ Weight uint64 }
 }
 
@@ -23,7 +23,7 @@ func guestBook() kvledger.App[guestOp] {
 		if x.Stake != nil {
 			return c.SetWeight(c.Sender, x.Stake.Weight)
 		}
-		guests.Set(c, x.Sign.Name, c.Time.Unix())
+		guests.Set(c, x.Enter.Name, c.Time.Unix())
 		return nil
 	}}
 }
