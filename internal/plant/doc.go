@@ -3,7 +3,7 @@
 //
 //	go run ./internal/plant
 //	go run ./internal/plant -run raft-lease -v
-//	go run ./internal/plant -bugs internal/plant/reverts.json -seeds 40
+//	go run ./internal/plant -bugs internal/plant/reverts.json -seeds 300
 //
 // # Concepts
 //
