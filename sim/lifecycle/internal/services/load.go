@@ -15,10 +15,11 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+const stateQuery service.Query[int, digest] = "state"
+
 const (
-	stateQuery   service.Query[int, digest] = "state"
-	clientPrefix                            = "client-"
-	callTimeouts                            = 15 // the deadline of an ordinary call
+	clientPrefix = "client-"
+	callTimeouts = 15 // the deadline of an ordinary call
 )
 
 func authorize(peer service.ID) service.Access {
