@@ -13,6 +13,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
 )
 
@@ -83,7 +84,11 @@ func TestRoutesKeysAndMetricsRemain(t *testing.T) {
 			l.advance(8)
 			l.settle()
 			json = answers(n, strings.Fields(r.routes))
-			json["tx"], json["account"] = n.get("/tx/"+l.accepted[0].String()), n.get("/account/"+l.payee().String())
+			tx := "/tx/" + l.accepted[0].String()
+			json["tx"], json["account"] = n.get(tx), n.get("/account/"+l.payee().String())
+			if r.blocks {
+				json["block with a transfer"] = n.get(fmt.Sprint("/block/", getJSON[api.Tx](n, tx).Block.Height))
+			}
 			for _, n := range w.nodes {
 				metrics = append(metrics, n.get("/metrics"))
 			}
@@ -94,6 +99,11 @@ func TestRoutesKeysAndMetricsRemain(t *testing.T) {
 		before, oldMetrics := outputs(released(testnet))
 		after, newMetrics := outputs(current(testnet))
 		for name := range before {
+			// Some keys are left out while their value is zero. One that is gone is missing from every run.
+			for runs := 1; runs < 3 && len(missing(t, jsonKey, before[name], after[name])) > 0; runs++ {
+				again, _ := outputs(current(testnet))
+				after[name] += again[name]
+			}
 			require.Empty(t, missing(t, jsonKey, before[name], after[name]), "JSON keys of %s", name)
 		}
 		// A metric that only some of the old nodes have stems from a rare event.

@@ -29,6 +29,7 @@ type release struct {
 	outdatedRules                   string // the protocols whose validators can ask for newer rules
 	staking                         bool
 	batches                         bool // nodes serve POST /txs
+	blocks                          bool // nodes serve GET /block/{height}
 	nodeFlags                       string
 	routes                          string // that answer in JSON and need no hash or address
 }
@@ -48,8 +49,9 @@ var releases = map[string]release{
 		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti",
 		staking:          true,
 		batches:          true,
+		blocks:           true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /block/1 /validators /health /throughput /peers",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers",
 	},
 }
 
