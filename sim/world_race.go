@@ -380,6 +380,19 @@ func (r *remote) SetPaused(name string, paused bool) { r.do(func() { r.e.SetPaus
 // StepClock is the engine's.
 func (r *remote) StepClock(name string, d time.Duration) { r.do(func() { r.e.StepClock(name, d) }) }
 
+// UseMonotonicClock is the engine's.
+func (r *remote) UseMonotonicClock(name string) { r.do(func() { r.e.UseMonotonicClock(name) }) }
+
+// Stepped is the engine's.
+//
+//go:norace
+func (r *remote) Stepped() time.Duration {
+	if t := r.e.cur; t != nil && t.life != nil && t.life.monotonic {
+		return t.life.stepped
+	}
+	return 0
+}
+
 // SetDrift is the engine's.
 func (r *remote) SetDrift(name string, drift int64) { r.do(func() { r.e.SetDrift(name, drift) }) }
 

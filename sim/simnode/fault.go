@@ -30,14 +30,7 @@ func (n *Node) StepClock(d time.Duration) { n.world.StepClock(n.name, d) }
 // UseMonotonicClock makes the node's clock behave as a real one does: its readings have a monotonic
 // part, as those of time.Now have, so that sleeps, timeouts and measured durations ignore
 // [Node.StepClock]. Call it before the first start. Compare such readings with Equal, not with ==.
-// It panics in a run in which sim.Races has an effect.
-func (n *Node) UseMonotonicClock() {
-	w, ok := n.world.(interface{ UseMonotonicClock(name string) })
-	if !ok {
-		panic("simnode: UseMonotonicClock cannot be combined with sim.Races")
-	}
-	w.UseMonotonicClock(n.name)
-}
+func (n *Node) UseMonotonicClock() { n.world.UseMonotonicClock(n.name) }
 
 const driftMax = 100_000
 

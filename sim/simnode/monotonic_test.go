@@ -33,7 +33,7 @@ func TestMonotonicClockIgnoresSteps(t *testing.T) {
 			err = errors.Join(err, env.Sleep(ctx, time.Second))
 			n.StepClock(step)
 			return errors.Join(err, n.Wait(ctx))
-		})
+		}, sim.Races())
 		require.NoError(t, r.Err)
 		require.Equal(t, 3*time.Second, r.Elapsed)
 	}

@@ -34,6 +34,7 @@ type Node struct {
 type world interface {
 	SetClock(name string, skew time.Duration, driftPPM int64)
 	StepClock(name string, d time.Duration)
+	UseMonotonicClock(name string)
 	SetDrift(name string, driftPPM int64)
 	SetPaused(name string, paused bool)
 	Boot(ctx context.Context, name string, f func(ctx context.Context)) (join, end func(), mine func() bool)
