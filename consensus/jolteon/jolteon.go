@@ -65,6 +65,7 @@ func (p *protocol) family() host.Family[*state] {
 		Facts:          []host.Kind{p.proposal, p.vote, p.orderVote, p.timeout},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,
+		Recover:        recoverState,
 	}
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
@@ -178,4 +179,32 @@ func TestFollowerForgetsTheUndecidedVotesOfABackup(t *testing.T) {
 		c.Start(c.All()...)
 		grow(c, 3*time.Second, c.All()...)
 	}))
+}
+
+// Without order votes, the proof of each block has the votes for its child.
+func TestAllMembersRestartFromAProofWithLaterVotes(t *testing.T) {
+	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
+	for _, variant := range []jolteon.Variant{jolteon.BroadcastVotes, jolteon.LeaderVotes} {
+		t.Run(variant.String(), func(t *testing.T) {
+			setup := nodetest.Setup{
+				Validators: members, FullNodes: 1, Net: simnet.Config{Latency: 20 * time.Millisecond},
+				Engine: catalog.Of(variant.Protocol(), "", nil).Engine,
+			}
+			require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {
+				c.Start(c.Except(members)...)
+				grow(c, 3*time.Second, 0)
+				backup := c.Checkpoint(0)
+				c.Stop(c.Except(members)...)
+				for i := range members {
+					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: variant.Protocol(), Stopped: env.Now(c.Ctx), Unsafe: true}
+					require.NoError(c, c.Rejoin(i, backup, cfg))
+				}
+				c.Start(0, 1) // no quorum: a restart must keep what the restore has written
+				c.Sleep(2 * time.Second)
+				c.Crash(0, 1)
+				c.Start(c.All()...) // the full node catches up, and relays old certificates
+				grow(c, 3*time.Second, c.All()...)
+			}))
+		})
+	}
 }

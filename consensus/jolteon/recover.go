@@ -1,0 +1,28 @@
+package jolteon
+
+import (
+	"github.com/synodkit/synod/consensus/canon"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/rule"
+)
+
+// recoverState gives up on the rounds in the last proof, after a restart of all members. That proof may
+// hold votes for a descendant whose payload is gone. A member must neither vote in that round again nor
+// lock on its QC, so it forgets those votes and reports the committed block in a timeout.
+func recoverState(tx *rule.Tx, s *state, r host.Recovery) error {
+	if !r.Restart || len(r.Proof) == 0 {
+		return nil
+	}
+	decoded, err := canon.NewCodec([]block{}).Decode(r.Proof)
+	path, _ := decoded.([]block)
+	if err != nil || len(path) < 2 {
+		return err
+	}
+	last := path[len(path)-1].Round
+	s.high.Set(tx, path[0])
+	s.round.Set(tx, last)
+	s.votes.Floor(tx, last+1)
+	s.orderVotes.Floor(tx, last+1)
+	s.timeOut(tx, last)
+	return nil
+}
