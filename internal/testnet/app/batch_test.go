@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -30,6 +31,8 @@ func (p *backloggedPool) Has(*stm.Tx, chain.Hash) bool { return p.submitted > 0 
 type emptyChain struct{ Core }
 
 func (emptyChain) TxStatus(*stm.Tx, chain.Hash) node.TxStatus { return node.TxStatus{} }
+
+func (emptyChain) Tip(*stm.Tx) chain.Tip { return chain.Tip{} }
 
 func (p *backloggedPool) SubmitBatch(_ context.Context, raws [][]byte) []mempool.Receipt {
 	p.submitted += len(raws)
@@ -53,4 +56,30 @@ func TestBatchesWaitAndAreRefusedUnderOverload(t *testing.T) {
 		assert.Equal(t, len(batch), p.submitted)
 		return nil
 	}).Err)
+}
+
+// quickChain includes the first submission in block 1 at once, and its pool then forgets it.
+type quickChain struct {
+	Core
+	pool forgetfulPool
+}
+
+type forgetfulPool struct{ backloggedPool }
+
+func (*forgetfulPool) Has(*stm.Tx, chain.Hash) bool { return false }
+
+func (c *quickChain) Tip(*stm.Tx) chain.Tip { return chain.Tip{BlockNo: chain.BlockNo(c.pool.submitted)} }
+
+func (c *quickChain) TxStatus(*stm.Tx, chain.Hash) (s node.TxStatus) {
+	s.Stage, s.At.BlockNo = mempool.Included, 1
+	return s
+}
+
+func TestOnlyARetryIsRefusedAsIncluded(t *testing.T) {
+	c := new(quickChain)
+	n := &Node{Core: c, pool: &c.pool}
+	_, err := n.Submit(t.Context(), []byte{1})
+	require.NoError(t, err)
+	_, err = n.Submit(t.Context(), []byte{1})
+	require.ErrorAs(t, err, new(*api.IncludedError))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -25,11 +26,12 @@ func (n *Node) submit(ctx context.Context, raws [][]byte) []error {
 			fresh, places = append(fresh, raw), append(places, i)
 		}
 	}
+	before, _ := stm.Query(ctx, n.Core.Tip) // fails only with ctx, and then so does the submission
 	for i, r := range n.pool.SubmitBatch(ctx, fresh) {
 		if errors.Is(r.Err, mempool.ErrMalformed) || errors.Is(r.Err, mempool.ErrRefused) {
 			r.Err = &api.InvalidError{Reason: reason(r.Err)}
 		} else if r.Err == nil {
-			r.Err = n.included(ctx, r.ID, false)
+			r.Err = n.included(ctx, r.ID, false, before.BlockNo) // a later block may stem from this submission
 		}
 		errs[places[i]] = r.Err
 	}
@@ -43,19 +45,20 @@ func (n *Node) screen(ctx context.Context, id chain.Hash) error {
 			return err
 		}
 	}
-	return n.included(ctx, id, true)
+	return n.included(ctx, id, true, math.MaxUint64)
 }
 
-// included returns an error for a transfer that is in a block and that the pool does, or does not,
-// have in memory. Asking the latter only after the submission spares new transfers a read of the index.
-func (n *Node) included(ctx context.Context, id chain.Hash, inMemory bool) error {
+// included returns an error for a transfer that is in a block up to a height, and that the pool does,
+// or does not, have in memory. Asking the latter only after the submission spares new transfers a read
+// of the index.
+func (n *Node) included(ctx context.Context, id chain.Hash, inMemory bool, upTo chain.BlockNo) error {
 	t, err := stm.Query(ctx, func(tx *stm.Tx) (t api.Tx) {
 		if n.pool.Has(tx, id) == inMemory {
 			t = n.Tx(tx, id)
 		}
 		return t
 	})
-	if err == nil && t.Stage == api.Included {
+	if err == nil && t.Stage == api.Included && t.Block.Height <= uint64(upTo) {
 		return &api.InvalidError{Reason: &api.IncludedError{Tx: t}}
 	}
 	return nil
