@@ -62,6 +62,9 @@ func (l Ledger) Leader(slot chain.Slot) Address {
 func (l Ledger) Parse(raw []byte) (Transfer, error) {
 	t, err := parseTransfer(raw, l.staking != nil)
 	if err != nil {
+		if staking, unknown := ParseTransaction(raw); unknown == nil && staking.Kind != Payment {
+			err = malformed("a change of stake, but the genesis has no staking (see --epoch-slots)")
+		}
 		return Transfer{}, err
 	}
 	if err := l.ours(t); err != nil {

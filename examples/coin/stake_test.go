@@ -210,6 +210,9 @@ func TestChainWithoutStaking(t *testing.T) {
 	for _, x := range []Transfer{evidenceOf(0), Sign(keyOf(0), l.genesis, Transfer{Kind: Bond, Amount: 100, Fee: 1})} {
 		_, err = l.Parse(x.Bytes())
 		require.ErrorAs(t, err, new(*MalformedError))
+		if x.Kind == Bond {
+			require.ErrorContains(t, err, "the genesis has no staking")
+		}
 		_, err = l.Check(s, x)
 		require.ErrorIs(t, err, ErrNoStaking)
 		_, err = l.Apply(s, blockOf(t, 1, rawBody(s.Root(), x)))

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/light/lighthttp"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 )
 
 type lightOptions struct {
@@ -116,6 +117,9 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	}
 	certificate, err := lightCheck{p.app, n, client, g, chain.BlockNo(o.height), &v}.run(ctx, o, account)
 	if err != nil {
+		if s, foreign := folder.SameNetwork(ctx, n, o.home); foreign != nil && s.Genesis != (chain.Hash{}) {
+			return v, fmt.Errorf("%w: %w", foreign, err)
+		}
 		return v, err
 	}
 	h := certificate.Block.Header

@@ -60,5 +60,7 @@ func TestNewNodeReplacesAValidator(t *testing.T) {
 	defer liar.Close()
 	mustFail(t, "proof", "light", "bob", "--home", dir, "--node", liar.URL)
 	other, _ := initFolders(t, 1, "--consensus", "tendermint")
-	mustFail(t, "invalid certificate", "light", "--home", other, "--node", second.ready.HTTP)
+	for _, want := range []string{"invalid certificate", "--node is of another network"} {
+		mustFail(t, want, "light", "--home", other, "--node", second.ready.HTTP)
+	}
 }
