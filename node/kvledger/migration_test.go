@@ -33,3 +33,24 @@ func TestFailedMigrationExplainsTheStall(t *testing.T) {
 		})
 	})
 }
+
+func TestUpgradeHeightThatHasPassedHalts(t *testing.T) {
+	late := secondRelease()
+	late.Previous, late.UpgradeAt = firstRelease(), 6
+	simulate(t, "tendermint", 1, firstRelease(), func(n *network) {
+		n.haltAt[0] = 6
+		n.Start(0)
+		n.awaitHalt("no block after 6", 0)
+		n.Stop(0)
+		clear(n.haltAt)
+		n.install(late, 0)
+		n.Start(0)
+		n.awaitHalt("UpgradeAt is 7 or more", 0)
+		require.EqualValues(n, 6, n.Height(0))
+		n.Stop(0)
+		late.UpgradeAt++
+		n.install(late, 0)
+		n.Start(0)
+		n.Reach(8, 0)
+	})
+}

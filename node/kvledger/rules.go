@@ -67,7 +67,11 @@ func (r *rules) of(version uint32) *rules {
 // after returns the rules of the block after h. The error wraps ledger.ErrHalt.
 func (r *rules) after(h head) (*rules, error) {
 	height, version := h.Height+1, h.Version
-	if next := r.of(version + 1); h.UpgradeAt == height || next != nil && next.upgradeAt == height {
+	switch next := r.of(version + 1); {
+	case next != nil && 0 < next.upgradeAt && next.upgradeAt < height: // a replay with this program would fork there
+		return nil, fmt.Errorf("%w: version %d of %s has App.UpgradeAt %d, but block %d still has version %d: run a release whose UpgradeAt is %d or more",
+			ledger.ErrHalt, next.version, r.name, next.upgradeAt, h.Height, version, height)
+	case h.UpgradeAt == height, next != nil && next.upgradeAt == height:
 		version++
 	}
 	if found := r.of(version); found != nil {
