@@ -68,7 +68,9 @@ type forgetfulPool struct{ backloggedPool }
 
 func (*forgetfulPool) Has(*stm.Tx, chain.Hash) bool { return false }
 
-func (c *quickChain) Tip(*stm.Tx) chain.Tip { return chain.Tip{BlockNo: chain.BlockNo(c.pool.submitted)} }
+func (c *quickChain) Tip(*stm.Tx) chain.Tip {
+	return chain.Tip{BlockNo: chain.BlockNo(c.pool.submitted)}
+}
 
 func (c *quickChain) TxStatus(*stm.Tx, chain.Hash) (s node.TxStatus) {
 	s.Stage, s.At.BlockNo = mempool.Included, 1

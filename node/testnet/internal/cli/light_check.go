@@ -82,7 +82,7 @@ func (l lightCheck) entry(ctx context.Context, key string) (light.Certificate, e
 func (l lightCheck) receipt(ctx context.Context, hash string) (c light.Certificate, _ error) {
 	var id chain.Hash
 	if err := id.UnmarshalText([]byte(hash)); err != nil {
-		return c, fmt.Errorf("--tx: %w", err)
+		return c, fmt.Errorf("--tx is %.80q, want all %d hexadecimal digits of a hash", hash, 2*len(id))
 	}
 	t, err := l.node.Tx(ctx, id)
 	if err != nil || t.Block == nil {
