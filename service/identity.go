@@ -75,6 +75,8 @@ func readIdentity(st store.Store) (id identity, _ error) {
 	return id, err
 }
 
+const firstStartRemedy = "if its first start had the wrong setting, use a new directory"
+
 // loadIdentity returns the stored identity if it fits the configuration, or a new one.
 func (g *group) loadIdentity() (id identity, stored bool, _ error) {
 	id, err := readIdentity(g.store)
@@ -89,9 +91,9 @@ func (g *group) loadIdentity() (id identity, stored bool, _ error) {
 	case id.Version < plainFormat || id.Version > newestFormat:
 		err = fmt.Errorf("%w: the store has format %d, this version reads up to %d", ErrConfig, id.Version, newestFormat)
 	case id.Cluster != c.Cluster:
-		err = fmt.Errorf("%w: the store belongs to cluster %q, not %q", ErrOtherCluster, id.Cluster, c.Cluster)
+		err = fmt.Errorf("%w: the store belongs to cluster %q, not %q; %s", ErrOtherCluster, id.Cluster, c.Cluster, firstStartRemedy)
 	case id.Protocol != g.protocol:
-		err = fmt.Errorf("%w: the store belongs to a cluster that runs %s, not %s", ErrOtherCluster, id.Protocol, g.protocol)
+		err = fmt.Errorf("%w: the store belongs to a cluster that runs %s, not %s; %s", ErrOtherCluster, id.Protocol, g.protocol, firstStartRemedy)
 	case id.Self != g.self:
 		err = fmt.Errorf("%w: the store belongs to member %s, not %s", ErrOtherCluster, id.Self, g.self)
 	case !listed && len(g.configured) > 0 && !c.Join:

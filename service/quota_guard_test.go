@@ -4,9 +4,11 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/registry"
 )
@@ -32,6 +34,11 @@ func TestMemberProtectsItsOwnDisk(t *testing.T) {
 		everyProtocol(t, func(w *world) {
 			stores := map[ID]*crowded{}
 			w.capacity, w.program = 400*blobBytes, crowdedProgram(stores, blobProgram(onDisk))
+			tune := w.config.Tune
+			w.config.Tune = func(c *host.Config) { // what is in flight must fit the floor of such a small disk
+				tune(c)
+				c.Log.MessageBytes, c.Log.FlightBytes = 2*blobBytes, 4*blobBytes
+			}
 			members := w.cluster()
 			client, small := w.admin(members[1:]...), members[0]
 			if !w.byzantine() {
@@ -44,7 +51,9 @@ func TestMemberProtectsItsOwnDisk(t *testing.T) {
 			}
 			w.sleep(5 * time.Second)
 			w.hasRoomLeft(stores[small.id])
-			w.Contains(small.status().State, "has stopped following")
+			if state := small.status().State; !strings.Contains(state, "receiving it takes") { // it has refused a snapshot in time
+				w.Contains(state, "has stopped following")
+			}
 			w.Contains(fmt.Sprint(small.status().Warnings), "enlarge the disk")
 
 			stores[small.id].files = 0

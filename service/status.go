@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/stm"
@@ -132,14 +133,27 @@ func (g *group) state(tx *stm.Tx) string {
 	if s.Log != nil && s.Log.SnapshotError != "" {
 		s.Waiting += " (" + s.Log.SnapshotError + ")"
 	}
-	return s.Explain(nil) + g.remedy(tx)
+	text, lost := s.Explain(nil), g.lostQuorum(tx)
+	if len(lost) > 0 && !strings.HasPrefix(text, "no quorum") { // the rules may not be waiting for votes yet
+		text += fmt.Sprintf("; no quorum can be reached: no answer from %v", lost)
+	}
+	return text + g.remedy(tx)
+}
+
+// lostQuorum returns the voters that do not answer probes, if the others are no quorum.
+func (g *group) lostQuorum(tx *stm.Tx) []ID {
+	voters := idsOf(votersOf(g.orderer.members(tx)))
+	lost := slices.DeleteFunc(slices.Clone(voters), func(id ID) bool { return !g.probes.Get(tx)[id].silent() })
+	if len(lost) == 0 || len(voters)-len(lost) >= g.quorum(len(voters)) || g.traits.Log && g.hostStatus(tx).Leader >= 0 {
+		return nil
+	}
+	return lost
 }
 
 // remedy says what to do if this replica or another may have missed a change of members, or returns "".
 func (g *group) remedy(tx *stm.Tx) string {
-	s, voters := g.hostStatus(tx), idsOf(votersOf(g.orderer.members(tx)))
-	lost := slices.DeleteFunc(slices.Clone(voters), func(id ID) bool { return !g.probes.Get(tx)[id].silent() })
-	if len(lost) == 0 || len(voters)-len(lost) >= g.quorum(len(voters)) || g.traits.Log && s.Leader >= 0 {
+	lost := g.lostQuorum(tx)
+	if len(lost) == 0 {
 		return ""
 	}
 	who := g.self
