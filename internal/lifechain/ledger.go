@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/lifeprotocol"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/sim/lifecycle"
@@ -30,7 +31,7 @@ const (
 
 // Chain returns the ledger with all its releases.
 func Chain() lifecycle.Chain[kvledger.State, kvledger.Tx] {
-	c := lifecycle.Chain[kvledger.State, kvledger.Tx]{Next: next, Faulty: faulty}
+	c := lifecycle.Chain[kvledger.State, kvledger.Tx]{Next: next, Faulty: faulty, Vary: lifeprotocol.VaryEntry}
 	for version := range releases {
 		c.Releases = append(c.Releases, release(version).Spec(sums))
 	}

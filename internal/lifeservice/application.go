@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/internal/lifeprotocol"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/sim/lifecycle"
 	"github.com/synodkit/synod/store"
@@ -19,7 +20,7 @@ const keys = 24
 func Applications() []lifecycle.Application { return []lifecycle.Application{application()} }
 
 func application() lifecycle.Service[command, result] {
-	s := lifecycle.Service[command, result]{Releases: releases, Command: drawCommand}
+	s := lifecycle.Service[command, result]{Releases: releases, Command: drawCommand, Vary: lifeprotocol.Vary}
 	for _, e := range builtin.Catalog() {
 		if e.Protocol != nil && !e.Traits.Forks {
 			s.Protocols = append(s.Protocols, e.Protocol)

@@ -3,6 +3,7 @@ package lifecycle
 import (
 	"math/rand/v2"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -37,6 +38,10 @@ type Chain[S, X any] struct {
 	// Faulty returns a release with a bug. It equals Releases[release] below a height, and computes other
 	// state roots from that height on.
 	Faulty func(release int, height chain.BlockNo) spec.Ledger[S, X]
+
+	// Vary returns the protocol of one run: e with parameters that are drawn from r, and a text that names
+	// them in the run's history.
+	Vary func(r *rand.Rand, e catalog.Entry) (catalog.Entry, string)
 }
 
 // Call is one of a wallet's actions with its arguments. Missing arguments have their defaults.
@@ -46,7 +51,7 @@ type Call struct {
 }
 
 func (c Chain[S, X]) subjects() ([]trial.Subject, error) {
-	l := chains.Ledger{Options: c.Options}
+	l := chains.Ledger{Options: c.Options, Vary: c.Vary}
 	for _, release := range c.Releases {
 		a, err := app.New(release)
 		if err != nil {

@@ -24,6 +24,10 @@ type Service[C, R any] struct {
 	// Protocols get one subject each. Their decisions must be final. The default is Raft.
 	Protocols []host.Protocol
 
+	// Vary, if set, returns the protocol of one run: p with parameters that are drawn from r, and a text
+	// that names them in the run's history.
+	Vary func(r *rand.Rand, p host.Protocol) (host.Protocol, string)
+
 	// Releases returns the programs of one run, in the order of their rising versions. It may draw
 	// the application's own options from r. The run starts with one and upgrades to the later ones.
 	Releases func(r *rand.Rand) []ServiceRelease
@@ -63,7 +67,7 @@ func (s Service[C, R]) subjects() ([]trial.Subject, error) {
 	if s.Releases == nil || s.Command == nil {
 		return nil, errors.New("a Service needs Releases and Command")
 	}
-	return services.Subjects(cmp.Or(s.Name, "service"), s.Protocols, unwrapped(s.Releases), services.NewClients[C, R](s.Command))
+	return services.Subjects(cmp.Or(s.Name, "service"), s.Protocols, s.Vary, unwrapped(s.Releases), services.NewClients[C, R](s.Command))
 }
 
 func unwrapped(releases func(*rand.Rand) []ServiceRelease) func(*rand.Rand) []services.Release {

@@ -10,6 +10,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 )
 
 // The events of this file are the changes that operators make on purpose.
@@ -131,6 +133,43 @@ func (w *network) upgrade(ctx context.Context, r *rand.Rand) error {
 		w.Reach(pathUpgraded)
 		w.active++
 	}
+	return err
+}
+
+// halt configures all nodes to halt at one height, and restarts them without it once they have.
+func (w *network) halt(ctx context.Context, r *rand.Rand) error {
+	all, release, err := w.claimAll(ctx)
+	defer release()
+	restartAll := func() {
+		for _, m := range all {
+			if err == nil {
+				err = cmp.Or(w.takeDown(ctx, m, stopped), w.start(ctx, m))
+			}
+		}
+	}
+	w.haltAt = w.history.height() + chain.BlockNo(w.finalityLag()+12+r.IntN(8))
+	w.Logf(ctx, "all nodes restart, and will halt at block %d", w.haltAt)
+	if restartAll(); err != nil {
+		return err
+	}
+	err = w.await(ctx, oracleHalt, w.patience()+w.timeFor(w.finalityLag()+20), func() error {
+		for _, m := range all {
+			if n := m.node; n == nil || query(ctx, n.Status).Health.Kind != health.Halted {
+				return fmt.Errorf("%s does not report a halt at block %d", m.name, w.haltAt)
+			}
+		}
+		return nil
+	})
+	err = cmp.Or(err, w.sleep(ctx, w.faultSlots(r)))
+	for _, m := range all {
+		if n := m.node; err == nil && n != nil && query(ctx, n.Core.Tip).BlockNo > w.haltAt {
+			err = trial.Violated(oracleHalt, "%s has executed a block after %d", m.name, w.haltAt)
+		}
+	}
+	w.Logf(ctx, "all nodes restart without the halt")
+	w.Reach(pathHalted)
+	w.haltAt = 0
+	restartAll()
 	return err
 }
 

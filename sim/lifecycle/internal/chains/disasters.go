@@ -84,7 +84,9 @@ func (w *network) checkStallReport(ctx context.Context, m *member, down []string
 	}
 	missing := regexp.MustCompile(`no votes from [^;]*`).FindString(c.Cause)
 	for _, match := range regexp.MustCompile(`(node\d+)( \(connected\))?`).FindAllStringSubmatch(missing, -1) {
-		if name, connected := match[1], match[2] != ""; name != m.name && connected == slices.Contains(down, name) {
+		name, connected := match[1], match[2] != ""
+		linked := slices.ContainsFunc(w.members, func(other *member) bool { return other.name == name && w.linked(m, other) })
+		if linked && connected == slices.Contains(down, name) {
 			return trial.Violated(oracleHealth, "%s says %q, and exactly %v are down", m.name, c.Cause, down)
 		}
 	}

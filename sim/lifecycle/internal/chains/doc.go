@@ -24,6 +24,6 @@
 //
 // # Limits
 //
-// All nodes dial each other. The depth, the retention and the snapshot interval are tens of blocks, so
-// that a run of some hundred blocks crosses them several times.
+// Even in a sparse network, no path has more than two hops. The depth, the retention and the snapshot
+// interval are tens of blocks, so that a run of some hundred blocks crosses them several times.
 package chains

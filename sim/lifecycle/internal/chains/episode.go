@@ -25,7 +25,7 @@ func drawEvent(r *rand.Rand) event {
 
 // drawSolitaryEvent returns an event that needs a healthy network, or nil.
 func drawSolitaryEvent(r *rand.Rand) event {
-	return pick[event](r, (*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum, nil, nil, nil)
+	return pick[event](r, (*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum, (*network).halt, nil, nil)
 }
 
 // live runs the episodes. The oracles judge the network after each.
@@ -67,6 +67,9 @@ func (w *network) overlap(ctx context.Context, first int) (took bool, err error)
 			took = true
 			s.Go("event", func(ctx context.Context) error {
 				e := drawEvent(r)
+				if w.signerLatency > 0 && r.IntN(5) == 0 {
+					e = (*network).loseSigner
+				}
 				if err := w.sleep(ctx, r.IntN(5)); err != nil {
 					return err
 				}

@@ -20,6 +20,7 @@ const (
 	oracleCatchUp   = "every node catches up"
 	oracleDisk      = "bounded disk"
 	oracleExit      = "no unexplained exit"
+	oracleHalt      = "nodes halt as configured"
 	oracleHealth    = "truthful health"
 	oracleInclusion = "inclusion"
 	oracleKnown     = "final transactions stay known"

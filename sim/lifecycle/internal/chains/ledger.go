@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -24,6 +25,7 @@ type Ledger struct {
 	Stake    func(have, want uint64) Call
 	Upgrade  func(height chain.BlockNo) Call
 	Faulty   func(release int, height chain.BlockNo) (*app.App, error)
+	Vary     func(r *rand.Rand, e catalog.Entry) (catalog.Entry, string)
 }
 
 // Call is a transaction before it is signed.
@@ -51,10 +53,44 @@ func (l Ledger) Subjects() (subjects []trial.Subject, _ error) {
 		}
 		subjects = append(subjects, trial.Subject{
 			Name: l.Releases[0].Name + "/" + p.Name, Paths: l.paths(p),
-			Run: func(ctx context.Context, t *trial.Trial) error { return run(ctx, t, l, p) },
+			Run: func(ctx context.Context, t *trial.Trial) error { return l.runVaried(ctx, t, p) },
 		})
 	}
 	return subjects, nil
+}
+
+// runVaried draws the parameters of the protocol, gives it to all releases, and makes a run.
+func (l Ledger) runVaried(ctx context.Context, t *trial.Trial, p protocol) error {
+	if l.Vary == nil {
+		return run(ctx, t, l, p, "")
+	}
+	entry, parameters := l.Vary(t.Rand("protocol"), p.Entry)
+	if entry.Name == "" || entry.Engine == nil {
+		return fmt.Errorf("the entry that Vary returns for %s needs Name and Engine", p.Name)
+	}
+	varied, err := describe(entry)
+	if err != nil {
+		return fmt.Errorf("protocol %s with %s: %w", p.Name, parameters, err)
+	}
+	releases, faulty := l.Releases, l.Faulty
+	with := func(a app.App) *app.App {
+		a.Protocols = catalog.Catalog{entry}
+		return &a
+	}
+	l.Releases = nil
+	for _, a := range releases {
+		l.Releases = append(l.Releases, with(*a))
+	}
+	if faulty != nil {
+		l.Faulty = func(release int, height chain.BlockNo) (*app.App, error) {
+			a, err := faulty(release, height)
+			if err != nil {
+				return nil, err
+			}
+			return with(*a), nil
+		}
+	}
+	return run(ctx, t, l, varied, parameters)
 }
 
 const epochOption = "epoch-slots"

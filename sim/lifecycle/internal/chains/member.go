@@ -23,6 +23,7 @@ type member struct {
 	index   int
 	name    string
 	key     sign.PrivateKey
+	signer  *signer // holds the key, or is nil
 	account *account
 	stake   stake
 	weight  uint64 // when the network was last healthy
@@ -32,6 +33,7 @@ type member struct {
 	disks   int // how many it has lost
 	release *app.App
 	pin     chain.Hash // for state sync, at the next start
+	trusts  bool       // it asks a healthy node for the pin instead
 
 	// These say what the campaign does with it.
 	wanted    bool // it has joined the network, and not left
@@ -63,10 +65,14 @@ type member struct {
 func (w *network) newMember(ctx context.Context, i int, name string) *member {
 	machine := simnode.New(ctx, name, simnode.Clock{})
 	machine.UseMonotonicClock()
-	return &member{
+	m := &member{
 		Node: machine, index: i, name: name, key: keyOf(i),
 		disk: w.newDisk(), release: w.ledger.Releases[0], health: health.NewMonitor(),
 	}
+	if w.signerLatency > 0 && !w.isFullNode(m) {
+		m.signer = &signer{key: m.key, latency: w.signerLatency}
+	}
+	return m
 }
 
 func (w *network) newDisk() *simdisk.Disk {
@@ -80,6 +86,10 @@ func (m *member) answers() bool { return m.node != nil && !m.paused }
 
 func (m *member) ready(ctx context.Context) bool {
 	return m.answers() && query(ctx, m.health.Ready) == nil
+}
+
+func (w *network) isFullNode(m *member) bool {
+	return m.index >= w.validators && m.index < w.validators+w.fullNodes
 }
 
 func (w *network) prunes(m *member) bool { return w.retain > 0 && m.index != w.archive }

@@ -41,6 +41,7 @@ type network struct {
 	// Clients sign for the releases from active to newest. New machines get the newest.
 	active, newest int
 	rules          rulesPlan
+	haltAt         chain.BlockNo   // as configured on all machines
 	hadFaulty      bool            // a node has run a release with a bug
 	accusation     error           // the first of a correct node
 	held           map[string]bool // what only one event may change at a time
@@ -49,12 +50,12 @@ type network struct {
 var errEnded = errors.New("the run has ended")
 
 // run is the life of one network.
-func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol) error {
+func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, parameters string) error {
 	w := &network{Trial: t, options: drawOptions(t.Rand("options"), p), ledger: l, protocol: p, held: map[string]bool{}}
 	if err := w.found(ctx); err != nil {
 		return err
 	}
-	w.Logf(ctx, "%v", w.options)
+	w.Logf(ctx, "%v; parameters of the protocol: %s", w.options, cmp.Or(parameters, "the defaults"))
 	var verdict error
 	_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error { // the first task to end gives the verdict
 		start := func(name string, task func(context.Context) error) {

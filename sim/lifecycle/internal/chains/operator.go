@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
@@ -121,14 +122,27 @@ func (w *network) rollBack(ctx context.Context, m *member) error {
 	return ctx.Err()
 }
 
-// pinBlock gives a node the newest final block of a healthy one, for its next start.
+// pinBlock gives a node the newest block of a healthy one, for its next start. A hash is soon too old, so
+// at the second time the operator names that node instead.
 func (w *network) pinBlock(ctx context.Context, m *member) {
-	if source := w.trustedNode(ctx, m); source != nil {
+	if m.pin != (chain.Hash{}) {
+		w.Logf(ctx, "the operator of %s names a trusted node", m.name)
+		m.pin, m.trusts = chain.Hash{}, true
+	} else if source := w.trustedNode(ctx, m); source != nil && !m.trusts {
 		final := query(ctx, source.node.Core.Tip)
 		w.Logf(ctx, "the operator of %s pins block %d of %s", m.name, final.BlockNo, source.name)
 		w.Reach(pathPinned)
 		m.pin = final.Point.Hash
 	}
+}
+
+// trustedTip is node.Config.JoinBlockFrom.
+func (w *network) trustedTip(ctx context.Context, m *member) (chain.Hash, error) {
+	source := w.trustedNode(ctx, m)
+	if source == nil {
+		return chain.Hash{}, errors.New("the trusted node does not answer")
+	}
+	return query(ctx, source.node.Core.Tip).Point.Hash, nil
 }
 
 // trustedNode returns a healthy node other than m, or nil.

@@ -23,6 +23,16 @@ type options struct {
 
 	bodyBytes, pending int  // limits of a block and of a mempool; 0: the ledger's
 	oldRules           bool // the network begins under version 0 of its protocol's rules
+
+	retainStates  int           // 0: the ledger's
+	sparse        bool          // see linked
+	signerLatency time.Duration // 0: the nodes hold their keys
+}
+
+// linked reports whether two machines dial each other. In a sparse network the genesis validators form
+// pairs that do not, so that any three machines are still connected.
+func (o options) linked(a, b *member) bool {
+	return a.index != b.index && !(o.sparse && a.index/2 == b.index/2 && max(a.index, b.index) < o.validators)
 }
 
 func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values))] }
@@ -57,6 +67,10 @@ func drawOptions(r *rand.Rand, p protocol) options {
 			o.weights = append(o.weights, 1+most/2+r.Uint64N(most))
 		}
 	}
+	o.retainStates, o.sparse = pick(r, 0, 1, 12), o.validators >= 4 && r.IntN(3) == 0
+	if p.takesSigner {
+		o.signerLatency = pick(r, 0, 0, 0, 0, time.Millisecond, 20*time.Millisecond)
+	}
 	return o
 }
 
@@ -86,8 +100,8 @@ func (o options) window() int { return o.retain + o.depth + 3*o.snapshotEvery }
 func (o options) String() string {
 	return fmt.Sprintf("%d validators with weights %v, %d full nodes; slot %v, latency %v, sync %v, timeout %v, idle %v, interval %v, "+
 		"redial %v; epochs of %d slots; depth %d, retain %d, archive %d, snapshot every %d, recent %d, trust period %v; "+
-		"block %d bytes, mempool %d; old rules %t (0, -1 and [] mean the default or none)",
+		"block %d bytes, mempool %d; old rules %t; states %d, sparse %t, signer latency %v (0, -1 and [] mean the default or none)",
 		o.validators, o.weights, o.fullNodes, o.slot, o.latency, o.sync, o.timeout, o.idle, o.interval,
 		o.retryMax, o.epochSlots, o.depth, o.retain, o.archive, o.snapshotEvery, o.recent, o.trustPeriod,
-		o.bodyBytes, o.pending, o.oldRules)
+		o.bodyBytes, o.pending, o.oldRules, o.retainStates, o.sparse, o.signerLatency)
 }

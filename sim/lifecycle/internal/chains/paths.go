@@ -17,6 +17,7 @@ const (
 	pathDowngraded   = "chain: a node returns to the release before"
 	pathEquivocation = "chain: a double signature is noticed"
 	pathFork         = "chain: a node switches to another fork"
+	pathHalted       = "chain: all nodes halt at a height and resume"
 	pathJump         = "chain: a running node jumps to a snapshot"
 	pathLeft         = "chain: a validator leaves for good"
 	pathMempoolFull  = "chain: a full mempool refuses a client"
@@ -37,7 +38,7 @@ func pathOf(k health.Kind) string { return "chain: a node reports " + string(k) 
 // paths returns those that a ledger can reach under a protocol.
 func (l Ledger) paths(p protocol) []string {
 	all := []string{
-		pathBareQuorum, pathDiskFull, pathMempoolFull, pathRestored, pathRestoredAll, pathWriteFailed,
+		pathBareQuorum, pathDiskFull, pathHalted, pathMempoolFull, pathRestored, pathRestoredAll, pathWriteFailed,
 		pathOf(health.Behind), pathOf(health.DiskFull), pathOf(health.NoPeers),
 	}
 	add := func(holds bool, paths ...string) {
@@ -47,6 +48,7 @@ func (l Ledger) paths(p protocol) []string {
 	}
 	add(l.Rooted, pathJump, pathPinned, pathOf(health.Pruned))
 	add(!p.byDepth(), pathOf(health.NoQuorum))
+	add(p.takesSigner && !p.Traits.Log, pathOf(health.Signer))
 	add(p.Traits.Byzantine, pathEquivocation)
 	add(p.Traits.Forks, pathFork, pathOf(health.WrongClock))
 	add(p.Traits.Version > 0, pathRules)

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
@@ -26,13 +27,15 @@ func (w *network) config(m *member, st store.Store) app.Config {
 		Name: m.name, Genesis: w.genesis, Key: m.key, Standby: true, Consensus: w.protocol.Name, Store: st, Health: m.health,
 		Tuning: home.Tuning{
 			Timeout: home.Duration(w.timeout), Interval: home.Duration(w.interval),
-			Depth: uint32(w.depth), SnapshotEvery: uint32(w.snapshotEvery),
+			Depth: uint32(w.depth), SnapshotEvery: uint32(w.snapshotEvery), RetainStates: uint32(w.retainStates), HaltAt: uint64(w.haltAt),
 		},
 		BodyBytes: w.bodyBytes, Mempool: mempool.Limits{CountMax: w.pending}, RetryMax: w.retryMax, Recent: w.recent, Idle: w.idle,
 		Trace: w.tracers(m),
 	}
-	if m.index >= w.validators && m.index < w.validators+w.fullNodes {
+	if w.isFullNode(m) {
 		cfg.Key = sign.PrivateKey{}
+	} else if m.signer != nil {
+		cfg.Key = sign.ExternalKey(m.key.Public(), m.signer)
 	}
 	if w.prunes(m) {
 		cfg.Retain = uint32(w.retain)
@@ -65,8 +68,11 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 		Peers: peers.NewLedger(peers.Config{}), JoinBlock: m.pin,
 		CatchUp: node.CatchUpConfig{TrustPeriod: w.trustPeriod, PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
 	}
+	if m.trusts {
+		links.JoinBlockFrom = func(ctx context.Context) (chain.Hash, error) { return w.trustedTip(ctx, m) }
+	}
 	for _, other := range w.members {
-		if other.index != m.index {
+		if w.linked(m, other) {
 			links.Dial = append(links.Dial, other.name)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/store"
 )
@@ -14,6 +15,8 @@ type protocol struct {
 	catalog.Entry
 	staked  bool // its validators come from the ledger
 	lottery bool // it needs stake that is settled an epoch ahead
+
+	takesSigner bool // a validator's key may be in another process
 }
 
 func describe(e catalog.Entry) (protocol, error) {
@@ -23,7 +26,9 @@ func describe(e catalog.Entry) (protocol, error) {
 	if err != nil {
 		return protocol{}, err
 	}
-	return protocol{Entry: e, staked: engine.Stake, lottery: engine.Stake && engine.Forks != nil}, nil
+	_, refusal := e.Engine(catalog.EngineConfig{Genesis: g, Store: store.NewMemory(), Key: sign.ExternalKey(public, &signer{key: keyOf(0)})})
+	lottery := engine.Stake && engine.Forks != nil // such an engine refuses a signer only when its node starts
+	return protocol{Entry: e, staked: engine.Stake, lottery: lottery, takesSigner: refusal == nil && !lottery}, nil
 }
 
 // byDepth reports whether blocks become final by their depth, and not by votes.

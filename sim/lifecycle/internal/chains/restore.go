@@ -30,6 +30,7 @@ func (w *network) canVote(ctx context.Context, m *member) bool {
 
 func (w *network) wipe(m *member) {
 	m.disk, m.lost, m.filled, m.pin, m.release = w.newDisk(), false, false, chain.Hash{}, w.ledger.Releases[w.newest]
+	m.trusts = false
 	m.disks++
 }
 

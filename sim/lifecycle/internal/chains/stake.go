@@ -35,10 +35,11 @@ func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
 	}
 }
 
-// tolerable reports whether the members that are not away keep a quorum, however the changes of stake
+// tolerable reports whether the members that are not away keep a connected quorum, however the changes of stake
 // turn out. With forks they must also be most of the genesis keys, which may be the block producers.
 func (w *network) tolerable() bool {
 	var working, away uint64
+	var voters []*member
 	producers := 0
 	for _, m := range w.members {
 		if m.away || !m.wanted {
@@ -48,6 +49,12 @@ func (w *network) tolerable() bool {
 		if working += m.stake.least; m.index < w.validators {
 			producers++
 		}
+		if m.stake.least > 0 {
+			voters = append(voters, m)
+		}
+	}
+	if len(voters) == 2 && !w.linked(voters[0], voters[1]) {
+		return false
 	}
 	return working > 0 && working >= w.protocol.quorum(working+away) && (!w.protocol.Traits.Forks || 2*producers > w.validators)
 }

@@ -21,7 +21,7 @@ const auditWithin = 3 * time.Minute
 func (w *world) diverge(_ context.Context, r *rand.Rand) {
 	w.afterwards = func(ctx context.Context) {
 		candidates := w.others(w.leader(ctx))
-		if len(w.voters()) < 3 {
+		if w.spare() == 0 { // its replacement needs the others to decide without it
 			return
 		}
 		m := pick(r, candidates...)

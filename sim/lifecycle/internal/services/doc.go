@@ -11,7 +11,8 @@
 // the first release and the first rules, a Timeout from 200ms to 3s, latency, loss, bandwidth and the
 // time of a sync. It also draws DiskReserve, Canonical, CommandBytes, a second disk for the machine,
 // SnapshotEvery and Keep, and for a log Trailing, Heartbeat, Lease, MessageBytes, FlightBytes and
-// CatchUpBytes. The first line of a run's history lists them.
+// CatchUpBytes. Service.Vary draws the protocol's own parameters. The first line of a run's history lists
+// them all.
 //
 // # Events
 //

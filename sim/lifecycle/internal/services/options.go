@@ -26,6 +26,7 @@ type options struct {
 	Heartbeat, Lease        time.Duration
 	MessageBytes            int
 	FlightBytes, CatchUpMax int
+	Parameters              string // the protocol's own
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }

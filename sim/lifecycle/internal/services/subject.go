@@ -40,8 +40,11 @@ const (
 	pathIncompatible = "service: an outdated release is refused"
 )
 
-// Subjects returns one subject for each protocol.
-func Subjects(name string, protocols []host.Protocol, releases func(*rand.Rand) []Release, clients Clients) (all []trial.Subject, _ error) {
+// Vary draws the parameters of a protocol, and names them.
+type Vary = func(*rand.Rand, host.Protocol) (host.Protocol, string)
+
+// Subjects returns one subject for each protocol. vary may be nil.
+func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*rand.Rand) []Release, clients Clients) (all []trial.Subject, _ error) {
 	sample := releases(rand.New(rand.NewPCG(0, 0)))
 	if err := checkReleases(sample); err != nil {
 		return nil, err
@@ -63,7 +66,15 @@ func Subjects(name string, protocols []host.Protocol, releases func(*rand.Rand) 
 			if err := checkReleases(w.releases); err != nil {
 				return err
 			}
+			var parameters string
+			if vary != nil {
+				if w.protocol, parameters = vary(t.Rand("protocol"), p); w.protocol == nil {
+					return fmt.Errorf("the protocol that Vary returns for %s is nil", protocol)
+				}
+				_, w.traits = w.protocol.Describe()
+			}
 			w.options = w.drawOptions(t.Rand("options"), canonical)
+			w.Parameters = parameters
 			return w.run(ctx)
 		}})
 	}
