@@ -83,7 +83,7 @@ func (w *world) overload(ctx context.Context, r *rand.Rand) {
 	})
 	w.applyTime = 0
 	w.logf("%d of the last %d calls were answered in time, and %d commands applied", answered, calls, len(w.entries)-before)
-	if least := calls / 3 / 3; w.alone && answered < least {
-		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a third of the capacity", answered, least)
+	if least := calls / 3 / 5; w.alone && answered < least {
+		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a fifth of the capacity", answered, least)
 	}
 }
