@@ -27,6 +27,7 @@ type snapshotSaver struct {
 	local  *snapshot.Keeper
 	shared *snapshot.Keeper // nil unless the application is a Snapshotter
 	state  *stm.Var[saveState]
+	next   *stm.Var[func(context.Context) error] // what the task that saves has to do, or nil
 
 	scope    *registry.Scope
 	unsaved  snapshot.View // opened, and not yet taken by its task
@@ -66,8 +67,26 @@ func (s *snapshotSaver) change(ctx context.Context, f func(saveState) saveState)
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { s.state.Set(tx, f(s.state.Get(tx))); return nil }) // never waits
 }
 
-// start names the scope of the tasks that save.
-func (s *snapshotSaver) start(scope *registry.Scope) { s.scope = scope }
+// start starts the task that saves. It serves all snapshots, since a scope in a simulation remembers
+// each of its tasks, and a memory check would take those for a leak.
+func (s *snapshotSaver) start(scope *registry.Scope) {
+	s.scope, s.next = scope, stm.NewVar[func(context.Context) error](nil).Label("snapshot to save")
+	scope.Go("save snapshots", func(ctx context.Context) (err error) {
+		for err == nil {
+			var save func(context.Context) error
+			err = stm.Do(ctx, func(tx *stm.Tx) error {
+				save = s.next.Get(tx)
+				tx.Check(save != nil)
+				s.next.Set(tx, nil)
+				return nil
+			})
+			if err == nil {
+				err = save(ctx)
+			}
+		}
+		return err
+	})
+}
 
 // stop cleans up after that scope has ended.
 func (s *snapshotSaver) stop(ctx context.Context) {
@@ -91,18 +110,22 @@ func (s *snapshotSaver) begin(ctx context.Context, at decisions.Tip, meta []byte
 	}
 	s.unsaved, s.used = view, true
 	s.change(ctx, func(state saveState) saveState { state.busy = true; return state })
-	s.scope.Go("save snapshot", func(ctx context.Context) error {
+	if meta != nil && s.onDemand(ctx) && snapshot.Repeatable(view) { // a loan can outlast later snapshots
+		s.scope.Go("lend snapshot", func(ctx context.Context) error {
+			s.unsaved = nil
+			return s.lend(ctx, at.Height, meta, view)
+		})
+		return nil
+	}
+	return setVar(env.WithoutCancel(ctx), s.next, func(ctx context.Context) error {
 		s.unsaved = nil
 		return s.save(ctx, at, meta, view)
 	})
-	return nil
 }
 
 func (s *snapshotSaver) save(ctx context.Context, at decisions.Tip, meta []byte, view snapshot.View) (err error) {
 	began, onDemand := env.Now(ctx), s.onDemand(ctx)
 	switch {
-	case meta != nil && onDemand && snapshot.Repeatable(view):
-		return s.lend(ctx, at.Height, meta, view)
 	case meta != nil:
 		err = s.shared.Save(ctx, at.Height, meta, view)
 	case onDemand && s.app.persistent != nil:
