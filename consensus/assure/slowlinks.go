@@ -85,19 +85,28 @@ func (w slowNetwork) run(s Suite, seed uint64, pace consensus.Pacemaker, judge f
 		}
 		c.Pace = pace
 	}}
+	// A DAG decides in bursts, and its timeout grows only after a dozen rounds without a commit.
+	measured, waits := uint64(slowHeights), 1
+	if _, traits := s.Protocol.Describe(); traits.Merges {
+		measured, waits = 2*slowHeights, 3
+	}
 	return sim.Run(seed, func(ctx context.Context) error {
 		return cluster.Run(ctx, func(ctx context.Context, n *Network) error {
 			var began time.Time
 			err := n.Throttle(ctx, w.BytesPerSecond)
-			for height := uint64(1); height <= 2*slowHeights && err == nil; height++ {
-				if err = n.Reach(ctx, height); height == slowHeights {
+			for height := uint64(1); height <= slowHeights+measured && err == nil; height++ {
+				err = n.Reach(ctx, height)
+				for wait := 1; wait < waits && errors.Is(err, ErrNoProgress); wait++ {
+					err = n.Reach(ctx, height)
+				}
+				if height == slowHeights {
 					began = env.Now(ctx)
 				}
 			}
 			if err != nil {
 				return fmt.Errorf("with %+v and %+v: %w", w, pace, err)
 			}
-			return judge(env.Now(ctx).Sub(began) / slowHeights)
+			return judge(env.Now(ctx).Sub(began) / time.Duration(measured))
 		})
 	})
 }
