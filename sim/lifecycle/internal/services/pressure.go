@@ -63,18 +63,21 @@ func (w *world) judgeWarning(ctx context.Context, m *member) {
 	}
 }
 
-// overload slows Apply down, and offers three times what it can do. The first calls do not count, since
-// the members need their answers to learn the new cost.
+// overload slows Apply down, and offers three times what it can do. A few single calls come first, from
+// which the members learn the new cost.
 func (w *world) overload(ctx context.Context, r *rand.Rand) {
-	const first, calls, deadline = 90, 180, 4
+	const first, calls, deadline = 8, 180, 4
 	defer w.suspendPromise()()
 	w.applyTime = w.Timeout / 5
 	interval, before, answered := w.applyTime/3, len(w.entries), 0
 	w.withClient(ctx, r, func(ctx context.Context, c *client) {
+		for range first {
+			_ = c.write(ctx, deadline, 0) // another event may make it fail
+		}
 		w.together(ctx, func(ctx context.Context, s *registry.Scope) {
-			for i := 0; i < first+calls && w.sleep(ctx, interval); i++ {
+			for i := 0; i < calls && w.sleep(ctx, interval); i++ {
 				spawn(s, func(ctx context.Context) {
-					if c.write(ctx, deadline, 0) == nil && i >= first {
+					if c.write(ctx, deadline, 0) == nil {
 						answered++
 					}
 				})
@@ -82,8 +85,8 @@ func (w *world) overload(ctx context.Context, r *rand.Rand) {
 		})
 	})
 	w.applyTime = 0
-	w.logf("%d of the last %d calls were answered in time, and %d commands applied", answered, calls, len(w.entries)-before)
-	if least := calls / 3 / 5; w.alone && answered < least {
-		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a fifth of the capacity", answered, least)
+	w.logf("%d of %d calls were answered in time, and %d commands applied", answered, calls, len(w.entries)-before)
+	if least := calls / 3 / 3; w.alone && answered < least {
+		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a third of the capacity", answered, least)
 	}
 }
