@@ -33,7 +33,7 @@ func TestMemberProtectsItsOwnDisk(t *testing.T) {
 	for _, onDisk := range []bool{true, false} {
 		everyProtocol(t, func(w *world) {
 			stores := map[ID]*crowded{}
-			w.capacity, w.program = 400*blobBytes, crowdedProgram(stores, blobProgram(onDisk))
+			w.capacity, w.program = 800*blobBytes, crowdedProgram(stores, blobProgram(onDisk)) // the floor is 20 blobs
 			tune := w.config.Tune
 			w.config.Tune = func(c *host.Config) { // what is in flight must fit the floor of such a small disk
 				tune(c)
@@ -45,7 +45,7 @@ func TestMemberProtectsItsOwnDisk(t *testing.T) {
 				small = w.joiner(members...)
 				w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(small)}))
 			}
-			stores[small.id].files = 360 * blobBytes
+			stores[small.id].files = 760 * blobBytes
 			for i := range 45 {
 				w.NoError(w.putBlob(client, i, blobBytes))
 			}
