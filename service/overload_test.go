@@ -124,7 +124,11 @@ func TestNothingIsRefusedBelowCapacityOrWithoutADeadline(t *testing.T) {
 		members := w.slowCluster(50 * time.Millisecond)
 		client := w.admin(members...)
 		propose := func(ctx context.Context, _ int) error { return second(client.Propose(ctx, increment{Name: "n"})) }
-		w.Equal(offered{answered: 50}, w.offer(50, 100*time.Millisecond, propose))
+		interval := 100 * time.Millisecond
+		if name, _ := w.config.Protocol.Describe(); name == "algorand" { // its pauses halve its capacity
+			interval *= 2
+		}
+		w.Equal(offered{answered: 50}, w.offer(50, interval, propose))
 		w.Zero(w.offer(100, 0, func(ctx context.Context, n int) error { return propose(env.WithoutCancel(ctx), n) }).refused)
 		w.NoError(await(w.ctx, func(tx *stm.Tx) bool { return members[0].machine.count(tx, "n") == 151 }))
 	})
