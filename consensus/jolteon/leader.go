@@ -6,7 +6,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/leaders"
 	"github.com/synodkit/synod/consensus/rule"
@@ -51,8 +50,8 @@ type election struct {
 func (p *protocol) electionOf(e host.Epoch) *election {
 	el := &election{protocol: p, epoch: e, names: leaders.NamesOf(e.Members), turns: leaders.NewSequence(e.Rotation, e.Applied+1)}
 	if len(e.Handover) > 0 {
-		decoded, _ := canon.NewCodec([]block{}).Decode(e.Handover) // the host has verified it
-		if path, _ := decoded.([]block); len(path) > 0 && path[0].Excluded.lasting() {
+		path, _ := decodePath(e.Handover) // the host has verified it
+		if len(path) > 0 && path[0].Excluded.lasting() {
 			el.handover = path[0].Excluded
 		}
 	}

@@ -2,6 +2,7 @@ package jolteon
 
 import (
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/chainrules"
 )
@@ -19,4 +20,11 @@ func (m messages) verifyDecision(e host.Epoch, d host.Decide, c host.Certificate
 		weight = max(weight, m.vote.Weight(c, last.Round, last))
 	}
 	return chainrules.CheckWeight(d, weight, consensus.TwoThirds(e.Members.Total()))
+}
+
+// decodePath returns the headers in a proof, and does not verify them.
+func decodePath(proof []byte) ([]block, error) {
+	decoded, err := canon.NewCodec([]block{}).Decode(proof)
+	path, _ := decoded.([]block)
+	return path, err
 }

@@ -1,7 +1,6 @@
 package jolteon
 
 import (
-	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
 )
@@ -13,8 +12,7 @@ func recoverState(tx *rule.Tx, s *state, r host.Recovery) error {
 	if !r.Restart || len(r.Proof) == 0 {
 		return nil
 	}
-	decoded, err := canon.NewCodec([]block{}).Decode(r.Proof)
-	path, _ := decoded.([]block)
+	path, err := decodePath(r.Proof)
 	if err != nil || len(path) < 2 {
 		return err
 	}
