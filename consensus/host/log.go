@@ -57,7 +57,7 @@ func newLog(c *Config, p *logProtocol, fixed bool) *logDriver {
 	l.readers = &snapshotReaders{config: c, core: l.core, membership: l.membership, list: stm.NewVar[[]snapshotReader](nil)}
 	l.fetcher = &logFetcher{
 		config: c, protocol: p, core: l.core, store: l.store, membership: l.membership, app: l.app,
-		busy: stm.NewVar(false), failure: stm.NewVar(""),
+		busy: stm.NewVar(false), failure: stm.NewVar(""), missed: stm.NewVar(uint64(0)),
 	}
 	l.changer = &memberChanger{
 		config: c, protocol: p, core: l.core, store: l.store, membership: l.membership, requests: l.requests, readers: l.readers,

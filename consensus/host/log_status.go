@@ -99,7 +99,7 @@ func (mon *logMonitor) tick(ctx context.Context) error {
 
 func (mon *logMonitor) idle(tx *stm.Tx) bool {
 	_, led := mon.membership.Leader(tx)
-	return led && !mon.fetcher.busy.Get(tx) && mon.core.Applied.Get(tx) >= max(mon.core.Committed.Get(tx), mon.core.Progress.Get(tx).Last)
+	return led && !mon.fetcher.needed(tx) && mon.core.Applied.Get(tx) >= max(mon.core.Committed.Get(tx), mon.core.Progress.Get(tx).Last)
 }
 
 func (mon *logMonitor) status(tx *stm.Tx) Status {
@@ -138,7 +138,7 @@ func (mon *logMonitor) status(tx *stm.Tx) Status {
 		s.Waiting = "a cluster to add this replica"
 	case mon.core.Stalled.Get(tx):
 		s.Waiting = "the disk"
-	case mon.fetcher.busy.Get(tx) || mon.core.Fetch.Get(tx) != nil:
+	case mon.fetcher.needed(tx):
 		s.Log.ReceivedBytes, s.Log.SnapshotBytes = mon.app.Get(tx).snapshots.Receiving(tx)
 		s.Log.SnapshotError = mon.fetcher.failure.Get(tx)
 		s.Waiting = "a snapshot"

@@ -27,6 +27,16 @@ type logFetcher struct {
 
 	busy    *stm.Var[bool]
 	failure *stm.Var[string] // of the last attempt
+	missed  *stm.Var[uint64] // the index that the last failed attempt asked for
+}
+
+// needed reports whether the replica waits for a snapshot, which it also does between two attempts.
+func (f *logFetcher) needed(tx *stm.Tx) bool {
+	if f.busy.Get(tx) || f.core.Fetch.Get(tx) != nil {
+		return true
+	}
+	missed := f.missed.Get(tx)
+	return missed > 0 && f.core.Leadership.Get(tx).Known && max(f.core.Committed.Get(tx), f.core.Applied.Get(tx)) < missed
 }
 
 // fetch waits until the rules need a snapshot, and makes one attempt.
@@ -48,7 +58,7 @@ func (f *logFetcher) fetch(ctx context.Context, ask AskSnapshot) error {
 		return failure
 	}
 	if err != nil {
-		return errors.Join(setVar(ctx, f.failure, err.Error()), env.Sleep(ctx, f.config.Log.Heartbeat))
+		return errors.Join(setVar(ctx, f.failure, err.Error()), setVar(ctx, f.missed, wanted.Index), env.Sleep(ctx, f.config.Log.Heartbeat))
 	}
 	err = app.exclusive(ctx, nil, func() error { return app.install(ctx, stored) })
 	if stored.Release(ctx); err != nil || app.durable == nil {
