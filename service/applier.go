@@ -31,7 +31,8 @@ type applier struct {
 	auditor   *audit.Auditor
 	meter     meter
 	lock      *gate.Semaphore
-	guardCopy copyGuard // nil outside a replica
+	guardCopy copyGuard                                                          // nil outside a replica
+	claim     func(ctx context.Context, bytes int64) (release func(), err error) // likewise; see quota.claimForMachine
 
 	// These are for other tasks.
 	clock       *stm.Var[uint64] // sessions.Clock
@@ -153,6 +154,13 @@ func (a *applier) applyBatch(ctx context.Context, b session.Batch, run runFunc) 
 		if ctx = a.applyContext(ctx); b.Keyed && !a.sessions.Repeats(b) {
 			b.Sequence = shortDigest(b.Commands[0])
 		}
+	}
+	if a.claim != nil {
+		release, err := a.claim(ctx, storedBytes(b.Commands))
+		if err != nil {
+			return nil, err
+		}
+		defer release()
 	}
 	began, before := env.Now(ctx), a.sessions.Clock
 	outcome, err := a.sessions.Apply(b, func(clock uint64, command []byte) ([]byte, error) { return run(ctx, clock, command, a.level) })

@@ -73,7 +73,7 @@ func splitItems(payload []byte, limit int) (items [][]byte, _ error) {
 // itemPool holds the items that are not applied yet. An origin repeats what is dropped here.
 type itemPool struct {
 	state   *stm.Var[poolState]
-	offered *stm.Var[int] // the sum of item.offered
+	offered *stm.Var[offers] // pending is the sum of item.offered
 }
 
 type poolState struct {
@@ -83,7 +83,7 @@ type poolState struct {
 	recent [2]persist.Trie[chain.Hash, struct{}] // newest first
 }
 
-func newItemPool(offered *stm.Var[int]) *itemPool {
+func newItemPool(offered *stm.Var[offers]) *itemPool {
 	return &itemPool{stm.NewVar(poolState{}).Label("service items"), offered}
 }
 
@@ -100,7 +100,9 @@ func (p *itemPool) add(tx *stm.Tx, i *item) bool {
 		return false
 	}
 	p.state.Set(tx, poolState{s.items.Append(i), s.places.Set(i.hash, s.items.Hi()), s.bytes.Set(i.origin, used+i.size()), s.recent})
-	p.offered.Set(tx, p.offered.Get(tx)+i.offered)
+	if i.offered > 0 {
+		p.offered.Set(tx, offers{p.offered.Get(tx).pending + i.offered, env.Time(tx)})
+	}
 	return true
 }
 
@@ -121,7 +123,9 @@ func (p *itemPool) remove(tx *stm.Tx, hash chain.Hash) *item {
 		s.items = s.items.Drop(s.items.Hi())
 	}
 	p.state.Set(tx, s)
-	p.offered.Set(tx, p.offered.Get(tx)-i.offered)
+	if o := p.offered.Get(tx); i.offered > 0 {
+		p.offered.Set(tx, offers{o.pending - i.offered, o.at})
+	}
 	return i
 }
 

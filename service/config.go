@@ -96,8 +96,8 @@ type Config struct {
 	// A learner's disk stops no commands, and under a Byzantine protocol neither do those of f voters. So
 	// every member also guards a floor: a quarter of the reserve, but at most a fortieth of the disk and
 	// 128 MiB. It stores no snapshot below that. If its disk still gets there, it stops following the
-	// others until there is room again, and its Status says so. It may first store what is in flight, so
-	// half of the floor should hold host.LogConfig.FlightBytes, or several blocks of a BFT protocol.
+	// others until there is room again, and its Status says so. Of the data that has arrived by then,
+	// it stores only what leaves a third of the floor.
 	DiskReserve int64
 
 	// Logger gets each [ChangeEvent]. Metrics gets the metrics synod_service_*, with the labels cluster,

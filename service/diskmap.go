@@ -42,6 +42,7 @@ type DiskMap struct {
 	recent  *stm.Var[recentChanges]
 	pins    *stm.Var[[]*diskPin] // oldest first
 	writing *gate.Semaphore
+	quota   atomic.Pointer[quota] // of the replica that uses the map
 }
 
 // recentChanges is a diskState by key, so that a watch depends only on the keys that it gets. It is
@@ -64,10 +65,10 @@ func newDiskLayer() diskLayer { return persist.NewSorted[string, []byte](strings
 
 // diskState is a version of the store and the changes on top of it, newest first.
 type diskState struct {
-	open, committed, flushing diskLayer
-	committedBytes            int
-	version                   *diskVersion
-	gaps                      diskGaps
+	open, committed, flushing     diskLayer
+	committedBytes, flushingBytes int
+	version                       *diskVersion
+	gaps                          diskGaps
 }
 
 // diskVersion lets a reader undo what the store has received since the reader's state. Versions
@@ -79,7 +80,7 @@ type diskVersion struct {
 }
 
 func newDiskState(v *diskVersion) diskState {
-	return diskState{newDiskLayer(), newDiskLayer(), newDiskLayer(), 0, v, newDiskGaps()}
+	return diskState{newDiskLayer(), newDiskLayer(), newDiskLayer(), 0, 0, v, newDiskGaps()}
 }
 
 // OpenDiskMap opens the map of a name in a store, which may be [Node.Store]. A store of its own keeps

@@ -44,9 +44,8 @@ func (p *diskPin) undo() keyspace {
 	return keyspace{p.store, fmt.Sprintf("%c%x/", undoSection, p.number)}
 }
 
-// preserve stores the old values that the pin still needs.
-func (p *diskPin) preserve(ctx context.Context, overwritten diskLayer) error {
-	w := newBatchWriter(p.undo())
+// preserve stores the old values that the pin still needs. w writes to p.undo.
+func (p *diskPin) preserve(ctx context.Context, w *batchWriter, overwritten diskLayer) error {
 	for key, value := range overwritten.All() {
 		if _, hidden := findInLayers(key, p.state.open, p.state.committed, p.state.flushing); hidden {
 			continue

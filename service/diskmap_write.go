@@ -74,7 +74,7 @@ func (m *DiskMap) flush(ctx context.Context) error {
 		if s.flushing.Len() > 0 {
 			return s, fmt.Errorf("%w: an earlier write of the DiskMap did not finish", store.ErrFailed)
 		}
-		m.state.Set(tx, diskState{s.open, newDiskLayer(), s.committed, 0, s.version, s.gaps.largest()})
+		m.state.Set(tx, diskState{s.open, newDiskLayer(), s.committed, 0, s.committedBytes, s.version, s.gaps.largest()})
 		return s, nil
 	})
 	if err != nil || before.committed.Len() == 0 {
@@ -90,7 +90,7 @@ func (m *DiskMap) flush(ctx context.Context) error {
 	}
 	next := &diskVersion{overwrote: overwrote.Sorted()}
 	for _, p := range m.pins.Load(ctx) { // a later pin has these changes in its own state
-		if err := p.preserve(ctx, next.overwrote); err != nil {
+		if err := p.preserve(ctx, m.writer(p.undo()), next.overwrote); err != nil {
 			return err
 		}
 	}
@@ -100,16 +100,27 @@ func (m *DiskMap) flush(ctx context.Context) error {
 	}
 	update(ctx, func(tx *stm.Tx) {
 		s := m.state.Get(tx)
-		s.flushing, s.version = newDiskLayer(), next
+		s.flushing, s.flushingBytes, s.version = newDiskLayer(), 0, next
 		m.install(tx, s)
 	})
+	if q := m.quota.Load(); q != nil { // its last measurement may have counted the changes twice
+		q.measure(ctx)
+	}
 	return nil
+}
+
+// writer returns a writer to a part of the map's store, which waits for room on the disk.
+func (m *DiskMap) writer(keys keyspace) *batchWriter {
+	if q := m.quota.Load(); q != nil {
+		return newBatchWriter(q.guarded(keys))
+	}
+	return newBatchWriter(keys)
 }
 
 // write stores changes in one batch, or through the journal. There a deletion is an empty value, and
 // any other has a byte in front.
 func (m *DiskMap) write(ctx context.Context, changes diskLayer, journal bool) error {
-	w := newBatchWriter(m.store)
+	w := m.writer(m.store)
 	if !journal {
 		w.limit = math.MaxInt
 	}
@@ -138,7 +149,7 @@ func (m *DiskMap) finishJournal(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	w := newBatchWriter(m.store)
+	w := m.writer(m.store)
 	if complete == nil {
 		return w.clear(ctx, journalSection)
 	}
@@ -187,7 +198,7 @@ func (m *DiskMap) RestoreSnapshot(ctx context.Context, r io.Reader) error {
 		before, restoring := m.state.Load(ctx).version, &diskVersion{restoring: true}
 		update(ctx, func(tx *stm.Tx) { m.install(tx, newDiskState(restoring)) })
 		before.next.Store(restoring)
-		w := newBatchWriter(m.store)
+		w := m.writer(m.store)
 		if err := w.clear(ctx, dataSection); err != nil {
 			return err
 		}

@@ -103,8 +103,8 @@ func newGroup(c Config, a *applier, commands *codec.Schema) (*group, error) {
 	g.sender = newSender(g, c.Timeout, localBytesPerTimeout)
 	g.sender.optionals = commands.Optionals(wire.NameBytesMax)
 	g.admission = admission{g, commands, shortDigest(appendUints(nil, c.Version, commands.Fingerprint())), stm.NewVar[[]earlierType](nil)}
-	g.throttle, g.quota = throttle{stm.NewVar(backlog{}), a.meter.work, stm.NewVar(0)}, newQuota(g)
-	a.guardCopy = g.quota.guardCopy
+	g.throttle, g.quota = throttle{stm.NewVar(backlog{}), a.meter.work, stm.NewVar(offers{})}, newQuota(g)
+	a.guardCopy, a.claim = g.quota.guardCopy, g.quota.claimForMachine
 	g.activator = activator{g, gate.NewSemaphore(1)}
 	if g.protocol, g.traits = c.Protocol.Describe(); g.traits.Log {
 		g.orderer = newLogOrderer(g)
@@ -150,6 +150,10 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 	if err := g.changeIdentity(ctx, func(stored *identity) { *stored = id }); err != nil {
 		return err
 	}
+	if m := g.applier.state.disk; m != nil {
+		m.quota.Store(&g.quota)
+	}
+	defer g.quota.advance(ctx, guardRunning)
 	s.Go("requests", func(ctx context.Context) error {
 		defer g.pool.Close(ctx)
 		return g.sender.run(ctx)

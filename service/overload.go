@@ -80,8 +80,28 @@ func (b backlog) queueing(now time.Time, budget time.Duration) time.Duration {
 type throttle struct {
 	backlog *stm.Var[backlog]
 	work    *stm.Var[work]
-	offered *stm.Var[int] // the pending commands that other members have admitted
+	offered *stm.Var[offers]
 }
+
+// offers are the commands that other members have admitted.
+type offers struct {
+	pending int
+	at      time.Time // when the last arrived
+}
+
+// stagger waits a moment before a long batch if other members admit commands too, and returns the budget
+// that is left. One block answers them all, so they would all judge their next batches without seeing each other's.
+func (t throttle) stagger(ctx context.Context, commands int, budget time.Duration) time.Duration {
+	long := time.Duration(commands)*t.work.Load(ctx).batches.typical() >= budget/16
+	if budget < staggerShare || !long || commands == 1 || env.Now(ctx).Sub(t.offered.Load(ctx).at) > 2*budget {
+		return budget
+	}
+	delay := time.Duration(env.Rand(ctx).Int64N(int64(budget / staggerShare)))
+	_ = env.Sleep(ctx, delay) // ordering the batch checks ctx
+	return budget - delay
+}
+
+const staggerShare = 16 // the longest delay is the budget divided by this
 
 // check returns a forecast if commands do not fit a budget. All fit a budget of 0.
 func (t throttle) check(tx *stm.Tx, commands int, budget time.Duration) error {
@@ -90,7 +110,7 @@ func (t throttle) check(tx *stm.Tx, commands int, budget time.Duration) error {
 	}
 	b := t.backlog.Get(tx)
 	f := forecast{each: max(t.work.Get(tx).batches.typical()*(16+b.caution)/16, b.queueing(env.Time(tx), budget))}
-	if ahead := b.commands + t.offered.Get(tx); ahead > 0 {
+	if ahead := b.commands + t.offered.Get(tx).pending; ahead > 0 {
 		f.backlog = time.Duration(ahead)*f.each + min(b.fastest, budget/4)
 	}
 	if f.fits(commands, budget) {
@@ -103,6 +123,7 @@ func (t throttle) check(tx *stm.Tx, commands int, budget time.Duration) error {
 
 // pass calls order, unless the batch does not fit the budget.
 func (t throttle) pass(ctx context.Context, batch session.Batch, budget time.Duration, order func() ([]byte, error)) ([]byte, error) {
+	budget = t.stagger(ctx, len(batch.Commands), budget)
 	began, commands, size := env.Now(ctx), len(batch.Commands), storedBytes(batch.Commands)
 	var queued int
 	refusal := peek(ctx, func(tx *stm.Tx) error {
@@ -111,7 +132,7 @@ func (t throttle) pass(ctx context.Context, batch session.Batch, budget time.Dur
 		}
 		b := t.backlog.Get(tx)
 		b.commands, b.bytes = b.commands+commands, b.bytes+size
-		queued = b.commands + t.offered.Get(tx)
+		queued = b.commands + t.offered.Get(tx).pending
 		t.backlog.Set(tx, b)
 		return nil
 	})

@@ -113,19 +113,22 @@ func (q quota) measure(ctx context.Context) room {
 		consider(log, 0, 0)
 	}
 	if m := a.state.disk; m != nil {
-		consider(m.store, 0, int64(m.state.Load(ctx).committedBytes))
+		s := m.state.Load(ctx)
+		consider(m.store, 0, int64(s.committedBytes+s.flushingBytes))
 	} else if d, ok := a.durable.(disk); ok {
 		consider(d, 0, 0)
 	}
 	least.applied, least.at = w.bytes, env.Now(ctx)
 	q.unmeasured.Store(min(above, step) / writeFactor)
-	update(ctx, func(tx *stm.Tx) {
-		q.own.Set(tx, least)
-		if paused := q.paused.Get(tx); paused != (above < 0) {
+	return peek(ctx, func(tx *stm.Tx) room {
+		own, waiting := least, q.waiting.Get(tx)
+		own.bytes -= waiting // so that the member frees what it can
+		q.own.Set(tx, own)
+		if paused := q.paused.Get(tx); paused != (above < 0 || waiting > 0) {
 			q.paused.Set(tx, !paused)
 		}
+		return own
 	})
-	return least
 }
 
 // spaceOf reports false if a disk does not tell. A store reports its own failure.

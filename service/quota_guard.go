@@ -10,20 +10,38 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // guard is the part of a quota by which a member protects its own disks. Refusing commands does not
 // suffice: the others may ignore this member's shortage, or have ordered the commands while it was away.
 type guard struct {
-	paused     *stm.Var[bool] // a disk is below its floor, so the host talks to nobody
-	pruning    *stm.Var[bool] // the next block frees space, and may use half of the floor
-	unmeasured *atomic.Int64  // what the host may still write before the next measurement
-	postponed  *atomic.Bool   // a snapshot has not fitted
+	paused     *stm.Var[bool]  // a disk is below its floor, so the host talks to nobody
+	pruning    *stm.Var[bool]  // the next block frees space, and may use half of the floor
+	unmeasured *atomic.Int64   // what may still be written before the next measurement
+	claimed    *atomic.Int64   // bytes that are about to be written
+	waiting    *stm.Var[int64] // bytes of the writes that do not fit
+	phase      *stm.Var[guardPhase]
+	postponed  *atomic.Bool // a snapshot has not fitted
 }
 
+// guardPhase says what becomes of a write that does not fit.
+type guardPhase uint8
+
+const (
+	guardStarting guardPhase = iota // it is tried, since nobody could see why Open waits
+	guardRunning                    // it waits
+	guardStopped                    // it fails
+)
+
 func newGuard() guard {
-	return guard{stm.NewVar(false).Label("service disk floor"), stm.NewVar(false), new(atomic.Int64), new(atomic.Bool)}
+	return guard{
+		paused: stm.NewVar(false).Label("service disk floor"), pruning: stm.NewVar(false), postponed: new(atomic.Bool),
+		unmeasured: new(atomic.Int64), claimed: new(atomic.Int64), waiting: stm.NewVar(int64(0)), phase: stm.NewVar(guardStarting),
+	}
+}
+
+func (g guard) advance(ctx context.Context, to guardPhase) {
+	update(ctx, func(tx *stm.Tx) { g.phase.Set(tx, max(g.phase.Get(tx), to)) })
 }
 
 // floor returns the free space that the host must leave on a disk of a size.
@@ -39,27 +57,6 @@ func (q quota) pause(tx *stm.Tx) error {
 	}
 	return fmt.Errorf("%w: %s has stopped following the others, since it has used most of its reserve; enlarge the disk, replace the member, or lower Config.DiskReserve",
 		ErrNoSpace, q.group.self)
-}
-
-// guardedStore is the host's store.
-type guardedStore struct {
-	store.Store
-	quota quota
-}
-
-func (q quota) guarded(st store.Store) store.Store { return guardedStore{st, q} }
-
-func (s guardedStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
-	if s.quota.unmeasured.Add(-int64(b.SizeBytes())) < 0 {
-		s.quota.measure(ctx)
-	}
-	return s.Store.Apply(ctx, b, d)
-}
-
-// DiskSpace leaves out the floor, so that the host fetches no snapshot that would need it.
-func (s guardedStore) DiskSpace() (free, total uint64, err error) {
-	free, total, err = keyspace{store: s.Store}.DiskSpace()
-	return free - min(free, uint64(s.quota.floor(int64(min(total, uint64(unlimitedRoom)))))), total, err
 }
 
 // copyGuard saves a view to a writer that leads into the node's store, if it fits.

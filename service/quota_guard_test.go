@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/registry"
 )
@@ -17,6 +16,9 @@ import (
 func crowdedProgram(stores map[ID]*crowded, p program) program {
 	return func(ctx context.Context, s *registry.Scope, c Config) (*group, error) {
 		st := &crowded{Store: c.Node.Store()}
+		if before := stores[c.Node.ID()]; before != nil {
+			st.files = before.files
+		}
 		c.Node.config.Store, stores[c.Node.ID()] = st, st
 		return p(ctx, s, c)
 	}
@@ -33,19 +35,14 @@ func TestMemberProtectsItsOwnDisk(t *testing.T) {
 	for _, onDisk := range []bool{true, false} {
 		everyProtocol(t, func(w *world) {
 			stores := map[ID]*crowded{}
-			w.capacity, w.program = 800*blobBytes, crowdedProgram(stores, blobProgram(onDisk)) // the floor is 20 blobs
-			tune := w.config.Tune
-			w.config.Tune = func(c *host.Config) { // what is in flight must fit the floor of such a small disk
-				tune(c)
-				c.Log.MessageBytes, c.Log.FlightBytes = 2*blobBytes, 4*blobBytes
-			}
+			w.capacity, w.program = 400*blobBytes, crowdedProgram(stores, blobProgram(onDisk))
 			members := w.cluster()
 			client, small := w.admin(members[1:]...), members[0]
 			if !w.byzantine() {
 				small = w.joiner(members...)
 				w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(small)}))
 			}
-			stores[small.id].files = 760 * blobBytes
+			stores[small.id].files = 360 * blobBytes
 			for i := range 45 {
 				w.NoError(w.putBlob(client, i, blobBytes))
 			}

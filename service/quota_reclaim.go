@@ -37,6 +37,7 @@ func (q quota) pruneTo(tx *stm.Tx) uint64 {
 
 // run frees space while this member is within its reserve, and again after each further command.
 func (q quota) run(ctx context.Context) error {
+	defer q.advance(ctx, guardStopped)
 	g := q.group
 	var commands, height uint64            // at the last attempt
 	for owed := false; ctx.Err() == nil; { // whether that attempt took no snapshot

@@ -64,19 +64,20 @@ func (w *world) putBlob(c *Client[increment, counted], n, size int) error {
 	return second(c.Propose(w.ctx, increment{Name: strconv.Itoa(n), Padding: make([]byte, size)}))
 }
 
-// fill writes new blobs until they are refused for good, and returns their number.
+// fill writes new blobs until they are refused for good, and returns their number. Members free space only
+// once they are short of it, so two in turn may each refuse a blob.
 func (w *world) fill(c *Client[increment, counted]) (n int) {
-	for refused := false; ; {
+	for refusals := 0; ; {
 		err := w.putBlob(c, n, blobBytes)
 		if err == nil {
-			n, refused = n+1, false
+			n, refusals = n+1, 0
 			continue
 		}
 		w.ErrorIs(err, ErrNoSpace)
-		if w.NotErrorIs(err, ErrUncertain); refused {
+		w.NotErrorIs(err, ErrUncertain)
+		if refusals++; refusals == 3 {
 			return n
 		}
-		refused = true
 		w.sleep(10 * time.Second)
 	}
 }
@@ -105,6 +106,7 @@ func TestQuotaRefusesWritesAndHasAWayOut(t *testing.T) {
 			}
 			w.sleep(10 * time.Second)
 			w.NoError(w.putBlob(client, 0, blobBytes))
+			w.sleep(10 * time.Second) // that blob may have made a member flush the deletions
 			w.Empty(members[0].status().Warnings)
 		})
 	}
@@ -154,7 +156,10 @@ func TestTransferNeedsNoCopyAtTheSender(t *testing.T) {
 			if w.sleep(30 * time.Second); receiverBlobs == 0 {
 				w.EqualValues(75, lagging.status().Commands, lagging.status().State)
 			} else {
-				w.Contains(lagging.status().State, "enlarge the disk")
+				for range 20 { // also between its attempts
+					w.Contains(lagging.status().State, "enlarge the disk")
+					w.sleep(70 * time.Millisecond)
+				}
 			}
 			w.NoError(w.putBlob(client, 0, blobBytes))
 		})
