@@ -24,6 +24,7 @@ type database[S any] struct {
 
 	// Written by the selection task alone.
 	base     *stm.Var[chain.Tip]
+	pruned   *stm.Var[chain.Tip] // base, once the store has accepted the deletion
 	final    *stm.Var[chain.Tip] // with Config.ExternalFinality
 	sel      *stm.Var[*selection[S]]
 	volatile *stm.Var[trie[place]]
@@ -81,6 +82,7 @@ func newChain[S any](ctx context.Context, cfg Config[S]) (*database[S], *selecti
 	c.final = stm.NewVar(final).Label("chainsel.finalized")
 	c.command = stm.NewVar[*command](nil).Label("chainsel.command")
 	c.base = stm.NewVar(c.start).Label("chainsel.base")
+	c.pruned = stm.NewVar(c.start).Label("chainsel.pruned")
 	c.sel = stm.NewVar(sel).Label("chainsel.selection")
 	c.volatile = stm.NewVar(trie[place]{}).Label("chainsel.volatile")
 	c.invalid = stm.NewVar(trie[*InvalidError]{}).Label("chainsel.invalid")

@@ -65,6 +65,7 @@ func (t *selector[S]) jump(ctx context.Context, s chain.Snapshot) error {
 		err = stm.Do(ctx, func(tx *stm.Tx) error {
 			t.publish(tx)
 			c.base.Set(tx, at)
+			c.pruned.Set(tx, at)
 			c.keeper.kept.Set(tx, at)
 			c.keeper.floor.Set(tx, at.BlockNo)
 			return nil

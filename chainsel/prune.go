@@ -13,10 +13,11 @@ import (
 // pruneMax bounds the blocks deleted after one move, so that a long history goes in steps.
 const pruneMax = 4096
 
-func (c *database[S]) Base(tx *stm.Tx) chain.Tip { return c.base.Get(tx) }
+func (c *database[S]) Base(tx *stm.Tx) chain.Tip { return c.pruned.Get(tx) }
 
-// prune deletes the blocks that neither Config.Retain nor a snapshot needs. The new base is
-// published first, so that a reader that misses a block can tell pruning from corruption.
+// prune deletes the blocks that neither Config.Retain nor a snapshot needs. c.base moves first, so that a
+// reader that misses a block can tell pruning from corruption. Base moves last: others then delete what
+// belongs to these blocks, and a power loss must not keep their batch and lose this one.
 func (t *selector[S]) prune(ctx context.Context) error {
 	c, tip := t.c, t.sel.Tip()
 	retain := chain.BlockNo(c.cfg.Retain)
@@ -39,7 +40,7 @@ func (t *selector[S]) prune(ctx context.Context) error {
 	if _, err := d.Store.Apply(ctx, d.Prune(ends), store.Queued); err != nil {
 		return fmt.Errorf("chainsel: pruning below block %d: %w", base, err)
 	}
-	return nil
+	return stm.Do(ctx, func(tx *stm.Tx) error { c.pruned.Set(tx, h.Tip()); return nil })
 }
 
 // stored returns the stored chain from base on.

@@ -1,9 +1,12 @@
 package chainsel
 
 import (
+	"bytes"
 	"context"
+	"encoding/binary"
 	"io"
 	"maps"
+	"sync/atomic"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -105,4 +108,42 @@ func TestCheckLinkSeesParentAndState(t *testing.T) {
 		require.ErrorIs(t, add(t, ctx, c, run(genesis, 3, "a")...).Err, errBad)
 		require.EqualValues(t, 2, query(ctx, c.Tip).BlockNo)
 	})
+}
+
+// watchedStore calls a function before it accepts a batch.
+type watchedStore struct {
+	store.Store
+	before func(context.Context, *store.Batch)
+}
+
+func (s watchedStore) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	s.before(ctx, b)
+	return s.Store.Apply(ctx, b, d)
+}
+
+// The transaction index and the proofs are pruned up to Base, in the same store.
+func TestBaseMovesAfterTheDeletionIsQueued(t *testing.T) {
+	var opened atomic.Pointer[Chain[tallied]]
+	var deleted, early atomic.Int64
+	headers := disk.Chain{}.Key('h', 0)[:len(disk.Prefix)+1]
+	cfg, _, _ := snapping(watchedStore{store.NewMemory(), func(ctx context.Context, b *store.Batch) {
+		for op := range b.Ops() {
+			if number, ok := bytes.CutPrefix(op.Key, headers); ok && op.Delete {
+				if deleted.Add(1); uint64(query(ctx, opened.Load().Base).BlockNo) > binary.BigEndian.Uint64(number) {
+					early.Add(1)
+				}
+			}
+		}
+	}})
+	cfg.Retain = 50
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		opened.Store(c)
+		for _, b := range counted(100) {
+			add(t, ctx, c, b)
+			query(ctx, func(tx *stm.Tx) bool { tx.Check(c.Snapshot(tx).BlockNo+15 > b.Header.BlockNo()); return true })
+		}
+		query(ctx, func(tx *stm.Tx) bool { tx.Check(c.Base(tx).BlockNo >= 40); return true })
+	})
+	require.Positive(t, deleted.Load())
+	require.Zero(t, early.Load())
 }
