@@ -110,7 +110,7 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	all, release, err := w.claimAll(ctx)
 	defer release()
 	sources := w.membersWhere(func(m *member) bool {
-		return m.stake.least > 0 && m.answers() && m.release == w.ledger.Releases[w.newest]
+		return m.stake.least > 0 && m.answers() && m.running == w.ledger.Releases[w.newest]
 	})
 	if err != nil || len(sources) == 0 || w.membersHaveOpenTransactions() {
 		return err

@@ -30,8 +30,9 @@ type member struct {
 
 	// These are the machine and its configuration.
 	disk    *simdisk.Disk
-	disks   int // how many it has lost
-	release *app.App
+	disks   int        // how many it has lost
+	release *app.App   // is installed
+	running *app.App   // was installed at the last start
 	pin     chain.Hash // for state sync, at the next start
 	trusts  bool       // it asks a healthy node for the pin instead
 

@@ -166,7 +166,7 @@ func (w *network) followRemedy(ctx context.Context, m *member) error {
 	for _, c := range query(ctx, m.health.Conditions) {
 		switch {
 		case c.Warning:
-		case c.Kind == health.Halted && m.release != w.ledger.Releases[w.newest]:
+		case c.Kind == health.Halted && m.running != w.ledger.Releases[w.newest]:
 			w.Logf(ctx, "%s has halted, and the operator installs release %d: %s", m.name, w.newest, c.Cause)
 			m.release = w.ledger.Releases[w.newest]
 			return w.takeDown(ctx, m, stopped)

@@ -59,7 +59,7 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 	if err != nil {
 		return err
 	}
-	m.store = disk.Value()
+	m.store, m.running = disk.Value(), m.release
 	prepared, err := m.release.Prepare(ctx, s, w.config(m, m.store))
 	if err != nil {
 		return err
