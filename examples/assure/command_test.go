@@ -67,7 +67,7 @@ func verdicts(t *testing.T, family, one string) map[string]bool {
 	if !long.On() {
 		return map[string]bool{one: true}
 	}
-	line := regexp.MustCompile(`(?m)^(\S.*?)  +(.*\S) +(killed|lemma|ALIVE|redundant)( |$)`)
+	line := regexp.MustCompile(`(?m)^(\S.*?)  +(.*?\S) +(killed|lemma|ALIVE|redundant)( |$)`)
 	status, stdout, stderr := run("--family", family, "--long")
 	require.Zero(t, status, stderr)
 	all := map[string]bool{}

@@ -35,7 +35,7 @@ type Verdict struct {
 
 // String is one line.
 func (v Verdict) String() string {
-	line := fmt.Sprintf("%-24s %-36s %-9s", v.Rule, v.Conjunct, v.Fate)
+	line := fmt.Sprintf("%-23s  %-36s %-9s", v.Rule, v.Conjunct, v.Fate)
 	var why *Violation
 	if errors.As(v.Err, &why) {
 		line += fmt.Sprintf(" world %d, %d steps: %v", v.World, len(why.Story), why.Err)

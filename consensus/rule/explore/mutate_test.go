@@ -40,3 +40,9 @@ func TestMutantWithAsManyOtherStatesIsAlive(t *testing.T) {
 		}
 	}
 }
+
+// A user needs both names for --drop, and each may contain single spaces.
+func TestVerdictSeparatesALongRuleFromItsConjunct(t *testing.T) {
+	v := explore.Verdict{Rule: "announce the servers that have a log", Conjunct: "role = leader", Fate: explore.Alive}
+	require.Contains(t, v.String(), "have a log  role = leader")
+}
