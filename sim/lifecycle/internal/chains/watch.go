@@ -29,7 +29,7 @@ type watch struct {
 	prunedSince time.Time
 }
 
-// observe looks at every correct node once per slot.
+// observe looks at every correct node at least once per slot.
 func (w *network) observe(ctx context.Context) error {
 	for {
 		for _, m := range w.members {
@@ -44,10 +44,29 @@ func (w *network) observe(ctx context.Context) error {
 				}
 			}
 		}
-		if err := cmp.Or(w.accusation, w.sleep(ctx, 1)); err != nil {
+		if err := cmp.Or(w.accusation, w.awaitSlotOrBurst(ctx)); err != nil {
 			return err
 		}
 	}
+}
+
+// burstBlocks is less than any node retains.
+const burstBlocks = 4
+
+// awaitSlotOrBurst returns early if a node finalizes so many blocks that it may prune some within the slot.
+func (w *network) awaitSlotOrBurst(ctx context.Context) error {
+	var bursts []func(*stm.Tx) bool
+	for _, m := range w.membersWhere((*member).answers) {
+		if n := m.node; n != nil {
+			from := query(ctx, n.Core.Finalized).BlockNo
+			bursts = append(bursts, func(tx *stm.Tx) bool { return n.Core.Finalized(tx).BlockNo >= from+burstBlocks })
+		}
+	}
+	until := env.Now(ctx).Add(w.slot)
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(env.Reached(tx, until) || slices.ContainsFunc(bursts, func(burst func(*stm.Tx) bool) bool { return burst(tx) }))
+		return nil
+	})
 }
 
 // stallTime is how long a node waits before it reports a stall.
