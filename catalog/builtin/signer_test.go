@@ -43,10 +43,40 @@ func simulateWords(t *testing.T, e catalog.Entry, script func(*wordCluster)) {
 	}
 }
 
+// refusers are the entries that cannot use an external signer, and the protocol that says so.
+var refusers = map[string]string{"praos": "praos", "grandpa": "babe", "grandpa-praos": "praos", "algorand": "algorand", "icc": "icc"}
+
+// The rules count a member's own votes before they are signed.
+func TestALoneValidatorWaitsForItsSigner(t *testing.T) {
+	for _, e := range builtin.Catalog() {
+		if refusers[e.Name] != "" {
+			continue
+		}
+		t.Run(e.Name, func(t *testing.T) {
+			setup := nodetest.Setup{Validators: 1, Engine: e.Engine}
+			require.NoError(t, nodetest.Simulate(1, setup, nodetest.Fixed(node.Config[string, string]{K: 100, Ledger: words{}}), func(c *wordCluster) {
+				v := &vault{key: c.At[0].Key, delay: 20 * time.Millisecond}
+				c.At[0].Key = sign.ExternalKey(v.key.Public(), v)
+				c.Start(0)
+				c.Reach(1, 0)
+				for i, fault := range []vault{*v, {key: v.key, locked: true}, {key: v.key, delay: time.Hour}} {
+					healthy := *v
+					*v = fault
+					c.Submit(0, fmt.Appendf(nil, "during%d", i))
+					c.Sleep(time.Minute)
+					before := c.Height(0)
+					*v = healthy
+					c.Include(0, fmt.Appendf(nil, "after%d", i))
+					require.LessOrEqual(c, c.Height(0), before+20, "blocks have piled up")
+				}
+			}))
+		})
+	}
+}
+
 func TestSignerFaultsCostOnlyVotes(t *testing.T) {
 	for _, e := range builtin.Catalog() {
 		t.Run(e.Name, func(t *testing.T) {
-			refusers := map[string]string{"praos": "praos", "grandpa": "babe", "grandpa-praos": "praos", "algorand": "algorand", "icc": "icc"}
 			simulateWords(t, e, func(c *wordCluster) {
 				if refusers[e.Name] == "" {
 					failSigners(c, e)

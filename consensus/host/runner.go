@@ -128,7 +128,8 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		if backlog = h.backlog.Ready(); !backlog {
 			w.arrivals = h.shared.inbox.Take(tx)
 		}
-		w.work = h.task.free() && h.pacer.workDue(tx) // Config.Work may share the application's state
+		outrunsSigner := h.pacer.alone && h.facts.unsigned.full()       // no peer would hold such a member back
+		w.work = h.task.free() && !outrunsSigner && h.pacer.workDue(tx) // Config.Work may share the application's state
 		w.branch = h.branches.poll(tx, h.log.Height())
 		if h.verdicts.wantsDigests {
 			w.digests = h.shared.digests.longerThan(tx, h.log.Digests())

@@ -54,6 +54,9 @@ func (q *signingQueue) add(f *gate.Fact, to rule.Peer) {
 	}
 }
 
+// full reports whether at least a whole batch waits for the signer.
+func (q *signingQueue) full() bool { return q != nil && len(q.waiting) >= signingBatchMax }
+
 // has reports whether a fact of this member waits.
 func (q *signingQueue) has(f *gate.Fact) bool {
 	if q == nil {
