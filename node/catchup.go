@@ -254,7 +254,8 @@ func (c *catchUp) report(ctx context.Context, at chain.Tip, peer p2p.PeerID, obs
 		obstacle = fmt.Errorf("no snapshot can be verified across a forced change of voters, which may be the reason: %w", obstacle)
 	case errors.Is(obstacle, errNeedsPin), errors.Is(obstacle, errPinUnmet):
 		remedy = cmp.Or(c.cfg.CatchUp.PinRemedy, "restart the node with the hash of a trusted node's newest block as Config.JoinBlock")
-	case errors.As(obstacle, new(transient)), errors.As(obstacle, new(*p2p.ResetError)), errors.Is(obstacle, statesync.ErrNone):
+	case errors.As(obstacle, new(transient)), errors.As(obstacle, new(*p2p.ResetError)), errors.Is(obstacle, statesync.ErrNone),
+		errors.Is(obstacle, light.ErrNotFound): // a certificate comes late while a signer is down
 		remedy = "the node keeps trying; if this lasts, " + remedy
 	}
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends

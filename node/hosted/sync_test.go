@@ -59,6 +59,33 @@ func TestNodeBehindPrunedPeersSaysSo(t *testing.T) {
 	})
 }
 
+// A log's certificates are late while a signer is down. That is no reason to restore a store.
+func TestNodeKeepsTryingWhileItsPeerLacksACertificate(t *testing.T) {
+	simulate(t, "tendermint", func(c *cluster) {
+		late := true
+		c.Tune = retain
+		c.BeforeStart = func(i int, cfg *config) {
+			if proof := cfg.Engine.Finality.Proof; i == 0 {
+				cfg.Engine.Finality.Proof = func(ctx context.Context, h *chain.Header) ([]byte, error) {
+					if late {
+						return nil, light.ErrNotFound
+					}
+					return proof(ctx, h)
+				}
+			}
+		}
+		c.Start(0, 1, 2, 3)
+		c.Reach(18, 0)
+		c.At[4].Dial = []int{0}
+		c.Start(4)
+		c.Sleep(5 * time.Second)
+		c.ErrorIs(c.At[4].Warned(), light.ErrNotFound)
+		c.ErrorContains(c.At[4].Warned(), "the node keeps trying")
+		late = false
+		c.Reach(20, 4)
+	})
+}
+
 // Transfers between two accounts keep the state's size constant, so the stores must not grow.
 func TestDiskUseIsFlat(t *testing.T) {
 	simulate(t, sample("jolteon raft", every+more), func(c *cluster) {
