@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/tendermint"
@@ -27,6 +28,7 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -179,6 +181,38 @@ func TestFollowerForgetsTheUndecidedVotesOfABackup(t *testing.T) {
 		c.Start(c.All()...)
 		grow(c, 3*time.Second, c.All()...)
 	}))
+}
+
+// The restore drops the block whose decision was being applied, and keeps that decision's proof.
+func TestAllMembersRestartFromACheckpointInsideADecision(t *testing.T) {
+	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
+	for name, p := range map[string]host.Protocol{
+		"jolteon": jolteon.Protocol(), "broadcast": jolteon.BroadcastVotes.Protocol(), "leader": jolteon.LeaderVotes.Protocol(),
+		"tendermint": tendermint.Protocol(),
+	} {
+		t.Run(name, func(t *testing.T) {
+			setup := nodetest.Setup{
+				Validators: members, Net: simnet.Config{Latency: 20 * time.Millisecond},
+				Engine: catalog.Of(p, "", nil).Engine, Disk: &simdisk.Config{WriteTime: time.Millisecond},
+			}
+			require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {
+				c.Start(c.All()...)
+				grow(c, 3*time.Second, 0)
+				c.Reach(c.Height(0)+1, 0)
+				height, backup := c.Height(0), c.Checkpoint(0)
+				c.Stop(c.All()...)
+				for i := range members {
+					cfg := recovery.Config{Genesis: c.Genesis, Key: keyOf(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true}
+					require.NoError(c, c.Rejoin(i, backup, cfg))
+				}
+				c.Start(0)
+				c.Sleep(time.Second)
+				require.Equal(c, height-1, c.Height(0), "the checkpoint was taken inside a decision")
+				c.Start(c.Except(0)...)
+				grow(c, 3*time.Second, c.All()...)
+			}))
+		})
+	}
 }
 
 // Without order votes, the proof of each block has the votes for its child.
