@@ -13,7 +13,8 @@ import (
 type stake struct {
 	least, most uint64
 	asked       uint64    // by the last change
-	at          time.Time // of the last change
+	at          time.Time // at or after the last change became final
+	unseen      bool      // that change has not been seen final yet
 }
 
 func (s *stake) include(weight uint64) { s.least, s.most = min(s.least, weight), max(s.most, weight) }
@@ -26,8 +27,8 @@ func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
 		if !w.protocol.staked {
 			weight = min(weight, 1)
 		}
-		if len(m.account.open()) > 0 {
-			m.stake.at = env.Now(ctx)
+		if open := len(m.account.open()) > 0; open || m.stake.unseen {
+			m.stake.at, m.stake.unseen = env.Now(ctx), open
 		}
 		if m.stake.include(weight); len(m.account.open()) == 0 && !env.Now(ctx).Before(m.stake.at.Add(delay)) {
 			m.stake = stake{least: weight, most: weight, asked: weight}
@@ -100,7 +101,7 @@ func (w *network) askWeight(ctx context.Context, m *member, weight uint64) bool 
 		return false
 	}
 	m.account.add(w.ledger.Stake(before.asked, weight)).optional = true
-	m.stake.asked, m.stake.at = weight, env.Now(ctx)
+	m.stake.asked, m.stake.at, m.stake.unseen = weight, env.Now(ctx), true
 	return true
 }
 
