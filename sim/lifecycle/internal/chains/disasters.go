@@ -117,6 +117,9 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	}
 	source := pick(r, sources...)
 	final := query(ctx, source.node.Core.Finalized).BlockNo
+	if err := w.sleep(ctx, 1); err != nil || !source.answers() { // a restore drops a block that is still being applied
+		return err
+	}
 	backup, err := source.checkpoint(ctx)
 	if err = cmp.Or(err, w.sleep(ctx, r.IntN(8))); err != nil {
 		return err
