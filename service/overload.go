@@ -89,8 +89,9 @@ type offers struct {
 	at      time.Time // when the last arrived
 }
 
-// stagger waits a moment before a long batch if other members admit commands too, and returns the budget
-// that is left. One block answers them all, so they would all judge their next batches without seeing each other's.
+// stagger adds jitter before a long batch if other members admit commands too, and returns the budget that
+// is left. One block answers the batches of all members. Without jitter they would admit their next ones
+// at the same moment, before any has received the others' offers.
 func (t throttle) stagger(ctx context.Context, commands int, budget time.Duration) time.Duration {
 	long := time.Duration(commands)*t.work.Load(ctx).batches.typical() >= budget/16
 	if budget < staggerShare || !long || commands == 1 || env.Now(ctx).Sub(t.offered.Load(ctx).at) > 2*budget {

@@ -30,6 +30,7 @@ type Config struct {
 	// Signer replaces Sign for a key that lives elsewhere. It may fail, and may wait for a short while. The
 	// replica keeps following meanwhile, and asks again for the votes that still matter. If it fails in
 	// SetPeerID, peers do not know the replica as a member until a later call succeeds and they reconnect.
+	// A member that is a quorum by itself gets no Work while 16 or more facts wait for their signatures.
 	Signer func(ctx context.Context, content []byte) ([]byte, error)
 
 	// Pace is the least timeout of a round: see [Epoch.Timeout]. The default is 1s, and 500ms more in each
