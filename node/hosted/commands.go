@@ -11,7 +11,6 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/env"
@@ -69,11 +68,6 @@ func (m *machine) propose(ctx context.Context) error {
 	}
 }
 
-func (m *machine) leads(tx *stm.Tx) bool {
-	leader, known := m.replica.Log().Leader(tx)
-	return known && leader == m.self
-}
-
 // nextSlot waits until a block is due and returns its slot. If a leader with a fast clock has left
 // the chain in the future, blocks go on at half the rate until our clock has caught up.
 func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
@@ -104,17 +98,6 @@ func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, err
 		return 0, err
 	}
 	return m.commit(ctx, b.Bytes())
-}
-
-// stepAside offers the leadership of a member that can make no block to a random one, which may be able to.
-func (m *machine) stepAside(ctx context.Context) error {
-	if err := env.Sleep(ctx, m.Timeout); err != nil {
-		return err
-	}
-	if to := consensus.ID(m.Genesis.Keys[env.Rand(ctx).IntN(len(m.Genesis.Keys))]); to != m.self {
-		_ = m.replica.Log().TransferLeadership(ctx, to) // if that member is down, the next attempt draws again
-	}
-	return ctx.Err()
 }
 
 // commit replicates a command and returns its index, or 0 if no marker covers it.

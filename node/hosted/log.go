@@ -51,7 +51,7 @@ func (a *adapter) completeLog(e *node.Engine, p host.Protocol) (err error) {
 	}
 	e.Run = func(ctx context.Context, t *node.Tree) error {
 		m.chain = t
-		return a.run(ctx, t, m.propose)
+		return a.run(ctx, t, m.lead)
 	}
 	a.replica, err = p.New(cfg)
 	return err

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
@@ -75,6 +77,41 @@ func TestSlowStrangersDoNotHoldUpAFullNode(t *testing.T) {
 		}
 		c.Positive(asked)
 		c.Unblamed(4)
+	})
+}
+
+// Member 2 has the whole log, but nobody gives it the blocks before that.
+func TestLeaderThatLacksBlocksHandsOver(t *testing.T) {
+	simulate(t, "raft zab kraft", func(c *cluster) {
+		c.Genesis.Keys = c.Genesis.Keys[:3]
+		c.BeforeStart = func(_ int, cfg *config) {
+			cfg.Engine.Sessions[0].Serve = func(ctx context.Context, conn p2p.Conn) error { return withhold(ctx, conn, new(int)) }
+		}
+		leads := func(i int) bool {
+			s, public := c.Status(i), key(i).Public()
+			return s.Leader >= 0 && s.Members[s.Leader].ID == consensus.ID(public[:])
+		}
+		c.Start(0, 1)
+		c.Reach(20, 0, 1)
+		c.Start(2)
+		c.Reach(0, 2)
+		for elections := 0; !leads(2); elections++ {
+			c.Less(elections, 50, "member 2 never leads")
+			c.Sleep(3 * time.Second)
+			for i := range 2 {
+				if leads(i) {
+					c.Crash(i)
+					for !leads(1-i) && !leads(2) {
+						c.Sleep(100 * time.Millisecond)
+					}
+					c.Start(i)
+					c.Reach(0, i)
+					break
+				}
+			}
+		}
+		c.Reach(c.Height(0)+3, 0, 1)
+		c.Less(c.Height(2), chain.BlockNo(20))
 	})
 }
 
