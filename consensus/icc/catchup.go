@@ -58,6 +58,22 @@ func ruleCatchUp() rule.Rule[*state] {
 		})
 }
 
+// recoverState runs after a restore of all members. The last package may hold finalization shares for a
+// block that is lost. The member repeats that share, since one for the block's replacement would be a
+// double vote. The replacement becomes final with a descendant.
+func recoverState(tx *rule.Tx, s *state, r host.Recovery) error {
+	if !r.Restart || len(r.Proof) == 0 {
+		return nil
+	}
+	x, err := s.decodePackage(r.Proof)
+	if err == nil && len(x.Path) > 0 {
+		if last := x.Path[len(x.Path)-1]; last.Height > s.epoch.Applied {
+			s.finalizations.Say(tx, last.Height, last)
+		}
+	}
+	return err
+}
+
 // rulePurger forgets what the host's last package replaces (purger.rs), and resumes after a start.
 func rulePurger() rule.Rule[*state] {
 	return rule.On("Purger",

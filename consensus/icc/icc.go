@@ -70,6 +70,7 @@ func (p *protocol) family() host.Family[*state] {
 		Facts:          []host.Kind{p.proposal, p.notarization, p.finalization, p.beaconShare, p.transcript, p.dealing, p.complaint},
 		Table:          p.table,
 		VerifyDecision: p.verifyDecision,
+		Recover:        recoverState,
 	}
 }
 

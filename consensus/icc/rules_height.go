@@ -1,6 +1,7 @@
 package icc
 
 import (
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -161,11 +162,15 @@ func ruleFinalized() rule.Rule[*state] {
 		})
 }
 
-// nextPackage returns one for each finalization that notarized blocks connect to the final block.
+// nextPackage returns one for each finalization that notarized blocks connect to the final block. The
+// finalized block must be notarized too, which one that a restore has lost is not: see recoverState.
 func nextPackage(tx *rule.Tx, s *state) (all []catchUpPackage) {
 	first := s.final.Get(tx).Height + 1
 	for height := first; height < s.height(tx); height++ {
 		for _, b := range s.finalizations.Quorums(tx, height, s.quorum) {
+			if b != s.tip.Get(tx) && !slices.Contains(s.notarized(tx, height), b) {
+				continue
+			}
 			if path := chainrules.Ancestry(tx, b, s.parent, func(b block) bool { return b.Height <= first }); path != nil {
 				all = append(all, catchUpPackage{path, s.transcriptOf(tx, path[0])})
 			}

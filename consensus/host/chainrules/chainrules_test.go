@@ -84,6 +84,7 @@ func TestEachQuorumHasItsOwnWeightAndAllPoolsArePruned(t *testing.T) {
 		}
 		vote(first, 0, 1, 2)
 		m.Expect(rule.Host, host.Entered{View: host.View{Round: 2}, Leader: 4, Idle: true})
+		m.Receive(4, tabletest.Fact("propose", rule.Peer(4), second.View, second))
 		vote(second, 0, 1, 2, 3, 4)
 		decided = m.Sent(rule.Host)
 		for height := range uint64(2) {

@@ -31,14 +31,15 @@ type Quorum struct {
 const proposalPool = "propose"
 
 // Protocol returns the protocol with these rules. Its traits are Byzantine, Rotates and Speculates,
-// and Traits.Quorum is the largest of the three weights. The caller may change them.
+// and Traits.Quorum is the largest of the three weights. The caller may change them. Its Recover hook
+// lets all members restart from one checkpoint.
 func (c Config) Protocol(rules ...rule.Rule[*State]) host.Family[*State] {
 	return Extend(c, func(_ *rule.Space, s *State) *State { return s }, rules...)
 }
 
 // Extend is [Config.Protocol] for a larger state, whose further cells declare adds. Convert this
 // package's rules with rule.Embed. For a further pool, call [NewPool] in declare, and append its kind
-// to the result's Facts.
+// to the result's Facts. Embed the *State, or else the result has no Recover hook.
 func Extend[P any](c Config, declare func(*rule.Space, *State) P, rules ...rule.Rule[P]) host.Family[P] {
 	p := newProtocol(c)
 	rules = slices.Clone(rules)
@@ -50,6 +51,7 @@ func Extend[P any](c Config, declare func(*rule.Space, *State) P, rules ...rule.
 			return rule.Table[P]{Name: c.Name, Rules: slices.Clone(rules), New: func(space *rule.Space) P { return declare(space, p.newState(space, e)) }}
 		},
 		VerifyDecision: p.verifyDecision,
+		Recover:        recoverHook[P](),
 	}
 }
 

@@ -11,7 +11,7 @@ func Finalization() rule.Rule[*State] {
 	return rule.For("finalization", Notarized,
 		func(tx *rule.Tx, s *State, b Block) bool {
 			return tx.Given("quorum", s.Finalizes.Weight(tx, b.View, b) >= s.FinalizeQuorum) &&
-				tx.Given("extends the final block", s.Path(tx, b) != nil)
+				tx.Given("extends the final block", s.Path(tx, b) != nil && !s.mayBeLost(tx, b))
 		},
 		func(tx *rule.Tx, s *State, b Block) { s.Decide(tx, b, s.protocol.finalize.Cite(b.View, b)) })
 }
