@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -148,11 +149,19 @@ func (w *network) trustedTip(ctx context.Context, m *member) (chain.Hash, error)
 // trustedNode returns a healthy node other than m, or nil.
 func (w *network) trustedNode(ctx context.Context, m *member) *member {
 	for _, other := range w.membersWhere(func(other *member) bool { return other != m && !other.away }) {
-		if other.ready(ctx) && other.answers() {
+		if (other.ready(ctx) || w.runsAlone(ctx, other)) && other.answers() {
 			return other
 		}
 	}
 	return nil
+}
+
+// runsAlone reports whether a node lacks nothing but peers, because all others are down. It may have a quorum by itself.
+func (w *network) runsAlone(ctx context.Context, m *member) bool {
+	if running := w.membersWhere(func(other *member) bool { return other.node != nil }); len(running) != 1 || running[0] != m {
+		return false
+	}
+	return !slices.ContainsFunc(query(ctx, m.health.Conditions), func(c health.Condition) bool { return !c.Warning && c.Kind != health.NoPeers })
 }
 
 // followRemedy acts on the conditions of a running node.
