@@ -97,7 +97,7 @@ func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 		return cmp.Or(d.checkDelay(tx), health.Condition{
 			Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them",
 		})
-	case !now.caughtUp:
+	case !now.caughtUp && !now.isolated: // without peers it may make blocks, but cannot know that it has caught up
 		return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}
 	}
 	return health.Condition{}

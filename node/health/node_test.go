@@ -148,6 +148,14 @@ func TestWrongGenesis(t *testing.T) {
 	})
 }
 
+func TestANodeThatMakesBlocksAloneOnlyLacksPeers(t *testing.T) {
+	simulate(t, "leaderschedule", 2, 0, func(n network) {
+		n.Start(0)
+		n.Reach(5, 0)
+		require.Equal(n, []health.Condition{n.await(health.NoPeers, 0)}, nodetest.Query(n, n.Node(0).Health().Conditions))
+	})
+}
+
 func TestWrongVersion(t *testing.T) {
 	simulate(t, "leaderschedule", 2, 0, func(n network) {
 		n.Start(0)
