@@ -30,6 +30,7 @@ type Campaign struct {
 	Shard, Shards uint64        // only seeds that are Shard modulo Shards run
 	Episodes      int           // of each run
 	For           time.Duration // no run starts after this time; 0 is no limit
+	SlowAfter     time.Duration // a run that takes longer is named, since it may never end
 	Parallel      int
 	ShrinkRuns    int    // spent on each failure
 	Stop          bool   // no run starts after a failure
@@ -98,7 +99,7 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 }
 
 func (c *Campaign) run(ctx context.Context, s Subject, seed uint64) {
-	first := s.record(Plan{Seed: seed, Episodes: c.Episodes})
+	first := c.watch(ctx, s, Plan{Seed: seed, Episodes: c.Episodes})
 	shrunk := first
 	if first.result.Err != nil {
 		shrunk = s.shrink(ctx, first, c.ShrinkRuns)
@@ -124,6 +125,18 @@ func (c *Campaign) run(ctx context.Context, s Subject, seed uint64) {
 	c.total.failed++
 	fmt.Fprintf(c.out, "FAIL %s, seed %d, with %d of %d events:\n%sError: %v\nReplay it with:\n  %s\n\n", s.Name, seed,
 		len(shrunk.result.Events), len(first.result.Events), shrunk.history, shrunk.result.Err, c.replay(s, shrunk.plan))
+}
+
+// watch makes a run, and says so if it is slow. Code that spins lets no virtual time pass, so no oracle would notice.
+func (c *Campaign) watch(ctx context.Context, s Subject, p Plan) failure {
+	slow, cancel := env.WithTimeout(env.WithoutCancel(ctx), c.SlowAfter)
+	defer cancel()
+	defer env.AfterFunc(slow, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		fmt.Fprintf(c.out, "SLOW %s, seed %d, has run for %v. Replay it with:\n  %s\n", s.Name, p.Seed, c.SlowAfter, c.replay(s, p))
+	})()
+	return s.record(p)
 }
 
 // replay returns the command that repeats a run.

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,7 @@ import (
 const (
 	noEvents  = "none"
 	longSeeds = 200
+	slowAfter = 5 * time.Minute
 )
 
 // command holds the flags that are not fields of a Campaign.
@@ -32,7 +34,7 @@ type command struct {
 
 // Command runs the campaign that args describe. program is how a user starts this command.
 func Command(ctx context.Context, program string, subjects []Subject, args []string, out io.Writer) error {
-	c := &command{Campaign: Campaign{Program: program}}
+	c := &command{Campaign: Campaign{Program: program, SlowAfter: slowAfter}}
 	cmd := &cobra.Command{
 		Use:           "lifecycle",
 		Short:         "Simulate the whole life of networks, and judge it from the clients' side",

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -108,6 +109,19 @@ func TestLongCampaignNeedsEveryPath(t *testing.T) {
 func TestStopEndsTheCampaign(t *testing.T) {
 	_, err := execute(t, "--seeds 9 --stop --parallel 1", needing())
 	require.ErrorContains(t, err, "1 of 2")
+}
+
+// writes passes on what is written to it.
+type writes chan string
+
+func (w writes) Write(p []byte) (int, error) { w <- string(p); return len(p), nil }
+
+func TestARunThatHangsIsNamed(t *testing.T) {
+	out, said := make(writes, 100), ""
+	hangs := Subject{Name: "a", Run: func(context.Context, *Trial) error { said = <-out; return nil }}
+	c := Campaign{Subjects: []Subject{hangs}, First: 7, Seeds: 1, Shards: 1, Episodes: 2, Parallel: 1, SlowAfter: time.Millisecond}
+	require.NoError(t, c.Run(t.Context(), out))
+	require.Equal(t, "SLOW a, seed 7, has run for 1ms. Replay it with:\n  --subject a --seed 7 --episodes 2\n", said)
 }
 
 func TestBadArguments(t *testing.T) {
