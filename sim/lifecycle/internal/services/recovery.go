@@ -20,6 +20,7 @@ type backup struct {
 	skip   uint64 // Config.SkipIndexes
 
 	uncommitted bool // it ends with log entries, which the new cluster applies before it skips indexes
+	unapplied   bool // those entries must supply the commands up to floor, which only another member had applied
 }
 
 func (m *member) backUp(ctx context.Context) (*backup, error) {
@@ -101,12 +102,17 @@ func (w *world) restore(ctx context.Context, r *rand.Rand, b *backup) {
 	w.found(ctx, r, b)
 	w.burst(ctx, r, 1, 0, w.Timeout)
 	w.Reach(pathRestored)
+	if b.unapplied && ctx.Err() == nil {
+		if got, want := w.stateAt(b.floor), b.source.stateAt(b.floor); *got != *want {
+			w.violate("nothing is lost", "the log entries of the backup have led to the state %v, and command %d had led to %v", *got, b.floor, *want)
+		}
+	}
 }
 
 // judgeRestored takes the first state of a restored cluster, which follows an index.
 func (w *world) judgeRestored(m *member, index uint64, state digest) {
 	b := m.cluster.from
-	if index < b.floor+b.skip && !(b.uncommitted && index >= b.floor) {
+	if b.unapplied = b.uncommitted && index < b.floor; !b.uncommitted && index < b.floor+b.skip {
 		w.violate("nothing is lost", "%s is restored up to index %d; the backup must reach %d, and SkipIndexes is %d", m, index, b.floor, b.skip)
 	}
 	if index >= b.floor+b.skip {
