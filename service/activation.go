@@ -40,7 +40,17 @@ func (a activator) behind(tx *stm.Tx) bool {
 
 // founding reports whether this member has founded the cluster, and knows of no command since.
 func (a activator) founding(tx *stm.Tx) bool {
-	return a.group.applier.clock.Get(tx) < a.group.identity.Get(tx).FirstIndex
+	return a.group.applier.clock.Get(tx) < a.foundingEnd(tx)
+}
+
+// foundingEnd returns identity.FirstIndex. It returns 0 if the cluster has started and this member has
+// been upgraded since, because an upgrade needs all members even if there has been no command.
+func (a activator) foundingEnd(tx *stm.Tx) uint64 {
+	id, applier := a.group.identity.Get(tx), a.group.applier
+	if applier.supported.version != id.FirstVersion && applier.active.Get(tx).sparse() && !a.mustSkip(tx) {
+		return 0
+	}
+	return id.FirstIndex
 }
 
 // mustSkip reports whether a log has yet to apply Config.SkipIndexes. Under the other protocols that is

@@ -67,6 +67,17 @@ func TestNewClusterStartsAtItsVersionWithoutOneFounder(t *testing.T) {
 	})
 }
 
+func TestUpgradeOfAnUnusedClusterWaitsForAllMembers(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.program = jobs1(atVersion(1))
+		members := w.cluster()
+		w.sleep(10 * time.Second)
+		members[0].crash()
+		w.deploy(jobs2(atVersion(2)), members[1:]...)
+		w.EqualValues(1, send(w, clientOf[job2](members[1]), job2{Name: "a"}).Version)
+	})
+}
+
 type account struct {
 	Labels map[string]int `json:",omitempty"`
 	Due    time.Time

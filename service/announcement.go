@@ -22,7 +22,7 @@ type statement struct {
 	author    ID
 	supported level
 	ready     level  // that all members support, as far as the author knows
-	first     uint64 // see identity.FirstIndex
+	first     uint64 // see activator.foundingEnd
 	stamp     uint64 // the author's clock
 	signature []byte
 }
@@ -96,7 +96,7 @@ func decodeAnnouncement(raw []byte) (a announcement, _ error) {
 func (g *group) announce(ctx context.Context) announcement {
 	a := peek(ctx, func(tx *stm.Tx) announcement {
 		a, _ := g.announced(tx, g.self)
-		a.ready, a.first, a.stamp = g.activator.ready(tx), g.identity.Get(tx).FirstIndex, stampOf(env.Time(tx))
+		a.ready, a.first, a.stamp = g.activator.ready(tx), g.activator.foundingEnd(tx), stampOf(env.Time(tx))
 		if g.traits.Log {
 			leader, _ := g.leader(tx)
 			_, a.hops = g.route(tx, leader)

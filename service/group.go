@@ -142,6 +142,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope) error {
 		return fromHost(err)
 	}
 	if !stored && !id.Joiner {
+		id.FirstVersion = g.applier.supported.version
 		if id.FirstIndex = g.applier.sessions.Clock + 1; g.traits.Log { // see activator.mustSkip
 			id.FirstIndex += id.Genesis.Skip
 		}

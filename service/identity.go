@@ -33,6 +33,8 @@ type identity struct {
 	Build      uint64 `json:"build,omitempty"`       // the last admission.build that all members had
 	FirstIndex uint64 `json:"first_index,omitempty"` // of the cluster's first command; 0 if this member has not founded it, or did in format 1
 
+	FirstVersion uint64 `json:"first_version,omitempty"` // Config.Version when this member founded the cluster
+
 	Commands      map[uint64]codec.Description `json:"commands,omitempty"`       // their type, by version
 	FormerCommand *codec.Description           `json:"former_command,omitempty"` // see blockOrderer.needsFormerType
 
