@@ -27,4 +27,8 @@
 // A State has one leader and one timer per view. A decision's proof has a header for each block up
 // to the finalized one. Safety depends on the protocol's weights and voting rules: check them with
 // package assure.
+//
+// After a restore of all members, the protocol's Recover hook nullifies the views of the blocks that
+// were lost. An extended state has that hook only if it embeds *State. If the same votes notarize and
+// finalize, a replica without a vote decides a block only once it has the proposal, or a peer's decision.
 package chainrules
