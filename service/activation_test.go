@@ -78,6 +78,28 @@ func TestUpgradeOfAnUnusedClusterWaitsForAllMembers(t *testing.T) {
 	})
 }
 
+func TestUpgradeOfAnUnusedRestoredClusterWaitsForAllMembers(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.program = jobs1(atVersion(1))
+		old := w.cluster()
+		send(w, clientOf[job1](old...), job1{})
+		backup := old[0].backup()
+		for _, skip := range []uint64{0, 1000} {
+			w.config.Cluster, w.config.SkipIndexes = fmt.Sprint("restored-", skip), skip
+			members := w.founders()
+			for _, m := range members {
+				m.config.Restore = bytes.NewReader(backup)
+				w.NoError(m.start())
+				m.config.Restore, m.config.SkipIndexes = nil, 0
+			}
+			w.sleep(10 * time.Second)
+			members[0].crash()
+			w.deploy(jobs2(atVersion(2)), members[1:]...)
+			w.EqualValues(1, send(w, clientOf[job2](members[1]), job2{Name: "a"}).Version)
+		}
+	})
+}
+
 type account struct {
 	Labels map[string]int `json:",omitempty"`
 	Due    time.Time

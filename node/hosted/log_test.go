@@ -80,6 +80,29 @@ func TestSlowStrangersDoNotHoldUpAFullNode(t *testing.T) {
 	})
 }
 
+// electLast restarts the leader of three members until member 2 has won an election.
+func electLast(c *cluster) {
+	leads := func(i int) bool {
+		s, public := c.Status(i), key(i).Public()
+		return s.Leader >= 0 && s.Members[s.Leader].ID == consensus.ID(public[:])
+	}
+	for elections := 0; !leads(2); elections++ {
+		c.Less(elections, 50, "member 2 never leads")
+		c.Sleep(3 * time.Second)
+		for i := range 2 {
+			if leads(i) {
+				c.Crash(i)
+				for !leads(1-i) && !leads(2) {
+					c.Sleep(100 * time.Millisecond)
+				}
+				c.Start(i)
+				c.Reach(0, i)
+				break
+			}
+		}
+	}
+}
+
 // Member 2 has the whole log, but nobody gives it the blocks before that.
 func TestLeaderThatLacksBlocksHandsOver(t *testing.T) {
 	simulate(t, "raft zab kraft", func(c *cluster) {
@@ -87,31 +110,30 @@ func TestLeaderThatLacksBlocksHandsOver(t *testing.T) {
 		c.BeforeStart = func(_ int, cfg *config) {
 			cfg.Engine.Sessions[0].Serve = func(ctx context.Context, conn p2p.Conn) error { return withhold(ctx, conn, new(int)) }
 		}
-		leads := func(i int) bool {
-			s, public := c.Status(i), key(i).Public()
-			return s.Leader >= 0 && s.Members[s.Leader].ID == consensus.ID(public[:])
-		}
 		c.Start(0, 1)
 		c.Reach(20, 0, 1)
 		c.Start(2)
 		c.Reach(0, 2)
-		for elections := 0; !leads(2); elections++ {
-			c.Less(elections, 50, "member 2 never leads")
-			c.Sleep(3 * time.Second)
-			for i := range 2 {
-				if leads(i) {
-					c.Crash(i)
-					for !leads(1-i) && !leads(2) {
-						c.Sleep(100 * time.Millisecond)
-					}
-					c.Start(i)
-					c.Reach(0, i)
-					break
-				}
-			}
-		}
+		electLast(c)
 		c.Reach(c.Height(0)+3, 0, 1)
 		c.Less(c.Height(2), chain.BlockNo(20))
+	})
+}
+
+func TestLeaderWhoseLedgerHasHaltedHandsOver(t *testing.T) {
+	const haltAt = chain.BlockNo(5)
+	simulate(t, "raft zab kraft", func(c *cluster) {
+		c.Genesis.Keys = c.Genesis.Keys[:3]
+		c.BeforeStart = func(i int, cfg *config) {
+			if i == 2 {
+				cfg.HaltAt = haltAt
+			}
+		}
+		c.Start(0, 1, 2)
+		c.Reach(haltAt+3, 0, 1)
+		electLast(c)
+		c.Reach(c.Height(0)+3, 0, 1)
+		c.Equal(haltAt, c.Height(2))
 	})
 }
 

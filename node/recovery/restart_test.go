@@ -71,10 +71,17 @@ func without[P any](f host.Family[P], name string) host.Protocol {
 func TestAllMembersRestartFromInsideACommitOfSeveralBlocks(t *testing.T) {
 	const pending = 8 // blocks in the commit
 	open := func(_ context.Context, g chain.Genesis, _ store.Store) (core.Config, error) { return core.NewConfig(g) }
-	for name, test := range map[string]struct{ whole, stalling host.Protocol }{
-		"icc":      {icc.Protocol(), without(icc.Protocol(), "Finalizer")},
-		"twovotes": {twoVotes(), without(twoVotes(), "finalize")},
-		"onevote":  {oneVote(), without(oneVote(), "finalization")},
+	skewed := []uint64{1, 2, 6, 9}
+	for name, test := range map[string]struct {
+		whole, stalling host.Protocol
+		weights         []uint64
+	}{
+		"icc":             {icc.Protocol(), without(icc.Protocol(), "Finalizer"), nil},
+		"icc,skewed":      {icc.Protocol(), without(icc.Protocol(), "Finalizer"), skewed},
+		"twovotes":        {twoVotes(), without(twoVotes(), "finalize"), nil},
+		"twovotes,skewed": {twoVotes(), without(twoVotes(), "finalize"), skewed},
+		"onevote":         {oneVote(), without(oneVote(), "finalization"), nil},
+		"onevote,skewed":  {oneVote(), without(oneVote(), "finalization"), skewed},
 	} {
 		for _, blocks := range []chain.BlockNo{2, pending, 1, 3, 4, 5, 6, 7}[:long.N(2, pending)] {
 			t.Run(fmt.Sprint(name, blocks), func(t *testing.T) {
@@ -84,6 +91,7 @@ func TestAllMembersRestartFromInsideACommitOfSeveralBlocks(t *testing.T) {
 					Engine: func(c hosted.Config) (*node.Engine, error) { return catalog.Of(p, "", nil).Engine(c) },
 				}
 				require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {
+					c.Genesis.Weights = test.weights
 					validators := c.All()[:members]
 					restartWith := func(next host.Protocol) {
 						c.Stop(validators...)
