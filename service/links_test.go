@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"testing"
 	"time"
 
@@ -12,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -27,6 +30,38 @@ func (w *world) slowLinks(uplink int) {
 		defaults := *c
 		tune(c)
 		c.SnapshotEvery, c.Keep, c.Log = defaults.SnapshotEvery, defaults.Keep, defaults.Log
+	}
+}
+
+// The near members could finish an election before the far one hears that it is to lead.
+func TestLeadershipGoesToAFarMember(t *testing.T) {
+	for _, voters := range []int{3, 5} {
+		t.Run(fmt.Sprint(voters), func(t *testing.T) {
+			everyLog(t, func(w *world) {
+				var members []*testMember
+				for range voters {
+					members = append(members, w.newMember())
+				}
+				near, far := members[0], members[1]
+				w.net = simnet.New(simnet.Config{DelayBetween: func(a, b p2p.PeerID) func(*rand.Rand) time.Duration {
+					delay := time.Millisecond
+					if a == far.id || b == far.id {
+						delay = 200 * time.Millisecond
+					}
+					return func(*rand.Rand) time.Duration { return delay }
+				}})
+				for _, m := range members {
+					m.config.Peers, m.config.Timeout = addressesOf(members...), time.Second
+					w.NoError(m.start())
+				}
+				for _, to := range []*testMember{near, far, near, far} {
+					w.sleep(5 * time.Second)
+					w.NoError(near.TransferLeadership(w.ctx, to.id))
+					w.NoError(near.Barrier(w.ctx))
+					w.Equal(to.id, near.status().Leader)
+				}
+			})
+		})
 	}
 }
 

@@ -32,7 +32,11 @@ func memberRules() []rule.Rule[*server] {
 		}, func(tx *rule.Tx, s *server) {
 			to := s.requests.HandOver(tx)
 			tx.Send(to, takeOver{s.sessionOf(tx, to)})
-			s.look(tx)
+			// The vote credits the successor with the next epoch. Members that are nearer to each other than to
+			// the successor therefore cannot elect one of themselves until the vote has timed out.
+			next := summary{s.epoch.Get(tx) + 1, s.history.Last(tx)}
+			s.become(tx, looking, election, s.clock.Get(tx)+1, vote{true, next, to})
+			s.notifyAll(tx)
 		}),
 
 		rule.On("host: take over", func(tx *rule.Tx, s *server, m takeOver) bool {
