@@ -64,15 +64,19 @@ func (w *world) judgeWarning(ctx context.Context, m *member) {
 }
 
 // overload slows Apply down, and offers three times what it can do. A few single calls come first, from
-// which the members learn the new cost.
+// which the members learn the new cost. If even those need half the deadline, as under Snowman with many
+// polls in a row, the deadline leaves no time for a queue, and goodput is not judged.
 func (w *world) overload(ctx context.Context, r *rand.Rand) {
 	const first, calls, deadline = 8, 180, 4
 	defer w.suspendPromise()()
 	w.applyTime = w.Timeout / 5
 	interval, before, answered := w.applyTime/3, len(w.entries), 0
+	fastest := deadline * w.Timeout
 	w.withClient(ctx, r, func(ctx context.Context, c *client) {
 		for range first {
+			began := w.now()
 			_ = c.write(ctx, deadline, 0) // another event may make it fail
+			fastest = min(fastest, w.now().Sub(began))
 		}
 		w.together(ctx, func(ctx context.Context, s *registry.Scope) {
 			for i := 0; i < calls && w.sleep(ctx, interval); i++ {
@@ -86,7 +90,7 @@ func (w *world) overload(ctx context.Context, r *rand.Rand) {
 	})
 	w.applyTime = 0
 	w.logf("%d of %d calls were answered in time, and %d commands applied", answered, calls, len(w.entries)-before)
-	if least := calls / 3 / 3; w.alone && answered < least {
+	if least := calls / 3 / 3; w.alone && fastest < deadline*w.Timeout/2 && answered < least {
 		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a third of the capacity", answered, least)
 	}
 }
