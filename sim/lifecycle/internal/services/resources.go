@@ -65,6 +65,11 @@ func (w *world) logBytes(height uint64) int {
 			compacted = max(compacted, sample[1])
 		}
 	}
+	for _, sample := range w.heights { // after a restart, a durable machine is ahead of its member's height
+		if sample[0] >= height-kept {
+			compacted = min(compacted, sample[1])
+		}
+	}
 	votes, copies := 512*len(w.members), 1
 	if w.traits.Merges { // a decision holds several blocks of each voter, which may share commands
 		votes, copies = 4*votes, 2
