@@ -41,7 +41,19 @@ func isExempt(key []byte) bool {
 	return bytes.Contains(key, []byte("/epoch/"))
 }
 
+// checkDisk gives a node that keeps too much the time until its next snapshot, since one that has just
+// caught up prunes only then.
 func (w *network) checkDisk(ctx context.Context, m *member, n *app.Node) error {
+	if w.excessOnDisk(ctx, m, n) == nil {
+		return nil
+	}
+	if err := w.awaitBlocks(ctx, w.snapshotEvery+1); err != nil || m.node != n {
+		return err
+	}
+	return w.excessOnDisk(ctx, m, n)
+}
+
+func (w *network) excessOnDisk(ctx context.Context, m *member, n *app.Node) error {
 	s := query(ctx, n.Status)
 	if !w.prunes(m) || m.watch.progress.BlockNo < m.watch.first+chain.BlockNo(w.depth+2*w.snapshotEvery) {
 		return nil // a store that was restored from an archive shrinks with the next snapshots
