@@ -130,6 +130,7 @@ func (c *Chain[S]) NewFollower(ctx context.Context) (*Follower, error) { return 
 
 // Base returns the oldest block that is stored now, or the genesis. Config.Retain moves it. It moves
 // after the store has accepted the deletion, so no later batch survives a crash that brings the blocks back.
+// Reads of those blocks fail with ErrNotFound from the moment the deletion begins.
 func (c *Chain[S]) Base(tx *stm.Tx) chain.Tip { return c.db.Base(tx) }
 
 // AddBlock hands in a block. It checks body and header on the caller's task, refuses a block known to be invalid, and waits while the queue is

@@ -15,7 +15,7 @@ import (
 )
 
 // Blocks lists blocks of the selected chain, oldest first, from a number on: at most limit, and no more once they hold api.TransfersMax transfers, or once a
-// rollback has taken the next one away.
+// rollback has taken the next one away. If pruning overtakes the list, it begins again at the oldest block that is kept.
 func (n *Node) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
 	return n.blocks(ctx, from, limit, n.app.Transfer)
 }
@@ -38,6 +38,9 @@ func (n *Node) blocks(ctx context.Context, from uint64, limit int, describe func
 	for total, i := 0, 0; i < len(headers) && total < cmp.Or(n.cfg.Listed, api.TransfersMax); i++ {
 		b, err := n.Chain.Block(ctx, headers[i].Point())
 		if errors.Is(err, chainsel.ErrNotFound) {
+			if n.pruned(ctx, headers[i].BlockNo()) {
+				return n.blocks(ctx, uint64(headers[i].BlockNo())+1, limit, describe)
+			}
 			break
 		}
 		if err != nil {

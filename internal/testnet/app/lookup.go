@@ -88,10 +88,13 @@ func blameClient(err error) error {
 
 // Result implements api.ResultReader. The receipt of a pruned block is gone.
 func (n *Node) Result(ctx context.Context, t api.Tx) (*api.Result, error) {
-	if n.app.receipt == nil || t.Block.Height < uint64(n.Oldest(ctx)) {
+	if n.app.receipt == nil {
 		return nil, nil
 	}
 	b, err := n.Chain.Block(ctx, chain.Point{Slot: chain.Slot(t.Block.Slot), Hash: t.Block.Hash})
+	if errors.Is(err, chainsel.ErrNotFound) && n.pruned(ctx, chain.BlockNo(t.Block.Height)) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}

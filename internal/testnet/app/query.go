@@ -2,9 +2,11 @@ package app
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/stm"
 )
@@ -55,6 +57,9 @@ func (n *Node) HashAt(tx *stm.Tx, number uint64) (chain.Hash, bool) {
 func (n *Node) Headers(ctx context.Context, from uint64, limit int) ([]api.Header, error) {
 	out := []api.Header{}
 	err := n.headers(ctx, from, func(h *chain.Header) bool {
+		if len(out) > 0 && out[len(out)-1].Hash != h.Prev() { // pruning has overtaken the list
+			out = out[:0]
+		}
 		out = append(out, api.Header{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev(), Author: n.author(h)})
 		return len(out) < limit
 	})
@@ -62,6 +67,7 @@ func (n *Node) Headers(ctx context.Context, from uint64, limit int) ([]api.Heade
 }
 
 // headers calls f with the headers of the selection of one moment from a number on, oldest first, until f returns false.
+// It skips those that are pruned meanwhile.
 func (n *Node) headers(ctx context.Context, from uint64, f func(*chain.Header) bool) error {
 	selected, err := stm.Query(ctx, n.states.fragment)
 	if err != nil {
@@ -70,7 +76,7 @@ func (n *Node) headers(ctx context.Context, from uint64, f func(*chain.Header) b
 	anchor := selected.Anchor()
 	for no := max(chain.BlockNo(from), n.Oldest(ctx)); no <= anchor.BlockNo; no++ { // in the store alone: no rollback reaches them
 		h, err := n.Chain.At(ctx, no)
-		if err != nil && no < n.Oldest(ctx) { // pruned meanwhile
+		if errors.Is(err, chainsel.ErrNotFound) {
 			continue
 		}
 		if err != nil || !f(h) {
@@ -83,6 +89,13 @@ func (n *Node) headers(ctx context.Context, from uint64, f func(*chain.Header) b
 		}
 	}
 	return nil
+}
+
+// pruned reports whether the block at a height is deleted, or being deleted. Oldest moves only afterwards.
+func (n *Node) pruned(ctx context.Context, height chain.BlockNo) bool {
+	selected, _ := stm.Query(ctx, n.states.fragment) // cannot fail: it never waits
+	_, err := n.Chain.At(ctx, height)
+	return height <= selected.Anchor().BlockNo && errors.Is(err, chainsel.ErrNotFound)
 }
 
 // Oldest returns the lowest height that is kept, or 0 if the node has all blocks.
