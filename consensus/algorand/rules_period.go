@@ -127,6 +127,7 @@ func (s *state) reset(tx *rule.Tx, period uint64, pinned value) {
 	s.pinned.Set(tx, pinned)
 	s.committable.Set(tx, value{})
 	s.certified.Set(tx, false)
+	s.prolonged.Set(tx, false)
 	s.frozen.Set(tx, value{})
 	s.staged.Set(tx, value{})
 	s.timer.Stop(tx)

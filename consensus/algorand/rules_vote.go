@@ -94,6 +94,8 @@ func ruleFiltering() rule.Rule[*state] {
 				s.broadcast(tx, soft, v)
 			} else if v = s.best(tx); !v.isBottom() && (v.Period == s.period.Get(tx) || s.carriedOver(tx, v)) {
 				s.broadcast(tx, soft, v)
+			} else if s.prolongFilter(tx) {
+				return
 			}
 			s.step.Set(tx, cert)
 			s.armTimers(tx)

@@ -34,6 +34,7 @@ type state struct {
 	certified *rule.Var[bool]    // the replica has drawn for this period's cert step
 	frozen    *rule.Var[value]   // the last frozen value whose block was asked for
 	staged    *rule.Var[value]   // the same for the staged value
+	prolonged *rule.Var[bool]    // see prolongFilter
 	timer     *rule.Timer        // ends the step; unarmed while the replica is idle
 	fastTimer *rule.Timer
 
@@ -56,6 +57,7 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 		certified: rule.Volatile(space, "certified", false),
 		frozen:    rule.Volatile(space, "frozen", value{}),
 		staged:    rule.Volatile(space, "staged", value{}),
+		prolonged: rule.Volatile(space, "prolonged", false),
 		timer:     space.Timer("step timer"),
 		fastTimer: space.Timer("fast recovery timer"),
 
@@ -111,14 +113,30 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 
 // In period 0 the filter timeout is a quarter of the configured timeout, and later a half. Every round
 // waits for it, so it grows only as far as proposals need, whose blocks may come later. Odd periods
-// leave that out: members measure different delays, and the filter of one may outlast another's deadline.
+// leave that out if they can: members measure different delays, and the filter of one may outlast another's deadline.
 const filterDivisor = 4
+
+// proposalWait returns how long proposals need, with a margin.
+func (s *state) proposalWait() time.Duration { return s.epoch.ProposalDelay() * 5 / 4 }
+
+// prolongFilter gives an odd period the full wait after all, and reports whether any of it was left.
+// It is for a replica that has nothing to vote for, whose period would otherwise be lost.
+func (s *state) prolongFilter(tx *rule.Tx) bool {
+	period := s.period.Get(tx)
+	left := s.proposalWait() - s.epoch.Pace.Timeout(period)/2
+	if period%2 == 0 || left <= 0 || s.prolonged.Get(tx) {
+		return false
+	}
+	s.prolonged.Set(tx, true)
+	s.timer.Arm(tx, left)
+	return true
+}
 
 // armTimers starts the current step (abft-state-transitions-new-step).
 func (s *state) armTimers(tx *rule.Tx) {
 	at := s.at(tx, s.step.Get(tx))
 	timeout := s.epoch.Timeout(at.Period)
-	least, proposals := s.epoch.Pace.Timeout(at.Period), s.epoch.ProposalDelay()*5/4
+	least, proposals := s.epoch.Pace.Timeout(at.Period), s.proposalWait()
 	switch {
 	case at.Step == propose && at.Period == 0:
 		s.timer.Arm(tx, max(least/filterDivisor, proposals))

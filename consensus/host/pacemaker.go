@@ -22,7 +22,7 @@ func (e Epoch) Timeout(failed uint64) time.Duration {
 }
 
 // ProposalDelay returns how long after the start of a round a proposal is expected, without its body. It
-// is measured as for [Epoch.Timeout], and is 0 at first.
+// allows for a proposer that starts the round late, is measured as for [Epoch.Timeout], and is 0 at first.
 func (e Epoch) ProposalDelay() time.Duration {
 	if e.delays == nil {
 		return 0
@@ -151,10 +151,11 @@ func (p *pacemaker) witnessed(of phase) time.Duration {
 	return 0
 }
 
-// publish counts two message delays for a round, so that its timeout has four.
+// publish counts two message delays for a round, so that its timeout has four. A proposer that was
+// late with the previous body begins late. Half a transfer allows for that, and passes while bodies are fetched.
 func (p *pacemaker) publish() {
-	message := p.witnessed(votingPhase)
-	round := p.build + p.witnessed(transferPhase) + 2*message
+	message, transfer := p.witnessed(votingPhase), p.witnessed(transferPhase)
+	round := p.build + transfer + 2*message
 	p.extra.Set(max(2*round-p.pace.First, 0))
-	p.proposal.Set(p.build + message)
+	p.proposal.Set(p.build + message + transfer/2)
 }

@@ -1,6 +1,7 @@
 package progress
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/algorand"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
@@ -26,6 +28,41 @@ func TestSlowLinks(t *testing.T) {
 		}
 		first++
 	})
+}
+
+func TestAlgorandWaitsForProposersThatBeginLate(t *testing.T) {
+	for _, seed := range []uint64{11, 14, 17} { // these draw a slow application
+		var failed []uint64
+		suite := assure.Suite{Protocol: algorand.Protocol(), Configure: func(_ int, c *host.Config) {
+			c.Events = func(_ context.Context, e host.Event) {
+				if e.Kind == host.EventDecided && e.Height > 3 && e.Round > 0 {
+					failed = append(failed, e.Height)
+				}
+			}
+		}}
+		require.NoError(t, suite.SlowLinks(seed).Err)
+		require.Empty(t, failed, "seed %d: heights whose first period failed", seed)
+	}
+}
+
+func TestAlgorandLosesOnePeriodToASlowInvalidProposal(t *testing.T) {
+	const spoiled = 6
+	var rounds [4]host.Event
+	var decidedIn uint64
+	c := &cluster{prepare: func(node int) (time.Duration, bool) {
+		return 3 * time.Second, rounds[node].Height == spoiled && rounds[node].Round == 0
+	}}
+	c.configure = func(node int, config *host.Config) {
+		config.Events = func(_ context.Context, e host.Event) {
+			if e.Kind == host.EventRound {
+				rounds[node] = e
+			} else if e.Kind == host.EventDecided && e.Height == spoiled {
+				decidedIn = max(decidedIn, e.Round)
+			}
+		}
+	}
+	c.run(t, algorand.Protocol(), func() error { return c.Reach(c.ctx, spoiled) })
+	require.Equal(t, uint64(1), decidedIn)
 }
 
 // withEpoch returns Tendermint, whose table gets the result of edit.
