@@ -98,10 +98,11 @@ func (rs *routes) postpone(turn time.Time, acknowledged []announcement) time.Tim
 }
 
 // settleRoutes charges acknowledged announcements to their routes, and reports whether a muted one has
-// turned out to be needed.
+// turned out to be needed. A repetition costs an open route nothing: the peer may have had the
+// transaction by that very route.
 func settleRoutes(acknowledged []announcement) (reopened bool) {
 	for _, a := range acknowledged {
-		if r := a.route; r != nil {
+		if r := a.route; r != nil && (r.muted || !a.swept || a.asked) {
 			if r.credit--; a.asked {
 				r.credit += creditPerRequest
 			}

@@ -115,6 +115,23 @@ func TestANeedlessBacklogPostponesTheNextTurn(t *testing.T) {
 	})
 }
 
+func TestRepeatingABacklogDoesNotMuteItsRoute(t *testing.T) {
+	withMutedRoute(t, func(r *relaying) {
+		const backlog = 4 * creditMax
+		r.add("b", backlog)
+		for len(r.round(true)) > 0 {
+		}
+		require.NoError(t, env.Sleep(r.ctx, r.server.repeat.interval))
+		repeated := 0
+		for ids := r.round(false); len(ids) > 0; ids = r.round(false) {
+			repeated += len(ids)
+		}
+		require.GreaterOrEqual(t, repeated, backlog)
+		next := r.add("b", 1)
+		require.Equal(t, []uint64{next}, r.round(true))
+	})
+}
+
 func TestRoutesAreBounded(t *testing.T) {
 	var rs routes
 	for i := range 3 * routesMax {
