@@ -103,10 +103,16 @@ func (c *cluster) load(seconds, perSecond, size int) {
 	}
 }
 
-// saturate keeps 4 MB of payments pending.
+// saturate keeps 4 MB of payments pending, for so long and then up to the next block. A measurement
+// between two calls thus covers whole blocks.
 func (c *cluster) saturate(seconds, size int) {
+	refill := func() { c.step(4_000_000/size-c.next.total()+c.included(), size) }
 	for range seconds * stepsPerSecond {
-		c.step(4_000_000/size-c.next.total()+c.included(), size)
+		refill()
+	}
+	for i, before := 0, c.included(); c.included() == before; i++ {
+		c.Less(i, 600, "no block follows")
+		refill()
 	}
 }
 
