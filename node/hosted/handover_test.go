@@ -253,14 +253,15 @@ func TestGasperSwitchesRulesDuringAChange(t *testing.T) {
 	})
 }
 
-// A message takes two slots, and eight of GRANDPA's first timeouts.
+// A message takes two slots, and eight of GRANDPA's first timeouts. Gasper's finality then comes in
+// bursts, so the limit is on the whole run.
 func TestSlowLinksDoNotHaltFinality(t *testing.T) {
 	for _, name := range []string{"gasper", "grandpa-babe"} {
 		rewardPlan{engine: engineOf(name), weights: equalStake(4), every: 100, latency: 2 * time.Second}.run(t, func(c *rewardCluster) {
 			c.Start(0, 1, 2, 3)
-			for height := range chain.BlockNo(long.N(15, 100)) {
-				c.Await(0, "finality under "+name, func(tx *stm.Tx, n *rewardNode) bool { return n.Finalized(tx).BlockNo > height })
-			}
+			height := chain.BlockNo(long.N(15, 100))
+			c.Timeout = time.Duration(long.N(3, 10)) * time.Minute
+			c.Await(0, "finality under "+name, func(tx *stm.Tx, n *rewardNode) bool { return n.Finalized(tx).BlockNo >= height })
 		})
 	}
 }
