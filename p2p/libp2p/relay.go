@@ -29,19 +29,32 @@ func relayOf(a ma.Multiaddr) (peer.ID, bool) {
 	return id, len(circuit) > 0 && id != ""
 }
 
-// withoutBackoff prepares a dial that ignores earlier failures. Forcing a direct dial does that, but
-// also excludes relays, so the back-off is cleared instead if the address may lead through one.
+// withoutBackoff prepares a dial that ignores earlier failures. Forcing a direct dial would do that, but
+// go-libp2p panics if the host closes during one. It is forced only to keep a direct address from using a relay.
 func (n *Network) withoutBackoff(ctx context.Context, id peer.ID, a ma.Multiaddr) context.Context {
-	if !hasProtocol(a, ma.P_CIRCUIT, ma.P_DNSADDR) {
-		return network.WithForceDirectDial(ctx, "the caller decides when to dial")
-	}
-	if sw, ok := n.host.Network().(*swarm.Swarm); ok {
+	sw, isSwarm := n.host.Network().(*swarm.Swarm)
+	if isSwarm {
 		sw.Backoff().Clear(id)
 		if relay, ok := relayOf(a); ok {
 			sw.Backoff().Clear(relay)
 		}
 	}
+	if !hasProtocol(a, ma.P_CIRCUIT, ma.P_DNSADDR) && (!isSwarm || mayRelay(sw, id)) {
+		return network.WithForceDirectDial(ctx, "the caller decides when to dial")
+	}
 	return ctx
+}
+
+// mayRelay reports whether a dial to the peer could give a connection through a relay.
+func mayRelay(sw *swarm.Swarm, id peer.ID) bool {
+	if sw.TransportForDialing(ma.StringCast("/p2p-circuit")) == nil {
+		return false
+	}
+	addrs := sw.Peerstore().Addrs(id)
+	for _, c := range sw.ConnsToPeer(id) {
+		addrs = append(addrs, c.RemoteMultiaddr())
+	}
+	return slices.ContainsFunc(addrs, func(a ma.Multiaddr) bool { return hasProtocol(a, ma.P_CIRCUIT, ma.P_DNSADDR) })
 }
 
 // awaitUpgrade returns nil once a peer behind a limited relay has a full connection. It waits only
