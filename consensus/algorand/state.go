@@ -34,7 +34,7 @@ type state struct {
 	certified *rule.Var[bool]    // the replica has drawn for this period's cert step
 	frozen    *rule.Var[value]   // the last frozen value whose block was asked for
 	staged    *rule.Var[value]   // the same for the staged value
-	prolonged *rule.Var[bool]    // see prolongFilter
+	prolonged *rule.Var[bool]    // this period's filter timeout has been extended
 	timer     *rule.Timer        // ends the step; unarmed while the replica is idle
 	fastTimer *rule.Timer
 
@@ -112,15 +112,16 @@ func (s *state) broadcast(tx *rule.Tx, one step, v value) {
 }
 
 // In period 0 the filter timeout is a quarter of the configured timeout, and later a half. Every round
-// waits for it, so it grows only as far as proposals need, whose blocks may come later. Odd periods
-// leave that out if they can: members measure different delays, and the filter of one may outlast another's deadline.
+// waits for it, so it grows only as far as proposals need, whose blocks may come later. In odd periods
+// it grows only if no proposal has come: members measure different delays, and the filter of one may
+// outlast another's deadline.
 const filterDivisor = 4
 
 // proposalWait returns how long proposals need, with a margin.
 func (s *state) proposalWait() time.Duration { return s.epoch.ProposalDelay() * 5 / 4 }
 
-// prolongFilter gives an odd period the full wait after all, and reports whether any of it was left.
-// It is for a replica that has nothing to vote for, whose period would otherwise be lost.
+// prolongFilter extends the filter timeout of an odd period to proposalWait, once, and reports whether
+// it did. A replica with nothing to vote for would otherwise cast no soft vote in that period.
 func (s *state) prolongFilter(tx *rule.Tx) bool {
 	period := s.period.Get(tx)
 	left := s.proposalWait() - s.epoch.Pace.Timeout(period)/2

@@ -151,8 +151,8 @@ func (p *pacemaker) witnessed(of phase) time.Duration {
 	return 0
 }
 
-// publish counts two message delays for a round, so that its timeout has four. A proposer that was
-// late with the previous body begins late. Half a transfer allows for that, and passes while bodies are fetched.
+// publish counts two message delays for a round, so that its timeout has four. The proposal delay
+// includes half a transfer, because a proposer that is still validating the previous block starts late.
 func (p *pacemaker) publish() {
 	message, transfer := p.witnessed(votingPhase), p.witnessed(transferPhase)
 	round := p.build + transfer + 2*message

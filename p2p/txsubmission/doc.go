@@ -27,8 +27,8 @@
 // the way from the peer that brought a transaction to the peer of a session. While that peer asks for fewer than
 // one in eight of a route's transactions, they are held back until the session's next turn, and announced
 // then if they are still pending. The wait for a turn is random: for each peer up to 4 s, plus 1 ms per needless
-// ID of the last turn, and at most two minutes in all. Repetitions wait for a turn too. Local transactions
-// are never held back. So other peers can delay a transaction by one turn, but cannot hide it.
+// ID of the last turn, and at most two minutes in all. Repetitions wait for a turn too, and never cause a route
+// to be held back. Local transactions are never held back. So other peers can delay a transaction by one turn, but cannot hide it.
 //
 // A [Client] is shared by a node's sessions, each of which is a [Client.Pull]. A step is decided in one transaction over the window, the
 // [Sink] and what all sessions have asked for: the oldest ids that nobody need fetch are settled, and the next ones are leased and

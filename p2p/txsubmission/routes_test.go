@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -130,6 +131,14 @@ func TestRepeatingABacklogDoesNotMuteItsRoute(t *testing.T) {
 		next := r.add("b", 1)
 		require.Equal(t, []uint64{next}, r.round(true))
 	})
+}
+
+func TestOneRequestInALongTurnLeavesARouteMuted(t *testing.T) {
+	r := &route{muted: true}
+	turn := slices.Repeat([]announcement{{swept: true, route: r}}, 2*creditPerRequest)
+	turn[0].asked = true
+	require.False(t, settleRoutes(turn))
+	require.True(t, r.muted)
 }
 
 func TestRoutesAreBounded(t *testing.T) {
