@@ -82,9 +82,7 @@ func (s *Scope) settle(e *entry) {
 // leave takes the ended scope out of the tree.
 func (s *Scope) leave() {
 	if s.sim != nil {
-		for _, join := range s.sim.joins {
-			join()
-		}
+		joinAll(s.sim.joins.tasks)
 	}
 	late := s.late()
 	if s.tracer.On() {
