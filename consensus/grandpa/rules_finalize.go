@@ -8,11 +8,13 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 )
 
-// ruleFinalize finalizes the ghost of any round's precommits (Attempt-To-Finalize-At-Round).
+// ruleFinalize finalizes the ghost of any round's precommits (Attempt-To-Finalize-At-Round). Those that
+// were forgotten in this turn are still visible, but the host could make no justification of them.
 func ruleFinalize() rule.Rule[*state] {
 	return rule.For("Finalize", precommitted,
 		func(tx *rule.Tx, s *state, b finalBlock) bool {
-			return tx.Given("a quorum of precommits", s.count(tx, s.precommits, b.Round).support(pathOf(b.Body)) >= s.quorum)
+			return tx.Given("a quorum of precommits", s.count(tx, s.precommits, b.Round).support(pathOf(b.Body)) >= s.quorum) &&
+				tx.Given("precommits kept", b.Round >= s.oldestKept.Get(tx))
 		},
 		func(tx *rule.Tx, s *state, b finalBlock) {
 			d := host.Decide{Height: b.Height, Bodies: []chain.Hash{b.Body}, Proof: proofOf(b.Round)}
@@ -72,4 +74,5 @@ func (s *state) forgetPrecommits(tx *rule.Tx) {
 		floor = min(floor, b.Round)
 	}
 	s.precommits.Floor(tx, floor)
+	s.oldestKept.Set(tx, max(floor, s.oldestKept.Get(tx)))
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 )
 
 // said returns a message of each of the voters, given by digits, for each block.
@@ -93,6 +95,34 @@ func TestCatchUpTakesOverTheEstimate(t *testing.T) {
 	skips := func(tx *rule.Tx, s *state) bool { return s.round.Get(tx) > 1 }
 	require.False(t, in.reaches(t, "", skips))
 	require.True(t, in.reaches(t, "CatchUp/completable", skips))
+}
+
+// The voter's own precommit ends round 2, so that it forgets round 1, and finalizes x. Only then can it place
+// the last precommit of round 1. If it finalized y by that round, its host would wait for the signatures for ever.
+func TestNoDecisionCitesForgottenPrecommits(t *testing.T) {
+	e, err := assure.Epoch(Protocol(), 4, 0)
+	require.NoError(t, err)
+	afterX := message{Author: 3, Slot: 1, Value: branch{1, block("xy").Path[hashBytes:]}}
+	var rounds []uint64
+	require.NoError(t, tabletest.Run(newProtocol(false).table(e), 0, func(m *tabletest.Member[*state]) {
+		receive := func(pool string, messages []message) {
+			for _, f := range messages {
+				m.Receive(f.Author, tabletest.Fact(pool, f.Author, f.Slot, f.Value))
+			}
+			m.Wait(time.Minute)
+		}
+		m.Receive(rule.Host, host.Applied{Restored: true})
+		receive("prevote", said(1, "123", "-"))
+		receive("precommit", append(said(1, "12", "xy"), afterX))
+		receive("precommit", said(2, "12", "xy"))
+		receive("prevote", said(2, "123", "xy"))
+		for _, sent := range m.Sent(rule.Host) {
+			if d, ok := sent.(host.Decide); ok {
+				rounds = append(rounds, roundOf(d))
+			}
+		}
+	}))
+	require.Equal(t, []uint64{2, 2}, rounds)
 }
 
 func TestHintCountsOnlyUpToTheGhost(t *testing.T) {

@@ -36,6 +36,7 @@ func newSpec() host.Spec[*state] {
 			"Precommit/extends the estimate":       "safety: see TestNoPrecommitBelowTheEstimate",
 			"NextRound/completable":                "liveness: the voter could not vote in the next round",
 			"CatchUp/completable":                  "liveness: the voter could not vote in the next round",
+			"Finalize/precommits kept":             "liveness: see TestNoDecisionCitesForgottenPrecommits",
 			"Built/awaited":                        "validity: needs a block that is built after the primary's next turn has begun",
 			"Adopt/awaited":                        "validity: see TestLateVerdictAdoptsNothing",
 			"Learn/not final":                      "economy: decisions would be repeated",

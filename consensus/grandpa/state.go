@@ -23,10 +23,11 @@ type state struct {
 	round                                    *rule.Var[uint64]
 	prevotes, precommits, hints, suggestions *pool
 
-	final     *rule.Var[finalBlock]
-	unapplied *rule.Var[[]finalBlock] // whose precommits the host still needs
-	previous  *rule.Var[outcome]      // of the round before
-	quiet     *rule.Var[uint64]       // the last round at whose end the producer had no block to finalize
+	final      *rule.Var[finalBlock]
+	unapplied  *rule.Var[[]finalBlock] // whose precommits the host still needs
+	oldestKept *rule.Var[uint64]       // the round below which precommits were forgotten since the start
+	previous   *rule.Var[outcome]      // of the round before
+	quiet      *rule.Var[uint64]       // the last round at whose end the producer had no block to finalize
 
 	head     *rule.Var[branch] // the best chain; its blocks are valid and stored here
 	checking *rule.Var[branch] // the part of this round's suggestion that was last sent for validation
@@ -57,13 +58,14 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 		hints:       p.hint.Pool(space, e),
 		suggestions: p.suggestion.Pool(space, e),
 
-		final:     rule.Volatile(space, "final", finalBlock{Height: e.First - 1}),
-		unapplied: rule.Volatile[[]finalBlock](space, "unapplied", nil),
-		previous:  rule.Volatile(space, "previous round", outcome{}),
-		quiet:     rule.Volatile(space, "quiet round", uint64(0)),
-		head:      rule.Volatile(space, "head", branch{}),
-		checking:  rule.Volatile(space, "checking", branch{}),
-		building:  rule.Volatile(space, "building", draft{}),
+		final:      rule.Volatile(space, "final", finalBlock{Height: e.First - 1}),
+		unapplied:  rule.Volatile[[]finalBlock](space, "unapplied", nil),
+		oldestKept: rule.Volatile(space, "oldest kept round", uint64(0)),
+		previous:   rule.Volatile(space, "previous round", outcome{}),
+		quiet:      rule.Volatile(space, "quiet round", uint64(0)),
+		head:       rule.Volatile(space, "head", branch{}),
+		checking:   rule.Volatile(space, "checking", branch{}),
+		building:   rule.Volatile(space, "building", draft{}),
 
 		prevoteTimer:   space.Timer("prevote timer"),
 		precommitTimer: space.Timer("precommit timer"),
