@@ -50,6 +50,9 @@ func bruteForce(scenario func(ctx context.Context) error, max int, onRun func(r 
 		if !b.next() {
 			return runs, true
 		}
+		if runs == probeAfter && farTooBig(scenario, max, opts...) {
+			break
+		}
 	}
 	return runs, false
 }
