@@ -151,7 +151,7 @@ func (r *memoryRun) outage(ctx context.Context) ([]int, error) {
 	switch phase, grown := fmt.Sprintf("%d seconds without a quorum", r.Outage), slices.Max(samples)-samples[0]; {
 	case err != nil:
 	case r.OutageBytes == 0:
-		err = levelsOff(samples, phase)
+		err = r.outageLevelsOff(ctx, samples, len(n.nodes)-len(down), phase)
 	case grown > r.OutageBytes:
 		err = fmt.Errorf("%w: each node grew by %d bytes in %s, limit is %d: %v", ErrMemory, grown, phase, r.OutageBytes, samples)
 	}
@@ -159,6 +159,21 @@ func (r *memoryRun) outage(ctx context.Context) ([]int, error) {
 		return samples, err
 	}
 	return samples, r.resume(ctx)
+}
+
+// outageLevelsOff looks again, at uneven intervals, before it reports growth. A stalled replica repeats its facts and
+// drops the copies in a cycle, and even steps can meet that cycle at a slowly rising point. A leak never falls back.
+func (r *memoryRun) outageLevelsOff(ctx context.Context, samples []int, nodes int, phase string) error {
+	grows := levelsOff(samples, phase)
+	if grows == nil {
+		return nil
+	}
+	unit := time.Duration(r.Outage) * time.Second / (memorySamples * memorySamples * memorySamples / 2) // all take about one step
+	later, err := r.sample(ctx, nodes, func(i int) error { return env.Sleep(ctx, time.Duration(i)*unit) })
+	if err != nil || levelsOff(slices.Concat(samples, later), phase) == nil {
+		return err
+	}
+	return grows
 }
 
 // resume ends the outage, and waits for decisions that no member had before.

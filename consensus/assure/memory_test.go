@@ -2,7 +2,10 @@ package assure_test
 
 import (
 	"context"
+	"runtime"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -10,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 )
 
@@ -23,6 +27,27 @@ func TestMemoryIsFlat(t *testing.T) {
 			require.NoError(t, err)
 		})
 	}
+}
+
+// The memory of each node rises for ten seconds and falls back. Steps of 10.5 seconds see it only rise.
+func TestMemoryCheckPassesACycle(t *testing.T) {
+	const cycle, outage = 10 * time.Second, 168
+	var held []byte
+	var began time.Time
+	usage, err := assure.Cluster{Protocol: jolteon.Protocol(), Members: 2}.CheckMemory(assure.MemoryCheck{
+		Outage: outage,
+		Each: func(ctx context.Context, _ *assure.Network) error {
+			if began.IsZero() {
+				began = env.Now(ctx)
+			}
+			held = make([]byte, env.Now(ctx).Sub(began)%cycle/(10*time.Microsecond))
+			return nil
+		},
+	})
+	runtime.KeepAlive(held)
+	require.NoError(t, err)
+	require.Len(t, usage.Outage, 16)
+	require.True(t, slices.IsSorted(usage.Outage), "%v", usage.Outage)
 }
 
 func TestMemoryCheckFindsLeaks(t *testing.T) {

@@ -85,6 +85,14 @@ func (u unsynced) Apply(ctx context.Context, b *store.Batch, _ store.Durability)
 	return u.Store.Apply(ctx, b, store.Queued)
 }
 
+// With votes sent to the next leader, a faulty one drops its predecessor's block by design. In some runs
+// it does so only under the attack.
+func TestDiscardedVotesDeposeNobody(t *testing.T) {
+	for seed := range uint64(12) {
+		require.NoError(t, subject(jolteon.LeaderVotes.Protocol()).Leaders(seed).Err, "seed %d", seed)
+	}
+}
+
 // These flaws need no change to the sources. Command plant has those that do.
 func TestEachSimulationCanFail(t *testing.T) {
 	credulous := jolteon.Protocol()

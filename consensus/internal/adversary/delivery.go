@@ -139,6 +139,7 @@ func (w *network) forwardFact(ctx context.Context, from *node, s host.Signed) {
 	}
 	if w.keep(m, w.now) {
 		if from.role == correct {
+			m.addressee = s.To
 			w.logf("%v signs %v", from, m)
 		}
 		if w.said != nil {

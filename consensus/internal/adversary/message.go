@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/internal/campaign"
 )
@@ -27,6 +28,8 @@ type message struct {
 	raw   []byte
 	about chain.Hash // the last body whose hash occurs in its value; zero for a timeout or the like
 	at    time.Duration
+
+	addressee consensus.ID // if a correct author has sent it to one member only
 
 	routed, received campaign.Set // nodes
 }

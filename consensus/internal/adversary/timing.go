@@ -87,7 +87,7 @@ func (w *network) heckle(from *node, m *message) {
 	}
 }
 
-// checkLeaders requires a decided proposal of each entered round that has no faulty leader.
+// checkLeaders requires a decided proposal of each entered round that has no faulty leader or collector.
 func (w *network) checkLeaders(entered []leadership) {
 	final := map[chain.Hash]bool{}
 	for _, x := range w.learnable {
@@ -105,10 +105,18 @@ func (w *network) checkLeaders(entered []leadership) {
 		if last.Height == 0 {
 			l.height = 0
 		}
-		if (l.height > 0 || l.round < last.Round) && !slices.ContainsFunc(won, func(m *message) bool {
+		if (l.height > 0 || l.round < last.Round) && !w.hasFaultyCollector(l.view) && !slices.ContainsFunc(won, func(m *message) bool {
 			return m.view() == l.view && (l.leader == "" || w.members[m.Author].ID == l.leader)
 		}) {
 			w.fail(fmt.Errorf("%w: no proposal of %v, led by %q, was decided on a timely network", ErrDeposed, l.view, string(l.leader)))
 		}
 	}
+}
+
+// hasFaultyCollector reports whether a round's votes for a body went to a faulty member alone, such as the
+// next leader. That member can always discard them.
+func (w *network) hasFaultyCollector(v view) bool {
+	return slices.ContainsFunc(w.messages, func(m *message) bool {
+		return m.view() == v && !m.proposes() && m.about != chain.Hash{} && m.addressee != "" && !w.isCorrect(m.addressee)
+	})
 }
