@@ -82,7 +82,9 @@ func (s *Scope) settle(e *entry) {
 // leave takes the ended scope out of the tree.
 func (s *Scope) leave() {
 	if s.sim != nil {
-		joinAll(s.sim.joins.tasks)
+		for _, join := range s.sim.joins {
+			join()
+		}
 	}
 	late := s.late()
 	if s.tracer.On() {

@@ -67,7 +67,7 @@ func (s *Scope) handOver(ctx context.Context, join func()) *StuckError {
 	if !s.ended {
 		if e.scope != nil {
 			s.bound.overdue = e
-			e.scope.joinLater(e, join)
+			e.scope.edge(join)
 		}
 		stuck := s.stuck(now)
 		s.mu.Unlock()

@@ -30,7 +30,7 @@ func serveInTurn(ctx context.Context, s *registry.Scope, n int, serve func(ctx c
 }
 
 func TestSimulatedScopeReleasesEndedTasks(t *testing.T) {
-	const tasks, bytesPerTask = 10_000, 40 // a task that is kept takes about 800
+	const tasks, bytesPerTask = 10_000, 100 // its join takes about 50, and a task that is kept about 800
 	heap := func() int {
 		var m runtime.MemStats
 		runtime.GC()
@@ -50,8 +50,8 @@ func TestSimulatedScopeReleasesEndedTasks(t *testing.T) {
 	require.Less(t, grown, tasks*bytesPerTask)
 }
 
-// The reads after the scope must not look like races with the writes of tasks that it has released.
-func TestExplorationOrdersReleasedTasksBeforeTheEndOfTheirScope(t *testing.T) {
+// The reads after the scope must not look like races with the writes of tasks that ended long before.
+func TestExplorationOrdersEndedTasksBeforeTheEndOfTheirScope(t *testing.T) {
 	const tasks = 150
 	res, err := explore.All(func(ctx context.Context) error {
 		served := make([]*stm.Var[bool], tasks)

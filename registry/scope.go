@@ -43,7 +43,7 @@ type Scope struct {
 type simulated struct {
 	world seam.World
 	token *seam.Token // of the parked closer
-	joins joinList    // the edges from the tasks' ends
+	joins []func()    // the edges from the tasks' ends
 }
 
 // Run runs body in a scope of its own and returns when every task started in it has ended and every resource acquired

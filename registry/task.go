@@ -94,11 +94,11 @@ func (s *Scope) stamp() time.Duration {
 // start lets the task of e run.
 func (s *Scope) start(e *entry, turn func()) {
 	if s.tracer.On() {
-		defer func() { s.joinLater(e, s.launch(e.name, turn)) }() // also if the tracer panics, since the scope waits for the task
+		defer func() { s.edge(s.launch(e.name, turn)) }() // also if the tracer panics, since the scope waits for the task
 		s.emit(eventStarted, e.name, nil, 0)
 		return
 	}
-	s.joinLater(e, s.launch(e.name, turn))
+	s.edge(s.launch(e.name, turn))
 }
 
 // takeTurn is what the goroutines of [Scope.Go] run in production: the oldest task that has not begun. There are as
@@ -123,6 +123,16 @@ func (s *Scope) launch(name string, f func()) (join func()) {
 		return nil
 	}
 	return s.sim.world.Spawn(name, f)
+}
+
+// edge keeps a join for when s has ended: the ends of tasks come before the end of Run, which a simulation must know.
+func (s *Scope) edge(join func()) {
+	if join == nil {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.sim.joins = append(s.sim.joins, join)
 }
 
 // turn is a task from start to end. claim, if there is one, takes an error that is none of the scope's, unless the task

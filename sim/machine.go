@@ -101,7 +101,7 @@ func (e *engine) boot(own *seam.Ctx, name string, f func()) (join, end func(), m
 	t.life.current = t.life
 	e.touch(hashOf(name))
 	e.spawn(t)
-	return func() { e.join(t) }, func() { e.crash(t.life) }, func() bool { return e.cur.life == t.life }
+	return e.joinFor(t), func() { e.crash(t.life) }, func() bool { return e.cur.life == t.life }
 }
 
 // crash ends l, youngest task first. A task may end its own life.

@@ -34,7 +34,8 @@ type Task struct {
 	actor   *actor
 	joins   *Task // while joining
 	joiners []*Task
-	kills   int // calls into the world since it began to end
+	handle  *joinHandle // lets go of the task at its end; nil if steps are observed or recorded
+	kills   int         // calls into the world since it began to end
 
 	heldFor       string        // what keeps it from running although it could: see hold
 	site          string        // of its last wait, with Record
@@ -75,7 +76,7 @@ func (e *engine) Spawn(name string, f func()) (join func()) {
 	e.refuseBeside("start a task")
 	t := e.child(e.cur, name, func() { e.outside(f) })
 	e.spawn(t)
-	return func() { e.join(t) }
+	return e.joinFor(t)
 }
 
 func (e *engine) spawn(t *Task) {
@@ -84,25 +85,6 @@ func (e *engine) spawn(t *Task) {
 	e.book.spawn(t)
 	if e.step != nil {
 		e.step.Started = append(e.step.Started, t)
-	}
-}
-
-func (e *engine) join(t *Task) {
-	e.Point()
-	if !t.done {
-		me := e.cur
-		me.joins = t
-		e.noteSite(me)
-		t.joiners = append(t.joiners, me)
-		e.unready(me)
-		e.book.await(t)
-		e.yield(me)
-		me.joins = nil
-	}
-	e.hash.mix(tagJoin, t.id)
-	e.book.join(t)
-	if e.step != nil {
-		e.step.Joined = append(e.step.Joined, t)
 	}
 }
 
@@ -180,6 +162,9 @@ func (e *engine) ended(t *Task) {
 		e.makeReady(j)
 	}
 	t.joiners = nil
+	if t.handle != nil {
+		t.handle.task = nil
+	}
 }
 
 // kill unwinds t. Its deferred functions run, but can do nothing in the world any more.
