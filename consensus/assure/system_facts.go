@@ -17,6 +17,9 @@ import (
 const (
 	pendingMax = 4   // transactions in the pool
 	factBytes  = 256 // of a typical signed fact on the wire
+
+	// slotRounds is how many times more rounds a decision may take for a host.SlotMerger: up to eight, instead of two.
+	slotRounds = 4
 )
 
 // factSystem runs a host.Family under a campaign. All members draw from one pool of transactions.
@@ -24,6 +27,7 @@ type factSystem struct {
 	campaign.Unmeasured
 	*stage
 	merges, endsEpochs bool
+	slotted            bool // Configure has made the application a host.SlotMerger
 
 	pending *stm.Var[[][]byte]
 	wanted  membership       // by the operator
@@ -68,8 +72,12 @@ func (s *factSystem) budget(u campaign.Usage) int {
 	if s.Faults.Has(campaign.SparseTopology) { // otherwise a link carries only its sender's votes
 		round += votes
 	}
+	rounds := u.Decisions
+	if s.slotted {
+		rounds *= slotRounds
+	}
 	polls := u.Timeouts * int(timeout/(2*s.Latency)) * s.suite.PollBytes * s.Nodes() * s.Nodes()
-	return polls + s.links()*(2*(u.DecidedBytes+u.Decisions*round)+u.Timeouts*round+(4+u.Recoveries)*recovery)
+	return polls + s.links()*(2*(u.DecidedBytes+rounds*round)+u.Timeouts*round+(4+u.Recoveries)*recovery)
 }
 
 func (s *factSystem) run(ctx context.Context, in campaign.Incarnation) error {
@@ -84,6 +92,7 @@ func (s *factSystem) run(ctx context.Context, in campaign.Incarnation) error {
 		app := &application{system: s, node: in.Node, state: appState{Members: membership{Nodes: 1<<s.Members - 1}}}
 		c.App = app
 		r, used, err := s.newReplica(in.Node, c)
+		_, s.slotted = used.App.(host.SlotMerger)
 		if err == nil && s.verifier == nil {
 			err = s.trust(used)
 		}
