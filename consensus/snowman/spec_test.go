@@ -35,7 +35,7 @@ func TestMutants(t *testing.T) {
 	require.NoError(t, assure.Of(Spec()).Rules(t.Context(), t.Output(), host.CheckOptions{}))
 }
 
-// With -long these are 2,000 runs: 200 seeds of ten networks.
+// With -long it runs 200 seeds of each network.
 func TestNetworks(t *testing.T) {
 	runs, names := assure.Of(Spec()).Networks(), []string{"twins"}
 	if long.On() {
