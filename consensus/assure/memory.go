@@ -43,7 +43,8 @@ const (
 
 // CheckMemory simulates the cluster, and returns [ErrMemory] if its memory still grows in the second
 // half of a phase: if all of the last quarter is more than 8 KiB per node above all of the second.
-// Longer phases find smaller leaks. After the outage, all members must decide again.
+// Longer phases find smaller leaks. Growth in an outage counts only if 16 further readings confirm it,
+// so that a cycle is not taken for a leak. After the outage, all members must decide again.
 //
 // It measures the heap of the process, and so covers rules, host, sessions, application and simulated
 // disks. Nothing else may run meanwhile, such as a parallel test. Members must have equal weights, and

@@ -36,7 +36,8 @@ func (s Subject) Slow(seed uint64) *sim.Report {
 }
 
 // Leaders has faulty members give up on every round at once and run ahead, while the network is timely.
-// The proposal of each correct leader must still be decided, if it is without them.
+// The proposal of each correct leader must still be decided, if it is without them and its votes do not
+// go to a faulty member alone.
 func (s Subject) Leaders(seed uint64) *sim.Report {
 	attacked := s.leaders(seed, true)
 	if errors.Is(attacked.Err, ErrDeposed) && errors.Is(s.leaders(seed, false).Err, ErrDeposed) {
