@@ -56,6 +56,7 @@
 // a task) appears there, not in the Report. The context of another world that runs at the same time is noticed only by
 // its Vars. Deferred functions of tasks that are unwound at the end do run; whatever they ask of the world has no
 // effect. Tasks must not call runtime.LockOSThread. Virtual time ends after about 250 years; later timers never fire.
+// A registry scope keeps about 50 bytes for each task that it has run, until the scope ends.
 //
 // # Sources
 //
