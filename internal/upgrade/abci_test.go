@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"net"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -21,8 +22,8 @@ func TestABCICommands(t *testing.T) {
 	requireCommands(t, abci, "start")
 }
 
-// abciNode is a single validator beside CometBFT's kvstore. That keeps its state in memory, so at
-// each start the node replays all blocks from its store.
+// abciNode is a single validator beside CometBFT's kvstore. That starts in an empty directory each
+// time, so the node replays all blocks from its store.
 type abciNode struct {
 	*server
 	app  *server
@@ -31,7 +32,9 @@ type abciNode struct {
 
 func (n abciNode) start(binary string) {
 	socket := "tcp://" + n.app.address
-	n.app.start(current("abci-cli"), "kvstore", "--address", socket)
+	state, err := os.MkdirTemp(n.home, "kvstore") // one that it chose itself would outlive the test
+	require.NoError(n.t, err)
+	n.app.start(current("abci-cli"), "kvstore", "--address", socket, "--persist", state)
 	await(n.t, "the application listens", func() bool {
 		conn, err := net.Dial("tcp", n.app.address)
 		return err == nil && conn.Close() == nil
