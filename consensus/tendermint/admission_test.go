@@ -109,6 +109,40 @@ func TestPolkaIsRepeatedWithItsProposal(t *testing.T) {
 	})
 }
 
+// Others may be locked on the value of a polka that the validator sees only after its round.
+func TestLatePolkaIsProposed(t *testing.T) {
+	for name, c := range map[string]struct {
+		voters  []int // besides the validator
+		restart bool
+		want    Round
+	}{
+		"polka":                   {[]int{0, 1}, false, 0},
+		"polka, and then a crash": {[]int{0, 1}, true, 0},
+		"too few prevotes":        {[]int{0}, false, NoRound},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withRig(t, func(r *rig) {
+				r.start()
+				r.receive(rigMessages(Proposal, 1, 0, rigBlock(1), 0)...)
+				r.receive(rigMessages(Prevote, 1, 1, nil, 0, 1)...)
+				r.receive(rigMessages(Prevote, 1, 0, rigBlock(1), c.voters...)...)
+				r.receive(rigMessages(Prevote, 1, 2, nil, 0, 1)...)
+				if c.restart {
+					r.sleep(2 * time.Second) // its own prevote syncs the store
+					r.start()
+				}
+				r.receive(rigMessages(Prevote, 1, rigSelf, nil, 0, 1)...)
+				sent := r.read(r.replica.Since)
+				i := slices.IndexFunc(sent, func(raw []byte) bool { return decodeContent(raw).Kind == Proposal })
+				r.GreaterOrEqual(i, 0, "it has not proposed")
+				proposal := decodeContent(sent[i])
+				r.Equal(c.want, proposal.ValidRound)
+				r.Equal(c.want != NoRound, proposal.Value == valueOf(rigBlock(1)))
+			})
+		})
+	}
+}
+
 // After a crash the validator could vote for something else, unless its precommit is durable.
 func TestDecisionWaitsForOurOwnPrecommit(t *testing.T) {
 	for want, others := range [][]int{{0, 1}, {0, 1, 2}} {

@@ -7,7 +7,7 @@ import (
 	"github.com/synodkit/synod/consensus/tendermint"
 )
 
-// BenchmarkExplore is a transition, in the world of 956,907 states.
+// BenchmarkExplore is a transition, in a world of about a million states.
 func BenchmarkExplore(b *testing.B) {
 	b.ReportAllocs()
 	n := 0

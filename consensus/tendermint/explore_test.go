@@ -1,15 +1,18 @@
 package tendermint
 
 import (
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/explore"
 	"github.com/synodkit/synod/internal/long"
 )
 
 // Three correct validators and a faulty one, two values: every state, whoever proposes in which round.
+// The counts are those of the paper's algorithm. Package assure searches these worlds with all rules.
 func TestExplore(t *testing.T) {
 	for _, w := range []struct{ rounds, proposes, states, goals int }{
 		{1, 0, 2212, 146}, {1, -1, 1384, 86},
@@ -18,7 +21,9 @@ func TestExplore(t *testing.T) {
 		if w.rounds > long.N(1, 2) {
 			continue
 		}
-		r := explore.Run(World(Bounds{Rounds: w.rounds, Values: 2, Proposes: w.proposes}))
+		paper := newWorld(Bounds{Rounds: w.rounds, Values: 2, Proposes: w.proposes})
+		paper.Table.Rules = slices.DeleteFunc(paper.Table.Rules, func(r rule.Rule[*machine]) bool { return r.Name() == "late polka" })
+		r := explore.Run(paper)
 		require.NoError(t, r.Err)
 		require.Equal(t, w.states, r.States, "%+v", w)
 		require.Equal(t, w.goals, r.Goals, "%+v", w)

@@ -14,6 +14,29 @@ func proposable(tx *rule.Tx, m *machine) []said {
 	return nil
 }
 
+// proposedEarlier is the domain of "late polka": what was proposed between validRound and this round, newest first.
+func proposedEarlier(tx *rule.Tx, m *machine) (out []roundSaid) {
+	for r := m.round.Get(tx) - 1; r > m.valid.Get(tx).Round; r-- {
+		for _, s := range m.said.Values(tx, m.at(tx, r, Proposal)) {
+			out = append(out, roundSaid{r, s})
+		}
+	}
+	return out
+}
+
+// The paper sets validValue only during the polka's own round, so a lock that few validators hold
+// blocks every proposal but theirs. With unequal weights their turn can be any number of rounds away.
+// A validator therefore also adopts a polka of a round that it has left. The polka's correct voters
+// have its proposal and over a third of the weight, so one of them proposes soon.
+func ruleLatePolka(over domain[roundSaid]) rule.Rule[*machine] {
+	return rule.For("late polka", over, func(tx *rule.Tx, m *machine, s roundSaid) bool {
+		return tx.Given("validRound < r' < round", m.valid.Get(tx).Round < s.Round && s.Round < m.round.Get(tx)) &&
+			tx.Given("PROPOSAL(h,r',v,*)", m.proposedEver(tx, s.Round, s.said)) &&
+			tx.Given("2f+1 PREVOTE(h,r',v)", m.votes(tx, s.Round, Prevote, s.Value) >= m.quorum()) &&
+			tx.Given("valid(v)", !s.Invalid)
+	}, func(tx *rule.Tx, m *machine, s roundSaid) { m.valid.Set(tx, choice{s.Value, s.Round}) })
+}
+
 // Lines 14 to 19.
 func ruleL14(over domain[said]) rule.Rule[*machine] {
 	return rule.For("L14 propose", over, func(tx *rule.Tx, m *machine, _ said) bool {

@@ -13,7 +13,7 @@ func table(c settings, over bindings) rule.Table[*machine] {
 		New:     func(s *rule.Space) *machine { return newMachine(s, c) },
 		Rules: []rule.Rule[*machine]{
 			ruleAwake(), ruleStart(), ruleWork(), ruleReady(), ruleNextHeight(),
-			ruleL14(over.proposable), ruleL22(over.fresh), ruleL28(over.old), ruleL57(),
+			ruleLatePolka(over.earlier), ruleL14(over.proposable), ruleL22(over.fresh), ruleL28(over.old), ruleL57(),
 			ruleL34(), ruleL36(over.proposals), ruleL44(), ruleL61(),
 			ruleL47(), ruleL49(over.everProposed), ruleL50(over.decidedIn), ruleLearn(), ruleL55(over.later), ruleL65(),
 		},
@@ -26,13 +26,13 @@ type domain[B any] = func(*rule.Tx, *machine) []B
 // bindings are the domains of the rules.
 type bindings struct {
 	proposable, fresh, old, proposals domain[said]
-	everProposed                      domain[roundSaid]
+	earlier, everProposed             domain[roundSaid]
 	decidedIn, later                  domain[Round]
 }
 
 // received takes the domains from the pool.
 func received() bindings {
-	return bindings{proposable, newProposals, oldProposals, proposals, everProposed, decidedIn, laterRounds}
+	return bindings{proposable, newProposals, oldProposals, proposals, proposedEarlier, everProposed, decidedIn, laterRounds}
 }
 
 // After a start, timers are set again. What was said is said again by the pool.

@@ -120,7 +120,7 @@ func (d *domains) bindings() bindings {
 		},
 		old:   func(tx *rule.Tx, m *machine) []said { return d.old[min(int(m.round.Get(tx)), len(d.old)-1)] },
 		fresh: fixed(d.fresh), proposals: fixed(d.fresh),
-		everProposed: fixed(d.both), decidedIn: fixed(d.rounds), later: fixed(d.rounds),
+		earlier: fixed(d.both), everProposed: fixed(d.both), decidedIn: fixed(d.rounds), later: fixed(d.rounds),
 	}
 }
 

@@ -34,7 +34,7 @@ func TestMutants(t *testing.T) {
 	require.Zero(t, score.Count(explore.Panics))
 	require.Zero(t, score.Count(explore.Alive))
 	require.GreaterOrEqual(t, score.Count(explore.Killed), 22)
-	require.LessOrEqual(t, score.Count(explore.Lemma), 4) // one of them needs two rounds and two values
+	require.LessOrEqual(t, score.Count(explore.Lemma), 5) // one of them needs two rounds and two values
 }
 
 func TestDrop(t *testing.T) {

@@ -51,6 +51,7 @@ func listed() map[string]string {
 		"work/of this height":                         "(a height would start without work)",
 		"getValue/of this height":                     "(a block for an earlier height would be proposed and refused; the model's values have no height)",
 		"L14 propose/step = propose":                  "(a proposal would be sent before the height starts, or after its timeout)",
+		"late polka/2f+1 PREVOTE(h,r',v)":             "(nobody would vote for such a proposal: a round may be lost)",
 		"L50 tell/2f+1 PRECOMMIT(h,r',v)":             "(the host would get an incomplete certificate; the model does not read messages to the host)",
 		"learn/not yet told":                          "(the host would be told of a decision twice)",
 		"L22 new proposal/PROPOSAL(h,r,v,-1)":         bound,

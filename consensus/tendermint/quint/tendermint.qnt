@@ -2,6 +2,7 @@
 // gossip on BFT consensus" (arXiv:1807.04938). Rules have the numbers of its lines.
 //
 // Where the paper leaves a choice, rules fire in the order of their lines, for the earliest message.
+// Only latePolka is not in the paper.
 module tendermint {
   type Message = { kind: str, sender: int, round: int, value: str, validRound: int }
   type Setup = { weights: List[int], proposers: List[int] }
@@ -38,11 +39,18 @@ module tendermint {
   pure def vote(p: Process, kind: str, v: str): Process = { ...p.broadcast(kind, v, -1), step: kind }
   pure def schedule(p: Process, timeout: str): Process = { ...p, scheduled: p.scheduled.union(Set(timeout)) }
 
+  // Lines 42 and 43 for the rounds that the process has left.
+  pure def latePolka(p: Process, s: Setup): Process =
+    range(0, p.round).foldl(p, (q, r) => {
+      pure val ms = q.proposals(s, r).select(m => valid(m.value) and s.twoThirds(q.votes("prevote", r, m.value)))
+      if (r <= q.validRound or ms == []) q else { ...q, validValue: ms[0].value, validRound: r }.note("late polka")
+    })
+
   pure def startRound(p: Process, s: Setup, r: int): Process =
-    pure val q = { ...p, round: r, step: "propose", scheduled: Set(), sawPolka: false }
+    pure val q = { ...p, round: r, step: "propose", scheduled: Set(), sawPolka: false }.latePolka(s)
     if (s.proposers[r] != p.id) q.schedule("propose")
-    else if (p.validValue != "nil") q.broadcast("proposal", p.validValue, p.validRound).note("16")
-    else q.broadcast("proposal", p.getValue(), p.validRound).note("18")
+    else if (q.validValue != "nil") q.broadcast("proposal", q.validValue, q.validRound).note("16")
+    else q.broadcast("proposal", p.getValue(), q.validRound).note("18")
 
   pure def line22(p: Process, s: Setup): Process =
     pure val ms = p.proposals(s, p.round).select(m => m.validRound == -1)
@@ -103,7 +111,7 @@ module tendermint {
 
   // Fires rules until none holds. Only line 55 can enable an earlier line, and an input lets it fire once.
   pure def settle(p: Process, s: Setup): Process =
-    pure val q = p.pass(s)
+    pure val q = p.latePolka(s).pass(s)
     if (q.round == p.round) q else q.pass(s)
 
   pure def start(s: Setup, id: int): Process = {
