@@ -65,12 +65,18 @@ func TestRoundsFindStalls(t *testing.T) {
 	}
 }
 
+// Tendermint waits for a very light proposer only if it ignores late polkas, as the paper does.
 func TestRoundsCountWaitsForLightProposers(t *testing.T) {
-	var out strings.Builder
-	s := editedTendermint(0, func(e host.Epoch, table tableOfEpoch) validatorTable { return table(e) })
-	s.Models[0].Weights, s.Models[0].Steps = []consensus.Weight{501, 1001, 1, 1}, 6000
-	require.NoError(t, assure.WalkRounds(t.Context(), &out, s, host.CheckOptions{}))
-	require.Contains(t, out.String(), "very light members run out of timeouts")
+	walk := func(edit func(host.Epoch, tableOfEpoch) validatorTable) string {
+		var out strings.Builder
+		s := editedTendermint(0, edit)
+		s.Models[0].Weights, s.Models[0].Steps = []consensus.Weight{501, 1001, 1, 1}, 6000
+		require.NoError(t, assure.WalkRounds(t.Context(), &out, s, host.CheckOptions{}))
+		return out.String()
+	}
+	const waits = "very light members run out of timeouts"
+	require.Contains(t, walk(func(e host.Epoch, table tableOfEpoch) validatorTable { return withoutRule(table(e), "late polka") }), waits)
+	require.NotContains(t, walk(func(e host.Epoch, table tableOfEpoch) validatorTable { return table(e) }), waits)
 }
 
 func TestRoundsFindStallOfLog(t *testing.T) {
