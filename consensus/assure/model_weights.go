@@ -54,7 +54,7 @@ func toleratedBeside(correct consensus.Weight, traits host.Traits) (faulty conse
 }
 
 // hasLightMember reports whether a member has less than a quarter of the mean weight. Progress may need
-// it to lead, as in Tendermint if it alone holds a lock and every correct vote is needed.
+// it to lead, as in the Tendermint paper if it alone holds a lock and every correct vote is needed.
 func hasLightMember(weights []consensus.Weight) bool {
 	var total consensus.Weight
 	for _, weight := range weights {
