@@ -145,6 +145,9 @@ func fromHost(err error) error {
 	if errors.Is(err, host.ErrDataLost) {
 		err = fmt.Errorf("%w; but if the program has dropped or renamed its DiskMap or other Durable machine, start the earlier program instead", err)
 	}
+	if errors.Is(err, host.ErrDiverged) {
+		err = fmt.Errorf("%w (after an upgrade, try the earlier program first; otherwise fix Apply and replace this member)", err)
+	}
 	for _, pair := range [][2]error{
 		{host.ErrDamagedSnapshot, ErrDamaged}, {host.ErrDataLost, ErrDataLost}, {host.ErrOtherCluster, ErrOtherCluster},
 		{host.ErrNotMember, ErrNotMember}, {host.ErrConfig, ErrConfig}, {host.ErrStopped, ErrStopped},

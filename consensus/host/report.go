@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -76,8 +77,14 @@ func (r *reporter) vertex(f *gate.Fact, links Links) {
 	r.DAG = shown[max(0, len(shown)-min(shownRounds*r.log.Tip().Members().Len(), shownVerticesMax)):]
 }
 
+// dispute notes that a body commits to a state that differs from this replica's.
+func (r *reporter) dispute(b *bodies.Body) {
+	r.disputed = fmt.Sprintf("this replica has rejected a proposal whose builder has another application state after height %d", b.Height-uint64(b.StateLag))
+}
+
 // decided reports an applied decision, before the log advances.
 func (r *reporter) decided(ctx context.Context, d *decisions.Decision) {
+	r.disputed = ""
 	for _, b := range d.Decoded {
 		r.emit(ctx, bodyEvent(EventDecided, b))
 	}

@@ -30,6 +30,8 @@ type Status struct {
 	DAG      []Vertex         `json:"dag,omitempty"` // the newest, by arrival; shared, so do not change it
 
 	Rules *VersionStatus `json:"rules,omitempty"` // nil if the protocol has only one version
+
+	disputed string // describes a proposal since the last decision that committed to another state
 }
 
 // MemberStatus is a member and what it has said in the current round.
@@ -64,6 +66,13 @@ type Stats struct {
 
 // Explain says in one line what the replica waits for. If name is nil, members appear by their IDs.
 func (s Status) Explain(name func(consensus.ID) string) string {
+	if s.Running && !s.Idle && s.disputed != "" {
+		return s.explainWait(name) + "; " + s.disputed
+	}
+	return s.explainWait(name)
+}
+
+func (s Status) explainWait(name func(consensus.ID) string) string {
 	if name == nil {
 		name = consensus.ID.String
 	}

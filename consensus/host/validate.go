@@ -150,6 +150,9 @@ func (q *verdicts) planValidation(ctx context.Context, v *validation, b *bodies.
 		}
 	case q.task.free():
 		if state, known := q.log.Digests().For(b); b.StateLag != 0 && (!known || state != b.State) {
+			if known {
+				q.report.dispute(b)
+			}
 			q.answer(ctx, v, b, fmt.Errorf("the body commits to state %v, this replica has %v", b.State, state))
 		} else if err := q.evidence.checkEvidence(b, pending); err != nil {
 			q.answer(ctx, v, b, err)
