@@ -193,24 +193,6 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 	}
 }
 
-// stallTime is how long a healthy chain goes without a block at most.
-func (n *Node) stallTime() time.Duration {
-	rounds := 10 * n.config.Timeout
-	return min(n.config.EmptyInterval, math.MaxInt64-rounds) + rounds
-}
-
-func (n *Node) reportStalls(ctx context.Context) error {
-	for {
-		height := n.state.Load(ctx).Height
-		if err := env.Sleep(ctx, n.stallTime()); err != nil {
-			return err
-		}
-		if status, err := stm.Query(ctx, n.replica.Load(ctx).Status); err == nil && n.state.Load(ctx).Height == height {
-			n.config.Report(fmt.Errorf("abci: no block after %d for %v; consensus: %s%s", height, n.stallTime(), status.Explain(nil), n.explainVotes(ctx)))
-		}
-	}
-}
-
 func set[T any](ctx context.Context, v *stm.Var[T], value T) {
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { v.Set(tx, value); return nil }) // it never waits, so it cannot fail
 }

@@ -37,6 +37,13 @@ type candidate struct {
 	proven  bool // a stateProof stands in for the power of the sources
 }
 
+func (c *candidate) peers() (all []p2p.PeerID) {
+	for _, s := range c.sources {
+		all = append(all, s.peer)
+	}
+	return all
+}
+
 func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
 	asker, err := startSession(ctx, n.config.Network, peer, syncProtocol())
 	if err != nil {

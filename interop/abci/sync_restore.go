@@ -125,7 +125,10 @@ func (s *syncer) restore(ctx context.Context, c *candidate) error {
 	if info.LastBlockHeight != c.State.Height {
 		return fmt.Errorf("%w: it reports block %d after snapshot %d", ErrApplication, info.LastBlockHeight, c.State.Height)
 	}
-	return c.State.checkAppHash(info.LastBlockAppHash)
+	if err := c.State.checkAppHash(info.LastBlockAppHash); err != nil {
+		return fmt.Errorf("snapshot %d from %v may be corrupt, so empty the application and try other peers: %w", c.State.Height, c.peers(), err)
+	}
+	return nil
 }
 
 func (s *syncer) applyChunks(ctx context.Context, c *candidate) error {

@@ -27,6 +27,7 @@ const (
 	askChunk    // Number is the snapshot's height
 	askChunkHash
 	askStateProof // Number is the snapshot's height
+	askRetained
 )
 
 type syncRequest struct {
@@ -63,6 +64,8 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 		return n.listOffers(n.state.Load(ctx))
 	case askDecision:
 		return n.replica.Load(ctx).Decision(ctx, q.Number)
+	case askRetained:
+		return n.listRetained(ctx)
 	case askEpochs:
 		return n.listEpochs(q.Number)
 	case askStateProof:
