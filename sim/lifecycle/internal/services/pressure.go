@@ -64,8 +64,9 @@ func (w *world) judgeWarning(ctx context.Context, m *member) {
 }
 
 // overload slows Apply down, and offers three times what it can do. A few single calls come first, from
-// which the members learn the new cost. If even those need half the deadline, as under Snowman with many
-// polls in a row, the deadline leaves no time for a queue, and goodput is not judged.
+// which the members learn the new cost. Under load a call waits for the block in progress and then for its
+// own, and the required goodput makes each half as long again. So goodput is not judged if a single call
+// needs a third of the deadline, as under Snowman with many polls in a row.
 func (w *world) overload(ctx context.Context, r *rand.Rand) {
 	const first, calls, deadline = 8, 180, 4
 	defer w.suspendPromise()()
@@ -90,7 +91,7 @@ func (w *world) overload(ctx context.Context, r *rand.Rand) {
 	})
 	w.applyTime = 0
 	w.logf("%d of %d calls were answered in time, and %d commands applied", answered, calls, len(w.entries)-before)
-	if least := calls / 3 / 3; w.alone && fastest < deadline*w.Timeout/2 && answered < least {
+	if least := calls / 3 / 3; w.alone && fastest < deadline*w.Timeout/3 && answered < least {
 		w.violate("goodput", "at three times capacity %d calls were answered in time, minimum is %d, a third of the capacity", answered, least)
 	}
 }
