@@ -35,7 +35,11 @@ func TestDeletedGroupReturns(t *testing.T) {
 		for e := range node.Store().Scan(nil, nil) {
 			left = append(left, string(e.Key))
 		}
-		w.Equal([]string{"service/shard/deleted"}, left)
+		markers := []string{"deleted-log/shard", "service/shard/deleted"}
+		if w.byzantine() {
+			markers = markers[1:]
+		}
+		w.Equal(markers, left)
 		w.NoError(w.putBlob(client, 2, 1))
 
 		c := m.config

@@ -125,7 +125,7 @@ func (g *group) state(tx *stm.Tx) string {
 				return fmt.Sprintf("waiting to join (%v)", err)
 			}
 		}
-		if g.identity.Get(tx).Returning && g.host.Get(tx) == nil {
+		if g.identity.Get(tx).Returning && (g.traits.Log || g.host.Get(tx) == nil) {
 			return "waiting to join; a deleted replica must be removed from the cluster before it is added again"
 		}
 	}

@@ -27,7 +27,7 @@ func (p *logPeers) identityAfter(id *roster.Identity, from consensus.ID, f roste
 			next := *id
 			next.Roster = body
 			id = &next
-		} else if self, added := body.Find(p.config.Self); added && !id.Joined() {
+		} else if self, added := body.Find(p.config.Self); added && !id.Joined() && !p.store.isFormer(body, self) {
 			// Members become voters only after they have caught up, so a voter has had a store.
 			id = &roster.Identity{Self: self, Nonce: nonce, Roster: body, Lost: body.Config.Has(self.Number)}
 		}

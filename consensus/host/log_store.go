@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync/atomic"
 
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host/internal/records"
@@ -33,9 +34,13 @@ type logStore struct {
 	config   *Config
 	protocol *logProtocol
 	codec    *canon.Codec
+
+	former atomic.Pointer[roster.Identity] // of the store that DeleteLog has deleted; loaded before a join
 }
 
-func newLogStore(c *Config, p *logProtocol) *logStore { return &logStore{c, p, logRecords()} }
+func newLogStore(c *Config, p *logProtocol) *logStore {
+	return &logStore{config: c, protocol: p, codec: logRecords()}
+}
 
 func (s *logStore) key(name string) string { return "log/" + s.config.Log.Group + "/" + name }
 
@@ -109,7 +114,7 @@ func (s *logStore) openIdentity(ctx context.Context, applied uint64) (*roster.Id
 	case c.Log.Join && len(c.Log.Members) == 0:
 		return nil, fmt.Errorf("%w: Log.Join needs Log.Members to learn the membership from", ErrConfig)
 	case c.Log.Join:
-		return &id, nil
+		return &id, s.loadFormer()
 	case c.RequireState:
 		return nil, fmt.Errorf("%w: the store is empty, and RequireState is set", replog.ErrDataLost)
 	}
@@ -168,13 +173,4 @@ func (s *logStore) forget(ctx context.Context) error {
 	space := records.Space{Store: s.config.Store}
 	from, to := space.Section(s.key(""))
 	return space.DeleteRange(ctx, from, to)
-}
-
-// DeleteLog deletes all that a log protocol has stored for a LogConfig.Group. No replica may be running on
-// it, and the member can return only with LogConfig.Join. If it fails, call it again.
-func DeleteLog(ctx context.Context, st store.Store, protocol, group string) error {
-	if protocol == "" || !isLogName(protocol) || !isLogName(group) {
-		return fmt.Errorf("%w: %q and %q are not the names of a protocol and a group", ErrConfig, protocol, group)
-	}
-	return newLogStore(&Config{Store: st, Log: LogConfig{Group: group}}, &logProtocol{name: protocol}).forget(ctx)
 }
