@@ -46,12 +46,11 @@ func (s *logStore) loadFormer() error {
 	if err != nil {
 		return fmt.Errorf("consensus: reading %q: %w", s.formerKey(), err)
 	}
-	s.former.Store(&id)
+	s.former = &id
 	return nil
 }
 
 // isFormer reports whether a roster lists this replica with the membership of a deleted store, or an earlier one.
 func (s *logStore) isFormer(r roster.Roster, self roster.Member) bool {
-	former := s.former.Load()
-	return former != nil && r.Origin == former.Roster.Origin && self.Since <= former.Self.Since
+	return s.former != nil && r.Origin == s.former.Roster.Origin && self.Since <= s.former.Self.Since
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"strings"
-	"sync/atomic"
 
 	"github.com/synodkit/synod/consensus/canon"
 	"github.com/synodkit/synod/consensus/host/internal/records"
@@ -35,7 +34,7 @@ type logStore struct {
 	protocol *logProtocol
 	codec    *canon.Codec
 
-	former atomic.Pointer[roster.Identity] // of the store that DeleteLog has deleted; loaded before a join
+	former *roster.Identity // of the store that DeleteLog has deleted, or nil; set before any link exists
 }
 
 func newLogStore(c *Config, p *logProtocol) *logStore {
