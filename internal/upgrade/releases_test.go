@@ -53,6 +53,18 @@ var releases = map[string]release{
 		nodeFlags:        "--snapshot-every 5 --join=false",
 		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers",
 	},
+	"337887f8": {
+		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
+		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
+		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		serviceShapes:    "raft modsmart jolteon mysticeti",
+		staking:          true,
+		batches:          true,
+		blocks:           true,
+		nodeFlags:        "--snapshot-every 5 --join=false",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers",
+	},
 }
 
 // needRelease returns the release under test, and lets the test run beside others.
