@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -90,13 +91,12 @@ func (d *diagnoser) run(ctx context.Context) (err error) {
 			err = ctx.Err()
 		}
 	}
-	// A probe may outlive this node.
-	d.cfg.Health.Report(ctx, health.Condition{Kind: health.Starting, Cause: "the node has stopped", Remedy: "start it again"})
+	d.cfg.Health.Report(ctx, process.Stopped())
 	return err
 }
 
 func (d *diagnoser) examine(ctx context.Context) error {
-	now, disk := env.ClockOf(ctx).Elapsed(), d.checkDisk()
+	now, disk := env.ClockOf(ctx).Elapsed(), process.CheckDisk(d.cfg.Store)
 	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
 		next := d.advance(tx, now)
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -57,28 +58,11 @@ func (d *diagnoser) checkClock(tx *stm.Tx) health.Condition {
 	return c
 }
 
-// checkDisk warns below 1 GiB, but not above a tenth of a small disk, and below 1% of a large one.
-func (d *diagnoser) checkDisk() health.Condition {
-	disk, ok := d.cfg.Store.(health.Disk)
-	if !ok {
-		return health.Condition{}
-	}
-	free, total, err := disk.DiskSpace()
-	if err != nil || free >= max(total/100, min(total/10, 1<<30)) { // a broken store ends the node
-		return health.Condition{}
-	}
-	return health.Condition{
-		Kind: health.DiskFull, Warning: true,
-		Cause:  fmt.Sprintf("the store's disk has %d of %d MiB free", free>>20, total>>20),
-		Remedy: "enlarge it or retain fewer blocks, since the node stops when it is full",
-	}
-}
-
 func checkPeers(now diagnosis) health.Condition {
 	if !now.isolated {
 		return health.Condition{}
 	}
-	return health.Condition{Kind: health.NoPeers, Cause: "no peer is connected", Remedy: "check that the peers run, their addresses, and the firewall"}
+	return process.NoPeers()
 }
 
 // checkProgress blames the network for a stall only if nothing on this node explains it.
@@ -94,11 +78,9 @@ func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 				Remedy: "restart the validators with a repaired release",
 			}
 		}
-		return cmp.Or(d.checkDelay(tx), health.Condition{
-			Kind: health.NoQuorum, Cause: d.explainWait(tx), Remedy: "start the missing validators, or restore the connections to them",
-		})
+		return cmp.Or(d.checkDelay(tx), process.NoQuorum(d.explainWait(tx)))
 	case !now.caughtUp && !now.isolated: // without peers it may make blocks, but cannot know that it has caught up
-		return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}
+		return process.NoBlockYet()
 	}
 	return health.Condition{}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
@@ -106,12 +107,11 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 		return err
 	}
 	if c.GuardFile != "" {
-		g, inFile, err := readGuard(c.GuardFile, st, c.Key.Public())
+		g, err := process.ReplaceGuard(ctx, guardConfig(c.GuardFile, st, c.Key.Public()))
 		if err != nil {
 			return err
 		}
-		g.generation = max(g.generation, inFile) + 1000*lagMax // crashes may have left the old store ahead of the file
-		if err := g.advance(ctx); err != nil {
+		if err := g.Advance(ctx); err != nil {
 			return err
 		}
 	}

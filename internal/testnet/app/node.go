@@ -22,7 +22,6 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -41,6 +40,7 @@ type Config struct {
 	Consensus string
 	Store     store.Store
 	StateFile string // may hold the exported state that the genesis names
+	GuardFile string // as process.GuardConfig.File; without it, an older store goes unnoticed
 	home.Tuning
 
 	Faults *fault.Injector
@@ -57,19 +57,6 @@ type Config struct {
 	// These are as in catalog.EngineConfig.
 	Recent int
 	Idle   time.Duration
-}
-
-// Links connects a node to its peers.
-type Links struct {
-	Network node.Network
-	Peers   *peers.Ledger
-	Dial    []string
-	Targets governor.Targets
-
-	// These are as in node.Config.
-	JoinValidators, JoinBlock chain.Hash
-	JoinBlockFrom             func(context.Context) (chain.Hash, error)
-	CatchUp                   node.CatchUpConfig
 }
 
 // Prepared is a node whose store, ledger and consensus engine are open.
@@ -119,45 +106,9 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 // CanSyncState reports whether the ledger can serve a snapshot, and verify a peer's.
 func (p *Prepared) CanSyncState() bool { return p.ledger.syncsStates() }
 
-// Protocols returns the session protocols that the node's transport must accept.
-func (p *Prepared) Protocols() []string { return p.engine.Protocols() }
-
-// Join fills an empty store with a peer's state, as node.Join does. With an error, asked
-// reports whether any peer was tried.
-func (p *Prepared) Join(ctx context.Context, l Links) (asked bool, err error) {
-	return p.ledger.join(ctx, p, l)
-}
-
 // Identity returns the part of the status that is known before the start.
 func (p *Prepared) Identity() api.Status {
 	return api.Status{Name: p.cfg.Name, Genesis: p.cfg.Genesis.Hash(), Consensus: p.protocol.Name}
-}
-
-// Start runs the node in the scope that was given to Prepare.
-func (p *Prepared) Start(ctx context.Context, l Links) (*Node, error) {
-	n, err := p.ledger.start(ctx, p, l)
-	if err != nil {
-		return nil, err
-	}
-	n.app, n.cfg, n.protocol, n.identity = p.app, p.cfg, p.protocol, p.Identity()
-	n.identity.PeerID = string(l.Network.Self())
-	if in := p.cfg.Faults; in != nil {
-		p.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.Network) })
-	}
-	n.rules, n.forks = p.engine.Rules, p.engine.Forks
-	n.startedAt, err = stm.Query(ctx, n.Core.Tip)
-	return n, err
-}
-
-// Refusal returns the transport's test for peers that are banned or cut off. It outlives ctx.
-func (p *Prepared) Refusal(ctx context.Context, scores *peers.Ledger) func(p2p.PeerID) bool {
-	ctx = env.WithoutCancel(ctx)
-	return func(id p2p.PeerID) bool {
-		refused, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: it never waits
-			return scores.Refused(tx, id) || p.cfg.Faults != nil && p.cfg.Faults.Refuses(tx, id)
-		})
-		return refused
-	}
 }
 
 // Core is the part of a *node.Node that does not depend on the ledger's types.

@@ -59,7 +59,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.Genesis, c.Store, c.Engine, c.Trace = p.cfg.Genesis, p.cfg.Store, p.engine, p.cfg.Trace
 	c.Health, c.ValidatorName = cmp.Or(p.cfg.Health, c.Health), p.cfg.validatorName
 	c.ClaimStore = true // a read-only folder has no other guard
-	c.Network, c.Peers, c.Dial, c.Targets = l.Network, l.Peers, l.Dial, l.Targets
+	c.Network, c.Peers, c.Dial, c.Targets = l.network, l.peers, l.Dial, l.Targets
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
 	l.CatchUp.TrustPeriod, l.CatchUp.Manual = cmp.Or(l.CatchUp.TrustPeriod, c.CatchUp.TrustPeriod), l.CatchUp.Manual || c.CatchUp.Manual
 	c.JoinBlock, c.CatchUp = cmp.Or(l.JoinBlock, c.JoinBlock), l.CatchUp

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
@@ -22,26 +23,22 @@ func (r *Replica) watchHealth(ctx context.Context) {
 	}
 }
 
-// logHealth logs at the default level, unless a controller shows the conditions. The end of a
-// condition has the level of its beginning, so that both are seen.
+// logHealth logs at the default level, unless a controller shows the conditions.
 func (r *Replica) logHealth(ctx context.Context, e health.Event) {
 	level := slog.LevelError
 	if r.cfg.Faults != nil {
 		level = slog.LevelWarn
 	}
-	log, ended := slog.New(r.log()).With("condition", string(e.Kind)), "no longer holds: "+e.Cause
+	log := slog.New(r.log())
 	if n := r.node.Load(ctx); n != nil && e.Kind == health.NoQuorum {
 		s, _ := stm.Query(ctx, n.Status) // never waits
 		log = log.With("height", s.Height, "stalled_for", (r.prepared.StallAfter() + e.For).Round(time.Second).String())
-		if s.Stall == "" {
-			ended = "the chain grows again"
+		if e.Ended && s.Stall == "" {
+			log.Log(ctx, level, "the chain grows again", "condition", string(e.Kind))
+			return
 		}
 	}
-	if e.Ended {
-		log.Log(ctx, level, ended)
-	} else {
-		log.Log(ctx, level, e.Cause, "remedy", e.Remedy)
-	}
+	process.LogCondition(ctx, log, level, e)
 }
 
 func (r *Replica) readyRoute() api.Route {

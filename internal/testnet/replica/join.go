@@ -2,50 +2,21 @@ package replica
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/testnet/app"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p/mdns"
 	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/stm"
 )
 
-// Whoever is heard in the local network may be anybody, and give out a state as slowly as is allowed. So there is an end to it.
+// These bound the search for peers in the local network.
 const (
 	hearFor  = 1500 * time.Millisecond // the question is asked twice
 	heardMax = 8
-	joinFor  = 2 * time.Minute
 )
-
-// join fills an empty store with the state of a peer that the node dials, else of one in the local
-// network. If none has a state, the store stays empty, which is an error only with pinned validators.
-func (r *Replica) join(ctx context.Context, links app.Links) error {
-	asked, err := r.prepared.Join(ctx, links)
-	if r.cfg.Nearby && (errors.Is(err, node.ErrNotJoined) || errors.Is(err, node.ErrPinnedJoin)) {
-		links.Dial = r.heard(ctx)
-		short, cancel := env.WithTimeout(ctx, joinFor)
-		defer cancel()
-		switch askedNearby, nearbyErr := r.prepared.Join(short, links); {
-		case nearbyErr != nil && short.Err() != nil && ctx.Err() == nil:
-			asked, err = true, fmt.Errorf("%w; no state from the local network within %v", err, joinFor)
-		case !errors.Is(nearbyErr, node.ErrNotJoined) && !errors.Is(nearbyErr, node.ErrPinnedJoin):
-			err = nearbyErr
-		case askedNearby:
-			asked, err = true, fmt.Errorf("%w; in the local network: %w", err, nearbyErr)
-		}
-	}
-	if errors.Is(err, node.ErrNotJoined) {
-		r.logReplay(ctx, asked, err)
-		return nil
-	}
-	return r.locate(err)
-}
 
 // logReplay says why the node starts from the genesis. If no peer was asked, as at a network's first
 // start, nothing has failed.

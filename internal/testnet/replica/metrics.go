@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -28,13 +29,8 @@ func newMetrics() metrics {
 
 // gauges are the figures that the testnet adds to the node's.
 type gauges struct {
-	Height     uint64 `metric:"consensus_height" help:"Height of the last block."`
-	Round      uint64 `metric:"consensus_round" help:"Current round or term."`
-	Epoch      uint64 `metric:"consensus_epoch" help:"Current epoch."`
-	Validators int    `metric:"consensus_validators" help:"Validators of the current epoch."`
-	Missing    int    `metric:"consensus_missing_voters" help:"Validators whose vote the node waits for."`
-	Stalled    int    `help:"1 while the chain has stopped growing."`
-	Waiting    int    `metric:"mempool_transfers" help:"Transfers that wait for a block."`
+	Host    process.Figures
+	Waiting int `metric:"mempool_transfers" help:"Transfers that wait for a block."`
 }
 
 // watch shows the figures of a running node.
@@ -45,13 +41,10 @@ func (m metrics) watch(n *app.Node, st store.Store) {
 	}
 	promsink.Watch(m, n.Core.Stats)
 	promsink.Watch(m, func(tx *stm.Tx) gauges {
+		status, _ := n.Core.Consensus(tx)
 		c := n.Consensus(tx)
-		g := gauges{
-			Height: c.Height, Round: c.Round, Epoch: c.Epoch, Validators: len(c.Members), Missing: len(c.Missing), Waiting: n.Status(tx).Mempool.Count,
-		}
-		if c.Stalled {
-			g.Stalled = 1
-		}
+		g := gauges{Host: process.FiguresOf(status, c.Stalled), Waiting: n.Status(tx).Mempool.Count}
+		g.Host.Height, g.Host.Epoch, g.Host.Validators = c.Height, c.Epoch, len(c.Members) // the chain's, which an engine without a host has too
 		return g
 	})
 }

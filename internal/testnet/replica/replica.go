@@ -22,7 +22,6 @@ import (
 	"github.com/synodkit/synod/internal/testnet/tracing"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
-	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/p2p/mdns"
@@ -47,10 +46,9 @@ type Replica struct {
 	scope    *registry.Scope
 	listener *Listener
 	store    store.Store
-	guard    *recovery.Guard // nil without Config.GuardFile
 	network  transport
 	peers    *peers.Ledger
-	prepared *app.Prepared
+	prepared *app.Listening
 	url      string
 	genesis  chain.Hash
 	metrics  metrics
@@ -69,7 +67,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 		return nil, err
 	}
 	r := &Replica{
-		cfg: cfg, scope: s, genesis: cfg.Genesis.Hash(), peers: peers.NewLedger(peers.Config{}), metrics: newMetrics(),
+		cfg: cfg, scope: s, genesis: cfg.Genesis.Hash(), metrics: newMetrics(),
 		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name), routes: stm.NewVar[http.Handler](nil),
 	}
 	r.watchHealth(ctx)
@@ -83,32 +81,27 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	if r.store, err = openStore(s, cfg); err != nil {
 		return nil, err
 	}
-	r.prepared, err = cfg.App.Prepare(ctx, s, app.Config{
+	r.prepared, err = cfg.App.Listen(ctx, s, app.Config{
 		Name: cfg.Name, Genesis: cfg.Genesis, Key: cfg.Keys.Leader, Consensus: cfg.Consensus, Store: r.store, Tuning: cfg.Tuning, StateFile: cfg.StateFile,
 		Standby: cfg.Standby, Faults: cfg.Faults, Trace: r.tracers(), Health: r.health, Mempool: cfg.limits, Listed: cfg.listed,
-	})
+		GuardFile: cfg.GuardFile,
+	}, func(t app.Transport) (node.Network, error) { return r.bind(ctx, s, t) })
 	if err != nil {
 		return nil, r.locate(err)
 	}
 	r.timeline = r.prepared.RecordTimeline()
-	if r.network, err = r.bind(ctx, s); err != nil {
-		return nil, err
-	}
-	if err := r.openGuard(ctx); err != nil {
-		return nil, err
-	}
 	return r, nil
 }
 
 // Start runs the node, which keeps connected to the given addresses, and answers over HTTP.
 func (r *Replica) Start(ctx context.Context, dial []string) error {
 	r.listener.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, http.HandlerFunc(r.serveHTTP)))
-	links := app.Links{Network: r.network, Peers: r.peers, Dial: dial, Targets: r.cfg.Targets, JoinValidators: r.cfg.JoinValidators}
-	links.JoinBlock, links.JoinBlockFrom, links.CatchUp = r.cfg.JoinBlock, r.cfg.JoinBlockFrom, r.cfg.CatchUp
-	if r.cfg.Join {
-		if err := r.join(ctx, links); err != nil {
-			return err
-		}
+	links := app.Links{
+		Dial: dial, Targets: r.cfg.Targets, Join: r.cfg.Join, Replaying: r.logReplay,
+		JoinValidators: r.cfg.JoinValidators, JoinBlock: r.cfg.JoinBlock, JoinBlockFrom: r.cfg.JoinBlockFrom, CatchUp: r.cfg.CatchUp,
+	}
+	if r.cfg.Nearby {
+		links.Nearby = r.heard
 	}
 	n, err := r.prepared.Start(ctx, links)
 	if err != nil {
@@ -116,9 +109,6 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 	}
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { r.node.Set(tx, n); return nil }); err != nil {
 		return err
-	}
-	if r.guard != nil {
-		r.scope.Go("guard", r.guard.Run)
 	}
 	if r.cfg.Nearby {
 		r.scope.Go("mdns", func(ctx context.Context) error {
@@ -189,8 +179,10 @@ func openStore(s *registry.Scope, cfg Config) (store.Store, error) {
 }
 
 // bind makes the libp2p host and the network on it.
-func (r *Replica) bind(ctx context.Context, s *registry.Scope) (transport, error) {
-	refuse, seed := r.refusal(ctx), r.cfg.Keys.Host.Seed()
+func (r *Replica) bind(ctx context.Context, s *registry.Scope, t app.Transport) (node.Network, error) {
+	r.peers = t.Peers
+	refuse := func(p p2p.PeerID) bool { return t.Refuse(p) || r.cfg.Refuse(p) }
+	seed := r.cfg.Keys.Host.Seed()
 	h, err := registry.Acquire(s, "libp2p host", func(context.Context) (host.Host, error) {
 		c := libp2p.HostConfig{
 			Key: ed25519.NewKeyFromSeed(seed[:]), Refuse: refuse, RefuseFrom: r.closed(ctx), Transport: r.cfg.Transport, Listen: r.cfg.Listen,
@@ -206,13 +198,8 @@ func (r *Replica) bind(ctx context.Context, s *registry.Scope) (transport, error
 	if err != nil {
 		return nil, err
 	}
-	return libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: r.prepared.Protocols(), Refuse: refuse})
-}
-
-// refusal is the transport's question, answered by the peer ledger and by Config.
-func (r *Replica) refusal(ctx context.Context) func(p2p.PeerID) bool {
-	refused := r.prepared.Refusal(ctx, r.peers)
-	return func(p p2p.PeerID) bool { return refused(p) || r.cfg.Refuse(p) }
+	r.network, err = libp2p.Bind(s, h.Value(), libp2p.Config{Protocols: t.Protocols, Refuse: refuse})
+	return r.network, err
 }
 
 // closed is the transport's question about addresses.

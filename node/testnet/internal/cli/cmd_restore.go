@@ -13,11 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/store"
@@ -122,22 +123,14 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 			return sum, err
 		}
 	}
-	if sum, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.Restore(ctx, st, r) }); err != nil {
-		return sum, err
+	accept := func(protocol string) (catalog.Entry, error) {
+		entry, err := o.restorable(protocol, n)
+		if err != nil {
+			return entry, err
+		}
+		return entry, home.RecordConsensus(o.dataDir(), protocol)
 	}
-	protocol, err := node.StoredConsensus(st, cfg.Genesis)
-	if err != nil {
-		return sum, err
-	}
-	entry, err := o.restorable(protocol, n)
-	if err != nil {
-		return sum, err
-	}
-	cfg.Protocol = entry.Protocol
-	if err := home.RecordConsensus(o.dataDir(), protocol); err != nil {
-		return sum, err
-	}
-	return sum, recovery.Rejoin(ctx, st, cfg)
+	return o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
 }
 
 // moveAside renames a store, if there is one. The caller holds the folder's lock.

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -40,9 +40,10 @@ func Simulate(seed uint64, body func(ctx context.Context) error) (uint64, error)
 
 type machine struct {
 	*simnode.Node
-	disk *simdisk.Disk
-	net  *simnet.Net
-	skew time.Duration
+	disk  *simdisk.Disk
+	files process.MemoryFiles
+	net   *simnet.Net
+	skew  time.Duration
 }
 
 // Simulation is the machines of a simulated network, and the links between them.
@@ -58,7 +59,9 @@ func NewSimulation(ctx context.Context, nodes int) *Simulation {
 	network := simnet.New(simnet.Config{Delay: func(r *rand.Rand) time.Duration { return usual(r) + s.extraDelay(r) }, IdleTimeout: idleTimeout})
 	for i := range nodes {
 		disk := simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync})
-		s.machines = append(s.machines, machine{Node: simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk: disk, net: network})
+		s.machines = append(s.machines, machine{
+			Node: simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk: disk, files: process.MemoryFiles{}, net: network,
+		})
 	}
 	return s
 }
@@ -108,23 +111,11 @@ func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg ap
 	if err != nil {
 		return err
 	}
-	cfg.Store = disk.Value()
-	prepared, err := a.Prepare(ctx, s, cfg)
-	if err != nil {
-		return err
+	cfg.Store, cfg.GuardFile = disk.Value(), home.GenerationFile
+	bind := func(t app.Transport) (node.Network, error) {
+		return m.net.Join(ctx, p2p.PeerID(m.Name()), simnet.NodeConfig{Refuse: t.Refuse})
 	}
-	scores := peers.NewLedger(peers.Config{})
-	network, err := m.net.Join(ctx, p2p.PeerID(m.Name()), simnet.NodeConfig{Refuse: prepared.Refusal(ctx, scores)})
-	if err != nil {
-		return err
-	}
-	links := app.Links{Network: network, Peers: scores, Dial: l.Dial}
-	if l.Index >= len(cfg.Genesis.Keys) { // as with real nodes
-		if _, err := prepared.Join(ctx, links); err != nil && !errors.Is(err, node.ErrNotJoined) {
-			return err
-		}
-	}
-	n, err := prepared.Start(ctx, links)
+	n, err := a.Start(m.files.Mount(ctx), s, cfg, bind, app.Links{Dial: l.Dial, Join: l.Index >= len(cfg.Genesis.Keys)})
 	if err != nil {
 		return err
 	}

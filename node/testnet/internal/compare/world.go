@@ -12,12 +12,12 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
@@ -161,27 +161,21 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 		return m.engine, err
 	}
 	a.Protocols = catalog.Catalog{entry}
-	prepared, err := a.Prepare(ctx, s, app.Config{
+	cfg := app.Config{
 		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
-		BodyBytes: w.proposalBytes(m), Mempool: w.mempool,
-	})
-	if err != nil {
-		return err
+		BodyBytes: w.proposalBytes(m), Mempool: w.mempool, GuardFile: home.GenerationFile,
 	}
-	links := app.Links{Peers: peers.NewLedger(peers.Config{})}
-	network, err := w.net.Join(ctx, m.id, simnet.NodeConfig{
-		Refuse: prepared.Refusal(ctx, links.Peers), BytesPerSecond: w.profile.megabits * 1e6 / 8, AcceptMax: 1024,
-	})
-	if err != nil {
-		return err
+	bind := func(t app.Transport) (node.Network, error) {
+		network, err := w.net.Join(ctx, m.id, simnet.NodeConfig{Refuse: t.Refuse, BytesPerSecond: w.profile.megabits * 1e6 / 8, AcceptMax: 1024})
+		return &countedNetwork{network, w.tapOf(ctx, m)}, err
 	}
-	links.Network = &countedNetwork{network, w.tapOf(ctx, m)}
+	var links app.Links
 	for other := range m.number { // those are up already
 		if linked(other, m.number, w.result.Nodes) {
 			links.Dial = append(links.Dial, home.NodeName(other))
 		}
 	}
-	m.node, err = prepared.Start(ctx, links)
+	m.node, err = a.Start(process.MemoryFiles{}.Mount(ctx), s, cfg, bind, links)
 	return err
 }
 

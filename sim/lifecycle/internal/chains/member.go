@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -30,11 +31,12 @@ type member struct {
 
 	// These are the machine and its configuration.
 	disk    *simdisk.Disk
-	disks   int        // how many it has lost
-	release *app.App   // is installed
-	running *app.App   // was installed at the last start
-	pin     chain.Hash // for state sync, at the next start
-	trusts  bool       // it asks a healthy node for the pin instead
+	files   process.MemoryFiles // are kept with the key, and outlast a disk
+	disks   int                 // how many it has lost
+	release *app.App            // is installed
+	running *app.App            // was installed at the last start
+	pin     chain.Hash          // for state sync, at the next start
+	trusts  bool                // it asks a healthy node for the pin instead
 
 	// These say what the campaign does with it.
 	wanted    bool // it has joined the network, and not left
@@ -68,7 +70,7 @@ func (w *network) newMember(ctx context.Context, i int, name string) *member {
 	machine.UseMonotonicClock()
 	m := &member{
 		Node: machine, index: i, name: name, key: keyOf(i),
-		disk: w.newDisk(), release: w.ledger.Releases[0], health: health.NewMonitor(),
+		disk: w.newDisk(), files: process.MemoryFiles{}, release: w.ledger.Releases[0], health: health.NewMonitor(),
 	}
 	if w.signerLatency > 0 && !w.isFullNode(m) {
 		m.signer = &signer{key: m.key, latency: w.signerLatency}

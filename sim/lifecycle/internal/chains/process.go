@@ -15,7 +15,6 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/store"
@@ -30,7 +29,7 @@ func (w *network) config(m *member, st store.Store) app.Config {
 			Depth: uint32(w.depth), SnapshotEvery: uint32(w.snapshotEvery), RetainStates: uint32(w.retainStates), HaltAt: uint64(w.haltAt),
 		},
 		BodyBytes: w.bodyBytes, Mempool: mempool.Limits{CountMax: w.pending}, RetryMax: w.retryMax, Recent: w.recent, Idle: w.idle,
-		Trace: w.tracers(m),
+		Trace: w.tracers(m), GuardFile: home.GenerationFile,
 	}
 	if w.isFullNode(m) {
 		cfg.Key = sign.PrivateKey{}
@@ -53,19 +52,15 @@ func (w *network) start(ctx context.Context, m *member) error {
 	})
 }
 
-// boot takes the steps of the testnet's node command.
+// boot starts the node on its machine's disk and network.
 func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error {
 	disk, err := registry.Acquire(s, "disk", m.disk.Open, func(_ context.Context, st store.Store) error { return st.Close() })
 	if err != nil {
 		return err
 	}
 	m.store, m.running = disk.Value(), m.release
-	prepared, err := m.release.Prepare(ctx, s, w.config(m, m.store))
-	if err != nil {
-		return err
-	}
 	links := app.Links{
-		Peers: peers.NewLedger(peers.Config{}), JoinBlock: m.pin,
+		Join: m.index >= w.validators, JoinBlock: m.pin,
 		CatchUp: node.CatchUpConfig{TrustPeriod: w.trustPeriod, PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
 	}
 	if m.trusts {
@@ -76,18 +71,11 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 			links.Dial = append(links.Dial, other.name)
 		}
 	}
-	banned := prepared.Refusal(ctx, links.Peers)
-	refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || banned(p) }
-	links.Network, err = w.net.Join(ctx, m.address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
-	if err != nil {
-		return err
+	bind := func(t app.Transport) (node.Network, error) {
+		refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || t.Refuse(p) }
+		return w.net.Join(ctx, m.address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
 	}
-	if m.index >= w.validators {
-		if _, err := prepared.Join(ctx, links); err != nil && !errors.Is(err, node.ErrNotJoined) {
-			return err
-		}
-	}
-	m.node, err = prepared.Start(ctx, links)
+	m.node, err = m.release.Start(m.files.Mount(ctx), s, w.config(m, m.store), bind, links)
 	return err
 }
 

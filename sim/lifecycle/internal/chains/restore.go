@@ -8,8 +8,11 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/store"
@@ -67,7 +70,7 @@ func (w *network) replaceDisk(ctx context.Context, m *member) error {
 	return cmp.Or(err, ctx.Err())
 }
 
-// restore takes the steps of the command "store restore" on a new disk.
+// restore is the command "store restore" on a new disk.
 func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped time.Time, all bool) error {
 	w.wipe(m)
 	m.lost = true
@@ -75,12 +78,12 @@ func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped
 	if err != nil {
 		return err
 	}
-	if _, err = store.Restore(ctx, st, bytes.NewReader(backup)); err == nil {
-		err = recovery.Rejoin(ctx, st, recovery.Config{
-			Genesis: w.genesis, Key: m.key, Protocol: w.protocol.Protocol, Stopped: stopped, ClockSkew: clockSkew,
-			Unsafe: all, Follower: !w.canVote(ctx, m),
-		})
+	cfg := recovery.Config{
+		Genesis: w.genesis, Key: m.key, Stopped: stopped, ClockSkew: clockSkew, GuardFile: home.GenerationFile,
+		Unsafe: all, Follower: !w.canVote(ctx, m),
 	}
+	accept := func(string) (catalog.Entry, error) { return w.protocol.Entry, nil }
+	_, err = app.Restore(m.files.Mount(ctx), st, bytes.NewReader(backup), cfg, accept)
 	m.lost = err != nil
 	return cmp.Or(err, m.disk.PowerLoss(ctx))
 }

@@ -1,0 +1,58 @@
+package process
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/store"
+)
+
+// CheckDisk warns below 1 GiB, but not above a tenth of a small disk, and below 1% of a large one.
+// Otherwise, or if the store does not know its disk, it returns the zero Condition.
+func CheckDisk(st store.Store) health.Condition {
+	disk, ok := st.(health.Disk)
+	if !ok {
+		return health.Condition{}
+	}
+	free, total, err := disk.DiskSpace()
+	if err != nil || free >= max(total/100, min(total/10, 1<<30)) { // a broken store ends the replica
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.DiskFull, Warning: true,
+		Cause:  fmt.Sprintf("the store's disk has %d of %d MiB free", free>>20, total>>20),
+		Remedy: "enlarge it or retain fewer blocks, since the node stops when it is full",
+	}
+}
+
+// NoQuorum is the condition of a replica that waits for the votes of others.
+func NoQuorum(cause string) health.Condition {
+	return health.Condition{Kind: health.NoQuorum, Cause: cause, Remedy: "start the missing validators, or restore the connections to them"}
+}
+
+// NoPeers is the condition of a replica that needs peers and has none.
+func NoPeers() health.Condition {
+	return health.Condition{Kind: health.NoPeers, Cause: "no peer is connected", Remedy: "check that the peers run, their addresses, and the firewall"}
+}
+
+// NoBlockYet is the condition of a replica that has not seen its chain grow.
+func NoBlockYet() health.Condition {
+	return health.Condition{Kind: health.Starting, Cause: "there is no block yet since the start", Remedy: "wait"}
+}
+
+// Stopped is the last condition of a replica, for a probe that outlives it.
+func Stopped() health.Condition {
+	return health.Condition{Kind: health.Starting, Cause: "the node has stopped", Remedy: "start it again"}
+}
+
+// LogCondition logs an event of health.Monitor.Watch. The end of a condition has the level of its
+// beginning, so that both are seen.
+func LogCondition(ctx context.Context, log *slog.Logger, level slog.Level, e health.Event) {
+	if e.Ended {
+		log.Log(ctx, level, "no longer holds: "+e.Cause, "condition", string(e.Kind))
+	} else {
+		log.Log(ctx, level, e.Cause, "condition", string(e.Kind), "remedy", e.Remedy)
+	}
+}

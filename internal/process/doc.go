@@ -1,0 +1,16 @@
+// Package process holds what surrounds any replica, be it a chain node, a member of a service or an
+// ABCI node: the [Guard] of its store, the conditions that all of them can have, the log of those
+// conditions, and the consensus host's [Figures].
+//
+// # Order
+//
+// A program opens its store, calls [Guard.Start] and starts its replica, all in one scope. The scope
+// ends them in reverse order, so the last generation follows the replica's last write.
+//
+// # Limits
+//
+// A guard cannot notice that its file was rolled back together with the store, that a key runs in two
+// places, or the loss of only the last two seconds before a crash.
+//
+// Package node imports this package, so it must not import a storage engine or Prometheus.
+package process

@@ -1,0 +1,94 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strconv"
+	"strings"
+)
+
+// files is where guards keep their generation files.
+type files interface {
+	read(path string) ([]byte, error)
+	replace(path string, content []byte) error // atomically and durably
+}
+
+// Generation returns the number in a guard's file on the real file system. The error matches
+// [fs.ErrNotExist] if the file is missing.
+func Generation(path string) (uint64, error) { return readGeneration(realFiles{}, path) }
+
+func readGeneration(from files, path string) (uint64, error) {
+	text, err := from.read(path)
+	if err != nil {
+		return 0, fmt.Errorf("recovery: %w", err)
+	}
+	return parseGeneration(path, text)
+}
+
+func parseGeneration(where string, text []byte) (uint64, error) {
+	n, err := strconv.ParseUint(strings.TrimSpace(string(text)), 10, 63)
+	if err != nil {
+		return 0, fmt.Errorf("recovery: %s holds %.32q, want a generation number", where, text)
+	}
+	return n, nil
+}
+
+type realFiles struct{}
+
+func (realFiles) read(path string) ([]byte, error) { return os.ReadFile(path) }
+
+func (realFiles) replace(path string, content []byte) error {
+	f, err := os.Create(path + ".tmp")
+	if err != nil {
+		return err
+	}
+	_, err = f.Write(content)
+	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil || runtime.GOOS == "windows" { // which cannot sync a directory
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(path))
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// MemoryFiles are the generation files of a simulated machine, by path. They are not safe for
+// concurrent use outside a simulation.
+type MemoryFiles map[string][]byte
+
+type filesKey struct{}
+
+// Mount returns a context under which guards open their files in m. A simulation can thus call the
+// same functions as production, although those take a path.
+func (m MemoryFiles) Mount(ctx context.Context) context.Context {
+	return context.WithValue(ctx, filesKey{}, m)
+}
+
+func filesOf(ctx context.Context) files {
+	if m, ok := ctx.Value(filesKey{}).(MemoryFiles); ok {
+		return m
+	}
+	return realFiles{}
+}
+
+func (m MemoryFiles) read(path string) ([]byte, error) {
+	content, ok := m[path]
+	if !ok {
+		return nil, fs.ErrNotExist
+	}
+	return content, nil
+}
+
+func (m MemoryFiles) replace(path string, content []byte) error {
+	m[path] = content
+	return nil
+}

@@ -1,0 +1,168 @@
+package process
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
+)
+
+// ErrStale is the error that package node/recovery exports under the same name.
+var ErrStale = errors.New("recovery: the store has lost data, so its validator could sign twice")
+
+const (
+	guardInterval = 2 * time.Second
+	lagMax        = 60 // generations by which the file may be behind the store
+)
+
+// GuardConfig describes a [Guard]. File, Store and Key have no default.
+type GuardConfig struct {
+	File  string // holds the generation outside the store; it need not exist
+	Store store.Store
+	Key   string // holds the generation in the store
+
+	// Due, if set, is asked before each advance, and skips it by returning false.
+	Due func(context.Context) bool
+	// Report, if set, receives the result of each advance, which is nil after a success. A failure
+	// to advance then neither prevents the start nor ends the guard.
+	Report func(context.Context, error)
+}
+
+// ValidatorKey returns the GuardConfig.Key of a validator's public key. A copy of another validator's
+// store therefore has no generation.
+func ValidatorKey(public fmt.Stringer) string { return "recovery/generation/" + public.String() }
+
+// Guard advances a store's generation: first in the store, then in a file outside it. A store whose
+// generation is below the file's has therefore lost durable writes. One task uses it at a time.
+type Guard struct {
+	config     GuardConfig
+	files      files
+	generation uint64 // in the store
+	recorded   uint64 // in the file
+}
+
+// OpenGuard returns [ErrStale] if the store is older than the file says. It writes nothing.
+func OpenGuard(ctx context.Context, c GuardConfig) (*Guard, error) {
+	g, err := readGuard(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if g.generation < g.recorded {
+		return nil, fmt.Errorf("%w: it is at generation %d, but %s says %d", ErrStale, g.generation, c.File, g.recorded)
+	}
+	return g, nil
+}
+
+// ReplaceGuard is [OpenGuard] for a store that takes the place of a lost one, and that the caller has
+// made safe to sign with. From the first advance on, all earlier stores are stale.
+func ReplaceGuard(ctx context.Context, c GuardConfig) (*Guard, error) {
+	g, err := readGuard(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	g.generation = max(g.generation, g.recorded) + 1000*lagMax // crashes may have left the old store ahead of the file
+	return g, nil
+}
+
+func readGuard(ctx context.Context, c GuardConfig) (g *Guard, err error) {
+	g = &Guard{config: c, files: filesOf(ctx)}
+	g.recorded, err = readGeneration(g.files, c.File)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	text, err := c.Store.Get([]byte(c.Key))
+	if errors.Is(err, store.ErrNotFound) {
+		return g, nil
+	}
+	if err == nil {
+		g.generation, err = parseGeneration(c.Key, text)
+	}
+	return g, err
+}
+
+// Start advances the generation now, every two seconds, and once more when all that s starts later
+// has ended. That makes copies of the running store stale too. After two minutes of failures it ends s.
+func (g *Guard) Start(ctx context.Context, s *registry.Scope) error {
+	if err := g.Advance(ctx); err != nil {
+		return err
+	}
+	_, err := registry.Acquire(s, "last generation",
+		func(context.Context) (*Guard, error) { return g, nil },
+		func(ctx context.Context, g *Guard) error { return g.advanceOrLag(ctx) })
+	if err != nil {
+		return err
+	}
+	return s.Daemon(ctx, "guard", func(ctx context.Context, ready func()) error {
+		ready()
+		return g.repeat(ctx)
+	})
+}
+
+// Run is Start as one task, without the first advance. It cannot wait for the replica to stop.
+func (g *Guard) Run(ctx context.Context) error {
+	ended := g.repeat(ctx)
+	if ctx.Err() == nil {
+		return ended
+	}
+	if err := g.advanceOrLag(ctx); err != nil {
+		return err
+	}
+	return ended
+}
+
+func (g *Guard) repeat(ctx context.Context) error {
+	for {
+		if err := env.Sleep(ctx, guardInterval); err != nil {
+			return err
+		}
+		if err := g.advanceOrLag(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// advanceOrLag ignores the first failures: a short lack of descriptors must not stop a replica.
+func (g *Guard) advanceOrLag(ctx context.Context) error {
+	err := g.Advance(env.WithoutCancel(ctx))
+	if g.generation-g.recorded < lagMax {
+		return nil
+	}
+	return err
+}
+
+// Advance records the next generation durably, if one is due. It creates the file if need be.
+func (g *Guard) Advance(ctx context.Context) error {
+	if g.config.Due != nil && !g.config.Due(ctx) {
+		return nil
+	}
+	g.generation++
+	err := g.record(ctx)
+	if g.config.Report == nil {
+		return err
+	}
+	g.config.Report(ctx, err)
+	return nil
+}
+
+func (g *Guard) record(ctx context.Context) error {
+	text := fmt.Appendln(nil, g.generation)
+	b := new(store.Batch)
+	b.Put([]byte(g.config.Key), text)
+	ticket, err := g.config.Store.Apply(ctx, b, store.Durable)
+	if err == nil {
+		err = ticket.Wait(ctx)
+	}
+	if err == nil {
+		err = g.files.replace(g.config.File, text)
+	}
+	if err != nil {
+		return fmt.Errorf("recovery: recording generation %d: %w", g.generation, err)
+	}
+	g.recorded = g.generation
+	return nil
+}

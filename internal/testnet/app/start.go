@@ -1,0 +1,120 @@
+package app
+
+import (
+	"context"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/governor"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// Transport is what a node asks of its network.
+type Transport struct {
+	Protocols []string              // to accept
+	Refuse    func(p2p.PeerID) bool // reports the peers that are banned or cut off
+	Peers     *peers.Ledger
+}
+
+// Bind makes a node's network, real or simulated.
+type Bind func(Transport) (node.Network, error)
+
+// Links connects a node to its peers.
+type Links struct {
+	Dial    []string
+	Targets governor.Targets
+
+	// Join begins an empty store with the state of a peer, if one has a state.
+	Join bool
+	// Nearby, if set, returns further addresses for Join to try.
+	Nearby func(context.Context) []string
+	// Replaying, if set, is told why Join has left the store empty, and whether it has tried any peer.
+	Replaying func(ctx context.Context, asked bool, reason error)
+
+	// These are as in node.Config.
+	JoinValidators, JoinBlock chain.Hash
+	JoinBlockFrom             func(context.Context) (chain.Hash, error)
+	CatchUp                   node.CatchUpConfig
+
+	// Listening.Start sets these.
+	network node.Network
+	peers   *peers.Ledger
+}
+
+// Listening is a node that has its network and a guarded store. Only such a node can start.
+type Listening struct {
+	*Prepared
+	network node.Network
+	peers   *peers.Ledger
+}
+
+// Start runs a node in s. It is [App.Listen] and [Listening.Start], for a caller that knows the
+// addresses of the peers beforehand.
+func (a *App) Start(ctx context.Context, s *registry.Scope, cfg Config, bind Bind, links Links) (*Node, error) {
+	l, err := a.Listen(ctx, s, cfg, bind)
+	if err != nil {
+		return nil, err
+	}
+	return l.Start(ctx, links)
+}
+
+// Listen opens the ledger, binds the network and guards the store, all in s. It returns
+// process.ErrStale for a validator whose store has lost data.
+func (a *App) Listen(ctx context.Context, s *registry.Scope, cfg Config, bind Bind) (*Listening, error) {
+	p, err := a.Prepare(ctx, s, cfg)
+	if err != nil {
+		return nil, err
+	}
+	l := &Listening{Prepared: p, peers: peers.NewLedger(peers.Config{})}
+	l.network, err = bind(Transport{Protocols: p.engine.Protocols(), Refuse: l.refusal(ctx), Peers: l.peers})
+	if err != nil {
+		return nil, err
+	}
+	if cfg.GuardFile == "" || !p.CanVote() {
+		return l, nil
+	}
+	// The guard comes last, because its file says that the node has run. Config.Faults does not reach its writes.
+	guard, err := process.OpenGuard(ctx, process.GuardConfig{File: cfg.GuardFile, Store: cfg.Store, Key: process.ValidatorKey(cfg.Key.Public())})
+	if err != nil {
+		return nil, err
+	}
+	return l, guard.Start(ctx, s)
+}
+
+// Start runs the node in the scope that was given to Listen.
+func (l *Listening) Start(ctx context.Context, links Links) (*Node, error) {
+	links.network, links.peers = l.network, l.peers
+	if links.Join {
+		if err := l.join(ctx, links); err != nil {
+			return nil, err
+		}
+	}
+	n, err := l.ledger.start(ctx, l.Prepared, links)
+	if err != nil {
+		return nil, err
+	}
+	n.app, n.cfg, n.protocol, n.identity = l.app, l.cfg, l.protocol, l.Identity()
+	n.identity.PeerID = string(l.network.Self())
+	if in := l.cfg.Faults; in != nil {
+		l.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.network) })
+	}
+	n.rules, n.forks = l.engine.Rules, l.engine.Forks
+	n.startedAt, err = stm.Query(ctx, n.Core.Tip)
+	return n, err
+}
+
+// refusal returns Transport.Refuse. It outlives ctx.
+func (l *Listening) refusal(ctx context.Context) func(p2p.PeerID) bool {
+	ctx = env.WithoutCancel(ctx)
+	return func(id p2p.PeerID) bool {
+		refused, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: it never waits
+			return l.peers.Refused(tx, id) || l.cfg.Faults != nil && l.cfg.Faults.Refuses(tx, id)
+		})
+		return refused
+	}
+}
