@@ -1,6 +1,16 @@
-// Package long gives the tests of the module their one size switch, -long. It is
+// Package long gives the tests of the module their three sizes. It is
 // for tests alone: a program that imports it grows a flag it never wanted.
 //
+// The quick form is the default. CI runs the wide form, which contains it. A scenario
+// that holds for many protocols names the one or two that the quick form runs:
+//
+//	if !long.Runs(entry.Name, "raft", "tendermint") {
+//		continue
+//	}
+//
+//	SYNOD_WIDE=1 go test ./...
+//
+// The long form contains the wide one.
 // A check that could run for a second or for an hour asks for its size here and
 // is short unless told otherwise:
 //
