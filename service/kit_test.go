@@ -152,8 +152,14 @@ func verifyFakes(claims []consensus.Claim) (bad []int) {
 }
 
 // forProtocols runs a test with every final protocol of the catalogue. Without -long, only limits it
-// to those named.
+// to those named. The quick form runs the first two of them, or one of each shape if only is nil.
 func forProtocols(t *testing.T, only []string, test func(t *testing.T, p host.Protocol)) {
+	if !long.Wide() {
+		if only == nil {
+			only = oneOfEachShape()
+		}
+		only = only[:min(2, len(only))]
+	}
 	for _, e := range builtin.Catalog() {
 		if e.Protocol != nil && !e.Traits.Forks && (only == nil || long.On() || slices.Contains(only, e.Name)) {
 			t.Run(e.Name, func(t *testing.T) { test(t, e.Protocol) })

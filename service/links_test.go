@@ -81,7 +81,7 @@ func (w *world) writeTogether(size int, clients ...*Client[increment, counted]) 
 
 func forLogs(t *testing.T, script func(w *world)) {
 	for _, e := range builtin.Catalog() {
-		if e.Protocol != nil && e.Traits.Log {
+		if e.Protocol != nil && e.Traits.Log && long.Runs(e.Name, "raft") {
 			t.Run(e.Name, func(t *testing.T) {
 				for seed := range long.N(1, 5) {
 					simulate(t, uint64(seed+1), e.Protocol, script)
