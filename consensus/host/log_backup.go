@@ -163,6 +163,9 @@ func (a *logApp) bootstrap(ctx context.Context, stored *snapshot.Snapshot, h bac
 	if at.LastCommand, err = h.restore(ctx, stored, a.machine); err != nil {
 		return err
 	}
+	if err := a.core.CommitGroup(ctx); err != nil {
+		return err
+	}
 	var view SnapshotView
 	if a.durable == nil {
 		if view, err = a.snapshots.OpenView(ctx); err != nil {

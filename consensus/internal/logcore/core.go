@@ -35,7 +35,7 @@ type App interface {
 	// Apply gets every entry once, in order. The result answers the entry's request.
 	Apply(ctx context.Context, index uint64, e replog.Entry) (result any, err error)
 
-	// Applied is called after each run of entries, once their requests are answered.
+	// Applied is called after each run of entries, once their requests are answered or wait for Config.Commits.
 	Applied(ctx context.Context, index uint64) error
 
 	// Handle gets each Leadership, and the rules' messages that package replog does not define.
@@ -48,6 +48,13 @@ type Config struct {
 	FlightBytes int // as in replog.Setup; default 8 MiB
 	ErrStopped  error
 	Name        func(*stm.Tx, rule.Peer) string // of a member, in errors
+	Commits     GroupCommitter                  // may be nil
+}
+
+// GroupCommitter is host.GroupCommitter.
+type GroupCommitter interface {
+	Uncommitted() bool
+	CommitGroup(context.Context) error
 }
 
 // Core is one member's loop. Its exported Vars hold what the rules have reported last.
