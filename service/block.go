@@ -33,7 +33,7 @@ type blockOrderer struct {
 	pending    *itemPool
 	flights    inflight.Tracker // belongs to the host's application task
 	membership *stm.Var[membership]
-	clock      blockClock
+	clockOffer *stm.Var[clockItem] // this member's last
 	backingUp  *gate.Semaphore
 	changing   *gate.Semaphore // held by the request that sets intent
 	intent     *stm.Var[*intent]
@@ -50,8 +50,8 @@ type blockOrderer struct {
 func newBlockOrderer(g *group) *blockOrderer {
 	return &blockOrderer{
 		group: g, pending: newItemPool(g.throttle.offered), membership: stm.NewVar(membership{}).Label("service members"),
-		clock:     blockClock{stm.NewVar(uint64(0)), stm.NewVar(clockItem{})},
-		backingUp: gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), returning: stm.NewVar(false),
+		clockOffer: stm.NewVar(clockItem{}),
+		backingUp:  gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), returning: stm.NewVar(false),
 	}
 }
 
@@ -195,7 +195,7 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	case wire.Forecast:
 		err = o.throttle.answer(ctx, request)
 	case wire.Barrier:
-		_, err = o.decide(ctx, barrierItem, nil)
+		_, err = o.decide(ctx, barrierItem, o.barrierBody(ctx))
 	case wire.Change:
 		err = o.change(ctx, request)
 	case wire.Offer:

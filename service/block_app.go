@@ -68,7 +68,7 @@ func (a blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte, 
 }
 
 func (a blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
-	err = a.applier.exclusive(ctx, func(ctx context.Context) error {
+	err = a.applier.lock.change(ctx, func(ctx context.Context) error {
 		switch at := a.applier.index; {
 		case d.Height < at:
 			return fmt.Errorf("%w: the state machine is at height %d, but the store only at %d", ErrDataLost, at, d.Height-1)
@@ -174,7 +174,7 @@ func (a blockApp) RestoreSnapshot(ctx context.Context, height uint64, r io.Reade
 		})
 		return a.loadExtra(ctx)
 	}
-	return a.backingUp.With(ctx, 1, func(ctx context.Context) error { return a.applier.exclusive(ctx, restore) })
+	return a.backingUp.With(ctx, 1, func(ctx context.Context) error { return a.applier.lock.change(ctx, restore) })
 }
 
 // Snapshot is not called for a host.Snapshotter.

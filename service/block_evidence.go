@@ -92,7 +92,7 @@ func (o *blockOrderer) applyEvidence(ctx context.Context, height uint64, members
 		return nil, nil
 	}
 	a.now = max(a.now, stamp)
-	if set(ctx, o.clock.agreed, a.now); !activates {
+	if !activates {
 		return nil, nil
 	}
 	return appendUints(nil, e.target.format, e.target.version), a.activate(ctx, height, e.target)

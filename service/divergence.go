@@ -9,6 +9,12 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// auditDue reports whether the agreed time has entered another audit period since the last commit.
+func (a *applier) auditDue(ctx context.Context) bool {
+	period := uint64(a.auditor.Period.Load(ctx))
+	return a.now/period != a.before/period
+}
+
 // startAudit has the current state hashed in the background.
 func (a *applier) startAudit(ctx context.Context) {
 	if a.level.sparse() && a.state.scheme != 0 && a.sessions.Clock > 0 {
@@ -32,7 +38,7 @@ func (a *applier) auditWhenIdle(ctx context.Context) error {
 // divergence returns a description if a reachable member's state differs from the others', or "".
 func (g *group) divergence(tx *stm.Tx, id ID, members []Member) string {
 	suspect, current := g.announced(tx, id)
-	if !current || len(suspect.digests) == 0 {
+	if !current || len(suspect.digests) == 0 && !suspect.diverged {
 		return ""
 	}
 	var all [][]audit.Digest
@@ -43,6 +49,9 @@ func (g *group) divergence(tx *stm.Tx, id ID, members []Member) string {
 	}
 	if index, found := audit.Dissent(suspect.digests, all, g.witnesses(len(votersOf(members)))); found {
 		return fmt.Sprintf("service: %s has diverged: its state after command %d differs from that of other members", id, index)
+	}
+	if suspect.diverged { // the digests that have shown it may be gone
+		return fmt.Sprintf("service: %s has diverged: it has found that its state differs from a quorum's", id)
 	}
 	return ""
 }

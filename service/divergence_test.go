@@ -42,7 +42,9 @@ func TestDivergenceOfAnIdleCluster(t *testing.T) {
 		w.sleep(63 * time.Second)
 		w.expectDiverged(members, "1 ")
 
-		w.deploy(w.program, members[1])
+		members[1].crash()
+		members[1].program = w.program
+		w.NoError(members[1].start())
 		send(w, clientOf[string](members[0]), "lock")
 		w.expectHealthy(members...)
 	})

@@ -18,7 +18,7 @@ const leaderWriteBytes = 2 * session.BatchBytesMax
 func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte, error) {
 	e, err := o.admitEntry(ctx, batchEntry, request)
 	if err != nil {
-		return nil, err
+		return o.recordedOutcome(ctx, e.batch, err)
 	}
 	raw := request.Body
 	if e.level.sparse() {
@@ -35,10 +35,13 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 }
 
 func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.Request) (logEntry, error) {
+	if err := peek(ctx, o.fitness.refusal); err != nil {
+		return logEntry{}, err
+	}
 	batch, err := o.admission.admit(ctx, request)
 	e := logEntry{level: o.applier.active.Load(ctx), kind: kind, batch: batch}
 	if err == nil && e.level.sparse() {
-		e.stamp = o.stamp(ctx)
+		e.stamp, err = o.stamp(ctx)
 	}
 	return e, err
 }
@@ -46,8 +49,12 @@ func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.R
 func (o *logOrderer) mayActivate(tx *stm.Tx) bool { return o.reign.Get(tx).leader == o.self }
 
 func (o *logOrderer) activate(ctx context.Context, target level, _ []announcement) error {
-	e := logEntry{level: target, kind: activationEntry, stamp: o.stamp(ctx), floor: o.identity.Load(ctx).indexFloor()}
-	_, err := o.replica.Log().Propose(ctx, e.encode())
+	stamp, err := o.stamp(ctx)
+	if err != nil {
+		return err
+	}
+	e := logEntry{level: target, kind: activationEntry, stamp: stamp, floor: o.identity.Load(ctx).indexFloor()}
+	_, err = o.replica.Log().Propose(ctx, e.encode())
 	return fromLog(err)
 }
 

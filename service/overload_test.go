@@ -170,3 +170,19 @@ func TestWatchesDoNotDelayReads(t *testing.T) {
 		w.NoError(w.within(100*time.Millisecond, func(ctx context.Context) error { return second(countQuery.Ask(ctx, client, threshold{})) }))
 	})
 }
+
+func TestEarlierSlowCommandsRefuseNoBurst(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		cost, members := 500*time.Millisecond, w.founders()
+		for _, m := range members {
+			m.onApply = func(ctx context.Context) { _ = env.Sleep(ctx, cost) }
+			w.NoError(m.start())
+		}
+		client := w.admin(members...)
+		w.add(client, 3)
+		cost = 0
+		w.sleep(5 * time.Second)
+		propose := func(ctx context.Context, _ int) error { return second(client.Propose(ctx, increment{Name: "n"})) }
+		w.Equal(offered{answered: 100}, w.offer(100, 0, propose))
+	})
+}

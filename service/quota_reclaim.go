@@ -18,16 +18,17 @@ const (
 
 // pruneTo implements host.Config.PruneTo. It spares what a reachable member still needs, since that may
 // have no room for a snapshot either.
-func (q quota) pruneTo(tx *stm.Tx) uint64 {
+func (g *group) pruneTo(tx *stm.Tx) uint64 {
+	q := g.quota
 	var coming int64 // a snapshot that is being stored, and may have no older one to replace
-	if a := q.group.applier; a.durable == nil {
+	if a := q.applier; a.durable == nil {
 		coming = a.meter.work.Get(tx).snapshotBytes()
 	}
 	if own := q.own.Get(tx); own.at.IsZero() || own.bytes >= coming {
 		return 0
 	}
-	height := q.group.height(tx)
-	for _, p := range q.group.probes.Get(tx) {
+	height := g.height(tx)
+	for _, p := range q.probes.Get(tx) {
 		if p.err == nil {
 			height = min(height, p.applied)
 		}
@@ -35,14 +36,14 @@ func (q quota) pruneTo(tx *stm.Tx) uint64 {
 	return height
 }
 
-// run frees space while this member is within its reserve, and again after each further command.
-func (q quota) run(ctx context.Context) error {
+// reclaimWhenLow frees space while this member is within its reserve, and again after each further command.
+func (g *group) reclaimWhenLow(ctx context.Context) error {
+	q := g.quota
 	defer q.advance(ctx, guardStopped)
-	g := q.group
 	var commands, height uint64            // at the last attempt
 	for owed := false; ctx.Err() == nil; { // whether that attempt took no snapshot
 		if q.measure(ctx).bytes >= 0 {
-			if q.postponed.Swap(false) { // a member may wait for it, and the host tries again only after a command
+			if q.postponed.Swap(false) { // the host may not try again before the next command
 				_ = g.snapshot(ctx) // the host reports a failure of the store or the machine
 			}
 			_ = awaitFor(ctx, measureTimeouts*g.config.Timeout, q.low) // the loop checks ctx
@@ -58,7 +59,7 @@ func (q quota) run(ctx context.Context) error {
 			continue
 		}
 		began := env.Now(ctx)
-		owed = !q.reclaim(ctx)
+		owed = !g.reclaim(ctx)
 		commands, height = now, peek(ctx, g.height)
 		q.measure(ctx)
 		_ = env.Sleep(ctx, 4*env.Now(ctx).Sub(began)) // the loop checks ctx
@@ -66,15 +67,15 @@ func (q quota) run(ctx context.Context) error {
 	return ctx.Err()
 }
 
-func (q quota) hasReleasedPins(ctx context.Context) bool {
-	m := q.group.applier.state.disk
+func (q *quota) hasReleasedPins(ctx context.Context) bool {
+	m := q.applier.state.disk
 	return m != nil && slices.ContainsFunc(m.pins.Load(ctx), func(p *diskPin) bool { return p.released.Load() })
 }
 
 // reclaim compacts the log, and has the stores give back what is deleted. It reports whether it has done
 // both. The host reports a failure of the store or the machine.
-func (q quota) reclaim(ctx context.Context) bool {
-	g := q.group
+func (g *group) reclaim(ctx context.Context) bool {
+	q := g.quota
 	var err error
 	own := q.measure(ctx)
 	// A compaction makes room for the snapshot, but needs some itself.
@@ -101,9 +102,9 @@ func (q quota) reclaim(ctx context.Context) bool {
 	return cmp.Or(err, q.compactStores(ctx)) == nil
 }
 
-func (q quota) compactStores(ctx context.Context) (err error) {
-	stores := []store.Store{q.group.config.Node.Store()}
-	if m := q.group.applier.state.disk; m != nil {
+func (q *quota) compactStores(ctx context.Context) (err error) {
+	stores := []store.Store{q.store}
+	if m := q.applier.state.disk; m != nil {
 		stores = append(stores, m.store.store)
 	}
 	for _, st := range stores {

@@ -84,7 +84,9 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 		began := env.Now(ctx)
 		response, err := s.attempt(ctx, request)
 		if err == nil {
-			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query {
+			// A Quorum client's queries do not refresh the agreed time, so they do not replace its barrier.
+			_, quorum := s.endpoint.(*quorumRemote)
+			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query && !quorum {
 				set(ctx, s.clock, clockReading{response.Clock, began})
 			}
 			return response, uncertain, nil

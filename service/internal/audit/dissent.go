@@ -30,3 +30,22 @@ func sumAt(digests []Digest, index uint64) (uint64, bool) {
 	}
 	return 0, false
 }
+
+// Judge finds the member's newest digest at whose index a quorum of the voters has one and the same sum,
+// and reports whether the member's differs. The index is 0 if there is no such digest.
+func Judge(member []Digest, voters [][]Digest, quorum int) (index uint64, differs bool) {
+	for i := len(member) - 1; i >= 0; i-- {
+		d, votes := member[i], map[uint64]int{}
+		for _, voter := range voters {
+			sum, ok := sumAt(voter, d.Index)
+			if !ok {
+				continue
+			}
+			votes[sum]++
+			if votes[sum] >= quorum {
+				return d.Index, sum != d.Sum
+			}
+		}
+	}
+	return 0, false
+}
