@@ -11,11 +11,11 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
-	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
 
 // Cluster describes simulated replicas whose faults a test chooses. They are fully connected by their
@@ -42,10 +42,8 @@ type Network struct {
 }
 
 type machine struct {
-	*simnode.Node
-	disk    *simdisk.Disk
+	*simcluster.Machine
 	replica *stm.Var[*host.Replica]
-	up      bool
 }
 
 const (
@@ -65,7 +63,8 @@ func (c Cluster) Run(ctx context.Context, test func(ctx context.Context, n *Netw
 	c.Latency = cmp.Or(c.Latency, timeout/100)
 	n := &Network{cluster: c, began: env.Now(ctx), net: simnet.New(simnet.Config{Latency: c.Latency}), failure: stm.NewVar[error](nil), history: map[uint64]*record{}}
 	for i := range c.Members + c.Spares {
-		n.nodes = append(n.nodes, &machine{Node: simnode.New(ctx, string(ID(i)), simnode.Clock{}), disk: simdisk.New(simdisk.Config{}), replica: stm.NewVar[*host.Replica](nil)})
+		m := simcluster.NewMachine(ctx, simcluster.Config{Name: string(ID(i)), Net: n.net})
+		n.nodes = append(n.nodes, &machine{Machine: m, replica: stm.NewVar[*host.Replica](nil)})
 	}
 	err := registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 		scope.Go("failure", func(ctx context.Context) error {
@@ -109,15 +108,12 @@ func (n *Network) Replica(tx *stm.Tx, node int) *host.Replica { return n.nodes[n
 // Start starts the nodes that are down, and waits for their replicas.
 func (n *Network) Start(ctx context.Context, nodes ...int) error {
 	return n.each(nodes, func(i int, m *machine) error {
-		if m.up {
+		if m.Booted() {
 			return nil
 		}
-		m.up = true
-		err := m.Start(env.WithoutCancel(ctx), func(ctx context.Context) error {
-			if err := n.run(ctx, i, m); m.up {
-				return set(ctx, n.failure, errors.Join(fmt.Errorf("%w: node %d", campaign.ErrExited, i), err))
-			}
-			return nil
+		program := func(ctx context.Context, st store.Store) error { return n.run(ctx, i, st) }
+		err := m.Boot(env.WithoutCancel(ctx), program, func(ctx context.Context, err error) {
+			_ = set(ctx, n.failure, errors.Join(fmt.Errorf("%w: node %d", campaign.ErrExited, i), err)) // it does not wait
 		})
 		if err != nil {
 			return err
@@ -126,11 +122,9 @@ func (n *Network) Start(ctx context.Context, nodes ...int) error {
 	})
 }
 
-func (n *Network) run(ctx context.Context, node int, m *machine) (err error) {
+func (n *Network) run(ctx context.Context, node int, st store.Store) error {
 	c := baseConfig(node, n.cluster.Members, n.began)
-	if c.Store, err = m.disk.Open(ctx); err != nil {
-		return err
-	}
+	c.Store = st
 	c.App, c.Log.Machine, c.Log.Join = &stopwatch{network: n}, witness{n}, node >= n.cluster.Members
 	c.Blame = func(ctx context.Context, peer string, violation error) {
 		_ = set(ctx, n.failure, fmt.Errorf("%w: %s by node %d: %w", campaign.ErrBanned, peer, node, violation)) // it does not wait
@@ -140,7 +134,7 @@ func (n *Network) run(ctx context.Context, node int, m *machine) (err error) {
 	}
 	r, err := n.cluster.Protocol.New(c)
 	if err == nil {
-		err = set(ctx, m.replica, r)
+		err = set(ctx, n.nodes[node].replica, r)
 	}
 	if err != nil {
 		return err
@@ -150,12 +144,11 @@ func (n *Network) run(ctx context.Context, node int, m *machine) (err error) {
 
 // Stop cuts the power of nodes: they lose what is not durable, and their connections break.
 func (n *Network) Stop(ctx context.Context, nodes ...int) error {
-	return n.each(nodes, func(i int, m *machine) error {
-		if !m.up {
+	return n.each(nodes, func(_ int, m *machine) error {
+		if !m.Booted() {
 			return nil
 		}
-		m.up = false
-		return errors.Join(m.Crash(ctx), m.disk.PowerLoss(ctx), n.net.Drop(ctx, address(i)), set(ctx, m.replica, nil))
+		return errors.Join(m.TakeDown(ctx, simcluster.PowerLoss), set(ctx, m.replica, nil))
 	})
 }
 

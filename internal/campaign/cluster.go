@@ -9,9 +9,9 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -61,15 +61,14 @@ type world interface {
 
 // node is one machine through all its restarts.
 type node struct {
-	machine *simnode.Node
-	disk    *simdisk.Disk
+	*simcluster.Machine
 
-	up, paused, stalled bool
-	broken              bool // a disk error was injected into this incarnation
-	exited              bool // for a good reason; it is to be restarted
-	joining             bool
-	reached             uint64 // the highest index that this incarnation has reported
-	root                any    // of its memory
+	stalled bool // its disk
+	broken  bool // a disk error was injected into this incarnation
+	exited  bool // for a good reason; it is to be restarted
+	joining bool
+	reached uint64 // the highest index that this incarnation has reported
+	root    any    // of its memory
 }
 
 // link is one direction between two nodes.
@@ -92,10 +91,10 @@ func newCluster(ctx context.Context, p Protocol, seed uint64) *Cluster {
 		began: env.Now(ctx), decided: map[uint64]decision{}, newest: -1, faulted: stm.NewVar(0),
 	}
 	c.configs = []Set{firstNodes(c.Members)}
+	disk := simdisk.Config{WriteTime: c.Latency / 10, SyncTime: c.Latency / 2, Jitter: c.Latency / 2}
 	for i := range c.Nodes() {
 		c.nodes = append(c.nodes, &node{
-			machine: simnode.New(ctx, fmt.Sprint("n", i), c.Clocks[i]),
-			disk:    c.newDisk(),
+			Machine: simcluster.NewMachine(ctx, simcluster.Config{Name: fmt.Sprint("n", i), Clock: c.Clocks[i], Disk: disk}),
 			joining: c.Identity(i) >= c.Members,
 		})
 		links := make([]link, c.Nodes())
@@ -111,15 +110,11 @@ func newCluster(ctx context.Context, p Protocol, seed uint64) *Cluster {
 	return c
 }
 
-func (c *Cluster) newDisk() *simdisk.Disk {
-	return simdisk.New(simdisk.Config{WriteTime: c.Latency / 10, SyncTime: c.Latency / 2, Jitter: c.Latency / 2})
-}
-
 // remaining returns the nodes that are not lost.
 func (c *Cluster) remaining() Set { return firstNodes(c.Nodes()) &^ c.lost }
 
 // Responsive reports whether a node is running and not paused.
-func (c *Cluster) Responsive(node int) bool { return c.nodes[node].up && !c.nodes[node].paused }
+func (c *Cluster) Responsive(node int) bool { return c.nodes[node].Booted() && !c.nodes[node].Paused() }
 
 // Lost reports whether a node will never return.
 func (c *Cluster) Lost(node int) bool { return c.lost.Has(node) }
@@ -133,34 +128,25 @@ func (c *Cluster) Logf(format string, args ...any) {
 // start boots a node that is down.
 func (c *Cluster) start(ctx context.Context, i int, edit *rand.Rand) {
 	n := c.nodes[i]
-	n.up = true
-	c.Fail(n.machine.Start(ctx, func(ctx context.Context) error {
-		s, err := n.disk.Open(ctx)
-		if err == nil {
-			err = c.system.Run(ctx, Incarnation{Node: i, Store: s, Joining: n.joining, Edit: edit})
-		}
+	program := func(ctx context.Context, s store.Store) error {
+		return c.system.Run(ctx, Incarnation{Node: i, Store: s, Joining: n.joining, Edit: edit})
+	}
+	c.Fail(n.Boot(ctx, program, func(_ context.Context, err error) {
 		n.exited = n.broken && errors.Is(err, store.ErrFailed) || edit != nil && errors.Is(err, ErrEditRefused)
-		if n.up && !n.exited && !c.Byzantine(i) {
+		if !n.exited && !c.Byzantine(i) {
 			c.Fail(errors.Join(fmt.Errorf("%w: node %d", ErrExited, i), err))
 		}
-		return nil
 	}))
 	c.rewire(ctx)
 }
 
 // stop crashes a node, which also ends its pause and its disk's stall.
-func (c *Cluster) stop(ctx context.Context, i int, powerLoss bool) {
+func (c *Cluster) stop(ctx context.Context, i int, how simcluster.Ending) {
 	n := c.nodes[i]
-	if !n.up {
+	if !n.Booted() {
 		return
 	}
-	n.up = false
-	c.Fail(n.machine.Crash(ctx))
-	if powerLoss {
-		c.Fail(n.disk.PowerLoss(ctx))
-	} else {
-		c.Fail(n.disk.Kill(ctx))
-	}
+	c.Fail(n.TakeDown(ctx, how))
 	c.resume(ctx, i)
 	n.broken, n.exited, n.reached, n.root = false, false, 0, nil
 	c.rewire(ctx)
@@ -172,24 +158,22 @@ func (c *Cluster) stop(ctx context.Context, i int, powerLoss bool) {
 // resume ends a node's pause and its disk's stall.
 func (c *Cluster) resume(ctx context.Context, i int) {
 	n := c.nodes[i]
-	if n.paused {
-		c.Fail(n.machine.Resume(ctx))
-	}
+	c.Fail(n.Resume(ctx))
 	if n.stalled {
-		c.Fail(n.disk.Resume(ctx))
+		c.Fail(n.Disk().Resume(ctx))
 	}
-	n.paused, n.stalled = false, false
+	n.stalled = false
 }
 
 // repair makes the nodes and the links among them work.
 func (c *Cluster) repair(ctx context.Context, nodes Set) {
 	for _, i := range nodes.List() {
 		n := c.nodes[i]
-		if !n.up || n.paused || n.stalled {
+		if !n.Booted() || n.Paused() || n.stalled {
 			c.usage.Recoveries++
 		}
 		c.resume(ctx, i)
-		if !n.up {
+		if !n.Booted() {
 			c.start(ctx, i, nil)
 		}
 	}
@@ -222,7 +206,7 @@ func (c *Cluster) rewire(ctx context.Context) {
 	for from, peers := range c.Peers {
 		for _, to := range peers.List() {
 			l := &c.links[from][to]
-			works := !l.cut && c.nodes[from].up && c.nodes[to].up && c.Identity(from) != c.Identity(to)
+			works := !l.cut && c.nodes[from].Booted() && c.nodes[to].Booted() && c.Identity(from) != c.Identity(to)
 			if works == (l.number != 0) {
 				continue
 			}

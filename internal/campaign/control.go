@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 )
 
 // SetBound replaces Protocol.Bound for this run. Protocol.New calls it for a plan that is much
@@ -50,10 +51,12 @@ func (c *Cluster) Acknowledged(transaction []byte) {
 // protocols that do not take a removed member back with its old store.
 func (c *Cluster) Wipe(node int) {
 	c.scope.Go("wipe", func(ctx context.Context) error {
-		n, up := c.nodes[node], c.nodes[node].up
+		n, up := c.nodes[node], c.nodes[node].Booted()
 		c.Logf("wipe %d", node)
-		c.stop(ctx, node, true)
-		if n.disk, n.joining = c.newDisk(), true; up {
+		c.stop(ctx, node, simcluster.PowerLoss)
+		n.Wipe()
+		n.joining = true
+		if up {
 			c.repair(ctx, 1<<node)
 		}
 		return nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -50,8 +51,7 @@ func (c *Cluster) run(ctx context.Context) error {
 		c.Fail(err)
 	}
 	for _, n := range c.nodes {
-		n.up = false
-		c.Fail(n.machine.Crash(ctx))
+		c.Fail(n.Crash(ctx))
 	}
 	if c.failure == nil {
 		return nil
@@ -104,7 +104,7 @@ func (c *Cluster) sleep(ctx context.Context, d time.Duration) {
 	for i, n := range c.nodes {
 		if n.exited {
 			c.Logf("node %d exited and is restarted", i)
-			c.stop(ctx, i, true)
+			c.stop(ctx, i, simcluster.PowerLoss)
 			c.repair(ctx, 1<<i)
 		}
 	}

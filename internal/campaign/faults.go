@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"syscall"
+
+	"github.com/synodkit/synod/internal/simcluster"
 )
 
 // inject causes one fault of the plan's mix, or repairs something.
@@ -14,7 +16,7 @@ func (c *Cluster) inject(ctx context.Context) {
 	}
 	i := c.remaining().pick(c.rand)
 	n := c.nodes[i]
-	if !n.up || c.rand.IntN(10) == 0 {
+	if !n.Booted() || c.rand.IntN(10) == 0 {
 		nodes := c.drawGroup(i)
 		c.Logf("repair %v", nodes)
 		c.repair(ctx, nodes)
@@ -31,23 +33,22 @@ func (c *Cluster) inject(ctx context.Context) {
 		c.partition(ctx, i)
 	case Pauses:
 		c.note(kind, 1<<i)
-		n.paused = true
-		c.Fail(n.machine.Pause(ctx))
+		c.Fail(n.Pause(ctx))
 	case DiskStalls:
 		c.note(kind, 1<<i)
 		n.stalled = true
-		c.Fail(n.disk.Pause(ctx))
+		c.Fail(n.Disk().Pause(ctx))
 	case DiskErrors:
 		c.note(kind, 1<<i)
 		n.broken = true
-		c.Fail(n.disk.Break(ctx, syscall.ENOSPC))
+		c.Fail(n.Disk().Break(ctx, syscall.ENOSPC))
 	case EditedOptions:
 		c.edit(ctx, i)
 	case Losses:
 		if !c.midway() && c.isQuorum(c.remaining()&^(1<<i), c.configs...) {
 			c.note(kind, 1<<i)
 			c.lost |= 1 << i
-			c.stop(ctx, i, true)
+			c.stop(ctx, i, simcluster.PowerLoss)
 		}
 	case Reconfigurations:
 		c.reconfigure()
@@ -73,9 +74,12 @@ func (c *Cluster) drawGroup(i int) Set {
 
 func (c *Cluster) crash(ctx context.Context, nodes Set) {
 	c.note(Crashes, nodes)
-	powerLoss := c.rand.IntN(4) > 0
+	how := simcluster.PowerLoss
+	if c.rand.IntN(4) == 0 {
+		how = simcluster.Killed
+	}
 	for _, i := range nodes.List() {
-		c.stop(ctx, i, powerLoss)
+		c.stop(ctx, i, how)
 	}
 }
 
@@ -118,7 +122,7 @@ func (c *Cluster) edit(ctx context.Context, i int) {
 		return
 	}
 	c.note(EditedOptions, 1<<i)
-	c.stop(ctx, i, false)
+	c.stop(ctx, i, simcluster.Killed)
 	c.usage.Recoveries++
 	c.start(ctx, i, rand.New(rand.NewPCG(c.rand.Uint64(), 0)))
 }

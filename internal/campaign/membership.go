@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 )
 
 // members returns the configuration that was asked for last.
@@ -85,8 +86,9 @@ func (c *Cluster) replaceRemoved(ctx context.Context) {
 	c.requireResolved(ctx)
 	c.note(Replacements, removed)
 	for _, i := range removed.List() {
-		c.stop(ctx, i, true)
-		c.nodes[i].disk, c.nodes[i].joining = c.newDisk(), true
+		c.stop(ctx, i, simcluster.PowerLoss)
+		c.nodes[i].Wipe()
+		c.nodes[i].joining = true
 	}
 	c.repair(ctx, removed)
 	if c.rand.IntN(2) == 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/store"
 )
 
 func TestNetworkKeepsOrderAndBandwidthAndLosesWhatIsCut(t *testing.T) {
@@ -18,7 +19,9 @@ func TestNetworkKeepsOrderAndBandwidthAndLosesWhatIsCut(t *testing.T) {
 	}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		c := newCluster(ctx, p, 1)
-		c.nodes[0].up, c.nodes[1].up = true, true
+		for _, n := range c.nodes {
+			require.NoError(t, n.Boot(ctx, func(context.Context, store.Store) error { return nil }, func(context.Context, error) {}))
+		}
 		c.rewire(ctx)
 		n, every := NewNetwork[int](c), func(int, int) bool { return true }
 		require.NoError(t, n.Send(ctx, 0, 1, -1, 1))

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
@@ -54,7 +55,7 @@ func Partition(f Fault, net *simnet.Net, nodes ...p2p.PeerID) Fault {
 			}
 		}
 		r.world.Detail(fmt.Sprint("of ", side))
-		return net.Heal, net.Part(ctx, side...)
+		return inject(ctx, simcluster.Partition(net, side))
 	}
 	return f
 }

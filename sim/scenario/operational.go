@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
@@ -15,6 +16,8 @@ import (
 )
 
 type undoFunc = func(ctx context.Context) error
+
+func inject(ctx context.Context, f simcluster.Fault) (undoFunc, error) { return f.Undo, f.Inject(ctx) }
 
 // Pause suspends all tasks of one of the nodes, any if none is named, until the fault is undone.
 func Pause(f Fault, nodes ...string) Fault {
@@ -35,9 +38,8 @@ func Skew(f Fault, limit time.Duration, nodes ...string) Fault {
 		if limit <= 0 || limit > most {
 			return nil, fmt.Errorf("skew is %v, must be positive and at most %v", limit, most)
 		}
-		machine, d := r.nodes[n.Name], time.Duration(env.Rand(ctx).Int64N(2*int64(limit)+1))-limit
-		machine.StepClock(d)
-		return func(context.Context) error { machine.StepClock(-d); return nil }, nil
+		d := time.Duration(env.Rand(ctx).Int64N(2*int64(limit)+1)) - limit
+		return inject(ctx, simcluster.Skew(r.nodes[n.Name], d))
 	})
 }
 
@@ -45,8 +47,8 @@ func Skew(f Fault, limit time.Duration, nodes ...string) Fault {
 // per million. Undoing the fault restores the rate; the offset gained meanwhile stays.
 func Drift(f Fault, ppm int64, nodes ...string) Fault {
 	return onNode(f, nodes, func(ctx context.Context, r *run, n Node) (undoFunc, error) {
-		machine, sign := r.nodes[n.Name], int64(2*env.Choose(ctx, f.Name+" direction", 2)-1)
-		return func(context.Context) error { return machine.SetDrift(n.Clock.DriftPPM) }, machine.SetDrift(sign * ppm)
+		sign := int64(2*env.Choose(ctx, f.Name+" direction", 2) - 1)
+		return inject(ctx, simcluster.Drift(r.nodes[n.Name], sign*ppm, n.Clock.DriftPPM))
 	})
 }
 
@@ -58,7 +60,7 @@ func StallDisk(f Fault, disks ...*simdisk.Disk) Fault {
 		}
 		i := env.Choose(ctx, f.Name, len(disks))
 		r.world.Detail(fmt.Sprint("of disk ", i))
-		return disks[i].Resume, disks[i].Pause(ctx)
+		return inject(ctx, simcluster.StallDisk(disks[i]))
 	}
 	return f
 }
@@ -71,7 +73,7 @@ func Throttle(f Fault, net *simnet.Net, bytesPerSecond int, nodes ...p2p.PeerID)
 		}
 		id := nodes[env.Choose(ctx, f.Name, len(nodes))]
 		r.world.Detail(string(id))
-		return func(ctx context.Context) error { return net.Throttle(ctx, id, 0) }, net.Throttle(ctx, id, bytesPerSecond)
+		return inject(ctx, simcluster.Throttle(net, id, bytesPerSecond))
 	}
 	return f
 }

@@ -14,9 +14,11 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnode"
+	"github.com/synodkit/synod/store"
 )
 
 // What a run can find, besides the errors of package campaign.
@@ -58,12 +60,10 @@ const (
 
 // node is one machine through all its restarts.
 type node struct {
+	*simcluster.Machine
 	number, member int
 	role           role
-	machine        *simnode.Node
-	disk           *simdisk.Disk
 
-	up      bool
 	config  host.Config
 	replica *host.Replica // nil while it is down
 	height  uint64        // applied
@@ -162,8 +162,8 @@ func (c *cluster) weighted(weights []consensus.Weight) (members []consensus.Memb
 }
 
 func (c *cluster) add(ctx context.Context, member int, r role, clock simnode.Clock, disk simdisk.Config) *node {
-	n := &node{number: len(c.nodes), member: member, role: r, disk: simdisk.New(disk)}
-	n.machine = simnode.New(ctx, n.String(), clock)
+	n := &node{number: len(c.nodes), member: member, role: r}
+	n.Machine = simcluster.NewMachine(ctx, simcluster.Config{Name: n.String(), Clock: clock, Disk: disk})
 	c.nodes = append(c.nodes, n)
 	return n
 }
@@ -171,19 +171,20 @@ func (c *cluster) add(ctx context.Context, member int, r role, clock simnode.Clo
 // start boots those of the nodes that are down.
 func (c *cluster) start(ctx context.Context, nodes ...*node) {
 	for _, n := range nodes {
-		if n.up {
+		if n.Booted() {
 			continue
 		}
-		n.up, n.cursor, n.height = true, 0, 0
-		c.fail(n.machine.Start(ctx, func(ctx context.Context) (err error) {
+		n.cursor, n.height = 0, 0
+		program := func(ctx context.Context, st store.Store) error {
 			config := c.Identity(n.member, c.began)
-			if config.Store, err = n.disk.Open(ctx); err == nil {
-				err = c.run(ctx, n, config)
-			}
-			if n.replica = nil; n.up && n.honest() {
+			config.Store = st
+			return c.run(ctx, n, config)
+		}
+		c.fail(n.Boot(ctx, program, func(_ context.Context, err error) {
+			n.replica = nil
+			if n.honest() {
 				c.fail(fmt.Errorf("%w: %v: %w", campaign.ErrExited, n, err))
 			}
-			return nil
 		}))
 	}
 }
@@ -199,9 +200,8 @@ func (c *cluster) configure(n *node, config *host.Config) {
 
 // stop cuts a node's power.
 func (c *cluster) stop(ctx context.Context, n *node) {
-	if n.up {
-		n.up = false
-		c.fail(errors.Join(n.machine.Crash(ctx), n.disk.PowerLoss(ctx)))
+	if n.Booted() {
+		c.fail(n.TakeDown(ctx, simcluster.PowerLoss))
 		n.replica = nil
 	}
 }
@@ -229,7 +229,7 @@ func (c *cluster) agree(n *node, height uint64, value []byte) {
 // slowest returns the running correct member that has applied least.
 func (c *cluster) slowest() (slowest *node) {
 	for _, n := range c.nodes {
-		if n.up && n.role == correct && (slowest == nil || n.height < slowest.height) {
+		if n.Booted() && n.role == correct && (slowest == nil || n.height < slowest.height) {
 			slowest = n
 		}
 	}

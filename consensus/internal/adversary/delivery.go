@@ -213,7 +213,7 @@ func (w *network) repair(ctx context.Context) {
 	}
 	for _, m := range all {
 		for _, to := range w.nodes {
-			if to.role == correct && to.up && !holders[m].Has(to.number) {
+			if to.role == correct && to.Booted() && !holders[m].Has(to.number) {
 				w.send(w.nodes[holders[m].List()[0]], to, m, 0)
 			}
 		}
@@ -228,7 +228,7 @@ func takeDue(pending *[]delivery, now time.Duration) (due []delivery) {
 				(*pending)[kept] = *d
 			}
 			kept++
-		} else if d.to.up {
+		} else if d.to.Booted() {
 			due = append(due, *d)
 		}
 	}

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/service"
 )
 
 // cluster is the ground truth about the members. A restore begins a new one.
@@ -111,5 +110,3 @@ func (w *world) suspendPromise() (resume func()) {
 	w.unpromised++
 	return func() { w.unpromised, w.disturbed = w.unpromised-1, w.now() }
 }
-
-func link(a, b service.ID) [2]service.ID { return [2]service.ID{min(a, b), max(a, b)} }

@@ -6,26 +6,21 @@ import (
 	"context"
 	"slices"
 
-	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/store"
 )
 
 const diskBytes = 1 << 30
 
-// disk is a simulated disk that other programs can fill.
+// disk measures one of a member's disks, which other programs can fill.
 type disk struct {
-	*simdisk.Disk
 	owner *member
+	index int         // in owner.Disks
 	store store.Store // the last one opened
 	limit int         // what the other programs leave; 0 while there are none
 }
 
-func newDisk(m *member) *disk {
-	return &disk{owner: m, Disk: simdisk.New(simdisk.Config{WriteTime: m.w.Sync / 10, SyncTime: m.w.Sync, Jitter: m.w.Sync / 2, CapacityBytes: diskBytes})}
-}
-
 func (d *disk) open(ctx context.Context) (_ store.Store, err error) {
-	d.store, err = d.Open(ctx)
+	d.store, err = d.owner.Disks[d.index].Open(ctx)
 	return sharedStore{d.store, d}, err
 }
 

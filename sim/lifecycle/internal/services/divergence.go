@@ -53,7 +53,7 @@ func (w *world) differs(ctx context.Context, p *process) bool {
 func (w *world) judgeDivergence(ctx context.Context, m, witness *member) {
 	named := func() bool {
 		s, _ := witness.status(ctx)
-		return errors.Is(peek(ctx, m.node.Err), host.ErrDiverged) || strings.Contains(statusOf(s, m).Error, "has diverged")
+		return errors.Is(peek(ctx, m.Err), host.ErrDiverged) || strings.Contains(statusOf(s, m).Error, "has diverged")
 	}
 	if !w.eventually(ctx, int(auditWithin/w.Timeout), named) {
 		w.stuck(ctx, "status is true", "the state of %s has differed for %v, and %s does not say so", m, auditWithin, witness)

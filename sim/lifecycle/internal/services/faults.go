@@ -6,6 +6,8 @@ import (
 	"math/rand/v2"
 	"syscall"
 	"time"
+
+	"github.com/synodkit/synod/internal/simcluster"
 )
 
 func (w *world) takeDown(ctx context.Context, r *rand.Rand, m *member) {
@@ -73,18 +75,16 @@ func (w *world) absence(ctx context.Context, r *rand.Rand, m *member) {
 func (w *world) pause(ctx context.Context, r *rand.Rand, m *member) {
 	d, since := w.duration(r), w.now()
 	w.logf("%s is suspended for %v", m, d)
-	w.must(ctx, m.node.Pause(ctx))
+	w.must(ctx, m.Pause(ctx))
 	w.sleep(ctx, d)
 	w.judgeAbsence(ctx, m, since)
-	w.must(ctx, m.node.Resume(ctx))
+	w.must(ctx, m.Resume(ctx))
 }
 
 func (w *world) stallDisk(ctx context.Context, r *rand.Rand, m *member) {
-	d, stalled := w.duration(r), pick(r, m.disks...)
+	d, stalled := w.duration(r), pick(r, m.Disks...)
 	w.logf("a disk of %s stalls for %v", m, d)
-	w.must(ctx, stalled.Pause(ctx))
-	w.sleep(ctx, d)
-	w.must(ctx, stalled.Resume(ctx))
+	w.must(ctx, simcluster.StallDisk(stalled).For(ctx, d))
 }
 
 // failDisk makes a write fail. The member must stop with that error, and recover at its next start.
@@ -92,9 +92,9 @@ func (w *world) failDisk(ctx context.Context, r *rand.Rand, m *member) {
 	cause := pick(r, syscall.EIO, syscall.ENOSPC)
 	w.logf("the next write of %s fails: %v", m, cause)
 	m.mayStop = true
-	w.must(ctx, m.disks[0].Break(ctx, cause))
-	if w.eventually(ctx, reportTimeouts, func() bool { return !peek(ctx, m.node.Up) }) {
-		if err := peek(ctx, m.node.Err); !errors.Is(err, cause) {
+	w.must(ctx, m.Disk().Break(ctx, cause))
+	if w.eventually(ctx, reportTimeouts, func() bool { return !peek(ctx, m.Up) }) {
+		if err := peek(ctx, m.Err); !errors.Is(err, cause) {
 			w.violate("status is true", "the disk of %s has failed with %q, and it has stopped with: %v", m, cause, err)
 		}
 		w.Reach(pathDiskFailure)
@@ -117,9 +117,7 @@ func (w *world) moveClock(ctx context.Context, r *rand.Rand, m *member) {
 	if oneIn(r, 4) {
 		drift := pick[int64](r, -50_000, 50_000)
 		w.logf("the clock of %s drifts by %d ppm", m, drift)
-		w.must(ctx, m.node.SetDrift(drift))
-		w.sleep(ctx, w.duration(r))
-		w.must(ctx, m.node.SetDrift(0))
+		w.must(ctx, simcluster.Drift(m.Node, drift, 0).For(ctx, w.duration(r)))
 		return
 	}
 	step := pick(r, w.between(r, -3, 3), time.Hour, 365*24*time.Hour, -time.Hour)
@@ -129,10 +127,8 @@ func (w *world) moveClock(ctx context.Context, r *rand.Rand, m *member) {
 		w.clocksAhead, w.wrongClock = w.clocksAhead+1, w.wrongClock || w.operating || len(claimed) > 1 || len(w.voters()) < 3
 		defer func() { w.clocksAhead-- }()
 	}
-	m.node.StepClock(step)
-	w.sleep(ctx, w.duration(r))
-	w.logf("the operator corrects the clock of %s", m)
-	m.node.StepClock(-step)
+	w.must(ctx, simcluster.Skew(m.Node, step).For(ctx, w.duration(r)))
+	w.logf("the operator has corrected the clock of %s", m)
 }
 
 func (w *world) snapshot(ctx context.Context, r *rand.Rand) {

@@ -13,8 +13,10 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
+	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
@@ -22,14 +24,13 @@ import (
 
 // member is a machine with its directory and its configuration.
 type member struct {
+	*simcluster.Machine
 	w       *world
 	cluster *cluster
 	name    string
 	key     sign.PrivateKey
-	id      service.ID
-	address service.ID // differs from id for a twin
-	node    *simnode.Node
-	disks   []*disk // the last is the machine's
+	id      service.ID // also its address, unless it is a twin
+	disks   []*disk    // the last is the state machine's
 
 	peers       []string
 	join        bool
@@ -57,10 +58,14 @@ func (w *world) newMember(ctx context.Context, r *rand.Rand) *member {
 		release: w.release, version: w.releases[w.release].version, rules: w.rules, hung: stm.NewVar(false),
 	}
 	m.id = service.IDOf(m.key.Public())
-	m.address, m.node = m.id, simnode.New(ctx, m.name, simnode.Clock{Skew: w.between(r, 0, 1) / 10, DriftPPM: r.Int64N(201) - 100})
-	m.node.UseMonotonicClock()
-	if m.disks = []*disk{newDisk(m)}; w.SecondDisk {
-		m.disks = append(m.disks, newDisk(m))
+	m.Machine = simcluster.NewMachine(ctx, simcluster.Config{
+		Name: m.name, Net: w.net, Address: m.id, SecondDisk: w.SecondDisk,
+		Clock: simnode.Clock{Skew: w.between(r, 0, 1) / 10, DriftPPM: r.Int64N(201) - 100},
+		Disk:  simdisk.Config{WriteTime: w.Sync / 10, SyncTime: w.Sync, Jitter: w.Sync / 2, CapacityBytes: diskBytes},
+	})
+	m.UseMonotonicClock()
+	for i := range m.Disks {
+		m.disks = append(m.disks, &disk{owner: m, index: i})
 	}
 	w.made = append(w.made, m)
 	return m
@@ -89,8 +94,8 @@ func (m *member) config(p *process) service.Config {
 // live is the member's program.
 func (m *member) live(ctx context.Context) error {
 	w, p := m.w, m.process
-	refuse := func(peer service.ID) bool { return w.cut[link(m.address, peer)] > 0 }
-	network, err := w.net.Join(ctx, m.id, simnet.NodeConfig{Address: m.address, Refuse: refuse, BytesPerSecond: w.Uplink, AcceptMax: 2048})
+	refuse := func(peer service.ID) bool { return w.links.Refuses(m.Address(), peer) }
+	network, err := w.net.Join(ctx, m.id, simnet.NodeConfig{Address: m.Address(), Refuse: refuse, BytesPerSecond: w.Uplink, AcceptMax: 2048})
 	if err != nil {
 		return err
 	}
@@ -131,7 +136,7 @@ func (m *member) open(ctx context.Context, s *registry.Scope, network *simnet.No
 
 // launch starts the member's program, and does not wait.
 func (m *member) launch(ctx context.Context) error {
-	for _, d := range m.disks {
+	for _, d := range m.Disks {
 		m.w.must(ctx, d.Kill(ctx))
 	}
 	m.process = &process{member: m, jobs: stm.NewVar[[]func(context.Context)](nil), unchecked: true}
@@ -154,7 +159,7 @@ func (m *member) start(ctx context.Context) {
 
 // stop ends the program in good order.
 func (m *member) stop(ctx context.Context) {
-	err := m.w.within(ctx, repairTimeouts, func(ctx context.Context) error { return m.node.Stop(ctx, context.Canceled) })
+	err := m.w.within(ctx, repairTimeouts, func(ctx context.Context) error { return m.Stop(ctx, context.Canceled) })
 	if errors.Is(err, context.DeadlineExceeded) {
 		m.w.violate("members stop", "%s has not stopped after %d timeouts", m, repairTimeouts)
 	}
@@ -162,26 +167,14 @@ func (m *member) stop(ctx context.Context) {
 
 // kill ends the process at once. Its peers notice.
 func (m *member) kill(ctx context.Context) {
-	m.w.must(ctx, errors.Join(m.node.Crash(ctx), m.leaveNetwork(ctx, m.w.net.Drop)))
-	for _, d := range m.disks {
-		m.w.must(ctx, errors.Join(d.Kill(ctx), d.Resume(ctx)))
-	}
+	m.w.must(ctx, m.TakeDown(ctx, simcluster.Killed))
+	m.process = nil
 }
 
 // losePower also drops what is not synced. The peers are not told.
 func (m *member) losePower(ctx context.Context) {
-	m.w.must(ctx, errors.Join(m.node.Crash(ctx), m.leaveNetwork(ctx, m.w.net.Vanish)))
-	for _, d := range m.disks {
-		m.w.must(ctx, d.PowerLoss(ctx))
-	}
-}
-
-func (m *member) leaveNetwork(ctx context.Context, how func(context.Context, service.ID) error) error {
+	m.w.must(ctx, m.TakeDown(ctx, simcluster.Vanished))
 	m.process = nil
-	if err := how(ctx, m.address); !errors.Is(err, simnet.ErrNoNode) {
-		return err
-	}
-	return nil
 }
 
 // running returns the process once Open has returned, and otherwise nil.
@@ -212,14 +205,14 @@ func (m *member) do(ctx context.Context, timeouts int, call func(context.Context
 		p.jobs.Set(tx, append(slices.Clip(p.jobs.Get(tx)), func(ctx context.Context) {
 			set(ctx, result, new(m.w.within(ctx, timeouts, func(ctx context.Context) error { return call(ctx, p) })))
 		}))
-		return m.node.Lives(tx)
+		return m.Lives(tx)
 	})
 	return m.w.within(ctx, timeouts+1, func(ctx context.Context) error {
 		return stm.Do(ctx, func(tx *stm.Tx) error {
 			if err := result.Get(tx); err != nil {
 				return *err
 			}
-			tx.Check(!m.node.Up(tx) || m.node.Lives(tx) != lives || m.process != p)
+			tx.Check(!m.Up(tx) || m.Lives(tx) != lives || m.process != p)
 			return errDown
 		})
 	})

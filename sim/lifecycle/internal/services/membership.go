@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/service"
 )
 
@@ -39,7 +40,7 @@ func (w *world) retire(ctx context.Context, r *rand.Rand, m *member, replace boo
 	defer w.claim(ctx, m)()
 	heal, missed := func() {}, w.spare() > 0 && oneIn(r, 2)
 	if missed {
-		heal = w.sever(ctx, []*member{m}, w.others(m), refusing)
+		heal = w.sever(ctx, []*member{m}, w.others(m), simcluster.Refusing)
 	}
 	informed := !m.behind
 	if replace {
@@ -77,7 +78,8 @@ func (w *world) retire(ctx context.Context, r *rand.Rand, m *member, replace boo
 func (w *world) readmit(ctx context.Context, r *rand.Rand, m *member) {
 	w.logf("the operator deletes the replica of %s, and starts it with Join", m)
 	if w.SecondDisk {
-		m.disks[1] = newDisk(m)
+		m.Disks[1] = m.NewDisk()
+		m.disks[1] = &disk{owner: m, index: 1}
 	}
 	m.peers, m.join, m.backup, m.deleteFirst, m.learner, m.behind = addresses(w.voters()), true, nil, true, false, true
 	m.start(ctx)

@@ -5,44 +5,23 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/service"
 )
 
-// The ways in which a link fails.
-const (
-	refusing = "refuse connections"
-	silent   = "go silent"
-	oneWay   = "go silent in one direction"
-)
-
 // sever breaks the links between two sides, until heal is called. Clients still reach both.
-func (w *world) sever(ctx context.Context, side, others []*member, how string) (heal func()) {
+func (w *world) sever(ctx context.Context, side, others []*member, how simcluster.LinkFailure) (heal func()) {
 	w.logf("the links between %v and %v %s", side, others, how)
-	change := func(by int) {
-		for _, a := range side {
-			for _, b := range others {
-				if how == refusing {
-					w.cut[link(a.id, b.id)] += by
-					w.must(ctx, w.net.Cut(ctx, a.id, b.id))
-					continue
-				}
-				if w.clog(ctx, a.address, b.address, by); how == silent {
-					w.clog(ctx, b.address, a.address, by)
-				}
-			}
-		}
-	}
-	change(1)
-	return func() { change(-1) }
+	fault := w.links.Sever(endpoints(side), endpoints(others), how)
+	w.must(ctx, fault.Inject(ctx))
+	return func() { w.must(ctx, fault.Undo(ctx)) }
 }
 
-func (w *world) clog(ctx context.Context, from, to service.ID, by int) {
-	way := [2]service.ID{from, to}
-	if w.clogged[way] += by; w.clogged[way] > 0 {
-		w.must(ctx, w.net.Clog(ctx, from, to))
-	} else {
-		w.must(ctx, w.net.Unclog(ctx, from, to))
+func endpoints(members []*member) (all []service.ID) {
+	for _, m := range members {
+		all = append(all, m.Address())
 	}
+	return all
 }
 
 func (w *world) others(side ...*member) []*member {
@@ -61,7 +40,7 @@ func (w *world) partition(ctx context.Context, r *rand.Rand) {
 	if oneIn(r, 2) {
 		from, to = to, from
 	}
-	heal := w.sever(ctx, from, to, pick(r, refusing, silent, oneWay))
+	heal := w.sever(ctx, from, to, pick(r, simcluster.Refusing, simcluster.Silent, simcluster.OneWay))
 	w.sleep(ctx, w.duration(r))
 	heal()
 }
@@ -71,9 +50,7 @@ func (w *world) throttle(ctx context.Context, r *rand.Rand, m *member) {
 	defer w.suspendPromise()() // a slow leader is not replaced
 	rate := max(int(float64(w.Reserve/pick(r, 16, 64))/w.Timeout.Seconds()), 1)
 	w.logf("%s sends %d bytes per second", m, rate)
-	w.must(ctx, w.net.Throttle(ctx, m.address, rate))
-	w.sleep(ctx, w.duration(r))
-	w.must(ctx, w.net.Throttle(ctx, m.address, 0))
+	w.must(ctx, simcluster.Throttle(w.net, m.Address(), rate).For(ctx, w.duration(r)))
 }
 
 // breakLink cuts a member off from one other, often the leader. A log's member then relays its requests.
@@ -86,7 +63,7 @@ func (w *world) breakLink(ctx context.Context, r *rand.Rand, m *member) {
 	if leader := w.leader(ctx); leader != nil && leader != m && oneIn(r, 2) {
 		other = leader
 	}
-	heal := w.sever(ctx, []*member{m}, []*member{other}, pick(r, refusing, silent))
+	heal := w.sever(ctx, []*member{m}, []*member{other}, pick(r, simcluster.Refusing, simcluster.Silent))
 	m.relayed = w.traits.Log && w.alone && w.spare() > 0
 	w.sleep(ctx, w.duration(r))
 	m.relayed = false

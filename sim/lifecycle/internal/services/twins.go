@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/simcluster"
 )
 
 // byzantineMax returns how many voters may lie.
@@ -23,10 +24,7 @@ func (w *world) twins(ctx context.Context, r *rand.Rand) {
 	m.kill(ctx)
 	twin := w.newMember(ctx, r)
 	twin.key, twin.id, twin.peers, twin.join, twin.backup = m.key, m.id, m.peers, m.join, m.backup
-	for i, d := range m.disks {
-		images := d.Images(ctx)
-		twin.disks[i].Disk = images[len(images)-1]
-	}
+	twin.Disks = m.CopyDisks(ctx)
 	w.logf("%s runs a copy of the directory of %s", twin, m)
 	m.mayStop, twin.mayStop = true, true // either may notice votes that it has not cast
 	m.start(ctx)
@@ -38,8 +36,8 @@ func (w *world) twins(ctx context.Context, r *rand.Rand) {
 				mine = append(mine, other)
 			}
 		}
-		heal := w.sever(ctx, []*member{m}, w.others(append(mine, m)...), silent)
-		healTwin := w.sever(ctx, []*member{twin}, mine, silent)
+		heal := w.sever(ctx, []*member{m}, w.others(append(mine, m)...), simcluster.Silent)
+		healTwin := w.sever(ctx, []*member{twin}, mine, simcluster.Silent)
 		w.burst(ctx, r, 4, 0, w.timeouts(10))
 		w.sleep(ctx, w.between(r, 1, 4))
 		heal()

@@ -10,8 +10,8 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -35,8 +35,7 @@ type world struct {
 	failure error
 
 	net      *simnet.Net
-	cut      map[[2]service.ID]int // links that refuse connections, by the number of events that say so
-	clogged  map[[2]service.ID]int
+	links    *simcluster.Links
 	made     []*member
 	dialled  int
 	commands []*command // by ID
@@ -67,9 +66,9 @@ func (w *world) run(ctx context.Context) error {
 			w.Logf(root, format, args...)
 		}
 	}
-	w.boot = func(m *member) error { return m.node.Start(root, m.live) }
+	w.boot = func(m *member) error { return m.Start(root, m.live) }
 	w.net = simnet.New(simnet.Config{Latency: w.Latency, Jitter: w.Latency / 2, Loss: w.Loss, RTO: w.Timeout / 5, IdleTimeout: w.timeouts(15)})
-	w.cut, w.clogged = map[[2]service.ID]int{}, map[[2]service.ID]int{}
+	w.links = simcluster.NewLinks(w.net)
 	w.logf("options %+v", w.options)
 
 	r := w.Rand("founding")
