@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"reflect"
 	"testing"
 	"time"
@@ -22,13 +23,15 @@ import (
 
 const (
 	recordingSuffix = ".gob.gz"
-	witness         = 1 // the node whose facts and decisions are recorded
+	rulesInfix      = ".rules" // between the protocol and a positive version, in the name of a file
+	witness         = 1        // the node whose facts and decisions are recorded
 	latency         = 100 * time.Millisecond
 )
 
 // recording is a run with a failed member, a change of weights and snapshots, which ends in a crash.
 type recording struct {
 	Start, End time.Time
+	Rules      uint32 // their version
 	Height     uint64 // that all nodes have reached
 	States     map[uint64]chain.Hash
 	Stores     [size][]store.Entry
@@ -51,16 +54,40 @@ func TestRecord(t *testing.T) {
 	}
 	save(t, "samples.txt", encodeSamples(samples(t)))
 	for name, p := range protocols() {
-		t.Run(name, func(t *testing.T) {
-			r := &recording{States: map[uint64]chain.Hash{}, Bodies: map[chain.Hash][]byte{}}
-			simulate(t, func(ctx context.Context) error { return r.record(ctx, p) })
-			if _, traits := p.Describe(); !traits.Log {
-				r.Observed = r.observe(t, p)
-				require.Positive(t, r.Observed)
+		for version := range newestRules(p) + 1 {
+			file := name
+			if version > 0 {
+				file = fmt.Sprint(name, rulesInfix, version)
 			}
-			t.Logf("%d facts lead to height %d of %d", len(r.Facts), r.Observed, r.Height)
-			save(t, name+recordingSuffix, r.encode(t))
-		})
+			t.Run(file, func(t *testing.T) { save(t, file+recordingSuffix, newRecording(t, p, version).encode(t)) })
+		}
+	}
+}
+
+func newRecording(t *testing.T, p host.Protocol, version uint32) *recording {
+	r := &recording{Rules: version, States: map[uint64]chain.Hash{}, Bodies: map[chain.Hash][]byte{}}
+	simulate(t, func(ctx context.Context) error { return r.record(ctx, p) })
+	if _, traits := p.Describe(); !traits.Log {
+		r.Observed = r.observe(t, p)
+		require.Positive(t, r.Observed)
+	}
+	t.Logf("%d facts lead to height %d of %d", len(r.Facts), r.Observed, r.Height)
+	return r
+}
+
+// newestRules and setRules use reflection because b2de3a6 has only version 0, and no such fields.
+func newestRules(p host.Protocol) uint32 {
+	_, traits := p.Describe()
+	if v := reflect.ValueOf(traits).FieldByName("Version"); v.IsValid() {
+		return uint32(v.Uint())
+	}
+	return 0
+}
+
+func setRules(c *host.Config, floor, ceiling uint32) {
+	if v := reflect.ValueOf(c).Elem().FieldByName("Versions"); v.IsValid() {
+		v.FieldByName("Floor").SetUint(uint64(floor))
+		v.FieldByName("Ceiling").Set(reflect.ValueOf(&ceiling))
 	}
 }
 
@@ -94,9 +121,7 @@ func (r *recording) runCluster(ctx context.Context, p host.Protocol, test func(c
 		blame := c.Blame
 		*c = r.configFor(node, stores[node])
 		c.Blame = blame
-		if v := reflect.ValueOf(c).Elem().FieldByName("Versions"); v.IsValid() { // b2de3a6 has only version 0, and no such field
-			v.FieldByName("Ceiling").Set(reflect.ValueOf(new(uint32)))
-		}
+		setRules(c, 0, r.Rules) // founders choose the newest, and then their stores name it
 	}}
 	err = cluster.Run(ctx, test)
 	for i, st := range stores {

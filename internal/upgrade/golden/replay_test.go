@@ -3,6 +3,7 @@ package golden
 import (
 	"context"
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ import (
 func TestReleasedRuns(t *testing.T) {
 	all := protocols()
 	forEachFile(t, recordingSuffix, func(t *testing.T, name string, content []byte) {
+		name, _, _ = strings.Cut(name, rulesInfix)
 		require.Contains(t, all, name)
 		p, r := all[name], decodeRecording(t, content)
 		if _, traits := p.Describe(); !traits.Log {
@@ -33,6 +35,7 @@ func sleepUntil(ctx context.Context, at time.Time) error { return env.Sleep(ctx,
 // follow gives input to a new replica that is no member, and returns the height that it reaches.
 func (r *recording) follow(t *testing.T, p host.Protocol, input func(context.Context, *host.Replica) error) (height uint64) {
 	c := r.configFor(size, store.NewMemory())
+	setRules(&c, r.Rules, newestRules(p)) // no peer tells it the version
 	c.Blame = func(_ context.Context, _ string, violation error) { t.Errorf("the sender is blamed: %v", violation) }
 	simulate(t, func(ctx context.Context) error {
 		replica, err := p.New(c)
