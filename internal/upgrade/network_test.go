@@ -27,14 +27,18 @@ type network struct {
 }
 
 func newNetwork(t *testing.T, protocol string, staking bool) *network {
+	if staking {
+		return initNetwork(t, released(testnet), protocol, "--epoch-slots", "5")
+	}
+	return initNetwork(t, released(testnet), protocol)
+}
+
+func initNetwork(t *testing.T, binary, protocol string, flags ...string) *network {
 	port := testport.Reserve(t, 2*size)
 	w := &network{t: t, dir: filepath.Join(t.TempDir(), "network"), protocol: protocol}
 	args := []string{"init", "--out", w.dir, "--nodes", strconv.Itoa(size), "--slot", "200ms",
 		"--p2p-port", strconv.Itoa(port), "--http-port", strconv.Itoa(port + size)}
-	if staking {
-		args = append(args, "--epoch-slots", "5")
-	}
-	run(t, released(testnet), args...)
+	run(t, binary, append(args, flags...)...)
 	for i := range size {
 		w.nodes = append(w.nodes, newServer(t, fmt.Sprint("node", i), port+size+i))
 	}
@@ -70,7 +74,7 @@ func (w *network) chain(n *server) (blocks []api.Block) {
 	for {
 		page := getJSON[api.Blocks](n, fmt.Sprintf("/chain?from=%d&limit=%d", len(blocks)+1, api.BlocksMax)).Blocks
 		for i := range page {
-			page[i].Author = "" // the releases lack this key
+			page[i].Author = "" // the first two releases lack this key
 		}
 		if blocks = append(blocks, page...); len(page) < api.BlocksMax {
 			return blocks

@@ -26,6 +26,9 @@ func current(program string) string  { return filepath.Join(*currentDir, program
 type release struct {
 	protocols, shapes               string // all of the testnet's protocols, and one of each shape
 	serviceProtocols, serviceShapes string
+	serviceStates                   string // the values of -state for testdata/counters
+	serviceFormat                   uint64
+	versionedRules                  string // the protocols whose new networks run version 1 of the rules
 	outdatedRules                   string // the protocols whose validators can ask for newer rules
 	staking                         bool
 	batches                         bool // nodes serve POST /txs
@@ -46,6 +49,8 @@ var releases = map[string]release{
 		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
 		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		serviceShapes:    "raft modsmart jolteon mysticeti",
+		serviceStates:    "memory disk",
+		serviceFormat:    1,
 		outdatedRules:    "tendermint jolteon modsmart smartbft icc algorand snowman mysticeti",
 		staking:          true,
 		batches:          true,
@@ -59,11 +64,14 @@ var releases = map[string]release{
 		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
 		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		serviceShapes:    "raft modsmart jolteon mysticeti",
+		serviceStates:    "versioned disk",
+		serviceFormat:    2,
+		versionedRules:   "gasper tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		staking:          true,
 		batches:          true,
 		blocks:           true,
 		nodeFlags:        "--snapshot-every 5 --join=false",
-		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
 	},
 }
 

@@ -44,7 +44,7 @@ func newCluster(t *testing.T, protocol, state string, flags ...string) *cluster 
 		c.members, c.own[m] = append(c.members, m), []string{"-dir", dir, "-listen", listen}
 		peers = append(peers, run(t, released(counters), "-dir", dir)+"@"+listen)
 	}
-	c.flags = append(flags, "-consensus", protocol, fmt.Sprint("-disk=", state == "disk"), "-peers", strings.Join(peers, ","))
+	c.flags = append(flags, "-consensus", protocol, "-state", state, "-peers", strings.Join(peers, ","))
 	return c
 }
 
@@ -96,13 +96,36 @@ func (c *cluster) requireState() {
 		for name := range int64(counterNames) {
 			await(c.t, m.name+" has all commands", func() bool { return getJSON[int64](m, fmt.Sprint("/local?name=", name)) == c.count(name) })
 		}
+		require.Equal(c.t, c.members[0].get("/local?name=time"), m.get("/local?name=time"), "the agreed time on %s", m.name)
+	}
+}
+
+// serviceStatus is a part of service.Status. Release b2de3a6 reports no formats.
+type serviceStatus struct {
+	Format  uint64
+	Members []struct{ Format uint64 }
+}
+
+// awaitNewestFormat waits until the upgraded members have activated the format that they support.
+func (c *cluster) awaitNewestFormat() {
+	c.t.Helper()
+	for _, m := range c.members {
+		await(c.t, m.name+" activates the newest format", func() bool {
+			status := getJSON[serviceStatus](m, "/status")
+			var newest uint64
+			for _, member := range status.Members {
+				newest = max(newest, member.Format)
+			}
+			return status.Format == newest
+		})
 	}
 }
 
 // Half of the members are killed and half are stopped.
 func TestServiceDirectoriesAndBackups(t *testing.T) {
-	forEach(t, needRelease(t).serviceProtocols, func(t *testing.T, protocol string) {
-		forEach(t, "memory disk", func(t *testing.T, state string) {
+	r := needRelease(t)
+	forEach(t, r.serviceProtocols, func(t *testing.T, protocol string) {
+		forEach(t, r.serviceStates, func(t *testing.T, state string) {
 			c, backup := newCluster(t, protocol, state), filepath.Join(t.TempDir(), "backup")
 			c.start(released(counters), c.members...)
 			c.advance(pastSnapshot)
@@ -124,13 +147,15 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 }
 
 // Clients of both versions write throughout. Each member misses more than the others' logs keep.
+// The cluster keeps the release's format until its last member is upgraded.
 func TestServiceRollingUpgrade(t *testing.T) {
-	forEach(t, needRelease(t).serviceShapes, func(t *testing.T, protocol string) {
-		forEach(t, "memory disk", func(t *testing.T, state string) { testServiceRollingUpgrade(t, newCluster(t, protocol, state)) })
+	r := needRelease(t)
+	forEach(t, r.serviceShapes, func(t *testing.T, protocol string) {
+		forEach(t, r.serviceStates, func(t *testing.T, state string) { testServiceRollingUpgrade(t, r, newCluster(t, protocol, state)) })
 	})
 }
 
-func testServiceRollingUpgrade(t *testing.T, c *cluster) {
+func testServiceRollingUpgrade(t *testing.T, r release, c *cluster) {
 	c.start(released(counters), c.members...)
 	clients := []*server{c.newClient(released(counters)), c.newClient(current(counters))}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -151,19 +176,28 @@ func testServiceRollingUpgrade(t *testing.T, c *cluster) {
 			t.Fatal(load.Wait())
 		}
 	}
-	for _, m := range c.members {
+	for i, m := range c.members {
 		progress(2)
 		stop(syscall.SIGTERM, m)
 		progress(2 * snapshotEvery)
+		for _, upgraded := range c.members[:i] {
+			require.Equal(t, r.serviceFormat, getJSON[serviceStatus](upgraded, "/status").Format, "the format of %s", upgraded.name)
+		}
 		c.start(current(counters), m)
 		least := c.count(0)
 		await(t, m.name+" catches up", func() bool { return getJSON[int64](m, "/local?name=0") >= least })
 		for _, client := range clients {
 			require.GreaterOrEqual(t, getJSON[int64](client, "/count?name=0"), least)
-			require.Equal(t, size, getJSON[int](client, "/status"), "members")
+			require.Len(t, getJSON[serviceStatus](client, "/status").Members, size)
 		}
 	}
+	c.awaitNewestFormat()
+	progress(4)
 	cancel()
 	require.NoError(t, load.Wait())
+	c.requireState()
+
+	stop(syscall.SIGKILL, c.members...)
+	c.start(current(counters), c.members...)
 	c.requireState()
 }

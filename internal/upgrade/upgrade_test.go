@@ -2,7 +2,10 @@ package upgrade
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -48,6 +51,7 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	for _, n := range w.nodes {
 		w.start(current(testnet), n)
 		w.requirePrefix(n, stored)
+		w.requireRules(n)
 		stop(syscall.SIGTERM, n)
 	}
 	w.start(current(testnet), w.nodes...)
@@ -55,7 +59,32 @@ func testStoredNetwork(t *testing.T, protocol string, staking bool, killed int) 
 	l.settle()
 	w.awaitFinality()
 	w.requirePrefix(w.nodes[0], stored)
+	l.requireIndexed(w.nodes[0])
+	l.requireIndexed(w.nodes[size-1])
 	require.True(t, !staking || w.bonded(w.nodes[0]), "the bond is lost")
+}
+
+// requireIndexed looks up every accepted transfer. A node indexes the blocks of the first two releases
+// in the background.
+func (l *load) requireIndexed(n *server) {
+	l.t.Helper()
+	client, err := api.NewClient(n.url())
+	require.NoError(l.t, err)
+	defer client.Close()
+	for _, id := range l.accepted {
+		await(l.t, fmt.Sprintf("%s finds the block of %v", n.name, id), func() bool {
+			tx, err := client.Tx(l.t.Context(), id)
+			return err == nil && tx.Block != nil
+		})
+	}
+}
+
+// requireRules checks that a node has kept version 1 of the rules, if the release began with that.
+func (w *network) requireRules(n *server) {
+	w.t.Helper()
+	if slices.Contains(strings.Fields(releases[*commit].versionedRules), w.protocol) {
+		await(w.t, n.name+" runs version 1 of the rules", func() bool { return w.status(n).Rules == 1 })
+	}
 }
 
 func (w *network) requirePrefix(n *server, want []api.Block) {
@@ -84,6 +113,7 @@ func TestRollingUpgrade(t *testing.T) {
 			l.advance(4)
 			w.start(current(testnet), n)
 			l.advance(4)
+			w.requireRules(n)
 			if r.batches && i == 1 { // two nodes of each version
 				l.bursts()
 			}

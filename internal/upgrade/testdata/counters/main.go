@@ -1,9 +1,11 @@
 // Command counters is a user's replicated service, which the upgrade tests build from each tree. It
-// must keep compiling against release b2de3a6. Without -http it prints the ID of -dir.
+// must keep compiling against release b2de3a6, except for the files with _v030 in their names.
+// Without -http it prints the ID of -dir.
 package main
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"flag"
 	"fmt"
@@ -31,7 +33,7 @@ var (
 	protocol = flag.String("consensus", "raft", "the protocol")
 	cluster  = flag.String("cluster", "first", "the cluster's name")
 	restore  = flag.String("restore", "", "a backup to begin from")
-	onDisk   = flag.Bool("disk", false, "keep the state in a DiskMap")
+	state    = flag.String("state", "memory", "the kind of state machine")
 )
 
 const (
@@ -39,13 +41,26 @@ const (
 	countQuery service.Query[string, int] = "count"
 )
 
-// A command is the name of a counter to increment.
-type machine interface {
-	service.Machine[string, int]
+// states has the values of -state.
+var states = map[string]func(context.Context, *registry.Scope){
+	"memory": func(ctx context.Context, s *registry.Scope) { serve(ctx, s, newMemory, strings.Clone) },
+	"disk":   func(ctx context.Context, s *registry.Scope) { serve(ctx, s, newDisk, strings.Clone) },
+}
+
+// A constructor returns a member's machine, and may complete its configuration.
+type constructor[C any] func(context.Context, *service.Config) machine[C]
+
+// A command names a counter to increment.
+type machine[C any] interface {
+	service.Machine[C, int]
 	count(tx *stm.Tx, name string) (int, error)
 }
 
 type memory struct{ *service.Map[string, int] }
+
+func newMemory(context.Context, *service.Config) machine[string] {
+	return memory{service.NewMap[string, int]()}
+}
 
 func (m memory) count(tx *stm.Tx, name string) (int, error) {
 	n, _ := m.Get(tx, name)
@@ -61,6 +76,10 @@ func (m memory) Apply(ctx context.Context, _ uint64, name string) (int, error) {
 }
 
 type disk struct{ *service.DiskMap }
+
+func newDisk(ctx context.Context, c *service.Config) machine[string] {
+	return disk{must(service.OpenDiskMap(ctx, c.Node.Store(), "counters"))}
+}
 
 func (d disk) count(tx *stm.Tx, name string) (int, error) {
 	text, err := d.Get(tx, name)
@@ -92,49 +111,48 @@ func main() {
 	}
 	stop, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	must(0, registry.Run(context.Background(), func(ctx context.Context, s *registry.Scope) error {
-		client := open(ctx, s)
-		route("/add", func(r *http.Request) (int, error) {
-			return client.ProposeOnce(r.Context(), r.FormValue("id"), r.FormValue("name"))
-		})
-		route("/count", func(r *http.Request) (int, error) { return countQuery.Ask(r.Context(), client, r.FormValue("name")) })
-		route("/status", func(r *http.Request) (int, error) {
-			status, err := client.FetchStatus(r.Context())
-			return len(status.Members), err
-		})
+		states[*state](ctx, s)
 		go func() { log.Fatal(http.ListenAndServe(*address, nil)) }()
 		<-stop.Done()
 		return nil
 	}))
 }
 
-func route(path string, answer func(*http.Request) (int, error)) {
+func serve[C any](ctx context.Context, s *registry.Scope, newMachine constructor[C], command func(name string) C) {
+	client := open(ctx, s, newMachine)
+	route("/add", func(r *http.Request) (int, error) {
+		return client.ProposeOnce(r.Context(), r.FormValue("id"), command(r.FormValue("name")))
+	})
+	route("/count", func(r *http.Request) (int, error) { return countQuery.Ask(r.Context(), client, r.FormValue("name")) })
+	route("/status", func(r *http.Request) (service.Status, error) { return client.FetchStatus(r.Context()) })
+}
+
+func route[T any](path string, answer func(*http.Request) (T, error)) {
 	http.HandleFunc(path, func(w http.ResponseWriter, r *http.Request) {
-		if n, err := answer(r); err != nil {
+		if value, err := answer(r); err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 		} else {
-			fmt.Fprint(w, n)
+			w.Write(must(json.Marshal(value)))
 		}
 	})
 }
 
-func open(ctx context.Context, s *registry.Scope) *service.Client[string, int] {
+func open[C any](ctx context.Context, s *registry.Scope, newMachine constructor[C]) *service.Client[C, int] {
 	entry, members := must(builtin.Catalog().Lookup(*protocol)), strings.Split(*peers, ",")
 	if *listen == "" {
-		return must(service.Dial[string, int](ctx, s, service.ClientConfig{
+		return must(service.Dial[C, int](ctx, s, service.ClientConfig{
 			Dir: *dir, Peers: members, Cluster: *cluster, Timeout: timeout, Quorum: entry.Traits.Byzantine,
 		}))
 	}
-	node, m := must(service.OpenNode(ctx, s, *dir, *listen)), machine(memory{service.NewMap[string, int]()})
-	if *onDisk {
-		m = disk{must(service.OpenDiskMap(ctx, node.Store(), "counters"))}
-	}
+	node := must(service.OpenNode(ctx, s, *dir, *listen))
 	c := service.Config{
 		Node: node, Peers: members, Cluster: *cluster, Protocol: entry.Protocol, Timeout: timeout,
-		Queries:   []service.Handler{countQuery.Handle(m.count)},
 		Authorize: func(service.ID) service.Access { return service.WriteAccess },
 		// With so short a history, a member that was down needs a snapshot from the others.
 		Tune: func(c *host.Config) { c.SnapshotEvery, c.Keep, c.Log.SnapshotEvery, c.Log.Trailing = 8, 8, 8, 2 },
 	}
+	m := newMachine(ctx, &c)
+	c.Queries = []service.Handler{countQuery.Handle(m.count)}
 	if *restore != "" {
 		c.Restore = must(os.Open(*restore))
 	}

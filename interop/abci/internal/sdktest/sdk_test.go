@@ -16,7 +16,7 @@ import (
 func TestUpOnJolteon(t *testing.T) {
 	all, flags := newMachines(t, 4)
 	flags = append([]string{"up", "--consensus", "jolteon"}, flags...)
-	up := spawn(t, nil, "synod-abci", flags...)
+	up := spawn(t, nil, program("synod-abci"), flags...)
 	up.expect("the network is up")
 	hash := sendAndQuery(t, all[0], all[3])
 	useCosmJS(t, all[1])
@@ -25,7 +25,7 @@ func TestUpOnJolteon(t *testing.T) {
 		_, err := net.Dial("tcp", all[0].address(offset))
 		require.Error(t, err, "a process is left")
 	}
-	spawn(t, nil, "synod-abci", flags...).expect("the network is up")
+	spawn(t, nil, program("synod-abci"), flags...).expect("the network is up")
 	require.Contains(t, all[2].cli("query", "tx", hash), "MsgSend")
 }
 
