@@ -1,0 +1,34 @@
+# All checks are in .ci/run, so that they also run on a developer's machine.
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: ${{ github.event_name == 'pull_request' }}
+
+jobs:
+  check:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # .ci/compat builds the releases from git
+          persist-credentials: false
+      - uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true # interop/libp2p needs a later patch release than the main module
+          cache-dependency-path: "**/go.sum"
+      - uses: actions/setup-node@v6 # for CosmJS, Quint and the dashboard's types
+        with:
+          node-version: "22"
+      - run: bash .ci/run
