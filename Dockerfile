@@ -1,3 +1,4 @@
+# docker build -t synod:local --build-arg MAIN=./cmd/synod .
 # docker build -t synod-testnet:local .
 # docker build -t synod-assure:local --build-arg MAIN=./examples/assure .
 FROM golang:1.26 AS build

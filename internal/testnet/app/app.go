@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"encoding/hex"
 	"errors"
@@ -30,13 +31,15 @@ type App struct {
 	Name string
 	spec.Wallet
 	Options    []spec.Field
-	FailPoints []string // the ledger's and those of every node
-	Protocols  catalog.Catalog
+	FailPoints []string        // the ledger's and those of every node
+	Protocols  catalog.Catalog // the first is the default
+	Defaults   spec.Defaults
 	Verify     func(g chain.Genesis, b chain.Block, address string, proof []byte) (spec.Account, error)
 
 	VerifyQuery func(g chain.Genesis, b chain.Block, key string, proof []byte) (string, bool, error)
 	CheckState  func(r io.Reader, root chain.Hash) error
 
+	network string
 	tables  []string
 	receipt func(chain.Block, chain.Hash) (spec.Receipt, error)
 	genesis func(spec.Setup) ([]byte, error)
@@ -48,6 +51,7 @@ func New[S, X any](l spec.Ledger[S, X]) (*App, error) {
 	a := &App{
 		Name: l.Name, Wallet: l.Wallet, Options: l.Options, FailPoints: append(fault.Points(), l.FailPoints...), genesis: l.Genesis,
 		Protocols: l.Protocols, Verify: l.Verify, VerifyQuery: l.VerifyQuery, CheckState: l.CheckState, receipt: l.Receipt, tables: l.Tables,
+		Defaults: l.Defaults, network: l.Network,
 		open: func(ctx context.Context, n spec.Node) (opened, error) {
 			cfg, err := l.Open(ctx, n)
 			return typed[S, X]{l, cfg}, err
@@ -63,6 +67,9 @@ func New[S, X any](l spec.Ledger[S, X]) (*App, error) {
 		return nil, errors.New("the ledger's Open is missing")
 	case len(a.Actions) > 0 && l.Account == nil:
 		return nil, errors.New("the ledger has Actions, but no Account to give their nonces")
+	}
+	if err := a.applyDefaults(); err != nil {
+		return nil, err
 	}
 	return a, a.complete()
 }
@@ -113,7 +120,7 @@ func checkFields(fields []spec.Field, reserved string) error {
 }
 
 // Network returns the network name in this ledger's geneses.
-func (a *App) Network() string { return "synod-" + a.Name }
+func (a *App) Network() string { return cmp.Or(a.network, "synod-"+a.Name) }
 
 // Params returns p completed for this ledger. Options that are not given have their defaults.
 func (a *App) Params(p home.Params, options spec.Args) home.Params {

@@ -61,9 +61,16 @@ type Ledger[S, X any] struct {
 
 	Wallet Wallet
 
-	// Protocols are the values of --consensus, of which the first is the default. Nil stands for
-	// builtin.Catalog(); append to that to add a protocol of your own.
+	// Protocols are the values of --consensus, of which the first is the default unless Defaults names
+	// another. Nil stands for builtin.Catalog(); append to that to add a protocol of your own.
 	Protocols catalog.Catalog
+
+	// Network, if set, names the network in the genesis and its default directory, in place of "synod-"
+	// and Name. Programs with the same network accept each other's directories, so they must have the
+	// same ledger.
+	Network string
+	// Defaults are the program's own defaults for new networks.
+	Defaults Defaults
 }
 
 // Setup describes a new network.

@@ -45,15 +45,20 @@ func (p *program) newInit() *cobra.Command {
 			return p.initialise(o)
 		},
 	}
+	defaults := p.app.Defaults
+	consensusHelp := "consensus protocol; the protocols command lists them"
+	if defaults.Consensus == "" {
+		consensusHelp += " (default: chosen when the nodes first start)"
+	}
 	f := cmd.Flags()
 	tuningFlags(f, &o.params.Tuning)
 	f.StringVar(&o.out, "out", p.app.Network(), "directory to write; nothing in it is ever overwritten")
-	f.IntVar(&o.params.Nodes, "nodes", 3, "number of validators")
+	f.IntVar(&o.params.Nodes, "nodes", cmp.Or(defaults.InitNodes, 3), "number of validators")
 	f.IntVar(&o.params.FullNodes, "full-nodes", 0, "number of extra nodes that follow the chain without voting")
 	f.DurationVar(&o.params.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
 	f.StringSliceVar(&o.params.Hosts, "hosts", nil, "the host name or IP address of each node, separated by commas (default: all on 127.0.0.1)")
 	f.StringVar(&o.params.Transport, "transport", "tcp", "tcp or quic")
-	f.StringVar(&o.params.Consensus, "consensus", "", "consensus protocol; the protocols command lists them (default: chosen when the nodes first start)")
+	f.StringVar(&o.params.Consensus, "consensus", defaults.Consensus, consensusHelp)
 	f.StringSliceVar(&o.params.Accounts, "accounts", []string{"alice", "bob", "carol"}, "names of accounts that the genesis funds")
 	f.IntVar(&o.params.P2PPort, "p2p-port", 7600, "libp2p port of the first node on a host; the next ones follow")
 	f.IntVar(&o.params.HTTPPort, "http-port", 7700, "HTTP port of the first node on a host, on loopback; the next ones follow")
@@ -61,7 +66,7 @@ func (p *program) newInit() *cobra.Command {
 	f.BoolVar(&o.json, "json", false, "print a JSON object instead of a line")
 	f.StringVar(&o.deploy.Target, "deploy", "", "also write a deployment file: compose or kubernetes")
 	f.StringVar(&o.deploy.Name, "name", deployNameDefault, "with --deploy: name of the project and prefix of its objects")
-	f.StringVar(&o.deploy.Image, "image", deployImageDefault, "with --deploy: container image of this program")
+	f.StringVar(&o.deploy.Image, "image", cmp.Or(defaults.Image, deployImageDefault), "with --deploy: container image of this program")
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
 	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
 		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")

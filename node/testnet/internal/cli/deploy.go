@@ -42,7 +42,7 @@ func (o deployOptions) Hosts(nodes int) ([]string, error) {
 	case !regexp.MustCompile(`^[a-z]([-a-z0-9]{0,38}[a-z0-9])?$`).MatchString(o.Name):
 		return nil, fmt.Errorf("--name %.80q: want 1 to 40 lower-case letters, digits and inner hyphens, starting with a letter", o.Name)
 	case !regexp.MustCompile(`^[a-zA-Z0-9][-\w./:@]{0,511}$`).MatchString(o.Image):
-		return nil, fmt.Errorf("--image %.80q: want an image reference of at most 512 characters, such as %s", o.Image, deployImageDefault)
+		return nil, fmt.Errorf("--image %.80q: want an image reference of at most 512 characters, such as myapp:local", o.Image)
 	}
 	var hosts []string
 	for i := range min(nodes, home.NodesMax) {

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -22,7 +23,8 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 
 // examples returns command lines, without the program's name, by the command in whose help they appear.
 func (p *program) examples() map[string][]string {
-	dir, protocol := p.app.Network(), p.app.Protocols[min(1, len(p.app.Protocols)-1)].Name
+	dir := p.app.Network()
+	protocol := cmp.Or(p.app.Defaults.Consensus, p.app.Protocols[min(1, len(p.app.Protocols)-1)].Name)
 	all := map[string][]string{
 		"":           {"up", "protocols", "up --consensus " + protocol + " --nodes 4", "block latest"},
 		"up":         {"up --consensus " + protocol + " --nodes 4", "up --data-dir net --processes", "up --partition --until-block 30"},

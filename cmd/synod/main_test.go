@@ -1,0 +1,121 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry/registrytest"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+type ledger = spec.Ledger[coin.State, coin.Transfer]
+
+// run returns the output of a command that must succeed.
+func run(t *testing.T, l ledger, line string, more ...string) string {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	var out bytes.Buffer
+	require.NoError(t, testnet.Run(ctx, l, append(strings.Fields(line), more...), &out, io.Discard))
+	return out.String()
+}
+
+func stakers(t *testing.T, dir string) int {
+	g, err := home.ReadGenesis(dir)
+	require.NoError(t, err)
+	_, initial, err := coin.NewLedger(g)
+	require.NoError(t, err)
+	return len(initial.Stakes())
+}
+
+// Each program founds a network with its own defaults, which the other then keeps.
+func TestDefaultsApplyOnlyToNewNetworks(t *testing.T) {
+	const flags = "--nodes 2 --slot 200ms --base-port 0 --dashboard-port 0 --data-dir"
+	for _, c := range []struct {
+		founder, other ledger
+		consensus      string
+		stakers        int
+	}{
+		{program(), core.Spec(), "tendermint", 2},
+		{core.Spec(), program(), "leaderschedule", 0},
+	} {
+		t.Run(c.founder.Name, func(t *testing.T) {
+			dir := t.TempDir()
+			out := run(t, c.founder, flags, dir, "--until-block=2")
+			require.Contains(t, out, "consensus "+c.consensus)
+			require.Contains(t, out, "dashboard http://127.0.0.1:")
+			require.Equal(t, c.stakers, stakers(t, dir))
+			require.Contains(t, run(t, c.other, flags, dir, "--until-block=5"), "consensus "+c.consensus)
+		})
+	}
+}
+
+func TestInit(t *testing.T) {
+	for _, c := range []struct {
+		program                 ledger
+		flags, image, consensus string
+		nodes, stakers          int
+	}{
+		{program(), "", "synod:local", "tendermint", 4, 4},
+		{program(), "--image mine:1 --consensus raft --nodes 3 --epoch-slots 0", "mine:1", "raft", 3, 0},
+		{core.Spec(), "", "synod-testnet:local", "", 3, 0},
+	} {
+		for _, target := range []string{"compose", "kubernetes"} {
+			dir := t.TempDir()
+			run(t, c.program, "init "+c.flags, "--deploy", target, "--out", dir)
+			h, err := home.Open(dir)
+			require.NoError(t, err)
+			require.Len(t, h.Nodes, c.nodes)
+			require.Equal(t, c.stakers, stakers(t, dir))
+			consensus, err := home.ReadConsensus(h.NodeDir(0))
+			require.NoError(t, err)
+			require.Equal(t, c.consensus, consensus)
+			file, err := os.ReadFile(filepath.Join(dir, target+".yaml"))
+			require.NoError(t, err)
+			require.Contains(t, string(file), `image: "`+c.image+`"`)
+		}
+	}
+}
+
+func TestHelpNamesTheDefaults(t *testing.T) {
+	help := run(t, program(), "--help") + run(t, program(), "init --help")
+	for _, text := range []string{"synod up", "else tendermint", `(default "tendermint")`, `(default "synod:local")`} {
+		require.Contains(t, help, text)
+	}
+	for _, text := range []string{"leaderschedule", "synod-testnet:local", "chosen when"} {
+		require.NotContains(t, help, text)
+	}
+}
+
+func TestDockerfileBuildsTheDefaultImage(t *testing.T) {
+	file, err := os.ReadFile("../../Dockerfile")
+	require.NoError(t, err)
+	require.Contains(t, string(file), "-t "+program().Defaults.Image+" --build-arg MAIN=./cmd/synod .")
+	require.Contains(t, string(file), "ARG MAIN=./examples/testnet\n")
+}
+
+func TestInvalidDefaults(t *testing.T) {
+	for cause, change := range map[string]func(*ledger){
+		`Defaults.Consensus: unknown consensus protocol "paxos"`: func(l *ledger) { l.Defaults.Consensus = "paxos" },
+		"Defaults.InitNodes is -1":                               func(l *ledger) { l.Defaults.InitNodes = -1 },
+		"the ledger's Network":                                   func(l *ledger) { l.Network = "../other" },
+	} {
+		l := program()
+		change(&l)
+		require.ErrorContains(t, testnet.Run(t.Context(), l, []string{"version"}, io.Discard, io.Discard), cause)
+	}
+}

@@ -1,0 +1,13 @@
+package spec
+
+// Defaults replaces the defaults of a program's flags. A zero field keeps the usual one. A network
+// that has run before keeps its protocol and its nodes.
+type Defaults struct {
+	// Consensus is the protocol of new networks, and must be among Ledger.Protocols. The init command
+	// writes it into each node's folder. Without it, init leaves the choice to the nodes' first start.
+	Consensus string
+	// InitNodes is the number of validators that init creates. The default is 3.
+	InitNodes int
+	// Image is the container image in the files of init --deploy. The default is "synod-testnet:local".
+	Image string
+}
