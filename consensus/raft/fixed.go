@@ -25,10 +25,10 @@ func FixedProtocol() host.Protocol { return fixedProtocol{logFamily()} }
 type fixedProtocol struct{ host.LogFamily[*Server] }
 
 // StandsFor reports whether these are the Table and the Recover of [Protocol]. Neither is a closure, so
-// its code identifies it.
+// its code identifies it. The hook may be nil, as in a copy of the fields that v0.2.0 had.
 func (p fixedProtocol) StandsFor(table, hook any) bool {
 	code := func(f any) uintptr { return reflect.ValueOf(f).Pointer() }
-	return code(table) == code(p.Table) && code(hook) == code(p.Recover)
+	return code(table) == code(p.Table) && (code(hook) == 0 || code(hook) == code(p.Recover))
 }
 
 func (p fixedProtocol) New(c host.Config) (*host.Replica, error) {

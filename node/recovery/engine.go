@@ -8,6 +8,8 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/babe"
+	"github.com/synodkit/synod/consensus/gasper"
+	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/consensus/praos"
@@ -28,6 +30,7 @@ type skipSlots func(ctx context.Context, st store.Store, key sign.PublicKey, las
 // engineOf returns the engine that has written a store, given the name that it has recorded there.
 func (c Config) engineOf(stored string) (e engine, _ error) {
 	if e = c.builtIn(stored); c.Protocol != nil {
+		c.Protocol = c.withBuiltInHook(c.Protocol)
 		name, traits := c.Protocol.Describe()
 		producer, combined := strings.CutPrefix(stored, name+"-")
 		switch {
@@ -47,6 +50,27 @@ func (c Config) engineOf(stored string) (e engine, _ error) {
 		return e, errNoWay(stored)
 	}
 	return e, nil
+}
+
+// withBuiltInHook completes a copy of Gasper, GRANDPA or Raft that lacks their Recover hook. v0.2.0 had no
+// such field, and recognized these protocols as this function does.
+func (c Config) withBuiltInHook(p host.Protocol) host.Protocol {
+	name, traits := p.Describe()
+	if traits.Recovers {
+		return p
+	}
+	switch family := p.(type) {
+	case host.Family[*gasper.State]:
+		family.Recover = gasper.Protocol().Recover
+		return family
+	case host.Family[*grandpa.State]:
+		family.Recover = grandpa.Protocol().Recover
+		return family
+	}
+	if log, ok := p.(interface{ FixedForm() host.Protocol }); ok && name == "raft" && log.FixedForm() != nil {
+		return c.builtIn(name).protocol
+	}
+	return p
 }
 
 func errNoWay(engine string) error {
