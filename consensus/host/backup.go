@@ -21,7 +21,7 @@ type Backups struct {
 }
 
 // BackupWriter is a destination of [Log.Export] or [Backups.Write] that wants the description before the
-// first byte, for example to send it as headers.
+// first byte, for example to send it as headers. If it has a method SetBackupSize(uint64), that then gets the length.
 type BackupWriter interface {
 	io.Writer
 	BeginBackup(Backup)

@@ -99,6 +99,10 @@ func (w *backupResponse) BeginBackup(b host.Backup) {
 	w.Header().Set("Backup-Index", fmt.Sprint(b.LastIndex))
 }
 
+func (w *backupResponse) SetBackupSize(bytes uint64) {
+	w.Header().Set("Content-Length", fmt.Sprint(bytes))
+}
+
 // health succeeds if this member can serve a linearizable read, and has not diverged.
 func (a api) health(ctx context.Context, w http.ResponseWriter, _ *http.Request) error {
 	status, err := service.Read(ctx, a.Replica, a.Status)

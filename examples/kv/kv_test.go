@@ -135,6 +135,9 @@ func TestHTTP(t *testing.T) {
 			require.Equal(t, x.status, w.Code, "%s: %s", x.request, w.Body)
 			require.Contains(t, w.Body.String(), x.want, x.request)
 			require.Equal(t, x.request == "GET /backup", w.Result().Header.Get("Backup-Index") != "")
+			if x.request == "GET /backup" {
+				require.EqualValues(t, w.Body.Len(), w.Result().ContentLength)
+			}
 			if r := (result{}); json.Unmarshal(w.Body.Bytes(), &r) == nil && r.Changed {
 				require.NoError(t, lines.Decode(&seen))
 				require.Equal(t, r.entry, seen)

@@ -19,6 +19,9 @@ func (p *Snapshot) Export(ctx context.Context, w io.Writer) error {
 func (m Manifest) export(w io.Writer, chunk func(n uint64) ([]byte, error)) error {
 	manifest := m.encode()
 	head := binary.BigEndian.AppendUint32([]byte(magic), uint32(len(manifest)))
+	if sized, ok := w.(interface{ SetBackupSize(bytes uint64) }); ok { // see host.BackupWriter
+		sized.SetBackupSize(uint64(len(head)+len(manifest)) + m.Size + m.chunks()*crcBytes)
+	}
 	if _, err := w.Write(append(head, manifest...)); err != nil {
 		return err
 	}
