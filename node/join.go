@@ -42,6 +42,8 @@ type joiner struct {
 	acceptor  *acceptor
 	installer installer
 	sync      *stateSync
+
+	failed error // what became of each peer in the last complete round, or nil
 }
 
 // run implements [Join].
@@ -81,10 +83,14 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		}
 		return err
 	}, registry.WithName("join"))
-	if !errors.Is(err, errJoined) {
-		return chain.Tip{}, err
+	switch {
+	case errors.Is(err, errJoined):
+		return at, nil
+	case j.failed != nil && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded):
+		// Every peer has had its turn, so the retries must not keep the caller from falling back to Start.
+		return chain.Tip{}, fmt.Errorf("%w; while trying again: %w", j.failed, err)
 	}
-	return at, nil
+	return chain.Tip{}, err
 }
 
 func (j *joiner) refuseValidator(since chain.BlockNo, _ *chain.Header) error {
@@ -119,6 +125,7 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
 			return at, err
 		}
+		j.failed = j.describe(failures)
 		if staged := j.sync.staged(ctx); staged > most || giveUp.IsZero() {
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
 		}
@@ -131,14 +138,20 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 			return at, err
 		}
 	}
-	err = j.notJoined()
-	for _, addr := range j.cfg.Dial {
-		err = fmt.Errorf("%w; %s: %w", err, addr, failures[addr])
-	}
+	err = j.describe(failures)
 	if j.sync.current == nil { // only transitions can be staged
 		err = cmp.Or(j.sync.area.Clear(ctx), err)
 	}
 	return at, err
+}
+
+// describe returns the error of a join in which all peers have failed.
+func (j *joiner) describe(failures map[string]error) error {
+	err := j.notJoined()
+	for _, addr := range j.cfg.Dial {
+		err = fmt.Errorf("%w; %s: %w", err, addr, failures[addr])
+	}
+	return err
 }
 
 // round dials all peers at once, since it takes long to see that one is down, and asks one after
