@@ -23,7 +23,8 @@ const (
 // A time is not trusted if the validators' median is more than 30 seconds away from it. If it is that far
 // ahead of the tip, it also needs the clocks of half of the weight, or after ten seconds those of most of
 // the connected weight. Over ten minutes ahead of the tip, the clock of at least one peer must have reached
-// it too. Without Engine.NetworkTime the result is always true.
+// it too, unless this validator has been making the chain alone. Without Engine.NetworkTime
+// the result is always true.
 func (t *Tree) TimeTrusted(tx *stm.Tx, offset time.Duration) bool {
 	n, ok := t.impl.(*nodeTree)
 	if !ok || n.parts.clock.trusts(tx, offset) {

@@ -24,7 +24,27 @@ func (nc *networkClock) witnessed(tx *stm.Tx, c timeClaim) bool {
 			return true
 		}
 	}
-	return false
+	return nc.witness.Get(tx).ours.IsZero() && nc.producesAlone(tx)
+}
+
+// aloneBlocksMin is how many blocks of a young chain show that no other validator runs.
+const aloneBlocksMin = 8
+
+// producesAlone reports whether no other validator has a part in the chain's last K blocks. Like the only
+// validator of a network, this one then has nobody to wait for.
+func (nc *networkClock) producesAlone(tx *stm.Tx) bool {
+	forks, recent := nc.cfg.Engine.Forks, nc.view.fragment(tx)
+	wholeChain := recent.Anchor().BlockNo == 0
+	conclusive := recent.Len() >= nc.cfg.K || wholeChain && (recent.Len() >= aloneBlocksMin || len(nc.cfg.Dial) == 0)
+	if forks == nil || !conclusive {
+		return false
+	}
+	for h := range recent.From(recent.Anchor().Point) {
+		if forks.Author(h) != nc.self() {
+			return false
+		}
+	}
+	return true
 }
 
 func (c timeClaim) confirmedBy(r clockReading) bool {
