@@ -50,6 +50,9 @@ type Limits struct {
 	// LocalQueueAgeMax is the same for a local one, which then leaves the journal. The default is
 	// AgeMax, which lets clients fill the queue for ever, so set it on a node that serves strangers.
 	LocalQueueAgeMax int
+	// CrowdedQueueAgeMax lowers LocalQueueAgeMax while queued transactions take over half of the queue
+	// or of the journal. It protects such a node too, and drops nothing while there is room.
+	CrowdedQueueAgeMax int
 }
 
 // The defaults of Limits.
@@ -150,6 +153,7 @@ func (l *Limits) complete() error {
 		complete("QueueBytesMax", &l.QueueBytesMax, queueBytesDefault, limitMax),
 		complete("QueueAgeMax", &l.QueueAgeMax, queueAgeDefault, limitMax),
 		complete("LocalQueueAgeMax", &l.LocalQueueAgeMax, l.AgeMax, limitMax),
+		complete("CrowdedQueueAgeMax", &l.CrowdedQueueAgeMax, l.AgeMax, limitMax),
 	)
 }
 

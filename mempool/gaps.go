@@ -70,6 +70,14 @@ func (g gaps[X]) holdsBefore(at sequence) bool {
 	return ok && at.nonce > 0
 }
 
+// localAgeMax returns the number of blocks after which a local transaction expires from this queue.
+func (g gaps[X]) localAgeMax(l *Limits) int {
+	if g.size.count > min(l.QueueMax, l.LocalMax)/2 || g.size.bytes > min(l.QueueBytesMax, l.BytesMax)/2 {
+		return min(l.LocalQueueAgeMax, l.CrowdedQueueAgeMax)
+	}
+	return l.LocalQueueAgeMax
+}
+
 // fits reports whether there is room for it. Peers share half of the queue, as they share the pool.
 func (g gaps[X]) fits(l *Limits, it *item[X]) bool {
 	remote := Limits{RemoteMax: l.QueueMax / 2, RemoteBytesMax: l.QueueBytesMax / 2}

@@ -41,14 +41,14 @@ func (t *syncer[S, X]) reviewQueue(ctx context.Context) error {
 	return t.promote(ctx, slices.DeleteFunc(g.sorted(), func(at sequence) bool {
 		it, _ := g.items.Get(at)
 		_, err := t.p.cfg.Ledger.Check(c.state, it.x)
-		return errors.Is(err, ErrEarly) && !t.queuedTooLong(c.tip, it, false) && !t.queuedTooLong(c.tip, it, true)
+		return errors.Is(err, ErrEarly) && !t.queuedTooLong(g, c.tip, it, false) && !t.queuedTooLong(g, c.tip, it, true)
 	}))
 }
 
-func (t *syncer[S, X]) queuedTooLong(tip chain.Tip, it *item[X], isOwn bool) bool {
+func (t *syncer[S, X]) queuedTooLong(g gaps[X], tip chain.Tip, it *item[X], isOwn bool) bool {
 	limit := t.p.cfg.Limits.QueueAgeMax
 	if isOwn {
-		limit = t.p.cfg.Limits.LocalQueueAgeMax
+		limit = g.localAgeMax(&t.p.cfg.Limits)
 	}
 	return tip.BlockNo >= it.born+chain.BlockNo(min(limit, t.p.cfg.Limits.AgeMax))
 }
@@ -100,10 +100,10 @@ func (t *syncer[S, X]) recheck(tx *stm.Tx, at sequence) (f fate[X], _ error) {
 		return t.put(tx, record[X]{id: it.id, stage: Pending, item: &pending}), nil
 	case err == nil || errors.Is(err, ErrEarly) || isOwn && p.gaps.Get(tx).holdsBefore(at):
 		lacksOnlyRoom := err == nil && isOwn && c.tip.BlockNo < it.born+chain.BlockNo(p.cfg.Limits.AgeMax)
-		if lacksOnlyRoom || !t.queuedTooLong(c.tip, it, isOwn) {
+		if lacksOnlyRoom || !t.queuedTooLong(p.gaps.Get(tx), c.tip, it, isOwn) {
 			return f, nil
 		}
-		if isOwn && p.cfg.Limits.LocalQueueAgeMax < p.cfg.Limits.AgeMax { // or the next move would queue it again
+		if isOwn && p.gaps.Get(tx).localAgeMax(&p.cfg.Limits) < p.cfg.Limits.AgeMax { // or the next move would queue it again
 			r := *p.index.find(tx, it.id)
 			p.journal.leave(tx, r.local)
 			r.local = nil

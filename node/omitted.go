@@ -68,24 +68,42 @@ func (pr *proposer) excess(pool mempool.Snapshot[any, any]) (count, size int) {
 	return pool.Len - limits.CountMax/4, pool.SizeBytes - limits.BytesMax/4
 }
 
+// nearlyFull reports whether the pool or its journal is over three quarters full.
+func (pr *proposer) nearlyFull(tx *stm.Tx) bool {
+	used, limits := pr.pool.Stats(tx), pr.pool.Limits()
+	over := func(n, limit int) bool { return n > limit-limit/4 || n == limit }
+	return over(used.Count, limits.CountMax) || over(used.Local, limits.LocalMax) || over(used.Cost, limits.CostMax) ||
+		over(max(used.SizeBytes, used.LocalBytes), limits.BytesMax)
+}
+
+// evictable leaves out the transactions of the node's own clients while the pool has room. The node has
+// promised to keep those, and they take no peer's share.
+func (pr *proposer) evictable(tx *stm.Tx, entries []mempool.Entry[any]) []mempool.Entry[any] {
+	if len(entries) == 0 || pr.nearlyFull(tx) {
+		return entries
+	}
+	return slices.DeleteFunc(slices.Clone(entries), func(e mempool.Entry[any]) bool { return pr.pool.Journaled(tx, e.ID) })
+}
+
 // findCrowding tries the stuck transactions, if the pool is crowded.
-func (pr *proposer) findCrowding(b *execution.Builder, stuck []mempool.Entry[any]) crowding {
+func (pr *proposer) findCrowding(ctx context.Context, b *execution.Builder, stuck []mempool.Entry[any]) crowding {
 	if count, size := pr.excess(b.Pool); count <= 0 && size <= 0 {
 		return crowding{}
 	}
-	return crowding{b.On.Tip.BlockNo, b.OmittedAlone(stuck)}
+	candidates, _ := stm.Query(ctx, func(tx *stm.Tx) []mempool.Entry[any] { return pr.evictable(tx, stuck) }) // never waits
+	return crowding{b.On.Tip.BlockNo, b.OmittedAlone(candidates)}
 }
 
 // evictOmitted rejects what Body omits again at a later height, until the pool has no excess. A single
 // height proves nothing: a block that upgrades the ledger may take no transactions at all.
 func (pr *proposer) evictOmitted(ctx context.Context, b *execution.Builder, stuck []mempool.Entry[any]) error {
 	before := pr.crowding
-	if pr.crowding = pr.findCrowding(b, stuck); len(before.entries) == 0 || before.height >= b.On.Tip.BlockNo {
+	if pr.crowding = pr.findCrowding(ctx, b, stuck); len(before.entries) == 0 || before.height >= b.On.Tip.BlockNo {
 		return nil
 	}
 	count, size := pr.excess(b.Pool)
 	var rejected []mempool.Rejection
-	for _, e := range slices.Backward(pr.findCrowding(b, before.entries).entries) {
+	for _, e := range slices.Backward(pr.findCrowding(ctx, b, before.entries).entries) {
 		if count > 0 || size > 0 {
 			rejected, count, size = append(rejected, mempool.Rejection{ID: e.ID, Err: errOmitted}), count-1, size-len(e.Raw)
 		}

@@ -39,7 +39,7 @@ type states interface {
 	at(ctx context.Context, height chain.BlockNo) (ledgerState, chain.BlockNo, error)
 }
 
-// localQueueAge is how many blocks a client's transaction waits for an earlier nonce.
+// localQueueAge is how many blocks a client's transaction waits for an earlier nonce in a crowded queue.
 const localQueueAge = 256
 
 type typed[S, X any] struct {
@@ -67,7 +67,7 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 		c.JoinBlockFrom = l.JoinBlockFrom
 	}
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)
-	c.Mempool.LocalQueueAgeMax = cmp.Or(c.Mempool.LocalQueueAgeMax, localQueueAge)
+	c.Mempool.CrowdedQueueAgeMax = cmp.Or(c.Mempool.CrowdedQueueAgeMax, c.Mempool.LocalQueueAgeMax, localQueueAge)
 	if limit := p.cfg.BodyBytes; limit > 0 {
 		c.BodyBytesMax, c.Mempool.TxBytesMax = limit, min(c.Mempool.TxBytesMax, limit)
 	}
