@@ -78,7 +78,7 @@ type Config[S any] struct {
 	SnapshotEvery int // blocks between snapshots, of the state K blocks back; default 1,000, or 16 with States; the newest two are kept
 
 	// SnapshotAtEnd has the state after the tip written too when the scope ends, so that the next Open replays nothing. It takes as long as Encode and the
-	// store do.
+	// store do. With States, its context ends after 30 seconds, and a failure is only traced.
 	SnapshotAtEnd bool
 
 	QueueMax         int // blocks that wait for the selection task, default 512, at most a quarter of VolatileMax and VolatileBytesMax; when full, AddBlock waits

@@ -7,10 +7,12 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -213,6 +215,19 @@ func rolledBack(d disk.Chain, s disk.Snapshot) bool {
 	return err == nil && h.Tip() != s.At
 }
 
+// lastSaveTimeout bounds States.Save at the end of the scope.
+const lastSaveTimeout = 30 * time.Second
+
+// tryToKeep only traces a failure, after which the next Open replays. At the end of the scope, the owner of
+// Config.States may have closed its database or stopped the task that writes it.
+func (k *keeper[S]) tryToKeep(ctx context.Context, s *snapshot[S]) {
+	bounded, cancel := env.WithTimeout(ctx, lastSaveTimeout)
+	defer cancel()
+	if err := k.keep(bounded, s); err != nil {
+		k.emit(ctx, Event{Snapshot: snapshotUnusable, Block: s.at, Err: err})
+	}
+}
+
 // atEnd makes the last snapshot a thing that the scope releases: after the tasks have ended, and before the store is closed, which is older. last is
 // the selection then, nil if its task has not ended in order.
 func (k *keeper[S]) atEnd(s *registry.Scope, last func() *selection[S]) error {
@@ -222,7 +237,12 @@ func (k *keeper[S]) atEnd(s *registry.Scope, last func() *selection[S]) error {
 			if sel == nil || sel.Tip() == k.kept.Load(ctx) || sel.Tip().BlockNo == 0 {
 				return nil
 			}
-			err := k.keep(ctx, &snapshot[S]{sel.Tip(), sel.State, sel.Fragment.Anchor().BlockNo})
+			final := &snapshot[S]{sel.Tip(), sel.State, sel.Fragment.Anchor().BlockNo}
+			if k.states != nil {
+				k.tryToKeep(ctx, final)
+				return nil
+			}
+			err := k.keep(ctx, final)
 			if errors.Is(err, store.ErrFailed) || errors.Is(err, store.ErrClosed) {
 				return nil // which the store's owner reports; the next Open replays
 			}

@@ -5,10 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/store"
 )
 
 // readAhead is how many headers are read from the store at a time.
@@ -126,7 +128,8 @@ func restored[S any](ctx context.Context, cfg *Config[S], d disk.Chain, s disk.S
 		}
 		return nil
 	})
-	if err == nil && refusal != nil && !errors.Is(refusal, ledger.ErrLocal) {
+	missing := cfg.saved(s) && (errors.Is(refusal, store.ErrNotFound) || errors.Is(refusal, fs.ErrNotExist))
+	if err == nil && refusal != nil && !missing && !errors.Is(refusal, ledger.ErrLocal) {
 		return state, fmt.Errorf("%w: the snapshot of block %d: %w", ErrRejected, s.At.BlockNo, refusal)
 	}
 	return state, errors.Join(refusal, err)

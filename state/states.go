@@ -2,9 +2,11 @@ package state
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
 )
 
 // States is a ledger.States for a ledger whose state S is kept in a tree. Leave the DB's Config.Keep
@@ -21,14 +23,17 @@ func (x States[S]) Save(ctx context.Context, at chain.Tip, s S) error {
 	return x.DB.commit(ctx, x.ToTree(s), at, true)
 }
 
-// Load returns the state after a block, or ErrVersion if it is not retained.
+// Load returns the state after a block, or ErrVersion and store.ErrNotFound if it is not retained.
 func (x States[S]) Load(_ context.Context, at chain.Tip) (s S, err error) {
 	v, err := x.DB.At(at.BlockNo)
+	if errors.Is(err, ErrVersion) {
+		return s, fmt.Errorf("%w: %w", err, store.ErrNotFound)
+	}
 	if err != nil {
 		return s, err
 	}
 	if v.At != at {
-		return s, fmt.Errorf("%w: the stored state is that of %v, want %v", ErrVersion, v.At, at)
+		return s, fmt.Errorf("%w: the stored state is that of %v, want %v: %w", ErrVersion, v.At, at, store.ErrNotFound)
 	}
 	return x.FromTree(v.Tree)
 }
