@@ -67,8 +67,16 @@ func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig
 		d, err = nil, nil
 	}
 	if d != nil {
-		a.Running, err = d.configure(dir, &c)
-	} else if err == nil && len(c.Peers) == 0 {
+		deployed := c
+		if a.Running, err = d.configure(dir, &deployed); err == nil {
+			c = deployed
+		}
+	}
+	if err != nil { // the operator has edited the file, and goes on doing so
+		p.warn("the node is not added to the deployment: %v", err)
+		d, err = nil, nil
+	}
+	if d == nil && len(c.Peers) == 0 {
 		c.Consensus, a.Running, err = learnNetwork(cmd.Context(), dir, url)
 	}
 	if err != nil {
