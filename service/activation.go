@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/env"
@@ -13,51 +12,17 @@ import (
 // activator raises the cluster's level once all members support a higher one. Before the first
 // command a quorum suffices, so that a new cluster starts at its founders' level although one is down.
 type activator struct {
+	rollout
 	group *group
 	busy  *gate.Semaphore
 }
 
-// ready returns the level that all members have announced. It is zero while one is unreachable.
-func (a activator) ready(tx *stm.Tx) level {
-	members, ready := a.group.orderer.members(tx), a.group.applier.supported
-	if members == nil {
-		return level{}
+func newActivator(g *group) activator {
+	r := rollout{
+		log: g.traits.Log, supported: g.applier.supported, active: g.applier.active, clock: g.applier.clock,
+		identity: g.identity, members: g.orderer.members, announced: g.announced,
 	}
-	for _, m := range members {
-		last, current := a.group.announced(tx, m.ID)
-		if !current {
-			return level{}
-		}
-		ready = ready.common(last.supported)
-	}
-	return ready
-}
-
-// behind reports whether this member supports more than the active level.
-func (a activator) behind(tx *stm.Tx) bool {
-	return !a.group.applier.active.Get(tx).covers(a.group.applier.supported)
-}
-
-// founding reports whether this member has founded the cluster, and knows of no command since.
-func (a activator) founding(tx *stm.Tx) bool {
-	return a.group.applier.clock.Get(tx) < a.foundingEnd(tx)
-}
-
-// foundingEnd returns identity.FirstIndex. It returns 0 if the cluster has started and this member has
-// been upgraded since, because an upgrade needs all members even if there has been no command.
-func (a activator) foundingEnd(tx *stm.Tx) uint64 {
-	id, applier := a.group.identity.Get(tx), a.group.applier
-	if applier.supported.version != id.FirstVersion && applier.active.Get(tx).sparse() && !a.mustSkip(tx) {
-		return 0
-	}
-	return id.FirstIndex
-}
-
-// mustSkip reports whether a log has yet to apply Config.SkipIndexes. Under the other protocols that is
-// part of restoring the seed.
-func (a activator) mustSkip(tx *stm.Tx) bool {
-	id := a.group.identity.Get(tx)
-	return a.group.traits.Log && id.Genesis.Skip > 0 && a.group.applier.clock.Get(tx) < id.indexFloor()
+	return activator{r, g, gate.NewSemaphore(1)}
 }
 
 // beforeCommand makes the activation of a new cluster precede its first command.
@@ -68,7 +33,7 @@ func (a activator) beforeCommand(ctx context.Context) error {
 func (a activator) run(ctx context.Context) error {
 	g := a.group
 	due := func(tx *stm.Tx) bool {
-		return (a.behind(tx) && !g.applier.active.Get(tx).covers(a.ready(tx)) || a.mustSkip(tx)) && g.orderer.mayActivate(tx) && g.standing(tx) == nil
+		return (a.behind(tx) && !a.active.Get(tx).covers(a.ready(tx)) || a.mustSkip(tx)) && g.orderer.mayActivate(tx) && g.standing(tx) == nil
 	}
 	done := func(tx *stm.Tx) bool { return !a.behind(tx) && !a.mustSkip(tx) }
 	for {
@@ -93,13 +58,13 @@ func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
 		if !peek(ctx, due) {
 			return nil
 		}
-		if a.group.traits.Log { // nobody checks a leader's activation, so it must be up to date
+		if a.log { // nobody checks a leader's activation, so it must be up to date
 			if err := a.group.barrier(ctx, longestAttempt(a.group.config.Timeout, 0)); err != nil || !peek(ctx, due) {
 				return err
 			}
 		}
 		target, answers, err := a.survey(ctx)
-		active := a.group.applier.active.Load(ctx)
+		active := a.active.Load(ctx)
 		if err != nil || active.covers(target) && !peek(ctx, a.mustSkip) {
 			return err
 		}
@@ -109,7 +74,7 @@ func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
 
 // survey pings the members afresh, since one may have been rolled back, and returns their common level.
 func (a activator) survey(ctx context.Context) (level, []announcement, error) {
-	g, members := a.group, peek(ctx, a.group.orderer.members)
+	g, members := a.group, peek(ctx, a.members)
 	voters, patience := votersOf(members), env.Now(ctx).Add(g.config.Timeout)
 	enough := func(tx *stm.Tx, answers []announcement) bool {
 		voting := slices.DeleteFunc(slices.Clone(answers), func(x announcement) bool { return !hasMember(voters, x.author) })
@@ -127,27 +92,11 @@ func (a activator) survey(ctx context.Context) (level, []announcement, error) {
 	if ctx.Err() != nil || !peek(ctx, func(tx *stm.Tx) bool { return enough(tx, answers) }) {
 		return level{}, nil, unavailable("only %d of %d members have announced their version", len(answers), len(members))
 	}
-	target := g.applier.supported
+	target := a.supported
 	for _, answer := range answers {
 		target = target.common(answer.supported)
 	}
 	return target, answers, nil
-}
-
-// waitsFor describes the members that hold back this one's level, or returns "".
-func (a activator) waitsFor(tx *stm.Tx) string {
-	own := a.group.applier.supported
-	if !a.behind(tx) {
-		return ""
-	}
-	ids := slices.DeleteFunc(idsOf(a.group.orderer.members(tx)), func(id ID) bool {
-		last, current := a.group.announced(tx, id)
-		return current && last.supported.covers(own)
-	})
-	if len(ids) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("version %d in format %d is not active until %v run it or are removed", own.version, own.format, ids)
 }
 
 // saveAfterActivations takes a snapshot after each activation, so that later programs need not replay

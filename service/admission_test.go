@@ -106,7 +106,7 @@ func TestFaultyMemberCannotStopTheOthers(t *testing.T) {
 		for _, statements := range [][]statement{{lie}, {lie, lie}, {lie, forged}, {lie, members[1].group.announce(w.ctx).statement}} {
 			w.NoError(second(faulty.blocks().decide(w.ctx, barrierItem, evidence{atVersion(9), statements}.encode())))
 		}
-		outcome, err := faulty.blocks().decide(w.ctx, batchItem, session.Batch{Commands: [][]byte{{0xff}}}.Encode())
+		outcome, err := faulty.blocks().decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{{0xff}}}.Encode())
 		w.NoError(err)
 		w.Contains(string(outcome), wrongTypeText)
 		after := send(w, client, job2{})

@@ -199,7 +199,7 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	case wire.Change:
 		err = o.change(ctx, request)
 	case wire.Offer:
-		err = o.pending.receive(ctx, ID(request.Name), request.Body, o.itemLifetime(len(request.Body)))
+		err = o.receive(ctx, ID(request.Name), request.Body)
 	case wire.Genesis:
 		response.Index = peek(ctx, func(tx *stm.Tx) uint64 { return o.learnerHeight(tx, ID(request.Name)) })
 		response.Body, err = json.Marshal(o.identity.Load(ctx).Genesis)

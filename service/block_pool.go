@@ -168,14 +168,17 @@ func (p *itemPool) keepOnly(tx *stm.Tx, members []Member) {
 	}
 }
 
-// receive adds the items that another member offers.
-func (p *itemPool) receive(ctx context.Context, origin ID, payload []byte, lifetime time.Duration) error {
+// receive adds the items that another member offers, but no batches if that is read-only.
+func (p *itemPool) receive(ctx context.Context, origin ID, readOnly bool, payload []byte, lifetime time.Duration) error {
 	parts, err := splitItems(payload, payloadItemsMax)
 	if err != nil {
 		return err
 	}
 	var items []*item
 	for _, raw := range parts {
+		if readOnly && raw[0] == batchItem {
+			continue
+		}
 		i := newItem(bytes.Clone(raw), origin, env.Now(ctx).Add(lifetime))
 		i.offered, items = commandsIn(raw), append(items, i)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 )
@@ -33,7 +34,7 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 		return nil, err
 	}
 	if request.Op == wire.Propose {
-		if err := g.checkBatch(request.Body); err != nil {
+		if _, err := g.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
 		return o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
@@ -44,14 +45,14 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 	if err != nil {
 		return nil, err
 	}
-	read := func(ctx context.Context) ([]byte, error) { return h.run(ctx, request.Body, false) }
+	read := func(ctx context.Context) ([]byte, error) { return g.runHandler(ctx, h, request, false) }
 	if len(request.Nonce) == 0 {
 		return o.readFast(ctx, request.Voters, read)
 	}
 	if answer, err := o.decideShared(ctx, clockItem{}, barrierItem, request.Nonce, nil, read); err != nil || len(answer) > 0 {
 		return answer, err
 	}
-	return h.run(ctx, request.Body, !request.Forwarded)
+	return g.runHandler(ctx, h, request, !request.Forwarded)
 }
 
 // checkReplyQuorum refuses a client that expects fewer faulty voters than the protocol tolerates.
@@ -99,7 +100,11 @@ func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind b
 		clock.origin = clientOrigin // the proposer has its own
 	}
 	outcome := stm.NewVar[*proposalOutcome](nil)
-	for origin, added := clientOrigin, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
+	first := clientOrigin
+	if b, _ := session.DecodeBatch(body); b.Admitted && b.Keyed && peek(ctx, o.admission.mixed) {
+		first = o.self // the proposer's item may have another retention
+	}
+	for origin, added := first, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
 		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime(len(body))))
 		i.outcome, i.read, i.clock = outcome, read, clock.item
 		var err error

@@ -35,9 +35,15 @@ func (a blockApp) PendingRequests(ctx context.Context, count int) (requests []ho
 
 func (a blockApp) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {
 	if raw, current := bytes.CutPrefix(request, a.membersTag(ctx)); current {
-		_ = a.pending.receive(ctx, ID(from), joinItems([]*item{{raw: raw}}), a.itemLifetime(len(raw))) // it is malformed, or has no room
+		_ = a.receive(ctx, ID(from), joinItems([]*item{{raw: raw}})) // it is malformed, or has no room
 	}
 	return nil
+}
+
+// receive takes the items that another member offers or forwards.
+func (o *blockOrderer) receive(ctx context.Context, from ID, payload []byte) error {
+	readOnly := peek(ctx, func(tx *stm.Tx) bool { return o.readOnly(tx, from) })
+	return o.pending.receive(ctx, from, readOnly, payload, o.itemLifetime(len(payload)))
 }
 
 func (a blockApp) DropRequest(ctx context.Context, id chain.Hash) error {

@@ -88,8 +88,12 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 		if c.Quorum {
 			q := newQuorumRemote(r)
 			client.sender.endpoint = q
+			client.sender.quorum = true
 			s.Go("polls", q.run)
 		}
+		watches := newWatchBundler(client.sender.endpoint, c.Timeout)
+		client.sender.endpoint = watches
+		s.Go("watches", watches.run)
 		s.Go("requests", func(ctx context.Context) error {
 			defer r.pool.Close(ctx)
 			return client.sender.run(ctx)
@@ -136,7 +140,8 @@ func (c *Client[C, R]) Propose(ctx context.Context, command C) (zero R, err erro
 // ProposeOnce is Propose with an idempotency key. Repeating the call from any client, for example
 // after [ErrUncertain] or a restart, returns the first result. With another command it returns
 // [ErrKeyReused], and if a large first result has been dropped, [ErrResult]. A key counts as a
-// session, and is forgotten like one (see Limits).
+// session, and is forgotten like one (see Limits), but not before Config.KeyRetention is over.
+// [ErrOverloaded] and [ErrUnavailable] describe this call, and not an earlier one with the key.
 func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (zero R, err error) {
 	defer c.sender.observe(ctx, "propose", "")(&err)
 	if key == "" {

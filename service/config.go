@@ -79,6 +79,26 @@ type Config struct {
 	// request and must not block. By default only members have access.
 	Authorize func(peer ID) Access
 
+	// Admit checks each command of a client with WriteAccess, on the member that the client is connected to.
+	// Make it with [AdmitFunc], and set it on every member. If a command names its caller and Admit checks
+	// that name, Apply can trust it. Members' own commands are not checked, so under a Byzantine protocol
+	// have clients sign their commands instead. For queries see [Query.HandleFrom].
+	Admit Admitter
+
+	// ReadOnlyLearners denies learners all commands and all changes of members and of the leader, whatever
+	// Authorize says. Their clients turn to a voter for those. Set it on every member.
+	ReadOnlyLearners bool
+
+	// KeyRetention is the least time, by [Now], for which a key of ProposeOnce is honoured after its command.
+	// The maximum is 366 days. By default a key lasts only until 65,536 other keys and sessions have been
+	// used. Members may differ: a key gets the settings of the member that has it ordered, such as a log's
+	// leader. It has no effect until Status.Format is 3.
+	//
+	// While KeysMax keys are within their time, a new one fails with [ErrTooManyKeys]. Each takes less than
+	// 1 KiB of memory on every member. The default is 2^20, and the maximum 2^24.
+	KeyRetention time.Duration
+	KeysMax      int
+
 	// Timeout is the election timeout, or that of a first round, which grows by half with each failed
 	// one. The default is 1s.
 	Timeout time.Duration
@@ -112,7 +132,7 @@ type Config struct {
 }
 
 // Access is what a peer may do. Each level includes those before it. Members have AdminAccess, or
-// WriteAccess under a Byzantine protocol.
+// WriteAccess under a Byzantine protocol. See also Config.ReadOnlyLearners.
 type Access uint8
 
 // The levels of access.
@@ -132,6 +152,7 @@ const (
 
 func (c *Config) validate() error {
 	c.Cluster, c.Timeout, c.CommandBytes = cmp.Or(c.Cluster, defaultCluster), cmp.Or(c.Timeout, time.Second), cmp.Or(c.CommandBytes, 1<<20)
+	c.KeysMax = cmp.Or(c.KeysMax, 1<<20)
 	if c.Protocol == nil {
 		c.Protocol = raft.Protocol()
 	}
@@ -142,6 +163,10 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: Node replaces Dir and Listen, which are %q and %q", ErrConfig, c.Dir, c.Listen)
 	case c.CommandBytes < 0 || c.CommandBytes > session.CommandBytesMax:
 		return fmt.Errorf("%w: CommandBytes is %d, it must be from 1 to %d", ErrConfig, c.CommandBytes, session.CommandBytesMax)
+	case c.KeyRetention < 0 || c.KeyRetention > session.RetentionMax:
+		return fmt.Errorf("%w: KeyRetention is %v, it must be from 0 to %v", ErrConfig, c.KeyRetention, session.RetentionMax)
+	case c.KeysMax < 0 || c.KeysMax > session.KeysMax:
+		return fmt.Errorf("%w: KeysMax is %d, it must be from 1 to %d", ErrConfig, c.KeysMax, session.KeysMax)
 	case c.Join && c.Restore != nil:
 		return fmt.Errorf("%w: Restore founds a cluster, so it excludes Join", ErrConfig)
 	case c.SkipIndexes > skipMax:
@@ -154,7 +179,7 @@ func (c *Config) validate() error {
 		if h.err != nil {
 			return h.err
 		}
-		if h.answer == nil || slices.ContainsFunc(c.Queries[:i], func(o Handler) bool { return o.name == h.name }) {
+		if h.bind == nil || slices.ContainsFunc(c.Queries[:i], func(o Handler) bool { return o.name == h.name }) {
 			return fmt.Errorf("%w: query %q must have exactly one handler", ErrConfig, h.name)
 		}
 	}

@@ -20,6 +20,9 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 	if err != nil {
 		return o.recordedOutcome(ctx, e.batch, err)
 	}
+	if e.level.format >= sharingFormat {
+		e.batch = o.admission.complete(e.batch)
+	}
 	raw := request.Body
 	if e.level.sparse() {
 		raw = e.encode()
@@ -28,10 +31,10 @@ func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte,
 		outcome, err := o.replica.Log().Propose(ctx, raw)
 		return outcome, fromLog(err)
 	})
-	if err == nil && len(outcome) == 0 {
-		return nil, unavailable("a new version was activated before the command")
+	if err != nil {
+		return nil, err
 	}
-	return outcome, err
+	return outcome, o.admission.checkOutcome(outcome)
 }
 
 func (o *logOrderer) admitEntry(ctx context.Context, kind uint64, request wire.Request) (logEntry, error) {

@@ -109,6 +109,8 @@ func FuzzDecoders(f *testing.F) {
 		return a
 	}
 	f.Add(logEntry{level: level{format: sparseFormat}, kind: activationEntry}.encode())
+	f.Add(session.Batch{Admitted: true, Keyed: true, Retention: session.Retention{For: 1, Keys: 2}, Commands: [][]byte{{1}}}.Encode())
+	f.Add((&session.Record{Until: 1}).Encode())
 	f.Add(announcement{}.encode())
 	f.Add(evidence{statements: []statement{{author: "a"}}}.encode())
 	view, _ := fresh(f.Context()).OpenSnapshot(f.Context())
@@ -142,6 +144,8 @@ func FuzzDecoders(f *testing.F) {
 			require.Equal(t, raw, e.encode())
 		}
 		_, _ = splitItems(raw, payloadItemsMax) // these must not panic
+		_, _ = wire.DecodeWatched(raw)
+		_, _ = mustSchema[job2]().Trim(raw)
 		_, _ = decodeAnnouncement(raw)
 		_ = fresh(t.Context()).RestoreSnapshot(t.Context(), 1, bytes.NewReader(raw))
 	})

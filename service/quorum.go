@@ -31,7 +31,7 @@ type quorumRemote struct {
 // voterLink counts the open calls to a voter. As in remote, watches must not take all streams.
 type voterLink struct {
 	address
-	watches, others *stm.Var[int]
+	watches, bundles, others *stm.Var[int]
 }
 
 // poll is one request to all voters.
@@ -60,7 +60,7 @@ func newQuorumRemote(r *remote) *quorumRemote {
 	var ids []ID
 	for _, a := range r.configured {
 		if !slices.Contains(ids, a.id) {
-			ids, q.voters = append(ids, a.id), append(q.voters, &voterLink{a, stm.NewVar(0), stm.NewVar(0)})
+			ids, q.voters = append(ids, a.id), append(q.voters, &voterLink{a, stm.NewVar(0), stm.NewVar(0), stm.NewVar(0)})
 		}
 	}
 	q.digest = votersDigest(ids)
@@ -92,15 +92,17 @@ func (q *quorumRemote) run(ctx context.Context) error {
 }
 
 func (q *quorumRemote) call(ctx context.Context, v *voterLink, p *poll) error {
-	open := v.others
+	open, limit := v.others, streamsMax/4
 	if isWatch(p.request) {
 		open = v.watches
+	} else if p.request.Op == wire.Watch {
+		open, limit = v.bundles, watchBundlesMax
 	}
 	wanted, err := stm.Query(ctx, func(tx *stm.Tx) bool {
 		if p.over.Get(tx) {
 			return false
 		}
-		tx.Check(open.Get(tx) < streamsMax/4)
+		tx.Check(open.Get(tx) < limit)
 		open.Set(tx, open.Get(tx)+1)
 		return true
 	})
@@ -121,6 +123,8 @@ func (q *quorumRemote) attempt(ctx context.Context, request wire.Request) (wire.
 	switch request.Op {
 	case wire.Barrier:
 		return q.ask(ctx, request, false)
+	case wire.Watch:
+		return q.askBundle(ctx, request)
 	case wire.Query:
 		fast := request
 		fast.Voters, fast.Within = q.digest, q.config.Timeout
@@ -165,11 +169,46 @@ func (q *quorumRemote) askForecast(ctx context.Context, proposal wire.Request) e
 	return nil
 }
 
+// begin has a request sent to all voters.
+func (q *quorumRemote) begin(ctx context.Context, request wire.Request) *poll {
+	p := &poll{request, stm.NewVar[[]reply](nil), stm.NewVar(false)}
+	update(ctx, func(tx *stm.Tx) { q.polls.Set(tx, append(slices.Clip(q.polls.Get(tx)), p)) })
+	return p
+}
+
+// askBundle returns the watches that any voter names, once a correct one has answered. A faulty voter can
+// thus neither hide a watch nor keep the client asking.
+func (q *quorumRemote) askBundle(ctx context.Context, request wire.Request) (wire.Response, error) {
+	p := q.begin(ctx, request)
+	defer set(ctx, p.over, true)
+	return stm.Atomically(ctx, func(tx *stm.Tx) (named wire.Response, failure error) {
+		answers, failures := 0, 0
+		for _, r := range p.replies.Get(tx) {
+			if r.err == nil {
+				answers++
+				named.Body = append(named.Body, r.Body[:min(len(r.Body), wire.WatchesMax)]...)
+				continue
+			}
+			failures++
+			if failure == nil || !errors.Is(r.err, ErrUnavailable) {
+				failure = r.err
+			}
+		}
+		switch {
+		case answers > q.faulty:
+			return named, nil
+		case failures > q.faulty:
+			return wire.Response{}, failure
+		}
+		return wire.Response{}, stm.ErrRetry
+	})
+}
+
 // ask returns the reply that a quorum agrees on. If it is impatient and the first quorum of answers
 // differ, it gives the others only as much time again.
 func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient bool) (wire.Response, error) {
-	p, began := &poll{request, stm.NewVar[[]reply](nil), stm.NewVar(false)}, env.Now(ctx)
-	update(ctx, func(tx *stm.Tx) { q.polls.Set(tx, append(slices.Clip(q.polls.Get(tx)), p)) })
+	began := env.Now(ctx)
+	p := q.begin(ctx, request)
 	defer set(ctx, p.over, true)
 	var replies, agreeing []reply
 	var deadline time.Time
@@ -194,7 +233,19 @@ func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient 
 	set(ctx, q.failure, nil)
 	slices.SortFunc(agreeing, func(a, b reply) int { return cmp.Compare(a.Clock, b.Clock) })
 	middle := agreeing[min(q.faulty, len(agreeing)-1)] // its clock lies between those of correct members
+	if errors.Is(middle.err, ErrDenied) && errors.Is(middle.err, ErrTooLarge) && !q.refusedByAll(ctx, p) {
+		return middle.Response, marked(middle.err, ErrUncertain)
+	}
 	return middle.Response, middle.err
+}
+
+// refusedByAll waits for all replies, and reports whether no voter can have taken a proposal. Config.Admit may
+// differ among correct voters. If one of them orders a batch that the client splits, its commands run twice.
+func (q *quorumRemote) refusedByAll(ctx context.Context, p *poll) bool {
+	_ = await(ctx, func(tx *stm.Tx) bool { return len(p.replies.Get(tx)) == len(q.voters) || q.stopped.Get(tx) })
+	replies := p.replies.Load(ctx)
+	taken := func(r reply) bool { return r.err == nil || errors.Is(r.err, ErrUncertain) }
+	return len(replies) == len(q.voters) && !slices.ContainsFunc(replies, taken)
 }
 
 // largestAgreement returns the most replies with the same answer, or with a refusal for the same cause.

@@ -98,7 +98,7 @@ func TestFastReadsNeedTheLargerQuorum(t *testing.T) {
 		members := w.cluster()
 		careful, _ := w.quorumClient(ReadAccess, members)
 		hasty, id := w.quorumClient(ReadAccess, members)
-		hasty.sender.endpoint.(*quorumRemote).quorum = 2
+		hasty.sender.endpoint.(*watchBundler).endpoint.(*quorumRemote).quorum = 2
 		w.NoError(w.net.Clog(w.ctx, members[1].id, id))
 		members[0].alwaysAnswer(0)
 		w.sleep(time.Second)
@@ -140,7 +140,7 @@ func TestQuorumReadsOfABusyCounter(t *testing.T) {
 	simulate(t, 1, modsmart.Protocol(), func(w *world) {
 		members := w.cluster()
 		client, _ := w.quorumClient(ReadAccess, members)
-		client.sender.endpoint.(*quorumRemote).digest += 2 // every read is ordered
+		client.sender.endpoint.(*watchBundler).endpoint.(*quorumRemote).digest += 2 // every read is ordered
 		acknowledged := 0
 		for i, m := range members {
 			m.delay(time.Duration(i) * time.Millisecond)

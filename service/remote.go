@@ -42,7 +42,7 @@ func newRemote(c ClientConfig, peers []address) *remote {
 	name, digest := groupName(c.Cluster, c.Group)
 	return &remote{
 		config: c, configured: peers, pool: wire.NewPool(c.Network, name, digest), route: stm.NewVar(route{addresses: peers, known: unknownRoute}),
-		watches: gate.NewSemaphore(streamsMax / 4), queries: gate.NewSemaphore(streamsMax / 4), others: gate.NewSemaphore(streamsMax / 4),
+		watches: gate.NewSemaphore(singleWatchesMax), queries: gate.NewSemaphore(streamsMax / 4), others: gate.NewSemaphore(streamsMax / 4),
 	}
 }
 
@@ -50,6 +50,9 @@ func newRemote(c ClientConfig, peers []address) *remote {
 func isWatch(request wire.Request) bool { return request.Op == wire.Query && !request.Forwarded }
 
 func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Response, error) {
+	if request.Op == wire.Watch { // watchBundler counts those
+		return r.tryEach(ctx, request)
+	}
 	streams := r.others
 	if isWatch(request) {
 		streams = r.watches
@@ -74,6 +77,7 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 	}
 	var refusals []error
 	var last error
+	learners := 0 // that are read-only
 	for _, a := range now.addresses {
 		limited, cancel := env.WithTimeout(ctx, request.Within+r.config.Timeout)
 		response, err := received(r.pool.Call(limited, a.id, a.dial, request))
@@ -95,7 +99,14 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 		}
 		if refused {
 			refusals = append(refusals, err)
+		} else if errors.Is(err, ErrDenied) && len(response.Addresses) > 0 && !r.config.Pinned {
+			r.learn(ctx, response)
+		} else if errors.Is(err, ErrDenied) {
+			learners++
 		}
+	}
+	if learners == len(now.addresses) {
+		return wire.Response{}, marked(errors.New(last.Error()), ErrDenied)
 	}
 	if 2*len(refusals) > len(now.addresses) {
 		return wire.Response{}, refusals[len(refusals)-1]

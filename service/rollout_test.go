@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"
@@ -46,9 +47,9 @@ func TestRemovedFieldStopsNobodyAfterTheRollout(t *testing.T) {
 		w.program = jobs2(atVersion(1))
 		members := w.cluster()
 		w.deploy(jobs1(atVersion(2)), members...)
-		raw, err := clientOf[job2](members...).codecs.encodeCommand(job2{Priority: 1}, 100)
+		raw, err := mustSchema[job2]().Append(nil, &job2{Priority: 1}, codec.Sparse)
 		w.NoError(err)
-		outcome, err := members[3].blocks().decide(w.ctx, batchItem, session.Batch{Commands: [][]byte{raw}}.Encode())
+		outcome, err := members[3].blocks().decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{raw}}.Encode())
 		w.NoError(err)
 		w.Contains(string(outcome), wrongTypeText)
 		w.deploy(jobs1(atVersion(2)), members[0])

@@ -39,6 +39,7 @@ type sender struct {
 	stopped  *stm.Var[bool]
 
 	optionals codec.Optionals // of the commands
+	quorum    bool            // see ClientConfig.Quorum
 	group     string
 	events    trace.Tracer[CallEvent]
 }
@@ -85,8 +86,7 @@ func (s *sender) repeat(ctx context.Context, request wire.Request, wanted func(*
 		response, err := s.attempt(ctx, request)
 		if err == nil {
 			// A Quorum client's queries do not refresh the agreed time, so they do not replace its barrier.
-			_, quorum := s.endpoint.(*quorumRemote)
-			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query && !quorum {
+			if request.Op == wire.Propose || request.Op == wire.Barrier || request.Op == wire.Query && !s.quorum {
 				set(ctx, s.clock, clockReading{response.Clock, began})
 			}
 			return response, uncertain, nil

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/synodkit/synod/service"
@@ -36,7 +35,7 @@ func newLocks() locks {
 func (m locks) Apply(ctx context.Context, index uint64, c command) (lock, error) {
 	leases, now := service.Version(ctx) >= 2, service.Now(ctx)
 	if c.TTL != 0 && !leases {
-		return lock{}, service.Reject(errors.New("leases need version 2"))
+		return lock{}, service.ErrUnknownCommand // as version 1 answers
 	}
 	return stm.Query(ctx, func(tx *stm.Tx) lock {
 		l, held := m.held.Get(tx, c.Name)

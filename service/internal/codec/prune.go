@@ -18,6 +18,7 @@ type pruner struct {
 	sender  Optionals
 	exact   bool // the input is sparse, so each of its fields is set
 	discard bool // only check
+	seen    int  // fields of structs
 	err     error
 }
 
@@ -117,6 +118,7 @@ func (p *pruner) fields(s *shape, n uint64, parent []byte) (zero bool) {
 		if p.err != nil {
 			return false
 		}
+		p.seen++
 		f := s.fieldFor(key)
 		if f == nil {
 			if !p.skipField(parent, key) || p.exact {

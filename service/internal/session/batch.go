@@ -2,6 +2,7 @@ package session
 
 import (
 	"math"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
@@ -14,12 +15,18 @@ const (
 	BatchBytesMax   = CommandBytesMax + 4<<10 // encoded
 	ResultBytesMax  = 8 << 20
 
+	// ClientBatchBytesMax leaves room for what an admitted batch adds.
+	ClientBatchBytesMax = BatchBytesMax - 32
+
 	// enoughResultBytes ends a batch early. The client sends the other commands again.
 	enoughResultBytes = 1 << 20
 )
 
-// batchVersion begins a batch, which is stored in the log.
-const batchVersion = 1
+// One of these begins a batch, which is stored in the log.
+const (
+	batchVersion    = 1
+	admittedVersion = 2
+)
 
 // Batch is commands of one session.
 type Batch struct {
@@ -28,6 +35,11 @@ type Batch struct {
 	Keyed    bool   // Session stands for a caller's key, and has only this batch
 	Since    uint64 // a clock value from before the batch was first sent
 	Commands [][]byte
+
+	// Admitted marks a batch that a member has prepared for ordering, from service format 3 on. Its commands
+	// are sparse. Only such a batch has a Retention, and only if it is Keyed.
+	Admitted  bool
+	Retention Retention
 }
 
 // Encode returns the batch's bytes.
@@ -35,19 +47,32 @@ func (b Batch) Encode() []byte { return b.EncodeAfter(nil) }
 
 // EncodeAfter returns a copy of head with the batch's bytes after it.
 func (b Batch) EncodeAfter(head []byte) []byte {
-	raw := append(make([]byte, 0, len(head)+64+listBytes(b.Commands)), head...)
-	raw = cbor.AppendBytes(cbor.AppendUint(raw, batchVersion), b.Session[:])
+	raw := append(make([]byte, 0, len(head)+80+listBytes(b.Commands)), head...)
+	if b.Admitted {
+		raw = cbor.AppendUint(raw, admittedVersion)
+		raw = cbor.AppendUint(cbor.AppendUint(raw, uint64(b.Retention.For)), uint64(b.Retention.Keys))
+	} else {
+		raw = cbor.AppendUint(raw, batchVersion)
+	}
+	raw = cbor.AppendBytes(raw, b.Session[:])
 	return appendList(cbor.AppendUint(cbor.AppendBool(cbor.AppendUint(raw, b.Sequence), b.Keyed), b.Since), b.Commands)
 }
 
 // DecodeBatch returns a batch whose commands are parts of raw.
 func DecodeBatch(raw []byte) (b Batch, _ error) {
 	r := cbor.NewReader("batch", raw)
-	version := r.Uint(batchVersion)
+	version := r.Uint(admittedVersion)
+	if version == admittedVersion {
+		b.Admitted = true
+		b.Retention = Retention{time.Duration(r.Uint(uint64(RetentionMax))), int(r.Uint(KeysMax))}
+	}
 	r.Fixed(b.Session[:])
 	b.Sequence, b.Keyed, b.Since = r.Uint(math.MaxUint64), r.Bool(), r.Uint(math.MaxUint64)
-	if b.Commands = readList(&r, CommandBytesMax); version != batchVersion || len(b.Commands) == 0 || len(raw) > BatchBytesMax {
+	if b.Commands = readList(&r, CommandBytesMax); version == 0 || len(b.Commands) == 0 || len(raw) > BatchBytesMax {
 		r.Fail(cbor.ErrEncoding, "version %d with %d commands in %d bytes", version, len(b.Commands), len(raw))
+	}
+	if !b.Keyed && b.Retention != (Retention{}) {
+		r.Fail(cbor.ErrEncoding, "a retention without a key")
 	}
 	return b, r.End()
 }
@@ -61,6 +86,7 @@ const (
 	Expired                   // not now, and the table cannot tell whether it was earlier
 	Superseded                // its session has gone on to a later batch
 	KeyReused                 // its key was used for another command
+	KeysFull                  // not now, since its key is new and its Retention allows no more
 )
 
 // Outcome is the answer to a batch. Commands without a result have not been applied. The results
@@ -78,7 +104,7 @@ func (o Outcome) Encode() []byte {
 // DecodeOutcome returns an outcome whose results are parts of raw.
 func DecodeOutcome(raw []byte) (Outcome, error) {
 	r := cbor.NewReader("outcome", raw)
-	o := Outcome{Verdict(r.Uint(uint64(KeyReused))), readList(&r, len(raw))}
+	o := Outcome{Verdict(r.Uint(uint64(KeysFull))), readList(&r, len(raw))}
 	return o, r.End()
 }
 

@@ -17,7 +17,8 @@
 //
 // # Limits
 //
-// The least recently used session is evicted beyond [SessionsMax] sessions. Beyond [LargeBytesMax]
+// The least recently used session is evicted beyond [SessionsMax] sessions, but a key with a [Retention]
+// stays until that is over. Beyond [LargeBytesMax]
 // the oldest large results are dropped, but their sessions stay. All constants here decide what
 // replicas compute, so they must never change.
 //

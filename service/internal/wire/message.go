@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/p2p"
 )
 
 // Op is the kind of a request. The values are sent.
@@ -27,6 +28,7 @@ const (
 	Decode             // as Propose, but only answered with a digest of the decoded batch
 	Forecast           // a number of commands, refused if a Propose of as many would be for its Budget
 	Vouch              // answered with a signed statement that the caller is a member
+	Watch              // several Watched, answered after a barrier once some do not wait, with a byte for the position of each
 )
 
 // extended is the Index of the answer to a Hello if the server reads Request.Budget and Request.Relays.
@@ -59,6 +61,9 @@ type Request struct {
 	// These are sent only if one is set, and a Pool clears them for a server of an earlier release.
 	Budget time.Duration // until the first caller of a Propose gives up; 0 if it must not be refused
 	Relays uint8         // how often a Forwarded request may be forwarded again
+
+	// Caller is not sent. It is the peer that a replica has the request from, and empty for its own.
+	Caller p2p.PeerID
 }
 
 // Response answers a Request.

@@ -1,0 +1,165 @@
+package service
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/service/internal/session"
+	"github.com/synodkit/synod/service/internal/wire"
+	"github.com/synodkit/synod/stm"
+)
+
+// answer handles a wire.Decode request. Under a Byzantine protocol it speaks for the active version, since
+// a member of that version stops at an ordered command if the others say that they can decode it.
+func (a admission) answer(ctx context.Context, request wire.Request) ([]byte, error) {
+	batch, err := a.decode(request)
+	if err != nil || !a.group.traits.Byzantine {
+		return batchDigest(batch), err
+	}
+	if batch.Admitted && !peek(ctx, a.history.knowsActive) {
+		return nil, unavailable("%s has never run the active version", a.group.self)
+	}
+	return batchDigest(batch), peek(ctx, func(tx *stm.Tx) error { return a.history.check(tx, batch) })
+}
+
+func batchDigest(b session.Batch) []byte {
+	digest := chain.HashOf(b.Encode())
+	return digest[:]
+}
+
+// panel is the members that must be asked about a batch.
+type panel struct {
+	differing []ID // they run another build, and must answer
+	starting  []ID // their build is unknown, and they need not
+	vetoes    int  // how many refusals count
+}
+
+// panel gives a single member of a Byzantine cluster a veto only if this one is being upgraded, and cannot
+// tell that the earlier builds decode the batch. Otherwise a faulty member could stop all writes by
+// announcing another build.
+func (a admission) panel(tx *stm.Tx, batch session.Batch) panel {
+	g, p := a.group, panel{vetoes: 1}
+	upgrading := g.identity.Get(tx).Build != a.build || g.activator.behind(tx)
+	if upgrading && g.traits.Byzantine {
+		upgrading = !a.history.suitsAll(tx, batch)
+	}
+	if !upgrading && !a.mixed(tx) {
+		return p
+	}
+	members := g.orderer.members(tx)
+	if !upgrading && g.traits.Byzantine {
+		members = votersOf(members)
+		p.vetoes = g.witnesses(len(members))
+	}
+	for _, m := range members {
+		switch last, probed := g.probes.Get(tx)[m.ID]; {
+		case probed && last.err == nil:
+			if last.supported.sparse() && last.build != a.build {
+				p.differing = append(p.differing, m.ID)
+			}
+		case !upgrading || !slices.Contains(g.config.Node.config.Network.Connected(tx), m.ID):
+		case !probed || errors.Is(last.err, errNotReady):
+			p.starting = append(p.starting, m.ID)
+		}
+	}
+	return p
+}
+
+// consult has the members with other builds decode a batch, and compares what they read.
+func (a admission) consult(ctx context.Context, request wire.Request, batch session.Batch) error {
+	p := peek(ctx, func(tx *stm.Tx) panel { return a.panel(tx, batch) })
+	asked := slices.Concat(p.differing, p.starting)
+	if len(asked) < p.vetoes || a.vouchedFor(ctx, batch) {
+		return nil
+	}
+	want := batchDigest(batch)
+	withoutConsent := func(verdicts []error) []error {
+		return slices.DeleteFunc(slices.Clone(verdicts), func(err error) bool { return err == nil })
+	}
+	passed := func(_ *stm.Tx, verdicts []error) bool { // whatever the others say, so a silent one delays nothing
+		return len(withoutConsent(verdicts))+len(asked)-len(verdicts) < p.vetoes
+	}
+	objections := withoutConsent(gather(ctx, asked, passed, func(ctx context.Context, peer ID) (error, bool) {
+		switch response, err := a.ask(ctx, peer, request); {
+		case errors.Is(err, ErrRejected):
+			return marked(fmt.Errorf("%v (reported by %s)", err, peer), ErrUnknownCommand), true
+		case err != nil && slices.Contains(p.differing, peer):
+			return unavailable("%s runs another build, and has not said whether it can decode the command: %v", peer, err), true
+		case err == nil && !bytes.Equal(response.Body, want):
+			return fmt.Errorf("%w: %s and %s read it differently", ErrUnknownCommand, peer, a.group.self), true
+		}
+		return nil, true
+	}))
+	if ctx.Err() != nil || len(objections) < p.vetoes {
+		return marked(ctx.Err(), ErrUnavailable)
+	}
+	isSilence := func(err error) bool { return errors.Is(err, ErrUnavailable) }
+	if refusals := slices.DeleteFunc(slices.Clone(objections), isSilence); len(refusals) >= p.vetoes {
+		return refusals[0]
+	}
+	return objections[slices.IndexFunc(objections, isSilence)]
+}
+
+// ask has another member decode a proposal.
+func (a admission) ask(ctx context.Context, peer ID, proposal wire.Request) (wire.Response, error) {
+	g := a.group
+	within := timeFor(g.config.Timeout, attemptTimeouts-1, len(proposal.Body), localBytesPerTimeout) + 2*g.probes.Load(ctx)[peer].took
+	return g.ask(ctx, peer, wire.Request{Op: wire.Decode, Within: within, Name: proposal.Name, Body: proposal.Body})
+}
+
+// decodedElsewhere reports whether a correct voter with another build can decode a command.
+func (a admission) decodedElsewhere(ctx context.Context, c orderedCommand) bool {
+	batch := session.Batch{Commands: [][]byte{c.raw}, Admitted: c.admitted}
+	return a.confirmed(ctx, wire.Request{Name: string(c.sender), Body: batch.Encode()}, a.sameBuild)
+}
+
+// vouchedFor reports whether this member has joined a Byzantine cluster during a rollout, and a correct voter
+// confirms in its place that the active version can decode a batch.
+func (a admission) vouchedFor(ctx context.Context, batch session.Batch) bool {
+	g := a.group
+	if !g.traits.Byzantine || a.history.active.Load(ctx).format < sharingFormat || peek(ctx, a.history.knowsActive) {
+		return false
+	}
+	return a.confirmed(ctx, wire.Request{Body: a.complete(batch).Encode()}, func(_ *stm.Tx, id ID) bool { return id == g.self })
+}
+
+// confirmed reports whether so many voters can decode a proposal that one of them is correct.
+func (a admission) confirmed(ctx context.Context, proposal wire.Request, skip func(*stm.Tx, ID) bool) bool {
+	g, voters := a.group, peek(ctx, a.group.view.voters)
+	witnesses := g.witnesses(len(voters))
+	others := slices.DeleteFunc(voters, func(id ID) bool { return peek(ctx, func(tx *stm.Tx) bool { return skip(tx, id) }) })
+	if len(others) < witnesses {
+		return false
+	}
+	enough := func(_ *stm.Tx, readers []ID) bool { return len(readers) >= witnesses }
+	return enough(nil, gather(ctx, others, enough, func(ctx context.Context, peer ID) (ID, bool) {
+		_ = awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { _, current := g.announced(tx, peer); return current }) // after a start
+		_, err := a.ask(ctx, peer, proposal)
+		return peer, err == nil
+	}))
+}
+
+func (a admission) sameBuild(tx *stm.Tx, id ID) bool {
+	last, current := a.group.announced(tx, id)
+	return current && last.build == a.build
+}
+
+// mixed reports whether a peer that answers has announced another build.
+func (a admission) mixed(tx *stm.Tx) bool {
+	for _, last := range a.group.probes.Get(tx) {
+		if last.err == nil && last.build != a.build {
+			return true
+		}
+	}
+	return false
+}
+
+// uniform reports whether all members have announced this one's build.
+func (a admission) uniform(tx *stm.Tx) bool {
+	members := a.group.orderer.members(tx)
+	return members != nil && !slices.ContainsFunc(members, func(m Member) bool { return !a.sameBuild(tx, m.ID) })
+}
