@@ -15,7 +15,8 @@
 // [ErrIncompatible]. docs/guides/change-a-service.md is the guide, also to [Now] and leases.
 //
 // Members and clients are known by the [ID] of their key, which every connection proves. Only members
-// exchange consensus messages, and Config.Authorize decides what others may do.
+// exchange consensus messages, and Config.Authorize decides what others may do. Config.Admit and
+// [Query.HandleFrom] decide that for each command and query.
 //
 // A [Node] runs several groups on one store and network, which may be the simulator's.
 //
@@ -31,7 +32,7 @@
 //
 // A request is retried until its context ends, so give it a deadline. The error then matches the
 // context's and [ErrUnavailable], and says what the cluster waits for. [ErrUncertain] tells whether
-// the request may have taken effect. [ErrOverloaded] and [ErrNoSpace] refuse a command early, and pass
+// the request may have taken effect. [ErrOverloaded], [ErrNoSpace] and [ErrTooManyKeys] refuse a command, and pass
 // when there is capacity or space again. The other sentinels name causes that a retry does not cure.
 //
 // # Limits
@@ -39,7 +40,8 @@
 // A command has at most Config.CommandBytes, and a result 8 MiB. A cluster has at most 64 members. It
 // remembers the 65,536 most recently used sessions. A client uses four sessions, or one per batch
 // under a Byzantine protocol. A retry that outlasts its session fails with [ErrSessionExpired] and is
-// not applied again. A forgotten idempotency key counts as new. Where the results of a batch exceed
+// not applied again. A forgotten idempotency key counts as new; see Config.KeyRetention.
+// Where the results of a batch exceed
 // 512 bytes, they are dropped once 32 MiB of such results follow. A retry then gives [ErrResult].
 //
 // For each member or authorized client, a node holds up to 4,096 streams, 32 MiB of requests and
@@ -47,7 +49,7 @@
 // Those that still arrive, and further answers, are refused and tried again.
 // Other peers get 16 streams each and 256 in all.
 //
-// A node takes 1,024 connections. A client of Dial runs 1,024 queries, 1,024 watches and 1,024 calls of
+// A node takes 1,024 connections. A client of Dial runs 1,024 queries, up to 66,560 watches and 1,024 calls of
 // ProposeOnce at a time, and further ones wait. A watch that lists a Map or a DiskMap runs after each change of it.
 //
 // Under a Byzantine protocol every member may write, and a client trusts the member that answers it
