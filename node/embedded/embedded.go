@@ -1,0 +1,131 @@
+package embedded
+
+//lint:file-ignore SA1019 a node with the deprecated Config.Order needs its guard too
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+// Config describes what surrounds a node. It needs either Dir or Store.
+type Config struct {
+	// Dir holds the pebble store, in db/, and the file "generation". It is created if need be.
+	Dir string
+	// Store replaces Dir by a store that the caller opens and closes.
+	Store store.Store
+
+	// GenerationFile holds the counter by which a node with a key notices an older store. Its directory
+	// must exist. The default is in Dir. With Store there is none, so set it unless that is in memory.
+	GenerationFile string
+
+	// Join calls node.Join first. If no peer has a state and nothing is pinned, the node replays the chain.
+	Join bool
+
+	// Logger gets each condition when it begins, every minute, and when it ends. The default is slog.Default().
+	Logger *slog.Logger
+	// Metrics, if set, gets the metrics synod_* until the node stops. To tell several nodes apart, use
+	// prometheus.WrapRegistererWith.
+	Metrics prometheus.Registerer
+}
+
+// Start runs a node in s. It calls configure once, with the open store, which the engine and the ledger
+// must use too. It completes the result with that store, and sets ClaimStore if there is a generation
+// file. After an error, end the scope: parts may be running in it.
+func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure func(store.Store) (node.Config[S, X], error)) (*node.Node[S, X], error) {
+	if err := c.open(s); err != nil {
+		return nil, err
+	}
+	cfg, err := configure(c.Store)
+	if err != nil {
+		return nil, err
+	}
+	cfg.Store = c.Store
+	cfg.ClaimStore = cfg.ClaimStore || c.GenerationFile != ""
+	cfg.Health = cmp.Or(cfg.Health, health.NewMonitor())
+	engine, err := c.engineOf(cfg.Genesis, cfg.Engine, cfg.Order, cfg.Key)
+	if err != nil {
+		return nil, err
+	}
+	if err := c.guard(ctx, s, cfg.Genesis, engine); err != nil {
+		return nil, err
+	}
+	metrics, err := c.observe(ctx, s, cfg.Health, &cfg.Trace)
+	if err != nil {
+		return nil, err
+	}
+	if c.Join {
+		if _, err := node.Join(ctx, cfg); errors.Is(err, node.ErrNotJoined) {
+			c.Logger.InfoContext(ctx, "no state sync, replaying from the genesis", "err", err)
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	n, err := node.Start(ctx, s, cfg)
+	if err != nil {
+		return nil, err
+	}
+	return n, metrics.watch(n)
+}
+
+// open fills in the defaults, of which the store is one.
+func (c *Config) open(s *registry.Scope) (err error) {
+	c.Logger = cmp.Or(c.Logger, slog.Default())
+	switch {
+	case c.Store != nil && c.Dir != "":
+		return fmt.Errorf("embedded: Config.Store replaces Config.Dir, which is %q", c.Dir)
+	case c.Store != nil:
+		return nil
+	case c.Dir == "":
+		return errors.New("embedded: Config.Dir is missing")
+	}
+	c.GenerationFile = cmp.Or(c.GenerationFile, filepath.Join(c.Dir, "generation"))
+	c.Store, err = pebble.Open(s, filepath.Join(c.Dir, "db"), pebble.Config{})
+	return err
+}
+
+// engineOf returns an engine with the name and the key of the one that node.Start will run.
+func (c *Config) engineOf(g chain.Genesis, e *node.Engine, order node.Order, key sign.PrivateKey) (*node.Engine, error) {
+	switch {
+	case e != nil:
+		return e, nil
+	case order != nil:
+		return node.EngineOf(order), nil
+	}
+	return node.RoundRobin(node.RoundRobinConfig{Genesis: g, Key: key, Store: c.Store})
+}
+
+// guard refuses a stale store before it writes to it, so that an empty one can still be restored.
+func (c *Config) guard(ctx context.Context, s *registry.Scope, g chain.Genesis, e *node.Engine) error {
+	if c.GenerationFile == "" || e.Key.IsZero() {
+		return nil
+	}
+	if err := g.Validate(); err != nil { // InitStore would bind the store to it
+		return fmt.Errorf("node: Config.Genesis: %w", err)
+	}
+	guard, err := process.OpenGuard(ctx, process.GuardConfig{File: c.GenerationFile, Store: c.Store, Key: process.ValidatorKey(e.Key.Public())})
+	if errors.Is(err, process.ErrStale) {
+		return fmt.Errorf("%w; put back the store that the node last ran with, or restore it with package node/recovery", err)
+	}
+	if err != nil {
+		return err
+	}
+	if err := e.InitStore(ctx, c.Store, g); err != nil {
+		return err
+	}
+	return guard.Start(ctx, s)
+}

@@ -1,0 +1,91 @@
+package embedded_test
+
+import (
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/embedded"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/p2p/peers"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/store"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+// startAndStop returns errDone if a node with round-robin leaders has started.
+func startAndStop(t *testing.T, c embedded.Config, g chain.Genesis, key sign.PrivateKey) error {
+	return registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
+		require.NoError(t, err)
+		_, err = embedded.Start(ctx, s, c, func(store.Store) (node.Config[coin.State, coin.Transfer], error) {
+			ledger, initial, err := coin.NewLedger(g)
+			return node.Config[coin.State, coin.Transfer]{
+				Genesis: g, Key: key, K: 10, Ledger: ledger, Initial: initial, Network: network, Peers: peers.NewLedger(peers.Config{}),
+				Encode: coin.EncodeState, Decode: ledger.Decoder(ctx),
+			}, err
+		})
+		if err != nil {
+			return err
+		}
+		return errDone
+	})
+}
+
+func TestAFileElsewhereRevealsACopyOfTheDirectory(t *testing.T) {
+	g, key := soleValidator()
+	c := embedded.Config{Dir: filepath.Join(t.TempDir(), "new", "dir"), GenerationFile: filepath.Join(t.TempDir(), "f"), Metrics: prometheus.NewRegistry()}
+	require.ErrorIs(t, startAndStop(t, c, g, key), errDone)
+	older := t.TempDir()
+	require.NoError(t, os.CopyFS(older, os.DirFS(c.Dir)))
+	require.ErrorIs(t, startAndStop(t, c, g, key), errDone, "a restart registers the same metrics again")
+	c.Dir = older
+	require.ErrorIs(t, startAndStop(t, c, g, key), recovery.ErrStale)
+	c.Dir, c.Join = t.TempDir(), true
+	require.ErrorIs(t, startAndStop(t, c, g, sign.PrivateKey{}), errDone, "a full node has signed nothing")
+}
+
+func TestARefusedStoreCanBeRestored(t *testing.T) {
+	g, key := soleValidator()
+	c := embedded.Config{Store: store.NewMemory()}
+	require.ErrorIs(t, startAndStop(t, c, g, key), errDone)
+	c.GenerationFile = filepath.Join(t.TempDir(), "f")
+	require.ErrorIs(t, startAndStop(t, c, g, key), errDone, "a store without a generation gets one")
+	var checkpoint bytes.Buffer
+	_, err := store.WriteCheckpoint(t.Context(), &checkpoint, c.Store)
+	require.NoError(t, err)
+
+	c.Store = store.NewMemory()
+	require.ErrorIs(t, startAndStop(t, c, g, key), recovery.ErrStale)
+	_, err = store.Restore(t.Context(), c.Store, &checkpoint)
+	require.NoError(t, err)
+	require.NoError(t, recovery.Rejoin(t.Context(), c.Store, recovery.Config{Genesis: g, Key: key, Stopped: time.Now(), GuardFile: c.GenerationFile}))
+	require.ErrorIs(t, startAndStop(t, c, g, key), errDone)
+}
+
+func TestMistakesAreNamed(t *testing.T) {
+	g, key := soleValidator()
+	taken := prometheus.NewRegistry()
+	taken.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "synod_ready"}))
+	for text, c := range map[string]embedded.Config{
+		"Config.Dir is missing": {},
+		"Config.Store replaces": {Dir: t.TempDir(), Store: store.NewMemory()},
+		"Config.Metrics":        {Store: store.NewMemory(), Metrics: taken},
+		"no-such-directory":     {Store: store.NewMemory(), GenerationFile: filepath.Join(t.TempDir(), "no-such-directory", "f")},
+	} {
+		require.ErrorContains(t, startAndStop(t, c, g, key), text)
+	}
+}

@@ -1,0 +1,83 @@
+package embedded
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store/pebble"
+	"github.com/synodkit/synod/trace/promsink"
+)
+
+// observe starts the log and the metrics that also cover state sync.
+func (c *Config) observe(ctx context.Context, s *registry.Scope, monitor *health.Monitor, tracers *node.Tracers) (exporter, error) {
+	monitor.Report(ctx, process.NoBlockYet())
+	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, c.Logger, slog.LevelError, e) }
+	s.Go("health", func(ctx context.Context) error { return monitor.Watch(ctx, log) })
+	x := exporter{s, c.Metrics}
+	return x, x.export(func(r prometheus.Registerer) {
+		promsink.Watch(r, monitor.Stats)
+		promsink.Listen(r, tracers)
+		if db, ok := c.Store.(*pebble.DB); ok {
+			promsink.Poll(r, db.Stats)
+		}
+	})
+}
+
+// exporter keeps metrics registered until a scope closes, so that a program can start its node again.
+type exporter struct {
+	scope *registry.Scope
+	to    prometheus.Registerer // may be nil
+}
+
+func (x exporter) export(define func(prometheus.Registerer)) error {
+	if x.to == nil {
+		return nil
+	}
+	own := prometheus.NewRegistry()
+	define(prometheus.WrapRegistererWithPrefix("synod_", own))
+	_, err := registry.Acquire(x.scope, "metrics",
+		func(context.Context) (*prometheus.Registry, error) { return own, x.to.Register(own) },
+		func(context.Context, *prometheus.Registry) error {
+			x.to.Unregister(own)
+			return nil
+		})
+	if err != nil {
+		return fmt.Errorf("embedded: Config.Metrics: %w", err)
+	}
+	return nil
+}
+
+// running is a *node.Node of any ledger.
+type running interface {
+	Stats(*stm.Tx) node.Stats
+	Consensus(*stm.Tx) (host.Status, bool)
+	Stalled(*stm.Tx) bool
+	Tip(*stm.Tx) chain.Tip
+	Epoch(*stm.Tx) ledger.Epoch
+}
+
+// watch exports the figures of a node. Those of its chain come first, since not every engine has a host.
+func (x exporter) watch(n running) error {
+	figures := func(tx *stm.Tx) process.Figures {
+		status, _ := n.Consensus(tx)
+		epoch := n.Epoch(tx)
+		f := process.FiguresOf(status, n.Stalled(tx))
+		f.Height, f.Epoch, f.Validators = uint64(n.Tip(tx).BlockNo), epoch.Number, len(epoch.Validators)
+		return f
+	}
+	return x.export(func(r prometheus.Registerer) {
+		promsink.Watch(r, n.Stats)
+		promsink.Watch(r, figures)
+	})
+}
