@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -14,6 +15,7 @@ import (
 // The kinds of conditions that only a service has.
 const (
 	divergedKind       health.Kind = "diverged"
+	notMemberKind      health.Kind = "not_member"
 	slowDiskKind       health.Kind = "slow_disk"
 	snapshotFailedKind health.Kind = "snapshot_failed"
 	unsavedStateKind   health.Kind = "unsaved_state"
@@ -24,10 +26,10 @@ const clockSkewMax = 10 * time.Second
 
 // problems returns the conditions that need an operator's attention, at most one of each kind.
 func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
-	// In a text, the remedy follows the first semicolon.
 	add := func(kind health.Kind, serves bool, text string) {
-		cause, remedy, _ := strings.Cut(text, "; ")
-		all = append(all, health.Condition{Kind: kind, Cause: cause, Remedy: remedy, Warning: serves})
+		c := conditionOf(kind, text)
+		c.Warning = serves
+		all = append(all, c)
 	}
 	if err := g.applier.deferred.Get(tx); err != nil {
 		all = append(all, health.Condition{Kind: snapshotFailedKind, Cause: fmt.Sprintf("the log grows, because the state cannot be saved: %v", err), Warning: true})
@@ -50,6 +52,9 @@ func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
 	if text := g.clockProblem(tx); text != "" {
 		add(health.WrongClock, true, text)
 	}
+	if err := g.config.Node.guard.failure.Get(tx); err != nil {
+		all = append(all, process.Unguarded(err))
+	}
 	return all
 }
 
@@ -67,7 +72,16 @@ func (g *group) clockProblem(tx *stm.Tx) string {
 // warnings returns Status.Warnings.
 func (g *group) warnings(tx *stm.Tx) (all []string) {
 	for _, c := range g.problems(tx) {
-		all = append(all, strings.TrimPrefix(c.Error(), string(c.Kind)+": "))
+		all = append(all, textOf(c))
 	}
 	return all
 }
+
+// conditionOf takes the remedy from after the first semicolon of a text.
+func conditionOf(kind health.Kind, text string) health.Condition {
+	cause, remedy, _ := strings.Cut(text, "; ")
+	return health.Condition{Kind: kind, Cause: cause, Remedy: remedy}
+}
+
+// textOf reverses conditionOf.
+func textOf(c health.Condition) string { return strings.TrimPrefix(c.Error(), string(c.Kind)+": ") }

@@ -22,6 +22,11 @@ type Config struct {
 	// Dir holds the member's key and its store. See [Init].
 	Dir string
 
+	// GenerationDir is an existing directory for a counter by which Open notices an older copy of the
+	// store, and fails with [ErrDataLost]. The default is Dir. On another volume, it also reveals an
+	// older copy of all of Dir.
+	GenerationDir string
+
 	// Peers are the members, this one included, as "ID@HOST:PORT" or as libp2p multiaddresses. At
 	// the first start they become the voters, so all of them must list the same IDs. Afterwards the
 	// cluster's own list counts, and Peers only helps to find its members.
@@ -161,6 +166,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: Rules asks for version %d, %s and the ceiling allow %d", ErrConfig, max(c.Rules.Ready, c.Rules.Floor), name, c.Rules.Limit(traits.Version))
 	case c.Node != nil && c.Dir+c.Listen != "":
 		return fmt.Errorf("%w: Node replaces Dir and Listen, which are %q and %q", ErrConfig, c.Dir, c.Listen)
+	case c.Node != nil && c.GenerationDir != "":
+		return fmt.Errorf("%w: GenerationDir is %q, but a Node takes it from NodeConfig", ErrConfig, c.GenerationDir)
 	case c.CommandBytes < 0 || c.CommandBytes > session.CommandBytesMax:
 		return fmt.Errorf("%w: CommandBytes is %d, it must be from 1 to %d", ErrConfig, c.CommandBytes, session.CommandBytesMax)
 	case c.KeyRetention < 0 || c.KeyRetention > session.RetentionMax:

@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
@@ -109,6 +110,8 @@ type world struct {
 	capacity int // of each member's first disk; 0 is unlimited
 	keys     byte
 	access   map[ID]Access
+
+	generations process.MemoryFiles // if it is not nil, members guard their stores
 }
 
 type inSimulation struct{ *testing.T }
@@ -327,7 +330,11 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 	st, err := m.disks[0].Open(ctx)
 	w.NoError(err)
 	m.stores = []store.Store{st}
-	c.Node, err = NewNode(ctx, s, NodeConfig{Network: network, Store: st, Key: m.key})
+	node := NodeConfig{Network: network, Store: st, Key: m.key}
+	if w.generations != nil {
+		ctx, node.GenerationDir = w.generations.Mount(ctx), "."
+	}
+	c.Node, err = NewNode(ctx, s, node)
 	w.NoError(err)
 	if m.program != nil {
 		g, err := m.program(ctx, s, c)

@@ -6,6 +6,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
@@ -31,6 +33,24 @@ type figures struct {
 	Overloaded      uint64  `metric:"overloaded_total" help:"Batches that this member has refused for their deadline."`
 	NoSpace         bool    `help:"Whether commands are refused because a disk is nearly full."`
 	DiskRoomBytes   float64 `help:"Free space above the reserve; infinite if it is not known."`
+
+	Host   process.Figures
+	Health health.Stats
+}
+
+// healthStats is health.Monitor.Stats for conditions that are derived on demand.
+func healthStats(conditions []health.Condition) health.Stats {
+	s := health.Stats{Ready: 1, Conditions: map[string]int{}}
+	for _, kind := range health.Kinds() {
+		s.Conditions[string(kind)] = 0
+	}
+	for _, c := range conditions {
+		s.Conditions[string(c.Kind)] = 1
+		if !c.Warning {
+			s.Conditions[string(c.Kind)], s.Ready = 2, 0
+		}
+	}
+	return s
 }
 
 func (g *group) figures(tx *stm.Tx) figures {
@@ -40,6 +60,8 @@ func (g *group) figures(tx *stm.Tx) figures {
 		Members: len(s.Members), Warnings: len(s.Warnings), PendingCommands: b.commands, Overloaded: b.refused,
 		NoSpace: g.quota.refusal(tx) != nil, DiskRoomBytes: math.Inf(1),
 	}
+	f.Health = healthStats(s.Conditions)
+	f.Host = process.FiguresOf(g.hostStatus(tx), f.Health.Conditions[string(health.NoQuorum)] > 0)
 	if room := g.quota.own.Get(tx).bytes; room < unlimitedRoom {
 		f.DiskRoomBytes = float64(room)
 	}

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -38,6 +39,7 @@ type Node struct {
 	groups   *stm.Var[[]*group]
 	deleting *stm.Var[[]string] // groups
 	started  time.Time
+	guard    *storeGuard
 	life     *lifetime
 }
 
@@ -51,6 +53,9 @@ type NodeConfig struct {
 	// Key is needed by protocols that sign, and lets the member of a log vouch for a new one to those
 	// that were away. The network's identity must then be its [IDOf].
 	Key sign.PrivateKey
+
+	// GenerationDir is as in [Config], but has no default. Set it unless the store is in memory.
+	GenerationDir string
 }
 
 // ProtocolIDs returns the protocols that a node's network must accept.
@@ -69,11 +74,19 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 		return nil, err
 	}
 	n := &Node{config: c, parse: parserFor(c.Network), groups: stm.NewVar[[]*group](nil).Label("service groups"), started: env.Now(ctx)}
+	n.guard = newStoreGuard(c.Store)
+	startGuard, err := n.guard.open(ctx, c.GenerationDir, n.ID())
+	if err != nil {
+		return nil, err
+	}
 	n.server = n.newServer()
 	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve})
 	life := newLifetime("service router")
 	n.life, n.deleting = life, stm.NewVar[[]string](nil)
-	life.start = func(_ context.Context, s *registry.Scope) error {
+	life.start = func(ctx context.Context, s *registry.Scope) error {
+		if err := startGuard(ctx, s); err != nil {
+			return err
+		}
 		s.Go("run", func(ctx context.Context) error {
 			if err := n.router.Run(ctx); !life.cancelled() { // the network may have ended with the scope
 				return err
@@ -104,18 +117,26 @@ func (n *Node) Close(ctx context.Context) error {
 // OpenNode runs a node on pebble and libp2p until s closes or until Close. s may be nil.
 // dir and listen are as in [Config].
 func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node, error) {
+	return openNode(ctx, s, dir, listen, "")
+}
+
+func openNode(ctx context.Context, s *registry.Scope, dir, listen, generationDir string) (*Node, error) {
 	place, err := multiaddressOf(listen)
 	if err != nil {
 		return nil, fmt.Errorf("%w: Listen is %q: %w", ErrConfig, listen, err)
 	}
 	var c NodeConfig
+	c.GenerationDir, err = filepath.Abs(cmp.Or(generationDir, dir))
+	if err != nil {
+		return nil, err
+	}
 	if c.Key, err = loadKey(dir); err != nil {
 		return nil, err
 	}
 	var n *Node
 	life := newLifetime("service node")
 	life.start = func(ctx context.Context, s *registry.Scope) (err error) {
-		if c.Store, err = openStore(s, dir); err != nil {
+		if c.Store, err = openStore(s, dir, IDOf(c.Key.Public())); err != nil {
 			return err
 		}
 		inbound := libp2p.Config{Protocols: ProtocolIDs(), QueueMax: streamsMax, QueuePeerMax: streamsMax / 2}
@@ -133,7 +154,7 @@ func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node
 }
 
 // openStore refuses to give a key a second store, in which it could contradict its earlier votes.
-func openStore(s *registry.Scope, dir string) (store.Store, error) {
+func openStore(s *registry.Scope, dir string, id ID) (store.Store, error) {
 	path := filepath.Join(dir, storeDir)
 	exists, err := pebble.Exists(path)
 	if err != nil {
@@ -142,6 +163,11 @@ func openStore(s *registry.Scope, dir string) (store.Store, error) {
 	_, unmarked := os.Stat(filepath.Join(dir, startedFile))
 	if unmarked == nil && !exists {
 		return nil, fmt.Errorf("%w: %s is gone; replace the member by one with a new directory", ErrDataLost, path)
+	}
+	if unmarked != nil && !exists { // deleting both has always reset a member
+		if err := os.RemoveAll(generationFile(dir, id)); err != nil {
+			return nil, err
+		}
 	}
 	db, err := pebble.Open(s, path, pebble.Config{})
 	if err == nil && unmarked != nil {

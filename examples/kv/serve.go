@@ -65,6 +65,7 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&o.Dir, "dir", "", "the member's directory, from kv init (required)")
+	f.StringVar(&o.GenerationDir, "generation-dir", "", "where to keep the counter that reveals an older copy of the store (default --dir)")
 	f.StringSliceVar(&o.Peers, "peers", nil, "the members as ID@HOST:PORT, this one included")
 	f.StringVar(&o.Listen, "listen", "", "HOST:PORT for the other members (default: this member's address in --peers)")
 	f.StringVar(&o.http, "http", "127.0.0.1:8080", "HOST:PORT of the HTTP API")

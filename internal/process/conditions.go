@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -45,6 +46,30 @@ func NoBlockYet() health.Condition {
 // Stopped is the last condition of a replica, for a probe that outlives it.
 func Stopped() health.Condition {
 	return health.Condition{Kind: health.Starting, Cause: "the node has stopped", Remedy: "start it again"}
+}
+
+// UnguardedKind is the kind of [Unguarded].
+const UnguardedKind health.Kind = "unguarded"
+
+// Unguarded is the warning for an error that GuardConfig.Report has received, or for nil the zero Condition.
+func Unguarded(err error) health.Condition {
+	if err == nil {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: UnguardedKind, Warning: true,
+		Cause:  fmt.Sprintf("an older copy of the store would go unnoticed: %v", err),
+		Remedy: "make that file writable, or keep it elsewhere",
+	}
+}
+
+// Publish sets c if it has the given kind, and otherwise clears that kind.
+func Publish(tx *stm.Tx, m *health.Monitor, kind health.Kind, c health.Condition) {
+	if c.Kind == kind {
+		m.Set(tx, c)
+	} else {
+		m.Clear(tx, kind)
+	}
 }
 
 // LogCondition logs an event of health.Monitor.Watch. The end of a condition has the level of its

@@ -1,0 +1,83 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/url"
+	"path/filepath"
+	"sync/atomic"
+
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+const (
+	generationKey = "service/.generation" // no group has such a name
+
+	// generationRoom is the free space below which the generation stands still. A write that does not
+	// fit would fail the store for good.
+	generationRoom = 4 << 20
+)
+
+// generationFile has the member's ID in its name, so that a replacement does not inherit it.
+func generationFile(dir string, id ID) string {
+	return filepath.Join(dir, "generation-"+url.QueryEscape(string(id)))
+}
+
+// storeGuard notices an older copy of a node's store. All groups of the node share it. It lets an idle
+// node's disk rest, and never stops a node that has started.
+type storeGuard struct {
+	store   store.Store
+	written atomic.Bool     // by a group, since the last generation
+	failure *stm.Var[error] // the first since a generation was recorded
+}
+
+func newStoreGuard(st store.Store) *storeGuard {
+	g := &storeGuard{store: st, failure: stm.NewVar[error](nil)}
+	g.written.Store(true) // every start makes earlier copies stale
+	return g
+}
+
+// open refuses a stale store, and returns the function that starts the guard. An empty dir turns it off.
+func (g *storeGuard) open(ctx context.Context, dir string, id ID) (start func(context.Context, *registry.Scope) error, _ error) {
+	if dir == "" {
+		return func(context.Context, *registry.Scope) error { return nil }, nil
+	}
+	guard, err := process.OpenGuard(ctx, process.GuardConfig{
+		File: generationFile(dir, id), Store: g.store, Key: generationKey, Due: g.due, Report: g.report,
+	})
+	if errors.Is(err, process.ErrStale) {
+		return nil, marked(fmt.Errorf("%w; put back the store that the member last ran with, or replace the member; delete that file "+
+			"only to found a new cluster, or if all members go back to copies of one moment", err), ErrDataLost)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return func(ctx context.Context, s *registry.Scope) error {
+		err := guard.Start(ctx, s)
+		if failure := g.failure.Load(ctx); errors.Is(failure, fs.ErrNotExist) {
+			return fmt.Errorf("%w: GenerationDir is %q: %w", ErrConfig, dir, failure)
+		}
+		return err
+	}, nil
+}
+
+func (g *storeGuard) due(context.Context) bool {
+	if !g.written.Load() {
+		return false
+	}
+	if free, _, known := spaceOf(keyspace{store: g.store}); known && free < generationRoom {
+		return false
+	}
+	return g.written.Swap(false)
+}
+
+func (g *storeGuard) report(ctx context.Context, err error) {
+	if failing := g.failure.Load(ctx) != nil; failing != (err != nil) {
+		set(ctx, g.failure, err)
+	}
+}
