@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"net"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -45,6 +47,11 @@ type Config struct {
 	// Trust defaults to the last known validators, by power.
 	StateSync bool
 	Trust     []sign.PublicKey
+
+	// GenerationFile is a file outside the store, in which a validator keeps a counter. [Node.Run] then
+	// refuses an emptied store or an older copy with ErrStale of package node/recovery, unless VoteFrom
+	// lies beyond it. Set it unless the store is in memory. Its directory must exist.
+	GenerationFile string
 
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its store.
 	VoteFrom uint64
@@ -91,6 +98,9 @@ func (c *Config) complete() error {
 		return fmt.Errorf("%w: CommitWait is %v, want 0 to 1h", ErrConfig, c.CommitWait)
 	case c.Retain < 0:
 		return fmt.Errorf("%w: Retain is %d, want 0 or more", ErrConfig, c.Retain)
+	}
+	if _, err := os.Stat(filepath.Dir(c.GenerationFile)); c.GenerationFile != "" && err != nil {
+		return fmt.Errorf("%w: GenerationFile: %w", ErrConfig, err)
 	}
 	c.Timeout, c.Interval = cmp.Or(c.Timeout, time.Second), cmp.Or(c.Interval, 100*time.Millisecond)
 	c.EmptyInterval = max(cmp.Or(c.EmptyInterval, time.Second), c.Interval)

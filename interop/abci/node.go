@@ -16,7 +16,9 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -28,6 +30,7 @@ type Node struct {
 	genesis genesis
 	blocks  blockStore
 	pool    *mempool
+	health  *health.Monitor
 	started atomic.Bool
 
 	index      *indexer
@@ -68,8 +71,9 @@ func New(c Config) (*Node, error) {
 	n := &Node{
 		config: c, genesis: g, blocks: blockStore{c.Store}, state: stm.NewVar(state{}).Label("abci.state"),
 		prunedBelow: stm.NewVar(int64(0)), replica: stm.NewVar[*host.Replica](nil),
-		votes: stm.NewVar(voteSet{}).Label("abci.votes"), verdicts: stm.NewVar[verdicts](nil),
+		votes: stm.NewVar(voteSet{}).Label("abci.votes"), verdicts: stm.NewVar[verdicts](nil), health: health.NewMonitor(),
 	}
+	n.health.Report(context.Background(), awaitingApplication())
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
@@ -89,7 +93,13 @@ func (n *Node) Run(ctx context.Context) error {
 	if n.started.Swap(true) {
 		return host.ErrRunning
 	}
+	defer n.setProgress(ctx, process.Stopped())
+	guard, err := n.openGuard(ctx)
+	if err != nil {
+		return err
+	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
+		s.Go("machine", n.watchMachine)
 		broken := stm.NewVar[error](nil)
 		network, address, _ := strings.Cut(n.config.App, "://")
 		if n.app, err = socket.Dial(ctx, s, network, address, n.config.Report, func(err error) { set(ctx, broken, err) }); err != nil {
@@ -103,33 +113,44 @@ func (n *Node) Run(ctx context.Context) error {
 			Report: func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
 		})
 		s.Go("router", router.Run)
+		n.setProgress(ctx, replaying())
 		tip, err := n.handshake(ctx)
 		if err != nil {
 			return err
 		}
-		replica, err := n.newReplica(ctx, tip)
-		if err != nil {
-			return err
-		}
-		set(ctx, n.state, tip)
-		if err := n.recastVote(ctx, tip); err != nil {
-			return err
-		}
-		set(ctx, n.replica, replica)
-		s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
-		startedAt := tip.Height
-		s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
-		s.Go("websockets", n.websockets.run)
-		s.Go("gossip", func(ctx context.Context) error { return n.gossip(ctx, n.sendTxs) })
-		s.Go("votes", func(ctx context.Context) error { return n.gossip(ctx, n.sendOwnVotes) })
-		s.Go("relay", func(ctx context.Context) error { return n.gossip(ctx, n.relayVotes) })
-		s.Go("stalls", n.reportStalls)
-		if err = replica.Run(ctx); errors.Is(err, host.ErrDiverged) {
-			tip = n.state.Load(ctx)
-			err = fmt.Errorf("block %d, app hash %X: %w", tip.Height, tip.AppHash, err)
-		}
-		return err
+		return n.runReplica(ctx, s, router, guard, tip)
 	}, registry.WithName("abci"))
+}
+
+// runReplica takes part in consensus once the application is at tip. guard may be nil.
+func (n *Node) runReplica(ctx context.Context, s *registry.Scope, router *host.Router, guard *process.Guard, tip state) error {
+	replica, err := n.newReplica(ctx, tip)
+	if err != nil {
+		return err
+	}
+	set(ctx, n.state, tip)
+	if guard != nil {
+		if err := guard.Start(ctx, s); err != nil {
+			return err
+		}
+	}
+	if err := n.recastVote(ctx, tip); err != nil {
+		return err
+	}
+	set(ctx, n.replica, replica)
+	s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
+	startedAt := tip.Height
+	s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
+	s.Go("websockets", n.websockets.run)
+	s.Go("gossip", func(ctx context.Context) error { return n.gossip(ctx, n.sendTxs) })
+	s.Go("votes", func(ctx context.Context) error { return n.gossip(ctx, n.sendOwnVotes) })
+	s.Go("relay", func(ctx context.Context) error { return n.gossip(ctx, n.relayVotes) })
+	s.Go("progress", func(ctx context.Context) error { return n.watchProgress(ctx, startedAt) })
+	if err = replica.Run(ctx); errors.Is(err, host.ErrDiverged) {
+		tip = n.state.Load(ctx)
+		err = fmt.Errorf("block %d, app hash %X: %w", tip.Height, tip.AppHash, err)
+	}
+	return err
 }
 
 func (n *Node) newAdapter(ctx context.Context) *adapter {

@@ -155,6 +155,12 @@ func TestKVStoreInSeparateProcesses(t *testing.T) {
 
 			require.NoError(t, os.RemoveAll(filepath.Join(first.home, "data")))
 			first.spawnNode().expect("the validator has lost data")
+			require.FileExists(t, filepath.Join(first.home, "config", "synod.generation"))
+			require.NoError(t, os.Remove(filepath.Join(first.home, "config", "synod.started")))
+			first.app.kill()
+			require.NoError(t, os.RemoveAll(filepath.Join(first.home, "kvstore")))
+			first.start()
+			first.commit("reset=yes")
 		})
 	}
 }

@@ -38,7 +38,8 @@ var (
 
 // Handler serves CometBFT's RPC to clients of v0.38 and v1.0, as JSON-RPC, as GET requests and over
 // websockets, without authentication. The reference is docs/abci-rpc.md.
-// It answers with status 503 until the application has caught up with the store.
+// It answers with status 503 until the application has caught up with the store. It also serves
+// /ready, /conditions and /metrics, from the start.
 func (n *Node) Handler() http.Handler {
 	routes, mux, limits := n.routes(), http.NewServeMux(), server.DefaultConfig()
 	for name := range strings.FieldsSeq(unsupportedRoutes) {
@@ -47,8 +48,11 @@ func (n *Node) Handler() http.Handler {
 	server.RegisterRPCFuncs(mux, routes, log.NewNopLogger())
 	limits.MaxBodyBytes = requestBytesMax
 	calls := server.PreChecksHandler(server.RecoverAndLogHandler(withParams(mux), log.NewNopLogger()), limits)
+	operator := n.operatorRoutes()
 	return withCORS(n.config.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
+		case operator[r.URL.Path] != nil:
+			operator[r.URL.Path](w, r)
 		case n.replica.Load(r.Context()) == nil:
 			refuse(w, http.StatusServiceUnavailable, errStarting)
 		case strings.TrimPrefix(r.URL.Path, "/v1") == "/websocket" && websocket.IsWebSocketUpgrade(r):

@@ -4,10 +4,13 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -27,36 +30,56 @@ func (n *Node) stallTime() time.Duration {
 	return min(n.config.EmptyInterval, math.MaxInt64-rounds) + rounds
 }
 
-func (n *Node) reportStalls(ctx context.Context) error {
-	for {
-		height := n.state.Load(ctx).Height
-		if err := env.Sleep(ctx, n.stallTime()); err != nil {
+// watchProgress diagnoses the node after each block above height, and after each stallTime without one.
+func (n *Node) watchProgress(ctx context.Context, height int64) error {
+	n.setProgress(ctx, process.NoBlockYet())
+	for ctx.Err() == nil {
+		timer := env.NewTimer(ctx, n.stallTime())
+		s, err := stm.Query(ctx, func(tx *stm.Tx) state {
+			tx.Check(n.state.Get(tx).Height != height || timer.Fired(tx))
+			return n.state.Get(tx)
+		})
+		timer.Stop()
+		switch {
+		case err != nil:
 			return err
-		}
-		if n.state.Load(ctx).Height != height {
-			continue
-		}
-		if cause, err := n.explainStall(ctx); err == nil && n.state.Load(ctx).Height == height {
-			n.config.Report(fmt.Errorf("abci: no block after %d for %v; %s", height, n.stallTime(), cause))
+		case s.Height == height:
+			n.reportStall(ctx, height)
+		default:
+			height = s.Height
+			n.setProgress(ctx, n.checkBehind(ctx, s))
 		}
 	}
+	return ctx.Err()
 }
 
-func (n *Node) explainStall(ctx context.Context) (string, error) {
-	status, err := stm.Query(ctx, n.replica.Load(ctx).Status)
-	if err != nil {
-		return "", err
+func (n *Node) reportStall(ctx context.Context, height int64) {
+	status, _ := stm.Query(ctx, n.replica.Load(ctx).Status) // it does not wait
+	votes := n.explainVotes(ctx)
+	c := process.NoQuorum(status.Explain(nil) + votes)
+	text := "consensus: " + c.Cause
+	if !strings.HasPrefix(c.Cause, "no quorum") && (votes != "" || status.Waiting == "") { // the rules may not be waiting for votes yet
+		c.Cause = fmt.Sprintf("no quorum after block %d: %s", height, c.Cause)
 	}
 	if oldest, pruned := n.prunedByPeers(ctx, status.Height+1); pruned {
-		return fmt.Sprintf("its peers have pruned decision %d, and keep those from %d on: empty the application and use state sync (--state-sync), "+
-			"or add a peer that keeps more", status.Height+1, oldest), nil
+		c = health.Condition{
+			Kind:   health.Pruned,
+			Cause:  fmt.Sprintf("its peers have pruned decision %d, and keep those from %d on", status.Height+1, oldest),
+			Remedy: "empty the application and use state sync (--state-sync), or add a peer that keeps more",
+		}
+		text = c.Cause + ": " + c.Remedy
 	}
-	return "consensus: " + status.Explain(nil) + n.explainVotes(ctx), ctx.Err()
+	if ctx.Err() == nil && n.state.Load(ctx).Height == height {
+		n.setProgress(ctx, c)
+		n.config.Report(fmt.Errorf("abci: no block after %d for %v; %s", height, n.stallTime(), text))
+	}
 }
 
 // prunedByPeers reports whether some peers are past a decision and none of them still has it. If so,
 // it returns the oldest that they have. Peers can lie, so the answer serves only as a diagnosis.
 func (n *Node) prunedByPeers(ctx context.Context, decision uint64) (oldest uint64, pruned bool) {
+	ctx, cancel := env.WithTimeout(ctx, 4*retainedTimeout) // silent peers must not hold up the diagnosis
+	defer cancel()
 	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
 	oldest = math.MaxUint64
 	for _, peer := range peers {

@@ -23,11 +23,12 @@ import (
 
 // The files of a node. The first two are CometBFT's.
 const (
-	genesisFile  = "config/genesis.json"
-	keyFile      = "config/priv_validator_key.json"
-	settingsFile = "config/synod.json"
-	startedFile  = "config/synod.started"
-	storeDir     = "data/synod"
+	genesisFile    = "config/genesis.json"
+	keyFile        = "config/priv_validator_key.json"
+	settingsFile   = "config/synod.json"
+	startedFile    = "config/synod.started"
+	generationFile = "config/synod.generation"
+	storeDir       = "data/synod"
 )
 
 // settings is the content of settingsFile. It overrides cometFile, and the flags override both.

@@ -24,7 +24,9 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
@@ -83,6 +85,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
 	f.Uint64Var(&o.config.VoteFrom, "vote-from", 0, "after losing the store: the first decision to vote on")
+	f.StringVar(&o.config.GenerationFile, "generation-file", "", "the counter by which a validator notices an older store (default "+generationFile+")")
 	f.Uint32Var(&o.config.Versions.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	return withHome(c, &o.home, "the node's directory")
 }
@@ -161,6 +164,7 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 		return err
 	}
 	o.config.Store, o.config.Network = db, network
+	o.config.GenerationFile = cmp.Or(o.config.GenerationFile, filepath.Join(o.home, generationFile))
 	node, err := abci.New(o.config)
 	if err != nil {
 		return err
@@ -176,6 +180,8 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 		err := server.Serve(netutil.LimitListener(listener, clientsMax))
 		return cmp.Or(ctx.Err(), err)
 	})
+	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, o.log, slog.LevelWarn, e) }
+	s.Go("health", func(ctx context.Context) error { return node.Health().Watch(ctx, log) })
 	return node.Run(ctx)
 }
 
@@ -189,6 +195,11 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 	_, unmarked := os.Stat(marker)
 	if unmarked == nil && !exists && o.config.VoteFrom == 0 {
 		return nil, fmt.Errorf("%w: %s is gone; start with --vote-from, well above the network's last decision", host.ErrDataLost, path)
+	}
+	if unmarked != nil && !exists { // deleting both has always reset a node
+		if err := os.RemoveAll(filepath.Join(o.home, generationFile)); err != nil {
+			return nil, err
+		}
 	}
 	db, err := pebble.Open(s, path, pebble.Config{})
 	if err == nil && unmarked != nil {

@@ -1,0 +1,65 @@
+package abci
+
+import (
+	"net/http"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+func TestVoteFromLetsAStaleValidatorReturn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	for i := range 3 {
+		c.start(i, &journal{})
+	}
+	c.base.GenerationFile = filepath.Join(t.TempDir(), "generation")
+	restart := func(n *testNode, st store.Store) *testNode {
+		n.stop()
+		return c.startOn(3, serveApp(t, &journal{}), st)
+	}
+	n := c.start(3, &journal{})
+	n.reach(3)
+	older, replaced := copyOf(t, n.config.Store), n.config.Store
+
+	c.base.VoteFrom = 1 // left over from an earlier recovery
+	n = restart(n, older)
+	require.ErrorIs(t, n.failure(), recovery.ErrStale)
+
+	c.base.VoteFrom = 1 << 30
+	n = restart(n, older)
+	require.Eventually(t, func() bool {
+		abstains, _ := stm.Query(t.Context(), func(tx *stm.Tx) bool {
+			_, ok := n.Health().Get(tx, health.NotVoting)
+			return ok
+		})
+		return abstains
+	}, patience, 20*time.Millisecond)
+	require.Equal(t, http.StatusServiceUnavailable, answerOf(n.Handler(), "/ready").Code)
+
+	c.base.VoteFrom = 0
+	n = restart(n, older)
+	n.reach(0)
+	require.ErrorIs(t, restart(n, replaced).failure(), recovery.ErrStale)
+}
+
+func TestAFullNodeStartsFromAnOlderCopy(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.start(0, &journal{})
+	c.base.GenerationFile = filepath.Join(t.TempDir(), "generation")
+	n := c.start(1, &journal{})
+	n.reach(2)
+	older := copyOf(t, n.config.Store)
+	n.stop()
+	handler := c.startOn(1, serveApp(t, &journal{}), older).Handler()
+	require.Eventually(t, func() bool { return answerOf(handler, "/ready").Code == http.StatusOK }, patience, 20*time.Millisecond)
+}

@@ -1,0 +1,75 @@
+package abci
+
+import (
+	"encoding/json"
+	"net/http"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store/pebble"
+	"github.com/synodkit/synod/trace/promsink"
+)
+
+const scrapesMax = 4 // at a time
+
+// operatorRoutes returns, by path, the routes that a chain node has too. They also answer during the start.
+func (n *Node) operatorRoutes() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{"/ready": n.serveReady, "/conditions": n.serveConditions, "/metrics": n.metrics().ServeHTTP}
+}
+
+func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
+	if err := stm.Do(r.Context(), n.health.Ready); err != nil {
+		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"error": err.Error()})
+		return
+	}
+	writeJSON(w, http.StatusOK, map[string]bool{"ok": true})
+}
+
+func (n *Node) serveConditions(w http.ResponseWriter, r *http.Request) {
+	all, _ := stm.Query(r.Context(), n.health.Conditions) // it does not wait
+	writeJSON(w, http.StatusOK, append([]health.Condition{}, all...))
+}
+
+func writeJSON(w http.ResponseWriter, status int, body any) {
+	w.Header().Set("Content-Type", "application/json")
+	w.WriteHeader(status)
+	_ = json.NewEncoder(w).Encode(body) // the client has left
+}
+
+func (n *Node) metrics() http.Handler {
+	all := prometheus.NewRegistry()
+	all.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	ours := prometheus.WrapRegistererWithPrefix("synod_", all)
+	promsink.Watch(ours, n.figures)
+	if db, ok := n.config.Store.(*pebble.DB); ok {
+		promsink.Poll(ours, db.Stats)
+	}
+	return promhttp.HandlerFor(all, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax})
+}
+
+// figures are the metrics that are read at each scrape.
+type figures struct {
+	Host   process.Figures
+	Health health.Stats
+	Height int64 `help:"Height of the last committed block."`
+	Peers  int   `help:"Connected peers."`
+}
+
+func (n *Node) figures(tx *stm.Tx) figures {
+	var status host.Status
+	if replica := n.replica.Get(tx); replica != nil {
+		status = replica.Status(tx)
+	}
+	_, noQuorum := n.health.Get(tx, health.NoQuorum)
+	_, pruned := n.health.Get(tx, health.Pruned)
+	return figures{
+		Host: process.FiguresOf(status, noQuorum || pruned), Health: n.health.Stats(tx),
+		Height: n.state.Get(tx).Height, Peers: len(n.config.Network.Connected(tx)),
+	}
+}
