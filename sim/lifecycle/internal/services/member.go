@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	guard "github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
@@ -31,6 +32,7 @@ type member struct {
 	key     sign.PrivateKey
 	id      service.ID // also its address, unless it is a twin
 	disks   []*disk    // the last is the state machine's
+	files   guard.MemoryFiles
 
 	peers       []string
 	join        bool
@@ -55,7 +57,7 @@ func (m *member) String() string { return m.name }
 func (w *world) newMember(ctx context.Context, r *rand.Rand) *member {
 	m := &member{
 		w: w, cluster: w.cluster, name: fmt.Sprint("m", len(w.made)), key: sign.KeyFromSeed(chain.HashOf(fmt.Append(nil, w.Seed, len(w.made)))),
-		release: w.release, version: w.releases[w.release].version, rules: w.rules, hung: stm.NewVar(false),
+		release: w.release, version: w.releases[w.release].version, rules: w.rules, hung: stm.NewVar(false), files: guard.MemoryFiles{},
 	}
 	m.id = service.IDOf(m.key.Public())
 	m.Machine = simcluster.NewMachine(ctx, simcluster.Config{
@@ -118,7 +120,8 @@ func (m *member) open(ctx context.Context, s *registry.Scope, network *simnet.No
 		return err
 	}
 	c := m.config(p)
-	if c.Node, err = service.NewNode(ctx, s, service.NodeConfig{Network: network, Store: st, Key: m.key}); err == nil && len(m.disks) > 1 {
+	c.Node, err = service.NewNode(m.files.Mount(ctx), s, service.NodeConfig{Network: network, Store: st, Key: m.key, GenerationDir: "."})
+	if err == nil && len(m.disks) > 1 {
 		st, err = m.disks[1].open(ctx)
 	}
 	if err == nil && m.deleteFirst {
