@@ -18,7 +18,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/inflight"
 	"github.com/synodkit/synod/registry"
-	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -109,12 +108,9 @@ func (o *blockOrderer) repeatable(ctx context.Context) bool {
 	if s := o.applier.state; s.managed || o.applier.durable == nil {
 		return s.repeatable
 	}
-	view, err := o.applier.state.open(ctx, codec.Plain)
-	if err != nil {
-		return false // it is reported when a snapshot is due
-	}
-	defer view.Release()
-	return stateView{View: view}.Repeatable()
+	var repeatable bool
+	o.applier.state.tryView(ctx, func(view View) { repeatable = stateView{View: view}.Repeatable() })
+	return repeatable
 }
 
 // leave has the last decisions written, so that the machine has them again after a restart.
