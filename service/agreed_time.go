@@ -20,6 +20,7 @@ type agreedTime struct {
 	stamp   uint64
 	base    uint64
 	learned time.Time // when this member applied base
+	ahead   bool      // of this member's clock, at the last commit
 }
 
 // observe notes a committed time. It keeps its base, or each commit would lose the time that it took. But it
@@ -30,6 +31,7 @@ func (c agreedClock) observe(tx *stm.Tx, stamp uint64) {
 		t.base, t.learned = stamp, now
 	}
 	t.stamp = stamp
+	t.ahead = stamp > stampOf(now.Add(c.slack))
 	c.last.Set(tx, t)
 }
 
@@ -45,8 +47,8 @@ func (t agreedTime) running(now time.Time) uint64 {
 
 // next returns a clock's stamp, or the running time if the agreed time is ahead of that.
 func (t agreedTime) next(now time.Time, stamp uint64) uint64 {
-	if t.stamp <= stamp {
+	if t.stamp <= stamp && !t.ahead {
 		return stamp
 	}
-	return t.running(now)
+	return max(stamp, t.running(now))
 }

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/consensus/modsmart"
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
@@ -75,11 +76,27 @@ func TestOneWrongClockDoesNotCount(t *testing.T) {
 	}
 }
 
+func TestTwoVotersKeepTheClockThatContinuesTheTime(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.withClocks(func(members []*testMember, machines []*simnode.Node) {
+			client := clientOf[job1](members...)
+			w.NoError(client.ChangeMembers(w.ctx, MemberChange{Remove: []ID{members[2].id}}))
+			w.sendOnTime(client)
+			for wrong, step := range []time.Duration{year, -6 * time.Second} {
+				machines[wrong].StepClock(step)
+				w.sleep(time.Duration(1+3*wrong) * time.Minute)
+				w.sendOnTime(client)
+				machines[wrong].StepClock(-step)
+			}
+		})
+	})
+}
+
 func TestAgreedTimeRunsOnAfterAllClocksWereAhead(t *testing.T) {
 	everyProtocol(t, func(w *world) {
 		w.withClocks(func(members []*testMember, machines []*simnode.Node) {
 			client := clientOf[job1](members...)
-			for _, step := range []time.Duration{year, -year} {
+			for _, step := range []time.Duration{time.Minute, -time.Minute} {
 				for _, machine := range machines {
 					machine.StepClock(step)
 				}
@@ -88,7 +105,7 @@ func TestAgreedTimeRunsOnAfterAllClocksWereAhead(t *testing.T) {
 			}
 			first := send(w, client, job1{}).Now
 			began := env.Now(w.ctx)
-			w.Greater(first.Sub(began), year/2)
+			w.Greater(first.Sub(began), time.Minute/2)
 			w.sleep(10 * time.Second)
 			w.lead(members[1], members)
 			for range 20 {
@@ -96,6 +113,9 @@ func TestAgreedTimeRunsOnAfterAllClocksWereAhead(t *testing.T) {
 				w.WithinDuration(first.Add(env.Now(w.ctx).Sub(began)), now, 4*time.Second)
 				w.sleep(700 * time.Millisecond)
 			}
+			first = send(w, client, job1{}).Now
+			w.sleep(70 * time.Second) // the clocks pass the last command's time
+			w.WithinDuration(first.Add(70*time.Second), send(w, client, job1{}).Now, 4*time.Second)
 		})
 	})
 }
@@ -118,7 +138,7 @@ func (a reversingApp) PrepareOn(ctx context.Context, ancestors [][]byte, room in
 }
 
 func TestProposerCannotBackdateACommand(t *testing.T) {
-	simulate(t, 1, tendermint.Protocol(), func(w *world) {
+	simulate(t, 1, modsmart.Protocol(), func(w *world) {
 		tune := w.config.Tune
 		w.config.Tune = func(c *host.Config) {
 			tune(c)
@@ -126,7 +146,9 @@ func TestProposerCannotBackdateACommand(t *testing.T) {
 		}
 		w.program = jobs1(atVersion(0))
 		members := w.cluster()
-		plain := clientOf[job1](members...)
+		plain := clientOf[job1](members[1:]...)
+		w.sendOnTime(plain)
+		members[0].group.config.Timeout = time.Hour // the leader never finds the time stale
 		quorum, _ := w.client(WriteAccess, ClientConfig{Peers: addressesOf(members...), Quorum: true})
 		for _, client := range []*Client[job1, receipt]{plain, {sender: quorum.sender, codecs: plain.codecs, commandBytes: plain.commandBytes}} {
 			w.sendOnTime(client)

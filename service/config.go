@@ -112,17 +112,17 @@ type Config struct {
 	CommandBytes int
 
 	// DiskReserve is the free space in bytes that commands must leave on this member's disks, beyond what
-	// its next snapshot needs. Once a voter has less, commands fail with [ErrNoSpace], except those of a
+	// its next snapshot needs. Unless a quorum has that much, commands fail with [ErrNoSpace], except those of a
 	// [Reclaimer]. Reads, backups and changes of members go on, and writes resume when there is room. The
 	// default is a tenth of the disk, but at most 512 MiB. Pebble needs room to work, so with it the default
 	// is at least 256 MiB, or a third of a disk under 768 MiB. A negative value turns the check off. It needs a
 	// store with a DiskSpace method like pebble's, which a [Durable] machine may have too.
 	//
-	// A learner's disk stops no commands, and under a Byzantine protocol neither do those of f voters. So
+	// The disk of a learner, or of a voter that the quorum does not need, stops no commands. So
 	// every member also guards a floor: a quarter of the reserve, but at most a fortieth of the disk and
 	// 128 MiB. It stores no snapshot below that. If its disk still gets there, it stops following the
 	// others until there is room again, and its Status says so. Of the data that has arrived by then,
-	// it stores only what leaves a third of the floor.
+	// it stores only what leaves a third of the floor. A voter that the quorum needs uses half of its floor.
 	DiskReserve int64
 
 	// Logger gets each [ChangeEvent]. Metrics gets the metrics synod_service_*, with the labels cluster,

@@ -228,3 +228,74 @@ func TestWaitingEntriesShareACommit(t *testing.T) {
 		w.LessOrEqual(leader.commits, 320)
 	})
 }
+
+// lingeringTally does not return from Apply before it is released or cancelled.
+type lingeringTally struct {
+	diskTally
+	released *stm.Var[bool]
+}
+
+func (m lingeringTally) Apply(ctx context.Context, index uint64, c increment) (counted, error) {
+	result, err := m.diskTally.Apply(ctx, index, c)
+	_ = await(ctx, m.released.Get)
+	return result, err
+}
+
+func TestReopenedMachineHasNoDiscardedCommand(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.noSnapshots()
+		members, released := w.cluster(), stm.NewVar(false)
+		data, err := OpenDiskMap(w.ctx, store.NewMemory(), "")
+		w.NoError(err)
+		machine := lingeringTally{diskTally{data}, released}
+		w.program = func(ctx context.Context, s *registry.Scope, c Config) (*group, error) {
+			r, err := Open(ctx, s, c, machine)
+			if err != nil {
+				return nil, err
+			}
+			return r.group, nil
+		}
+		m, client := w.joiner(members...), w.admin(members...)
+		m.machine = machine
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
+		w.NoError(m.Barrier(w.ctx))
+		w.add(client, 1)
+		w.NoError(await(w.ctx, func(tx *stm.Tx) bool { return machine.count(tx, "n") == 1 }))
+		m.stop()
+		set(w.ctx, released, true)
+		w.NoError(m.start())
+		w.Equal(1, m.read())
+	})
+}
+
+// A repeated key changes the position in the records, although it is no command.
+func TestRecordsInADumpRaiseNoAlarm(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.config.Canonical = true
+		files := w.useDatabases()
+		members := w.cluster()
+		client, m := w.admin(members[0]), members[2]
+		repeatAndAudit := func() {
+			w.NoError(second(client.ProposeOnce(w.ctx, "key", increment{Name: "n"})))
+			m.stop()
+			w.NoError(m.start())
+			w.sleep(65 * time.Second)
+		}
+		repeatAndAudit()
+		repeatAndAudit()
+		w.Empty(m.status().Warnings)
+		files[m.id].rows["wrong"] = []byte{1}
+		repeatAndAudit()
+		w.Contains(m.status().State, "has diverged")
+	})
+}
+
+func TestLeaderWithASlowDatabaseHandsOver(t *testing.T) {
+	everyLog(t, func(w *world) {
+		files := w.useDatabases()
+		members := w.cluster()
+		files[members[0].id].hooks["commit"] = taking(600 * time.Millisecond)
+		w.add(w.admin(members...), 3*syncSamples)
+		w.NotEqual(members[0].id, members[1].status().Leader)
+	})
+}

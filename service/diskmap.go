@@ -52,7 +52,7 @@ type recentChanges struct {
 	version *diskVersion
 }
 
-// install sets a state that has another version.
+// install sets a state that has another version, or fewer changes.
 func (m *DiskMap) install(tx *stm.Tx, s diskState) {
 	m.state.Set(tx, s)
 	m.recent.Set(tx, recentChanges{striped.New(s.committed.All(), s.open.All()), s.version})

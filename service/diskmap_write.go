@@ -55,6 +55,15 @@ func (m *DiskMap) Records(ctx context.Context) iter.Seq2[store.Entry, error] {
 	}
 }
 
+// DiscardUncommitted implements [Discarder].
+func (m *DiskMap) DiscardUncommitted(ctx context.Context) {
+	update(ctx, func(tx *stm.Tx) {
+		s := m.state.Get(tx)
+		s.open, s.gaps = newDiskLayer(), newDiskGaps()
+		m.install(tx, s)
+	})
+}
+
 // Sync implements [Durable].
 func (m *DiskMap) Sync(ctx context.Context) error {
 	if err := m.writing.With(ctx, 1, m.flush); err != nil {

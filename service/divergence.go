@@ -17,8 +17,12 @@ func (a *applier) auditDue(ctx context.Context) bool {
 
 // startAudit has the current state hashed in the background.
 func (a *applier) startAudit(ctx context.Context) {
+	index := a.sessions.Clock
+	if a.state.auditsEntries {
+		index = a.index
+	}
 	if a.level.sparse() && a.state.scheme != 0 && a.sessions.Clock > 0 {
-		a.auditor.Start(ctx, a.sessions.Clock, func() (audit.View, error) { return a.state.open(ctx, a.state.auditForm) })
+		a.auditor.Start(ctx, index, func() (audit.View, error) { return a.state.open(ctx, a.state.auditForm) })
 	}
 }
 
@@ -48,7 +52,7 @@ func (g *group) divergence(tx *stm.Tx, id ID, members []Member) string {
 		}
 	}
 	if index, found := audit.Dissent(suspect.digests, all, g.witnesses(len(votersOf(members)))); found {
-		return fmt.Sprintf("service: %s has diverged: its state after command %d differs from that of other members", id, index)
+		return fmt.Sprintf("service: %s has diverged: its state after %s %d differs from that of other members", id, g.fitness.unit, index)
 	}
 	if suspect.diverged { // the digests that have shown it may be gone
 		return fmt.Sprintf("service: %s has diverged: it has found that its state differs from a quorum's", id)

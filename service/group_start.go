@@ -41,7 +41,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		return fromHost(err)
 	}
 	if !stored && !id.Joiner {
-		id.FirstVersion = g.applier.supported.version
+		id.FirstFormat, id.FirstVersion = g.applier.supported.format, g.applier.supported.version
 		if id.FirstIndex = g.applier.sessions.Clock + 1; g.traits.Log { // see activator.mustSkip
 			id.FirstIndex += id.Genesis.Skip
 		}
@@ -70,12 +70,15 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	s.Go("fitness", g.fitness.run)
 	s.Go("failed snapshots", g.retrySnapshots)
 	s.Go("changes", g.reportChanges)
-	s.Go("consensus", g.orderer.run)
+	s.Go("consensus", func(ctx context.Context) error {
+		defer g.applier.discardUncommitted(ctx)
+		return g.orderer.run(ctx)
+	})
 	return g.awaitReplay(ctx, id, deadline)
 }
 
 // awaitReplay waits until the machine has what it had applied before. A replica that can serve meanwhile goes
-// on with that in the background if Open would miss its deadline, or if one call of Apply does not return:
+// on with that in the background if Open would miss its deadline, or if one Apply or Commit does not return:
 // it may wait for a task that starts after Open.
 func (g *group) awaitReplay(ctx context.Context, id identity, deadline time.Time) error {
 	hostStarted := func(tx *stm.Tx) bool {

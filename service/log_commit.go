@@ -17,8 +17,9 @@ const commitGroupTime = 20 * time.Millisecond
 // tasks meet only committed states. It implements host.GroupCommitter, and belongs to the host's task.
 type groupedLogMachine struct {
 	durableLogMachine
-	room  *atomic.Int64 // guard.unmeasured, since a disk's free space does not show an open transaction
-	group commitGroup
+	room       *atomic.Int64 // guard.unmeasured, since a disk's free space does not show an open transaction
+	commitTime *atomic.Int64 // see timedStore
+	group      commitGroup
 }
 
 // commitGroup is the entries of a transaction.
@@ -71,9 +72,11 @@ func (m *groupedLogMachine) join(ctx context.Context, index uint64, commands, by
 func (m *groupedLogMachine) Uncommitted() bool { return m.group.open }
 
 func (m *groupedLogMachine) CommitGroup(ctx context.Context) error {
+	began := env.Now(ctx)
 	if err := m.applier.commit(ctx, m.group.lastIndex); err != nil {
 		return err
 	}
+	m.commitTime.Store(int64(env.Now(ctx).Sub(began)))
 	m.group.open = false
 	m.applier.lock.endChange(ctx, true)
 	return nil

@@ -78,3 +78,19 @@ func (l *machineLock) drain(ctx context.Context, limit time.Duration) {
 		l.release(ctx)
 	}
 }
+
+// Discarder is a [Durable] machine that can roll back its open transaction. Implement it if the machine or
+// its database is used, or closed, after the replica has stopped. [DiskMap] is one.
+type Discarder interface {
+	// DiscardUncommitted undoes every Apply since the last Commit, if there was any. It is called when a stop or
+	// a failure has interrupted the machine, after its last Apply has returned.
+	DiscardUncommitted(ctx context.Context)
+}
+
+// discardUncommitted follows the end of the host.
+func (a *applier) discardUncommitted(ctx context.Context) {
+	// Only the host's task has written that field.
+	if d, ok := a.durable.(Discarder); ok && a.lock.incomplete {
+		d.DiscardUncommitted(env.WithoutCancel(ctx))
+	}
+}

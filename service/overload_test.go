@@ -179,10 +179,10 @@ func TestEarlierSlowCommandsRefuseNoBurst(t *testing.T) {
 			w.NoError(m.start())
 		}
 		client := w.admin(members...)
-		w.add(client, 3)
-		cost = 0
-		w.sleep(5 * time.Second)
 		propose := func(ctx context.Context, _ int) error { return second(client.Propose(ctx, increment{Name: "n"})) }
+		w.add(client, 3)
+		w.NoError(w.within(2*time.Second, func(ctx context.Context) error { return propose(ctx, 0) }))
+		cost = 0
 		w.Equal(offered{answered: 100}, w.offer(100, 0, propose))
 	})
 }

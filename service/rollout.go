@@ -48,7 +48,7 @@ func (r rollout) founding(tx *stm.Tx) bool {
 // been upgraded since, because an upgrade needs all members even if there has been no command.
 func (r rollout) foundingEnd(tx *stm.Tx) uint64 {
 	id := r.identity.Get(tx)
-	if r.supported.version != id.FirstVersion && r.active.Get(tx).sparse() && !r.mustSkip(tx) {
+	if r.supported != (level{id.FirstFormat, id.FirstVersion}) && r.active.Get(tx).sparse() && !r.mustSkip(tx) {
 		return 0
 	}
 	return id.FirstIndex

@@ -40,3 +40,15 @@ func TestCommandMayCompleteWhatItHasSet(t *testing.T) {
 		require.Equal(t, "CET", given[0].Opened.Location().String(), "readers may hold what was given")
 	}
 }
+
+func TestUnusedClusterRaisesItsFormatOnlyWithAllMembers(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.program = jobs1(level{format: sparseFormat})
+		members := w.cluster()
+		w.sleep(5 * time.Second)
+		w.deploy(jobs1(atVersion(0)), members[1:]...)
+		members[0].stop()
+		send(w, clientOf[job1](members[1:]...), job1{})
+		w.EqualValues(sparseFormat, members[1].status().Format)
+	})
+}
