@@ -9,11 +9,11 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -39,8 +39,7 @@ func Simulate(seed uint64, body func(ctx context.Context) error) (uint64, error)
 }
 
 type machine struct {
-	*simnode.Node
-	disk  *simdisk.Disk
+	*simcluster.Machine
 	files process.MemoryFiles
 	net   *simnet.Net
 	skew  time.Duration
@@ -58,10 +57,8 @@ func NewSimulation(ctx context.Context, nodes int) *Simulation {
 	s, usual := new(Simulation), simnet.LogNormal(delayMedian, delayP99)
 	network := simnet.New(simnet.Config{Delay: func(r *rand.Rand) time.Duration { return usual(r) + s.extraDelay(r) }, IdleTimeout: idleTimeout})
 	for i := range nodes {
-		disk := simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync})
-		s.machines = append(s.machines, machine{
-			Node: simnode.New(ctx, home.NodeName(i), simnode.Clock{}), disk: disk, files: process.MemoryFiles{}, net: network,
-		})
+		m := simcluster.NewMachine(ctx, simcluster.Config{Name: home.NodeName(i), Net: network, Disk: simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync}})
+		s.machines = append(s.machines, machine{Machine: m, files: process.MemoryFiles{}, net: network})
 	}
 	return s
 }
@@ -101,19 +98,19 @@ func (s *Simulation) Driver(a *app.App, h home.Home, common app.Config) Driver {
 		if err == nil {
 			err = m.Wait(ctx)
 		}
-		cleanup := errors.Join(m.Crash(shielded), m.disk.PowerLoss(shielded), m.net.Drop(shielded, p2p.PeerID(m.Name())))
+		cleanup := m.TakeDown(shielded, simcluster.PowerLoss)
 		return Exit{Killed: errors.Is(err, simnode.ErrCrashed)}, cmp.Or(cleanup, err)
 	}
 }
 
 func (m machine) boot(ctx context.Context, s *registry.Scope, a *app.App, cfg app.Config, l Launch) error {
-	disk, err := registry.Acquire(s, "disk", m.disk.Open, func(_ context.Context, st store.Store) error { return st.Close() })
+	disk, err := registry.Acquire(s, "disk", m.Disk().Open, func(_ context.Context, st store.Store) error { return st.Close() })
 	if err != nil {
 		return err
 	}
 	cfg.Store, cfg.GuardFile = disk.Value(), home.GenerationFile
 	bind := func(t app.Transport) (node.Network, error) {
-		return m.net.Join(ctx, p2p.PeerID(m.Name()), simnet.NodeConfig{Refuse: t.Refuse})
+		return m.net.Join(ctx, m.Address(), simnet.NodeConfig{Refuse: t.Refuse})
 	}
 	n, err := a.Start(m.files.Mount(ctx), s, cfg, bind, app.Links{Dial: l.Dial, Join: l.Index >= len(cfg.Genesis.Keys)})
 	if err != nil {

@@ -53,7 +53,7 @@ func (w *world) checkConduct(tx *stm.Tx) error {
 	for _, m := range w.machines {
 		for _, v := range m.node.Core.Violations(tx) {
 			if v.Kind != p2p.Timeout && v.Kind != p2p.Stalled { // faults cause those
-				return fmt.Errorf("%s accuses a correct peer: %w", m.id, v)
+				return fmt.Errorf("%s accuses a correct peer: %w", m.Address(), v)
 			}
 		}
 	}
@@ -147,7 +147,7 @@ func (w *world) partition(ctx context.Context) error {
 		for _, a := range w.machines[:len(w.machines)/2] {
 			for _, b := range w.machines[len(w.machines)/2:] {
 				if linked(a.number, b.number, len(w.machines)) {
-					err = cmp.Or(err, change(ctx, a.id, b.id), change(ctx, b.id, a.id))
+					err = cmp.Or(err, change(ctx, a.Address(), b.Address()), change(ctx, b.Address(), a.Address()))
 				}
 			}
 		}
@@ -177,7 +177,7 @@ func (w *world) crash(ctx context.Context) error {
 	}
 	victim := w.machines[i]
 	w.machines = slices.Delete(slices.Clone(w.machines), i, i+1)
-	if err = cmp.Or(w.net.Vanish(ctx, victim.id), victim.life.Crash(ctx)); err == nil {
+	if err = cmp.Or(w.net.Vanish(ctx, victim.Address()), victim.Crash(ctx)); err == nil {
 		w.result.Crash, err = w.recovery(ctx)
 	}
 	return err

@@ -93,7 +93,7 @@ func (w *world) finalize(ctx context.Context, count int) (took []time.Duration, 
 	err = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 		ids = w.submit(s, count)
 		for _, m := range w.machines {
-			s.Go(string(m.id), func(ctx context.Context) error {
+			s.Go(m.Name(), func(ctx context.Context) error {
 				for _, id := range ids {
 					if err := w.await(ctx, "a transaction to become final", func(tx *stm.Tx) bool { return w.finalBlock(tx, m, id) != nil }); err != nil {
 						return err

@@ -13,11 +13,11 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
@@ -62,9 +62,8 @@ type world struct {
 }
 
 type machine struct {
+	*simcluster.Machine
 	number int
-	id     p2p.PeerID
-	life   *simnode.Node
 	node   *app.Node
 	engine *node.Engine
 
@@ -90,7 +89,7 @@ func (w *world) run(ctx context.Context) (err error) {
 	w.net = simnet.New(p.links(params.Nodes))
 	defer func() {
 		for _, m := range w.machines {
-			err = cmp.Or(err, m.life.Crash(ctx))
+			err = cmp.Or(err, m.Crash(ctx))
 		}
 	}()
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
@@ -114,8 +113,8 @@ func (w *world) watch(ctx context.Context, ready func()) error {
 				return stm.ErrRetry
 			}
 			for _, m := range machines {
-				if err := m.life.Err(tx); err != nil && !errors.Is(err, simnode.ErrCrashed) {
-					return fmt.Errorf("%s: %w", m.id, err)
+				if err := m.Err(tx); err != nil && !errors.Is(err, simnode.ErrCrashed) {
+					return fmt.Errorf("%s: %w", m.Address(), err)
 				}
 			}
 			return nil
@@ -129,10 +128,11 @@ func (w *world) watch(ctx context.Context, ready func()) error {
 
 func (w *world) start(ctx context.Context, number int) error {
 	name, up := home.NodeName(number), stm.NewVar(false)
-	m := &machine{number: number, id: p2p.PeerID(name), life: simnode.New(ctx, name, simnode.Clock{})}
+	disk := simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync}
+	m := &machine{number: number, Machine: simcluster.NewMachine(ctx, simcluster.Config{Name: name, Net: w.net, Disk: disk})}
 	m.cpu.costs, m.followed = w.options.Costs, stm.NewVar(w.home.Genesis.Tip())
 	w.machines = append(w.machines, m)
-	err := m.life.Start(env.WithoutCancel(ctx), func(ctx context.Context) error {
+	err := m.Start(env.WithoutCancel(ctx), func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			if err := w.boot(ctx, s, m); err != nil {
 				return err
@@ -148,7 +148,7 @@ func (w *world) start(ctx context.Context, number int) error {
 }
 
 func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
-	disk, err := simdisk.New(simdisk.Config{WriteTime: diskWrite, SyncTime: diskSync}).Open(w.countSyncs(ctx))
+	disk, err := m.Disk().Open(w.countSyncs(ctx))
 	if err != nil {
 		return err
 	}
@@ -162,11 +162,11 @@ func (w *world) boot(ctx context.Context, s *registry.Scope, m *machine) error {
 	}
 	a.Protocols = catalog.Catalog{entry}
 	cfg := app.Config{
-		Name: string(m.id), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
+		Name: m.Name(), Genesis: w.home.Genesis, Key: w.home.Nodes[m.number].Leader, Store: computingStore{disk, m},
 		BodyBytes: w.proposalBytes(m), Mempool: w.mempool, GuardFile: home.GenerationFile,
 	}
 	bind := func(t app.Transport) (node.Network, error) {
-		network, err := w.net.Join(ctx, m.id, simnet.NodeConfig{Refuse: t.Refuse, BytesPerSecond: w.profile.megabits * 1e6 / 8, AcceptMax: 1024})
+		network, err := w.net.Join(ctx, m.Address(), simnet.NodeConfig{Refuse: t.Refuse, BytesPerSecond: w.profile.megabits * 1e6 / 8, AcceptMax: 1024})
 		return &countedNetwork{network, w.tapOf(ctx, m)}, err
 	}
 	var links app.Links

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -30,16 +31,15 @@ func (w *network) twins(ctx context.Context, r *rand.Rand) error {
 		return err
 	}
 	twin := w.newMember(ctx, m.index, fmt.Sprint(m.name, "-twin-", env.Now(ctx).Unix()))
-	images := m.disk.Images(ctx)
-	twin.disk, twin.release = images[len(images)-1], m.release
-	m.accused, m.refuses, twin.refuses = true, []p2p.PeerID{twin.address()}, []p2p.PeerID{m.address()}
+	twin.Disks, twin.release = m.CopyDisks(ctx), m.release
+	m.accused, m.refuses, twin.refuses = true, []p2p.PeerID{twin.Address()}, []p2p.PeerID{m.Address()}
 	for _, other := range w.members {
 		deaf := pick(r, m, twin)
-		deaf.refuses = append(deaf.refuses, other.address())
+		deaf.refuses = append(deaf.refuses, other.Address())
 	}
 	err := cmp.Or(w.start(ctx, m), w.start(ctx, twin), w.sleep(ctx, slots))
 	for _, machine := range []*member{m, twin} { // either may have stopped on seeing the other's votes
-		err = cmp.Or(err, w.freeMachine(env.WithoutCancel(ctx), machine, powerLoss))
+		err = cmp.Or(err, w.freeMachine(env.WithoutCancel(ctx), machine, simcluster.PowerLoss))
 	}
 	m.node, m.refuses, m.lost = nil, nil, true
 	return err
@@ -62,7 +62,7 @@ func (w *network) faultyRelease(ctx context.Context, r *rand.Rand) error {
 	defer m.unclaim()
 	from, slots := query(ctx, m.node.Core.Tip).BlockNo+3, 4+w.faultSlots(r)
 	faulty, err := w.ledger.Faulty(w.active, from)
-	if err = cmp.Or(err, w.takeDown(ctx, m, killed)); err != nil || m.lost {
+	if err = cmp.Or(err, w.takeDown(ctx, m, simcluster.Killed)); err != nil || m.lost {
 		return err
 	}
 	w.Logf(ctx, "%s runs a release with a bug from block %d on, for %d slots", m.name, from, slots)

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/stm"
@@ -42,7 +43,7 @@ func (w *network) outage(ctx context.Context, r *rand.Rand) error {
 	var down []string
 	for _, m := range all {
 		if err == nil && m.stake.most > 0 && w.mayHaveQuorum() {
-			down, m.away, err = append(down, m.name), true, w.takeDown(ctx, m, killed)
+			down, m.away, err = append(down, m.name), true, w.takeDown(ctx, m, simcluster.Killed)
 		}
 	}
 	if err != nil {
@@ -100,7 +101,7 @@ func (w *network) blackout(ctx context.Context, r *rand.Rand) error {
 	slots := pick(r, 1, 20, 120)
 	w.Logf(ctx, "all machines lose power for %d slots", slots)
 	for _, m := range all {
-		err = cmp.Or(err, w.takeDown(ctx, m, powerLoss))
+		err = cmp.Or(err, w.takeDown(ctx, m, simcluster.PowerLoss))
 	}
 	return cmp.Or(err, w.sleep(ctx, slots))
 }
@@ -126,7 +127,7 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	}
 	w.Logf(ctx, "all disks are lost, and the operators restore a backup of %s with final block %d", source.name, final)
 	for _, m := range all {
-		err = cmp.Or(err, w.takeDown(ctx, m, powerLoss))
+		err = cmp.Or(err, w.takeDown(ctx, m, simcluster.PowerLoss))
 	}
 	if err = cmp.Or(err, w.sleep(ctx, 1)); err != nil {
 		return err

@@ -2,6 +2,7 @@ package chains
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/registry"
@@ -25,7 +26,10 @@ func drawEvent(r *rand.Rand) event {
 
 // drawSolitaryEvent returns an event that needs a healthy network, or nil.
 func drawSolitaryEvent(r *rand.Rand) event {
-	return pick[event](r, (*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum, (*network).halt, nil, nil)
+	return pick[event](r,
+		(*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum,
+		(*network).halt, (*network).olderCopy, nil,
+	)
 }
 
 // live runs the episodes. The oracles judge the network after each.
@@ -75,6 +79,10 @@ func (w *network) overlap(ctx context.Context, first int) (took bool, err error)
 				}
 				return e(w, ctx, r)
 			})
+			// Drift does little alone, so it accompanies other events.
+			if r := w.Rand(fmt.Sprint("drift ", number)); r.IntN(6) == 0 {
+				s.Go("drift", func(ctx context.Context) error { return w.driftClock(ctx, r) })
+			}
 		}
 		return nil
 	})

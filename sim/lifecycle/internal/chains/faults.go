@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -30,7 +31,7 @@ func (w *network) crash(ctx context.Context, r *rand.Rand) error {
 	}
 	defer m.unclaim()
 	for again := true; again; again = r.IntN(3) == 0 {
-		how, slots := pick(r, stopped, killed, powerLoss, vanished), w.faultSlots(r)
+		how, slots := drawEnding(r), w.faultSlots(r)
 		w.Logf(ctx, "%s %s, and stays down for %d slots", m.name, how, slots)
 		err := cmp.Or(w.takeDown(ctx, m, how), w.sleep(ctx, slots))
 		if err != nil || m.lost {
@@ -51,9 +52,8 @@ func (w *network) pause(ctx context.Context, r *rand.Rand) error {
 	defer m.unclaim()
 	slots := w.faultSlots(r)
 	w.Logf(ctx, "%s is paused for %d slots", m.name, slots)
-	m.paused = true
-	defer func() { m.paused, m.watch = false, watch{} }()
-	return cmp.Or(m.Pause(ctx), w.sleep(ctx, slots), m.Resume(ctx))
+	defer func() { m.watch = watch{} }()
+	return w.inject(ctx, simcluster.Pause(m.Machine), slots)
 }
 
 func (w *network) partition(ctx context.Context, r *rand.Rand) error {
@@ -66,7 +66,7 @@ func (w *network) partition(ctx context.Context, r *rand.Rand) error {
 	var names []string
 	for _, m := range w.present() {
 		if r.IntN(3) == 0 {
-			side, names = append(side, m.address()), append(names, m.name)
+			side, names = append(side, m.Address()), append(names, m.name)
 		}
 	}
 	if len(side) == 0 {
@@ -74,7 +74,7 @@ func (w *network) partition(ctx context.Context, r *rand.Rand) error {
 	}
 	slots := w.faultSlots(r)
 	w.Logf(ctx, "a partition cuts off %s for %d slots", strings.Join(names, ", "), slots)
-	return cmp.Or(w.net.Part(ctx, side...), w.sleep(ctx, slots), w.net.Heal(ctx))
+	return w.inject(ctx, simcluster.Partition(w.net, side), slots)
 }
 
 // clog holds up what one machine sends, or what it receives, and closes no connection.
@@ -86,17 +86,16 @@ func (w *network) clog(ctx context.Context, r *rand.Rand) error {
 	defer m.unclaim()
 	slots, direction := w.faultSlots(r), pick(r, "from", "to")
 	w.Logf(ctx, "nothing travels %s %s for %d slots", direction, m.name, slots)
-	each := func(change func(ctx context.Context, from, to p2p.PeerID) error) (err error) {
-		for _, other := range w.members {
-			if other != m && direction == "from" {
-				err = cmp.Or(err, change(ctx, m.address(), other.address()))
-			} else if other != m {
-				err = cmp.Or(err, change(ctx, other.address(), m.address()))
-			}
+	from, to := []p2p.PeerID{m.Address()}, []p2p.PeerID{}
+	for _, other := range w.members {
+		if other != m {
+			to = append(to, other.Address())
 		}
-		return err
 	}
-	return cmp.Or(each(w.net.Clog), w.sleep(ctx, slots), each(w.net.Unclog))
+	if direction == "to" {
+		from, to = to, from
+	}
+	return w.inject(ctx, w.links.Sever(from, to, simcluster.OneWay), slots)
 }
 
 // slowLinks delays all messages by up to three slots, or narrows one uplink.
@@ -110,7 +109,7 @@ func (w *network) slowLinks(ctx context.Context, r *rand.Rand) error {
 	if r.IntN(2) == 0 {
 		m, rate := pick(r, w.present()...), pick(r, 4<<10, 32<<10)
 		w.Logf(ctx, "%s sends only %d bytes per second for %d slots", m.name, rate, slots)
-		return cmp.Or(w.net.Throttle(ctx, m.address(), rate), w.sleep(ctx, slots), w.net.Throttle(ctx, m.address(), 0))
+		return w.inject(ctx, simcluster.Throttle(w.net, m.Address(), rate), slots)
 	}
 	w.lag = w.slot * pick[time.Duration](r, 1, 4, 12) / 4
 	defer func() { w.lag = 0 }()
@@ -129,25 +128,35 @@ func (w *network) jumpClock(ctx context.Context, r *rand.Rand) error {
 	restart := r.IntN(2) == 0
 	if restart {
 		w.Logf(ctx, "%s restarts with a clock that is off by %v for %d slots", m.name, skew, slots)
-		if err := w.takeDown(ctx, m, powerLoss); err != nil {
+		if err := w.takeDown(ctx, m, simcluster.PowerLoss); err != nil {
 			return err
 		}
 	} else {
 		w.Logf(ctx, "the clock of %s jumps by %v for %d slots", m.name, skew, slots)
 	}
-	m.setSkew(skew)
-	defer m.setSkew(0)
-	if restart && !m.lost {
-		if err := w.start(ctx, m); err != nil {
-			return err
-		}
+	fault := simcluster.Skew(m.Node, skew)
+	err := fault.Inject(ctx)
+	if err == nil && restart && !m.lost {
+		err = w.start(ctx, m)
 	}
-	return w.sleep(ctx, slots)
+	return cmp.Or(err, w.sleep(ctx, slots), fault.Undo(ctx))
 }
 
-func (m *member) setSkew(skew time.Duration) {
-	m.StepClock(skew - m.skew)
-	m.skew = skew
+// driftClock lets a clock run fast or slow by 5%, whatever else befalls its machine, and then sets it
+// right. The error stays below clockSkew.
+func (w *network) driftClock(ctx context.Context, r *rand.Rand) error {
+	m := pick(r, w.present()...)
+	done := w.hold("clock of " + m.name)
+	if done == nil {
+		return nil
+	}
+	defer done()
+	ppm, slots := pick[int64](r, -50_000, 50_000), w.faultSlots(r)
+	w.Logf(ctx, "the clock of %s drifts by %d ppm for %d slots", m.name, ppm, slots)
+	w.Reach(pathDrift)
+	gainPerSlot := w.slot * time.Duration(ppm) / 1_000_000
+	defer m.StepClock(-time.Duration(slots) * gainPerSlot)
+	return w.inject(ctx, simcluster.Drift(m.Node, ppm, 0), slots)
 }
 
 // overload lets the clients send more at once than blocks and mempools hold.
@@ -171,7 +180,7 @@ func (w *network) absence(ctx context.Context, r *rand.Rand) error {
 	defer m.unclaim()
 	blocks := w.window() + w.protocol.decisionsKept() + 4
 	w.Logf(ctx, "%s is away for %d blocks", m.name, blocks)
-	if err := cmp.Or(w.takeDown(ctx, m, pick(r, stopped, powerLoss)), w.awaitBlocks(ctx, blocks)); err != nil || m.lost {
+	if err := cmp.Or(w.takeDown(ctx, m, pick(r, stopped, simcluster.PowerLoss)), w.awaitBlocks(ctx, blocks)); err != nil || m.lost {
 		return err
 	}
 	w.Logf(ctx, "%s returns", m.name)
@@ -182,5 +191,5 @@ func (w *network) absence(ctx context.Context, r *rand.Rand) error {
 		return err
 	}
 	w.Logf(ctx, "%s loses power while it catches up", m.name)
-	return w.takeDown(ctx, m, powerLoss)
+	return w.takeDown(ctx, m, simcluster.PowerLoss)
 }

@@ -29,6 +29,7 @@ const (
 	oracleOnce      = "each transaction runs once"
 	oracleProgress  = "progress"
 	oracleRemedy    = "remedies work"
+	oracleStale     = "an older store is refused"
 	oracleSuccess   = "transactions succeed"
 	oracleTakesPart = "every validator takes part"
 	oracleState     = "equal states"

@@ -7,12 +7,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simdisk"
-	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/store"
 )
 
@@ -20,7 +20,7 @@ const diskBytes = 1 << 30
 
 // member is one machine, with what outlasts the restarts of its node.
 type member struct {
-	*simnode.Node
+	*simcluster.Machine
 	index   int
 	name    string
 	key     sign.PrivateKey
@@ -30,7 +30,6 @@ type member struct {
 	weight  uint64 // when the network was last healthy
 
 	// These are the machine and its configuration.
-	disk    *simdisk.Disk
 	files   process.MemoryFiles // are kept with the key, and outlast a disk
 	disks   int                 // how many it has lost
 	release *app.App            // is installed
@@ -49,11 +48,9 @@ type member struct {
 	exitSeen  int  // the last incarnation whose end has been dealt with
 
 	// These are the faults that it has, or has had.
-	paused     bool
 	refuses    []p2p.PeerID  // the machines with which it has no connection while it has a twin
 	accused    bool          // its key has run on two machines
 	faultyAt   chain.BlockNo // since the last repair, it has run a release with a bug from this height on
-	skew       time.Duration // of its clock
 	filled     bool          // its disk is nearly full
 	everFilled bool          // the node may therefore end for lack of space, even after the disk was enlarged
 
@@ -66,11 +63,13 @@ type member struct {
 }
 
 func (w *network) newMember(ctx context.Context, i int, name string) *member {
-	machine := simnode.New(ctx, name, simnode.Clock{})
+	machine := simcluster.NewMachine(ctx, simcluster.Config{
+		Name: name, Net: w.net, Disk: simdisk.Config{WriteTime: 50 * time.Microsecond, SyncTime: w.sync, CapacityBytes: diskBytes},
+	})
 	machine.UseMonotonicClock()
 	m := &member{
-		Node: machine, index: i, name: name, key: keyOf(i),
-		disk: w.newDisk(), files: process.MemoryFiles{}, release: w.ledger.Releases[0], health: health.NewMonitor(),
+		Machine: machine, index: i, name: name, key: keyOf(i),
+		files: process.MemoryFiles{}, release: w.ledger.Releases[0], health: health.NewMonitor(),
 	}
 	if w.signerLatency > 0 && !w.isFullNode(m) {
 		m.signer = &signer{key: m.key, latency: w.signerLatency}
@@ -78,14 +77,8 @@ func (w *network) newMember(ctx context.Context, i int, name string) *member {
 	return m
 }
 
-func (w *network) newDisk() *simdisk.Disk {
-	return simdisk.New(simdisk.Config{WriteTime: 50 * time.Microsecond, SyncTime: w.sync, CapacityBytes: diskBytes})
-}
-
-func (m *member) address() p2p.PeerID { return p2p.PeerID(m.name) }
-
 // answers reports whether the node would answer a request.
-func (m *member) answers() bool { return m.node != nil && !m.paused }
+func (m *member) answers() bool { return m.node != nil && !m.Paused() }
 
 func (m *member) ready(ctx context.Context) bool {
 	return m.answers() && query(ctx, m.health.Ready) == nil

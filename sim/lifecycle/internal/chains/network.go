@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
@@ -32,6 +33,7 @@ type network struct {
 	protocol protocol
 	genesis  chain.Genesis
 	net      *simnet.Net
+	links    *simcluster.Links
 	lag      time.Duration // added to the latency by a fault
 
 	members  []*member
@@ -81,7 +83,7 @@ func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, parameters s
 		verdict = nil
 	}
 	for _, m := range w.members {
-		verdict = errors.Join(verdict, m.Crash(ctx), m.disk.PowerLoss(ctx))
+		verdict = errors.Join(verdict, m.TakeDown(ctx, simcluster.PowerLoss))
 	}
 	return verdict
 }
@@ -93,6 +95,7 @@ func (w *network) found(ctx context.Context) (err error) {
 	w.net = simnet.New(simnet.Config{IdleTimeout: idleTimeout, Delay: func(r *rand.Rand) time.Duration {
 		return w.latency + time.Duration(r.Int64N(int64(w.latency/2))) + w.lag
 	}})
+	w.links = simcluster.NewLinks(w.net)
 	w.genesis = chain.Genesis{Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: w.slot, Weights: w.weights}
 	w.rules.capped = w.oldRules
 	machines := w.validators + w.fullNodes + spares
@@ -125,6 +128,11 @@ func (w *network) found(ctx context.Context) (err error) {
 // sleep lets so many slots pass.
 func (w *network) sleep(ctx context.Context, slots int) error {
 	return env.Sleep(ctx, time.Duration(slots)*w.slot)
+}
+
+// inject lets a fault last for so many slots.
+func (w *network) inject(ctx context.Context, f simcluster.Fault, slots int) error {
+	return f.For(ctx, time.Duration(slots)*w.slot)
 }
 
 // await polls once per slot until missing returns nil. After the limit, the oracle objects.

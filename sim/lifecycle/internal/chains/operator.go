@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -75,7 +76,7 @@ func (w *network) handleExit(ctx context.Context, m *member) error {
 		return nil
 	}
 	w.Logf(ctx, "%s has ended: %.300v", m.name, exit)
-	if err := w.freeMachine(ctx, m, killed); err != nil {
+	if err := w.freeMachine(ctx, m, simcluster.Killed); err != nil {
 		return err
 	}
 	faulty := m.faultyAt > 0
@@ -102,7 +103,7 @@ func (w *network) handleExit(ctx context.Context, m *member) error {
 func (w *network) enlarge(ctx context.Context, m *member) error {
 	w.Logf(ctx, "the operator enlarges the disk of %s", m.name)
 	m.filled = false
-	return m.disk.Resize(ctx, diskBytes)
+	return m.Disk().Resize(ctx, diskBytes)
 }
 
 // rollBack removes what a faulty release has stored. If that is final, the node needs a restore.

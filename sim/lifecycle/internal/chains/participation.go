@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -24,7 +25,7 @@ func (w *network) bareQuorum(ctx context.Context, r *rand.Rand) error {
 	var down []string
 	for _, m := range all {
 		if m.away = m.stake.most > 0; err == nil && m.away && w.tolerable() && !w.holdsTransactions(m) {
-			down, err = append(down, m.name), w.takeDown(ctx, m, killed)
+			down, err = append(down, m.name), w.takeDown(ctx, m, simcluster.Killed)
 		} else {
 			m.away = false
 		}

@@ -15,6 +15,7 @@ const (
 	pathDiskFull     = "chain: a node stops on a full disk"
 	pathDiverged     = "chain: a node notices that it has diverged"
 	pathDowngraded   = "chain: a node returns to the release before"
+	pathDrift        = "chain: a clock drifts"
 	pathEquivocation = "chain: a double signature is noticed"
 	pathFork         = "chain: a node switches to another fork"
 	pathHalted       = "chain: all nodes halt at a height and resume"
@@ -29,6 +30,7 @@ const (
 	pathRules        = "chain: the rules switch to a new version"
 	pathSignedAgain  = "chain: a client signs again after an upgrade"
 	pathStakeMoved   = "chain: the weights of the validators change"
+	pathStale        = "chain: a validator refuses an older store"
 	pathUpgraded     = "chain: an upgrade takes effect"
 	pathWriteFailed  = "chain: a node stops on a failed write"
 )
@@ -38,7 +40,7 @@ func pathOf(k health.Kind) string { return "chain: a node reports " + string(k) 
 // paths returns those that a ledger can reach under a protocol.
 func (l Ledger) paths(p protocol) []string {
 	all := []string{
-		pathBareQuorum, pathDiskFull, pathHalted, pathMempoolFull, pathRestored, pathRestoredAll, pathWriteFailed,
+		pathBareQuorum, pathDiskFull, pathDrift, pathHalted, pathMempoolFull, pathRestored, pathRestoredAll, pathStale, pathWriteFailed,
 		pathOf(health.Behind), pathOf(health.DiskFull), pathOf(health.NoPeers),
 	}
 	add := func(holds bool, paths ...string) {

@@ -3,12 +3,14 @@ package chains
 import (
 	"context"
 	"errors"
+	"math/rand/v2"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/mempool"
@@ -54,7 +56,7 @@ func (w *network) start(ctx context.Context, m *member) error {
 
 // boot starts the node on its machine's disk and network.
 func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error {
-	disk, err := registry.Acquire(s, "disk", m.disk.Open, func(_ context.Context, st store.Store) error { return st.Close() })
+	disk, err := registry.Acquire(s, "disk", m.Disk().Open, func(_ context.Context, st store.Store) error { return st.Close() })
 	if err != nil {
 		return err
 	}
@@ -73,27 +75,24 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 	}
 	bind := func(t app.Transport) (node.Network, error) {
 		refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || t.Refuse(p) }
-		return w.net.Join(ctx, m.address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
+		return w.net.Join(ctx, m.Address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
 	}
 	m.node, err = m.release.Start(m.files.Mount(ctx), s, w.config(m, m.store), bind, links)
 	return err
 }
 
-// The ways in which a node goes down.
-type ending string
+// stopped is the ending in good order, which only takeDown knows.
+const stopped simcluster.Ending = "is stopped"
 
-const (
-	stopped   ending = "is stopped"
-	killed    ending = "is killed"
-	powerLoss ending = "loses power"
-	vanished  ending = "loses power unnoticed"
-)
+func drawEnding(r *rand.Rand) simcluster.Ending {
+	return pick(r, stopped, simcluster.Killed, simcluster.PowerLoss, simcluster.Vanished)
+}
 
 // stopTimeout is how long a supervisor waits for a node to stop before it kills the process.
 const stopTimeout = 30 * time.Second
 
 // takeDown ends a node, unless it has ended by itself. An error of that kind is not hidden.
-func (w *network) takeDown(ctx context.Context, m *member, how ending) error {
+func (w *network) takeDown(ctx context.Context, m *member, how simcluster.Ending) error {
 	if err := w.handleExit(ctx, m); err != nil {
 		return err
 	}
@@ -101,28 +100,21 @@ func (w *network) takeDown(ctx context.Context, m *member, how ending) error {
 		limited, cancel := env.WithTimeout(ctx, stopTimeout)
 		_ = m.Stop(limited, errEnded) // how it ends does not matter any more
 		cancel()
+		how = simcluster.Killed
 	}
-	m.node, m.paused = nil, false
+	m.node = nil
 	return w.freeMachine(ctx, m, how)
 }
 
 // freeMachine frees what a node has held: its tasks, its disk and its connections.
-func (w *network) freeMachine(ctx context.Context, m *member, how ending) error {
-	loseDisk, loseLinks := m.disk.Kill, w.net.Drop
-	if how == powerLoss || how == vanished {
-		loseDisk = m.disk.PowerLoss
-	}
-	if how == vanished {
-		loseLinks = w.net.Vanish
-	}
-	err := m.Crash(ctx)
+func (w *network) freeMachine(ctx context.Context, m *member, how simcluster.Ending) error {
 	m.exitSeen = query(ctx, m.Lives)
-	return errors.Join(err, loseDisk(ctx), loseLinks(ctx, m.address()))
+	return m.TakeDown(ctx, how)
 }
 
 // offline runs a command on the store of a node that is down.
 func (w *network) offline(ctx context.Context, m *member, command func(context.Context, *app.Prepared) error) error {
-	st, err := m.disk.Open(ctx)
+	st, err := m.Disk().Open(ctx)
 	if err != nil {
 		return err
 	}

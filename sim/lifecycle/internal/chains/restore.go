@@ -32,7 +32,8 @@ func (w *network) canVote(ctx context.Context, m *member) bool {
 }
 
 func (w *network) wipe(m *member) {
-	m.disk, m.lost, m.filled, m.pin, m.release = w.newDisk(), false, false, chain.Hash{}, w.ledger.Releases[w.newest]
+	m.Wipe()
+	m.lost, m.filled, m.pin, m.release = false, false, chain.Hash{}, w.ledger.Releases[w.newest]
 	m.trusts = false
 	m.disks++
 }
@@ -74,7 +75,7 @@ func (w *network) replaceDisk(ctx context.Context, m *member) error {
 func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped time.Time, all bool) error {
 	w.wipe(m)
 	m.lost = true
-	st, err := m.disk.Open(ctx)
+	st, err := m.Disk().Open(ctx)
 	if err != nil {
 		return err
 	}
@@ -85,5 +86,5 @@ func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped
 	accept := func(string) (catalog.Entry, error) { return w.protocol.Entry, nil }
 	_, err = app.Restore(m.files.Mount(ctx), st, bytes.NewReader(backup), cfg, accept)
 	m.lost = err != nil
-	return cmp.Or(err, m.disk.PowerLoss(ctx))
+	return cmp.Or(err, m.Disk().PowerLoss(ctx))
 }

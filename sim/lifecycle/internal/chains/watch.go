@@ -126,7 +126,7 @@ func (w *network) checkAccusation(by *member, e node.PeerEvent) {
 	if !ok || e.Kind != node.Violated || v.Kind == p2p.Timeout || v.Kind == p2p.Stalled || errors.Is(v, p2p.ErrUnproven) {
 		return
 	}
-	if slices.ContainsFunc(w.members, func(m *member) bool { return m.address() == v.Peer && !m.accused }) {
+	if slices.ContainsFunc(w.members, func(m *member) bool { return m.Address() == v.Peer && !m.accused }) {
 		w.accusation = trial.Violated(oracleBlame, "%s bans a correct node: %v", by.name, v)
 	}
 }
