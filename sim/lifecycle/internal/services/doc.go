@@ -49,6 +49,7 @@
 //   - If an event is alone in its episode, operations succeed at once, a silent member is reported within
 //     10 timeouts, a full disk within 30, a stopping leader hands over within half a timeout, and at least a
 //     third of the capacity is answered in time under overload, if a single call takes under a third of the deadline.
+//     Writes also succeed within 30 timeouts while the voters whose disks have room are a quorum.
 //   - No member fills a disk on which other programs leave half of its reserve. A disk holds at most 64 KiB,
 //     twice the log that the options keep, and four times the state with its sessions. A replica's memory is at
 //     most 1 MiB, 256 KiB per member, and three times that log and state. A transfer may delay pruning by 90s.

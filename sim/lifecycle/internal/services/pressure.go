@@ -33,6 +33,7 @@ func (w *world) fillDisks(ctx context.Context, r *rand.Rand) {
 			w.Reach(pathPaused)
 		}
 	}
+	w.judgeQuorumWithRoom(ctx, r, struck)
 	w.logf("the operator enlarges the disks of %v", struck)
 	for _, m := range struck {
 		for _, d := range m.disks {
@@ -61,6 +62,24 @@ func (w *world) judgeWarning(ctx context.Context, m *member) {
 	if w.alone && !w.eventually(ctx, progressTimeouts, told) {
 		w.stuck(ctx, "status is true", "%s has less than its reserve left, and no warning", m)
 	}
+}
+
+// judgeQuorumWithRoom objects if full disks stop the writes, although the other voters are a quorum.
+func (w *world) judgeQuorumWithRoom(ctx context.Context, r *rand.Rand, full []*member) {
+	if !w.alone || len(those(full, func(m *member) bool { return !m.learner })) > w.spare() {
+		return
+	}
+	w.withClient(ctx, r, func(ctx context.Context, c *client) {
+		var err error
+		written := w.eventually(ctx, progressTimeouts, func() bool {
+			err = c.write(ctx, callTimeouts, 0)
+			return err == nil
+		})
+		if !written {
+			w.stuck(ctx, "commands complete", "only %v lack space, and writes have failed for %d timeouts: %v", full, progressTimeouts, err)
+		}
+		w.logf("a quorum with room accepts writes")
+	})
 }
 
 // overload slows Apply down, and offers three times what it can do. A few single calls come first, from
