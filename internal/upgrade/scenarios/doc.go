@@ -1,0 +1,10 @@
+// Package scenarios holds small programs that work on a release, and so must work today. Each lies near a
+// refusal, a wait, a copy or a default that a later release has added.
+//
+// `go test` runs all of them on today's code. `bash .ci/compat scenarios` also copies them into each
+// released tree, and runs those whose call of passesOn names that release. Add -all to run the others
+// there too, which shows that they fail.
+//
+// A scenario uses only the public API of v0.2.0. A file that v0.1.0 cannot compile excludes itself by a
+// build tag.
+package scenarios

@@ -1,0 +1,133 @@
+//go:build !release_0b917c6
+
+package scenarios
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/gasper"
+	"github.com/synodkit/synod/consensus/grandpa"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/hosted"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// hostedEngine returns a chainNode.prepare that moves the node's key into an engine.
+func hostedEngine(p host.Protocol) func(*nodeConfig) error {
+	return func(c *nodeConfig) (err error) {
+		config := hosted.Config{Genesis: c.Genesis, Key: c.Key, Store: c.Store}
+		c.Key = sign.PrivateKey{}
+		if _, traits := p.Describe(); !traits.Gadget {
+			c.Engine, err = hosted.New(p, config)
+			return err
+		}
+		producer, err := node.RoundRobin(node.RoundRobinConfig{Genesis: c.Genesis, Key: config.Key, Store: c.Store})
+		if err == nil {
+			c.Engine, err = hosted.NewGadget(p, producer, config)
+		}
+		return err
+	}
+}
+
+// copyFamily copies all the fields that v0.2.0 has.
+func copyFamily[P any](f host.Family[P]) host.Protocol {
+	return host.Family[P]{
+		Name: f.Name, Traits: f.Traits, Facts: f.Facts, Direct: f.Direct, DirectBytesPerSecond: f.DirectBytesPerSecond,
+		Table: f.Table, VerifyDecision: f.VerifyDecision,
+	}
+}
+
+func copyLogFamily[P any](f host.LogFamily[P]) host.Protocol {
+	return host.LogFamily[P]{
+		Name: f.Name, Messages: f.Messages, Table: f.Table, WriteBytes: f.WriteBytes, Changes: f.Changes, Numbers: f.Numbers, Fixed: f.Fixed,
+	}
+}
+
+func (w *world) runProtocol(p host.Protocol) []*chainNode {
+	nodes := w.newChain(3, 0)
+	for i, n := range nodes {
+		n.config.K, n.prepare = 200, hostedEngine(p)
+		n.config.Dial = []string{nodes[(i+1)%len(nodes)].name}
+		w.NoError(n.start())
+	}
+	nodes[0].finalizeNewBlocks()
+	return nodes
+}
+
+func (n *chainNode) finalizeNewBlocks() {
+	goal := n.height() + 5
+	n.world.NoError(await(n.world.within(3*time.Minute), func(tx *stm.Tx) bool { return n.Finalized(tx).BlockNo >= goal }))
+}
+
+// restore gives a stopped node a copy of another store.
+func (n *chainNode) restore(from store.Store, c recovery.Config) {
+	w := n.world
+	var checkpoint bytes.Buffer
+	_, err := store.WriteCheckpoint(w.ctx, &checkpoint, from)
+	w.NoError(err)
+	n.config.Store = store.NewMemory()
+	_, err = store.Restore(w.ctx, n.config.Store, &checkpoint)
+	w.NoError(err)
+	c.Genesis, c.Key = n.config.Genesis, n.config.Key
+	w.NoError(recovery.Rejoin(w.ctx, n.config.Store, c))
+}
+
+func TestCopyOfRaftRunsAndRecovers(t *testing.T) {
+	passesOn(t, v020)
+	simulate(t, func(w *world) {
+		p := copyLogFamily(raft.Protocol())
+		nodes := w.runProtocol(p)
+		nodes[2].stop()
+		stopped := env.Now(w.ctx)
+		w.sleep(20 * time.Second)
+		nodes[2].restore(nodes[0].config.Store, recovery.Config{Protocol: p, Stopped: stopped})
+		w.NoError(nodes[2].start())
+		nodes[1].stop()
+		nodes[2].finalizeNewBlocks()
+	})
+}
+
+func TestCopiesOfFinalityProtocolsResumeFromABackup(t *testing.T) {
+	passesOn(t, v020)
+	shortEpochs, err := gasper.New(gasper.Config{SlotsPerEpoch: 3})
+	require.NoError(t, err)
+	for name, p := range map[string]host.Protocol{"gasper": copyFamily(shortEpochs), "grandpa": copyFamily(grandpa.Protocol())} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, func(w *world) {
+				nodes := w.runProtocol(p)
+				for _, n := range nodes {
+					n.stop()
+				}
+				backup := nodes[0].config.Store
+				for _, n := range nodes {
+					n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true})
+					w.NoError(n.start())
+				}
+				nodes[0].finalizeNewBlocks()
+			})
+		})
+	}
+}
+
+func TestReplacedRulesOfRaftAreNotIgnored(t *testing.T) {
+	passesOn(t, v030)
+	simulate(t, func(w *world) {
+		p := raft.Protocol()
+		p.Table = func(replog.Setup) rule.Table[*raft.Server] { return rule.Table[*raft.Server]{} }
+		n := w.newChain(1, 0)[0]
+		n.prepare = hostedEngine(p)
+		w.ErrorIs(n.start(), host.ErrConfig)
+	})
+}
