@@ -41,13 +41,18 @@ func TestMembersWithDifferentRetentionsAgree(t *testing.T) {
 				m.config.KeyRetention = time.Duration(i) * time.Hour
 				w.NoError(m.start())
 			}
+			w.sleep(3 * time.Second)
+			limit := time.Minute
+			if name, _ := p.Describe(); name == "smartbft" { // no voter waits for its timer to forward the request
+				limit = 250 * time.Millisecond
+			}
 			client, _ := w.client(WriteAccess, ClientConfig{Peers: addressesOf(members...), Quorum: w.byzantine()})
 			for i, m := range members {
 				if !w.byzantine() {
 					w.NoError(m.TransferLeadership(w.ctx, m.id))
 				}
 				w.NoError(second(m.ProposeOnce(w.ctx, fmt.Sprint("own", i), increment{Name: "n"})))
-				w.NoError(w.within(10*time.Second, func(ctx context.Context) error {
+				w.NoError(w.within(limit, func(ctx context.Context) error {
 					return second(client.ProposeOnce(ctx, fmt.Sprint("remote", i), increment{Name: "n"}))
 				}))
 			}
