@@ -243,7 +243,7 @@ func (m lingeringTally) Apply(ctx context.Context, index uint64, c increment) (c
 
 func TestReopenedMachineHasNoDiscardedCommand(t *testing.T) {
 	everyProtocol(t, func(w *world) {
-		w.noSnapshots()
+		w.durable = true
 		members, released := w.cluster(), stm.NewVar(false)
 		data, err := OpenDiskMap(w.ctx, store.NewMemory(), "")
 		w.NoError(err)
