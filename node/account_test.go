@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/keepalive"
@@ -49,6 +50,7 @@ func TestAccounts(t *testing.T) {
 
 // TestGreed: who asks for more than the node can take, and never stops, is kept waiting, then penalised, and only at last refused; others do not notice.
 func TestGreed(t *testing.T) {
+	long.SkipUnlessWide(t)
 	r := sim.Run(1, func(ctx context.Context) error {
 		ping := attack{act: func(ctx context.Context, p *puppet) error {
 			if err := p.greet(ctx); err != nil {

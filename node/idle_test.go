@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
 )
@@ -37,6 +38,7 @@ func steps(t *testing.T, slot time.Duration, blocks chain.BlockNo, beside func(c
 
 // TestNothingPolls: what an idle network does in a longer slot is the slot's block as ever, and more keepalive pings and clock readings: nothing else comes with time.
 func TestNothingPolls(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const longer, pairs, most = 8, 20, 3 // seconds; directed pairs of five nodes; steps a second that these of a pair take, generously
 	added := func(beside func(ctx context.Context) error) int {
 		perSlot := func(slot time.Duration) int { return (steps(t, slot, 60, beside) - steps(t, slot, 20, beside)) / 40 }

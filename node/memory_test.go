@@ -125,6 +125,7 @@ func grown(seconds int, each func(sel chainsel.Selection[state])) (bytes int, r 
 
 // TestFlatMemory: once every bound is full, what nodes hold does not grow with the time they run.
 func TestFlatMemory(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const bound = 256 << 10
 	seconds := long.N(150, verifiedHeaders)
 	flat, r := grown(seconds, func(chainsel.Selection[state]) {})

@@ -109,10 +109,12 @@ func (s *stage) weather(ctx context.Context, p plant, length time.Duration, faul
 }
 
 func TestNodesInAStorm(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simtest.Check(t, storm(nil), simtest.Runs(long.N(2, 1000)))
 }
 
 func TestPlantedInNodes(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, c := range map[string]struct {
 		scenario func(ctx context.Context) error
 		want     []string

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	merkle "github.com/synodkit/synod/state"
@@ -68,6 +69,9 @@ func simulateSteps(t *testing.T, protocol string, validators int, l stepLedger, 
 
 func TestApplyCanHaltTheNode(t *testing.T) {
 	for protocol, oldestKnown := range map[string]chain.BlockNo{"tendermint": 7, "raft": 7, "mysticeti": 7, "leaderschedule": 1} {
+		if !long.Runs(protocol, "tendermint", "leaderschedule") {
+			continue
+		}
 		simulateSteps(t, protocol, 4, stepsBetween(1, 6, ledger.ErrHalt), func(c *stepCluster) {
 			c.Start(c.All()...)
 			c.Sleep(30 * time.Second)

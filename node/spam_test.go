@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/keepalive"
@@ -109,6 +110,7 @@ func malformed(n int) []byte { return fmt.Appendf(nil, "spam %d", n) }
 
 // TestTransactionSpam: what no honest node does convicts a peer. What one might do convicts nobody, and costs little. The others go on, within bounds.
 func TestTransactionSpam(t *testing.T) {
+	long.SkipUnlessWide(t)
 	lie := func(n uint32) func([]byte) uint32 { return func([]byte) uint32 { return n } }
 	for _, tc := range []struct {
 		name   string

@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/blockfetch"
@@ -108,6 +109,7 @@ func spread(t *testing.T, delay time.Duration) (took []time.Duration, bytes bloc
 // TestTardyPeer: where the nearest peer of most nodes is slow or silent, blocks come to all nearly as fast as without it (375 ms along the line), and little comes twice.
 // When a claim lasted as long as its request, up to 10 s, blocks took 3.4 s with the slow one, and the first with the silent one 7.6 s.
 func TestTardyPeer(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, delay := range []time.Duration{0, 2 * time.Second, time.Hour} {
 		took, bytes := spread(t, delay)
 		median, most := took[len(took)/2], took[len(took)-1]

@@ -90,6 +90,7 @@ func liar(known bool) func(ctx context.Context) error {
 
 // TestLiar: honest nodes agree in spite of a node that alters, repeats and withholds what it says, and record what it did.
 func TestLiar(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simtest.Check(t, liar(true), simtest.Runs(long.N(6, 500)))
 	report := simtest.Finds(t, liar(false), simtest.Replays(long.N(8, 200)))
 	require.Contains(t, report, "no honest node is accused")

@@ -133,7 +133,7 @@ func TestAnotherClustersStore(t *testing.T) {
 }
 
 func TestDamagedSnapshot(t *testing.T) {
-	everyProtocol(t, func(w *world) {
+	everyShape(t, func(w *world) {
 		members := w.cluster()
 		m := members[0]
 		w.add(m.Client, 10)

@@ -155,16 +155,21 @@ func verifyFakes(claims []consensus.Claim) (bad []int) {
 }
 
 // forProtocols runs a test with every final protocol of the catalogue. Without -long, only limits it
-// to those named. The quick form runs the first two of them, or one of each shape if only is nil.
+// to those named. The quick form runs the first of them, or one of each shape if only is nil.
 func forProtocols(t *testing.T, only []string, test func(t *testing.T, p host.Protocol)) {
-	if !long.Wide() {
-		if only == nil {
-			only = oneOfEachShape()
-		}
-		only = only[:min(2, len(only))]
+	quick := oneOfEachShape()
+	if only != nil {
+		quick = only[:1]
 	}
+	runProtocols(t, quick, only, test)
+}
+
+func runProtocols(t *testing.T, quick, wide []string, test func(t *testing.T, p host.Protocol)) {
 	for _, e := range builtin.Catalog() {
-		if e.Protocol != nil && !e.Traits.Forks && (only == nil || long.On() || slices.Contains(only, e.Name)) {
+		if e.Protocol == nil || e.Traits.Forks || !long.Runs(e.Name, quick...) {
+			continue
+		}
+		if wide == nil || long.On() || slices.Contains(wide, e.Name) {
 			t.Run(e.Name, func(t *testing.T) { test(t, e.Protocol) })
 		}
 	}
@@ -172,12 +177,22 @@ func forProtocols(t *testing.T, only []string, test func(t *testing.T, p host.Pr
 
 func oneOfEachShape() []string { return []string{"raft", "tendermint"} }
 
+// everyProtocol runs a script on Raft, in the wide form also on Tendermint, and with -long on all.
 func everyProtocol(t *testing.T, script func(w *world)) {
-	forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
+	forProtocols(t, oneOfEachShape(), withSeeds(script))
+}
+
+// everyShape is like everyProtocol, but the quick form includes Tendermint.
+func everyShape(t *testing.T, script func(w *world)) {
+	runProtocols(t, oneOfEachShape(), oneOfEachShape(), withSeeds(script))
+}
+
+func withSeeds(script func(w *world)) func(*testing.T, host.Protocol) {
+	return func(t *testing.T, p host.Protocol) {
 		for seed := range long.N(1, 5) {
 			simulate(t, uint64(seed+1), p, script)
 		}
-	})
+	}
 }
 
 func everyLog(t *testing.T, script func(w *world)) {

@@ -19,7 +19,7 @@ import (
 )
 
 func TestDeletedGroupReturns(t *testing.T) {
-	everyProtocol(t, func(w *world) {
+	everyShape(t, func(w *world) {
 		w.program, w.config.Group = blobProgram(true), "shard"
 		members := w.cluster()
 		client, _ := w.client(AdminAccess, ClientConfig{Peers: addressesOf(members...), Group: "shard"})

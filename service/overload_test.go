@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -102,6 +103,7 @@ func TestOverloadKeepsGoodput(t *testing.T) {
 }
 
 func TestOverloadOfALinkOrAFastMachine(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, 1, raft.Protocol(), func(w *world) {
 		w.uplink, w.config.Tune = 40*(8<<10), nil // 20 commands per second to two followers
 		leader := w.cluster()[0]

@@ -11,6 +11,7 @@ import (
 
 // The pending blocks commit to states below the snapshot, and cannot be accepted without the member that fetches it.
 func TestMemberVotesOnPipelinedBlocksAfterASnapshot(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for seed := range long.N(1, 12) {
 		simulate(t, uint64(seed), snowman.Protocol(), func(w *world) {
 			members := w.cluster()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/store"
@@ -62,6 +63,9 @@ func secondDiskProgram(capacity int, stores map[ID]*crowded, hide bool) program 
 func TestCatchUpDoesNotOverfillADisk(t *testing.T) {
 	const capacity, missed = 1600 * blobBytes, 300
 	for _, writer := range []string{"host", "DiskMap", "custom machine"} {
+		if !long.Runs(writer, "DiskMap") {
+			continue
+		}
 		t.Run(writer, func(t *testing.T) {
 			forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
 				simulate(t, 1, p, func(w *world) {

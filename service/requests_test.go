@@ -18,7 +18,7 @@ import (
 )
 
 func TestEveryReplicaWritesAndReads(t *testing.T) {
-	everyProtocol(t, func(w *world) {
+	everyShape(t, func(w *world) {
 		members := w.cluster()
 		w.sleep(time.Second)
 		limit := time.Second / 2

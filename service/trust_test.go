@@ -122,7 +122,7 @@ func TestRemovedFounderGetsNothingDuringAReplay(t *testing.T) {
 }
 
 func TestRemovedMemberGetsNothingFromALaggingReplica(t *testing.T) {
-	everyProtocol(t, func(w *world) {
+	everyShape(t, func(w *world) {
 		w.withoutSnapshots()
 		members := w.cluster()
 		admin, lagging, removed := w.admin(members[:len(members)/3+1]...), w.joiner(members...), members[len(members)/3+1]

@@ -13,11 +13,15 @@ import (
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/store"
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	long.CollectLess()
+	registrytest.NoLeaks(m)
+}
 
 func TestEveryEntryMakesItsEngine(t *testing.T) {
 	key := sign.KeyFromSeed([32]byte{1})

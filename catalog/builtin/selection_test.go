@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"
@@ -18,6 +19,9 @@ import (
 
 func TestSelectDecidesWhatEveryProtocolProposes(t *testing.T) {
 	for _, e := range builtin.Catalog() {
+		if !long.Runs(e.Name, "leaderschedule", "tendermint") {
+			continue
+		}
 		t.Run(e.Name, func(t *testing.T) {
 			simulateWords(t, e, func(c *wordCluster) {
 				supplying := stm.NewVar(false)

@@ -49,7 +49,7 @@ var refusers = map[string]string{"praos": "praos", "grandpa": "babe", "grandpa-p
 // The rules count a member's own votes before they are signed.
 func TestALoneValidatorWaitsForItsSigner(t *testing.T) {
 	for _, e := range builtin.Catalog() {
-		if refusers[e.Name] != "" {
+		if refusers[e.Name] != "" || !long.Runs(e.Name, "tendermint") {
 			continue
 		}
 		t.Run(e.Name, func(t *testing.T) {
@@ -76,6 +76,9 @@ func TestALoneValidatorWaitsForItsSigner(t *testing.T) {
 
 func TestSignerFaultsCostOnlyVotes(t *testing.T) {
 	for _, e := range builtin.Catalog() {
+		if !long.Runs(e.Name, "tendermint", "praos") {
+			continue
+		}
 		t.Run(e.Name, func(t *testing.T) {
 			simulateWords(t, e, func(c *wordCluster) {
 				if refusers[e.Name] == "" {

@@ -19,6 +19,9 @@ import (
 
 func TestMemoryIsFlat(t *testing.T) {
 	for name, p := range map[string]host.Protocol{"raft": raft.Protocol(), "jolteon": jolteon.Protocol()} {
+		if !long.Runs(name, "raft") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			heights := map[string]int{"raft": 400_000, "jolteon": 100_000}[name] // Raft's heap levels off later
 			seconds := map[string]int{"raft": 300, "jolteon": 100}[name]         // enough for PreVotes to pile up for absent members

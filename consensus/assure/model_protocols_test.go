@@ -39,6 +39,9 @@ func byRounds[P any](t *testing.T, s host.Spec[P]) {
 
 func TestProtocolsByRounds(t *testing.T) {
 	byRounds(t, tendermint.RoundSpec())
+	if !long.Wide() {
+		return
+	}
 	byRounds(t, jolteon.Spec())
 	byRounds(t, modsmart.Spec())
 	byRounds(t, modsmart.CrashSpec())

@@ -19,6 +19,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/explore"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/long"
 )
 
 type (
@@ -135,6 +136,7 @@ func TestRoundsEndWithTheContext(t *testing.T) {
 }
 
 func TestWalksFollowTheSeeds(t *testing.T) {
+	long.SkipUnlessWide(t)
 	var out strings.Builder
 	s := voting("xy!")
 	s.Models = append(s.Models, s.Models[0])

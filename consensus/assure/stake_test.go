@@ -37,8 +37,9 @@ func weightedProtocols() []host.Protocol {
 	return all
 }
 
+// forProtocols runs a test with each protocol, or in the quick form with the first.
 func forProtocols(t *testing.T, test func(*testing.T, host.Protocol), protocols ...host.Protocol) {
-	for _, p := range protocols {
+	for _, p := range protocols[:long.Width(1, len(protocols))] {
 		name, _ := p.Describe()
 		t.Run(name, func(t *testing.T) { test(t, p) })
 	}
@@ -59,6 +60,7 @@ func TestMovingStake(t *testing.T) {
 }
 
 func TestStakeOraclesFindTheFaultsOfVersion0(t *testing.T) {
+	long.SkipUnlessWide(t)
 	runs := Suite{Protocol: smartbft.Protocol(), Configure: keepVersion0}.Networks()
 	require.ErrorIs(t, runs["stake: inclusion"](0).Err, ErrNotIncluded)
 	require.ErrorIs(t, runs["stake: shares"](0).Err, ErrUnfair)

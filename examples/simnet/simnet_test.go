@@ -56,7 +56,8 @@ func TestTrace(t *testing.T) {
 
 func TestEveryProtocol(t *testing.T) {
 	traces := map[string]bool{}
-	for i, name := range builtin.Catalog().Names() {
+	names := builtin.Catalog().Names()
+	for i, name := range names[:long.Width(2, len(names))] {
 		o := options{consensus: name, nodes: 4, neighbours: 8, slot: time.Second, hours: 0.003, load: 1, seed: 7}
 		traces[traceOf(t, o)] = true
 		require.Len(t, traces, i+1, name)

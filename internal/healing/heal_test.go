@@ -136,6 +136,9 @@ func heal(n network, e catalog.Entry) {
 
 func TestEveryProtocolHeals(t *testing.T) {
 	for i, e := range builtin.Catalog() {
+		if !long.Runs(e.Name, "tendermint", "raft") {
+			continue
+		}
 		t.Run("simulated/"+e.Name, func(t *testing.T) {
 			for seed := range uint64(long.N(1, 4)) {
 				simulate(t, e, seed+uint64(i), func(c *cluster) { heal(c, e) })

@@ -37,8 +37,11 @@ func campaign(t *testing.T, c ledger, format string, args ...any) (string, error
 
 func TestEveryProtocolLives(t *testing.T) {
 	for _, e := range builtin.Catalog() {
+		if !long.Runs(e.Name, "raft", "jolteon") {
+			continue
+		}
 		if !long.On() && !slices.Contains([]string{"leaderschedule", "raft", "jolteon", "gasper", "mysticeti"}, e.Name) {
-			continue // one protocol of each shape is enough for a quick run
+			continue // one protocol of each shape is enough without -long
 		}
 		t.Run(e.Name, func(t *testing.T) {
 			for seed := range long.Seeds(1, 10) {

@@ -19,6 +19,9 @@ import (
 // The clock of validator 3 is four hours ahead for a while: from a start on, or after a jump while it runs.
 func TestValidatorSignsAgainAfterAClockJump(t *testing.T) {
 	for _, entry := range builtin.Catalog() {
+		if !long.Runs(entry.Name, "praos") {
+			continue
+		}
 		if !entry.Traits.Forks && (!long.On() || !entry.Traits.Rotates || entry.Traits.Merges) {
 			continue
 		}
@@ -52,6 +55,9 @@ func jumpClock(c *cluster, atStart bool) {
 // Validator 1 starts with a clock four hours ahead, and reaches no peer, or only a full node.
 func TestLoneValidatorDoesNotSignFarAhead(t *testing.T) {
 	for _, entry := range builtin.Catalog() {
+		if !long.Runs(entry.Name, "leaderschedule") {
+			continue
+		}
 		if !entry.Traits.Forks || !long.On() && entry.Name != "leaderschedule" && entry.Name != "gasper" {
 			continue
 		}

@@ -72,6 +72,9 @@ func simulate(validators int, engine nodetest.Engine, script func(c *cluster)) e
 
 func TestEveryProtocolSurvivesAStopAndACrash(t *testing.T) {
 	for _, entry := range builtin.Catalog() {
+		if !long.Runs(entry.Name, "tendermint", "praos") {
+			continue
+		}
 		t.Run(entry.Name, func(t *testing.T) {
 			require.NoError(t, simulate(4, entry.Engine, func(c *cluster) {
 				c.Start(c.All()...)

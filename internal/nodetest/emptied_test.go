@@ -7,13 +7,14 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 )
 
 // Nothing on the machine shows that it has run before, as with a read-only folder and a new volume.
 func TestEmptiedProducerIsRefused(t *testing.T) {
 	for _, entry := range builtin.Catalog() {
-		if !entry.Traits.Forks {
+		if !entry.Traits.Forks || !long.Runs(entry.Name, "leaderschedule", "gasper") {
 			continue
 		}
 		t.Run(entry.Name, func(t *testing.T) {

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -44,7 +45,7 @@ func (r release) Apply(count int, b chain.Block) (int, error) {
 // everyLog runs a script for each log protocol. It may make the release of any member faulty.
 func everyLog(t *testing.T, members int, script func(c *cluster, faulty []bool)) {
 	for _, entry := range builtin.Catalog() {
-		if !entry.Traits.Log {
+		if !entry.Traits.Log || !long.Runs(entry.Name, "raft") {
 			continue
 		}
 		t.Run(entry.Name, func(t *testing.T) {

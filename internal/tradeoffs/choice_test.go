@@ -105,6 +105,7 @@ func TestJolteonDecidesMoreBlocksThanTendermint(t *testing.T) {
 }
 
 func TestCostOfACrashedValidatorBesideTendermint(t *testing.T) {
+	long.SkipUnlessWide(t)
 	tendermint := backlog(t, "tendermint", 4, 3)
 	require.GreaterOrEqual(t, tendermint.stalls, 7, "each of its turns")
 	require.Greater(t, tendermint.longest, 2*timeout)

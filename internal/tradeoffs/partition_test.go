@@ -22,9 +22,11 @@ import (
 const healingMax = 15 * time.Second
 
 // forking runs a script under the named protocols, or with -long under all that have forks.
-func forking(t *testing.T, quick string, p plan, seeds int, script func(*testing.T, *cluster)) {
+// The quick form runs the first that is named.
+func forking(t *testing.T, wide string, p plan, seeds int, script func(*testing.T, *cluster)) {
+	quick, _, _ := strings.Cut(wide, " ")
 	for _, e := range builtin.Catalog() {
-		if e.Traits.Forks && (long.On() || slices.Contains(strings.Fields(quick), e.Name)) {
+		if e.Traits.Forks && long.Runs(e.Name, quick) && (long.On() || slices.Contains(strings.Fields(wide), e.Name)) {
 			for p.seed = range uint64(long.N(1, seeds)) {
 				p.protocol = e.Name
 				t.Run(fmt.Sprint(e.Name, "/", p.seed), func(t *testing.T) { p.run(t, func(c *cluster) { script(t, c) }) })
@@ -105,6 +107,7 @@ func TestFinalityOverrulesABetterChain(t *testing.T) {
 
 // Both branches exceed chain selection's memory and a batch of the store.
 func TestPartitionHealsAcrossLargeBranches(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forking(t, "praos gasper", plan{validators: 2}, 1, func(t *testing.T, c *cluster) {
 		c.split(1)
 		c.padding, c.Timeout = 1_000_000, 5*time.Minute

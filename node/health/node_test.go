@@ -71,6 +71,9 @@ func (n network) stayHealthy(seconds int, who ...int) {
 
 func TestAValidatorIsReadyOnceItTakesPartAgain(t *testing.T) {
 	for _, protocol := range builtin.Catalog().Names() {
+		if !long.Runs(protocol, "tendermint", "praos") {
+			continue
+		}
 		t.Run(protocol, func(t *testing.T) {
 			simulate(t, protocol, 4, 1, func(n network) {
 				n.Start(n.All()...)

@@ -17,6 +17,9 @@ import (
 
 func TestAStallNamesExactlyTheValidatorsThatAreDown(t *testing.T) {
 	for _, protocol := range builtin.Catalog().Where(func(e catalog.Entry) bool { return e.Traits.Quorum != nil }) {
+		if !long.Runs(protocol.Name, "tendermint", "raft") {
+			continue
+		}
 		t.Run(protocol.Name, func(t *testing.T) {
 			for moment := range long.N(1, 8) { // within and between rounds
 				simulate(t, protocol.Name, 4, 0, func(n network) {

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/mysticeti"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -79,6 +80,7 @@ func (a *orderCounter) Apply(ctx context.Context, d consensus.Decided) (consensu
 
 // A Byzantine validator begins rounds without a pause, and proposes more than the blocks can hold.
 func TestDAGDropsNothingThatItHasOrdered(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
 		ordered := new(orderCounter)
 		c.reconfigure(0, func(h *host.Config) { ordered.batchingApp, h.App = h.App.(batchingApp), ordered })
@@ -99,6 +101,7 @@ func TestDAGDropsNothingThatItHasOrdered(t *testing.T) {
 
 // The timeout is 500 ms.
 func TestSlowLinksDoNotHaltADAG(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, p := range []paddedPlan{{latency: 1500 * time.Millisecond}, {uplink: 20_000}} {
 		p.slot = 100 * time.Millisecond
 		forDAGs(t, p, func(t *testing.T, c *paddedCluster) {
@@ -125,6 +128,7 @@ func TestSingleDAGValidatorKeepsPace(t *testing.T) {
 
 // The slow validator catches up between slots, and so looks timely when a slot begins.
 func TestSlowLeaderDelaysNoBlockOfALongSlot(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const syncTime = 300 * time.Millisecond
 	paddedPlan{protocol: "mysticeti"}.run(t, func(c *paddedCluster) {
 		c.At[3].Disk = simdisk.New(simdisk.Config{SyncTime: syncTime})

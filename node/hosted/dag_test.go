@@ -17,6 +17,9 @@ import (
 
 func forDAGs(t *testing.T, p paddedPlan, body func(*testing.T, *paddedCluster)) {
 	for p.protocol = range strings.FieldsSeq(dags) {
+		if !long.Runs(p.protocol, "mysticeti") {
+			continue
+		}
 		t.Run(p.protocol, func(t *testing.T) {
 			for p.seed = range long.Seeds(1, 5) {
 				p.run(t, func(c *paddedCluster) { body(t, c) })
@@ -26,6 +29,7 @@ func forDAGs(t *testing.T, p paddedPlan, body func(*testing.T, *paddedCluster)) 
 }
 
 func TestDAGLatency(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const ms = time.Millisecond
 	for _, row := range []struct{ slot, disk, mysticeti, bullshark time.Duration }{
 		{time.Second, 2 * ms, 750 * ms, 900 * ms},
@@ -58,6 +62,7 @@ func TestDAGLatency(t *testing.T) {
 
 // Tendermint waits for the slow validator whenever that leads.
 func TestDAGsPassASlowValidator(t *testing.T) {
+	long.SkipUnlessWide(t)
 	total := func(protocol string) (sum time.Duration) {
 		paddedPlan{protocol: protocol, slot: 50 * time.Millisecond}.run(t, func(c *paddedCluster) {
 			c.At[3].Disk, c.engine.Timeout = simdisk.New(simdisk.Config{SyncTime: time.Second}), 2*time.Second
@@ -76,6 +81,7 @@ func TestDAGsPassASlowValidator(t *testing.T) {
 }
 
 func TestDAGThroughput(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, row := range []struct {
 		paddedPlan
 		size, rate int
@@ -104,6 +110,7 @@ func TestDAGThroughput(t *testing.T) {
 // Each block changes the stakes, and so discards all undecided batches. One validator is down, and
 // another never gets a transaction into its pool.
 func TestDAGIncludesWhileStakeMoves(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{members: 5, moving: true}, func(t *testing.T, c *paddedCluster) {
 		c.BeforeStart = func(i int, cfg *node.Config[paddedState, []byte]) {
 			if i == 1 {
@@ -121,6 +128,7 @@ func TestDAGIncludesWhileStakeMoves(t *testing.T) {
 }
 
 func TestDAGNetworkSwitchesItsRules(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
 		c.engine.Versions.Ceiling = new(uint32)
 		c.Start(c.All()...)
@@ -144,6 +152,7 @@ func TestDAGNetworkSwitchesItsRules(t *testing.T) {
 
 // Rounds take longer than slots here, so a new slot alone must not ask for a block.
 func TestDAGKeepsIntervalAndIdle(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, timing := range []hosted.Config{{Interval: time.Second}, {Idle: time.Second}} {
 		forDAGs(t, paddedPlan{slot: time.Millisecond}, func(t *testing.T, c *paddedCluster) {
 			c.engine = timing

@@ -24,6 +24,7 @@ import (
 
 // Two of five validators go down. Without -long the leak is eight times as fast.
 func TestGasperRegainsFinalityWhileStakeMoves(t *testing.T) {
+	long.SkipUnlessWide(t)
 	p, err := gasper.New(gasper.Config{InactivityPenaltyQuotient: uint64(long.N(1<<10, 0))})
 	require.NoError(t, err)
 	engine := func(h hosted.Config) (*node.Engine, error) { return hosted.New(p, h) }
@@ -102,6 +103,7 @@ func (c *rewardCluster) verifyLightly(p host.Protocol, source int) {
 
 // Half of the validators are down, which stops Tendermint. They return to a chain that is K blocks longer.
 func TestGasperGrowsWithoutAMajority(t *testing.T) {
+	long.SkipUnlessWide(t)
 	k := long.N(60, 1024)
 	for name, growth := range map[string]chain.BlockNo{"gasper": chain.BlockNo(k), "tendermint": 0} {
 		rewardPlan{engine: engineOf(name), weights: []uint64{900, 1000, 1000, 1000}, every: chain.Slot(long.N(50, 500))}.run(t, func(c *rewardCluster) {
@@ -126,6 +128,7 @@ func TestGasperGrowsWithoutAMajority(t *testing.T) {
 
 // Each half makes its own changes of validators.
 func TestGasperHealsAfterStakeHasMoved(t *testing.T) {
+	long.SkipUnlessWide(t)
 	rewardPlan{engine: engineOf("gasper"), weights: equalStake(4), every: 50}.run(t, func(c *rewardCluster) {
 		c.Start(0, 1, 2, 3)
 		c.Reach(5, 0)
@@ -146,6 +149,9 @@ func TestInclusionWithForksWhileStakeMoves(t *testing.T) {
 	weights := append([]uint64{3000, 21_000, 22_000, 23_000, 23_000, 8000}, slices.Repeat([]uint64{20}, 12)...)
 	finalWithin := map[string]chain.Slot{"gasper": 45, "grandpa-babe": 30} // two sets finalize an adopted block
 	for name, every := range map[string]chain.Slot{"gasper": 100, "grandpa-babe": 1} {
+		if !long.Runs(name, "grandpa-babe") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			for seed := range long.Seeds(1, 5) {
 				rewardPlan{engine: engineOf(name), weights: weights, every: every, seed: seed}.run(t, func(c *rewardCluster) {
@@ -233,6 +239,7 @@ func TestHaltedGasperFinalizesItsLastBlocks(t *testing.T) {
 
 // The switch comes while a change of version 0 awaits finality.
 func TestGasperSwitchesRulesDuringAChange(t *testing.T) {
+	long.SkipUnlessWide(t)
 	rewardPlan{engine: engineOf("gasper"), weights: equalStake(4), every: 20}.run(t, func(c *rewardCluster) {
 		versions := host.VersionConfig{Ceiling: new(uint32(0))}
 		c.Tune = func(_ int, _ *rewardConfig, h *hosted.Config) { h.Versions = versions }
@@ -256,6 +263,7 @@ func TestGasperSwitchesRulesDuringAChange(t *testing.T) {
 // A message takes two slots, and eight of GRANDPA's first timeouts. Gasper's finality then comes in
 // bursts, so the limit is on the whole run.
 func TestSlowLinksDoNotHaltFinality(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, name := range []string{"gasper", "grandpa-babe"} {
 		rewardPlan{engine: engineOf(name), weights: equalStake(4), every: 100, latency: 2 * time.Second}.run(t, func(c *rewardCluster) {
 			c.Start(0, 1, 2, 3)

@@ -99,8 +99,10 @@ type cluster struct {
 	name string // of the protocol
 }
 
+// simulate runs body with each protocol, or in the quick form with the first.
 func simulate(t *testing.T, protocols string, body func(c *cluster)) {
-	for name := range strings.FieldsSeq(protocols) {
+	names := strings.Fields(protocols)
+	for _, name := range names[:long.Width(1, len(names))] {
 		t.Run(name, func(t *testing.T) {
 			setup := nodetest.Setup{
 				Validators: validators, FullNodes: 2, Engine: engineOf(name), Disk: &simdisk.Config{SyncTime: time.Millisecond},

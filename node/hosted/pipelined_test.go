@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 )
@@ -15,6 +16,7 @@ import (
 // The seventh has never run. It joins by state sync, on the machine of the one that has failed.
 // A snapshot is K blocks back, so K must be small for the pipeline to reach below it.
 func TestValidatorVotesOnPendingBlocksAfterStateSync(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "snowman", func(c *cluster) {
 		c.slots(50*time.Millisecond, 1000)
 		for i := validators; i < 7; i++ {

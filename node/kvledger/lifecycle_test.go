@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
@@ -138,6 +139,9 @@ func TestUnsavedStatesAreBounded(t *testing.T) {
 
 func TestHaltedLeaderOfALogStepsAside(t *testing.T) {
 	for _, protocol := range []string{"raft", "zab", "kraft"} {
+		if !long.Runs(protocol, "raft") {
+			continue
+		}
 		for halted := range 3 {
 			simulate(t, protocol, 3, bank(nil), func(n *network) {
 				n.haltAt[halted] = 2
@@ -182,6 +186,9 @@ func badRelease(from chain.BlockNo) kvledger.App[op] {
 
 func TestRollbackDropsOwnBadBlocks(t *testing.T) {
 	for _, protocol := range []string{"leaderschedule", "praos", "grandpa"} {
+		if !long.Runs(protocol, "praos") {
+			continue
+		}
 		simulate(t, protocol, 4, bank(nil), func(n *network) {
 			n.Start(n.All()...)
 			n.Agree(3, n.All()...)

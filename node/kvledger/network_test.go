@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/kvledger"
@@ -47,7 +48,9 @@ func simulate(t *testing.T, protocol string, validators int, app kvledger.App[op
 
 func eachProtocol(t *testing.T, test func(*testing.T, catalog.Entry)) {
 	for _, e := range builtin.Catalog() {
-		t.Run(e.Name, func(t *testing.T) { test(t, e) })
+		if long.Runs(e.Name, "leaderschedule", "tendermint") {
+			t.Run(e.Name, func(t *testing.T) { test(t, e) })
+		}
 	}
 }
 

@@ -33,7 +33,7 @@ import (
 func TestCampaign(t *testing.T) {
 	for name, p := range nodeCampaigns() {
 		t.Run(name, func(t *testing.T) {
-			faults, err := scenario.Seeds(long.Seeds(2, 200), p.Run)
+			faults, err := scenario.Seeds(long.Seeds(long.Width(1, 2), 200), p.Run)
 			require.NoError(t, err)
 			t.Log(faults)
 		})

@@ -43,7 +43,7 @@ func simulateSeeds(t *testing.T, seeds, n int, agree agreeing, body func(c *clus
 	setup := nodetest.Setup{
 		Validators: n, Net: simnet.Config{Latency: 20 * time.Millisecond, Jitter: 10 * time.Millisecond}, Link: simnet.NodeConfig{AcceptMax: 1024},
 	}
-	for seed := range uint64(seeds) {
+	for seed := range uint64(long.Width(1, seeds)) {
 		require.NoError(t, nodetest.Simulate(seed, setup, nil, func(nodes *nodetest.Cluster[coin.State, coin.Transfer]) {
 			c := &cluster{nodes, require.New(nodes)}
 			c.Timeout = 5 * time.Minute

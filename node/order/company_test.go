@@ -53,6 +53,9 @@ func TestMesh(t *testing.T) {
 func TestCopies(t *testing.T) {
 	for patience, copies := range map[time.Duration]bool{0: true, time.Second: false} {
 		for _, slot := range []time.Duration{200 * time.Millisecond, time.Second, 3 * time.Second} {
+			if !long.Runs(slot, time.Second) {
+				continue
+			}
 			var heard [2]int
 			pull := func(ctx context.Context, p *puppet) error {
 				c, err := p.open(ctx, nameOf(0), facts.Protocol().ID())

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
@@ -84,7 +85,9 @@ func TestTrialBlocksHaveAProofOfTheUsualLength(t *testing.T) {
 
 func everyProtocol(t *testing.T, n int, body func(c *cluster)) {
 	for name, agree := range protocols {
-		t.Run(name, func(t *testing.T) { simulate(t, n, agree, body) })
+		if long.Runs(name, "tendermint", "raft") {
+			t.Run(name, func(t *testing.T) { simulate(t, n, agree, body) })
+		}
 	}
 }
 

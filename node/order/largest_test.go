@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 )
@@ -35,6 +36,9 @@ func bare(b chain.Block) chain.Block {
 // TestLargestBlocks: members agree on blocks with the largest bodies that there are.
 func TestLargestBlocks(t *testing.T) {
 	for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
+		if !long.Runs(name, "raft") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			simulateSeeds(t, 1, 4, agree, func(c *cluster) {
 				c.BeforeStart = func(_ int, cfg *core.Config) { cfg.Ledger = padded{cfg.Ledger} }

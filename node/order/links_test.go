@@ -46,12 +46,12 @@ type wan struct {
 	received []int // bytes, by node
 }
 
-// run runs body once for each protocol, with no node started.
+// run runs body once for each protocol, with no node started. The quick form runs the first.
 func (w wan) run(t *testing.T, body func(w *wan)) {
 	if w.protocols == nil {
 		w.protocols = []host.Protocol{tendermint.Protocol(), jolteon.Protocol()}
 	}
-	for _, p := range w.protocols {
+	for _, p := range w.protocols[:long.Width(1, len(w.protocols))] {
 		name, _ := p.Describe()
 		t.Run(name, func(t *testing.T) {
 			w := w
@@ -134,6 +134,7 @@ func (m meteredNetwork) Accept(ctx context.Context) (p2p.Incoming, error) {
 
 // At both sizes, a proposer that sent every copy itself would need three slots for a block.
 func TestLinksSlowUplinks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	n, slots := long.N(7, 16), long.N(9, 90)
 	wan{validators: n, blockBytes: 256 << 10, uplink: long.N(520_000, 1_250_000)}.run(t, func(w *wan) {
 		w.start(n)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p"
@@ -45,6 +46,9 @@ func TestRollingUpgradeOfTheSessions(t *testing.T) {
 	const n = 4
 	mesh, ring := func(_, _ int) bool { return true }, func(i, j int) bool { return j == (i+1)%n }
 	for version, dials := range map[uint16]func(i, j int) bool{4: mesh, 5: ring} {
+		if !long.Runs(version, 5) {
+			continue
+		}
 		for name, agree := range map[string]agreeing{"tendermint": order.Tendermint, "raft": order.Raft} {
 			t.Run(fmt.Sprint(name, " from version ", version), func(t *testing.T) {
 				simulate(t, n, func(c order.Config) (node.Order, error) { c.Recent = 2; return agree(c) }, func(c *cluster) {

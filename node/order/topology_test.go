@@ -28,6 +28,9 @@ func TestEveryConnectedTopologyWorks(t *testing.T) {
 		"discovery, few actives": {star, governor.Targets{Known: 100, Established: 1, Active: 2}},
 	} {
 		for name, agree := range protocols {
+			if !long.Runs(name, "tendermint") {
+				continue
+			}
 			t.Run(shape+"/"+name, func(t *testing.T) {
 				simulate(t, n, agree, func(c *cluster) {
 					c.Topology(x.dials)

@@ -83,6 +83,9 @@ func TestAllMembersRestartFromInsideACommitOfSeveralBlocks(t *testing.T) {
 		"onevote":         {oneVote(), without(oneVote(), "finalization"), nil},
 		"onevote,skewed":  {oneVote(), without(oneVote(), "finalization"), skewed},
 	} {
+		if !long.Runs(name, "icc") {
+			continue
+		}
 		for _, blocks := range []chain.BlockNo{2, pending, 1, 3, 4, 5, 6, 7}[:long.N(2, pending)] {
 			t.Run(fmt.Sprint(name, blocks), func(t *testing.T) {
 				p := test.whole

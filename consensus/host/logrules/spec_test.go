@@ -40,7 +40,7 @@ func verify[P any](t *testing.T, spec host.Spec[P]) {
 	for name, run := range suite.Latencies() {
 		require.NoError(t, run(0).Err, name)
 	}
-	for seed := range long.Seeds(12, 1000) {
+	for seed := range long.Seeds(long.Width(2, 12), 1000) {
 		require.NoError(t, suite.Networks()["everything"](seed).Err, "seed %d", seed)
 	}
 	for _, m := range spec.Models {

@@ -50,6 +50,7 @@ func Verify[P any](t *testing.T, spec host.Spec[P]) {
 		check(t, err)
 	})
 	t.Run("slow links", func(t *testing.T) {
+		long.SkipUnlessWide(t)
 		_, err := scenario.Seeds(long.Seeds(3, 60), suite.SlowLinks)
 		check(t, err)
 	})

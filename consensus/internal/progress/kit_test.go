@@ -37,12 +37,14 @@ const (
 	all       = withVotes + " snowman"
 )
 
+// each runs a test with the named protocols, or in the quick form with the first.
 func each(t *testing.T, names string, test func(*testing.T, host.Protocol)) {
 	protocols := map[string]host.Protocol{
 		"tendermint": tendermint.Protocol(), "jolteon": jolteon.Protocol(), "modsmart": modsmart.Protocol(), "smartbft": smartbft.Protocol(),
 		"algorand": algorand.Protocol(), "icc": icc.Spec().Protocol, "snowman": snowman.Protocol(),
 	}
-	for name := range strings.FieldsSeq(names) {
+	list := strings.Fields(names)
+	for _, name := range list[:long.Width(1, len(list))] {
 		t.Run(name, func(t *testing.T) { test(t, protocols[name]) })
 	}
 }

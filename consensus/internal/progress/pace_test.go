@@ -19,7 +19,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 )
 
-// By default each protocol meets one of the three causes.
+// Without -long each protocol meets one of the three causes.
 func TestSlowLinks(t *testing.T) {
 	var first uint64
 	each(t, all, func(t *testing.T, p host.Protocol) {

@@ -21,6 +21,7 @@ func TestMain(m *testing.M) {
 
 // Short: the small worlds, in which most conjuncts are killed. Long: everything.
 func TestMutants(t *testing.T) {
+	long.SkipUnlessWide(t)
 	if long.On() {
 		require.NoError(t, Run(context.Background(), t.Output(), ""))
 		return

@@ -16,6 +16,7 @@ import (
 
 // Whatever goes wrong, no two correct nodes decide differently; left in peace, they go on.
 func TestFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	all := map[string]int{}
 	for name, run := range Suite().Networks() {
 		if name == "everything" {
@@ -38,7 +39,7 @@ func TestFaults(t *testing.T) {
 }
 
 func TestCampaign(t *testing.T) {
-	faults, err := scenario.Seeds(long.Seeds(20, 10_000), Networks()["operational faults"])
+	faults, err := scenario.Seeds(long.Seeds(long.Width(2, 20), 10_000), Networks()["operational faults"])
 	require.NoError(t, err)
 	t.Log(faults)
 }
@@ -62,6 +63,7 @@ func finds(t *testing.T, network string, configure func(int, *host.Config), want
 
 // The same faults find disagreement where there is to be some: with a twin that weighs 5 of 9.
 func TestFaultsFindAHeavyTwin(t *testing.T) {
+	long.SkipUnlessWide(t)
 	finds(t, "two sides", func(_ int, c *host.Config) { c.Members[0].Weight = 5 }, assure.ErrDisagreement)
 }
 

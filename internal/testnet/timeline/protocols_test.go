@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/internal/ruletap"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -21,6 +22,9 @@ import (
 
 func TestEveryRuleTableShowsWhatFiresAndWhatBlocks(t *testing.T) {
 	for _, protocol := range builtin.Catalog().Where(func(e catalog.Entry) bool { return e.Traits.Quorum != nil }) {
+		if !long.Runs(protocol.Name, "tendermint", "raft") {
+			continue
+		}
 		t.Run(protocol.Name, func(t *testing.T) {
 			setup := nodetest.Setup{Validators: 4, Engine: protocol.Engine, Net: simnet.Config{Latency: 5 * time.Millisecond}}
 			require.NoError(t, nodetest.Simulate(1, setup, nodetest.OpenCoin, func(c *nodetest.Cluster[coin.State, coin.Transfer]) {

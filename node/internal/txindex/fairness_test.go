@@ -8,12 +8,16 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 )
 
 func TestOmittedTransactionsBlockNobody(t *testing.T) {
 	for _, protocol := range []string{builtin.Catalog()[0].Name, "tendermint", "jolteon", "raft", "praos", "mysticeti"} {
+		if !long.Runs(protocol, "tendermint") {
+			continue
+		}
 		t.Run(protocol, func(t *testing.T) {
 			simulate(t, protocol, 4, func(n *network) {
 				n.boot(n.All()...)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
@@ -19,6 +20,9 @@ import (
 
 func TestStatusSurvivesACrash(t *testing.T) {
 	for _, entry := range builtin.Catalog() {
+		if !long.Runs(entry.Name, "leaderschedule", "tendermint") {
+			continue
+		}
 		t.Run(entry.Name, func(t *testing.T) {
 			simulate(t, entry.Name, 4, func(n *network) {
 				if entry.Traits.Forks {

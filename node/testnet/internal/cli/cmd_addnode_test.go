@@ -9,6 +9,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/registry"
@@ -33,6 +34,7 @@ func whileUp(t *testing.T, f func(banner string), args ...string) {
 }
 
 func TestAddedNodeDialsAllRunningNodes(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, _ := initFolders(t, 3, "--slot", "1h", "--transport", "quic")
 	whileUp(t, func(banner string) {

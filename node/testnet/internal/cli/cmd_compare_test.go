@@ -82,6 +82,7 @@ func TestCompareFiguresFollowTheProtocols(t *testing.T) {
 }
 
 func TestCompareGivesADAGNoMoreRoom(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,mysticeti --nodes 4 --network wan --faults none --samples 1 --blocks 12")
 	require.NoError(t, c.err, c.stderr)
 	require.Equal(t, 8.0, *c.Results[0].Filled)
@@ -103,6 +104,7 @@ func TestCompareChargesTheProcessor(t *testing.T) {
 }
 
 func TestCompareRanksOverSeedsWithinFaultModels(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const flags = "--nodes 4 --network regions --faults none --blocks 2 "
 	c := runCompare(t.Context(), t, cointest.App(), flags+"--consensus raft,algorand,tendermint --seeds 3")
 	require.NoError(t, c.err, c.stderr)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
@@ -30,6 +31,7 @@ func assembling(out string, more ...string) []string {
 
 // Two of four validators are a quorum only by their weights, also after the ledger has elected them.
 func TestIndependentOperatorsStartANetwork(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dirs, files := prepared(t, "30", "1", "20", "1")
 	out := t.TempDir()

@@ -12,6 +12,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
@@ -29,6 +30,7 @@ func awaitValidators(t *testing.T, url string, want int) {
 }
 
 func TestNewNodeReplacesAValidator(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 1, "--consensus", "tendermint", "--epoch-slots", "4", "--retain", "10", "--depth", "4")
 	first := spawn(t, folders[0])

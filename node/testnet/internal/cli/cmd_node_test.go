@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testport"
@@ -76,6 +77,9 @@ func waitFor(t *testing.T, url string, want func(api.Status) bool) api.Status {
 func TestProcesses(t *testing.T) {
 	t.Parallel()
 	for _, transport := range []string{"tcp", "quic"} {
+		if !long.Runs(transport, "tcp") {
+			continue
+		}
 		t.Run(transport, func(t *testing.T) { testProcesses(t, transport) })
 	}
 }

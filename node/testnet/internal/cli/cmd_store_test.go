@@ -63,7 +63,7 @@ func statusAbove(t *testing.T, n *spawned, height uint64) api.Status {
 
 func TestLostStoreIsRefused(t *testing.T) {
 	t.Parallel()
-	for _, protocol := range []string{"leaderschedule", "tendermint", "raft", "jolteon"}[:long.N(3, 4)] {
+	for _, protocol := range []string{"leaderschedule", "tendermint", "raft", "jolteon"}[:long.N(long.Width(1, 3), 4)] {
 		t.Run(protocol, func(t *testing.T) {
 			dir, folders := initFolders(t, 1, "--consensus", protocol)
 			nodeDir, older := folders[0], t.TempDir()
@@ -102,6 +102,7 @@ func TestEmptyStoreOfAnEarlierRelease(t *testing.T) {
 }
 
 func TestRestoreFromAnotherMember(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 3, "--consensus", "raft")
 	nodes := []*spawned{spawn(t, folders[0]), spawn(t, folders[1]), spawn(t, folders[2])}

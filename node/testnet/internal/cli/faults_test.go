@@ -16,6 +16,7 @@ import (
 
 // TestFaults: the whole of it, small, on both transports: under load one node is killed and a minority cut off, and no promise is broken.
 func TestFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, transport := range []string{"tcp", "quic"} {
 		t.Run(transport, func(t *testing.T) {
 			places := t.TempDir()
@@ -44,7 +45,7 @@ func TestFaults(t *testing.T) {
 // TestConsensus: the same with blocks that are final: who is killed comes back, who is cut off stands still meanwhile, and there is no rollback.
 func TestConsensus(t *testing.T) {
 	t.Parallel()
-	for _, way := range []string{"tendermint", "raft", "jolteon"}[:long.N(2, 3)] {
+	for _, way := range []string{"tendermint", "raft", "jolteon"}[:long.N(long.Width(1, 2), 3)] {
 		t.Run(way, func(t *testing.T) {
 			t.Parallel()
 			status, stdout, stderr := isolated(t.Context(), "up", "--consensus", way, "--nodes", "4", "--slot", "80ms", "--until-block", "12",
@@ -63,6 +64,7 @@ func TestConsensus(t *testing.T) {
 // TestFaultsOnDisk: a network in a directory goes through the same, for a time instead of up to a block, and once more from where it ended: the accounts'
 // nonces and the child's chain are those of the first run.
 func TestFaultsOnDisk(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "net")
 	var last summary
@@ -81,6 +83,7 @@ func TestFaultsOnDisk(t *testing.T) {
 
 // TestInterruptedFaults: an interrupt ends the run in the middle of everything, and nothing is left behind.
 func TestInterruptedFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	ctx, interrupt := context.WithCancel(t.Context())
 	defer interrupt()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -147,6 +148,7 @@ func TestGoLogVariablesApplyUnlessAFlagIsGiven(t *testing.T) {
 }
 
 func TestUpRunsANodeThatWasAddedAfterPruning(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, _ := initFolders(t, 1, "--consensus", "raft", "--slot", "50ms", "--retain", "50", "--depth", "4", "--snapshot-every", "10")
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "70")

@@ -22,6 +22,7 @@ func scenarioFile(t *testing.T, text string) string {
 }
 
 func TestOneScenarioRunsEverywhere(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	for _, mode := range []string{"--simulate", "--processes", "--processes=false"}[:long.N(2, 3)] {
 		t.Run(mode, func(t *testing.T) {
@@ -45,6 +46,9 @@ func TestSimulationDependsOnTheSeedAlone(t *testing.T) {
 func TestEveryProtocolExplainsAStall(t *testing.T) {
 	t.Parallel()
 	for _, protocol := range cointest.App().Protocols {
+		if !long.Runs(protocol.Name, "tendermint", "praos") {
+			continue
+		}
 		t.Run(protocol.Name, func(t *testing.T) {
 			steps := `{kill: [2, 3]}, {expect: {stall: "no quorum at height 3,", nodes: 0}}, {expect: {stall: "node2, node3", nodes: 0}}`
 			if protocol.Traits.Forks {
@@ -61,6 +65,9 @@ func TestANodeReturnsAfterItsPeersHavePruned(t *testing.T) {
 	file := scenarioFile(t, `{nodes: 3, slot: 50ms, retain: 8, depth: 4, snapshot-every: 4, steps: [{expect: {height: 6}}, {kill: node2},
 		{expect: {blocks: 40}}, {restart: node2}, {expect: {blocks: 2}}, {expect: {agree: true}}]}`)
 	for _, mode := range []string{"--simulate", "--processes"} {
+		if !long.Runs(mode, "--simulate") {
+			continue
+		}
 		mustRun(t, "scenario", file, "--consensus", "raft", mode)
 	}
 }
@@ -93,6 +100,7 @@ func TestAPauseIsNoHalt(t *testing.T) {
 }
 
 func TestStakeMovesToAnAddedNode(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, mode := range []string{"--simulate", "--processes"}[:long.N(1, 2)] {
 		mustRun(t, "scenario", scenarios+"stake.yaml", mode)
 	}
