@@ -4,7 +4,7 @@
 # The packages whose tests know -long: those that import internal/long.
 LONG = $$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
 
-.PHONY: all build vet test race tidy fmt mod long fuzz bench bench-trace bench-stm bench-peers bench-p2p bench-raft bench-tendermint testnet view ci
+.PHONY: all build vet test wide race tidy fmt mod long fuzz bench bench-trace bench-stm bench-peers bench-p2p bench-raft bench-tendermint testnet view ci
 
 all: build vet test
 
@@ -21,6 +21,9 @@ vet:
 
 test:
 	go test ./...
+
+wide:
+	SYNOD_WIDE=1 go test -timeout 20m ./...
 
 race:
 	bash .ci/race
