@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/stm"
 )
@@ -79,6 +80,7 @@ func TestUpgradeOfAnUnusedClusterWaitsForAllMembers(t *testing.T) {
 }
 
 func TestUpgradeOfAnUnusedRestoredClusterWaitsForAllMembers(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyProtocol(t, func(w *world) {
 		w.program = jobs1(atVersion(1))
 		old := w.cluster()

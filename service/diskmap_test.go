@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/stm"
@@ -95,6 +96,7 @@ func (s *recordingStore) Apply(ctx context.Context, b *store.Batch, d store.Dura
 }
 
 func TestDiskMapCommitsMoreThanABatchAtomically(t *testing.T) {
+	long.SkipUnlessWide(t)
 	ctx, st := t.Context(), &recordingStore{Memory: store.NewMemory()}
 	m, _ := openDiskMap(t, st)
 	value := make([]byte, DiskValueBytesMax)

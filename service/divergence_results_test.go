@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -58,6 +59,7 @@ func TestMemberWithWrongResultsNamesTheRemedy(t *testing.T) {
 }
 
 func TestHaltByWrongResultsNamesItsCause(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, p := range []host.Protocol{tendermint.Protocol(), smartbft.Protocol()} {
 		simulate(t, 1, p, func(w *world) {
 			members := splitResults(w, 2)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -51,6 +52,7 @@ func TestDivergenceOfAnIdleCluster(t *testing.T) {
 }
 
 func TestDivergenceOfBytesUnderLoad(t *testing.T) {
+	long.SkipUnlessWide(t)
 	everyProtocol(t, func(w *world) {
 		w.config.Canonical = !w.byzantine()
 		members := splitCluster(w, []byte("alice"), []byte("bob"))

@@ -93,6 +93,7 @@ func forLogs(t *testing.T, script func(w *world)) {
 
 // Each copy of a command takes 2.4 s, and the election timeout is 1 s.
 func TestLeaderOutlastsLongMessages(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const size, ideal = 600_000, 2 * 2400 * time.Millisecond
 	forLogs(t, func(w *world) {
 		w.slowLinks(2 * megabit)
@@ -163,6 +164,7 @@ func TestBacklogOfAFormerLeaderDelaysNoElection(t *testing.T) {
 
 // Retries of commands that are only slow must not crowd out the commands themselves.
 func TestLargeCommandsOnSlowLinks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forProtocols(t, []string{"raft", "tendermint", "modsmart"}, func(t *testing.T, p host.Protocol) {
 		simulate(t, 1, p, func(w *world) {
 			w.slowLinks(10 * megabit)
@@ -187,6 +189,7 @@ func TestLargeCommandsOnSlowLinks(t *testing.T) {
 
 // One message takes twice the first round's timeout. Timeouts that grow by a constant step decide nothing here.
 func TestRoundTimeoutsCatchUpWithTheLatency(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, 1, jolteon.Protocol(), func(w *world) {
 		w.net = simnet.New(simnet.Config{Latency: 2 * time.Second})
 		w.Less(w.writeTogether(1, w.cluster()[0].Client), 3*time.Minute)

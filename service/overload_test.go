@@ -67,6 +67,7 @@ func usableShare(t *testing.T, p host.Protocol, each time.Duration) (percent int
 }
 
 func TestOverloadKeepsGoodput(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const each = 50 * time.Millisecond
 	forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
 		usable, capacity := 100, 300                     // commands that Apply can do in the time of the test
@@ -162,6 +163,7 @@ func TestWritesWakeOnlyTheirWatches(t *testing.T) {
 }
 
 func TestWatchesDoNotDelayReads(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, 1, raft.Protocol(), func(w *world) {
 		client := w.admin(w.cluster()...)
 		for range streamsMax/4 + 50 {

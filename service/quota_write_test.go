@@ -61,11 +61,9 @@ func secondDiskProgram(capacity int, stores map[ID]*crowded, hide bool) program 
 
 // A member that returns gets at once far more than its floor, and than its free space.
 func TestCatchUpDoesNotOverfillADisk(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const capacity, missed = 1600 * blobBytes, 300
 	for _, writer := range []string{"host", "DiskMap", "custom machine"} {
-		if !long.Runs(writer, "DiskMap") {
-			continue
-		}
 		t.Run(writer, func(t *testing.T) {
 			forProtocols(t, oneOfEachShape(), func(t *testing.T, p host.Protocol) {
 				simulate(t, 1, p, func(w *world) {

@@ -3,6 +3,8 @@ package service
 import (
 	"testing"
 	"time"
+
+	"github.com/synodkit/synod/internal/long"
 )
 
 // returnAfterDeletion deletes a member's replica, and starts the member with Join.
@@ -17,6 +19,7 @@ func (m *testMember) returnAfterDeletion() {
 }
 
 func TestLaggingMemberDoesNotStopOneThatReturns(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, learner := range map[string]bool{"voter": false, "learner": true} {
 		t.Run(name, func(t *testing.T) {
 			everyLog(t, func(w *world) {

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
@@ -44,6 +45,7 @@ func TestOneVoterCannotDeclareAnAbsentMemberReady(t *testing.T) {
 }
 
 func TestAbandonedApprovalIsWithdrawnForGood(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, abandon := range map[string]func(*world, *testMember){
 		"expiry":  func(w *world, _ *testMember) { w.sleep(approvalLifetime) },
 		"restart": func(w *world, m *testMember) { m.crash(); w.NoError(m.start()) },
@@ -122,7 +124,7 @@ func TestRemovedFounderGetsNothingDuringAReplay(t *testing.T) {
 }
 
 func TestRemovedMemberGetsNothingFromALaggingReplica(t *testing.T) {
-	everyShape(t, func(w *world) {
+	everyProtocol(t, func(w *world) {
 		w.withoutSnapshots()
 		members := w.cluster()
 		admin, lagging, removed := w.admin(members[:len(members)/3+1]...), w.joiner(members...), members[len(members)/3+1]

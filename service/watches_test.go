@@ -62,6 +62,7 @@ func spyOn(c Caller, see func(wire.Request) error) {
 }
 
 func TestManyWatchesFireAtOnce(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, 1, raft.Protocol(), func(w *world) {
 		w.program = openWhoTally
 		client := w.admin(w.cluster()...)

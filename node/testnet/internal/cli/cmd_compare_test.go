@@ -45,6 +45,7 @@ func runCompare(ctx context.Context, t *testing.T, a *app.App, flags string) (c 
 }
 
 func TestCompareFiguresFollowTheProtocols(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,raft,leaderschedule --nodes 4 --network wan --confirmations 2")
 	require.NoError(t, c.err, c.stderr)
 	bft, log, longest := c.Results[0], c.Results[1], c.Results[2]

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 )
@@ -32,6 +33,7 @@ func sendAtOnce(t *testing.T, commands [][]string) []uint64 {
 }
 
 func TestConcurrentPaymentsGetTheirOwnNonces(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 2, "--slot", "1h")
 	urls := []string{spawn(t, folders[0]).ready.HTTP, spawn(t, folders[1]).ready.HTTP}

@@ -22,6 +22,7 @@ import (
 )
 
 func TestBackupAndReset(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	dir, folders := initFolders(t, 1)
 	saved, n := filepath.Join(t.TempDir(), "saved"), spawn(t, folders[0], "--http", "127.0.0.1:0")
@@ -77,6 +78,7 @@ func TestPinNeedsAJoin(t *testing.T) {
 }
 
 func TestNodeRunsFromMountedFiles(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Parallel()
 	_, folders := initFolders(t, 2, "--consensus", "tendermint")
 	mount, data := t.TempDir(), filepath.Join(t.TempDir(), "data")
