@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -21,6 +22,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/embedded"
@@ -118,6 +120,10 @@ func serviceProgram(*testing.T) program {
 		}
 		s.Go("a decision", func(ctx context.Context) error {
 			_, err := r.Propose(ctx, 1)
+			for errors.Is(err, service.ErrNoSpace) && env.Sleep(ctx, 100*time.Millisecond) == nil { // the scenario has filled a disk meanwhile
+				at.t.Logf("validator %d proposes again after: %v", at.index, err)
+				_, err = r.Propose(ctx, 1)
+			}
 			return err
 		})
 		at.conditions = func() ([]health.Condition, error) {
@@ -195,6 +201,7 @@ func (at *site) start() error {
 			<-ctx.Done()
 			return nil
 		})
+		at.t.Logf("validator %d has ended: %v", at.index, err)
 		network.Leave()
 		results <- err
 	})
