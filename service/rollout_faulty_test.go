@@ -160,3 +160,30 @@ func TestRetryAcrossTheActivationOfFormat3RunsOnce(t *testing.T) {
 		}
 	})
 }
+
+// Only the later type decodes these commands, although the earlier one could hold their values.
+func TestDisguisedEarlyCommandHasOneResult(t *testing.T) {
+	type reading1 struct {
+		X float64
+		M map[int]uint8
+	}
+	type reading2 struct {
+		X float64
+		M map[int]uint16
+		Y int
+	}
+	everyByzantine(t, func(w *world) {
+		w.program = build(atVersion(1), func(*stm.Tx, *Map[string, int], reading1) {})
+		members := w.cluster()
+		send(w, clientOf[reading1](members...), reading1{})
+		w.deploy(build(atVersion(2), func(*stm.Tx, *Map[string, int], reading2) {}), members[:2]...)
+		batch := session.Batch{Admitted: true, Commands: [][]byte{
+			[]byte("\xa2\x61X\xf9\x7e\x00\x61Y\x18\x00"),    // a NaN beside a 0 in two bytes
+			[]byte("\xa1\x61M\xa2\x01\x19\x01\x00\x01\x01"), // one key with 256, and then with 1
+		}}
+		w.NoError(second(members[3].blocks().decide(w.ctx, batchItem, batch.Encode())))
+		for _, m := range members {
+			w.NoError(w.within(time.Minute, m.Barrier))
+		}
+	})
+}

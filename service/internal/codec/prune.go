@@ -18,7 +18,7 @@ type pruner struct {
 	sender  Optionals
 	exact   bool // the input is sparse, so each of its fields is set
 	discard bool // only check
-	seen    int  // fields of structs
+	seen    int  // fields of structs and entries of maps
 	err     error
 }
 
@@ -101,6 +101,7 @@ func (p *pruner) elements(s *shape, n uint64, parent []byte) (zero bool) {
 		element := s.elem
 		switch s.kind {
 		case mapKind:
+			p.seen++
 			p.value(s.key, parent)
 		case tupleKind:
 			element, zero = s.fields[i].shape, zero && !s.fields[i].indirect
