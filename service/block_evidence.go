@@ -86,9 +86,13 @@ func (o *blockOrderer) applyEvidence(ctx context.Context, height uint64, members
 	}
 	a, voters, signer := o.applier, votersOf(members), o.signer.Load(ctx)
 	e, ok := decodeEvidence(raw, voters)
+	if !ok {
+		o.applyConsents(ctx, voters, raw)
+		return nil, nil
+	}
 	stamp := e.stamp(o.witnesses(len(voters)))
 	activates := !a.level.covers(e.target) && o.justifies(e, len(voters), a.sessions.Clock)
-	if useful := activates || a.level.sparse() && stamp > a.now; !ok || !useful || e.count(signer.valid) < len(e.statements) {
+	if useful := activates || a.level.sparse() && stamp > a.now; !useful || e.count(signer.valid) < len(e.statements) {
 		return nil, nil
 	}
 	a.now = max(a.now, stamp)

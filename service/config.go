@@ -97,7 +97,8 @@ type Config struct {
 	// KeyRetention is the least time, by [Now], for which a key of ProposeOnce is honoured after its command.
 	// The maximum is 366 days. By default a key lasts only until 65,536 other keys and sessions have been
 	// used. Members may differ: a key gets the settings of the member that has it ordered, such as a log's
-	// leader. It has no effect until Status.Format is 3.
+	// leader. Under a Byzantine protocol they are capped by the highest that more voters have had than may be
+	// faulty. It has no effect until Status.Format is 3.
 	//
 	// While KeysMax keys are within their time, a new one fails with [ErrTooManyKeys]. Each takes less than
 	// 1 KiB of memory on every member. The default is 2^20, and the maximum 2^24.

@@ -61,7 +61,11 @@ func TestMembersWithDifferentRetentionsAgree(t *testing.T) {
 				records := m.group.applier.sessions.Records()
 				w.Equal(members[0].group.applier.sessions.Records(), records)
 				left := time.Duration(max(records[2*i].Until, m.group.applier.now) - m.group.applier.now)
-				w.Equal(m.config.KeyRetention, left.Round(time.Hour))
+				want := m.config.KeyRetention
+				if w.byzantine() { // the highest settings may be those of faulty voters
+					want = min(want, members[len(members)-m.group.witnesses(len(members))].config.KeyRetention)
+				}
+				w.Equal(want, left.Round(time.Hour))
 			}
 		})
 	})
