@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/stm"
 )
@@ -33,6 +35,11 @@ func (n *Node) openGuard(ctx context.Context) (*process.Guard, error) {
 	if n.config.VoteFrom <= tip.Decision {
 		return nil, fmt.Errorf("%w; put back the store that the node last ran with, or start with VoteFrom (--vote-from) well above "+
 			"the network's last decision; delete that file only if all nodes go back to copies of one moment", stale)
+	}
+	// The host stores VoteFrom too, but only after the guard has made this store the newest.
+	self := n.config.Key.Public()
+	if err := host.Abstain(ctx, n.config.Protocol, n.config.Store, consensus.ID(self[:]), n.config.VoteFrom); err != nil {
+		return nil, err
 	}
 	c.Due = nil // the next start must accept this store, although the key may have no power in it yet
 	return process.ReplaceGuard(ctx, c)

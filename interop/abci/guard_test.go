@@ -51,6 +51,33 @@ func TestVoteFromLetsAStaleValidatorReturn(t *testing.T) {
 	require.ErrorIs(t, restart(n, replaced).failure(), recovery.ErrStale)
 }
 
+func TestVoteFromOutlastsACrashDuringTheStart(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	for i := range 3 {
+		c.start(i, &journal{})
+	}
+	c.base.GenerationFile = filepath.Join(t.TempDir(), "generation")
+	n := c.start(3, &journal{})
+	n.reach(2)
+	config := n.config
+	config.Store, config.VoteFrom = copyOf(t, config.Store), 1<<30
+	n.stop()
+
+	crashed, err := New(config)
+	require.NoError(t, err)
+	guard, err := crashed.openGuard(t.Context())
+	require.NoError(t, err)
+	require.NoError(t, guard.Advance(t.Context())) // its host never runs
+
+	height := n.height()
+	n = c.startOn(3, serveApp(t, &journal{}), config.Store)
+	n.reach(height + 2)
+	status, err := stm.Query(t.Context(), n.replica.Load(t.Context()).Status)
+	require.NoError(t, err)
+	require.False(t, status.Voting)
+}
+
 func TestAFullNodeStartsFromAnOlderCopy(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, tendermint.Protocol(), 1)
