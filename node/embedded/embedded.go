@@ -93,6 +93,13 @@ func (c *Config) open(s *registry.Scope) (err error) {
 	case c.Dir == "":
 		return errors.New("embedded: Config.Dir is missing")
 	}
+	misplaced, err := pebble.Exists(c.Dir)
+	if err != nil {
+		return err
+	}
+	if misplaced { // the node would begin an empty one, and could sign twice
+		return fmt.Errorf("embedded: Config.Dir %q is itself a store; move its files to db/ in it, or use Config.Store", c.Dir)
+	}
 	c.GenerationFile = cmp.Or(c.GenerationFile, filepath.Join(c.Dir, "generation"))
 	c.Store, err = pebble.Open(s, filepath.Join(c.Dir, "db"), pebble.Config{})
 	return err

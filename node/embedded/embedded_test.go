@@ -80,8 +80,11 @@ func TestMistakesAreNamed(t *testing.T) {
 	g, key := soleValidator()
 	taken := prometheus.NewRegistry()
 	taken.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "synod_ready"}))
+	used := t.TempDir()
+	require.ErrorIs(t, startAndStop(t, embedded.Config{Dir: used}, g, key), errDone)
 	for text, c := range map[string]embedded.Config{
 		"Config.Dir is missing": {},
+		"is itself a store":     {Dir: filepath.Join(used, "db")},
 		"Config.Store replaces": {Dir: t.TempDir(), Store: store.NewMemory()},
 		"Config.Metrics":        {Store: store.NewMemory(), Metrics: taken},
 		"no-such-directory":     {Store: store.NewMemory(), GenerationFile: filepath.Join(t.TempDir(), "no-such-directory", "f")},
