@@ -155,7 +155,9 @@ func TestKVStoreInSeparateProcesses(t *testing.T) {
 
 			require.NoError(t, os.RemoveAll(filepath.Join(first.home, "data")))
 			first.spawnNode().expect("the validator has lost data")
-			require.FileExists(t, filepath.Join(first.home, "config", "synod.generation"))
+			generations, err := filepath.Glob(filepath.Join(first.home, "config", "synod.generation-*"))
+			require.NoError(t, err)
+			require.Len(t, generations, 1)
 			require.NoError(t, os.Remove(filepath.Join(first.home, "config", "synod.started")))
 			first.app.kill()
 			require.NoError(t, os.RemoveAll(filepath.Join(first.home, "kvstore")))
@@ -163,4 +165,21 @@ func TestKVStoreInSeparateProcesses(t *testing.T) {
 			first.commit("reset=yes")
 		})
 	}
+}
+
+func TestAValidatorsHomeRunsWithAnotherKey(t *testing.T) {
+	t.Parallel()
+	home := t.TempDir()
+	require.NoError(t, spawn(t, "synod-abci", "init", "--home", home, "--validators", "1", "--full-nodes", "1").Wait())
+	m := &machine{t: t, home: filepath.Join(home, "node0")}
+	m.start()
+	m.commit("name=synod")
+	m.node.kill()
+	m.app.kill()
+
+	const keyFile = "config/priv_validator_key.json"
+	require.NoError(t, os.Rename(filepath.Join(home, "node1", keyFile), filepath.Join(m.home, keyFile)))
+	m.start()
+	require.Equal(t, []string{"no block after"}, m.node.expect(`(no block after|synod-abci: .*)`))
+	require.Equal(t, "synod", m.value("name"))
 }

@@ -23,13 +23,17 @@ import (
 
 // The files of a node. The first two are CometBFT's.
 const (
-	genesisFile    = "config/genesis.json"
-	keyFile        = "config/priv_validator_key.json"
-	settingsFile   = "config/synod.json"
-	startedFile    = "config/synod.started"
-	generationFile = "config/synod.generation"
-	storeDir       = "data/synod"
+	genesisFile  = "config/genesis.json"
+	keyFile      = "config/priv_validator_key.json"
+	settingsFile = "config/synod.json"
+	startedFile  = "config/synod.started"
+	storeDir     = "data/synod"
 )
+
+// generationFile has the start of the key in its name, so that a node's next key does not inherit it.
+func generationFile(home string, key sign.PublicKey) string {
+	return filepath.Join(home, "config", fmt.Sprintf("synod.generation-%x", key[:8]))
+}
 
 // settings is the content of settingsFile. It overrides cometFile, and the flags override both.
 type settings struct {

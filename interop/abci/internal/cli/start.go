@@ -85,7 +85,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
 	f.Uint64Var(&o.config.VoteFrom, "vote-from", 0, "after losing the store: the first decision to vote on")
-	f.StringVar(&o.config.GenerationFile, "generation-file", "", "the counter by which a validator notices an older store (default "+generationFile+")")
+	f.StringVar(&o.config.GenerationFile, "generation-file", "", "the counter by which a validator notices an older store (default config/synod.generation-KEY)")
 	f.Uint32Var(&o.config.Versions.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	return withHome(c, &o.home, "the node's directory")
 }
@@ -164,7 +164,7 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 		return err
 	}
 	o.config.Store, o.config.Network = db, network
-	o.config.GenerationFile = cmp.Or(o.config.GenerationFile, filepath.Join(o.home, generationFile))
+	o.config.GenerationFile = cmp.Or(o.config.GenerationFile, generationFile(o.home, o.config.Key.Public()))
 	node, err := abci.New(o.config)
 	if err != nil {
 		return err
@@ -197,7 +197,7 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 		return nil, fmt.Errorf("%w: %s is gone; start with --vote-from, well above the network's last decision", host.ErrDataLost, path)
 	}
 	if unmarked != nil && !exists { // deleting both has always reset a node
-		if err := os.RemoveAll(filepath.Join(o.home, generationFile)); err != nil {
+		if err := os.RemoveAll(generationFile(o.home, o.config.Key.Public())); err != nil {
 			return nil, err
 		}
 	}
