@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -97,6 +98,9 @@ func (g *group) admitClient(ctx context.Context, request wire.Request) error {
 	}
 	if err == nil && !g.applier.active.Load(ctx).sparse() { // either form may be applied
 		err = g.config.Admit.check(request.Caller, plain, g.admission.commands, codec.IgnoreUnknown)
+	}
+	if request.Voters != 0 && errors.Is(err, ErrDenied) { // another voter may admit it; see quorumRemote.refusedByAll
+		return marked(splitIfRefused(plain, err), ErrUncertain)
 	}
 	return splitIfRefused(plain, err)
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/seam"
 	"github.com/synodkit/synod/service/internal/codec"
 )
 
@@ -19,7 +20,11 @@ var errViewUnused = errors.New("service: this view is not needed")
 func (s machineState) tryView(ctx context.Context, inspect func(View)) {
 	ctx, cancel := env.WithTimeout(ctx, trialTimeout)
 	defer cancel()
-	defer func() { _ = recover() }()
+	defer func() {
+		if r := recover(); seam.IsKill(r) {
+			panic(r)
+		}
+	}()
 	view, err := s.open(ctx, codec.Plain)
 	if err != nil {
 		return

@@ -233,10 +233,15 @@ func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient 
 	set(ctx, q.failure, nil)
 	slices.SortFunc(agreeing, func(a, b reply) int { return cmp.Compare(a.Clock, b.Clock) })
 	middle := agreeing[min(q.faulty, len(agreeing)-1)] // its clock lies between those of correct members
-	if errors.Is(middle.err, ErrDenied) && errors.Is(middle.err, ErrTooLarge) && !q.refusedByAll(ctx, p) {
-		return middle.Response, marked(middle.err, ErrUncertain)
+	if middle.notAdmitted() && q.refusedByAll(ctx, p) {
+		return middle.Response, withCertainty(middle.err, false)
 	}
 	return middle.Response, middle.err
+}
+
+// notAdmitted reports whether a reply is a refusal by Config.Admit.
+func (r reply) notAdmitted() bool {
+	return errors.Is(r.err, ErrDenied) && errors.Is(r.err, ErrUncertain) && !errors.Is(r.err, ErrNotMember)
 }
 
 // refusedByAll waits for all replies, and reports whether no voter can have taken a proposal. Config.Admit may
@@ -244,7 +249,7 @@ func (q *quorumRemote) ask(ctx context.Context, request wire.Request, impatient 
 func (q *quorumRemote) refusedByAll(ctx context.Context, p *poll) bool {
 	_ = await(ctx, func(tx *stm.Tx) bool { return len(p.replies.Get(tx)) == len(q.voters) || q.stopped.Get(tx) })
 	replies := p.replies.Load(ctx)
-	taken := func(r reply) bool { return r.err == nil || errors.Is(r.err, ErrUncertain) }
+	taken := func(r reply) bool { return r.err == nil || errors.Is(r.err, ErrUncertain) && !r.notAdmitted() }
 	return len(replies) == len(q.voters) && !slices.ContainsFunc(replies, taken)
 }
 

@@ -109,6 +109,24 @@ func TestOneVoterCannotVetoARollout(t *testing.T) {
 	}
 }
 
+// No stored description shows what is within a recursive part, so the last old member must be heard.
+func TestLastOldMemberRefusesWhatOnlyItCanJudge(t *testing.T) {
+	type list1 struct{ Next *list1 }
+	type list2 struct {
+		Next  *list2
+		Added int
+	}
+	everyByzantine(t, func(w *world) {
+		w.program = build(atVersion(1), func(*stm.Tx, *Map[string, int], list1) {})
+		members := w.cluster()
+		client := clientOf[list2](members[1])
+		send(w, client, list2{})
+		w.deploy(build(atVersion(2), func(*stm.Tx, *Map[string, int], list2) {}), members[1:]...)
+		w.ErrorIs(second(client.Propose(w.ctx, list2{Next: &list2{Added: 1}})), ErrRejected)
+		w.NoError(members[0].Barrier(w.ctx))
+	})
+}
+
 func TestOneVoterCannotVetoAMemberThatJoinsWithANewVersion(t *testing.T) {
 	everyByzantine(t, func(w *world) {
 		w.program = jobs1(atVersion(1))

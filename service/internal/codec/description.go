@@ -60,6 +60,11 @@ func (s *shape) describe(outer []*shape, room *int) (d Description) {
 	return d
 }
 
+// Complete reports whether every part has a kind, so that a value that fits also fits the described type.
+func (d Description) Complete() bool {
+	return d.Kind != "" && !slices.ContainsFunc(d.Parts, func(part Description) bool { return !part.Complete() })
+}
+
 // Schema returns the schema of a type that decodes all that the described one does.
 func (d Description) Schema() (_ *Schema, err error) {
 	defer catch("reader of a type's description", &err)
