@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
@@ -43,6 +44,7 @@ func openGuardedJobs(ctx context.Context, s *registry.Scope, c Config) (*group, 
 }
 
 func TestEarlyCommandHasOneResultOnAllVersions(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, joining := range []bool{false, true} {
 		everyByzantine(t, func(w *world) {
 			w.noSnapshots()
@@ -92,6 +94,7 @@ func (m *testMember) refuseAll() {
 }
 
 func TestOneVoterCannotVetoARollout(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, version := range []uint64{1, 2} {
 		everyByzantine(t, func(w *world) {
 			w.program = jobs1(atVersion(1))
