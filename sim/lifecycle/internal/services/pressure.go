@@ -72,8 +72,13 @@ func (w *world) judgeQuorumWithRoom(ctx context.Context, r *rand.Rand, full []*m
 	w.withClient(ctx, r, func(ctx context.Context, c *client) {
 		var err error
 		written := w.eventually(ctx, progressTimeouts, func() bool {
-			err = c.write(ctx, callTimeouts, 0)
-			return err == nil
+			for range 8 { // a single command may be a deletion, which full disks admit too
+				err = c.write(ctx, callTimeouts, 0)
+				if err != nil {
+					return false
+				}
+			}
+			return true
 		})
 		if !written {
 			w.stuck(ctx, "commands complete", "only %v lack space, and writes have failed for %d timeouts: %v", full, progressTimeouts, err)
