@@ -41,6 +41,9 @@ func run(t *testing.T, args ...string) (string, error) {
 
 func TestTour(t *testing.T) {
 	for _, name := range protocols().Names() {
+		if !long.Runs(name, "raft", "tendermint") {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var args []string
