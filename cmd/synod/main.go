@@ -20,11 +20,13 @@ func program() spec.Ledger[coin.State, coin.Transfer] {
 		Consensus: "tendermint",
 		InitNodes: 4, // the fewest with which Tendermint survives a failure
 		Image:     "synod:local",
+		// Praos needs epochs of 10K/f slots, so that their stake and randomness are settled.
+		ProtocolOptions: map[string]spec.Args{"praos": {"epoch-slots": "43200"}, "grandpa-praos": {"epoch-slots": "43200"}},
 	}
 	for i := range l.Options {
 		if option := &l.Options[i]; option.Name == "epoch-slots" {
 			option.Default = "100"
-			option.Help = "slots per staking epoch; 0 turns off staking, balance proofs and state on disk"
+			option.Help = "slots per staking epoch, by default 43200 under Praos; 0 turns off staking, balance proofs and state on disk"
 		}
 	}
 	return l

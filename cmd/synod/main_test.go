@@ -91,6 +91,21 @@ func TestInit(t *testing.T) {
 	}
 }
 
+func TestPraosGetsLongEpochs(t *testing.T) {
+	ledgerOf := func(flags string) []byte {
+		dir := t.TempDir()
+		run(t, program(), "init --seed 1 "+flags, "--out", dir)
+		g, err := home.ReadGenesis(dir)
+		require.NoError(t, err)
+		return g.Ledger
+	}
+	long, short := ledgerOf("--epoch-slots 43200"), ledgerOf("")
+	require.NotEqual(t, long, short)
+	require.Equal(t, long, ledgerOf("--consensus praos"))
+	require.Equal(t, long, ledgerOf("--consensus grandpa-praos"))
+	require.Equal(t, short, ledgerOf("--consensus praos --epoch-slots 100"))
+}
+
 func TestHelpNamesTheDefaults(t *testing.T) {
 	help := run(t, program(), "--help") + run(t, program(), "init --help")
 	for _, text := range []string{"synod up", "else tendermint", `(default "tendermint")`, `(default "synod:local")`} {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
@@ -126,7 +127,10 @@ func (a *App) Network() string { return cmp.Or(a.network, "synod-"+a.Name) }
 func (a *App) Params(p home.Params, options spec.Args) home.Params {
 	if p.Network = a.Network(); a.genesis != nil {
 		p.Ledger = func(g chain.Genesis, accounts []sign.PublicKey) ([]byte, error) {
-			options, err := a.CheckArgs(a.Options, options)
+			given := spec.Args{}
+			maps.Copy(given, a.Defaults.ProtocolOptions[cmp.Or(p.Consensus, a.Defaults.Consensus)])
+			maps.Copy(given, options)
+			options, err := a.CheckArgs(a.Options, given)
 			if err != nil {
 				return nil, err
 			}

@@ -10,4 +10,6 @@ type Defaults struct {
 	InitNodes int
 	// Image is the container image in the files of init --deploy. The default is "synod-testnet:local".
 	Image string
+	// ProtocolOptions replaces defaults of Ledger.Options for a new network that names one of these protocols.
+	ProtocolOptions map[string]Args
 }
