@@ -178,18 +178,19 @@ func TestCompareTakesABacklogBeyondTheDefaultMempool(t *testing.T) {
 
 func TestCompareRefusesBadFlags(t *testing.T) {
 	for flags, want := range map[string]string{
-		"--consensus paxos":   `"paxos": want some of leaderschedule`,
-		"--consensus=":        "--consensus is empty",
-		"--nodes 4,101":       "--nodes 101: want 1 to 100",
-		"--nodes 4,4":         "has 4 twice",
-		"--network moon":      "lan, wan",
-		"--faults none,crash": `--faults "none"`,
-		"--block-txs 0":       "--block-txs 0",
-		"--blocks 99999":      "want 1 to 12500",
-		"--seeds 0":           "--seeds 0: want 1 to 100",
-		"--verify-cost -1ms":  "--verify-cost -1ms: want 0 to 100ms",
-		"--budget -1s":        "--budget -1s",
-		"--out=":              `--out ""`,
+		"--consensus paxos":             `"paxos": want some of leaderschedule`,
+		"--consensus=":                  "--consensus is empty",
+		"--nodes 4,101":                 "--nodes 101: want 1 to 100",
+		"--nodes 4,4":                   "has 4 twice",
+		"--network moon":                "lan, wan",
+		"--faults none,crash":           `--faults "none"`,
+		"--block-txs 0":                 "--block-txs 0",
+		"--blocks 12501 --block-txs 16": "want 1 to 12500",
+		"--blocks 99999":                "want 1 to 12500",
+		"--seeds 0":                     "--seeds 0: want 1 to 100",
+		"--verify-cost -1ms":            "--verify-cost -1ms: want 0 to 100ms",
+		"--budget -1s":                  "--budget -1s",
+		"--out=":                        `--out ""`,
 	} {
 		c := runCompare(t.Context(), t, cointest.App(), flags)
 		require.ErrorContains(t, c.err, want)

@@ -39,6 +39,7 @@ const (
 	noFault        = "none"
 
 	backlogMax = 100_000
+	blocksMax  = 12_500 // whatever their size, since the backlog is cut to backlogMax
 	costMax    = 100 * time.Millisecond
 )
 
@@ -83,7 +84,7 @@ func (o Options) Check(a *app.App) error {
 		checkNames("consensus", o.Protocols, a.Protocols.Names()), checkNames("network", o.Networks, Networks()),
 		checkCost("sign-cost", o.Costs.Sign), checkCost("verify-cost", o.Costs.Verify), checkCost("hash-cost", o.Costs.Hash), checkRange("seeds", o.Seeds, 100),
 		checkRange("samples", o.Samples, 10_000), checkRange("block-txs", o.BlockTxs, backlogMax),
-		checkRange("blocks", o.Blocks, backlogMax/max(o.BlockTxs, 1)), checkRange("confirmations", o.Confirmations, 100), checkRange("jobs", o.Jobs, 256))
+		checkRange("blocks", o.Blocks, max(blocksMax, backlogMax/max(o.BlockTxs, 1))), checkRange("confirmations", o.Confirmations, 100), checkRange("jobs", o.Jobs, 256))
 }
 
 func checkRange(flag string, value, limit int) error {
