@@ -104,11 +104,14 @@ func (w *world) discrepancy(ctx context.Context) (oracle, detail string) {
 
 // misreport returns what is wrong with a status of a healthy cluster, or "".
 func (w *world) misreport(m *member, s service.Status, leader *member) string {
+	warnings := slices.DeleteFunc(slices.Clone(s.Warnings), func(text string) bool { // the agreed time never goes back
+		return w.wrongClock && strings.HasPrefix(text, "the agreed time is over") && strings.Contains(text, "ahead of the clock")
+	})
 	switch {
 	case len(s.Members) != len(w.members):
 		return fmt.Sprintf("%d members instead of %d", len(s.Members), len(w.members))
-	case len(s.Warnings) > 0:
-		return s.Warnings[0]
+	case len(warnings) > 0:
+		return warnings[0]
 	case s.Version != m.version:
 		return fmt.Sprintf("version %d, although all run %d", s.Version, m.version)
 	case w.traits.Log && (leader == nil || s.Leader != leader.id):
