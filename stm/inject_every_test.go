@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/long"
 )
 
 // Between any two statements of the engine another goroutine may commit, cancel or come to wait. Here it does, once at
@@ -171,6 +173,7 @@ func TestEveryStatement(t *testing.T) {
 }
 
 func TestEventAtEveryStatement(t *testing.T) {
+	long.SkipUnlessWide(t)
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("needs the go command")
 	}

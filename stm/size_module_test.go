@@ -75,6 +75,7 @@ func (o outside) size() (whole, stripped int64) {
 
 // TestVetOutside is what docs/concurrency.md says: a module of somebody else's has stmvet as a tool, and it finds what it should.
 func TestVetOutside(t *testing.T) {
+	long.SkipUnlessWide(t)
 	o := newOutside(t, strings.Replace(stmMain, "{ v.Set", "{ fmt.Println(1); v.Set", 1))
 	sums, err := os.ReadFile("../go.sum")
 	require.NoError(t, err)

@@ -19,6 +19,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
 )
@@ -153,6 +154,7 @@ func (p *process) scheduleUpgrade() uint64 {
 }
 
 func TestLifeCycle(t *testing.T) {
+	long.SkipUnlessWide(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 9*time.Minute) // a cold cache has to compile the testnet
 	defer cancel()
 	first, next, faulty := buildReleases(ctx, t)
