@@ -43,6 +43,17 @@ func (c *conduct) essential(ctx context.Context, peer p2p.PeerID) bool {
 	if _, member := c.members.peers.Load(ctx)[peer]; member || bonded {
 		return true
 	}
+	return c.configured(peer)
+}
+
+// essentialIn is like essential, within a transaction.
+func (c *conduct) essentialIn(tx *stm.Tx, peer p2p.PeerID) bool {
+	_, bonded := c.members.bonded.Get(tx)[peer]
+	_, member := c.members.peers.Get(tx)[peer]
+	return member || bonded || c.configured(peer)
+}
+
+func (c *conduct) configured(peer p2p.PeerID) bool {
 	return slices.ContainsFunc(c.cfg.Dial, func(addr string) bool { return peersharing.PeerOf(addr) == peer })
 }
 

@@ -21,6 +21,15 @@ type Conn struct {
 	// Tap is told of each message: of ours before it is written, of the peer's when its length and tag are known and before its body is waited for. It may wait,
 	// after Session.Flush, and an error ends the session. Package p2p/middleware has some.
 	Tap func(s *Session, st table.Step) error
+	// Essential reports whether the peer is a proven validator or a configured peer. Protocols never
+	// make such a peer wait for a public one. It must not block. Nil means that the peer is public.
+	Essential func(ctx context.Context) bool
+}
+
+// IsEssential returns the result of c.Essential, or false if that is nil. Call it at each use,
+// since a peer's proof may arrive after its session has begun.
+func (c Conn) IsEssential(ctx context.Context) bool {
+	return c.Essential != nil && c.Essential(ctx)
 }
 
 // Session is one run of a protocol over one stream. It belongs to one goroutine. Whoever makes one must Close it; any error
