@@ -43,6 +43,11 @@ type RouterConfig struct {
 	// *p2p.Violation is the peer's fault, and if it proves malice the replica ignores the peer for
 	// ten seconds. Report may be called by several tasks at once and must not block.
 	Report func(ctx context.Context, peer string, err error)
+
+	// Retain makes the router call the network's Retain method, if it has that of package p2p/libp2p.
+	// The network then keeps places for the peers of [Router.Essential]. Set it unless the program
+	// calls that method itself.
+	Retain bool
 }
 
 // Router is [Serve] for replicas and addresses that come and go, or for a network that also carries
@@ -62,13 +67,21 @@ func NewRouter(c RouterConfig) *Router {
 	if c.Network == nil {
 		panic("host: RouterConfig.Network is nil")
 	}
-	return &Router{router{transport.NewRouter(transport.RouterConfig{Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report})}}
+	return &Router{router{transport.NewRouter(transport.RouterConfig{
+		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Retain: c.Retain,
+	})}}
 }
 
 // Run dials and accepts until ctx ends or the network fails.
 //
 //go:noinline
 func (r *Router) Run(ctx context.Context) error { return routerOf(r).Run(ctx) }
+
+// Essential reports whether a peer is at an address of RouterConfig.Dial, or has proved to be a member
+// of a served replica's cluster. See p2p.Conn.Essential.
+//
+//go:noinline
+func (r *Router) Essential(tx *stm.Tx, peer p2p.PeerID) bool { return routerOf(r).Essential(tx, peer) }
 
 // Serve runs a replica's sessions with every connected peer until ctx ends, and reopens those that
 // fail. It needs [Router.Run] and [Replica.Run] beside it.

@@ -71,7 +71,7 @@ func (n *Node) gossip(ctx context.Context, send func(context.Context, p2p.PeerID
 }
 
 func (n *Node) sendTxs(ctx context.Context, peer p2p.PeerID) error {
-	asker, err := startSession(ctx, n.config.Network, peer, gossipProtocol())
+	asker, err := startSession(ctx, n, peer, gossipProtocol())
 	if err != nil {
 		return err
 	}
@@ -149,12 +149,4 @@ func batchAfter(entries []pooledTx, sequence uint64) []pooledTx {
 		}
 	}
 	return entries
-}
-
-func startSession[Q, A any](ctx context.Context, network p2p.Network, peer p2p.PeerID, k request.Kind[Q, A]) (request.Asker[Q, A], error) {
-	stream, err := network.Open(ctx, peer, k.Protocol().ID())
-	if err != nil {
-		return request.Asker[Q, A]{}, err
-	}
-	return k.Start(ctx, p2p.Conn{Peer: peer, Stream: stream}), nil
 }

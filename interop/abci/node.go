@@ -30,6 +30,7 @@ type Node struct {
 	genesis genesis
 	blocks  blockStore
 	pool    *mempool
+	router  *host.Router
 	health  *health.Monitor
 	started atomic.Bool
 
@@ -75,6 +76,7 @@ func New(c Config) (*Node, error) {
 	}
 	n.health.Report(context.Background(), awaitingApplication())
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
+	n.router = n.newRouter()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
 	}
@@ -108,22 +110,18 @@ func (n *Node) Run(ctx context.Context) error {
 		s.Go("application", func(ctx context.Context) error {
 			return stm.Do(ctx, func(tx *stm.Tx) error { return cmp.Or(broken.Get(tx), stm.ErrRetry) })
 		})
-		router := host.NewRouter(host.RouterConfig{
-			Network: n.config.Network, Dial: func(*stm.Tx) []string { return n.config.Peers }, Other: n.serve,
-			Report: func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
-		})
-		s.Go("router", router.Run)
+		s.Go("router", n.router.Run)
 		n.setProgress(ctx, replaying())
 		tip, err := n.handshake(ctx)
 		if err != nil {
 			return err
 		}
-		return n.runReplica(ctx, s, router, guard, tip)
+		return n.runReplica(ctx, s, guard, tip)
 	}, registry.WithName("abci"))
 }
 
 // runReplica takes part in consensus once the application is at tip. guard may be nil.
-func (n *Node) runReplica(ctx context.Context, s *registry.Scope, router *host.Router, guard *process.Guard, tip state) error {
+func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process.Guard, tip state) error {
 	replica, err := n.newReplica(ctx, tip)
 	if err != nil {
 		return err
@@ -138,7 +136,7 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, router *host.R
 		return err
 	}
 	set(ctx, n.replica, replica)
-	s.Go("sessions", func(ctx context.Context) error { return router.Serve(ctx, replica) })
+	s.Go("sessions", func(ctx context.Context) error { return n.router.Serve(ctx, replica) })
 	startedAt := tip.Height
 	s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
 	s.Go("websockets", n.websockets.run)
@@ -202,7 +200,7 @@ func (n *Node) verify(claims []consensus.Claim) []int {
 
 // serve runs an inbound session. The peer sees a failure on its side, and tries again.
 func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
-	switch conn, ready := (p2p.Conn{Peer: in.Peer, Stream: in.Stream}), n.replica.Load(ctx) != nil; {
+	switch conn, ready := n.conn(in.Peer, in.Stream), n.replica.Load(ctx) != nil; {
 	case ready && in.Protocol == syncProtocol().Protocol().ID():
 		_ = syncProtocol().Serve(ctx, conn, n.answerSync)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():

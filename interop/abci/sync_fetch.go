@@ -45,7 +45,7 @@ func (c *candidate) peers() (all []p2p.PeerID) {
 }
 
 func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
-	asker, err := startSession(ctx, n.config.Network, peer, syncProtocol())
+	asker, err := startSession(ctx, n, peer, syncProtocol())
 	if err != nil {
 		return nil, err
 	}

@@ -84,7 +84,7 @@ func (n *Node) relayVotes(ctx context.Context, peer p2p.PeerID) error {
 }
 
 func (s voteSender) run(ctx context.Context) error {
-	asker, err := startSession(ctx, s.config.Network, s.peer, voteProtocol())
+	asker, err := startSession(ctx, s.Node, s.peer, voteProtocol())
 	if err != nil {
 		return err
 	}

@@ -25,6 +25,7 @@ func (r *Router) dial(ctx context.Context, address string) error {
 	if self := string(network.Self()); address == self || strings.HasSuffix(address, "/p2p/"+self) {
 		return nil
 	}
+	defer update(ctx, func(tx *stm.Tx) { r.reached.Set(tx, r.reached.Get(tx).Delete(address)) })
 	return r.retry(ctx, address, func(ctx context.Context) error {
 		limited, cancel := env.WithTimeout(ctx, dialLimit)
 		peer, err := network.Connect(limited, address)
@@ -32,6 +33,7 @@ func (r *Router) dial(ctx context.Context, address string) error {
 		if err != nil {
 			return err
 		}
+		update(ctx, func(tx *stm.Tx) { r.reached.Set(tx, r.reached.Get(tx).Set(address, peer)) })
 		return stm.Do(ctx, func(tx *stm.Tx) error {
 			tx.Check(!slices.Contains(network.Connected(tx), peer))
 			return nil

@@ -22,7 +22,8 @@ type link struct {
 	id   consensus.ID  // that the peer has proved; empty if none
 	rtt  time.Duration // of the hellos; known to the initiator only
 
-	cancel func() // ends a session that a Router serves
+	cancel func()        // ends a session that a Router serves
+	proved func(*stm.Tx) // tells that Router of id
 }
 
 func newLink(ctx context.Context, k kind, role table.Agency, c p2p.Conn) *link {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
@@ -35,6 +36,7 @@ type RouterConfig struct {
 	Dial    func(tx *stm.Tx) []string
 	Other   func(ctx context.Context, in p2p.Incoming)
 	Report  func(ctx context.Context, peer string, err error)
+	Retain  bool
 }
 
 // Router runs the sessions of any number of groups over one network.
@@ -44,6 +46,10 @@ type Router struct {
 	inbound   *stm.Var[persist.Sorted[inboundKey, *link]]
 	ungreeted *stm.Var[persist.Trie[p2p.PeerID, int]]
 	bans      *stm.Var[[]ban] // oldest first
+
+	ranking  *stm.Var[ranking]
+	reached  *stm.Var[persist.Trie[string, p2p.PeerID]] // the peer at each address of Dial
+	speakers *stm.Var[persist.Trie[p2p.PeerID, bool]]   // see noteSpeaker
 }
 
 // Admit reports whether a peer may have sessions with a group.
@@ -52,7 +58,8 @@ type Admit = func(tx *stm.Tx, peer p2p.PeerID) bool
 // routed is a group that a Router serves.
 type routed struct {
 	transport *Transport
-	admit     Admit // nil: all peers
+	admit     Admit                                 // nil: all peers
+	proven    *stm.Var[map[consensus.ID]p2p.PeerID] // see noteProof
 }
 
 // serve runs an inbound session while its peer is admitted.
@@ -108,6 +115,9 @@ func NewRouter(c RouterConfig) *Router {
 		inbound:   stm.NewVar(persist.NewSorted[inboundKey, *link](inboundKey.compare)).Label("router.inbound"),
 		ungreeted: stm.NewVar(persist.Trie[p2p.PeerID, int]{}).Label("router.ungreeted"),
 		bans:      stm.NewVar[[]ban](nil).Label("router.bans"),
+		ranking:   stm.NewVar(ranking{}).Label("router.ranking"),
+		reached:   stm.NewVar(persist.Trie[string, p2p.PeerID]{}).Label("router.reached"),
+		speakers:  stm.NewVar(persist.Trie[p2p.PeerID, bool]{}).Label("router.speakers"),
 	}
 }
 
@@ -115,9 +125,9 @@ func NewRouter(c RouterConfig) *Router {
 func (r *Router) Run(ctx context.Context) error {
 	ids := ProtocolIDs()
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		if r.config.Dial != nil {
-			s.Go("dial", func(ctx context.Context) error { return forEach(ctx, r.config.Dial, r.dial) })
-		}
+		addresses := func(tx *stm.Tx) []string { return r.ranking.Get(tx).dial }
+		s.Go("rank", r.keepRanking)
+		s.Go("dial", func(ctx context.Context) error { return forEach(ctx, addresses, r.dial) })
 		for {
 			in, err := r.config.Network.Accept(ctx)
 			if ctx.Err() != nil && err == nil {
@@ -126,6 +136,7 @@ func (r *Router) Run(ctx context.Context) error {
 			if err := cmp.Or(ctx.Err(), err); err != nil {
 				return err
 			}
+			r.noteSpeaker(ctx, in.Peer)
 			name := "serve " + in.Protocol + " " + string(in.Peer)
 			if k := slices.Index(ids, in.Protocol); k < 0 {
 				s.Go(name, func(ctx context.Context) error { r.config.Other(ctx, in); return nil })
@@ -157,9 +168,10 @@ func (r *Router) accept(ctx context.Context, k kind, in p2p.Incoming) {
 	ctx, cancel := env.WithCancel(ctx)
 	defer cancel()
 	var group routed
-	err := respond(ctx, k, p2p.Conn{Peer: in.Peer, Stream: in.Stream}, func(ctx context.Context, k kind, l *link, theirs *hello) error {
+	err := respond(ctx, k, r.conn(in.Peer, in.Stream), func(ctx context.Context, k kind, l *link, theirs *hello) error {
 		key := inboundKey{in.Peer, theirs.group, k}
 		l.cancel = cancel
+		l.proved = func(tx *stm.Tx) { r.noteProof(tx, group, l.id, in.Peer) }
 		var old *link
 		var banned bool
 		update(ctx, func(tx *stm.Tx) {
@@ -228,11 +240,12 @@ func (r *Router) Serve(ctx context.Context, t *Transport, admit Admit) error {
 		return err
 	}
 	group := t.config.Group
+	proven := stm.NewVar(map[consensus.ID]p2p.PeerID{}).Label("router.proven")
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
 		if _, taken := r.groups.Get(tx).Get(group); taken {
 			return fmt.Errorf("transport: the network already has a replica of group %.16s; each needs a Cluster of its own", group)
 		}
-		r.groups.Set(tx, r.groups.Get(tx).Set(group, routed{t, admit}))
+		r.groups.Set(tx, r.groups.Get(tx).Set(group, routed{t, admit, proven}))
 		return nil
 	})
 	if err != nil {
@@ -260,7 +273,9 @@ func (r *Router) follow(ctx context.Context, t *Transport, peer p2p.PeerID) erro
 				if err != nil {
 					return err
 				}
-				return session.Start(ctx, p2p.Conn{Peer: peer, Stream: stream, Report: report})
+				c := r.conn(peer, stream)
+				c.Report = report
+				return session.Start(ctx, c)
 			})
 		}
 		return nil

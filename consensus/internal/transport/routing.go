@@ -38,7 +38,7 @@ func (s *linkState) newerThan(o *linkState) bool {
 	return o == nil || cmp.Or(cmp.Compare(s.sequence, o.sequence), slices.Compare(s.neighbours, o.neighbours), slices.Compare(s.silent, o.silent)) > 0
 }
 
-func contains(sorted []consensus.ID, id consensus.ID) bool {
+func contains[ID ~string](sorted []ID, id ID) bool {
 	_, ok := slices.BinarySearch(sorted, id)
 	return ok
 }

@@ -189,6 +189,9 @@ func (t *Transport) serve(ctx context.Context, k kind, l *link, theirs *hello) e
 	if err := t.authenticate(k, l, theirs); err != nil {
 		return err
 	}
+	if l.id != "" && l.proved != nil {
+		update(ctx, l.proved)
+	}
 	if err := t.greet(ctx, l); err != nil {
 		return err
 	}

@@ -1,0 +1,124 @@
+package transport
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// retainer is a Network that keeps places for the peers that matter.
+type retainer interface {
+	Retain(needed, useful []p2p.PeerID)
+}
+
+// ranking is the standing of a router's peers. Its lists are sorted and immutable.
+type ranking struct {
+	dial      []string     // an address is dialled only once the network knows that its peer is needed
+	essential []p2p.PeerID // configured peers and proven members, also while they are away
+	useful    []p2p.PeerID // other peers that have opened a stream
+}
+
+func (a ranking) equal(b ranking) bool {
+	return slices.Equal(a.dial, b.dial) && slices.Equal(a.essential, b.essential) && slices.Equal(a.useful, b.useful)
+}
+
+// Essential reports whether a peer is configured, or has proved to be a member of a served group.
+func (r *Router) Essential(tx *stm.Tx, peer p2p.PeerID) bool {
+	return contains(r.ranking.Get(tx).essential, peer)
+}
+
+// conn returns a Conn that knows its peer's standing.
+func (r *Router) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
+	essential := func(ctx context.Context) bool { return contains(r.ranking.Load(ctx).essential, peer) }
+	return p2p.Conn{Peer: peer, Stream: stream, Essential: essential}
+}
+
+// keepRanking keeps the ranking current, and the network informed of it, until ctx ends.
+func (r *Router) keepRanking(ctx context.Context) error {
+	retain := func(_, _ []p2p.PeerID) {}
+	if network, ok := r.config.Network.(retainer); ok && r.config.Retain {
+		retain = network.Retain
+	}
+	defer retain(nil, nil)
+	for first := true; ; first = false {
+		next, err := stm.Query(ctx, func(tx *stm.Tx) ranking {
+			next := r.rank(tx)
+			tx.Check(first || !next.equal(r.ranking.Get(tx)))
+			return next
+		})
+		if err != nil {
+			return err
+		}
+		retain(next.essential, next.useful)
+		r.ranking.Store(ctx, next)
+	}
+}
+
+func (r *Router) rank(tx *stm.Tx) (next ranking) {
+	if r.config.Dial != nil {
+		next.dial = slices.Sorted(slices.Values(r.config.Dial(tx)))
+	}
+	for _, address := range next.dial {
+		peer, reached := r.reached.Get(tx).Get(address)
+		if !reached {
+			peer = p2p.PeerID(address[strings.LastIndexByte(address, '/')+1:])
+		}
+		next.essential = append(next.essential, peer)
+	}
+	for _, group := range r.groups.Get(tx).All() {
+		members := group.transport.config.Members(tx)
+		for id, peer := range group.proven.Get(tx) {
+			if isMember(members, id) {
+				next.essential = append(next.essential, peer)
+			}
+		}
+	}
+	slices.Sort(next.essential)
+	next.essential = slices.Compact(next.essential)
+	for peer := range r.speakers.Get(tx).All() {
+		if !contains(next.essential, peer) {
+			next.useful = append(next.useful, peer)
+		}
+	}
+	slices.Sort(next.useful)
+	return next
+}
+
+// noteProof records that a peer holds the key of an ID. Each ID has one peer, the newest, and each
+// peer one ID. Since anybody can make keys, only members are remembered while they are away.
+func (r *Router) noteProof(tx *stm.Tx, group routed, id consensus.ID, peer p2p.PeerID) {
+	old := group.proven.Get(tx)
+	if old[id] == peer {
+		return
+	}
+	members := group.transport.config.Members(tx)
+	connected := r.config.Network.Connected(tx)
+	proven := maps.Clone(old)
+	maps.DeleteFunc(proven, func(id consensus.ID, holder p2p.PeerID) bool {
+		return holder == peer || !isMember(members, id) && !slices.Contains(connected, holder)
+	})
+	proven[id] = peer
+	group.proven.Set(tx, proven)
+}
+
+// noteSpeaker records that a peer has opened a stream, and forgets those that have left.
+func (r *Router) noteSpeaker(ctx context.Context, peer p2p.PeerID) {
+	old := r.speakers.Load(ctx) // only the accepting task writes it
+	if _, known := old.Get(peer); known || !r.config.Retain {
+		return
+	}
+	connected, _ := stm.Query(ctx, r.config.Network.Connected) // it does not wait
+	var speakers persist.Trie[p2p.PeerID, bool]
+	for _, other := range connected {
+		if _, known := old.Get(other); known || other == peer {
+			speakers = speakers.Set(other, true)
+		}
+	}
+	r.speakers.Store(ctx, speakers)
+}
