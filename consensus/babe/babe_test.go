@@ -23,13 +23,13 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 // network is two validators with weights 1 and 3.
 type network struct {
 	*Rules
-	t       *testing.T
+	t       testing.TB
 	store   store.Store
 	stake   ledger.Epoch
 	signers []*Signer
 }
 
-func newNetwork(t *testing.T, p Params) *network {
+func newNetwork(t testing.TB, p Params) *network {
 	g := chain.Genesis{Network: "babe", Start: time.Unix(1e9, 0).UTC(), SlotLength: time.Second}
 	keys := []sign.PrivateKey{sign.KeyFromSeed([32]byte{1}), sign.KeyFromSeed([32]byte{2})}
 	for _, key := range keys {

@@ -42,7 +42,7 @@ func update(i int, power int64) comet.ValidatorUpdate {
 func powerTx(i int, power int64) string { return string(kvstore.MakeValSetChangeTx(update(i, power))) }
 
 // SocketPath returns a new path that is short enough for a Unix socket.
-func SocketPath(t *testing.T) string {
+func SocketPath(t testing.TB) string {
 	dir, err := os.MkdirTemp("", "abci")
 	require.NoError(t, err)
 	t.Cleanup(func() { require.NoError(t, os.RemoveAll(dir)) })
@@ -50,7 +50,7 @@ func SocketPath(t *testing.T) string {
 }
 
 // serveApp runs an application in CometBFT's socket server.
-func serveApp(t *testing.T, app comet.Application) (address string) {
+func serveApp(t testing.TB, app comet.Application) (address string) {
 	address = "unix://" + SocketPath(t)
 	server := abciserver.NewSocketServer(address, app)
 	require.NoError(t, server.Start())
@@ -59,7 +59,7 @@ func serveApp(t *testing.T, app comet.Application) (address string) {
 }
 
 // serveRaw calls handle for each connection.
-func serveRaw(t *testing.T, handle func(net.Conn)) (address string) {
+func serveRaw(t testing.TB, handle func(net.Conn)) (address string) {
 	listener, err := net.Listen("unix", SocketPath(t))
 	require.NoError(t, err)
 	var tasks sync.WaitGroup
@@ -74,14 +74,14 @@ func serveRaw(t *testing.T, handle func(net.Conn)) (address string) {
 
 // cluster has nodes in this process, on a network in memory.
 type cluster struct {
-	*testing.T
+	testing.TB
 	net  *simnet.Net
 	base Config
 	wrap func(host.Network) host.Network // optional
 }
 
-func newCluster(t *testing.T, p host.Protocol, validators int) *cluster {
-	c := &cluster{T: t, net: simnet.New(simnet.Config{Latency: time.Millisecond})}
+func newCluster(t testing.TB, p host.Protocol, validators int) *cluster {
+	c := &cluster{TB: t, net: simnet.New(simnet.Config{Latency: time.Millisecond})}
 	c.base = Config{Protocol: p, Timeout: 300 * time.Millisecond, Interval: 5 * time.Millisecond, EmptyInterval: 30 * time.Millisecond}
 	doc := types.GenesisDoc{ChainID: "test"}
 	for i := range validators {
@@ -113,20 +113,20 @@ func (c *cluster) config(i int, app string, st store.Store) Config {
 
 type testNode struct {
 	*Node
-	t     *testing.T
+	t     testing.TB
 	rpc   *rpcclient.HTTP
 	ended *stm.Var[error]
 	stop  func()
 }
 
 func (c *cluster) start(i int, app comet.Application) *testNode {
-	return c.startOn(i, serveApp(c.T, app), store.NewMemory())
+	return c.startOn(i, serveApp(c.TB, app), store.NewMemory())
 }
 
 func (c *cluster) startOn(i int, app string, st store.Store) *testNode {
 	node, err := New(c.config(i, app, st))
 	require.NoError(c, err)
-	n, server := &testNode{Node: node, t: c.T, ended: stm.NewVar[error](nil)}, httptest.NewServer(node.Handler())
+	n, server := &testNode{Node: node, t: c.TB, ended: stm.NewVar[error](nil)}, httptest.NewServer(node.Handler())
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { set(ctx, n.ended, node.Run(ctx)) })

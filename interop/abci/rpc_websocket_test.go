@@ -23,7 +23,7 @@ import (
 
 type testSocket struct {
 	*websocket.Conn
-	t *testing.T
+	t testing.TB
 }
 
 func (n *testNode) websocketURL() string {

@@ -19,7 +19,7 @@ import (
 const squares kvledger.Table[int, int] = "squares"
 
 // squaresChain holds the squares of the even numbers from -150 to 148.
-func squaresChain(t *testing.T) *kvledgertest.Chain[op] {
+func squaresChain(t testing.TB) *kvledgertest.Chain[op] {
 	ch := kvledgertest.New(t, bank(scripts{"": func(c *kvledger.Context) error {
 		for i := -150; i < 150; i++ {
 			squares.Set(c, i, i*i)
