@@ -184,6 +184,7 @@ func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool
 		Has:        fs.view.chain.Has,
 		Invalid:    fs.view.chain.Invalid,
 		Deliver:    fs.deliver,
+		Essential:  fs.conduct.essentialIn,
 		RTT:        rtt,
 		Score:      fs.cfg.Peers.Score,
 	}

@@ -29,6 +29,8 @@ type Config struct {
 type Client struct {
 	cfg    Config
 	leases *gate.Leases[chain.Hash] // of requests under way, at most one a session
+
+	essentialLeases *gate.Leases[chain.Hash] // in place of leases for essential peers, which wait for no others
 }
 
 // NewClient makes a client. The error names the first field that is missing or out of range.
@@ -44,7 +46,7 @@ func NewClient(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("advertise: Config.%s is missing or out of range", f.name)
 		}
 	}
-	return &Client{cfg, gate.NewLeases[chain.Hash]("advertise.leases")}, nil
+	return &Client{cfg, gate.NewLeases[chain.Hash]("advertise.leases"), gate.NewLeases[chain.Hash]("advertise.essentialLeases")}, nil
 }
 
 // Peer is what one peer has and we may want.
@@ -73,7 +75,11 @@ func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
 	idle, s := NewInitiator(ctx, c)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
-		r, err := p2p.Wait(ctx, s, p.decide)
+		leases := p.client.leases
+		if c.IsEssential(ctx) {
+			leases = p.client.essentialLeases
+		}
+		r, err := p2p.Wait(ctx, s, func(tx *stm.Tx) request { return p.decide(tx, leases) })
 		if err != nil {
 			return err
 		}
@@ -90,11 +96,13 @@ func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
 type request struct {
 	ids   []chain.Hash
 	lease *gate.Lease[chain.Hash]
+	from  *gate.Leases[chain.Hash]
 }
 
 // decide leases the oldest bodies that the peer has, we want, and nobody else is bringing. It settles what we have, and retries while there is nothing to settle or ask for.
-func (p *Peer) decide(tx *stm.Tx) request {
-	ads, held := p.ads.Get(tx), p.client.leases.Held(tx)
+func (p *Peer) decide(tx *stm.Tx, leases *gate.Leases[chain.Hash]) request {
+	ads, held := p.ads.Get(tx), leases.Held(tx)
+	heldByEssential := p.client.essentialLeases.Held(tx)
 	left := ads.Edit()
 	var ids []chain.Hash
 	for n, id := range ads.All() {
@@ -102,7 +110,7 @@ func (p *Peer) decide(tx *stm.Tx) request {
 		case len(ids) == RequestMax:
 		case p.client.cfg.Has(tx, id):
 			left.Delete(n)
-		case !held(id) && !slices.Contains(ids, id):
+		case !held(id) && !heldByEssential(id) && !slices.Contains(ids, id):
 			ids = append(ids, id)
 			left.Delete(n)
 		}
@@ -113,7 +121,7 @@ func (p *Peer) decide(tx *stm.Tx) request {
 	if len(ids) == 0 { // a retry would undo the removals, and Heard would block at AdsMax
 		return request{}
 	}
-	return request{ids, p.client.leases.Take(tx, p.client.cfg.HedgeAfter, ids...)}
+	return request{ids, leases.Take(tx, p.client.cfg.HedgeAfter, ids...), leases}
 }
 
 // request asks, and takes what comes.
@@ -140,7 +148,7 @@ func (p *Peer) request(ctx context.Context, s *p2p.Session, idle InitiatorIdle, 
 // settle ends a request. What has not come may be asked for again, should the peer open another session.
 func (p *Peer) settle(ctx context.Context, r request) {
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // cannot fail: it never waits
-		p.client.leases.Release(tx, r.lease)
+		r.from.Release(tx, r.lease)
 		ads := p.ads.Get(tx).Edit()
 		for _, id := range r.ids {
 			ads.Append(id)

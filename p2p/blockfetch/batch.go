@@ -86,6 +86,7 @@ func (b *batch) done(ctx context.Context) {
 	b.do(ctx, func(tx *stm.Tx) {
 		now, next := env.Time(tx), *b.at.Get(tx)
 		next.asked = nil
+		next.last = lastAnswer{delivered: true}
 		next.link = next.link.measured(now, b.first.Sub(b.since), b.came, now.Sub(b.first))
 		next.link.doubt = b.client.doubt(tx, b.peer)
 		b.at.Set(tx, &next)

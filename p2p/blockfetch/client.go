@@ -27,6 +27,8 @@ type Config struct {
 	CompareHeaders func(a, b *chain.Header) int
 	// Wanted, if set, returns the tip of a candidate to fetch even if it is not better, or the zero Tip.
 	Wanted func(tx *stm.Tx) chain.Tip
+	// Essential, if set, is p2p.Conn.Essential within a transaction. Such peers are asked as if there were no others.
+	Essential func(tx *stm.Tx, peer p2p.PeerID) bool
 
 	RTT   func(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) // measured by others, such as package keepalive; default: nothing is known
 	Score func(tx *stm.Tx, peer p2p.PeerID) float64               // conduct, as package peers scores it: who is below 0 is asked later; default 0
@@ -88,7 +90,7 @@ type Client struct {
 // Account counts bytes of bodies.
 type Account struct {
 	Brought uint64 // by all peers
-	Again   uint64 // asked for while another peer owed them: at most an eighth of Brought and 2 MiB, but for what was late by PatienceMax
+	Again   uint64 // asked for because another peer was late with them: at most an eighth of Brought and 2 MiB, but for what was late by PatienceMax
 }
 
 // NewClient makes a client. The error names the first field that is missing or out of range.

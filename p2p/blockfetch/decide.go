@@ -19,6 +19,8 @@ type decision struct {
 	owed   []*request // under way
 	chains []offered  // better than ours
 
+	essentialOnly bool // public peers and their chains are left out
+
 	order
 	wake   time.Time // when to decide again, if nothing changes before; zero is never
 	enough bool      // more is missing, but enough peers are busy
@@ -56,10 +58,27 @@ func (d *decision) holds(o *offer, t *chain.Tip) bool {
 // near is how many blocks we can be behind with each still counting. Further behind throughput does, which a few peers give.
 const near = 8
 
-// decide looks along the chains that are better than ours, the best first, for the oldest body that is missing.
+// decide first considers the essential peers alone, so that no request to a public peer holds them up.
 func (d *decision) decide(tx *stm.Tx) {
-	*d = decision{c: d.c, now: env.Time(tx), offers: d.offers[:0], owed: d.owed[:0], chains: d.chains[:0]}
-	if !d.gather(tx, d.c.sessions.Get(tx)) {
+	all := d.c.sessions.Get(tx)
+	var essential []*fetch
+	for _, f := range all {
+		if d.c.cfg.Essential != nil && d.c.cfg.Essential(tx, f.peer) {
+			essential = append(essential, f)
+		}
+	}
+	d.wake = time.Time{}
+	d.decideAmong(tx, essential)
+	if d.to == nil && len(essential) < len(all) {
+		d.decideAmong(tx, all)
+	}
+}
+
+// decideAmong looks along the chains that are better than ours, the best first, for the oldest body that is missing.
+func (d *decision) decideAmong(tx *stm.Tx, sessions []*fetch) {
+	*d = decision{c: d.c, now: env.Time(tx), wake: d.wake, offers: d.offers[:0], owed: d.owed[:0], chains: d.chains[:0]}
+	d.essentialOnly = len(sessions) < len(d.c.sessions.Get(tx))
+	if !d.gather(tx, sessions) {
 		return
 	}
 	for best := d.best(); best != nil && d.to == nil; best = d.best() {
@@ -89,6 +108,9 @@ func (d *decision) gather(tx *stm.Tx, all []*fetch) bool {
 	}
 	ours, next := d.ours.Tip(), 0
 	for peer, theirs := range d.c.cfg.Candidates(tx) {
+		if d.essentialOnly && !d.c.cfg.Essential(tx, peer) {
+			continue
+		}
 		if i := d.chain(&theirs, &ours); i >= 0 {
 			next = d.offered(peer, i, next)
 		}

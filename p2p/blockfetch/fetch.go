@@ -26,6 +26,7 @@ type standing struct {
 
 	link link
 	rest rest
+	last lastAnswer
 }
 
 // rest is a time for which a peer is not asked for bodies of the chain that it has.
@@ -95,6 +96,7 @@ func (f *fetch) refused(ctx context.Context) {
 		next := *f.at.Get(tx)
 		next.rest = rest{next.asked.tip, env.Time(tx).Add(f.client.cfg.RetryEvery), Declined}
 		next.asked = nil
+		next.last = lastAnswer{declinedAt: env.Time(tx)}
 		f.at.Set(tx, &next)
 	})
 }

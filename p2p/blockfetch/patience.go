@@ -37,6 +37,7 @@ func (d *decision) late(tx *stm.Tx, theirs *offered, i int) {
 // choice, so that a new measurement wakes nobody.
 func (d *decision) soonest(tx *stm.Tx, h *chain.Header) (by *offer) {
 	var least time.Duration
+	_, owed := d.owes(h)
 	tip, has := h.Tip(), -1 // the chain last found to hold it
 	for i := range d.offers {
 		o := &d.offers[i]
@@ -51,7 +52,8 @@ func (d *decision) soonest(tx *stm.Tx, h *chain.Header) (by *offer) {
 		if least == 0 {
 			least = d.takes(tx, by, size(h))
 		}
-		if t := d.takes(tx, o, size(h)); t < least {
+		order := d.compareReliability(o.last, by.last, owed > 1)
+		if t := d.takes(tx, o, size(h)); order < 0 || order == 0 && t < least {
 			by, least = o, t
 		}
 	}

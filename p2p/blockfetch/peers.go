@@ -49,7 +49,7 @@ func (p Peer) String() string {
 // a transaction that waits on it wakes whenever Run does.
 func (c *Client) Peers(tx *stm.Tx) []Peer {
 	d := decision{c: c}
-	d.decide(tx)
+	d.decideAmong(tx, c.sessions.Get(tx))
 	var all []Peer
 	for _, o := range d.offers {
 		p := Peer{ID: o.peer}

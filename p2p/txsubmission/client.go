@@ -51,6 +51,8 @@ type Client struct {
 	leases *gate.Leases[chain.Hash] // of requests under way, at most one a session; when its time is over others may bring the transactions too
 	// decide finds and leases what to ask for next. A field, so that tests can plant decisions that would be wrong.
 	decide func(p *pull, tx *stm.Tx) plan
+
+	essentialLeases *gate.Leases[chain.Hash] // in place of leases, for sessions with essential peers
 }
 
 // NewClient makes a client. The error names the first field that is missing or out of range.
@@ -80,5 +82,9 @@ func NewClient(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("txsubmission: Config.%s is missing or out of range", f.name)
 		}
 	}
-	return &Client{cfg: cfg, leases: gate.NewLeases[chain.Hash]("txsubmission.leases"), decide: (*pull).decide}, nil
+	return &Client{
+		cfg: cfg, decide: (*pull).decide,
+		leases:          gate.NewLeases[chain.Hash]("txsubmission.leases"),
+		essentialLeases: gate.NewLeases[chain.Hash]("txsubmission.essentialLeases"),
+	}, nil
 }

@@ -14,13 +14,15 @@ type plan struct {
 	vain  bool        // one of those done will never be asked for
 	run   []Announced // in the server's order
 	lease *gate.Lease[chain.Hash]
+
+	blocked bool // only another session's lease keeps it from the oldest pending id
 }
 
-// decide finds and leases what to ask of this session's peer next; it retries while nothing can be done about the oldest pending id.
+// decide finds and leases what to ask of this session's peer next; it retries while the session pauses or the oldest pending id finds no room.
 func (p *pull) decide(tx *stm.Tx) plan {
 	tx.Check(env.Reached(tx, p.conduct.until))
 	c := p.client
-	leased := c.leases.Held(tx)
+	leased := p.heededLeases(tx)
 	out := plan{run: p.draft.run[:0]}
 	p.draft.reset()
 	bytes := 0
@@ -31,8 +33,11 @@ scan:
 			out.known++
 		case int(a.Bytes) > c.cfg.TxBytesMax:
 			out.vain = true
-		case leased(a.ID) || !p.fits(tx, a, bytes+int(a.Bytes)):
+		case !p.fits(tx, a, bytes+int(a.Bytes)):
 			break scan // those behind may depend on it
+		case leased(a.ID):
+			out.blocked = out.done == 0
+			break scan
 		default:
 			out.run = append(out.run, a)
 			p.draft.add(a.ID)
@@ -40,9 +45,9 @@ scan:
 		}
 		out.done++
 	}
-	tx.Check(out.done > 0)
+	tx.Check(out.done > 0 || out.blocked)
 	if len(out.run) > 0 {
-		out.lease = c.leases.Take(tx, c.cfg.LeaseFor, p.draft.ids...)
+		out.lease = p.ownLeases().Take(tx, c.cfg.LeaseFor, p.draft.ids...)
 	}
 	return out
 }

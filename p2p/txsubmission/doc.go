@@ -36,6 +36,10 @@
 // no transaction overtakes one it depends on. The wait for it is one wait: for room, for its delivery by another, for the other's lease
 // to end, for the peer's end. Leases end with the request, however it ends, or after Config.LeaseFor.
 //
+// A session with an essential peer (p2p.Conn.Essential) waits only for the leases of such sessions. For
+// the IDs that are pending at one time, any session waits at most 1.25 times LeaseFor in all. It then
+// ignores leases for LeaseFor.
+//
 // # Versions
 //
 // A session moves at most one window per two round trips: 320 transactions per second over 100 ms

@@ -20,6 +20,7 @@ func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	p := &pull{client: c, sink: c.cfg.Sink(conn.Peer), s: s, window: newWindow(v)}
 	for {
+		p.essential = conn.IsEssential(ctx)
 		step := p.fetch
 		if p.short() {
 			step = p.moreIDs
@@ -41,6 +42,9 @@ type pull struct {
 	window  adaptiveWindow
 	conduct conduct
 	draft   draft
+
+	essential bool // the peer was so when this step began
+	wait      leaseWait
 }
 
 // short says that it is time for more ids: nothing is left to fetch, or half the window can be acknowledged. Each request for ids
@@ -84,6 +88,9 @@ func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, er
 	if err != nil {
 		return idle, err
 	}
+	if plan.blocked {
+		return idle, p.awaitLease(ctx)
+	}
 	if plan.lease != nil {
 		p.draft.run = plan.run
 		defer p.release(ctx, plan.lease)
@@ -92,6 +99,7 @@ func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, er
 		}
 	}
 	p.settled += plan.done
+	p.wait.ids = max(p.wait.ids-plan.done, 0)
 	p.pending = slices.Delete(p.pending, 0, plan.done)
 	p.pace(ctx, plan)
 	return idle, nil
@@ -111,7 +119,7 @@ func (p *pull) pace(ctx context.Context, plan plan) {
 
 // release ends a lease, whatever became of the request.
 func (p *pull) release(ctx context.Context, l *gate.Lease[chain.Hash]) {
-	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { p.client.leases.Release(tx, l); return nil }) // cannot fail: it never waits
+	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { p.ownLeases().Release(tx, l); return nil }) // cannot fail: it never waits
 }
 
 // request asks for what is leased until a moment, and takes it.

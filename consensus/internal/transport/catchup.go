@@ -44,9 +44,36 @@ type fetchedDecision struct {
 func (g *gossip) nextHeight() uint64 { return max(g.seen.heights.last, g.catchUp.learned) + 1 }
 
 func (g *gossip) addDecision(d *fetchedDecision) {
-	if c := &g.catchUp; d.height >= g.nextHeight() && c.fetched[d.height] == nil && !g.now.Before(d.from.restUntil) {
-		c.fetched[d.height], c.bytes = d, c.bytes+len(d.raw)
+	c := &g.catchUp
+	if d.height < g.nextHeight() || c.has(d.height, d.from.standing) || g.now.Before(d.from.restUntil) {
+		return
 	}
+	if replaced := c.fetched[d.height]; replaced != nil {
+		c.bytes -= len(replaced.raw)
+	}
+	c.fetched[d.height] = d
+	c.bytes += len(d.raw)
+}
+
+// has reports whether a peer of that standing need not bring a height. What a public peer has brought
+// is not verified yet, so it takes no place from an essential one.
+func (c *catchUpState) has(height uint64, s standing) bool {
+	d := c.fetched[height]
+	return d != nil && !s.outranks(d.from.standing)
+}
+
+// full reports whether peers of that standing have to stop fetching ahead.
+func (c *catchUpState) full(s standing) bool {
+	if c.bytes < aheadBytesMax {
+		return false
+	}
+	size := 0
+	for height, d := range c.fetched {
+		if c.has(height, s) {
+			size += len(d.raw)
+		}
+	}
+	return size >= aheadBytesMax
 }
 
 func (c *catchUpState) drop(unwanted func(*fetchedDecision) bool) {
@@ -76,11 +103,17 @@ func (g *gossip) fetchDecisions(ctx context.Context) {
 	if !slices.ContainsFunc(g.peers, func(p *peer) bool { return p.source != nil && p.source.heights.last >= next }) {
 		return
 	}
-	ahead := slices.DeleteFunc(g.suppliers(ctx), func(p *peer) bool { return !g.isAhead(p, next) })
+	for _, t := range g.tiers(ctx) {
+		g.fetchRanges(next, t)
+	}
+}
+
+func (g *gossip) fetchRanges(next uint64, t tier) {
+	ahead := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return !g.isAhead(p, next) })
 	reliable := slices.ContainsFunc(ahead, func(p *peer) bool { return !g.suspect(p.fetcher) })
 	for _, p := range ahead {
-		if p.fetcher.job == nil && (!reliable || !g.suspect(p.fetcher)) {
-			if j := g.nextRange(next, p.source.heights.last); j != nil {
+		if t.mayAsk(p) && (!reliable || !g.suspect(p.fetcher)) {
+			if j := g.nextRange(next, p.source.heights.last, t); j != nil {
 				g.assign(p.fetcher, j)
 			}
 		}
@@ -99,33 +132,29 @@ func (g *gossip) isAhead(p *peer, next uint64) bool {
 	if s.aheadOf != next {
 		s.aheadOf, s.aheadSince = next, g.now
 	}
-	return g.reached(s.aheadSince.Add(behindGrace)) && g.reached(g.payloads.movedAt.Add(2*behindGrace))
+	return g.reached(s.aheadSince.Add(behindGrace)) && g.reached(g.payloads.moved.seenBy(p.fetcher.standing).Add(2*behindGrace))
 }
 
 // nextRange returns a job for the first heights up to last that are neither here nor under way.
-func (g *gossip) nextRange(next, last uint64) *job {
+func (g *gossip) nextRange(next, last uint64, t tier) *job {
 	c := &g.catchUp
 	size := cmp.Or(c.typical, rangeBytes/16)
 	window := uint64(min(max(aheadBytesMax/size, 2), aheadMax))
-	if c.bytes >= aheadBytesMax {
+	if c.full(t.standing) {
 		window = 1
 	}
 	last = min(last, next+window-1)
-	var underWay, overdue [aheadMax]bool
-	for _, p := range g.peers {
-		if p.fetcher == nil || p.fetcher.job == nil {
+	var underWay [aheadMax]bool
+	for _, p := range t.peers {
+		j := p.fetcher.job
+		if j == nil || j.overdue {
 			continue
 		}
-		j := p.fetcher.job
 		for h := max(j.from+uint64(j.received), next); h < j.from+j.count && h <= last; h++ {
-			if j.overdue {
-				overdue[h-next] = true
-			} else {
-				underWay[h-next] = true
-			}
+			underWay[h-next] = true
 		}
 	}
-	free := func(h uint64) bool { return !underWay[h-next] && c.fetched[h] == nil }
+	free := func(h uint64) bool { return !underWay[h-next] && !c.has(h, t.standing) }
 	q := query{tag: tagDecisions, from: next}
 	for q.from <= last && !free(q.from) {
 		q.from++
@@ -137,7 +166,8 @@ func (g *gossip) nextRange(next, last uint64) *job {
 	if q.count == 0 {
 		return nil
 	}
-	return &job{query: q, itemBytes: g.DecisionBytes, repeated: overdue[q.from-next]}
+	repeated := g.anyJob(t, func(j *job) bool { return j.overdue && j.from <= q.from && q.from < j.from+j.count })
+	return &job{query: q, itemBytes: g.DecisionBytes, repeated: repeated}
 }
 
 // learn is the task that has the replica verify decisions while later ones are being fetched.
@@ -169,6 +199,7 @@ func (g *gossip) learn(ctx context.Context) error {
 func (g *gossip) learnedDecision(d *fetchedDecision, accepted bool) {
 	c := &g.catchUp
 	c.learning, c.movedAt = false, g.now
+	d.from.delivered = accepted && !g.suspect(d.from)
 	if !accepted {
 		d.from.suspectUntil, d.from.restUntil = g.now.Add(suspectFor), g.now.Add(repairMin)
 		c.drop(func(other *fetchedDecision) bool { return other.from == d.from })

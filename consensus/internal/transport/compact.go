@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"context"
 	"slices"
 )
@@ -11,9 +12,11 @@ const recipeCopiesMax = 4
 
 // compactState is what a payload has for being rebuilt from the mempool. It ends with the manifest.
 type compactState struct {
-	recipe      *recipe // has the manifest's size
-	recipeAsked bool    // only one peer is asked
-	draft       *draft  // nil once the payload is complete, or a part has turned out wrong
+	recipe      *recipe     // has the manifest's size
+	recipeFrom  standingSet // those that have sent one
+	recipeAsked standingSet // only one peer of a tier is asked
+	draft       *draft      // nil once the payload is complete
+	draftFailed standingSet // those whose recipe or cells have made a wrong part
 }
 
 // ownRecipe returns the recipe of a payload of this replica's, or nil if it would save too little.
@@ -38,27 +41,27 @@ func (g *gossip) pushable(p *payload) []byte {
 
 // fetchRecipe takes the recipe that the origin has pushed, or asks one peer for it. It reports
 // whether the parts should wait for that.
-func (g *gossip) fetchRecipe(ctx context.Context, p *payload, suppliers []*peer) (wait bool) {
-	if g.Mempool == nil || p.recipe != nil {
+func (g *gossip) fetchRecipe(ctx context.Context, p *payload, t tier) (wait bool) {
+	if g.Mempool == nil || t.heeds(p.recipeFrom) {
 		return false
 	}
 	var idle *fetcher
-	for _, from := range suppliers {
+	for _, from := range t.peers {
 		switch o, j := from.offer(p.hash), from.fetcher.job; {
 		case o.recipe != nil && from.source.link.id == p.origin:
 			from.source.edit(p.hash, func(o *offer) { o.recipe = nil })
-			g.rebuild(ctx, p, p.manifest, o.recipe)
+			g.rebuild(ctx, p, p.manifest, o.recipe, standingEssential)
 			return false
 		case j != nil && j.tag == tagRecipe && j.manifest == p.manifest:
 			wait = wait || !j.overdue
-		case j == nil && o.compact && o.root == p.manifest.root && g.mayAskRecipe(from, p, suppliers):
+		case t.mayAsk(from) && o.compact && o.root == p.manifest.root && g.mayAskRecipe(from, p, t.peers):
 			idle = from.fetcher
 		}
 	}
-	if p.recipeAsked || idle == nil {
+	if t.heeds(p.recipeAsked) || idle == nil {
 		return wait
 	}
-	p.recipeAsked = true
+	p.recipeAsked |= t.set()
 	g.assign(idle, &job{query: query{tag: tagRecipe, payload: p.hash, root: p.manifest.root}, target: p, manifest: p.manifest, itemBytes: p.manifest.size / 2})
 	return true
 }
@@ -71,34 +74,44 @@ func (g *gossip) mayAskRecipe(from *peer, p *payload, suppliers []*peer) bool {
 	})
 }
 
-// rebuild adds the parts that the mempool supplies whole, and keeps the others as a draft.
-func (g *gossip) rebuild(ctx context.Context, p *payload, m *manifest, c *recipe) {
-	if p.manifest != m || p.data != nil || p.recipe != nil || c.payload != p.hash || c.size != m.size || len(c.record) > m.size/2 {
+// rebuild adds the parts that the mempool supplies whole, and keeps the others as a draft. A recipe
+// replaces one from a worse standing, which may be false.
+func (g *gossip) rebuild(ctx context.Context, p *payload, m *manifest, c *recipe, from standing) {
+	if p.manifest != m || p.data != nil || from.heeds(p.recipeFrom) || c.payload != p.hash || c.size != m.size || len(c.record) > m.size/2 {
+		return
+	}
+	p.recipeFrom |= from.set()
+	if p.recipe != nil && bytes.Equal(p.recipe.record, c.record) {
 		return
 	}
 	d := newDraft(m, c, g.Mempool.Pending(ctx))
 	p.recipe, p.draft = c, d
+	p.draftFailed = 0
 	g.partsChanged(p)
 	for i, part := range d.parts {
 		if d.gaps[i] == 0 {
-			g.addRebuilt(p, m, byte(i), part)
+			g.addRebuilt(p, m, byte(i), part, from)
 		}
 	}
 }
 
-// addCells completes a part of the draft.
-func (g *gossip) addCells(p *payload, m *manifest, i byte, cells []byte) {
-	if p.manifest == m && p.draft != nil && p.have&(1<<i) == 0 {
-		g.addRebuilt(p, m, i, p.draft.fill(i, cells))
+// addCells completes a job's next part of the draft.
+func (g *gossip) addCells(j *job, cells []byte) {
+	p := j.target
+	i := j.parts[j.received]
+	if p.manifest != j.manifest || p.draft != j.draft || p.have&(1<<i) != 0 {
+		return
 	}
+	g.addRebuilt(p, j.manifest, i, p.draft.fill(i, cells), j.standing)
+	j.verified = p.have&(1<<i) != 0
 }
 
 // addRebuilt adds a part of the draft if it is right. Otherwise nobody can be blamed, because the cause
-// may be the recipe, the cells or a collision of short IDs, and the missing parts are fetched whole.
-func (g *gossip) addRebuilt(p *payload, m *manifest, i byte, part []byte) {
+// may be the recipe, the cells or a collision of short IDs, and the tiers that heed the sender fetch whole parts.
+func (g *gossip) addRebuilt(p *payload, m *manifest, i byte, part []byte, from standing) {
 	if m.matches(int(i), part) {
-		g.addPart(p, m, i, part)
+		g.addPart(p, m, i, part, from)
 	} else {
-		p.draft = nil
+		p.draftFailed |= from.set()
 	}
 }

@@ -10,10 +10,10 @@
 //
 //   - consensus-votes brings facts, small payloads, manifests and announcements. Small ones share a message.
 //   - consensus-subscribe tells the peer which members are connected to us. It relays the facts of all
-//     others at once. While the height stands still, one peer at a time is sent a summary of our facts
-//     and answers with those that we lack.
+//     others at once. While the height stands still, one essential and one public peer at a time are
+//     sent a summary of our facts, and answer with those that we lack.
 //   - consensus-fetch brings parts of payloads and ranges of decisions. Each is asked of one peer, and
-//     of another only if the first is late compared with the median speed of all.
+//     of another only if the first is late compared with the median speed of its kind.
 //   - consensus-direct brings messages between members, along shortest paths. These avoid a relay
 //     that has sent no keep-alive for three seconds. Each 64 KiB of a long record count as one.
 //   - consensus-snapshot carries the requests of snapshot transfers along the same paths.
@@ -31,6 +31,10 @@
 // manifest, and asks only for the cells, each a 64th of a part, that the others lack. A false recipe
 // or cell only makes it fetch whole parts. Recipes go to the peers whose subscription asks for them.
 //
+// Members and the peers of p2p.Conn.Essential are essential, and are scheduled as if there were no public
+// peers. Likewise a public peer that has delivered never waits for one that has not, and only a peer that
+// was late waits for another such peer. An item may therefore come once from each of these standings.
+//
 // A [Router] runs the sessions of several groups over one network, without a node.
 //
 // # Concurrency
@@ -46,7 +50,8 @@
 //
 // For each peer a replica holds at most one incoming record per session, 256 KiB of announcements and
 // 8 MiB of records per outgoing session. What does not fit is dropped; repair or the protocol sends
-// it again. Catch-up stops asking ahead once 32 MiB are waiting. Direct messages may be lost, and
+// it again. Catch-up stops asking ahead once 32 MiB are waiting, of which essential peers count
+// only their own. Direct messages may be lost, and
 // reordered when routes change. A Byzantine member on a route can drop or repeat them, but not forge them.
 // While a member has no route, the messages that wait for it are dropped every five seconds.
 package transport

@@ -16,6 +16,9 @@ const (
 	jobGrace   = 300 * time.Millisecond
 	rttMax     = 500 * time.Millisecond // that a peer is given credit for
 	suspectFor = 10 * time.Second       // after it was late, or lacked what it had announced
+
+	// publicPerKiBMax bounds the estimate for public peers, most of which may be slow on purpose.
+	publicPerKiBMax = 8 * time.Millisecond
 )
 
 // fetcher is a fetch session that we have opened. It runs one job at a time.
@@ -25,6 +28,8 @@ type fetcher struct {
 
 	// These belong to the gossip task.
 	job          *job
+	standing     standing // as of the last call of tiers
+	delivered    bool     // something valid, since it last became suspect
 	suspectUntil time.Time
 	restUntil    time.Time // before which it is not asked for decisions again
 	asOrigin     speed     // of its own payloads, which it sends to all its neighbours at once
@@ -35,21 +40,25 @@ type job struct {
 	query
 	target     *payload // nil for decisions
 	manifest   *manifest
-	itemBytes  int  // limit of one item
-	repeated   bool // it stands in for an overdue job, and is given more time
-	announced  bool // the peer has claimed to have the items
-	fromOrigin bool // the peer is the payload's origin
+	draft      *draft   // whose gaps it asks for
+	standing   standing // of the peer when it was asked
+	itemBytes  int      // limit of one item
+	repeated   bool     // it stands in for an overdue job, and is given more time
+	announced  bool     // the peer has claimed to have the items
+	fromOrigin bool     // the peer is the payload's origin
 
 	// These belong to the gossip task.
 	started         time.Time
 	received, bytes int
 	overdue         bool
+	verified        bool // its last item has proved to be right
 }
 
 // speed estimates how fast peers deliver. It is a median, so a few slow peers cannot lower it.
 type speed struct {
 	samples []time.Duration // per KiB, oldest first
 	median  time.Duration
+	slowest time.Duration // if set, the limit of median
 }
 
 func (s *speed) add(size int, took time.Duration) {
@@ -57,6 +66,9 @@ func (s *speed) add(size int, took time.Duration) {
 	if size >= partBytesMin {
 		s.samples = append(s.samples[max(0, len(s.samples)+1-samplesMax):], max(took, 0)/time.Duration(size>>10))
 		s.median = slices.Sorted(slices.Values(s.samples))[(len(s.samples)-1)/2]
+		if s.slowest > 0 {
+			s.median = min(s.median, s.slowest)
+		}
 	}
 }
 
@@ -83,6 +95,7 @@ func (g *gossip) suspect(f *fetcher) bool {
 
 func (g *gossip) assign(f *fetcher, j *job) {
 	f.job, j.started = j, g.now
+	j.standing = f.standing
 	j.announced = j.tag != tagWhole || g.peer(f.link.conn.Peer).offer(j.payload).complete
 	g.reached(g.due(f))
 	g.effects = append(g.effects, func(tx *stm.Tx) { f.next.Set(tx, j) })
@@ -91,8 +104,8 @@ func (g *gossip) assign(f *fetcher, j *job) {
 // due returns when the next chunk of a fetcher's job is late.
 func (g *gossip) due(f *fetcher) time.Time {
 	j := f.job
-	d := jobGrace + 2*min(f.link.rtt, rttMax) + g.speed.allowance(j.bytes+min(j.itemBytes, chunkBytes))
-	if j.repeated {
+	d := jobGrace + 2*min(f.link.rtt, rttMax) + g.speedOf(j.standing).allowance(j.bytes+min(j.itemBytes, chunkBytes))
+	if j.repeated && j.standing != standingUntried {
 		d *= 4
 	}
 	return j.started.Add(d)
@@ -167,16 +180,19 @@ func (j *job) check(n, before int, item []byte) error {
 }
 
 func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byte) {
+	j.verified = j.tag == tagParts || j.tag == tagWhole
 	switch {
 	case j.tag == tagParts:
-		g.addPart(j.target, j.manifest, j.parts[j.received], item)
+		g.addPart(j.target, j.manifest, j.parts[j.received], item, j.standing)
 	case j.tag == tagCells:
-		g.addCells(j.target, j.manifest, j.parts[j.received], item)
+		g.addCells(j, item)
 	case j.tag == tagRecipe:
 		if c, err := decodeRecipe(item); err != nil {
 			f.link.blame(ctx, err)
 		} else {
-			g.rebuild(ctx, j.target, j.manifest, c)
+			missing := j.target.data == nil
+			g.rebuild(ctx, j.target, j.manifest, c, j.standing)
+			j.verified = missing && j.target.data != nil
 		}
 	case j.tag == tagDecisions:
 		g.addDecision(&fetchedDecision{j.from + uint64(j.received), item, f})
@@ -193,13 +209,16 @@ func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byt
 func (g *gossip) jobEnded(f *fetcher, j *job) {
 	f.job = nil
 	took := g.now.Sub(j.started) - min(f.link.rtt, rttMax)
-	g.speed.add(j.bytes, took)
+	g.speedOf(j.standing).add(j.bytes, took)
 	if j.fromOrigin {
 		f.asOrigin.add(j.bytes, took)
 	}
 	short := j.announced && j.received < j.items() && (j.tag != tagDecisions || j.bytes < rangeBytes)
 	if short || j.overdue {
 		f.suspectUntil = g.now.Add(suspectFor)
+		f.delivered = false
+	} else if j.verified {
+		f.delivered = true
 	}
 	if !short {
 		return

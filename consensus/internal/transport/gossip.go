@@ -36,8 +36,9 @@ type gossip struct {
 	relay     relayState
 	payloads  payloadSet
 	catchUp   catchUpState
-	speed     speed
 	found     find
+
+	essentialSpeed, publicSpeed speed
 }
 
 // replicaState is what the gossip task has last read from the replica.
@@ -82,6 +83,8 @@ func newGossip(c *Config) *gossip {
 		near:     stm.NewVar[map[consensus.ID]bool](nil).Label("transport.near"),
 		payloads: payloadSet{byHash: map[chain.Hash]*payload{}},
 		catchUp:  catchUpState{fetched: map[uint64]*fetchedDecision{}},
+
+		publicSpeed: speed{slowest: publicPerKiBMax},
 	}
 }
 

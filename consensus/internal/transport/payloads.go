@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -33,7 +32,7 @@ type payloadSet struct {
 	wanted     []*payload // in the order of Gossip.Missing
 	changed    []*payload // since the last announcement
 	announceAt time.Time
-	movedAt    time.Time // when a verified part last arrived
+	moved      progress // of any payload
 }
 
 // payload is one that is being fetched or spread.
@@ -52,10 +51,9 @@ type payload struct {
 	compactState
 
 	wanted    bool
-	movedAt   time.Time    // when it became wanted or a part arrived
-	deliverAt time.Time    // when to hand it to the replica, if that still misses it
-	tried     []p2p.PeerID // asked for the whole in this pass over the peers
-	passes    int
+	moved     progress  // begins when it becomes wanted
+	deliverAt time.Time // when to hand it to the replica, if that still misses it
+	searches  [standings]search
 }
 
 // servedParts is an immutable copy of a payload's parts, for the sessions that serve them.
@@ -85,7 +83,9 @@ func (g *gossip) trackPayloads(ctx context.Context, fresh []Fact) {
 	for _, hash := range g.seen.missing {
 		p := g.payload(hash)
 		if !p.wanted {
-			p.movedAt, p.deliverAt, p.tried, p.passes = g.now, g.now, nil, 0
+			p.moved = progress{g.now, g.now}
+			p.deliverAt = g.now
+			clear(p.searches[:])
 		}
 		s.wanted = append(s.wanted, p)
 	}
@@ -187,12 +187,13 @@ func (g *gossip) takeOffers(ctx context.Context, p *payload) {
 }
 
 // addPart stores a part that matches the manifest m.
-func (g *gossip) addPart(p *payload, m *manifest, i byte, part []byte) {
+func (g *gossip) addPart(p *payload, m *manifest, i byte, part []byte, from standing) {
 	if p.manifest != m || p.data != nil || p.have&(1<<i) != 0 {
 		return
 	}
 	p.parts[i], p.have = part, p.have|1<<i
-	p.movedAt, g.payloads.movedAt = g.now, g.now
+	p.moved.note(g.now, from)
+	g.payloads.moved.note(g.now, from)
 	if p.have == m.all() {
 		if data := bytes.Join(p.parts, nil); chain.HashOf(data) == p.hash {
 			p.data, p.parts, p.draft = data, m.split(data), nil

@@ -16,7 +16,7 @@ const (
 	// A sample is compared with the facts of a few heights only, so it waits for no more than these.
 	postponedHeights = 2
 
-	// While the height stands still, one peer at a time is asked for missing facts.
+	// While the height stands still, one essential and one public peer at a time are asked for missing facts.
 	repairMin = 500 * time.Millisecond
 	repairMax = 2 * time.Second
 	// A peer for which more bytes are waiting gets no answer.
@@ -29,7 +29,8 @@ type relayState struct {
 	subscribeAt time.Time // when to compute near again; zero if it is up to date
 	repairAt    time.Time
 	repairEvery time.Duration
-	repairNext  int // index of the peer to ask
+
+	askedEssential, askedPublic int // indexes of the peers that were last asked for repair
 
 	repairedAt, advancedAt time.Time     // of the last request for repair, and of the last decision
 	lastHeight             time.Duration // between the last two decisions
@@ -156,7 +157,7 @@ func (g *gossip) currentFacts(ctx context.Context) (all []Fact) {
 	return all[max(0, len(all)-fingerprintsMax):]
 }
 
-// requestRepair asks the next peer for the facts that the replica lacks. This recovers what an origin
+// requestRepair asks the next peers for the facts that the replica lacks. This recovers what an origin
 // has sent to some peers only, and what was lost with a connection or came too early.
 func (g *gossip) requestRepair(ctx context.Context) {
 	r := &g.relay
@@ -166,9 +167,15 @@ func (g *gossip) requestRepair(ctx context.Context) {
 	r.repairEvery = min(max(r.repairEvery*5/4, repairMin), repairMax)
 	r.repairedAt, r.repairAt = g.now, g.now.Add(r.repairEvery)
 	g.reached(r.repairAt)
+	g.askNextPeer(ctx, &r.askedEssential, true)
+	g.askNextPeer(ctx, &r.askedPublic, false)
+}
+
+// askNextPeer advances index to the next essential or public peer, and sends that a summary.
+func (g *gossip) askNextPeer(ctx context.Context, index *int, essential bool) {
 	for range g.peers {
-		r.repairNext = (r.repairNext + 1) % len(g.peers)
-		if p := g.peers[r.repairNext]; p.control != nil && p.source != nil {
+		*index = (*index + 1) % len(g.peers)
+		if p := g.peers[*index]; p.control != nil && p.source != nil && g.isEssential(ctx, p) == essential {
 			known := summary{tag: tagRepair, height: g.seen.heights.last, salt: env.Rand(ctx).Uint64()}
 			for _, f := range g.currentFacts(ctx) {
 				known.fingerprints = append(known.fingerprints, fingerprint(known.salt, f.Raw))

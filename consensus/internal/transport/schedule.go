@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 )
 
 const (
@@ -18,22 +19,28 @@ const (
 
 // fetchPayloads gives the idle fetch sessions work for the missing payloads.
 func (g *gossip) fetchPayloads(ctx context.Context) {
-	var suppliers []*peer
+	var tiers []tier
 	for _, p := range g.payloads.wanted {
-		if p.data != nil {
-			continue
+		if p.data == nil && tiers == nil {
+			tiers = g.tiers(ctx)
 		}
-		if suppliers == nil {
-			suppliers = g.suppliers(ctx)
+		for _, t := range tiers {
+			g.fetchPayload(ctx, p, t)
 		}
-		if p.manifest != nil && g.fetchRecipe(ctx, p, suppliers) || p.data != nil {
-			continue
-		}
-		if p.manifest != nil {
-			g.fetchParts(ctx, p, suppliers)
-		}
-		g.fetchWhole(p, suppliers)
 	}
+}
+
+func (g *gossip) fetchPayload(ctx context.Context, p *payload, t tier) {
+	if p.data == nil && p.manifest != nil && g.fetchRecipe(ctx, p, t) {
+		return
+	}
+	if p.data != nil { // perhaps from the recipe
+		return
+	}
+	if p.manifest != nil {
+		g.fetchParts(ctx, p, t)
+	}
+	g.fetchWhole(p, t)
 }
 
 // suppliers returns the peers that can be fetched from, starting at a random one.
@@ -71,34 +78,34 @@ func (g *gossip) rank(from *peer, p *payload) int {
 
 // fetchParts asks each idle peer for its share of the parts, and no two for the same. Where links
 // are fast, it asks for more: a relay could not announce them sooner than they arrive.
-func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) {
+func (g *gossip) fetchParts(ctx context.Context, p *payload, t tier) {
 	m := p.manifest
 	need := m.all() &^ p.have
-	for _, from := range suppliers {
+	for _, from := range t.peers {
 		if j := from.fetcher.job; j != nil && j.manifest == m && !j.overdue {
 			need &^= setOf(j.parts)
 		}
 	}
 	for rank := 0; rank < ranks && need != 0; rank++ {
 		var offered partSet
-		for _, from := range suppliers {
+		for _, from := range t.peers {
 			o := from.offer(p.hash)
 			if o.root != m.root || g.rank(from, p) != rank {
 				continue
 			}
 			offered |= o.parts
-			if from.fetcher.job != nil || need&o.parts == 0 {
+			if !t.mayAsk(from) || need&o.parts == 0 {
 				continue
 			}
 			start := int(o.start)
 			if rank != rankOrigin {
 				start = env.Rand(ctx).IntN(len(m.hashes))
 			}
-			count := max(ceilDiv(len(m.hashes), len(suppliers)), g.speed.within(announceEvery, m.partBytes()))
+			count := max(ceilDiv(len(m.hashes), len(t.peers)), g.speedOf(t.standing).within(announceEvery, m.partBytes()))
 			if rank == rankOrigin && originIsFaster(from.fetcher, m, need) {
 				count = partsMax
 			}
-			gapsOnly := p.draft != nil && o.compact
+			gapsOnly := p.draft != nil && o.compact && !t.heeds(p.draftFailed)
 			if gapsOnly {
 				count *= p.draft.saving(need & o.parts)
 			}
@@ -108,7 +115,7 @@ func (g *gossip) fetchParts(ctx context.Context, p *payload, suppliers []*peer) 
 				q = p.draft.narrow(q)
 			}
 			g.assign(from.fetcher, &job{
-				query:  q,
+				query: q, draft: p.draft,
 				target: p, manifest: m, itemBytes: m.partBytes(), repeated: p.asked&setOf(parts) != 0, fromOrigin: rank == rankOrigin,
 			})
 			need, p.asked = need&^setOf(parts), p.asked|setOf(parts)
@@ -136,10 +143,16 @@ func pick(s partSet, start, n int) (parts []byte) {
 
 // What makes a peer a good choice for a whole payload.
 const (
-	scoreReliable = 1 << iota
-	scoreFinder
+	scoreFinder = 1 + iota
 	scoreAnnounced
 )
+
+// search is how far the peers of one standing have been asked for a whole payload.
+type search struct {
+	tried    []p2p.PeerID // in this pass over them
+	passes   int
+	passedAt time.Time // when the last pass ended
+}
 
 // find is the last search that succeeded. A replica that imports a fork asks for its payloads one by
 // one, and may have forgotten their announcements. The next search therefore starts at once, at the same peer.
@@ -150,11 +163,11 @@ type find struct {
 }
 
 // finder returns the session to ask for a payload without waiting for announcements, or nil.
-func (g *gossip) finder(p *payload) *fetcher {
+func (g *gossip) finder(p *payload, t tier) *fetcher {
 	if p.oversize || g.found.height != g.seen.heights.last || g.now.Sub(g.found.at) > searchAfter {
 		return nil
 	}
-	if slices.ContainsFunc(g.peers, func(from *peer) bool { o := from.offer(p.hash); return o.complete || o.parts != 0 }) {
+	if slices.ContainsFunc(t.peers, func(from *peer) bool { o := from.offer(p.hash); return o.complete || o.parts != 0 }) {
 		return nil
 	}
 	return g.found.by
@@ -162,47 +175,51 @@ func (g *gossip) finder(p *payload) *fetcher {
 
 // fetchWhole asks one peer for the whole payload if there is no manifest, or if nobody delivers its
 // parts. Only the payload's own hash is trusted then.
-func (g *gossip) fetchWhole(p *payload, suppliers []*peer) {
+func (g *gossip) fetchWhole(p *payload, t tier) {
+	s := &p.searches[t.standing]
+	finder := g.finder(p, t)
 	var best *peer
-	bestScore, repeated, finder := -1, false, g.finder(p)
-	for _, from := range suppliers {
-		if j := from.fetcher.job; j != nil {
-			if j.target == p && !j.overdue && j.tag == tagWhole {
-				return
-			}
-			repeated = repeated || j.target == p
-			continue
+	bestScore := -1
+	for _, from := range t.peers {
+		j := from.fetcher.job
+		if j != nil && j.target == p && !j.overdue && j.tag == tagWhole && (j.announced || from.fetcher.standing == t.standing) {
+			return
 		}
 		score := 0
 		if from.offer(p.hash).complete {
-			score |= scoreAnnounced
+			score = scoreAnnounced
 		} else if from.fetcher == finder {
-			score |= scoreFinder
+			score = scoreFinder
 		}
-		if !g.suspect(from.fetcher) {
-			score |= scoreReliable
-		}
-		if score > bestScore && (score == scoreAnnounced|scoreReliable || !slices.Contains(p.tried, from.id)) {
+		promising := score == scoreAnnounced && !g.suspect(from.fetcher)
+		if t.mayAsk(from) && score > bestScore && (promising || !slices.Contains(s.tried, from.id)) {
 			best, bestScore = from, score
 		}
 	}
-	if best == nil && len(p.tried) > 0 {
-		p.tried, p.passes, p.movedAt = nil, p.passes+1, g.now
+	if best == nil && len(s.tried) > 0 {
+		*s = search{passes: s.passes + 1, passedAt: g.now}
 	}
-	wait := searchAfter << min(p.passes, searchDoublings)
+	announced := p.manifest == nil && !p.oversize && bestScore == scoreAnnounced
+	continued := best != nil && best.fetcher == finder
+	if (announced || continued || g.searchIsDue(p, t.standing)) && best != nil {
+		if continued {
+			g.found = find{}
+		}
+		s.tried = append(s.tried, best.id)
+		repeated := g.anyJob(t, func(j *job) bool { return j.target == p })
+		g.assign(best.fetcher, &job{query: query{tag: tagWhole, payload: p.hash}, target: p, itemBytes: g.PayloadBytes, repeated: repeated})
+	}
+}
+
+// searchIsDue reports whether the peers of a standing have waited long enough for announcements or parts.
+func (g *gossip) searchIsDue(p *payload, of standing) bool {
+	s := &p.searches[of]
+	wait := searchAfter << min(s.passes, searchDoublings)
 	if p.manifest != nil {
-		wait = 2*time.Second + g.speed.allowance(p.manifest.partBytes())
+		wait = 2*time.Second + g.speedOf(of).allowance(p.manifest.partBytes())
 	}
 	if p.oversize { // unless its origin has lied, which must not hide it for good
 		wait = suspectFor
 	}
-	announced := p.manifest == nil && !p.oversize && bestScore >= scoreAnnounced
-	continued := best != nil && best.fetcher == finder
-	if (announced || continued || g.reached(p.movedAt.Add(wait))) && best != nil {
-		if continued {
-			g.found = find{}
-		}
-		p.tried = append(p.tried, best.id)
-		g.assign(best.fetcher, &job{query: query{tag: tagWhole, payload: p.hash}, target: p, itemBytes: g.PayloadBytes, repeated: repeated})
-	}
+	return g.reached(s.passedAt.Add(wait)) && g.reached(p.moved.seenBy(of).Add(wait))
 }
