@@ -43,6 +43,7 @@ func (d *factDriver) members(tx *stm.Tx) *consensus.Set { return d.gossip.member
 var errSnapshotFetched = errors.New("a snapshot has been fetched")
 
 func (d *factDriver) run(ctx context.Context) (err error) {
+	d.attachTap(ctx)
 	var shared *snapshot.Keeper
 	if app := d.app.snapshotter; app != nil {
 		if shared, err = snapshot.OpenKeeper(d.config.Store, d.name+records.SharedSnapshots, streamedApp{app}); err != nil {

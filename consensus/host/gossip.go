@@ -81,6 +81,9 @@ func (r *replica) Current(tx *stm.Tx) []Signed {
 }
 
 func (r *replica) Receive(tx *stm.Tx, peer string, fact []byte, bodies ...[]byte) error {
+	if d, ok := r.driver.(*factDriver); ok && d.app.forgedByTap(fact) {
+		return nil
+	}
 	return r.enqueue(tx, inbox.Input{Kind: inbox.Fact, Peer: peer, Raw: fact, Bodies: bodies})
 }
 

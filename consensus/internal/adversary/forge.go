@@ -2,13 +2,12 @@ package adversary
 
 import (
 	"bytes"
-	"math"
-	"math/rand/v2"
 	"reflect"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/internal/alter"
 )
 
 // signed returns a statement with the signature of a member.
@@ -95,61 +94,11 @@ func (w *network) altered(m *message) wire.Fact {
 	case 0:
 		f.Value = donor.Value
 	case 1:
-		f.Slot = mutate(w.rand, f.Slot, f.Slot)
+		f.Slot = alter.Mutate(w.rand, f.Slot, f.Slot)
 	case 2:
-		f.Value = mutate(w.rand, donor.Value, f.Value)
+		f.Value = alter.Mutate(w.rand, donor.Value, f.Value)
 	default:
-		f.Value = mutate(w.rand, f.Value, donor.Value)
+		f.Value = alter.Mutate(w.rand, f.Value, donor.Value)
 	}
 	return f
-}
-
-// fields returns a copy of v, and its innermost fields, which can be set even if they are private.
-func fields(v any) (whole reflect.Value, all []reflect.Value) {
-	whole = reflect.New(reflect.TypeOf(v)).Elem()
-	whole.Set(reflect.ValueOf(v))
-	var visit func(reflect.Value)
-	visit = func(v reflect.Value) {
-		if v.Kind() != reflect.Struct {
-			all = append(all, reflect.NewAt(v.Type(), v.Addr().UnsafePointer()).Elem())
-			return
-		}
-		for i := range v.NumField() {
-			visit(v.Field(i))
-		}
-	}
-	visit(whole)
-	return whole, all
-}
-
-// add changes a field if it is an integer, and reports whether it is.
-func add(field reflect.Value, n int64) bool {
-	switch {
-	case field.CanInt():
-		field.SetInt(field.Int() + n)
-	case field.CanUint():
-		field.SetUint(field.Uint() + uint64(n))
-	}
-	return field.CanInt() || field.CanUint()
-}
-
-// mutate changes one field of v: to that of the donor, to a number nearby or far away, or to less.
-func mutate(r *rand.Rand, v, donor any) any {
-	whole, own := fields(v)
-	if len(own) == 0 {
-		return v
-	}
-	_, others := fields(donor)
-	switch i := r.IntN(len(own)); {
-	case !own[i].Equal(others[i]) && r.IntN(3) > 0:
-		own[i].Set(others[i])
-	case add(own[i], pick[int64](r, -2, -1, -1, 1, 1, 1, 2, 3, math.MaxInt32)):
-	case own[i].Kind() == reflect.String: // often a packed list
-		s := own[i].String()
-		parts := 2 + r.IntN(3)
-		own[i].SetString(pick(r, "", s[:len(s)/parts], s[len(s)/parts:], string(bytes.Repeat([]byte(s[:len(s)/parts]), parts))))
-	default:
-		own[i].SetZero()
-	}
-	return whole.Interface()
 }

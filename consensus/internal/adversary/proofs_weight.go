@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/internal/alter"
 	"github.com/synodkit/synod/internal/campaign"
 )
 
@@ -110,10 +111,10 @@ func (p *proofs) checkPadded(d wire.Decision, light, rest []wire.Fact) {
 		p.refuse(withFacts(d, light, changed(rest, rival)), "some votes for another body")
 		p.refuse(withFacts(d, light, changed(light, rival)), "signers that vote twice")
 	}
-	_, slot := fields(d.Facts[0].Slot)
+	_, slot := alter.Fields(d.Facts[0].Slot)
 	for i := 0; i < 2*len(slot) && len(light) > 0; i++ {
 		moved := changed(rest, func(f wire.Fact) wire.Fact {
-			if whole, all := fields(f.Slot); i/2 < len(all) && add(all[i/2], int64(i%2*2-1)) {
+			if whole, all := alter.Fields(f.Slot); i/2 < len(all) && alter.Add(all[i/2], int64(i%2*2-1)) {
 				f.Slot = whole.Interface()
 			}
 			return f
