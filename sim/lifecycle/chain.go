@@ -42,6 +42,14 @@ type Chain[S, X any] struct {
 	// Vary returns the protocol of one run: e with parameters that are drawn from r, and a text that names
 	// them in the run's history.
 	Vary func(r *rand.Rand, e catalog.Entry) (catalog.Entry, string)
+
+	// MisbehavingPeers adds the subjects NAME/peers/PROTOCOL. In their runs, peers without stake are silent,
+	// slow, greedy or lying. Most runs are judged against the same run with peers that behave.
+	MisbehavingPeers bool
+
+	// LyingMember adds the subjects NAME/liar/PROTOCOL for the Byzantine protocols of package host. In their
+	// runs a validator lies in size, round, time and order, and replays what it has heard.
+	LyingMember bool
 }
 
 // Call is one of a wallet's actions with its arguments. Missing arguments have their defaults.
@@ -51,7 +59,7 @@ type Call struct {
 }
 
 func (c Chain[S, X]) subjects() ([]trial.Subject, error) {
-	l := chains.Ledger{Options: c.Options, Vary: c.Vary}
+	l := chains.Ledger{Options: c.Options, Vary: c.Vary, MisbehavingPeers: c.MisbehavingPeers, LyingMember: c.LyingMember}
 	for _, release := range c.Releases {
 		a, err := app.New(release)
 		if err != nil {

@@ -36,6 +36,10 @@ type Service[C, R any] struct {
 	// sent before that version is active, and may be rejected. The state should stay small, since it
 	// is hashed after each command.
 	Command func(r *rand.Rand, version uint64) C
+
+	// LyingMember adds the subjects NAME/liar/PROTOCOL for the Byzantine protocols. In their runs a voter
+	// lies in size, round, time and order, and replays what it has heard.
+	LyingMember bool
 }
 
 // ServiceMachine is a state machine whose state the campaign can compare. Each call of Apply must
@@ -67,7 +71,7 @@ func (s Service[C, R]) subjects() ([]trial.Subject, error) {
 	if s.Releases == nil || s.Command == nil {
 		return nil, errors.New("a Service needs Releases and Command")
 	}
-	return services.Subjects(cmp.Or(s.Name, "service"), s.Protocols, s.Vary, unwrapped(s.Releases), services.NewClients[C, R](s.Command))
+	return services.Subjects(cmp.Or(s.Name, "service"), s.Protocols, s.Vary, unwrapped(s.Releases), services.NewClients[C, R](s.Command), s.LyingMember)
 }
 
 func unwrapped(releases func(*rand.Rand) []ServiceRelease) func(*rand.Rand) []services.Release {

@@ -160,9 +160,18 @@ type Node struct {
 	forks        *node.Forks                       // may be nil
 	startedAt    chain.Tip
 	transactions func(chain.Block) ([][]byte, error)
+	slashing     ledger.Slashing // may be nil
 
 	app      *App
 	cfg      Config
 	protocol catalog.Entry
 	identity api.Status
+}
+
+// EvidenceTransaction returns the transaction that reports e, or nil if the ledger takes no evidence.
+func (n *Node) EvidenceTransaction(e ledger.Evidence) []byte {
+	if n.slashing == nil {
+		return nil
+	}
+	return n.slashing.EvidenceTransaction(e)
 }

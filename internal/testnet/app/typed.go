@@ -107,8 +107,9 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 	if err != nil {
 		return nil, err
 	}
+	slashing, _ := t.base.Ledger.(ledger.Slashing)
 	return &Node{
-		Core: n, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
+		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
 		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(t.base.BodyBytesMax, defaultBlockBytes),
 	}, nil
 }

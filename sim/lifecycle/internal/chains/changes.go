@@ -76,12 +76,9 @@ func (w *network) restartEach(ctx context.Context, r *rand.Rand, nodes []*member
 		if change(m); m.busy && m.node == nil {
 			continue // the change takes effect at its next start
 		}
-		for m.busy {
-			if err := w.sleep(ctx, 1); err != nil {
-				return err
-			}
+		if err := w.reserve(ctx, m); err != nil {
+			return err
 		}
-		m.busy = true
 		err := w.takeDown(ctx, m, stopped)
 		m.busy = false
 		if err := cmp.Or(err, w.sleep(ctx, 3)); err != nil {
@@ -191,11 +188,19 @@ func (w *network) switchRules(ctx context.Context, r *rand.Rand) error {
 	if !w.rules.capped {
 		return nil
 	}
-	w.Logf(ctx, "the operators lift the ceiling of the rules")
-	w.rules.capped = false
-	if err := w.restartEach(ctx, r, w.present(), func(*member) {}); err != nil {
+	if err := w.liftCeiling(ctx, r); err != nil {
 		return err
 	}
+	return w.orderSwitch(ctx, r)
+}
+
+func (w *network) liftCeiling(ctx context.Context, r *rand.Rand) error {
+	w.Logf(ctx, "the operators lift the ceiling of the rules")
+	w.rules.capped = false
+	return w.restartEach(ctx, r, w.present(), func(*member) {})
+}
+
+func (w *network) orderSwitch(ctx context.Context, r *rand.Rand) error {
 	w.Logf(ctx, "the operators ask for rule version %d", w.protocol.Traits.Version)
 	w.rules.ready = w.protocol.Traits.Version
 	return w.restartEach(ctx, r, w.present(), func(*member) {})

@@ -85,7 +85,7 @@ func (w *network) serve(ctx context.Context, a *account) error {
 		if err := env.Sleep(ctx, w.slot/2+time.Duration(a.rand.Int64N(int64(w.slot)))); err != nil {
 			return err
 		}
-		if a.client && len(a.open()) < openMax && a.rand.IntN(8) == 0 {
+		if a.client && !w.quiet && len(a.open()) < openMax && a.rand.IntN(8) == 0 {
 			w.addLoad(a)
 		}
 		if err := w.flush(ctx, a); err != nil {

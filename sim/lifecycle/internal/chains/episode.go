@@ -34,6 +34,12 @@ func drawSolitaryEvent(r *rand.Rand) event {
 
 // live runs the episodes. The oracles judge the network after each.
 func (w *network) live(ctx context.Context) error {
+	switch {
+	case w.comparison != nil:
+		return w.followScript(ctx)
+	case w.hasLiars:
+		return w.liveWithLiars(ctx)
+	}
 	if err := w.judge(ctx); err != nil {
 		return err
 	}
@@ -73,6 +79,12 @@ func (w *network) overlap(ctx context.Context, first int) (took bool, err error)
 				e := drawEvent(r)
 				if w.signerLatency > 0 && r.IntN(5) == 0 {
 					e = (*network).loseSigner
+				}
+				if number == first && w.hasGuests {
+					e = (*network).changeHabits
+				}
+				if number == first && w.hasLiars {
+					e = (*network).lie
 				}
 				if err := w.sleep(ctx, r.IntN(5)); err != nil {
 					return err

@@ -69,6 +69,9 @@ func (w *network) appendFinal(b chain.Block, raws [][]byte) error {
 	if last := h.blocks[h.height()].tip; b.Header.BlockNo() > 1 && b.Header.Prev() != last.Point.Hash {
 		return trial.Violated(oracleAgreement, "its parent is %v, and another node has finalized %v", b.Header.Prev(), last)
 	}
+	if err := w.checkAge(b); err != nil {
+		return err
+	}
 	h.blocks = append(h.blocks, finalBlock{b.Header.Tip(), len(b.Body)})
 	for _, raw := range raws {
 		id := chain.HashOf(raw)

@@ -170,9 +170,15 @@ func (w *network) checkInclusion(ctx context.Context) error {
 	a := w.probe()
 	x := w.addLoad(a)
 	return w.await(ctx, oracleInclusion, inclusionTimeouts*max(w.timeout, 2*w.slot), func() error {
-		if x.height > 0 || x.acknowledged && a.node.answers() && txStatus(ctx, a.node.node, x.id).Stage == api.Included {
+		if x.included(ctx) {
 			return nil
 		}
 		return w.notFinal(ctx, a, int(x.nonce)+1)
 	})
+}
+
+// included reports whether a transaction is in a block, which need not be final.
+func (x *transaction) included(ctx context.Context) bool {
+	m := x.account.node
+	return x.height > 0 || x.acknowledged && m.answers() && txStatus(ctx, m.node, x.id).Stage == api.Included
 }

@@ -26,6 +26,8 @@ type Ledger struct {
 	Upgrade  func(height chain.BlockNo) Call
 	Faulty   func(release int, height chain.BlockNo) (*app.App, error)
 	Vary     func(r *rand.Rand, e catalog.Entry) (catalog.Entry, string)
+
+	MisbehavingPeers, LyingMember bool
 }
 
 // Call is a transaction before it is signed.
@@ -34,7 +36,7 @@ type Call struct {
 	Args   spec.Args
 }
 
-// Subjects returns one subject for each protocol of the first release.
+// Subjects returns the subjects for each protocol of the first release.
 func (l Ledger) Subjects() (subjects []trial.Subject, _ error) {
 	switch {
 	case len(l.Releases) == 0:
@@ -53,16 +55,22 @@ func (l Ledger) Subjects() (subjects []trial.Subject, _ error) {
 		}
 		subjects = append(subjects, trial.Subject{
 			Name: l.Releases[0].Name + "/" + p.Name, Paths: l.paths(p),
-			Run: func(ctx context.Context, t *trial.Trial) error { return l.runVaried(ctx, t, p) },
+			Run: func(ctx context.Context, t *trial.Trial) error { return l.runVaried(ctx, t, p, mode{}) },
 		})
+		if l.MisbehavingPeers {
+			subjects = append(subjects, l.peersSubject(p))
+		}
+		if l.LyingMember && p.Traits.Byzantine && p.Protocol != nil {
+			subjects = append(subjects, l.liarSubject(p))
+		}
 	}
 	return subjects, nil
 }
 
 // runVaried draws the parameters of the protocol, gives it to all releases, and makes a run.
-func (l Ledger) runVaried(ctx context.Context, t *trial.Trial, p protocol) error {
+func (l Ledger) runVaried(ctx context.Context, t *trial.Trial, p protocol, m mode) error {
 	if l.Vary == nil {
-		return run(ctx, t, l, p, "")
+		return run(ctx, t, l, p, m, "")
 	}
 	entry, parameters := l.Vary(t.Rand("protocol"), p.Entry)
 	if entry.Name == "" || entry.Engine == nil {
@@ -90,7 +98,7 @@ func (l Ledger) runVaried(ctx context.Context, t *trial.Trial, p protocol) error
 			return with(*a), nil
 		}
 	}
-	return run(ctx, t, l, varied, parameters)
+	return run(ctx, t, l, varied, m, parameters)
 }
 
 const epochOption = "epoch-slots"

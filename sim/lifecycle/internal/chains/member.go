@@ -12,6 +12,8 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
+	"github.com/synodkit/synod/sim/lifecycle/internal/misbehave"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/store"
 )
@@ -54,6 +56,17 @@ type member struct {
 	filled     bool          // its disk is nearly full
 	everFilled bool          // the node may therefore end for lack of space, even after the disk was enlarged
 
+	// These belong to a peer that misbehaves.
+	identity p2p.PeerID // of a guest; the others have their addresses
+	habits   *misbehave.Habits
+	caught   bool // a correct node has seen this identity break a protocol
+
+	// These belong to runs with liars.
+	tap        *liar.Member
+	lying      bool
+	noticed    bool // a correct node has seen it vote twice
+	readyEarly bool // it is ready for the newest rules before the others
+
 	// These belong to the current incarnation. node is nil until it has started.
 	node    *app.Node
 	store   store.Store
@@ -69,7 +82,7 @@ func (w *network) newMember(ctx context.Context, i int, name string) *member {
 	machine.UseMonotonicClock()
 	m := &member{
 		Machine: machine, index: i, name: name, key: keyOf(i),
-		files: process.MemoryFiles{}, release: w.ledger.Releases[0], health: health.NewMonitor(),
+		files: process.MemoryFiles{}, release: w.ledger.Releases[0], health: health.NewMonitor(), tap: new(liar.Member),
 	}
 	if w.signerLatency > 0 && !w.isFullNode(m) {
 		m.signer = &signer{key: m.key, latency: w.signerLatency}
@@ -85,9 +98,20 @@ func (m *member) ready(ctx context.Context) bool {
 }
 
 func (w *network) isFullNode(m *member) bool {
-	return m.index >= w.validators && m.index < w.validators+w.fullNodes
+	return isGuest(m.Address()) || m.index >= w.validators && m.index < w.validators+w.fullNodes
 }
 
 func (w *network) prunes(m *member) bool { return w.retain > 0 && m.index != w.archive }
+
+// reserve waits until nobody is at work on a member, and claims it.
+func (w *network) reserve(ctx context.Context, m *member) error {
+	for m.busy {
+		if err := w.sleep(ctx, 1); err != nil {
+			return err
+		}
+	}
+	m.busy = true
+	return nil
+}
 
 func (m *member) unclaim() { m.busy = false }

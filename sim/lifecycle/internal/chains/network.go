@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -13,7 +14,9 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -29,6 +32,7 @@ const (
 type network struct {
 	*trial.Trial
 	options
+	mode
 	ledger   Ledger
 	protocol protocol
 	genesis  chain.Genesis
@@ -47,17 +51,30 @@ type network struct {
 	hadFaulty      bool            // a node has run a release with a bug
 	accusation     error           // the first of a correct node
 	held           map[string]bool // what only one event may change at a time
+
+	guests  []*member
+	conduct *conduct
+
+	// These belong to runs with liars.
+	heard       liar.Memory
+	dust        []*account
+	quiet       bool      // the clients pause
+	timelySince time.Time // since when a liar dates blocks back in a healthy network, or zero
 }
 
 var errEnded = errors.New("the run has ended")
 
 // run is the life of one network.
-func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, parameters string) error {
-	w := &network{Trial: t, options: drawOptions(t.Rand("options"), p), ledger: l, protocol: p, held: map[string]bool{}}
+func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, m mode, parameters string) error {
+	w := &network{Trial: t, options: drawOptions(t.Rand("options"), p), mode: m, ledger: l, protocol: p, held: map[string]bool{}, conduct: new(conduct)}
+	w.drawMode()
 	if err := w.found(ctx); err != nil {
 		return err
 	}
 	w.Logf(ctx, "%v; parameters of the protocol: %s", w.options, cmp.Or(parameters, "the defaults"))
+	if w.hasGuests {
+		w.Logf(ctx, "%d guests; topology: %s", w.guestCount, cmp.Or(w.topology, "mesh"))
+	}
 	var verdict error
 	_ = registry.Run(ctx, func(_ context.Context, s *registry.Scope) error { // the first task to end gives the verdict
 		start := func(name string, task func(context.Context) error) {
@@ -72,6 +89,9 @@ func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, parameters s
 		for _, m := range w.members {
 			start("operator of "+m.name, func(ctx context.Context) error { return w.operate(ctx, m) })
 		}
+		for _, m := range w.guests {
+			start(m.name, func(ctx context.Context) error { return w.host(ctx, m) })
+		}
 		for _, a := range w.accounts {
 			start(a.name, func(ctx context.Context) error { return w.serve(ctx, a) })
 		}
@@ -82,7 +102,7 @@ func run(ctx context.Context, t *trial.Trial, l Ledger, p protocol, parameters s
 	} else {
 		verdict = nil
 	}
-	for _, m := range w.members {
+	for _, m := range slices.Concat(w.members, w.guests) {
 		verdict = errors.Join(verdict, m.TakeDown(ctx, simcluster.PowerLoss))
 	}
 	return verdict
@@ -92,9 +112,7 @@ func keyOf(i int) sign.PrivateKey { return sign.KeyFromSeed([32]byte{byte(i + 1)
 
 // found makes the machines, the accounts and the genesis. The operators start the nodes.
 func (w *network) found(ctx context.Context) (err error) {
-	w.net = simnet.New(simnet.Config{IdleTimeout: idleTimeout, Delay: func(r *rand.Rand) time.Duration {
-		return w.latency + time.Duration(r.Int64N(int64(w.latency/2))) + w.lag
-	}})
+	w.net = simnet.New(simnet.Config{IdleTimeout: idleTimeout, Delay: w.delay, DelayBetween: w.delayBetween})
 	w.links = simcluster.NewLinks(w.net)
 	w.genesis = chain.Genesis{Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: w.slot, Weights: w.weights}
 	w.rules.capped = w.oldRules
@@ -111,6 +129,14 @@ func (w *network) found(ctx context.Context) (err error) {
 			w.genesis.Keys = append(w.genesis.Keys, public[:])
 		}
 	}
+	for i := range w.guestCount {
+		w.guests = append(w.guests, w.newMember(ctx, machines+i, fmt.Sprint(guestPrefix, i)))
+	}
+	for w.hasLiars && len(w.dust) < dustKeys {
+		a := w.newAccount(keyOf(len(w.accounts)), false)
+		w.dust = append(w.dust, a)
+		w.accounts = append(w.accounts, a)
+	}
 	for _, a := range w.accounts {
 		funded = append(funded, a.key.Public())
 	}
@@ -123,6 +149,18 @@ func (w *network) found(ctx context.Context) (err error) {
 	}
 	w.history = newHistory(w.genesis)
 	return w.probeLedger(ctx)
+}
+
+func (w *network) delay(r *rand.Rand) time.Duration {
+	return w.latency + time.Duration(r.Int64N(int64(w.latency/2))) + w.lag
+}
+
+// delayBetween puts guests so near that what they relay arrives first.
+func (w *network) delayBetween(a, b p2p.PeerID) func(*rand.Rand) time.Duration {
+	if isGuest(a) || isGuest(b) {
+		return func(r *rand.Rand) time.Duration { return w.delay(r) / 8 }
+	}
+	return w.delay
 }
 
 // sleep lets so many slots pass.

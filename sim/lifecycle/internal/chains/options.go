@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -27,6 +28,10 @@ type options struct {
 	retainStates  int           // 0: the ledger's
 	sparse        bool          // see linked
 	signerLatency time.Duration // 0: the nodes hold their keys
+
+	guestCount   int
+	topology     topology
+	faultySource bool // a validator misbehaves in place of guests
 }
 
 // linked reports whether two machines dial each other. In a sparse network the genesis validators form
@@ -92,6 +97,9 @@ func (o options) blockTime(p protocol) time.Duration {
 	}
 	return max(o.slot, o.interval) + o.idle
 }
+
+// timeouts returns so many timeouts of a first round.
+func (o options) timeouts(n int) time.Duration { return time.Duration(n) * cmp.Or(o.timeout, 2*o.slot) }
 
 // window is how many of its newest blocks a node that prunes may hold.
 func (o options) window() int { return o.retain + o.depth + 3*o.snapshotEvery }

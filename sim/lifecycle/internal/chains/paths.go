@@ -63,6 +63,9 @@ func (l Ledger) paths(p protocol) []string {
 
 // tracers count the paths that only a node's events show.
 func (w *network) tracers(m *member) node.Tracers {
+	if isGuest(m.Address()) {
+		return node.Tracers{}
+	}
 	return node.Tracers{
 		Peer: func(_ context.Context, e node.PeerEvent) {
 			if e.Level() >= slog.LevelWarn {
@@ -72,6 +75,7 @@ func (w *network) tracers(m *member) node.Tracers {
 				w.Reach(pathEquivocation)
 			}
 			w.checkAccusation(m, e)
+			w.noteCaught(e)
 		},
 		Chain: func(_ context.Context, e chainsel.Event) {
 			if e.Verdict == chainsel.Switched {

@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/hosttap"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -18,6 +20,8 @@ import (
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
+	"github.com/synodkit/synod/sim/lifecycle/internal/misbehave"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/store"
 )
@@ -42,6 +46,12 @@ func (w *network) config(m *member, st store.Store) app.Config {
 		cfg.Retain = uint32(w.retain)
 	}
 	w.rules.apply(&cfg.Tuning)
+	if m.readyEarly {
+		cfg.Rules = w.protocol.Traits.Version
+	}
+	if isGuest(m.Address()) {
+		cfg.RetryMax = guestRedial
+	}
 	return cfg
 }
 
@@ -50,6 +60,9 @@ func (w *network) start(ctx context.Context, m *member) error {
 	m.health, m.watch = health.NewMonitor(), watch{}
 	return m.Start(ctx, func(ctx context.Context) error {
 		defer func() { m.node = nil }()
+		if w.hasLiars {
+			ctx = hosttap.With(ctx, m.tap)
+		}
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error { return w.boot(ctx, s, m) })
 	})
 }
@@ -62,22 +75,33 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 	}
 	m.store, m.running = disk.Value(), m.release
 	links := app.Links{
-		Join: m.index >= w.validators, JoinBlock: m.pin,
+		Join: m.index >= w.validators && !isGuest(m.Address()), JoinBlock: m.pin,
 		CatchUp: node.CatchUpConfig{TrustPeriod: w.trustPeriod, PinRemedy: remedyPin, RestoreRemedy: remedyRestore},
 	}
 	if m.trusts {
 		links.JoinBlockFrom = func(ctx context.Context) (chain.Hash, error) { return w.trustedTip(ctx, m) }
 	}
 	for _, other := range w.members {
-		if w.linked(m, other) {
+		if w.dials(m, other) {
 			links.Dial = append(links.Dial, other.name)
 		}
 	}
 	bind := func(t app.Transport) (node.Network, error) {
 		refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || t.Refuse(p) }
-		return w.net.Join(ctx, m.Address(), simnet.NodeConfig{AcceptMax: 256, Refuse: refuse})
+		inner, err := w.net.Join(ctx, cmp.Or(m.identity, m.Address()), simnet.NodeConfig{Address: m.Address(), AcceptMax: 256, Refuse: refuse})
+		switch {
+		case m.habits != nil:
+			return misbehave.Wrap(ctx, s, inner, m.habits), err
+		case w.hasLiars:
+			return liar.Network{Node: inner, Member: m.tap}, err
+		}
+		return inner, err
 	}
-	m.node, err = m.release.Start(m.files.Mount(ctx), s, w.config(m, m.store), bind, links)
+	release := m.release
+	if w.hasLiars {
+		release = w.withForger(m)
+	}
+	m.node, err = release.Start(m.files.Mount(ctx), s, w.config(m, m.store), bind, links)
 	return err
 }
 

@@ -1,12 +1,15 @@
 package chains
 
 import (
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
 )
 
@@ -17,6 +20,7 @@ type protocol struct {
 	lottery bool // it needs stake that is settled an epoch ahead
 
 	takesSigner bool // a validator's key may be in another process
+	needsLinks  bool // its validators exchange direct messages, which no full node relays
 }
 
 func describe(e catalog.Entry) (protocol, error) {
@@ -28,7 +32,8 @@ func describe(e catalog.Entry) (protocol, error) {
 	}
 	_, refusal := e.Engine(catalog.EngineConfig{Genesis: g, Store: store.NewMemory(), Key: sign.ExternalKey(public, &signer{key: keyOf(0)})})
 	lottery := engine.Stake && engine.Forks != nil // such an engine refuses a signer only when its node starts
-	return protocol{Entry: e, staked: engine.Stake, lottery: lottery, takesSigner: refusal == nil && !lottery}, nil
+	direct := slices.ContainsFunc(engine.Sessions, func(s node.Session) bool { return strings.HasSuffix(s.Protocol.Name, "-direct") })
+	return protocol{Entry: e, needsLinks: direct || e.Traits.Log, staked: engine.Stake, lottery: lottery, takesSigner: refusal == nil && !lottery}, nil
 }
 
 // byDepth reports whether blocks become final by their depth, and not by votes.
@@ -49,3 +54,15 @@ func (p protocol) decisionsKept() int {
 	}
 	return 0
 }
+
+// fewestTolerant returns the size of the smallest network, from four on, that tolerates a faulty validator.
+func (p protocol) fewestTolerant() int {
+	n := 4
+	for p.Tolerates(n) == 0 {
+		n++
+	}
+	return n
+}
+
+// hasEras reports whether the newest rules void what was signed for the heights that a restore of all members loses.
+func (p protocol) hasEras() bool { return p.Traits.Version > 0 }

@@ -73,19 +73,22 @@ func (w *network) claim(r *rand.Rand, holds func(*member) bool) *member {
 
 // claimAway is claim for a fault that lasts, and that the others must be able to bear.
 func (w *network) claimAway(r *rand.Rand, holds func(*member) bool) *member {
-	m := w.claim(r, func(m *member) bool {
-		if m.away || !holds(m) {
-			return false
-		}
-		m.away = true
-		defer func() { m.away = false }()
-		return w.tolerable()
-	})
+	m := w.claim(r, func(m *member) bool { return holds(m) && w.canSpare(m) })
 	if m != nil {
 		m.away = true
 		m.absences++
 	}
 	return m
+}
+
+// canSpare reports whether the network would also tolerate the absence of m.
+func (w *network) canSpare(m *member) bool {
+	if m.away {
+		return false
+	}
+	m.away = true
+	defer func() { m.away = false }()
+	return w.tolerable()
 }
 
 // canStake reports whether the manual promises progress while stake moves.

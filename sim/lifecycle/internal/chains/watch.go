@@ -34,11 +34,11 @@ func (w *network) observe(ctx context.Context) error {
 	for {
 		for _, m := range w.members {
 			if m.answers() && !w.isByzantine(m) {
-				if err := w.follow(ctx, m); err != nil {
+				if err := cmp.Or(w.follow(ctx, m), w.checkTip(ctx, m)); err != nil {
 					return err
 				}
 			}
-			if n := m.node; m.answers() {
+			if n := m.node; m.answers() && !m.lying && m.habits == nil {
 				if err := w.watchHealth(ctx, m, n); err != nil {
 					return err
 				}
@@ -118,7 +118,9 @@ func (w *network) checkAccusation(by *member, e node.PeerEvent) {
 		w.accusation = trial.Violated(oracleState, "%s refuses a correct node's block, so the ledger is not deterministic: %v", by.name, differs)
 	}
 	if proof, ok := errors.AsType[*node.Equivocation](e.Err); ok && e.Kind == node.Equivocated {
-		if !slices.ContainsFunc(w.members, func(m *member) bool { return m.accused && m.key.Public() == proof.Key }) {
+		if i := slices.IndexFunc(w.members, func(m *member) bool { return m.accused && m.key.Public() == proof.Key }); i >= 0 {
+			w.members[i].noticed = true
+		} else {
 			w.accusation = trial.Violated(oracleBlame, "%s has proof against a correct validator: %v", by.name, proof)
 		}
 	}

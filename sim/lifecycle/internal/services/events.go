@@ -59,6 +59,9 @@ func (w *world) happen(ctx context.Context, number int, r *rand.Rand) {
 		}
 	}
 	e := pick(r, urn...)
+	if w.hasLiars && number%(2*eventsMax) == 0 { // the first of every other episode
+		e = event{name: "liar", operation: true, run: w.lie}
+	}
 	w.sleep(ctx, w.between(r, 1, 8))
 	if e.operation {
 		for w.operating && w.sleep(ctx, w.Timeout) {

@@ -13,10 +13,12 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/hosttap"
 	guard "github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/sim/simnode"
@@ -50,6 +52,9 @@ type member struct {
 	mayStop bool           // an event has given it a reason to stop by itself
 	hung    *stm.Var[bool] // Apply does not return
 	process *process       // nil while it is down
+
+	byzantine bool // it has lied, or has had a twin
+	tap       liar.Member
 }
 
 func (m *member) String() string { return m.name }
@@ -81,7 +86,7 @@ func (m *member) config(p *process) service.Config {
 		Queries: []service.Handler{stateQuery.Handle(func(tx *stm.Tx, _ int) (digest, error) { return p.state(tx) })},
 		Tune: func(c *host.Config) {
 			w.tune(c)
-			c.Evidence = func(context.Context, host.Evidence) { w.Reach(pathOffence) }
+			c.Evidence = w.judgeEvidence
 		},
 	}
 	if !w.DefaultReserve {
@@ -101,8 +106,13 @@ func (m *member) live(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	var links host.Network = network
+	if w.hasLiars {
+		ctx = hosttap.With(ctx, &m.tap)
+		links = liar.Network{Node: network, Member: &m.tap}
+	}
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		if err := m.open(ctx, s, network, p); err != nil {
+		if err := m.open(ctx, s, links, p); err != nil {
 			return err
 		}
 		return p.serve(ctx, s)
@@ -114,7 +124,7 @@ func (m *member) live(ctx context.Context) error {
 	return err
 }
 
-func (m *member) open(ctx context.Context, s *registry.Scope, network *simnet.Node, p *process) error {
+func (m *member) open(ctx context.Context, s *registry.Scope, network host.Network, p *process) error {
 	st, err := m.disks[0].open(ctx)
 	if err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 )
 
@@ -43,8 +44,8 @@ const (
 // Vary draws the parameters of a protocol, and names them.
 type Vary = func(*rand.Rand, host.Protocol) (host.Protocol, string)
 
-// Subjects returns one subject for each protocol. vary may be nil.
-func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*rand.Rand) []Release, clients Clients) (all []trial.Subject, _ error) {
+// Subjects returns one subject for each protocol, and with liars a second for each Byzantine one. vary may be nil.
+func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*rand.Rand) []Release, clients Clients, liars bool) (all []trial.Subject, _ error) {
 	sample := releases(rand.New(rand.NewPCG(0, 0)))
 	if err := checkReleases(sample); err != nil {
 		return nil, err
@@ -61,8 +62,8 @@ func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*
 		if canonical = canonical || traits.Byzantine; traits.Forks {
 			return nil, fmt.Errorf("a Service needs final decisions, and %s has forks", protocol)
 		}
-		all = append(all, trial.Subject{Name: name + "/" + protocol, Paths: pathsOf(traits, len(sample)), Run: func(ctx context.Context, t *trial.Trial) error {
-			w := &world{Trial: t, protocol: p, traits: traits, clients: clients, releases: releases(t.Rand("releases"))}
+		run := func(ctx context.Context, t *trial.Trial, hasLiars bool) error {
+			w := &world{Trial: t, protocol: p, traits: traits, clients: clients, hasLiars: hasLiars, releases: releases(t.Rand("releases"))}
 			if err := checkReleases(w.releases); err != nil {
 				return err
 			}
@@ -76,7 +77,17 @@ func Subjects(name string, protocols []host.Protocol, vary Vary, releases func(*
 			w.options = w.drawOptions(t.Rand("options"), canonical)
 			w.Parameters = parameters
 			return w.run(ctx)
-		}})
+		}
+		all = append(all, trial.Subject{
+			Name: name + "/" + protocol, Paths: pathsOf(traits, len(sample)),
+			Run: func(ctx context.Context, t *trial.Trial) error { return run(ctx, t, false) },
+		})
+		if liars && traits.Byzantine {
+			all = append(all, trial.Subject{
+				Name: name + "/liar/" + protocol, Paths: []string{liar.PathChanged, liar.PathMoved, liar.PathReplayed}, TakesTurns: true,
+				Run: func(ctx context.Context, t *trial.Trial) error { return run(ctx, t, true) },
+			})
+		}
 	}
 	return all, nil
 }

@@ -21,6 +21,7 @@ func (w *world) twins(ctx context.Context, r *rand.Rand) {
 		return
 	}
 	defer w.claim(ctx, m)()
+	m.byzantine = true
 	m.kill(ctx)
 	twin := w.newMember(ctx, r)
 	twin.key, twin.id, twin.peers, twin.join, twin.backup = m.key, m.id, m.peers, m.join, m.backup

@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -27,6 +28,8 @@ type world struct {
 	traits   host.Traits
 	releases []Release
 	clients  Clients
+	hasLiars bool
+	heard    liar.Memory
 
 	now     func() time.Time // the true time, except in the tasks of members
 	logf    func(format string, args ...any)

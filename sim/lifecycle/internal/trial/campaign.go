@@ -7,6 +7,7 @@ import (
 	"io"
 	"iter"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strconv"
 	"strings"
@@ -35,6 +36,7 @@ type Campaign struct {
 	ShrinkRuns    int    // spent on each failure
 	Stop          bool   // no run starts after a failure
 	AllPaths      bool   // fail if a path is never reached
+	Turns         bool   // heed Subject.TakesTurns
 	Program       string // the start of a command that replays a run
 
 	mu      sync.Mutex
@@ -89,13 +91,33 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 			if seed%c.Shards != c.Shard {
 				continue
 			}
-			for _, s := range c.Subjects {
+			for _, s := range c.subjectsOf(seed) {
 				if ctx.Err() != nil || c.Stop && c.total.failed > 0 || c.For > 0 && env.Now(ctx).Sub(started) >= c.For || !yield(s, seed) {
 					return
 				}
 			}
 		}
 	}
+}
+
+// turnsPerSeed is how many of the subjects that take turns get each seed.
+const turnsPerSeed = 6
+
+// subjectsOf returns the subjects that run a seed.
+func (c *Campaign) subjectsOf(seed uint64) (subjects []Subject) {
+	var waiting []Subject
+	for _, s := range c.Subjects {
+		if c.Turns && s.TakesTurns {
+			waiting = append(waiting, s)
+		} else {
+			subjects = append(subjects, s)
+		}
+	}
+	order := rand.New(rand.NewPCG(seed, 0)).Perm(len(waiting))
+	for _, i := range order[:min(len(order), turnsPerSeed)] {
+		subjects = append(subjects, waiting[i])
+	}
+	return subjects
 }
 
 func (c *Campaign) run(ctx context.Context, s Subject, seed uint64) {
@@ -164,10 +186,10 @@ func quoted(text string) string {
 }
 
 func (c *Campaign) summarize() error {
-	fmt.Fprintf(c.out, "%-32s %7s %7s %14s\n", "Subject", "Passed", "Failed", "Virtual time")
+	fmt.Fprintf(c.out, "%-36s %7s %7s %14s\n", "Subject", "Passed", "Failed", "Virtual time")
 	for _, s := range c.Subjects {
 		t := c.tallies[s.Name]
-		fmt.Fprintf(c.out, "%-32s %7d %7d %14v\n", s.Name, t.passed, t.failed, t.elapsed.Round(time.Second))
+		fmt.Fprintf(c.out, "%-36s %7d %7d %14v\n", s.Name, t.passed, t.failed, t.elapsed.Round(time.Second))
 	}
 	var unreached []string
 	fmt.Fprintf(c.out, "\n%-56s %7s\n", "Path", "Reached")

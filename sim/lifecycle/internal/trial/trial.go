@@ -22,6 +22,9 @@ type Subject struct {
 	// subject has reached one of them.
 	Paths []string
 
+	// TakesTurns says that the subject shares the seeds with others of its kind, unless --subject names it.
+	TakesTurns bool
+
 	// Run makes one run inside a simulation. It must end all its tasks, and should return a
 	// [Violation] if an oracle objects.
 	Run func(ctx context.Context, t *Trial) error
@@ -56,6 +59,7 @@ type Trial struct {
 	log     io.Writer
 	events  []int // those that have taken place
 	paths   map[string]int
+	next    func(context.Context, *Trial) error
 }
 
 // Rand returns a new stream of randomness that depends only on the seed, the subject and the name.
@@ -77,6 +81,16 @@ func (t *Trial) Event(number int) (*rand.Rand, bool) {
 // Reach counts a visit to one of [Subject.Paths].
 func (t *Trial) Reach(path string) { t.paths[path]++ }
 
+// Expect adds a path to [Subject.Paths] that only a run can know of.
+func (t *Trial) Expect(path string) {
+	if _, known := t.paths[path]; !known {
+		t.paths[path] = 0
+	}
+}
+
+// Then has a second simulation follow if this one passes. It has the same seed, start and events.
+func (t *Trial) Then(run func(context.Context, *Trial) error) { t.next = run }
+
 // Logf adds a line to the history of the run. The time is that of the clock of ctx.
 func (t *Trial) Logf(ctx context.Context, format string, args ...any) {
 	fmt.Fprintf(t.log, "%9.3fs  %s\n", env.Now(ctx).Sub(t.started).Seconds(), fmt.Sprintf(format, args...))
@@ -96,12 +110,17 @@ const timeMax = 90 * 24 * time.Hour
 
 // Try makes one run, and writes its history to log.
 func (s Subject) Try(p Plan, log io.Writer) Result {
-	t := &Trial{Plan: p, subject: s.Name, log: log, paths: map[string]int{}}
-	r := sim.Run(p.Seed, func(ctx context.Context) error {
-		t.started = env.Now(ctx)
-		return s.Run(ctx, t)
-	}, sim.TimeMax(timeMax), sim.StepsMax(10_000_000))
-	return Result{Err: r.Err, Events: t.events, Paths: t.paths, Elapsed: r.Elapsed, Hash: r.Hash}
+	result := Result{Paths: map[string]int{}}
+	for run := s.Run; run != nil && result.Err == nil; {
+		t := &Trial{Plan: p, subject: s.Name, log: log, paths: result.Paths}
+		r := sim.Run(p.Seed, func(ctx context.Context) error {
+			t.started = env.Now(ctx)
+			return run(ctx, t)
+		}, sim.TimeMax(timeMax), sim.StepsMax(10_000_000))
+		result = Result{Err: r.Err, Events: t.events, Paths: t.paths, Elapsed: result.Elapsed + r.Elapsed, Hash: r.Hash}
+		run = t.next
+	}
+	return result
 }
 
 // kindOf tells failures apart while a run shrinks.

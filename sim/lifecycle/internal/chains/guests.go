@@ -1,0 +1,101 @@
+package chains
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim/lifecycle/internal/misbehave"
+)
+
+// A guest is a full node that nobody has configured as a peer. It has no key, and no oracle looks at it.
+
+const (
+	guestPrefix = "guest"
+	guestRedial = 200 * time.Millisecond // so that guests reach a node that starts before its other peers do
+)
+
+func isGuest(address p2p.PeerID) bool { return strings.HasPrefix(string(address), guestPrefix) }
+
+// conduct is how the guests behave at present.
+type conduct struct {
+	habits *misbehave.Habits // nil: correctly
+	stay   int               // slots after which a guest takes a new identity; 0: only when it is caught
+}
+
+// host is the task of a guest. It starts the node under a new identity whenever that has been caught, has
+// stayed long enough or has other habits.
+func (w *network) host(ctx context.Context, m *member) error {
+	for life := 0; ; life++ {
+		c := w.conduct
+		m.identity = p2p.PeerID(fmt.Sprint(m.name, "-", life))
+		m.habits = c.habits
+		m.caught = false
+		m.release = w.ledger.Releases[w.newest]
+		if err := w.start(ctx, m); err != nil {
+			return err
+		}
+		for c == w.conduct && !m.caught && query(ctx, m.Up) {
+			if err := w.sleep(ctx, 1); err != nil {
+				return err
+			}
+			if slot := int(w.genesis.SlotAt(env.Now(ctx))); c.stay > 0 && (slot+m.index*c.stay/len(w.guests))%c.stay == 0 {
+				break
+			}
+		}
+		failed := !query(ctx, m.Up)
+		if err := cmp.Or(w.freeMachine(ctx, m, simcluster.Killed), env.Sleep(ctx, guestRedial)); err != nil {
+			return err
+		}
+		if failed { // for example after a restore of all members
+			m.Wipe()
+		}
+	}
+}
+
+// changeHabits gives the guests new habits. In a control run they only come and go in the same way.
+func (w *network) changeHabits(ctx context.Context, r *rand.Rand) error {
+	w.Logf(ctx, "the misbehaving peers change their habits")
+	w.conduct = &conduct{stay: pick(r, 0, 0, 12)}
+	own := rand.New(rand.NewPCG(r.Uint64(), 0))
+	if w.isControl {
+		return nil
+	}
+	w.conduct.habits = misbehave.NewHabits(own, func(role misbehave.Role, h misbehave.Habit) {
+		for _, kind := range role.Kinds() {
+			w.Expect(pathOfHabit(role, kind))
+		}
+		if h.Kind != "" {
+			w.Logf(ctx, "a peer that %v is %v", role, h)
+			w.Reach(pathOfHabit(role, h.Kind))
+		}
+	})
+	return nil
+}
+
+func pathOfHabit(role misbehave.Role, kind misbehave.Kind) string {
+	return fmt.Sprintf("peers: %s is %s", role.Protocol, kind)
+}
+
+// noteCaught has a guest replaced once a correct node has seen it break a protocol.
+func (w *network) noteCaught(e node.PeerEvent) {
+	v, ok := errors.AsType[*p2p.Violation](e.Err)
+	if !ok {
+		return
+	}
+	i := slices.IndexFunc(w.guests, func(m *member) bool { return m.identity == v.Peer })
+	if i < 0 || w.guests[i].caught || w.guests[i].habits == nil {
+		return
+	}
+	w.guests[i].caught = true
+	w.guests[i].habits.Caught(v.Protocol)
+}
