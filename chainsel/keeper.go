@@ -52,7 +52,7 @@ type keeper[S any] struct {
 	writing  *gate.Semaphore           // held while a snapshot is written, here or by a jump
 	floor    *stm.Var[chain.BlockNo]   // no snapshot needs a block or a state below it
 	exports  *stm.Var[[]chain.BlockNo] // saved states that are being served
-	measured *stm.Var[disk.Snapshot]   // the last of them, with its length
+	measured *stm.Var[[]disk.Snapshot] // the lengths of the last of them, newest first
 }
 
 // newKeeper goes on from what Open used.
@@ -71,7 +71,7 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		now:     cfg.SaveNow, retain: chain.BlockNo(min(cfg.RetainStates, cmp.Or(cfg.Retain, cfg.RetainStates))),
 		floor:    stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
 		exports:  stm.NewVar[[]chain.BlockNo](nil).Label("chainsel.exports"),
-		measured: stm.NewVar(disk.Snapshot{}).Label("chainsel.measured"),
+		measured: stm.NewVar[[]disk.Snapshot](nil).Label("chainsel.measured"),
 	}
 }
 

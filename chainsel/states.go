@@ -15,8 +15,9 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// exportsMax bounds the saved states that are being encoded for peers at one time.
-const exportsMax = 4
+// exportsMax bounds the saved states that are open for peers at one time. It leaves a node room for
+// public and essential readers, and for the states that it keeps for broken sessions.
+const exportsMax = 16
 
 // saved reports whether a snapshot is only the manifest of a state in Config.States.
 func (c *Config[S]) saved(s disk.Snapshot) bool { return c.States != nil && s.Bytes == 0 }
@@ -110,8 +111,10 @@ func (k *keeper[S]) export(ctx context.Context, at chain.Tip) (io.Reader, uint64
 
 // measure returns the length of a state's encoding, which costs one pass over each new state.
 func (k *keeper[S]) measure(ctx context.Context, at chain.Tip, state S) (size uint64, err error) {
-	if last := k.measured.Load(ctx); last.At == at {
-		return last.Bytes, nil
+	same := func(s disk.Snapshot) bool { return s.At == at }
+	known := k.measured.Load(ctx)
+	if i := slices.IndexFunc(known, same); i >= 0 {
+		return known[i].Bytes, nil
 	}
 	for piece := range k.encode(state) {
 		if ctx.Err() != nil {
@@ -119,7 +122,12 @@ func (k *keeper[S]) measure(ctx context.Context, at chain.Tip, state S) (size ui
 		}
 		size += uint64(len(piece))
 	}
-	return size, stm.Do(ctx, func(tx *stm.Tx) error { k.measured.Set(tx, disk.Snapshot{At: at, Bytes: size}); return nil })
+	return size, stm.Do(ctx, func(tx *stm.Tx) error {
+		others := slices.DeleteFunc(slices.Clone(k.measured.Get(tx)), same)
+		others = others[:min(len(others), exportsMax+snapshotsKept)]
+		k.measured.Set(tx, slices.Insert(others, 0, disk.Snapshot{At: at, Bytes: size}))
+		return nil
+	})
 }
 
 // exportReader encodes a state as it is read.

@@ -3,13 +3,13 @@ package node
 import (
 	"context"
 	"fmt"
-	"io"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/internal/staging"
@@ -109,7 +109,7 @@ func (n *assembly) newJoiner() *joiner {
 // newStateSync returns one that trusts the genesis and the configured pins.
 func (n *assembly) newStateSync() *stateSync {
 	trust := &syncTrust{cfg: n.cfg, view: n.view, links: n.links, area: n.installer.area, from: light.GenesisTrust(n.cfg.Genesis), pin: n.cfg.pin()}
-	return &stateSync{cfg: n.cfg, links: n.links, area: n.installer.area, trust: trust, install: n.installer.install}
+	return &stateSync{cfg: n.cfg, links: n.links, area: n.installer.area, trust: trust, install: n.installer.install, turns: turns{conduct: n.conduct}}
 }
 
 // open resumes the chain, then the transactions that wait for it, and makes the other components.
@@ -147,11 +147,11 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 	if err := n.openPool(ctx, s); err != nil {
 		return err
 	}
-	return n.connect()
+	return n.connect(env.Now(ctx))
 }
 
 // connect makes the components that work on the open chain and pool.
-func (n *assembly) connect() (err error) {
+func (n *assembly) connect(started time.Time) (err error) {
 	n.authenticator = &authenticator{alerts: n.alerts, view: n.view, links: n.links, conduct: n.conduct, members: n.members}
 	n.clock = &networkClock{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, members: n.members,
@@ -174,9 +174,9 @@ func (n *assembly) connect() (err error) {
 		candidates: chainsync.NewCandidates(), highest: stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 	}
 	n.txRelay = &txRelay{cfg: n.cfg, alerts: n.alerts, links: n.links, pool: n.pool}
-	n.snapshots = &snapshotServer{n.view, stm.NewVar[io.Closer](nil).Label("node.held snapshot")}
+	n.snapshots = &snapshotServer{view: n.view}
 	n.pruning = &pruning{
-		cfg: n.cfg, view: n.view, links: n.links, members: n.members, candidates: n.forkSync.candidates, followed: n.Peers,
+		cfg: n.cfg, view: n.view, links: n.links, members: n.members, candidates: n.forkSync.candidates, followed: n.Peers, started: started,
 		oldest: stm.NewVar[map[p2p.PeerID]chain.BlockNo](nil).Label("node.oldest"), jumpedTo: stm.NewVar(chain.BlockNo(0)),
 	}
 	n.follower = &follower{
@@ -212,7 +212,7 @@ func (n *assembly) start(s *registry.Scope) {
 	}
 	s.Go("diagnose", n.diagnoser.run)
 	s.Go("survey", n.diagnoser.surveyor.run)
-	s.Go("held snapshots", n.snapshots.release)
+	s.Go("held snapshots", n.snapshots.held.release)
 	s.Go("catch up", (&catchUp{cfg: cfg, alerts: n.alerts, view: n.view, pruning: n.pruning, installer: n.installer, newSync: n.newStateSync}).run)
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {

@@ -34,6 +34,7 @@ type diagnoser struct {
 	surveyor   *surveyor
 	mismatches *mismatches
 	proposer   *proposer
+	pruning    *pruning
 
 	stalled *stm.Var[bool]
 	last    diagnosis // belongs to run
@@ -57,6 +58,7 @@ type diagnosis struct {
 func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
 	d = &diagnoser{
 		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches, proposer: n.proposer,
+		pruning: n.pruning,
 		surveyor: &surveyor{
 			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
 			latest: stm.NewVar(survey{}).Label("node.survey"),

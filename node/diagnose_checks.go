@@ -71,6 +71,11 @@ func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 	case d.localCause(tx).Kind == health.Pruned: // waiting would not help
 	case behind.Kind != "":
 		return behind
+	case d.pruning.stranded(tx):
+		return health.Condition{
+			Kind: health.Behind, Remedy: "wait for the state sync",
+			Cause: fmt.Sprintf("catching up: most peers say that they have pruned the blocks after %d", d.view.Finalized(tx).BlockNo),
+		}
 	case now.still >= d.cfg.stallAfter() && d.localCause(tx).Kind == "":
 		if failed := d.proposer.refused.Get(tx); failed.err != nil && failed.tip == d.view.Tip(tx) {
 			return health.Condition{

@@ -122,11 +122,13 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	var most uint64 // parts staged
 	var giveUp time.Time
 	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
+		overruns := j.sync.turns.overruns + j.sync.turns.publicOverruns
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
 			return at, err
 		}
 		j.failed = j.describe(failures)
-		if staged := j.sync.staged(ctx); staged > most || giveUp.IsZero() {
+		overran := j.sync.turns.overruns+j.sync.turns.publicOverruns > overruns
+		if staged := j.sync.staged(ctx); staged > most || overran || giveUp.IsZero() {
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
 		}
 		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !errors.As(failures[addr], new(transient)) })

@@ -117,7 +117,7 @@ func (v *syncTrust) withCertificates(ctx context.Context, peer p2p.PeerID, fetch
 }
 
 func (c *certifier) stage(ctx context.Context, t light.Certificate) error {
-	c.cfg.Health.Report(ctx, syncing("verifying the validator change at block %d", t.Height()))
+	c.report(ctx, syncing("verifying the validator change at block %d", t.Height()))
 	return c.area.PutTransition(ctx, c.client.Trust().After, t.Bytes())
 }
 

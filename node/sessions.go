@@ -63,7 +63,7 @@ func (n *assembly) responders() map[string]side {
 		all[x.Protocol.ID()] = x.Serve
 	}
 	all[snapshotProtocol().Protocol().ID()] = n.snapshots.serve
-	all[statesync.Protocol().ID()] = func(ctx context.Context, c p2p.Conn) error { return statesync.Serve(ctx, c, n.view.chain) }
+	all[statesync.Protocol().ID()] = n.snapshots.serveOffers
 	if n.cfg.Engine.Forks == nil {
 		all[chainsync.Protocol().ID()] = n.greeter.refuseChainSync
 		return all

@@ -39,24 +39,26 @@ type stateSync struct {
 	// single is set once parts from several peers have made an invalid state. One of them lies, or
 	// the ledger's encoding differs among nodes.
 	single bool
+
+	turns     turns
+	serving   stm.Var[map[p2p.PeerID]bool] // true for the peers that are sending parts, which wait for no turn
+	loaded    bool                         // current is from before the start, and has had no attempt since
+	advancing bool                         // essential peers were adding to current when the last turn ran out
 }
 
 // load takes up the download that an earlier run has left, if the node would still accept its block.
 func (s *stateSync) load() error {
 	t, err := s.area.Target()
 	if t != nil && t.Pin == s.trust.pin && t.Block.Header.BlockNo() > s.trust.above {
-		s.current, err = newDownload(s.links, s.area, t)
+		s.current, err = s.newDownload(t)
+		s.loaded = true
 	}
 	return err
 }
 
-// from makes one attempt with a peer. Helpers are asked for parts too, and may include the peer.
-func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, helpers func(*stm.Tx) []p2p.PeerID) (chain.Tip, error) {
-	sources := func() []p2p.PeerID {
-		others, _ := stm.Query(ctx, helpers) // fails only when the node ends
-		return append([]p2p.PeerID{peer}, slices.DeleteFunc(others, func(p p2p.PeerID) bool { return p == peer || s.single })...)
-	}
-	if err := s.fetch(ctx, peer, sources); err != nil {
+// from gives a peer its turn. All sources, which may include that peer, are asked for parts too.
+func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, all peerQuery) (chain.Tip, error) {
+	if err := s.fetchInTurn(ctx, peer, all); err != nil {
 		if errors.Is(err, p2p.ErrGone) {
 			err = transient{err}
 		}
@@ -64,7 +66,7 @@ func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, helpers func(*stm
 	}
 	d := s.current
 	s.current = nil
-	s.cfg.Health.Report(ctx, syncing("installing the state after block %d", d.target.Block.Header.BlockNo()))
+	s.trust.report(ctx, syncing("installing the state after block %d", d.target.Block.Header.BlockNo()))
 	switch err, source := s.install(ctx, d.target), d.onlySource(ctx); {
 	case err == nil:
 		return d.target.Block.Header.Tip(), nil
@@ -80,18 +82,66 @@ func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, helpers func(*stm
 	}
 }
 
-// fetch completes the staged snapshot. If the sources cannot add to it, it takes the peer's offer.
+func (s *stateSync) fetchInTurn(ctx context.Context, peer p2p.PeerID, all peerQuery) error {
+	essential := s.links.conduct.essential(ctx, peer)
+	sources := func() []p2p.PeerID {
+		others, _ := stm.Query(ctx, all) // fails only when the node ends
+		others = slices.DeleteFunc(others, func(p p2p.PeerID) bool {
+			return p == peer || s.single || essential && !s.links.conduct.essential(ctx, p)
+		})
+		s.turns.sort(others)
+		return slices.Insert(others, 0, peer)
+	}
+	waiting := func(tx *stm.Tx) []p2p.PeerID {
+		return slices.DeleteFunc(all(tx), func(p p2p.PeerID) bool { return s.serving.Get(tx)[p] })
+	}
+	before := s.current
+	staged := s.staged(ctx)
+	err := s.turns.take(ctx, peer, waiting, func(ctx context.Context) error { return s.fetch(ctx, peer, sources) })
+	if s.current != before {
+		staged = 0
+	}
+	s.advancing = essential && errors.Is(err, errTurnOver) && s.staged(ctx) > staged
+	return err
+}
+
+// resume continues the staged download if the peer has that snapshot too, so that no liar can use
+// another's turn. It returns errUnconfirmed if the peer should make its own offer.
+func (s *stateSync) resume(ctx context.Context, peer p2p.PeerID, sources func() []p2p.PeerID) error {
+	d := s.current
+	if d == nil || s.single && d.onlySource(ctx) != peer {
+		return errUnconfirmed
+	}
+	public := !s.links.conduct.essential(ctx, peer)
+	witness := peer
+	if s.loaded { // nobody knows whose it was
+		s.loaded = false
+		d.public = public
+		witness = ""
+	}
+	if d.public != public {
+		return errUnconfirmed
+	}
+	before := d.staged.Load(ctx)
+	switch err := d.fromPeers(ctx, sources(), witness); {
+	case err == nil, isFatal(ctx, err):
+		return err
+	case d.staged.Load(ctx) > before && !errors.Is(err, statesync.ErrSlow):
+		return transient{err}
+	}
+	return errUnconfirmed
+}
+
+// fetch completes the staged snapshot. If the peer cannot add to it, it takes the peer's offer.
 func (s *stateSync) fetch(ctx context.Context, peer p2p.PeerID, sources func() []p2p.PeerID) error {
-	if d := s.current; d != nil && (!s.single || d.onlySource(ctx) == peer) {
-		before := d.staged.Load(ctx)
-		if err := d.fromPeers(ctx, sources()); err == nil || isFatal(ctx, err) {
-			return err
-		} else if d.staged.Load(ctx) > before && !errors.Is(err, statesync.ErrSlow) {
-			return transient{err}
-		}
+	if err := s.resume(ctx, peer, sources); !errors.Is(err, errUnconfirmed) {
+		return err
 	}
 	before := s.current
 	err := s.trust.withPeer(ctx, peer, func(verify verifyOffer) error { return s.takeOffer(ctx, peer, verify) })
+	if s.current == before && s.protectedFrom(ctx, peer) {
+		return err
+	}
 	if errors.Is(err, light.ErrForged) || errors.Is(err, errPinUnmet) { // the staged transitions may be the false ones
 		if s.current = nil; s.trust.reused {
 			err = transient{err}
@@ -102,7 +152,7 @@ func (s *stateSync) fetch(ctx context.Context, peer p2p.PeerID, sources func() [
 		return err
 	}
 	if errors.Is(err, errInParts) {
-		err = s.current.fromPeers(ctx, sources())
+		err = s.current.fromPeers(ctx, sources(), "")
 	}
 	if s.current.complete(ctx) { // however the session has ended
 		return nil
@@ -120,7 +170,7 @@ func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verif
 	cfg.Use = func(ctx context.Context, offer chain.Snapshot) error {
 		t, err := verify(ctx, offer)
 		if err == nil {
-			err = s.begin(ctx, t)
+			err = s.begin(ctx, peer, t)
 		}
 		if err != nil {
 			return err
@@ -141,14 +191,27 @@ func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verif
 	return err
 }
 
-func (s *stateSync) begin(ctx context.Context, t *staging.Target) (err error) {
+// begin replaces the staged snapshot. A public peer displaces the advancing download of essential
+// peers only if it disputes the size of the state.
+func (s *stateSync) begin(ctx context.Context, peer p2p.PeerID, t *staging.Target) (err error) {
+	if s.protectedFrom(ctx, peer) && t.Bytes > s.current.target.Bytes/2 {
+		return transient{errObsolete}
+	}
+	if p := s.trust.pruning; p != nil {
+		p.noteSigned(ctx, t.Block.Header.BlockNo())
+	}
 	if err := s.area.Begin(ctx, t); err != nil {
 		return err
 	}
-	if s.current, err = newDownload(s.links, s.area, t); err != nil {
+	if s.current, err = s.newDownload(t); err != nil {
 		return err
 	}
+	s.current.public = !s.links.conduct.essential(ctx, peer)
 	return stm.Do(ctx, s.current.showProgress)
+}
+
+func (s *stateSync) protectedFrom(ctx context.Context, peer p2p.PeerID) bool {
+	return s.advancing && !s.links.conduct.essential(ctx, peer)
 }
 
 // staged returns the number of parts of the current download that have arrived.

@@ -20,26 +20,32 @@ import (
 // sourcesMax is the number of peers that a state is fetched from at one time.
 const sourcesMax = 4
 
-var errBusy = errors.New("node: the peer serves its state to too many others")
+var (
+	errBusy        = errors.New("node: the peer serves its state to too many others")
+	errUnconfirmed = errors.New("node: the peer does not serve the staged snapshot")
+)
 
 // download fetches the missing parts of one snapshot into the staging area.
 type download struct {
 	links  *links
 	area   staging.Area
-	health *health.Monitor
+	show   func(*stm.Tx, health.Condition)
 	target *staging.Target
 
 	missing *stm.Var[[]uint64]     // the parts that no peer is being asked for, ascending
 	staged  *stm.Var[uint64]       // the number of parts in the area
 	sources *stm.Var[[]p2p.PeerID] // that have sent parts
 	resumed bool                   // some parts are from before the start
+	public  bool                   // a public peer has offered the snapshot, or may have sent parts
+
+	serving *stm.Var[map[p2p.PeerID]bool] // see stateSync
 }
 
-func newDownload(l *links, area staging.Area, t *staging.Target) (*download, error) {
-	missing, err := area.Missing(t)
+func (s *stateSync) newDownload(t *staging.Target) (*download, error) {
+	missing, err := s.area.Missing(t)
 	staged := t.Parts() - uint64(len(missing))
 	return &download{
-		links: l, area: area, health: l.cfg.Health, target: t, resumed: staged > 0,
+		links: s.links, area: s.area, show: s.trust.show, serving: &s.serving, target: t, resumed: staged > 0,
 		missing: stm.NewVar(missing), staged: stm.NewVar(staged), sources: stm.NewVar[[]p2p.PeerID](nil),
 	}, err
 }
@@ -56,7 +62,7 @@ func (d *download) onlySource(ctx context.Context) p2p.PeerID {
 
 func (d *download) showProgress(tx *stm.Tx) error {
 	t := d.target
-	d.health.Set(tx, syncing("fetching the state after block %d: %d of %d bytes, from %d peers",
+	d.show(tx, syncing("fetching the state after block %d: %d of %d bytes, from %d peers",
 		t.Block.Header.BlockNo(), min(d.staged.Get(tx)*staging.PartBytes, t.Bytes), t.Bytes, len(d.sources.Get(tx))))
 	return nil
 }
@@ -87,6 +93,7 @@ func (d *download) fill(ctx context.Context, peer p2p.PeerID, get func(index uin
 			err = d.area.PutPart(ctx, index, part)
 		}
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // never waits
+			d.serving.Set(tx, with(d.serving.Get(tx), peer, err == nil))
 			if missing := d.missing.Get(tx); err != nil {
 				i, _ := slices.BinarySearch(missing, index)
 				d.missing.Set(tx, slices.Concat(missing[:i], []uint64{index}, missing[i:]))
@@ -107,6 +114,7 @@ func (d *download) fill(ctx context.Context, peer p2p.PeerID, get func(index uin
 
 // fromStream stages a whole state. No part of it may be staged yet.
 func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Reader) error {
+	defer d.serving.Store(ctx, nil)
 	return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
 		part := make([]byte, d.target.PartLen(index))
 		_, err := io.ReadFull(state, part)
@@ -114,9 +122,10 @@ func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Rea
 	})
 }
 
-func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) error {
-	return d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
-		asker, t, began, received := snapshotProtocol().Start(ctx, c), d.target, env.Now(ctx), uint64(0)
+// fromPeer also returns the number of bytes that the peer has sent.
+func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) (received uint64, err error) {
+	err = d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
+		asker, t, began := snapshotProtocol().Start(ctx, c), d.target, env.Now(ctx)
 		defer func() { _ = asker.Close() }() // its error has been returned
 		return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
 			if env.Now(ctx).Sub(began) > transferLimit(received) {
@@ -135,16 +144,26 @@ func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) error {
 			return a.Items[0], nil
 		})
 	})
+	return received, err
 }
 
 // fromPeers asks several peers at a time, until the state is complete or each of them has failed.
-func (d *download) fromPeers(ctx context.Context, peers []p2p.PeerID) (failed error) {
+// It ends with errUnconfirmed if the witness, which may be "", fails without having sent a part.
+func (d *download) fromPeers(ctx context.Context, peers []p2p.PeerID, witness p2p.PeerID) (failed error) {
+	defer d.serving.Store(ctx, nil)
 	for peers = slices.Clone(peers); len(peers) > 0 && !d.complete(ctx); {
 		asked := peers[:min(len(peers), sourcesMax)]
 		errs := make([]error, len(asked))
 		err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 			for i, peer := range asked {
-				s.Go("parts", func(ctx context.Context) error { errs[i] = d.fromPeer(ctx, peer); return nil })
+				s.Go("parts", func(ctx context.Context) error {
+					received, err := d.fromPeer(ctx, peer)
+					errs[i] = err
+					if err != nil && received == 0 && peer == witness {
+						return errUnconfirmed
+					}
+					return nil
+				})
 			}
 			return nil
 		})

@@ -14,7 +14,6 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/p2p/statesync"
-	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -48,8 +47,8 @@ const (
 	headersPerAnswer = 256
 	partRateMin      = 64 << 10 // bytes a second
 
-	// resumeWithin is how long a snapshot is kept for a peer whose session has broken.
-	resumeWithin = time.Minute
+	// emptyAnswerPause limits the rate of questions that open a snapshot and get none of it.
+	emptyAnswerPause = 100 * time.Millisecond
 )
 
 func snapshotProtocol() request.Kind[snapshotQuestion, snapshotAnswer] {
@@ -64,49 +63,66 @@ func transferLimit(size uint64) time.Duration {
 	return time.Minute + time.Duration(size/partRateMin)*time.Second
 }
 
-// snapshotServer answers the snapshot protocol.
+// snapshotServer answers statesync and the snapshot protocol.
 type snapshotServer struct {
-	view *chainView
-	held *stm.Var[io.Closer] // the snapshot of a broken session, or nil
+	view   *chainView
+	places readerPlaces
+	held   heldStates
 }
 
-// openState is the snapshot that one session reads.
-type openState struct {
-	chain.Snapshot
-	offset uint64
+// snapshotSession is one session of either protocol.
+type snapshotSession struct {
+	*snapshotServer
+	conn p2p.Conn
+
+	current chain.Snapshot // whose parts are asked for
+	offset  uint64
+}
+
+// serveOffers answers statesync.
+func (s *snapshotServer) serveOffers(ctx context.Context, c p2p.Conn) error {
+	return statesync.Serve(ctx, c, &snapshotSession{snapshotServer: s, conn: c})
 }
 
 // serve ends a session that asks nothing for a minute, because an open snapshot holds up pruning.
-func (s *snapshotServer) serve(ctx context.Context, c p2p.Conn) (err error) {
-	var open openState
-	defer func() {
-		if state, ok := open.State.(io.Closer); ok && (err == nil || !s.hold(ctx, state)) {
-			err = errors.Join(err, state.Close())
-		}
-	}()
+func (s *snapshotServer) serve(ctx context.Context, c p2p.Conn) error {
+	session := &snapshotSession{snapshotServer: s, conn: c}
 	due := stm.NewVar(env.Now(ctx).Add(time.Minute))
-	return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
-		err := scope.Daemon(ctx, "idle", func(ctx context.Context, ready func()) error {
-			ready()
-			return stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(env.Reached(tx, due.Get(tx))); return statesync.ErrSlow })
-		})
-		if err != nil {
-			return err
+	answer := func(ctx context.Context, q snapshotQuestion) (snapshotAnswer, error) {
+		a, err := session.answer(ctx, q)
+		if q.Kind == askPart && a.Found {
+			due.Store(ctx, env.Now(ctx).Add(time.Minute))
+		} else if err == nil && q.Kind != askHeaders {
+			err = env.Sleep(ctx, emptyAnswerPause)
 		}
-		return snapshotProtocol().Serve(ctx, c, func(ctx context.Context, q snapshotQuestion) (snapshotAnswer, error) {
-			a, err := s.answer(ctx, &open, q)
-			if err == nil && q.Kind == askPart && a.Found {
-				err = setVar(ctx, due, env.Now(ctx).Add(time.Minute))
-			}
-			return a, err
-		})
+		return a, err
+	}
+	err := runUntil(ctx, func(ctx context.Context) error { return snapshotProtocol().Serve(ctx, c, answer) }, func(tx *stm.Tx) error {
+		tx.Check(env.Reached(tx, due.Get(tx)))
+		return statesync.ErrSlow
 	})
+	if state, ok := session.current.State.(*placedState); ok && err != nil {
+		return errors.Join(err, s.held.hold(ctx, state.detach(), c.IsEssential(ctx)))
+	}
+	return cmp.Or(err, closeState(session.current))
 }
 
-func (s *snapshotServer) answer(ctx context.Context, open *openState, q snapshotQuestion) (a snapshotAnswer, err error) {
+// OpenSnapshot implements statesync.Source.
+func (s *snapshotSession) OpenSnapshot(ctx context.Context, depth int) (chain.Snapshot, error) {
+	return s.open(ctx, func() (chain.Snapshot, error) { return s.view.chain.OpenSnapshot(ctx, depth) })
+}
+
+func (s *snapshotSession) open(ctx context.Context, open func() (chain.Snapshot, error)) (chain.Snapshot, error) {
+	if s.view.cfg.States == nil { // a state that is stored encoded costs only what is sent of it
+		return open()
+	}
+	return s.places.open(ctx, s.conn, open)
+}
+
+func (s *snapshotSession) answer(ctx context.Context, q snapshotQuestion) (a snapshotAnswer, err error) {
 	switch q.Kind {
 	case askPart:
-		a, err = s.part(ctx, open, q)
+		a, err = s.part(ctx, q)
 	case askHeaders:
 		for i := uint64(0); err == nil && i < min(q.Number, headersPerAnswer); i++ {
 			var h *chain.Header
@@ -116,9 +132,8 @@ func (s *snapshotServer) answer(ctx context.Context, open *openState, q snapshot
 		}
 	case askOffer:
 		var offer chain.Snapshot
-		offer, err = s.view.chain.OpenSnapshot(ctx, int(min(q.Number, statesync.DepthMax)))
-		if state, ok := offer.State.(io.Closer); ok && err == nil {
-			err = state.Close()
+		if offer, err = s.OpenSnapshot(ctx, int(min(q.Number, statesync.DepthMax))); err == nil {
+			err = closeState(offer)
 		}
 		a.Found = err == nil
 	}
@@ -128,53 +143,35 @@ func (s *snapshotServer) answer(ctx context.Context, open *openState, q snapshot
 	return a, err
 }
 
-func (s *snapshotServer) part(ctx context.Context, open *openState, q snapshotQuestion) (a snapshotAnswer, err error) {
-	if open.State == nil {
-		if open.Snapshot, err = s.view.chain.OpenSnapshotAt(ctx, chain.BlockNo(q.Height)); err != nil {
+// part keeps the snapshot open only if it has the part.
+func (s *snapshotSession) part(ctx context.Context, q snapshotQuestion) (a snapshotAnswer, err error) {
+	if s.current.State == nil {
+		s.offset = 0
+		s.current, err = s.open(ctx, func() (chain.Snapshot, error) { return s.view.chain.OpenSnapshotAt(ctx, chain.BlockNo(q.Height)) })
+		if err != nil {
 			return a, err
 		}
 	}
-	t, offset := staging.Target{Bytes: open.Bytes}, q.Number*staging.PartBytes
-	if uint64(open.After.Header.BlockNo()) != q.Height || q.Number >= t.Parts() || offset < open.offset {
-		return a, nil
+	open := s.current
+	t := staging.Target{Bytes: open.Bytes}
+	offset := q.Number * staging.PartBytes
+	if uint64(open.After.Header.BlockNo()) != q.Height || q.Number >= t.Parts() || offset < s.offset {
+		s.current = chain.Snapshot{}
+		return a, closeState(open)
 	}
 	part := make([]byte, t.PartLen(q.Number))
-	if _, err = io.CopyN(io.Discard, open.State, int64(offset-open.offset)); err == nil {
+	if err = open.State.(skipper).Skip(offset - s.offset); err == nil { // a placedState, or the reader of package disk
 		_, err = io.ReadFull(open.State, part)
 	}
-	open.offset = offset + uint64(len(part))
+	s.offset = offset + uint64(len(part))
 	return snapshotAnswer{Found: true, Block: open.After.Header.Hash(), Bytes: open.Bytes, Items: [][]byte{part}}, err
 }
 
-// hold hands a snapshot to release, and returns false if that has one already.
-func (s *snapshotServer) hold(ctx context.Context, state io.Closer) bool {
-	taken, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // fails only when the node ends
-		free := s.held.Get(tx) == nil && ctx.Err() == nil
-		if free {
-			s.held.Set(tx, state)
-		}
-		return free
-	})
-	return taken
-}
-
-// release closes each held snapshot after resumeWithin, until ctx ends.
-func (s *snapshotServer) release(ctx context.Context) (err error) {
-	for err == nil {
-		err = s.releaseNext(ctx)
+func closeState(s chain.Snapshot) error {
+	if state, ok := s.State.(io.Closer); ok {
+		return state.Close()
 	}
-	return err
-}
-
-func (s *snapshotServer) releaseNext(ctx context.Context) (err error) {
-	state, err := stm.Query(ctx, func(tx *stm.Tx) io.Closer { tx.Check(s.held.Get(tx) != nil); return s.held.Get(tx) })
-	if err != nil {
-		if state = s.held.Load(env.WithoutCancel(ctx)); state == nil {
-			return err
-		}
-	}
-	defer func() { err = cmp.Or(err, state.Close()) }()
-	return cmp.Or(env.Sleep(ctx, resumeWithin), setVar(ctx, s.held, nil))
+	return nil
 }
 
 func setVar[T any](ctx context.Context, v *stm.Var[T], value T) error {

@@ -10,11 +10,13 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/internal/staging"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/statesync"
+	"github.com/synodkit/synod/stm"
 )
 
 var (
@@ -42,6 +44,20 @@ type syncTrust struct {
 	// chain on which that key has been a validator since a block.
 	mayVoteAfter func(since chain.BlockNo, h *chain.Header) error
 	reused       bool // the last attempt relied on transitions of an earlier one
+
+	pruning *pruning // nil during Join
+}
+
+// show reports progress. Any peer can start a state sync, so on a running node that is only a
+// warning, unless the node is stranded.
+func (v *syncTrust) show(tx *stm.Tx, progress health.Condition) {
+	progress.Warning = v.pruning != nil && !v.pruning.stranded(tx)
+	v.cfg.Health.Set(tx, progress)
+}
+
+// report is show in a transaction of its own.
+func (v *syncTrust) report(ctx context.Context, progress health.Condition) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { v.show(tx, progress); return nil }) // never waits
 }
 
 // verifyOffer returns the target for a snapshot that can be trusted.

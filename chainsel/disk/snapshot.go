@@ -153,6 +153,17 @@ type stateReader struct {
 	chunk []byte
 }
 
+// Skip advances by so many bytes, and reads at most one part from the store.
+func (r *stateReader) Skip(bytes uint64) error {
+	buffered := min(bytes, uint64(len(r.chunk)))
+	r.chunk = r.chunk[buffered:]
+	whole := min(bytes-buffered, r.left) / ChunkBytes
+	r.i += uint32(whole)
+	r.left -= whole * ChunkBytes
+	_, err := io.CopyN(io.Discard, r, int64(bytes-buffered-whole*ChunkBytes))
+	return err
+}
+
 // Read implements io.Reader.
 func (r *stateReader) Read(p []byte) (int, error) {
 	if len(r.chunk) == 0 {

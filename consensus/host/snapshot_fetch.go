@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/vouch"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/timeslice"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -134,16 +135,37 @@ func (s *snapshotExchange) trusted(ctx context.Context) *consensus.Set {
 	return s.gossip.members.Load(ctx)
 }
 
-// fetchFromAny tries each source twice, since the first attempt may continue another's wrong chunks.
+// snapshotTurn is how long the first source may take while others wait. Turns grow, because wrong chunks
+// show only at the end, so that one source may have to send them all.
+const snapshotTurn = time.Minute
+
+var errTurnOver = errors.New("consensus: the source's turn is over")
+
+// fetchFromAny lets the sources take turns, until one completes the snapshot or all have failed.
 func (s *snapshotExchange) fetchFromAny(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, v vouch.Entry) (fetched *fetchedSnapshot, err error) {
 	received := func(tx *stm.Tx) uint64 { n, _ := k.Receiving(tx); return n }
 	before, _ := stm.Query(ctx, received) // it does not wait
-	for attempt := range 2 * len(v.Sources) {
+	clock := env.ClockOf(ctx)
+	overruns := 0
+	failures := 0 // in a row
+	for turn := 0; failures < len(v.Sources); turn++ {
+		end := clock.Elapsed() + timeslice.Doubling(snapshotTurn, overruns)
 		from := func(ctx context.Context, request []byte) ([]byte, error) {
-			return ask(ctx, v.Sources[attempt/2], request)
+			if len(v.Sources) > 1 && clock.Elapsed() > end {
+				return nil, errTurnOver
+			}
+			return ask(ctx, v.Sources[turn%len(v.Sources)], request)
 		}
-		if fetched, err = s.fetchFrom(ctx, k, from, v.Name); err == nil {
-			return fetched, nil
+		for range 2 { // the first attempt may continue another's wrong chunks
+			if fetched, err = s.fetchFrom(ctx, k, from, v.Name); err == nil {
+				return fetched, nil
+			}
+		}
+		if errors.Is(err, errTurnOver) {
+			overruns++
+			failures = 0
+		} else {
+			failures++
 		}
 	}
 	if after, _ := stm.Query(ctx, received); after <= before {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
@@ -28,7 +29,8 @@ func numbersRequest(kind byte, first, second uint64) []byte {
 }
 
 const (
-	decisionPieceBytes = 256 << 10
+	decisionPieceBytes   = 256 << 10
+	unsentBytesPerSecond = 32 << 20
 
 	// Transfers keep older snapshots and the decisions after them, but only within these limits.
 	offeredMax    = 4
@@ -143,18 +145,29 @@ func (s *snapshotExchange) serve(ctx context.Context, from consensus.ID, request
 		return nil, err
 	}
 	if request[0] == askChunks {
-		return k.Serve(ctx, request[1:], names[0].Index)
+		if !s.isMember(ctx, from) {
+			from = ""
+		}
+		return k.ServeMember(ctx, string(from), request[1:], names[0].Index)
 	}
 	if request[0] == askDecision {
-		height, offset := binary.BigEndian.Uint64(request[1:]), binary.BigEndian.Uint64(request[9:])
-		raw, err := s.decision(ctx, height)
-		raw = raw[min(offset, uint64(len(raw))):]
-		return raw[:min(len(raw), decisionPieceBytes)], err
+		return s.decisionPiece(ctx, binary.BigEndian.Uint64(request[1:]), binary.BigEndian.Uint64(request[9:]))
 	}
 	if !wantsOffer(request, decided) {
 		return nil, nil
 	}
 	return s.offers.Sign(ctx, names)
+}
+
+// decisionPiece has to read a whole decision, so it pauses for the bytes that it does not send.
+func (s *snapshotExchange) decisionPiece(ctx context.Context, height, offset uint64) ([]byte, error) {
+	raw, err := s.decision(ctx, height)
+	piece := raw[min(offset, uint64(len(raw))):]
+	piece = piece[:min(len(piece), decisionPieceBytes)]
+	if unsent := len(raw) - len(piece); err == nil && unsent > 0 {
+		err = env.Sleep(ctx, time.Duration(unsent)*time.Second/unsentBytesPerSecond)
+	}
+	return piece, err
 }
 
 // wantsOffer reports whether the sender of an askOffer needs a decision that this replica or another
@@ -165,9 +178,16 @@ func wantsOffer(request []byte, decided decisions.Range) bool {
 
 // noteRequest records for planRescue that a member needs a snapshot. Other peers cannot cause one.
 func (s *snapshotExchange) noteRequest(ctx context.Context, from consensus.ID, height uint64) {
-	if members := s.gossip.members.Load(ctx); members != nil && s.config.hasKey() {
-		if _, member := members.Index(from); member {
-			_ = setVar(ctx, s.askedAt, height) // never waits, so it cannot fail
-		}
+	if s.isMember(ctx, from) && s.config.hasKey() {
+		_ = setVar(ctx, s.askedAt, height) // never waits, so it cannot fail
 	}
+}
+
+func (s *snapshotExchange) isMember(ctx context.Context, id consensus.ID) bool {
+	members := s.gossip.members.Load(ctx)
+	if members == nil {
+		return false
+	}
+	_, member := members.Index(id)
+	return member
 }

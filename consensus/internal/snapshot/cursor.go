@@ -13,8 +13,11 @@ import (
 )
 
 const (
-	// cursorsMax bounds the receivers that read different parts of one view at a time. Others wait.
+	// cursorsMax bounds the unnamed receivers that read different parts of one view at a time. Others wait.
 	cursorsMax = 4
+	// cursorsReserved more are for members, each of which gets at most cursorsPerMember.
+	cursorsReserved  = 4
+	cursorsPerMember = 2
 	// cursorIdle is how long a cursor stays with a receiver that has stopped asking.
 	cursorIdle = 30 * time.Second
 	// readLimit is how long a request waits for a cursor. That keeps moving, and the receiver asks again.
@@ -29,19 +32,20 @@ type cursor struct {
 	next   uint64
 	window [][]byte // the chunks before next; at most chunksMax
 	asked  time.Time
+	member string // whose it is
 }
 
 func (c cursor) has(n uint64) bool { return n < c.next && c.next-n <= uint64(len(c.window)) }
 
 // chunk returns chunk n with its CRC, or ErrUnavailable. A zero deadline is none.
-func (l *loan) chunk(ctx context.Context, n uint64, deadline time.Time) ([]byte, error) {
+func (l *loan) chunk(ctx context.Context, member string, n uint64, deadline time.Time) ([]byte, error) {
 	now := env.Now(ctx)
-	at, err := stm.Query(ctx, func(tx *stm.Tx) *stm.Var[cursor] { return l.steer(tx, n, now) })
+	at, err := stm.Query(ctx, func(tx *stm.Tx) *stm.Var[cursor] { return l.steer(tx, member, n, now) })
 	if err = cmp.Or(err, ctx.Err()); err != nil {
 		return nil, err
 	}
 	if at == nil {
-		return nil, fmt.Errorf("%w: %d others are reading the view at %d", ErrUnavailable, cursorsMax, l.Index)
+		return nil, fmt.Errorf("%w: too many passes over the view at %d are in progress", ErrUnavailable, l.Index)
 	}
 	return stm.Atomically(ctx, func(tx *stm.Tx) ([]byte, error) {
 		switch c := at.Get(tx); {
@@ -57,21 +61,32 @@ func (l *loan) chunk(ctx context.Context, n uint64, deadline time.Time) ([]byte,
 }
 
 // steer returns a cursor that has chunk n or is on its way there, or nil if all are in use elsewhere.
-func (l *loan) steer(tx *stm.Tx, n uint64, now time.Time) *stm.Var[cursor] {
+func (l *loan) steer(tx *stm.Tx, member string, n uint64, now time.Time) *stm.Var[cursor] {
+	usable := l.cursors[:cursorsMax]
+	left := cursorsMax
+	if member != "" {
+		usable = l.cursors[:]
+		left = cursorsPerMember
+	}
 	var free *stm.Var[cursor]
-	for _, at := range l.cursors {
+	for _, at := range usable {
 		switch c := at.Get(tx); {
-		case c.pass > 0 && (c.has(n) || n == c.wanted || n+1 == c.wanted):
+		case c.pass > 0 && c.member == member && (c.has(n) || n == c.wanted || n+1 == c.wanted):
 			c.wanted, c.asked = max(c.wanted, n+1), now
 			at.Set(tx, c)
 			return at
-		case c.pass == 0, free == nil && now.Sub(c.asked).Abs() >= cursorIdle:
+		case c.pass == 0:
 			free = at
+		case now.Sub(c.asked).Abs() >= cursorIdle:
+			free = cmp.Or(free, at)
+		case c.member == member:
+			left--
 		}
 	}
-	if free != nil {
-		free.Set(tx, cursor{pass: free.Get(tx).pass + 1, wanted: n + 1, asked: now})
+	if free == nil || left <= 0 {
+		return nil
 	}
+	free.Set(tx, cursor{pass: free.Get(tx).pass + 1, wanted: n + 1, asked: now, member: member})
 	return free
 }
 

@@ -145,7 +145,7 @@ func TestAbandonedCursorIsUsedAgain(t *testing.T) {
 	withKeeper(t, v, func(ctx context.Context, s *registry.Scope, k *Keeper) {
 		offer(ctx, t, s, k, v)
 		for i := range uint64(cursorsMax) {
-			_, err := k.loans.Load(ctx)[0].chunk(ctx, chunksMax+3*i, time.Time{})
+			_, err := k.loans.Load(ctx)[0].chunk(ctx, "", chunksMax+3*i, time.Time{})
 			require.NoError(t, err)
 		}
 		began := env.Now(ctx)

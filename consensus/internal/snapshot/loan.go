@@ -29,7 +29,7 @@ type loan struct {
 	Manifest
 	view    View
 	phase   *stm.Var[loanPhase]
-	cursors [cursorsMax]*stm.Var[cursor]
+	cursors [cursorsMax + cursorsReserved]*stm.Var[cursor]
 }
 
 type loanPhase uint8
@@ -180,7 +180,7 @@ func (k *Keeper) PrepareExport(ctx context.Context, scratch *Store, index uint64
 		return registry.Run(env.WithoutCancel(ctx), func(_ context.Context, s *registry.Scope) error {
 			s.Go("lend view", func(ctx context.Context) error { return k.run(ctx, l, done.Get) }) // it must start, to release the view
 			defer commit(ctx, func(tx *stm.Tx) { done.Set(tx, true) })
-			return l.export(w, func(n uint64) ([]byte, error) { return l.chunk(ctx, n, time.Time{}) })
+			return l.export(w, func(n uint64) ([]byte, error) { return l.chunk(ctx, "", n, time.Time{}) })
 		})
 	}, err
 }

@@ -53,6 +53,12 @@ func (s *Store) Wanted(tx *stm.Tx) uint64 {
 // Serve answers one request of Fetch. It offers no snapshot below index floor. It waits only for a
 // view of Keeper.Offer, and at most two seconds.
 func (s *Store) Serve(ctx context.Context, raw []byte, floor uint64) ([]byte, error) {
+	return s.ServeMember(ctx, "", raw, floor)
+}
+
+// ServeMember is Serve for a receiver with a proven name, whose passes over a view nobody else can
+// take or move. The name "" stands for all other receivers.
+func (s *Store) ServeMember(ctx context.Context, member string, raw []byte, floor uint64) ([]byte, error) {
 	if len(raw) != RequestBytes || raw[16] > chunksMax {
 		return nil, fmt.Errorf("%w: a request of %d bytes; it must have %d and ask for at most %d chunks", ErrMalformed, len(raw), RequestBytes, chunksMax)
 	}
@@ -83,7 +89,9 @@ func (s *Store) Serve(ctx context.Context, raw []byte, floor uint64) ([]byte, er
 	}
 	chunk := p.chunk
 	if p.loan != nil {
-		chunk = func(ctx context.Context, n uint64) ([]byte, error) { return p.loan.chunk(ctx, n, now.Add(readLimit)) }
+		chunk = func(ctx context.Context, n uint64) ([]byte, error) {
+			return p.loan.chunk(ctx, member, n, now.Add(readLimit))
+		}
 	}
 	answer := make([]byte, 0, int(q.count)*p.sealedBytes(q.from))
 	for n := range uint64(q.count) {

@@ -22,6 +22,10 @@ const (
 	routeLimit         = 2 * time.Second // for a route and a free session
 	proxyLimit         = answerLimit * 2 / 3
 
+	// substituteTurn is how long essential peers must have nothing before public ones stand in for a
+	// member, and how long one of those keeps that role.
+	substituteTurn = time.Minute
+
 	// Bandwidth limits the rate of large answers. That of offers and refusals is limited per session.
 	smallAnswerBytes = 4 << 10
 	smallAnswerEvery = 20 * time.Millisecond
@@ -35,11 +39,13 @@ type snapshots struct {
 	direct   *direct                      // nil if there are no routes
 	sessions *stm.Var[[]*snapshotSession] // oldest first
 	misses   *stm.Var[uint64]             // empty answers; each moves on to another substitute
+	served   stm.Var[time.Time]           // when an essential peer last connected, or had something
 }
 
 // snapshotSession is a session that we have opened.
 type snapshotSession struct {
 	id   consensus.ID
+	conn p2p.Conn
 	call *stm.Var[*snapshotCall] // nil while it is free
 }
 
@@ -53,7 +59,7 @@ type snapshotCall struct {
 type snapshotResult struct{ answer []byte }
 
 func newSnapshots(c *Config, d *direct) *snapshots {
-	return &snapshots{c, d, stm.NewVar[[]*snapshotSession](nil).Label("transport.snapshots"), stm.NewVar(uint64(0))}
+	return &snapshots{Config: c, direct: d, sessions: stm.NewVar[[]*snapshotSession](nil).Label("transport.snapshots"), misses: stm.NewVar(uint64(0))}
 }
 
 // AskSnapshot carries a request of at most 256 bytes to a member's Config.Snapshots and returns the
@@ -71,8 +77,22 @@ func (t *Transport) AskSnapshot(ctx context.Context, source consensus.ID, reques
 	return answer, err
 }
 
+// preferred returns the sessions of essential peers, or none if those have had nothing for a while.
+func (s *snapshots) preferred(ctx context.Context) []*snapshotSession {
+	if s.Gossip == nil || env.Now(ctx).Sub(s.served.Load(ctx)).Abs() > substituteTurn {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.sessions.Load(ctx)), func(o *snapshotSession) bool { return !o.conn.IsEssential(ctx) })
+}
+
+func (s *snapshots) noteServed(ctx context.Context, by p2p.Conn) {
+	if s.Gossip != nil && by.IsEssential(ctx) {
+		s.served.Store(ctx, env.Now(ctx))
+	}
+}
+
 // sessionFor returns the session that carries requests for a member, or nil.
-func (s *snapshots) sessionFor(tx *stm.Tx, member consensus.ID) *snapshotSession {
+func (s *snapshots) sessionFor(tx *stm.Tx, member consensus.ID, preferred []*snapshotSession) *snapshotSession {
 	all, hop := s.sessions.Get(tx), member
 	if s.Gossip == nil && s.direct != nil {
 		hop = s.direct.routes.Get(tx).nextHop[member]
@@ -85,13 +105,20 @@ func (s *snapshots) sessionFor(tx *stm.Tx, member consensus.ID) *snapshotSession
 	if s.Gossip == nil || len(all) == 0 {
 		return nil
 	}
-	return all[(fingerprint(0, []byte(member))+s.misses.Get(tx))%uint64(len(all))]
+	choice := fingerprint(0, []byte(member)) + s.misses.Get(tx)
+	preferred = slices.DeleteFunc(slices.Clone(preferred), func(o *snapshotSession) bool { return !slices.Contains(all, o) })
+	if len(preferred) > 0 {
+		return preferred[choice%uint64(len(preferred))]
+	}
+	choice += uint64(env.Time(tx).UnixNano() / int64(substituteTurn))
+	return all[choice%uint64(len(all))]
 }
 
 func (s *snapshots) ask(ctx context.Context, e envelope) ([]byte, error) {
 	call, until := &snapshotCall{e, stm.NewVar[*snapshotResult](nil)}, env.Now(ctx).Add(routeLimit)
+	preferred := s.preferred(ctx)
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		session := s.sessionFor(tx, e.to)
+		session := s.sessionFor(tx, e.to, preferred)
 		if session == nil || session.call.Get(tx) != nil {
 			tx.Check(env.Reached(tx, until))
 			return fmt.Errorf("%w: no free route to %v within %v", ErrUnreachable, e.to, routeLimit)
@@ -121,7 +148,8 @@ func (s *snapshots) fetch(ctx context.Context, l *link) error {
 			next.Set(tx, nil)
 		}
 	}
-	session := &snapshotSession{l.id, next}
+	session := &snapshotSession{l.id, l.conn, next}
+	s.noteServed(ctx, l.conn)
 	update(ctx, func(tx *stm.Tx) { s.sessions.Set(tx, append(slices.Clip(s.sessions.Get(tx)), session)) })
 	defer update(ctx, func(tx *stm.Tx) {
 		finish(tx, nil)
@@ -135,6 +163,9 @@ func (s *snapshots) fetch(ctx context.Context, l *link) error {
 		if call != nil {
 			var answer []byte
 			answer, err = exchange(l, call.request)
+			if len(answer) > 0 {
+				s.noteServed(ctx, l.conn)
+			}
 			update(ctx, func(tx *stm.Tx) { finish(tx, answer) })
 		}
 		if err != nil {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
 
@@ -156,7 +157,9 @@ func (a Area) delete(ctx context.Context, from, to string) error {
 	}
 }
 
+// apply ignores the end of ctx, so that the end of a peer's turn leaves no write in flight.
 func (a Area) apply(ctx context.Context, b *store.Batch, d store.Durability) error {
+	ctx = env.WithoutCancel(ctx)
 	ticket, err := a.Store.Apply(ctx, b, d)
 	if err == nil {
 		err = ticket.Wait(ctx)

@@ -1,0 +1,71 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	// resumeWithin is how long a snapshot is kept for a peer whose session has broken.
+	resumeWithin = time.Minute
+	// heldMax bounds the snapshots that are kept for public peers, and also those for essential ones.
+	heldMax = 2
+)
+
+// heldStates keeps the exports of broken sessions open, so that their downloads can resume.
+type heldStates struct {
+	all    stm.Var[[]heldState] // oldest first
+	closed stm.Var[bool]
+}
+
+type heldState struct {
+	export    io.Closer
+	essential bool
+	until     time.Time
+}
+
+// hold takes over an export. It closes it at once if there is no room.
+func (h *heldStates) hold(ctx context.Context, export io.Closer, essential bool) error {
+	taken, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // never waits
+		all := h.all.Get(tx)
+		equals := slices.DeleteFunc(slices.Clone(all), func(s heldState) bool { return s.essential != essential })
+		if len(equals) == heldMax || h.closed.Get(tx) {
+			return false
+		}
+		h.all.Set(tx, append(slices.Clone(all), heldState{export, essential, env.Time(tx).Add(resumeWithin)}))
+		return true
+	})
+	if taken {
+		return nil
+	}
+	return export.Close()
+}
+
+// release closes each export after resumeWithin, and all of them when ctx ends.
+func (h *heldStates) release(ctx context.Context) (err error) {
+	for err == nil {
+		var due io.Closer
+		due, err = stm.Query(ctx, func(tx *stm.Tx) io.Closer {
+			all := h.all.Get(tx)
+			tx.Check(len(all) > 0 && env.Reached(tx, all[0].until))
+			h.all.Set(tx, all[1:])
+			return all[0].export
+		})
+		if err == nil {
+			err = due.Close()
+		}
+	}
+	h.closed.Store(ctx, true)
+	for _, s := range h.all.Load(ctx) {
+		if failed := s.export.Close(); failed != nil {
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}

@@ -1,0 +1,143 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	// readersMax is the number of places for public peers, and also of those for essential ones.
+	readersMax = 4
+	// readerIdle is how long a reader may read nothing while another needs its place.
+	readerIdle = 10 * time.Second
+	// readerRest is how long a place and its peer rest if over skippedPerSent times as much was
+	// skipped as sent. A correct peer skips only the parts that it has from elsewhere.
+	readerRest     = 10 * time.Second
+	skippedPerSent = 2 * sourcesMax
+)
+
+// readerPlaces bounds the sessions, of both snapshot protocols, for which a state is being encoded.
+type readerPlaces struct{ taken stm.Var[[]*readerPlace] }
+
+type readerPlace struct {
+	conn      p2p.Conn
+	essential bool
+	lastRead  stm.Var[time.Time] // zero while the state is being opened, and after the session
+	freeAt    stm.Var[time.Time] // zero during the session
+}
+
+// take returns a place, or chainsel.ErrLimit. If all are taken, it resets the session that has been
+// idle for the longest time.
+func (r *readerPlaces) take(ctx context.Context, c p2p.Conn) (*readerPlace, error) {
+	place := &readerPlace{conn: c, essential: c.IsEssential(ctx)}
+	now := env.Now(ctx)
+	evicted, err := stm.Atomically(ctx, func(tx *stm.Tx) (evicted *readerPlace, _ error) {
+		taken := slices.DeleteFunc(slices.Clone(r.taken.Get(tx)), func(p *readerPlace) bool {
+			at := p.freeAt.Get(tx)
+			return !at.IsZero() && (!now.Before(at) || at.Sub(now) > 2*readerRest) // the clock may have been set back
+		})
+		if slices.ContainsFunc(taken, func(p *readerPlace) bool { return p.conn.Peer == c.Peer && !p.freeAt.Get(tx).IsZero() }) {
+			return nil, fmt.Errorf("%w: the peer has skipped most of a state within %v", chainsel.ErrLimit, readerRest)
+		}
+		equals := slices.DeleteFunc(slices.Clone(taken), func(p *readerPlace) bool { return p.essential != place.essential })
+		if len(equals) >= readersMax {
+			if evicted = longestIdle(tx, equals, now.Add(-readerIdle)); evicted == nil {
+				return nil, fmt.Errorf("%w: all %d places for readers are taken", chainsel.ErrLimit, readersMax)
+			}
+		}
+		r.taken.Set(tx, append(slices.DeleteFunc(taken, func(p *readerPlace) bool { return p == evicted }), place))
+		return evicted, nil
+	})
+	if evicted != nil {
+		evicted.conn.Stream.Reset(p2p.CodeShutdown)
+	}
+	return place, err
+}
+
+// longestIdle returns nil if all readers have read since a time.
+func longestIdle(tx *stm.Tx, places []*readerPlace, since time.Time) (idle *readerPlace) {
+	for _, p := range places {
+		if at := p.lastRead.Get(tx); !at.IsZero() && at.Before(since) {
+			idle = p
+			since = at
+		}
+	}
+	return idle
+}
+
+// open opens a snapshot in a place. If its state has to be encoded, that is a *placedState.
+func (r *readerPlaces) open(ctx context.Context, c p2p.Conn, open func() (chain.Snapshot, error)) (chain.Snapshot, error) {
+	place, err := r.take(ctx, c)
+	if err != nil {
+		return chain.Snapshot{}, err
+	}
+	leave := func(rest time.Duration) {
+		place.lastRead.Store(ctx, time.Time{})
+		place.freeAt.Store(ctx, env.Now(ctx).Add(rest))
+	}
+	s, err := open()
+	export, encodes := s.State.(io.ReadCloser)
+	if err != nil || !encodes {
+		leave(0)
+		return s, err
+	}
+	var noted time.Time
+	touch := func() {
+		if now := env.Now(ctx); now.Sub(noted).Abs() >= time.Second {
+			noted = now
+			place.lastRead.Store(ctx, now)
+		}
+	}
+	touch()
+	s.State = &placedState{export: export, touch: touch, leave: leave}
+	return s, nil
+}
+
+// skipper is a state that can advance without returning its bytes.
+type skipper interface{ Skip(bytes uint64) error }
+
+// placedState is a state that is encoded as one session reads it.
+type placedState struct {
+	export io.ReadCloser
+	touch  func()
+	leave  func(rest time.Duration)
+
+	encoded, skipped uint64
+}
+
+// Read implements io.Reader.
+func (p *placedState) Read(b []byte) (int, error) {
+	n, err := p.export.Read(b)
+	p.encoded += uint64(n)
+	p.touch()
+	return n, err
+}
+
+// Skip implements skipper.
+func (p *placedState) Skip(bytes uint64) error {
+	n, err := io.CopyN(io.Discard, p, int64(bytes))
+	p.skipped += uint64(n)
+	return err
+}
+
+// detach gives the place up, and returns the export, which is still open.
+func (p *placedState) detach() io.Closer {
+	if p.skipped > skippedPerSent*(p.encoded-p.skipped) {
+		p.leave(readerRest)
+	} else {
+		p.leave(0)
+	}
+	return p.export
+}
+
+// Close implements io.Closer.
+func (p *placedState) Close() error { return p.detach().Close() }
