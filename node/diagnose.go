@@ -102,7 +102,7 @@ func (d *diagnoser) examine(ctx context.Context) error {
 	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
 		next := d.advance(tx, now)
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
-		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next))
+		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), d.checkWeakened(tx))
 		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 		d.publish(tx, next.found)
 		if stalled := next.still >= d.cfg.stallAfter(); stalled != d.stalled.Get(tx) {

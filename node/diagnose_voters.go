@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p/governor"
 	"github.com/synodkit/synod/stm"
 )
@@ -78,4 +79,16 @@ func (d *diagnoser) explainVotes(tx *stm.Tx, s host.Status) string {
 		}
 		return name(id)
 	}) + also
+}
+
+// checkWeakened passes on the protocol's own warning.
+func (d *diagnoser) checkWeakened(tx *stm.Tx) health.Condition {
+	cause := d.engineStatus(tx).Warning
+	if cause == "" {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.Weakened, Cause: cause, Warning: true,
+		Remedy: "reconnect or remove the absent validators, and rule out a partition before you rely on new final blocks",
+	}
 }

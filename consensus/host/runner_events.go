@@ -59,6 +59,9 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 		return h.facts.replay(ctx)
 	case Note:
 		h.notes[x.Key] = x.Value
+		if x.Key == WarningNote {
+			h.report.Warning = x.Value
+		}
 	case outputMark:
 		h.pacer.takeMark()
 	case poolFloors:
@@ -159,7 +162,7 @@ func (h *runner) plan(ctx context.Context) error {
 	h.verdicts.plan(ctx, wanted)
 	h.proposer.planPrefer(ctx)
 	for _, f := range fetched {
-		if !h.verdicts.abandoned(f.View) || h.bodies.Get(firstBody(f)) != nil {
+		if !h.verdicts.untimely(f.View) || h.bodies.Get(firstBody(f)) != nil {
 			needBodies(h.bodies, f.Signed.Bodies)
 		}
 	}

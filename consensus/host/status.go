@@ -31,6 +31,8 @@ type Status struct {
 
 	Rules *VersionStatus `json:"rules,omitempty"` // nil if the protocol has only one version
 
+	Warning string `json:"warning,omitempty"` // see WarningNote
+
 	disputed string // describes a proposal since the last decision that committed to another state
 }
 

@@ -19,11 +19,12 @@ const (
 	NoPeers      Kind = "no_peers"      // the node needs peers and has none
 	NotVoting    Kind = "not_voting"    // a validator takes no part in consensus
 	Starting     Kind = "starting"      // the node has not yet seen the chain grow, or not yet voted
+	Weakened     Kind = "weakened"      // the protocol tolerates fewer faults than usual
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting}
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened}
 }
 
 // Condition is one thing that is wrong with a node.

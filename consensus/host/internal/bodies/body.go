@@ -15,11 +15,12 @@ type Body struct {
 	Raw       []byte // nil if it is over the limit
 	Malformed error
 
-	valid   bool
-	decided bool
-	named   bool   // by a vertex of a DAG, with which it is dropped
-	key     []byte // in the store, or nil
-	since   uint64 // the applied height when it came
+	valid    bool
+	restored bool
+	decided  bool
+	named    bool   // by a vertex of a DAG, with which it is dropped
+	key      []byte // in the store, or nil
+	since    uint64 // the applied height when it came
 }
 
 // Decode returns the body whose encoding has this hash. It may be Malformed.
@@ -39,6 +40,9 @@ func Encode(format wire.Format, w wire.Body) *Body {
 
 // Valid reports whether the application has built or accepted the body.
 func (b *Body) Valid() bool { return b.valid }
+
+// Restored reports whether the body comes from the store, and has not been accepted since.
+func (b *Body) Restored() bool { return b.restored }
 
 // Decided reports whether the body's height, or without heights the body itself, has been applied.
 func (b *Body) Decided() bool { return b.decided }

@@ -66,6 +66,7 @@ func Open(c Config, base Base) (*Set, error) {
 			}
 			// A verdict on placeholders and evidence may be of an epoch that has ended.
 			b.valid = section == records.ValidBodies && !b.Void && (c.Adopts || len(b.Evidence) == 0 || b.Evidence[0][0].Epoch == base.Epoch)
+			b.restored = true
 			b.key, b.decided, all = e.Key, b.Height != 0 && b.Height <= base.Height, append(all, b)
 		}
 	}
@@ -137,6 +138,7 @@ func (s *Set) MarkValid(ancestors []*Body, b *Body) {
 		s.unstore(b)
 	}
 	b.valid = true
+	b.restored = false
 	s.growTree(b)
 	s.Store(b)
 }
