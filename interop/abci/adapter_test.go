@@ -66,6 +66,7 @@ func TestInvalidProposalsGetNoVote(t *testing.T) {
 func TestStaleBlockIsHeldBack(t *testing.T) {
 	c, ctx := newCluster(t, tendermint.Protocol(), 3), t.Context()
 	c.base.Timeout = time.Hour
+	c.base.EmptyInterval = time.Hour
 	c.editGenesis(fmt.Sprintf(`"genesis_time":"%d`, time.Now().UTC().Year()), `"genesis_time":"2000`)
 	n := c.start(1, &journal{})
 	n.reach(0)
@@ -75,11 +76,19 @@ func TestStaleBlockIsHeldBack(t *testing.T) {
 		return a.testBlock(ctx, func(b *block) { b.Time = time.Now().Add(-age).UnixNano() })
 	}
 	require.NoError(t, a.Validate(ctx, 1, aged(time.Minute)))
+	set(ctx, a.committedAt, time.Now().Add(-time.Minute))
+	due := func() bool {
+		due, err := stm.Query(ctx, a.blockDue)
+		require.NoError(t, err)
+		return due
+	}
+	require.False(t, due())
 	stale, later := aged(2*time.Hour), new(host.Later)
 	for range 2 {
 		require.ErrorAs(t, a.Validate(ctx, 1, stale), &later)
 		require.Greater(t, later.Wait, c.base.Timeout, "the round must end first")
 	}
+	require.True(t, due(), "the stale block needs a rival")
 	for id := range a.held { // a quorum may be locked on the block, so the wait has an end
 		a.held[id] = a.held[id].Add(-2 * c.base.Timeout)
 	}

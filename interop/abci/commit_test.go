@@ -268,3 +268,34 @@ func TestVoteExtensionsBeginOnlyInTheFuture(t *testing.T) {
 	require.True(t, s.extendsVotes(6))
 	require.ErrorContains(t, errorOf(enable(s, 6, 0)), "changes from 6 to 0")
 }
+
+// copier makes a transaction of each extension, whatever the room.
+type copier struct {
+	comet.BaseApplication
+	extension []byte
+}
+
+func (c *copier) ExtendVote(context.Context, *comet.ExtendVoteRequest) (*comet.ExtendVoteResponse, error) {
+	return &comet.ExtendVoteResponse{VoteExtension: c.extension}, nil
+}
+
+func (*copier) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+	for _, v := range r.LocalLastCommit.Votes {
+		if len(v.VoteExtension) > 0 {
+			r.Txs = append(r.Txs, make([]byte, int64(len(v.VoteExtension))*r.MaxTxBytes/1000)) // 1,000 bytes fill a block
+		}
+	}
+	return &comet.PrepareProposalResponse{Txs: r.Txs}, nil
+}
+
+func TestLongExtensionStopsNoProposer(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.editGenesis(`"block":`, `"abci":{"vote_extensions_enable_height":"2"},"block":`)
+	c.base.CommitWait = patience
+	var nodes []*testNode
+	for i, size := range []int{1, 1000, 1, 1} {
+		nodes = append(nodes, c.start(i, &copier{extension: make([]byte, size)}))
+	}
+	nodes[0].reach(6)
+}

@@ -24,6 +24,7 @@ type adapter struct {
 	*Node
 	committedAt, proposedAt *stm.Var[time.Time]
 	held                    map[proposalID]time.Time // until when each stale block waits; the host makes one call at a time
+	contested               *stm.Var[int64]          // the height of the last stale block
 	processed               []byte                   // the payload of the last Prepare, until the next Validate
 }
 

@@ -153,7 +153,10 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 
 func (n *Node) newAdapter(ctx context.Context) *adapter {
 	past := env.Now(ctx).Add(-n.config.EmptyInterval)
-	return &adapter{Node: n, committedAt: stm.NewVar(past), proposedAt: stm.NewVar(past), held: map[proposalID]time.Time{}}
+	return &adapter{
+		Node: n, committedAt: stm.NewVar(past), proposedAt: stm.NewVar(past),
+		held: map[proposalID]time.Time{}, contested: stm.NewVar(int64(0)),
+	}
 }
 
 func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error) {

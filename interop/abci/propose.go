@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
@@ -17,14 +19,14 @@ const parentWait = 10 * time.Millisecond
 
 // blockDue reports whether it is time for the next block.
 func (a *adapter) blockDue(tx *stm.Tx) bool {
+	s := a.state.Get(tx)
 	pause := a.config.EmptyInterval
-	if len(a.pool.entries.Get(tx)) > 0 {
+	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height {
 		pause = a.config.Interval
 	}
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
 		return false
 	}
-	s := a.state.Get(tx)
 	_, suffice := a.lastVotes(tx, s)
 	return suffice || !a.usesCommit(tx, s)
 }
@@ -73,15 +75,28 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		Height: s.Height + 1, Time: max(env.Now(ctx).UnixNano(), s.Time+1), Previous: s.Hash,
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
 	}
-	if p.commits {
-		b.Commit = s.newCommit(p.votes)
+	prepare := func(votes []vote) (*pb.PrepareProposalResponse, error) {
+		if p.commits {
+			b.Commit = s.newCommit(votes)
+		}
+		request := a.reportable(s).prepareRequest(b, votes)
+		request.Txs = slices.Clone(request.Txs) // an application in this process may edit them
+		return a.app.PrepareProposal(request)
 	}
-	r, err := a.app.PrepareProposal(a.reportable(s).prepareRequest(b, p.votes))
+	r, err := prepare(p.votes)
+	if err == nil && s.checkSize(r.Txs) != nil && s.extendsVotes(s.Height) { // it may have copied a faulty validator's extension
+		r, err = prepare(withoutLongest(p.votes, s.Last, a.quorum(s.Last)))
+	}
 	if err != nil {
 		return nil, err
 	}
 	if err := s.checkSize(r.Txs); err != nil {
-		return nil, fmt.Errorf("%w: PrepareProposal returned %w", ErrApplication, err)
+		err = fmt.Errorf("%w: PrepareProposal returned %w", ErrApplication, err)
+		if !s.extendsVotes(s.Height) {
+			return nil, err
+		}
+		a.withdraw(ctx, b, err) // a later attempt may have more votes to choose from
+		return nil, nil
 	}
 	b.Txs = r.Txs
 	b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
@@ -90,12 +105,17 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	if err := a.Validate(ctx, 0, payload); errors.Is(err, host.ErrLocal) {
 		return nil, err
 	} else if err != nil {
-		a.config.Report(fmt.Errorf("abci: withdrawing the proposal for block %d: %w", b.Height, err))
-		set(ctx, a.committedAt, env.Now(ctx)) // pause before the next attempt
+		a.withdraw(ctx, b, err)
 		return nil, nil
 	}
 	a.processed = payload
 	return payload, nil
+}
+
+// withdraw reports why a filler takes the place of this node's block, and pauses before the next attempt.
+func (a *adapter) withdraw(ctx context.Context, b block, cause error) {
+	a.config.Report(fmt.Errorf("abci: withdrawing the proposal for block %d: %w", b.Height, cause))
+	set(ctx, a.committedAt, env.Now(ctx))
 }
 
 func (a *adapter) ValidateOn(ctx context.Context, pending [][]byte, payload []byte) error {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/stale"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -20,8 +21,8 @@ type proposalID struct {
 	signature string
 }
 
-// checkTime returns a *host.Later for a block that is ahead or stale. A stale one waits until its
-// round is over, but not for good: a quorum may be locked on it, and then its age cannot matter.
+// checkTime returns a *host.Later for a block that is ahead or stale. A stale one makes a rival due,
+// but does not wait for good: a quorum may be locked on it, and then its age cannot matter.
 func (a *adapter) checkTime(ctx context.Context, b block) error {
 	now, made := env.Now(ctx), timeOf(b.Time)
 	if early := made.Sub(now); early > clockSkewMax {
@@ -35,13 +36,15 @@ func (a *adapter) checkTime(ctx context.Context, b block) error {
 	if err != nil {
 		return err
 	}
-	if !status.Voting || !status.Idle && status.Since.Sub(made) <= ageMax { // the time that the height has taken does not count
+	age := stale.Age(status, now, now.Sub(made))
+	if age <= ageMax {
 		return nil
 	}
 	id := proposalID{b.Height, string(b.Signature)}
 	if _, held := a.held[id]; !held {
 		maps.DeleteFunc(a.held, func(old proposalID, _ time.Time) bool { return old.height < b.Height })
-		a.held[id] = now.Add(2 * a.config.Timeout)
+		a.held[id] = now.Add(stale.Wait(age, a.config.Timeout))
+		set(ctx, a.contested, b.Height)
 		a.config.Report(fmt.Errorf("abci: the proposal for block %d is %v old, limit is %v: the clock of %v is slow, or ours is fast",
 			b.Height, now.Sub(made), ageMax, b.Proposer))
 	}

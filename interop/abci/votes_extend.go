@@ -61,6 +61,28 @@ func (n *Node) verifyVote(v vote) error {
 	return cmp.Or(n.domain("commit").Verify(v.Key, encode(v.Block), v.Signature), n.verifyResult(v))
 }
 
+// withoutLongest blanks the votes with the longest extensions, as far as a quorum remains. votes has an
+// element for each signer.
+func withoutLongest(votes []vote, signers validators, quorum int64) []vote {
+	var present []int
+	spare := -quorum
+	for i, v := range votes {
+		if v.Signature != nil {
+			present = append(present, i)
+			spare += signers[i].Power
+		}
+	}
+	slices.SortStableFunc(present, func(i, j int) int { return cmp.Compare(len(votes[j].Extension), len(votes[i].Extension)) })
+	kept := slices.Clone(votes)
+	for _, i := range present {
+		if signers[i].Power <= spare {
+			spare -= signers[i].Power
+			kept[i] = vote{}
+		}
+	}
+	return kept
+}
+
 // verdicts has the application's answers to the extensions of one block.
 type verdicts map[sign.PublicKey]bool
 

@@ -88,6 +88,9 @@ func (a *batchApp) Validate(ctx context.Context, _ uint64, payload []byte) error
 		a.warnTime(ctx, fmt.Errorf("hosted: a batch of slot %d came in slot %d: its maker's clock is fast, or ours is slow", b.slot, a.Genesis.SlotAt(now)))
 		return &host.Later{Wait: clockTolerance}
 	}
+	if err := a.checkStaleBatch(ctx, b, payload); err != nil {
+		return err
+	}
 	a.slots.see(b.slot)
 	for _, tx := range b.txs {
 		a.planner.Seen(chain.HashOf(tx))

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -22,7 +21,7 @@ import (
 
 // completeBFT completes the engine of a protocol with signed facts.
 func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp) error {
-	blocks := &app{adapter: a, head: stm.NewVar(chain.Slot(0)).Label("hosted.head"), held: map[chain.Tip]time.Time{}}
+	blocks := &app{adapter: a, head: stm.NewVar(chain.Slot(0)).Label("hosted.head")}
 	offences := stm.NewVar[[]host.Evidence](nil).Label("hosted.evidence")
 	cfg := a.hostConfig()
 	cfg.App, cfg.Work, cfg.Empty = blocks, blocks.work, -1

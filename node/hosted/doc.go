@@ -30,8 +30,8 @@
 // A block's time is the start of its slot, and slots rise. The slot length is thus the resolution
 // of block time: with 1 ms slots, blocks follow as fast as consensus allows. Validators use the
 // median of their clocks (node.Node.ClockOffset). BFT validators also withhold their vote from a
-// block that is over 500 ms ahead. They delay it past the round's timeout if the block is older than
-// the start of its height by more than that and Config.Timeout. A log's leader takes the median of the
+// block that is over 500 ms ahead. If a block is older than the start of its height by more than that and
+// Config.Timeout, they delay their vote by 2 to 8 timeouts and make a rival. A log's leader takes the median of the
 // members that it reaches, and in a tie the clock that better continues the chain's time.
 //
 // # Concurrency

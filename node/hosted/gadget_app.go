@@ -62,13 +62,26 @@ func (g *gadgetApp) ValidateOn(ctx context.Context, pending [][]byte, payload []
 	last, err := stm.Query(ctx, g.chain.Finalized)
 	for _, p := range append(slices.Clip(pending), payload) {
 		if err == nil {
+			err = g.checkAhead(ctx, p)
+		}
+		if err == nil {
 			last, err = g.add(ctx, last, p)
 		}
 	}
-	if ahead := g.blocks.Genesis.SlotStart(last.Point.Slot).Sub(env.Now(ctx)); err == nil && ahead > clockTolerance {
-		return fmt.Errorf("hosted: block %v is %v ahead, limit is %v", last, ahead, clockTolerance)
-	}
 	return err
+}
+
+// checkAhead refuses a block from the future before the ledger sees it.
+func (g *gadgetApp) checkAhead(ctx context.Context, payload []byte) error {
+	_, block := splitPayload(payload)
+	h, err := headerOf(block)
+	if err != nil {
+		return err
+	}
+	if ahead := g.blocks.Genesis.SlotStart(h.Slot()).Sub(env.Now(ctx)); ahead > clockTolerance {
+		return fmt.Errorf("hosted: block %v is %v ahead, limit is %v", h.Tip(), ahead, clockTolerance)
+	}
+	return nil
 }
 
 // add validates a payload on its parent.
