@@ -77,14 +77,15 @@ func (s *state) validate(tx *rule.Tx, b block) {
 // token tells verdicts apart, since a maker can put another's body on a wrong parent.
 func (o origin) token() uint64 { return o.Height*attemptsMax*consensus.MembersMax + uint64(o.Maker) }
 
-// unvalidated returns the proposals of this height whose makers have no candidate.
+// unvalidated returns the proposals of this height whose makers have no candidate. Those whose rank
+// is not due wait, so that they cannot keep the application from the leader's.
 func unvalidated(tx *rule.Tx, s *state) (blocks []block) {
 	for maker := range rule.Peer(s.firstRank(tx)) + s.members {
 		if !slices.ContainsFunc(s.candidates.Get(tx), func(c candidate) bool { return c.Block.Maker == maker }) {
 			blocks = append(blocks, s.made(tx, origin{s.height(tx), maker})...)
 		}
 	}
-	return blocks
+	return slices.DeleteFunc(blocks, func(b block) bool { return b.Rank >= s.due.Get(tx) })
 }
 
 // ruleValidated moves a proposal to the validated pool (validator.rs).

@@ -86,16 +86,22 @@ func ruleOffer() rule.Rule[*state] {
 		})
 }
 
+// openSharesMax bounds the accusers that a transcript lists, over all its dealers. Many Byzantine keys of
+// little weight could otherwise make it larger than a fact may be, which would end the replica.
+const openSharesMax = 4096
+
 // undisputed returns dealings of a third of the weight that answer all complaints, or nil.
 func (s *state) undisputed(tx *rule.Tx) (dealings []threshold.Sharing) {
 	var weight consensus.Weight
+	room := openSharesMax
 	for dealer := range s.members {
 		accusers := s.accusers(tx, dealer)
 		own := s.dealings.By(tx, dealer, dealingSlot(s.epoch, len(accusers)))
-		if len(own) != 1 {
+		if len(own) != 1 || len(accusers) > room {
 			continue
 		}
 		if parts, _ := s.holder.Parts(own[0]); slices.Equal(parts[0].Open, accusers) { // admitted
+			room -= len(accusers)
 			dealings, weight = append(dealings, own[0]), weight+s.epoch.Members.At(int(dealer)).Weight
 		}
 		if weight >= consensus.OneThird(s.epoch.Members.Total()) {
