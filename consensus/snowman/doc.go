@@ -19,6 +19,9 @@
 // After a start a member bootstraps: it neither polls nor proposes until it has applied as much as two
 // thirds of the stake report. Peers that send too many queries are delayed by package p2p/account.
 //
+// A member that starts also has its processing blocks judged again, and drops those that the application
+// now refuses. An application that doubts a block's time should return host.Later, which drops nothing.
+//
 // # Concurrency
 //
 // A protocol is immutable, and any number of replicas may share it. A Tree belongs to one goroutine.

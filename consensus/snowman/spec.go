@@ -1,6 +1,9 @@
 package snowman
 
 import (
+	"slices"
+	"unicode"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
@@ -26,6 +29,7 @@ func newSpec() host.Spec[*state] {
 		Listed: map[string]string{
 			"progress in " + equivocating: singleDraws,
 			"progress in " + twoMembers:   singleDraws,
+			"progress in " + repair:       singleDraws,
 
 			"Start/after a start":                  "liveness: each decision would abandon the open polls",
 			"Bootstrapped/caught up with 2f+1":     "economy: a member that is behind would propose stale blocks",
@@ -38,6 +42,7 @@ func newSpec() host.Spec[*state] {
 			"OpenWindow/between windows":           "timing: the timer would be restarted for ever",
 			"OpenWindow/a block is wanted":         "contention: after a pause all would propose at once",
 			"NextWindow/timer expired":             "contention: all would propose at once",
+			"Build/slot unused":                    "economy: it would build blocks that it cannot sign",
 			"Build/in its window":                  "contention: all would propose at once",
 			"Issue/in its window, or not first":    "fairness: the fastest proposer would always win",
 			"Learn/not outdated":                   "economy: decisions would be repeated",
@@ -51,6 +56,7 @@ func newSpec() host.Spec[*state] {
 const (
 	equivocating = "three heights, an equivocating proposer, two crashes"
 	twoMembers   = "three heights, two members, two crashes, a slow host"
+	repair       = "two members restart with a release that refuses their blocks"
 	singleDraws  = "members that accept on a single draw can accept rival blocks, which halts the chain"
 )
 
@@ -74,11 +80,49 @@ func models() []host.Model[*state] {
 			Protocol: reckless, Members: 2, Heights: 3, Crashes: 2, Once: true, SlowHost: true, Steps: 3000,
 		},
 		{
+			Name:     repair,
+			Protocol: repaired(p), Members: 2, Heights: 1, Crashes: 2, Once: true, SlowHost: true, Steps: 3000,
+		},
+		{
+			Name:     "one member replaces a proposal that its next release refuses",
+			Protocol: repaired(p), Members: 1, Weights: []consensus.Weight{2}, Heights: 1, Crashes: 1, States: 5000, Omit: []string{"OpenWindow", "QueryFailed"},
+			Goal: func(tx *rule.Tx, members []*state) bool {
+				return slices.ContainsFunc(members, func(s *state) bool { return s.hasReplacedProposal(tx) })
+			},
+		},
+		{
 			Name:    "the default parameters, four correct members, two crashes",
 			Members: 4, Heights: 2, Crashes: 2, Once: true, Steps: 300,
 			Goal: func(tx *rule.Tx, members []*state) bool { return len(members[0].branches.Get(tx).blocks) > 0 },
 		},
 	}
+}
+
+// repaired returns the rules with an application that, when asked again, refuses the first blocks that were
+// built before a restart. Their payloads are in lower case: see host.ModelBody.
+func repaired(p Parameters) host.Protocol {
+	f := family(p)
+	table := f.Table
+	judge := ruleDeliver(func(tx *rule.Tx, s *state, m host.Validated) {
+		if s.starts.Get(tx) > 1 && unicode.IsLower(rune(m.Body[1])) {
+			refuse(tx, s, m)
+		} else {
+			deliver(tx, s, m)
+		}
+	})
+	f.Table = func(e host.Epoch) rule.Table[*state] {
+		t := table(e)
+		t.Rules[slices.IndexFunc(t.Rules, func(r rule.Rule[*state]) bool { return r.Name() == judge.Name() })] = judge
+		return t
+	}
+	return f
+}
+
+// hasReplacedProposal reports whether a member prefers a first block of its own that it has not signed.
+func (s *state) hasReplacedProposal(tx *rule.Tx) bool {
+	own, used := s.proposals.Own(tx, proposalSlot{Height: 1, ParentDecided: true})
+	head := s.branches.Get(tx).head()
+	return used && head.ID[1] == 'A'+byte(s.epoch.Self) && head.ID[1] != own.ID[1]
 }
 
 // faultyFacts lets a Byzantine member propose rival and invalid blocks, and one with a false parent.
