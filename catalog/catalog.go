@@ -27,11 +27,16 @@ func (c Catalog) Where(keep func(Entry) bool) Catalog {
 	return slices.DeleteFunc(slices.Clone(c), func(e Entry) bool { return !keep(e) })
 }
 
-// Lookup returns the entry of a name. If there is none, the error wraps [ErrUnknown] and lists the
-// names. It also fails if several entries have the name.
+// Lookup returns the entry of a name, which may be a variant. If there is none, the error wraps
+// [ErrUnknown] and lists the names. It also fails if several entries have the name.
 func (c Catalog) Lookup(name string) (Entry, error) {
 	switch found := c.Where(func(e Entry) bool { return e.Name == name }); len(found) {
 	case 0:
+		for _, e := range c.Where(func(e Entry) bool { return e.Variant != nil }) {
+			if variant, ok := e.Variant(name); ok {
+				return variant, nil
+			}
+		}
 		return Entry{}, fmt.Errorf("%w %q: there are %s", ErrUnknown, name, strings.Join(c.Names(), ", "))
 	case 1:
 		return found[0], nil

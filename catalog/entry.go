@@ -27,6 +27,11 @@ type Entry struct {
 	Protocol host.Protocol                            // nil if it runs only in a node
 	Engine   func(EngineConfig) (*node.Engine, error) // for node.Config.Engine
 	Check    Check                                    // may be nil
+
+	// Variant, if set, returns the entry of a name that states other parameters of this protocol.
+	// VariantHelp describes such names in one line.
+	Variant     func(name string) (Entry, bool)
+	VariantHelp string
 }
 
 // Of returns the entry of a protocol that runs on the host. check may be nil.

@@ -22,6 +22,8 @@ func program() spec.Ledger[coin.State, coin.Transfer] {
 		Image:     "synod:local",
 		// Praos needs epochs of 10K/f slots, so that their stake and randomness are settled.
 		ProtocolOptions: map[string]spec.Args{"praos": {"epoch-slots": "43200"}, "grandpa-praos": {"epoch-slots": "43200"}},
+		// With Gasper's own leak, a partition of 22 minutes and one faulty validator give two final chains.
+		Variants: map[string]string{"gasper": "gasper-4-4294967296"},
 	}
 	for i := range l.Options {
 		if option := &l.Options[i]; option.Name == "epoch-slots" {

@@ -134,3 +134,41 @@ func TestInvalidDefaults(t *testing.T) {
 		require.ErrorContains(t, testnet.Run(t.Context(), l, []string{"version"}, io.Discard, io.Discard), cause)
 	}
 }
+
+func TestStoredGasperLeaksForDays(t *testing.T) {
+	const slow = "gasper-4-4294967296"
+	for _, c := range []struct {
+		founder      ledger
+		flag, stored string
+	}{
+		{program(), "gasper", slow},
+		{program(), "gasper-4-65536", "gasper"},
+		{core.Spec(), "gasper", "gasper"},
+		{core.Spec(), slow, slow},
+	} {
+		initialized, operator, assembled := t.TempDir(), t.TempDir(), t.TempDir()
+		run(t, c.founder, "init --nodes 1 --slot 100ms --consensus", c.flag, "--out", initialized)
+		_, err := home.PrepareValidator(operator, "/ip4/127.0.0.1/tcp/7600", 1)
+		require.NoError(t, err)
+		run(t, c.founder, "genesis assemble --consensus", c.flag, "--out", assembled, filepath.Join(operator, home.ValidatorFile))
+		for _, dir := range []string{filepath.Join(initialized, home.NodeName(0)), assembled} {
+			stored, err := home.ReadConsensus(dir)
+			require.NoError(t, err)
+			require.Equal(t, c.stored, stored)
+		}
+	}
+}
+
+func TestRunningGasperKeepsItsLeak(t *testing.T) {
+	const flags = "--consensus gasper --nodes 1 --slot 100ms --base-port 0 --dashboard-port 0 --data-dir"
+	for stored, founder := range map[string]ledger{"gasper": core.Spec(), "gasper-4-4294967296": program()} {
+		dir := t.TempDir()
+		run(t, founder, flags, dir, "--until-block=1")
+		var warnings bytes.Buffer
+		require.NoError(t, testnet.Run(t.Context(), program(), append(strings.Fields(flags), dir, "--until-block=4"), io.Discard, &warnings))
+		require.Equal(t, stored == "gasper", strings.Contains(warnings.String(), "keeps the parameters of gasper"))
+		recorded, err := home.ReadConsensus(filepath.Join(dir, home.NodeName(0)))
+		require.NoError(t, err)
+		require.Equal(t, stored, recorded)
+	}
+}

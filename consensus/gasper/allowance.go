@@ -63,6 +63,9 @@ func (c beaconChain) fitsChain(depth uint64, parent, e *entry) bool {
 // updates left and returns true. Of the blocks that a full chain takes, one of each proposer on each parent
 // is free if it records a majority: the leak needs any number of those, and ends with finality.
 func (s *state) requestValidation(tx *rule.Tx, e entry, left []int64) bool {
+	if s.slot.Get(tx) < e.NotBefore {
+		return false
+	}
 	t, author := s.tree.Get(tx), proposer(s.setup, e.Slot)
 	parent := t.parent(e.block)
 	depth, records := parent.Height-t[0].Height, e.form() == formOriginal

@@ -185,7 +185,7 @@ func TestAdmission(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	for _, c := range []Config{{SlotsPerEpoch: 65}, {InactivityPenaltyQuotient: 1}, {InactivityPenaltyQuotient: 1 << 24}} {
+	for _, c := range []Config{{SlotsPerEpoch: 65}, {InactivityPenaltyQuotient: 1}, {InactivityPenaltyQuotient: 1<<40 + 1}} {
 		_, err := New(c)
 		require.ErrorIs(t, err, host.ErrConfig)
 	}

@@ -115,5 +115,6 @@ func (s *state) mayRecord(tx *rule.Tx, head *entry, depth uint64) bool {
 // worthRecording reports whether the attestations between two states of an epoch bring finality closer.
 func (c beaconChain) worthRecording(depth uint64, before, after beaconState) bool {
 	known := after.Previous.Attesters
-	return known != before.Previous.Attesters && c.isMajority(known) && (depth < leakBlocksMax || c.justifies(after.Leak, known))
+	leaks := depth < leakBlocksMax && c.isLeakStep(after)
+	return known != before.Previous.Attesters && c.isMajority(known) && (leaks || c.justifies(after.Leak, known))
 }

@@ -207,3 +207,30 @@ func (c beaconChain) inheritedBodies() (bodies []chain.Hash) {
 	slices.Reverse(bodies)
 	return bodies[:min(uint64(len(bodies)), c.payloadLimit(c.inherited.predecessors))]
 }
+
+// droppedMax is how many of the newest blocks a correct adopter may have missed.
+const droppedMax = 2
+
+// dropsBlocks reports whether an adoption would roll the replica's last head back too far. It stays valid,
+// since others may lack those blocks, but waits for a fuller rival. The held bodies alone would not tell:
+// after a restart they include those that were built on the adoption.
+func (c beaconChain) dropsBlocks(anchor, e *entry) bool {
+	if e.Status == invalid || e.form() != formAdoption || !c.awaitsAdoption(anchor) {
+		return false
+	}
+	own := c.inheritedBodies()
+	head := slices.IndexFunc(own, func(body chain.Hash) bool { return string(body[:]) == c.setup.Notes[headNote] })
+	return head >= droppedMax && !slices.Contains(e.Adopted, own[head-droppedMax])
+}
+
+// afterCorrectTurn returns the slot by which a correct member has had a turn to propose, and the others
+// an epoch to attest to its block. It looks no further than bindingSlots for that turn.
+func (c beaconChain) afterCorrectTurn(slot uint64) uint64 {
+	proposers := consensus.NewTally[bool](c.setup.Members)
+	last := slot + c.bindingSlots()
+	for slot < last && proposers.Any() < consensus.OneThird(c.setup.Members.Total()) {
+		slot++
+		proposers.Add(int(proposer(c.setup, slot)), true)
+	}
+	return slot + c.slots
+}

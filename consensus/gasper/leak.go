@@ -1,6 +1,7 @@
 package gasper
 
 import (
+	"fmt"
 	"math/bits"
 	"slices"
 
@@ -13,7 +14,36 @@ const (
 	scoreBias      = 4  // INACTIVITY_SCORE_BIAS
 	scoreRecovery  = 16 // INACTIVITY_SCORE_RECOVERY_RATE
 	recoveryEpochs = 64 // of attesting, in which a whole balance comes back
+
+	steadyQuotientMax = 1 << 20 // up to which every epoch leaks
 )
+
+// leakStride returns the number of epochs from one step of the leak to the next. Each step needs a block,
+// and a chain holds at most leakBlocksMax. A slow leak therefore takes rarer steps, and not smaller ones.
+func leakStride(quotient uint64) uint64 {
+	stride := uint64(1)
+	for quotient > steadyQuotientMax && quotient/(stride*stride) > defaultQuotient {
+		stride *= 2
+	}
+	return stride
+}
+
+// isLeakStep reports whether the attestations of a state's previous epoch count for the leak.
+func (p *protocol) isLeakStep(s beaconState) bool { return s.Previous.Target.Epoch%p.stride == 0 }
+
+// leakWarning returns the value of host.WarningNote.
+func (c beaconChain) leakWarning(l leak) string {
+	var lost, total uint64
+	for i, p := range l.Penalties {
+		lost += p.Lost
+		total += c.stake(i)
+	}
+	if lost == 0 {
+		return ""
+	}
+	return fmt.Sprintf("absent validators have leaked %.1f%% of all balances, so less than a third of the weight can fork finality",
+		100*float64(lost)/float64(total))
+}
 
 // leak is the state of the inactivity leak.
 type leak struct {
@@ -50,7 +80,7 @@ func (c beaconChain) processInactivity(s beaconState, finalized bool) leak {
 		l.Delay++
 	}
 	leaking := l.Delay > epochsToLeak
-	if !counts || !leaking && len(l.Penalties) == 0 {
+	if !counts || leaking && !c.isLeakStep(s) || !leaking && len(l.Penalties) == 0 {
 		return l
 	}
 	l.Penalties = make([]penalty, c.setup.Members.Len())
@@ -65,7 +95,7 @@ func (c beaconChain) processInactivity(s beaconState, finalized bool) leak {
 }
 
 func (c beaconChain) penalize(p penalty, stake uint64, attested, leaking bool) penalty {
-	divisor := scoreBias * c.quotient
+	divisor := scoreBias * c.quotient / (c.stride * c.stride)
 	if attested {
 		p.Score -= min(p.Score, 1)
 	} else {

@@ -69,7 +69,7 @@ type included struct {
 func (p *protocol) declareFacts() {
 	view := func(slot uint64) host.View { return host.View{Round: slot} }
 	p.blockKind = host.Facts("block", host.Admission[uint64, block]{
-		View: view, Check: checkBlock, Lazy: true,
+		View: view, Check: p.admitBlock, Lazy: true,
 		Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
 	})
 	p.attestationKind = host.Facts("attestation", host.Admission[uint64, attestation]{
@@ -77,6 +77,24 @@ func (p *protocol) declareFacts() {
 		Conflict: func(a, b vote) bool { return slashable(a.Value, b.Value) },
 	})
 	p.finalityKind = host.Facts("finality", host.Admission[uint64, root]{View: view, Check: p.checkFinality})
+}
+
+// admitBlock keeps a padded block from the rules. Two of them would make their proposer an equivocator,
+// by evidence that fits no transaction. Earlier releases relay them, so the sender is not to blame.
+func (p *protocol) admitBlock(e host.Epoch, f rule.Fact[uint64, block]) error {
+	if err := checkBlock(e, f); err != nil {
+		return err
+	}
+	const slackBytes = 8 << 10 // for signatures of varying length
+	votesMax := 2 * e.Members.Len()
+	if len(f.Value.Attestations) <= slackBytes+votesMax*(includedBytes+len(f.Proof)) {
+		return nil
+	}
+	last, _, _ := p.decodeProof([]byte(e.LastProof))
+	if f.Value.form() == formAdoption && last.Block.Slot == 0 { // as in tree.parent
+		return nil
+	}
+	return host.ErrNotYet
 }
 
 func checkBlock(e host.Epoch, f rule.Fact[uint64, block]) error {

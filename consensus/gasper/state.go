@@ -37,6 +37,7 @@ type state struct {
 	offers    *rule.Var[[]offer]  // the newest
 	grown     *rule.Var[uint64]   // the slot in which the table began, or last imported a block of a new height
 	backoff   *rule.Var[uint64]   // the slot at which it ends; see watchCongestion
+	warning   *rule.Var[string]   // the last host.WarningNote
 
 	blocks       *rule.Pool[uint64, block]
 	attestations *rule.Pool[uint64, attestation]
@@ -73,6 +74,7 @@ func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 		offers:    rule.Volatile[[]offer](space, "offers", nil),
 		grown:     rule.Volatile(space, "grown", uint64(0)),
 		backoff:   rule.Volatile(space, "backoff", uint64(0)),
+		warning:   rule.Volatile(space, "warning", ""),
 
 		blocks:       p.blockKind.Pool(space, e),
 		attestations: p.attestationKind.Pool(space, e),

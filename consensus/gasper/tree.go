@@ -31,6 +31,7 @@ type entry struct {
 	Adopted   []chain.Hash // the bodies of an adoption that follow the anchor
 	Unchecked uint64       // how many of its bodies await a verdict
 	OwnBytes  uint64       // what the others add to the extent
+	NotBefore uint64       // the slot until which it stays deferred; see dropsBlocks
 
 	Payer   rule.Peer // its proposer, unless it is charged to another member
 	Charged bool      // it counts against the payer's allowance

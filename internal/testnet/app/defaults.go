@@ -17,6 +17,11 @@ func (a *App) applyDefaults() error {
 	if n := a.Defaults.InitNodes; n < 0 || n > home.NodesMax {
 		return fmt.Errorf("the ledger's Defaults.InitNodes is %d, want 0 to %d", n, home.NodesMax)
 	}
+	for name, variant := range a.Defaults.Variants {
+		if !a.IsVariant(variant, name) {
+			return fmt.Errorf("the ledger's Defaults.Variants: %q is no variant of %q", variant, name)
+		}
+	}
 	if a.Defaults.Consensus == "" {
 		return nil
 	}

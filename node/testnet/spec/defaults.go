@@ -12,4 +12,7 @@ type Defaults struct {
 	Image string
 	// ProtocolOptions replaces defaults of Ledger.Options for a new network that names one of these protocols.
 	ProtocolOptions map[string]Args
+	// Variants maps a protocol to the safer variant that a new stored network gets in its place: see
+	// catalog.Entry.Variant. A stored network that runs the protocol itself is warned at each start.
+	Variants map[string]string
 }

@@ -48,7 +48,7 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 	f := cmd.Flags()
 	tuningFlags(f, &params.Tuning)
 	out := f.String("out", "genesis", "directory to write; it holds no secret")
-	f.StringVar(&params.Consensus, "consensus", "", "consensus protocol; the protocols command lists them")
+	f.StringVar(&params.Consensus, "consensus", "", "consensus protocol; the protocols command lists them"+p.app.VariantHelp())
 	f.DurationVar(&params.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
 	start := f.String("start-time", "", "when the chain starts, such as 2030-01-31T12:00:00Z (default: now)")
 	_ = cmd.MarkFlagRequired("consensus")
@@ -64,7 +64,9 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 		params.Check = func(g chain.Genesis) error {
 			return p.checkAssembled(cmd.Context(), g, home.NodeConfig{Consensus: params.Consensus, Tuning: params.Tuning})
 		}
-		g, err := home.Assemble(*out, files, p.app.Params(params, options()))
+		params = p.app.Params(params, options())
+		params.Consensus = p.app.StoredProtocol(params.Consensus)
+		g, err := home.Assemble(*out, files, params)
 		if err == nil {
 			_, err = fmt.Fprintf(p.stdout, "%sSend %s to every operator.\n", genesisText(g, params.Consensus), *out)
 		}

@@ -46,7 +46,7 @@ func (p *program) newInit() *cobra.Command {
 		},
 	}
 	defaults := p.app.Defaults
-	consensusHelp := "consensus protocol; the protocols command lists them"
+	consensusHelp := "consensus protocol; the protocols command lists them" + p.app.VariantHelp()
 	if defaults.Consensus == "" {
 		consensusHelp += " (default: chosen when the nodes first start)"
 	}
@@ -110,6 +110,7 @@ func (p *program) initialise(o initOptions) error {
 // create writes the network and, with --deploy, returns the path of its deployment file.
 func (p *program) create(o initOptions) (h home.Home, manifest string, err error) {
 	params := o.params
+	params.Consensus = p.app.StoredProtocol(params.Consensus)
 	protocol, err := p.app.Protocol(params.Consensus, params.Nodes)
 	if err != nil {
 		return h, "", fmt.Errorf("--consensus %w", err)

@@ -86,8 +86,9 @@ func (p *program) newLight() *cobra.Command {
 func (p *program) lightClient(n *api.Client, o lightOptions, g chain.Genesis) (*light.Client, error) {
 	folders, _ := home.NodeDirs(o.home) // the genesis has been read from there
 	for _, dir := range append(folders, o.home) {
-		if o.consensus == "" {
-			o.consensus, _ = home.ReadConsensus(dir) // another folder may know it
+		recorded, _ := home.ReadConsensus(dir) // another folder may know it
+		if o.consensus == "" || p.app.IsVariant(recorded, o.consensus) {
+			o.consensus = recorded
 		}
 	}
 	protocol, err := p.app.Protocol(o.consensus, len(g.Keys))

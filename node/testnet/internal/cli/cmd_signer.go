@@ -56,7 +56,10 @@ func (p *program) serveSigner(ctx context.Context, dir, socket string) error {
 	if err != nil {
 		return err
 	}
-	allow := func(d sign.Domain) bool { return d.Genesis == genesis && slices.Contains(kinds, d.Kind) }
+	allow := func(d sign.Domain) bool {
+		_, unknown := p.app.Protocols.Lookup(d.Kind) // it may be a variant
+		return d.Genesis == genesis && (unknown == nil || slices.Contains(kinds, d.Kind))
+	}
 	server := &http.Server{Handler: unixsigner.Handler(key, allow), ReadTimeout: 10 * time.Second}
 	defer env.AfterFunc(ctx, func() { _ = server.Close() })()
 	fmt.Fprintf(p.stdout, "signing with key %v at %s\n", key.Public(), socket)

@@ -19,17 +19,21 @@ import (
 // ChooseConsensus returns the protocol of the nodes in places, which flag must not contradict. For
 // folders that have none yet it is the flag, else that of the network's other folders, else the default.
 func ChooseConsensus(ctx context.Context, a *app.App, flag string, g chain.Genesis, places ...Place) (string, error) {
-	if _, err := a.Protocol(flag, len(g.Keys)); err != nil {
+	asked, err := a.Protocol(flag, len(g.Keys))
+	if err != nil {
 		return "", fmt.Errorf("--consensus %w", err)
 	}
 	chosen := flag
+	if flag != "" {
+		chosen = asked.Name
+	}
 	for _, at := range places {
 		dir := cmp.Or(at.Data, at.Home)
 		name, err := consensusOf(ctx, dir, g)
 		switch {
 		case err != nil:
 			return "", WithWayOut(err, a, at)
-		case chosen == "":
+		case chosen == "", chosen == flag && a.IsVariant(name, flag):
 			chosen = name
 		case name != "" && name != chosen:
 			return "", fmt.Errorf("cannot run --consensus %s where the directory runs %s (if its first start had the wrong "+

@@ -85,6 +85,7 @@ func openHome(ctx context.Context, a *app.App, o Options, dir string, now time.T
 	case dir == "":
 		return home.New(p)
 	case !home.Exists(dir):
+		p.Consensus = a.StoredProtocol(p.Consensus)
 		h, err := home.Create(dir, p)
 		if err != nil && o.DataDir != "" {
 			err = fmt.Errorf("--data-dir: %w", err)
