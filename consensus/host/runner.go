@@ -255,6 +255,7 @@ func (h *runner) flush(ctx context.Context) error {
 		out.digests.publish(tx, h.log.Digests(), h.logChanged, h.verdicts.wantsDigests)
 		if members := h.log.Tip().Members(); out.members.Get(tx) != members {
 			out.members.Set(tx, members)
+			h.versions.epoch.Set(tx, status.Epoch)
 			out.outboxes.reset(tx, members)
 		}
 		if !slices.Equal(out.missing.Get(tx), h.bodies.Missing()) {

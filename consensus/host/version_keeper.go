@@ -22,8 +22,8 @@ type versionKeeper struct {
 	traits  Traits
 	space   records.Space
 	members *stm.Var[*consensus.Set]
-	epoch   func(*stm.Tx) uint64                           // of members
-	stated  func(*stm.Tx, consensus.ID) transport.Versions // by another member
+	epoch   *stm.Var[uint64] // of members
+	net     func() *sessions // which are made after the keeper
 	own     *stm.Var[transport.Versions]
 }
 
@@ -35,9 +35,9 @@ type storedVersions struct {
 func newVersionKeeper(r *replica) *versionKeeper {
 	return &versionKeeper{
 		config: &r.config, traits: r.traits, space: r.stored.Space, members: r.gossip.members,
-		epoch:  func(tx *stm.Tx) uint64 { return r.gossip.progress.Get(tx).Epoch },
-		stated: func(tx *stm.Tx, id consensus.ID) transport.Versions { return r.net.VersionsOf(tx, id) },
-		own:    stm.NewVar(transport.Versions{}).Label(r.name + " rule versions"),
+		epoch: stm.NewVar[uint64](0).Label(r.name + " epoch"),
+		net:   func() *sessions { return r.net },
+		own:   stm.NewVar(transport.Versions{}).Label(r.name + " rule versions"),
 	}
 }
 
@@ -67,7 +67,7 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 	if v.Running == stored.Running && v.Ready == stored.Ready {
 		return setVar(ctx, k.own, v)
 	}
-	return k.save(ctx, v)
+	return k.save(ctx, v, nil)
 }
 
 // founds reports whether this is the first start of one of the first members. Members that join later
@@ -78,8 +78,11 @@ func (k *versionKeeper) founds(tips storedTips) bool {
 	return !used && c.VoteFrom == 0 && c.Start == nil && slices.ContainsFunc(c.Members, func(m consensus.Member) bool { return m.ID == c.Self })
 }
 
-func (k *versionKeeper) save(ctx context.Context, v transport.Versions) error {
+func (k *versionKeeper) save(ctx context.Context, v transport.Versions, statements []byte) error {
 	b := new(store.Batch)
+	if len(statements) > 0 {
+		b.Put(k.space.Key(records.Statements), statements)
+	}
 	raw, err := chain.Marshal(storedVersions{Running: v.Running, Ready: v.Ready})
 	if b.Put(k.space.Key(records.Versions), raw); err == nil && v.Running > 0 {
 		err = decisions.Mark(k.space, b)
@@ -93,17 +96,38 @@ func (k *versionKeeper) save(ctx context.Context, v transport.Versions) error {
 	return setVar(ctx, k.own, v)
 }
 
+// relayStored passes on the statements that have caused the last switch. A faulty member may have
+// given its own to this replica alone, and the others cannot follow without it.
+func (k *versionKeeper) relayStored(ctx context.Context) error {
+	raw, err := k.space.Get(k.space.Key(records.Statements))
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return k.net().RestoreStatements(ctx, raw)
+}
+
 // run follows the members' statements until the replica runs the newest version that it supports.
 func (k *versionKeeper) run(ctx context.Context) error {
+	if err := k.relayStored(ctx); err != nil {
+		return err
+	}
+	type change struct {
+		to         transport.Versions
+		statements []byte
+	}
 	for own := k.own.Load(ctx); own.Running < own.Supported; {
-		next, err := stm.Query(ctx, func(tx *stm.Tx) transport.Versions {
+		next, err := stm.Query(ctx, func(tx *stm.Tx) change {
 			tx.Check(k.members.Get(tx) != nil)
 			next := k.next(tx, own, k.members.Get(tx))
 			tx.Check(next != own)
-			return next
+			return change{next, k.net().Statements(tx)}
 		})
-		if own = next; err == nil {
-			err = k.save(ctx, next)
+		own = next.to
+		if err == nil {
+			err = k.save(ctx, own, next.statements)
 		}
 		if err != nil {
 			return err
@@ -122,7 +146,7 @@ func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consen
 		var ready, running consensus.Weight
 		for _, m := range members.Members() {
 			v := k.of(tx, own, m.ID)
-			if v.Ready < version || v.Epoch > own.Epoch && v.Epoch > k.epoch(tx) {
+			if v.Ready < version || v.Epoch > own.Epoch && v.Epoch > k.epoch.Get(tx) {
 				continue
 			}
 			if ready += m.Weight; v.Running >= version {
@@ -130,7 +154,7 @@ func (k *versionKeeper) next(tx *stm.Tx, own transport.Versions, members *consen
 			}
 		}
 		if ready >= k.traits.Quorum(members.Total()) || running >= k.traits.WitnessWeight(members.Total()) {
-			return transport.Versions{Running: version, Ready: max(own.Ready, version), Supported: own.Supported, Epoch: max(own.Epoch, k.epoch(tx))}
+			return transport.Versions{Running: version, Ready: max(own.Ready, version), Supported: own.Supported, Epoch: max(own.Epoch, k.epoch.Get(tx))}
 		}
 	}
 	return own
@@ -140,7 +164,7 @@ func (k *versionKeeper) of(tx *stm.Tx, own transport.Versions, member consensus.
 	if member == k.config.Self && k.config.hasKey() {
 		return own
 	}
-	return k.stated(tx, member)
+	return k.net().VersionsOf(tx, member)
 }
 
 // status returns nil for a protocol with one version, and until the members are known.

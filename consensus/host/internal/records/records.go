@@ -19,6 +19,7 @@ const (
 	Proofs          = "/proof/"    // height; a decision whose payload the application keeps
 	Abstention      = "/abstention"
 	Versions        = "/version"    // of the rules
+	Statements      = "/statements" // of the members, by which the replica has last switched its rules
 	Convictions     = "/convicted/" // member ID; the epoch of its newest decided offence
 	Journal         = "/journal/"   // height, number
 	ValidBodies     = "/block/"     // height, hash
