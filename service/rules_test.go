@@ -12,12 +12,12 @@ func TestRuleVersions(t *testing.T) {
 	simulate(t, 1, modsmart.Protocol(), func(w *world) {
 		m := w.cluster()[0]
 		w.add(m.Client, 2)
-		w.EqualValues(1, m.status().Rules.Running, "a new cluster")
+		w.EqualValues(2, m.status().Rules.Running, "a new cluster")
 	})
 	simulate(t, 1, modsmart.Protocol(), func(w *world) {
 		w.config.Rules.Ceiling = new(uint32)
 		members := w.cluster()
-		for version := range uint32(2) {
+		for version := range uint32(3) {
 			for _, m := range members {
 				m.crash()
 				m.config.Rules = host.VersionConfig{Ready: version}
@@ -27,7 +27,7 @@ func TestRuleVersions(t *testing.T) {
 			w.sleep(3 * time.Second)
 			w.Equal(version, members[0].status().Rules.Running)
 		}
-		w.Equal(2*len(members), members[0].read())
+		w.Equal(3*len(members), members[0].read())
 		w.ErrorContains((&Config{Rules: host.VersionConfig{Ready: 1}}).validate(), "raft and the ceiling allow 0")
 	})
 }

@@ -150,3 +150,39 @@ func TestCertificateByWeight(t *testing.T) {
 		require.EqualValues(t, 1, s.Status().Height)
 	}))
 }
+
+// A member with a twentieth of the stake moves it to its luckiest key in each round.
+func TestNewStakeGivesNoChoiceOfLuckyKeys(t *testing.T) {
+	const correct, keys, rounds = 3, 60, 100
+	p := newProtocol(DefaultParams())
+	epoch := func(each consensus.Weight, faulty int) host.Epoch {
+		members := []consensus.Member{{ID: assure.ID(faulty), Weight: each * 3 / 19}}
+		for i := range correct {
+			members = append(members, consensus.Member{ID: assure.ID(i), Weight: each})
+		}
+		set, err := consensus.NewSet(members...)
+		require.NoError(t, err)
+		return host.Epoch{First: 1, Members: set, Version: 2, Strict: true}
+	}
+	for _, growth := range []consensus.Weight{1, 3} {
+		l, won := newLottery(epoch(19_000, correct), 1), 0
+		for round := uint64(1); round <= rounds; round++ {
+			best, winner := proposal{}, -1
+			for i := range correct + keys { // the seed is known two rounds ahead, so it can try each key
+				e := epoch(19_000*growth, max(i, correct))
+				self, _ := e.Members.Index(assure.ID(i))
+				e.Self, e.Keys = rule.Peer(self), assure.Keys(i)
+				x := p.proposeNew(e, l.tickets(e, seeds{}, 0), slot{Round: round}, chain.Hash{1})
+				if x.Credential.Seats > 0 && (winner < 0 || bytes.Compare(x.Priority[:], best.Priority[:]) < 0) {
+					best, winner = x, i
+				}
+			}
+			if winner >= correct {
+				won++
+			}
+			l = lotteryAfter(epoch(19_000*growth, max(winner, correct)), decided{proof{Value: best.Value}, &l})
+		}
+		t.Logf("stake times %d: it wins %d of %d rounds", growth, won, rounds)
+		require.LessOrEqual(t, won, 12)
+	}
+}

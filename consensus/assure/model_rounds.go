@@ -108,6 +108,9 @@ func (c *roundCheck) variants(seed uint64) []variant {
 	draw := func(shape uint64) []consensus.Weight { return modelWeights(random, shape, c.model, traits) }
 	all := []variant{plain, {draw(0), newest, newest}, {draw(seed + 1), newest, newest}}
 	for old := range newest {
+		if old > 0 && old+1 == traits.StrictFrom && seed%2 == 0 {
+			continue // this switch mostly changes the host, which a model leaves out
+		}
 		all = append(all, variant{own, old, old}, variant{own, old, newest}, variant{draw(seed), old, newest})
 	}
 	return all

@@ -1,6 +1,7 @@
 package assure
 
 import (
+	"cmp"
 	"context"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/consensus/snowman"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/sim"
@@ -70,16 +72,34 @@ func TestNewNetworkRunsTheNewestVersion(t *testing.T) {
 	r.versions[3].Ceiling = new(uint32)
 	r.NoError(r.runIdle(func(ctx context.Context) {
 		for _, node := range []int{0, 1, 2, 4} {
-			r.Equal(&host.VersionStatus{Running: 1, Ready: 1, Supported: 1, Seen: 1}, r.rules(ctx, node))
+			r.Equal(&host.VersionStatus{Running: 2, Ready: 2, Supported: 2, Seen: 2}, r.rules(ctx, node))
 		}
 		r.Contains(r.rules(ctx, 3).Advice(), "raise its ceiling")
 
 		r.NoError(r.network.Stop(ctx))
 		r.restart(ctx, host.VersionConfig{}, 0, 3)
-		r.EqualValues(1, r.rules(ctx, 0).Running, "it is stored")
+		r.EqualValues(2, r.rules(ctx, 0).Running, "it is stored")
+		r.EqualValues(2, r.rules(ctx, 3).Running, "so are the statements of the quorum")
+	}))
+}
+
+func TestOnlyAWitnessOfRunningMembersIsFollowed(t *testing.T) {
+	r := oldNetwork(t)
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		r.restart(ctx, host.VersionConfig{}, 3)
+		r.restart(ctx, host.VersionConfig{Floor: 2}, 0)
 		r.Zero(r.rules(ctx, 3).Running, "one member may lie")
-		r.restart(ctx, host.VersionConfig{}, 1)
-		r.EqualValues(1, r.rules(ctx, 3).Running, "two cannot")
+		r.restart(ctx, host.VersionConfig{Floor: 2}, 1)
+		r.EqualValues(2, r.rules(ctx, 3).Running, "two cannot")
+	}))
+}
+
+func TestFoundersReportAMemberWithOlderRules(t *testing.T) {
+	r := &rollout{Assertions: require.New(t)}
+	r.versions[3].Ceiling = new(uint32(1))
+	r.NoError(r.runIdle(func(ctx context.Context) {
+		r.Equal([]int{3}, r.rules(ctx, 0).Outdated)
+		r.Contains(r.rules(ctx, 0).Advice(), "--rules-ceiling 1")
 	}))
 }
 
@@ -89,21 +109,21 @@ func TestOldNetworkSwitchesOnlyWhenAQuorumAsks(t *testing.T) {
 		r.restart(ctx, host.VersionConfig{}, 0, 1, 2, 4)
 		r.Equal([]int{3}, r.rules(ctx, 4).Unsupported)
 		r.restart(ctx, host.VersionConfig{}, 3)
-		r.Contains(r.rules(ctx, 4).Advice(), "all members support rule version 1")
-		r.restart(ctx, host.VersionConfig{Ready: 1}, 0, 1, 4)
-		r.Equal(&host.VersionStatus{Ready: 1, Supported: 1, Unready: []int{2, 3}}, r.rules(ctx, 4))
-		r.restart(ctx, host.VersionConfig{Ready: 1}, 2)
+		r.Contains(r.rules(ctx, 4).Advice(), "all members support rule version 2")
+		r.restart(ctx, host.VersionConfig{Ready: 2}, 0, 1, 4)
+		r.Equal(&host.VersionStatus{Ready: 2, Supported: 2, Unready: []int{2, 3}}, r.rules(ctx, 4))
+		r.restart(ctx, host.VersionConfig{Ready: 2}, 2)
 		for node := range r.versions {
-			r.EqualValues(1, r.rules(ctx, node).Running, "without any decision")
+			r.EqualValues(2, r.rules(ctx, node).Running, "without any decision")
 		}
 	}))
 }
 
 func TestImpossibleVersionsAreRefused(t *testing.T) {
 	for want, v := range map[string]host.VersionConfig{
-		"the newest of smartbft is 1":         {Ready: 2},
+		"the newest of smartbft is 2":         {Ready: 3},
 		"the ceiling is 0":                    {Floor: 1, Ceiling: new(uint32)},
-		"the store has switched to version 1": {Ceiling: new(uint32)},
+		"the store has switched to version 2": {Ceiling: new(uint32)},
 	} {
 		r := &rollout{Assertions: require.New(t)}
 		err := r.runIdle(func(ctx context.Context) {
@@ -117,12 +137,16 @@ func TestImpossibleVersionsAreRefused(t *testing.T) {
 	}
 }
 
-// Stake moves in every block, a validator is dead, and the others restart at random moments.
+// Stake moves in every block, a validator is dead, and the others restart at random moments. The
+// network begins with version 0 or 1.
 func TestRunningNetworkSwitches(t *testing.T) {
 	forProtocols(t, func(t *testing.T, p host.Protocol) {
-		for seed := range long.Seeds(1, 500) {
+		for seed := range long.Seeds(2, 500) {
 			r, w := oldNetwork(t), &stakeWorld{online: []consensus.Weight{100, 200, 250, 300}, offline: []consensus.Weight{20}}
 			_, traits := p.Describe()
+			for node := range r.versions {
+				r.versions[node].Ceiling = new(uint32(seed % 2))
+			}
 			r.NoError(sim.Run(seed, func(ctx context.Context) error {
 				return w.run(ctx, Suite{Protocol: p, Configure: r.configure}, func(ctx context.Context, n *Network) error {
 					r.network = n
@@ -141,6 +165,62 @@ func TestRunningNetworkSwitches(t *testing.T) {
 			}).Err, "seed %d", seed)
 		}
 	}, weightedProtocols()...)
+}
+
+// One member builds no body under version 2. Its bodies lose their rounds, so the epochs
+// become strict at once, and at the same height on all nodes.
+func TestLeaderCannotPostponeStrictEpochs(t *testing.T) {
+	p := tendermint.Protocol()
+	epochs := map[uint64]host.Epoch{}
+	p.Table = observingEpochs(p.Table, func(e host.Epoch) {
+		if known, ok := epochs[e.Applied]; ok {
+			require.Equal(t, known.Strict, e.Strict)
+			require.Equal(t, known.Rotation.Priorities(), e.Rotation.Priorities())
+		}
+		epochs[e.Applied] = e
+	})
+	for old := range 4 {
+		clear(epochs)
+		w := &stakeWorld{online: []consensus.Weight{1000, 1000, 1000, 1000}}
+		configure := func(node int, c *host.Config) {
+			c.Versions.Floor = 2
+			if node == old {
+				c.Versions = host.VersionConfig{Floor: 1, Ceiling: new(uint32(1))}
+			}
+		}
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			return w.run(ctx, Suite{Protocol: p, Configure: configure}, func(ctx context.Context, n *Network) error {
+				return cmp.Or(n.Reach(ctx, 4), n.Stop(ctx, 0), n.Start(ctx, 0), n.Reach(ctx, uint64(len(w.makers)+4)))
+			})
+		}).Err)
+		require.Greater(t, len(epochs), 3)
+		for _, e := range epochs {
+			require.Equal(t, e.Number >= 2, e.Strict, "epoch %d", e.Number)
+		}
+	}
+}
+
+func TestOneLeaderCannotBeginStrictEpochs(t *testing.T) {
+	p := tendermint.Protocol()
+	p.Table = observingEpochs(p.Table, func(e host.Epoch) { require.False(t, e.Strict) })
+	w := &stakeWorld{online: []consensus.Weight{1000, 1000, 1000, 1000}}
+	configure := func(node int, c *host.Config) {
+		c.VoteFrom = 1 // so that it founds no network
+		c.Versions.Floor = 1
+		if node == 0 {
+			c.Versions.Floor = 2
+		}
+	}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		return w.run(ctx, Suite{Protocol: p, Configure: configure}, func(ctx context.Context, n *Network) error { return n.Reach(ctx, 10) })
+	}).Err)
+}
+
+func observingEpochs[T any](table func(host.Epoch) T, observe func(host.Epoch)) func(host.Epoch) T {
+	return func(e host.Epoch) T {
+		observe(e)
+		return table(e)
+	}
 }
 
 func TestEmptyStoresDoNotSwitchAnOldNetwork(t *testing.T) {
@@ -202,12 +282,12 @@ func TestCatchingUpDoesNotSwitchByOldWeights(t *testing.T) {
 			r.network = n
 			r.NoError(n.Stop(ctx, 4))
 			r.NoError(n.Reach(ctx, 12, 0, 1, 2, 3))
-			r.restart(ctx, host.VersionConfig{Ready: 1}, 0, 1)
+			r.restart(ctx, host.VersionConfig{Ready: 2}, 0, 1)
 			r.NoError(n.Start(ctx, 4))
 			r.NoError(n.Reach(ctx, 12, 4))
-			r.Equal(&host.VersionStatus{Supported: 1, Unready: []int{2, 3}}, r.rules(ctx, 4))
-			r.restart(ctx, host.VersionConfig{Ready: 1}, 2)
-			r.EqualValues(1, r.rules(ctx, 4).Running)
+			r.Equal(&host.VersionStatus{Supported: 2, Unready: []int{2, 3}}, r.rules(ctx, 4))
+			r.restart(ctx, host.VersionConfig{Ready: 2}, 2)
+			r.EqualValues(2, r.rules(ctx, 4).Running)
 			return nil
 		})
 	}).Err)

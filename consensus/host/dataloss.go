@@ -121,6 +121,9 @@ func ForgetUndecided(ctx context.Context, p Protocol, st store.Store) (uint64, e
 	}
 	space := records.Space{Store: st, Protocol: name}
 	last, _, err := decisions.ReadTip(st, space.Key(records.Tip))
+	if err == nil {
+		last.Epoch, err = inCurrentEra(space, last.Epoch)
+	}
 	if err != nil {
 		return 0, err
 	}

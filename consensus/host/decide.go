@@ -145,7 +145,7 @@ func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation 
 // countVoucher accepts a decision without a proof once a correct member must have sent its bodies.
 func (c *decider) countVoucher(member int, raw []byte) {
 	d, err := c.family.decodeDecision(raw)
-	if err != nil || d.Height != c.log.Height()+1 || d.Epoch != c.log.Tip().Epoch || len(d.Facts)+len(d.Proof) > 0 {
+	if err != nil || d.Height != c.log.Height()+1 || !c.family.continues(d.Epoch, c.log.Tip().Epoch) || len(d.Facts)+len(d.Proof) > 0 {
 		c.report.Stats.Refused++
 		return
 	}

@@ -91,9 +91,9 @@ func (s *messenger) receive(ctx context.Context, in inbox.Input) {
 	answered := false
 	for _, m := range in.Messages {
 		switch {
-		case member && m.Tag == directRules && m.Number == s.epoch.Number:
+		case member && m.Tag == directRules && m.Number == s.epoch.signed():
 			s.rules.postFrom(rule.Peer(from), m.Decoded)
-		case member && m.Tag == directRules && m.Number == s.epoch.Number+1: // the sender has applied a change first
+		case member && m.Tag == directRules && m.Number == s.epoch.signed()+1: // the sender has applied a change first
 			s.early.Hold(gate.Position{Epoch: m.Number}, inbox.Item{Input: inbox.Input{Kind: inbox.Direct, Peer: in.Peer, Messages: []inbox.Message{m}}})
 		case member && m.Tag == directAsk && !answered:
 			answered = true
@@ -114,7 +114,7 @@ func (s *messenger) send(m rule.Message) error {
 	if s.family.direct == nil {
 		return fmt.Errorf("%w: %s sent a %T, which is in neither Family.Facts nor Family.Direct", ErrConfig, s.family.name, m.Body)
 	}
-	raw := s.family.direct.Append(directHeader(directRules, s.epoch.Number), m.Body)
+	raw := s.family.direct.Append(directHeader(directRules, s.epoch.signed()), m.Body)
 	switch e := s.epoch; {
 	case len(raw) > s.config.Limits.FactBytes:
 		return fmt.Errorf("%w: a %T has %d bytes, Limits.FactBytes is %d", ErrConfig, m.Body, len(raw), s.config.Limits.FactBytes)

@@ -61,7 +61,7 @@ func (p *family) offender(t decisions.Tip, facts [2]wire.Fact, verify consensus.
 func (p *family) faulty(t decisions.Tip, d *decisions.Decision, verify consensus.Verifier) (members []consensus.Member) {
 	for _, b := range d.Decoded {
 		for _, e := range b.Evidence {
-			if m, err := p.offender(t, e, verify); err == nil && !slices.Contains(members, m) {
+			if m, err := p.offender(t.InEraOf(d), e, verify); err == nil && !slices.Contains(members, m) {
 				members = append(members, m)
 			}
 		}

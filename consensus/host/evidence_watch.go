@@ -44,7 +44,7 @@ func (w *voteWatch) keep(epoch Epoch, facts []*gate.Fact) {
 func (w *voteWatch) rival(peer string, f *gate.Fact) (rival *gate.Fact, author consensus.ID, admitted *Epoch) {
 	for i := range w.heights {
 		h := &w.heights[i]
-		if h.epoch.Number != f.Epoch || f.Author >= h.epoch.Members.Len() {
+		if h.epoch.signed() != f.Epoch || f.Author >= h.epoch.Members.Len() {
 			continue
 		}
 		author = h.epoch.Members.At(f.Author).ID

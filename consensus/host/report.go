@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
+	"github.com/synodkit/synod/consensus/internal/wire"
 )
 
 // reporter owns the Status and calls the hooks of Config. No decision of the host depends on its state.
@@ -23,11 +24,13 @@ type reporter struct {
 }
 
 func (r *reporter) beginEpoch(e Epoch, now time.Time) {
-	r.Status, r.round = Status{Epoch: e.Number, Voting: e.Voting(), Leader: -1, Since: now, Stats: r.Stats}, 0
+	r.Status, r.round = Status{Epoch: e.Number, Era: e.era, Voting: e.Voting(), Leader: -1, Since: now, Stats: r.Stats}, 0
 }
 
 // endEpoch removes what refers to the old members, since the status is published with the new ones.
-func (r *reporter) endEpoch() { r.Epoch, r.Round, r.Leader, r.DAG = r.log.Tip().Epoch, 0, -1, nil }
+func (r *reporter) endEpoch() {
+	r.Epoch, r.Round, r.Leader, r.DAG = wire.EpochNumber(r.log.Tip().Epoch), 0, -1, nil
+}
 
 func (r *reporter) entered(e Entered) {
 	r.Round, r.Leader, r.Idle, r.round = e.Round, e.Leader, e.Idle, e.Round
@@ -43,7 +46,7 @@ func (r *reporter) newRound(ctx context.Context) {
 }
 
 func (r *reporter) emit(ctx context.Context, e Event) {
-	e.Epoch, e.Round, e.Height = r.log.Tip().Epoch, r.round, cmp.Or(e.Height, r.log.Height()+1)
+	e.Epoch, e.Round, e.Height = wire.EpochNumber(r.log.Tip().Epoch), r.round, cmp.Or(e.Height, r.log.Height()+1)
 	r.config.Events.Emit(ctx, e)
 }
 
@@ -61,7 +64,7 @@ func firstBody(f *gate.Fact) chain.Hash {
 func (r *reporter) fact(ctx context.Context, f *gate.Fact) {
 	if r.config.Events.On() {
 		r.config.Events(ctx, Event{
-			Kind: EventFact, Epoch: f.Epoch, Height: r.log.Height() + 1, Round: f.View.Round,
+			Kind: EventFact, Epoch: wire.EpochNumber(f.Epoch), Height: r.log.Height() + 1, Round: f.View.Round,
 			Member: f.Signed.Origin, Step: f.Step(), Body: firstBody(f),
 		})
 	}

@@ -73,7 +73,7 @@ func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	}
 	table := h.family.table(*e)
 	h.omitted = newOmissions(table.Rules, h.family.traits, e.Self)
-	if h.table, h.link.space, err = openTable(ctx, table, records.TableName(h.family.name, e.Number), wiring); err != nil {
+	if h.table, h.link.space, err = openTable(ctx, table, records.TableName(h.family.name, e.signed()), wiring); err != nil {
 		return err
 	}
 	h.link.floors = h.link.readFloors()

@@ -45,7 +45,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	if m.To != rule.Host {
 		for i, k := range h.family.kinds {
 			if f, ok := k.fromRules(m.Body); ok {
-				f.Pool, f.Epoch = i, h.epoch.Number
+				f.Pool, f.Epoch = i, h.epoch.signed()
 				return h.facts.send(ctx, h.family.describeFact(f), m.To, false)
 			}
 		}
@@ -201,7 +201,7 @@ func (h *runner) planApply(ctx context.Context) error {
 // advance moves on from a decision that the application has applied.
 func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decisions.Tip) error {
 	handsOver := h.app.handsOver(d)
-	if handsOver && after.Epoch == h.epoch.Number {
+	if handsOver && after.Start == h.epoch.First {
 		return fmt.Errorf("%w: EndsEpoch was true for height %d, and Apply did not change the members", ErrDiverged, d.Height)
 	}
 	for _, b := range d.Decoded {
@@ -221,7 +221,7 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 	}
 	h.relay.Cut()
 	h.backlog.ReleaseDecisions(d.Height + 1)
-	if after.Epoch != h.epoch.Number || !h.epoch.Voting() && h.guard.mayVote() {
+	if after.Epoch != h.epoch.signed() || !h.epoch.Voting() && h.guard.mayVote() {
 		h.end(ctx, handsOver)
 		return nil
 	}

@@ -200,6 +200,9 @@ func (s *snapshotExchange) fetchFrom(ctx context.Context, k *snapshot.Keeper, as
 	if d.Height != at.Height || d.Epoch != before.Epoch || !bytes.Equal(bodiesDigest(d), meta.Bodies) || padded {
 		return nil, fmt.Errorf("%w: decision %d is not that of the snapshot", ErrRefused, d.Height)
 	}
+	if err := checkEra(d, s.gossip.progress.Load(ctx).Era); err != nil {
+		return nil, err
+	}
 	if s.family.proves != nil {
 		err = s.family.verifyDecision(validatorsOf(before), d, s.config.Verify)
 	}

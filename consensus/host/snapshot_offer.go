@@ -61,8 +61,8 @@ func decodeSharedMeta(raw []byte) (meta sharedMeta, at decisions.Tip, err error)
 }
 
 func encodeSharedMeta(before decisions.Tip, d *decisions.Decision, after decisions.Tip) ([]byte, error) {
-	rawBefore, err1 := before.Encode()
-	rawAfter, err2 := after.Encode()
+	rawBefore, err1 := before.InEraOf(d).Encode()
+	rawAfter, err2 := after.InEraOf(d).Encode()
 	meta, err3 := chain.Marshal(sharedMeta{Tip: rawAfter, Before: rawBefore, Bodies: bodiesDigest(d)})
 	return meta, errors.Join(err1, err2, err3)
 }

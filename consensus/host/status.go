@@ -30,6 +30,7 @@ type Status struct {
 	DAG      []Vertex         `json:"dag,omitempty"` // the newest, by arrival; shared, so do not change it
 
 	Rules *VersionStatus `json:"rules,omitempty"` // nil if the protocol has only one version
+	Era   uint64         `json:"era,omitempty"`   // see RecoverConfig.Era
 
 	Warning string `json:"warning,omitempty"` // see WarningNote
 

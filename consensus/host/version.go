@@ -59,6 +59,9 @@ type VersionStatus struct {
 	// that version, and that they are ready for it. They are indexes into Status.Members.
 	Unsupported []int `json:"unsupported,omitempty"`
 	Unready     []int `json:"unready,omitempty"`
+
+	// Outdated are the members that have stated that they support only versions below Running.
+	Outdated []int `json:"outdated,omitempty"`
 }
 
 // Advice says in one line what a switch waits for. It is empty if none is pending, or if s is nil.
@@ -67,6 +70,9 @@ func (s *VersionStatus) Advice() string {
 	case s == nil:
 	case s.Seen > s.Supported:
 		return fmt.Sprintf("a member runs rule version %d, and this one supports %d: upgrade it or raise its ceiling", s.Seen, s.Supported)
+	case len(s.Outdated) > 0:
+		return fmt.Sprintf("rule version %d is running, and %d of the members do not support it: upgrade them, or found the network "+
+			"with a ceiling (--rules-ceiling %d)", s.Running, len(s.Outdated), s.Running-1)
 	case s.Running >= s.Supported:
 	case len(s.Unsupported) > 0:
 		return fmt.Sprintf("rule version %d is not yet supported by %d of the members", s.Supported, len(s.Unsupported))

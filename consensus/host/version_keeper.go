@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/transport"
+	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -44,15 +45,12 @@ func newVersionKeeper(r *replica) *versionKeeper {
 // load reads the versions and applies the configuration. It must precede all writes to a new store.
 func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 	var stored storedVersions
-	raw, err := k.space.Get(k.space.Key(records.Versions))
-	if err == nil {
-		err = chain.Unmarshal(raw, &stored)
-	}
-	if err != nil && !errors.Is(err, store.ErrNotFound) {
-		return fmt.Errorf("reading %s: %w", k.space.Key(records.Versions), err)
+	err := readRecord(k.space, k.space.Key(records.Versions), &stored)
+	if err != nil {
+		return err
 	}
 	c := k.config.Versions
-	v := transport.Versions{Running: max(stored.Running, c.Floor), Supported: c.Limit(k.traits.Version), Epoch: tips.last.Epoch}
+	v := transport.Versions{Running: max(stored.Running, c.Floor), Supported: c.Limit(k.traits.Version), Epoch: wire.EpochNumber(tips.last.Epoch)}
 	if stored.Running > v.Supported {
 		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
 	}
@@ -178,6 +176,9 @@ func (k *versionKeeper) status(tx *stm.Tx) *VersionStatus {
 		v := k.of(tx, own, members.At(i).ID)
 		if s.Seen = max(s.Seen, v.Running); own.Running < own.Supported && v.Supported < own.Supported {
 			s.Unsupported = append(s.Unsupported, i)
+		}
+		if v.Supported > 0 && v.Supported < own.Running {
+			s.Outdated = append(s.Outdated, i)
 		}
 		if own.Running < own.Supported && v.Ready < own.Supported {
 			s.Unready = append(s.Unready, i)

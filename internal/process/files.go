@@ -1,6 +1,7 @@
 package process
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -20,14 +21,48 @@ type files interface {
 
 // Generation returns the number in a guard's file on the real file system. The error matches
 // [fs.ErrNotExist] if the file is missing.
-func Generation(path string) (uint64, error) { return readGeneration(realFiles{}, path) }
+func Generation(path string) (uint64, error) {
+	f, err := readGuardFile(realFiles{}, path)
+	return f.generation, err
+}
 
-func readGeneration(from files, path string) (uint64, error) {
+// copySuffix names a second copy of a guard's file, which a backup puts beside the first. While the two
+// are equal, the file is known to come from that backup.
+const copySuffix = ".backup"
+
+// UsedEra returns the last era in which a guard's file says that its validator has run. known is false if
+// there may have been a later one, because the file is missing, unused or from a backup.
+func UsedEra(ctx context.Context, path string) (era uint64, known bool, _ error) {
+	f, err := readGuardFile(filesOf(ctx), path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return 0, false, nil
+	}
+	copied, _ := readGuardFile(filesOf(ctx), path+copySuffix) // zero if there is none
+	return f.era, f.generation > 0 && f != copied, err
+}
+
+// guardFile is the content of a guard's file. The era has a line of its own, unless it is 0.
+type guardFile struct{ generation, era uint64 }
+
+func (f guardFile) encode() []byte {
+	text := fmt.Appendln(nil, f.generation)
+	if f.era > 0 {
+		text = fmt.Appendln(text, "era", f.era)
+	}
+	return text
+}
+
+func readGuardFile(from files, path string) (f guardFile, _ error) {
 	text, err := from.read(path)
 	if err != nil {
-		return 0, fmt.Errorf("recovery: %w", err)
+		return f, fmt.Errorf("recovery: %w", err)
 	}
-	return parseGeneration(path, text)
+	generation, era, hasEra := bytes.Cut(text, []byte("\nera "))
+	f.generation, err = parseGeneration(path, generation)
+	if err == nil && hasEra {
+		f.era, err = parseGeneration(path, era)
+	}
+	return f, err
 }
 
 func parseGeneration(where string, text []byte) (uint64, error) {

@@ -7,6 +7,7 @@ import (
 	"io/fs"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
@@ -26,6 +27,9 @@ type GuardConfig struct {
 	Store store.Store
 	Key   string // holds the generation in the store
 
+	// Idle says that no replica runs under this guard, so the store's era does not count as used.
+	Idle bool
+
 	// Due, if set, is asked before each advance, and skips it by returning false.
 	Due func(context.Context) bool
 	// Report, if set, receives the result of each advance, which is nil after a success. A failure
@@ -44,6 +48,7 @@ type Guard struct {
 	files      files
 	generation uint64 // in the store
 	recorded   uint64 // in the file
+	era        uint64 // the last in which the validator has run
 }
 
 // OpenGuard returns [ErrStale] if the store is older than the file says. It writes nothing.
@@ -71,10 +76,12 @@ func ReplaceGuard(ctx context.Context, c GuardConfig) (*Guard, error) {
 
 func readGuard(ctx context.Context, c GuardConfig) (g *Guard, err error) {
 	g = &Guard{config: c, files: filesOf(ctx)}
-	g.recorded, err = readGeneration(g.files, c.File)
+	file, err := readGuardFile(g.files, c.File)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+	g.recorded = file.generation
+	g.era = file.era
 	text, err := c.Store.Get([]byte(c.Key))
 	if errors.Is(err, store.ErrNotFound) {
 		return g, nil
@@ -158,11 +165,24 @@ func (g *Guard) record(ctx context.Context) error {
 		err = ticket.Wait(ctx)
 	}
 	if err == nil {
-		err = g.files.replace(g.config.File, text)
+		err = g.noteEra()
+	}
+	if err == nil {
+		err = g.files.replace(g.config.File, guardFile{g.generation, g.era}.encode())
 	}
 	if err != nil {
 		return fmt.Errorf("recovery: recording generation %d: %w", g.generation, err)
 	}
 	g.recorded = g.generation
 	return nil
+}
+
+// noteEra reads the store's era. A replica that replays the chain may enter another at any time.
+func (g *Guard) noteEra() error {
+	era, err := host.StoredEra(g.config.Store)
+	if g.config.Idle && era > 0 {
+		era-- // a repeated restore must arrive at the same era
+	}
+	g.era = max(g.era, era)
+	return err
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // A staked network of the release is upgraded under load, keeps its rules until a quorum asks, and then
-// goes through another change of stake under the new ones.
+// goes through two more changes of stake, which begin strict epochs.
 func TestRollingSwitchOfRules(t *testing.T) {
 	forEach(t, needRelease(t).outdatedRules, func(t *testing.T, protocol string) {
 		w := newNetwork(t, protocol, true)
@@ -29,32 +29,65 @@ func TestRollingSwitchOfRules(t *testing.T) {
 		w.start(released(testnet), w.nodes...)
 		w.bond()
 		await(t, "the bond counts", func() bool { l.submit(w.nodes[0]); return w.bonded(w.nodes[0]) })
-		stored := w.chain(w.nodes[0])
+		w.awaitFinality()
+		final := w.status(w.nodes[0]).Final
+		stored := w.chain(w.nodes[0])[:final]
+		before := w.status(w.nodes[0]).Rules
 
 		restart(w.nodes...)
-		w.flags = []string{"--rules", "1"}
+		w.flags = []string{"--rules", "2"}
 		restart(w.nodes[:size/2]...)
 		for _, n := range w.nodes {
 			await(t, n.name+" knows that half are ready", func() bool { return strings.Contains(w.status(n).RulesAdvice, "not ready: 2") })
-			require.Zero(t, w.status(n).Rules)
+			require.Equal(t, before, w.status(n).Rules)
 		}
-		require.Contains(t, run(t, current(testnet), "status", "--node", w.nodes[0].url()), "all members support rule version 1")
+		require.Contains(t, run(t, current(testnet), "status", "--node", w.nodes[0].url()), "all members support rule version 2")
 		restart(w.nodes[size/2:]...)
 		for _, n := range w.nodes {
-			await(t, n.name+" switches", func() bool { return w.status(n).Rules == 1 })
+			await(t, n.name+" switches", func() bool { return w.status(n).Rules == 2 })
 		}
 
-		w.bond()
-		await(t, "the second bond counts", func() bool {
-			l.submit(w.nodes[0])
-			return slices.ContainsFunc(getJSON[api.Validators](w.nodes[0], "/validators").Validators, func(v api.Validator) bool { return v.Weight == 1200 })
-		})
+		l.bondUpTo(1200)
+		l.bondUpTo(1300)
 		l.advance(5)
 		l.settle()
 		w.requirePrefix(w.nodes[0], stored)
 		run(t, current(testnet), "light", "bob", "--home", w.dir, "--consensus", protocol, "--node", w.nodes[0].url()) // by old and new certificates
 		stop(syscall.SIGTERM, w.nodes...)
 		w.requireRefusedByRelease(w.nodes[0])
+	})
+}
+
+// Three of today's nodes found a staked network with one of the release. Without a ceiling they say that it
+// needs one, and work together while the stake stays. With one, the stake may change.
+func TestRollingFoundersOfBothReleases(t *testing.T) {
+	if needRelease(t).versionedRules == "" {
+		t.Skip("the release states no versions")
+	}
+	forEach(t, "none 1", func(t *testing.T, ceiling string) {
+		w := newNetwork(t, "tendermint", true)
+		l := newLoad(w)
+		w.start(released(testnet), w.nodes[size-1])
+		w.flags = []string{"--rules-ceiling", ceiling}
+		w.start(current(testnet), w.nodes[:size-1]...)
+		l.advance(3)
+		if ceiling == "none" {
+			await(t, "the advice", func() bool { return strings.Contains(w.status(w.nodes[0]).RulesAdvice, "--rules-ceiling 1") })
+		} else {
+			l.bondUpTo(1100)
+			l.bondUpTo(1200)
+		}
+		l.advance(5)
+		l.settle()
+	})
+}
+
+// bondUpTo bonds once, and waits until node0 votes with the resulting weight.
+func (l *load) bondUpTo(weight uint64) {
+	l.bond()
+	await(l.t, "the bond counts", func() bool {
+		l.submit(l.nodes[0])
+		return slices.ContainsFunc(getJSON[api.Validators](l.nodes[0], "/validators").Validators, func(v api.Validator) bool { return v.Weight == weight })
 	})
 }
 
@@ -65,5 +98,6 @@ func (w *network) requireRefusedByRelease(n *server) {
 	defer time.AfterFunc(giveUpAfter, func() { _ = stdin.Close() }).Stop()
 	out, err := cmd.CombinedOutput()
 	require.Error(w.t, err)
-	require.Contains(w.t, string(out), "version 1000 instead of 1")
+	// The last is for a tip of strict epochs, which v0.3.0 reads before the version.
+	require.Regexp(w.t, "version 1000 instead of 1|the store has switched to version 2|storedTip", string(out))
 }

@@ -56,6 +56,8 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	beside := func(ctx context.Context, t *node.Tree) error { return accuse(ctx, t, offences) }
 	if traits.Merges { // a decision proves batches, and not their block
 		cfg.App, beside = &batchApp{app: blocks, bySlot: traits.MergesBySlot}, a.attestBlocks(e, traits, beside)
+	} else {
+		e.Finality.Verifier = a.inOwnEra(e.Finality.Verifier, verifier)
 	}
 	runOnce := func(ctx context.Context, t *node.Tree) error {
 		start, err := checkpoint(ctx, t, cfg.Members)
@@ -78,6 +80,16 @@ func (a *adapter) completeBFT(e *node.Engine, p host.Protocol, gadget *gadgetApp
 	}
 	a.replica, err = p.New(cfg)
 	return err
+}
+
+// inOwnEra keeps a state sync from taking a restored node to the blocks that the restore has abandoned.
+func (a *adapter) inOwnEra(verify light.Verifier, decisions *host.Verifier) light.Verifier {
+	return func(by light.Trust, b chain.Block, proof []byte) error {
+		if err := verify(by, b, proof); err != nil {
+			return err
+		}
+		return decisions.CheckEra(a.Store, slices.Concat(proof, b.Bytes()))
+	}
 }
 
 func (a *adapter) decisionProof(ctx context.Context, h *chain.Header) ([]byte, error) {

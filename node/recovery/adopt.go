@@ -57,6 +57,9 @@ func (c Config) adoptVotes(ctx context.Context, st store.Store, p host.Protocol)
 	for _, key := range c.Genesis.Keys {
 		member.Members = append(member.Members, consensus.ID(key))
 	}
+	if member.Era, err = c.chooseEra(ctx, st, p); err != nil {
+		return err
+	}
 	final, err := host.Recover(ctx, p, member)
 	var voteFrom uint64
 	switch {

@@ -89,7 +89,7 @@ func (c Config) builtIn(name string) engine {
 	}
 	return map[string]engine{
 		"leaderschedule": {producer: c.skipTurns, genesisOnly: true},
-		"tendermint":     {protocol: described{name: name}, genesisOnly: true},
+		"tendermint":     {protocol: described{name: name, traits: host.Traits{StrictFrom: 2}}, genesisOnly: true},
 		"raft":           {protocol: described{name: name, traits: host.Traits{Log: true, Recovers: true}}, genesisOnly: true},
 	}[name]
 }

@@ -49,6 +49,17 @@ type Config struct {
 	// members are ALL stopped, each from the same checkpoint. A log protocol without a Recover hook
 	// has no other way back.
 	Unsafe bool
+
+	// Era is what an Unsafe restart begins, so that nothing signed for the lost heights counts: see
+	// host.RecoverConfig.Era. Give all nodes the same one, above that of every earlier restart. Rejoin
+	// returns host.ErrEra for one that the checkpoint or GuardFile shows to be used. The default is the
+	// first that neither does, so it is right only at the first restart since the checkpoint, or if all
+	// validators still have their GuardFile. A protocol without eras ignores it.
+	Era uint64
+
+	// RequireEra makes Rejoin return host.ErrEra instead of using that default, unless a validator's
+	// GuardFile shows that this is the first restart since the checkpoint.
+	RequireEra bool
 }
 
 func (c Config) latestClock() time.Time { return c.Stopped.Add(cmp.Or(c.ClockSkew, 5*time.Second)) }
@@ -63,6 +74,8 @@ func (c Config) SafeSlot() chain.Slot {
 
 func (c Config) validate() error {
 	switch {
+	case c.Era > 0 && !c.Unsafe:
+		return fmt.Errorf("recovery: Config.Era is %d, but only a restart of all members, with Config.Unsafe, begins one", c.Era)
 	case c.Follower:
 	case c.Key.IsZero():
 		return errors.New("recovery: Config.Key is missing")
@@ -107,7 +120,9 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 		return err
 	}
 	if c.GuardFile != "" {
-		g, err := process.ReplaceGuard(ctx, guardConfig(c.GuardFile, st, c.Key.Public()))
+		config := guardConfig(c.GuardFile, st, c.Key.Public())
+		config.Idle = true
+		g, err := process.ReplaceGuard(ctx, config)
 		if err != nil {
 			return err
 		}

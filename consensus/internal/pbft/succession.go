@@ -29,7 +29,14 @@ type succession struct {
 	turnLength byte
 	byzantine  bool
 	switched   bool // this replica runs version 1
+
+	settled uint64 // below this height, a turn has one decision
 }
+
+// settlingHeights is for how long a strict epoch follows the host's rotation height by height. Longer turns
+// only sample that rotation, or follow the order of the keys. A member that changes its keys or weights
+// can aim at both, and this limits it to one attempt in so many heights.
+const settlingHeights = 256
 
 func (p *Protocol) successionOf(e host.Epoch) *succession {
 	s := &succession{
@@ -38,6 +45,9 @@ func (p *Protocol) successionOf(e host.Epoch) *succession {
 	}
 	if v := p.provenValue(e.Handover); v.lasting() {
 		s.handover = v
+	}
+	if e.Strict && s.turnLength > 0 {
+		s.settled = e.First + settlingHeights
 	}
 	return s
 }
@@ -60,7 +70,7 @@ func (s *succession) current(last Value, at host.View) turn { return s.turnAt(la
 func (s *succession) turnAt(last Value, at host.View, switched bool) turn {
 	t := s.turnAfter(last)
 	switch over := s.turnLength > 0 && t.decisions >= s.turnLength; {
-	case t.lasting && (t.decisions == 0 || over && !s.equal):
+	case t.lasting && (t.decisions == 0 || at.Height < s.settled || over && !s.equal):
 		t.leader, t.decisions = s.byRotation(at.Height, t.blacklist), 1
 	case over:
 		t.leader, t.decisions = s.inOrder(t), 1
@@ -83,6 +93,9 @@ func (s *succession) turnAt(last Value, at host.View, switched bool) turn {
 func (s *succession) byRotation(height uint64, blacklist []rule.Peer) rule.Peer {
 	const goldenRatio = 0x9e3779b97f4a7c15 // its fractional part, of 2^64
 	length := uint64(max(s.turnLength, 1))
+	if height < s.settled {
+		length = 1
+	}
 	lap := height / (length * uint64(s.members.Len()))
 	offset, _ := bits.Mul64(lap*goldenRatio, length)
 	if leader, ok := s.turns.At(height + offset); ok && !slices.Contains(blacklist, leader) {

@@ -118,6 +118,20 @@ func TestMovingStakeAmongKeysWinsFewTurns(t *testing.T) {
 	require.Less(t, ruletest.HopperShare(func(e host.Epoch) rule.Peer { return p.successionOf(e).byRotation(e.First, nil) }), 0.15)
 }
 
+func TestMovingStakeWinsNoTurnsInStrictEpochs(t *testing.T) {
+	p := rotating()
+	for _, weights := range []string{"1111", "1236"} {
+		set := weighted(t, weights)
+		e := host.Epoch{First: 9, Applied: 8, Members: set, Rotation: set.Rotation().Strict(), Version: 2, Strict: true}
+		s := p.successionOf(e)
+		last := s.value(turn{leader: 2, decisions: 1, lasting: true}, chain.Hash{1}, 0, Nobody)
+		for i := range settlingHeights + 2 {
+			last = s.value(s.current(last, host.View{Height: e.First + uint64(i)}), chain.Hash{1}, 0, Nobody)
+			require.EqualValues(t, e.Rotation.After(min(i, settlingHeights-1)).Leader(), last.Leader, "height %d of the epoch", i)
+		}
+	}
+}
+
 // leadersOf returns who makes each block while nobody fails.
 func leadersOf(set *consensus.Set, heights uint64) (all []rule.Peer) {
 	s, last := rotating().successionOf(host.Epoch{Members: set, Rotation: set.Rotation(), Version: 1}), Value{}

@@ -17,7 +17,8 @@ func CopyNode(to string, n Node) error {
 	if err != nil || string(generation) == "0\n" { // the original may run after the copy is made
 		generation = []byte("1\n")
 	}
-	return errors.Join(replace(filepath.Join(to, GenerationFile), generation), os.Remove(filepath.Join(to, StoreFolder)))
+	path := filepath.Join(to, GenerationFile) // by the second file, process.UsedEra knows that the first is a copy
+	return errors.Join(replace(path, generation), replace(path+".backup", generation), os.Remove(filepath.Join(to, StoreFolder)))
 }
 
 // CopyAccounts copies a network's genesis and account keys to a new directory.

@@ -4,6 +4,7 @@ package scenarios
 
 import (
 	"bytes"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -119,6 +120,30 @@ func TestCopiesOfFinalityProtocolsResumeFromABackup(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A restore of all members asks for no era, whether a guard file exists or not.
+func TestAllMembersAreRestoredTwiceFromOneBackup(t *testing.T) {
+	passesOn(t, v020)
+	dir := t.TempDir()
+	simulate(t, func(w *world) {
+		p := grandpa.Protocol()
+		nodes := w.runProtocol(p)
+		backup := nodes[0].config.Store
+		for range 2 {
+			for _, n := range nodes {
+				n.stop()
+			}
+			for _, n := range nodes {
+				file := filepath.Join(dir, n.config.Key.Public().String())
+				n.restore(backup, recovery.Config{Protocol: p, Stopped: env.Now(w.ctx), Unsafe: true, GuardFile: file})
+				_, err := recovery.OpenGuard(w.ctx, file, n.config.Store, n.config.Key.Public())
+				w.NoError(err)
+				w.NoError(n.start())
+			}
+			nodes[0].finalizeNewBlocks()
+		}
+	})
 }
 
 func TestReplacedRulesOfRaftAreNotIgnored(t *testing.T) {

@@ -15,4 +15,6 @@ type Defaults struct {
 	// Variants maps a protocol to the safer variant that a new stored network gets in its place: see
 	// catalog.Entry.Variant. A stored network that runs the protocol itself is warned at each start.
 	Variants map[string]string
+	// RequireEra is recovery.Config.RequireEra for store restore: it asks for --era instead of guessing.
+	RequireEra bool
 }

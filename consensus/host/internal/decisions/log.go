@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/store"
 )
@@ -150,6 +151,7 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 // it leaves. It must precede Load. decision is that of at, or empty.
 func (l *Log) Jump(ctx context.Context, at Tip, decision []byte) error {
 	space, before, b := l.config.Space, l.tip, new(store.Batch)
+	at.Epoch = max(at.Epoch, wire.InEra(at.Epoch, wire.Era(before.Epoch))) // without a decision, it has no era
 	raw, err := at.Encode()
 	if err != nil {
 		return err

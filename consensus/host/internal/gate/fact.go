@@ -82,7 +82,7 @@ func (f *Fact) Step() string { return f.Kind.Step(f.Slot) }
 // Place describes the fact's step and position for people.
 func (f *Fact) Place() string {
 	if f.View.Height == 0 {
-		return fmt.Sprintf("%s in epoch %d, round %d", f.Step(), f.Epoch, f.View.Round)
+		return fmt.Sprintf("%s in epoch %d, round %d", f.Step(), wire.EpochNumber(f.Epoch), f.View.Round)
 	}
 	return fmt.Sprintf("%s at height %d, round %d", f.Step(), f.View.Height, f.View.Round)
 }

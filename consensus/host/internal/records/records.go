@@ -20,6 +20,7 @@ const (
 	Abstention      = "/abstention"
 	Versions        = "/version"    // of the rules
 	Statements      = "/statements" // of the members, by which the replica has last switched its rules
+	Era             = "/era"        // absent in era 0
 	Convictions     = "/convicted/" // member ID; the epoch of its newest decided offence
 	Journal         = "/journal/"   // height, number
 	ValidBodies     = "/block/"     // height, hash
@@ -32,6 +33,9 @@ const (
 	LegacyManifest = "/manifest" // in place of LegacySnapshot, for a snapshot in parts
 	LegacyParts    = "/part/"    // height, index in 4 bytes
 )
+
+// StoreEra is a whole key. It repeats the current era for those who do not know the protocol.
+const StoreEra = "host_era"
 
 // DeletesMax bounds the deletions in one batch.
 const DeletesMax = 10_000

@@ -34,6 +34,8 @@ of another member, with blocks decided after this node stopped. --node waits for
 
 If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
 and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
+This begins a new era, in which nothing signed for those blocks counts. If the network may have been
+restarted since the checkpoint, give all nodes the same --era, above every earlier one.
 
 A node that cannot vote needs no restore: start it with an empty db/.`
 
@@ -45,6 +47,7 @@ type restoreOptions struct {
 	skew, timeout   time.Duration
 	unsafe, replace bool
 	follower        bool // the node cannot vote
+	era             uint64
 }
 
 func (p *program) newRestore() *cobra.Command {
@@ -55,6 +58,7 @@ func (p *program) newRestore() *cobra.Command {
 	f.DurationVar(&o.skew, "clock-skew", 5*time.Second, "how far any member's clock may be ahead of this machine's")
 	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
+	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
 	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/")
 	o.command(cmd, "restored", o.restore, "node", "from")
 	_ = cmd.MarkFlagRequired("home")
@@ -65,6 +69,8 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	switch {
 	case o.skew <= 0:
 		return sum, fmt.Errorf("--clock-skew %v: want more than 0", o.skew)
+	case o.era > 0 && !o.unsafe:
+		return sum, fmt.Errorf("--era %d: only a restore of all members, with --unsafe-allow-old, begins an era", o.era)
 	case o.timeout < 0:
 		return sum, fmt.Errorf("--timeout %v: want 0 or more", o.timeout)
 	}
@@ -94,7 +100,10 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 			return sum, err
 		}
 	}
-	cfg := recovery.Config{Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()), Unsafe: o.unsafe, Follower: o.follower}
+	cfg := recovery.Config{
+		Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()),
+		Unsafe: o.unsafe, Follower: o.follower, Era: o.era, RequireEra: o.app.Defaults.RequireEra,
+	}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n)
 		return err
@@ -102,6 +111,8 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	switch {
 	case errors.Is(err, store.ErrNotEmpty), errors.Is(err, pebble.ErrCorrupt), errors.Is(err, pebble.ErrForeign):
 		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
+	case errors.Is(err, host.ErrEra):
+		return sum, fmt.Errorf("%w; repeat this command with --era", err)
 	case errors.Is(err, recovery.ErrTooOld):
 		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
 	case err != nil:
@@ -123,14 +134,34 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 			return sum, err
 		}
 	}
+	var traits host.Traits
 	accept := func(protocol string) (catalog.Entry, error) {
 		entry, err := o.restorable(protocol, n)
 		if err != nil {
 			return entry, err
 		}
+		traits = entry.Traits
 		return entry, home.RecordConsensus(o.dataDir(), protocol)
 	}
-	return o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
+	sum, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
+	if err == nil && o.unsafe && traits.StrictFrom > 0 {
+		err = o.reportEra(st, traits)
+	}
+	return sum, err
+}
+
+// reportEra says what has become of the signatures for the lost blocks.
+func (o *restoreOptions) reportEra(st store.Store, traits host.Traits) error {
+	switch era, err := host.StoredEra(st); {
+	case err != nil:
+		return err
+	case era == 0:
+		o.warn("the checkpoint does not run rule version %d, so votes for the lost blocks stay valid and can get correct validators punished: "+
+			"if all nodes and light clients run this release, restore each again with --era 1; otherwise use store export", traits.StrictFrom)
+	case o.era == 0:
+		o.warn("this begins era %d: if another node names another era, or an earlier restore has used this one, restore all again with a higher --era", era)
+	}
+	return nil
 }
 
 // moveAside renames a store, if there is one. The caller holds the folder's lock.

@@ -1,0 +1,166 @@
+package hosted_test
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/consensus/grandpa"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/hosted"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/stm"
+)
+
+// restartInEra restores all validators from a backup, and starts them.
+func (c *cluster) restartInEra(backup []byte, era uint64) {
+	p := protocol(c.name)
+	if isGadget(c.name) {
+		p = grandpa.Protocol()
+	}
+	c.Crash(0, 1, 2, 3)
+	for i := range validators {
+		c.NoError(c.Rejoin(i, backup, recovery.Config{Genesis: c.Genesis, Key: key(i), Protocol: p, Stopped: env.Now(c.Ctx), Unsafe: true, Era: era}))
+	}
+	c.Start(0, 1, 2, 3)
+	c.Reach(0, 0, 1, 2, 3)
+}
+
+func (c *cluster) decideMore(blocks chain.BlockNo, who ...int) {
+	goal := c.Height(0) + blocks
+	for _, i := range who {
+		c.Await(i, "finality", func(tx *stm.Tx, n *replica) bool { return n.Finalized(tx).BlockNo >= goal })
+	}
+}
+
+// precommitsIn returns the votes in a certificate of Tendermint, by the signers' numbers.
+func (c *cluster) precommitsIn(certificate light.Certificate) map[int][]byte {
+	d, err := tendermint.DecodeDecision(slices.Concat(certificate.Proof, certificate.Block.Bytes()))
+	c.NoError(err)
+	votes := map[int][]byte{}
+	for i, signer := range d.Certificate.Signers {
+		votes[signer] = tendermint.Message{
+			Kind: tendermint.Precommit, Epoch: d.Epoch, Height: d.Height, Round: d.Round, ValidRound: tendermint.NoRound,
+			Value: d.Value(), Author: signer, Signature: d.Certificate.Signatures[i],
+		}.Bytes()
+	}
+	return votes
+}
+
+// convicts reports whether two certificates hold evidence against any validator.
+func (c *cluster) convicts(e *node.Engine, a, b light.Certificate) bool {
+	others := c.precommitsIn(b)
+	for signer, vote := range c.precommitsIn(a) {
+		for i := range validators {
+			if e.VerifyEvidence(ledger.Evidence{Offender: key(i).Public(), First: vote, Second: others[signer]}) == nil {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func TestSignaturesForLostHeightsDoNotCount(t *testing.T) {
+	for _, test := range []struct {
+		rules  uint32
+		height chain.BlockNo // of the backup
+		eras   []uint64
+		counts bool
+	}{
+		{rules: 2, height: 2, eras: []uint64{0, 2}},
+		{rules: 2, height: 0, eras: []uint64{0, 270101}},
+		{rules: 1, height: 2, eras: []uint64{1}},
+		{rules: 1, height: 2, eras: []uint64{0}, counts: true},
+	} {
+		simulate(t, "tendermint", func(c *cluster) {
+			c.slots(time.Second, 1000)
+			var engine *node.Engine
+			c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Versions.Ceiling = &test.rules }
+			c.BeforeStart = func(_ int, cfg *config) { engine = cfg.Engine }
+			c.Start(0)
+			c.Sleep(time.Second)
+			backup := c.Checkpoint(0)
+			c.Start(1, 2, 3)
+			if test.height > 0 {
+				c.Reach(test.height, 0)
+				backup = c.Checkpoint(0)
+			}
+			sixth := func() light.Certificate {
+				c.Reach(7, 0)
+				certificate, err := c.Node(0).Certificate(c.Ctx, 6)
+				c.NoError(err)
+				return certificate
+			}
+			lost := []light.Certificate{sixth()}
+			for _, era := range test.eras {
+				c.restartInEra(backup, era)
+				for _, old := range lost {
+					_, err := engine.Finality.Verifier.Verify(light.GenesisTrust(c.Genesis), old)
+					c.Equal(test.counts, err == nil, "as the target of a state sync: %v", err)
+				}
+				for _, old := range lost {
+					c.Equal(test.counts, c.convicts(engine, old, sixth()))
+				}
+				lost = append(lost, sixth())
+			}
+		})
+	}
+}
+
+// The backup is taken as an epoch begins, which under Gasper is during the handover. Node 4 then replays
+// the chain, and node 5 joins by state sync. Both would refuse proposals if they had other leaders.
+func TestChainGoesOnThroughASwitchAndTwoRestores(t *testing.T) {
+	simulate(t, bft+moreBFT+" gasper mysticeti bullshark grandpa-babe", func(c *cluster) {
+		versions := host.VersionConfig{Ceiling: new(uint32(1))}
+		c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Versions = versions }
+		changeStake := func(who int) {
+			before := c.Status(0).Epoch
+			c.send(0, who, coin.Transfer{Kind: coin.Bond, Amount: 100})
+			for i := 0; c.Status(0).Epoch == before; i++ {
+				c.Less(i, 10_000, "the epoch does not end")
+				c.Sleep(20 * time.Millisecond)
+			}
+		}
+		c.Start(0, 1, 2, 3)
+		c.Reach(1, 0)
+		c.weighs(0, 0, 1000) // the genesis has other weights than the ledger
+		c.decideMore(1, 0)
+		versions = host.VersionConfig{Ready: 2}
+		for i := range validators {
+			c.Crash(i)
+			c.Start(i)
+			c.Sleep(time.Second)
+		}
+		changeStake(1)
+		backup := c.Checkpoint(0)
+		for _, era := range []uint64{0, 2} {
+			c.decideMore(2, 0)
+			c.restartInEra(backup, era)
+		}
+		changeStake(2)
+		c.decideMore(8, 0)
+		c.At[5].Join = true
+		c.Start(4, 5)
+		c.decideMore(4, c.All()...)
+		c.Unblamed(c.All()...)
+		c.Crash(c.All()...)
+		c.Start(c.All()...)
+		c.Reach(1, 0)
+		c.decideMore(4, c.All()...)
+		c.Unblamed(c.All()...)
+		for _, i := range c.All() {
+			status := c.Status(i)
+			c.Equal([]uint64{3, 2, 0}, []uint64{status.Epoch, status.Era, status.Stats.Refused}, "epoch, era and refusals of node %d", i)
+			c.Empty(nodetest.Query(c, c.Node(i).Equivocations))
+		}
+		c.Positive(nodetest.Query(c, c.Node(5).Chain().Base).BlockNo, "it has joined by state sync")
+	})
+}
