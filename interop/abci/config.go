@@ -56,6 +56,10 @@ type Config struct {
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its store.
 	VoteFrom uint64
 
+	// Era is host.RecoverConfig.Era. Set it for the start at which all nodes go back to copies of one height.
+	// It has no effect on a store that has reached that era.
+	Era uint64
+
 	// Versions says when an existing network switches to newer consensus rules, and with them to blocks
 	// that carry the signers and the app hash of the block before.
 	Versions host.VersionConfig

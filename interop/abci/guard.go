@@ -12,10 +12,11 @@ import (
 )
 
 // openGuard refuses a store that is older than Config.GenerationFile says, unless Config.VoteFrom lies
-// beyond that store. Without such a file it returns nil.
+// beyond that store or Config.Era is new. Without such a file it returns nil.
 func (n *Node) openGuard(ctx context.Context) (*process.Guard, error) {
-	if n.config.GenerationFile == "" {
-		return nil, nil
+	newEra, err := n.beginEra(ctx)
+	if err != nil || n.config.GenerationFile == "" {
+		return nil, err
 	}
 	c := process.GuardConfig{
 		File: n.config.GenerationFile, Store: n.config.Store, Key: process.ValidatorKey(n.config.Key.Public()),
@@ -28,20 +29,23 @@ func (n *Node) openGuard(ctx context.Context) (*process.Guard, error) {
 	if !errors.Is(stale, process.ErrStale) {
 		return guard, stale
 	}
+	c.Due = nil // the next start must accept this store, although the key may have no power in it yet
+	if newEra {
+		return process.ReplaceGuard(ctx, c)
+	}
 	tip, _, err := n.loadTip()
 	if err != nil {
 		return nil, err
 	}
 	if n.config.VoteFrom <= tip.Decision {
 		return nil, fmt.Errorf("%w; put back the store that the node last ran with, or start with VoteFrom (--vote-from) well above "+
-			"the network's last decision; delete that file only if all nodes go back to copies of one moment", stale)
+			"the network's last decision; if all nodes go back to copies of one height, start each with the same new Era (--era)", stale)
 	}
 	// The host stores VoteFrom too, but only after the guard has made this store the newest.
 	self := n.config.Key.Public()
 	if err := host.Abstain(ctx, n.config.Protocol, n.config.Store, consensus.ID(self[:]), n.config.VoteFrom); err != nil {
 		return nil, err
 	}
-	c.Due = nil // the next start must accept this store, although the key may have no power in it yet
 	return process.ReplaceGuard(ctx, c)
 }
 

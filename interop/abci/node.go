@@ -26,13 +26,14 @@ import (
 
 // Node connects one ABCI application to a network of others.
 type Node struct {
-	config  Config
-	genesis genesis
-	blocks  blockStore
-	pool    *mempool
-	router  *host.Router
-	health  *health.Monitor
-	started atomic.Bool
+	config    Config
+	genesis   genesis
+	blocks    blockStore
+	pool      *mempool
+	router    *host.Router
+	health    *health.Monitor
+	started   atomic.Bool
+	startedAt stm.Var[int64] // as in blockID.Time
 
 	index      *indexer
 	websockets *websockets
@@ -96,6 +97,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return host.ErrRunning
 	}
 	defer n.setProgress(ctx, process.Stopped())
+	n.startedAt.Store(ctx, env.Now(ctx).UnixNano())
 	guard, err := n.openGuard(ctx)
 	if err != nil {
 		return err
@@ -169,8 +171,8 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 	if tip.Version == 0 && len(tip.Last) > 0 && c.Versions.Ready == 0 && slices.Contains(c.Requires, "commit_votes") {
 		return nil, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
 	}
-	if _, traits := c.Protocol.Describe(); traits.Version == 0 && c.Versions.Ready == 1 {
-		c.Versions.Ready = 0 // only the blocks have a version 1
+	if _, traits := c.Protocol.Describe(); traits.Version == 0 && c.Versions.Ready <= 2 {
+		c.Versions.Ready = 0 // only the blocks switch, whichever version of the built-in rules is asked for
 	}
 	return c.Protocol.New(host.Config{
 		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,

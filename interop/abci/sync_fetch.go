@@ -169,6 +169,9 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate, epochs []epoch
 	var unprovable error // no peer is to blame
 	decision, err := s.fetch(ctx, c, "proof", syncRequest{Kind: askDecision, Number: c.State.Decision}, func(raw []byte) error {
 		proven, err := s.verifier.Decision(signers, raw)
+		if err == nil {
+			err = s.verifier.CheckEra(s.config.Store, raw)
+		}
 		if errors.Is(err, host.ErrUnprovable) {
 			unprovable, err = err, nil
 		} else if err == nil && (proven.Height != c.State.Decision || chain.HashOf(proven.Payloads[0]) != c.State.Hash) {

@@ -50,6 +50,8 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 			if v.Block.Height > s.Height {
 				answers[i] = voteEarly
 			}
+		case n.mayBeAbandoned(ctx, s, v):
+			answers[i] = voteEarly
 		case len(v.Signature) == 0:
 			answers[i] = voteWanted
 		default:

@@ -85,6 +85,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
 	f.Uint64Var(&o.config.VoteFrom, "vote-from", 0, "after losing the store: the first decision to vote on")
+	f.Uint64Var(&o.config.Era, "era", 0, "when all nodes go back to copies: the same number on each, above all earlier ones")
 	f.StringVar(&o.config.GenerationFile, "generation-file", "", "the counter by which a validator notices an older store (default config/synod.generation-KEY)")
 	f.Uint32Var(&o.config.Versions.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
 	return withHome(c, &o.home, "the node's directory")

@@ -1,0 +1,45 @@
+package abci
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/process"
+)
+
+// beginEra moves the store into Config.Era. It reports whether the generation file has yet to learn of
+// that era, in which case an older store is no mistake.
+func (n *Node) beginEra(ctx context.Context) (unused bool, _ error) {
+	c := n.config
+	if c.Era == 0 {
+		return false, nil
+	}
+	stored, err1 := host.StoredEra(c.Store)
+	used, _, err2 := process.UsedEra(ctx, c.GenerationFile)
+	if err := errors.Join(err1, err2); err != nil {
+		return false, err
+	}
+	switch {
+	case c.Era <= stored:
+		return c.Era == stored && c.Era > used, nil
+	case c.Era <= used:
+		return false, fmt.Errorf("%w: Era (--era) is %d, and this node has already run in era %d", host.ErrEra, c.Era, used)
+	}
+	self := c.Key.Public()
+	_, err := host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
+	return true, err
+}
+
+// mayBeAbandoned reports whether a vote may be for a block that a restart of all nodes has lost. Such a
+// vote states no era, and would displace its signer's new ones. All lost blocks are older than this
+// process, so the vote for an older block waits until the node has that block.
+func (n *Node) mayBeAbandoned(ctx context.Context, s state, v vote) bool {
+	if v.Block.Time > n.startedAt.Load(ctx) || v.Block.Height < s.Height || v.Block == s.lastID() {
+		return false
+	}
+	era, err := host.StoredEra(n.config.Store)
+	return era > 0 || err != nil
+}
