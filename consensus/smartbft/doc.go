@@ -9,7 +9,8 @@
 // One proposal is in flight at a time. It passes pre-prepare, prepare and commit, and a quorum of
 // signed commits proves the decision to anybody.
 //
-// The leader rotates after three decisions. A member asks for a view change if a proposal is invalid
+// The leader rotates after three decisions, or after each early in a strict epoch.
+// A member asks for a view change if a proposal is invalid
 // or late, if an idle leader misses five heartbeats, or if a request is overdue. The new leader keeps
 // an in-flight proposal that may have been decided. Leaders that have failed go on a blacklist, and
 // lose their turns until they take part again.
