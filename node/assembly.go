@@ -171,6 +171,7 @@ func (n *assembly) connect(started time.Time) (err error) {
 	}
 	n.forkSync = &forkSync{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, conduct: n.conduct, evidence: n.evidence,
+		dialled: n.discovery.governor.Dialled, slots: newSlotHeaders(n.view),
 		candidates: chainsync.NewCandidates(), highest: stm.NewVar(chain.BlockNo(0)).Label("node.highest"),
 	}
 	n.txRelay = &txRelay{cfg: n.cfg, alerts: n.alerts, links: n.links, pool: n.pool}
@@ -189,6 +190,7 @@ func (n *assembly) connect(started time.Time) (err error) {
 		cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter,
 		handlers: n.responders(), followed: n.follower.has,
 	}
+	n.forkSync.guard = newSyncGuard(n.forkSync)
 	n.forkSync.rivals = newRivals(n.forkSync)
 	if n.forkSync.bodies, err = n.forkSync.newBodies(n.follower.RTT); err != nil {
 		return err
@@ -217,6 +219,9 @@ func (n *assembly) start(s *registry.Scope) {
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)
+	}
+	if n.forkSync.guard.enabled() {
+		s.Go("sync guard", n.forkSync.guard.run)
 	}
 	if n.forkSync.forecasts() {
 		s.Go("rivals", n.forkSync.rivals.run)

@@ -48,17 +48,34 @@ type forkSync struct {
 	view     *chainView
 	conduct  *conduct
 	evidence *evidence
+	dialled  func(*stm.Tx, p2p.PeerID) bool
 
 	candidates *chainsync.Candidates
 	bodies     *blockfetch.Client
 	rivals     *rivals
+	guard      *syncGuard
+	slots      slotHeaders
 	highest    *stm.Var[chain.BlockNo] // of all headers that peers have announced
 }
 
 func (fs *forkSync) allCandidates(tx *stm.Tx) (all []Candidate) {
 	for _, c := range fs.candidates.All(tx) {
 		progress := c.Progress(tx)
-		all = append(all, Candidate{Peer: c.Peer(), Headers: c.Fragment(tx), Idle: progress.Idle, Held: progress.Held})
+		all = append(all, Candidate{
+			Peer: c.Peer(), Headers: c.Fragment(tx), Idle: progress.Idle, Held: progress.Held,
+			Configured: fs.conduct.configured(c.Peer()), Chosen: fs.conduct.essentialIn(tx, c.Peer()) || fs.dialled(tx, c.Peer()),
+		})
+	}
+	return all
+}
+
+// fetchable returns the candidates without the surplus blocks of a slot that nothing extends.
+func (fs *forkSync) fetchable(tx *stm.Tx) []Candidate {
+	all := fs.allCandidates(tx)
+	for i, c := range all {
+		if c.Held == nil {
+			all[i].Headers = fs.slots.trim(tx, c.Headers)
+		}
 	}
 	return all
 }
@@ -67,7 +84,7 @@ func (fs *forkSync) allCandidates(tx *stm.Tx) (all []Candidate) {
 func (fs *forkSync) followChain(ctx context.Context, c p2p.Conn) error {
 	cfg := chainsync.ClientConfig{
 		Candidates: fs.candidates, Selection: fs.view.fragment, Check: fs.checkFrom(c.Peer), Prove: fs.cfg.Engine.Forks.CheckBatch, K: fs.cfg.K, DeepFork: fs.alerts.warnFork,
-		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil || fs.forecasts(),
+		Ahead: fs.cfg.Engine.Forks.Ahead, TrackProgress: fs.cfg.Engine.Forks.Limit != nil || fs.forecasts() || fs.guard.enabled(),
 	}
 	if fs.cfg.Engine.Forks.CheckLink != nil {
 		cfg.Check = func(ctx context.Context, h *chain.Header) error { return fs.conduct.checkSigned(ctx, c.Peer, h) }
@@ -162,6 +179,7 @@ func (fs *forkSync) noteHeader(ctx context.Context, peer p2p.PeerID, h *chain.He
 		return blameless{err} // our store has failed
 	}
 	first, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
+		fs.slots.note(tx, h)
 		if err := fs.view.chain.Invalid(tx, h.Hash()); err != nil || h.BlockNo() <= fs.highest.Get(tx) {
 			return false, p2p.Unproven(err) // its ledger may be newer
 		}
@@ -197,7 +215,7 @@ func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool
 // offered are the chains of the peers that are followed.
 func (fs *forkSync) offered(tx *stm.Tx) iter.Seq2[p2p.PeerID, chain.Fragment] {
 	return func(yield func(p2p.PeerID, chain.Fragment) bool) {
-		all := fs.allCandidates(tx)
+		all := fs.guard.limit(tx, fs.fetchable(tx))
 		if fs.cfg.Engine.Forks != nil && fs.cfg.Engine.Forks.Limit != nil {
 			all = fs.cfg.Engine.Forks.Limit(tx, fs.view.fragment(tx), all)
 		}

@@ -43,6 +43,7 @@ func (t nodeTree) Block(ctx context.Context, number chain.BlockNo) (chain.Block,
 // body makes a block producer wait while its chain is one that the network has left behind.
 func (t nodeTree) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 	tx.Check(!t.parts.pruning.stranded(tx) && !t.parts.pruning.atSnapshot(tx))
+	tx.Check(!t.parts.forkSync.guard.holdsBack(tx))
 	return t.proposer.body(tx, slot)
 }
 

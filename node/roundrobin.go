@@ -32,6 +32,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 	}
 	forks := &Forks{
 		CheckHeader: schedule.CheckHeader,
+		GuardSync:   true,
 		CheckBatch:  schedule.Prove,
 		Author:      func(h *chain.Header) sign.PublicKey { return schedule.Key(schedule.Leader(h.Slot())) },
 		Vouch:       func(block *chain.Header, after []*chain.Header) error { return schedule.Vouched(block.Slot(), after) },

@@ -72,7 +72,8 @@ func (t *Tree) Add(ctx context.Context, b chain.Block) error { return t.impl.add
 func (t *Tree) Has(ctx context.Context, block chain.Hash) bool { return t.impl.has(ctx, block) }
 
 // Body reads the tip and the mempool in tx. Call the result outside of tx for the body of a block
-// on that tip. It retries while most peers have pruned the blocks after that tip.
+// on that tip. It retries while most peers have pruned the blocks after that tip, or Forks.GuardSync
+// holds them back.
 func (t *Tree) Body(tx *stm.Tx, slot chain.Slot) func() []byte { return t.impl.body(tx, slot) }
 
 // Submit hands a block that this node has signed to chain selection. Losing to another block is no

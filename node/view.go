@@ -81,7 +81,7 @@ func (v *chainView) openForks() error {
 	if v.cfg.Engine.Forks == nil || v.cfg.Engine.Forks.Open == nil {
 		return nil
 	}
-	return v.cfg.Engine.Forks.Open(ChainSettings{K: v.cfg.K, Dials: len(v.cfg.Dial), EpochAt: func(slot chain.Slot) ledger.Epoch {
+	return v.cfg.Engine.Forks.Open(ChainSettings{K: v.cfg.K, Dials: v.cfg.configuredPeers(), EpochAt: func(slot chain.Slot) ledger.Epoch {
 		e, _ := v.exec.EpochAt(v.cfg.Initial, slot)
 		return e
 	}})

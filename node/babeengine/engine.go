@@ -49,7 +49,7 @@ func New(c Config) (*node.Engine, error) {
 	}
 	e := &engine{cfg: c, rules: rules}
 	forks := &node.Forks{ // closures, because open replaces the rules
-		Open: e.open, Author: babe.Author, Compare: babe.Compare,
+		Open: e.open, Author: babe.Author, Compare: babe.Compare, GuardSync: true,
 		CheckHeader: func(h *chain.Header) error { return e.rules.CheckHeader(h) },
 		CheckLink:   func(parent, h *chain.Header, stake ledger.Epoch) error { return e.rules.CheckLink(parent, h, stake) },
 	}

@@ -46,6 +46,7 @@ func (l *log) fillGap(ctx context.Context, c p2p.Conn) error {
 		return err
 	}
 	for source := l.gap.NewSource(); ; {
+		source.Essential = true // only members are admitted
 		var n int
 		err := source.Fill(ctx, func(first, _ chain.BlockNo) (gap.Answer, error) {
 			got, err := peer.Ask(since{Number: uint64(first)})

@@ -12,8 +12,8 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/praos"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/internal/bootstrap"
 	"github.com/synodkit/synod/node/internal/forging"
-	"github.com/synodkit/synod/node/praosengine/internal/bootstrap"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -32,7 +32,8 @@ type Config struct {
 	Standby bool
 
 	// PeersMin is how many peers a syncing node needs before blocks become final. Choose it so that
-	// one of them is honest and up to date. The default is 1.
+	// one of them is honest and up to date. The default is 1. Peers that are neither validators nor dialled
+	// count only if node.Config.Dial has fewer, or after twelve times Patience.
 	PeersMin int
 	// Patience is how long a syncing node waits for a peer that owes headers, and for as many peers as
 	// it dials. The default is 10 s.
@@ -104,6 +105,7 @@ func (e *engine) open(s node.ChainSettings) (err error) {
 		K: s.K, Window: min(c.Params.SlotsFor(3*s.K), e.rules.EpochSlots()),
 		Patience: cmp.Or(c.Patience, 10*time.Second), PeersMin: max(c.PeersMin, 1), PeersExpected: s.Dials,
 	}
+	e.genesis.PublicAfter = publicAfterPatiences * e.genesis.Patience
 	e.forks.Ahead = e.genesis.Ahead()
 	if len(c.JoinStake.Validators) == 0 {
 		c.JoinStake = s.EpochAt(0)

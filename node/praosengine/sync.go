@@ -3,22 +3,28 @@ package praosengine
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/praosengine/internal/bootstrap"
+	"github.com/synodkit/synod/node/internal/bootstrap"
 	"github.com/synodkit/synod/stm"
 )
 
 // staleBlocks is the age of a tip, in expected blocks, at which a node no longer counts as caught up.
 const staleBlocks = 60
 
+// publicAfterPatiences is how many times Config.Patience pass before public peers replace chosen ones.
+const publicAfterPatiences = 12
+
 func peersOf(candidates []node.Candidate) []bootstrap.Peer {
 	peers := make([]bootstrap.Peer, len(candidates))
 	for i, c := range candidates {
-		peers[i] = bootstrap.Peer{ID: string(c.Peer), Headers: c.Headers, Idle: c.Idle, Held: c.Held}
+		peers[i] = bootstrap.Peer{
+			ID: string(c.Peer), Origin: bootstrap.OriginOf(c.Configured, c.Chosen), Headers: c.Headers, Idle: c.Idle, Held: c.Held,
+		}
 	}
 	return peers
 }
@@ -46,7 +52,10 @@ func (e *engine) atLimit(tx *stm.Tx, t *node.Tree) bool {
 		return false
 	}
 	peers, stake := peersOf(t.Candidates(tx)), t.EpochAt(tx, 0)
-	if len(peers) == 0 && e.signer != nil && 2*stake.WeightOf(e.signer.Issuer()) > stake.Total() {
+	alone := !slices.ContainsFunc(peers, func(p bootstrap.Peer) bool {
+		return p.Origin != bootstrap.Public || p.Headers.Tip().BlockNo > t.Tip(tx).BlockNo
+	})
+	if alone && e.signer != nil && 2*stake.WeightOf(e.signer.Issuer()) > stake.Total() {
 		return false
 	}
 	return t.Tip(tx).BlockNo >= e.genesis.Judge(*state, t.Headers(tx), peers).ForgeHeight
@@ -92,8 +101,9 @@ func (e *engine) catchUp(ctx context.Context, t *node.Tree) error {
 		case now != last:
 			last, unchanged = now, 0
 		case now.atLimit && unchanged > 2*e.genesis.Patience:
-			warn(ctx, t, fmt.Errorf("syncing waits at block %d for peers that agree on a chain: %d are followed, at least %d are needed",
-				now.height, now.peers, e.genesis.PeersMin))
+			warn(ctx, t, fmt.Errorf("syncing waits at block %d for peers that agree on a chain: %d are followed, at least %d are needed; "+
+				"public peers replace dialled ones after %v",
+				now.height, now.peers, e.genesis.PeersMin, e.genesis.PublicAfter))
 		}
 	}
 	return nil

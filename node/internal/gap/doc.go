@@ -2,8 +2,8 @@
 //
 // # Concurrency
 //
-// Any number of sessions may offer to fill a [Gap]. One fetches at a time, unless it is slow. One
-// appends at a time.
+// Any number of sessions may offer to fill a [Gap]. One fetches at a time, unless it is slow, or its peer
+// is public and the other's is essential. One appends at a time.
 //
 // # Errors
 //

@@ -17,16 +17,23 @@ type Gap struct {
 	upto   *stm.Var[chain.BlockNo]
 	failed *stm.Var[error]
 
-	fetching  *stm.Var[int]       // sessions
-	fullAt    *stm.Var[time.Time] // when the last full answer was appended
-	appending *gate.Semaphore
+	all, essential activity
+	appending      *gate.Semaphore
 }
+
+// activity is what a group of sessions does.
+type activity struct {
+	fetching *stm.Var[int]       // sessions
+	fullAt   *stm.Var[time.Time] // when the last full answer was appended
+}
+
+func newActivity() activity { return activity{stm.NewVar(0), stm.NewVar(time.Time{})} }
 
 // New returns a closed gap.
 func New(tip func(*stm.Tx) chain.BlockNo) *Gap {
 	return &Gap{
 		tip: tip, upto: stm.NewVar(chain.BlockNo(0)).Label("blocks missing"), failed: stm.NewVar[error](nil),
-		fetching: stm.NewVar(0), fullAt: stm.NewVar(time.Time{}), appending: gate.NewSemaphore(1),
+		all: newActivity(), essential: newActivity(), appending: gate.NewSemaphore(1),
 	}
 }
 
@@ -53,12 +60,14 @@ const waitMin = 500 * time.Millisecond
 
 // Source is one peer's session. It belongs to one task.
 type Source struct {
+	Essential bool // it waits only for other sessions that have this set
+
 	gap  *Gap
 	wait time.Duration // for other sessions, before it asks beside them
 }
 
 // NewSource returns the state of a new session.
-func (g *Gap) NewSource() *Source { return &Source{g, waitMin} }
+func (g *Gap) NewSource() *Source { return &Source{gap: g, wait: waitMin} }
 
 // Answer is consecutive blocks in any encoding.
 type Answer struct {
@@ -82,14 +91,21 @@ func NewAnswer(blocks [][]byte, count, bytes int) Answer {
 // answer had new blocks. So slow peers, however many, do not hold up a fast one.
 func (s *Source) Fill(ctx context.Context, ask func(from, upto chain.BlockNo) (Answer, error), add func(chain.BlockNo, []byte) error) error {
 	g := s.gap
+	groups := []activity{g.all}
+	if s.Essential {
+		groups = append(groups, g.essential)
+	}
+	heeded := groups[len(groups)-1]
 	since, err := stm.Query(ctx, func(tx *stm.Tx) time.Time { tx.Check(g.Open(tx)); return env.Time(tx) })
 	if err != nil {
 		return err
 	}
 	span, err := stm.Query(ctx, func(tx *stm.Tx) [2]chain.BlockNo {
-		tx.Check(g.fetching.Get(tx) == 0 || env.Reached(tx, since.Add(s.wait)) && env.Reached(tx, g.fullAt.Get(tx).Add(s.wait)))
+		tx.Check(heeded.fetching.Get(tx) == 0 || env.Reached(tx, since.Add(s.wait)) && env.Reached(tx, heeded.fullAt.Get(tx).Add(s.wait)))
 		tx.Check(g.Open(tx))
-		g.fetching.Set(tx, g.fetching.Get(tx)+1)
+		for _, a := range groups {
+			a.fetching.Set(tx, a.fetching.Get(tx)+1)
+		}
 		return [2]chain.BlockNo{g.tip(tx) + 1, g.upto.Get(tx)}
 	})
 	if err != nil {
@@ -105,8 +121,11 @@ func (s *Source) Fill(ctx context.Context, ask func(from, upto chain.BlockNo) (A
 		s.wait = 0
 	}
 	return errors.Join(err, stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
-		if g.fetching.Set(tx, g.fetching.Get(tx)-1); answer.full && added == len(answer.blocks) {
-			g.fullAt.Set(tx, env.Time(tx))
+		for _, a := range groups {
+			a.fetching.Set(tx, a.fetching.Get(tx)-1)
+			if answer.full && added == len(answer.blocks) {
+				a.fullAt.Set(tx, env.Time(tx))
+			}
 		}
 		return nil
 	}))

@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -20,18 +21,23 @@ const (
 type Rule struct {
 	K        int
 	Window   chain.Slot // after a fork, in which blocks are counted
+	Lead     int        // if set, it replaces the default of Ahead
 	Patience time.Duration
 
 	PeersMin      int // one of so many peers is assumed to be honest
-	PeersExpected int // so many are waited for, as long as Patience
+	PeersExpected int // so many are configured, and are waited for as long as Patience
+
+	PublicAfter time.Duration // until public peers count in place of chosen ones that do not answer
 }
 
 // Ahead returns by how many headers a peer must be allowed to lead, to show a whole window.
-func (r Rule) Ahead() int { return max(int(r.Window), r.K) + 64 }
+func (r Rule) Ahead() int { return cmp.Or(r.Lead, max(int(r.Window), r.K)+64) }
 
 // State is immutable. The zero State is that of a node that starts to sync.
 type State struct {
-	waited  time.Duration // with fewer than PeersExpected
+	age     time.Duration // with any peer, up to Patience
+	waited  time.Duration // with a chosen peer, but fewer than PeersExpected
+	lacking time.Duration // with peers, but too few chosen ones that answer
 	buckets map[string]bucket
 }
 
@@ -40,14 +46,34 @@ type bucket struct {
 	highest       chain.BlockNo
 }
 
+// bucketOf returns a peer's bucket. Identities are free, so for all but the configured peers patience
+// runs from the start of the sync, and a latecomer earns it only by headers above the selection.
+func (s State) bucketOf(p Peer, selection chain.Fragment) bucket {
+	b, known := s.buckets[p.ID]
+	if p.Origin != Configured && (!known || p.Idle) {
+		return bucket{spent: s.age, highest: max(b.highest, selection.Tip().BlockNo)}
+	}
+	return b
+}
+
 // Step returns the state one Tick later. A peer spends patience while it owes a header, unless it is
 // we who hold it up (Limit on Patience).
 func (r Rule) Step(s State, selection chain.Fragment, peers []Peer) State {
-	next := State{buckets: make(map[string]bucket, len(peers))}
-	if len(peers) < r.PeersExpected {
+	next := State{age: s.age, buckets: make(map[string]bucket, len(peers))}
+	c := r.count(s, selection, peers)
+	if len(peers) > 0 {
+		next.age = min(s.age+Tick, r.Patience)
+	}
+	if c.configured < r.PeersExpected {
 		next.waited = s.waited
-		if len(peers) > 0 {
+		if c.chosen > 0 {
 			next.waited += Tick
+		}
+	}
+	if r.lacksChosen(c) {
+		next.lacking = s.lacking
+		if len(peers) > 0 {
+			next.lacking += Tick
 		}
 	}
 	for id, b := range s.buckets {
@@ -56,8 +82,8 @@ func (r Rule) Step(s State, selection chain.Fragment, peers []Peer) State {
 		}
 	}
 	for _, p := range peers {
-		b := s.buckets[p.ID]
-		if !p.Idle && p.Held == nil && p.height() < selection.Tip().BlockNo+chain.BlockNo(r.Ahead()) {
+		b := s.bucketOf(p, selection)
+		if r.owes(p, selection) {
 			b.spent += Tick
 		}
 		highest := max(b.highest, p.height())
@@ -77,7 +103,8 @@ type Verdict struct {
 	// block that decides between them. It is one above Height if only that block is missing for the
 	// selection to win its disputes.
 	ForgeHeight chain.BlockNo
-	// Chains has the contenders' headers up to Height, by peer.
+	// Chains has the contenders' headers up to Height, by peer, and short forks of public peers as far
+	// as they make nothing final.
 	Chains map[string]chain.Fragment
 	// CaughtUp says that no contender has more to offer (Genesis State Machine).
 	CaughtUp bool
@@ -85,11 +112,10 @@ type Verdict struct {
 
 // Judge compares the peers' chains. That of a peer without patience left counts as complete.
 func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
-	contenders, shared := slices.Clone(peers), selection.Anchor()
-	for i, p := range peers {
-		contenders[i].Idle = p.Idle || s.buckets[p.ID].spent >= r.Patience
-	}
-	enough := len(peers) >= r.PeersMin && (len(peers) >= r.PeersExpected || s.waited >= r.Patience)
+	c := r.count(s, selection, peers)
+	contenders, sources := r.split(s, c, selection, peers)
+	shared := selection.Anchor()
+	enough := r.enough(s, c)
 	if enough {
 		contenders, shared = r.contenders(selection, contenders)
 	}
@@ -103,17 +129,21 @@ func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
 	finished := enough
 	for _, p := range contenders {
 		finished = finished && p.Idle && p.height() <= selection.Tip().BlockNo
-		v.Chains[p.ID] = upTo(p.Headers, v.Height)
+		v.Chains[p.ID] = UpTo(p.Headers, v.Height)
 	}
 	// One contender must have said so itself: timeouts alone may be our own link's fault.
 	v.CaughtUp = finished && slices.ContainsFunc(peers, func(p Peer) bool {
 		_, contends := v.Chains[p.ID]
 		return contends && p.Idle
 	})
+	for _, p := range sources {
+		v.Chains[p.ID] = UpTo(p.Headers, selection.Anchor().BlockNo+chain.BlockNo(r.K))
+	}
 	return v
 }
 
-func upTo(f chain.Fragment, height chain.BlockNo) chain.Fragment {
+// UpTo returns the part of a fragment that is no higher than height.
+func UpTo(f chain.Fragment, height chain.BlockNo) chain.Fragment {
 	switch anchor := f.Anchor(); {
 	case height <= anchor.BlockNo:
 		return chain.NewFragment(anchor)

@@ -4,6 +4,6 @@
 //
 // # Limits
 //
-// One peer must be honest, up to date, and send 50 headers a second. Each further identity that
-// withholds headers can delay syncing by Rule.Patience.
+// One peer must be honest, up to date, and send 50 headers a second. A configured peer that withholds
+// headers can delay syncing by Rule.Patience, and so can all other peers together.
 package bootstrap

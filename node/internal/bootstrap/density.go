@@ -11,6 +11,7 @@ import (
 // Peer is what is known of a peer's chain.
 type Peer struct {
 	ID      string
+	Origin  Origin
 	Headers chain.Fragment
 	Idle    bool          // it has no further header
 	Held    *chain.Header // its next header, which we cannot check yet
@@ -20,12 +21,16 @@ func (p Peer) height() chain.BlockNo { return p.Headers.Tip().BlockNo }
 
 // contenders returns the peers whose chains may be the densest, and the last block that they share.
 func (r Rule) contenders(selection chain.Fragment, peers []Peer) ([]Peer, chain.Tip) {
+	// The final block may have moved while a peer looked for the intersection.
+	arriving := slices.ContainsFunc(peers, func(p Peer) bool {
+		return r.owes(p, selection) && p.height() < selection.Anchor().BlockNo
+	})
 	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool {
 		_, reachable := p.Headers.Index(selection.Anchor().Point)
 		return !reachable
 	})
-	if len(peers) == 0 {
-		return nil, selection.Anchor()
+	if len(peers) == 0 || arriving {
+		return peers, selection.Anchor()
 	}
 	// Of two equally dense chains, the shorter loses.
 	slices.SortStableFunc(peers, func(a, b Peer) int { return cmp.Compare(a.height(), b.height()) })

@@ -62,6 +62,7 @@ func TestJudge(t *testing.T) {
 		{"slow peer", "aaa", "a aaaaa!", "a aaaaa!", 3, false},
 		{"peer that is behind", "aaa", "a! aaaaa!", "aaaaa!", 7, false},
 		{"fork not yet reached", "", "aaaa! ab!", "aaaa! ab!", 3, false},
+		{"peer that has yet to reach the final block", "aabb", "a aabbbb!", "aabbbb!", 4, false},
 		{"two forks", "a", "aaaa! ab! c!", "aaaa!", 6, false},
 		{"fork below the final block", "aaa", "aaa! bbbbbb!", "aaa!", 5, true},
 	} {
