@@ -82,6 +82,9 @@ func newAssembly(cfg *settings) (_ *assembly, err error) {
 	if limits.Greedy == nil {
 		limits.Greedy = n.conduct.greedy
 	}
+	if limits.Essential == nil {
+		limits.Essential = n.conduct.essentialIn
+	}
 	n.links = &links{
 		cfg: n.cfg, conduct: n.conduct,
 		sessions: peers.NewSessions(), accounts: account.New(limits),
@@ -96,6 +99,7 @@ func newAssembly(cfg *settings) (_ *assembly, err error) {
 }
 
 func (n *assembly) newJoiner() *joiner {
+	n.cfg.retainConfigured()
 	n.acceptor = &acceptor{
 		cfg: n.cfg, alerts: n.alerts, links: n.links, greeter: n.greeter,
 		followed: func(*stm.Tx, p2p.PeerID) bool { return false },
@@ -202,6 +206,7 @@ func (n *assembly) connect(started time.Time) (err error) {
 // start runs the components' tasks in s.
 func (n *assembly) start(s *registry.Scope) {
 	cfg := n.cfg
+	cfg.retainConfigured()
 	s.Go("remember", func(ctx context.Context) error { return cfg.Peers.Keep(ctx, cfg.Store) })
 	s.Go("enforce", func(ctx context.Context) error { return cfg.Peers.Enforce(ctx, cfg.Network.Disconnect) })
 	goInOwnScope(s, "accept", n.acceptor.accept)

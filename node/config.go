@@ -105,7 +105,7 @@ type Config[S, X any] struct {
 	Targets governor.Targets // how many peers to find besides; the zero value finds none, and follows whoever is connected
 
 	// Account says how much of its peers' demands the node can take: who takes more than its share waits while others want theirs. Greedy is the peer ledger's, if nil,
-	// which spares members and the peers of Dial.
+	// which spares members and the peers of Dial. Those are also the default of Essential, so PublicUploadBytesPerSecond caps the upload to all others.
 	Account account.Config
 
 	// Engine is the consensus protocol. The default is EngineOf(Order), or else RoundRobin with Key.

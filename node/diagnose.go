@@ -103,6 +103,7 @@ func (d *diagnoser) examine(ctx context.Context) error {
 		next := d.advance(tx, now)
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
 		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), d.checkWeakened(tx))
+		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network))
 		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 		d.publish(tx, next.found)
 		if stalled := next.still >= d.cfg.stallAfter(); stalled != d.stalled.Get(tx) {

@@ -2,15 +2,36 @@ package node
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/stm"
 )
 
 // retainer is a Network whose host closes surplus connections unless it is told which ones matter.
 type retainer interface {
 	Retain(needed, useful []p2p.PeerID)
+}
+
+// reservesPlaces reports whether the network exempts needed peers from its limits and bans.
+func (c *settings) reservesPlaces() bool {
+	network, ok := c.Network.(interface{ Reserves() bool })
+	return ok && network.Reserves()
+}
+
+// retainConfigured reserves places for the peers of Config.Dial. It must precede the first dial.
+func (c *settings) retainConfigured() {
+	network, ok := c.Network.(retainer)
+	if !ok || !c.reservesPlaces() {
+		return
+	}
+	var configured []p2p.PeerID
+	for _, addr := range c.Dial {
+		configured = append(configured, peersharing.PeerOf(addr))
+	}
+	network.Retain(configured, nil)
 }
 
 // retain keeps the network informed of the peers that matter, until ctx ends.
@@ -35,11 +56,15 @@ type valuedPeers struct{ needed, useful []p2p.PeerID }
 
 // valued returns the peers to protect and those to prefer. The configuration bounds the protected ones:
 // without Targets.Active anybody can become active, and must not escape the host's limits that way.
+// Validators stay needed while they are away. Public peers never get reserved places.
 func (d *discovery) valued(tx *stm.Tx) (v valuedPeers) {
+	v.needed = slices.Concat(slices.Sorted(maps.Keys(d.members.peers.Get(tx))), slices.Sorted(maps.Keys(d.members.bonded.Get(tx))))
 	for _, p := range d.governor.Peers(tx) {
 		_, member := d.members.keyOf(tx, p.ID)
+		chosen := p.Connected && (p.Dialled || p.Active && d.cfg.Targets.Active > 0)
 		switch {
-		case p.Root, p.Connected && (member || p.Dialled || p.Active && d.cfg.Targets.Active > 0):
+		case member: // listed already
+		case p.Root, chosen && !d.cfg.reservesPlaces():
 			v.needed = append(v.needed, p.ID)
 		case p.Connected:
 			v.useful = append(v.useful, p.ID)

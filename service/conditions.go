@@ -55,6 +55,9 @@ func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
 	if err := g.config.Node.guard.failure.Get(tx); err != nil {
 		all = append(all, process.Unguarded(err))
 	}
+	if c := process.CheckPeerLimits(tx, g.config.Node.config.Network); c.Kind != "" {
+		all = append(all, c)
+	}
 	return all
 }
 

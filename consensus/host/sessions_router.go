@@ -5,6 +5,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/internal/transport"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -48,6 +49,10 @@ type RouterConfig struct {
 	// The network then keeps places for the peers of [Router.Essential]. Set it unless the program
 	// calls that method itself.
 	Retain bool
+
+	// Accounts, if set, are charged for the replicas' sessions, but not for the streams of Other. Set it if
+	// public peers are served, with [Router.Essential] as account.Config.Essential.
+	Accounts *account.Accounts
 }
 
 // Router is [Serve] for replicas and addresses that come and go, or for a network that also carries
@@ -68,7 +73,7 @@ func NewRouter(c RouterConfig) *Router {
 		panic("host: RouterConfig.Network is nil")
 	}
 	return &Router{router{transport.NewRouter(transport.RouterConfig{
-		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Retain: c.Retain,
+		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Retain: c.Retain, Accounts: c.Accounts,
 	})}}
 }
 

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -25,6 +26,23 @@ func CheckDisk(st store.Store) health.Condition {
 		Kind: health.DiskFull, Warning: true,
 		Cause:  fmt.Sprintf("the store's disk has %d of %d MiB free", free>>20, total>>20),
 		Remedy: "enlarge it or retain fewer blocks, since the node stops when it is full",
+	}
+}
+
+// CheckPeerLimits warns while a network turns peers away. Otherwise it returns the zero Condition.
+func CheckPeerLimits(tx *stm.Tx, network p2p.Network) health.Condition {
+	limited, ok := network.(interface{ LimitReached(*stm.Tx) error })
+	if !ok {
+		return health.Condition{}
+	}
+	err := limited.LimitReached(tx)
+	if err == nil {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.PeerLimit, Warning: true,
+		Cause:  fmt.Sprintf("peers are turned away: %v", err),
+		Remedy: "configure the peers that this node needs, and let the others use further nodes",
 	}
 }
 

@@ -50,6 +50,7 @@ func (n *Node) watchMachine(ctx context.Context) error {
 		n.diagnose(ctx, func(tx *stm.Tx) {
 			process.Publish(tx, n.health, health.DiskFull, disk)
 			process.Publish(tx, n.health, health.NoPeers, n.checkPeers(tx))
+			process.Publish(tx, n.health, health.PeerLimit, process.CheckPeerLimits(tx, n.config.Network))
 		})
 		if err := env.Sleep(ctx, examineInterval); err != nil {
 			return err

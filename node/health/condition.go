@@ -20,11 +20,12 @@ const (
 	NotVoting    Kind = "not_voting"    // a validator takes no part in consensus
 	Starting     Kind = "starting"      // the node has not yet seen the chain grow, or not yet voted
 	Weakened     Kind = "weakened"      // the protocol tolerates fewer faults than usual
+	PeerLimit    Kind = "peer_limit"    // a limit has recently refused or dropped a public peer
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened}
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit}
 }
 
 // Condition is one thing that is wrong with a node.

@@ -18,6 +18,12 @@ type Config struct {
 	BytesPerSecond int                                        // read from and written to all peers; default 64 MiB
 	Handling       float64                                    // sessions that may be handling what they have read at one time; default 4
 	Greedy         func(ctx context.Context, peer p2p.PeerID) // is told of who keeps asking for too much; nil: nobody
+
+	// Essential reports whether a peer is a proven validator or a configured peer. Those share the capacity
+	// as if there were no others. It must not wait. Nil means that all peers are public.
+	Essential func(tx *stm.Tx, peer p2p.PeerID) bool
+	// PublicUploadBytesPerSecond, if positive, caps what all sessions together write to public peers.
+	PublicUploadBytesPerSecond int
 }
 
 const (
@@ -45,6 +51,7 @@ type accounts struct {
 	sessions *stm.Var[persist.Trie[uint64, *Usage]] // the open ones
 	loads    *stm.Var[persist.Trie[p2p.PeerID, load]]
 	next     *stm.Var[uint64]
+	uplink   *uplink
 }
 
 // load is what a peer takes, as a part of what the node can take.
@@ -52,6 +59,8 @@ type load struct {
 	level  float64
 	at     time.Time
 	waited time.Duration // since it was last reported
+
+	essential bool // when it was last charged
 }
 
 // perSecond is what a second's whole capacity, used at once, adds to a load: so one that is used steadily comes to the load that it is.
@@ -82,7 +91,11 @@ func newAccounts(cfg Config) *accounts {
 	if cfg.Greedy == nil {
 		cfg.Greedy = func(context.Context, p2p.PeerID) {}
 	}
+	if cfg.Essential == nil {
+		cfg.Essential = func(*stm.Tx, p2p.PeerID) bool { return false }
+	}
 	return &accounts{
+		uplink:   newUplink(cfg.PublicUploadBytesPerSecond),
 		cfg:      cfg,
 		sessions: stm.NewVar(persist.Trie[uint64, *Usage]{}).Label("account.sessions"),
 		loads:    stm.NewVar(persist.Trie[p2p.PeerID, load]{}).Label("account.loads"),
@@ -146,7 +159,7 @@ func (a *accounts) post(ctx context.Context, id uint64, more cost, holds bool) (
 // hold is how long a peer must wait now, which is noted.
 func (a *accounts) hold(tx *stm.Tx, peer p2p.PeerID) (wait time.Duration) {
 	l, _ := a.loads.Get(tx).Get(peer)
-	if wait = l.now(env.Time(tx)).above(a.level(tx)); wait > 0 {
+	if wait = l.now(env.Time(tx)).above(a.level(tx, a.cfg.Essential(tx, peer))); wait > 0 {
 		l.waited += wait
 		a.loads.Set(tx, a.loads.Get(tx).Set(peer, l))
 	}
@@ -165,14 +178,17 @@ func (a *accounts) charge(tx *stm.Tx, peer p2p.PeerID, weight float64) {
 	l, _ := loads.Get(peer)
 	l = l.now(now)
 	l.level += weight * perSecond
+	l.essential = a.cfg.Essential(tx, peer)
 	a.loads.Set(tx, loads.Set(peer, l))
 }
 
 // level is what can be served of each load.
-func (a *accounts) level(tx *stm.Tx) float64 {
+func (a *accounts) level(tx *stm.Tx, essentialOnly bool) float64 {
 	var loads []float64
 	for _, l := range a.loads.Get(tx).All() {
-		loads = append(loads, l.now(env.Time(tx)).level)
+		if l.essential || !essentialOnly {
+			loads = append(loads, l.now(env.Time(tx)).level)
+		}
 	}
 	return Level(loads)
 }

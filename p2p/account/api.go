@@ -17,6 +17,7 @@ type accountsMethods interface {
 	Meter(protocol string) func(next handler) handler
 	Count(protocol string) func(next handler) handler
 	Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p2p.Stream, end func())
+	LimitUpload(ctx context.Context, s p2p.Stream, peer p2p.PeerID) p2p.Stream
 }
 
 // New makes empty accounts.
@@ -40,4 +41,10 @@ func (a *Accounts) Count(protocol string) func(next handler) handler { return a.
 // taken more than its share by other sessions waits here already.
 func (a *Accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p2p.Stream, end func()) {
 	return a.impl.Open(ctx, s, u)
+}
+
+// LimitUpload returns a stream that obeys Config.PublicUploadBytesPerSecond, and is not counted otherwise.
+// The streams of Open, Meter and Count obey it already. A write stops waiting when ctx ends.
+func (a *Accounts) LimitUpload(ctx context.Context, s p2p.Stream, peer p2p.PeerID) p2p.Stream {
+	return a.impl.LimitUpload(ctx, s, peer)
 }

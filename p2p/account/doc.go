@@ -17,6 +17,10 @@
 //   - a wait is not held against the peer: the time limit of a state is put off by as much;
 //   - who has been kept waiting for [GreedAfter] in all is reported to Config.Greedy, which may be a peer ledger's Penalise: only who never stops is dropped.
 //
+// The level of the peers of Config.Essential is computed from their loads alone, so they never wait for others.
+// Config.PublicUploadBytesPerSecond caps what is written to all others together, after a burst of one second.
+// Waiting for that cap is never reported as greed.
+//
 // # Concurrency
 //
 // Queries may be used in any transaction. A metered stream is used as its original.

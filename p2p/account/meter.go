@@ -50,7 +50,7 @@ func (a *accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p
 	if u.Waited > 0 {
 		_ = env.Sleep(ctx, u.Waited) // who is cancelled finds the stream reset
 	}
-	m := &prober{meter{Stream: s, clock: env.ClockOf(ctx), of: a, settle: func(d deed, more cost) (wait time.Duration) {
+	m := &prober{meter{Stream: a.LimitUpload(ctx, s, u.Peer), clock: env.ClockOf(ctx), of: a, settle: func(d deed, more cost) (wait time.Duration) {
 		wait = a.post(shielded, id, more, d == moving)
 		switch {
 		case wait > 0:

@@ -106,7 +106,7 @@ type HostConfig struct {
 	// refuses nobody. It must not block.
 	Refuse func(p2p.PeerID) bool
 	// RefuseFrom says from which addresses nobody may come: such a connection is dropped when it comes, before its handshakes. nil refuses
-	// none. It must not block.
+	// none. It must not block. The needed peers of [Network.Retain] are exempt.
 	RefuseFrom func(netip.Addr) bool
 	// SubnetPeersMax bounds the connections with one network (/24, or /48 of IPv6); 0 is a quarter of PeersMax, and at least 8. Loopback, link-local and
 	// private addresses are free of it, and of the limit on the rate of new connections, unless Local is set.

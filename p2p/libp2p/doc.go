@@ -17,6 +17,14 @@
 // on the newest direct one. [Network.Retain] keeps the host's connection manager from trimming needed
 // peers. [Network.Connected] lists the host's peers whichever protocols they speak.
 //
+// # Reserved places
+//
+// On a host of [NewHost], the limits on connections, handshakes, streams, subnets and rates apply to public
+// peers: those that [Network.Retain] does not list as needed. Needed peers have places beyond them, and are
+// exempt from HostConfig.RefuseFrom. Before its handshake a needed peer is recognized by an address at which
+// it was dialled or has authenticated. Once Retain has been called, an exclusive host that is full lets a
+// newcomer in and closes another public connection. [Network.LimitReached] reports refusals.
+//
 // # Addresses, relays and discovery
 //
 // Connect takes any address that the host can dial, with the peer ID in base58 or CID form. A relay

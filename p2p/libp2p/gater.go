@@ -1,8 +1,6 @@
 package libp2p
 
 import (
-	"net/netip"
-
 	"github.com/libp2p/go-libp2p/core/connmgr"
 	"github.com/libp2p/go-libp2p/core/control"
 	"github.com/libp2p/go-libp2p/core/network"
@@ -13,26 +11,23 @@ import (
 )
 
 // gater keeps refused peers out: they are not dialled, and dropped once they have proven who they are; at refused addresses, before that.
-type gater struct {
-	refuse     func(p2p.PeerID) bool
-	refuseFrom func(netip.Addr) bool
-}
-
-func (c HostConfig) gater() gater { return gater{c.Refuse, c.RefuseFrom} }
+type gater struct{ reserve *reserve }
 
 var _ connmgr.ConnectionGater = gater{}
 
-func (g gater) allow(id peer.ID) bool { return !g.refuse(p2p.PeerID(id.String())) }
+func (g gater) allow(id peer.ID) bool { return !g.reserve.cfg.Refuse(p2p.PeerID(id.String())) }
 
 // InterceptPeerDial implements connmgr.ConnectionGater.
 func (g gater) InterceptPeerDial(id peer.ID) bool { return g.allow(id) }
 
 // InterceptAddrDial implements connmgr.ConnectionGater.
-func (g gater) InterceptAddrDial(_ peer.ID, a ma.Multiaddr) bool { return !g.refuseFrom(ipOf(a)) }
+func (g gater) InterceptAddrDial(id peer.ID, a ma.Multiaddr) bool {
+	return !g.reserve.cfg.RefuseFrom(ipOf(a)) || g.reserve.needs(id)
+}
 
 // InterceptAccept implements connmgr.ConnectionGater: nobody is known yet, but for where they are.
 func (g gater) InterceptAccept(c network.ConnMultiaddrs) bool {
-	return !g.refuseFrom(ipOf(c.RemoteMultiaddr()))
+	return !g.reserve.refusesFrom(ipOf(c.RemoteMultiaddr()))
 }
 
 // InterceptSecured implements connmgr.ConnectionGater.

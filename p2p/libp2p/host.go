@@ -7,7 +7,6 @@ import (
 	"github.com/libp2p/go-libp2p/core/crypto"
 	"github.com/libp2p/go-libp2p/core/event"
 	"github.com/libp2p/go-libp2p/core/host"
-	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/core/peer"
 	basichost "github.com/libp2p/go-libp2p/p2p/host/basic"
 	"github.com/libp2p/go-libp2p/p2p/host/eventbus"
@@ -41,7 +40,7 @@ type builder struct {
 	cfg    HostConfig
 	key    crypto.PrivKey
 	id     peer.ID
-	limits network.ResourceManager
+	limits *reserve
 	undo   []func() error
 }
 
@@ -50,7 +49,7 @@ func (b *builder) build() (host.Host, error) {
 	if b.id, err = peer.IDFromPrivateKey(b.key); err != nil {
 		return nil, fmt.Errorf("libp2p: HostConfig.Key: %w", err)
 	}
-	if b.limits, err = newLimits(b.cfg); err != nil {
+	if b.limits, err = newReserve(b.cfg); err != nil {
 		return nil, err
 	}
 	b.undo = append(b.undo, b.limits.Close)
@@ -73,7 +72,7 @@ func (b *builder) build() (host.Host, error) {
 	if err != nil {
 		return nil, fmt.Errorf("libp2p: host: %w", err)
 	}
-	own := &ownHost{BasicHost: h, addrs: addrs}
+	own := &ownHost{BasicHost: h, addrs: addrs, reserve: b.limits}
 	b.undo = []func() error{own.Close} // closes all the parts
 	if b.cfg.Transport == QUIC {
 		own.conns, err = b.addQUIC(sw)
@@ -109,7 +108,7 @@ func (b *builder) swarm(bus event.Bus) (*swarm.Swarm, error) {
 		tracer = swarm.NewMetricsTracer(swarm.WithRegisterer(b.cfg.Metrics))
 	}
 	sw, err := swarm.NewSwarm(b.id, store, bus, swarm.WithMetricsTracer(tracer),
-		swarm.WithConnectionGater(b.cfg.gater()), swarm.WithResourceManager(b.limits),
+		swarm.WithConnectionGater(gater{b.limits}), swarm.WithResourceManager(b.limits),
 		swarm.WithDialTimeout(b.cfg.DialTimeout), swarm.WithDialTimeoutLocal(b.cfg.DialTimeout),
 		swarm.WithUDPBlackHoleSuccessCounter(nil), swarm.WithIPv6BlackHoleSuccessCounter(nil))
 	if err != nil {

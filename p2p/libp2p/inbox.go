@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/libp2p/go-libp2p/core/network"
 
@@ -28,13 +29,13 @@ type arrival struct {
 func newInbox(cfg Config) *inbox {
 	return &inbox{
 		cfg:     cfg,
-		waiting: queue.FIFO(cfg.QueueMax, queue.Reject[*arrival]()).Label("libp2p.inbox"),
+		waiting: queue.FIFO(2*min(cfg.QueueMax, math.MaxInt32/2), queue.Reject[*arrival]()).Label("libp2p.inbox"),
 		dropped: stm.NewVar(uint64(0)).Label("libp2p.dropped"),
 	}
 }
 
-// put queues a stream, or counts it as dropped.
-func (b *inbox) put(a *arrival) bool {
+// put queues a stream, or counts it as dropped. Half of the queue is reserved for needed peers.
+func (b *inbox) put(a *arrival, needed bool) bool {
 	ok, _ := stm.Atomically(context.Background(), func(tx *stm.Tx) (bool, error) {
 		if a.stream.Gone(tx) != nil { // its link may have been purged already
 			return true, nil
@@ -45,7 +46,7 @@ func (b *inbox) put(a *arrival) bool {
 				mine++
 			}
 		}
-		if mine < b.cfg.QueuePeerMax {
+		if mine < b.cfg.QueuePeerMax && (needed || b.waiting.Len(tx) < b.cfg.QueueMax) {
 			if _, err := b.waiting.Put(tx, a); err == nil {
 				return true, nil
 			}
@@ -99,7 +100,7 @@ func (n *Network) handle(raw network.Stream) {
 	if err != nil {
 		return
 	}
-	if !n.inbox.put(&arrival{s, string(raw.Protocol())}) {
+	if !n.inbox.put(&arrival{s, string(raw.Protocol())}, n.needs(l.peer)) {
 		s.Reset(codeLimit)
 	}
 }

@@ -20,7 +20,10 @@ import (
 // Memory is counted as yamux reserves it: 256 KiB for each stream at once, though it grants windowMin, and more as the window grows. A peer's limit is the first
 // windows of all streams that it and we may open.
 // Growth stops at half of a limit, so that a peer's new streams always find room; a stream that did not would end its
-// connection. Streams that have not yet chosen a protocol share the transient scope: it has room for eight peers that fill theirs.
+// connection.
+//
+// The totals include the places of needed peers. A [reserve] holds the others to less, and counts subnets and rates. The subnet limits here
+// only decide when QUIC verifies a source address.
 func newLimits(cfg HostConfig) (network.ResourceManager, error) {
 	const window = 256 << 10
 	peers, streams := cfg.PeersMax, cfg.StreamsPeerMax
@@ -29,20 +32,20 @@ func newLimits(cfg HostConfig) (network.ResourceManager, error) {
 		Streams: val(2 * streams), StreamsInbound: val(streams), StreamsOutbound: val(streams),
 		Memory: 4 * rcmgr.LimitVal64(streams) * window,
 	}
+	inbound := 5*peers + sparePlaces // twice peers for public connections, and once each for needed ones and both kinds of handshakes
+	outbound := 3 * peers
+	allStreams := int(min(2*int64(peers)*int64(streams), math.MaxInt/2)) // in each direction
 	all := rcmgr.ResourceLimits{
-		Conns: val(4 * peers), ConnsInbound: val(2 * peers), ConnsOutbound: val(2 * peers), FD: val(4 * peers),
-		Streams: val(2 * peers * streams), StreamsInbound: val(peers * streams), StreamsOutbound: val(peers * streams),
-		Memory: rcmgr.LimitVal64(peers) * peer.Memory,
+		Conns: val(inbound + outbound), ConnsInbound: val(inbound), ConnsOutbound: val(outbound), FD: val(inbound + outbound),
+		Streams: val(2 * allStreams), StreamsInbound: val(allStreams), StreamsOutbound: val(allStreams),
+		Memory: rcmgr.LimitVal64(peers) * (peer.Memory / 4 * 7), // grown windows and public streams cannot fill it
 	}
-	transient := all
-	transient.Conns, transient.ConnsInbound, transient.ConnsOutbound, transient.FD = val(peers), val(peers), val(peers), val(peers)
-	transient.Streams, transient.StreamsInbound, transient.StreamsOutbound = val(16*streams), val(8*streams), val(8*streams)
-	limits := rcmgr.PartialLimitConfig{System: all, Transient: transient, PeerDefault: peer}
+	limits := rcmgr.PartialLimitConfig{System: all, Transient: all, PeerDefault: peer}
 	options := []rcmgr.Option{
 		rcmgr.WithLimitPerSubnet([]rcmgr.ConnLimitPerSubnet{{PrefixLength: 24, ConnCount: cfg.SubnetPeersMax}},
 			[]rcmgr.ConnLimitPerSubnet{{PrefixLength: 48, ConnCount: cfg.SubnetPeersMax}}),
 		rcmgr.WithNetworkPrefixLimit(free(cfg.Local)),
-		rcmgr.WithConnRateLimiters(connectionRate(cfg)),
+		rcmgr.WithConnRateLimiters(new(rate.Limiter)),
 	}
 	if cfg.Metrics == nil {
 		options = append(options, rcmgr.WithMetricsDisabled())

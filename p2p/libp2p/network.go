@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/libp2p/go-libp2p/core/host"
@@ -27,6 +28,8 @@ type Network struct {
 	over  *stm.Var[bool] // the scope has ended
 
 	retained retained
+	reserve  *reserve   // nil unless the host is of NewHost
+	evicting sync.Mutex // for makeRoom
 }
 
 var (
@@ -51,6 +54,9 @@ func Bind(s *registry.Scope, h host.Host, cfg Config) (*Network, error) {
 		host: h, cfg: cfg, tasks: newTasks(), inbox: newInbox(cfg),
 		table: stm.NewVar(table{}).Label("libp2p.table"),
 		over:  stm.NewVar(false).Label("libp2p.over"),
+	}
+	if own, ok := h.(*ownHost); ok {
+		n.reserve = own.reserve
 	}
 	if own, ok := h.(*ownHost); ok && cfg.Ownership != SharedHost {
 		h = own.BasicHost // our handlers do not make it a shared host

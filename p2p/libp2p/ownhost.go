@@ -27,6 +27,8 @@ type ownHost struct {
 	closed sync.Once
 	err    error
 	shared atomic.Bool // the program runs protocols of its own here
+
+	reserve *reserve
 }
 
 // Addrs implements host.Host: in our order, which the basic host would not keep.

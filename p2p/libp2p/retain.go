@@ -25,14 +25,21 @@ type retained struct {
 // Retain tells the host's connection manager which peers matter. Needed peers are protected from
 // trimming. Useful peers are tagged, so that others are trimmed first. A relay gets the standing of
 // the peers that are reached through it. Each call replaces the previous one, and the end of the
-// Network removes all of its tags. Malformed peer IDs are ignored. Package node calls it by itself.
+// Network removes all of its tags. Malformed peer IDs are ignored. Packages node and service call it by themselves.
+//
+// A host of [NewHost] has no connection manager. There needed peers get reserved places instead: see
+// the package comment. Call Retain before dialling them, and keep listing them while they are away.
 func (n *Network) Retain(needed, useful []p2p.PeerID) {
 	wanted := map[p2p.PeerID]bool{}
 	for _, id := range useful {
 		wanted[canonicalID(id)] = false
 	}
+	var reserved []peer.ID
 	for _, id := range needed {
 		wanted[canonicalID(id)] = true
+		if decoded, err := peer.Decode(string(id)); err == nil {
+			reserved = append(reserved, decoded)
+		}
 	}
 	n.retained.mu.Lock()
 	defer n.retained.mu.Unlock()
@@ -40,7 +47,18 @@ func (n *Network) Retain(needed, useful []p2p.PeerID) {
 		wanted = nil
 	}
 	n.retained.wanted = wanted
+	if n.reserve != nil {
+		n.reserve.retain(n, reserved)
+		return
+	}
 	n.applyTags()
+}
+
+// needs reports whether Retain has listed a peer as needed.
+func (n *Network) needs(id p2p.PeerID) bool {
+	n.retained.mu.Lock()
+	defer n.retained.mu.Unlock()
+	return n.retained.wanted[id]
 }
 
 // retag follows a change of a peer's connections: the manager forgets tags with the last
@@ -48,7 +66,7 @@ func (n *Network) Retain(needed, useful []p2p.PeerID) {
 func (n *Network) retag(id p2p.PeerID) {
 	n.retained.mu.Lock()
 	defer n.retained.mu.Unlock()
-	if _, ok := n.retained.wanted[id]; ok {
+	if _, ok := n.retained.wanted[id]; ok && n.reserve == nil {
 		n.applyTags()
 	}
 }

@@ -122,6 +122,7 @@ func (n *Network) add(c network.Conn) *link {
 		n.coexist(made)
 	}
 	n.retag(made.peer)
+	n.makeRoom(made)
 	return v.link
 }
 

@@ -54,7 +54,7 @@ func (b *builder) addTCP(sw *swarm.Swarm) error {
 	if err != nil {
 		return err
 	}
-	up, err := upgrader.New([]sec.SecureTransport{tls, xx}, muxers, nil, b.limits, b.cfg.gater(),
+	up, err := upgrader.New([]sec.SecureTransport{tls, xx}, muxers, nil, b.limits, gater{b.limits},
 		upgrader.WithAcceptTimeout(b.cfg.NegotiateTimeout))
 	if err != nil {
 		return err
@@ -87,7 +87,7 @@ func (b *builder) addQUIC(sw *swarm.Swarm) (io.Closer, error) {
 	if err != nil {
 		return nil, err
 	}
-	t, err := libp2pquic.NewTransport(b.key, conns, nil, b.cfg.gater(), b.limits)
+	t, err := libp2pquic.NewTransport(b.key, conns, nil, gater{b.limits}, b.limits)
 	if err == nil {
 		err = sw.AddTransport(t)
 	}
@@ -101,7 +101,7 @@ func (b *builder) admitQUIC(ctx context.Context, client *quic.ClientInfo) (conte
 	if err != nil {
 		return ctx, err
 	}
-	if b.cfg.RefuseFrom(ipOf(from)) {
+	if b.limits.refusesFrom(ipOf(from)) {
 		return ctx, ErrRefused
 	}
 	reservation, err := b.limits.OpenConnection(network.DirInbound, false, from)

@@ -27,4 +27,7 @@ func TestUnsent(t *testing.T) {
 	require.NoError(t, raw.Control(func(fd uintptr) { most, err = syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpNotSentLowat) }))
 	require.NoError(t, err)
 	require.Equal(t, unsentBytes, most)
+	require.NoError(t, raw.Control(func(fd uintptr) { most, err = syscall.GetsockoptInt(int(fd), syscall.IPPROTO_TCP, tcpUserTimeout) }))
+	require.NoError(t, err)
+	require.Equal(t, unacknowledgedMillis, most)
 }

@@ -13,15 +13,17 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
 )
 
 const (
-	ungreetedMax = 256 // streams of one peer that have not been matched with a group
-	banFor       = 10 * time.Second
-	bansMax      = 4096
+	ungreetedMax       = 256  // streams of one peer that have not been matched with a group
+	publicUngreetedMax = 4096 // of all peers; beyond it a public peer gets one for each protocol
+	banFor             = 10 * time.Second
+	bansMax            = 4096
 )
 
 // Network is a p2p.Network that can be asked who is connected.
@@ -32,20 +34,22 @@ type Network interface {
 
 // RouterConfig is what a [Router] is made with. Only Network is required.
 type RouterConfig struct {
-	Network Network
-	Dial    func(tx *stm.Tx) []string
-	Other   func(ctx context.Context, in p2p.Incoming)
-	Report  func(ctx context.Context, peer string, err error)
-	Retain  bool
+	Network  Network
+	Dial     func(tx *stm.Tx) []string
+	Other    func(ctx context.Context, in p2p.Incoming)
+	Report   func(ctx context.Context, peer string, err error)
+	Retain   bool
+	Accounts *account.Accounts
 }
 
 // Router runs the sessions of any number of groups over one network.
 type Router struct {
-	config    RouterConfig
-	groups    *stm.Var[persist.Trie[chain.Hash, routed]]
-	inbound   *stm.Var[persist.Sorted[inboundKey, *link]]
-	ungreeted *stm.Var[persist.Trie[p2p.PeerID, int]]
-	bans      *stm.Var[[]ban] // oldest first
+	config       RouterConfig
+	groups       *stm.Var[persist.Trie[chain.Hash, routed]]
+	inbound      *stm.Var[persist.Sorted[inboundKey, *link]]
+	ungreeted    *stm.Var[persist.Trie[p2p.PeerID, int]]
+	allUngreeted *stm.Var[int]
+	bans         *stm.Var[[]ban] // oldest first
 
 	ranking  *stm.Var[ranking]
 	reached  *stm.Var[persist.Trie[string, p2p.PeerID]] // the peer at each address of Dial
@@ -110,14 +114,15 @@ func NewRouter(c RouterConfig) *Router {
 		c.Report = func(context.Context, string, error) {}
 	}
 	return &Router{
-		config:    c,
-		groups:    stm.NewVar(persist.Trie[chain.Hash, routed]{}).Label("router.groups"),
-		inbound:   stm.NewVar(persist.NewSorted[inboundKey, *link](inboundKey.compare)).Label("router.inbound"),
-		ungreeted: stm.NewVar(persist.Trie[p2p.PeerID, int]{}).Label("router.ungreeted"),
-		bans:      stm.NewVar[[]ban](nil).Label("router.bans"),
-		ranking:   stm.NewVar(ranking{}).Label("router.ranking"),
-		reached:   stm.NewVar(persist.Trie[string, p2p.PeerID]{}).Label("router.reached"),
-		speakers:  stm.NewVar(persist.Trie[p2p.PeerID, bool]{}).Label("router.speakers"),
+		config:       c,
+		groups:       stm.NewVar(persist.Trie[chain.Hash, routed]{}).Label("router.groups"),
+		inbound:      stm.NewVar(persist.NewSorted[inboundKey, *link](inboundKey.compare)).Label("router.inbound"),
+		ungreeted:    stm.NewVar(persist.Trie[p2p.PeerID, int]{}).Label("router.ungreeted"),
+		allUngreeted: stm.NewVar(0).Label("router.allUngreeted"),
+		bans:         stm.NewVar[[]ban](nil).Label("router.bans"),
+		ranking:      stm.NewVar(ranking{}).Label("router.ranking"),
+		reached:      stm.NewVar(persist.Trie[string, p2p.PeerID]{}).Label("router.reached"),
+		speakers:     stm.NewVar(persist.Trie[p2p.PeerID, bool]{}).Label("router.speakers"),
 	}
 }
 
@@ -154,21 +159,38 @@ func (r *Router) countUngreeted(ctx context.Context, peer p2p.PeerID, by int) (o
 	update(ctx, func(tx *stm.Tx) {
 		counts := r.ungreeted.Get(tx)
 		n, _ := counts.Get(peer)
-		if ok = n+by <= ungreetedMax; n+by == 0 {
+		all := r.allUngreeted.Get(tx) + by
+		crowded := by > 0 && all > publicUngreetedMax && n >= int(kinds) && !r.Essential(tx, peer)
+		ok = n+by <= ungreetedMax && !crowded
+		if !ok {
+			return
+		}
+		r.allUngreeted.Set(tx, all)
+		if n+by == 0 {
 			r.ungreeted.Set(tx, counts.Delete(peer))
-		} else if ok {
+		} else {
 			r.ungreeted.Set(tx, counts.Set(peer, n+by))
 		}
 	})
 	return ok
 }
 
+// account charges a stream to its peer until end is called, if the router has accounts.
+func (r *Router) account(ctx context.Context, s p2p.Stream, u account.Usage) (_ p2p.Stream, end func()) {
+	if r.config.Accounts == nil {
+		return s, func() {}
+	}
+	return r.config.Accounts.Open(ctx, s, u)
+}
+
 // accept serves one stream for the group that its hello names.
 func (r *Router) accept(ctx context.Context, k kind, in p2p.Incoming) {
 	ctx, cancel := env.WithCancel(ctx)
 	defer cancel()
+	stream, end := r.account(ctx, in.Stream, account.Usage{Peer: in.Peer, Protocol: in.Protocol})
+	defer end()
 	var group routed
-	err := respond(ctx, k, r.conn(in.Peer, in.Stream), func(ctx context.Context, k kind, l *link, theirs *hello) error {
+	err := respond(ctx, k, r.conn(in.Peer, stream), func(ctx context.Context, k kind, l *link, theirs *hello) error {
 		key := inboundKey{in.Peer, theirs.group, k}
 		l.cancel = cancel
 		l.proved = func(tx *stm.Tx) { r.noteProof(tx, group, l.id, in.Peer) }
@@ -273,6 +295,8 @@ func (r *Router) follow(ctx context.Context, t *Transport, peer p2p.PeerID) erro
 				if err != nil {
 					return err
 				}
+				stream, end := r.account(ctx, stream, account.Usage{Peer: peer, Protocol: session.Protocol.ID(), Ours: true})
+				defer end()
 				c := r.conn(peer, stream)
 				c.Report = report
 				return session.Start(ctx, c)
