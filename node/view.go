@@ -102,6 +102,7 @@ func (v *chainView) chainConfig() chainsel.Config[any] {
 		Encode: v.cfg.Encode, Decode: v.exec.Checked(v.cfg.Decode), States: v.cfg.States, Retain: v.cfg.Retain,
 		SnapshotEvery: v.cfg.SnapshotEvery, SnapshotAtEnd: v.cfg.Encode != nil && v.cfg.States == nil && !v.cfg.Engine.ExternalFinality,
 		RetainStates: v.cfg.RetainStates,
+		FollowersMax: 1 << 20, // each peer has one, and public peers must not take the last
 		Order:        v.cfg.Prefer, Tracer: v.cfg.Trace.Chain, ExternalFinality: v.cfg.Engine.ExternalFinality,
 	}
 	if v.cfg.Engine.Forks == nil {

@@ -64,6 +64,10 @@ type Config struct {
 	// that carry the signers and the app hash of the block before.
 	Versions host.VersionConfig
 
+	// PublicUploadBytesPerSecond, if positive, caps what the node sends to all peers together that are
+	// neither validators nor in Peers.
+	PublicUploadBytesPerSecond int
+
 	// CORSOrigins lists the web origins whose pages may use the RPC, such as "https://*.example.com"
 	// or "*". The default is none.
 	CORSOrigins []string
@@ -100,6 +104,8 @@ func (c *Config) complete() error {
 		return fmt.Errorf("%w: Timeout is %v, Interval %v and EmptyInterval %v, want 0 or more", ErrConfig, c.Timeout, c.Interval, c.EmptyInterval)
 	case c.CommitWait < 0 || c.CommitWait > time.Hour:
 		return fmt.Errorf("%w: CommitWait is %v, want 0 to 1h", ErrConfig, c.CommitWait)
+	case c.PublicUploadBytesPerSecond < 0:
+		return fmt.Errorf("%w: PublicUploadBytesPerSecond is %d, want 0 or more", ErrConfig, c.PublicUploadBytesPerSecond)
 	case c.Retain < 0:
 		return fmt.Errorf("%w: Retain is %d, want 0 or more", ErrConfig, c.Retain)
 	}

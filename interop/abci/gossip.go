@@ -27,7 +27,8 @@ func gossipProtocol() request.Kind[[][]byte, int] {
 
 func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (int, error) {
 	if len(txs) > gossipTxsMax {
-		return 0, fmt.Errorf("abci: %d transactions in one message, limit is %d", len(txs), gossipTxsMax)
+		err := fmt.Errorf("abci: %d transactions in one message, limit is %d", len(txs), gossipTxsMax)
+		return 0, n.conduct.invalid(ctx, from, gossipProtocol().Name, err)
 	}
 	outcomes, _, err := n.pool.addAll(ctx, txs, from)
 	for i, o := range outcomes {

@@ -22,6 +22,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // Node connects one ABCI application to a network of others.
@@ -31,12 +32,14 @@ type Node struct {
 	blocks    blockStore
 	pool      *mempool
 	router    *host.Router
+	conduct   *conduct
 	health    *health.Monitor
 	started   atomic.Bool
 	startedAt stm.Var[int64] // as in blockID.Time
 
 	index      *indexer
 	websockets *websockets
+	answers    answerBudget
 
 	state       *stm.Var[state] // after the last Commit or filler
 	prunedBelow *stm.Var[int64] // a height
@@ -77,6 +80,8 @@ func New(c Config) (*Node, error) {
 	}
 	n.health.Report(context.Background(), awaitingApplication())
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
+	n.answers.reads = gate.NewSemaphore(readsMax)
+	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
 	n.router = n.newRouter()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
@@ -113,6 +118,7 @@ func (n *Node) Run(ctx context.Context) error {
 			return stm.Do(ctx, func(tx *stm.Tx) error { return cmp.Or(broken.Get(tx), stm.ErrRetry) })
 		})
 		s.Go("router", n.router.Run)
+		s.Go("bans", n.conduct.enforce)
 		n.setProgress(ctx, replaying())
 		tip, err := n.handshake(ctx)
 		if err != nil {
@@ -138,7 +144,7 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 		return err
 	}
 	set(ctx, n.replica, replica)
-	s.Go("sessions", func(ctx context.Context) error { return n.router.Serve(ctx, replica) })
+	s.Go("sessions", func(ctx context.Context) error { return n.router.ServePeers(ctx, replica, n.conduct.admits) })
 	startedAt := tip.Height
 	s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
 	s.Go("websockets", n.websockets.run)
@@ -209,7 +215,10 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 	case ready && in.Protocol == syncProtocol().Protocol().ID():
 		_ = syncProtocol().Serve(ctx, conn, n.answerSync)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():
-		_ = gossipProtocol().Serve(ctx, conn, func(ctx context.Context, txs [][]byte) (int, error) { return n.receiveTxs(ctx, in.Peer, txs) })
+		_ = gossipProtocol().Serve(ctx, conn, func(ctx context.Context, txs [][]byte) (int, error) {
+			in.Stream.Watch() // the pool's queue bounds the checks, and waiting there is not the peer's load
+			return n.receiveTxs(ctx, in.Peer, txs)
+		})
 	case ready && in.Protocol == voteProtocol().Protocol().ID():
 		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) { return n.receiveVotes(ctx, in.Peer, votes) })
 	default:

@@ -12,11 +12,12 @@ import (
 
 func (n *Node) newRouter() *host.Router {
 	return host.NewRouter(host.RouterConfig{
-		Network: n.config.Network,
-		Dial:    func(*stm.Tx) []string { return n.config.Peers },
-		Other:   n.serve,
-		Report:  func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
-		Retain:  true,
+		Network:  n.config.Network,
+		Dial:     func(*stm.Tx) []string { return n.config.Peers },
+		Other:    n.conduct.guard(n.serve),
+		Accounts: n.conduct.accounts,
+		Report:   func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
+		Retain:   true,
 	})
 }
 
@@ -27,7 +28,7 @@ func (n *Node) essential(ctx context.Context, peer p2p.PeerID) bool {
 }
 
 func (n *Node) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
-	return p2p.Conn{Peer: peer, Stream: stream, Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) }}
+	return p2p.Conn{Peer: peer, Stream: stream, Report: n.conduct.report, Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) }}
 }
 
 func startSession[Q, A any](ctx context.Context, n *Node, peer p2p.PeerID, k request.Kind[Q, A]) (request.Asker[Q, A], error) {
@@ -35,5 +36,5 @@ func startSession[Q, A any](ctx context.Context, n *Node, peer p2p.PeerID, k req
 	if err != nil {
 		return request.Asker[Q, A]{}, err
 	}
-	return k.Start(ctx, n.conn(peer, stream)), nil
+	return k.Start(ctx, n.conn(peer, n.conduct.accounts.LimitUpload(ctx, stream, peer))), nil
 }

@@ -58,7 +58,9 @@ func (n *Node) Handler() http.Handler {
 		case strings.TrimPrefix(r.URL.Path, "/v1") == "/websocket" && websocket.IsWebSocketUpgrade(r):
 			rpc{n}.serveWebsocket(w, r, calls)
 		default:
-			calls.ServeHTTP(w, r)
+			ctx, sent := n.answers.begin(r.Context())
+			defer sent()
+			calls.ServeHTTP(w, r.WithContext(ctx))
 		}
 	}))
 }
@@ -80,27 +82,27 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 		"health":              server.NewRPCFunc(r.health, ""),
 		"status":              server.NewRPCFunc(r.status, ""),
 		"abci_info":           server.NewRPCFunc(r.info, ""),
-		"abci_query":          server.NewRPCFunc(r.query, "path,data,height,prove"),
+		"abci_query":          n.answers.large(r.query, "path,data,height,prove"),
 		"check_tx":            server.NewRPCFunc(r.checkTx, "tx"),
 		"broadcast_tx_async":  server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_sync":   server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_commit": server.NewRPCFunc(r.broadcastAndWait, "tx"),
 		"num_unconfirmed_txs": server.NewRPCFunc(r.unconfirmed, ""),
-		"tx":                  server.NewRPCFunc(r.tx, "hash,prove"),
-		"block":               server.NewRPCFunc(r.block, "height"),
-		"block_results":       server.NewRPCFunc(r.blockResults, "height"),
-		"validators":          server.NewRPCFunc(r.validators, "height,page,per_page"),
+		"tx":                  n.answers.stored(r.tx, "hash,prove"),
+		"block":               n.answers.stored(r.block, "height"),
+		"block_results":       n.answers.stored(r.blockResults, "height"),
+		"validators":          n.answers.stored(r.validators, "height,page,per_page"),
 		"consensus_params":    server.NewRPCFunc(r.params, "height"),
-		"unconfirmed_txs":     server.NewRPCFunc(r.unconfirmedTxs, "limit"),
-		"tx_search":           server.NewRPCFunc(r.txSearch, "query,prove,page,per_page,order_by"),
-		"block_search":        server.NewRPCFunc(r.blockSearch, "query,page,per_page,order_by"),
-		"block_by_hash":       server.NewRPCFunc(r.blockByHash, "hash"),
-		"header":              server.NewRPCFunc(r.header, "height"),
-		"header_by_hash":      server.NewRPCFunc(r.headerByHash, "hash"),
-		"blockchain":          server.NewRPCFunc(r.blockchain, "minHeight,maxHeight"),
+		"unconfirmed_txs":     n.answers.stored(r.unconfirmedTxs, "limit"),
+		"tx_search":           n.answers.large(r.txSearch, "query,prove,page,per_page,order_by"),
+		"block_search":        n.answers.large(r.blockSearch, "query,page,per_page,order_by"),
+		"block_by_hash":       n.answers.stored(r.blockByHash, "hash"),
+		"header":              n.answers.stored(r.header, "height"),
+		"header_by_hash":      n.answers.stored(r.headerByHash, "hash"),
+		"blockchain":          n.answers.stored(r.blockchain, "minHeight,maxHeight"),
 		"net_info":            server.NewRPCFunc(r.netInfo, ""),
-		"genesis":             server.NewRPCFunc(genesis.whole, ""),
-		"genesis_chunked":     server.NewRPCFunc(genesis.chunk, "chunk"),
+		"genesis":             n.answers.stored(genesis.whole, ""),
+		"genesis_chunked":     n.answers.stored(genesis.chunk, "chunk"),
 	}
 	for name := range strings.FieldsSeq(websocketRoutes) {
 		routes[name] = failingRoute(fmt.Errorf("route %s needs a websocket connection to /websocket", name))

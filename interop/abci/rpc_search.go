@@ -103,7 +103,12 @@ func (r rpc) txSearch(c *jsonrpc.Context, query string, prove bool, number, size
 		return nil, err
 	}
 	if hash := q.TxHash(); hash != nil { // clients poll this, and it needs no event index
-		switch tx, err := r.txByHash(c.Context(), txHash(hash), prove); {
+		var tx *results.ResultTx
+		err := r.answers.reads.With(c.Context(), 1, func(ctx context.Context) (err error) {
+			tx, err = r.txByHash(ctx, txHash(hash), prove)
+			return err
+		})
+		switch {
 		case errors.Is(err, store.ErrNotFound):
 		case err != nil:
 			return nil, err

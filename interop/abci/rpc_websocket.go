@@ -137,6 +137,8 @@ func (c *websocketClient) read(ctx context.Context, s *registry.Scope) error {
 
 // forward answers a message as if it had been posted.
 func (c *websocketClient) forward(ctx context.Context, message []byte) error {
+	ctx, sent := c.answers.begin(ctx)
+	defer sent()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "/", bytes.NewReader(message))
 	if err != nil || len(message) == 0 {
 		return err

@@ -39,7 +39,8 @@ func voteProtocol() request.Kind[[]vote, []byte] {
 
 func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
 	if len(votes) > gossipVotesMax {
-		return nil, fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
+		err := fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
+		return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, err)
 	}
 	s, all, fresh, answers := n.state.Load(ctx), n.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
 	known := s.validatorKeys()
@@ -56,7 +57,8 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 			answers[i] = voteWanted
 		default:
 			if err := n.verifyVote(v); err != nil {
-				return nil, fmt.Errorf("abci: the vote of %v for block %d: %w", v.Key, v.Block.Height, err)
+				err = fmt.Errorf("abci: the vote of %v for block %d: %w", v.Key, v.Block.Height, err)
+				return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, p2p.Unproven(err)) // it may have another genesis
 			}
 			v.from = from
 			fresh[v.Key] = v

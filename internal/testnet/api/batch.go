@@ -52,6 +52,10 @@ func (h *handler) batchRoute(node BatchSubmitter) Route {
 		if err != nil {
 			return out, err
 		}
+		if err := h.requests.enter(r.Context()); err != nil {
+			return out, err
+		}
+		defer release(r.Context(), h.requests.free)
 		out.Results = make([]BatchResult, len(txs))
 		raws, results := make([][]byte, 0, len(txs)), make([]*BatchResult, 0, len(txs))
 		for i, tx := range txs {

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 )
@@ -72,14 +71,11 @@ func NewHandler(n Node, extra Extra) http.Handler {
 	h := &handler{node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), subscribers: newLimit(subscribersMax), heartbeat: heartbeat}
 	routes, mux := h.routes(extra), http.NewServeMux()
 	for _, r := range append(routes, describing(routes)...) {
-		admit, bodyMax := h.requests, int64(0)
-		if r.Media == eventsType {
-			admit = h.subscribers
-		}
+		bodyMax := int64(0)
 		if strings.HasPrefix(r.Pattern, http.MethodPost) {
 			bodyMax = SignedBytesMax
 		}
-		mux.Handle(r.Pattern, http.MaxBytesHandler(admit.guard(r.serve), bodyMax))
+		mux.Handle(r.Pattern, http.MaxBytesHandler(h.admit(r), bodyMax))
 	}
 	return mux
 }
@@ -121,19 +117,22 @@ type limit struct {
 
 func newLimit(max int) limit { return limit{max, gate.NewSemaphore(max)} }
 
+// enter takes a place, which the caller must release.
+func (l limit) enter(ctx context.Context) error {
+	entered, err := stm.Query(ctx, func(tx *stm.Tx) bool { return l.free.TryAcquire(tx, 1) })
+	if err == nil && !entered {
+		err = fmt.Errorf("%d such requests are under way already", l.max)
+	}
+	return err
+}
+
 func (l limit) guard(f http.HandlerFunc) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		entered, err := stm.Query(r.Context(), func(tx *stm.Tx) bool { return l.free.TryAcquire(tx, 1) })
-		if err == nil && !entered {
-			err = fmt.Errorf("%d such requests are under way already", l.max)
-		}
-		if err != nil {
-			refuse(w, http.StatusServiceUnavailable, err)
+		if err := l.enter(r.Context()); err != nil {
+			Unavailable(w, err)
 			return
 		}
-		defer func() {
-			_ = stm.Do(env.WithoutCancel(r.Context()), func(tx *stm.Tx) error { l.free.Release(tx, 1); return nil }) // cannot fail: it never waits
-		}()
+		defer release(r.Context(), l.free)
 		f(w, r)
 	}
 }
@@ -145,6 +144,11 @@ func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
 		reply(w, 0, nil, bad)
 		return
 	}
+	if err := h.requests.enter(r.Context()); err != nil {
+		Unavailable(w, err)
+		return
+	}
+	defer release(r.Context(), h.requests.free)
 	submit := h.node.Submit
 	if r.Header.Get("If-None-Match") == "*" {
 		submit = h.submitNew

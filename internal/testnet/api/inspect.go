@@ -63,3 +63,17 @@ func (c *Client) URL() string { return c.base }
 
 // HTTP returns the underlying client, for routes that are not JSON.
 func (c *Client) HTTP() *http.Client { return c.http }
+
+// ChainPages is like Chain, but asks again where a list has ended early. It stops at a rollback.
+func (c *Client) ChainPages(ctx context.Context, from uint64, limit int) ([]Block, error) {
+	blocks, err := c.Chain(ctx, from, limit)
+	for err == nil && len(blocks) > 0 && len(blocks) < limit {
+		last := blocks[len(blocks)-1]
+		page, err := c.Chain(ctx, last.Height+1, limit-len(blocks))
+		if err != nil || len(page) == 0 || page[0].Prev != last.Hash {
+			return blocks, err
+		}
+		blocks = append(blocks, page...)
+	}
+	return blocks, err
+}

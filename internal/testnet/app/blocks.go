@@ -3,8 +3,11 @@ package app
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
 	"errors"
 	"fmt"
+	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -17,15 +20,23 @@ import (
 // Blocks lists blocks of the selected chain, oldest first, from a number on: at most limit, and no more once they hold api.TransfersMax transfers, or once a
 // rollback has taken the next one away. If pruning overtakes the list, it begins again at the oldest block that is kept.
 func (n *Node) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
-	return n.blocks(ctx, from, limit, n.app.Transfer)
+	return n.blocks(ctx, from, limit, math.MaxInt, n.app.Transfer)
+}
+
+const pageBytesMax = 2 << 20
+
+// BlockPage is like Blocks, but also ends with the block whose body reaches pageBytesMax in all. That is
+// never the first, because clients that follow the chain ask again from the last block that they have.
+func (n *Node) BlockPage(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
+	return n.blocks(ctx, from, limit, pageBytesMax, n.app.Transfer)
 }
 
 // BlockHashes is like Blocks, but gives only the hash of each transfer.
 func (n *Node) BlockHashes(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
-	return n.blocks(ctx, from, limit, func(raw []byte) api.Transfer { return api.Transfer{Hash: chain.HashOf(raw)} })
+	return n.blocks(ctx, from, limit, math.MaxInt, func(raw []byte) api.Transfer { return api.Transfer{Hash: chain.HashOf(raw)} })
 }
 
-func (n *Node) blocks(ctx context.Context, from uint64, limit int, describe func([]byte) api.Transfer) ([]api.Block, error) {
+func (n *Node) blocks(ctx context.Context, from uint64, limit, bytesMax int, describe func([]byte) api.Transfer) ([]api.Block, error) {
 	var headers []*chain.Header
 	err := n.headers(ctx, from, func(h *chain.Header) bool {
 		headers = append(headers, h)
@@ -35,11 +46,12 @@ func (n *Node) blocks(ctx context.Context, from uint64, limit int, describe func
 		return nil, err
 	}
 	var out []api.Block
+	var size int
 	for total, i := 0, 0; i < len(headers) && total < cmp.Or(n.cfg.Listed, api.TransfersMax); i++ {
 		b, err := n.Chain.Block(ctx, headers[i].Point())
 		if errors.Is(err, chainsel.ErrNotFound) {
 			if n.pruned(ctx, headers[i].BlockNo()) {
-				return n.blocks(ctx, uint64(headers[i].BlockNo())+1, limit, describe)
+				return n.blocks(ctx, uint64(headers[i].BlockNo())+1, limit, bytesMax, describe)
 			}
 			break
 		}
@@ -52,6 +64,10 @@ func (n *Node) blocks(ctx context.Context, from uint64, limit int, describe func
 		}
 		total += len(shown.Transfers)
 		out = append(out, shown)
+		size += len(b.Body)
+		if size >= bytesMax && len(out) > 1 {
+			break
+		}
 	}
 	return out, nil
 }
@@ -107,17 +123,40 @@ func (n *Node) FindBlock(ctx context.Context, id string) (api.Block, error) {
 // searchMax is how many of the newest blocks are searched for a hash: there is no index.
 const searchMax = 20_000
 
-func (n *Node) heightOf(ctx context.Context, prefix string, tip uint64) (height uint64, err error) {
-	for _, depth := range []uint64{api.BlocksMax, searchMax} {
-		err = n.headers(ctx, max(tip, depth)-depth+1, func(h *chain.Header) bool {
-			if strings.HasPrefix(h.Hash().String(), prefix) {
-				height = uint64(h.BlockNo())
-			}
-			return height == 0
-		})
-		if err != nil || height > 0 {
-			return height, err
+func (n *Node) heightOf(ctx context.Context, prefix string, tip uint64) (uint64, error) {
+	blocks, err := n.searchedBlocks(ctx, max(tip, searchMax)-searchMax+1)
+	if err != nil {
+		return 0, err
+	}
+	var digits []byte
+	for _, b := range slices.Backward(blocks) {
+		digits = hex.AppendEncode(digits[:0], b.Point.Hash[:])
+		if string(digits[:len(prefix)]) == prefix {
+			return uint64(b.BlockNo), nil
 		}
 	}
 	return 0, api.NotFound("no hash of the last %d blocks begins with %s", min(tip, searchMax), prefix)
+}
+
+// searchedBlocks returns the selected blocks from a height on. It remembers those that no rollback can
+// reach, so that a search does not read them from the store again.
+func (n *Node) searchedBlocks(ctx context.Context, from uint64) ([]chain.Tip, error) {
+	selected, err := stm.Query(ctx, n.states.fragment)
+	if err != nil {
+		return nil, err
+	}
+	blocks := slices.DeleteFunc(slices.Clone(n.searched.Load(ctx)), func(b chain.Tip) bool { return uint64(b.BlockNo) < from })
+	settled := len(blocks)
+	if settled > 0 {
+		from = uint64(blocks[settled-1].BlockNo) + 1
+	}
+	err = n.headers(ctx, from, func(h *chain.Header) bool {
+		blocks = append(blocks, h.Tip())
+		if h.BlockNo() <= selected.Anchor().BlockNo {
+			settled++
+		}
+		return true
+	})
+	n.searched.Store(ctx, blocks[:settled])
+	return blocks, err
 }

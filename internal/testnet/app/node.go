@@ -154,6 +154,7 @@ type Node struct {
 	pool         pool
 	batches      *gate.Semaphore
 	pastLookups  *gate.Semaphore
+	searched     stm.Var[[]chain.Tip] // see searchedBlocks
 	blockBytes   int
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil

@@ -29,6 +29,9 @@ type Links struct {
 	Dial    []string
 	Targets governor.Targets
 
+	// PublicUpload is account.Config.PublicUploadBytesPerSecond.
+	PublicUpload int
+
 	// Join begins an empty store with the state of a peer, if one has a state.
 	Join bool
 	// Nearby, if set, returns further addresses for Join to try.

@@ -53,6 +53,8 @@ type Config struct {
 	Store   store.Store      // instead of Dir; it stays open
 	CORS    []string         // origins whose pages may call the HTTP interface, from api.ParseOrigin
 	Pprof   http.HandlerFunc // serves /debug/pprof/; nil is off
+	// PublicUpload is as in app.Links.
+	PublicUpload int
 	// Sharers is how many HTTP servers share the process's descriptors. The default is 1.
 	Sharers int
 	// Faults is set for a node that a controller runs. Such a node takes any port of loopback if its

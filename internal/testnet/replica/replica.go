@@ -97,7 +97,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 func (r *Replica) Start(ctx context.Context, dial []string) error {
 	r.listener.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, http.HandlerFunc(r.serveHTTP)))
 	links := app.Links{
-		Dial: dial, Targets: r.cfg.Targets, Join: r.cfg.Join, Replaying: r.logReplay,
+		Dial: dial, Targets: r.cfg.Targets, Join: r.cfg.Join, Replaying: r.logReplay, PublicUpload: r.cfg.PublicUpload,
 		JoinValidators: r.cfg.JoinValidators, JoinBlock: r.cfg.JoinBlock, JoinBlockFrom: r.cfg.JoinBlockFrom, CatchUp: r.cfg.CatchUp,
 	}
 	if r.cfg.Nearby {

@@ -42,6 +42,11 @@ type served struct {
 // Status implements api.Node.
 func (s served) Status(tx *stm.Tx) api.Status { return s.replica.Status(tx) }
 
+// Blocks implements api.Node.
+func (s served) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block, error) {
+	return s.BlockPage(ctx, from, limit)
+}
+
 // atHeight returns a route that reads the state at the tip, or at its parameter height.
 func atHeight[T any](pattern, summary, wildcard string, read func(context.Context, string, chain.BlockNo) (T, error)) api.Route {
 	return api.JSON(pattern, summary, func(r *http.Request) (none T, _ error) {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/slowclients"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/registry"
 )
@@ -59,9 +60,10 @@ func (b *Listener) Serve(s *registry.Scope, handler http.Handler) {
 			}
 			handler.ServeHTTP(w, r)
 		}))
+		listener := slowclients.Limit(ctx, server, b, cap(b.free))
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			s.Go("accept", func(context.Context) error {
-				if err := server.Serve(b); !errors.Is(err, http.ErrServerClosed) {
+				if err := server.Serve(listener); !errors.Is(err, http.ErrServerClosed) {
 					return err
 				}
 				return nil

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"net/http"
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -21,7 +20,7 @@ var errStarting = errors.New("the node is starting: state sync or the replay of 
 // state sync. Probes are answered at once. Other requests wait, since most starts are short.
 func (r *Replica) serveHTTP(w http.ResponseWriter, req *http.Request) {
 	until := env.Now(req.Context()).Add(startWait)
-	probe := slices.Contains([]string{"/health", "/ready", "/conditions", "/metrics"}, req.URL.Path)
+	probe := api.IsProbe(req.URL.Path)
 	routes, _ := stm.Query(req.Context(), func(tx *stm.Tx) http.Handler { // nil if the request has ended
 		routes := r.routes.Get(tx)
 		tx.Check(routes != nil || probe || env.Reached(tx, until))

@@ -18,13 +18,13 @@ import (
 	libp2phost "github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
 	"github.com/spf13/cobra"
-	"golang.org/x/net/netutil"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/slowclients"
 	"github.com/synodkit/synod/interop/abci"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
@@ -81,6 +81,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default 100ms)")
 	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default 1s)")
 	f.DurationVar(&o.config.CommitWait, "commit-wait", 0, "longest wait for the signatures of slow validators (default 1s)")
+	f.IntVar(&o.config.PublicUploadBytesPerSecond, "public-upload", 0, "cap the upload to all peers but validators and configured ones, in `bytes` per second (default: no cap)")
 	f.IntVar(&o.config.Retain, "retain", 0, "decisions to keep (default all)")
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
@@ -178,7 +179,7 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 	s.Go("rpc", func(ctx context.Context) error {
 		server := &http.Server{Handler: node.Handler(), ReadTimeout: requestTimeout, WriteTimeout: requestTimeout}
 		defer env.AfterFunc(ctx, func() { _ = server.Close() })() // Serve returns
-		err := server.Serve(netutil.LimitListener(listener, clientsMax))
+		err := server.Serve(slowclients.Limit(ctx, server, listener, clientsMax))
 		return cmp.Or(ctx.Err(), err)
 	})
 	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, o.log, slog.LevelWarn, e) }

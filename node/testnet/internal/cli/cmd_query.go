@@ -162,7 +162,7 @@ func (p *program) showChain(ctx context.Context, n *api.Client, o chainOptions) 
 		}
 		o.from = max(s.Height, uint64(o.limit)) - uint64(o.limit) + 1
 	}
-	blocks, err := n.Chain(ctx, o.from, o.limit)
+	blocks, err := n.ChainPages(ctx, o.from, o.limit)
 	if err != nil {
 		return err
 	}

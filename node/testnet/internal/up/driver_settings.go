@@ -2,6 +2,7 @@ package up
 
 import (
 	"fmt"
+	"math"
 	"net/http"
 	"net/http/pprof"
 	"strings"
@@ -22,6 +23,8 @@ type Settings struct {
 	Pprof      bool
 	CORS       []string
 
+	PublicUpload uint32 // bytes per second
+
 	Explicit func(flag string) bool // reports whether a flag was given; nil if none was
 }
 
@@ -29,6 +32,7 @@ type Settings struct {
 func (s Settings) Apply(c replica.Config) replica.Config {
 	c.Consensus, c.OTLP, c.Tuning = s.Consensus, s.OTLP, s.Over(c.Tuning, s.Explicit)
 	c.CORS = s.CORS
+	c.PublicUpload = int(min(s.PublicUpload, math.MaxInt32))
 	c.Standby = true // package home has checked the key
 	if s.Discover || c.Nearby {
 		c.Targets = governor.Targets{Known: 100, Established: 4, Active: 8}
@@ -53,6 +57,7 @@ func (s Settings) args(t home.Tuning) []string {
 		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),
 		fmt.Sprint("--retain-states=", t.RetainStates), fmt.Sprint("--halt-at=", t.HaltAt),
 		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
+		fmt.Sprint("--public-upload=", s.PublicUpload),
 	}
 }
 

@@ -1,0 +1,78 @@
+package api
+
+import (
+	"context"
+	"net/http"
+	"strings"
+	"sync"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
+)
+
+const (
+	uploadsMax = 1024 // of one route; they count as requests once their body has arrived
+	turnsMax   = 4    // answers that one route computes at a time
+)
+
+// admit returns the handler of a route within its limits.
+func (h *handler) admit(r Route) http.HandlerFunc {
+	switch method, path, _ := strings.Cut(r.Pattern, " "); {
+	case IsProbe(path):
+		return newLimit(requestsMax).guard(r.serve)
+	case r.Media == eventsType:
+		return h.subscribers.guard(r.serve)
+	case method == http.MethodPost:
+		return newLimit(uploadsMax).guard(r.serve)
+	case r.Media == binaryType || path == "/chain": // these refuse what exceeds their own limits
+		return h.requests.guard(r.serve)
+	}
+	return h.requests.guard(inTurns(r.serve))
+}
+
+// IsProbe reports whether a path is one by which supervisors watch a node. Those never wait for others.
+func IsProbe(path string) bool {
+	return path == "/health" || path == "/ready" || path == "/conditions" || path == "/metrics"
+}
+
+// inTurns keeps clients from taking the processors that consensus needs. A turn ends when the answer is
+// ready, so a slow reader holds none. Requests for a past height are slow, and have turns of their own.
+func inTurns(next http.HandlerFunc) http.HandlerFunc {
+	present := gate.NewSemaphore(turnsMax)
+	past := gate.NewSemaphore(turnsMax)
+	return func(w http.ResponseWriter, r *http.Request) {
+		turns := present
+		if r.URL.Query().Has("height") {
+			turns = past
+		}
+		err := stm.Do(r.Context(), func(tx *stm.Tx) error {
+			tx.Check(turns.TryAcquire(tx, 1))
+			return nil
+		})
+		if err != nil {
+			Unavailable(w, err)
+			return
+		}
+		end := sync.OnceFunc(func() { release(r.Context(), turns) })
+		defer end()
+		next(turnWriter{w, end}, r)
+	}
+}
+
+func release(ctx context.Context, s *gate.Semaphore) {
+	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // it never waits, so it cannot fail
+		s.Release(tx, 1)
+		return nil
+	})
+}
+
+type turnWriter struct {
+	http.ResponseWriter
+	endTurn func()
+}
+
+func (w turnWriter) Write(p []byte) (int, error) {
+	w.endTurn()
+	return w.ResponseWriter.Write(p)
+}
