@@ -49,7 +49,7 @@
 // Those that still arrive, and further answers, are refused and tried again.
 // Other peers get 16 streams each and 256 in all.
 //
-// A node takes 1,024 connections. A client of Dial runs 1,024 queries, up to 66,560 watches and 1,024 calls of
+// A node takes 2,048 connections besides its members'. A client of Dial runs 1,024 queries, up to 66,560 watches and 1,024 calls of
 // ProposeOnce at a time, and further ones wait. A watch that lists a Map or a DiskMap runs after each change of it.
 //
 // Under a Byzantine protocol every member may write, and a client trusts the member that answers it

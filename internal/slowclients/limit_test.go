@@ -10,7 +10,11 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // The server has no timeouts, so only Limit can make room.
 func TestSlowClientMakesRoom(t *testing.T) {

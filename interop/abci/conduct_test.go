@@ -84,3 +84,17 @@ func TestUnsentAnswersAreBounded(t *testing.T) {
 	n.stop()
 	require.Zero(t, n.answers.unsent)
 }
+
+func TestEssentialPeerSkipsTheQueueOfPublicOnes(t *testing.T) {
+	n := newCluster(t, tendermint.Protocol(), 2).start(0, &journal{})
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		tx.Check(n.replica.Get(tx) != nil && n.router.Essential(tx, "node1") && n.pool.publicQueue.TryAcquire(tx, 1))
+		return nil
+	}))
+	_, err := n.receiveTxs(t.Context(), "node1", [][]byte{{1}})
+	require.NoError(t, err)
+	soon, cancel := context.WithTimeout(t.Context(), retryPause)
+	defer cancel()
+	_, err = n.receiveTxs(soon, "public", [][]byte{{2}})
+	require.ErrorIs(t, err, context.DeadlineExceeded)
+}

@@ -43,6 +43,8 @@ type mempool struct {
 	node    *Node
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
+	publicQueue *gate.Semaphore // see inTurnOf
+
 	queue    *gate.Semaphore // see inTurn
 	lock     *gate.Semaphore // for CheckTx, Commit and the fields below
 	known    map[txHash]bool
@@ -53,7 +55,8 @@ type mempool struct {
 func newMempool(n *Node) *mempool {
 	return &mempool{
 		node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
-		queue: gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
+		publicQueue: gate.NewSemaphore(1),
+		queue:       gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
 	}
 }
 
@@ -61,6 +64,14 @@ func newMempool(n *Node) *mempool {
 // for one of them at most, and the others need no recheck.
 func (p *mempool) inTurn(ctx context.Context, check func(context.Context) error) error {
 	return p.queue.With(ctx, 1, func(ctx context.Context) error { return p.lock.With(ctx, 1, check) })
+}
+
+// inTurnOf is like inTurn, but all public peers together have one place in the queue. A client has no ID.
+func (p *mempool) inTurnOf(ctx context.Context, from p2p.PeerID, check func(context.Context) error) error {
+	if from == "" || p.node.essential(ctx, from) {
+		return p.inTurn(ctx, check)
+	}
+	return p.publicQueue.With(ctx, 1, func(ctx context.Context) error { return p.inTurn(ctx, check) })
 }
 
 // admission is the outcome for one transaction: an error, or else the application's verdict.
@@ -81,7 +92,7 @@ func (p *mempool) add(ctx context.Context, raw []byte, from p2p.PeerID) (pb.Chec
 // addAll checks transactions in one exchange with the application. The outcomes end with the first
 // that finds the pool full, since the later ones may depend on it.
 func (p *mempool) addAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outcomes []admission, height int64, err error) {
-	err = p.inTurn(ctx, func(ctx context.Context) error {
+	err = p.inTurnOf(ctx, from, func(ctx context.Context) error {
 		s := p.node.state.Load(ctx)
 		var candidates []pooledTx
 		var positions []int

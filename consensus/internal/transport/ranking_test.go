@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/stretchr/testify/require"
+
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -43,4 +45,20 @@ func TestRouterRanksItsPeers(t *testing.T) {
 		w.sleep(time.Millisecond)
 		expect(0, 3)
 	})
+}
+
+func TestUngreetedStreamsAreBoundedInAll(t *testing.T) {
+	router := NewRouter(RouterConfig{})
+	router.ranking.Store(t.Context(), ranking{essential: []p2p.PeerID{"member"}})
+	streams := func(peer p2p.PeerID) (count int) {
+		for router.countUngreeted(t.Context(), peer, 1) {
+			count++
+		}
+		return count
+	}
+	for i := range publicUngreetedMax / ungreetedMax {
+		require.Equal(t, ungreetedMax, streams(peerOf(i)))
+	}
+	require.EqualValues(t, kinds, streams("newcomer"))
+	require.Equal(t, ungreetedMax, streams("member"))
 }
