@@ -40,6 +40,7 @@ type Node struct {
 	index      *indexer
 	websockets *websockets
 	answers    answerBudget
+	snapshots  snapshotPlace
 
 	state       *stm.Var[state] // after the last Commit or filler
 	prunedBelow *stm.Var[int64] // a height
@@ -83,6 +84,7 @@ func New(c Config) (*Node, error) {
 	n.answers.reads = gate.NewSemaphore(readsMax)
 	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
 	n.router = n.newRouter()
+	n.snapshots = newSnapshotPlace()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
 	}
@@ -213,7 +215,7 @@ func (n *Node) verify(claims []consensus.Claim) []int {
 func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 	switch conn, ready := n.conn(in.Peer, in.Stream), n.replica.Load(ctx) != nil; {
 	case ready && in.Protocol == syncProtocol().Protocol().ID():
-		_ = syncProtocol().Serve(ctx, conn, n.answerSync)
+		_ = n.serveSync(ctx, conn)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():
 		_ = gossipProtocol().Serve(ctx, conn, func(ctx context.Context, txs [][]byte) (int, error) {
 			in.Stream.Watch() // the pool's queue bounds the checks, and waiting there is not the peer's load

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -78,26 +79,19 @@ func (n *Node) reportStall(ctx context.Context, height int64) {
 // prunedByPeers reports whether some peers are past a decision and none of them still has it. If so,
 // it returns the oldest that they have. Peers can lie, so the answer serves only as a diagnosis.
 func (n *Node) prunedByPeers(ctx context.Context, decision uint64) (oldest uint64, pruned bool) {
-	ctx, cancel := env.WithTimeout(ctx, 4*retainedTimeout) // silent peers must not hold up the diagnosis
-	defer cancel()
 	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
+	essential := slices.DeleteFunc(slices.Clone(peers), func(peer p2p.PeerID) bool { return !n.essential(ctx, peer) })
+	if len(essential) > 0 {
+		peers = essential
+	}
 	oldest = math.MaxUint64
-	for _, peer := range peers {
-		if r, err := n.askRetained(ctx, peer); err == nil && r.Last >= decision { // an older release does not answer
+	for _, raw := range askAll(ctx, n.askPeer, peers, syncRequest{Kind: askRetained}, retainedTimeout) {
+		var r retained
+		if chain.Unmarshal(raw, &r) == nil && r.Last >= decision { // an older release does not answer
 			oldest, pruned = min(oldest, r.First), true
 		}
 	}
 	return oldest, pruned && oldest > decision
-}
-
-func (n *Node) askRetained(ctx context.Context, peer p2p.PeerID) (r retained, _ error) {
-	ctx, cancel := env.WithTimeout(ctx, retainedTimeout)
-	defer cancel()
-	raw, err := n.askPeer(ctx, peer, syncRequest{Kind: askRetained})
-	if err == nil {
-		err = chain.Unmarshal(raw, &r)
-	}
-	return r, err
 }
 
 func (n *Node) listRetained(ctx context.Context) ([]byte, error) {

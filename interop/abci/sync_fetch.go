@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -20,7 +21,10 @@ type syncer struct {
 	*Node
 	trusted  validators
 	verifier *host.Verifier
-	ask      func(context.Context, p2p.PeerID, syncRequest) ([]byte, error)
+	ask      syncAsker
+
+	surveys int                          // that have been made
+	spent   map[p2p.PeerID]time.Duration // waiting for each source
 }
 
 type source struct {
@@ -45,7 +49,11 @@ func (c *candidate) peers() (all []p2p.PeerID) {
 }
 
 func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
-	asker, err := startSession(ctx, n, peer, syncProtocol())
+	kind := syncProtocol()
+	if (q.Kind == askOffers || q.Kind == askRetained) && !n.essential(ctx, peer) {
+		kind.AnswerBytes = listBytesMax
+	}
+	asker, err := startSession(ctx, n, peer, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -75,13 +83,14 @@ func (s *syncer) survey(ctx context.Context, peers []p2p.PeerID) []*candidate {
 }
 
 func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untrustedToo bool) (all []*candidate) {
-	for _, peer := range peers {
-		raw, err := s.ask(ctx, peer, syncRequest{Kind: askOffers})
-		if err != nil { // it may be starting
+	for i, raw := range askAll(ctx, s.ask, peers, syncRequest{Kind: askOffers}, s.patience(untrustedToo)) {
+		if raw == nil { // it may be starting
 			continue
 		}
+		peer := peers[i]
 		var o offers
-		if err = chain.Unmarshal(raw, &o); err == nil {
+		err := chain.Unmarshal(raw, &o)
+		if err == nil {
 			err = s.domain("peer").Verify(o.Key, []byte(peer), o.Signature)
 		}
 		if err != nil {
@@ -110,8 +119,9 @@ func countOffer(all []*candidate, offered snapshot, by source, power int64) []*c
 
 // fetch returns the first answer that passes check, and leaves its source first in the list.
 func (s *syncer) fetch(ctx context.Context, c *candidate, what string, q syncRequest, check func([]byte) error) ([]byte, error) {
+	s.rank(c)
 	for range c.sources {
-		raw, err := s.ask(ctx, c.sources[0].peer, q)
+		raw, err := s.askSource(ctx, c.sources[0].peer, q)
 		if err == nil {
 			err = check(raw)
 		}
@@ -119,6 +129,7 @@ func (s *syncer) fetch(ctx context.Context, c *candidate, what string, q syncReq
 			return raw, ctx.Err()
 		}
 		s.reject(c.sources[0].peer, fmt.Errorf("%s of snapshot %d: %w", what, c.State.Height, err))
+		s.spent[c.sources[0].peer] += sourceTurn
 		c.sources = append(c.sources[1:], c.sources[0])
 	}
 	return nil, fmt.Errorf("%w: no peer has a valid %s of snapshot %d", ErrSnapshot, what, c.State.Height)
@@ -198,7 +209,7 @@ func (s *syncer) fetchChunk(ctx context.Context, c *candidate, index uint32) ([]
 		hash, power := chain.HashOf(chunk), s.trusted.power(c.sources[0].key)
 		var dissenters []source
 		for i := 1; i < len(c.sources) && !s.enough(power); {
-			if theirs, err := s.ask(ctx, c.sources[i].peer, confirm); err == nil && bytes.Equal(theirs, hash[:]) {
+			if theirs, err := s.askSource(ctx, c.sources[i].peer, confirm); err == nil && bytes.Equal(theirs, hash[:]) {
 				power, i = power+s.trusted.power(c.sources[i].key), i+1
 			} else { // ask it last from now on: it may be slow
 				dissenters = append(dissenters, c.sources[i])

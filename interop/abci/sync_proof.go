@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -61,6 +62,8 @@ func (s *syncer) surveyProven(ctx context.Context, connected []p2p.PeerID) []*ca
 }
 
 func (s *syncer) proves(ctx context.Context, peer p2p.PeerID, at state) bool {
+	ctx, cancel := env.WithTimeout(ctx, s.patience(true))
+	defer cancel()
 	raw, err := s.ask(ctx, peer, syncRequest{Kind: askStateProof, Number: uint64(at.Height)})
 	if err != nil || len(raw) == 0 {
 		return false

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
@@ -14,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -25,7 +27,7 @@ const (
 )
 
 func (n *Node) newSyncer(tip state) (s *syncer, err error) {
-	s = &syncer{Node: n, ask: n.askPeer}
+	s = &syncer{Node: n, ask: n.askPeer, spent: map[p2p.PeerID]time.Duration{}}
 	for _, key := range n.config.Trust {
 		if s.trusted.power(key) == 0 {
 			s.trusted = append(s.trusted, validator{Key: key, Power: 1})
@@ -71,6 +73,7 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 		if surveys%surveysPerReport == 0 {
 			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d vouch for; %d peers are connected", s.needed(), len(peers)))
 		}
+		s.surveys = surveys
 		err = env.Sleep(ctx, retryPause)
 	}
 	return tip, err

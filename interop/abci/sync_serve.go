@@ -11,13 +11,19 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 const (
 	offersMax     = 10
 	syncBytesMax  = 16<<20 - 1 // CometBFT allows chunks of 16 MB
 	epochPageSize = 1 << 14    // validators in one answer
+
+	// hashedPerSecond paces the bytes that are loaded for an answer of one hash.
+	hashedPerSecond = 32 << 20
 )
 
 const (
@@ -35,6 +41,10 @@ type syncRequest struct {
 	Kind          uint8
 	Number        uint64
 	Format, Chunk uint32
+}
+
+func (q syncRequest) callsApp() bool {
+	return q.Kind == askOffers || q.Kind == askChunk || q.Kind == askChunkHash
 }
 
 // offers lists a peer's snapshots. The signature is of its network identity, so all of the peer's
@@ -58,6 +68,32 @@ func syncProtocol() request.Kind[syncRequest, []byte] {
 	return request.Kind[syncRequest, []byte]{Name: "abci-sync", Version: 1, QuestionBytes: 64, AnswerBytes: syncBytesMax, Within: time.Minute}
 }
 
+// snapshotPlace lets one public peer at a time use the application's connection for snapshots, so
+// that essential peers never queue behind many.
+type snapshotPlace struct{ public *gate.Semaphore }
+
+func newSnapshotPlace() snapshotPlace { return snapshotPlace{gate.NewSemaphore(1)} }
+
+func (p snapshotPlace) answer(ctx context.Context, essential bool, q syncRequest, reply func(context.Context, syncRequest) ([]byte, error)) (raw []byte, err error) {
+	if essential || !q.callsApp() {
+		return reply(ctx, q)
+	}
+	err = p.public.With(ctx, 1, func(ctx context.Context) (err error) {
+		raw, err = reply(ctx, q)
+		return err
+	})
+	return raw, err
+}
+
+func (n *Node) serveSync(ctx context.Context, c p2p.Conn) error {
+	return syncProtocol().Serve(ctx, c, func(ctx context.Context, q syncRequest) ([]byte, error) {
+		if q.callsApp() {
+			c.Stream.Watch() // waiting for the place is not the peer's load
+		}
+		return n.snapshots.answer(ctx, c.IsEssential(ctx), q, n.answerSync)
+	})
+}
+
 func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	switch q.Kind {
 	case askOffers:
@@ -75,7 +111,7 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	case askChunkHash:
 		chunk, err := n.loadChunk(q)
 		hash := chain.HashOf(chunk)
-		return hash[:], err
+		return hash[:], cmp.Or(err, env.Sleep(ctx, time.Duration(len(chunk))*time.Second/hashedPerSecond))
 	}
 	return nil, fmt.Errorf("abci: unknown state sync request %d", q.Kind)
 }

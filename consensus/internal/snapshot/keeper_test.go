@@ -210,3 +210,20 @@ func TestFailedSaveLeavesOnlyTheEarlierSnapshot(t *testing.T) {
 		require.Equal(t, 3, countKeys(k.Store))
 	})
 }
+
+func TestMembersHaveCursorsOfTheirOwn(t *testing.T) {
+	v := &diskView{data: noise(30 * chunkBytes)}
+	withKeeper(t, v, func(ctx context.Context, s *registry.Scope, k *Keeper) {
+		offer(ctx, t, s, k, v)
+		var served []int
+		for i, member := range []string{"", "greedy", "correct"} {
+			served = append(served, 0)
+			for n := range uint64(10) {
+				if _, err := k.loans.Load(ctx)[0].chunk(ctx, member, 3*n, time.Time{}); err == nil {
+					served[i]++
+				}
+			}
+		}
+		require.Equal(t, []int{cursorsMax, cursorsPerMember, cursorsPerMember}, served)
+	})
+}

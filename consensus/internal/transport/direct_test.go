@@ -226,3 +226,18 @@ func TestSmallSnapshotRequestsHaveARateLimit(t *testing.T) {
 		}
 	})
 }
+
+func TestPublicPeersStandInOnlyIfEssentialOnesHaveNothing(t *testing.T) {
+	star := func(i, j int) bool { return i == 2 && j > 2 || i < 2 && j == i+1 } // 2 dials 1, and 3 and 4 dial 2
+	simulate(t, plan{nodes: 5, members: 1, linked: star}, func(w *world) {
+		fromSentry := func() bool {
+			_, _ = w.nodes[2].AskSnapshot(w.ctx, idOf(0), nil) // a miss moves on to another substitute
+			answer, err := w.nodes[2].AskSnapshot(w.ctx, idOf(0), []byte{1})
+			must(err)
+			return bytes.HasPrefix(answer, noise(1, 8))
+		}
+		w.check(fromSentry() && fromSentry() && fromSentry(), "a public peer was asked first")
+		later := func() bool { w.sleep(substituteTurn + time.Second); return fromSentry() }
+		w.check(!later() || !later() || !later(), "no public peer was ever asked")
+	})
+}

@@ -1,0 +1,54 @@
+package abci
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim"
+)
+
+func TestSlowPeersCostStateSyncOneTurn(t *testing.T) {
+	const slowAnswer = 50 * time.Second
+	s := &syncer{Node: new(Node), trusted: validators{{Key: testKey(0).Public(), Power: 1}}, spent: map[p2p.PeerID]time.Duration{}}
+	s.config.Report = func(error) {}
+	s.ask = func(ctx context.Context, peer p2p.PeerID, _ syncRequest) ([]byte, error) {
+		if peer == "slow" {
+			return nil, env.Sleep(ctx, slowAnswer)
+		}
+		signature := s.domain("peer").Sign(testKey(0), []byte(peer))
+		return encode(offers{Key: testKey(0).Public(), Signature: signature, Snapshots: []snapshot{{Chunks: 100}}}), nil
+	}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		began := env.Now(ctx)
+		require.Len(t, s.collectOffers(ctx, []p2p.PeerID{"slow", "slow", "quick"}, false), 1)
+		require.Equal(t, surveyWait, env.Now(ctx).Sub(began))
+
+		c := &candidate{sources: []source{{peer: "slow"}, {peer: "quick"}}, proven: true}
+		for index := range uint32(100) {
+			require.NoError(t, errorOf(s.fetchChunk(ctx, c, index)))
+		}
+		require.Equal(t, surveyWait+slowAnswer, env.Now(ctx).Sub(began))
+		return nil
+	}).Err)
+}
+
+func TestPublicPeersShareOnePlaceAtTheApplication(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		place := newSnapshotPlace()
+		load := func(ctx context.Context, _ syncRequest) ([]byte, error) {
+			return []byte{1}, env.Sleep(ctx, 2*time.Second)
+		}
+		ask := func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
+			return place.answer(ctx, peer == "validator", q, load)
+		}
+		answers := askAll(ctx, ask, []p2p.PeerID{"a", "b", "c", "validator"}, syncRequest{Kind: askChunk}, 3*time.Second)
+		require.ElementsMatch(t, [][]byte{{1}, nil, nil}, answers[:3])
+		require.NotNil(t, answers[3])
+		return nil
+	}).Err)
+}
