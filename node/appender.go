@@ -99,6 +99,9 @@ func (a *appender) extend(ctx context.Context, b chain.Block, valid func(parent,
 	if h.BlockNo() != head.Tip.BlockNo+1 || h.Prev() != head.Tip.Point.Hash {
 		return fmt.Errorf("%w: %v after %v", ErrNotNext, h.Tip(), head.Tip)
 	}
+	if err := a.view.pin.checkDecided(ctx, a.cfg.Engine, h); err != nil {
+		return err
+	}
 	after, err := a.execute(ctx, head, b)
 	if a.view.noteHalt(ctx, err) {
 		return awaitShutdown(ctx)

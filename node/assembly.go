@@ -54,6 +54,7 @@ type assembly struct {
 	txRelay       *txRelay
 	snapshots     *snapshotServer
 	pruning       *pruning
+	pinGuard      *pinGuard
 	follower      *follower
 	acceptor      *acceptor
 	diagnoser     *diagnoser
@@ -137,6 +138,9 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 	if n.view.chain, err = chainsel.Open(ctx, s, n.view.chainConfig()); err != nil {
 		return err
 	}
+	if err := n.installer.resume(ctx); err != nil {
+		return err
+	}
 	if tip, err := stm.Query(ctx, n.view.Tip); err == nil && tip.BlockNo == 0 {
 		if err := n.certificates.Clear(ctx); err != nil {
 			return err
@@ -151,7 +155,10 @@ func (n *assembly) open(ctx context.Context, s *registry.Scope) (err error) {
 	if err := n.openPool(ctx, s); err != nil {
 		return err
 	}
-	return n.connect(env.Now(ctx))
+	if err := n.connect(env.Now(ctx)); err != nil {
+		return err
+	}
+	return n.pinGuard.open(ctx)
 }
 
 // connect makes the components that work on the open chain and pool.
@@ -184,6 +191,7 @@ func (n *assembly) connect(started time.Time) (err error) {
 		cfg: n.cfg, view: n.view, links: n.links, members: n.members, candidates: n.forkSync.candidates, followed: n.Peers, started: started,
 		oldest: stm.NewVar[map[p2p.PeerID]chain.BlockNo](nil).Label("node.oldest"), jumpedTo: stm.NewVar(chain.BlockNo(0)),
 	}
+	n.pinGuard = &pinGuard{cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, pruning: n.pruning, certificates: n.certificates}
 	n.follower = &follower{
 		cfg: n.cfg, alerts: n.alerts, view: n.view, links: n.links, greeter: n.greeter, members: n.members,
 		authenticator: n.authenticator, clock: n.clock, discovery: n.discovery, forkSync: n.forkSync,
@@ -220,7 +228,8 @@ func (n *assembly) start(s *registry.Scope) {
 	s.Go("diagnose", n.diagnoser.run)
 	s.Go("survey", n.diagnoser.surveyor.run)
 	s.Go("held snapshots", n.snapshots.held.release)
-	s.Go("catch up", (&catchUp{cfg: cfg, alerts: n.alerts, view: n.view, pruning: n.pruning, installer: n.installer, newSync: n.newStateSync}).run)
+	s.Go("catch up", (&catchUp{cfg: cfg, alerts: n.alerts, view: n.view, pruning: n.pruning, pin: n.pinGuard, installer: n.installer, newSync: n.newStateSync}).run)
+	s.Go("pin", n.pinGuard.run)
 	s.Go("failure", n.alerts.awaitFailure)
 	if cfg.Engine.Forks != nil {
 		s.Go("fetch", n.forkSync.bodies.Run)

@@ -69,6 +69,8 @@ func checkPeers(now diagnosis) health.Condition {
 func (d *diagnoser) checkProgress(tx *stm.Tx, now diagnosis) health.Condition {
 	switch behind := d.checkBehind(tx, now); {
 	case d.localCause(tx).Kind == health.Pruned: // waiting would not help
+	case d.view.pin.closed.Get(tx):
+		return d.view.pin.condition(tx, d.view.Finalized(tx))
 	case behind.Kind != "":
 		return behind
 	case d.pruning.stranded(tx):

@@ -211,17 +211,24 @@ func (f *follower) startSessions(ctx context.Context, s *registry.Scope, peer p2
 	_, member := f.members.peers.Load(ctx)[peer]
 	for _, x := range f.cfg.Engine.Sessions {
 		spoken := version >= x.Since && (x.Before == 0 || version < x.Before)
-		switch wanted := spoken && x.Start != nil && (!x.MembersOnly || member || version < versionMembers); {
-		case wanted && x.Optional && version >= VersionHost:
-			s.Go(x.Protocol.Name, func(ctx context.Context) error { return f.links.keepOpening(ctx, peer, x) })
-		case wanted:
-			start(x.Protocol, x.Start)
+		if spoken && x.Start != nil && (!x.MembersOnly || member || version < versionMembers) {
+			s.Go(x.Protocol.Name, func(ctx context.Context) error { return f.runEngineSession(ctx, peer, version, x) })
 		}
 	}
 	if f.cfg.Engine.Forks != nil {
 		start(chainsync.Protocol(), f.forkSync.followChain)
 		start(blockfetch.Protocol(), f.forkSync.bodies.Fetch)
 	}
+}
+
+func (f *follower) runEngineSession(ctx context.Context, peer p2p.PeerID, version uint16, x Session) error {
+	if err := f.view.pin.awaitGuide(ctx, peer); err != nil {
+		return err
+	}
+	if x.Optional && version >= VersionHost {
+		return f.links.keepOpening(ctx, peer, x)
+	}
+	return f.greeter.explainUnspoken(peer, x.Protocol, f.links.initiate(ctx, peer, x.Protocol, x.Start))
 }
 
 // speaks reports whether a followed peer has agreed on at least that version.

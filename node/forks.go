@@ -175,6 +175,9 @@ func (fs *forkSync) checkFrom(peer p2p.PeerID) func(context.Context, *chain.Head
 // noteHeader keeps evidence if the author of a checked header has signed another. The peer earns
 // credit by being the first to tell of a height.
 func (fs *forkSync) noteHeader(ctx context.Context, peer p2p.PeerID, h *chain.Header) error {
+	if err := fs.view.pin.checkHeader(ctx, h); err != nil {
+		return blameless{err} // the pin may be the wrong one
+	}
 	if err := fs.alerts.witnessed(ctx, fs.evidence.see(ctx, h, fs.cfg.Engine.Forks.Author(h))); err != nil {
 		return blameless{err} // our store has failed
 	}

@@ -65,7 +65,7 @@ func (l *links) askCertificates(ctx context.Context, peer p2p.PeerID, ask func(c
 // peerSource is a peer as a light.Source. Transitions that are staged are not downloaded again.
 type peerSource struct {
 	certificateAsker
-	trust *syncTrust
+	trust *syncTrust // nil outside a state sync
 }
 
 func (p peerSource) Certificate(_ context.Context, height chain.BlockNo) (light.Certificate, error) {
@@ -73,9 +73,11 @@ func (p peerSource) Certificate(_ context.Context, height chain.BlockNo) (light.
 }
 
 func (p peerSource) Transition(_ context.Context, after chain.BlockNo) (light.Certificate, error) {
-	if c, err := stagedTransition(p.trust.area, after); !errors.Is(err, light.ErrNotFound) {
-		p.trust.reused = true
-		return c, err
+	if p.trust != nil {
+		if c, err := stagedTransition(p.trust.area, after); !errors.Is(err, light.ErrNotFound) {
+			p.trust.reused = true
+			return c, err
+		}
 	}
 	return p.get(certificateQuestion{Transition: true, Height: uint64(after)})
 }
@@ -163,18 +165,26 @@ func (c *certifier) firstHeight(from chain.BlockNo, match func(ledger.Epoch) boo
 // checkPinnedSet requires that the pinned validators have signed h or a descendant. A transition that
 // names them proves nothing, because former validators can forge one.
 func (c *certifier) checkPinnedSet(ctx context.Context, h *chain.Header) error {
-	want := c.cfg.JoinValidators
-	first, ok := c.firstHeight(h.BlockNo(), func(e ledger.Epoch) bool { return e.SetHash() == want })
-	unmet := fmt.Errorf("%w: %w: the set %x of Config.JoinValidators has signed none of the blocks %d to %d", errPinUnmet, ledger.ErrValidators, want[:], h.BlockNo(), c.newest)
-	switch {
-	case !ok:
-		return unmet
-	case first > c.newest: // it has only just taken office
-		return transient{unmet}
-	}
-	signed, err := c.client.Verify(ctx, first)
+	signed, err := c.firstSignedBy(ctx, c.cfg.JoinValidators, h.BlockNo())
 	if err != nil {
 		return err
 	}
-	return c.link(ctx, c.peer, h, signed.Block.Header.Hash())
+	return c.link(ctx, c.peer, h, signed)
+}
+
+// firstSignedBy returns the first block, from a height on, that the validators with a hash have signed.
+func (c *certifier) firstSignedBy(ctx context.Context, want chain.Hash, from chain.BlockNo) (block chain.Hash, _ error) {
+	first, ok := c.firstHeight(from, func(e ledger.Epoch) bool { return e.SetHash() == want })
+	unmet := fmt.Errorf("%w: %w: the set %x of Config.JoinValidators has signed none of the blocks %d to %d", errPinUnmet, ledger.ErrValidators, want[:], from, c.newest)
+	switch {
+	case !ok:
+		return block, unmet
+	case first > c.newest: // it has only just taken office
+		return block, transient{unmet}
+	}
+	signed, err := c.client.Verify(ctx, first)
+	if err != nil {
+		return block, err
+	}
+	return signed.Block.Header.Hash(), nil
 }

@@ -44,6 +44,7 @@ func (t nodeTree) Block(ctx context.Context, number chain.BlockNo) (chain.Block,
 func (t nodeTree) body(tx *stm.Tx, slot chain.Slot) func() []byte {
 	tx.Check(!t.parts.pruning.stranded(tx) && !t.parts.pruning.atSnapshot(tx))
 	tx.Check(!t.parts.forkSync.guard.holdsBack(tx))
+	tx.Check(!t.parts.view.pin.holdsProducer(tx, t.parts.view.Tip(tx)))
 	return t.proposer.body(tx, slot)
 }
 

@@ -70,16 +70,25 @@ func (s *stateSync) from(ctx context.Context, peer p2p.PeerID, all peerQuery) (c
 	switch err, source := s.install(ctx, d.target), d.onlySource(ctx); {
 	case err == nil:
 		return d.target.Block.Header.Tip(), nil
+	case errors.Is(err, errFalseTransitions) && d.certifiedBy == "":
+		return chain.Tip{}, transient{err}
+	case errors.Is(err, errFalseTransitions):
+		return chain.Tip{}, s.blame(ctx, d.certifiedBy, err)
 	case !errors.Is(err, chainsel.ErrInvalid):
 		return chain.Tip{}, err
 	case source == "" && d.target.Bytes > 0:
 		s.single = true
 		return chain.Tip{}, transient{err}
-	default: // unproven, because its version may encode states differently
-		v := &p2p.Violation{Peer: cmp.Or(source, peer), Protocol: statesync.Protocol().Name, State: statesync.StateState, Kind: p2p.Invalid, Err: p2p.Unproven(err)}
-		s.links.conduct.report(ctx, v)
-		return chain.Tip{}, v
+	default:
+		return chain.Tip{}, s.blame(ctx, cmp.Or(source, peer), err)
 	}
+}
+
+// blame reports and returns a violation. It is unproven, because the peer's ledger may have another version.
+func (s *stateSync) blame(ctx context.Context, peer p2p.PeerID, cause error) error {
+	v := &p2p.Violation{Peer: peer, Protocol: statesync.Protocol().Name, State: statesync.StateState, Kind: p2p.Invalid, Err: p2p.Unproven(cause)}
+	s.links.conduct.report(ctx, v)
+	return v
 }
 
 func (s *stateSync) fetchInTurn(ctx context.Context, peer p2p.PeerID, all peerQuery) error {
@@ -205,6 +214,9 @@ func (s *stateSync) begin(ctx context.Context, peer p2p.PeerID, t *staging.Targe
 	}
 	if s.current, err = s.newDownload(t); err != nil {
 		return err
+	}
+	if !s.trust.reused {
+		s.current.certifiedBy = peer
 	}
 	s.current.public = !s.links.conduct.essential(ctx, peer)
 	return stm.Do(ctx, s.current.showProgress)

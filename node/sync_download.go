@@ -38,6 +38,8 @@ type download struct {
 	resumed bool                   // some parts are from before the start
 	public  bool                   // a public peer has offered the snapshot, or may have sent parts
 
+	certifiedBy p2p.PeerID // that has sent all transitions, or ""
+
 	serving *stm.Var[map[p2p.PeerID]bool] // see stateSync
 }
 

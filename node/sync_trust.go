@@ -182,24 +182,39 @@ func (v *syncTrust) checkPinnedBlock(ctx context.Context, peer p2p.PeerID, h *ch
 
 // link returns nil if a peer's headers show that a trusted block is from, or descends from it.
 func (v *syncTrust) link(ctx context.Context, peer p2p.PeerID, from *chain.Header, trusted chain.Hash) error {
-	for last, more := from, true; last.Hash() != trusted; {
-		if !more || last.BlockNo()-from.BlockNo() > linkMax {
-			return fmt.Errorf("%w: the peer's blocks %d to %d lack block %v, which is older or on another chain", errPinUnmet, from.BlockNo(), last.BlockNo(), trusted)
+	err := v.links.walkHeaders(ctx, peer, from.Tip(), trusted, func(chain.Hash) {})
+	if errors.As(err, new(unlinked)) {
+		return fmt.Errorf("%w: %w", errPinUnmet, err)
+	}
+	return err
+}
+
+// unlinked says that a peer has answered, but that its headers do not lead to a block.
+type unlinked struct{ error }
+
+func (e unlinked) Unwrap() error { return e.error }
+
+// walkHeaders visits the hashes of a peer's headers after a block, up to a trusted one.
+func (l *links) walkHeaders(ctx context.Context, peer p2p.PeerID, from chain.Tip, trusted chain.Hash, visit func(chain.Hash)) error {
+	for last, more := from, true; last.Point.Hash != trusted; {
+		if !more || last.BlockNo-from.BlockNo > linkMax {
+			return unlinked{fmt.Errorf("the peer's blocks %d to %d lack block %v, which is older or on another chain", from.BlockNo, last.BlockNo, trusted)}
 		}
-		a, err := askOnce(ctx, v.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(last.BlockNo()) + 1, Number: headersPerAnswer})
+		a, err := askOnce(ctx, l, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(last.BlockNo) + 1, Number: headersPerAnswer})
 		if err != nil {
 			return err
 		}
 		more = len(a.Items) == headersPerAnswer
-		for i := 0; i < len(a.Items) && last.Hash() != trusted; i++ {
+		for i := 0; i < len(a.Items) && last.Point.Hash != trusted; i++ {
 			next, err := chain.DecodeHeader(a.Items[i])
 			if err == nil {
-				err = checkFollows(last.Tip(), next)
+				err = checkFollows(last, next)
 			}
 			if err != nil {
-				return fmt.Errorf("%w: %w", errPinUnmet, err)
+				return unlinked{err}
 			}
-			last = next
+			last = next.Tip()
+			visit(last.Point.Hash)
 		}
 	}
 	return nil

@@ -20,6 +20,9 @@ type chainView struct {
 	exec       *execution.Executor
 	chain      *chainsel.Chain[any]   // nil during Join
 	validators *stm.Var[ledger.Epoch] // written only when the set changes
+
+	pin         pinGate
+	uncertified stm.Var[bool] // see uncertifiedKey
 }
 
 // newChainView checks the first validators. The view has no chain yet.

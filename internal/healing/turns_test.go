@@ -93,7 +93,7 @@ func TestTransferOfTenMinutesFinishes(t *testing.T) {
 					return decode(r, after)
 				}
 				if i == 1 || i == 2 {
-					cfg.Encode = nil
+					cfg.Encode, cfg.Decode = nil, nil
 				}
 			}
 			c.Start(0, 1, 2)

@@ -3,7 +3,11 @@ package timeslice
 import (
 	"testing"
 	"time"
+
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestLengths(t *testing.T) {
 	for overruns, want := range []time.Duration{1, 2, 1, 4, 1, 2, 1, 8, 1} {

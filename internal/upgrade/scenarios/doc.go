@@ -5,6 +5,6 @@
 // released tree, and runs those whose call of passesOn names that release. Add -all to run the others
 // there too, which shows that they fail.
 //
-// A scenario uses only the public API of v0.2.0. A file that v0.1.0 cannot compile excludes itself by a
+// A scenario uses only the public API of a release. A file that an earlier one cannot compile excludes itself by a
 // build tag.
 package scenarios

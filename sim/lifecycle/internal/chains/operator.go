@@ -141,6 +141,11 @@ func (w *network) pinBlock(ctx context.Context, m *member) {
 // trustedTip is node.Config.JoinBlockFrom.
 func (w *network) trustedTip(ctx context.Context, m *member) (chain.Hash, error) {
 	source := w.trustedNode(ctx, m)
+	for _, other := range w.members { // the others may be unready for want of m's votes
+		if source == nil && other != m && !other.away && other.node != nil && other.answers() {
+			source = other
+		}
+	}
 	if source == nil {
 		return chain.Hash{}, errors.New("the trusted node does not answer")
 	}

@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+// pinGate keeps a node whose validators have expired on the way to its pin. Those validators can
+// sign anything, so only hashes count. The zero value is open, and lets everything pass.
+type pinGate struct {
+	closed   stm.Var[bool]
+	path     stm.Var[pinPath]
+	guides   stm.Var[map[p2p.PeerID]bool] // have shown the last header of the path
+	strayed  stm.Var[chain.BlockNo]       // at which the engine has decided a block off the path
+	obstacle stm.Var[error]               // why the last peer has shown no path
+}
+
+// pinPath is the hashes of the blocks after a final one, up to the pin. It is empty while unknown.
+type pinPath struct {
+	after  chain.BlockNo
+	hashes []chain.Hash
+}
+
+func (p pinPath) known() bool        { return len(p.hashes) > 0 }
+func (p pinPath) end() chain.BlockNo { return p.after + chain.BlockNo(len(p.hashes)) }
+func (p pinPath) pin() chain.Hash    { return p.hashes[len(p.hashes)-1] }
+
+func (p pinPath) check(h *chain.Header) error {
+	if n := h.BlockNo(); n > p.after && n <= p.end() && p.hashes[n-p.after-1] != h.Hash() {
+		return fmt.Errorf("%w: block %v does not lead to the pinned block %v", ErrNotNext, h.Tip(), p.pin())
+	}
+	return nil
+}
+
+// awaitGuide waits until the engine may listen to a peer.
+func (g *pinGate) awaitGuide(ctx context.Context, peer p2p.PeerID) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(!g.closed.Get(tx) || g.guides.Get(tx)[peer])
+		return nil
+	})
+}
+
+// checkHeader waits for the path, and returns an error if a header is off it.
+func (g *pinGate) checkHeader(ctx context.Context, h *chain.Header) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		path := g.path.Get(tx)
+		tx.Check(!g.closed.Get(tx) || path.known())
+		return path.check(h)
+	})
+}
+
+// checkDecided is checkHeader for a block that an engine has decided. An engine with stake cannot
+// take a decision back, so it waits here until a state sync suspends it.
+func (g *pinGate) checkDecided(ctx context.Context, e *Engine, h *chain.Header) error {
+	if !e.Stake { // it hears only guides, and a log that waited here could not be suspended
+		return g.path.Load(ctx).check(h)
+	}
+	if err := g.checkHeader(ctx, h); err == nil || ctx.Err() != nil {
+		return err
+	}
+	g.strayed.Store(ctx, h.BlockNo())
+	return awaitShutdown(ctx)
+}
+
+// holdsProducer reports whether a block on a tip could be off the path.
+func (g *pinGate) holdsProducer(tx *stm.Tx, tip chain.Tip) bool {
+	path := g.path.Get(tx)
+	return g.closed.Get(tx) && (!path.known() || tip.BlockNo < path.end())
+}
+
+// condition says why the gate is closed.
+func (g *pinGate) condition(tx *stm.Tx, final chain.Tip) health.Condition {
+	c := health.Condition{
+		Kind:   health.Behind,
+		Cause:  "this node's validators were older than the trust period at its start, so it takes only blocks that lead to its pin: ",
+		Remedy: "wait; if this lasts, restart the node with a newer pin, or with peers that have the pinned block",
+	}
+	switch path := g.path.Get(tx); {
+	case g.strayed.Get(tx) > final.BlockNo:
+		c.Cause += fmt.Sprintf("they have signed another block %d, so it needs a snapshot", g.strayed.Get(tx))
+	case path.known():
+		c.Cause += fmt.Sprintf("it is at block %d of %d", final.BlockNo, path.end())
+	case g.obstacle.Get(tx) != nil:
+		c.Cause += g.obstacle.Get(tx).Error()
+	default:
+		c.Cause += "no peer has shown them yet"
+	}
+	return c
+}

@@ -1,0 +1,183 @@
+package node
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// metPinKey holds the last pin that the chain has met, or a zero hash. Releases up to v0.3.0 lack it.
+const metPinKey = "node/pin-met"
+
+var errPinMet = errors.New("node: the pin is met")
+
+// pinGuard closes the pinGate at the start if the node's validators have expired, and opens it once
+// the pin is met. It records that, since the pinned block may be pruned before the next start.
+type pinGuard struct {
+	cfg          *settings
+	alerts       *alerts
+	view         *chainView
+	links        *links
+	pruning      *pruning
+	certificates certificateStore
+
+	unmet bool // at the start
+}
+
+// open must be called before any task of the node runs.
+func (g *pinGuard) open(ctx context.Context) error {
+	pin := g.cfg.pin()
+	met, err := g.cfg.Store.Get([]byte(metPinKey))
+	if errors.Is(err, store.ErrNotFound) {
+		var assumed chain.Hash
+		if base, _ := stm.Query(ctx, g.view.chain.Base); base.BlockNo > 0 { // an earlier release may have pruned it
+			assumed = pin
+		}
+		met = assumed[:]
+		err = g.record(ctx, assumed, metPinKey)
+	}
+	checkable := g.cfg.JoinBlock != chain.Hash{} || g.cfg.JoinValidators != chain.Hash{} && g.cfg.Engine.Finality != nil
+	g.unmet = g.cfg.JoinBlockFrom != nil || checkable && !bytes.Equal(met, pin[:])
+	if expired, _ := stm.Query(ctx, g.expired); expired && g.unmet { // the query never waits
+		g.view.pin.closed.Store(ctx, true)
+	}
+	return err
+}
+
+func (g *pinGuard) age(tx *stm.Tx) time.Duration {
+	return env.Time(tx).Sub(g.cfg.Genesis.SlotStart(g.view.Finalized(tx).Point.Slot))
+}
+
+func (g *pinGuard) expired(tx *stm.Tx) bool {
+	period := g.cfg.CatchUp.TrustPeriod
+	return period > 0 && g.age(tx) > period
+}
+
+func (g *pinGuard) run(ctx context.Context) error {
+	switch {
+	case g.view.pin.closed.Load(ctx):
+		if err := g.enforce(ctx); err != nil {
+			return err
+		}
+	case g.unmet && g.cfg.JoinBlockFrom == nil && g.cfg.JoinBlock != chain.Hash{}:
+		return g.watch(ctx)
+	}
+	if expired, _ := stm.Query(ctx, g.expired); expired { // waiting would keep a stopped network from starting again
+		g.alerts.warn(ctx, "expired", PeerEvent{Kind: EngineWarning, Err: fmt.Errorf(
+			"%w: the final block is older than the trust period of %v, and no pin names a newer one, so former validators could mislead this node",
+			light.ErrExpired, g.cfg.CatchUp.TrustPeriod)})
+	}
+	return nil
+}
+
+// enforce opens the gate once the pin is met.
+func (g *pinGuard) enforce(ctx context.Context) error {
+	met, err := g.inOwnChain(ctx)
+	if err == nil && !met {
+		search := pinSearch{pinGuard: g, turns: turns{conduct: g.links.conduct}}
+		err = runUntil(ctx, search.run, func(tx *stm.Tx) error {
+			tx.Check(g.arrived(tx))
+			return errPinMet
+		})
+	}
+	if err != nil && !errors.Is(err, errPinMet) {
+		return err
+	}
+	g.view.pin.closed.Store(ctx, false)
+	g.view.pin.path.Store(ctx, pinPath{})
+	return g.record(ctx, g.cfg.pin(), metPinKey, usedPinKey)
+}
+
+// arrived reports whether the chain has reached the pin, or a snapshot that leads to it. An expired
+// snapshot does not count, because its validators could continue it in another way.
+func (g *pinGuard) arrived(tx *stm.Tx) bool {
+	if g.pruning.jumpedTo.Get(tx) > 0 && !g.expired(tx) && !g.view.uncertified.Get(tx) {
+		return true
+	}
+	path := g.view.pin.path.Get(tx)
+	if !path.known() || g.view.progress(tx).BlockNo < path.end() {
+		return false
+	}
+	_, selected := g.view.chain.Selection(tx).Lookup(path.pin())
+	return selected || g.view.Finalized(tx).BlockNo >= path.end()
+}
+
+// inOwnChain reports whether the stored chain has the block or the validators of a fixed pin.
+func (g *pinGuard) inOwnChain(ctx context.Context) (bool, error) {
+	if g.cfg.JoinBlockFrom != nil {
+		return false, nil
+	}
+	if g.cfg.JoinBlock != (chain.Hash{}) {
+		return g.stores(ctx, g.cfg.JoinBlock, 0), nil
+	}
+	var after chain.BlockNo
+	for set := g.view.exec.Genesis(); set.SetHash() != g.cfg.JoinValidators; {
+		next, err := g.certificates.TransitionAfter(after)
+		if errors.Is(err, light.ErrNotFound) {
+			return false, nil
+		} else if err != nil {
+			return false, err
+		}
+		set = ledger.Epoch{Validators: next.Next}
+		after = next.Height()
+	}
+	return true, nil
+}
+
+// stores searches the selected chain for a block, from the tip down to a height.
+func (g *pinGuard) stores(ctx context.Context, block chain.Hash, lowest chain.BlockNo) bool {
+	tip, _ := stm.Query(ctx, g.view.Tip) // never waits
+	hash := tip.Point.Hash
+	for n := tip.BlockNo; n > lowest && hash != block && ctx.Err() == nil; n-- {
+		h, err := g.view.chain.At(ctx, n)
+		if err != nil { // it is pruned
+			return false
+		}
+		hash = h.Prev()
+	}
+	return hash == block
+}
+
+// watch records a fixed pin when a node with trusted validators passes it.
+func (g *pinGuard) watch(ctx context.Context) error {
+	pin := g.cfg.pin()
+	for searched := chain.BlockNo(0); ctx.Err() == nil; {
+		final, _ := stm.Query(ctx, g.view.Finalized)   // never waits
+		used, _ := g.cfg.Store.Get([]byte(usedPinKey)) // the chain reports a failed store
+		if bytes.Equal(used, pin[:]) || g.stores(ctx, g.cfg.JoinBlock, searched) {
+			return g.record(ctx, pin, metPinKey, usedPinKey)
+		}
+		searched = final.BlockNo
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
+			tx.Check(g.view.Finalized(tx) != final)
+			return nil
+		})
+	}
+	return ctx.Err()
+}
+
+func (g *pinGuard) record(ctx context.Context, pin chain.Hash, keys ...string) error {
+	b := new(store.Batch)
+	for _, key := range keys {
+		b.Put([]byte(key), pin[:])
+	}
+	return writeVisible(ctx, g.cfg.Store, b)
+}
+
+// needsSnapshot reports whether a replay cannot reach the pin, even from peers that have all blocks.
+func (g *pinGuard) needsSnapshot(tx *stm.Tx) bool {
+	if !g.view.pin.closed.Get(tx) {
+		return false
+	}
+	tooFar := g.cfg.Retain > 0 && g.age(tx)/g.cfg.Genesis.SlotLength > linkMax
+	return tooFar || g.view.pin.strayed.Get(tx) > g.view.Finalized(tx).BlockNo
+}

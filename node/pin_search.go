@@ -1,0 +1,151 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+)
+
+// trustedLagMax is how many blocks the node of Config.JoinBlockFrom may be behind our final block.
+const trustedLagMax = 4096
+
+// pinSearch asks the peers in turn for the headers that lead to the pin, and makes guides of those
+// that have them.
+type pinSearch struct {
+	*pinGuard
+	turns   turns
+	trusted chain.Hash // zero if only validators are pinned
+}
+
+// run returns errPinMet if it finds that the chain has the pin already.
+func (s *pinSearch) run(ctx context.Context) error {
+	for pause := (pauses{min: s.cfg.RetryMin, max: s.cfg.RetryMax}); ; {
+		err := s.askTrusted(ctx)
+		if errors.Is(err, errPinMet) {
+			return err
+		}
+		if err := s.turns.rest(ctx, pause.next(ctx), s.peers); err != nil { // meanwhile the peers get that block
+			return err
+		}
+		if err == nil {
+			err = s.round(ctx)
+		}
+		if errors.Is(err, errPinMet) || isFatal(ctx, err) {
+			return errors.Join(ctx.Err(), err)
+		}
+		s.view.pin.obstacle.Store(ctx, err)
+	}
+}
+
+func (s *pinSearch) askTrusted(ctx context.Context) (err error) {
+	s.trusted = s.cfg.JoinBlock
+	if s.cfg.JoinBlockFrom == nil {
+		return nil
+	}
+	if s.trusted, err = s.cfg.JoinBlockFrom(ctx); err != nil {
+		return fmt.Errorf("asking the trusted node: %w", err)
+	}
+	final, _ := stm.Query(ctx, s.view.Finalized) // never waits
+	if !s.view.pin.path.Load(ctx).known() && s.stores(ctx, s.trusted, final.BlockNo-min(final.BlockNo, trustedLagMax)) {
+		return errPinMet
+	}
+	return nil
+}
+
+// peers leaves out the sources of a state sync, whose sessions a question would end.
+func (s *pinSearch) peers(tx *stm.Tx) []p2p.PeerID {
+	if s.needsSnapshot(tx) || s.view.uncertified.Get(tx) {
+		return nil
+	}
+	ahead := s.pruning.ahead(tx)
+	return slices.DeleteFunc(s.pruning.followed(tx), func(p p2p.PeerID) bool { return slices.Contains(ahead, p) })
+}
+
+// round gives as many turns as there are peers, and returns the outcome of the last.
+func (s *pinSearch) round(ctx context.Context) (err error) {
+	for asked := 0; !errors.Is(err, errPinMet) && !isFatal(ctx, err); asked++ {
+		peers, _ := stm.Query(ctx, s.peers) // never waits
+		if asked >= len(peers) {
+			break
+		}
+		peer := s.turns.next(ctx, peers)
+		if err = s.turns.take(ctx, peer, s.peers, func(ctx context.Context) error { return s.ask(ctx, peer) }); err == nil {
+			guides := with(s.view.pin.guides.Load(ctx), peer, true)
+			maps.DeleteFunc(guides, func(p p2p.PeerID, _ bool) bool { return !slices.Contains(peers, p) })
+			s.view.pin.guides.Store(ctx, guides)
+		}
+	}
+	return err
+}
+
+// ask returns nil if a peer has the pinned block.
+func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
+	if path := s.view.pin.path.Load(ctx); path.known() {
+		if err := s.confirm(ctx, peer, path); err == nil || s.cfg.JoinBlockFrom == nil { // a trusted tip can be rolled back
+			return err
+		}
+	}
+	final, _ := stm.Query(ctx, s.view.Finalized) // never waits
+	target := s.trusted
+	if target == (chain.Hash{}) {
+		if target, err = s.signedByPinned(ctx, peer, final); err != nil {
+			return err
+		}
+	}
+	if target == final.Point.Hash {
+		return errPinMet
+	}
+	path := pinPath{after: final.BlockNo}
+	err = s.links.walkHeaders(ctx, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
+	if err == nil {
+		s.view.pin.path.Store(ctx, path)
+	}
+	return err
+}
+
+func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) error {
+	a, err := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(path.end()), Number: 1})
+	if err != nil {
+		return err
+	}
+	if len(a.Items) != 1 {
+		return fmt.Errorf("node: the peer lacks the pinned block %d", path.end())
+	}
+	h, err := chain.DecodeHeader(a.Items[0])
+	if err == nil && h.Hash() != path.pin() {
+		err = fmt.Errorf("node: the peer has block %v in the place of the pin", h.Tip())
+	}
+	return err
+}
+
+// signedByPinned returns the first block after ours that the set of Config.JoinValidators has signed.
+func (s *pinSearch) signedByPinned(ctx context.Context, peer p2p.PeerID, final chain.Tip) (block chain.Hash, _ error) {
+	if s.cfg.Engine.Finality == nil {
+		return block, errors.New("node: the trusted node has named no block")
+	}
+	from, err := s.certificates.TrustAfter(s.cfg.Genesis, final)
+	if err != nil {
+		return block, ownFailure(err)
+	}
+	err = s.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
+		client, err := light.New(light.Config{Genesis: s.cfg.Genesis, Verifier: s.cfg.Engine.Finality.Verifier, Source: peerSource{certificateAsker: asker}, Trust: &from})
+		if err != nil {
+			return err
+		}
+		newest, err := client.Verify(ctx, 0)
+		if err != nil {
+			return err
+		}
+		c := certifier{client: client, newest: newest.Height()}
+		block, err = c.firstSignedBy(ctx, s.cfg.JoinValidators, final.BlockNo+1)
+		return err
+	})
+	return block, err
+}
