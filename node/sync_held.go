@@ -1,8 +1,8 @@
 package node
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"io"
 	"slices"
 	"time"
@@ -49,23 +49,30 @@ func (h *heldStates) hold(ctx context.Context, export io.Closer, essential bool)
 
 // release closes each export after resumeWithin, and all of them when ctx ends.
 func (h *heldStates) release(ctx context.Context) (err error) {
+	var known []heldState
+	defer func() { // also when a simulated crash unwinds the task
+		for _, s := range known {
+			defer func() { err = cmp.Or(s.export.Close(), err) }()
+		}
+	}()
 	for err == nil {
-		var due io.Closer
-		due, err = stm.Query(ctx, func(tx *stm.Tx) io.Closer {
+		var due bool
+		due, err = stm.Query(ctx, func(tx *stm.Tx) bool {
 			all := h.all.Get(tx)
+			if len(all) > len(known) {
+				return false
+			}
 			tx.Check(len(all) > 0 && env.Reached(tx, all[0].until))
 			h.all.Set(tx, all[1:])
-			return all[0].export
+			return true
 		})
-		if err == nil {
-			err = due.Close()
+		if due {
+			err = known[0].export.Close()
 		}
-	}
-	h.closed.Store(ctx, true)
-	for _, s := range h.all.Load(ctx) {
-		if failed := s.export.Close(); failed != nil {
-			err = errors.Join(err, failed)
+		if err != nil {
+			h.closed.Store(ctx, true)
 		}
+		known = h.all.Load(ctx)
 	}
 	return err
 }

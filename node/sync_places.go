@@ -140,4 +140,7 @@ func (p *placedState) detach() io.Closer {
 }
 
 // Close implements io.Closer.
-func (p *placedState) Close() error { return p.detach().Close() }
+func (p *placedState) Close() error {
+	defer p.detach()
+	return p.export.Close()
+}

@@ -85,8 +85,15 @@ func (s *snapshotServer) serveOffers(ctx context.Context, c p2p.Conn) error {
 }
 
 // serve ends a session that asks nothing for a minute, because an open snapshot holds up pruning.
-func (s *snapshotServer) serve(ctx context.Context, c p2p.Conn) error {
+func (s *snapshotServer) serve(ctx context.Context, c p2p.Conn) (err error) {
 	session := &snapshotSession{snapshotServer: s, conn: c}
+	defer func() {
+		if state, ok := session.current.State.(*placedState); ok && err != nil {
+			err = errors.Join(err, s.held.hold(ctx, state.detach(), c.IsEssential(ctx)))
+		} else {
+			err = cmp.Or(err, closeState(session.current))
+		}
+	}()
 	due := stm.NewVar(env.Now(ctx).Add(time.Minute))
 	answer := func(ctx context.Context, q snapshotQuestion) (snapshotAnswer, error) {
 		a, err := session.answer(ctx, q)
@@ -97,14 +104,10 @@ func (s *snapshotServer) serve(ctx context.Context, c p2p.Conn) error {
 		}
 		return a, err
 	}
-	err := runUntil(ctx, func(ctx context.Context) error { return snapshotProtocol().Serve(ctx, c, answer) }, func(tx *stm.Tx) error {
+	return runUntil(ctx, func(ctx context.Context) error { return snapshotProtocol().Serve(ctx, c, answer) }, func(tx *stm.Tx) error {
 		tx.Check(env.Reached(tx, due.Get(tx)))
 		return statesync.ErrSlow
 	})
-	if state, ok := session.current.State.(*placedState); ok && err != nil {
-		return errors.Join(err, s.held.hold(ctx, state.detach(), c.IsEssential(ctx)))
-	}
-	return cmp.Or(err, closeState(session.current))
 }
 
 // OpenSnapshot implements statesync.Source.
