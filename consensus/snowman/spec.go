@@ -42,12 +42,10 @@ func newSpec() host.Spec[*state] {
 			"OpenWindow/between windows":           "timing: the timer would be restarted for ever",
 			"OpenWindow/a block is wanted":         "contention: after a pause all would propose at once",
 			"NextWindow/timer expired":             "contention: all would propose at once",
-			"Build/slot unused":                    "economy: it would build blocks that it cannot sign",
 			"Build/in its window":                  "contention: all would propose at once",
 			"Issue/in its window, or not first":    "fairness: the fastest proposer would always win",
 			"Learn/not outdated":                   "economy: decisions would be repeated",
 			"forget starts":                        "(probability: an answer from before the crash could count; see TestPreferenceSurvivesACrash)",
-			"forget proposal":                      "(needs a lost parent and then a crash; see TestNothingIsSignedTwice)",
 			"forget acceptance":                    "(needs two overruled heights and then a crash; see TestNothingIsSignedTwice)",
 		},
 	}
@@ -86,6 +84,7 @@ func models() []host.Model[*state] {
 		{
 			Name:     "one member replaces a proposal that its next release refuses",
 			Protocol: repaired(p), Members: 1, Weights: []consensus.Weight{2}, Heights: 1, Crashes: 1, States: 5000, Omit: []string{"OpenWindow", "QueryFailed"},
+			Moves: []rule.Rule[[]*state]{lateBuild()},
 			Goal: func(tx *rule.Tx, members []*state) bool {
 				return slices.ContainsFunc(members, func(s *state) bool { return s.hasReplacedProposal(tx) })
 			},
@@ -116,6 +115,17 @@ func repaired(p Parameters) host.Protocol {
 		return t
 	}
 	return f
+}
+
+// lateBuild has the host answer a Build whose parent has been dropped meanwhile. Walks rarely get there.
+func lateBuild() rule.Rule[[]*state] {
+	return rule.Upon("late Built",
+		func(tx *rule.Tx, members []*state) bool { return members[0].hasReplacedProposal(tx) },
+		func(tx *rule.Tx, _ []*state) {
+			const token = 35 // of no current Build
+			dropped := host.ModelBody(chain.Hash{}, 1, 'a')
+			tx.Inject(0, 0, host.Built{Token: token, Height: 2, Body: host.ModelBody(dropped, token, 'A')})
+		})
 }
 
 // hasReplacedProposal reports whether a member prefers a first block of its own that it has not signed.
