@@ -3,6 +3,7 @@ package account_test
 import (
 	"context"
 	"fmt"
+	"os"
 	"testing"
 	"time"
 
@@ -17,6 +18,25 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// punctual fails a late write even if it would not block, as a socket does.
+type punctual struct {
+	p2p.Stream
+	clock    env.Clock
+	deadline time.Time
+}
+
+func (s *punctual) SetWriteDeadline(t time.Time) error {
+	s.deadline = t
+	return nil
+}
+
+func (s *punctual) Write(p []byte) (int, error) {
+	if s.clock.Now().After(s.deadline) {
+		return 0, os.ErrDeadlineExceeded
+	}
+	return s.Stream.Write(p)
+}
+
 // upload offers each of eight public peers and a validator 80% of rate, and returns the part of rate
 // that each has received. Each write has a deadline that only a wait for the cap would miss.
 func upload(t *testing.T, cfg account.Config) map[p2p.PeerID]float64 {
@@ -30,7 +50,7 @@ func upload(t *testing.T, cfg account.Config) map[p2p.PeerID]float64 {
 				mine, theirs := p2ptest.Pipe(ctx)
 				defer mine.Reset(0)
 				s.Go("write", func(ctx context.Context) error {
-					stream, end := accounts.Open(ctx, mine, account.Usage{Peer: peer})
+					stream, end := accounts.Open(ctx, &punctual{Stream: mine, clock: env.ClockOf(ctx)}, account.Usage{Peer: peer})
 					defer end()
 					for env.Sleep(ctx, 100*time.Millisecond) == nil {
 						_ = stream.SetWriteDeadline(env.Now(ctx).Add(50 * time.Millisecond))
