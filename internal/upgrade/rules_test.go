@@ -58,14 +58,14 @@ func TestRollingSwitchOfRules(t *testing.T) {
 	})
 }
 
-// Three of today's nodes found a staked network with one of the release. Without a ceiling they say that it
-// needs one, and work together while the stake stays. With one, the stake may change.
+// Three of today's nodes found a network with one of the release. Without a ceiling they say that it
+// needs one, and work together if it has no staking. With one, the stake may change.
 func TestRollingFoundersOfBothReleases(t *testing.T) {
 	if needRelease(t).versionedRules == "" {
 		t.Skip("the release states no versions")
 	}
 	forEach(t, "none 1", func(t *testing.T, ceiling string) {
-		w := newNetwork(t, "tendermint", true)
+		w := newNetwork(t, "tendermint", ceiling != "none")
 		l := newLoad(w)
 		w.start(released(testnet), w.nodes[size-1])
 		w.flags = []string{"--rules-ceiling", ceiling}
