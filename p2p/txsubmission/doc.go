@@ -38,7 +38,7 @@
 //
 // A session with an essential peer (p2p.Conn.Essential) waits only for the leases of such sessions. For
 // the IDs that are pending at one time, any session waits at most 1.25 times LeaseFor in all. It then
-// ignores leases for LeaseFor.
+// ignores leases for LeaseFor. If it had to fetch most of those IDs itself, the next ones share their limit.
 //
 // # Versions
 //

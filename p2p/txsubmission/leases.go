@@ -15,8 +15,24 @@ import (
 // that take turns could hold up one pending ID after another.
 type leaseWait struct {
 	ids         int           // the oldest so many pending IDs share one limit
-	spent       time.Duration // on those
+	spent       time.Duration // on those, and in vain before them
+	brought     int           // of those, by other sessions
+	fetched     int           // by this one after all
 	ignoreUntil time.Time     // set when the limit is reached
+}
+
+// settle counts the IDs of a plan. The next IDs get a new limit only if others have brought at least half
+// of these, so waits in vain add up.
+func (w *leaseWait) settle(p plan) {
+	if w.ids == 0 {
+		return
+	}
+	w.ids = max(w.ids-p.done, 0)
+	w.brought += p.known
+	w.fetched += len(p.run)
+	if w.ids == 0 && w.brought >= w.fetched {
+		w.spent = 0
+	}
 }
 
 // ownLeases returns the set in which the session takes its leases.
@@ -45,7 +61,7 @@ func (p *pull) heededLeases(tx *stm.Tx) func(chain.Hash) bool {
 func (p *pull) awaitLease(ctx context.Context) error {
 	w := &p.wait
 	if w.ids == 0 {
-		*w = leaseWait{ids: len(p.pending)}
+		*w = leaseWait{ids: len(p.pending), spent: w.spent}
 	}
 	leaseFor := p.client.cfg.LeaseFor
 	began := env.Now(ctx)

@@ -16,17 +16,19 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Other peers hold several windows of transactions, and let go of one every 1.5 s.
+// Other peers hold several windows of transactions, and let go of some every 1.5 s.
 func TestWithholdersThatTakeTurns(t *testing.T) {
 	const turn = leaseDefault * 5 / 4
 	for name, c := range map[string]struct {
 		source, holders bool // are essential
 		wait            time.Duration
+		together        int // they let go of so many at a time
 	}{
 		"essential beside public":    {source: true},
 		"essential beside essential": {source: true, holders: true, wait: turn},
 		"public beside public":       {wait: turn},
 		"public beside essential":    {holders: true, wait: turn},
+		"a window at a time":         {together: WindowMax, wait: turn},
 	} {
 		var took time.Duration
 		report := sim.Run(1, func(ctx context.Context) error {
@@ -36,7 +38,7 @@ func TestWithholdersThatTakeTurns(t *testing.T) {
 				holder := &pull{client: client(config(us)), essential: c.holders}
 				err := stm.Do(ctx, func(tx *stm.Tx) error {
 					for i, raw := range all {
-						holder.ownLeases().Take(tx, time.Duration(i+1)*1500*time.Millisecond, chain.HashOf(raw))
+						holder.ownLeases().Take(tx, time.Duration(i/max(c.together, 1)+1)*1500*time.Millisecond, chain.HashOf(raw))
 					}
 					return nil
 				})

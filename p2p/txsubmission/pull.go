@@ -99,7 +99,7 @@ func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, er
 		}
 	}
 	p.settled += plan.done
-	p.wait.ids = max(p.wait.ids-plan.done, 0)
+	p.wait.settle(plan)
 	p.pending = slices.Delete(p.pending, 0, plan.done)
 	p.pace(ctx, plan)
 	return idle, nil
