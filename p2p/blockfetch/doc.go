@@ -17,6 +17,7 @@
 //     request), as long as such bytes are at most an eighth of all that came, and 2 MiB; after Config.PatienceMax whatever it costs.
 //   - A slow peer that is the first to tell of a block waits a little, for a quicker one to tell of it as well.
 //   - A peer that has declined a body in the last minute is asked last. Once two peers are late with a body, those that have delivered before come first.
+//     Once four are, the others follow by the age of their sessions.
 //   - Peers of Config.Essential are asked first, and also for what a public peer owes. A body may therefore come once from each kind.
 //
 // So whoever holds a claim and does not keep it costs a moment, once: it is not asked for more while it owes. [Client.Peers] tells what each peer owes, or why it

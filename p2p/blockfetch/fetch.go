@@ -16,6 +16,7 @@ type fetch struct {
 	client *Client
 	s      *p2p.Session
 	peer   p2p.PeerID
+	opened time.Time
 	at     *stm.Var[*standing]
 }
 
@@ -40,7 +41,7 @@ type rest struct {
 func (c *Client) Fetch(ctx context.Context, conn p2p.Conn) error {
 	idle, s := NewInitiator(ctx, conn)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
-	f := &fetch{client: c, s: s, peer: conn.Peer, at: stm.NewVar[*standing](nil).Label("blockfetch.session")}
+	f := &fetch{client: c, s: s, peer: conn.Peer, opened: env.Now(ctx), at: stm.NewVar[*standing](nil).Label("blockfetch.session")}
 	f.do(ctx, func(tx *stm.Tx) { c.enter(tx, f) })
 	defer f.do(ctx, func(tx *stm.Tx) { c.leave(tx, f) })
 	for {

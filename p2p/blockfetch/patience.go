@@ -52,7 +52,7 @@ func (d *decision) soonest(tx *stm.Tx, h *chain.Header) (by *offer) {
 		if least == 0 {
 			least = d.takes(tx, by, size(h))
 		}
-		order := d.compareReliability(o.last, by.last, owed > 1)
+		order := d.compareReliability(o, by, owed)
 		if t := d.takes(tx, o, size(h)); order < 0 || order == 0 && t < least {
 			by, least = o, t
 		}

@@ -8,16 +8,23 @@ type lastAnswer struct {
 	declinedAt time.Time
 }
 
+// So many peers must be late with a body before speed stops deciding whom to ask.
+const (
+	provenFirstAfter = 2 // since a short round trip is no proof of anything
+	oldestFirstAfter = 4 // among unproven peers, so that reconnecting earns no further turn
+)
+
 // compareReliability is negative if a is to be asked before b whatever their speed, and positive for the
-// reverse. Peers that have declined lately come last, and take turns. If urgent is set, peers that have
-// delivered come first, since a short round trip is no proof of anything.
-func (d *decision) compareReliability(a, b lastAnswer, urgent bool) int {
+// reverse. Peers that have declined lately come last, and take turns.
+func (d *decision) compareReliability(a, b *offer, late int) int {
 	switch {
-	case a.declinedLately(d.now) || b.declinedLately(d.now):
-		return a.declinedAt.Compare(b.declinedAt)
-	case !urgent || a.delivered == b.delivered:
+	case a.last.declinedLately(d.now) || b.last.declinedLately(d.now):
+		return a.last.declinedAt.Compare(b.last.declinedAt)
+	case late >= oldestFirstAfter && !a.last.delivered && !b.last.delivered:
+		return a.opened.Compare(b.opened)
+	case late < provenFirstAfter || a.last.delivered == b.last.delivered:
 		return 0
-	case a.delivered:
+	case a.last.delivered:
 		return -1
 	}
 	return 1

@@ -16,17 +16,31 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// guestsLast opens the session of peer 0 before all others.
+type guestsLast struct{ *Client }
+
+func (c guestsLast) Fetch(ctx context.Context, conn p2p.Conn) error {
+	if conn.Peer != "0" {
+		if err := env.Sleep(ctx, time.Microsecond); err != nil {
+			return err
+		}
+	}
+	return c.Client.Fetch(ctx, conn)
+}
+
 // Twelve nearer peers announce a block before peer 0 does, and never bring it.
 func TestNearerPeersWithholdABody(t *testing.T) {
 	declines := late(source(nil), 2*time.Second)
 	for name, c := range map[string]struct {
 		guest     server
 		essential bool
+		older     bool
 		delivered int // blocks that peer 0 has brought before
 		limit     time.Duration
 	}{
 		"essential":          {guest: declines, essential: true, limit: 50 * time.Millisecond},
 		"public and new":     {guest: declines, limit: 8 * time.Second},
+		"public and older":   {guest: dictate(), older: true, limit: 3 * time.Second},
 		"public, and of use": {guest: dictate(), delivered: 1, limit: time.Second},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -45,8 +59,12 @@ func TestNearerPeersWithholdABody(t *testing.T) {
 				defer cancel()
 				return errors.Join(err, n.selected(ctx, len(all)))
 			}
+			var f fetcher = client(cfg)
+			if c.older {
+				f = guestsLast{client(cfg)}
+			}
 			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
-				_, err := fetching(ctx, client(cfg), watch, servers...)
+				_, err := fetching(ctx, f, watch, servers...)
 				return err
 			}).Err)
 		})
