@@ -139,11 +139,12 @@ func (g *syncGuard) holdsBack(tx *stm.Tx) bool {
 }
 
 // anyBetter reports whether the node could switch to a candidate that is better, or may turn out to be.
+// Anybody can sign a header that is held, so that of a public peer does not count.
 func (g *syncGuard) anyBetter(tx *stm.Tx, candidates []Candidate) bool {
 	ours := g.sync.view.fragment(tx)
 	return slices.ContainsFunc(candidates, func(c Candidate) bool {
 		_, reachable := c.Headers.Intersect(ours)
-		return reachable && (c.Held != nil || g.sync.view.better(c.Headers, ours))
+		return reachable && (c.Chosen && c.Held != nil || g.sync.view.better(c.Headers, ours))
 	})
 }
 

@@ -67,6 +67,9 @@ func TestJudge(t *testing.T) {
 		{"fork below the final block", "aaa", "aaa! bbbbbb!", "aaa!", 5, true},
 	} {
 		v := smallRule().Judge(State{}, peer(c.selection).Headers.Trim(2), peers(c.peers))
+		for _, p := range v.losers {
+			delete(v.Chains, p.ID)
+		}
 		require.Equal(t, c.kept, strings.Join(slices.Sorted(maps.Keys(v.Chains)), " "), c.name)
 		require.Equal(t, c.height, v.Height, c.name)
 		require.Equal(t, c.caughtUp, v.CaughtUp, c.name)

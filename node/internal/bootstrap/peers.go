@@ -5,7 +5,7 @@ import "github.com/synodkit/synod/chain"
 // Origin says why the node has a peer.
 type Origin uint8
 
-// The node has chosen all but the public peers.
+// The origins, best first. The node has chosen all but the public peers.
 const (
 	Configured Origin = iota // one of Rule.PeersExpected
 	Chosen                   // a validator, or a peer that the node has found and dialled

@@ -27,7 +27,7 @@ type Rule struct {
 	PeersMin      int // one of so many peers is assumed to be honest
 	PeersExpected int // so many are configured, and are waited for as long as Patience
 
-	PublicAfter time.Duration // until public peers count in place of chosen ones that do not answer
+	PublicAfter time.Duration // until public peers count in place of chosen ones that do not answer, and until their headers alone stop counting
 }
 
 // Ahead returns by how many headers a peer must be allowed to lead, to show a whole window.
@@ -35,10 +35,11 @@ func (r Rule) Ahead() int { return cmp.Or(r.Lead, max(int(r.Window), r.K)+64) }
 
 // State is immutable. The zero State is that of a node that starts to sync.
 type State struct {
-	age     time.Duration // with any peer, up to Patience
-	waited  time.Duration // with a chosen peer, but fewer than PeersExpected
-	lacking time.Duration // with peers, but too few chosen ones that answer
-	buckets map[string]bucket
+	age       time.Duration // with any peer, up to Patience
+	waited    time.Duration // with a chosen peer, but fewer than PeersExpected
+	lacking   time.Duration // with peers, but too few chosen ones that answer
+	overruled time.Duration // in which Verdict.overruled has held
+	buckets   map[string]bucket
 }
 
 type bucket struct {
@@ -47,10 +48,11 @@ type bucket struct {
 }
 
 // bucketOf returns a peer's bucket. Identities are free, so for all but the configured peers patience
-// runs from the start of the sync, and a latecomer earns it only by headers above the selection.
+// runs from the start of the sync, and a latecomer earns it only by headers above the selection
+// that it does not take back.
 func (s State) bucketOf(p Peer, selection chain.Fragment) bucket {
 	b, known := s.buckets[p.ID]
-	if p.Origin != Configured && (!known || p.Idle) {
+	if p.Origin != Configured && (!known || p.Idle || p.height() < b.highest) {
 		return bucket{spent: s.age, highest: max(b.highest, selection.Tip().BlockNo)}
 	}
 	return b
@@ -59,7 +61,7 @@ func (s State) bucketOf(p Peer, selection chain.Fragment) bucket {
 // Step returns the state one Tick later. A peer spends patience while it owes a header, unless it is
 // we who hold it up (Limit on Patience).
 func (r Rule) Step(s State, selection chain.Fragment, peers []Peer) State {
-	next := State{age: s.age, buckets: make(map[string]bucket, len(peers))}
+	next := State{age: s.age, overruled: s.overruled, buckets: make(map[string]bucket, len(peers))}
 	c := r.count(s, selection, peers)
 	if len(peers) > 0 {
 		next.age = min(s.age+Tick, r.Patience)
@@ -75,6 +77,9 @@ func (r Rule) Step(s State, selection chain.Fragment, peers []Peer) State {
 		if len(peers) > 0 {
 			next.lacking += Tick
 		}
+	}
+	if r.Judge(s, selection, peers).overruled {
+		next.overruled += Tick
 	}
 	for id, b := range s.buckets {
 		if b.absent += Tick; b.absent < forgetAfter {
@@ -103,21 +108,25 @@ type Verdict struct {
 	// block that decides between them. It is one above Height if only that block is missing for the
 	// selection to win its disputes.
 	ForgeHeight chain.BlockNo
-	// Chains has the contenders' headers up to Height, by peer, and short forks of public peers as far
-	// as they make nothing final.
+	// Chains has the contenders' headers up to Height, by peer, and those of other peers as far
+	// as they make nothing in dispute final.
 	Chains map[string]chain.Fragment
 	// CaughtUp says that no contender has more to offer (Genesis State Machine).
 	CaughtUp bool
+
+	losers    []Peer
+	overruled bool // PeersMin of them have a better origin than every contender
 }
 
 // Judge compares the peers' chains. That of a peer without patience left counts as complete.
 func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
 	c := r.count(s, selection, peers)
-	contenders, sources := r.split(s, c, selection, peers)
+	compared, sources := r.split(s, c, selection, peers)
+	contenders := compared
 	shared := selection.Anchor()
 	enough := r.enough(s, c)
 	if enough {
-		contenders, shared = r.contenders(selection, contenders)
+		contenders, shared = r.contenders(selection, compared)
 	}
 	v := Verdict{Height: shared.BlockNo + chain.BlockNo(r.K), Chains: make(map[string]chain.Fragment, len(contenders))}
 	switch v.ForgeHeight = v.Height; {
@@ -139,6 +148,8 @@ func (r Rule) Judge(s State, selection chain.Fragment, peers []Peer) Verdict {
 	for _, p := range sources {
 		v.Chains[p.ID] = UpTo(p.Headers, selection.Anchor().BlockNo+chain.BlockNo(r.K))
 	}
+	v.losers = losers(selection, compared, contenders)
+	r.addLosers(&v, s, selection, contenders)
 	return v
 }
 
