@@ -18,9 +18,8 @@ func (c *Client) Pull(ctx context.Context, conn p2p.Conn) error { return c.run(c
 func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
 	idle, s := v.initiator(ctx, conn)
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
-	p := &pull{client: c, sink: c.cfg.Sink(conn.Peer), s: s, window: newWindow(v)}
+	p := c.newPull(&conn, s, v)
 	for {
-		p.essential = conn.IsEssential(ctx)
 		step := p.fetch
 		if p.short() {
 			step = p.moreIDs
@@ -32,9 +31,15 @@ func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
 	}
 }
 
+// newPull is apart from run to keep that frame small. With 100 bytes more, each idle session's stack doubles.
+func (c *Client) newPull(conn *p2p.Conn, s *p2p.Session, v version) *pull {
+	return &pull{client: c, conn: *conn, sink: c.cfg.Sink(conn.Peer), s: s, window: newWindow(v)}
+}
+
 // pull is one session.
 type pull struct {
 	client  *Client
+	conn    p2p.Conn
 	sink    Sink
 	s       *p2p.Session
 	settled int         // ids to acknowledge; they are older than all that are pending
@@ -43,7 +48,7 @@ type pull struct {
 	conduct conduct
 	draft   draft
 
-	essential bool // the peer was so when this step began
+	essential bool // the peer was so when the last fetch began
 	wait      leaseWait
 }
 
@@ -84,6 +89,7 @@ func (p *pull) ids(idle InitiatorIdle, ack, most uint16) (*MsgReplyIDs, Initiato
 
 // fetch settles the oldest pending ids: it decides, asks for what is needed, and gives what comes to the sink.
 func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, error) {
+	p.essential = p.conn.IsEssential(ctx)
 	plan, err := p2p.Wait(ctx, p.s, func(tx *stm.Tx) plan { return p.client.decide(p, tx) })
 	if err != nil {
 		return idle, err
