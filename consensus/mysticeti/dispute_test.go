@@ -96,6 +96,36 @@ func TestEchoesAreBoundedByTheOffenders(t *testing.T) {
 	})
 }
 
+// The claims come first, and then all the disputes open in one turn.
+func TestEchoesMayExceedATurn(t *testing.T) {
+	const members, faulty, firingsMax = 25, 8, 50
+	echoes := 0
+	count := func(_ context.Context, f rule.Fired) {
+		if f.Rule == "Echo" {
+			echoes++
+		}
+	}
+	table := family(shape(defaultLeaders)).Table(dagtest.Epoch(t, members, 0))
+	m, err := rule.Open(t.Context(), table, rule.Wiring{FiringsMax: firingsMax, Trace: count})
+	require.NoError(t, err)
+	messages := []any{host.Applied{Restored: true}}
+	for i := range rune(faulty) {
+		first := dagtest.Header(1, 'b'+i, nil)
+		for j := range byte(claimsPerMember * faulty) {
+			c := claimOf(first, rule.Peer(1+j/claimsPerMember))
+			c.Value = chain.Hash{j}
+			messages = append(messages, c)
+		}
+		messages = append(messages, first, dagtest.Header(1, 'B'+i, nil))
+	}
+	require.NoError(t, m.Post(t.Context(), rule.Host, messages...))
+	for range faulty {
+		require.NoError(t, m.Post(t.Context(), rule.Host, "no turn waits"))
+		require.NoError(t, m.Turn(t.Context()))
+	}
+	require.Equal(t, faulty*(claimsPerMember*faulty+1), echoes)
+}
+
 // A transport relays a fact only to the peers that do not hear its origin.
 func TestEquivocationIsSpreadAtOnce(t *testing.T) {
 	withByzantine(t, func(ctx context.Context, b *dagtest.Adversary) {

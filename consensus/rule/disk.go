@@ -25,6 +25,8 @@ type delta struct {
 	prefix []byte
 	buf    []byte
 	kbuf   []byte
+
+	later []*store.Batch // deletions that follow batch; see forget
 }
 
 func (d *delta) open() {
@@ -48,6 +50,34 @@ func (d *delta) put(name string, rest, value []byte) {
 }
 
 func (d *delta) drop(name string, rest []byte) { d.batch.Delete(d.key(name, rest)) }
+
+// forget drops a record below a pool's floor. Peers can cause more of those than a batch holds, so the
+// rest follow it. If a crash comes between, the next floor deletes them.
+func (d *delta) forget(name string, rest []byte) {
+	if d.batch.SizeBytes() < store.BatchBytesMax/2 {
+		d.drop(name, rest)
+		return
+	}
+	if len(d.later) == 0 || d.later[len(d.later)-1].Len() == forgetMax {
+		d.later = append(d.later, new(store.Batch))
+	}
+	d.later[len(d.later)-1].Delete(d.key(name, rest))
+}
+
+// apply hands a batch to the store, and then the deletions that it had no room for.
+func (d *delta) apply(ctx context.Context, st store.Store, b *store.Batch, level store.Durability) (*store.Ticket, error) {
+	ticket, err := st.Apply(ctx, b, level)
+	if err != nil {
+		return nil, err
+	}
+	for _, deletions := range d.later {
+		if _, err := st.Apply(ctx, deletions, store.Queued); err != nil {
+			return nil, err
+		}
+	}
+	d.later = nil
+	return ticket, nil
+}
 
 // past is what the store has.
 type past struct{ cells map[string][]record }

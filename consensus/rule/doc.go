@@ -52,6 +52,9 @@
 // rules or the process says two things in one slot of a pool. After an error the module is finished: open it anew. A panic of
 // a rule passes through Run.
 //
+// Work that messages have piled up is no error. Each message earns a credit of 8 firings, up to 2^24 in all. While that
+// pays for a turn that exceeds FiringsMax, the turn commits, and the next one goes on.
+//
 // # Limits
 //
 // InboxMax messages wait, HeldMax turns wait for the disk, a turn fires FiringsMax rules and changes what fits into one

@@ -105,7 +105,7 @@ func (m *module) write(ctx context.Context) (*store.Ticket, error) {
 	if h.quiet = nil; quiet {
 		level, h.quiet = store.Queued, b
 	}
-	t, err := m.w.Store.Apply(ctx, b, level)
+	t, err := h.delta.apply(ctx, m.w.Store, b, level)
 	if err != nil {
 		return nil, fmt.Errorf("rule: writing a turn of %s: %w", m.table.Name, err)
 	}

@@ -30,7 +30,7 @@ type Wiring struct {
 	DrainMax   int // messages a turn; default 256
 	InboxMax   int // messages that have come and are not yet taken; default 4096. Then Post waits
 	HeldMax    int // turns whose messages wait for the disk; default 64. Then the module waits for it
-	FiringsMax int // a turn; default 65,536. More is ErrBroken
+	FiringsMax int // a turn; default 65,536. More wait for the next, or are ErrBroken: see the package's Errors
 
 	// WriteBytes estimates how much handling m adds to the turn's batch for the store. A turn takes
 	// messages worth at most DrainBytes, but at least one. If it is nil, only DrainMax applies.
@@ -67,6 +67,7 @@ type module struct {
 	birth  time.Time // the zero of the module's time
 	asleep int64     // the time of the last turn
 	alarm  alarm
+	credit int // firings; see creditPerMessage
 
 	summaries []summary // of rules
 

@@ -59,7 +59,7 @@ func (p *Pool[S, V]) savePersisted(w *delta) {
 	p.others(p.persisted(), func(f Fact[S, V]) {
 		if p.limits.Below(f.Slot, *p.newlow) {
 			key, _ := p.persistedRecord(w, f)
-			w.drop(p.name+persistedSuffix, key)
+			w.forget(p.name+persistedSuffix, key)
 		}
 	})
 }

@@ -50,7 +50,7 @@ func (p *Pool[S, V]) save(w *delta) {
 	for _, slot := range p.mine() {
 		if p.limits.Below(slot, *p.newlow) {
 			key, _ := p.factKey(w, slot)
-			w.drop(p.name, key)
+			w.forget(p.name, key)
 		}
 	}
 }

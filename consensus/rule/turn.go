@@ -2,6 +2,7 @@ package rule
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -87,6 +88,7 @@ func (m *module) Turn(ctx context.Context) error {
 	if t.awake {
 		m.asleep, m.hold.news = m.tx.now, 0
 	}
+	m.credit = m.creditAfterTurn()
 	t.backlog = eat(t.backlog, t.batch)
 	t.backlog = t.taken.unpack(t.backlog, m.w.Self)
 	if t.firings == 0 && len(m.space.dirty) == 0 && !t.release {
@@ -293,6 +295,9 @@ func (m *module) rest() error {
 				continue
 			}
 			fired, err := m.evaluate(m.rules[i])
+			if errors.Is(err, errTurnFull) { // the guards that are still stale begin the next turn
+				return m.turn.err
+			}
 			if err != nil {
 				return err
 			}
@@ -344,10 +349,31 @@ func (m *module) act(a *armed, i int) error {
 	m.fire(a, binding, nil)
 	a.do(&m.tx, i)
 	m.wrote(m.tx.writes)
-	if m.turn.firings > m.w.FiringsMax {
+	switch {
+	case m.turn.firings <= m.w.FiringsMax:
+		return m.turn.err
+	case m.creditAfterTurn() < 0:
 		return m.spins()
 	}
-	return m.turn.err
+	return errTurnFull
+}
+
+// Peers can pile up work with many messages and release it with one. So each message earns credit for
+// some firings, with which a module pays for turns that do not come to rest.
+const (
+	creditPerMessage = 8
+	creditMax        = 1 << 24
+)
+
+var errTurnFull = errors.New("rule: the turn is full")
+
+// creditAfterTurn is negative if messages do not explain the firings.
+func (m *module) creditAfterTurn() int {
+	credit := min(m.credit+creditPerMessage*m.turn.batch, creditMax)
+	if m.turn.firings > m.w.FiringsMax {
+		credit -= m.turn.firings
+	}
+	return credit
 }
 
 func (m *module) fire(a *armed, binding string, message any) {
