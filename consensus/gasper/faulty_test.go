@@ -20,21 +20,26 @@ import (
 func TestShortAdoptionWaitsFromItsArrival(t *testing.T) {
 	const held, arrival = "pppppp", 31
 	for name, x := range map[string]struct {
-		adopted          string
-		restarted, waits bool
+		adopted                 string
+		restarted, voted, waits bool
 	}{
-		"two are missing":   {adopted: "pppp"},
-		"three are missing": {adopted: "ppp", waits: true},
-		"a long rival":      {adopted: "ppxxxx", waits: true},
-		"after a restart":   {adopted: "ppp", restarted: true},
+		"two are missing":            {adopted: "pppp"},
+		"three are missing":          {adopted: "ppp", waits: true},
+		"a long rival":               {adopted: "ppxxxx", waits: true},
+		"after a restart":            {adopted: "ppp", restarted: true, waits: true},
+		"after a vote and a restart": {adopted: "ppp", restarted: true, voted: true},
 	} {
 		c := successors(held)
 		if !x.restarted {
 			c.setup.Notes = map[string]string{headNote: string(modelBodies(held)[len(held)-1][:])}
 		}
 		playOn(t, c, func(m *member) {
+			adopting := m.adopt(m.slotsOf(1, 30)[0], successors(x.adopted).ownAdoption())
+			if x.voted {
+				m.receive(query(func(tx *rule.Tx, s *state) { s.lastVoted.Set(tx, adopting.Root) }))
+			}
 			m.tick(arrival)
-			m.blocks(m.adopt(m.slotsOf(1, 30)[0], successors(x.adopted).ownAdoption()))
+			m.blocks(adopting)
 			m.tick(arrival + 2) // a third of the weight takes two proposers
 			assert.Equal(t, x.waits, len(sent[host.Prefer](m)) == 0, name)
 			m.tick(arrival + m.bindingSlots() + m.slots)

@@ -212,14 +212,19 @@ func (c beaconChain) inheritedBodies() (bodies []chain.Hash) {
 const droppedMax = 2
 
 // dropsBlocks reports whether an adoption would roll the replica's last head back too far. It stays valid,
-// since others may lack those blocks, but waits for a fuller rival. The held bodies alone would not tell:
-// after a restart they include those that were built on the adoption.
-func (c beaconChain) dropsBlocks(anchor, e *entry) bool {
+// since others may lack those blocks, but waits for a fuller rival.
+//
+// A restart loses the head. The newest held body stands in for it, unless the replica has voted for an
+// adoption, since that body may then have been built on it.
+func (c beaconChain) dropsBlocks(anchor, e *entry, lastVoted root) bool {
 	if e.Status == invalid || e.form() != formAdoption || !c.awaitsAdoption(anchor) {
 		return false
 	}
 	own := c.inheritedBodies()
 	head := slices.IndexFunc(own, func(body chain.Hash) bool { return string(body[:]) == c.setup.Notes[headNote] })
+	if c.setup.Notes[headNote] == "" && c.setup.Voting() && (lastVoted == root{} || lastVoted == anchor.Root) {
+		head = len(own) - 1
+	}
 	return head >= droppedMax && !slices.Contains(e.Adopted, own[head-droppedMax])
 }
 
