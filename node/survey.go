@@ -1,7 +1,9 @@
 package node
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,6 +20,9 @@ const surveyTimeout = 5 * time.Second
 
 // surveysSkippedMax is how many surveys in a row a healthy node leaves out.
 const surveysSkippedMax = 3
+
+// errSurveyDue ends a round of the surveyor.
+var errSurveyDue = errors.New("node: the next survey is due")
 
 type (
 	progressQuestion struct {
@@ -101,15 +106,42 @@ func (s *surveyor) run(ctx context.Context) error {
 			return peers
 		})
 		if err == nil {
-			err = s.askAll(ctx, s.witnesses(ctx, peers))
-		}
-		if err == nil {
-			err = s.rest(ctx, peers)
+			err = s.round(ctx, peers)
 		}
 		if err != nil {
 			return err
 		}
 	}
+}
+
+// round makes a survey and waits for the next. Public peers are often the first to reach a node that starts,
+// so a round without an essential peer ends as soon as there is one.
+func (s *surveyor) round(ctx context.Context, peers []p2p.PeerID) error {
+	provisional, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return !s.anyEssential(tx, peers) }) // never waits
+	err := registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+		if provisional {
+			scope.Go("essential peer", s.awaitEssential)
+		}
+		if err := s.askAll(ctx, s.witnesses(ctx, peers)); err != nil {
+			return err
+		}
+		return cmp.Or(s.rest(ctx, peers), errSurveyDue)
+	})
+	if errors.Is(err, errSurveyDue) {
+		return ctx.Err()
+	}
+	return err
+}
+
+func (s *surveyor) awaitEssential(ctx context.Context) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(s.anyEssential(tx, s.follower.Peers(tx)))
+		return errSurveyDue
+	})
+}
+
+func (s *surveyor) anyEssential(tx *stm.Tx, peers []p2p.PeerID) bool {
+	return slices.ContainsFunc(peers, func(p p2p.PeerID) bool { return s.conduct.essentialIn(tx, p) })
 }
 
 // rest waits for the next survey. It skips some while there is nothing to explain: the peers are the
