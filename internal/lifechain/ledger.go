@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/lifeprotocol"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -31,7 +32,7 @@ const (
 
 // Chain returns the ledger with all its releases.
 func Chain() lifecycle.Chain[kvledger.State, kvledger.Tx] {
-	c := lifecycle.Chain[kvledger.State, kvledger.Tx]{Next: next, Faulty: faulty, Vary: lifeprotocol.VaryEntry}
+	c := lifecycle.Chain[kvledger.State, kvledger.Tx]{Next: next, Faulty: faulty, Vary: lifeprotocol.VaryEntry, MisbehavingPeers: true, LyingMember: true}
 	for version := range releases {
 		c.Releases = append(c.Releases, release(version).Spec(sums))
 	}
@@ -65,6 +66,11 @@ func release(version int) kvledger.App[op] {
 		sums.Set(c, x.Put.Key, sum*uint64(31+2*version)+uint64(len(x.Put.Text)))
 		return nil
 	}}
+	a.Punish = func(c *kvledger.Context, _ sign.PublicKey) error { // the weight stays, so that the network still tolerates a fault
+		count, _ := sums.Get(c, keys+1)
+		sums.Set(c, keys+1, count+1)
+		return nil
+	}
 	if version > 0 {
 		a.Previous, a.Migrate = release(version-1), func(c *kvledger.Context) error {
 			for key, sum := range sums.All(c) {

@@ -52,6 +52,28 @@ func TestEveryProtocolLives(t *testing.T) {
 	}
 }
 
+func TestPeersAndLiars(t *testing.T) {
+	for args, want := range map[string]string{
+		"peers/tendermint --seed 1 --episodes 2": "a peer that serves",
+		"liar/jolteon --seed 3 --episodes 1":     "pads facts",
+	} {
+		out, err := campaign(t, Chain(), "--subject %s", args)
+		require.NoError(t, err, out)
+		require.Contains(t, out, want)
+		again, _ := campaign(t, Chain(), "--subject %s", args)
+		require.Equal(t, out, again)
+	}
+}
+
+func TestPeersAndLiarsAreOptIn(t *testing.T) {
+	c := Chain()
+	c.MisbehavingPeers = false
+	c.LyingMember = false
+	out, err := campaign(t, c, "--list")
+	require.NoError(t, err)
+	require.Len(t, strings.Fields(out), len(builtin.Catalog()))
+}
+
 func TestRunsRepeat(t *testing.T) {
 	const args = "--subject chain/smartbft --seed 2 --episodes 2"
 	first, err := campaign(t, Chain(), args)
@@ -94,7 +116,7 @@ func TestOraclesObject(t *testing.T) {
 		"final transactions stay known": forgetful,
 		"equal states":                  diverging,
 	} {
-		out, err := campaign(t, c, "--subject smartbft --seeds 10 --stop --parallel 1 --shrink 0")
+		out, err := campaign(t, c, "--subject chain/smartbft --seeds 10 --stop --parallel 1 --shrink 0")
 		require.Error(t, err, want)
 		require.Contains(t, out, want+": ")
 	}

@@ -20,7 +20,7 @@ const keys = 24
 func Applications() []lifecycle.Application { return []lifecycle.Application{application()} }
 
 func application() lifecycle.Service[command, result] {
-	s := lifecycle.Service[command, result]{Releases: releases, Command: drawCommand, Vary: lifeprotocol.Vary}
+	s := lifecycle.Service[command, result]{Releases: releases, Command: drawCommand, Vary: lifeprotocol.Vary, LyingMember: true}
 	for _, e := range builtin.Catalog() {
 		if e.Protocol != nil && !e.Traits.Forks {
 			s.Protocols = append(s.Protocols, e.Protocol)

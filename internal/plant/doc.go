@@ -12,7 +12,7 @@
 // not deleted, and only a counterexample counts as a finding.
 //
 // A bug in reverts.json takes back an earlier fix, and names subjects of the life-cycle campaign. The
-// run that fails with it must pass without it.
+// run that fails with it must pass without it. It may name the first seed, so that it is found soon.
 //
 // # Concurrency
 //

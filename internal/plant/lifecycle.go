@@ -24,7 +24,7 @@ func (e effort) tryLifecycle(b bug, files map[string]string) (outcome, error) {
 		return outcome{}, fmt.Errorf("%s: %w", b.Name, err)
 	}
 	campaign := exec.Command(binary, "--subject", b.Subject, "--seeds", strconv.Itoa(e.seeds), "--for", e.timeout.String(),
-		"--stop", "--shrink", "0", "--parallel", "1")
+		"--first", strconv.FormatUint(b.First, 10), "--stop", "--shrink", "0", "--parallel", "1")
 	out, err := campaign.CombinedOutput()
 	if campaign.ProcessState == nil {
 		return outcome{}, fmt.Errorf("%s: %w", b.Name, err)

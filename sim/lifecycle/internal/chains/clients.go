@@ -30,6 +30,7 @@ type account struct {
 	key    sign.PrivateKey
 	client bool // it sends a steady load
 	rand   *rand.Rand
+	busy   bool // a task is submitting
 
 	sent  []*transaction // by nonce
 	final int            // how many of them are final
@@ -96,6 +97,11 @@ func (w *network) serve(ctx context.Context, a *account) error {
 
 // flush submits in order what no node has acknowledged.
 func (w *network) flush(ctx context.Context, a *account) error {
+	if a.busy {
+		return nil
+	}
+	a.busy = true
+	defer func() { a.busy = false }()
 	if m := a.node; m != nil && (m.disks != a.disk || m.lost || !m.wanted || w.isByzantine(m)) {
 		a.excuse()
 	}

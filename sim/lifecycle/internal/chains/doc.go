@@ -12,6 +12,9 @@
 // lasts marks its member as away, and is injected only if the others keep a quorum under every weight
 // that may be in force (stake.go).
 //
+// A run may also have misbehaving peers (guests.go, script.go, compare.go) or lying validators (liar*.go).
+// Those are subjects of their own (modes.go).
+//
 // # Concurrency
 //
 // The simulator runs one task at a time, so the tasks share plain memory. Every call that takes a
@@ -24,6 +27,6 @@
 //
 // # Limits
 //
-// Even in a sparse network, no path has more than two hops. The depth, the retention and the snapshot
+// Except behind sentries, no path has more than two hops. The depth, the retention and the snapshot
 // interval are tens of blocks, so that a run of some hundred blocks crosses them several times.
 package chains

@@ -65,7 +65,7 @@ func (w *network) host(ctx context.Context, m *member) error {
 // changeHabits gives the guests new habits. In a control run they only come and go in the same way.
 func (w *network) changeHabits(ctx context.Context, r *rand.Rand) error {
 	w.Logf(ctx, "the misbehaving peers change their habits")
-	w.conduct = &conduct{stay: pick(r, 0, 0, 12)}
+	w.conduct = &conduct{stay: pick(r, 0, 0, 8)} // which is before most timeouts would catch a silent one
 	own := rand.New(rand.NewPCG(r.Uint64(), 0))
 	if w.isControl {
 		return nil

@@ -51,7 +51,7 @@ func (w *network) frame(ctx context.Context) error {
 
 // replayAfterRestore has a validator remember the votes for the heights that a restore of all members loses.
 func (w *network) replayAfterRestore(ctx context.Context, r *rand.Rand) error {
-	if !w.protocol.hasEras() {
+	if w.protocol.Traits.StrictFrom == 0 { // without eras, the manual warns of this
 		return nil
 	}
 	m := pick(r, w.membersWhere(func(m *member) bool { return m.weight > 0 })...)

@@ -1,17 +1,20 @@
 package chains
 
 import (
+	"cmp"
 	"context"
-	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 )
 
 const (
-	dustKeys    = 16 // that have accounts and no nodes
-	churnBlocks = 48
+	dustKeys     = 16 // that have accounts and no nodes
+	churnBlocks  = 44
+	churnPeriods = 6 // bad luck or a bad reputation may cost a validator some of them
 )
 
 // churnKeys lets keys of weight 1 come and go in every block. That must take no turns from the validators.
@@ -19,40 +22,57 @@ func (w *network) churnKeys(ctx context.Context, r *rand.Rand) error {
 	if !w.canStake() || w.protocol.Traits.Forks { // with forks, the validators change too rarely
 		return w.lie(ctx, r)
 	}
-	w.Logf(ctx, "%d keys of weight 1 come and go for %d blocks", dustKeys, churnBlocks)
+	w.Logf(ctx, "%d keys of weight 1 come and go", dustKeys)
 	w.Reach(pathChurn)
-	before := w.blocksMade(ctx)
-	goal := w.history.height() + churnBlocks
-	err := w.await(ctx, oracleProgress, w.patience()+w.timeFor(churnBlocks), func() error {
-		joins := w.history.height() < goal
-		if w.toggleDust(joins) || joins {
-			return errors.New("the keys of weight 1 have not finished their changes")
+	short := w.membersWhere(func(m *member) bool { return !m.accused })
+	for period := 0; len(short) > 0; period++ {
+		if period == churnPeriods {
+			return trial.Violated(oracleShares, "%s has made under half of its share in each of %d periods of %d blocks", short[0].name, period, churnBlocks)
+		}
+		before := w.blocksMade(ctx)
+		if err := w.churn(ctx); err != nil {
+			return err
+		}
+		after := w.blocksMade(ctx)
+		short = slices.DeleteFunc(short, func(m *member) bool { return w.isFairShare(m, after[m]-before[m]) })
+	}
+	return cmp.Or(w.bondDust(ctx, func(int) bool { return false }), w.sleep(ctx, 3*int(w.epochSlots)))
+}
+
+// churn replaces one half of the keys by the other in each block of a period.
+func (w *network) churn(ctx context.Context) error {
+	for wave := range churnBlocks {
+		from := w.lowestTip(ctx)
+		if err := w.bondDust(ctx, func(i int) bool { return i%2 == wave%2 }); err != nil {
+			return err
+		}
+		err := w.await(ctx, oracleProgress, w.patience(), func() error {
+			if w.lowestTip(ctx) == from {
+				return fmt.Errorf("no block follows %d", from)
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// bondDust lets some of the keys bond and the others leave. They submit at once, so that one block has all changes.
+func (w *network) bondDust(ctx context.Context, bonds func(i int) bool) error {
+	return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+		for i, a := range w.dust {
+			have := uint64(len(a.sent) % 2)
+			waits := slices.ContainsFunc(a.open(), func(x *transaction) bool { return !x.acknowledged })
+			if waits || bonds(i) == (have == 1) {
+				continue
+			}
+			a.add(w.ledger.Stake(have, 1-have)).optional = true
+			s.Go(a.name, func(ctx context.Context) error { return w.flush(ctx, a) })
 		}
 		return nil
 	})
-	if err != nil {
-		return err
-	}
-	if err := w.checkShares(ctx, before); err != nil {
-		return err
-	}
-	return w.sleep(ctx, 3*int(w.epochSlots)) // until the last have left
-}
-
-// toggleDust lets the bonded keys leave, and with joins some others bond. It reports whether a change is open.
-func (w *network) toggleDust(joins bool) bool {
-	joined := 0
-	for _, a := range w.dust {
-		switch bonded := len(a.sent)%2 == 1; {
-		case len(a.open()) > 0:
-		case bonded:
-			a.add(w.ledger.Stake(1, 0)).optional = true
-		case joins && joined < dustKeys/4:
-			a.add(w.ledger.Stake(0, 1)).optional = true
-			joined++
-		}
-	}
-	return slices.ContainsFunc(w.dust, func(a *account) bool { return len(a.open()) > 0 })
 }
 
 func (w *network) blocksMade(ctx context.Context) map[*member]uint64 {
@@ -65,20 +85,11 @@ func (w *network) blocksMade(ctx context.Context) map[*member]uint64 {
 	return made
 }
 
-// checkShares requires half of each validator's share of the blocks, where leaders take turns by weight. A
-// lottery would need far more blocks.
-func (w *network) checkShares(ctx context.Context, before map[*member]uint64) error {
-	if t := w.protocol.Traits; !t.Rotates || !t.Weighted || t.Keyed || t.Merges {
-		return nil
+// isFairShare reports whether so many blocks are half of a validator's share of a period, where leaders are
+// chosen by weight.
+func (w *network) isFairShare(m *member, blocks uint64) bool {
+	if t := w.protocol.Traits; !t.Rotates || !t.Weighted || t.Merges {
+		return true
 	}
-	after := w.blocksMade(ctx)
-	for _, m := range w.present() {
-		made := after[m] - before[m]
-		share := churnBlocks * m.stake.least / w.totalWeight()
-		w.Logf(ctx, "%s has made %d blocks, and its share is %d", m.name, made, share)
-		if made < share/2 {
-			return trial.Violated(oracleShares, "%s has made %d of over %d blocks, and its share is %d", m.name, made, churnBlocks, share)
-		}
-	}
-	return nil
+	return 2*blocks >= churnBlocks*m.stake.least/w.totalWeight()
 }

@@ -59,7 +59,8 @@ func (w *network) drawScript(r *rand.Rand) {
 	w.weights = nil
 	w.sparse = false
 	w.slot = time.Second
-	w.timeout, w.idle, w.interval = 0, 0, 0
+	w.idle = 0
+	w.interval = 0
 	w.retain = 8
 	w.snapshotEvery = 4
 	w.archive = -1
@@ -67,6 +68,7 @@ func (w *network) drawScript(r *rand.Rand) {
 	w.retryMax = time.Second
 	if !w.protocol.Traits.Forks {
 		w.depth = 4
+		w.timeout = w.slot
 	}
 	w.fullNodes = 1
 	w.topology = pick(r, mesh, relays, relays, sentries)
@@ -83,7 +85,7 @@ func (w *network) drawScript(r *rand.Rand) {
 func (w *network) drawForLiars(r *rand.Rand) {
 	w.validators = w.protocol.fewestTolerant() + 1
 	w.fullNodes = 0
-	w.weights = []uint64{200}
+	w.weights = []uint64{160}
 	for len(w.weights) < w.validators {
 		w.weights = append(w.weights, 480+r.Uint64N(40))
 	}

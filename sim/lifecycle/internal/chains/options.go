@@ -95,7 +95,7 @@ func (o options) blockTime(p protocol) time.Duration {
 	if p.Traits.Forks {
 		return 2 * o.slot
 	}
-	return max(o.slot, o.interval) + o.idle
+	return max(o.slot, o.interval) + min(o.idle, 3*o.slot) // the clients end a longer wait
 }
 
 // timeouts returns so many timeouts of a first round.

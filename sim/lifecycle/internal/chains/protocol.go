@@ -63,6 +63,3 @@ func (p protocol) fewestTolerant() int {
 	}
 	return n
 }
-
-// hasEras reports whether the newest rules void what was signed for the heights that a restore of all members loses.
-func (p protocol) hasEras() bool { return p.Traits.Version > 0 }

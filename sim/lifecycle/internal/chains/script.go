@@ -113,7 +113,7 @@ func (w *network) measureLoad(ctx context.Context, _ *rand.Rand, f *figures) err
 }
 
 // measureComebacks takes away a full node, and a validator if the others can do without it. They return after
-// a few blocks, and again after their peers have pruned. The full node then joins with an empty disk.
+// some blocks, and again after their peers have pruned. The full node then joins with an empty disk.
 func (w *network) measureComebacks(ctx context.Context, r *rand.Rand, f *figures) error {
 	full := w.members[w.validators+w.fullNodes-1]
 	travellers := []*member{full}
@@ -127,7 +127,7 @@ func (w *network) measureComebacks(ctx context.Context, r *rand.Rand, f *figures
 		defer func() { m.away = false }()
 	}
 	for _, trip := range []trip{
-		{occasion: "restart", nodes: travellers, blocks: 6},
+		{occasion: "restart", nodes: travellers, blocks: w.finalityLag() + 4}, // more than a node follows while it is in doubt
 		{occasion: "absence", nodes: travellers, blocks: w.window() - w.snapshotEvery + w.protocol.decisionsKept()},
 		{occasion: "join", nodes: travellers[:1], wipes: true},
 	} {

@@ -17,24 +17,45 @@ func Rewrite(s p2p.Stream, edit func(tag byte, body []byte) (_ []byte, send bool
 type rewriter struct {
 	p2p.Stream
 	edit func(byte, []byte) ([]byte, bool)
-	rest []byte // the beginning of a frame
+
+	rest   []byte // not edited yet
+	unsent []byte // of the last edited frame
+	taken  int    // so many bytes of the next Write are here already
 }
 
+// Write takes all of p. After an error it reports less, since a session whose deadline has passed writes the
+// remainder again.
 func (s *rewriter) Write(p []byte) (int, error) {
-	s.rest = append(s.rest, p...)
+	known := min(s.taken, len(p))
+	s.taken -= known
+	s.rest = append(s.rest, p[known:]...)
+	sent, err := s.flush()
+	if err == nil || len(p) == 0 {
+		return len(p), err
+	}
+	sent = min(sent, len(p)-1)
+	s.taken += len(p) - sent
+	return sent, err
+}
+
+func (s *rewriter) flush() (sent int, _ error) {
 	for {
+		if len(s.unsent) > 0 {
+			n, err := s.Stream.Write(s.unsent)
+			sent += n
+			s.unsent = s.unsent[n:]
+			if err != nil {
+				return sent, err
+			}
+		}
 		tag, start, end := table.Frames{}.Whole(s.rest)
 		if end == 0 {
-			return len(p), nil
+			return sent, nil
 		}
-		body, send := s.edit(byte(tag), s.rest[start:end])
+		if body, send := s.edit(byte(tag), s.rest[start:end]); send {
+			s.unsent = appendFrame(nil, byte(tag), body)
+		}
 		s.rest = s.rest[end:]
-		if !send {
-			continue
-		}
-		if _, err := s.Stream.Write(appendFrame(nil, byte(tag), body)); err != nil {
-			return 0, err
-		}
 	}
 }
 

@@ -2,6 +2,7 @@ package misbehave
 
 import (
 	"fmt"
+	"hash/fnv"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -74,18 +75,18 @@ func pick[T any](r *rand.Rand, values ...T) T { return values[r.IntN(len(values)
 
 // Habits are shared by all misbehaving peers, since many faults need several that act alike.
 type Habits struct {
-	rand   *rand.Rand
+	seed   uint64
 	usual  Kind // of most roles that serve
 	drawn  func(Role, Habit)
 	byRole map[Role]Habit
-	caught map[Role]bool
+	caught map[Role]int // how often
 }
 
 // NewHabits returns habits that are drawn when a role is first played. Each is reported to drawn.
 func NewHabits(r *rand.Rand, drawn func(Role, Habit)) *Habits {
 	return &Habits{
-		rand: r, usual: pick(r, "", Silent, Slow, Slow, Lying, Lying), drawn: drawn,
-		byRole: map[Role]Habit{}, caught: map[Role]bool{},
+		seed: r.Uint64(), usual: pick(r, "", Silent, Slow, Slow, Lying, Lying), drawn: drawn,
+		byRole: map[Role]Habit{}, caught: map[Role]int{},
 	}
 }
 
@@ -99,14 +100,17 @@ func (h *Habits) of(role Role) Habit {
 	return habit
 }
 
+// draw does not depend on the order in which sessions begin, so a seed keeps its habits when the product changes.
 func (h *Habits) draw(role Role) Habit {
-	r := h.rand
+	name := fnv.New64a()
+	fmt.Fprint(name, role, h.caught[role])
+	r := rand.New(rand.NewPCG(h.seed, name.Sum64()))
 	kind := pick(r, role.Kinds()...)
 	switch {
 	case role.admits() && r.IntN(48) > 0, role.Opener && r.IntN(5) > 0:
 		return Habit{}
 	case role.Opener:
-	case h.caught[role]:
+	case h.caught[role] > 0:
 		kind = pick(r, "", Slow, Slow, kind)
 	case r.IntN(4) > 0:
 		kind = h.usual
@@ -124,7 +128,7 @@ func (h *Habits) Caught(name string) {
 	for role := range h.byRole {
 		if role.hasName(name) {
 			delete(h.byRole, role)
-			h.caught[role] = true
+			h.caught[role]++
 		}
 	}
 }

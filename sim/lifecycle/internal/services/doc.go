@@ -23,6 +23,7 @@
 //   - Links refuse connections, go silent in one or both directions, or become slow.
 //   - Clients offer three times what Apply can do, or use a version before it is active.
 //   - A Byzantine voter runs twice, and each copy talks to a part of the others.
+//   - In the subjects with a liar, a voter lies as package liar describes. No other may be accused.
 //   - The operator adds, promotes, demotes, removes and replaces members, readmits one after
 //     DeleteGroup, transfers the leadership, and asks for snapshots. It upgrades, rolls back before and
 //     after the activation, switches the rules, restores a backup and recovers from a lost quorum.
@@ -64,6 +65,6 @@
 //
 // # Limits
 //
-// Hashes replace the signatures of consensus messages. A Byzantine member sends nothing malformed. Each node
+// Hashes replace the signatures of consensus messages. A Byzantine member sends only facts that decode. Each node
 // runs one group, and no client uses watches or ProposeAsLeader. The memory oracle does not see the machine.
 package services
