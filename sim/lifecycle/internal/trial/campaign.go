@@ -101,7 +101,7 @@ func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
 }
 
 // turnsPerSeed is how many of the subjects that take turns get each seed.
-const turnsPerSeed = 6
+const turnsPerSeed = 3
 
 // subjectsOf returns the subjects that run a seed.
 func (c *Campaign) subjectsOf(seed uint64) (subjects []Subject) {

@@ -99,7 +99,7 @@ func (c *command) complete(subjects []Subject, given func(flag string) bool) (er
 	if err != nil || c.Shard >= c.Shards {
 		return fmt.Errorf("--shard is %q, and must be I/N with 0 <= I < N", c.shard)
 	}
-	c.Turns = len(c.names) == 0
+	c.Turns = len(c.names) == 0 && !c.AllPaths
 	c.Subjects, err = selected(subjects, c.names)
 	return err
 }

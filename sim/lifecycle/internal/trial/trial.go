@@ -22,7 +22,7 @@ type Subject struct {
 	// subject has reached one of them.
 	Paths []string
 
-	// TakesTurns says that the subject shares the seeds with others of its kind, unless --subject names it.
+	// TakesTurns says that the subject shares the seeds with others of its kind, except with --subject or --long.
 	TakesTurns bool
 
 	// Run makes one run inside a simulation. It must end all its tasks, and should return a

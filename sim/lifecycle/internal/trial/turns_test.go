@@ -15,7 +15,7 @@ func TestSubjectsTakeTurnsUnlessNamed(t *testing.T) {
 	for i := range 10 {
 		subjects = append(subjects, Subject{Name: fmt.Sprint("a/", i), TakesTurns: i > 0, Run: func(context.Context, *Trial) error { return nil }})
 	}
-	for args, want := range map[string]string{"": "PASS: 7 runs", "--subject a": "PASS: 10 runs"} {
+	for args, want := range map[string]string{"": "PASS: 4 runs", "--long --seeds 1": "PASS: 10 runs", "--subject a": "PASS: 10 runs"} {
 		var out strings.Builder
 		require.NoError(t, Command(t.Context(), "", subjects, strings.Fields(args), &out))
 		require.Contains(t, out.String(), want)
