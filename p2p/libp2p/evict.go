@@ -19,7 +19,7 @@ const proofTime = 10 * time.Second
 // makeRoom closes inbound connections of public peers if a fresh one has exceeded a limit. Refusing
 // the newcomer would not do: only a peer that gets in can prove that it is needed.
 func (n *Network) makeRoom(fresh *link) {
-	if n.reserve == nil || n.Shared() || fresh.outbound() {
+	if n.reserve == nil || n.Shared() {
 		return
 	}
 	n.evicting.Lock()
@@ -60,12 +60,12 @@ func (n *Network) publicLinks(ignore func(*link) bool) []*link {
 	return slices.DeleteFunc(links, func(l *link) bool { return ignore(l) || n.reserve.needs(l.conn.RemotePeer()) })
 }
 
-// leastWanted returns the oldest link whose peer Retain has not listed, or else the newest. So
-// newcomers cannot displace more than a few of the peers that have long been useful.
+// leastWanted returns the oldest link whose peer Retain has not listed, or else the newest. It spares
+// young links in up to half of the places, so the other half stays with peers that have long been useful.
 func leastWanted(links []*link, wanted map[p2p.PeerID]bool) *link {
 	slices.SortFunc(links, func(a, b *link) int { return a.opened.Compare(b.opened) })
 	now := env.Now(context.Background())
-	for range min(sparePlaces, len(links)/2) {
+	for range len(links) / 2 {
 		if newest := len(links) - 1; now.Sub(links[newest].opened) < proofTime {
 			links = links[:newest]
 		}

@@ -11,7 +11,7 @@ import (
 
 // Peers are listed oldest first. Upper-case ones are useful, and those from x on have just come.
 func TestLeastWanted(t *testing.T) {
-	for peers, want := range map[string]p2p.PeerID{"AbcD": "b", "ABCD": "D", "ABCx": "C", "ABxY": "B", "Axyz": "x", "x": "x"} {
+	for peers, want := range map[string]p2p.PeerID{"AbcD": "b", "ABCD": "D", "ABCx": "C", "ABxY": "B", "Axyz": "x", "x": "x", "ABCDEFGHIJxYYYYYYYYY": "J"} {
 		var links []*link
 		useful := map[p2p.PeerID]bool{}
 		for i, name := range peers {

@@ -110,6 +110,9 @@ func (r *reserve) subnetOf(at netip.Addr) netip.Prefix {
 // checkOpening returns the limit that keeps a public peer from beginning a connection, or nil.
 func (r *reserve) checkOpening(p *place) error {
 	all, subnet := r.countPublic(p)
+	if p.dir == network.DirOutbound && r.evicts() { // inbound connections give way
+		return r.checkConnections(p, all.connections, subnet.dialled, 0)
+	}
 	if p.dir == network.DirOutbound {
 		return r.checkConnections(p, all.connections, subnet.connections, 0)
 	}
@@ -134,13 +137,19 @@ func (r *reserve) checkConnections(p *place, all, inSubnet, spare int) error {
 		checkLimit("connections with "+p.subnet.String(), inSubnet, min(r.cfg.SubnetPeersMax, countMax)+spare))
 }
 
-type placeCount struct{ handshakes, connections int }
+type placeCount struct {
+	handshakes, connections int
+	dialled                 int // of the connections
+}
 
 func (c *placeCount) add(p *place) {
 	if p.peer == "" {
 		c.handshakes++
-	} else {
-		c.connections++
+		return
+	}
+	c.connections++
+	if p.dir == network.DirOutbound {
+		c.dialled++
 	}
 }
 

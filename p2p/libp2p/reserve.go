@@ -21,6 +21,7 @@ import (
 
 const (
 	addressesMax = 4           // remembered for a needed peer, in each direction
+	nodeStreams  = 32          // in each direction; see checkStreams
 	reportFor    = time.Minute // see Network.LimitReached
 )
 
@@ -160,11 +161,11 @@ func (r *reserve) VerifySourceAddress(from net.Addr) bool {
 // OpenStream implements network.ResourceManager. Every peer gets a few streams, since a validator
 // needs some to prove itself.
 func (r *reserve) OpenStream(id peer.ID, dir network.Direction) (network.StreamManagementScope, error) {
-	if full := r.checkStreams(dir); full != nil && !r.needs(id) {
+	if allowance, full := r.checkStreams(dir); full != nil && !r.needs(id) {
 		view := func(f func(network.ResourceScope) error) error {
 			return r.ViewPeer(id, func(s network.PeerScope) error { return f(s) })
 		}
-		if streamsIn(view, dir) >= min(8, r.cfg.StreamsPeerMax/8) {
+		if streamsIn(view, dir) >= allowance {
 			r.report(full)
 			return nil, full
 		}
@@ -172,11 +173,13 @@ func (r *reserve) OpenStream(id peer.ID, dir network.Direction) (network.StreamM
 	return r.resourceManager.OpenStream(id, dir)
 }
 
-func (r *reserve) checkStreams(dir network.Direction) error {
+// checkStreams returns the limit that has been reached, if any, and how many streams a peer may have despite it.
+// A few peers can reach that on streams without a protocol, so it leaves enough for all sessions of a node.
+func (r *reserve) checkStreams(dir network.Direction) (allowance int, full error) {
 	if open := streamsIn(r.ViewSystem, dir); open/r.cfg.PeersMax >= r.cfg.StreamsPeerMax { // the product may overflow
-		return checkLimit("streams in one direction", open, r.cfg.PeersMax*r.cfg.StreamsPeerMax)
+		return min(8, r.cfg.StreamsPeerMax/8), checkLimit("streams in one direction", open, r.cfg.PeersMax*r.cfg.StreamsPeerMax)
 	}
-	return checkLimit("streams without a protocol", streamsIn(r.ViewTransient, dir), 8*r.cfg.StreamsPeerMax)
+	return nodeStreams, checkLimit("streams without a protocol", streamsIn(r.ViewTransient, dir), 8*r.cfg.StreamsPeerMax)
 }
 
 func streamsIn(view func(func(network.ResourceScope) error) error, dir network.Direction) int {

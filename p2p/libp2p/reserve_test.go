@@ -176,3 +176,39 @@ func TestSharedHostDisplacesNobody(t *testing.T) {
 		connected(t, ctx, at, first.Self())
 	})
 }
+
+func TestFewSilentPeersLeaveStreamsForOthers(t *testing.T) {
+	two(t, libp2p.TCP, func(_ context.Context, _ *registry.Scope, at, _ node) {
+		for i := range 16 {
+			require.Equal(t, 32, fill(func(int) (any, error) {
+				return at.host.Network().ResourceManager().OpenStream(peer.ID(fmt.Sprint(i)), network.DirInbound)
+			}))
+		}
+	})
+}
+
+// Otherwise two validators in a full subnet could never meet.
+func TestDialDisplacesAnInboundPeerOfItsSubnet(t *testing.T) {
+	two(t, libp2p.TCP, func(ctx context.Context, s *registry.Scope, inbound, dialled node) {
+		at := newNode(t, s, libp2p.HostConfig{Key: key(3), SubnetPeersMax: 1, Local: true}, libp2p.Config{})
+		at.Retain(nil, nil)
+		pair(t, ctx, inbound, at)
+		_, err := at.Connect(ctx, dialled.addr)
+		require.NoError(t, err)
+		connected(t, ctx, at, dialled.Self())
+		require.ErrorIs(t, visit(at, network.DirOutbound, "127.0.0.1", "another"), network.ErrResourceLimitExceeded)
+	})
+}
+
+func TestFormerValidatorKeepsNoSparePlace(t *testing.T) {
+	two(t, libp2p.TCP, func(ctx context.Context, s *registry.Scope, public, former node) {
+		at := newNode(t, s, libp2p.HostConfig{Key: key(3), SubnetPeersMax: 1, Local: true}, libp2p.Config{})
+		at.Retain([]p2p.PeerID{former.Self()}, nil)
+		pair(t, ctx, public, at)
+		pair(t, ctx, former, at)
+		at.RetainFor("other", nil, []p2p.PeerID{former.Self()})
+		require.Len(t, query(t, ctx, at.Connected), 2)
+		at.Retain(nil, nil)
+		require.Len(t, query(t, ctx, at.Connected), 1)
+	})
+}

@@ -18,40 +18,79 @@ const tagWeight = 50
 // retained is what a Network has asked of its host's connection manager.
 type retained struct {
 	mu      sync.Mutex
-	wanted  map[p2p.PeerID]bool // by Retain; true means protected
-	applied map[peer.ID]bool    // the same, with the relays that lead to them
+	byOwner map[string]map[p2p.PeerID]bool // true means protected
+	wanted  map[p2p.PeerID]bool            // by any owner; immutable
+	applied map[peer.ID]bool               // the same, with the relays that lead to them
 }
 
 // Retain tells the host's connection manager which peers matter. Needed peers are protected from
 // trimming. Useful peers are tagged, so that others are trimmed first. A relay gets the standing of
 // the peers that are reached through it. Each call replaces the previous one, and the end of the
-// Network removes all of its tags. Malformed peer IDs are ignored. Packages node and service call it by themselves.
+// Network removes all of its tags. Malformed peer IDs are ignored. Package node calls it by itself.
 //
 // A host of [NewHost] has no connection manager. There needed peers get reserved places instead: see
 // the package comment. Call Retain before dialling them, and keep listing them while they are away.
-func (n *Network) Retain(needed, useful []p2p.PeerID) {
-	wanted := map[p2p.PeerID]bool{}
+func (n *Network) Retain(needed, useful []p2p.PeerID) { n.RetainFor("", needed, useful) }
+
+// RetainFor is like Retain, but replaces only the previous call for the same owner. A peer has the best
+// standing that any owner gives it. The owner of Retain is "".
+func (n *Network) RetainFor(owner string, needed, useful []p2p.PeerID) {
+	listed := map[p2p.PeerID]bool{}
 	for _, id := range useful {
-		wanted[canonicalID(id)] = false
+		listed[canonicalID(id)] = false
+	}
+	for _, id := range needed {
+		listed[canonicalID(id)] = true
+	}
+	for _, id := range n.replaceRetained(owner, listed) {
+		for _, l := range n.table.Load(context.Background())[id] {
+			n.makeRoom(l) // it now counts as public, and must not keep a spare place
+		}
+	}
+}
+
+// replaceRetained applies an owner's list, and returns the peers that are no longer needed.
+func (n *Network) replaceRetained(owner string, listed map[p2p.PeerID]bool) (demoted []p2p.PeerID) {
+	n.retained.mu.Lock()
+	defer n.retained.mu.Unlock()
+	before := n.retained.wanted
+	n.retained.set(owner, listed)
+	if n.over.Load(context.Background()) {
+		n.retained.wanted = nil
+	}
+	if n.reserve == nil {
+		n.applyTags()
+		return nil
 	}
 	var reserved []peer.ID
-	for _, id := range needed {
-		wanted[canonicalID(id)] = true
+	for _, id := range neededOf(n.retained.wanted) {
 		if decoded, err := peer.Decode(string(id)); err == nil {
 			reserved = append(reserved, decoded)
 		}
 	}
-	n.retained.mu.Lock()
-	defer n.retained.mu.Unlock()
-	if n.over.Load(context.Background()) {
-		wanted = nil
+	n.reserve.retain(n, reserved)
+	return slices.DeleteFunc(neededOf(before), func(id p2p.PeerID) bool { return n.retained.wanted[id] })
+}
+
+// set must be called with r.mu held.
+func (r *retained) set(owner string, listed map[p2p.PeerID]bool) {
+	if r.byOwner == nil {
+		r.byOwner = map[string]map[p2p.PeerID]bool{}
 	}
-	n.retained.wanted = wanted
-	if n.reserve != nil {
-		n.reserve.retain(n, reserved)
-		return
+	r.byOwner[owner] = listed
+	if len(listed) == 0 {
+		delete(r.byOwner, owner)
 	}
-	n.applyTags()
+	r.wanted = map[p2p.PeerID]bool{}
+	for list := range maps.Values(r.byOwner) {
+		for id, needed := range maps.All(list) {
+			r.wanted[id] = r.wanted[id] || needed
+		}
+	}
+}
+
+func neededOf(wanted map[p2p.PeerID]bool) []p2p.PeerID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(wanted)), func(id p2p.PeerID) bool { return !wanted[id] })
 }
 
 // needs reports whether Retain has listed a peer as needed.
