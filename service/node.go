@@ -80,7 +80,7 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 		return nil, err
 	}
 	n.server = n.newServer()
-	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve, Retain: true})
+	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve, Useful: n.knows})
 	life := newLifetime("service router")
 	n.life, n.deleting = life, stm.NewVar[[]string](nil)
 	life.start = func(ctx context.Context, s *registry.Scope) error {

@@ -45,10 +45,9 @@ type RouterConfig struct {
 	// ten seconds. Report may be called by several tasks at once and must not block.
 	Report func(ctx context.Context, peer string, err error)
 
-	// Retain makes the router call the network's Retain method, if it has that of package p2p/libp2p.
-	// The network then keeps places for the peers of [Router.Essential]. Set it unless the program
-	// calls that method itself.
-	Retain bool
+	// Useful is asked when a peer opens a stream, until it returns true. A full network of package p2p/libp2p
+	// closes the connections of other peers first, and never those of [Router.Essential]. By default it is true.
+	Useful func(ctx context.Context, peer p2p.PeerID) bool
 
 	// Accounts, if set, are charged for the replicas' sessions, but not for the streams of Other. Set it if
 	// public peers are served, with [Router.Essential] as account.Config.Essential.
@@ -73,7 +72,7 @@ func NewRouter(c RouterConfig) *Router {
 		panic("host: RouterConfig.Network is nil")
 	}
 	return &Router{router{transport.NewRouter(transport.RouterConfig{
-		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Retain: c.Retain, Accounts: c.Accounts,
+		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Useful: c.Useful, Accounts: c.Accounts,
 	})}}
 }
 

@@ -17,7 +17,6 @@ func (n *Node) newRouter() *host.Router {
 		Other:    n.conduct.guard(n.serve),
 		Accounts: n.conduct.accounts,
 		Report:   func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
-		Retain:   true,
 	})
 }
 

@@ -9,19 +9,18 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/stm/persist"
 )
 
 // retainer is a Network that keeps places for the peers that matter.
 type retainer interface {
-	Retain(needed, useful []p2p.PeerID)
+	RetainFor(owner string, needed, useful []p2p.PeerID)
 }
 
 // ranking is the standing of a router's peers. Its lists are sorted and immutable.
 type ranking struct {
 	dial      []string     // an address is dialled only once the network knows that its peer is needed
 	essential []p2p.PeerID // configured peers and proven members, also while they are away
-	useful    []p2p.PeerID // other peers that have opened a stream
+	useful    []p2p.PeerID // other peers; see noteSpeaker
 }
 
 func (a ranking) equal(b ranking) bool {
@@ -42,8 +41,8 @@ func (r *Router) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 // keepRanking keeps the ranking current, and the network informed of it, until ctx ends.
 func (r *Router) keepRanking(ctx context.Context) error {
 	retain := func(_, _ []p2p.PeerID) {}
-	if network, ok := r.config.Network.(retainer); ok && r.config.Retain {
-		retain = network.Retain
+	if network, ok := r.config.Network.(retainer); ok {
+		retain = func(needed, useful []p2p.PeerID) { network.RetainFor("host.Router", needed, useful) }
 	}
 	defer retain(nil, nil)
 	for first := true; ; first = false {
@@ -107,18 +106,22 @@ func (r *Router) noteProof(tx *stm.Tx, group routed, id consensus.ID, peer p2p.P
 	group.proven.Set(tx, proven)
 }
 
-// noteSpeaker records that a peer has opened a stream, and forgets those that have left.
+// noteSpeaker records a peer that has opened a stream, if it is useful, and forgets those that have left.
 func (r *Router) noteSpeaker(ctx context.Context, peer p2p.PeerID) {
-	old := r.speakers.Load(ctx) // only the accepting task writes it
-	if _, known := old.Get(peer); known || !r.config.Retain {
+	if _, retains := r.config.Network.(retainer); !retains {
 		return
 	}
-	connected, _ := stm.Query(ctx, r.config.Network.Connected) // it does not wait
-	var speakers persist.Trie[p2p.PeerID, bool]
-	for _, other := range connected {
-		if _, known := old.Get(other); known || other == peer {
-			speakers = speakers.Set(other, true)
-		}
+	if _, known := r.speakers.Load(ctx).Get(peer); known || !r.config.Useful(ctx, peer) {
+		return
 	}
-	r.speakers.Store(ctx, speakers)
+	update(ctx, func(tx *stm.Tx) {
+		speakers := r.speakers.Get(tx).Set(peer, true)
+		connected := slices.Sorted(slices.Values(r.config.Network.Connected(tx)))
+		for other := range r.speakers.Get(tx).All() {
+			if !contains(connected, other) {
+				speakers = speakers.Delete(other)
+			}
+		}
+		r.speakers.Set(tx, speakers)
+	})
 }

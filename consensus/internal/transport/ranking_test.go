@@ -16,7 +16,7 @@ type retainingNetwork struct {
 	needed, useful []p2p.PeerID
 }
 
-func (n *retainingNetwork) Retain(needed, useful []p2p.PeerID) {
+func (n *retainingNetwork) RetainFor(_ string, needed, useful []p2p.PeerID) {
 	n.needed = needed
 	n.useful = useful
 }
@@ -25,7 +25,6 @@ func (n *retainingNetwork) Retain(needed, useful []p2p.PeerID) {
 func TestRouterRanksItsPeers(t *testing.T) {
 	retain := func(_ int, f *fake) {
 		f.router.config.Network = &retainingNetwork{Network: f.network}
-		f.router.config.Retain = true
 	}
 	simulate(t, plan{nodes: 4, members: 2, tamper: retain}, func(w *world) {
 		expect := func(at int, essential ...int) {

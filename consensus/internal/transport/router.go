@@ -38,7 +38,7 @@ type RouterConfig struct {
 	Dial     func(tx *stm.Tx) []string
 	Other    func(ctx context.Context, in p2p.Incoming)
 	Report   func(ctx context.Context, peer string, err error)
-	Retain   bool
+	Useful   func(ctx context.Context, peer p2p.PeerID) bool
 	Accounts *account.Accounts
 }
 
@@ -110,6 +110,9 @@ func NewRouter(c RouterConfig) *Router {
 	if c.Other == nil {
 		c.Other = func(_ context.Context, in p2p.Incoming) { in.Stream.Reset(p2p.CodeShutdown) }
 	}
+	if c.Useful == nil {
+		c.Useful = func(context.Context, p2p.PeerID) bool { return true }
+	}
 	if c.Report == nil {
 		c.Report = func(context.Context, string, error) {}
 	}
@@ -141,10 +144,13 @@ func (r *Router) Run(ctx context.Context) error {
 			if err := cmp.Or(ctx.Err(), err); err != nil {
 				return err
 			}
-			r.noteSpeaker(ctx, in.Peer)
 			name := "serve " + in.Protocol + " " + string(in.Peer)
 			if k := slices.Index(ids, in.Protocol); k < 0 {
-				s.Go(name, func(ctx context.Context) error { r.config.Other(ctx, in); return nil })
+				s.Go(name, func(ctx context.Context) error {
+					r.noteSpeaker(ctx, in.Peer)
+					r.config.Other(ctx, in)
+					return nil
+				})
 			} else if r.countUngreeted(ctx, in.Peer, 1) {
 				s.Go(name, func(ctx context.Context) error { r.accept(ctx, kind(k), in); return nil })
 			} else {
@@ -216,6 +222,7 @@ func (r *Router) accept(ctx context.Context, k kind, in p2p.Incoming) {
 		if r.countUngreeted(ctx, in.Peer, -1); banned {
 			return nil
 		}
+		r.noteSpeaker(ctx, in.Peer)
 		return group.serve(ctx, k, l, theirs)
 	})
 	var violation *p2p.Violation
