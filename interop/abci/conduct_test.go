@@ -2,13 +2,16 @@ package abci
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/sim/simnet"
@@ -97,4 +100,44 @@ func TestEssentialPeerSkipsTheQueueOfPublicOnes(t *testing.T) {
 	defer cancel()
 	_, err = n.receiveTxs(soon, "public", [][]byte{{2}})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
+}
+
+func TestLargeEventWaitsForRoom(t *testing.T) {
+	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
+	socket := n.subscribe("tm.event='Tx'")
+	require.NoError(t, n.answers.events.Acquire(t.Context(), eventBytesMax))
+	n.include("small")
+	socket.event()
+	n.reach(n.include(strings.Repeat("x", smallAnswerBytes)) + 3)
+	require.Equal(t, "{}", socket.call("subscribe", "tm.event='ValidatorSetUpdates'"), "the event comes later")
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		n.answers.events.Release(tx, eventBytesMax)
+		return nil
+	}))
+	require.Greater(t, len(socket.next()), smallAnswerBytes)
+}
+
+// fullNetwork has the optional methods of a libp2p.Network.
+type fullNetwork struct {
+	host.Network
+	needed *stm.Var[[]p2p.PeerID]
+}
+
+func (n fullNetwork) RetainFor(_ string, needed, _ []p2p.PeerID) {
+	set(context.Background(), n.needed, needed)
+}
+func (fullNetwork) LimitReached(*stm.Tx) error { return errors.New("no place is free") }
+
+func TestPlacesAreReservedAndRefusalsReported(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	needed := stm.NewVar[[]p2p.PeerID](nil)
+	c := newCluster(t, tendermint.Protocol(), 2)
+	c.wrap = func(inner host.Network) host.Network { return fullNetwork{inner, needed} }
+	n := c.start(0, &journal{})
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		_, warns := n.Health().Get(tx, health.PeerLimit)
+		tx.Check(warns && slices.Contains(needed.Get(tx), "node1"))
+		return nil
+	}))
 }

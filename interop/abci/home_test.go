@@ -33,6 +33,9 @@ func TestConfigTOMLApplies(t *testing.T) {
 	spawn(t, "synod-abci", rollback...).expect("the node must be stopped")
 	node.kill()
 	spawn(t, "synod-abci", rollback...).expect("no confirmed block")
+	capped := spawn(t, "synod-abci", "start", "--home", m.home, "--public-upload=-1")
+	capped.expect("PublicUploadBytesPerSecond is -1")
+	capped.kill()
 	spawn(t, "synod-abci", "start", "--home", m.home, "--state-sync=false").expect("committed")
 
 	require.NoError(t, os.WriteFile(file("config.toml"), append(config, "\n[rpc"...), 0o600))

@@ -82,6 +82,7 @@ func New(c Config) (*Node, error) {
 	n.health.Report(context.Background(), awaitingApplication())
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
 	n.answers.reads = gate.NewSemaphore(readsMax)
+	n.answers.events = gate.NewSemaphore(eventBytesMax)
 	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
 	n.router = n.newRouter()
 	n.snapshots = newSnapshotPlace()

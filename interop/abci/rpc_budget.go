@@ -18,12 +18,14 @@ import (
 const (
 	readsMax         = 4         // answers that are read from the store at a time
 	unsentBytesMax   = 256 << 20 // of large answers that clients have not taken yet
+	eventBytesMax    = 64 << 20  // of large events that are being sent
 	smallAnswerBytes = 64 << 10
 )
 
 // answerBudget bounds the processors and the memory that the answers to all clients take.
 type answerBudget struct {
-	reads *gate.Semaphore
+	reads  *gate.Semaphore
+	events *gate.Semaphore // bytes; apart from unsent, so that slow callers hold up no subscriber
 
 	mutex  sync.Mutex
 	unsent int // bytes
@@ -55,6 +57,14 @@ func (b *answerBudget) charge(ctx context.Context, bytes int) error {
 	b.unsent += bytes
 	*ctx.Value(chargedKey{}).(*int) += bytes
 	return nil
+}
+
+// sendEvent calls send once there is room for an event. It waits, because a subscriber cannot ask again.
+func (b *answerBudget) sendEvent(ctx context.Context, bytes int, send func(context.Context) error) error {
+	if bytes <= smallAnswerBytes {
+		return send(ctx)
+	}
+	return b.events.With(ctx, min(bytes, eventBytesMax/readsMax), send) // no single client takes all
 }
 
 // stored is server.NewRPCFunc for a route that reads or encodes much. Its calls take turns.

@@ -108,6 +108,10 @@ type eventJSON struct {
 }
 
 func (c *websocketClient) notify(ctx context.Context, s subscription, height int64) error {
+	return c.notifying.With(ctx, 1, func(ctx context.Context) error { return c.sendEvents(ctx, s, height) })
+}
+
+func (c *websocketClient) sendEvents(ctx context.Context, s subscription, height int64) error {
 	all, err := c.websockets.newest.get(c.rpc, height)
 	if err != nil {
 		return c.explainPruned(ctx, height, err)
@@ -118,7 +122,9 @@ func (c *websocketClient) notify(ctx context.Context, s subscription, height int
 		}
 		data, err := n.data()
 		if err == nil {
-			err = c.send(ctx, jsonrpc.NewRPCSuccessResponse(s.request.ID, eventJSON{s.text, data, n.attributes()}))
+			err = c.answers.sendEvent(ctx, len(data), func(ctx context.Context) error {
+				return c.send(ctx, jsonrpc.NewRPCSuccessResponse(s.request.ID, eventJSON{s.text, data, n.attributes()}))
+			})
 		}
 		if err != nil {
 			return err

@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 const (
@@ -68,6 +69,7 @@ type websocketClient struct {
 	host     string
 	openedAt int64 // a height
 
+	notifying     *gate.Semaphore // so that all subscriptions together hold one block
 	writing       sync.Mutex
 	subscriptions map[string]context.CancelFunc // by query; only the reading task uses it
 }
@@ -80,6 +82,7 @@ func (r rpc) serveWebsocket(w http.ResponseWriter, request *http.Request, calls 
 	}
 	defer func() { _ = stm.Do(env.WithoutCancel(ctx), r.websockets.leave) }() // it cannot fail
 	c := &websocketClient{rpc: r, calls: calls, host: request.Host, openedAt: r.state.Load(ctx).Height, subscriptions: map[string]context.CancelFunc{}}
+	c.notifying = gate.NewSemaphore(1)
 	upgrader := websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }} // withCORS has checked it
 	var err error
 	if c.conn, err = upgrader.Upgrade(w, request, nil); err != nil {

@@ -63,3 +63,15 @@ func TestPlacesAreReservedForEssentialPeers(t *testing.T) {
 		n.await("", 4)
 	})
 }
+
+// Each peer that follows the chain holds a follower.
+func TestPublicPeersCannotTakeTheLastFollower(t *testing.T) {
+	simulate(t, "tendermint", 4, 0, func(n network) {
+		n.Start(n.All()...)
+		n.Reach(1, 0)
+		for range 1024 {
+			_, err := n.Node(0).Chain().NewFollower(n.Ctx)
+			n.Must(err)
+		}
+	})
+}

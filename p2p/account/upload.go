@@ -15,16 +15,24 @@ import (
 // uploadBurst is how much unused time of the uplink is saved up.
 const uploadBurst = time.Second
 
+// greetingBytes is how much of a stream's start counts as its greeting.
+const greetingBytes = 1 << 10
+
 // uplink enforces Config.PublicUploadBytesPerSecond. Streams take turns of one piece each, so that a
-// short message never waits for the whole of a long one.
+// short message never waits for the whole of a long one. Greetings get every other turn, because a
+// validator is public until it has proved itself.
 type uplink struct {
 	rate, pieceBytes int
+	greetings, bulk  *gate.Semaphore // each lets one stream wait for turn
 	turn             *gate.Semaphore
 	paidUntil        time.Duration // by the clock's Elapsed; guarded by turn
 }
 
 func newUplink(rate int) *uplink {
-	return &uplink{rate: rate, pieceBytes: min(max(rate/1000, 1<<10), 32<<10), turn: gate.NewSemaphore(1)}
+	return &uplink{
+		rate: rate, pieceBytes: min(max(rate/1000, 1<<10), 32<<10),
+		greetings: gate.NewSemaphore(1), bulk: gate.NewSemaphore(1), turn: gate.NewSemaphore(1),
+	}
 }
 
 // await returns once a stream may write some bytes. One that has ended meanwhile uses up nothing.
@@ -46,13 +54,19 @@ func (a *accounts) LimitUpload(ctx context.Context, s p2p.Stream, peer p2p.PeerI
 	if a.uplink.rate <= 0 {
 		return s
 	}
+	var asked int64
 	grant := func(bytes int) (int, error) {
 		essential, err := stm.Query(ctx, func(tx *stm.Tx) bool { return a.cfg.Essential(tx, peer) })
 		if essential || err != nil {
 			return bytes, err
 		}
+		queue := a.uplink.bulk
+		if asked+int64(bytes) <= greetingBytes {
+			queue = a.uplink.greetings
+		}
 		bytes = min(bytes, a.uplink.pieceBytes)
-		return bytes, a.uplink.await(ctx, s, bytes)
+		asked += int64(bytes)
+		return bytes, queue.With(ctx, 1, func(ctx context.Context) error { return a.uplink.await(ctx, s, bytes) })
 	}
 	limited := &limitedStream{Stream: s, clock: env.ClockOf(ctx), grant: grant}
 	if prober, ok := s.(p2p.Prober); ok {

@@ -84,3 +84,34 @@ func TestEssentialPeerNeverWaitsForPublicOnes(t *testing.T) {
 	require.InDelta(t, 0.8, received["validator"], 0.01)
 	require.Less(t, received["0"], 0.2)
 }
+
+// A validator's proof would time out behind a piece for each waiting stream.
+func TestGreetingOvertakesDownloads(t *testing.T) {
+	var waited time.Duration
+	report := sim.Run(1, func(ctx context.Context) error {
+		accounts := account.New(account.Config{PublicUploadBytesPerSecond: 10 << 10})
+		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {
+			write := func(ctx context.Context, bytes int) error {
+				mine, _ := p2ptest.Pipe(ctx)
+				defer mine.Reset(0)
+				_, err := accounts.LimitUpload(ctx, mine, "public").Write(make([]byte, bytes))
+				return err
+			}
+			for range 200 {
+				s.Go("download", func(ctx context.Context) error {
+					_ = write(ctx, 8<<10) // the scope ends first
+					return nil
+				})
+			}
+			if err := env.Sleep(ctx, time.Second); err != nil {
+				return err
+			}
+			began := env.Now(ctx)
+			err := write(ctx, 300)
+			waited = env.Now(ctx).Sub(began)
+			return err
+		})
+	})
+	require.NoError(t, report.Err)
+	require.Less(t, waited, 300*time.Millisecond)
+}

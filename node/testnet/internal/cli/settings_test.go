@@ -8,11 +8,15 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/spf13/pflag"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/replica"
+	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -101,4 +105,12 @@ func TestAFlagOfZeroOverridesTheFile(t *testing.T) {
 	c, err := home.ReadConfig(filepath.Join(dir, "node1"))
 	require.NoError(t, err)
 	require.Equal(t, home.Tuning{SnapshotEvery: 4}, c.Tuning)
+}
+
+func TestPublicUploadReachesTheReplica(t *testing.T) {
+	var settings up.Settings
+	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
+	(&program{app: cointest.App()}).settingsFlags(flags, &settings)
+	require.NoError(t, flags.Parse([]string{"--public-upload=5000"}))
+	require.Equal(t, 5000, settings.Apply(replica.Config{}).PublicUpload)
 }
