@@ -3,9 +3,11 @@ package consensus_test
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
@@ -72,9 +74,9 @@ func TestChurnOfKeysCapturesNoStrictTurns(t *testing.T) {
 	require.Greater(t, taken, 900, "without Strict")
 
 	random := rand.New(rand.NewPCG(1, 1))
-	for range long.N(40, 1000) {
+	for range long.N(30, 1000) {
 		patterns = append(patterns, churn{
-			correct: 2 + random.IntN(30), unit: 1 << (17 + random.IntN(35)), own: 1 << random.IntN(7), stay: 1 + random.IntN(7),
+			correct: 2 + random.IntN(60), unit: 1 << (17 + random.IntN(35)), own: 1 << random.IntN(7), stay: 1 + random.IntN(7),
 			dust: random.IntN(60), wave: 1 + random.IntN(4), sheds: random.IntN(2) == 0,
 		})
 	}
@@ -88,15 +90,75 @@ func TestChurnOfKeysCapturesNoStrictTurns(t *testing.T) {
 	t.Log("at most", most, "of 1000 turns")
 }
 
+// greedyTurns returns how many of the first 1000 turns, and of the next 2000, a fifth of the stake gets if it
+// always moves to the best of many keys. It begins spread over some of them. If late is set, all members
+// join a rotation that is already strict.
+func greedyTurns(t *testing.T, correct, spread int, late bool) (first, next int) {
+	const own, unit = 200, 1 << 20
+	members := make([]consensus.Member, own+correct)
+	for i := range members {
+		members[i] = consensus.Member{ID: consensus.ID(fmt.Sprintf("key%03d", i)), Weight: 4 * unit}
+	}
+	stakeOn := func(from, keys int) *consensus.Set {
+		for i := range own {
+			members[i].Weight = 1
+		}
+		for i := range keys {
+			members[from+i].Weight = weight(correct * unit / keys)
+		}
+		set, err := consensus.NewSet(members...)
+		require.NoError(t, err)
+		return set
+	}
+	r := stakeOn(0, spread).Rotation().Strict()
+	if late {
+		r = weighted(t, 1).Rotation().Strict().Change(r.Set())
+	}
+	for turn := range 3000 {
+		priorities := r.Priorities()[:own]
+		r = r.Change(stakeOn(slices.Index(priorities, slices.Max(priorities)), 1))
+		switch {
+		case r.Leader() >= own:
+		case turn < 1000:
+			first++
+		default:
+			next++
+		}
+	}
+	return first, next
+}
+
+// In a large set, 1000 turns are only a few laps, so it matters who comes first in a lap. That lead does not grow.
+func TestPreparedKeysCaptureNoTurnsInLargeSets(t *testing.T) {
+	for _, test := range []struct {
+		correct, spread int
+		late            bool
+		most            int
+	}{
+		{correct: 100, spread: 1, most: 202},
+		{correct: 300, spread: 1, most: 202},
+		{correct: 100, spread: 25, most: 220},
+		{correct: 300, spread: 75, most: 260},
+		{correct: 100, spread: 1, late: true, most: 220},
+		{correct: 300, spread: 1, late: true, most: 270},
+	} {
+		first, next := greedyTurns(t, test.correct, test.spread, test.late)
+		t.Logf("%+v: %d of the first 1000 turns, %d of the next 2000", test, first, next)
+		assert.LessOrEqual(t, first, test.most, "%+v", test)
+		assert.LessOrEqual(t, next, 410, "%+v", test)
+	}
+}
+
 func TestPortableStrictRotationResumes(t *testing.T) {
 	for _, unit := range []weight{1, 1000, consensus.WeightMax / 10} {
 		set := weighted(t, unit, 2*unit, 7*unit)
-		r := set.Rotation().Strict()
+		r := set.Rotation().Strict().After(20) // past the handicaps
 		led := make([]int, set.Len())
 		for range 1000 {
 			resumed, ok := set.Resume(r.Priorities(), r.Leader())
 			require.True(t, ok)
 			r = r.Next()
+			require.Equal(t, r, resumed.Next())
 			require.Equal(t, r, resumed.Strict().Next())
 			led[r.Leader()]++
 		}
