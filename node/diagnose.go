@@ -101,12 +101,14 @@ func (d *diagnoser) examine(ctx context.Context) error {
 	now, disk := env.ClockOf(ctx).Elapsed(), process.CheckDisk(d.cfg.Store)
 	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
 		next := d.advance(tx, now)
+		status := d.engineStatus(tx)
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
-		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), d.checkWeakened(tx))
-		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network))
+		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), checkWeakened(status))
+		stalled := next.still >= d.cfg.stallAfter()
+		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network), process.CheckRules(status.Rules), process.CheckEra(status, stalled))
 		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 		d.publish(tx, next.found)
-		if stalled := next.still >= d.cfg.stallAfter(); stalled != d.stalled.Get(tx) {
+		if stalled != d.stalled.Get(tx) {
 			d.stalled.Set(tx, stalled)
 		}
 		return next

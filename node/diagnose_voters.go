@@ -82,13 +82,12 @@ func (d *diagnoser) explainVotes(tx *stm.Tx, s host.Status) string {
 }
 
 // checkWeakened passes on the protocol's own warning.
-func (d *diagnoser) checkWeakened(tx *stm.Tx) health.Condition {
-	cause := d.engineStatus(tx).Warning
-	if cause == "" {
+func checkWeakened(s host.Status) health.Condition {
+	if s.Warning == "" {
 		return health.Condition{}
 	}
 	return health.Condition{
-		Kind: health.Weakened, Cause: cause, Warning: true,
+		Kind: health.Weakened, Cause: s.Warning, Warning: true,
 		Remedy: "reconnect or remove the absent validators, and rule out a partition before you rely on new final blocks",
 	}
 }

@@ -40,7 +40,9 @@ func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
 	if err := cmp.Or(g.quota.pause(tx), g.quota.shortage(tx)); err != nil {
 		add(health.DiskFull, !g.quota.paused.Get(tx), err.Error())
 	}
-	if waiting := g.activator.waitsFor(tx); waiting != "" {
+	if c := g.checkRules(tx); c.Kind != "" {
+		all = append(all, c)
+	} else if waiting := g.activator.waitsFor(tx); waiting != "" {
 		add(health.WrongVersion, true, waiting)
 	}
 	if g.fitness.diverged(tx) {
@@ -59,6 +61,13 @@ func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
 		all = append(all, c)
 	}
 	return all
+}
+
+func (g *group) checkRules(tx *stm.Tx) health.Condition {
+	if h := g.host.Get(tx); h != nil {
+		return process.CheckRules(h.Rules(tx))
+	}
+	return health.Condition{}
 }
 
 // clockProblem describes how this member's clock is contradicted, or returns "".

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -29,5 +30,17 @@ func TestRuleVersions(t *testing.T) {
 		}
 		w.Equal(3*len(members), members[0].read())
 		w.ErrorContains((&Config{Rules: host.VersionConfig{Ready: 1}}).validate(), "raft and the ceiling allow 0")
+	})
+}
+
+func TestFoundersWarnOfAMemberWithOlderRules(t *testing.T) {
+	simulate(t, 1, modsmart.Protocol(), func(w *world) {
+		members := w.founders()
+		members[1].config.Rules.Ceiling = new(uint32(1))
+		for _, m := range members {
+			w.NoError(m.start())
+		}
+		w.sleep(5 * time.Second)
+		w.Contains(strings.Join(members[0].status().Warnings, "\n"), "--rules-ceiling 1")
 	})
 }

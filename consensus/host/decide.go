@@ -118,6 +118,7 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 	}
 	d, err := c.family.decodeDecision(in.Raw)
 	if err == nil {
+		c.report.compareEra(d.Epoch)
 		err = c.family.verifyDecision(validatorsOf(c.log.Tip()), d, c.report.verify)
 	}
 	if err != nil {

@@ -34,6 +34,10 @@ type Status struct {
 
 	Warning string `json:"warning,omitempty"` // see WarningNote
 
+	// EraConflict describes a message of another era that has come since the last decision. It is unverified, and
+	// anybody can replay an old one, so it only helps to explain a stall. It is empty in era 0.
+	EraConflict string `json:"era_conflict,omitempty"`
+
 	disputed string // describes a proposal since the last decision that committed to another state
 }
 
@@ -69,10 +73,14 @@ type Stats struct {
 
 // Explain says in one line what the replica waits for. If name is nil, members appear by their IDs.
 func (s Status) Explain(name func(consensus.ID) string) string {
+	text := s.explainWait(name)
 	if s.Running && !s.Idle && s.disputed != "" {
-		return s.explainWait(name) + "; " + s.disputed
+		text += "; " + s.disputed
 	}
-	return s.explainWait(name)
+	if s.Running && s.EraConflict != "" {
+		text += "; " + s.EraConflict + ", but all members must be restored into one era"
+	}
+	return text
 }
 
 func (s Status) explainWait(name func(consensus.ID) string) string {

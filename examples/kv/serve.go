@@ -9,6 +9,7 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -76,6 +77,11 @@ func newServeCommand(protocol *catalog.Entry) *cobra.Command {
 	f.Int64Var(&o.DiskReserve, "disk-reserve", 0, "bytes that writes must leave free on the disk, or -1 for none (default: 256 to 512 MiB, at most a third)")
 	f.Uint16Var(&o.snapshotEvery, "snapshot-every", 0, "log entries or heights between snapshots, the same on all members (default: automatic)")
 	f.Uint32Var(&o.Rules.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
+	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules", func(text string) error {
+		version, err := strconv.ParseUint(text, 10, 32)
+		o.Rules.Ceiling = new(uint32(version))
+		return err
+	})
 	cobra.CheckErr(cmd.MarkFlagRequired("dir"))
 	return cmd
 }

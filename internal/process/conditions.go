@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -97,5 +98,30 @@ func LogCondition(ctx context.Context, log *slog.Logger, level slog.Level, e hea
 		log.Log(ctx, level, "no longer holds: "+e.Cause, "condition", string(e.Kind))
 	} else {
 		log.Log(ctx, level, e.Cause, "condition", string(e.Kind), "remedy", e.Remedy)
+	}
+}
+
+// CheckRules warns of members that say that they lack the running version of the rules. rules may be nil.
+func CheckRules(rules *host.VersionStatus) health.Condition {
+	if rules == nil || len(rules.Outdated) == 0 {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.WrongVersion, Warning: true,
+		Cause: fmt.Sprintf("rule version %d is running, and %d of the members do not support it, so they may stop once members or weights change",
+			rules.Running, len(rules.Outdated)),
+		Remedy: fmt.Sprintf("upgrade them, or found the network again with a ceiling (--rules-ceiling %d)", rules.Running-1),
+	}
+}
+
+// CheckEra warns if different eras may be the cause of a stall.
+func CheckEra(s host.Status, stalled bool) health.Condition {
+	if !stalled || s.EraConflict == "" {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: health.WrongEra, Warning: true, Cause: s.EraConflict,
+		Remedy: "compare the nodes' eras; if they differ and none makes blocks, restore all again with the same higher era (--era); " +
+			"if the others make blocks, restore only this node from a new copy of theirs",
 	}
 }

@@ -51,6 +51,12 @@ func (n *Node) watchMachine(ctx context.Context) error {
 			process.Publish(tx, n.health, health.DiskFull, disk)
 			process.Publish(tx, n.health, health.NoPeers, n.checkPeers(tx))
 			process.Publish(tx, n.health, health.PeerLimit, process.CheckPeerLimits(tx, n.config.Network))
+			if replica := n.replica.Get(tx); replica != nil {
+				_, stalled := n.health.Get(tx, health.NoQuorum)
+				status := replica.Status(tx)
+				process.Publish(tx, n.health, health.WrongVersion, process.CheckRules(status.Rules))
+				process.Publish(tx, n.health, health.WrongEra, process.CheckEra(status, stalled))
+			}
 		})
 		if err := env.Sleep(ctx, examineInterval); err != nil {
 			return err

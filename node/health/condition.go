@@ -11,6 +11,7 @@ const (
 	Pruned       Kind = "pruned"        // peers no longer store the blocks that the node needs
 	WrongGenesis Kind = "wrong_genesis" // peers have another genesis or consensus protocol
 	WrongVersion Kind = "wrong_version" // peers need another release
+	WrongEra     Kind = "wrong_era"     // the chain has stalled, and peers may have been restored into another era
 	WrongClock   Kind = "wrong_clock"   // peers contradict the node's clock
 	DiskFull     Kind = "disk_full"     // the store's disk is nearly full
 	Signer       Kind = "signer"        // the external signer of a validator fails or is slow
@@ -25,7 +26,7 @@ const (
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit}
+	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit}
 }
 
 // Condition is one thing that is wrong with a node.

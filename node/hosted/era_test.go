@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/node/recovery"
@@ -162,5 +163,47 @@ func TestChainGoesOnThroughASwitchAndTwoRestores(t *testing.T) {
 			c.Empty(nodetest.Query(c, c.Node(i).Equivocations))
 		}
 		c.Positive(nodetest.Query(c, c.Node(5).Chain().Base).BlockNo, "it has joined by state sync")
+	})
+}
+
+func (c *cluster) awaitCondition(i int, kind health.Kind) (found health.Condition) {
+	c.Await(i, string(kind), func(tx *stm.Tx, n *replica) bool {
+		found, _ = n.Health().Get(tx, kind)
+		return found.Kind == kind
+	})
+	return found
+}
+
+// Node 3 is in a later era, either with half of the validators or alone.
+func TestDifferentErasAreNamed(t *testing.T) {
+	for _, eras := range [][]uint64{{1, 1, 2, 2}, {1, 1, 1, 2}} {
+		simulate(t, "tendermint jolteon mysticeti", func(c *cluster) {
+			c.Start(0, 1, 2, 3)
+			c.Reach(2, 0)
+			backup := c.Checkpoint(0)
+			c.Crash(0, 1, 2, 3)
+			for i, era := range eras {
+				c.NoError(c.Rejoin(i, backup, recovery.Config{Genesis: c.Genesis, Key: key(i), Protocol: protocol(c.name), Stopped: env.Now(c.Ctx), Unsafe: true, Era: era}))
+			}
+			c.Start(0, 1, 2, 3)
+			c.Regexp("in era 2, .* of era 1; .*--era", c.awaitCondition(3, health.WrongEra).Error())
+			c.Contains(c.Status(3).Explain(nil), "of era 1")
+			c.restartInEra(backup, 3)
+			c.decideMore(2, 3)
+		})
+	}
+}
+
+func TestFoundersWarnOfAValidatorWithOlderRules(t *testing.T) {
+	simulate(t, "tendermint", func(c *cluster) {
+		c.Tune = func(i int, _ *config, h *hosted.Config) {
+			if i == 3 {
+				h.Versions.Ceiling = new(uint32(1))
+			}
+		}
+		c.Start(0, 1, 2, 3)
+		found := c.awaitCondition(0, health.WrongVersion)
+		c.True(found.Warning)
+		c.Contains(found.Remedy, "--rules-ceiling 1")
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"time"
 
@@ -89,6 +90,11 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.Uint64Var(&o.config.Era, "era", 0, "when all nodes go back to copies: the same number on each, above all earlier ones")
 	f.StringVar(&o.config.GenerationFile, "generation-file", "", "the counter by which a validator notices an older store (default config/synod.generation-KEY)")
 	f.Uint32Var(&o.config.Versions.Ready, "rules", 0, "switch to this version of the consensus rules once a quorum asks for it")
+	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules", func(text string) error {
+		version, err := strconv.ParseUint(text, 10, 32)
+		o.config.Versions.Ceiling = new(uint32(version))
+		return err
+	})
 	return withHome(c, &o.home, "the node's directory")
 }
 
