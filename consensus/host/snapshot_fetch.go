@@ -92,7 +92,7 @@ func (s *snapshotExchange) fetchIfPruned(ctx context.Context, k *snapshot.Keeper
 }
 
 // survey collects offers until enough members vouch for one snapshot above a height. A snapshot
-// whose transfer has begun was vouched for then, and is preferred.
+// whose transfer has begun was vouched for then, and is preferred, unless only a few slow members still have it.
 func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, height uint64) (vouch.Entry, bool) {
 	members := s.trusted(ctx)
 	enough := s.family.traits.Witness(members.Total())
@@ -113,7 +113,8 @@ func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask A
 	begun, _ := stm.Query(ctx, k.Begun) // it does not wait
 	slices.SortStableFunc(offered, func(a, b vouch.Entry) int { return cmp.Compare(b.Index, a.Index) })
 	i := slices.IndexFunc(offered, func(v vouch.Entry) bool { return v.Name == begun && v.Name != s.failed })
-	if i < 0 {
+	searching := env.ClockOf(ctx).Elapsed() < s.searchUntil
+	if i < 0 || searching && offered[i].Weight < enough {
 		i = slices.IndexFunc(offered, func(v vouch.Entry) bool { return v.Weight >= enough })
 	}
 	if i >= 0 {
@@ -135,43 +136,69 @@ func (s *snapshotExchange) trusted(ctx context.Context) *consensus.Set {
 	return s.gossip.members.Load(ctx)
 }
 
-// snapshotTurn is how long the first source may take while others wait. Turns grow, because wrong chunks
-// show only at the end, so that one source may have to send them all.
-const snapshotTurn = time.Minute
+const (
+	// snapshotTurn is how long the first source may take while others wait. Turns grow, because wrong chunks
+	// show only at the end, so that one source may have to send them all.
+	snapshotTurn = time.Minute
+
+	// Correct members may replace a snapshot while a faulty one sends it slowly. So after a round of turns
+	// below snapshotRate, in bytes a second, the replica looks for another snapshot. The rate halves each
+	// time, for slow links. The search ends before the sources' leases do.
+	snapshotRate   = 1 << 20
+	snapshotSearch = 30 * time.Second
+)
 
 var errTurnOver = errors.New("consensus: the source's turn is over")
 
-// fetchFromAny lets the sources take turns, until one completes the snapshot or all have failed.
+// fetchFromAny lets the sources take turns, until one completes the snapshot or all have failed or been slow.
 func (s *snapshotExchange) fetchFromAny(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, v vouch.Entry) (fetched *fetchedSnapshot, err error) {
 	received := func(tx *stm.Tx) uint64 { n, _ := k.Receiving(tx); return n }
 	before, _ := stm.Query(ctx, received) // it does not wait
-	clock := env.ClockOf(ctx)
 	overruns := 0
-	failures := 0 // in a row
+	failures := 0 // in a row; a slow turn is one
 	for turn := 0; failures < len(v.Sources); turn++ {
-		end := clock.Elapsed() + timeslice.Doubling(snapshotTurn, overruns)
-		from := func(ctx context.Context, request []byte) ([]byte, error) {
-			if len(v.Sources) > 1 && clock.Elapsed() > end {
-				return nil, errTurnOver
-			}
-			return ask(ctx, v.Sources[turn%len(v.Sources)], request)
+		length := timeslice.Doubling(snapshotTurn, overruns)
+		var sent int64
+		fetched, sent, err = s.takeTurn(ctx, k, ask, v.Sources[turn%len(v.Sources)], v.Name, length)
+		if err == nil {
+			s.slowRounds = 0
+			return fetched, nil
 		}
-		for range 2 { // the first attempt may continue another's wrong chunks
-			if fetched, err = s.fetchFrom(ctx, k, from, v.Name); err == nil {
-				return fetched, nil
-			}
-		}
+		failures++
 		if errors.Is(err, errTurnOver) {
 			overruns++
-			failures = 0
-		} else {
-			failures++
+			if sent/int64(length/time.Second) >= snapshotRate>>s.slowRounds {
+				failures = 0
+			}
 		}
+	}
+	if overruns > 0 {
+		s.slowRounds++
+		s.searchUntil = env.ClockOf(ctx).Elapsed() + snapshotSearch
 	}
 	if after, _ := stm.Query(ctx, received); after <= before {
 		s.failed = v.Name
 	}
 	return nil, err
+}
+
+// takeTurn fetches from one source for a limited time. It also returns the number of bytes that have come.
+func (s *snapshotExchange) takeTurn(ctx context.Context, k *snapshot.Keeper, ask AskSnapshot, source consensus.ID, name snapshot.Name, length time.Duration) (fetched *fetchedSnapshot, sent int64, err error) {
+	clock := env.ClockOf(ctx)
+	end := clock.Elapsed() + length
+	from := func(ctx context.Context, request []byte) ([]byte, error) {
+		if clock.Elapsed() > end {
+			return nil, errTurnOver
+		}
+		answer, err := ask(ctx, source, request)
+		sent += int64(len(answer))
+		return answer, err
+	}
+	fetched, err = s.fetchFrom(ctx, k, from, name)
+	if err != nil { // it may have continued another's wrong chunks
+		fetched, err = s.fetchFrom(ctx, k, from, name)
+	}
+	return fetched, sent, err
 }
 
 func (s *snapshotExchange) fetchFrom(ctx context.Context, k *snapshot.Keeper, ask snapshot.Ask, name snapshot.Name) (*fetchedSnapshot, error) {

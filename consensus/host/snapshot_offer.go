@@ -86,7 +86,11 @@ type snapshotExchange struct {
 	askedAt *stm.Var[uint64]           // the height at which a member last needed a snapshot
 	fetched *stm.Var[*fetchedSnapshot]
 	waiting *stm.Var[string] // for Status.Waiting
-	failed  snapshot.Name    // a transfer that has stopped advancing; belongs to the task that fetches
+
+	// These belong to the task that fetches.
+	failed      snapshot.Name // a transfer that has stopped advancing
+	slowRounds  int           // since the last complete transfer; see snapshotRate
+	searchUntil time.Duration // on the monotonic clock
 }
 
 func newTopic(p *family, c *Config, subject string, namesMax int) *vouch.Topic {

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -43,11 +44,60 @@ func TestSourcesOfASnapshotTakeTurns(t *testing.T) {
 				return answer, err
 			}
 			offered := vouch.Entry{Name: snapshot.Name{Index: 7, ID: stored.ID()}, Sources: []consensus.ID{"slow", second}}
-			_, err = new(snapshotExchange).fetchFromAny(ctx, own, ask, offered)
+			exchange := new(snapshotExchange)
+			for attempts := 0; took == 0 && attempts < 10; attempts++ {
+				_, err = exchange.fetchFromAny(ctx, own, ask, offered)
+			}
 			require.ErrorIs(t, err, io.EOF)
 			require.Positive(t, took)
 			require.Less(t, took, within, second)
 			return nil
 		}).Err)
 	}
+}
+
+func TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced(t *testing.T) {
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		source, err1 := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
+		own, err2 := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
+		members, err3 := consensus.NewSet(consensus.Member{ID: "slow", Weight: 1}, consensus.Member{ID: "correct", Weight: 3})
+		require.NoError(t, errors.Join(err1, err2, err3))
+		stored, err := source.Write(ctx, 7, nil, func(w io.Writer) error { _, err := w.Write(make([]byte, 4<<20)); return err })
+		require.NoError(t, err)
+		offers := map[consensus.ID]snapshot.Name{"slow": {Index: 7, ID: stored.ID()}, "correct": {Index: 9}}
+		topic := func(self consensus.ID) *vouch.Topic {
+			return vouch.NewTopic(vouch.Config{
+				NamesMax: 1, Self: self,
+				Sign:   func(context.Context, []byte) ([]byte, error) { return nil, nil },
+				Verify: func([]consensus.Claim) []int { return nil },
+			})
+		}
+		ask := func(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
+			if request[0] == askOffer {
+				return topic(from).Sign(ctx, []snapshot.Name{offers[from]})
+			}
+			if from == "correct" {
+				return nil, nil
+			}
+			answer, err := source.Serve(ctx, request[1:], 0)
+			return answer, errors.Join(err, env.Sleep(ctx, time.Duration(len(answer))*100*time.Microsecond))
+		}
+		exchange := &snapshotExchange{
+			family: new(family), offers: topic("self"), waiting: stm.NewVar(""),
+			config: &Config{SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
+		}
+		exchange.family.traits.Witness = func(consensus.Weight) consensus.Weight { return 2 }
+		began := env.Now(ctx)
+		_, err = exchange.fetchFromAny(ctx, own, ask, vouch.Entry{Name: offers["slow"], Sources: []consensus.ID{"slow", "correct"}})
+		require.Error(t, err)
+		require.Less(t, env.Now(ctx).Sub(began), snapshotTurn+snapshotTimeout)
+		next, _ := exchange.survey(ctx, own, ask, 0)
+		require.Equal(t, offers["correct"], next.Name)
+
+		delete(offers, "correct")
+		require.NoError(t, env.Sleep(ctx, snapshotSearch))
+		next, _ = exchange.survey(ctx, own, ask, 0)
+		require.Equal(t, offers["slow"], next.Name, "without another snapshot, the transfer goes on")
+		return nil
+	}).Err)
 }
