@@ -146,7 +146,23 @@ func (c *certifier) certify(ctx context.Context, s chain.Snapshot) (*staging.Tar
 	if err == nil && c.pinned() && c.cfg.JoinValidators != (chain.Hash{}) {
 		err = c.checkPinnedSet(ctx, h)
 	}
+	if err == nil && c.pinned() {
+		err = c.checkSuccessors(ctx, h.BlockNo())
+	}
 	return t, err
+}
+
+// checkSuccessors requires that validators whom a snapshot's block appoints have signed the next one. Their
+// signatures cover the number of earlier changes, of which former validators could otherwise hide some.
+func (c *certifier) checkSuccessors(ctx context.Context, height chain.BlockNo) error {
+	if c.client.Trust().After != height || c.newest > height {
+		return nil
+	}
+	_, err := c.client.Verify(ctx, height+1)
+	if errors.Is(err, light.ErrNotFound) {
+		return transient{fmt.Errorf("node: the validators after block %d have signed nothing yet: %w", height, err)}
+	}
+	return err
 }
 
 // firstHeight returns the first height, from one on, whose validators match.

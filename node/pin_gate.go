@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// pinGate keeps a node whose validators have expired on the way to its pin. Those validators can
+// pinGate keeps a node on the way to its pin. Validators that have withdrawn can
 // sign anything, so only hashes count. The zero value is open, and lets everything pass.
 type pinGate struct {
 	closed   stm.Var[bool]
@@ -77,7 +77,7 @@ func (g *pinGate) holdsProducer(tx *stm.Tx, tip chain.Tip) bool {
 func (g *pinGate) condition(tx *stm.Tx, final chain.Tip) health.Condition {
 	c := health.Condition{
 		Kind:   health.Behind,
-		Cause:  "this node's validators were older than the trust period at its start, so it takes only blocks that lead to its pin: ",
+		Cause:  "this node's validators may have withdrawn since its last block, so it takes only blocks that lead to its pin: ",
 		Remedy: "wait; if this lasts, restart the node with a newer pin, or with peers that have the pinned block",
 	}
 	switch path := g.path.Get(tx); {

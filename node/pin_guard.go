@@ -18,10 +18,13 @@ import (
 // metPinKey holds the last pin that the chain has met, or a zero hash. Releases up to v0.3.0 lack it.
 const metPinKey = "node/pin-met"
 
-var errPinMet = errors.New("node: the pin is met")
+var (
+	errPinMet      = errors.New("node: the pin is met")
+	errPinNotFound = errors.New("node: the pin was not found, so without a trust period this node replays what its peers send")
+)
 
-// pinGuard closes the pinGate at the start if the node's validators have expired, and opens it once
-// the pin is met. It records that, since the pinned block may be pruned before the next start.
+// pinGuard closes the pinGate at the start unless a trust period vouches for the node's validators, and
+// opens it once the pin is met. It records that, since the pinned block may be pruned before the next start.
 type pinGuard struct {
 	cfg          *settings
 	alerts       *alerts
@@ -30,7 +33,7 @@ type pinGuard struct {
 	pruning      *pruning
 	certificates certificateStore
 
-	unmet bool // at the start
+	unmet bool // belongs to open, and then to run
 }
 
 // open must be called before any task of the node runs.
@@ -47,11 +50,35 @@ func (g *pinGuard) open(ctx context.Context) error {
 	}
 	checkable := g.cfg.JoinBlock != chain.Hash{} || g.cfg.JoinValidators != chain.Hash{} && g.cfg.Engine.Finality != nil
 	g.unmet = g.cfg.JoinBlockFrom != nil || checkable && !bytes.Equal(met, pin[:])
-	if expired, _ := stm.Query(ctx, g.expired); expired && g.unmet { // the query never waits
+	expired, _ := stm.Query(ctx, g.expired) // never waits
+	if g.unmet && (expired || g.cfg.CatchUp.TrustPeriod == 0 && !g.used()) {
 		g.view.pin.closed.Store(ctx, true)
 	}
 	return err
 }
+
+// used reports whether a state sync has satisfied a fixed pin.
+func (g *pinGuard) used() bool {
+	pin := g.cfg.pin()
+	used, _ := g.cfg.Store.Get([]byte(usedPinKey)) // the chain reports a failed store
+	return g.cfg.JoinBlockFrom == nil && bytes.Equal(used, pin[:])
+}
+
+func (g *pinGuard) fixedBlock() bool {
+	return g.cfg.JoinBlockFrom == nil && g.cfg.JoinBlock != chain.Hash{}
+}
+
+// insists reports whether the node waits for its pin without a limit. Without a trust period, it does
+// only if a true pin must lie ahead: one that is pruned, rolled back or out of reach must not stop it.
+func (g *pinGuard) insists(tx *stm.Tx) bool {
+	if g.cfg.CatchUp.TrustPeriod > 0 {
+		return true
+	}
+	return g.fixedBlock() && g.cfg.Engine.Forks == nil && g.view.chain.Base(tx).BlockNo == 0 && !g.tooFar(tx)
+}
+
+// tooFar reports whether there may be more headers up to the pin than a node verifies.
+func (g *pinGuard) tooFar(tx *stm.Tx) bool { return g.age(tx)/g.cfg.Genesis.SlotLength > linkMax }
 
 func (g *pinGuard) age(tx *stm.Tx) time.Duration {
 	return env.Time(tx).Sub(g.cfg.Genesis.SlotStart(g.view.Finalized(tx).Point.Slot))
@@ -63,12 +90,12 @@ func (g *pinGuard) expired(tx *stm.Tx) bool {
 }
 
 func (g *pinGuard) run(ctx context.Context) error {
-	switch {
-	case g.view.pin.closed.Load(ctx):
+	if g.view.pin.closed.Load(ctx) {
 		if err := g.enforce(ctx); err != nil {
 			return err
 		}
-	case g.unmet && g.cfg.JoinBlockFrom == nil && g.cfg.JoinBlock != chain.Hash{}:
+	}
+	if g.unmet && g.fixedBlock() {
 		return g.watch(ctx)
 	}
 	if expired, _ := stm.Query(ctx, g.expired); expired { // waiting would keep a stopped network from starting again
@@ -79,7 +106,7 @@ func (g *pinGuard) run(ctx context.Context) error {
 	return nil
 }
 
-// enforce opens the gate once the pin is met.
+// enforce opens the gate once the pin is met, or the search has given up.
 func (g *pinGuard) enforce(ctx context.Context) error {
 	met, err := g.inOwnChain(ctx)
 	if err == nil && !met {
@@ -89,9 +116,15 @@ func (g *pinGuard) enforce(ctx context.Context) error {
 			return errPinMet
 		})
 	}
+	if errors.Is(err, errPinNotFound) {
+		g.alerts.warn(ctx, "pin", PeerEvent{Kind: EngineWarning, Err: err})
+		g.view.pin.closed.Store(ctx, false)
+		return nil
+	}
 	if err != nil && !errors.Is(err, errPinMet) {
 		return err
 	}
+	g.unmet = false
 	g.view.pin.closed.Store(ctx, false)
 	g.view.pin.path.Store(ctx, pinPath{})
 	return g.record(ctx, g.cfg.pin(), metPinKey, usedPinKey)
@@ -151,9 +184,8 @@ func (g *pinGuard) stores(ctx context.Context, block chain.Hash, lowest chain.Bl
 func (g *pinGuard) watch(ctx context.Context) error {
 	pin := g.cfg.pin()
 	for searched := chain.BlockNo(0); ctx.Err() == nil; {
-		final, _ := stm.Query(ctx, g.view.Finalized)   // never waits
-		used, _ := g.cfg.Store.Get([]byte(usedPinKey)) // the chain reports a failed store
-		if bytes.Equal(used, pin[:]) || g.stores(ctx, g.cfg.JoinBlock, searched) {
+		final, _ := stm.Query(ctx, g.view.Finalized) // never waits
+		if g.used() || g.stores(ctx, g.cfg.JoinBlock, searched) {
 			return g.record(ctx, pin, metPinKey, usedPinKey)
 		}
 		searched = final.BlockNo
@@ -178,6 +210,6 @@ func (g *pinGuard) needsSnapshot(tx *stm.Tx) bool {
 	if !g.view.pin.closed.Get(tx) {
 		return false
 	}
-	tooFar := g.cfg.Retain > 0 && g.age(tx)/g.cfg.Genesis.SlotLength > linkMax
+	tooFar := g.cfg.Retain > 0 && g.expired(tx) && g.tooFar(tx)
 	return tooFar || g.view.pin.strayed.Get(tx) > g.view.Finalized(tx).BlockNo
 }

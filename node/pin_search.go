@@ -6,15 +6,21 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
-// trustedLagMax is how many blocks the node of Config.JoinBlockFrom may be behind our final block.
-const trustedLagMax = 4096
+const (
+	// trustedLagMax is how many blocks the node of Config.JoinBlockFrom may be behind our final block.
+	trustedLagMax = 4096
+	// pinPatience is how long peers get to connect, and the trusted node to answer, unless the node insists on its pin.
+	pinPatience = 10 * time.Second
+)
 
 // pinSearch asks the peers in turn for the headers that lead to the pin, and makes guides of those
 // that have them.
@@ -24,12 +30,17 @@ type pinSearch struct {
 	trusted chain.Hash // zero if only validators are pinned
 }
 
-// run returns errPinMet if it finds that the chain has the pin already.
+// run returns errPinMet if it finds that the chain has the pin already, and errPinNotFound if it gives up.
 func (s *pinSearch) run(ctx context.Context) error {
+	clock := env.ClockOf(ctx)
+	began := clock.Elapsed()
 	for pause := (pauses{min: s.cfg.RetryMin, max: s.cfg.RetryMax}); ; {
 		err := s.askTrusted(ctx)
 		if errors.Is(err, errPinMet) {
 			return err
+		}
+		if err != nil && s.mayGiveUp(ctx) {
+			return fmt.Errorf("%w: %w", errPinNotFound, err)
 		}
 		if err := s.turns.rest(ctx, pause.next(ctx), s.peers); err != nil { // meanwhile the peers get that block
 			return err
@@ -40,14 +51,32 @@ func (s *pinSearch) run(ctx context.Context) error {
 		if errors.Is(err, errPinMet) || isFatal(ctx, err) {
 			return errors.Join(ctx.Err(), err)
 		}
+		if clock.Elapsed()-began >= pinPatience && s.mayGiveUp(ctx) {
+			return fmt.Errorf("%w: no peer has shown it within %v", errPinNotFound, pinPatience)
+		}
 		s.view.pin.obstacle.Store(ctx, err)
 	}
+}
+
+// mayGiveUp is false while half of the essential peers have pruned, since their snapshot may lead to the pin.
+func (s *pinSearch) mayGiveUp(ctx context.Context) bool {
+	may, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // never waits
+		pruned := len(s.links.conduct.onlyEssential(tx, s.pruning.ahead(tx)))
+		others := len(s.links.conduct.onlyEssential(tx, s.peers(tx)))
+		return !s.insists(tx) && !s.view.pin.path.Get(tx).known() && (pruned == 0 || pruned < others)
+	})
+	return may
 }
 
 func (s *pinSearch) askTrusted(ctx context.Context) (err error) {
 	s.trusted = s.cfg.JoinBlock
 	if s.cfg.JoinBlockFrom == nil {
 		return nil
+	}
+	if s.cfg.CatchUp.TrustPeriod == 0 {
+		limited, cancel := env.WithTimeout(ctx, pinPatience)
+		defer cancel()
+		ctx = limited
 	}
 	if s.trusted, err = s.cfg.JoinBlockFrom(ctx); err != nil {
 		return fmt.Errorf("asking the trusted node: %w", err)
@@ -103,7 +132,7 @@ func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
 		return errPinMet
 	}
 	path := pinPath{after: final.BlockNo}
-	err = s.links.walkHeaders(ctx, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
+	err = walkHeaders(ctx, s.headers, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
 	if err == nil {
 		s.view.pin.path.Store(ctx, path)
 	}
@@ -111,18 +140,40 @@ func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
 }
 
 func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) error {
-	a, err := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(path.end()), Number: 1})
+	headers, err := s.headers(ctx, peer, path.end(), 1)
 	if err != nil {
 		return err
 	}
-	if len(a.Items) != 1 {
+	if len(headers) != 1 {
 		return fmt.Errorf("node: the peer lacks the pinned block %d", path.end())
 	}
-	h, err := chain.DecodeHeader(a.Items[0])
+	h, err := chain.DecodeHeader(headers[0])
 	if err == nil && h.Hash() != path.pin() {
 		err = fmt.Errorf("node: the peer has block %v in the place of the pin", h.Tip())
 	}
 	return err
+}
+
+// headers is a headerSource that also works with peers of v0.2.0, which send headers only in certificates.
+func (s *pinSearch) headers(ctx context.Context, peer p2p.PeerID, from chain.BlockNo, count int) ([][]byte, error) {
+	headers, err := s.links.headers(ctx, peer, from, count)
+	if err == nil || ctx.Err() != nil || s.cfg.Engine.Finality == nil {
+		return headers, err
+	}
+	err = s.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
+		for height := from; len(headers) < count; height++ {
+			c, err := peerSource{certificateAsker: asker}.Certificate(ctx, height)
+			if errors.Is(err, light.ErrNotFound) {
+				break
+			}
+			if err != nil {
+				return err
+			}
+			headers = append(headers, c.Block.Header.Bytes())
+		}
+		return nil
+	})
+	return headers, err
 }
 
 // signedByPinned returns the first block after ours that the set of Config.JoinValidators has signed.

@@ -182,7 +182,7 @@ func (v *syncTrust) checkPinnedBlock(ctx context.Context, peer p2p.PeerID, h *ch
 
 // link returns nil if a peer's headers show that a trusted block is from, or descends from it.
 func (v *syncTrust) link(ctx context.Context, peer p2p.PeerID, from *chain.Header, trusted chain.Hash) error {
-	err := v.links.walkHeaders(ctx, peer, from.Tip(), trusted, func(chain.Hash) {})
+	err := walkHeaders(ctx, v.links.headers, peer, from.Tip(), trusted, func(chain.Hash) {})
 	if errors.As(err, new(unlinked)) {
 		return fmt.Errorf("%w: %w", errPinUnmet, err)
 	}
@@ -194,19 +194,28 @@ type unlinked struct{ error }
 
 func (e unlinked) Unwrap() error { return e.error }
 
+// headerSource returns at most count of a peer's encoded headers, from a height on.
+type headerSource = func(ctx context.Context, peer p2p.PeerID, from chain.BlockNo, count int) ([][]byte, error)
+
+// headers is a headerSource.
+func (l *links) headers(ctx context.Context, peer p2p.PeerID, from chain.BlockNo, count int) ([][]byte, error) {
+	a, err := askOnce(ctx, l, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(from), Number: uint64(count)})
+	return a.Items[:min(len(a.Items), count)], err
+}
+
 // walkHeaders visits the hashes of a peer's headers after a block, up to a trusted one.
-func (l *links) walkHeaders(ctx context.Context, peer p2p.PeerID, from chain.Tip, trusted chain.Hash, visit func(chain.Hash)) error {
+func walkHeaders(ctx context.Context, ask headerSource, peer p2p.PeerID, from chain.Tip, trusted chain.Hash, visit func(chain.Hash)) error {
 	for last, more := from, true; last.Point.Hash != trusted; {
 		if !more || last.BlockNo-from.BlockNo > linkMax {
 			return unlinked{fmt.Errorf("the peer's blocks %d to %d lack block %v, which is older or on another chain", from.BlockNo, last.BlockNo, trusted)}
 		}
-		a, err := askOnce(ctx, l, peer, snapshotProtocol(), snapshotQuestion{Kind: askHeaders, Height: uint64(last.BlockNo) + 1, Number: headersPerAnswer})
+		headers, err := ask(ctx, peer, last.BlockNo+1, headersPerAnswer)
 		if err != nil {
 			return err
 		}
-		more = len(a.Items) == headersPerAnswer
-		for i := 0; i < len(a.Items) && last.Point.Hash != trusted; i++ {
-			next, err := chain.DecodeHeader(a.Items[i])
+		more = len(headers) == headersPerAnswer
+		for i := 0; i < len(headers) && last.Point.Hash != trusted; i++ {
+			next, err := chain.DecodeHeader(headers[i])
 			if err == nil {
 				err = checkFollows(last, next)
 			}

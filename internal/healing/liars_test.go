@@ -139,6 +139,21 @@ func (l *liars) claimPruned(i int, cfg *config) {
 	})
 }
 
+// showTipOf makes a node answer each question for headers with the newest of node i.
+func (l *liars) showTipOf(i int, cfg *config) {
+	l.answer(cfg, "snapshot-parts", func(ctx context.Context, conn p2p.Conn) error {
+		return parts.Serve(ctx, conn, func(ctx context.Context, _ partQuestion) (partAnswer, error) {
+			n := l.running(ctx, i)
+			tip, _ := stm.Query(ctx, n.Tip) // never waits
+			h, err := n.Chain().At(ctx, tip.BlockNo)
+			if err != nil {
+				return partAnswer{}, err
+			}
+			return partAnswer{Items: [][]byte{h.Bytes()}}, nil
+		})
+	})
+}
+
 // hugeState offers a true block with 1 GiB of zeros.
 type hugeState struct{ after chain.Block }
 

@@ -3,6 +3,7 @@ package healing
 import (
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/statesync"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -100,6 +102,61 @@ func TestPinBindsAReplay(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
+	for name, test := range map[string]struct {
+		protocol string
+		misled   time.Duration // how long only the false history is on offer
+	}{
+		"block":         {"tendermint", 30 * time.Second},
+		"new node":      {"tendermint", 30 * time.Second},
+		"v0.2.0 peers":  {"tendermint", 30 * time.Second},
+		"trusted node":  {"tendermint", 4 * time.Second},
+		"validators":    {"tendermint", 4 * time.Second},
+		"longest chain": {"leaderschedule", 4 * time.Second},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulateNamed(t, test.protocol, func(c *cluster) {
+				c.forkHistory()
+				block := c.Tip(0).Point.Hash
+				set := nodetest.Query(c, c.Node(0).Epoch).SetHash()
+				c.adjust = func(_ int, cfg *config) {
+					cfg.Retain = 0
+					cfg.RetryMax = time.Second
+					switch name {
+					case "trusted node":
+						c.trustTipOf(0, cfg)
+					case "validators":
+						cfg.JoinValidators = set
+					default:
+						cfg.JoinBlock = block
+					}
+					if name == "v0.2.0 peers" {
+						cfg.Network = withoutParts{cfg.Network}
+					}
+				}
+				if name == "new node" {
+					c.Wipe(joiner)
+				}
+				c.Part(0)
+				c.Start(joiner)
+				c.Sleep(test.misled)
+				c.LessOrEqual(c.Height(joiner), chain.BlockNo(5))
+				c.Crash(1)
+				c.Heal()
+				c.Reach(c.Height(0)+2, joiner)
+				c.check(0, joiner)
+			})
+		})
+	}
+}
+
+// withoutParts is a network on which no peer has the snapshot protocol.
+type withoutParts struct{ node.Network }
+
+func (n withoutParts) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
+	return n.Network.Open(ctx, peer, strings.Replace(protocol, "snapshot-parts", "unknown", 1))
 }
 
 func TestFalseBlocksBehindTrueHeadersLeadToASnapshot(t *testing.T) {
@@ -202,10 +259,7 @@ func TestSnapshotNeedsTheTransitionsToItsValidators(t *testing.T) {
 				c.Reach(c.Height(1)+24, 0, 1)
 				c.deleteKeys(0, "node/certificate/t")
 				finality.Proof = func(_ context.Context, h *chain.Header) ([]byte, error) {
-					former := nodetest.Key(0).Public()
-					hash := h.Hash()
-					domain := sign.Domain{Kind: "committed block", Version: 1, Genesis: c.Genesis.Hash()}
-					return slices.Concat(former[:], domain.Sign(nodetest.Key(0), append(hash[:], make([]byte, 16)...))), nil
+					return c.proofByFounder(h), nil
 				}
 				c.adjust = func(_ int, cfg *config) { c.trustTipOf(0, cfg) }
 				if name != "join" {
@@ -225,4 +279,52 @@ func TestSnapshotNeedsTheTransitionsToItsValidators(t *testing.T) {
 			})
 		})
 	}
+}
+
+// proofByFounder certifies a block of a DAG as if key 0 had always been the only validator.
+func (c *cluster) proofByFounder(h *chain.Header) []byte {
+	founder := nodetest.Key(0).Public()
+	hash := h.Hash()
+	domain := sign.Domain{Kind: "committed block", Version: 1, Genesis: c.Genesis.Hash()}
+	return slices.Concat(founder[:], domain.Sign(nodetest.Key(0), append(hash[:], make([]byte, 16)...)))
+}
+
+// Node 0 hides the first of two changes, and offers the snapshot of the second, which names the true validators.
+func TestSnapshotAtATransitionNeedsTheNextCertificate(t *testing.T) {
+	simulateNamed(t, "mysticeti", func(c *cluster) {
+		l := withLiars(c)
+		c.Genesis.Keys = c.Genesis.Keys[:1]
+		var forged light.Certificate
+		c.adjust = func(_ int, cfg *config) {
+			cfg.Retain = 0
+			l.answer(cfg, "statesync", func(ctx context.Context, conn p2p.Conn) error {
+				return statesync.Serve(ctx, conn, hugeState{forged.Block})
+			})
+			l.answer(cfg, "certificate", func(ctx context.Context, conn p2p.Conn) error {
+				return certificates.Serve(ctx, conn, func(_ context.Context, q certificateQuestion) (a certificateAnswer, _ error) {
+					if !q.Transition && q.Height <= uint64(forged.Height()) {
+						a.Certificate = forged.Bytes()
+					}
+					return a, nil
+				})
+			})
+		}
+		c.Start(0)
+		c.Reach(8, 0)
+		c.bond(0, 0, 9000)
+		c.Reach(c.Height(0)+4, 0)
+		between := c.Height(0)
+		c.bond(0, 1, 100)
+		c.Reach(c.Height(0)+4, 0)
+		forged, err := c.Node(0).Transition(c.Ctx, between)
+		c.Must(err)
+		forged.Proof = c.proofByFounder(forged.Block.Header)
+
+		c.adjust = func(_ int, cfg *config) { c.trustTipOf(0, cfg) }
+		c.At[joiner].Join = true
+		c.At[joiner].Dial = []int{0}
+		c.Start(joiner)
+		c.condition(joiner, health.Syncing, "have signed nothing yet")
+		c.Crash(joiner)
+	})
 }

@@ -111,7 +111,7 @@ func TestTransferOfTenMinutesFinishes(t *testing.T) {
 }
 
 func TestClaimsOfPruningStopNoProducer(t *testing.T) {
-	for _, name := range []string{"public peers", "one validator", "no other producer"} {
+	for _, name := range []string{"public peers", "one validator", "no other producer", "one validator's header"} {
 		t.Run(name, func(t *testing.T) {
 			simulateNamed(t, "leaderschedule", func(c *cluster) {
 				l := withLiars(c)
@@ -119,13 +119,22 @@ func TestClaimsOfPruningStopNoProducer(t *testing.T) {
 				c.Start(0, 1, 2, joiner)
 				c.Reach(4, 0, 1, 2, joiner)
 				c.adjust = l.claimPruned
+				if name == "one validator's header" {
+					c.adjust = nil
+					c.At[3].Dial = nil
+					c.Start(3)
+					c.adjust = func(i int, cfg *config) {
+						l.claimPruned(i, cfg)
+						l.showTipOf(3, cfg)
+					}
+				}
 				if name == "one validator" {
 					c.At[3].Dial = []int{0, joiner}
 					c.Start(3)
 				} else {
 					c.Start(c.addPublic(0), c.addPublic(0))
 				}
-				if name == "no other producer" {
+				if name == "no other producer" || name == "one validator's header" {
 					c.Crash(1, 2)
 					c.Timeout = 12 * time.Second
 					c.await("a condition", func() bool { return nodetest.Query(c, c.health[0].Ready) != nil })

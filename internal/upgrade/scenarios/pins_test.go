@@ -3,9 +3,12 @@
 package scenarios
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/synodkit/synod/chain"
 )
 
 func TestExpiredArchiveReplaysToAnOldPinAndKeepsIt(t *testing.T) {
@@ -32,5 +35,22 @@ func TestExpiredArchiveReplaysToAnOldPinAndKeepsIt(t *testing.T) {
 		w.sleep(time.Hour)
 		w.NoError(errors.Join(validator.start(), archive.start()))
 		archive.reach(70)
+	})
+}
+
+func TestUselessPinStopsNoNodeWithoutATrustPeriod(t *testing.T) {
+	passesOn(t, v030)
+	simulate(t, func(w *world) {
+		validator := w.newChain(1, 0)[0]
+		validator.config.JoinBlockFrom = func(context.Context) (chain.Hash, error) { return chain.Hash{}, errors.New("it is down") }
+		w.NoError(validator.start())
+		w.sleep(5 * time.Second)
+		w.Positive(query(w, validator.Tip).BlockNo)
+
+		validator.stop()
+		validator.config.JoinBlockFrom = nil
+		validator.config.JoinValidators = chain.Hash{1}
+		w.NoError(validator.start())
+		validator.reach(20)
 	})
 }
