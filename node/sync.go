@@ -135,6 +135,8 @@ func (s *stateSync) resume(ctx context.Context, peer p2p.PeerID, sources func() 
 	switch err := d.fromPeers(ctx, sources(), witness); {
 	case err == nil, isFatal(ctx, err):
 		return err
+	case errors.Is(err, errUnconfirmed) && errors.Is(err, errBusy): // it may well have the snapshot
+		return transient{errBusy}
 	case d.staged.Load(ctx) > before && !errors.Is(err, statesync.ErrSlow):
 		return transient{err}
 	}

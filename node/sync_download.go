@@ -124,9 +124,9 @@ func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Rea
 	})
 }
 
-// fromPeer also returns the number of bytes that the peer has sent.
-func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) (received uint64, err error) {
-	err = d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
+func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) error {
+	var received uint64
+	return d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
 		asker, t, began := snapshotProtocol().Start(ctx, c), d.target, env.Now(ctx)
 		defer func() { _ = asker.Close() }() // its error has been returned
 		return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
@@ -146,32 +146,46 @@ func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) (received uint
 			return a.Items[0], nil
 		})
 	})
-	return received, err
+}
+
+// awaitMore waits until more than so many parts are staged.
+func (d *download) awaitMore(ctx context.Context, parts uint64) error {
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(d.staged.Get(tx) > parts)
+		return nil
+	})
 }
 
 // fromPeers asks several peers at a time, until the state is complete or each of them has failed.
-// It ends with errUnconfirmed if the witness, which may be "", fails without having sent a part.
+// If witness is not "", it is the first peer, and the result wraps errUnconfirmed if it fails without
+// having sent a part. The others wait for that part: a session that is cancelled early would make
+// them skip most of the state in vain, and then refuse this node for a while.
 func (d *download) fromPeers(ctx context.Context, peers []p2p.PeerID, witness p2p.PeerID) (failed error) {
 	defer d.serving.Store(ctx, nil)
 	for peers = slices.Clone(peers); len(peers) > 0 && !d.complete(ctx); {
 		asked := peers[:min(len(peers), sourcesMax)]
 		errs := make([]error, len(asked))
-		err := registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+		before := d.staged.Load(ctx)
+		err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			for i, peer := range asked {
 				s.Go("parts", func(ctx context.Context) error {
-					received, err := d.fromPeer(ctx, peer)
+					err := d.fromPeer(ctx, peer)
 					errs[i] = err
-					if err != nil && received == 0 && peer == witness {
-						return errUnconfirmed
+					if err != nil && peer == witness && d.staged.Load(ctx) == before {
+						return errors.Join(errUnconfirmed, err)
 					}
 					return nil
 				})
+				if peer == witness && d.awaitMore(ctx, before) != nil {
+					break // the witness has failed, or the turn is over
+				}
 			}
 			return nil
 		})
 		if failed = errors.Join(failed, errors.Join(errs...)); err != nil || isFatal(ctx, failed) {
 			return cmp.Or(err, ctx.Err(), failed)
 		}
+		witness = ""
 		for i, err := range slices.Backward(errs) {
 			if err != nil {
 				peers = slices.Delete(peers, i, i+1)

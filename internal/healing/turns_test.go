@@ -102,7 +102,7 @@ func TestTransferOfTenMinutesFinishes(t *testing.T) {
 			c.At[joiner].Join = join
 			began := env.Now(c.Ctx)
 			c.Start(joiner)
-			c.Timeout = 13 * time.Minute
+			c.Timeout = 12 * time.Minute
 			c.Reach(1, joiner)
 			c.Greater(env.Now(c.Ctx).Sub(began), 10*time.Minute)
 			c.Unblamed(joiner)
