@@ -120,7 +120,9 @@ func repaired(p Parameters) host.Protocol {
 // lateBuild has the host answer a Build whose parent has been dropped meanwhile. Walks rarely get there.
 func lateBuild() rule.Rule[[]*state] {
 	return rule.Upon("late Built",
-		func(tx *rule.Tx, members []*state) bool { return members[0].hasReplacedProposal(tx) },
+		func(tx *rule.Tx, members []*state) bool {
+			return tx.Given("the proposal was replaced", members[0].hasReplacedProposal(tx))
+		},
 		func(tx *rule.Tx, _ []*state) {
 			const token = 35 // of no current Build
 			dropped := host.ModelBody(chain.Hash{}, 1, 'a')
