@@ -21,6 +21,7 @@ const (
 // proposal is a command whose caller waits.
 type proposal struct {
 	command  []byte
+	queuedAt time.Time
 	deadline time.Time                  // zero if it has none
 	outcome  *stm.Var[*proposalOutcome] // also set by a caller that gives up
 }
@@ -36,7 +37,7 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 		return nil, s.gaveUp(ctx, false)
 	}
 	deadline, _ := ctx.Deadline()
-	p := &proposal{command, deadline, stm.NewVar[*proposalOutcome](nil)}
+	p := &proposal{command, env.Now(ctx), deadline, stm.NewVar[*proposalOutcome](nil)}
 	place, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
 		if s.stopped.Get(tx) {
 			return 0, ErrStopped
@@ -87,7 +88,7 @@ func (s *sender) runSession(ctx context.Context) error {
 		}
 		switch err := s.refreshClock(ctx, s.hasQueued); {
 		case err == nil:
-			s.send(ctx, &batch, peek(ctx, s.take))
+			s.send(ctx, &batch, peek(ctx, func(tx *stm.Tx) []*proposal { return s.shedLate(tx, s.take(tx)) }))
 		case ctx.Err() == nil && !errors.Is(err, ErrUnavailable):
 			update(ctx, func(tx *stm.Tx) { failProposals(tx, s.take(tx), err) })
 		}
@@ -141,6 +142,7 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 			})
 			proposals = proposals[len(results):]
 		case overloaded && !errors.Is(err, ErrUncertain):
+			s.refused.Store(ctx, refusedBatch{each: f.each, at: env.Now(ctx)})
 			proposals = peek(ctx, func(tx *stm.Tx) []*proposal { return s.shed(tx, proposals, f) })
 		case errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrUncertain) && len(proposals) > 1: // only one may be at fault
 			s.send(ctx, batch, proposals[:len(proposals)/2])

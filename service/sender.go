@@ -37,6 +37,7 @@ type sender struct {
 	queued   *stm.Cond
 	clock    *stm.Var[clockReading]
 	stopped  *stm.Var[bool]
+	refused  stm.Var[refusedBatch]
 
 	optionals codec.Optionals // of the commands
 	quorum    bool            // see ClientConfig.Quorum
