@@ -236,8 +236,14 @@ func TestPublicPeersStandInOnlyIfEssentialOnesHaveNothing(t *testing.T) {
 			must(err)
 			return bytes.HasPrefix(answer, noise(1, 8))
 		}
-		w.check(fromSentry() && fromSentry() && fromSentry(), "a public peer was asked first")
-		later := func() bool { w.sleep(substituteTurn + time.Second); return fromSentry() }
-		w.check(!later() || !later() || !later(), "no public peer was ever asked")
+		for range 3 {
+			w.check(fromSentry(), "a public peer was asked first")
+		}
+		askedPublic := false
+		for turn := 0; turn < 3 && !askedPublic; turn++ {
+			w.sleep(substituteTurn + time.Second)
+			askedPublic = !fromSentry()
+		}
+		w.check(askedPublic, "no public peer was ever asked")
 	})
 }
