@@ -61,8 +61,8 @@ func TestPaddedBlockIsNotAdmitted(t *testing.T) {
 	require.ErrorIs(t, admit(formAdoption, adoptionBytesMax), host.ErrNotYet)
 }
 
-// A bare majority attests on a full chain. The time follows the square root of the quotient, and the
-// number of blocks does not.
+// Just over half of the weight attests, and every slot has a block. The time until finality returns
+// grows with the square root of InactivityPenaltyQuotient, but the number of blocks stays bounded.
 func TestPaceOfTheLeak(t *testing.T) {
 	for quotient, want := range map[uint64]time.Duration{1 << 16: 20 * time.Minute, 1 << 20: 80 * time.Minute, 1 << 32: 85 * time.Hour} {
 		c := chainOf(Config{InactivityPenaltyQuotient: quotient}, 2, 101, 99)

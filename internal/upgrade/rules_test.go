@@ -62,7 +62,7 @@ func TestRollingSwitchOfRules(t *testing.T) {
 // needs one, and work together if it has no staking. With one, the stake may change.
 func TestRollingFoundersOfBothReleases(t *testing.T) {
 	if needRelease(t).versionedRules == "" {
-		t.Skip("the release states no versions")
+		t.Skip("this release predates rule versions")
 	}
 	forEach(t, "none 1", func(t *testing.T, ceiling string) {
 		w := newNetwork(t, "tendermint", ceiling != "none")
