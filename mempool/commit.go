@@ -48,7 +48,7 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 		}
 		t.record(tx, m, q, &out)
 		t.p.content.Set(tx, &content[S, X]{
-			tip: m.event.To, state: q.state, order: q.order(cur.next), size: q.size, lanes: q.lanes.plus(q.held),
+			tip: m.event.To, base: m.state, state: q.state, order: q.order(cur.next), size: q.size, lanes: q.lanes.plus(q.held),
 			next: cur.next, added: cur.added + uint64(len(out.entered)), floors: m.floors,
 		})
 		if t.p.sequencer != nil && t.p.gaps.Get(tx).size.count > 0 { // a block may have filled a gap

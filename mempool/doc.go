@@ -28,10 +28,11 @@
 // The order of arrival is the order of blocks, unless the ledger is a [Describer]. Then transactions have values: a block takes the most valuable first,
 // each with what it needs; one that is worth an eighth more takes the place of another (the same nonce of an account, say), and what depended on that one
 // stays if it is still valid. Where there is no room, what is worth more gets in, and the least valuable of the same lane gives way; for a local one, the
-// least valuable of any. Transactions also have a cost, whose sum is bounded.
+// least valuable of any. Transactions also have a cost, whose sum is bounded. A ledger that faces the public should give Traits.Space,
+// so that each transaction pays for its own room in a block.
 //
 // If the ledger is [Parted], only what a new block touches is checked again: transactions that share a part of the state with it, directly or through others.
-// After a rollback it is all of them, as it is where more than half are touched.
+// After a rollback it is all of them, as it is where more than half are touched, or the ledger names [AllParts].
 //
 // If the ledger is a [Sequencer], a transaction that comes before its predecessor is [Queued]. It is in no
 // snapshot and is not relayed until the gap is filled, by the pool or by a block. One that is worth an eighth

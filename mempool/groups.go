@@ -10,6 +10,7 @@ import (
 type groups[X any] struct {
 	of    map[string]*group[X] // by part
 	whole bool                 // one depends on all of the state: there is one group, and nothing to tell apart
+	timed bool                 // one has Traits.RecheckFrom
 }
 
 type group[X any] struct {
@@ -22,6 +23,7 @@ type group[X any] struct {
 func (g *groups[X]) add(s slot[X]) {
 	into := &group[X]{}
 	g.whole = g.whole || len(s.traits.Parts) == 0
+	g.timed = g.timed || s.traits.RecheckFrom > 0
 	for _, p := range s.traits.Parts {
 		if from := g.of[p]; from != nil && from != into {
 			into = g.join(into, from)

@@ -1,6 +1,7 @@
 package mempool
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -19,7 +20,7 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 	if !c.over() {
 		return false, nil
 	}
-	line := byWorth(q.order(q.ticket))
+	line, valid := rank(q.order(q.ticket))
 	local, err := stm.Query(ctx, func(tx *stm.Tx) []bool {
 		local := make([]bool, len(line))
 		for i, w := range line {
@@ -33,7 +34,7 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 	if m.refuseExcess(line, local, c.limits.all()) {
 		return true, nil
 	}
-	needed, gone := needed(line, local), false
+	needed, gone := needed(line, local, valid), false
 	for _, spare := range []bool{true, false} {
 		for i, w := range slices.Backward(line) {
 			if c.over() && !local[i] && needed[i] != spare && c.crowded(w.lane) {
@@ -72,9 +73,18 @@ func (m *move[S, X]) refuseExcess(line []worth[X], local []bool, limit share) (r
 }
 
 // needed says which of a line have a part of the state in common with a local one behind them, directly or through others.
-func needed[X any](line []worth[X], local []bool) []bool {
+// Unless the line is valid in its order, the order of arrival counts.
+func needed[X any](line []worth[X], local []bool, valid bool) []bool {
+	positions := make([]int, len(line))
+	for i := range positions {
+		positions[i] = i
+	}
+	if !valid {
+		slices.SortFunc(positions, func(a, b int) int { return cmp.Compare(line[a].ticket, line[b].ticket) })
+	}
 	out, parts := make([]bool, len(line)), map[string]bool{}
-	for i, w := range slices.Backward(line) {
+	for _, i := range slices.Backward(positions) {
+		w := line[i]
 		out[i] = slices.ContainsFunc(w.traits.Parts, func(p string) bool { return parts[p] })
 		for _, p := range w.traits.Parts {
 			parts[p] = parts[p] || out[i] || local[i]
@@ -95,7 +105,9 @@ func (t *syncer[S, X]) stays(tx *stm.Tx, m *move[S, X], it *item[X]) bool {
 // dismiss notes that a transaction gives way.
 func (m *move[S, X]) dismiss(w worth[X]) {
 	m.gone[w.id] = ErrFull
-	m.floors[w.lane] = max(m.floors[w.lane], w.value)
+	if w.value.compare(m.floors[w.lane]) > 0 {
+		m.floors[w.lane] = w.value
+	}
 	m.parts = append(m.parts, w.traits.Parts...)
 }
 

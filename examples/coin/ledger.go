@@ -126,14 +126,14 @@ func (l Ledger) Check(s State, t Transfer) (State, error) {
 // Traits are what a pool may know of a transfer: its fee is its value, the sender's nonce its place.
 func (l Ledger) Traits(t Transfer) mempool.Traits {
 	if t.Evidence != nil { // fees must not crowd it out
-		return mempool.Traits{Value: math.MaxUint64, Parts: []string{bookKey}}
+		return mempool.Traits{Value: math.MaxUint64, Space: 1, Parts: []string{bookKey}}
 	}
 	from, to := l.senders.addressOf(t.From), string(t.To[:])
 	if t.Kind != Payment {
 		to = bookKey
 	}
 	return mempool.Traits{
-		Value: t.Fee, Place: string(binary.BigEndian.AppendUint64(from[:], t.Nonce)), Parts: []string{string(from[:]), to},
+		Value: t.Fee, Space: 1, Place: string(binary.BigEndian.AppendUint64(from[:], t.Nonce)), Parts: []string{string(from[:]), to},
 	}
 }
 
