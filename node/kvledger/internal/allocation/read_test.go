@@ -1,0 +1,124 @@
+package allocation
+
+import (
+	"math"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/synodkit/synod/chain/sign"
+)
+
+type key = sign.PublicKey
+
+var (
+	alice, bob    = key{0xaa}, key{0xbb}
+	first, second = key{1}, key{2} // the validators
+)
+
+func expand(text string) []byte {
+	return []byte(strings.NewReplacer("$a", alice.String(), "$A", strings.ToUpper(alice.String()), "$b", bob.String(),
+		"$1", first.String(), "$2", second.String()).Replace(text))
+}
+
+func read(raw []byte) (balances map[key]uint64, owners map[key]key, err error) {
+	balances = map[key]uint64{}
+	owners, err = Read(raw, []key{first, second}, func(k key, n uint64) { balances[k] = n })
+	return balances, owners, err
+}
+
+// A genesis may hold any of these files, so none may ever be removed from the list.
+var accepted = []string{
+	"$a,1000000\n$b,5",
+	"\ufeffHolder,Amount\r\n0x$A,1000000\r\n$b,5\r\n\r\n",
+	"sep=;\nAirdrop, final;;\n;;\nName;BALANCE;Address\n\"Doe; J.\";1.000.000,00;$a\n;;\nM\xfcller;5;$b;;\n",
+	"$a;1000000,0\r$b;5,0\r",
+	"\"holder\", \"amount\"\n# founders, first\n\"$a\", \"1,000,000\"\n $b , 5 \n",
+	"note\taccount\ttokens\n\t$a\t1\u202f000\u202f000\nx\t$b\t5\n",
+	"#,holder,amount\n# 1,$a,1_000_000\n#2,$b,+5\n",
+	"$a   1'000'000\n$b   5\n",
+	`{"$a": 1000000, "$b": "5"}`,
+	`[{"Address": "$A", "note": {"amount": 1}, "AMOUNT": 1000000.0}, {"amount": 5, "holder": "$b", "validator": null}]`,
+	`{"Balances": {"$a": "1,000,000", "$b": 5}, "Owners": null}`,
+}
+
+func TestPortableFiles(t *testing.T) {
+	for _, text := range accepted {
+		wide, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().Bytes(expand(text))
+		require.NoError(t, err)
+		for _, raw := range [][]byte{expand(text), wide} {
+			balances, owners, err := read(raw)
+			require.NoError(t, err, text)
+			require.Equal(t, map[key]uint64{alice: 1_000_000, bob: 5}, balances, text)
+			require.Empty(t, owners)
+		}
+	}
+}
+
+func TestOwners(t *testing.T) {
+	for _, text := range []string{
+		"$a,18446744073709551615\n$b,0,$1 $2",
+		"validator;holder;amount\n;$a;18446744073709551615\n$1 $2;$b;0",
+		`{"owners": {"$1": "$b", "$2": "$b"}, "balances": [{"holder": "$a", "amount": 18446744073709551615}]}`,
+	} {
+		balances, owners, err := read(expand(text))
+		require.NoError(t, err, text)
+		require.Equal(t, uint64(math.MaxUint64), balances[alice])
+		require.Equal(t, map[key]key{first: bob, second: bob}, owners)
+	}
+}
+
+func TestMistakesHaveTheirPlace(t *testing.T) {
+	for text, want := range map[string]string{
+		"$a,1\n\n$b,2\n0x$A,1":             "line 4: holder $a is repeated from line 1",
+		"$a;1,000":                         `line 1: the amount "1,000" is ambiguous`,
+		"$a,1.000":                         `line 1: the amount "1.000" is ambiguous`,
+		"$a,1,000":                         `line 1: the amount "1" is ambiguous`,
+		"holder,amount,note\n$a,1,000":     `line 2: the amount "1" is ambiguous`,
+		"holder,amount\n$a,1,x,y":          "line 2: the row has 4 cells",
+		"$a;1,23457E+11":                   "has an exponent",
+		"$a,1.5":                           "not a whole number",
+		"$a,-1":                            "not a whole number",
+		"$a;1,00,0":                        "not a whole number",
+		"$a,18446744073709551616":          "exceeds the limit",
+		"$a,1\n$b,":                        `line 2: the amount "" is missing`,
+		"$a,1\n#N/A,2":                     `line 2: "#N/A" is no public key`,
+		"$a,1\n$b,\"2":                     "line 2",
+		"\nf$a,1\n$b,2":                    "line 2: the file begins",
+		"$a;1\nholder,amount\n$b,2":        "line 2: ",
+		"holder,amount,balance\n$a,1,2":    `line 1: the columns "amount" and "balance"`,
+		"holder,amount\n":                  "names no holder",
+		"PK\x03\x04":                       "save the sheet as CSV",
+		"$a,1,$1":                          "validator $2 has no owner",
+		"$a,1,$b":                          "line 1: key $b is no validator",
+		"$a,1,$1\n$b,1,$1":                 "line 2: validator $1 has the owner $a",
+		"{\"$a\": 1,\n \"$A\": 1}":         "line 2, column 2: holder $a is repeated from line 1, column 2",
+		`[{"amount": 1, "Amount": 2}]`:     `line 1, column 16: the field "Amount" repeats`,
+		`{"balances": [], "Balances": []}`: "a second time",
+		`{"$a": 1, "owner": {}}`:           `"owner" is unknown`,
+		`[{"holder": "$a", "amont": 1}]`:   `line 1, column 2: the amount "" is missing`,
+		`{"$a": 1e+21}`:                    "has an exponent",
+		`{"$a": [1]}`:                      "want a string or a number",
+		"{\"$a\": 1}\n{\"$b\": 1}":         "line 2, column 1: invalid character",
+		`{"$a": 1`:                         "unexpected end",
+	} {
+		_, _, err := read(expand(text))
+		require.ErrorContains(t, err, string(expand(want)), text)
+	}
+}
+
+func FuzzRead(f *testing.F) {
+	for _, text := range accepted {
+		f.Add(expand(text))
+	}
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		seen := map[key]bool{}
+		_, err := Read(raw, nil, func(k key, _ uint64) {
+			require.False(t, seen[k])
+			seen[k] = true
+		})
+		require.True(t, err != nil || len(seen) > 0)
+	})
+}
