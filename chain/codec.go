@@ -1,11 +1,7 @@
 package chain
 
 import (
-	"bytes"
 	"fmt"
-	"reflect"
-
-	fxamacker "github.com/fxamacker/cbor/v2"
 
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/internal/roundtrip"
@@ -27,34 +23,7 @@ var (
 // Time zones, unexported, shadowed and ambiguous fields and the Go type of a value in an empty interface
 // are not stored. A type with its own MarshalCBOR or MarshalBinary answers for its round trip.
 func Marshal(v any) ([]byte, error) {
-	value := reflect.Indirect(reflect.ValueOf(v))
-	if value.Kind() == reflect.Interface {
-		value = value.Elem()
-	}
-	if err := roundtrip.CheckValue(value, encodeValue); err != nil {
-		return nil, fmt.Errorf("%w: %T: %w", ErrEncoding, v, err)
-	}
-	b, err := encodeValue(v)
-	if err != nil {
-		return nil, err
-	}
-	mode, err := decMode()
-	if err != nil {
-		return nil, err
-	}
-	if err := mode.Wellformed(b); err != nil {
-		return nil, fmt.Errorf("%w: %T could not be decoded again: %w", ErrEncoding, v, err)
-	}
-	return b, nil
-}
-
-func encodeValue(v any) (_ []byte, err error) {
-	defer explainPanic(v, &err)
-	mode, err := encMode()
-	if err != nil {
-		return nil, err
-	}
-	b, err := mode.Marshal(v)
+	b, err := roundtrip.Plain.Marshal(v)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrEncoding, err)
 	}
@@ -66,40 +35,8 @@ func encodeValue(v any) (_ []byte, err error) {
 // result aliases b. The caller bounds len(b); arrays and maps hold at most 65,536 elements, nested 16 deep. A null for a
 // pointer is nil: check it.
 func Unmarshal(b []byte, v any) (err error) {
-	target := reflect.ValueOf(v)
-	if target.Kind() != reflect.Pointer || target.IsNil() {
-		panic("chain: Unmarshal needs a pointer")
-	}
-	defer explainPanic(v, &err)
-	mode, err := decMode()
-	if err != nil {
-		return err
-	}
-	fresh := reflect.New(target.Type().Elem())
-	if err := mode.Unmarshal(b, fresh.Interface()); err != nil {
+	if err := roundtrip.Plain.Unmarshal(b, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrEncoding, err)
 	}
-	again, err := encodeValue(fresh.Interface())
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(again, b) {
-		return fmt.Errorf("%w: %T: another encoding of the same value", ErrEncoding, v)
-	}
-	target.Elem().Set(fresh.Elem())
 	return nil
-}
-
-func encMode() (fxamacker.EncMode, error) {
-	o := fxamacker.CoreDetEncOptions()
-	o.NilContainers = fxamacker.NilContainerAsEmpty
-	o.TagsMd = fxamacker.TagsForbidden
-	return o.EncMode()
-}
-
-func decMode() (fxamacker.DecMode, error) {
-	return fxamacker.DecOptions{
-		DupMapKey: fxamacker.DupMapKeyEnforcedAPF, IndefLength: fxamacker.IndefLengthForbidden, TagsMd: fxamacker.TagsForbidden,
-		ExtraReturnErrors: fxamacker.ExtraDecErrorUnknownField, MaxNestedLevels: 16, MaxArrayElements: 1 << 16, MaxMapPairs: 1 << 16,
-	}.DecMode()
 }

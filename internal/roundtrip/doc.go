@@ -1,6 +1,6 @@
 // Package roundtrip knows how the CBOR library sees Go types, and finds what would not survive
-// encoding and decoding. [CheckType] judges all values of a type at once, for a service.
-// [CheckValue] judges one value under the narrower rules of a chain's encoding.
+// encoding and decoding. [CheckType] judges all values of a type at once, for a service or a table.
+// [CheckValue] judges one value under the narrower rules of a chain's encoding, which is [Codec].
 //
 // # Concurrency
 //

@@ -1,11 +1,9 @@
-package chain
+package roundtrip
 
 import (
 	"fmt"
 	"reflect"
 	"runtime"
-
-	"github.com/synodkit/synod/internal/roundtrip"
 )
 
 // explainPanic, when deferred, turns a panic into an error if the type of v has a struct that embeds
@@ -19,7 +17,7 @@ func explainPanic(v any, err *error) {
 	}
 	if cause, ok := r.(runtime.Error); ok {
 		if outer, field := embeddedEncoder(reflect.TypeOf(v), map[reflect.Type]bool{}); outer != nil {
-			*err = fmt.Errorf("%w: %v inherits its encoding from the embedded %v: name that field: %w", ErrEncoding, outer, field, cause)
+			*err = fmt.Errorf("%v inherits its encoding from the embedded %v: name that field: %w", outer, field, cause)
 			return
 		}
 	}
@@ -40,7 +38,7 @@ func embeddedEncoder(t reflect.Type, seen map[reflect.Type]bool) (outer, field r
 		parts = append(parts, t.Key(), t.Elem())
 	case reflect.Struct:
 		for f := range t.Fields() {
-			if f.Anonymous && f.Type.Kind() == reflect.Pointer && roundtrip.Encoders(t) != 0 && roundtrip.Encoders(f.Type.Elem()) != 0 {
+			if f.Anonymous && f.Type.Kind() == reflect.Pointer && Encoders(t) != 0 && Encoders(f.Type.Elem()) != 0 {
 				return t, f.Type
 			}
 			parts = append(parts, f.Type)

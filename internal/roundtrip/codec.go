@@ -1,0 +1,106 @@
+package roundtrip
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+
+	fxamacker "github.com/fxamacker/cbor/v2"
+)
+
+// Codec encodes values as core deterministic CBOR, and decodes no other form of them. What it accepts
+// is part of consensus, and must not change.
+type Codec uint8
+
+// The codecs. A value that both accept has the same bytes in both.
+const (
+	Plain  Codec = iota // forbids tags
+	Tagged              // allows them, as a big.Int needs beyond 64 bits
+)
+
+// Marshal returns the encoding of v, or an error if decoding would refuse or change the value.
+func (c Codec) Marshal(v any) ([]byte, error) {
+	value := reflect.Indirect(reflect.ValueOf(v))
+	if value.Kind() == reflect.Interface {
+		value = value.Elem()
+	}
+	if err := CheckValue(value, c.encode); err != nil {
+		return nil, fmt.Errorf("%T: %w", v, err)
+	}
+	b, err := c.encode(v)
+	if err != nil {
+		return nil, err
+	}
+	mode, err := c.decMode()
+	if err != nil {
+		return nil, err
+	}
+	if err := mode.Wellformed(b); err != nil {
+		return nil, fmt.Errorf("%T could not be decoded again: %w", v, err)
+	}
+	return b, nil
+}
+
+// Unmarshal decodes b into what v points to. After an error that is unchanged.
+func (c Codec) Unmarshal(b []byte, v any) error {
+	target := reflect.ValueOf(v)
+	if target.Kind() != reflect.Pointer || target.IsNil() {
+		panic("chain: Unmarshal needs a pointer")
+	}
+	fresh := reflect.New(target.Type().Elem())
+	if err := c.decode(b, fresh.Interface()); err != nil {
+		return err
+	}
+	target.Elem().Set(fresh.Elem())
+	return nil
+}
+
+func (c Codec) encode(v any) (_ []byte, err error) {
+	defer explainPanic(v, &err)
+	mode, err := c.encMode()
+	if err != nil {
+		return nil, err
+	}
+	return mode.Marshal(v)
+}
+
+// decode fills the zero value that v points to.
+func (c Codec) decode(b []byte, v any) (err error) {
+	defer explainPanic(v, &err)
+	mode, err := c.decMode()
+	if err != nil {
+		return err
+	}
+	if err := mode.Unmarshal(b, v); err != nil {
+		return err
+	}
+	again, err := c.encode(v)
+	if err != nil {
+		return err
+	}
+	if !bytes.Equal(again, b) {
+		return fmt.Errorf("%T: another encoding of the same value", v)
+	}
+	return nil
+}
+
+func (c Codec) tags() fxamacker.TagsMode {
+	if c == Tagged {
+		return fxamacker.TagsAllowed
+	}
+	return fxamacker.TagsForbidden
+}
+
+func (c Codec) encMode() (fxamacker.EncMode, error) {
+	o := fxamacker.CoreDetEncOptions()
+	o.NilContainers = fxamacker.NilContainerAsEmpty
+	o.TagsMd = c.tags()
+	return o.EncMode()
+}
+
+func (c Codec) decMode() (fxamacker.DecMode, error) {
+	return fxamacker.DecOptions{
+		DupMapKey: fxamacker.DupMapKeyEnforcedAPF, IndefLength: fxamacker.IndefLengthForbidden, TagsMd: c.tags(),
+		ExtraReturnErrors: fxamacker.ExtraDecErrorUnknownField, MaxNestedLevels: 16, MaxArrayElements: 1 << 16, MaxMapPairs: 1 << 16,
+	}.DecMode()
+}
