@@ -14,6 +14,8 @@ const (
 	ValueBytesMax = state.ValueBytesMax // of an encoded value
 	EventBytesMax = 16 << 10            // of the events of one transaction
 	ValidatorsMax = 1024
+
+	BlockEventBytesMax = 256 << 10 // of the events of Migrate and Begin; EventBytesMax under Rules 0
 )
 
 // Reasons to refuse a transaction, besides sign.ErrSignature and the error of App.Charge.
@@ -22,6 +24,7 @@ var (
 	ErrMalformed = errors.New("kvledger: malformed transaction")
 	ErrNonce     = errors.New("kvledger: wrong nonce")
 	ErrVersion   = errors.New("kvledger: wrong application version")
+	ErrExpired   = errors.New("kvledger: expired transaction")
 )
 
 // Refusal is an error whose text is meant for the sender. A receipt records its first 256 bytes, so

@@ -32,7 +32,7 @@ func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx
 		return cfg, err
 	}
 	l := &chainLedger{
-		rules: r, genesis: n.Genesis, epochSlots: g.EpochSlots,
+		rules: r, genesis: n.Genesis, epochSlots: g.EpochSlots, bugs: &bugLog{logger: n.Logger},
 		verifier: &verifier{domain: domainOf(n.Genesis.Hash()), known: sign.NewKnown(verifiedMax)},
 	}
 	if n.Lottery {

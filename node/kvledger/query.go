@@ -1,17 +1,13 @@
 package kvledger
 
 import (
-	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"unicode/utf8"
 
-	"github.com/synodkit/synod/internal/roundtrip"
 	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
@@ -22,13 +18,6 @@ const (
 	listedBytesMax = 1 << 20
 )
 
-// schema describes a Table.
-type schema struct {
-	name       string
-	key, value reflect.Type
-	others     []reflect.Type // of the values in other versions
-}
-
 // queries answers the textual queries that App.Spec documents, from tables by name.
 type queries map[string]schema
 
@@ -36,9 +25,8 @@ func newQueries(tables []Queryable) (queries, error) {
 	q := queries{}
 	for _, t := range tables {
 		s := t.schema()
-		_, err := keycodec.Append(nil, reflect.New(s.key).Elem())
-		if err = cmp.Or(checkTableName(s.name), err, roundtrip.CheckType(s.value)); err != nil {
-			return nil, fmt.Errorf("kvledger: table %q: %w", s.name, err)
+		if err := s.check(); err != nil {
+			return nil, fmt.Errorf("kvledger: %w", err)
 		}
 		if first, twice := q[s.name]; twice {
 			if first.key != s.key || first.value == s.value {
@@ -64,36 +52,22 @@ func (q queries) answer(c *Context, query string) (string, error) {
 		version, upgradeAt := c.Version()
 		return fmt.Sprintf(`{"version":%d,"upgrade_at":%d}`, version, upgradeAt), nil
 	}
-	end := strings.IndexAny(query+"/", "/:")
-	name, encoded := strings.CutSuffix(query[:end], "@")
-	s, ok := q[name]
-	if !ok {
-		return "", fmt.Errorf("%w: there is no table %.80q, only %q", spec.ErrQuery, query[:end], slices.Sorted(maps.Keys(q)))
+	req, err := q.parse(query)
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", spec.ErrQuery, err)
 	}
-	table, key := openTable(c, s.name), reflect.New(s.key)
-	if end == len(query) {
-		return s.list(table, nil)
+	s := req.table
+	table := openTable(c, s.name)
+	if !req.single() {
+		return s.list(table, req)
 	}
-	parse := parseText
-	if encoded {
-		parse = parseEncodedKey
-	}
-	if err := parse(query[end+1:], key.Elem()); err != nil {
-		return "", fmt.Errorf("%w: the key of table %s: %w", spec.ErrQuery, s.name, err)
-	}
-	if raw, _ := keycodec.Append(nil, key.Elem()); len(raw) > KeyBytesMax { // newQueries has checked the type
-		return "", fmt.Errorf("%w: the key has %d bytes, limit is %d", spec.ErrQuery, len(raw), KeyBytesMax)
-	}
-	if query[end] == ':' {
-		return s.list(table, key.Interface())
-	}
-	if raw := table.read(table.encodeKey(key.Interface())); raw != "" {
+	if raw := table.read(table.encodeKey(req.key)); raw != "" {
 		return string(s.render(raw)), nil
 	}
 	return "", nil
 }
 
-func (s schema) list(table entries, from any) (string, error) {
+func (s schema) list(table entries, req request) (string, error) {
 	type entry struct {
 		Key   string          `json:"key"`
 		Query string          `json:"query,omitempty"` // for this entry, if Key does not name it
@@ -104,13 +78,13 @@ func (s schema) list(table entries, from any) (string, error) {
 		Next    string  `json:"next,omitempty"` // the query for the next page
 	}{Entries: []entry{}}
 	key, size := reflect.New(s.key), 0
-	table.scan(from, nil, key.Interface(), func(raw string) bool {
+	table.scan(req.span(table), key.Interface(), func(raw string) bool {
 		if len(page.Entries) == listedMax || size >= listedBytesMax {
-			page.Next, _ = s.queryFor(":", key.Elem())
+			page.Next, _ = s.queryFor(req.listing, ":", key.Elem())
 			return false
 		}
 		e := entry{Key: formatText(key.Elem()), Value: s.render(raw)}
-		if query, encoded := s.queryFor("/", key.Elem()); encoded {
+		if query, encoded := s.queryFor(s.name, "/", key.Elem()); encoded {
 			e.Query = query
 		}
 		page.Entries, size = append(page.Entries, e), size+len(raw)
@@ -122,13 +96,13 @@ func (s schema) list(table entries, from any) (string, error) {
 
 // queryFor returns the query that names a key. It holds the key's encoding in hexadecimal if the text
 // form would not survive JSON or a command line, as with a string of arbitrary bytes.
-func (s schema) queryFor(separator string, key reflect.Value) (query string, encoded bool) {
+func (s schema) queryFor(listing, separator string, key reflect.Value) (query string, encoded bool) {
 	text, back := formatText(key), reflect.New(s.key).Elem()
 	if utf8.ValidString(text) && !strings.Contains(text, "\x00") && parseText(text, back) == nil && back.Equal(key) {
-		return s.name + separator + text, false
+		return listing + separator + text, false
 	}
 	raw, _ := keycodec.Append(nil, key) // newQueries has checked the type
-	return s.name + "@" + separator + hex.EncodeToString(raw), true
+	return listing + "@" + separator + hex.EncodeToString(raw), true
 }
 
 func parseEncodedKey(text string, key reflect.Value) error {

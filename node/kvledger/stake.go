@@ -102,6 +102,7 @@ func (c *Context) SetWeight(key sign.PublicKey, weight uint64) error {
 	default:
 		set.Validators = append(set.Validators, ledger.Validator{Key: key, Weight: weight})
 		d.setNumber(standingKey, bonded)
+		d.markSeen(key)
 	}
 	changed := *d.stake
 	changed.Wanted, d.stake = set.Validators, &changed

@@ -66,7 +66,11 @@ func (v *verifier) verifyEvidence(e ledger.Evidence) error {
 func (v *verifier) verifySignatures(txs []*transaction) error {
 	var batch sign.Batch
 	for _, x := range txs {
-		batch.Add(v.domain, x.sender, x.signed, x.signature)
+		domain := v.domain
+		if x.heartbeat != nil {
+			domain = heartbeatDomain(domain.Genesis)
+		}
+		batch.Add(domain, x.sender, x.signed, x.signature)
 	}
 	err := batch.Verify()
 	forged, named := errors.AsType[*sign.BatchError](err)

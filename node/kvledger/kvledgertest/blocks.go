@@ -1,6 +1,7 @@
 package kvledgertest
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -23,6 +24,9 @@ type blocks struct {
 	tip   chain.Tip
 	last  chain.Block
 	state kvledger.State
+
+	queued  []kvledger.Tx  // for the next block
+	pending kvledger.State // with their fees and nonces
 }
 
 func newBlocks(t testing.TB, content []byte) *blocks {
@@ -56,20 +60,37 @@ func (b *blocks) open(proposer, validator kvledger.Release) {
 	}
 	if b.proposer == nil {
 		b.state = opened[0].Initial
+		b.pending = b.state
 	}
 	b.proposer, b.validator = opened[0].Ledger, opened[1].Ledger
 }
 
-func (b *blocks) envelope(key sign.PrivateKey, fee uint64) kvledger.Envelope {
-	e := kvledger.Envelope{Genesis: b.genesis.Hash(), Key: key, Fee: fee}
-	b.View(func(c *kvledger.Context) { e.Nonce = c.Nonce(key.Public()) })
-	return e
+func (b *blocks) nextNonce(key sign.PrivateKey) (nonce uint64) {
+	b.must("reading the state", b.pending.View(func(c *kvledger.Context) error {
+		nonce = c.Nonce(key.Public())
+		return nil
+	}))
+	return nonce
 }
 
-func (b *blocks) extend(slots chain.Slot, txs ...kvledger.Tx) {
+func (b *blocks) enqueue(raw []byte) error {
+	tx, err := b.proposer.Parse(raw)
+	if err != nil {
+		return err
+	}
+	pending, err := b.proposer.Check(b.pending, tx)
+	if err != nil {
+		return err
+	}
+	b.queued = append(b.queued, tx)
+	b.pending = pending
+	return nil
+}
+
+func (b *blocks) extend(slots chain.Slot) {
 	b.t.Helper()
 	slot := b.tip.Point.Slot + slots
-	body := b.proposer.Body(b.state, slot, txs)
+	body := b.proposer.Body(b.state, slot, b.queued)
 	fields := chain.Fields{Slot: slot, BlockNo: b.tip.BlockNo + 1, Prev: b.tip.Point.Hash, BodyHash: chain.HashOf(body), BodySize: uint32(len(body))}
 	block := chain.Block{Header: chain.NewHeader(fields, nil), Body: body}
 	after, err := b.proposer.Apply(b.state, block)
@@ -77,19 +98,42 @@ func (b *blocks) extend(slots chain.Slot, txs ...kvledger.Tx) {
 	_, err = b.validator.Apply(b.state, block)
 	b.must("the application is not deterministic", err)
 	b.tip, b.last, b.state = block.Header.Tip(), block, after
+	b.queued = nil
+	b.pending = after
+}
+
+// Commit executes the queued transactions in one block, and returns their receipts in that order. It
+// also returns an error if the block has left any out, because it was full or they could no longer pay.
+func (b *blocks) Commit() ([]kvledger.Receipt, error) {
+	b.t.Helper()
+	queued := len(b.queued)
+	b.extend(1)
+	results, err := kvledger.ResultsOf(b.last)
+	if err == nil && len(results.Receipts) < queued {
+		err = fmt.Errorf("kvledgertest: the block holds %d of %d queued transactions", len(results.Receipts), queued)
+	}
+	return results.Receipts, err
+}
+
+// Heartbeat queues the heartbeats that are due from these validators, as their nodes would.
+func (b *blocks) Heartbeat(validators ...sign.PrivateKey) {
+	b.t.Helper()
+	for _, key := range validators {
+		raw, err := b.proposer.(ledger.Heartbeating[kvledger.State]).Heartbeat(b.t.Context(), b.pending, key)
+		b.must("signing a heartbeat", err)
+		if raw != nil {
+			_ = b.enqueue(raw) // refused only just before an upgrade, which counts as a heartbeat
+		}
+	}
 }
 
 // Submit is like Send for a transaction that is signed already.
 func (b *blocks) Submit(raw []byte) (kvledger.Receipt, error) {
 	b.t.Helper()
-	tx, err := b.proposer.Parse(raw)
-	if err == nil {
-		_, err = b.proposer.Check(b.state, tx)
-	}
-	if err != nil {
+	if err := b.enqueue(raw); err != nil {
 		return kvledger.Receipt{}, err
 	}
-	b.extend(1, tx)
+	b.extend(1)
 	return kvledger.ReceiptOf(b.last, chain.HashOf(raw))
 }
 
@@ -99,7 +143,7 @@ func (b *blocks) Accuse(offender sign.PublicKey) (kvledger.Receipt, error) {
 	return b.Submit(b.proposer.(ledger.Slashing).EvidenceTransaction(ledger.Evidence{Offender: offender}))
 }
 
-// Advance adds an empty block, d after the last one and at least one slot.
+// Advance adds a block, d after the last one and at least one slot. It holds only what is queued.
 func (b *blocks) Advance(d time.Duration) {
 	b.t.Helper()
 	b.extend(chain.Slot(max(d/b.genesis.SlotLength, 1)))

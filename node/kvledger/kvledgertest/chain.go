@@ -28,7 +28,10 @@ func withAccounts(g kvledger.Genesis) kvledger.Genesis {
 
 // Chain is a chain without nodes, whose slots last one second.
 type Chain[T any] struct {
-	Fee uint64 // of the transactions that Send signs
+	// These go into the Envelope of each transaction that Send or Queue signs.
+	Fee     uint64
+	Budget  uint32
+	Expires int64
 
 	*blocks
 	app kvledger.App[T]
@@ -59,9 +62,25 @@ func attach[T any](b *blocks, app kvledger.App[T]) *Chain[T] {
 // receipt, or the error by which a node would refuse the transaction.
 func (c *Chain[T]) Send(key sign.PrivateKey, tx T) (kvledger.Receipt, error) {
 	c.t.Helper()
-	raw, err := c.app.Sign(c.envelope(key, c.Fee), tx)
+	raw, err := c.sign(key, tx)
 	if err != nil {
 		return kvledger.Receipt{}, err
 	}
 	return c.Submit(raw)
+}
+
+// Queue is like Send, but keeps the transaction for the next block, as a mempool would. Commit makes
+// that block and returns the receipts.
+func (c *Chain[T]) Queue(key sign.PrivateKey, tx T) error {
+	c.t.Helper()
+	raw, err := c.sign(key, tx)
+	if err != nil {
+		return err
+	}
+	return c.enqueue(raw)
+}
+
+func (c *Chain[T]) sign(key sign.PrivateKey, tx T) ([]byte, error) {
+	e := kvledger.Envelope{Genesis: c.genesis.Hash(), Key: key, Nonce: c.nextNonce(key), Fee: c.Fee, Budget: c.Budget, Expires: c.Expires}
+	return c.app.Sign(e, tx)
 }

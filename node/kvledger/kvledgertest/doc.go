@@ -2,7 +2,9 @@
 //
 // A [Chain] executes transactions without a network. [Simulate] runs whole nodes in the simulator,
 // under crashes, partitions and packet loss. Both execute every block more than once, and so notice
-// an application that is not deterministic.
+// results that depend on map order, randomness or a global variable, if two runs happen to differ. All
+// runs share one machine and one moment, so they miss the use of its clock, time zone or environment.
+// docs/guides/deterministic-execution.md has a linter's settings for those.
 //
 // # Concurrency
 //

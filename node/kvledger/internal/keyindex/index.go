@@ -162,3 +162,22 @@ func (x Index) seek(id, from string) (keys []string) {
 	}
 	return keys
 }
+
+// SeekBelow returns the next few keys that are below to, in descending order. It returns none at the end.
+func (x Index) SeekBelow(to string) []string { return x.seekBelow(rootID, to) }
+
+func (x Index) seekBelow(id, to string) (keys []string) {
+	n := x.load(id)
+	end, _ := n.find(to)
+	if n.branch {
+		end++ // the child that covers the bound may have lower keys
+	}
+	for _, it := range slices.Backward(n.items[:end]) {
+		if !n.branch {
+			keys = append(keys, it.key)
+		} else if keys = x.seekBelow(it.child, to); keys != nil {
+			break
+		}
+	}
+	return keys
+}

@@ -1,0 +1,34 @@
+package kvledger
+
+import (
+	"cmp"
+	"log/slog"
+	"sync"
+
+	"github.com/synodkit/synod/chain"
+)
+
+const bugLogPause = 60 // seconds of block time
+
+// bugLog reports the failures that show a bug in the application. Any sender may be able to repeat
+// one, so it pauses after each line, and the next line counts what was left out.
+type bugLog struct {
+	logger *slog.Logger
+
+	mu         sync.Mutex
+	resumeAt   int64
+	suppressed uint64
+}
+
+func (l *bugLog) report(block head, tx chain.Hash, cause error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if block.Time < l.resumeAt {
+		l.suppressed++
+		return
+	}
+	cmp.Or(l.logger, slog.Default()).Error("the application has a bug",
+		"height", uint64(block.Height), "tx", tx.String(), "suppressed", l.suppressed, "cause", withStack(cause).Error())
+	l.resumeAt = block.Time + bugLogPause
+	l.suppressed = 0
+}

@@ -1,0 +1,116 @@
+package kvledger
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+)
+
+const (
+	heartbeatMax = 365 * 24 * 60 * 60 // seconds; it also catches a time.Duration
+	// A heartbeat is stale once its block is older than the interval and so many blocks deep. Time
+	// alone would let none arrive where blocks are slow or pipelined.
+	heartbeatDepthMax = 16
+)
+
+// heartbeat names the newest block that a validator's node has executed.
+type heartbeat struct {
+	height chain.BlockNo
+	time   int64
+}
+
+func heartbeatDomain(genesis chain.Hash) sign.Domain {
+	return sign.Domain{Kind: "kvledger/heartbeat", Version: 1, Genesis: genesis}
+}
+
+// LastSeen returns the time of the block with a validator's last heartbeat (see App.Heartbeat). Getting
+// a seat counts as one, and so does having one in the first block of a version. It returns the zero
+// Time for a key that has had no seat, and for all validators of a chain without heartbeats.
+func (c *Context) LastSeen(validator sign.PublicKey) time.Time {
+	c.spend(readCost)
+	at, found := c.draft.lastSeen(validator)
+	if !found {
+		return time.Time{}
+	}
+	return time.Unix(at, 0).UTC()
+}
+
+func (d *draft) lastSeen(validator sign.PublicKey) (at int64, found bool) {
+	at, size := binary.Varint([]byte(d.Get(seenPrefix + string(validator[:]))))
+	return at, size > 0
+}
+
+func (d *draft) markSeen(validator sign.PublicKey) {
+	switch key := seenPrefix + string(validator[:]); {
+	case d.heartbeats:
+		d.Set(key, string(binary.AppendVarint(nil, d.head.Time)))
+	case d.head.Rules > 0:
+		d.Set(key, "") // an earlier version may have had heartbeats
+	}
+}
+
+func (d *draft) markAllSeen() {
+	for _, v := range d.stake.Wanted {
+		d.markSeen(v.Key)
+	}
+}
+
+// checkDue returns nil if a key may send a heartbeat for a block with that time.
+func (r *rules) checkDue(d *draft, validator sign.PublicKey, at int64) error {
+	if r.heartbeat == 0 {
+		return Refusal("this chain takes no heartbeats")
+	}
+	if (ledger.Epoch{Validators: d.stake.Wanted}).WeightOf(validator) == 0 {
+		return refusef("key %v is no validator", validator)
+	}
+	if seen, _ := d.lastSeen(validator); at < seen+r.heartbeat {
+		return refusef("the heartbeat has time %d, and the next is due at %d", at, seen+r.heartbeat)
+	}
+	return nil
+}
+
+// admitHeartbeat allows one that is slightly early, since a mempool may get it before the block
+// that it names. A block also checks [heartbeat.precedes].
+func (r *rules) admitHeartbeat(d *draft, validator sign.PublicKey, h heartbeat) error {
+	switch err := r.checkDue(d, validator, h.time); {
+	case err != nil:
+		return err
+	case h.height > d.head.Height+heartbeatDepthMax || h.time >= d.head.Time+r.heartbeat:
+		return refusef("the heartbeat is early: it names block %d at time %d", h.height, h.time)
+	case h.height+heartbeatDepthMax < d.head.Height && h.time < d.head.Time-r.heartbeat:
+		return refusef("the heartbeat is stale: it names block %d at time %d", h.height, h.time)
+	}
+	d.markSeen(validator)
+	return nil
+}
+
+func (h heartbeat) precedes(block head) bool { return h.height < block.Height && h.time <= block.Time }
+
+// Heartbeat implements ledger.Heartbeating.
+func (l *chainLedger) Heartbeat(ctx context.Context, s State, key sign.PrivateKey) ([]byte, error) {
+	r := l.rules.of(s.head.Version)
+	if r == nil {
+		return nil, nil
+	}
+	validator := key.Public()
+	due := false
+	err := s.View(func(c *Context) error {
+		due = s.missing == nil && r.checkDue(c.draft, validator, s.head.Time) == nil
+		return nil
+	})
+	if !due {
+		return nil, err
+	}
+	b := cbor.AppendBytes(cbor.AppendArray(nil, heartbeatItems), validator[:])
+	b = cbor.AppendInt(cbor.AppendUint(b, uint64(s.head.Height)), s.head.Time)
+	signature, err := heartbeatDomain(l.domain.Genesis).SignContext(ctx, key, b)
+	if err != nil {
+		return nil, err
+	}
+	return cbor.AppendBytes(b, signature), nil
+}

@@ -1,0 +1,86 @@
+package kvledger
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/synodkit/synod/internal/roundtrip"
+	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
+)
+
+// schema describes a Table.
+type schema struct {
+	name       string
+	key, value reflect.Type
+	others     []reflect.Type // of the values in other versions
+}
+
+func (s schema) check() error {
+	_, err := keycodec.Append(nil, reflect.New(s.key).Elem())
+	if err = cmp.Or(checkTableName(s.name), err, roundtrip.CheckType(s.value)); err != nil {
+		return fmt.Errorf("table %q: %w", s.name, err)
+	}
+	return nil
+}
+
+// listing holds App.Tables by name.
+type listing map[string]schema
+
+func (l listing) has(s schema) bool {
+	listed := l[s.name]
+	return listed.key == s.key && listed.value == s.value
+}
+
+// listTables checks App.Tables, and sets r.listed if the rules enforce them.
+func (r *rules) listTables() error {
+	all := listing{}
+	for i, t := range r.tables {
+		if t == nil {
+			return fmt.Errorf("App.Tables[%d] is nil", i)
+		}
+		s := t.schema()
+		if err := s.check(); err != nil {
+			return err
+		}
+		if _, twice := all[s.name]; twice && !all.has(s) {
+			return fmt.Errorf("App.Tables has table %q with two types; list only that of this version", s.name)
+		}
+		all[s.name] = s
+	}
+	if r.level > 0 {
+		r.listed = all
+	}
+	return nil
+}
+
+// servedTables returns the tables of all versions, newest first, as far as queries can tell them apart.
+func (r *rules) servedTables() (served []Queryable) {
+	for ; r != nil; r = r.previous {
+		for _, t := range r.tables {
+			s := t.schema()
+			hidden := slices.ContainsFunc(served, func(other Queryable) bool {
+				newer := other.schema()
+				return newer.name == s.name && (newer.key != s.key || newer.value == s.value)
+			})
+			if !hidden {
+				served = append(served, t)
+			}
+		}
+	}
+	return served
+}
+
+// openListed opens a table for the application, which may use only the listed ones.
+func openListed(c *Context, s schema) entries {
+	t := openTable(c, s.name)
+	switch d := c.draft; {
+	case d.listed == nil || d.listed.has(s):
+	case d.unlisted != nil:
+		d.unlisted[s.name] = true
+	default:
+		t.badEncoding("App.Tables does not list it with these types", fmt.Errorf("Table[%v, %v]", s.key, s.value))
+	}
+	return t
+}

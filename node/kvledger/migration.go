@@ -1,0 +1,87 @@
+package kvledger
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"runtime"
+	"strings"
+
+	"github.com/synodkit/synod/node/kvledger/internal/keycodec"
+)
+
+// sampledEntries is how much is decoded of a table whose types seem unchanged. A struct that was
+// edited in place changes in App.Previous too, so only the stored entries show the difference.
+const sampledEntries = 100
+
+// checkUpgrade refuses the mistakes in an upgrade that show without the state.
+func (r *rules) checkUpgrade() error {
+	if r.level == 0 || r.previous == nil {
+		return nil
+	}
+	if r.repeatsMigration() {
+		return errors.New("App.Migrate is that of the version before, and would run again; make the version with App.Next")
+	}
+	for _, t := range r.previous.tables {
+		old := t.schema()
+		if now, ok := r.listed[old.name]; ok && !keycodec.SameLayout(old.key, now.key) {
+			return fmt.Errorf("table %q had keys of type %v, so keys of type %v need another name", old.name, old.key, now.key)
+		}
+	}
+	return nil
+}
+
+// repeatsMigration reports whether Migrate was copied from the version before. Two closures of one
+// function literal count as copies, unless App.Next has cleared the field between them.
+func (r *rules) repeatsMigration() bool {
+	if r.migrate == nil || r.previous.migrate == nil {
+		return false
+	}
+	now, before := reflect.ValueOf(r.migrate), reflect.ValueOf(r.previous.migrate)
+	return now == before || !r.madeByNext && sourceOf(now) == sourceOf(before)
+}
+
+// sourceOf identifies a function's text. Its address would not, since inlining duplicates literals.
+func sourceOf(function reflect.Value) string {
+	f := runtime.FuncForPC(function.Pointer())
+	if strings.HasSuffix(f.Name(), "-fm") { // a method value has no line
+		return f.Name()
+	}
+	file, line := f.FileLine(f.Entry())
+	return fmt.Sprintf("%s:%d", file, line)
+}
+
+// enterVersion runs App.Migrate, and checks the tables that it leaves.
+func (r *rules) enterVersion(c *Context) error {
+	d := c.draft
+	d.head.Version = r.version
+	d.head.UpgradeAt = 0
+	d.markAllSeen() // the version before may have had no heartbeats
+	d.unlisted = map[string]bool{}
+	if r.migrate != nil {
+		if err := r.migrate(c); err != nil {
+			return err
+		}
+	}
+	r.checkEntries(c, func(s schema) bool { return d.unlisted[s.name] || r.previous == nil || !r.previous.listed.has(s) })
+	d.unlisted = nil
+	return nil
+}
+
+// checkEntries decodes each table that may have changed, and the first entries of the others.
+func (r *rules) checkEntries(c *Context, mayHaveChanged func(schema) bool) {
+	if r.level == 0 {
+		return
+	}
+	for _, t := range r.tables {
+		s := t.schema()
+		table := openTable(c, s.name)
+		whole := mayHaveChanged(s)
+		decoded := 0
+		table.scan(span{}, reflect.New(s.key).Interface(), func(raw string) bool {
+			table.decodeValue(raw, reflect.New(s.value).Interface())
+			decoded++
+			return whole || decoded < sampledEntries
+		})
+	}
+}
