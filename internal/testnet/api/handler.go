@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"reflect"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -48,6 +50,13 @@ type Extra struct {
 
 	// Routes are served and described beside the handler's own.
 	Routes []Route
+
+	// Public leaves out the routes that are not public.
+	Public bool
+	// Subscribers bounds the clients of /events. The default is 64.
+	Subscribers int
+	// Submitting is shared by the handlers of one node, so that only one takes a transaction as new.
+	Submitting *sync.Map
 }
 
 const (
@@ -63,13 +72,19 @@ type handler struct {
 	lists       limit
 	subscribers limit
 	heartbeat   time.Duration
-	submitting  sync.Map // hashes of the transfers in submitNew
+	submitting  *sync.Map // hashes of the transfers in submitNew
 }
 
 // NewHandler answers for one node.
 func NewHandler(n Node, extra Extra) http.Handler {
-	h := &handler{node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), subscribers: newLimit(subscribersMax), heartbeat: heartbeat}
+	h := &handler{
+		node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), heartbeat: heartbeat,
+		subscribers: newLimit(cmp.Or(extra.Subscribers, subscribersMax)), submitting: cmp.Or(extra.Submitting, new(sync.Map)),
+	}
 	routes, mux := h.routes(extra), http.NewServeMux()
+	if extra.Public {
+		routes = slices.DeleteFunc(routes, func(r Route) bool { return !r.Public })
+	}
 	for _, r := range append(routes, describing(routes)...) {
 		bodyMax := int64(0)
 		if strings.HasPrefix(r.Pattern, http.MethodPost) {
@@ -82,7 +97,7 @@ func NewHandler(n Node, extra Extra) http.Handler {
 
 func (h *handler) routes(extra Extra) []Route {
 	withTx := reflect.TypeFor[txFailure]()
-	routes := []Route{
+	public := []Route{
 		JSON("GET /status", "Height, tip, peers and mempool", func(r *http.Request) (Status, error) { return stm.Query(r.Context(), h.node.Status) }),
 		{Pattern: "GET /events", Summary: "The status after each change", Media: eventsType, Handler: h.events},
 		{Pattern: "GET /chain", Summary: "Blocks of the selected chain", Query: []string{"from", "limit"}, Body: reflect.TypeFor[Blocks](), Handler: h.lists.guard(h.chain)},
@@ -91,14 +106,16 @@ func (h *handler) routes(extra Extra) []Route {
 		JSON("GET /account/{address}", "Balance and next nonce", func(r *http.Request) (Account, error) {
 			return h.node.Account(r.Context(), r.PathValue("address"))
 		}),
+	}
+	if node, ok := h.node.(BatchSubmitter); ok {
+		public = append(public, h.batchRoute(node))
+	}
+	routes := []Route{
 		{Pattern: "GET /metrics", Summary: "Prometheus metrics", Media: "text/plain", Handler: extra.Metrics.ServeHTTP},
 		{Pattern: "GET /debug/scopes", Summary: "The tree of running tasks", Media: "text/plain", Handler: func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "text/plain; charset=utf-8")
 			_ = extra.Scopes(w) // the client's connection is all that can fail
 		}},
-	}
-	if node, ok := h.node.(BatchSubmitter); ok {
-		routes = append(routes, h.batchRoute(node))
 	}
 	if extra.Checkpoint != nil {
 		routes = append(routes, Route{
@@ -106,7 +123,7 @@ func (h *handler) routes(extra Extra) []Route {
 			Handler: newLimit(checkpointsMax).guard(serveCheckpoint(extra.Checkpoint)),
 		})
 	}
-	return append(routes, extra.Routes...)
+	return slices.Concat(Public(public...), routes, extra.Routes)
 }
 
 // limit bounds how many requests of a kind are under way; one more is refused, not queued.
@@ -115,13 +132,16 @@ type limit struct {
 	free *gate.Semaphore
 }
 
+// underWay ends the text of a refusal by a limit.
+const underWay = " are under way already"
+
 func newLimit(max int) limit { return limit{max, gate.NewSemaphore(max)} }
 
 // enter takes a place, which the caller must release.
 func (l limit) enter(ctx context.Context) error {
 	entered, err := stm.Query(ctx, func(tx *stm.Tx) bool { return l.free.TryAcquire(tx, 1) })
 	if err == nil && !entered {
-		err = fmt.Errorf("%d such requests are under way already", l.max)
+		err = fmt.Errorf("%d such requests%s", l.max, underWay)
 	}
 	return err
 }

@@ -22,6 +22,7 @@ type Route struct {
 	Body    reflect.Type // of a JSON response
 	Media   string       // type of any other response
 	Failure reflect.Type // of a JSON error that says more than its reason
+	Public  bool         // a public port serves it too
 	Handler http.HandlerFunc
 }
 

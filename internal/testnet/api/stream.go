@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"net/http"
@@ -10,8 +11,8 @@ import (
 	"github.com/synodkit/synod/env"
 )
 
-// StreamsMax is how many responses of unbounded length a node serves at once.
-const StreamsMax = subscribersMax + checkpointsMax
+// StreamsMax returns how many responses of unbounded length a handler serves at once, given Extra.Subscribers.
+func StreamsMax(subscribers int) int { return cmp.Or(subscribers, subscribersMax) + checkpointsMax }
 
 // LimitStreams refuses requests for /events and /checkpoint with 503 while max of them are under way.
 func LimitStreams(max int, next http.Handler) http.Handler {

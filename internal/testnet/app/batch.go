@@ -42,7 +42,7 @@ func (n *Node) SubmitBatch(ctx context.Context, raws [][]byte) []error {
 
 func (n *Node) awaitShortBacklog(ctx context.Context, deadline time.Time) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		switch pending, limit := n.pool.Stats(tx).SizeBytes, n.blockBytes; {
+		switch pending, limit := n.backlog(tx), n.blockBytes; {
 		case pending <= limit:
 			return nil
 		case env.Reached(tx, deadline):

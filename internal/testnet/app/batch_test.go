@@ -42,7 +42,7 @@ func (p *backloggedPool) SubmitBatch(_ context.Context, raws [][]byte) []mempool
 func TestBatchesWaitAndAreRefusedUnderOverload(t *testing.T) {
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		p, batch := &backloggedPool{bytes: 101}, [][]byte{{1}, {2}}
-		n := &Node{Core: emptyChain{}, pool: p, blockBytes: 100, batches: gate.NewSemaphore(batchesMax)}
+		n := &Node{Core: emptyChain{}, pool: p, lane: heldLane{}, blockBytes: 100, batches: gate.NewSemaphore(batchesMax)}
 		for range batchesMax + 1 { // a refusal must return its permit
 			began := env.Now(ctx)
 			assert.ErrorIs(t, n.SubmitBatch(ctx, batch)[1], mempool.ErrFull)
@@ -54,6 +54,12 @@ func TestBatchesWaitAndAreRefusedUnderOverload(t *testing.T) {
 		assert.NoError(t, n.batches.Acquire(ctx, batchesMax))
 		assert.ErrorContains(t, n.SubmitBatch(ctx, batch)[1], "under way")
 		assert.Equal(t, len(batch), p.submitted)
+		assert.NoError(t, n.Public().batches.Acquire(ctx, batchesMax), "the public has its own places")
+
+		p.bytes = 1000
+		n.lane = heldLane{bytes: 900}
+		assert.NoError(t, n.awaitShortBacklog(ctx, env.Now(ctx)))
+		assert.ErrorIs(t, n.Public().awaitShortBacklog(ctx, env.Now(ctx)), mempool.ErrFull)
 		return nil
 	}).Err)
 }
@@ -85,3 +91,11 @@ func TestOnlyARetryIsRefusedAsIncluded(t *testing.T) {
 	_, err = n.Submit(t.Context(), []byte{1})
 	require.ErrorAs(t, err, new(*api.IncludedError))
 }
+
+// heldLane holds so many bytes.
+type heldLane struct {
+	lane
+	bytes int
+}
+
+func (l heldLane) Held(*stm.Tx) (count, bytes int) { return 0, l.bytes }

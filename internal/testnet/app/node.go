@@ -152,9 +152,11 @@ type Node struct {
 	Chain Chain
 
 	pool         pool
+	lane         lane // of public clients
+	public       bool // see Public
 	batches      *gate.Semaphore
 	pastLookups  *gate.Semaphore
-	searched     stm.Var[[]chain.Tip] // see searchedBlocks
+	searched     *stm.Var[[]chain.Tip] // see searchedBlocks
 	blockBytes   int
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil

@@ -7,6 +7,7 @@ import (
 	"math"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/fault"
 	"github.com/synodkit/synod/mempool"
@@ -27,7 +28,7 @@ func (n *Node) submit(ctx context.Context, raws [][]byte) []error {
 		}
 	}
 	before, _ := stm.Query(ctx, n.Core.Tip) // fails only with ctx, and then so does the submission
-	for i, r := range n.pool.SubmitBatch(ctx, fresh) {
+	for i, r := range n.admit(ctx, fresh) {
 		if errors.Is(r.Err, mempool.ErrMalformed) || errors.Is(r.Err, mempool.ErrRefused) {
 			r.Err = &api.InvalidError{Reason: reason(r.Err)}
 		} else if r.Err == nil {
@@ -86,6 +87,9 @@ func (n *Node) Tx(tx *stm.Tx, id chain.Hash) api.Tx {
 	}
 	if s.Err != nil {
 		t.Reason = fmt.Sprint(reason(s.Err))
+		if n.public && (s.Stage == mempool.Unknown || errors.Is(s.Err, ledger.ErrLocal)) { // the node has failed
+			t.Reason = api.PublicReason(t.Reason)
+		}
 	}
 	switch s.Stage {
 	case mempool.Pending:

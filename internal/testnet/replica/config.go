@@ -62,6 +62,11 @@ type Config struct {
 	Faults  *fault.Injector
 	AnyHTTP bool // take any port of loopback if HTTP cannot be bound
 
+	PublicHTTP  string   // host:port of a second interface, for wallets and light clients; empty is none
+	Public      bool     // HTTP is such an interface itself
+	Hosts       []string // as in api.AllowHosts, if HTTP is on loopback; empty leaves the check to the App's defaults
+	Subscribers int      // as in api.Extra, for each interface
+
 	listed int            // api.TransfersMax, which tests lower
 	limits mempool.Limits // tests lower them
 }

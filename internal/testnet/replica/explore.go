@@ -10,12 +10,15 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// explorerRoutes returns the routes that explain the ledger and the rules.
+func (r *Replica) ledgerRoute() api.Route {
+	return api.JSON("GET /ledger", "The ledger's name, tables and address fields", func(*http.Request) (api.Ledger, error) {
+		return r.cfg.App.Ledger(), nil
+	})
+}
+
+// explorerRoutes returns the routes that explain the rules.
 func (r *Replica) explorerRoutes(n *app.Node) []api.Route {
 	return []api.Route{
-		api.JSON("GET /ledger", "The ledger's name, tables and address fields", func(*http.Request) (api.Ledger, error) {
-			return r.cfg.App.Ledger(), nil
-		}),
 		api.JSON("GET /waits", "The condition that blocks each consensus rule", func(req *http.Request) ([]api.Wait, error) {
 			return r.timeline.Waits(req.Context())
 		}),

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net/http"
 	"net/netip"
 	"os"
 	"strings"
+	"sync"
 
 	"github.com/libp2p/go-libp2p/core/host"
 
@@ -44,7 +44,7 @@ type transport interface {
 type Replica struct {
 	cfg      Config
 	scope    *registry.Scope
-	listener *Listener
+	ports    []*port
 	store    store.Store
 	network  transport
 	peers    *peers.Ledger
@@ -55,9 +55,10 @@ type Replica struct {
 	health   *health.Monitor
 	meter    meter.Meter
 	timeline *timeline.Recorder
-	spans    *tracing.Provider      // nil without Config.OTLP
-	node     *stm.Var[*app.Node]    // nil until it runs
-	routes   *stm.Var[http.Handler] // the same
+	spans    *tracing.Provider   // nil without Config.OTLP
+	node     *stm.Var[*app.Node] // nil until it runs
+
+	submitting sync.Map // as in api.Extra
 }
 
 // Listen opens what the node needs in s. Both sockets are bound when it returns.
@@ -68,16 +69,15 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	}
 	r := &Replica{
 		cfg: cfg, scope: s, genesis: cfg.Genesis.Hash(), metrics: newMetrics(),
-		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name), routes: stm.NewVar[http.Handler](nil),
+		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name),
 	}
 	r.watchHealth(ctx)
 	if err := r.exportSpans(ctx); err != nil {
 		return nil, err
 	}
-	if r.listener, err = ListenHTTP(s, cfg.HTTP, cfg.AnyHTTP, cfg.Sharers); err != nil {
+	if err := r.listenHTTP(); err != nil {
 		return nil, err
 	}
-	r.url = r.listener.URL()
 	if r.store, err = openStore(s, cfg); err != nil {
 		return nil, err
 	}
@@ -95,7 +95,9 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 
 // Start runs the node, which keeps connected to the given addresses, and answers over HTTP.
 func (r *Replica) Start(ctx context.Context, dial []string) error {
-	r.listener.Serve(r.scope, api.AllowOrigins(r.cfg.CORS, http.HandlerFunc(r.serveHTTP)))
+	for _, p := range r.ports {
+		r.serve(p)
+	}
 	links := app.Links{
 		Dial: dial, Targets: r.cfg.Targets, Join: r.cfg.Join, Replaying: r.logReplay, PublicUpload: r.cfg.PublicUpload,
 		JoinValidators: r.cfg.JoinValidators, JoinBlock: r.cfg.JoinBlock, JoinBlockFrom: r.cfg.JoinBlockFrom, CatchUp: r.cfg.CatchUp,
@@ -120,8 +122,10 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 	}
 	promsink.Poll(r.metrics, func() (meter.Totals, error) { return r.meter.Totals(), nil })
 	r.metrics.watch(n, r.store)
-	handler := r.handler(n)
-	return stm.Do(ctx, func(tx *stm.Tx) error { r.routes.Set(tx, handler); return nil })
+	for _, p := range r.ports {
+		p.routes.Store(ctx, r.handler(n, p.public))
+	}
+	return nil
 }
 
 // locate says where the store is that an error is about.

@@ -15,12 +15,20 @@ import (
 )
 
 // handler returns the node's HTTP interface.
-func (r *Replica) handler(n *app.Node) http.Handler {
-	routes := slices.Concat(chainRoutes(n), r.healthRoutes(n), r.explorerRoutes(n))
+func (r *Replica) handler(n *app.Node, public bool) http.Handler {
+	var answering api.Node = served{n, r}
+	if public {
+		n = n.Public()
+		answering = publiclyServed{served{n, r}}
+	}
+	routes := slices.Concat(api.Public(chainRoutes(n)...), api.Public(r.ledgerRoute(), r.healthRoute(), r.readyRoute()), r.healthRoutes(n), r.explorerRoutes(n))
 	if r.cfg.Pprof != nil {
 		routes = append(routes, api.Route{Pattern: "GET /debug/pprof/{profile...}", Summary: "Go profiles", Media: "application/octet-stream", Handler: r.cfg.Pprof})
 	}
-	h := api.NewHandler(served{n, r}, api.Extra{Metrics: r.metrics.handler, Scopes: r.Dump, Checkpoint: r.Checkpoint, Routes: routes})
+	h := api.NewHandler(answering, api.Extra{
+		Metrics: r.metrics.handler, Scopes: r.Dump, Checkpoint: r.Checkpoint, Routes: routes,
+		Public: public, Subscribers: r.cfg.Subscribers, Submitting: &r.submitting,
+	})
 	if r.cfg.Faults == nil {
 		return h
 	}
@@ -91,8 +99,6 @@ func (r *Replica) healthRoute() api.Route {
 
 func (r *Replica) healthRoutes(n *app.Node) []api.Route {
 	return []api.Route{
-		r.healthRoute(),
-		r.readyRoute(),
 		r.conditionsRoute(),
 		api.JSON("GET /consensus", "Round, leader, votes and missing voters", func(req *http.Request) (api.Consensus, error) {
 			return stm.Query(req.Context(), n.Consensus)

@@ -3,6 +3,7 @@ package replica
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/http"
 	"sync"
@@ -45,6 +46,16 @@ func ListenHTTP(s *registry.Scope, address string, anyPort bool, servers int) (*
 	return h.Value(), nil
 }
 
+// fitSubscribers makes room for so many streams, and as many other connections. Call it before Serve.
+func (b *Listener) fitSubscribers(subscribers, servers int) error {
+	if most := filesMax() / 4 / servers / 2; subscribers > most {
+		return fmt.Errorf("--subscribers %d: want at most %d, or raise the limit on open files, which is %d", subscribers, most, filesMax())
+	}
+	b.subscribers = subscribers
+	b.free = make(chan struct{}, max(cap(b.free), 2*api.StreamsMax(subscribers)))
+	return nil
+}
+
 // URL returns the base URL of the server.
 func (b *Listener) URL() string { return "http://" + b.Addr().String() }
 
@@ -52,7 +63,7 @@ func (b *Listener) URL() string { return "http://" + b.Addr().String() }
 func (b *Listener) Serve(s *registry.Scope, handler http.Handler) {
 	s.Go("http", func(ctx context.Context) error {
 		// Streams and keep-alive clients together must leave a connection for probes and other clients.
-		streams := min(cap(b.free)/2, api.StreamsMax)
+		streams := min(cap(b.free)/2, api.StreamsMax(b.subscribers))
 		handler := api.LimitStreams(streams, handler)
 		server := api.NewServer(ctx, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if len(b.free) >= cap(b.free)-streams {
@@ -85,6 +96,8 @@ type Listener struct {
 	free   chan struct{}
 	once   sync.Once
 	closed chan struct{}
+
+	subscribers int // 0 is the default
 }
 
 // Accept waits for a place, then for a connection.

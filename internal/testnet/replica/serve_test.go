@@ -81,7 +81,7 @@ func TestStreamsLeaveConnectionsForOtherRequests(t *testing.T) {
 			require.NoError(t, err)
 			return res.StatusCode
 		}
-		limit := cap(r.listener.free)
+		limit := cap(r.ports[0].free)
 		for range limit / 2 {
 			require.Equal(t, http.StatusOK, get("/events"))
 		}

@@ -18,11 +18,11 @@ var errStarting = errors.New("the node is starting: state sync or the replay of 
 
 // serveHTTP also answers before the node runs, so that a supervisor does not kill it during a long
 // state sync. Probes are answered at once. Other requests wait, since most starts are short.
-func (r *Replica) serveHTTP(w http.ResponseWriter, req *http.Request) {
+func (r *Replica) serveHTTP(p *port, w http.ResponseWriter, req *http.Request) {
 	until := env.Now(req.Context()).Add(startWait)
 	probe := api.IsProbe(req.URL.Path)
 	routes, _ := stm.Query(req.Context(), func(tx *stm.Tx) http.Handler { // nil if the request has ended
-		routes := r.routes.Get(tx)
+		routes := p.routes.Get(tx)
 		tx.Check(routes != nil || probe || env.Reached(tx, until))
 		return routes
 	})
@@ -31,9 +31,9 @@ func (r *Replica) serveHTTP(w http.ResponseWriter, req *http.Request) {
 		routes.ServeHTTP(w, req)
 	case req.URL.Path == "/health":
 		r.healthRoute().Handler(w, req)
-	case req.URL.Path == "/conditions":
+	case req.URL.Path == "/conditions" && !p.public:
 		r.conditionsRoute().Handler(w, req)
-	case req.URL.Path == "/metrics":
+	case req.URL.Path == "/metrics" && !p.public:
 		r.metrics.handler.ServeHTTP(w, req)
 	default:
 		api.Unavailable(w, cmp.Or(stm.Do(req.Context(), r.health.Ready), errStarting))

@@ -17,4 +17,9 @@ type Defaults struct {
 	Variants map[string]string
 	// RequireEra is recovery.Config.RequireEra for store restore: it asks for --era instead of guessing.
 	RequireEra bool
+	// CheckHost makes an HTTP interface on loopback refuse /checkpoint, /peers and /debug/ to a request
+	// with a foreign Host, also without --http-host.
+	CheckHost bool
+	// ExclusiveSigner is the default of signer --exclusive, which refuses copies of a validator's store.
+	ExclusiveSigner bool
 }

@@ -35,6 +35,8 @@ type nodeOptions struct {
 	trusted     chain.Hash
 	joinBlock   string
 	trustPeriod time.Duration
+	publicHTTP  string
+	public      bool
 
 	// For a parent process.
 	untilStdin bool
@@ -66,6 +68,8 @@ func (p *program) newNode() *cobra.Command {
 	})
 	f.StringVar(&o.joinBlock, "join-block", "", "take a snapshot only if it leads to the block with this `hash`, or to the tip of the node at this URL")
 	f.DurationVar(&o.trustPeriod, "trust-period", 0, "require --join-block for a snapshot once the last final block is older than this (default: no limit)")
+	f.StringVar(&o.publicHTTP, "public-http", "", "host:port of a second HTTP interface that serves only wallets and light clients, and where fees compete")
+	f.BoolVar(&o.public, "public", false, "make --http an interface like --public-http, without metrics, peers or checkpoints")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
 	f.StringVar(&o.faults, "faults", "", "the first faults as JSON; standard input gives later ones, and only --peer is dialled")
 	f.BoolVar(&o.anyHTTP, "any-http", false, "take any HTTP port if the given one is in use")
@@ -102,6 +106,8 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		Listen: n.Config.Listen, HTTP: n.Config.HTTP, AnyHTTP: o.anyHTTP, Transport: libp2p.Transport(n.Config.Transport), JoinValidators: o.trusted,
 	})
 	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join && !o.catchUp}
+	cfg.Public = o.public
+	cfg.PublicHTTP = strings.TrimPrefix(o.publicHTTP, "http://")
 	if err := o.pinBlock(ctx, &cfg); err != nil {
 		return err
 	}
@@ -170,7 +176,7 @@ func (p *program) serveNode(ctx context.Context, s *registry.Scope, n home.Node,
 	if err := r.Start(ctx, n.Config.Peers); err != nil {
 		return err
 	}
-	line := up.Ready{Name: cfg.Name, PID: os.Getpid(), HTTP: r.URL(), Address: r.Address()}
+	line := up.Ready{Name: cfg.Name, PID: os.Getpid(), HTTP: r.URL(), Address: r.Address(), PublicHTTP: r.PublicURL()}
 	if err := json.NewEncoder(p.stdout).Encode(line); err != nil {
 		return err
 	}

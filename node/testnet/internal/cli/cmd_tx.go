@@ -50,7 +50,8 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 	var o sendOptions
 	cmd := &cobra.Command{
 		Use: action.Name, Short: action.Summary, Args: noArguments,
-		Long: action.Summary + "\n\nExit status 0 means that the transaction is durable on the node or, with --wait, in a block without a failed receipt.",
+		Long: action.Summary + "\n\nExit status 0 means that the transaction is durable on the node or, with --wait, in a block without a failed receipt.\n" +
+			"A public port may drop a transaction that it has accepted, so use --wait there.",
 	}
 	o.flags(cmd)
 	draft := p.draftFlags(cmd, action)

@@ -47,6 +47,16 @@ func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	f.StringVar(&s.OTLP, "otlp", tracing.FromEnv(os.Getenv), "export OpenTelemetry spans to this OTLP/HTTP URL")
 	f.Uint32Var(&s.PublicUpload, "public-upload", 0, "cap the upload to all peers but validators and configured ones, in `bytes` per second (default: no cap)")
 	f.BoolVar(&s.Pprof, "pprof", false, "serve Go profiles at /debug/pprof/")
+	f.Uint16Var(&s.Subscribers, "subscribers", 0, "how many clients may follow /events on each HTTP port (default: 64)")
+	f.Func("http-host", "on loopback, serve /checkpoint, /peers and /debug/ only under localhost and this `name`; may be repeated", func(list string) error {
+		for host := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
+			if err := api.CheckHost(host); err != nil {
+				return err
+			}
+			s.Hosts = append(s.Hosts, host)
+		}
+		return nil
+	})
 	f.Func("cors", "let web pages from this `origin` call the HTTP interface; may be repeated, or * for all", func(list string) error {
 		for text := range strings.FieldsFuncSeq(list, func(r rune) bool { return r == ',' }) {
 			origin, err := api.ParseOrigin(text)

@@ -4,9 +4,8 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/netip"
-	"net/url"
-	"strings"
+
+	"github.com/synodkit/synod/internal/testnet/api"
 )
 
 // policy lets the page load only its own files, and forbids turning strings into markup.
@@ -28,9 +27,9 @@ func LocalOnly(next http.Handler) http.Handler {
 	return withPolicy(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var reason string
 		switch origin := r.Header.Get("Origin"); {
-		case !loopback(r.RemoteAddr):
+		case !api.IsLoopback(r.RemoteAddr):
 			reason = fmt.Sprintf("the client is at %s, want loopback", r.RemoteAddr)
-		case !loopback(r.Host): // a foreign name that resolves to loopback would count as the same origin
+		case !api.IsLoopback(r.Host): // a foreign name that resolves to loopback would count as the same origin
 			reason = fmt.Sprintf("Host is %.80q, want localhost or a loopback address", r.Host)
 		case origin != "" && origin != "http://"+r.Host || origins.Check(r) != nil:
 			reason = fmt.Sprintf("Origin is %.80q, want http://%s", origin, r.Host)
@@ -42,10 +41,4 @@ func LocalOnly(next http.Handler) http.Handler {
 		w.WriteHeader(http.StatusForbidden)
 		_ = json.NewEncoder(w).Encode(map[string]string{"error": reason}) // only the client's connection can fail
 	}))
-}
-
-func loopback(hostPort string) bool {
-	name := (&url.URL{Host: hostPort}).Hostname()
-	address, err := netip.ParseAddr(name)
-	return strings.EqualFold(name, "localhost") || err == nil && address.IsLoopback()
 }

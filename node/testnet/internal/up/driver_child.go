@@ -27,6 +27,8 @@ type Ready struct {
 	PID     int    `json:"pid"`
 	HTTP    string `json:"http"`
 	Address string `json:"address"`
+
+	PublicHTTP string `json:"public_http,omitempty"`
 }
 
 func (c driverConfig) runChild(ctx context.Context, l cluster.Launch, cfg replica.Config) (exit cluster.Exit, err error) {

@@ -22,8 +22,10 @@ type Settings struct {
 	FirstStart bool
 	Pprof      bool
 	CORS       []string
+	Hosts      []string
 
 	PublicUpload uint32 // bytes per second
+	Subscribers  uint16
 
 	Explicit func(flag string) bool // reports whether a flag was given; nil if none was
 }
@@ -32,6 +34,8 @@ type Settings struct {
 func (s Settings) Apply(c replica.Config) replica.Config {
 	c.Consensus, c.OTLP, c.Tuning = s.Consensus, s.OTLP, s.Over(c.Tuning, s.Explicit)
 	c.CORS = s.CORS
+	c.Hosts = s.Hosts
+	c.Subscribers = int(s.Subscribers)
 	c.PublicUpload = int(min(s.PublicUpload, math.MaxInt32))
 	c.Standby = true // package home has checked the key
 	if s.Discover || c.Nearby {
@@ -58,6 +62,7 @@ func (s Settings) args(t home.Tuning) []string {
 		fmt.Sprint("--retain-states=", t.RetainStates), fmt.Sprint("--halt-at=", t.HaltAt),
 		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
 		fmt.Sprint("--public-upload=", s.PublicUpload),
+		fmt.Sprint("--subscribers=", s.Subscribers), "--http-host=" + strings.Join(s.Hosts, ","),
 	}
 }
 
