@@ -1,0 +1,59 @@
+package staking
+
+import (
+	"fmt"
+
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/bank"
+)
+
+const (
+	whole            = 10_000                     // basis points
+	unitMin          = 16                         // keeps the weight of the whole supply below ledger.WeightMax
+	seatsMax         = kvledger.ValidatorsMax / 2 // an election adds validators before it removes any
+	secondsMax int64 = 100 * 365 * 86400
+)
+
+// Params are a chain's terms. Times are seconds of block time, and fractions are basis points, of
+// which 10,000 make the whole. Unit, Seats, Period and Unbonding are required.
+type Params struct {
+	Unit       uint64 // tokens for each unit of weight, and the smallest bond; at least 16
+	Reward     uint64 // tokens that are minted in each period, until the supply reaches its limit
+	Slash      uint64 // the fraction of a validator's funds that evidence burns
+	Commission uint64 // of the validators that Init registers
+	Seats      int    // how many validators are elected; at most 512
+	Period     int64  // between two payments of rewards, each of which an election follows
+
+	// Unbonding is how long stake can still be slashed after the election that takes its weight. It must
+	// exceed two epochs plus the trust period of nodes and light clients, which this package cannot check.
+	Unbonding int64
+
+	// Silence is how long a validator may send no heartbeat before it loses its reward and is jailed.
+	// It needs App.Heartbeat, and should be several times as long. The default of 0 jails nobody,
+	// since a stable leader can censor heartbeats.
+	Silence int64
+}
+
+func (p Params) check(c *kvledger.Context) error {
+	switch {
+	case c.Rules() == 0:
+		return kvledger.Refusal("staking: App.Rules is 0, want 1 or more")
+	case p.Unit < unitMin || p.Unit > bank.SupplyMax:
+		return refusef("staking: Params.Unit is %d, want %d to %d", p.Unit, unitMin, bank.SupplyMax)
+	case p.Slash > whole:
+		return refusef("staking: Params.Slash is %d, limit is %d", p.Slash, whole)
+	case p.Commission > whole:
+		return refusef("staking: Params.Commission is %d, limit is %d", p.Commission, whole)
+	case p.Seats < 1 || p.Seats > seatsMax:
+		return refusef("staking: Params.Seats is %d, want 1 to %d", p.Seats, seatsMax)
+	case p.Period < 1 || p.Period > secondsMax:
+		return refusef("staking: Params.Period is %d seconds, want 1 to %d", p.Period, secondsMax)
+	case p.Unbonding < 1 || p.Unbonding > secondsMax:
+		return refusef("staking: Params.Unbonding is %d seconds, want 1 to %d", p.Unbonding, secondsMax)
+	case p.Silence < 0 || p.Silence > secondsMax:
+		return refusef("staking: Params.Silence is %d seconds, want 0 to %d", p.Silence, secondsMax)
+	}
+	return nil
+}
+
+func refusef(format string, args ...any) error { return kvledger.Refusal(fmt.Sprintf(format, args...)) }
