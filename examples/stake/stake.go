@@ -1,0 +1,94 @@
+package stake
+
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/bank"
+	"github.com/synodkit/synod/node/kvledger/staking"
+)
+
+// Op is a transaction. Exactly one field is set, and each becomes a command.
+type Op struct {
+	Send     *Payment      `help:"Pay tokens to an account"`
+	Bond     *Payment      `help:"Delegate tokens to a validator"`
+	Unbond   *Unbonding    `help:"Begin to take back delegated stake"`
+	Withdraw *Target       `help:"Collect stake that has finished unbonding"`
+	Register *Registration `help:"Become the owner of a new validator"`
+	Unjail   *Target       `help:"Let your jailed validator be elected again"`
+	Upgrade  *Vote         `help:"Vote for the height of the next version"`
+}
+
+// The arguments of the transactions.
+type (
+	Payment struct {
+		To     sign.PublicKey
+		Amount uint64
+	}
+	Unbonding struct {
+		Validator sign.PublicKey
+		Shares    uint64
+	}
+	Target       struct{ Validator sign.PublicKey }
+	Registration struct {
+		Validator  sign.PublicKey
+		Consent    []byte `help:"the output of keys consent"`
+		Commission uint64 `help:"your part of the rewards, in basis points"`
+	}
+	Vote struct {
+		Validator sign.PublicKey
+		Height    chain.BlockNo `help:"the version's first block, or 0 to cancel"`
+	}
+)
+
+// App returns the chain with its usual terms.
+func App() kvledger.App[Op] {
+	return New(staking.Params{Unit: 1e6, Seats: 100, Period: 60, Reward: 1e5, Slash: 500, Unbonding: 21 * 86400})
+}
+
+// New returns the chain with the given terms.
+func New(terms staking.Params) kvledger.App[Op] {
+	return kvledger.App[Op]{
+		Name:       "stake",
+		Rules:      1,
+		Tables:     staking.Tables(),
+		Init:       func(c *kvledger.Context, g kvledger.Genesis) error { return allocate(c, terms, g) },
+		Begin:      terms.Begin,
+		Charge:     func(c *kvledger.Context) error { return bank.Charge(c, 1) },
+		Execute:    func(c *kvledger.Context, x Op) error { return execute(c, terms, x) },
+		Punish:     terms.Punish,
+		Balance:    bank.Balance[sign.PublicKey],
+		DefaultFee: 11, // one KiB and the whole budget
+	}
+}
+
+func allocate(c *kvledger.Context, terms staking.Params, g kvledger.Genesis) error {
+	allocations, err := g.Allocations(c, 1e12) // without a file, each test account gets so much
+	if err != nil {
+		return err
+	}
+	for _, a := range allocations.Balances {
+		if err := bank.Mint(c, a.Holder, a.Amount); err != nil {
+			return err
+		}
+	}
+	return terms.Init(c, allocations.Owner)
+}
+
+func execute(c *kvledger.Context, terms staking.Params, x Op) error {
+	switch {
+	case x.Send != nil:
+		return bank.Send(c, c.Sender, x.Send.To, x.Send.Amount)
+	case x.Bond != nil:
+		return terms.Bond(c, x.Bond.To, x.Bond.Amount)
+	case x.Unbond != nil:
+		return terms.Unbond(c, x.Unbond.Validator, x.Unbond.Shares)
+	case x.Withdraw != nil:
+		return terms.Withdraw(c, x.Withdraw.Validator)
+	case x.Register != nil:
+		return terms.Register(c, x.Register.Validator, x.Register.Consent, x.Register.Commission)
+	case x.Unjail != nil:
+		return terms.Unjail(c, x.Unjail.Validator)
+	}
+	return terms.VoteUpgrade(c, x.Upgrade.Validator, x.Upgrade.Height)
+}
