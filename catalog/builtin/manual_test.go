@@ -35,6 +35,7 @@ func TestManualListsTheFeaturesOfEveryEntry(t *testing.T) {
 		row["Service"] = yesOrNo(final)
 		// This repeats abci.CheckProtocol, which is in another module.
 		row["ABCI"] = yesOrNo(final && traits.Byzantine && !traits.Merges && !traits.Ticks)
+		row["Sentries"] = yesOrNo(!traits.NeedsMemberLinks)
 		row["External signer"] = yesOrNo(takesExternalKey(t, e))
 	})
 }

@@ -94,7 +94,7 @@ type logRunner func(ctx context.Context, core *logcore.Core, app logcore.App, na
 
 // Describe returns the protocol's name and traits.
 func (f LogFamily[P]) Describe() (string, Traits) {
-	return f.Name, Traits{Log: true, Recovers: f.Recover != nil}.withDefaults()
+	return f.Name, Traits{Log: true, NeedsMemberLinks: true, Recovers: f.Recover != nil}.withDefaults()
 }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].

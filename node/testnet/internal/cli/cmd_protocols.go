@@ -59,7 +59,7 @@ func describeProtocol(e catalog.Entry, nodes int) protocolInfo {
 		has  bool
 	}{
 		{"rotating leader", t.Rotates}, {"stable leader", !t.Rotates && (t.Log || t.TimesRequests)},
-		{"pipelined", t.Speculates && !t.Forks}, {"DAG", t.Merges}, {"forks", t.Forks},
+		{"pipelined", t.Speculates && !t.Forks}, {"DAG", t.Merges}, {"forks", t.Forks}, {"no sentries", t.NeedsMemberLinks},
 	} {
 		if feature.has {
 			info.Features = append(info.Features, feature.name)
