@@ -104,6 +104,14 @@ type Config[S, X any] struct {
 	Dial    []string         // addresses to keep connected to, and to start from when Targets ask for more
 	Targets governor.Targets // how many peers to find besides; the zero value finds none, and follows whoever is connected
 
+	// PrivatePeers are peers whose addresses the node passes on to nobody. A sentry lists its validator.
+	// A node with a positive Targets.Active may not follow a sentry, and so miss the votes behind it,
+	// unless that sentry is in Dial.
+	PrivatePeers []p2p.PeerID
+	// PeersDir, if set, is an existing directory for the files peers.*. By them the node remembers across
+	// restarts the peers that it has discovered, and where validators and configured peers come from.
+	PeersDir string
+
 	// Account says how much of its peers' demands the node can take: who takes more than its share waits while others want theirs. Greedy is the peer ledger's, if nil,
 	// which spares members and the peers of Dial. Those are also the default of Essential, so PublicUploadBytesPerSecond caps the upload to all others.
 	Account account.Config

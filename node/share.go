@@ -2,6 +2,8 @@ package node
 
 import (
 	"context"
+	"math"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/p2p"
@@ -31,6 +33,7 @@ type discovery struct {
 	greeter *greeter
 	members *members
 
+	private  []p2p.PeerID
 	governor *governor.Governor
 }
 
@@ -89,10 +92,12 @@ func (d *discovery) share(ctx context.Context, c p2p.Conn) error {
 			}
 		}
 		addrs, _ = stm.Query(ctx, func(tx *stm.Tx) []string {
+			share := d.governor.Share
 			if d.greeter.keepsSeveralAddrs(tx, c.Peer) {
-				return d.governor.ShareAll(tx, c.Peer, int(ask.Most))
+				share = d.governor.ShareAll
 			}
-			return d.governor.Share(tx, c.Peer, int(ask.Most))
+			all := share(tx, c.Peer, math.MaxInt) // Answer sends as many as were asked for
+			return slices.DeleteFunc(all, func(addr string) bool { return !d.mayShare(tx, c.Peer, addr) })
 		})
 		return addrs
 	})

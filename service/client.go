@@ -120,7 +120,7 @@ func openClientNetwork(s *registry.Scope, dir string, peers []address) (p2p.Netw
 	if _, err := os.Stat(filepath.Join(dir, startedFile)); err == nil || listed { // its connections would displace the member's
 		return nil, fmt.Errorf("%w: %s has a member's key, and a client needs its own", ErrConfig, dir)
 	}
-	return openNetwork(s, key, "none", peers[0].dial, libp2p.Config{Protocols: []string{wire.Protocol().ID()}})
+	return openNetwork(s, key, libp2p.HostConfig{Listen: "none"}, libp2p.Config{Protocols: []string{wire.Protocol().ID()}})
 }
 
 func (c *Client[C, R]) requests() *sender { return c.sender }

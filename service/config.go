@@ -39,6 +39,9 @@ type Config struct {
 
 	// Listen is "HOST:PORT" or a multiaddress. The default is this member's address in Peers.
 	Listen string
+	// AlsoListen are further addresses to listen on, of either IP family, with TCP or QUIC. A client or a
+	// member that lists one of them in its Peers dials that.
+	AlsoListen []string
 
 	// Node replaces Dir and Listen, to run several groups on one store and host, or on others than
 	// pebble and libp2p. Group tells them apart: up to 64 lower-case letters, digits and "-".
@@ -167,6 +170,8 @@ func (c *Config) validate() error {
 		return fmt.Errorf("%w: Rules asks for version %d, %s and the ceiling allow %d", ErrConfig, max(c.Rules.Ready, c.Rules.Floor), name, c.Rules.Limit(traits.Version))
 	case c.Node != nil && c.Dir+c.Listen != "":
 		return fmt.Errorf("%w: Node replaces Dir and Listen, which are %q and %q", ErrConfig, c.Dir, c.Listen)
+	case c.Node != nil && len(c.AlsoListen) > 0:
+		return fmt.Errorf("%w: Node replaces AlsoListen, which is %q", ErrConfig, c.AlsoListen)
 	case c.Node != nil && c.GenerationDir != "":
 		return fmt.Errorf("%w: GenerationDir is %q, but a Node takes it from NodeConfig", ErrConfig, c.GenerationDir)
 	case c.CommandBytes < 0 || c.CommandBytes > session.CommandBytesMax:

@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	libp2phost "github.com/libp2p/go-libp2p/core/host"
@@ -17,6 +16,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/wire"
@@ -117,16 +117,34 @@ func (n *Node) Close(ctx context.Context) error {
 // OpenNode runs a node on pebble and libp2p until s closes or until Close. s may be nil.
 // dir and listen are as in [Config].
 func OpenNode(ctx context.Context, s *registry.Scope, dir, listen string) (*Node, error) {
-	return openNode(ctx, s, dir, listen, "")
+	return openNode(ctx, s, Config{Dir: dir, Listen: listen}, false)
 }
 
-func openNode(ctx context.Context, s *registry.Scope, dir, listen, generationDir string) (*Node, error) {
-	place, err := multiaddressOf(listen)
-	if err != nil {
-		return nil, fmt.Errorf("%w: Listen is %q: %w", ErrConfig, listen, err)
+// listeners returns Listen and AlsoListen as multiaddresses.
+func (c Config) listeners() (h libp2p.HostConfig, err error) {
+	if h.Listen, err = multiaddressOf(c.Listen); err != nil {
+		return h, fmt.Errorf("%w: Listen is %q: %w", ErrConfig, c.Listen, err)
 	}
+	for _, text := range c.AlsoListen {
+		place, err := multiaddressOf(text)
+		if err != nil {
+			return h, fmt.Errorf("%w: AlsoListen has %q: %w", ErrConfig, text, err)
+		}
+		h.AlsoListen = append(h.AlsoListen, place)
+	}
+	return h, nil
+}
+
+// openNode uses only the directories and the listening addresses of from.
+func openNode(ctx context.Context, s *registry.Scope, from Config, dualStack bool) (*Node, error) {
+	listeners, err := from.listeners()
+	if err != nil {
+		return nil, err
+	}
+	listeners.DualStack = dualStack
+	dir := from.Dir
 	var c NodeConfig
-	c.GenerationDir, err = filepath.Abs(cmp.Or(generationDir, dir))
+	c.GenerationDir, err = filepath.Abs(cmp.Or(from.GenerationDir, dir))
 	if err != nil {
 		return nil, err
 	}
@@ -140,9 +158,13 @@ func openNode(ctx context.Context, s *registry.Scope, dir, listen, generationDir
 			return err
 		}
 		inbound := libp2p.Config{Protocols: ProtocolIDs(), QueueMax: streamsMax, QueuePeerMax: streamsMax / 2}
-		if c.Network, err = openNetwork(s, c.Key, place, place, inbound); err != nil {
+		if c.Network, err = openNetwork(s, c.Key, listeners, inbound); err != nil {
 			return err
 		}
+		s.Go("save origins", func(ctx context.Context) error {
+			_ = process.KeepOrigins(ctx, dir, c.Network) // it ends only with the node
+			return nil
+		})
 		n, err = NewNode(ctx, s, c)
 		return err
 	}
@@ -176,13 +198,13 @@ func openStore(s *registry.Scope, dir string, id ID) (store.Store, error) {
 	return db, err
 }
 
-// openNetwork makes a libp2p host for the transport of the multiaddress sample.
-func openNetwork(s *registry.Scope, key sign.PrivateKey, listen, sample string, inbound libp2p.Config) (*libp2p.Network, error) {
+// openNetwork makes a libp2p host that listens as c says.
+func openNetwork(s *registry.Scope, key sign.PrivateKey, c libp2p.HostConfig, inbound libp2p.Config) (*libp2p.Network, error) {
 	seed := key.Seed()
-	c := libp2p.HostConfig{Key: ed25519.NewKeyFromSeed(seed[:]), Listen: listen, PeersMax: connectionsMax, StreamsPeerMax: streamsMax}
-	if strings.Contains(sample, "/quic-v1") {
-		c.Transport = libp2p.QUIC
-	}
+	c.Key = ed25519.NewKeyFromSeed(seed[:])
+	c.PeersMax = connectionsMax
+	c.StreamsPeerMax = streamsMax
+	c.DialBoth = true
 	h, err := registry.Acquire(s, "libp2p host",
 		func(context.Context) (libp2phost.Host, error) { return libp2p.NewHost(c) },
 		func(_ context.Context, h libp2phost.Host) error { return h.Close() })

@@ -25,6 +25,7 @@ import (
 // Config describes what surrounds a node. It needs either Dir or Store.
 type Config struct {
 	// Dir holds the pebble store, in db/, and the file "generation". It is created if need be.
+	// It is also the default of node.Config.PeersDir.
 	Dir string
 	// Store replaces Dir by a store that the caller opens and closes.
 	Store store.Store
@@ -55,6 +56,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 		return nil, err
 	}
 	cfg.Store = c.Store
+	cfg.PeersDir = cmp.Or(cfg.PeersDir, c.Dir)
 	cfg.ClaimStore = cfg.ClaimStore || c.GenerationFile != ""
 	cfg.Health = cmp.Or(cfg.Health, health.NewMonitor())
 	engine, err := c.engineOf(cfg.Genesis, cfg.Engine, cfg.Order, cfg.Key)

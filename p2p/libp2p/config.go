@@ -90,6 +90,13 @@ type HostConfig struct {
 	Transport Transport
 	// Listen is the multiaddress to listen on; empty is an ephemeral port on 127.0.0.1. "none" does not listen.
 	Listen string
+	// AlsoListen are further multiaddresses to listen on, of either IP family and either transport.
+	AlsoListen []string
+	// DualStack makes a host that listens on 0.0.0.0 listen on :: too, if the machine can. Set it when
+	// others dial a /dns name, which may resolve to either family.
+	DualStack bool
+	// DialBoth lets the host dial both TCP and QUIC. Otherwise it dials Transport and those of AlsoListen.
+	DialBoth bool
 	// Announce are the multiaddresses, without a peer id, under which others reach the host: what Network.Addrs and libp2p's identify tell, in this
 	// order. Empty: those listened on; in place of all interfaces (0.0.0.0, ::) their addresses, those that lead further first.
 	Announce []string

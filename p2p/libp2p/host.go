@@ -74,18 +74,18 @@ func (b *builder) build() (host.Host, error) {
 	}
 	own := &ownHost{BasicHost: h, addrs: addrs, reserve: b.limits}
 	b.undo = []func() error{own.Close} // closes all the parts
-	if b.cfg.Transport == QUIC {
-		own.conns, err = b.addQUIC(sw)
-	} else {
-		err = b.addTCP(sw)
-	}
-	if err != nil {
-		return nil, fmt.Errorf("libp2p: transport %s: %w", b.cfg.Transport, err)
-	}
-	if b.cfg.Listen != "none" {
-		if err := listen(sw, b.cfg.Listen); err != nil {
-			return nil, err
+	if b.cfg.speaks(QUIC) {
+		if own.conns, err = b.addQUIC(sw); err != nil {
+			return nil, fmt.Errorf("libp2p: transport %s: %w", QUIC, err)
 		}
+	}
+	if b.cfg.speaks(TCP) {
+		if err := b.addTCP(sw); err != nil {
+			return nil, fmt.Errorf("libp2p: transport %s: %w", TCP, err)
+		}
+	}
+	if err := b.cfg.listenAll(sw); err != nil {
+		return nil, err
 	}
 	if err := own.start(bus); err != nil { // last: identify tells the addresses
 		return nil, err

@@ -77,6 +77,7 @@ func (r *reserve) assign(p *place, id peer.ID) error {
 	defer r.mu.Unlock()
 	if known := r.needed[id]; known != nil {
 		known.add(p.at, p.dir)
+		r.publishOrigins()
 	} else if err := cmp.Or(p.notPublic, r.checkSparePlaces(p)); err != nil {
 		return r.refuse(err)
 	}

@@ -34,6 +34,7 @@ type reserve struct {
 	rate    *rate.Limiter
 	free    []rcmgr.NetworkPrefixLimit
 	refusal *stm.Var[refusal]
+	origins *stm.Var[[]string] // see Network.Origins
 
 	mu       sync.Mutex
 	retained map[*Network][]peer.ID // the needed peers of each Network that has called Retain
@@ -79,6 +80,7 @@ func newReserve(cfg HostConfig) (*reserve, error) {
 		rate:            connectionRate(cfg),
 		free:            slices.Concat(free(cfg.Local)),
 		refusal:         stm.NewVar(refusal{}).Label("libp2p.refusal"),
+		origins:         stm.NewVar[[]string](nil).Label("libp2p.origins"),
 		retained:        map[*Network][]peer.ID{},
 		places:          map[*place]struct{}{},
 	}, nil
@@ -107,6 +109,7 @@ func (r *reserve) retain(n *Network, ids []peer.ID) {
 		}
 	}
 	r.needed = needed
+	r.publishOrigins()
 }
 
 func (r *reserve) needs(id peer.ID) bool {

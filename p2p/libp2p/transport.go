@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"syscall"
 	"time"
 
@@ -126,7 +127,10 @@ func (b *builder) derive(info string) (key [32]byte, err error) {
 func listen(sw *swarm.Swarm, addr string) error {
 	a, err := ma.NewMultiaddr(addr)
 	if err != nil {
-		return fmt.Errorf("libp2p: HostConfig.Listen: %w", err)
+		return err
+	}
+	if slices.ContainsFunc(sw.ListenAddresses(), a.Equal) { // libp2p's QUIC transport would panic
+		return nil
 	}
 	err = sw.AddListenAddr(a)
 	switch {
@@ -134,9 +138,9 @@ func listen(sw *swarm.Swarm, addr string) error {
 		return nil
 	case errors.Is(err, syscall.EADDRINUSE):
 		_, at, _ := manet.DialArgs(a)
-		return fmt.Errorf("libp2p: HostConfig.Listen: %s is in use (%s): %w", at, addr, syscall.EADDRINUSE)
+		return fmt.Errorf("%s is in use (%s): %w", at, addr, syscall.EADDRINUSE)
 	case errors.Is(err, swarm.ErrNoTransport):
-		return fmt.Errorf("libp2p: HostConfig.Listen: %s is not an address of the host's transport", addr)
+		return fmt.Errorf("%s is not an address of the host's transport", addr)
 	}
-	return fmt.Errorf("libp2p: HostConfig.Listen: %s: %w", addr, err)
+	return fmt.Errorf("%s: %w", addr, err)
 }

@@ -42,6 +42,8 @@ type settings struct {
 	Listen    string   `json:"listen,omitempty"`
 	RPC       string   `json:"rpc,omitempty"`
 	Peers     []string `json:"peers"`
+
+	AlsoListen []string `json:"also_listen,omitempty"`
 }
 
 const defaultPort = 26656 // CometBFT's

@@ -53,7 +53,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	var o startOptions
 	c := &cobra.Command{
 		Use: "start", Short: "Run a node beside its application",
-		Long: "Run a node beside its application. --consensus, --app, --listen, --rpc and --peers override " + settingsFile + " and " + cometFile + ".",
+		Long: "Run a node beside its application. --consensus, --app, --listen, --also-listen, --rpc and --peers override " + settingsFile + " and " + cometFile + ".",
 		RunE: func(c *cobra.Command, _ []string) error {
 			o.log = slog.New(slog.NewTextHandler(c.ErrOrStderr(), nil))
 			if err := o.load(protocols, c.Flags().Changed("peers")); err != nil {
@@ -74,6 +74,7 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.StringVar(&o.Consensus, "consensus", "", "one of "+protocolNames(protocols))
 	f.StringVar(&o.App, "app", "", "the application's socket: tcp://HOST:PORT or unix://PATH")
 	f.StringVar(&o.Listen, "listen", "", "multiaddress for peers")
+	f.StringSliceVar(&o.AlsoListen, "also-listen", nil, "further multiaddresses for peers, of either IP family, with TCP or QUIC")
 	f.StringVar(&o.RPC, "rpc", "", "HOST:PORT for clients")
 	f.StringSliceVar(&o.Peers, "peers", nil, "multiaddresses to stay connected to, each with /p2p/ID")
 	f.StringSliceVar(&o.config.Requires, "require", nil, "refuse to start without these ABCI calls and RPC routes")
@@ -106,6 +107,9 @@ func (o *startOptions) load(protocols catalog.Catalog, peersGiven bool) error {
 	}
 	c := &o.config
 	c.App, c.Peers, o.Listen, o.RPC = cmp.Or(o.App, stored.App), stored.Peers, cmp.Or(o.Listen, stored.Listen), cmp.Or(o.RPC, stored.RPC)
+	if o.AlsoListen == nil {
+		o.AlsoListen = stored.AlsoListen
+	}
 	if peersGiven {
 		c.Peers = o.Peers
 	}
@@ -190,6 +194,9 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 	})
 	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, o.log, slog.LevelWarn, e) }
 	s.Go("health", func(ctx context.Context) error { return node.Health().Watch(ctx, log) })
+	s.Go("save origins", func(ctx context.Context) error {
+		return process.KeepOrigins(ctx, filepath.Join(o.home, "config"), network)
+	})
 	return node.Run(ctx)
 }
 
@@ -218,9 +225,9 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 
 func (o *startOptions) openNetwork(s *registry.Scope) (*libp2p.Network, error) {
 	seed := o.config.Key.Seed()
-	c := libp2p.HostConfig{Key: ed25519.NewKeyFromSeed(seed[:]), Listen: o.Listen, PeersMax: peersMax, StreamsPeerMax: streamsPeerMax}
-	if strings.Contains(o.Listen, "/quic-v1") {
-		c.Transport = libp2p.QUIC
+	c := libp2p.HostConfig{
+		Key: ed25519.NewKeyFromSeed(seed[:]), Listen: o.Listen, AlsoListen: o.AlsoListen, DialBoth: true,
+		PeersMax: peersMax, StreamsPeerMax: streamsPeerMax,
 	}
 	h, err := registry.Acquire(s, "libp2p host",
 		func(context.Context) (libp2phost.Host, error) { return libp2p.NewHost(c) },
