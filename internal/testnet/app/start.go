@@ -29,6 +29,10 @@ type Links struct {
 	Dial    []string
 	Targets governor.Targets
 
+	// These are as in node.Config.
+	PrivatePeers []p2p.PeerID
+	PeersDir     string
+
 	// PublicUpload is account.Config.PublicUploadBytesPerSecond.
 	PublicUpload int
 

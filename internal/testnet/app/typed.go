@@ -60,6 +60,8 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.Health, c.ValidatorName = cmp.Or(p.cfg.Health, c.Health), p.cfg.validatorName
 	c.ClaimStore = true // a read-only folder has no other guard
 	c.Network, c.Peers, c.Dial, c.Targets = l.network, l.peers, l.Dial, l.Targets
+	c.PrivatePeers = append(l.PrivatePeers, c.PrivatePeers...)
+	c.PeersDir = cmp.Or(c.PeersDir, l.PeersDir)
 	c.Account.PublicUploadBytesPerSecond = cmp.Or(l.PublicUpload, c.Account.PublicUploadBytesPerSecond)
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
 	l.CatchUp.TrustPeriod, l.CatchUp.Manual = cmp.Or(l.CatchUp.TrustPeriod, c.CatchUp.TrustPeriod), l.CatchUp.Manual || c.CatchUp.Manual

@@ -3,7 +3,6 @@ package home
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"net"
 	"os"
 	"path/filepath"
@@ -90,6 +89,9 @@ func (c *NodeConfig) completeFromAssembled(dir string, a *Addition) error {
 	_, network, err := readAssembled(dir)
 	c.Consensus, c.Tuning = cmp.Or(c.Consensus, network.Consensus), c.Over(network.Tuning, a.Given)
 	a.Running = slices.Concat(a.Running, network.Addresses)
+	for _, more := range network.MoreSentries {
+		a.Running = append(a.Running, more.Addresses...)
+	}
 	return err
 }
 
@@ -141,15 +143,19 @@ func (c *NodeConfig) completeFrom(dir string, a Addition) error {
 	return nil
 }
 
-// dialable returns the first address that c can dial of each of up to meshMax peers.
+// dialable returns the first address with c's transport of each of up to peersMax peers.
 func (c NodeConfig) dialable(addresses []string) (out []string) {
 	listen, _ := parseEndpoint(c.Listen) // checked later
-	taken := map[string]string{}
+	places := map[string]string{}
+	listed := map[string]bool{}
 	for _, address := range addresses {
-		e, _ := parseEndpoint(address)
-		with := maps.Clone(taken) // checkPeer also records a part of what it refuses
-		if len(out) < meshMax && !net.ParseIP(e.host).IsUnspecified() && c.checkPeer(address, listen, with) == nil {
-			taken, out = with, append(out, address)
+		e, err := c.endpoint(address)
+		if err != nil || listed[e.peer] || net.ParseIP(e.host).IsUnspecified() {
+			continue
+		}
+		if len(out) < peersMax && c.checkPeer(address, listen, places) == nil {
+			listed[e.peer] = true
+			out = append(out, address)
 		}
 	}
 	return out

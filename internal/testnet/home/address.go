@@ -5,6 +5,7 @@ import (
 	"net"
 	"net/netip"
 	"strconv"
+	"strings"
 )
 
 // Transports of a configuration.
@@ -17,7 +18,6 @@ const (
 	P2PPort  = 7600 // default libp2p port of the first node
 	HTTPPort = 7700 // default HTTP port of the first node
 	portMax  = 65535
-	meshMax  = 8 // above so many nodes not everybody keeps connected to everybody
 	local    = "127.0.0.1"
 )
 
@@ -45,7 +45,11 @@ func (p *Params) completeAddresses() error {
 		return fmt.Errorf("home: Params.HTTPPort %d and P2PPort %d: the ports of %d nodes overlap", p.HTTPPort, p.P2PPort, p.total())
 	}
 	for _, host := range p.Hosts {
-		if err := checkHost(host); err != nil {
+		if strings.HasPrefix(host, "/") {
+			if err := checkOwnAddress(multiaddress(host, p.Transport, p.P2PPort)); err != nil {
+				return fmt.Errorf("home: Params.Hosts: %w", err)
+			}
+		} else if err := checkHost(host); err != nil {
 			return fmt.Errorf("home: Params.Hosts: %w", err)
 		}
 	}
@@ -77,6 +81,11 @@ func (p Params) configOf(h Home, i int) NodeConfig {
 	c := NodeConfig{Name: NodeName(i), Transport: p.Transport, Consensus: p.Consensus, Tuning: p.Tuning}
 	host, before := p.host(i)
 	c.Listen = multiaddress(interfaces(host), p.Transport, p.P2PPort+before)
+	if strings.HasPrefix(host, "/") {
+		at, _ := parseEndpoint(p.address(i)) // checked by completeAddresses
+		c.Listen = at.listenAddress()
+		c.Announce = []string{at.base}
+	}
 	c.HTTP = net.JoinHostPort(local, strconv.Itoa(p.HTTPPort+before))
 	for _, j := range neighbours(i, p.total()) {
 		c.Peers = append(c.Peers, p.address(j)+"/p2p/"+PeerID(h.Nodes[j].Host.Public()))
@@ -96,24 +105,29 @@ func interfaces(host string) string {
 	return "0.0.0.0"
 }
 
-// neighbours are the nodes that node i keeps connected to, whoever dials first: all, or those next to it and across on a ring.
+// neighbours are the nodes that node i keeps connected to, whoever dials first: the peersMax nearest on a ring,
+// so usually all. With fewer, some light validators that are down could split a quorum.
 func neighbours(i, n int) []int {
 	var out []int
 	for j := range n {
 		apart := min((i-j+n)%n, (j-i+n)%n)
-		if j != i && (n <= meshMax || apart <= 2 || apart == n/2) {
+		if j != i && apart <= peersMax/2 {
 			out = append(out, j)
 		}
 	}
 	return out
 }
 
+// multiaddress takes an IP address, a name, or the start of a multiaddress such as /dns/a.example.
 func multiaddress(host, transport string, port int) string {
 	kind := "dns4"
 	if ip, err := netip.ParseAddr(host); err == nil {
 		if kind = "ip4"; ip.Is6() {
 			kind = "ip6"
 		}
+	}
+	if explicit, ok := strings.CutPrefix(host, "/"); ok {
+		kind, host, _ = strings.Cut(explicit, "/")
 	}
 	if transport == quic {
 		return fmt.Sprintf("/%s/%s/udp/%d/quic-v1", kind, host, port)

@@ -29,37 +29,50 @@ const (
 type Validator struct {
 	Key     string `json:"key"` // public, in hexadecimal
 	Weight  uint64 `json:"weight"`
-	Address string `json:"address"` // multiaddress with peer ID
+	Address string `json:"address,omitempty"` // multiaddress with peer ID
+
+	Sentries []string `json:"sentries,omitempty"` // their addresses, in place of Address
 }
 
 // assembled is the content of a networkFile.
 type assembled struct {
 	Genesis   chain.Hash `json:"genesis"`
 	Consensus string     `json:"consensus"`
-	Addresses []string   `json:"addresses"` // in the order of the genesis keys
+	Addresses []string   `json:"addresses"` // in the order of the genesis keys; of a validator or its first sentry
 	Tuning
+
+	MoreSentries []furtherSentries `json:"more_sentries,omitempty"`
 }
 
 // PrepareValidator writes a validator's keys and its ValidatorFile to dir. It keeps keys that are there.
 func PrepareValidator(dir, address string, weight uint64) (v Validator, err error) {
-	at, err := parseDialable(address)
-	switch {
-	case err != nil:
+	if err := checkOwnAddress(address); err != nil {
 		return v, fmt.Errorf("--address: %w", err)
-	case at.peer != "":
-		return v, fmt.Errorf("--address: %.200q has a peer id, which follows from the new key", address)
-	case weight == 0:
-		return v, errors.New("--weight 0: want 1 or more")
-	case Exists(dir):
-		return v, fmt.Errorf("%s belongs to a network already", dir)
 	}
-	keys, err := placeNodeKeys(dir)
+	keys, err := placeValidatorKeys(dir, weight)
 	if err != nil {
 		return v, err
 	}
+	at, _ := parseEndpoint(address)
 	v = Validator{Key: keys.Leader.Public().String(), Weight: weight, Address: at.base + "/p2p/" + PeerID(keys.Host.Public())}
+	return v, v.write(dir)
+}
+
+func placeValidatorKeys(dir string, weight uint64) (Keys, error) {
+	switch {
+	case weight == 0:
+		return Keys{}, errors.New("--weight 0: want 1 or more")
+	case Exists(dir):
+		return Keys{}, fmt.Errorf("%s belongs to a network already", dir)
+	case isSentry(dir):
+		return Keys{}, fmt.Errorf("%s belongs to a sentry: give the validator a folder of its own", dir)
+	}
+	return placeNodeKeys(dir)
+}
+
+func (v Validator) write(dir string) error {
 	text, _ := json.MarshalIndent(v, "", "  ") // strings and numbers always encode
-	return v, Replace(filepath.Join(dir, ValidatorFile), append(text, '\n'), 0o644)
+	return replace(filepath.Join(dir, ValidatorFile), append(text, '\n'))
 }
 
 func parseDialable(address string) (endpoint, error) {
@@ -74,7 +87,8 @@ func parseDialable(address string) (endpoint, error) {
 type validatorEntry struct {
 	Validator
 	key   sign.PublicKey
-	at    endpoint
+	all   []endpoint // as published
+	at    endpoint   // the first of them
 	path  string
 	lines textfile.Lines
 }
@@ -95,14 +109,13 @@ func readValidator(path string) (v validatorEntry, err error) {
 	if err != nil {
 		return v, v.mistake("key", "%.80q is no public key of 64 hexadecimal digits: %w", v.Key, err)
 	}
-	switch v.at, err = parseDialable(v.Address); {
+	switch v.all, err = v.endpoints(); {
 	case err != nil:
-		return v, v.mistake("address", "%w", err)
-	case v.at.peer == "":
-		return v, v.mistake("address", "%.200q has no /p2p/<peer id>", v.Address)
+		return v, v.mistake(v.addressField(), "%w", err)
 	case v.Weight == 0:
 		return v, v.mistake("weight", "want 1 or more")
 	}
+	v.at = v.all[0]
 	return v, nil
 }
 
@@ -119,10 +132,10 @@ func readValidators(files []string) (all []validatorEntry, _ error) {
 			switch {
 			case v.key == other.key:
 				return nil, v.mistake("key", "%s has it too", other.path)
-			case v.at.base == other.at.base || v.at.peer == other.at.peer:
-				return nil, v.mistake("address", "%s has the same host and port, or the same peer id", other.path)
+			case v.clashesWith(other):
+				return nil, v.mistake(v.addressField(), "%s has the same host and port, or the same peer id", other.path)
 			case v.at.transport != other.at.transport:
-				return nil, v.mistake("address", "the transport is %s, but in %s it is %s", v.at.transport, other.path, other.at.transport)
+				return nil, v.mistake(v.addressField(), "the transport is %s, but in %s it is %s", v.at.transport, other.path, other.at.transport)
 			}
 		}
 		all = append(all, v)
@@ -142,13 +155,17 @@ func Assemble(dir string, files []string, p Params) (chain.Genesis, error) {
 	var funded []sign.PublicKey
 	for _, v := range validators {
 		g.Keys, g.Weights = append(g.Keys, v.key[:]), append(g.Weights, v.Weight)
-		funded, network.Addresses = append(funded, v.key), append(network.Addresses, v.Address)
+		funded = append(funded, v.key)
+		network.add(v.Validator)
 	}
 	if g, err = p.completeGenesis(g, funded); err != nil {
 		return g, err
 	}
 	network.Genesis = g.Hash()
 	text, err := json.MarshalIndent(network, "", "  ")
+	if len(text) >= configBytesMax {
+		return g, fmt.Errorf("%s would have %d bytes, limit is %d: publish fewer sentries", networkFile, len(text)+1, configBytesMax)
+	}
 	if err := cmp.Or(err, os.MkdirAll(dir, 0o755)); err != nil {
 		return g, err
 	}
@@ -161,28 +178,25 @@ func Assemble(dir string, files []string, p Params) (chain.Genesis, error) {
 	return g, writeOnce(filepath.Join(dir, networkFile), append(text, '\n'))
 }
 
-// Install makes a node's folder of one that PrepareValidator wrote. from is the result of Assemble,
-// and must list the validator as it was published. Only Listen and HTTP of c are used, and may be empty.
+// Install makes a node's folder of one that was prepared for a validator or a sentry. from is the result of Assemble,
+// and must list a validator as it was published. Only Listen, HTTP, Signer and Reach of c are used, and may be empty.
 func Install(dir, from string, c NodeConfig, check func(chain.Genesis, NodeConfig) error) (Node, error) {
 	g, network, err := readAssembled(from)
 	if err != nil {
 		return Node{}, err
 	}
-	own, err := readValidator(filepath.Join(dir, ValidatorFile))
-	keys, keysErr := readKeys(dir)
-	if err := cmp.Or(err, keysErr); err != nil {
-		return Node{}, err
+	c = NodeConfig{
+		Consensus: network.Consensus, Tuning: network.Tuning, Reach: c.Reach, Signer: c.Signer,
+		Listen: c.Listen, HTTP: cmp.Or(c.HTTP, net.JoinHostPort(local, strconv.Itoa(HTTPPort))),
 	}
-	i, err := own.indexIn(g, network, keys)
+	var keys Keys
+	if isSentry(dir) {
+		keys, err = c.completeSentry(dir, network)
+	} else {
+		keys, err = c.completeValidator(dir, g, network)
+	}
 	if err != nil {
 		return Node{}, err
-	}
-	c = NodeConfig{
-		Name: NodeName(i), Transport: own.at.transport, Consensus: network.Consensus, Tuning: network.Tuning,
-		Listen: cmp.Or(c.Listen, own.at.listenAddress()), HTTP: cmp.Or(c.HTTP, net.JoinHostPort(local, strconv.Itoa(HTTPPort))),
-	}
-	for _, j := range neighbours(i, len(g.Keys)) {
-		c.Peers = append(c.Peers, network.Addresses[j])
 	}
 	if field, err := c.checkAddresses(); err != nil {
 		return Node{}, fmt.Errorf("%s: %w", field, err)
@@ -197,6 +211,34 @@ func Install(dir, from string, c NodeConfig, check func(chain.Genesis, NodeConfi
 		return Node{}, err
 	}
 	return LoadNode(dir)
+}
+
+// completeValidator fills in the configuration of the validator in dir. One with sentries dials only
+// those, and listens on loopback.
+func (c *NodeConfig) completeValidator(dir string, g chain.Genesis, network assembled) (Keys, error) {
+	own, err := readValidator(filepath.Join(dir, ValidatorFile))
+	keys, keysErr := readKeys(dir)
+	if err := cmp.Or(err, keysErr); err != nil {
+		return keys, err
+	}
+	i, err := own.indexIn(g, network, keys)
+	if err != nil {
+		return keys, err
+	}
+	c.Name = NodeName(i)
+	c.Transport = own.at.transport
+	if len(own.Sentries) > 0 {
+		c.Listen = cmp.Or(c.Listen, Loopback(c.Transport, 0))
+		c.Peers = own.Sentries
+	} else {
+		c.Listen = cmp.Or(c.Listen, own.at.listenAddress())
+		c.Peers = network.peersAround(i, own.at.peer)
+	}
+	if c.Signer != "" {
+		c.Leader = own.Key
+		_, _, err = c.externalKey(dir)
+	}
+	return keys, err
 }
 
 // listenAddress returns what a node that is dialled at e listens on.
@@ -235,12 +277,12 @@ func (v validatorEntry) indexIn(g chain.Genesis, network assembled, keys Keys) (
 	switch {
 	case v.key != keys.Leader.Public():
 		return 0, v.mistake("key", "%s holds another key", LeaderFile)
-	case v.at.peer != PeerID(keys.Host.Public()):
+	case len(v.Sentries) == 0 && v.at.peer != PeerID(keys.Host.Public()):
 		return 0, v.mistake("address", "%s holds the key of another peer id", HostFile)
 	case i < 0:
 		return 0, v.mistake("key", "the genesis does not list it")
-	case network.Addresses[i] != v.Address:
-		return 0, v.mistake("address", "the others would dial %.200q", network.Addresses[i])
+	case !slices.Equal(network.addressesOf(i), v.published()):
+		return 0, v.mistake(v.addressField(), "the others would dial %.800q", strings.Join(network.addressesOf(i), " "))
 	}
 	weight := uint64(1)
 	if len(g.Weights) > 0 {

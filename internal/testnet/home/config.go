@@ -32,6 +32,7 @@ type NodeConfig struct {
 	// then not read.
 	Signer string `json:"signer,omitempty"`
 	Tuning
+	Reach
 }
 
 // ErrConfig says that a node's configuration is not true or not valid; the error is a [ConfigError].
@@ -77,7 +78,7 @@ func (c NodeConfig) checkAddresses() (field string, err error) {
 			return fmt.Sprintf("peers[%d]", i), err
 		}
 	}
-	return "", nil
+	return c.checkReach()
 }
 
 // endpoint reads an address of the node's transport.
@@ -104,9 +105,9 @@ func (c NodeConfig) checkHTTP(listen endpoint) error {
 	return nil
 }
 
-// checkPeer refuses this node's own address and one that is there already, by id or by place. Seen holds those before it.
+// checkPeer refuses this node's own address and one that is there already. A peer may have several. Seen holds those before it.
 func (c NodeConfig) checkPeer(s string, listen endpoint, seen map[string]string) error {
-	e, err := c.endpoint(s)
+	e, err := parseEndpoint(s)
 	switch {
 	case err != nil:
 		return err
@@ -119,16 +120,14 @@ func (c NodeConfig) checkPeer(s string, listen endpoint, seen map[string]string)
 	case e.base == listen.base:
 		return fmt.Errorf("%.200q is this node's own address", s)
 	}
-	keys := []string{e.peer}
-	if e.transport != "" { // one /dnsaddr name may list many peers
-		keys = append(keys, e.base)
+	key := e.base
+	if e.transport == "" { // one /dnsaddr name may list many peers
+		key += "/p2p/" + e.peer
 	}
-	for _, key := range keys {
-		if before, twice := seen[key]; twice {
-			return fmt.Errorf("%.200q names a peer twice: %.200q is there already", s, before)
-		}
-		seen[key] = s
+	if before, twice := seen[key]; twice {
+		return fmt.Errorf("%.200q names an address twice: %.200q is there already", s, before)
 	}
+	seen[key] = s
 	return nil
 }
 

@@ -13,6 +13,15 @@ func CopyNode(to string, n Node) error {
 	if err := WriteNode(to, n.Genesis, n.Keys, n.Config); err != nil {
 		return err
 	}
+	for _, name := range []string{ValidatorFile, sentryFile} { // they say what the node announces
+		content, err := os.ReadFile(filepath.Join(n.Dir, name))
+		if err != nil {
+			continue
+		}
+		if err := replace(filepath.Join(to, name), content); err != nil {
+			return err
+		}
+	}
 	generation, err := os.ReadFile(filepath.Join(n.Data, GenerationFile))
 	if err != nil || string(generation) == "0\n" { // the original may run after the copy is made
 		generation = []byte("1\n")

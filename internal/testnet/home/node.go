@@ -117,7 +117,7 @@ func LoadNodeWith(dir string, instead NodeConfig) (Node, error) {
 	return n, cmp.Or(err, hasStore(dir))
 }
 
-// Override replaces Transport, Listen, HTTP, Peers and Tuning by those of c that are not empty, and checks the result as LoadNode does.
+// Override replaces Transport, Listen, HTTP, Peers, Reach and Tuning by those of c that are not empty, and checks the result as LoadNode does.
 func (n Node) Override(c NodeConfig) (Node, error) {
 	for _, f := range []struct {
 		to   *string
@@ -128,6 +128,7 @@ func (n Node) Override(c NodeConfig) (Node, error) {
 		}
 	}
 	n.Config.Tuning = c.Tuning.Or(n.Config.Tuning)
+	n.Config.Reach = n.Config.overriddenBy(c.Reach)
 	if len(c.Peers) > 0 {
 		n.Config.Peers = canonicalAddresses(c.Peers)
 	}

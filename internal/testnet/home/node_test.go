@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -65,16 +66,16 @@ func TestConfigs(t *testing.T) {
 	}
 }
 
-// TestNeighbours: they are mutual, few, and connect all.
+// TestNeighbours: they are mutual, as many as fit, and connect all.
 func TestNeighbours(t *testing.T) {
-	for n := 1; n <= NodesMax; n++ {
+	for _, n := range []int{1, 2, 3, 9, 10, 64, 65, 66, 67, NodesMax} {
 		reached, todo := map[int]bool{0: true}, []int{0}
 		for len(todo) > 0 {
 			i := todo[0]
 			todo = todo[1:]
-			require.LessOrEqual(t, len(neighbours(i, n)), 7)
+			require.Len(t, neighbours(i, n), min(n-1, peersMax))
 			for _, j := range neighbours(i, n) {
-				require.Contains(t, neighbours(j, n), i)
+				require.True(t, slices.Contains(neighbours(j, n), i))
 				if !reached[j] {
 					reached[j] = true
 					todo = append(todo, j)
@@ -142,9 +143,11 @@ func TestLies(t *testing.T) {
 		"one address spelled twice": {change: func(c, o conf) {
 			c.Peers = []string{"/ip6/::1/tcp/1/p2p/" + o.PeerID, "/ip6/0:0::1/tcp/01/p2p/" + c.Peers[1][len(c.Peers[1])-52:]}
 		}, field: "peers[1]", want: "twice"},
-		"duplicate peer":       {change: func(c, _ conf) { c.Peers = append(c.Peers, c.Peers[0]) }, field: "peers[2]", want: "twice"},
-		"a peer at two places": {change: func(c, o conf) { c.Peers[1] = "/ip4/127.0.0.1/tcp/1/p2p/" + o.PeerID }, field: "peers[1]", want: "twice"},
-		"too many peers":       {change: func(c, _ conf) { c.Peers = make([]string, 65) }, field: "peers", want: "at most 64"},
+		"duplicate peer":   {change: func(c, _ conf) { c.Peers = append(c.Peers, c.Peers[0]) }, field: "peers[2]", want: "twice"},
+		"listen on a name": {change: func(c, _ conf) { c.AlsoListen = []string{"/dns/a/tcp/1"} }, field: "also_listen[0]"},
+		"announce no host": {change: func(c, _ conf) { c.Announce = []string{"/ip6/::/tcp/1"} }, field: "announce[0]"},
+		"bad private peer": {change: func(c, _ conf) { c.PrivatePeers = []string{"node1"} }, field: "private_peers[0]"},
+		"too many peers":   {change: func(c, _ conf) { c.Peers = make([]string, 65) }, field: "peers", want: "at most 64"},
 	}
 	whole := t.TempDir()
 	_, err := Create(whole, params(3))

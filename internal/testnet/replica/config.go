@@ -40,6 +40,9 @@ type Config struct {
 	JoinBlockFrom             func(context.Context) (chain.Hash, error)
 	CatchUp                   node.CatchUpConfig
 
+	home.Reach
+	PeersDir string // as in node.Config
+
 	// GuardFile is a file outside Dir by which Listen notices that the store was emptied or replaced by
 	// an older copy (package node/recovery). Empty turns that off.
 	GuardFile string

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/netip"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 
@@ -101,6 +102,10 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 	links := app.Links{
 		Dial: dial, Targets: r.cfg.Targets, Join: r.cfg.Join, Replaying: r.logReplay, PublicUpload: r.cfg.PublicUpload,
 		JoinValidators: r.cfg.JoinValidators, JoinBlock: r.cfg.JoinBlock, JoinBlockFrom: r.cfg.JoinBlockFrom, CatchUp: r.cfg.CatchUp,
+		PeersDir: r.cfg.PeersDir,
+	}
+	for _, id := range r.cfg.PrivatePeers {
+		links.PrivatePeers = append(links.PrivatePeers, p2p.PeerID(id))
 	}
 	if r.cfg.Nearby {
 		links.Nearby = r.heard
@@ -190,7 +195,8 @@ func (r *Replica) bind(ctx context.Context, s *registry.Scope, t app.Transport) 
 	h, err := registry.Acquire(s, "libp2p host", func(context.Context) (host.Host, error) {
 		c := libp2p.HostConfig{
 			Key: ed25519.NewKeyFromSeed(seed[:]), Refuse: refuse, RefuseFrom: r.closed(ctx), Transport: r.cfg.Transport, Listen: r.cfg.Listen,
-			Metrics: r.metrics.standard,
+			Metrics: r.metrics.standard, AlsoListen: r.cfg.AlsoListen, Announce: r.cfg.Announce, DialBoth: true,
+			DualStack: slices.ContainsFunc(r.cfg.Announce, func(a string) bool { return strings.HasPrefix(a, "/dns/") || strings.HasPrefix(a, "/dns6/") }),
 		}
 		h, err := libp2p.NewHost(c)
 		if err != nil && r.cfg.Faults != nil {

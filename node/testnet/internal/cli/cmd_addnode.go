@@ -47,6 +47,7 @@ func (p *program) newAddNode() *cobra.Command {
 	f := cmd.Flags()
 	p.homeFlag(f, &dir)
 	tuningFlags(f, &c.Tuning)
+	reachFlags(f, &c.Reach)
 	jsonFlag(cmd, &asJSON)
 	f.StringVar(&url, "node", "", "URL of a running node, to ask for the protocol and the peers")
 	f.StringArrayVar(&c.Peers, "peer", nil, "multiaddress of a peer; may be repeated (default: those in the other folders)")

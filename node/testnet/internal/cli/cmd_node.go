@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -61,6 +62,7 @@ func (p *program) newNode() *cobra.Command {
 	f.StringVar(&o.instead.Listen, "listen", "", "multiaddress to listen on, instead of the one in config.json")
 	f.StringVar(&o.instead.HTTP, "http", "", "host:port of the HTTP interface, instead of the one in config.json")
 	f.StringArrayVar(&o.instead.Peers, "peer", nil, "multiaddress of a peer, instead of those in config.json; may be repeated")
+	reachFlags(f, &o.instead.Reach)
 	f.BoolVar(&o.mdns, "mdns", false, "also find peers on the local network by multicast DNS; then no --peer is needed")
 	f.BoolVar(&o.join, "join", true, "sync from a peer's snapshot if the store is empty, or if peers have pruned the blocks that the node needs")
 	f.Func("join-validators", "take a snapshot only if it is confirmed by the validator set with this `hash`, as validators prints it", func(text string) error {
@@ -138,6 +140,9 @@ func (p *program) loadNode(ctx context.Context, o nodeOptions) (home.Node, error
 	if o.faults != "" && o.instead.Peers == nil {
 		o.instead.Peers = []string{}
 	}
+	if file := filepath.Join(o.home, home.ValidatorFile); (o.Discover || o.mdns) && home.HasSentries(file) {
+		return home.Node{}, fmt.Errorf("%s lists sentries, and --discover or --mdns would reveal the validator: give that flag to the sentries", file)
+	}
 	o.instead.HTTP = strings.TrimPrefix(o.instead.HTTP, "http://")
 	n, err := folder.Load(p.app, o.home, o.data, o.instead)
 	if err != nil && !errors.Is(err, home.ErrNoStore) {
@@ -169,6 +174,11 @@ func obey(ctx context.Context, in io.Reader, faults *fault.Injector) {
 
 // serveNode starts the replica, says so, and waits until ctx ends.
 func (p *program) serveNode(ctx context.Context, s *registry.Scope, n home.Node, cfg replica.Config) error {
+	if cfg.Faults == nil { // otherwise a parent process chooses the addresses
+		cfg.Reach = n.Config.Reach
+		cfg.Announce = n.Announced()
+		cfg.PeersDir = n.Data
+	}
 	r, err := folder.ListenNode(ctx, s, n, cfg, p.stderr)
 	if err != nil {
 		return err

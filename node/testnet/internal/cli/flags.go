@@ -69,6 +69,12 @@ func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	})
 }
 
+func reachFlags(f *pflag.FlagSet, r *home.Reach) {
+	f.StringArrayVar(&r.AlsoListen, "also-listen", nil, "further `multiaddress` to listen on, of either IP family or transport; may be repeated")
+	f.StringArrayVar(&r.Announce, "announce", nil, "`multiaddress` at which others reach this node; may be repeated (default: the published one, else the interfaces)")
+	f.StringArrayVar(&r.PrivatePeers, "private-peer", nil, "`ID` of a peer whose address is passed on to nobody, such as a sentry's validator; may be repeated")
+}
+
 func (p *program) homeFlag(f *pflag.FlagSet, to *string) {
 	f.StringVar(to, "home", p.app.Network(), "the network's directory, as init or up wrote it")
 }

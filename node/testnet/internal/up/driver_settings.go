@@ -39,7 +39,7 @@ func (s Settings) Apply(c replica.Config) replica.Config {
 	c.PublicUpload = int(min(s.PublicUpload, math.MaxInt32))
 	c.Standby = true // package home has checked the key
 	if s.Discover || c.Nearby {
-		c.Targets = governor.Targets{Known: 100, Established: 4, Active: 8}
+		c.Targets = governor.Targets{Known: 100, Established: 4} // all are followed, since any may be a sentry
 	}
 	if s.Pprof {
 		c.Pprof = profile
