@@ -75,6 +75,7 @@ func (m *members) openClaims(ctx context.Context) (err error) {
 		return nil
 	}
 	m.key = signing.Guarded(key)
+	bindSigner(m.key, m.cfg.Store)
 	if err := m.prove(ctx, m.key); !errors.Is(err, sign.ErrSigner) {
 		return err
 	}
@@ -93,6 +94,9 @@ func (p identityProof) proven() bool { return len(p.self.Proof)+len(p.standby.Pr
 func (m *members) prove(ctx context.Context, key sign.PrivateKey) error {
 	var claim storeClaim
 	proof, err := m.domain.SignContext(ctx, key, []byte(m.cfg.Network.Self()))
+	if refusal := refusedStore(err); refusal != nil {
+		return refusal
+	}
 	if m.own.Load(ctx).proven() {
 		return err
 	}

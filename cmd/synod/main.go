@@ -17,11 +17,12 @@ func program() spec.Ledger[coin.State, coin.Transfer] {
 	l.Name = "synod"
 	l.Network = home.Network
 	l.Defaults = spec.Defaults{
-		Consensus:  "tendermint",
-		InitNodes:  4, // the fewest with which Tendermint survives a failure
-		Image:      "synod:local",
-		RequireEra: true,
-		CheckHost:  true,
+		Consensus:       "tendermint",
+		InitNodes:       4, // the fewest with which Tendermint survives a failure
+		Image:           "synod:local",
+		RequireEra:      true,
+		CheckHost:       true,
+		ExclusiveSigner: true,
 		// Praos needs epochs of 10K/f slots, so that their stake and randomness are settled.
 		ProtocolOptions: map[string]spec.Args{"praos": {"epoch-slots": "43200"}, "grandpa-praos": {"epoch-slots": "43200"}},
 		// With Gasper's own leak, a partition of 22 minutes and one faulty validator give two final chains.

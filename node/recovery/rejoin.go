@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/leaderschedule"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/fence"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/store"
@@ -118,6 +119,11 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 	}
 	if err := node.RenewStore(ctx, st, uint64(max(1, env.Now(ctx).UnixMilli()))); err != nil {
 		return err
+	}
+	if c.Key.Signer() != nil {
+		if err := fence.MarkRestored(ctx, st, c.Key.Public(), c.Stopped); err != nil {
+			return err
+		}
 	}
 	if c.GuardFile != "" {
 		config := guardConfig(c.GuardFile, st, c.Key.Public())

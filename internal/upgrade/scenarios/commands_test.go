@@ -73,7 +73,10 @@ func TestAddNodeExtendsADeployment(t *testing.T) {
 func runNode(t *testing.T) (home, url string) {
 	home = filepath.Join(t.TempDir(), "net")
 	mustRun(t, "init", "--out", home, "--nodes", "1", "--slot", "20ms", "--epoch-slots", "1000", "--consensus", "tendermint")
-	dir := filepath.Join(home, "node0")
+	return home, runFolder(t, filepath.Join(home, "node0"))
+}
+
+func runFolder(t *testing.T, dir string) (url string) {
 	ended := make(chan error, 1)
 	go func() {
 		_, err := command(t.Context(), "node", "--home", dir, "--http", "127.0.0.1:0", "--listen", "/ip4/127.0.0.1/tcp/0")
@@ -85,7 +88,14 @@ func runNode(t *testing.T) (home, url string) {
 		raw, err := os.ReadFile(filepath.Join(dir, "endpoints.json"))
 		return err == nil && json.Unmarshal(raw, &running) == nil
 	}, time.Minute, 20*time.Millisecond)
-	return home, running.HTTP
+	return running.HTTP
+}
+
+func awaitBlock(t *testing.T, url string, height int) {
+	require.Eventually(t, func() bool {
+		_, err := command(t.Context(), "block", fmt.Sprint(height), "--node", url)
+		return err == nil
+	}, 3*time.Minute, 200*time.Millisecond)
 }
 
 // stageOfEarlyNonce sends transfers without the nonce before them, and shows the first over 256 blocks later.
@@ -99,10 +109,7 @@ func stageOfEarlyNonce(t *testing.T, transfers int) string {
 	}
 	var status struct{ Height int }
 	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "status", "--node", url, "--json")), &status))
-	require.Eventually(t, func() bool {
-		_, err := command(t.Context(), "block", fmt.Sprint(status.Height+300), "--node", url)
-		return err == nil
-	}, 3*time.Minute, 200*time.Millisecond)
+	awaitBlock(t, url, status.Height+300)
 	return mustRun(t, "tx", "show", sent[0].Hash, "--node", url)
 }
 

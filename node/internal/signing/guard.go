@@ -40,6 +40,11 @@ func GuardOf(key sign.PrivateKey) *Guard {
 	return g
 }
 
+// Wrap replaces the signer behind the guard by the result of f. Call it before anything is signed.
+func (g *Guard) Wrap(f func(sign.Signer) sign.Signer) {
+	g.key = sign.ExternalKey(g.key.Public(), f(g.key.Signer()))
+}
+
 // Sign implements sign.Signer.
 func (g *Guard) Sign(ctx context.Context, d sign.Domain, content []byte) (sign.Signature, error) {
 	if err := g.failure.Load(ctx); err != nil {

@@ -3,6 +3,7 @@ package cli
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -14,11 +15,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chain/sign/unixsigner"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
 )
 
 func (p *program) newSigner() *cobra.Command {
@@ -27,46 +32,90 @@ func (p *program) newSigner() *cobra.Command {
 		Long: "Hold a validator's key and sign for its node, whose config.json names the socket as \"signer\".\n" +
 			"The signer refuses to sign transactions, and anything for another genesis.",
 	}
-	dir := cmd.Flags().String("home", ".", "directory with "+home.GenesisFile+" and "+home.LeaderFile)
-	socket := cmd.Flags().String("socket", "", "path of the Unix socket, in a directory that others cannot enter (default: signer.sock in --home)")
+	var o signerOptions
+	f := cmd.Flags()
+	f.StringVar(&o.home, "home", ".", "directory with "+home.GenesisFile+" and "+home.LeaderFile)
+	f.StringVar(&o.socket, "socket", "", "path of the Unix socket, in a directory that others cannot enter (default: signer.sock in --home)")
+	f.BoolVar(&o.exclusive, "exclusive", p.app.Defaults.ExclusiveSigner, "refuse a second or older copy of the node's folder")
+	f.StringVar(&o.state, "state-dir", "", "with --exclusive: where to remember the node's store (default: signer-state in --home)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		return p.serveSigner(cmd.Context(), *dir, cmp.Or(*socket, filepath.Join(*dir, "signer.sock")))
+		if o.state != "" && !o.exclusive {
+			return errors.New("--state-dir needs --exclusive")
+		}
+		o.socket = cmp.Or(o.socket, filepath.Join(o.home, "signer.sock"))
+		o.state = cmp.Or(o.state, filepath.Join(o.home, "signer-state"))
+		return registry.Run(env.WithoutCancel(cmd.Context()), func(_ context.Context, s *registry.Scope) error {
+			return p.serveSigner(cmd.Context(), s, o)
+		})
 	}
 	return cmd
 }
 
-func (p *program) serveSigner(ctx context.Context, dir, socket string) error {
-	g, err := home.ReadGenesis(dir)
+type signerOptions struct {
+	home, socket, state string
+	exclusive           bool
+}
+
+func (p *program) serveSigner(ctx context.Context, s *registry.Scope, o signerOptions) error {
+	g, err := home.ReadGenesis(o.home)
 	if err != nil {
 		return err
 	}
-	key, err := home.ReadKey(filepath.Join(dir, home.LeaderFile))
+	key, err := home.ReadKey(filepath.Join(o.home, home.LeaderFile))
 	if err != nil {
 		return err
 	}
-	genesis := g.Hash()
-	kinds := []string{"member", "store", "header", signing.Attestations(genesis).Kind}
-	for _, e := range p.app.Protocols {
-		if kinds = append(kinds, e.Name); e.Protocol != nil {
-			name, _ := e.Protocol.Describe()
-			kinds = append(kinds, name)
-		}
-	}
-	listener, err := listenPrivately(socket)
+	listener, err := listenPrivately(o.socket)
 	if err != nil {
 		return err
 	}
-	allow := func(d sign.Domain) bool {
-		_, unknown := p.app.Protocols.Lookup(d.Kind) // it may be a variant
-		return d.Genesis == genesis && (unknown == nil || slices.Contains(kinds, d.Kind))
-	}
+	defer listener.Close()
+	allow, exclusive := p.signerDomains(g.Hash())
 	server := &http.Server{Handler: unixsigner.Handler(key, allow), ReadTimeout: 10 * time.Second}
+	if o.exclusive {
+		state, err := p.openSignerState(s, o.state)
+		if err != nil {
+			return err
+		}
+		server.Handler = unixsigner.ExclusiveHandler(key, allow, exclusive, state)
+	}
 	defer env.AfterFunc(ctx, func() { _ = server.Close() })()
-	fmt.Fprintf(p.stdout, "signing with key %v at %s\n", key.Public(), socket)
+	fmt.Fprintf(p.stdout, "signing with key %v at %s\n", key.Public(), o.socket)
 	if err := server.Serve(listener); ctx.Err() == nil {
 		return err
 	}
 	return nil
+}
+
+// signerDomains says what the signer signs, and what of that only the newest store may ask for.
+func (p *program) signerDomains(genesis chain.Hash) (allow, exclusive func(sign.Domain) bool) {
+	unpunishable := []string{signing.Attestations(genesis).Kind, "kvledger/owner", "kvledger/heartbeat"}
+	kinds := append([]string{"member", "store", "header"}, unpunishable...)
+	for _, e := range p.app.Protocols {
+		if e.Protocol != nil {
+			name, _ := e.Protocol.Describe()
+			kinds = append(kinds, name)
+		}
+	}
+	allow = func(d sign.Domain) bool {
+		_, unknown := p.app.Protocols.Lookup(d.Kind) // it may be a variant
+		return d.Genesis == genesis && (unknown == nil || slices.Contains(kinds, d.Kind))
+	}
+	return allow, func(d sign.Domain) bool { return !slices.Contains(unpunishable, d.Kind) }
+}
+
+func (p *program) openSignerState(s *registry.Scope, dir string) (store.Store, error) {
+	if home.IsNode(filepath.Dir(dir)) {
+		p.warn("%s is in a node's folder, so the signer cannot notice a copy or a rollback of both: use --state-dir", dir)
+	}
+	state, err := pebble.Open(s, dir, pebble.Config{})
+	switch {
+	case errors.Is(err, pebble.ErrLocked):
+		return nil, fmt.Errorf("another signer uses this state: %w", err)
+	case err != nil:
+		return nil, fmt.Errorf("%w; make sure that only the newest copy of the node runs, and give an empty, writable --state-dir", err)
+	}
+	return state, nil
 }
 
 // listenPrivately leaves access control to the socket's directory. It replaces the socket of a signer
