@@ -6,4 +6,6 @@ import (
 	"github.com/synodkit/synod/sim/lifecycle"
 )
 
-func main() { lifecycle.Main(append(lifeservice.Applications(), lifechain.Chain())...) }
+func main() {
+	lifecycle.Main(append(lifeservice.Applications(), lifechain.Chain(), lifechain.Stake())...)
+}

@@ -1,5 +1,6 @@
 // Package lifechain is the ledger with which Synod runs the life-cycle campaign on itself. It has three
 // releases with migrations, and a state of bounded size that depends on the order of its transactions.
+// [Stake] describes examples/stake to the same campaign.
 //
 // # Concurrency
 //

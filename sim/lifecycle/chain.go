@@ -2,9 +2,11 @@ package lifecycle
 
 import (
 	"math/rand/v2"
+	"time"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/sim/lifecycle/internal/chains"
@@ -30,10 +32,23 @@ type Chain[S, X any] struct {
 
 	// Stake returns the transaction by which a key changes its own voting weight. The ledger may refuse it.
 	Stake func(have, want uint64) Call
+	// StakeDelay is how long after that transaction the ledger may take to set the weight, apart from epochs.
+	StakeDelay time.Duration
+	// Slashes says that evidence takes a validator's weight, so that no quorum may count on an offender.
+	Slashes bool
 
 	// Upgrade returns the transaction by which a validator schedules the next release for the blocks
 	// from a height on. It must take effect if it is included below that height, and otherwise must not.
 	Upgrade func(height chain.BlockNo) Call
+
+	// Vote takes the place of Upgrade where validators vote on the height. The campaign sends a vote for
+	// each validator, some of which may come too late. It needs Decided and a ledger with receipts.
+	Vote func(validator sign.PublicKey, height chain.BlockNo) Call
+	// Decided reports whether the receipt of a vote shows that it has scheduled the upgrade.
+	Decided func(spec.Receipt) bool
+	// Owner returns the one of the genesis accounts that signs a validator's votes. The default is the
+	// validator's own key, which is among them.
+	Owner func(validator sign.PublicKey, accounts []sign.PublicKey) sign.PublicKey
 
 	// Faulty returns a release with a bug. It equals Releases[release] below a height, and computes other
 	// state roots from that height on.
@@ -58,8 +73,14 @@ type Call struct {
 	Args   spec.Args
 }
 
+// Sender, as the value of an address in a [Call], stands for the key that signs the call.
+const Sender = chains.Sender
+
 func (c Chain[S, X]) subjects() ([]trial.Subject, error) {
-	l := chains.Ledger{Options: c.Options, Vary: c.Vary, MisbehavingPeers: c.MisbehavingPeers, LyingMember: c.LyingMember}
+	l := chains.Ledger{
+		Options: c.Options, Vary: c.Vary, MisbehavingPeers: c.MisbehavingPeers, LyingMember: c.LyingMember,
+		StakeDelay: c.StakeDelay, Slashes: c.Slashes, Decided: c.Decided, Owner: c.Owner,
+	}
 	for _, release := range c.Releases {
 		a, err := app.New(release)
 		if err != nil {
@@ -75,6 +96,9 @@ func (c Chain[S, X]) subjects() ([]trial.Subject, error) {
 	}
 	if c.Upgrade != nil {
 		l.Upgrade = func(height chain.BlockNo) chains.Call { return chains.Call(c.Upgrade(height)) }
+	}
+	if c.Vote != nil {
+		l.Vote = func(key sign.PublicKey, height chain.BlockNo) chains.Call { return chains.Call(c.Vote(key, height)) }
 	}
 	if c.Faulty != nil {
 		l.Faulty = func(release int, height chain.BlockNo) (*app.App, error) { return app.New(c.Faulty(release, height)) }

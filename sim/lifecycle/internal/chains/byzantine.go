@@ -35,6 +35,7 @@ func (w *network) twins(ctx context.Context, r *rand.Rand) error {
 	twin := w.newMember(ctx, m.index, fmt.Sprint(m.name, "-twin-", env.Now(ctx).Unix()))
 	twin.Disks, twin.release = m.CopyDisks(ctx), m.release
 	m.accused, m.refuses, twin.refuses = true, []p2p.PeerID{twin.Address()}, []p2p.PeerID{m.Address()}
+	w.expectSlash(m)
 	for _, other := range w.members {
 		deaf := pick(r, m, twin)
 		deaf.refuses = append(deaf.refuses, other.Address())

@@ -101,15 +101,19 @@ func (w *network) upgrade(ctx context.Context, r *rand.Rand) error {
 	}
 	defer done()
 	voter, old, next := pick(r, voters...), w.ledger.Releases[w.active], w.ledger.Releases[w.active+1]
-	x, height := voter.account.add(Call{}), w.history.height()+chain.BlockNo(w.finalityLag()+8+r.IntN(16))
-	x.call, x.optional, w.newest = w.ledger.Upgrade(height), true, w.active+1
+	height := w.history.height() + chain.BlockNo(w.finalityLag()+8+r.IntN(16))
+	requests, err := w.requestUpgrade(voter, height)
+	if err != nil {
+		return err
+	}
+	w.newest = w.active + 1
 	voter.upgrading = true
 	defer func() { voter.upgrading = false }()
 
 	share := pick(r, 0, 2, 3) // of three
 	early := w.membersWhere(func(*member) bool { return r.IntN(3) < share })
 	w.Logf(ctx, "release %d is scheduled for block %d, and %d nodes get it now", w.newest, height, len(early))
-	err := w.restartEach(ctx, r, early, func(m *member) { m.release = next })
+	err = w.restartEach(ctx, r, early, func(m *member) { m.release = next })
 	wellBefore := func(m *member) bool { return m.answers() && query(ctx, m.node.Core.Tip).BlockNo+5 < height && !m.busy }
 	if len(early) > 0 && err == nil && r.IntN(2) == 0 && wellBefore(early[0]) {
 		w.Logf(ctx, "%s is rolled back to release %d", early[0].name, w.active)
@@ -119,13 +123,20 @@ func (w *network) upgrade(ctx context.Context, r *rand.Rand) error {
 	if err != nil {
 		return err
 	}
+	schedules := func(x *transaction) bool { return x.schedules(height) }
 	err = w.await(ctx, oracleProgress, w.patience()+w.timeFor(int(height-min(height, w.history.height()))), func() error {
-		if x.dropped || x.height > 0 && w.history.height() >= height {
-			return nil
+		reached := w.history.height() >= height
+		if reached && slices.ContainsFunc(requests, schedules) {
+			return nil // the upgrade voids the votes that are still on their way
 		}
-		return errors.Join(fmt.Errorf("the upgrade at block %d is not final", height), w.notFinal(ctx, voter.account, int(x.nonce)+1))
+		for _, x := range requests {
+			if !x.dropped && (x.height == 0 || !reached) {
+				return errors.Join(fmt.Errorf("the upgrade at block %d is not final", height), w.notFinal(ctx, x.account, int(x.nonce)+1))
+			}
+		}
+		return nil
 	})
-	if err == nil && !x.dropped && x.height < height {
+	if err == nil && slices.ContainsFunc(requests, schedules) {
 		w.Logf(ctx, "release %d is in force", w.newest)
 		w.Reach(pathUpgraded)
 		w.active++

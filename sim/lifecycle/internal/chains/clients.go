@@ -43,6 +43,7 @@ type transaction struct {
 	nonce    uint64
 	call     Call
 	optional bool // the ledger may refuse it
+	isVote   bool // on an upgrade
 
 	id           chain.Hash
 	release      int
@@ -51,6 +52,7 @@ type transaction struct {
 	dropped      bool  // it was optional and is refused
 	refusal      error // the last one
 	height       chain.BlockNo
+	decided      bool // it is a vote that has scheduled the upgrade
 }
 
 func (w *network) newAccount(key sign.PrivateKey, client bool) *account {

@@ -1,6 +1,7 @@
 package chains
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -84,7 +85,7 @@ func (w *network) appendFinal(b chain.Block, raws [][]byte) error {
 		}
 		x.id, x.height = id, h.height()
 		x.account.final++
-		if err := w.checkReceipt(b, x); err != nil {
+		if err := cmp.Or(w.checkReceipt(b, x), w.readVote(b, x)); err != nil {
 			return err
 		}
 	}

@@ -4,12 +4,15 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strconv"
+	"time"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
@@ -27,8 +30,17 @@ type Ledger struct {
 	Faulty   func(release int, height chain.BlockNo) (*app.App, error)
 	Vary     func(r *rand.Rand, e catalog.Entry) (catalog.Entry, string)
 
+	StakeDelay time.Duration
+	Slashes    bool
+	Vote       func(validator sign.PublicKey, height chain.BlockNo) Call
+	Decided    func(spec.Receipt) bool
+	Owner      func(validator sign.PublicKey, accounts []sign.PublicKey) sign.PublicKey
+
 	MisbehavingPeers, LyingMember bool
 }
+
+// Sender stands for the address of the key that signs a Call.
+const Sender = "<sender>"
 
 // Call is a transaction before it is signed.
 type Call struct {
@@ -45,8 +57,10 @@ func (l Ledger) Subjects() (subjects []trial.Subject, _ error) {
 		return nil, errors.New("the ledger has no Wallet.Actions, so clients cannot sign transactions")
 	case l.Next == nil && l.Releases[0].Load == nil:
 		return nil, errors.New("the Chain has no Next and its ledger no Wallet.Load, want one of them")
-	case len(l.Releases) > 1 && l.Upgrade == nil:
-		return nil, fmt.Errorf("the Chain has %d Releases, but no Upgrade to schedule them", len(l.Releases))
+	case l.Vote != nil && (l.Decided == nil || l.Receipt == nil):
+		return nil, errors.New("the Chain has Vote, which needs Decided and a ledger with Receipt")
+	case len(l.Releases) > 1 && l.Upgrade == nil && l.Vote == nil:
+		return nil, fmt.Errorf("the Chain has %d Releases, but no Upgrade or Vote to schedule them", len(l.Releases))
 	}
 	for _, entry := range l.Releases[0].Protocols {
 		p, err := describe(entry)
@@ -120,7 +134,13 @@ func (l Ledger) sign(release int, c Call, r spec.Request) (raw []byte, err error
 	if !ok {
 		return nil, fmt.Errorf("release %d has no action %q", release, c.Action)
 	}
-	if r.Args, err = a.CheckArgs(action.Fields, c.Args); err == nil {
+	args := maps.Clone(c.Args)
+	for _, f := range action.Fields {
+		if f.Kind == spec.Address && args[f.Name] == Sender {
+			args[f.Name] = a.Address(r.Key.Public())
+		}
+	}
+	if r.Args, err = a.CheckArgs(action.Fields, args); err == nil {
 		raw, err = action.Sign(r)
 	}
 	if err != nil {

@@ -36,7 +36,7 @@ func (w *network) churnKeys(ctx context.Context, r *rand.Rand) error {
 		after := w.blocksMade(ctx)
 		short = slices.DeleteFunc(short, func(m *member) bool { return w.isFairShare(m, after[m]-before[m]) })
 	}
-	return cmp.Or(w.bondDust(ctx, func(int) bool { return false }), w.sleep(ctx, 3*int(w.epochSlots)))
+	return cmp.Or(w.bondDust(ctx, func(int) bool { return false }), w.sleep(ctx, 3*int(w.epochSlots)+int(w.ledger.StakeDelay/w.slot)))
 }
 
 // churn replaces one half of the keys by the other in each block of a period.

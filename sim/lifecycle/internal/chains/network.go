@@ -117,7 +117,6 @@ func (w *network) found(ctx context.Context) (err error) {
 	w.genesis = chain.Genesis{Start: env.Now(ctx).UTC().Truncate(time.Millisecond), SlotLength: w.slot, Weights: w.weights}
 	w.rules.capped = w.oldRules
 	machines := w.validators + w.fullNodes + spares
-	var funded []sign.PublicKey
 	for i := range clientCount {
 		w.accounts = append(w.accounts, w.newAccount(keyOf(machines+i), true))
 	}
@@ -137,12 +136,9 @@ func (w *network) found(ctx context.Context) (err error) {
 		w.dust = append(w.dust, a)
 		w.accounts = append(w.accounts, a)
 	}
-	for _, a := range w.accounts {
-		funded = append(funded, a.key.Public())
-	}
 	p := w.ledger.Releases[0].Params(home.Params{}, w.ledger.genesisOptions(w.epochSlots))
 	if w.genesis.Network = p.Network; p.Ledger != nil {
-		w.genesis.Ledger, err = p.Ledger(w.genesis, funded)
+		w.genesis.Ledger, err = p.Ledger(w.genesis, w.funded())
 	}
 	if err != nil {
 		return err

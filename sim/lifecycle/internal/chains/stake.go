@@ -22,6 +22,9 @@ func (s *stake) include(weight uint64) { s.least, s.most = min(s.least, weight),
 // settleStake narrows the ranges to the weights of an epoch, where no change can be under way.
 func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
 	delay := time.Duration(3*w.epochSlots) * w.slot
+	if w.ledger.StakeDelay > 0 { // the weight is set in a later block, which must become final too
+		delay += w.ledger.StakeDelay + w.timeFor(1+w.finalityLag())
+	}
 	for _, m := range w.members {
 		weight := epoch.WeightOf(m.key.Public())
 		if !w.protocol.staked {
@@ -33,6 +36,14 @@ func (w *network) settleStake(ctx context.Context, epoch ledger.Epoch) {
 		if m.stake.include(weight); len(m.account.open()) == 0 && !env.Now(ctx).Before(m.stake.at.Add(delay)) {
 			m.stake = stake{least: weight, most: weight, asked: weight}
 		}
+		w.expectSlash(m)
+	}
+}
+
+// expectSlash allows for evidence against a member, which may enter a block at any later time.
+func (w *network) expectSlash(m *member) {
+	if m.accused && w.ledger.Slashes {
+		m.stake.include(0)
 	}
 }
 
