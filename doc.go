@@ -21,7 +21,7 @@
 //
 // # Run a testnet
 //
-// In a clone, this starts five Tendermint validators on libp2p, with a staking coin and a dashboard:
+// In a clone, this starts five Tendermint validators on libp2p, with a proof-of-stake chain and a dashboard:
 //
 //	go run ./cmd/synod
 //

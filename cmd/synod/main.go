@@ -1,21 +1,20 @@
 package main
 
 import (
-	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/examples/testnet/core"
-	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 func main() { testnet.Main(program()) }
 
-// program returns the coin with the recommended defaults. A safer default that would break a released
+// program returns examples/stake with the recommended defaults. A safer default that would break a released
 // program belongs here.
-func program() spec.Ledger[coin.State, coin.Transfer] {
-	l := core.Spec()
+func program() spec.Ledger[kvledger.State, kvledger.Tx] {
+	l := stake.App().Spec()
 	l.Name = "synod"
-	l.Network = home.Network
+	l.Network = "synod-stake"
 	l.Defaults = spec.Defaults{
 		Consensus:       "tendermint",
 		InitNodes:       4, // the fewest with which Tendermint survives a failure
@@ -31,7 +30,7 @@ func program() spec.Ledger[coin.State, coin.Transfer] {
 	for i := range l.Options {
 		if option := &l.Options[i]; option.Name == "epoch-slots" {
 			option.Default = "100"
-			option.Help = "slots per staking epoch, by default 43200 under Praos; 0 turns off staking, balance proofs and state on disk"
+			option.Help = "delay changes of weight by two epochs of so many slots, by default 43200 under Praos"
 		}
 	}
 	return l

@@ -12,9 +12,9 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -22,7 +22,7 @@ import (
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
-type ledger = spec.Ledger[coin.State, coin.Transfer]
+type ledger = spec.Ledger[kvledger.State, kvledger.Tx]
 
 // run returns the output of a command that must succeed.
 func run(t *testing.T, l ledger, line string, more ...string) string {
@@ -34,13 +34,8 @@ func run(t *testing.T, l ledger, line string, more ...string) string {
 	return out.String()
 }
 
-func stakers(t *testing.T, dir string) int {
-	g, err := home.ReadGenesis(dir)
-	require.NoError(t, err)
-	_, initial, err := coin.NewLedger(g)
-	require.NoError(t, err)
-	return len(initial.Stakes())
-}
+// plain is the same chain with the defaults of package testnet.
+func plain() ledger { return stake.App().Spec() }
 
 // Each program founds a network with its own defaults, which the other then keeps.
 func TestDefaultsApplyOnlyToNewNetworks(t *testing.T) {
@@ -48,17 +43,15 @@ func TestDefaultsApplyOnlyToNewNetworks(t *testing.T) {
 	for _, c := range []struct {
 		founder, other ledger
 		consensus      string
-		stakers        int
 	}{
-		{program(), core.Spec(), "tendermint", 2},
-		{core.Spec(), program(), "leaderschedule", 0},
+		{program(), plain(), "tendermint"},
+		{plain(), program(), "leaderschedule"},
 	} {
 		t.Run(c.founder.Name, func(t *testing.T) {
 			dir := t.TempDir()
 			out := run(t, c.founder, flags, dir, "--until-block=2")
 			require.Contains(t, out, "consensus "+c.consensus)
 			require.Contains(t, out, "dashboard http://127.0.0.1:")
-			require.Equal(t, c.stakers, stakers(t, dir))
 			require.Contains(t, run(t, c.other, flags, dir, "--until-block=5"), "consensus "+c.consensus)
 		})
 	}
@@ -68,11 +61,11 @@ func TestInit(t *testing.T) {
 	for _, c := range []struct {
 		program                 ledger
 		flags, image, consensus string
-		nodes, stakers          int
+		nodes                   int
 	}{
-		{program(), "", "synod:local", "tendermint", 4, 4},
-		{program(), "--image mine:1 --consensus raft --nodes 3 --epoch-slots 0", "mine:1", "raft", 3, 0},
-		{core.Spec(), "", "synod-testnet:local", "", 3, 0},
+		{program(), "", "synod:local", "tendermint", 4},
+		{program(), "--image mine:1 --consensus raft --nodes 3 --epoch-slots 0", "mine:1", "raft", 3},
+		{plain(), "", "synod-testnet:local", "", 3},
 	} {
 		for _, target := range []string{"compose", "kubernetes"} {
 			dir := t.TempDir()
@@ -80,7 +73,6 @@ func TestInit(t *testing.T) {
 			h, err := home.Open(dir)
 			require.NoError(t, err)
 			require.Len(t, h.Nodes, c.nodes)
-			require.Equal(t, c.stakers, stakers(t, dir))
 			consensus, err := home.ReadConsensus(h.NodeDir(0))
 			require.NoError(t, err)
 			require.Equal(t, c.consensus, consensus)
@@ -143,8 +135,8 @@ func TestStoredGasperLeaksForDays(t *testing.T) {
 	}{
 		{program(), "gasper", slow},
 		{program(), "gasper-4-65536", "gasper"},
-		{core.Spec(), "gasper", "gasper"},
-		{core.Spec(), slow, slow},
+		{plain(), "gasper", "gasper"},
+		{plain(), slow, slow},
 	} {
 		initialized, operator, assembled := t.TempDir(), t.TempDir(), t.TempDir()
 		run(t, c.founder, "init --nodes 1 --slot 100ms --consensus", c.flag, "--out", initialized)
@@ -161,7 +153,7 @@ func TestStoredGasperLeaksForDays(t *testing.T) {
 
 func TestRunningGasperKeepsItsLeak(t *testing.T) {
 	const flags = "--consensus gasper --nodes 1 --slot 100ms --base-port 0 --dashboard-port 0 --data-dir"
-	for stored, founder := range map[string]ledger{"gasper": core.Spec(), "gasper-4-4294967296": program()} {
+	for stored, founder := range map[string]ledger{"gasper": plain(), "gasper-4-4294967296": program()} {
 		dir := t.TempDir()
 		run(t, founder, flags, dir, "--until-block=1")
 		var warnings bytes.Buffer

@@ -19,22 +19,26 @@ type Op struct {
 	Upgrade  *Vote         `help:"Vote for the height of the next version"`
 }
 
-// The arguments of the transactions.
 type (
+	// Payment names an amount in the smallest unit of the token.
 	Payment struct {
 		To     sign.PublicKey
 		Amount uint64
 	}
+	// Unbonding counts shares, whose worth in tokens changes.
 	Unbonding struct {
 		Validator sign.PublicKey
 		Shares    uint64
 	}
-	Target       struct{ Validator sign.PublicKey }
+	// Target names a validator by its voting key.
+	Target struct{ Validator sign.PublicKey }
+	// Registration fixes the commission for good.
 	Registration struct {
 		Validator  sign.PublicKey
 		Consent    []byte `help:"the output of keys consent"`
 		Commission uint64 `help:"your part of the rewards, in basis points"`
 	}
+	// Vote is cast by a validator's owner.
 	Vote struct {
 		Validator sign.PublicKey
 		Height    chain.BlockNo `help:"the version's first block, or 0 to cancel"`

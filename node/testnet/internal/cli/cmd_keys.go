@@ -53,6 +53,7 @@ func (p *program) newKeys() *cobra.Command {
 			},
 		},
 		p.newKeysShow(&dir, &asJSON),
+		p.newKeysConsent(&dir, &asJSON),
 	)
 	return cmd
 }
