@@ -10,13 +10,13 @@ import (
 
 // Op is a transaction. Exactly one field is set, and each becomes a command.
 type Op struct {
-	Send     *Payment      `help:"Pay tokens to an account"`
-	Bond     *Payment      `help:"Delegate tokens to a validator"`
-	Unbond   *Unbonding    `help:"Begin to take back delegated stake"`
-	Withdraw *Target       `help:"Collect stake that has finished unbonding"`
-	Register *Registration `help:"Become the owner of a new validator"`
-	Unjail   *Target       `help:"Let your jailed validator be elected again"`
-	Upgrade  *Vote         `help:"Vote for the height of the next version"`
+	Send     *Payment                            `help:"Pay tokens to an account"`
+	Bond     *Payment                            `help:"Delegate tokens to a validator"`
+	Unbond   *Unbonding                          `help:"Begin to take back delegated stake"`
+	Withdraw *struct{ Validator sign.PublicKey } `help:"Collect stake that has finished unbonding"`
+	Register *Registration                       `help:"Become the owner of a new validator"`
+	Unjail   *struct{ Validator sign.PublicKey } `help:"Let your jailed validator be elected again"`
+	Upgrade  *Vote                               `help:"Vote for the height of the next version"`
 }
 
 type (
@@ -30,8 +30,6 @@ type (
 		Validator sign.PublicKey
 		Shares    uint64
 	}
-	// Target names a validator by its voting key.
-	Target struct{ Validator sign.PublicKey }
 	// Registration fixes the commission for good.
 	Registration struct {
 		Validator  sign.PublicKey
