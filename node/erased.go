@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/erase"
@@ -150,6 +151,11 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	}
 	if d, ok := l.typed.(mempool.Describer[X]); ok {
 		e.Describer = erasedDescriber(func(x any) mempool.Traits { return d.Traits(erase.To[X](x)) })
+	}
+	if h, ok := l.typed.(ledger.Heartbeating[S]); ok {
+		e.Heartbeat = func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) {
+			return h.Heartbeat(ctx, erase.To[S](s), key)
+		}
 	}
 	if h, ok := l.typed.(ledger.Halting[S]); ok {
 		e.Halt = func(s any) error { return h.Halt(erase.To[S](s)) }

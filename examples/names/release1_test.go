@@ -16,8 +16,10 @@ type record struct {
 const records kvledger.Table[string, record] = "names"
 
 func nextApp() kvledger.App[op] {
-	next := app()
-	next.Version, next.Previous, next.Execute = 1, app(), executeNext
+	next := app().Next()
+	next.Rules = 1
+	next.Tables = []kvledger.Queryable{records, spent}
+	next.Execute = executeNext
 	next.Migrate = func(c *kvledger.Context) error {
 		for name, l := range names.All(c) {
 			records.Set(c, name, record{Owner: l.Owner, Until: l.Until})

@@ -74,18 +74,27 @@ func (r *rules) checkDue(d *draft, validator sign.PublicKey, at int64) error {
 	return nil
 }
 
-// admitHeartbeat allows one that is slightly early, since a mempool may get it before the block
-// that it names. A block also checks [heartbeat.precedes].
 func (r *rules) admitHeartbeat(d *draft, validator sign.PublicKey, h heartbeat) error {
 	switch err := r.checkDue(d, validator, h.time); {
 	case err != nil:
 		return err
-	case h.height > d.head.Height+heartbeatDepthMax || h.time >= d.head.Time+r.heartbeat:
-		return refusef("the heartbeat is early: it names block %d at time %d", h.height, h.time)
+	case !h.precedes(d.head):
+		return holdEarly(d, validator, h)
 	case h.height+heartbeatDepthMax < d.head.Height && h.time < d.head.Time-r.heartbeat:
 		return refusef("the heartbeat is stale: it names block %d at time %d", h.height, h.time)
 	}
 	d.markSeen(validator)
+	return nil
+}
+
+// holdEarly lets a mempool keep one heartbeat per validator that has overtaken the block it names.
+// A block refuses such a heartbeat before its admission.
+func holdEarly(d *draft, validator sign.PublicKey, h heartbeat) error {
+	held := earlyPrefix + string(validator[:])
+	if h.height < d.head.Height || h.height > d.head.Height+heartbeatDepthMax || d.number(held) > 0 {
+		return refusef("the heartbeat is early: it names block %d at time %d", h.height, h.time)
+	}
+	d.setNumber(held, 1)
 	return nil
 }
 
@@ -94,13 +103,13 @@ func (h heartbeat) precedes(block head) bool { return h.height < block.Height &&
 // Heartbeat implements ledger.Heartbeating.
 func (l *chainLedger) Heartbeat(ctx context.Context, s State, key sign.PrivateKey) ([]byte, error) {
 	r := l.rules.of(s.head.Version)
-	if r == nil {
+	if r == nil || r.heartbeat == 0 || s.missing != nil {
 		return nil, nil
 	}
 	validator := key.Public()
 	due := false
 	err := s.View(func(c *Context) error {
-		due = s.missing == nil && r.checkDue(c.draft, validator, s.head.Time) == nil
+		due = r.checkDue(c.draft, validator, s.head.Time) == nil
 		return nil
 	})
 	if !due {

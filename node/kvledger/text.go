@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"reflect"
 	"strings"
+
+	"github.com/synodkit/synod/node/kvledger/internal/valuecodec"
 )
 
 // parseText sets an addressable value from a flag or a query. Strings stand for themselves, bytes are
@@ -54,7 +56,7 @@ func formatText(v reflect.Value) string {
 	case isBytes(v.Type()):
 		return hex.EncodeToString(v.Bytes())
 	default:
-		text, _ = json.Marshal(v.Addr().Interface())
+		text, _ = valuecodec.JSON(v.Addr().Interface())
 	}
 	return string(text)
 }

@@ -19,7 +19,8 @@ type guestOp struct { // Exactly one field is set.
 const guests kvledger.Table[string, int64] = "guests"
 
 func guestBook() kvledger.App[guestOp] {
-	return kvledger.App[guestOp]{Name: "guests", Execute: func(c *kvledger.Context, x guestOp) error {
+	tables := []kvledger.Queryable{guests}
+	return kvledger.App[guestOp]{Name: "guests", Rules: 1, Tables: tables, Execute: func(c *kvledger.Context, x guestOp) error {
 		if x.Stake != nil {
 			return c.SetWeight(c.Sender, x.Stake.Weight)
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"time"
 
 	"github.com/synodkit/synod/catalog"
@@ -46,6 +47,7 @@ type Config struct {
 	Faults *fault.Injector
 	Trace  node.Tracers
 	Health *health.Monitor
+	Logger *slog.Logger // for the ledger
 
 	Mempool mempool.Limits // instead of the ledger's
 	Listed  int            // instead of api.TransfersMax
@@ -94,7 +96,7 @@ func (a *App) Prepare(ctx context.Context, s *registry.Scope, cfg Config) (p *Pr
 		return nil, err
 	}
 	p.ledger, err = a.open(ctx, spec.Node{
-		Name: cfg.Name, Genesis: cfg.Genesis, Store: cfg.Store, Scope: s,
+		Name: cfg.Name, Genesis: cfg.Genesis, Store: cfg.Store, Scope: s, Logger: cfg.Logger,
 		Lottery: p.engine.Stake && p.engine.Forks != nil, State: exportedState(cfg.StateFile),
 	})
 	if err == nil && cfg.Retain > 0 && !p.ledger.savesStates() {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync/atomic"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -18,6 +19,8 @@ type Executor struct {
 	base    Ledger
 	ext     Extensions
 	genesis ledger.Epoch
+
+	differing atomic.Pointer[ledger.RootError]
 }
 
 // New returns an executor. The validators are those of genesis for ever unless ext.Staked is set.
@@ -46,12 +49,18 @@ func (x *Executor) Apply(s any, b chain.Block) (any, error) {
 	if err == nil {
 		err = x.checkRoot(after, b)
 	}
+	if roots, ok := errors.AsType[*ledger.RootError](err); ok {
+		x.differing.Store(roots)
+	}
 	if err == nil && x.ext.Staked != nil {
 		next, _ := x.ext.Staked.EpochAt(after, b.Header.Slot())
 		err = next.Validate()
 	}
 	return after, err
 }
+
+// Differing describes the last block whose root was not the one that this node computed, or is nil.
+func (x *Executor) Differing() *ledger.RootError { return x.differing.Load() }
 
 func (x *Executor) checkRoot(after any, b chain.Block) error {
 	if x.ext.Rooted == nil {

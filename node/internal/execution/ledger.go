@@ -1,8 +1,11 @@
 package execution
 
 import (
+	"context"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 )
 
@@ -22,4 +25,6 @@ type Extensions struct {
 	Verifier     mempool.BatchVerifier
 	Halt         func(s any) error                     // of a ledger.Halting
 	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
+
+	Heartbeat func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) // of a ledger.Heartbeating
 }

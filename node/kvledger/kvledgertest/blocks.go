@@ -2,6 +2,7 @@ package kvledgertest
 
 import (
 	"fmt"
+	"log/slog"
 	"testing"
 	"time"
 
@@ -51,7 +52,7 @@ func (b *blocks) open(proposer, validator kvledger.Release) {
 	var opened [2]node.Config[kvledger.State, kvledger.Tx]
 	for i, release := range []kvledger.Release{proposer, validator} {
 		var err error
-		opened[i], err = release.Open(b.t.Context(), spec.Node{Genesis: b.genesis, Store: store.NewMemory()})
+		opened[i], err = release.Open(b.t.Context(), spec.Node{Genesis: b.genesis, Store: store.NewMemory(), Logger: slog.New(slog.DiscardHandler)})
 		b.must("opening the application", err)
 		opened[i].Ledger.(ledger.Slashing).SetEvidenceVerifier(func(ledger.Evidence) error { return nil })
 	}

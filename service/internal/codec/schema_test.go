@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/roundtrip/roundtriptest"
 )
 
 type field1[T any] struct{ X T }
@@ -27,14 +29,14 @@ func (touchy) MarshalBinary() ([]byte, error)    { return []byte{1}, nil }
 func (x *touchy) UnmarshalBinary(b []byte) error { x.N = b[0]; return nil }
 
 func TestNothingIsDroppedSilently(t *testing.T) {
-	for _, zero := range []any{field1[int]{}, field1[*int]{}, field1[[4]byte]{}, field1[Inner]{}, field1[[2]float64]{}} {
-		require.NoError(t, admit(t, zero, Marker{}), "%#v", zero)
+	for _, zero := range []any{field1[int]{}, field1[*int]{}, field1[[4]byte]{}, field1[roundtriptest.Inner]{}, field1[[2]float64]{}} {
+		require.NoError(t, admit(t, zero, roundtriptest.Marker{}), "%#v", zero)
 	}
 	for _, set := range []any{
-		field1[int]{-1}, field1[*int]{new(0)}, field1[*Marker]{&Marker{}}, field1[[]byte]{[]byte{0}},
+		field1[int]{-1}, field1[*int]{new(0)}, field1[*roundtriptest.Marker]{&roundtriptest.Marker{}}, field1[[]byte]{[]byte{0}},
 		field1[map[string]int]{map[string]int{"a": 0}}, field1[field1[*bool]]{field1[*bool]{new(false)}},
 	} {
-		require.ErrorContains(t, admit(t, set, Marker{}), `has no field "X"`, "%#v", set)
+		require.ErrorContains(t, admit(t, set, roundtriptest.Marker{}), `has no field "X"`, "%#v", set)
 	}
 	require.ErrorContains(t, admit(t, [3]int{1, 2, 3}, [2]int{}), "3 elements do not fit")
 	require.ErrorContains(t, admit(t, [32]byte{31: 1}, [20]byte{}), "32 elements do not fit")
@@ -46,7 +48,7 @@ func TestNothingIsDroppedSilently(t *testing.T) {
 }
 
 func TestUnreadableValuesAreNotSaved(t *testing.T) {
-	cycle := make([]tree, 2)
+	cycle := make([]roundtriptest.Tree, 2)
 	cycle[0].Children, cycle[1].Children = cycle, cycle
 	at := time.Unix(0, 0)
 	for want, value := range map[string]any{
@@ -76,13 +78,13 @@ func TestNormalTimeKeepsTheInstant(t *testing.T) {
 // What a leader has pruned is stable, so that all members get the same bytes and digests.
 func FuzzPrune(f *testing.F) {
 	type command struct {
-		embedder
-		Tree  map[int8]*tree
-		Tuple [1]tuple
-		Stamp stamp
+		roundtriptest.Embedder
+		Tree  map[int8]*roundtriptest.Tree
+		Tuple [1]roundtriptest.Tuple
+		Stamp roundtriptest.Stamp
 	}
 	s := schemaOf(f, reflect.TypeFor[command]())
-	f.Add(save(f, s, copyOf(reflect.ValueOf(command{Tree: map[int8]*tree{1: {}}})), Plain))
+	f.Add(save(f, s, copyOf(reflect.ValueOf(command{Tree: map[int8]*roundtriptest.Tree{1: {}}})), Plain))
 	f.Add([]byte("\xa1\x7f\x61a\xff\x9f\xff"))
 	f.Fuzz(func(t *testing.T, raw []byte) {
 		_ = s.Decode(raw, s.New(), Exact) // it must not panic

@@ -1,0 +1,58 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/internal/execution"
+	"github.com/synodkit/synod/stm"
+)
+
+const (
+	heartbeatPause = time.Second      // spares the signer and the peers of a node that replays old blocks
+	heartbeatRetry = 10 * time.Second // after an error, since a signer's failure also holds up votes
+)
+
+// heartbeats submits the transactions of a ledger.Heartbeating.
+type heartbeats struct {
+	next   func(ctx context.Context, state any, key sign.PrivateKey) ([]byte, error)
+	key    sign.PrivateKey
+	view   *chainView
+	pool   *mempool.Pool[any, any]
+	alerts *alerts
+}
+
+func (h heartbeats) run(ctx context.Context) error {
+	var asked chain.Tip
+	var sent chain.Hash
+	for {
+		head, err := stm.Query(ctx, func(tx *stm.Tx) execution.Executed {
+			tx.Check(h.view.Tip(tx) != asked)
+			tx.Check(h.pool.Status(tx, sent).Stage != mempool.Pending)
+			return h.view.head(tx)
+		})
+		if err != nil {
+			return err
+		}
+		asked = head.Tip
+		pause := heartbeatPause
+		switch raw, err := h.next(ctx, head.State, h.key); {
+		case err != nil:
+			h.alerts.warn(ctx, "heartbeat", PeerEvent{Kind: Disagreed, Err: fmt.Errorf("node: cannot make a heartbeat: %w", err)})
+			pause = heartbeatRetry
+		case raw == nil:
+			continue
+		default:
+			sent = chain.HashOf(raw)
+			_ = h.pool.Offer(ctx, raw) // needs no journal: if it is refused or lost, the next tip gives another
+		}
+		if err := env.Sleep(ctx, pause); err != nil {
+			return err
+		}
+	}
+}

@@ -1,0 +1,85 @@
+package kvledger_test
+
+import (
+	"math/big"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/kvledgertest"
+)
+
+type oddity struct {
+	At     time.Time
+	Amount big.Int
+	Limit  *time.Time
+}
+
+const oddities kvledger.Table[string, oddity] = "oddities"
+
+// oddApp does everything on which the levels of App.Rules differ.
+func oddApp() kvledger.App[op] {
+	app := bank(nil)
+	app.Execute = func(c *kvledger.Context, x op) error {
+		switch name := x.Run.Name; name {
+		case "time":
+			oddities.Set(c, name, oddity{At: c.Time})
+		case "large":
+			oddities.Set(c, name, oddity{Amount: *new(big.Int).Lsh(big.NewInt(-1), 100)})
+		case "pointer":
+			oddities.Set(c, name, oddity{Limit: new(time.Time)})
+		case "unlisted":
+			kvledger.Table[string, struct{ Kept, lost int }](name).Set(c, "", struct{ Kept, lost int }{1, 2})
+		case "seat":
+			return c.SetWeight(key(5).Public(), 2)
+		}
+		return nil
+	}
+	app.Begin = func(c *kvledger.Context) error {
+		for range 300 {
+			c.Emit(strings.Repeat("x", 1000))
+		}
+		return nil
+	}
+	app.Punish = func(c *kvledger.Context, offender sign.PublicKey) error {
+		for range 10_001 {
+			c.Nonce(offender)
+		}
+		return kvledger.Refusal("too late")
+	}
+	return app
+}
+
+// oddHistory returns a chain whose last block's hash covers all transactions, receipts and roots.
+func oddHistory(t *testing.T, app kvledger.App[op]) *kvledgertest.Chain[op] {
+	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+	for name := range strings.FieldsSeq("time large pointer unlisted seat") {
+		must(ch.Send(key(0), run(name)))
+	}
+	must(ch.Accuse(key(3).Public()))
+	return ch
+}
+
+// Synod v0.3.0 has computed this hash.
+func TestRootsOfRules0(t *testing.T) {
+	require.Equal(t, "PIN0", oddHistory(t, oddApp()).Block().Header.Hash().String())
+}
+
+// A change of this hash forks running chains, and needs the next level of App.Rules.
+func TestRootsOfRules1(t *testing.T) {
+	app := corrected(oddApp(), oddities)
+	app.Heartbeat = 5
+	ch := oddHistory(t, app)
+	ch.Heartbeat(key(0), key(1))
+	ch.Budget = 5
+	ch.Expires = 1 << 40
+	must(ch.Send(key(0), run("time")))
+	next := app.Next()
+	next.UpgradeAt = 8
+	kvledgertest.Restart(ch, next).Advance(time.Minute)
+	require.Equal(t, "PIN1", ch.Block().Header.Hash().String())
+}
