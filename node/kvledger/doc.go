@@ -10,11 +10,12 @@
 //
 // A node calls an App's functions from several tasks, and also for blocks that never become final.
 // They must depend only on their arguments and change only tables: no clock, randomness, map order,
-// floating point, global variable or goroutine.
+// floating point, global variable or goroutine. docs/guides/deterministic-execution.md says how to
+// check that, and why a new chain should set App.Rules to 1.
 //
 // # Errors
 //
-// A transaction is refused if it is too large, malformed, badly signed, of another version, has the
+// A transaction is refused if it is too large, malformed, badly signed, expired, of another version, has the
 // wrong nonce, or fails App.Charge. A refusal changes nothing. Any other transaction enters a block
 // and gets a [Receipt]. If App.Execute returns an error, panics or exceeds a limit, its changes and
 // events vanish, and only the fee and the nonce are spent.

@@ -66,7 +66,7 @@ func oddHistory(t *testing.T, app kvledger.App[op]) *kvledgertest.Chain[op] {
 
 // Synod v0.3.0 has computed this hash.
 func TestRootsOfRules0(t *testing.T) {
-	require.Equal(t, "PIN0", oddHistory(t, oddApp()).Block().Header.Hash().String())
+	require.Equal(t, "64b75fe97613dbd3dcfc1a1d0b334be99c953dac77a39f95cc402d8e401f0cd5", oddHistory(t, oddApp()).Block().Header.Hash().String())
 }
 
 // A change of this hash forks running chains, and needs the next level of App.Rules.
@@ -81,5 +81,5 @@ func TestRootsOfRules1(t *testing.T) {
 	next := app.Next()
 	next.UpgradeAt = 8
 	kvledgertest.Restart(ch, next).Advance(time.Minute)
-	require.Equal(t, "PIN1", ch.Block().Header.Hash().String())
+	require.Equal(t, "8f77c745afd467f9de5cf9f47d577a69a13e4e2432516ac648569da7ae565060", ch.Block().Header.Hash().String())
 }

@@ -43,8 +43,7 @@ func checkPointers(written, read reflect.Value) error {
 	switch read.Kind() {
 	case reflect.Pointer:
 		if written.IsNil() != read.IsNil() {
-			return errors.New("the encoding cannot tell a nil pointer from one to this empty value: " +
-				"use omitzero instead of omitempty, or a value instead of the pointer")
+			return errors.New("the encoding cannot tell a nil pointer from one to this empty value; store the value itself")
 		}
 		return checkPointers(written.Elem(), read.Elem())
 	case reflect.Slice, reflect.Array:
