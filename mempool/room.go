@@ -37,7 +37,7 @@ func (t *syncer[S, X]) giveWay(ctx context.Context, q *pass[S, X], m *move[S, X]
 	needed, gone := needed(line, local, valid), false
 	for _, spare := range []bool{true, false} {
 		for i, w := range slices.Backward(line) {
-			if c.over() && !local[i] && needed[i] != spare && c.crowded(w.lane) {
+			if c.over() && !local[i] && !w.traits.Reserved && needed[i] != spare && c.crowded(w.lane) {
 				c.size, c.lanes = c.size.minus(w.size()), c.lanes.plus(map[string]share{w.lane: share{}.minus(w.size())})
 				m.dismiss(w)
 				gone = true

@@ -31,26 +31,32 @@ func ChangeZone(t *rapid.T) { time.Local = drawZone(t) }
 
 // Types that package reflect cannot make.
 type (
+	// Inner is embedded by the others.
 	Inner struct {
 		At   time.Time
 		Tags []string `json:",omitempty"`
 	}
-	Marker   struct{}
-	private  struct{ Due *time.Time }
+	// Marker has nothing to encode.
+	Marker  struct{}
+	private struct{ Due *time.Time }
+	// Embedder embeds pointers and an unexported struct.
 	Embedder struct {
 		*Inner
 		*Marker
 		private
 	}
+	// Tuple is encoded as an array.
 	Tuple struct {
 		_ struct{} `cbor:",toarray"`
 		*Inner
 		Labels map[string]int
 	}
+	// Tree is recursive.
 	Tree struct {
 		At       time.Time `json:",omitzero"`
 		Children []Tree    `json:",omitempty"`
 	}
+	// Stamp inherits the encoding of its time.
 	Stamp struct{ time.Time }
 )
 
