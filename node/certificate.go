@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/light"
@@ -15,7 +17,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Finality is how an engine proves its final blocks. All fields are required.
+// Finality is how an engine proves its final blocks. All fields but Signers are required.
 type Finality struct {
 	// Height returns the newest height that Proof can answer for.
 	Height func(tx *stm.Tx) chain.BlockNo
@@ -23,6 +25,9 @@ type Finality struct {
 	Proof func(ctx context.Context, h *chain.Header) ([]byte, error)
 	// Verifier checks such a proof.
 	Verifier light.Verifier
+	// Signers returns the keys that have signed one of the node's own certificates, given the validators
+	// of its height.
+	Signers func(validators []ledger.Validator, c light.Certificate) ([]sign.PublicKey, error)
 }
 
 // prover serves the certificates of final blocks to light clients and peers.

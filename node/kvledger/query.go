@@ -62,7 +62,7 @@ func (q queries) answer(c *Context, query string) (string, error) {
 		return s.list(table, req)
 	}
 	if raw := table.read(table.encodeKey(req.key)); raw != "" {
-		return string(s.render(raw)), nil
+		return string(req.render(raw)), nil
 	}
 	return "", nil
 }
@@ -83,8 +83,10 @@ func (s schema) list(table entries, req request) (string, error) {
 			page.Next, _ = s.queryFor(req.listing, ":", key.Elem())
 			return false
 		}
-		e := entry{Key: formatText(key.Elem()), Value: s.render(raw)}
-		if query, encoded := s.queryFor(s.name, "/", key.Elem()); encoded {
+		e := entry{Key: formatText(key.Elem()), Value: req.render(raw)}
+		if req.stored {
+			e.Key = hex.EncodeToString([]byte(table.encodeKey(key.Interface())))
+		} else if query, encoded := s.queryFor(s.name, "/", key.Elem()); encoded {
 			e.Query = query
 		}
 		page.Entries, size = append(page.Entries, e), size+len(raw)

@@ -17,6 +17,7 @@ type request struct {
 	table    schema
 	listing  string // the table's name with the options
 	backward bool
+	stored   bool // keys and values are shown as they are stored, in hexadecimal
 	fields   int  // that the listed keys share with key
 	key      any  // a pointer, or nil
 	resume   bool // the listing begins at key
@@ -47,14 +48,18 @@ func (q queries) parse(query string) (req request, err error) {
 }
 
 func (r *request) setOption(option string) error {
-	if option == "back" {
+	switch option {
+	case "hex":
+		r.stored = true
+		return nil
+	case "back":
 		r.backward = true
 		return nil
 	}
 	digits, isPrefix := strings.CutPrefix(option, "prefix")
 	fields, err := strconv.Atoi(digits)
 	if !isPrefix || err != nil || fields < 1 {
-		return fmt.Errorf(`the option is %.80q, want "back", or "prefix" with a number of fields`, option)
+		return fmt.Errorf(`the option is %.80q, want "hex", "back", or "prefix" with a number of fields`, option)
 	}
 	r.fields = fields
 	_, err = keycodec.Prefix(reflect.New(r.table.key).Elem(), fields)

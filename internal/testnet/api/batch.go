@@ -39,6 +39,9 @@ type BatchResult struct {
 	Final        bool   `json:"final,omitempty"`
 	Retrying     bool   `json:"retrying,omitempty"`
 	SearchedFrom uint64 `json:"searched_from,omitempty"`
+
+	Receipt        *Result `json:"receipt,omitempty"`
+	ReceiptMissing bool    `json:"receipt_missing,omitempty"`
 }
 
 // BatchSubmitter takes transactions in order, and returns for each what Submit would.
@@ -80,10 +83,30 @@ func (h *handler) batchRoute(node BatchSubmitter) Route {
 				result.Stage, result.Block, result.Final, result.Retrying, result.SearchedFrom = t.Stage, t.Block, t.Final, t.Retrying, t.SearchedFrom
 			}
 		}
+		h.addReceipts(r.Context(), results)
 		return out, nil
 	})
 	route.Request = reflect.TypeFor[Batch]()
 	return route
+}
+
+// batchReceiptsMax bounds the blocks that the replays in one batch make the node read.
+const batchReceiptsMax = 8
+
+func (h *handler) addReceipts(ctx context.Context, results []*BatchResult) {
+	read := 0
+	for _, result := range results {
+		if read == batchReceiptsMax {
+			result.ReceiptMissing = result.Block != nil
+			continue
+		}
+		t := Tx{Hash: result.Hash, Block: result.Block}
+		_ = h.addReceipt(ctx, &t) // the refusal stands even if this fails
+		result.Receipt, result.ReceiptMissing = t.Receipt, t.ReceiptMissing
+		if t.Receipt != nil || t.ReceiptMissing {
+			read++
+		}
+	}
 }
 
 func readBatch(r *http.Request) ([]string, error) {

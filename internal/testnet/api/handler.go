@@ -101,7 +101,7 @@ func (h *handler) routes(extra Extra) []Route {
 		JSON("GET /status", "Height, tip, peers and mempool", func(r *http.Request) (Status, error) { return stm.Query(r.Context(), h.node.Status) }),
 		{Pattern: "GET /events", Summary: "The status after each change", Media: eventsType, Handler: h.events},
 		{Pattern: "GET /chain", Summary: "Blocks of the selected chain", Query: []string{"from", "limit"}, Body: reflect.TypeFor[Blocks](), Handler: h.lists.guard(h.chain)},
-		{Pattern: "POST /tx", Summary: "Submit a signed transaction", Body: reflect.TypeFor[Receipt](), Failure: withTx, Handler: h.submit},
+		{Pattern: "POST /tx", Summary: "Submit a signed transaction", Body: reflect.TypeFor[Receipt](), Failure: withTx, Handler: h.receiving(h.submit)},
 		{Pattern: "GET /tx/{hash}", Summary: "What became of a transaction", Body: reflect.TypeFor[Tx](), Failure: withTx, Handler: h.tx},
 		JSON("GET /account/{address}", "Balance and next nonce", func(r *http.Request) (Account, error) {
 			return h.node.Account(r.Context(), r.PathValue("address"))
@@ -109,6 +109,9 @@ func (h *handler) routes(extra Extra) []Route {
 	}
 	if node, ok := h.node.(BatchSubmitter); ok {
 		public = append(public, h.batchRoute(node))
+	}
+	if node, ok := h.node.(Simulator); ok {
+		public = append(public, h.simulateRoute(node))
 	}
 	routes := []Route{
 		{Pattern: "GET /metrics", Summary: "Prometheus metrics", Media: "text/plain", Handler: extra.Metrics.ServeHTTP},
@@ -157,18 +160,25 @@ func (l limit) guard(f http.HandlerFunc) http.HandlerFunc {
 	}
 }
 
-func (h *handler) submit(w http.ResponseWriter, r *http.Request) {
-	raw, bad := readTx(w, r)
-	if bad != nil {
-		w.Header().Set("Connection", "close") // or the server would wait for the rest of the body
-		reply(w, 0, nil, bad)
-		return
+// receiving reads a request's transaction, and only then counts it as under way.
+func (h *handler) receiving(next func(http.ResponseWriter, *http.Request, []byte)) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		raw, bad := readTx(w, r)
+		if bad != nil {
+			w.Header().Set("Connection", "close") // or the server would wait for the rest of the body
+			reply(w, 0, nil, bad)
+			return
+		}
+		if err := h.requests.enter(r.Context()); err != nil {
+			Unavailable(w, err)
+			return
+		}
+		defer release(r.Context(), h.requests.free)
+		next(w, r, raw)
 	}
-	if err := h.requests.enter(r.Context()); err != nil {
-		Unavailable(w, err)
-		return
-	}
-	defer release(r.Context(), h.requests.free)
+}
+
+func (h *handler) submit(w http.ResponseWriter, r *http.Request, raw []byte) {
 	submit := h.node.Submit
 	if r.Header.Get("If-None-Match") == "*" {
 		submit = h.submitNew

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 )
@@ -15,6 +16,9 @@ type Header struct {
 	Hash   chain.Hash `json:"hash"`
 	Prev   chain.Hash `json:"prev"`
 	Author string     `json:"author,omitempty"` // a validator's name, if the protocol signs headers
+
+	Time     time.Time `json:"time,omitzero"`
+	Proposer string    `json:"proposer,omitempty"`
 }
 
 // Headers lists headers of the selected chain from a height on, or from the oldest that is kept.

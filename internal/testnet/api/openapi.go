@@ -64,7 +64,8 @@ func jsonContent(t reflect.Type) object { return object{jsonType: object{"schema
 func schema(t reflect.Type) object {
 	switch kind := t.Kind(); {
 	case t == reflect.TypeFor[Transfer]():
-		return object{"type": "object", "properties": object{"hash": object{"type": "string"}}, "additionalProperties": true}
+		known := object{"hash": object{"type": "string"}, receiptKey: schema(reflect.TypeFor[Result]())}
+		return object{"type": "object", "properties": known, "additionalProperties": true}
 	case kind == reflect.String, t.Implements(reflect.TypeFor[encoding.TextMarshaler]()):
 		return object{"type": "string"}
 	case kind == reflect.Pointer:
@@ -77,6 +78,8 @@ func schema(t reflect.Type) object {
 		return object{"type": "string", "format": "byte", "nullable": true}
 	case kind == reflect.Slice, kind == reflect.Array:
 		return object{"type": "array", "items": schema(t.Elem()), "nullable": true}
+	case kind == reflect.Map && t.Elem().Kind() == reflect.Struct:
+		return object{"type": "object", "additionalProperties": schema(t.Elem())}
 	case kind == reflect.Map:
 		return object{"type": "object"}
 	case kind == reflect.Uint64:

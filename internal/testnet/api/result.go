@@ -3,9 +3,14 @@ package api
 import (
 	"cmp"
 	"context"
+	"encoding/hex"
+	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
+	"strings"
+	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/stm"
@@ -22,19 +27,54 @@ type Result struct {
 type ResultEvent struct {
 	Kind   string   `json:"kind"`
 	Values []string `json:"values,omitempty"`
+	Hex    []string `json:"hex,omitempty"` // the kind and then the values, if JSON would change one of them
+}
+
+// NewEvent returns an event that survives JSON, which replaces bytes that are not UTF-8.
+func NewEvent(kind string, values []string) ResultEvent {
+	e := ResultEvent{Kind: kind, Values: values}
+	all := append([]string{kind}, values...)
+	if slices.ContainsFunc(all, func(text string) bool { return !utf8.ValidString(text) }) {
+		for _, text := range all {
+			e.Hex = append(e.Hex, hex.EncodeToString([]byte(text)))
+		}
+	}
+	return e
+}
+
+// Exact returns the arguments of NewEvent.
+func (e ResultEvent) Exact() (kind string, values []string) {
+	if len(e.Hex) == 0 {
+		return e.Kind, e.Values
+	}
+	var all []string
+	for _, digits := range e.Hex {
+		text, _ := hex.DecodeString(digits) // NewEvent wrote them
+		all = append(all, string(text))
+	}
+	return all[0], all[1:]
+}
+
+// String returns the event as one printable line.
+func (e ResultEvent) String() string {
+	kind, values := e.Exact()
+	return fmt.Sprintf("%s %q", Printable(kind), values)
 }
 
 // String returns the result as one printable line.
 func (r Result) String() string {
-	text := "succeeded"
+	parts := []string{"succeeded"}
 	if r.Failure != "" {
-		text = fmt.Sprintf("failed (%s): %s", r.Failure, r.Reason)
+		parts[0] = Printable(fmt.Sprintf("failed (%s): %s", r.Failure, r.Reason))
 	}
 	for _, e := range r.Events {
-		text += fmt.Sprintf(", %s %q", e.Kind, e.Values)
+		parts = append(parts, e.String())
 	}
-	return Printable(text)
+	return strings.Join(parts, ", ")
 }
+
+// ErrReceiptPruned says that the block of an included transaction is gone.
+var ErrReceiptPruned = errors.New("its receipt is pruned: ask a node that keeps more blocks")
 
 // ResultReader is a Node whose ledger may record receipts.
 type ResultReader interface {
@@ -48,15 +88,32 @@ func (h *handler) findTx(ctx context.Context, id chain.Hash) (Tx, error) {
 	var tried Place
 	for {
 		t, err := stm.Query(ctx, func(tx *stm.Tx) Tx { return h.node.Tx(tx, id) })
-		reader, ok := h.node.(ResultReader)
-		if err != nil || !ok || t.Block == nil {
+		if err != nil || t.Block == nil {
 			return t, err
 		}
-		if t.Receipt, err = reader.Result(ctx, t); err == nil || *t.Block == tried {
+		if err := h.addReceipt(ctx, &t); err == nil || *t.Block == tried {
 			return t, err
 		}
 		tried = *t.Block
 	}
+}
+
+// addReceipt completes the status of an included transaction, or marks its receipt as missing.
+func (h *handler) addReceipt(ctx context.Context, t *Tx) error {
+	reader, ok := h.node.(ResultReader)
+	if !ok || t.Block == nil {
+		return nil
+	}
+	receipt, err := reader.Result(ctx, *t)
+	if err == nil {
+		t.Receipt = receipt
+		return nil
+	}
+	t.ReceiptMissing = true
+	if errors.Is(err, ErrReceiptPruned) {
+		return nil
+	}
+	return err
 }
 
 // Height returns the parameter height of a request, or 0.

@@ -29,6 +29,7 @@ type txFailure struct {
 func (h *handler) replyInvalid(ctx context.Context, w http.ResponseWriter, id chain.Hash, err error) {
 	var body any = failure{err.Error()}
 	if t, ok := h.history(ctx, id, err); ok {
+		_ = h.addReceipt(ctx, &t) // the refusal stands even if this fails
 		body = txFailure{failure{err.Error()}, t}
 	}
 	reply(w, http.StatusBadRequest, body, nil)

@@ -13,25 +13,46 @@ import (
 	"github.com/synodkit/synod/trace"
 )
 
-// RecordTimeline connects a recorder to the node's events and rule tables. Call it before Start.
+// RecordTimeline connects a recorder to the node's events and rule tables, and has the node remember
+// proposers. Call it before Start.
 func (p *Prepared) RecordTimeline() *timeline.Recorder {
 	r, run, t := timeline.New(p.cfg.validatorName), p.engine.Run, &p.cfg.Trace
 	p.engine.Run = func(ctx context.Context, tree *node.Tree) error { return run(ruletap.With(ctx, r), tree) }
 	t.Consensus, t.Chain = trace.Tee(t.Consensus, r.Consensus), trace.Tee(t.Chain, r.Chain)
+	if p.engine.Forks == nil && !p.protocol.Traits.Merges {
+		p.proposers = new(proposers)
+		t.Consensus = trace.Tee(t.Consensus, p.proposers.observe)
+	}
 	return r
 }
 
-// Ledger describes the ledger to an explorer.
-func (a *App) Ledger() api.Ledger {
-	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.tables...), Addresses: map[string][]string{}}
-	for _, action := range a.Actions {
+// Ledger is the body of /ledger.
+type Ledger struct {
+	api.Ledger
+	*spec.Schema // nil if the ledger has none
+}
+
+// Ledger describes the version of the ledger that is in force.
+func (n *Node) Ledger(ctx context.Context) (Ledger, error) {
+	s, _, err := n.stateAt(ctx, 0)
+	if err != nil {
+		return Ledger{}, err
+	}
+	a := n.app
+	schema := s.schema()
+	actions := a.Actions
+	if schema != nil && a.Versions[schema.Version] != nil {
+		actions = a.Versions[schema.Version]
+	}
+	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.tables...), Addresses: map[string][]string{}, Genesis: n.identity.Genesis}
+	for _, action := range actions {
 		for _, f := range action.Fields {
 			if f.Kind == spec.Address {
 				l.Addresses[action.Name] = append(l.Addresses[action.Name], f.Name)
 			}
 		}
 	}
-	return l
+	return Ledger{l, schema}, nil
 }
 
 // TxsWithPrefix implements api.PrefixFinder.

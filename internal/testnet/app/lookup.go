@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
-// pastLookupsMax bounds the concurrent lookups at a height, each of which may replay blocks.
+// pastLookupsMax bounds the concurrent lookups at a height, each of which may replay blocks, and dry runs.
 const pastLookupsMax = 2
 
 // ledgerState is the ledger's state after one block.
@@ -19,6 +19,8 @@ type ledgerState interface {
 	query(key string) (value string, found bool, err error)
 	proveQuery(key string) (api.Proof, error)
 	proveAccount(address string) (api.Proof, error)
+	schema() *spec.Schema
+	simulate(genesis chain.Hash, raw []byte) (spec.Simulation, error)
 }
 
 // stateAt returns the state at a height, or at the tip for 0, with its height.
@@ -84,32 +86,4 @@ func blameClient(err error) error {
 		return &api.InvalidError{Reason: err}
 	}
 	return err
-}
-
-// Result implements api.ResultReader. The receipt of a pruned block is gone.
-func (n *Node) Result(ctx context.Context, t api.Tx) (*api.Result, error) {
-	if n.app.receipt == nil {
-		return nil, nil
-	}
-	b, err := n.Chain.Block(ctx, chain.Point{Slot: chain.Slot(t.Block.Slot), Hash: t.Block.Hash})
-	if errors.Is(err, chainsel.ErrNotFound) && n.pruned(ctx, chain.BlockNo(t.Block.Height)) {
-		return nil, nil
-	}
-	if err != nil {
-		return nil, err
-	}
-	return n.app.Result(b, t.Hash)
-}
-
-// Result returns the receipt that a block records for a transaction.
-func (a *App) Result(b chain.Block, tx chain.Hash) (*api.Result, error) {
-	if a.receipt == nil {
-		return nil, errors.New("this ledger has no receipts")
-	}
-	r, err := a.receipt(b, tx)
-	result := &api.Result{Failure: r.Failure, Reason: r.Reason}
-	for _, e := range r.Events {
-		result.Events = append(result.Events, api.ResultEvent(e))
-	}
-	return result, err
 }

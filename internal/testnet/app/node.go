@@ -69,6 +69,8 @@ type Prepared struct {
 	protocol catalog.Entry
 	engine   *node.Engine
 	ledger   opened
+
+	proposers *proposers // may be nil
 }
 
 // Prepare binds the store to the genesis and the protocol, and opens the ledger in s.
@@ -163,6 +165,8 @@ type Node struct {
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil
 	forks        *node.Forks                       // may be nil
+	finality     *node.Finality                    // may be nil
+	proposers    *proposers                        // may be nil
 	startedAt    chain.Tip
 	transactions func(chain.Block) ([][]byte, error)
 	slashing     ledger.Slashing // may be nil

@@ -60,7 +60,10 @@ func (n *Node) Headers(ctx context.Context, from uint64, limit int) ([]api.Heade
 		if len(out) > 0 && out[len(out)-1].Hash != h.Prev() { // pruning has overtaken the list
 			out = out[:0]
 		}
-		out = append(out, api.Header{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev(), Author: n.author(h)})
+		shown := api.Header{Height: uint64(h.BlockNo()), Slot: uint64(h.Slot()), Hash: h.Hash(), Prev: h.Prev(), Author: n.author(h)}
+		shown.Time = n.cfg.Genesis.SlotStart(h.Slot()).UTC()
+		shown.Proposer = n.proposer(shown.Height, shown.Author)
+		out = append(out, shown)
 		return len(out) < limit
 	})
 	return out, err

@@ -111,6 +111,8 @@ func (l *Listening) Start(ctx context.Context, links Links) (*Node, error) {
 		l.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.network) })
 	}
 	n.rules, n.forks = l.engine.Rules, l.engine.Forks
+	n.finality = l.engine.Finality
+	n.proposers = l.proposers
 	n.startedAt, err = stm.Query(ctx, n.Core.Tip)
 	return n, err
 }

@@ -176,6 +176,20 @@ func (t *typedState[S, X]) query(key string) (string, bool, error) {
 	return t.spec.Query(t.state, key)
 }
 
+func (t *typedState[S, X]) schema() *spec.Schema {
+	if t.spec.Schema == nil {
+		return nil
+	}
+	return new(t.spec.Schema(t.state))
+}
+
+func (t *typedState[S, X]) simulate(genesis chain.Hash, raw []byte) (spec.Simulation, error) {
+	if t.spec.Simulate == nil {
+		return spec.Simulation{}, api.NotFound("this ledger has no dry run")
+	}
+	return t.spec.Simulate(genesis, t.state, raw)
+}
+
 func (t *typedState[S, X]) proveQuery(key string) (api.Proof, error) {
 	return t.prove(t.spec.ProveQuery, key)
 }

@@ -10,12 +10,6 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func (r *Replica) ledgerRoute() api.Route {
-	return api.JSON("GET /ledger", "The ledger's name, tables and address fields", func(*http.Request) (api.Ledger, error) {
-		return r.cfg.App.Ledger(), nil
-	})
-}
-
 // explorerRoutes returns the routes that explain the rules.
 func (r *Replica) explorerRoutes(n *app.Node) []api.Route {
 	return []api.Route{

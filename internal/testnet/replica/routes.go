@@ -21,7 +21,7 @@ func (r *Replica) handler(n *app.Node, public bool) http.Handler {
 		n = n.Public()
 		answering = publiclyServed{served{n, r}}
 	}
-	routes := slices.Concat(api.Public(chainRoutes(n)...), api.Public(r.ledgerRoute(), r.healthRoute(), r.readyRoute()), r.healthRoutes(n), r.explorerRoutes(n))
+	routes := slices.Concat(api.Public(chainRoutes(n)...), api.Public(r.healthRoute(), r.readyRoute()), r.healthRoutes(n), r.explorerRoutes(n))
 	if r.cfg.Pprof != nil {
 		routes = append(routes, api.Route{Pattern: "GET /debug/pprof/{profile...}", Summary: "Go profiles", Media: "application/octet-stream", Handler: r.cfg.Pprof})
 	}
@@ -80,6 +80,9 @@ func chainRoutes(n *app.Node) []api.Route {
 		}, "from", "limit"),
 		api.JSON("GET /block/{id}", "A block by height or hash prefix, or latest", func(r *http.Request) (api.Block, error) {
 			return n.FindBlock(r.Context(), r.PathValue("id"))
+		}),
+		api.JSON("GET /ledger", "The genesis hash, and the schemas of the ledger's actions and tables", func(r *http.Request) (app.Ledger, error) {
+			return n.Ledger(r.Context())
 		}),
 		api.JSON("GET /validators", "Validators and their weights", func(r *http.Request) (api.Validators, error) {
 			return stm.Query(r.Context(), n.Validators)

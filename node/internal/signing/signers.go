@@ -136,3 +136,11 @@ func (s *Signers) Verify(block chain.Hash, held, offered []byte) ([]byte, error)
 	}
 	return useful, nil
 }
+
+// Attesters returns the keys in the proof of a block.
+func Attesters(proof []byte) (keys []sign.PublicKey) {
+	for ; len(proof) >= attestationBytes; proof = proof[attestationBytes:] {
+		keys = append(keys, sign.PublicKey(proof))
+	}
+	return keys
+}

@@ -121,8 +121,15 @@ func valueText(value string) string {
 
 func (p *program) blockText(b api.Block) string {
 	lines := []string{fmt.Sprintf("block %d slot %d %s transfers %d", b.Height, b.Slot, b.Hash, len(b.Transfers))}
+	for _, e := range b.Events {
+		lines = append(lines, "  event "+e.String())
+	}
 	for _, t := range b.Transfers {
-		lines = append(lines, fmt.Sprintf("  %s %s", t.Hash, p.app.Line(t)))
+		line := fmt.Sprintf("  %s %s", t.Hash, p.app.Line(t))
+		if t.Receipt != nil {
+			line += "; " + t.Receipt.String()
+		}
+		lines = append(lines, line)
 	}
 	return strings.Join(lines, "\n")
 }
@@ -165,6 +172,9 @@ func (p *program) showChain(ctx context.Context, n *api.Client, o chainOptions) 
 	blocks, err := n.ChainPages(ctx, o.from, o.limit)
 	if err != nil {
 		return err
+	}
+	if len(blocks) > 0 && blocks[0].Height > o.from {
+		p.warn("blocks %d to %d are pruned: the oldest on this node is %d", o.from, blocks[0].Height-1, blocks[0].Height)
 	}
 	if o.json {
 		return json.NewEncoder(p.stdout).Encode(blocks)

@@ -88,6 +88,9 @@ func txText(t api.Tx, content string) string {
 	if t.Receipt != nil {
 		text += "; " + t.Receipt.String()
 	}
+	if t.ReceiptMissing {
+		text += "; " + api.ErrReceiptPruned.Error()
+	}
 	return text + unsearched(t)
 }
 
@@ -118,6 +121,9 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	}
 	if t.Receipt != nil && t.Receipt.Failure != "" {
 		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
+	}
+	if t.ReceiptMissing && o.wait {
+		return fmt.Errorf("%v is in a block, but %w", t.Hash, api.ErrReceiptPruned)
 	}
 	if t.Stage == api.Refused && !t.Retrying {
 		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))

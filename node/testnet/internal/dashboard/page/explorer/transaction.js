@@ -16,7 +16,7 @@ export function outcome({ stage, receipt, retrying }) {
 /** Returns what the ledger says of a transaction, with links for its addresses. @param {Transaction} tx @param {World} world */
 export function fieldsOf(tx, { ledger, network }) {
   const addresses = ["from", ...(new Map(Object.entries(ledger.addresses)).get(String(tx.action)) ?? [])];
-  const names = [...new Set(["action", ...addresses, ...Object.keys(tx)])].filter((name) => name !== "hash" && name in tx);
+  const names = [...new Set(["action", ...addresses, ...Object.keys(tx)])].filter((name) => name !== "hash" && name !== "tx_receipt" && name in tx);
   return Object.fromEntries(names.map((name) => [name, addresses.includes(name) ? accountLink(String(tx[name]), network) : tx[name]]));
 }
 
