@@ -1,0 +1,24 @@
+// Package hashicorpraft runs an unmodified FSM of github.com/hashicorp/raft as a machine of package service,
+// under any of its protocols. docs/migrating/from-hashicorp-raft.md is the guide.
+//
+// [New] wraps the FSM, and [WriteBackup] converts the old cluster's snapshot. A command is the Data of a
+// raft.Log. Its Index counts commands, its AppendedAt is service.Now, its Term is 1, and it has no Extensions.
+// A raft.BatchingFSM gets each command through ApplyBatch, in a batch of its own.
+//
+// # Concurrency
+//
+// As under hashicorp/raft, Apply, Snapshot and Restore run one at a time, and Persist runs beside Apply.
+// A snapshot is persisted at most once, and is released before the next one is taken. Restore never runs
+// beside Persist. The calls may come from different goroutines.
+//
+// # Errors
+//
+// A response that is an error reaches the caller as a text under service.ErrRejected. A failed or cancelled
+// snapshot is a warning, and is tried again. An error of Restore or a panic stops the replica.
+//
+// # Limits
+//
+// The FSM must start empty, since the log is replayed into it. For a state that stays on disk, implement
+// service.Durable as package boltkv does. The FSM is not told of changes of members. Under a Byzantine protocol,
+// equal states must persist equal bytes. Package servicetest checks the empty start and the equal bytes.
+package hashicorpraft

@@ -1,0 +1,137 @@
+package hashicorpraft_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/interop/hashicorpraft"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/service"
+	"github.com/synodkit/synod/service/servicetest"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+func TestFSM(t *testing.T) {
+	type machine = *hashicorpraft.Machine[string]
+	servicetest.Check(t, servicetest.Config[machine, []byte]{
+		Open: func(context.Context, *registry.Scope, string) (machine, error) {
+			return hashicorpraft.New(newFSM(), hashicorpraft.Config[string]{}), nil
+		},
+		Commands:  bytes.Fields([]byte("ada=1815 alan=1912 ada=1852 nonsense grace=1906")),
+		State:     func(_ context.Context, m machine) (string, error) { return fmt.Sprint(m.FSM().(*kvFSM).state), nil },
+		Canonical: true,
+	})
+}
+
+// scriptedFSM is a BatchingFSM whose Apply panics.
+type scriptedFSM struct {
+	raft.FSM
+	logs        []*raft.Log
+	responses   []any
+	snapshotErr error
+	persist     func(raft.SnapshotSink) error
+	releases    int
+}
+
+func (f *scriptedFSM) ApplyBatch(logs []*raft.Log) []any {
+	f.logs = logs
+	return f.responses
+}
+
+func (f *scriptedFSM) Snapshot() (raft.FSMSnapshot, error) { return f, f.snapshotErr }
+func (f *scriptedFSM) Persist(s raft.SnapshotSink) error   { return f.persist(s) }
+func (f *scriptedFSM) Release()                            { f.releases++ }
+
+func TestLogsAndResponses(t *testing.T) {
+	now := time.Unix(1e9, 0).UTC()
+	fsm := new(scriptedFSM)
+	var config hashicorpraft.Config[string]
+	apply := func(responses ...any) (string, error) {
+		fsm.responses = responses
+		return hashicorpraft.New(fsm, config).Apply(service.ApplyContext(t.Context(), 0, now), 7, []byte("data"))
+	}
+	_, err := apply(nil)
+	require.NoError(t, err)
+	require.Equal(t, []*raft.Log{{Index: 7, Term: 1, Type: raft.LogCommand, Data: []byte("data"), AppendedAt: now}}, fsm.logs)
+
+	_, err = apply(io.EOF)
+	require.ErrorIs(t, err, service.ErrRejected)
+	_, err = apply(3)
+	require.ErrorContains(t, err, "type int instead of string")
+	_, err = apply()
+	require.ErrorContains(t, err, "0 responses")
+	require.NotErrorIs(t, err, service.ErrRejected)
+
+	config.Result = func(response any) (string, error) { return fmt.Sprint(response), nil }
+	result, err := apply(io.EOF)
+	require.NoError(t, err)
+	require.Equal(t, "EOF", result)
+}
+
+// Each Persist ignores the sink's errors. Its script has a letter for Write, Close and Cancel (x).
+func TestSink(t *testing.T) {
+	save := func(script string, w io.Writer) error {
+		fsm := &scriptedFSM{persist: func(s raft.SnapshotSink) error {
+			for _, call := range script {
+				switch call {
+				case 'w':
+					fmt.Fprint(s, "state")
+				case 'c':
+					s.Close()
+				case 'x':
+					s.Cancel()
+				}
+			}
+			return nil
+		}}
+		view, err := hashicorpraft.New(fsm, hashicorpraft.Config[string]{}).OpenSnapshot(t.Context())
+		require.NoError(t, err)
+		defer view.Release()
+		return view.Save(t.Context(), w)
+	}
+	_, broken := io.Pipe()
+	require.NoError(t, broken.Close())
+	for _, script := range []string{"w", "wc", "wcc", "wcx"} {
+		var saved bytes.Buffer
+		require.NoError(t, save(script, &saved), script)
+		require.Equal(t, "state", saved.String())
+		require.ErrorIs(t, save(script, broken), io.ErrClosedPipe, script)
+	}
+	for _, script := range []string{"wx", "wxc", "wcw"} {
+		require.Error(t, save(script, io.Discard), script)
+	}
+}
+
+func TestSnapshotsTakeTurns(t *testing.T) {
+	for _, concurrent := range []bool{false, true} {
+		fsm := &scriptedFSM{snapshotErr: errors.New("busy")}
+		m := hashicorpraft.New(fsm, hashicorpraft.Config[string]{ConcurrentSnapshots: concurrent})
+		_, err := m.OpenSnapshot(t.Context())
+		require.ErrorIs(t, err, fsm.snapshotErr)
+
+		fsm.snapshotErr = nil
+		ctx, cancel := context.WithCancel(t.Context())
+		first, err := m.OpenSnapshot(ctx)
+		cancel()
+		require.NoError(t, err)
+		ctx, cancel = context.WithTimeout(t.Context(), 10*time.Millisecond)
+		_, err = m.OpenSnapshot(ctx)
+		cancel()
+		require.Equal(t, concurrent, err == nil)
+
+		first.Release()
+		require.Equal(t, 1, fsm.releases)
+		_, err = m.OpenSnapshot(t.Context())
+		require.NoError(t, err)
+	}
+}

@@ -1,0 +1,87 @@
+package hashicorpraft_test
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"testing"
+	"time"
+
+	"github.com/hashicorp/raft"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/interop/hashicorpraft"
+	"github.com/synodkit/synod/service"
+	"github.com/synodkit/synod/store"
+)
+
+// runOldCluster runs the FSM under hashicorp/raft, and returns a directory with two snapshots.
+func runOldCluster(t *testing.T) string {
+	dir := t.TempDir()
+	snapshots, err := raft.NewFileSnapshotStore(dir, 2, io.Discard)
+	require.NoError(t, err)
+	config := raft.DefaultConfig()
+	config.LocalID = "old"
+	config.LogOutput = io.Discard
+	logs := raft.NewInmemStore()
+	address, transport := raft.NewInmemTransport("")
+	old, err := raft.NewRaft(config, newFSM(), logs, logs, snapshots, transport)
+	require.NoError(t, err)
+	require.NoError(t, old.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{ID: "old", Address: address}}}).Error())
+	<-old.LeaderCh()
+	for _, command := range []string{"ada=?", "ada=1815"} {
+		require.NoError(t, old.Apply([]byte(command), 0).Error())
+		require.NoError(t, old.Barrier(0).Error())
+		require.NoError(t, old.Snapshot().Error())
+	}
+	require.NoError(t, old.Shutdown().Error())
+	return dir
+}
+
+func convert(ctx context.Context, backup io.Writer, oldDir string) (lastIndex uint64, _ error) {
+	snapshots, err := raft.NewFileSnapshotStore(oldDir, 1, nil)
+	if err != nil {
+		return 0, err
+	}
+	return hashicorpraft.WriteBackup(ctx, backup, snapshots, store.NewMemory())
+}
+
+func run(ctx context.Context, config service.Config, out io.Writer) error {
+	fsm := newFSM() // your raft.FSM, which here responds with a string
+	replica, err := service.Open(ctx, nil, config, hashicorpraft.New(fsm, hashicorpraft.Config[string]{}))
+	if err != nil {
+		return err
+	}
+	defer replica.Close(ctx)
+
+	previous, err := replica.Propose(ctx, []byte("ada=1852"))
+	if err != nil {
+		return err
+	}
+	if err := replica.Barrier(ctx); err != nil { // makes the next read linearizable
+		return err
+	}
+	fmt.Fprintln(out, previous, fsm.Get("ada"))
+	return nil
+}
+
+func TestMigration(t *testing.T) {
+	_, err := convert(t.Context(), io.Discard, t.TempDir())
+	require.ErrorContains(t, err, "no snapshot")
+	backup := new(bytes.Buffer)
+	lastIndex, err := convert(t.Context(), backup, runOldCluster(t))
+	require.NoError(t, err)
+
+	dir := t.TempDir()
+	id, err := service.Init(dir)
+	require.NoError(t, err)
+	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Timeout: 100 * time.Millisecond}
+	config.Restore = backup
+	config.SkipIndexes = lastIndex
+	var out bytes.Buffer
+	for range 2 {
+		require.NoError(t, run(t.Context(), config, &out))
+	}
+	require.Equal(t, "1815 1852\n1852 1852\n", out.String())
+}
