@@ -75,7 +75,7 @@ func (c *checker) applyAndSync(ctx context.Context, m *instance, end int) error 
 // every row that stays. A cache may hide old rows or keep them, so it goes on both with and without a restart.
 func (c *checker) checkRestores(ctx context.Context) error {
 	for _, target := range []int{len(c.commands), 0} {
-		description := fmt.Sprint("a machine at command %d restored the snapshot at command ", target)
+		description := fmt.Sprintf("a machine at command %%d restored the snapshot at command %d", target)
 		err := c.atSamples(ErrOldStateKept, description, func(at int) error {
 			replace := func(m *instance) error {
 				if err := c.advance(ctx, m, at); err != nil {
