@@ -98,6 +98,20 @@ func awaitBlock(t *testing.T, url string, height int) {
 	}, 3*time.Minute, 200*time.Millisecond)
 }
 
+// A script may run a validator elsewhere than it has published, and dial the address that the node reports.
+func TestNodeOnAnyPortReportsWhereItListens(t *testing.T) {
+	passesOn(t, v030)
+	dir := t.TempDir()
+	genesis := t.TempDir()
+	mustRun(t, "genesis", "prepare", "--home", dir, "--address", "/dns/a.example/tcp/7600")
+	mustRun(t, "genesis", "assemble", "--consensus", "tendermint", "--out", genesis, filepath.Join(dir, "validator.json"))
+	mustRun(t, "genesis", "install", "--home", dir, "--from", genesis)
+	awaitBlock(t, runFolder(t, dir), 1)
+	reported, err := os.ReadFile(filepath.Join(dir, "endpoints.json"))
+	require.NoError(t, err)
+	require.Contains(t, string(reported), "/ip4/127.0.0.1/")
+}
+
 // stageOfEarlyNonce sends transfers without the nonce before them, and shows the first over 256 blocks later.
 func stageOfEarlyNonce(t *testing.T, transfers int) string {
 	home, url := runNode(t)

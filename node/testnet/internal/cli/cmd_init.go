@@ -56,7 +56,7 @@ func (p *program) newInit() *cobra.Command {
 	f.IntVar(&o.params.Nodes, "nodes", cmp.Or(defaults.InitNodes, 3), "number of validators")
 	f.IntVar(&o.params.FullNodes, "full-nodes", 0, "number of extra nodes that follow the chain without voting")
 	f.DurationVar(&o.params.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
-	f.StringSliceVar(&o.params.Hosts, "hosts", nil, "the host name or IP address of each node, separated by commas (default: all on 127.0.0.1)")
+	f.StringSliceVar(&o.params.Hosts, "hosts", nil, "the host name or IP address of each node, separated by commas; /dns/NAME also allows IPv6 (default: all on 127.0.0.1)")
 	f.StringVar(&o.params.Transport, "transport", "tcp", "tcp or quic")
 	f.StringVar(&o.params.Consensus, "consensus", defaults.Consensus, consensusHelp)
 	f.StringSliceVar(&o.params.Accounts, "accounts", []string{"alice", "bob", "carol"}, "names of accounts that the genesis funds")
