@@ -12,6 +12,11 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "The chain has stopped on {{ $labels.instance }}. GET /ready gives the reason."}
+      - alert: SynodValidatorAbsent
+        expr: max by (job, validator) (synod_validator_absent) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "Validator {{ $labels.validator }} takes no part in consensus. GET /conditions gives the weight that may still fail."}
       - alert: SynodNodeIsolated
         expr: synod_health{condition="no_peers"} > 0
         for: 1m
@@ -23,12 +28,12 @@ groups:
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} reports {{ $labels.condition }}. GET /conditions gives cause and remedy."}
       - alert: SynodNodeWarning
-        expr: synod_health == 1
+        expr: synod_health{condition!="absent_validators"} == 1
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} warns of {{ $labels.condition }}. GET /conditions gives cause and remedy."}
       - alert: SynodNodeBehind
-        expr: max without (condition) (synod_health{condition=~"starting|syncing|behind"}) > 0
+        expr: max without (condition) (synod_health{condition=~"starting|syncing|behind"}) > 0 unless synod_until_genesis_seconds > 0
         for: 5m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} has not caught up. GET /conditions shows its progress."}

@@ -74,6 +74,13 @@ func (n *Node[S, X]) Health() *health.Monitor { return n.parts.Health() }
 // Stalled reports whether the node's chain, or its finality, has stood still for Engine.StallAfter.
 func (n *Node[S, X]) Stalled(tx *stm.Tx) bool { return n.parts.Stalled(tx) }
 
+// Participation returns what the node has seen of each validator. It is renewed every slot, but at
+// intervals of 1 to 10 s.
+func (n *Node[S, X]) Participation(tx *stm.Tx) health.Participation { return n.parts.Participation(tx) }
+
+// ConsensusStats returns the figures that complement [Node.Stats].
+func (n *Node[S, X]) ConsensusStats(tx *stm.Tx) ConsensusStats { return n.parts.ConsensusStats(tx) }
+
 // Explain says in one line what the node's next block waits for.
 func (n *Node[S, X]) Explain(tx *stm.Tx) string { return n.parts.Explain(tx) }
 

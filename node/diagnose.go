@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
@@ -35,9 +36,11 @@ type diagnoser struct {
 	mismatches *mismatches
 	proposer   *proposer
 	pruning    *pruning
+	dials      *process.Dials
 
-	stalled *stm.Var[bool]
-	last    diagnosis // belongs to run
+	participation *stm.Var[health.Participation]
+	stalled       *stm.Var[bool]
+	last          diagnosis // belongs to run
 }
 
 // diagnosis is what one examination hands to the next.
@@ -51,6 +54,10 @@ type diagnosis struct {
 	activity uint64        // of the engine, when the node caught up
 	passive  time.Duration // since then, for as long as the engine has done nothing
 
+	status     host.Status
+	attendance process.Attendance
+	failures   []process.Failure // of configured peers
+
 	found []health.Condition
 }
 
@@ -58,12 +65,13 @@ type diagnosis struct {
 func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
 	d = &diagnoser{
 		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches, proposer: n.proposer,
-		pruning: n.pruning,
+		pruning: n.pruning, dials: n.dials,
 		surveyor: &surveyor{
 			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
 			latest: stm.NewVar(survey{}).Label("node.survey"),
 		},
-		stalled: stm.NewVar(false).Label("node.stalled"),
+		stalled:       stm.NewVar(false).Label("node.stalled"),
+		participation: stm.NewVar(health.Participation{}).Label("node.participation"),
 	}
 	d.last.at = env.ClockOf(ctx).Elapsed()
 	if d.last.progress, err = stm.Query(ctx, n.view.progress); err != nil {
@@ -102,10 +110,19 @@ func (d *diagnoser) examine(ctx context.Context) error {
 	next, err := stm.Query(ctx, func(tx *stm.Tx) diagnosis {
 		next := d.advance(tx, now)
 		status := d.engineStatus(tx)
+		failures, lasting := d.reviewDials(tx, now)
+		next.failures = failures
+		next.status = status
+		next.attendance = next.attendance.Next(d.observe(tx, next), d.cfg.ValidatorName)
+		d.participation.Set(tx, next.attendance.Participation)
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
 		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), checkWeakened(status))
 		stalled := next.still >= d.cfg.stallAfter()
 		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network), process.CheckRules(status.Rules), process.CheckEra(status, stalled))
+		all = append(all, process.CheckParticipation(next.attendance.Participation))
+		if !next.isolated { // or else checkPeers has named them
+			all = append(all, process.CheckFailures(lasting))
+		}
 		next.found = slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 		d.publish(tx, next.found)
 		if stalled != d.stalled.Get(tx) {
@@ -126,7 +143,7 @@ func (d *diagnoser) advance(tx *stm.Tx, now time.Duration) diagnosis {
 	next.at, next.progress, next.isolated = now, d.view.progress(tx), d.isolated(tx)
 	next.still, next.passive = next.still+passed, next.passive+passed
 	moved := next.progress != d.last.progress
-	if moved {
+	if moved || d.view.untilGenesis(tx) > 0 {
 		next.still = 0
 	}
 	if d.checkBehind(tx, next).Kind != "" {

@@ -40,6 +40,8 @@ type erasedNode interface {
 	TxStatus(tx *stm.Tx, id chain.Hash) TxStatus
 	TxsWithPrefix(ctx context.Context, digits string, limit int) ([]chain.Hash, error)
 	Stalled(tx *stm.Tx) bool
+	Participation(tx *stm.Tx) health.Participation
+	ConsensusStats(tx *stm.Tx) ConsensusStats
 	Explain(tx *stm.Tx) string
 	Bodies() *blockfetch.Client
 	Peers(tx *stm.Tx) []p2p.PeerID

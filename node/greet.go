@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
@@ -31,6 +32,7 @@ type greeting struct {
 type greeter struct {
 	cfg   *settings
 	links *links
+	dials *process.Dials
 
 	shake     handshake.Config
 	greetings *stm.Var[persist.Trie[p2p.PeerID, greeting]]
@@ -142,6 +144,12 @@ func (g greetedNetwork) Connected(tx *stm.Tx) (peers []p2p.PeerID) {
 
 // Connect implements governor.Network. The dial lasts until the handshake is over.
 func (g greetedNetwork) Connect(ctx context.Context, addr string) (p2p.PeerID, error) {
+	peer, err := g.connect(ctx, addr)
+	g.greeter.dials.Note(ctx, addr, peer, err)
+	return peer, err
+}
+
+func (g greetedNetwork) connect(ctx context.Context, addr string) (p2p.PeerID, error) {
 	peer, err := g.Network.Connect(ctx, addr)
 	if err != nil {
 		return "", err

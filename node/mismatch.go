@@ -44,13 +44,17 @@ func (m *mismatches) observe(ctx context.Context, e PeerEvent) {
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { m.latest.Set(tx, with(m.latest.Get(tx), key, entry)); return nil }) // never waits
 }
 
+func (m *mismatches) recent(r mismatch, now time.Duration) bool {
+	return now-r.at <= max(warnEvery, 3*m.cfg.RetryMax)
+}
+
 // conditions returns the recent mismatches. Unless the node is isolated, the peer is the likelier one
 // to be wrong: a configured peer then causes a warning, and a stranger nothing.
 func (m *mismatches) conditions(tx *stm.Tx, now time.Duration, followed []p2p.PeerID, isolated bool) (found []health.Condition) {
 	latest := m.latest.Get(tx)
 	for _, key := range slices.Backward(sorted(latest)) {
 		r := latest[key]
-		if now-r.at > max(warnEvery, 3*m.cfg.RetryMax) || slices.Contains(followed, r.Peer) || key == "" && !isolated {
+		if !m.recent(r, now) || slices.Contains(followed, r.Peer) || key == "" && !isolated {
 			continue
 		}
 		c := health.Condition{

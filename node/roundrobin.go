@@ -35,6 +35,7 @@ func RoundRobin(c RoundRobinConfig) (*Engine, error) {
 		GuardSync:   true,
 		CheckBatch:  schedule.Prove,
 		Author:      func(h *chain.Header) sign.PublicKey { return schedule.Key(schedule.Leader(h.Slot())) },
+		Leader:      func(slot chain.Slot) sign.PublicKey { return schedule.Key(schedule.Leader(slot)) },
 		Vouch:       func(block *chain.Header, after []*chain.Header) error { return schedule.Vouched(block.Slot(), after) },
 	}
 	c.Key = signing.Guarded(c.Key)

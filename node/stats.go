@@ -1,9 +1,12 @@
 package node
 
 import (
+	"time"
+
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/stm"
 )
@@ -28,5 +31,20 @@ func (n *assembly) Stats(tx *stm.Tx) Stats {
 	return Stats{
 		Height: tip.BlockNo, Slot: tip.Point.Slot, Peers: len(n.follower.Peers(tx)), Sessions: open, Forged: n.Forged(tx),
 		Chain: n.view.chain.Stats(tx), Mempool: n.pool.Stats(tx), Conduct: n.cfg.Peers.Stats(tx),
+	}
+}
+
+// ConsensusStats are a node's figures about finality and the validators. The tags are for package trace/promsink.
+type ConsensusStats struct {
+	FinalHeight   chain.BlockNo `help:"Number of the last final block."`
+	OwnWeight     uint64        `help:"Voting weight of this node."`
+	UntilGenesis  time.Duration `help:"Time until the chain's first slot; 0 once it has begun."`
+	Participation health.ParticipationStats
+}
+
+func (n *assembly) ConsensusStats(tx *stm.Tx) ConsensusStats {
+	return ConsensusStats{
+		FinalHeight: n.view.Finalized(tx).BlockNo, OwnWeight: n.view.ownWeight(tx), UntilGenesis: n.view.untilGenesis(tx),
+		Participation: n.Participation(tx).Stats(),
 	}
 }

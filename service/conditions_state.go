@@ -23,13 +23,18 @@ func (g *group) conditions(tx *stm.Tx) []health.Condition {
 		first = process.Stopped()
 	}
 	if first.Kind == health.NoQuorum {
-		first.Remedy = strings.TrimSuffix("start the missing members, or restore the connections to them; "+first.Remedy, "; ")
+		failures, _ := g.failures(tx)
+		general := health.Condition{Kind: first.Kind, Remedy: "start the missing members, or restore the connections to them"}
+		first.Remedy = strings.TrimSuffix(process.BlameFailures(general, failures).Remedy+"; "+first.Remedy, "; ")
 	}
 	var all []health.Condition
 	if first.Kind != "" {
 		all = append(all, first)
 	}
 	problems := g.problems(tx)
+	if first.Kind != health.NoQuorum { // which names the same members and causes
+		problems = append(problems, g.peerWarnings(tx)...)
+	}
 	for _, warnings := range []bool{false, true} {
 		for _, c := range problems {
 			if c.Warning == warnings && c.Kind != first.Kind {

@@ -36,6 +36,7 @@ type figures struct {
 
 	Host   process.Figures
 	Health health.Stats
+	Voters health.ParticipationStats
 }
 
 // healthStats is health.Monitor.Stats for conditions that are derived on demand.
@@ -61,6 +62,7 @@ func (g *group) figures(tx *stm.Tx) figures {
 		NoSpace: g.quota.refusal(tx) != nil, DiskRoomBytes: math.Inf(1),
 	}
 	f.Health = healthStats(s.Conditions)
+	f.Voters = g.participation(tx).Stats()
 	f.Host = process.FiguresOf(g.hostStatus(tx), f.Health.Conditions[string(health.NoQuorum)] > 0)
 	if room := g.quota.own.Get(tx).bytes; room < unlimitedRoom {
 		f.DiskRoomBytes = float64(room)

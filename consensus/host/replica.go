@@ -86,6 +86,11 @@ func (r *replica) SetHistory(ctx context.Context, start *Checkpoint, keep int) e
 func (r *replica) Status(tx *stm.Tx) Status {
 	s := r.driver.status(tx)
 	s.Protocol, s.Running = r.name, r.phase.Get(tx) == duringRun
+	for i := range s.Members {
+		m := &s.Members[i]
+		m.Heard = s.heard[m.ID].height
+		m.Reachable = m.ID == r.config.Self || r.Reachable(tx, m.ID)
+	}
 	return s
 }
 

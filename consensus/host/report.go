@@ -21,10 +21,12 @@ type reporter struct {
 	config *Config
 	log    *decisions.Log
 	round  uint64 // for events; unlike Status.Round, it outlasts the end of an epoch
+
+	attendance attendance
 }
 
 func (r *reporter) beginEpoch(e Epoch, now time.Time) {
-	r.Status, r.round = Status{Epoch: e.Number, Era: e.era, Voting: e.Voting(), Leader: -1, Since: now, Stats: r.Stats}, 0
+	r.Status, r.round = Status{Epoch: e.Number, Era: e.era, Voting: e.Voting(), Leader: -1, Since: now, Stats: r.Stats, heard: r.heard}, 0
 }
 
 // endEpoch removes what refers to the old members, since the status is published with the new ones.
@@ -62,6 +64,7 @@ func firstBody(f *gate.Fact) chain.Hash {
 }
 
 func (r *reporter) fact(ctx context.Context, f *gate.Fact) {
+	r.attendance.note(f.Signed.Origin, f, r.log.Height()+1)
 	if r.config.Events.On() {
 		r.config.Events(ctx, Event{
 			Kind: EventFact, Epoch: wire.EpochNumber(f.Epoch), Height: r.log.Height() + 1, Round: f.View.Round,

@@ -208,6 +208,7 @@ func (h *runner) advance(ctx context.Context, d *decisions.Decision, after decis
 		h.bodies.MarkDecided(b)
 	}
 	h.report.decided(ctx, d)
+	h.report.heard = h.report.attendance.decided(*h.epoch)
 	h.snapshots.leave(h.log.Tip())
 	if err := h.log.Advance(ctx, d, after); err != nil {
 		return err

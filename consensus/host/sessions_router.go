@@ -45,6 +45,10 @@ type RouterConfig struct {
 	// ten seconds. Report may be called by several tasks at once and must not block.
 	Report func(ctx context.Context, peer string, err error)
 
+	// Attempted is told the result of every dial, and with an empty address why the sessions with a peer have
+	// ended. Unlike Report, it also gets successes and repeated errors. It must not block.
+	Attempted func(ctx context.Context, address string, peer p2p.PeerID, err error)
+
 	// Useful is asked when a peer opens a stream, until it returns true. A full network of package p2p/libp2p
 	// closes the connections of other peers first, and never those of [Router.Essential]. By default it is true.
 	Useful func(ctx context.Context, peer p2p.PeerID) bool
@@ -72,7 +76,7 @@ func NewRouter(c RouterConfig) *Router {
 		panic("host: RouterConfig.Network is nil")
 	}
 	return &Router{router{transport.NewRouter(transport.RouterConfig{
-		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Useful: c.Useful, Accounts: c.Accounts,
+		Network: c.Network, Dial: c.Dial, Other: c.Other, Report: c.Report, Useful: c.Useful, Accounts: c.Accounts, Attempted: c.Attempted,
 	})}}
 }
 

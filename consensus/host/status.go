@@ -38,7 +38,10 @@ type Status struct {
 	// anybody can replay an old one, so it only helps to explain a stall. It is empty in era 0.
 	EraConflict string `json:"era_conflict,omitempty"`
 
-	disputed string // describes a proposal since the last decision that committed to another state
+	SparseVotes bool `json:"-"` // see Traits.SparseVotes
+
+	heard    map[consensus.ID]sighting // as of the last decision
+	disputed string                    // describes a proposal since the last decision that committed to another state
 }
 
 // MemberStatus is a member and what it has said in the current round.
@@ -47,6 +50,12 @@ type MemberStatus struct {
 	Key    string           `json:"key"` // the ID in hexadecimal
 	Weight consensus.Weight `json:"weight"`
 	Votes  []string         `json:"votes"` // see Admission.Step
+
+	// Heard is the height that was being decided when the replica last verified a fact of this member. It is
+	// updated with each decision, and is 0 before the first fact and in a log.
+	Heard uint64 `json:"-"`
+	// Reachable is [Replica.Reachable], and true for the replica itself.
+	Reachable bool `json:"-"`
 }
 
 func memberStatus(m consensus.Member) MemberStatus {

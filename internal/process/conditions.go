@@ -4,8 +4,11 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"time"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
@@ -91,14 +94,27 @@ func Publish(tx *stm.Tx, m *health.Monitor, kind health.Kind, c health.Condition
 	}
 }
 
-// LogCondition logs an event of health.Monitor.Watch. The end of a condition has the level of its
-// beginning, so that both are seen.
+// LogCondition logs an event of health.Monitor.Watch. level is for a condition that makes the replica
+// unready. A warning is logged as one, and the end of any condition as information.
 func LogCondition(ctx context.Context, log *slog.Logger, level slog.Level, e health.Event) {
+	if e.Warning {
+		level = min(level, slog.LevelWarn)
+	}
 	if e.Ended {
-		log.Log(ctx, level, "no longer holds: "+e.Cause, "condition", string(e.Kind))
+		log.InfoContext(ctx, "no longer holds: "+e.Cause, "condition", string(e.Kind))
 	} else {
 		log.Log(ctx, level, e.Cause, "condition", string(e.Kind), "remedy", e.Remedy)
 	}
+}
+
+// LogLifetime logs that a replica has started, and when ctx ends that it stops. height must not wait.
+func LogLifetime(ctx context.Context, log *slog.Logger, height func(*stm.Tx) uint64) error {
+	first, _ := stm.Query(env.WithoutCancel(ctx), height)
+	log.InfoContext(ctx, "the node has started", "version", Version(), "height", first)
+	err := stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
+	last, _ := stm.Query(env.WithoutCancel(ctx), height)
+	log.InfoContext(ctx, "the node is stopping", "height", last)
+	return err
 }
 
 // CheckRules warns of members that say that they lack the running version of the rules. rules may be nil.
@@ -124,4 +140,27 @@ func CheckEra(s host.Status, stalled bool) health.Condition {
 		Remedy: "compare the nodes' eras; if they differ and none makes blocks, restore all again with the same higher era (--era); " +
 			"if the others make blocks, restore only this node from a new copy of theirs",
 	}
+}
+
+// BeforeGenesis is the condition of a replica whose chain has not begun.
+func BeforeGenesis(start time.Time) health.Condition {
+	return health.Condition{
+		Kind: health.Starting, Cause: fmt.Sprintf("the genesis starts at %s, after this node's clock", start.UTC().Format(time.RFC3339)), Remedy: "wait",
+	}
+}
+
+// BlameSentries adds to the stall of a protocol with host.Traits.NeedsMemberLinks, if the replica
+// has no route to a quorum.
+func BlameSentries(c health.Condition, s host.Status) health.Condition {
+	var reachable consensus.Weight
+	for _, m := range s.Members {
+		if m.Reachable {
+			reachable += m.Weight
+		}
+	}
+	if s.Voting && reachable < s.Quorum {
+		c.Cause += fmt.Sprintf("; full nodes do not relay the messages of %s, so it does not work behind sentries", s.Protocol)
+		c.Remedy = "connect the validators to each other directly; if they are, " + c.Remedy
+	}
+	return c
 }

@@ -1,6 +1,7 @@
 // Package process holds what surrounds any replica, be it a chain node, a member of a service or an
 // ABCI node: the [Guard] of its store, the conditions that all of them can have, the log of those
 // conditions, the consensus host's [Figures], and the addresses of peers in an [AddressFile].
+// [Attendance] says which validators take part, and [Dials] why configured peers are unreachable.
 //
 // # Order
 //

@@ -1,6 +1,10 @@
 package process
 
-import "github.com/synodkit/synod/consensus/host"
+import (
+	"runtime/debug"
+
+	"github.com/synodkit/synod/consensus/host"
+)
 
 // Figures are the metrics of the consensus host. The tags are for package trace/promsink.
 type Figures struct {
@@ -10,6 +14,9 @@ type Figures struct {
 	Validators int    `metric:"consensus_validators" help:"Validators of the current epoch."`
 	Missing    int    `metric:"consensus_missing_voters" help:"Validators whose vote the node waits for."`
 	Stalled    bool   `help:"1 while the chain has stopped growing."`
+
+	Rules uint32         `metric:"consensus_rules_version" help:"Running version of the protocol's rules."`
+	Build map[string]int `metric:"build_info,version" help:"1, with the version of Synod as a label."`
 
 	Decided  uint64 `metric:"consensus_decided_total" help:"Decisions since the start."`
 	Learned  uint64 `metric:"consensus_learned_total" help:"Decisions that were fetched from peers."`
@@ -23,7 +30,27 @@ type Figures struct {
 func FiguresOf(s host.Status, stalled bool) Figures {
 	return Figures{
 		Height: s.Height, Round: s.Round, Epoch: s.Epoch, Validators: len(s.Members), Missing: len(s.Missing), Stalled: stalled,
+		Rules: rulesVersion(s), Build: map[string]int{Version(): 1},
 		Decided: s.Stats.Decided, Learned: s.Stats.Learned, Rounds: s.Stats.Rounds,
 		Signed: s.Stats.Signed, Refused: s.Stats.Refused, Offences: s.Stats.Offences,
 	}
+}
+
+// Version returns the version of Synod that the Go toolchain has recorded in this program, or "unknown".
+func Version() string {
+	if info, ok := debug.ReadBuildInfo(); ok {
+		for _, module := range append(info.Deps, &info.Main) {
+			if module.Path == "github.com/synodkit/synod" && module.Version != "" {
+				return module.Version
+			}
+		}
+	}
+	return "unknown"
+}
+
+func rulesVersion(s host.Status) uint32 {
+	if s.Rules == nil {
+		return 0
+	}
+	return s.Rules.Running
 }

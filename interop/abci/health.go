@@ -47,9 +47,10 @@ func replaying() health.Condition {
 func (n *Node) watchMachine(ctx context.Context) error {
 	for {
 		disk := process.CheckDisk(n.config.Store)
+		now := env.ClockOf(ctx).Elapsed()
 		n.diagnose(ctx, func(tx *stm.Tx) {
 			process.Publish(tx, n.health, health.DiskFull, disk)
-			process.Publish(tx, n.health, health.NoPeers, n.checkPeers(tx))
+			n.examinePeers(tx, now)
 			process.Publish(tx, n.health, health.PeerLimit, process.CheckPeerLimits(tx, n.config.Network))
 			if replica := n.replica.Get(tx); replica != nil {
 				_, stalled := n.health.Get(tx, health.NoQuorum)

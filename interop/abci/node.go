@@ -34,6 +34,8 @@ type Node struct {
 	router    *host.Router
 	conduct   *conduct
 	health    *health.Monitor
+	dials     *process.Dials
+	peerView  stm.Var[peerView]
 	started   atomic.Bool
 	startedAt stm.Var[int64] // as in blockID.Time
 
@@ -84,6 +86,7 @@ func New(c Config) (*Node, error) {
 	n.answers.reads = gate.NewSemaphore(readsMax)
 	n.answers.events = gate.NewSemaphore(eventBytesMax)
 	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
+	n.dials = process.NewDials(c.Network.Self(), c.Peers, dialSettle)
 	n.router = n.newRouter()
 	n.snapshots = newSnapshotPlace()
 	if err := n.checkRequirements(); err != nil {

@@ -12,11 +12,12 @@ import (
 
 func (n *Node) newRouter() *host.Router {
 	return host.NewRouter(host.RouterConfig{
-		Network:  n.config.Network,
-		Dial:     func(*stm.Tx) []string { return n.config.Peers },
-		Other:    n.conduct.guard(n.serve),
-		Accounts: n.conduct.accounts,
-		Report:   func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
+		Network:   n.config.Network,
+		Dial:      func(*stm.Tx) []string { return n.config.Peers },
+		Other:     n.conduct.guard(n.serve),
+		Attempted: n.dials.Note,
+		Accounts:  n.conduct.accounts,
+		Report:    func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
 	})
 }
 

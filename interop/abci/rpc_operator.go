@@ -3,6 +3,7 @@ package abci
 import (
 	"encoding/json"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
@@ -33,6 +34,9 @@ func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
 
 func (n *Node) serveConditions(w http.ResponseWriter, r *http.Request) {
 	all, _ := stm.Query(r.Context(), n.health.Conditions) // it does not wait
+	for i := range all {                                  // the RPC address may be public
+		all[i] = process.WithoutAddresses(all[i])
+	}
 	writeJSON(w, http.StatusOK, append([]health.Condition{}, all...))
 }
 
@@ -59,6 +63,11 @@ type figures struct {
 	Health health.Stats
 	Height int64 `help:"Height of the last committed block."`
 	Peers  int   `help:"Connected peers."`
+
+	FinalHeight   int64         `help:"The same as the height, since every block is final."`
+	OwnWeight     int64         `help:"Voting power of this node."`
+	UntilGenesis  time.Duration `help:"Time until the genesis time; 0 once it has passed."`
+	Participation health.ParticipationStats
 }
 
 func (n *Node) figures(tx *stm.Tx) figures {
@@ -71,5 +80,7 @@ func (n *Node) figures(tx *stm.Tx) figures {
 	return figures{
 		Host: process.FiguresOf(status, noQuorum || pruned), Health: n.health.Stats(tx),
 		Height: n.state.Get(tx).Height, Peers: len(n.config.Network.Connected(tx)),
+		FinalHeight: n.state.Get(tx).Height, OwnWeight: n.Status(tx).Power, UntilGenesis: n.untilGenesis(tx),
+		Participation: n.Participation(tx).Stats(),
 	}
 }

@@ -33,6 +33,9 @@ func (n *Node) stallTime() time.Duration {
 
 // watchProgress diagnoses the node after each block above height, and after each stallTime without one.
 func (n *Node) watchProgress(ctx context.Context, height int64) error {
+	if err := n.awaitGenesis(ctx); err != nil {
+		return err
+	}
 	n.setProgress(ctx, process.NoBlockYet())
 	for ctx.Err() == nil {
 		timer := env.NewTimer(ctx, n.stallTime())
@@ -54,10 +57,30 @@ func (n *Node) watchProgress(ctx context.Context, height int64) error {
 	return ctx.Err()
 }
 
+// untilGenesis returns how long the chain's first block is still away, or 0.
+func (n *Node) untilGenesis(tx *stm.Tx) time.Duration {
+	start := n.genesis.request.Time
+	if n.state.Get(tx).Height > n.genesis.state.Height || env.Reached(tx, start) {
+		return 0
+	}
+	return start.Sub(env.Time(tx))
+}
+
+func (n *Node) awaitGenesis(ctx context.Context) error {
+	if wait, err := stm.Query(ctx, n.untilGenesis); wait == 0 {
+		return err
+	}
+	n.setProgress(ctx, process.BeforeGenesis(n.genesis.request.Time))
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(n.untilGenesis(tx) == 0)
+		return nil
+	})
+}
+
 func (n *Node) reportStall(ctx context.Context, height int64) {
 	status, _ := stm.Query(ctx, n.replica.Load(ctx).Status) // it does not wait
 	votes := n.explainVotes(ctx)
-	c := process.NoQuorum(status.Explain(nil) + votes)
+	c := n.blameLinks(ctx, process.NoQuorum(status.Explain(nil)+votes), status)
 	text := "consensus: " + c.Cause
 	if !strings.HasPrefix(c.Cause, "no quorum") && (votes != "" || status.Waiting == "") { // the rules may not be waiting for votes yet
 		c.Cause = fmt.Sprintf("no quorum after block %d: %s", height, c.Cause)

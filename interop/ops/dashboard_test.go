@@ -108,6 +108,23 @@ func TestBrowserStall(t *testing.T) {
 	p.shows("#verdict, #notices", `^One chain\|$`)
 }
 
+func TestBrowserOneNodeShowsAnAbsentValidator(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
+	p := open(t, up(t, "--consensus", "tendermint", "--nodes", "4", "--slot", "300ms"))
+	p.shows("#verdict", "One chain")
+	p.press("Kill node3")
+	p.shows("#heights .fault", "node3 down")
+	p.MustNavigate(attach(t, "7700"))
+	p.shows("#verdict.warn", "Validators absent")
+	p.shows("#notices .warn", "node3, with weight 1 of 4; the next failure loses the quorum")
+	p.follow("Validators")
+	p.shows("#page td[data-label=Presence]", `^(active\|){3}absent$`)
+	p.shows("#page p", "may still fail: 0")
+	p.screenshot("absent")
+}
+
 func TestBrowserAttach(t *testing.T) {
 	if !netns.Enter(t) {
 		return

@@ -55,6 +55,7 @@ func TestBoardAndAlerts(t *testing.T) {
 	rules, err := filepath.Abs("../../deploy/alerts.yaml")
 	require.NoError(t, err)
 	run(t, "promtool", "check", "rules", rules)
+	run(t, "promtool", "test", "rules", filepath.Join(filepath.Dir(rules), "alerts_test.yaml"))
 	dashboard := up(t, "--consensus", "tendermint", "--nodes", "4", "--slot", "300ms", "--load", "20", "--processes")
 	var targets []string
 	eventually(t, func(c *assert.CollectT) {
@@ -75,7 +76,13 @@ func TestBoardAndAlerts(t *testing.T) {
 		assert.Empty(c, series(c, "ALERTS"), "alerts in a healthy network")
 	})
 
-	for node := 1; node < 4; node++ {
+	request(t, http.MethodPost, dashboard+"/api/control/kill", `{"node": 3}`)
+	eventually(t, func(c *assert.CollectT) {
+		assert.Len(c, series(c, `ALERTS{alertname="SynodValidatorAbsent", validator="node3"}`), 1)
+		assert.Len(c, series(c, `synod_spare_weight == 0 and synod_ready == 1`), 3)
+	})
+
+	for node := 1; node < 3; node++ {
 		request(t, http.MethodPost, dashboard+"/api/control/kill", fmt.Sprintf(`{"node": %d}`, node))
 	}
 	eventually(t, func(c *assert.CollectT) {

@@ -81,6 +81,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 	if err != nil {
 		return nil, err
 	}
+	c.logLifetime(s, n)
 	return n, metrics.watch(n)
 }
 

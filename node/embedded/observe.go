@@ -34,6 +34,11 @@ func (c *Config) observe(ctx context.Context, s *registry.Scope, monitor *health
 	})
 }
 
+func (c *Config) logLifetime(s *registry.Scope, n running) {
+	height := func(tx *stm.Tx) uint64 { return uint64(n.Tip(tx).BlockNo) }
+	s.Go("log", func(ctx context.Context) error { return process.LogLifetime(ctx, c.Logger, height) })
+}
+
 // exporter keeps metrics registered until a scope closes, so that a program can start its node again.
 type exporter struct {
 	scope *registry.Scope
@@ -61,6 +66,7 @@ func (x exporter) export(define func(prometheus.Registerer)) error {
 // running is a *node.Node of any ledger.
 type running interface {
 	Stats(*stm.Tx) node.Stats
+	ConsensusStats(*stm.Tx) node.ConsensusStats
 	Consensus(*stm.Tx) (host.Status, bool)
 	Stalled(*stm.Tx) bool
 	Tip(*stm.Tx) chain.Tip
@@ -78,6 +84,7 @@ func (x exporter) watch(n running) error {
 	}
 	return x.export(func(r prometheus.Registerer) {
 		promsink.Watch(r, n.Stats)
+		promsink.Watch(r, n.ConsensusStats)
 		promsink.Watch(r, figures)
 	})
 }

@@ -22,11 +22,17 @@ const (
 	Starting     Kind = "starting"      // the node has not yet seen the chain grow, or not yet voted
 	Weakened     Kind = "weakened"      // the protocol tolerates fewer faults than usual
 	PeerLimit    Kind = "peer_limit"    // a limit has recently refused or dropped a public peer
+
+	AbsentValidators Kind = "absent_validators" // validators take no part, so fewer others may fail
+	Unreachable      Kind = "unreachable"       // a configured peer has no working connection
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
-	return []Kind{Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit}
+	return []Kind{
+		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit,
+		AbsentValidators, Unreachable,
+	}
 }
 
 // Condition is one thing that is wrong with a node.

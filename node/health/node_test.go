@@ -103,7 +103,7 @@ func TestOnlyTheMajorityOfAForkIsReady(t *testing.T) {
 			require.False(n, n.await(health.Forked, 2).Warning)
 			require.True(n, n.await(health.Forked, 0, 1).Warning)
 			n.Crash(2, 3)
-			n.await("", 0, 1)
+			n.await(health.AbsentValidators, 0, 1)
 		})
 	}
 }

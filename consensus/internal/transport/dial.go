@@ -30,6 +30,7 @@ func (r *Router) dial(ctx context.Context, address string) error {
 		limited, cancel := env.WithTimeout(ctx, dialLimit)
 		peer, err := network.Connect(limited, address)
 		cancel()
+		r.config.Attempted(ctx, address, peer, err)
 		if err != nil {
 			return err
 		}

@@ -40,6 +40,8 @@ type RouterConfig struct {
 	Report   func(ctx context.Context, peer string, err error)
 	Useful   func(ctx context.Context, peer p2p.PeerID) bool
 	Accounts *account.Accounts
+
+	Attempted func(ctx context.Context, address string, peer p2p.PeerID, err error)
 }
 
 // Router runs the sessions of any number of groups over one network.
@@ -112,6 +114,9 @@ func NewRouter(c RouterConfig) *Router {
 	}
 	if c.Useful == nil {
 		c.Useful = func(context.Context, p2p.PeerID) bool { return true }
+	}
+	if c.Attempted == nil {
+		c.Attempted = func(context.Context, string, p2p.PeerID, error) {}
 	}
 	if c.Report == nil {
 		c.Report = func(context.Context, string, error) {}
@@ -288,7 +293,13 @@ func (r *Router) Serve(ctx context.Context, t *Transport, admit Admit) error {
 		})
 	}
 	return forEach(ctx, welcome, func(ctx context.Context, peer p2p.PeerID) error {
-		return r.retry(ctx, string(peer), func(ctx context.Context) error { return r.follow(ctx, t, peer) })
+		return r.retry(ctx, string(peer), func(ctx context.Context) error {
+			err := r.follow(ctx, t, peer)
+			if ctx.Err() == nil {
+				r.config.Attempted(ctx, "", peer, err)
+			}
+			return err
+		})
 	})
 }
 

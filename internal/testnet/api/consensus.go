@@ -1,6 +1,9 @@
 package api
 
-import "github.com/synodkit/synod/chain"
+import (
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/health"
+)
 
 // Consensus is the body of /consensus. Validators of the genesis are named node0, node1 and so on,
 // later ones by the start of their key. A protocol without votes has no round, leader or quorum.
@@ -19,6 +22,9 @@ type Consensus struct {
 
 	Self        string `json:"self,omitempty"` // the name of this node's key
 	StartHeight uint64 `json:"start_height"`   // from which Status.Forged counts
+
+	Participation []health.Validator `json:"participation,omitempty"`
+	SpareWeight   *uint64            `json:"spare_weight,omitempty"` // that may still fail; nil if it is unknown
 }
 
 // Member is a validator.

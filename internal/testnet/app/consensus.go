@@ -39,6 +39,11 @@ func (n *Node) Consensus(tx *stm.Tx) api.Consensus {
 		Members: []api.Member{}, Missing: []string{}, Explanation: n.Core.Explain(tx), Stalled: n.Core.Stalled(tx),
 		Self: n.ownName(), StartHeight: uint64(n.startedAt.BlockNo),
 	}
+	participation := n.Core.Participation(tx)
+	c.Participation = participation.Validators
+	if spare, known := participation.Spare(); known {
+		c.SpareWeight = &spare
+	}
 	s, ok := n.Core.Consensus(tx)
 	if !ok {
 		for _, v := range n.Validators(tx).Validators {

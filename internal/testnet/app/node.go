@@ -120,6 +120,8 @@ type Core interface {
 	light.Source
 	Health() *health.Monitor
 	Stalled(tx *stm.Tx) bool
+	Participation(*stm.Tx) health.Participation
+	ConsensusStats(*stm.Tx) node.ConsensusStats
 	Explain(tx *stm.Tx) string
 	Consensus(tx *stm.Tx) (host.Status, bool)
 	Tip(tx *stm.Tx) chain.Tip

@@ -20,7 +20,31 @@ func (r *Replica) watchHealth(ctx context.Context) {
 	promsink.Watch(r.metrics, r.health.Stats)
 	if r.cfg.Log != nil {
 		r.scope.Go("health", func(ctx context.Context) error { return r.health.Watch(ctx, r.logHealth) })
+		r.scope.Go("log", r.logLifetime)
 	}
+}
+
+// HealthLogger names the logger of a node's start, conditions and stop, which a program shows by default.
+const HealthLogger = "synod/health"
+
+// healthLog returns the ordinary logger if a controller shows the conditions.
+func (r *Replica) healthLog() *slog.Logger {
+	if r.cfg.Faults != nil {
+		return slog.New(r.log())
+	}
+	return slog.New(r.cfg.Log).With("logger", HealthLogger, "node", r.cfg.Name)
+}
+
+func (r *Replica) logLifetime(ctx context.Context) error {
+	err := stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(r.node.Get(tx) != nil)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	height := func(tx *stm.Tx) uint64 { return uint64(r.node.Get(tx).Core.Tip(tx).BlockNo) }
+	return process.LogLifetime(ctx, r.healthLog().With("peer_id", string(r.PeerID()), "http", r.url), height)
 }
 
 // logHealth logs at the default level, unless a controller shows the conditions.
@@ -29,12 +53,12 @@ func (r *Replica) logHealth(ctx context.Context, e health.Event) {
 	if r.cfg.Faults != nil {
 		level = slog.LevelWarn
 	}
-	log := slog.New(r.log())
+	log := r.healthLog()
 	if n := r.node.Load(ctx); n != nil && e.Kind == health.NoQuorum {
 		s, _ := stm.Query(ctx, n.Status) // never waits
 		log = log.With("height", s.Height, "stalled_for", (r.prepared.StallAfter() + e.For).Round(time.Second).String())
 		if e.Ended && s.Stall == "" {
-			log.Log(ctx, level, "the chain grows again", "condition", string(e.Kind))
+			log.InfoContext(ctx, "the chain grows again", "condition", string(e.Kind))
 			return
 		}
 	}

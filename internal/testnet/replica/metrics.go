@@ -40,6 +40,7 @@ func (m metrics) watch(n *app.Node, st store.Store) {
 		promsink.Poll(m, db.Stats)
 	}
 	promsink.Watch(m, n.Core.Stats)
+	promsink.Watch(m, n.Core.ConsensusStats)
 	promsink.Watch(m, func(tx *stm.Tx) gauges {
 		status, _ := n.Core.Consensus(tx)
 		c := n.Consensus(tx)

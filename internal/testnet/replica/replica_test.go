@@ -305,4 +305,5 @@ func TestObserved(t *testing.T) {
 		require.Contains(t, dump.String(), "http listener")
 	})
 	require.Contains(t, log.String(), "logger=synod node=node0")
+	require.Regexp(t, `(?s)INFO msg="the node has started" logger=synod/health.*INFO msg="the node is stopping"`, log.String())
 }

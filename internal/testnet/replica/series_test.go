@@ -24,7 +24,7 @@ func TestSeriesOfEveryLayer(t *testing.T) {
 		text := fetch(t, r.URL()+"/metrics")
 		for _, name := range []string{
 			"go_goroutines", "process_start_time_seconds", "libp2p_swarm_connections_opened_total",
-			"synod_pebble_written_bytes_total", "synod_height",
+			"synod_pebble_written_bytes_total", "synod_height", "synod_own_weight", "synod_build_info",
 		} {
 			require.Regexp(t, `\n`+name+`(\{.*\})? [1-9]`, text)
 		}

@@ -7,6 +7,8 @@ import (
 	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/internal/process"
 )
 
 // version is what the Go toolchain has recorded about this program.
@@ -23,17 +25,12 @@ func (v version) String() string {
 }
 
 func (p *program) version() version {
-	v := version{Name: p.app.Name, Version: "unknown", Synod: "unknown", Go: runtime.Version()}
+	v := version{Name: p.app.Name, Version: "unknown", Synod: process.Version(), Go: runtime.Version()}
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
 		return v
 	}
 	v.Version = cmp.Or(info.Main.Version, v.Version)
-	for _, module := range append(info.Deps, &info.Main) {
-		if module.Path == "github.com/synodkit/synod" {
-			v.Synod = cmp.Or(module.Version, v.Synod)
-		}
-	}
 	for _, s := range info.Settings {
 		if s.Key == "vcs.revision" {
 			v.Revision = s.Value

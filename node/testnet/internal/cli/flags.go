@@ -41,7 +41,7 @@ func (p *program) settingsFlags(f *pflag.FlagSet, s *up.Settings) {
 	tuningFlags(f, &s.Tuning)
 	s.Explicit = func(name string) bool { return ownFlagGiven(f, name) }
 	f.StringVar(&s.Consensus, "consensus", "", "consensus protocol; the protocols command lists them (default: an existing network's, else "+p.app.Protocols[0].Name+")")
-	f.StringVar(&s.LogLevel, "log-level", "", "debug, info, warn or error (default: GOLOG_LOG_LEVEL, else error)")
+	f.StringVar(&s.LogLevel, "log-level", "", "debug, info, warn or error (default: GOLOG_LOG_LEVEL, else errors and a node's health)")
 	f.BoolVar(&s.Discover, "discover", false, "discover further peers; under up, each node then starts knowing only node0")
 	f.BoolVar(&s.FirstStart, "first-start", false, "confirm that an empty db/ in a folder of an earlier release has never been used")
 	f.StringVar(&s.OTLP, "otlp", tracing.FromEnv(os.Getenv), "export OpenTelemetry spans to this OTLP/HTTP URL")

@@ -9,6 +9,8 @@ import (
 
 	golog "github.com/ipfs/go-log/v2"
 	"github.com/libp2p/go-libp2p/gologshim"
+
+	"github.com/synodkit/synod/internal/testnet/replica"
 )
 
 // setupLogs configures go-log for the process and for libp2p. go-log has read its environment
@@ -25,6 +27,11 @@ func setupLogs(level string) (_ slog.Handler, err error) {
 	}
 	golog.SetupLogging(c)
 	gologshim.SetDefaultHandler(errorTexts{golog.SlogHandler()})
+	if level == "" && os.Getenv("GOLOG_LOG_LEVEL") == "" {
+		if err := golog.SetLogLevel(replica.HealthLogger, "info"); err != nil {
+			return nil, err
+		}
+	}
 	if _, chosen := c.SubsystemLevels["swarm2"]; !chosen && c.Level >= golog.LevelWarn {
 		// When a host is closed its swarm reports the end of its own listener as an error.
 		err = golog.SetLogLevel("swarm2", "panic")

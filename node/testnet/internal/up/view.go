@@ -125,7 +125,7 @@ func (d *display) news(m moment) (lines []string) {
 	}
 	shown := map[string]health.Kind{}
 	for _, v := range m.views {
-		passing := []health.Kind{"", health.Starting, health.NoPeers, health.Behind} // the table shows peers and heights
+		passing := []health.Kind{"", health.Starting, health.NoPeers, health.Behind, health.Unreachable, health.AbsentValidators} // the table shows states, peers and heights
 		if v.State != cluster.Running || v.Stall == "" && slices.Contains(passing, v.Health.Kind) {
 			continue
 		}

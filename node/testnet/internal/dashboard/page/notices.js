@@ -11,9 +11,16 @@ function troubleOf({ conditions, error }) {
   return first.kind === "starting" ? undefined : [first.cause, first.remedy].filter(Boolean).join("; ");
 }
 
+/** Returns the kind and the tone of a node's trouble. A ready node may warn of others. @param {NodeState} node */
+function kindOf(node) {
+  const own = healthOf(node);
+  const warning = node.conditions?.[0];
+  return own[1] === "good" && warning ? [warning.kind.replaceAll("_", " "), "warn"] : own;
+}
+
 /** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes */
 function notice(nodes) {
-  const [first] = nodes, [kind, tone] = healthOf(first), waits = (kind === "no quorum" && first.waits) || [];
+  const [first] = nodes, [kind, tone] = kindOf(first), waits = (kind === "no quorum" && first.waits) || [];
   const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(w.rule)]);
   const alike = nodes.filter((n) => troubleOf(n) === troubleOf(first)), others = nodes.filter((n) => !alike.includes(n));
   return html("div", { class: `notice ${tone}` },
@@ -25,6 +32,7 @@ function notice(nodes) {
 
 /** Draws the causes and remedies that the nodes' health model reports. @param {State} state */
 export function drawNotices({ nodes }) {
-  const kinds = Map.groupBy(nodes.filter(troubleOf), (n) => healthOf(n).join());
+  const ready = (/** @type {NodeState} */ n) => Number(healthOf(n)[1] === "good");
+  const kinds = Map.groupBy(nodes.filter(troubleOf).sort((a, b) => ready(a) - ready(b)), (n) => kindOf(n).join());
   patch(byId("notices"), ...[...kinds.values()].map(notice));
 }

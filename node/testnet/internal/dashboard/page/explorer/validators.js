@@ -5,6 +5,7 @@ import { grouped } from "../lib/format.js";
 import { healthOf } from "../lib/state.js";
 import { badge, card, code, facts, heading, link, note, table } from "../lib/widgets.js";
 import { accountLink } from "./accounts.js";
+import { attendance, spareWeight } from "./participation.js";
 import { blockShares, fractions } from "./shares.js";
 
 /** @param {number} part @param {number} whole */
@@ -17,14 +18,15 @@ export async function validatorsPage(visit) {
   const total = validators.reduce((sum, v) => sum + Number(v.weight), 0);
   validators.sort((a, b) => Number(b.weight) - Number(a.weight) || a.name.localeCompare(b.name, "en", { numeric: true }));
   const counts = validators.map((v) => shares.of(v.name)), parts = fractions(counts);
-  const rows = validators.map(({ name, address, weight }, i) => {
+  const rows = validators.map(({ name, key, address, weight }, i) => {
     const node = state.nodes.find((n) => n.consensus.self === name), made = counts[i], part = parts[i];
     return {
-      Validator: link("validators", name), State: node && badge(...healthOf(node)), Account: accountLink(address, network), Stake: grouped(weight),
+      Validator: link("validators", name), State: node && badge(...healthOf(node)), ...attendance(state, key),
+      Account: accountLink(address, network), Stake: grouped(weight),
       "Share of stake": share(Number(weight), total), "Share of blocks": part !== undefined && share(part, 1), Made: made ? made.join(" of ") : "unknown",
     };
   });
-  if (!id) return { content: [card(heading("Validators", note(`Epoch ${epoch}`)), table(rows), note(shares.source))], live: true };
+  if (!id) return { content: [card(heading("Validators", note(`Epoch ${epoch}`)), table(rows), spareWeight(state), note(shares.source))], live: true };
   const i = validators.findIndex((v) => v.name === id);
   if (i < 0) throw new Refusal(`${id} is not a validator of epoch ${epoch}`, 404);
   return { content: [card(heading(`Validator ${id}`), facts({ ...rows[i], Validator: null, Key: code(validators[i].key) }), note(shares.source))], live: true };

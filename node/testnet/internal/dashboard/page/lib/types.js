@@ -40,7 +40,8 @@
  * @typedef {{name: string, peer_id: string, genesis: string, height: number, tip: string, peers: number, forged: number,
  *   mempool: {count: number}, consensus?: string, final?: number, oldest?: number, stall?: string}} Status
  * @typedef {{round: number, leader: string, quorum: number, self?: string, start_height: number,
- *   members: ?{name: string, votes: string[]}[]}} Consensus
+ *   members: ?{name: string, votes: string[]}[], participation?: Attendance[], spare_weight?: number | string}} Consensus
+ * @typedef {{key: string, presence: "active" | "absent" | "unknown", last_seen?: string, missed_turns?: number}} Attendance
  * @typedef {{round: number, member: string, leader: boolean, height: number, parents: number[]}} Vertex
  * @typedef {{node: string, members: string[], vertices: Vertex[]}} DAG
  */

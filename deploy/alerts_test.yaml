@@ -1,0 +1,31 @@
+# Run with: promtool test rules alerts_test.yaml
+rule_files: [alerts.yaml]
+tests:
+  - name: an absent validator raises one alert, however many nodes see it, and a restart raises none
+    interval: 1m
+    input_series:
+      - {series: 'synod_validator_absent{job="synod", instance="a", validator="node2"}', values: 0 0 1 0 0}
+      - {series: 'synod_validator_absent{job="synod", instance="a", validator="node3"}', values: 0 1 1 1 0}
+      - {series: 'synod_validator_absent{job="synod", instance="b", validator="node3"}', values: 0 1 1 1 0}
+      - {series: 'synod_health{job="synod", instance="a", condition="absent_validators"}', values: 0 1 1 1 0}
+    alert_rule_test:
+      - {eval_time: 1m, alertname: SynodValidatorAbsent}
+      - eval_time: 2m
+        alertname: SynodValidatorAbsent
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, validator: node3}
+            exp_annotations: {summary: "Validator node3 takes no part in consensus. GET /conditions gives the weight that may still fail."}
+      - {eval_time: 2m, alertname: SynodNodeWarning}
+      - {eval_time: 4m, alertname: SynodValidatorAbsent}
+  - name: a node is not behind while it waits for the genesis
+    interval: 1m
+    input_series:
+      - {series: 'synod_health{job="synod", instance="a", condition="starting"}', values: 2+0x20}
+      - {series: 'synod_until_genesis_seconds{job="synod", instance="a"}', values: 600-60x10 0+0x10}
+    alert_rule_test:
+      - {eval_time: 9m, alertname: SynodNodeBehind}
+      - eval_time: 16m
+        alertname: SynodNodeBehind
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: a}
+            exp_annotations: {summary: "a has not caught up. GET /conditions shows its progress."}

@@ -1,0 +1,69 @@
+package abci
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+)
+
+// dialSettle exceeds the router's longest pause between two attempts.
+const dialSettle = 5 * time.Second
+
+// peerView is the result of one look at the peers and the validators.
+type peerView struct {
+	status     host.Status
+	attendance process.Attendance
+	failures   []process.Failure
+}
+
+// Participation returns what the node has seen of each validator, by its address.
+func (n *Node) Participation(tx *stm.Tx) health.Participation {
+	return n.peerView.Get(tx).attendance.Participation
+}
+
+// examinePeers is called once per examineInterval, with the monotonic time.
+func (n *Node) examinePeers(tx *stm.Tx, now time.Duration) {
+	last := n.peerView.Get(tx)
+	current, lasting := n.dials.Review(tx, now, n.config.Network.Connected(tx), nil)
+	next := peerView{failures: current}
+	if replica := n.replica.Get(tx); replica != nil {
+		next.status = replica.Status(tx)
+	}
+	isolated := n.checkPeers(tx)
+	_, traits := n.config.Protocol.Describe()
+	o := process.ObserveHost(last.status, next.status, traits.NeedsMemberLinks)
+	if _, behind := n.health.Get(tx, health.Behind); behind || isolated.Kind != "" {
+		o.Evidence = process.NoEvidence
+	}
+	o.Now = env.Time(tx)
+	o.Passed = examineInterval
+	o.Fresh = max(n.stallTime(), process.Grace)
+	_, o.Stalled = n.health.Get(tx, health.NoQuorum)
+	next.attendance = last.attendance.Next(o, validatorName)
+	n.peerView.Set(tx, next)
+	process.Publish(tx, n.health, health.NoPeers, process.BlameFailures(isolated, current))
+	process.Publish(tx, n.health, health.Unreachable, process.CheckFailures(lasting))
+	process.Publish(tx, n.health, health.AbsentValidators, process.CheckParticipation(next.attendance.Participation))
+}
+
+func validatorName(id consensus.ID) string {
+	return fmt.Sprintf("%X", addressOf(sign.PublicKey([]byte(id))))
+}
+
+// blameLinks gives a stall the remedy that the node's connections suggest.
+func (n *Node) blameLinks(ctx context.Context, c health.Condition, status host.Status) health.Condition {
+	c = process.BlameFailures(c, n.peerView.Load(ctx).failures)
+	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
+	if _, traits := n.config.Protocol.Describe(); traits.NeedsMemberLinks && len(peers) > 0 {
+		return process.BlameSentries(c, status)
+	}
+	return c
+}
