@@ -78,7 +78,8 @@ var ErrReceiptPruned = errors.New("its receipt is pruned: ask a node that keeps 
 
 // ResultReader is a Node whose ledger may record receipts.
 type ResultReader interface {
-	// Result returns the receipt of an included transaction, or nil if the ledger records none.
+	HasReceipts() bool
+	// Result returns the receipt of an included transaction, or nil if its block is pruned.
 	Result(ctx context.Context, t Tx) (*Result, error)
 }
 
@@ -101,18 +102,14 @@ func (h *handler) findTx(ctx context.Context, id chain.Hash) (Tx, error) {
 // addReceipt completes the status of an included transaction, or marks its receipt as missing.
 func (h *handler) addReceipt(ctx context.Context, t *Tx) error {
 	reader, ok := h.node.(ResultReader)
-	if !ok || t.Block == nil {
+	if !ok || t.Block == nil || !reader.HasReceipts() {
 		return nil
 	}
 	receipt, err := reader.Result(ctx, *t)
 	if err == nil {
 		t.Receipt = receipt
-		return nil
 	}
-	t.ReceiptMissing = true
-	if errors.Is(err, ErrReceiptPruned) {
-		return nil
-	}
+	t.ReceiptMissing = t.Receipt == nil
 	return err
 }
 

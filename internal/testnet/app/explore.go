@@ -41,8 +41,8 @@ func (n *Node) Ledger(ctx context.Context) (Ledger, error) {
 	a := n.app
 	schema := s.schema()
 	actions := a.Actions
-	if schema != nil && a.Versions[schema.Version] != nil {
-		actions = a.Versions[schema.Version]
+	if schema != nil {
+		actions = a.ActionsOf(schema.Version)
 	}
 	l := api.Ledger{Name: a.Name, Tables: append([]string{}, a.tables...), Addresses: map[string][]string{}, Genesis: n.identity.Genesis}
 	for _, action := range actions {

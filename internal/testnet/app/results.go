@@ -13,14 +13,14 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
-// Result implements api.ResultReader.
+// Result implements api.ResultReader. The receipt of a pruned block is gone.
 func (n *Node) Result(ctx context.Context, t api.Tx) (*api.Result, error) {
-	if !n.app.hasReceipts() {
+	if !n.HasReceipts() {
 		return nil, nil
 	}
 	b, err := n.Chain.Block(ctx, chain.Point{Slot: chain.Slot(t.Block.Slot), Hash: t.Block.Hash})
 	if errors.Is(err, chainsel.ErrNotFound) && n.pruned(ctx, chain.BlockNo(t.Block.Height)) {
-		return nil, api.ErrReceiptPruned
+		return nil, nil
 	}
 	if err != nil {
 		return nil, err
@@ -28,7 +28,8 @@ func (n *Node) Result(ctx context.Context, t api.Tx) (*api.Result, error) {
 	return n.app.Result(b, t.Hash)
 }
 
-func (a *App) hasReceipts() bool { return a.receipt != nil || a.results != nil }
+// HasReceipts implements api.ResultReader.
+func (n *Node) HasReceipts() bool { return n.app.receipt != nil || n.app.results != nil }
 
 // Result returns the receipt that a block records for a transaction.
 func (a *App) Result(b chain.Block, tx chain.Hash) (*api.Result, error) {

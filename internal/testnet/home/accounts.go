@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"github.com/synodkit/synod/chain/sign"
 )
 
 // AccountNames returns the sorted names of the accounts below a network's directory.
@@ -40,6 +42,11 @@ func Accounts(dir string) (readable []Account, failed error) {
 
 // NewAccount draws a key and keeps it under a name that must be free.
 func NewAccount(dir, name string) (Account, error) {
+	return NewAccountAs(dir, name, func(a Account) (sign.PrivateKey, error) { return a.Key, nil })
+}
+
+// NewAccountAs is like NewAccount, but keeps the key only in the form that convert returns.
+func NewAccountAs(dir, name string, convert func(Account) (sign.PrivateKey, error)) (Account, error) {
 	if err := CheckName(name); err != nil {
 		return Account{}, err
 	}
@@ -47,6 +54,9 @@ func NewAccount(dir, name string) (Account, error) {
 		return Account{}, err
 	}
 	key, err := Params{}.key("", "")
+	if err == nil {
+		key, err = convert(Account{name, key})
+	}
 	if err != nil {
 		return Account{}, err
 	}

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/textfile"
@@ -17,6 +18,7 @@ import (
 
 // ReadKey reads a key file: the seed in hexadecimal digits. A file that others may read is refused.
 // Mode 0440 passes, because that is how Kubernetes mounts a Secret for a process that is not root.
+// An account's key may be encrypted: see [IsEncrypted].
 func ReadKey(path string) (sign.PrivateKey, error) {
 	text, err := readText(path, func(info fs.FileInfo) error {
 		if mode := info.Mode().Perm(); mode&0o077 != 0 && mode != 0o440 && runtime.GOOS != "windows" {
@@ -27,16 +29,28 @@ func ReadKey(path string) (sign.PrivateKey, error) {
 	if err != nil {
 		return sign.PrivateKey{}, err
 	}
-	seed, err := hex.DecodeString(text)
-	if err != nil || len(seed) != 32 {
-		return sign.PrivateKey{}, fmt.Errorf("%s: not a key: want 64 hexadecimal digits", path) // and never the text
+	if rest, encrypted := strings.CutPrefix(text, encryptedMark); encrypted {
+		return parseEncrypted(path, rest)
 	}
-	return sign.KeyFromSeed([32]byte(seed)), nil
+	key, ok := ParseSeed(text)
+	if !ok {
+		return key, fmt.Errorf("%s: not a key: want 64 hexadecimal digits", path) // and never the text
+	}
+	return key, nil
 }
 
-// readText reads a file of one short line, in whatever encoding an editor has saved it.
+// ParseSeed returns the key whose seed is given in hexadecimal.
+func ParseSeed(digits string) (sign.PrivateKey, bool) {
+	seed, err := hex.DecodeString(digits)
+	if err != nil || len(seed) != 32 {
+		return sign.PrivateKey{}, false
+	}
+	return sign.KeyFromSeed([32]byte(seed)), true
+}
+
+// readText reads a short file, in whatever encoding an editor has saved it.
 func readText(path string, want func(fs.FileInfo) error) (string, error) {
-	raw, err := readFile(path, 512, want)
+	raw, err := readFile(path, 2048, want)
 	if err != nil {
 		return "", err
 	}
@@ -73,8 +87,7 @@ func anyFile(fs.FileInfo) error { return nil }
 
 // writeKey writes a key file that must not exist, mode 0600.
 func writeKey(path string, key sign.PrivateKey) error {
-	seed := key.Seed()
-	return writeNew(path, append(hex.AppendEncode(nil, seed[:]), '\n'), 0o600)
+	return writeNew(path, KeyText(key), 0o600)
 }
 
 // writeNew writes a file that must not exist: whole, on disk before it has its name, with its name when writeNew returns, and never over another.

@@ -42,6 +42,9 @@ func logged[E any](r *Replica, component string) trace.Tracer[E] {
 }
 
 func (r *Replica) log() slog.Handler {
+	if r.cfg.Log == nil {
+		return slog.DiscardHandler
+	}
 	return r.cfg.Log.WithAttrs([]slog.Attr{slog.String("logger", "synod"), slog.String("node", r.cfg.Name)})
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
@@ -19,6 +20,12 @@ type keyLine struct {
 	Address string  `json:"address"`
 	Balance *uint64 `json:"balance,omitempty"`
 	Next    *uint64 `json:"next_nonce,omitempty"`
+
+	Encrypted bool `json:"encrypted,omitempty"`
+}
+
+func (p *program) keyLineOf(a home.Account) keyLine {
+	return keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public()), Encrypted: home.IsEncrypted(a.Key)}
 }
 
 func (k keyLine) String() string {
@@ -26,13 +33,16 @@ func (k keyLine) String() string {
 	if k.Balance != nil {
 		s += fmt.Sprintf(" balance %d next nonce %d", *k.Balance, *k.Next)
 	}
+	if k.Encrypted {
+		s += " encrypted"
+	}
 	return s
 }
 
 func (p *program) newKeys() *cobra.Command {
 	var dir string
 	var asJSON bool
-	cmd := &cobra.Command{Use: "keys", Short: "Create, list and show account keys", RunE: oneOfSeveral}
+	cmd := &cobra.Command{Use: "keys", Short: "Create, list, show and encrypt account keys", RunE: oneOfSeveral}
 	p.homeFlag(cmd.PersistentFlags(), &dir)
 	cmd.PersistentFlags().BoolVar(&asJSON, "json", false, "print JSON")
 	cmd.AddCommand(
@@ -40,21 +50,33 @@ func (p *program) newKeys() *cobra.Command {
 			Use: "list", Short: "List names and addresses", Args: noArguments,
 			RunE: func(*cobra.Command, []string) error { return p.listKeys(dir, asJSON) },
 		},
-		&cobra.Command{
-			Use: "new NAME", Short: "Generate a key and save it under a name", Args: exactlyOne("name"),
-			RunE: func(_ *cobra.Command, args []string) error {
-				w := folder.OpenWallet(p.app, dir)
-				p.warnOfHiddenNodes(w.Dir, args[0])
-				a, err := home.NewAccount(w.Dir, args[0])
-				if err != nil {
-					return err
-				}
-				return show(p.stdout, keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public())}, asJSON)
-			},
-		},
+		p.newKeysNew(&dir, &asJSON),
+		p.newKeysEncrypt(&dir, &asJSON),
+		p.newKeysDecrypt(&dir, &asJSON),
 		p.newKeysShow(&dir, &asJSON),
 		p.newKeysConsent(&dir, &asJSON),
 	)
+	return cmd
+}
+
+func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
+	cmd := &cobra.Command{Use: "new NAME", Short: "Generate a key and save it under a name", Args: exactlyOne("name")}
+	encrypt := cmd.Flags().Bool("encrypt", false, "encrypt it with a passphrase; --passphrase-file implies this")
+	source := p.passphraseFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		w := folder.OpenWallet(p.app, *dir)
+		p.warnOfHiddenNodes(w.Dir, args[0])
+		a, err := home.NewAccountAs(w.Dir, args[0], func(a home.Account) (sign.PrivateKey, error) {
+			if *encrypt || cmd.Flags().Changed(source.flag) {
+				return source.encrypt(cmd.Context(), a)
+			}
+			return a.Key, nil
+		})
+		if err != nil {
+			return err
+		}
+		return show(p.stdout, p.keyLineOf(a), *asJSON)
+	}
 	return cmd
 }
 
@@ -68,7 +90,7 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 			if err != nil && p.app.CheckAddress(args[0]) != nil {
 				return err
 			}
-			k := keyLine{Name: cmp.Or(key.Name, "-"), Address: cmp.Or(key.Address, args[0])}
+			k := keyLine{Name: cmp.Or(key.Name, "-"), Address: cmp.Or(key.Address, args[0]), Encrypted: home.IsEncrypted(key.Key)}
 			if url != "" {
 				held, err := askAccount(cmd.Context(), w.Dir, url, k.Address)
 				if err != nil {
@@ -112,7 +134,7 @@ func (p *program) listKeys(dir string, asJSON bool) error {
 	lines, names := []keyLine{}, []string{}
 	for _, a := range all {
 		names = append(names, a.Name)
-		lines = append(lines, keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public())})
+		lines = append(lines, p.keyLineOf(a))
 	}
 	p.warnOfHiddenNodes(w.Dir, names...)
 	if asJSON {

@@ -38,15 +38,15 @@ func TestKeys(t *testing.T) {
 		require.NotContains(t, text, strings.TrimSpace(string(secret)))
 	}
 	for want, args := range map[string][]string{
-		"dora.key: file already exists":                                        {"new", "dora"},
-		`"../x": want lower-case`:                                              {"new", "../x"},
-		`has no key "nobody" (there are: alice, bob`:                           {"show", "nobody"},
-		"takes one name, but was given 0":                                      {"show"},
-		"takes one name, but was given 2":                                      {"new", "a", "b"},
-		`unknown command "lsit" for testnet keys (there are: list, new, show)`: {"lsit"},
-		"testnet keys wants one of: list, new, show":                           {},
-		"connection refused":                                                   {"show", "bob", "--node", closedPort(t)},
-		`--node: api: "http://" is not the URL`:                                {"show", "bob", "--node", "http://"},
+		"dora.key: file already exists":              {"new", "dora"},
+		`"../x": want lower-case`:                    {"new", "../x"},
+		`has no key "nobody" (there are: alice, bob`: {"show", "nobody"},
+		"takes one name, but was given 0":            {"show"},
+		"takes one name, but was given 2":            {"new", "a", "b"},
+		`unknown command "lsit" for testnet keys (there are: consent, decrypt, encrypt, list, new, show)`: {"lsit"},
+		"testnet keys wants one of: consent, decrypt, encrypt, list, new, show":                           {},
+		"connection refused":                    {"show", "bob", "--node", closedPort(t)},
+		`--node: api: "http://" is not the URL`: {"show", "bob", "--node", "http://"},
 	} {
 		status, stdout, stderr := command(t.Context(), append(append([]string{"keys"}, args...), "--home", dir)...)
 		require.Equal(t, 1, status, want)

@@ -14,28 +14,8 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/textfile"
-	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
-
-// draftFlags gives cmd the flags of an action, and returns a function that reads them.
-func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func() (folder.Wallet, folder.Draft, error) {
-	var dir, from string
-	p.homeFlag(cmd.Flags(), &dir)
-	cmd.Flags().StringVar(&from, "from", "", "name or address of the key that signs")
-	args := p.fieldFlags(cmd, action.Fields)
-	for _, f := range append([]spec.Field{{Name: "from"}}, action.Fields...) {
-		if f.Default == "" {
-			_ = cmd.MarkFlagRequired(f.Name)
-			cmd.Use += " --" + f.Name + " " + strings.ToUpper(cmp.Or(string(f.Kind), "name"))
-		}
-	}
-	return func() (folder.Wallet, folder.Draft, error) {
-		w := folder.OpenWallet(p.app, dir)
-		d, err := w.Draft(action.Name, from, args())
-		return w, d, err
-	}
-}
 
 func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 	var url string
@@ -46,7 +26,10 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 	cmd.Flags().Uint64Var(&nonce, "nonce", 0, "sign offline with this nonce (default: ask --node)")
 	draft := p.draftFlags(cmd, action)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		w, d, err := draft()
+		if cmd.Flags().Changed("nonce") {
+			url = ""
+		}
+		w, d, err := draft(url)
 		if err == nil && !cmd.Flags().Changed("nonce") {
 			var account api.Account
 			account, err = askAccount(cmd.Context(), w.Dir, url, d.From.Address)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -38,9 +39,17 @@ func (p *program) newTx() *cobra.Command {
 	if first, ok := p.app.Action(""); ok {
 		signing := p.newSign("sign", first)
 		cmd.AddCommand(signing)
-		for _, action := range p.app.Actions {
-			cmd.AddCommand(p.newSend(action))
-			signing.AddCommand(p.newSign(action.Name, action))
+		added := map[string]bool{}
+		for i, action := range slices.Concat(p.app.Actions, p.app.EarlierActions()) {
+			if added[action.Name] {
+				continue
+			}
+			added[action.Name] = true
+			send, sign := p.newSend(action), p.newSign(action.Name, action)
+			send.Hidden = i >= len(p.app.Actions)
+			sign.Hidden = send.Hidden
+			cmd.AddCommand(send)
+			signing.AddCommand(sign)
 		}
 	}
 	return cmd
@@ -56,7 +65,7 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 	o.flags(cmd)
 	draft := p.draftFlags(cmd, action)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		w, d, err := draft()
+		w, d, err := draft(o.node)
 		if err != nil {
 			return err
 		}

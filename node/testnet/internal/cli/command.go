@@ -36,7 +36,7 @@ func (p *program) run(ctx context.Context, args []string) error {
 	if p.invalid != nil {
 		return p.invalid
 	}
-	root.SetArgs(append([]string{}, args...)) // cobra takes nil for os.Args
+	root.SetArgs(append([]string{}, joinBooleans(root, args)...)) // cobra takes nil for os.Args
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
 	return root.ExecuteContext(ctx)

@@ -55,9 +55,12 @@ func (p *program) fieldFlags(cmd *cobra.Command, fields []spec.Field) func() spe
 
 func flagOf(field spec.Field) *pflag.Flag {
 	var f pflag.FlagSet
-	if field.Kind == spec.Number {
+	switch {
+	case field.Kind == spec.Number:
 		f.Uint64(field.Name, spec.Args{field.Name: field.Default}.Number(field.Name), field.Help)
-	} else {
+	case field.Boolean:
+		f.VarPF(new(booleanField(field.Default)), field.Name, "", field.Help).NoOptDefVal = "true"
+	default:
 		f.String(field.Name, field.Default, field.Help)
 	}
 	return f.Lookup(field.Name)

@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/passphrase"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/stm"
 )
@@ -123,6 +124,11 @@ func (t txStep) submit(ctx context.Context, n Network, h Handle) (id chain.Hash,
 	r := spec.Request{Genesis: n.Home.Genesis.Hash(), Key: n.key(t.from)}
 	if r.Key.IsZero() {
 		return id, fmt.Errorf("from is %.40q: want the name of an account or a node", t.from)
+	}
+	if home.IsEncrypted(r.Key) {
+		if r.Key, err = passphrase.FromEnvironment(r.Key); err != nil {
+			return id, fmt.Errorf("the key of %s: %w", t.from, err)
+		}
 	}
 	if r.Key.Signer() != nil {
 		return id, fmt.Errorf("from is %s, whose key is held by a signer that signs no transactions", t.from)

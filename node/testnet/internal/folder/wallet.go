@@ -3,6 +3,7 @@ package folder
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -21,6 +22,9 @@ import (
 type Wallet struct {
 	App *app.App
 	Dir string
+
+	Version *uint32                                     // to sign for; nil is the newest
+	Decrypt func(home.Account) (sign.PrivateKey, error) // without it, an encrypted key cannot sign
 }
 
 // OpenWallet returns the wallet of a network's directory, or of the network that a node's folder is in.
@@ -28,14 +32,51 @@ func OpenWallet(a *app.App, dir string) Wallet {
 	if _, err := home.AccountNames(dir); err != nil && home.IsNode(dir) && home.Exists(filepath.Join(dir, "..")) {
 		dir = filepath.Join(dir, "..")
 	}
-	return Wallet{a, dir}
+	return Wallet{App: a, Dir: dir}
+}
+
+// ForNode returns the wallet that signs for the version in force at a node.
+func (w Wallet) ForNode(ctx context.Context, n *api.Client) (Wallet, error) {
+	if len(w.App.Earlier) == 0 {
+		return w, nil
+	}
+	l, err := api.Get[app.Ledger](ctx, n, "/ledger")
+	if l.Schema != nil {
+		w.Version = &l.Version
+	}
+	return w, err
+}
+
+// action returns the action with a name. The empty name stands for the first.
+func (w Wallet) action(name string) (spec.Action, error) {
+	actions, owner := w.App.Actions, "this ledger"
+	if w.Version != nil {
+		actions = w.App.ActionsOf(*w.Version)
+		owner = fmt.Sprintf("version %d of this ledger", *w.Version)
+	}
+	for _, action := range actions {
+		if action.Name == name || name == "" {
+			return action, nil
+		}
+	}
+	return spec.Action{}, fmt.Errorf("%s has no action %.80q", owner, name)
+}
+
+func (w Wallet) secret(k Key) (sign.PrivateKey, error) {
+	switch {
+	case !home.IsEncrypted(k.Key):
+		return k.Key, nil
+	case w.Decrypt == nil:
+		return sign.PrivateKey{}, errors.New("it is encrypted: send with the tx command")
+	}
+	return w.Decrypt(k.Account)
 }
 
 // Key is a named key.
 type Key struct {
 	home.Account
 	Address string
-	file    string
+	File    string
 }
 
 // Key returns the key with a name or address. Other keys may be unreadable.
@@ -113,9 +154,8 @@ type Draft struct {
 
 // Draft checks a transaction. The sender and the values of address fields may be names of keys.
 func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) {
-	var known bool
-	if d.action, known = w.App.Action(action); !known {
-		return d, fmt.Errorf("this ledger has no action %.80q", action)
+	if d.action, err = w.action(action); err != nil {
+		return d, err
 	}
 	if d.From, err = w.Key(from); err != nil {
 		return d, fmt.Errorf("--from: %w", err)
@@ -135,7 +175,11 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 	if err != nil {
 		return d, fmt.Errorf("--home: %w", err)
 	}
-	d.request = spec.Request{Genesis: g.Hash(), Key: d.From.Key, Args: args}
+	secret, err := w.secret(d.From)
+	if err != nil {
+		return d, fmt.Errorf("the key of %s: %w", d.From.Name, err)
+	}
+	d.request = spec.Request{Genesis: g.Hash(), Key: secret, Args: args}
 	return d, nil
 }
 

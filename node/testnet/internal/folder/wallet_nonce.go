@@ -36,7 +36,7 @@ type sentTransfer struct {
 
 // Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction.
 func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error) {
-	lock, err := awaitLock(ctx, d.From.file)
+	lock, err := awaitLock(ctx, d.From.File)
 	if err != nil {
 		return nil, err
 	}

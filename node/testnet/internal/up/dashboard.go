@@ -58,7 +58,10 @@ func (n *network) dashboardConfig() dashboard.Config {
 		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
 	}
 	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {
-		w := folder.Wallet{App: a, Dir: h.Dir}
+		w, err := folder.Wallet{App: a, Dir: h.Dir}.ForNode(ctx, to)
+		if err != nil {
+			return chain.Hash{}, err
+		}
 		draft, err := w.Draft(o.Action, o.From, o.Args)
 		if err != nil {
 			return chain.Hash{}, err

@@ -1,0 +1,26 @@
+package app
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+// ActionsOf returns the actions of a version, or the newest if the program has no such earlier version.
+func (a *App) ActionsOf(version uint32) []spec.Action {
+	if actions, ok := a.Earlier[version]; ok {
+		return actions
+	}
+	return a.Actions
+}
+
+// EarlierActions returns the actions of all earlier versions that can be commands, newest first.
+func (a *App) EarlierActions() (all []spec.Action) {
+	for _, version := range slices.Backward(slices.Sorted(maps.Keys(a.Earlier))) {
+		if checkActions(a.Earlier[version]) == nil {
+			all = append(all, a.Earlier[version]...)
+		}
+	}
+	return all
+}

@@ -1,0 +1,114 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/store"
+)
+
+// The keys of a journal.
+const (
+	paymentPrefix = "client/payment/" // and a name, for its record in JSON
+	ownerPrefix   = "client/tx/"      // and the ID of a transaction, for the name of its payment
+)
+
+// record is a payment that has a nonce.
+type record struct {
+	Digest  chain.Hash   `json:"digest"`
+	Genesis chain.Hash   `json:"genesis"`
+	Nonce   uint64       `json:"nonce"`
+	From    uint64       `json:"from"`              // no block below this height has spent the nonce
+	IDs     []chain.Hash `json:"ids"`               // of all that were signed for it, with that nonce
+	Foreign []chain.Hash `json:"foreign,omitempty"` // of those that an equal payment had signed first
+	Expires int64        `json:"expires"`           // the last block time of any of them
+	Final   *api.Tx      `json:"final,omitempty"`
+}
+
+// entry is the place of one payment in a journal. Its errors are permanent.
+type entry struct {
+	journal store.Store
+	name    string
+	record  *record // nil while the payment has no nonce
+}
+
+func (e *entry) key() []byte { return []byte(paymentPrefix + e.name) }
+
+func ownerKey(id chain.Hash) []byte { return []byte(ownerPrefix + id.String()) }
+
+func (e *entry) load() error {
+	raw, err := e.journal.Get(e.key())
+	if errors.Is(err, store.ErrNotFound) {
+		return nil
+	}
+	if err == nil {
+		err = json.Unmarshal(raw, &e.record)
+	}
+	return e.explain(err)
+}
+
+// claim saves r with one more transaction, unless that belongs to an equal payment with the same nonce.
+// It then counts as any other transaction that spends the nonce. The caller holds the key's lock.
+func (e *entry) claim(ctx context.Context, r record, id chain.Hash) error {
+	switch _, err := e.journal.Get(ownerKey(id)); {
+	case errors.Is(err, store.ErrNotFound):
+		r.IDs = append(slices.Clip(r.IDs), id)
+	case err != nil:
+		return e.explain(err)
+	default:
+		r.Foreign = append(slices.Clip(r.Foreign), id)
+	}
+	return e.save(ctx, r)
+}
+
+func (e *entry) owns(id chain.Hash) bool { return slices.Contains(e.record.IDs, id) }
+
+func (e *entry) save(ctx context.Context, r record) error {
+	raw, _ := json.Marshal(r) // a record always encodes
+	b := new(store.Batch)
+	b.Put(e.key(), raw)
+	for _, id := range r.IDs {
+		b.Put(ownerKey(id), []byte(e.name))
+	}
+	e.record = &r // a write that fails may still take effect
+	return e.write(ctx, b)
+}
+
+func (e *entry) erase(ctx context.Context) error {
+	if e.record == nil {
+		return nil
+	}
+	b := new(store.Batch)
+	b.Delete(e.key())
+	for _, id := range e.record.IDs {
+		b.Delete(ownerKey(id))
+	}
+	if err := e.write(ctx, b); err != nil {
+		return err
+	}
+	e.record = nil
+	return nil
+}
+
+// write outlasts ctx, so that the next call finds what this one has done.
+func (e *entry) write(ctx context.Context, b *store.Batch) error {
+	ctx = env.WithoutCancel(ctx)
+	ticket, err := e.journal.Apply(ctx, b, store.Durable)
+	if err == nil {
+		err = ticket.Wait(ctx)
+	}
+	return e.explain(err)
+}
+
+func (e *entry) explain(err error) error {
+	if err == nil {
+		return nil
+	}
+	return permanent{fmt.Errorf("client: payment %.80q in the journal: %w", e.name, err)}
+}

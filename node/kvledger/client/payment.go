@@ -1,0 +1,156 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+	"strings"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/kvledger"
+)
+
+// payment takes one order into a final block.
+type payment struct {
+	client *Client
+	order  order
+	entry  entry
+	sent   bool // the node has answered a transaction with this order's fee, budget and expiry
+}
+
+func (p *payment) run(ctx context.Context, digest chain.Hash) (outcome Outcome, _ error) {
+	if err := p.entry.load(); err != nil {
+		return outcome, fmt.Errorf("%w: %w", ErrPending, err)
+	}
+	if r := p.entry.record; r != nil {
+		if r.Digest != digest || cmp.Or(p.order.envelope.Genesis, r.Genesis) != r.Genesis {
+			return outcome, fmt.Errorf("client: the journal has payment %.80q with another key, transaction or genesis", p.entry.name)
+		}
+		p.client.payments.hold(p, r.Nonce)
+	}
+	var height uint64 // stays 0 for an outcome from the journal, which may be of another chain
+	defer func() { p.client.payments.release(p, height) }()
+	err := p.client.retry(ctx, func() error {
+		switch {
+		case p.entry.record == nil:
+			return p.begin(ctx, digest)
+		case p.entry.record.Final != nil:
+			return nil
+		}
+		final, err := p.follow(ctx)
+		if err != nil {
+			return err
+		}
+		height = final.Block.Height
+		p.entry.record.Final = &final
+		return p.entry.save(ctx, *p.entry.record)
+	})
+	r := p.entry.record
+	if r == nil {
+		return outcome, err
+	}
+	if err != nil {
+		return outcome, fmt.Errorf("%w: nonce %d, transactions %v: %w", ErrPending, r.Nonce, r.IDs, err)
+	}
+	outcome = Outcome{ID: r.Final.Hash, Height: chain.BlockNo(r.Final.Block.Height), Receipt: receiptOf(*r.Final.Receipt)}
+	return outcome, failureOf(outcome.Receipt)
+}
+
+func (p *payment) lockKey(ctx context.Context) (unlock func(), _ error) {
+	return p.client.payments.lock(ctx, "key "+p.order.sender().String())
+}
+
+// begin takes a nonce and makes the first attempt. It returns errWaiting if all is well.
+func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
+	unlock, err := p.lockKey(ctx)
+	if err != nil {
+		return err
+	}
+	defer unlock()
+	t, err := p.client.target(ctx, p.order.envelope.Genesis)
+	if err != nil {
+		return err
+	}
+	status, err := p.client.node.Status(ctx) // before the nonce, which is therefore unspent up to status.Final
+	if err != nil {
+		return err
+	}
+	nonce, err := p.nextNonce(ctx)
+	if err != nil {
+		return err
+	}
+	if !p.client.payments.isFree(keyNonce{p.order.sender(), nonce}, status.Final) {
+		return fmt.Errorf("%w: the node lacks an earlier payment", errWaiting)
+	}
+	raw, err := p.order.sign(t, nonce)
+	if err != nil {
+		return permanent{err}
+	}
+	p.client.payments.hold(p, nonce)
+	r := record{Digest: digest, Genesis: t.Genesis, Nonce: nonce, From: status.Final + 1, Expires: p.expires()}
+	if err := p.entry.claim(ctx, r, chain.HashOf(raw)); err != nil {
+		return err
+	}
+	return p.sendFirst(ctx, raw)
+}
+
+func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
+	id := chain.HashOf(raw)
+	switch _, err := p.client.node.SubmitNew(ctx, raw); {
+	case err == nil:
+		p.sent = true
+		return errWaiting
+	case errors.Is(err, api.ErrDuplicate) && p.entry.owns(id):
+		return permanent{ErrDuplicate}
+	case hasStatus(err, http.StatusBadRequest):
+		return p.withdraw(ctx, id, err)
+	default:
+		return err
+	}
+}
+
+// withdraw answers the refusal of a first attempt, which the node has passed on to nobody.
+func (p *payment) withdraw(ctx context.Context, id chain.Hash, refusal error) error {
+	next, err := p.nextNonce(ctx)
+	if err != nil {
+		return err
+	}
+	t, err := p.client.node.Tx(ctx, id)
+	if err != nil {
+		return err
+	}
+	if (isLive(t) || t.Retrying) && p.entry.owns(id) {
+		return permanent{ErrDuplicate}
+	}
+	// The nonce was taken meanwhile, or the chain is just changing its version.
+	passing := next != p.entry.record.Nonce || strings.Contains(refusal.Error(), kvledger.ErrVersion.Error())
+	if err := p.giveUpNonce(ctx); err != nil {
+		return err
+	}
+	refusal = fmt.Errorf("%w: %w", ErrRefused, refusal)
+	if passing {
+		return refusal
+	}
+	return permanent{refusal}
+}
+
+// giveUpNonce must be called only if none of the payment's transactions can run.
+func (p *payment) giveUpNonce(ctx context.Context) error {
+	defer p.client.payments.release(p, 0)
+	return p.entry.erase(ctx)
+}
+
+func (p *payment) nextNonce(ctx context.Context) (uint64, error) {
+	account, err := p.client.node.Account(ctx, p.order.sender().String())
+	return account.Next, err
+}
+
+func (p *payment) expires() int64 { return cmp.Or(p.order.envelope.Expires, math.MaxInt64) }
+
+func isLive(t api.Tx) bool {
+	return t.Stage == api.Queued || t.Stage == api.Pending || t.Stage == api.Included
+}

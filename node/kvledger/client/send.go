@@ -1,0 +1,147 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"net/http"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/store"
+)
+
+// Send signs a transaction for the version in force with the key's next nonce, and waits until it is in a
+// final block. e.Nonce must be 0. If e.Genesis is set, the node must have that genesis.
+//
+// After [ErrPending], the next Send of this Client with the same key and tx goes on with that payment
+// instead of making another. It may have another fee, budget or expiry. A wallet that can be restarted, or
+// that must tell equal payments apart, needs [SendOnce].
+func Send[T any](ctx context.Context, c *Client, app kvledger.App[T], e kvledger.Envelope, tx T) (kvledger.Receipt, error) {
+	return c.send(ctx, newOrder(app, e, tx))
+}
+
+// SendOnce is like Send for a payment that the caller names, such as by the number of a withdrawal. It
+// writes to the journal, under the prefix "client/", before it sends. All calls with one journal and name
+// pay once and return the same outcome, also after a crash. They must have the same key and tx.
+func SendOnce[T any](ctx context.Context, c *Client, journal store.Store, name string, app kvledger.App[T], e kvledger.Envelope, tx T) (Outcome, error) {
+	return c.sendOnce(ctx, journal, name, newOrder(app, e, tx))
+}
+
+// Outcome is a payment in a final block.
+type Outcome struct {
+	ID      chain.Hash
+	Height  chain.BlockNo
+	Receipt kvledger.Receipt
+}
+
+// Simulation is the result of a dry run. Work is the least Envelope.Budget that suffices in the present state.
+type Simulation = spec.Simulation
+
+// Simulate returns what Send would do in the node's newest state, with the same errors. The node gets no signature.
+func Simulate[T any](ctx context.Context, c *Client, app kvledger.App[T], e kvledger.Envelope, tx T) (Simulation, error) {
+	return c.simulate(ctx, newOrder(app, e, tx))
+}
+
+// order is what a caller wants to send, without its type parameter.
+type order struct {
+	envelope kvledger.Envelope
+	newest   uint32
+	signFor  func(version uint32, e kvledger.Envelope) ([]byte, error)
+}
+
+func newOrder[T any](app kvledger.App[T], e kvledger.Envelope, tx T) order {
+	return order{e, app.Version, func(version uint32, e kvledger.Envelope) ([]byte, error) { return app.SignFor(version, e, tx) }}
+}
+
+func (o order) sender() sign.PublicKey { return o.envelope.Key.Public() }
+
+func (o order) sign(t target, nonce uint64) ([]byte, error) {
+	e := o.envelope
+	e.Genesis = t.Genesis
+	e.Nonce = nonce
+	return o.signFor(*t.Version, e)
+}
+
+// digest checks the order, and returns a hash of what a retry cannot change: sender, action and arguments.
+func (o order) digest() (chain.Hash, error) {
+	if o.envelope.Nonce != 0 {
+		return chain.Hash{}, fmt.Errorf("client: Envelope.Nonce is %d, want 0: the client chooses it", o.envelope.Nonce)
+	}
+	raw, err := o.signFor(o.newest, kvledger.Envelope{Key: o.envelope.Key})
+	if err != nil {
+		return chain.Hash{}, err
+	}
+	r := cbor.NewReader("transaction", raw[1:len(raw)-sign.SignatureBytes]) // after the array's header
+	r.Uint(math.MaxUint32)                                                  // the version
+	return chain.HashOf(r.Rest()), r.Err()
+}
+
+func (c *Client) send(ctx context.Context, o order) (kvledger.Receipt, error) {
+	digest, err := o.digest()
+	if err != nil {
+		return kvledger.Receipt{}, err
+	}
+	name, err := c.payments.open(digest)
+	if err != nil {
+		return kvledger.Receipt{}, err
+	}
+	p := &payment{client: c, order: o, entry: entry{journal: c.memory, name: name}}
+	outcome, err := p.run(ctx, digest)
+	if errors.Is(err, ErrPending) {
+		c.payments.suspend(digest, name)
+		return kvledger.Receipt{}, err
+	}
+	c.payments.finish()
+	_ = p.entry.erase(ctx) // a store in memory does not fail
+	return outcome.Receipt, err
+}
+
+func (c *Client) sendOnce(ctx context.Context, journal store.Store, name string, o order) (Outcome, error) {
+	if journal == nil || name == "" {
+		return Outcome{}, errors.New("client: SendOnce needs a journal and a name")
+	}
+	digest, err := o.digest()
+	if err != nil {
+		return Outcome{}, err
+	}
+	unlock, err := c.payments.lock(ctx, "payment "+name)
+	if err != nil {
+		return Outcome{}, fmt.Errorf("%w: %w", ErrPending, err)
+	}
+	defer unlock()
+	p := &payment{client: c, order: o, entry: entry{journal: journal, name: name}}
+	return p.run(ctx, digest)
+}
+
+func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ error) {
+	if _, err := o.digest(); err != nil {
+		return none, err
+	}
+	t, err := c.target(ctx, o.envelope.Genesis)
+	if err != nil {
+		return none, err
+	}
+	account, err := c.node.Account(ctx, o.sender().String()) // the nonce's length counts towards Space
+	if err != nil {
+		return none, err
+	}
+	raw, err := o.sign(t, account.Next)
+	if err != nil {
+		return none, err
+	}
+	clear(raw[len(raw)-sign.SignatureBytes:])
+	run, err := c.node.Simulate(ctx, raw)
+	if hasStatus(err, http.StatusBadRequest) {
+		err = fmt.Errorf("%w: %w", ErrRefused, err)
+	}
+	if err != nil {
+		return none, err
+	}
+	receipt := receiptOf(run.Receipt)
+	return Simulation{Receipt: receipt, Work: run.Work, Space: run.Space}, failureOf(receipt)
+}

@@ -1,0 +1,85 @@
+package cli
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+const versionFlag = "app-version"
+
+// draftFlags gives cmd the flags of an action, and returns a function that reads them. That asks the
+// node at url for the version in force, unless url is empty.
+func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func(url string) (folder.Wallet, folder.Draft, error) {
+	var dir, from string
+	var version uint32
+	p.homeFlag(cmd.Flags(), &dir)
+	cmd.Flags().StringVar(&from, "from", "", "name or address of the key that signs")
+	_ = cmd.MarkFlagRequired("from")
+	cmd.Use += " --from NAME"
+	if len(p.app.Earlier) > 0 {
+		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this earlier version (default: the node's, or offline the newest)")
+	}
+	source := p.passphraseFlag(cmd)
+	args := p.actionFlags(cmd, action)
+	return func(url string) (w folder.Wallet, d folder.Draft, err error) {
+		w = folder.OpenWallet(p.app, dir)
+		w.Decrypt = func(a home.Account) (sign.PrivateKey, error) { return source.decrypt(cmd.Context(), a) }
+		if ownFlagGiven(cmd.Flags(), versionFlag) {
+			w.Version = &version
+		} else if url != "" {
+			err = withNode(url, func(n *api.Client) (err error) {
+				w, err = w.ForNode(cmd.Context(), n)
+				return err
+			})
+		}
+		if err == nil {
+			d, err = w.Draft(action.Name, from, args())
+		}
+		return w, d, err
+	}
+}
+
+// actionFlags defines the flags that an action has in any version. The help shows those of the given one.
+func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spec.Args {
+	fields := slices.Clone(action.Fields)
+	required := slices.DeleteFunc(slices.Clone(fields), func(f spec.Field) bool { return f.Default != "" })
+	for _, f := range required {
+		cmd.Use += " --" + f.Name + " " + strings.ToUpper(cmp.Or(string(f.Kind), "name"))
+	}
+	for _, earlier := range p.app.EarlierActions() {
+		if earlier.Name == action.Name {
+			fields = mergeFields(fields, earlier.Fields)
+			required = slices.DeleteFunc(required, func(f spec.Field) bool { return !slices.Contains(earlier.Fields, f) })
+		}
+	}
+	args := p.fieldFlags(cmd, fields)
+	for _, f := range required { // Wallet.Draft checks the others
+		_ = cmd.MarkFlagRequired(f.Name)
+	}
+	for _, f := range fields[len(action.Fields):] {
+		_ = cmd.Flags().MarkHidden(f.Name)
+	}
+	return args
+}
+
+// mergeFields extends fields so that their flags also take the values of the earlier ones.
+func mergeFields(fields, earlier []spec.Field) []spec.Field {
+	for _, old := range earlier {
+		switch i := slices.IndexFunc(fields, func(f spec.Field) bool { return f.Name == old.Name }); {
+		case i < 0:
+			fields = append(fields, old)
+		case fields[i].Kind != old.Kind:
+			fields[i].Kind = spec.Text
+		}
+	}
+	return fields
+}
