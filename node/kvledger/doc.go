@@ -3,8 +3,8 @@
 // Describe the application with an [App], and keep its data in [Table] values. The package adds
 // signatures, nonces, fees, state on disk, roots, proofs, receipts, stake, snapshots and upgrades.
 // [App.Spec] gives it all commands of package testnet, [App.Open] configures a node of your own, and
-// package kvledgertest tests it. examples/names is a whole program, which
-// docs/guides/build-a-chain.md explains.
+// package kvledgertest tests it. Packages bank and staking add a token and delegated stake.
+// examples/stake is a whole chain, which docs/guides/build-a-chain.md explains.
 //
 // # Concurrency
 //
