@@ -37,7 +37,7 @@ type selection struct {
 	state    coin.State
 }
 
-func newCoins(b *testing.B, accounts int) *coins {
+func newCoins(b testing.TB, accounts int) *coins {
 	c := &coins{next: make([]uint64, accounts), blocks: map[chain.Point]chain.Block{}}
 	var as []coin.Allocation
 	for i := range accounts {

@@ -61,6 +61,8 @@ func New(terms staking.Params) kvledger.App[Op] {
 		Punish:     terms.Punish,
 		Balance:    bank.Balance[sign.PublicKey],
 		DefaultFee: 11, // one KiB and the whole budget
+
+		ChargeBySender: true, // only its own transactions take tokens from an account
 	}
 }
 
