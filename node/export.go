@@ -65,7 +65,7 @@ func export(ctx context.Context, cfg *settings, height chain.BlockNo, w io.Write
 	if rooted := cfg.extensions.Rooted; rooted != nil {
 		h.Root = rooted.StateRoot(after)
 	}
-	if err := h.write(w); err != nil {
+	if err := WriteExportHeader(w, h); err != nil {
 		return h, err
 	}
 	for piece := range cfg.Encode(after) {
@@ -76,7 +76,8 @@ func export(ctx context.Context, cfg *settings, height chain.BlockNo, w io.Write
 	return h, nil
 }
 
-func (h ExportHeader) write(w io.Writer) error {
+// WriteExportHeader begins the export of a state that no node holds. The encoded state must follow.
+func WriteExportHeader(w io.Writer, h ExportHeader) error {
 	raw, err := chain.Marshal(h)
 	if err != nil {
 		return err

@@ -26,7 +26,7 @@ func Spec() spec.Ledger[coin.State, coin.Transfer] {
 			Help: "turn on staking, balance proofs and state on disk, with epochs of so many slots",
 		}},
 		Genesis: genesis, Open: open, Root: coin.State.Root, Account: account, Query: stake, Wallet: wallet(),
-		Prove: prove, Verify: verify,
+		Prove: prove, Verify: verify, TryGenesis: tryGenesis,
 	}
 }
 
@@ -51,6 +51,11 @@ func open(ctx context.Context, n spec.Node) (Config, error) {
 		c.SnapshotEvery = saveEvery
 	}
 	return c, nil
+}
+
+func tryGenesis(ctx context.Context, n spec.Node) (warnings []string, err error) {
+	_, err = open(ctx, n)
+	return nil, err
 }
 
 func account(s coin.State, text string) (spec.Account, error) {

@@ -26,25 +26,30 @@ func Create(dir string, p Params) (Home, error) {
 	if err != nil {
 		return Home{}, err
 	}
-	if err := makeFolder(dir); err != nil {
-		return Home{}, err
-	}
 	if err := p.vacant(dir); err != nil {
 		return Home{}, err
 	}
-	h, place := Home{Dir: dir}, p.placeKey
-	if Exists(dir) {
-		place = p.heldKey
-	}
-	if err := p.drawKeys(&h, place); err != nil {
+	h, unwritten, err := p.plan(dir)
+	if err != nil {
 		return h, err
+	}
+	if err := makeFolder(dir); err != nil {
+		return h, err
+	}
+	for _, k := range unwritten {
+		if err := makeFolder(filepath.Dir(k.file)); err != nil {
+			return h, err
+		}
+		if err := writeKey(k.file, k.key); err != nil {
+			return h, err
+		}
 	}
 	for i := range h.Nodes {
 		if err := makeFolder(filepath.Join(h.NodeDir(i), StoreFolder)); err != nil {
 			return h, err
 		}
 	}
-	if h.Genesis, err = p.placeGenesis(h); err != nil {
+	if err := writeOnce(filepath.Join(dir, GenesisFile), h.Genesis.Bytes()); err != nil {
 		return h, err
 	}
 	for i, k := range h.Nodes {
@@ -56,6 +61,29 @@ func Create(dir string, p Params) (Home, error) {
 		}
 	}
 	return h, nil
+}
+
+// unwrittenKey is a key that was drawn for a file.
+type unwrittenKey struct {
+	file string
+	key  sign.PrivateKey
+}
+
+// plan makes the network without writing, so that a genesis that is refused leaves nothing behind.
+func (p Params) plan(dir string) (h Home, unwritten []unwrittenKey, err error) {
+	h.Dir = dir
+	err = p.drawKeys(&h, func(file string, key sign.PrivateKey) (sign.PrivateKey, error) {
+		found, err := p.heldKey(file, key)
+		if errors.Is(err, fs.ErrNotExist) && !Exists(dir) {
+			unwritten = append(unwritten, unwrittenKey{file, key})
+			return key, nil
+		}
+		return found, err
+	})
+	if err == nil {
+		h.Genesis, err = p.planGenesis(h)
+	}
+	return h, unwritten, err
 }
 
 // placeKey writes a key, unless an earlier Create did.
@@ -79,22 +107,22 @@ func (p Params) heldKey(file string, key sign.PrivateKey) (sign.PrivateKey, erro
 	return found, err
 }
 
-// placeGenesis writes the genesis, unless an earlier Create did. That one must differ in nothing but what each Create draws anew.
-func (p Params) placeGenesis(h Home) (chain.Genesis, error) {
+// planGenesis makes the genesis, unless an earlier Create did. That one must differ in nothing but what each Create draws anew.
+func (p Params) planGenesis(h Home) (chain.Genesis, error) {
 	path := filepath.Join(h.Dir, GenesisFile)
+	held, err := ReadGenesis(h.Dir)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return p.genesis(h)
+	case err != nil:
+		return held, err
+	}
+	p.Start = held.Start // the ledger's part may depend on it
 	g, err := p.genesis(h)
 	if err != nil {
 		return g, err
 	}
-	held, err := ReadGenesis(h.Dir)
-	switch {
-	case errors.Is(err, fs.ErrNotExist):
-		return g, writeNew(path, g.Bytes(), 0o644)
-	case err != nil:
-		return g, err
-	}
 	same := g
-	same.Start = held.Start
 	if p.Seed == nil && !strings.HasPrefix(string(held.Nonce), seedMark) {
 		same.Nonce = held.Nonce
 	}
@@ -107,7 +135,7 @@ func (p Params) placeGenesis(h Home) (chain.Genesis, error) {
 // vacant refuses a directory that holds a whole network, or something else than what an interrupted Create leaves.
 func (p Params) vacant(dir string) error {
 	entries, err := os.ReadDir(dir)
-	if err != nil {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	switch whole, err := p.whole(dir); {

@@ -59,7 +59,12 @@ func (p *program) newAddNode() *cobra.Command {
 
 // addNode also adds the node to the network's deployment file, unless flags give it addresses of its own.
 func (p *program) addNode(cmd *cobra.Command, dir, url string, c home.NodeConfig) (added, error) {
-	a := home.Addition{Given: cmd.Flags().Changed, Check: func(g chain.Genesis, c home.NodeConfig) error { return p.checkAdded(cmd.Context(), g, c) }}
+	a := home.Addition{Given: cmd.Flags().Changed, Check: func(g chain.Genesis, c home.NodeConfig) error {
+		if err := p.checkAdded(cmd.Context(), g, c); err != nil {
+			return err
+		}
+		return folder.Launch{App: p.app}.Try(cmd.Context(), g, "") // the network's state was tried when it was written
+	}}
 	d, err := readDeployment(dir)
 	if d != nil {
 		a.Taken = slices.Collect(maps.Values(d.ports))

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -13,6 +14,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/internal/up"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
@@ -29,6 +31,7 @@ type initOptions struct {
 func (p *program) newInit() *cobra.Command {
 	var o initOptions
 	var options func() spec.Args
+	var readData func() (folder.GenesisData, error)
 	cmd := &cobra.Command{
 		Use:   "init",
 		Short: "Create a network's genesis, its keys and a folder for each node",
@@ -42,7 +45,11 @@ func (p *program) newInit() *cobra.Command {
 			if err := p.app.CheckNewRetain(cmd.Context(), o.params); err != nil {
 				return err
 			}
-			return p.initialise(o)
+			data, err := readData()
+			if err != nil {
+				return err
+			}
+			return p.initialise(cmd.Context(), o, p.launch(options(), data))
 		},
 	}
 	defaults := p.app.Defaults
@@ -71,20 +78,22 @@ func (p *program) newInit() *cobra.Command {
 	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
 		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")
 	}
+	readData = p.genesisDataFlag(cmd)
 	options = p.fieldFlags(cmd, p.app.Options)
 	return cmd
 }
 
 // initialise writes the network and says what it is.
-func (p *program) initialise(o initOptions) error {
+func (p *program) initialise(ctx context.Context, o initOptions, launch folder.Launch) error {
 	if err := up.CheckSlot(o.params.Slot); err != nil {
 		return err
 	}
 	p.warnOfHiddenNodes(o.out, o.params.Accounts...)
-	h, manifest, err := p.create(o)
+	h, manifest, err := p.create(ctx, o, launch)
 	if err != nil {
 		return err
 	}
+	p.warnOfChangedWeights(o.params.From, h.Genesis)
 	if seed, ok := h.Seed(); ok {
 		p.warn("keys are derived from --seed %s and are no secret", seed)
 	}
@@ -108,8 +117,15 @@ func (p *program) initialise(o initOptions) error {
 }
 
 // create writes the network and, with --deploy, returns the path of its deployment file.
-func (p *program) create(o initOptions) (h home.Home, manifest string, err error) {
-	params := o.params
+func (p *program) create(ctx context.Context, o initOptions, launch folder.Launch) (h home.Home, manifest string, err error) {
+	params, cleanUp, err := launch.Params(ctx, o.params)
+	if err != nil {
+		return h, "", err
+	}
+	defer cleanUp()
+	if o.deploy.Target == "kubernetes" && launch.Data.Path != "" {
+		params = withoutStateFile(params)
+	}
 	params.Consensus = p.app.StoredProtocol(params.Consensus)
 	protocol, err := p.app.Protocol(params.Consensus, params.Nodes)
 	if err != nil {

@@ -55,7 +55,14 @@ func (p *program) newUp(use string) *cobra.Command {
 	f.IntVar(&o.Load, "load", 0, "generate this many transactions per second")
 	f.BoolVar(&o.Kill, "kill-restart", false, "kill one node's process (SIGKILL) after it has made a block, then restart it")
 	f.BoolVar(&o.Partition, "partition", false, "cut a minority of the nodes off for a while, then reconnect them")
-	p.networkCommand(cmd, &o, func([]string) error { return nil })
+	readData := p.genesisDataFlag(cmd)
+	p.networkCommand(cmd, &o, func([]string) (err error) {
+		o.Data, err = readData()
+		if o.Data.Path != "" && o.DataDir != "" && home.Exists(o.DataDir) {
+			p.warn("%s has its genesis already, so --genesis-data has no effect", o.DataDir)
+		}
+		return err
+	})
 	return cmd
 }
 

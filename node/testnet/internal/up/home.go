@@ -86,8 +86,13 @@ func openHome(ctx context.Context, a *app.App, o Options, dir string, now time.T
 		return home.New(p)
 	case !home.Exists(dir):
 		p.Consensus = a.StoredProtocol(p.Consensus)
+		p, cleanUp, err := folder.Launch{App: a, Options: o.Ledger, Data: o.Data}.Params(ctx, p)
+		if err != nil {
+			return home.Home{}, err
+		}
+		defer cleanUp()
 		h, err := home.Create(dir, p)
-		if err != nil && o.DataDir != "" {
+		if err != nil && o.DataDir != "" && o.Data.Path == "" {
 			err = fmt.Errorf("--data-dir: %w", err)
 		}
 		return h, err

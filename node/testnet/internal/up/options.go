@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/load"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p/libp2p"
 )
@@ -30,6 +31,7 @@ type Options struct {
 	Slot      time.Duration
 	Seed      uint64
 	Ledger    spec.Args // the ledger's options that were given
+	Data      folder.GenesisData
 	DataDir   string
 	BasePort  int
 	Transport string

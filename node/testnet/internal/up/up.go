@@ -32,7 +32,7 @@ func Run(ctx context.Context, a *app.App, o Options, stdout, stderr io.Writer) e
 	dir := o.DataDir
 	if dir == "" { // for child processes and the wallet
 		var err error
-		if dir, err = os.MkdirTemp("", a.Network()+"-"); err != nil && (o.Kill || o.Processes) {
+		if dir, err = os.MkdirTemp("", a.Network()+"-"); err != nil && (o.Kill || o.Processes || o.Data.Path != "") {
 			return err
 		}
 		defer os.RemoveAll(dir)

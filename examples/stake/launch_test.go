@@ -1,0 +1,203 @@
+package stake_test
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/bank"
+	"github.com/synodkit/synod/node/kvledger/staking"
+	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/store"
+)
+
+// founder runs an application's commands in a directory of its own.
+type founder struct {
+	*testing.T
+	app kvledger.App[stake.Op]
+}
+
+func newFounder(t *testing.T) founder {
+	t.Chdir(t.TempDir())
+	scratch := t.TempDir()
+	t.Setenv("TMPDIR", scratch)
+	t.Cleanup(func() { require.NoError(t, os.Remove(scratch), "temporary files remain") })
+	return founder{t, stake.App()}
+}
+
+func (f founder) try(line string) (warnings string, err error) {
+	var stderr strings.Builder
+	err = testnet.Run(f.Context(), f.app.Spec(), strings.Fields(line), io.Discard, &stderr)
+	return stderr.String(), err
+}
+
+func (f founder) run(line string) (warnings string) {
+	warnings, err := f.try(line)
+	require.NoError(f, err, line)
+	return warnings
+}
+
+func (f founder) fail(line, want string) {
+	_, err := f.try(line)
+	require.ErrorContains(f, err, want, line)
+}
+
+// writeHolders writes a file in which holder i has i tokens.
+func (f founder) writeHolders(holders int, lastRow string) {
+	text := []byte("holder;amount;validator\r\n")
+	for i := range holders {
+		text = fmt.Appendf(text, "%v;%d\r\n", holderKey(i), i)
+	}
+	require.NoError(f, os.WriteFile("holders.csv", append(text, lastRow...), 0o600))
+}
+
+func holderKey(i int) sign.PublicKey { return sign.PublicKey(chain.HashOf(fmt.Append(nil, i))) }
+
+// viewGenesis reads the state with which the node in dir starts.
+func (f founder) viewGenesis(dir string, read func(*kvledger.Context)) {
+	g, err := home.ReadGenesis(dir)
+	require.NoError(f, err)
+	state := func() (io.ReadCloser, error) { return os.Open(filepath.Join(dir, home.StateFile)) }
+	cfg, err := f.app.Open(f.Context(), spec.Node{Genesis: g, Store: store.NewMemory(), State: state})
+	require.NoError(f, err)
+	require.NoError(f, cfg.Initial.View(func(c *kvledger.Context) error { read(c); return nil }))
+}
+
+// export returns the weights of the state that it writes to dir.state.
+func (f founder) export(dir string) (weights []uint64) {
+	f.run("store export --home " + dir + "/node0 --out " + dir + ".state")
+	file, err := os.Open(dir + ".state")
+	require.NoError(f, err)
+	defer file.Close()
+	header, err := node.ReadExport(file)
+	require.NoError(f, err)
+	for _, v := range header.Validators {
+		weights = append(weights, v.Weight)
+	}
+	return weights
+}
+
+const (
+	prepareLine  = "genesis prepare --home operator --address /ip4/127.0.0.1/tcp/7600"
+	assembleLine = "genesis assemble operator/validator.json --consensus tendermint --start-time 2030-01-31T12:00:00Z "
+	upLine       = "up --consensus tendermint --slot 50ms --base-port 0 --dashboard-port 0 "
+
+	holdersBeyondGenesis = 4000
+)
+
+func TestGenesisFromFile(t *testing.T) {
+	for _, holders := range []int{10, holdersBeyondGenesis} {
+		f := newFounder(t)
+		f.run(prepareLine)
+		voting, err := home.ReadKey(filepath.Join("operator", home.LeaderFile))
+		require.NoError(t, err)
+
+		f.writeHolders(holders, holderKey(1).String()+";1")
+		for _, line := range []string{"init --out net", upLine + "--until-block 1 --data-dir net", assembleLine + "--out net"} {
+			f.fail(line+" --genesis-data holders.csv", fmt.Sprintf("line %d: holder %v is repeated from line 3", holders+2, holderKey(1)))
+			require.NoDirExists(t, "net")
+		}
+
+		f.writeHolders(holders, "")
+		f.run(upLine + "--until-block 2 --nodes 1 --genesis-data holders.csv")
+		require.Empty(t, f.run("init --out net --nodes 1 --genesis-data holders.csv"))
+		require.NoError(t, os.Remove(filepath.Join("net", "node0", home.ConfigFile)))
+		f.run("init --out net --nodes 1 --genesis-data holders.csv") // completes the interrupted one
+		f.run("add-node --home net")
+
+		f.writeHolders(holders, fmt.Sprintf("%v;0;%v", holderKey(-1), voting.Public()))
+		for range 2 { // another genesis would be refused
+			f.run(assembleLine + "--genesis-data holders.csv")
+		}
+		f.run("genesis install --home operator")
+		for _, dir := range []string{"net/node0", "net/node1", "operator"} {
+			f.viewGenesis(dir, func(c *kvledger.Context) {
+				require.EqualValues(t, holders-1, bank.Balance(c, holderKey(holders-1)))
+				require.EqualValues(t, holders*(holders-1)/2+1e6, bank.Supply(c), "only the holders and the stake")
+			})
+		}
+		f.viewGenesis("operator", func(c *kvledger.Context) {
+			v, _ := staking.Validators.Get(c, voting.Public())
+			require.Equal(t, holderKey(-1), v.Owner)
+		})
+	}
+}
+
+func TestGenesisIsTried(t *testing.T) {
+	f := newFounder(t)
+	f.run(prepareLine)
+	f.run(assembleLine)
+	f.run("init --out net")
+	f.writeHolders(holdersBeyondGenesis, "")
+	f.run(assembleLine + "--out large --genesis-data holders.csv")
+	f.fail("init --out refused --genesis-data holders.csv --deploy kubernetes", "too large")
+	f.fail("init --out refused --genesis-data holders.csv --state large/genesis.state", "choose one")
+	f.fail("init --out refused --genesis-data "+os.DevNull, "is empty")
+
+	f.app.Init = func(*kvledger.Context, kvledger.Genesis) error { return kvledger.Refusal("no supply") }
+	for _, line := range []string{
+		"init --out refused", upLine + "--data-dir refused", assembleLine + "--out refused", "genesis install --home operator", "add-node --home net",
+	} {
+		f.fail(line, "no supply")
+	}
+	f.app = f.app.Next().Next()
+	f.fail("init --out refused --state large/genesis.state", "its exported state needs 0 or 1")
+	require.NoError(t, os.Truncate("large/genesis.state", 5000))
+	f.fail("genesis install --home operator --from large", "importing the genesis state")
+	require.NoDirExists(t, "refused")
+	require.False(t, home.Exists("operator"))
+	require.NoError(t, os.Remove("large/genesis.state"))
+	require.Contains(t, f.run("genesis install --home operator --from large"), "could not be tried")
+
+	f.app = kvledger.App[stake.Op]{Name: "old", Execute: f.app.Execute}
+	require.Equal(t, 1, strings.Count(f.run("init --retain 100"), "App.Rules is 0"))
+}
+
+func TestRelaunchCommandsKeepStake(t *testing.T) {
+	long.SkipUnlessWide(t)
+	f := newFounder(t)
+	terms := staking.Params{Unit: 1e6, Seats: 100, Period: 1, Slash: 500, Unbonding: 86400}
+	f.app = stake.New(terms)
+	var offender sign.PublicKey
+	f.app.Begin = func(c *kvledger.Context) error { // in place of a delegator and of evidence
+		if c.Height != 2 {
+			return terms.Begin(c)
+		}
+		v := c.Validators()
+		c.Sender = holderKey(0)
+		return cmp.Or(bank.Mint(c, c.Sender, 5e6), terms.Bond(c, v[1].Key, 5e6), terms.Punish(c, offender))
+	}
+	f.run("init --out old --nodes 3 --slot 50ms")
+	f.viewGenesis("old", func(c *kvledger.Context) { offender = c.Validators()[2].Key })
+	f.run(upLine + "--data-dir old --until-block 25") // which includes an election
+	require.ElementsMatch(t, []uint64{1, 6}, f.export("old"))
+
+	f.app = stake.New(terms)
+	const relaunch = "init --out new --slot 50ms --state old.state --keys-from old "
+	f.fail(relaunch+"--nodes 3", "[1 6 0], so node2 is no validator")
+	require.Empty(t, f.run(relaunch+"--nodes 2 --full-nodes 1"))
+	f.viewGenesis("new/node0", func(c *kvledger.Context) {
+		require.EqualValues(t, 6, c.Validators()[1].Weight)
+		v, _ := staking.Validators.Get(c, offender)
+		require.True(t, v.Punished)
+	})
+	f.run(upLine + "--data-dir new --until-block 25")
+	require.ElementsMatch(t, []uint64{1, 6}, f.export("new"))
+
+	f.run(prepareLine)
+	require.Contains(t, f.run(assembleLine+"--state new.state"), "weight 0 in the genesis, but 6 in the export")
+}

@@ -1,0 +1,34 @@
+package app
+
+import (
+	"context"
+	"io"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store"
+)
+
+// genesisHooks are the ledger's optional functions for a new genesis.
+type genesisHooks struct {
+	GenesisWithData func(ctx context.Context, s spec.Setup, data []byte, export io.Writer) ([]byte, error)
+	tryGenesis      func(context.Context, spec.Node) ([]string, error)
+}
+
+// TryGenesis returns the error with which the ledger would refuse to start from a genesis, or its
+// warnings. The store must be empty, and stateFile need not exist.
+func (a *App) TryGenesis(ctx context.Context, g chain.Genesis, st store.Store, stateFile string) (warnings []string, bad error) {
+	if a.tryGenesis == nil {
+		return nil, nil
+	}
+	_ = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		n := spec.Node{Name: home.NodeName(0), Genesis: g, Store: st, Scope: s, State: exportedState(stateFile)}
+		if warnings, bad = a.tryGenesis(ctx, n); bad != nil {
+			_, bad = a.open(ctx, n) // the program may have replaced Open in a description that it did not write
+		}
+		return errAnswered
+	})
+	return warnings, bad
+}

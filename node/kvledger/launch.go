@@ -1,0 +1,69 @@
+package kvledger
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/state"
+	"github.com/synodkit/synod/store"
+)
+
+func genesisOf(s spec.Setup) Genesis {
+	return Genesis{Accounts: s.Accounts, EpochSlots: s.Options.Number("epoch-slots"), State: s.State}
+}
+
+// genesisWithData implements spec.Ledger.GenesisWithData.
+func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, export io.Writer) ([]byte, error) {
+	if r.init == nil {
+		return nil, errors.New("kvledger: the application has no App.Init to read the data")
+	}
+	g := genesisOf(s)
+	g.Data = data
+	if raw := encodeGenesis(r.version, g); len(raw) <= chain.LedgerBytesMax {
+		return raw, nil
+	}
+	db, err := state.Open(ctx, store.NewMemory(), state.Config{})
+	if err != nil {
+		return nil, err
+	}
+	l := &chainLedger{rules: r, genesis: s.Genesis, verifier: new(verifier)} // the genesis has no hash yet
+	first, err := l.initial(r.version, g, db.Empty())
+	if err != nil {
+		return nil, err
+	}
+	header := node.ExportHeader{Network: s.Genesis.Network, Root: first.Root(), Validators: first.stake.Current}
+	if err := node.WriteExportHeader(export, header); err != nil {
+		return nil, err
+	}
+	for chunk, err := range first.tree.Export() {
+		if err := cmp.Or(err, context.Cause(ctx)); err != nil {
+			return nil, err
+		}
+		if _, err := export.Write(chunk); err != nil {
+			return nil, err
+		}
+	}
+	g.Data = nil
+	g.State = first.Root()
+	return encodeGenesis(r.version, g), nil
+}
+
+// tryGenesis implements spec.Ledger.TryGenesis.
+func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string, _ error) {
+	cfg, err := open(ctx, r, n)
+	if err != nil {
+		return nil, err
+	}
+	if missing := cfg.Initial.missing; missing != nil { // the node may still get it, or join by state sync
+		warnings = append(warnings, "the genesis could not be tried: "+missing.Error())
+	}
+	if r.level == 0 {
+		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")
+	}
+	return warnings, nil
+}
