@@ -40,7 +40,7 @@ func (r *Replica) logLifetime(ctx context.Context) error {
 		tx.Check(r.node.Get(tx) != nil)
 		return nil
 	})
-	if err != nil {
+	if r.node.Load(ctx) == nil { // a node that stops right after its start still logs both
 		return err
 	}
 	height := func(tx *stm.Tx) uint64 { return uint64(r.node.Get(tx).Core.Tip(tx).BlockNo) }

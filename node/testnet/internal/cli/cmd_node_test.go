@@ -53,7 +53,8 @@ func (s *spawned) end(t *testing.T, signal os.Signal) {
 	t.Helper()
 	require.NoError(t, s.cmd.Process.Signal(signal))
 	require.NoError(t, s.cmd.Wait(), s.stderr)
-	require.Empty(t, s.stderr.String())
+	require.Regexp(t, `^.*INFO.*the node has started.*\n(.*(WARN|INFO)\tsynod/health.*\n)*$`, s.stderr.String())
+	require.Contains(t, s.stderr.String(), "the node is stopping")
 	require.Equal(t, 1, strings.Count(s.stdout.text.Load(t.Context()), "\n"))
 }
 
