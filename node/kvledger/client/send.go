@@ -72,6 +72,9 @@ func (o order) digest() (chain.Hash, error) {
 	if o.envelope.Nonce != 0 {
 		return chain.Hash{}, fmt.Errorf("client: Envelope.Nonce is %d, want 0: the client chooses it", o.envelope.Nonce)
 	}
+	if o.envelope.Key.Signer() != nil {
+		return chain.Hash{}, fmt.Errorf("client: Envelope.Key %w", sign.ErrExternal)
+	}
 	raw, err := o.signFor(o.newest, kvledger.Envelope{Key: o.envelope.Key})
 	if err != nil {
 		return chain.Hash{}, err

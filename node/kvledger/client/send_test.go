@@ -59,6 +59,8 @@ func TestSimulateAgreesWithSend(t *testing.T) {
 	require.NotErrorIs(t, err, client.ErrPending)
 	_, err = client.Send(ctx, c, s.app, kvledger.Envelope{Key: e.Key, Genesis: chain.Hash{1}}, large)
 	require.ErrorContains(t, err, "the node has genesis")
+	_, err = client.Send(ctx, c, s.app, kvledger.Envelope{Key: home.EncryptedKey(e.Key.Public(), "")}, large)
+	require.ErrorContains(t, err, "external signer")
 	require.Equal(t, large.Amount, s.total(large.To))
 	require.EqualValues(t, 998, must(c.Balance(ctx, e.Key.Public())))
 

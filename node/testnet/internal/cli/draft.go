@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -26,7 +27,7 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func(url st
 	_ = cmd.MarkFlagRequired("from")
 	cmd.Use += " --from NAME"
 	if len(p.app.Earlier) > 0 {
-		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this earlier version (default: the node's, or offline the newest)")
+		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this version (default: the node's, or offline the newest)")
 	}
 	source := p.passphraseFlag(cmd)
 	args := p.actionFlags(cmd, action)
@@ -34,6 +35,9 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func(url st
 		w = folder.OpenWallet(p.app, dir)
 		w.Decrypt = func(a home.Account) (sign.PrivateKey, error) { return source.decrypt(cmd.Context(), a) }
 		if ownFlagGiven(cmd.Flags(), versionFlag) {
+			if p.app.Earlier[version] == nil && p.app.Earlier[version-1] == nil { // the newest follows an earlier one
+				return w, d, fmt.Errorf("--%s is %d, but this program lacks that version", versionFlag, version)
+			}
 			w.Version = &version
 		} else if url != "" {
 			err = withNode(url, func(n *api.Client) (err error) {

@@ -128,6 +128,7 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	require.Equal(t, was, u.shown(signed))
 	require.Equal(t, signed, u.ok(signOffline+"--buy --price 12.50 --app-version 0"))
 	u.fails(signOffline+"--price 1250", "lots is missing")
+	u.fails(signOffline+"--app-version 2", "lacks that version")
 
 	var node sync.WaitGroup
 	t.Cleanup(node.Wait)
