@@ -149,6 +149,7 @@ func TestOneNodeSeesWhichValidatorIsAbsent(t *testing.T) {
 
 func TestVotesThatOnlyTheLeaderGetsRaiseNoAlarm(t *testing.T) {
 	watch(t, catalog.Of(jolteon.LeaderVotes.Protocol(), "", nil), 80*time.Millisecond, func(n watched) {
+		n.Topology(func(_, _ int) bool { return true }) // so that no vote is relayed
 		n.Start(n.All()...)
 		n.missNobody(20)
 	})
