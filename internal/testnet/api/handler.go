@@ -71,6 +71,7 @@ type handler struct {
 	requests    limit
 	lists       limit
 	subscribers limit
+	receipts    *gate.Semaphore // each costs a block's read, also for a replay, which is free
 	heartbeat   time.Duration
 	submitting  *sync.Map // hashes of the transfers in submitNew
 }
@@ -78,7 +79,7 @@ type handler struct {
 // NewHandler answers for one node.
 func NewHandler(n Node, extra Extra) http.Handler {
 	h := &handler{
-		node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), heartbeat: heartbeat,
+		node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), receipts: gate.NewSemaphore(turnsMax), heartbeat: heartbeat,
 		subscribers: newLimit(cmp.Or(extra.Subscribers, subscribersMax)), submitting: cmp.Or(extra.Submitting, new(sync.Map)),
 	}
 	routes, mux := h.routes(extra), http.NewServeMux()

@@ -105,10 +105,13 @@ func (h *handler) addReceipt(ctx context.Context, t *Tx) error {
 	if !ok || t.Block == nil || !reader.HasReceipts() {
 		return nil
 	}
-	receipt, err := reader.Result(ctx, *t)
-	if err == nil {
-		t.Receipt = receipt
-	}
+	err := h.receipts.With(ctx, 1, func(ctx context.Context) error {
+		receipt, err := reader.Result(ctx, *t)
+		if err == nil {
+			t.Receipt = receipt
+		}
+		return err
+	})
 	t.ReceiptMissing = t.Receipt == nil
 	return err
 }

@@ -60,11 +60,11 @@ func (n *Node) offer(ctx context.Context, id chain.Hash, raw []byte) error {
 }
 
 // backlog returns the pending bytes for which a batch waits. The operator's do not wait for the public.
+// Public ones wait for none, or cheap transactions would shut out those that pay more.
 func (n *Node) backlog(tx *stm.Tx) int {
-	all := n.pool.Stats(tx).SizeBytes
 	if n.public {
-		return all
+		return 0
 	}
 	_, public := n.lane.Held(tx)
-	return all - public
+	return n.pool.Stats(tx).SizeBytes - public
 }
