@@ -60,6 +60,14 @@ func defaultResult[R any](response any) (zero R, _ error) {
 // FSM returns the FSM that New was given.
 func (m *Machine[R]) FSM() raft.FSM { return m.fsm }
 
+// Close closes the FSM if that is an io.Closer. Package servicetest calls it, but a replica does not.
+func (m *Machine[R]) Close() error {
+	if c, ok := m.fsm.(io.Closer); ok {
+		return c.Close()
+	}
+	return nil
+}
+
 // Apply implements service.Machine. The FSM may keep the log and its Data.
 func (m *Machine[R]) Apply(ctx context.Context, index uint64, command []byte) (zero R, _ error) {
 	response, err := apply(m.fsm, &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: service.Now(ctx)})

@@ -6,11 +6,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"path/filepath"
 	"testing"
 	"time"
 
 	"github.com/hashicorp/raft"
 	"github.com/stretchr/testify/require"
+	"go.etcd.io/bbolt"
 
 	"github.com/synodkit/synod/interop/hashicorpraft"
 	"github.com/synodkit/synod/registry"
@@ -30,6 +32,26 @@ func TestFSM(t *testing.T) {
 		Commands:  bytes.Fields([]byte("ada=1815 alan=1912 ada=1852 nonsense grace=1906")),
 		State:     func(_ context.Context, m machine) (string, error) { return fmt.Sprint(m.FSM().(*kvFSM).state), nil },
 		Canonical: true,
+	})
+}
+
+// lockingFSM is the library's own FSM, beside a database that can be open only once.
+type lockingFSM struct {
+	*raft.MockFSM
+	io.Closer
+}
+
+func TestCheckClosesTheFSM(t *testing.T) {
+	type machine = *hashicorpraft.Machine[int]
+	servicetest.Check(t, servicetest.Config[machine, []byte]{
+		Open: func(_ context.Context, _ *registry.Scope, dir string) (machine, error) {
+			db, err := bbolt.Open(filepath.Join(dir, "db"), 0o600, &bbolt.Options{Timeout: time.Second})
+			return hashicorpraft.New(lockingFSM{new(raft.MockFSM), db}, hashicorpraft.Config[int]{}), err
+		},
+		Commands: bytes.Fields([]byte("a b c")),
+		State: func(_ context.Context, m machine) (string, error) {
+			return fmt.Sprint(m.FSM().(lockingFSM).Logs()), nil
+		},
 	})
 }
 

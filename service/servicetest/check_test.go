@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"strings"
 	"testing"
 
@@ -34,7 +33,26 @@ func withBug(bug string) servicetest.Config[*fileMachine, edit] {
 	}
 }
 
+// tracingWorks tries it, since a sandbox, a debugger or an old kernel can rule it out on Linux too.
+func tracingWorks(t *testing.T) bool {
+	const probe = "probe"
+	if child.Job() == probe {
+		child.Begin()
+		child.Finish()
+	}
+	if child.Job() != "" { // the parent has not skipped this child's test
+		return true
+	}
+	_, err := child.Run(t.Context(), child.Config{Test: t.Name(), Job: probe, TempDir: t.TempDir(), KillAtWrite: 1})
+	if errors.Is(err, child.ErrNoTracing) {
+		return false
+	}
+	require.NoError(t, err)
+	return true
+}
+
 func TestFindsEachFault(t *testing.T) {
+	canTrace := tracingWorks(t)
 	faults := map[error][]string{
 		servicetest.ErrEarlyEffects:       {"autocommit", "deletes at once", "Sync flushes everything"},
 		servicetest.ErrSplitCommit:        {"rows first", "records first", "records first, on another goroutine", "large commits split", "file overwritten in place"},
@@ -51,7 +69,7 @@ func TestFindsEachFault(t *testing.T) {
 		for _, bug := range bugs {
 			t.Run(bug, func(t *testing.T) {
 				needsTracing := fault == servicetest.ErrSplitCommit || bug == "staged rows stay"
-				if needsTracing && runtime.GOOS != "linux" {
+				if needsTracing && !canTrace {
 					t.Skip("without ptrace it is found only by chance")
 				}
 				t.Parallel()
@@ -79,6 +97,21 @@ func TestPassesCorrectMachines(t *testing.T) {
 			servicetest.Check(t, c)
 		})
 	}
+}
+
+func TestCallerMayChangeItsDirectory(t *testing.T) {
+	t.Chdir("../internal/child")
+	require.ErrorIs(t, servicetest.Find(t, withBug("autocommit")), servicetest.ErrEarlyEffects)
+}
+
+func TestCallerMaySilenceItsOutput(t *testing.T) {
+	null, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
+	require.NoError(t, err)
+	defer null.Close()
+	stdout := os.Stdout
+	defer func() { os.Stdout = stdout }()
+	os.Stdout = null
+	require.ErrorIs(t, servicetest.Find(t, withBug("autocommit")), servicetest.ErrEarlyEffects)
 }
 
 func TestMachineThatIsNotDurableMustStartEmpty(t *testing.T) {

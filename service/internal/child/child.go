@@ -15,6 +15,17 @@ const (
 	dyingLine    = "synod child: dying"
 )
 
+// A test may change its directory or replace os.Stdout before it comes to this package.
+var (
+	startDir    = workingDir()
+	startOutput = os.Stdout
+)
+
+func workingDir() string {
+	dir, _ := os.Getwd() // without it, a child starts in the current directory
+	return dir
+}
+
 // Job returns Config.Job in a child, and "" in any other process.
 func Job() string { return os.Getenv(jobVariable) }
 
@@ -32,7 +43,7 @@ func Finish() { dieAfter(finishedLine) }
 // Die kills this process in the middle of its work.
 func Die() { dieAfter(dyingLine) }
 
-func report(line string) { fmt.Print("\n" + line + "\n") }
+func report(line string) { fmt.Fprintf(startOutput, "\n%s\n", line) }
 
 func dieAfter(line string) {
 	report(line)

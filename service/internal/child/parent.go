@@ -115,7 +115,8 @@ func (c Config) command(ctx context.Context) (*exec.Cmd, error) {
 		}
 	})
 	cmd := exec.CommandContext(ctx, program, args...)
-	cmd.Env = append(os.Environ(), jobVariable+"="+c.Job, "TMPDIR="+c.TempDir, "GOTMPDIR="+c.TempDir, "TMP="+c.TempDir)
+	cmd.Dir = startDir
+	cmd.Env = append(cmd.Environ(), jobVariable+"="+c.Job, "TMPDIR="+c.TempDir, "GOTMPDIR="+c.TempDir, "TMP="+c.TempDir)
 	cmd.SysProcAttr = attributes()
 	return cmd, nil
 }
