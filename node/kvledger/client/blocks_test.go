@@ -128,7 +128,7 @@ func TestBlocksAndPaymentsAreFinal(t *testing.T) {
 	}
 	require.Len(t, all, 1)
 	require.Equal(t, kvledger.Refused, receipt.Failure)
-	args := map[string]string{"to": "bob", "amount": "0", "upgrade": "false"}
+	args := map[string]string{"to": "bob", "amount": "0", "upgrade": "false", "tx_budget": "0", "tx_expires": all[0].Args["tx_expires"]}
 	require.Equal(t, client.Transaction{ID: all[0].ID, Action: "send", Sender: from(1).Key.Public(), Args: args, Receipt: receipt}, all[0])
 }
 

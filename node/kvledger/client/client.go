@@ -49,6 +49,7 @@ func (c *Client) Close() { c.node.Close() }
 type target struct {
 	Genesis chain.Hash `json:"genesis"`
 	Version *uint32    `json:"version"`
+	Rules   uint32     `json:"rules"`
 }
 
 // target asks for the node's chain, which must have the wanted genesis unless that is zero.

@@ -82,6 +82,13 @@ func giftApp() kvledger.App[gift] {
 	}
 }
 
+// giftsUnder sets App.Rules. Under 0, equal payments with one nonce are the same transaction.
+func giftsUnder(rules uint32) kvledger.App[gift] {
+	gifts := giftApp()
+	gifts.Rules = rules
+	return gifts
+}
+
 func must[T any](v T, err error) T {
 	if err != nil {
 		panic(err)
@@ -100,13 +107,14 @@ type site struct {
 	app     kvledger.App[gift]
 	config  replica.Config
 	replica atomic.Pointer[replica.Replica]
+	dial    []string
 	stop    func()
 }
 
 func serve(t *testing.T, gifts kvledger.App[gift], protocol string, tuning home.Tuning) *site {
 	t.Parallel()
 	a := must(app.New(gifts.Spec()))
-	first := must(app.New(giftApp().Spec()))
+	first := must(app.New(giftsUnder(gifts.Rules).Spec()))
 	h := must(home.New(first.Params(home.Params{Nodes: 1, Slot: 40 * time.Millisecond, Start: time.Now()}, nil)))
 	s := &site{T: t, app: gifts, config: replica.Config{
 		App: a, Name: "node0", Genesis: h.Genesis, Keys: h.Nodes[0], Consensus: protocol, Store: store.NewMemory(), Public: true, Tuning: tuning,
@@ -123,7 +131,7 @@ func (s *site) start() {
 		_ = registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 			r, err := replica.Listen(ctx, scope, s.config)
 			if err == nil {
-				err = r.Start(ctx, nil)
+				err = r.Start(ctx, s.dial)
 				s.replica.Store(r)
 			}
 			started <- err
@@ -139,9 +147,13 @@ func (s *site) start() {
 	require.NoError(s, <-started)
 }
 
+func (s *site) proxy() http.Handler {
+	return api.Proxy(func(context.Context) string { return strings.TrimPrefix(s.replica.Load().URL(), "http://") })
+}
+
 // url returns that of a proxy, which outlasts restarts of the node. f may be nil.
 func (s *site) url(f fault) string {
-	node := api.Proxy(func(context.Context) string { return strings.TrimPrefix(s.replica.Load().URL(), "http://") })
+	node := s.proxy()
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if f == nil {
 			node.ServeHTTP(w, r)

@@ -56,7 +56,7 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, refusal := p.order.sign(t, r.Nonce)
+	raw, refusal := p.order.sign(t, r.Nonce, r.Salt)
 	if refusal != nil {
 		return refusal, nil
 	}
@@ -83,11 +83,11 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 // explain looks into a refusal, which proves nothing by itself: the payment may have run already, or another
 // node may hold it.
 func (p *payment) explain(ctx context.Context, refusal error) (api.Tx, error) {
-	next, err := p.nextNonce(ctx)
+	account, err := p.account(ctx)
 	if err != nil {
 		return api.Tx{}, err
 	}
-	taken := next > p.entry.record.Nonce
+	taken := account.Next > p.entry.record.Nonce
 	final, err := p.search(ctx)
 	if !taken && (errors.Is(err, errWaiting) || errors.Is(err, ErrGap)) {
 		err = refusal

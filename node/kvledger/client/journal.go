@@ -24,6 +24,7 @@ type record struct {
 	Digest  chain.Hash   `json:"digest"`
 	Genesis chain.Hash   `json:"genesis"`
 	Nonce   uint64       `json:"nonce"`
+	Salt    int64        `json:"salt"`              // see order.sign
 	From    uint64       `json:"from"`              // no block below this height has spent the nonce
 	IDs     []chain.Hash `json:"ids"`               // of all that were signed for it, with that nonce
 	Foreign []chain.Hash `json:"foreign,omitempty"` // of those that an equal payment had signed first

@@ -7,10 +7,13 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/kvledger"
 )
 
@@ -75,23 +78,22 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 	if err != nil {
 		return err
 	}
-	status, err := p.client.node.Status(ctx) // before the nonce, which is therefore unspent up to status.Final
+	account, err := p.account(ctx)
 	if err != nil {
 		return err
 	}
-	nonce, err := p.nextNonce(ctx)
-	if err != nil {
-		return err
-	}
-	if !p.client.payments.isFree(keyNonce{p.order.sender(), nonce}, status.Final) {
+	if !p.client.payments.isFree(keyNonce{p.order.sender(), account.Next}, account.Final) {
 		return fmt.Errorf("%w: the node lacks an earlier payment", errWaiting)
 	}
-	raw, err := p.order.sign(t, nonce)
+	r := record{
+		Digest: digest, Genesis: t.Genesis, Nonce: account.Next, From: account.Final + 1,
+		Salt: saltMin + env.Rand(ctx).Int64N(saltCount), Expires: p.expires(),
+	}
+	raw, err := p.order.sign(t, r.Nonce, r.Salt)
 	if err != nil {
 		return permanent{err}
 	}
-	p.client.payments.hold(p, nonce)
-	r := record{Digest: digest, Genesis: t.Genesis, Nonce: nonce, From: status.Final + 1, Expires: p.expires()}
+	p.client.payments.hold(p, r.Nonce)
 	if err := p.entry.claim(ctx, r, chain.HashOf(raw)); err != nil {
 		return err
 	}
@@ -113,9 +115,10 @@ func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
 	}
 }
 
-// withdraw answers the refusal of a first attempt, which the node has passed on to nobody.
+// withdraw answers the refusal of a first attempt. If the nonce may be in use, the payment keeps it until
+// a final block shows by whom, since a proxy may have given the transaction to another node before.
 func (p *payment) withdraw(ctx context.Context, id chain.Hash, refusal error) error {
-	next, err := p.nextNonce(ctx)
+	account, err := p.account(ctx)
 	if err != nil {
 		return err
 	}
@@ -126,16 +129,19 @@ func (p *payment) withdraw(ctx context.Context, id chain.Hash, refusal error) er
 	if (isLive(t) || t.Retrying) && p.entry.owns(id) {
 		return permanent{ErrDuplicate}
 	}
-	// The nonce was taken meanwhile, or the chain is just changing its version.
-	passing := next != p.entry.record.Nonce || strings.Contains(refusal.Error(), kvledger.ErrVersion.Error())
+	if account.Next > p.entry.record.Nonce || mayAnswerReplay(refusal) {
+		return refusal
+	}
 	if err := p.giveUpNonce(ctx); err != nil {
 		return err
 	}
-	refusal = fmt.Errorf("%w: %w", ErrRefused, refusal)
-	if passing {
-		return refusal
-	}
-	return permanent{refusal}
+	return permanent{fmt.Errorf("%w: %w", ErrRefused, refusal)}
+}
+
+// mayAnswerReplay reports whether a node would also refuse like this if the transaction's nonce were in use.
+func mayAnswerReplay(refusal error) bool {
+	causes := []string{string(api.Included) + ": ", kvledger.ErrNonce.Error(), kvledger.ErrVersion.Error(), mempool.ErrUnderpriced.Error()}
+	return slices.ContainsFunc(causes, func(cause string) bool { return strings.HasPrefix(refusal.Error(), cause) })
 }
 
 // giveUpNonce must be called only if none of the payment's transactions can run.
@@ -144,9 +150,8 @@ func (p *payment) giveUpNonce(ctx context.Context) error {
 	return p.entry.erase(ctx)
 }
 
-func (p *payment) nextNonce(ctx context.Context) (uint64, error) {
-	account, err := p.client.node.Account(ctx, p.order.sender().String())
-	return account.Next, err
+func (p *payment) account(ctx context.Context) (api.AccountAnswer, error) {
+	return api.Get[api.AccountAnswer](ctx, p.client.node, "/account/"+p.order.sender().String())
 }
 
 func (p *payment) expires() int64 { return cmp.Or(p.order.envelope.Expires, math.MaxInt64) }

@@ -60,8 +60,19 @@ func newOrder[T any](app kvledger.App[T], e kvledger.Envelope, tx T) order {
 
 func (o order) sender() sign.PublicKey { return o.envelope.Key.Public() }
 
-func (o order) sign(t target, nonce uint64) ([]byte, error) {
+// A salt is a Unix time between the years 4147 and 8502.
+const (
+	saltMin   int64 = 1 << 36
+	saltCount int64 = 1 << 37
+)
+
+// sign uses a random salt in place of no expiry, where the rules allow one. An equal payment of another
+// wallet, or an old one whose nonce a lagging node suggests again, is then not mistaken for this one.
+func (o order) sign(t target, nonce uint64, salt int64) ([]byte, error) {
 	e := o.envelope
+	if t.Rules > 0 && e.Expires == 0 {
+		e.Expires = salt
+	}
 	e.Genesis = t.Genesis
 	e.Nonce = nonce
 	return o.signFor(*t.Version, e)
@@ -133,7 +144,7 @@ func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ erro
 	if err != nil {
 		return none, err
 	}
-	raw, err := o.sign(t, account.Next)
+	raw, err := o.sign(t, account.Next, saltMin)
 	if err != nil {
 		return none, err
 	}

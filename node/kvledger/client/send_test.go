@@ -74,7 +74,7 @@ func TestConcurrentEqualPaymentsSurviveLossAndRestart(t *testing.T) {
 	const payments = 24
 	for _, protocol := range []string{"tendermint", "raft", "leaderschedule"} {
 		t.Run(protocol, func(t *testing.T) {
-			s := serve(t, giftApp(), protocol, home.Tuning{Depth: 4})
+			s := serve(t, giftsUnder(0), protocol, home.Tuning{Depth: 4})
 			var posts atomic.Int32
 			halfway := make(chan struct{})
 			c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
@@ -131,7 +131,7 @@ func TestSendGoesOnAfterATimeout(t *testing.T) {
 }
 
 func TestSendOnceSurvivesTheWallet(t *testing.T) {
-	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	s := serve(t, giftsUnder(0), "tendermint", home.Tuning{})
 	for _, delivered := range []bool{true, false} {
 		for _, between := range []uint64{1, 10} { // an equal payment, or another, may take the nonce
 			name := fmt.Sprint(delivered, between)
@@ -155,7 +155,7 @@ func TestSendOnceSurvivesTheWallet(t *testing.T) {
 }
 
 func TestSpentNonceIsNoReasonToPayAgain(t *testing.T) {
-	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	s := serve(t, giftsUnder(0), "tendermint", home.Tuning{})
 	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
 		if strings.HasPrefix(r.URL.Path, "/tx/") { // as without an index
 			node = http.NotFoundHandler()
