@@ -15,6 +15,19 @@ func (a *App) ActionsOf(version uint32) []spec.Action {
 	return a.Actions
 }
 
+// InForce returns the action of the same name in the version that a node runs, or else the given one.
+func (a *App) InForce(action spec.Action, l Ledger) spec.Action {
+	if l.Schema == nil {
+		return action
+	}
+	for _, earlier := range a.Earlier[l.Version] {
+		if earlier.Name == action.Name {
+			return earlier
+		}
+	}
+	return action
+}
+
 // EarlierActions returns the actions of all earlier versions that can be commands, newest first.
 func (a *App) EarlierActions() (all []spec.Action) {
 	for _, version := range slices.Backward(slices.Sorted(maps.Keys(a.Earlier))) {

@@ -20,6 +20,9 @@ func AccountNames(dir string) ([]string, error) {
 	}
 	var names []string
 	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), newPrefix) { // left by a crash in RewriteKey
+			continue
+		}
 		if name, isKey := strings.CutSuffix(e.Name(), keySuffix); isKey && !strings.HasPrefix(name, "._") { // macOS keeps attributes in such files
 			names = append(names, name)
 		}

@@ -155,6 +155,25 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	require.Equal(t, 2, strings.Count(batch, `"receipt_missing":true`))
 }
 
+func TestScenarioReportsAFailedReceipt(t *testing.T) {
+	u := newWalletUser(t)
+	u.write("buy.yaml", "nodes: 1\nconsensus: tendermint\nsteps:\n- tx: {send: {from: alice}}")
+	require.Contains(t, u.ok("scenario DIR/buy.yaml --simulate"), "failed (refused): closed")
+	strict := exchange()
+	strict.Rules = 1
+	install(u, strict)
+	u.fails("scenario DIR/buy.yaml --simulate", "failed (refused): closed")
+}
+
+func TestScenarioAndLoadSignForTheVersionInForce(t *testing.T) {
+	u := newWalletUser(t)
+	const play = "scenario DIR/steps.yaml --nodes 1 --consensus tendermint --slot 50ms --base-port 0 --data-dir DIR/kept"
+	u.write("steps.yaml", "steps:\n- tx: {send: {from: alice}}\n- load: 20\n- expect: {transactions: 2}")
+	u.ok(play)
+	install(u, exchange().Next())
+	u.ok(play)
+}
+
 func (u *walletUser) post(path, body string) string {
 	var answer []byte
 	require.NoError(u, withNode(fmt.Sprint(u.port), func(n *api.Client) error {
@@ -170,6 +189,13 @@ func (u *walletUser) post(path, body string) string {
 }
 
 const aliceFile = "net/accounts/alice.key"
+
+func TestFileOfAnInterruptedEncryptionIsNoAccount(t *testing.T) {
+	u := newWalletUser(t)
+	keys := u.ok("keys list --home DIR/net")
+	u.write("net/accounts/.new-alice.key", u.read(aliceFile))
+	require.Equal(t, keys, u.ok("keys list --home DIR/net"))
+}
 
 func TestEncryptedKeySignsOnlyWithItsPassphrase(t *testing.T) {
 	u := newWalletUser(t)

@@ -60,6 +60,7 @@ type Handle interface {
 	Submit(ctx context.Context, raw []byte) (chain.Hash, error)
 	Account(ctx context.Context, address string) (api.Account, error)
 	Validators(ctx context.Context) (api.Validators, error)
+	Ledger(ctx context.Context) (app.Ledger, error)
 }
 
 // Direct is the Handle of a node in this process.

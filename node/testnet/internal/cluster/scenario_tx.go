@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -103,21 +104,48 @@ func (t txStep) run(ctx context.Context, n Network) error {
 	if h == nil {
 		return cmp.Or(err, errors.New("no node is running"))
 	}
+	ledger, err := h.Ledger(ctx)
+	if err != nil {
+		return err
+	}
+	t.action = t.app.InForce(t.action, ledger)
 	id, err := t.submit(ctx, n, h)
 	if err != nil {
 		return err
 	}
-	included, err := poll(ctx, n.Patience, func() (bool, error) {
-		status, err := h.Tx(ctx, id)
-		if status.Stage == api.Refused {
-			err = fmt.Errorf("refused: %s", status.Reason)
-		}
-		return status.Stage == api.Included, err
+	var receipt *api.Result
+	included, err := poll(ctx, n.Patience, func() (found bool, err error) {
+		receipt, found, err = outcomeOf(ctx, h, id)
+		return found, err
 	})
-	if err == nil && !included {
-		err = fmt.Errorf("%s was in no block within %v", t.action.Name, n.Patience)
+	switch {
+	case err != nil:
+		return err
+	case !included:
+		return fmt.Errorf("%s was in no block within %v", t.action.Name, n.Patience)
+	case receipt == nil || receipt.Failure == "":
+		return nil
 	}
-	return err
+	failure := fmt.Errorf("%s is in a block, but %v", t.action.Name, receipt)
+	if ledger.Schema == nil || ledger.Rules == 0 { // the scenarios of v0.3.0 go on
+		return n.Done(ctx, "tx", failure.Error())
+	}
+	return failure
+}
+
+// outcomeOf reports whether a transaction is in a block, with its receipt if the node has one.
+func outcomeOf(ctx context.Context, h Handle, id chain.Hash) (_ *api.Result, included bool, _ error) {
+	status, err := h.Tx(ctx, id)
+	if status.Stage == api.Refused {
+		return nil, false, fmt.Errorf("refused: %s", status.Reason)
+	}
+	if reader, ok := h.(api.ResultReader); ok && status.Block != nil {
+		status.Receipt, err = reader.Result(ctx, status)
+	}
+	if errors.Is(err, chainsel.ErrNotFound) { // a rollback has taken the block
+		return nil, false, nil
+	}
+	return status.Receipt, status.Stage == api.Included, err
 }
 
 func (t txStep) submit(ctx context.Context, n Network, h Handle) (id chain.Hash, err error) {

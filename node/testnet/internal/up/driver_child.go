@@ -156,6 +156,10 @@ func (c child) Blocks(ctx context.Context, from uint64, limit int) ([]api.Block,
 	return c.Chain(ctx, from, limit)
 }
 
+func (c child) Ledger(ctx context.Context) (app.Ledger, error) {
+	return api.Get[app.Ledger](ctx, c.Client, "/ledger")
+}
+
 func (c child) Validators(ctx context.Context) (api.Validators, error) {
 	return api.Get[api.Validators](ctx, c.Client, "/validators")
 }

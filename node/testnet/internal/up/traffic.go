@@ -34,12 +34,16 @@ func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic
 	for _, key := range h.Load {
 		cfg.Accounts = append(cfg.Accounts, a.Address(key.Public()))
 	}
+	action, err := n.loadAction(ctx)
+	if err != nil {
+		return nil, err
+	}
 	cfg.Make = func(from, to int, nonce uint64) ([]byte, error) {
 		args, err := a.CheckArgs(a.Actions[0].Fields, a.Load(cfg.Accounts[from], cfg.Accounts[to], nonce))
 		if err != nil {
 			return nil, err
 		}
-		return a.Actions[0].Sign(spec.Request{Genesis: genesis, Key: h.Load[from], Nonce: nonce, Args: args})
+		return action.Sign(spec.Request{Genesis: genesis, Key: h.Load[from], Nonce: nonce, Args: args})
 	}
 	if n.run.options.Simulate {
 		cfg.Reach = func(tx *stm.Tx, i int) load.Target { return n.cluster.Handle(tx, i) }
@@ -56,6 +60,20 @@ func (n *network) startTraffic(ctx context.Context, s *registry.Scope) (*traffic
 	t := &traffic{Load: l}
 	t.done = registry.Fork(s, "load", func(ctx context.Context) (struct{}, error) { return struct{}{}, l.Run(ctx) })
 	return t, nil
+}
+
+// loadAction returns the ledger's first action in the version that is in force now.
+func (n *network) loadAction(ctx context.Context) (spec.Action, error) {
+	a := n.run.app
+	if len(a.Earlier) == 0 {
+		return a.Actions[0], nil
+	}
+	h, err := stm.Query(ctx, n.longest)
+	if err != nil {
+		return spec.Action{}, err
+	}
+	ledger, _ := h.Ledger(ctx) // if the node has just been killed, the newest version must do
+	return a.InForce(a.Actions[0], ledger), nil
 }
 
 // settledDepth returns the depth in blocks below which the load forgets its transfers.
