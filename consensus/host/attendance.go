@@ -62,6 +62,9 @@ func (a *attendance) epochOf(f *gate.Fact, current *Epoch) *Epoch {
 		if e.signed() != f.Epoch || f.Author >= e.Members.Len() {
 			return false
 		}
+		if f.View.Round > e.Entered.Round+e.Window { // Admission.Check may take a step for each round
+			return false
+		}
 		return f.View.Height == e.Applied+1 || f.View.Height == 0 && f.View.Round+e.Window >= e.Entered.Round
 	}
 	if due(current) {
