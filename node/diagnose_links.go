@@ -58,7 +58,7 @@ func (d *diagnoser) noQuorum(tx *stm.Tx, now diagnosis) health.Condition {
 		return d.view.validators.Get(tx).WeightOf(key) == 0
 	}
 	if d.cfg.Engine.NeedsMemberLinks && slices.ContainsFunc(d.follower.Peers(tx), fullNode) {
-		return process.BlameSentries(c, now.status)
+		return process.BlameSentries(c, now.status, now.failures)
 	}
 	return c
 }

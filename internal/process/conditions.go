@@ -150,15 +150,18 @@ func BeforeGenesis(start time.Time) health.Condition {
 }
 
 // BlameSentries adds to the stall of a protocol with host.Traits.NeedsMemberLinks, if the replica
-// has no route to a quorum.
-func BlameSentries(c health.Condition, s host.Status) health.Condition {
+// has no route to a quorum and misses more members than the failures explain.
+func BlameSentries(c health.Condition, s host.Status, failures []Failure) health.Condition {
 	var reachable consensus.Weight
+	missing := 0
 	for _, m := range s.Members {
 		if m.Reachable {
 			reachable += m.Weight
+		} else {
+			missing++
 		}
 	}
-	if s.Voting && reachable < s.Quorum {
+	if s.Voting && reachable < s.Quorum && missing > len(failures) {
 		c.Cause += fmt.Sprintf("; full nodes do not relay the messages of %s, so it does not work behind sentries", s.Protocol)
 		c.Remedy = "connect the validators to each other directly; if they are, " + c.Remedy
 	}

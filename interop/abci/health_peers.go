@@ -60,10 +60,11 @@ func validatorName(id consensus.ID) string {
 
 // blameLinks gives a stall the remedy that the node's connections suggest.
 func (n *Node) blameLinks(ctx context.Context, c health.Condition, status host.Status) health.Condition {
-	c = process.BlameFailures(c, n.peerView.Load(ctx).failures)
+	failures := n.peerView.Load(ctx).failures
+	c = process.BlameFailures(c, failures)
 	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
 	if _, traits := n.config.Protocol.Describe(); traits.NeedsMemberLinks && len(peers) > 0 {
-		return process.BlameSentries(c, status)
+		return process.BlameSentries(c, status, failures)
 	}
 	return c
 }

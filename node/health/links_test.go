@@ -77,3 +77,15 @@ func TestAStallBehindSentriesNamesTheProtocolsLimit(t *testing.T) {
 		})
 	}
 }
+
+func TestValidatorsThatAreDownAreNotBlamedOnSentries(t *testing.T) {
+	for protocol, down := range map[string]int{"raft": 2, "snowman": 1} {
+		simulate(t, protocol, 4, 1, func(n network) {
+			n.Start(n.All()...)
+			n.stayHealthy(3, 3)
+			n.Crash(n.All()[:down]...)
+			require.NotContains(n, n.await(health.NoQuorum, 3).Error(), "sentries", protocol)
+			require.Contains(n, n.awaitAny(health.AbsentValidators, 3).Cause, "the others are below the quorum", protocol)
+		})
+	}
+}
