@@ -105,6 +105,7 @@ type Config[S, X any] struct {
 	Targets governor.Targets // how many peers to find besides; the zero value finds none, and follows whoever is connected
 
 	// PrivatePeers are peers whose addresses the node passes on to nobody. A sentry lists its validator.
+	// [Node.Known] leaves their addresses out too, and their connections are protected like a validator's.
 	// A node with a positive Targets.Active may not follow a sentry, and so miss the votes behind it,
 	// unless that sentry is in Dial.
 	PrivatePeers []p2p.PeerID

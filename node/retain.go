@@ -59,11 +59,12 @@ type valuedPeers struct{ needed, useful []p2p.PeerID }
 // Validators stay needed while they are away. Public peers never get reserved places.
 func (d *discovery) valued(tx *stm.Tx) (v valuedPeers) {
 	v.needed = slices.Concat(slices.Sorted(maps.Keys(d.members.peers.Get(tx))), slices.Sorted(maps.Keys(d.members.bonded.Get(tx))))
+	v.needed = append(v.needed, d.private...)
 	for _, p := range d.governor.Peers(tx) {
 		_, member := d.members.keyOf(tx, p.ID)
 		chosen := p.Connected && (p.Dialled || p.Active && d.cfg.Targets.Active > 0)
 		switch {
-		case member: // listed already
+		case member, slices.Contains(d.private, p.ID): // listed already
 		case p.Root, chosen && !d.cfg.reservesPlaces():
 			v.needed = append(v.needed, p.ID)
 		case p.Connected:

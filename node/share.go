@@ -115,6 +115,9 @@ func (d *discovery) Known(tx *stm.Tx) []governor.Peer {
 	for i := range all {
 		all[i].Active = all[i].Active || all[i].Connected && d.active(tx, all[i].ID)
 		all[i].Refused, all[i].Score = d.cfg.Peers.Refused(tx, all[i].ID), d.cfg.Peers.Score(tx, all[i].ID)
+		if slices.Contains(d.private, all[i].ID) { // tools give these addresses to new nodes
+			all[i].Addr = ""
+		}
 	}
 	return all
 }

@@ -1,6 +1,9 @@
 package nodetest_test
 
 import (
+	"bytes"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -58,6 +61,26 @@ func TestRestartWithoutTheFirstPeer(t *testing.T) {
 			c.Start(0)
 			c.Sleep(20 * time.Second)
 			require.Equal(c, dir != "", follows(c, 2, 0))
+		}))
+	}
+}
+
+func TestBrokenPeerFilesStopNothing(t *testing.T) {
+	damaged := t.TempDir()
+	file := filepath.Join(damaged, "peers.dialled")
+	require.NoError(t, os.WriteFile(file, bytes.Repeat([]byte("\x00\xff /p2p/ /ip4/\n"), 200), 0o600))
+	for _, dir := range []string{damaged, file} { // nobody can write below a file
+		require.NoError(t, simulate(1, nil, func(c *cluster) {
+			discoverThrough(c, func(i int, cfg *config) {
+				if i == 2 {
+					cfg.PeersDir = dir
+				}
+			})
+			require.True(c, follows(c, 2, 0))
+			c.Stop(1, 2)
+			c.Start(2)
+			c.Sleep(10 * time.Second)
+			require.Equal(c, dir == damaged, follows(c, 2, 0))
 		}))
 	}
 }

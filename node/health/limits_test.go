@@ -75,3 +75,18 @@ func TestPublicPeersCannotTakeTheLastFollower(t *testing.T) {
 		}
 	})
 }
+
+// A validator can prove its key only once it is connected, and a full sentry must not drop it before.
+func TestAPrivatePeerIsNeededBeforeItConnects(t *testing.T) {
+	simulate(t, "tendermint", 1, 1, func(n network) {
+		var host reservingNetwork
+		n.BeforeStart = func(_ int, cfg *config) {
+			host.Network = cfg.Network
+			cfg.Network = &host
+			cfg.PrivatePeers = []p2p.PeerID{"hidden"}
+		}
+		n.Start(1)
+		n.Sleep(time.Second)
+		require.Contains(n, host.needed, p2p.PeerID("hidden"))
+	})
+}
