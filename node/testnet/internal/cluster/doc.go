@@ -18,7 +18,7 @@
 //
 // # Limits
 //
-// Above eight nodes the topology is a ring with chords, so a group of a partition whose nodes are
+// Above 24 nodes the topology is a ring with chords, so a group of a partition whose nodes are
 // not neighbours may fall apart further. A scenario has at most 1 MiB. Simulated nodes have no HTTP
 // interface, and killing one is a power loss that peers notice at once.
 package cluster

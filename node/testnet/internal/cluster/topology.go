@@ -2,7 +2,7 @@ package cluster
 
 import "slices"
 
-const meshMax = 16
+const meshMax = 24
 
 // dials lists the nodes that node i dials in a network of n. Up to meshMax nodes it is the full mesh; above, a ring with
 // chords: its neighbour, the one after it, and one across, so that the degree stays at most six and the diameter small.
