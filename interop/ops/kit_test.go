@@ -36,7 +36,7 @@ func TestMain(m *testing.M) {
 			log.Fatal(err)
 		}
 		defer os.RemoveAll(dir)
-		install := exec.Command("go", "-C", "../..", "install", "./examples/testnet", "./examples/names")
+		install := exec.Command("go", "-C", "../..", "install", "./examples/testnet", "./examples/names", "./cmd/synod")
 		install.Env = append(os.Environ(), "GOBIN="+dir, "CGO_ENABLED=0")
 		if out, err := install.CombinedOutput(); err != nil {
 			log.Panicf("%v: %s", err, out)

@@ -1,0 +1,103 @@
+// Counts the transactions that sends cause over a faulty connection. Arguments: a node's URL and a seed.
+import assert from "node:assert/strict";
+import test from "node:test";
+import { connect, keyFromSeed } from "@synodkit/client";
+
+const [url, seed] = process.argv.slice(2);
+const key = await keyFromSeed(seed);
+const through = (fetch, options) => connect(url, { fetch, poll: 20, ...options });
+const client = await through(fetch);
+const schema = await client.schema();
+const [action] = schema.actions;
+const argsOf = (n) => Object.fromEntries(schema.types[action.type].fields.map(({ name, type }) =>
+  [name, schema.types[type].kind === "address" ? "22".repeat(32) : String(n)]));
+// A transaction that fails has run too.
+const send = (client, terms, n = 1) => client.send(key, action.name, argsOf(n), terms).catch((error) => error.outcome ?? Promise.reject(error));
+const account = async () => (await fetch(`${url}/account/${key.address}`)).json();
+const onPost = (post) => through((url, options) => options.body ? post(() => fetch(url, options)) : fetch(url, options));
+
+function runs(count, name, body) {
+  test(name, async () => {
+    const before = await account();
+    await body();
+    assert.equal((await account()).next_nonce - before.next_nonce, count);
+  });
+}
+
+/** Gives up at the first attempt, which reaches the node or not. */
+async function interrupt(delivered, terms) {
+  const controller = new AbortController();
+  const faulty = await onPost(async (post) => {
+    if (delivered) await post();
+    controller.abort();
+    throw new Error("lost");
+  });
+  await assert.rejects(send(faulty, { ...terms, signal: controller.signal }), { code: "pending" });
+}
+
+for (const delivered of [true, false]) {
+  runs(1, `a retry with a higher fee; delivered: ${delivered}`, async () => {
+    await interrupt(delivered);
+    await send(client, { fee: 100 });
+  });
+  for (const n of [1, 2]) {
+    runs(2, `a retry after a payment of ${n}; delivered: ${delivered}`, async () => {
+      const id = `${delivered} ${n}`;
+      await interrupt(delivered, { id });
+      assert.notEqual((await send(client, {}, n)).hash, (await send(client, { id })).hash);
+    });
+  }
+}
+
+runs(1, "one id is one payment", async () => {
+  const [first, second] = await Promise.all([send(client, { id: "once" }), send(client, { id: "once" })]);
+  assert.deepEqual(first, second);
+  await assert.rejects(send(client, { id: "once" }, 2), { code: "invalid" });
+});
+
+runs(16, "equal payments at once, while requests and replies are lost", async () => {
+  const lossy = await through(async (url, options) => {
+    const fate = url.endsWith("/ledger") ? 1 : Math.random();
+    if (fate < 0.2) throw new Error("lost request");
+    const response = await fetch(url, options);
+    return fate < 0.4 ? new Response("Bad gateway", { status: 502 }) : response;
+  });
+  const outcomes = await Promise.all(Array.from({ length: 16 }, (_, i) => send(lossy, i < 4 ? {} : { id: `equal ${i}` })));
+  assert.equal(new Set(outcomes.map(({ hash }) => hash)).size, 16);
+});
+
+runs(2, "a node that lags gives a spent nonce", async () => {
+  const stale = await account();
+  const lagging = await through(async (url, options) => url.includes("/account/") ? Response.json(stale) : fetch(url, options));
+  await send(lagging);
+  await send(lagging);
+});
+
+runs(1, "a proxy repeats the request", async () => {
+  await send(await onPost((post) => post().then(post))).catch((error) => {
+    assert.deepEqual([error.code, schema.rules], ["pending", 0]);
+    return send(client);
+  });
+});
+
+runs(1, "the version changes after signing", async () => {
+  let asked = 0;
+  await send(await through(async (url, options) =>
+    url.endsWith("/ledger") && ++asked <= 2 ? Response.json({ ...schema, version: 9 }) : fetch(url, options)));
+});
+
+if (schema.rules) {
+  runs(0, "a lost payment expires", async () => {
+    await interrupt(false, { expires: 1 });
+    await assert.rejects(send(client, { expires: 1 }), { code: "refused", message: /has not run/ });
+  });
+  runs(1, "an earlier form outlives the expiry of a retry", async () => {
+    await interrupt(true);
+    await send(client, { expires: 1 });
+  });
+}
+
+runs(0, "nothing leaves before it is in the journal", async () => {
+  const journal = { getItem: () => null, setItem: () => Promise.reject(new Error("disk full")) };
+  await assert.rejects(send(await through(fetch, { journal })), /disk full/);
+});

@@ -1,0 +1,60 @@
+// Tests the module without a node.
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import test from "node:test";
+import { connect, decodeValue, encodeKey, encodeValue, keyFromSeed, parseJSON, signTransaction } from "@synodkit/client";
+
+const vectors = JSON.parse(readFileSync(new URL("vectors.json", import.meta.url)));
+const schema = { ...vectors.ledger, genesis: vectors.genesis };
+const { types } = schema;
+const key = await keyFromSeed(vectors.seed);
+const asInVectors = (value) => JSON.parse(JSON.stringify(value, (_, v) => typeof v === "bigint" ? String(v) : v));
+const fakeNode = (answer) => connect("", { fetch: async (path) => new Response(path === "/ledger" ? JSON.stringify(schema) : answer) });
+
+test("the vectors", async () => {
+  assert.equal(key.address, vectors.address);
+  for (const v of vectors.valid) {
+    assert.deepEqual(await signTransaction(schema, key, v.action, v.args, v), { tx: v.tx, hash: v.id });
+    const { type } = schema.actions.find(({ name }) => name === v.action);
+    assert.deepEqual(asInVectors(decodeValue(types, type, v.args_hex)), v.args);
+  }
+  for (const entry of vectors.entries) {
+    const table = schema.table_types.find(({ name }) => name === entry.table);
+    assert.equal(encodeKey(types, table.key, entry.key), entry.key_hex);
+    assert.deepEqual(asInVectors(decodeValue(types, table.value, entry.value_hex)), entry.value);
+  }
+});
+
+test("every float of 16 bits keeps its encoding", () => {
+  for (let bits = 0; bits < 65536; bits++) {
+    const hex = "f9" + bits.toString(16).padStart(4, "0");
+    const value = decodeValue(types, "float64", hex);
+    assert.equal(encodeValue(types, "float64", value), Number.isNaN(value) ? "f97e00" : hex);
+  }
+});
+
+test("bad arguments are refused by name", async () => {
+  const amounts = [2 ** 53, 1.5, -1, 2n ** 64n, "", "0x10", "1e3", NaN, null, undefined, true, [1]];
+  for (const change of [...amounts.map((Amount) => ({ Amount })), { To: "11" }, { To: "bob" }, { Memo: 1 }]) {
+    await assert.rejects(signTransaction(schema, key, "pay", { To: key.address, Amount: 1, ...change }, { nonce: 0 }),
+      { code: "invalid", message: new RegExp(Object.keys(change)[0]) });
+  }
+  assert.throws(() => encodeValue(types, "string", "\ud800"), { code: "invalid" });
+});
+
+test("large integers are exact", async () => {
+  assert.deepEqual(parseJSON('[-9007199254740993, 7, 1e30, "\\"9007199254740993"]'), [-9007199254740993n, 7, 1e30, '"9007199254740993']);
+  const client = await fakeNode('{"balance": 10000000000000001}');
+  assert.equal(await client.balance(key.address), 10000000000000001n);
+});
+
+test("a gap is an error, and only final blocks count", async () => {
+  const block = { height: 5, prev: "a" };
+  const first = async (page, signal) => (await fakeNode(JSON.stringify({ final: 9, ...page }))).blocks(5, { prev: "a", signal }).next();
+  assert.equal((await first({ blocks: [block] })).value.height, 5);
+  await assert.rejects(first({ oldest: 6 }), { code: "gap" });
+  for (const change of [{ height: 6 }, { prev: "b" }, { transfers: [{ hash: "without a receipt" }] }]) {
+    await assert.rejects(first({ blocks: [{ ...block, ...change }] }), { code: "gap" });
+  }
+  await assert.rejects(first({ blocks: [block], final: 4 }, AbortSignal.timeout(100)), { name: "TimeoutError" });
+});
