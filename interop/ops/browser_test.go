@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-rod/rod"
 	"github.com/go-rod/rod/lib/input"
+	"github.com/go-rod/rod/lib/proto"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 )
@@ -77,6 +78,14 @@ func (p tab) screenshot(name string) {
 		require.LessOrEqual(p.t, p.MustEval(`() => document.documentElement.scrollWidth`).Int(), width, name)
 		if dir := os.Getenv("SYNOD_SCREENSHOTS"); dir != "" {
 			p.MustScreenshotFullPage(filepath.Join(dir, fmt.Sprint(name, "-", width, ".png")))
+			p.colorScheme("dark")
+			p.MustScreenshotFullPage(filepath.Join(dir, fmt.Sprint(name, "-", width, "-dark.png")))
+			p.colorScheme("light")
 		}
 	}
+}
+
+func (p tab) colorScheme(name string) {
+	features := []*proto.EmulationMediaFeature{{Name: "prefers-color-scheme", Value: name}}
+	require.NoError(p.t, proto.EmulationSetEmulatedMedia{Features: features}.Call(p))
 }

@@ -25,6 +25,8 @@ func TestBrowserExplorer(t *testing.T) {
 	p.fill("[data-field=name]", markup)
 	p.click("#send button")
 	p.shows("#sent", "succeeded in block")
+	p.shows("#sent td", `^registered\|`+quoted+`$`)
+	require.False(t, p.MustHas("img"))
 	p.click("#sent a")
 	p.shows("#page td", `^registered\|`+quoted+`$`)
 

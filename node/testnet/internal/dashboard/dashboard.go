@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -51,6 +52,8 @@ type Config struct {
 	Control  Controller
 	Traffic  *stm.Var[bool] // whether transactions are generated; may be nil
 	Accounts []Account
+	Keys     map[string]sign.PrivateKey // of the Accounts that are not encrypted
+	Genesis  chain.Hash
 	Actions  []spec.Action
 	Send     func(ctx context.Context, to *api.Client, o Order) (chain.Hash, error) // checks, signs and submits
 }
@@ -84,12 +87,14 @@ func newDashboard(c Config) *Dashboard {
 	if c.Control != nil {
 		routes = append(routes, api.JSON("POST /api/send", "", d.send),
 			api.JSON("POST /api/control/traffic", "", d.switchTraffic), api.JSON("POST /api/control/{fault}", "", d.control))
+		routes = append(routes, d.walletRoutes()...)
 	} else if c.Public {
 		guard = withPolicy
 	}
 	files, _ := fs.Sub(page, "page") // the name is valid
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(files))
+	mux.HandleFunc("GET /synod.js", serveModule)
 	for _, route := range routes {
 		mux.Handle(route.Pattern, route.Handler)
 	}

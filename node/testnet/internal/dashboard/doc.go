@@ -8,6 +8,7 @@
 // from what the ledger says of itself. Without Config.Control there is no route that changes anything.
 //
 // The page is plain ES modules, typed with JSDoc. page/main.js is the place to start reading.
+// It sends to a kvledger chain with the module of package js, and the server only signs and forwards.
 //
 // # Concurrency
 //

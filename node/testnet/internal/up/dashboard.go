@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/dashboard"
@@ -39,7 +41,7 @@ func (n *network) serveDashboard(s *registry.Scope) (string, error) {
 	mux.Handle("/", page)
 	// Commands accept the dashboard's URL as that of a node.
 	proxy := api.Proxy(n.runningNode)
-	for route := range strings.FieldsSeq("status ready events chain tx txs tx/ account/ block/ query/ peers validators proof/ query-proof/ light/ checkpoint") {
+	for route := range strings.FieldsSeq("status ready events chain tx txs tx/ account/ block/ query/ peers validators proof/ query-proof/ light/ checkpoint ledger simulate") {
 		mux.Handle("/"+route, dashboard.LocalOnly(proxy))
 	}
 	listener.Serve(s, mux)
@@ -54,7 +56,12 @@ func (n *network) runningNode(ctx context.Context) string {
 func (n *network) dashboardConfig() dashboard.Config {
 	a, h := n.run.app, n.run.home
 	c := dashboard.Config{Network: a.Name, Control: n.cluster, Traffic: n.trafficOn, Actions: a.Actions, Nodes: n.dashboardNodes}
+	c.Genesis = h.Genesis.Hash()
+	c.Keys = map[string]sign.PrivateKey{}
 	for _, account := range h.Accounts {
+		if !home.IsEncrypted(account.Key) {
+			c.Keys[account.Name] = account.Key
+		}
 		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
 	}
 	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {

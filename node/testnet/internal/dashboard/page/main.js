@@ -9,16 +9,18 @@ import { bestNode } from "./lib/state.js";
 import { drawNotices } from "./notices.js";
 import { drawOverview } from "./overview/overview.js";
 import { addSample } from "./overview/samples.js";
-import { setUpWallet } from "./overview/wallet.js";
+import { drawWallet } from "./overview/wallet.js";
 
 /** @type {World | undefined} */
 let world;
+let describedAt = 0;
 
-/** Asks for the ledger's description until a node has answered. @param {World} world */
+/** Asks for the ledger's description every few seconds, since an upgrade changes it. @param {World} world */
 async function describeLedger(world) {
-  if (world.ledger.name || bestNode(world.state).silent) return;
+  if (Math.abs(world.state.millis - describedAt) < 5_000 || bestNode(world.state).silent) return;
   const found = await find("ledger", "", {}).catch(ifAbsent); // older releases have none
   world.ledger = found?.value ?? { ...world.ledger, name: world.network.network };
+  describedAt = world.state.millis;
 }
 
 async function load() {
@@ -35,12 +37,12 @@ function draw(loaded) {
   addSample(loaded.state);
   if (!world) {
     world = loaded;
-    setUpWallet(loaded);
     startRouter(loaded, () => drawOverview(loaded));
     addEventListener("resize", () => drawOverview(loaded));
   }
   drawHeader(loaded);
   drawControls(loaded);
+  drawWallet(loaded);
   drawNotices(loaded.state);
   drawOverview(loaded);
 }

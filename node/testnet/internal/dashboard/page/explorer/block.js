@@ -1,13 +1,13 @@
 /** @import { Block, Lane, Page, Visit } from "../lib/types.js" */
 import { find, get, ifAbsent } from "../lib/api.js";
 import { byId, html } from "../lib/dom.js";
-import { grouped, short } from "../lib/format.js";
+import { grouped, short, utc } from "../lib/format.js";
 import { bestNode } from "../lib/state.js";
 import { card, code, facts, heading, link, note, pager, table } from "../lib/widgets.js";
 import { diagram, legend } from "../timeline/diagram.js";
 import { blockedRules, stepLog } from "../timeline/rules.js";
-import { finality } from "./blocks.js";
-import { fieldsOf, outcome } from "./transaction.js";
+import { finality, proposerLink } from "./blocks.js";
+import { eventTable, fieldsOf, outcome } from "./transaction.js";
 
 const perPage = 10;
 
@@ -58,10 +58,13 @@ export async function blockPage(visit) {
   const { node, value: block } = found, final = height <= (state.nodes.find((n) => n.name === node)?.status.final ?? 0);
   const top = card(heading(`Block ${height}`, pager(previous, link("block", height + 1, "Next →", { node }))), facts({
     Status: html("span", {}, finality(final), ` on ${node}`), Hash: code(block.hash), Slot: block.slot,
-    Author: block.author && link("validators", block.author), Transactions: grouped(block.transfers.length), Bytes: grouped(block.body_bytes),
+    Time: utc(block.time), Proposer: proposerLink(block),
+    Signers: block.signers && html("div", { class: "pairs" }, ...block.signers.map((name) => link("validators", name))),
+    Transactions: grouped(block.transfers.length), Bytes: grouped(block.body_bytes),
   }));
+  const events = block.events && card(heading("Events of the block"), eventTable(block.events));
   return {
-    content: [top, timelineCard(lanes, [block]), await transactionsCard(block, { ...visit, node }), stepsCard(lanes, visit)],
+    content: [top, timelineCard(lanes, [block]), events, await transactionsCard(block, { ...visit, node }), stepsCard(lanes, visit)],
     live: !final || state.nodes.some((n) => !n.silent && n.status.height < height),
   };
 }

@@ -1,6 +1,6 @@
-/** @import { Page, Visit } from "../lib/types.js" */
-import { find } from "../lib/api.js";
-import { grouped, short } from "../lib/format.js";
+/** @import { Header, Page, Visit } from "../lib/types.js" */
+import { find, ifAbsent } from "../lib/api.js";
+import { grouped, short, utc } from "../lib/format.js";
 import { bestNode } from "../lib/state.js";
 import { badge, card, code, heading, link, note, pager, table } from "../lib/widgets.js";
 
@@ -8,6 +8,9 @@ const perPage = 15;
 
 /** @param {boolean} final */
 export const finality = (final) => (final ? badge("final", "good") : badge("not final yet", "selected"));
+
+/** @param {Header} header */
+export const proposerLink = ({ author, proposer = author }) => proposer && link("validators", proposer);
 
 /** Returns a run of blocks, newest first. A node answers in parts if they are full. @param {number} first @param {number} last @param {Visit} visit */
 async function blocksBetween(first, last, visit) {
@@ -24,8 +27,10 @@ async function blocksBetween(first, last, visit) {
 export async function blocksPage(visit) {
   const { height, final = 0, oldest = 1 } = bestNode(visit.state).status;
   const last = Math.min(height, parseInt(visit.id) || height), first = Math.max(oldest, last - perPage + 1);
+  const found = first <= last ? await find("headers", `${first}+${last - first + 1}`, visit).catch(ifAbsent) : undefined;
+  const headers = new Map(found?.value?.map((header) => [header.hash, header])); // only these name the proposer
   const rows = (await blocksBetween(first, last, visit)).map((b) => ({
-    Height: link("block", b.height), Hash: code(short(b.hash)), Slot: b.slot, Author: b.author && link("validators", b.author),
+    Height: link("block", b.height), Hash: code(short(b.hash)), Slot: b.slot, Time: utc(b.time), Proposer: proposerLink(headers.get(b.hash) ?? b),
     Transactions: grouped(b.transfers.length), Bytes: grouped(b.body_bytes), Status: finality(b.height <= final),
   }));
   const links = pager(first > oldest && link("blocks", first - 1, "← Older"), last < height && link("blocks", last + perPage, "Newer →"));

@@ -1,4 +1,4 @@
-/** @import { Page, Transaction, TxStatus, Visit, World } from "../lib/types.js" */
+/** @import { Page, Receipt, Transaction, TxStatus, Visit, World } from "../lib/types.js" */
 import { find, ifAbsent } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { short } from "../lib/format.js";
@@ -6,12 +6,16 @@ import { badge, card, code, facts, heading, link, table } from "../lib/widgets.j
 import { accountLink } from "./accounts.js";
 import { finality } from "./blocks.js";
 
-/** Says what became of a transaction. One in a block can still have failed. @param {TxStatus} status */
+/** Says what became of a transaction. One in a block can still have failed. @param {Omit<TxStatus, "block">} status */
 export function outcome({ stage, receipt, retrying }) {
   if (receipt) return receipt.failure ? badge("failed", "bad") : badge("succeeded", "good");
   if (retrying) return badge("refused for now", "warn");
   return badge(stage, stage === "included" ? "good" : stage === "refused" ? "bad" : "quiet");
 }
+
+/** @param {Receipt["events"]} events */
+export const eventTable = (events) => events &&
+  table(events.map((e) => ({ Event: e.kind, Values: html("div", { class: "pairs" }, ...(e.values ?? []).map(code)) })));
 
 /** Returns what the ledger says of a transaction, with links for its addresses. @param {Transaction} tx @param {World} world */
 export function fieldsOf(tx, { ledger, network }) {
@@ -30,9 +34,9 @@ export async function transactionPage(visit) {
     Block: block && html("span", {}, link("block", block.height, block.height, { node }), " ", finality(final)),
     History: status.searched_from && `It may be in a block below ${status.searched_from}, which this node cannot search.`,
   });
-  const events = receipt?.events?.map((e) => ({ Event: e.kind, Values: html("div", { class: "pairs" }, ...(e.values ?? []).map(code)) }));
+  const events = eventTable(receipt?.events);
   return {
-    content: [card(heading(`Transaction ${short(hash)}`), summary), fields && card(heading("Content"), facts(fields)), events && card(heading("Events"), table(events))],
+    content: [card(heading(`Transaction ${short(hash)}`), summary), fields && card(heading("Content"), facts(fields)), events && card(heading("Events"), events)],
     live: !final,
   };
 }

@@ -1,4 +1,5 @@
 /** @import { Answers } from "./types.js" */
+import { parseJSON } from "../synod.js";
 
 /** An error that the server has answered with. */
 export class Refusal extends Error {
@@ -27,10 +28,7 @@ export const get = (path, query, signal) => request(`${path}?${new URLSearchPara
 export const post = (path, body) => request(path, { method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body) });
 
 /** Parses JSON, and keeps as a string each integer that a number would round. @param {string} text */
-export function parseExact(text) {
-  const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
-  return JSON.parse(text.replace(stringOrNumber, (token) => (/^-?\d+$/.test(token) && !Number.isSafeInteger(Number(token)) ? `"${token}"` : token)));
-}
+export const parseExact = (text) => parseJSON(text, String);
 
 /**
  * Looks something up, first at the given node.

@@ -15,3 +15,6 @@ export const instant = (micros) => `${(micros / 1000).toFixed(1)} ms`;
 
 /** Lists the first few names, and counts the rest. @param {string[]} names */
 export const some = (names) => (names.length > 5 ? `${names.slice(0, 4).join(", ")} and ${names.length - 4} more` : names.join(", "));
+
+/** @param {string} [time] in RFC 3339 */
+export const utc = (time) => time && `${new Date(time).toISOString().slice(0, 19).replace("T", " ")} UTC`;

@@ -4,7 +4,7 @@
  * @typedef {{name: string, help: string, kind: string, default?: string, example?: string}} Field
  * @typedef {{name: string, address: string}} NamedAccount
  * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
- * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>}} Ledger
+ * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>} & Partial<import("../synod.js").Schema>} Ledger
  */
 
 /**
@@ -47,9 +47,9 @@
  */
 
 /**
- * @typedef {{height: number, slot: number, hash: string, prev: string, author?: string}} Header
+ * @typedef {{height: number, slot: number, hash: string, prev: string, author?: string, time?: string, proposer?: string}} Header
  * @typedef {{hash: string, [field: string]: string | number}} Transaction
- * @typedef {Header & {body_bytes: number, transfers: Transaction[]}} Block
+ * @typedef {Header & {body_bytes: number, transfers: Transaction[], signers?: string[], events?: Receipt["events"]}} Block
  * @typedef {{failure?: string, reason?: string, events?: {kind: string, values?: string[]}[]}} Receipt
  * @typedef {{hash: string, stage: string, block?: {height: number, hash: string}, reason?: string, receipt?: Receipt,
  *   final?: boolean, retrying?: boolean, searched_from?: number}} TxStatus

@@ -1,7 +1,7 @@
-// The history behind the plots, since the page was opened.
+// The history behind the plots. The tab's storage carries it over a reload.
 
 /** @import { NodeState, State } from "../lib/types.js" */
-import { partitioned } from "../lib/state.js";
+import { bestNode, partitioned } from "../lib/state.js";
 
 /**
  * @typedef {object} Sample
@@ -38,7 +38,27 @@ function faultsBetween(before, now) {
 }
 
 /** @param {State} state */
+const networkOf = (state) => [bestNode(state).status.genesis, ...state.nodes.map((n) => n.url)].join();
+
+/** Takes over the stored history, if it is recent and of this network. @param {State} state */
+function restore(state) {
+  try {
+    const stored = JSON.parse(sessionStorage.getItem("plots") ?? "null");
+    if (stored?.network !== networkOf(state) || Math.abs(state.millis - stored.previous.millis) > keptMillis) return;
+    samples = JSON.parse(stored.samples, (_, value) => value ?? NaN); // JSON writes NaN as null
+    previous = stored.previous;
+  } catch {
+    // Without usable storage, the plots begin anew.
+  }
+}
+
+addEventListener("pagehide", () => {
+  if (previous) sessionStorage.setItem("plots", JSON.stringify({ network: networkOf(previous), previous, samples: JSON.stringify(samples) }));
+});
+
+/** @param {State} state */
 export function addSample(state) {
+  if (!previous) restore(state);
   const { millis, nodes } = state, before = previous ?? state;
   let { included, seconds } = samples.at(-1) ?? { included: 0, seconds: 0 };
   nodes.forEach(({ totals }, i) => {

@@ -1,58 +1,66 @@
-/** @import { Content, Field, NamedAccount, World } from "../lib/types.js" */
-import { outcome } from "../explorer/transaction.js";
-import { find, messageOf, post, sleep } from "../lib/api.js";
+// The form that sends a transaction.
+
+/** @import { Field, NamedAccount, World } from "../lib/types.js" */
 import { byId, fieldById, html, patch } from "../lib/dom.js";
-import { short } from "../lib/format.js";
-import { code, link } from "../lib/widgets.js";
+import { schemaInput } from "./fields.js";
+import { sendWithFlags, sendWithModule, showError } from "./send.js";
 
-let sends = 0;
+/** The description of the ledger that the form was built from. */
+let builtFrom = "";
 
-/** Submits the form, and follows the transaction until its fate is known or another is sent. @param {World} world */
-async function send({ state }) {
-  const mine = ++sends, through = Number(fieldById("through").value), node = state.nodes[through].name;
-  const show = (/** @type {Content[]} */ ...content) => mine === sends && patch(byId("sent"), ...content);
-  const inputs = [...byId("arguments").querySelectorAll("input")].filter((input) => input.value !== "");
-  try {
-    show("sending");
-    const { hash } = await post("send", {
-      node: through, action: fieldById("action").value, from: fieldById("from").value,
-      args: Object.fromEntries(inputs.map((input) => [input.dataset.field, input.value])),
-    });
-    for (; mine === sends; await sleep(500)) {
-      const tx = await find("tx", hash, { node }).then((found) => found.value, () => undefined), reason = tx?.receipt?.reason ?? tx?.reason;
-      show(link("tx", hash, code(short(hash)), { node }), " ", tx ? outcome(tx) : "accepted", tx?.block && ` in block ${tx.block.height}`, reason && `: ${reason}`);
-      if (tx?.block || (tx?.stage === "refused" && !tx.retrying)) return;
-    }
-  } catch (error) {
-    show(html("span", { class: "bad" }, messageOf(error)));
-  }
-}
-
-/** @param {Field} field @param {NamedAccount[]} accounts */
-function input({ name, help, kind, default: preset, example }, accounts) {
-  return html("label", {}, `${name} `, html("input", {
+/** Like schemaInput, for a ledger without a schema. @param {Field} field @param {NamedAccount[]} accounts */
+function flagInput({ name, help, kind, default: preset, example }, accounts) {
+  const input = /** @type {HTMLInputElement} */ (html("input", {
     "data-field": name, title: help, placeholder: preset, required: !preset && "", list: kind === "address" && "accounts",
     inputmode: kind === "number" && "numeric", value: example ?? (kind === "address" && !preset && accounts[1]?.name),
   }));
+  return { name, read: () => input.value || undefined, element: html("label", {}, `${name} `, input) };
 }
 
-/** Builds the form from the ledger's actions. @param {World} world */
-export function setUpWallet(world) {
-  const { accounts, actions } = world.network;
-  if (!accounts || !actions) return;
+/** @param {World} world @param {string} action @param {NamedAccount[]} accounts */
+function inputsOf({ ledger, network }, action, accounts) {
+  const { types = {}, actions = [] } = ledger;
+  const type = actions.find(({ name }) => name === action)?.type;
+  const fields = type && types[type].fields; // An action with an encoding of its own has none.
+  if (!fields) {
+    const flags = network.actions?.find(({ name }) => name === action)?.fields ?? [];
+    return { inputs: flags.map((flag) => flagInput(flag, accounts)), send: sendWithFlags };
+  }
+  const fee = flagInput({ name: "fee", help: "higher fees go first", kind: "number", default: String(ledger.default_fee) }, accounts);
+  return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, send: sendWithModule };
+}
+
+/** Shows the inputs of the chosen action. @param {World} world @param {NamedAccount[]} accounts */
+function showAction(world, accounts) {
+  const action = fieldById("action").value;
+  const { inputs, fee, send } = inputsOf(world, action, accounts);
+  byId("arguments").replaceChildren(...inputs.map(({ element }) => element), fee?.element ?? "");
+  patch(byId("action-help"), world.ledger.actions?.find(({ name }) => name === action)?.help);
+  byId("send").onsubmit = async (event) => {
+    event.preventDefault();
+    const through = Number(fieldById("through").value);
+    const from = accounts.find(({ name }) => name === fieldById("from").value) ?? accounts[0];
+    try {
+      const args = Object.fromEntries(inputs.map(({ name, read }) => [name, read()]));
+      await send({ through, node: world.state.nodes[through].name, from, action, args, fee: fee?.read() });
+    } catch (error) {
+      showError(error);
+    }
+  };
+}
+
+/** Builds the form from the ledger's actions, and again after an upgrade. @param {World} world */
+export function drawWallet(world) {
+  const { accounts } = world.network;
+  const actions = world.ledger.actions ?? world.network.actions;
+  const description = JSON.stringify(world.ledger);
+  if (!accounts || !actions || description === builtFrom) return;
+  builtFrom = description;
   for (const [id, list] of Object.entries({ action: actions, from: accounts, accounts })) {
     patch(byId(id), ...list.map(({ name }) => html("option", { value: name }, name)));
   }
   patch(byId("through"), ...world.state.nodes.map(({ name }, i) => html("option", { value: i }, name)));
-  const showFields = () => {
-    const fields = actions.find((a) => a.name === fieldById("action").value)?.fields ?? [];
-    byId("arguments").replaceChildren(...fields.map((field) => input(field, accounts)));
-  };
-  showFields();
-  byId("action").onchange = showFields;
-  byId("send").onsubmit = (event) => {
-    event.preventDefault();
-    send(world);
-  };
+  showAction(world, accounts);
+  byId("action").onchange = () => showAction(world, accounts);
   byId("wallet").hidden = false;
 }

@@ -1,0 +1,73 @@
+//go:build linux
+
+package ops
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/netns"
+)
+
+func TestBrowserFormFromSchema(t *testing.T) {
+	if !netns.Enter(t) {
+		return
+	}
+	p := open(t, start(t, program("synod"), "up", "--nodes", "3", "--slot", "500ms").printed(t, dashboardLine))
+	p.shows("#verdict", "One chain")
+	p.shows("#arguments small", `^address\|uint64$`)
+	p.fill("[data-field=amount]", "1.5")
+	p.click("#send button")
+	p.shows("#sent .bad", `Amount: "1.5" is not an exact integer`)
+
+	// While the chain stands still, a second click and a reload repeat one payment.
+	p.press("Pause node2")
+	p.shows("#verdict", "Stalled")
+	for _, reload := range []bool{false, false, true} {
+		if reload {
+			p.MustReload()
+		}
+		p.shows("#heights .fault", "node2 paused")
+		p.fill("[data-field=amount]", "7")
+		p.click("#send button")
+		p.shows("#sent .badge", "pending")
+	}
+	p.press("Resume node2")
+	p.shows("#sent", `succeeded in block \d+.*transfer.*7$`)
+	p.screenshot("form")
+
+	p.fill("[data-field=amount]", "10000000000000001")
+	p.click("#send button")
+	p.shows("#sent", "failed in block")
+	p.click("#sent a")
+	p.shows("#page", "amount10000000000000001")
+	p.shows("#page", `nonce1\D`)
+	p.click(`#page a[href^="#/block/"]`)
+	p.shows("#page .facts", `Time[\d :-]+ UTCProposernode\dSigners(node\d){3}`)
+	p.shows("#steps", "selected block")
+	require.NotContains(t, p.MustElement("#page").MustText(), "differ")
+	p.screenshot("signers")
+	p.follow("Blocks")
+	p.shows("#page td[data-label=Proposer]", `node\d`)
+	p.shows("#page td[data-label=Time]", "UTC")
+	p.screenshot("proposers")
+
+	// The vectors have a field of every kind.
+	require.Empty(t, p.MustEval(`async (text) => {
+		const { schemaInput } = await import("/overview/fields.js");
+		const { encodeValue } = await import("/synod.js");
+		const { ledger: { types, actions }, valid, address } = JSON.parse(text);
+		return valid.filter(({ action, args, args_hex }) => {
+			const { type } = actions.find(({ name }) => name === action);
+			const typed = types[type].fields.map((field) => {
+				const input = schemaInput(types, field, [{ name: "alice", address }]);
+				encodeValue(types, field.type, input.read()); // the initial text must be valid
+				const value = args[field.name] ?? "";
+				input.element.control.value = typeof value === "string" ? value : JSON.stringify(value);
+				return [field.name, input.read()];
+			});
+			return encodeValue(types, type, Object.fromEntries(typed)) !== args_hex;
+		}).map(({ action }) => action).join();
+	}`, string(read(t, "../../docs/vectors.json"))).Str())
+}
