@@ -43,9 +43,14 @@ type (
 	}
 )
 
+const testFunds = 1e12 // of each account, if the genesis has no file
+
 // App returns the chain with its usual terms.
 func App() kvledger.App[Op] {
-	return New(staking.Params{Unit: 1e6, Seats: 100, Period: 60, Reward: 1e5, Slash: 500, Unbonding: 21 * 86400})
+	return New(staking.Params{
+		Unit: 1e6, Seats: 100, Period: 60, Reward: 1e5, Slash: 500, Unbonding: 21 * 86400,
+		TestStake: 1000 * testFunds,
+	})
 }
 
 // New returns the chain with the given terms.
@@ -54,29 +59,18 @@ func New(terms staking.Params) kvledger.App[Op] {
 		Name:       "stake",
 		Rules:      1,
 		Tables:     staking.Tables(),
-		Init:       func(c *kvledger.Context, g kvledger.Genesis) error { return allocate(c, terms, g) },
+		Init:       func(c *kvledger.Context, g kvledger.Genesis) error { return terms.Allocate(c, g, testFunds) },
 		Begin:      terms.Begin,
 		Charge:     func(c *kvledger.Context) error { return bank.Charge(c, 1) },
 		Execute:    func(c *kvledger.Context, x Op) error { return execute(c, terms, x) },
 		Punish:     terms.Punish,
+		Heartbeat:  terms.Silence / 4,
 		Balance:    bank.Balance[sign.PublicKey],
 		DefaultFee: 11, // one KiB and the whole budget
 
+		ReviewGenesis:  terms.ReviewGenesis,
 		ChargeBySender: true, // only its own transactions take tokens from an account
 	}
-}
-
-func allocate(c *kvledger.Context, terms staking.Params, g kvledger.Genesis) error {
-	allocations, err := g.Allocations(c, 1e12) // without a file, each test account gets so much
-	if err != nil {
-		return err
-	}
-	for _, a := range allocations.Balances {
-		if err := bank.Mint(c, a.Holder, a.Amount); err != nil {
-			return err
-		}
-	}
-	return terms.Init(c, allocations.Owner)
 }
 
 func execute(c *kvledger.Context, terms staking.Params, x Op) error {

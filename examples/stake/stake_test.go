@@ -40,7 +40,8 @@ func TestPayment(t *testing.T) {
 }
 
 func TestLifeOfAValidator(t *testing.T) {
-	c := kvledgertest.New(t, App(), kvledger.Genesis{})
+	terms := staking.Params{Unit: 1e6, Seats: 100, Period: 60, Slash: 500, Unbonding: 21 * 86400}
+	c := kvledgertest.New(t, New(terms), kvledger.Genesis{}) // without TestStake, the newcomer decides alone
 	owner, voting := kvledgertest.Key(4), kvledgertest.Key(9)
 	validator := voting.Public()
 	target := &struct{ Validator sign.PublicKey }{validator}

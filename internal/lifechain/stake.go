@@ -64,6 +64,7 @@ func stakeRelease(version int) kvledger.App[stake.Op] {
 		Unit: unit, Seats: 100, Period: period, Unbonding: 3600, Slash: 500, Commission: 1000, Reward: uint64(100 + version),
 	})
 	a.Version = uint32(version)
+	a.Heartbeat = 5 // without Silence, since a jailing would change the weights
 	if version > 0 {
 		a.Previous = stakeRelease(version - 1)
 	}

@@ -51,6 +51,7 @@ type failure struct {
 	kind, reason string // enter the receipt
 	cause        error  // may differ between builds
 	stack        []byte // of a panic
+	unstorable   bool   // one key or value is at fault, so Context.Try catches it
 }
 
 func (f *failure) Error() string {

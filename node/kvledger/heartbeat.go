@@ -28,6 +28,9 @@ func heartbeatDomain(genesis chain.Hash) sign.Domain {
 	return sign.Domain{Kind: "kvledger/heartbeat", Version: 1, Genesis: genesis}
 }
 
+// Heartbeat returns App.Heartbeat, or 0 in a view.
+func (c *Context) Heartbeat() int64 { return c.draft.heartbeat }
+
 // LastSeen returns the time of the block with a validator's last heartbeat (see App.Heartbeat). Getting
 // a seat counts as one, and so does having one in the first block of a version. It returns the zero
 // Time for a key that has had no seat, and for all validators of a chain without heartbeats.
@@ -47,7 +50,7 @@ func (d *draft) lastSeen(validator sign.PublicKey) (at int64, found bool) {
 
 func (d *draft) markSeen(validator sign.PublicKey) {
 	switch key := seenPrefix + string(validator[:]); {
-	case d.heartbeats:
+	case d.heartbeat > 0:
 		d.Set(key, string(binary.AppendVarint(nil, d.head.Time)))
 	case d.head.Rules > 0:
 		d.Set(key, "") // an earlier version may have had heartbeats

@@ -61,6 +61,10 @@ func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string,
 	}
 	if missing := cfg.Initial.missing; missing != nil { // the node may still get it, or join by state sync
 		warnings = append(warnings, "the genesis could not be tried: "+missing.Error())
+	} else if first := r.of(cfg.Initial.head.Version); first != nil {
+		if err := cfg.Initial.View(first.reviewGenesis); err != nil {
+			warnings = append(warnings, err.Error())
+		}
 	}
 	if r.level == 0 {
 		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")

@@ -228,3 +228,53 @@ func TestStallNamesDifferingResults(t *testing.T) {
 		})
 	})
 }
+
+func TestTryKeepsAnUnstorableItemFromHaltingTheChain(t *testing.T) {
+	type auction struct {
+		Title string
+		Ends  time.Time
+	}
+	const auctions kvledger.Table[string, auction] = "auctions"
+	app := corrected(bank(scripts{"unlisted": func(c *kvledger.Context) error {
+		_ = c.Try(func() error {
+			kvledger.Table[int, int]("unlisted").Set(c, 1, 1)
+			return nil
+		})
+		return nil
+	}}), auctions, squares)
+	app.Begin = func(c *kvledger.Context) error {
+		for name, a := range map[string]auction{
+			"fraction":               {Ends: c.Time.Add(time.Second / 2)},
+			"cut rune":               {Title: "é"[:1]},
+			"large":                  {Title: strings.Repeat("x", kvledger.ValueBytesMax)},
+			strings.Repeat("x", 300): {},
+		} {
+			require.ErrorAs(t, c.Try(func() error {
+				squares.Set(c, 1, 1)
+				auctions.Set(c, name, a)
+				return nil
+			}), new(kvledger.Refusal))
+		}
+		require.Empty(t, keysOf(squares.All(c)))
+		return nil
+	}
+	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+	require.Equal(t, kvledger.BadEncoding, must(ch.Send(key(0), run("unlisted"))).Failure)
+}
+
+func TestKeysOfSmallOrderSendOnlyUnderRules0(t *testing.T) {
+	for _, app := range []kvledger.App[op]{bank(nil), corrected(bank(nil))} {
+		ch := kvledgertest.New(t, app, kvledger.Genesis{})
+		signer := key(0).Public()
+		signed := must(app.Sign(kvledger.Envelope{Genesis: ch.Genesis().Hash(), Key: key(0)}, pay(1, 1)))
+		for _, weak := range [][32]byte{{}, {1}, {31: 0x80}} {
+			raw := bytes.Replace(signed, signer[:], weak[:], 1)
+			clear(raw[len(raw)-64:]) // a valid signature of each such key
+			if _, err := ch.Submit(raw); app.Rules == 0 {
+				require.NoError(t, err)
+			} else {
+				require.ErrorContains(t, err, "small order")
+			}
+		}
+	}
+}

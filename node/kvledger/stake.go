@@ -1,7 +1,9 @@
 package kvledger
 
 import (
+	"math"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -69,6 +71,19 @@ func (c *Context) wanted() validators {
 
 // Validators returns the validators with all changes so far, whether or not they are in effect yet.
 func (c *Context) Validators() []ledger.Validator { return slices.Clone(c.wanted()) }
+
+// WeightDelay returns the most seconds by which Genesis.EpochSlots delays the effect of SetWeight. It
+// is 0 in a view, in a dry run, and in an Init with large Genesis.Data.
+func (c *Context) WeightDelay() int64 { return c.draft.weightDelay }
+
+// twoEpochs returns seconds, rounded up, and no more than a time.Duration holds.
+func twoEpochs(epochSlots uint64, slot time.Duration) int64 {
+	if epochSlots == 0 {
+		return 0
+	}
+	slots := min(epochSlots, uint64(math.MaxInt64/2/slot))
+	return int64((2*time.Duration(slots)*slot-1)/time.Second) + 1
+}
 
 // Weight returns the weight of a key among [Context.Validators], or 0.
 func (c *Context) Weight(key sign.PublicKey) uint64 {

@@ -76,7 +76,7 @@ func TestPortableRoot(t *testing.T) {
 		got := []uint64{bank.Balance(c, alice), bank.Balance(c, bob), bank.Balance(c, bank.Fees), bank.Supply(c)}
 		require.Equal(t, []uint64{64, bank.SupplyMax - 70, 6, bank.SupplyMax}, got)
 	})
-	require.Equal(t, "90325b5263d8bc92c1d574f9f0b3b3b988d07a5e3f185c871a167c3563ecc568", chain.HashOf(roots).String())
+	require.Equal(t, "8a472251197cfe32735d714aa4eb339efb97ff081ebc4b48c5f3e35865430866", chain.HashOf(roots).String())
 }
 
 func TestRulesZeroIsRefused(t *testing.T) {

@@ -41,7 +41,8 @@ func (p Params) bond(c *kvledger.Context, pair Pair, tokens uint64) error {
 }
 
 // Unbond ends the rewards of some of the sender's bonded shares. Their tokens can be withdrawn after
-// Period plus Unbonding. That wait starts anew for all that the sender is unbonding from this validator.
+// Period and Context.WeightDelay, in which they may still vote, plus Unbonding. That wait starts anew
+// for all that the sender is unbonding from this validator.
 func (p Params) Unbond(c *kvledger.Context, validator sign.PublicKey, shares uint64) error {
 	v, err := p.registered(c, validator)
 	if err != nil {
@@ -56,7 +57,7 @@ func (p Params) Unbond(c *kvledger.Context, validator sign.PublicKey, shares uin
 	unbonding, _ := v.Unbonding.buy(tokens) // takes all of them
 	d.Bonded -= shares
 	d.Unbonding += unbonding
-	d.Due = c.Time.Unix() + p.Period + p.Unbonding
+	d.Due = c.Time.Unix() + p.Period + c.WeightDelay() + p.Unbonding
 	saveDelegation(c, pair, d)
 	saveValidator(c, validator, v)
 	pair.emit(c, "unbond", tokens)

@@ -3,10 +3,53 @@ package staking
 import (
 	"cmp"
 
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
 )
+
+// Allocate is a whole App.Init. It mints the balances of Genesis.Allocations, and then does what Init
+// does. Without a file, it multiplies all stakes by one factor so that they reach TestStake.
+func (p Params) Allocate(c *kvledger.Context, g kvledger.Genesis, testFunds uint64) error {
+	allocations, err := g.Allocations(c, testFunds)
+	if err != nil {
+		return err
+	}
+	for _, a := range allocations.Balances {
+		if err := bank.Mint(c, a.Holder, a.Amount); err != nil {
+			return err
+		}
+	}
+	tokensPerWeight := p.Unit
+	if len(g.Data) == 0 {
+		total := ledger.Epoch{Validators: c.Validators()}.Total()
+		tokensPerWeight = max(p.Unit, (p.TestStake+total-1)/total)
+	}
+	return p.bondFirst(c, allocations.Owner, tokensPerWeight)
+}
+
+// ReviewGenesis is App.ReviewGenesis. It objects if the validators' weights stand for less than a tenth
+// of the supply, since a few holders could then halt the chain or take it over.
+func (p Params) ReviewGenesis(c *kvledger.Context) error {
+	if err := p.check(c); err != nil {
+		return err
+	}
+	var weight uint64
+	for _, seat := range c.Validators() {
+		if v, known := Validators.Get(c, seat.Key); !known {
+			weight += seat.Weight
+		} else if !v.Punished {
+			weight += v.Bonded.Tokens / p.Unit
+		}
+	}
+	supply := bank.Supply(c)
+	if units := supply / p.Unit; weight < units/10 {
+		return refusef("whoever bonds %d of the %d tokens can halt this chain: the validators' weights add up to %d, want %d or more",
+			(weight+1)/2*p.Unit, supply, weight, units/9)
+	}
+	return nil
+}
 
 // Init registers the present validators. For each unit of their weight it mints Unit tokens, and bonds
 // them in the owner's name. Call it once: in App.Init, or in App.Migrate if a running chain adopts stake.
@@ -14,21 +57,25 @@ import (
 // Whoever bonds half as much again can halt the chain, so give a real network weights that are a large
 // part of its supply. Give it owners other than the voting keys too, although Init allows those.
 func (p Params) Init(c *kvledger.Context, owner func(validator sign.PublicKey) sign.PublicKey) error {
+	return p.bondFirst(c, owner, p.Unit)
+}
+
+func (p Params) bondFirst(c *kvledger.Context, owner func(sign.PublicKey) sign.PublicKey, tokensPerWeight uint64) error {
 	if err := cmp.Or(p.check(c), p.checkHeartbeats(c)); err != nil {
 		return err
 	}
 	for _, seat := range c.Validators() {
-		if limit := bank.SupplyMax / p.Unit; seat.Weight > limit {
+		if limit := bank.SupplyMax / tokensPerWeight; seat.Weight > limit {
 			return refusef("staking: validator %v has weight %d, limit is %d", seat.Key, seat.Weight, limit)
 		}
 		pair := Pair{Delegator: owner(seat.Key), Validator: seat.Key}
 		if err := register(c, seat.Key, pair.Delegator, p.Commission); err != nil {
 			return err
 		}
-		if err := bank.Mint(c, pair.Delegator, seat.Weight*p.Unit); err != nil {
+		if err := bank.Mint(c, pair.Delegator, seat.Weight*tokensPerWeight); err != nil {
 			return err
 		}
-		if err := p.bond(c, pair, seat.Weight*p.Unit); err != nil {
+		if err := p.bond(c, pair, seat.Weight*tokensPerWeight); err != nil {
 			return err
 		}
 	}

@@ -24,14 +24,18 @@ type Params struct {
 	Seats      int    // how many validators are elected; at most 512
 	Period     int64  // between two payments of rewards, each of which an election follows
 
-	// Unbonding is how long stake can still be slashed after the election that takes its weight. It must
-	// exceed two epochs plus the trust period of nodes and light clients, which this package cannot check.
+	// Unbonding is how long stake can still be slashed once it no longer votes. Nodes and light clients
+	// need a trust period that is shorter.
 	Unbonding int64
 
 	// Silence is how long a validator may send no heartbeat before it loses its reward and is jailed.
-	// It needs App.Heartbeat, and should be several times as long. The default of 0 jails nobody,
-	// since a stable leader can censor heartbeats.
+	// It must be at least twice App.Heartbeat. A validator has 32 to 63 blocks on top, so that no pause
+	// between blocks can jail it. The default of 0 jails nobody, since a stable leader can censor heartbeats.
 	Silence int64
+
+	// TestStake is the least that Allocate bonds for the first validators together if the genesis has
+	// no file. It should dwarf the test funds, so that no test account can halt or take over the chain.
+	TestStake uint64
 }
 
 func (p Params) check(c *kvledger.Context) error {
@@ -40,6 +44,8 @@ func (p Params) check(c *kvledger.Context) error {
 		return kvledger.Refusal("staking: App.Rules is 0, want 1 or more")
 	case p.Unit < unitMin || p.Unit > bank.SupplyMax:
 		return refusef("staking: Params.Unit is %d, want %d to %d", p.Unit, unitMin, bank.SupplyMax)
+	case p.TestStake > bank.SupplyMax:
+		return refusef("staking: Params.TestStake is %d, limit is %d", p.TestStake, bank.SupplyMax)
 	case p.Slash > whole:
 		return refusef("staking: Params.Slash is %d, limit is %d", p.Slash, whole)
 	case p.Commission > whole:

@@ -24,28 +24,25 @@ func (p Params) Begin(c *kvledger.Context) error {
 		p.adoptGenesis(c)
 	}
 	s, _ := schedules.Get(c, struct{}{})
+	if p.Silence > 0 {
+		s = p.watchSilence(c, s)
+		schedules.Set(c, struct{}{}, s)
+	}
 	now := c.Time.Unix()
 	if now < s.PeriodStart+p.Period {
 		return nil
 	}
-	if err := p.payRewards(c); err != nil {
+	if err := p.payRewards(c, s); err != nil {
 		return err
 	}
-	silent, outage := p.silentValidators(c)
-	if outage {
-		s.Outage = now
-	} else if now >= s.Outage+p.Silence { // the last nodes to return from an outage need time too
-		for _, key := range silent {
-			p.Jail(c, key)
-		}
-	}
+	p.jailSilent(c, s)
 	p.elect(c)
 	s.PeriodStart = now
 	schedules.Set(c, struct{}{}, s)
 	return nil
 }
 
-func (p Params) payRewards(c *kvledger.Context) error {
+func (p Params) payRewards(c *kvledger.Context, s schedule) error {
 	if err := bank.Mint(c, bank.Fees, min(p.Reward, bank.SupplyMax-bank.Supply(c))); err != nil {
 		return err
 	}
@@ -57,7 +54,7 @@ func (p Params) payRewards(c *kvledger.Context) error {
 		v, _ := Validators.Get(c, seat.Key)
 		backed := min(seat.Weight, v.Bonded.Tokens/p.Unit) // stake that has left earns nothing for the rest
 		reward := fraction(pot, backed, total)
-		if reward == 0 || v.Jailed || p.isSilent(c, seat.Key) {
+		if reward == 0 || v.Jailed || p.isSilent(c, seat.Key, s.Judged) {
 			continue
 		}
 		commission := fraction(reward, v.Commission, whole)
@@ -107,29 +104,4 @@ func (p Params) heaviest(c *kvledger.Context) (top []rank) {
 		top = append(top, r)
 	}
 	return top
-}
-
-// checkHeartbeats refuses a Silence under which nobody would ever be paid.
-func (p Params) checkHeartbeats(c *kvledger.Context) error {
-	if p.Silence > 0 && c.LastSeen(c.Validators()[0].Key).IsZero() {
-		return refusef("staking: Params.Silence is %d, but App.Heartbeat is 0", p.Silence)
-	}
-	return nil
-}
-
-func (p Params) isSilent(c *kvledger.Context, key sign.PublicKey) bool {
-	return p.Silence > 0 && c.Time.Unix()-c.LastSeen(key).Unix() >= p.Silence
-}
-
-// silentValidators also reports whether they have a third of the weight, as after a halt.
-func (p Params) silentValidators(c *kvledger.Context) (silent []sign.PublicKey, outage bool) {
-	var weight, total uint64
-	for _, seat := range c.Validators() {
-		total += seat.Weight
-		if p.isSilent(c, seat.Key) {
-			silent = append(silent, seat.Key)
-			weight += seat.Weight
-		}
-	}
-	return silent, 3*weight >= total
 }

@@ -29,7 +29,7 @@ func TestAgainstTheModel(t *testing.T) {
 func TestPortableRoots(t *testing.T) {
 	roots := slices.Concat(randomHistory(t, 1).roots, randomHistory(t, 2).roots,
 		voteOnUpgrades(t).roots, registerValidator(t).roots, jailSilentValidator(t).roots)
-	require.Equal(t, "1809c07469f915fd87519babdfa0efd994d5a4ded8948245ba5544574bcf153a", chain.HashOf(roots).String())
+	require.Equal(t, "be8fa41f94ca5d4ed0e12fcdbe3f6fa74e92c9bc7d6c5fde4627b46e769fecc9", chain.HashOf(roots).String())
 }
 
 func pick(r *rand.Rand, values ...uint64) uint64 { return values[r.IntN(len(values))] }

@@ -35,6 +35,9 @@ func registerValidator(t *testing.T) *fixture {
 		consent, err := staking.Consent(t.Context(), c.Genesis, kvledgertest.Key(4), c.Sender)
 		return cmp.Or(err, f.Register(c, keys[4], consent, 1))
 	}), "zero key")
+	require.ErrorContains(t, f.do(alice, func(c *kvledger.Context) error {
+		return f.Register(c, sign.PublicKey{1}, make([]byte, sign.SignatureBytes), 0)
+	}), "small order")
 	require.NoError(t, f.register(alice, 4, consent, 0))
 	require.ErrorContains(t, f.register(bob, 4, f.consent(4, bob), 0), "registered already", "a stolen voting key")
 	require.NoError(t, f.bond(bob, 4, 599))
@@ -103,6 +106,16 @@ func TestEvidenceReachesUnbondingStake(t *testing.T) {
 	}
 }
 
+func TestStakeStaysWhileItVotes(t *testing.T) {
+	f := newFixture(t, usualTerms(), 0)
+	f.Chain = kvledgertest.New(t, f.app, kvledger.Genesis{EpochSlots: 43_200})
+	require.NoError(t, f.unbond(owner, 0, 100))
+	f.endPeriods(3)
+	require.ErrorContains(t, f.withdraw(owner, 0), "due in 86399 seconds")
+	f.Advance(24 * time.Hour)
+	require.NoError(t, f.withdraw(owner, 0))
+}
+
 func TestLastValidatorStaysUntilAnotherIsElected(t *testing.T) {
 	p := usualTerms()
 	p.Reward = 1000
@@ -159,7 +172,7 @@ func TestWorkIgnoresDelegatorsAndCandidates(t *testing.T) {
 				return s(c)
 			}
 		}
-		require.Equal(t, map[string]int{"slash": 23, "bond": 42, "unbond": 27, "withdraw": 33, "period": 162}, map[string]int{
+		require.Equal(t, map[string]int{"slash": 23, "bond": 42, "unbond": 27, "withdraw": 33, "period": 161}, map[string]int{
 			"slash":    f.work(func(c *kvledger.Context) error { return p.Punish(c, keys[0]) }),
 			"bond":     f.work(func(c *kvledger.Context) error { return p.Bond(c, keys[0], 100) }),
 			"unbond":   f.work(func(c *kvledger.Context) error { return p.Unbond(c, keys[1], 50) }),

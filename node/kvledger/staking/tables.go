@@ -69,7 +69,9 @@ type vote struct {
 // schedule holds Unix times.
 type schedule struct {
 	PeriodStart int64
-	Outage      int64 // the last end of a period at which a third of the weight was silent
+	Outage      int64 // of the last block at which a third of the weight was silent
+	Marked      int64 // of the last block whose height is a multiple of graceBlocks
+	Judged      int64 // of the one before that; silence counts only up to here
 }
 
 // saveValidator keeps the ranking in step with the record.

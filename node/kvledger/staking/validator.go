@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/smallorder"
 	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
@@ -41,8 +42,11 @@ func register(c *kvledger.Context, validator, owner sign.PublicKey, commission u
 	if _, known := Validators.Get(c, validator); known {
 		return refusef("validator %v is registered already", validator)
 	}
-	if owner == (sign.PublicKey{}) { // Begin could not pay it
-		return refusef("validator %v needs an owner other than the zero key", validator)
+	if smallorder.Is(validator) {
+		return refusef("validator %v is a key of small order, for which anybody can sign", validator)
+	}
+	if smallorder.Is(owner) { // it could never act, and Begin cannot pay the zero key
+		return refusef("the owner of validator %v is the zero key or another of small order", validator)
 	}
 	saveValidator(c, validator, Validator{Owner: owner, Commission: commission})
 	c.Emit("register", validator.String(), owner.String(), decimal(commission))

@@ -118,3 +118,15 @@ func TestJSONShowsIntegersInMaps(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"free":{"a":5},"Locked":[{"1":{"Amount":7}}]}`, string(text))
 }
+
+func TestJSONEntersEmbeddedAndRecursiveTypes(t *testing.T) {
+	type funds struct{ Free map[string]big.Int }
+	type account struct {
+		funds
+		Children map[string]account `json:"children,omitempty"`
+	}
+	five := funds{map[string]big.Int{"a": *big.NewInt(5)}}
+	text, err := JSON(&account{five, map[string]account{"b": {funds: five}}})
+	require.NoError(t, err)
+	require.JSONEq(t, `{"Free":{"a":5},"children":{"b":{"Free":{"a":5}}}}`, string(text))
+}

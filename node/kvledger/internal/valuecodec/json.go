@@ -1,92 +1,91 @@
 package valuecodec
 
 import (
+	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
-	"math/big"
 	"reflect"
-	"slices"
-
-	"github.com/synodkit/synod/internal/roundtrip"
+	"strings"
 )
 
 // JSON returns the JSON of what v points to. Package json alone shows a big.Int within a map as {},
-// because it cannot take that value's address. Such a value is first copied into a type with pointers.
-func JSON(v any) ([]byte, error) {
-	own := reflect.TypeOf(v).Elem()
-	shown := withPointers(own, nil)
-	if shown == own {
-		return json.Marshal(v)
+// because it cannot take that value's address. So the parts of a text with {} are encoded one by one.
+func JSON(v any) ([]byte, error) { return jsonOf(reflect.ValueOf(v).Elem()) }
+
+// jsonOf needs an addressable value.
+func jsonOf(v reflect.Value) (json.RawMessage, error) {
+	text, err := json.Marshal(v.Addr().Interface())
+	if err != nil || !bytes.Contains(text, []byte("{}")) {
+		return text, err
 	}
-	raw, err := Marshal(v)
-	if err != nil {
+	switch v.Addr().Interface().(type) {
+	case json.Marshaler, encoding.TextMarshaler:
+		return text, nil
+	}
+	switch v.Kind() {
+	case reflect.Pointer:
+		return jsonOf(v.Elem())
+	case reflect.Slice, reflect.Array:
+		return jsonOfList(v)
+	case reflect.Map:
+		return jsonOfMap(v)
+	case reflect.Struct:
+		return correctFields(v, text)
+	}
+	return text, nil
+}
+
+func jsonOfList(v reflect.Value) (json.RawMessage, error) {
+	items := make([]json.RawMessage, v.Len())
+	for i := range items {
+		var err error
+		if items[i], err = jsonOf(v.Index(i)); err != nil {
+			return nil, err
+		}
+	}
+	return json.Marshal(items)
+}
+
+func jsonOfMap(v reflect.Value) (json.RawMessage, error) {
+	entries := reflect.MakeMap(reflect.MapOf(v.Type().Key(), reflect.TypeFor[json.RawMessage]()))
+	addressable := reflect.New(v.Type().Elem()).Elem()
+	for key, value := range v.Seq2() {
+		addressable.Set(value)
+		text, err := jsonOf(addressable)
+		if err != nil {
+			return nil, err
+		}
+		entries.SetMapIndex(key, reflect.ValueOf(text))
+	}
+	return json.Marshal(entries.Interface())
+}
+
+// correctFields replaces members of a struct's text, so that package json still decides which are shown.
+func correctFields(v reflect.Value, text json.RawMessage) (json.RawMessage, error) {
+	var members map[string]json.RawMessage
+	if err := json.Unmarshal(text, &members); err != nil {
 		return nil, err
 	}
-	twin := reflect.New(shown).Interface()
-	if Unmarshal(raw, twin) != nil {
-		return json.Marshal(v)
-	}
-	return json.Marshal(twin)
-}
-
-// withPointers returns a type with the encoding of t, in which maps point to the values that hold a
-// big.Int. It does not enter a type again that is among those around it.
-func withPointers(t reflect.Type, around []reflect.Type) reflect.Type {
-	if slices.Contains(around, t) || encodesItself(t) {
-		return t
-	}
-	around = append(around, t)
-	switch t.Kind() {
-	case reflect.Struct:
-		return fieldsWithPointers(t, around)
-	case reflect.Pointer, reflect.Slice, reflect.Array, reflect.Map:
-	default:
-		return t
-	}
-	switch elem := withPointers(t.Elem(), around); {
-	case t.Kind() == reflect.Map && holdsBigInt(elem):
-		return reflect.MapOf(t.Key(), reflect.PointerTo(elem))
-	case elem == t.Elem():
-		return t
-	case t.Kind() == reflect.Map:
-		return reflect.MapOf(t.Key(), elem)
-	case t.Kind() == reflect.Pointer:
-		return reflect.PointerTo(elem)
-	default: // an array is encoded like a slice
-		return reflect.SliceOf(elem)
-	}
-}
-
-func fieldsWithPointers(t reflect.Type, around []reflect.Type) reflect.Type {
-	fields := slices.Collect(t.Fields())
 	changed := false
-	for i, f := range fields {
-		if f.Anonymous { // reflect.StructOf cannot embed every type
-			return t
+	for _, f := range reflect.VisibleFields(v.Type()) {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		name = cmp.Or(name, f.Name)
+		field, err := v.FieldByIndexErr(f.Index)
+		if err != nil || !f.IsExported() {
+			continue
 		}
-		if f.IsExported() {
-			fields[i].Type = withPointers(f.Type, around)
-			changed = changed || fields[i].Type != f.Type
+		plain, err := json.Marshal(field.Addr().Interface())
+		if err != nil || !bytes.Equal(plain, members[name]) { // it is not shown, or in another form
+			continue
 		}
+		if members[name], err = jsonOf(field); err != nil {
+			return nil, err
+		}
+		changed = changed || !bytes.Equal(plain, members[name])
 	}
-	if !changed {
-		return t
+	if !changed { // keep the order of the fields
+		return text, nil
 	}
-	return reflect.StructOf(fields)
-}
-
-func encodesItself(t reflect.Type) bool {
-	p := reflect.PointerTo(t)
-	return roundtrip.Encoders(t) != 0 || p.Implements(reflect.TypeFor[json.Marshaler]()) || p.Implements(reflect.TypeFor[encoding.TextMarshaler]())
-}
-
-// holdsBigInt reports whether a type has a big.Int in its own memory.
-func holdsBigInt(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return holdsBigInt(t.Elem())
-	case reflect.Struct:
-		return t == reflect.TypeFor[big.Int]() || slices.ContainsFunc(storedFields(t), func(f roundtrip.Field) bool { return holdsBigInt(f.Type) })
-	}
-	return false
+	return json.Marshal(members)
 }
