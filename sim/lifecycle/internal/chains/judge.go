@@ -4,11 +4,14 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/stm"
 )
@@ -97,6 +100,12 @@ func (w *network) judge(ctx context.Context) error {
 	return w.checkInclusion(ctx)
 }
 
+// missesOnlyAbsent reports whether a condition rightly warns of configured peers that have not joined or have left.
+func (w *network) missesOnlyAbsent(c health.Condition) bool {
+	named := func(m *member) bool { return strings.Contains(c.Cause, m.name+":") }
+	return c.Kind == health.Unreachable && c.Warning && !slices.ContainsFunc(w.present(), named)
+}
+
 // unhealthy returns nil if every node has finalized a height, and reports nothing wrong.
 func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 	for _, m := range w.present() {
@@ -104,11 +113,12 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 		if n == nil {
 			return fmt.Errorf("%s has not started", m.name)
 		}
+		conditions := slices.DeleteFunc(slices.Clone(query(ctx, m.health.Conditions)), w.missesOnlyAbsent)
 		switch s := query(ctx, n.Status); {
 		case s.Final < uint64(height):
 			return fmt.Errorf("%s has finalized block %d, want %d", m.name, s.Final, height)
-		case s.Health.Kind != "":
-			return fmt.Errorf("%s still reports %w", m.name, s.Health)
+		case len(conditions) > 0:
+			return fmt.Errorf("%s still reports %w", m.name, conditions[0])
 		case m.filled:
 			return fmt.Errorf("the disk of %s is still nearly full", m.name)
 		case s.Rules < w.rules.ready:
