@@ -187,6 +187,7 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 	require.ElementsMatch(t, []uint64{1, 6}, f.export("old"))
 
 	f.app = stake.New(terms)
+	f.app.ReviewGenesis = nil // these terms have no TestStake
 	const relaunch = "init --out new --slot 50ms --state old.state --keys-from old "
 	f.fail(relaunch+"--nodes 3", "[1 6 0], so node2 is no validator")
 	require.Empty(t, f.run(relaunch+"--nodes 2 --full-nodes 1"))
