@@ -2,7 +2,6 @@ package execution
 
 import (
 	"bytes"
-	"math"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -14,7 +13,7 @@ import (
 
 // Fill chooses pending transactions for the block, and returns them with their body. It calls Body
 // once, unless that omits enough to leave a quarter of the block empty. It then offers the rest of
-// the pool in their place, so its work is linear in the pool's size.
+// the pool in their place, until the block is full by its size or by a limit of the ledger's own.
 func (b *Builder) Fill() (entries []mempool.Entry[any], body []byte) {
 	entries = b.Candidates()
 	body = b.Body(entries)
@@ -25,13 +24,15 @@ func (b *Builder) Fill() (entries []mempool.Entry[any], body []byte) {
 	if size := rawBytes(held); size >= enough || size == entryBytes(entries) && len(held) == len(entries) {
 		return entries, body
 	}
-	offered := map[chain.Hash]bool{}
-	for _, e := range entries {
-		offered[e.ID] = true
-	}
-	rest := slices.DeleteFunc(b.Best(math.MaxInt),
-		func(e mempool.Entry[any]) bool { return offered[e.ID] })
-	for kept := among(entries, held); len(rest) > 0 && entryBytes(kept) < enough && b.Local == nil; {
+	backlog := backlog{b: b, seen: map[chain.Hash]bool{}, bytes: b.BodyBytesMax}
+	backlog.note(entries)
+	var rest []mempool.Entry[any]
+	for kept := among(entries, held); entryBytes(kept) < enough && b.Local == nil; {
+		if len(rest) == 0 {
+			if rest = backlog.more(); len(rest) == 0 {
+				break
+			}
+		}
 		var fresh []mempool.Entry[any]
 		if fresh, rest = b.following(kept, rest); len(fresh) == 0 {
 			continue
