@@ -49,7 +49,7 @@ func withoutSeparators(text string) (string, error) {
 	if i := strings.LastIndexAny(text, decimalMarks); i >= 0 && strings.IndexByte(text, text[i]) == i {
 		decimals := text[i+1:]
 		switch {
-		case len(decimals) == 3 && isDigits(decimals):
+		case len(decimals) >= 3 && isDigits(decimals):
 			return "", errAmbiguous
 		case decimals == "" || strings.Trim(decimals, "0") != "":
 			return "", errNotWhole
@@ -57,7 +57,7 @@ func withoutSeparators(text string) (string, error) {
 		text = text[:i]
 	}
 	groups := []string{text}
-	if i := strings.IndexAny(text, groupMarks); i >= 1 && i <= 3 {
+	if i := strings.IndexAny(text, groupMarks); i >= 1 && i <= 3 && text[0] != '0' {
 		mark, _ := utf8.DecodeRuneInString(text[i:])
 		groups = strings.Split(text, string(mark))
 	}

@@ -87,7 +87,7 @@ func isKey(c cell) bool {
 
 // holdsKey also finds a key in a row that has another delimiter.
 func holdsKey(c cell) bool {
-	words := strings.FieldsFunc(c.text, func(r rune) bool { return strings.ContainsRune(delimiters, r) })
+	words := strings.FieldsFunc(c.text, func(r rune) bool { return strings.ContainsRune(delimiters+"\n", r) })
 	return slices.ContainsFunc(words, func(word string) bool { return isKey(cell{text: word}) })
 }
 
@@ -116,6 +116,9 @@ func (t *table) next() ([]cell, error) {
 		for i, text := range record {
 			row[i].text = strings.TrimSpace(text)
 			row[i].at.line, _ = t.reader.FieldPos(i)
+			if _, below, _ := strings.Cut(text, "\n"); below != "" && holdsKey(cell{text: below}) {
+				return nil, fmt.Errorf("%v: a quoted cell includes a key on a later line: close the quote, or that holder would be lost", row[i].at)
+			}
 			if row[i].text != "" {
 				used = i + 1
 			}
@@ -146,6 +149,13 @@ func (t *table) entryOf(row []cell) (entry, error) {
 
 // mayBeSplit reports whether two cells could be one number, such as 1,000 or 2,5 without quotes.
 func (t *table) mayBeSplit(left, right string) bool {
-	group, _, _ := strings.Cut(right, ".")
-	return strings.ContainsRune(groupMarks, t.reader.Comma) && isDigits(left) && isDigits(group) && len(group) <= 3
+	if left == "" || !strings.ContainsRune(groupMarks, t.reader.Comma) {
+		return false
+	}
+	rest := strings.TrimLeft(right, "0123456789")
+	digits := len(right) - len(rest)
+	if rest == "" || strings.ContainsAny(rest[:1], decimalMarks) {
+		return digits >= 1 && digits <= 3
+	}
+	return digits == 3 && !holdsKey(cell{text: right}) // as in 1,000 SYN
 }

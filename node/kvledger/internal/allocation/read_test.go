@@ -1,10 +1,14 @@
 package allocation
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"golang.org/x/text/encoding/unicode"
 
@@ -15,13 +19,13 @@ type key = sign.PublicKey
 
 var (
 	alice, bob    = key{0xaa}, key{0xbb}
-	first, second = key{1}, key{2} // the validators
+	first, second = key{1, 0x1f}, key{2} // the validators; the first begins like a group of three digits
 )
 
-func expand(text string) []byte {
-	return []byte(strings.NewReplacer("$a", alice.String(), "$A", strings.ToUpper(alice.String()), "$b", bob.String(),
-		"$1", first.String(), "$2", second.String()).Replace(text))
-}
+var keyNames = strings.NewReplacer("$a", alice.String(), "$A", strings.ToUpper(alice.String()), "$b", bob.String(),
+	"$1", first.String(), "$2", second.String())
+
+func expand(text string) []byte { return []byte(keyNames.Replace(text)) }
 
 func read(raw []byte) (balances map[key]uint64, owners map[key]key, err error) {
 	balances = map[key]uint64{}
@@ -57,6 +61,26 @@ func TestPortableFiles(t *testing.T) {
 	}
 }
 
+// The reader is a consensus rule, and rests on libraries. This pins its verdict on the files that are
+// one edit away from an accepted one.
+func TestPortableVerdicts(t *testing.T) {
+	digest := sha256.New()
+	edits := append(strings.Split("01.,;|_'\"#+-e\\{[ \t\r\n\x00\xff\u00a0\u2019", ""), "")
+	for _, text := range slices.Concat(accepted, []string{"$a,1\n$b,0,$1 $2", `{"$a":1,"owners":{"$1":"$b","$2":"$a"}}`}) {
+		for i := range len(text) {
+			for _, edit := range edits {
+				for _, rest := range []string{text[i:], text[i+1:]} {
+					edited := text[:i] + edit + rest
+					if balances, owners, err := read(expand(edited)); err == nil {
+						fmt.Fprintln(digest, edited, balances, owners)
+					}
+				}
+			}
+		}
+	}
+	require.Equal(t, "ceae4b02fa4a6796550fd4b4dd44560b39ae2dcb1f456cd3c5834d506248c594", fmt.Sprintf("%x", digest.Sum(nil)))
+}
+
 func TestOwners(t *testing.T) {
 	for _, text := range []string{
 		"$a,18446744073709551615\n$b,0,$1 $2",
@@ -79,6 +103,13 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		"holder,amount,note\n$a,1,000":     `line 2: the amount "1" is ambiguous`,
 		"holder,amount\n$a,1,x,y":          "line 2: the row has 4 cells",
 		"$a;1,23457E+11":                   "has an exponent",
+		"holder,amount,note\n$a,+1,000":    "is ambiguous",
+		"holder,amount,x\n$a,1,000 SYN":    "is ambiguous",
+		"holder amount x\n$a 1 000,00":     "is ambiguous",
+		"holder,amount,x\n$a,1 000,50":     "is ambiguous",
+		"$a;1,0000":                        "is ambiguous",
+		"$a;0.000.001":                     "not a whole number",
+		"to,amount,x\n$a,1,\"\n$b,2,\"":    "line 2: a quoted cell",
 		"$a,1.5":                           "not a whole number",
 		"$a,-1":                            "not a whole number",
 		"$a;1,00,0":                        "not a whole number",
@@ -105,7 +136,7 @@ func TestMistakesHaveTheirPlace(t *testing.T) {
 		`{"$a": 1`:                         "unexpected end",
 	} {
 		_, _, err := read(expand(text))
-		require.ErrorContains(t, err, string(expand(want)), text)
+		assert.ErrorContains(t, err, string(expand(want)), text)
 	}
 }
 
