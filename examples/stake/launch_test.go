@@ -137,6 +137,27 @@ func TestGenesisFromFile(t *testing.T) {
 	}
 }
 
+// A rehearsal with a few holders must show what the launch with all of them does.
+func TestInitSeesTheSameAtEverySize(t *testing.T) {
+	f := newFounder(t)
+	f.app.Init = func(c *kvledger.Context, _ kvledger.Genesis) error {
+		return fmt.Errorf("zero: %t", c.Genesis == chain.Hash{})
+	}
+	for _, holders := range []int{10, holdersBeyondGenesis} {
+		f.writeHolders(holders, "")
+		f.fail("init --genesis-data holders.csv", "zero: true")
+	}
+}
+
+func TestUpSaysThatTestAccountsHaveNothing(t *testing.T) {
+	f := newFounder(t)
+	f.writeHolders(10, "")
+	var out strings.Builder
+	const line = upLine + "--until-block 2 --nodes 1 --genesis-data holders.csv"
+	require.NoError(t, testnet.Run(t.Context(), f.app.Spec(), strings.Fields(line), &out, io.Discard))
+	require.Contains(t, out.String(), "gives alice nothing")
+}
+
 func TestGenesisIsTried(t *testing.T) {
 	f := newFounder(t)
 	f.run(prepareLine)
@@ -146,6 +167,7 @@ func TestGenesisIsTried(t *testing.T) {
 	f.run(assembleLine + "--out large --genesis-data holders.csv")
 	f.fail("init --out refused --genesis-data holders.csv --deploy kubernetes", "too large")
 	f.fail("init --out refused --genesis-data holders.csv --state large/genesis.state", "choose one")
+	require.Contains(t, f.run("init --out pods --state large/genesis.state --deploy kubernetes"), "cannot carry the state")
 	f.fail("init --out refused --genesis-data "+os.DevNull, "is empty")
 
 	f.app.Init = func(*kvledger.Context, kvledger.Genesis) error { return kvledger.Refusal("no supply") }
@@ -198,6 +220,15 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 	})
 	f.run(upLine + "--data-dir new --until-block 25")
 	require.ElementsMatch(t, []uint64{1, 6}, f.export("new"))
+
+	require.Contains(t, f.run(relaunch+"--out chosen --nodes 3 --weights 1,6,1"), "weight 1 in the genesis, but 0")
+	f.fail(relaunch+"--out refused --nodes 3 --weights 1,6", "eights")
+	f.fail(relaunch+"--out refused --nodes 3 --weights 1,-6,1", "--weights")
+	require.NoError(t, os.RemoveAll("old/node2")) // node2 is now a newcomer
+	f.run(relaunch + "--out grown --nodes 3")
+	grown, err := home.ReadGenesis("grown")
+	require.NoError(t, err)
+	require.Equal(t, []uint64{1, 6, 1}, grown.Weights)
 
 	f.run(prepareLine)
 	require.Contains(t, f.run(assembleLine+"--state new.state"), "weight 0 in the genesis, but 6 in the export")

@@ -77,6 +77,10 @@ func (p *program) newInit() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
 	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
 		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")
+		f.Func("weights", "give the validators these `weights`, such as 5,3,1, in place of those of --state", func(list string) (err error) {
+			o.params.Weights, err = parseWeights(list)
+			return err
+		})
 	}
 	readData = p.genesisDataFlag(cmd)
 	options = p.fieldFlags(cmd, p.app.Options)
@@ -94,6 +98,9 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 		return err
 	}
 	p.warnOfChangedWeights(o.params.From, h.Genesis)
+	if o.deploy.Target == "kubernetes" && o.params.From.File != "" {
+		p.warn("a manifest cannot carry the state: no pod makes a block until you mount %s at /node/%s", o.params.From.File, home.StateFile)
+	}
 	if seed, ok := h.Seed(); ok {
 		p.warn("keys are derived from --seed %s and are no secret", seed)
 	}

@@ -60,6 +60,8 @@ func (p *program) newUp(use string) *cobra.Command {
 		o.Data, err = readData()
 		if o.Data.Path != "" && o.DataDir != "" && home.Exists(o.DataDir) {
 			p.warn("%s has its genesis already, so --genesis-data has no effect", o.DataDir)
+		} else if o.Data.Path != "" && o.Load > 0 {
+			p.warn("a file of balances gives the accounts of --load nothing, so the chain refuses their fees")
 		}
 		return err
 	})

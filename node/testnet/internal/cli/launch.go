@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -66,6 +68,17 @@ func withoutStateFile(params home.Params) home.Params {
 		return try(g)
 	}
 	return params
+}
+
+func parseWeights(list string) (weights []uint64, _ error) {
+	for text := range strings.SplitSeq(list, ",") {
+		weight, err := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
+		if err != nil || weight == 0 {
+			return nil, fmt.Errorf("%q is no weight: want a whole number above 0", text)
+		}
+		weights = append(weights, weight)
+	}
+	return weights, nil
 }
 
 func (p *program) warnOfChangedWeights(from home.Predecessor, g chain.Genesis) {

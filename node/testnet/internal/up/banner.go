@@ -57,14 +57,18 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 		return err
 	}
 	fmt.Fprintln(out, "\naccounts")
-	for _, a := range r.home.Accounts {
+	advice := "try this in another terminal"
+	for i, a := range r.home.Accounts {
 		has, err := first.Account(ctx, r.app.Address(a.Key.Public()))
 		if err != nil {
 			return err
 		}
 		fmt.Fprintf(out, "  %-6s %s %d\n", a.Name, has.Address, has.Balance)
+		if i == 0 && has.Balance == 0 && r.options.Data.Path != "" {
+			advice = fmt.Sprintf("%s gives %s nothing: try this with a holder's key as --from", r.options.Data.Path, a.Name)
+		}
 	}
-	_, err = fmt.Fprintf(out, "\ntry this in another terminal\n  %s\n\n", r.suggestion(nodes[0].URL))
+	_, err = fmt.Fprintf(out, "\n%s\n  %s\n\n", advice, r.suggestion(nodes[0].URL))
 	return err
 }
 
