@@ -34,6 +34,7 @@ func (e *Engine) Protocols() []string {
 		snapshotProtocol().Protocol(),
 		txsubmission.ProtocolV2(),
 		progressProtocol().Protocol(),
+		bestProtocol().Protocol(),
 	} {
 		out = append(out, p.ID())
 	}
@@ -56,6 +57,7 @@ func (n *assembly) responders() map[string]side {
 		memberProtocol().Protocol().ID():      n.members.serve,
 		validatorProtocol().Protocol().ID():   n.members.serveValidator,
 		progressProtocol().Protocol().ID():    n.view.serveProgress,
+		bestProtocol().Protocol().ID():        n.newBestServer().serve,
 		clockProtocol().Protocol().ID():       serveClock,
 		certificateProtocol().Protocol().ID(): n.prover.serveCertificates,
 	}

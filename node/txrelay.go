@@ -12,6 +12,9 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
+// PublicLane names the lane of the pool that a node's public clients share. No peer has this name.
+const PublicLane = "public clients"
+
 // txRelay exchanges pending transactions with peers. Each peer fills only its own lane of the pool.
 type txRelay struct {
 	cfg    *settings
@@ -25,11 +28,19 @@ type txRelay struct {
 // newTxs is what brings transactions, shared by the sessions with all peers: none is fetched from two at a time.
 func (r *txRelay) newTxs() (*txsubmission.Client, error) {
 	return txsubmission.NewClient(txsubmission.Config{
-		Sink:       func(peer p2p.PeerID) txsubmission.Sink { return peerSink{r.pool.Lane(string(peer)), r.alerts, peer} },
+		Sink:       r.newSink,
 		TxBytesMax: r.cfg.Mempool.TxBytesMax,
 		Full:       func(err error) bool { return errors.Is(err, mempool.ErrFull) },
 		Blame:      forgedTransaction,
 	})
+}
+
+func (r *txRelay) newSink(peer p2p.PeerID) txsubmission.Sink {
+	sink := peerSink{r.pool.Lane(string(peer)), r.alerts, peer}
+	if r.cfg.extensions.Describer == nil {
+		return sink
+	}
+	return &rankedSink{peerSink: sink, links: r.links}
 }
 
 func (r *txRelay) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.Source) error) side {
@@ -63,6 +74,15 @@ type relaySource struct {
 }
 
 var _ txsubmission.RelaySource = relaySource{}
+
+// From counts public clients as local ones, whose transactions are never held back. A client that
+// sends the same flood to all nodes would otherwise delay every other client.
+func (s relaySource) From(tx *stm.Tx, ticket uint64) string {
+	if lane := s.Lane.From(tx, ticket); lane != PublicLane {
+		return lane
+	}
+	return ""
+}
 
 func (s relaySource) Peers(tx *stm.Tx) int { return len(s.network.Connected(tx)) }
 

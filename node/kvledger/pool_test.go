@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/stm"
 )
@@ -38,10 +39,12 @@ func congested(bySender bool, charges *int) kvledger.App[op] {
 }
 
 // offer gives node 0 a transaction as a peer would.
-func (n *network) offer(e kvledger.Envelope, x op) chain.Hash {
+func (n *network) offer(e kvledger.Envelope, x op) chain.Hash { return n.offerAt(0, e, x) }
+
+func (n *network) offerAt(i int, e kvledger.Envelope, x op) chain.Hash {
 	e.Genesis = n.Genesis.Hash()
 	raw := must(n.releases[0].Sign(e, x))
-	n.Must(n.Node(0).Pool().Offer(n.Ctx, raw))
+	n.Must(n.Node(i).Pool().Offer(n.Ctx, raw))
 	return chain.HashOf(raw)
 }
 
@@ -156,5 +159,69 @@ func TestUpgradeEmptiesThePool(t *testing.T) {
 		n.backlog(200)
 		n.Reach(4, 0)
 		require.Zero(n, n.pending())
+	})
+}
+
+// The flood exceeds the lanes of all peers, and only a full node has the transaction that pays more.
+func TestPayingTransactionPassesFullLanes(t *testing.T) {
+	for name, c := range map[string]struct {
+		protocol string
+		flooded  []int
+		fee      uint64
+	}{
+		"free at a sentry":  {"tendermint", []int{2}, 0},
+		"cheap at a sentry": {"raft", []int{2}, 1},
+		"cheap everywhere":  {"jolteon", []int{0, 1, 2}, 1},
+	} {
+		if !long.Runs(c.protocol, "tendermint") {
+			continue
+		}
+		t.Run(name, func(t *testing.T) {
+			simulate(t, c.protocol, 2, congested(true, new(int)), func(n *network) {
+				const sentry, flood = 2, 800
+				n.Add()
+				n.install(n.releases[0], sentry)
+				n.BeforeStart = func(i int, cfg *config) {
+					n.configure(i, cfg)
+					cfg.Mempool.RemoteMax = 100
+				}
+				n.Start(n.All()...)
+				n.Reach(2, n.All()...)
+				for _, i := range c.flooded {
+					for nonce := range uint64(flood) {
+						n.offerAt(i, kvledger.Envelope{Key: key(i), Nonce: nonce, Fee: c.fee}, run("work"))
+					}
+				}
+				n.Sleep(2 * time.Second)
+				id := n.offerAt(sentry, kvledger.Envelope{Key: key(3), Fee: 5}, run("work"))
+				n.Sleep(5 * time.Second)
+				require.Equal(n, mempool.Included, n.pooled(id).Stage)
+				require.Positive(n, n.pending(), "the flood lasts")
+				n.Unblamed(n.All()...)
+			})
+		})
+	}
+}
+
+// Every node has the flood from its own clients, so peers learn that they need none of it from each other.
+func TestPublicClientsCannotMuteEachOther(t *testing.T) {
+	simulate(t, "tendermint", 4, congested(true, new(int)), func(n *network) {
+		n.Start(0, 1) // too few to make a block
+		n.Sleep(2 * time.Second)
+		offer := func(sender int, who ...int) chain.Hash {
+			raw := must(n.releases[0].Sign(kvledger.Envelope{Genesis: n.Genesis.Hash(), Key: key(sender)}, run("work")))
+			for _, i := range who {
+				n.Must(n.Node(i).Pool().Lane(node.PublicLane).Offer(n.Ctx, raw))
+			}
+			return chain.HashOf(raw)
+		}
+		for round := range 10 {
+			for i := range 50 {
+				offer(100+50*round+i, 0, 1)
+			}
+			id := offer(round, 1)
+			n.Sleep(2500 * time.Millisecond)
+			require.NotEqual(n, mempool.Unknown, n.pooled(id).Stage)
+		}
 	})
 }

@@ -10,9 +10,6 @@ import (
 	"github.com/synodkit/synod/sync/gate"
 )
 
-// publicLane names the lane of the mempool that all public clients share. No peer has this name.
-const publicLane = "public clients"
-
 type lane interface {
 	VerifyBatch(raws [][]byte)
 	Offer(ctx context.Context, raw []byte) error

@@ -113,7 +113,7 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 	slashing, _ := t.base.Ledger.(ledger.Slashing)
 	return &Node{
 		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
-		lane: n.Pool().Lane(publicLane), searched: new(stm.Var[[]chain.Tip]),
+		lane: n.Pool().Lane(node.PublicLane), searched: new(stm.Var[[]chain.Tip]),
 		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(t.base.BodyBytesMax, defaultBlockBytes),
 	}, nil
 }
