@@ -99,7 +99,8 @@ func (c *Chain[S]) Snapshot(tx *stm.Tx) chain.Tip { return c.db.Snapshot(tx) }
 // OpenSnapshot is the newest snapshot of a block that no rollback passes and on which at least depth blocks of the selection stand, with the first depth
 // of them: what a fresh node can [Begin] with. ErrNotFound if there is none. Its State reads the store, and fails once newer snapshots have taken
 // its place: SnapshotEvery blocks later at the earliest. With Config.States, State is an io.Closer
-// that stays readable until the caller closes it.
+// that stays readable until the caller closes it. The call then waits for one pass over the state, which goes on if
+// ctx ends. A state whose pass has taken 5 s or more is preferred to newer ones for some minutes.
 func (c *Chain[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error) {
 	return c.db.OpenSnapshot(ctx, depth)
 }

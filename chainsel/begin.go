@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -98,17 +99,33 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 		return s, err
 	}
 	anchor, tip := sel.Fragment.Anchor().BlockNo, sel.Tip().BlockNo
-	for _, x := range stored {
+	for _, x := range append(c.standingOffers(ctx, tip), stored...) {
 		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip || rolledBack(c.disk, x) {
 			continue
 		}
 		s.Bytes, s.State = x.Bytes, c.disk.State(x)
 		if err = c.support(sel, x.At.BlockNo, depth, &s); err == nil && c.cfg.saved(x) {
-			s.State, s.Bytes, err = c.keeper.export(ctx, x.At)
+			s.State, s.Bytes, err = c.keeper.export(ctx, x.At, true)
 		}
 		return s, err
 	}
 	return s, fmt.Errorf("%w: no snapshot with %d blocks on it", ErrNotFound, depth)
+}
+
+// standingOffers returns manifests for the measurer's offers. It leaves out those beyond the usual
+// retention, for which an engine may have dropped the proofs.
+func (c *database[S]) standingOffers(ctx context.Context, tip chain.BlockNo) []disk.Snapshot {
+	now := env.ClockOf(ctx).Elapsed()
+	retained := chain.BlockNo(max(c.cfg.Retain, c.cfg.K+3*c.cfg.SnapshotEvery))
+	offers, _ := stm.Query(ctx, func(tx *stm.Tx) (all []disk.Snapshot) { // never waits
+		for _, at := range c.keeper.measurer.offered(tx, now) {
+			if at.BlockNo >= c.keeper.floor.Get(tx) && (c.cfg.Retain == 0 || at.BlockNo+retained > tip) {
+				all = append(all, disk.Snapshot{At: at})
+			}
+		}
+		return all
+	})
+	return offers
 }
 
 func (c *database[S]) OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (s chain.Snapshot, err error) {
@@ -124,10 +141,10 @@ func (c *database[S]) OpenSnapshotAt(ctx context.Context, n chain.BlockNo) (s ch
 	// Readers that take turns must not hold up pruning for ever.
 	held := slices.Contains(c.keeper.exports.Load(ctx), n) && sel.Tip().BlockNo-n <= chain.BlockNo(max(c.cfg.Retain, pruneMax))
 	switch {
-	case i < 0 && !held:
+	case i < 0 && !held && !c.keeper.measurer.keeps(ctx, n):
 		err = fmt.Errorf("%w: no snapshot of block %d", ErrNotFound, n)
 	case i < 0 || c.cfg.saved(stored[i]):
-		s.State, s.Bytes, err = c.keeper.export(ctx, at)
+		s.State, s.Bytes, err = c.keeper.export(ctx, at, false)
 	default:
 		s.State, s.Bytes = c.disk.State(stored[i]), stored[i].Bytes
 	}

@@ -52,7 +52,7 @@ type keeper[S any] struct {
 	writing  *gate.Semaphore           // held while a snapshot is written, here or by a jump
 	floor    *stm.Var[chain.BlockNo]   // no snapshot needs a block or a state below it
 	exports  *stm.Var[[]chain.BlockNo] // saved states that are being served
-	measured *stm.Var[[]disk.Snapshot] // the lengths of the last of them, newest first
+	measurer measurer
 }
 
 // newKeeper goes on from what Open used.
@@ -69,9 +69,8 @@ func newKeeper[S any](cfg *Config[S], r *resumption[S]) *keeper[S] {
 		last: last, useless: r.useless, states: cfg.States, atTip: cfg.SaveTip,
 		writing: gate.NewSemaphore(1).Label("chainsel.writing"),
 		now:     cfg.SaveNow, retain: chain.BlockNo(min(cfg.RetainStates, cmp.Or(cfg.Retain, cfg.RetainStates))),
-		floor:    stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
-		exports:  stm.NewVar[[]chain.BlockNo](nil).Label("chainsel.exports"),
-		measured: stm.NewVar[[]disk.Snapshot](nil).Label("chainsel.measured"),
+		floor:   stm.NewVar(chain.BlockNo(0)).Label("chainsel.floor"),
+		exports: stm.NewVar[[]chain.BlockNo](nil).Label("chainsel.exports"),
 	}
 }
 
@@ -104,6 +103,11 @@ func (k *keeper[S]) start(ctx context.Context, s *registry.Scope, due *snapshot[
 	}
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { k.put(tx, due); return nil }); err != nil {
 		return err
+	}
+	if k.encode != nil && k.states != nil {
+		if err := s.Daemon(ctx, "chainsel lengths", k.measurer.run); err != nil {
+			return err
+		}
 	}
 	return s.Daemon(ctx, "chainsel snapshots", func(ctx context.Context, ready func()) error {
 		ready()

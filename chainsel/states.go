@@ -48,10 +48,16 @@ func (k *keeper[S]) release(ctx context.Context, anchor chain.BlockNo) error {
 	if err != nil || len(all) < snapshotsKept || all[len(all)-snapshotsKept].At.BlockNo > anchor {
 		return err
 	}
+	now := env.ClockOf(ctx).Elapsed()
 	floor, err := stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
 		floor := all[len(all)-1].At.BlockNo
 		for _, n := range k.exports.Get(tx) {
 			floor = min(floor, n)
+		}
+		for _, n := range k.measurer.kept(tx, now) {
+			if n >= k.floor.Get(tx) { // or else a jump has passed it
+				floor = min(floor, n)
+			}
 		}
 		k.floor.Set(tx, floor)
 		return floor
@@ -89,7 +95,7 @@ func (k *keeper[S]) pin(ctx context.Context, n chain.BlockNo) (unpin func() erro
 }
 
 // export returns the encoding of a saved state, and its length.
-func (k *keeper[S]) export(ctx context.Context, at chain.Tip) (io.Reader, uint64, error) {
+func (k *keeper[S]) export(ctx context.Context, at chain.Tip, forOffer bool) (io.Reader, uint64, error) {
 	if k.encode == nil {
 		return nil, 0, fmt.Errorf("%w: Config.Encode is missing", ErrNotFound)
 	}
@@ -97,48 +103,35 @@ func (k *keeper[S]) export(ctx context.Context, at chain.Tip) (io.Reader, uint64
 	if err != nil {
 		return nil, 0, err
 	}
-	state, err := k.states.Load(ctx, at)
+	state, err := k.states.Load(env.WithoutCancel(ctx), at) // the pass and the reader outlast ctx
 	if err != nil {
 		return nil, 0, errors.Join(err, unpin())
 	}
-	size, err := k.measure(ctx, at, state)
+	encoding := func(yield func([]byte) bool) { k.encode(state)(yield) }
+	size, err := k.measurer.length(ctx, pass{at, encoding, forOffer})
 	if err != nil {
 		return nil, 0, errors.Join(err, unpin())
 	}
-	next, stop := iter.Pull(k.encode(state))
-	return &exportReader{next: next, stop: stop, unpin: unpin}, size, nil
-}
-
-// measure returns the length of a state's encoding, which costs one pass over each new state.
-func (k *keeper[S]) measure(ctx context.Context, at chain.Tip, state S) (size uint64, err error) {
-	same := func(s disk.Snapshot) bool { return s.At == at }
-	known := k.measured.Load(ctx)
-	if i := slices.IndexFunc(known, same); i >= 0 {
-		return known[i].Bytes, nil
-	}
-	for piece := range k.encode(state) {
-		if ctx.Err() != nil {
-			return 0, context.Cause(ctx)
-		}
-		size += uint64(len(piece))
-	}
-	return size, stm.Do(ctx, func(tx *stm.Tx) error {
-		others := slices.DeleteFunc(slices.Clone(k.measured.Get(tx)), same)
-		others = others[:min(len(others), exportsMax+snapshotsKept)]
-		k.measured.Set(tx, slices.Insert(others, 0, disk.Snapshot{At: at, Bytes: size}))
-		return nil
-	})
+	return &exportReader{encoding: encoding, unpin: unpin}, size, nil
 }
 
 // exportReader encodes a state as it is read.
 type exportReader struct {
-	next  func() ([]byte, bool)
-	stop  func()
-	unpin func() error // nil once closed
-	piece []byte
+	encoding iter.Seq[[]byte] // nil once reading has begun
+	next     func() ([]byte, bool)
+	stop     func()
+	unpin    func() error // nil once closed
+	piece    []byte
 }
 
 func (r *exportReader) Read(p []byte) (int, error) {
+	if r.encoding != nil {
+		r.next, r.stop = iter.Pull(r.encoding)
+		r.encoding = nil
+	}
+	if r.next == nil {
+		return 0, io.EOF
+	}
 	for more := true; len(r.piece) == 0; {
 		if r.piece, more = r.next(); !more {
 			return 0, io.EOF
@@ -149,12 +142,32 @@ func (r *exportReader) Read(p []byte) (int, error) {
 	return n, nil
 }
 
+// WriteTo encodes an unread state on the caller's task. Nothing can be read after it.
+func (r *exportReader) WriteTo(w io.Writer) (written int64, _ error) {
+	encoding := r.encoding
+	if encoding == nil {
+		return io.Copy(w, struct{ io.Reader }{r})
+	}
+	r.encoding = nil
+	for piece := range encoding {
+		n, err := w.Write(piece)
+		written += int64(n)
+		if err != nil {
+			return written, err
+		}
+	}
+	return written, nil
+}
+
 func (r *exportReader) Close() error {
 	unpin := r.unpin
 	if unpin == nil {
 		return nil
 	}
-	r.stop()
+	if r.stop != nil {
+		r.stop()
+	}
+	r.encoding = nil
 	r.unpin = nil
 	return unpin()
 }

@@ -85,6 +85,7 @@ type Config[S, X any] struct {
 	HaltAt chain.BlockNo
 	// Retain is how many of the newest blocks are kept at least; 0 keeps all. It needs Encode or
 	// States. A node that falls further behind than its peers retain takes a snapshot: see CatchUp.
+	// Blocks that change the validators are kept for ever, because new nodes verify them all.
 	Retain int
 	// JoinBytesMax bounds the encoded state that state sync accepts. The default is 1 GiB.
 	JoinBytesMax uint64

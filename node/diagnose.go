@@ -56,6 +56,7 @@ type diagnosis struct {
 
 	status     host.Status
 	attendance process.Attendance
+	churn      churn
 	failures   []process.Failure // of configured peers
 
 	found []health.Condition
@@ -120,6 +121,10 @@ func (d *diagnoser) examine(ctx context.Context) error {
 		stalled := next.still >= d.cfg.stallAfter()
 		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network), process.CheckRules(status.Rules), process.CheckEra(status, stalled))
 		all = append(all, process.CheckParticipation(next.attendance.Participation))
+		if d.cfg.Engine.Finality != nil {
+			next.churn = next.churn.next(next.progress.BlockNo, d.view.changes.Get(tx))
+			all = append(all, next.churn.warning)
+		}
 		if !next.isolated { // or else checkPeers has named them
 			all = append(all, process.CheckFailures(lasting))
 		}

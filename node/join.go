@@ -32,6 +32,12 @@ var errJoined = errors.New("node: joined")
 // joinPatience is how long Join goes on without progress while peers are busy or their links break.
 const joinPatience = time.Minute
 
+// measurePatience returns how long Join waits for peers that are measuring a state: a second for each
+// MiB that it would accept, and at least as long as for the default.
+func (c *settings) measurePatience() time.Duration {
+	return time.Duration(min(max(c.JoinBytesMax>>20, 1<<10), 1<<30)) * time.Second
+}
+
 // joiner runs state sync on a store without a chain, before the node starts.
 type joiner struct {
 	cfg       *settings
@@ -121,6 +127,7 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	failures, pause := map[string]error{}, pauses{min: j.cfg.RetryMin, max: j.cfg.RetryMax}
 	var most uint64 // parts staged
 	var giveUp time.Time
+	measuredBy := env.Now(ctx).Add(j.cfg.measurePatience())
 	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
 		overruns := j.sync.turns.overruns + j.sync.turns.publicOverruns
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
@@ -130,6 +137,10 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 		overran := j.sync.turns.overruns+j.sync.turns.publicOverruns > overruns
 		if staged := j.sync.staged(ctx); staged > most || overran || giveUp.IsZero() {
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
+		}
+		measuring := slices.ContainsFunc(addrs, func(addr string) bool { return errors.Is(failures[addr], errMeasuring) })
+		if measuring && env.Now(ctx).Before(measuredBy) {
+			giveUp = env.Now(ctx).Add(joinPatience + 2*measureWait) // the next round may wait for two answers
 		}
 		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !errors.As(failures[addr], new(transient)) })
 		if len(addrs) == 0 || env.Now(ctx).After(giveUp) {

@@ -186,7 +186,8 @@ func (s *pinSearch) signedByPinned(ctx context.Context, peer p2p.PeerID, final c
 		return block, ownFailure(err)
 	}
 	err = s.links.askCertificates(ctx, peer, func(ctx context.Context, asker certificateAsker) error {
-		client, err := light.New(light.Config{Genesis: s.cfg.Genesis, Verifier: s.cfg.Engine.Finality.Verifier, Source: peerSource{certificateAsker: asker}, Trust: &from})
+		source := &pagedPeer{peerSource: peerSource{asker}, links: s.links, peer: peer}
+		client, err := light.New(light.Config{Genesis: s.cfg.Genesis, Verifier: s.cfg.Engine.Finality.Verifier, Source: source, Trust: &from})
 		if err != nil {
 			return err
 		}

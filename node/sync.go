@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -195,9 +196,15 @@ func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verif
 	}
 	err := s.links.initiate(ctx, peer, statesync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return statesync.Fetch(ctx, c, cfg) })
 	if errors.Is(err, statesync.ErrNone) { // which a busy peer answers too
-		if a, _ := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askOffer, Number: uint64(cfg.Depth)}); a.Busy || a.Found {
+		switch a, _ := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askOffer, Number: uint64(cfg.Depth)}); {
+		case a.Busy && a.Found:
+			return transient{errMeasuring}
+		case a.Busy || a.Found:
 			return transient{errBusy}
 		}
+	}
+	if errors.Is(err, statesync.ErrTooLarge) {
+		return fmt.Errorf("%w; if that size is true, raise Config.JoinBytesMax (--join-bytes-max)", err)
 	}
 	return err
 }

@@ -22,6 +22,7 @@ const sourcesMax = 4
 
 var (
 	errBusy        = errors.New("node: the peer serves its state to too many others")
+	errMeasuring   = errors.New("node: the peer is still measuring its state")
 	errUnconfirmed = errors.New("node: the peer does not serve the staged snapshot")
 )
 

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -75,7 +76,7 @@ func longestIdle(tx *stm.Tx, places []*readerPlace, since time.Time) (idle *read
 }
 
 // open opens a snapshot in a place. If its state has to be encoded, that is a *placedState.
-func (r *readerPlaces) open(ctx context.Context, c p2p.Conn, open func() (chain.Snapshot, error)) (chain.Snapshot, error) {
+func (r *readerPlaces) open(ctx context.Context, session *registry.Scope, c p2p.Conn, open func() (chain.Snapshot, error)) (chain.Snapshot, error) {
 	place, err := r.take(ctx, c)
 	if err != nil {
 		return chain.Snapshot{}, err
@@ -98,7 +99,12 @@ func (r *readerPlaces) open(ctx context.Context, c p2p.Conn, open func() (chain.
 		}
 	}
 	touch()
-	s.State = &placedState{export: export, touch: touch, leave: leave}
+	e := &encoder{scope: session, state: export}
+	s.State = &placedState{
+		export: export, touch: touch, leave: leave,
+		read: func(b []byte) (int, error) { return e.read(ctx, b) },
+		stop: func() { e.stop(ctx) },
+	}
 	return s, nil
 }
 
@@ -107,7 +113,9 @@ type skipper interface{ Skip(bytes uint64) error }
 
 // placedState is a state that is encoded as one session reads it.
 type placedState struct {
-	export io.ReadCloser
+	export io.Closer
+	read   func([]byte) (int, error)
+	stop   func()
 	touch  func()
 	leave  func(rest time.Duration)
 
@@ -116,7 +124,7 @@ type placedState struct {
 
 // Read implements io.Reader.
 func (p *placedState) Read(b []byte) (int, error) {
-	n, err := p.export.Read(b)
+	n, err := p.read(b)
 	p.encoded += uint64(n)
 	p.touch()
 	return n, err
@@ -131,6 +139,7 @@ func (p *placedState) Skip(bytes uint64) error {
 
 // detach gives the place up, and returns the export, which is still open.
 func (p *placedState) detach() io.Closer {
+	p.stop()
 	if p.skipped > skippedPerSent*(p.encoded-p.skipped) {
 		p.leave(readerRest)
 	} else {
@@ -141,6 +150,5 @@ func (p *placedState) detach() io.Closer {
 
 // Close implements io.Closer.
 func (p *placedState) Close() error {
-	defer p.detach()
-	return p.export.Close()
+	return p.detach().Close()
 }

@@ -114,7 +114,7 @@ func (a *attester) run(ctx context.Context, t *node.Tree) error {
 // resume begins after the last proof. After a crash the chain may be shorter, and a transition that
 // it has stored again lacks its proof.
 func (a *attester) resume(ctx context.Context, t *node.Tree) error {
-	w := proofWindow{by: signing.NewSigners(signing.Attestations(a.Genesis.Hash()), a.witness, 0, 0, light.GenesisTrust(a.Genesis).Validators)}
+	var w proofWindow
 	switch raw, err := a.Store.Get([]byte(provedKey)); {
 	case errors.Is(err, store.ErrNotFound):
 	case err != nil:
@@ -131,7 +131,11 @@ func (a *attester) resume(ctx context.Context, t *node.Tree) error {
 	if err != nil {
 		return err
 	}
-	for w.proved = min(w.proved, tip); ; {
+	w.proved = min(w.proved, tip)
+	if w.by, err = a.storedSigners(ctx, t, w.proved); err != nil {
+		return err
+	}
+	for {
 		change, at, err := endOfEpoch(ctx, t, w.by)
 		if err != nil {
 			return err
@@ -181,6 +185,7 @@ func (a *attester) storeProofs(ctx context.Context, t *node.Tree) error {
 		return err
 	}
 	b.Put([]byte(provedKey), binary.BigEndian.AppendUint64(nil, uint64(last)))
+	putSigners(b, by)
 	ticket, err := a.Store.Apply(ctx, b, store.Visible)
 	if err == nil {
 		err = ticket.Wait(ctx)

@@ -49,6 +49,7 @@
 // The host's keys. With a log protocol, "order/NAME/refused" holds the hash of the block at which a
 // member diverged, and a full node keeps each block's proof at "order/proof/" and its number. With
 // Traits.Merges every node does, and "order/proved" holds the newest such number.
+// "order/signers" then holds the number of validator changes up to it, and the height of the last.
 //
 // # Limits
 //

@@ -94,6 +94,9 @@ func (c *Context) Weight(key sign.PublicKey) uint64 {
 // takes effect. Round-robin leaders and logs such as Raft keep the genesis keys. The error is a
 // [Refusal], and nothing changes, if the set would be empty, too large or too heavy, or if a punished
 // key would gain weight.
+//
+// Every node keeps a block that changes the validators for ever, and every new node downloads it. So set
+// Genesis.EpochSlots, or change weights only once per period.
 func (c *Context) SetWeight(key sign.PublicKey, weight uint64) error {
 	c.spend(writeCost)
 	d, set := c.draft, ledger.Epoch{Validators: c.Validators()}

@@ -26,4 +26,5 @@
 //
 // Votes sign whole blocks, so a certificate includes the body, and has at most
 // [CertificateBytesMax] bytes. A client downloads one for each transition and keeps each set.
+// From a [PagedSource], such as that of package lighthttp, it gets many in one request.
 package light

@@ -18,6 +18,9 @@ var (
 	ErrSlow = errors.New("statesync: the peer is too slow")
 )
 
+// ErrTooLarge is the cause of the violation of a peer that offers more than Config.BytesMax.
+var ErrTooLarge = errors.New("the state is too large")
+
 // Config is what Fetch needs of the node. The fields without a default are needed.
 type Config struct {
 	Depth    int                                               // headers to ask for, 0 to DepthMax
@@ -122,7 +125,7 @@ func (f *fetch) headers(ctx context.Context, at InitiatorHeaders) (state Initiat
 			if frag.Len() != f.cfg.Depth || m.Bytes > f.cfg.BytesMax {
 				err := fmt.Errorf("statesync: %d headers of %d, a state of %d bytes, at most %d", frag.Len(), f.cfg.Depth, m.Bytes, f.cfg.BytesMax)
 				if frag.Len() == f.cfg.Depth { // the peer cannot know our limit
-					err = p2p.Unproven(err)
+					err = p2p.Unproven(fmt.Errorf("%w: %w", ErrTooLarge, err))
 				}
 				return state, f.s.Invalid(err)
 			}

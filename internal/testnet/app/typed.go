@@ -71,7 +71,8 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	}
 	c.Retain, c.Mempool = cmp.Or(int(p.cfg.Retain), c.Retain), cmp.Or(p.cfg.Mempool, c.Mempool)
 	c.Mempool.CrowdedQueueAgeMax = cmp.Or(c.Mempool.CrowdedQueueAgeMax, c.Mempool.LocalQueueAgeMax, localQueueAge)
-	if limit := p.cfg.BodyBytes; limit > 0 {
+	c.JoinBytesMax = cmp.Or(p.cfg.JoinBytesMax, c.JoinBytesMax)
+	if limit := cmp.Or(p.cfg.BodyBytes, int(p.cfg.BlockBytesMax)); limit > 0 {
 		c.BodyBytesMax, c.Mempool.TxBytesMax = limit, min(c.Mempool.TxBytesMax, limit)
 	}
 	c.HaltAt, c.RetainStates = cmp.Or(chain.BlockNo(p.cfg.HaltAt), c.HaltAt), cmp.Or(int(min(p.cfg.RetainStates, math.MaxInt32)), c.RetainStates)
@@ -114,7 +115,7 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 	return &Node{
 		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
 		lane: n.Pool().Lane(node.PublicLane), searched: new(stm.Var[[]chain.Tip]),
-		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(t.base.BodyBytesMax, defaultBlockBytes),
+		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(int(p.cfg.BlockBytesMax), t.base.BodyBytesMax, defaultBlockBytes),
 	}, nil
 }
 

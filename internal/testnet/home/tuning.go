@@ -15,6 +15,8 @@ type Tuning struct {
 	Depth         uint32   `json:"depth,omitempty"`             // of the deepest rollback, in blocks
 	RetainStates  uint32   `json:"retain_states,omitempty"`     // blocks whose states can be queried
 	HaltAt        uint64   `json:"halt_at,omitempty"`           // the last block to execute
+	BlockBytesMax uint32   `json:"block_bytes_max,omitempty"`   // of the transactions in a block that the node makes
+	JoinBytesMax  uint64   `json:"join_bytes_max,omitempty"`    // of a state that state sync accepts
 
 	// These are Ready, Ceiling and Slot of host.VersionConfig.
 	Rules        uint32  `json:"rules,omitempty"`
@@ -28,6 +30,7 @@ func (t Tuning) Or(other Tuning) Tuning {
 		Timeout: cmp.Or(t.Timeout, other.Timeout), Interval: cmp.Or(t.Interval, other.Interval),
 		Retain: cmp.Or(t.Retain, other.Retain), SnapshotEvery: cmp.Or(t.SnapshotEvery, other.SnapshotEvery), Depth: cmp.Or(t.Depth, other.Depth),
 		RetainStates: cmp.Or(t.RetainStates, other.RetainStates), HaltAt: cmp.Or(t.HaltAt, other.HaltAt),
+		BlockBytesMax: cmp.Or(t.BlockBytesMax, other.BlockBytesMax), JoinBytesMax: cmp.Or(t.JoinBytesMax, other.JoinBytesMax),
 		Rules: cmp.Or(t.Rules, other.Rules), RulesCeiling: cmp.Or(t.RulesCeiling, other.RulesCeiling), RulesSlot: cmp.Or(t.RulesSlot, other.RulesSlot),
 	}
 }
@@ -42,6 +45,7 @@ func (t Tuning) Over(other Tuning, given func(flag string) bool) Tuning {
 		Timeout: unless(given("consensus-timeout"), other.Timeout), Interval: unless(given("block-interval"), other.Interval),
 		Retain: unless(given("retain"), other.Retain), SnapshotEvery: unless(given("snapshot-every"), other.SnapshotEvery),
 		Depth: unless(given("depth"), other.Depth), RetainStates: unless(given("retain-states"), other.RetainStates),
+		BlockBytesMax: unless(given("block-bytes-max"), other.BlockBytesMax), JoinBytesMax: unless(given("join-bytes-max"), other.JoinBytesMax),
 		HaltAt: unless(given("halt-at"), other.HaltAt), Rules: unless(given("rules"), other.Rules),
 		RulesCeiling: unless(given("rules-ceiling"), other.RulesCeiling), RulesSlot: unless(given("rules-slot"), other.RulesSlot),
 	})

@@ -3,6 +3,9 @@
 //	GET /light/certificate/{height}    a number, or "latest"
 //	GET /light/transitions?after=N     the first validator change above height N
 //
+// With "&paged=true", the answer may instead be an array of byte strings, of up to 1 MiB. They are the
+// encodings of that change and the following ones.
+//
 // # Concurrency
 //
 // The handler and [Source] are safe for concurrent use.

@@ -55,6 +55,7 @@ func TestTuningIsCheckedBeforeAnythingIsWritten(t *testing.T) {
 		"--depth 51726: want at most 51725":              {"--depth", "51726"},
 		"--rules 9: the newest version of the rules of ": {"--rules", "9"},
 		"--snapshot-every 1048577: want at most 1048576": {"--snapshot-every", "1048577"},
+		"--block-bytes-max 5: want 1024 to 1032192":      {"--block-bytes-max", "5"},
 		"--block-interval 5s: want at most the slot of ": {"--block-interval", "5s"},
 	} {
 		dir := filepath.Join(t.TempDir(), "net")

@@ -60,6 +60,7 @@ func (s Settings) args(t home.Tuning) []string {
 		fmt.Sprint("--consensus-timeout=", t.Timeout), fmt.Sprint("--block-interval=", t.Interval),
 		fmt.Sprint("--retain=", t.Retain), fmt.Sprint("--snapshot-every=", t.SnapshotEvery), fmt.Sprint("--depth=", t.Depth),
 		fmt.Sprint("--retain-states=", t.RetainStates), fmt.Sprint("--halt-at=", t.HaltAt),
+		fmt.Sprint("--block-bytes-max=", t.BlockBytesMax), fmt.Sprint("--join-bytes-max=", t.JoinBytesMax),
 		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
 		fmt.Sprint("--public-upload=", s.PublicUpload),
 		fmt.Sprint("--subscribers=", s.Subscribers), "--http-host=" + strings.Join(s.Hosts, ","),

@@ -1,0 +1,50 @@
+package growth
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/registry/registrytest"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+// costs are counts by name.
+type costs map[string]int
+
+// factors say how many times as large each cost may be at ten times the size.
+type factors map[string]float64
+
+func TestCostsStayLevel(t *testing.T) {
+	age := factors{joinTime: 2, restartReads: 1.5, catchUpReads: 1.5, lightRequests: 2}
+	for _, row := range []struct {
+		name    string
+		small   int
+		measure func(t *testing.T, size int) costs
+		allowed factors
+	}{
+		{"age/tendermint", 40, agedChain("tendermint"), age},
+		{"age/jolteon", 40, agedChain("jolteon"), age},
+		{"age/mysticeti", 40, agedChain("mysticeti"), age},
+		{"state/cache", 5, rereadAfterWrites, factors{cacheMisses: 2}},
+		{"state/sync", 30, slowState(1), factors{statePasses: 1, joinTime: 11}},
+		{"state/sync from three", 20, slowState(3), factors{statePasses: 2, joinTime: 12}},
+	} {
+		if !long.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/sync") {
+			continue
+		}
+		t.Run(row.name, func(t *testing.T) {
+			small := row.measure(t, row.small)
+			large := row.measure(t, 10*row.small)
+			t.Log(small, large)
+			for name, factor := range row.allowed {
+				require.Positive(t, small[name], name)
+				if float64(large[name]) > factor*float64(small[name]) {
+					t.Errorf("%s: %d at size %d and %d at ten times that, want at most %v times as much", name, small[name], row.small, large[name], factor)
+				}
+			}
+		})
+	}
+}
