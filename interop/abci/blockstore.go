@@ -29,6 +29,7 @@ const (
 	responseKeys  = "abci/response/"  // by height: FinalizeBlockResponse without its transaction results
 	resultKeys    = "abci/result/"    // by height and index: ExecTxResult
 	epochKeys     = "abci/epoch/"     // by number; never pruned
+	changeKeys    = "abci/change/"    // by number: an epochChange in place of the epoch; never pruned
 	txKeys        = "abci/tx/"        // by hash: txPosition
 
 	storeVersion   = 1
@@ -85,7 +86,7 @@ func (w *writer) putProto(ctx context.Context, key []byte, m interface{ Marshal(
 // putState records the state after a block, the genesis or a snapshot.
 func (w *writer) putState(ctx context.Context, s state) {
 	if s.EpochFirst == s.Decision+1 {
-		w.put(ctx, keyOf(epochKeys, s.Epoch), encode(s.epoch()))
+		w.putEpoch(ctx, s.Epoch, s.epoch(), s.Last)
 	}
 	raw := encode(s)
 	w.put(ctx, keyOf(stateKeys, s.Height), raw)

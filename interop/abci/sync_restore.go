@@ -97,8 +97,10 @@ func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	}
 	ctx, w := env.WithoutCancel(ctx), s.blocks.writer()
 	w.put(ctx, []byte(identityKey), []byte(s.identity()))
+	var before validators
 	for number, e := range epochs {
-		w.put(ctx, keyOf(epochKeys, uint64(number)), encode(e))
+		w.putEpoch(ctx, uint64(number), e, before)
+		before = e.Validators
 	}
 	w.put(ctx, []byte(checkpointKey), encode(checkpoint{Number: c.State.Decision, Decision: decision}))
 	w.putState(ctx, c.State)
@@ -186,16 +188,23 @@ func (n *Node) loadCheckpoint(tip state) (*host.Checkpoint, error) {
 		return nil, err
 	}
 	start := &host.Checkpoint{Decision: stored.Decision, Snapshot: consensus.Snapshot{Height: tip.Decision, State: tip.outcome().State}}
-	for number := range tip.Epoch + 1 {
-		e, err := load[epoch](n.blocks, keyOf(epochKeys, number))
-		if err != nil {
-			return nil, err
+	start.ScanEpochs = func(_ context.Context, visit func(host.Validators) error) error {
+		var before validators
+		for number := range tip.Epoch + 1 {
+			e, err := n.blocks.loadEpoch(number, before)
+			if err != nil {
+				return err
+			}
+			hosted, err := e.hosted(number)
+			if err != nil {
+				return err
+			}
+			if err := visit(hosted); err != nil {
+				return err
+			}
+			before = e.Validators
 		}
-		hosted, err := e.hosted(number)
-		if err != nil {
-			return nil, err
-		}
-		start.Epochs = append(start.Epochs, hosted)
+		return nil
 	}
 	return start, nil
 }

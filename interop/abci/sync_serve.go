@@ -34,6 +34,7 @@ const (
 	askChunkHash
 	askStateProof // Number is the snapshot's height
 	askRetained
+	askEpochChanges // askEpochs, as differences; earlier releases end the session
 )
 
 type syncRequest struct {
@@ -103,7 +104,9 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	case askRetained:
 		return n.listRetained(ctx)
 	case askEpochs:
-		return n.listEpochs(q.Number)
+		return n.blocks.listEpochs(q.Number)
+	case askEpochChanges:
+		return n.blocks.listEpochChanges(q.Number)
 	case askStateProof:
 		return n.proveState(int64(q.Number)), nil
 	case askChunk:
@@ -129,16 +132,6 @@ func (n *Node) listOffers(tip state) ([]byte, error) {
 		}
 	}
 	return encode(o), nil
-}
-
-func (n *Node) listEpochs(number uint64) ([]byte, error) {
-	var page []epoch
-	for size := 0; ; number-- {
-		e, err := load[epoch](n.blocks, keyOf(epochKeys, number))
-		if page, size = append(page, e), size+len(e.Validators); err != nil || number == 0 || size >= epochPageSize {
-			return encode(page), err
-		}
-	}
 }
 
 // loadChunk asks only for listed chunks, because an application may crash on others.

@@ -91,6 +91,9 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 				peer = "node1"
 			}
 			raw, err := nodes[peer].answerSync(ctx, q)
+			if q.Kind == askEpochChanges { // both forms are forged alike
+				q.Kind = askEpochs
+			}
 			if raw = bytes.Clone(raw); err == nil && q.Kind == forged && peer != "node2" {
 				raw[len(raw)-1]++
 			}
@@ -102,7 +105,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		offered := s.survey(ctx, peers[:2])[0]
 		require.ErrorIs(t, s.install(ctx, offered, n.genesis.state), ErrSnapshot)
 		require.ErrorContains(t, reports, "from node0: "+cause)
-		require.Equal(t, []int{1, 1, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys), int(app.restored.Load())})
+		require.Equal(t, []int{1, 1, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, changeKeys), int(app.restored.Load())})
 
 		nodes["node2"].reach(offered.State.Height + 1)
 		offered.sources = append(offered.sources, source{"node2", testKey(2).Public()})

@@ -73,10 +73,15 @@ func (vs validators) updated(updates []pb.ValidatorUpdate) (next validators, _ e
 			return nil, fmt.Errorf("%w: power %d of %v overflows the total, limit is %d", ErrValidatorUpdate, v.Power, v.Key, consensus.WeightMax)
 		}
 	}
-	slices.SortFunc(next, func(a, b validator) int {
-		return cmp.Or(cmp.Compare(b.Power, a.Power), bytes.Compare(addressOf(a.Key), addressOf(b.Key)))
-	})
+	slices.SortFunc(next, compareValidators)
 	return next, nil
+}
+
+func compareValidators(a, b validator) int {
+	if a.Power != b.Power {
+		return cmp.Compare(b.Power, a.Power)
+	}
+	return bytes.Compare(addressOf(a.Key), addressOf(b.Key))
 }
 
 // power returns 0 for a key that is not in the set.
