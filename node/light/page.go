@@ -15,6 +15,9 @@ type PagedSource interface {
 	Source
 	// Transitions returns what Transition does, and any number of the transitions that follow it.
 	Transitions(ctx context.Context, after chain.BlockNo) ([]Certificate, error)
+	// PagesFor reports whether Transitions may take the place of the Transition of a client's source.
+	// That source may embed this one and have a Transition of its own, which must not be bypassed.
+	PagesFor(outer Source) bool
 }
 
 // EncodePage is for the server of a [PagedSource]. It returns the encodings of up to [PageMax] transitions
@@ -55,7 +58,7 @@ func DecodePage(page [][]byte) (all []Certificate, _ error) {
 // transition returns the unverified transition above a height, from the last page if that has it.
 func (c *Client) transition(ctx context.Context, after chain.BlockNo) (Certificate, error) {
 	source, paged := c.cfg.Source.(PagedSource)
-	if !paged {
+	if !paged || !source.PagesFor(c.cfg.Source) {
 		return c.cfg.Source.Transition(ctx, after)
 	}
 	for ; len(c.page) > 0; c.page = c.page[1:] {

@@ -95,6 +95,15 @@ func (s Source) Transition(ctx context.Context, after chain.BlockNo) (light.Cert
 	return s.get(ctx, fmt.Sprintf("/light/transitions?after=%d", after))
 }
 
+// PagesFor implements light.PagedSource. A type that embeds a Source gets pages only if it overrides this.
+func (Source) PagesFor(outer light.Source) bool {
+	switch outer.(type) {
+	case Source, *Source:
+		return true
+	}
+	return false
+}
+
 // Transitions implements light.PagedSource.
 func (s Source) Transitions(ctx context.Context, after chain.BlockNo) ([]light.Certificate, error) {
 	raw, err := s.read(ctx, fmt.Sprintf("/light/transitions?after=%d&paged=true", after))
