@@ -10,7 +10,7 @@ import (
 
 // Lines 47 and 48.
 func ruleL47() rule.Rule[*machine] {
-	return rule.Upon("L47 start precommit timer", func(tx *rule.Tx, m *machine) bool {
+	return rule.Upon("L47 precommits differ", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("running", m.running(tx)) &&
 			tx.Given("for the first time", !m.timeoutPrecommit.Armed(tx)) &&
 			tx.Given("2f+1 PRECOMMIT(h,r,*)", m.anyVotes(tx, m.round.Get(tx), Precommit) >= m.quorum())

@@ -4,7 +4,7 @@ import "github.com/synodkit/synod/consensus/rule"
 
 // Lines 34 and 35.
 func ruleL34() rule.Rule[*machine] {
-	return rule.Upon("L34 start prevote timer", func(tx *rule.Tx, m *machine) bool {
+	return rule.Upon("L34 prevotes differ", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("step = prevote", m.step.Get(tx) == prevote) &&
 			tx.Given("for the first time", !m.timeoutPrevote.Armed(tx)) &&
 			tx.Given("2f+1 PREVOTE(h,r,*)", m.anyVotes(tx, m.round.Get(tx), Prevote) >= m.quorum())

@@ -42,21 +42,21 @@ func listed() map[string]string {
 	const bound = "(a replica tries only what was proposed, so that nothing changes)"
 	const timing = "(timing only: a timer starts or acts too soon, which may cost a round)"
 	return map[string]string{
-		"L57 timeout propose/timeoutPropose":              timing,
-		"L34 start prevote timer/step = prevote":          timing,
-		"L34 start prevote timer/2f+1 PREVOTE(h,r,*)":     timing,
-		"L47 start precommit timer/running":               timing,
-		"L47 start precommit timer/2f+1 PRECOMMIT(h,r,*)": timing,
-		"L10 start/work, or others began":                 "(an idle network would run rounds)",
-		"work/of this height":                             "(a height would start without work)",
-		"getValue/of this height":                         "(a block for an earlier height would be proposed and refused; the model's values have no height)",
-		"L14 propose/step = propose":                      "(a proposal would be sent before the height starts, or after its timeout)",
-		"late polka/2f+1 PREVOTE(h,r',v)":                 "(nobody would vote for such a proposal: a round may be lost)",
-		"L50 tell/2f+1 PRECOMMIT(h,r',v)":                 "(the host would get an incomplete certificate; the model does not read messages to the host)",
-		"learn/not yet told":                              "(the host would be told of a decision twice)",
-		"L22 new proposal/PROPOSAL(h,r,v,-1)":             bound,
-		"L28 old proposal/PROPOSAL(h,r,v,vr)":             bound,
-		"L36 polka/step >= prevote":                       "(who notes a polka before its own prevote will not precommit: a round may be lost)",
+		"L57 timeout propose/timeoutPropose":          timing,
+		"L34 prevotes differ/step = prevote":          timing,
+		"L34 prevotes differ/2f+1 PREVOTE(h,r,*)":     timing,
+		"L47 precommits differ/running":               timing,
+		"L47 precommits differ/2f+1 PRECOMMIT(h,r,*)": timing,
+		"L10 start/work, or others began":             "(an idle network would run rounds)",
+		"work/of this height":                         "(a height would start without work)",
+		"getValue/of this height":                     "(a block for an earlier height would be proposed and refused; the model's values have no height)",
+		"L14 propose/step = propose":                  "(a proposal would be sent before the height starts, or after its timeout)",
+		"late polka/2f+1 PREVOTE(h,r',v)":             "(nobody would vote for such a proposal: a round may be lost)",
+		"L50 tell/2f+1 PRECOMMIT(h,r',v)":             "(the host would get an incomplete certificate; the model does not read messages to the host)",
+		"learn/not yet told":                          "(the host would be told of a decision twice)",
+		"L22 new proposal/PROPOSAL(h,r,v,-1)":         bound,
+		"L28 old proposal/PROPOSAL(h,r,v,vr)":         bound,
+		"L36 polka/step >= prevote":                   "(who notes a polka before its own prevote will not precommit: a round may be lost)",
 	}
 }
 

@@ -3,6 +3,7 @@ import { byId, html, patch } from "./lib/dom.js";
 import { some } from "./lib/format.js";
 import { healthOf } from "./lib/state.js";
 import { code, link } from "./lib/widgets.js";
+import { ruleLabel } from "./timeline/steps.js";
 
 /** Returns what is wrong with a node, unless it is only starting or was stopped on purpose. @param {NodeState} node */
 function troubleOf({ conditions, error }) {
@@ -21,7 +22,7 @@ function kindOf(node) {
 /** Explains one kind of trouble in the words of the first node that has it. @param {NodeState[]} nodes */
 function notice(nodes) {
   const [first] = nodes, [kind, tone] = kindOf(first), waits = (kind === "no quorum" && first.waits) || [];
-  const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(w.rule)]);
+  const likeliest = waits.slice(0, 2).flatMap((w, i) => [i > 0 && ", or for ", code(w.condition), " in rule ", code(ruleLabel(w.rule))]);
   const alike = nodes.filter((n) => troubleOf(n) === troubleOf(first)), others = nodes.filter((n) => !alike.includes(n));
   return html("div", { class: `notice ${tone}` },
     html("strong", {}, `${some(alike.map((n) => n.name))}: `),

@@ -16,6 +16,15 @@ export function toneOf({ kind, name }) {
   return `hue${1 + (votes.indexOf(name) % 4)}`;
 }
 
+/** These rules also fire when all is well, which their names deny. Programs use the names, so only the page replaces them. */
+const ruleLabels = new Map([
+  ["L34 prevotes differ", "L34 start prevote timer"],
+  ["L47 precommits differ", "L47 start precommit timer"],
+]);
+
+/** @param {string} name */
+export const ruleLabel = (name) => ruleLabels.get(name) ?? name;
+
 /** The host's events; any other appears by its name. */
 const hostEvents = new Map(Object.entries({
   epoch: "started the rules", built: "built a block", validated: "checked a block", preferred: "preferred a branch",
@@ -26,7 +35,7 @@ const hostEvents = new Map(Object.entries({
 export function describe(step, { self }) {
   const { kind, name, member, round = 0, detail } = step;
   if (isMessage(step)) return member === self ? `sent ${name}, round ${round}` : `received ${name} of ${member}, round ${round}`;
-  if (kind === "rule") return `fired ${name}`;
+  if (kind === "rule") return `fired ${ruleLabel(name)}`;
   if (kind === "timeout") return `fired ${name}, as ${detail} expired`;
   if (kind === "block") return `${name} ${detail ? `block ${short(detail)}` : "a later block"}`;
   if (name === "round") return `entered round ${round}${member ? `, led by ${member}` : ""}`;
