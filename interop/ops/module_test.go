@@ -29,7 +29,7 @@ func installModule(t *testing.T) string {
 	write(t, filepath.Join(dir, "vectors.json"), 0o644, read(t, "../../docs/vectors.json"))
 	archive := strings.TrimSpace(string(run(t, "npm", "pack", "--offline", "--pack-destination", dir, "../../node/kvledger/js")))
 	run(t, "npm", "install", "--offline", "--no-audit", "--no-fund", "--prefix", dir, filepath.Join(dir, archive))
-	require.FileExists(t, filepath.Join(dir, "node_modules/@synodkit/client/synod.d.ts"))
+	require.FileExists(t, filepath.Join(dir, "node_modules/@synodkit/client/types/synod.d.ts"))
 	return dir
 }
 

@@ -1,9 +1,12 @@
 package js
 
-import _ "embed"
+import (
+	"embed"
+	"io/fs"
+)
 
-//go:embed synod.js
-var source string
+//go:embed synod.js synod
+var source embed.FS
 
-// Source returns the text of the ES module synod.js. Serve it as text/javascript.
-func Source() string { return source }
+// Files returns the ES module synod.js and the directory synod, from which it imports. Serve them side by side.
+func Files() fs.FS { return source }

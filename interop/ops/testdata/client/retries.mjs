@@ -16,6 +16,11 @@ const send = (client, terms, n = 1) => client.send(key, action.name, argsOf(n), 
 const account = async () => (await fetch(`${url}/account/${key.address}`)).json();
 const onPost = (post) => through((url, options) => options.body ? post(() => fetch(url, options)) : fetch(url, options));
 
+function newJournal() {
+  const items = new Map();
+  return { getItem: (name) => items.get(name), setItem: (name, value) => items.set(name, value), removeItem: (name) => items.delete(name) };
+}
+
 function runs(count, name, body) {
   test(name, async () => {
     const before = await account();
@@ -80,6 +85,26 @@ runs(1, "a proxy repeats the request", async () => {
   });
 });
 
+runs(1, "a proxy repeats the request at a node that refuses it", async () => {
+  await send(await onPost((post) => post().then(() => Response.json({ error: "cannot pay the fee" }, { status: 400 }))));
+});
+
+runs(2, "a node that lags gives a spent nonce after a restart", async () => {
+  const stale = [await account()];
+  await send(client);
+  const lagging = async (url, options) => url.includes("/account/") && stale.length ? Response.json(stale.pop()) : fetch(url, options);
+  await send(await through(lagging, { journal: newJournal() }), {}, schema.rules ? 1 : 2);
+});
+
+runs(2, "the node drops an abandoned payment that another waits for", async () => {
+  const before = await account();
+  await interrupt(false, { id: "abandoned" });
+  const whilePending = [{ ...before, next_nonce: before.next_nonce + 1 }];
+  const dropping = async (url, options) => url.includes("/account/") && whilePending.length ? Response.json(whilePending.pop()) : fetch(url, options);
+  await send(await through(dropping), {}, 2);
+  await send(client, { id: "abandoned" });
+});
+
 runs(1, "the version changes after signing", async () => {
   let asked = 0;
   await send(await through(async (url, options) =>
@@ -87,6 +112,9 @@ runs(1, "the version changes after signing", async () => {
 });
 
 if (schema.rules) {
+  runs(3, "equal payments of wallets that share a key", async () => {
+    await Promise.all([1, 2, 3].map(async () => send(await through(fetch, { journal: newJournal() }))));
+  });
   runs(0, "a lost payment expires", async () => {
     await interrupt(false, { expires: 1 });
     await assert.rejects(send(client, { expires: 1 }), { code: "refused", message: /has not run/ });

@@ -25,6 +25,36 @@ test("the vectors", async () => {
   }
 });
 
+test("the content of an invalid vector is refused, or signed in a valid form", async () => {
+  const envelope = { items: { kind: "list", elem: "item" }, item: { kind: "cbor" }, bytes: { kind: "bytes" } };
+  const signed = [];
+  for (const { why, tx } of vectors.invalid) {
+    const [, , nonce, fee, name, encoded] = decodeValue(envelope, "items", tx);
+    const action = decodeValue(types, "string", name);
+    const { type } = schema.actions.find(({ name }) => name === action.toLowerCase());
+    const args = decodeValue(types, type, decodeValue(envelope, "bytes", encoded));
+    const terms = { nonce: decodeValue(types, "uint64", nonce), fee: decodeValue(types, "uint64", fee) };
+    const result = await signTransaction(schema, key, action, args, terms).catch((error) => assert.equal(error.code, "invalid", why));
+    assert.notEqual(result?.tx, tx, why);
+    if (result) signed.push(why);
+  }
+  assert.doesNotMatch(signed.join(), /missing|lower case|short address|negative|unknown action/);
+});
+
+test("the refusal of an invalid vector ends a payment", async () => {
+  for (const { error } of vectors.invalid) {
+    const fetch = async (path) => path === "/tx" ? Response.json({ error }, { status: 400 }) : Response.json(path === "/ledger" ? schema : {});
+    const client = await connect("", { fetch });
+    await assert.rejects(client.send(key, "pay", { To: key.address, Amount: 1 }), { code: "refused", message: error });
+  }
+});
+
+test("an entry that another version has written keeps its value", async () => {
+  const upgraded = { ...schema, table_types: [{ name: "notes", key: "string", value: "string", other_values: ["uint64"] }] };
+  const client = await connect("", { fetch: async (path) => Response.json(path === "/ledger" ? upgraded : { value: '"07"' }) });
+  assert.equal(await client.query("notes", "old"), 7n);
+});
+
 test("every float of 16 bits keeps its encoding", () => {
   for (let bits = 0; bits < 65536; bits++) {
     const hex = "f9" + bits.toString(16).padStart(4, "0");

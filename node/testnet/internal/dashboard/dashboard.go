@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/kvledger/js"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -94,7 +95,9 @@ func newDashboard(c Config) *Dashboard {
 	files, _ := fs.Sub(page, "page") // the name is valid
 	mux := http.NewServeMux()
 	mux.Handle("GET /", http.FileServerFS(files))
-	mux.HandleFunc("GET /synod.js", serveModule)
+	module := http.FileServerFS(js.Files())
+	mux.Handle("GET /synod.js", module)
+	mux.Handle("GET /synod/", module)
 	for _, route := range routes {
 		mux.Handle(route.Pattern, route.Handler)
 	}

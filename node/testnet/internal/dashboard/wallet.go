@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"encoding/hex"
-	"io"
 	"net/http"
 	"slices"
 	"strconv"
@@ -12,13 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/node/kvledger/js"
 )
-
-func serveModule(w http.ResponseWriter, _ *http.Request) {
-	w.Header().Set("Content-Type", "text/javascript; charset=utf-8")
-	_, _ = io.WriteString(w, js.Source()) // only the client's connection can fail
-}
 
 // walletRoutes are what the client module needs to send from the page.
 func (d *Dashboard) walletRoutes() []api.Route {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/node/kvledger/js"
 )
 
 func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
@@ -67,5 +66,6 @@ func TestWalletServesOnlyItsOwnPageAndNetwork(t *testing.T) {
 	config.Control = nil
 	require.Equal(t, 405, call("POST", "/api/sign", order("alice", valid)).Code)
 	require.Equal(t, 405, call("POST", "/api/node/0/tx", "{}").Code)
-	require.Equal(t, js.Source(), call("GET", "/synod.js", "").Body.String())
+	require.Contains(t, call("GET", "/synod.js", "").Body.String(), "./synod/client.js")
+	require.Contains(t, call("GET", "/synod/client.js", "").Body.String(), "function connect")
 }

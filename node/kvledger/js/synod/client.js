@@ -1,0 +1,100 @@
+// The calls that a wallet or an indexer makes.
+
+/** @import { Args, Block, Key, Options, Outcome, Receipt, SendOptions, Terms } from "./types.js" */
+import { checkedBytes } from "./bytes.js";
+import { cborString } from "./cbor.js";
+import { Connection } from "./connection.js";
+import { need, SynodError } from "./errors.js";
+import { parseJSON } from "./integers.js";
+import { memoryJournal } from "./journal.js";
+import { Payment } from "./payment.js";
+import { randomExpiry, txContent } from "./transaction.js";
+import { decodeOneOf, encodeKey } from "./values.js";
+
+/** @typedef {Awaited<ReturnType<typeof connect>>} Client */
+
+/**
+ * Returns a client of the node at url, on either of its ports. It fails at once if the node is down.
+ * @param {string | URL} url @param {Options} options
+ */
+export async function connect(url, options = {}) {
+  const node = new Connection(url, options);
+  node.checkSchema(await node.request("/ledger"));
+  return {
+    /** Returns the schema of the version in force. */
+    schema: () => node.schema(),
+
+    /**
+     * Sends an action and waits until it is final. All calls with one key and id are one payment.
+     * Without an id, a call continues an equal one that has ended as "pending" or was interrupted.
+     * @param {Key} key @param {string} action @param {Args} args
+     * @param {SendOptions} terms @returns {Promise<Outcome>}
+     */
+    async send(key, action, args, terms = {}) {
+      need(terms.id === undefined || (typeof terms.id === "string" && terms.id), "id: want text that is not empty");
+      const journal = options.journal ?? (globalThis.document ? localStorage : memoryJournal);
+      const signal = terms.signal ?? AbortSignal.timeout(node.timeout);
+      const outcome = await new Payment(node, journal, key, action, args, { ...terms }, signal).run();
+      const { failure, reason = "" } = outcome.receipt;
+      if (failure) throw new SynodError("failed", `failed in block ${outcome.height}: ${failure}: ${reason}`, { outcome });
+      return outcome;
+    },
+
+    /**
+     * Runs an action on the newest state without signing or sending it. A failure is in the receipt.
+     * @param {{address: string}} key @param {string} action @param {Args} args @param {Terms} terms
+     * @returns {Promise<{height: number, receipt: Receipt, work: number, space: number}>}
+     */
+    async simulate(key, action, args, terms = {}) {
+      const schema = await node.schema();
+      const account = await node.get(`/account/${checkedBytes(key.address, "sender", 32)}`);
+      const expires = randomExpiry(schema, terms) || terms.expires;
+      const content = txContent(schema, key.address, action, args, { ...terms, expires, nonce: account.next_nonce ?? 0 });
+      return node.request("/simulate", undefined, content + cborString(""));
+    },
+
+    /** Returns a balance in the newest state, which may not be final. @param {string} address */
+    async balance(address) {
+      const account = await node.get(`/account/${checkedBytes(address, "address", 32)}`);
+      return BigInt(account.balance ?? 0);
+    },
+
+    /**
+     * Returns a table's entry in the newest state, or undefined. Without a key, table is any query
+     * of the formats page, and the result is its JSON.
+     * @param {string} table @param {unknown} [key] @returns {Promise<any>}
+     */
+    async query(table, key) {
+      /** @param {string} query */
+      const ask = (query) => node.get(`/query/${encodeURIComponent(query)}`).then(({ value }) => parseJSON(value), (error) => {
+        if (error.status !== 404 || !error.message.includes("has no value")) throw error;
+      });
+      if (arguments.length === 1) return ask(table);
+      const { types, table_types: tables = [] } = await node.schema();
+      const type = tables.find(({ name }) => name === table);
+      need(type, `unknown table "${table}"; the chain has ${tables.map(({ name }) => name).join(", ")}`);
+      const hex = await ask(`${table}@hex@/${encodeKey(types, type.key, key)}`);
+      return hex === undefined ? undefined : decodeOneOf(types, [type.value, ...type.other_values ?? []], hex);
+    },
+
+    /**
+     * Yields each final block from a height on, and waits for more. It throws rather than skip one.
+     * @param {number} from @param {{prev?: string, signal?: AbortSignal}} options prev is the hash of the block before.
+     * @returns {AsyncGenerator<Block, void>}
+     */
+    async *blocks(from = 1, { prev = from === 1 ? node.genesis : undefined, signal } = {}) {
+      need(Number.isSafeInteger(from) && from >= 1, `from is ${from}; want a number of at least 1`);
+      for (;;) {
+        const blocks = await node.finalBlocks(from, signal);
+        for (const block of blocks) {
+          signal?.throwIfAborted();
+          if (prev && block.prev !== prev) throw new SynodError("gap", `block ${from} follows ${block.prev}, want ${prev}`);
+          prev = block.hash;
+          from++;
+          yield block;
+        }
+        if (blocks.length === 0) await node.pause();
+      }
+    },
+  };
+}

@@ -1,0 +1,91 @@
+// Requests to a node, and checks of its answers.
+
+/** @import { Block, Options, Schema } from "./types.js" */
+import { need, SynodError } from "./errors.js";
+import { parseJSON } from "./integers.js";
+
+/** The HTTP routes of one node. */
+export class Connection {
+  /** @param {string | URL} url @param {Options} options */
+  constructor(url, options) {
+    this.url = String(url).replace(/\/+$/, "");
+    this.genesis = options.genesis;
+    this.timeout = options.timeout ?? 120_000;
+    this.poll = options.poll ?? 250;
+    this.fetch = (options.fetch ?? fetch).bind(globalThis);
+  }
+
+  /** Gets path, or posts tx to it. @param {string} path @param {AbortSignal} [signal] @param {string} [tx] */
+  async request(path, signal, tx, headers = {}) {
+    signal?.throwIfAborted();
+    const post = { method: "POST", body: JSON.stringify({ tx }), headers: { "Content-Type": "application/json", ...headers } };
+    const attempt = new AbortController();
+    const abort = () => attempt.abort();
+    const timer = setTimeout(abort, Math.min(this.timeout, 30_000));
+    signal?.addEventListener("abort", abort);
+    let response, body;
+    try {
+      response = await this.fetch(this.url + path, { ...(tx ? post : {}), signal: attempt.signal });
+      body = parseJSON(await response.text());
+    } catch (cause) {
+      signal?.throwIfAborted();
+      throw new SynodError("unavailable", `${this.url}${path}: ${response ? `status ${response.status}: ` : ""}${cause}`, { cause });
+    } finally {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
+    }
+    if (response.ok) return body;
+    const { status } = response;
+    const temporary = status >= 500 || status === 408 || status === 429;
+    throw new SynodError(temporary ? "unavailable" : "refused", body?.error ?? `status ${status}`, { status });
+  }
+
+  /** Gets path, and tries again while the node is unavailable. @param {string} path @param {AbortSignal} [signal] */
+  async get(path, signal) {
+    const deadline = Date.now() + this.timeout;
+    for (;;) {
+      try {
+        return await this.request(path, signal);
+      } catch (/** @type {any} */ error) {
+        if (error?.code !== "unavailable" || Date.now() >= deadline) throw error;
+      }
+      await this.pause();
+    }
+  }
+
+  pause() {
+    return new Promise((resolve) => setTimeout(resolve, this.poll));
+  }
+
+  /** Checks an answer of /ledger. The first one fixes the chain. @param {Schema} schema */
+  checkSchema(schema) {
+    need(schema.actions, `${this.url} serves no schema; want a kvledger chain on Synod v0.4.0 or later`);
+    this.genesis ??= schema.genesis;
+    need(schema.genesis === this.genesis, `the node has genesis ${schema.genesis}, want ${this.genesis}`);
+    return schema;
+  }
+
+  /** @param {AbortSignal} [signal] */
+  async schema(signal) {
+    return this.checkSchema(await this.get("/ledger", signal));
+  }
+
+  /** Returns the next final blocks, if any. @param {number} from @param {AbortSignal} [signal] */
+  async finalBlocks(from, signal) {
+    const page = await this.get(`/chain?from=${from}&limit=100`, signal);
+    if (page.oldest > from) throw new SynodError("gap", `block ${from} is pruned; the node's oldest is ${page.oldest}`);
+    const blocks = /** @type {Block[]} */ (page.blocks ?? []).filter((block) => block.height <= page.final);
+    for (const [i, block] of blocks.entries()) {
+      if (block.height !== from + i) throw new SynodError("gap", `got block ${block.height}, want ${from + i}`);
+      block.events ??= [];
+      block.transfers ??= [];
+      for (const transfer of block.transfers) {
+        if (!transfer.tx_receipt) throw new SynodError("gap", `block ${block.height} lacks the receipt of ${transfer.hash}`);
+        for (const [name, value] of Object.entries(transfer)) {
+          if (typeof value === "number") transfer[name] = BigInt(value);
+        }
+      }
+    }
+    return blocks;
+  }
+}

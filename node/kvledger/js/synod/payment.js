@@ -1,0 +1,237 @@
+// Takes one payment into a final block, exactly once.
+
+/** @import { Args, Journal, Key, Outcome, Schema, SendOptions } from "./types.js" */
+/** @import { Connection } from "./connection.js" */
+import { checkedBytes, sha256, toHex, utf8 } from "./bytes.js";
+import { need, SynodError } from "./errors.js";
+import { checkedInteger } from "./integers.js";
+import { Nonces } from "./journal.js";
+import { locked } from "./lock.js";
+import { randomExpiry, signTransaction, txContent } from "./transaction.js";
+
+/** A payment looks for a missing earlier nonce once in this many polls. */
+const pollsPerGapCheck = 8;
+
+/**
+ * Hashes arguments without a schema, so that a payment is recognised after an upgrade.
+ * @param {string} action @param {Args} args
+ */
+function fingerprint(action, args) {
+  return sha256(utf8(JSON.stringify([action, args], (_, value) => {
+    if (value instanceof Uint8Array) return toHex(value);
+    if (typeof value === "bigint" || typeof value === "number") return String(value);
+    if (!value || typeof value !== "object" || Array.isArray(value)) return value;
+    return Object.fromEntries(Object.keys(value).sort().map((name) => [name, value[name]]));
+  })));
+}
+
+/**
+ * One call of send. A payment keeps its nonce until a final block has spent it or passed its expiry. Each
+ * signed form is journalled before it leaves, so at most one of them runs.
+ */
+export class Payment {
+  /** What the journal holds of the payment. */
+  entry = {
+    fingerprint: "",
+    nonce: 0,
+    searchFrom: 1, // No earlier block has spent the nonce.
+    randomExpiry: 0,
+    lastExpiry: 0, // No form can run after this Unix time.
+    tx: "", // This is the newest signed form.
+    hashes: /** @type {string[]} */ ([]),
+    outcome: /** @type {Outcome | undefined} */ (undefined),
+  };
+  mayRun = true; // Until the journal is read, an earlier call may have sent it.
+  lastAnswer = "none";
+  gap = ""; // This tells of a missing earlier nonce.
+
+  /**
+   * @param {Connection} node @param {Journal} journal @param {Key} key @param {string} action
+   * @param {Args} args @param {SendOptions} terms @param {AbortSignal} signal
+   */
+  constructor(node, journal, key, action, args, terms, signal) {
+    this.node = node;
+    this.journal = journal;
+    this.key = key;
+    this.action = action;
+    this.args = structuredClone(args);
+    this.terms = terms;
+    this.signal = signal;
+    this.sender = checkedBytes(key.address, "sender", 32);
+    this.account = `synod/${node.genesis}/${this.sender}`;
+    this.nonces = new Nonces(journal, this.account);
+    this.name = "";
+  }
+
+  async run() {
+    const { id } = this.terms;
+    this.entry.fingerprint = await fingerprint(this.action, this.args);
+    this.name = id ? `${this.account}/id/${id}` : `${this.account}/open/${this.entry.fingerprint}`;
+    try {
+      return await locked(this.name, this.signal, () => this.complete());
+    } catch (/** @type {any} */ cause) {
+      if (!this.mayRun) throw cause;
+      throw new SynodError("pending", `the payment may still run, so repeat the call: ${cause?.message} ` +
+        `(the node's last answer: ${this.lastAnswer}${this.gap})`, { cause });
+    }
+  }
+
+  async complete() {
+    const stored = JSON.parse(await this.journal.getItem(this.name) ?? "null");
+    this.mayRun = stored?.fingerprint === this.entry.fingerprint;
+    need(!stored || this.mayRun, `the id "${this.terms.id}" belongs to another payment`);
+    this.entry = stored ?? this.entry;
+    if (this.entry.outcome) return this.entry.outcome;
+    for (let resumed = this.mayRun; ; resumed = false) {
+      if (!resumed) await locked(this.account, this.signal, () => this.begin());
+      const outcome = await this.waitForNonce(resumed);
+      await this.nonces.markSpent(this.entry.nonce);
+      const ours = this.entry.hashes.includes(outcome.hash);
+      await this.close(ours ? outcome : undefined);
+      if (ours) return outcome;
+    }
+  }
+
+  /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
+  async close(outcome) {
+    await this.nonces.setHolder(this.entry.nonce, this.name, false);
+    if (outcome && this.terms.id) {
+      await this.journal.setItem(this.name, JSON.stringify({ fingerprint: this.entry.fingerprint, outcome }));
+    } else {
+      await this.journal.removeItem(this.name);
+    }
+    this.entry.hashes = [];
+    this.entry.tx = "";
+    this.entry.lastExpiry = 0;
+    this.mayRun = false;
+  }
+
+  /** Takes a nonce and makes the first attempt, the only one whose refusal proves anything. */
+  async begin() {
+    const schema = await this.node.schema(this.signal);
+    const account = await this.node.get(`/account/${this.sender}`, this.signal);
+    this.entry.nonce = Math.max(account.next_nonce ?? 0, await this.nonces.floor());
+    this.entry.searchFrom = (account.final ?? 0) + 1;
+    this.entry.randomExpiry = randomExpiry(schema, this.terms);
+    while (!await this.sign(schema)) this.entry.nonce++;
+    const unique = this.entry.randomExpiry !== 0;
+    const error = await this.post(this.entry.tx, unique ? {} : { "If-None-Match": "*" });
+    if (!error) return;
+    if (error.status === 412 || error.message.startsWith("included")) {
+      if (!unique) throw new Error("a proxy or another wallet has sent the same bytes, which run once");
+      return;
+    }
+    // These refusals can also answer a request that a proxy has repeated.
+    if (/^(kvledger: wrong|mempool: replacement)/.test(error.message)) return;
+    if (error.status === 400 && await this.nextNonce() > this.entry.nonce) return;
+    if (error.status === 400 || error.status === 413) await this.close();
+    if (error.code === "refused") throw error;
+  }
+
+  /** @returns {Promise<number>} */
+  async nextNonce() {
+    const account = await this.node.get(`/account/${this.sender}`, this.signal);
+    return account.next_nonce ?? 0;
+  }
+
+  /** Sends an earlier payment again if the node lacks it. Its caller may have given up, and this one cannot run before it. */
+  async fillGap() {
+    const next = await this.nextNonce();
+    this.gap = "";
+    if (next >= this.entry.nonce) return;
+    this.gap = `; nonce ${this.entry.nonce} waits for nonce ${next}, which the key's next new payment takes`;
+    // The lock keeps out a payment whose first attempt may yet be refused.
+    await locked(this.account, this.signal, async () => {
+      for (const { tx } of await this.nonces.holders(next)) await this.post(tx);
+    });
+  }
+
+  /**
+   * Signs and journals the payment if its version or terms are new. It returns false if the result
+   * may belong to an equal payment. The caller holds the account's lock.
+   * @param {Schema} schema
+   */
+  async sign(schema) {
+    const { entry } = this;
+    const expires = checkedInteger(this.terms.expires ?? 0, "expires", "int") || entry.randomExpiry;
+    const terms = { ...this.terms, nonce: entry.nonce, expires };
+    if (entry.tx.startsWith(txContent(schema, this.sender, this.action, this.args, terms))) return true;
+    const { tx, hash } = await signTransaction(schema, this.key, this.action, this.args, terms);
+    const holders = await this.nonces.holders(entry.nonce);
+    if (holders.some(({ name, hashes }) => name !== this.name && hashes.includes(hash))) {
+      await this.post(tx); // The node may lack it, and later nonces would wait for it.
+      return false;
+    }
+    if (entry.nonce < await this.nonces.floor()) return false;
+    entry.tx = tx;
+    entry.lastExpiry = Math.max(entry.lastExpiry, Number(expires) || Number.MAX_SAFE_INTEGER);
+    entry.hashes = [...entry.hashes.filter((other) => other !== hash), hash];
+    await this.nonces.setHolder(entry.nonce, this.name, true);
+    await this.journal.setItem(this.name, JSON.stringify(entry));
+    this.mayRun = true;
+    return true;
+  }
+
+  /** Submits tx once, and returns the error if there is one. @param {string} tx */
+  async post(tx, headers = {}) {
+    try {
+      await this.node.request("/tx", this.signal, tx, headers);
+      this.lastAnswer = "accepted";
+    } catch (error) {
+      if (!(error instanceof SynodError)) throw error;
+      this.lastAnswer = error.message;
+      return error;
+    }
+  }
+
+  /**
+   * Returns the final transaction that has spent the nonce, which may be that of another payment.
+   * @param {boolean} resend Whether to offer the terms of this call even if an earlier form is pending.
+   * @returns {Promise<Outcome>}
+   */
+  async waitForNonce(resend) {
+    for (let polls = 1; ; polls++) {
+      if (polls > 1) await this.node.pause();
+      const hash = this.entry.hashes[this.entry.hashes.length - 1];
+      const status = await this.node.get(`/tx/${hash}`, this.signal).catch((error) => {
+        if (error?.status !== 404) throw error;
+        return { hash, stage: "unknown" };
+      });
+      const { stage, final, block, receipt } = status;
+      this.terms.onStatus?.(status);
+      if (final && receipt) return { hash, height: block.height, receipt };
+      if (stage !== "included" && polls % pollsPerGapCheck === 0) await this.fillGap();
+      if (!resend && !final && ["queued", "pending", "included"].includes(stage)) continue;
+      resend = false;
+      try {
+        const schema = await this.node.schema(this.signal);
+        await locked(this.account, this.signal, () => this.sign(schema));
+      } catch (error) {
+        // The arguments may not suit a new version, although an earlier form has run.
+        const outcome = await this.search();
+        if (outcome) return outcome;
+        throw error;
+      }
+      const refusal = await this.post(this.entry.tx);
+      const outcome = refusal && await this.search();
+      if (outcome) return outcome;
+    }
+  }
+
+  /** Looks for the nonce in the blocks that are final now. */
+  async search() {
+    for (;;) {
+      const blocks = await this.node.finalBlocks(this.entry.searchFrom, this.signal);
+      if (blocks.length === 0) return undefined;
+      for (const { height, time, transfers } of blocks) {
+        const tx = transfers.find(({ from, nonce }) => from === this.sender && nonce === BigInt(this.entry.nonce));
+        if (tx) return { hash: tx.hash, height, receipt: tx.tx_receipt };
+        if (Math.floor(Date.parse(time) / 1000) > this.entry.lastExpiry) {
+          await this.close();
+          throw new SynodError("refused", `the payment has expired before block ${height}, and has not run`);
+        }
+        this.entry.searchFrom = height + 1;
+      }
+    }
+  }
+}

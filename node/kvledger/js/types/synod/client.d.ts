@@ -1,0 +1,55 @@
+/** @typedef {Awaited<ReturnType<typeof connect>>} Client */
+/**
+ * Returns a client of the node at url, on either of its ports. It fails at once if the node is down.
+ * @param {string | URL} url @param {Options} options
+ */
+export function connect(url: string | URL, options?: Options): Promise<{
+    /** Returns the schema of the version in force. */
+    schema: () => Promise<import("./types.js").Schema>;
+    /**
+     * Sends an action and waits until it is final. All calls with one key and id are one payment.
+     * Without an id, a call continues an equal one that has ended as "pending" or was interrupted.
+     * @param {Key} key @param {string} action @param {Args} args
+     * @param {SendOptions} terms @returns {Promise<Outcome>}
+     */
+    send(key: Key, action: string, args: Args, terms?: SendOptions): Promise<Outcome>;
+    /**
+     * Runs an action on the newest state without signing or sending it. A failure is in the receipt.
+     * @param {{address: string}} key @param {string} action @param {Args} args @param {Terms} terms
+     * @returns {Promise<{height: number, receipt: Receipt, work: number, space: number}>}
+     */
+    simulate(key: {
+        address: string;
+    }, action: string, args: Args, terms?: Terms): Promise<{
+        height: number;
+        receipt: Receipt;
+        work: number;
+        space: number;
+    }>;
+    /** Returns a balance in the newest state, which may not be final. @param {string} address */
+    balance(address: string): Promise<bigint>;
+    /**
+     * Returns a table's entry in the newest state, or undefined. Without a key, table is any query
+     * of the formats page, and the result is its JSON.
+     * @param {string} table @param {unknown} [key] @returns {Promise<any>}
+     */
+    query(table: string, key?: unknown, ...args: any[]): Promise<any>;
+    /**
+     * Yields each final block from a height on, and waits for more. It throws rather than skip one.
+     * @param {number} from @param {{prev?: string, signal?: AbortSignal}} options prev is the hash of the block before.
+     * @returns {AsyncGenerator<Block, void>}
+     */
+    blocks(from?: number, { prev, signal }?: {
+        prev?: string;
+        signal?: AbortSignal;
+    }): AsyncGenerator<Block, void>;
+}>;
+export type Client = Awaited<ReturnType<typeof connect>>;
+import type { Options } from "./types.js";
+import type { Key } from "./types.js";
+import type { Args } from "./types.js";
+import type { SendOptions } from "./types.js";
+import type { Outcome } from "./types.js";
+import type { Terms } from "./types.js";
+import type { Receipt } from "./types.js";
+import type { Block } from "./types.js";

@@ -1,0 +1,24 @@
+/** The HTTP routes of one node. */
+export class Connection {
+    /** @param {string | URL} url @param {Options} options */
+    constructor(url: string | URL, options: Options);
+    url: string;
+    genesis: string | undefined;
+    timeout: number;
+    poll: number;
+    fetch: typeof fetch;
+    /** Gets path, or posts tx to it. @param {string} path @param {AbortSignal} [signal] @param {string} [tx] */
+    request(path: string, signal?: AbortSignal, tx?: string, headers?: {}): Promise<any>;
+    /** Gets path, and tries again while the node is unavailable. @param {string} path @param {AbortSignal} [signal] */
+    get(path: string, signal?: AbortSignal): Promise<any>;
+    pause(): Promise<any>;
+    /** Checks an answer of /ledger. The first one fixes the chain. @param {Schema} schema */
+    checkSchema(schema: Schema): Schema;
+    /** @param {AbortSignal} [signal] */
+    schema(signal?: AbortSignal): Promise<Schema>;
+    /** Returns the next final blocks, if any. @param {number} from @param {AbortSignal} [signal] */
+    finalBlocks(from: number, signal?: AbortSignal): Promise<Block[]>;
+}
+import type { Schema } from "./types.js";
+import type { Block } from "./types.js";
+import type { Options } from "./types.js";

@@ -1,0 +1,20 @@
+/** @param {unknown} condition @param {string} message @returns {asserts condition} */
+export function need(condition: unknown, message: string): asserts condition;
+/** @import { Outcome } from "./types.js" */
+/** After the code "pending", a payment may have run or may still run. The README lists all codes. */
+export class SynodError extends Error {
+    /**
+     * @param {"invalid" | "refused" | "failed" | "pending" | "gap" | "unavailable"} code
+     * @param {string} message
+     * @param {{cause?: unknown, status?: number, outcome?: Outcome}} details
+     */
+    constructor(code: "invalid" | "refused" | "failed" | "pending" | "gap" | "unavailable", message: string, details?: {
+        cause?: unknown;
+        status?: number;
+        outcome?: Outcome;
+    });
+    code: "invalid" | "refused" | "failed" | "pending" | "gap" | "unavailable";
+    status: number | undefined;
+    outcome: Outcome | undefined;
+}
+import type { Outcome } from "./types.js";

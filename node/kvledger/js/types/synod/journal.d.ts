@@ -1,0 +1,26 @@
+/** @type {Journal} */
+export const memoryJournal: Journal;
+/** The nonces of one account in a journal: which are spent, and which payments hold the others. */
+export class Nonces {
+    /** @param {Journal} journal @param {string} account The prefix of its items. */
+    constructor(journal: Journal, account: string);
+    journal: Journal;
+    account: string;
+    /** Returns the nonce below which final blocks have spent all. */
+    floor(): Promise<number>;
+    /** @param {number} nonce */
+    markSpent(nonce: number): Promise<unknown>;
+    /** Records whether the named payment holds a nonce. @param {number} nonce @param {string} name @param {boolean} holds */
+    setHolder(nonce: number, name: string, holds: boolean): Promise<unknown>;
+    /**
+     * Returns the open payments that have signed with a nonce.
+     * @param {number} nonce @returns {Promise<{name: string, tx: string, hashes: string[]}[]>}
+     */
+    holders(nonce: number): Promise<{
+        name: string;
+        tx: string;
+        hashes: string[];
+    }[]>;
+    #private;
+}
+import type { Journal } from "./types.js";

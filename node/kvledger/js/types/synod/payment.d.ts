@@ -1,0 +1,75 @@
+/**
+ * One call of send. A payment keeps its nonce until a final block has spent it or passed its expiry. Each
+ * signed form is journalled before it leaves, so at most one of them runs.
+ */
+export class Payment {
+    /**
+     * @param {Connection} node @param {Journal} journal @param {Key} key @param {string} action
+     * @param {Args} args @param {SendOptions} terms @param {AbortSignal} signal
+     */
+    constructor(node: Connection, journal: Journal, key: Key, action: string, args: Args, terms: SendOptions, signal: AbortSignal);
+    /** What the journal holds of the payment. */
+    entry: {
+        fingerprint: string;
+        nonce: number;
+        searchFrom: number;
+        randomExpiry: number;
+        lastExpiry: number;
+        tx: string;
+        hashes: string[];
+        outcome: Outcome | undefined;
+    };
+    mayRun: boolean;
+    lastAnswer: string;
+    gap: string;
+    node: Connection;
+    journal: Journal;
+    key: Key;
+    action: string;
+    args: Args;
+    terms: SendOptions;
+    signal: AbortSignal;
+    sender: string;
+    account: string;
+    nonces: Nonces;
+    name: string;
+    run(): Promise<Outcome>;
+    complete(): Promise<Outcome>;
+    /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
+    close(outcome?: Outcome): Promise<void>;
+    /** Takes a nonce and makes the first attempt, the only one whose refusal proves anything. */
+    begin(): Promise<void>;
+    /** @returns {Promise<number>} */
+    nextNonce(): Promise<number>;
+    /** Sends an earlier payment again if the node lacks it. Its caller may have given up, and this one cannot run before it. */
+    fillGap(): Promise<void>;
+    /**
+     * Signs and journals the payment if its version or terms are new. It returns false if the result
+     * may belong to an equal payment. The caller holds the account's lock.
+     * @param {Schema} schema
+     */
+    sign(schema: Schema): Promise<boolean>;
+    /** Submits tx once, and returns the error if there is one. @param {string} tx */
+    post(tx: string, headers?: {}): Promise<SynodError | undefined>;
+    /**
+     * Returns the final transaction that has spent the nonce, which may be that of another payment.
+     * @param {boolean} resend Whether to offer the terms of this call even if an earlier form is pending.
+     * @returns {Promise<Outcome>}
+     */
+    waitForNonce(resend: boolean): Promise<Outcome>;
+    /** Looks for the nonce in the blocks that are final now. */
+    search(): Promise<{
+        hash: string;
+        height: number;
+        receipt: import("./types.js").Receipt;
+    } | undefined>;
+}
+import type { Outcome } from "./types.js";
+import type { Connection } from "./connection.js";
+import type { Journal } from "./types.js";
+import type { Key } from "./types.js";
+import type { Args } from "./types.js";
+import type { SendOptions } from "./types.js";
+import { Nonces } from "./journal.js";
+import type { Schema } from "./types.js";
+import { SynodError } from "./errors.js";

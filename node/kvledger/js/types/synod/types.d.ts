@@ -1,0 +1,114 @@
+export type Bytes = Uint8Array<ArrayBuffer>;
+/**
+ * A number must be a safe integer, and text decimal.
+ */
+export type Integer = bigint | number | string;
+export type Field = {
+    name: string;
+    type: string;
+    int_key?: number;
+    omit?: string;
+    flag?: string;
+    help?: string;
+    default?: string;
+    own_text?: boolean;
+};
+export type Type = {
+    kind: string;
+    bits?: number;
+    length?: number;
+    key?: string;
+    elem?: string;
+    fields?: Field[];
+};
+export type Types = Record<string, Type>;
+export type Schema = {
+    genesis: string;
+    version: number;
+    rules: number;
+    default_fee: Integer;
+    types: Types;
+    actions: {
+        name: string;
+        help?: string;
+        type: string;
+    }[];
+    table_types?: {
+        name: string;
+        key: string;
+        value: string;
+        other_values?: string[];
+    }[];
+};
+export type Key = {
+    address: string;
+    sign(message: Bytes): Promise<Uint8Array>;
+};
+/**
+ * The fields of an action, by their names in the schema.
+ */
+export type Args = Record<string, unknown>;
+export type Terms = {
+    fee?: Integer;
+    budget?: Integer;
+    expires?: Integer;
+};
+export type LedgerEvent = {
+    kind: string;
+    values?: string[];
+    hex?: string[];
+};
+export type Receipt = {
+    failure?: string;
+    reason?: string;
+    events?: LedgerEvent[];
+};
+export type Outcome = {
+    hash: string;
+    height: number;
+    receipt: Receipt;
+};
+export type TxStatus = {
+    hash: string;
+    stage: string;
+    block?: {
+        height: number;
+    };
+    final?: boolean;
+    receipt?: Receipt;
+    reason?: string;
+};
+export type SendOptions = Terms & {
+    id?: string;
+    signal?: AbortSignal;
+    onStatus?(status: TxStatus): void;
+};
+export type Transfer = {
+    hash: string;
+    action: string;
+    from?: string;
+    nonce?: bigint;
+    fee?: bigint;
+    tx_receipt: Receipt;
+    [flag: string]: unknown;
+};
+export type Block = {
+    height: number;
+    hash: string;
+    prev: string;
+    time: string;
+    events: LedgerEvent[];
+    transfers: Transfer[];
+};
+export type Journal = {
+    getItem(name: string): string | null | undefined | Promise<string | null | undefined>;
+    setItem(name: string, value: string): unknown;
+    removeItem(name: string): unknown;
+};
+export type Options = {
+    genesis?: string;
+    journal?: Journal;
+    timeout?: number;
+    poll?: number;
+    fetch?: typeof fetch;
+};
