@@ -53,6 +53,15 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	p.shows("#page td[data-label=Time]", "UTC")
 	p.screenshot("proposers")
 
+	// The server reads a type's own text form, in which "5" need not be encoded as 5.
+	require.Equal(t, "sendWithFlags 1.50", p.MustEval(`async () => {
+		const { inputsOf } = await import("/overview/wallet.js");
+		const types = { coins: { kind: "uint", bits: 64 }, tip: { kind: "struct", fields: [{ name: "Sum", type: "coins", own_text: true }] } };
+		const network = { actions: [{ name: "tip", fields: [{ name: "sum", example: "1.50" }] }] };
+		const { send, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "tip", type: "tip" }] } }, "tip", []);
+		return send.name + " " + inputs[0].read();
+	}`).Str())
+
 	// The vectors have a field of every kind.
 	require.Empty(t, p.MustEval(`async (text) => {
 		const { schemaInput } = await import("/overview/fields.js");

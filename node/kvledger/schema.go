@@ -55,6 +55,7 @@ func addFlags(args reflect.Type, fields []spec.TypeField) {
 	for i, f := range encodedFields(args) {
 		if len(f.Index) == 1 && f.IsExported() {
 			fields[i].Flag = flagFor(f.StructField).Name
+			fields[i].OwnText = hasOwnText(f.Type)
 		}
 		fields[i].Help = f.Tag.Get("help")
 		fields[i].Default = f.Tag.Get("default")

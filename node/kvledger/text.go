@@ -5,9 +5,13 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"fmt"
+	"math/big"
 	"reflect"
 	"strings"
+	"time"
 
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node/kvledger/internal/valuecodec"
 )
 
@@ -64,6 +68,17 @@ func formatText(v reflect.Value) string {
 type textual interface {
 	encoding.TextMarshaler
 	encoding.TextUnmarshaler
+}
+
+// hasOwnText reports whether a type has a text form that does not follow from its kind in the schema.
+func hasOwnText(t reflect.Type) bool {
+	switch reflect.New(t).Interface().(type) {
+	case *sign.PublicKey, *chain.Hash, *time.Time, *big.Int:
+		return false
+	case textual:
+		return true
+	}
+	return false
 }
 
 func isBytes(t reflect.Type) bool {

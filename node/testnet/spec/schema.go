@@ -50,4 +50,5 @@ type TypeField struct {
 	Flag    string `json:"flag,omitempty"`
 	Help    string `json:"help,omitempty"`
 	Default string `json:"default,omitempty"`
+	OwnText bool   `json:"own_text,omitempty"` // the flag takes a text form that the Go type defines
 }

@@ -74,7 +74,7 @@ export async function sendWithModule({ through, node, from, action, args, fee })
   }
 }
 
-/** Lets the server encode the transaction of a ledger without a schema. @param {Order} order */
+/** Lets the server encode a transaction from the text of its flags. @param {Order} order */
 export async function sendWithFlags({ through, node, from, action, args }) {
   const id = crypto.randomUUID();
   newest = id;

@@ -8,7 +8,7 @@ import { sendWithFlags, sendWithModule, showError } from "./send.js";
 /** The description of the ledger that the form was built from. */
 let builtFrom = "";
 
-/** Like schemaInput, for a ledger without a schema. @param {Field} field @param {NamedAccount[]} accounts */
+/** Like schemaInput, for text that the server reads. @param {Field} field @param {NamedAccount[]} accounts */
 function flagInput({ name, help, kind, default: preset, example }, accounts) {
   const input = /** @type {HTMLInputElement} */ (html("input", {
     "data-field": name, title: help, placeholder: preset, required: !preset && "", list: kind === "address" && "accounts",
@@ -18,13 +18,14 @@ function flagInput({ name, help, kind, default: preset, example }, accounts) {
 }
 
 /** @param {World} world @param {string} action @param {NamedAccount[]} accounts */
-function inputsOf({ ledger, network }, action, accounts) {
+export function inputsOf({ ledger, network }, action, accounts) {
   const { types = {}, actions = [] } = ledger;
   const type = actions.find(({ name }) => name === action)?.type;
   const fields = type && types[type].fields; // An action with an encoding of its own has none.
-  if (!fields) {
-    const flags = network.actions?.find(({ name }) => name === action)?.fields ?? [];
-    return { inputs: flags.map((flag) => flagInput(flag, accounts)), send: sendWithFlags };
+  const flags = network.actions?.find(({ name }) => name === action)?.fields;
+  // Only the server can read a Go type's own text form.
+  if (!fields || (flags && fields.some((field) => field.own_text))) {
+    return { inputs: (flags ?? []).map((flag) => flagInput(flag, accounts)), send: sendWithFlags };
   }
   const fee = flagInput({ name: "fee", help: "higher fees go first", kind: "number", default: String(ledger.default_fee) }, accounts);
   return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, send: sendWithModule };
