@@ -185,7 +185,8 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 	if err != nil {
 		return fmt.Errorf("--rpc: %w", err)
 	}
-	o.log.Info("listening", "rpc", "http://"+listener.Addr().String(), "p2p", strings.Join(network.Addrs(), ","), "version", process.Version())
+	o.log.Info("listening", "rpc", "http://"+listener.Addr().String(), "p2p", strings.Join(network.Addrs(), ","))
+	o.log.Info("the node is starting", "version", process.Version())
 	defer o.log.Info("the node is stopping")
 	s.Go("rpc", func(ctx context.Context) error {
 		server := &http.Server{Handler: node.Handler(), ReadTimeout: requestTimeout, WriteTimeout: requestTimeout}
