@@ -53,6 +53,13 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	p.shows("#page td[data-label=Time]", "UTC")
 	p.screenshot("proposers")
 
+	// Raft and Zab fire these rules on healthy blocks.
+	require.NotRegexp(t, "data loss|Timeout", p.MustEval(`async () => {
+		const { describe } = await import("/timeline/steps.js");
+		const steps = [{ kind: "rule", name: "data loss: servers with a log" }, { kind: "timeout", name: "Timeout of learners" }];
+		return steps.map((step) => describe(step, {})).join();
+	}`).Str())
+
 	// The server reads a type's own text form, in which "5" need not be encoded as 5.
 	require.Equal(t, "sendWithFlags 1.50", p.MustEval(`async () => {
 		const { inputsOf } = await import("/overview/wallet.js");

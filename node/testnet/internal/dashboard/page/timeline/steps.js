@@ -20,6 +20,15 @@ export function toneOf({ kind, name }) {
 const ruleLabels = new Map([
   ["L34 prevotes differ", "L34 start prevote timer"],
   ["L47 precommits differ", "L47 start precommit timer"],
+  ["data loss: announce servers with a log", "announce servers with a log"],
+  ["data loss: servers with a log", "note servers with a log"],
+  ["data loss: candidate without a log", "answer a candidate without a log"],
+  ["data loss: suspect", "recall acknowledged entries"],
+  ["data loss: note a rejection", "note a rejection"],
+  ["data loss: acknowledged entries", "check acknowledged entries"],
+  ["Timeout: send PING", "send PING"],
+  ["Timeout: answer PING", "answer PING"],
+  ["Timeout of learners", "check the learners"],
 ]);
 
 /** @param {string} name */
@@ -36,7 +45,7 @@ export function describe(step, { self }) {
   const { kind, name, member, round = 0, detail } = step;
   if (isMessage(step)) return member === self ? `sent ${name}, round ${round}` : `received ${name} of ${member}, round ${round}`;
   if (kind === "rule") return `fired ${ruleLabel(name)}`;
-  if (kind === "timeout") return `fired ${name}, as ${detail} expired`;
+  if (kind === "timeout") return `fired ${ruleLabel(name)}, as ${detail} expired`;
   if (kind === "block") return `${name} ${detail ? `block ${short(detail)}` : "a later block"}`;
   if (name === "round") return `entered round ${round}${member ? `, led by ${member}` : ""}`;
   return [hostEvents.get(name) ?? name, member, detail].filter(Boolean).join(": ");
