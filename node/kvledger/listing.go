@@ -80,7 +80,7 @@ func openListed(c *Context, s schema) entries {
 	case d.unlisted != nil:
 		d.unlisted[s.name] = true
 	default:
-		t.badEncoding("App.Tables does not list it with these types", fmt.Errorf("Table[%v, %v]", s.key, s.value))
+		t.badEncoding("App.Tables does not list it with these types", fmt.Errorf("kvledger.Table[%v, %v]", s.key, s.value))
 	}
 	return t
 }
