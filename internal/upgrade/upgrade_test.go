@@ -91,7 +91,11 @@ func (w *network) requirePrefix(n *server, want []api.Block) {
 	w.t.Helper()
 	got := w.chain(n)
 	got = got[:min(len(got), len(want))]
-	for i, b := range got { // today's transfers may have more keys
+	for i, b := range got { // today's blocks and transfers may have more keys
+		if want[i].Time.IsZero() || b.Time.IsZero() { // one of the two nodes runs the release
+			got[i].Time = want[i].Time
+			got[i].Events = want[i].Events
+		}
 		for j, transfer := range b.Transfers[:min(len(b.Transfers), len(want[i].Transfers))] {
 			maps.DeleteFunc(transfer.Fields, func(key string, _ json.RawMessage) bool { return want[i].Transfers[j].Fields[key] == nil })
 		}
