@@ -111,8 +111,8 @@ func (p *Params) weighs(members *consensus.Set) bool {
 }
 
 // drawsVoters reports whether a member needs a seat to vote.
-func (p *Params) drawsVoters(e host.Epoch) bool {
-	return p.samples(e.Members.Total()) && (e.Version == 0 || !p.weighs(e.Members))
+func (p *Params) drawsVoters(members *consensus.Set, version uint32) bool {
+	return p.samples(members.Total()) && (version == 0 || !p.weighs(members))
 }
 
 // threshold returns the seats that make a bundle.

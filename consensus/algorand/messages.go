@@ -104,7 +104,7 @@ func (p *protocol) checkVote(e host.Epoch, f rule.Fact[slot, vote]) error {
 		return err
 	}
 	var q seeds
-	if p.params.drawsVoters(e) {
+	if p.params.drawsVoters(e.Members, e.Version) {
 		q = p.currentSeeds(e)
 	}
 	return p.checkVoteWith(e, q, f)
@@ -116,7 +116,7 @@ func (p *protocol) checkVoteWith(e host.Epoch, q seeds, f rule.Fact[slot, vote])
 		err = fmt.Errorf("algorand: a vote in step %q; there are soft, cert, %d next steps, late, redo and down", s, p.params.NextSteps)
 	case (s < next || s >= late) && v.isBottom() != (s == down):
 		err = fmt.Errorf("algorand: a %v vote for %v", s, v)
-	case p.params.drawsVoters(e):
+	case p.params.drawsVoters(e.Members, e.Version):
 		_, err = p.checkCredential(e, q.tickets(), f.Slot, f.Author, f.Value.Credential)
 	case f.Value.Credential != credential{}:
 		err = fmt.Errorf("algorand: a vote has a credential, but a total weight of %d is not sampled", e.Members.Total())

@@ -44,7 +44,7 @@ type state struct {
 
 func newState(space *rule.Space, p *protocol, e host.Epoch) *state {
 	return &state{
-		protocol: p, epoch: e, sampled: p.params.samples(e.Members.Total()), drawn: p.params.drawsVoters(e),
+		protocol: p, epoch: e, sampled: p.params.samples(e.Members.Total()), drawn: p.params.drawsVoters(e.Members, e.Version),
 
 		round:       rule.Durable(space, "round", e.First),
 		period:      rule.Durable(space, "period", uint64(0)),

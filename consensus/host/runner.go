@@ -62,7 +62,7 @@ type shared struct {
 func (h *runner) begin(ctx context.Context, c *Config) (err error) {
 	e := h.epoch
 	h.report.beginEpoch(*e, env.Now(ctx))
-	h.report.SparseVotes = h.family.traits.SparseVotes != nil && h.family.traits.SparseVotes(*e)
+	h.report.SparseVotes = h.family.traits.SparseVotes != nil && h.family.traits.SparseVotes(e.Members, e.Version)
 	h.evidence.beginEpoch(e, h.gate)
 	h.pacemaker.advance(e.Applied, e.Members, e.thresholds.Witness)
 	h.bodies.BeginEpoch(e.Voting())
