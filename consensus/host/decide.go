@@ -33,7 +33,8 @@ type decider struct {
 
 	decides  map[uint64]Decide // of the rules
 	vouchers *consensus.Tally[chain.Hash]
-	next     *decisions.Decision // proved, and not yet applied
+	refused  *consensus.Tally[bool] // the members whose next decision did not verify
+	next     *decisions.Decision    // proved, and not yet applied
 }
 
 // catchUpHeightsMax is how far ahead a peer's decision may be.
@@ -117,11 +118,14 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 		return nil
 	}
 	d, err := c.family.decodeDecision(in.Raw)
-	if err == nil {
-		c.report.compareEra(d.Epoch)
-		err = c.family.verifyDecision(validatorsOf(c.log.Tip()), d, c.report.verify)
-	}
 	if err != nil {
+		return c.refuseDecision(ctx, in, err)
+	}
+	c.report.compareEra(d.Epoch)
+	if err := c.family.verifyDecision(validatorsOf(c.log.Tip()), d, c.report.verify); err != nil {
+		if diverged := c.countRefused(in.Member, d, err); diverged != nil {
+			return diverged
+		}
 		return c.refuseDecision(ctx, in, err)
 	}
 	for _, f := range d.Facts {
@@ -141,6 +145,30 @@ func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation 
 	}
 	c.report.blame(ctx, in.Peer, violation)
 	return nil
+}
+
+// countRefused returns ErrDiverged once too many members have sent a next decision that does not verify.
+// A replica whose application has computed other members can verify nothing that would show it the right state.
+func (c *decider) countRefused(sender consensus.ID, d *decisions.Decision, cause error) error {
+	tip := c.log.Tip()
+	member, known := tip.Members().Index(sender)
+	if !known || wire.Era(d.Epoch) != wire.Era(tip.Epoch) {
+		return nil
+	}
+	if c.refused == nil {
+		c.refused = consensus.NewTally[bool](tip.Members())
+	}
+	c.refused.Add(member, true)
+	if !c.yieldsTo(c.refused.Any()) {
+		return nil
+	}
+	return fmt.Errorf("%w: its members after height %d differ from those of a weight of %d out of %d: %v",
+		ErrDiverged, c.log.Height(), c.refused.Any(), tip.Members().Total(), cause)
+}
+
+// yieldsTo reports whether a correct member is among those who disagree, and this replica's side cannot be the larger one.
+func (c *decider) yieldsTo(dissent consensus.Weight) bool {
+	return dissent >= c.witness && dissent >= c.log.Tip().Members().Total()-dissent
 }
 
 // countVoucher accepts a decision without a proof once a correct member must have sent its bodies.
@@ -197,9 +225,8 @@ func (c *decider) checkFit(d *decisions.Decision) error {
 			return fmt.Errorf("%w: its state after height %d is %v, the quorum's is %v", ErrDiverged, b.Height-uint64(b.StateLag), state, b.State)
 		}
 	}
-	// This replica yields once a correct member disagrees and its own side cannot be the larger one.
 	dissent, total := c.family.shape.dissent(c.gate.Proposals(), c.bodies, c.log), c.log.Tip().Members().Total()
-	if dissent >= c.witness && dissent >= total-dissent {
+	if c.yieldsTo(dissent) {
 		return fmt.Errorf("%w: by height %d, its state differs from that of a weight of %d out of %d", ErrDiverged, c.log.Height(), dissent, total)
 	}
 	return nil
@@ -210,6 +237,7 @@ func (c *decider) applied() (own bool) {
 	_, own = c.decides[c.next.Height]
 	delete(c.decides, c.next.Height)
 	c.next, c.vouchers = nil, nil
+	c.refused = nil
 	return own
 }
 

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -39,6 +40,7 @@ type fetchedDecision struct {
 	height uint64
 	raw    []byte
 	from   *fetcher
+	member consensus.ID // that the sender has proved to be in its votes session, if any
 }
 
 func (g *gossip) nextHeight() uint64 { return max(g.seen.heights.last, g.catchUp.learned) + 1 }
@@ -97,6 +99,9 @@ func (g *gossip) fetchDecisions(ctx context.Context) {
 		c.drop(func(d *fetchedDecision) bool { return d.height < next })
 		if d := c.fetched[next]; d != nil {
 			c.learning = true
+			if p := g.peer(d.from.link.conn.Peer); p != nil && p.source != nil {
+				d.member = p.source.link.id
+			}
 			g.effects = append(g.effects, func(tx *stm.Tx) { g.learning.Set(tx, d) })
 		}
 	}
@@ -181,7 +186,7 @@ func (g *gossip) learn(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		verdict := g.Gossip.Learn(ctx, d.from.link.conn.Peer, d.height, d.raw)
+		verdict := g.Gossip.Learn(ctx, d.from.link.conn.Peer, d.member, d.height, d.raw)
 		if err := ctx.Err(); err != nil {
 			return err
 		}

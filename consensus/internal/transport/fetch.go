@@ -195,7 +195,7 @@ func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byt
 			j.verified = missing && j.target.data != nil
 		}
 	case j.tag == tagDecisions:
-		g.addDecision(&fetchedDecision{j.from + uint64(j.received), item, f})
+		g.addDecision(&fetchedDecision{height: j.from + uint64(j.received), raw: item, from: f})
 	case j.target.data == nil:
 		if !j.announced {
 			g.found = find{f, g.now, g.seen.heights.last}

@@ -160,7 +160,7 @@ func (f *fake) Decision(ctx context.Context, height uint64) ([]byte, error) {
 	return decisionOf(height), nil
 }
 
-func (f *fake) Learn(ctx context.Context, _ p2p.PeerID, height uint64, raw []byte) error {
+func (f *fake) Learn(ctx context.Context, _ p2p.PeerID, _ consensus.ID, height uint64, raw []byte) error {
 	if !bytes.Equal(raw, decisionOf(height)) {
 		return ErrInvalid
 	}

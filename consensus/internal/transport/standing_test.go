@@ -97,11 +97,11 @@ func TestGuestsDoNotHoldUpDecisions(t *testing.T) {
 func TestUnverifiedDecisionsTakeNoPlaceFromMembers(t *testing.T) {
 	g := newGossip(new(Config))
 	guest := &fetcher{standing: standingUseful}
-	g.addDecision(&fetchedDecision{2, make([]byte, aheadBytesMax), guest})
+	g.addDecision(&fetchedDecision{height: 2, raw: make([]byte, aheadBytesMax), from: guest})
 	require.EqualValues(t, 1, g.nextRange(1, 10, tier{standing: standingUseful}).count)
 	require.EqualValues(t, 10, g.nextRange(1, 10, tier{standing: standingEssential}).count)
-	g.addDecision(&fetchedDecision{2, decisionOf(2), new(fetcher)})
-	g.addDecision(&fetchedDecision{2, nil, guest})
+	g.addDecision(&fetchedDecision{height: 2, raw: decisionOf(2), from: new(fetcher)})
+	g.addDecision(&fetchedDecision{height: 2, raw: nil, from: guest})
 	require.Equal(t, decisionBytes, g.catchUp.bytes)
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -22,6 +23,7 @@ const (
 type Input struct {
 	Kind     Kind
 	Peer     string
+	Member   consensus.ID // that the sender of a Decision has proved to be, if any
 	Raw      []byte
 	Hash     *chain.Hash     // of a Body, if the transport has checked it
 	Bodies   [][]byte        // that came with a Fact
