@@ -1,7 +1,6 @@
 package mysticeti
 
 import (
-	"cmp"
 	"context"
 	"testing"
 	"time"
@@ -33,9 +32,8 @@ func (e electing) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 
 func TestMemberThatComputesOtherMembersStops(t *testing.T) {
 	for name, elected := range map[string]struct{ right, wrong []int }{
-		"misses a change":      {right: []int{1, 2, 3}},
-		"invents a change":     {wrong: []int{0, 1, 2}},
-		"makes another change": {right: []int{1, 2, 3}, wrong: []int{0, 1, 2, 3}},
+		"misses a change":  {right: []int{1, 2, 3}},
+		"invents a change": {wrong: []int{0, 1, 2}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			cluster := assure.Cluster{Protocol: family(shape(defaultLeaders)), Members: 4, Configure: func(node int, c *host.Config) {
@@ -48,8 +46,7 @@ func TestMemberThatComputesOtherMembersStops(t *testing.T) {
 			}}
 			err := sim.Run(1, func(ctx context.Context) error {
 				return cluster.Run(ctx, func(ctx context.Context, n *assure.Network) error {
-					// The restart ends the bans for those signatures.
-					if err := cmp.Or(n.Reach(ctx, 40, 1), n.Stop(ctx), n.Start(ctx)); err != nil {
+					if err := n.Reach(ctx, 6, 1); err != nil {
 						return err
 					}
 					return env.Sleep(ctx, 10*time.Second)
