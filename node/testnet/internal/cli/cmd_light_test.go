@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/internal/long"
@@ -65,4 +66,36 @@ func TestNewNodeReplacesAValidator(t *testing.T) {
 	for _, want := range []string{"invalid certificate", "--node is of another network"} {
 		mustFail(t, want, "light", "--home", other, "--node", second.ready.HTTP)
 	}
+}
+
+// The proxy shows the state from before a payment at the payment's height, as an abandoned fork would.
+func TestLightAsksAgainAfterARollback(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 1, "--consensus", "tendermint", "--epoch-slots", "4")
+	node := spawn(t, folders[0])
+	statusAbove(t, node, 1)
+	send(t, dir, node, "alice", "bob", 7)
+	paid := statusAbove(t, node, 1).Height
+
+	target, err := url.Parse(node.ready.HTTP)
+	require.NoError(t, err)
+	honest := httputil.NewSingleHostReverseProxy(target)
+	honest.Transport = &http.Transport{DisableKeepAlives: true}
+	forked := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/proof/") || r.URL.RawQuery != "height=0" {
+			honest.ServeHTTP(w, r)
+			return
+		}
+		r.URL.RawQuery = "height=1"
+		early := httptest.NewRecorder()
+		honest.ServeHTTP(early, r)
+		var proof api.Proof
+		assert.NoError(t, json.Unmarshal(early.Body.Bytes(), &proof))
+		proof.Height = paid
+		assert.NoError(t, json.NewEncoder(w).Encode(proof))
+	}))
+	defer forked.Close()
+
+	got := decoded[verified](t, mustRun(t, "light", "bob", "--home", dir, "--node", forked.URL, "--json"))
+	require.EqualValues(t, 1_000_007, got.Account.Balance)
 }

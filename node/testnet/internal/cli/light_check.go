@@ -56,26 +56,22 @@ func (l lightCheck) account(ctx context.Context, address string) (light.Certific
 	if l.app.Verify == nil {
 		return light.Certificate{}, errors.New("this ledger has no proofs")
 	}
-	c, proof, err := l.fetchProof(ctx, "/proof/", address)
-	if err != nil {
-		return c, err
-	}
-	has, err := l.app.Verify(l.genesis, c.Block, address, proof)
-	l.result.Account = &api.Account{Address: address, Balance: has.Balance, Next: has.Next}
-	return c, err
+	return l.checkProof(ctx, "/proof/", address, func(b chain.Block, proof []byte) error {
+		has, err := l.app.Verify(l.genesis, b, address, proof)
+		l.result.Account = &api.Account{Address: address, Balance: has.Balance, Next: has.Next}
+		return err
+	})
 }
 
 func (l lightCheck) entry(ctx context.Context, key string) (light.Certificate, error) {
 	if l.app.VerifyQuery == nil {
 		return light.Certificate{}, errors.New("this ledger has no proofs of queries")
 	}
-	c, proof, err := l.fetchProof(ctx, "/query-proof/", key)
-	if err != nil {
-		return c, err
-	}
-	value, found, err := l.app.VerifyQuery(l.genesis, c.Block, key, proof)
-	l.result.Entry = &verifiedEntry{key, value, found}
-	return c, err
+	return l.checkProof(ctx, "/query-proof/", key, func(b chain.Block, proof []byte) error {
+		value, found, err := l.app.VerifyQuery(l.genesis, b, key, proof)
+		l.result.Entry = &verifiedEntry{key, value, found}
+		return err
+	})
 }
 
 // receipt takes only the height from the node, and the receipt from the certified block.
@@ -92,6 +88,25 @@ func (l lightCheck) receipt(ctx context.Context, hash string) (c light.Certifica
 		l.result.Receipt, err = l.app.Result(c.Block, id)
 	}
 	return c, err
+}
+
+// checkProof asks a second time if the proof does not fit the final block. The first may be for a block
+// that the node has since rolled back.
+func (l lightCheck) checkProof(ctx context.Context, route, key string, verify func(chain.Block, []byte) error) (light.Certificate, error) {
+	c, proof, err := l.fetchProof(ctx, route, key)
+	if err != nil {
+		return c, err
+	}
+	invalid := verify(c.Block, proof)
+	if invalid == nil {
+		return c, nil
+	}
+	l.height = c.Height()
+	c, proof, err = l.fetchProof(ctx, route, key)
+	if err != nil {
+		return c, fmt.Errorf("%w; asking again: %w", invalid, err)
+	}
+	return c, verify(c.Block, proof)
 }
 
 func (l lightCheck) fetchProof(ctx context.Context, route, key string) (c light.Certificate, _ []byte, _ error) {
