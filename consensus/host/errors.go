@@ -35,8 +35,8 @@ var (
 	// ErrForked says that two decisions conflict, so too much of the weight is faulty.
 	ErrForked = errors.New("consensus: agreement is lost")
 
-	// ErrDiverged says that the application computed another state than the quorum did, or than it
-	// did before a restart. It matches [ErrForked].
+	// ErrDiverged says that the application computed another state or other members than the quorum
+	// did, or another state than before a restart. It matches [ErrForked].
 	ErrDiverged = fmt.Errorf("%w: the application has diverged", ErrForked)
 
 	// ErrDataLost says that a member's store lacks facts that were signed with its key. The member
