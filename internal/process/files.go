@@ -73,6 +73,14 @@ func parseGeneration(where string, text []byte) (uint64, error) {
 	return n, nil
 }
 
+// SignedFile returns where an ABCI validator with a guard's file records the last header that it has signed.
+func SignedFile(guardFile string) string {
+	return filepath.Join(filepath.Dir(guardFile), "signed."+filepath.Base(guardFile))
+}
+
+// ReplaceFile writes a file of the real file system atomically and durably.
+func ReplaceFile(path string, content []byte) error { return realFiles{}.replace(path, content) }
+
 type realFiles struct{}
 
 func (realFiles) read(path string) ([]byte, error) { return os.ReadFile(path) }

@@ -29,13 +29,19 @@ type block struct {
 	Txs       [][]byte
 	Signature []byte
 	Commit    *lastCommit // nil at version 0
+	Extra     *blockExtra // nil before version 2
 
-	hash chain.Hash // of the payload
+	hash, payload chain.Hash // as in blockID
 }
 
+// decodeBlock leaves the hash of a block of version 2 to the caller: see state.hashOf.
 func decodeBlock(payload []byte) (b block, err error) {
 	err = chain.Unmarshal(payload, &b)
-	b.hash = chain.HashOf(payload)
+	if b.Extra == nil {
+		b.hash = chain.HashOf(payload)
+	} else {
+		b.payload = chain.HashOf(payload)
+	}
 	return b, err
 }
 
@@ -67,7 +73,7 @@ func (s state) checkSize(txs [][]byte) error {
 }
 
 // nextBlock decodes a payload and makes the checks that need neither a clock nor the application.
-func (s state) nextBlock(payload []byte, domain sign.Domain) (block, error) {
+func (n *Node) nextBlock(s state, payload []byte) (block, error) {
 	b, err := decodeBlock(payload)
 	switch {
 	case err != nil:
@@ -79,10 +85,11 @@ func (s state) nextBlock(payload []byte, domain sign.Domain) (block, error) {
 	case s.Validators.power(b.Proposer) == 0:
 		return b, fmt.Errorf("proposer %v is not a validator", b.Proposer)
 	}
-	if err := cmp.Or(s.checkCommit(b.Commit), s.checkSize(b.Txs)); err != nil {
+	if err := cmp.Or(s.checkCommit(b.Commit), s.checkVersion(b), s.checkSize(b.Txs)); err != nil {
 		return b, err
 	}
-	return b, domain.Verify(b.Proposer, b.signedContent(), b.Signature)
+	b.hash = s.hashOf(n.genesis.request.ChainId, b)
+	return b, n.domain("block").Verify(b.Proposer, b.signedContent(), b.Signature)
 }
 
 // finalizeRequest describes the next block.

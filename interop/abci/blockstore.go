@@ -24,6 +24,7 @@ const (
 	checkpointKey = "abci/checkpoint" // the decision that state sync has reached
 	retainKey     = "abci/retain"     // the application's last retain_height other than 0
 	voteKey       = "abci/vote"       // this node's last vote with an extension
+	signedKeys    = "abci/signed/"    // by public key, in hexadecimal: signedHeader
 	payloadKeys   = "abci/payload/"   // by decision
 	stateKeys     = "abci/state/"     // by height: the state after that block
 	responseKeys  = "abci/response/"  // by height: FinalizeBlockResponse without its transaction results
@@ -159,7 +160,9 @@ func (bs blockStore) blockOf(after state) (block, error) {
 	if err != nil {
 		return block{}, fmt.Errorf("block %d: %w", after.Height, err)
 	}
-	return decodeBlock(payload)
+	b, err := decodeBlock(payload)
+	b.hash = after.Hash
+	return b, err
 }
 
 // resultIn returns the result of a transaction in one block, or store.ErrNotFound.

@@ -7,6 +7,7 @@ import (
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	cometkeys "github.com/cometbft/cometbft/crypto/ed25519"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -22,7 +23,10 @@ type lastCommit struct {
 	Signatures [][]byte   // one for each of state.Last; empty for an absent validator
 }
 
-var errOtherResults = errors.New("the results differ")
+var (
+	errOtherResults = errors.New("the results differ")
+	errNoCommit     = errors.New("the block has no last commit")
+)
 
 // blockDigest covers all of a state that does not change between blocks.
 func (s state) blockDigest() chain.Hash {
@@ -31,18 +35,21 @@ func (s state) blockDigest() chain.Hash {
 }
 
 func (s state) newCommit(votes []vote) *lastCommit {
-	c := &lastCommit{AppHash: s.AppHash, State: s.blockDigest()}
+	return &lastCommit{AppHash: s.AppHash, State: s.blockDigest(), Signatures: signaturesOf(votes)}
+}
+
+func signaturesOf(votes []vote) (signatures [][]byte) {
 	for _, v := range votes {
-		c.Signatures = append(c.Signatures, v.Signature)
+		signatures = append(signatures, v.Signature)
 	}
-	return c
+	return signatures
 }
 
 // checkCommit checks all of the next block's commit but the signatures.
 func (s state) checkCommit(c *lastCommit) error {
 	switch {
 	case c == nil && s.needsCommit():
-		return errors.New("the block has no last commit")
+		return errNoCommit
 	case c == nil:
 	case !bytes.Equal(c.AppHash, s.AppHash):
 		return fmt.Errorf("%w: block %d builds on app hash %.64X, and this node has %X", errOtherResults, s.Height+1, c.AppHash, s.AppHash)
@@ -73,13 +80,17 @@ func (n *Node) verifySignatures(of blockID, signers validators, signatures [][]b
 	if len(signatures) != len(signers) {
 		return fmt.Errorf("the commit of block %d has %d entries for %d validators", of.Height, len(signatures), len(signers))
 	}
-	var batch sign.Batch
-	content, signed := encode(of), map[sign.PublicKey]bool{}
-	for i, signature := range signatures {
-		if len(signature) > 0 {
-			batch.Add(n.domain("commit"), signers[i].Key, content, signature)
-			signed[signers[i].Key] = true
+	batch := cometkeys.NewBatchVerifier() // it follows ZIP 215, as package sign does
+	signed := map[sign.PublicKey]bool{}
+	for i, marked := range signatures {
+		if len(marked) == 0 {
+			continue
 		}
+		signature, forNil := of.splitSignature(marked)
+		if err := batch.Add(cometkeys.PubKey(signers[i].Key[:]), n.voteContent(of, forNil), signature); err != nil {
+			return fmt.Errorf("%w: entry %d in the commit of block %d has %d bytes", sign.ErrSignature, i, of.Height, len(marked))
+		}
+		signed[signers[i].Key] = true
 	}
 	var power int64
 	for _, v := range trusted {
@@ -90,14 +101,17 @@ func (n *Node) verifySignatures(of blockID, signers validators, signatures [][]b
 	if power < needed {
 		return fmt.Errorf("block %d is signed by power %d of %d, want %d", of.Height, power, trusted.total(), needed)
 	}
-	return batch.Verify()
+	if valid, _ := batch.Verify(); !valid && len(signed) > 0 { // an empty batch fails
+		return fmt.Errorf("%w in the commit of block %d", sign.ErrSignature, of.Height)
+	}
+	return nil
 }
 
 // lastSignatures returns one signature for each of before.Last, or nil where the block has none.
 func (b block) lastSignatures(before state) (round int32, signatures [][]byte) {
 	signatures = make([][]byte, len(before.Last))
 	for i := range signatures {
-		if b.Commit != nil && len(b.Commit.Signatures[i]) > 0 {
+		if b.Commit != nil && i < len(b.Commit.Signatures) && len(b.Commit.Signatures[i]) > 0 {
 			signatures[i] = b.Commit.Signatures[i]
 		}
 	}

@@ -51,6 +51,7 @@ type Config struct {
 	// GenerationFile is a file outside the store, in which a validator keeps a counter. [Node.Run] then
 	// refuses an emptied store or an older copy with ErrStale of package node/recovery, unless VoteFrom
 	// lies beyond it. Set it unless the store is in memory. Its directory must exist, and each key needs its own file.
+	// A second file, with "signed." before that name, keeps the key from signing a header twice after a restore.
 	GenerationFile string
 
 	// VoteFrom is host.Config.VoteFrom: the way back for a validator that has lost its store.

@@ -38,7 +38,7 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 	}
 	s, w := s.afterDecision(d), a.blocks.writer()
 	w.put(ctx, keyOf(payloadKeys, d.Height), d.Payload)
-	b, filler := s.nextBlock(d.Payload, a.domain("block"))
+	b, filler := a.nextBlock(s, d.Payload)
 	if errors.Is(filler, errOtherResults) {
 		return consensus.Outcome{}, fmt.Errorf("%w: %w; fix the application and roll it back", host.ErrDiverged, filler)
 	}

@@ -89,7 +89,7 @@ func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
 		forged.AppHash = []byte("forged")
 		require.Error(t, s.verifyState(forged, raw))
 	}
-	at.Hash[0]++
+	at.Extra.Payload[0]++
 	_, err = s.fetchDecision(ctx, offered(at), history)
 	require.Error(t, err)
 }

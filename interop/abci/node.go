@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -51,6 +50,7 @@ type Node struct {
 	replica     *stm.Var[*host.Replica] // nil until the application has caught up
 
 	app          *socket.Client // set before replica
+	signer       *headerSigner  // set before replica
 	reportsEarly *bool          // see finalize; nil until the first block
 }
 
@@ -140,6 +140,9 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 	if err != nil {
 		return err
 	}
+	if n.signer, err = n.openSigner(); err != nil {
+		return err
+	}
 	set(ctx, n.state, tip)
 	if guard != nil {
 		if err := guard.Start(ctx, s); err != nil {
@@ -180,17 +183,15 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 		return nil, err
 	}
 	c, a, self := n.config, n.newAdapter(ctx), n.config.Key.Public()
-	if tip.Version == 0 && len(tip.Last) > 0 && c.Versions.Ready == 0 && slices.Contains(c.Requires, "commit_votes") {
-		return nil, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
-	}
-	if _, traits := c.Protocol.Describe(); traits.Version == 0 && c.Versions.Ready <= 2 {
-		c.Versions.Ready = 0 // only the blocks switch, whichever version of the built-in rules is asked for
+	versions, err := n.hostVersions(tip)
+	if err != nil {
+		return nil, err
 	}
 	return c.Protocol.New(host.Config{
 		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
 		Sign: func(content []byte) []byte { return n.domain("consensus").Sign(c.Key, content) }, Verify: n.verify, Keys: keyring.New(c.Key, nil),
 		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2}, Work: a.work, Empty: -1,
-		Start: start, VoteFrom: c.VoteFrom, Versions: c.Versions, Limits: host.Limits{BodyBytes: bodyBytesMax},
+		Start: start, VoteFrom: c.VoteFrom, Versions: versions, Limits: host.Limits{BodyBytes: bodyBytesMax},
 		Keep: cmp.Or(c.Retain, math.MaxInt), SnapshotEvery: c.Retain,
 	})
 }

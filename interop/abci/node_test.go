@@ -88,16 +88,16 @@ func TestInvalidValidatorUpdateChangesNothing(t *testing.T) {
 func TestRefusalsNameTheCause(t *testing.T) {
 	genesis := func(old, new string) func(*cluster) { return func(c *cluster) { c.editGenesis(old, new) } }
 	for cause, edit := range map[string]func(*cluster){
-		"Got: -7":            genesis(`"block":`, `"abci":{"vote_extensions_enable_height":"-7"},"block":`),
-		"secp256k1":          genesis(`["ed25519"]`, `["secp256k1"]`),
-		"genesis_time":       genesis(`genesis_time`, `time`),
-		"no pub_key":         genesis(`"pub_key"`, `"key"`),
-		"35 bytes":           genesis(`"value":"`, `"value":"AAAA`),
-		"Cosmos SDK":         genesis(`"consensus_params"`, `"consensus"`),
-		"protocol raft":      func(c *cluster) { c.base.Protocol = raft.Protocol() },
-		"gRPC":               func(c *cluster) { c.base.App = "grpc" + strings.TrimPrefix(c.base.App, "unix") },
-		"Retain is -1":       func(c *cluster) { c.base.Retain = -1 },
-		": commit, EndBlock": func(c *cluster) { c.base.Requires = []string{"tx", "commit", "Commit", "EndBlock"} },
+		"Got: -7":                     genesis(`"block":`, `"abci":{"vote_extensions_enable_height":"-7"},"block":`),
+		"secp256k1":                   genesis(`["ed25519"]`, `["secp256k1"]`),
+		"genesis_time":                genesis(`genesis_time`, `time`),
+		"no pub_key":                  genesis(`"pub_key"`, `"key"`),
+		"35 bytes":                    genesis(`"value":"`, `"value":"AAAA`),
+		"Cosmos SDK":                  genesis(`"consensus_params"`, `"consensus"`),
+		"protocol raft":               func(c *cluster) { c.base.Protocol = raft.Protocol() },
+		"gRPC":                        func(c *cluster) { c.base.App = "grpc" + strings.TrimPrefix(c.base.App, "unix") },
+		"Retain is -1":                func(c *cluster) { c.base.Retain = -1 },
+		": consensus_state, EndBlock": func(c *cluster) { c.base.Requires = []string{"tx", "commit", "consensus_state", "Commit", "EndBlock"} },
 	} {
 		c := newCluster(t, tendermint.Protocol(), 1)
 		c.base.App = "unix://" + SocketPath(t)
@@ -190,13 +190,13 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	require.Equal(t, kvstore.CodeTypeInvalidTxFormat, checked.Code)
 
 	for cause, err := range map[string]error{
-		"already exists":              errorOf(n.rpc.BroadcastTxAsync(ctx, tx)),
-		"1048577 bytes, limit":        errorOf(n.rpc.BroadcastTxSync(ctx, append(tx, 'v'))),
-		"height is 999":               errorOf(n.rpc.Block(ctx, new(int64(999)))),
-		"page is 2":                   errorOf(n.rpc.Validators(ctx, nil, new(2), nil)),
-		"hash has 1 bytes":            errorOf(n.rpc.Tx(ctx, []byte{1}, false)),
-		"not found":                   errorOf(n.rpc.Tx(ctx, hashOf(nil), false)),
-		"not supported: route commit": errorOf(n.rpc.Commit(ctx, nil)),
+		"already exists":                       errorOf(n.rpc.BroadcastTxAsync(ctx, tx)),
+		"1048577 bytes, limit":                 errorOf(n.rpc.BroadcastTxSync(ctx, append(tx, 'v'))),
+		"height is 999":                        errorOf(n.rpc.Block(ctx, new(int64(999)))),
+		"page is 2":                            errorOf(n.rpc.Validators(ctx, nil, new(2), nil)),
+		"hash has 1 bytes":                     errorOf(n.rpc.Tx(ctx, []byte{1}, false)),
+		"not found":                            errorOf(n.rpc.Tx(ctx, hashOf(nil), false)),
+		"not supported: route consensus_state": errorOf(n.rpc.ConsensusState(ctx)),
 	} {
 		require.ErrorContains(t, err, cause)
 	}

@@ -27,8 +27,11 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
 		return false
 	}
+	if a.awaitsRules(tx, s) && a.contested.Get(tx) <= s.Height {
+		return false
+	}
 	_, suffice := a.lastVotes(tx, s)
-	return suffice || !a.usesCommit(tx, s)
+	return suffice || a.blockVersion(tx, s) == 0
 }
 
 // work gives a proposed block an interval to be decided, before fillers push it through a pipeline.
@@ -57,13 +60,14 @@ func (a *adapter) PrepareOn(ctx context.Context, pending [][]byte, room int) ([]
 
 func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	type plan struct {
-		due, commits bool
-		votes        []vote
+		due     bool
+		version uint8
+		votes   []vote
 	}
 	s := a.state.Load(ctx)
 	p, err := stm.Query(ctx, func(tx *stm.Tx) plan {
-		p := plan{due: a.blockDue(tx), commits: a.usesCommit(tx, s)}
-		if p.commits {
+		p := plan{due: a.blockDue(tx), version: a.blockVersion(tx, s)}
+		if p.version > 0 {
 			p.votes, _ = a.lastVotes(tx, s)
 		}
 		return p
@@ -75,8 +79,11 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		Height: s.Height + 1, Time: max(env.Now(ctx).UnixNano(), s.Time+1), Previous: s.Hash,
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
 	}
+	if p.version >= 2 {
+		b.Extra = new(blockExtra)
+	}
 	prepare := func(votes []vote) (*pb.PrepareProposalResponse, error) {
-		if p.commits {
+		if p.version > 0 {
 			b.Commit = s.newCommit(votes)
 		}
 		request := a.reportable(s).prepareRequest(b, votes)
@@ -132,12 +139,12 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 		return nil
 	}
 	s := a.state.Load(ctx)
-	b, err := s.nextBlock(payload, a.domain("block"))
+	b, err := a.nextBlock(s, payload)
 	if errors.Is(err, errOtherResults) {
 		a.config.Report(fmt.Errorf("abci: refusing the proposal of %X: %w", addressOf(b.Proposer), err))
 	}
 	if err == nil && b.Commit != nil {
-		err = a.verifyCommit(ctx, s, b.Commit)
+		err = a.verifyCommit(ctx, s, b)
 	}
 	if err != nil {
 		return err
@@ -156,9 +163,9 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	return nil
 }
 
-func (a *adapter) verifyCommit(ctx context.Context, s state, c *lastCommit) error {
-	if uses, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return a.usesCommit(tx, s) }); !uses {
+func (a *adapter) verifyCommit(ctx context.Context, s state, b block) error {
+	if known, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return b.version() <= a.blockVersion(tx, s) }); !known {
 		return &host.Later{Wait: retryPause} // its proposer may have switched first
 	}
-	return a.verifySignatures(s.lastID(), s.Last, c.Signatures, s.Last, a.quorum(s.Last))
+	return a.verifySignatures(s.lastID(), s.Last, b.Commit.Signatures, s.Last, a.quorum(s.Last))
 }

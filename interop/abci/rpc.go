@@ -28,7 +28,7 @@ const (
 	requestBytesMax = 2 * txBytesMax // in base64
 
 	websocketRoutes   = `websocket subscribe unsubscribe unsubscribe_all`
-	unsupportedRoutes = `commit dump_consensus_state consensus_state broadcast_evidence dial_seeds dial_peers unsafe_flush_mempool`
+	unsupportedRoutes = `dump_consensus_state consensus_state broadcast_evidence dial_seeds dial_peers unsafe_flush_mempool`
 )
 
 var (
@@ -90,6 +90,7 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 		"num_unconfirmed_txs": server.NewRPCFunc(r.unconfirmed, ""),
 		"tx":                  n.answers.stored(r.tx, "hash,prove"),
 		"block":               n.answers.stored(r.block, "height"),
+		"commit":              n.answers.large(r.signedHeader, "height"),
 		"block_results":       n.answers.stored(r.blockResults, "height"),
 		"validators":          n.answers.stored(r.validators, "height,page,per_page"),
 		"consensus_params":    server.NewRPCFunc(r.params, "height"),

@@ -53,42 +53,15 @@ func (r rpc) explainPruned(ctx context.Context, height int64, err error) error {
 	return err
 }
 
-// showID describes a block as its only part. Before the first block, the ID is empty.
-func showID(hash chain.Hash) types.BlockID {
-	if hash == (chain.Hash{}) {
-		return types.BlockID{}
-	}
-	return types.BlockID{Hash: hash[:], PartSetHeader: types.PartSetHeader{Total: 1, Hash: hash[:]}}
-}
-
-// showCommit lists a validator as absent unless the block holds its signature.
-func showCommit(b block, before state) *types.Commit {
-	commit := &types.Commit{BlockID: showID(b.Previous), Signatures: []types.CommitSig{}}
-	if len(before.Last) == 0 {
-		return commit
-	}
-	round, signatures := b.lastSignatures(before)
-	commit.Height, commit.Round = before.Height, round
-	for i, signature := range signatures {
-		shown := types.NewCommitSigAbsent()
-		if signature != nil {
-			shown = types.CommitSig{BlockIDFlag: types.BlockIDFlagCommit, ValidatorAddress: addressOf(before.Last[i].Key), Signature: signature}
-		}
-		commit.Signatures = append(commit.Signatures, shown)
-	}
-	return commit
-}
+// showID serves callers that show only the hash, which is empty before the first block.
+func showID(hash chain.Hash) types.BlockID { return blockID{Hash: hash}.comet() }
 
 func (r rpc) showBlock(height int64) (*results.ResultBlock, error) {
 	b, before, _, err := r.blocks.blockAt(height)
 	if err != nil {
 		return nil, err
 	}
-	shown, params := types.MakeBlock(height, types.ToTxs(b.Txs), showCommit(b, before), []types.Evidence{}), before.params()
-	shown.Version.App = params.Version.App
-	shown.Populate(shown.Version, r.genesis.request.ChainId, timeOf(b.Time), showID(b.Previous),
-		before.Validators.comet().Hash(), before.Next.comet().Hash(), params.Hash(), before.AppHash, before.Results, addressOf(b.Proposer))
-	return &results.ResultBlock{BlockID: showID(b.hash), Block: shown}, nil
+	return &results.ResultBlock{BlockID: before.idOf(b).comet(), Block: before.cometBlock(r.genesis.request.ChainId, b)}, nil
 }
 
 func (r rpc) block(c *jsonrpc.Context, requested *int64) (*results.ResultBlock, error) {

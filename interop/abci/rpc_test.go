@@ -94,7 +94,7 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 			if previous = b.BlockID; height > first {
 				before, err := n.blocks.stateAt(height - 1)
 				require.NoError(t, err)
-				require.NoError(t, n.domain("commit").Verify(testKey(0).Public(), encode(before.lastID()), b.Block.LastCommit.Signatures[0].Signature))
+				require.NoError(t, before.Last.comet().VerifyCommit("test", b.Block.LastBlockID, before.Height, b.Block.LastCommit))
 			}
 		}
 		unknown, err := n.rpc.BlockByHash(ctx, hashOf(nil))

@@ -36,7 +36,8 @@ type state struct {
 	// Reported, because that block may have been proposed already.
 	Offences, Reported []offence
 
-	Version uint8 // see version.go
+	Version uint8      // see version.go
+	Extra   stateExtra // zero before version 2
 }
 
 type offence struct {
@@ -98,9 +99,9 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 		next.Epoch, next.EpochFirst, next.PreviousEpoch = s.Epoch+1, s.Decision+1, digest(s.epoch())
 	}
 	next.Offences, next.Reported = s.Reported, nil
-	if b.Commit != nil {
-		next.Version = 1
-	} else { // version 0 does not report a validator that is leaving
+	next.Version = b.version()
+	next.Extra.Payload = b.payload
+	if b.Commit == nil { // version 0 does not report a validator that is leaving
 		next.Offences = next.offencesOfStaying()
 	}
 	return next, nil

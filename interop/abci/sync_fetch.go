@@ -216,7 +216,7 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate, epochs []epoch
 		}
 		if errors.Is(err, host.ErrUnprovable) {
 			unprovable, err = err, nil
-		} else if err == nil && (proven.Height != c.State.Decision || chain.HashOf(proven.Payloads[0]) != c.State.Hash) {
+		} else if err == nil && (proven.Height != c.State.Decision || chain.HashOf(proven.Payloads[0]) != c.State.lastID().payloadHash()) {
 			err = fmt.Errorf("decision %d has another block", proven.Height)
 		}
 		return err

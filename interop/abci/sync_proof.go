@@ -44,7 +44,9 @@ func (s *syncer) verifyState(at state, raw []byte) error {
 	if next.Commit == nil || next.Commit.State != at.blockDigest() || len(at.Reported) > 0 {
 		return errors.New("the next block confirms another state")
 	}
-	return s.verifySignatures(at.idOf(next), at.Validators, proof.Signatures, s.trusted, s.needed())
+	next.hash = at.hashOf(s.genesis.request.ChainId, next)
+	id := at.idOf(next)
+	return s.verifySignatures(id, at.Validators, id.withoutNil(proof.Signatures), s.trusted, s.needed())
 }
 
 // surveyProven returns the snapshots of the configured peers whose states trusted validators have signed.

@@ -1,78 +1,110 @@
 package abci
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/stm"
 )
 
-// A chain is at version 1 from its first block with a lastCommit on, and all later blocks need one.
-// Blocks and states of version 0 lack their last field, so that their bytes and hashes stay the same.
+// A chain has the version of its last block, and never goes back. A block of version 1 has a
+// lastCommit. One of version 2 also has a blockExtra, and is hashed and signed as CometBFT's header.
+const newestVersion = 2
+
+// blockExtra has the fields that version 2 adds to a block.
+type blockExtra struct {
+	_ struct{} `cbor:",toarray"`
+}
+
+// stateExtra has the fields that version 2 adds to a state.
+type stateExtra struct {
+	_       struct{}   `cbor:",toarray"`
+	Payload chain.Hash // see blockID
+}
+
+func (b block) version() uint8 {
+	switch {
+	case b.Extra != nil:
+		return 2
+	case b.Commit != nil:
+		return 1
+	}
+	return 0
+}
 
 // needsCommit reports whether the next block is invalid without a lastCommit.
 func (s state) needsCommit() bool { return s.Version > 0 || s.extendsVotes(s.Height) }
 
-// usesCommit reports whether this node proposes and accepts a next block of version 1. An existing
-// chain switches with the consensus rules, since older programs cannot read such a block.
-func (n *Node) usesCommit(tx *stm.Tx, s state) bool {
-	versions := n.config.Versions
-	if s.needsCommit() || s.Height == n.genesis.state.Height && versions.Limit(1) == 1 {
-		return true
+func (s state) checkVersion(b block) error {
+	if b.version() < s.Version {
+		return fmt.Errorf("the block has version %d, and the chain %d", b.version(), s.Version)
 	}
-	if _, traits := n.config.Protocol.Describe(); traits.Version == 0 {
-		return versions.Ready > 0
+	if b.Extra != nil && b.Commit == nil {
+		return errNoCommit
 	}
+	return nil
+}
+
+// blockVersion returns the version of the next block that this node proposes, and the newest that it
+// accepts. A chain switches with the consensus rules, since older programs cannot read newer blocks.
+func (n *Node) blockVersion(tx *stm.Tx, s state) uint8 {
+	if s.Version == newestVersion {
+		return newestVersion
+	}
+	_, traits := n.config.Protocol.Describe()
+	asked := n.config.Versions.Ready
+	var running, founded uint32
+	if rules := n.replica.Get(tx).Rules(tx); rules != nil {
+		running = rules.Running
+	}
+	if s.Height == n.genesis.state.Height {
+		founded = n.config.Versions.Limit(headerRules(traits))
+	}
+	switch {
+	case running >= headerRules(traits), traits.StrictFrom == 0 && max(asked, founded) >= headerRules(traits):
+		return 2
+	case s.needsCommit(), running > 0, founded > 0, traits.Version == 0 && asked > 0:
+		return 1
+	}
+	return 0
+}
+
+// headerRules returns the rule version that brings blocks of version 2. For a protocol that has no
+// such rules, it is a number beyond the protocol's own versions.
+func headerRules(traits host.Traits) uint32 {
+	if traits.StrictFrom > 0 {
+		return traits.StrictFrom
+	}
+	return max(traits.Version+1, newestVersion)
+}
+
+// awaitsRules reports whether the founders of a chain have yet to agree on its rules. The first block
+// waits for that, so that light clients can begin with it.
+func (n *Node) awaitsRules(tx *stm.Tx, s state) bool {
+	if s.Height > n.genesis.state.Height {
+		return false
+	}
+	_, traits := n.config.Protocol.Describe()
 	rules := n.replica.Get(tx).Rules(tx)
-	return rules != nil && rules.Running > 0
+	return rules != nil && rules.Running == 0 && rules.Ready >= headerRules(traits)
 }
 
-const (
-	cborZero, cborNull, cborArray = 0x00, 0xf6, 0x80
-
-	blockFieldsV0, stateFieldsV0 = 6, 15
-)
-
-// dropLast removes the last element, which has one byte, from a short CBOR array in place.
-func dropLast(array []byte) []byte {
-	array[0]--
-	return array[:len(array)-1]
-}
-
-// restoreLast undoes dropLast if the array has so many elements.
-func restoreLast(array []byte, elements, last byte) []byte {
-	if len(array) == 0 || array[0] != cborArray+elements {
-		return array
+// hostVersions returns Config.Versions without a request that only the blocks can follow. It refuses
+// what Config.Requires names and an existing chain lacks.
+func (n *Node) hostVersions(tip state) (host.VersionConfig, error) {
+	versions := n.config.Versions
+	_, traits := n.config.Protocol.Describe()
+	required := func(name string) bool { return len(tip.Last) > 0 && slices.Contains(n.config.Requires, name) }
+	if tip.Version == 0 && versions.Ready == 0 && required("commit_votes") {
+		return versions, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
 	}
-	return slices.Concat([]byte{array[0] + 1}, array[1:], []byte{last})
-}
-
-// stateFields is a state without the methods below.
-type stateFields state
-
-func (s state) MarshalCBOR() ([]byte, error) {
-	raw, err := chain.Marshal(stateFields(s))
-	if err == nil && s.Version == 0 {
-		raw = dropLast(raw)
+	if tip.Version < 2 && versions.Ready < headerRules(traits) && required("commit") {
+		return versions, fmt.Errorf("%w: commit, until the chain switches to rule version %d", ErrUnsupported, headerRules(traits))
 	}
-	return raw, err
-}
-
-func (s *state) UnmarshalCBOR(raw []byte) error {
-	return chain.Unmarshal(restoreLast(raw, stateFieldsV0, cborZero), (*stateFields)(s))
-}
-
-// blockFields is a block without the methods below.
-type blockFields block
-
-func (b block) MarshalCBOR() ([]byte, error) {
-	raw, err := chain.Marshal(blockFields(b))
-	if err == nil && b.Commit == nil {
-		raw = dropLast(raw)
+	if versions.Ready <= headerRules(traits) {
+		versions.Ready = min(versions.Ready, traits.Version)
 	}
-	return raw, err
-}
-
-func (b *block) UnmarshalCBOR(raw []byte) error {
-	return chain.Unmarshal(restoreLast(raw, blockFieldsV0, cborNull), (*blockFields)(b))
+	return versions, nil
 }

@@ -2,6 +2,7 @@ package abci
 
 import (
 	"context"
+	"crypto/ed25519"
 	"errors"
 	"maps"
 	"time"
@@ -19,13 +20,16 @@ type blockID struct {
 	_            struct{} `cbor:",toarray"`
 	Height, Time int64
 	Hash         chain.Hash
-	Extended     bool // the vote has an extension
+	Extended     bool       // the vote has an extension
+	Payload      chain.Hash // the hash of the payload; zero before version 2, where Hash is that
 }
 
-func (s state) lastID() blockID { return s.idOf(block{Height: s.Height, Time: s.Time, hash: s.Hash}) }
+func (s state) lastID() blockID {
+	return s.idOf(block{Height: s.Height, Time: s.Time, hash: s.Hash, payload: s.Extra.Payload})
+}
 
 func (s state) idOf(b block) blockID {
-	return blockID{Height: b.Height, Time: b.Time, Hash: b.hash, Extended: s.extendsVotes(b.Height)}
+	return blockID{Height: b.Height, Time: b.Time, Hash: b.hash, Extended: s.extendsVotes(b.Height), Payload: b.payload}
 }
 
 // vote is a validator's signature of a decided block, for the commit in the next one. The votes of
@@ -82,8 +86,34 @@ func (s state) validatorKeys() map[sign.PublicKey]bool {
 	return keys
 }
 
-func (n *Node) newVote(id blockID) vote {
-	return vote{Key: n.config.Key.Public(), Block: id, Signature: n.domain("commit").Sign(n.config.Key, encode(id))}
+// signRaw signs bytes in a format of CometBFT, which have no sign.Domain.
+func (n *Node) signRaw(content []byte) []byte {
+	seed := n.config.Key.Seed()
+	return ed25519.Sign(ed25519.NewKeyFromSeed(seed[:]), content)
+}
+
+func (n *Node) newVote(id blockID) vote { return n.voteWith(id, n.signRaw(n.voteContent(id, false))) }
+
+func (n *Node) voteWith(id blockID, signature []byte) vote {
+	v := vote{Key: n.config.Key.Public(), Block: id, Signature: signature}
+	if id.isHeader() {
+		v.Result.Signature = n.domain("result").Sign(n.config.Key, v.resultContent())
+	}
+	return v
+}
+
+// safeVote returns this node's vote for a block. It is for nil if the key may have signed another header.
+func (n *Node) safeVote(ctx context.Context, id blockID) (vote, error) {
+	if !id.isHeader() {
+		return n.newVote(id), nil
+	}
+	switch allowed, err := n.signer.claim(ctx, id); {
+	case err != nil:
+		return vote{}, err
+	case allowed:
+		return n.newVote(id), nil
+	}
+	return n.voteWith(id, append(n.signRaw(n.voteContent(id, true)), nilMark)), nil
 }
 
 // castVote signs a block before it is executed, unless the vote is of no use. Only a vote with an
@@ -94,8 +124,9 @@ func (n *Node) castVote(ctx context.Context, w *writer, s state, b block) (v vot
 	if s.Validators.power(n.config.Key.Public()) == 0 || n.passed(n.votes.Load(ctx), s.Validators, tooLate) {
 		return v, nil
 	}
-	if v = n.newVote(id); !id.Extended {
-		return v, nil
+	v, err := n.safeVote(ctx, id)
+	if err != nil || !id.Extended {
+		return v, err
 	}
 	if err := n.extendVote(&v, s, b); err != nil {
 		return v, err
@@ -111,7 +142,11 @@ func (n *Node) recastVote(ctx context.Context, tip state) error {
 		return nil
 	}
 	if !id.Extended {
-		return n.sendResult(ctx, n.newVote(id), tip)
+		v, err := n.safeVote(ctx, id)
+		if err != nil {
+			return err
+		}
+		return n.sendResult(ctx, v, tip)
 	}
 	v, err := load[vote](n.blocks, []byte(voteKey))
 	if errors.Is(err, store.ErrNotFound) {

@@ -3,7 +3,6 @@ package abci
 import (
 	"cmp"
 	"context"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,8 +43,7 @@ func (n *Node) extendVote(v *vote, s state, b block) error {
 	if v.Extension = r.VoteExtension; len(v.Extension) > extensionBytesMax {
 		return fmt.Errorf("%w: ExtendVote returned %d bytes, limit is %d", ErrApplication, len(v.Extension), extensionBytesMax)
 	}
-	seed := n.config.Key.Seed()
-	v.ExtensionSignature = ed25519.Sign(ed25519.NewKeyFromSeed(seed[:]), n.extensionContent(*v))
+	v.ExtensionSignature = n.signRaw(n.extensionContent(*v))
 	return nil
 }
 
@@ -58,7 +56,11 @@ func (n *Node) verifyVote(v vote) error {
 	case v.Block.Extended && !cometkeys.PubKey(v.Key[:]).VerifySignature(n.extensionContent(v), v.ExtensionSignature):
 		return fmt.Errorf("the extension: %w", sign.ErrSignature)
 	}
-	return cmp.Or(n.domain("commit").Verify(v.Key, encode(v.Block), v.Signature), n.verifyResult(v))
+	signature, forNil := v.Block.splitSignature(v.Signature)
+	if !cometkeys.PubKey(v.Key[:]).VerifySignature(n.voteContent(v.Block, forNil), signature) {
+		return sign.ErrSignature
+	}
+	return n.verifyResult(v)
 }
 
 // withoutLongest blanks the votes with the longest extensions, as far as a quorum remains. votes has an

@@ -16,7 +16,7 @@ import (
 
 const (
 	gossipVotesMax = 1024 // in one message
-	voteOverhead   = 400  // the most that a vote has beside its extension
+	voteOverhead   = 440  // the most that a vote has beside its extension
 
 	relayPause    = 10 * time.Millisecond // collects the votes of others into one message
 	relayBytesMax = 8 << 10               // more is first announced, since the peer may have it

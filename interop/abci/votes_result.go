@@ -21,9 +21,15 @@ type voteResult struct {
 
 const shownHashBytes = 32
 
+// resultContent is signed in every vote of version 2, even before there is a result. A precommit covers
+// neither the genesis nor Block.Extended, so a relay could otherwise strip a vote of its extension.
 func (v vote) resultContent() []byte {
 	v.Result.Signature = nil
-	return append(encode(v.Block), encode(v.Result)...)
+	content := append(encode(v.Block), encode(v.Result)...)
+	if v.Block.isHeader() {
+		content = append(content, v.Signature...)
+	}
+	return content
 }
 
 // sendResult completes this node's vote for the block that has led to a state, if it has one.
@@ -40,7 +46,7 @@ func (n *Node) verifyResult(v vote) error {
 	switch r := v.Result; {
 	case len(r.AppHash) > shownHashBytes:
 		return fmt.Errorf("an app hash of %d bytes, limit is %d", len(r.AppHash), shownHashBytes)
-	case r.Signed == 0 && r.State == chain.Hash{} && len(r.AppHash)+len(r.Signature) == 0:
+	case !v.Block.isHeader() && r.Signed == 0 && r.State == chain.Hash{} && len(r.AppHash)+len(r.Signature) == 0:
 		return nil
 	}
 	return n.domain("result").Verify(v.Key, v.resultContent(), v.Result.Signature)

@@ -214,7 +214,8 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 		return nil, fmt.Errorf("%w: %s is gone; start with --vote-from, well above the network's last decision", host.ErrDataLost, path)
 	}
 	if unmarked != nil && !exists { // deleting both has always reset a node
-		if err := os.RemoveAll(generationFile(o.home, o.config.Key.Public())); err != nil {
+		generation := generationFile(o.home, o.config.Key.Public())
+		if err := cmp.Or(os.RemoveAll(generation), os.RemoveAll(process.SignedFile(generation))); err != nil {
 			return nil, err
 		}
 	}

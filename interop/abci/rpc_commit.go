@@ -1,0 +1,87 @@
+package abci
+
+import (
+	"context"
+	"fmt"
+
+	results "github.com/cometbft/cometbft/rpc/core/types"
+	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
+)
+
+// signedHeader serves the route commit. It returns only what a light client accepts.
+func (r rpc) signedHeader(c *jsonrpc.Context, requested *int64) (result *results.ResultCommit, _ error) {
+	height, err := r.height(c, requested, 0)
+	if err != nil {
+		return nil, err
+	}
+	seen, err := r.awaitSignatures(c.Context(), height)
+	if err != nil {
+		return nil, fmt.Errorf("timed out waiting for the signatures of block %d (limit is %v): %w", height, commitWait, err)
+	}
+	err = r.answers.reads.With(c.Context(), 1, func(context.Context) (err error) {
+		result, err = r.showCommit(height, seen)
+		return err
+	})
+	return result, r.explainPruned(c.Context(), height, err)
+}
+
+// awaitSignatures returns enough signatures of the last block, or nil once the next block has them.
+// Relayers ask for the commit of a block as soon as they see it, and do not try again.
+func (r rpc) awaitSignatures(ctx context.Context, height int64) ([][]byte, error) {
+	ctx, cancel := env.WithTimeout(ctx, commitWait)
+	defer cancel()
+	return stm.Query(ctx, func(tx *stm.Tx) [][]byte {
+		s := r.state.Get(tx)
+		if s.Height > height || s.Version < 2 {
+			return nil
+		}
+		votes, _ := r.votes.Get(tx).tally(s.Last, s.lastID(), func(sign.PublicKey) bool { return true })
+		signatures := signaturesOf(votes)
+		tx.Check(s.checkLightQuorum(signatures) == nil)
+		return signatures
+	})
+}
+
+// showCommit takes the signatures from the next block if none are given. Light clients know the words
+// "height N is not available".
+func (r rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommit, error) {
+	b, before, after, err := r.blocks.blockAt(height)
+	if err != nil {
+		return nil, err
+	}
+	if after.Version < 2 {
+		return nil, fmt.Errorf("%w: route commit: height %d is not available: only blocks from rule version 2 on (--rules 2) have signed headers", ErrUnsupported, height)
+	}
+	canonical := signatures == nil
+	if canonical {
+		next, _, _, err := r.blocks.blockAt(height + 1)
+		if err != nil {
+			return nil, err
+		}
+		signatures = next.Commit.Signatures
+	}
+	if err := after.checkLightQuorum(signatures); err != nil {
+		return nil, fmt.Errorf("height %d is not available: %w", height, err)
+	}
+	header := &before.cometBlock(r.genesis.request.ChainId, b).Header
+	return results.NewResultCommit(header, cometCommit(after.lastID(), after.Last, signatures), canonical), nil
+}
+
+// checkLightQuorum checks that more than two thirds of the power have signed the last header.
+func (s state) checkLightQuorum(signatures [][]byte) error {
+	var power int64
+	for i, signature := range s.lastID().withoutNil(signatures) {
+		if len(signature) > 0 {
+			power += s.Last[i].Power
+		}
+	}
+	if needed := int64(consensus.TwoThirds(consensus.Weight(s.Last.total()))); power < needed {
+		return fmt.Errorf("its header is signed by power %d of %d, want %d", power, s.Last.total(), needed)
+	}
+	return nil
+}
