@@ -21,6 +21,9 @@ type erasedChain interface {
 	Invalid(tx *stm.Tx, hash chain.Hash) error
 	Stats(tx *stm.Tx) Stats
 	Better(a, b chain.Tip) bool
+	BetterChain(a, b chain.Fragment) bool
+	CheckHeader(h *chain.Header) error
+	K() int
 	Switches(tx *stm.Tx) []Event
 	Declined(tx *stm.Tx) []Event
 	Snapshot(tx *stm.Tx) chain.Tip

@@ -198,19 +198,16 @@ func (fs *forkSync) noteHeader(ctx context.Context, peer p2p.PeerID, h *chain.He
 // newBodies is what brings bodies, shared by the sessions with all peers: one decision sees all of them.
 func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool)) (*blockfetch.Client, error) {
 	cfg := blockfetch.Config{
-		Selection:  fs.view.fragment,
-		Candidates: fs.offered,
-		Better:     fs.view.chain.Better,
-		Wanted:     fs.rivals.wanted.Get,
-		Has:        fs.view.chain.Has,
-		Invalid:    fs.view.chain.Invalid,
-		Deliver:    fs.deliver,
-		Essential:  fs.conduct.essentialIn,
-		RTT:        rtt,
-		Score:      fs.cfg.Peers.Score,
-	}
-	if fs.cfg.Engine.Forks != nil {
-		cfg.CompareHeaders = fs.cfg.Engine.Forks.Compare
+		Selection:   fs.view.fragment,
+		Candidates:  fs.offered,
+		BetterChain: fs.view.chain.BetterChain,
+		Wanted:      fs.rivals.wanted.Get,
+		Has:         fs.view.chain.Has,
+		Invalid:     fs.view.chain.Invalid,
+		Deliver:     fs.deliver,
+		Essential:   fs.conduct.essentialIn,
+		RTT:         rtt,
+		Score:       fs.cfg.Peers.Score,
 	}
 	return blockfetch.NewClient(cfg)
 }

@@ -113,7 +113,7 @@ func (rs *rivals) next(tx *stm.Tx, r rival) *chain.Header {
 	headers, _ := rs.sync.candidates.Of(tx, r.peer)
 	ours := view.fragment(tx)
 	shared, ok := headers.Intersect(ours)
-	if !ok || !slices.Contains(rs.all(tx), r) || view.better(headers, ours) {
+	if !ok || !slices.Contains(rs.all(tx), r) || view.chain.BetterChain(headers, ours) {
 		return nil
 	}
 	if i := view.executed(tx, headers, shared); i < headers.Len() {
@@ -180,12 +180,4 @@ func (v *chainView) executed(tx *stm.Tx, candidate chain.Fragment, shared chain.
 		_, known := v.chain.ForkState(tx, candidate.At(i).Hash())
 		return i > last && !known
 	})
-}
-
-// better reports whether chain selection prefers a to b.
-func (v *chainView) better(a, b chain.Fragment) bool {
-	if compare := v.cfg.Engine.Forks.Compare; compare != nil && a.Len() > 0 && b.Len() > 0 {
-		return compare(a.At(a.Len()-1), b.At(b.Len()-1)) > 0
-	}
-	return v.chain.Better(a.Tip(), b.Tip())
 }

@@ -144,7 +144,7 @@ func (g *syncGuard) anyBetter(tx *stm.Tx, candidates []Candidate) bool {
 	ours := g.sync.view.fragment(tx)
 	return slices.ContainsFunc(candidates, func(c Candidate) bool {
 		_, reachable := c.Headers.Intersect(ours)
-		return reachable && (c.Chosen && c.Held != nil || g.sync.view.better(c.Headers, ours))
+		return reachable && (c.Chosen && c.Held != nil || g.sync.view.chain.BetterChain(c.Headers, ours))
 	})
 }
 

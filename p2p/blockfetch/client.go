@@ -23,6 +23,9 @@ type Config struct {
 	Invalid    func(tx *stm.Tx, hash chain.Hash) error                // why a block is known to be invalid; nil if it is not
 	Deliver    func(ctx context.Context, b chain.Block) error         // takes a block; when it returns, Has or Invalid knows it, or it is of no use
 
+	// BetterChain, if set, replaces Better and CompareHeaders. Give it the method of a chainsel.Chain, so
+	// that what is fetched is what will be selected.
+	BetterChain func(a, b chain.Fragment) bool
 	// CompareHeaders, if set, replaces Better for chains that have a header: positive if a is better.
 	CompareHeaders func(a, b *chain.Header) int
 	// Wanted, if set, returns the tip of a candidate to fetch even if it is not better, or the zero Tip.
@@ -68,7 +71,7 @@ func (c *Config) complete() error {
 		name string
 		bad  bool
 	}{
-		{"Selection", c.Selection == nil}, {"Candidates", c.Candidates == nil}, {"Better", c.Better == nil},
+		{"Selection", c.Selection == nil}, {"Candidates", c.Candidates == nil}, {"Better", c.Better == nil && c.BetterChain == nil},
 		{"Has", c.Has == nil}, {"Invalid", c.Invalid == nil}, {"Deliver", c.Deliver == nil},
 		{"RangeMax", c.RangeMax < 1}, {"BytesMax", c.BytesMax < 1}, {"BulkPeers", c.BulkPeers < 1},
 		{"PatienceMax", c.PatienceMax < patienceMin}, {"RetryEvery", c.RetryEvery < 0},

@@ -157,6 +157,9 @@ func (d *decision) chain(theirs *chain.Fragment, ours *chain.Tip) int {
 }
 
 func (d *decision) better(a, b *chain.Fragment) bool {
+	if better := d.c.cfg.BetterChain; better != nil {
+		return better(*a, *b)
+	}
 	if compare := d.c.cfg.CompareHeaders; compare != nil && a.Len() > 0 && b.Len() > 0 {
 		return compare(a.At(a.Len()-1), b.At(b.Len()-1)) > 0
 	}
