@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/middleware"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/table"
@@ -32,19 +33,9 @@ type acceptor struct {
 
 // accept serves what peers open.
 func (a *acceptor) accept(ctx context.Context, s *registry.Scope) error {
-	for {
-		in, err := a.cfg.Network.Accept(ctx)
-		if ctx.Err() != nil { // the network ends with the scope, and its end may be noticed first
-			if err == nil {
-				in.Stream.Reset(p2p.CodeShutdown)
-			}
-			return ctx.Err()
-		}
-		if err != nil {
-			return err
-		}
+	return mesh.Accept(ctx, a.cfg.Network, func(in p2p.Incoming) {
 		s.Go("serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) error { return a.served(ctx, &in, a.serve(ctx, &in)) })
-	}
+	})
 }
 
 // served tells how a session that a peer has opened ended. It is apart from serve, whose frame lies on the stack as long as the session.

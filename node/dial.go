@@ -5,10 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
 	"github.com/synodkit/synod/p2p/keepalive"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/p2p/table"
@@ -38,30 +38,8 @@ func (l *links) connected(tx *stm.Tx, peer p2p.PeerID) bool {
 
 // keepOpening runs an optional session until ctx ends. The session reports a violation by itself.
 func (l *links) keepOpening(ctx context.Context, peer p2p.PeerID, x Session) error {
-	for pause := (pauses{min: 200 * time.Millisecond, max: time.Minute}); ; {
-		since := env.Now(ctx)
-		if err := contained(l.initiate(ctx, peer, x.Protocol, x.Start)); err != nil {
-			return err
-		}
-		pause.lasted(env.Now(ctx).Sub(since))
-		if err := env.Sleep(ctx, pause.next(ctx)); err != nil {
-			return err
-		}
-	}
-}
-
-// pauses grow from min to max, with jitter, and start anew after something has lasted.
-type pauses struct{ min, max, last time.Duration }
-
-func (p *pauses) next(ctx context.Context) time.Duration {
-	p.last = min(max(2*p.last, p.min), p.max)
-	return p.last/2 + time.Duration(env.Rand(ctx).Int64N(int64(p.last/2)+1))
-}
-
-func (p *pauses) lasted(d time.Duration) {
-	if d > p.max {
-		p.last = 0
-	}
+	backoff := mesh.Backoff{Min: 200 * time.Millisecond, Max: time.Minute}
+	return backoff.Repeat(ctx, func(ctx context.Context) error { return l.initiate(ctx, peer, x.Protocol, x.Start) })
 }
 
 // initiate opens a stream and runs our side of a protocol on it.

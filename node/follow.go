@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/keepalive"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/p2p/txsubmission"
 	"github.com/synodkit/synod/registry"
@@ -68,7 +69,7 @@ func (f *follower) followAll(ctx context.Context, s *registry.Scope) error {
 // follow keeps sessions with one peer while it is connected.
 func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 	defer f.pruning.note(env.WithoutCancel(ctx), peer, 0)
-	pause := pauses{min: f.cfg.RetryMin, max: f.cfg.RetryMax}
+	pause := mesh.Backoff{Min: f.cfg.RetryMin, Max: f.cfg.RetryMax}
 	for {
 		since := env.Now(ctx)
 		err := f.followOnce(ctx, peer)
@@ -86,9 +87,9 @@ func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 			}
 		}
 		f.alerts.emit(ctx, PeerEvent{Kind: kind, Peer: peer, Err: err})
-		pause.lasted(env.Now(ctx).Sub(since))
+		pause.Lasted(env.Now(ctx).Sub(since))
 		if f.pruning.oldest.Load(ctx)[peer] > 0 { // it ends our sessions as it prunes, and we need it right after a jump
-			pause.last = min(pause.last, f.cfg.RetryMin)
+			pause.Last = min(pause.Last, f.cfg.RetryMin)
 		}
 		gone, err := f.rest(ctx, peer, &pause)
 		if err != nil || gone {
@@ -98,8 +99,8 @@ func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 }
 
 // rest waits for the next attempt, or until there is nobody to follow: then it gives up the peer's place in the same transaction.
-func (f *follower) rest(ctx context.Context, peer p2p.PeerID, pause *pauses) (gone bool, err error) {
-	until := env.Now(ctx).Add(pause.next(ctx))
+func (f *follower) rest(ctx context.Context, peer p2p.PeerID, pause *mesh.Backoff) (gone bool, err error) {
+	until := env.Now(ctx).Add(pause.Next(ctx))
 	return stm.Query(ctx, func(tx *stm.Tx) bool {
 		if f.greeter.isStranger(tx, peer) {
 			f.following.Set(tx, without(f.following.Get(tx), peer))

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -124,7 +125,7 @@ type dialled struct {
 
 // join asks the peers in rounds. It goes on with those that were busy or lost their connection.
 func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err error) {
-	failures, pause := map[string]error{}, pauses{min: j.cfg.RetryMin, max: j.cfg.RetryMax}
+	failures, pause := map[string]error{}, mesh.Backoff{Min: j.cfg.RetryMin, Max: j.cfg.RetryMax}
 	var most uint64 // parts staged
 	var giveUp time.Time
 	measuredBy := env.Now(ctx).Add(j.cfg.measurePatience())
@@ -147,7 +148,7 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 			break
 		}
 		j.cfg.Health.Report(ctx, syncing("about to try %s again: %v", addrs[0], failures[addrs[0]]))
-		if err := env.Sleep(ctx, pause.next(ctx)); err != nil {
+		if err := env.Sleep(ctx, pause.Next(ctx)); err != nil {
 			return at, err
 		}
 	}

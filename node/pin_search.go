@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -34,7 +35,7 @@ type pinSearch struct {
 func (s *pinSearch) run(ctx context.Context) error {
 	clock := env.ClockOf(ctx)
 	began := clock.Elapsed()
-	for pause := (pauses{min: s.cfg.RetryMin, max: s.cfg.RetryMax}); ; {
+	for pause := (mesh.Backoff{Min: s.cfg.RetryMin, Max: s.cfg.RetryMax}); ; {
 		err := s.askTrusted(ctx)
 		if errors.Is(err, errPinMet) {
 			return err
@@ -42,7 +43,7 @@ func (s *pinSearch) run(ctx context.Context) error {
 		if err != nil && s.mayGiveUp(ctx) {
 			return fmt.Errorf("%w: %w", errPinNotFound, err)
 		}
-		if err := s.turns.rest(ctx, pause.next(ctx), s.peers); err != nil { // meanwhile the peers get that block
+		if err := s.turns.rest(ctx, pause.Next(ctx), s.peers); err != nil { // meanwhile the peers get that block
 			return err
 		}
 		if err == nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/examples/tail"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -47,19 +48,11 @@ func Example_peers() {
 }
 
 // serve gives the log to every peer that asks for it.
-func serve(ctx context.Context, n p2p.Network, log *tail.Log) error {
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		for {
-			in, err := n.Accept(ctx)
-			if err != nil {
-				return err
-			}
-			s.Go(string(in.Peer), func(ctx context.Context) error {
-				_ = tail.Serve(ctx, p2p.Conn{Peer: in.Peer, Stream: in.Stream}, log) // one peer's violation ends its session alone
-				return nil
-			})
-		}
-	})
+func serve(ctx context.Context, n mesh.Network, log *tail.Log) error {
+	return mesh.Run(ctx, mesh.Config{Network: n, Sessions: []mesh.Session{{
+		Protocol: tail.Protocol(),
+		Serve:    func(ctx context.Context, c p2p.Conn) error { return tail.Serve(ctx, c, log) },
+	}}})
 }
 
 // follow reads the log of the peer at an address.

@@ -10,8 +10,8 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/request"
-	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -41,33 +41,9 @@ func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (i
 
 // gossip runs one sender for each connected peer.
 func (n *Node) gossip(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
-	served := stm.NewVar[[]p2p.PeerID](nil).Label("abci.gossip")
-	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		for ctx.Err() == nil {
-			peer, err := stm.Atomically(ctx, func(tx *stm.Tx) (p2p.PeerID, error) {
-				for _, peer := range n.config.Network.Connected(tx) {
-					if !slices.Contains(served.Get(tx), peer) {
-						served.Set(tx, append(slices.Clone(served.Get(tx)), peer))
-						return peer, nil
-					}
-				}
-				return "", stm.ErrRetry
-			})
-			if err != nil {
-				return err
-			}
-			s.Go(string(peer), func(ctx context.Context) error {
-				_ = send(ctx, peer) // the next sender starts from the beginning
-				if err := env.Sleep(ctx, retryPause); err != nil {
-					return err
-				}
-				return stm.Do(ctx, func(tx *stm.Tx) error {
-					served.Set(tx, slices.DeleteFunc(slices.Clone(served.Get(tx)), func(p p2p.PeerID) bool { return p == peer }))
-					return nil
-				})
-			})
-		}
-		return ctx.Err()
+	backoff := mesh.Backoff{Min: retryPause, Max: retryPause}
+	return mesh.ForEach(ctx, n.config.Network.Connected, func(ctx context.Context, peer p2p.PeerID) error {
+		return backoff.Repeat(ctx, func(ctx context.Context) error { return send(ctx, peer) })
 	})
 }
 

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -134,27 +135,19 @@ func (l *links) open(ctx context.Context, peer p2p.PeerID) (p2p.Stream, error) {
 
 // accept keeps one inbound session per peer. The newest wins, since the peer may have restarted.
 func (l *links) accept(ctx context.Context) error {
-	sessions := map[p2p.PeerID]*registry.Task[struct{}]{}
-	for {
-		in, err := l.Network.Accept(ctx)
-		if err != nil {
-			return err
-		}
+	return mesh.Serve(ctx, l.Network, func(in p2p.Incoming) func(context.Context) error {
 		if _, known := l.Peers(in.Peer); !known || in.Protocol != l.protocol.ID() {
 			in.Stream.Reset(p2p.CodeViolation)
 			l.Dropped.Emit(ctx, Dropped{in.Peer, fmt.Errorf("machine: refused a stream of %q: unknown peer or protocol", in.Protocol)})
-			continue
+			return nil
 		}
-		if old := sessions[in.Peer]; old != nil {
-			old.Cancel(nil)
-		}
-		sessions[in.Peer] = registry.Fork(l.scope, "receive", func(ctx context.Context) (none struct{}, _ error) {
+		return func(ctx context.Context) error {
 			if err := l.receiveSession(ctx, in); err != io.EOF && ctx.Err() == nil {
 				l.Dropped.Emit(ctx, Dropped{in.Peer, err})
 			}
-			return none, nil
-		})
-	}
+			return nil
+		}
+	})
 }
 
 func (l *links) receiveSession(ctx context.Context, in p2p.Incoming) error {

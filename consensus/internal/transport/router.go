@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
@@ -140,15 +141,8 @@ func (r *Router) Run(ctx context.Context) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		addresses := func(tx *stm.Tx) []string { return r.ranking.Get(tx).dial }
 		s.Go("rank", r.keepRanking)
-		s.Go("dial", func(ctx context.Context) error { return forEach(ctx, addresses, r.dial) })
-		for {
-			in, err := r.config.Network.Accept(ctx)
-			if ctx.Err() != nil && err == nil {
-				in.Stream.Reset(p2p.CodeShutdown)
-			}
-			if err := cmp.Or(ctx.Err(), err); err != nil {
-				return err
-			}
+		s.Go("dial", func(ctx context.Context) error { return mesh.ForEach(ctx, addresses, r.dial) })
+		return mesh.Accept(ctx, r.config.Network, func(in p2p.Incoming) {
 			name := "serve " + in.Protocol + " " + string(in.Peer)
 			if k := slices.Index(ids, in.Protocol); k < 0 {
 				s.Go(name, func(ctx context.Context) error {
@@ -161,7 +155,7 @@ func (r *Router) Run(ctx context.Context) error {
 			} else {
 				in.Stream.Reset(p2p.CodeShutdown)
 			}
-		}
+		})
 	}, registry.WithName("router"))
 }
 
@@ -292,15 +286,7 @@ func (r *Router) Serve(ctx context.Context, t *Transport, admit Admit) error {
 			return r.banned(tx, group, p) || admit != nil && !admit(tx, p)
 		})
 	}
-	return forEach(ctx, welcome, func(ctx context.Context, peer p2p.PeerID) error {
-		return r.retry(ctx, string(peer), func(ctx context.Context) error {
-			err := r.follow(ctx, t, peer)
-			if ctx.Err() == nil {
-				r.config.Attempted(ctx, "", peer, err)
-			}
-			return err
-		})
-	})
+	return mesh.ForEach(ctx, welcome, func(ctx context.Context, peer p2p.PeerID) error { return r.keepFollowing(ctx, t, peer) })
 }
 
 // follow opens a group's sessions with a peer, and returns when one of them ends.

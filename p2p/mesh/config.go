@@ -1,0 +1,79 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/table"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/trace"
+)
+
+// Session is a protocol with its two sides, of which one may be nil. A side must return when its
+// context ends, and close its p2p.Session before it does: its stream is reset afterwards.
+type Session struct {
+	Protocol *table.Protocol
+	Start    func(ctx context.Context, c p2p.Conn) error // the initiator; it runs again at most 2 s after it returns
+	Serve    func(ctx context.Context, c p2p.Conn) error // the responder
+}
+
+// Protocols returns the IDs that a network must accept to serve the sessions.
+func Protocols(sessions []Session) []string {
+	var ids []string
+	for _, session := range sessions {
+		if session.Serve != nil {
+			ids = append(ids, session.Protocol.ID())
+		}
+	}
+	return ids
+}
+
+// Scores decides which peers are banned. A *peers.Ledger implements it.
+type Scores interface {
+	Report(ctx context.Context, v *p2p.Violation)
+	Refused(tx *stm.Tx, peer p2p.PeerID) bool
+}
+
+// Config configures [Run]. Network is required.
+type Config struct {
+	Network  Network
+	Sessions []Session
+
+	// Dial lists the addresses to stay connected to. Their peers are essential (see p2p.Conn), and
+	// are never banned for being slow.
+	Dial []string
+
+	// Scores receives violations. A peer that it refuses is disconnected and gets no sessions. With
+	// nil, a violation only disconnects the peer.
+	Scores Scores
+
+	Tracer trace.Tracer[Failed]
+}
+
+// Failed reports a dial or a session that has ended with an error.
+type Failed struct {
+	Address  string     // of a dial
+	Peer     p2p.PeerID // of a session
+	Protocol string     // the name of a session's protocol
+	Err      error
+}
+
+func (c Config) validate() error {
+	if c.Network == nil {
+		return errors.New("mesh: Config.Network is missing")
+	}
+	listed := map[string]bool{}
+	for i, session := range c.Sessions {
+		if session.Protocol == nil || session.Start == nil && session.Serve == nil {
+			return fmt.Errorf("mesh: Config.Sessions[%d] needs a Protocol, and Start or Serve", i)
+		}
+		id := session.Protocol.ID()
+		if listed[id] {
+			return fmt.Errorf("mesh: Config.Sessions lists %s twice", id)
+		}
+		listed[id] = true
+	}
+	return nil
+}

@@ -1,0 +1,23 @@
+// Package mesh runs a set of sessions with each peer of a network. [Run] keeps addresses dialled,
+// opens every session with every connected peer, reopens those that end, and serves what peers open.
+// Package relay has the sessions of a chain and a mempool.
+//
+// Run is made of [Serve], [Accept], [ForEach], [KeepConnected] and [Backoff]. Call those directly for
+// another policy, as package node does for its handshake and the consensus host for its groups.
+//
+// # Concurrency
+//
+// Each side of a session has its own task, so the functions of a [Config] must be safe for concurrent
+// use. No task outlives the call that started it. Only one task may accept a network's streams.
+//
+// # Errors
+//
+// A session's error ends only that session, and goes to Config.Tracer. Run returns for an invalid
+// Config, a panic, a failure of the network, or the end of its context.
+//
+// # Limits
+//
+// A peer has one session per protocol and direction, and a new one replaces the old. The network
+// bounds the number of peers. Run has no handshake, discovery or bandwidth limit: see packages
+// handshake, governor and account.
+package mesh

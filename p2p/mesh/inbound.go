@@ -1,0 +1,73 @@
+package mesh
+
+import (
+	"context"
+	"slices"
+
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// Serve accepts streams like [Accept], and runs a task for each. route returns that task, or nil to
+// refuse the stream, and must not wait. A peer has one task per protocol: a new one cancels the old,
+// since the peer may have restarted. A stream is reset when its task returns. The task's error is
+// ignored unless it reports a panic or Goexit.
+func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) func(context.Context) error) error {
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		served := inbound{scope: s}
+		return Accept(ctx, network, func(in p2p.Incoming) {
+			serve := route(in)
+			if serve == nil {
+				in.Stream.Reset(p2p.CodeShutdown)
+				return
+			}
+			served.sweep(ctx)
+			served.start(in, serve)
+		})
+	})
+}
+
+// inbound lists the tasks of Serve. Only the accepting task uses it.
+type inbound struct {
+	scope   *registry.Scope
+	tasks   []inboundTask
+	sweepAt int // the length of tasks at which the ended ones are next removed
+}
+
+type inboundTask struct {
+	p2p.Incoming
+	task *registry.Task[struct{}]
+}
+
+func (b *inbound) start(in p2p.Incoming, serve func(context.Context) error) {
+	old := slices.IndexFunc(b.tasks, func(t inboundTask) bool { return t.Peer == in.Peer && t.Protocol == in.Protocol })
+	if old >= 0 {
+		b.tasks[old].task.Cancel(nil)
+		b.tasks[old].Stream.Reset(p2p.CodeSupplanted)
+		b.tasks = slices.Delete(b.tasks, old, old+1)
+	}
+	task := registry.Fork(b.scope, "serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) (none struct{}, _ error) {
+		defer in.Stream.Reset(p2p.CodeShutdown)
+		if err := serve(ctx); crashed(err) {
+			return none, err
+		}
+		return none, nil
+	})
+	b.tasks = append(b.tasks, inboundTask{in, task})
+}
+
+// sweep forgets the tasks that have ended, whenever the list has doubled.
+func (b *inbound) sweep(ctx context.Context) {
+	if len(b.tasks) < b.sweepAt {
+		return
+	}
+	b.tasks = slices.DeleteFunc(b.tasks, func(t inboundTask) bool {
+		ended, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // it does not wait
+			_, _, ended := t.task.Poll(tx)
+			return ended
+		})
+		return ended
+	})
+	b.sweepAt = 2 * len(b.tasks)
+}

@@ -1,0 +1,137 @@
+package mesh
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// Run runs the sessions with every connected peer, whichever side has dialled, until ctx ends.
+// Sessions are independent, so a peer that lacks one protocol keeps the others.
+func Run(ctx context.Context, c Config) error {
+	if err := c.validate(); err != nil {
+		return err
+	}
+	r := &runner{Config: c, dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled")}
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		for i, address := range c.Dial {
+			s.Go("dial "+address, func(ctx context.Context) error { return r.dial(ctx, i) })
+		}
+		for _, session := range c.Sessions {
+			if session.Start != nil {
+				s.Go(session.Protocol.Name, func(ctx context.Context) error { return r.startWithAll(ctx, session) })
+			}
+		}
+		s.Go("ban", func(ctx context.Context) error { return ForEach(ctx, r.bannedPeers, r.keepOut) })
+		return Serve(ctx, c.Network, func(in p2p.Incoming) func(context.Context) error { return r.route(ctx, in) })
+	}, registry.WithName("mesh"))
+}
+
+// runner is one call of Run.
+type runner struct {
+	Config
+	dialled *stm.Var[[]p2p.PeerID] // the peer that was last reached at each address of Dial
+}
+
+func (r *runner) dial(ctx context.Context, i int) error {
+	return KeepConnected(ctx, r.Network, r.Dial[i], func(peer p2p.PeerID, err error) {
+		if err != nil {
+			r.trace(ctx, Failed{Address: r.Dial[i], Err: err})
+			return
+		}
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+			dialled := slices.Clone(r.dialled.Get(tx))
+			dialled[i] = peer
+			r.dialled.Set(tx, dialled)
+			return nil
+		})
+	})
+}
+
+// startWithAll keeps one session open with each peer.
+func (r *runner) startWithAll(ctx context.Context, session Session) error {
+	id := session.Protocol.ID()
+	return ForEach(ctx, r.admittedPeers, func(ctx context.Context, peer p2p.PeerID) error {
+		return Backoff{Min: retryMin, Max: retryMax}.Repeat(ctx, func(ctx context.Context) error {
+			stream, err := r.Network.Open(ctx, peer, id)
+			if err == nil {
+				defer stream.Reset(p2p.CodeShutdown)
+				err = session.Start(ctx, r.conn(peer, stream))
+			}
+			r.trace(ctx, Failed{Peer: peer, Protocol: session.Protocol.Name, Err: err})
+			return err
+		})
+	})
+}
+
+// route returns the responder of a stream, or nil for an unknown protocol or a banned peer.
+func (r *runner) route(ctx context.Context, in p2p.Incoming) func(context.Context) error {
+	i := slices.IndexFunc(r.Sessions, func(x Session) bool { return x.Serve != nil && x.Protocol.ID() == in.Protocol })
+	banned, err := stm.Query(ctx, func(tx *stm.Tx) bool { return r.banned(tx, in.Peer) })
+	if i < 0 || banned || err != nil {
+		return nil
+	}
+	session := r.Sessions[i]
+	return func(ctx context.Context) error {
+		err := session.Serve(ctx, r.conn(in.Peer, in.Stream))
+		r.trace(ctx, Failed{Peer: in.Peer, Protocol: session.Protocol.Name, Err: err})
+		return err
+	}
+}
+
+func (r *runner) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
+	return p2p.Conn{
+		Peer:      peer,
+		Stream:    stream,
+		Report:    r.report,
+		Essential: func(ctx context.Context) bool { return r.essential(ctx, peer) },
+	}
+}
+
+func (r *runner) essential(ctx context.Context, peer p2p.PeerID) bool {
+	return slices.Contains(r.dialled.Load(ctx), peer)
+}
+
+// report disconnects a slow peer too, because its connection may be dead.
+func (r *runner) report(ctx context.Context, v *p2p.Violation) {
+	r.Tracer.Emit(ctx, Failed{Peer: v.Peer, Protocol: v.Protocol, Err: v})
+	excused := (v.Kind == p2p.Timeout || v.Kind == p2p.Stalled) && r.essential(ctx, v.Peer)
+	if r.Scores != nil && !excused {
+		r.Scores.Report(ctx, v)
+	}
+	r.Network.Disconnect(v.Peer, p2p.CodeViolation)
+}
+
+// trace leaves out cancellations, and the violations that report has traced.
+func (r *runner) trace(ctx context.Context, f Failed) {
+	if f.Err != nil && ctx.Err() == nil && !errors.As(f.Err, new(*p2p.Violation)) {
+		r.Tracer.Emit(ctx, f)
+	}
+}
+
+func (r *runner) banned(tx *stm.Tx, peer p2p.PeerID) bool {
+	return r.Scores != nil && r.Scores.Refused(tx, peer)
+}
+
+func (r *runner) admittedPeers(tx *stm.Tx) []p2p.PeerID {
+	return slices.DeleteFunc(slices.Clone(r.Network.Connected(tx)), func(p p2p.PeerID) bool { return r.banned(tx, p) })
+}
+
+func (r *runner) bannedPeers(tx *stm.Tx) []p2p.PeerID {
+	return slices.DeleteFunc(slices.Clone(r.Network.Connected(tx)), func(p p2p.PeerID) bool { return !r.banned(tx, p) })
+}
+
+// keepOut disconnects a peer until ctx ends, since it may return before ForEach sees it leave.
+func (r *runner) keepOut(ctx context.Context, peer p2p.PeerID) error {
+	for {
+		r.Network.Disconnect(peer, p2p.CodeViolation)
+		if err := env.Sleep(ctx, retryMax); err != nil {
+			return err
+		}
+	}
+}
