@@ -1,0 +1,59 @@
+package main
+
+import (
+	"context"
+	"strings"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/registry/registrytest"
+	"github.com/synodkit/synod/stm"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+// terminal holds what a node has printed.
+type terminal struct{ text stm.Var[string] }
+
+func (t *terminal) Write(p []byte) (int, error) {
+	return len(p), stm.Do(context.Background(), func(tx *stm.Tx) error {
+		t.text.Set(tx, t.text.Get(tx)+string(p))
+		return nil
+	})
+}
+
+// await returns the rest of the first line that contains text.
+func (t *terminal) await(ctx context.Context, text string) (string, error) {
+	return stm.Query(ctx, func(tx *stm.Tx) string {
+		_, rest, found := strings.Cut(t.text.Get(tx), text)
+		tx.Check(found)
+		rest, _, _ = strings.Cut(rest, "\n")
+		return rest
+	})
+}
+
+func TestTwoNodesOnLibp2p(t *testing.T) {
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		launch := func(word string, dial ...string) *terminal {
+			out := new(terminal)
+			require.NoError(t, s.Daemon(ctx, word, func(ctx context.Context, ready func()) error {
+				ready()
+				return run(ctx, out, dial, []string{word})
+			}))
+			return out
+		}
+		first := launch("hello")
+		address, err := first.await(ctx, "listening on ")
+		if err != nil {
+			return err
+		}
+		second := launch("world", address)
+		if _, err := first.await(ctx, `"world"`); err != nil {
+			return err
+		}
+		_, err = second.await(ctx, `"hello"`)
+		return err
+	}))
+}

@@ -1,0 +1,125 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"iter"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/blockfetch"
+	"github.com/synodkit/synod/p2p/chainsync"
+	"github.com/synodkit/synod/p2p/keepalive"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// Blocks returns the sessions that serve a chain and fetch better ones into it: chainsync, blockfetch,
+// and keepalive, which notices a dead peer between blocks. It starts their scheduler as a daemon of s.
+func Blocks[S any](s *registry.Scope, c *chainsel.Chain[S]) []mesh.Session {
+	return blockSessions(s, c, func(tx *stm.Tx) chain.Fragment { return c.Selection(tx).Fragment })
+}
+
+// anyChain is a *chainsel.Chain with any type of state.
+type anyChain interface {
+	K() int
+	CheckHeader(*chain.Header) error
+	BetterChain(a, b chain.Fragment) bool
+	Has(*stm.Tx, chain.Hash) bool
+	Invalid(*stm.Tx, chain.Hash) error
+	AddBlock(context.Context, chain.Block) (*chainsel.Added, error)
+	NewFollower(context.Context) (*chainsel.Follower, error)
+	Range(ctx context.Context, from, to chain.Point) iter.Seq2[chain.Block, error]
+}
+
+type blocks struct {
+	chain      anyChain
+	selection  func(*stm.Tx) chain.Fragment
+	candidates *chainsync.Candidates
+}
+
+func blockSessions(s *registry.Scope, c anyChain, selection func(*stm.Tx) chain.Fragment) []mesh.Session {
+	b := blocks{c, selection, chainsync.NewCandidates()}
+	bodies, err := blockfetch.NewClient(blockfetch.Config{
+		Selection:   selection,
+		Candidates:  b.offered,
+		BetterChain: c.BetterChain,
+		Has:         c.Has,
+		Invalid:     c.Invalid,
+		Deliver:     b.deliver,
+	})
+	if err != nil {
+		panic(err) // every required field is set above
+	}
+	registry.Supervise(s, "blockfetch", registry.Restart{}, bodies.Run)
+	return []mesh.Session{
+		{Protocol: chainsync.Protocol(), Start: b.followHeaders, Serve: b.serveHeaders},
+		{Protocol: blockfetch.Protocol(), Start: bodies.Fetch, Serve: b.serveBodies},
+		{Protocol: keepalive.Protocol(), Start: ping, Serve: keepalive.Answer},
+	}
+}
+
+func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
+	ctx, cancel := env.WithCancel(ctx)
+	defer cancel()
+	var deepFork error
+	err := chainsync.Follow(ctx, c, chainsync.ClientConfig{
+		Candidates: b.candidates,
+		Selection:  b.selection,
+		K:          b.chain.K(),
+		Check:      func(_ context.Context, h *chain.Header) error { return b.chain.CheckHeader(h) },
+		DeepFork: func(_ context.Context, fork *chainsync.DeepForkError) {
+			deepFork = fork
+			cancel()
+		},
+	})
+	if deepFork != nil {
+		return deepFork
+	}
+	return err
+}
+
+func (b blocks) serveHeaders(ctx context.Context, c p2p.Conn) error {
+	follower, err := b.chain.NewFollower(ctx)
+	if err != nil {
+		return err
+	}
+	defer follower.Close(ctx)
+	return chainsync.Serve(ctx, c, follower)
+}
+
+func (b blocks) serveBodies(ctx context.Context, c p2p.Conn) error {
+	return blockfetch.Serve(ctx, c, b.chain)
+}
+
+// offered returns the chains of the peers.
+func (b blocks) offered(tx *stm.Tx) iter.Seq2[p2p.PeerID, chain.Fragment] {
+	return func(yield func(p2p.PeerID, chain.Fragment) bool) {
+		for _, c := range b.candidates.All(tx) {
+			if !yield(c.Peer(), c.Fragment(tx)) {
+				return
+			}
+		}
+	}
+}
+
+// deliver returns once the chain has taken the block from its queue, so one peer cannot fill that.
+func (b blocks) deliver(ctx context.Context, block chain.Block) error {
+	added, err := b.chain.AddBlock(ctx, block)
+	if errors.Is(err, chainsel.ErrInvalid) {
+		return nil // the fetcher's next decision blames the peer
+	}
+	if err != nil {
+		return err
+	}
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		_, decided := added.Result(tx)
+		tx.Check(decided || added.Stored(tx))
+		return nil
+	})
+}
+
+func ping(ctx context.Context, c p2p.Conn) error { return keepalive.Ping(ctx, c, keepalive.Config{}) }
