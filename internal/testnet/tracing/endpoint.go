@@ -23,11 +23,25 @@ func FromEnv(getenv func(string) string) string {
 	if strings.EqualFold(getenv("OTEL_SDK_DISABLED"), "true") || !strings.Contains(exporters, "otlp") {
 		return ""
 	}
-	base := strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
-	if base != "" && !wantsGRPC(getenv) {
-		base = strings.TrimSuffix(base, "/") + tracesPath
+	if exact := strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")); exact != "" {
+		return exact
 	}
-	return cmp.Or(strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")), base)
+	base := strings.TrimSpace(getenv("OTEL_EXPORTER_OTLP_ENDPOINT"))
+	u, err := url.Parse(base)
+	if err != nil || u.Host == "" || wantsGRPC(getenv) {
+		return base
+	}
+	return u.JoinPath(tracesPath).String()
+}
+
+// withDefaultPath completes a URL that does not come from the environment.
+func withDefaultPath(endpoint string) string {
+	u, err := url.Parse(endpoint)
+	if err != nil || u.Host == "" || u.Path != "" && u.Path != "/" {
+		return endpoint
+	}
+	u.Path = tracesPath
+	return u.String()
 }
 
 func wantsGRPC(getenv func(string) string) bool {
@@ -44,9 +58,6 @@ func newExporter(ctx context.Context, endpoint string, grpc bool) (sdk.SpanExpor
 	}
 	if grpc {
 		return otlptracegrpc.New(ctx, otlptracegrpc.WithEndpointURL(endpoint))
-	}
-	if u.Path == "" || u.Path == "/" {
-		u.Path = tracesPath
 	}
 	options := []otlptracehttp.Option{otlptracehttp.WithEndpointURL(u.String())}
 	if u.User != nil || u.RawQuery != "" {

@@ -23,7 +23,7 @@ const (
 
 // Config describes the provider of one node. All fields are required.
 type Config struct {
-	Endpoint      string // the result of FromEnv, or an HTTP URL; without a path, /v1/traces is used
+	Endpoint      string // the result of FromEnv, or an HTTP URL, which gets /v1/traces if it has no path
 	Node, Network string
 	Warn          func(error)
 }
@@ -38,6 +38,9 @@ type Provider struct {
 // New returns a provider, which must be run, or nil if the environment named an unusable endpoint.
 func New(ctx context.Context, c Config) (*Provider, error) {
 	ambient := c.Endpoint == FromEnv(os.Getenv)
+	if !ambient {
+		c.Endpoint = withDefaultPath(c.Endpoint)
+	}
 	exporter, err := newExporter(ctx, c.Endpoint, ambient && wantsGRPC(os.Getenv))
 	if err != nil && ambient {
 		c.Warn(fmt.Errorf("tracing is off, because of the OTEL_EXPORTER_OTLP variables: %w", err))

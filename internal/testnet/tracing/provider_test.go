@@ -66,6 +66,9 @@ func TestVariablesAndEndpoints(t *testing.T) {
 		{"", base + "TRACES_SAMPLER=always_off", ""},
 		{"", "EXPORTER_OTLP_PROTOCOL=grpc EXPORTER_OTLP_ENDPOINT=http://HOST", "TraceService/Export adopt"},
 		{"", "EXPORTER_OTLP_PROTOCOL=grpc EXPORTER_OTLP_ENDPOINT=HOST EXPORTER_OTLP_INSECURE=true", "TraceService/Export adopt"},
+		{"", "EXPORTER_OTLP_ENDPOINT=http://HOST/in?tenant=7", "/in/v1/traces?tenant=7"},
+		{"", base + "EXPORTER_OTLP_TRACES_ENDPOINT=http://HOST?tenant=7", "/?tenant=7"},
+		{"", base + "EXPORTER_OTLP_TRACES_ENDPOINT=http://HOST/?tenant=7", "/?tenant=7"},
 		{"http://HOST", "EXPORTER_OTLP_PROTOCOL=grpc", "/v1/traces adopt"},
 		{"http://a:b@HOST/in?tenant=7", "", "/in?tenant=7 YTpi"},
 	} {
