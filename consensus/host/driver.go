@@ -83,7 +83,8 @@ type lasting struct {
 const (
 	earlyPeersMax    = 1024
 	catchUpPeersMax  = 8
-	catchUpBodiesMax = 16 // of the largest size, from each of those peers
+	catchUpBodiesMax = 16       // of the largest size, from each of those peers
+	catchUpBytesMax  = 96 << 20 // from each of them, however large a body may be
 )
 
 func (d *factDriver) runFromStore(ctx context.Context, shared *snapshot.Keeper) error {
@@ -120,7 +121,7 @@ func (d *factDriver) open(ctx context.Context, shared *snapshot.Keeper) (*lastin
 		relay: relay.New(ctx, relay.Feeds{Facts: d.gossip.feed, Own: p.Own, Relayed: p.Relayed}),
 		backlog: &inbox.Backlog{
 			Facts:     inbox.NewEarly(c.Limits.EarlyBytes, earlyPeersMax),
-			Decisions: inbox.NewEarly(catchUpBodiesMax*max(c.Limits.BodyBytes, 1<<20), catchUpPeersMax),
+			Decisions: inbox.NewEarly(min(catchUpBodiesMax*max(c.Limits.BodyBytes, 1<<20), catchUpBytesMax), catchUpPeersMax),
 		},
 		task: newAppTask(d.name), pacemaker: pace, requests: d.newRequestTimer(&pace.delays), replan: new(planFlag),
 		versions: d.versions, notes: map[string]string{},

@@ -68,3 +68,13 @@ func (p *family) faulty(t decisions.Tip, d *decisions.Decision, verify consensus
 	}
 	return members
 }
+
+// EvidencePosition verifies e like [Verifier.Evidence], and returns the epoch's number and the height
+// for which the offender has signed. The height is 0 if the facts name only a round.
+func (v *Verifier) EvidencePosition(e Evidence) (epoch, height uint64, _ error) {
+	if err := v.Evidence(e); err != nil {
+		return 0, 0, err
+	}
+	fact, _ := v.family.Format.DecodeFact(e.First) // it has just been verified
+	return wire.EpochNumber(fact.Epoch), v.family.describeFact(fact).View.Height, nil
+}
