@@ -73,6 +73,14 @@ type Config struct {
 	// or "*". The default is none.
 	CORSOrigins []string
 
+	// AllowOtherKeys lets a new chain start although its pub_key_types allow other keys than Ed25519.
+	// A validator with such a key cannot take part. A stored chain does not need it.
+	AllowOtherKeys bool
+
+	Moniker string // the node's name in the RPC; default "synod-" and the protocol
+	Mempool MempoolConfig
+	RPC     RPCConfig
+
 	// These are optional. They may be called by several tasks at once and must not block.
 	Committed func(Status) // after each block
 	Report    func(error)  // a problem that the node outlives
@@ -122,7 +130,7 @@ func (c *Config) complete() error {
 	if c.Report == nil {
 		c.Report = func(error) {}
 	}
-	return cmp.Or(checkAddress(c.App), CheckProtocol(c.Protocol), checkOrigins(c.CORSOrigins))
+	return cmp.Or(checkAddress(c.App), CheckProtocol(c.Protocol), checkOrigins(c.CORSOrigins), c.Mempool.complete(), c.RPC.complete())
 }
 
 func checkAddress(app string) error {

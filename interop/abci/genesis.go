@@ -24,13 +24,23 @@ type genesis struct {
 	hash    chain.Hash // independent of the file's white space
 
 	evidenceModule bool
+	unknownParams  []string
 }
 
 func parseGenesis(raw []byte) (g genesis, err error) {
+	if raw, err = textfile.Decode(raw); err != nil {
+		return g, err
+	}
+	raw, rawAppState, err := cometGenesis(raw)
+	if err != nil {
+		return g, err
+	}
 	doc, extendFrom, err := decodeGenesis(raw)
 	if err != nil {
 		return g, err
 	}
+	doc.AppState = rawAppState
+	g.unknownParams = unknownParams(raw)
 	params := doc.ConsensusParams.ToProto()
 	//lint:ignore SA1019 ABCI 2.0 applications expect this section
 	params.Abci = &typespb.ABCIParams{VoteExtensionsEnableHeight: extendFrom}
@@ -54,13 +64,6 @@ func parseGenesis(raw []byte) (g genesis, err error) {
 
 // decodeGenesis also returns vote_extensions_enable_height of v0.38, which the parser of v1.0 ignores.
 func decodeGenesis(raw []byte) (doc types.GenesisDoc, extendFrom int64, err error) {
-	if raw, err = textfile.Decode(raw); err != nil {
-		return doc, 0, err
-	}
-	raw, appState, err := cometGenesis(raw)
-	if err != nil {
-		return doc, 0, err
-	}
 	var old struct {
 		Params struct {
 			ABCI struct {
@@ -77,7 +80,6 @@ func decodeGenesis(raw []byte) (doc types.GenesisDoc, extendFrom int64, err erro
 	if extendFrom != 0 && doc.ConsensusParams != nil && doc.ConsensusParams.Feature.VoteExtensionsEnableHeight != 0 {
 		return doc, 0, errors.New(`vote_extensions_enable_height is set in both "abci" and "feature"`)
 	}
-	doc.AppState = appState
 	doc, err = completeGenesis(doc)
 	return doc, extendFrom, err
 }

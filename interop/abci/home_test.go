@@ -24,10 +24,12 @@ func TestConfigTOMLApplies(t *testing.T) {
 		genesis_file = "config/moved.json"
 		rpc.laddr = "tcp://127.0.0.1:%d"
 		p2p.laddr = "tcp://localhost:%d"
+		filter_peers = true
 		statesync.enable = true`, m.socket, port, port+1)
 	require.NoError(t, os.WriteFile(file("config.toml"), config, 0o600))
 	node := spawn(t, "synod-abci", "start", "--home", m.home)
 	node.expect(fmt.Sprintf("rpc=http://127.0.0.1:%d p2p=/ip4/127.0.0.1/tcp/%d/", port, port+1))
+	node.expect("filter_peers.*condition=ignored_settings")
 	node.expect("state sync waits")
 	rollback := []string{"rollback", "--home", m.home, "--binary", "unused"}
 	spawn(t, "synod-abci", rollback...).expect("the node must be stopped")
@@ -39,7 +41,7 @@ func TestConfigTOMLApplies(t *testing.T) {
 	spawn(t, "synod-abci", "start", "--home", m.home, "--state-sync=false").expect("committed")
 
 	require.NoError(t, os.WriteFile(file("config.toml"), append(config, "\n[rpc"...), 0o600))
-	spawn(t, "synod-abci", "start", "--home", m.home).expect("config.toml:6: ")
+	spawn(t, "synod-abci", "start", "--home", m.home).expect("config.toml:7: ")
 }
 
 func TestReleasedHomeIgnoresConfigTOML(t *testing.T) {

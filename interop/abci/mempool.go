@@ -137,6 +137,9 @@ func (p *mempool) check(kind pb.CheckTxType, entries []pooledTx) ([]pb.CheckTxRe
 	if len(entries) == 0 {
 		return nil, nil
 	}
+	if kind == pb.CHECK_TX_TYPE_RECHECK && p.node.config.Mempool.NoRecheck {
+		return make([]pb.CheckTxResponse, len(entries)), nil
+	}
 	return p.node.app.CheckTx(kind, rawTxs(entries)...)
 }
 
@@ -144,6 +147,8 @@ func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 	if p.known[e.hash] {
 		return errKnownTx
 	}
+	limits := p.node.config.Mempool
+	room.bytes = min(room.bytes, int64(min(limits.TxBytesMax, limits.BytesMax))+txOverhead)
 	if err := room.check(e); err != nil {
 		return err
 	}
@@ -152,8 +157,8 @@ func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 		return fmt.Errorf("%w: it is in block %d", errKnownTx, at.Height)
 	case err != nil && !errors.Is(err, store.ErrNotFound):
 		return err
-	case len(p.known) >= poolTxsMax || p.bytes+len(e.raw) > poolBytesMax:
-		return fmt.Errorf("%w: %d transactions of %d bytes, limits are %d and %d", errPoolFull, len(p.known), p.bytes, poolTxsMax, poolBytesMax)
+	case len(p.known) >= limits.TxsMax || len(e.raw) > limits.BytesMax-p.bytes:
+		return fmt.Errorf("%w: %d transactions of %d bytes, limits are %d and %d", errPoolFull, len(p.known), p.bytes, limits.TxsMax, limits.BytesMax)
 	}
 	return nil
 }
@@ -164,7 +169,7 @@ type capacity struct{ bytes, gas int64 }
 func (s state) capacity() capacity { return capacity{s.txRoom(), s.params().Block.MaxGas} }
 
 func (c capacity) check(e pooledTx) error {
-	if limit := min(txBytesMax, c.bytes-txOverhead); int64(len(e.raw)) > limit {
+	if limit := c.bytes - txOverhead; int64(len(e.raw)) > limit {
 		return fmt.Errorf("tx too large: %d bytes, limit is %d", len(e.raw), limit)
 	}
 	if c.gas >= 0 && (e.gas < 0 || e.gas > c.gas) {

@@ -82,7 +82,7 @@ func New(c Config) (*Node, error) {
 		votes: stm.NewVar(voteSet{}).Label("abci.votes"), verdicts: stm.NewVar[verdicts](nil), health: health.NewMonitor(),
 	}
 	n.health.Report(context.Background(), awaitingApplication())
-	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets()
+	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets(c.RPC.WebsocketsMax)
 	n.answers.reads = gate.NewSemaphore(readsMax)
 	n.answers.events = gate.NewSemaphore(eventBytesMax)
 	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
@@ -109,6 +109,11 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	defer n.setProgress(ctx, process.Stopped())
 	n.startedAt.Store(ctx, env.Now(ctx).UnixNano())
+	if _, stored, err := n.loadTip(); err == nil && !stored && !n.config.StateSync {
+		if err := n.checkNewChain(n.genesis.state); err != nil {
+			return fmt.Errorf("genesis: %w", err)
+		}
+	}
 	guard, err := n.openGuard(ctx)
 	if err != nil {
 		return err
@@ -157,7 +162,10 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 	startedAt := tip.Height
 	s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
 	s.Go("websockets", n.websockets.run)
-	s.Go("gossip", func(ctx context.Context) error { return n.gossip(ctx, n.sendTxs) })
+	if !n.config.Mempool.NoBroadcast {
+		s.Go("gossip", func(ctx context.Context) error { return n.gossip(ctx, n.sendTxs) })
+	}
+	s.Go("parameters", n.watchParams)
 	s.Go("votes", func(ctx context.Context) error { return n.gossip(ctx, n.sendOwnVotes) })
 	s.Go("relay", func(ctx context.Context) error { return n.gossip(ctx, n.relayVotes) })
 	s.Go("progress", func(ctx context.Context) error { return n.watchProgress(ctx, startedAt) })

@@ -181,6 +181,7 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	results, err := n.rpc.BlockResults(ctx, &done.Height)
 	require.NoError(t, err)
 	require.Len(t, results.TxResults, 1)
+	n.reach(done.Height + 1) // its header has the app hash
 	status, err := n.rpc.Status(ctx)
 	require.NoError(t, err)
 	require.EqualValues(t, results.AppHash, status.SyncInfo.LatestAppHash)

@@ -15,7 +15,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-const parentWait = 10 * time.Millisecond
+const (
+	parentWait    = 10 * time.Millisecond
+	fillerWaitMax = 100 * time.Millisecond // it adds to the time between blocks
+)
 
 // blockDue reports whether it is time for the next block.
 func (a *adapter) blockDue(tx *stm.Tx) bool {
@@ -34,9 +37,9 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	return suffice || a.blockVersion(tx, s) == 0
 }
 
-// work gives a proposed block an interval to be decided, before fillers push it through a pipeline.
+// work gives a proposed block a moment to be decided, before fillers push it through a pipeline.
 func (a *adapter) work(tx *stm.Tx) bool {
-	return a.blockDue(tx) && env.Reached(tx, a.proposedAt.Get(tx).Add(a.config.Interval))
+	return a.blockDue(tx) && env.Reached(tx, a.proposedAt.Get(tx).Add(min(a.config.Interval, fillerWaitMax)))
 }
 
 func (a *adapter) noteProposal(ctx context.Context, payload []byte) {

@@ -85,6 +85,9 @@ func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before st
 		return before, err
 	}
 	s, err := n.genesis.after(r)
+	if err == nil && !stored {
+		err = n.checkNewChain(s)
+	}
 	if err != nil {
 		return s, fmt.Errorf("InitChain: %w", err)
 	}

@@ -46,7 +46,8 @@ func (n *Node) Handler() http.Handler {
 		routes[name] = failingRoute(fmt.Errorf("%w: route %s", ErrUnsupported, name))
 	}
 	server.RegisterRPCFuncs(mux, routes, log.NewNopLogger())
-	limits.MaxBodyBytes = requestBytesMax
+	limits.MaxBodyBytes = int64(n.config.RPC.RequestBytesMax)
+	limits.MaxRequestBatchSize = n.config.RPC.BatchMax
 	calls := server.PreChecksHandler(server.RecoverAndLogHandler(withParams(mux), log.NewNopLogger()), limits)
 	operator := n.operatorRoutes()
 	return withCORS(n.config.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -148,7 +149,7 @@ func (r rpc) broadcast(c *jsonrpc.Context, tx types.Tx) (*results.ResultBroadcas
 }
 
 func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.ResultBroadcastTxCommit, error) {
-	ctx, cancel := env.WithTimeout(c.Context(), commitWait)
+	ctx, cancel := env.WithTimeout(c.Context(), r.config.RPC.BroadcastWait)
 	defer cancel()
 	verdict, checkedAt, err := r.pool.add(ctx, raw, "")
 	result := &results.ResultBroadcastTxCommit{CheckTx: verdict, Hash: raw.Hash()}
@@ -158,7 +159,7 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 	for seen := checkedAt; ; {
 		height, err := r.heightAbove(ctx, seen)
 		if err != nil {
-			return nil, fmt.Errorf("timed out waiting for tx %X to be included in a block (limit is %v): %w", raw.Hash(), commitWait, err)
+			return nil, fmt.Errorf("timed out waiting for tx %X to be included in a block (limit is %v): %w", raw.Hash(), r.config.RPC.BroadcastWait, err)
 		}
 		at, executed, err := r.resultOf(sha256.Sum256(raw), height)
 		if err == nil && at.Height > checkedAt {

@@ -29,16 +29,22 @@ func (r rpc) status(c *jsonrpc.Context) (*results.ResultStatus, error) {
 			ProtocolVersion: cometp2p.ProtocolVersion{Block: version.BlockProtocol, App: s.params().Version.App},
 			DefaultNodeID:   cometp2p.PubKeyToID(ed25519.PubKey(key[:])), Network: r.genesis.request.ChainId, Version: rpcVersion,
 			ListenAddr: cmp.Or(strings.Join(r.listeners(), ","), string(r.config.Network.Self())),
-			Moniker:    "synod-" + protocol, Other: cometp2p.DefaultNodeInfoOther{TxIndex: "on", RPCAddress: "tcp://" + c.HTTPReq.Host},
+			Moniker:    cmp.Or(r.config.Moniker, "synod-"+protocol), Other: cometp2p.DefaultNodeInfoOther{TxIndex: "on", RPCAddress: "tcp://" + c.HTTPReq.Host},
 		},
 		SyncInfo: results.SyncInfo{
-			LatestBlockHash: showID(s.Hash).Hash, LatestAppHash: s.AppHash, LatestBlockHeight: s.Height, LatestBlockTime: timeOf(s.Time),
-			EarliestBlockHash: showID(first.Hash).Hash, EarliestAppHash: first.AppHash,
+			LatestBlockHash: showID(s.Hash).Hash, LatestAppHash: r.headerAppHash(s), LatestBlockHeight: s.Height, LatestBlockTime: timeOf(s.Time),
+			EarliestBlockHash: showID(first.Hash).Hash, EarliestAppHash: r.headerAppHash(first),
 			EarliestBlockHeight: first.Height, EarliestBlockTime: timeOf(first.Time),
 			CatchingUp: env.Now(ctx).Sub(timeOf(s.Time)) > r.stallTime(),
 		},
 		ValidatorInfo: results.ValidatorInfo{Address: addressOf(key), PubKey: ed25519.PubKey(key[:]), VotingPower: s.Validators.power(key)},
 	}, err
+}
+
+// headerAppHash returns the app hash in the header of a state's last block, or nil if the node lacks that header.
+func (r rpc) headerAppHash(after state) []byte {
+	before, _ := r.blocks.stateAt(after.Height - 1)
+	return before.AppHash
 }
 
 // listeners returns the addresses at which peers reach this node, if the network knows them.

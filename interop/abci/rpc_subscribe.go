@@ -44,8 +44,8 @@ func (c *websocketClient) subscribe(ctx context.Context, scope *registry.Scope, 
 	case err != nil:
 	case c.subscriptions[s.query.String()] != nil:
 		err = errors.New("already subscribed") // clients recognize these words
-	case len(c.subscriptions) == subscriptionsMax:
-		err = fmt.Errorf("max_subscriptions_per_client %d reached", subscriptionsMax)
+	case len(c.subscriptions) == c.config.RPC.SubscriptionsMax:
+		err = fmt.Errorf("max_subscriptions_per_client %d reached", c.config.RPC.SubscriptionsMax)
 	default:
 		err = checkEventKind(s.query)
 	}

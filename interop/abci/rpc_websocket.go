@@ -27,14 +27,15 @@ const (
 
 // websockets holds what the websocket connections of a node share.
 type websockets struct {
+	limit     int
 	open      *stm.Var[int]
 	closing   *stm.Var[bool]
 	writeWait time.Duration // a client that takes longer to accept a message is disconnected
 	newest    notificationCache
 }
 
-func newWebsockets() *websockets {
-	return &websockets{open: stm.NewVar(0).Label("abci.websockets"), closing: stm.NewVar(false), writeWait: 10 * time.Second}
+func newWebsockets(limit int) *websockets {
+	return &websockets{limit: limit, open: stm.NewVar(0).Label("abci.websockets"), closing: stm.NewVar(false), writeWait: 10 * time.Second}
 }
 
 // run closes all connections when ctx ends. An HTTP server forgets those that it has upgraded.
@@ -49,8 +50,8 @@ func (ws *websockets) enter(tx *stm.Tx) error {
 	if ws.closing.Get(tx) {
 		return errStopping
 	}
-	if open >= websocketsMax {
-		return fmt.Errorf("abci: %d websocket connections are open, limit is %d", open, websocketsMax)
+	if open >= ws.limit {
+		return fmt.Errorf("abci: %d websocket connections are open, limit is %d", open, ws.limit)
 	}
 	ws.open.Set(tx, open+1)
 	return nil
@@ -113,7 +114,7 @@ func (c *websocketClient) ping(ctx context.Context) error {
 func (c *websocketClient) read(ctx context.Context, s *registry.Scope) error {
 	alive := func(string) error { return c.conn.SetReadDeadline(env.Now(ctx).Add(silenceMax)) }
 	c.conn.SetPongHandler(alive)
-	c.conn.SetReadLimit(requestBytesMax)
+	c.conn.SetReadLimit(int64(c.config.RPC.RequestBytesMax))
 	for {
 		if err := alive(""); err != nil {
 			return err

@@ -135,7 +135,7 @@ func (s state) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {
 	if old := update.GetAbci(); old != nil && update.GetFeature().GetVoteExtensionsEnableHeight().GetValue() == 0 {
 		p.Feature.VoteExtensionsEnableHeight = old.VoteExtensionsEnableHeight
 	}
-	if !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) {
+	if s.Decision == 0 && !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) { // later, the validators that exist go on
 		return nil, fmt.Errorf("%w: pub_key_types %q, want ed25519", ErrUnsupported, p.Validator.PubKeyTypes)
 	}
 	if err := p.ValidateBasic(); err != nil {

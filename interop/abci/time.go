@@ -40,13 +40,19 @@ func (a *adapter) checkTime(ctx context.Context, b block) error {
 	if age <= ageMax {
 		return nil
 	}
-	id := proposalID{b.Height, string(b.Signature)}
-	if _, held := a.held[id]; !held {
-		maps.DeleteFunc(a.held, func(old proposalID, _ time.Time) bool { return old.height < b.Height })
-		a.held[id] = now.Add(stale.Wait(age, a.config.Timeout))
-		set(ctx, a.contested, b.Height)
-		a.config.Report(fmt.Errorf("abci: the proposal for block %d is %v old, limit is %v: the clock of %v is slow, or ours is fast",
+	return a.holdBack(ctx, proposalID{b.Height, string(b.Signature)}, stale.Wait(age, a.config.Timeout),
+		fmt.Errorf("abci: the proposal for block %d is %v old, limit is %v: the clock of %v is slow, or ours is fast",
 			b.Height, now.Sub(made), ageMax, b.Proposer))
+}
+
+// holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
+func (a *adapter) holdBack(ctx context.Context, id proposalID, hold time.Duration, cause error) error {
+	now := env.Now(ctx)
+	if _, held := a.held[id]; !held {
+		maps.DeleteFunc(a.held, func(old proposalID, _ time.Time) bool { return old.height < id.height })
+		a.held[id] = now.Add(hold)
+		set(ctx, a.contested, id.height)
+		a.config.Report(cause)
 	}
 	if wait := a.held[id].Sub(now); wait > 0 {
 		return &host.Later{Wait: wait}

@@ -17,12 +17,11 @@ import (
 
 const cometFile = "config/config.toml"
 
-// cometConfig is the part of CometBFT's config.toml that has a meaning here.
+// cometConfig has the files and addresses in CometBFT's config.toml. See comet_keys.txt for the rest.
 type cometConfig struct {
 	App     string `toml:"proxy_app"`
 	Genesis string `toml:"genesis_file"`
 	Key     string `toml:"priv_validator_key_file"`
-	Signer  string `toml:"priv_validator_laddr"`
 	DBDir   string `toml:"db_dir"`
 	Backend string `toml:"db_backend"`
 	RPC     struct {
@@ -31,7 +30,6 @@ type cometConfig struct {
 	}
 	P2P struct {
 		Address string `toml:"laddr"`
-		Peers   string `toml:"persistent_peers"`
 	}
 	StateSync struct{ Enable bool }
 

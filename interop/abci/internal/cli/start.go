@@ -9,12 +9,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"net/http"
 	"os"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	libp2phost "github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
@@ -23,9 +21,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
-	"github.com/synodkit/synod/internal/slowclients"
 	"github.com/synodkit/synod/interop/abci"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
@@ -37,8 +33,6 @@ import (
 const (
 	peersMax       = 256
 	streamsPeerMax = 64
-	clientsMax     = 900
-	requestTimeout = 30 * time.Second
 )
 
 type startOptions struct {
@@ -47,6 +41,10 @@ type startOptions struct {
 	trust  []string
 	config abci.Config
 	log    *slog.Logger
+	server serverOptions
+
+	allSettings bool
+	unprotected []string // the ignored keys of cometFile that would protect the node
 }
 
 func startCommand(protocols catalog.Catalog) *cobra.Command {
@@ -80,10 +78,12 @@ func startCommand(protocols catalog.Catalog) *cobra.Command {
 	f.StringSliceVar(&o.config.Requires, "require", nil, "refuse to start without these ABCI calls and RPC routes")
 	f.StringSliceVar(&o.config.CORSOrigins, "cors", nil, "web origins whose pages may use the RPC, or *")
 	f.DurationVar(&o.config.Timeout, "timeout", 0, "timeout of a first round (default 1s)")
-	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default 100ms)")
-	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default 1s)")
+	f.DurationVar(&o.config.Interval, "interval", 0, "least pause between blocks (default timeout_commit, or 100ms)")
+	f.DurationVar(&o.config.EmptyInterval, "empty-interval", 0, "pause before an empty block (default timeout_commit, or 1s)")
 	f.DurationVar(&o.config.CommitWait, "commit-wait", 0, "longest wait for the signatures of slow validators (default 1s)")
 	f.IntVar(&o.config.PublicUploadBytesPerSecond, "public-upload", 0, "cap the upload to all peers but validators and configured ones, in `bytes` per second (default: no cap)")
+	f.BoolVar(&o.allSettings, "all-settings", false, "apply the pace and limits of "+cometFile+" also where v0.3.0 has run, or beside CometBFT's genesis")
+	f.BoolVar(&o.config.AllowOtherKeys, "allow-other-keys", false, "start a new chain whose pub_key_types allow other keys than Ed25519")
 	f.IntVar(&o.config.Retain, "retain", 0, "decisions to keep (default all)")
 	f.BoolVar(&o.config.StateSync, "state-sync", false, "restore an empty application from a snapshot")
 	f.StringSliceVar(&o.trust, "trust", nil, "base64 keys of the validators that vouch for snapshots (default the last known)")
@@ -150,12 +150,7 @@ func (o *startOptions) loadComet(given func(flag string) bool) error {
 	if comet.ignored {
 		o.log.Info("ignoring " + cometFile + ", because the genesis is not in the Cosmos SDK's format: use flags or " + settingsFile)
 	}
-	if comet.Signer != "" {
-		o.log.Warn("remote signers are not supported: ignoring priv_validator_laddr, and signing with " + comet.Key)
-	}
-	if comet.P2P.Peers != "" && len(o.config.Peers) == 0 {
-		o.log.Warn("persistent_peers has CometBFT's node IDs, which cannot be dialled: use --peers, with the IDs that synod-abci id prints")
-	}
+	o.applyComet(!comet.ignored, given)
 	if !given("cors") {
 		o.config.CORSOrigins = comet.RPC.Origins
 	}
@@ -181,19 +176,16 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 	if err != nil {
 		return err
 	}
-	listener, err := net.Listen("tcp", o.RPC)
-	if err != nil {
-		return fmt.Errorf("--rpc: %w", err)
+	if len(o.unprotected) > 0 {
+		node.Health().Report(ctx, ignoredSettings(o.unprotected))
 	}
-	o.log.Info("listening", "rpc", "http://"+listener.Addr().String(), "p2p", strings.Join(network.Addrs(), ","))
+	url, err := o.serveRPC(s, node.Handler())
+	if err != nil {
+		return err
+	}
+	o.log.Info("listening", "rpc", url, "p2p", strings.Join(network.Addrs(), ","))
 	o.log.Info("the node is starting", "version", process.Version())
 	defer o.log.Info("the node is stopping")
-	s.Go("rpc", func(ctx context.Context) error {
-		server := &http.Server{Handler: node.Handler(), ReadTimeout: requestTimeout, WriteTimeout: requestTimeout}
-		defer env.AfterFunc(ctx, func() { _ = server.Close() })() // Serve returns
-		err := server.Serve(slowclients.Limit(ctx, server, listener, clientsMax))
-		return cmp.Or(ctx.Err(), err)
-	})
 	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, o.log, slog.LevelWarn, e) }
 	s.Go("health", func(ctx context.Context) error { return node.Health().Watch(ctx, log) })
 	s.Go("save origins", func(ctx context.Context) error {
@@ -221,7 +213,11 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 	}
 	db, err := pebble.Open(s, path, pebble.Config{})
 	if err == nil && unmarked != nil {
-		err = createFile(marker, []byte("This key has a store. It must not vote with an empty one.\n"))
+		text := "This key has a store. It must not vote with an empty one.\n"
+		if !exists {
+			text += allSettingsLine
+		}
+		err = createFile(marker, []byte(text))
 	}
 	return db, err
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"sync"
 
@@ -17,7 +18,7 @@ import (
 // ErrApplication says that the application has failed, is unreachable or has broken the protocol.
 var ErrApplication = errors.New("abci: application failure")
 
-const responseBytesMax = 128 << 20
+const responseBytesMax = math.MaxInt32 // as in CometBFT
 
 // method is a call with its field numbers in the messages Request and Response.
 type method struct {

@@ -1,0 +1,47 @@
+package abci
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+)
+
+// MempoolConfig describes a node's pool of transactions. The zero value has the defaults.
+type MempoolConfig struct {
+	TxsMax      int  // default 5,000
+	BytesMax    int  // of all transactions; default 64 MiB
+	TxBytesMax  int  // of one; default 1 MiB, which is also the limit
+	NoRecheck   bool // keep transactions after a block without another CheckTx
+	NoBroadcast bool // send no transactions to peers
+}
+
+func (c *MempoolConfig) complete() error {
+	if min(c.TxsMax, c.BytesMax, c.TxBytesMax) < 0 || c.TxBytesMax > txBytesMax {
+		return fmt.Errorf("%w: Mempool is %+v, want 0 or more, and a TxBytesMax of at most %d", ErrConfig, *c, txBytesMax)
+	}
+	c.TxsMax = cmp.Or(c.TxsMax, poolTxsMax)
+	c.BytesMax = cmp.Or(c.BytesMax, poolBytesMax)
+	c.TxBytesMax = cmp.Or(c.TxBytesMax, txBytesMax)
+	return nil
+}
+
+// RPCConfig bounds what clients get from [Node.Handler]. The zero value has the defaults.
+type RPCConfig struct {
+	RequestBytesMax  int           // default 2 MiB
+	BatchMax         int           // calls in one request; default 10
+	WebsocketsMax    int           // default 100
+	SubscriptionsMax int           // of one websocket; default 5
+	BroadcastWait    time.Duration // of broadcast_tx_commit; default 10s
+}
+
+func (c *RPCConfig) complete() error {
+	if min(c.RequestBytesMax, c.BatchMax, c.WebsocketsMax, c.SubscriptionsMax) < 0 || c.BroadcastWait < 0 {
+		return fmt.Errorf("%w: RPC is %+v, want 0 or more", ErrConfig, *c)
+	}
+	c.RequestBytesMax = cmp.Or(c.RequestBytesMax, requestBytesMax)
+	c.BatchMax = cmp.Or(c.BatchMax, 10)
+	c.WebsocketsMax = cmp.Or(c.WebsocketsMax, websocketsMax)
+	c.SubscriptionsMax = cmp.Or(c.SubscriptionsMax, subscriptionsMax)
+	c.BroadcastWait = cmp.Or(c.BroadcastWait, commitWait)
+	return nil
+}

@@ -1,0 +1,132 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/registry"
+)
+
+func sdkHome(t *testing.T) startOptions {
+	o := startOptions{home: t.TempDir()}
+	require.NoError(t, createFile(filepath.Join(o.home, genesisFile), []byte(`{"consensus": {}}`)))
+	return o
+}
+
+// with returns the options after reading a config.toml, and the log.
+func (o startOptions) with(t *testing.T, config string, flags ...string) (startOptions, string) {
+	var log bytes.Buffer
+	o.log = slog.New(slog.NewTextHandler(&log, nil))
+	require.NoError(t, os.WriteFile(filepath.Join(o.home, cometFile), []byte(config), 0o600))
+	require.NoError(t, o.loadComet(func(flag string) bool { return slices.Contains(flags, flag) }))
+	o.log = nil
+	return o, log.String()
+}
+
+func TestEveryKeyAppliesOrWarns(t *testing.T) {
+	home := sdkHome(t)
+	plain, _ := home.with(t, "")
+	for name, key := range cometKeys() {
+		if key.treatment == "basic" || key.treatment == "holds" {
+			continue
+		}
+		_, log := home.with(t, fmt.Sprintf("%s = %q", name, key.defaultValue))
+		require.Empty(t, log, name)
+
+		other := "7"
+		if key.defaultValue == "true" || key.defaultValue == "false" {
+			other = fmt.Sprint(key.defaultValue == "false")
+		} else if strings.Contains(name, "timeout") {
+			other = "7s"
+		}
+		o, log := home.with(t, fmt.Sprintf("%s = %q", name, other))
+		if key.treatment == "applies" && !strings.Contains(name, "tls") { // TLS needs two keys
+			require.Empty(t, log, name)
+			require.False(t, reflect.DeepEqual(plain, o), name)
+		} else {
+			require.Contains(t, log, `WARN msg="ignoring `+name)
+			require.Equal(t, key.protects, slices.Contains(o.unprotected, name), name)
+		}
+	}
+}
+
+func TestUnusableSettingsWarn(t *testing.T) {
+	home := sdkHome(t)
+	for _, line := range []string{
+		`consensus.timeout_comit = ""`, `consensus.timeout_commit = "soon"`, `mempool.size = 0`,
+		`mempool.max_tx_bytes = 2000000`, `rpc.laddr = ""`, `proxy_app = "kvstore"`, `tx_index.psql-conn = "password"`,
+	} {
+		_, log := home.with(t, line)
+		require.Contains(t, log, "ignoring "+strings.Fields(line)[0])
+		require.NotContains(t, log, "password")
+	}
+	require.NoError(t, os.WriteFile(filepath.Join(home.home, genesisFile), []byte(`{}`), 0o600))
+	o, _ := home.with(t, "mempool.size = 7\npriv_validator_key_file = 'other'")
+	require.Equal(t, []string{"mempool.size", "priv_validator_key_file"}, o.unprotected)
+}
+
+func TestOnlyANewNodeTakesThePace(t *testing.T) {
+	const config = "[consensus]\ntimeout_commit = '5s'"
+	home := sdkHome(t)
+	home.config.Key = sign.KeyFromSeed([32]byte{1})
+	expect := func(pace time.Duration, flags ...string) string {
+		t.Helper()
+		o, log := home.with(t, config, flags...)
+		require.Equal(t, pace, o.config.Interval)
+		require.Equal(t, pace, o.config.EmptyInterval)
+		require.NoError(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+			_, err := o.openStore(s)
+			return err
+		}))
+		return log
+	}
+	for range 2 {
+		require.Empty(t, expect(5*time.Second))
+	}
+	require.Empty(t, expect(0, "interval"))
+
+	require.NoError(t, os.Remove(filepath.Join(home.home, startedFile)))
+	for range 2 { // with only a store, and with the marker of v0.3.0
+		require.Contains(t, expect(0), "--interval 5s")
+	}
+	home.allSettings = true
+	require.Empty(t, expect(5*time.Second))
+}
+
+func TestRPCOverTLS(t *testing.T) {
+	issuer := httptest.NewTLSServer(nil)
+	defer issuer.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
+	require.NoError(t, err)
+	o, _ := sdkHome(t).with(t, "rpc.tls_cert_file = 'cert'\nrpc.tls_key_file = 'key'")
+	o.RPC = "127.0.0.1:0"
+	for name, block := range map[string]*pem.Block{"cert": {Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}, "key": {Type: "PRIVATE KEY", Bytes: key}} {
+		require.NoError(t, createFile(filepath.Join(o.home, "config", name), pem.EncodeToMemory(block)))
+	}
+	require.ErrorIs(t, registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+		url, err := o.serveRPC(s, http.NotFoundHandler())
+		require.NoError(t, err)
+		response, err := issuer.Client().Get(url)
+		require.NoError(t, err)
+		require.NotNil(t, response.TLS)
+		require.Equal(t, http.StatusNotFound, response.StatusCode)
+		require.NoError(t, response.Body.Close())
+		return http.ErrServerClosed // ends the scope
+	}), http.ErrServerClosed)
+}

@@ -1,0 +1,92 @@
+package abci
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/cometbft/cometbft/crypto/ed25519"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/stm"
+)
+
+const paramsKind health.Kind = "consensus_params"
+
+func (s state) otherKeyTypes() []string {
+	return slices.DeleteFunc(s.params().Validator.PubKeyTypes, func(kind string) bool { return kind == ed25519.KeyType })
+}
+
+// checkNewChain refuses to found a chain that admits validators who could not take part.
+func (n *Node) checkNewChain(s state) error {
+	if other := s.otherKeyTypes(); len(other) > 0 && !n.config.AllowOtherKeys {
+		return fmt.Errorf("%w: pub_key_types allows %q, want only ed25519; AllowOtherKeys (--allow-other-keys) overrides this", ErrUnsupported, other)
+	}
+	return nil
+}
+
+// unknownParams returns the consensus parameters that a genesis in CometBFT's format sets, and the node does not know.
+func unknownParams(genesis []byte) (names []string) {
+	type sections map[string]map[string]json.RawMessage
+	var doc struct {
+		Params sections `json:"consensus_params"`
+	}
+	var known sections
+	shown, _ := json.Marshal(paramsJSON{}) // it has only numbers and strings
+	_ = json.Unmarshal(shown, &known)
+	_ = json.Unmarshal(genesis, &doc) // a section that is no object stays nil
+	for section, values := range doc.Params {
+		if values == nil && known[section] == nil {
+			names = append(names, section)
+		}
+		for name, value := range values {
+			if known[section][name] == nil && present(value) && string(value) != `""` {
+				names = append(names, section+"."+name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// paramWarnings says where the chain asks for more than the node does.
+func (s state) paramWarnings() (all []string) {
+	warn := func(format string, values ...any) { all = append(all, fmt.Sprintf(format, values...)) }
+	p := s.params()
+	if other := s.otherKeyTypes(); len(other) > 0 {
+		warn("validator.pub_key_types allows %q, but only ed25519 keys can vote", other)
+	}
+	if p.Synchrony != (types.SynchronyParams{}) && p.Synchrony != types.DefaultSynchronyParams() {
+		warn("synchrony.precision and synchrony.message_delay have no effect")
+	}
+	if p.Feature.PbtsEnableHeight > 0 {
+		warn("feature.pbts_enable_height has no effect, since block time is always the proposer's")
+	}
+	if len(s.Next) > consensus.MembersMax/2 || s.Next.total() > int64(consensus.WeightMax/2) {
+		warn("the validators are over halfway to the limits of %d keys and a power of %d, where the chain stops", consensus.MembersMax, consensus.WeightMax)
+	}
+	return all
+}
+
+// watchParams keeps a warning while the node does not honour a consensus parameter.
+func (n *Node) watchParams(ctx context.Context) error {
+	if unknown := n.genesis.unknownParams; len(unknown) > 0 {
+		n.config.Report(fmt.Errorf("abci: ignoring consensus parameters of the genesis: %s", strings.Join(unknown, ", ")))
+	}
+	for {
+		s := n.state.Load(ctx)
+		var c health.Condition
+		if warnings := s.paramWarnings(); len(warnings) > 0 {
+			c = health.Condition{Kind: paramsKind, Warning: true, Cause: strings.Join(warnings, "; "), Remedy: "change the chain's parameters"}
+		}
+		n.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, n.health, paramsKind, c) })
+		if _, err := n.heightAbove(ctx, s.Height); err != nil {
+			return err
+		}
+	}
+}
