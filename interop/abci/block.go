@@ -11,14 +11,6 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 )
 
-const (
-	txBytesMax      = 1 << 20
-	txOverhead      = 5 // the most that CBOR or protobuf adds to one
-	blockTxBytesMax = 4 << 20
-	blockTxsMax     = 1 << 16 // the longest list that package chain decodes
-	bodyBytesMax    = 6 << 20 // a full block fits beside the quarter that evidence may take
-)
-
 // block is the payload of a decision that is not a filler.
 type block struct {
 	_         struct{} `cbor:",toarray"`
@@ -53,25 +45,6 @@ func (b block) signedContent() []byte {
 
 func timeOf(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }
 
-// txRoom returns how many bytes of transactions the next block may have.
-func (s state) txRoom() int64 {
-	if limit := s.params().Block.MaxBytes; limit > 0 {
-		return min(limit, blockTxBytesMax)
-	}
-	return blockTxBytesMax
-}
-
-func (s state) checkSize(txs [][]byte) error {
-	var size int64
-	for _, tx := range txs {
-		size += int64(len(tx))
-	}
-	if room := s.txRoom(); size > room || len(txs) > blockTxsMax {
-		return fmt.Errorf("%d transactions of %d bytes, limits are %d and %d", len(txs), size, blockTxsMax, room)
-	}
-	return nil
-}
-
 // nextBlock decodes a payload and makes the checks that need neither a clock nor the application.
 func (n *Node) nextBlock(s state, payload []byte) (block, error) {
 	b, err := decodeBlock(payload)
@@ -85,7 +58,7 @@ func (n *Node) nextBlock(s state, payload []byte) (block, error) {
 	case s.Validators.power(b.Proposer) == 0:
 		return b, fmt.Errorf("proposer %v is not a validator", b.Proposer)
 	}
-	if err := cmp.Or(s.checkCommit(b.Commit), s.checkVersion(b), s.checkSize(b.Txs)); err != nil {
+	if err := cmp.Or(s.checkCommit(b.Commit), s.checkVersion(b), checkSize(b.Txs, s.txRoom(b.version()))); err != nil {
 		return b, err
 	}
 	b.hash = s.hashOf(n.genesis.request.ChainId, b)
@@ -118,7 +91,7 @@ func (s state) processRequest(b block) *pb.ProcessProposalRequest {
 func (s state) prepareRequest(b block, votes []vote) *pb.PrepareProposalRequest {
 	f := s.finalizeRequest(b)
 	r := &pb.PrepareProposalRequest{
-		MaxTxBytes: s.txRoom(), Txs: f.Txs, Height: f.Height, Time: f.Time,
+		MaxTxBytes: s.txRoom(b.version()), Txs: f.Txs, Height: f.Height, Time: f.Time,
 		Misbehavior: f.Misbehavior, NextValidatorsHash: f.NextValidatorsHash, ProposerAddress: f.ProposerAddress,
 	}
 	for _, v := range f.DecidedLastCommit.Votes {

@@ -26,6 +26,7 @@ type adapter struct {
 	held                    map[proposalID]time.Time // until when each stale block waits; the host makes one call at a time
 	contested               *stm.Var[int64]          // the height of the last stale block
 	processed               []byte                   // the payload of the last Prepare, until the next Validate
+	evidenceTurns           map[charge]uint64        // how often each waiting double vote could have been proposed
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
@@ -35,6 +36,9 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 	}
 	if d.Height != s.Decision+1 {
 		return consensus.Outcome{}, fmt.Errorf("abci: got decision %d, but the block store is at %d", d.Height, s.Decision)
+	}
+	if err := a.dropReported(ctx, s, d.Faulty); err != nil {
+		return consensus.Outcome{}, err
 	}
 	s, w := s.afterDecision(d), a.blocks.writer()
 	w.put(ctx, keyOf(payloadKeys, d.Height), d.Payload)
@@ -76,6 +80,9 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 	if next.Version > 0 {
 		w.put(ctx, []byte(inDoubtKey), encode(true))
 	}
+	if err := n.putDate(ctx, w, next); err != nil {
+		return err
+	}
 	w.putState(ctx, next)
 	if err := w.flush(ctx, store.Durable); err != nil {
 		return err
@@ -112,6 +119,9 @@ func (n *Node) finalize(ctx context.Context, w *writer, s state, b block) (*pb.F
 	}
 	if *n.reportsEarly {
 		w.put(ctx, []byte(commitKey), encode(true))
+	}
+	if skipped := len(r.ValidatorUpdates) - len(s.votingUpdates(b, r)); skipped > 0 {
+		n.config.Report(fmt.Errorf("abci: skipping %d validator updates of block %d, whose keys are not Ed25519", skipped, b.Height))
 	}
 	next, err := s.afterBlock(b, r)
 	return r, next, err

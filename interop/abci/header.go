@@ -14,7 +14,7 @@ import (
 // which must therefore depend on nothing but b and the state that b confirms.
 func (s state) cometBlock(chainID string, b block) *types.Block {
 	_, signatures := b.lastSignatures(s)
-	params := s.params()
+	params := s.withAppVersion(b).params()
 	shown := types.MakeBlock(b.Height, types.ToTxs(b.Txs), cometCommit(s.lastID(), s.Last, signatures), []types.Evidence{})
 	shown.Version.App = params.Version.App
 	shown.Populate(shown.Version, chainID, timeOf(b.Time), s.lastID().comet(),

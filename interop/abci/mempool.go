@@ -166,7 +166,7 @@ func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 // capacity is the room in a block. Negative gas is no limit.
 type capacity struct{ bytes, gas int64 }
 
-func (s state) capacity() capacity { return capacity{s.txRoom(), s.params().Block.MaxGas} }
+func (s state) capacity() capacity { return capacity{s.txRoom(s.Version), s.params().Block.MaxGas} }
 
 func (c capacity) check(e pooledTx) error {
 	if limit := c.bytes - txOverhead; int64(len(e.raw)) > limit {
@@ -181,8 +181,11 @@ func (c capacity) check(e pooledTx) error {
 // reap returns the oldest transactions that fit into the next block.
 func (p *mempool) reap(ctx context.Context, s state) (txs [][]byte) {
 	room := s.capacity()
+	if s.Version >= 2 && s.params().Block.MaxBytes == -1 { // the application chooses from the whole pool
+		room.bytes = 1 << 30 // a request has at most 2 GB
+	}
 	for _, e := range p.entries.Load(ctx) {
-		if room.check(e) != nil {
+		if room.check(e) != nil || len(txs) == blockTxsMax {
 			break
 		}
 		if room.bytes -= int64(len(e.raw) + txOverhead); room.gas >= 0 {

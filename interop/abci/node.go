@@ -52,6 +52,8 @@ type Node struct {
 	app          *socket.Client // set before replica
 	signer       *headerSigner  // set before replica
 	reportsEarly *bool          // see finalize; nil until the first block
+	appVersion   uint64         // for the first block; set before replica
+	datesFrom    uint64         // the decision below which dates are deleted
 }
 
 // Status describes a node's last committed block.
@@ -199,7 +201,7 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
 		Sign: func(content []byte) []byte { return n.domain("consensus").Sign(c.Key, content) }, Verify: n.verify, Keys: keyring.New(c.Key, nil),
 		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2}, Work: a.work, Empty: -1,
-		Start: start, VoteFrom: c.VoteFrom, Versions: versions, Limits: host.Limits{BodyBytes: bodyBytesMax},
+		Start: start, VoteFrom: c.VoteFrom, Versions: versions, Limits: hostLimits(), Evidence: n.keepDoubleVote,
 		Keep: cmp.Or(c.Retain, math.MaxInt), SnapshotEvery: c.Retain,
 	})
 }

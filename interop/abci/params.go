@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	"github.com/cometbft/cometbft/crypto/ed25519"
 	"github.com/cometbft/cometbft/types"
 
@@ -28,6 +30,43 @@ func (n *Node) checkNewChain(s state) error {
 		return fmt.Errorf("%w: pub_key_types allows %q, want only ed25519; AllowOtherKeys (--allow-other-keys) overrides this", ErrUnsupported, other)
 	}
 	return nil
+}
+
+// votingUpdates leaves out the validators with other keys that CometBFT would accept. Once a chain's
+// parameters allow such keys, anybody with stake could otherwise stop it.
+func (s state) votingUpdates(b block, r *pb.FinalizeBlockResponse) []pb.ValidatorUpdate {
+	return slices.DeleteFunc(slices.Clone(r.ValidatorUpdates), func(u pb.ValidatorUpdate) bool {
+		if b.version() < 2 || u.PubKeyType == ed25519.KeyType {
+			return false
+		}
+		return u.Power == 0 || u.Power > 0 && slices.Contains(s.otherKeyTypes(), u.PubKeyType)
+	})
+}
+
+// withAppVersion returns s with the version that Info gave the founders. The first block records it,
+// because a node that replays the chain may run a later release.
+func (s state) withAppVersion(b block) state {
+	if b.Extra != nil && b.Extra.AppVersion != 0 {
+		s.Params, _ = s.updatedParams(&typespb.ConsensusParams{Version: &typespb.VersionParams{App: b.Extra.AppVersion}}) // any is valid
+	}
+	return s
+}
+
+// nextAppVersion returns the AppVersion of the next block.
+func (n *Node) nextAppVersion(s state) uint64 {
+	if s.Height > n.genesis.state.Height {
+		return 0
+	}
+	return n.appVersion
+}
+
+func (n *Node) checkAppVersion(s state, b block) error {
+	if b.Extra == nil || b.Extra.AppVersion == n.nextAppVersion(s) {
+		return nil
+	}
+	err := fmt.Errorf("abci: the proposal for block %d sets app version %d, want %d", b.Height, b.Extra.AppVersion, n.nextAppVersion(s))
+	n.config.Report(err)
+	return err
 }
 
 // unknownParams returns the consensus parameters that a genesis in CometBFT's format sets, and the node does not know.
@@ -61,6 +100,16 @@ func (s state) paramWarnings() (all []string) {
 	if other := s.otherKeyTypes(); len(other) > 0 {
 		warn("validator.pub_key_types allows %q, but only ed25519 keys can vote", other)
 	}
+	version := s.Version
+	if len(s.Last) == 0 { // the first block sets it
+		version = newestVersion
+	}
+	if room := s.txRoom(version); room < s.allowedBytes() {
+		warn("block.max_bytes is %d, but blocks of version %d hold %d bytes of transactions", p.Block.MaxBytes, version, room)
+	}
+	if version < 2 && p.Evidence != types.DefaultEvidenceParams() {
+		warn("the evidence parameters have no effect on blocks of version %d", version)
+	}
 	if p.Synchrony != (types.SynchronyParams{}) && p.Synchrony != types.DefaultSynchronyParams() {
 		warn("synchrony.precision and synchrony.message_delay have no effect")
 	}
@@ -82,7 +131,7 @@ func (n *Node) watchParams(ctx context.Context) error {
 		s := n.state.Load(ctx)
 		var c health.Condition
 		if warnings := s.paramWarnings(); len(warnings) > 0 {
-			c = health.Condition{Kind: paramsKind, Warning: true, Cause: strings.Join(warnings, "; "), Remedy: "change the chain's parameters"}
+			c = health.Condition{Kind: paramsKind, Warning: true, Cause: strings.Join(warnings, "; "), Remedy: "change the parameters, or switch an older chain with --rules"}
 		}
 		n.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, n.health, paramsKind, c) })
 		if _, err := n.heightAbove(ctx, s.Height); err != nil {

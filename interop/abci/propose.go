@@ -2,6 +2,7 @@ package abci
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -84,6 +85,10 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	}
 	if p.version >= 2 {
 		b.Extra = new(blockExtra)
+		b.Extra.AppVersion = a.nextAppVersion(s)
+		if b.Extra.DoubleVotes, err = a.chooseDoubleVotes(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	prepare := func(votes []vote) (*pb.PrepareProposalResponse, error) {
 		if p.version > 0 {
@@ -93,22 +98,32 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		request.Txs = slices.Clone(request.Txs) // an application in this process may edit them
 		return a.app.PrepareProposal(request)
 	}
+	room := s.txRoom(p.version)
 	r, err := prepare(p.votes)
-	if err == nil && s.checkSize(r.Txs) != nil && s.extendsVotes(s.Height) { // it may have copied a faulty validator's extension
+	if err == nil && checkSize(r.Txs, room) != nil && s.extendsVotes(s.Height) { // it may have copied a faulty validator's extension
 		r, err = prepare(withoutLongest(p.votes, s.Last, a.quorum(s.Last)))
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkSize(r.Txs); err != nil {
+	if err := checkSize(r.Txs, room); err != nil {
 		err = fmt.Errorf("%w: PrepareProposal returned %w", ErrApplication, err)
-		if !s.extendsVotes(s.Height) {
+		switch {
+		case bytesOf(r.Txs) <= s.allowedBytes(): // CometBFT would take them
+			a.config.Report(fmt.Errorf("abci: proposing only the first transactions for block %d: %w", b.Height, err))
+		case s.extendsVotes(s.Height):
+			a.withdraw(ctx, b, err) // a later attempt may have more votes to choose from
+			return nil, nil
+		default:
 			return nil, err
 		}
-		a.withdraw(ctx, b, err) // a later attempt may have more votes to choose from
-		return nil, nil
 	}
-	b.Txs = r.Txs
+	b.Txs = firstFitting(r.Txs, room)
+	return a.signProposal(ctx, b)
+}
+
+// signProposal returns the payload of a block, or a filler if this node would not vote for it.
+func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
 	b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
 	payload := encode(b)
 	// The host would validate it next. Doing so here lets a filler take the place of a rejected block.
@@ -150,6 +165,9 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 		err = a.verifyCommit(ctx, s, b)
 	}
 	if err != nil {
+		return err
+	}
+	if err := cmp.Or(a.checkAppVersion(s, b), a.checkDoubleVotes(ctx, s, b)); err != nil {
 		return err
 	}
 	if err := a.checkTime(ctx, b); err != nil {

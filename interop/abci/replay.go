@@ -52,6 +52,7 @@ func (n *Node) handshake(ctx context.Context) (state, error) {
 	case height == 0 && n.config.StateSync:
 		at, err = n.stateSync(ctx, tip)
 	case height == 0:
+		n.appVersion = info.AppVersion
 		at, err = n.initChain(ctx, tip, stored)
 	case height < 0 || height > tip.Height || !stored:
 		err = fmt.Errorf("%w: it reports block %d, but the node has %d; restart the application, or reset it if the block is committed",
@@ -83,6 +84,9 @@ func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before st
 	r, err := n.app.InitChain(&n.genesis.request)
 	if err != nil {
 		return before, err
+	}
+	if r.ConsensusParams != nil { // as in CometBFT, they override Info
+		n.appVersion = 0
 	}
 	s, err := n.genesis.after(r)
 	if err == nil && !stored {

@@ -70,6 +70,9 @@ func (s state) outcome() consensus.Outcome {
 // afterDecision returns the state after a decision's evidence, and before its block.
 func (s state) afterDecision(d consensus.Decided) state {
 	s.Decision = d.Height
+	if s.Version >= 2 { // see double_vote.go
+		return s
+	}
 	for _, m := range d.Faulty {
 		offender := validator{Key: sign.PublicKey([]byte(m.ID)), Power: int64(m.Weight)}
 		s.Reported = append(slices.Clip(s.Reported), offence{Validator: offender, Height: s.Height + 1, Time: s.Time, TotalPower: s.Validators.total()})
@@ -82,8 +85,9 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	if len(r.TxResults) != len(b.Txs) {
 		return s, fmt.Errorf("%w: FinalizeBlock returned %d results for %d transactions", ErrApplication, len(r.TxResults), len(b.Txs))
 	}
+	s = s.withAppVersion(b)
 	next = s
-	if next.Next, err = s.Next.updated(r.ValidatorUpdates); err != nil {
+	if next.Next, err = s.Next.updated(s.votingUpdates(b, r)); err != nil {
 		return s, err
 	}
 	if next.Params, err = s.updatedParams(r.ConsensusParamUpdates); err != nil {
@@ -104,7 +108,7 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	if b.Commit == nil { // version 0 does not report a validator that is leaving
 		next.Offences = next.offencesOfStaying()
 	}
-	return next, nil
+	return next.convict(b.doubleVotes()), nil
 }
 
 func (s state) offencesOfStaying() []offence {
@@ -135,7 +139,7 @@ func (s state) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {
 	if old := update.GetAbci(); old != nil && update.GetFeature().GetVoteExtensionsEnableHeight().GetValue() == 0 {
 		p.Feature.VoteExtensionsEnableHeight = old.VoteExtensionsEnableHeight
 	}
-	if s.Decision == 0 && !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) { // later, the validators that exist go on
+	if len(s.Next) == 0 && !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) { // after InitChain, the validators that exist go on
 		return nil, fmt.Errorf("%w: pub_key_types %q, want ed25519", ErrUnsupported, p.Validator.PubKeyTypes)
 	}
 	if err := p.ValidateBasic(); err != nil {

@@ -16,12 +16,17 @@ const newestVersion = 2
 // blockExtra has the fields that version 2 adds to a block.
 type blockExtra struct {
 	_ struct{} `cbor:",toarray"`
+
+	DoubleVotes []doubleVote
+	AppVersion  uint64 // see withAppVersion
 }
 
 // stateExtra has the fields that version 2 adds to a state.
 type stateExtra struct {
 	_       struct{}   `cbor:",toarray"`
 	Payload chain.Hash // see blockID
+
+	Convictions []charge // the last reported double vote of each offender, oldest first
 }
 
 func (b block) version() uint8 {

@@ -1,0 +1,145 @@
+package abci
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+)
+
+// From version 2 on, blocks carry the evidence that the host finds. The host's own verdicts have no
+// height, leave out a validator that has left, and expire by the number of epochs.
+
+const (
+	doubleVotesMax     = 16 // in one block
+	doubleVoteBytesMax = 1 << 20
+	convictionsMax     = 256
+	dateHoldTimeouts   = 64 // see checkDoubleVotes
+)
+
+var errStaleEvidence = errors.New("the evidence is stale")
+
+// charge says who has signed twice, and where. Decision is 0 if the protocol signs only rounds.
+type charge struct {
+	_               struct{} `cbor:",toarray"`
+	Key             sign.PublicKey
+	Epoch, Decision uint64
+}
+
+// doubleVote is two conflicting messages of consensus, and what the application is told of them.
+type doubleVote struct {
+	_             struct{} `cbor:",toarray"`
+	Charge        charge
+	First, Second []byte
+	Offence       offence
+}
+
+func (b block) doubleVotes() []doubleVote {
+	if b.Extra == nil {
+		return nil
+	}
+	return b.Extra.DoubleVotes
+}
+
+// convicted reports whether the application knows of this offence, or of a later one by the same key.
+func (s state) convicted(c charge) bool {
+	return slices.ContainsFunc(s.Extra.Convictions, func(old charge) bool {
+		return old.Key == c.Key && cmp.Or(cmp.Compare(old.Epoch, c.Epoch), cmp.Compare(old.Decision, c.Decision)) >= 0
+	})
+}
+
+// convict returns the state in which the next block reports the double votes.
+func (s state) convict(votes []doubleVote) state {
+	for _, v := range votes {
+		s.Offences = append(slices.Clip(s.Offences), v.Offence)
+		all := slices.DeleteFunc(slices.Clone(s.Extra.Convictions), func(old charge) bool { return old.Key == v.Charge.Key })
+		all = append(all, v.Charge)
+		s.Extra.Convictions = all[max(0, len(all)-convictionsMax):]
+	}
+	return s
+}
+
+// takesDoubleVote reports whether a block with some double votes may have one more. The first may exceed
+// evidence.max_bytes, since an offender chooses its size.
+func (s state) takesDoubleVote(taken []doubleVote, v doubleVote) bool {
+	size := len(v.First) + len(v.Second)
+	for _, other := range taken {
+		if other.Charge.Key == v.Charge.Key {
+			return false
+		}
+		size += len(other.First) + len(other.Second)
+	}
+	room := s.params().Evidence.MaxBytes
+	fits := int64(size) <= room || len(taken) == 0 && room > 0
+	return s.Version >= 2 && fits && size <= doubleVoteBytesMax && len(taken) < doubleVotesMax
+}
+
+// chargeOf verifies evidence.
+func (n *Node) chargeOf(e host.Evidence) (c charge, err error) {
+	verifier, err := host.NewVerifier(n.config.Protocol, n.genesis.hash, n.verify)
+	if err != nil {
+		return c, err
+	}
+	c.Key = sign.PublicKey([]byte(e.Offender))
+	c.Epoch, c.Decision, err = verifier.EvidencePosition(e)
+	return c, err
+}
+
+// offenceOf returns what to report for a charge of a given date. The result is the same on all nodes.
+func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
+	if c.Epoch > s.Epoch || at.Height <= n.genesis.state.Height || at.Height > s.Height || at.Time > s.Time {
+		return offence{}, fmt.Errorf("evidence of epoch %d, block %d and time %v is outside the chain", c.Epoch, at.Height, timeOf(at.Time))
+	}
+	if s.convicted(c) || s.expired(at) {
+		return offence{}, fmt.Errorf("%w: that of block %d is known or has expired", errStaleEvidence, at.Height)
+	}
+	epochs, err := n.blocks.epochsDownFrom(c.Epoch)
+	if err != nil {
+		return offence{}, fmt.Errorf("%w: %w", host.ErrLocal, err)
+	}
+	set := epochs[0].Validators
+	offender := validator{Key: c.Key, Power: set.power(c.Key)}
+	if offender.Power == 0 {
+		return offence{}, fmt.Errorf("%w: %v was no validator in epoch %d", errStaleEvidence, c.Key, c.Epoch)
+	}
+	return offence{Validator: offender, Height: at.Height, Time: at.Time, TotalPower: set.total()}, nil
+}
+
+// checkDoubleVotes verifies a proposed block's evidence. A date that this node cannot confirm costs the
+// block many rounds. It is not refused for good: state sync leaves nodes with different dates, and
+// verdicts that differ for ever can halt a protocol.
+func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error {
+	votes := b.doubleVotes()
+	confirmed := true
+	for i, v := range votes {
+		if !s.takesDoubleVote(votes[:i], v) {
+			return fmt.Errorf("double vote %d repeats an offender or exceeds the room for evidence", i)
+		}
+		c, err := a.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
+		if err != nil {
+			return err
+		}
+		stated := date{Height: v.Offence.Height, Time: v.Offence.Time}
+		o, err := a.offenceOf(s, c, stated)
+		if err != nil {
+			return err
+		}
+		if c != v.Charge || o != v.Offence {
+			return fmt.Errorf("double vote %d states another position or power than its evidence has", i)
+		}
+		own, err := a.blocks.dateOf(s, c)
+		confirmed = confirmed && err == nil && own == stated
+	}
+	if confirmed {
+		return nil
+	}
+	id := proposalID{b.Height, string(b.payload[:])} // apart from a hold for the block's time
+	return a.holdBack(ctx, id, dateHoldTimeouts*min(a.config.Timeout, time.Hour),
+		fmt.Errorf("abci: cannot confirm the date of the evidence that %v proposes for block %d", b.Proposer, b.Height))
+}

@@ -1,0 +1,97 @@
+package abci
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/bits"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/store"
+)
+
+// doubleVoteKeys has the evidence that waits for a block, oldest and shortest first. The host reports
+// only a few pieces for each offender and epoch.
+const doubleVoteKeys = "abci/double-vote/"
+
+// keepDoubleVote is the host's Config.Evidence.
+func (n *Node) keepDoubleVote(ctx context.Context, e host.Evidence) {
+	c, err := n.chargeOf(e)
+	if err == nil {
+		key := append(keyOf(doubleVoteKeys, c.Epoch, c.Decision, uint64(len(e.First)+len(e.Second))), c.Key[:]...)
+		w := n.blocks.writer()
+		w.put(ctx, key, encode(doubleVote{Charge: c, First: e.First, Second: e.Second}))
+		err = w.flush(ctx, store.Queued)
+	}
+	if err != nil {
+		n.config.Report(fmt.Errorf("abci: dropping evidence against %v: %w", e.Offender, err))
+	}
+}
+
+// sweepDoubleVotes visits the waiting evidence, and deletes that for which visit returns errStaleEvidence.
+func (n *Node) sweepDoubleVotes(ctx context.Context, visit func(doubleVote) error) error {
+	w := n.blocks.writer()
+	for e, err := range n.blocks.Scan([]byte(doubleVoteKeys), keyOf(doubleVoteKeys, ^uint64(0))) {
+		var v doubleVote
+		if err == nil {
+			err = chain.Unmarshal(e.Value, &v)
+		}
+		if err == nil {
+			err = visit(v)
+		}
+		if errors.Is(err, errStaleEvidence) {
+			w.batch.Delete(e.Key)
+		} else if err != nil {
+			return err
+		}
+	}
+	if w.batch.SizeBytes() == 0 {
+		return nil
+	}
+	return w.flush(ctx, store.Visible)
+}
+
+// dropReported deletes the waiting evidence that the chain has reported. Before version 2 the host does
+// that, and names the faulty members.
+func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Member) error {
+	if len(faulty) == 0 && len(s.Offences) == 0 {
+		return nil
+	}
+	return n.sweepDoubleVotes(ctx, func(v doubleVote) error {
+		named := slices.ContainsFunc(faulty, func(m consensus.Member) bool { return m.ID == consensus.ID(v.Charge.Key[:]) })
+		if s.convicted(v.Charge) || named && s.Version < 2 {
+			return errStaleEvidence
+		}
+		return nil
+	})
+}
+
+// chooseDoubleVotes returns the evidence for the next block. A piece that stays undecided is proposed
+// ever more rarely, since too many validators may be unable to confirm its date.
+func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
+	turns := map[charge]uint64{}
+	err = a.sweepDoubleVotes(ctx, func(v doubleVote) error {
+		at, err := a.blocks.dateOf(s, v.Charge)
+		switch {
+		case errors.Is(err, errNoDateYet), s.Version < 2:
+			return nil
+		case errors.Is(err, store.ErrNotFound):
+			return errStaleEvidence
+		case err != nil:
+			return err
+		}
+		if v.Offence, err = a.offenceOf(s, v.Charge, at); err != nil || !s.takesDoubleVote(chosen, v) {
+			return err
+		}
+		turns[v.Charge] = a.evidenceTurns[v.Charge] + 1
+		if bits.OnesCount64(turns[v.Charge]) == 1 {
+			chosen = append(chosen, v)
+		}
+		return nil
+	})
+	a.evidenceTurns = turns
+	return chosen, err
+}

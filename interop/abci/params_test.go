@@ -1,0 +1,182 @@
+package abci
+
+import (
+	"context"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cometbft/cometbft/abci/example/kvstore"
+	comet "github.com/cometbft/cometbft/abci/types"
+	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	"github.com/cometbft/cometbft/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/stm"
+)
+
+func TestEveryParameterAppliesOrWarns(t *testing.T) {
+	applied := strings.Fields(`block.max_bytes block.max_gas evidence.max_age_num_blocks evidence.max_age_duration
+		evidence.max_bytes version.app feature.vote_extensions_enable_height`)
+	warnings := func(p *types.ConsensusParams) string {
+		raw, err := new(p.ToProto()).Marshal()
+		require.NoError(t, err)
+		return strings.Join(state{Params: raw, Version: 2}.paramWarnings(), "")
+	}
+	for section := range reflect.TypeFor[types.ConsensusParams]().Fields() {
+		for field := range section.Type.Fields() {
+			name, _, _ := strings.Cut(section.Tag.Get("json")+"."+field.Tag.Get("json"), ",")
+			p := types.DefaultConsensusParams()
+			switch v := reflect.ValueOf(p).Elem().FieldByIndex(section.Index).FieldByIndex(field.Index); {
+			case slices.Contains(applied, name):
+				continue
+			case v.CanInt():
+				v.SetInt(7)
+			default:
+				v.Set(reflect.ValueOf([]string{"other"}))
+			}
+			require.Contains(t, warnings(p), name)
+		}
+	}
+	p := types.DefaultConsensusParams()
+	p.Block.MaxBytes = 22020096 // the default of 0.38
+	require.Empty(t, warnings(p))
+	p.Block.MaxBytes = -1
+	require.Contains(t, warnings(p), "block.max_bytes")
+
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.editGenesis(`"block":{`, `"blob":7,"block":{"max_txs":"1",`)
+	require.Equal(t, []string{"blob", "block.max_txs"}, unknownParams(c.base.Genesis))
+}
+
+func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
+	app := func() *journal {
+		return &journal{onFinalize: func(q *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
+			r.ValidatorUpdates = []comet.ValidatorUpdate{{PubKeyType: "secp256k1", PubKeyBytes: make([]byte, 33), Power: q.Height % 2}}
+			r.ConsensusParamUpdates = &typespb.ConsensusParams{Validator: &typespb.ValidatorParams{PubKeyTypes: []string{"secp256k1"}}}
+		}}
+	}
+	c := newCluster(t, tendermint.Protocol(), 1)
+	mixed := &typespb.ConsensusParams{Validator: &typespb.ValidatorParams{PubKeyTypes: []string{"ed25519", "secp256k1"}}}
+	require.ErrorIs(t, c.start(0, &journal{onInit: comet.InitChainResponse{ConsensusParams: mixed}}).failure(), ErrUnsupported)
+	c.editGenesis(`["ed25519"]`, `["ed25519","secp256k1"]`)
+	require.ErrorContains(t, c.start(0, app()).failure(), "--allow-other-keys")
+
+	c.base.AllowOtherKeys = true
+	n := c.start(0, app())
+	n.reach(4)
+	n.stop()
+	c.base.AllowOtherKeys = false
+	n = c.startOn(0, serveApp(t, app()), n.config.Store)
+	n.reach(8)
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		_, warns := n.health.Get(tx, paramsKind)
+		tx.Check(warns)
+		return nil
+	}))
+}
+
+// bulky proposes its own transactions for block 2, whatever room it is given.
+type bulky struct {
+	journal
+	txs [][]byte
+}
+
+func (a *bulky) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+	if r.Height != 2 {
+		return &comet.PrepareProposalResponse{}, nil
+	}
+	return &comet.PrepareProposalResponse{Txs: a.txs}, nil
+}
+
+func TestLargeProposalIsCutToTheLargestBlock(t *testing.T) {
+	require.Len(t, firstFitting(make([][]byte, blockTxsMax+1), 1), blockTxsMax)
+	long.SkipUnlessWide(t)
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		txs := [][]byte{make([]byte, largeBlockTxBytesMax), {1}}
+		c := newCluster(t, p, 2)
+		c.base.Timeout = 20 * time.Second
+		c.editGenesis(`"max_bytes":"4194304"`, `"max_bytes":"-1"`)
+		c.start(0, &bulky{txs: txs})
+		c.start(1, &bulky{txs: txs}).reach(4)
+		late := c.start(2, &journal{})
+		late.reach(4)
+		b, _, _, err := late.blocks.blockAt(2)
+		require.NoError(t, err)
+		require.EqualValues(t, largeBlockTxBytesMax, bytesOf(b.Txs))
+	})
+}
+
+func TestLargeResponseStopsNothing(t *testing.T) {
+	long.SkipUnlessWide(t)
+	newCluster(t, tendermint.Protocol(), 1).start(0, &journal{onFinalize: func(q *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
+		if q.Height == 1 {
+			r.Events = []comet.Event{{Type: strings.Repeat("x", 129<<20)}}
+		}
+	}}).reach(2)
+}
+
+// upgraded is a later release of an application.
+type upgraded struct{ comet.Application }
+
+func (a upgraded) Info(ctx context.Context, q *comet.InfoRequest) (*comet.InfoResponse, error) {
+	r, err := a.Application.Info(ctx, q)
+	r.AppVersion++
+	return r, err
+}
+
+func TestHeadersHaveTheFoundersAppVersion(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.start(0, kvstore.NewInMemoryApplication()).reach(3)
+	late := c.start(1, upgraded{kvstore.NewInMemoryApplication()})
+	late.reach(3)
+	for height := range int64(3) {
+		b, err := late.rpc.Block(t.Context(), new(height+1))
+		require.NoError(t, err)
+		require.Equal(t, kvstore.AppVersion, b.Block.Version.App)
+		require.Equal(t, b.BlockID.Hash, b.Block.Hash())
+	}
+	require.Error(t, late.checkAppVersion(late.genesis.state, block{Extra: &blockExtra{AppVersion: 7}}))
+}
+
+func TestStatusHasTheAppHashOfItsHeader(t *testing.T) {
+	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
+	n.reach(3)
+	status, err := n.rpc.Status(t.Context())
+	require.NoError(t, err)
+	b, err := n.rpc.Block(t.Context(), &status.SyncInfo.LatestBlockHeight)
+	require.NoError(t, err)
+	require.Equal(t, b.Block.AppHash, status.SyncInfo.LatestAppHash)
+}
+
+func TestConfiguredLimitsApply(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, tendermint.Protocol(), 3)
+	c.base.Interval = time.Hour
+	c.base.Mempool = MempoolConfig{TxsMax: 2, BytesMax: 12, TxBytesMax: 8, NoRecheck: true}
+	c.base.RPC = RPCConfig{RequestBytesMax: 500}
+	n := c.start(3, &journal{})
+	send := func(size int) error { return errorOf(n.rpc.BroadcastTxSync(ctx, make([]byte, size))) }
+	n.submit("until 0")
+	require.ErrorContains(t, send(500), "body too large")
+	require.ErrorContains(t, send(9), "limit is 8")
+	require.ErrorContains(t, send(6), "mempool is full")
+	require.NoError(t, send(1))
+	require.ErrorContains(t, send(2), "mempool is full")
+
+	a := n.newAdapter(ctx)
+	set(ctx, a.proposedAt, time.Now().Add(-time.Second))
+	fills, err := stm.Query(ctx, a.work)
+	require.NoError(t, err)
+	require.True(t, fills, "a pipeline must not double the interval")
+	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.testBlock(ctx, nil)})))
+	require.Len(t, n.pool.entries.Load(ctx), 2)
+}
