@@ -26,6 +26,6 @@
 //
 // # Limits
 //
-// A transaction has at most 1 MiB, and a block 4 MiB of them. The mempool holds 5,000 transactions
-// or 64 MiB, in memory. A vote extension has at most 1 MiB.
+// A block has at most 24 MiB of transactions, or 4 MiB before rule version 2. See [MempoolConfig] and
+// [RPCConfig] for their limits. A vote extension has at most 1 MiB.
 package abci
