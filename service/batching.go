@@ -27,8 +27,9 @@ type proposal struct {
 }
 
 type proposalOutcome struct {
-	result []byte
-	err    error
+	result  []byte
+	err     error
+	callers *returningCallers // may be nil
 }
 
 // submit queues a command for the next batch and waits for its result.
@@ -38,6 +39,9 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 	}
 	deadline, _ := ctx.Deadline()
 	p := &proposal{command, env.Now(ctx), deadline, stm.NewVar[*proposalOutcome](nil)}
+	if s.unanswered.Add(1) > 1 && !s.concurrent.Load(ctx) {
+		s.concurrent.Store(ctx, true)
+	}
 	place, err := stm.Atomically(ctx, func(tx *stm.Tx) (uint64, error) {
 		if s.stopped.Get(tx) {
 			return 0, ErrStopped
@@ -51,15 +55,21 @@ func (s *sender) submit(ctx context.Context, command []byte) ([]byte, error) {
 	}
 	if await(ctx, func(tx *stm.Tx) bool { return p.outcome.Get(tx) != nil }) == nil {
 		outcome := p.outcome.Load(ctx)
+		s.unanswered.Add(-1)
+		outcome.callers.leave(ctx)
 		return outcome.result, outcome.err
 	}
 	sent := peek(ctx, func(tx *stm.Tx) bool {
 		_, queued := s.queue.Get(tx).Get(place)
-		if p.outcome.Set(tx, new(proposalOutcome)); queued {
+		if p.outcome.Get(tx) == nil {
+			p.outcome.Set(tx, new(proposalOutcome))
+		}
+		if queued {
 			s.queue.Set(tx, s.queue.Get(tx).Delete(place))
 		}
 		return !queued
 	})
+	p.outcome.Load(ctx).callers.leave(ctx) // the answer may have come just now
 	return nil, s.gaveUp(ctx, sent)
 }
 
@@ -71,8 +81,12 @@ func (s *sender) run(ctx context.Context) error {
 			failProposals(tx, s.take(tx), ErrStopped)
 		}
 	})
-	return registry.Run(ctx, func(_ context.Context, scope *registry.Scope) error {
-		for range sessionsPerSender {
+	return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
+		scope.Go("session", s.runSession)
+		if err := await(ctx, s.concurrent.Get); err != nil {
+			return err
+		}
+		for range sessionsPerSender - 1 {
 			scope.Go("session", s.runSession)
 		}
 		return nil
@@ -83,8 +97,13 @@ func (s *sender) runSession(ctx context.Context) error {
 	var batch session.Batch
 	copy(batch.Session[:], nonce(ctx))
 	for ctx.Err() == nil {
-		if err := await(ctx, s.queued.Holds); err != nil {
+		proposals, err := stm.Query(ctx, s.nextBatch)
+		if err != nil {
 			return err
+		}
+		if len(proposals) > 0 {
+			s.send(ctx, &batch, proposals)
+			continue
 		}
 		switch err := s.refreshClock(ctx, s.hasQueued); {
 		case err == nil:
@@ -94,6 +113,16 @@ func (s *sender) runSession(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// nextBatch waits for proposals, and takes them if the clock reading is recent. Doing both in one
+// transaction leaves the other sessions asleep.
+func (s *sender) nextBatch(tx *stm.Tx) []*proposal {
+	tx.Check(s.queued.Holds(tx))
+	if env.Time(tx).Sub(s.clock.Get(tx).at) >= clockAgeMax {
+		return nil
+	}
+	return s.shedLate(tx, s.take(tx))
 }
 
 const nonceBytes = 16
@@ -129,17 +158,14 @@ func (s *sender) send(ctx context.Context, batch *session.Batch, proposals []*pr
 		// Since never falls, so an abandoned batch cannot revive a session in which a later one has expired.
 		batch.Sequence, batch.Since = batch.Sequence+1, max(batch.Since, s.clock.Load(ctx).clock)
 		next := *batch
-		for _, p := range proposals {
-			next.Commands = append(next.Commands, p.command)
+		next.Commands = make([][]byte, len(proposals))
+		for i, p := range proposals {
+			next.Commands[i] = p.command
 		}
 		results, err := s.propose(ctx, next, slices.MinFunc(proposals, byDeadline).deadline, wanted)
 		switch f, overloaded := errors.AsType[forecast](err); {
 		case err == nil:
-			update(ctx, func(tx *stm.Tx) {
-				for i, result := range results {
-					proposals[i].outcome.Set(tx, &proposalOutcome{result: result})
-				}
-			})
+			s.answer(ctx, proposals[:len(results)], results)
 			proposals = proposals[len(results):]
 		case overloaded && !errors.Is(err, ErrUncertain):
 			s.refused.Store(ctx, refusedBatch{each: f.each, at: env.Now(ctx)})

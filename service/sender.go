@@ -6,6 +6,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -38,6 +39,11 @@ type sender struct {
 	clock    *stm.Var[clockReading]
 	stopped  *stm.Var[bool]
 	refused  stm.Var[refusedBatch]
+	holds    stm.Var[int] // no batch begins while there are any; see answer
+
+	// One session suffices until proposals overlap. An abandoned one stays counted, since it may occupy a session.
+	unanswered atomic.Int64
+	concurrent stm.Var[bool]
 
 	optionals codec.Optionals // of the commands
 	quorum    bool            // see ClientConfig.Quorum
@@ -59,7 +65,7 @@ func newSender(e endpoint, timeout time.Duration, bytesPerTimeout int) *sender {
 		endpoint: e, timeout: timeout, queue: stm.NewVar(persist.Seq[*proposal]{}).Label("service proposals"),
 		clock: stm.NewVar(clockReading{}), stopped: stm.NewVar(false), patience: newPatience(timeout, bytesPerTimeout),
 	}
-	s.queued = stm.NewCond(s.hasQueued)
+	s.queued = stm.NewCond(func(tx *stm.Tx) bool { return s.holds.Get(tx) == 0 && s.hasQueued(tx) })
 	return s
 }
 

@@ -22,7 +22,7 @@ import (
 // childVariable holds the childConfig that makes the test binary run as a server.
 const childVariable = "SYNOD_BENCH_CHILD"
 
-var profileDir = flag.String("profiles", "", "a directory for CPU profiles of the Go servers")
+var profileDir = flag.String("profiles", "", "a directory for CPU and allocation profiles of the Go servers")
 
 type childConfig struct {
 	System  string // "hashicorp", "raft", "kraft" or "zab"
@@ -56,6 +56,7 @@ func TestMain(m *testing.M) {
 	if c.Profile != "" {
 		check(pprof.StartCPUProfile(must(os.Create(c.Profile))))
 		defer pprof.StopCPUProfile()
+		defer func() { check(pprof.Lookup("allocs").WriteTo(must(os.Create(c.Profile+".mem")), 0)) }()
 	}
 	if c.System == "hashicorp" {
 		runHashicorp(c)
