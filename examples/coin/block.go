@@ -50,7 +50,7 @@ func (l Ledger) StateRoot(s State) chain.Hash { return s.Root() }
 
 // Transactions are the transfers of a block as their bytes, which are parts of its body, in order. The error is a *[BodyError].
 func (l Ledger) Transactions(b chain.Block) ([][]byte, error) {
-	_, _, raw, err := l.decodeBody(b.Body)
+	_, raw, err := l.splitBody(b.Body, nil)
 	return raw, err
 }
 

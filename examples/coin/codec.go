@@ -81,6 +81,15 @@ const transferBytesMin = 62
 
 // decodeBody reads a body, and gives the bytes of each transfer too. Its form is canonical; its transfers are not yet judged. All of it is a part of raw.
 func (l Ledger) decodeBody(raw []byte) (root chain.Hash, ts []Transfer, bytes [][]byte, err error) {
+	root, bytes, err = l.splitBody(raw, &ts)
+	if err != nil {
+		return root, nil, nil, err
+	}
+	return root, ts, bytes, nil
+}
+
+// splitBody is decodeBody, but keeps the decoded transfers only if ts is not nil.
+func (l Ledger) splitBody(raw []byte, ts *[]Transfer) (root chain.Hash, bytes [][]byte, err error) {
 	r := cbor.NewReader("body", raw)
 	r.Array(2)
 	r.Fixed(root[:])
@@ -88,18 +97,23 @@ func (l Ledger) decodeBody(raw []byte) (root chain.Hash, ts []Transfer, bytes []
 	if l.staking != nil {
 		shortest = evidenceBytesMin
 	}
-	ts = make([]Transfer, r.List(math.MaxInt, shortest))
-	bytes = make([][]byte, len(ts))
-	for i := range ts {
+	bytes = make([][]byte, r.List(math.MaxInt, shortest))
+	if ts != nil {
+		*ts = make([]Transfer, len(bytes))
+	}
+	for i := range bytes {
 		rest := r.Rest()
-		ts[i] = readTransfer(&r, l.staking != nil)
+		t := readTransfer(&r, l.staking != nil)
+		if ts != nil {
+			(*ts)[i] = t
+		}
 		n := len(rest) - len(r.Rest())
 		bytes[i] = rest[:n:n]
 	}
 	if err := r.End(); err != nil {
-		return root, nil, nil, &BodyError{-1, err}
+		return root, nil, &BodyError{-1, err}
 	}
-	return root, ts, bytes, nil
+	return root, bytes, nil
 }
 
 // must is for encodings of our own types, all of which have one.

@@ -20,7 +20,7 @@ func (r *Replica) tracers() node.Tracers {
 	t := node.Tracers{
 		Peer:      logged[node.PeerEvent](r, "peer"),
 		Chain:     logged[chainsel.Event](r, "chain"),
-		Mempool:   trace.Tee(logged[mempool.Event](r, "mempool"), r.meter.Mempool),
+		Mempool:   trace.Tee(r.mempoolLog(), r.meter.Mempool),
 		Consensus: r.consensusLog(),
 		Forger:    logged[leaderschedule.Event](r, "forger"),
 	}
@@ -60,6 +60,20 @@ func (r *Replica) exportSpans(ctx context.Context) (err error) {
 		r.scope.Go("spans", r.spans.Run)
 	}
 	return err
+}
+
+// mempoolLog drops events below the log's level before the sink copies them: there are several for each transaction.
+func (r *Replica) mempoolLog() trace.Tracer[mempool.Event] {
+	sink := logged[mempool.Event](r, "mempool")
+	if sink == nil {
+		return nil
+	}
+	log := r.log()
+	return func(ctx context.Context, e mempool.Event) {
+		if e.Err != nil || log.Enabled(ctx, slog.LevelInfo) {
+			sink(ctx, e)
+		}
+	}
 }
 
 // consensusLog logs the host's events as details: there are several for each validator and round.
