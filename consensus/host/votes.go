@@ -20,6 +20,8 @@ func (d *factDriver) status(tx *stm.Tx) Status {
 	}
 	s.Rules = d.versions.status(tx)
 	s.Quorum = d.traits.Quorum(set.Total())
+	s.Members = nil
+	s.Missing = nil
 	for _, m := range set.Members() {
 		s.Members = append(s.Members, memberStatus(m))
 	}

@@ -33,6 +33,7 @@ type finding struct {
 	pos           token.Pos
 	rule          string
 	what, instead string
+	fix           []analysis.TextEdit // nil if there is no mechanical one
 }
 
 func newVet(pass *analysis.Pass, files inspector.Cursor, lib *library, calls calls) *vet {
@@ -81,6 +82,7 @@ func (c *vet) check() {
 	c.reportHelpers()
 	c.escapes()
 	c.order()
+	c.mutations()
 	c.flush()
 }
 
@@ -102,8 +104,12 @@ func (c *vet) flush() {
 		if f.instead == "" {
 			f.instead = instead(f.rule)
 		}
+		var fixes []analysis.SuggestedFix
+		if f.fix != nil {
+			fixes = []analysis.SuggestedFix{{Message: "Change a copy", TextEdits: f.fix}}
+		}
 		c.pass.Report(analysis.Diagnostic{
-			Pos: f.pos, Category: f.rule,
+			Pos: f.pos, Category: f.rule, SuggestedFixes: fixes,
 			Message: fmt.Sprintf("%s: %s [%s]", f.what, f.instead, f.rule),
 		})
 	}

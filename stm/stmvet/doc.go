@@ -34,6 +34,11 @@
 //     does a change of another field by the method of a struct that has Vars. Plain assignment is how a body gives
 //     results, and what it has assigned on every way there (x = x[:0], x = nil, clear(m), b.Reset()) it may then add to.
 //     A counter named runs, attempts or tries counts the runs, and may.
+//   - mutate: a write through a slice, map or pointer that came from a Var or from a container under stm or sync, also in
+//     the callback of Update: assignment, append, delete, clear, copy, sorting, and the functions of slices, maps, heap and
+//     math/big that work in place. Variables, fields, ranges, shallow copies and functions of the same package are
+//     followed; a pointer to a struct with a Var, a lock or an atomic is not. Outside a body, the rule covers a slice or map
+//     from Var.Load. With -fix, stmvet writes the copy and the Set, unless the write is in a helper or through an alias.
 //   - escape: a Tx that is returned, sent, put into a struct, a global or a captured variable, given to another goroutine,
 //     or used in a function of which one of these is true, or that is given to OnCommit. An iterator, func(yield func(...)
 //     bool), may be returned: it is ranged over where it was asked for.
@@ -52,7 +57,7 @@
 // It prefers to miss something over reporting what is right, and so does not see: effects behind interfaces, function
 // values and other packages (but those it has a list of); what is reached through a local alias of a captured pointer, or
 // through a parameter; a variable of the body that an undone alternative of OrElse or Select has changed; stored functions
-// that the body calls later; a value that is changed after it was Set; an OnCommit function that sends; the order of a map in
+// that the body calls later; a value that is changed after it was Set, which stm.Debug finds; an OnCommit function that sends; the order of a map in
 // what slices.Collect makes, in the first match that a loop returns, or in a package that does not import stm. Package stm itself
 // is not looked at. stm is known by the last element of its path and by what it declares, so a fork or a vendored copy is
 // checked like the original.

@@ -16,6 +16,7 @@ const (
 	ruleNested  = "nested"
 	ruleWait    = "wait"
 	ruleRerun   = "rerun"
+	ruleMutate  = "mutate"
 	ruleEscape  = "escape"
 	ruleOrder   = "order"
 	ruleExcuse  = "excuse"
@@ -33,6 +34,7 @@ func rules() []struct{ name, holds string } {
 		{ruleNested, "another transaction, Var.Load"},
 		{ruleWait, "a call of the toolkit that takes a context instead of the transaction"},
 		{ruleRerun, "a write to a captured variable that depends on what it held, so that a rerun doubles it"},
+		{ruleMutate, "a write through a slice, map or pointer that was read from a Var, an append to such a slice"},
 		{ruleEscape, "a *stm.Tx that is stored, returned, sent, or captured by what outlives the body"},
 		{ruleOrder, "in or out of a body: steps, sends and appends in the order of a map"},
 		{ruleExcuse, "a //stmvet:ok without a reason, or with nothing to excuse"},

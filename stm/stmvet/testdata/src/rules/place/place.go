@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"slices"
 	"sync"
 	"testing"
 
@@ -78,7 +79,7 @@ type registry struct {
 	hooks []func()
 }
 
-func (r *registry) add(tx *stm.Tx, f func())     { r.v.Set(tx, append(r.v.Get(tx), f)) }
+func (r *registry) add(tx *stm.Tx, f func())     { r.v.Set(tx, append(slices.Clip(r.v.Get(tx)), f)) }
 func (r *registry) field(tx *stm.Tx, f func())   { r.hooks[0] = f }
 func (r *registry) through(tx *stm.Tx, f func()) { r.field(tx, f) }
 func (r *registry) all(tx *stm.Tx, f ...func())  {}
