@@ -2,7 +2,6 @@ package stm
 
 import (
 	"fmt"
-	"maps"
 	"path/filepath"
 	"reflect"
 	"runtime"
@@ -12,6 +11,7 @@ import (
 	"sync/atomic"
 	"unsafe"
 
+	"github.com/synodkit/synod/internal/mutation"
 	"github.com/synodkit/synod/internal/seam"
 )
 
@@ -27,16 +27,17 @@ var debugging atomic.Pointer[debugger]
 //   - a body that is not pure: each run is made twice on the same snapshot, the first time for trial, and must read and
 //     write the same Vars, the same values, and end alike;
 //   - Retry with nothing read, under a context that cannot end, which is found in any mode, but with the place;
+//   - a body that changes a value which it has read, or appends to it in place;
 //   - a value that has changed after the commit that has set it, or after somebody has got it: found at the next Get, or
-//     Set of the same pointer.
+//     Set of the same pointer. A value that has left its Var, as one taken from a queue has, may change.
 //
 // Values are compared by what can be reached from them, up to 64 KiB. Functions, channels, structs that hold something
-// of sync or sync/atomic, and structs that point to a Var are passed over: they may change, by rules of their own.
+// of sync or sync/atomic, and structs that point to a Var or a lock are passed over: they may change, by rules of their own.
 func Debug() (stop func()) {
 	for {
 		d := debugging.Load()
 		if d == nil {
-			d = &debugger{bodies: map[string]*extraTx{}, frozen: map[*core][]frozen{}}
+			d = &debugger{bodies: map[string]*extraTx{}, frozen: map[*core]frozen{}}
 			d.users.Store(1)
 			if !debugging.CompareAndSwap(nil, d) {
 				continue
@@ -58,8 +59,9 @@ type debugger struct {
 	users  atomic.Int32
 	mu     sync.Mutex
 	bodies map[string]*extraTx // the goroutines that are in a body
-	frozen map[*core][]frozen  // values that must stay as they are
-	count  int                 // of frozen
+
+	values sync.Mutex       // held while looking into values; guards frozen
+	frozen map[*core]frozen // the value of each Var, which must stay as it is
 }
 
 // extraTx is what a special transaction has: a Model's, or one of debug mode.
@@ -70,6 +72,7 @@ type extraTx struct {
 	goroutine string
 	pieces    [4]uintptr // of stack, known to be that goroutine's
 	run       *look
+	stale     bool // the attempt has read a Var that was overwritten since; see inspect
 }
 
 // debugTx is a Tx whose bodies go through runChecked.
@@ -93,10 +96,17 @@ func (tx *Tx) runChecked(b erased) (err error) {
 		if tx.end == aborted || tx.end == finished && !returned {
 			return // lost against another transaction; or a panic of the body's own
 		}
-		x.run.ends(b.result(), err, tx.end == retried || isRetry(err))
-		if wrong := x.judge(tx, trial); wrong != "" {
+		wrong := ""
+		x.inspect(tx, func() {
+			x.run.ends(b.result(), err, tx.end == retried || isRetry(err))
+			wrong = x.run.differs(trial)
+		})
+		if wrong != "" {
 			tx.end = finished // so that the engine lets the panic pass
-			panic("stm: " + wrong + "; " + x.origin())
+			panic("stm: the body is not pure: " + wrong + "; " + x.origin())
+		}
+		if tx.end == finished && err == nil {
+			x.freeze(tx)
 		}
 	}()
 	err = b.run(tx)
@@ -107,30 +117,34 @@ func (tx *Tx) runChecked(b erased) (err error) {
 // try runs f for trial: what it writes is undone.
 func (x *extraTx) try(tx *Tx, f func(*Tx) (any, error)) *look {
 	x.run = newLook()
+	x.stale = false
+	tx.inPlace = inPlaceCheck{watch: mutation.New(tx.world != nil)}
 	s := tx.save()
 	r, _, done, err := firstOf(tx, []func(*Tx) (any, error){f})
 	tx.undoTo(s)
-	x.run.ends(r, err, !done)
+	x.inspect(tx, func() {
+		x.run.ends(r, err, !done)
+		outputs := []any{r}
+		for _, set := range x.run.writes {
+			outputs = append(outputs, set.value)
+		}
+		tx.inPlace.end(outputs...)
+	})
+	if set, ok := x.run.writes[(*core)(tx.inPlace.found.Source)]; ok {
+		tx.inPlace.setAt = set.at.String()
+	}
 	return x.run
 }
 
-// judge says what is wrong with the run that ends, if anything is. What it has set is frozen once it commits.
-func (x *extraTx) judge(tx *Tx, trial *look) string {
-	run := x.run
-	if d := run.differs(trial); d != "" {
-		return "the body is not pure: " + d
+// inspect runs f, which looks into values, unless a Var that the attempt has read was overwritten.
+// Its value may then have a new owner, who is free to change it.
+func (x *extraTx) inspect(tx *Tx, f func()) {
+	x.d.values.Lock()
+	defer x.d.values.Unlock()
+	x.stale = x.stale || !tx.valid()
+	if !x.stale {
+		f()
 	}
-	if run.retried || run.err != "" {
-		return ""
-	}
-	maps.DeleteFunc(run.writes, func(c *core, s setting) bool {
-		e := tx.written(c)
-		return c.kind == kindWord || e == nil || e.p != s.p // undone
-	})
-	if len(run.writes) > 0 {
-		tx.OnCommit(func() { x.d.freeze(run.writes) })
-	}
-	return ""
 }
 
 // forever is what is said of a Retry that nothing can end.
@@ -185,17 +199,29 @@ func (x *extraTx) here() {
 	x.pieces[piece%uintptr(len(x.pieces))] = piece
 }
 
-// lookup is Get in a special transaction.
+// lookup is Get in a special or contended transaction.
 func (tx *Tx) lookup(c *core, t valueType) (uint64, unsafe.Pointer) {
 	x := tx.extra
+	if x == nil {
+		w, p := tx.read(c)
+		tx.checkRead(c, p, t)
+		return w, p
+	}
 	if x.model != nil {
 		return x.model.lookup(tx, c, t)
 	}
 	x.here()
 	w, p := tx.read(c)
+	first := !x.run.reads[c]
 	x.run.reads[c] = true
 	if own, ok := x.run.writes[c]; c.kind != kindWord && !(ok && own.p == p) {
-		x.d.check(c, setting{p: p, value: decodeAs(t, c.kind, w, p).Interface(), at: here()}, true)
+		got := setting{p: p, value: decodeAs(t, c.kind, w, p).Interface(), at: here()}
+		x.inspect(tx, func() {
+			if first {
+				tx.checkRead(c, p, t)
+			}
+			x.d.check(c, got)
+		})
 	}
 	return w, p
 }
@@ -215,7 +241,7 @@ func (tx *Tx) assign(c *core, w uint64, p unsafe.Pointer, t valueType) {
 	}
 	s := setting{p: p, value: decodeAs(t, c.kind, w, p).Interface(), at: here()}
 	if c.kind == kindPtr {
-		x.d.check(c, s, false)
+		x.inspect(tx, func() { x.d.check(c, s) })
 	}
 	x.run.writes[c] = s
 }
@@ -228,15 +254,33 @@ func here() (t trail) {
 	return t
 }
 
-// String is the first place outside this package.
+// String is the first place outside the packages under stm and sync, or else outside this package.
 func (t trail) String() string {
+	var first runtime.Frame
 	frames := runtime.CallersFrames(t[:])
 	for {
 		f, more := frames.Next()
-		if !isEngine(f) || !more {
-			return fmt.Sprint(filepath.Join(filepath.Base(filepath.Dir(f.File)), filepath.Base(f.File)), ":", f.Line)
+		if f.File != "" && !isEngine(f) && !isContainer(f) {
+			return fileAndLine(f)
+		}
+		if first.File == "" || isEngine(first) {
+			first = f
+		}
+		if !more {
+			return fileAndLine(first)
 		}
 	}
+}
+
+func fileAndLine(f runtime.Frame) string {
+	return fmt.Sprint(filepath.Join(filepath.Base(filepath.Dir(f.File)), filepath.Base(f.File)), ":", f.Line)
+}
+
+// isContainer reports whether f is in a package that keeps the values of its callers in Vars.
+func isContainer(f runtime.Frame) bool {
+	module := strings.TrimSuffix(reflect.TypeFor[core]().PkgPath(), "stm")
+	inside := strings.HasPrefix(f.Function, module+"stm/") || strings.HasPrefix(f.Function, module+"sync/")
+	return inside && !strings.HasSuffix(f.File, "_test.go")
 }
 
 // isEngine reports whether f is in this package, but for its tests.

@@ -112,59 +112,56 @@ func short(x any) string {
 	return s
 }
 
-const (
-	frozenOfVar = 4       // so many values of one Var are remembered
-	frozenMax   = 1 << 16 // and so many in all; then it begins anew
-)
+// frozenMax values are remembered; then it begins anew.
+const frozenMax = 1 << 16
 
-// check compares a value that is got, or set again, with what it was. One that is got must stay as it is from now on.
-func (d *debugger) check(c *core, s setting, got bool) {
-	now := printOf(s.value)
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for _, f := range d.frozen[c] {
-		if f.p != s.p || f.print == now {
-			continue
-		}
-		how := "its Set"
-		if f.got {
-			how = "it was got"
-		}
-		panic(fmt.Sprintf("stm: the value of %s has changed after %s at %s; seen at %s", name(c, s.value), how, f.at, s.at))
+// check compares the committed value of c, which is got or set again, with what it was. It must stay as it is from now on.
+func (d *debugger) check(c *core, s setting) {
+	if _, committed := c.value(); s.p != committed {
+		return
 	}
-	if s.print = now; got {
+	s.print = printOf(s.value)
+	f, ok := d.frozen[c]
+	if !ok || f.p != s.p {
 		d.remember(c, frozen{s, true})
+		return
 	}
+	if f.print == s.print {
+		return
+	}
+	how := "its Set"
+	if f.got {
+		how = "it was got"
+	}
+	panic(fmt.Sprintf("stm: the value of %s has changed after %s at %s; seen at %s", name(c, s.value), how, f.at, s.at))
 }
 
-// freeze remembers what a commit has set.
-func (d *debugger) freeze(writes map[*core]setting) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	for c, s := range writes {
-		d.remember(c, frozen{s, false})
+// freeze remembers what an attempt is about to commit. After the commit, the values could already have moved on.
+func (x *extraTx) freeze(tx *Tx) {
+	x.d.values.Lock()
+	defer x.d.values.Unlock()
+	for i := range tx.ws {
+		e := &tx.ws[i]
+		delete(x.d.frozen, e.c)
+		if s := x.run.writes[e.c]; !x.stale && e.p != nil && e.p == s.p {
+			x.d.remember(e.c, frozen{s, false})
+		}
 	}
+	tx.after = slices.Insert(tx.after, 0, x.d.awaitInspection)
+}
+
+// awaitInspection keeps a committer from using what it has taken out of a Var while another attempt still looks into it.
+func (d *debugger) awaitInspection() {
+	d.values.Lock()
+	defer d.values.Unlock()
 }
 
 func (d *debugger) remember(c *core, f frozen) {
-	if d.count++; d.count > frozenMax {
-		d.count = 1
+	if len(d.frozen) >= frozenMax {
 		clear(d.frozen)
 	}
 	f.value = nil
-	known := d.frozen[c]
-	for i := range known {
-		if known[i].p == f.p {
-			if !f.got {
-				known[i] = f
-			}
-			return
-		}
-	}
-	if len(known) == frozenOfVar {
-		known = slices.Delete(known, 0, 1)
-	}
-	d.frozen[c] = append(known, f)
+	d.frozen[c] = f
 }
 
 // runModel is Model.Run in debug mode: twice, with the same end.

@@ -7,8 +7,9 @@ import (
 	"math"
 	"reflect"
 	"slices"
-	"time"
 	"unsafe"
+
+	"github.com/synodkit/synod/internal/mutation"
 )
 
 // printer makes values comparable that Go cannot compare: it writes what can be reached from a value as bytes, equal for
@@ -93,7 +94,7 @@ func (p *printer) fields(v reflect.Value) {
 	case isVar(v.Type()) && p.number != nil && v.CanAddr():
 		p.word(p.number((*core)(v.Addr().UnsafePointer())))
 	case v.Type() == reflect.TypeFor[Cond](): // holds nothing that a transaction can see
-	case isShared(v.Type()), p.number == nil && holdsVar(v.Type()):
+	case p.number == nil && mutation.IsHandle(v.Type()), p.number != nil && mutation.IsSynchronized(v.Type()):
 		p.blank(v.Type())
 	default:
 		for i := range v.NumField() {
@@ -159,34 +160,4 @@ func (p *printer) entries(v reflect.Value) {
 
 func isVar(t reflect.Type) bool {
 	return t.Kind() == reflect.Struct && t.NumField() == 1 && t.Field(0).Type == reflect.TypeFor[core]()
-}
-
-// holdsVar reports whether a struct has a pointer to a Var: it is a thing with a life of its own, not a value.
-func holdsVar(t reflect.Type) bool {
-	for i := range t.NumField() {
-		if f := t.Field(i).Type; f.Kind() == reflect.Pointer && isVar(f.Elem()) {
-			return true
-		}
-	}
-	return false
-}
-
-// isShared reports whether values of t change on purpose while others look at them.
-func isShared(t reflect.Type) bool {
-	switch t.Kind() {
-	case reflect.Array:
-		return isShared(t.Elem())
-	case reflect.Struct:
-		switch t.PkgPath() {
-		case "sync", "internal/sync", "sync/atomic", "runtime", "reflect":
-			return true
-		}
-		for i := range t.NumField() {
-			if isShared(t.Field(i).Type) {
-				return true
-			}
-		}
-		return t == reflect.TypeFor[time.Location]() // filled at first use
-	}
-	return false
 }

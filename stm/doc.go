@@ -45,7 +45,8 @@
 // A body may run several times, and runs that are undone leave no trace in Vars; they do in everything else. So a body
 // assigns its results to captured variables, never appends to them; it does not send, lock, sleep, start anything or
 // begin another transaction. [Tx.OnCommit] is for effects that belong after the commit. Values in Vars are shared: what
-// a slice, map or pointer leads to is not changed after Set, but replaced.
+// a slice, map or pointer leads to is not changed after Set, but replaced. That includes the spare capacity of a slice, so
+// write v.Set(tx, append(slices.Clip(v.Get(tx)), x)).
 //
 // # Concurrency
 //
@@ -96,7 +97,7 @@
 // # Diagnosis
 //
 // [Debug] is a mode for tests that finds wrong use: a Tx outside its function, transactions inside bodies, bodies that
-// are not pure, values changed after Set. [RecordContention] tells which Var makes which transaction run again. Both
+// are not pure, values changed in place. [RecordContention] tells which Var makes which transaction run again. Both
 // cost nothing while they are off. A [Model] runs bodies against a memory of its own: the base of an explorer, and of
 // tests of a single body. Labels name Vars in all of these, and in the registry's dump of what each task waits for.
 //

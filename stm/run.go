@@ -210,6 +210,7 @@ func (tx *Tx) finish() {
 func (tx *Tx) fail() {
 	if tx.world != nil {
 		tx.world.InTx(false)
+		tx.inPlace = inPlaceCheck{}
 	}
 	tx.endUnusual()
 	tx.release()

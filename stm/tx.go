@@ -44,6 +44,8 @@ type Tx struct {
 	ordBuf [16]uint32
 	misses []miss  // the Conds that this run found false
 	owns   []*Cond // the Conds that woke this transaction; see condState
+
+	inPlace inPlaceCheck // in debug mode and in simulations
 }
 
 // As much has room inside a Tx.
@@ -82,7 +84,7 @@ const (
 	serial                // everything, and reserve what is touched; see serial.go
 	pinned                // read old values; see kept.go
 	special               // Get and Set ask extra first
-	contended             // in a simulation: reads may conflict; see world_conflict.go
+	contended             // in a simulation: reads may conflict, and go through lookup too; see world_conflict.go
 )
 
 // outcome is how a run, or the branch being unwound, ends.

@@ -60,7 +60,7 @@ func (v *Var[T]) Get(tx *Tx) T {
 			}
 		}
 	}
-	if tx.mode == special {
+	if tx.mode >= special {
 		w, p = tx.lookup(c, (*T)(nil))
 	} else {
 		w, p = tx.read(c)

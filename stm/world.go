@@ -14,7 +14,8 @@ func simulated(ctx context.Context, w seam.World, b erased) (done bool, err erro
 	tx.begin()
 	for {
 		tx.used, tx.world, tx.now = true, w, w.Now()
-		if tx.extra == nil && w.Contended() {
+		watched := tx.extra == nil && tx.inPlace.beginIn(w)
+		if tx.extra == nil && w.Contended() || watched {
 			tx.contend()
 		}
 		w.InTx(true)

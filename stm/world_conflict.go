@@ -27,7 +27,8 @@ func (tx *Tx) readContended(c *core) {
 func (tx *Tx) restartIfLost(w seam.World, err error) bool {
 	tx.normal = running
 	commits := tx.end == finished && err == nil && len(tx.ws) > 0
-	if tx.end != aborted && (!commits || tx.loser == nil) {
+	mutated := tx.inPlace.end()
+	if !mutated && tx.end != aborted && (!commits || tx.loser == nil) {
 		return false
 	}
 	w.Aborted()

@@ -25,7 +25,11 @@ func Record[E any](ctx context.Context) *Events[E] {
 func (s *Events[E]) Tracer() trace.Tracer[E] {
 	return func(_ context.Context, e E) {
 		s.world.Beside("event", func() {
-			_ = s.do(func(tx *stm.Tx) { s.all.Set(tx, append(s.all.Get(tx), e)) }) // cannot fail: it never waits
+			// No task runs between the two transactions. They cannot fail, since they never wait.
+			var all []E
+			_ = s.do(func(tx *stm.Tx) { all = s.all.Get(tx) })
+			all = append(all, e)
+			_ = s.do(func(tx *stm.Tx) { s.all.Set(tx, all) })
 		})
 	}
 }

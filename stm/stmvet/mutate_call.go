@@ -95,11 +95,12 @@ func (f *flow) loads(call *ast.CallExpr) bool {
 }
 
 // loaded returns a value that was read for use outside a transaction. Only a slice or a map itself
-// counts as shared there, since a pointer may lead to something that the caller owns.
+// counts as shared there, since a pointer may lead to something that the caller owns. An append is
+// fine too: nothing undoes it, and only a single writer can Store what it has derived from a Load.
 func (f *flow) loaded(t types.Type) *sharing {
 	switch underlying(t).(type) {
 	case *types.Slice, *types.Map:
-		return (&sharing{readIn: f.top()}).with(elements, nil).with(mapKeys, nil)
+		return (&sharing{readIn: f.top(), clipped: true}).with(elements, nil).with(mapKeys, nil)
 	}
 	return nil
 }

@@ -96,5 +96,6 @@ func handedOver(ctx context.Context, q *queue.Queue[[]byte]) {
 		return err
 	})
 	buffer[0] = 1
+	list.Store(ctx, append(list.Load(ctx), "its only writer may"))
 	current.Load(ctx).state = "its owner may"
 }

@@ -1,0 +1,48 @@
+package mutation
+
+import (
+	"reflect"
+	"testing"
+	"unsafe"
+
+	"github.com/stretchr/testify/require"
+)
+
+func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
+	large := make([]*int, 100_000)
+	for i := range large {
+		large[i] = new(i)
+	}
+	const reads = 20_000
+	w := NewSampling()
+	source := unsafe.Pointer(&large)
+	regions := 0
+	lastFound := 0
+	for i := range reads {
+		w.Reset()
+		w.Add(source, reflect.ValueOf(large))
+		regions += len(w.regions)
+		*large[100]++
+		if w.Changed().Source != nil {
+			lastFound = i
+		}
+	}
+	require.Less(t, regions, firstCredit+reads*(shallowBudget+1))
+	require.Greater(t, lastFound, reads-2*deepBudget)
+
+	w.Reset()
+	w.Add(source, reflect.ValueOf(large[:50_000]))
+	large[50_000] = nil
+	require.True(t, w.Changed().Appended, "even a shallow look finds an append")
+}
+
+func TestOwnerMayFillSpareCapacity(t *testing.T) {
+	log := make([]int, 1, 4)
+	w := New(false)
+	w.Add(unsafe.Pointer(&log), reflect.ValueOf(log))
+	longer := append(log, 1)
+	require.Zero(t, w.Changed(log))
+	require.True(t, w.Changed(longer).Appended)
+	w.Add(unsafe.Pointer(&longer), reflect.ValueOf(longer))
+	require.Zero(t, w.Changed(longer), "the body got the longer slice from another Var")
+}
