@@ -2,7 +2,9 @@ package main
 
 import (
 	"io"
+	"os"
 
+	runtimemodule "cosmossdk.io/api/cosmos/app/runtime/v1alpha1"
 	appv1 "cosmossdk.io/api/cosmos/app/v1alpha1"
 	evidencemodule "cosmossdk.io/api/cosmos/evidence/module/v1"
 	upgrademodule "cosmossdk.io/api/cosmos/upgrade/module/v1"
@@ -13,14 +15,17 @@ import (
 	_ "cosmossdk.io/x/upgrade"
 	upgradekeeper "cosmossdk.io/x/upgrade/keeper"
 	dbm "github.com/cosmos/cosmos-db"
+	"github.com/cosmos/cosmos-sdk/codec"
 	"github.com/cosmos/cosmos-sdk/runtime"
 	"github.com/cosmos/cosmos-sdk/server"
 	servertypes "github.com/cosmos/cosmos-sdk/server/types"
 	cf "github.com/cosmos/cosmos-sdk/testutil/configurator"
 	"github.com/cosmos/cosmos-sdk/types/module"
 	_ "github.com/cosmos/cosmos-sdk/x/auth"
+	authkeeper "github.com/cosmos/cosmos-sdk/x/auth/keeper"
 	_ "github.com/cosmos/cosmos-sdk/x/auth/tx/config"
 	_ "github.com/cosmos/cosmos-sdk/x/bank"
+	bankkeeper "github.com/cosmos/cosmos-sdk/x/bank/keeper"
 	_ "github.com/cosmos/cosmos-sdk/x/consensus"
 	_ "github.com/cosmos/cosmos-sdk/x/distribution"
 	"github.com/cosmos/cosmos-sdk/x/genutil"
@@ -33,11 +38,14 @@ import (
 )
 
 // wiring lists the modules of the chain.
-func wiring(logger log.Logger) depinject.Config {
+func wiring(logger log.Logger, withIBC bool) depinject.Config {
 	more := func(c *cf.Config) {
 		c.PreBlockersOrder = []string{"upgrade", "auth"}
 		c.ModuleConfigs["evidence"] = &appv1.ModuleConfig{Name: "evidence", Config: appconfig.WrapAny(&evidencemodule.Module{})}
 		c.ModuleConfigs["upgrade"] = &appv1.ModuleConfig{Name: "upgrade", Config: appconfig.WrapAny(&upgrademodule.Module{})}
+		if withIBC {
+			addTransferAccount(c)
+		}
 	}
 	return depinject.Configs(
 		cf.NewAppConfig(cf.AuthModule(), cf.BankModule(), cf.StakingModule(), cf.SlashingModule(), cf.DistributionModule(),
@@ -52,9 +60,21 @@ func newApp(logger log.Logger, db dbm.DB, traces io.Writer, options servertypes.
 	var builder *runtime.AppBuilder
 	var upgrades *upgradekeeper.Keeper
 	var staking *stakingkeeper.Keeper
-	must(depinject.Inject(depinject.Configs(wiring(logger), depinject.Supply(options)), &builder, &upgrades, &staking))
+	var accounts authkeeper.AccountKeeper
+	var bank bankkeeper.Keeper
+	var cdc codec.Codec
+	var schedule *runtimemodule.Module
+	withIBC := hasIBC(db, options)
+	config := depinject.Configs(wiring(logger, withIBC), depinject.Supply(options))
+	must(depinject.Inject(config, &builder, &upgrades, &staking, &accounts, &bank, &cdc, &schedule))
 	app := builder.Build(db, traces, server.DefaultBaseappOptions(options)...)
-	handleUpgrade(app, upgrades)
+	if withIBC {
+		registerIBC(app, cdc, accounts, bank, upgrades)
+		scheduleIBC(schedule)
+		addIBCStores(app, upgrades)
+		handleUpgrade(app, upgrades, ibcUpgrade) // the SDK wants the last upgrade's handler at every start
+	}
+	handleUpgrade(app, upgrades, os.Getenv("SDKAPP_UPGRADE"))
 	extendVotes(app, staking)
 	must(app.Load(true))
 	return app

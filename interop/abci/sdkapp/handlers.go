@@ -16,8 +16,7 @@ import (
 
 // handleUpgrade lets one program stand for several releases. SDKAPP_UPGRADE names the upgrade for
 // which it has a handler, and SDKAPP_FAULTY makes that handler store a wrong value.
-func handleUpgrade(app *runtime.App, upgrades *upgradekeeper.Keeper) {
-	name := os.Getenv("SDKAPP_UPGRADE")
+func handleUpgrade(app *runtime.App, upgrades *upgradekeeper.Keeper, name string) {
 	if name == "" {
 		return
 	}

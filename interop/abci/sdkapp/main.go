@@ -1,5 +1,5 @@
 // Command sdkapp is a plain Cosmos SDK chain. It consists of the SDK's own
-// modules, server and commands, and imports nothing of Synod.
+// modules, server and commands and of ibc-go, and imports nothing of Synod.
 package main
 
 import (
@@ -33,7 +33,7 @@ func main() {
 		modules  module.BasicManager
 		ctx      client.Context
 	)
-	must(depinject.Inject(depinject.Configs(wiring(log.NewNopLogger()), depinject.Provide(ClientContext)), &commands, &modules, &ctx))
+	must(depinject.Inject(depinject.Configs(wiring(log.NewNopLogger(), true), depinject.Provide(ClientContext)), &commands, &modules, &ctx))
 	root := &cobra.Command{Use: "sdkapp", SilenceUsage: true, SilenceErrors: true}
 	root.PersistentPreRunE = func(c *cobra.Command, _ []string) error { return configure(c, ctx) }
 	server.AddCommands(root, defaultHome, newApp, nil, func(*cobra.Command) {})
@@ -42,6 +42,7 @@ func main() {
 		server.QueryBlockResultsCmd(), authcli.QueryTxCmd(), authcli.QueryTxsByEventsCmd())
 	tx := &cobra.Command{Use: "tx", Short: "Send transactions"}
 	tx.AddCommand(authcli.GetSignCommand(), authcli.GetSignBatchCommand(), authcli.GetEncodeCommand(), authcli.GetBroadcastCommand())
+	addIBCCommands(ctx, modules, query, tx)
 	root.AddCommand(genutilcli.InitCmd(modules, defaultHome), genutilcli.Commands(ctx.TxConfig, modules, defaultHome),
 		keys.Commands(), server.StatusCommand(), snapshot.Cmd(newApp), query, tx)
 	must(commands.EnhanceRootCommand(root))
