@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"os"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -35,7 +34,7 @@ func TestLifeOfAChainOnTendermint(t *testing.T) {
 	for _, m := range all {
 		m.edit("genesis.json", map[string]string{
 			`"signed_blocks_window": `: `"20"`, `"min_signed_per_window": `: `"0.4"`, `"vote_extensions_enable_height": `: `"2"`,
-			`"voting_period": `: `"15s"`, `"expedited_voting_period": `: `"1s"`,
+			`"voting_period": `: `"2s"`, `"expedited_voting_period": `: `"1s"`,
 		})
 	}
 	first, whale, stopped, sentry, joiner := all[0], all[1], all[3], all[4], all[5]
@@ -51,31 +50,24 @@ func TestLifeOfAChainOnTendermint(t *testing.T) {
 
 	t.Log("a delegation gives one validator more than a third of the power, and earns rewards")
 	whale.transact("staking", "delegate", whale.operator(), "1500000000stake")
-	first.rest("base/tendermint/v1beta1/validatorsets/latest", `"voting_power":"250\d"`)
+	first.rest(latestValidators, `"voting_power":"250\d"`)
 	first.rest("distribution/v1beta1/delegators/"+whale.account().Address+"/rewards", `"amount":"[1-9]`)
 
 	t.Log("a stopped validator is jailed and slashed, and no other")
 	stopped.stop()
-	height := proposeUpgrade(t, whale)
+	height := proposeUpgrade(t, whale, "v2")
 	first.rest("staking/v1beta1/validators/"+stopped.operator(), `"jailed":true.*"tokens":"99\d{7}"`)
-	first.rest("base/tendermint/v1beta1/validatorsets/latest", `"total":"3"`)
+	first.rest(latestValidators, `"total":"3"`)
 
 	t.Log("the chain stops for the upgrade, and a faulty release halts it")
-	running, good := []*machine{first, all[2], sentry, whale}, []string{"SDKAPP_UPGRADE=v2"}
-	for len(running) > 0 { // a node may learn of the decision only from one that has upgraded
-		var i int
-		require.Eventually(t, func() bool {
-			i = slices.IndexFunc(running, func(m *machine) bool { return m.node.ended.Err() != nil })
-			return i >= 0
-		}, patience, 100*time.Millisecond)
-		m, release := running[i], good
-		if running = slices.Delete(running, i, i+1); m == whale {
-			release = append(release, "SDKAPP_FAULTY=1")
+	good := []string{"SDKAPP_UPGRADE=v2"}
+	restartForUpgrade(t, "v2", []*machine{first, all[2], sentry, whale}, func(m *machine) {
+		if m == whale {
+			m.start(append(good, "SDKAPP_FAULTY=1"))
+		} else {
+			m.start(good)
 		}
-		m.app.expect(`UPGRADE .*v2.* NEEDED`)
-		m.stop()
-		m.start(release)
-	}
+	})
 	whale.node.expect(fmt.Sprintf("no block after %d .* the results differ", height))
 
 	t.Log("a rollback undoes that release")
@@ -101,7 +93,7 @@ func sendAndQuery(t *testing.T, from, other *machine) string {
 	other.rest("bank/v1beta1/balances/"+to, `"999000000005"`)
 	other.rest("tx/v1beta1/txs/"+hash, "MsgSend")
 	other.rest("tx/v1beta1/txs?query="+url.QueryEscape(search), hash)
-	other.rest("base/tendermint/v1beta1/blocks/latest", "BLOCK_ID_FLAG_COMMIT")
+	other.rest(latestBlock, "BLOCK_ID_FLAG_COMMIT")
 	require.Contains(t, other.cli("query", "tx", hash), to)
 	require.Contains(t, other.cli("query", "txs", "--query", search), hash)
 	require.Contains(t, other.cli("query", "bank", "balances", to), "999000000005")
@@ -113,15 +105,35 @@ func useCosmJS(t *testing.T, m *machine) {
 	t.Log(run(t, "node", program("cosmjs/check.cjs"), "http://"+m.address(1)))
 }
 
-// proposeUpgrade returns the upgrade's height, at which the sentry also takes a snapshot. The voting
-// period has at most 50 blocks.
-func proposeUpgrade(t *testing.T, m *machine) int {
+// proposeUpgrade returns the upgrade's height, at which the sentry also takes a snapshot. The vote is
+// in the proposal's transaction, so that it cannot miss the voting period.
+func proposeUpgrade(t *testing.T, m *machine, name string) int {
 	authority := m.rest("upgrade/v1beta1/authority", `"address":"(\w+)"`)
-	height := decode[int](t, m.rest("base/tendermint/v1beta1/blocks/latest", `"height":"(\d+)"`))/10*10 + 80
-	file := filepath.Join(t.TempDir(), "proposal.json")
-	require.NoError(t, os.WriteFile(file, fmt.Appendf(nil, `{"title": "v2", "summary": "v2", "deposit": "10000000stake", "messages": [
-		{"@type": "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade", "authority": %q, "plan": {"name": "v2", "height": "%d"}}]}`, authority, height), 0o600))
-	m.transact("gov", "submit-proposal", file)
-	m.transact("gov", "vote", "1", "yes")
+	height := m.height()/10*10 + 80
+	unsigned := tempFile(t, fmt.Sprintf(`{"auth_info": {"fee": {"gas_limit": "1000000"}}, "body": {"messages": [
+		{"@type": "/cosmos.gov.v1.MsgSubmitProposal", "proposer": %[1]q, "title": %[2]q, "summary": %[2]q,
+			"initial_deposit": [{"denom": "stake", "amount": "10000000"}], "messages": [
+			{"@type": "/cosmos.upgrade.v1beta1.MsgSoftwareUpgrade", "authority": %[3]q, "plan": {"name": %[2]q, "height": "%[4]d"}}]},
+		{"@type": "/cosmos.gov.v1.MsgVote", "voter": %[1]q, "proposal_id": "1", "option": "VOTE_OPTION_YES"}]}}`,
+		m.account().Address, name, authority, height))
+	signed := tempFile(t, m.cli("tx", "sign", unsigned, "--from", "validator"))
+	m.awaitTx(m.cli("tx", "broadcast", signed))
 	return height
+}
+
+// restartForUpgrade takes the machines in the order in which they stop, because a node may learn of
+// the decision only from one that has upgraded.
+func restartForUpgrade(t *testing.T, name string, all []*machine, start func(*machine)) {
+	for running := slices.Clone(all); len(running) > 0; {
+		var i int
+		require.Eventually(t, func() bool {
+			i = slices.IndexFunc(running, func(m *machine) bool { return m.node.ended.Err() != nil })
+			return i >= 0
+		}, 3*patience, 100*time.Millisecond)
+		m := running[i]
+		running = slices.Delete(running, i, i+1)
+		m.app.expect(`UPGRADE .*` + name + `.* NEEDED`)
+		m.stop()
+		start(m)
+	}
 }
