@@ -22,7 +22,7 @@ func TestABCICommands(t *testing.T) {
 	requireCommands(t, abci, "start")
 }
 
-// abciNode is a single validator beside CometBFT's kvstore. That starts in an empty directory each
+// abciNode is a validator beside CometBFT's kvstore. That starts in an empty directory each
 // time, so the node replays all blocks from its store.
 type abciNode struct {
 	*server
@@ -30,7 +30,8 @@ type abciNode struct {
 	home string
 }
 
-func (n abciNode) start(binary string) {
+// start runs node 0 on any port for peers, unless the flags say otherwise.
+func (n abciNode) start(binary string, flags ...string) {
 	socket := "tcp://" + n.app.address
 	state, err := os.MkdirTemp(n.home, "kvstore") // one that it chose itself would outlive the test
 	require.NoError(n.t, err)
@@ -39,8 +40,9 @@ func (n abciNode) start(binary string) {
 		conn, err := net.Dial("tcp", n.app.address)
 		return err == nil && conn.Close() == nil
 	})
-	n.server.start(binary, "start", "--home", filepath.Join(n.home, "node0"), "--app", socket, "--rpc", n.address,
-		"--listen", "/ip4/127.0.0.1/tcp/0", "--interval", "20ms", "--empty-interval", "100ms")
+	args := []string{"start", "--home", filepath.Join(n.home, "node0"), "--app", socket, "--rpc", n.address,
+		"--listen", "/ip4/127.0.0.1/tcp/0", "--interval", "20ms", "--empty-interval", "100ms"}
+	n.server.start(binary, append(args, flags...)...)
 	awaitAnswers(n.server)
 }
 
