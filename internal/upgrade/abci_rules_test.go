@@ -1,7 +1,9 @@
 package upgrade
 
 import (
+	"bytes"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -16,9 +18,14 @@ import (
 func TestABCINetworkSwitchesToSignedHeaders(t *testing.T) {
 	needRelease(t)
 	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
-		const portsPerNode = 10 // peers, RPC and application take the first three
+		const portsPerNode = 3 // for peers, the RPC and the application
 		home, port := t.TempDir(), testport.Reserve(t, 2*portsPerNode)
-		run(t, released(abci), "init", "--home", home, "--consensus", protocol, "--validators", "2", "--port", fmt.Sprint(port))
+		run(t, released(abci), "init", "--home", home, "--consensus", protocol, "--validators", "2")
+		settingsFile := filepath.Join(home, "node1", "config", "synod.json") // it has the address of node 0
+		settings, err := os.ReadFile(settingsFile)
+		require.NoError(t, err)
+		settings = bytes.ReplaceAll(settings, []byte("/26656/"), fmt.Appendf(nil, "/%d/", port))
+		require.NoError(t, os.WriteFile(settingsFile, settings, 0o600))
 		var nodes []abciNode
 		start := func(i int, binary string, flags ...string) {
 			listen := fmt.Sprint("/ip4/127.0.0.1/tcp/", port+i*portsPerNode)

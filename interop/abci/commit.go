@@ -2,8 +2,10 @@ package abci
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
@@ -131,4 +133,30 @@ func (s state) commitInfo(b block) (info pb.CommitInfo) {
 	}
 	info.Round = round
 	return info
+}
+
+// powerOf takes one signature for each validator, and returns the power of those that are not empty.
+func (vs validators) powerOf(signatures [][]byte) (power int64) {
+	for i, signature := range signatures {
+		if len(signature) > 0 {
+			power += vs[i].Power
+		}
+	}
+	return power
+}
+
+// nilHoldTimeouts is long enough for the next proposer to take over.
+const nilHoldTimeouts = 8
+
+// checkNilVotes holds back a block whose commit rests on so few precommits for nil that all may be
+// faulty. Its proposer could otherwise leave light clients without a header.
+func (a *adapter) checkNilVotes(ctx context.Context, s state, b block) error {
+	_, signatures := b.lastSignatures(s)
+	forHeader := s.Last.powerOf(s.lastID().withoutNil(signatures))
+	forNil := s.Last.powerOf(signatures) - forHeader
+	if forNil == 0 || forHeader >= a.quorum(s.Last) || s.Last.total()-forNil < a.quorum(s.Last) {
+		return nil
+	}
+	return a.holdBack(ctx, proposalID{b.Height, string(b.hash[:])}, nilHoldTimeouts*min(a.config.Timeout, time.Hour),
+		fmt.Errorf("abci: in the proposal of %v, header %d is signed by power %d, want %d", b.Proposer, s.Height, forHeader, a.quorum(s.Last)))
 }

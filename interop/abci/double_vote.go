@@ -38,6 +38,7 @@ type doubleVote struct {
 	Charge        charge
 	First, Second []byte
 	Offence       offence
+	Headers       bool // First and Second are those of a doubleHeader
 }
 
 func (b block) doubleVotes() []doubleVote {
@@ -91,6 +92,26 @@ func (n *Node) chargeOf(e host.Evidence) (c charge, err error) {
 	return c, err
 }
 
+// verifyDoubleVote returns the charge that evidence proves. Two headers prove only a block's height, so
+// the rest is taken as stated until blockStore.confirms it.
+func (n *Node) verifyDoubleVote(s state, v doubleVote) (charge, error) {
+	if v.Headers {
+		return v.Charge, n.verifyDoubleHeader(s, doubleHeader{Key: v.Charge.Key, Height: v.Offence.Height, First: v.First, Second: v.Second})
+	}
+	return n.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
+}
+
+// confirms reports whether this node's history has the position and the date that evidence states.
+func (bs blockStore) confirms(s state, v doubleVote) bool {
+	if v.Headers {
+		if own, err := bs.chargeAt(s, v.Charge.Key, v.Offence.Height); err != nil || own != v.Charge {
+			return false
+		}
+	}
+	own, err := bs.dateOf(s, v.Charge)
+	return err == nil && own == date{Height: v.Offence.Height, Time: v.Offence.Time}
+}
+
 // offenceOf returns what to report for a charge of a given date. The result is the same on all nodes.
 func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
 	if c.Epoch > s.Epoch || at.Height <= n.genesis.state.Height || at.Height > s.Height || at.Time > s.Time {
@@ -121,7 +142,7 @@ func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error 
 		if !s.takesDoubleVote(votes[:i], v) {
 			return fmt.Errorf("double vote %d repeats an offender or exceeds the room for evidence", i)
 		}
-		c, err := a.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
+		c, err := a.verifyDoubleVote(s, v)
 		if err != nil {
 			return err
 		}
@@ -133,8 +154,7 @@ func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error 
 		if c != v.Charge || o != v.Offence {
 			return fmt.Errorf("double vote %d states another position or power than its evidence has", i)
 		}
-		own, err := a.blocks.dateOf(s, c)
-		confirmed = confirmed && err == nil && own == stated
+		confirmed = confirmed && a.blocks.confirms(s, v)
 	}
 	if confirmed {
 		return nil

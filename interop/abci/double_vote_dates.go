@@ -55,17 +55,22 @@ func (bs blockStore) dateOf(s state, c charge) (date, error) {
 			decision = next.First - 1
 		}
 	}
+	b, err := bs.datedFrom(decision)
+	if err == nil && b.From > decision {
+		err = store.ErrNotFound
+	}
+	return b.Date, err
+}
+
+// datedFrom returns the first dated block from a decision on, or errNoDateYet.
+func (bs blockStore) datedFrom(decision uint64) (b datedBlock, _ error) {
 	for e, err := range bs.Scan(keyOf(dateKeys, decision), keyOf(dateKeys, ^uint64(0))) {
-		var b datedBlock
 		if err == nil {
 			err = chain.Unmarshal(e.Value, &b)
 		}
-		if err == nil && b.From > decision {
-			err = store.ErrNotFound
-		}
-		return b.Date, err
+		return b, err
 	}
-	return date{}, errNoDateYet
+	return b, errNoDateYet
 }
 
 // putDate stores the date of the block that has led to s, and deletes a few that have expired.

@@ -73,6 +73,20 @@ func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Mem
 // ever more rarely, since too many validators may be unable to confirm its date.
 func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
 	turns := map[charge]uint64{}
+	offer := func(v doubleVote) {
+		if !s.takesDoubleVote(chosen, v) {
+			return
+		}
+		turns[v.Charge] = a.evidenceTurns[v.Charge] + 1
+		if bits.OnesCount64(turns[v.Charge]) == 1 {
+			chosen = append(chosen, v)
+		}
+	}
+	for _, d := range a.accused.Load(ctx) {
+		if v, err := a.dateDoubleHeader(s, d); err == nil {
+			offer(v)
+		}
+	}
 	err = a.sweepDoubleVotes(ctx, func(v doubleVote) error {
 		at, err := a.blocks.dateOf(s, v.Charge)
 		switch {
@@ -83,13 +97,10 @@ func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doub
 		case err != nil:
 			return err
 		}
-		if v.Offence, err = a.offenceOf(s, v.Charge, at); err != nil || !s.takesDoubleVote(chosen, v) {
+		if v.Offence, err = a.offenceOf(s, v.Charge, at); err != nil {
 			return err
 		}
-		turns[v.Charge] = a.evidenceTurns[v.Charge] + 1
-		if bits.OnesCount64(turns[v.Charge]) == 1 {
-			chosen = append(chosen, v)
-		}
+		offer(v)
 		return nil
 	})
 	a.evidenceTurns = turns

@@ -43,3 +43,18 @@ func (n *Node) mayBeAbandoned(ctx context.Context, s state, v vote) bool {
 	era, err := host.StoredEra(n.config.Store)
 	return era > 0 || err != nil
 }
+
+// checkEra makes a block wait that states an era which this node has not reached.
+func (n *Node) checkEra(s state, b block) error {
+	if b.Extra == nil || b.Extra.Era <= s.Extra.Era {
+		return nil
+	}
+	era, err := host.StoredEra(n.config.Store)
+	if err != nil {
+		return fmt.Errorf("%w: %w", host.ErrLocal, err)
+	}
+	if b.Extra.Era > era {
+		return &host.Later{Wait: retryPause}
+	}
+	return nil
+}

@@ -51,9 +51,11 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 		set(ctx, a.state, s)
 		return s.outcome(), w.flush(env.WithoutCancel(ctx), store.Queued)
 	}
+	a.findDoubleHeaders(ctx, s.votesIn(b))
 	if err := a.execute(ctx, w, s, b); err != nil {
 		return consensus.Outcome{}, fmt.Errorf("block %d: %w", b.Height, err)
 	}
+	a.dropAccusations(ctx)
 	set(ctx, a.committedAt, env.Now(ctx))
 	return a.state.Load(ctx).outcome(), nil
 }

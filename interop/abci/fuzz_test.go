@@ -27,6 +27,7 @@ func FuzzPeerMessages(f *testing.F) {
 	f.Add(encode([][]byte{[]byte("a"), []byte("b")}))
 	votes := slices.Collect(maps.Values(n.votes.Load(f.Context())))
 	f.Add(encode(votes))
+	f.Add(encode(newDoubleHeader(votes[0].Key, votes[0].signedPrecommit(), votes[1].signedPrecommit())))
 	votes[0].Block.Height += 10
 	f.Add(encode(votes))
 	for _, q := range []syncRequest{
@@ -59,6 +60,10 @@ func serveAsRequests(t *testing.T, n *Node, raw []byte) {
 		for _, v := range n.votes.Load(ctx) {
 			require.NoError(t, n.verifyVote(v))
 		}
+	}
+	var d doubleHeader
+	if chain.Unmarshal(raw, &d) == nil {
+		require.Error(t, errorOf(n.receiveEvidence(ctx, "peer", d)))
 	}
 	var q syncRequest
 	if chain.Unmarshal(raw, &q) == nil {

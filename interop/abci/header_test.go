@@ -220,3 +220,16 @@ func TestRestoredValidatorSignsNoLostHeight(t *testing.T) {
 		require.ErrorIs(t, errorOf(n.provider().LightBlock(t.Context(), lost.Height)), provider.ErrLightBlockNotFound)
 	})
 }
+
+func TestFaultyProposerCannotWithholdAHeader(t *testing.T) {
+	a := idleAdapter(t, &journal{})
+	s := state{Last: validators{{Power: 1}, {Power: 1}, {Power: 1}, {Power: 1}}, Extra: stateExtra{Payload: chain.Hash{1}}}
+	check := func(signatures ...[]byte) error {
+		return a.checkNilVotes(t.Context(), s, block{Commit: &lastCommit{Signatures: signatures}})
+	}
+	signed := make([]byte, sign.SignatureBytes)
+	forNil := append(bytes.Clone(signed), nilMark)
+	require.NoError(t, check(signed, signed, signed, forNil))
+	require.NoError(t, check(signed, forNil, forNil, nil))
+	require.ErrorAs(t, check(signed, signed, forNil, nil), new(*host.Later))
+}

@@ -46,6 +46,7 @@ type Node struct {
 	state       *stm.Var[state] // after the last Commit or filler
 	prunedBelow *stm.Var[int64] // a height
 	votes       *stm.Var[voteSet]
+	accused     stm.Var[accusations]
 	verdicts    *stm.Var[verdicts]      // for the last block
 	replica     *stm.Var[*host.Replica] // nil until the application has caught up
 
@@ -66,7 +67,8 @@ type Status struct {
 
 // ProtocolIDs returns the protocols that a node's network must accept.
 func ProtocolIDs() []string {
-	return append(host.ProtocolIDs(), gossipProtocol().Protocol().ID(), syncProtocol().Protocol().ID(), voteProtocol().Protocol().ID())
+	return append(host.ProtocolIDs(), gossipProtocol().Protocol().ID(), syncProtocol().Protocol().ID(), voteProtocol().Protocol().ID(),
+		evidenceProtocol().Protocol().ID())
 }
 
 // New checks a configuration. It touches neither the store nor the application.
@@ -170,6 +172,7 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 	s.Go("parameters", n.watchParams)
 	s.Go("votes", func(ctx context.Context) error { return n.gossip(ctx, n.sendOwnVotes) })
 	s.Go("relay", func(ctx context.Context) error { return n.gossip(ctx, n.relayVotes) })
+	s.Go("evidence", func(ctx context.Context) error { return n.gossip(ctx, n.sendEvidence) })
 	s.Go("progress", func(ctx context.Context) error { return n.watchProgress(ctx, startedAt) })
 	if err = replica.Run(ctx); errors.Is(err, host.ErrDiverged) {
 		tip = n.state.Load(ctx)
@@ -238,6 +241,8 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 		})
 	case ready && in.Protocol == voteProtocol().Protocol().ID():
 		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) { return n.receiveVotes(ctx, in.Peer, votes) })
+	case ready && in.Protocol == evidenceProtocol().Protocol().ID():
+		_ = evidenceProtocol().Serve(ctx, conn, func(ctx context.Context, d doubleHeader) (bool, error) { return n.receiveEvidence(ctx, in.Peer, d) })
 	default:
 		in.Stream.Reset(p2p.CodeShutdown)
 	}

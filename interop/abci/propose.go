@@ -84,9 +84,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
 	}
 	if p.version >= 2 {
-		b.Extra = new(blockExtra)
-		b.Extra.AppVersion = a.nextAppVersion(s)
-		if b.Extra.DoubleVotes, err = a.chooseDoubleVotes(ctx, s); err != nil {
+		if b.Extra, err = a.newExtra(ctx, s); err != nil {
 			return nil, err
 		}
 	}
@@ -137,6 +135,12 @@ func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
 	return payload, nil
 }
 
+func (a *adapter) newExtra(ctx context.Context, s state) (*blockExtra, error) {
+	era, err1 := host.StoredEra(a.config.Store)
+	evidence, err2 := a.chooseDoubleVotes(ctx, s)
+	return &blockExtra{DoubleVotes: evidence, AppVersion: a.nextAppVersion(s), Era: era}, cmp.Or(err1, err2)
+}
+
 // withdraw reports why a filler takes the place of this node's block, and pauses before the next attempt.
 func (a *adapter) withdraw(ctx context.Context, b block, cause error) {
 	a.config.Report(fmt.Errorf("abci: withdrawing the proposal for block %d: %w", b.Height, cause))
@@ -167,7 +171,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(a.checkAppVersion(s, b), a.checkDoubleVotes(ctx, s, b)); err != nil {
+	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.checkDoubleVotes(ctx, s, b), a.checkNilVotes(ctx, s, b)); err != nil {
 		return err
 	}
 	if err := a.checkTime(ctx, b); err != nil {

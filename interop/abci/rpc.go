@@ -28,7 +28,7 @@ const (
 	requestBytesMax = 2 * txBytesMax // in base64
 
 	websocketRoutes   = `websocket subscribe unsubscribe unsubscribe_all`
-	unsupportedRoutes = `dump_consensus_state consensus_state broadcast_evidence dial_seeds dial_peers unsafe_flush_mempool`
+	unsupportedRoutes = `dump_consensus_state consensus_state dial_seeds dial_peers unsafe_flush_mempool`
 )
 
 var (
@@ -88,6 +88,7 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 		"broadcast_tx_async":  server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_sync":   server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_commit": server.NewRPCFunc(r.broadcastAndWait, "tx"),
+		"broadcast_evidence":  server.NewRPCFunc(r.broadcastEvidence, "evidence"),
 		"num_unconfirmed_txs": server.NewRPCFunc(r.unconfirmed, ""),
 		"tx":                  n.answers.stored(r.tx, "hash,prove"),
 		"block":               n.answers.stored(r.block, "height"),

@@ -74,12 +74,7 @@ func (r rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommi
 
 // checkLightQuorum checks that more than two thirds of the power have signed the last header.
 func (s state) checkLightQuorum(signatures [][]byte) error {
-	var power int64
-	for i, signature := range s.lastID().withoutNil(signatures) {
-		if len(signature) > 0 {
-			power += s.Last[i].Power
-		}
-	}
+	power := s.Last.powerOf(s.lastID().withoutNil(signatures))
 	if needed := int64(consensus.TwoThirds(consensus.Weight(s.Last.total()))); power < needed {
 		return fmt.Errorf("its header is signed by power %d of %d, want %d", power, s.Last.total(), needed)
 	}

@@ -19,12 +19,15 @@ type blockExtra struct {
 
 	DoubleVotes []doubleVote
 	AppVersion  uint64 // see withAppVersion
+	Era         uint64 // the proposer's
 }
 
 // stateExtra has the fields that version 2 adds to a state.
 type stateExtra struct {
 	_       struct{}   `cbor:",toarray"`
 	Payload chain.Hash // see blockID
+	Era     uint64     // the highest that a block has stated
+	EraTime int64      // of the first block that did
 
 	Convictions []charge // the last reported double vote of each offender, oldest first
 }

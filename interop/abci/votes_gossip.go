@@ -42,6 +42,7 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 		err := fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
 		return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, err)
 	}
+	n.findDoubleHeaders(ctx, votes)
 	s, all, fresh, answers := n.state.Load(ctx), n.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
 	known := s.validatorKeys()
 	for i, v := range votes {

@@ -1,0 +1,167 @@
+package abci
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/stm"
+)
+
+// accusations has the verified doubleHeader of each offender that waits for a block. It is immutable.
+type accusations map[sign.PublicKey]doubleHeader
+
+// accuse verifies evidence, and keeps it for the next block and for the peers.
+func (n *Node) accuse(ctx context.Context, d doubleHeader) error {
+	s := n.state.Load(ctx)
+	if err := n.verifyDoubleHeader(s, d); err != nil {
+		return err
+	}
+	underway := d.Height == s.Height+1 && s.Validators.power(d.Key) > 0
+	if _, err := n.dateDoubleHeader(s, d); err != nil && !underway {
+		return err
+	}
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		all := n.accused.Get(tx)
+		old, known := all[d.Key]
+		switch {
+		case known && (underway || d.Height <= old.Height): // an offender must not postpone its conviction
+			return nil
+		case !known && len(all) >= consensus.MembersMax:
+			return fmt.Errorf("evidence against %d validators is waiting, which is the limit", len(all))
+		}
+		next := accusations{}
+		maps.Copy(next, all)
+		next[d.Key] = d
+		n.accused.Set(tx, next)
+		return nil
+	})
+}
+
+// dropAccusations forgets the evidence that has been decided or has expired.
+func (n *Node) dropAccusations(ctx context.Context) {
+	s := n.state.Load(ctx)
+	for key, d := range n.accused.Load(ctx) {
+		_, err := n.dateDoubleHeader(s, d)
+		if !errors.Is(errors.Join(err, n.verifyDoubleHeader(s, d)), errStaleEvidence) {
+			continue
+		}
+		_ = stm.Do(ctx, func(tx *stm.Tx) error { // it fails only if the node is stopping
+			all := maps.Clone(n.accused.Get(tx))
+			if all[key].Height == d.Height {
+				delete(all, key)
+			}
+			n.accused.Set(tx, all)
+			return nil
+		})
+	}
+}
+
+// signedPrecommit returns nil unless the vote has a signature for a header.
+func (v vote) signedPrecommit() *typespb.Vote {
+	signature, forNil := v.Block.splitSignature(v.Signature)
+	if !v.Block.isHeader() || forNil || len(signature) == 0 {
+		return nil
+	}
+	signed := v.Block.precommit(false)
+	signed.Signature = signature
+	return signed
+}
+
+// findDoubleHeaders compares votes, which need not be verified, with those that the node holds.
+func (n *Node) findDoubleHeaders(ctx context.Context, votes []vote) {
+	all := n.votes.Load(ctx)
+	tried := map[sign.PublicKey]bool{}
+	for _, v := range votes {
+		held := all[v.Key]
+		if held.Block.Height != v.Block.Height || held.Block.Hash == v.Block.Hash || tried[v.Key] {
+			continue
+		}
+		first, second := held.signedPrecommit(), v.signedPrecommit()
+		if first == nil || second == nil {
+			continue
+		}
+		tried[v.Key] = true
+		if errors.Is(n.accuse(ctx, newDoubleHeader(v.Key, first, second)), errFalseEvidence) {
+			return
+		}
+	}
+}
+
+// votesIn returns the votes in the commit of the next block.
+func (s state) votesIn(b block) (votes []vote) {
+	id := s.lastID()
+	_, signatures := b.lastSignatures(s)
+	for i, signature := range signatures {
+		votes = append(votes, vote{Key: s.Last[i].Key, Block: id, Signature: signature})
+	}
+	return votes
+}
+
+// evidenceProtocol sends evidence. The answer is false if the peer has not reached its height.
+func evidenceProtocol() request.Kind[doubleHeader, bool] {
+	return request.Kind[doubleHeader, bool]{Name: "abci-evidence", Version: 1, QuestionBytes: 4 * precommitBytesMax, AnswerBytes: 16, Within: time.Minute}
+}
+
+func (n *Node) receiveEvidence(ctx context.Context, from p2p.PeerID, d doubleHeader) (bool, error) {
+	err := n.accuse(ctx, d)
+	if errors.Is(err, errFalseEvidence) {
+		return false, n.conduct.invalid(ctx, from, evidenceProtocol().Name, p2p.Unproven(err)) // it may have another genesis
+	}
+	return !errors.Is(err, errNoDateYet), nil
+}
+
+// sendEvidence has a session only while there is something to send.
+func (n *Node) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
+	sent := accusations{}
+	for {
+		all, err := stm.Atomically(ctx, func(tx *stm.Tx) (accusations, error) {
+			if !slices.Contains(n.config.Network.Connected(tx), peer) {
+				return nil, p2p.ErrGone
+			}
+			all := n.accused.Get(tx)
+			tx.Check(!maps.EqualFunc(all, sent, func(a, b doubleHeader) bool { return a.Height == b.Height }))
+			return all, nil
+		})
+		if err != nil {
+			return err
+		}
+		for key, d := range all {
+			if sent[key].Height == d.Height {
+				continue
+			}
+			if err := n.offerEvidence(ctx, peer, d); err != nil {
+				return err
+			}
+		}
+		sent = all
+	}
+}
+
+// offerEvidence repeats a piece until the peer has dealt with it, or this node has dropped it.
+func (n *Node) offerEvidence(ctx context.Context, peer p2p.PeerID, d doubleHeader) error {
+	asker, err := startSession(ctx, n, peer, evidenceProtocol())
+	if err != nil {
+		return err
+	}
+	defer func() { _ = asker.Close() }() // Ask reports failures
+	for n.accused.Load(ctx)[d.Key].Height == d.Height {
+		if taken, err := asker.Ask(d); taken || err != nil {
+			return err
+		}
+		if err := env.Sleep(ctx, retryPause); err != nil {
+			return err
+		}
+	}
+	return nil
+}

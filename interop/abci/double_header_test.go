@@ -1,0 +1,159 @@
+package abci
+
+import (
+	"testing"
+
+	comet "github.com/cometbft/cometbft/abci/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
+)
+
+// rivalVote returns a validator's true vote for a block, and an edited one for another header.
+func rivalVote(b *types.LightBlock, i int, edit func(*types.Vote)) *types.DuplicateVoteEvidence {
+	signer := &Node{config: Config{Key: testKey(i)}}
+	first := &types.Vote{Type: types.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: addressOf(testKey(i).Public())}
+	second := first.Copy()
+	second.BlockID.Hash = hashOf(nil)
+	edit(second)
+	first.Signature = signer.signRaw(types.VoteSignBytes("test", first.ToProto()))
+	second.Signature = signer.signRaw(types.VoteSignBytes("test", second.ToProto()))
+	return &types.DuplicateVoteEvidence{VoteA: first, VoteB: second}
+}
+
+func inAnotherRound(v *types.Vote) { v.Round = 7 }
+
+// misbehaviorLog returns an application that passes on the misbehaviour that it learns of.
+func misbehaviorLog() (*journal, chan comet.Misbehavior) {
+	log := make(chan comet.Misbehavior, 100)
+	return &journal{onFinalize: func(r *comet.FinalizeBlockRequest, _ *comet.FinalizeBlockResponse) {
+		for _, m := range r.Misbehavior {
+			log <- m
+		}
+	}}, log
+}
+
+func (n *testNode) expectConviction(log chan comet.Misbehavior, offender int, at *types.LightBlock) {
+	n.t.Helper()
+	require.NoError(n.t, n.await(func(Status) bool { return len(log) > 0 }))
+	require.Equal(n.t, comet.Misbehavior{
+		Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: validator{Key: testKey(offender).Public(), Power: 10}.proto(),
+		Height: at.Height, Time: at.Time, TotalVotingPower: at.ValidatorSet.TotalVotingPower(),
+	}, <-log)
+	n.reach(n.height() + 3)
+	require.Empty(n.t, log)
+	require.Empty(n.t, n.accused.Load(n.t.Context()))
+}
+
+// A full node gets the evidence after the offender has left.
+func TestTwoSignedHeadersAreEvidence(t *testing.T) {
+	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 2)
+		c.editGenesis(`"chain_id"`, `"app_state":{"evidence":{"evidence":[]}},"chain_id"`)
+		app, log := misbehaviorLog()
+		c.start(0, &journal{})
+		c.start(1, &journal{})
+		n := c.start(2, app)
+		b := n.lightBlock(n.include("power 1 0") + 1)
+		require.ErrorContains(t, n.provider().ReportEvidence(t.Context(), rivalVote(n.lightBlock(b.Height+1), 1, inAnotherRound)), "no validator")
+		require.NoError(t, n.provider().ReportEvidence(t.Context(), rivalVote(b, 1, inAnotherRound)))
+		n.expectConviction(log, 1, b)
+		require.ErrorContains(t, n.provider().ReportEvidence(t.Context(), rivalVote(b, 1, inAnotherRound)), "stale")
+	})
+}
+
+func TestWaysToFindTwoSignedHeaders(t *testing.T) {
+	t.Parallel()
+	c, ctx := newCluster(t, tendermint.Protocol(), 1), t.Context()
+	c.base.EmptyInterval = patience
+	app, log := misbehaviorLog()
+	n := c.start(0, app)
+	n.reach(1)
+	id := n.state.Load(ctx).lastID()
+	id.Hash[0]++
+	require.NoError(t, errorOf(n.receiveVotes(ctx, "peer", []vote{n.newVote(id)})))
+	n.include("convicts")
+	n.include("reports")
+	require.Len(t, log, 1)
+	require.EqualValues(t, 1, (<-log).Height)
+
+	n.stop()
+	c.base.EmptyInterval = c.base.Interval
+	n = c.startOn(0, n.config.App, n.config.Store)
+	b, forged := n.lightBlock(2), n.lightBlock(2)
+	rival := rivalVote(b, 0, inAnotherRound).VoteB
+	forged.Commit = &types.Commit{Height: 2, Round: rival.Round, BlockID: rival.BlockID, Signatures: []types.CommitSig{{}, rival.CommitSig()}}
+	require.NoError(t, n.provider().ReportEvidence(ctx, &types.LightClientAttackEvidence{ConflictingBlock: forged}))
+	n.expectConviction(log, 0, b)
+
+	b = n.lightBlock(n.height())
+	n.stop()
+	c.base.Retain = 1
+	n = c.startOn(0, n.config.App, n.config.Store)
+	n.reach(b.Height + 8)
+	require.ErrorContains(t, errorOf(n.rpc.Block(ctx, &b.Height)), "not available")
+	require.NoError(t, n.provider().ReportEvidence(ctx, rivalVote(b, 0, inAnotherRound)))
+	n.expectConviction(log, 0, b)
+}
+
+func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
+	n, ctx := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{}), t.Context()
+	b := n.lightBlock(2)
+	for name, edit := range map[string]func(*types.Vote){
+		"same header":  func(v *types.Vote) { v.BlockID.Hash = b.Hash() },
+		"for nil":      func(v *types.Vote) { v.BlockID = types.BlockID{} },
+		"other height": func(v *types.Vote) { v.Height++ },
+		"prevote":      func(v *types.Vote) { v.Type = types.PrevoteType },
+	} {
+		require.ErrorContains(t, n.provider().ReportEvidence(ctx, rivalVote(b, 0, edit)), errFalseEvidence.Error(), name)
+	}
+	e := rivalVote(b, 0, inAnotherRound)
+	d := newDoubleHeader(testKey(0).Public(), e.VoteA.ToProto(), e.VoteB.ToProto())
+	e.VoteB.Round++
+	require.ErrorContains(t, n.provider().ReportEvidence(ctx, e), "invalid signature")
+	e.VoteB.BlockID.Hash = []byte{1}
+	require.ErrorContains(t, n.provider().ReportEvidence(ctx, e), errFalseEvidence.Error())
+	require.ErrorContains(t, n.provider().ReportEvidence(ctx, new(types.DuplicateVoteEvidence)), "neither")
+
+	n.reach(4)
+	n.stop()
+	s := n.state.Load(ctx)
+	propose := func(edit func(*doubleVote)) error {
+		v, err := n.dateDoubleHeader(s, d)
+		require.NoError(t, err)
+		edit(&v)
+		return n.newAdapter(ctx).checkDoubleVotes(ctx, s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+	}
+	require.NoError(t, propose(func(*doubleVote) {}))
+	require.ErrorIs(t, propose(func(v *doubleVote) { v.Second = v.First }), errFalseEvidence)
+	require.ErrorIs(t, propose(func(v *doubleVote) { v.Offence.Height++ }), errFalseEvidence)
+	require.ErrorAs(t, propose(func(v *doubleVote) { v.Charge.Decision++ }), new(*host.Later))
+	require.ErrorAs(t, n.checkEra(s, block{Extra: &blockExtra{Era: 1}}), new(*host.Later))
+}
+
+// Without its file, a restored validator cannot know what it has signed.
+func TestLostHeadersAreNoEvidence(t *testing.T) {
+	n, lost := restoreAfterLoss(t, newCluster(t, tendermint.Protocol(), 1))
+	b := n.lightBlock(lost.Height)
+	require.ErrorContains(t, n.provider().ReportEvidence(t.Context(), &types.LightClientAttackEvidence{ConflictingBlock: lost}), "older than era 1")
+	require.NoError(t, n.provider().ReportEvidence(t.Context(), rivalVote(b, 0, inAnotherRound)))
+}
+
+// The offender has shown this node one header, and the proposer another.
+func TestCommitRevealsTwoSignedHeaders(t *testing.T) {
+	a, ctx := idleAdapter(t, &journal{}), t.Context()
+	apply := func(height uint64) {
+		payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: height, Payload: payload})))
+	}
+	apply(1)
+	id := a.state.Load(ctx).lastID()
+	id.Hash[0]++
+	require.NoError(t, errorOf(a.receiveVotes(ctx, "peer", []vote{testVote(a.Node, 1, id)})))
+	require.Empty(t, a.accused.Load(ctx))
+	apply(2)
+	require.Contains(t, a.accused.Load(ctx), testKey(1).Public())
+}
