@@ -9,7 +9,8 @@
 // them: its heights count blocks, and those of package host count decisions.
 //
 // Validators sign each decided block. The next block carries those signatures and the app hash, which is
-// the chain's only from then on: see [LastConfirmed].
+// the chain's only from then on: see [LastConfirmed]. From rule version 2 on, they are precommits that
+// CometBFT's light client verifies.
 //
 // A block and its results are durable before Commit. At a start the node replays the blocks that the
 // application lacks, or restores a snapshot that validators vouch for.
