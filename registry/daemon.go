@@ -10,6 +10,9 @@ import (
 // first, so that it outlives what was started after it. What a daemon starts for each request belongs in a scope of
 // its own, which ends with it: a closing scope takes no more tasks.
 //
+// A failure or the end of the scope's context cancels daemons at once, together with the tasks,
+// unless the scope has [WithOrderedStop].
+//
 // If f ends before it is ready, Daemon returns its error, or ErrNotReady, and the scope goes on: the caller decides.
 // (A panic or Goexit fails the scope as well.) If ctx ends before f is ready, the daemon is cancelled and Daemon
 // returns the error of ctx. In a closing scope f does not run, and Daemon returns a *ClosedError.

@@ -13,6 +13,9 @@
 // and daemons are waited for, resources are released, each in its turn. An older task may find a younger resource
 // released then; what a task acquires for itself therefore belongs in a scope of its own.
 //
+// With [WithOrderedStop], daemons keep running after a cancellation until it is their turn, so a
+// server can finish its requests. [Scope.Stop] cancels a scope without making Run fail.
+//
 // The context carries the scope: Run under a task's context makes a scope below it. Which code fails is told by names:
 // [Path] gives those of a context, [Dump] those of a whole tree, with what each task waits for and why each
 // scope was cancelled, so that a panic can be seen while Run still waits for another task. Of a scope in which

@@ -14,8 +14,11 @@ func TestGuideIsCompiled(t *testing.T) {
 	require.NoError(t, err)
 	code, err := os.ReadFile("example_errgroup_test.go")
 	require.NoError(t, err)
+	server, err := os.ReadFile("example_server_test.go")
+	require.NoError(t, err)
+	code = append(code, server...)
 	snippets := strings.Split(string(guide), "```go\n")[1:]
-	require.Len(t, snippets, 7)
+	require.Len(t, snippets, 8)
 	for _, s := range snippets {
 		s, _, _ = strings.Cut(s, "```")
 		require.Contains(t, string(code), s)

@@ -32,14 +32,8 @@ func (s *Scope) closeWithin() error {
 	ctx := s.shielded()
 	_, _ = s.bound.closing.wait(&s.self) // until it closes or is cancelled
 	at := env.Now(ctx).Add(s.bound.grace)
-	inTime, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: ctx does not end
-		if s.bound.closed.poll(tx) != nil {
-			return true
-		}
-		tx.Check(env.Reached(tx, at))
-		return false
-	})
-	if !inTime {
+	overdue := s.awaitOrderedStop(ctx)
+	if !s.bound.closedBy(ctx, at) {
 		if stuck := s.handOver(ctx, join); stuck != nil {
 			s.emit(eventOverdue, "", stuck, s.bound.grace)
 			return errors.Join(stuck, s.result())
@@ -49,7 +43,22 @@ func (s *Scope) closeWithin() error {
 	if join != nil {
 		join()
 	}
+	if overdue != nil {
+		return errors.Join(overdue, s.result())
+	}
 	return s.result()
+}
+
+// closedBy waits for the end of the closing, and returns false if the deadline comes first.
+func (b *bound) closedBy(ctx context.Context, deadline time.Time) bool {
+	inTime, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: ctx does not end
+		if b.closed.poll(tx) != nil {
+			return true
+		}
+		tx.Check(env.Reached(tx, deadline))
+		return false
+	})
+	return inTime
 }
 
 // handOver makes the parent own what is left of the closing. It returns nil if nothing is. ctx does not end.

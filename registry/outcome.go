@@ -14,6 +14,7 @@ type outcome struct {
 	echo     error              // a cancellation from outside, as somebody reported it
 	refused  *ClosedError       // the one among failures that stands for all refused tasks; others have it too
 	refusals int                // how many it stands for
+	stopped  bool               // Scope.Stop has cancelled the scope
 }
 
 func (o *outcome) add(err error) {
@@ -49,7 +50,7 @@ func (s *Scope) trouble() *outcome {
 func (s *Scope) report(e *entry, err error) {
 	s.mu.Lock()
 	echo := e.Err() != nil && s.outcome.Load().echoesEnd(err, e)
-	if echo && s.sharesCancellation(e, err) {
+	if echo && !s.stopsInOrder(e.kind) && s.sharesCancellation(e, err) {
 		if o := s.trouble(); o.echo == nil || e == &s.self {
 			o.echo = err
 		}
@@ -79,7 +80,12 @@ func (s *Scope) fail(name string, err error) {
 	o.add(err)
 	s.mu.Unlock()
 	s.emit(eventFailed, name, err, 0)
-	s.ending.end(err)
+	s.cancel(err)
+}
+
+// cancel ends the scope's context and wakes the closer.
+func (s *Scope) cancel(cause error) {
+	s.ending.end(cause)
 	if s.sim != nil {
 		return // a closer waits for the context itself
 	}
@@ -91,7 +97,7 @@ func (s *Scope) fail(name string, err error) {
 func (s *Scope) refuse(closed *ClosedError) {
 	s.mu.Lock()
 	o := s.trouble()
-	if o.refused == nil {
+	if o.refused == nil && !o.stopped {
 		o.refused = closed
 		o.add(closed)
 	}
@@ -161,7 +167,7 @@ func (s *Scope) result() error {
 	if s.bound != nil {
 		s.bound.told = len(o.failures)
 	}
-	if len(o.failures) == 0 {
+	if len(o.failures) == 0 && !o.stopped {
 		return o.echo
 	}
 	return joined(o.since(0))

@@ -20,6 +20,8 @@ type Scope struct {
 	bound  *bound     // nil without a grace
 	tracer trace.Tracer[Event]
 
+	stopTimeout time.Duration // 0 without an ordered stop
+
 	mu      sync.Mutex
 	stack   list                    // tasks and resources
 	kids    list                    // the bodies of open scopes whose parent is an entry of this one
@@ -52,7 +54,7 @@ type simulated struct {
 //
 // If the body returns nil, Run waits for the tasks; more may be started meanwhile. Then it closes: daemons are
 // stopped and resources released, youngest first. If the body or a task fails, or ctx ends, everything is
-// cancelled at once and closed youngest first.
+// cancelled at once and closed youngest first; see [WithOrderedStop] for servers.
 //
 // Run returns the failures of body, tasks and releases, joined in order of appearance. A panic of a task is
 // a *PanicError. A panic of the body, and Goexit, go on in the caller once the scope is closed.
@@ -109,6 +111,9 @@ func open(ctx context.Context, code uintptr, opts []Option) *Scope {
 	}
 	for _, o := range opts {
 		o(s)
+	}
+	if s.stopTimeout > 0 {
+		s.boundOrderedStop()
 	}
 	if up != nil { // from here on others may look at s
 		up.mu.Lock()

@@ -40,7 +40,7 @@ func (s *Scope) entry() *entry {
 func (s *Scope) entryWithContext(k kind, name string, code uintptr) *entry {
 	m := new(more)
 	s.ending.noteChild()
-	m.ctx, m.cancel = seam.WithCancel(s.ending.context())
+	m.ctx, m.cancel = seam.WithCancel(s.parentContext(k))
 	e := &entry{scope: s, name: name, kind: k, code: code}
 	e.more.Store(m)
 	return e
