@@ -20,6 +20,12 @@ type Config[V any] struct {
 	TTL time.Duration
 	// Weigh returns the weight of a value, such as its bytes. Every value weighs at least 1.
 	Weigh func(V) int
+
+	// LoadTimeout limits a load that Cache.Serve runs. The default is one minute.
+	LoadTimeout time.Duration
+	// LoadsMax is how many loads Cache.Serve runs at once. Further loads run on their callers. The
+	// default is 1,024.
+	LoadsMax int
 }
 
 // Cache maps keys to loaded values. Make one with New.
@@ -27,6 +33,7 @@ type Cache[K comparable, V any] struct {
 	cfg     Config[V]
 	stored  *stm.Var[entries[K, V]]
 	flights *stm.Var[persist.Trie[K, *flight[V]]]
+	loader  *loader
 }
 
 // entries is an immutable set of stored values. All have one TTL, so the oldest expires first.
@@ -50,11 +57,19 @@ func New[K comparable, V any](cfg Config[V]) *Cache[K, V] {
 	if cfg.Capacity < 1 || cfg.TTL <= 0 {
 		panic(fmt.Sprintf("cache: Capacity is %d and TTL is %v, both must be positive", cfg.Capacity, cfg.TTL))
 	}
+	if cfg.LoadTimeout < 0 || cfg.LoadsMax < 0 {
+		panic(fmt.Sprintf("cache: LoadTimeout is %v and LoadsMax is %d, minimum is 0", cfg.LoadTimeout, cfg.LoadsMax))
+	}
 	// The random seed resists chosen keys. A simulation cannot observe it: no trie is iterated.
 	seed := maphash.MakeSeed()
 	hash := func(key K) uint64 { return maphash.Comparable(seed, key) }
 	empty := entries[K, V]{byKey: persist.NewTrie[K, *entry[K, V]](hash), byAge: persist.NewSorted[uint64, *entry[K, V]](cmp.Compare)}
-	return &Cache[K, V]{cfg, stm.NewVar(empty).Label("cache"), stm.NewVar(persist.NewTrie[K, *flight[V]](hash)).Label("cache.loads")}
+	return &Cache[K, V]{
+		cfg:     cfg,
+		stored:  stm.NewVar(empty).Label("cache"),
+		flights: stm.NewVar(persist.NewTrie[K, *flight[V]](hash)).Label("cache.loads"),
+		loader:  newLoader(cmp.Or(cfg.LoadsMax, loadsMaxDefault)),
+	}
 }
 
 // Peek returns the value stored for key, unless it has expired. It loads nothing.

@@ -4,10 +4,11 @@
 // # Concepts
 //
 // [Cache.Get] returns a stored value or loads it. Concurrent calls for one key share one load.
+// If a load can take longer than a caller waits, run [Cache.Serve], or that load never finishes.
 //
 // # Concurrency
 //
-// A Cache is safe for concurrent use and starts no tasks: a load runs on one of its callers. If
+// A Cache is safe for concurrent use. Without Serve, a load runs on one of its callers. If
 // that caller is cancelled or panics, the waiter with the most time left takes over with its own
 // function, so no caller receives another's cancellation. Values are shared and must not be
 // modified. A load must not ask for its own key.
@@ -20,6 +21,6 @@
 // # Limits
 //
 // When the cache is full, the oldest entries are evicted. Expired entries are never returned; their
-// memory is released when the next value is stored. Loads in progress are bounded only by the
-// number of callers.
+// memory is released when the next value is stored. Loads in progress are bounded by the number of
+// callers plus Config.LoadsMax.
 package cache

@@ -8,7 +8,8 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// flight is the load of one key, shared by its callers. Until there is a result, one of them loads.
+// flight is the load of one key, shared by its callers. Until there is a result, one of them or
+// Cache.Serve loads.
 type flight[V any] struct {
 	waiters *stm.Var[waiters]
 	result  *stm.Var[*result[V]]
@@ -25,12 +26,13 @@ type result[V any] struct {
 
 // Get returns the value stored for key. Otherwise it waits for the load in progress, or calls load
 // with ctx and stores the result. It returns the error of the load, or of ctx if that ends a wait.
+// While [Cache.Serve] runs, it calls load instead, and the load outlives ctx.
 func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Context) (V, error)) (V, error) {
 	if same := key; same != key { // a NaN could be neither found nor evicted
 		return load(ctx)
 	}
 	deadline, _ := ctx.Deadline()
-	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline) })
+	at, err := stm.Query(ctx, func(tx *stm.Tx) lookup[V] { return c.join(tx, key, deadline, load) })
 	if err != nil || at.flight == nil {
 		return at.value, err
 	}
@@ -51,22 +53,25 @@ func (c *Cache[K, V]) Get(ctx context.Context, key K, load func(ctx context.Cont
 type lookup[V any] struct {
 	value  V
 	flight *flight[V]
-	waiter *waiter // nil if the caller began the flight
+	waiter *waiter // nil if the caller must load
 }
 
-func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time) lookup[V] {
+func (c *Cache[K, V]) join(tx *stm.Tx, key K, deadline time.Time, load func(context.Context) (V, error)) lookup[V] {
 	if v, ok := c.Peek(tx, key); ok {
 		return lookup[V]{value: v}
 	}
 	flights := c.flights.Get(tx)
-	if f, ok := flights.Get(key); ok {
-		all, me := f.waiters.Get(tx).with(deadline)
-		f.waiters.Set(tx, all)
-		return lookup[V]{flight: f, waiter: me}
+	f, ok := flights.Get(key)
+	if !ok {
+		f = newFlight[V]()
+		c.flights.Set(tx, flights.Set(key, f))
+		if !c.detach(tx, key, f, load) {
+			return lookup[V]{flight: f}
+		}
 	}
-	f := newFlight[V]()
-	c.flights.Set(tx, flights.Set(key, f))
-	return lookup[V]{flight: f}
+	all, me := f.waiters.Get(tx).with(deadline)
+	f.waiters.Set(tx, all)
+	return lookup[V]{flight: f, waiter: me}
 }
 
 // await returns the flight's result, or nil if the caller must take over the load.

@@ -9,7 +9,7 @@ import (
 
 // worker is what the other tasks of a Pool need to cancel the call of one task.
 type worker struct {
-	seq    *stm.Var[uint64]        // of the last job that it started
+	seq    *stm.Var[uint64]        // of the last job that it started, or 0
 	cancel context.CancelCauseFunc // set before its first job
 }
 

@@ -1,10 +1,11 @@
-// Package pipeline processes a sequence of values concurrently, in order and in bounded memory.
+// Package pipeline processes a sequence of values concurrently and in bounded memory.
 // It behaves the same in production and in a simulation, where it follows the seed.
 //
 // # Concepts
 //
-// A [Pool] applies a function on several workers and returns the results in input order. A
-// [Batcher] groups values by count, weight and age. Both are a prop.Sink and a prop.Source, so
+// A [Pool] applies a function on several workers and returns the results in input order, or with
+// PoolConfig.Unordered as they finish, which is faster if some calls are slow.
+// A [Batcher] groups values by count, weight and age. Both are a prop.Sink and a prop.Source, so
 // putting and taking compose with other transactions.
 //
 // A [Stream] chains them as stages, which run only while the stream is consumed:

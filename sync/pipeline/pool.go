@@ -22,6 +22,9 @@ type PoolConfig struct {
 	// Capacity is how many values may be put and not yet taken. The default is 64, or twice Workers
 	// if that is set and more.
 	Capacity int
+	// Unordered returns results in the order in which their calls finish, so that a slow call holds
+	// up no others. The first error then cancels all calls that still run.
+	Unordered bool
 }
 
 const (
@@ -29,13 +32,15 @@ const (
 	capacityDefault  = 64
 )
 
-// Pool applies a function to values concurrently and returns the results in the order of Put.
+// Pool applies a function to values concurrently and returns the results in the order of Put,
+// unless PoolConfig.Unordered is set.
 type Pool[I, O any] struct {
 	cfg PoolConfig
 	f   func(context.Context, I) (O, error)
 
 	// Three cursors on one list of jobs: the next to take, to start and to fill.
 	head, pending, tail *stm.Var[*job[I, O]]
+	vacant              *stm.Var[*job[I, O]] // if unordered: the job whose place the next result takes
 
 	started, closed *stm.Var[bool]
 	failed          *stm.Var[error] // of any call: no more jobs start
@@ -67,12 +72,13 @@ func NewPool[I, O any](cfg PoolConfig, f func(context.Context, I) (O, error)) *P
 		panic(fmt.Sprintf("pipeline: Workers is %d and Capacity is %d, minimum is 0", cfg.Workers, cfg.Capacity))
 	}
 	cfg.Capacity = cmp.Or(cfg.Capacity, max(capacityDefault, 2*cfg.Workers))
-	first := newJob[I, O](0)
+	first := newJob[I, O](1)
 	p := &Pool[I, O]{
 		cfg: cfg, f: f,
 		head:    stm.NewVar(first).Label("pool.head"),
 		pending: stm.NewVar(first).Label("pool.pending"),
 		tail:    stm.NewVar(first).Label("pool.tail"),
+		vacant:  stm.NewVar(first).Label("pool.vacant"),
 		started: stm.NewVar(false).Label("pool.started"),
 		closed:  stm.NewVar(false).Label("pool.closed"),
 		failed:  stm.NewVar[error](nil).Label("pool.failed"),
@@ -89,7 +95,11 @@ func NewPool[I, O any](cfg PoolConfig, f func(context.Context, I) (O, error)) *P
 
 // Props returns the pool's contract.
 func (p *Pool[I, O]) Props() prop.Props {
-	return prop.Props{Order: prop.FIFO, Capacity: p.cfg.Capacity, Full: prop.Waits}
+	order := prop.FIFO
+	if p.cfg.Unordered {
+		order = prop.AsFinished
+	}
+	return prop.Props{Order: order, Capacity: p.cfg.Capacity, Full: prop.Waits}
 }
 
 // Len returns how many values were put and not yet taken.
@@ -124,7 +134,7 @@ func (p *Pool[I, O]) Put(tx *stm.Tx, v I) (none prop.Lost[I], err error) {
 	return none, nil
 }
 
-// Take returns the oldest value's result, and retries until it is ready. If that call failed, or Run
+// Take returns the next result, and retries until it is ready. If that call failed, or Run
 // failed before it finished, this and every later Take return the error. To continue past a bad
 // value, make the verdict part of O. A closed and empty pool returns prop.ErrClosed.
 func (p *Pool[I, O]) Take(tx *stm.Tx) (none O, err error) {
@@ -193,18 +203,32 @@ func (p *Pool[I, O]) serve(ctx context.Context, me *worker, all []*worker) error
 		if err != nil && calls.Err() != nil {
 			break // an earlier call failed, so nobody can take this result
 		}
-		result := &jobState[I, O]{next: c.next, out: out, err: asResult(err), done: true}
-		_ = stm.Do(shielded, func(tx *stm.Tx) error { // never waits
-			if c.state.Set(tx, result); result.err != nil {
-				p.failed.Set(tx, result.err)
-			}
-			return nil
-		})
-		if result.err != nil {
-			cancelAfter(shielded, all, c.seq, result.err)
-		}
+		p.finish(shielded, c.job, out, asResult(err), all)
 	}
 	return ended(ctx)
+}
+
+// finish publishes the result of a job. An error cancels the calls whose results would follow it.
+func (p *Pool[I, O]) finish(ctx context.Context, j *job[I, O], out O, err error, all []*worker) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+		place := j
+		if p.cfg.Unordered { // the vacant job has started, since no more jobs finish than start
+			place = p.vacant.Get(tx)
+			p.vacant.Set(tx, place.state.Get(tx).next)
+		}
+		place.state.Set(tx, &jobState[I, O]{next: place.state.Get(tx).next, out: out, err: err, done: true})
+		if err != nil {
+			p.failed.Set(tx, err)
+		}
+		return nil
+	})
+	switch {
+	case err == nil:
+	case p.cfg.Unordered:
+		cancelAfter(ctx, all, 0, err)
+	default:
+		cancelAfter(ctx, all, j.seq, err)
+	}
 }
 
 type claimed[I, O any] struct {

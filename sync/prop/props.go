@@ -34,6 +34,9 @@ const (
 	LIFO    Order = "last in, first out"
 	ByValue Order = "by value; equal ones first in, first out"
 	Latest  Order = "the latest"
+
+	// AsFinished is the order in which concurrent work on the values ends.
+	AsFinished Order = "as finished"
 )
 
 // Full is what happens to a Put that finds no room.

@@ -33,6 +33,9 @@ func TestImports(t *testing.T) {
 			if (strings.HasPrefix(path, "pipeline/") || strings.HasPrefix(path, "dataflow/")) && imported == module+"registry" { // they own their tasks
 				continue
 			}
+			if path == "cache/serve.go" && (imported == module+"registry" || imported == module+"sync/queue") {
+				continue
+			}
 			first, _, _ := strings.Cut(imported, "/")
 			if strings.Contains(first, ".") && !slices.Contains(public, imported) || imported == "sync" {
 				t.Errorf("%s imports %s", path, imported)
