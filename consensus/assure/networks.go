@@ -82,6 +82,7 @@ func factNetworks(p campaign.Protocol) Simulations {
 	p.Sizes = []int{1, 2, 3, n, n, n, n, n, n, n, n + 1, n + 3}
 	all := Simulations{
 		"everything":             p.Run,
+		"quiet":                  p.Quiet(n).Run,
 		"delays":                 p.Fixed(n, 0).Run,
 		"crashes":                p.Fixed(n, crashes).Run,
 		"partitions":             p.Fixed(n+1, partitions).Run,
@@ -180,12 +181,16 @@ const sessionBytes = 2 << 10
 func (s *stage) connect(inner campaign.System) campaign.System {
 	system := inner
 	system.Link = s.link
+	system.Lose = func(ctx context.Context, from, to int) error {
+		s.Restarted() // the sessions start again
+		return s.net.LoseNext(ctx, address(from), address(to))
+	}
 	system.MemoryBytes += 64 << 10 * s.Nodes()
 	system.Budget = func(u campaign.Usage) int {
 		return inner.Budget(u) + s.links()*(sessionBytes*(2+u.Recoveries)+sessionBytes/8*u.Timeouts)
 	}
 	system.Submit = func(ctx context.Context, node int, transaction []byte) error {
-		total := s.net.TotalBytesSent() // counted here, since the client never stops
+		total := s.net.TotalBytesSent() // counted here, since the client only pauses
 		s.Sent(int(total - s.counted))
 		s.counted = total
 		return inner.Submit(ctx, node, transaction)

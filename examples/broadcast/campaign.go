@@ -17,7 +17,7 @@ import (
 func faults(quorum int) campaign.Campaign {
 	return campaign.Campaign{
 		Timeout: time.Second, Sizes: []int{processes}, Tolerates: func(int) int { return 1 },
-		Faults: campaign.DefaultFaults | campaign.Twins,
+		Faults: campaign.DefaultFaults | campaign.LostMessages | campaign.Twins,
 		New: func(context.Context, int) campaign.System {
 			d := &deliveries{quorum: quorum}
 			return campaign.System{Run: d.run, Always: d.agreement, Eventually: d.totality}

@@ -21,7 +21,7 @@ func (c *Cluster) client(ctx context.Context) error {
 			return err
 		}
 		node := (c.remaining() &^ c.byzantine).pick(env.Rand(ctx))
-		if !c.Responsive(node) {
+		if c.quiet || !c.Responsive(node) {
 			continue
 		}
 		number := len(c.transactions)

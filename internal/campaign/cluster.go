@@ -32,6 +32,7 @@ type Cluster struct {
 	faulted  *stm.Var[int] // changes with every crash and repair
 
 	shrinkable bool // faults are incidents of the simulator
+	quiet      bool // the client pauses
 
 	lost      Set // never return
 	byzantine Set
@@ -74,6 +75,7 @@ type node struct {
 // link is one direction between two nodes.
 type link struct {
 	cut     bool
+	lossy   bool          // Network drops the next message
 	number  int           // of the connection; 0 if there is none
 	session *stm.Var[int] // the same, for transactions
 }

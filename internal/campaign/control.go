@@ -12,6 +12,9 @@ import (
 // faster or slower than most.
 func (c *Cluster) SetBound(bound time.Duration) { c.protocol.Bound = bound }
 
+// AddQuietEpisodes gives this run as many quiet episodes as others. Protocol.New may call it.
+func (c *Cluster) AddQuietEpisodes() { c.protocol.QuietEpisodes = c.protocol.Episodes }
+
 // RestartSoon cuts a node off within the next few exchanges of messages, and then kills and restarts
 // it, if the plan has crashes. Adapters call it to interrupt an operation whose start only they can
 // see. Progress may be required meanwhile, so they do that only a few times in a run.

@@ -5,7 +5,7 @@
 //
 // The seed chooses a [Plan]: the cluster size, a subset of the [Faults], latency, bandwidth, clocks
 // and topology. Leaving faults out matters as much as putting them in, since one fault often hides
-// the effect of another. A client submits transactions throughout.
+// the effect of another. A client submits transactions, except at the end of a quiet episode.
 //
 // The run is a sequence of episodes. Each injects a burst of faults, at intervals from a fraction
 // of a message delay to several timeouts. It then repairs a random quorum, leaves every other node

@@ -36,6 +36,9 @@ func (c *Cluster) run(ctx context.Context) error {
 		if c.rand.IntN(4) > 0 { // otherwise faults hit a cluster that has decided nothing yet
 			c.requireProgress(ctx, c.remaining())
 		}
+		for left := c.protocol.QuietEpisodes; left > 0 && c.failure == nil; left-- {
+			c.quietEpisode(ctx)
+		}
 		for left := c.protocol.Episodes; left > 0 && c.failure == nil; left-- {
 			c.episode(ctx, left == 1)
 		}
@@ -64,11 +67,15 @@ func (c *Cluster) history() error {
 	return fmt.Errorf("%w\nplan: %v\n%s", c.failure, c.Plan, strings.Join(c.log, "\n"))
 }
 
-func (c *Cluster) episode(ctx context.Context, last bool) {
+func (c *Cluster) burst(ctx context.Context) {
 	for range 1 + c.rand.IntN(6) {
 		c.incident(ctx)
 		c.sleep(ctx, c.interval())
 	}
+}
+
+func (c *Cluster) episode(ctx context.Context, last bool) {
+	c.burst(ctx)
 	quorum := c.drawQuorum()
 	c.Logf("repair the quorum %v", quorum)
 	c.repair(ctx, quorum)

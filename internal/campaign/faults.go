@@ -52,6 +52,24 @@ func (c *Cluster) inject(ctx context.Context) {
 		}
 	case Reconfigurations:
 		c.reconfigure()
+	case LostMessages:
+		c.loseMessages(ctx, i)
+	}
+}
+
+// loseMessages loses the next message from a node to one, some or all of its peers.
+func (c *Cluster) loseMessages(ctx context.Context, from int) {
+	c.world.Fired(LostMessages.String())
+	if c.Peers[from] == 0 {
+		return
+	}
+	receivers := c.Peers[from] & c.drawGroup(c.Peers[from].pick(c.rand))
+	c.Logf("lose a message from %d to %v", from, receivers)
+	for _, to := range receivers.List() {
+		c.links[from][to].lossy = true
+		if c.system.Lose != nil {
+			c.Fail(c.system.Lose(ctx, from, to))
+		}
 	}
 }
 

@@ -56,6 +56,10 @@ func (n *Network[M]) Send(ctx context.Context, from, to int, message M, size int
 		return nil
 	}
 	c.Sent(size)
+	if c.links[from][to].lossy {
+		c.links[from][to].lossy = false
+		return nil
+	}
 	l := &n.lines[from][to]
 	if l.session != session {
 		*l = line{session: session}

@@ -32,8 +32,11 @@ const (
 	SparseTopology                      // Plan.Peers
 	Twins                               // Plan.Twins
 
-	// AllFaults is every kind.
+	// AllFaults is every kind that shows under constant requests.
 	AllFaults Faults = 1<<iota - 1
+
+	// LostMessages loses the next message on some links of a node. It suits quiet episodes.
+	LostMessages = AllFaults + 1
 )
 
 // String lists the names of the kinds, which are also the keys of sim.Report.Faults.
@@ -41,7 +44,7 @@ func (f Faults) String() string {
 	all := [...]string{
 		"crash", "partition", "pause", "disk stall", "disk error", "edited options", "loss",
 		"reconfiguration", "replacement", "limited bandwidth", "large payloads", "large state",
-		"clock skew", "sparse topology", "twins",
+		"clock skew", "sparse topology", "twins", "lost message",
 	}
 	var names []string
 	for _, i := range Set(f).List() {

@@ -37,6 +37,9 @@ type Protocol struct {
 	Skew     time.Duration // the largest error of a clock at the start, which also scales drift; default 2 timeouts
 	Episodes int           // default 3
 
+	// QuietEpisodes come before the others. In each, the nodes must recover without new requests.
+	QuietEpisodes int
+
 	// New builds the adapter for one run, before any node starts.
 	New func(ctx context.Context, c *Cluster) System
 }
@@ -58,6 +61,9 @@ type System struct {
 	// [Network] do not need it.
 	Link func(ctx context.Context, from, to int, up bool) error
 
+	// Lose, if set, loses the next message in one direction of a link. [Network] does that itself.
+	Lose func(ctx context.Context, from, to int) error
+
 	// Submit offers a transaction to a running node. A nil result means that the node accepted it
 	// and owes a decision or a rejection. ctx ends after four timeouts. Calls may overlap.
 	Submit func(ctx context.Context, node int, transaction []byte) error
@@ -70,6 +76,9 @@ type System struct {
 	// Recovered, if set, replaces the oracles of progress. After each repair it must return nil within
 	// the bound. next is the number of the first transaction that is submitted after the repair.
 	Recovered func(ctx context.Context, healthy Set, next int) error
+
+	// AtRest is to a quiet episode what Recovered is to the others.
+	AtRest func(ctx context.Context, healthy Set, next int) error
 
 	// Explain, if set, returns what the nodes wait for. It is appended to an [ErrNoProgress].
 	Explain func(ctx context.Context) string

@@ -36,6 +36,8 @@ func TestCampaign(t *testing.T) {
 			faults, err := scenario.Seeds(long.Seeds(long.Width(1, 2), 200), p.Run)
 			require.NoError(t, err)
 			t.Log(faults)
+			_, err = scenario.Seeds(long.Seeds(1, 200), p.Quiet(4).Run)
+			require.NoError(t, err)
 		})
 	}
 }
@@ -80,7 +82,7 @@ func newWholeNodes(ctx context.Context, c *campaign.Cluster, agree agreeing) cam
 	}
 	w.genesis.Network, w.genesis.SlotLength = "campaign", time.Second/2
 	// The memory includes the buffers of the consensus sessions and the last blocks, which they keep for peers.
-	return campaign.System{Run: w.run, Down: w.down, Link: w.link, Submit: w.submit, Budget: w.budget, MemoryBytes: 2<<20 + 300*c.PayloadBytes}
+	return campaign.System{Run: w.run, Down: w.down, Link: w.link, Lose: w.lose, Submit: w.submit, Budget: w.budget, MemoryBytes: 2<<20 + 300*c.PayloadBytes}
 }
 
 // budget allows each link three copies of what is decided, and per timeout the client's new
@@ -235,6 +237,10 @@ func (w *wholeNodes) down(ctx context.Context, i int) error {
 		return w.net.Vanish(ctx, nameOf(i))
 	}
 	return w.net.Drop(ctx, nameOf(i))
+}
+
+func (w *wholeNodes) lose(ctx context.Context, from, to int) error {
+	return w.net.LoseNext(ctx, nameOf(from), nameOf(to))
 }
 
 // link silences a link, and sometimes resets its connection too.

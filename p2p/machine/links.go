@@ -106,6 +106,7 @@ func (l *links) sendSession(ctx context.Context, peer p2p.PeerID, next []letter,
 	defer func() { _ = s.Close(closeTimeout) }() // its error has been returned
 	for ; err == nil; next, err = p2p.Wait(ctx, s, box.await) {
 		for _, m := range next {
+			describe(stream, m.body)
 			if err := sendMessage(s, m.body); err != nil {
 				return err
 			}

@@ -46,6 +46,13 @@ type done struct{ table.Empty }
 
 func (*done) Tag() byte { return 1 }
 
+// describe lets the report of a simulation show the next message.
+func describe(stream p2p.Stream, body []byte) {
+	if recorded, ok := stream.(interface{ Describe(body []byte) }); ok {
+		recorded.Describe(body)
+	}
+}
+
 func sendMessage(s *p2p.Session, body []byte) error {
 	for ; len(body) > partBytesMax; body = body[partBytesMax:] {
 		if err := s.Send(&part{frame{body[:partBytesMax]}}); err != nil {

@@ -24,8 +24,8 @@ type adapter struct {
 }
 
 func adapt(ctx context.Context, c *engine.Cluster, s System, config Campaign) engine.System {
-	if s.Run == nil || s.Always == nil && s.Eventually == nil {
-		c.Fail(errors.New("campaign: System needs Run, and Always or Eventually"))
+	if s.Run == nil || s.Always == nil && s.Eventually == nil && s.AtRest == nil {
+		c.Fail(errors.New("campaign: System needs Run, and Always, Eventually or AtRest"))
 		s.Run = func(context.Context, Node) error { return nil }
 	}
 	a := &adapter{cluster: c, system: s, timeout: config.Timeout}
@@ -45,7 +45,10 @@ func adapt(ctx context.Context, c *engine.Cluster, s System, config Campaign) en
 		unchanging := stm.NewVar(0) // a watched property must read some Var
 		property.Watch(ctx, property.Holds("Always", func(tx *stm.Tx) error { unchanging.Get(tx); return s.Always(tx) }))
 	}
-	return engine.System{Run: a.run, Down: a.down, Link: a.link, Submit: a.request, Recovered: a.recovered}
+	if s.AtRest != nil {
+		c.AddQuietEpisodes()
+	}
+	return engine.System{Run: a.run, Down: a.down, Link: a.link, Lose: a.lose, Submit: a.request, Recovered: a.recovered, AtRest: a.atRest}
 }
 
 func (a *adapter) run(ctx context.Context, in engine.Incarnation) (err error) {
@@ -86,6 +89,10 @@ func (a *adapter) link(ctx context.Context, from, to int, up bool) error {
 	return a.net.Clog(ctx, ID(from), ID(to))
 }
 
+func (a *adapter) lose(ctx context.Context, from, to int) error {
+	return a.net.LoseNext(ctx, ID(from), ID(to))
+}
+
 func (a *adapter) request(ctx context.Context, node int, transaction []byte) error {
 	a.checkSafety(ctx)
 	if a.system.Request != nil {
@@ -108,6 +115,17 @@ func (a *adapter) recovered(ctx context.Context, healthy engine.Set, next int) e
 	if a.system.Eventually == nil {
 		return env.Sleep(ctx, 5*a.timeout) // a violation may show only after the repair
 	}
+	r := a.repair(healthy, next)
+	return evaluate(ctx, func(tx *stm.Tx) error { return a.system.Eventually(tx, r) })
+}
+
+func (a *adapter) atRest(ctx context.Context, healthy engine.Set, next int) error {
+	a.checkSafety(ctx)
+	r := a.repair(healthy, next)
+	return evaluate(ctx, func(tx *stm.Tx) error { return a.system.AtRest(tx, r) })
+}
+
+func (a *adapter) repair(healthy engine.Set, next int) Repair {
 	r := Repair{Healthy: healthy.List(), FirstRequest: next, Complete: true}
 	for node := range a.cluster.Members {
 		r.Complete = r.Complete && (healthy.Has(node) || a.cluster.Lost(node) || a.cluster.Byzantine(node))
@@ -115,7 +133,7 @@ func (a *adapter) recovered(ctx context.Context, healthy engine.Set, next int) e
 			r.Down = append(r.Down, node)
 		}
 	}
-	return evaluate(ctx, func(tx *stm.Tx) error { return a.system.Eventually(tx, r) })
+	return r
 }
 
 var errUndecided = errors.New("the property's transaction retries")

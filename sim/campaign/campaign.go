@@ -27,10 +27,11 @@ const (
 	ClockSkew        = Faults(engine.ClockSkew)        // clocks drift, and are wrong by up to two timeouts
 	SparseTopology   = Faults(engine.SparseTopology)   // nodes reach only their neighbours
 	Twins            = Faults(engine.Twins)            // node 0 is Byzantine: it runs as several copies
+	LostMessages     = Faults(engine.LostMessages)     // a write succeeds, but its connection breaks before it arrives
 	LossyDatagrams   = Faults(1 << 31)                 // throughout half of the runs, 5% of datagrams are lost and 5% come twice
 
 	// DefaultFaults leaves out the kinds that need a protocol which relays, tolerates Byzantine nodes
-	// or sends datagrams.
+	// or sends datagrams. It also leaves out LostMessages, which shows mainly in System.AtRest.
 	DefaultFaults = Crashes | Partitions | Pauses | DiskStalls | DiskErrors | Losses | LimitedBandwidth | ClockSkew
 )
 
@@ -66,6 +67,11 @@ type System struct {
 	// Eventually is polled after each repair, and must return nil within Campaign.Bound. Until then its
 	// error says what is missing. It must change nothing.
 	Eventually func(tx *stm.Tx, r Repair) error
+
+	// AtRest is like Eventually, but must come to hold without any new request. It finds losses that
+	// later requests would hide. Setting it adds Campaign.Episodes quiet episodes, in which the requests
+	// stop before all nodes are repaired.
+	AtRest func(tx *stm.Tx, r Repair) error
 }
 
 // Repair describes a time without new faults. Nodes in neither list may be in any state.
@@ -114,7 +120,7 @@ func (c *Campaign) complete() error {
 	if c.Faults = cmp.Or(c.Faults, DefaultFaults); !tolerant {
 		c.Faults &^= Losses
 	}
-	switch unknown := c.Faults &^ (DefaultFaults | SparseTopology | Twins | LossyDatagrams); {
+	switch unknown := c.Faults &^ (DefaultFaults | SparseTopology | Twins | LostMessages | LossyDatagrams); {
 	case c.New == nil:
 		return errors.New("campaign: New is nil")
 	case c.Timeout < time.Millisecond || c.Timeout > time.Hour:

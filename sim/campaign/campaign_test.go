@@ -24,7 +24,7 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 func TestGossipSurvives(t *testing.T) {
 	c := campaign.Campaign{
 		Timeout: time.Second, New: newSystem, Sizes: []int{3, 6}, Tolerates: func(nodes int) int { return nodes - 2 },
-		Faults: campaign.DefaultFaults | campaign.SparseTopology,
+		Faults: campaign.DefaultFaults | campaign.LostMessages | campaign.SparseTopology,
 	}
 	simtest.Check(t, c.Run, simtest.Runs(long.N(30, 1000)))
 }
@@ -44,6 +44,7 @@ func TestForgettingIsFoundAndShrinksToOneCrash(t *testing.T) {
 func TestSilenceIsFound(t *testing.T) {
 	c := campaign.Campaign{Timeout: time.Second, New: func(ctx context.Context, size int) campaign.System {
 		s := newSystem(ctx, size)
+		s.AtRest = nil
 		run, request := s.Run, s.Request
 		s.Run = func(ctx context.Context, n campaign.Node) error { n.Neighbours = nil; return run(ctx, n) }
 		s.Request = func(ctx context.Context, _, number int) { request(ctx, 0, number) }

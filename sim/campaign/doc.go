@@ -12,6 +12,9 @@
 // lost and wait again. System.Always must hold throughout,
 // and the run goes on for five more timeouts to check it.
 //
+// Constant requests hide a protocol that never repeats a lost message, because the next request
+// repairs the loss. To find that, set System.AtRest and add [LostMessages] to the faults.
+//
 // # Concurrency
 //
 // The simulator runs one task at a time, so a [System] may keep its records in plain memory. A crash
@@ -20,7 +23,8 @@
 // # Errors
 //
 // A failure lists the plan and the faults. simtest.Check removes the faults that it does not need and
-// prints a command that replays it. Check also fails if a kind of fault occurred in none of its runs.
+// prints the last messages, the lost ones, and a command that replays the run with its steps.
+// Check also fails if a kind of fault occurred in none of its runs.
 //
 // # Limits
 //

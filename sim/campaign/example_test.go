@@ -99,11 +99,20 @@ func newSystem(_ context.Context, size int) campaign.System {
 			}
 			return nil
 		},
+		AtRest: func(_ *stm.Tx, r campaign.Repair) error {
+			for _, i := range r.Healthy {
+				if n := nodes[i]; n.gossip == nil || n.version != nodes[r.Healthy[0]].version {
+					return fmt.Errorf("nodes %d and %d have different versions", i, r.Healthy[0])
+				}
+			}
+			return nil
+		},
 	}
 }
 
 func Example() {
 	c := campaign.Campaign{Timeout: time.Second, New: newSystem, Tolerates: func(nodes int) int { return nodes - 2 }}
+	c.Faults = campaign.DefaultFaults | campaign.LostMessages
 	for seed := range uint64(3) { // in a test: simtest.Check(t, c.Run)
 		fmt.Println(sim.Run(seed, c.Run).Err)
 	}

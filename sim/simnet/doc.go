@@ -18,7 +18,7 @@
 //     (NodeConfig.BytesPerSecond), in turns of 16 KiB. [Net.Throttle] narrows an uplink during a run; [Net.BytesSent] counts its traffic.
 //   - Loss: a stream is reliable, so what is lost comes later, after one or more timeouts, with all that is behind it.
 //   - The end of connections: [Link.Cut], [Net.Cut] and [Net.Drop] are noticed at once by both ends; [Net.Part] cuts what is between two sides and keeps
-//     it cut until [Net.Heal].
+//     it cut until [Net.Heal]. [Net.LoseNext] ends a connection just after a write.
 //   - Silence: [Net.Clog] holds up one direction, or two, and nobody is told; [Net.Vanish] is the loss of a peer's power, which leaves half-open
 //     connections. Both show only by what is not heard, and after Config.IdleTimeout.
 //   - Datagrams ([Node.Send], [Node.Receive]) are lost, come twice, and overtake each other.

@@ -37,11 +37,31 @@ func (s *Stream) Tap() func(*p2p.Session, table.Step) error {
 	}
 	return func(_ *p2p.Session, st table.Step) error {
 		if st.Sent {
-			s.names = append(s.names, st.Name)
+			s.names = append(s.names, st.Name+s.content)
+			s.content = ""
 		}
 		return nil
 	}
 }
+
+// Describe adds the beginning of body to the name of the next message that a session sends, as text
+// or in hexadecimal. It does nothing unless the run keeps a record.
+func (s *Stream) Describe(body []byte) {
+	if s.link.world.record == nil {
+		return
+	}
+	start := string(body[:min(len(body), contentMax)])
+	if strconv.CanBackquote(start) {
+		s.content = " " + start
+	} else {
+		s.content = fmt.Sprintf(" %#x", start)
+	}
+	if len(body) > contentMax {
+		s.content += fmt.Sprintf("... (%d bytes)", len(body))
+	}
+}
+
+const contentMax = 64
 
 // sent records that data was put on the way, and lost so many times before it arrives.
 func (s *Stream) sent(data []byte, lost int) {

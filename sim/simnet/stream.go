@@ -19,6 +19,7 @@ type Stream struct {
 	readBy, writeBy  deadline
 	reading, writing call
 	names            []string // of messages that are about to be written, if the run keeps a record
+	content          string   // of the next message; see Describe
 }
 
 var errWriteClosed = errors.New("simnet: write after CloseWrite")
@@ -134,6 +135,7 @@ func (s *Stream) write(tx *stm.Tx) error {
 	case room > 0:
 		c.n = room
 		s.out.put(tx, *f, slices.Clone(c.p[:room]), c.delay)
+		s.out.way.wrote(tx)
 	case s.writeBy.over(tx):
 		c.err = os.ErrDeadlineExceeded
 	default:

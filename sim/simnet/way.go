@@ -23,6 +23,8 @@ type health struct {
 	clogs [2]clog // of both directions
 
 	throttles [2]*line // see Net.Throttle; nil if there is none
+
+	afterWrite [2]func(*stm.Tx) // see Net.LoseNext
 }
 
 // clog is whether nothing gets through, and since when.

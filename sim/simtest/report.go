@@ -50,7 +50,7 @@ func (o *options) report(t testing.TB, scenario Scenario, r *sim.Report, by stri
 	command := replayCommand(t, r.Seed, least)
 	t.Fatalf("simtest: run %d (%s) fails: %v\nreplay: %s\n%s\n%s%sminimal schedule (%d segments of %d, %d replays):\n%s%s",
 		run, by, brief(shown.Err), command, o.picture(t, scenario, shown, command), faults(shown)+slowTask(shown), incidents(shown, len(r.Incidents)),
-		len(least.Segments), len(r.Schedule.Segments), tries, lines(shown.Trace)+origins(shown), full(shown.Err))
+		len(least.Segments), len(r.Schedule.Segments), tries, evidence(shown), full(shown.Err))
 }
 
 func replayCommand(t testing.TB, seed uint64, s sim.Schedule) string {

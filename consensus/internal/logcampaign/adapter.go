@@ -59,6 +59,7 @@ func Networks(p campaign.Protocol) map[string]func(seed uint64) *sim.Report {
 	small.Sizes, small.Always = []int{2, 2, 3, 4}, changes|crashes
 	all := map[string]func(uint64) *sim.Report{
 		"everything":             func(seed uint64) *sim.Report { return [...]campaign.Protocol{p, small}[seed%2].Run(seed) },
+		"quiet":                  p.Quiet(3).Run,
 		"delays":                 p.Fixed(3, 0).Run,
 		"crashes":                p.Fixed(3, crashes).Run,
 		"partitions":             p.Fixed(5, partitions).Run,

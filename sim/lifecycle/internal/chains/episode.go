@@ -47,7 +47,7 @@ func (w *network) live(ctx context.Context) error {
 		first := episode * (overlapping + 1)
 		took, err := w.overlap(ctx, first)
 		if took && err == nil {
-			err = w.judge(ctx)
+			err = w.judgeEpisode(ctx, episode)
 		}
 		if err != nil {
 			return err
