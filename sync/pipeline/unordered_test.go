@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/simtest"
 	"github.com/synodkit/synod/sync/pipeline"
+	"github.com/synodkit/synod/sync/prop"
 )
 
 // sleepFor runs jobs that sleep for so many milliseconds. A negative one then fails.
@@ -58,4 +59,21 @@ func TestUnorderedErrorFollowsTheFinishedResults(t *testing.T) {
 		assert.Equal(t, 3*time.Millisecond, env.Now(ctx).Sub(began))
 		return nil
 	}, simtest.Runs(50))
+}
+
+func TestUnorderedErrorCancelsEarlierCalls(t *testing.T) {
+	report := sim.Run(1, func(ctx context.Context) error {
+		pool := pipeline.NewPool(pipeline.PoolConfig{Unordered: true}, func(ctx context.Context, d time.Duration) (int, error) {
+			_ = env.Sleep(ctx, d)
+			return 0, io.ErrUnexpectedEOF
+		})
+		for _, d := range []time.Duration{time.Hour, time.Second} {
+			if _, err := prop.Send(ctx, pool, d); err != nil {
+				return err
+			}
+		}
+		return pool.Run(ctx)
+	})
+	require.NoError(t, report.Err)
+	require.Equal(t, time.Second, report.Elapsed)
 }
