@@ -210,6 +210,7 @@ func (g *gossip) learnedDecision(d *fetchedDecision, accepted bool) {
 		c.drop(func(other *fetchedDecision) bool { return other.from == d.from })
 		return
 	}
+	g.widenRelays()
 	c.learned, c.typical = d.height, (3*cmp.Or(c.typical, len(d.raw))+len(d.raw))/4
 	if c.fetched[d.height+1] == nil {
 		g.relay.repairAt = g.now // the facts of the new height may have come too early to be kept

@@ -54,8 +54,10 @@ type directSender struct {
 	*direct
 	link        *link
 	transit     outbox
-	advertised  *linkStates
+	advertised  *linkStates // as last considered; nil while some are held back
+	sent        map[consensus.ID]*linkState
 	advertiseAt time.Time
+	settledAt   time.Time
 	buffer      []byte
 }
 
@@ -77,7 +79,8 @@ func (d *direct) send(ctx context.Context, l *link) error {
 		return err
 	}
 	none := persist.NewSorted[consensus.ID, *linkState](cmp.Compare)
-	s := &directSender{direct: d, link: l, transit: newOutbox(), advertised: &none}
+	s := &directSender{direct: d, link: l, transit: newOutbox(), advertised: &none, sent: map[consensus.ID]*linkState{}}
+	s.settledAt = env.Now(ctx).Add(settleFor)
 	d.editNeighbour(ctx, l.id, func(n *neighbour) { n.senders = append(n.senders, &s.transit) })
 	defer d.editNeighbour(ctx, l.id, func(n *neighbour) {
 		n.senders = slices.DeleteFunc(n.senders, func(o *outbox) bool { return o == &s.transit })
@@ -124,12 +127,7 @@ func (s *directSender) take(tx *stm.Tx) (outgoing, error) {
 
 func (s *directSender) write(ctx context.Context, out outgoing) error {
 	if out.states != s.advertised {
-		for id, state := range out.states.All() {
-			if old, _ := s.advertised.Get(id); old != state {
-				out.transit = append(out.transit, state.encode())
-			}
-		}
-		s.advertised, s.advertiseAt = out.states, env.Now(ctx).Add(advertiseEvery)
+		out.transit = append(out.transit, s.advertise(out.states, env.Now(ctx))...)
 	}
 	for _, record := range out.transit {
 		if err := s.link.write(record); err != nil {
@@ -265,6 +263,7 @@ func (r *directReceiver) handle(ctx context.Context, record []byte) error {
 	case tag == tagLinks:
 		var s *linkState
 		if s, err = decodeLinkState(body); err == nil {
+			r.correct(ctx, r.link.id, s)
 			err = r.learn(ctx, s)
 		}
 	default:

@@ -27,6 +27,7 @@ type gossip struct {
 	learning *stm.Var[*fetchedDecision]      // for the catch-up task
 	near     *stm.Var[map[consensus.ID]bool] // the members that send us their facts themselves
 	features features                        // that we subscribe with
+	versions *versionGossip                  // nil without Config.Versions
 
 	// The rest belongs to the gossip task.
 	now, wake time.Time // wake is zero if nothing is due
@@ -34,6 +35,7 @@ type gossip struct {
 	seen      replicaState
 	effects   []func(tx *stm.Tx) // of this turn
 	relay     relayState
+	plan      planState
 	payloads  payloadSet
 	catchUp   catchUpState
 	found     find
@@ -47,6 +49,8 @@ type replicaState struct {
 	members *consensus.Set
 	heights heights
 	missing []chain.Hash
+
+	statements chain.Hash // of the list of version statements
 }
 
 // peer has the sessions with one peer, each nil while it is not open.
@@ -70,7 +74,7 @@ func (p *peer) negotiate() {
 }
 
 func newGossip(c *Config) *gossip {
-	understood := featureBundles
+	understood := featureBundles | featurePlans
 	if c.Mempool != nil {
 		understood |= featureRecipes
 	}
@@ -148,12 +152,15 @@ func (g *gossip) nextTurn(tx *stm.Tx) (turn, error) {
 	t.facts, t.cursor = g.Gossip.Feed(tx, g.seen.cursor)
 	t.heights.first, t.heights.last = g.Gossip.Heights(tx)
 	t.members, t.missing = g.Members(tx), g.Gossip.Missing(tx)
+	if g.versions != nil {
+		t.statements = g.versions.known.Get(tx).hash
+	}
 	if t.events.Len() > 0 {
 		g.events.Set(tx, persist.NewSeq[event](0))
 		return t, nil
 	}
 	same := len(t.facts) == 0 && t.heights == g.seen.heights && t.members == g.seen.members && slices.Equal(t.missing, g.seen.missing)
-	if same && (g.wake.IsZero() || !env.Reached(tx, g.wake)) {
+	if same && t.statements == g.seen.statements && (g.wake.IsZero() || !env.Reached(tx, g.wake)) {
 		return t, stm.ErrRetry
 	}
 	return t, nil
@@ -167,8 +174,12 @@ func (g *gossip) run(ctx context.Context) error {
 		}
 		before := g.seen
 		g.seen, g.now, g.wake = t.replicaState, env.Now(ctx), time.Time{}
-		if t.members != before.members {
+		if !sameIDs(t.members, before.members) {
+			g.renumber(t.members)
 			g.reviewSubscription()
+		}
+		if t.statements != before.statements {
+			g.plan.outdated = true
 		}
 		if t.heights.last != before.heights.last {
 			g.advanced()
@@ -185,6 +196,7 @@ func (g *gossip) run(ctx context.Context) error {
 		g.announceHeights()
 		g.releasePostponed()
 		g.subscribe()
+		g.planRelays(ctx)
 		g.requestRepair(ctx)
 		g.commit(ctx)
 		if err := g.deliverPayloads(ctx); err != nil {

@@ -76,6 +76,7 @@ type fake struct {
 	*Transport
 	members   *stm.Var[*consensus.Set]
 	facts     *stm.Var[[]Fact]
+	forgotten *stm.Var[int] // the first so many facts are no longer current
 	copies    *stm.Var[int] // of facts received
 	missing   *stm.Var[[]chain.Hash]
 	payloads  *stm.Var[persist.Trie[chain.Hash, []byte]]
@@ -95,6 +96,7 @@ func newFake(i int, members *consensus.Set, tune func(*Config)) *fake {
 		members: stm.NewVar(members), facts: stm.NewVar[[]Fact](nil), copies: stm.NewVar(0), missing: stm.NewVar[[]chain.Hash](nil),
 		payloads: stm.NewVar(persist.Trie[chain.Hash, []byte]{}), decisions: stm.NewVar(uint64(0)),
 		outgoing: stm.NewVar(persist.Trie[consensus.ID, [][]byte]{}), inbox: stm.NewVar[[]string](nil), stalled: stm.NewVar(false),
+		forgotten: stm.NewVar(0),
 	}
 	c := Config{
 		Self: idOf(i), Sign: func(_ context.Context, b []byte) ([]byte, error) { return signature(idOf(i), b), nil }, Verify: verifyClaims, Members: f.members.Get,
@@ -113,7 +115,7 @@ func newFake(i int, members *consensus.Set, tune func(*Config)) *fake {
 func (f *fake) Feed(tx *stm.Tx, cursor uint64) ([]Fact, uint64) {
 	return f.facts.Get(tx)[cursor:], uint64(len(f.facts.Get(tx)))
 }
-func (f *fake) Current(tx *stm.Tx) []Fact                       { return f.facts.Get(tx) }
+func (f *fake) Current(tx *stm.Tx) []Fact                       { return f.facts.Get(tx)[f.forgotten.Get(tx):] }
 func (f *fake) Missing(tx *stm.Tx) []chain.Hash                 { return f.missing.Get(tx) }
 func (f *fake) Payload(tx *stm.Tx, h chain.Hash) ([]byte, bool) { return f.payloads.Get(tx).Get(h) }
 func (f *fake) Heights(tx *stm.Tx) (first, last uint64)         { return 1, f.decisions.Get(tx) }
@@ -125,7 +127,7 @@ func (f *fake) Receive(tx *stm.Tx, _ p2p.PeerID, raw []byte) error {
 }
 
 func (f *fake) admit(tx *stm.Tx, raw []byte, to consensus.ID) {
-	if slices.ContainsFunc(f.facts.Get(tx), func(x Fact) bool { return bytes.Equal(x.Raw, raw) }) {
+	if slices.ContainsFunc(f.Current(tx), func(x Fact) bool { return bytes.Equal(x.Raw, raw) }) {
 		return
 	}
 	x := Fact{Raw: raw, Origin: consensus.ID(raw[:8]), To: to}

@@ -30,15 +30,17 @@ const (
 	tagHaveCompact // tagHave from a peer that also serves the recipe and cells
 	tagCells
 	tagBundle // several small records
+	tagPlan   // in the subscribe session
 )
 
-// features are the additions to the votes session that a subscriber understands. They travel in the
+// features are the additions to the sessions that a subscriber understands. They travel in the
 // salt of tagNear, which b2de3a6 sends as zero and ignores. Unknown bits are ignored.
 type features uint64
 
 const (
 	featureBundles features = 1 << iota
 	featureRecipes
+	featurePlans
 )
 
 const (

@@ -29,6 +29,7 @@ type relayState struct {
 	subscribeAt time.Time // when to compute near again; zero if it is up to date
 	repairAt    time.Time
 	repairEvery time.Duration
+	votedAt     []time.Time // when each member's last vote arrived
 
 	askedEssential, askedPublic int // indexes of the peers that were last asked for repair
 
@@ -49,8 +50,8 @@ func (r *relayState) advanced(now time.Time) {
 
 func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self }
 
-// relayFacts sends each new fact to the peers that do not get it from its origin, and all current
-// facts to new peers.
+// relayFacts sends each new fact to the peers that do not get it from its origin or from other relays,
+// and all current facts to new peers.
 func (g *gossip) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, f := range fresh {
 		g.relayFact(f)
@@ -61,7 +62,7 @@ func (g *gossip) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, p := range g.peers {
 		if p.sink != nil && !p.sink.greeted {
 			p.sink.greeted = true
-			g.repair(ctx, p.sink, summary{height: g.seen.heights.last})
+			g.repair(ctx, p, summary{height: g.seen.heights.last})
 		}
 	}
 }
@@ -76,11 +77,16 @@ func (p *peer) hears(member uint64) bool {
 func (g *gossip) relayFact(f Fact) {
 	origin, to := fingerprint(0, []byte(f.Origin)), fingerprint(0, []byte(f.To))
 	addressed := f.To != "" && (f.To == g.Self || slices.ContainsFunc(g.peers, func(p *peer) bool { return p.sink != nil && p.sink.id == f.To }))
+	member, planned := g.voter(f)
+	if planned {
+		g.relay.votedAt[member] = g.now
+	}
 	var receivers []*sink
 	for _, p := range g.peers {
 		switch s := p.sink; {
 		case s == nil || s.id != "" && s.id == f.Origin:
 		case addressed && s.id != f.To && p.hears(to):
+		case planned && g.hasOtherRelays(p, member):
 		case g.isOwn(f) || !p.hears(origin):
 			receivers = append(receivers, s)
 		}
@@ -141,6 +147,7 @@ func (g *gossip) subscribe() {
 	near = slices.Compact(near)
 	changed := !slices.Equal(near, r.near)
 	r.near, r.subscribeAt = near, time.Time{}
+	g.plan.outdated = true
 	g.effects = append(g.effects, func(tx *stm.Tx) { g.near.Set(tx, ids) })
 	record := summary{tag: tagNear, salt: uint64(g.features), fingerprints: near}.encode()
 	for _, p := range g.peers {
@@ -188,7 +195,8 @@ func (g *gossip) askNextPeer(ctx context.Context, index *int, essential bool) {
 }
 
 // repair sends a peer our heights and the current facts that it lacks.
-func (g *gossip) repair(ctx context.Context, s *sink, known summary) {
+func (g *gossip) repair(ctx context.Context, p *peer, known summary) {
+	s := p.sink
 	if s.tellAt = g.now; known.height < g.seen.heights.last {
 		s.told = heights{} // a full outbox may have dropped them
 	}
@@ -203,6 +211,9 @@ func (g *gossip) repair(ctx context.Context, s *sink, known summary) {
 	for _, f := range repairRange(all, s.id, known) {
 		if (f.To == "" || f.To == s.id) && !known.has(fingerprint(known.salt, f.Raw)) {
 			g.sendFact(f, s)
+			if known.tag == tagRepair && known.height == g.seen.heights.last {
+				g.standIn(p, f)
+			}
 		}
 	}
 }

@@ -59,7 +59,7 @@ type neighbour struct {
 	receivers int       // sessions in which the member has begun to send
 }
 
-// routing is link-state routing: each member floods its list of neighbours and computes shortest
+// routing is link-state routing: each member spreads its list of neighbours and computes shortest
 // paths from all lists.
 type routing struct {
 	*Config

@@ -70,6 +70,9 @@ func New(c Config) *Transport {
 		t.versions = newVersionGossip(&t.config)
 		t.sides[versionsKind] = sides{t.versions.receive, t.versions.send}
 	}
+	if t.gossip != nil {
+		t.gossip.versions = t.versions
+	}
 	return t
 }
 

@@ -96,6 +96,7 @@ type sink struct {
 	greeted bool     // it has been sent the present state
 
 	features features // of the peer's subscription
+	plan     []byte   // the last relayPlan, in a subscribe session
 
 	postponed     [][]byte
 	releaseAt     time.Time
@@ -125,6 +126,9 @@ func (s *sink) postpone(record []byte, until time.Time, height uint64) {
 type subscriber struct {
 	near     summary
 	repairAt time.Time // before which it gets no further repair
+
+	plan         relayPlan
+	standInUntil map[int]time.Time // by a member's index: we relay its votes in spite of the plan
 }
 
 func (g *gossip) sendVotes(ctx context.Context, l *link) error {
@@ -214,26 +218,18 @@ func (g *gossip) receiveFacts(ctx context.Context, from p2p.PeerID, raws [][]byt
 }
 
 func (g *gossip) receiveSubscription(ctx context.Context, l *link) error {
-	s, id := new(subscriber), l.Peer()
+	s := &subscriber{standInUntil: map[int]time.Time{}}
 	return attach(ctx, g, l, func(p *peer) **subscriber { return &p.subscription }, s, func() error {
 		for {
 			record, err := l.read(summaryBytesMax, nil)
 			if err != nil {
 				return err
 			}
-			m, err := decodeSummary(record)
+			e, err := g.subscriptionEvent(l.Peer(), s, record)
 			if err != nil {
 				return l.Invalid(err)
 			}
-			err = g.post(ctx, func(ctx context.Context) {
-				if m.tag == tagNear {
-					s.near = m
-					g.peer(id).negotiate()
-				} else if p := g.peer(id); p != nil && p.sink != nil && !g.now.Before(s.repairAt) {
-					s.repairAt = g.now.Add(repairMin / 4)
-					g.repair(ctx, p.sink, m)
-				}
-			})
+			err = g.post(ctx, e)
 			if err == nil && l.Ready() {
 				err = env.Sleep(ctx, summaryPause)
 			}
@@ -242,4 +238,26 @@ func (g *gossip) receiveSubscription(ctx context.Context, l *link) error {
 			}
 		}
 	})
+}
+
+// subscriptionEvent decodes a record of a peer's subscribe session.
+func (g *gossip) subscriptionEvent(id p2p.PeerID, s *subscriber, record []byte) (event, error) {
+	if len(record) > 0 && record[0] == tagPlan {
+		plan, err := decodePlan(record[1:])
+		return func(context.Context) {
+			s.plan = plan
+			g.plan.outdated = true
+		}, err
+	}
+	m, err := decodeSummary(record)
+	return func(ctx context.Context) {
+		if m.tag == tagNear {
+			s.near = m
+			g.peer(id).negotiate()
+			g.plan.outdated = true
+		} else if p := g.peer(id); p != nil && p.sink != nil && !g.now.Before(s.repairAt) {
+			s.repairAt = g.now.Add(repairMin / 4)
+			g.repair(ctx, p, m)
+		}
+	}, err
 }
