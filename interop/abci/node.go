@@ -42,6 +42,7 @@ type Node struct {
 	websockets *websockets
 	answers    answerBudget
 	snapshots  snapshotPlace
+	asked      askedVotes
 
 	state       *stm.Var[state] // after the last Commit or filler
 	prunedBelow *stm.Var[int64] // a height
@@ -240,7 +241,7 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 			return n.receiveTxs(ctx, in.Peer, txs)
 		})
 	case ready && in.Protocol == voteProtocol().Protocol().ID():
-		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) { return n.receiveVotes(ctx, in.Peer, votes) })
+		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) { return n.answerVotes(ctx, in.Peer, votes) })
 	case ready && in.Protocol == evidenceProtocol().Protocol().ID():
 		_ = evidenceProtocol().Serve(ctx, conn, func(ctx context.Context, d doubleHeader) (bool, error) { return n.receiveEvidence(ctx, in.Peer, d) })
 	default:

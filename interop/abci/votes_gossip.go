@@ -27,6 +27,7 @@ const (
 	voteKnown  = iota
 	voteWanted // it was only announced
 	voteEarly  // its signer is no validator at the receiver's height
+	voteComing // it was offered, and other relays have been asked for it
 )
 
 // voteProtocol sends votes, and gets one answer for each.
@@ -78,17 +79,24 @@ type voteSender struct {
 	peer   p2p.PeerID
 	relays bool
 	sent   map[sign.PublicKey]vote // announcements
+
+	deferred map[sign.PublicKey]deferredVote
+	noOffers bool // the peer does not know them
+}
+
+func (n *Node) newVoteSender(peer p2p.PeerID, relays bool) *voteSender {
+	return &voteSender{Node: n, peer: peer, relays: relays, sent: map[sign.PublicKey]vote{}, deferred: map[sign.PublicKey]deferredVote{}}
 }
 
 func (n *Node) sendOwnVotes(ctx context.Context, peer p2p.PeerID) error {
-	return voteSender{n, peer, false, map[sign.PublicKey]vote{}}.run(ctx)
+	return n.newVoteSender(peer, false).run(ctx)
 }
 
 func (n *Node) relayVotes(ctx context.Context, peer p2p.PeerID) error {
-	return voteSender{n, peer, true, map[sign.PublicKey]vote{}}.run(ctx)
+	return n.newVoteSender(peer, true).run(ctx)
 }
 
-func (s voteSender) run(ctx context.Context) error {
+func (s *voteSender) run(ctx context.Context) error {
 	asker, err := startSession(ctx, s.Node, s.peer, voteProtocol())
 	if err != nil {
 		return err
@@ -99,8 +107,7 @@ func (s voteSender) run(ctx context.Context) error {
 			if !slices.Contains(s.config.Network.Connected(tx), s.peer) {
 				return p2p.ErrGone
 			}
-			_, size := s.unsent(s.votes.Get(tx))
-			tx.Check(size > 0)
+			tx.Check(len(s.unsent(tx, s.votes.Get(tx))) > 0)
 			return nil
 		})
 		if err == nil && s.relays {
@@ -114,22 +121,38 @@ func (s voteSender) run(ctx context.Context) error {
 }
 
 // unsent returns the votes for one message.
-func (s voteSender) unsent(all voteSet) (batch []vote, size int) {
+func (s *voteSender) unsent(tx *stm.Tx, all voteSet) (batch []vote) {
+	size := 0
 	self := s.config.Key.Public()
 	for key, v := range all {
 		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= extensionBytesMax
 		if fits && s.relays == (key != self) && v.from != s.peer && v.replaces(s.sent[key]) {
+			if d := s.deferred[key]; !v.replaces(d.vote) && !env.Reached(tx, d.until) {
+				continue
+			}
 			batch, size = append(batch, v), size+len(v.Extension)+voteOverhead
 		}
 	}
-	return batch, size
+	return batch
 }
 
-func (s voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, []byte]) error {
+func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, []byte]) error {
 	all := s.votes.Load(ctx)
 	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ vote) bool { return all[key].Signature == nil })
-	batch, size := s.unsent(all)
-	if s.relays && size > relayBytesMax {
+	maps.DeleteFunc(s.deferred, func(key sign.PublicKey, _ deferredVote) bool { return all[key].Signature == nil })
+	batch, err := stm.Query(ctx, func(tx *stm.Tx) []vote { return s.unsent(tx, all) })
+	if err != nil {
+		return err
+	}
+	size := 0
+	for _, v := range batch {
+		size += len(v.Extension) + voteOverhead
+	}
+	if s.relays && !s.noOffers && len(all) > offersAbove {
+		if batch, err = s.offer(ctx, asker, batch); err != nil {
+			return err
+		}
+	} else if s.relays && size > relayBytesMax {
 		for i, v := range batch {
 			batch[i] = v.announcement()
 		}

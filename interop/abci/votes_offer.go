@@ -1,0 +1,114 @@
+package abci
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
+)
+
+// A relay first offers votes by their short IDs, and the receiver asks two relays for each. An offer is
+// a single vote without a key, whose extension lists the IDs. It gets one answer, and one more for each
+// ID. Earlier releases give only the first, and are then sent every vote.
+const (
+	offersAbove   = 8 // validators; with fewer, the copies cost less than the round trip
+	shortIDBytes  = 8
+	relaysPerVote = 2
+	relayPatience = 300 * time.Millisecond // after which the other relays send a vote that is still missing
+	askedVotesMax = 4 * gossipVotesMax     // that are remembered; then all are forgotten
+)
+
+func (v vote) shortID() uint64 {
+	content := slices.Concat(v.Key[:], v.Block.Hash[:])
+	hash := chain.HashOf(binary.BigEndian.AppendUint64(content, uint64(v.Result.Signed)))
+	return binary.BigEndian.Uint64(hash[:])
+}
+
+// askedVotes counts the relays that have been asked for each short ID. Public peers are counted
+// apart, so that their offers delay no essential peer.
+type askedVotes struct {
+	essential, public stm.Var[persist.Trie[uint64, int]]
+}
+
+// answerVotes answers a question of voteProtocol.
+func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+	if len(votes) != 1 || votes[0].Key != (sign.PublicKey{}) {
+		return n.receiveVotes(ctx, from, votes)
+	}
+	ids := votes[0].Extension
+	if len(ids)%shortIDBytes != 0 || len(ids) > gossipVotesMax*shortIDBytes {
+		err := fmt.Errorf("abci: an offer of %d bytes, want at most %d IDs of %d bytes", len(ids), gossipVotesMax, shortIDBytes)
+		return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, err)
+	}
+	known := map[uint64]bool{}
+	for _, v := range n.votes.Load(ctx) {
+		known[v.shortID()] = true
+	}
+	counts := &n.asked.public
+	if n.essential(ctx, from) {
+		counts = &n.asked.essential
+	}
+	return stm.Query(ctx, func(tx *stm.Tx) []byte {
+		asked := counts.Get(tx)
+		if asked.Len() > askedVotesMax {
+			asked = persist.Trie[uint64, int]{}
+		}
+		answers := []byte{voteKnown}
+		for raw := range slices.Chunk(ids, shortIDBytes) {
+			id := binary.BigEndian.Uint64(raw)
+			switch relays, _ := asked.Get(id); {
+			case known[id]:
+				answers = append(answers, voteKnown)
+			case relays < relaysPerVote:
+				asked = asked.Set(id, relays+1)
+				answers = append(answers, voteWanted)
+			default:
+				answers = append(answers, voteComing)
+			}
+		}
+		counts.Set(tx, asked)
+		return answers
+	})
+}
+
+// deferredVote is the announcement of a vote that the peer expects from other relays.
+type deferredVote struct {
+	vote
+	until time.Time
+}
+
+// offer returns the votes of a batch that the peer has to be sent now.
+func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]vote, []byte], batch []vote) (wanted []vote, _ error) {
+	var ids []byte
+	for _, v := range batch {
+		ids = binary.BigEndian.AppendUint64(ids, v.shortID())
+	}
+	answers, err := asker.Ask([]vote{{Extension: ids}})
+	if err != nil {
+		return nil, err
+	}
+	if len(answers) != 1+len(batch) {
+		s.noOffers = true
+		return batch, nil
+	}
+	for i, v := range batch {
+		switch answer := answers[1+i]; {
+		case answer == voteKnown:
+			s.sent[v.Key] = v.announcement()
+		case answer == voteComing && v.replaces(s.deferred[v.Key].vote):
+			s.deferred[v.Key] = deferredVote{v.announcement(), env.Now(ctx).Add(relayPatience)}
+		default:
+			wanted = append(wanted, v)
+		}
+	}
+	return wanted, nil
+}

@@ -1,0 +1,61 @@
+package abci
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	defer cancel()
+	const signers = offersAbove + 1
+	c := newCluster(t, tendermint.Protocol(), signers+1)
+	n := c.start(0, &journal{})
+	n.reach(0)
+	votes := voteSet{}
+	var ids []byte
+	for i := range signers {
+		v := testVote(n.Node, 1+i, blockID{Height: 1})
+		votes[v.Key] = v
+		ids = binary.BigEndian.AppendUint64(ids, v.shortID())
+	}
+	answer := func(from p2p.PeerID) int {
+		answers, err := n.answerVotes(ctx, from, []vote{{Extension: ids}})
+		require.NoError(t, err)
+		require.Len(t, answers, 1+signers)
+		return int(answers[signers])
+	}
+	for i, want := range []int{voteWanted, voteWanted, voteComing} {
+		require.Equal(t, want, answer(p2p.PeerID(fmt.Sprint("withholder", i))))
+	}
+
+	relay, err := New(c.config(99, serveApp(t, &journal{}), store.NewMemory()))
+	require.NoError(t, err)
+	relay.votes.Store(ctx, votes)
+	sender := relay.newVoteSender("node0", true)
+	asker := voteProtocol().Start(ctx, c.visitor("relay")(voteProtocol().Protocol().ID()))
+	defer func() { _ = asker.Close() }()
+	require.NoError(t, sender.sendBatch(ctx, asker))
+	require.Empty(t, n.votes.Load(ctx), "a third relay waits")
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(len(sender.unsent(tx, votes)) == signers)
+		return nil
+	}))
+	require.NoError(t, sender.sendBatch(ctx, asker))
+	require.Len(t, n.votes.Load(ctx), signers)
+	require.Equal(t, voteKnown, answer("late"))
+
+	released, err := n.receiveVotes(ctx, "relay", []vote{{Extension: ids}})
+	require.NoError(t, err)
+	require.Equal(t, []byte{voteKnown}, released, "an earlier release takes an offer for an old vote")
+	require.ErrorContains(t, errorOf(n.answerVotes(ctx, "odd", []vote{{Extension: ids[1:]}})), "an offer of")
+}
