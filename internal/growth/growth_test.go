@@ -28,6 +28,9 @@ func TestCostsStayLevel(t *testing.T) {
 		{"age/tendermint", 40, agedChain("tendermint"), age},
 		{"age/jolteon", 40, agedChain("jolteon"), age},
 		{"age/mysticeti", 40, agedChain("mysticeti"), age},
+		{"validators/tendermint", 3, sparseValidators("tendermint"), factors{voteBytes: 1.5, voteMessages: 1.5, versionBytes: 2.5}},
+		{"validators/jolteon", 3, sparseValidators("jolteon"), factors{voteBytes: 1.5, voteMessages: 1.5}},
+		{"validators/routes", 2, idleMesh, factors{routeBytes: 10, routeStartBytes: 10}}, // each lists ten times as many neighbours
 		{"state/cache", 5, rereadAfterWrites, factors{cacheMisses: 2}},
 		{"state/sync", 30, slowState(1), factors{statePasses: 1, joinTime: 11}},
 		{"state/sync from three", 20, slowState(3), factors{statePasses: 2, joinTime: 12}},
