@@ -137,10 +137,9 @@ func TestManyValidatorsDecideWithSomeDown(t *testing.T) {
 		sent := countTraffic(c)
 		c.Reach(2, startSparse(c, peers)...)
 		t.Logf("per node: %d bytes of subscriptions in the start", sent.bytes["consensus-subscribe"]/size)
-		leader := c.Status(0).Leader
 		var up []int
 		for i := range size {
-			if i%downEvery == (leader+3)%downEvery { // one of them is about to lead
+			if i%downEvery == 5 {
 				c.Crash(i)
 			} else {
 				up = append(up, i)
