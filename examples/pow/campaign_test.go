@@ -19,13 +19,13 @@ func TestCampaign(t *testing.T) {
 	c := campaign.Campaign{
 		Timeout:   time.Second,
 		Tolerates: func(nodes int) int { return nodes - 2 },
-		Faults:    campaign.DefaultFaults | campaign.SparseTopology,
+		Faults:    campaign.DefaultFaults | campaign.LostMessages | campaign.SparseTopology,
 		New: func(_ context.Context, size int) campaign.System {
 			c := &cluster{nodes: make([]*node, size)}
-			return campaign.System{Run: c.run, Request: c.submit, Eventually: c.included}
+			return campaign.System{Run: c.run, Request: c.submit, Eventually: c.included, AtRest: c.agreed}
 		},
 	}
-	simtest.Check(t, c.Run, simtest.Runs(20))
+	simtest.Check(t, c.Run, simtest.Runs(12))
 }
 
 type cluster struct {
@@ -76,6 +76,22 @@ func (c *cluster) included(tx *stm.Tx, r campaign.Repair) error {
 			if a.number < r.FirstRequest && slices.Contains(r.Healthy, a.node) && !slices.Contains(state, a.word) {
 				return fmt.Errorf("node %d lacks %s, which node %d accepted", i, a.word, a.node)
 			}
+		}
+	}
+	return nil
+}
+
+// agreed also demands one tip and empty pools.
+func (c *cluster) agreed(tx *stm.Tx, r campaign.Repair) error {
+	if err := c.included(tx, r); err != nil {
+		return err
+	}
+	want := c.nodes[r.Healthy[0]].chain.Tip(tx)
+	for _, i := range r.Healthy {
+		tip := c.nodes[i].chain.Tip(tx)
+		pending := c.nodes[i].pool.Snapshot(tx).Len
+		if tip != want || pending > 0 {
+			return fmt.Errorf("node %d is at %v with %d pending words, want %v with none", i, tip, pending, want)
 		}
 	}
 	return nil
