@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node/internal/execution"
@@ -48,9 +47,9 @@ func (pr *proposer) proposable(ctx context.Context) (txs []Proposable, room int,
 	if b.Taken, err = pr.taken(ctx, b.On, b.Pool.Tip.BlockNo); err != nil {
 		return nil, 0, err
 	}
-	maps.Copy(b.Taken, withheld)
 	describer := pr.cfg.extensions.Describer
-	best, supplied := b.Best(proposableBytesMax), b.Supplied()
+	best := b.BestWithout(withheld, proposableBytesMax)
+	supplied := b.Supplied()
 	for _, e := range best {
 		p := Proposable{ID: e.ID, Raw: e.Raw, Supplied: supplied[e.ID]}
 		if describer != nil {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -62,6 +63,49 @@ func TestFillChecksOnlyAsFarAsItMust(t *testing.T) {
 			require.Equal(t, from, string(body))
 			require.Less(t, l.checked, checksMax)
 		}
+		return err
+	}))
+}
+
+// counters is a ledger whose transactions are a letter and a digit, which counts from 0 for each letter.
+type counters struct {
+	narrow
+	mempool.Describer[any]
+}
+
+func (l *counters) Check(s, x any) (any, error) {
+	l.checked++
+	seen := s.(string)
+	tx := x.(string)
+	if strings.Count(seen, tx[:1]) != int(tx[1]-'0') {
+		return s, fmt.Errorf("%s is out of order", tx)
+	}
+	return seen + tx, nil
+}
+
+func (*counters) Traits(x any) mempool.Traits { return mempool.Traits{Parts: []string{x.(string)[:1]}} }
+
+func TestBestWithoutChecksOnlyDependents(t *testing.T) {
+	require.NoError(t, registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		l := new(counters)
+		pool, err := mempool.Open(ctx, s, mempool.Config[any, any]{
+			Ledger: &l.narrow, Store: store.NewMemory(), K: 1,
+			Selection: func(*stm.Tx) (chain.Fragment, any) { return chain.Fragment{}, "" },
+			Block:     func(context.Context, chain.Point) (chain.Block, error) { return chain.Block{}, nil },
+		})
+		require.NoError(t, err)
+		for tx := range strings.FieldsSeq("a0 b0 a1 a2 b1 c0 d0") {
+			require.NoError(t, pool.Offer(ctx, []byte(tx)))
+		}
+		b := &Builder{Executor: New(l, Extensions{Describer: l}, ledger.Epoch{}), On: Executed{State: ""}}
+		b.Pool, err = stm.Query(ctx, pool.Snapshot)
+		l.checked = 0
+		var best []string
+		for _, e := range b.BestWithout(map[chain.Hash]bool{chain.HashOf([]byte("a1")): true}, 8) {
+			best = append(best, string(e.Raw))
+		}
+		require.Equal(t, []string{"a0", "b0", "b1", "c0"}, best)
+		require.Equal(t, 2, l.checked)
 		return err
 	}))
 }

@@ -68,12 +68,18 @@ func (b *Builder) following(kept, line []mempool.Entry[any]) (taken, rest []memp
 	return taken, nil
 }
 
-// Includable returns the entries that Body takes when it is offered a block's worth at a time.
+// Includable returns the entries that Body takes when it is offered a block's worth at a time. It stops
+// after a few offers of which Body took only some, since the ledger's own limit then fills the next blocks.
 func (b *Builder) Includable(entries []mempool.Entry[any]) (taken []mempool.Entry[any]) {
-	for len(entries) > 0 {
+	const partialOffersMax = 3
+	for partial := 0; len(entries) > 0 && partial < partialOffersMax; {
 		var offer []mempool.Entry[any]
 		if offer, entries = b.following(nil, entries); len(offer) > 0 {
-			taken = append(taken, among(offer, b.transactions(b.Body(offer)))...)
+			held := among(offer, b.transactions(b.Body(offer)))
+			taken = append(taken, held...)
+			if len(held) > 0 && len(held) < len(offer) {
+				partial++
+			}
 		}
 	}
 	return taken
