@@ -70,7 +70,10 @@ func (db *DB) pageKey(n *node) []byte {
 }
 
 // page returns the page of n. The DB is nil for a tree that lives in memory only.
-func (db *DB) page(n *node) (subtree, error) {
+func (db *DB) page(n *node) (subtree, error) { return db.loadPage(n, true) }
+
+// loadPage is like page. A pass over many pages does not keep them, or it would empty the cache.
+func (db *DB) loadPage(n *node, keep bool) (subtree, error) {
 	if n == nil {
 		return subtree{}, nil
 	}
@@ -88,7 +91,7 @@ func (db *DB) page(n *node) (subtree, error) {
 		return subtree{}, db.readError(n, ErrPruned)
 	}
 	p, err := db.decodePage(n, body)
-	if err == nil {
+	if err == nil && keep {
 		db.cache.put(n, &p)
 	}
 	return p, err

@@ -151,7 +151,7 @@ func (t Tree) walk(s subtree, visit func(*entry) bool) error {
 		}
 	}
 	for _, child := range s.children {
-		p, err := t.db.page(child)
+		p, err := t.db.loadPage(child, false)
 		if err == nil {
 			err = t.walk(p, visit)
 		}
