@@ -99,7 +99,7 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 		return s, err
 	}
 	anchor, tip := sel.Fragment.Anchor().BlockNo, sel.Tip().BlockNo
-	for _, x := range append(c.standingOffers(ctx, tip), stored...) {
+	for _, x := range append(c.standingOffers(ctx), stored...) {
 		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip || rolledBack(c.disk, x) {
 			continue
 		}
@@ -112,14 +112,12 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 	return s, fmt.Errorf("%w: no snapshot with %d blocks on it", ErrNotFound, depth)
 }
 
-// standingOffers returns manifests for the measurer's offers. It leaves out those beyond the usual
-// retention, for which an engine may have dropped the proofs.
-func (c *database[S]) standingOffers(ctx context.Context, tip chain.BlockNo) []disk.Snapshot {
+// standingOffers returns manifests for the measurer's offers.
+func (c *database[S]) standingOffers(ctx context.Context) []disk.Snapshot {
 	now := env.ClockOf(ctx).Elapsed()
-	retained := chain.BlockNo(max(c.cfg.Retain, c.cfg.K+3*c.cfg.SnapshotEvery))
 	offers, _ := stm.Query(ctx, func(tx *stm.Tx) (all []disk.Snapshot) { // never waits
 		for _, at := range c.keeper.measurer.offered(tx, now) {
-			if at.BlockNo >= c.keeper.floor.Get(tx) && (c.cfg.Retain == 0 || at.BlockNo+retained > tip) {
+			if at.BlockNo >= c.keeper.floor.Get(tx) {
 				all = append(all, disk.Snapshot{At: at})
 			}
 		}

@@ -17,6 +17,8 @@ const (
 	slowPass = 5 * time.Second
 	// offerMin is the least time for which it does.
 	offerMin = 2 * time.Minute
+	// restPerPass is how many times its duration a pass delays the next of its kind. Anybody can ask for one.
+	restPerPass = 4
 	// downloadRate, in bytes a second, decides how long the state is kept after that.
 	downloadRate = 1 << 20
 )
@@ -28,6 +30,8 @@ type measurer struct {
 	passes  stm.Var[[]pass]          // the running one, and at most one for an offer
 	lengths stm.Var[[]disk.Snapshot] // newest first
 	offers  stm.Var[[]standingOffer] // the last two, newest first
+
+	offersRestUntil, othersRestUntil stm.Var[time.Duration] // on the monotonic clock
 }
 
 type pass struct {
@@ -44,18 +48,42 @@ type standingOffer struct {
 
 // length waits for the length of a state, which the caller must have pinned.
 func (m *measurer) length(ctx context.Context, p pass) (size uint64, err error) {
+	clock := env.ClockOf(ctx)
 	for known := false; !known && err == nil; {
-		err = stm.Do(ctx, func(tx *stm.Tx) error {
+		now := clock.Elapsed()
+		var restUntil time.Duration
+		restUntil, err = stm.Query(ctx, func(tx *stm.Tx) time.Duration {
 			if size, known = m.known(tx, p.at); known {
-				return nil
+				return 0
 			}
-			passes := m.passes.Get(tx)
-			tx.Check(len(passes) == 0 || p.forOffer && !passes[len(passes)-1].forOffer)
-			m.passes.Set(tx, append(slices.Clone(passes), p))
-			return nil
+			return m.enqueue(tx, p, now)
 		})
+		if rest := restUntil - clock.Elapsed(); err == nil && rest > 0 {
+			err = env.Sleep(ctx, rest)
+		}
 	}
 	return size, err
+}
+
+// enqueue waits for room and adds a pass, unless its kind still rests. It returns the end of that rest.
+func (m *measurer) enqueue(tx *stm.Tx, p pass, now time.Duration) time.Duration {
+	if offers := m.offers.Get(tx); len(offers) > 0 && p.at.BlockNo < offers[0].at.BlockNo {
+		p.forOffer = false // it cannot stay on offer, so it must not delay one that can
+	}
+	passes := m.passes.Get(tx)
+	tx.Check(len(passes) == 0 || p.forOffer && !passes[len(passes)-1].forOffer)
+	until := m.restOf(p).Get(tx)
+	if now >= until {
+		m.passes.Set(tx, append(slices.Clone(passes), p))
+	}
+	return until
+}
+
+func (m *measurer) restOf(p pass) *stm.Var[time.Duration] {
+	if p.forOffer {
+		return &m.offersRestUntil
+	}
+	return &m.othersRestUntil
 }
 
 func (m *measurer) known(tx *stm.Tx, at chain.Tip) (size uint64, ok bool) {
@@ -93,11 +121,13 @@ func (m *measurer) measure(ctx context.Context, p pass) error {
 		size += uint64(len(piece))
 	}
 	took := clock.Elapsed() - began
-	period := offerMin + 4*took
+	restUntil := clock.Elapsed() + restPerPass*took
+	period := offerMin + restPerPass*took
 	offer := standingOffer{at: p.at, offeredUntil: clock.Elapsed() + period}
 	offer.keptUntil = offer.offeredUntil + period + time.Duration(size/downloadRate)*time.Second
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		m.passes.Set(tx, slices.Clone(m.passes.Get(tx)[1:]))
+		m.restOf(p).Set(tx, restUntil)
 		lengths := m.lengths.Get(tx)
 		m.lengths.Set(tx, append([]disk.Snapshot{{At: p.at, Bytes: size}}, lengths[:min(len(lengths), exportsMax+snapshotsKept)]...))
 		offers := m.offers.Get(tx)

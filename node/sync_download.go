@@ -88,9 +88,22 @@ func (d *download) take(ctx context.Context, from uint64) (index uint64, ok bool
 	return index, ok && err == nil
 }
 
-// fill stages missing parts in ascending order, as get returns them from a peer.
-func (d *download) fill(ctx context.Context, peer p2p.PeerID, get func(index uint64) ([]byte, error)) error {
-	for index, ok := d.take(ctx, 0); ok; index, ok = d.take(ctx, index) {
+// fill stages missing parts in ascending order, as get returns them from a peer. Before each,
+// position returns the first part that the peer can still send.
+func (d *download) fill(ctx context.Context, peer p2p.PeerID, position func() (uint64, error), get func(index uint64) ([]byte, error)) error {
+	for {
+		from, err := position()
+		if err != nil {
+			_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+				d.serving.Set(tx, without(d.serving.Get(tx), peer))
+				return nil
+			})
+			return err
+		}
+		index, ok := d.take(ctx, from)
+		if !ok {
+			return ctx.Err()
+		}
 		part, err := get(index)
 		if err == nil {
 			err = d.area.PutPart(ctx, index, part)
@@ -112,13 +125,13 @@ func (d *download) fill(ctx context.Context, peer p2p.PeerID, get func(index uin
 			return err
 		}
 	}
-	return ctx.Err()
 }
 
 // fromStream stages a whole state. No part of it may be staged yet.
 func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Reader) error {
 	defer d.serving.Store(ctx, nil)
-	return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
+	start := func() (uint64, error) { return 0, nil }
+	return d.fill(ctx, peer, start, func(index uint64) ([]byte, error) {
 		part := make([]byte, d.target.PartLen(index))
 		_, err := io.ReadFull(state, part)
 		return part, err
@@ -126,26 +139,11 @@ func (d *download) fromStream(ctx context.Context, peer p2p.PeerID, state io.Rea
 }
 
 func (d *download) fromPeer(ctx context.Context, peer p2p.PeerID) error {
-	var received uint64
 	return d.links.initiate(ctx, peer, snapshotProtocol().Protocol(), func(ctx context.Context, c p2p.Conn) error {
-		asker, t, began := snapshotProtocol().Start(ctx, c), d.target, env.Now(ctx)
-		defer func() { _ = asker.Close() }() // its error has been returned
-		return d.fill(ctx, peer, func(index uint64) ([]byte, error) {
-			if env.Now(ctx).Sub(began) > transferLimit(received) {
-				return nil, statesync.ErrSlow
-			}
-			a, err := asker.Ask(snapshotQuestion{Kind: askPart, Height: uint64(t.Block.Header.BlockNo()), Number: index})
-			switch {
-			case err != nil:
-				return nil, err
-			case a.Busy:
-				return nil, errBusy
-			case a.Block != t.Block.Header.Hash() || a.Bytes != t.Bytes || len(a.Items) != 1 || uint64(len(a.Items[0])) != t.PartLen(index):
-				return nil, statesync.ErrNone
-			}
-			received += t.PartLen(index)
-			return a.Items[0], nil
-		})
+		r := &partReader{download: d, asker: snapshotProtocol().Start(ctx, c), began: env.Now(ctx)}
+		defer func() { _ = r.asker.Close() }() // its error has been returned
+		approach := func() (uint64, error) { return r.approach(ctx) }
+		return d.fill(ctx, peer, approach, func(index uint64) ([]byte, error) { return r.read(ctx, index) })
 	})
 }
 

@@ -24,6 +24,8 @@ const (
 	// skipped as sent. A correct peer skips only the parts that it has from elsewhere.
 	readerRest     = 10 * time.Second
 	skippedPerSent = 2 * sourcesMax
+	// restPerSkip is how many times as long as its skips such a place rests, if that is longer.
+	restPerSkip = 4
 )
 
 // readerPlaces bounds the sessions, of both snapshot protocols, for which a state is being encoded.
@@ -32,21 +34,29 @@ type readerPlaces struct{ taken stm.Var[[]*readerPlace] }
 type readerPlace struct {
 	conn      p2p.Conn
 	essential bool
-	lastRead  stm.Var[time.Time] // zero while the state is being opened, and after the session
-	freeAt    stm.Var[time.Time] // zero during the session
+	lastRead  stm.Var[time.Time]  // zero while the state is being opened, and after the session
+	rest      stm.Var[*placeRest] // nil during the session
 }
+
+// placeRest has the times of the monotonic clock until which a place and its last peer rest.
+type placeRest struct{ place, peer time.Duration }
 
 // take returns a place, or chainsel.ErrLimit. If all are taken, it resets the session that has been
 // idle for the longest time.
 func (r *readerPlaces) take(ctx context.Context, c p2p.Conn) (*readerPlace, error) {
 	place := &readerPlace{conn: c, essential: c.IsEssential(ctx)}
 	now := env.Now(ctx)
+	elapsed := env.ClockOf(ctx).Elapsed()
 	evicted, err := stm.Atomically(ctx, func(tx *stm.Tx) (evicted *readerPlace, _ error) {
 		taken := slices.DeleteFunc(slices.Clone(r.taken.Get(tx)), func(p *readerPlace) bool {
-			at := p.freeAt.Get(tx)
-			return !at.IsZero() && (!now.Before(at) || at.Sub(now) > 2*readerRest) // the clock may have been set back
+			rest := p.rest.Get(tx)
+			return rest != nil && elapsed >= rest.place
 		})
-		if slices.ContainsFunc(taken, func(p *readerPlace) bool { return p.conn.Peer == c.Peer && !p.freeAt.Get(tx).IsZero() }) {
+		peerRests := slices.ContainsFunc(taken, func(p *readerPlace) bool {
+			rest := p.rest.Get(tx)
+			return p.conn.Peer == c.Peer && rest != nil && elapsed < rest.peer
+		})
+		if peerRests {
 			return nil, fmt.Errorf("%w: the peer has skipped most of a state within %v", chainsel.ErrLimit, readerRest)
 		}
 		equals := slices.DeleteFunc(slices.Clone(taken), func(p *readerPlace) bool { return p.essential != place.essential })
@@ -83,7 +93,8 @@ func (r *readerPlaces) open(ctx context.Context, session *registry.Scope, c p2p.
 	}
 	leave := func(rest time.Duration) {
 		place.lastRead.Store(ctx, time.Time{})
-		place.freeAt.Store(ctx, env.Now(ctx).Add(rest))
+		now := env.ClockOf(ctx).Elapsed()
+		place.rest.Store(ctx, &placeRest{place: now + rest, peer: now + min(rest, readerRest)})
 	}
 	s, err := open()
 	export, encodes := s.State.(io.ReadCloser)
@@ -101,7 +112,7 @@ func (r *readerPlaces) open(ctx context.Context, session *registry.Scope, c p2p.
 	touch()
 	e := &encoder{scope: session, state: export}
 	s.State = &placedState{
-		export: export, touch: touch, leave: leave,
+		export: export, touch: touch, leave: leave, clock: env.ClockOf(ctx),
 		read: func(b []byte) (int, error) { return e.read(ctx, b) },
 		stop: func() { e.stop(ctx) },
 	}
@@ -118,8 +129,10 @@ type placedState struct {
 	stop   func()
 	touch  func()
 	leave  func(rest time.Duration)
+	clock  env.Clock
 
 	encoded, skipped uint64
+	skipping         time.Duration
 }
 
 // Read implements io.Reader.
@@ -132,7 +145,9 @@ func (p *placedState) Read(b []byte) (int, error) {
 
 // Skip implements skipper.
 func (p *placedState) Skip(bytes uint64) error {
+	began := p.clock.Elapsed()
 	n, err := io.CopyN(io.Discard, p, int64(bytes))
+	p.skipping += p.clock.Elapsed() - began
 	p.skipped += uint64(n)
 	return err
 }
@@ -141,7 +156,7 @@ func (p *placedState) Skip(bytes uint64) error {
 func (p *placedState) detach() io.Closer {
 	p.stop()
 	if p.skipped > skippedPerSent*(p.encoded-p.skipped) {
-		p.leave(readerRest)
+		p.leave(max(readerRest, restPerSkip*p.skipping))
 	} else {
 		p.leave(0)
 	}

@@ -85,6 +85,9 @@ type Config struct {
 	// Log.Trailing, for example while the disk is nearly full. What follows the last snapshot stays.
 	PruneTo func(tx *stm.Tx) uint64
 
+	// KeepFrom returns a height from which a Family's decisions stay in spite of Keep and PruneTo, or 0.
+	KeepFrom func(tx *stm.Tx) uint64
+
 	// Versions says when a Family switches to newer rules. By default only a new network does.
 	Versions VersionConfig
 

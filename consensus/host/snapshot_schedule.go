@@ -67,6 +67,7 @@ func (s *snapshotSchedule) stalled(count uint) bool {
 }
 
 func (s *snapshotSchedule) plan(ctx context.Context) (err error) {
+	s.log.KeepFrom(optional(ctx, s.saver.config.KeepFrom))
 	if !s.task.free() {
 		return nil
 	}

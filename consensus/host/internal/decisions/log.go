@@ -38,6 +38,7 @@ type Log struct {
 	writes   [recentMax]*store.Ticket // of the recent decisions, by height modulo recentMax
 	prunable uint64
 	unwanted uint64 // see Unwanted
+	keepFrom uint64 // see KeepFrom
 }
 
 // New returns the log that ends at the stored tip. Load must be called before the first Append.
@@ -120,6 +121,9 @@ func (l *Log) AllowPruning(height uint64) { l.prunable = max(l.prunable, height)
 // Unwanted says that Config.Keep does not protect the decisions up to a height.
 func (l *Log) Unwanted(height uint64) { l.unwanted = height }
 
+// KeepFrom protects the decisions from a height on. With 0 it protects none.
+func (l *Log) KeepFrom(height uint64) { l.keepFrom = height }
+
 // Advance records that d is applied, and prunes the decisions that are older than Config.Keep.
 func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 	raw, err := after.Encode()
@@ -133,6 +137,9 @@ func (l *Log) Advance(ctx context.Context, d *Decision, after Tip) error {
 		b.PutShared(space.Key(records.Digests), l.digests.encode())
 	}
 	for ; b.Len() < records.DeletesMax && held.First <= l.prunable && (d.Height-held.First >= l.config.Keep || held.First <= l.unwanted); held.First++ {
+		if l.keepFrom > 0 && held.First >= l.keepFrom {
+			break
+		}
 		b.Delete(space.Key(records.Decisions, held.First))
 		b.Delete(space.Key(records.Proofs, held.First))
 	}
