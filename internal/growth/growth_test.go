@@ -18,24 +18,31 @@ type costs map[string]int
 type factors map[string]float64
 
 func TestCostsStayLevel(t *testing.T) {
-	age := factors{joinTime: 2, restartReads: 1.5, catchUpReads: 1.5, lightRequests: 2}
+	age := factors{joinTime: 2, restartReads: 1.5, catchUpReads: 1.5, lightRequests: float64(long.N(2, 3))}
 	for _, row := range []struct {
 		name    string
 		small   int
 		measure func(t *testing.T, size int) costs
 		allowed factors
 	}{
-		{"age/tendermint", 40, agedChain("tendermint"), age},
+		{"age/tendermint", long.N(40, 90), agedChain("tendermint"), age},
 		{"age/jolteon", 40, agedChain("jolteon"), age},
 		{"age/mysticeti", 40, agedChain("mysticeti"), age},
 		{"validators/tendermint", 3, sparseValidators("tendermint"), factors{voteBytes: 1.5, voteMessages: 1.5, versionBytes: 2.5}},
 		{"validators/jolteon", 3, sparseValidators("jolteon"), factors{voteBytes: 1.5, voteMessages: 1.5}},
 		{"validators/routes", 2, idleMesh, factors{routeBytes: 10, routeStartBytes: 10}}, // each lists ten times as many neighbours
 		{"state/cache", 5, rereadAfterWrites, factors{cacheMisses: 2}},
+		{"state/export", 2000, rereadAfterExport, factors{pageReads: 2}},
 		{"state/sync", 30, slowState(1), factors{statePasses: 1, joinTime: 11}},
 		{"state/sync from three", 20, slowState(3), factors{statePasses: 2, joinTime: 12}},
+		{"backlog/tendermint", 300, backlog("tendermint", false), factors{blockChecks: 1.5}},
+		{"backlog/jolteon", 300, backlog("jolteon", false), factors{blockChecks: 1.5}},
+		{"backlog/mysticeti", 300, backlog("mysticeti", false), factors{blockChecks: 1.5}},
+		{"backlog/heavy/tendermint", 300, backlog("tendermint", true), factors{blockChecks: 1.5}},
+		{"backlog/heavy/mysticeti", 300, backlog("mysticeti", true), factors{blockChecks: 2}},
+		{"backlog/heavy/bullshark", 300, backlog("bullshark", true), factors{blockChecks: 2}},
 	} {
-		if !long.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/sync") {
+		if !long.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/export", "state/sync", "backlog/heavy/mysticeti") {
 			continue
 		}
 		t.Run(row.name, func(t *testing.T) {

@@ -32,8 +32,10 @@ func simulate(t *testing.T, protocol string, validators int, app application, sc
 	entry, err := builtin.Catalog().Lookup(protocol)
 	require.NoError(t, err)
 	app.Name = "growth"
-	app.Execute = func(*kvledger.Context, transaction) error { return nil }
-	app.Charge = func(*kvledger.Context) error { return nil }
+	if app.Execute == nil {
+		app.Execute = func(*kvledger.Context, transaction) error { return nil }
+		app.Charge = func(*kvledger.Context) error { return nil }
+	}
 	open := func(ctx context.Context, g chain.Genesis, st store.Store) (config, error) {
 		cfg, err := app.Open(ctx, spec.Node{Genesis: g, Store: st})
 		cfg.K = 8

@@ -36,9 +36,13 @@ type (
 	}
 )
 
-// askForOffer asks node 0 whether it has a state, in a session that lasts no longer than patience.
-func askForOffer(c *cluster, from node.Network, patience time.Duration) (offerAnswer, error) {
-	const askOffer = 2
+const (
+	askPart  = 0
+	askOffer = 2
+)
+
+// ask puts a question to node 0, in a session that lasts no longer than patience.
+func ask(c *cluster, from node.Network, q offerQuestion, patience time.Duration) (offerAnswer, error) {
 	kind := request.Kind[offerQuestion, offerAnswer]{Name: "snapshot-parts", Version: 1, QuestionBytes: 32, AnswerBytes: 128, Within: time.Minute}
 	ctx, cancel := env.WithTimeout(c.Ctx, patience)
 	defer cancel()
@@ -46,7 +50,7 @@ func askForOffer(c *cluster, from node.Network, patience time.Duration) (offerAn
 	c.Must(err)
 	asker := kind.Start(ctx, p2p.Conn{Peer: nodetest.ID(0), Stream: stream})
 	defer func() { _ = asker.Close() }() // Ask reports failures
-	return asker.Ask(offerQuestion{Kind: askOffer})
+	return asker.Ask(q)
 }
 
 func TestEndedSessionsHoldNoPlaceDuringAPass(t *testing.T) {
@@ -69,9 +73,9 @@ func TestEndedSessionsHoldNoPlaceDuringAPass(t *testing.T) {
 		c.Start(0, 1)
 		c.Reach(30, 0, 1)
 		for range 4 {
-			_, _ = askForOffer(c, networks[1], time.Second) // it gives up
+			_, _ = ask(c, networks[1], offerQuestion{Kind: askOffer}, time.Second) // it gives up
 		}
-		answer, err = askForOffer(c, networks[1], time.Minute)
+		answer, err = ask(c, networks[1], offerQuestion{Kind: askOffer}, time.Minute)
 	})
 	require.NoError(t, err)
 	require.Equal(t, offerAnswer{Found: true, Items: answer.Items}, answer)

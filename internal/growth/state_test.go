@@ -11,6 +11,9 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
@@ -50,43 +53,152 @@ func rereadAfterWrites(t *testing.T, mebibytes int) (found costs) {
 	return found
 }
 
-// slowState measures a join to validators that need so many seconds for a pass over their state.
-func slowState(validators int) func(*testing.T, int) costs {
+const (
+	entryBytes       = 4096
+	entriesPerSecond = 20 // just above the least rate that a joiner accepts
+	passRate         = entryBytes * entriesPerSecond
+)
+
+// slowCluster has validators that need a long time for a pass over their state.
+type slowCluster struct {
+	*cluster
+	encoded  []int // bytes, by machine
+	networks []node.Network
+}
+
+// simulateSlow starts the validators, whose pass takes so many seconds.
+func simulateSlow(t *testing.T, protocol string, validators, seconds, retain int, script func(slowCluster)) {
 	const blobs kvledger.Table[uint64, []byte] = "blobs"
-	const entryBytes, entriesPerSecond = 4096, 20 // just above the least rate that a joiner accepts
-	const perByte = time.Second / (entryBytes * entriesPerSecond)
-	return func(t *testing.T, seconds int) (found costs) {
-		entries := seconds * entriesPerSecond
-		app := application{Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
-			for i := range uint64(entries) {
-				blobs.Set(c, i, make([]byte, entryBytes))
-			}
-			return nil
-		}}
-		simulate(t, "tendermint", validators, app, func(c *cluster) {
-			encoded := make([]int, len(c.At))
-			c.BeforeStart = func(i int, cfg *config) {
-				encode := cfg.Encode
-				cfg.Encode = func(s kvledger.State) iter.Seq[[]byte] {
-					return func(yield func([]byte) bool) {
-						for chunk := range encode(s) {
-							for piece := range slices.Chunk(chunk, 64<<10) {
-								encoded[i] += len(piece)
-								if env.Sleep(c.Ctx, time.Duration(len(piece))*perByte) != nil || !yield(piece) {
-									return
-								}
-							}
-						}
-					}
+	app := application{Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
+		for i := range uint64(seconds * entriesPerSecond) {
+			blobs.Set(c, i, make([]byte, entryBytes))
+		}
+		return nil
+	}}
+	simulate(t, protocol, validators, app, func(c *cluster) {
+		slow := slowCluster{c, make([]int, len(c.At)), make([]node.Network, len(c.At))}
+		c.BeforeStart = func(i int, cfg *config) {
+			slow.networks[i] = cfg.Network
+			cfg.Retain = retain
+			encode := cfg.Encode
+			cfg.Encode = func(s kvledger.State) iter.Seq[[]byte] { return slow.delay(i, encode(s)) }
+		}
+		c.Start(c.Except(validators)...)
+		c.Reach(30, 0)
+		script(slow)
+	})
+}
+
+func (c slowCluster) delay(i int, chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
+	return func(yield func([]byte) bool) {
+		for chunk := range chunks {
+			for piece := range slices.Chunk(chunk, 64<<10) {
+				c.encoded[i] += len(piece)
+				if env.Sleep(c.Ctx, time.Duration(len(piece))*time.Second/passRate) != nil || !yield(piece) {
+					return
 				}
 			}
-			c.Start(c.Except(validators)...)
-			c.Reach(30, 0)
-			took, err := join(c, validators)
+		}
+	}
+}
+
+// slowState measures a join to validators that need so many seconds for a pass over their state.
+func slowState(validators int) func(*testing.T, int) costs {
+	return func(t *testing.T, seconds int) (found costs) {
+		simulateSlow(t, "tendermint", validators, seconds, 0, func(c slowCluster) {
+			took, err := join(c.cluster, validators)
 			c.Must(err)
-			found = costs{joinTime: took, statePasses: slices.Max(encoded) / (entries * entryBytes)}
+			found = costs{joinTime: took, statePasses: slices.Max(c.encoded) / (seconds * passRate)}
 		})
 		return found
+	}
+}
+
+func TestPassOutlastsTheRetention(t *testing.T) {
+	const seconds = 70
+	for _, protocol := range []string{"tendermint", "mysticeti", "raft", "grandpa"} {
+		if !long.Runs(protocol, "tendermint") {
+			continue
+		}
+		t.Run(protocol, func(t *testing.T) {
+			simulateSlow(t, protocol, 1, seconds, 20, func(c slowCluster) {
+				_, err := join(c.cluster, 1)
+				c.Must(err)
+				c.Start(1)
+				c.Reach(c.Height(0)+5, 1)
+				require.Equal(c, 2, c.encoded[0]/(seconds*passRate), "one state sync is enough")
+				if protocol == "tendermint" {
+					c.Stop(1)
+					old := c.Height(0)
+					c.Sleep(14 * time.Minute)
+					require.Greater(c, nodetest.Query(c, c.Node(0).Chain().Base).BlockNo, old, "pruning goes on")
+				}
+			})
+		})
+	}
+}
+
+func TestDownloadResumesFarIntoAState(t *testing.T) {
+	const seconds = 200
+	simulateSlow(t, "tendermint", 1, seconds, 0, func(c slowCluster) {
+		var staged int
+		ctx, interrupt := env.WithCancel(c.Ctx)
+		defer interrupt()
+		configure := c.BeforeStart
+		c.BeforeStart = func(i int, cfg *config) {
+			configure(i, cfg)
+			cfg.Store = partCounter{cfg.Store, func() {
+				staged++
+				if staged == 24 {
+					interrupt()
+				}
+			}}
+		}
+		cfg, err := c.Config(c.Ctx, 1)
+		c.Must(err)
+		_, err = node.Join(ctx, cfg)
+		require.ErrorIs(c, err, context.Canceled)
+		c.Crash(1)
+		_, err = join(c.cluster, 1)
+		c.Must(err)
+		require.InDelta(c, seconds*passRate/partBytes, staged, 4, "no part is fetched twice")
+	})
+}
+
+const partBytes = 512 << 10
+
+// partCounter reports each part that is staged, and makes it durable.
+type partCounter struct {
+	store.Store
+	staged func()
+}
+
+func (p partCounter) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+	if b.Len() == 1 && b.SizeBytes() >= partBytes {
+		p.staged()
+		d = store.Durable
+	}
+	return p.Store.Apply(ctx, b, d)
+}
+
+func TestStrangerCannotKeepPassesRunning(t *testing.T) {
+	const period = 300 // seconds
+	for _, kind := range []uint8{askPart, askOffer} {
+		simulateSlow(t, "tendermint", 1, 4, 0, func(c slowCluster) {
+			c.Start(1)
+			c.Reach(40, 1)
+			for c.Height(0) < 40+period {
+				q := offerQuestion{Kind: kind}
+				if kind == askPart {
+					q.Height = uint64(nodetest.Query(c, c.Node(0).Chain().Snapshot).BlockNo)
+					q.Number = 1000 // beyond the end
+				}
+				_, err := ask(c.cluster, c.networks[1], q, time.Minute)
+				c.Must(err)
+				c.Sleep(time.Second)
+			}
+			require.InDelta(c, period/5, c.encoded[0]/passRate, 15, "seconds of passes")
+		})
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -100,29 +101,67 @@ func BenchmarkPayments(b *testing.B) {
 }
 
 func benchmarkNodes[S, X any](b *testing.B, genesis []byte, open nodetest.Opener[S, X], signed func(chain.Hash, int) []byte) {
-	const payments, batch, inFlight = 40_000, 1000, 4000
 	for b.Loop() {
 		withNodes(b, 4, genesis, open, time.Minute, func(ctx context.Context, hash chain.Hash, nodes []*node.Node[S, X]) {
-			raws := make([][]byte, payments)
-			for i := range raws {
-				raws[i] = signed(hash, i)
+			measurePayments(ctx, b, hash, nodes, signed)
+		})
+	}
+}
+
+func measurePayments[S, X any](ctx context.Context, b *testing.B, hash chain.Hash, nodes []*node.Node[S, X], signed func(chain.Hash, int) []byte) {
+	const payments, batch, inFlight = 40_000, 1000, 4000
+	raws := make([][]byte, payments)
+	for i := range raws {
+		raws[i] = signed(hash, i)
+	}
+	start := time.Now()
+	before, _ := usage()
+	for sent := 0; sent < payments+inFlight; sent += batch {
+		for _, n := range nodes {
+			must(stm.Query(ctx, func(tx *stm.Tx) bool {
+				tx.Check(sent < inFlight || n.Pool().Status(tx, chain.HashOf(raws[sent-inFlight+batch-1])).Stage == mempool.Included)
+				return true
+			}))
+		}
+		for _, r := range nodes[0].Pool().SubmitBatch(ctx, raws[min(sent, payments):min(sent+batch, payments)]) {
+			must(r, r.Err)
+		}
+	}
+	after, _ := usage()
+	b.ReportMetric(payments/time.Since(start).Seconds(), "payments/s")
+	b.ReportMetric(payments/(after-before).Seconds(), "payments/cpu-s")
+}
+
+// BenchmarkAccounts sends payments from 500 accounts to recipients all over the state, through one node.
+// The run is too short for pruning.
+func BenchmarkAccounts(b *testing.B) {
+	const senders = 500
+	for _, accounts := range []int{10_000, long.N(100_000, 1_000_000)} {
+		app := bank(nil)
+		app.ChargeBySender = true
+		fund := app.Init
+		app.Init = func(c *kvledger.Context, g kvledger.Genesis) error {
+			for i := range accounts {
+				balances.Set(c, numbered(i), 1)
 			}
-			start := time.Now()
-			before, _ := usage()
-			for sent := 0; sent < payments+inFlight; sent += batch {
-				for _, n := range nodes {
-					must(stm.Query(ctx, func(tx *stm.Tx) bool {
-						tx.Check(sent < inFlight || n.Pool().Status(tx, chain.HashOf(raws[sent-inFlight+batch-1])).Stage == mempool.Included)
-						return true
+			return fund(c, g)
+		}
+		open := opener(app, func(cfg *config) { cfg.RetainStates = 0 })
+		signed := func(g chain.Hash, i int) []byte {
+			e := kvledger.Envelope{Genesis: g, Key: key(i % senders), Fee: 1, Nonce: uint64(i / senders)}
+			return must(app.Sign(e, op{Pay: &payment{numbered(i % accounts), 1}}))
+		}
+		b.Run(fmt.Sprint(accounts), func(b *testing.B) {
+			for b.Loop() {
+				withNodes(b, 1, app.Genesis(funded(senders)), open, 200*time.Millisecond, func(ctx context.Context, hash chain.Hash, nodes []*replica) {
+					must(0, stm.Do(ctx, func(tx *stm.Tx) error { // until the accounts are on disk
+						tx.Check(nodes[0].Chain().Snapshot(tx).BlockNo > 16)
+						return nil
 					}))
-				}
-				for _, r := range nodes[0].Pool().SubmitBatch(ctx, raws[min(sent, payments):min(sent+batch, payments)]) {
-					must(r, r.Err)
-				}
+					runtime.GC()
+					measurePayments(ctx, b, hash, nodes, signed)
+				})
 			}
-			after, _ := usage()
-			b.ReportMetric(payments/time.Since(start).Seconds(), "payments/s")
-			b.ReportMetric(payments/(after-before).Seconds(), "payments/cpu-s")
 		})
 	}
 }
