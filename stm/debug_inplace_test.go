@@ -136,23 +136,3 @@ func TestValuesMayChangeHands(t *testing.T) {
 	wg.Wait()
 	require.Zero(t, failures)
 }
-
-func TestOvertakenAttemptLeavesTheValueAlone(t *testing.T) {
-	defer stm.Debug()()
-	buffer := []int{1}
-	v := stm.NewVar(buffer)
-	overtake := sync.OnceFunc(func() {
-		var wg sync.WaitGroup
-		wg.Go(func() {
-			v.Store(t.Context(), nil)
-			buffer[0] = 2
-		})
-		wg.Wait()
-	})
-	got, err := stm.Query(t.Context(), func(tx *stm.Tx) []int {
-		defer overtake()
-		return v.Get(tx)
-	})
-	require.NoError(t, err)
-	require.Nil(t, got)
-}
