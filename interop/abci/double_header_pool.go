@@ -51,7 +51,9 @@ func (n *Node) accuse(ctx context.Context, d doubleHeader) error {
 // dropAccusations forgets the evidence that has been decided or has expired.
 func (n *Node) dropAccusations(ctx context.Context) {
 	s := n.state.Load(ctx)
-	for key, d := range n.accused.Load(ctx) {
+	accused := n.accused.Load(ctx)
+	for _, key := range keysInOrder(accused) {
+		d := accused[key]
 		_, err := n.dateDoubleHeader(s, d)
 		if !errors.Is(errors.Join(err, n.verifyDoubleHeader(s, d)), errStaleEvidence) {
 			continue
@@ -136,7 +138,8 @@ func (n *Node) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
 		if err != nil {
 			return err
 		}
-		for key, d := range all {
+		for _, key := range keysInOrder(all) {
+			d := all[key]
 			if sent[key].Height == d.Height {
 				continue
 			}

@@ -120,11 +120,16 @@ func (s *voteSender) run(ctx context.Context) error {
 	return err
 }
 
+func keysInOrder[V any](m map[sign.PublicKey]V) []sign.PublicKey {
+	return slices.SortedFunc(maps.Keys(m), func(a, b sign.PublicKey) int { return slices.Compare(a[:], b[:]) })
+}
+
 // unsent returns the votes for one message.
 func (s *voteSender) unsent(tx *stm.Tx, all voteSet) (batch []vote) {
 	size := 0
 	self := s.config.Key.Public()
-	for key, v := range all {
+	for _, key := range keysInOrder(all) {
+		v := all[key]
 		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= extensionBytesMax
 		if fits && s.relays == (key != self) && v.from != s.peer && v.replaces(s.sent[key]) {
 			if d := s.deferred[key]; !v.replaces(d.vote) && !env.Reached(tx, d.until) {

@@ -31,7 +31,7 @@ func (c *Cache[K, V]) Serve(ctx context.Context, ready func()) error {
 // detach hands the load of a new flight to Serve, and reports whether Serve took it.
 func (c *Cache[K, V]) detach(tx *stm.Tx, key K, f *flight[V], load func(context.Context) (V, error)) bool {
 	limited := func(ctx context.Context) (V, error) {
-		ctx, cancel := env.WithTimeout(ctx, cmp.Or(c.cfg.LoadTimeout, loadTimeoutDefault))
+		ctx, cancel := env.WithTimeout(ctx, cmp.Or(c.cfg.LoadTimeout, loadTimeoutDefault)) //stmvet:ok Serve runs this later
 		defer cancel()
 		return load(ctx)
 	}
