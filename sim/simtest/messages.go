@@ -3,6 +3,7 @@ package simtest
 import (
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -10,8 +11,11 @@ import (
 	"github.com/synodkit/synod/sim/record"
 )
 
-// listedMax bounds each list in the report of a network.
-const listedMax = 15
+// Bounds for the report of a network.
+const (
+	listedMax  = 15 // lines of each list
+	repeatsMax = 2  // received messages with the same text
+)
 
 // evidence returns what a report shows of a failed run. That is its last steps, except for a long
 // run of simulated machines, whose last steps are those of timers and queues.
@@ -24,26 +28,37 @@ func evidence(r *sim.Report) string {
 	received, unreceived := messages(r.Record)
 	return fmt.Sprintf("  (%d steps; the replay command prints the last ones)", len(r.Trace)) +
 		listLast("notes of the nodes", notes(r.Record)) +
-		listLast("messages received", received) +
+		listLast("messages received, with few repeats", received) +
 		listLast("messages never received", unreceived)
 }
 
+// messages describes the messages of a run. Of those received, it keeps only the last few with each
+// text, so that heartbeats do not hide the rest.
 func messages(run *record.Run) (received, unreceived []string) {
-	for _, m := range run.Messages {
+	repeats := map[string]int{}
+	for _, m := range slices.Backward(run.Messages) {
 		line := fmt.Sprintf("%v %s -> %s: %s", run.Steps[m.Sent].At, m.From, m.To, m.Text)
 		if m.Got < 0 {
 			unreceived = append(unreceived, line)
-		} else {
+		} else if repeats[m.Text] < repeatsMax {
+			repeats[m.Text]++
 			received = append(received, line)
 		}
 	}
+	slices.Reverse(received)
+	slices.Reverse(unreceived)
 	return received, unreceived
 }
 
+// notes returns the notes of the machines, without the routine ones of simulated disks and networks.
 func notes(run *record.Run) (all []string) {
+	routine := regexp.MustCompile(`^(chooses sim\w+\.|connects to \S+$|(opens|accepts) \S*/\S+ (to|from) )`)
 	for _, s := range run.Steps {
-		if machine := run.Tasks[s.Task].Machine; machine != "" && len(s.Notes) > 0 {
-			all = append(all, fmt.Sprintf("%v %s: %s", s.At, machine, strings.Join(s.Notes, ", ")))
+		machine := run.Tasks[s.Task].Machine
+		for _, note := range s.Notes {
+			if machine != "" && !routine.MatchString(note) {
+				all = append(all, fmt.Sprintf("%v %s: %s", s.At, machine, note))
+			}
 		}
 	}
 	return all
