@@ -6,8 +6,9 @@ import "github.com/synodkit/synod/internal/mutation"
 // changed what the body reads since its own task became runnable. This exposes bodies with side
 // effects. The steps and the hash of a correct program stay the same.
 //
-// A body that changes a value which it has read from a Var, or appends to it in place, panics with
-// the line of the read. Large values are sampled. That check is off while [Races] is in effect.
+// A body that changes a value which it has read from a Var panics with the line of the read. So does
+// an append in place that overwrites what an overlapping transaction has committed.
+// Large values are sampled. That check is off while [Races] is in effect.
 func Reruns() Option {
 	return func(e *engine) {
 		e.reruns.writtenAt = map[uint32]int{}

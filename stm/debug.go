@@ -27,7 +27,8 @@ var debugging atomic.Pointer[debugger]
 //   - a body that is not pure: each run is made twice on the same snapshot, the first time for trial, and must read and
 //     write the same Vars, the same values, and end alike;
 //   - Retry with nothing read, under a context that cannot end, which is found in any mode, but with the place;
-//   - a body that changes a value which it has read, or appends to it in place;
+//   - a body that changes a value which it has read;
+//   - an append in place by a body that fails, or by two goroutines to the same Var;
 //   - a value that has changed after the commit that has set it, or after somebody has got it: found at the next Get, or
 //     Set of the same pointer. A value that has left its Var, as one taken from a queue has, may change.
 //
@@ -37,7 +38,7 @@ func Debug() (stop func()) {
 	for {
 		d := debugging.Load()
 		if d == nil {
-			d = &debugger{bodies: map[string]*extraTx{}, frozen: map[*core]frozen{}}
+			d = &debugger{bodies: map[string]*extraTx{}, frozen: map[*core]frozen{}, appenders: map[*core]string{}}
 			d.users.Store(1)
 			if !debugging.CompareAndSwap(nil, d) {
 				continue
@@ -60,8 +61,9 @@ type debugger struct {
 	mu     sync.Mutex
 	bodies map[string]*extraTx // the goroutines that are in a body
 
-	values sync.Mutex       // held while looking into values; guards frozen
-	frozen map[*core]frozen // the value of each Var, which must stay as it is
+	values    sync.Mutex       // held while looking into values; guards the maps below
+	frozen    map[*core]frozen // the value of each Var, which must stay as it is
+	appenders map[*core]string // the goroutine that appends to each Var in place
 }
 
 // extraTx is what a special transaction has: a Model's, or one of debug mode.
@@ -128,9 +130,9 @@ func (x *extraTx) try(tx *Tx, f func(*Tx) (any, error)) *look {
 		for _, set := range x.run.writes {
 			outputs = append(outputs, set.value)
 		}
-		tx.inPlace.end(outputs...)
+		tx.inPlace.endTrial(x, outputs, done && err != nil)
 	})
-	if set, ok := x.run.writes[(*core)(tx.inPlace.found.Source)]; ok {
+	if set, ok := x.run.writes[tx.inPlace.found]; ok {
 		tx.inPlace.setAt = set.at.String()
 	}
 	return x.run
@@ -205,6 +207,9 @@ func (tx *Tx) lookup(c *core, t valueType) (uint64, unsafe.Pointer) {
 	if x == nil {
 		w, p := tx.read(c)
 		tx.checkRead(c, p, t)
+		if c == tx.loser && tx.written(c) == nil {
+			p = tx.inPlace.overtaken(c, p)
+		}
 		return w, p
 	}
 	if x.model != nil {

@@ -52,7 +52,7 @@ func underEachCheck(t *testing.T, program func(context.Context) error) (failures
 
 func TestWritesInPlaceAreFound(t *testing.T) {
 	for name, change := range map[string]func(*parcel){
-		"append":    func(p *parcel) { p.tags = append(p.tags, "c") },
+		"reslice":   func(p *parcel) { p.tags = append(p.tags[:1], "c") },
 		"index":     func(p *parcel) { p.tags[1] = "c" },
 		"sort":      func(p *parcel) { slices.Sort(p.tags) },
 		"map":       func(p *parcel) { p.weights[1] = 2 },

@@ -27,8 +27,12 @@ func (tx *Tx) readContended(c *core) {
 func (tx *Tx) restartIfLost(w seam.World, err error) bool {
 	tx.normal = running
 	commits := tx.end == finished && err == nil && len(tx.ws) > 0
-	mutated := tx.inPlace.end()
-	if !mutated && tx.end != aborted && (!commits || tx.loser == nil) {
+	lost := tx.end == aborted || commits && tx.loser != nil
+	var writes []write
+	if commits && !lost {
+		writes = tx.ws
+	}
+	if rerun := tx.inPlace.endIn(writes); !rerun && !lost {
 		return false
 	}
 	w.Aborted()

@@ -19,6 +19,8 @@ const (
 
 // Watch holds the hashes of what one attempt has read.
 type Watch struct {
+	History History // outlives Reset
+
 	exclusive bool
 	credit    map[reflect.Type]*int // nil without sampling
 	seed      maphash.Seed
@@ -27,7 +29,7 @@ type Watch struct {
 }
 
 // New returns a Watch that looks deeply at every value. exclusive says that nothing but the body
-// runs between Add and Changed.
+// runs between Add and Appended.
 func New(exclusive bool) *Watch { return &Watch{exclusive: exclusive, seed: maphash.MakeSeed()} }
 
 // NewSampling returns an exclusive Watch for all attempts of one simulation.
@@ -63,25 +65,26 @@ func (w *Watch) Add(source unsafe.Pointer, v reflect.Value) {
 	*credit -= w.walk(v, deepBudget, 0)
 }
 
-// Change is a write to a watched value.
-type Change struct {
-	Source   unsafe.Pointer // nil if nothing has changed
-	Appended bool           // the write went to the spare capacity of a slice
-}
-
-// Changed returns the change of the first value that has one. outputs are the values that the body
-// has set or returned. An exclusive Watch does not need them.
-func (w *Watch) Changed(outputs ...any) Change {
+// Written returns the source of the first value that has changed, or nil. Spare capacity does not count.
+func (w *Watch) Written() unsafe.Pointer {
 	for i := range w.regions {
-		r := &w.regions[i]
-		if r.sum(w.seed) == r.hash {
-			continue
-		}
-		if !r.spare || w.exclusive || w.grewInto(r.start, outputs) {
-			return Change{Source: r.source, Appended: r.spare}
+		if r := &w.regions[i]; !r.spare && r.sum(w.seed) != r.hash {
+			return r.source
 		}
 	}
-	return Change{}
+	return nil
+}
+
+// Appended returns the sources of the slices whose spare capacity the body has written to. outputs
+// are the values that it has set or returned. An exclusive Watch does not need them.
+func (w *Watch) Appended(outputs ...any) (sources []unsafe.Pointer) {
+	for i := range w.regions {
+		r := &w.regions[i]
+		if r.spare && r.sum(w.seed) != r.hash && (w.exclusive || w.grewInto(r.start, outputs)) {
+			sources = append(sources, r.source)
+		}
+	}
+	return sources
 }
 
 // grewInto reports whether the outputs include the memory at p, which the inputs did not. That

@@ -23,7 +23,7 @@ func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
 		w.Add(source, reflect.ValueOf(large))
 		regions += len(w.regions)
 		*large[100]++
-		if w.Changed().Source != nil {
+		if w.Written() != nil {
 			lastFound = i
 		}
 	}
@@ -33,7 +33,7 @@ func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
 	w.Reset()
 	w.Add(source, reflect.ValueOf(large[:50_000]))
 	large[50_000] = nil
-	require.True(t, w.Changed().Appended, "even a shallow look finds an append")
+	require.NotEmpty(t, w.Appended(), "even a shallow look finds an append")
 }
 
 func TestOwnerMayFillSpareCapacity(t *testing.T) {
@@ -41,8 +41,8 @@ func TestOwnerMayFillSpareCapacity(t *testing.T) {
 	w := New(false)
 	w.Add(unsafe.Pointer(&log), reflect.ValueOf(log))
 	longer := append(log, 1)
-	require.Zero(t, w.Changed(log))
-	require.True(t, w.Changed(longer).Appended)
+	require.Zero(t, w.Appended(log))
+	require.NotEmpty(t, w.Appended(longer))
 	w.Add(unsafe.Pointer(&longer), reflect.ValueOf(longer))
-	require.Zero(t, w.Changed(longer), "the body got the longer slice from another Var")
+	require.Zero(t, w.Appended(longer), "the body got the longer slice from another Var")
 }
