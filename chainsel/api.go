@@ -84,8 +84,9 @@ func (c *Chain[S]) Stats(tx *stm.Tx) Stats { return c.db.Stats(tx) }
 
 // Better reports whether a chain that ends in a is strictly better than one that ends in b, by Config.Order.
 //
-// Deprecated: Use [Chain.BetterChain]. A tip has no header, so Better cannot follow Config.CompareHeaders.
-func (c *Chain[S]) Better(a, b chain.Tip) bool { return c.db.Better(a, b) }
+// Deprecated: Use [Chain.BetterChain]. A tip has no header, so Better follows Config.CompareHeaders only
+// when a blockfetch.Client calls it.
+func (c *Chain[S]) Better(a, b chain.Tip) bool { return c.db.betterTip(a, b) }
 
 // Switches are the newest moves of the selection that took blocks off it, oldest first, at most LogMax: Event.Why says why the new chain was better. Not to be
 // written to.

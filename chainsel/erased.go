@@ -20,7 +20,7 @@ type erasedChain interface {
 	Has(tx *stm.Tx, hash chain.Hash) bool
 	Invalid(tx *stm.Tx, hash chain.Hash) error
 	Stats(tx *stm.Tx) Stats
-	Better(a, b chain.Tip) bool
+	betterTip(a, b chain.Tip) bool
 	BetterChain(a, b chain.Fragment) bool
 	CheckHeader(h *chain.Header) error
 	K() int
