@@ -140,7 +140,7 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 
 func (c *decider) refuseDecision(ctx context.Context, in inbox.Input, violation error) error {
 	if in.Refusal != nil {
-		c.report.Stats.Refused++
+		c.report.refused(violation)
 		return setVar(ctx, in.Refusal, violation)
 	}
 	c.report.blame(ctx, in.Peer, violation)

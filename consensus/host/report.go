@@ -3,6 +3,7 @@ package host
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -23,6 +24,7 @@ type reporter struct {
 	round  uint64 // for events; unlike Status.Round, it outlasts the end of an epoch
 
 	attendance attendance
+	merges     bool // Traits.Merges
 }
 
 func (r *reporter) beginEpoch(e Epoch, now time.Time) {
@@ -119,8 +121,18 @@ func (r *reporter) discarded(ctx context.Context, lost []*bodies.Body) {
 }
 
 func (r *reporter) blame(ctx context.Context, peer string, violation error) {
-	r.Stats.Refused++
+	r.refused(violation)
 	r.config.Blame(ctx, peer, violation)
+}
+
+// refused counts a violation. Merged decisions do not certify their outcome, so a replica may have the
+// wrong members, and then sees nothing but violations.
+func (r *reporter) refused(violation error) {
+	r.Stats.Refused++
+	if r.merges && r.disputed == "" && errors.Is(violation, ErrRefused) {
+		r.disputed = fmt.Sprintf("this replica refuses messages of its peers: if the network goes on, "+
+			"its application may have diverged and computed other members after height %d", r.log.Height())
+	}
 }
 
 // verify is Config.Verify, counted.

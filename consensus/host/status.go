@@ -41,7 +41,7 @@ type Status struct {
 	SparseVotes bool `json:"-"` // see Traits.SparseVotes
 
 	heard    map[consensus.ID]sighting // as of the last decision
-	disputed string                    // describes a proposal since the last decision that committed to another state
+	disputed string                    // describes a sign of divergence since the last decision
 }
 
 // MemberStatus is a member and what it has said in the current round.
