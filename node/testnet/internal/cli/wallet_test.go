@@ -5,10 +5,13 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -99,6 +102,16 @@ func (u *walletUser) shown(signed string) api.Transfer {
 	return u.app.Transfer(raw)
 }
 
+func (u *walletUser) startNode() {
+	var node sync.WaitGroup
+	u.Cleanup(node.Wait)
+	node.Go(func() { _, _ = u.run(u.Context(), "node --home DIR/net/node0") })
+	require.Eventually(u, func() bool {
+		_, err := u.run(u.Context(), "ready --node PORT")
+		return err == nil
+	}, time.Minute, 20*time.Millisecond)
+}
+
 const signOffline = "tx sign --home DIR/net --nonce 0 --from alice "
 
 func TestBooleanFlags(t *testing.T) {
@@ -130,13 +143,7 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	u.fails(signOffline+"--price 1250", "lots is missing")
 	u.fails(signOffline+"--app-version 2", "lacks that version")
 
-	var node sync.WaitGroup
-	t.Cleanup(node.Wait)
-	node.Go(func() { _, _ = u.run(t.Context(), "node --home DIR/net/node0") })
-	require.Eventually(t, func() bool {
-		_, err := u.run(t.Context(), "ready --node PORT")
-		return err == nil
-	}, time.Minute, 20*time.Millisecond)
+	u.startNode()
 	const failed = "failed (refused): closed"
 	var sent api.Tx
 	require.NoError(t, json.Unmarshal([]byte(u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait --json", failed)), &sent))
@@ -153,6 +160,29 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	batch := u.post("/txs", `{"txs": ["`+strings.Repeat(replay.Tx+`","`, 9)+replay.Tx+`"]}`)
 	require.Equal(t, 8, strings.Count(batch, `"failure":"refused"`))
 	require.Equal(t, 2, strings.Count(batch, `"receipt_missing":true`))
+}
+
+func TestSendPaysOnceBehindAProxyThatRepeats(t *testing.T) {
+	u := newWalletUser(t)
+	strict := exchange()
+	strict.Rules = 1
+	install(u, strict)
+	u.startNode()
+	node := api.Proxy(func(context.Context) string { return fmt.Sprint("127.0.0.1:", u.port) })
+	for _, second := range []int{http.StatusPreconditionFailed, http.StatusBadRequest, http.StatusBadGateway} {
+		var posts atomic.Int32
+		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if r.URL.Path != "/tx" || posts.Add(1) > 1 {
+				node.ServeHTTP(w, r)
+				return
+			}
+			node.ServeHTTP(httptest.NewRecorder(), r)
+			w.WriteHeader(second)
+		}))
+		t.Cleanup(proxy.Close)
+		t.Log(u.ok("tx send --home DIR/net --from alice --node " + proxy.URL))
+		require.EqualValues(t, 1, posts.Load(), "after status %d", second)
+	}
 }
 
 func TestScenarioReportsAFailedReceipt(t *testing.T) {

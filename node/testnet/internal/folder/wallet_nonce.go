@@ -1,6 +1,7 @@
 package folder
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,12 +11,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/mempool"
 )
 
 // Equal payments that draw the same nonce are one transfer and pay once. A node tells its own
@@ -46,6 +49,7 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 		return nil, err
 	}
 	p := payer{node: n, draft: d, historyFile: filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix)}
+	p.draft.request.Salt = max(env.Rand(ctx).Uint32(), 1)
 	var history []sentTransfer
 	if text, err := os.ReadFile(p.historyFile); err == nil {
 		_ = json.Unmarshal(text, &history) // without a history, the node's check remains
@@ -88,7 +92,8 @@ type payer struct {
 	historyFile string
 }
 
-// submit signs again only after the node has definitely not taken an attempt, so it never pays twice.
+// submit signs again only if the node has another transaction with the nonce. Unless the ledger takes a
+// salt, a request that a proxy has repeated looks like that too.
 func (p payer) submit(ctx context.Context) (t signed, _ error) {
 	var refusal error
 	for waits := 0; ; waits++ {
@@ -105,6 +110,16 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 		}
 		var answer *api.StatusError
 		switch err = p.attempt(ctx, t, waits < nonceWaits); {
+		case err == nil:
+			return t, nil
+		case !errors.Is(err, errNodeBehind) && p.isSalted(t):
+			if errors.Is(err, api.ErrDuplicate) || p.hasArrived(ctx, t) {
+				return t, nil
+			}
+			if !lostNonce(err) || waits == nonceWaits {
+				return t, fmt.Errorf("transaction %v: %w", t.id(), err)
+			}
+			refusal = err
 		case waits == nonceWaits:
 			return t, err
 		case errors.As(err, &answer) && answer.Status == http.StatusBadRequest:
@@ -117,6 +132,26 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 			return t, err
 		}
 	}
+}
+
+// isSalted reports whether no other wallet can have made the same transaction.
+func (p payer) isSalted(t signed) bool {
+	plain := p.draft
+	plain.request.Salt = 0
+	first, err := plain.Sign(t.nonce)
+	second, _ := plain.Sign(t.nonce) // a ledger that differs each time may not know of salts
+	return err == nil && bytes.Equal(first, second) && !bytes.Equal(first, t.raw)
+}
+
+func (p payer) hasArrived(ctx context.Context, t signed) bool {
+	known, err := p.node.Tx(ctx, t.id())
+	return err == nil && (known.Stage == api.Queued || known.Stage == api.Pending || known.Stage == api.Included)
+}
+
+// lostNonce reports whether a refusal says that another transaction has the nonce.
+func lostNonce(refusal error) bool {
+	text := refusal.Error()
+	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent")
 }
 
 var errNodeBehind = errors.New("the node has not seen an earlier transfer of this account")
