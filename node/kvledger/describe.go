@@ -11,6 +11,10 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
+// textPerByteMax bounds the flags' text for each byte of a transaction. An empty struct can take one byte and
+// show all its fields, so a sender could otherwise make a block that no indexer can read.
+const textPerByteMax = 16
+
 // describe shows a transaction by the types of the version that it was signed for. Its own keys have an
 // underscore, which no flag can have.
 func (r *rules) describe(raw []byte) (spec.Description, error) {
@@ -43,14 +47,22 @@ func (r *rules) describe(raw []byte) (spec.Description, error) {
 	if r.of(x.version).level == 0 {
 		_ = levelMax.unmarshal(x.args, args.Addr().Interface()) // only to show times in UTC on every node
 	}
+	incomplete := hasFieldWithoutFlag(a.args)
+	room := textPerByteMax * len(raw)
 	for field, value := range flagsOf(args) {
-		d.Args[field.Name] = formatText(value)
+		text := formatText(value)
+		if len(text) > room && field.Kind == spec.Text && r.of(x.version).level > 0 {
+			incomplete = true
+			continue
+		}
+		room -= len(text)
+		d.Args[field.Name] = text
 		d.Fields = append(d.Fields, field)
 	}
 	if x.version == r.version {
 		d.Fields = nil
 	}
-	if hasFieldWithoutFlag(a.args) {
+	if incomplete {
 		d.Args["tx_args"], err = fxamacker.Diagnose(x.args)
 	}
 	return d, err

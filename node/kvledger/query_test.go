@@ -101,6 +101,20 @@ func TestWalletFollowsFromTheType(t *testing.T) {
 	require.EqualError(t, err, "count is 256, limit is 255")
 }
 
+func TestSenderCannotInflateADescription(t *testing.T) {
+	type leg struct {
+		Beneficiary, Reference, Currency, Instructions string `cbor:",omitempty"`
+	}
+	type batch struct{ Legs []leg }
+	app := kvledger.App[batch]{Name: "batches", Rules: 1, Execute: func(*kvledger.Context, batch) error { return nil }}
+	for legs, shownAs := range map[int]string{3: "legs", 1000: "tx_args"} {
+		raw := must(app.SignFor(0, kvledger.Envelope{Key: key(1)}, batch{make([]leg, legs)}))
+		args := must(app.Spec().Wallet.Describe(raw)).Args
+		require.LessOrEqual(t, len(args["legs"])+len(args["tx_args"]), 16*len(raw))
+		require.NotEmpty(t, args[shownAs])
+	}
+}
+
 func TestQueryOfAnEarlierValueType(t *testing.T) {
 	const next kvledger.Table[int, struct{ Square, Cube int }] = "squares"
 	value, _, err := bank(nil).Spec(next, squares).Query(squaresChain(t).State(), "squares/4")

@@ -17,6 +17,7 @@ import (
 
 const (
 	answerBytesMax = 16 << 20
+	blocksBytesMax = 64 << 20         // the JSON of one block can be many times its size
 	headerMax      = 15 * time.Second // until an answer begins; a context may be shorter
 	idleConnsMax   = 64
 )
@@ -110,12 +111,16 @@ func (c *Client) do(ctx context.Context, method, path string, body []byte, into 
 // decode reads an answer and closes it.
 func (c *Client) decode(res *http.Response, path string, into any) error {
 	defer res.Body.Close()
-	raw, err := io.ReadAll(io.LimitReader(res.Body, answerBytesMax+1))
+	limit := answerBytesMax
+	if strings.HasPrefix(path, "/chain?") || strings.HasPrefix(path, "/block/") {
+		limit = blocksBytesMax
+	}
+	raw, err := io.ReadAll(io.LimitReader(res.Body, int64(limit)+1))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%s: %w", c.base, err)
-	case len(raw) > answerBytesMax:
-		return fmt.Errorf("%s: an answer of more than %d bytes", c.base, answerBytesMax)
+	case len(raw) > limit:
+		return fmt.Errorf("%s: an answer of more than %d bytes", c.base, limit)
 	case res.StatusCode != http.StatusOK && res.StatusCode != http.StatusAccepted:
 		return reason(res.StatusCode, raw)
 	}

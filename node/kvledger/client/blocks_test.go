@@ -145,3 +145,15 @@ func TestBlocksMustBeLinkedAndHaveReceipts(t *testing.T) {
 		require.ErrorContains(t, err, want)
 	}
 }
+
+func TestBlockWhoseJSONIsLarge(t *testing.T) {
+	c := (&site{T: t}).client(func(w http.ResponseWriter, r *http.Request, _ http.Handler) {
+		if r.URL.Path == "/chain" {
+			fmt.Fprint(w, strings.Repeat(" ", 17<<20))
+		}
+		fmt.Fprint(w, `{"version": 0, "final": 9, "blocks": [{"height": 1}]}`)
+	})
+	c.RetryFor = 1
+	_, err := firstBlock(t.Context(), c, 1)
+	require.NoError(t, err)
+}
