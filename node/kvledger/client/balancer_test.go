@@ -55,7 +55,7 @@ func TestNonceOfALaggingNode(t *testing.T) {
 			laggard := s.laggard()
 			var misled atomic.Int32
 			balancer := func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-				if (strings.HasPrefix(r.URL.Path, "/account/") || r.Method == http.MethodPost) && misled.Add(-1) >= 0 {
+				if (strings.HasPrefix(r.URL.Path, "/account/") || r.URL.Path == "/tx") && misled.Add(-1) >= 0 {
 					node = laggard
 				}
 				node.ServeHTTP(w, r)
@@ -91,6 +91,32 @@ func TestBalancerRepeatsTheFirstAttempt(t *testing.T) {
 		repeat(w, r, node)
 	}), one("bob"))
 	require.EqualValues(t, 1, s.total("bob"))
+}
+
+func TestBalancerFailsOverToANodeThatRefuses(t *testing.T) {
+	for name, dryRun := range map[string]int{"dry run": 0, "none": http.StatusNotFound, "busy": http.StatusServiceUnavailable} {
+		t.Run(name, func(t *testing.T) {
+			s := serve(t, giftApp(), "tendermint", home.Tuning{})
+			laggard := s.laggard()
+			var lagging atomic.Int32 // requests that still go to the second node
+			failOver := onFirstPost(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+				node.ServeHTTP(httptest.NewRecorder(), r)
+				lagging.Store(2)
+				http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+			})
+			s.pay(s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+				switch {
+				case r.URL.Path == "/simulate" && dryRun != 0:
+					w.WriteHeader(dryRun)
+				case lagging.Add(-1) >= 0:
+					laggard.ServeHTTP(w, r)
+				default:
+					failOver(w, r, node)
+				}
+			}), one("bob"))
+			require.EqualValues(t, 1, s.total("bob"))
+		})
+	}
 }
 
 func TestWalletsWithOneKeyBehindABalancer(t *testing.T) {

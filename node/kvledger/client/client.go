@@ -17,6 +17,7 @@ import (
 const (
 	retryDefault = 30 * time.Second
 	requestMax   = 20 * time.Second
+	rehearsalMax = 5 * time.Second
 	pauseMin     = 20 * time.Millisecond
 	pauseMax     = time.Second
 )

@@ -175,7 +175,7 @@ func (s *site) client(f fault) *client.Client {
 func onFirstPost(f fault) fault {
 	var done atomic.Bool
 	return func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if r.Method == http.MethodPost && !done.Swap(true) {
+		if r.URL.Path == "/tx" && !done.Swap(true) {
 			f(w, r, node)
 			return
 		}
@@ -187,12 +187,18 @@ func onFirstPost(f fault) fault {
 func (s *site) interrupted(delivered bool) (context.Context, *client.Client) {
 	ctx, cancel := context.WithCancel(s.Context())
 	s.Cleanup(cancel)
-	return ctx, s.client(onFirstPost(func(_ http.ResponseWriter, r *http.Request, node http.Handler) {
+	interrupt := onFirstPost(func(_ http.ResponseWriter, r *http.Request, node http.Handler) {
 		if delivered {
 			node.ServeHTTP(httptest.NewRecorder(), r)
 		}
 		cancel()
-	}))
+	})
+	return ctx, s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Path == "/simulate" { // so that an expired payment gets as far
+			node = http.NotFoundHandler()
+		}
+		interrupt(w, r, node)
+	})
 }
 
 // crash leaves a payment unfinished in a journal.

@@ -7,13 +7,11 @@ import (
 	"fmt"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/kvledger"
 )
 
@@ -93,11 +91,28 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 	if err != nil {
 		return permanent{err}
 	}
+	if err := p.rehearse(ctx, raw); err != nil {
+		return err
+	}
 	p.client.payments.hold(p, r.Nonce)
 	if err := p.entry.claim(ctx, r, chain.HashOf(raw)); err != nil {
 		return err
 	}
 	return p.sendFirst(ctx, raw)
+}
+
+// rehearse returns the refusal of a dry run. No later refusal can end a payment: once its signature has
+// left, a proxy may have given it to another node too. Without a dry run the payment goes on.
+func (p *payment) rehearse(ctx context.Context, raw []byte) error {
+	ctx, cancel := env.WithTimeout(ctx, rehearsalMax)
+	defer cancel()
+	_, err := p.client.node.Simulate(ctx, withoutSignature(raw))
+	tooLarge := hasStatus(err, http.StatusRequestEntityTooLarge)
+	invalid := hasStatus(err, http.StatusBadRequest) && !strings.HasPrefix(err.Error(), kvledger.ErrVersion.Error())
+	if tooLarge || invalid {
+		return permanent{fmt.Errorf("%w: %w", ErrRefused, err)}
+	}
+	return nil
 }
 
 func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
@@ -109,19 +124,14 @@ func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
 	case errors.Is(err, api.ErrDuplicate) && p.entry.owns(id):
 		return permanent{ErrDuplicate}
 	case hasStatus(err, http.StatusBadRequest):
-		return p.withdraw(ctx, id, err)
+		return p.checkDuplicate(ctx, id, err)
 	default:
 		return err
 	}
 }
 
-// withdraw answers the refusal of a first attempt. If the nonce may be in use, the payment keeps it until
-// a final block shows by whom, since a proxy may have given the transaction to another node before.
-func (p *payment) withdraw(ctx context.Context, id chain.Hash, refusal error) error {
-	account, err := p.account(ctx)
-	if err != nil {
-		return err
-	}
+// checkDuplicate returns the refusal of a first attempt, or ErrDuplicate if the node holds that transaction.
+func (p *payment) checkDuplicate(ctx context.Context, id chain.Hash, refusal error) error {
 	t, err := p.client.node.Tx(ctx, id)
 	if err != nil {
 		return err
@@ -129,19 +139,7 @@ func (p *payment) withdraw(ctx context.Context, id chain.Hash, refusal error) er
 	if (isLive(t) || t.Retrying) && p.entry.owns(id) {
 		return permanent{ErrDuplicate}
 	}
-	if account.Next > p.entry.record.Nonce || mayAnswerReplay(refusal) {
-		return refusal
-	}
-	if err := p.giveUpNonce(ctx); err != nil {
-		return err
-	}
-	return permanent{fmt.Errorf("%w: %w", ErrRefused, refusal)}
-}
-
-// mayAnswerReplay reports whether a node would also refuse like this if the transaction's nonce were in use.
-func mayAnswerReplay(refusal error) bool {
-	causes := []string{string(api.Included) + ": ", kvledger.ErrNonce.Error(), kvledger.ErrVersion.Error(), mempool.ErrUnderpriced.Error()}
-	return slices.ContainsFunc(causes, func(cause string) bool { return strings.HasPrefix(refusal.Error(), cause) })
+	return refusal
 }
 
 // giveUpNonce must be called only if none of the payment's transactions can run.

@@ -132,6 +132,13 @@ func (c *Client) sendOnce(ctx context.Context, journal store.Store, name string,
 	return p.run(ctx, digest)
 }
 
+// withoutSignature returns a copy of a transaction that no block can take.
+func withoutSignature(raw []byte) []byte {
+	unsigned := make([]byte, len(raw))
+	copy(unsigned, raw[:len(raw)-sign.SignatureBytes])
+	return unsigned
+}
+
 func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ error) {
 	if _, err := o.digest(); err != nil {
 		return none, err
@@ -148,8 +155,7 @@ func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ erro
 	if err != nil {
 		return none, err
 	}
-	clear(raw[len(raw)-sign.SignatureBytes:])
-	run, err := c.node.Simulate(ctx, raw)
+	run, err := c.node.Simulate(ctx, withoutSignature(raw))
 	if hasStatus(err, http.StatusBadRequest) {
 		err = fmt.Errorf("%w: %w", ErrRefused, err)
 	}

@@ -29,12 +29,14 @@ func one(to string) gift { return gift{To: to, Amount: 1} }
 func TestSimulateAgreesWithSend(t *testing.T) {
 	s := serve(t, giftApp(), "tendermint", home.Tuning{})
 	ctx := t.Context()
-	c := s.client(onFirstPost(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		raw := must(io.ReadAll(r.Body))
-		assert.True(t, bytes.HasSuffix(raw, make([]byte, 64)), "the node could submit a dry run")
-		r.Body = io.NopCloser(bytes.NewReader(raw))
+	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if r.URL.Path == "/simulate" {
+			raw := must(io.ReadAll(r.Body))
+			assert.True(t, bytes.HasSuffix(raw, make([]byte, 64)), "the node could submit a dry run")
+			r.Body = io.NopCloser(bytes.NewReader(raw))
+		}
 		node.ServeHTTP(w, r)
-	}))
+	})
 	large := gift{To: "../a\x00?", Amount: 1e16 + 1}
 	run := must(client.Simulate(ctx, c, s.app, from(1), large))
 	require.Equal(t, 11, run.Space)
@@ -78,7 +80,7 @@ func TestConcurrentEqualPaymentsSurviveLossAndRestart(t *testing.T) {
 			var posts atomic.Int32
 			halfway := make(chan struct{})
 			c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-				if r.Method != http.MethodPost {
+				if r.URL.Path != "/tx" {
 					node.ServeHTTP(w, r)
 					return
 				}
@@ -234,7 +236,7 @@ func TestNothingIsSentWithoutANodeOrAJournal(t *testing.T) {
 	s := serve(t, giftApp(), "tendermint", home.Tuning{})
 	journal := store.NewMemory()
 	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		assert.Equal(t, http.MethodGet, r.Method)
+		assert.NotEqual(t, "/tx", r.URL.Path)
 		assert.NoError(t, journal.Close())
 		node.ServeHTTP(w, r)
 	})

@@ -14,7 +14,7 @@ const argsOf = (n) => Object.fromEntries(schema.types[action.type].fields.map(({
 // A transaction that fails has run too.
 const send = (client, terms, n = 1) => client.send(key, action.name, argsOf(n), terms).catch((error) => error.outcome ?? Promise.reject(error));
 const account = async () => (await fetch(`${url}/account/${key.address}`)).json();
-const onPost = (post) => through((url, options) => options.body ? post(() => fetch(url, options)) : fetch(url, options));
+const onPost = (post) => through((url, options) => url.endsWith("/tx") ? post(() => fetch(url, options)) : fetch(url, options));
 
 function newJournal() {
   const items = new Map();
@@ -32,8 +32,10 @@ function runs(count, name, body) {
 /** Gives up at the first attempt, which reaches the node or not. */
 async function interrupt(delivered, terms) {
   const controller = new AbortController();
-  const faulty = await onPost(async (post) => {
-    if (delivered) await post();
+  const faulty = await through(async (url, options) => {
+    if (url.endsWith("/simulate")) throw new Error("lost"); // An expired payment then gets as far.
+    if (!url.endsWith("/tx")) return fetch(url, options);
+    if (delivered) await fetch(url, options);
     controller.abort();
     throw new Error("lost");
   });
@@ -87,6 +89,20 @@ runs(1, "a proxy repeats the request", async () => {
 
 runs(1, "a proxy repeats the request at a node that refuses it", async () => {
   await send(await onPost((post) => post().then(() => Response.json({ error: "cannot pay the fee" }, { status: 400 }))));
+});
+
+runs(1, "a balancer fails over to a node that lags and refuses", async () => {
+  const stale = await account();
+  await send(await through(async (url, options) => {
+    if (url.includes("/account/")) return Response.json(stale);
+    const response = await fetch(url, options);
+    return url.endsWith("/tx") ? Response.json({ error: "insufficient funds" }, { status: 400 }) : response;
+  }));
+});
+
+runs(0, "a key that signs wrongly is refused", async () => {
+  const broken = { address: key.address, sign: async () => new Uint8Array(64) };
+  await assert.rejects(client.send(broken, action.name, argsOf(1)), { code: "refused" });
 });
 
 runs(2, "a node that lags gives a spent nonce after a restart", async () => {

@@ -43,7 +43,7 @@ test("the content of an invalid vector is refused, or signed in a valid form", a
 
 test("the refusal of an invalid vector ends a payment", async () => {
   for (const { error } of vectors.invalid) {
-    const fetch = async (path) => path === "/tx" ? Response.json({ error }, { status: 400 }) : Response.json(path === "/ledger" ? schema : {});
+    const fetch = async (path, { body }) => body ? Response.json({ error }, { status: 400 }) : Response.json(path === "/ledger" ? schema : {});
     const client = await connect("", { fetch });
     await assert.rejects(client.send(key, "pay", { To: key.address, Amount: 1 }), { code: "refused", message: error });
   }

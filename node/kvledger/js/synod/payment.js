@@ -3,6 +3,7 @@
 /** @import { Args, Journal, Key, Outcome, Schema, SendOptions } from "./types.js" */
 /** @import { Connection } from "./connection.js" */
 import { checkedBytes, sha256, toHex, utf8 } from "./bytes.js";
+import { cborString } from "./cbor.js";
 import { need, SynodError } from "./errors.js";
 import { checkedInteger } from "./integers.js";
 import { Nonces } from "./journal.js";
@@ -11,6 +12,8 @@ import { randomExpiry, signTransaction, txContent } from "./transaction.js";
 
 /** A payment looks for a missing earlier nonce once in this many polls. */
 const pollsPerGapCheck = 8;
+/** It waits so many milliseconds for a dry run. */
+const rehearsalMax = 5000;
 
 /**
  * Hashes arguments without a schema, so that a payment is recognised after an upgrade.
@@ -106,13 +109,14 @@ export class Payment {
     this.mayRun = false;
   }
 
-  /** Takes a nonce and makes the first attempt, the only one whose refusal proves anything. */
+  /** Takes a nonce and makes the first attempt. */
   async begin() {
     const schema = await this.node.schema(this.signal);
     const account = await this.node.get(`/account/${this.sender}`, this.signal);
     this.entry.nonce = Math.max(account.next_nonce ?? 0, await this.nonces.floor());
     this.entry.searchFrom = (account.final ?? 0) + 1;
     this.entry.randomExpiry = randomExpiry(schema, this.terms);
+    await this.rehearse(schema);
     while (!await this.sign(schema)) this.entry.nonce++;
     const unique = this.entry.randomExpiry !== 0;
     const error = await this.post(this.entry.tx, unique ? {} : { "If-None-Match": "*" });
@@ -121,11 +125,26 @@ export class Payment {
       if (!unique) throw new Error("a proxy or another wallet has sent the same bytes, which run once");
       return;
     }
-    // These refusals can also answer a request that a proxy has repeated.
-    if (/^(kvledger: wrong|mempool: replacement)/.test(error.message)) return;
-    if (error.status === 400 && await this.nextNonce() > this.entry.nonce) return;
-    if (error.status === 400 || error.status === 413) await this.close();
-    if (error.code === "refused") throw error;
+    if (error.message.startsWith("kvledger: sign: invalid signature")) {
+      await this.close(); // No node takes it.
+      throw error;
+    }
+    if (error.code === "refused" && error.status !== 400) throw error;
+  }
+
+  /**
+   * Throws the refusal of a dry run. Once a valid signature has left, no refusal ends a payment, since a
+   * proxy may have given it to another node too. Without a dry run the payment goes on.
+   * @param {Schema} schema
+   */
+  async rehearse(schema) {
+    const terms = { ...this.terms, nonce: this.entry.nonce, expires: this.entry.randomExpiry || this.terms.expires };
+    const unsigned = txContent(schema, this.sender, this.action, this.args, terms) + cborString("");
+    await this.node.request("/simulate", AbortSignal.timeout(rehearsalMax), unsigned).catch((error) => {
+      const invalid = error.status === 400 && !error.message.startsWith("kvledger: wrong application version");
+      if (invalid || error.status === 413) throw error;
+    });
+    this.signal.throwIfAborted();
   }
 
   /** @returns {Promise<number>} */

@@ -37,8 +37,14 @@ export class Payment {
     complete(): Promise<Outcome>;
     /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
     close(outcome?: Outcome): Promise<void>;
-    /** Takes a nonce and makes the first attempt, the only one whose refusal proves anything. */
+    /** Takes a nonce and makes the first attempt. */
     begin(): Promise<void>;
+    /**
+     * Throws the refusal of a dry run. Once a valid signature has left, no refusal ends a payment, since a
+     * proxy may have given it to another node too. Without a dry run the payment goes on.
+     * @param {Schema} schema
+     */
+    rehearse(schema: Schema): Promise<void>;
     /** @returns {Promise<number>} */
     nextNonce(): Promise<number>;
     /** Sends an earlier payment again if the node lacks it. Its caller may have given up, and this one cannot run before it. */
