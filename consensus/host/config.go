@@ -95,7 +95,8 @@ type Config struct {
 	Log LogConfig
 
 	// These are optional and must not block. An offender can pad its facts, so after evidence of about
-	// 2 KiB or more, Evidence is called again for any that fits a lower power of two.
+	// 2 KiB or more, Evidence is called again for any that fits a lower power of two. After evidence of
+	// a height far from the tip, it is called again for a current one.
 	Blame    func(ctx context.Context, peer string, violation error)
 	Evidence func(ctx context.Context, e Evidence) // once per offender, epoch and start
 	Events   trace.Tracer[Event]

@@ -42,6 +42,19 @@ func TestLongEvidenceHidesNoShortEvidence(t *testing.T) {
 	require.Len(t, envelope.Evidence, 1)
 }
 
+func TestRemoteEvidenceHidesNoCurrentEvidence(t *testing.T) {
+	p, _ := paddedVotes(t)
+	p.family.kinds[0] = Facts("vote", Admission[uint64, string]{View: func(height uint64) View { return View{Height: height} }}).erased()
+	offend := func(height uint64) bool {
+		return p.reportOffence(t.Context(), p.epoch.Members.At(0).ID, [2]wire.Fact{{Slot: height, Value: "a"}, {Slot: height, Value: "b"}})
+	}
+	require.True(t, offend(1000))
+	require.False(t, offend(999), "the reports are bounded")
+	require.True(t, offend(1))
+	require.False(t, offend(2))
+	require.False(t, offend(1000))
+}
+
 func TestPayloadDisplacesOnlyLongEvidence(t *testing.T) {
 	pool, offend := paddedVotes(t)
 	offend(0, 1, 64<<10)
