@@ -58,7 +58,18 @@ func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]b
 		return nil, err
 	}
 	defer func() { _ = asker.Close() }() // Ask reports failures
-	return asker.Ask(q)
+	if !q.paged() {
+		return asker.Ask(q)
+	}
+	var answer []byte
+	for q.Chunk = range blockPagesMax {
+		page, err := asker.Ask(q)
+		answer = append(answer, page...)
+		if err != nil || len(page) != blockPageBytes {
+			return answer, err
+		}
+	}
+	return nil, fmt.Errorf("abci: a block fills all %d pages of %d bytes", blockPagesMax, blockPageBytes)
 }
 
 func (s *syncer) needed() int64 { return s.witnessPower(s.trusted) }

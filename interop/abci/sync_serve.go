@@ -22,6 +22,10 @@ const (
 	syncBytesMax  = 16<<20 - 1 // CometBFT allows chunks of 16 MB
 	epochPageSize = 1 << 14    // validators in one answer
 
+	// An answer with a block comes in pages. The blocks of earlier releases fill none.
+	blockPageBytes = syncBytesMax - 16
+	blockPagesMax  = 2
+
 	// hashedPerSecond paces the bytes that are loaded for an answer of one hash.
 	hashedPerSecond = 32 << 20
 )
@@ -46,6 +50,14 @@ type syncRequest struct {
 
 func (q syncRequest) callsApp() bool {
 	return q.Kind == askOffers || q.Kind == askChunk || q.Kind == askChunkHash
+}
+
+// paged reports whether the answer has a block, and Chunk is the number of a page.
+func (q syncRequest) paged() bool { return q.Kind == askDecision || q.Kind == askStateProof }
+
+func (q syncRequest) pageOf(answer []byte) []byte {
+	rest := answer[min(uint64(q.Chunk)*blockPageBytes, uint64(len(answer))):]
+	return rest[:min(len(rest), blockPageBytes)]
 }
 
 // offers lists a peer's snapshots. The signature is of its network identity, so all of the peer's
@@ -100,7 +112,8 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	case askOffers:
 		return n.listOffers(n.state.Load(ctx))
 	case askDecision:
-		return n.replica.Load(ctx).Decision(ctx, q.Number)
+		decision, err := n.replica.Load(ctx).Decision(ctx, q.Number)
+		return q.pageOf(decision), err
 	case askRetained:
 		return n.listRetained(ctx)
 	case askEpochs:
@@ -108,7 +121,7 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	case askEpochChanges:
 		return n.blocks.listEpochChanges(q.Number)
 	case askStateProof:
-		return n.proveState(int64(q.Number)), nil
+		return q.pageOf(n.proveState(int64(q.Number))), nil
 	case askChunk:
 		return n.loadChunk(q)
 	case askChunkHash:
