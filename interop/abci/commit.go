@@ -148,15 +148,20 @@ func (vs validators) powerOf(signatures [][]byte) (power int64) {
 // nilHoldTimeouts is long enough for the next proposer to take over.
 const nilHoldTimeouts = 8
 
-// checkNilVotes holds back a block whose commit rests on so few precommits for nil that all may be
-// faulty. Its proposer could otherwise leave light clients without a header.
-func (a *adapter) checkNilVotes(ctx context.Context, s state, b block) error {
-	_, signatures := b.lastSignatures(s)
+// withholdsHeader reports whether a commit rests on so few precommits for nil that all may be faulty.
+func (n *Node) withholdsHeader(s state, signatures [][]byte) bool {
 	forHeader := s.Last.powerOf(s.lastID().withoutNil(signatures))
 	forNil := s.Last.powerOf(signatures) - forHeader
-	if forNil == 0 || forHeader >= a.quorum(s.Last) || s.Last.total()-forNil < a.quorum(s.Last) {
+	quorum := n.quorum(s.Last)
+	return forNil > 0 && forHeader < quorum && s.Last.total()-forNil >= quorum
+}
+
+// checkNilVotes holds back a block that would leave light clients without a header. All such blocks of a
+// height share one wait, because no better commit may exist.
+func (a *adapter) checkNilVotes(ctx context.Context, s state, b block) error {
+	if _, signatures := b.lastSignatures(s); !a.withholdsHeader(s, signatures) {
 		return nil
 	}
-	return a.holdBack(ctx, proposalID{b.Height, string(b.hash[:])}, nilHoldTimeouts*min(a.config.Timeout, time.Hour),
-		fmt.Errorf("abci: in the proposal of %v, header %d is signed by power %d, want %d", b.Proposer, s.Height, forHeader, a.quorum(s.Last)))
+	return a.holdBack(ctx, proposalID{height: b.Height}, nilHoldTimeouts*min(a.config.Timeout, time.Hour),
+		fmt.Errorf("abci: in the proposal of %v, header %d is signed by less than power %d", b.Proposer, s.Height, a.quorum(s.Last)))
 }

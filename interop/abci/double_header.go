@@ -69,6 +69,10 @@ func (n *Node) verifyDoubleHeader(s state, d doubleHeader) error {
 	if bytes.Equal(first.BlockID.Hash, second.BlockID.Hash) {
 		return fmt.Errorf("%w: both precommits are for one header", errFalseEvidence)
 	}
+	// A chain that halts for an export has decided one more block, perhaps with the same ID and keys.
+	if exported := n.genesis.state.Height; exported > 0 && d.Height == exported+1 {
+		return fmt.Errorf("%w: the exported chain may have had a block %d too", errStaleEvidence, d.Height)
+	}
 	era, err := host.StoredEra(n.config.Store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
@@ -112,7 +116,7 @@ func (bs blockStore) chargeAt(s state, key sign.PublicKey, height int64) (charge
 	c := charge{Key: key, Decision: after - 1}
 	b, err := load[datedBlock](bs, keyOf(dateKeys, c.Decision))
 	if errors.Is(err, store.ErrNotFound) || err == nil && b.Date.Height != height {
-		return c, fmt.Errorf("%w: block %d has expired, or is older than this node's history", errStaleEvidence, height)
+		return c, errDateLost
 	} else if err != nil {
 		return c, err
 	}

@@ -10,13 +10,22 @@ import (
 
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
 )
+
+// doubleHeaderKeys has the accusations, by height and offender.
+const doubleHeaderKeys = "abci/double-header/"
+
+func (d doubleHeader) storeKey() []byte {
+	return append(keyOf(doubleHeaderKeys, d.Height), d.Key[:]...)
+}
 
 // accusations has the verified doubleHeader of each offender that waits for a block. It is immutable.
 type accusations map[sign.PublicKey]doubleHeader
@@ -31,25 +40,49 @@ func (n *Node) accuse(ctx context.Context, d doubleHeader) error {
 	if _, err := n.dateDoubleHeader(s, d); err != nil && !underway {
 		return err
 	}
-	return stm.Do(ctx, func(tx *stm.Tx) error {
+	replaced, err := stm.Atomically(ctx, func(tx *stm.Tx) (*doubleHeader, error) {
 		all := n.accused.Get(tx)
 		old, known := all[d.Key]
 		switch {
 		case known && (underway || d.Height <= old.Height): // an offender must not postpone its conviction
-			return nil
+			return nil, nil
 		case !known && len(all) >= consensus.MembersMax:
-			return fmt.Errorf("evidence against %d validators is waiting, which is the limit", len(all))
+			return nil, fmt.Errorf("evidence against %d validators is waiting, which is the limit", len(all))
 		}
 		next := accusations{}
 		maps.Copy(next, all)
 		next[d.Key] = d
 		n.accused.Set(tx, next)
-		return nil
+		return &old, nil
 	})
+	if replaced == nil {
+		return err
+	}
+	w := n.blocks.writer()
+	w.batch.Delete(replaced.storeKey())
+	w.batch.Put(d.storeKey(), encode(d))
+	return w.flush(env.WithoutCancel(ctx), store.Written)
+}
+
+// loadAccusations reads the evidence that was waiting when the node stopped.
+func (n *Node) loadAccusations(ctx context.Context) error {
+	all := accusations{}
+	for e, err := range n.blocks.Scan([]byte(doubleHeaderKeys), keyOf(doubleHeaderKeys, ^uint64(0))) {
+		var d doubleHeader
+		if err == nil {
+			err = chain.Unmarshal(e.Value, &d)
+		}
+		if err != nil {
+			return fmt.Errorf("abci: reading evidence: %w", err)
+		}
+		all[d.Key] = d
+	}
+	n.accused.Store(ctx, all)
+	return n.dropAccusations(ctx)
 }
 
 // dropAccusations forgets the evidence that has been decided or has expired.
-func (n *Node) dropAccusations(ctx context.Context) {
+func (n *Node) dropAccusations(ctx context.Context) error {
 	s := n.state.Load(ctx)
 	accused := n.accused.Load(ctx)
 	for _, key := range keysInOrder(accused) {
@@ -66,7 +99,13 @@ func (n *Node) dropAccusations(ctx context.Context) {
 			n.accused.Set(tx, all)
 			return nil
 		})
+		w := n.blocks.writer()
+		w.batch.Delete(d.storeKey())
+		if err := w.flush(env.WithoutCancel(ctx), store.Queued); err != nil {
+			return err
+		}
 	}
+	return nil
 }
 
 // signedPrecommit returns nil unless the vote has a signature for a header.

@@ -130,7 +130,7 @@ func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
 	require.NoError(t, propose(func(*doubleVote) {}))
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Second = v.First }), errFalseEvidence)
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Offence.Height++ }), errFalseEvidence)
-	require.ErrorAs(t, propose(func(v *doubleVote) { v.Charge.Decision++ }), new(*host.Later))
+	require.ErrorIs(t, propose(func(v *doubleVote) { v.Charge.Decision++ }), errFalseEvidence)
 	require.ErrorAs(t, n.checkEra(s, block{Extra: &blockExtra{Era: 1}}), new(*host.Later))
 }
 

@@ -32,6 +32,11 @@ type charge struct {
 	Epoch, Decision uint64
 }
 
+// ordersWith reports whether two charges are against one key, and it is known which is the later.
+func (c charge) ordersWith(other charge) bool {
+	return c.Key == other.Key && (c.Epoch != other.Epoch || (c.Decision == 0) == (other.Decision == 0))
+}
+
 // doubleVote is two conflicting messages of consensus, and what the application is told of them.
 type doubleVote struct {
 	_             struct{} `cbor:",toarray"`
@@ -51,7 +56,7 @@ func (b block) doubleVotes() []doubleVote {
 // convicted reports whether the application knows of this offence, or of a later one by the same key.
 func (s state) convicted(c charge) bool {
 	return slices.ContainsFunc(s.Extra.Convictions, func(old charge) bool {
-		return old.Key == c.Key && cmp.Or(cmp.Compare(old.Epoch, c.Epoch), cmp.Compare(old.Decision, c.Decision)) >= 0
+		return old.ordersWith(c) && cmp.Or(cmp.Compare(old.Epoch, c.Epoch), cmp.Compare(old.Decision, c.Decision)) >= 0
 	})
 }
 
@@ -59,7 +64,7 @@ func (s state) convicted(c charge) bool {
 func (s state) convict(votes []doubleVote) state {
 	for _, v := range votes {
 		s.Offences = append(slices.Clip(s.Offences), v.Offence)
-		all := slices.DeleteFunc(slices.Clone(s.Extra.Convictions), func(old charge) bool { return old.Key == v.Charge.Key })
+		all := slices.DeleteFunc(slices.Clone(s.Extra.Convictions), v.Charge.ordersWith)
 		all = append(all, v.Charge)
 		s.Extra.Convictions = all[max(0, len(all)-convictionsMax):]
 	}
@@ -93,23 +98,12 @@ func (n *Node) chargeOf(e host.Evidence) (c charge, err error) {
 }
 
 // verifyDoubleVote returns the charge that evidence proves. Two headers prove only a block's height, so
-// the rest is taken as stated until blockStore.confirms it.
+// the rest is taken as stated until blockStore.checkDate.
 func (n *Node) verifyDoubleVote(s state, v doubleVote) (charge, error) {
 	if v.Headers {
 		return v.Charge, n.verifyDoubleHeader(s, doubleHeader{Key: v.Charge.Key, Height: v.Offence.Height, First: v.First, Second: v.Second})
 	}
 	return n.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
-}
-
-// confirms reports whether this node's history has the position and the date that evidence states.
-func (bs blockStore) confirms(s state, v doubleVote) bool {
-	if v.Headers {
-		if own, err := bs.chargeAt(s, v.Charge.Key, v.Offence.Height); err != nil || own != v.Charge {
-			return false
-		}
-	}
-	own, err := bs.dateOf(s, v.Charge)
-	return err == nil && own == date{Height: v.Offence.Height, Time: v.Offence.Time}
 }
 
 // offenceOf returns what to report for a charge of a given date. The result is the same on all nodes.
@@ -132,9 +126,8 @@ func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
 	return offence{Validator: offender, Height: at.Height, Time: at.Time, TotalPower: set.total()}, nil
 }
 
-// checkDoubleVotes verifies a proposed block's evidence. A date that this node cannot confirm costs the
-// block many rounds. It is not refused for good: state sync leaves nodes with different dates, and
-// verdicts that differ for ever can halt a protocol.
+// checkDoubleVotes verifies a proposed block's evidence. A date from before this node's history costs the
+// block many rounds. It is not refused for good, since it may be true and a quorum may be locked on it.
 func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error {
 	votes := b.doubleVotes()
 	confirmed := true
@@ -154,7 +147,11 @@ func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error 
 		if c != v.Charge || o != v.Offence {
 			return fmt.Errorf("double vote %d states another position or power than its evidence has", i)
 		}
-		confirmed = confirmed && a.blocks.confirms(s, v)
+		known, err := a.blocks.checkDate(s, v)
+		if err != nil {
+			return err
+		}
+		confirmed = confirmed && known
 	}
 	if confirmed {
 		return nil

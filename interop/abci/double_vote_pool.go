@@ -20,8 +20,12 @@ const doubleVoteKeys = "abci/double-vote/"
 // keepDoubleVote is the host's Config.Evidence.
 func (n *Node) keepDoubleVote(ctx context.Context, e host.Evidence) {
 	c, err := n.chargeOf(e)
+	size := len(e.First) + len(e.Second)
+	if size > doubleVoteBytesMax { // it would be read for every proposal, and fit none
+		err = fmt.Errorf("it has %d bytes, limit is %d", size, doubleVoteBytesMax)
+	}
 	if err == nil {
-		key := append(keyOf(doubleVoteKeys, c.Epoch, c.Decision, uint64(len(e.First)+len(e.Second))), c.Key[:]...)
+		key := append(keyOf(doubleVoteKeys, c.Epoch, c.Decision, uint64(size)), c.Key[:]...)
 		w := n.blocks.writer()
 		w.put(ctx, key, encode(doubleVote{Charge: c, First: e.First, Second: e.Second}))
 		err = w.flush(ctx, store.Queued)
@@ -92,8 +96,6 @@ func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doub
 		switch {
 		case errors.Is(err, errNoDateYet), s.Version < 2:
 			return nil
-		case errors.Is(err, store.ErrNotFound):
-			return errStaleEvidence
 		case err != nil:
 			return err
 		}

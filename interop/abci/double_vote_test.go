@@ -107,7 +107,7 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 		"another position":  func(v *doubleVote) { v.Charge.Epoch++ },
 		"or power":          func(v *doubleVote) { v.Offence.Validator.Power++ },
 		"outside the chain": func(v *doubleVote) { v.Offence.Height = s.Height + 1 },
-		"validate again":    func(v *doubleVote) { v.Offence.Height++ },
+		"is not block":      func(v *doubleVote) { v.Offence.Height++ },
 	} {
 		v := chosen[0]
 		edit(&v)

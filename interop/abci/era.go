@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
@@ -42,6 +43,18 @@ func (n *Node) mayBeAbandoned(ctx context.Context, s state, v vote) bool {
 	}
 	era, err := host.StoredEra(n.config.Store)
 	return era > 0 || err != nil
+}
+
+// withEraOf dates an era by its second block. A faulty proposer can date the first before the lost blocks,
+// since the wait for a stale block passes while the validators start one by one.
+func (e stateExtra) withEraOf(b block) stateExtra {
+	if b.Extra != nil && b.Extra.Era > e.Era {
+		e.Era = b.Extra.Era
+		e.EraTime = math.MaxInt64
+	} else if e.EraTime == math.MaxInt64 {
+		e.EraTime = b.Time
+	}
+	return e
 }
 
 // checkEra makes a block wait that states an era which this node has not reached.

@@ -11,19 +11,24 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/stm"
 )
 
 // receiveDoubleVote hands the node two conflicting prevotes for the height that it has just decided.
 func (n *testNode) receiveDoubleVote(offender int, epochsAgo uint64) {
+	n.receiveDoubleVoteAt(offender, func(s host.Status) (epoch, height uint64) { return s.Epoch - epochsAgo, s.Height })
+}
+
+func (n *testNode) receiveDoubleVoteAt(offender int, position func(host.Status) (epoch, height uint64)) {
 	replica, key := n.replica.Load(n.t.Context()), testKey(offender).Public()
 	require.NoError(n.t, stm.Do(n.t.Context(), func(tx *stm.Tx) (err error) {
-		s := replica.Status(tx)
+		epoch, height := position(replica.Status(tx))
 		author, _ := replica.Members(tx).Index(consensus.ID(key[:]))
 		for value := range byte(2) {
 			vote := tendermint.Message{
-				Kind: tendermint.Prevote, Epoch: s.Epoch - epochsAgo, Height: tendermint.Height(s.Height),
+				Kind: tendermint.Prevote, Epoch: epoch, Height: tendermint.Height(height),
 				ValidRound: tendermint.NoRound, Value: tendermint.Value{value}, Author: author,
 			}
 			vote.Signature = n.domain("consensus").Sign(testKey(offender), vote.Content())

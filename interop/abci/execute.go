@@ -55,7 +55,9 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 	if err := a.execute(ctx, w, s, b); err != nil {
 		return consensus.Outcome{}, fmt.Errorf("block %d: %w", b.Height, err)
 	}
-	a.dropAccusations(ctx)
+	if err := a.dropAccusations(ctx); err != nil {
+		return consensus.Outcome{}, err
+	}
 	set(ctx, a.committedAt, env.Now(ctx))
 	return a.state.Load(ctx).outcome(), nil
 }

@@ -154,6 +154,9 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 		return err
 	}
 	set(ctx, n.state, tip)
+	if err := n.loadAccusations(ctx); err != nil {
+		return err
+	}
 	if guard != nil {
 		if err := guard.Start(ctx, s); err != nil {
 			return err

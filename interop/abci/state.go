@@ -105,10 +105,7 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	next.Offences, next.Reported = s.Reported, nil
 	next.Version = b.version()
 	next.Extra.Payload = b.payload
-	if b.Extra != nil && b.Extra.Era > s.Extra.Era {
-		next.Extra.Era = b.Extra.Era
-		next.Extra.EraTime = b.Time
-	}
+	next.Extra = next.Extra.withEraOf(b)
 	if b.Commit == nil { // version 0 does not report a validator that is leaving
 		next.Offences = next.offencesOfStaying()
 	}

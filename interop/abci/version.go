@@ -27,7 +27,7 @@ type stateExtra struct {
 	_       struct{}   `cbor:",toarray"`
 	Payload chain.Hash // see blockID
 	Era     uint64     // the highest that a block has stated
-	EraTime int64      // of the first block that did
+	EraTime int64      // see withEraOf
 
 	Convictions []charge // the last reported double vote of each offender, oldest first
 }

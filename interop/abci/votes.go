@@ -198,7 +198,7 @@ func (a *adapter) lastVotes(tx *stm.Tx, s state) (_ []vote, suffice bool) {
 	if agreed, _ := all.agreement(s); agreed < quorum {
 		return nil, false
 	}
-	if votes, power := all.tally(s.Last, id, verdicts.accepted); power >= quorum {
+	if votes, power := all.tally(s.Last, id, verdicts.accepted); power >= quorum && !a.withholdsHeader(s, signaturesOf(votes)) {
 		return votes, true
 	}
 	votes, power := all.tally(s.Last, id, verdicts.notRejected)

@@ -1,0 +1,258 @@
+package abci
+
+import (
+	"context"
+	"slices"
+	"testing"
+	"time"
+
+	comet "github.com/cometbft/cometbft/abci/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// The validator runs twice from one genesis, so its votes conflict in each protocol's own format.
+func TestRealDoubleVoteIsReported(t *testing.T) {
+	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 1)
+		other := newCluster(t, p, 1)
+		other.base.Genesis = c.base.Genesis
+		app, log := misbehaviorLog()
+		n := c.start(0, app)
+		said := func(n *testNode) []host.Signed {
+			n.reach(2)
+			facts, err := stm.Query(t.Context(), func(tx *stm.Tx) []host.Signed {
+				facts, _ := n.replica.Get(tx).Feed(tx, 0)
+				return facts
+			})
+			require.NoError(t, err)
+			return facts
+		}
+		own := said(n)
+		key := testKey(0).Public()
+		for _, second := range said(other.start(0, &journal{})) {
+			for _, first := range own {
+				e := host.Evidence{Offender: consensus.ID(key[:]), First: first.Raw, Second: second.Raw}
+				if _, err := n.chargeOf(e); err != nil {
+					continue
+				}
+				n.keepDoubleVote(t.Context(), e)
+				require.NoError(t, n.await(func(Status) bool { return len(log) > 0 }))
+				n.keepDoubleVote(t.Context(), e)
+				n.reach(n.height() + 3)
+				require.Len(t, log, 1)
+				return
+			}
+		}
+		t.Fatal("no votes conflict")
+	})
+}
+
+// The offender first accuses itself of a height that has expired.
+func TestExpiredEvidenceHidesNoLaterOffence(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.editGenesis(`"100000"`, `"10"`)
+	c.editGenesis(`"172800000000000"`, `"1"`)
+	c.base.CommitWait = time.Millisecond
+	app, log := misbehaviorLog()
+	app.onInit.Validators = []comet.ValidatorUpdate{update(0, 1000), update(1, 1)}
+	n := c.start(0, app)
+	n.reach(14)
+	n.receiveDoubleVoteAt(1, func(host.Status) (epoch, height uint64) { return 0, 1 })
+	n.reach(n.height() + 4)
+	require.Empty(t, log)
+	n.receiveDoubleVote(1, 0)
+	n.reach(n.height() + 6)
+	require.Len(t, log, 1)
+}
+
+// The SDK ignores evidence that expires on its way, so such a conviction must not shield the offender.
+func TestOldHeaderHidesNoOffenceInARound(t *testing.T) {
+	inRound := charge{Epoch: 3}
+	atHeight := charge{Epoch: 3, Decision: 7}
+	s := state{}.convict([]doubleVote{{Charge: atHeight}})
+	require.False(t, s.convicted(inRound))
+	s = s.convict([]doubleVote{{Charge: inRound}})
+	require.True(t, s.convicted(inRound))
+	require.True(t, s.convicted(atHeight))
+}
+
+// The SDK stops at evidence against a validator that it has forgotten.
+func TestFalseDateIsRefusedAfterAnyWait(t *testing.T) {
+	for _, age := range []string{"100000", "2"} {
+		ctx := t.Context()
+		_, n, _ := startMovingStake(t, age)
+		n.stop()
+		s := n.state.Load(ctx)
+		_, before, after, err := n.blocks.blockAt(4)
+		require.NoError(t, err)
+		propose := func(offender int, epoch, decision uint64, at state) error {
+			e := n.evidenceAgainst(offender, epoch, decision)
+			v := doubleVote{First: e.First, Second: e.Second}
+			v.Charge, err = n.chargeOf(e)
+			require.NoError(t, err)
+			if v.Offence, err = n.offenceOf(s, v.Charge, date{Height: at.Height, Time: at.Time}); err != nil {
+				return err
+			}
+			return n.newAdapter(ctx).checkDoubleVotes(ctx, s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+		}
+		require.ErrorIs(t, propose(1, before.Epoch, after.Decision, s), errFalseEvidence)
+		require.ErrorIs(t, propose(0, s.Epoch, s.Decision+1000, s), errFalseEvidence)
+		if age == "2" {
+			oldest, err := n.blocks.stateAt(s.Height - 2)
+			require.NoError(t, err)
+			require.ErrorIs(t, propose(1, before.Epoch, after.Decision, oldest), errFalseEvidence)
+			continue
+		}
+		for _, last := range []uint64{after.Decision, s.Decision} { // as after a state sync
+			w := n.blocks.writer()
+			for decision := range last + 1 {
+				w.batch.Delete(keyOf(dateKeys, decision))
+			}
+			require.NoError(t, w.flush(ctx, store.Visible))
+			require.ErrorAs(t, propose(1, before.Epoch, after.Decision, after), new(*host.Later))
+		}
+	}
+}
+
+// After a restore, one correct validator has signed further than the others. The faulty one is silent.
+func TestChainGoesOnWithOneNilVoteAndOneSilentValidator(t *testing.T) {
+	onBothShapes(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 4)
+		c.base.Timeout = 100 * time.Millisecond
+		c.base.CommitWait = time.Millisecond
+		ahead := &Node{config: Config{Key: testKey(0), Store: store.NewMemory()}}
+		signer, err := ahead.openSigner()
+		require.NoError(t, err)
+		require.NoError(t, signer.record(t.Context(), signedHeader{ChainID: "test", Height: 1}))
+		c.startOn(0, serveApp(t, &journal{}), ahead.config.Store)
+		c.start(1, &journal{})
+		c.start(2, &journal{}).lightBlock(2)
+	})
+}
+
+// The nil vote came in time for the application's verdict, and a correct validator's vote did not.
+func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
+	ctx := t.Context()
+	n := newCluster(t, tendermint.Protocol(), 4).start(4, &journal{})
+	n.reach(0)
+	a := n.newAdapter(ctx)
+	payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: payload})))
+	s := a.state.Load(ctx)
+	given := verdicts{}
+	for i := range 4 {
+		v := testVote(a.Node, i, s.lastID())
+		v.Result.State = s.blockDigest()
+		if i == 0 {
+			v.Signature = append(make([]byte, sign.SignatureBytes), nilMark)
+		}
+		if i < 3 {
+			given[v.Key] = true
+		}
+		require.NoError(t, a.addVotes(ctx, v))
+	}
+	set(ctx, a.verdicts, given)
+	votes, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
+		votes, _ := a.lastVotes(tx, s)
+		return votes
+	})
+	require.NoError(t, err)
+	require.NoError(t, s.checkLightQuorum(signaturesOf(votes)))
+}
+
+// twoHeaders returns evidence against validator 0.
+func (n *Node) twoHeaders(height, time int64) doubleHeader {
+	id := blockID{Height: height, Time: time, Hash: [32]byte{1}, Payload: [32]byte{1}}
+	first := testVote(n, 0, id)
+	id.Hash[0]++
+	return newDoubleHeader(first.Key, first.signedPrecommit(), testVote(n, 0, id).signedPrecommit())
+}
+
+// While restored validators start one by one, a stale block outlasts its wait.
+func TestBackdatedEraFramesNobody(t *testing.T) {
+	a := idleAdapter(t, &journal{})
+	s := a.state.Load(t.Context())
+	const backdated, lost, restored = 1, 2, 3
+	for _, at := range []int64{backdated, restored} {
+		var err error
+		s, err = s.afterBlock(block{Height: s.Height + 1, Time: at, Extra: &blockExtra{Era: 1}}, new(comet.FinalizeBlockResponse))
+		require.NoError(t, err)
+		require.ErrorIs(t, a.verifyDoubleHeader(s, a.twoHeaders(2, lost)), errStaleEvidence)
+	}
+	require.NoError(t, a.verifyDoubleHeader(s, a.twoHeaders(2, restored)))
+}
+
+// The exported chain has decided block 8, which its application then refused to execute.
+func TestExportedChainFramesNobody(t *testing.T) {
+	n := &Node{config: Config{Store: store.NewMemory()}}
+	n.genesis.state.Height = 7
+	require.ErrorIs(t, n.verifyDoubleHeader(state{}, n.twoHeaders(8, 1)), errStaleEvidence)
+	require.NoError(t, n.verifyDoubleHeader(state{}, n.twoHeaders(9, 1)))
+}
+
+func TestEvidenceOfHeadersOutlastsARestart(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	app, log := misbehaviorLog()
+	n := c.start(0, app)
+	n.reach(2)
+	n.stop()
+	require.NoError(t, n.accuse(t.Context(), n.twoHeaders(2, 1)))
+	height := n.height()
+	n = c.startOn(0, n.config.App, n.config.Store)
+	n.reach(height + 6)
+	require.Len(t, log, 1)
+	require.Zero(t, countKeys(t, n.blocks, doubleHeaderKeys))
+}
+
+func TestEvidenceThatFitsNoBlockIsNotKept(t *testing.T) {
+	var reported error
+	n := &Node{config: Config{Protocol: tendermint.Protocol(), Report: func(err error) { reported = err }}}
+	e := n.evidenceAgainst(0, 0, 1)
+	e.Second = make([]byte, doubleVoteBytesMax)
+	n.keepDoubleVote(t.Context(), e)
+	require.ErrorContains(t, reported, "limit is 1048576")
+}
+
+// filling has one snapshot, and fills the two blocks that prove it.
+type filling struct{ journal }
+
+func (*filling) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+	if r.Height != 5 && r.Height != 6 {
+		return &comet.PrepareProposalResponse{}, nil
+	}
+	return &comet.PrepareProposalResponse{Txs: [][]byte{make([]byte, r.MaxTxBytes)}}, nil
+}
+
+func (f *filling) ListSnapshots(ctx context.Context, q *comet.ListSnapshotsRequest) (*comet.ListSnapshotsResponse, error) {
+	r, err := f.journal.ListSnapshots(ctx, q)
+	r.Snapshots = slices.DeleteFunc(r.Snapshots, func(s *comet.Snapshot) bool { return s.Height != 5 })
+	return r, err
+}
+
+func TestStateSyncAtTheLargestBlock(t *testing.T) {
+	long.SkipUnlessWide(t)
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.Timeout = 20 * time.Second
+	c.editGenesis(`"max_bytes":"4194304"`, `"max_bytes":"-1"`)
+	c.start(0, &filling{}).reach(8)
+	c.base.StateSync = true
+	joiner := c.start(1, &journal{})
+	joiner.reach(8)
+
+	s, err := joiner.newSyncer(joiner.genesis.state)
+	require.NoError(t, err)
+	at, err := joiner.blocks.stateAt(5)
+	require.NoError(t, err)
+	proof, err := s.ask(t.Context(), "node0", syncRequest{Kind: askStateProof, Number: 5})
+	require.NoError(t, err)
+	require.NoError(t, s.verifyState(at, proof))
+}
