@@ -60,6 +60,6 @@
 //
 // Waiting: Config.QueueMax batches and Config.QueueBytesMax bytes in the queue, and as much again being committed. In pebble: four
 // memory tables and Config.CacheBytes of blocks. Blocks also fill the room that the memory tables leave.
-// At most 256 open files. One process at a time: the directory is
+// Open files: an eighth of the process's limit, but from 256 to 8,192. One process at a time: the directory is
 // locked (not over a network file system that does not lock).
 package pebble

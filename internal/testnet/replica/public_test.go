@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/fdlimit"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/health"
@@ -113,7 +114,7 @@ func TestPublicTransactionsCompeteByFee(t *testing.T) {
 func TestEachPortHasItsSubscribers(t *testing.T) {
 	cfg := configOf(newHome(t, 1, time.Hour), 0)
 	cfg.PublicHTTP = "127.0.0.1:0"
-	cfg.Subscribers = min(300, filesMax()/20)
+	cfg.Subscribers = min(300, fdlimit.Max()/20)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		r, _ := started(t, ctx, s, cfg)
 		for range cfg.Subscribers {
@@ -122,7 +123,7 @@ func TestEachPortHasItsSubscribers(t *testing.T) {
 		require.Equal(t, http.StatusServiceUnavailable, askAs(t, "x", r.PublicURL(), "/events").StatusCode)
 		require.Equal(t, http.StatusOK, askAs(t, "x", r.URL(), "/events").StatusCode)
 
-		cfg.Subscribers = filesMax()
+		cfg.Subscribers = fdlimit.Max()
 		_, err := Listen(ctx, s, cfg)
 		require.ErrorContains(t, err, "raise the limit on open files")
 	})

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/fdlimit"
 	"github.com/synodkit/synod/internal/slowclients"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/registry"
@@ -35,7 +36,7 @@ func ListenHTTP(s *registry.Scope, address string, anyPort bool, servers int) (*
 		if err != nil {
 			return nil, err
 		}
-		return &Listener{Listener: l, free: make(chan struct{}, connsOf(filesMax(), servers)), closed: make(chan struct{})}, nil
+		return &Listener{Listener: l, free: make(chan struct{}, connsOf(fdlimit.Max(), servers)), closed: make(chan struct{})}, nil
 	}, func(_ context.Context, l *Listener) error {
 		_ = l.Close() // the server has closed it, if it ran
 		return nil
@@ -48,8 +49,8 @@ func ListenHTTP(s *registry.Scope, address string, anyPort bool, servers int) (*
 
 // fitSubscribers makes room for so many streams, and as many other connections. Call it before Serve.
 func (b *Listener) fitSubscribers(subscribers, servers int) error {
-	if most := filesMax() / 4 / servers / 2; subscribers > most {
-		return fmt.Errorf("--subscribers %d: want at most %d, or raise the limit on open files, which is %d", subscribers, most, filesMax())
+	if most := fdlimit.Max() / 4 / servers / 2; subscribers > most {
+		return fmt.Errorf("--subscribers %d: want at most %d, or raise the limit on open files, which is %d", subscribers, most, fdlimit.Max())
 	}
 	b.subscribers = subscribers
 	b.free = make(chan struct{}, max(cap(b.free), 2*api.StreamsMax(subscribers)))

@@ -11,6 +11,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/fdlimit"
 	"github.com/synodkit/synod/registry"
 )
 
@@ -53,7 +54,7 @@ func TestBounded(t *testing.T) {
 func TestServersShareAQuarterOfTheDescriptors(t *testing.T) {
 	require.Equal(t, []int{64, 12, connsMax}, []int{connsOf(256, 0), connsOf(256, 5), connsOf(1<<20, 50)})
 	within(t, func(_ context.Context, s *registry.Scope) {
-		l, err := ListenHTTP(s, "127.0.0.1:0", false, filesMax())
+		l, err := ListenHTTP(s, "127.0.0.1:0", false, fdlimit.Max())
 		require.NoError(t, err)
 		require.Equal(t, 2, cap(l.free))
 		l.Serve(s, http.NotFoundHandler())
@@ -74,7 +75,7 @@ func TestStreamsLeaveConnectionsForOtherRequests(t *testing.T) {
 	h := newHome(t, 1, time.Hour)
 	within(t, func(ctx context.Context, s *registry.Scope) {
 		cfg := configOf(h, 0)
-		cfg.Sharers = filesMax() / 4 / conns
+		cfg.Sharers = fdlimit.Max() / 4 / conns
 		r, c := started(t, ctx, s, cfg)
 		get := func(path string) int {
 			res, err := http.ReadResponse(bufio.NewReader(speak(t, strings.TrimPrefix(r.URL(), "http://"), "GET "+path+" HTTP/1.1\r\nHost: x\r\n\r\n")), nil)

@@ -1,14 +1,14 @@
 //go:build unix
 
-package replica
+package fdlimit
 
 import (
 	"math"
 	"syscall"
 )
 
-// filesMax returns how many descriptors the process may have open.
-func filesMax() int {
+// Max returns how many descriptors the process may have open.
+func Max() int {
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) != nil {
 		return math.MaxInt32
