@@ -89,7 +89,15 @@ func decodeAll(r io.Reader, s chain.Snapshot, decode func(io.Reader, chain.Block
 	return nil
 }
 
-func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snapshot, err error) {
+func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (chain.Snapshot, error) {
+	for {
+		if s, err := c.openOffer(ctx, depth); !errors.Is(err, errRested) {
+			return s, err
+		}
+	}
+}
+
+func (c *database[S]) openOffer(ctx context.Context, depth int) (s chain.Snapshot, err error) {
 	sel, err := stm.Query(ctx, c.sel.Get)
 	if err != nil {
 		return s, err
@@ -99,7 +107,7 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 		return s, err
 	}
 	anchor, tip := sel.Fragment.Anchor().BlockNo, sel.Tip().BlockNo
-	for _, x := range append(c.standingOffers(ctx), stored...) {
+	for _, x := range append(c.standingOffers(ctx, tip), stored...) {
 		if n := x.At.BlockNo; x.Err != nil || n > anchor || depth < 0 || n+chain.BlockNo(depth) > tip || rolledBack(c.disk, x) {
 			continue
 		}
@@ -112,12 +120,18 @@ func (c *database[S]) OpenSnapshot(ctx context.Context, depth int) (s chain.Snap
 	return s, fmt.Errorf("%w: no snapshot with %d blocks on it", ErrNotFound, depth)
 }
 
-// standingOffers returns manifests for the measurer's offers.
-func (c *database[S]) standingOffers(ctx context.Context) []disk.Snapshot {
+// standingOffers returns manifests for the measurer's offers. Without Config.OfferOldStates, it leaves
+// a peer half of the retention for its download.
+func (c *database[S]) standingOffers(ctx context.Context, tip chain.BlockNo) []disk.Snapshot {
+	var oldest chain.BlockNo
+	if c.cfg.Retain > 0 && !c.cfg.OfferOldStates {
+		retained := chain.BlockNo(max(c.cfg.Retain, c.cfg.K+3*c.cfg.SnapshotEvery))
+		oldest = tip - min(tip, retained/2)
+	}
 	now := env.ClockOf(ctx).Elapsed()
 	offers, _ := stm.Query(ctx, func(tx *stm.Tx) (all []disk.Snapshot) { // never waits
 		for _, at := range c.keeper.measurer.offered(tx, now) {
-			if at.BlockNo >= c.keeper.floor.Get(tx) {
+			if at.BlockNo >= max(oldest, c.keeper.floor.Get(tx)) {
 				all = append(all, disk.Snapshot{At: at})
 			}
 		}

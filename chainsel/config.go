@@ -67,6 +67,9 @@ type Config[S any] struct {
 	// the blocks after them. A lower Retain takes its place. With SaveTip, a Selection then has only
 	// the state at its tip, and only two blocks may follow a snapshot that is still being written.
 	RetainStates int
+	// OfferOldStates lets Chain.OpenSnapshot return a state that was slow to measure even if its block
+	// is beyond Retain. Set it only if all that peers need with that block lasts as long as the block.
+	OfferOldStates bool
 	// SaveNow, if set, says that the state at the tip is due at once, as at a halt. It needs SnapshotAtEnd.
 	SaveNow func(tip chain.Tip, s S) bool
 

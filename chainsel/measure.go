@@ -2,6 +2,7 @@ package chainsel
 
 import (
 	"context"
+	"errors"
 	"iter"
 	"slices"
 	"time"
@@ -22,6 +23,9 @@ const (
 	// downloadRate, in bytes a second, decides how long the state is kept after that.
 	downloadRate = 1 << 20
 )
+
+// errRested says that a pass for an offer had to wait, so that there may be a newer state to offer.
+var errRested = errors.New("chainsel: the measurer has rested")
 
 // measurer finds the lengths of saved states, which peers need first. That costs a pass over a state.
 // Passes run one at a time, and outlast the callers that have asked for them. After a slow pass the
@@ -60,6 +64,9 @@ func (m *measurer) length(ctx context.Context, p pass) (size uint64, err error) 
 		})
 		if rest := restUntil - clock.Elapsed(); err == nil && rest > 0 {
 			err = env.Sleep(ctx, rest)
+			if err == nil && p.forOffer {
+				err = errRested
+			}
 		}
 	}
 	return size, err

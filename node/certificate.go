@@ -17,7 +17,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// Finality is how an engine proves its final blocks. All fields but Signers are required.
+// Finality is how an engine proves its final blocks. Height, Proof and Verifier are required.
 type Finality struct {
 	// Height returns the newest height that Proof can answer for.
 	Height func(tx *stm.Tx) chain.BlockNo
@@ -28,6 +28,9 @@ type Finality struct {
 	// Signers returns the keys that have signed one of the node's own certificates, given the validators
 	// of its height.
 	Signers func(validators []ledger.Validator, c light.Certificate) ([]sign.PublicKey, error)
+	// KeepsFromBase promises that the engine keeps its proofs from [Tree.Base] on, also beyond
+	// [Tree.Retention]. The node can then serve a state that takes longer to read than that retention lasts.
+	KeepsFromBase bool
 }
 
 // prover serves the certificates of final blocks to light clients and peers.

@@ -33,12 +33,6 @@ var errJoined = errors.New("node: joined")
 // joinPatience is how long Join goes on without progress while peers are busy or their links break.
 const joinPatience = time.Minute
 
-// measurePatience returns how long Join waits for peers that are measuring a state: a second for each
-// MiB that it would accept, and at least as long as for the default.
-func (c *settings) measurePatience() time.Duration {
-	return time.Duration(min(max(c.JoinBytesMax>>20, 1<<10), 1<<30)) * time.Second
-}
-
 // joiner runs state sync on a store without a chain, before the node starts.
 type joiner struct {
 	cfg       *settings
@@ -90,11 +84,14 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		}
 		return err
 	}, registry.WithName("join"))
+	if j.failed == nil && j.sync.declined { // the wait for an offer counts as a retry
+		j.failed = fmt.Errorf("%w; a peer had no offer, or was measuring its state", j.notJoined())
+	}
 	switch {
 	case errors.Is(err, errJoined):
 		return at, nil
 	case j.failed != nil && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded):
-		// Every peer has had its turn, so the retries must not keep the caller from falling back to Start.
+		// The retries must not keep the caller from falling back to Start.
 		return chain.Tip{}, fmt.Errorf("%w; while trying again: %w", j.failed, err)
 	}
 	return chain.Tip{}, err
@@ -128,7 +125,6 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	failures, pause := map[string]error{}, mesh.Backoff{Min: j.cfg.RetryMin, Max: j.cfg.RetryMax}
 	var most uint64 // parts staged
 	var giveUp time.Time
-	measuredBy := env.Now(ctx).Add(j.cfg.measurePatience())
 	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
 		overruns := j.sync.turns.overruns + j.sync.turns.publicOverruns
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
@@ -138,10 +134,6 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 		overran := j.sync.turns.overruns+j.sync.turns.publicOverruns > overruns
 		if staged := j.sync.staged(ctx); staged > most || overran || giveUp.IsZero() {
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
-		}
-		measuring := slices.ContainsFunc(addrs, func(addr string) bool { return errors.Is(failures[addr], errMeasuring) })
-		if measuring && env.Now(ctx).Before(measuredBy) {
-			giveUp = env.Now(ctx).Add(joinPatience + 2*measureWait) // the next round may wait for two answers
 		}
 		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !errors.As(failures[addr], new(transient)) })
 		if len(addrs) == 0 || env.Now(ctx).After(giveUp) {
@@ -186,6 +178,7 @@ func (j *joiner) round(ctx context.Context, s *registry.Scope, addrs []string, f
 	for i, addr := range addrs {
 		d, err := dials[i].Wait(ctx)
 		if err = errors.Join(err, d.err); err == nil {
+			j.cfg.Health.Report(ctx, syncing("asking a peer, which may first have to measure its state"))
 			at, err = j.sync.from(ctx, d.peer, greeted)
 		} else if failures[addr] != nil { // it has answered before
 			err = transient{err}

@@ -40,6 +40,8 @@ type stateSync struct {
 	// single is set once parts from several peers have made an invalid state. One of them lies, or
 	// the ledger's encoding differs among nodes.
 	single bool
+	// declined is set once a peer has had no offer at the first request.
+	declined bool
 
 	turns     turns
 	serving   stm.Var[map[p2p.PeerID]bool] // true for the peers that are sending parts, which wait for no turn
@@ -150,7 +152,7 @@ func (s *stateSync) fetch(ctx context.Context, peer p2p.PeerID, sources func() [
 		return err
 	}
 	before := s.current
-	err := s.trust.withPeer(ctx, peer, func(verify verifyOffer) error { return s.takeOffer(ctx, peer, verify) })
+	err := s.askForOffer(ctx, peer)
 	if s.current == before && s.protectedFrom(ctx, peer) {
 		return err
 	}
@@ -195,14 +197,6 @@ func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verif
 		return s.current.fromStream(ctx, peer, offer.State)
 	}
 	err := s.links.initiate(ctx, peer, statesync.Protocol(), func(ctx context.Context, c p2p.Conn) error { return statesync.Fetch(ctx, c, cfg) })
-	if errors.Is(err, statesync.ErrNone) { // which a busy peer answers too
-		switch a, _ := askOnce(ctx, s.links, peer, snapshotProtocol(), snapshotQuestion{Kind: askOffer, Number: uint64(cfg.Depth)}); {
-		case a.Busy && a.Found:
-			return transient{errMeasuring}
-		case a.Busy || a.Found:
-			return transient{errBusy}
-		}
-	}
 	if errors.Is(err, statesync.ErrTooLarge) {
 		return fmt.Errorf("%w; if that size is true, raise Config.JoinBytesMax (--join-bytes-max)", err)
 	}

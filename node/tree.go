@@ -149,5 +149,5 @@ func (t *Tree) ProveTransition(ctx context.Context, height chain.BlockNo, proof 
 func (t *Tree) Checkpoint() (light.Certificate, error) { return t.impl.checkpoint() }
 
 // Retention returns for how many of the newest blocks the engine should keep proofs; 0 means all.
-// It should also keep those from [Tree.Base] on, which stays behind while peers fetch a state.
+// For large states, see Finality.KeepsFromBase.
 func (t *Tree) Retention() int { return t.impl.retention() }

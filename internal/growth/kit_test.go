@@ -29,6 +29,10 @@ const joinTime = "milliseconds of a join"
 
 // simulate runs a script on validators and one full node, with round trips of 100 ms. It starts no node.
 func simulate(t *testing.T, protocol string, validators int, app application, script func(*cluster)) {
+	simulateWith(t, protocol, validators, 1, app, script)
+}
+
+func simulateWith(t *testing.T, protocol string, validators, fullNodes int, app application, script func(*cluster)) {
 	entry, err := builtin.Catalog().Lookup(protocol)
 	require.NoError(t, err)
 	app.Name = "growth"
@@ -42,7 +46,7 @@ func simulate(t *testing.T, protocol string, validators int, app application, sc
 		return cfg, err
 	}
 	setup := nodetest.Setup{
-		Validators: validators, FullNodes: 1, Engine: entry.Engine,
+		Validators: validators, FullNodes: fullNodes, Engine: entry.Engine,
 		Net: simnet.Config{Latency: 50 * time.Millisecond, WindowBytes: 1 << 20},
 	}
 	require.NoError(t, nodetest.Simulate(1, setup, open, func(c *cluster) {

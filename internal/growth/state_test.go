@@ -68,25 +68,34 @@ type slowCluster struct {
 
 // simulateSlow starts the validators, whose pass takes so many seconds.
 func simulateSlow(t *testing.T, protocol string, validators, seconds, retain int, script func(slowCluster)) {
+	simulate(t, protocol, validators, blobsFor(seconds), func(c *cluster) {
+		slow := slowDown(c, retain)
+		c.Start(c.Except(validators)...)
+		c.Reach(30, 0)
+		script(slow)
+	})
+}
+
+// blobsFor returns an application whose pass takes so many seconds in a slowCluster.
+func blobsFor(seconds int) application {
 	const blobs kvledger.Table[uint64, []byte] = "blobs"
-	app := application{Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
+	return application{Init: func(c *kvledger.Context, _ kvledger.Genesis) error {
 		for i := range uint64(seconds * entriesPerSecond) {
 			blobs.Set(c, i, make([]byte, entryBytes))
 		}
 		return nil
 	}}
-	simulate(t, protocol, validators, app, func(c *cluster) {
-		slow := slowCluster{c, make([]int, len(c.At)), make([]node.Network, len(c.At))}
-		c.BeforeStart = func(i int, cfg *config) {
-			slow.networks[i] = cfg.Network
-			cfg.Retain = retain
-			encode := cfg.Encode
-			cfg.Encode = func(s kvledger.State) iter.Seq[[]byte] { return slow.delay(i, encode(s)) }
-		}
-		c.Start(c.Except(validators)...)
-		c.Reach(30, 0)
-		script(slow)
-	})
+}
+
+func slowDown(c *cluster, retain int) slowCluster {
+	slow := slowCluster{c, make([]int, len(c.At)), make([]node.Network, len(c.At))}
+	c.BeforeStart = func(i int, cfg *config) {
+		slow.networks[i] = cfg.Network
+		cfg.Retain = retain
+		encode := cfg.Encode
+		cfg.Encode = func(s kvledger.State) iter.Seq[[]byte] { return slow.delay(i, encode(s)) }
+	}
+	return slow
 }
 
 func (c slowCluster) delay(i int, chunks iter.Seq[[]byte]) iter.Seq[[]byte] {
@@ -139,8 +148,20 @@ func TestPassOutlastsTheRetention(t *testing.T) {
 }
 
 func TestDownloadResumesFarIntoAState(t *testing.T) {
+	resumeDownload(t, 1, 1)
+}
+
+// Turns start short again, and the next peer offers another state.
+func TestInterruptedDownloadFinishesAmongSeveralPeers(t *testing.T) {
+	long.SkipUnlessWide(t)
+	resumeDownload(t, 3, 3)
+}
+
+// resumeDownload interrupts a join. Both attempts together may fetch the state so many times.
+func resumeDownload(t *testing.T, peers, times int) {
 	const seconds = 200
-	simulateSlow(t, "tendermint", 1, seconds, 0, func(c slowCluster) {
+	joiner := peers
+	simulateSlow(t, "tendermint", peers, seconds, 0, func(c slowCluster) {
 		var staged int
 		ctx, interrupt := env.WithCancel(c.Ctx)
 		defer interrupt()
@@ -154,14 +175,14 @@ func TestDownloadResumesFarIntoAState(t *testing.T) {
 				}
 			}}
 		}
-		cfg, err := c.Config(c.Ctx, 1)
+		cfg, err := c.Config(c.Ctx, joiner)
 		c.Must(err)
 		_, err = node.Join(ctx, cfg)
 		require.ErrorIs(c, err, context.Canceled)
-		c.Crash(1)
-		_, err = join(c.cluster, 1)
+		c.Crash(joiner)
+		_, err = join(c.cluster, joiner)
 		c.Must(err)
-		require.InDelta(c, seconds*passRate/partBytes, staged, 4, "no part is fetched twice")
+		require.LessOrEqual(c, staged, times*seconds*passRate/partBytes+4, "parts fetched")
 	})
 }
 

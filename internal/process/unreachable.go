@@ -42,7 +42,8 @@ func failureKinds() []failureKind {
 		{[]string{p2p.ErrProtocol.Error(), "failed to negotiate security", "is no node of this network"}, "no handshake",
 			"check that this is the peer port of a node of this network, and that it has not banned this machine"},
 		{[]string{"closed at once", "closed by the peer", "reset", "EOF", "broken pipe", p2p.ErrGone.Error()}, "closed by the peer",
-			"the peer has banned this node or is full, so ask its operator to read its log and to configure this node as a peer"},
+			"wait if the peer is new and still fetches a state; otherwise it has banned this node or is full, " +
+				"so ask its operator to read its log and to configure this node as a peer"},
 	}
 }
 
