@@ -20,31 +20,31 @@ type Key struct {
 
 // Sessions is the set of open sessions.
 type Sessions struct {
-	open *stm.Var[persist.Sorted[Key, p2p.Stream]]
+	open *stm.Var[persist.Sorted[Key, *p2p.Stream]] // pointers, since a stream need not be comparable
 }
 
 // NewSessions is the empty set.
 func NewSessions() *Sessions {
-	return &Sessions{stm.NewVar(persist.NewSorted[Key, p2p.Stream](compareKeys)).Label("peers.sessions")}
+	return &Sessions{stm.NewVar(persist.NewSorted[Key, *p2p.Stream](compareKeys)).Label("peers.sessions")}
 }
 
 // Enter puts a session's stream into the set. If one with the same key is there, it is supplanted: reset with p2p.CodeSupplanted, while
 // its owner may still be running. leave takes the session out, unless it was supplanted; call it when the session has ended.
 func (x *Sessions) Enter(ctx context.Context, key Key, s p2p.Stream) (leave func()) {
 	shielded := env.WithoutCancel(ctx) // nothing here waits, and a session that ends must leave
-	old, _ := stm.Query(shielded, func(tx *stm.Tx) p2p.Stream {
+	old, _ := stm.Query(shielded, func(tx *stm.Tx) *p2p.Stream {
 		open := x.open.Get(tx)
-		x.open.Set(tx, open.Set(key, s))
+		x.open.Set(tx, open.Set(key, &s))
 		old, _ := open.Get(key)
 		return old
 	})
 	if old != nil {
-		old.Reset(p2p.CodeSupplanted)
+		(*old).Reset(p2p.CodeSupplanted)
 	}
 	return func() {
 		_ = stm.Do(shielded, func(tx *stm.Tx) error {
 			open := x.open.Get(tx)
-			if current, _ := open.Get(key); current == s {
+			if current, _ := open.Get(key); current == &s {
 				x.open.Set(tx, open.Delete(key))
 			}
 			return nil

@@ -28,3 +28,12 @@ func TestEnteringDoesNotCopyAllSessions(t *testing.T) {
 	}
 	require.Less(t, bytesPerSession(2000), 3*bytesPerSession(200))
 }
+
+func TestAStreamNeedNotBeComparable(t *testing.T) {
+	type wrapped struct {
+		p2p.Stream
+		_ func()
+	}
+	leave := peers.NewSessions().Enter(t.Context(), peers.Key{}, wrapped{})
+	require.NotPanics(t, leave)
+}
