@@ -33,11 +33,9 @@ func (v vote) shortID() uint64 {
 	return binary.BigEndian.Uint64(hash[:])
 }
 
-// askedVotes counts the relays that have been asked for each short ID. Public peers are counted
-// apart, so that their offers delay no essential peer.
-type askedVotes struct {
-	essential, public stm.Var[persist.Trie[uint64, int]]
-}
+// askedVotes counts the essential relays that have been asked for each short ID. Public peers do not
+// count, since anybody can predict an ID and offer it without having the vote.
+type askedVotes = stm.Var[persist.Trie[uint64, int]]
 
 // answerVotes answers a question of voteProtocol.
 func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
@@ -53,12 +51,9 @@ func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) (
 	for _, v := range n.votes.Load(ctx) {
 		known[v.shortID()] = true
 	}
-	counts := &n.asked.public
-	if n.essential(ctx, from) {
-		counts = &n.asked.essential
-	}
+	essential := n.essential(ctx, from)
 	return stm.Query(ctx, func(tx *stm.Tx) []byte {
-		asked := counts.Get(tx)
+		asked := n.asked.Get(tx)
 		if asked.Len() > askedVotesMax {
 			asked = persist.Trie[uint64, int]{}
 		}
@@ -75,7 +70,9 @@ func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) (
 				answers = append(answers, voteComing)
 			}
 		}
-		counts.Set(tx, asked)
+		if essential {
+			n.asked.Set(tx, asked)
+		}
 		return answers
 	})
 }
@@ -101,14 +98,24 @@ func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]vote, []by
 		return batch, nil
 	}
 	for i, v := range batch {
-		switch answer := answers[1+i]; {
-		case answer == voteKnown:
+		answer := answers[1+i]
+		if answer == voteKnown {
 			s.sent[v.Key] = v.announcement()
-		case answer == voteComing && v.replaces(s.deferred[v.Key].vote):
-			s.deferred[v.Key] = deferredVote{v.announcement(), env.Now(ctx).Add(relayPatience)}
-		default:
+		} else if answer != voteComing || !s.deferVote(v, env.Now(ctx)) {
 			wanted = append(wanted, v)
 		}
 	}
 	return wanted, nil
+}
+
+// deferVote leaves a vote to other relays, and returns false once their time is up. A vote inherits
+// the deadline of one that may still be missing, or no deadline would pass in a fast chain.
+func (s *voteSender) deferVote(v vote, now time.Time) bool {
+	d := s.deferred[v.Key]
+	if !d.replaces(s.sent[v.Key]) {
+		d.until = now.Add(relayPatience)
+	}
+	d.vote = v.announcement()
+	s.deferred[v.Key] = d
+	return now.Before(d.until)
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -19,6 +20,7 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	defer cancel()
 	const signers = offersAbove + 1
 	c := newCluster(t, tendermint.Protocol(), signers+1)
+	c.base.Peers = []string{"withholder0", "withholder1"}
 	n := c.start(0, &journal{})
 	n.reach(0)
 	votes := voteSet{}
@@ -34,6 +36,13 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 		require.Len(t, answers, 1+signers)
 		return int(answers[signers])
 	}
+	for i := range 20 {
+		require.Equal(t, voteWanted, answer(p2p.PeerID(fmt.Sprint("public", i))), "a public peer's offer delays nobody")
+	}
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(n.router.Essential(tx, "withholder0"))
+		return nil
+	}))
 	for i, want := range []int{voteWanted, voteWanted, voteComing} {
 		require.Equal(t, want, answer(p2p.PeerID(fmt.Sprint("withholder", i))))
 	}
@@ -58,4 +67,15 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteKnown}, released, "an earlier release takes an offer for an old vote")
 	require.ErrorContains(t, errorOf(n.answerVotes(ctx, "odd", []vote{{Extension: ids[1:]}})), "an offer of")
+}
+
+func TestNewerVotesDoNotProlongARelaysWait(t *testing.T) {
+	sender := new(Node).newVoteSender("peer", true)
+	began := time.Unix(1, 0)
+	at := func(height int64) vote { return vote{Block: blockID{Height: height}} }
+	require.True(t, sender.deferVote(at(1), began))
+	require.True(t, sender.deferVote(at(2), began.Add(relayPatience/2)))
+	require.False(t, sender.deferVote(at(3), began.Add(relayPatience)))
+	sender.sent[at(3).Key] = at(3)
+	require.True(t, sender.deferVote(at(4), began.Add(relayPatience)))
 }
