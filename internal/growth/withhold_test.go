@@ -83,3 +83,37 @@ func TestRelaysThatWithholdStallNoChain(t *testing.T) {
 		})
 	}
 }
+
+// Four validators are connected only through eleven configured full nodes, of which ten withhold.
+func TestAStallDoesNotGrowWithThePeersThatWithhold(t *testing.T) {
+	const validators = 4
+	const withholders = 10
+	for _, protocol := range []string{"tendermint", "mysticeti", "algorand", "grandpa"} {
+		if !long.Runs(protocol, "tendermint") {
+			continue
+		}
+		t.Run(protocol, func(t *testing.T) {
+			simulate(t, protocol, validators, application{}, func(c *cluster) {
+				for range withholders {
+					c.Add()
+				}
+				for _, m := range c.At {
+					m.Link.AcceptMax = 4096
+				}
+				c.Topology(func(from, to int) bool { return from < validators && to >= validators })
+				withholds := map[p2p.PeerID]bool{}
+				c.BeforeStart = func(_ int, cfg *config) {
+					cfg.Network = withheldNetwork{cfg.Network, withholds, map[p2p.PeerID]int{}}
+				}
+				c.Start(c.All()...)
+				c.Reach(3, 0)
+				for i := range withholders {
+					withholds[nodetest.ID(validators+i)] = true
+				}
+				before := c.Status(0).Height
+				c.Sleep(6 * time.Second)
+				require.GreaterOrEqual(c, c.Status(0).Height, before+3)
+			})
+		})
+	}
+}

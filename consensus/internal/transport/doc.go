@@ -10,9 +10,10 @@
 //
 //   - consensus-votes brings facts, small payloads, manifests and announcements. Small ones share a message.
 //   - consensus-subscribe tells the peer which members are connected to us. The votes of each other member
-//     are asked of the two peers nearest to it, and of twice as many after each fetched decision.
+//     are asked of the two peers nearest to it, or of all if each path has a public peer. Fetched decisions add relays.
 //     While the height stands still, one essential and one public peer at a time are sent a summary of
-//     our facts. They answer with those that we lack, and stand in for the relays that have missed them.
+//     our facts, and now and then all spare relays. They answer with those that we lack,
+//     and stand in for the relays that have missed them.
 //   - consensus-fetch brings parts of payloads and ranges of decisions. Each is asked of one peer, and
 //     of another only if the first is late compared with the median speed of its kind.
 //   - consensus-direct brings messages between members, along shortest paths. These avoid a relay

@@ -21,6 +21,12 @@ const (
 	repairMax = 2 * time.Second
 	// A peer for which more bytes are waiting gets no answer.
 	repairBacklogMax = 16 << 10
+
+	// Every so many repairs of a height are a sweep, which also asks all peers that leave votes to other
+	// relays. Each takes a withheld vote one hop further. If several bring nothing, the group is probably idle.
+	sweepEvery      = 3
+	idleAfterSweeps = 5
+	idleSweepEvery  = 15
 )
 
 // relayState is the gossip task's state for facts.
@@ -32,6 +38,9 @@ type relayState struct {
 	votedAt     []time.Time // when each member's last vote arrived
 
 	askedEssential, askedPublic int // indexes of the peers that were last asked for repair
+
+	repairs int // since the last sweep or decision
+	sweeps  int // since the last new fact or decision
 
 	repairedAt, advancedAt time.Time     // of the last request for repair, and of the last decision
 	lastHeight             time.Duration // between the last two decisions
@@ -46,6 +55,24 @@ func (r *relayState) advanced(now time.Time) {
 	}
 	wait := max(repairMin, min(min(took, r.lastHeight)*9/8, repairMax))
 	r.repairEvery, r.repairAt, r.advancedAt, r.lastHeight = repairMin, now.Add(wait), now, took
+	r.repairs = 0
+	r.sweeps = 0
+}
+
+// countRepair reports whether the next repair is a sweep. Without those, each peer that withholds
+// would add its turn to a stall.
+func (r *relayState) countRepair() (sweep bool) {
+	every := sweepEvery
+	if r.sweeps >= idleAfterSweeps {
+		every = idleSweepEvery
+	}
+	r.repairs++
+	if r.repairs < every {
+		return false
+	}
+	r.repairs = 0
+	r.sweeps++
+	return true
 }
 
 func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self }
@@ -55,6 +82,7 @@ func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self 
 func (g *gossip) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, f := range fresh {
 		g.relayFact(f)
+		g.relay.sweeps = 0
 		if soon := g.now.Add(repairMin); g.isOwn(f) && !f.Sample && soon.Before(g.relay.repairAt) {
 			g.relay.repairEvery, g.relay.repairAt = repairMin, soon
 		}
@@ -176,6 +204,9 @@ func (g *gossip) requestRepair(ctx context.Context) {
 	g.reached(r.repairAt)
 	g.askNextPeer(ctx, &r.askedEssential, true)
 	g.askNextPeer(ctx, &r.askedPublic, false)
+	if r.countRepair() {
+		g.sweep(ctx)
+	}
 }
 
 // askNextPeer advances index to the next essential or public peer, and sends that a summary.
@@ -183,15 +214,34 @@ func (g *gossip) askNextPeer(ctx context.Context, index *int, essential bool) {
 	for range g.peers {
 		*index = (*index + 1) % len(g.peers)
 		if p := g.peers[*index]; p.control != nil && p.source != nil && g.isEssential(ctx, p) == essential {
-			known := summary{tag: tagRepair, height: g.seen.heights.last, salt: env.Rand(ctx).Uint64()}
-			for _, f := range g.currentFacts(ctx) {
-				known.fingerprints = append(known.fingerprints, fingerprint(known.salt, f.Raw))
-			}
-			slices.Sort(known.fingerprints)
-			p.control.send(known.encode())
+			p.control.send(g.repairRequest(ctx))
 			return
 		}
 	}
+}
+
+// sweep sends a summary to all peers that leave votes to other relays. One that has just been asked ignores it.
+func (g *gossip) sweep(ctx context.Context) {
+	var request []byte
+	for _, p := range g.peers {
+		if p.control == nil || !p.control.muted {
+			continue
+		}
+		if request == nil {
+			request = g.repairRequest(ctx)
+		}
+		p.control.send(request)
+	}
+}
+
+// repairRequest returns the record with a summary of our facts.
+func (g *gossip) repairRequest(ctx context.Context) []byte {
+	known := summary{tag: tagRepair, height: g.seen.heights.last, salt: env.Rand(ctx).Uint64()}
+	for _, f := range g.currentFacts(ctx) {
+		known.fingerprints = append(known.fingerprints, fingerprint(known.salt, f.Raw))
+	}
+	slices.Sort(known.fingerprints)
+	return known.encode()
 }
 
 // repair sends a peer our heights and the current facts that it lacks.

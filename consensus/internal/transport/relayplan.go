@@ -21,8 +21,8 @@ const (
 	planPause = 250 * time.Millisecond // between two choices of relays
 	widenFor  = time.Minute            // further relays stay after votes were missed
 
-	// A distance counts hops. A public peer counts as several, so that its claims displace no essential relay nearby.
-	publicHop       = 4
+	// A distance counts hops between essential peers. Anybody can be a public peer and claim any
+	// distance, so a path through one counts as unknown.
 	distanceUnknown = 16
 
 	muteBit = 0x80
@@ -130,6 +130,7 @@ func (g *gossip) planRelays(ctx context.Context) {
 		record := relayPlan{s.roster, c.entries, g.seen.statements}.encode()
 		if !bytes.Equal(record, c.control.plan) {
 			c.control.plan = record
+			c.control.muted = slices.ContainsFunc(c.entries, func(e byte) bool { return e&muteBit != 0 })
 			c.control.send(record)
 		}
 	}
@@ -146,10 +147,8 @@ func (g *gossip) candidates(ctx context.Context) (all []*candidate) {
 			continue
 		}
 		seed := fingerprint(0, []byte(string(g.Self)+string(p.id)))
-		c := &candidate{peer: p, hop: publicHop, draws: rand.NewPCG(seed, seed)}
-		if p.source == nil {
-			c.hop = distanceUnknown
-		} else if g.isEssential(ctx, p) {
+		c := &candidate{peer: p, hop: distanceUnknown, draws: rand.NewPCG(seed, seed)}
+		if p.source != nil && g.isEssential(ctx, p) {
 			c.hop = 1
 		}
 		all = append(all, c)

@@ -111,7 +111,7 @@ func TestRelaysAreEssentialPeersAndAreReplaced(t *testing.T) {
 		w.check(slices.Equal(w.relaysInFan(), []int{2, 3}), "the relays are %v", w.relaysInFan())
 		must(w.net.Part(w.ctx, peerOf(2), peerOf(3)))
 		w.sleep(time.Second)
-		w.check(w.promptCopies() == relaysMin, "no public peers have taken over")
+		w.check(w.promptCopies() == 6, "not all public peers have taken over")
 	})
 }
 

@@ -43,3 +43,14 @@ func TestRepairWaitsOutTheUsualPauseBetweenBlocks(t *testing.T) {
 	r.repairedAt = r.repairAt
 	require.Equal(t, repairMin, decideAfter(repairMax+2*latency), "the repair has brought the decision")
 }
+
+func TestSweepsBecomeRareInAPause(t *testing.T) {
+	var r relayState
+	var sweeps []int
+	for i := 1; i <= 50; i++ {
+		if r.countRepair() {
+			sweeps = append(sweeps, i)
+		}
+	}
+	require.Equal(t, []int{3, 6, 9, 12, 15, 30, 45}, sweeps)
+}

@@ -97,6 +97,7 @@ type sink struct {
 
 	features features // of the peer's subscription
 	plan     []byte   // the last relayPlan, in a subscribe session
+	muted    bool     // that plan leaves some votes to other relays
 
 	postponed     [][]byte
 	releaseAt     time.Time
