@@ -94,3 +94,8 @@ func TestLeakInRareStepsRestoresFinality(t *testing.T) {
 		return errors.Join(err, env.Sleep(ctx, 100*time.Second), n.Reach(ctx, 1, 0))
 	})
 }
+
+func TestSmallLeakIsNotShownAsZero(t *testing.T) {
+	c := chainOf(Config{}, 2, 101, 99)
+	require.Contains(t, c.leakWarning(leak{Penalties: []penalty{{}, {Lost: 1}}}), "up to 0.1%")
+}

@@ -2,6 +2,7 @@ package gasper
 
 import (
 	"fmt"
+	"math"
 	"math/bits"
 	"slices"
 
@@ -41,8 +42,8 @@ func (c beaconChain) leakWarning(l leak) string {
 	if lost == 0 {
 		return ""
 	}
-	return fmt.Sprintf("absent validators have leaked %.1f%% of all balances, so less than a third of the weight can fork finality",
-		100*float64(lost)/float64(total))
+	return fmt.Sprintf("absent validators have leaked up to %.1f%% of all balances, so less than a third of the weight can fork finality",
+		math.Ceil(1000*float64(lost)/float64(total))/10)
 }
 
 // leak is the state of the inactivity leak.
