@@ -26,7 +26,9 @@ func (d *discovery) keepPeers(s *registry.Scope) {
 	if dir == "" {
 		return
 	}
-	s.Go("save origins", func(ctx context.Context) error { return process.KeepOrigins(ctx, dir, d.cfg.Network) })
+	s.Go("save origins", func(ctx context.Context) error {
+		return process.KeepOrigins(ctx, dir, d.cfg.Network, d.unsavedWarner(ctx))
+	})
 	if d.cfg.Targets.Known == 0 {
 		return
 	}
@@ -35,6 +37,10 @@ func (d *discovery) keepPeers(s *registry.Scope) {
 	s.Go("save dialled peers", func(ctx context.Context) error { return d.savePeers(ctx, dialled, true) })
 	s.Go("save inbound peers", func(ctx context.Context) error { return d.savePeers(ctx, inbound, false) })
 	s.Go("recall peers", func(ctx context.Context) error { return d.recallPeers(ctx, dialled, inbound) })
+}
+
+func (d *discovery) unsavedWarner(ctx context.Context) func(error) {
+	return func(err error) { d.alerts.warn(ctx, "peer files", PeerEvent{Kind: EngineWarning, Err: err}) }
 }
 
 // savePeers keeps the addresses of the latest peers of one direction in a file, the newest first. It
@@ -60,7 +66,7 @@ func (d *discovery) savePeers(ctx context.Context, file process.AddressFile, dia
 				current = append(current, old)
 			}
 		}
-		if err := file.Save(ctx, current); err != nil {
+		if err := file.Save(ctx, current, d.unsavedWarner(ctx)); err != nil {
 			return err
 		}
 		saved = current

@@ -135,7 +135,7 @@ func (c Config) listeners() (h libp2p.HostConfig, err error) {
 	return h, nil
 }
 
-// openNode uses only the directories and the listening addresses of from.
+// openNode uses only the directories, the listening addresses and the logger of from.
 func openNode(ctx context.Context, s *registry.Scope, from Config, dualStack bool) (*Node, error) {
 	listeners, err := from.listeners()
 	if err != nil {
@@ -162,7 +162,12 @@ func openNode(ctx context.Context, s *registry.Scope, from Config, dualStack boo
 			return err
 		}
 		s.Go("save origins", func(ctx context.Context) error {
-			_ = process.KeepOrigins(ctx, dir, c.Network) // it ends only with the node
+			warn := func(err error) {
+				if from.Logger != nil {
+					from.Logger.WarnContext(ctx, err.Error())
+				}
+			}
+			_ = process.KeepOrigins(ctx, dir, c.Network, warn) // it ends only with the node
 			return nil
 		})
 		n, err = NewNode(ctx, s, c)

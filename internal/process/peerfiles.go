@@ -3,6 +3,7 @@ package process
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,7 +22,7 @@ const (
 )
 
 // AddressFile is the path of a file with one address on each line. Addresses are only hints, so a file
-// that cannot be read counts as empty, and a write that fails is dropped. They are not in the store,
+// that cannot be read counts as empty, and a write that fails only warns. They are not in the store,
 // because operators pass its checkpoints to each other.
 type AddressFile string
 
@@ -33,8 +34,10 @@ func (f AddressFile) Load(ctx context.Context, limit int) []string {
 }
 
 // Save replaces the file and then pauses, so that peers cannot keep the disk busy. It fails only if ctx ends.
-func (f AddressFile) Save(ctx context.Context, addresses []string) error {
-	_ = filesOf(ctx).replace(string(f), []byte(strings.Join(addresses, "\n")+"\n"))
+func (f AddressFile) Save(ctx context.Context, addresses []string, warn func(error)) error {
+	if err := filesOf(ctx).replace(string(f), []byte(strings.Join(addresses, "\n")+"\n")); err != nil {
+		warn(fmt.Errorf("a restart will forget the addresses of new peers: %w", err))
+	}
 	return env.Sleep(ctx, savePause)
 }
 
@@ -46,7 +49,7 @@ type reserver interface {
 
 // KeepOrigins carries a network's reserved places over restarts, by a file in dir. It runs until ctx
 // ends, or returns nil at once if the network reserves nothing.
-func KeepOrigins(ctx context.Context, dir string, network p2p.Network) error {
+func KeepOrigins(ctx context.Context, dir string, network p2p.Network, warn func(error)) error {
 	places, ok := network.(reserver)
 	if !ok {
 		return nil
@@ -54,25 +57,25 @@ func KeepOrigins(ctx context.Context, dir string, network p2p.Network) error {
 	file := AddressFile(filepath.Join(dir, originsFile))
 	saved := file.Load(ctx, originsMax)
 	if len(saved) == 0 {
-		return saveNewOrigins(ctx, file, places, nil)
+		return saveNewOrigins(ctx, file, places, nil, warn)
 	}
 	places.Expect(saved)
 	expecting, cancel := env.WithTimeout(ctx, expectFor)
 	defer cancel()
-	_ = saveNewOrigins(expecting, file, places, saved) // it fails only by its context
+	_ = saveNewOrigins(expecting, file, places, saved, warn) // it fails only by its context
 	places.Expect(nil)
 	saved, err := stm.Query(ctx, places.Origins)
 	if err = cmp.Or(ctx.Err(), err); err != nil {
 		return err
 	}
-	if err := file.Save(ctx, saved); err != nil {
+	if err := file.Save(ctx, saved, warn); err != nil {
 		return err
 	}
-	return saveNewOrigins(ctx, file, places, saved)
+	return saveNewOrigins(ctx, file, places, saved, warn)
 }
 
 // saveNewOrigins writes only after an addition, because a node that shuts down releases all its peers.
-func saveNewOrigins(ctx context.Context, file AddressFile, places reserver, saved []string) error {
+func saveNewOrigins(ctx context.Context, file AddressFile, places reserver, saved []string, warn func(error)) error {
 	for {
 		current, err := stm.Query(ctx, func(tx *stm.Tx) []string {
 			current := places.Origins(tx)
@@ -82,7 +85,7 @@ func saveNewOrigins(ctx context.Context, file AddressFile, places reserver, save
 		if err != nil {
 			return err
 		}
-		if err := file.Save(ctx, current); err != nil {
+		if err := file.Save(ctx, current, warn); err != nil {
 			return err
 		}
 		saved = current

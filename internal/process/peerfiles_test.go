@@ -2,6 +2,8 @@ package process_test
 
 import (
 	"context"
+	"io/fs"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -30,7 +32,7 @@ func TestOriginsAreExpectedForAnHourAfterARestart(t *testing.T) {
 		require.ErrorIs(t, sim.Run(1, func(ctx context.Context) error {
 			ctx, cancel := env.WithTimeout(files.Mount(ctx), d)
 			defer cancel()
-			return process.KeepOrigins(ctx, "dir", network)
+			return process.KeepOrigins(ctx, "dir", network, func(err error) { t.Error(err) })
 		}).Err, context.DeadlineExceeded)
 		return network.expected
 	}
@@ -38,4 +40,15 @@ func TestOriginsAreExpectedForAnHourAfterARestart(t *testing.T) {
 	require.Equal(t, [][]string{{"a", "b"}, nil}, run(time.Minute))
 	require.Equal(t, [][]string{{"a", "b"}, nil}, run(2*time.Hour, "b"))
 	require.Equal(t, [][]string{{"b"}, nil}, run(time.Minute))
+}
+
+func TestFailedWriteOfOriginsWarns(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "missing")
+	var warning error
+	require.ErrorIs(t, sim.Run(1, func(ctx context.Context) error {
+		ctx, cancel := env.WithTimeout(ctx, time.Minute)
+		defer cancel()
+		return process.KeepOrigins(ctx, dir, &reserving{origins: []string{"a"}}, func(err error) { warning = err })
+	}).Err, context.DeadlineExceeded)
+	require.ErrorIs(t, warning, fs.ErrNotExist)
 }

@@ -147,7 +147,7 @@ func (o *startOptions) loadComet(given func(flag string) bool) error {
 	if err != nil {
 		return err
 	}
-	if comet.ignored {
+	if comet.ignored && !o.allSettings {
 		o.log.Info("ignoring " + cometFile + ", because the genesis is not in the Cosmos SDK's format: use flags or " + settingsFile)
 	}
 	o.applyComet(!comet.ignored, given)
@@ -189,7 +189,7 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, o.log, slog.LevelWarn, e) }
 	s.Go("health", func(ctx context.Context) error { return node.Health().Watch(ctx, log) })
 	s.Go("save origins", func(ctx context.Context) error {
-		return process.KeepOrigins(ctx, filepath.Join(o.home, "config"), network)
+		return process.KeepOrigins(ctx, filepath.Join(o.home, "config"), network, o.config.Report)
 	})
 	return node.Run(ctx)
 }
