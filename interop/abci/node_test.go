@@ -140,7 +140,8 @@ func TestCrashAroundCommitLosesAndRepeatsNothing(t *testing.T) {
 			c := newCluster(t, tendermint.Protocol(), 1)
 			n := c.start(0, &interrupted{Application: app, after: after})
 			n.submit("a=1")
-			require.ErrorContains(t, n.failure(), `Commit: exception "interrupted"`)
+			// CometBFT's server may close the socket before it has flushed the exception.
+			require.ErrorContains(t, n.failure(), "application failure: Commit: ")
 			n = c.startOn(0, n.config.App, n.config.Store)
 			n.include("b=2")
 			require.Equal(t, want, n.value("a"))

@@ -66,6 +66,7 @@ func TestOtherServersAreRefused(t *testing.T) {
 		"not gRPC":            "\x00\x00\x00\x04\x00\x00\x00\x00\x00",
 		"4294967295 bytes":    "\xff\xff\xff\xff\x0f",
 		"unexpected response": "\x02\x22\x00",
+		`exception "no"`:      "\x06\x0a\x04\x0a\x02no" + "\x02\x1a\x00", // and a flush
 	} {
 		app := serveRaw(t, func(c net.Conn) {
 			_, _ = io.WriteString(c, greeting)
