@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"errors"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -100,6 +101,20 @@ func TestEssentialPeerSkipsTheQueueOfPublicOnes(t *testing.T) {
 	defer cancel()
 	_, err = n.receiveTxs(soon, "public", [][]byte{{2}})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
+}
+
+func TestPeersSkipTheQueueOfClients(t *testing.T) {
+	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
+	n.reach(0)
+	require.NoError(t, n.pool.clientQueue.Acquire(t.Context(), clientPlaces))
+	require.NoError(t, errorOf(n.receiveTxs(t.Context(), "node1", [][]byte{{1}})))
+	for _, route := range []string{"check_tx", "broadcast_tx_sync"} {
+		soon, cancel := context.WithTimeout(t.Context(), retryPause)
+		answer := httptest.NewRecorder()
+		n.Handler().ServeHTTP(answer, httptest.NewRequestWithContext(soon, "GET", "/"+route+"?tx=0x02", nil))
+		cancel()
+		require.Contains(t, answer.Body.String(), "deadline exceeded", route)
+	}
 }
 
 func TestLargeEventWaitsForRoom(t *testing.T) {

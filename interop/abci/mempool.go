@@ -22,6 +22,8 @@ const (
 	// repeatWindow is for how many blocks a successful transaction is refused, so that late gossip
 	// does not run it twice.
 	repeatWindow = 1000
+
+	clientPlaces = 32 // in the queue for CheckTx; a client brings one transaction, and a peer a batch
 )
 
 // Clients recognize these by CometBFT's words.
@@ -43,7 +45,7 @@ type mempool struct {
 	node    *Node
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
-	publicQueue *gate.Semaphore // see inTurnOf
+	publicQueue, clientQueue *gate.Semaphore // see inTurnOf
 
 	queue    *gate.Semaphore // see inTurn
 	lock     *gate.Semaphore // for CheckTx, Commit and the fields below
@@ -56,6 +58,7 @@ func newMempool(n *Node) *mempool {
 	return &mempool{
 		node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
 		publicQueue: gate.NewSemaphore(1),
+		clientQueue: gate.NewSemaphore(clientPlaces),
 		queue:       gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
 	}
 }
@@ -66,12 +69,16 @@ func (p *mempool) inTurn(ctx context.Context, check func(context.Context) error)
 	return p.queue.With(ctx, 1, func(ctx context.Context) error { return p.lock.With(ctx, 1, check) })
 }
 
-// inTurnOf is like inTurn, but all public peers together have one place in the queue. A client has no ID.
+// inTurnOf is like inTurn, but all public peers together have one place in the queue, and all clients
+// have clientPlaces. A client has no ID.
 func (p *mempool) inTurnOf(ctx context.Context, from p2p.PeerID, check func(context.Context) error) error {
-	if from == "" || p.node.essential(ctx, from) {
+	places := p.publicQueue
+	if from == "" {
+		places = p.clientQueue
+	} else if p.node.essential(ctx, from) {
 		return p.inTurn(ctx, check)
 	}
-	return p.publicQueue.With(ctx, 1, func(ctx context.Context) error { return p.inTurn(ctx, check) })
+	return places.With(ctx, 1, func(ctx context.Context) error { return p.inTurn(ctx, check) })
 }
 
 // admission is the outcome for one transaction: an error, or else the application's verdict.

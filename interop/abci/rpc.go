@@ -134,7 +134,7 @@ func (r rpc) query(_ *jsonrpc.Context, path string, data cometbytes.HexBytes, he
 }
 
 func (r rpc) checkTx(c *jsonrpc.Context, tx types.Tx) (result *results.ResultCheckTx, err error) {
-	err = r.pool.inTurn(c.Context(), func(context.Context) error {
+	err = r.pool.inTurnOf(c.Context(), "", func(context.Context) error {
 		verdicts, err := r.app.CheckTx(pb.CHECK_TX_TYPE_CHECK, tx)
 		if err == nil {
 			result = &results.ResultCheckTx{CheckTxResponse: verdicts[0]}
