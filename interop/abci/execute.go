@@ -124,7 +124,7 @@ func (n *Node) finalize(ctx context.Context, w *writer, s state, b block) (*pb.F
 	if *n.reportsEarly {
 		w.put(ctx, []byte(commitKey), encode(true))
 	}
-	if skipped := len(r.ValidatorUpdates) - len(s.votingUpdates(b, r)); skipped > 0 {
+	if skipped := len(r.ValidatorUpdates) - len(s.votingUpdates(r)); skipped > 0 {
 		n.config.Report(fmt.Errorf("abci: skipping %d validator updates of block %d, whose keys are not Ed25519", skipped, b.Height))
 	}
 	next, err := s.afterBlock(b, r)

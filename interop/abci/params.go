@@ -33,14 +33,26 @@ func (n *Node) checkNewChain(s state) error {
 }
 
 // votingUpdates leaves out the validators with other keys that CometBFT would accept. Once a chain's
-// parameters allow such keys, anybody with stake could otherwise stop it.
-func (s state) votingUpdates(b block, r *pb.FinalizeBlockResponse) []pb.ValidatorUpdate {
+// parameters allow such keys, anybody with stake could otherwise stop it. This needs no rule version,
+// because earlier releases stop at such a block.
+func (s state) votingUpdates(r *pb.FinalizeBlockResponse) []pb.ValidatorUpdate {
 	return slices.DeleteFunc(slices.Clone(r.ValidatorUpdates), func(u pb.ValidatorUpdate) bool {
-		if b.version() < 2 || u.PubKeyType == ed25519.KeyType {
+		if u.PubKeyType == ed25519.KeyType {
 			return false
 		}
 		return u.Power == 0 || u.Power > 0 && slices.Contains(s.otherKeyTypes(), u.PubKeyType)
 	})
+}
+
+// checkParams also accepts BLS keys, which CometBFT knows only if it is built with them.
+func checkParams(p types.ConsensusParams) error {
+	p.Validator.PubKeyTypes = slices.Clone(p.Validator.PubKeyTypes)
+	for i, kind := range p.Validator.PubKeyTypes {
+		if kind == types.ABCIPubKeyTypeBls12381 {
+			p.Validator.PubKeyTypes[i] = ed25519.KeyType
+		}
+	}
+	return p.ValidateBasic()
 }
 
 // withAppVersion returns s with the version that Info gave the founders. The first block records it,

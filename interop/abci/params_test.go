@@ -2,6 +2,8 @@ package abci
 
 import (
 	"context"
+	"fmt"
+	"net/http/httptest"
 	"reflect"
 	"slices"
 	"strings"
@@ -84,6 +86,24 @@ func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
 	}))
 }
 
+// A chain that has stopped cannot switch rules, so this must hold under all of them.
+func TestOtherKeyTypesAllowedLaterStopNoVersion(t *testing.T) {
+	for version := range uint32(newestVersion + 1) {
+		for _, kind := range []string{"secp256k1", "bls12_381"} {
+			t.Run(fmt.Sprint(kind, "/", version), func(t *testing.T) {
+				c := newCluster(t, tendermint.Protocol(), 1)
+				c.base.Versions.Ceiling = &version
+				c.start(0, &journal{onFinalize: func(q *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
+					r.ConsensusParamUpdates = &typespb.ConsensusParams{Validator: &typespb.ValidatorParams{PubKeyTypes: []string{"ed25519", kind}}}
+					if q.Height > 1 {
+						r.ValidatorUpdates = []comet.ValidatorUpdate{{PubKeyType: kind, PubKeyBytes: make([]byte, 33), Power: 1}}
+					}
+				}}).reach(4)
+			})
+		}
+	}
+}
+
 // bulky proposes its own transactions for block 2, whatever room it is given.
 type bulky struct {
 	journal
@@ -155,6 +175,47 @@ func TestStatusHasTheAppHashOfItsHeader(t *testing.T) {
 	b, err := n.rpc.Block(t.Context(), &status.SyncInfo.LatestBlockHeight)
 	require.NoError(t, err)
 	require.Equal(t, b.Block.AppHash, status.SyncInfo.LatestAppHash)
+}
+
+// Otherwise nodes of two releases would seem to have forked.
+func TestStatusKeepsItsAppHashUnderOlderRules(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.Versions.Ceiling = new(uint32(1))
+	n := c.start(0, &journal{})
+	n.reach(3)
+	status, err := n.rpc.Status(t.Context())
+	require.NoError(t, err)
+	results, err := n.rpc.BlockResults(t.Context(), &status.SyncInfo.LatestBlockHeight)
+	require.NoError(t, err)
+	require.EqualValues(t, results.AppHash, status.SyncInfo.LatestAppHash)
+}
+
+func TestNoBroadcastKeepsTransactionsFromPeers(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	validator := c.start(0, &journal{})
+	control := c.start(1, &journal{})
+	c.base.Mempool.NoBroadcast = true
+	private := c.start(2, &journal{})
+	private.reach(1)
+	private.submit("private")
+	private.reach(control.include("public") + 5)
+	require.ErrorContains(t, errorOf(validator.rpc.Tx(t.Context(), hashOf([]byte("private")), false)), "not found")
+}
+
+func TestConfiguredRPCLimitsApply(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.RPC = RPCConfig{BatchMax: 1, WebsocketsMax: 1, SubscriptionsMax: 1, BroadcastWait: 200 * time.Millisecond}
+	n := c.start(0, &journal{})
+	socket := n.subscribe("tm.event='Tx'")
+	require.Contains(t, socket.call("subscribe", "tm.event='NewBlock'"), "1 reached")
+	require.ErrorContains(t, stm.Do(ctx, n.websockets.enter), "limit is 1")
+	require.ErrorContains(t, errorOf(n.rpc.BroadcastTxCommit(ctx, []byte("until 9999"))), "limit is 200ms")
+
+	const call = `{"jsonrpc": "2.0", "id": 1, "method": "health"}`
+	answer := httptest.NewRecorder()
+	n.Handler().ServeHTTP(answer, httptest.NewRequest("POST", "/", strings.NewReader("["+call+","+call+"]")))
+	require.Contains(t, answer.Body.String(), "exceeds maximum (1)")
 }
 
 func TestConfiguredLimitsApply(t *testing.T) {

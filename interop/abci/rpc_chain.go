@@ -32,8 +32,8 @@ func (r rpc) status(c *jsonrpc.Context) (*results.ResultStatus, error) {
 			Moniker:    cmp.Or(r.config.Moniker, "synod-"+protocol), Other: cometp2p.DefaultNodeInfoOther{TxIndex: "on", RPCAddress: "tcp://" + c.HTTPReq.Host},
 		},
 		SyncInfo: results.SyncInfo{
-			LatestBlockHash: showID(s.Hash).Hash, LatestAppHash: r.headerAppHash(s), LatestBlockHeight: s.Height, LatestBlockTime: timeOf(s.Time),
-			EarliestBlockHash: showID(first.Hash).Hash, EarliestAppHash: r.headerAppHash(first),
+			LatestBlockHash: showID(s.Hash).Hash, LatestAppHash: r.shownAppHash(s, s.Version), LatestBlockHeight: s.Height, LatestBlockTime: timeOf(s.Time),
+			EarliestBlockHash: showID(first.Hash).Hash, EarliestAppHash: r.shownAppHash(first, s.Version),
 			EarliestBlockHeight: first.Height, EarliestBlockTime: timeOf(first.Time),
 			CatchingUp: env.Now(ctx).Sub(timeOf(s.Time)) > r.stallTime(),
 		},
@@ -41,8 +41,12 @@ func (r rpc) status(c *jsonrpc.Context) (*results.ResultStatus, error) {
 	}, err
 }
 
-// headerAppHash returns the app hash in the header of a state's last block, or nil if the node lacks that header.
-func (r rpc) headerAppHash(after state) []byte {
+// shownAppHash returns the app hash in the header of a state's last block, or nil if the node lacks that header.
+// Before version 2 it is the one after that block, which nodes of v0.3.0 in the same network show.
+func (r rpc) shownAppHash(after state, version uint8) []byte {
+	if version < 2 {
+		return after.AppHash
+	}
 	before, _ := r.blocks.stateAt(after.Height - 1)
 	return before.AppHash
 }

@@ -87,7 +87,7 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	}
 	s = s.withAppVersion(b)
 	next = s
-	if next.Next, err = s.Next.updated(s.votingUpdates(b, r)); err != nil {
+	if next.Next, err = s.Next.updated(s.votingUpdates(r)); err != nil {
 		return s, err
 	}
 	if next.Params, err = s.updatedParams(r.ConsensusParamUpdates); err != nil {
@@ -143,7 +143,7 @@ func (s state) updatedParams(update *typespb.ConsensusParams) ([]byte, error) {
 	if len(s.Next) == 0 && !slices.Contains(p.Validator.PubKeyTypes, ed25519.KeyType) { // after InitChain, the validators that exist go on
 		return nil, fmt.Errorf("%w: pub_key_types %q, want ed25519", ErrUnsupported, p.Validator.PubKeyTypes)
 	}
-	if err := p.ValidateBasic(); err != nil {
+	if err := checkParams(p); err != nil {
 		return nil, fmt.Errorf("%w: consensus parameters: %w", ErrApplication, err)
 	}
 	encoded := p.ToProto()
