@@ -33,6 +33,10 @@ type Config struct {
 	Interval      time.Duration // least pause between blocks; default 100ms
 	EmptyInterval time.Duration // pause before a block without transactions; default 1s
 
+	// EnforceInterval holds back the vote for a block that is dated less than Interval after the last one,
+	// from rule version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
+	EnforceInterval bool
+
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
 	// quorum. A slower one counts as absent from the last commit. The default is 1s.
 	CommitWait time.Duration

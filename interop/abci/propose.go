@@ -31,6 +31,9 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
 		return false
 	}
+	if earliest, paced := a.earliestDate(s); paced && !env.Reached(tx, earliest) {
+		return false
+	}
 	if a.awaitsRules(tx, s) && a.contested.Get(tx) <= s.Height {
 		return false
 	}
@@ -172,6 +175,9 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 		return err
 	}
 	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.checkDoubleVotes(ctx, s, b), a.checkNilVotes(ctx, s, b)); err != nil {
+		return err
+	}
+	if err := a.checkPace(ctx, s, b); err != nil {
 		return err
 	}
 	if err := a.checkTime(ctx, b); err != nil {

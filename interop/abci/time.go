@@ -45,6 +45,24 @@ func (a *adapter) checkTime(ctx context.Context, b block) error {
 			b.Height, now.Sub(made), ageMax, b.Proposer))
 }
 
+// earliestDate returns the least time of the next block, and whether this node insists on it.
+func (n *Node) earliestDate(s state) (time.Time, bool) {
+	return timeOf(s.Time).Add(n.config.Interval), n.config.EnforceInterval && s.Version >= 2
+}
+
+// checkPace holds back a block that follows its parent too soon, until a timely rival can have won.
+// Any validator can begin a round, and proposers whose block is not due pass their turn to it.
+func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
+	earliest, paced := a.earliestDate(s)
+	early := earliest.Sub(timeOf(b.Time))
+	if !paced || early <= 0 || s.Validators.power(a.config.Key.Public()) == 0 {
+		return nil
+	}
+	return a.holdBack(ctx, proposalID{b.Height, "pace " + string(b.Signature)}, early+stale.Wait(0, a.config.Timeout),
+		fmt.Errorf("abci: %X proposes block %d after %v, want %v: give all validators the same interval (timeout_commit)",
+			addressOf(b.Proposer), b.Height, a.config.Interval-early, a.config.Interval))
+}
+
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
 func (a *adapter) holdBack(ctx context.Context, id proposalID, hold time.Duration, cause error) error {
 	now := env.Now(ctx)

@@ -20,6 +20,8 @@ const (
 	paceKey     = "consensus.timeout_commit"
 	skipPaceKey = "consensus.skip_timeout_commit"
 	txBytesMax  = 1 << 20 // see abci.MempoolConfig
+
+	cometProposeTimeout = 3 * time.Second // its default, which applications may use up in PrepareProposal
 )
 
 // applyComet applies each key of cometFile that is not at its default, or else warns of it. The pace
@@ -29,6 +31,11 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) { // in an SDK home, readCometConfig has refused it
 		o.log.Warn("cannot read "+cometFile, "error", err)
 	}
+	applies := o.allSettings || sdkHome && !startedByOlderRelease(o.home)
+	keys := cometKeys()
+	if _, stated := values[paceKey]; applies && err == nil && !stated {
+		values[paceKey] = keys[paceKey].defaultValue
+	}
 	if given("interval") {
 		delete(values, paceKey)
 		delete(values, skipPaceKey)
@@ -36,8 +43,6 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 	if given("timeout") {
 		delete(values, "consensus.timeout_propose")
 	}
-	keys := cometKeys()
-	applies := o.allSettings || sdkHome && !startedByOlderRelease(o.home)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		key, known := keys[name]
 		var ignored error
@@ -51,6 +56,8 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 			ignored = checkBasic(name, values[name], sdkHome)
 		case applies:
 			ignored = o.applyKey(name, values)
+		case !sdkHome && name != paceKey:
+			ignored = errors.New("the genesis is not in the Cosmos SDK's format; use --all-settings")
 		case name == paceKey:
 			ignored = fmt.Errorf("this node keeps the pace of v0.3.0; start all validators with --interval %s or --all-settings", values[name])
 		default:
@@ -122,7 +129,7 @@ func (o *startOptions) applyKey(name string, values cometValues) error {
 
 func (o *startOptions) applyPace(values cometValues) error {
 	var pause time.Duration
-	if err := setDuration(&pause, cmp.Or(values[paceKey], "1s")); err != nil {
+	if err := setDuration(&pause, values[paceKey]); err != nil {
 		return err
 	}
 	skip, err := strconv.ParseBool(cmp.Or(values[skipPaceKey], "false"))
@@ -136,6 +143,10 @@ func (o *startOptions) applyPace(values cometValues) error {
 	}
 	c.EmptyInterval = cmp.Or(c.EmptyInterval, pause)
 	c.Interval = min(pause, c.EmptyInterval)
+	if c.Interval == pause { // no flag has sped the chain up
+		c.EnforceInterval = !skip
+		c.Timeout = cmp.Or(c.Timeout, cometProposeTimeout)
+	}
 	return nil
 }
 

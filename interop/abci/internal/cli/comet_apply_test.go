@@ -109,6 +109,21 @@ func TestOnlyANewNodeTakesThePace(t *testing.T) {
 	require.Empty(t, expect(5*time.Second))
 }
 
+func TestDefaultTimesAreCometBFTs(t *testing.T) {
+	home := sdkHome(t)
+	o, _ := home.with(t, "consensus.timeout_propose = '3s'")
+	require.Equal(t, time.Second, o.config.Interval)
+	require.Equal(t, 3*time.Second, o.config.Timeout)
+	require.True(t, o.config.EnforceInterval)
+
+	o, _ = home.with(t, "consensus.timeout_propose = '2s'")
+	require.Equal(t, 2*time.Second, o.config.Timeout)
+
+	o, _ = home.with(t, "consensus.timeout_propose = '3s'", "interval")
+	require.Zero(t, o.config.Timeout)
+	require.False(t, o.config.EnforceInterval)
+}
+
 func TestRPCOverTLS(t *testing.T) {
 	issuer := httptest.NewTLSServer(nil)
 	defer issuer.Close()
