@@ -16,15 +16,11 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store"
 )
 
 // markEvery is the number of blocks after which a leader repeats its marker, for members that have
 // started from a snapshot since.
 const markEvery = 16
-
-// refusedKey holds the hash of the checked block at which this member last stopped.
-func (m *machine) refusedKey() []byte { return []byte("order/" + m.name + "/refused") }
 
 // checkedMarker returns the command by which a leader says that its ledger has accepted each block
 // that follows in its term. Older leaders also commit blocks that every member refuses and skips. To
@@ -110,10 +106,15 @@ func (m *machine) commit(ctx context.Context, command []byte) (uint64, error) {
 // Apply appends a committed block. Its result is that of commit. A term begins with an empty entry,
 // which is not applied, so a marker covers the entries that follow it without a gap.
 func (m *machine) Apply(ctx context.Context, at uint64, command []byte) ([]byte, error) {
+	if m.unknown > 0 && at == m.unknown+1 {
+		m.unknown = at
+	} else {
+		m.unknown = 0
+	}
 	switch {
 	case bytes.Equal(command, m.marker):
 		m.checked = at
-		return binary.AppendUvarint(nil, at), nil
+		return binary.AppendUvarint(nil, at), m.noteMarker(ctx, at)
 	case m.checked > 0 && at == m.checked+1:
 		m.checked = at
 	default:
@@ -134,7 +135,11 @@ func (m *machine) appendBlock(ctx context.Context, b chain.Block) error {
 	if err != nil {
 		return err
 	}
-	return m.gap.Exclusive(ctx, func(ctx context.Context) error { return m.appendNext(ctx, b) })
+	err = m.gap.Exclusive(ctx, func(ctx context.Context) error { return m.appendNext(ctx, b) })
+	if errors.Is(err, chainsel.ErrInvalid) {
+		return m.refuse(ctx, b.Header, err)
+	}
+	return err
 }
 
 // appendNext appends a block that leaves no gap. State sync may have taken the chain beyond it.
@@ -151,48 +156,7 @@ func (m *machine) appendNext(ctx context.Context, b chain.Block) error {
 		return nil // its leader did not know of the last block yet; every member skips it
 	case errors.Is(err, node.ErrNotNext):
 		return fmt.Errorf("%w: %w", node.ErrDiverged, err)
-	case errors.Is(err, chainsel.ErrInvalid):
-		return m.refuse(ctx, b.Header.Hash(), err)
 	default:
 		return err
 	}
-}
-
-// refuse returns ErrDiverged if the leader has checked a block that our ledger refuses, and nil if
-// the block is to be skipped. The verdict is stored, since a restart may not replay the marker.
-func (m *machine) refuse(ctx context.Context, block chain.Hash, cause error) error {
-	if m.checked > 0 {
-		return errors.Join(ledgerDiffers(cause), m.storeRefusal(ctx, block))
-	}
-	if m.Store == nil {
-		return nil
-	}
-	switch stored, err := m.Store.Get(m.refusedKey()); {
-	case bytes.Equal(stored, block[:]):
-		return ledgerDiffers(cause)
-	case errors.Is(err, store.ErrNotFound):
-		return nil
-	default:
-		return err
-	}
-}
-
-func (m *machine) storeRefusal(ctx context.Context, block chain.Hash) error {
-	if m.Store == nil {
-		return nil
-	}
-	var b store.Batch
-	b.Put(m.refusedKey(), block[:])
-	ticket, err := m.Store.Apply(ctx, &b, store.Durable)
-	if err != nil {
-		return err
-	}
-	return ticket.Wait(ctx)
-}
-
-func ledgerDiffers(cause error) error {
-	if !errors.Is(cause, node.ErrDiverged) { // from a Chain that is no node
-		cause = fmt.Errorf("%w: %w", node.ErrDiverged, cause)
-	}
-	return fmt.Errorf("%w; restart it with the leader's version of the ledger", cause)
 }

@@ -50,6 +50,7 @@
 // member diverged, and a full node keeps each block's proof at "order/proof/" and its number. With
 // Traits.Merges every node does, and "order/proved" holds the newest such number.
 // "order/signers" then holds the number of validator changes up to it, and the height of the last.
+// "order/raft/marked" holds the first log index at which a leader said that it checks its blocks.
 //
 // # Limits
 //

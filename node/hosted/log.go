@@ -25,6 +25,7 @@ type machine struct {
 	self    consensus.ID
 	marker  []byte // see checkedMarker
 	checked uint64 // the last entry applied if a marker covers it, else 0; belongs to Apply
+	unknown uint64 // likewise, if its term began before the snapshot that was restored
 }
 
 // completeLog completes the engine of a crash-tolerant log.
@@ -67,7 +68,7 @@ func (m *machine) OpenSnapshot(ctx context.Context) (host.SnapshotView, error) {
 }
 
 // RestoreSnapshot waits until the chain has that block.
-func (m *machine) RestoreSnapshot(ctx context.Context, _ uint64, r io.Reader) error {
+func (m *machine) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
 	raw, err := io.ReadAll(io.LimitReader(r, 64))
 	if err != nil {
 		return err
@@ -75,5 +76,6 @@ func (m *machine) RestoreSnapshot(ctx context.Context, _ uint64, r io.Reader) er
 	if len(raw) != 8 {
 		return fmt.Errorf("hosted: a snapshot of %d bytes, want 8", len(raw))
 	}
+	m.unknown = index
 	return m.gap.Close(ctx, chain.BlockNo(binary.BigEndian.Uint64(raw)))
 }
