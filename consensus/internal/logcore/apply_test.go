@@ -21,6 +21,8 @@ func TestBusyLeaderGroupsRequests(t *testing.T) {
 	groups := map[time.Time]int{}
 	submitAll := func(ctx context.Context, s *registry.Scope) error {
 		a := &applier{Core: New(Config{}), pending: map[uint64]*Request{}} // without rules, all stay in flight
+		a.groups.noteCommit(time.Millisecond)
+		a.groups.noteCommit(time.Second)
 		running, stop := env.WithCancel(ctx)
 		defer stop()
 		s.Go("applier", func(context.Context) error {

@@ -22,6 +22,6 @@
 // Clients wait while 1,024 requests or 64 MiB are queued. The rules get commands while less than twice
 // Config.FlightBytes of them are unanswered; that limit is from 1 to 64 MiB. The rules wait while
 // 64 MiB of entries are queued for the App. Of the messages that nobody takes, 1,024 are kept per member.
-// With 16 commands in flight, further ones wait up to 5 ms to share a sync.
+// With 16 commands in flight, further ones wait up to 5 ms to share a sync, if load has slowed commits by as much.
 // The rules have at most 1,024 open reads. Further callers of [Core.Read] share the next one.
 package logcore

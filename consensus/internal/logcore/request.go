@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/rule"
@@ -17,6 +18,7 @@ type Request struct {
 	bytes   int
 	outcome *stm.Var[outcome] // nil for Tell
 	read    bool
+	taken   time.Time // from the queue, if it went through that; belongs to the applier
 }
 
 type outcome struct {
