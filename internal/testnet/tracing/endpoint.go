@@ -34,7 +34,7 @@ func FromEnv(getenv func(string) string) string {
 	return u.JoinPath(tracesPath).String()
 }
 
-// withDefaultPath completes a URL that does not come from the environment.
+// withDefaultPath completes a URL that has no path.
 func withDefaultPath(endpoint string) string {
 	u, err := url.Parse(endpoint)
 	if err != nil || u.Host == "" || u.Path != "" && u.Path != "/" {
