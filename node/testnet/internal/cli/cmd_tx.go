@@ -132,7 +132,7 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
 	}
 	if t.ReceiptMissing && o.wait {
-		return fmt.Errorf("%v is in a block, but %w", t.Hash, api.ErrReceiptPruned)
+		p.warn("%v is in a block, but may have failed; %v", t.Hash, api.ErrReceiptPruned)
 	}
 	if t.Stage == api.Refused && !t.Retrying {
 		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))

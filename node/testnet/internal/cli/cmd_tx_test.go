@@ -149,6 +149,22 @@ func TestWaitPollsANodeThatHasNoRoomForAStream(t *testing.T) {
 	require.Contains(t, mustRun(t, "tx", "submit", "00", "--node", server.URL, "--wait"), " included")
 }
 
+// A script of v0.3.0 that took a failure for a lost payment would pay again.
+func TestWaitOnlyWarnsOfAPrunedReceipt(t *testing.T) {
+	mux := http.NewServeMux()
+	mux.HandleFunc("GET /events", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "data: {}\n\n") })
+	mux.HandleFunc("POST /tx", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{}`) })
+	mux.HandleFunc("GET /tx/{id}", func(w http.ResponseWriter, _ *http.Request) {
+		io.WriteString(w, `{"stage":"included","receipt_missing":true}`)
+	})
+	server := httptest.NewServer(mux)
+	defer server.Close()
+	status, stdout, stderr := command(t.Context(), "tx", "submit", "00", "--node", server.URL, "--wait", "--json")
+	require.Zero(t, status, stderr)
+	require.Contains(t, stdout, `"receipt_missing":true`)
+	require.Contains(t, stderr, "may have failed")
+}
+
 func TestRetryOfAPrunedTransaction(t *testing.T) {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusBadRequest) })
