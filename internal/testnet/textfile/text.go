@@ -2,10 +2,10 @@ package textfile
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"strings"
-
-	"golang.org/x/text/encoding/unicode"
+	"unicode/utf16"
 )
 
 // Decode returns raw as UTF-8 with LF line endings and without a byte order mark. It recognizes
@@ -20,14 +20,15 @@ func Decode(raw []byte) ([]byte, error) {
 		if len(raw)%2 != 0 {
 			return nil, errors.New("the UTF-16 text ends in the middle of a character")
 		}
-		endian := unicode.LittleEndian
+		var order binary.ByteOrder = binary.LittleEndian
 		if big {
-			endian = unicode.BigEndian
+			order = binary.BigEndian
 		}
-		var err error
-		if raw, err = unicode.UTF16(endian, unicode.IgnoreBOM).NewDecoder().Bytes(raw); err != nil {
+		units := make([]uint16, len(raw)/2)
+		if _, err := binary.Decode(raw, order, units); err != nil {
 			return nil, err
 		}
+		raw = []byte(string(utf16.Decode(units)))
 	}
 	text := strings.ReplaceAll(strings.ReplaceAll(string(raw), "\r\n", "\n"), "\r", "\n")
 	return []byte(strings.TrimLeft(text, "\ufeff")), nil
