@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/store"
@@ -84,6 +86,9 @@ type Config struct {
 	Moniker string // the node's name in the RPC; default "synod-" and the protocol
 	Mempool MempoolConfig
 	RPC     RPCConfig
+
+	// Metrics, if set, adds further metrics to GET /metrics, such as the store's. They get the prefix "synod_".
+	Metrics func(prometheus.Registerer)
 
 	// These are optional. They may be called by several tasks at once and must not block.
 	Committed func(Status) // after each block

@@ -140,11 +140,15 @@ func abciProgram(t *testing.T) program {
 		c := base
 		c.App, c.Key, c.Store, c.Network = apps[at.index], testKey(at.index), at.disk, at.network
 		c.Peers, c.GenerationFile = []string{siteAddress(1 - at.index)}, filepath.Join(at.dir, "generation")
+		c.Metrics = func(r prometheus.Registerer) {
+			r.MustRegister(prometheus.NewGauge(prometheus.GaugeOpts{Name: "added"}))
+		}
 		n, err := New(c)
 		if err != nil {
 			return err
 		}
 		at.metrics = n.Handler()
+		assert.Contains(t, answerOf(at.metrics, "/metrics").Body.String(), "synod_added 0")
 		at.conditions = func() (all []health.Condition, err error) {
 			err = json.Unmarshal(answerOf(at.metrics, "/conditions").Body.Bytes(), &all)
 			return all, err

@@ -13,7 +13,6 @@ import (
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
-	"github.com/synodkit/synod/store/pebble"
 	"github.com/synodkit/synod/trace/promsink"
 )
 
@@ -51,8 +50,8 @@ func (n *Node) metrics() http.Handler {
 	all.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ours := prometheus.WrapRegistererWithPrefix("synod_", all)
 	promsink.Watch(ours, n.figures)
-	if db, ok := n.config.Store.(*pebble.DB); ok {
-		promsink.Poll(ours, db.Stats)
+	if n.config.Metrics != nil {
+		n.config.Metrics(ours)
 	}
 	return promhttp.HandlerFor(all, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax})
 }

@@ -16,6 +16,7 @@ import (
 
 	libp2phost "github.com/libp2p/go-libp2p/core/host"
 	"github.com/libp2p/go-libp2p/core/peer"
+	"github.com/prometheus/client_golang/prometheus"
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/catalog"
@@ -28,6 +29,7 @@ import (
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store/pebble"
+	"github.com/synodkit/synod/trace/promsink"
 )
 
 const (
@@ -171,6 +173,7 @@ func (o *startOptions) run(ctx context.Context, s *registry.Scope) error {
 		return err
 	}
 	o.config.Store, o.config.Network = db, network
+	o.config.Metrics = func(r prometheus.Registerer) { promsink.Poll(r, db.Stats) }
 	o.config.GenerationFile = cmp.Or(o.config.GenerationFile, generationFile(o.home, o.config.Key.Public()))
 	node, err := abci.New(o.config)
 	if err != nil {
