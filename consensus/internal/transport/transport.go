@@ -18,7 +18,7 @@ import (
 
 var (
 	// ErrGroup ends a session with a peer that runs no replica of this cluster and protocol.
-	ErrGroup = errors.New("transport: the peer belongs to another cluster or protocol")
+	ErrGroup = errors.New("transport: the peer belongs to another cluster or protocol, or one of the two nodes is starting or stopping")
 	// ErrIdentity ends a session with a peer that cannot prove the ID that it claims.
 	ErrIdentity = errors.New("transport: invalid identity proof")
 	// ErrNotMember ends a session that is for members only.
