@@ -15,7 +15,7 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-const precommitBytesMax = 256
+const precommitBytesMax = 512
 
 var errFalseEvidence = errors.New("the evidence is false")
 
@@ -32,9 +32,10 @@ func newDoubleHeader(key sign.PublicKey, first, second *typespb.Vote) doubleHead
 	return doubleHeader{Key: key, Height: first.Height, First: encodePrecommit(first), Second: encodePrecommit(second)}
 }
 
-// encodePrecommit keeps only the signature and what it covers.
+// encodePrecommit keeps only the signature, what it covers, and the extension: see signedBefore.
 func encodePrecommit(v *typespb.Vote) []byte {
 	signed := typespb.Vote{Type: v.Type, Height: v.Height, Round: v.Round, BlockID: v.BlockID, Timestamp: v.Timestamp, Signature: v.Signature}
+	signed.Extension = v.Extension
 	raw, _ := signed.Marshal() // it fails on a time that cannot be signed, and verifyPrecommit then does too
 	return raw
 }
@@ -78,7 +79,7 @@ func (n *Node) verifyDoubleHeader(s state, d doubleHeader) error {
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	}
 	began := timeOf(s.Extra.EraTime)
-	if era > s.Extra.Era || s.Extra.Era > 0 && (first.Timestamp.Before(began) || second.Timestamp.Before(began)) {
+	if era > s.Extra.Era || s.Extra.Era > 0 && (signedBefore(first, began) || signedBefore(second, began)) {
 		return fmt.Errorf("%w: a precommit is older than era %d", errStaleEvidence, max(era, s.Extra.Era))
 	}
 	return nil

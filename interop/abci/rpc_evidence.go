@@ -33,7 +33,7 @@ func (r rpc) broadcastEvidence(c *jsonrpc.Context, e evidenceJSON) (*results.Res
 	case e.Value.VoteA != nil && e.Value.VoteB != nil:
 		found, err = r.pairVotes(c.Context(), e.Value.VoteA, e.Value.VoteB)
 	case forged != nil && forged.SignedHeader != nil && forged.Commit != nil:
-		found, err = r.pairCommits(c, forged.Commit)
+		found, err = r.pairCommits(c, forged.Commit, proveTime(forged.Header))
 	default:
 		err = errors.New("the evidence has neither two votes nor a conflicting block")
 	}
@@ -57,6 +57,7 @@ func (r rpc) accuseAll(ctx context.Context, found []doubleHeader) error {
 }
 
 func (r rpc) pairVotes(ctx context.Context, first, second *types.Vote) (found []doubleHeader, _ error) {
+	first.Extension, second.Extension = nil, nil // the application's may be long
 	signers, err := r.signersOf(ctx, first.Height)
 	for _, v := range signers {
 		if bytes.Equal(addressOf(v.Key), first.ValidatorAddress) {
@@ -67,7 +68,7 @@ func (r rpc) pairVotes(ctx context.Context, first, second *types.Vote) (found []
 }
 
 // pairCommits returns evidence against those who have signed both a forged commit and the chain's.
-func (r rpc) pairCommits(c *jsonrpc.Context, forged *types.Commit) (found []doubleHeader, _ error) {
+func (r rpc) pairCommits(c *jsonrpc.Context, forged *types.Commit, proofOfTime []byte) (found []doubleHeader, _ error) {
 	own, err1 := r.signedHeader(c, &forged.Height)
 	signers, err2 := r.signersOf(c.Context(), forged.Height)
 	if err := cmp.Or(err1, err2); err != nil {
@@ -87,7 +88,9 @@ func (r rpc) pairCommits(c *jsonrpc.Context, forged *types.Commit) (found []doub
 		}
 		for _, j := range positions {
 			if signsBlock(own.Commit, i) && signsBlock(forged, j) {
-				found = append(found, newDoubleHeader(signers[i].Key, own.Commit.GetVote(int32(i)).ToProto(), forged.GetVote(int32(j)).ToProto()))
+				rival := forged.GetVote(int32(j)).ToProto()
+				rival.Extension = proofOfTime
+				found = append(found, newDoubleHeader(signers[i].Key, own.Commit.GetVote(int32(i)).ToProto(), rival))
 			}
 		}
 	}
