@@ -37,6 +37,7 @@ type Config struct {
 
 	// EnforceInterval holds back the vote for a block that is dated less than Interval after the last one,
 	// from rule version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
+	// If Timeout is at least twice EmptyInterval, it also keeps a validator from taking other leaders' turns.
 	EnforceInterval bool
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a

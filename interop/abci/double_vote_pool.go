@@ -77,7 +77,7 @@ func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Mem
 // ever more rarely, since too many validators may be unable to confirm its date.
 func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
 	turns := map[charge]uint64{}
-	offer := func(v doubleVote) {
+	err = a.visitEvidence(ctx, s, func(v doubleVote) {
 		if !s.takesDoubleVote(chosen, v) {
 			return
 		}
@@ -85,13 +85,20 @@ func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doub
 		if bits.OnesCount64(turns[v.Charge]) == 1 {
 			chosen = append(chosen, v)
 		}
-	}
-	for _, d := range a.accused.Load(ctx) {
-		if v, err := a.dateDoubleHeader(s, d); err == nil {
-			offer(v)
+	})
+	a.evidenceTurns = turns
+	return chosen, err
+}
+
+// visitEvidence visits the waiting evidence that is valid in the next block.
+func (a *adapter) visitEvidence(ctx context.Context, s state, visit func(doubleVote)) error {
+	accused := a.accused.Load(ctx)
+	for _, key := range keysInOrder(accused) {
+		if v, err := a.dateDoubleHeader(s, accused[key]); err == nil {
+			visit(v)
 		}
 	}
-	err = a.sweepDoubleVotes(ctx, func(v doubleVote) error {
+	return a.sweepDoubleVotes(ctx, func(v doubleVote) error {
 		at, err := a.blocks.dateOf(s, v.Charge)
 		switch {
 		case errors.Is(err, errNoDateYet), s.Version < 2:
@@ -102,9 +109,7 @@ func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doub
 		if v.Offence, err = a.offenceOf(s, v.Charge, at); err != nil {
 			return err
 		}
-		offer(v)
+		visit(v)
 		return nil
 	})
-	a.evidenceTurns = turns
-	return chosen, err
 }

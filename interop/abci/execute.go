@@ -18,7 +18,7 @@ import (
 // prunesMax bounds the old blocks that are deleted with each new one.
 const prunesMax = 16
 
-// adapter is the host's application: a consensus.App, host.Speculator, host.Archive and
+// adapter is the host's application: a consensus.App, host.Speculator, host.Archive, host.RequestPool and
 // host.Persistent. The ABCI application has caught up with the block store before the host starts.
 type adapter struct {
 	*Node
@@ -27,6 +27,10 @@ type adapter struct {
 	contested               *stm.Var[int64]          // the height of the last stale block
 	processed               []byte                   // the payload of the last Prepare, until the next Validate
 	evidenceTurns           map[charge]uint64        // how often each waiting double vote could have been proposed
+
+	omissions *stm.Var[uint16] // a bit for each recent block: see noteOmissions
+	renewals  stm.Var[uint64]  // see DropRequest
+	turnEnds  time.Time        // see keepTurn; zero after each decision
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
@@ -40,6 +44,7 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 	if err := a.dropReported(ctx, s, d.Faulty); err != nil {
 		return consensus.Outcome{}, err
 	}
+	a.turnEnds = time.Time{}
 	s, w := s.afterDecision(d), a.blocks.writer()
 	w.put(ctx, keyOf(payloadKeys, d.Height), d.Payload)
 	b, filler := a.nextBlock(s, d.Payload)
@@ -52,6 +57,9 @@ func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Out
 		return s.outcome(), w.flush(env.WithoutCancel(ctx), store.Queued)
 	}
 	a.findDoubleHeaders(ctx, s.votesIn(b))
+	if err := a.noteOmissions(ctx, s, b); err != nil {
+		return consensus.Outcome{}, err
+	}
 	if err := a.execute(ctx, w, s, b); err != nil {
 		return consensus.Outcome{}, fmt.Errorf("block %d: %w", b.Height, err)
 	}

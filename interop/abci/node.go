@@ -189,7 +189,7 @@ func (n *Node) newAdapter(ctx context.Context) *adapter {
 	past := env.Now(ctx).Add(-n.config.EmptyInterval)
 	return &adapter{
 		Node: n, committedAt: stm.NewVar(past), proposedAt: stm.NewVar(past),
-		held: map[proposalID]time.Time{}, contested: stm.NewVar(int64(0)),
+		held: map[proposalID]time.Time{}, contested: stm.NewVar(int64(0)), omissions: stm.NewVar(uint16(0)),
 	}
 }
 

@@ -79,8 +79,11 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		}
 		return p
 	})
-	if !p.due {
+	if err != nil {
 		return nil, err
+	}
+	if !p.due {
+		return nil, a.keepTurn(ctx, s)
 	}
 	b := block{
 		Height: s.Height + 1, Time: max(env.Now(ctx).UnixNano(), s.Time+1), Previous: s.Hash,

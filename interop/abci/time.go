@@ -63,6 +63,29 @@ func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
 			addressOf(b.Proposer), b.Height, a.config.Interval-early, a.config.Interval))
 }
 
+// keepTurn returns a *host.Later while a proposer whose block is not due can wait without losing its
+// round. If it passed at once, a validator that begins rounds early could propose every block.
+func (a *adapter) keepTurn(ctx context.Context, s state) error {
+	if _, paced := a.earliestDate(s); !paced {
+		return nil
+	}
+	if status, err := stm.Query(ctx, a.replica.Load(ctx).Status); err != nil || status.Leader < 0 {
+		return err // where proposers compete, waiting would leave the early one without a rival
+	}
+	_, traits := a.config.Protocol.Describe()
+	if agreed, _ := a.votes.Load(ctx).agreement(s); traits.Speculates && agreed < a.quorum(s.Last) {
+		return nil // the others may need a filler to learn of the last decision
+	}
+	now := env.Now(ctx)
+	if a.turnEnds.IsZero() {
+		a.turnEnds = now.Add(a.config.Timeout / 2)
+	}
+	if now.Before(a.turnEnds) {
+		return &host.Later{Wait: parentWait}
+	}
+	return nil
+}
+
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
 func (a *adapter) holdBack(ctx context.Context, id proposalID, hold time.Duration, cause error) error {
 	now := env.Now(ctx)

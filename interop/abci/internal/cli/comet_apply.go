@@ -145,7 +145,7 @@ func (o *startOptions) applyPace(values cometValues) error {
 	c.Interval = min(pause, c.EmptyInterval)
 	if c.Interval == pause { // no flag has sped the chain up
 		c.EnforceInterval = !skip
-		c.Timeout = cmp.Or(c.Timeout, cometProposeTimeout)
+		c.Timeout = cmp.Or(c.Timeout, max(cometProposeTimeout, 2*pause)) // see abci.Config.EnforceInterval
 	}
 	return nil
 }

@@ -116,6 +116,9 @@ func TestDefaultTimesAreCometBFTs(t *testing.T) {
 	require.Equal(t, 3*time.Second, o.config.Timeout)
 	require.True(t, o.config.EnforceInterval)
 
+	o, _ = home.with(t, "consensus.timeout_commit = '5s'")
+	require.Equal(t, 10*time.Second, o.config.Timeout, "a proposer must be able to wait out the pause")
+
 	o, _ = home.with(t, "consensus.timeout_propose = '2s'")
 	require.Equal(t, 2*time.Second, o.config.Timeout)
 

@@ -1,0 +1,81 @@
+package abci
+
+import (
+	"context"
+	"math/bits"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/stm"
+)
+
+// The host replaces a leader that leaves a request waiting. Transactions cannot serve as requests, since
+// PrepareProposal may leave them out. The adapter lists the leader's duties instead.
+var _ host.RequestPool = (*adapter)(nil)
+
+// omissionsMax is how many of the last 16 blocks may leave out signatures or evidence.
+const omissionsMax = 3
+
+// duty names something that the leader owes.
+type duty struct {
+	_       struct{} `cbor:",toarray"`
+	Height  int64    // of a block that is due, or 0 for an end to omissions
+	Renewal uint64
+}
+
+func (a *adapter) PendingRequests(ctx context.Context, _ int) ([]host.Request, error) {
+	return stm.Query(ctx, func(tx *stm.Tx) (pending []host.Request) {
+		renewal := a.renewals.Get(tx)
+		if a.blockDue(tx) {
+			pending = append(pending, host.Request{ID: digest(duty{Height: a.state.Get(tx).Height + 1, Renewal: renewal})})
+		}
+		if bits.OnesCount16(a.omissions.Get(tx)) > omissionsMax {
+			pending = append(pending, host.Request{ID: digest(duty{Renewal: renewal})})
+		}
+		return pending
+	})
+}
+
+// AddRequest takes nobody's word for a duty.
+func (a *adapter) AddRequest(context.Context, consensus.ID, []byte) error { return nil }
+
+// DropRequest renames the duties, so that the host goes on timing them.
+func (a *adapter) DropRequest(ctx context.Context, _ chain.Hash) error {
+	a.renewals.Store(ctx, a.renewals.Load(ctx)+1)
+	return nil
+}
+
+// noteOmissions records whether a decided block lacks what this node would have put into it. A stable
+// leader could otherwise have correct validators jailed for downtime, and never be punished itself.
+func (a *adapter) noteOmissions(ctx context.Context, s state, b block) error {
+	if _, traits := a.config.Protocol.Describe(); traits.Rotates || !traits.TimesRequests {
+		return nil
+	}
+	omits := a.omitsSignature(ctx, s, b)
+	err := a.visitEvidence(ctx, s, func(v doubleVote) {
+		omits = omits || len(b.doubleVotes()) == 0 && s.takesDoubleVote(nil, v)
+	})
+	recent := a.omissions.Load(ctx) << 1
+	if omits {
+		recent |= 1
+	}
+	set(ctx, a.omissions, recent)
+	return err
+}
+
+// omitsSignature reports whether a block's commit lacks a validator that keeps up.
+func (a *adapter) omitsSignature(ctx context.Context, s state, b block) bool {
+	if b.Commit == nil {
+		return false
+	}
+	held := a.votes.Load(ctx)
+	given := a.verdicts.Load(ctx)
+	for _, v := range s.votesIn(b) {
+		signed := held[v.Key].Block
+		if v.Signature == nil && given.notRejected(v.Key) && (signed == v.Block || signed.Hash == b.hash) {
+			return true
+		}
+	}
+	return false
+}

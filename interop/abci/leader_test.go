@@ -1,0 +1,192 @@
+package abci
+
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/modsmart"
+	"github.com/synodkit/synod/consensus/smartbft"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/stm"
+)
+
+// rigged is a protocol whose replicas get an edited configuration.
+type rigged struct {
+	host.Protocol
+	edit func(*host.Config)
+}
+
+func (r rigged) New(c host.Config) (*host.Replica, error) {
+	r.edit(&c)
+	return r.Protocol.New(c)
+}
+
+// tamperer replaces the blocks of whichever validator first proposes block 3.
+type tamperer struct {
+	*adapter
+	faulty  *atomic.Pointer[adapter]
+	replace func(*adapter, block) []byte
+}
+
+func (m tamperer) Prepare(ctx context.Context, decision uint64, room int) ([]byte, error) {
+	payload, err := m.adapter.Prepare(ctx, decision, room)
+	b, filler := decodeBlock(payload)
+	if filler != nil || b.Height < 3 {
+		return payload, err
+	}
+	m.faulty.CompareAndSwap(nil, m.adapter)
+	if m.faulty.Load() != m.adapter {
+		return payload, err
+	}
+	return m.replace(m.adapter, b), nil
+}
+
+// expectAnotherProposer waits for a block that the faulty leader has not made.
+func expectAnotherProposer(t *testing.T, p host.Protocol, replace func(*adapter, block) []byte) {
+	t.Parallel()
+	var faulty atomic.Pointer[adapter]
+	c := newCluster(t, rigged{p, func(c *host.Config) { c.App = tamperer{c.App.(*adapter), &faulty, replace} }}, 4)
+	c.base.EmptyInterval = 100 * time.Millisecond
+	var n *testNode
+	for i := range 4 {
+		n = c.start(i, &journal{})
+	}
+	const decisionsMax = 150 // a faulty one takes EmptyInterval at least
+	for height := int64(3); ; height++ {
+		require.NoError(t, n.await(func(s Status) bool { return s.Height >= height || s.Decision >= decisionsMax }))
+		require.Less(t, n.state.Load(t.Context()).Decision, uint64(decisionsMax), "the leader stays at block %d", height)
+		b, _, _, err := n.blocks.blockAt(height)
+		require.NoError(t, err)
+		if b.Proposer != faulty.Load().config.Key.Public() {
+			return
+		}
+	}
+}
+
+func TestLeaderWithOnlyFillersIsReplaced(t *testing.T) {
+	t.Parallel()
+	for name, p := range map[string]host.Protocol{"modsmart": modsmart.Protocol(), "smartbft": smartbft.Protocol()} {
+		t.Run(name, func(t *testing.T) {
+			expectAnotherProposer(t, p, func(a *adapter, _ block) []byte {
+				time.Sleep(a.config.EmptyInterval)
+				return nil
+			})
+		})
+	}
+}
+
+func TestLeaderThatOmitsSignaturesIsReplaced(t *testing.T) {
+	expectAnotherProposer(t, modsmart.Protocol(), func(a *adapter, b block) []byte {
+		if last := a.state.Load(t.Context()).Last; last.powerOf(b.Commit.Signatures) == last.total() {
+			b.Commit.Signatures[0] = nil
+		}
+		b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
+		return encode(b)
+	})
+}
+
+func TestLeaderOwesEvidence(t *testing.T) {
+	ctx := t.Context()
+	n := newCluster(t, modsmart.Protocol(), 3).start(3, &journal{})
+	n.reach(0)
+	a := n.newAdapter(ctx)
+	dutiesAfter := func(blocks int) []host.Request {
+		for range blocks {
+			payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+			require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.state.Load(ctx).Decision + 1, Payload: payload})))
+		}
+		duties, err := a.PendingRequests(ctx, 2)
+		require.NoError(t, err)
+		return duties
+	}
+	require.Empty(t, dutiesAfter(omissionsMax+1))
+	require.NoError(t, a.accuse(ctx, a.twoHeaders(2, 1)))
+	require.Empty(t, dutiesAfter(omissionsMax))
+	duties := dutiesAfter(1)
+	require.Len(t, duties, 1)
+	require.Equal(t, duties, dutiesAfter(1))
+	require.NoError(t, a.DropRequest(ctx, duties[0].ID))
+	require.NotEqual(t, duties[0], dutiesAfter(0)[0])
+}
+
+// usurper proposes in each of its turns, with the earliest date that the others accept.
+type usurper struct{ *adapter }
+
+func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
+	s := u.state.Load(ctx)
+	if s.Version < 2 {
+		return u.adapter.Prepare(ctx, 0, 0)
+	}
+	votes, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
+		votes, suffice := u.lastVotes(tx, s)
+		tx.Check(suffice)
+		return votes
+	})
+	if err != nil {
+		return nil, err
+	}
+	b := block{Height: s.Height + 1, Time: s.Time + int64(u.config.Interval), Previous: s.Hash, Proposer: u.config.Key.Public(), Commit: s.newCommit(votes)}
+	if b.Extra, err = u.newExtra(ctx, s); err != nil {
+		return nil, err
+	}
+	b.Signature = u.domain("block").Sign(u.config.Key, b.signedContent())
+	return encode(b), nil
+}
+
+// The faulty validator begins each round at once, so that the others' turns come before their blocks are due.
+func TestEarlyRoundsTakeNobodysTurn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.Timeout = 2 * time.Second
+	c.base.Interval = 400 * time.Millisecond
+	c.base.EnforceInterval = true
+	var n *testNode
+	for i := range 3 {
+		n = c.start(i, &journal{})
+	}
+	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
+		a := c.App.(*adapter)
+		c.App = usurper{a}
+		c.Work = func(tx *stm.Tx) bool {
+			_, suffice := a.lastVotes(tx, a.state.Get(tx))
+			return suffice
+		}
+		c.Pace = consensus.Pacemaker{First: 30 * time.Millisecond}
+	}}
+	c.start(3, &journal{})
+	n.reach(9)
+	var usurped int
+	for height := int64(2); height <= 9; height++ {
+		b, before, _, err := n.blocks.blockAt(height)
+		require.NoError(t, err)
+		require.GreaterOrEqual(t, time.Duration(b.Time-before.Time), c.base.Interval)
+		if b.Proposer == testKey(3).Public() {
+			usurped++
+		}
+	}
+	require.LessOrEqual(t, usurped, 4, "of 8 blocks")
+}
+
+func TestOnlyALeaderKeepsItsTurn(t *testing.T) {
+	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
+		c := newCluster(t, p, 1)
+		c.base.Interval = time.Hour
+		c.base.EnforceInterval = true
+		n := c.start(0, &journal{})
+		n.reach(1)
+		a := n.newAdapter(t.Context())
+		if name, _ := p.Describe(); name != "algorand" {
+			require.ErrorAs(t, errorOf(a.Prepare(t.Context(), 0, 0)), new(*host.Later))
+			a.turnEnds = a.turnEnds.Add(-c.base.Timeout / 2)
+		}
+		filler, err := a.Prepare(t.Context(), 0, 0)
+		require.NoError(t, err)
+		require.Empty(t, filler)
+	})
+}
