@@ -8,7 +8,7 @@ import (
 // Quiet returns the campaign with one size, with lost messages, and with episodes that end at rest.
 func (p Protocol) Quiet(members int) Protocol {
 	p.Sizes = []int{members}
-	p.Faults &= Crashes | Partitions | Pauses | SparseTopology
+	p.Faults &= Crashes | Partitions | SparseTopology
 	p.Always = LostMessages
 	p.Episodes = 1
 	p.QuietEpisodes = 2
