@@ -28,6 +28,7 @@ type database struct {
 
 	queueMax, queueBytesMax int
 	memBytesMax             uint64 // of memory tables
+	fileShare               int    // from reserveFiles; 0 for a store that is only verified
 
 	queue   *queue.Queue[item] // what the writer has not yet taken
 	room    *gate.Semaphore    // bytes of what may still be queued

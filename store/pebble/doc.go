@@ -60,6 +60,7 @@
 //
 // Waiting: Config.QueueMax batches and Config.QueueBytesMax bytes in the queue, and as much again being committed. In pebble: four
 // memory tables and Config.CacheBytes of blocks. Blocks also fill the room that the memory tables leave.
-// Open files: an eighth of the process's limit, but from 256 to 8,192. One process at a time: the directory is
+// The stores of a process share a quarter of its limit on open files. Each takes half of what is left
+// when it opens, but from 256 to 8,192. One process at a time: the directory is
 // locked (not over a network file system that does not lock).
 package pebble
