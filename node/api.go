@@ -47,6 +47,7 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 //
 // A large state comes in parts from several peers, and a later Join resumes it. Join asks a peer that is
 // busy or loses its connection again, until a minute passes without progress, which Config.Health shows.
+// With a pin, it waits for a busy peer for a second per MiB of Config.JoinBytesMax, or at least 17 minutes.
 //
 // So the addresses may come from anywhere, such as package p2p/mdns. Join looks for none itself: a stranger may take an hour over a state of 1 GiB, and how long to
 // wait for one is the caller's to say.

@@ -125,6 +125,7 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	failures, pause := map[string]error{}, mesh.Backoff{Min: j.cfg.RetryMin, Max: j.cfg.RetryMax}
 	var most uint64 // parts staged
 	var giveUp time.Time
+	waitUntil := env.Now(ctx).Add(j.cfg.measurePatience())
 	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
 		overruns := j.sync.turns.overruns + j.sync.turns.publicOverruns
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
@@ -136,6 +137,9 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
 		}
 		addrs = slices.DeleteFunc(addrs, func(addr string) bool { return !errors.As(failures[addr], new(transient)) })
+		if env.Now(ctx).Before(waitUntil) && slices.ContainsFunc(addrs, func(addr string) bool { return j.worthWaiting(failures[addr]) }) {
+			giveUp = env.Now(ctx).Add(joinPatience)
+		}
 		if len(addrs) == 0 || env.Now(ctx).After(giveUp) {
 			break
 		}
@@ -149,6 +153,12 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 		err = cmp.Or(j.sync.area.Clear(ctx), err)
 	}
 	return at, err
+}
+
+// worthWaiting reports whether a failure outlasts joinPatience only because the state is large.
+// Without a pin, the caller can replay the chain instead of waiting for the downloads of others.
+func (j *joiner) worthWaiting(failure error) bool {
+	return errors.Is(failure, errMeasuring) || errors.Is(failure, errBusy) && j.sync.trust.pinned()
 }
 
 // describe returns the error of a join in which all peers have failed.

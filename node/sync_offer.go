@@ -47,6 +47,8 @@ func (s *stateSync) awaitOffer(ctx context.Context, peer p2p.PeerID) (bool, erro
 		a, err := askOnce(ctx, s.links, peer, snapshotProtocol(), q)
 		switch {
 		case err != nil && measuring:
+			return false, transient{fmt.Errorf("%w; then: %w", errMeasuring, err)}
+		case errors.Is(err, p2p.ErrGone):
 			return false, transient{err}
 		case err != nil: // an earlier release lacks the question
 			return false, ctx.Err()
