@@ -73,7 +73,7 @@ func TestModuleInBrowserPaysOnceAcrossAReload(t *testing.T) {
 		const posted = Promise.withResolvers();
 		const client = await connect(url, { fetch: async (url, options) => {
 			const response = await fetch(url, options);
-			if (!interrupt || !options.body) return response;
+			if (!interrupt || !String(url).endsWith("/tx")) return response;
 			posted.resolve(String(response.status));
 			return new Promise(() => {});
 		} });
