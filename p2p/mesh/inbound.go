@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -11,8 +12,8 @@ import (
 
 // Serve accepts streams like [Accept], and runs a task for each. route returns that task, or nil to
 // refuse the stream, and must not wait. A peer has one task per protocol: a new one cancels the old,
-// since the peer may have restarted. A stream is reset when its task returns. The task's error is
-// ignored unless it reports a panic or Goexit.
+// since the peer may have restarted, and waits for its end. A stream is reset when its task returns.
+// The task's error is ignored unless it reports a panic or Goexit.
 func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) func(context.Context) error) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		served := inbound{scope: s}
@@ -38,23 +39,40 @@ type inbound struct {
 type inboundTask struct {
 	p2p.Incoming
 	task *registry.Task[struct{}]
+	busy *stm.Var[bool] // this task, or one that it has replaced, is serving
 }
 
 func (b *inbound) start(in p2p.Incoming, serve func(context.Context) error) {
 	old := slices.IndexFunc(b.tasks, func(t inboundTask) bool { return t.Peer == in.Peer && t.Protocol == in.Protocol })
+	busy := stm.NewVar(false).Label("mesh.serving")
 	if old >= 0 {
+		busy = b.tasks[old].busy
 		b.tasks[old].task.Cancel(nil)
 		b.tasks[old].Stream.Reset(p2p.CodeSupplanted)
 		b.tasks = slices.Delete(b.tasks, old, old+1)
 	}
 	task := registry.Fork(b.scope, "serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) (none struct{}, _ error) {
 		defer in.Stream.Reset(p2p.CodeShutdown)
-		if err := serve(ctx); crashed(err) {
+		if err := serveAlone(ctx, busy, serve); crashed(err) {
 			return none, err
 		}
 		return none, nil
 	})
-	b.tasks = append(b.tasks, inboundTask{in, task})
+	b.tasks = append(b.tasks, inboundTask{in, task, busy})
+}
+
+// serveAlone waits until busy is false, and sets it while serve runs.
+func serveAlone(ctx context.Context, busy *stm.Var[bool], serve func(context.Context) error) error {
+	err := stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(!busy.Get(tx))
+		busy.Set(tx, true)
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	defer busy.Store(env.WithoutCancel(ctx), false)
+	return serve(ctx)
 }
 
 // sweep forgets the tasks that have ended, whenever the list has doubled.
@@ -63,11 +81,8 @@ func (b *inbound) sweep(ctx context.Context) {
 		return
 	}
 	b.tasks = slices.DeleteFunc(b.tasks, func(t inboundTask) bool {
-		ended, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // it does not wait
-			_, _, ended := t.task.Poll(tx)
-			return ended
-		})
-		return ended
+		done, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return ended(tx, t.task) }) // it does not wait
+		return done
 	})
 	b.sweepAt = 2 * len(b.tasks)
 }

@@ -65,7 +65,8 @@ func KeepConnected(ctx context.Context, network Network, address string, dialled
 
 // ForEach starts a task for each peer or address that enters a list, and cancels it when that leaves
 // the list. It returns when ctx ends or a task fails. A brief absence may go unnoticed, so a task
-// should repeat its work until it is cancelled.
+// should repeat its work until it is cancelled. A key that returns to the list gets its new task
+// after the old one has ended.
 func ForEach[K ~string](ctx context.Context, list func(*stm.Tx) []K, run func(context.Context, K) error) error {
 	names := func(tx *stm.Tx) (names []string) {
 		for _, key := range list(tx) {
@@ -80,19 +81,29 @@ func ForEach[K ~string](ctx context.Context, list func(*stm.Tx) []K, run func(co
 func forEach(ctx context.Context, list func(*stm.Tx) []string, run func(context.Context, string) error) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		var before []string
+		var leaving []leavingTask
 		tasks := map[string]*registry.Task[struct{}]{}
 		for {
+			var unfinished []leavingTask
 			now, err := stm.Query(ctx, func(tx *stm.Tx) []string {
 				now := slices.Compact(slices.Sorted(slices.Values(list(tx))))
+				unfinished = slices.DeleteFunc(slices.Clone(leaving), func(t leavingTask) bool { return ended(tx, t.task) })
+				for _, t := range unfinished {
+					if i, listed := slices.BinarySearch(now, t.key); listed {
+						now = slices.Delete(now, i, i+1)
+					}
+				}
 				tx.Check(!slices.Equal(now, before))
 				return now
 			})
 			if err != nil {
 				return err
 			}
+			leaving = unfinished
 			for _, key := range before {
 				if _, stays := slices.BinarySearch(now, key); !stays {
 					tasks[key].Cancel(nil)
+					leaving = append(leaving, leavingTask{key, tasks[key]})
 					delete(tasks, key)
 				}
 			}
@@ -106,4 +117,15 @@ func forEach(ctx context.Context, list func(*stm.Tx) []string, run func(context.
 			before = now
 		}
 	})
+}
+
+// leavingTask is a task that forEach has cancelled.
+type leavingTask struct {
+	key  string
+	task *registry.Task[struct{}]
+}
+
+func ended(tx *stm.Tx, task *registry.Task[struct{}]) bool {
+	_, _, done := task.Poll(tx)
+	return done
 }
