@@ -20,12 +20,13 @@ type step struct {
 	from   *sharing
 	typ    types.Type // of from
 	part   string
-	syntax string // a format that turns the text of from into that of the part
+	syntax string   // a format that turns the text of from into that of the part
+	index  ast.Expr // of an element
 }
 
 // descend takes one step to a part of type t.
 func (l location) descend(part string, t types.Type, syntax string) location {
-	l.steps = append(l.steps, step{l.value, l.typ, part, syntax})
+	l.steps = append(l.steps, step{from: l.value, typ: l.typ, part: part, syntax: syntax})
 	if isReference(l.typ) {
 		l.memory = l.value
 	}
@@ -49,7 +50,9 @@ func (f *flow) locate(e ast.Expr) location {
 		return f.indirect(f.locate(x.X), "(*%s)")
 	case *ast.IndexExpr:
 		f.value(x.Index)
-		return f.indirect(f.locate(x.X), "%s").descend(elements, f.typeOf(e), "%s["+f.text(x.Index)+"]")
+		l := f.indirect(f.locate(x.X), "%s").descend(elements, f.typeOf(e), "%s["+f.text(x.Index)+"]")
+		l.steps[len(l.steps)-1].index = x.Index
+		return l
 	case *ast.SelectorExpr:
 		if sel := f.info.Selections[x]; sel != nil && sel.Kind() == types.FieldVal {
 			return f.fields(f.locate(x.X), sel.Index())

@@ -81,9 +81,10 @@ func (c *vet) imported(pkg string, pos token.Pos) (name string, edits []analysis
 	return name, []analysis.TextEdit{insert(file.Name.End(), "\n\nimport "+spec)}
 }
 
-// wrap passes e through a function of package slices.
-func (c *vet) wrap(e ast.Expr, function string) []analysis.TextEdit {
-	if cloner(c.info.TypeOf(e)) == "" {
+// wrap passes the first argument of a call through a function of package slices.
+func (c *vet) wrap(call *ast.CallExpr, function string) []analysis.TextEdit {
+	e := call.Args[0]
+	if cloner(c.info.TypeOf(e)) == "" || c.discarded(call) {
 		return nil
 	}
 	pkg, edits := c.imported("slices", e.Pos())
@@ -92,8 +93,8 @@ func (c *vet) wrap(e ast.Expr, function string) []analysis.TextEdit {
 
 // copyFirst returns the fix for a statement that writes to l: it copies all that is shared on the
 // way there, and sees to it that the copy is Set. It returns nil if the write could get lost.
-func (c *vet) copyFirst(write ast.Node, l location) []analysis.TextEdit {
-	cur, _ := c.files.FindNode(write)
+func (f *flow) copyFirst(write ast.Node, l location) []analysis.TextEdit {
+	cur, _ := f.files.FindNode(write)
 	stmt := cur.Parent()
 	if k := stmt.ParentEdgeKind(); k != edge.BlockStmt_List && k != edge.CaseClause_Body {
 		return nil
@@ -103,33 +104,36 @@ func (c *vet) copyFirst(write ast.Node, l location) []analysis.TextEdit {
 	default:
 		return nil
 	}
+	if !f.canRepeat(write, l) {
+		return nil
+	}
 	begin := stmt.Node().Pos()
 	end := stmt.Node().End()
 	root, isVariable := l.root.(*ast.Ident)
 	if !isVariable {
-		name := c.unusedName("changed", begin)
-		set := c.setter(l.root, name)
-		copies, edits := c.copies(l, name, begin)
-		if set == "" || copies == "" || strings.Count(c.text(stmt.Node()), c.text(l.root)) > 1 {
+		name := f.unusedName("changed", begin)
+		set := f.setter(l.root, name)
+		copies, edits := f.copies(l, name, begin)
+		if set == "" || copies == "" || f.aliased(l, begin) || strings.Count(f.text(stmt.Node()), f.text(l.root)) > 1 {
 			return nil
 		}
-		before, after, _ := strings.Cut(c.text(stmt.Node()), c.text(l.root))
-		text := "{\n" + name + " := " + c.text(l.root) + "\n" + copies + before + name + after + "\n" + set + "\n}"
+		before, after, _ := strings.Cut(f.text(stmt.Node()), f.text(l.root))
+		text := "{\n" + name + " := " + f.text(l.root) + "\n" + copies + before + name + after + "\n" + set + "\n}"
 		return append(edits, analysis.TextEdit{Pos: begin, End: end, NewText: []byte(text)})
 	}
-	v := c.info.ObjectOf(root)
-	copies, edits := c.copies(l, root.Name, begin)
+	v := f.info.ObjectOf(root)
+	copies, edits := f.copies(l, root.Name, begin)
 	if copies == "" {
 		return nil
 	}
-	if !c.storedLater(v, end) {
-		set := c.setter(c.onlyValue(v), root.Name)
-		if set == "" || c.usedAgain(c.onlyValue(v).(*ast.CallExpr), v.Parent()) {
-			return nil
-		}
+	set, ok := f.storeCopy(v, stmt)
+	if !ok || f.aliased(l, outermostLoop(stmt, v).Pos()) {
+		return nil
+	}
+	if set != "" {
 		edits = append(edits, insert(end, "\n"+set))
 	}
-	if len(l.steps) == 1 && cloner(v.Type()) != "" && !c.reassigned(v) {
+	if len(l.steps) == 1 && cloner(v.Type()) != "" && !f.reassigned(v) {
 		begin = outermostLoop(stmt, v).Pos()
 	}
 	return append(edits, insert(begin, copies))
@@ -207,39 +211,10 @@ func (c *vet) usedAgain(get *ast.CallExpr, scope *types.Scope) bool {
 	})
 }
 
-// onlyValue returns the x of v := x, unless v is assigned again.
-func (c *vet) onlyValue(v types.Object) ast.Expr {
-	def, ok := c.defs[v]
-	if !ok || c.reassigned(v) {
-		return nil
-	}
-	if assign, ok := def.Parent().Node().(*ast.AssignStmt); ok && assign.Lhs[0] == def.Node() {
-		return assign.Rhs[0]
-	}
-	return nil
-}
-
 func (c *vet) reassigned(v types.Object) bool {
 	return slices.ContainsFunc(c.uses[v], func(use inspector.Cursor) bool {
 		k := use.ParentEdgeKind()
 		return k == edge.AssignStmt_Lhs || k == edge.IncDecStmt_X
-	})
-}
-
-// storedLater reports whether, after pos, v is stored, or returned by the callback that got it.
-func (c *vet) storedLater(v types.Object, pos token.Pos) bool {
-	return slices.ContainsFunc(c.uses[v], func(use inspector.Cursor) bool {
-		if use.Node().Pos() < pos {
-			return false
-		}
-		switch parent := use.Parent().Node().(type) {
-		case *ast.ReturnStmt:
-			return v.(*types.Var).Kind() == types.ParamVar
-		case *ast.CallExpr:
-			_, _, fn := c.known(parent)
-			return fn != nil && (fn.Name() == "Set" || fn.Name() == "Store" || fn.Name() == "Put")
-		}
-		return false
 	})
 }
 

@@ -85,7 +85,7 @@ func (f *flow) changesReceiver(call *ast.CallExpr) bool {
 func (f *flow) appends(call *ast.CallExpr, to *sharing) *sharing {
 	if to.shared() && !to.clipped && len(call.Args) > 1 {
 		text := types.ExprString(call.Args[0])
-		f.written(to, call, "the append to "+text, "append to slices.Clip("+text+"), which copies", f.wrap(call.Args[0], "Clip"))
+		f.written(to, call, "the append to "+text, "append to slices.Clip("+text+"), which copies", f.wrap(call, "Clip"))
 	}
 	return to.cloned()
 }
@@ -94,7 +94,7 @@ func (f *flow) appends(call *ast.CallExpr, to *sharing) *sharing {
 func (f *flow) rewrites(call *ast.CallExpr, s *sharing) *sharing {
 	if s.shared() {
 		instead := "give it slices.Clone(" + types.ExprString(call.Args[0]) + ")"
-		f.written(s, call, types.ExprString(call.Fun), instead, f.wrap(call.Args[0], "Clone"))
+		f.written(s, call, types.ExprString(call.Fun), instead, f.wrap(call, "Clone"))
 	}
 	return s.cloned()
 }

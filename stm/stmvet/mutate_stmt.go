@@ -122,14 +122,37 @@ func (f *flow) branches(s *ast.IfStmt) {
 	f.statement(s.Init)
 	f.value(s.Cond)
 	otherwise := maps.Clone(f.vars)
+	f.assumeNil(s, token.EQL)
 	f.statement(s.Body)
 	then := f.vars
 	if then != nil && runsOnce(s) {
 		return
 	}
 	f.vars = otherwise
+	f.assumeNil(s, token.NEQ)
 	f.statement(s.Else)
 	f.vars = merged(then, f.vars)
+}
+
+// assumeNil notes that x shares nothing, if the condition is "x op nil". The same goes for the field
+// of a shallow copy in: if x.f != nil { copied.f = ... }.
+func (f *flow) assumeNil(s *ast.IfStmt, op token.Token) {
+	test, ok := s.Cond.(*ast.BinaryExpr)
+	if !ok || test.Op != op || !f.info.Types[test.Y].IsNil() {
+		return
+	}
+	f.store(f.locate(test.X), nil)
+	field, ok := test.X.(*ast.SelectorExpr)
+	if !ok || op != token.NEQ {
+		return
+	}
+	for _, inner := range s.Body.List {
+		if assign, ok := inner.(*ast.AssignStmt); ok {
+			if left, ok := assign.Lhs[0].(*ast.SelectorExpr); ok && f.info.Uses[left.Sel] == f.info.Uses[field.Sel] {
+				f.store(f.locate(left), nil)
+			}
+		}
+	}
 }
 
 // runsOnce recognizes a copy before the first write: if !copied { ...; copied = true }. After such

@@ -99,3 +99,16 @@ func handedOver(ctx context.Context, q *queue.Queue[[]byte]) {
 	list.Store(ctx, append(list.Load(ctx), "its only writer may"))
 	current.Load(ctx).state = "its owner may"
 }
+
+func (j *job) clone() *job {
+	if j == nil {
+		return j
+	}
+	copied := *j
+	if j.tags != nil {
+		copied.tags = slices.Clone(j.tags)
+	}
+	return &copied
+}
+
+func nilNeedsNoCopy(tx *stm.Tx) { slices.Sort(current.Get(tx).clone().tags) }
