@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
@@ -125,11 +126,11 @@ func idleMesh(t *testing.T, size int) (cost costs) {
 }
 
 func TestManyValidatorsDecideWithSomeDown(t *testing.T) {
-	const seconds = 4
+	seconds := long.N(4, 16)
 	const downEvery = 15
 	size := long.N(10, 150)
 	peers := long.N(6, 20)
-	perSecond := long.N(5, 100)
+	perSecond := long.N(5, 25)
 	app := application{Name: "growth"}
 	app.Execute = func(*kvledger.Context, transaction) error { return nil }
 	app.Charge = func(*kvledger.Context) error { return nil }
@@ -164,7 +165,7 @@ func TestManyValidatorsDecideWithSomeDown(t *testing.T) {
 		for _, holds := range included {
 			c.Within(10*time.Second, "inclusion", holds)
 		}
-		c.Agree(first+seconds/2, up...)
+		c.Agree(first+chain.BlockNo(seconds/2), up...)
 		blocks := int(c.Height(up[0]) - first)
 		t.Logf("%d transactions in %d blocks and %v", len(included), blocks, env.Now(c.Ctx).Sub(began))
 		t.Logf("per node and block: %d bytes in vote sessions, %d in all", (sent.votes()-votes)/len(up)/blocks, int(c.Net.TotalBytesSent()-before)/len(up)/blocks)
