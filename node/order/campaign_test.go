@@ -220,7 +220,7 @@ func (w *wholeNodes) report(i, final int) int {
 }
 
 func (w *wholeNodes) submit(ctx context.Context, i int, transaction []byte) error {
-	total := w.net.TotalBytesSent() // counted here, since the client never stops
+	total := w.net.TotalBytesSent() // counted here, since the client only pauses
 	w.Sent(int(total - w.counted))
 	w.counted = total
 	if w.running[i] == nil {

@@ -27,7 +27,8 @@
 // still run are cancelled with the error as the cause, as are the earlier stages. A panic in a
 // worker or an earlier stage becomes a *registry.PanicError. It does not wait for its place, since
 // earlier calls may depend on the one that panicked: it cancels them, and their values are dropped.
-// An invalid configuration panics.
+// In an unordered pool, an error follows only the results that have finished, and cancels all other
+// calls. An invalid configuration panics.
 //
 // # Limits
 //
