@@ -66,7 +66,7 @@
 // The protocol's shape and the application's extensions are resolved once, in New. In a simulation the
 // runner checks the components' invariants after each decision. The driver of a LogFamily applies entries
 // to a [StateMachine] and keeps the member list. Both drivers save, retain, transfer and restore snapshots
-// through consensus/internal/snapshot. DESIGN.md lists the smaller components, and follows a
+// through consensus/internal/snapshot. DESIGN.md draws the components, and follows a
 // service command through them.
 //
 // # Concurrency
