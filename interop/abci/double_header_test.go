@@ -125,7 +125,7 @@ func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
 		v, err := n.dateDoubleHeader(s, d)
 		require.NoError(t, err)
 		edit(&v)
-		return n.newAdapter(ctx).checkDoubleVotes(ctx, s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+		return n.newAdapter(ctx).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
 	}
 	require.NoError(t, propose(func(*doubleVote) {}))
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Second = v.First }), errFalseEvidence)

@@ -2,11 +2,9 @@ package abci
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
@@ -20,7 +18,6 @@ const (
 	doubleVotesMax     = 16 // in one block
 	doubleVoteBytesMax = 1 << 20
 	convictionsMax     = 256
-	dateHoldTimeouts   = 64 // see checkDoubleVotes
 )
 
 var errStaleEvidence = errors.New("the evidence is stale")
@@ -126,11 +123,9 @@ func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
 	return offence{Validator: offender, Height: at.Height, Time: at.Time, TotalPower: set.total()}, nil
 }
 
-// checkDoubleVotes verifies a proposed block's evidence. A date from before this node's history costs the
-// block many rounds. It is not refused for good, since it may be true and a quorum may be locked on it.
-func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error {
+// checkDoubleVotes verifies a proposed block's evidence.
+func (a *adapter) checkDoubleVotes(s state, b block) error {
 	votes := b.doubleVotes()
-	confirmed := true
 	for i, v := range votes {
 		if !s.takesDoubleVote(votes[:i], v) {
 			return fmt.Errorf("double vote %d repeats an offender or exceeds the room for evidence", i)
@@ -147,16 +142,9 @@ func (a *adapter) checkDoubleVotes(ctx context.Context, s state, b block) error 
 		if c != v.Charge || o != v.Offence {
 			return fmt.Errorf("double vote %d states another position or power than its evidence has", i)
 		}
-		known, err := a.blocks.checkDate(s, v)
-		if err != nil {
+		if err := a.blocks.checkDate(s, v); err != nil {
 			return err
 		}
-		confirmed = confirmed && known
 	}
-	if confirmed {
-		return nil
-	}
-	id := proposalID{b.Height, string(b.payload[:])} // apart from a hold for the block's time
-	return a.holdBack(ctx, id, dateHoldTimeouts*min(a.config.Timeout, time.Hour),
-		fmt.Errorf("abci: cannot confirm the date of the evidence that %v proposes for block %d", b.Proposer, b.Height))
+	return nil
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/bits"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -73,20 +72,13 @@ func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Mem
 	})
 }
 
-// chooseDoubleVotes returns the evidence for the next block. A piece that stays undecided is proposed
-// ever more rarely, since too many validators may be unable to confirm its date.
+// chooseDoubleVotes returns the evidence for the next block.
 func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
-	turns := map[charge]uint64{}
 	err = a.visitEvidence(ctx, s, func(v doubleVote) {
-		if !s.takesDoubleVote(chosen, v) {
-			return
-		}
-		turns[v.Charge] = a.evidenceTurns[v.Charge] + 1
-		if bits.OnesCount64(turns[v.Charge]) == 1 {
+		if s.takesDoubleVote(chosen, v) {
 			chosen = append(chosen, v)
 		}
 	})
-	a.evidenceTurns = turns
 	return chosen, err
 }
 

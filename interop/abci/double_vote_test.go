@@ -93,7 +93,7 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 	require.NoError(t, err)
 	require.Len(t, chosen, 1)
 	check := func(s state, votes ...doubleVote) error {
-		return a.checkDoubleVotes(ctx, s, block{Extra: &blockExtra{DoubleVotes: votes}})
+		return a.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: votes}})
 	}
 	require.NoError(t, check(s, chosen...))
 	require.ErrorContains(t, check(s, chosen[0], chosen[0]), "repeats")

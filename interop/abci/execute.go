@@ -26,7 +26,6 @@ type adapter struct {
 	held                    map[proposalID]time.Time // until when each stale block waits; the host makes one call at a time
 	contested               *stm.Var[int64]          // the height of the last stale block
 	processed               []byte                   // the payload of the last Prepare, until the next Validate
-	evidenceTurns           map[charge]uint64        // how often each waiting double vote could have been proposed
 
 	omissions *stm.Var[uint16] // a bit for each recent block: see noteOmissions
 	renewals  stm.Var[uint64]  // see DropRequest
@@ -92,8 +91,8 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 	if next.Version > 0 {
 		w.put(ctx, []byte(inDoubtKey), encode(true))
 	}
-	if err := n.putDate(ctx, w, next); err != nil {
-		return err
+	if next.Version >= 2 {
+		w.putDate(ctx, next.Extra.Dated)
 	}
 	w.putState(ctx, next)
 	if err := w.flush(ctx, store.Durable); err != nil {
@@ -171,6 +170,9 @@ func (n *Node) prune(ctx context.Context, tip state, retainHeight int64) error {
 		}
 		set(ctx, n.prunedBelow, oldest[1].Height)
 		if err := n.blocks.deleteBlock(ctx, oldest[0], oldest[1]); err != nil {
+			return err
+		}
+		if err := n.pruneDates(ctx, oldest[1]); err != nil {
 			return err
 		}
 	}

@@ -102,7 +102,7 @@ func TestFalseDateIsRefusedAfterAnyWait(t *testing.T) {
 			if v.Offence, err = n.offenceOf(s, v.Charge, date{Height: at.Height, Time: at.Time}); err != nil {
 				return err
 			}
-			return n.newAdapter(ctx).checkDoubleVotes(ctx, s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+			return n.newAdapter(ctx).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
 		}
 		require.ErrorIs(t, propose(1, before.Epoch, after.Decision, s), errFalseEvidence)
 		require.ErrorIs(t, propose(0, s.Epoch, s.Decision+1000, s), errFalseEvidence)
@@ -110,15 +110,6 @@ func TestFalseDateIsRefusedAfterAnyWait(t *testing.T) {
 			oldest, err := n.blocks.stateAt(s.Height - 2)
 			require.NoError(t, err)
 			require.ErrorIs(t, propose(1, before.Epoch, after.Decision, oldest), errFalseEvidence)
-			continue
-		}
-		for _, last := range []uint64{after.Decision, s.Decision} { // as after a state sync
-			w := n.blocks.writer()
-			for decision := range last + 1 {
-				w.batch.Delete(keyOf(dateKeys, decision))
-			}
-			require.NoError(t, w.flush(ctx, store.Visible))
-			require.ErrorAs(t, propose(1, before.Epoch, after.Decision, after), new(*host.Later))
 		}
 	}
 }

@@ -177,7 +177,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.checkDoubleVotes(ctx, s, b), a.checkNilVotes(ctx, s, b)); err != nil {
+	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.checkDoubleVotes(s, b), a.checkNilVotes(ctx, s, b)); err != nil {
 		return err
 	}
 	if err := a.checkPace(ctx, s, b); err != nil {

@@ -104,6 +104,9 @@ func (s state) afterBlock(b block, r *pb.FinalizeBlockResponse) (next state, err
 	}
 	next.Offences, next.Reported = s.Reported, nil
 	next.Version = b.version()
+	if next.Version >= 2 {
+		next.Extra = s.withDateOf(b)
+	}
 	next.Extra.Payload = b.payload
 	next.Extra = next.Extra.withEraOf(b)
 	if b.Commit == nil { // version 0 does not report a validator that is leaving

@@ -79,7 +79,7 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 	return tip, err
 }
 
-// install restores a snapshot. Only then, and only if it is ahead of tip, it changes the store.
+// install restores a snapshot. Only then, and only if it is ahead of tip, it stores more than dates.
 func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	if c.State.Height <= tip.Height {
 		return s.restore(ctx, c)
@@ -90,6 +90,9 @@ func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	}
 	decision, err := s.fetchDecision(ctx, c, epochs)
 	if err != nil {
+		return err
+	}
+	if err := s.fetchDates(ctx, c); err != nil {
 		return err
 	}
 	if err := s.restore(ctx, c); err != nil {

@@ -39,6 +39,7 @@ const (
 	askStateProof // Number is the snapshot's height
 	askRetained
 	askEpochChanges // askEpochs, as differences; earlier releases end the session
+	askDates        // from decision Number downwards
 )
 
 type syncRequest struct {
@@ -120,6 +121,8 @@ func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 		return n.blocks.listEpochs(q.Number)
 	case askEpochChanges:
 		return n.blocks.listEpochChanges(q.Number)
+	case askDates:
+		return n.blocks.listDates(q.Number)
 	case askStateProof:
 		return q.pageOf(n.proveState(int64(q.Number))), nil
 	case askChunk:

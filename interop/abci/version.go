@@ -28,6 +28,8 @@ type stateExtra struct {
 	Payload chain.Hash // see blockID
 	Era     uint64     // the highest that a block has stated
 	EraTime int64      // see withEraOf
+	Dated   datedBlock // the last block
+	Expiry  date       // see state.expiry
 
 	Convictions []charge // the last reported double vote of each offender, oldest first
 }

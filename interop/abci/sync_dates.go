@@ -1,0 +1,71 @@
+package abci
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/store"
+)
+
+const datePageSize = 1 << 12 // decisions in one answer
+
+// listDates answers askDates.
+func (bs blockStore) listDates(decision uint64) ([]byte, error) {
+	var page []datedBlock
+	for e, err := range bs.Scan(keyOf(dateKeys, decision-min(decision, datePageSize)), append(keyOf(dateKeys, decision), 0)) {
+		var b datedBlock
+		if err == nil {
+			err = chain.Unmarshal(e.Value, &b)
+		}
+		if err != nil {
+			return nil, err
+		}
+		page = append(page, b)
+	}
+	slices.Reverse(page)
+	return encode(page), nil
+}
+
+// fetchDates follows the hash chain of dates back to one that has expired. It stores each page at once,
+// since there may be millions of dates.
+func (s *syncer) fetchDates(ctx context.Context, c *candidate) error {
+	if c.State.Version < 2 {
+		return nil
+	}
+	w := s.blocks.writer()
+	later := c.State.Extra.Dated
+	w.putDate(ctx, later)
+	for later.Previous != (chain.Hash{}) && !c.State.expired(later.Date) {
+		var page []datedBlock
+		_, err := s.fetch(ctx, c, "list of dates", syncRequest{Kind: askDates, Number: later.From - 1}, func(raw []byte) (err error) {
+			page, err = datesBefore(later, raw)
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		for _, later = range page {
+			w.putDate(ctx, later)
+		}
+	}
+	return w.flush(ctx, store.Queued)
+}
+
+// datesBefore verifies an answer to askDates, and returns its dates up to the first gap.
+func datesBefore(later datedBlock, raw []byte) (page []datedBlock, _ error) {
+	if chain.Unmarshal(raw, &page) != nil || len(page) == 0 {
+		return nil, fmt.Errorf("no dates in %d bytes", len(raw))
+	}
+	for i, b := range page {
+		if i > 0 && b.Decision != later.From-1 { // the peer has skipped blocks by state sync
+			return page[:i], nil
+		}
+		if got := digest(b); got != later.Previous {
+			return nil, fmt.Errorf("forged date with hash %v, want %v", got, later.Previous)
+		}
+		later = b
+	}
+	return page, nil
+}

@@ -1,0 +1,114 @@
+package abci
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	comet "github.com/cometbft/cometbft/abci/types"
+	"github.com/cometbft/cometbft/types"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/store"
+)
+
+// judgeEvidence returns the verdict on a double vote of validator 0 in the decision of one block, with the date of another.
+func (n *testNode) judgeEvidence(offence, stated state) error {
+	s := n.state.Load(n.t.Context())
+	e := n.evidenceAgainst(0, 0, offence.Decision)
+	v := doubleVote{First: e.First, Second: e.Second}
+	var err error
+	v.Charge, err = n.chargeOf(e)
+	require.NoError(n.t, err)
+	if v.Offence, err = n.offenceOf(s, v.Charge, date{Height: stated.Height, Time: stated.Time}); err != nil {
+		return err
+	}
+	return n.newAdapter(n.t.Context()).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+}
+
+func (n *testNode) stateAt(height int64) state {
+	n.reach(height)
+	s, err := n.blocks.stateAt(height)
+	require.NoError(n.t, err)
+	return s
+}
+
+func TestStateSyncBringsTheDatesOfEvidence(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	first := c.start(0, &journal{})
+	first.reach(7)
+	c.base.StateSync = true
+	app := &journal{}
+	joiner := c.start(1, app)
+	joiner.reach(7)
+	require.Positive(t, app.restored.Load())
+	require.ErrorIs(t, joiner.judgeEvidence(first.stateAt(1), first.stateAt(4)), errFalseEvidence)
+	require.NoError(t, joiner.judgeEvidence(first.stateAt(1), first.stateAt(1)))
+}
+
+func TestPrunedNodeServesTheDatesOfItsOldestState(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.editGenesis(`"100000"`, `"10"`)
+	c.editGenesis(`"172800000000000"`, `"1"`)
+	c.base.Retain = 10
+	c.base.EmptyInterval = time.Millisecond
+	n := c.start(0, &journal{})
+	n.reach(40)
+	n.stop()
+	require.LessOrEqual(t, countKeys(t, n.blocks, dateKeys), 24)
+
+	oldest, err := n.blocks.firstStates(0)
+	require.NoError(t, err)
+	empty := newCluster(t, c.base.Protocol, 1).start(1, &comet.BaseApplication{})
+	empty.reach(0)
+	s, err := empty.newSyncer(empty.genesis.state)
+	require.NoError(t, err)
+	forged := true
+	s.ask = func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
+		raw, err := n.blocks.listDates(q.Number)
+		var page []datedBlock
+		require.NoError(t, chain.Unmarshal(raw, &page))
+		if forged {
+			page[0].Date.Time++
+		}
+		return encode(page[:min(len(page), 3)]), err
+	}
+	offered := &candidate{snapshot: snapshot{State: oldest[0]}, sources: []source{{peer: "node0"}}}
+	require.ErrorIs(t, s.fetchDates(t.Context(), offered), ErrSnapshot)
+	forged = false
+	require.NoError(t, s.fetchDates(t.Context(), offered))
+	require.NoError(t, empty.blocks.writer().flush(t.Context(), store.Visible))
+	_, err = empty.blocks.chargeAt(oldest[0], testKey(0).Public(), oldest[0].Height-10)
+	require.NoError(t, err)
+}
+
+func TestOffenceBeforeVersion2HasNoDate(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.Versions.Ceiling = new(uint32(1))
+	n := c.start(0, &journal{})
+	n.reach(2)
+	n.stop()
+	c.base.Versions = host.VersionConfig{Ready: 2}
+	n = c.startOn(0, n.config.App, n.config.Store)
+	first := n.stateAt(1)
+	for first.Version < 2 {
+		first = n.stateAt(first.Height + 1)
+	}
+	require.ErrorIs(t, n.judgeEvidence(n.stateAt(1), first), errFalseEvidence)
+	require.NoError(t, n.judgeEvidence(first, first))
+}
+
+func TestLongerEvidenceAgeRevivesNothing(t *testing.T) {
+	s := state{Height: 100, Time: 100, Version: 2}
+	s.Extra = s.withDateOf(block{})
+	s.Params, _ = new(types.DefaultConsensusParams().ToProto()).Marshal()
+	require.True(t, s.expired(date{Height: 99, Time: 99}))
+	require.False(t, s.expired(date{Height: 100, Time: 100}))
+}
