@@ -37,7 +37,8 @@ type Config struct {
 
 	// EnforceInterval holds back the vote for a block that is dated less than Interval after the last one,
 	// from rule version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
-	// If Timeout is at least twice EmptyInterval, it also keeps a validator from taking other leaders' turns.
+	// With it, or under a pipelined protocol, make Timeout at least twice EmptyInterval. A validator that
+	// begins rounds early can otherwise take the turns of others.
 	EnforceInterval bool
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a

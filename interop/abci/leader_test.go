@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/algorand"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/modsmart"
 	"github.com/synodkit/synod/consensus/smartbft"
@@ -139,17 +140,14 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	return encode(b), nil
 }
 
-// The faulty validator begins each round at once, so that the others' turns come before their blocks are due.
-func TestEarlyRoundsTakeNobodysTurn(t *testing.T) {
-	t.Parallel()
-	c := newCluster(t, tendermint.Protocol(), 4)
-	c.base.Timeout = 2 * time.Second
-	c.base.Interval = 400 * time.Millisecond
-	c.base.EnforceInterval = true
+// usurpedOf8 starts four validators, and returns how many of blocks 2 to 9 the faulty one has made. It
+// begins each round at once, so that the others' turns come before their blocks are due.
+func usurpedOf8(c *cluster, gap time.Duration) (usurped int) {
 	var n *testNode
 	for i := range 3 {
 		n = c.start(i, &journal{})
 	}
+	c.base.Interval = gap
 	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
 		a := c.App.(*adapter)
 		c.App = usurper{a}
@@ -161,32 +159,80 @@ func TestEarlyRoundsTakeNobodysTurn(t *testing.T) {
 	}}
 	c.start(3, &journal{})
 	n.reach(9)
-	var usurped int
 	for height := int64(2); height <= 9; height++ {
 		b, before, _, err := n.blocks.blockAt(height)
-		require.NoError(t, err)
-		require.GreaterOrEqual(t, time.Duration(b.Time-before.Time), c.base.Interval)
+		require.NoError(c, err)
+		require.GreaterOrEqual(c, time.Duration(b.Time-before.Time), gap)
 		if b.Proposer == testKey(3).Public() {
 			usurped++
 		}
 	}
-	require.LessOrEqual(t, usurped, 4, "of 8 blocks")
+	return usurped
 }
 
-func TestOnlyALeaderKeepsItsTurn(t *testing.T) {
+func TestEarlyRoundsTakeNobodysTurn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.Timeout = 2 * time.Second
+	c.base.Interval = 400 * time.Millisecond
+	c.base.EnforceInterval = true
+	require.LessOrEqual(t, usurpedOf8(c, c.base.Interval), 4)
+}
+
+func TestEarlyRoundsTakeNobodysTurnWithoutAnEnforcedPace(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.Timeout = 2 * time.Second
+	c.base.Interval = time.Hour
+	require.LessOrEqual(t, usurpedOf8(c, time.Nanosecond), 4)
+}
+
+// pausedAfterBlock1 returns a single validator whose next block is due in an hour.
+func pausedAfterBlock1(t *testing.T, p host.Protocol, enforced bool) (*cluster, *testNode) {
+	c := newCluster(t, p, 1)
+	c.base.Interval = time.Hour
+	c.base.EnforceInterval = enforced
+	n := c.start(0, &journal{})
+	n.reach(1)
+	return c, n
+}
+
+// earlyProposal returns what a node proposes at the end of its wait in a round that begins now.
+func (n *testNode) earlyProposal() []byte {
+	ctx := n.t.Context()
+	n.reach(1)
+	a := n.newAdapter(ctx)
+	require.NoError(n.t, stm.Do(ctx, func(tx *stm.Tx) error {
+		_, suffice := a.lastVotes(tx, a.state.Get(tx))
+		tx.Check(suffice)
+		return nil
+	}))
+	set(ctx, a.committedAt, time.Now())
+	require.ErrorAs(n.t, errorOf(a.Prepare(ctx, 0, 0)), new(*host.Later))
+	a.turnEnds = a.turnEnds.Add(-n.config.Timeout / 2)
+	payload, err := a.Prepare(ctx, 0, 0)
+	require.NoError(n.t, err)
+	return payload
+}
+
+func TestProposerKeepsItsTurn(t *testing.T) {
 	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
-		c := newCluster(t, p, 1)
-		c.base.Interval = time.Hour
-		c.base.EnforceInterval = true
-		n := c.start(0, &journal{})
-		n.reach(1)
-		a := n.newAdapter(t.Context())
-		if name, _ := p.Describe(); name != "algorand" {
-			require.ErrorAs(t, errorOf(a.Prepare(t.Context(), 0, 0)), new(*host.Later))
-			a.turnEnds = a.turnEnds.Add(-c.base.Timeout / 2)
+		_, n := pausedAfterBlock1(t, p, true)
+		require.Empty(t, n.earlyProposal(), "the others would hold a block back")
+		if _, traits := p.Describe(); traits.Rotates {
+			_, n = pausedAfterBlock1(t, p, false)
+			require.Equal(t, traits.Speculates, len(n.earlyProposal()) == 0)
 		}
-		filler, err := a.Prepare(t.Context(), 0, 0)
-		require.NoError(t, err)
-		require.Empty(t, filler)
 	})
+}
+
+func TestCompetingProposerDatesItsBlockAhead(t *testing.T) {
+	t.Parallel()
+	c, n := pausedAfterBlock1(t, algorand.Protocol(), true)
+	n.stop()
+	c.base.Timeout = 2 * c.base.Interval
+	n = c.startOn(0, n.config.App, n.config.Store)
+	b, err := decodeBlock(n.earlyProposal())
+	require.NoError(t, err)
+	require.Equal(t, c.base.Interval, time.Duration(b.Time-n.state.Load(t.Context()).Time))
 }

@@ -70,12 +70,13 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		due     bool
 		version uint8
 		votes   []vote
+		suffice bool
 	}
 	s := a.state.Load(ctx)
 	p, err := stm.Query(ctx, func(tx *stm.Tx) plan {
 		p := plan{due: a.blockDue(tx), version: a.blockVersion(tx, s)}
 		if p.version > 0 {
-			p.votes, _ = a.lastVotes(tx, s)
+			p.votes, p.suffice = a.lastVotes(tx, s)
 		}
 		return p
 	})
@@ -83,10 +84,12 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		return nil, err
 	}
 	if !p.due {
-		return nil, a.keepTurn(ctx, s)
+		if proposes, err := a.keepTurn(ctx, s); !proposes || !p.suffice {
+			return nil, err
+		}
 	}
 	b := block{
-		Height: s.Height + 1, Time: max(env.Now(ctx).UnixNano(), s.Time+1), Previous: s.Hash,
+		Height: s.Height + 1, Time: a.nextTime(ctx, s), Previous: s.Hash,
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
 	}
 	if p.version >= 2 {
@@ -183,7 +186,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err := a.checkPace(ctx, s, b); err != nil {
 		return err
 	}
-	if err := a.checkTime(ctx, b); err != nil {
+	if err := a.checkTime(ctx, s, b); err != nil {
 		return err
 	}
 	switch r, err := a.app.ProcessProposal(a.reportable(s).processRequest(b)); {

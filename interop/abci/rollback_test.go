@@ -39,6 +39,7 @@ func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
 		good, bad := c.start(0, &journal{}), c.start(1, badRelease())
 		require.Eventually(t, func() bool { return strings.HasSuffix(good.explainVotes(t.Context()), "with app hash BAD0") }, patience, time.Millisecond)
 		a := good.newAdapter(t.Context())
+		a.turnEnds = time.Now()
 		require.NoError(t, errorOf(a.Prepare(t.Context(), 0, 0)))
 		require.Nil(t, a.processed, "a block was proposed on results that no quorum has")
 		bad.stop()

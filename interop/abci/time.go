@@ -23,13 +23,17 @@ type proposalID struct {
 
 // checkTime returns a *host.Later for a block that is ahead or stale. A stale one makes a rival due,
 // but does not wait for good: a quorum may be locked on it, and then its age cannot matter.
-func (a *adapter) checkTime(ctx context.Context, b block) error {
+func (a *adapter) checkTime(ctx context.Context, s state, b block) error {
 	now, made := env.Now(ctx), timeOf(b.Time)
+	own := b.Proposer == a.config.Key.Public()
+	if earliest, paced := a.earliestDate(s); own && paced && made.Equal(earliest) { // see keepTurn
+		return nil
+	}
 	if early := made.Sub(now); early > clockSkewMax {
 		return &host.Later{Wait: early - clockSkewMax}
 	}
 	ageMax := a.config.Timeout + clockSkewMax
-	if now.Sub(made) <= ageMax || b.Proposer == a.config.Key.Public() {
+	if now.Sub(made) <= ageMax || own {
 		return nil
 	}
 	status, err := stm.Query(ctx, a.replica.Load(ctx).Status)
@@ -50,6 +54,15 @@ func (n *Node) earliestDate(s state) (time.Time, bool) {
 	return timeOf(s.Time).Add(n.config.Interval), n.config.EnforceInterval && s.Version >= 2
 }
 
+// nextTime returns the time of the block that this node proposes.
+func (n *Node) nextTime(ctx context.Context, s state) int64 {
+	least := s.Time + 1
+	if earliest, paced := n.earliestDate(s); paced {
+		least = earliest.UnixNano()
+	}
+	return max(env.Now(ctx).UnixNano(), least)
+}
+
 // checkPace holds back a block that follows its parent too soon, until a timely rival can have won.
 // Any validator can begin a round, and proposers whose block is not due pass their turn to it.
 func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
@@ -63,27 +76,37 @@ func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
 			addressOf(b.Proposer), b.Height, a.config.Interval-early, a.config.Interval))
 }
 
-// keepTurn returns a *host.Later while a proposer whose block is not due can wait without losing its
-// round. If it passed at once, a validator that begins rounds early could propose every block.
-func (a *adapter) keepTurn(ctx context.Context, s state) error {
-	if _, paced := a.earliestDate(s); !paced {
-		return nil
-	}
-	if status, err := stm.Query(ctx, a.replica.Load(ctx).Status); err != nil || status.Leader < 0 {
-		return err // where proposers compete, waiting would leave the early one without a rival
-	}
+// keepTurn handles a round that has begun before this proposer's block is due. It returns a *host.Later
+// while the proposer can wait without losing the round, and then reports whether to propose all the same.
+// If proposers passed, a validator that begins rounds early could propose every block.
+func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error) {
 	_, traits := a.config.Protocol.Describe()
-	if agreed, _ := a.votes.Load(ctx).agreement(s); traits.Speculates && agreed < a.quorum(s.Last) {
-		return nil // the others may need a filler to learn of the last decision
+	earliest, paced := a.earliestDate(s)
+	if s.Version < 2 || !paced && !traits.Rotates {
+		return false, nil
+	}
+	status, err := stm.Query(ctx, a.replica.Load(ctx).Status)
+	if err != nil {
+		return false, err
+	}
+	if agreed, _ := a.votes.Load(ctx).agreement(s); traits.Speculates && (status.Leader < 0 || agreed < a.quorum(s.Last)) {
+		return false, nil // the others may need a filler to learn of the last decision
+	}
+	wait := a.config.Timeout / 2
+	var ahead time.Duration
+	if status.Leader < 0 { // proposers compete for a quarter of a timeout, and voters then wait for the winner's date
+		wait = a.config.Timeout / 8
+		ahead = a.config.Timeout / 2
 	}
 	now := env.Now(ctx)
 	if a.turnEnds.IsZero() {
-		a.turnEnds = now.Add(a.config.Timeout / 2)
+		a.turnEnds = now.Add(wait)
 	}
 	if now.Before(a.turnEnds) {
-		return &host.Later{Wait: parentWait}
+		return false, &host.Later{Wait: parentWait}
 	}
-	return nil
+	// A pipeline begins rounds by itself after each block, so proposing in those would end all pauses.
+	return !traits.Speculates && (!paced || earliest.Sub(now) <= ahead), nil
 }
 
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
