@@ -128,8 +128,8 @@ func (s state) paramWarnings() (all []string) {
 	if p.Feature.PbtsEnableHeight > 0 {
 		warn("feature.pbts_enable_height has no effect, since block time is always the proposer's")
 	}
-	if len(s.Next) > consensus.MembersMax/2 || s.Next.total() > int64(consensus.WeightMax/2) {
-		warn("the validators are over halfway to the limits of %d keys and a power of %d, where the chain stops", consensus.MembersMax, consensus.WeightMax)
+	if len(s.Next) > consensus.MembersMax/2 || s.Next.total() > types.MaxTotalVotingPower/2 {
+		warn("the validators are over halfway to the limits of %d keys and a power of %d, where the chain stops", consensus.MembersMax, types.MaxTotalVotingPower)
 	}
 	return all
 }

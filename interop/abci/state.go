@@ -74,7 +74,7 @@ func (s state) afterDecision(d consensus.Decided) state {
 		return s
 	}
 	for _, m := range d.Faulty {
-		offender := validator{Key: sign.PublicKey([]byte(m.ID)), Power: int64(m.Weight)}
+		offender := validator{Key: sign.PublicKey([]byte(m.ID)), Power: int64(m.Weight) * s.Validators.weightUnit()}
 		s.Reported = append(slices.Clip(s.Reported), offence{Validator: offender, Height: s.Height + 1, Time: s.Time, TotalPower: s.Validators.total()})
 	}
 	return s

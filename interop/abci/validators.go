@@ -67,10 +67,10 @@ func (vs validators) updated(updates []pb.ValidatorUpdate) (next validators, _ e
 	if len(next) > consensus.MembersMax {
 		return nil, fmt.Errorf("%w: %d validators, limit is %d", ErrValidatorUpdate, len(next), consensus.MembersMax)
 	}
-	room := int64(consensus.WeightMax)
+	room := types.MaxTotalVotingPower
 	for _, v := range next {
 		if room -= v.Power; room < 0 {
-			return nil, fmt.Errorf("%w: power %d of %v overflows the total, limit is %d", ErrValidatorUpdate, v.Power, v.Key, consensus.WeightMax)
+			return nil, fmt.Errorf("%w: power %d of %v overflows the total, limit is %d", ErrValidatorUpdate, v.Power, v.Key, types.MaxTotalVotingPower)
 		}
 	}
 	slices.SortFunc(next, compareValidators)
@@ -99,9 +99,19 @@ func (vs validators) total() (sum int64) {
 	return sum
 }
 
+// weightUnit returns the power that counts as a weight of 1 in consensus. CometBFT allows twice
+// consensus.WeightMax, and rounding up needs room. Earlier releases stop at a set whose unit is not 1.
+func (vs validators) weightUnit() int64 {
+	if vs.total() > int64(consensus.WeightMax) {
+		return 4
+	}
+	return 1
+}
+
 func (vs validators) members() (all []consensus.Member) {
+	unit := vs.weightUnit()
 	for _, v := range vs {
-		all = append(all, consensus.Member{ID: consensus.ID(v.Key[:]), Weight: consensus.Weight(v.Power)})
+		all = append(all, consensus.Member{ID: consensus.ID(v.Key[:]), Weight: consensus.Weight((v.Power + unit - 1) / unit)})
 	}
 	return all
 }
