@@ -1,10 +1,10 @@
 package abci
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math"
+	"net"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -113,35 +113,43 @@ func TestRefusalsNameTheCause(t *testing.T) {
 	require.ErrorIs(t, newCluster(t, tendermint.Protocol(), 0).start(0, &journal{}).failure(), ErrValidatorUpdate)
 }
 
-// interrupted fails one Commit of a block with transactions, before or after carrying it out.
-type interrupted struct {
-	comet.Application
-	after, armed, done bool
-}
-
-func (a *interrupted) FinalizeBlock(ctx context.Context, r *comet.FinalizeBlockRequest) (*comet.FinalizeBlockResponse, error) {
-	a.armed = len(r.Txs) > 0
-	return a.Application.FinalizeBlock(ctx, r)
-}
-
-func (a *interrupted) Commit(ctx context.Context, r *comet.CommitRequest) (*comet.CommitResponse, error) {
-	if !a.armed || a.done {
-		return a.Application.Commit(ctx, r)
-	}
-	if a.done = true; a.after {
-		_, _ = a.Application.Commit(ctx, r)
-	}
-	return nil, errors.New("interrupted")
+// interruptCommit returns a proxy that fails one Commit of a block with transactions, before or after
+// passing it on. CometBFT's server may close the socket before it has sent an exception of its own.
+func interruptCommit(t *testing.T, app string, after bool) (address string) {
+	var armed, done atomic.Bool
+	return serveRaw(t, func(node net.Conn) {
+		server, err := net.Dial("unix", strings.TrimPrefix(app, "unix://"))
+		if err != nil {
+			return
+		}
+		defer server.Close()
+		for q := new(comet.Request); comet.ReadMessage(node, q) == nil; {
+			if finalize := q.GetFinalizeBlock(); finalize != nil {
+				armed.Store(len(finalize.Txs) > 0)
+			}
+			fails := q.GetCommit() != nil && armed.Load() && !done.Swap(true)
+			r := new(comet.Response)
+			if !fails || after {
+				err = errors.Join(comet.WriteMessage(q, server), comet.WriteMessage(comet.ToFlushRequest(), server),
+					comet.ReadMessage(server, r), comet.ReadMessage(server, new(comet.Response)))
+			}
+			if fails {
+				r = comet.ToExceptionResponse("interrupted")
+			}
+			if err != nil || comet.WriteMessage(r, node) != nil {
+				return
+			}
+		}
+	})
 }
 
 func TestCrashAroundCommitLosesAndRepeatsNothing(t *testing.T) {
 	for _, after := range []bool{false, true} {
 		for want, app := range map[string]comet.Application{"1": kvstore.NewInMemoryApplication(), "": &journal{}} {
 			c := newCluster(t, tendermint.Protocol(), 1)
-			n := c.start(0, &interrupted{Application: app, after: after})
+			n := c.startOn(0, interruptCommit(t, serveApp(t, app), after), store.NewMemory())
 			n.submit("a=1")
-			// CometBFT's server may close the socket before it has flushed the exception.
-			require.ErrorContains(t, n.failure(), "application failure: Commit: ")
+			require.ErrorContains(t, n.failure(), `Commit: exception "interrupted"`)
 			n = c.startOn(0, n.config.App, n.config.Store)
 			n.include("b=2")
 			require.Equal(t, want, n.value("a"))
