@@ -29,7 +29,8 @@ func (p *payment) run(ctx context.Context, digest chain.Hash) (outcome Outcome, 
 	}
 	if r := p.entry.record; r != nil {
 		if r.Digest != digest || cmp.Or(p.order.envelope.Genesis, r.Genesis) != r.Genesis {
-			return outcome, fmt.Errorf("client: the journal has payment %.80q with another key, transaction or genesis", p.entry.name)
+			return outcome, fmt.Errorf("%w: the journal has payment %.80q with another key, transaction or genesis; only a call with those can tell what became of %v",
+				ErrPending, p.entry.name, r.IDs)
 		}
 		p.client.payments.hold(p, r.Nonce)
 	}
@@ -80,7 +81,7 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 	if err != nil {
 		return err
 	}
-	if !p.client.payments.isFree(keyNonce{p.order.sender(), account.Next}, account.Final) {
+	if !p.client.payments.isFree(keyNonce{p.order.sender(), account.Next}, t.Genesis, account.Final) {
 		return fmt.Errorf("%w: the node lacks an earlier payment", errWaiting)
 	}
 	r := record{

@@ -17,7 +17,7 @@ type payments struct {
 	mu        sync.Mutex
 	locks     map[string]chan struct{} // closed on release
 	nonces    map[*payment]keyNonce    // of the running payments
-	final     uint64                   // the highest block with a finished payment
+	final     map[chain.Hash]uint64    // the highest block with a finished payment, by genesis
 	suspended []suspendedSend          // oldest first
 	running   int                      // calls of Send
 	serial    uint64
@@ -35,7 +35,7 @@ type suspendedSend struct {
 }
 
 func newPayments() *payments {
-	return &payments{locks: map[string]chan struct{}{}, nonces: map[*payment]keyNonce{}}
+	return &payments{locks: map[string]chan struct{}{}, nonces: map[*payment]keyNonce{}, final: map[chain.Hash]uint64{}}
 }
 
 // lock waits until nobody else holds a name.
@@ -67,7 +67,7 @@ func (s *payments) unlock(name string) {
 
 // isFree reports whether a new payment can take the nonce that a node with a final height has suggested.
 // That node may have lost a running payment, or may not have reached a finished one.
-func (s *payments) isFree(suggested keyNonce, final uint64) bool {
+func (s *payments) isFree(suggested keyNonce, genesis chain.Hash, final uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, held := range s.nonces {
@@ -75,7 +75,7 @@ func (s *payments) isFree(suggested keyNonce, final uint64) bool {
 			return false
 		}
 	}
-	return final >= s.final
+	return final >= s.final[genesis]
 }
 
 func (s *payments) hold(p *payment, nonce uint64) {
@@ -89,7 +89,10 @@ func (s *payments) release(p *payment, height uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.nonces, p)
-	s.final = max(s.final, height)
+	if height > 0 {
+		genesis := p.entry.record.Genesis
+		s.final[genesis] = max(s.final[genesis], height)
+	}
 }
 
 // open returns a name for a Send: that of a suspended one with the same digest, or a new one.

@@ -27,7 +27,8 @@ func Send[T any](ctx context.Context, c *Client, app kvledger.App[T], e kvledger
 
 // SendOnce is like Send for a payment that the caller names, such as by the number of a withdrawal. It
 // writes to the journal, under the prefix "client/", before it sends. All calls with one journal and name
-// pay once and return the same outcome, also after a crash. They must have the same key and tx.
+// pay once and return the same outcome, also after a crash. A call with another key, tx or genesis
+// returns [ErrPending], since an upgrade or a relaunch may have changed those while the payment was open.
 func SendOnce[T any](ctx context.Context, c *Client, journal store.Store, name string, app kvledger.App[T], e kvledger.Envelope, tx T) (Outcome, error) {
 	return c.sendOnce(ctx, journal, name, newOrder(app, e, tx))
 }

@@ -156,6 +156,46 @@ func TestSendOnceSurvivesTheWallet(t *testing.T) {
 	}
 }
 
+// A wallet that took the error for a refusal would refund a payment that has run.
+func TestJournalledPaymentStaysOpenForAWalletThatHasChanged(t *testing.T) {
+	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	journal := store.NewMemory()
+	s.crash(journal, "a", true, from(1), one("bob"))
+	require.EqualValues(t, 1, s.total("bob"))
+
+	type withMemo struct {
+		To, Memo string
+		Amount   uint64
+	}
+	next := kvledger.App[withMemo]{Name: "gifts", Rules: 1, Version: 1, Previous: s.app}
+	next.Execute = func(*kvledger.Context, withMemo) error { return nil }
+	_, err := client.SendOnce(t.Context(), s.client(nil), journal, "a", next, from(1), withMemo{To: "bob", Amount: 1})
+	require.ErrorIs(t, err, client.ErrPending, "after an upgrade")
+	relaunched := from(1)
+	relaunched.Genesis = chain.Hash{1}
+	_, err = client.SendOnce(t.Context(), s.client(nil), journal, "a", s.app, relaunched, one("bob"))
+	require.ErrorIs(t, err, client.ErrPending, "after a relaunch")
+	must(client.SendOnce(t.Context(), s.client(nil), journal, "a", s.app, from(1), one("bob")))
+	require.EqualValues(t, 1, s.total("bob"))
+}
+
+func TestClientDoesNotWaitForAHeightOfAnEarlierChain(t *testing.T) {
+	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
+		if strings.HasPrefix(r.URL.Path, "/account/") { // as at the genesis
+			fmt.Fprint(w, "{}")
+			return
+		}
+		node.ServeHTTP(w, r)
+	})
+	s.pay(c, one("bob"))
+	s.stop()
+	s.config.Genesis.Start = s.config.Genesis.Start.Add(-time.Second)
+	s.config.Store = store.NewMemory()
+	s.start()
+	s.pay(c, one("bob"))
+}
+
 func TestSpentNonceIsNoReasonToPayAgain(t *testing.T) {
 	s := serve(t, giftsUnder(0), "tendermint", home.Tuning{})
 	c := s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {

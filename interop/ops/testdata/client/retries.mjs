@@ -59,7 +59,17 @@ for (const delivered of [true, false]) {
 runs(1, "one id is one payment", async () => {
   const [first, second] = await Promise.all([send(client, { id: "once" }), send(client, { id: "once" })]);
   assert.deepEqual(first, second);
-  await assert.rejects(send(client, { id: "once" }, 2), { code: "invalid" });
+  await assert.rejects(send(client, { id: "once" }, 2), { code: "pending", message: /other arguments/ });
+});
+
+runs(1, "an open payment is not made again after a relaunch", async () => {
+  await interrupt(true, { id: "relaunch" });
+  const relaunched = await through(async (url, options) => {
+    assert.ok(!url.endsWith("/tx"), "it pays again");
+    return url.endsWith("/ledger") ? Response.json({ ...schema, genesis: "33".repeat(32) }) : fetch(url, options);
+  }, { timeout: 5000 });
+  await assert.rejects(send(relaunched, { id: "relaunch" }), { code: "pending", message: /has genesis/ });
+  await send(client, { id: "relaunch" });
 });
 
 runs(16, "equal payments at once, while requests and replies are lost", async () => {

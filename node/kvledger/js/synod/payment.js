@@ -36,6 +36,7 @@ export class Payment {
   /** What the journal holds of the payment. */
   entry = {
     fingerprint: "",
+    genesis: "",
     nonce: 0,
     searchFrom: 1, // No earlier block has spent the nonce.
     randomExpiry: 0,
@@ -69,7 +70,9 @@ export class Payment {
   async run() {
     const { id } = this.terms;
     this.entry.fingerprint = await fingerprint(this.action, this.args);
-    this.name = id ? `${this.account}/id/${id}` : `${this.account}/open/${this.entry.fingerprint}`;
+    this.entry.genesis = String(this.node.genesis);
+    // An id outlasts its chain, since a relaunch keeps the effects of its payments.
+    this.name = id ? `synod/${this.sender}/id/${id}` : `${this.account}/open/${this.entry.fingerprint}`;
     try {
       return await locked(this.name, this.signal, () => this.complete());
     } catch (/** @type {any} */ cause) {
@@ -81,9 +84,11 @@ export class Payment {
 
   async complete() {
     const stored = JSON.parse(await this.journal.getItem(this.name) ?? "null");
-    this.mayRun = stored?.fingerprint === this.entry.fingerprint;
-    need(!stored || this.mayRun, `the id "${this.terms.id}" belongs to another payment`);
+    const { fingerprint, genesis } = this.entry;
+    this.mayRun = stored !== null;
     this.entry = stored ?? this.entry;
+    need(this.entry.fingerprint === fingerprint, `the id "${this.terms.id}" belongs to a payment with other arguments`);
+    need(this.entry.genesis === genesis, `the payment with the id "${this.terms.id}" has genesis ${this.entry.genesis}, and the node has ${genesis}`);
     if (this.entry.outcome) return this.entry.outcome;
     for (let resumed = this.mayRun; ; resumed = false) {
       if (!resumed) await locked(this.account, this.signal, () => this.begin());
@@ -99,7 +104,8 @@ export class Payment {
   async close(outcome) {
     await this.nonces.setHolder(this.entry.nonce, this.name, false);
     if (outcome && this.terms.id) {
-      await this.journal.setItem(this.name, JSON.stringify({ fingerprint: this.entry.fingerprint, outcome }));
+      const { fingerprint, genesis } = this.entry;
+      await this.journal.setItem(this.name, JSON.stringify({ fingerprint, genesis, outcome }));
     } else {
       await this.journal.removeItem(this.name);
     }

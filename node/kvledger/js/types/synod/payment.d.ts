@@ -11,6 +11,7 @@ export class Payment {
     /** What the journal holds of the payment. */
     entry: {
         fingerprint: string;
+        genesis: string;
         nonce: number;
         searchFrom: number;
         randomExpiry: number;
