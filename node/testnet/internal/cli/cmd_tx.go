@@ -69,6 +69,10 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		w.Resumed = func() {
+			o.retried = true
+			p.warn("an equal command has failed before, so this is its transaction and not another payment")
+		}
 		return withNode(o.node, func(n *api.Client) error {
 			raw, err := w.Send(cmd.Context(), n, d)
 			if err != nil {
@@ -117,7 +121,7 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	shown := p.app.Transfer(raw)
 	t := api.Tx{Hash: shown.Hash, Stage: api.Pending}
 	if o.wait {
-		if t, err = o.await(ctx, n, t.Hash, p.warn); err != nil {
+		if t, err = o.await(ctx, n, raw, p.warn); err != nil {
 			return fmt.Errorf("%v was accepted, but %w", shown.Hash, err)
 		}
 	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
@@ -148,8 +152,9 @@ func withStatus(shown api.Transfer, t api.Tx) (all api.Transfer) {
 	return all
 }
 
-// await asks again whenever the node says that something has changed.
-func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash, warn func(string, ...any)) (api.Tx, error) {
+// await asks again whenever the node says that something has changed. It sends an unknown transaction
+// again, since a public port may drop one, and a load balancer may ask a node that it has not reached.
+func (o sendOptions) await(ctx context.Context, n *api.Client, raw []byte, warn func(string, ...any)) (api.Tx, error) {
 	if o.timeout > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = withTimeout(ctx, o.timeout, fmt.Errorf("%v have passed", o.timeout))
@@ -163,12 +168,14 @@ func (o sendOptions) await(ctx context.Context, n *api.Client, id chain.Hash, wa
 		if err != nil {
 			return api.Tx{}, err
 		}
-		t, err := n.Tx(ctx, id)
+		t, err := n.Tx(ctx, chain.HashOf(raw))
 		switch {
 		case err != nil:
 			return t, err
 		case t.Stage == api.Unknown:
-			return t, errors.New("the node has forgotten it" + unsearched(t))
+			if _, err := n.SubmitNew(ctx, raw); err != nil && !errors.Is(err, api.ErrDuplicate) {
+				return t, fmt.Errorf("the node has forgotten it, and does not take it again: %w%s", err, unsearched(t))
+			}
 		case t.Retrying:
 			if t.Reason != warned {
 				warn("still waiting: %s", txText(t, ""))

@@ -110,11 +110,16 @@ func TestSendWaitsInVain(t *testing.T) {
 		"ended":     {func(id string) string { return fmt.Sprintf(`{"hash":%q,"stage":"pending"}`, id) }, "the node has ended its events"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			var posted atomic.Bool
 			mux := http.NewServeMux()
 			mux.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintf(w, `{"genesis":%q}`, g.Hash()) })
 			mux.HandleFunc("GET /account/", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, `{}`) })
 			mux.HandleFunc("GET /events", func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "data: {}\n\n") })
 			mux.HandleFunc("POST /tx", func(w http.ResponseWriter, r *http.Request) {
+				if posted.Swap(true) {
+					w.WriteHeader(http.StatusBadRequest)
+					return
+				}
 				raw, _ := io.ReadAll(r.Body)
 				w.WriteHeader(http.StatusAccepted)
 				fmt.Fprintf(w, `{"hash":%q}`, chain.HashOf(raw))

@@ -5,13 +5,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -146,8 +143,9 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	u.startNode()
 	const failed = "failed (refused): closed"
 	var sent api.Tx
-	require.NoError(t, json.Unmarshal([]byte(u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait --json", failed)), &sent))
-	require.Equal(t, was.Hash, sent.Hash, "it is signed for the version in force")
+	require.NoError(t, json.Unmarshal([]byte(u.fails("tx submit --node PORT --wait --json "+signed, failed)), &sent))
+	require.Equal(t, was.Hash, sent.Hash)
+	u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait", failed) // signed for the version in force
 	for _, command := range []string{"block --node PORT", "chain --node PORT --from"} {
 		line := fmt.Sprint(command, " ", sent.Block.Height)
 		require.Contains(t, u.ok(line), failed)
@@ -160,29 +158,6 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	batch := u.post("/txs", `{"txs": ["`+strings.Repeat(replay.Tx+`","`, 9)+replay.Tx+`"]}`)
 	require.Equal(t, 8, strings.Count(batch, `"failure":"refused"`))
 	require.Equal(t, 2, strings.Count(batch, `"receipt_missing":true`))
-}
-
-func TestSendPaysOnceBehindAProxyThatRepeats(t *testing.T) {
-	u := newWalletUser(t)
-	strict := exchange()
-	strict.Rules = 1
-	install(u, strict)
-	u.startNode()
-	node := api.Proxy(func(context.Context) string { return fmt.Sprint("127.0.0.1:", u.port) })
-	for _, second := range []int{http.StatusPreconditionFailed, http.StatusBadRequest, http.StatusBadGateway} {
-		var posts atomic.Int32
-		proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if r.URL.Path != "/tx" || posts.Add(1) > 1 {
-				node.ServeHTTP(w, r)
-				return
-			}
-			node.ServeHTTP(httptest.NewRecorder(), r)
-			w.WriteHeader(second)
-		}))
-		t.Cleanup(proxy.Close)
-		t.Log(u.ok("tx send --home DIR/net --from alice --node " + proxy.URL))
-		require.EqualValues(t, 1, posts.Load(), "after status %d", second)
-	}
 }
 
 func TestScenarioReportsAFailedReceipt(t *testing.T) {

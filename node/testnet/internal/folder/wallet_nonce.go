@@ -3,12 +3,10 @@ package folder
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -21,23 +19,15 @@ import (
 	"github.com/synodkit/synod/mempool"
 )
 
-// Equal payments that draw the same nonce are one transfer and pay once. A node tells its own
-// clients so. Two nodes cannot, so commands that share a directory also take turns and keep a
-// history of what they sent.
+// Of the payments that draw the same nonce, only one runs. A node tells its own clients so. Two nodes
+// cannot, so commands that share a directory also take turns and keep a history of what they sent.
 const (
-	historyMax = 256
 	noncePause = 50 * time.Millisecond
 	nonceWaits = 200 // pauses for a node to learn of an earlier transfer
 )
 
-// sentTransfer is one entry of an account's history.
-type sentTransfer struct {
-	Hash  chain.Hash `json:"hash"`
-	Nonce uint64     `json:"nonce"`
-	Node  string     `json:"node"` // peer ID
-}
-
-// Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction.
+// Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction. If the
+// ledger takes a salt, a Send after a failed one with an equal draft goes on with that transaction.
 func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error) {
 	lock, err := awaitLock(ctx, d.From.File)
 	if err != nil {
@@ -48,30 +38,25 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	p := payer{node: n, draft: d, historyFile: filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix)}
-	p.draft.request.Salt = max(env.Rand(ctx).Uint32(), 1)
-	var history []sentTransfer
-	if text, err := os.ReadFile(p.historyFile); err == nil {
-		_ = json.Unmarshal(text, &history) // without a history, the node's check remains
+	p := payer{node: n, peer: status.PeerID, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
+	t, err := p.resume(ctx)
+	if err == nil && w.Resumed != nil {
+		w.Resumed()
 	}
-	p.elsewhere = slices.DeleteFunc(slices.Clone(history), func(s sentTransfer) bool { return s.Node == status.PeerID })
-	t, err := p.submit(ctx)
+	if errors.Is(err, errNotPaid) {
+		t, err = p.submit(ctx)
+	}
 	if err != nil {
 		return nil, err
 	}
-	history = append(history[max(0, len(history)+1-historyMax):], sentTransfer{t.id(), t.nonce, status.PeerID})
-	if text, err := json.Marshal(history); err == nil {
-		_ = os.WriteFile(p.historyFile, text, 0o600) // the payment is made, also if the directory is read-only
-	}
+	p.history.put(t.sentTransfer)
 	return t.raw, nil
 }
 
 type signed struct {
-	nonce uint64
-	raw   []byte
+	sentTransfer
+	raw []byte
 }
-
-func (t signed) id() chain.Hash { return chain.HashOf(t.raw) }
 
 func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 	for {
@@ -86,43 +71,78 @@ func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 
 // payer finds a free nonce at one node.
 type payer struct {
-	node        *api.Client
-	draft       Draft
-	elsewhere   []sentTransfer // handed to other nodes
-	historyFile string
+	node    *api.Client
+	peer    string
+	draft   Draft
+	history *history
+}
+
+func (p payer) sign(nonce uint64, salt uint32) (signed, error) {
+	p.draft.request.Salt = salt
+	raw, err := p.draft.Sign(nonce)
+	return signed{sentTransfer{Hash: chain.HashOf(raw), Nonce: nonce, Node: p.peer, Salt: salt}, raw}, err
+}
+
+// isEqual reports whether an earlier transaction was made from an equal draft.
+func (p payer) isEqual(s sentTransfer) bool {
+	t, err := p.sign(s.Nonce, s.Salt)
+	return err == nil && t.Hash == s.Hash
+}
+
+// isSalted reports whether no other wallet can have made the same transaction.
+func (p payer) isSalted(t signed) bool {
+	first, err := p.sign(t.Nonce, 0)
+	second, _ := p.sign(t.Nonce, 0) // a ledger that differs each time may not know of salts
+	return err == nil && bytes.Equal(first.raw, second.raw) && !bytes.Equal(first.raw, t.raw)
+}
+
+var errNotPaid = errors.New("no earlier command has made this payment")
+
+// resume goes on with the transaction of an equal command that has failed, or returns errNotPaid.
+func (p payer) resume(ctx context.Context) (signed, error) {
+	i := slices.IndexFunc(p.history.entries, func(s sentTransfer) bool { return s.Open && p.isEqual(s) })
+	if i < 0 {
+		return signed{}, errNotPaid
+	}
+	t, _ := p.sign(p.history.entries[i].Nonce, p.history.entries[i].Salt) // isEqual has signed it too
+	if !p.history.isConfirmed(t.Nonce) {
+		err := p.postSalted(ctx, t)
+		if err != nil && lostNonce(err) {
+			return t, errNotPaid
+		}
+		return t, err
+	}
+	// Sending it again could replace the payment that has taken its nonce since.
+	if arrived, err := p.hasArrived(ctx, t); arrived || err != nil {
+		return t, err
+	}
+	p.history.forget(t.Hash)
+	return t, errNotPaid
 }
 
 // submit signs again only if the node has another transaction with the nonce. Unless the ledger takes a
 // salt, a request that a proxy has repeated looks like that too.
 func (p payer) submit(ctx context.Context) (t signed, _ error) {
+	salt := max(env.Rand(ctx).Uint32(), 1)
 	var refusal error
 	for waits := 0; ; waits++ {
 		account, err := p.node.Account(ctx, p.draft.From.Address)
 		if err != nil {
 			return t, err
 		}
-		if refusal != nil && account.Next == t.nonce { // the nonce was not the reason
+		if refusal != nil && account.Next == t.Nonce { // the nonce was not the reason
 			return t, refusal
 		}
-		t.nonce, refusal = account.Next, nil
-		if t.raw, err = p.draft.Sign(t.nonce); err != nil {
+		refusal = nil
+		if t, err = p.sign(account.Next, salt); err != nil {
 			return t, err
 		}
+		salted := p.isSalted(t)
 		var answer *api.StatusError
-		switch err = p.attempt(ctx, t, waits < nonceWaits); {
-		case err == nil:
-			return t, nil
-		case !errors.Is(err, errNodeBehind) && p.isSalted(t):
-			if errors.Is(err, api.ErrDuplicate) || p.hasArrived(ctx, t) {
-				return t, nil
-			}
-			if !lostNonce(err) || waits == nonceWaits {
-				return t, fmt.Errorf("transaction %v: %w", t.id(), err)
-			}
-			refusal = err
-		case waits == nonceWaits:
+		switch err = p.attempt(ctx, t, salted, waits < nonceWaits); {
+		case err == nil, waits == nonceWaits:
 			return t, err
-		case errors.As(err, &answer) && answer.Status == http.StatusBadRequest:
+		case errors.As(err, &answer) && answer.Status == http.StatusBadRequest && (!salted || lostNonce(err)):
 			refusal = err
 		case errors.Is(err, api.ErrDuplicate), errors.Is(err, errNodeBehind):
 			if err := env.Sleep(ctx, noncePause); err != nil {
@@ -134,39 +154,61 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 	}
 }
 
-// isSalted reports whether no other wallet can have made the same transaction.
-func (p payer) isSalted(t signed) bool {
-	plain := p.draft
-	plain.request.Salt = 0
-	first, err := plain.Sign(t.nonce)
-	second, _ := plain.Sign(t.nonce) // a ledger that differs each time may not know of salts
-	return err == nil && bytes.Equal(first, second) && !bytes.Equal(first, t.raw)
-}
-
-func (p payer) hasArrived(ctx context.Context, t signed) bool {
-	known, err := p.node.Tx(ctx, t.id())
-	return err == nil && (known.Stage == api.Queued || known.Stage == api.Pending || known.Stage == api.Included)
-}
-
-// lostNonce reports whether a refusal says that another transaction has the nonce.
-func lostNonce(refusal error) bool {
-	text := refusal.Error()
-	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent")
-}
-
 var errNodeBehind = errors.New("the node has not seen an earlier transfer of this account")
 
-// attempt submits t unless another node was given the same transfer or, while mayWait, its nonce.
-func (p payer) attempt(ctx context.Context, t signed, mayWait bool) error {
-	for _, s := range p.elsewhere {
-		if s.Nonce == t.nonce && (mayWait || s.Hash == t.id()) {
+// attempt submits t unless another node was given an equal transfer or, while mayWait, its nonce.
+func (p payer) attempt(ctx context.Context, t signed, salted, mayWait bool) error {
+	for _, s := range p.history.entries {
+		if !s.Open && s.Node != p.peer && s.Nonce == t.Nonce && (mayWait || p.isEqual(s)) {
 			return fmt.Errorf("%w: %v with nonce %d went to %s; send there, or delete %s if that transfer is lost",
-				errNodeBehind, s.Hash, s.Nonce, s.Node, p.historyFile)
+				errNodeBehind, s.Hash, s.Nonce, s.Node, p.history.file)
 		}
 	}
+	if salted {
+		return p.postSalted(ctx, t)
+	}
+	return p.post(ctx, t)
+}
+
+func (p payer) post(ctx context.Context, t signed) error {
 	id, err := p.node.SubmitNew(ctx, t.raw)
-	if err == nil && id != t.id() {
-		return fmt.Errorf("the node took another transfer than the one sent: %v instead of %v", id, t.id())
+	if err == nil && id != t.Hash {
+		return fmt.Errorf("the node took another transfer than the one sent: %v instead of %v", id, t.Hash)
 	}
 	return err
+}
+
+// postSalted returns nil if the node has t, by whatever way. Only a lost nonce ends t: after any other
+// error it stays open in the history, since a proxy may have given it to another node too.
+func (p payer) postSalted(ctx context.Context, t signed) error {
+	t.Open = true
+	saved := p.history.put(t.sentTransfer)
+	err := p.post(ctx, t)
+	if err == nil || errors.Is(err, api.ErrDuplicate) {
+		return nil
+	}
+	if arrived, _ := p.hasArrived(ctx, t); arrived { // if this fails, the first error stands
+		return nil
+	}
+	switch {
+	case lostNonce(err):
+		p.history.forget(t.Hash)
+		return err
+	case saved:
+		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which pays once", err, t.Hash)
+	}
+	return fmt.Errorf("%w; transaction %v may have reached another node, so repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
+}
+
+func (p payer) hasArrived(ctx context.Context, t signed) (bool, error) {
+	known, err := p.node.Tx(ctx, t.Hash)
+	return err == nil && (known.Stage == api.Queued || known.Stage == api.Pending || known.Stage == api.Included), err
+}
+
+// lostNonce reports whether a refusal says that another transaction has the nonce, in the words of the
+// mempool, of kvledger or of the coin.
+func lostNonce(refusal error) bool {
+	text := refusal.Error()
+	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent, the next is ") ||
+		strings.Contains(text, " already, the next is ")
 }

@@ -1,0 +1,152 @@
+package cli
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/cointest"
+	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/node/kvledger"
+)
+
+// payingUser pays through proxies in front of one node.
+type payingUser struct {
+	*walletUser
+	node http.Handler
+}
+
+func onEachLedger(t *testing.T, test func(payingUser)) {
+	type payment struct {
+		To     string
+		Amount uint64
+	}
+	ledgers := map[string]*app.App{"coin": cointest.App()}
+	for rules := range uint32(2) {
+		release := kvledger.App[payment]{Name: "pay", Rules: rules, Execute: func(*kvledger.Context, payment) error { return nil }}
+		a, err := app.New(release.Spec())
+		require.NoError(t, err)
+		ledgers[fmt.Sprint("rules ", rules)] = a
+	}
+	t.Parallel()
+	for name, a := range ledgers {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			u := &walletUser{T: t, app: a, dir: t.TempDir(), port: testport.Reserve(t, 2)}
+			u.ok(fmt.Sprint("init --out DIR/net --nodes 1 --consensus tendermint --slot 50ms --http-port PORT --p2p-port ", u.port+1))
+			u.startNode()
+			test(payingUser{u, api.Proxy(func(context.Context) string { return fmt.Sprint("127.0.0.1:", u.port) })})
+		})
+	}
+}
+
+const payBob = "tx send --home DIR/net --from alice --to bob --amount 5 --node "
+
+// proxy returns a URL at which fault answers the first request for a path.
+func (u payingUser) proxy(path string, fault http.HandlerFunc) string {
+	var done atomic.Bool
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, path) && !done.Swap(true) {
+			fault(w, r)
+			return
+		}
+		u.node.ServeHTTP(w, r)
+	}))
+	u.Cleanup(server.Close)
+	return server.URL
+}
+
+// deliver gives the node a copy of a request, and drops the answer.
+func (u payingUser) deliver(r *http.Request) {
+	raw, err := io.ReadAll(r.Body)
+	assert.NoError(u, err)
+	r.Body = io.NopCloser(bytes.NewReader(raw))
+	u.node.ServeHTTP(httptest.NewRecorder(), r)
+	r.Body = io.NopCloser(bytes.NewReader(raw))
+}
+
+func (u payingUser) hasPaid(times int) {
+	u.Helper()
+	require.Contains(u, u.ok("keys show alice --home DIR/net --node PORT"), fmt.Sprintf(" next nonce %d\n", times))
+}
+
+func TestSendPaysOnceBehindAProxyThatRepeats(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+			u.deliver(r)
+			u.node.ServeHTTP(w, r)
+		}))
+		u.hasPaid(1)
+		for i, status := range []int{http.StatusBadRequest, http.StatusBadGateway} {
+			u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+				u.deliver(r)
+				w.WriteHeader(status)
+			}))
+			u.hasPaid(2 + i)
+		}
+	})
+}
+
+func TestSendCanBeRepeatedAfterARefusal(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		refuse := func(delivered bool) {
+			lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				switch {
+				case r.Method == http.MethodPost:
+					if delivered {
+						u.deliver(r)
+					}
+					http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+				case strings.HasPrefix(r.URL.Path, "/tx/"):
+					http.NotFound(w, r)
+				default:
+					u.node.ServeHTTP(w, r)
+				}
+			}))
+			defer lagging.Close()
+			u.fails(payBob+lagging.URL, "insufficient funds")
+		}
+		paid := 0
+		for _, delivered := range []bool{true, false} {
+			for _, between := range []int{0, 1} {
+				refuse(delivered)
+				for range between {
+					u.ok(payBob + "PORT --amount 6")
+				}
+				u.ok(payBob + "PORT")
+				paid += between + 1
+				u.hasPaid(paid)
+			}
+		}
+	})
+}
+
+func TestSendYieldsItsNonceToAnEqualPayment(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
+		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+			_, err := u.run(u.Context(), "tx submit --wait --node PORT "+signed)
+			assert.NoError(u, err)
+			u.node.ServeHTTP(w, r)
+		}))
+		u.hasPaid(2)
+	})
+}
+
+func TestWaitOutlastsANodeThatLacksTheTransaction(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		require.Contains(u, u.ok(payBob+u.proxy("/tx/", http.NotFound)+" --wait"), " included: ")
+		u.hasPaid(1)
+	})
+}

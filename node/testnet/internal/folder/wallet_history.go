@@ -1,0 +1,61 @@
+package folder
+
+import (
+	"encoding/json"
+	"os"
+	"slices"
+
+	"github.com/synodkit/synod/chain"
+)
+
+const historyMax = 256
+
+// sentTransfer is one entry of an account's history.
+type sentTransfer struct {
+	Hash  chain.Hash `json:"hash"`
+	Nonce uint64     `json:"nonce"`
+	Node  string     `json:"node"` // peer ID
+	Salt  uint32     `json:"salt,omitempty"`
+	Open  bool       `json:"open,omitempty"` // it has left, and no node has confirmed it
+}
+
+// history lists the last transactions of an account, oldest first. A payment goes on without it, as
+// in a directory that is read-only.
+type history struct {
+	file    string
+	entries []sentTransfer
+}
+
+func readHistory(file string) *history {
+	h := &history{file: file}
+	if text, err := os.ReadFile(file); err == nil {
+		_ = json.Unmarshal(text, &h.entries) // without a history, the node's check remains
+	}
+	return h
+}
+
+// put adds or replaces an entry, and reports whether it is saved.
+func (h *history) put(s sentTransfer) bool {
+	h.remove(s.Hash)
+	h.entries = append(h.entries[max(0, len(h.entries)+1-historyMax):], s)
+	return h.save()
+}
+
+func (h *history) forget(id chain.Hash) {
+	h.remove(id)
+	h.save()
+}
+
+func (h *history) remove(id chain.Hash) {
+	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return s.Hash == id })
+}
+
+func (h *history) save() bool {
+	text, _ := json.Marshal(h.entries) // entries always encode
+	return os.WriteFile(h.file, text, 0o600) == nil
+}
+
+// isConfirmed reports whether a node has taken a transaction with a nonce.
+func (h *history) isConfirmed(nonce uint64) bool {
+	return slices.ContainsFunc(h.entries, func(s sentTransfer) bool { return s.Nonce == nonce && !s.Open })
+}
