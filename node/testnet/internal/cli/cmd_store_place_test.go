@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -64,4 +65,25 @@ func TestForgottenDataDirectoryIsNamed(t *testing.T) {
 	emptyStore(t, nodeDir)
 	emptyStore(t, data)
 	failsEarly(t, "store restore --home "+nodeDir+" --data-dir "+data, "node", "--home", nodeDir)
+}
+
+func TestAStoreThatWasCopiedToADataDirectoryIsNotUsedAgain(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
+	nodeDir := folders[0]
+	data := filepath.Join(t.TempDir(), "volume")
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
+	require.NoError(t, os.CopyFS(folder.StoreDir(data), os.DirFS(folder.StoreDir(nodeDir))))
+	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
+
+	require.NoError(t, os.Rename(data, data+".unmounted"))
+	mustFail(t, "it was in "+data, "node", "--home", nodeDir, "--data-dir", data)
+	mustFail(t, "has lost data", "node", "--home", nodeDir)
+	require.NoError(t, os.Rename(data+".unmounted", data))
+	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
+
+	require.NoError(t, os.RemoveAll(folder.StoreDir(nodeDir)))
+	require.NoError(t, os.Rename(folder.StoreDir(data), folder.StoreDir(nodeDir)))
+	require.NoError(t, os.RemoveAll(data))
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
 	"github.com/synodkit/synod/node/recovery"
@@ -48,10 +49,18 @@ func sameDir(a, b string) bool {
 }
 
 // markUsed notes in a writable folder that its node has run with a separate data directory, so that
-// a start without that directory is refused.
+// a start without that directory is refused. A store that is left in the folder becomes stale.
 func markUsed(n home.Node) {
-	if generation, _ := recovery.Generation(GuardFile(n.Dir)); generation == 0 && !n.Keys.Leader.IsZero() {
-		_ = os.WriteFile(GuardFile(n.Dir), []byte("1\n"), 0o644) // with a read-only folder, only peers notice
+	ours, _ := recovery.Generation(GuardFile(n.Dir))
+	theirs, _ := recovery.Generation(GuardFile(n.Data))
+	switch { // with a read-only folder, only peers notice
+	case n.Keys.Leader.IsZero():
+	case theirs > ours && hasStore(n.Dir):
+		if content, err := os.ReadFile(GuardFile(n.Data)); err == nil {
+			_ = process.ReplaceFile(GuardFile(n.Dir), content)
+		}
+	case ours == 0:
+		_ = os.WriteFile(GuardFile(n.Dir), []byte("1\n"), 0o644)
 	}
 }
 
@@ -73,6 +82,9 @@ func CheckPlace(at Place) error {
 	given, elsewhere := cmp.Or(at.Data, at.Home), DataElsewhere(at.Home)
 	last := cmp.Or(elsewhere, at.Home)
 	if sameDir(given, last) || !hasStore(last) {
+		return nil
+	}
+	if elsewhere == "" && LastEndpoints(at.Home).Data != "" { // that directory is gone, and the folder's store may be older
 		return nil
 	}
 	if hasStore(given) {

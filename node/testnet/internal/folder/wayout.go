@@ -49,8 +49,12 @@ func WithWayOut(err error, a *app.App, at Place) error {
 		if misplaced := CheckPlace(at); misplaced != nil {
 			return misplaced
 		}
+		where := ""
+		if last := LastEndpoints(at.Home).Data; last != "" {
+			where = " (it was in " + last + ": is that mounted?)"
+		}
 		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
-		return fmt.Errorf("%w; put back the db/ that the node last ran with%s", err, wayBack(a, at))
+		return fmt.Errorf("%w; put back the db/ that the node last ran with%s%s", err, where, wayBack(a, at))
 	}
 	return err
 }
