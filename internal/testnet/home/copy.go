@@ -7,9 +7,14 @@ import (
 	"path/filepath"
 )
 
-// CopyNode writes a node's genesis, configuration and keys to a new folder. The copy has no store
-// and is marked as having run, so it cannot sign until a store is restored.
+// CopyNode writes a node's genesis, configuration, keys and accounts to a new folder. The copy has no
+// store and is marked as having run, so it cannot sign until a store is restored.
 func CopyNode(to string, n Node) error {
+	if _, err := AccountNames(n.Dir); !errors.Is(err, fs.ErrNotExist) { // an operator's own folder is a wallet too
+		if err := copyWithAccounts(to, n.Dir); err != nil {
+			return err
+		}
+	}
 	if err := WriteNode(to, n.Genesis, n.Keys, n.Config); err != nil {
 		return err
 	}
@@ -30,13 +35,18 @@ func CopyNode(to string, n Node) error {
 	return errors.Join(replace(path, generation), replace(path+".backup", generation), os.Remove(filepath.Join(to, StoreFolder)))
 }
 
-// CopyAccounts copies a network's genesis and account keys to a new directory.
+// CopyAccounts copies the genesis and the keys of a network's or a signer's directory to a new one,
+// without the folders of nodes.
 func CopyAccounts(to, from string) error {
+	return copyWithAccounts(to, from, GenesisFile, networkFile, loadFile, LeaderFile)
+}
+
+// copyWithAccounts copies the account keys, and those of the files that exist.
+func copyWithAccounts(to, from string, files ...string) error {
 	names, err := AccountNames(from)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	files := []string{GenesisFile, loadFile}
 	for _, name := range names {
 		files = append(files, AccountFile("", name))
 	}

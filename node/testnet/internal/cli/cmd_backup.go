@@ -18,7 +18,9 @@ import (
 
 const backupHelp = `Copy the genesis, configuration and KEYS of a network or of one node to a new directory, with a
 checkpoint of each store. Nodes may be running. A node in the copy refuses to start until
-"store restore" has given it a store, so that it cannot sign twice by accident.`
+"store restore" has given it a store, so that it cannot sign twice by accident.
+
+A key that a signer holds is not in its node's backup: give the signer's directory as --home.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.
 const checkpointFile = "checkpoint"
@@ -28,7 +30,7 @@ func (p *program) newBackup() *cobra.Command {
 	cmd := &cobra.Command{Use: "backup --out DIR", Short: "Save keys, configuration and chains", Long: backupHelp, Args: noArguments}
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return o.backup(cmd.Context()) }
 	f := cmd.Flags()
-	f.StringVar(&o.home, "home", p.app.Network(), "the network's directory, or one node's folder")
+	f.StringVar(&o.home, "home", p.app.Network(), "the network's directory, one node's folder, or a signer's directory")
 	f.StringVar(&o.data, "data-dir", "", "for one node: its data directory, if that is not its folder")
 	f.StringVar(&o.node, "node", "", "for one node: its URL, if that is not the one in config.json")
 	f.StringVar(&o.file, "out", "", "directory to write; it must not exist")
@@ -92,6 +94,9 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	}
 	if err := home.CopyNode(to, n); err != nil {
 		return err
+	}
+	if n.Config.Signer != "" {
+		o.warn("%s: a signer holds its validator key, which this backup therefore lacks: also run backup with the signer's --home", n.Config.Name)
 	}
 	switch lock, err := folder.TryLock(n.Data); {
 	case errors.Is(err, folder.ErrInUse):

@@ -3,9 +3,12 @@ package cli
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/testnet/home"
 )
 
 func TestBackupRefusesAWrongDataDirectory(t *testing.T) {
@@ -29,4 +32,24 @@ func TestBackupRefusesAWrongDataDirectory(t *testing.T) {
 	require.Zero(t, status, stderr)
 	require.Contains(t, stdout, "keys only")
 	require.Contains(t, stderr, "warning: node0 has run before")
+}
+
+func TestBackupsHoldAllKeysOfAnOperator(t *testing.T) {
+	_, folders := initFolders(t, 1)
+	nodeDir := filepath.Join(t.TempDir(), "validator")
+	vault := t.TempDir()
+	require.NoError(t, os.Rename(folders[0], nodeDir))
+	require.NoError(t, os.Rename(filepath.Join(nodeDir, home.LeaderFile), filepath.Join(vault, home.LeaderFile)))
+	require.NoError(t, os.Link(filepath.Join(nodeDir, home.GenesisFile), filepath.Join(vault, home.GenesisFile)))
+	config := strings.Replace(fileText(t, nodeDir, home.ConfigFile), "{", `{"signer": "/signer.sock",`, 1)
+	require.NoError(t, os.WriteFile(filepath.Join(nodeDir, home.ConfigFile), []byte(config), 0o644))
+	mustRun(t, "keys", "new", "owner", "--home", nodeDir)
+
+	for from, key := range map[string]string{nodeDir: home.AccountFile("", "owner"), vault: home.LeaderFile} {
+		saved := filepath.Join(t.TempDir(), "saved")
+		status, _, stderr := command(t.Context(), "backup", "--home", from, "--out", saved)
+		require.Zero(t, status, stderr)
+		require.Equal(t, fileText(t, from, key), fileText(t, saved, key))
+		require.Equal(t, from == nodeDir, strings.Contains(stderr, "a signer holds its validator key"), stderr)
+	}
 }
