@@ -36,8 +36,9 @@ If the other members have no quorum, there is no safe way. To restart the networ
 and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
 This begins a new era, in which nothing signed for those blocks counts. If the network may have been
 restarted since the checkpoint, give all nodes the same --era, above every earlier one.
+Restore the sentries and other full nodes too, since they relay only the votes of their own era.
 
-A node that cannot vote needs no restore: start it with an empty db/.`
+At any other time, a node that cannot vote needs no restore: start it with an empty db/.`
 
 // stoppedFile keeps, between attempts to restore, the time at which the node was found stopped.
 const stoppedFile = "restore.json"
