@@ -63,6 +63,7 @@ type networkClock struct {
 	clocks    *stm.Var[map[sign.PublicKey]clockReading]
 	graceFrom *stm.Var[time.Time]    // see beginGrace
 	witness   *stm.Var[clockReading] // see clockWitness
+	nearest   stm.Var[clockReading]  // see clockWitness.compare
 }
 
 func (nc *networkClock) ClockOffset(tx *stm.Tx) time.Duration {

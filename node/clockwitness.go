@@ -2,10 +2,12 @@ package node
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/peersharing"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -60,7 +62,7 @@ type clockWitness struct {
 
 func (w clockWitness) run(ctx context.Context) error {
 	nc := w.clock
-	for {
+	for round := 0; ; round = (round + 1) % int(clockEvery/clockRecheck) {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
 			tx.Check(len(nc.clocks.Get(tx)) == 0 && len(w.follower.Peers(tx)) > 0)
 			return nil
@@ -79,7 +81,28 @@ func (w clockWitness) run(ctx context.Context) error {
 				}
 			}
 		}
+		if round == 0 {
+			w.compare(ctx)
+		}
 	}
+}
+
+// compare keeps the clock of the configured peer that is nearest to this node's. It serves only for a
+// warning: without validators' clocks, nothing corrects this one.
+func (w clockWitness) compare(ctx context.Context) {
+	var nearest clockReading
+	peers, _ := stm.Query(ctx, w.follower.Peers) // never waits
+	for _, peer := range peers {
+		if !slices.ContainsFunc(w.clock.cfg.Dial, func(addr string) bool { return peersharing.PeerOf(addr) == peer }) {
+			continue
+		}
+		r, ok := w.read(ctx, peer)
+		now := env.Now(ctx)
+		if ok && (nearest.ours.IsZero() || r.offset(now).Abs() < nearest.offset(now).Abs()) {
+			nearest = r
+		}
+	}
+	w.clock.nearest.Store(ctx, nearest)
 }
 
 // due returns the peers to ask, or none if no new reading is needed.
