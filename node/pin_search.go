@@ -133,15 +133,34 @@ func (s *pinSearch) ask(ctx context.Context, peer p2p.PeerID) (err error) {
 		return errPinMet
 	}
 	path := pinPath{after: final.BlockNo}
-	err = walkHeaders(ctx, s.headers, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
+	walk := func(source headerSource) error {
+		path.hashes = nil
+		return walkHeaders(ctx, source, peer, final, target, func(hash chain.Hash) { path.hashes = append(path.hashes, hash) })
+	}
+	err = walk(s.headers)
+	if s.needsChainSync(err) {
+		err = s.links.withChainSync(ctx, peer, final.Point, walk)
+	}
 	if err == nil {
 		s.view.pin.path.Store(ctx, path)
 	}
 	return err
 }
 
+// needsChainSync reports whether an error of headers may come from a peer that has no other way
+// to send them. Not every network tells an unknown protocol from a reset.
+func (s *pinSearch) needsChainSync(err error) bool {
+	return err != nil && !errors.As(err, new(unlinked)) && s.cfg.Engine.Forks != nil && s.cfg.Engine.Finality == nil
+}
+
 func (s *pinSearch) confirm(ctx context.Context, peer p2p.PeerID, path pinPath) error {
 	headers, err := s.headers(ctx, peer, path.end(), 1)
+	if s.needsChainSync(err) {
+		// Asking would supplant the session that follows the peer, which ends by itself at a header off the path.
+		if disjoint, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return s.pruning.disjoint(tx, peer) }); !disjoint {
+			return nil
+		}
+	}
 	if err != nil {
 		return err
 	}

@@ -152,6 +152,40 @@ func TestPinBindsAReplayWithoutATrustPeriod(t *testing.T) {
 	}
 }
 
+func TestPinBindsAReplayFromPeersWithOnlyChainSync(t *testing.T) {
+	for _, test := range []struct{ protocol, pin string }{{"leaderschedule", "block"}, {"leaderschedule", "node"}, {"praos", "node"}} {
+		t.Run(test.protocol+" "+test.pin, func(t *testing.T) {
+			simulateNamed(t, test.protocol, func(c *cluster) {
+				c.forkHistory()
+				if test.pin == "block" {
+					c.Sleep(4 * time.Minute) // more headers than one request takes
+				}
+				block := c.Tip(0).Point.Hash
+				c.adjust = func(_ int, cfg *config) {
+					cfg.Retain = 0
+					cfg.CatchUp.TrustPeriod = trustPeriod
+					cfg.Network = withoutParts{cfg.Network}
+					if test.pin == "block" {
+						cfg.JoinBlock = block
+					} else {
+						c.trustTipOf(0, cfg)
+					}
+				}
+				c.Part(0)
+				c.Start(joiner)
+				c.Sleep(20 * time.Second)
+				c.LessOrEqual(c.Height(joiner), chain.BlockNo(5))
+				c.Crash(1)
+				c.Heal()
+				c.Reach(c.Height(0)+2, joiner)
+				c.check(0, joiner)
+				c.await("readiness", func() bool { return nodetest.Query(c, c.health[joiner].Ready) == nil })
+				c.NoError(c.At[0].Warned(node.Violated))
+			})
+		})
+	}
+}
+
 // withoutParts is a network on which no peer has the snapshot protocol.
 type withoutParts struct{ node.Network }
 
