@@ -4,6 +4,7 @@ import (
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/node/testnet/agecipher"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -15,6 +16,7 @@ func program() spec.Ledger[kvledger.State, kvledger.Tx] {
 	l := stake.App().Spec()
 	l.Name = "synod"
 	l.Network = "synod-stake"
+	l.KeyCipher = agecipher.Cipher{}
 	l.Defaults = spec.Defaults{
 		Consensus:       "tendermint",
 		InitNodes:       4, // the fewest with which Tendermint survives a failure

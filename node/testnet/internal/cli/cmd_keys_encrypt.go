@@ -13,7 +13,7 @@ import (
 func (p *program) newKeysEncrypt(dir *string, asJSON *bool) *cobra.Command {
 	cmd := &cobra.Command{Use: "encrypt NAME", Short: "Encrypt an account's key with a passphrase, or change that", Args: exactlyOne("name")}
 	present := p.passphraseFlag(cmd)
-	next := &passphraseSource{flag: "new-passphrase-file", prompts: p.stderr}
+	next := &passphraseSource{flag: "new-passphrase-file", prompts: p.stderr, cipher: p.app.KeyCipher}
 	cmd.Flags().StringVar(&next.file, next.flag, "", "file or pipe with the passphrase that replaces the present one")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		return p.rewriteKey(*dir, args[0], *asJSON, func(a home.Account) (sign.PrivateKey, error) {

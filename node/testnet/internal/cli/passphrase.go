@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/passphrase"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // passphraseSource reads a passphrase from a file, or else from the terminal.
@@ -21,10 +22,11 @@ type passphraseSource struct {
 	flag, file string
 	fallback   string // a file from the environment
 	prompts    io.Writer
+	cipher     spec.KeyCipher
 }
 
 func (p *program) passphraseFlag(cmd *cobra.Command) *passphraseSource {
-	s := &passphraseSource{flag: "passphrase-file", fallback: os.Getenv(passphrase.FileVariable), prompts: p.stderr}
+	s := &passphraseSource{flag: "passphrase-file", fallback: os.Getenv(passphrase.FileVariable), prompts: p.stderr, cipher: p.app.KeyCipher}
 	cmd.Flags().StringVar(&s.file, s.flag, "", "file or pipe with the key's passphrase (default: $"+passphrase.FileVariable+", or ask on the terminal)")
 	return s
 }
@@ -32,6 +34,9 @@ func (p *program) passphraseFlag(cmd *cobra.Command) *passphraseSource {
 func (s *passphraseSource) path() string { return cmp.Or(s.file, s.fallback) }
 
 func (s *passphraseSource) read(ctx context.Context, prompt string) (string, error) {
+	if s.cipher == nil {
+		return "", passphrase.ErrNoCipher
+	}
 	if s.path() != "" {
 		return awaitInput(ctx, "the passphrase", func() (string, error) { return passphrase.ReadFile(s.path()) })
 	}
@@ -56,7 +61,7 @@ func (s *passphraseSource) decrypt(ctx context.Context, a home.Account) (sign.Pr
 	if err != nil {
 		return sign.PrivateKey{}, err
 	}
-	return passphrase.Decrypt(a.Key, phrase)
+	return passphrase.Decrypt(s.cipher, a.Key, phrase)
 }
 
 func (s *passphraseSource) encrypt(ctx context.Context, a home.Account) (none sign.PrivateKey, _ error) {
@@ -73,5 +78,5 @@ func (s *passphraseSource) encrypt(ctx context.Context, a home.Account) (none si
 			return none, errors.New("the two passphrases differ")
 		}
 	}
-	return passphrase.Encrypt(a.Key, phrase)
+	return passphrase.Encrypt(s.cipher, a.Key, phrase)
 }

@@ -154,7 +154,7 @@ func (t txStep) submit(ctx context.Context, n Network, h Handle) (id chain.Hash,
 		return id, fmt.Errorf("from is %.40q: want the name of an account or a node", t.from)
 	}
 	if home.IsEncrypted(r.Key) {
-		if r.Key, err = passphrase.FromEnvironment(r.Key); err != nil {
+		if r.Key, err = passphrase.FromEnvironment(t.app.KeyCipher, r.Key); err != nil {
 			return id, fmt.Errorf("the key of %s: %w", t.from, err)
 		}
 	}

@@ -1,5 +1,5 @@
-// Package passphrase encrypts account keys in the age format, with scrypt. The plaintext is an ordinary key
-// file, so the age command can recover it too.
+// Package passphrase reads passphrases, and encrypts account keys with a program's cipher. The plaintext
+// is an ordinary key file.
 //
 // # Concurrency
 //
@@ -11,5 +11,5 @@
 //
 // # Limits
 //
-// A passphrase has 1 to 1,024 bytes. Each use takes 256 MiB of memory, and a file can ask for up to 1 GiB.
+// A passphrase has at most 1,024 bytes.
 package passphrase

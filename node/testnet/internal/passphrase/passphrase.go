@@ -7,21 +7,19 @@ import (
 	"os"
 	"strings"
 
-	"filippo.io/age"
-	"filippo.io/age/armor"
-
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // FileVariable is the environment variable that names a file with the passphrase.
 const FileVariable = "SYNOD_PASSPHRASE_FILE"
 
-const (
-	bytesMax      = 1024
-	workFactorMax = 20 // age writes 18
-)
+const bytesMax = 1024
+
+// ErrNoCipher is the error of a program without a cipher.
+var ErrNoCipher = errors.New("this program has no encrypted keys: its spec.Ledger.KeyCipher is not set")
 
 // ReadFile returns the one line of a file or a pipe, without its line ending.
 func ReadFile(path string) (string, error) {
@@ -46,44 +44,22 @@ func ReadFile(path string) (string, error) {
 }
 
 // Encrypt returns a key as home.EncryptedKey does.
-func Encrypt(key sign.PrivateKey, passphrase string) (none sign.PrivateKey, _ error) {
+func Encrypt(cipher spec.KeyCipher, key sign.PrivateKey, passphrase string) (none sign.PrivateKey, _ error) {
 	if len(passphrase) > bytesMax {
 		return none, fmt.Errorf("the passphrase is too long, limit is %d bytes", bytesMax)
 	}
-	recipient, err := age.NewScryptRecipient(passphrase)
+	text, err := cipher.Encrypt(home.KeyText(key), passphrase)
 	if err != nil {
 		return none, err
 	}
-	var text strings.Builder
-	armored := armor.NewWriter(&text)
-	plain, err := age.Encrypt(armored, recipient)
-	if err != nil {
-		return none, err
-	}
-	_, err = plain.Write(home.KeyText(key))
-	if err := errors.Join(err, plain.Close(), armored.Close()); err != nil {
-		return none, err
-	}
-	return home.EncryptedKey(key.Public(), text.String()), nil
+	return home.EncryptedKey(key.Public(), text), nil
 }
 
 // Decrypt is the inverse of Encrypt.
-func Decrypt(key sign.PrivateKey, passphrase string) (none sign.PrivateKey, _ error) {
-	identity, err := age.NewScryptIdentity(passphrase)
+func Decrypt(cipher spec.KeyCipher, key sign.PrivateKey, passphrase string) (none sign.PrivateKey, _ error) {
+	text, err := cipher.Decrypt(home.Ciphertext(key), passphrase)
 	if err != nil {
 		return none, err
-	}
-	identity.SetMaxWorkFactor(workFactorMax)
-	plain, err := age.Decrypt(armor.NewReader(strings.NewReader(home.Ciphertext(key))), identity)
-	if errors.As(err, new(*age.NoIdentityMatchError)) {
-		return none, errors.New("wrong passphrase")
-	}
-	var text []byte
-	if err == nil {
-		text, err = io.ReadAll(plain)
-	}
-	if err != nil {
-		return none, fmt.Errorf("the key file is corrupt: %w", err)
 	}
 	secret, ok := home.ParseSeed(strings.TrimSpace(string(text)))
 	if !ok || secret.Public() != key.Public() {
@@ -93,7 +69,10 @@ func Decrypt(key sign.PrivateKey, passphrase string) (none sign.PrivateKey, _ er
 }
 
 // FromEnvironment decrypts a key with the passphrase in the file that FileVariable names.
-func FromEnvironment(key sign.PrivateKey) (none sign.PrivateKey, _ error) {
+func FromEnvironment(cipher spec.KeyCipher, key sign.PrivateKey) (none sign.PrivateKey, _ error) {
+	if cipher == nil {
+		return none, ErrNoCipher
+	}
 	path := os.Getenv(FileVariable)
 	if path == "" {
 		return none, errors.New("it is encrypted: set " + FileVariable)
@@ -102,5 +81,5 @@ func FromEnvironment(key sign.PrivateKey) (none sign.PrivateKey, _ error) {
 	if err != nil {
 		return none, err
 	}
-	return Decrypt(key, passphrase)
+	return Decrypt(cipher, key, passphrase)
 }

@@ -25,6 +25,6 @@ func TestFileHoldsOneLine(t *testing.T) {
 		require.Equal(t, want, line)
 		require.Equal(t, want == "", err != nil)
 	}
-	_, err = Encrypt(sign.KeyFromSeed([32]byte{}), strings.Repeat("a", bytesMax+1))
+	_, err = Encrypt(nil, sign.KeyFromSeed([32]byte{}), strings.Repeat("a", bytesMax+1))
 	require.ErrorContains(t, err, "too long")
 }

@@ -1,0 +1,56 @@
+package agecipher
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"filippo.io/age"
+	"filippo.io/age/armor"
+)
+
+const workFactorMax = 20 // age writes 18
+
+// Cipher implements spec.KeyCipher.
+type Cipher struct{}
+
+// Encrypt returns an armored age file.
+func (Cipher) Encrypt(plain []byte, passphrase string) (string, error) {
+	recipient, err := age.NewScryptRecipient(passphrase)
+	if err != nil {
+		return "", err
+	}
+	var text strings.Builder
+	armored := armor.NewWriter(&text)
+	w, err := age.Encrypt(armored, recipient)
+	if err != nil {
+		return "", err
+	}
+	_, err = w.Write(plain)
+	if err := errors.Join(err, w.Close(), armored.Close()); err != nil {
+		return "", err
+	}
+	return text.String(), nil
+}
+
+// Decrypt is the inverse of Encrypt.
+func (Cipher) Decrypt(text, passphrase string) ([]byte, error) {
+	identity, err := age.NewScryptIdentity(passphrase)
+	if err != nil {
+		return nil, err
+	}
+	identity.SetMaxWorkFactor(workFactorMax)
+	r, err := age.Decrypt(armor.NewReader(strings.NewReader(text)), identity)
+	if errors.As(err, new(*age.NoIdentityMatchError)) {
+		return nil, errors.New("wrong passphrase")
+	}
+	var plain []byte
+	if err == nil {
+		plain, err = io.ReadAll(r)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the key file is corrupt: %w", err)
+	}
+	return plain, nil
+}

@@ -1,0 +1,16 @@
+// Package agecipher encrypts account keys in the armored age format, with scrypt, so the age command can
+// recover them too. Set spec.Ledger.KeyCipher to [Cipher]. It is apart from package testnet, so that only
+// programs that use it need the module filippo.io/age.
+//
+// # Concurrency
+//
+// The package has no state.
+//
+// # Errors
+//
+// No error holds a passphrase or a part of the plaintext.
+//
+// # Limits
+//
+// A passphrase cannot be empty. Each use takes 256 MiB of memory, and a file can ask for up to 1 GiB.
+package agecipher
