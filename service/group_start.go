@@ -36,6 +36,8 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		err = g.orderer.open(ctx, &id, nil)
 	} else {
 		err = g.restore(ctx, &id)
+		g.applier.lock.incomplete = err != nil // the backup's commands may have begun a transaction
+		g.applier.discardUncommitted(ctx)
 	}
 	if err != nil {
 		return fromHost(err)

@@ -13,8 +13,8 @@ import (
 
 // RestoreSnapshot implements host.Snapshotter. It changes nothing unless the header fits this program.
 func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader) error {
-	read := &byteCounter{Writer: io.Discard}
-	buffered := bufio.NewReader(io.TeeReader(r, read))
+	read := &snapshotReader{from: r}
+	buffered := bufio.NewReader(read)
 	h, err := readSnapshotHeader(buffered, a.supported)
 	if err := cmp.Or(err, a.state.accepts(h.parts)); err != nil {
 		return err
@@ -24,6 +24,9 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 	}
 	if err := a.auditor.Without(ctx, func() error { return a.state.restore(ctx, h, buffered) }); err != nil {
 		return err
+	}
+	if read.err != nil { // the machine may have taken that for the end
+		return read.err
 	}
 	a.meter.sizeRecorder(ctx)(ctx, read.bytes)
 	a.resume(ctx, h.position, h.records)
@@ -40,6 +43,22 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 		return err
 	}
 	return a.restoring.set(ctx, false)
+}
+
+// snapshotReader counts the bytes of a snapshot, and keeps the first error other than io.EOF.
+type snapshotReader struct {
+	from  io.Reader
+	bytes int64
+	err   error
+}
+
+func (r *snapshotReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	r.bytes += int64(n)
+	if err != io.EOF {
+		r.err = cmp.Or(r.err, err)
+	}
+	return n, err
 }
 
 // beginRestore makes a Durable machine count as empty, so that an interrupted restore is repeated.

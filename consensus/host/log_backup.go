@@ -10,6 +10,7 @@ import (
 	"math"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 )
@@ -56,11 +57,21 @@ func (l *logDriver) Export(ctx context.Context, w io.Writer, o ExportOptions) (_
 	return header.describe(), export(ctx, header.announce(w))
 }
 
+// backUp reads the log before it opens the view. The entries pass through the task that applies, and
+// that may have to wait until the view is released.
 func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, snapshot.Exporter, error) {
+	applied := a.core.Applied.Load(ctx)
+	tail, err := a.core.ReadTail(ctx, applied)
+	if err != nil {
+		return backupHeader{}, nil, err
+	}
+	if tail.First != applied+1 {
+		return backupHeader{}, nil, fmt.Errorf("consensus: the log continues at entry %d, but the state ends at entry %d", tail.First, applied)
+	}
 	var at logPosition
 	var view SnapshotView
 	var failure error // of this backup, not of the replica
-	err := a.call(ctx, func(ctx context.Context) error {
+	err = a.call(ctx, func(ctx context.Context) error {
 		at = a.position
 		view, failure = a.snapshots.OpenView(ctx)
 		return nil
@@ -68,39 +79,32 @@ func (a *logApp) backUp(ctx context.Context, o ExportOptions) (backupHeader, sna
 	if err = errors.Join(err, failure); err != nil {
 		return backupHeader{}, nil, err
 	}
-	header, commands, err := a.backupTail(ctx, at, o)
-	if err != nil {
-		view.Release()
-		return header, nil, err
-	}
+	header, commands := a.backupTail(ctx, at, tail, o)
 	export, err := a.snapshots.PrepareExport(ctx, a.backups, header.Index, a.store.codec.Append(nil, header), snapshot.Prefixed(view, commands...))
 	return header, export, err
 }
 
 // backupTail returns the header of a backup of the state at a position, and the encoded commands after that.
-func (a *logApp) backupTail(ctx context.Context, at logPosition, o ExportOptions) (backupHeader, [][]byte, error) {
+func (a *logApp) backupTail(ctx context.Context, at logPosition, tail replog.Tail, o ExportOptions) (backupHeader, [][]byte) {
 	index := max(at.Index, a.resumed.Load(ctx))
 	header := backupHeader{Cluster: a.config.Cluster, Index: index, LastIndex: index, LastTerm: at.Term}
-	tail, err := a.core.ReadTail(ctx, at.Index)
-	if err != nil {
-		return header, nil, err
-	}
-	if tail.First != at.Index+1 {
-		return header, nil, fmt.Errorf("consensus: the log continues at entry %d, but the state ends at entry %d", tail.First, at.Index)
-	}
 	var commands [][]byte
 	for i, e := range tail.Entries {
 		n := tail.First + uint64(i)
-		if n > index && !o.Uncommitted {
+		replaced := n == at.Index && e.Term != at.Term // by a later leader, since the tail was read
+		if replaced || n > index && !o.Uncommitted {
 			break
 		}
-		header.LastIndex, header.LastTerm = max(n, index), e.Term
+		if n > at.Index {
+			header.LastIndex = max(n, index)
+			header.LastTerm = e.Term
+		}
 		if n > index && e.ID != 0 && len(e.Data) > 0 && e.Data[0] == commandEntry {
 			head := binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint64(nil, n), uint32(len(e.Data)-1))
 			commands, header.Commands = append(commands, head, e.Data[1:]), header.Commands+1
 		}
 	}
-	return header, commands, nil
+	return header, commands
 }
 
 func (l *logDriver) Bootstrap(ctx context.Context, backup io.Reader) (_ Backup, err error) {
