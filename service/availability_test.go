@@ -70,6 +70,21 @@ func TestStuckLeaderIsReplaced(t *testing.T) {
 	}
 }
 
+func TestLeaderThatLagsIsReplaced(t *testing.T) {
+	everyLog(t, func(w *world) {
+		w.useDefaultSnapshots()
+		m := w.cluster()
+		client := w.admin(m...)
+		m[1].stop()
+		w.add(client, 60)
+		m[1].onApply = func(ctx context.Context) { _ = env.Sleep(ctx, time.Second) }
+		w.NoError(m[1].start())
+		w.sleep(3 * time.Second)
+		w.NoError(m[0].TransferLeadership(w.ctx, m[1].id))
+		w.addWithin(20*time.Second, client)
+	})
+}
+
 func TestLeaderHandsOverBeforeItLeaves(t *testing.T) {
 	for name, leave := range map[string]func(w *world, m *testMember){
 		"scope":   func(_ *world, m *testMember) { m.stop() },
