@@ -28,6 +28,9 @@ func WriteBackup(ctx context.Context, w io.Writer, snapshots raft.SnapshotStore,
 		return 0, fmt.Errorf("hashicorpraft: opening snapshot %s: %w", list[0].ID, err)
 	}
 	defer data.Close()
+	if meta.Size == 0 {
+		return 0, fmt.Errorf("hashicorpraft: snapshot %s has 0 bytes; either Persist does not write the state, or there is no data to move", meta.ID)
+	}
 	return meta.Index, service.WriteBackup(ctx, w, persisted{meta, data}, scratch)
 }
 

@@ -19,6 +19,8 @@
 // # Limits
 //
 // The FSM must start empty, since the log is replayed into it. For a state that stays on disk, implement
-// service.Durable as package boltkv does. The FSM is not told of changes of members. Under a Byzantine protocol,
-// equal states must persist equal bytes. Package servicetest checks the empty start and the equal bytes.
+// service.Durable as package boltkv does. Each Persist must write the whole state to its sink. An FSM that leaves
+// that to its own raft.SnapshotStore, or writes only the changes since its last snapshot, would lose data.
+// A snapshot of no bytes fails, unless Config.EmptySnapshots is set. Under a Byzantine protocol, equal states must
+// persist equal bytes. Package servicetest checks all of these. The FSM is not told of changes of members.
 package hashicorpraft

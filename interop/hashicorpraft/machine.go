@@ -1,6 +1,7 @@
 package hashicorpraft
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"io"
@@ -27,6 +28,10 @@ type Config[R any] struct {
 	// ConcurrentSnapshots says that the FSM allows several unreleased snapshots, which hashicorp/raft never
 	// asks of it. Otherwise commands wait while a backup, an audit or a snapshot waits for an earlier one.
 	ConcurrentSnapshots bool
+
+	// EmptySnapshots says that Persist writes no bytes only for an empty state. Otherwise such a snapshot
+	// fails once the FSM has had a command or restored data, since the log would be compacted without a copy.
+	EmptySnapshots bool
 }
 
 // Machine is a service.Machine with commands of type []byte and results of type R.
@@ -34,6 +39,7 @@ type Machine[R any] struct {
 	fsm          raft.FSM
 	config       Config[R]
 	snapshotTurn *gate.Semaphore
+	used         bool // the FSM has had a command, or has restored a snapshot that is not empty
 }
 
 // New returns the machine for an empty FSM.
@@ -49,6 +55,9 @@ func defaultResult[R any](response any) (zero R, _ error) {
 	case nil:
 		return zero, nil
 	case error:
+		if v := reflect.ValueOf(r); v.Kind() == reflect.Pointer && v.IsNil() {
+			return zero, nil
+		}
 		return zero, r
 	case R:
 		return r, nil
@@ -70,6 +79,7 @@ func (m *Machine[R]) Close() error {
 
 // Apply implements service.Machine. The FSM may keep the log and its Data.
 func (m *Machine[R]) Apply(ctx context.Context, index uint64, command []byte) (zero R, _ error) {
+	m.used = true
 	response, err := apply(m.fsm, &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: command, AppendedAt: service.Now(ctx)})
 	if err != nil {
 		return zero, err
@@ -96,13 +106,14 @@ func apply(fsm raft.FSM, log *raft.Log) (any, error) {
 
 // OpenSnapshot implements service.Snapshotter.
 func (m *Machine[R]) OpenSnapshot(ctx context.Context) (service.View, error) {
+	mayBeEmpty := m.config.EmptySnapshots || !m.used
 	if m.config.ConcurrentSnapshots {
-		return openView(m.fsm, func() {})
+		return openView(m.fsm, mayBeEmpty, func() {})
 	}
 	if err := m.snapshotTurn.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	return openView(m.fsm, func() {
+	return openView(m.fsm, mayBeEmpty, func() {
 		_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // it does not wait
 			m.snapshotTurn.Release(tx, 1)
 			return nil
@@ -112,5 +123,11 @@ func (m *Machine[R]) OpenSnapshot(ctx context.Context) (service.View, error) {
 
 // RestoreSnapshot implements service.Snapshotter.
 func (m *Machine[R]) RestoreSnapshot(_ context.Context, r io.Reader) error {
-	return m.fsm.Restore(io.NopCloser(r))
+	buffered := bufio.NewReader(r)
+	_, err := buffered.Peek(1)
+	if err != nil && err != io.EOF {
+		return err
+	}
+	m.used = err == nil
+	return m.fsm.Restore(io.NopCloser(buffered))
 }

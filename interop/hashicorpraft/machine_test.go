@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -19,6 +21,7 @@ import (
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/service/servicetest"
+	"github.com/synodkit/synod/store"
 )
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
@@ -86,6 +89,8 @@ func TestLogsAndResponses(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []*raft.Log{{Index: 7, Term: 1, Type: raft.LogCommand, Data: []byte("data"), AppendedAt: now}}, fsm.logs)
 
+	_, err = apply((*fs.PathError)(nil))
+	require.NoError(t, err)
 	_, err = apply(io.EOF)
 	require.ErrorIs(t, err, service.ErrRejected)
 	_, err = apply(3)
@@ -132,6 +137,35 @@ func TestSink(t *testing.T) {
 	for _, script := range []string{"wx", "wxc", "wcw"} {
 		require.Error(t, save(script, io.Discard), script)
 	}
+}
+
+// storeFSM leaves the copy of its state to a raft.SnapshotStore of its own.
+type storeFSM struct{ *kvFSM }
+
+func (f storeFSM) Snapshot() (raft.FSMSnapshot, error) { return f, nil }
+func (storeFSM) Persist(raft.SnapshotSink) error       { return nil }
+
+func TestEmptySnapshot(t *testing.T) {
+	ctx := t.Context()
+	backUp := func(m service.Snapshotter) error { return service.WriteBackup(ctx, io.Discard, m, store.NewMemory()) }
+	for _, allowed := range []bool{false, true} {
+		config := hashicorpraft.Config[string]{EmptySnapshots: allowed}
+		applied := hashicorpraft.New(storeFSM{newFSM()}, config)
+		require.NoError(t, backUp(applied))
+		_, err := applied.Apply(ctx, 1, []byte("ada=1815"))
+		require.NoError(t, err)
+		require.Equal(t, allowed, backUp(applied) == nil)
+
+		restored := hashicorpraft.New(storeFSM{newFSM()}, config)
+		require.NoError(t, restored.RestoreSnapshot(ctx, strings.NewReader(`{"Values": {"ada": "1815"}}`)))
+		require.Equal(t, allowed, backUp(restored) == nil)
+	}
+
+	snapshots := raft.NewInmemSnapshotStore()
+	_, err := snapshots.Create(1, 7, 1, raft.Configuration{}, 1, nil)
+	require.NoError(t, err)
+	_, err = hashicorpraft.WriteBackup(ctx, io.Discard, snapshots, store.NewMemory())
+	require.ErrorContains(t, err, "0 bytes")
 }
 
 func TestSnapshotsTakeTurns(t *testing.T) {

@@ -14,22 +14,26 @@ import (
 	"github.com/synodkit/synod/service"
 )
 
-var errCancelled = errors.New("hashicorpraft: Persist has cancelled the snapshot")
+var (
+	errCancelled = errors.New("hashicorpraft: Persist has cancelled the snapshot")
+	errEmpty     = errors.New("hashicorpraft: Persist has written 0 bytes, but must write the whole state; if that is empty, set Config.EmptySnapshots")
+)
 
 // view is a raft.FSMSnapshot as a service.View.
 type view struct {
-	snapshot raft.FSMSnapshot
-	released func()
+	snapshot   raft.FSMSnapshot
+	mayBeEmpty bool
+	released   func()
 }
 
 // openView calls released once the FSM's snapshot is released, or has failed.
-func openView(fsm raft.FSM, released func()) (service.View, error) {
+func openView(fsm raft.FSM, mayBeEmpty bool, released func()) (service.View, error) {
 	snapshot, err := fsm.Snapshot()
 	if err != nil || snapshot == nil {
 		released()
 		return nil, cmp.Or(err, errors.New("hashicorpraft: Snapshot returned neither a snapshot nor an error"))
 	}
-	return view{snapshot, released}, nil
+	return view{snapshot, mayBeEmpty, released}, nil
 }
 
 func (v view) Save(_ context.Context, w io.Writer) error {
@@ -37,7 +41,13 @@ func (v view) Save(_ context.Context, w io.Writer) error {
 	if err := v.snapshot.Persist(s); err != nil {
 		return err
 	}
-	return s.Close() // hashicorp/raft does so too, so Persist may have left it open
+	if err := s.Close(); err != nil { // hashicorp/raft does so too, so Persist may have left it open
+		return err
+	}
+	if !s.written && !v.mayBeEmpty {
+		return errEmpty
+	}
+	return nil
 }
 
 func (v view) Release() {
@@ -48,10 +58,11 @@ func (v view) Release() {
 // sink is a raft.SnapshotSink. As in raft.FileSnapshotSink, only the first Close or Cancel counts. It remembers
 // every failure, since the log is compacted after a snapshot that seems to have succeeded.
 type sink struct {
-	id     string
-	buffer *bufio.Writer // keeps the first error of a write
-	closed bool
-	err    error
+	id      string
+	buffer  *bufio.Writer // keeps the first error of a write
+	written bool
+	closed  bool
+	err     error
 }
 
 func (s *sink) ID() string { return s.id }
@@ -61,6 +72,7 @@ func (s *sink) Write(p []byte) (int, error) {
 		s.err = cmp.Or(s.err, fs.ErrClosed)
 		return 0, s.err
 	}
+	s.written = s.written || len(p) > 0
 	return s.buffer.Write(p)
 }
 
