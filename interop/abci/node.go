@@ -42,6 +42,7 @@ type Node struct {
 	websockets *websockets
 	answers    answerBudget
 	snapshots  snapshotPlace
+	unread     unreadAnswers
 	asked      askedVotes
 
 	state       *stm.Var[state] // after the last Commit or filler
@@ -237,7 +238,7 @@ func (n *Node) verify(claims []consensus.Claim) []int {
 func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 	switch conn, ready := n.conn(in.Peer, in.Stream), n.replica.Load(ctx) != nil; {
 	case ready && in.Protocol == syncProtocol().Protocol().ID():
-		_ = n.serveSync(ctx, conn)
+		_ = n.unread.serve(ctx, conn, n.serveSync)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():
 		_ = gossipProtocol().Serve(ctx, conn, func(ctx context.Context, txs [][]byte) (int, error) {
 			in.Stream.Watch() // the pool's queue bounds the checks, and waiting there is not the peer's load
