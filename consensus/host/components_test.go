@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
 	"github.com/synodkit/synod/consensus/host/internal/records"
+	"github.com/synodkit/synod/consensus/internal/roster"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
@@ -147,3 +148,16 @@ type restoringApp struct {
 }
 
 func (a *restoringApp) Restore(_ context.Context, s consensus.Snapshot) error { a.got = s; return nil }
+
+// A snapshot that is sent from a view is gone a minute after its transfer, while the member may still restore it.
+func TestCatchUpLimitOutlastsTheSnapshot(t *testing.T) {
+	l := newLog(new(Config), new(logProtocol), false)
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
+		l.membership.identity.Set(tx, &roster.Identity{Roster: roster.Roster{Members: []roster.Member{{ID: "a"}}}})
+		for _, size := range []uint64{0, 10 * catchUpBytesMin} {
+			require.NoError(t, l.readers.note(tx, "a", time.Time{}, size))
+			require.Equal(t, max(size, catchUpBytesMin), l.readers.limit(tx))
+		}
+		return nil
+	}))
+}

@@ -29,6 +29,7 @@ type snapshotReader struct {
 	peer          rule.Peer
 	began, active time.Time
 	match, target uint64 // at the last tick: its index and ours
+	size          uint64 // of its snapshot, which may be gone before it has the log
 }
 
 func (s *snapshotReaders) serves(tx *stm.Tx, p rule.Peer) bool {
@@ -37,8 +38,31 @@ func (s *snapshotReaders) serves(tx *stm.Tx, p rule.Peer) bool {
 
 func (s *snapshotReaders) empty(tx *stm.Tx) bool { return len(s.list.Get(tx)) == 0 }
 
-// note records a member's request for a part of a snapshot.
-func (s *snapshotReaders) note(tx *stm.Tx, from consensus.ID, now time.Time) error {
+// limit returns LogConfig.CatchUpBytes, or its default.
+func (s *snapshotReaders) limit(tx *stm.Tx) uint64 {
+	if limit := s.config.Log.CatchUpBytes; limit > 0 {
+		return uint64(limit)
+	}
+	limit := uint64(catchUpBytesMin)
+	for _, r := range s.list.Get(tx) {
+		limit = max(limit, r.size)
+	}
+	return limit
+}
+
+// longestLag returns how many entries up to an index the last reader lacks. It leaves out readers that
+// lack more than most.
+func (s *snapshotReaders) longestLag(tx *stm.Tx, index, most uint64) (longest uint64) {
+	for _, r := range s.list.Get(tx) {
+		if lag := index - min(index, matchIndex(tx, s.core, r.peer)); lag <= most {
+			longest = max(longest, lag)
+		}
+	}
+	return longest
+}
+
+// note records a member's request for a part of a snapshot of a size.
+func (s *snapshotReaders) note(tx *stm.Tx, from consensus.ID, now time.Time, size uint64) error {
 	m, ok := s.membership.roster(tx).Find(from)
 	if !ok {
 		return fmt.Errorf("%w: %v asks for a snapshot", ErrNotMember, from)
@@ -46,8 +70,9 @@ func (s *snapshotReaders) note(tx *stm.Tx, from consensus.ID, now time.Time) err
 	readers := slices.Clone(s.list.Get(tx))
 	if i := slices.IndexFunc(readers, func(r snapshotReader) bool { return r.peer == m.Number }); i >= 0 {
 		readers[i].active = now
+		readers[i].size = size
 	} else {
-		readers = append(readers, snapshotReader{peer: m.Number, began: now, active: now, target: math.MaxUint64})
+		readers = append(readers, snapshotReader{peer: m.Number, began: now, active: now, target: math.MaxUint64, size: size})
 	}
 	s.list.Set(tx, readers)
 	return nil

@@ -42,6 +42,29 @@ func TestSnapshotIsSentOnceUnderLoadAndAcrossARestart(t *testing.T) {
 	})
 }
 
+// The writes take over half of the link, so the log grows by more than the limit before the member has all of it.
+func TestMemberThatGainsOnTheLogDoesNotStartOver(t *testing.T) {
+	const size = 1 << 20
+	hosted(t, func(c *hostedCluster, l *hostedNode, o []*hostedNode) {
+		c.padding = size
+		c.NoError(l.change(host.MemberChange{Remove: ids(o...)}))
+		l.config.Log.CatchUpBytes = size
+		l.stop().start()
+		c.leader().write(25)
+		c.wait(time.Second)
+		c.NoError(c.net.Throttle(c.ctx, p2p.PeerID(l.id), size/2))
+		d := c.joiner("d", l)
+		c.NoError(l.change(adding(d, true)))
+		for range 500 {
+			_, err := l.Propose(c.ctx, make([]byte, 7<<10))
+			c.NoError(err)
+			c.wait(20 * time.Millisecond)
+		}
+		c.Equal(1, d.restores)
+		c.Less(l.state.Count-d.state.Count, uint64(5))
+	})
+}
+
 func TestMemberThatDiesInATransferStopsHoldingTheLog(t *testing.T) {
 	hostedWith(t, Protocol(), true, func(c *hostedCluster, l *hostedNode, _ []*hostedNode) {
 		c.padding = 1 << 20
