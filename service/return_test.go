@@ -51,6 +51,39 @@ func TestLaggingMemberDoesNotStopOneThatReturns(t *testing.T) {
 	}
 }
 
+func TestLaggingMemberDoesNotStopOneWithAnEmptyStore(t *testing.T) {
+	for name, learner := range map[string]bool{"voter": false, "learner": true} {
+		t.Run(name, func(t *testing.T) {
+			everyLog(t, func(w *world) {
+				members := w.cluster()
+				admin, lagging, m := w.admin(members[0]), members[2], w.joiner(members...)
+				change := MemberChange{Add: addressesOf(m)}
+				if learner {
+					change = MemberChange{AddLearners: addressesOf(m)}
+				}
+				w.NoError(admin.ChangeMembers(w.ctx, change))
+				w.add(members[0].Client, 1)
+				w.sleep(time.Second)
+
+				lagging.stop()
+				w.NoError(admin.ChangeMembers(w.ctx, MemberChange{Remove: []ID{m.id}}))
+				members[0].stop()
+				members[1].stop()
+				m.stop()
+				m.wipe()
+				w.NoError(lagging.start()) // it still lists m
+				w.NoError(m.start())
+				w.sleep(5 * time.Second)
+
+				w.NoError(members[0].start())
+				w.NoError(members[1].start())
+				w.NoError(admin.ChangeMembers(w.ctx, change))
+				w.Equal(2, w.add(m.Client, 1))
+			})
+		})
+	}
+}
+
 func TestDeletedMemberWaitsForItsRemoval(t *testing.T) {
 	everyProtocol(t, func(w *world) {
 		members := w.cluster()

@@ -56,6 +56,7 @@ type logLink struct {
 type linkState struct {
 	version uint64 // of its roster
 	greeted bool   // it has been shown that ours differs, since the last tick
+	asked   bool   // it has been sent only our version, since the last tick; see mayShowRoster
 	confirm bool   // it has sent a roster, and waits for our version
 	emptied uint64 // a nonce to refuse
 }
@@ -74,7 +75,7 @@ func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
 	if link == nil {
 		return nil
 	}
-	bodies := link.greetings(tx, &id.Roster)
+	bodies := p.greetings(tx, link, &id.Roster)
 	frame := roster.Frame{Origin: id.Roster.Origin, Version: id.Roster.Version}
 	if m, ok := id.Roster.Find(to); ok && id.Active() {
 		frame.Nonce, bodies = id.Nonce, append(bodies, p.core.Take(tx, m.Number)...)
@@ -87,20 +88,36 @@ func (p *logPeers) take(tx *stm.Tx, to consensus.ID) [][]byte {
 }
 
 // greetings takes the host's own messages that are due on a link.
-func (link *logLink) greetings(tx *stm.Tx, ours *roster.Roster) (bodies []any) {
+func (p *logPeers) greetings(tx *stm.Tx, link *logLink, ours *roster.Roster) (bodies []any) {
 	s := link.state.Get(tx)
-	if !s.greeted && s.version < ours.Version {
+	behind := !s.greeted && s.version < ours.Version
+	withheld := behind && !p.mayShowRoster(tx, link)
+	if behind && !withheld {
 		bodies = append(bodies, *ours)
-	} else if !s.greeted && s.version > ours.Version || s.confirm {
+	} else if withheld && !s.asked || !s.greeted && s.version > ours.Version || s.confirm {
 		bodies = append(bodies, roster.Hello{})
 	}
 	if s.emptied != 0 {
 		bodies = append(bodies, roster.Emptied{Nonce: s.emptied})
 	}
 	if len(bodies) > 0 {
-		link.state.Set(tx, linkState{version: s.version, greeted: true})
+		link.state.Set(tx, linkState{version: s.version, greeted: !withheld, asked: withheld})
 	}
 	return bodies
+}
+
+// mayShowRoster reports whether a peer has a roster of its own, or ours is the leader's. A peer with an empty
+// store adopts the first roster that lists it. If that were from before its removal, it would stop.
+func (p *logPeers) mayShowRoster(tx *stm.Tx, to *logLink) bool {
+	if to.state.Get(tx).version > 0 && to.heard.Get(tx) {
+		return true
+	}
+	leader, known := p.membership.Leader(tx)
+	if !known || leader == p.config.Self {
+		return known
+	}
+	link := p.link(tx, leader)
+	return link.heard.Get(tx) && link.state.Get(tx).version <= p.membership.roster(tx).Version
 }
 
 func (p *logPeers) deliver(tx *stm.Tx, from consensus.ID, messages [][]byte) error {
@@ -193,8 +210,8 @@ func (p *logPeers) reviewLinks(tx *stm.Tx) (heard []consensus.ID) {
 			heard = append(heard, link.id)
 			link.heard.Set(tx, false)
 		}
-		if s := link.state.Get(tx); s.greeted && (alive || p.membership.roster(tx).Index(link.id) >= 0) {
-			s.greeted = false
+		if s := link.state.Get(tx); (s.greeted || s.asked) && (alive || p.membership.roster(tx).Index(link.id) >= 0) {
+			s.greeted, s.asked = false, false
 			link.state.Set(tx, s)
 		}
 	}
