@@ -208,3 +208,26 @@ func TestDisguisedEarlyCommandHasOneResult(t *testing.T) {
 		}
 	})
 }
+
+// The last member announces the new version, but has not caught up when that becomes active.
+func TestCommandOfAFormerVersionStopsNobody(t *testing.T) {
+	everyByzantine(t, func(w *world) {
+		w.noSnapshots()
+		w.program = jobs2(atVersion(1))
+		members := w.cluster()
+		client, last, narrow := clientOf[job1](members[:3]...), members[3], jobs1(atVersion(2))
+		w.deploy(narrow, members[:3]...)
+		last.crash()
+		send(w, client, job1{})
+		never := stm.NewVar(false)
+		last.program = build(atVersion(2), func(tx *stm.Tx, _ *Map[string, job1], _ job1) { tx.Check(never.Get(tx)) })
+		w.NoError(last.start())
+		w.sleep(5 * time.Second)
+		w.EqualValues(2, send(w, client, job1{}).Version)
+		last.crash()
+
+		batch := session.Batch{Admitted: true, Commands: [][]byte{[]byte("\xa1\x68Priority\x01")}}
+		w.NoError(second(members[0].blocks().decide(w.ctx, batchItem, batch.Encode())))
+		w.deploy(narrow, last)
+	})
+}
