@@ -33,6 +33,7 @@ func checkedMarker() []byte {
 // propose makes blocks while this member leads.
 func (m *machine) propose(ctx context.Context) error {
 	var marked, last uint64 // of our last marker, and of our last entry that it covers
+	var term uint64         // of that marker, which covers no block in a later one
 	for {
 		since := env.Now(ctx)
 		slot, err := stm.Query(ctx, func(tx *stm.Tx) (slot chain.Slot) {
@@ -47,10 +48,11 @@ func (m *machine) propose(ctx context.Context) error {
 			return err
 		}
 		if slot == 0 {
-			last, err = m.commit(ctx, m.marker)
+			term, _ = stm.Query(ctx, func(tx *stm.Tx) uint64 { return m.replica.Status(tx).Round }) // if ctx has ended, commit fails too
+			last, err = m.commit(ctx, term, m.marker)
 			marked = last
 		} else {
-			last, err = m.commitBlock(ctx, slot)
+			last, err = m.commitBlock(ctx, term, slot)
 		}
 		switch {
 		case errors.Is(err, host.ErrStopped):
@@ -78,7 +80,7 @@ func (m *machine) nextSlot(tx *stm.Tx, since time.Time) chain.Slot {
 
 // commitBlock is commit for a new block. If our own ledger refuses it, the slot is lost. If those of
 // the others do, so is the leadership.
-func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, error) {
+func (m *machine) commitBlock(ctx context.Context, term uint64, slot chain.Slot) (uint64, error) {
 	b, err := m.chain.Make(ctx, slot)
 	if errors.Is(err, ledger.ErrHalt) {
 		return 0, m.stepAside(ctx)
@@ -93,12 +95,12 @@ func (m *machine) commitBlock(ctx context.Context, slot chain.Slot) (uint64, err
 	} else if err != nil {
 		return 0, err
 	}
-	return m.commit(ctx, b.Bytes())
+	return m.commit(ctx, term, b.Bytes())
 }
 
-// commit replicates a command and returns its index, or 0 if no marker covers it.
-func (m *machine) commit(ctx context.Context, command []byte) (uint64, error) {
-	result, err := m.replica.Log().Propose(ctx, command)
+// commit replicates a command in a term and returns its index, or 0 if no marker covers it.
+func (m *machine) commit(ctx context.Context, term uint64, command []byte) (uint64, error) {
+	result, err := m.replica.Log().ProposeInTerm(ctx, term, command)
 	at, _ := binary.Uvarint(result)
 	return at, err
 }

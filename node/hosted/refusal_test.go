@@ -1,11 +1,15 @@
 package hosted_test
 
 import (
+	"context"
+	"encoding/binary"
 	"errors"
 	"testing"
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
@@ -62,6 +66,51 @@ func TestBlockAfterASnapshotIsNotSkipped(t *testing.T) {
 		c.Tune = func(int, *config, *hosted.Config) {}
 		c.Start(followers...)
 		c.Reach(disputedHeight+2, 0, 1, 2)
+	})
+}
+
+// coverageCounter is Raft with a machine that counts the entries that no marker covers.
+type coverageCounter struct {
+	host.Protocol
+	host.StateMachine
+	uncovered *int
+}
+
+func (p coverageCounter) New(c host.Config) (*host.Replica, error) {
+	p.StateMachine = c.Log.Machine
+	c.Log.Machine = p
+	return p.Protocol.New(c)
+}
+
+func (p coverageCounter) Apply(ctx context.Context, at uint64, command []byte) ([]byte, error) {
+	result, err := p.StateMachine.Apply(ctx, at, command)
+	if covered, _ := binary.Uvarint(result); covered == 0 {
+		*p.uncovered++
+	}
+	return result, err
+}
+
+// A block is overdue at each election. A member that refused it would skip it if it had no marker.
+func TestReelectedLeaderMarksItsFirstBlock(t *testing.T) {
+	simulate(t, "raft", func(c *cluster) {
+		c.slots(5*time.Second, 3)
+		c.Genesis.Keys = c.Genesis.Keys[:2]
+		c.Tune = func(_ int, _ *config, h *hosted.Config) { h.Timeout = 500 * time.Millisecond }
+		uncovered := 0
+		for i := range 2 {
+			c.At[i].Engine = func(h hosted.Config) (*node.Engine, error) {
+				return hosted.New(coverageCounter{Protocol: raft.FixedProtocol(), uncovered: &uncovered}, h)
+			}
+		}
+		c.Start(0, 1)
+		c.Reach(1, 0, 1)
+		for range 5 {
+			c.Part(0)
+			c.Sleep(6 * time.Second)
+			c.Heal()
+			c.Reach(c.Height(0)+2, 0, 1)
+		}
+		c.Zero(uncovered)
 	})
 }
 
