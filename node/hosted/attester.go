@@ -31,11 +31,14 @@ const (
 	proofTimeout = time.Minute
 )
 
-// attester collects proofs for the blocks of a DAG chain, in their order. Consensus never waits for it.
+// attester collects proofs for the blocks of a DAG chain, in their order. Consensus waits for it
+// only briefly, in awaitChange.
 type attester struct {
 	*adapter
 	witness signing.Witness
 	window  *stm.Var[proofWindow]
+	change  *stm.Var[chain.BlockNo] // the newest applied block that changes the validators
+	rival   *stm.Var[*chain.Header] // a proved block that differs from ours, or nil
 
 	// These belong to run.
 	swept    chain.BlockNo
@@ -55,17 +58,24 @@ type openBlock struct {
 	attested []byte
 }
 
+func newAttester(a *adapter, traits host.Traits) *attester {
+	return &attester{
+		adapter: a, witness: signing.WitnessOf(traits.Byzantine, traits.WitnessWeight),
+		window: stm.NewVar(proofWindow{}).Label("hosted.attestations"),
+		change: stm.NewVar(chain.BlockNo(0)), rival: stm.NewVar[*chain.Header](nil),
+	}
+}
+
 // attestBlocks makes attestations the engine's proofs. It returns a task that collects them while it
 // runs another.
-func (a *adapter) attestBlocks(e *node.Engine, traits host.Traits, other func(context.Context, *node.Tree) error) func(context.Context, *node.Tree) error {
-	witness := signing.WitnessOf(traits.Byzantine, traits.WitnessWeight)
-	at := &attester{adapter: a, witness: witness, window: stm.NewVar(proofWindow{}).Label("hosted.attestations")}
-	e.Finality.Height, e.Finality.Proof, e.Sessions = at.proved, a.storedProof, append(e.Sessions, at.session())
+func (a *attester) attestBlocks(e *node.Engine, other func(context.Context, *node.Tree) error) func(context.Context, *node.Tree) error {
+	e.Finality.Height, e.Finality.Proof, e.Sessions = a.proved, a.storedProof, append(e.Sessions, a.session())
 	return func(ctx context.Context, t *node.Tree) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			s.Go("attestations", func(ctx context.Context) error { return at.run(ctx, t) })
+			s.Go("attestations", func(ctx context.Context) error { return a.run(ctx, t) })
+			s.Go("rivals", a.yieldToRival)
 			if a.Key.Signer() != nil {
-				s.Go("sign attestations", at.signLate)
+				s.Go("sign attestations", a.signLate)
 			}
 			return other(ctx, t)
 		})

@@ -20,7 +20,7 @@ import (
 type (
 	attestationQuestion struct {
 		_           struct{} `cbor:",toarray"`
-		From, Count uint64
+		From, Count uint64   // a Count of 0 asks for the header of block From, which older releases do not send
 	}
 	attestationAnswer struct {
 		_      struct{} `cbor:",toarray"`
@@ -49,6 +49,9 @@ func (a *attester) session() node.Session {
 
 // answer ends before the first block of which this node knows nothing.
 func (a *attester) answer(ctx context.Context, q attestationQuestion) (out attestationAnswer, err error) {
+	if q.Count == 0 {
+		return a.answerHeader(ctx, chain.BlockNo(q.From))
+	}
 	w, size := a.window.Load(ctx), 0
 	for height := chain.BlockNo(q.From); height < w.end() && uint64(len(out.Blocks)) < min(q.Count, openBlocksMax) && size < attestationAnswerBytes; height++ {
 		var attested []byte
@@ -80,7 +83,8 @@ func (a *attester) transitionProof(ctx context.Context, height chain.BlockNo) ([
 func (a *attester) pull(ctx context.Context, c p2p.Conn) error {
 	asker := attestationProtocol().Start(ctx, c)
 	defer func() { _ = asker.Close() }() // its error has been returned
-	for asked, pause := chain.BlockNo(0), askPauseMin; ; pause = min(2*pause, askPauseMax) {
+	var asked, change chain.BlockNo
+	for pause := askPauseMin; ; pause = min(2*pause, askPauseMax) {
 		err := stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(len(a.window.Get(tx).open) > 0); return nil })
 		if err != nil {
 			return err
@@ -88,8 +92,12 @@ func (a *attester) pull(ctx context.Context, c p2p.Conn) error {
 		if a.window.Load(ctx).first != asked {
 			pause = askPauseMin
 		}
-		if err := env.Sleep(ctx, pause); err != nil {
+		newest, err := a.pauseUntilChange(ctx, pause, change)
+		if err != nil {
 			return err
+		}
+		if newest > change {
+			change, pause = newest, askPauseMin/2
 		}
 		w := a.window.Load(ctx)
 		if len(w.open) == 0 {
@@ -97,8 +105,12 @@ func (a *attester) pull(ctx context.Context, c p2p.Conn) error {
 		}
 		asked = w.first
 		got, err := asker.Ask(attestationQuestion{From: uint64(asked), Count: uint64(len(w.open))})
+		var differs bool
 		if err == nil {
-			err = a.take(ctx, asked, got.Blocks[:min(len(got.Blocks), len(w.open))])
+			differs, err = a.take(ctx, asked, got.Blocks[:min(len(got.Blocks), len(w.open))])
+		}
+		if err == nil && differs {
+			err = a.seekRival(ctx, asker.Ask, w, got.Blocks[0])
 		}
 		if err != nil {
 			return err
@@ -106,14 +118,30 @@ func (a *attester) pull(ctx context.Context, c p2p.Conn) error {
 	}
 }
 
+// pauseUntilChange sleeps, but only until a change of validators above a height is open, since consensus
+// waits for that. It returns the height of that change, or else the given one.
+func (a *attester) pauseUntilChange(ctx context.Context, pause time.Duration, after chain.BlockNo) (chain.BlockNo, error) {
+	timer := env.NewTimer(ctx, pause)
+	defer timer.Stop()
+	return stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
+		if change := a.change.Get(tx); change > after && a.window.Get(tx).end() > change {
+			return change
+		}
+		tx.Check(timer.Fired(tx))
+		return after
+	})
+}
+
 // take adds a peer's attestations, up to the first that does not verify. That blames nobody: this
-// node may be the one that has diverged, and needs its peers to find that out.
-func (a *attester) take(ctx context.Context, from chain.BlockNo, offered [][]byte) error {
+// node may be the one that has diverged, and needs its peers to find that out. It reports whether
+// the first ones do not verify.
+func (a *attester) take(ctx context.Context, from chain.BlockNo, offered [][]byte) (differs bool, _ error) {
 	w, valid := a.window.Load(ctx), map[chain.Hash][]byte{}
 	for height := max(from, w.first); height < min(from+chain.BlockNo(len(offered)), w.end()); height++ {
 		b := w.open[height-w.first]
 		useful, err := w.by.Verify(b.hash, b.attested, offered[height-from])
 		if err != nil {
+			differs = height == from
 			break
 		}
 		if len(useful) > 0 {
@@ -121,9 +149,9 @@ func (a *attester) take(ctx context.Context, from chain.BlockNo, offered [][]byt
 		}
 	}
 	if len(valid) == 0 {
-		return nil
+		return differs, nil
 	}
-	return a.update(ctx, func(w proofWindow) proofWindow {
+	return false, a.update(ctx, func(w proofWindow) proofWindow {
 		w.open = slices.Clone(w.open)
 		for i, b := range w.open {
 			if useful, ok := valid[b.hash]; ok {

@@ -50,6 +50,7 @@ func decodeBatch(raw []byte, txsMax int) (batch, error) {
 // transactions, and every node derives one block from each decision.
 type batchApp struct {
 	*app
+	proofs *attester
 	bySlot bool // Traits.MergesBySlot
 
 	// These belong to the host's application task.
@@ -124,6 +125,9 @@ func (a *batchApp) Apply(ctx context.Context, d consensus.Decided) (consensus.Ou
 	if outcome.Members != nil { // the host discards the undecided batches
 		a.planner.Discarded()
 		a.slots.served = false
+	}
+	if outcome.Members != nil && err == nil {
+		err = a.proofs.awaitChange(ctx, chain.BlockNo(d.Height))
 	}
 	return outcome, err
 }
