@@ -13,7 +13,7 @@
 //     are asked of the two peers nearest to it, or of all if each path has a public peer. Fetched decisions add relays.
 //     While the height stands still, one essential and one public peer at a time are sent a summary of
 //     our facts, and now and then all spare relays. They answer with those that we lack,
-//     and stand in for the relays that have missed them.
+//     and stand in for the relays that have missed them. A summary holds 32,768 facts: the newest, or a random subset.
 //   - consensus-fetch brings parts of payloads and ranges of decisions. Each is asked of one peer, and
 //     of another only if the first is late compared with the median speed of its kind.
 //   - consensus-direct brings messages between members, along shortest paths. These avoid a relay

@@ -74,7 +74,7 @@ func (p *peer) negotiate() {
 }
 
 func newGossip(c *Config) *gossip {
-	understood := featureBundles | featurePlans
+	understood := featureBundles | featurePlans | featureSubsets
 	if c.Mempool != nil {
 		understood |= featureRecipes
 	}

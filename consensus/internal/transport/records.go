@@ -31,6 +31,7 @@ const (
 	tagCells
 	tagBundle // several small records
 	tagPlan   // in the subscribe session
+	tagSubset // tagRepair with the lowest fingerprints of all facts, instead of those of the newest
 )
 
 // features are the additions to the sessions that a subscriber understands. They travel in the
@@ -41,6 +42,7 @@ const (
 	featureBundles features = 1 << iota
 	featureRecipes
 	featurePlans
+	featureSubsets
 )
 
 const (
@@ -116,7 +118,7 @@ func decodeNotice(record []byte) (notice, error) {
 // summary is a record of the subscribe session: a set of members or of facts.
 type summary struct {
 	tag          byte
-	height, salt uint64   // for tagRepair; with tagNear, salt holds the features
+	height, salt uint64   // with tagNear, salt holds the features
 	fingerprints []uint64 // sorted
 }
 
@@ -132,6 +134,12 @@ func (s summary) has(f uint64) bool {
 	return ok
 }
 
+// lacks reports whether a summary with tagSubset shows that its sender lacks a fact.
+func (s summary) lacks(f uint64) bool {
+	i, found := slices.BinarySearch(s.fingerprints, f)
+	return !found && i < fingerprintsMax
+}
+
 func (s summary) encode() []byte {
 	b := cbor.AppendArray(cbor.AppendUint(cbor.AppendUint([]byte{s.tag}, s.height), s.salt), len(s.fingerprints))
 	for _, f := range s.fingerprints {
@@ -143,7 +151,7 @@ func (s summary) encode() []byte {
 func decodeSummary(record []byte) (summary, error) {
 	r := cbor.NewReader("summary", record)
 	s := summary{tag: byte(r.Uint(math.MaxUint8)), height: r.Uint(heightMax), salt: readUint(&r)}
-	if s.tag != tagNear && s.tag != tagRepair {
+	if s.tag != tagNear && s.tag != tagRepair && s.tag != tagSubset {
 		r.Fail(cbor.ErrEncoding, "unknown tag %d", s.tag)
 	}
 	for range r.List(fingerprintsMax, 1) {

@@ -186,10 +186,9 @@ func (g *gossip) subscribe() {
 	}
 }
 
-// currentFacts returns the newest facts of the replica, as many as a summary holds.
 func (g *gossip) currentFacts(ctx context.Context) (all []Fact) {
 	update(ctx, func(tx *stm.Tx) { all = g.Gossip.Current(tx) })
-	return all[max(0, len(all)-fingerprintsMax):]
+	return all
 }
 
 // requestRepair asks the next peers for the facts that the replica lacks. This recovers what an origin
@@ -214,7 +213,7 @@ func (g *gossip) askNextPeer(ctx context.Context, index *int, essential bool) {
 	for range g.peers {
 		*index = (*index + 1) % len(g.peers)
 		if p := g.peers[*index]; p.control != nil && p.source != nil && g.isEssential(ctx, p) == essential {
-			p.control.send(g.repairRequest(ctx))
+			p.control.send(g.repairRequest(ctx, p.sink != nil && p.sink.features&featureSubsets != 0))
 			return
 		}
 	}
@@ -228,19 +227,27 @@ func (g *gossip) sweep(ctx context.Context) {
 			continue
 		}
 		if request == nil {
-			request = g.repairRequest(ctx)
+			request = g.repairRequest(ctx, false)
 		}
 		p.control.send(request)
 	}
 }
 
-// repairRequest returns the record with a summary of our facts.
-func (g *gossip) repairRequest(ctx context.Context) []byte {
+// repairRequest returns the record with a summary of our newest facts. If repairRange may leave out older
+// ones and the peer knows subsets, half of the summaries are those instead. Each salt selects another subset.
+func (g *gossip) repairRequest(ctx context.Context, subsets bool) []byte {
 	known := summary{tag: tagRepair, height: g.seen.heights.last, salt: env.Rand(ctx).Uint64()}
-	for _, f := range g.currentFacts(ctx) {
+	all := g.currentFacts(ctx)
+	if subsets && len(all) > fingerprintsMax/4 && known.salt%2 == 0 {
+		known.tag = tagSubset
+	} else {
+		all = all[max(0, len(all)-fingerprintsMax):]
+	}
+	for _, f := range all {
 		known.fingerprints = append(known.fingerprints, fingerprint(known.salt, f.Raw))
 	}
 	slices.Sort(known.fingerprints)
+	known.fingerprints = known.fingerprints[:min(len(all), fingerprintsMax)]
 	return known.encode()
 }
 
@@ -256,9 +263,7 @@ func (g *gossip) repair(ctx context.Context, p *peer, known summary) {
 	if waiting := s.out.waiting.Load(ctx); waiting != nil && waiting.bytes > repairBacklogMax {
 		return // what it lacks may be in there, and another copy would only delay it
 	}
-	var all []Fact
-	update(ctx, func(tx *stm.Tx) { all = g.Gossip.Current(tx) })
-	for _, f := range repairRange(all, s.id, known) {
+	for _, f := range repairRange(g.currentFacts(ctx), s.id, known) {
 		if (f.To == "" || f.To == s.id) && !known.has(fingerprint(known.salt, f.Raw)) {
 			g.sendFact(f, s)
 			if known.tag == tagRepair && known.height == g.seen.heights.last {
@@ -270,8 +275,14 @@ func (g *gossip) repair(ctx context.Context, p *peer, known summary) {
 
 // repairRange returns the facts to compare with a peer's summary. If there are more than a summary holds,
 // they are those around the newest one that the peer has received, since it admits only the next rounds.
-// The very newest follow them, for a peer that can jump there.
+// The very newest follow them, for a peer that can jump there. For a subset they are the oldest that it lacks.
 func repairRange(all []Fact, peer consensus.ID, known summary) []Fact {
+	if known.tag == tagSubset {
+		lacking := slices.DeleteFunc(slices.Clone(all), func(f Fact) bool {
+			return f.To != "" && f.To != peer || !known.lacks(fingerprint(known.salt, f.Raw))
+		})
+		return lacking[:min(len(lacking), fingerprintsMax/2)]
+	}
 	if len(all) <= fingerprintsMax {
 		return all
 	}

@@ -7,6 +7,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
 )
 
 func TestRepairOfALongHeightBeginsWhereThePeerIs(t *testing.T) {
@@ -26,6 +29,44 @@ func TestRepairOfALongHeightBeginsWhereThePeerIs(t *testing.T) {
 		require.Equal(t, all[has], sent[0])
 		require.Less(t, len(sent), fingerprintsMax/2)
 	}
+}
+
+// hoarder is a replica that holds facts without feeding them, and counts those that it receives.
+type hoarder struct {
+	*fake
+	held *stm.Var[[]Fact]
+}
+
+func (h hoarder) Current(tx *stm.Tx) []Fact { return h.held.Get(tx) }
+
+func (h hoarder) Receive(tx *stm.Tx, _ p2p.PeerID, raw []byte) error {
+	h.copies.Set(tx, h.copies.Get(tx)+1)
+	h.held.Set(tx, append(slices.Clip(h.held.Get(tx)), Fact{Raw: raw}))
+	return nil
+}
+
+func TestRepairReachesFactsOfAnyAge(t *testing.T) {
+	all := make([]Fact, fingerprintsMax*3/2)
+	for i := range all {
+		all[i].Raw = binary.AppendUvarint(nil, uint64(i))
+	}
+	var held []*stm.Var[[]Fact]
+	hoard := func(c *Config) {
+		gossipOnly(c)
+		held = append(held, stm.NewVar[[]Fact](nil))
+		c.Gossip = hoarder{c.Gossip.(*fake), held[len(held)-1]}
+	}
+	const lost = 3
+	simulate(t, plan{nodes: 2, tune: hoard}, func(w *world) {
+		w.do(func(tx *stm.Tx) {
+			held[0].Set(tx, all)
+			held[1].Set(tx, all[lost:])
+		})
+		w.within(50*time.Second, w.nodes[1:], func(tx *stm.Tx, f *fake) bool { return f.copies.Get(tx) >= lost })
+		w.check(w.nodes[1].copies.Load(w.ctx) == lost, "it has received %d facts", w.nodes[1].copies.Load(w.ctx))
+		w.blamed()
+		held = nil
+	})
 }
 
 func TestRepairWaitsOutTheUsualPauseBetweenBlocks(t *testing.T) {
