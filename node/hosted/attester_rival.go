@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -37,6 +38,30 @@ func (a *attester) awaitChange(ctx context.Context, height chain.BlockNo) error 
 		tx.Check(proved >= height || !a.hasRival(tx) && (proved < previous || timer.Fired(tx)))
 		return nil
 	})
+}
+
+// reportingLate returns a side of a session that waits for the proof of the tip before it reports an
+// essential peer's decision. A node that has missed a change of validators refuses the next decision,
+// and the ban would end the session that can show why.
+func (a *attester) reportingLate(side func(context.Context, p2p.Conn) error) func(context.Context, p2p.Conn) error {
+	return func(ctx context.Context, c p2p.Conn) error {
+		report := c.Report
+		if report == nil {
+			return side(ctx, c)
+		}
+		c.Report = func(ctx context.Context, v *p2p.Violation) {
+			if errors.Is(v.Err, host.ErrRefused) && c.IsEssential(ctx) {
+				timer := env.NewTimer(ctx, changeWait)
+				defer timer.Stop()
+				_ = stm.Do(ctx, func(tx *stm.Tx) error { // the report is due in any case
+					tx.Check(a.proved(tx) >= a.height(tx) || a.hasRival(tx) || timer.Fired(tx))
+					return nil
+				})
+			}
+			report(ctx, v)
+		}
+		return side(ctx, c)
+	}
 }
 
 // answerHeader answers a question with a Count of 0.

@@ -50,7 +50,6 @@ func decodeBatch(raw []byte, txsMax int) (batch, error) {
 // transactions, and every node derives one block from each decision.
 type batchApp struct {
 	*app
-	proofs *attester
 	bySlot bool // Traits.MergesBySlot
 
 	// These belong to the host's application task.
