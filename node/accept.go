@@ -11,7 +11,6 @@ import (
 	"github.com/synodkit/synod/p2p/middleware"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/p2p/table"
-	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/trace"
 )
@@ -31,17 +30,17 @@ type acceptor struct {
 	followed func(*stm.Tx, p2p.PeerID) bool // reports whether a peer has a follower task
 }
 
-// accept serves what peers open.
-func (a *acceptor) accept(ctx context.Context, s *registry.Scope) error {
-	return mesh.Accept(ctx, a.cfg.Network, func(in p2p.Incoming) {
-		s.Go("serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) error { return a.served(ctx, &in, a.serve(ctx, &in)) })
+// accept serves what peers open, in one task per peer and protocol.
+func (a *acceptor) accept(ctx context.Context) error {
+	return mesh.Serve(ctx, a.cfg.Network, func(in p2p.Incoming) func(context.Context) error {
+		return func(ctx context.Context) error { return a.served(ctx, &in, a.serve(ctx, &in)) }
 	})
 }
 
 // served tells how a session that a peer has opened ended. It is apart from serve, whose frame lies on the stack as long as the session.
 func (a *acceptor) served(ctx context.Context, in *p2p.Incoming, err error) error {
-	if ctx.Err() != nil {
-		return ctx.Err()
+	if ctx.Err() != nil { // the node is stopping, or a newer session has replaced this one
+		return contained(err)
 	}
 	kind := Served
 	if errors.Is(err, handshake.ErrRefused) {
@@ -102,7 +101,7 @@ func (a *acceptor) responder(ctx context.Context, in *p2p.Incoming) (side, error
 
 // greeted sees to it that a peer's accepted handshake is forgotten when it leaves: by its follower, or here, if it is gone before it has one.
 func (a *acceptor) greeted(ctx context.Context, peer p2p.PeerID) {
-	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // fails only when the node ends, or a newer handshake takes over
 		if !a.followed(tx, peer) && !a.greeter.isStranger(tx, peer) {
 			tx.Check(!a.links.connected(tx, peer))
 			a.greeter.shake.Accepted.Forget(tx, peer)

@@ -78,7 +78,7 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 	defer cfg.Health.Resolve(ctx, health.Syncing)
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
 		s.Go("enforce", func(ctx context.Context) error { return cfg.Peers.Enforce(ctx, cfg.Network.Disconnect) })
-		s.Go("accept", func(ctx context.Context) error { return j.acceptor.accept(ctx, s) }) // peers get a handshake, and no more
+		s.Go("accept", j.acceptor.accept) // peers get a handshake, and no more
 		if at, err = j.join(ctx, s); err == nil {
 			err = errJoined
 		}
