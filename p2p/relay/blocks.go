@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
@@ -40,10 +41,11 @@ type blocks struct {
 	chain      anyChain
 	selection  func(*stm.Tx) chain.Fragment
 	candidates *chainsync.Candidates
+	essential  *stm.Var[[]p2p.PeerID] // the followed peers that were essential at their last header
 }
 
 func blockSessions(s *registry.Scope, c anyChain, selection func(*stm.Tx) chain.Fragment) []mesh.Session {
-	b := blocks{c, selection, chainsync.NewCandidates()}
+	b := blocks{c, selection, chainsync.NewCandidates(), stm.NewVar[[]p2p.PeerID](nil).Label("relay.essential")}
 	bodies, err := blockfetch.NewClient(blockfetch.Config{
 		Selection:   selection,
 		Candidates:  b.offered,
@@ -51,6 +53,7 @@ func blockSessions(s *registry.Scope, c anyChain, selection func(*stm.Tx) chain.
 		Has:         c.Has,
 		Invalid:     c.Invalid,
 		Deliver:     b.deliver,
+		Essential:   b.isEssential,
 	})
 	if err != nil {
 		panic(err) // every required field is set above
@@ -66,12 +69,16 @@ func blockSessions(s *registry.Scope, c anyChain, selection func(*stm.Tx) chain.
 func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 	ctx, cancel := env.WithCancel(ctx)
 	defer cancel()
+	defer b.setEssential(ctx, c.Peer, false)
 	var deepFork error
 	err := chainsync.Follow(ctx, c, chainsync.ClientConfig{
 		Candidates: b.candidates,
 		Selection:  b.selection,
 		K:          b.chain.K(),
-		Check:      func(_ context.Context, h *chain.Header) error { return b.chain.CheckHeader(h) },
+		Check: func(ctx context.Context, h *chain.Header) error {
+			b.setEssential(ctx, c.Peer, c.IsEssential(ctx)) // it may have changed since the session began
+			return b.chain.CheckHeader(h)
+		},
 		DeepFork: func(_ context.Context, fork *chainsync.DeepForkError) {
 			deepFork = fork
 			cancel()
@@ -81,6 +88,23 @@ func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 		return deepFork
 	}
 	return err
+}
+
+func (b blocks) isEssential(tx *stm.Tx, peer p2p.PeerID) bool {
+	return slices.Contains(b.essential.Get(tx), peer)
+}
+
+func (b blocks) setEssential(ctx context.Context, peer p2p.PeerID, essential bool) {
+	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // it does not wait
+		peers := b.essential.Get(tx)
+		switch i := slices.Index(peers, peer); {
+		case essential && i < 0:
+			b.essential.Set(tx, append(slices.Clip(peers), peer))
+		case !essential && i >= 0:
+			b.essential.Set(tx, slices.Delete(slices.Clone(peers), i, i+1))
+		}
+		return nil
+	})
 }
 
 // serveHeaders ends the session once the peer's position is pruned. The peer would otherwise wait for

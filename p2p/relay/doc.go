@@ -5,7 +5,8 @@
 // # Concurrency
 //
 // Call each function once per node. Its sessions serve all peers together, so that a block or a
-// transaction is usually fetched only once.
+// transaction is usually fetched only once. Essential peers (see p2p.Conn) never wait for what a
+// public peer has been asked for.
 //
 // # Errors
 //
@@ -17,5 +18,6 @@
 //
 // The limits are the defaults of packages chainsync, blockfetch and txsubmission. Use those directly
 // to change them. Nodes whose chains fork more than K blocks back stay apart, and the session then
-// ends with a *chainsync.DeepForkError.
+// ends with a *chainsync.DeepForkError. Each peer takes one follower of the chain, so keep
+// chainsel.Config.FollowersMax above the number of peers that the network admits.
 package relay
