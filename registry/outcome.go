@@ -50,6 +50,9 @@ func (s *Scope) trouble() *outcome {
 func (s *Scope) report(e *entry, err error) {
 	s.mu.Lock()
 	echo := e.Err() != nil && s.outcome.Load().echoesEnd(err, e)
+	if !echo && s.stopsInOrder(e.kind) { // it can learn of the cancellation from a task, before its own turn
+		echo = s.ending.Err() != nil && s.outcome.Load().echoesEnd(err, &s.self)
+	}
 	if echo && !s.stopsInOrder(e.kind) && s.sharesCancellation(e, err) {
 		if o := s.trouble(); o.echo == nil || e == &s.self {
 			o.echo = err

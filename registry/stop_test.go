@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
 )
 
 func ExampleScope_Stop() {
@@ -97,6 +98,47 @@ func TestOrderedStopEndsDaemonsYoungestFirst(t *testing.T) {
 			}, registry.WithOrderedStop(time.Hour))
 			require.Equal(t, want, err, how)
 			require.Equal(t, []string{"request", "writer", "database"}, ended, how)
+		})
+	}
+}
+
+// The daemon's own context has not ended yet when it returns the error of the task.
+func TestOrderedDaemonMayRepeatTheErrorOfATask(t *testing.T) {
+	for _, failure := range []error{nil, errBoom} {
+		bothWorlds(t, func(ctx context.Context, t require.TestingT) {
+			err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				started := stm.NewVar(false)
+				task := registry.Fork(s, "task", func(ctx context.Context) (int, error) {
+					err := stm.Do(ctx, func(tx *stm.Tx) error {
+						tx.Check(started.Get(tx) && failure != nil)
+						return failure
+					})
+					return 0, err
+				})
+				repeated := stm.NewVar(false)
+				require.NoError(t, s.Daemon(ctx, "daemon", func(ctx context.Context, ready func()) error {
+					ready()
+					_, err := task.Wait(ctx)
+					repeated.Store(ctx, true)
+					return err
+				}))
+				s.Go("younger", func(ctx context.Context) error {
+					return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error {
+						tx.Check(repeated.Get(tx))
+						return nil
+					})
+				})
+				started.Store(ctx, true)
+				if failure == nil {
+					s.Stop()
+				}
+				return nil
+			}, registry.WithOrderedStop(time.Hour))
+			if failure == nil {
+				require.NoError(t, err)
+			} else {
+				require.EqualError(t, err, "task: "+failure.Error())
+			}
 		})
 	}
 }
