@@ -79,7 +79,7 @@ func (p Params) bondFirst(c *kvledger.Context, owner func(sign.PublicKey) sign.P
 			return err
 		}
 	}
-	schedules.Set(c, struct{}{}, schedule{PeriodStart: c.Time.Unix()})
+	schedules.Set(c, struct{}{}, schedule{PeriodStart: c.Time.Unix(), Election: c.Time.Unix() + p.Period})
 	return nil
 }
 
@@ -105,5 +105,5 @@ func (p Params) adoptGenesis(c *kvledger.Context) {
 		votes.Delete(c, key)
 	}
 	s, _ := schedules.Get(c, struct{}{})
-	schedules.Set(c, struct{}{}, schedule{PeriodStart: min(s.PeriodStart, c.Time.Unix())})
+	schedules.Set(c, struct{}{}, schedule{PeriodStart: min(s.PeriodStart, c.Time.Unix()), Election: s.Election})
 }

@@ -11,7 +11,8 @@ import (
 
 // Begin is App.Begin. In the first block after each Period it mints Reward, divides that and the fees
 // by weight, jails the silent validators, and seats those with the most stake. Periods that pass
-// without a block earn nothing. What is not paid out stays in bank.Fees for the next period.
+// without a block earn nothing. What is not paid out stays in bank.Fees for the next period. If an
+// upgrade lengthens Period, the election that was due still takes place, since Unbond has counted on it.
 //
 // After a relaunch, block 1 jails the validators that the new genesis has dropped, and unjails those
 // that it names unless they were punished. A new key in that genesis keeps its weight beside the elected
@@ -29,15 +30,17 @@ func (p Params) Begin(c *kvledger.Context) error {
 		schedules.Set(c, struct{}{}, s)
 	}
 	now := c.Time.Unix()
-	if now < s.PeriodStart+p.Period {
+	if now >= s.PeriodStart+p.Period {
+		if err := p.payRewards(c, s); err != nil {
+			return err
+		}
+		p.jailSilent(c, s)
+		s.PeriodStart = now
+	} else if now < s.Election {
 		return nil
 	}
-	if err := p.payRewards(c, s); err != nil {
-		return err
-	}
-	p.jailSilent(c, s)
 	p.elect(c)
-	s.PeriodStart = now
+	s.Election = s.PeriodStart + p.Period
 	schedules.Set(c, struct{}{}, s)
 	return nil
 }

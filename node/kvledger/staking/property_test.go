@@ -29,7 +29,7 @@ func TestAgainstTheModel(t *testing.T) {
 func TestPortableRoots(t *testing.T) {
 	roots := slices.Concat(randomHistory(t, 1).roots, randomHistory(t, 2).roots,
 		voteOnUpgrades(t).roots, registerValidator(t).roots, jailSilentValidator(t).roots)
-	require.Equal(t, "be8fa41f94ca5d4ed0e12fcdbe3f6fa74e92c9bc7d6c5fde4627b46e769fecc9", chain.HashOf(roots).String())
+	require.Equal(t, "226aff0cd2b119bee9ab4e61efa1388bcb5d91118577307736efa4a38430f769", chain.HashOf(roots).String())
 }
 
 func pick(r *rand.Rand, values ...uint64) uint64 { return values[r.IntN(len(values))] }

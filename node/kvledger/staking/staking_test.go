@@ -116,6 +116,24 @@ func TestStakeStaysWhileItVotes(t *testing.T) {
 	require.NoError(t, f.withdraw(owner, 0))
 }
 
+func TestLongerPeriodDoesNotSeatStakeThatHasLeft(t *testing.T) {
+	p := usualTerms()
+	p.Reward = 1000
+	f := newFixture(t, p, 0)
+	require.NoError(t, f.unbond(owner, 0, 100))
+	p.Period *= 10
+	next := f.app.Next()
+	next.UpgradeAt = 2
+	next.Begin = p.Begin
+	f.Chain = kvledgertest.Restart(f.Chain, next)
+	f.endPeriods(1)
+	require.Equal(t, weights{0, 1, 1, 1}, f.weights(), "the election that Unbond has counted on")
+	f.endPeriods(8)
+	require.EqualValues(t, 100, f.validator(1).Bonded.Tokens, "the reward waits for the longer period")
+	f.endPeriods(1)
+	require.EqualValues(t, 433, f.validator(1).Bonded.Tokens)
+}
+
 func TestLastValidatorStaysUntilAnotherIsElected(t *testing.T) {
 	p := usualTerms()
 	p.Reward = 1000

@@ -69,6 +69,7 @@ type vote struct {
 // schedule holds Unix times.
 type schedule struct {
 	PeriodStart int64
+	Election    int64 // the latest for the next election, whatever Period is by then
 	Outage      int64 // of the last block at which a third of the weight was silent
 	Marked      int64 // of the last block whose height is a multiple of graceBlocks
 	Judged      int64 // of the one before that; silence counts only up to here
