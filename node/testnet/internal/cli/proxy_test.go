@@ -150,3 +150,56 @@ func TestWaitOutlastsANodeThatLacksTheTransaction(t *testing.T) {
 		u.hasPaid(1)
 	})
 }
+
+// A script that learns from the chain that its payment has run goes on to the next, which may be equal.
+func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		loseAnswer := func(delivered bool) {
+			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if !strings.HasPrefix(r.URL.Path, "/tx") {
+					u.node.ServeHTTP(w, r)
+					return
+				}
+				if delivered {
+					u.deliver(r)
+				}
+				w.WriteHeader(http.StatusBadGateway)
+			}))
+			defer server.Close()
+			u.fails(payBob+server.URL, "may have reached")
+		}
+		loseAnswer(false)
+		u.ok(payBob + "PORT")
+		u.hasPaid(1)
+		for i, node := range []string{"PORT", u.proxy("/tx/", http.NotFound)} { // the second lags or has pruned
+			loseAnswer(true)
+			u.fails(payBob+node, "nothing was sent")
+			u.hasPaid(2 + 2*i)
+			u.ok(payBob + "PORT")
+			u.hasPaid(3 + 2*i)
+		}
+	})
+}
+
+func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
+	t.Parallel()
+	withNodeRunning(t, "1h", func(dir, url string) {
+		node := api.Proxy(func(context.Context) string { return strings.TrimPrefix(url, "http://") })
+		u := payingUser{&walletUser{T: t, app: cointest.App(), dir: dir}, node}
+		const payment = " --home DIR --from alice --to bob --amount 5 --node "
+		refusing := u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
+			http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+		})
+		u.fails("tx send --fee 10"+payment+refusing, "insufficient funds")
+		u.ok("tx submit --node " + url + " " + u.ok("tx sign"+payment+url))
+		require.Contains(t, u.ok("tx send --fee 10"+payment+url), "nonce 1")
+	})
+}
+
+// A node also answers 412 while an earlier copy of the request is in progress, which may yet fail.
+func TestSendDoesNotRelyOnARequestInProgress(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusPreconditionFailed) }))
+		u.hasPaid(1)
+	})
+}

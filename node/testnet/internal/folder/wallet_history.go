@@ -17,6 +17,8 @@ type sentTransfer struct {
 	Node  string     `json:"node"` // peer ID
 	Salt  uint32     `json:"salt,omitempty"`
 	Open  bool       `json:"open,omitempty"` // it has left, and no node has confirmed it
+
+	Refused bool `json:"refused,omitempty"` // it is open, and its command has reported a refusal
 }
 
 // history lists the last transactions of an account, oldest first. A payment goes on without it, as

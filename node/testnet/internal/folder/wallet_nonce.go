@@ -27,7 +27,8 @@ const (
 )
 
 // Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction. If the
-// ledger takes a salt, a Send after a failed one with an equal draft goes on with that transaction.
+// ledger takes a salt, a Send after a failed one with an equal draft goes on with that transaction. It
+// fails once instead if that one got no answer and may have run.
 func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error) {
 	lock, err := awaitLock(ctx, d.From.File)
 	if err != nil {
@@ -104,20 +105,31 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if i < 0 {
 		return signed{}, errNotPaid
 	}
-	t, _ := p.sign(p.history.entries[i].Nonce, p.history.entries[i].Salt) // isEqual has signed it too
-	if !p.history.isConfirmed(t.Nonce) {
+	earlier := p.history.entries[i]
+	t, _ := p.sign(earlier.Nonce, earlier.Salt) // isEqual has signed it too
+	account, err := p.node.Account(ctx, p.draft.From.Address)
+	if err != nil {
+		return t, err
+	}
+	confirmed := p.history.isConfirmed(t.Nonce)
+	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
 			return t, errNotPaid
 		}
 		return t, err
 	}
-	// Sending it again could replace the payment that has taken its nonce since.
-	if arrived, err := p.hasArrived(ctx, t); arrived || err != nil {
+	arrived, err := p.hasArrived(ctx, t)
+	if err != nil || arrived && earlier.Refused {
 		return t, err
 	}
 	p.history.forget(t.Hash)
-	return t, errNotPaid
+	if !arrived && (earlier.Refused || confirmed) {
+		return t, errNotPaid
+	}
+	// The caller may be repeating that payment, or may know that it has run and want another.
+	return t, fmt.Errorf("nothing was sent: an equal command got no answer for transaction %v, and its nonce %d is now in use; "+
+		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
 }
 
 // submit signs again only if the node has another transaction with the nonce. Unless the ledger takes a
@@ -184,18 +196,28 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 	t.Open = true
 	saved := p.history.put(t.sentTransfer)
 	err := p.post(ctx, t)
-	if err == nil || errors.Is(err, api.ErrDuplicate) {
+	if errors.Is(err, api.ErrDuplicate) { // the node may only be working on a copy, which can still fail
+		_, err = p.node.Submit(ctx, t.raw)
+		if err != nil && (lostNonce(err) || strings.HasPrefix(err.Error(), "included: ")) {
+			return nil
+		}
+	}
+	if err == nil {
 		return nil
 	}
 	if arrived, _ := p.hasArrived(ctx, t); arrived { // if this fails, the first error stands
 		return nil
 	}
-	switch {
-	case lostNonce(err):
+	if lostNonce(err) {
 		p.history.forget(t.Hash)
 		return err
-	case saved:
-		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which pays once", err, t.Hash)
+	}
+	if answer, ok := errors.AsType[*api.StatusError](err); ok && answer.Status == http.StatusBadRequest {
+		t.Refused = true
+		p.history.put(t.sentTransfer)
+	}
+	if saved {
+		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which looks for it first", err, t.Hash)
 	}
 	return fmt.Errorf("%w; transaction %v may have reached another node, so repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
 }
