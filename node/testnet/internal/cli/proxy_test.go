@@ -203,3 +203,34 @@ func TestSendDoesNotRelyOnARequestInProgress(t *testing.T) {
 		u.hasPaid(1)
 	})
 }
+
+// The first node has taken a payment and then failed. The second learns of that payment a moment too late.
+func TestRepeatedSendWaitsForANodeThatIsBehind(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		earlier := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
+		failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method == http.MethodPost:
+				http.Error(w, `{"error": "full"}`, http.StatusServiceUnavailable)
+			case strings.HasPrefix(r.URL.Path, "/account/"):
+				fmt.Fprint(w, `{"next_nonce": 1}`)
+			default:
+				u.node.ServeHTTP(w, r)
+			}
+		}))
+		defer failing.Close()
+		u.fails(payBob+failing.URL, "full")
+
+		var asked atomic.Int32
+		behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if strings.HasPrefix(r.URL.Path, "/account/") && asked.Add(1) == 2 {
+				_, err := u.run(u.Context(), "tx submit --wait --node PORT "+earlier)
+				assert.NoError(u, err)
+			}
+			u.node.ServeHTTP(w, r)
+		}))
+		defer behind.Close()
+		u.ok(payBob + behind.URL)
+		u.hasPaid(2)
+	})
+}

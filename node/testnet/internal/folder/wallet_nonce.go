@@ -107,7 +107,7 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	}
 	earlier := p.history.entries[i]
 	t, _ := p.sign(earlier.Nonce, earlier.Salt) // isEqual has signed it too
-	account, err := p.node.Account(ctx, p.draft.From.Address)
+	account, err := p.awaitNonce(ctx, t.Nonce)
 	if err != nil {
 		return t, err
 	}
@@ -116,6 +116,9 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
 			return t, errNotPaid
+		}
+		if err != nil && account.Next < t.Nonce {
+			return t, fmt.Errorf("%w; %w, so delete %s if both are lost", err, errNodeBehind, p.history.file)
 		}
 		return t, err
 	}
@@ -130,6 +133,19 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	// The caller may be repeating that payment, or may know that it has run and want another.
 	return t, fmt.Errorf("nothing was sent: an equal command got no answer for transaction %v, and its nonce %d is now in use; "+
 		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
+}
+
+// awaitNonce returns the account once the node has the transactions before a nonce, or after nonceWaits pauses.
+func (p payer) awaitNonce(ctx context.Context, nonce uint64) (api.Account, error) {
+	for waits := 0; ; waits++ {
+		account, err := p.node.Account(ctx, p.draft.From.Address)
+		if err != nil || account.Next >= nonce || waits == nonceWaits {
+			return account, err
+		}
+		if err := env.Sleep(ctx, noncePause); err != nil {
+			return account, err
+		}
+	}
 }
 
 // submit signs again only if the node has another transaction with the nonce. Unless the ledger takes a
