@@ -58,4 +58,6 @@ func TestSignerSignsOnlyForItsNode(t *testing.T) {
 	require.Empty(t, transfer(network, "alice", "node0"))
 	require.Contains(t, transfer(network, "node0", "alice"), "a signer holds the key of node0")
 	require.Empty(t, transfer(dir, "leader", "leader"))
+	mustRun(t, "keys", "new", "payout", "--home", dir)
+	require.Empty(t, transfer(dir, "leader", "payout"))
 }

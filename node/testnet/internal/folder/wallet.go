@@ -8,6 +8,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
@@ -18,7 +19,7 @@ import (
 )
 
 // Wallet is the keys in a network's directory: the named accounts, and each node's validator key
-// under the node's name. In a signer's directory it is the one key, named "leader".
+// under the node's name. In a signer's directory the validator key is named "leader".
 type Wallet struct {
 	App *app.App
 	Dir string
@@ -93,8 +94,10 @@ func (w Wallet) Key(id string) (Key, error) {
 		}
 	}
 	own := filepath.Join(w.Dir, home.LeaderFile)
-	if _, missing := os.Stat(own); missing == nil && len(names) == 0 {
-		names, files, err = []string{"leader"}, []string{own}, nil
+	if _, missing := os.Stat(own); missing == nil && !slices.Contains(files, own) {
+		names = append(names, "leader")
+		files = append(files, own)
+		err = nil
 	}
 	for i, name := range names {
 		secret, err := home.ReadKey(files[i])
