@@ -43,6 +43,9 @@ func New(c Config) (*node.Engine, error) {
 	if c.Params.FirstVersion == 0 && c.Params.UpgradeSlot > 0 {
 		return nil, fmt.Errorf("babeengine: version 1 of the rules is to begin at slot %d, the ceiling is 0", c.Params.UpgradeSlot)
 	}
+	if c.Key.Signer() != nil {
+		return nil, fmt.Errorf("babeengine: babe %w: it needs the secret for its VRF", sign.ErrExternal)
+	}
 	rules, err := babe.New(c.Genesis, c.Params)
 	if err != nil {
 		return nil, err

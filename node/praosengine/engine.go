@@ -47,6 +47,8 @@ func (c Config) validate() error {
 	switch {
 	case !c.Key.IsZero() && c.Credentials != nil:
 		return errors.New("praosengine: Config.Key and Config.Credentials are both set, want one")
+	case c.Key.Signer() != nil:
+		return fmt.Errorf("praosengine: praos %w: it needs the secret for its VRF; Credentials keep the validator's key offline", sign.ErrExternal)
 	case c.Store == nil && (!c.Key.IsZero() || c.Credentials != nil):
 		return errors.New("praosengine: Config.Store is missing")
 	case c.PeersMin < 0 || c.Patience < 0:

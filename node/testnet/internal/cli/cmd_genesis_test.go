@@ -86,3 +86,19 @@ func TestGenesisMistakes(t *testing.T) {
 	mustFail(t, "weight: 2, but the genesis gives this key 1", "genesis", "install", "--home", dirs[0], "--from", out)
 	mustFail(t, "the genesis does not list it", "genesis", "install", "--home", dirs[2], "--from", out)
 }
+
+func TestInstallRefusesASignerThatTheProtocolCannotUse(t *testing.T) {
+	for _, protocol := range []string{"praos", "grandpa", "algorand", "tendermint"} {
+		dirs, files := prepared(t, "1")
+		out := t.TempDir()
+		mustRun(t, assembling(out, files[0], "--consensus", protocol)...)
+		install := []string{"genesis", "install", "--home", dirs[0], "--from", out}
+		withSigner := append(install, "--signer", "/signer.sock")
+		if protocol == "tendermint" {
+			mustRun(t, withSigner...)
+			continue
+		}
+		failsEarly(t, "cannot use an external signer", withSigner...)
+		mustRun(t, install...)
+	}
+}
