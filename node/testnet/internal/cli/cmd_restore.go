@@ -60,7 +60,7 @@ func (p *program) newRestore() *cobra.Command {
 	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
 	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
-	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/")
+	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point")
 	o.command(cmd, "restored", o.restore, "node", "from")
 	_ = cmd.MarkFlagRequired("home")
 	return cmd
@@ -96,6 +96,9 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		return sum, fmt.Errorf("stop the node first: %w", err)
 	}
 	defer unlock()
+	if err := folder.InheritGeneration(o.place()); err != nil {
+		return sum, err
+	}
 	if o.replace {
 		if err := o.moveAside(n.Store()); err != nil {
 			return sum, err
@@ -163,24 +166,6 @@ func (o *restoreOptions) reportEra(st store.Store, traits host.Traits) error {
 		o.warn("this begins era %d: if another node names another era, or an earlier restore has used this one, restore all again with a higher --era", era)
 	}
 	return nil
-}
-
-// moveAside renames a store, if there is one. The caller holds the folder's lock.
-func (o *restoreOptions) moveAside(dir string) error {
-	if entries, _ := os.ReadDir(dir); len(entries) == 0 { // opening it reports any error
-		return nil
-	}
-	for i := 1; ; i++ {
-		old := fmt.Sprint(dir, ".old-", i)
-		if _, err := os.Lstat(old); err == nil {
-			continue
-		}
-		if err := os.Rename(dir, old); err != nil {
-			return fmt.Errorf("--replace: %w", err)
-		}
-		o.warn("the old store is in %s: delete it once the node runs", old)
-		return nil
-	}
 }
 
 // stoppedSince returns the time of the first attempt to restore since the node last ran. The caller

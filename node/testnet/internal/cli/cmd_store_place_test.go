@@ -64,7 +64,8 @@ func TestForgottenDataDirectoryIsNamed(t *testing.T) {
 
 	emptyStore(t, nodeDir)
 	emptyStore(t, data)
-	failsEarly(t, "store restore --home "+nodeDir+" --data-dir "+data, "node", "--home", nodeDir)
+	advice := failsEarly(t, "store restore --home "+nodeDir+" --data-dir "+data, "node", "--home", nodeDir)
+	require.NotContains(t, advice, "mounted")
 }
 
 func TestAStoreThatWasCopiedToADataDirectoryIsNotUsedAgain(t *testing.T) {
@@ -85,5 +86,64 @@ func TestAStoreThatWasCopiedToADataDirectoryIsNotUsedAgain(t *testing.T) {
 	require.NoError(t, os.RemoveAll(folder.StoreDir(nodeDir)))
 	require.NoError(t, os.Rename(folder.StoreDir(data), folder.StoreDir(nodeDir)))
 	require.NoError(t, os.RemoveAll(data))
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+}
+
+func TestACopyThatTheFolderHasOvertakenIsRefused(t *testing.T) {
+	t.Parallel()
+	_, folders := initFolders(t, 1, "--consensus", "raft")
+	nodeDir := folders[0]
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+	data := t.TempDir()
+	copyStore := func() {
+		require.NoError(t, os.RemoveAll(folder.StoreDir(data)))
+		require.NoError(t, os.CopyFS(folder.StoreDir(data), os.DirFS(folder.StoreDir(nodeDir))))
+	}
+	copyStore()
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+
+	mustFail(t, "has lost data", "node", "--home", nodeDir, "--data-dir", data)
+	copyStore()
+	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
+}
+
+func TestARestoredDataDirectoryOutranksAnOldFolder(t *testing.T) {
+	t.Parallel()
+	_, folders := initFolders(t, 1, "--consensus", "raft")
+	nodeDir := folders[0]
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+	file := filepath.Join(t.TempDir(), "checkpoint")
+	mustRun(t, "store", "checkpoint", "--home", nodeDir, "--out", file)
+	restore := []string{"store", "restore", "--home", nodeDir, "--from", file, "--unsafe-allow-old", "--replace"}
+	for range 2 { // each raises the generation as much as 33 hours of running do
+		mustRun(t, restore...)
+	}
+
+	data := t.TempDir()
+	mustRun(t, append(restore, "--data-dir", data)...)
+	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
+	failsEarly(t, "last ran with --data-dir "+data, "node", "--home", nodeDir)
+}
+
+func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {
+	t.Parallel()
+	_, folders := initFolders(t, 1, "--consensus", "raft")
+	nodeDir := folders[0]
+	volume := t.TempDir()
+	require.NoError(t, os.Remove(folder.StoreDir(nodeDir)))
+	if err := os.Symlink(volume, folder.StoreDir(nodeDir)); err != nil {
+		t.Skip(err)
+	}
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+	file := filepath.Join(t.TempDir(), "checkpoint")
+	mustRun(t, "store", "checkpoint", "--home", nodeDir, "--out", file)
+
+	for _, old := range []string{".old-1", ".old-2"} {
+		mustRun(t, "store", "restore", "--home", nodeDir, "--from", file, "--unsafe-allow-old", "--replace")
+		target, err := os.Readlink(folder.StoreDir(nodeDir))
+		require.NoError(t, err)
+		require.Equal(t, volume, target)
+		require.FileExists(t, filepath.Join(volume, old, "SYNOD"))
+	}
 	spawn(t, nodeDir).end(t, syscall.SIGTERM)
 }

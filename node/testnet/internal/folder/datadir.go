@@ -33,6 +33,9 @@ func ListenNode(ctx context.Context, s *registry.Scope, n home.Node, cfg replica
 	if err := lockIn(s, n.Dir); err != nil && !errors.Is(err, fs.ErrPermission) {
 		return nil, err
 	}
+	if err := InheritGeneration(Place{Home: n.Dir, Data: n.Data}); err != nil {
+		return nil, err
+	}
 	r, err := Listen(ctx, s, n.Data, withRemedies(cfg, Place{Home: n.Dir, Data: n.Data}), stderr)
 	if err != nil {
 		return nil, err
@@ -46,6 +49,28 @@ func sameDir(a, b string) bool {
 	first, firstErr := os.Stat(a)
 	second, secondErr := os.Stat(b)
 	return firstErr == nil && secondErr == nil && os.SameFile(first, second)
+}
+
+// InheritGeneration passes the generation of a folder's store on to a data directory in which no node
+// has run yet. An older copy of that store is then refused there, and a restored one counts as newer.
+func InheritGeneration(at Place) error {
+	if at.Data == "" || !hasStore(at.Home) || LastEndpoints(at.Home).Data != "" || LastEndpoints(at.Data).URL != "" {
+		return nil
+	}
+	ours, _ := recovery.Generation(GuardFile(at.Home))
+	theirs, err := recovery.Generation(GuardFile(at.Data))
+	if ours <= theirs || err != nil && !errors.Is(err, fs.ErrNotExist) { // the guard reports an unreadable file
+		return nil
+	}
+	content, err := os.ReadFile(GuardFile(at.Home))
+	if err != nil {
+		return err
+	}
+	// By the first file, process.UsedEra knows that the second is a copy, which may lack later eras.
+	if err := process.ReplaceFile(GuardFile(at.Data)+".backup", content); err != nil {
+		return err
+	}
+	return process.ReplaceFile(GuardFile(at.Data), content)
 }
 
 // markUsed notes in a writable folder that its node has run with a separate data directory, so that

@@ -33,7 +33,8 @@ func (p Place) flags() []string {
 // WithWayOut adds the commands that help to an error that says that the node lost data.
 func WithWayOut(err error, a *app.App, at Place) error {
 	if errors.Is(err, node.ErrDiverged) {
-		return fmt.Errorf("%w; the store is intact: start the node again with the ledger that the others run", err)
+		return fmt.Errorf("%w; the store is intact: start the node again with the ledger that the others run; "+
+			"but if the network was restored without this node, keep the node stopped until it is restored too", err)
 	}
 	if errors.Is(err, host.ErrDiverged) {
 		restore := ShellLine(append([]string{a.Name, "store", "restore"}, at.flags()...)...)
@@ -50,7 +51,7 @@ func WithWayOut(err error, a *app.App, at Place) error {
 			return misplaced
 		}
 		where := ""
-		if last := LastEndpoints(at.Home).Data; last != "" {
+		if last := LastEndpoints(at.Home).Data; last != "" && DataElsewhere(at.Home) == "" {
 			where = " (it was in " + last + ": is that mounted?)"
 		}
 		at.Data = cmp.Or(at.Data, DataElsewhere(at.Home))
