@@ -50,6 +50,9 @@ func (g *gossip) addDecision(d *fetchedDecision) {
 	if d.height < g.nextHeight() || c.has(d.height, d.from.standing) || g.now.Before(d.from.restUntil) {
 		return
 	}
+	if !d.from.standing.essential() && d.height > g.nextHeight() && c.bytes >= 2*aheadBytesMax {
+		return // many peers were asked at once, and their answers are far larger than expected
+	}
 	if replaced := c.fetched[d.height]; replaced != nil {
 		c.bytes -= len(replaced.raw)
 	}

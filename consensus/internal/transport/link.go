@@ -24,6 +24,7 @@ type link struct {
 
 	cancel func()        // ends a session that a Router serves
 	proved func(*stm.Tx) // tells that Router of id
+	holds  func(int)     // is told the bytes of a long record so far, and then 0; may be nil
 }
 
 func newLink(ctx context.Context, k kind, role table.Agency, c p2p.Conn) *link {
@@ -35,6 +36,13 @@ func newLink(ctx context.Context, k kind, role table.Agency, c p2p.Conn) *link {
 func (l *link) abort() {
 	l.conn.Stream.Reset(p2p.CodeShutdown)
 	_ = l.Close(0) // the caller has the error that ended the session
+	l.hold(0)
+}
+
+func (l *link) hold(bytes int) {
+	if l.holds != nil {
+		l.holds(bytes)
+	}
 }
 
 // blame reports a violation that was found outside the session's task, and ends the session.
@@ -85,11 +93,15 @@ func (l *link) read(limit int, onChunk func() error) ([]byte, error) {
 		case !more && len(chunks) == 0:
 			return data, nil
 		case !more:
+			l.hold(0)
 			return bytes.Join(append(chunks, data), nil), nil
 		case len(data) != chunkBytes:
 			return nil, l.Invalid(fmt.Errorf("transport: a chunk of %d bytes instead of %d", len(data), chunkBytes))
 		}
 		chunks = append(chunks, data)
+		if len(chunks)%longRecordChunks == 0 {
+			l.hold(len(chunks) * chunkBytes)
+		}
 		if onChunk != nil {
 			if err := onChunk(); err != nil {
 				return nil, err

@@ -34,6 +34,7 @@ type Transport struct {
 	direct    *direct
 	snapshots *snapshots
 	versions  *versionGossip
+	long      longRecords // only the sessions that we open carry any
 }
 
 // sides are the initiator and the responder of a protocol, after the hellos.
@@ -50,6 +51,7 @@ type Session struct {
 // New returns a transport. It calls none of the functions in c.
 func New(c Config) *Transport {
 	t := &Transport{config: c, hello: stm.NewVar[*hello](nil).Label("transport.hello")}
+	t.long.budget = longRecordsBudget
 	if c.Gossip != nil {
 		g := newGossip(&t.config)
 		t.gossip = g
@@ -154,6 +156,9 @@ func (t *Transport) Sessions() []Session {
 
 func (t *Transport) start(ctx context.Context, k kind, c p2p.Conn) error {
 	l := newLink(ctx, k, table.Initiator, c)
+	if k != directKind { // that one is for members only
+		l.holds = t.long.counter(ctx, l)
+	}
 	defer l.abort()
 	if err := t.greet(ctx, l); err != nil {
 		return err
