@@ -29,6 +29,10 @@ func (p Params) Begin(c *kvledger.Context) error {
 		s = p.watchSilence(c, s)
 		schedules.Set(c, struct{}{}, s)
 	}
+	if s.Election > s.PeriodStart+p.Period { // Period has shrunk, and may grow again before it ends
+		s.Election = s.PeriodStart + p.Period
+		schedules.Set(c, struct{}{}, s)
+	}
 	now := c.Time.Unix()
 	if now >= s.PeriodStart+p.Period {
 		if err := p.payRewards(c, s); err != nil {

@@ -134,6 +134,25 @@ func TestLongerPeriodDoesNotSeatStakeThatHasLeft(t *testing.T) {
 	require.EqualValues(t, 433, f.validator(1).Bonded.Tokens)
 }
 
+func TestShorterPeriodThatIsTakenBackStillElects(t *testing.T) {
+	long := usualTerms()
+	long.Period *= 10
+	f := newFixture(t, long, 0)
+	f.Params = usualTerms()
+	short := f.app.Next()
+	short.UpgradeAt = 1
+	short.Begin = f.Begin
+	f.Chain = kvledgertest.Restart(f.Chain, short)
+	f.Advance(time.Second)
+	require.NoError(t, f.unbond(owner, 0, 100))
+	restored := short.Next()
+	restored.UpgradeAt = 3
+	restored.Begin = long.Begin
+	f.Chain = kvledgertest.Restart(f.Chain, restored)
+	f.endPeriods(1)
+	require.Equal(t, weights{0, 1, 1, 1}, f.weights(), "the election that Unbond has counted on")
+}
+
 func TestLastValidatorStaysUntilAnotherIsElected(t *testing.T) {
 	p := usualTerms()
 	p.Reward = 1000
