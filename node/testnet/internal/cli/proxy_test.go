@@ -204,6 +204,19 @@ func TestSendDoesNotRelyOnARequestInProgress(t *testing.T) {
 	})
 }
 
+// The copy that is in progress can also lose its nonce to another wallet's payment.
+func TestSendFailsIfItsCopyHasLostTheNonce(t *testing.T) {
+	onEachLedger(t, func(u payingUser) {
+		other := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
+		u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
+			_, err := u.run(u.Context(), "tx submit --wait --node PORT "+other)
+			assert.NoError(u, err)
+			w.WriteHeader(http.StatusPreconditionFailed)
+		}), "does not find transaction")
+		u.hasPaid(1)
+	})
+}
+
 // The first node has taken a payment and then failed. The second learns of that payment a moment too late.
 func TestRepeatedSendWaitsForANodeThatIsBehind(t *testing.T) {
 	onEachLedger(t, func(u payingUser) {

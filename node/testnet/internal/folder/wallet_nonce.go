@@ -212,9 +212,10 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 	t.Open = true
 	saved := p.history.put(t.sentTransfer)
 	err := p.post(ctx, t)
-	if errors.Is(err, api.ErrDuplicate) { // the node may only be working on a copy, which can still fail
+	duplicate := errors.Is(err, api.ErrDuplicate)
+	if duplicate { // the node may only be working on a copy, which can still fail
 		_, err = p.node.Submit(ctx, t.raw)
-		if err != nil && (lostNonce(err) || strings.HasPrefix(err.Error(), "included: ")) {
+		if err != nil && strings.HasPrefix(err.Error(), "included: ") {
 			return nil
 		}
 	}
@@ -223,6 +224,9 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 	}
 	if arrived, _ := p.hasArrived(ctx, t); arrived { // if this fails, the first error stands
 		return nil
+	}
+	if duplicate && lostNonce(err) { // the copy may have run, so t must not be signed again
+		return fmt.Errorf("nonce %d is in use, but the node does not find transaction %v: check it with tx show before you pay again", t.Nonce, t.Hash)
 	}
 	if lostNonce(err) {
 		p.history.forget(t.Hash)
