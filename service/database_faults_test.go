@@ -139,3 +139,34 @@ func TestFailedRestoreLeavesNoTransaction(t *testing.T) {
 		w.Empty(d.pending)
 	})
 }
+
+type syncingDatabase struct{ database }
+
+func (d syncingDatabase) Sync(ctx context.Context) error { return d.step(ctx, "sync") }
+
+// A later Sync may succeed although the data is lost, and the log would then be compacted.
+func TestFailedSyncOfASnapshotStopsTheMember(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.useDefaultSnapshots()
+		w.useDatabases()
+		members := w.cluster()
+		client := w.admin(members...)
+		d := newDatabase()
+		w.useMachines(func() Machine[increment, counted] { return syncingDatabase{d} })
+		m := w.joiner(members...)
+		m.doomed = true
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
+		w.add(client, 1)
+
+		d.hooks["sync"] = taking(2 * time.Second)
+		w.Error(w.within(time.Second, m.Snapshot))
+		w.sleep(2 * time.Second)
+		w.NoError(peek(w.ctx, m.Err), "a caller that gives up is no failure")
+
+		w.add(client, 1)
+		d.hooks["sync"] = func(context.Context) error { return errors.New("the disk has failed") }
+		w.Error(m.Snapshot(w.ctx))
+		w.sleep(2 * time.Second)
+		w.ErrorIs(peek(w.ctx, m.Err), ErrStopped)
+	})
+}
