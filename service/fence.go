@@ -33,11 +33,11 @@ func (g *group) errFenced(heir ID) error {
 }
 
 // returned reports whether an heir answers as a replica of this cluster again. It may be fenced because of
-// another heir.
+// another heir. An answer without commands does not count, since it may come from an empty directory.
 func (g *group) returned(tx *stm.Tx, heir ID) bool {
 	p, probed := g.probes.Get(tx)[heir]
 	other := heirOf(p.err)
-	return heir == g.self || probed && (p.err == nil || other != "" && other != heir)
+	return heir == g.self || probed && (p.err == nil && p.commands > 0 || other != "" && other != heir)
 }
 
 // dueFence returns the values of identity.Fenced and identity.Heir that follow from the voters' last answers.

@@ -96,3 +96,31 @@ func TestFenceOutlastsATrialRestore(t *testing.T) {
 		w.expectFenced(true, members...)
 	})
 }
+
+func TestEmptyDirectoryDoesNotEndAFence(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := w.cluster()
+		w.add(members[0].Client, 1)
+		lost, survivors := members[:2], members[2:]
+		backup := survivors[0].backup()
+		for _, m := range lost {
+			m.crash()
+		}
+		var restored []*testMember
+		for _, m := range survivors {
+			w.NoError(m.Fence(w.ctx))
+			restored = append(restored, m.tryRestore(backup))
+		}
+		for _, m := range lost {
+			w.NoError(m.start())
+		}
+		w.expectFenced(true, lost...)
+		for i, m := range survivors {
+			restored[i].stop()
+			m.wipe()
+			m.doomed = true
+			w.NoError(m.start())
+		}
+		w.expectFenced(true, lost...)
+	})
+}
