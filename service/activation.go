@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
@@ -27,7 +28,28 @@ func newActivator(g *group) activator {
 
 // beforeCommand makes the activation of a new cluster precede its first command.
 func (a activator) beforeCommand(ctx context.Context) error {
-	return a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) })
+	if err := a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) }); err != nil {
+		return err
+	}
+	return peek(ctx, a.checkFounders)
+}
+
+// checkFounders refuses the first command of a restored log until a quorum has answered a ping. Only pings
+// compare Config.SkipIndexes, so a leader without that setting would otherwise repeat indexes.
+func (a activator) checkFounders(tx *stm.Tx) error {
+	if !a.log || a.identity.Get(tx).Genesis.Seed == (chain.Hash{}) || !a.founding(tx) {
+		return nil
+	}
+	voters, alike := votersOf(a.members(tx)), 0
+	for _, m := range voters {
+		if _, current := a.announced(tx, m.ID); current {
+			alike++
+		}
+	}
+	if alike < a.group.quorum(len(voters)) {
+		return unavailable("only %d of %d voters are known to have the backup and the SkipIndexes of %s", alike, len(voters), a.group.self)
+	}
+	return nil
 }
 
 func (a activator) run(ctx context.Context) error {

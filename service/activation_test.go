@@ -102,6 +102,31 @@ func TestUpgradeOfAnUnusedRestoredClusterWaitsForAllMembers(t *testing.T) {
 	})
 }
 
+func TestQuorumOfFoundersDecidesSkipIndexes(t *testing.T) {
+	everyLog(t, func(w *world) {
+		old := w.cluster()[0]
+		w.add(old.Client, 1)
+		backup := old.backup()
+		for _, skip := range []uint64{1000, 0} {
+			w.config.Cluster = fmt.Sprint("restored-", skip)
+			w.config.SkipIndexes = skip
+			members := w.founders()
+			odd, late := members[0], members[2]
+			odd.config.SkipIndexes = 1000 - skip
+			for _, m := range members {
+				m.config.Restore = bytes.NewReader(backup)
+			}
+			w.NoError(odd.start())
+			w.NoError(members[1].start())
+			w.NoError(odd.TransferLeadership(w.ctx, odd.id))
+			w.NoError(late.start())
+			w.addWithin(30*time.Second, late.Client)
+			w.NoError(late.Barrier(w.ctx))
+			w.Equal(skip+2, late.status().Commands)
+		}
+	})
+}
+
 type account struct {
 	Labels map[string]int `json:",omitempty"`
 	Due    time.Time
