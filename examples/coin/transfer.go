@@ -10,7 +10,6 @@ import (
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/salted"
 )
 
 // FeeMin is the least fee of a transfer: whoever makes the state grow pays for it.
@@ -59,13 +58,8 @@ func (t Transfer) debit() uint64 {
 
 // Sign completes a transfer (To, Amount, Fee and Nonce) with Network, From and Signature. It does not ask whether the result is valid.
 func Sign(key sign.PrivateKey, genesis chain.Hash, t Transfer) Transfer {
-	return SignSalted(key, genesis, t, 0)
-}
-
-// SignSalted is like Sign, but each salt gives another signature, and so another ID. Salt 0 gives that of Sign.
-func SignSalted(key sign.PrivateKey, genesis chain.Hash, t Transfer, salt uint32) Transfer {
 	t.Network, t.From = networkOf(genesis), key.Public()
-	t.Signature = salted.Sign(domainOf(genesis), key, t.content(), salt)
+	t.Signature = domainOf(genesis).Sign(key, t.content())
 	return t
 }
 

@@ -41,7 +41,7 @@ func action(kind coin.Kind, summary, verb string, fields ...spec.Field) spec.Act
 			if kind == coin.Payment {
 				t.To, err = coin.ParseAddress(r.Args["to"])
 			}
-			raw := coin.SignSalted(r.Key, r.Genesis, t, r.Salt).Bytes()
+			raw := coin.Sign(r.Key, r.Genesis, t).Bytes()
 			_, invalid := coin.ParseTransaction(raw)
 			return raw, cmp.Or(err, invalid)
 		},

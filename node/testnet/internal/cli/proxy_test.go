@@ -27,29 +27,27 @@ type payingUser struct {
 	node http.Handler
 }
 
-func onEachLedger(t *testing.T, test func(payingUser)) {
+func paymentLedger(t *testing.T, rules uint32) *app.App {
 	type payment struct {
 		To     string
 		Amount uint64
 	}
-	ledgers := map[string]*app.App{"coin": cointest.App()}
-	for rules := range uint32(2) {
-		release := kvledger.App[payment]{Name: "pay", Rules: rules, Execute: func(*kvledger.Context, payment) error { return nil }}
-		a, err := app.New(release.Spec())
-		require.NoError(t, err)
-		ledgers[fmt.Sprint("rules ", rules)] = a
-	}
-	t.Parallel()
-	for name, a := range ledgers {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			u := &walletUser{T: t, app: a, dir: t.TempDir(), port: testport.Reserve(t, 2)}
-			u.ok(fmt.Sprint("init --out DIR/net --nodes 1 --consensus tendermint --slot 50ms --http-port PORT --p2p-port ", u.port+1))
-			u.startNode()
-			test(payingUser{u, api.Proxy(func(context.Context) string { return fmt.Sprint("127.0.0.1:", u.port) })})
-		})
-	}
+	release := kvledger.App[payment]{Name: "pay", Rules: rules, Execute: func(*kvledger.Context, payment) error { return nil }}
+	a, err := app.New(release.Spec())
+	require.NoError(t, err)
+	return a
 }
+
+func newPayingUser(t *testing.T, a *app.App, slot string) payingUser {
+	t.Parallel()
+	u := &walletUser{T: t, app: a, dir: t.TempDir(), port: testport.Reserve(t, 2)}
+	u.ok(fmt.Sprint("init --out DIR/net --nodes 1 --consensus tendermint --slot ", slot, " --http-port PORT --p2p-port ", u.port+1))
+	u.startNode()
+	return payingUser{u, api.Proxy(func(context.Context) string { return fmt.Sprint("127.0.0.1:", u.port) })}
+}
+
+// newSaltingUser pays on a ledger that puts spec.Request.Salt into its transactions.
+func newSaltingUser(t *testing.T) payingUser { return newPayingUser(t, paymentLedger(t, 1), "50ms") }
 
 const payBob = "tx send --home DIR/net --from alice --to bob --amount 5 --node "
 
@@ -82,168 +80,169 @@ func (u payingUser) hasPaid(times int) {
 }
 
 func TestSendPaysOnceBehindAProxyThatRepeats(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
+	u := newSaltingUser(t)
+	u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+		u.deliver(r)
+		u.node.ServeHTTP(w, r)
+	}))
+	u.hasPaid(1)
+	for i, status := range []int{http.StatusBadRequest, http.StatusBadGateway} {
 		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
 			u.deliver(r)
-			u.node.ServeHTTP(w, r)
+			w.WriteHeader(status)
 		}))
-		u.hasPaid(1)
-		for i, status := range []int{http.StatusBadRequest, http.StatusBadGateway} {
-			u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
-				u.deliver(r)
-				w.WriteHeader(status)
-			}))
-			u.hasPaid(2 + i)
-		}
-	})
+		u.hasPaid(2 + i)
+	}
 }
 
 func TestSendCanBeRepeatedAfterARefusal(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		refuse := func(delivered bool) {
-			lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				switch {
-				case r.Method == http.MethodPost:
-					if delivered {
-						u.deliver(r)
-					}
-					http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
-				case strings.HasPrefix(r.URL.Path, "/tx/"):
-					http.NotFound(w, r)
-				default:
-					u.node.ServeHTTP(w, r)
-				}
-			}))
-			defer lagging.Close()
-			u.fails(payBob+lagging.URL, "insufficient funds")
-		}
-		paid := 0
-		for _, delivered := range []bool{true, false} {
-			for _, between := range []int{0, 1} {
-				refuse(delivered)
-				for range between {
-					u.ok(payBob + "PORT --amount 6")
-				}
-				u.ok(payBob + "PORT")
-				paid += between + 1
-				u.hasPaid(paid)
-			}
-		}
-	})
-}
-
-func TestSendYieldsItsNonceToAnEqualPayment(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
-		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
-			_, err := u.run(u.Context(), "tx submit --wait --node PORT "+signed)
-			assert.NoError(u, err)
-			u.node.ServeHTTP(w, r)
-		}))
-		u.hasPaid(2)
-	})
-}
-
-func TestWaitOutlastsANodeThatLacksTheTransaction(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		require.Contains(u, u.ok(payBob+u.proxy("/tx/", http.NotFound)+" --wait"), " included: ")
-		u.hasPaid(1)
-	})
-}
-
-// A script that learns from the chain that its payment has run goes on to the next, which may be equal.
-func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		loseAnswer := func(delivered bool) {
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				if !strings.HasPrefix(r.URL.Path, "/tx") {
-					u.node.ServeHTTP(w, r)
-					return
-				}
+	u := newSaltingUser(t)
+	refuse := func(delivered bool) {
+		lagging := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			switch {
+			case r.Method == http.MethodPost:
 				if delivered {
 					u.deliver(r)
 				}
-				w.WriteHeader(http.StatusBadGateway)
-			}))
-			defer server.Close()
-			u.fails(payBob+server.URL, "may have reached")
-		}
-		loseAnswer(false)
-		u.ok(payBob + "PORT")
-		u.hasPaid(1)
-		for i, node := range []string{"PORT", u.proxy("/tx/", http.NotFound)} { // the second lags or has pruned
-			loseAnswer(true)
-			u.fails(payBob+node, "nothing was sent")
-			u.hasPaid(2 + 2*i)
-			u.ok(payBob + "PORT")
-			u.hasPaid(3 + 2*i)
-		}
-	})
-}
-
-func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
-	t.Parallel()
-	withNodeRunning(t, "1h", func(dir, url string) {
-		node := api.Proxy(func(context.Context) string { return strings.TrimPrefix(url, "http://") })
-		u := payingUser{&walletUser{T: t, app: cointest.App(), dir: dir}, node}
-		const payment = " --home DIR --from alice --to bob --amount 5 --node "
-		refusing := u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
-			http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
-		})
-		u.fails("tx send --fee 10"+payment+refusing, "insufficient funds")
-		u.ok("tx submit --node " + url + " " + u.ok("tx sign"+payment+url))
-		require.Contains(t, u.ok("tx send --fee 10"+payment+url), "nonce 1")
-	})
-}
-
-// A node also answers 412 while an earlier copy of the request is in progress, which may yet fail.
-func TestSendDoesNotRelyOnARequestInProgress(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusPreconditionFailed) }))
-		u.hasPaid(1)
-	})
-}
-
-// The copy that is in progress can also lose its nonce to another wallet's payment.
-func TestSendFailsIfItsCopyHasLostTheNonce(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		other := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
-		u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
-			_, err := u.run(u.Context(), "tx submit --wait --node PORT "+other)
-			assert.NoError(u, err)
-			w.WriteHeader(http.StatusPreconditionFailed)
-		}), "does not find transaction")
-		u.hasPaid(1)
-	})
-}
-
-// The first node has taken a payment and then failed. The second learns of that payment a moment too late.
-func TestRepeatedSendWaitsForANodeThatIsBehind(t *testing.T) {
-	onEachLedger(t, func(u payingUser) {
-		earlier := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
-		failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			switch {
-			case r.Method == http.MethodPost:
-				http.Error(w, `{"error": "full"}`, http.StatusServiceUnavailable)
-			case strings.HasPrefix(r.URL.Path, "/account/"):
-				fmt.Fprint(w, `{"next_nonce": 1}`)
+				http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+			case strings.HasPrefix(r.URL.Path, "/tx/"):
+				http.NotFound(w, r)
 			default:
 				u.node.ServeHTTP(w, r)
 			}
 		}))
-		defer failing.Close()
-		u.fails(payBob+failing.URL, "full")
-
-		var asked atomic.Int32
-		behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if strings.HasPrefix(r.URL.Path, "/account/") && asked.Add(1) == 2 {
-				_, err := u.run(u.Context(), "tx submit --wait --node PORT "+earlier)
-				assert.NoError(u, err)
+		defer lagging.Close()
+		u.fails(payBob+lagging.URL, "insufficient funds")
+	}
+	paid := 0
+	for _, delivered := range []bool{true, false} {
+		for _, between := range []int{0, 1} {
+			refuse(delivered)
+			for range between {
+				u.ok(payBob + "PORT --amount 6")
 			}
-			u.node.ServeHTTP(w, r)
+			u.ok(payBob + "PORT")
+			paid += between + 1
+			u.hasPaid(paid)
+		}
+	}
+}
+
+func TestSendYieldsItsNonceToAnEqualPayment(t *testing.T) {
+	u := newSaltingUser(t)
+	signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
+	u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+		_, err := u.run(u.Context(), "tx submit --wait --node PORT "+signed)
+		assert.NoError(u, err)
+		u.node.ServeHTTP(w, r)
+	}))
+	u.hasPaid(2)
+}
+
+func TestWaitOutlastsANodeThatLacksTheTransaction(t *testing.T) {
+	u := newSaltingUser(t)
+	require.Contains(u, u.ok(payBob+u.proxy("/tx/", http.NotFound)+" --wait"), " included: ")
+	u.hasPaid(1)
+}
+
+// A script that learns from the chain that its payment has run goes on to the next, which may be equal.
+func TestEqualCommandIsNotTakenForARetry(t *testing.T) {
+	u := newSaltingUser(t)
+	loseAnswer := func(delivered bool) {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			if !strings.HasPrefix(r.URL.Path, "/tx") {
+				u.node.ServeHTTP(w, r)
+				return
+			}
+			if delivered {
+				u.deliver(r)
+			}
+			w.WriteHeader(http.StatusBadGateway)
 		}))
-		defer behind.Close()
-		u.ok(payBob + behind.URL)
-		u.hasPaid(2)
+		defer server.Close()
+		u.fails(payBob+server.URL, "may have reached")
+	}
+	loseAnswer(false)
+	u.ok(payBob + "PORT")
+	u.hasPaid(1)
+	for i, node := range []string{"PORT", u.proxy("/tx/", http.NotFound)} { // the second lags or has pruned
+		loseAnswer(true)
+		u.fails(payBob+node, "nothing was sent")
+		u.hasPaid(2 + 2*i)
+		u.ok(payBob + "PORT")
+		u.hasPaid(3 + 2*i)
+	}
+}
+
+func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
+	u := newPayingUser(t, paymentLedger(t, 1), "2s")
+	const payment = " --home DIR/net --from alice --to bob --amount 5 --node "
+	refusing := u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
 	})
+	u.fails("tx send --fee 10"+payment+refusing, "insufficient funds")
+	u.ok("tx submit --node PORT " + u.ok("tx sign"+payment+"PORT"))
+	require.Contains(t, u.ok("tx send --fee 10"+payment+"PORT"), "nonce 1")
+}
+
+// Released scripts may rely on tx send being tx sign and tx submit in one step.
+func TestReleasedLedgersSendWhatTheySign(t *testing.T) {
+	for name, a := range map[string]*app.App{"coin": cointest.App(), "rules 0": paymentLedger(t, 0)} {
+		t.Run(name, func(t *testing.T) {
+			u := newPayingUser(t, a, "50ms")
+			signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
+			u.ok(payBob + "PORT --wait")
+			u.ok("tx submit --node PORT " + signed)
+			u.hasPaid(1)
+		})
+	}
+}
+
+// A node also answers 412 while an earlier copy of the request is in progress, which may yet fail.
+func TestSendDoesNotRelyOnARequestInProgress(t *testing.T) {
+	u := newSaltingUser(t)
+	u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusPreconditionFailed) }))
+	u.hasPaid(1)
+}
+
+// The first node has taken a payment and then failed. The second learns of that payment a moment too late.
+func TestRepeatedSendWaitsForANodeThatIsBehind(t *testing.T) {
+	u := newSaltingUser(t)
+	earlier := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
+	failing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodPost:
+			http.Error(w, `{"error": "full"}`, http.StatusServiceUnavailable)
+		case strings.HasPrefix(r.URL.Path, "/account/"):
+			fmt.Fprint(w, `{"next_nonce": 1}`)
+		default:
+			u.node.ServeHTTP(w, r)
+		}
+	}))
+	defer failing.Close()
+	u.fails(payBob+failing.URL, "full")
+
+	var asked atomic.Int32
+	behind := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.HasPrefix(r.URL.Path, "/account/") && asked.Add(1) == 2 {
+			_, err := u.run(u.Context(), "tx submit --wait --node PORT "+earlier)
+			assert.NoError(u, err)
+		}
+		u.node.ServeHTTP(w, r)
+	}))
+	defer behind.Close()
+	u.ok(payBob + behind.URL)
+	u.hasPaid(2)
+}
+
+// The copy that is in progress can also lose its nonce to another wallet's payment.
+func TestSendFailsIfItsCopyHasLostTheNonce(t *testing.T) {
+	u := newSaltingUser(t)
+	other := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 6"))
+	u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, _ *http.Request) {
+		_, err := u.run(u.Context(), "tx submit --wait --node PORT "+other)
+		assert.NoError(u, err)
+		w.WriteHeader(http.StatusPreconditionFailed)
+	}), "does not find transaction")
+	u.hasPaid(1)
 }

@@ -145,9 +145,8 @@ func TestResultsAndHistoryUnderAnEarlyRelease(t *testing.T) {
 	u.startNode()
 	const failed = "failed (refused): closed"
 	var sent api.Tx
-	require.NoError(t, json.Unmarshal([]byte(u.fails("tx submit --node PORT --wait --json "+signed, failed)), &sent))
-	require.Equal(t, was.Hash, sent.Hash)
-	u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait", failed) // signed for the version in force
+	require.NoError(t, json.Unmarshal([]byte(u.fails("tx send --home DIR/net --node PORT --from alice --buy --price 12.50 --wait --json", failed)), &sent))
+	require.Equal(t, was.Hash, sent.Hash, "it is signed for the version in force")
 	for _, command := range []string{"block --node PORT", "chain --node PORT --from"} {
 		line := fmt.Sprint(command, " ", sent.Block.Height)
 		require.Contains(t, u.ok(line), failed)
