@@ -248,9 +248,8 @@ func (p payer) hasArrived(ctx context.Context, t signed) (bool, error) {
 }
 
 // lostNonce reports whether a refusal says that another transaction has the nonce, in the words of the
-// mempool, of kvledger or of the coin.
+// mempool or of kvledger.
 func lostNonce(refusal error) bool {
 	text := refusal.Error()
-	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent, the next is ") ||
-		strings.Contains(text, " already, the next is ")
+	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent, the next is ")
 }
