@@ -87,7 +87,7 @@ func (n *Node) find(ctx context.Context, hello wire.Request) (*group, error) {
 		}
 		for _, g := range n.groups.Get(tx) {
 			if replaced := g.identity.Get(tx).Replaces; !live && bytes.Equal(replaced[:], hello.Body) {
-				return nil, heirError{fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name), n.ID()}
+				return nil, fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name)
 			}
 		}
 		if !env.Reached(tx, n.started.Add(startGrace)) {
