@@ -42,7 +42,8 @@ type Config struct {
 	EnforceInterval bool
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
-	// quorum. A slower one counts as absent from the last commit. The default is 1s.
+	// quorum. A slower one counts as absent from the last commit. The default is 1s. Make Timeout at
+	// least twice as long, or a validator that withholds its signature can make every second proposer pass.
 	CommitWait time.Duration
 
 	// Retain is the number of decisions to keep; 0 keeps all. Blocks from the application's

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/modsmart"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -132,7 +133,8 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	b := block{Height: s.Height + 1, Time: s.Time + int64(u.config.Interval), Previous: s.Hash, Proposer: u.config.Key.Public(), Commit: s.newCommit(votes)}
+	at := max(s.Time+int64(u.config.Interval), time.Now().Add(-u.config.Timeout).UnixNano())
+	b := block{Height: s.Height + 1, Time: at, Previous: s.Hash, Proposer: u.config.Key.Public(), Commit: s.newCommit(votes)}
 	if b.Extra, err = u.newExtra(ctx, s); err != nil {
 		return nil, err
 	}
@@ -185,6 +187,32 @@ func TestEarlyRoundsTakeNobodysTurnWithoutAnEnforcedPace(t *testing.T) {
 	c.base.Timeout = 2 * time.Second
 	c.base.Interval = time.Hour
 	require.LessOrEqual(t, usurpedOf8(c, time.Nanosecond), 4)
+}
+
+// withholding is a network on which a node sends no votes.
+type withholding struct{ host.Network }
+
+func (w withholding) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
+	if protocol == voteProtocol().Protocol().ID() {
+		return nil, p2p.ErrGone
+	}
+	return w.Network.Open(ctx, peer, protocol)
+}
+
+// The others wait for the faulty validator's signature, which it keeps for its own blocks.
+func TestWithheldSignatureTakesNotEveryTurn(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.Timeout = time.Second
+	c.base.CommitWait = patience
+	started := 0
+	c.wrap = func(n host.Network) host.Network {
+		if started++; started == 4 {
+			return withholding{n}
+		}
+		return n
+	}
+	require.LessOrEqual(t, usurpedOf8(c, time.Nanosecond), 5)
 }
 
 // pausedAfterBlock1 returns a single validator whose next block is due in an hour.

@@ -77,6 +77,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		p := plan{due: a.blockDue(tx), version: a.blockVersion(tx, s)}
 		if p.version > 0 {
 			p.votes, p.suffice = a.lastVotes(tx, s)
+			p.suffice = p.suffice || a.waitedLongEnough(tx, s, p.votes)
 		}
 		return p
 	})

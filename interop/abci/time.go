@@ -109,6 +109,12 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 	return !traits.Speculates && (!paced || earliest.Sub(now) <= ahead), nil
 }
 
+// waitedLongEnough reports whether a quorum's votes suffice in a round that has begun early. A validator
+// could otherwise withhold its signature, and have all other proposers pass for the whole CommitWait.
+func (a *adapter) waitedLongEnough(tx *stm.Tx, s state, votes []vote) bool {
+	return s.Last.powerOf(signaturesOf(votes)) >= a.quorum(s.Last) && env.Reached(tx, a.committedAt.Get(tx).Add(a.config.Timeout))
+}
+
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
 func (a *adapter) holdBack(ctx context.Context, id proposalID, hold time.Duration, cause error) error {
 	now := env.Now(ctx)
