@@ -46,11 +46,8 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 	require.Less(t, w.batch.SizeBytes(), 300*len(history))
 	require.NoError(t, w.flush(ctx, store.Visible))
 
-	last := history[len(history)-1]
-	at := state{Epoch: uint64(len(history) - 1), EpochFirst: last.First, Validators: last.Validators, PreviousEpoch: last.Previous}
 	sent := map[p2p.PeerID]int{}
-	s := &syncer{Node: n, spent: map[p2p.PeerID]time.Duration{}}
-	s.ask = func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
+	ask := func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
 		if q.Kind == askEpochChanges && peer == "released" {
 			return nil, errors.New("unknown request")
 		}
@@ -62,9 +59,50 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 		return raw, err
 	}
 	for _, peer := range []p2p.PeerID{"current", "released", "liar"} {
-		fetched, err := s.fetchEpochs(ctx, &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: peer}}})
-		require.NoError(t, err, peer)
-		require.Equal(t, digest(history), digest(fetched), peer)
+		requireFetchesEpochs(t, emptySyncer(ask), peer, history)
 	}
 	require.Less(t, 10*sent["current"], sent["released"])
+}
+
+func emptySyncer(ask syncAsker) *syncer {
+	return &syncer{Node: &Node{blocks: blockStore{store.NewMemory()}}, ask: ask, spent: map[p2p.PeerID]time.Duration{}}
+}
+
+// requireFetchesEpochs fetches the history of a snapshot in the last of some epochs, and checks the store.
+func requireFetchesEpochs(t *testing.T, s *syncer, from p2p.PeerID, history []epoch) {
+	last := history[len(history)-1]
+	at := state{Epoch: uint64(len(history) - 1), EpochFirst: last.First, Validators: last.Validators, PreviousEpoch: last.Previous}
+	require.NoError(t, s.fetchEpochs(t.Context(), &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: from}}}))
+	var before validators
+	for number, want := range history {
+		got, err := s.blocks.loadEpoch(uint64(number), before)
+		require.NoError(t, err)
+		require.Equal(t, digest(want), digest(got), "epoch %d from %s", number, from)
+		before = got.Validators
+	}
+}
+
+// The peers may delete a snapshot while its history is being fetched.
+func TestNextSnapshotNeedsOnlyTheNewEpochs(t *testing.T) {
+	history := changingHistory(t, 3*wholeEpochEvery+2)
+	source := blockStore{store.NewMemory()}
+	w := source.writer()
+	var before validators
+	for number, e := range history {
+		w.putEpoch(t.Context(), uint64(number), e, before)
+		before = e.Validators
+	}
+	require.NoError(t, w.flush(t.Context(), store.Visible))
+
+	pages := 0
+	s := emptySyncer(func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
+		pages++
+		return source.listEpochChanges(q.Number)
+	})
+	for _, attempt := range []struct{ epochs, pages int }{{len(history) - 10, 3}, {len(history) - 20, 0}, {len(history), 2}} {
+		pages = 0
+		s = &syncer{Node: s.Node, ask: s.ask, spent: s.spent} // as after a restart
+		requireFetchesEpochs(t, s, "peer", history[:attempt.epochs])
+		require.Equal(t, attempt.pages, pages, "for %d epochs", attempt.epochs)
+	}
 }

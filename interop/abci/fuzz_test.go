@@ -82,12 +82,11 @@ func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
 
 	first, err := load[epoch](n.blocks, keyOf(epochKeys, uint64(0)))
 	require.NoError(t, err)
-	history := []epoch{first, at.epoch()}
 	offered := func(at state) *candidate {
 		return &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: "node0"}}}
 	}
-	if epochs, err := s.fetchEpochs(ctx, offered(at)); err == nil {
-		require.Equal(t, digest(history), digest(epochs))
+	if page, err := s.fetchEpochPage(ctx, offered(at), 0, at.epoch(), map[p2p.PeerID]bool{}); err == nil {
+		require.Equal(t, digest([]epoch{first}), digest(page))
 	}
 	if s.verifyState(at, raw) == nil {
 		forged := at
@@ -95,6 +94,6 @@ func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
 		require.Error(t, s.verifyState(forged, raw))
 	}
 	at.Extra.Payload[0]++
-	_, err = s.fetchDecision(ctx, offered(at), history)
+	_, err = s.fetchDecision(ctx, offered(at))
 	require.Error(t, err)
 }

@@ -146,76 +146,24 @@ func (s *syncer) fetch(ctx context.Context, c *candidate, what string, q syncReq
 	return nil, fmt.Errorf("%w: no peer has a valid %s of snapshot %d", ErrSnapshot, what, c.State.Height)
 }
 
-// fetchEpochs follows the hash chain of validator sets back to the first, and returns it in order.
-func (s *syncer) fetchEpochs(ctx context.Context, c *candidate) ([]epoch, error) {
-	epochs := []epoch{c.State.epoch()}
-	wholeOnly := map[p2p.PeerID]bool{}
-	for uint64(len(epochs)) <= c.State.Epoch {
-		number := c.State.Epoch - uint64(len(epochs))
-		s.rank(c)
-		if len(c.sources) > 0 && !wholeOnly[c.sources[0].peer] {
-			page := s.fetchEpochChanges(ctx, c.sources[0].peer, number, epochs[len(epochs)-1])
-			wholeOnly[c.sources[0].peer] = len(page) == 0
-			epochs = append(epochs, page...)
-			continue
-		}
-		var page []epoch
-		_, err := s.fetch(ctx, c, "validator history", syncRequest{Kind: askEpochs, Number: number}, func(raw []byte) error {
-			if chain.Unmarshal(raw, &page) != nil || len(page) == 0 {
-				return fmt.Errorf("no validator sets in %d bytes", len(raw))
-			}
-			want := epochs[len(epochs)-1].Previous
-			for _, e := range page {
-				if got := digest(e); got != want {
-					return fmt.Errorf("forged set with hash %v, want %v", got, want)
-				}
-				want = e.Previous
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-		epochs = append(epochs, page...)
-	}
-	slices.Reverse(epochs)
-	return epochs, nil
-}
-
-// fetchEpochChanges returns verified epochs from a number downwards, given the one after. It returns
-// none if the peer fails or lies.
-func (s *syncer) fetchEpochChanges(ctx context.Context, peer p2p.PeerID, number uint64, later epoch) (page []epoch) {
-	raw, err := s.askSource(ctx, peer, syncRequest{Kind: askEpochChanges, Number: number})
-	var changes []epochChange
-	if err != nil || chain.Unmarshal(raw, &changes) != nil {
-		return nil
-	}
-	for _, c := range changes {
-		if len(c.Updates) > 2*consensus.MembersMax {
-			return nil
-		}
-		e := c.applyTo(later.Validators)
-		if digest(e) != later.Previous {
-			return nil
-		}
-		page = append(page, e)
-		later = e
-	}
-	return page
-}
-
 func (e epoch) hosted(number uint64) (host.Validators, error) {
 	members, err := consensus.NewSet(e.Validators.members()...)
 	return host.Validators{Epoch: number, First: e.First, Members: members}, err
 }
 
 // fetchDecision returns the certified decision of the snapshot's block.
-func (s *syncer) fetchDecision(ctx context.Context, c *candidate, epochs []epoch) ([]byte, error) {
+func (s *syncer) fetchDecision(ctx context.Context, c *candidate) ([]byte, error) {
 	number := c.State.Epoch
+	deciding := c.State.epoch()
 	if number > 0 && c.State.EpochFirst > c.State.Decision {
 		number--
+		page, err := s.fetchEpochPage(ctx, c, number, deciding, map[p2p.PeerID]bool{})
+		if err != nil {
+			return nil, err
+		}
+		deciding = page[0]
 	}
-	signers, err := epochs[number].hosted(number)
+	signers, err := deciding.hosted(number)
 	if err != nil {
 		return nil, err
 	}

@@ -79,17 +79,16 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 	return tip, err
 }
 
-// install restores a snapshot. Only then, and only if it is ahead of tip, it stores more than dates.
+// install restores a snapshot. Only then, and only if it is ahead of tip, it stores more than epochs and dates.
 func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	if c.State.Height <= tip.Height {
 		return s.restore(ctx, c)
 	}
-	epochs, err := s.fetchEpochs(ctx, c)
+	decision, err := s.fetchDecision(ctx, c) // first, so that nothing of another era is stored
 	if err != nil {
 		return err
 	}
-	decision, err := s.fetchDecision(ctx, c, epochs)
-	if err != nil {
+	if err := s.fetchEpochs(ctx, c); err != nil {
 		return err
 	}
 	if err := s.fetchDates(ctx, c); err != nil {
@@ -100,11 +99,6 @@ func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	}
 	ctx, w := env.WithoutCancel(ctx), s.blocks.writer()
 	w.put(ctx, []byte(identityKey), []byte(s.identity()))
-	var before validators
-	for number, e := range epochs {
-		w.putEpoch(ctx, uint64(number), e, before)
-		before = e.Validators
-	}
 	w.put(ctx, []byte(checkpointKey), encode(checkpoint{Number: c.State.Decision, Decision: decision}))
 	w.putState(ctx, c.State)
 	return w.flush(ctx, store.Durable)

@@ -105,7 +105,11 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		offered := s.survey(ctx, peers[:2])[0]
 		require.ErrorIs(t, s.install(ctx, offered, n.genesis.state), ErrSnapshot)
 		require.ErrorContains(t, reports, "from node0: "+cause)
-		require.Equal(t, []int{1, 1, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, changeKeys), int(app.restored.Load())})
+		epochs := 1
+		if forged == askChunk { // the verified history stays for the next attempt
+			epochs = int(offered.State.Epoch) + 1
+		}
+		require.Equal(t, []int{1, epochs, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, changeKeys), int(app.restored.Load())})
 
 		nodes["node2"].reach(offered.State.Height + 1)
 		offered.sources = append(offered.sources, source{"node2", testKey(2).Public()})
