@@ -40,6 +40,8 @@ type attester struct {
 	change  *stm.Var[chain.BlockNo] // the newest applied block that changes the validators
 	rival   *stm.Var[*chain.Header] // a proved block that differs from ours, or nil
 
+	changedAt time.Time // the time of the block in change; it belongs to awaitChange
+
 	// These belong to run.
 	swept    chain.BlockNo
 	giveUpAt time.Time // zero unless the chain is beyond the window

@@ -27,11 +27,18 @@ const (
 
 // awaitChange delays the epoch that follows a block until the block is proved. With the wrong validators,
 // this node and its peers would ban each other at the first vote. It does not wait while the previous
-// change still lacks its proof.
+// change still lacks its proof. It waits for at most half the time by which the two blocks are apart, so
+// that a distant node gains on a chain with frequent changes.
 func (a *attester) awaitChange(ctx context.Context, height chain.BlockNo) error {
 	previous := a.change.Load(ctx)
 	a.change.Store(ctx, height)
-	timer := env.NewTimer(ctx, changeWait)
+	tip, err := stm.Query(ctx, a.tip)
+	if err != nil {
+		return err
+	}
+	at := a.Genesis.SlotStart(tip.Point.Slot)
+	timer := env.NewTimer(ctx, min(changeWait, at.Sub(a.changedAt)/2))
+	a.changedAt = at
 	defer timer.Stop()
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		proved := a.proved(tx)

@@ -92,3 +92,17 @@ func TestDAGMajorityOutlastsAFaultyThird(t *testing.T) {
 		c.Reach(electionHeight+15, 2, 3, 4)
 	})
 }
+
+// A round trip of the full node takes two blocks, each of which changes the validators.
+func TestDistantDAGNodeGainsOnFrequentChanges(t *testing.T) {
+	const slot = 100 * time.Millisecond
+	forDAGs(t, paddedPlan{slot: slot, latency: time.Millisecond, far: slot, moving: true}, func(_ *testing.T, c *paddedCluster) {
+		c.Start(c.All()...)
+		c.Reach(5, 0)
+		distant := len(c.At)
+		c.Add()
+		c.Start(distant)
+		c.Reach(30, 0)
+		c.Greater(c.Height(distant)+6, c.Height(0))
+	})
+}

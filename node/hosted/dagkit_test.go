@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"iter"
+	"math/rand/v2"
 	"slices"
 	"testing"
 	"time"
@@ -20,6 +21,7 @@ import (
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -94,6 +96,7 @@ type paddedPlan struct {
 	members    int           // default 4
 	slot       time.Duration // default 1 s
 	latency    time.Duration // default 20 ms
+	far        time.Duration // if set, the latency of the first machine that is added
 	uplink     int           // bytes per second
 	blockBytes int
 	moving     bool
@@ -115,6 +118,14 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 		Validators: cmp.Or(p.members, 4), Engine: engineOf(p.protocol), Disk: &simdisk.Config{SyncTime: 2 * time.Millisecond},
 		Net:  simnet.Config{Latency: p.latency, Jitter: p.latency / 4},
 		Link: simnet.NodeConfig{AcceptMax: 1024, BytesPerSecond: p.uplink},
+	}
+	if p.far > 0 {
+		setup.Net.DelayBetween = func(a, b p2p.PeerID) func(*rand.Rand) time.Duration {
+			if added := nodetest.ID(setup.Validators); a != added && b != added {
+				return nil
+			}
+			return func(*rand.Rand) time.Duration { return p.far }
+		}
 	}
 	cfg := node.Config[paddedState, []byte]{
 		K: 100, BodyBytesMax: p.blockBytes,

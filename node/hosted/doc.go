@@ -18,8 +18,8 @@
 // Such a decision does not prove the block, so each validator also signs the blocks that it derives.
 // Nodes pull these attestations from their peers, and those of over a third of the weight are the block's
 // proof. It follows the block by 100 ms and a round trip for each hop. A node waits up to 2 s for the proof
-// of a change of validators before it follows that. It stops with host.ErrDiverged if a peer proves another
-// block for the same decision, and its own has no proof 10 s later.
+// of a change of validators before it follows that, and less if changes are under 4 s apart. It stops with
+// host.ErrDiverged if a peer proves another block for the same decision, and its own has no proof 10 s later.
 //
 // With Traits.Forks, the node's tip follows the protocol's fork choice, up to K blocks beyond the last
 // decision, and no block is delayed for its age. With Traits.Ticks, the protocol's slots are those of
