@@ -130,7 +130,7 @@ func (w *network) pinBlock(ctx context.Context, m *member) {
 	if m.pin != (chain.Hash{}) {
 		w.Logf(ctx, "the operator of %s names a trusted node", m.name)
 		m.pin, m.trusts = chain.Hash{}, true
-	} else if source := w.trustedNode(ctx, m); source != nil && !m.trusts {
+	} else if source := w.pinSource(ctx, m); source != nil && !m.trusts {
 		final := query(ctx, source.node.Core.Tip)
 		w.Logf(ctx, "the operator of %s pins block %d of %s", m.name, final.BlockNo, source.name)
 		w.Reach(pathPinned)
@@ -162,12 +162,30 @@ func (w *network) trustedNode(ctx context.Context, m *member) *member {
 	return nil
 }
 
+// pinSource returns a node whose tip m may trust, or nil. The chain may have stalled for want of m's votes.
+func (w *network) pinSource(ctx context.Context, m *member) *member {
+	if source := w.trustedNode(ctx, m); source != nil {
+		return source
+	}
+	for _, other := range w.members {
+		if other != m && !other.away && other.node != nil && other.answers() && other.lacksOnly(ctx, health.NoQuorum) {
+			return other
+		}
+	}
+	return nil
+}
+
 // runsAlone reports whether a node lacks nothing but peers, because all others are down. It may have a quorum by itself.
 func (w *network) runsAlone(ctx context.Context, m *member) bool {
 	if running := w.membersWhere(func(other *member) bool { return other.node != nil }); len(running) != 1 || running[0] != m {
 		return false
 	}
-	return !slices.ContainsFunc(query(ctx, m.health.Conditions), func(c health.Condition) bool { return !c.Warning && c.Kind != health.NoPeers })
+	return m.lacksOnly(ctx, health.NoPeers)
+}
+
+// lacksOnly reports whether a node would be ready without one kind of condition.
+func (m *member) lacksOnly(ctx context.Context, kind health.Kind) bool {
+	return !slices.ContainsFunc(query(ctx, m.health.Conditions), func(c health.Condition) bool { return !c.Warning && c.Kind != kind })
 }
 
 // followRemedy acts on the conditions of a running node.
@@ -203,7 +221,11 @@ func (w *network) followPruningRemedy(ctx context.Context, m *member, c health.C
 	if c.Remedy != remedyPin && c.Remedy != remedyRestore {
 		patience = operatorPatience
 	}
-	if env.Now(ctx).Sub(m.watch.prunedSince) < patience || w.trustedNode(ctx, m) == nil {
+	source := w.trustedNode // a restore needs new blocks, but a pin does not
+	if c.Remedy == remedyPin && w.trustPeriod > 0 {
+		source = w.pinSource
+	}
+	if env.Now(ctx).Sub(m.watch.prunedSince) < patience || source(ctx, m) == nil {
 		return nil
 	}
 	w.Logf(ctx, "%s says: %v", m.name, c)
