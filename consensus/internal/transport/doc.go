@@ -36,7 +36,7 @@
 // Members and the peers of p2p.Conn.Essential are essential, and are scheduled as if there were no public
 // peers. Likewise a public peer that has delivered never waits for one that has not, and only a peer that
 // was late waits for another such peer. An item may therefore come once from each of these standings.
-// Once public peers have sent 256 MiB of unfinished records of over 1 MiB, the session of the oldest is reset.
+// Once public peers have sent 256 MiB of unfinished records of over 1 MiB, the session of the second oldest is reset.
 //
 // A [Router] runs the sessions of several groups over one network, without a node.
 //

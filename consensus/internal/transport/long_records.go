@@ -40,7 +40,8 @@ func (r *longRecords) counter(ctx context.Context, l *link) func(bytes int) {
 }
 
 // set replaces a session's entry, or with 0 bytes removes it. Beyond the budget it removes and returns the
-// oldest entries, so that peers that never finish cannot keep others out.
+// oldest entries, so that peers that never finish cannot keep others out. It spares the very first,
+// or peers that begin again could push each other out before any has finished.
 func (r *longRecords) set(tx *stm.Tx, record longRecord) (evicted []longRecord) {
 	all := slices.Clone(r.begun.Get(tx))
 	switch i := slices.IndexFunc(all, func(o longRecord) bool { return o.link == record.link }); {
@@ -57,10 +58,11 @@ func (r *longRecords) set(tx *stm.Tx, record longRecord) (evicted []longRecord) 
 	for _, o := range all {
 		total += o.bytes
 	}
-	for ; total > r.budget; all = all[1:] {
-		total -= all[0].bytes
-		evicted = append(evicted, all[0])
+	for total > r.budget && len(all) > 1 {
+		total -= all[1].bytes
+		evicted = append(evicted, all[1])
+		all = slices.Delete(all, 1, 2)
 	}
-	r.begun.Set(tx, slices.Clone(all))
+	r.begun.Set(tx, all)
 	return evicted
 }

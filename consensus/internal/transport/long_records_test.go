@@ -24,7 +24,7 @@ func flooded(answer func(*link) error) plan {
 	p.linked = func(i, _ int) bool { return i == 0 }
 	p.tune = func(c *Config) {
 		gossipOnly(c)
-		c.Gossip = longDecisions{c.Gossip.(*fake)}
+		c.Gossip = longDecisions{c.Gossip.(*fake), floodRecordBytes}
 		c.DecisionBytes = floodRecordBytes
 	}
 	p.tamper = func(i int, f *fake) {
@@ -38,15 +38,18 @@ func flooded(answer func(*link) error) plan {
 	return p
 }
 
-// longDecisions is a replica whose decisions are padded to floodRecordBytes.
-type longDecisions struct{ *fake }
+// longDecisions is a replica whose decisions are padded to a size.
+type longDecisions struct {
+	*fake
+	size int
+}
 
 func (d longDecisions) Decision(ctx context.Context, height uint64) ([]byte, error) {
 	raw, err := d.fake.Decision(ctx, height)
 	if raw == nil {
 		return nil, err
 	}
-	return append(raw, make([]byte, floodRecordBytes-len(raw))...), nil
+	return append(raw, make([]byte, d.size-len(raw))...), nil
 }
 
 func (d longDecisions) Learn(ctx context.Context, peer p2p.PeerID, id consensus.ID, height uint64, raw []byte) error {
@@ -84,6 +87,27 @@ func TestUnfinishedRecordsOfPublicPeersAreBounded(t *testing.T) {
 		w.check(unfinished <= floodBudget, "node 0 holds %d MiB of unfinished records", unfinished>>20)
 		w.do(func(tx *stm.Tx) { w.nodes[floodPeers].decisions.Set(tx, 1) })
 		w.within(10*time.Second, w.nodes[:1], func(tx *stm.Tx, f *fake) bool { return f.decisions.Get(tx) == 1 })
+		w.blamed()
+	})
+}
+
+func TestCorrectPublicPeersDoNotEvictEachOtherForEver(t *testing.T) {
+	const size = 6 << 20
+	p := flooded(nil)
+	p.uplink = 1 << 20
+	p.tamper = func(_ int, f *fake) { f.long.budget = 3 * size }
+	p.tune = func(c *Config) {
+		gossipOnly(c)
+		c.Gossip = longDecisions{c.Gossip.(*fake), size}
+		c.DecisionBytes = size
+	}
+	simulate(t, p, func(w *world) {
+		w.do(func(tx *stm.Tx) {
+			for _, f := range w.nodes[1:] {
+				f.decisions.Set(tx, aheadMax)
+			}
+		})
+		w.within(55*time.Second, w.nodes[:1], func(tx *stm.Tx, f *fake) bool { return f.decisions.Get(tx) >= 2 })
 		w.blamed()
 	})
 }
