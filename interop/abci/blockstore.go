@@ -35,6 +35,7 @@ const (
 
 	storeVersion   = 1
 	flushBytes     = 8 << 20
+	deletesMax     = 4096 // in one batch
 	resultBytesMax = store.BatchBytesMax - 1<<20
 )
 
@@ -76,6 +77,13 @@ func (w *writer) put(ctx context.Context, key, value []byte) {
 		w.err = w.flush(ctx, store.Queued)
 	}
 	w.batch.PutShared(key, value)
+}
+
+func (w *writer) delete(ctx context.Context, key []byte) {
+	if w.batch.Len() >= deletesMax {
+		w.err = w.flush(ctx, store.Queued)
+	}
+	w.batch.Delete(key)
 }
 
 func (w *writer) putProto(ctx context.Context, key []byte, m interface{ Marshal() ([]byte, error) }) {
@@ -197,7 +205,8 @@ func (bs blockStore) firstStates(from int64) (states []state, _ error) {
 	return states, nil
 }
 
-// deleteBlock deletes the block that led to a state, and the fillers up to the next one.
+// deleteBlock deletes the block that led to a state, and the fillers up to the next one. That may
+// take several batches, so the state goes last, and a call after a crash deletes the rest.
 func (bs blockStore) deleteBlock(ctx context.Context, s, next state) error {
 	b, err := bs.blockOf(s)
 	if err != nil && !errors.Is(err, store.ErrNotFound) { // a genesis or a snapshot has none
@@ -207,17 +216,17 @@ func (bs blockStore) deleteBlock(ctx context.Context, s, next state) error {
 	for i, tx := range b.Txs {
 		key := txKey(sha256.Sum256(tx))
 		if at, err := load[txPosition](bs, key); err == nil && at.Height == s.Height {
-			w.batch.Delete(key)
+			w.delete(ctx, key)
 		}
-		w.batch.Delete(keyOf(resultKeys, s.Height, int64(i)))
+		w.delete(ctx, keyOf(resultKeys, s.Height, int64(i)))
 	}
 	for e, err := range bs.Scan(keyOf(payloadKeys, s.Decision), keyOf(payloadKeys, next.Decision)) {
 		if err != nil {
 			return err
 		}
-		w.batch.Delete(e.Key)
+		w.delete(ctx, e.Key)
 	}
-	w.batch.Delete(keyOf(responseKeys, s.Height))
-	w.batch.Delete(keyOf(stateKeys, s.Height))
+	w.delete(ctx, keyOf(responseKeys, s.Height))
+	w.delete(ctx, keyOf(stateKeys, s.Height))
 	return w.flush(ctx, store.Queued)
 }

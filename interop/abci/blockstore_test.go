@@ -1,0 +1,56 @@
+package abci
+
+import (
+	"context"
+	"errors"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/store"
+)
+
+// batchMeter notes the longest batch, and fails after a number of batches.
+type batchMeter struct {
+	store.Store
+	left, longest int
+}
+
+var errNoBatchLeft = errors.New("no batch is left")
+
+func (m *batchMeter) Apply(ctx context.Context, b *store.Batch, _ store.Durability) (*store.Ticket, error) {
+	if m.left == 0 {
+		return nil, errNoBatchLeft
+	}
+	m.left--
+	m.longest = max(m.longest, b.Len())
+	return m.Store.Apply(ctx, b, store.Visible)
+}
+
+func TestPruningAfterLongStallIsBoundedAndResumes(t *testing.T) {
+	var longest []int
+	for _, fillers := range []uint64{10_000, 20_000} {
+		ctx := t.Context()
+		bs := blockStore{store.NewMemory()}
+		before := state{Height: 1, Decision: 1}
+		after := state{Height: 2, Decision: fillers + 2}
+		w := bs.writer()
+		w.put(ctx, keyOf(stateKeys, before.Height), encode(before))
+		for decision := before.Decision + 1; decision <= after.Decision; decision++ {
+			w.put(ctx, keyOf(payloadKeys, decision), nil)
+		}
+		require.NoError(t, w.flush(ctx, store.Visible))
+
+		meter := &batchMeter{Store: bs.Store, left: 1}
+		if err := (blockStore{meter}).deleteBlock(ctx, before, after); err != nil {
+			require.ErrorIs(t, err, errNoBatchLeft)
+			require.Equal(t, 1, countKeys(t, bs, stateKeys), "the next attempt starts from this state")
+		}
+		meter.left = 100
+		require.NoError(t, blockStore{meter}.deleteBlock(ctx, before, after))
+		require.Equal(t, 1, countKeys(t, bs, payloadKeys))
+		require.Zero(t, countKeys(t, bs, stateKeys))
+		longest = append(longest, meter.longest)
+	}
+	require.Equal(t, longest[0], longest[1], "the longest batch")
+}
