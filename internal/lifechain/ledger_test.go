@@ -55,6 +55,7 @@ func TestEveryProtocolLives(t *testing.T) {
 func TestPeersAndLiars(t *testing.T) {
 	for args, want := range map[string]string{
 		"peers/tendermint --seed 1 --episodes 2": "a peer that serves",
+		"peers/tendermint --seed 2 --episodes 2": "a peer that serves",
 		"liar/jolteon --seed 3 --episodes 1":     "pads facts",
 	} {
 		out, err := campaign(t, Chain(), "--subject %s", args)

@@ -3,10 +3,12 @@ package chains
 import (
 	"bytes"
 	"context"
+	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/campaign"
 	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/stm"
 )
@@ -92,4 +94,36 @@ func (w *network) checkMemory(ctx context.Context) error {
 		return trial.Violated(oracleMemory, "%s holds %d bytes, limit is %d", m.name, size, limit)
 	}
 	return nil
+}
+
+// tasksMax is how many tasks may do one job for one peer: one that is ending, and its successor.
+const tasksMax = 2
+
+// checkTasks requires that a guest cannot pile up tasks in a node. A task that works for a peer has its identity in its name.
+func (w *network) checkTasks(m *member) error {
+	if len(w.guests) == 0 || m.scope == nil || m.Paused() {
+		return nil
+	}
+	names := guestTasks(nil, registry.Dump(m.scope))
+	counts := map[string]int{}
+	for _, name := range names {
+		counts[name]++
+	}
+	for _, name := range names {
+		if counts[name] > tasksMax {
+			return trial.Violated(oracleTasks, "%s runs %d tasks named %q, limit is %d", m.name, counts[name], name, tasksMax)
+		}
+	}
+	return nil
+}
+
+// guestTasks appends the names of the tasks that work for guests. It skips those of this instant, which may have had no turn to end.
+func guestTasks(names []string, t registry.Tree) []string {
+	if t.Kind == "task" && t.Age > 0 && strings.Contains(t.Name, " "+guestPrefix) {
+		names = append(names, t.Name)
+	}
+	for _, below := range t.Below {
+		names = guestTasks(names, below)
+	}
+	return names
 }

@@ -14,7 +14,9 @@ import (
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/sim/lifecycle/internal/misbehave"
+	"github.com/synodkit/synod/sim/simnet"
 )
 
 // A guest is a full node that nobody has configured as a peer. It has no key, and no oracle looks at it.
@@ -98,4 +100,40 @@ func (w *network) noteCaught(e node.PeerEvent) {
 	}
 	w.guests[i].caught = true
 	w.guests[i].habits.Caught(v.Protocol)
+}
+
+// hasCaller reports whether a stranger reopens sessions with a node that starts now. Guests seldom
+// misbehave in the handshake, and a node that joins serves nothing else.
+func (w *network) hasCaller(m *member) bool {
+	return w.Seed%4 == 2 && w.conduct.habits != nil && !isGuest(m.Address())
+}
+
+// call repeats the handshake. It counts the node's tasks itself, since a join may take less than a slot.
+// It returns no error, which would end the node.
+func (w *network) call(ctx context.Context, m *member) error {
+	id := p2p.PeerID(fmt.Sprint(guestPrefix, "-of-", m.name, "-", query(ctx, m.Lives)))
+	caller, err := w.net.Join(ctx, id, simnet.NodeConfig{})
+	if err != nil {
+		return nil
+	}
+	defer caller.Leave()
+	peer, err := caller.Connect(ctx, string(m.Address()))
+	if err != nil {
+		return nil
+	}
+	const version = 4 // it names no consensus protocol, so every node accepts it
+	cfg := handshake.Config{Network: w.genesis.Network, Genesis: w.genesis.Hash(), Versions: []uint16{version}}
+	for range 4 * tasksMax {
+		stream, err := caller.Open(ctx, peer, handshake.Protocol().ID())
+		if err == nil {
+			_, err = handshake.Propose(ctx, p2p.Conn{Peer: peer, Stream: stream}, cfg)
+		}
+		if err != nil {
+			w.Logf(ctx, "%s turns its caller away: %v", m.name, err)
+			break
+		}
+		excess := w.checkTasks(m)
+		w.accusation = cmp.Or(w.accusation, excess)
+	}
+	return nil
 }

@@ -35,6 +35,7 @@ const (
 	oracleStale     = "an older store is refused"
 	oracleSuccess   = "transactions succeed"
 	oracleTakesPart = "every validator takes part"
+	oracleTasks     = "bounded tasks"
 	oracleState     = "equal states"
 )
 

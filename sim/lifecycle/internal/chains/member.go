@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 	"github.com/synodkit/synod/sim/lifecycle/internal/misbehave"
 	"github.com/synodkit/synod/sim/simdisk"
@@ -69,6 +70,7 @@ type member struct {
 
 	// These belong to the current incarnation. node is nil until it has started.
 	node    *app.Node
+	scope   *registry.Scope // of all its tasks, also while it joins
 	store   store.Store
 	health  *health.Monitor
 	warning node.PeerEvent // the last one

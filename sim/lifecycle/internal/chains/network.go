@@ -49,7 +49,7 @@ type network struct {
 	rules          rulesPlan
 	haltAt         chain.BlockNo   // as configured on all machines
 	hadFaulty      bool            // a node has run a release with a bug
-	accusation     error           // the first of a correct node
+	accusation     error           // the first of a correct node, or what a caller has found
 	held           map[string]bool // what only one event may change at a time
 
 	guests  []*member

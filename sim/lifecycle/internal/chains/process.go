@@ -69,6 +69,7 @@ func (w *network) start(ctx context.Context, m *member) error {
 
 // boot starts the node on its machine's disk and network.
 func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error {
+	m.scope = s
 	disk, err := registry.Acquire(s, "disk", m.Disk().Open, func(_ context.Context, st store.Store) error { return st.Close() })
 	if err != nil {
 		return err
@@ -89,6 +90,9 @@ func (w *network) boot(ctx context.Context, s *registry.Scope, m *member) error 
 	bind := func(t app.Transport) (node.Network, error) {
 		refuse := func(p p2p.PeerID) bool { return slices.Contains(m.refuses, p) || t.Refuse(p) }
 		inner, err := w.net.Join(ctx, cmp.Or(m.identity, m.Address()), simnet.NodeConfig{Address: m.Address(), AcceptMax: 256, Refuse: refuse})
+		if err == nil && w.hasCaller(m) {
+			s.Go("caller", func(ctx context.Context) error { return w.call(ctx, m) })
+		}
 		switch {
 		case m.habits != nil:
 			return misbehave.Wrap(ctx, s, inner, m.habits), err

@@ -33,6 +33,9 @@ type watch struct {
 func (w *network) observe(ctx context.Context) error {
 	for {
 		for _, m := range w.members {
+			if err := w.checkTasks(m); err != nil {
+				return err
+			}
 			if m.answers() && !w.isByzantine(m) {
 				if err := cmp.Or(w.follow(ctx, m), w.checkTip(ctx, m)); err != nil {
 					return err
