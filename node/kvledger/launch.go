@@ -53,16 +53,8 @@ func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, 
 	return encodeGenesis(r.version, g), nil
 }
 
-// tryGenesis implements spec.Ledger.TryGenesis. It does not run an application that could be one of
-// v0.3.0, whose Init may need what only a node's machine has.
+// tryGenesis implements spec.Ledger.TryGenesis.
 func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string, _ error) {
-	if r.level == 0 {
-		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")
-		_, g, _ := decodeGenesis(n.Genesis.Ledger) // a program may have its own format
-		if len(g.Data) == 0 && r.reviewGenesis == nil {
-			return warnings, nil
-		}
-	}
 	cfg, err := open(ctx, r, n)
 	if err != nil {
 		return nil, err
@@ -73,6 +65,9 @@ func (r *rules) tryGenesis(ctx context.Context, n spec.Node) (warnings []string,
 		if err := cfg.Initial.View(first.reviewGenesis); err != nil {
 			warnings = append(warnings, err.Error())
 		}
+	}
+	if r.level == 0 {
+		warnings = append(warnings, "App.Rules is 0, which keeps the faults of v0.3.0: set Rules: 1 for a new chain")
 	}
 	return warnings, nil
 }

@@ -31,20 +31,6 @@ func TestInitDoesNotOpenANode(t *testing.T) {
 	require.NoError(t, testnet.Run(t.Context(), l, []string{"init", "--out", t.TempDir()}, io.Discard, io.Discard))
 }
 
-// App.Init may read a file that only the nodes' machines have, and end the process without it.
-func TestCommandsDoNotRunTheApplicationsInit(t *testing.T) {
-	passesOn(t, v030)
-	app := idleApp()
-	app.Init = func(*kvledger.Context, kvledger.Genesis) error {
-		t.Error("a command has called App.Init")
-		return errors.New("holders.json does not exist")
-	}
-	dir := t.TempDir()
-	for _, args := range [][]string{{"init", "--consensus", "tendermint", "--out", dir}, {"add-node", "--home", dir}} {
-		require.NoError(t, testnet.Run(t.Context(), app.Spec(), args, io.Discard, io.Discard))
-	}
-}
-
 // A program has its own --genesis-data, and completes its application in Open.
 func TestInitWithOwnGenesisData(t *testing.T) {
 	passesOn(t, v030)
