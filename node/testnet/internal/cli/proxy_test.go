@@ -32,7 +32,12 @@ func paymentLedger(t *testing.T, rules uint32) *app.App {
 		To     string
 		Amount uint64
 	}
-	release := kvledger.App[payment]{Name: "pay", Rules: rules, Execute: func(*kvledger.Context, payment) error { return nil }}
+	release := kvledger.App[payment]{
+		Name:    "pay",
+		Rules:   rules,
+		Charge:  func(*kvledger.Context) error { return nil },
+		Execute: func(*kvledger.Context, payment) error { return nil },
+	}
 	a, err := app.New(release.Spec())
 	require.NoError(t, err)
 	return a
