@@ -43,7 +43,7 @@ type Config struct {
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
 	// quorum. A slower one counts as absent from the last commit. The default is 1s. Make Timeout at
-	// least twice as long, or a validator that withholds its signature can make every second proposer pass.
+	// least twice as long, or a validator that withholds its signature can take the turns of others.
 	CommitWait time.Duration
 
 	// Retain is the number of decisions to keep; 0 keeps all. Blocks from the application's

@@ -30,6 +30,7 @@ type adapter struct {
 	omissions *stm.Var[uint16] // a bit for each recent block: see noteOmissions
 	renewals  stm.Var[uint64]  // see DropRequest
 	turnEnds  time.Time        // see keepTurn; zero after each decision
+	lost      lostTurns        // see passesForSignature
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {

@@ -142,9 +142,9 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	return encode(b), nil
 }
 
-// usurpedOf8 starts four validators, and returns how many of blocks 2 to 9 the faulty one has made. It
-// begins each round at once, so that the others' turns come before their blocks are due.
-func usurpedOf8(c *cluster, gap time.Duration) (usurped int) {
+// startWithUsurper starts four validators, and returns a correct one. Validator 3 begins each round at
+// once, so that the others' turns come before their blocks are due.
+func startWithUsurper(c *cluster, gap time.Duration) *testNode {
 	var n *testNode
 	for i := range 3 {
 		n = c.start(i, &journal{})
@@ -160,6 +160,12 @@ func usurpedOf8(c *cluster, gap time.Duration) (usurped int) {
 		c.Pace = consensus.Pacemaker{First: 30 * time.Millisecond}
 	}}
 	c.start(3, &journal{})
+	return n
+}
+
+// usurpedOf8 returns how many of blocks 2 to 9 the faulty validator makes.
+func usurpedOf8(c *cluster, gap time.Duration) (usurped int) {
+	n := startWithUsurper(c, gap)
 	n.reach(9)
 	for height := int64(2); height <= 9; height++ {
 		b, before, _, err := n.blocks.blockAt(height)
@@ -212,7 +218,47 @@ func TestWithheldSignatureTakesNotEveryTurn(t *testing.T) {
 		}
 		return n
 	}
-	require.LessOrEqual(t, usurpedOf8(c, time.Nanosecond), 5)
+	n := startWithUsurper(c, time.Nanosecond)
+	for height := int64(3); height <= 3*lostTurnsMax; height++ {
+		n.reach(height)
+		b, _, _, err := n.blocks.blockAt(height)
+		require.NoError(t, err)
+		if b.Proposer != testKey(3).Public() {
+			return
+		}
+	}
+	t.Fatal("the faulty validator makes every block")
+}
+
+func TestProposerRarelyOmitsALateSignature(t *testing.T) {
+	ctx := t.Context()
+	c := newCluster(t, tendermint.Protocol(), 4)
+	c.base.CommitWait = time.Hour
+	n := c.start(0, &journal{})
+	n.reach(0)
+	a := n.newAdapter(ctx)
+	var proposed []int64
+	for range 2 * (lostTurnsMax + 1) {
+		payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.state.Load(ctx).Decision + 1, Payload: payload})))
+		s := a.state.Load(ctx)
+		for i := 1; i < 3; i++ { // the signature of validator 3 is late
+			v := testVote(a.Node, i, s.lastID())
+			v.Result = a.votes.Load(ctx)[testKey(0).Public()].Result
+			require.NoError(t, a.addVotes(ctx, v))
+		}
+		a.turnEnds = time.Now().Add(-c.base.Timeout)
+		set(ctx, a.committedAt, a.turnEnds)
+		for range 2 { // several turns for one block count once
+			payload, err := a.Prepare(ctx, 0, 0)
+			require.NoError(t, err)
+			if len(payload) > 0 {
+				proposed = append(proposed, s.Height)
+				break
+			}
+		}
+	}
+	require.Equal(t, []int64{lostTurnsMax + 1, 2 * (lostTurnsMax + 1)}, proposed)
 }
 
 // pausedAfterBlock1 returns a single validator whose next block is due in an hour.

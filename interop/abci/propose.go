@@ -77,7 +77,6 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		p := plan{due: a.blockDue(tx), version: a.blockVersion(tx, s)}
 		if p.version > 0 {
 			p.votes, p.suffice = a.lastVotes(tx, s)
-			p.suffice = p.suffice || a.waitedLongEnough(tx, s, p.votes)
 		}
 		return p
 	})
@@ -85,10 +84,14 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		return nil, err
 	}
 	if !p.due {
-		if proposes, err := a.keepTurn(ctx, s); !proposes || !p.suffice {
+		if proposes, err := a.keepTurn(ctx, s); !proposes {
 			return nil, err
 		}
+		if !p.suffice && a.passesForSignature(ctx, s, p.votes) {
+			return nil, nil
+		}
 	}
+	a.lost = lostTurns{}
 	b := block{
 		Height: s.Height + 1, Time: a.nextTime(ctx, s), Previous: s.Hash,
 		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),

@@ -76,45 +76,6 @@ func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
 			addressOf(b.Proposer), b.Height, a.config.Interval-early, a.config.Interval))
 }
 
-// keepTurn handles a round that has begun before this proposer's block is due. It returns a *host.Later
-// while the proposer can wait without losing the round, and then reports whether to propose all the same.
-// If proposers passed, a validator that begins rounds early could propose every block.
-func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error) {
-	_, traits := a.config.Protocol.Describe()
-	earliest, paced := a.earliestDate(s)
-	if s.Version < 2 || !paced && !traits.Rotates {
-		return false, nil
-	}
-	status, err := stm.Query(ctx, a.replica.Load(ctx).Status)
-	if err != nil {
-		return false, err
-	}
-	if agreed, _ := a.votes.Load(ctx).agreement(s); traits.Speculates && (status.Leader < 0 || agreed < a.quorum(s.Last)) {
-		return false, nil // the others may need a filler to learn of the last decision
-	}
-	wait := a.config.Timeout / 2
-	var ahead time.Duration
-	if status.Leader < 0 { // proposers compete for a quarter of a timeout, and voters then wait for the winner's date
-		wait = a.config.Timeout / 8
-		ahead = a.config.Timeout / 2
-	}
-	now := env.Now(ctx)
-	if a.turnEnds.IsZero() {
-		a.turnEnds = now.Add(wait)
-	}
-	if now.Before(a.turnEnds) {
-		return false, &host.Later{Wait: parentWait}
-	}
-	// A pipeline begins rounds by itself after each block, so proposing in those would end all pauses.
-	return !traits.Speculates && (!paced || earliest.Sub(now) <= ahead), nil
-}
-
-// waitedLongEnough reports whether a quorum's votes suffice in a round that has begun early. A validator
-// could otherwise withhold its signature, and have all other proposers pass for the whole CommitWait.
-func (a *adapter) waitedLongEnough(tx *stm.Tx, s state, votes []vote) bool {
-	return s.Last.powerOf(signaturesOf(votes)) >= a.quorum(s.Last) && env.Reached(tx, a.committedAt.Get(tx).Add(a.config.Timeout))
-}
-
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.
 func (a *adapter) holdBack(ctx context.Context, id proposalID, hold time.Duration, cause error) error {
 	now := env.Now(ctx)
