@@ -52,6 +52,15 @@ func (p *Peer) rotate() {
 	}
 }
 
+// sharedAddr returns the address of a connected peer that others may be given, or "". An inbound
+// connection does not confirm an address that came from a third party.
+func (p Peer) sharedAddr() string {
+	if p.Root || p.Source == p.ID || p.Dialled && !p.dialling {
+		return p.Addr
+	}
+	return p.announced
+}
+
 // ShareAll is like Share, and fills the remaining room with further addresses of the same peers: those
 // from the configuration, and those that the peers gave themselves.
 func (g *Governor) ShareAll(tx *stm.Tx, asker p2p.PeerID, most int) []string {

@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/stm"
 )
 
 // attempts returns the addresses that are dialled while every dial fails, six at most.
@@ -41,4 +42,21 @@ func TestPeerReplacesItsFailedAddresses(t *testing.T) {
 	b := book{}.learn("self", "p", []string{"1/p", "2/p"}, 100).dialled("p", false, moment{})
 	b = b.learn("self", "p", []string{"3/p", "4/p"}, 100)
 	require.Equal(t, "3/p 4/p 3/p 4/p", attempts(b, "p"))
+}
+
+func TestHearsayIsSharedOnlyAfterADial(t *testing.T) {
+	sharedOnceConnected := func(b book) []string {
+		b, _ = b.meet([]p2p.PeerID{"p"}, moment{})
+		g := &Governor{book: stm.NewVar(b)}
+		addrs, err := stm.Query(t.Context(), func(tx *stm.Tx) []string { return g.ShareAll(tx, "asker", 10) })
+		require.NoError(t, err)
+		return addrs
+	}
+	heard := book{}.learn("self", "other", []string{"hearsay/p", "more/p"}, 100)
+	require.Empty(t, sharedOnceConnected(heard))
+	require.Equal(t, []string{"own/p"}, sharedOnceConnected(heard.learn("self", "p", []string{"own/p"}, 100)))
+
+	dialling := heard.start([]Action{{Do: Dial, Peer: "p"}}, moment{}, 0)
+	require.Empty(t, sharedOnceConnected(dialling))
+	require.Equal(t, []string{"hearsay/p"}, sharedOnceConnected(dialling.dialled("p", true, moment{})))
 }

@@ -127,6 +127,9 @@ func (b book) learn(self, source p2p.PeerID, addrs []string, most int) book {
 			continue
 		}
 		if renews := source == id && p.Failed > 0 && !p.renewed; p.Addr != "" && !renews {
+			if source == id && p.announced == "" {
+				b = b.change(id, func(p *Peer) { p.announced = addr })
+			}
 			if source == id || source == p.Source {
 				b = b.change(id, func(p *Peer) { p.addAlternate(addr) })
 			}

@@ -16,7 +16,7 @@
 //
 //   - who connects to us can fill half of the active places, and by telling its own address half of what is known;
 //   - who tells addresses can fill a quarter of what is known, and is asked only if we have dialled it;
-//   - an address that somebody tells pushes out none that works, and is told to others only once its peer is connected: hearsay ends here;
+//   - an address that somebody tells pushes out none that works, and is told to others only once it has been dialled with success: hearsay ends here;
 //   - a false address costs [Governor] five dials at growing pauses.
 //
 // # Concurrency

@@ -227,8 +227,8 @@ func (g *Governor) Share(tx *stm.Tx, asker p2p.PeerID, most int) (out []string) 
 		return persist.Combine(g.salt, persist.HashString(string(asker)+addr))
 	}
 	for id, p := range g.book.Get(tx).peers.All() {
-		if p.Connected && p.Addr != "" && id != asker {
-			out = append(out, p.Addr)
+		if addr := p.sharedAddr(); p.Connected && addr != "" && id != asker {
+			out = append(out, addr)
 		}
 	}
 	slices.SortFunc(out, func(a, b string) int {

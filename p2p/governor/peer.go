@@ -38,6 +38,7 @@ type Peer struct {
 	dialling, asking bool
 
 	alternates string // addresses to try after Addr, separated by spaces so that Peer stays comparable
+	announced  string // the first address that the peer gave itself while Addr was known
 	renewed    bool   // the peer has replaced its addresses since the last failure
 }
 
