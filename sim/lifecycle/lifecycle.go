@@ -20,7 +20,8 @@ type Application interface {
 }
 
 // Main runs the campaign that the program's arguments describe, and exits with 1 if it fails. An
-// interrupt lets the current runs end and prints the summary; a second one ends the program.
+// interrupt lets the current runs end and prints the summary, with INCOMPLETE in place of PASS.
+// A second one ends the program.
 func Main(applications ...Application) {
 	if os.Getenv("GOGC") == "" {
 		debug.SetGCPercent(400) // simulations make much garbage and keep little

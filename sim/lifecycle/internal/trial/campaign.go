@@ -81,7 +81,7 @@ func (c *Campaign) Run(ctx context.Context, out io.Writer) error {
 		}
 		return nil
 	})
-	return errors.Join(c.summarize(), err)
+	return errors.Join(c.summarize(ctx), err)
 }
 
 func (c *Campaign) runs(ctx context.Context) iter.Seq2[Subject, uint64] {
@@ -185,7 +185,7 @@ func quoted(text string) string {
 	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }
 
-func (c *Campaign) summarize() error {
+func (c *Campaign) summarize(ctx context.Context) error {
 	fmt.Fprintf(c.out, "%-36s %7s %7s %14s\n", "Subject", "Passed", "Failed", "Virtual time")
 	for _, s := range c.Subjects {
 		t := c.tallies[s.Name]
@@ -208,6 +208,10 @@ func (c *Campaign) summarize() error {
 	case c.AllPaths && len(unreached) > 0:
 		return fmt.Errorf("%w in %d runs: %s", ErrUnreached, runs, strings.Join(unreached, "; "))
 	}
-	fmt.Fprintf(c.out, "\nPASS: %d runs, %d of %d paths reached\n", runs, len(c.paths)-len(unreached), len(c.paths))
+	verdict := "PASS"
+	if ctx.Err() != nil {
+		verdict = "INCOMPLETE"
+	}
+	fmt.Fprintf(c.out, "\n%s: %d runs, %d of %d paths reached\n", verdict, runs, len(c.paths)-len(unreached), len(c.paths))
 	return nil
 }

@@ -111,6 +111,20 @@ func TestStopEndsTheCampaign(t *testing.T) {
 	require.ErrorContains(t, err, "1 of 2")
 }
 
+func TestInterruptedCampaignIsIncomplete(t *testing.T) {
+	ctx, interrupt := context.WithCancel(t.Context())
+	defer interrupt()
+	s := Subject{Name: "a", Run: func(context.Context, *Trial) error {
+		interrupt()
+		return nil
+	}}
+	var out strings.Builder
+	err := Command(ctx, "", []Subject{s}, strings.Fields("--seeds 9 --parallel 1"), &out)
+	require.NoError(t, err, "a script may end a campaign with a signal")
+	require.NotContains(t, out.String(), "PASS")
+	require.Contains(t, out.String(), "INCOMPLETE: 1 runs")
+}
+
 // writes passes on what is written to it.
 type writes chan string
 
