@@ -19,6 +19,9 @@ const stallTimeouts = 10
 // conditions returns Status.Conditions: at most one of each kind, and warnings last.
 func (g *group) conditions(tx *stm.Tx) []health.Condition {
 	first := g.situation(tx)
+	if first.Kind == "" {
+		first = g.lagCondition(tx)
+	}
 	if g.sender.stopped.Get(tx) {
 		first = process.Stopped()
 	}
