@@ -34,9 +34,10 @@ of another member, with blocks decided after this node stopped. --node waits for
 
 If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
 and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
-This begins a new era, in which nothing signed for those blocks counts. If the network may have been
-restarted since the checkpoint, give all nodes the same --era, above every earlier one.
+Under a BFT protocol this begins a new era, in which nothing signed for those blocks counts. If the network
+may have been restarted since the checkpoint, give all nodes the same --era, above every earlier one.
 Restore the sentries and other full nodes too, since they relay only the votes of their own era.
+Raft, Zab and KRaft have no eras, so keep every node off until it is restored.
 
 At any other time, a node that cannot vote needs no restore: start it with an empty db/.`
 
@@ -150,6 +151,9 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 	sum, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
 	if err == nil && o.unsafe && traits.StrictFrom > 0 {
 		err = o.reportEra(st, traits)
+	}
+	if err == nil && o.unsafe && traits.Log {
+		o.warn("this protocol has no eras: keep every node off until it is restored from this checkpoint, because its old store can stop the others")
 	}
 	return sum, err
 }

@@ -32,3 +32,14 @@ func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
 	mustFail(t, "has already run in era 1", append(restore, "--era", "1")...)
 	begins("2")
 }
+
+func TestRestoreOfALogWarnsThatItBeginsNoEra(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 1, "--consensus", "raft")
+	saved := filepath.Join(t.TempDir(), "saved")
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
+	mustRun(t, "backup", "--home", folders[0], "--out", saved)
+	status, _, stderr := command(t.Context(), "store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old")
+	require.Zero(t, status, stderr)
+	require.Contains(t, stderr, "has no eras")
+}
