@@ -5,12 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"testing"
 	"testing/iotest"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -147,15 +149,7 @@ func (d syncingDatabase) Sync(ctx context.Context) error { return d.step(ctx, "s
 // A later Sync may succeed although the data is lost, and the log would then be compacted.
 func TestFailedSyncOfASnapshotStopsTheMember(t *testing.T) {
 	everyProtocol(t, func(w *world) {
-		w.useDefaultSnapshots()
-		w.useDatabases()
-		members := w.cluster()
-		client := w.admin(members...)
-		d := newDatabase()
-		w.useMachines(func() Machine[increment, counted] { return syncingDatabase{d} })
-		m := w.joiner(members...)
-		m.doomed = true
-		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
+		client, m, d := w.syncingLearner()
 		w.add(client, 1)
 
 		d.hooks["sync"] = taking(2 * time.Second)
@@ -169,4 +163,42 @@ func TestFailedSyncOfASnapshotStopsTheMember(t *testing.T) {
 		w.sleep(2 * time.Second)
 		w.ErrorIs(peek(w.ctx, m.Err), ErrStopped)
 	})
+}
+
+func TestCallersDeadlineDoesNotDecideWhetherASyncHasFailed(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		client, m, d := w.syncingLearner()
+		afterSlowSync := func(sync func(context.Context) error) error {
+			w.sleep(5 * time.Second)
+			w.add(client, 1)
+			d.hooks["sync"] = sync
+			w.Error(w.within(time.Second, m.Snapshot))
+			w.sleep(3 * time.Second)
+			return peek(w.ctx, m.Err)
+		}
+		w.NoError(afterSlowSync(func(ctx context.Context) error {
+			if _, ok := ctx.Deadline(); ok { // a driver's socket can time out before the context does
+				return os.ErrDeadlineExceeded
+			}
+			return env.Sleep(ctx, 2*time.Second)
+		}))
+		w.ErrorIs(afterSlowSync(func(ctx context.Context) error {
+			_ = env.Sleep(env.WithoutCancel(ctx), 2*time.Second)
+			return errors.New("the disk has failed")
+		}), ErrStopped)
+	})
+}
+
+// syncingLearner starts a cluster with a learner whose database has a hook for Sync.
+func (w *world) syncingLearner() (*Client[increment, counted], *testMember, database) {
+	w.useDefaultSnapshots()
+	w.useDatabases()
+	members := w.cluster()
+	client := w.admin(members...)
+	d := newDatabase()
+	w.useMachines(func() Machine[increment, counted] { return syncingDatabase{d} })
+	m := w.joiner(members...)
+	m.doomed = true
+	w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
+	return client, m, d
 }

@@ -48,6 +48,9 @@ func (l *logDriver) run(ctx context.Context) (err error) {
 		s.Go("members", l.peers.followRoster)
 		s.Go("tick", l.monitor.tick)
 		s.Go("snapshots", func(ctx context.Context) error { return app.keepSnapshots(ctx, s) })
+		if app.durable != nil {
+			s.Go("sync requests", app.serveSyncRequests)
+		}
 		if l.config.Log.Replay {
 			s.Go("replay", app.replayAndRecord)
 		}
