@@ -2,8 +2,10 @@ package service
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -125,6 +127,40 @@ func TestQuorumOfFoundersDecidesSkipIndexes(t *testing.T) {
 			w.Equal(skip+2, late.status().Commands)
 		}
 	})
+}
+
+func TestOutvotedFounderYieldsOnlyToTheQuorum(t *testing.T) {
+	for name, firstRuns := range map[string]bool{"the first is outvoted too": true, "the first is down": false} {
+		t.Run(name, func(t *testing.T) {
+			everyLog(t, func(w *world) {
+				old := w.cluster()[0]
+				w.add(old.Client, 1)
+				backup := old.backup()
+				w.config.Cluster = "restored"
+				w.config.SkipIndexes = 1000
+				var members []*testMember
+				for range 5 {
+					members = append(members, w.newMember())
+				}
+				slices.SortFunc(members, func(a, b *testMember) int { return cmp.Compare(a.id, b.id) })
+				members[0].config.SkipIndexes = 0
+				members[1].config.SkipIndexes = 0
+				for _, m := range members {
+					m.config.Peers = addressesOf(members...)
+					m.config.Restore = bytes.NewReader(backup)
+				}
+				if firstRuns {
+					w.NoError(members[0].start())
+				}
+				for _, m := range members[1:4] {
+					w.NoError(m.start())
+				}
+				w.NoError(members[1].TransferLeadership(w.ctx, members[1].id))
+				w.NoError(members[4].start())
+				w.addWithin(30*time.Second, members[4].Client)
+			})
+		})
+	}
 }
 
 type account struct {
