@@ -20,6 +20,15 @@ func Exists(dir string) (bool, error) {
 	return slices.Contains(names, markerName) || slices.ContainsFunc(names, isEngineFile), err
 }
 
+// UnrelatedFiles returns the sorted names in dir that belong neither to a store nor to the operating
+// system. An existing store ignores them, but a new one cannot be created beside them.
+func UnrelatedFiles(dir string) ([]string, error) {
+	names, err := vfs.Default.List(dir)
+	names = slices.DeleteFunc(names, func(name string) bool { return isEngineFile(name) || isOwnFile(name) || isSystemFile(name) })
+	slices.Sort(names)
+	return names, err
+}
+
 // fileNumber returns the number between prefix and suffix, if name has that form.
 func fileNumber(name, prefix, suffix string) (uint64, bool) {
 	name, begins := strings.CutPrefix(name, prefix)

@@ -9,10 +9,13 @@ import (
 	"slices"
 	"strings"
 	"syscall"
+
+	"github.com/synodkit/synod/store/pebble"
 )
 
 // moveAside renames a store, if there is one. A link or a mount point stays, so that the new store is
-// on the same volume, and the old files go to a hidden directory in it. The caller holds the folder's lock.
+// on the same volume, and the old files go to a hidden directory in it. That is impossible beside
+// unrelated files, which must stay. The caller holds the folder's lock.
 func (o *restoreOptions) moveAside(dir string) error {
 	entries, _ := os.ReadDir(dir) // opening it reports any error
 	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
@@ -22,7 +25,18 @@ func (o *restoreOptions) moveAside(dir string) error {
 		return nil
 	}
 	old := unusedName(dir + ".old-")
-	_, err := os.Readlink(dir)
+	unrelated, err := pebble.UnrelatedFiles(dir)
+	if err != nil {
+		return fmt.Errorf("--replace: %w", err)
+	}
+	if len(unrelated) > 0 {
+		if err := os.Rename(dir, old); err != nil {
+			return fmt.Errorf("--replace: %w; move unrelated files such as %q out of it first", err, unrelated[0])
+		}
+		o.warn("the old store is in %s, beside unrelated files such as %q; %s is now a plain directory", old, unrelated[0], dir)
+		return nil
+	}
+	_, err = os.Readlink(dir)
 	linked := err == nil
 	if !linked {
 		err = os.Rename(dir, old)

@@ -146,4 +146,14 @@ func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {
 		require.FileExists(t, filepath.Join(volume, old, "SYNOD"))
 	}
 	spawn(t, nodeDir).end(t, syscall.SIGTERM)
+
+	// A new store needs an empty directory, and the operator's own files must stay where they are.
+	unrelated := filepath.Join(volume, "checkpoint")
+	require.NoError(t, os.Rename(file, unrelated))
+	status, _, stderr := command(t.Context(), "store", "restore", "--home", nodeDir, "--from", unrelated, "--unsafe-allow-old", "--replace")
+	require.Zero(t, status, stderr)
+	require.Contains(t, stderr, `unrelated files such as "checkpoint"`)
+	require.NotContains(t, stderr, "delete it")
+	require.FileExists(t, unrelated)
+	spawn(t, nodeDir).end(t, syscall.SIGTERM)
 }
