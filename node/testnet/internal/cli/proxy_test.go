@@ -187,7 +187,28 @@ func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
 	})
 	u.fails("tx send --fee 10"+payment+refusing, "insufficient funds")
 	u.ok("tx submit --node PORT " + u.ok("tx sign"+payment+"PORT"))
+	u.fails("tx send --fee 10"+payment+"PORT", "nothing was sent")
 	require.Contains(t, u.ok("tx send --fee 10"+payment+"PORT"), "nonce 1")
+}
+
+// One node runs the payment. Another refuses its copy, and does not find the payment afterwards.
+func TestRepeatedSendTakesNoFailedLookupAsProof(t *testing.T) {
+	u := newSaltingUser(t)
+	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch {
+		case r.Method == http.MethodPost:
+			u.deliver(r)
+			http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+		case strings.HasPrefix(r.URL.Path, "/tx/"):
+			http.NotFound(w, r)
+		default:
+			u.node.ServeHTTP(w, r)
+		}
+	}))
+	defer balancer.Close()
+	u.fails(payBob+balancer.URL, "repeat only the same command")
+	u.fails(payBob+u.proxy("/tx/", http.NotFound), "nothing was sent")
+	u.hasPaid(1)
 }
 
 // Released scripts may rely on tx send being tx sign and tx submit in one step.

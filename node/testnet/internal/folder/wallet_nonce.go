@@ -28,7 +28,7 @@ const (
 
 // Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction. If the
 // ledger takes a salt, a Send after a failed one with an equal draft goes on with that transaction. It
-// fails once instead if that one got no answer and may have run.
+// fails once instead if that one may have run unnoticed.
 func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error) {
 	lock, err := awaitLock(ctx, d.From.File)
 	if err != nil {
@@ -127,11 +127,11 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 		return t, err
 	}
 	p.history.forget(t.Hash)
-	if !arrived && (earlier.Refused || confirmed) {
+	if !arrived && confirmed { // a failed lookup alone proves nothing, since the node may lag or have pruned
 		return t, errNotPaid
 	}
 	// The caller may be repeating that payment, or may know that it has run and want another.
-	return t, fmt.Errorf("nothing was sent: an equal command got no answer for transaction %v, and its nonce %d is now in use; "+
+	return t, fmt.Errorf("nothing was sent: an equal command got no confirmation for transaction %v, and its nonce %d is now in use; "+
 		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
 }
 
