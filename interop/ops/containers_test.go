@@ -116,6 +116,7 @@ func awaitReady(t *testing.T, containers []*container, block int) {
 func loseVolume(t *testing.T, containers []*container, replacement string) {
 	c := containers[2]
 	require.NoError(t, c.node.Process.Kill())
+	require.Error(t, c.node.Wait()) // it holds the folder's lock until it has ended
 	c.volume = replacement
 	run(t, "nsenter", c.command(c.restore...)...)
 	c.node = start(t, "nsenter", c.command(c.args...)...)
