@@ -52,8 +52,9 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 }
 
 // passesForSignature reports whether a proposer gives up its turn to wait for a missing signature, and
-// counts the loss. A distant validator looks like one that withholds its signature to make every block
-// itself. The proposer therefore honours CommitWait for lostTurnsMax blocks, and then takes a quorum once.
+// counts the loss if it has waited for a timeout. A distant validator looks like one that withholds its
+// signature to make every block itself. The proposer therefore honours CommitWait for lostTurnsMax such
+// blocks, and then takes a quorum once.
 func (a *adapter) passesForSignature(ctx context.Context, s state, votes []vote) bool {
 	waited := env.Now(ctx).Sub(a.committedAt.Load(ctx))
 	if waited < a.config.Timeout || s.Last.powerOf(signaturesOf(votes)) < a.quorum(s.Last) {
