@@ -58,6 +58,9 @@ func (p Peer) sharedAddr() string {
 	if p.Root || p.Source == p.ID || p.Dialled && !p.dialling {
 		return p.Addr
 	}
+	if p.Source == "" && p.announced == "" { // it comes from this program, as from its saved peers
+		return p.Addr
+	}
 	return p.announced
 }
 

@@ -56,6 +56,10 @@ func TestHearsayIsSharedOnlyAfterADial(t *testing.T) {
 	require.Empty(t, sharedOnceConnected(heard))
 	require.Equal(t, []string{"own/p"}, sharedOnceConnected(heard.learn("self", "p", []string{"own/p"}, 100)))
 
+	recalled := book{}.learn("self", "", []string{"saved/p"}, 100)
+	require.Equal(t, []string{"saved/p"}, sharedOnceConnected(recalled))
+	require.Equal(t, []string{"own/p"}, sharedOnceConnected(recalled.learn("self", "p", []string{"own/p"}, 100)))
+
 	dialling := heard.start([]Action{{Do: Dial, Peer: "p"}}, moment{}, 0)
 	require.Empty(t, sharedOnceConnected(dialling))
 	require.Equal(t, []string{"hearsay/p"}, sharedOnceConnected(dialling.dialled("p", true, moment{})))
