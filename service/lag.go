@@ -2,6 +2,7 @@ package service
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/synodkit/synod/node/health"
@@ -31,10 +32,18 @@ func (l lagTimer) after(answer probe, applied uint64, limit time.Duration) lagTi
 
 func (l lagTimer) behind(applied uint64) bool { return applied < l.target && (l.overdue || !l.keptUp) }
 
-// lagCondition returns health.Behind while this replica catches up with a correct voter, or else the zero value.
+// lagCondition returns health.Behind while this replica catches up with a correct voter, health.Starting
+// until it can tell, or else the zero value.
 func (g *group) lagCondition(tx *stm.Tx) health.Condition {
 	applied := g.height(tx)
 	voters := g.view.voters(tx)
+	unknown := slices.DeleteFunc(slices.Clone(voters), func(id ID) bool {
+		p := g.probes.Get(tx)[id]
+		return id == g.self || !p.heard.IsZero() || p.failures >= attemptTimeouts
+	})
+	if len(unknown) > 0 && len(voters)-len(unknown) < g.quorum(len(voters)) {
+		return health.Condition{Kind: health.Starting, Cause: fmt.Sprintf("waiting to learn the progress of %v", unknown)}
+	}
 	ahead := g.view.answering(tx, voters, func(p probe) bool { return p.lag.behind(applied) })
 	if len(ahead) == 0 || len(ahead) < g.witnesses(len(voters)) {
 		return health.Condition{}

@@ -19,6 +19,10 @@ func TestMemberIsNotReadyUntilItHasCaughtUp(t *testing.T) {
 		w.add(m[0].Client, 60)
 		m[1].onApply = func(ctx context.Context) { _ = env.Sleep(ctx, time.Second) }
 		w.NoError(m[1].start())
+		for range 100 { // before and after its first pings
+			w.Zero(healthStats(m[1].status().Conditions).Ready)
+			w.sleep(time.Millisecond)
+		}
 		for range 8 {
 			w.sleep(5 * time.Second)
 			w.Contains(kindsOf(m[1].status()), health.Behind)
