@@ -61,7 +61,7 @@ func (p *program) newRestore() *cobra.Command {
 	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
 	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
 	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
-	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point")
+	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point that holds only the store")
 	o.command(cmd, "restored", o.restore, "node", "from")
 	_ = cmd.MarkFlagRequired("home")
 	return cmd
