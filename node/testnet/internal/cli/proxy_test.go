@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -14,6 +15,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/cointest"
@@ -191,22 +193,55 @@ func TestRepeatedCommandReplacesNoOtherPayment(t *testing.T) {
 	require.Contains(t, u.ok("tx send --fee 10"+payment+"PORT"), "nonce 1")
 }
 
-// One node runs the payment. Another refuses its copy, and does not find the payment afterwards.
-func TestRepeatedSendTakesNoFailedLookupAsProof(t *testing.T) {
-	u := newSaltingUser(t)
-	balancer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+// laggingNode returns the URL of a node that knows of no transaction, and answers each new one with post.
+func (u payingUser) laggingNode(post http.HandlerFunc) string {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case r.Method == http.MethodPost:
-			u.deliver(r)
-			http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
+			post(w, r)
+		case strings.HasPrefix(r.URL.Path, "/account/"):
+			fmt.Fprint(w, `{"next_nonce": 0}`)
 		case strings.HasPrefix(r.URL.Path, "/tx/"):
 			http.NotFound(w, r)
 		default:
 			u.node.ServeHTTP(w, r)
 		}
 	}))
-	defer balancer.Close()
-	u.fails(payBob+balancer.URL, "repeat only the same command")
+	u.Cleanup(server.Close)
+	return server.URL
+}
+
+// payUnnoticed makes the first payment with a command that fails with an HTTP status.
+func (u payingUser) payUnnoticed(status int) {
+	u.fails(payBob+u.laggingNode(func(w http.ResponseWriter, r *http.Request) {
+		u.deliver(r)
+		w.WriteHeader(status)
+	}), "repeat only the same command")
+}
+
+func TestRepeatedSendTakesNoFailedLookupAsProof(t *testing.T) {
+	u := newSaltingUser(t)
+	u.payUnnoticed(http.StatusBadRequest)
+	u.fails(payBob+u.proxy("/tx/", http.NotFound), "nothing was sent")
+	u.hasPaid(1)
+}
+
+func TestRepeatedSendTakesNoSpentNonceAsProof(t *testing.T) {
+	u := newSaltingUser(t)
+	u.payUnnoticed(http.StatusBadGateway)
+	u.fails(payBob+u.laggingNode(func(w http.ResponseWriter, _ *http.Request) {
+		http.Error(w, `{"error": "nonce 0 is spent, the next is 1"}`, http.StatusBadRequest)
+	}), "nothing was sent")
+}
+
+func TestRepeatedSendTakesNoAcceptedRivalAsProof(t *testing.T) {
+	u := newSaltingUser(t)
+	u.payUnnoticed(http.StatusBadGateway)
+	u.ok(payBob + u.laggingNode(func(w http.ResponseWriter, r *http.Request) {
+		raw, err := io.ReadAll(r.Body)
+		assert.NoError(u, err)
+		assert.NoError(u, json.NewEncoder(w).Encode(api.Receipt{Hash: chain.HashOf(raw)}))
+	}) + " --amount 6")
 	u.fails(payBob+u.proxy("/tx/", http.NotFound), "nothing was sent")
 	u.hasPaid(1)
 }

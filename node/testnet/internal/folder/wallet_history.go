@@ -57,7 +57,12 @@ func (h *history) save() bool {
 	return os.WriteFile(h.file, text, 0o600) == nil
 }
 
-// isConfirmed reports whether a node has taken a transaction with a nonce.
-func (h *history) isConfirmed(nonce uint64) bool {
-	return slices.ContainsFunc(h.entries, func(s sentTransfer) bool { return s.Nonce == nonce && !s.Open })
+// confirmed returns the last transaction with a nonce that a node has taken, if there is one.
+func (h *history) confirmed(nonce uint64) (chain.Hash, bool) {
+	for _, s := range slices.Backward(h.entries) {
+		if s.Nonce == nonce && !s.Open {
+			return s.Hash, true
+		}
+	}
+	return chain.Hash{}, false
 }

@@ -111,11 +111,11 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if err != nil {
 		return t, err
 	}
-	confirmed := p.history.isConfirmed(t.Nonce)
+	rival, confirmed := p.history.confirmed(t.Nonce)
 	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
-			return t, errNotPaid
+			return t, mayHaveRun(t)
 		}
 		if err != nil && account.Next < t.Nonce {
 			return t, fmt.Errorf("%w; %w, so delete %s if both are lost", err, errNodeBehind, p.history.file)
@@ -126,13 +126,37 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if err != nil || arrived && earlier.Refused {
 		return t, err
 	}
+	// A failed lookup proves nothing, since the node may lag or have pruned. Only a rival in a block does.
+	replaced := false
+	if !arrived && confirmed {
+		if replaced, err = p.awaitInclusion(ctx, rival); err != nil {
+			return t, err
+		}
+	}
 	p.history.forget(t.Hash)
-	if !arrived && confirmed { // a failed lookup alone proves nothing, since the node may lag or have pruned
+	if replaced {
 		return t, errNotPaid
 	}
-	// The caller may be repeating that payment, or may know that it has run and want another.
-	return t, fmt.Errorf("nothing was sent: an equal command got no confirmation for transaction %v, and its nonce %d is now in use; "+
+	return t, mayHaveRun(t)
+}
+
+// mayHaveRun is the error for a caller who may be repeating t, or may know that it has run and want another payment.
+func mayHaveRun(t signed) error {
+	return fmt.Errorf("nothing was sent: an equal command got no confirmation for transaction %v, and its nonce %d is now in use; "+
 		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
+}
+
+// awaitInclusion reports whether a transaction is in a block. It gives a pending one nonceWaits pauses.
+func (p payer) awaitInclusion(ctx context.Context, id chain.Hash) (bool, error) {
+	for waits := 0; ; waits++ {
+		known, err := p.node.Tx(ctx, id)
+		if err != nil || known.Stage != api.Pending || waits == nonceWaits {
+			return known.Stage == api.Included, err
+		}
+		if err := env.Sleep(ctx, noncePause); err != nil {
+			return false, err
+		}
+	}
 }
 
 // awaitNonce returns the account once the node has the transactions before a nonce, or after nonceWaits pauses.
