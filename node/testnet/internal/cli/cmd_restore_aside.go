@@ -48,8 +48,20 @@ func (o *restoreOptions) moveAside(dir string) error {
 	if err != nil {
 		return fmt.Errorf("--replace: %w", err)
 	}
-	o.warn("the old store is in %s: delete it once the node runs", old)
+	o.reportOldStore(old)
 	return nil
+}
+
+// reportOldStore advises deleting the directory unless hidden files have moved with the store.
+func (o *restoreOptions) reportOldStore(old string) {
+	entries, _ := os.ReadDir(old) // it was readable before the move
+	for _, e := range entries {
+		if strings.HasPrefix(e.Name(), ".") {
+			o.warn("the old store is in %s, beside unrelated files such as %q", old, e.Name())
+			return
+		}
+	}
+	o.warn("the old store is in %s: delete it once the node runs", old)
 }
 
 // unusedName returns prefix with the lowest number that names no file.

@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
@@ -25,12 +27,22 @@ func (o *restoreOptions) checkSource(ctx context.Context, n home.Node) error {
 			return err
 		}
 	}
+	if o.replace && o.file != "" && isWithin(n.Store(), o.file) {
+		return fmt.Errorf("--from %s: --replace moves %s aside, so move the checkpoint out of it first", o.file, n.Store())
+	}
 	protocol, err := o.sourceProtocol(ctx, n.Genesis)
 	if err != nil || protocol == "" {
 		return err
 	}
 	_, err = o.restorable(protocol, n)
 	return err
+}
+
+// isWithin reports whether a path leads through dir. It follows no links.
+func isWithin(dir, path string) bool {
+	dir, dirErr := filepath.Abs(dir)
+	path, pathErr := filepath.Abs(path)
+	return dirErr == nil && pathErr == nil && strings.HasPrefix(path, dir+string(filepath.Separator))
 }
 
 // restorable returns the entry of a checkpoint's protocol, if n can be restored from that.

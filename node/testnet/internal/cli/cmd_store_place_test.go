@@ -157,3 +157,21 @@ func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {
 	require.FileExists(t, unrelated)
 	spawn(t, nodeDir).end(t, syscall.SIGTERM)
 }
+
+func TestReplaceMindsTheOperatorsFilesInTheStore(t *testing.T) {
+	t.Parallel()
+	_, folders := initFolders(t, 1, "--consensus", "raft")
+	spawn(t, folders[0]).end(t, syscall.SIGTERM)
+	outside := filepath.Join(t.TempDir(), "checkpoint")
+	inside := filepath.Join(folders[0], "db", ".checkpoint")
+	mustRun(t, "store", "checkpoint", "--home", folders[0], "--out", outside)
+	require.NoError(t, os.Link(outside, inside))
+	restore := []string{"store", "restore", "--home", folders[0], "--unsafe-allow-old", "--replace", "--from"}
+
+	mustFail(t, "move the checkpoint out", append(restore, inside)...)
+	require.FileExists(t, inside)
+
+	status, _, stderr := command(t.Context(), append(restore, outside)...)
+	require.Zero(t, status, stderr)
+	require.Contains(t, stderr, `unrelated files such as ".checkpoint"`)
+}
