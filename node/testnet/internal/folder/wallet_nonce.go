@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
-	"github.com/synodkit/synod/mempool"
 )
 
 // Of the payments that draw the same nonce, only one runs. A node tells its own clients so. Two nodes
@@ -39,7 +38,7 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	p := payer{node: n, peer: status.PeerID, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
+	p := payer{node: n, peer: status.PeerID, final: status.Final, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
 	t, err := p.resume(ctx)
 	if err == nil && w.Resumed != nil {
 		w.Resumed()
@@ -74,6 +73,7 @@ func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 type payer struct {
 	node    *api.Client
 	peer    string
+	final   uint64 // the final height before this command has signed anything
 	draft   Draft
 	history *history
 }
@@ -115,6 +115,7 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
+			p.history.forget(t.Hash)
 			return t, mayHaveRun(t)
 		}
 		if err != nil && account.Next < t.Nonce {
@@ -126,10 +127,10 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if err != nil || arrived && earlier.Refused {
 		return t, err
 	}
-	// A failed lookup proves nothing, since the node may lag or have pruned. Only a rival in a block does.
+	// A failed lookup proves nothing, since the node may lag or have pruned. Only a rival in a final block does.
 	replaced := false
 	if !arrived && confirmed {
-		if replaced, err = p.awaitInclusion(ctx, rival); err != nil {
+		if replaced, err = p.awaitFinal(ctx, rival); err != nil {
 			return t, err
 		}
 	}
@@ -142,21 +143,8 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 
 // mayHaveRun is the error for a caller who may be repeating t, or may know that it has run and want another payment.
 func mayHaveRun(t signed) error {
-	return fmt.Errorf("nothing was sent: an equal command got no confirmation for transaction %v, and its nonce %d is now in use; "+
+	return fmt.Errorf("nothing was sent: an equal command got no confirmation for transaction %v, and its nonce %d may be in use; "+
 		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
-}
-
-// awaitInclusion reports whether a transaction is in a block. It gives a pending one nonceWaits pauses.
-func (p payer) awaitInclusion(ctx context.Context, id chain.Hash) (bool, error) {
-	for waits := 0; ; waits++ {
-		known, err := p.node.Tx(ctx, id)
-		if err != nil || known.Stage != api.Pending || waits == nonceWaits {
-			return known.Stage == api.Included, err
-		}
-		if err := env.Sleep(ctx, noncePause); err != nil {
-			return false, err
-		}
-	}
 }
 
 // awaitNonce returns the account once the node has the transactions before a nonce, or after nonceWaits pauses.
@@ -194,7 +182,7 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 		switch err = p.attempt(ctx, t, salted, waits < nonceWaits); {
 		case err == nil, waits == nonceWaits:
 			return t, err
-		case errors.As(err, &answer) && answer.Status == http.StatusBadRequest && (!salted || lostNonce(err)):
+		case errors.Is(err, errReplaced), !salted && errors.As(err, &answer) && answer.Status == http.StatusBadRequest:
 			refusal = err
 		case errors.Is(err, api.ErrDuplicate), errors.Is(err, errNodeBehind):
 			if err := env.Sleep(ctx, noncePause); err != nil {
@@ -216,10 +204,21 @@ func (p payer) attempt(ctx context.Context, t signed, salted, mayWait bool) erro
 				errNodeBehind, s.Hash, s.Nonce, s.Node, p.history.file)
 		}
 	}
-	if salted {
-		return p.postSalted(ctx, t)
+	if !salted {
+		return p.post(ctx, t)
 	}
-	return p.post(ctx, t)
+	err := p.postSalted(ctx, t)
+	if err == nil || !lostNonce(err) {
+		return err
+	}
+	err = p.awaitWinner(ctx, t)
+	switch {
+	case errors.Is(err, errReplaced):
+		p.history.forget(t.Hash)
+	case err != nil:
+		return p.leaveOpen(t, err)
+	}
+	return err
 }
 
 func (p payer) post(ctx context.Context, t signed) error {
@@ -230,11 +229,11 @@ func (p payer) post(ctx context.Context, t signed) error {
 	return err
 }
 
-// postSalted returns nil if the node has t, by whatever way. Only a lost nonce ends t: after any other
-// error it stays open in the history, since a proxy may have given it to another node too.
+// postSalted returns nil if the node has t, by whatever way. After an error t stays open in the history,
+// since a proxy may have given it to another node too.
 func (p payer) postSalted(ctx context.Context, t signed) error {
 	t.Open = true
-	saved := p.history.put(t.sentTransfer)
+	p.history.put(t.sentTransfer)
 	err := p.post(ctx, t)
 	duplicate := errors.Is(err, api.ErrDuplicate)
 	if duplicate { // the node may only be working on a copy, which can still fail
@@ -253,14 +252,18 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 		return fmt.Errorf("nonce %d is in use, but the node does not find transaction %v: check it with tx show before you pay again", t.Nonce, t.Hash)
 	}
 	if lostNonce(err) {
-		p.history.forget(t.Hash)
 		return err
 	}
+	return p.leaveOpen(t, err)
+}
+
+// leaveOpen records that t has failed with err but may still run, and adds the remedy to err.
+func (p payer) leaveOpen(t signed, err error) error {
+	t.Open = true
 	if answer, ok := errors.AsType[*api.StatusError](err); ok && answer.Status == http.StatusBadRequest {
 		t.Refused = true
-		p.history.put(t.sentTransfer)
 	}
-	if saved {
+	if p.history.put(t.sentTransfer) {
 		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which looks for it first", err, t.Hash)
 	}
 	return fmt.Errorf("%w; transaction %v may have reached another node, so repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
@@ -269,11 +272,4 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 func (p payer) hasArrived(ctx context.Context, t signed) (bool, error) {
 	known, err := p.node.Tx(ctx, t.Hash)
 	return err == nil && (known.Stage == api.Queued || known.Stage == api.Pending || known.Stage == api.Included), err
-}
-
-// lostNonce reports whether a refusal says that another transaction has the nonce, in the words of the
-// mempool or of kvledger.
-func lostNonce(refusal error) bool {
-	text := refusal.Error()
-	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent, the next is ")
 }
