@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
@@ -38,11 +37,18 @@ func (o *restoreOptions) checkSource(ctx context.Context, n home.Node) error {
 	return err
 }
 
-// isWithin reports whether a path leads through dir. It follows no links.
+// isWithin reports whether a path leads through dir, so that renaming dir would break it.
 func isWithin(dir, path string) bool {
-	dir, dirErr := filepath.Abs(dir)
-	path, pathErr := filepath.Abs(path)
-	return dirErr == nil && pathErr == nil && strings.HasPrefix(path, dir+string(filepath.Separator))
+	moved, err := os.Lstat(dir)
+	if err != nil {
+		return false
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if step, err := os.Lstat(path); err == nil && os.SameFile(step, moved) {
+			return true
+		}
+	}
+	return false
 }
 
 // restorable returns the entry of a checkpoint's protocol, if n can be restored from that.

@@ -169,6 +169,9 @@ func TestReplaceMindsTheOperatorsFilesInTheStore(t *testing.T) {
 	restore := []string{"store", "restore", "--home", folders[0], "--unsafe-allow-old", "--replace", "--from"}
 
 	mustFail(t, "move the checkpoint out", append(restore, inside)...)
+	alias := filepath.Join(t.TempDir(), "alias")
+	require.NoError(t, os.Symlink(folders[0], alias))
+	mustFail(t, "move the checkpoint out", append(restore, filepath.Join(alias, "db", ".checkpoint"))...)
 	require.FileExists(t, inside)
 
 	status, _, stderr := command(t.Context(), append(restore, outside)...)
