@@ -7,7 +7,9 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/stm"
@@ -31,6 +33,9 @@ type Order struct {
 	Args   spec.Args `json:"args"` // as typed; an address may be an account's name
 }
 
+// sendTimeout is below the server's limit. A browser may repeat a request that gets no answer, and so pay twice.
+const sendTimeout = 15 * time.Second
+
 func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
 	o, err := decode[Order](r)
 	if err != nil {
@@ -48,7 +53,9 @@ func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
 		return receipt, err
 	}
 	defer client.Close()
-	receipt.Hash, err = d.config.Send(r.Context(), client, o)
+	ctx, cancel := env.WithTimeout(r.Context(), sendTimeout)
+	defer cancel()
+	receipt.Hash, err = d.config.Send(ctx, client, o)
 	return receipt, refusal(err)
 }
 
