@@ -77,25 +77,6 @@ func (c *Client) Submit(ctx context.Context, raw []byte) (chain.Hash, error) {
 	return r.Hash, err
 }
 
-// Resubmit is like Submit, but also returns what a refusal says of the transaction: its block, or the
-// heights that were not searched. Behind a load balancer, a separate lookup may reach another node.
-func (c *Client) Resubmit(ctx context.Context, raw []byte) (t Tx, _ error) {
-	res, err := c.send(ctx, http.MethodPost, "/tx", raw)
-	if err != nil {
-		return t, err
-	}
-	if res.StatusCode != http.StatusBadRequest {
-		return t, c.decode(res, "/tx", new(Receipt))
-	}
-	defer res.Body.Close()
-	answer, err := io.ReadAll(io.LimitReader(res.Body, answerBytesMax))
-	if err != nil {
-		return t, fmt.Errorf("%s: %w", c.base, err)
-	}
-	_ = json.Unmarshal(answer, &t) // these fields are optional
-	return t, reason(res.StatusCode, answer)
-}
-
 // Tx asks for a transfer. One that the node does not know is Unknown, and no error.
 func (c *Client) Tx(ctx context.Context, id chain.Hash) (Tx, error) {
 	t, path := Tx{Hash: id}, "/tx/"+id.String()

@@ -135,14 +135,16 @@ func TestSendCanBeRepeatedAfterARefusal(t *testing.T) {
 	}
 }
 
-func TestSendYieldsItsNonceToAnEqualPayment(t *testing.T) {
+func TestSendFailsOnceIfAnEqualPaymentTakesItsNonce(t *testing.T) {
 	u := newSaltingUser(t)
 	signed := strings.TrimSpace(u.ok(signOffline + "--to bob --amount 5"))
-	u.ok(payBob + u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
+	u.fails(payBob+u.proxy("/tx", func(w http.ResponseWriter, r *http.Request) {
 		_, err := u.run(u.Context(), "tx submit --wait --node PORT "+signed)
 		assert.NoError(u, err)
 		u.node.ServeHTTP(w, r)
-	}))
+	}), "another wallet may use this key")
+	u.hasPaid(1)
+	u.ok(payBob + "PORT")
 	u.hasPaid(2)
 }
 
@@ -304,6 +306,6 @@ func TestSendFailsIfItsCopyHasLostTheNonce(t *testing.T) {
 		_, err := u.run(u.Context(), "tx submit --wait --node PORT "+other)
 		assert.NoError(u, err)
 		w.WriteHeader(http.StatusPreconditionFailed)
-	}), "does not find transaction")
+	}), "with tx show before you pay again")
 	u.hasPaid(1)
 }

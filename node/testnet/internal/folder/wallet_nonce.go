@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/mempool"
 )
 
 // Of the payments that draw the same nonce, only one runs. A node tells its own clients so. Two nodes
@@ -38,7 +39,7 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	p := payer{node: n, peer: status.PeerID, final: status.Final, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
+	p := payer{node: n, peer: status.PeerID, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
 	t, err := p.resume(ctx)
 	if err == nil && w.Resumed != nil {
 		w.Resumed()
@@ -73,7 +74,6 @@ func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 type payer struct {
 	node    *api.Client
 	peer    string
-	final   uint64 // the final height before this command has signed anything
 	draft   Draft
 	history *history
 }
@@ -115,7 +115,6 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
-			p.history.forget(t.Hash)
 			return t, mayHaveRun(t)
 		}
 		if err != nil && account.Next < t.Nonce {
@@ -147,6 +146,20 @@ func mayHaveRun(t signed) error {
 		"check it with tx show, since the next such command makes another payment", t.Hash, t.Nonce)
 }
 
+// awaitFinal reports whether a transaction reaches a final block within nonceWaits pauses.
+func (p payer) awaitFinal(ctx context.Context, id chain.Hash) (bool, error) {
+	for range nonceWaits {
+		known, err := p.node.Tx(ctx, id)
+		if err != nil || known.Final || known.Stage != api.Pending && known.Stage != api.Included {
+			return known.Final, err
+		}
+		if err := env.Sleep(ctx, noncePause); err != nil {
+			return false, err
+		}
+	}
+	return false, nil
+}
+
 // awaitNonce returns the account once the node has the transactions before a nonce, or after nonceWaits pauses.
 func (p payer) awaitNonce(ctx context.Context, nonce uint64) (api.Account, error) {
 	for waits := 0; ; waits++ {
@@ -160,8 +173,8 @@ func (p payer) awaitNonce(ctx context.Context, nonce uint64) (api.Account, error
 	}
 }
 
-// submit signs again only if the node has another transaction with the nonce. Unless the ledger takes a
-// salt, a request that a proxy has repeated looks like that too.
+// submit signs a salted transaction anew only before it has left. Without a salt, it also does so if the
+// node has another transaction with the nonce, although a request that a proxy has repeated looks like that too.
 func (p payer) submit(ctx context.Context) (t signed, _ error) {
 	salt := max(env.Rand(ctx).Uint32(), 1)
 	var refusal error
@@ -182,7 +195,7 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 		switch err = p.attempt(ctx, t, salted, waits < nonceWaits); {
 		case err == nil, waits == nonceWaits:
 			return t, err
-		case errors.Is(err, errReplaced), !salted && errors.As(err, &answer) && answer.Status == http.StatusBadRequest:
+		case errors.As(err, &answer) && answer.Status == http.StatusBadRequest && !salted:
 			refusal = err
 		case errors.Is(err, api.ErrDuplicate), errors.Is(err, errNodeBehind):
 			if err := env.Sleep(ctx, noncePause); err != nil {
@@ -204,21 +217,10 @@ func (p payer) attempt(ctx context.Context, t signed, salted, mayWait bool) erro
 				errNodeBehind, s.Hash, s.Nonce, s.Node, p.history.file)
 		}
 	}
-	if !salted {
-		return p.post(ctx, t)
+	if salted {
+		return p.postSalted(ctx, t)
 	}
-	err := p.postSalted(ctx, t)
-	if err == nil || !lostNonce(err) {
-		return err
-	}
-	err = p.awaitWinner(ctx, t)
-	switch {
-	case errors.Is(err, errReplaced):
-		p.history.forget(t.Hash)
-	case err != nil:
-		return p.leaveOpen(t, err)
-	}
-	return err
+	return p.post(ctx, t)
 }
 
 func (p payer) post(ctx context.Context, t signed) error {
@@ -229,14 +231,13 @@ func (p payer) post(ctx context.Context, t signed) error {
 	return err
 }
 
-// postSalted returns nil if the node has t, by whatever way. After an error t stays open in the history,
-// since a proxy may have given it to another node too.
+// postSalted returns nil if the node has t, by whatever way. Only a lost nonce ends t: after any other
+// error it stays open in the history, since a proxy may have given it to another node too.
 func (p payer) postSalted(ctx context.Context, t signed) error {
 	t.Open = true
-	p.history.put(t.sentTransfer)
+	saved := p.history.put(t.sentTransfer)
 	err := p.post(ctx, t)
-	duplicate := errors.Is(err, api.ErrDuplicate)
-	if duplicate { // the node may only be working on a copy, which can still fail
+	if errors.Is(err, api.ErrDuplicate) { // the node may only be working on a copy, which can still fail
 		_, err = p.node.Submit(ctx, t.raw)
 		if err != nil && strings.HasPrefix(err.Error(), "included: ") {
 			return nil
@@ -248,22 +249,16 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 	if arrived, _ := p.hasArrived(ctx, t); arrived { // if this fails, the first error stands
 		return nil
 	}
-	if duplicate && lostNonce(err) { // the copy may have run, so t must not be signed again
-		return fmt.Errorf("nonce %d is in use, but the node does not find transaction %v: check it with tx show before you pay again", t.Nonce, t.Hash)
+	if lostNonce(err) { // the rival may only be pending, and lose to a copy of t at another node
+		p.history.forget(t.Hash)
+		return fmt.Errorf("%w; another wallet may use this key: check transaction %v with tx show before you pay again, "+
+			"since a proxy may have given it to another node", err, t.Hash)
 	}
-	if lostNonce(err) {
-		return err
-	}
-	return p.leaveOpen(t, err)
-}
-
-// leaveOpen records that t has failed with err but may still run, and adds the remedy to err.
-func (p payer) leaveOpen(t signed, err error) error {
-	t.Open = true
 	if answer, ok := errors.AsType[*api.StatusError](err); ok && answer.Status == http.StatusBadRequest {
 		t.Refused = true
+		p.history.put(t.sentTransfer)
 	}
-	if p.history.put(t.sentTransfer) {
+	if saved {
 		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which looks for it first", err, t.Hash)
 	}
 	return fmt.Errorf("%w; transaction %v may have reached another node, so repeat it only with tx sign --nonce %d", err, t.Hash, t.Nonce)
@@ -272,4 +267,11 @@ func (p payer) leaveOpen(t signed, err error) error {
 func (p payer) hasArrived(ctx context.Context, t signed) (bool, error) {
 	known, err := p.node.Tx(ctx, t.Hash)
 	return err == nil && (known.Stage == api.Queued || known.Stage == api.Pending || known.Stage == api.Included), err
+}
+
+// lostNonce reports whether a refusal says that another transaction has the nonce, in the words of the
+// mempool or of kvledger.
+func lostNonce(refusal error) bool {
+	text := refusal.Error()
+	return strings.HasPrefix(text, mempool.ErrUnderpriced.Error()) || strings.Contains(text, " is spent, the next is ")
 }
