@@ -5,7 +5,7 @@
 // # Concurrency
 //
 // Locks are advisory and exclude other processes as well as other callers in this one. Tasks and
-// processes that send from one key take turns, so each gets a nonce of its own.
+// processes that send from one key file take turns, so each gets a nonce of its own.
 //
 // # Errors
 //
@@ -14,5 +14,5 @@
 //
 // # Limits
 //
-// On systems without flock only the store's own lock remains. Keys are stored unencrypted.
+// On systems without flock only the store's own lock remains. Only account keys can be encrypted.
 package folder

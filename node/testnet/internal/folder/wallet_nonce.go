@@ -28,7 +28,7 @@ const (
 
 // Send signs a draft with a nonce of its own, hands it to n, and returns the encoded transaction. If the
 // ledger takes a salt, a Send after a failed one with an equal draft goes on with that transaction. It
-// fails once instead if that one may have run unnoticed.
+// fails once instead if that one may have run unnoticed, and also fails if another wallet takes the nonce.
 func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error) {
 	lock, err := awaitLock(ctx, d.From.File)
 	if err != nil {
@@ -173,7 +173,7 @@ func (p payer) awaitNonce(ctx context.Context, nonce uint64) (api.Account, error
 	}
 }
 
-// submit signs a salted transaction anew only before it has left. Without a salt, it also does so if the
+// submit never signs a salted transaction again after posting it. Without a salt, it signs again if the
 // node has another transaction with the nonce, although a request that a proxy has repeated looks like that too.
 func (p payer) submit(ctx context.Context) (t signed, _ error) {
 	salt := max(env.Rand(ctx).Uint32(), 1)
@@ -249,7 +249,7 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 	if arrived, _ := p.hasArrived(ctx, t); arrived { // if this fails, the first error stands
 		return nil
 	}
-	if lostNonce(err) { // the rival may only be pending, and lose to a copy of t at another node
+	if lostNonce(err) { // the conflicting transaction may only be pending, so a copy of t at another node can still run
 		p.history.forget(t.Hash)
 		return fmt.Errorf("%w; another wallet may use this key: check transaction %v with tx show before you pay again, "+
 			"since a proxy may have given it to another node", err, t.Hash)
