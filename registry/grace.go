@@ -12,10 +12,10 @@ import (
 // bound is what a scope with a grace has besides.
 type bound struct {
 	grace   time.Duration
-	closing promise[done] // kept by the closer
-	closed  promise[done] //
-	overdue *entry        // stands in the parent for a closing that outlived Run; under the scope's mu, as told is
-	told    int           // how many of the failures Run has returned
+	closing signal // kept by the closer
+	closed  signal //
+	overdue *entry // stands in the parent for a closing that outlived Run; under the scope's mu, as told is
+	told    int    // how many of the failures Run has returned
 }
 
 // done is what a promise gives that only comes true.

@@ -29,8 +29,8 @@ type holding struct {
 	place    *entry // in the owner's stack
 	byScope  string // who released it: the path of a closing scope and the place of its body,
 	byCode   uintptr
-	byCaller uintptr        // or the place of a call
-	over     *promise[done] // made by the first who waits for another's release
+	byCaller uintptr // or the place of a call
+	over     signal  // made by the first who waits for another's release
 }
 
 func (h *holding) releasing() bool { return h.state.Load() == inRelease }
@@ -92,8 +92,7 @@ func (h *holding) await(ctx context.Context) error {
 		return nil
 	}
 	if h.over == nil {
-		over := promised[done](h.name + ".released")
-		h.over = &over
+		h.over = promised[done](h.name + ".released")
 	}
 	over := h.over
 	h.mu.Unlock()

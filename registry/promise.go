@@ -35,3 +35,10 @@ func (p promise[T]) wait(ctx context.Context) (x T, err error) {
 	}
 	return x, err
 }
+
+// signal is a promise[done] that importers need not compile.
+type signal interface {
+	keep(context.Context, done) bool
+	poll(*stm.Tx) *done
+	wait(context.Context) (done, error)
+}

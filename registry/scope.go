@@ -23,20 +23,20 @@ type Scope struct {
 	stopTimeout time.Duration // 0 without an ordered stop
 
 	mu      sync.Mutex
-	stack   list                    // tasks and resources
-	kids    list                    // the bodies of open scopes whose parent is an entry of this one
-	live    int32                   // tasks that Run waits for before it closes: those that are not daemons
-	held    int32                   // resources
-	closing bool                    // nothing may be started any more
-	joining bool                    // the closer acts, not the body
-	ended   bool                    //
-	stamps  uint8                   // how many tasks in a row were given the same time of birth
-	one     atomic.Bool             // first is in use
-	first   entry                   // of the first task
-	work    func()                  // takeTurn, made with the first task
-	pending *entry                  // production: the oldest task whose goroutine has not begun
-	outcome atomic.Pointer[outcome] // nil if there is nothing to report; made under mu
-	owned   *ownership              // nil if nobody has declared any
+	stack   list           // tasks and resources
+	kids    list           // the bodies of open scopes whose parent is an entry of this one
+	live    int32          // tasks that Run waits for before it closes: those that are not daemons
+	held    int32          // resources
+	closing bool           // nothing may be started any more
+	joining bool           // the closer acts, not the body
+	ended   bool           //
+	stamps  uint8          // how many tasks in a row were given the same time of birth
+	one     atomic.Bool    // first is in use
+	first   entry          // of the first task
+	work    func()         // takeTurn, made with the first task
+	pending *entry         // production: the oldest task whose goroutine has not begun
+	outcome outcomePointer // nil if there is nothing to report; made under mu
+	owned   *ownership     // nil if nobody has declared any
 	closer  closer
 	waker   waker // of ending
 }

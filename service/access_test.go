@@ -81,7 +81,7 @@ func TestCallerGetsNoResultOfAnother(t *testing.T) {
 			propose := func(b session.Batch) error {
 				return second(client.sender.call(w.ctx, wire.Request{Op: wire.Propose, Forwarded: true, Body: b.Encode()}))
 			}
-			stored := members[0].group.applier.sessions.Records()[0]
+			stored := members[0].group.(*group).applier.sessions.Records()[0]
 			for _, keyed := range []bool{false, true} {
 				w.ErrorIs(propose(session.Batch{Session: stored.Session, Sequence: stored.Sequence, Keyed: keyed, Commands: encode(own)}), ErrInvalid)
 			}
@@ -145,7 +145,7 @@ func openWhoTally(ctx context.Context, s *registry.Scope, c Config) (*group, err
 	if err != nil {
 		return nil, err
 	}
-	return r.group, nil
+	return r.group.(*group), nil
 }
 
 func TestHandlerKnowsItsCaller(t *testing.T) {
@@ -199,7 +199,7 @@ func TestReadOnlyLearner(t *testing.T) {
 		w.Error(w.within(10*time.Second, write))
 		for _, op := range []wire.Op{wire.Propose, wire.Change, wire.Transfer} {
 			for _, m := range members[:2] {
-				w.ErrorIs(second(learner.group.ask(w.ctx, m.id, wire.Request{Op: op, Within: time.Minute})), ErrDenied)
+				w.ErrorIs(second(learner.group.(*group).ask(w.ctx, m.id, wire.Request{Op: op, Within: time.Minute})), ErrDenied)
 			}
 		}
 		w.Equal(1, learner.read())

@@ -223,7 +223,7 @@ func TestEntriesOfFormat1ReplayUnchanged(t *testing.T) {
 			w.NoError(err)
 			batch.Commands = append(batch.Commands, raw)
 		}
-		w.NoError(second(members[0].group.host.Load(w.ctx).Log().Propose(w.ctx, batch.Encode())))
+		w.NoError(second(members[0].group.(*group).host.Load(w.ctx).Log().Propose(w.ctx, batch.Encode())))
 		w.deploy(jobs1(atVersion(0)), members...)
 		w.expectValue("a", "{a 1}", members...)
 		w.EqualValues(3, send(w, clientOf[job1](members...), job1{}).Index)
@@ -267,7 +267,7 @@ func TestDurableMachineKeepsItsVersionAndTime(t *testing.T) {
 		w.NoError(members[1].Snapshot(w.ctx))
 		w.deploy(nil, members[1])
 		w.EqualValues(5, members[1].status().Version)
-		w.Equal(members[0].group.applier.now, members[1].group.applier.now)
+		w.Equal(members[0].group.(*group).applier.now, members[1].group.(*group).applier.now)
 		w.Equal(4, w.add(members[1].Client, 1))
 		w.expectHealthy(members...)
 	})

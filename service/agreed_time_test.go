@@ -148,7 +148,7 @@ func TestProposerCannotBackdateACommand(t *testing.T) {
 		members := w.cluster()
 		plain := clientOf[job1](members[1:]...)
 		w.sendOnTime(plain)
-		members[0].group.config.Timeout = time.Hour // the leader never finds the time stale
+		members[0].group.(*group).config.Timeout = time.Hour // the leader never finds the time stale
 		quorum, _ := w.client(WriteAccess, ClientConfig{Peers: addressesOf(members...), Quorum: true})
 		for _, client := range []*Client[job1, receipt]{plain, {sender: quorum.sender, codecs: plain.codecs, commandBytes: plain.commandBytes}} {
 			w.sendOnTime(client)

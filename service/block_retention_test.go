@@ -14,11 +14,11 @@ func hoardKeys(faulty, correct *testMember) {
 	most := session.Retention{For: session.RetentionMax, Keys: session.KeysMax}
 	inNameOf := func(author ID) consent {
 		c := consent{author: author, retention: most}
-		c.signature = faulty.group.signer.Load(w.ctx).sign(c.content())
+		c.signature = faulty.group.(*group).signer.Load(w.ctx).sign(c.content())
 		return c
 	}
 	own := inNameOf(faulty.id)
-	for _, all := range []consents{{own}, {own, own}, {own, inNameOf(correct.id)}, {own, correct.group.ownConsent(w.ctx)}} {
+	for _, all := range []consents{{own}, {own, own}, {own, inNameOf(correct.id)}, {own, correct.group.(*group).ownConsent(w.ctx)}} {
 		w.NoError(second(faulty.blocks().decide(w.ctx, barrierItem, all.encode())))
 	}
 	for i := range byte(5) {
@@ -29,7 +29,7 @@ func hoardKeys(faulty, correct *testMember) {
 
 func (m *testMember) retainedKeys() (n int) {
 	m.world.NoError(m.Barrier(m.world.ctx))
-	for _, r := range m.group.applier.sessions.Records() {
+	for _, r := range m.group.(*group).applier.sessions.Records() {
 		if r.Until != 0 {
 			n++
 		}

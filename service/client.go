@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/service/internal/codec"
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 )
@@ -21,11 +22,25 @@ import (
 // until it has an answer or its context ends. Share one Client among all tasks of a process, since
 // it sends concurrent commands in batches.
 type Client[C, R any] struct {
-	sender       *sender
+	sender       requester
 	codecs       codecs[C, R]
 	commandBytes int
-	life         *lifetime
+	life         closable
 }
+
+// closable is a *lifetime.
+type closable interface{ close(context.Context) error }
+
+// requester is a *sender, whose queues importers need not compile.
+type requester interface {
+	observe(ctx context.Context, kind, name string) func(*error)
+	submit(ctx context.Context, command []byte) ([]byte, error)
+	proposeOnce(ctx context.Context, key string, command []byte) ([]byte, error)
+	call(ctx context.Context, request wire.Request) (wire.Response, error)
+	timeouts(n time.Duration) time.Duration
+}
+
+func (s *sender) timeouts(n time.Duration) time.Duration { return n * s.timeout }
 
 // ClientConfig describes a client in another process than the replicas.
 type ClientConfig struct {
@@ -59,22 +74,34 @@ type ClientConfig struct {
 
 // Dial returns a client that lasts until s closes, or until Close. s may be nil. It connects at its first request.
 func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Client[C, R], error) {
-	c.Cluster, c.Timeout = cmp.Or(c.Cluster, defaultCluster), cmp.Or(c.Timeout, time.Second)
 	codecs, err := newCodecs[C, R]()
-	if err := cmp.Or(err, checkName("Cluster", c.Cluster), checkName("Group", c.Group), checkTimeout(c.Timeout)); err != nil {
+	if err != nil {
 		return nil, err
+	}
+	requests, life, err := dial(ctx, s, c, codecs.command.Schema())
+	if err != nil {
+		return nil, err
+	}
+	return &Client[C, R]{requests, codecs, session.CommandBytesMax, life}, nil
+}
+
+func dial(ctx context.Context, s *registry.Scope, c ClientConfig, commands *codec.Schema) (requester, closable, error) {
+	c.Cluster, c.Timeout = cmp.Or(c.Cluster, defaultCluster), cmp.Or(c.Timeout, time.Second)
+	if err := cmp.Or(checkName("Cluster", c.Cluster), checkName("Group", c.Group), checkTimeout(c.Timeout)); err != nil {
+		return nil, nil, err
 	}
 	peers, err := parserFor(c.Network).all(c.Peers)
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("%w: Peers: %w", ErrConfig, err)
+		return nil, nil, fmt.Errorf("%w: Peers: %w", ErrConfig, err)
 	case len(peers) == 0:
-		return nil, fmt.Errorf("%w: Peers is empty", ErrConfig)
+		return nil, nil, fmt.Errorf("%w: Peers is empty", ErrConfig)
 	case (c.Network == nil) == (c.Dir == ""):
-		return nil, fmt.Errorf("%w: a client needs either Dir or Network", ErrConfig)
+		return nil, nil, fmt.Errorf("%w: a client needs either Dir or Network", ErrConfig)
 	}
-	client := &Client[C, R]{codecs: codecs, commandBytes: session.CommandBytesMax, life: newLifetime("service client")}
-	client.life.start = func(_ context.Context, s *registry.Scope) (err error) {
+	var requests *sender
+	life := newLifetime("service client")
+	life.start = func(_ context.Context, s *registry.Scope) (err error) {
 		if c.Network == nil {
 			if c.Network, err = openClientNetwork(s, c.Dir, peers); err != nil {
 				return err
@@ -82,28 +109,28 @@ func Dial[C, R any](ctx context.Context, s *registry.Scope, c ClientConfig) (*Cl
 		}
 		c.Pinned = c.Pinned || c.Quorum
 		r := newRemote(c, peers)
-		client.sender = newSender(r, c.Timeout, remoteBytesPerTimeout)
-		client.sender.optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
-		client.sender.group, client.sender.events = c.Group, c.Trace.Call
+		requests = newSender(r, c.Timeout, remoteBytesPerTimeout)
+		requests.optionals = commands.Optionals(wire.NameBytesMax)
+		requests.group, requests.events = c.Group, c.Trace.Call
 		if c.Quorum {
 			q := newQuorumRemote(r)
-			client.sender.endpoint = q
-			client.sender.quorum = true
+			requests.endpoint = q
+			requests.quorum = true
 			s.Go("polls", q.run)
 		}
-		watches := newWatchBundler(client.sender.endpoint, c.Timeout)
-		client.sender.endpoint = watches
+		watches := newWatchBundler(requests.endpoint, c.Timeout)
+		requests.endpoint = watches
 		s.Go("watches", watches.run)
 		s.Go("requests", func(ctx context.Context) error {
 			defer r.pool.Close(ctx)
-			return client.sender.run(ctx)
+			return requests.run(ctx)
 		})
 		return nil
 	}
-	if err := client.life.open(ctx, s); err != nil {
-		return nil, err
+	if err := life.open(ctx, s); err != nil {
+		return nil, nil, err
 	}
-	return client, nil
+	return requests, life, nil
 }
 
 // Close stops the client, or the replica that it belongs to, and waits until everything is released. A
@@ -123,7 +150,7 @@ func openClientNetwork(s *registry.Scope, dir string, peers []address) (p2p.Netw
 	return openNetwork(s, key, libp2p.HostConfig{Listen: "none"}, libp2p.Config{Protocols: []string{wire.Protocol().ID()}})
 }
 
-func (c *Client[C, R]) requests() *sender { return c.sender }
+func (c *Client[C, R]) requests() requester { return c.sender }
 
 // Propose applies a command exactly once and returns its result. By then a quorum has it on disk. If
 // ctx ends after the command was sent, the error matches [ErrUncertain]. If the cluster is too busy to
@@ -172,14 +199,14 @@ func (c *Client[C, R]) ChangeMembers(ctx context.Context, change MemberChange) (
 	if err := cmp.Or(err, checkSize(body, session.CommandBytesMax)); err != nil {
 		return err
 	}
-	return c.administer(ctx, wire.Barrier, wire.Request{Op: wire.Change, Body: body, Within: changeTimeouts * c.sender.timeout})
+	return c.administer(ctx, wire.Barrier, wire.Request{Op: wire.Change, Body: body, Within: c.sender.timeouts(changeTimeouts)})
 }
 
 // TransferLeadership returns once a voter leads, even if the leader's Apply hangs.
 // Protocols that cannot do that give [ErrInvalid].
 func (c *Client[C, R]) TransferLeadership(ctx context.Context, to ID) (err error) {
 	defer c.sender.observe(ctx, "transfer", "")(&err)
-	return c.administer(ctx, wire.Status, wire.Request{Op: wire.Transfer, Name: string(to), Within: 2 * attemptTimeouts * c.sender.timeout})
+	return c.administer(ctx, wire.Status, wire.Request{Op: wire.Transfer, Name: string(to), Within: c.sender.timeouts(2 * attemptTimeouts)})
 }
 
 // administer first finds a replica that answers a probe, because the request itself may take long.

@@ -116,7 +116,7 @@ func TestForgottenContainerIsReported(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			return r.group, nil
+			return r.group.(*group), nil
 		}
 		const text = `leave out ["counters.tokens" "shards"]`
 		m.config.Peers, m.config.Version = addressesOf(m), 1

@@ -31,7 +31,7 @@ func (w *world) useMachines(machine func() Machine[increment, counted]) {
 		if err != nil {
 			return nil, err
 		}
-		return r.group, nil
+		return r.group.(*group), nil
 	}
 }
 

@@ -117,7 +117,7 @@ func (w *world) useDatabases() map[ID]*databaseFile {
 		if err != nil {
 			return nil, err
 		}
-		return r.group, nil
+		return r.group.(*group), nil
 	}
 	return files
 }
@@ -253,7 +253,7 @@ func TestReopenedMachineHasNoDiscardedCommand(t *testing.T) {
 			if err != nil {
 				return nil, err
 			}
-			return r.group, nil
+			return r.group.(*group), nil
 		}
 		m, client := w.joiner(members...), w.admin(members...)
 		m.machine = machine

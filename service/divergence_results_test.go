@@ -26,7 +26,7 @@ func openWrongResults(ctx context.Context, s *registry.Scope, c Config) (*group,
 	if err != nil {
 		return nil, err
 	}
-	return r.group, nil
+	return r.group.(*group), nil
 }
 
 // splitResults starts a cluster whose last members return another result for its first command.

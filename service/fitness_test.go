@@ -88,7 +88,7 @@ func TestFalseAlarmsStopNobody(t *testing.T) {
 		w.Contains(members[0].status().State, "has diverged", "no quorum shares a state")
 		serving()
 		for _, m := range members { // as if each had once been outvoted by chance
-			set(w.ctx, m.group.fitness.divergedAt, 1)
+			set(w.ctx, m.group.(*group).fitness.divergedAt, 1)
 		}
 		serving()
 	})

@@ -13,7 +13,7 @@ import (
 // start runs the group's tasks in s. It returns once the host has read the store, unless that has to
 // wait for the other members. deadline is that of Open, or zero.
 func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time) error {
-	if err := g.config.Node.register(s, g); err != nil {
+	if err := registerGroup(g.config.Node, s, g); err != nil {
 		return err
 	}
 	if err := g.connectTracers(s); err != nil {

@@ -33,7 +33,7 @@ func TestOpenLeavesABlockedReplayToTheBackground(t *testing.T) {
 				if err != nil {
 					return nil, err
 				}
-				return r.group, nil
+				return r.group.(*group), nil
 			}
 			began := env.Now(w.ctx)
 			w.NoError(m.start())

@@ -380,7 +380,7 @@ func (m *testMember) open(ctx context.Context, s *registry.Scope, network *simne
 // crash stops the member and drops what it has not synced.
 func (m *testMember) crash() {
 	if m.Replica != nil {
-		m.group.life.leave = nil
+		m.group.(*group).life.leave = nil
 	}
 	m.task.Cancel(context.Canceled)
 	for _, disk := range m.disks {

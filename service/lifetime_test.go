@@ -29,7 +29,7 @@ func TestDeletedGroupReturns(t *testing.T) {
 		w.ErrorContains(node.DeleteGroup(w.ctx, "shard"), "is open")
 		w.ErrorContains(node.DeleteGroup(w.ctx, "shar"), "no replica")
 		w.NoError(client.ChangeMembers(w.ctx, MemberChange{Remove: []ID{m.id}}))
-		w.NoError(m.group.life.close(w.ctx))
+		w.NoError(m.group.(*group).life.close(w.ctx))
 		w.NoError(errors.Join(node.DeleteGroup(w.ctx, "shard"), node.DeleteGroup(w.ctx, "shard")))
 		var left []string
 		for e := range node.Store().Scan(nil, nil) {
@@ -133,7 +133,7 @@ func TestIdleGroupsAreQuietAndStillFailOver(t *testing.T) {
 		w.Less(measure(), alone*9/10)
 		w.Equal(term, members[0].status().Term)
 		w.addWithin(100*time.Millisecond, members[1].Client)
-		w.False(peek(w.ctx, members[0].group.quiet))
+		w.False(peek(w.ctx, members[0].group.(*group).quiet))
 		measure()
 		w.NoError(w.net.Part(w.ctx, members[0].id))
 		w.addWithin(5*time.Second, members[1].Client)

@@ -73,15 +73,20 @@ func (r *Replica[C, R]) LeaderTerm(tx *stm.Tx) (term uint64, leads bool) {
 // [ErrUncertain] if the command was appended. Protocols that are not logs give [ErrInvalid].
 func (r *Replica[C, R]) ProposeAsLeader(ctx context.Context, term uint64, command C) (zero R, err error) {
 	defer r.sender.observe(ctx, "propose", "")(&err)
-	o, ok := r.group.orderer.(*logOrderer)
+	encode := func() ([]byte, error) { return r.codecs.encodeCommand(command, r.commandBytes) }
+	return r.codecs.decodeResult(r.group.proposeAsLeader(ctx, term, encode))
+}
+
+func (g *group) proposeAsLeader(ctx context.Context, term uint64, encode func() ([]byte, error)) ([]byte, error) {
+	o, ok := g.orderer.(*logOrderer)
 	if !ok {
-		return zero, fmt.Errorf("%w: %s has no lasting leader", ErrInvalid, r.group.protocol)
+		return nil, fmt.Errorf("%w: %s has no lasting leader", ErrInvalid, g.protocol)
 	}
-	raw, err := r.codecs.encodeCommand(command, r.commandBytes)
+	raw, err := encode()
 	if err != nil {
-		return zero, err
+		return nil, err
 	}
-	return r.codecs.decodeResult(o.proposeAsLeader(ctx, term, raw))
+	return o.proposeAsLeader(ctx, term, raw)
 }
 
 func (g *group) leaderTerm(tx *stm.Tx) (uint64, bool) {

@@ -148,7 +148,7 @@ func TestOneByzantineVoterCannotChangeMembers(t *testing.T) {
 		for range 2 {
 			w.ErrorIs(faulty.ChangeMembers(w.ctx, change), ErrNeedsApproval)
 		}
-		o := faulty.group.orderer.(*blockOrderer)
+		o := faulty.group.(*group).orderer.(*blockOrderer)
 		w.NoError(o.approve(w.ctx, approval{Serial: 2, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: faulty.id}))
 		w.Error(o.approve(w.ctx, approval{Serial: 1, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: members[1].id}))
 		w.ErrorIs(second(o.ask(w.ctx, members[1].id, wire.Request{Op: wire.Change, Within: time.Second})), ErrDenied)

@@ -35,13 +35,16 @@ type Node struct {
 	config   NodeConfig
 	parse    addressParser
 	router   *host.Router
-	server   *wire.Server
-	groups   *stm.Var[[]*group]
+	server   any                // a *wire.Server
+	groups   any                // see groupsOf
 	deleting *stm.Var[[]string] // groups
 	started  time.Time
 	guard    *storeGuard
 	life     *lifetime
 }
+
+// groupsOf is no method, so that importers cannot reach group.
+func groupsOf(n *Node) *stm.Var[[]*group] { return n.groups.(*stm.Var[[]*group]) }
 
 // NodeConfig is what [NewNode] needs.
 type NodeConfig struct {
@@ -79,7 +82,7 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 	if err != nil {
 		return nil, err
 	}
-	n.server = n.newServer()
+	n.server = newServer(n)
 	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve, Useful: n.knows})
 	life := newLifetime("service router")
 	n.life, n.deleting = life, stm.NewVar[[]string](nil)
@@ -102,10 +105,10 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 // were given to [NewNode] stay open.
 func (n *Node) Close(ctx context.Context) error {
 	groups := peek(ctx, func(tx *stm.Tx) []*group {
-		for _, g := range n.groups.Get(tx) {
+		for _, g := range groupsOf(n).Get(tx) {
 			g.life.closed.Set(tx, true)
 		}
-		return n.groups.Get(tx)
+		return groupsOf(n).Get(tx)
 	})
 	var errs []error
 	for _, g := range groups {
@@ -240,7 +243,7 @@ func (n *Node) Addresses() []string {
 
 // addresses returns those that the node stays connected to.
 func (n *Node) addresses(tx *stm.Tx) (all []string) {
-	for _, g := range n.groups.Get(tx) {
+	for _, g := range groupsOf(n).Get(tx) {
 		for _, a := range g.contacts.Get(tx) {
 			all = append(all, a.dial)
 		}
@@ -249,9 +252,9 @@ func (n *Node) addresses(tx *stm.Tx) (all []string) {
 }
 
 // register adds a group until s closes.
-func (n *Node) register(s *registry.Scope, g *group) error {
+func registerGroup(n *Node, s *registry.Scope, g *group) error {
 	add := func(tx *stm.Tx) (*group, error) {
-		groups := n.groups.Get(tx)
+		groups := groupsOf(n).Get(tx)
 		if slices.ContainsFunc(groups, func(o *group) bool { return o.config.Group == g.config.Group }) {
 			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.config.Group)
 		}
@@ -266,11 +269,11 @@ func (n *Node) register(s *registry.Scope, g *group) error {
 				return nil, fmt.Errorf("%w: groups %q and %q use the same DiskMap; open one of another name", ErrConfig, o.config.Group, g.config.Group)
 			}
 		}
-		n.groups.Set(tx, append(slices.Clip(groups), g))
+		groupsOf(n).Set(tx, append(slices.Clip(groups), g))
 		return g, nil
 	}
 	remove := func(tx *stm.Tx) error {
-		n.groups.Set(tx, slices.DeleteFunc(slices.Clone(n.groups.Get(tx)), func(o *group) bool { return o == g }))
+		groupsOf(n).Set(tx, slices.DeleteFunc(slices.Clone(groupsOf(n).Get(tx)), func(o *group) bool { return o == g }))
 		return nil
 	}
 	_, err := registry.Acquire(s, "group",

@@ -35,7 +35,7 @@ func (n *Node) DeleteGroup(ctx context.Context, name string) error {
 		return err
 	}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if slices.ContainsFunc(n.groups.Get(tx), func(g *group) bool { return g.config.Group == name }) {
+		if slices.ContainsFunc(groupsOf(n).Get(tx), func(g *group) bool { return g.config.Group == name }) {
 			return fmt.Errorf("%w: group %q is open; close it before deleting it", ErrInvalid, name)
 		}
 		tx.Check(!slices.Contains(n.deleting.Get(tx), name))

@@ -20,7 +20,7 @@ import (
 // startGrace is how long a new node lets a peer wait for a group that may be about to open.
 const startGrace = time.Second
 
-func (n *Node) newServer() *wire.Server {
+func newServer(n *Node) *wire.Server {
 	return wire.NewServer(wire.ServerConfig{
 		Limits: wire.Limits{Streams: streamsMax, StrangerStreams: 16, AllStrangerStreams: 256, RequestBytes: wire.RequestBytes, ResponseBytes: 64 << 20},
 		Known:  n.knows, Answer: n.answer,
@@ -33,12 +33,12 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 		in.Stream.Reset(p2p.CodeShutdown)
 		return
 	}
-	n.server.Serve(ctx, in)
+	n.server.(*wire.Server).Serve(ctx, in)
 }
 
 // knows reports whether an open group has a peer among its replicas, or authorizes it.
 func (n *Node) knows(ctx context.Context, peer ID) bool {
-	return slices.ContainsFunc(n.groups.Load(ctx), func(g *group) bool {
+	return slices.ContainsFunc(groupsOf(n).Load(ctx), func(g *group) bool {
 		replica := peek(ctx, func(tx *stm.Tx) bool {
 			member, _ := g.orderer.lookUp(tx, peer)
 			_, contact := findAddress(g.contacts.Get(tx), peer)
@@ -52,7 +52,7 @@ func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request)
 	digestBytes := min(len(hello.Body), len(chain.Hash{}))
 	voucher := hello.Body[digestBytes:]
 	hello.Body = hello.Body[:digestBytes]
-	g, err := n.find(ctx, hello)
+	g, err := findGroup(ctx, n, hello)
 	switch {
 	case ctx.Err() != nil:
 		return failure(unavailable("%s is stopping", n.ID()))
@@ -65,9 +65,9 @@ func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request)
 }
 
 // find returns the group that a hello names.
-func (n *Node) find(ctx context.Context, hello wire.Request) (*group, error) {
+func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error) {
 	named := func(tx *stm.Tx) *group {
-		for _, g := range n.groups.Get(tx) {
+		for _, g := range groupsOf(n).Get(tx) {
 			if bytes.Equal(g.digest[:], hello.Body) {
 				return g
 			}
@@ -85,7 +85,7 @@ func (n *Node) find(ctx context.Context, hello wire.Request) (*group, error) {
 		if g := named(tx); g != nil {
 			return g, nil
 		}
-		for _, g := range n.groups.Get(tx) {
+		for _, g := range groupsOf(n).Get(tx) {
 			if replaced := g.identity.Get(tx).Replaces; !live && bytes.Equal(replaced[:], hello.Body) {
 				return nil, fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name)
 			}

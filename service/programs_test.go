@@ -47,7 +47,7 @@ func build[C, V any](l level, apply func(*stm.Tx, *Map[string, V], C)) program {
 		if err != nil {
 			return nil, err
 		}
-		return r.group, nil
+		return r.group.(*group), nil
 	}
 }
 
@@ -78,7 +78,7 @@ func clientOf[C any](members ...*testMember) *Client[C, receipt] {
 	plain := w.admin(members...)
 	codecs, err := newCodecs[C, receipt]()
 	w.NoError(err)
-	plain.sender.optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
+	plain.sender.(*sender).optionals = codecs.command.Schema().Optionals(wire.NameBytesMax)
 	return &Client[C, receipt]{plain.sender, codecs, plain.commandBytes, nil}
 }
 
@@ -130,7 +130,7 @@ func (w *world) expectValue(key, want string, members ...*testMember) {
 func (w *world) expectHealthy(members ...*testMember) {
 	w.sleep(63 * time.Second)
 	for _, m := range members {
-		digests := m.group.applier.auditor.Digests.Load(w.ctx)
+		digests := m.group.(*group).applier.auditor.Digests.Load(w.ctx)
 		w.NotEmpty(digests)
 		w.Equal(m.status().Commands, digests[len(digests)-1].Index)
 		w.Empty(m.status().Warnings)

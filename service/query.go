@@ -60,7 +60,7 @@ func (q Query[Q, A]) HandleFrom(f func(tx *stm.Tx, peer ID, argument Q) (A, erro
 }
 
 // Caller is a [Client] or a [Replica] of any types.
-type Caller interface{ requests() *sender }
+type Caller interface{ requests() requester }
 
 // Ask returns the query's answer. It waits as long as the handler does, or until ctx ends, and moves
 // to another replica if its own fails, is cut off or has diverged.

@@ -17,7 +17,7 @@ const (
 
 // quiet reports whether all members that answer have had the same entries for a while.
 func (g *group) quiet(tx *stm.Tx) bool {
-	if !g.traits.Log || len(g.config.Node.groups.Get(tx)) < quietGroups {
+	if !g.traits.Log || len(groupsOf(g.config.Node).Get(tx)) < quietGroups {
 		return false
 	}
 	height := g.height(tx)

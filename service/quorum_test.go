@@ -27,10 +27,10 @@ func (w *world) askCount(c Caller, atLeast int) int {
 
 // alwaysAnswer makes a member lie in its queries.
 func (m *testMember) alwaysAnswer(n int) {
-	m.group.config.Queries[0] = countQuery.Handle(func(*stm.Tx, threshold) (int, error) { return n, nil })
+	m.group.(*group).config.Queries[0] = countQuery.Handle(func(*stm.Tx, threshold) (int, error) { return n, nil })
 }
 
-func (m *testMember) decisions() uint64 { return peek(m.world.ctx, m.group.height) }
+func (m *testMember) decisions() uint64 { return peek(m.world.ctx, m.group.(*group).height) }
 
 func TestQuorumClient(t *testing.T) {
 	forProtocols(t, []string{"tendermint", "smartbft"}, func(t *testing.T, p host.Protocol) {
@@ -98,7 +98,7 @@ func TestFastReadsNeedTheLargerQuorum(t *testing.T) {
 		members := w.cluster()
 		careful, _ := w.quorumClient(ReadAccess, members)
 		hasty, id := w.quorumClient(ReadAccess, members)
-		hasty.sender.endpoint.(*watchBundler).endpoint.(*quorumRemote).quorum = 2
+		hasty.sender.(*sender).endpoint.(*watchBundler).endpoint.(*quorumRemote).quorum = 2
 		w.NoError(w.net.Clog(w.ctx, members[1].id, id))
 		members[0].alwaysAnswer(0)
 		w.sleep(time.Second)
@@ -115,8 +115,8 @@ func TestFastReadsNeedTheLargerQuorum(t *testing.T) {
 
 // delay makes each of a member's commands take a while.
 func (m *testMember) delay(d time.Duration) {
-	run := m.group.applier.run
-	m.group.applier.run = func(ctx context.Context, index uint64, command []byte, active level) ([]byte, error) {
+	run := m.group.(*group).applier.run
+	m.group.(*group).applier.run = func(ctx context.Context, index uint64, command []byte, active level) ([]byte, error) {
 		if err := env.Sleep(ctx, d); err != nil {
 			return nil, err
 		}
@@ -140,7 +140,7 @@ func TestQuorumReadsOfABusyCounter(t *testing.T) {
 	simulate(t, 1, modsmart.Protocol(), func(w *world) {
 		members := w.cluster()
 		client, _ := w.quorumClient(ReadAccess, members)
-		client.sender.endpoint.(*watchBundler).endpoint.(*quorumRemote).digest += 2 // every read is ordered
+		client.sender.(*sender).endpoint.(*watchBundler).endpoint.(*quorumRemote).digest += 2 // every read is ordered
 		acknowledged := 0
 		for i, m := range members {
 			m.delay(time.Duration(i) * time.Millisecond)
@@ -170,7 +170,7 @@ func TestRequestThatMissesTheLeaderIsForwarded(t *testing.T) {
 		w.Equal(members[0].id, members[1].status().Leader)
 
 		w.sleep(time.Second)
-		leader := blockApp{members[0].group.orderer.(*blockOrderer)}
+		leader := blockApp{members[0].group.(*group).orderer.(*blockOrderer)}
 		w.NoError(leader.AddRequest(w.ctx, "", []byte{7: 1, 8: barrierItem, 8 + nonceBytes: 1}))
 		w.False(peek(w.ctx, leader.pending.hasWork), "its sender knows other members")
 	})

@@ -55,7 +55,7 @@ func secondDiskProgram(capacity int, stores map[ID]*crowded, hide bool) program 
 		if err != nil {
 			return nil, err
 		}
-		return r.group, nil
+		return r.group.(*group), nil
 	}
 }
 
@@ -91,7 +91,7 @@ func TestCatchUpDoesNotOverfillADisk(t *testing.T) {
 						restart()
 						w.hasRoomLeft(stores[small.id])
 						w.Contains(small.status().State, "enlarge the disk")
-						w.NoError(small.group.life.close(w.ctx))
+						w.NoError(small.group.(*group).life.close(w.ctx))
 						small.stop()
 					}
 					restart()

@@ -178,8 +178,8 @@ func TestStrangers(t *testing.T) {
 
 		// A replica that knows how the cluster began still gets none of its data.
 		uninvited := w.joiner(members...)
-		first := members[0].group.identity.Load(w.ctx).Genesis
-		w.NoError(uninvited.group.changeIdentity(w.ctx, func(id *identity) { id.Genesis = first }))
+		first := members[0].group.(*group).identity.Load(w.ctx).Genesis
+		w.NoError(uninvited.group.(*group).changeIdentity(w.ctx, func(id *identity) { id.Genesis = first }))
 		uninvited.crash()
 		w.NoError(uninvited.start())
 		w.sleep(3 * time.Second)
@@ -250,7 +250,7 @@ func incrementAndRead(ctx context.Context, c *Client[increment, counted], counts
 func (w *world) disturb(members []*testMember) {
 	random := env.Rand(w.ctx)
 	victims := members[random.IntN(len(members)):][:1]
-	clock := victims[0].group.applier.clock
+	clock := victims[0].group.(*group).applier.clock
 	before := clock.Load(w.ctx)
 	w.NoError(await(w.ctx, func(tx *stm.Tx) bool { return clock.Get(tx) > before+3 }))
 	switch random.IntN(3) {

@@ -58,12 +58,12 @@ func TestMembersWithDifferentRetentionsAgree(t *testing.T) {
 			}
 			for i, m := range members {
 				w.Equal(2*len(members), m.read())
-				records := m.group.applier.sessions.Records()
-				w.Equal(members[0].group.applier.sessions.Records(), records)
-				left := time.Duration(max(records[2*i].Until, m.group.applier.now) - m.group.applier.now)
+				records := m.group.(*group).applier.sessions.Records()
+				w.Equal(members[0].group.(*group).applier.sessions.Records(), records)
+				left := time.Duration(max(records[2*i].Until, m.group.(*group).applier.now) - m.group.(*group).applier.now)
 				want := m.config.KeyRetention
 				if w.byzantine() { // the highest settings may be those of faulty voters
-					want = min(want, members[len(members)-m.group.witnesses(len(members))].config.KeyRetention)
+					want = min(want, members[len(members)-m.group.(*group).witnesses(len(members))].config.KeyRetention)
 				}
 				w.Equal(want, left.Round(time.Hour))
 			}

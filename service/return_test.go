@@ -11,7 +11,7 @@ import (
 func (m *testMember) returnAfterDeletion() {
 	w := m.world
 	node := m.Node()
-	w.NoError(m.group.life.close(w.ctx))
+	w.NoError(m.group.(*group).life.close(w.ctx))
 	w.NoError(node.DeleteGroup(w.ctx, m.config.Group))
 	m.stop()
 	m.config.Join = true

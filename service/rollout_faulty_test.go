@@ -40,7 +40,7 @@ func openGuardedJobs(ctx context.Context, s *registry.Scope, c Config) (*group, 
 	if err != nil {
 		return nil, err
 	}
-	return r.group, nil
+	return r.group.(*group), nil
 }
 
 func TestEarlyCommandHasOneResultOnAllVersions(t *testing.T) {
@@ -90,7 +90,7 @@ func TestEarlyCommandHasOneResultOnAllVersions(t *testing.T) {
 
 // refuseAll makes a member announce a build of its own, and say that it can decode nothing.
 func (m *testMember) refuseAll() {
-	m.group.admission.commands, m.group.admission.build = mustSchema[bool](), 1
+	m.group.(*group).admission.commands, m.group.(*group).admission.build = mustSchema[bool](), 1
 }
 
 func TestOneVoterCannotVetoARollout(t *testing.T) {
@@ -176,7 +176,7 @@ func TestRetryAcrossTheActivationOfFormat3RunsOnce(t *testing.T) {
 		}
 		w.EqualValues(newestFormat, members[0].status().Format)
 		w.EqualValues(3, send(w, client, job1{}).Index)
-		for _, r := range members[0].group.applier.sessions.Records() {
+		for _, r := range members[0].group.(*group).applier.sessions.Records() {
 			w.Zero(r.Until, "format 2 has no retention")
 		}
 	})

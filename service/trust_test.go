@@ -21,7 +21,7 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func (m *testMember) blocks() *blockOrderer { return m.group.orderer.(*blockOrderer) }
+func (m *testMember) blocks() *blockOrderer { return m.group.(*group).orderer.(*blockOrderer) }
 
 func (m *testMember) stance() stance { return m.blocks().membership.Load(m.world.ctx).Approvals[m.id] }
 
@@ -91,7 +91,7 @@ func (m *testMember) caller() func(context.Context, *testMember, wire.Request) e
 	m.crash()
 	network, err := m.world.net.Join(m.world.ctx, m.id, simnet.NodeConfig{})
 	m.world.NoError(err)
-	pool := wire.NewPool(network, m.group.name, m.group.digest)
+	pool := wire.NewPool(network, m.group.(*group).name, m.group.(*group).digest)
 	pool.Close(m.world.ctx) // it keeps no streams
 	return func(ctx context.Context, to *testMember, request wire.Request) error {
 		request.Within = time.Minute
@@ -118,7 +118,7 @@ func TestRemovedFounderGetsNothingDuringAReplay(t *testing.T) {
 		m.onApply = func(ctx context.Context) { during = call(ctx, m, wire.Request{Op: wire.Status}) }
 		w.NoError(m.start())
 		w.ErrorContains(during, "is starting")
-		w.False(peek(w.ctx, func(tx *stm.Tx) bool { return m.group.admits(tx, removed.id) }), "consensus sessions")
+		w.False(peek(w.ctx, func(tx *stm.Tx) bool { return m.group.(*group).admits(tx, removed.id) }), "consensus sessions")
 		w.ErrorIs(call(w.ctx, m, wire.Request{Op: wire.Status}), ErrDenied)
 	})
 }
@@ -167,7 +167,7 @@ func TestRefusedPeerKeepsNoStream(t *testing.T) {
 			w.NoError(err)
 			s := p2p.NewSession(w.ctx, wire.Protocol(), table.Initiator, p2p.Conn{Peer: m.id, Stream: stream})
 			defer func() { _ = s.Close(0) }()
-			for op := wire.Hello; n < 5 && s.Send(&wire.Request{Op: op, Body: m.group.digest[:]}) == nil && second(s.Recv()) == nil; n++ {
+			for op := wire.Hello; n < 5 && s.Send(&wire.Request{Op: op, Body: m.group.(*group).digest[:]}) == nil && second(s.Recv()) == nil; n++ {
 				op, w.access["peer"] = wire.Status, NoAccess
 			}
 			return n
@@ -184,11 +184,11 @@ func TestJoinerTrustsNoSingleSeed(t *testing.T) {
 			members, m := w.cluster(), w.newMember()
 			m.config.Peers, m.config.Join = addressesOf(members[:seeds]...), true
 			w.NoError(w.admin(members...).ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
-			w.NoError(members[0].group.changeIdentity(w.ctx, func(id *identity) { id.Genesis.Founders = []Member{{ID: members[0].id}} }))
+			w.NoError(members[0].group.(*group).changeIdentity(w.ctx, func(id *identity) { id.Genesis.Founders = []Member{{ID: members[0].id}} }))
 			w.NoError(m.start())
 			w.EqualValues(2, consensus.OneThird(peek(w.ctx, m.blocks().snapshotTrust).Total()), "offers of a snapshot")
 			w.sleep(2 * time.Second)
-			w.Len(m.group.identity.Load(w.ctx).Genesis.Founders, map[int]int{2: 0, 3: 4}[seeds])
+			w.Len(m.group.(*group).identity.Load(w.ctx).Genesis.Founders, map[int]int{2: 0, 3: 4}[seeds])
 		})
 	}
 }

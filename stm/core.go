@@ -23,7 +23,7 @@ type core struct {
 	word  atomic.Uint64
 	ptr   unsafe.Pointer // accessed atomically
 	kind  kind
-	extra atomic.Pointer[extra]
+	extra extraPointer
 	owner atomic.Uint64 // world number << 32 | id in that world; 0: no simulation has touched it
 }
 
@@ -31,9 +31,9 @@ type core struct {
 type extra struct {
 	mu          sync.Mutex // guards the list
 	first, last *node
-	label       atomic.Pointer[string]
-	site        atomic.Pointer[string] // see noteSite
-	kept        atomic.Pointer[kept]
+	label       stringPointer
+	site        stringPointer // see noteSite
+	kept        keptPointer
 }
 
 func (c *core) more() *extra {

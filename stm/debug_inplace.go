@@ -114,7 +114,7 @@ func (tx *Tx) checkRead(c *core, p unsafe.Pointer, t valueType) {
 		k.pointer = p
 		p = unsafe.Pointer(&k.pointer)
 	}
-	k.watch.Add(unsafe.Pointer(c), reflect.NewAt(typeOf(t), p).Elem())
+	mutation.Add(k.watch, unsafe.Pointer(c), reflect.NewAt(typeOf(t), p).Elem())
 }
 
 func (k *inPlaceCheck) complaint(c *core, t valueType) string {

@@ -36,7 +36,7 @@ type kept struct {
 	version uint64
 	w       uint64
 	p       unsafe.Pointer
-	older   atomic.Pointer[kept]
+	older   keptPointer
 }
 
 // pin makes the next run of tx a pinned one. Its version lies beyond all there are, and every commit that reads the

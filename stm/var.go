@@ -14,6 +14,8 @@ import (
 type Var[T any] struct{ c core }
 
 // NewVar makes a Var. It may be called anywhere, inside a body too; a Var made by a run that is undone is garbage.
+//
+//go:noinline
 func NewVar[T any](initial T) *Var[T] {
 	return new(Var[T]).Init(initial)
 }
@@ -28,6 +30,7 @@ func (v *Var[T]) Init(initial T) *Var[T] {
 	return v
 }
 
+//go:noinline
 func (c *core) setKind(t valueType) kind {
 	c.kind = kindOf(typeOf(t))
 	return c.kind
@@ -118,6 +121,8 @@ func (c *core) reportLoad(ctx context.Context) {
 }
 
 // Label names v in dumps, traces and deadlock reports. It returns v.
+//
+//go:noinline
 func (v *Var[T]) Label(name string) *Var[T] {
 	v.c.setLabel(name)
 	return v

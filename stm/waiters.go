@@ -1,13 +1,11 @@
 package stm
 
-import "sync/atomic"
-
 // node is a wait's place in the list of one Var.
 type node struct {
 	w          *wait
 	c          *core
-	seen       uint64                // the version waited on
-	on         atomic.Pointer[extra] // nil when no committer can reach the node any more
+	seen       uint64       // the version waited on
+	on         extraPointer // nil when no committer can reach the node any more
 	next, prev *node
 }
 

@@ -9,12 +9,18 @@ import (
 // Image is what a store holds at one moment: an immutable ordered map. A change makes another one, which shares what it leaves alone, so
 // one can be kept in a Var and old ones serve as snapshots. The zero Image is empty. For implementations of Store in memory.
 type Image struct {
-	entries persist.Sorted[[]byte, []byte]
+	entries any // see entriesOf
+}
+
+// entriesOf is no method, so that importers do not compile the map.
+func entriesOf(i Image) persist.Sorted[[]byte, []byte] {
+	entries, _ := i.entries.(persist.Sorted[[]byte, []byte])
+	return entries
 }
 
 // With is the image after some operations, in their order. It keeps their keys and values, which are not to be written to.
 func (i Image) With(ops iter.Seq[Op]) Image {
-	edit := i.entries.Edit()
+	edit := entriesOf(i).Edit()
 	for op := range ops {
 		if op.Delete {
 			edit.Delete(op.Key)
@@ -22,17 +28,22 @@ func (i Image) With(ops iter.Seq[Op]) Image {
 			edit.Set(op.Key, op.Value)
 		}
 	}
-	return Image{edit.Sorted()}
+	if entries := edit.Sorted(); entries != entriesOf(i) {
+		return Image{entries}
+	}
+	return i
 }
 
 // Get is the value of a key. It is not a copy.
-func (i Image) Get(key []byte) ([]byte, bool) { return i.entries.Get(key) }
+//
+//go:noinline
+func (i Image) Get(key []byte) ([]byte, bool) { return entriesOf(i).Get(key) }
 
 // Scan iterates over the entries with from <= key < to in key order; empty or nil is open on that side. They are not copies.
 func (i Image) Scan(from, to []byte) iter.Seq[Entry] {
-	reach := i.entries.From(from)
+	reach := entriesOf(i).From(from)
 	if len(to) > 0 {
-		reach = i.entries.Range(from, to)
+		reach = entriesOf(i).Range(from, to)
 	}
 	return func(yield func(Entry) bool) {
 		for key, value := range reach {

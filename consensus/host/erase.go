@@ -14,8 +14,8 @@ func (f Family[P]) erased() Family[any] {
 	return Family[any]{f.Name, f.Traits, f.Facts, f.Direct, f.DirectBytesPerSecond, eraseTables(f.Table), f.VerifyDecision, eraseHook(f.Recover)}
 }
 
-func (f LogFamily[P]) erased() anyLogFamily {
-	return anyLogFamily{f.Name, f.Messages, eraseTables(f.Table), f.WriteBytes, f.Changes, f.Numbers, f.Fixed, eraseHook(f.Recover)}
+func (f LogFamily[P]) erased() LogFamily[any] {
+	return LogFamily[any]{f.Name, f.Messages, eraseTables(f.Table), f.WriteBytes, f.Changes, f.Numbers, f.Fixed, eraseHook(f.Recover)}
 }
 
 //go:noinline

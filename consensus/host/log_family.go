@@ -98,9 +98,9 @@ func (f LogFamily[P]) Describe() (string, Traits) {
 }
 
 // New returns a replica that has not touched its store yet, or [ErrConfig].
-func (f LogFamily[P]) New(c Config) (*Replica, error) { return f.erased().newReplica(f, c) }
+func (f LogFamily[P]) New(c Config) (*Replica, error) { return newLogFamilyReplica(f.erased(), f, c) }
 
-func (f anyLogFamily) newReplica(typed Protocol, c Config) (*Replica, error) {
+func newLogFamilyReplica(f LogFamily[any], typed Protocol, c Config) (*Replica, error) {
 	switch {
 	case f.Name == "" || !isLogName(f.Name):
 		return nil, fmt.Errorf("%w: the protocol's Name is %q, it must have 1 to 64 lower-case letters, digits and \"-\"", ErrConfig, f.Name)

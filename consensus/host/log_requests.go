@@ -24,12 +24,12 @@ func (*logRequests) implementation() {}
 // Proposal is a command on its way through the log.
 type Proposal struct {
 	owner   opaque // a *logRequests
-	request *logcore.Request
+	request any    // a *logcore.Request
 }
 
 // Result returns what the state machine has answered, or stm.ErrRetry until it has.
 func (p Proposal) Result(tx *stm.Tx) ([]byte, error) {
-	result, err := p.owner.(*logRequests).core.Result(tx, p.request)
+	result, err := p.owner.(*logRequests).core.Result(tx, p.request.(*logcore.Request))
 	b, _ := result.([]byte)
 	return b, err
 }

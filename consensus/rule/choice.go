@@ -15,7 +15,7 @@ type choices struct {
 	guessed bool
 
 	random  func() float64 // extends the path at random; nil: with first options
-	steered *steered       // if set, its scheduler decides what has arrived and expired
+	steered steering       // if set, its scheduler decides what has arrived and expired
 	arrival float64        // the probability that a fact has arrived
 	expiry  float64        // the probability that a running timer has expired
 	horizon float64        // timers that are set for longer expire rarely
@@ -99,4 +99,10 @@ func (c *choices) guessing(g guess, f func()) bool {
 	c.guess, c.guessed = g, false
 	f()
 	return c.guessed
+}
+
+// steering is a *steered, whose machine a Space must not lead importers to.
+type steering interface {
+	post(id int)
+	arrived(e *entry) bool
 }

@@ -44,7 +44,7 @@ func (m *machine) unsynced(pi int) bool {
 }
 
 // lags reports whether Synced is behind Last. That is so even if entries were replaced by equal ones.
-func (l *Log[E]) lags() bool { return *l.upto < uint32(l.table.vals[*l.id].last()) }
+func (l *Log[E]) lags() bool { return *l.upto < uint32((*body[E])(l.table.vals[*l.id]).last()) }
 
 // modelSynced is Synced under World.Unsynced.
 func (l *Log[E]) modelSynced(tx *Tx) uint64 {

@@ -12,8 +12,15 @@ import (
 func Embed[Q, P any](rules []Rule[P], part func(Q) P) []Rule[Q] {
 	out := make([]Rule[Q], len(rules))
 	for i, r := range rules {
-		out[i] = Rule[Q]{r.ruleHead, func(q Q) clause { return r.make(part(q)) }}
+		out[i] = Rule[Q]{ruleBody: embedded(r.ruleBody, func(state any) any { q, _ := state.(Q); return part(q) })}
 	}
+	return out
+}
+
+//go:noinline
+func embedded(r *ruleBody, part func(any) any) *ruleBody {
+	out := cloneRule(r)
+	out.make = func(state any) clause { return r.make(part(state)) }
 	return out
 }
 
@@ -72,12 +79,13 @@ func Select[P any](variants [][]Rule[P], which func(P) int) ([]Rule[P], error) {
 	}
 	out := slices.Clone(variants[0])
 	for i, v := range variants {
-		if !slices.EqualFunc(out, v, func(a, b Rule[P]) bool { return a.ruleHead == b.ruleHead }) {
+		if !slices.EqualFunc(out, v, func(a, b Rule[P]) bool { return cloneRule(a.ruleBody).ruleHead == cloneRule(b.ruleBody).ruleHead }) {
 			return nil, fmt.Errorf("rule: variant %d has other rules than variant 0", i)
 		}
 	}
 	for i := range out {
-		out[i].make = func(p P) clause { return variants[which(p)][i].make(p) }
+		out[i].ruleBody = cloneRule(out[i].ruleBody)
+		out[i].make = func(p any) clause { return variants[which(unbox[P](p))][i].make(p) }
 	}
 	return out, nil
 }

@@ -1,30 +1,34 @@
 package rule
 
 import (
+	"reflect"
 	"unsafe"
 
 	"github.com/synodkit/synod/consensus/canon"
 )
 
 // interned gives each value of a type a number, so that a state is a vector of numbers whatever its Vars hold.
-type interned[T any] struct {
+type interned struct {
+	of   reflect.Type
 	plan *canon.Plan
 	ids  map[string]uint32
-	vals []T
+	vals []unsafe.Pointer // to copies
 	buf  []byte
 }
 
-func newInterned[T any](p *canon.Plan) *interned[T] {
-	return &interned[T]{plan: p, ids: map[string]uint32{}}
+func newInterned(t reflect.Type) *interned {
+	return &interned{of: t, plan: canon.Of(t), ids: map[string]uint32{}}
 }
 
-func (t *interned[T]) id(x *T) uint32 {
-	t.buf = t.plan.Put(t.buf[:0], unsafe.Pointer(x))
+func (t *interned) id(x unsafe.Pointer) uint32 {
+	t.buf = t.plan.Put(t.buf[:0], x)
 	if id, ok := t.ids[string(t.buf)]; ok {
 		return id
 	}
 	id := uint32(len(t.vals))
 	t.ids[string(t.buf)] = id
-	t.vals = append(t.vals, *x)
+	kept := reflect.New(t.of)
+	kept.Elem().Set(reflect.NewAt(t.of, x).Elem())
+	t.vals = append(t.vals, kept.UnsafePointer())
 	return id
 }

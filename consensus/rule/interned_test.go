@@ -1,12 +1,11 @@
 package rule
 
 import (
+	"reflect"
 	"testing"
 	"unsafe"
 
 	"github.com/stretchr/testify/require"
-
-	"github.com/synodkit/synod/consensus/canon"
 )
 
 type padded struct {
@@ -16,10 +15,10 @@ type padded struct {
 
 // Padding is no part of a value: two structs that differ in it alone are one state.
 func TestInternedIgnoresPadding(t *testing.T) {
-	tab := newInterned[padded](canon.For[padded]())
+	tab := newInterned(reflect.TypeFor[padded]())
 	var x, y padded
 	(*[unsafe.Sizeof(padded{})]byte)(unsafe.Pointer(&x))[1] = 0xff
-	require.Equal(t, tab.id(&x), tab.id(&y))
+	require.Equal(t, tab.id(unsafe.Pointer(&x)), tab.id(unsafe.Pointer(&y)))
 	y.A = 1
-	require.NotEqual(t, tab.id(&x), tab.id(&y))
+	require.NotEqual(t, tab.id(unsafe.Pointer(&x)), tab.id(unsafe.Pointer(&y)))
 }

@@ -3,6 +3,7 @@ package rule
 import (
 	"encoding/binary"
 	"fmt"
+	"reflect"
 	"slices"
 	"unsafe"
 
@@ -27,8 +28,8 @@ type Log[E any] struct {
 	}
 	// in a state vector
 	id    *uint32
-	table *interned[body[E]]
-	upto  *uint32 // synced; nil: always all
+	table *interned // of body[E]
+	upto  *uint32   // synced; nil: always all
 }
 
 // body is a Log's value.
@@ -56,12 +57,12 @@ func NewLog[E any](s *Space, name string) *Log[E] {
 	s.add(l, name, durable)
 	s.logs, l.onSync = append(s.logs, l), s.newBit()
 	if s.vec != nil {
-		l.table = tableFor[body[E]](s.vec, canon.For[body[E]]())
+		l.table = tableFor(s.vec, reflect.TypeFor[body[E]]())
 		l.size = 4
 		var p unsafe.Pointer
 		p, l.off = s.vec.place(4, 4)
 		l.id = (*uint32)(p)
-		*l.id = l.table.id(&body[E]{})
+		*l.id = l.table.id(unsafe.Pointer(&body[E]{}))
 	}
 	return l
 }
@@ -72,9 +73,9 @@ func (l *Log[E]) get(tx *Tx) body[E] {
 	case l.id == nil:
 		return l.cur
 	case tx.before != nil:
-		return l.table.vals[*(*uint32)(unsafe.Add(tx.before, l.off))]
+		return *(*body[E])(l.table.vals[*(*uint32)(unsafe.Add(tx.before, l.off))])
 	}
-	return l.table.vals[*l.id]
+	return *(*body[E])(l.table.vals[*l.id])
 }
 
 func (l *Log[E]) set(tx *Tx, b body[E]) {
@@ -91,7 +92,7 @@ func (l *Log[E]) set(tx *Tx, b body[E]) {
 // intern is apart because it moves its argument to the heap.
 //
 //go:noinline
-func (l *Log[E]) intern(b body[E]) { *l.id = l.table.id(&b) }
+func (l *Log[E]) intern(b body[E]) { *l.id = l.table.id(unsafe.Pointer(&b)) }
 
 // Last is the index of the last entry; Base if there is none.
 func (l *Log[E]) Last(tx *Tx) uint64 { return l.get(tx).last() }
@@ -200,7 +201,7 @@ func (l *Log[E]) stored(at *uint32) {
 		l.upto = at
 	}
 	if l.upto != nil {
-		*l.upto = uint32(l.table.vals[*l.id].last())
+		*l.upto = uint32((*body[E])(l.table.vals[*l.id]).last())
 	}
 }
 
@@ -214,7 +215,7 @@ func (l *Log[E]) clean() {
 func (l *Log[E]) show() string {
 	b := l.cur
 	if l.id != nil {
-		b = l.table.vals[*l.id]
+		b = *(*body[E])(l.table.vals[*l.id])
 	}
 	return fmt.Sprintf("%d%v", b.Base, b.Ents)
 }

@@ -2,6 +2,7 @@ package rule
 
 import (
 	"fmt"
+	"reflect"
 	"strings"
 	"unsafe"
 )
@@ -154,7 +155,7 @@ type vector struct {
 	words  []uint64 // never moved: cells point into it
 	used   uintptr
 	pools  map[string]*dense
-	kinds  map[string]any // interned values by type
+	kinds  map[reflect.Type]*interned // interned values by type
 	faulty []Peer
 	room   map[string]int
 
@@ -171,7 +172,7 @@ type vector struct {
 const vectorBytesMax = 1 << 15
 
 func newVector() *vector {
-	return &vector{words: make([]uint64, vectorBytesMax/8), pools: map[string]*dense{}, kinds: map[string]any{}}
+	return &vector{words: make([]uint64, vectorBytesMax/8), pools: map[string]*dense{}, kinds: map[reflect.Type]*interned{}}
 }
 
 // place gives room in the vector.

@@ -2,6 +2,7 @@ package rule
 
 import (
 	"fmt"
+	"reflect"
 	"unsafe"
 
 	"github.com/synodkit/synod/consensus/canon"
@@ -11,17 +12,21 @@ import (
 // Var is one variable of a protocol. It belongs to the rules of one instance: only they read and write it, through
 // their Tx. What a slice, map or pointer in it leads to must not be changed after Set.
 type Var[T any] struct {
+	c    varCell         // not embedded, which would give each Var[T] a copy of its methods
+	cur  T               // in a model, only a value on its way to being interned
+	old  T               // before this turn
+	seen func(*stm.Tx) T // of an Output
+}
+
+// varCell is the part of a Var that is compiled once.
+type varCell struct {
 	mark
-	at      *T // where the value is: cur, or in a state vector; nil: interned
-	plan    *canon.Plan
-	initial T
-	cur     T
-	old     T // before this turn
+	at       unsafe.Pointer // where the value is: cur, or in a state vector; nil: interned
+	plan     *canon.Plan
+	cur, old reflect.Value // the fields of the Var
 	// in a state vector, for values that have pointers or padding
 	id    *uint32
-	table *interned[T]
-	// of an Output
-	seen func(*stm.Tx) T
+	table *interned
 }
 
 // publisher shows an Output. It is apart so that other Vars do not instantiate stm.Var.
@@ -43,7 +48,7 @@ func Durable[T any](s *Space, name string, initial T) *Var[T] {
 // For the same reason a change of the Var's type is not detected: never change it.
 func DurableAdded[T any](s *Space, name string, initial T) *Var[T] {
 	v := Durable(s, name, initial)
-	v.added = true
+	v.c.added = true
 	return v
 }
 
@@ -57,7 +62,7 @@ func Output[T any](s *Space, name string, initial T) *Var[T] {
 	v := newVar(s, name, output, initial)
 	if s.vec == nil {
 		shown := stm.NewVar(initial).Label(name)
-		v.seen, v.shower = shown.Get, &publisher[T]{cur: &v.cur, shown: shown}
+		v.seen, v.c.shower = shown.Get, &publisher[T]{cur: &v.cur, shown: shown}
 	}
 	return v
 }
@@ -68,113 +73,117 @@ func History[T any](s *Space, name string, initial T) *Var[T] {
 	return newVar(s, name, history, initial)
 }
 
+//go:noinline
 func newVar[T any](s *Space, name string, k kind, initial T) *Var[T] {
-	v := &Var[T]{initial: initial, cur: initial}
-	s.add(v, name, k)
-	v.at = &v.cur
-	if s.vec != nil {
-		v.plan = canon.For[T]()
-		v.inVector(s.vec)
-		return v
-	}
-	if k == durable {
-		v.plan = canon.For[T]()
-	}
+	v := &Var[T]{cur: initial}
+	v.c.init(s, name, k, &v.cur, &v.old)
 	return v
+}
+
+func (v *varCell) init(s *Space, name string, k kind, cur, old any) {
+	s.add(v, name, k)
+	v.cur, v.old, v.at = reflect.ValueOf(cur).Elem(), reflect.ValueOf(old).Elem(), reflect.ValueOf(cur).UnsafePointer()
+	if k == durable || s.vec != nil {
+		v.plan = canon.Of(v.cur.Type())
+	}
+	if s.vec != nil {
+		v.inVector(s.vec)
+	}
 }
 
 // inlineMax is the size up to which a value stands in the vector itself: beyond, its number is shorter to hash and copy.
 const inlineMax = 16
 
-func (v *Var[T]) inVector(vec *vector) {
+func (v *varCell) inVector(vec *vector) {
+	t := v.cur.Type()
 	if v.plan.Packed && v.plan.Size <= inlineMax {
 		v.size = v.plan.Size
-		var p unsafe.Pointer
-		p, v.off = vec.place(v.size, unsafe.Alignof(v.cur))
-		v.at = (*T)(p)
-		*v.at = v.initial
+		v.at, v.off = vec.place(v.size, uintptr(t.Align()))
+		reflect.NewAt(t, v.at).Elem().Set(v.cur)
 		return
 	}
-	v.table = tableFor[T](vec, v.plan)
+	v.table = tableFor(vec, t)
 	v.size = 4
 	var p unsafe.Pointer
 	p, v.off = vec.place(4, 4)
-	v.at, v.id = nil, (*uint32)(p)
-	*v.id = v.table.id(&v.initial)
+	v.id = (*uint32)(p)
+	*v.id = v.table.id(v.at)
+	v.at = nil
 }
 
 // tableFor is one per type, so that equal values have equal numbers in all Vars.
-func tableFor[T any](vec *vector, pl *canon.Plan) *interned[T] {
-	key := fmt.Sprintf("%T", (*T)(nil))
-	if t, ok := vec.kinds[key].(*interned[T]); ok {
-		return t
+func tableFor(vec *vector, t reflect.Type) *interned {
+	if vec.kinds[t] == nil {
+		vec.kinds[t] = newInterned(t)
 	}
-	t := newInterned[T](pl)
-	vec.kinds[key] = t
-	return t
+	return vec.kinds[t]
 }
 
 // Get is the value.
+//
+//go:noinline
 func (v *Var[T]) Get(tx *Tx) T {
-	tx.reads |= v.bit
-	if v.at == nil || tx.before != nil {
-		return v.slowGet(tx)
+	tx.reads |= v.c.bit
+	at := v.c.at
+	if at == nil || tx.before != nil {
+		at = v.c.find(tx.before)
 	}
-	return *v.at // and no more, so that Get is inlined
+	return *(*T)(at)
 }
 
-func (v *Var[T]) slowGet(tx *Tx) T {
+// find returns the address of the value in the state before, or in the current one if that is nil.
+//
+//go:noinline
+func (v *varCell) find(before unsafe.Pointer) unsafe.Pointer {
 	switch {
-	case tx.before == nil:
+	case before == nil && v.at == nil:
 		return v.table.vals[*v.id]
+	case before == nil:
+		return v.at
 	case v.sp.vec == nil:
 		panic("rule: before is known in exploration alone")
 	case v.at == nil:
-		return v.table.vals[*(*uint32)(unsafe.Add(tx.before, v.off))]
+		return v.table.vals[*(*uint32)(unsafe.Add(before, v.off))]
 	}
-	return *(*T)(unsafe.Add(tx.before, v.off))
+	return unsafe.Add(before, v.off)
 }
 
 // Set gives the Var a new value.
 func (v *Var[T]) Set(tx *Tx, x T) {
-	if v.touch(tx, v) {
+	if v.c.touch(tx, &v.c) {
 		v.old = v.cur
 	}
-	if v.at != nil {
-		*v.at = x
+	if v.c.at != nil {
+		*(*T)(v.c.at) = x
 		return
 	}
-	v.intern(x)
+	v.cur = x
+	*v.c.id = v.c.table.id(unsafe.Pointer(&v.cur))
 }
-
-// intern is apart because it moves its argument to the heap.
-//
-//go:noinline
-func (v *Var[T]) intern(x T) { *v.id = v.table.id(&x) }
 
 // Seen is an Output's value as it may be known outside: of the last turn that is durable.
 func (v *Var[T]) Seen(tx *stm.Tx) T {
-	if v.kind != output {
-		panic("rule: " + v.name + " is no Output")
+	if v.c.kind != output {
+		panic("rule: " + v.c.name + " is no Output")
 	}
 	return v.seen(tx)
 }
 
-func (v *Var[T]) undo() { v.cur = v.old }
+func (v *varCell) undo() { v.cur.Set(v.old) }
 
-func (v *Var[T]) clean() {
-	var zero T
-	v.old, v.dirty = zero, false
+func (v *varCell) clean() {
+	v.old.SetZero()
+	v.dirty = false
 }
 
-func (v *Var[T]) save(w *delta) { w.put(v.name, nil, v.plan.Put(w.scratch(), unsafe.Pointer(&v.cur))) }
+func (v *varCell) save(w *delta) { w.put(v.name, nil, v.plan.Put(w.scratch(), v.at)) }
 
-func (v *Var[T]) load(r *past) bool {
+func (v *varCell) load(r *past) bool {
 	b, ok := r.one(v.name)
 	if !ok {
 		return true // never written: the initial value holds
 	}
-	rest, ok := v.plan.Take(b, unsafe.Pointer(&v.cur))
+	rest, ok := v.plan.Take(b, v.at)
 	return ok && len(rest) == 0
 }
 
@@ -191,11 +200,8 @@ func (v *publisher[T]) published() {
 	v.held = v.held[:n]
 }
 
-func (v *Var[T]) schema() string { return v.plan.Schema }
+func (v *varCell) schema() string { return v.plan.Schema }
 
-func (v *Var[T]) show() string {
-	if v.at == nil {
-		return fmt.Sprint(v.table.vals[*v.id])
-	}
-	return fmt.Sprint(*v.at)
+func (v *varCell) show() string {
+	return fmt.Sprint(reflect.NewAt(v.cur.Type(), v.find(nil)).Elem().Interface())
 }

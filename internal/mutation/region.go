@@ -10,10 +10,10 @@ import (
 type region struct {
 	source  unsafe.Pointer // the Var
 	start   unsafe.Pointer
-	size    int          // in bytes; 0 for a map
-	hashed  int          // the number of bytes in the hash, or the most entries that a hashed map may have
-	mapType reflect.Type // nil unless start is a map
-	spare   bool         // it lies behind the end of a slice, where append writes
+	size    int  // in bytes; 0 for a map
+	hashed  int  // the number of bytes in the hash, or the most entries that a hashed map may have
+	mapType any  // a reflect.Type; nil unless start is a map
+	spare   bool // it lies behind the end of a slice, where append writes
 	hash    uint64
 }
 
@@ -26,19 +26,20 @@ func (r *region) sum(seed maphash.Seed) uint64 {
 	if r.mapType == nil {
 		return hashMemory(seed, r.start, r.hashed)
 	}
-	m := reflect.NewAt(r.mapType, unsafe.Pointer(&r.start)).Elem()
+	t := r.mapType.(reflect.Type)
+	m := reflect.NewAt(t, unsafe.Pointer(&r.start)).Elem()
 	sum := uint64(m.Len())
 	if m.Len() == 0 || m.Len() > r.hashed {
 		return sum
 	}
-	key := reflect.New(r.mapType.Key())
-	value := reflect.New(r.mapType.Elem())
+	key := reflect.New(t.Key())
+	value := reflect.New(t.Elem())
 	for it := m.MapRange(); it.Next(); {
 		key.Elem().SetIterKey(it)
 		value.Elem().SetIterValue(it)
 		sum += maphash.Comparable(seed, [2]uint64{
-			hashMemory(seed, key.UnsafePointer(), int(r.mapType.Key().Size())),
-			hashMemory(seed, value.UnsafePointer(), int(r.mapType.Elem().Size())),
+			hashMemory(seed, key.UnsafePointer(), int(t.Key().Size())),
+			hashMemory(seed, value.UnsafePointer(), int(t.Elem().Size())),
 		})
 	}
 	return sum

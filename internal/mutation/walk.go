@@ -13,7 +13,7 @@ const (
 )
 
 // walk records the regions that v leads to. It returns the units spent, at most budget.
-func (w *Watch) walk(v reflect.Value, budget, depth int) (spent int) {
+func walk(w *Watch, v reflect.Value, budget, depth int) (spent int) {
 	if budget <= 0 || depth > depthMax || !v.IsValid() {
 		return 0
 	}
@@ -23,38 +23,38 @@ func (w *Watch) walk(v reflect.Value, budget, depth int) (spent int) {
 	}
 	switch v.Kind() {
 	case reflect.Interface:
-		return max(1, w.walk(v.Elem(), budget, depth+1))
+		return max(1, walk(w, v.Elem(), budget, depth+1))
 	case reflect.Struct:
 		for i, field := range s.fields {
-			spent += w.walk(v.Field(field), share(budget-spent, len(s.fields)-i), depth)
+			spent += walk(w, v.Field(field), share(budget-spent, len(s.fields)-i), depth)
 		}
 		return spent
 	case reflect.Array:
-		return w.walkElements(v, budget, depth)
+		return walkElements(w, v, budget, depth)
 	case reflect.Slice:
-		return w.walkSlice(v, budget, depth+1)
+		return walkSlice(w, v, budget, depth+1)
 	case reflect.Map:
-		return w.walkMap(v, budget, depth+1)
+		return walkMap(w, v, budget, depth+1)
 	}
 	size := int(v.Type().Elem().Size())
 	if v.IsNil() || size == 0 {
 		return 0
 	}
 	spent = w.recordMemory(v.UnsafePointer(), size, budget)
-	return spent + w.walk(v.Elem(), budget-spent, depth+1)
+	return spent + walk(w, v.Elem(), budget-spent, depth+1)
 }
 
 // share returns the budget of the next of n siblings, so that a large one does not hide the rest.
 func share(left, n int) int { return (left + n - 1) / n }
 
-func (w *Watch) walkElements(v reflect.Value, budget, depth int) (spent int) {
+func walkElements(w *Watch, v reflect.Value, budget, depth int) (spent int) {
 	for i := 0; i < v.Len() && spent < budget; i++ {
-		spent += max(1, w.walk(v.Index(i), share(budget-spent, v.Len()-i), depth))
+		spent += max(1, walk(w, v.Index(i), share(budget-spent, v.Len()-i), depth))
 	}
 	return spent
 }
 
-func (w *Watch) walkSlice(v reflect.Value, budget, depth int) (spent int) {
+func walkSlice(w *Watch, v reflect.Value, budget, depth int) (spent int) {
 	element := shapeOf(v.Type().Elem())
 	size := int(v.Type().Elem().Size())
 	if v.Cap() == 0 || size == 0 || element.synchronized {
@@ -69,13 +69,13 @@ func (w *Watch) walkSlice(v reflect.Value, budget, depth int) (spent int) {
 		w.record(region{start: unsafe.Add(v.UnsafePointer(), v.Len()*size), hashed: hashed, spare: true})
 	}
 	if element.refers {
-		spent += w.walkElements(v, budget-spent, depth)
+		spent += walkElements(w, v, budget-spent, depth)
 	}
 	return spent
 }
 
 // walkMap gives all entries the same budget, so that their order does not decide what is found.
-func (w *Watch) walkMap(v reflect.Value, budget, depth int) (spent int) {
+func walkMap(w *Watch, v reflect.Value, budget, depth int) (spent int) {
 	if v.IsNil() {
 		return 0
 	}
@@ -89,8 +89,8 @@ func (w *Watch) walkMap(v reflect.Value, budget, depth int) (spent int) {
 		return spent
 	}
 	for it := v.MapRange(); it.Next(); {
-		onValue := w.walk(it.Value(), each, depth)
-		spent += onValue + w.walk(it.Key(), each-onValue, depth)
+		onValue := walk(w, it.Value(), each, depth)
+		spent += onValue + walk(w, it.Key(), each-onValue, depth)
 	}
 	return spent
 }

@@ -22,7 +22,7 @@ type Watch struct {
 	History History // outlives Reset
 
 	exclusive bool
-	credit    map[reflect.Type]*int // nil without sampling
+	credit    map[any]*int // by reflect.Type, which importers should not reach; nil without sampling
 	seed      maphash.Seed
 	source    unsafe.Pointer // of the value being walked
 	regions   []region
@@ -35,7 +35,7 @@ func New(exclusive bool) *Watch { return &Watch{exclusive: exclusive, seed: maph
 // NewSampling returns an exclusive Watch for all attempts of one simulation.
 func NewSampling() *Watch {
 	w := New(true)
-	w.credit = map[reflect.Type]*int{}
+	w.credit = map[any]*int{}
 	return w
 }
 
@@ -46,10 +46,10 @@ func (w *Watch) Reset() {
 }
 
 // Add watches what v leads to. source identifies the Var that v came from.
-func (w *Watch) Add(source unsafe.Pointer, v reflect.Value) {
+func Add(w *Watch, source unsafe.Pointer, v reflect.Value) {
 	w.source = source
 	if w.credit == nil {
-		w.walk(v, fullBudget, 0)
+		walk(w, v, fullBudget, 0)
 		return
 	}
 	credit := w.credit[v.Type()]
@@ -59,10 +59,10 @@ func (w *Watch) Add(source unsafe.Pointer, v reflect.Value) {
 	}
 	*credit = min(*credit+1, firstCredit)
 	if *credit < deepBudget {
-		w.walk(v, shallowBudget, 0)
+		walk(w, v, shallowBudget, 0)
 		return
 	}
-	*credit -= w.walk(v, deepBudget, 0)
+	*credit -= walk(w, v, deepBudget, 0)
 }
 
 // Written returns the source of the first value that has changed, or nil. Spare capacity does not count.
@@ -92,7 +92,7 @@ func (w *Watch) Appended(outputs ...any) (sources []unsafe.Pointer) {
 func (w *Watch) grewInto(p unsafe.Pointer, outputs []any) bool {
 	after := New(false)
 	for _, x := range outputs {
-		after.Add(nil, reflect.ValueOf(x))
+		Add(after, nil, reflect.ValueOf(x))
 	}
 	contains := func(r region) bool { return r.contains(p) }
 	return slices.ContainsFunc(after.regions, contains) && !slices.ContainsFunc(w.regions, contains)

@@ -20,7 +20,7 @@ func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
 	lastFound := 0
 	for i := range reads {
 		w.Reset()
-		w.Add(source, reflect.ValueOf(large))
+		Add(w, source, reflect.ValueOf(large))
 		regions += len(w.regions)
 		*large[100]++
 		if w.Written() != nil {
@@ -31,7 +31,7 @@ func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
 	require.Greater(t, lastFound, reads-2*deepBudget)
 
 	w.Reset()
-	w.Add(source, reflect.ValueOf(large[:50_000]))
+	Add(w, source, reflect.ValueOf(large[:50_000]))
 	large[50_000] = nil
 	require.NotEmpty(t, w.Appended(), "even a shallow look finds an append")
 }
@@ -39,10 +39,10 @@ func TestSamplingBoundsTheWorkAndStillLooks(t *testing.T) {
 func TestOwnerMayFillSpareCapacity(t *testing.T) {
 	log := make([]int, 1, 4)
 	w := New(false)
-	w.Add(unsafe.Pointer(&log), reflect.ValueOf(log))
+	Add(w, unsafe.Pointer(&log), reflect.ValueOf(log))
 	longer := append(log, 1)
 	require.Zero(t, w.Appended(log))
 	require.NotEmpty(t, w.Appended(longer))
-	w.Add(unsafe.Pointer(&longer), reflect.ValueOf(longer))
+	Add(w, unsafe.Pointer(&longer), reflect.ValueOf(longer))
 	require.Zero(t, w.Appended(longer), "the body got the longer slice from another Var")
 }

@@ -8,7 +8,6 @@ import (
 
 // sims is the process-wide record of running simulations.
 var sims struct {
-	running   atomic.Int32
 	nums      atomic.Uint32
 	alive     sync.Map // number -> struct{}
 	exploring atomic.Pointer[explorer]
@@ -19,6 +18,9 @@ var sims struct {
 	free sync.Cond // of mu: a simulation has ended
 }
 
+// simsRunning is no field of sims, because whoever inlines From would compile the types of all its fields.
+var simsRunning atomic.Int32
+
 // explorer is the world that runs alone.
 type explorer struct{ world World }
 
@@ -26,7 +28,7 @@ type worldKey struct{}
 
 // From finds the world of ctx; nil is production. It panics when ctx has no world but the goroutine is a task.
 func From(ctx context.Context) World {
-	if sims.running.Load() == 0 {
+	if simsRunning.Load() == 0 {
 		return nil
 	}
 	return fromSlow(ctx)
@@ -55,7 +57,7 @@ func Enter(num uint32) (leave func()) {
 // in which one a Var was born.
 func EnterAlone(w World) (leave func()) {
 	enter(w.Num(), func() bool {
-		free := sims.running.Load() == 0
+		free := simsRunning.Load() == 0
 		if free {
 			sims.exploring.Store(&explorer{w})
 		}
@@ -75,20 +77,20 @@ func enter(num uint32, may func() bool) {
 		sims.free.Wait()
 	}
 	sims.alive.Store(num, struct{}{})
-	sims.running.Add(1)
+	simsRunning.Add(1)
 }
 
 func exit(num uint32) {
 	sims.mu.Lock()
 	defer sims.mu.Unlock()
-	sims.running.Add(-1)
+	simsRunning.Add(-1)
 	sims.alive.Delete(num)
 	sims.free.L = &sims.mu
 	sims.free.Broadcast()
 }
 
 // Running reports whether any simulation runs in this process.
-func Running() bool { return sims.running.Load() != 0 }
+func Running() bool { return simsRunning.Load() != 0 }
 
 // Exploring is the world that explores, if the caller is one of its tasks.
 func Exploring() World {

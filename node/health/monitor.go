@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/stm"
 )
 
 // Monitor holds the current conditions of one node. Make it with [NewMonitor].
 type Monitor struct {
-	conditions *stm.Var[[]Condition] // sorted by rank
+	conditions thin.Var[[]Condition] // sorted by rank
 }
 
 // NewMonitor returns a monitor without conditions.

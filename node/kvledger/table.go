@@ -55,6 +55,7 @@ func (t Table[K, V]) Prefix(c *Context, key K, fields int) iter.Seq2[K, V] {
 	return t.between(c, bounds{prefix: &key, fields: fields})
 }
 
+//go:noinline
 func (t Table[K, V]) between(c *Context, b bounds) iter.Seq2[K, V] {
 	return func(yield func(K, V) bool) {
 		var key K
@@ -81,6 +82,7 @@ func (t Table[K, V]) Verify(b chain.Block, key K, proof []byte) (value V, found 
 // Queryable is a [Table] of any types.
 type Queryable interface{ schema() schema }
 
+//go:noinline
 func (t Table[K, V]) schema() schema {
 	return schema{name: string(t), key: reflect.TypeFor[K](), value: reflect.TypeFor[V]()}
 }

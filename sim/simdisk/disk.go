@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -16,7 +17,7 @@ import (
 // Disk is what a crash leaves. It belongs to the world of the first context that it was used with.
 type Disk struct {
 	cfg       Config
-	state     *stm.Var[*state]
+	state     thin.Var[*state]
 	committed atomic.Pointer[state] // the same, for reads in a transaction
 }
 

@@ -3,6 +3,7 @@ package simnet
 import (
 	"time"
 
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -10,7 +11,7 @@ import (
 // half is one direction of a stream. All that a read or a write of it must know stands in one Var, since each of them changes most of it.
 type half struct {
 	way  *way
-	flow *stm.Var[*flow]
+	flow thin.Var[*flow]
 }
 
 func newHalf(w *way) *half { return &half{w, stm.NewVar(new(flow)).Label("simnet.stream")} }

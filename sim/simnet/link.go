@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -12,7 +13,7 @@ import (
 type Link struct {
 	cfg         Config
 	world       world
-	health      *stm.Var[*health]
+	health      thin.Var[*health]
 	there, back *way
 }
 

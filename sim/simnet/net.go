@@ -7,6 +7,7 @@ import (
 	"maps"
 	"sync"
 
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -20,12 +21,12 @@ var (
 // Net is a set of named nodes. Any two can connect, unless a partition is between them.
 type Net struct {
 	cfg   Config
-	nodes *stm.Var[map[p2p.PeerID]*Node] // immutable maps
-	away  *stm.Var[map[p2p.PeerID]bool]  // one side of a partition; immutable maps
-	clogs *stm.Var[map[trip]bool]        // what does not get through; immutable maps
+	nodes thin.Var[map[p2p.PeerID]*Node] // immutable maps
+	away  thin.Var[map[p2p.PeerID]bool]  // one side of a partition; immutable maps
+	clogs thin.Var[map[trip]bool]        // what does not get through; immutable maps
 
-	throttles *stm.Var[map[p2p.PeerID]*line] // by address; immutable maps
-	sent      *sync.Map                      // address -> *atomic.Int64
+	throttles thin.Var[map[p2p.PeerID]*line] // by address; immutable maps
+	sent      thin.Map                       // address -> *atomic.Int64
 }
 
 // trip is from one node to another.

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -20,10 +21,10 @@ type Node struct {
 	self  p2p.PeerID // its identity: what its peers call it
 	cfg   NodeConfig
 	world world
-	conns *stm.Var[[]conn]    // sorted by peer; immutable slices
-	inbox *stm.Var[[]inbound] // in order of opening; immutable slices
+	conns thin.Var[[]conn]    // sorted by peer; immutable slices
+	inbox thin.Var[[]inbound] // in order of opening; immutable slices
 	line  *line               // that all its links send over; nil: each has its own
-	mail  *stm.Var[mail]
+	mail  thin.Var[mail]
 	sent  *atomic.Int64 // see Net.BytesSent
 }
 

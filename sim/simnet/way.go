@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -52,7 +53,7 @@ func (w *way) set(tx *stm.Tx, on bool, now time.Time) {
 // line is what sends segments one after the other: of a direction of a link, or of a node.
 type line struct {
 	bytesPerSecond int // 0 is unbounded
-	free           *stm.Var[time.Time]
+	free           thin.Var[time.Time]
 }
 
 func newLine(bytesPerSecond int) *line {

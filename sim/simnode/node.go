@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/seam"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -27,7 +28,7 @@ type Clock struct {
 type Node struct {
 	name  string
 	world world
-	state *stm.Var[state]
+	state thin.Var[state]
 }
 
 // world is what a simulation has for machines.

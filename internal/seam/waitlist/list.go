@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"unsafe"
 	"weak"
 )
 
@@ -11,10 +12,10 @@ import (
 // runtime would find no goroutine leaking that waits in one. The zero value is empty.
 type List struct {
 	mu    sync.Mutex
-	waits []weak.Pointer[Place]
+	waits []weakPlace
 	parks uint64 // how many have ever entered
 
-	watched atomic.Pointer[Context] // see Watch
+	watched contextPointer // see Watch
 	sleeper Sleeper
 }
 
@@ -33,10 +34,9 @@ func Under(ctx context.Context) *List {
 // Place is a wait's place in a list. It is a part of what On points to.
 type Place struct {
 	On     Wait
-	self   weak.Pointer[Place] // made once
-	made   bool
-	asleep bool  // it is the list's sleeper; guarded by its mu
-	at     int32 // index in the list; guarded by its mu
+	self   weakPlace // made once
+	asleep bool      // it is the list's sleeper; guarded by its mu
+	at     int32     // index in the list; guarded by its mu
 }
 
 // Wait is a transaction that waits. Its methods are called under the lock of the list it is in, by any goroutine; from
@@ -57,8 +57,8 @@ func (l *List) Enter(p *Place) {
 
 // enter returns with mu locked.
 func (l *List) enter(p *Place) {
-	if !p.made {
-		p.self, p.made = weak.Make(p), true
+	if p.self == nil {
+		p.self = weak.Make(p)
 	}
 	l.mu.Lock()
 	p.at = int32(len(l.waits))
@@ -95,3 +95,12 @@ func (l *List) Each(f func(w Wait)) (parks uint64) {
 	}
 	return l.parks
 }
+
+// weakPlace is a weak.Pointer[Place] that importers need not compile.
+type weakPlace interface{ Value() *Place }
+
+// contextPointer is an atomic.Pointer[Context] that importers need not compile.
+type contextPointer struct{ p unsafe.Pointer }
+
+func (a *contextPointer) Load() *Context   { return (*Context)(atomic.LoadPointer(&a.p)) }
+func (a *contextPointer) Store(x *Context) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }

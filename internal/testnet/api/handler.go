@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 )
@@ -56,7 +57,7 @@ type Extra struct {
 	// Subscribers bounds the clients of /events. The default is 64.
 	Subscribers int
 	// Submitting is shared by the handlers of one node, so that only one takes a transaction as new.
-	Submitting *sync.Map
+	Submitting thin.Map
 }
 
 const (
@@ -73,14 +74,14 @@ type handler struct {
 	subscribers limit
 	receipts    *gate.Semaphore // each costs a block's read, also for a replay, which is free
 	heartbeat   time.Duration
-	submitting  *sync.Map // hashes of the transfers in submitNew
+	submitting  thin.Map // hashes of the transfers in submitNew
 }
 
 // NewHandler answers for one node.
 func NewHandler(n Node, extra Extra) http.Handler {
 	h := &handler{
 		node: n, requests: newLimit(requestsMax), lists: newLimit(listsMax), receipts: gate.NewSemaphore(turnsMax), heartbeat: heartbeat,
-		subscribers: newLimit(cmp.Or(extra.Subscribers, subscribersMax)), submitting: cmp.Or(extra.Submitting, new(sync.Map)),
+		subscribers: newLimit(cmp.Or(extra.Subscribers, subscribersMax)), submitting: cmp.Or[thin.Map](extra.Submitting, new(sync.Map)),
 	}
 	routes, mux := h.routes(extra), http.NewServeMux()
 	if extra.Public {

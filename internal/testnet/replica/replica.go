@@ -22,6 +22,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/meter"
 	"github.com/synodkit/synod/internal/testnet/timeline"
 	"github.com/synodkit/synod/internal/testnet/tracing"
+	"github.com/synodkit/synod/internal/thin"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
@@ -60,7 +61,7 @@ type Replica struct {
 	spans    *tracing.Provider   // nil without Config.OTLP
 	node     *stm.Var[*app.Node] // nil until it runs
 
-	submitting sync.Map // as in api.Extra
+	submitting thin.Map // as in api.Extra
 }
 
 // Listen opens what the node needs in s. Both sockets are bound when it returns.
@@ -70,6 +71,8 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 		return nil, err
 	}
 	r := &Replica{
+		submitting: new(sync.Map),
+
 		cfg: cfg, scope: s, genesis: cfg.Genesis.Hash(), metrics: newMetrics(),
 		node: stm.NewVar[*app.Node](nil).Label("replica." + cfg.Name),
 	}

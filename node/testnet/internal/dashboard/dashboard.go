@@ -64,7 +64,7 @@ type Dashboard struct {
 	http.Handler
 	config    Config
 	collector *collector
-	shared    *cache.Cache[struct{}, state]
+	shared    stateCache
 	latest    atomic.Pointer[state]
 }
 
@@ -145,4 +145,9 @@ func (d *Dashboard) describe(*http.Request) (description, error) {
 		out.Actions = append(out.Actions, action{a.Name, a.Fields})
 	}
 	return out, nil
+}
+
+// stateCache is a cache.Cache that importers need not compile.
+type stateCache interface {
+	Get(context.Context, struct{}, func(context.Context) (state, error)) (state, error)
 }
