@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
-	"unsafe"
 
 	"github.com/synodkit/synod/internal/seam/waitlist"
 )
@@ -146,18 +145,3 @@ func (e *entry) label() string {
 	}
 	return "unnamed scope"
 }
-
-// morePointer is an atomic.Pointer[more] that importers need not compile.
-type morePointer struct{ p unsafe.Pointer }
-
-func (a *morePointer) Load() *more   { return (*more)(atomic.LoadPointer(&a.p)) }
-func (a *morePointer) Store(x *more) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }
-func (a *morePointer) CompareAndSwap(old, x *more) bool {
-	return atomic.CompareAndSwapPointer(&a.p, unsafe.Pointer(old), unsafe.Pointer(x))
-}
-
-// outcomePointer is an atomic.Pointer[outcome] that importers need not compile.
-type outcomePointer struct{ p unsafe.Pointer }
-
-func (a *outcomePointer) Load() *outcome   { return (*outcome)(atomic.LoadPointer(&a.p)) }
-func (a *outcomePointer) Store(x *outcome) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }

@@ -43,7 +43,7 @@ type Node struct {
 	life     *lifetime
 }
 
-// groupsOf is no method, so that importers cannot reach group.
+// groupsOf is not a method, so that importers cannot reach group.
 func groupsOf(n *Node) *stm.Var[[]*group] { return n.groups.(*stm.Var[[]*group]) }
 
 // NodeConfig is what [NewNode] needs.
@@ -251,7 +251,7 @@ func (n *Node) addresses(tx *stm.Tx) (all []string) {
 	return all
 }
 
-// register adds a group until s closes.
+// registerGroup adds a group until s closes.
 func registerGroup(n *Node, s *registry.Scope, g *group) error {
 	add := func(tx *stm.Tx) (*group, error) {
 		groups := groupsOf(n).Get(tx)

@@ -64,7 +64,7 @@ func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request)
 	return g.serve(ctx, peer, request)
 }
 
-// find returns the group that a hello names.
+// findGroup returns the group that a hello names.
 func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error) {
 	named := func(tx *stm.Tx) *group {
 		for _, g := range groupsOf(n).Get(tx) {

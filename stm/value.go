@@ -2,7 +2,6 @@ package stm
 
 import (
 	"reflect"
-	"sync/atomic"
 	"unsafe"
 )
 
@@ -106,27 +105,3 @@ func address(c *core) uintptr { return uintptr(unsafe.Pointer(c)) }
 func (tx *Tx) placeOf(e *write) int {
 	return int((uintptr(unsafe.Pointer(e)) - uintptr(unsafe.Pointer(&tx.ws[0]))) / unsafe.Sizeof(write{}))
 }
-
-// extraPointer is an atomic.Pointer[extra] that importers need not compile.
-type extraPointer struct{ p unsafe.Pointer }
-
-func (a *extraPointer) Load() *extra   { return (*extra)(atomic.LoadPointer(&a.p)) }
-func (a *extraPointer) Store(x *extra) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }
-func (a *extraPointer) CompareAndSwap(old, x *extra) bool {
-	return atomic.CompareAndSwapPointer(&a.p, unsafe.Pointer(old), unsafe.Pointer(x))
-}
-
-// keptPointer is an atomic.Pointer[kept] that importers need not compile.
-type keptPointer struct{ p unsafe.Pointer }
-
-func (a *keptPointer) Load() *kept   { return (*kept)(atomic.LoadPointer(&a.p)) }
-func (a *keptPointer) Store(x *kept) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }
-func (a *keptPointer) CompareAndSwap(old, x *kept) bool {
-	return atomic.CompareAndSwapPointer(&a.p, unsafe.Pointer(old), unsafe.Pointer(x))
-}
-
-// stringPointer is an atomic.Pointer[string] that importers need not compile.
-type stringPointer struct{ p unsafe.Pointer }
-
-func (a *stringPointer) Load() *string   { return (*string)(atomic.LoadPointer(&a.p)) }
-func (a *stringPointer) Store(x *string) { atomic.StorePointer(&a.p, unsafe.Pointer(x)) }

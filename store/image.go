@@ -12,7 +12,7 @@ type Image struct {
 	entries any // see entriesOf
 }
 
-// entriesOf is no method, so that importers do not compile the map.
+// entriesOf is not a method, so that importers do not compile the map.
 func entriesOf(i Image) persist.Sorted[[]byte, []byte] {
 	entries, _ := i.entries.(persist.Sorted[[]byte, []byte])
 	return entries

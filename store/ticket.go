@@ -11,7 +11,7 @@ import (
 // transactions may wait for it.
 type Ticket struct{ reached any } // see promiseOf
 
-// promiseOf is no method, so that importers do not compile the promise.
+// promiseOf is not a method, so that importers do not compile the promise.
 func promiseOf(t *Ticket) *cell.Promise[struct{}] { return t.reached.(*cell.Promise[struct{}]) }
 
 // NewTicket is a ticket not yet done. For implementations of Store.

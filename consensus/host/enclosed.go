@@ -29,7 +29,7 @@ func authentic(e *Epoch, pool string, facts []wire.Fact) bool {
 		epoch = e.handoverEpoch // a restart of all members may lie between
 	}
 	var claims []consensus.Claim
-	p := verified(e.signatures)
+	p := verifierFamily(e.signatures)
 	for _, w := range facts {
 		w.Pool, w.Epoch = p.poolNumber(pool), epoch
 		claims = append(claims, p.claim(e.Members.At(w.Author).ID, w))

@@ -162,13 +162,13 @@ func checkEra(d *decisions.Decision, era uint64) error {
 // CheckEra returns [ErrRefused] for a decision above the tip of a replica's store that a restart of all
 // members has abandoned. [Verifier.Decision] knows no store, and accepts such a decision.
 func (v *Verifier) CheckEra(st store.Store, decision []byte) error {
-	space := records.Space{Store: st, Protocol: verified(v).name}
+	space := records.Space{Store: st, Protocol: verifierFamily(v).name}
 	var era storedEra
 	if err := readRecord(st, space.Key(records.Era), &era); err != nil || era.Current == 0 {
 		return err
 	}
 	tip, _, err1 := decisions.ReadTip(st, space.Key(records.Tip))
-	d, err2 := verified(v).decodeDecision(decision)
+	d, err2 := verifierFamily(v).decodeDecision(decision)
 	if err := errors.Join(err1, err2); err != nil || d.Height <= tip.Height {
 		return err
 	}

@@ -75,6 +75,6 @@ func (v *Verifier) EvidencePosition(e Evidence) (epoch, height uint64, _ error) 
 	if err := v.Evidence(e); err != nil {
 		return 0, 0, err
 	}
-	fact, _ := verified(v).Format.DecodeFact(e.First) // it has just been verified
-	return wire.EpochNumber(fact.Epoch), verified(v).describeFact(fact).View.Height, nil
+	fact, _ := verifierFamily(v).Format.DecodeFact(e.First) // it has just been verified
+	return wire.EpochNumber(fact.Epoch), verifierFamily(v).describeFact(fact).View.Height, nil
 }

@@ -41,7 +41,7 @@ func (e Epoch) Digest() chain.Hash {
 // WithKeys returns a verifier that can also check the decisions of a protocol with Traits.Keyed.
 // It calls only keys.Verify.
 func (v *Verifier) WithKeys(keys Keys) *Verifier {
-	keyed := *verified(v)
+	keyed := *verifierFamily(v)
 	keyed.keys = keys
 	return &Verifier{&keyed, v.verify}
 }

@@ -10,7 +10,7 @@ import (
 // Signers returns the sorted members whose signatures a decision holds, given the members of its height.
 // It verifies nothing, so the decision must be the replica's own or have passed [Verifier.Decision].
 func (v *Verifier) Signers(members *consensus.Set, decision []byte) ([]consensus.ID, error) {
-	d, err := verified(v).decodeDecision(decision)
+	d, err := verifierFamily(v).decodeDecision(decision)
 	if err != nil {
 		return nil, err
 	}

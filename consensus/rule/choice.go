@@ -101,7 +101,7 @@ func (c *choices) guessing(g guess, f func()) bool {
 	return c.guessed
 }
 
-// steering is a *steered, whose machine a Space must not lead importers to.
+// steering is a *steered, hidden so that importers of Space do not compile the model checker.
 type steering interface {
 	post(id int)
 	arrived(e *entry) bool

@@ -12,7 +12,10 @@ import (
 func Embed[Q, P any](rules []Rule[P], part func(Q) P) []Rule[Q] {
 	out := make([]Rule[Q], len(rules))
 	for i, r := range rules {
-		out[i] = Rule[Q]{ruleBody: embedded(r.ruleBody, func(state any) any { q, _ := state.(Q); return part(q) })}
+		out[i] = Rule[Q]{ruleBody: embedded(r.ruleBody, func(state any) any {
+			q, _ := state.(Q)
+			return part(q)
+		})}
 	}
 	return out
 }

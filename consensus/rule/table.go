@@ -139,7 +139,10 @@ func keeping(r *ruleBody) *ruleBody {
 //
 //go:noinline
 func (r Rule[P]) Requires(name string, ok func(tx *Tx, p P) bool) Rule[P] {
-	return Rule[P]{ruleBody: requiring(r.ruleBody, name, func(tx *Tx, state any) bool { p, _ := state.(P); return ok(tx, p) })}
+	return Rule[P]{ruleBody: requiring(r.ruleBody, name, func(tx *Tx, state any) bool {
+		p, _ := state.(P)
+		return ok(tx, p)
+	})}
 }
 
 //go:noinline
@@ -160,7 +163,10 @@ func requiring(r *ruleBody, name string, ok func(*Tx, any) bool) *ruleBody {
 //
 //go:noinline
 func (r Rule[P]) Ensures(name string, ok func(before, after *Tx, p P) bool) Rule[P] {
-	return Rule[P]{ruleBody: ensuring(r.ruleBody, name, func(before, after *Tx, state any) bool { p, _ := state.(P); return ok(before, after, p) })}
+	return Rule[P]{ruleBody: ensuring(r.ruleBody, name, func(before, after *Tx, state any) bool {
+		p, _ := state.(P)
+		return ok(before, after, p)
+	})}
 }
 
 //go:noinline

@@ -82,7 +82,9 @@ func newVar[T any](s *Space, name string, k kind, initial T) *Var[T] {
 
 func (v *varCell) init(s *Space, name string, k kind, cur, old any) {
 	s.add(v, name, k)
-	v.cur, v.old, v.at = reflect.ValueOf(cur).Elem(), reflect.ValueOf(old).Elem(), reflect.ValueOf(cur).UnsafePointer()
+	v.cur = reflect.ValueOf(cur).Elem()
+	v.old = reflect.ValueOf(old).Elem()
+	v.at = reflect.ValueOf(cur).UnsafePointer()
 	if k == durable || s.vec != nil {
 		v.plan = canon.Of(v.cur.Type())
 	}

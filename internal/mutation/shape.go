@@ -48,7 +48,7 @@ func IsHandle(t reflect.Type) bool {
 	if t.Kind() == reflect.Struct {
 		for i := range t.NumField() {
 			f := t.Field(i).Type
-			if f == reflect.TypeFor[sync.Locker]() || f.Kind() == reflect.Pointer && isPrimitive(f.Elem()) {
+			if f == reflect.TypeFor[sync.Locker]() || isThin(f) || f.Kind() == reflect.Pointer && isPrimitive(f.Elem()) {
 				return true
 			}
 		}
@@ -82,3 +82,6 @@ func isPrimitive(t reflect.Type) bool {
 	}
 	return strings.HasSuffix(t.PkgPath(), "/stm") && strings.HasPrefix(t.Name(), "Var[")
 }
+
+// isThin reports whether t is an interface that stands for a pointer to a Var or a sync.Map.
+func isThin(t reflect.Type) bool { return strings.HasSuffix(t.PkgPath(), "/synod/internal/thin") }

@@ -18,7 +18,7 @@ var sims struct {
 	free sync.Cond // of mu: a simulation has ended
 }
 
-// simsRunning is no field of sims, because whoever inlines From would compile the types of all its fields.
+// simsRunning is outside sims, or each package that inlines From would compile the types of its fields.
 var simsRunning atomic.Int32
 
 // explorer is the world that runs alone.

@@ -29,10 +29,21 @@ func findSTM(p *types.Package) *library {
 
 // key is a package's path in the table.
 func (l *library) key(p *types.Package) string {
+	if p.Path() == l.prefix+thinPath {
+		return "~/stm"
+	}
 	if rest, ok := strings.CutPrefix(p.Path(), l.prefix); ok && (l.prefix != "" || rest == "stm" || rest == "env" || rest == "registry") {
 		return "~/" + rest
 	}
 	return p.Path()
+}
+
+// thinPath is the package whose Var is an interface for *stm.Var. All rules treat the two alike.
+const thinPath = "internal/thin"
+
+// isVar reports whether t is a Var or points to one.
+func (l *library) isVar(t types.Type) bool {
+	return is(t, l.path, "Var") || is(t, l.prefix+thinPath, "Var")
 }
 
 // isTx reports whether t is *stm.Tx.
@@ -52,7 +63,7 @@ func (l *library) shared(t types.Type) bool {
 		return false
 	}
 	for f := range s.Fields() {
-		if is(f.Type(), l.path, "Var") {
+		if l.isVar(f.Type()) {
 			return true
 		}
 	}

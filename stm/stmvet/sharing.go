@@ -129,7 +129,7 @@ func (l *library) isHandle(t types.Type) bool {
 		return false
 	}
 	for f := range s.Fields() {
-		if is(f.Type(), l.path, "Var") || l.isHandle(f.Type()) {
+		if l.isVar(f.Type()) || l.isHandle(f.Type()) {
 			return true
 		}
 		if n := named(f.Type()); n != nil && n.Obj().Pkg() != nil {
