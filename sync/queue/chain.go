@@ -51,10 +51,12 @@ func (c *chain[T]) add(tx *stm.Tx, v T) {
 func (c *chain[T]) empty(tx *stm.Tx) bool { return c.first.Get(tx).Get(tx) == nil }
 
 func (c *chain[T]) next(tx *stm.Tx) (v T, ok bool) {
-	l := c.first.Get(tx).Get(tx)
+	first := c.first.Get(tx)
+	l := first.Get(tx)
 	if l == nil {
 		return v, false
 	}
+	first.Set(tx, nil) // or an old wait for this Var would keep all later values
 	c.first.Set(tx, l.next)
 	c.gauge.out.Set(tx, c.gauge.out.Get(tx)+1)
 	return l.value, true
