@@ -31,4 +31,13 @@ jobs:
       - uses: actions/setup-node@v6 # for CosmJS, Quint and the dashboard's types
         with:
           node-version: "22"
+      - uses: mamba-org/setup-micromamba@v2 # for Kubernetes, etcd and docker-compose
+        with:
+          init-shell: none
+      - name: Prepare the runner, since .ci/run fails if it has to skip a check
+        run: |
+          sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
+          sudo apt-get update
+          sudo apt-get install -y nftables prometheus
       - run: bash .ci/run
+      - run: docker build --build-arg MAIN=./cmd/synod .
