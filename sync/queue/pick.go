@@ -111,7 +111,7 @@ func (c *chain[T]) walk(tx *stm.Tx, f func(v T) pick) {
 			rest := l.next.Get(tx)
 			at.Set(tx, rest)
 			l.next.Set(tx, nil) // as in next
-			if rest == nil { // it was the last: the next value is put here
+			if rest == nil {    // it was the last: the next value is put here
 				c.last.Set(tx, at)
 			}
 			c.gauge.out.Set(tx, c.gauge.out.Get(tx)+1)
