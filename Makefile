@@ -2,28 +2,36 @@
 # test or contribute: CONTRIBUTING.md gives each command in full.
 
 # The packages whose tests know -long: those that import internal/long.
-LONG = $$(go list -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
+LONG = $$(go list -tags wide -f '{{.ImportPath}} {{.TestImports}} {{.XTestImports}}' ./... | grep internal/long | cut -d ' ' -f 1 | grep -v internal/long)
 
-.PHONY: all build vet test wide race tidy fmt mod long fuzz bench bench-trace bench-stm bench-peers bench-p2p bench-raft bench-tendermint testnet view ci
+# These flags save compile time: no C code, no debug information, no go vet in go test, and no garbage
+# collection until the compiler is large. .ci/run has the same ones, and so shares the build cache.
+FAST = CGO_ENABLED=0 GOFLAGS="$$(go env GOFLAGS) '-toolexec=env GOGC=off GOMEMLIMIT=3GiB' -gcflags=all=-dwarf=false -trimpath -ldflags=-w -vet=off"
+
+.PHONY: all run build vet test wide race tidy fmt mod long fuzz bench bench-trace bench-stm bench-peers bench-p2p bench-raft bench-tendermint testnet view ci
 
 all: build vet test
 
+# make run ARGS='up --nodes 4'
+run:
+	$(FAST) go run ./cmd/synod $(ARGS)
+
 build:
-	CGO_ENABLED=0 go build ./...
+	$(FAST) go build ./...
 
 vet:
-	go vet ./...
+	$(FAST) go vet -tags wide ./...
 	mkdir -p .bin
-	go build -o .bin/ ./stm/stmvet ./p2p/linvet ./consensus/rule/rulevet
-	go vet -vettool=$(CURDIR)/.bin/stmvet ./...
-	go vet -vettool=$(CURDIR)/.bin/linvet ./...
-	go vet -vettool=$(CURDIR)/.bin/rulevet ./consensus/...
+	$(FAST) go build -o .bin/ ./stm/stmvet ./p2p/linvet ./consensus/rule/rulevet
+	$(FAST) go vet -tags wide -vettool=$(CURDIR)/.bin/stmvet ./...
+	$(FAST) go vet -tags wide -vettool=$(CURDIR)/.bin/linvet ./...
+	$(FAST) go vet -tags wide -vettool=$(CURDIR)/.bin/rulevet ./consensus/...
 
 test:
-	go test ./...
+	$(FAST) go test ./...
 
 wide:
-	SYNOD_WIDE=1 go test -timeout 20m ./...
+	$(FAST) SYNOD_WIDE=1 go test -tags wide -timeout 20m ./...
 
 race:
 	bash .ci/race
@@ -38,7 +46,7 @@ mod:
 	go mod tidy -diff
 
 long:
-	go test -timeout 4h $(LONG) -long
+	$(FAST) go test -tags wide -timeout 4h $(LONG) -long
 	cd interop/gouroboros && go test ./...
 
 # make fuzz PKG=./chain FUZZ=FuzzDecodeHeader
@@ -58,7 +66,7 @@ bench-peers:
 
 # What sessions, their codec, and the spreading of blocks cost, each beside a peer.
 bench-p2p:
-	go test -run '^TestFootprint$$' -count=1 -v ./node
+	SYNOD_WIDE=1 go test -run '^TestFootprint$$' -count=1 -v ./node
 	go test -run '^$$' -bench '^Benchmark(Memory|Codec|Headers)$$' ./p2p/protogen/gen ./p2p/libp2p
 	cd bench && go test -run '^$$' -bench '^Benchmark(BlockToAll|Burst)$$' .
 	cd bench && go test -run '^$$' -bench '^BenchmarkHeaderBesideBulk$$' -benchtime 2000x .

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/store"
 )
 
@@ -147,6 +148,7 @@ func TestEndIsNotTrusted(t *testing.T) {
 
 // TestEndsChangeNothing feeds the same blocks, with forks, to a chain of one life and to one that is ended now and then: both select the same.
 func TestEndsChangeNothing(t *testing.T) {
+	long.SkipUnlessWide(t)
 	rapid.Check(t, func(rt *rapid.T) {
 		tips := []chain.Tip{genesis}
 		var blocks []chain.Block

@@ -116,6 +116,7 @@ func grownBy(t *testing.T, n int, each func(c *Chain[*heavy])) (bytes int) {
 
 // TestFlatMemory: once K blocks are selected and every bound is full, what a node holds does not grow with its chain.
 func TestFlatMemory(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const bound = 512 << 10 // all that is bounded here is about 200 KiB
 	n := long.N(3000, 100_000)
 	flat := grownBy(t, n, func(*Chain[*heavy]) {})

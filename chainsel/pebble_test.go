@@ -50,6 +50,7 @@ func TestOnDisk(t *testing.T) {
 // TestFlippedBitsOnDisk: a chain with snapshots in a directory of which one bit was changed opens as it was, or not at all, with an error that names the
 // directory.
 func TestFlippedBitsOnDisk(t *testing.T) {
+	long.SkipUnlessWide(t)
 	dir := t.TempDir()
 	var end tallied
 	life := func(dir string, f func(ctx context.Context, c *Chain[tallied]) error) error {

@@ -130,6 +130,7 @@ func greedyTurns(t *testing.T, correct, spread int, late bool) (first, next int)
 
 // In a large set, 1000 turns are only a few laps, so it matters who comes first in a lap. That lead does not grow.
 func TestPreparedKeysCaptureNoTurnsInLargeSets(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, test := range []struct {
 		correct, spread int
 		late            bool

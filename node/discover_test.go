@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
@@ -120,6 +121,7 @@ func TestNobodyVouches(t *testing.T) {
 // TestStorm: a thousand times a new peer comes, is followed, opens every protocol and leaves. No object, session or goroutine of it is left, and the heap has not grown.
 // It runs on goroutines, since a simulation remembers its tasks.
 func TestStorm(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const warm, storm, bound = 200, 1000, 256 << 10
 	ctx, cancel := env.WithTimeout(t.Context(), 2*time.Minute) // against a hang; nothing depends on it
 	defer cancel()

@@ -18,6 +18,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -145,6 +146,7 @@ func whole(ctx context.Context, s *registry.Scope) (int, error) {
 // TestFootprint: what a peer costs a node that follows it and serves it, over TCP, while nothing happens: heap and stacks, without what the same connection and streams cost
 // libp2p alone. The limit leaves room for a stack that has just doubled. Each is measured in a process of its own, since stacks that others have left behind would count for nothing.
 func TestFootprint(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const most, variable = 128 << 10, "SYNOD_FOOTPRINT"
 	kinds := map[string]func(context.Context, *registry.Scope) (int, error){"bare": bare, "whole": whole}
 	if f := kinds[os.Getenv(variable)]; f != nil {

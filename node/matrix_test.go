@@ -240,6 +240,7 @@ func crashes(seed uint64, stride int, all bool, disguise func(store.Store) store
 
 // TestCrashMatrix takes the power from a node, and from all, at steps of its disk: with -long at every one.
 func TestCrashMatrix(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, all := range []bool{false, true} {
 		seeds, points := 0, 0
 		for seed := range long.Seeds(2, 50) {

@@ -65,6 +65,7 @@ func twins(known bool) func(ctx context.Context) error {
 
 // TestTwins: honest nodes agree in spite of a leader that signs two blocks a slot; who does not know of the twin sees what it does.
 func TestTwins(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simtest.Check(t, twins(true), simtest.Runs(long.N(2, 500)))
 	report := simtest.Finds(t, twins(false), simtest.Replays(long.N(4, 200)))
 	require.Contains(t, report, "a leader signs one block a slot")

@@ -146,6 +146,7 @@ var mutants = []mutant{
 }
 
 func TestPlantedFaultsAreFound(t *testing.T) {
+	long.SkipUnlessWide(t)
 	if _, err := exec.LookPath("go"); err != nil {
 		t.Skip("needs the go command")
 	}

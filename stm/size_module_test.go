@@ -91,6 +91,7 @@ func TestVetOutside(t *testing.T) {
 // TestOutside is a module that imports stm alone: nothing comes along but the seam, and nothing but the standard library is
 // linked. With -long -v it prints what docs/performance.md quotes.
 func TestOutside(t *testing.T) {
+	long.SkipUnlessWide(t)
 	o := newOutside(t, stmMain)
 	o.must("build", "-o", "out", ".")
 

@@ -38,6 +38,7 @@ func (a slowApplication) Apply(ctx context.Context, d consensus.Decided) (consen
 }
 
 func TestLaggingReplicaKeepsBoundedFactsAndVotesAgain(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, e := range builtin.Catalog() {
 		if e.Protocol == nil || e.Traits.Log || e.Traits.Ticks || e.Traits.Gadget || e.Name != "jolteon" && !long.On() {
 			continue

@@ -116,6 +116,7 @@ func (c *crowd) exchange(ctx context.Context, t *testing.T, bodies map[chain.Has
 
 // Under -long the network is also cut in halves, neither of which may decide, and then recovers.
 func TestCommitteesOfTwoHundredNodes(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c := &crowd{cursors: make([]uint64, crowdSize), heldUp: make([][][]byte, crowdSize), decided: map[uint64]chain.Hash{}, speakers: map[string]int{}}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {

@@ -54,6 +54,7 @@ func TestMemoryCheckPassesACycle(t *testing.T) {
 }
 
 func TestMemoryCheckFindsLeaks(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for want, m := range map[string]assure.MemoryCheck{
 		"second half of 16 heights":                   {Heights: 16},
 		"second half of 200 seconds without a quorum": {Outage: 200},

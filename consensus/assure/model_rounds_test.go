@@ -52,6 +52,7 @@ func reweighted(e host.Epoch, weights ...consensus.Weight) host.Epoch {
 }
 
 func TestRoundsFindStalls(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for missing, want := range map[string]string{"L61": "deadlock", "L28": "timeouts bring no decision"} {
 		s := editedTendermint(0, func(e host.Epoch, table tableOfEpoch) validatorTable { return withoutRule(table(e), missing) })
 		err := assure.WalkRounds(t.Context(), io.Discard, s, host.CheckOptions{Seeds: 5})
@@ -68,6 +69,7 @@ func TestRoundsFindStalls(t *testing.T) {
 
 // Tendermint waits for a very light proposer only if it ignores late polkas, as the paper does.
 func TestRoundsCountWaitsForLightProposers(t *testing.T) {
+	long.SkipUnlessWide(t)
 	walk := func(edit func(host.Epoch, tableOfEpoch) validatorTable) string {
 		var out strings.Builder
 		s := editedTendermint(0, edit)
@@ -89,6 +91,7 @@ func TestRoundsFindStallOfLog(t *testing.T) {
 }
 
 func TestRoundsVaryWeights(t *testing.T) {
+	long.SkipUnlessWide(t)
 	totals := map[consensus.Weight]bool{}
 	s := editedTendermint(0, func(e host.Epoch, table tableOfEpoch) validatorTable {
 		total, faulty := e.Members.Total(), e.Members.At(0).Weight

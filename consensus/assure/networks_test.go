@@ -19,6 +19,7 @@ import (
 )
 
 func TestEveryShapeSurvivesTheCampaign(t *testing.T) {
+	long.SkipUnlessWide(t)
 	batches := jolteon.Protocol() // it can order bodies without a position too
 	batches.Traits.Speculates, batches.Traits.Merges = false, true
 	for name, p := range map[string]host.Protocol{"log": raft.Protocol(), "batches": batches} {

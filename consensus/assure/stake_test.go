@@ -48,6 +48,7 @@ func forProtocols(t *testing.T, test func(*testing.T, host.Protocol), protocols 
 func keepVersion0(_ int, c *host.Config) { c.Versions.Ceiling = new(uint32) }
 
 func TestMovingStake(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forProtocols(t, func(t *testing.T, p host.Protocol) {
 		runs := Suite{Protocol: p}.movingStake()
 		require.NotEmpty(t, runs)

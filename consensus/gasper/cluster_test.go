@@ -217,6 +217,7 @@ func TestProofs(t *testing.T) {
 
 // Member 0 votes for an unknown block in every epoch, with and without finality.
 func TestMemory(t *testing.T) {
+	long.SkipUnlessWide(t)
 	p := withForgedVotes(func(a *attestation) {
 		a.Head = chain.HashOf([]byte(a.String()))
 		a.Source, a.Target.Root = checkpoint{}, a.Head

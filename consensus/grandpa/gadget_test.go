@@ -107,6 +107,7 @@ func flooding() host.Protocol {
 }
 
 func TestMemoryIsFlatUnderUnknownBlocksAndWithoutFinality(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c := assure.Cluster{Protocol: flooding(), Members: 4, Configure: func(node int, c *host.Config) {
 		withMetronome(node, c)
 		c.Pace.First = 4 * c.Slots.Length // one round for each block

@@ -16,6 +16,7 @@ import (
 
 // Timeouts grow with each fruitless round, so slow blocks cost rate and never progress.
 func TestSlowLinksDoNotHalt(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for seed := range long.Seeds(1, 30) {
 		if err := assure.Of(Spec()).SlowLinks(seed).Err; !errors.Is(err, assure.ErrSlow) {
 			require.NoError(t, err, "seed %d", seed)

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -173,6 +174,7 @@ func TestAllMembersRestart(t *testing.T) {
 }
 
 func TestStoreAndHostStayFlat(t *testing.T) {
+	long.SkipUnlessWide(t)
 	keys := func(st store.Store) (n int) {
 		for _, err := range st.Scan(nil, []byte{0xff}) {
 			require.NoError(t, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/host/replog"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -95,6 +96,7 @@ func TestLearnerFollowsButDoesNotCount(t *testing.T) {
 }
 
 func TestReplacementsOutlastTheServerNumbers(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, changes := range []host.VoterChanges{host.JointChanges, host.SingleChanges} {
 		p, replacements := Protocol(), ServersMax+3
 		if p.Changes = changes; changes == host.SingleChanges {

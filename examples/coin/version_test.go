@@ -112,6 +112,7 @@ func TestStatesConcurrently(t *testing.T) {
 // TestStatesAreSmall: what chain selection holds of a block behind the newest is what it changed, not the paths to it; and states of which nobody holds
 // one cost nothing. Planted: as many states that are never folded.
 func TestStatesAreSmall(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const blocks, transfers = 400, 10
 	accounts := long.N(1000, 5000)
 	funds := make([]uint64, accounts)

@@ -177,6 +177,7 @@ func (c *cluster) upgrade(ctx context.Context) {
 }
 
 func TestRollingUpgradeIsLinearizable(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for protocol, size := range map[string]int{"raft": 3, "zab": 3, "kraft": 3, "tendermint": 4} {
 		t.Run(protocol, func(t *testing.T) {
 			if !long.On() && protocol != "raft" {

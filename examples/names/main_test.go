@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -49,6 +50,7 @@ func TestMigration(t *testing.T) {
 }
 
 func TestUnderFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	err := kvledgertest.Simulate(app(), kvledgertest.Simulation[op]{
 		Next: func(r *rand.Rand, _ int) op { return claim(fmt.Sprint("name", r.IntN(20))) },
 	})

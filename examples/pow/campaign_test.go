@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
@@ -16,6 +17,7 @@ import (
 )
 
 func TestCampaign(t *testing.T) {
+	long.SkipUnlessWide(t)
 	c := campaign.Campaign{
 		Timeout:   time.Second,
 		Tolerates: func(nodes int) int { return nodes - 2 },

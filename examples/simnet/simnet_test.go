@@ -87,6 +87,7 @@ func (h hasty) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*
 
 // TestForgottenPromise: a node whose store breaks its word forgets what it has accepted, and that is found.
 func TestForgottenPromise(t *testing.T) {
+	long.SkipUnlessWide(t)
 	o := options{nodes: 1, neighbours: 2, slot: time.Second, hours: 0.05, load: 2, seed: 1, crash: 30 * time.Second}
 	_, err := simulate(o)
 	require.NoError(t, err)

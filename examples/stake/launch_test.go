@@ -1,3 +1,5 @@
+//go:build wide
+
 package stake_test
 
 import (

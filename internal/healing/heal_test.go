@@ -135,6 +135,7 @@ func heal(n network, e catalog.Entry) {
 }
 
 func TestEveryProtocolHeals(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for i, e := range builtin.Catalog() {
 		if !long.Runs(e.Name, "tendermint", "raft") {
 			continue

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
@@ -31,6 +32,7 @@ func TestSlowCatchUpNeedsOneAttempt(t *testing.T) {
 
 // The node begins a state sync while its last block still waits for the disk, and then goes on with that block.
 func TestDiskStallsUntilPeersHavePruned(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulateNamed(t, "mysticeti", func(c *cluster) {
 		c.start(c.All()...)
 		advance(c, c.All()...)

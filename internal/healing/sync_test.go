@@ -140,6 +140,7 @@ func (c *cluster) strand() {
 }
 
 func TestCrashAtEachWriteOfACatchUp(t *testing.T) {
+	long.SkipUnlessWide(t)
 	t.Run("state on disk", func(t *testing.T) { crashAtEachWrite(t, "tendermint", true) })
 	t.Run("encoded snapshots", func(t *testing.T) { crashAtEachWrite(t, "kraft", false) })
 }
@@ -170,6 +171,7 @@ func crashAtEachWrite(t *testing.T, protocol string, staking bool) {
 }
 
 func TestUnsafeCatchUpWaitsForAPin(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, test := range []struct {
 		cause, protocol string
 		configure       func(*config)

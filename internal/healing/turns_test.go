@@ -18,6 +18,7 @@ import (
 type coinNode = node.Node[coin.State, coin.Transfer]
 
 func TestFalseSnapshotCostsOneTurn(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, test := range map[string]struct {
 		liar       int
 		onlyPublic bool
@@ -111,6 +112,7 @@ func TestTransferOfTenMinutesFinishes(t *testing.T) {
 }
 
 func TestClaimsOfPruningStopNoProducer(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, name := range []string{"public peers", "one validator", "no other producer", "one validator's header"} {
 		t.Run(name, func(t *testing.T) {
 			simulateNamed(t, "leaderschedule", func(c *cluster) {

@@ -8,7 +8,9 @@
 //		continue
 //	}
 //
-//	SYNOD_WIDE=1 go test ./...
+// Whole-system suites also have the build tag wide, so that the quick form does not compile them:
+//
+//	SYNOD_WIDE=1 go test -tags wide ./...
 //
 // The long form contains the wide one.
 // A check that could run for a second or for an hour asks for its size here and

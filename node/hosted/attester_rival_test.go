@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 )
@@ -45,6 +46,7 @@ func (c *paddedCluster) elect(right, wrong []int, faulty ...int) {
 }
 
 func TestDAGNodeWithOtherValidatorsStops(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, test := range map[string]struct {
 		right, wrong []int
 		connected    bool
@@ -72,6 +74,7 @@ func TestDAGNodeWithOtherValidatorsStops(t *testing.T) {
 
 // Two of five validators prove a wrong block before the others have a proof of theirs.
 func TestDAGMajorityOutlastsAFaultyThird(t *testing.T) {
+	long.SkipUnlessWide(t)
 	forDAGs(t, paddedPlan{members: 5}, func(_ *testing.T, c *paddedCluster) {
 		c.elect([]int{2, 3, 4}, nil, 0, 1)
 		elect := c.BeforeStart
@@ -95,6 +98,7 @@ func TestDAGMajorityOutlastsAFaultyThird(t *testing.T) {
 
 // A round trip of the full node takes two blocks, each of which changes the validators.
 func TestDistantDAGNodeGainsOnFrequentChanges(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const slot = 100 * time.Millisecond
 	forDAGs(t, paddedPlan{slot: slot, latency: time.Millisecond, far: slot, moving: true}, func(_ *testing.T, c *paddedCluster) {
 		c.Start(c.All()...)

@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/light"
@@ -48,6 +49,7 @@ func TestTipFollowsTheForkChoice(t *testing.T) {
 
 // K is less than the lag of finality here.
 func TestForksWithValidatorChangesAndStateSync(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, "gasper", func(c *cluster) {
 		c.Tune = func(i int, cfg *config, h *hosted.Config) { h.Key, h.Standby, cfg.Retain = key(i), true, 32 }
 		c.Start(0, 1, 2, 3)

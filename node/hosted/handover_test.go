@@ -146,6 +146,7 @@ func TestGasperHealsAfterStakeHasMoved(t *testing.T) {
 
 // Validators with a twelfth of the stake are offline, and one with a fifth leaves all payments out.
 func TestInclusionWithForksWhileStakeMoves(t *testing.T) {
+	long.SkipUnlessWide(t)
 	weights := append([]uint64{3000, 21_000, 22_000, 23_000, 23_000, 8000}, slices.Repeat([]uint64{20}, 12)...)
 	finalWithin := map[string]chain.Slot{"gasper": 45, "grandpa-babe": 30} // two sets finalize an adopted block
 	for name, every := range map[string]chain.Slot{"gasper": 100, "grandpa-babe": 1} {
@@ -202,6 +203,7 @@ func TestGasperWithAChangeInEveryBlock(t *testing.T) {
 
 // All nodes lose power around a handover, or while the adopted blocks are being applied.
 func TestGasperHandoverSurvivesRestarts(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, height := range []chain.BlockNo{10, 13, 9, 11, 19}[:long.N(2, 5)] {
 		for _, delay := range []time.Duration{10 * time.Millisecond, 0, 50 * time.Millisecond, time.Second}[:long.N(1, 4)] {
 			rewardPlan{engine: engineOf("gasper"), weights: equalStake(3), every: 10}.run(t, func(c *rewardCluster) {

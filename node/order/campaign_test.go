@@ -31,6 +31,7 @@ import (
 // Whole nodes, with sessions, peer scores and mempools, run under the operational faults. The
 // members of a genesis are fixed, so there are no membership changes.
 func TestCampaign(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, p := range nodeCampaigns() {
 		t.Run(name, func(t *testing.T) {
 			faults, err := scenario.Seeds(long.Seeds(long.Width(1, 2), 200), p.Run)

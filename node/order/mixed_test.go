@@ -43,6 +43,7 @@ func (v versioned) Engine() *node.Engine {
 // Each node in turn is away for a while and returns upgraded. In the ring, messages then cross old
 // and new sessions.
 func TestRollingUpgradeOfTheSessions(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const n = 4
 	mesh, ring := func(_, _ int) bool { return true }, func(i, j int) bool { return j == (i+1)%n }
 	for version, dials := range map[uint16]func(i, j int) bool{4: mesh, 5: ring} {

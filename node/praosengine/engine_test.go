@@ -27,6 +27,7 @@ func (c *cluster) near(t *testing.T, what string, want float64, count, trials in
 }
 
 func TestGrowthForksAndLatency(t *testing.T) {
+	long.SkipUnlessWide(t)
 	simulate(t, 5, 100, func(c *cluster) {
 		c.startValidators()
 		slots, finalized, waited := long.N(250, 3000), 0, 0

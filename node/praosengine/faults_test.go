@@ -27,6 +27,7 @@ import (
 // epochs have 10k/f slots, clocks agree to a fifth of a slot, and the faults end when both branches
 // of a fork have k/2 blocks. They also end before a block is pruned that no other node has.
 func TestRandomFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for seed := range long.Seeds(2, 200) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(seed, 0))

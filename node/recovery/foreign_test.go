@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"
@@ -118,6 +119,7 @@ func simulateForeign(t *testing.T, p host.Protocol, body func(c *foreignCluster)
 
 // Some of the names belong to built-in protocols of another shape.
 func TestForeignProtocolRestarts(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, p := range []host.Protocol{
 		foreignFamily("slots", gasper.Protocol()), foreignFamily("gadget", grandpa.Protocol()),
 		foreignFamily("raft", jolteon.Protocol()), foreignLog("babe-log", raft.Protocol()),

@@ -379,6 +379,7 @@ func title(by []string) string {
 // stream that takes much, of which an attacker has one, and for nothing else. Sessions stay one a peer and protocol, and
 // none buffers more than package p2p says. With go test -v it prints what each attack costs.
 func TestSiege(t *testing.T) {
+	long.SkipUnlessWide(t)
 	names, runs := slices.Sorted(maps.Keys(attacks)), uint64(long.N(1, 200))
 	if testing.Verbose() {
 		runs = max(runs, 3)

@@ -52,6 +52,7 @@ func tracingWorks(t *testing.T) bool {
 }
 
 func TestFindsEachFault(t *testing.T) {
+	long.SkipUnlessWide(t)
 	canTrace := tracingWorks(t)
 	faults := map[error][]string{
 		servicetest.ErrEarlyEffects:       {"autocommit", "deletes at once", "Sync flushes everything"},

@@ -10,6 +10,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/machine"
 	"github.com/synodkit/synod/sim/campaign"
@@ -78,6 +79,7 @@ func announcers(size int, repeats bool) campaign.System {
 }
 
 func TestOnlyRestShowsThatNothingIsRepeated(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, faults := range map[string]campaign.Faults{"lose a message": campaign.LostMessages, "(partition|cut)": campaign.Partitions} {
 		c := campaign.Campaign{Timeout: time.Second, Sizes: []int{3}, Faults: faults}
 		c.New = func(_ context.Context, size int) campaign.System { return announcers(size, true) }

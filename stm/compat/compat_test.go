@@ -12,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
@@ -21,6 +22,7 @@ import (
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestSameProgramsOnAnacrolix(t *testing.T) {
+	long.SkipUnlessWide(t)
 	source, err := os.ReadFile("programs_test.go")
 	require.NoError(t, err)
 	changed := strings.Replace(string(source), "github.com/synodkit/synod/stm/compat", "github.com/anacrolix/stm", 1)

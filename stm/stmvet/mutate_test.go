@@ -8,9 +8,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/tools/go/analysis/analysistest"
+
+	"github.com/synodkit/synod/internal/long"
 )
 
 func TestFixesCompileAndLeaveNothingToReport(t *testing.T) {
+	long.SkipUnlessWide(t)
 	dir := t.TempDir()
 	require.NoError(t, os.CopyFS(dir, os.DirFS(analysistest.TestData())))
 	bad := filepath.Join(dir, "src", "rules", "mutate", "bad.go")
@@ -23,6 +26,7 @@ func TestFixesCompileAndLeaveNothingToReport(t *testing.T) {
 }
 
 func TestNoFixLosesOrUndoesAWrite(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, result := range analysistest.Run(t, analysistest.TestData(), New(), "rules/alias") {
 		for _, d := range result.Diagnostics {
 			require.Empty(t, d.SuggestedFixes, d.Message)

@@ -12,6 +12,8 @@ import (
 	"golang.org/x/tools/go/analysis/analysistest"
 	"golang.org/x/tools/go/analysis/checker"
 	"golang.org/x/tools/go/packages"
+
+	"github.com/synodkit/synod/internal/long"
 )
 
 const module = "github.com/synodkit/synod"
@@ -25,6 +27,7 @@ const (
 
 // A line that could be left out without a fixture noticing is one that no fixture tests.
 func TestFixturesNeedEveryLineOfTheTable(t *testing.T) {
+	long.SkipUnlessWide(t)
 	fixtures := load(t, &packages.Config{Mode: withSyntax, Dir: filepath.Join(analysistest.TestData(), "src"), Env: gopath()}, "rules/...")
 	all := findings(t, fixtures, parseTable(table))
 	require.NotEmpty(t, all)

@@ -73,6 +73,7 @@ func restored(t *testing.T, content map[string]string) *vfs.MemFS {
 // A flipped bit anywhere in a closed store is reported or has no effect; it is never wrong data, never a panic, and a refused directory
 // keeps its bytes.
 func TestFlippedBits(t *testing.T) {
+	long.SkipUnlessWide(t)
 	disk, held := filled(t)
 	all := func(got map[string]string) bool { return maps.Equal(got, held) }
 	content := files(t, disk)

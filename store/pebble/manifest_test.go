@@ -155,6 +155,7 @@ func TestManifestMarkerMovesInOrder(t *testing.T) {
 // The checks after a crash accept all that a power loss can leave, also in the middle of a manifest
 // edit, while a manifest is replaced, and during the recovery from an earlier one.
 func TestRepeatedPowerLosses(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for seed := range uint64(long.N(1, 40)) {
 		rng, disk, durable := rand.New(rand.NewPCG(seed, 3)), crashable(t, nil), 0
 		for round := range 8 {

@@ -95,6 +95,7 @@ func TestDiscardedVotesDeposeNobody(t *testing.T) {
 
 // These flaws need no change to the sources. Command plant has those that do.
 func TestEachSimulationCanFail(t *testing.T) {
+	long.SkipUnlessWide(t)
 	credulous := jolteon.Protocol()
 	credulous.VerifyDecision = func(e host.Epoch, d host.Decide, c host.Certificate) error {
 		_ = jolteon.Protocol().VerifyDecision(e, d, c)

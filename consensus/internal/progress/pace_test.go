@@ -31,6 +31,7 @@ func TestSlowLinks(t *testing.T) {
 }
 
 func TestAlgorandWaitsForProposersThatBeginLate(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for _, seed := range []uint64{11, 14, 17} { // these draw a slow application
 		var failed []uint64
 		suite := assure.Suite{Protocol: algorand.Protocol(), Configure: func(_ int, c *host.Config) {
@@ -78,6 +79,7 @@ func unmeasured(e host.Epoch) host.Epoch {
 }
 
 func TestSlowLinksObjectsToFixedTimeouts(t *testing.T) {
+	long.SkipUnlessWide(t)
 	require.ErrorIs(t, assure.Suite{Protocol: withEpoch(unmeasured)}.SlowLinks(0).Err, assure.ErrSlow)
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -61,6 +62,7 @@ func TestPayloadsComeFromTheOriginWhenThatIsFaster(t *testing.T) {
 
 // Here the origin would need half a second for its 15 copies.
 func TestPayloadsComeFromRelaysWhenThatIsFaster(t *testing.T) {
+	long.SkipUnlessWide(t)
 	const oneWay, uplink, size = 50 * time.Millisecond, 12_500_000, 26 * partBytesMin
 	simulate(t, plan{nodes: 16, latency: oneWay, uplink: uplink, tune: gossipOnly}, func(w *world) {
 		for i := range byte(4) {
@@ -108,6 +110,7 @@ func TestRepairDoesNotPileUpBehindASlowLink(t *testing.T) {
 }
 
 func TestTheOriginsUplinkIsNotTheLimit(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, c := range map[string]struct {
 		plan
 		size   int

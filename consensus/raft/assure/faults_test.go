@@ -16,6 +16,7 @@ import (
 )
 
 func TestFaults(t *testing.T) {
+	long.SkipUnlessWide(t)
 	for name, run := range Networks() {
 		t.Run(name, func(t *testing.T) {
 			seeds := long.Seeds(5, 300)

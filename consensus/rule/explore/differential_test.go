@@ -31,6 +31,7 @@ func statesOf(tx *rule.Tx, gs ...*gadget) (s gadgetStates) {
 // Every state that running modules of a random table reach is one that the search reaches. So is
 // every state of a walk, which compares the shared view with separate ones.
 func TestModulesReachOnlyCheckedStates(t *testing.T) {
+	long.SkipUnlessWide(t)
 	tables, compared, switched := long.N(400, 5000), 0, 0
 	for seed := range uint64(tables) {
 		random := rand.New(rand.NewPCG(seed, 0))

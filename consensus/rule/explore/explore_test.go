@@ -15,6 +15,7 @@ func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // The planted bug: a lock that is not looked at.
 func TestForgottenLockIsFound(t *testing.T) {
+	long.SkipUnlessWide(t)
 	r := explore.Run(tendWorld(true, rule.Durable[at]))
 	require.ErrorIs(t, r.Err, errAgreement)
 	var v *explore.Violation

@@ -19,6 +19,7 @@ func TestWalks(t *testing.T) {
 
 // The searched models are too small to need this conjunct.
 func TestWalksKillADeepMutant(t *testing.T) {
+	long.SkipUnlessWide(t)
 	w := known().Deep[0].World
 	w.Lemmas = nil
 	require.ErrorContains(t, explore.WalkWithout(w, 0, 200_000, "L28 old proposal", "2f+1 PREVOTE(h,vr,v)").Err, "agreement")

@@ -20,7 +20,7 @@ import (
 // Tokens are conserved, and every step has the model's result but for rounding. That never favours
 // the sender, costs it less than two tokens, and costs nobody else anything.
 func TestAgainstTheModel(t *testing.T) {
-	for seed := range long.Seeds(12, 1000) {
+	for seed := range long.Seeds(long.Width(2, 12), 1000) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { randomHistory(t, uint64(seed)) })
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
@@ -186,6 +187,7 @@ func (f *fixture) work(s step) int {
 
 // Costs decide which transactions exceed their budgets, so these figures are pinned like roots.
 func TestWorkIgnoresDelegatorsAndCandidates(t *testing.T) {
+	long.SkipUnlessWide(t)
 	p := usualTerms()
 	p.Reward = 1000
 	for _, n := range []int{1, 10_000} {

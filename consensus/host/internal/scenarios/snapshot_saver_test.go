@@ -1,4 +1,4 @@
-package host_test
+package scenarios_test
 
 import (
 	"bytes"
