@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/mesh"
@@ -93,10 +94,12 @@ func (a *acceptor) responder(ctx context.Context, in *p2p.Incoming) (side, error
 		return nil, err
 	case !welcome:
 		return nil, ErrStranger
+	case in.Protocol == origin.Protocol().ID(): // also during Join
+		return a.greeter.origins.Serve, nil
 	case respond == nil:
 		return nil, fmt.Errorf("node: unknown protocol %q", in.Protocol)
 	}
-	return respond, nil
+	return respond, a.greeter.awaitOrigin(ctx, in.Peer)
 }
 
 // greeted sees to it that a peer's accepted handshake is forgotten when it leaves: by its follower, or here, if it is gone before it has one.

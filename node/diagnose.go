@@ -34,6 +34,7 @@ type diagnoser struct {
 	follower   *follower
 	surveyor   *surveyor
 	mismatches *mismatches
+	origins    *origins
 	proposer   *proposer
 	pruning    *pruning
 	dials      *process.Dials
@@ -66,7 +67,7 @@ type diagnosis struct {
 func (n *assembly) newDiagnoser(ctx context.Context) (d *diagnoser, err error) {
 	d = &diagnoser{
 		cfg: n.cfg, view: n.view, members: n.members, clock: n.clock, follower: n.follower, mismatches: n.mismatches, proposer: n.proposer,
-		pruning: n.pruning, dials: n.dials,
+		pruning: n.pruning, dials: n.dials, origins: n.origins,
 		surveyor: &surveyor{
 			cfg: n.cfg, view: n.view, links: n.links, conduct: n.conduct, follower: n.follower,
 			latest: stm.NewVar(survey{}).Label("node.survey"),
@@ -119,7 +120,8 @@ func (d *diagnoser) examine(ctx context.Context) error {
 		causes := append(d.mismatches.conditions(tx, now, d.follower.Peers(tx), next.isolated), d.checkFork(tx), d.checkForced(tx, next), d.checkClock(tx), disk)
 		all := append(causes, d.checkProgress(tx, next), checkPeers(next), d.checkVoting(tx, next), checkWeakened(status))
 		stalled := next.still >= d.cfg.stallAfter()
-		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network), process.CheckRules(status.Rules), process.CheckEra(status, stalled))
+		all = append(all, process.CheckPeerLimits(tx, d.cfg.Network), process.CheckRules(status.Rules))
+		all = append(all, d.origins.Condition(tx, now, uint64(next.progress.BlockNo), stalled))
 		all = append(all, process.CheckParticipation(next.attendance.Participation))
 		if d.cfg.Engine.Finality != nil {
 			next.churn = next.churn.next(next.progress.BlockNo, d.view.changes.Get(tx))

@@ -32,9 +32,9 @@ func (n *assembly) noteEnded(ctx context.Context, e PeerEvent) {
 	}
 }
 
-// reviewDials leaves out the peers of another genesis or version, which have conditions of their own.
+// reviewDials leaves out the peers of another genesis, version or history, which have conditions of their own.
 func (d *diagnoser) reviewDials(tx *stm.Tx, now time.Duration) (current, lasting []process.Failure) {
-	explained := d.follower.Peers(tx)
+	explained := append(d.follower.Peers(tx), d.origins.Refused(tx, now)...)
 	refusals := d.mismatches.latest.Get(tx)
 	for _, peer := range sorted(refusals) {
 		if d.mismatches.recent(refusals[peer], now) {

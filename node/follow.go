@@ -79,6 +79,9 @@ func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 		if crash := contained(err); crash != nil {
 			return crash
 		}
+		if f.greeter.origins.restored && errors.Is(err, p2p.ErrGone) { // a copy of the peer may make the next connection
+			f.greeter.updateGreeting(ctx, peer, func(g *greeting) { g.related = false })
+		}
 		kind := Ended
 		if errors.Is(err, handshake.ErrRefused) {
 			kind = Mismatched
@@ -126,7 +129,10 @@ func (f *follower) followOnce(ctx context.Context, peer p2p.PeerID) error {
 			if err != nil {
 				return 0, err
 			}
-			return version, f.authenticator.identify(ctx, peer, version)
+			if err := f.authenticator.identify(ctx, peer, version); err != nil {
+				return 0, err
+			}
+			return version, f.greeter.origins.AdoptEra(ctx, peer)
 		})
 		version, err := greeted.Wait(ctx)
 		if err != nil {

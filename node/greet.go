@@ -24,15 +24,17 @@ type greeting struct {
 	accepted bool   // the peer accepted our latest handshake
 	version  uint16 // the version that it chose
 	stranger error  // why trying again is pointless
+	related  bool   // it is of our history, as checked on the present connection
 	invited  bool   // since our latest handshake began, we dialled the peer or accepted its handshake
 }
 
 // greeter runs this node's handshakes and records their outcomes. It drops the record of a peer
 // that has left.
 type greeter struct {
-	cfg   *settings
-	links *links
-	dials *process.Dials
+	cfg     *settings
+	links   *links
+	dials   *process.Dials
+	origins *origins
 
 	shake     handshake.Config
 	greetings *stm.Var[persist.Trie[p2p.PeerID, greeting]]
@@ -68,12 +70,16 @@ func (gr *greeter) greet(ctx context.Context, peer p2p.PeerID) (version uint16, 
 		version, err = handshake.Propose(ctx, c, gr.shake)
 		return err
 	})
+	if err == nil {
+		err = gr.origins.check(ctx, peer)
+	}
 	if errors.Is(err, p2p.ErrGone) { // the peer keeps its place if another connection has taken over
 		return 0, err
 	}
 	final := errors.Is(err, p2p.ErrProtocol) || errors.Is(err, handshake.ErrRefused) && gr.links.sharesHost()
 	gr.updateGreeting(ctx, peer, func(g *greeting) {
 		g.accepted, g.version = err == nil, version
+		g.related = err == nil
 		if final && !g.invited {
 			g.stranger = err
 		}

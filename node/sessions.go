@@ -3,6 +3,7 @@ package node
 import (
 	"context"
 
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/blockfetch"
 	"github.com/synodkit/synod/p2p/chainsync"
@@ -35,6 +36,7 @@ func (e *Engine) Protocols() []string {
 		txsubmission.ProtocolV2(),
 		progressProtocol().Protocol(),
 		bestProtocol().Protocol(),
+		origin.Protocol(),
 	} {
 		out = append(out, p.ID())
 	}
@@ -47,7 +49,7 @@ type side = func(ctx context.Context, c p2p.Conn) error
 // session is a side with its stream, ready to run. All is made ready before that: what a task has once had on its stack stays there, as room, for as long as the session waits.
 type session func(ctx context.Context) error
 
-// responders are our sides of what peers open, by identifier. The handshake is apart.
+// responders are our sides of what peers open, by identifier. The handshake and the origin are apart.
 func (n *assembly) responders() map[string]side {
 	all := map[string]side{
 		keepalive.Protocol().ID():             keepalive.Answer,

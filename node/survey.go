@@ -42,7 +42,7 @@ func progressProtocol() request.Kind[progressQuestion, progressAnswer] {
 	return request.Kind[progressQuestion, progressAnswer]{Name: "progress", Version: 1, QuestionBytes: 16, AnswerBytes: 96, Within: time.Minute}
 }
 
-// peerProgress is what a peer has said of its chain. Nothing proves it, so only diagnosis may use it.
+// peerProgress is what a peer has said of its chain. Nothing proves it, so it may serve only diagnosis, or to refuse that peer.
 type peerProgress struct {
 	peer          p2p.PeerID
 	tip, progress chain.BlockNo
@@ -184,7 +184,7 @@ func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
 				continue
 			}
 			scope.Go(string(peer), func(ctx context.Context) (err error) {
-				answers[i], err = s.ask(ctx, peer)
+				answers[i], err = askProgress(ctx, s.view, s.links, peer)
 				return contained(err) // b2de3a6 has that version, but lacks the protocol
 			})
 		}
@@ -212,17 +212,17 @@ func lowerMedian(heights []chain.BlockNo) chain.BlockNo {
 	return 0
 }
 
-func (s *surveyor) ask(ctx context.Context, peer p2p.PeerID) (peerProgress, error) {
+func askProgress(ctx context.Context, view *chainView, links *links, peer p2p.PeerID) (peerProgress, error) {
 	ctx, cancel := env.WithTimeout(ctx, surveyTimeout)
 	defer cancel()
-	final, _ := stm.Query(ctx, s.view.Finalized) // never waits
-	a, err := askOnce(ctx, s.links, peer, progressProtocol(), progressQuestion{Final: uint64(final.BlockNo)})
+	final, _ := stm.Query(ctx, view.Finalized) // never waits
+	a, err := askOnce(ctx, links, peer, progressProtocol(), progressQuestion{Final: uint64(final.BlockNo)})
 	if err != nil {
 		return peerProgress{}, err
 	}
 	p := peerProgress{peer: peer, tip: chain.BlockNo(a.Tip), progress: chain.BlockNo(a.Progress)}
 	if unknown := (chain.Hash{}); a.Shared <= uint64(final.BlockNo) && a.Hash != unknown {
-		if ours := s.view.storedHash(ctx, a.Shared); ours != unknown && ours != a.Hash {
+		if ours := view.storedHash(ctx, a.Shared); ours != unknown && ours != a.Hash {
 			p.conflict = chain.BlockNo(a.Shared)
 		}
 	}

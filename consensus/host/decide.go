@@ -121,7 +121,6 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 	if err != nil {
 		return c.refuseDecision(ctx, in, err)
 	}
-	c.report.compareEra(d.Epoch)
 	if err := c.family.verifyDecision(validatorsOf(c.log.Tip()), d, c.report.verify); err != nil {
 		if diverged := c.countRefused(in.Member, d, err); diverged != nil {
 			return diverged

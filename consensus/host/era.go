@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/records"
 	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
 
@@ -152,9 +153,11 @@ func readRecord(st store.Store, key []byte, into any) error {
 func (e *Epoch) signed() uint64 { return wire.InEra(e.Number, e.era) }
 
 // checkEra refuses a decision that a restart of all members has abandoned. It must be above the tip.
+// A correct peer that has missed the restart sends such decisions.
 func checkEra(d *decisions.Decision, era uint64) error {
 	if wire.Era(d.Epoch) < era {
-		return fmt.Errorf("%w: decision %d is of era %d, and a restart of all members has begun era %d", ErrRefused, d.Height, wire.Era(d.Epoch), era)
+		return p2p.Unproven(fmt.Errorf("%w: decision %d is of era %d, and a restart of all members has begun era %d",
+			ErrRefused, d.Height, wire.Era(d.Epoch), era))
 	}
 	return nil
 }

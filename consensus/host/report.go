@@ -90,17 +90,9 @@ func (r *reporter) dispute(b *bodies.Body) {
 	r.disputed = fmt.Sprintf("this replica has rejected a proposal whose builder has another application state after height %d", b.Height-uint64(b.StateLag))
 }
 
-// compareEra notes the first message of another era, given its epoch.
-func (r *reporter) compareEra(epoch uint64) {
-	if era := wire.Era(epoch); r.Era > 0 && era != r.Era && r.EraConflict == "" {
-		r.EraConflict = fmt.Sprintf("this replica is in era %d, and a peer has sent votes of era %d", r.Era, era)
-	}
-}
-
 // decided reports an applied decision, before the log advances.
 func (r *reporter) decided(ctx context.Context, d *decisions.Decision) {
 	r.disputed = ""
-	r.EraConflict = ""
 	for _, b := range d.Decoded {
 		r.emit(ctx, bodyEvent(EventDecided, b))
 	}

@@ -34,8 +34,7 @@ type Status struct {
 
 	Warning string `json:"warning,omitempty"` // see WarningNote
 
-	// EraConflict describes a message of another era that has come since the last decision. It is unverified, and
-	// anybody can replay an old one, so it only helps to explain a stall. It is empty in era 0.
+	// EraConflict is the cause of a chain node's condition wrong_era. The node sets it; a bare replica leaves it empty.
 	EraConflict string `json:"era_conflict,omitempty"`
 
 	SparseVotes bool `json:"-"` // see Traits.SparseVotes
@@ -87,7 +86,7 @@ func (s Status) Explain(name func(consensus.ID) string) string {
 		text += "; " + s.disputed
 	}
 	if s.Running && s.EraConflict != "" {
-		text += "; " + s.EraConflict + ", but all members must be restored into one era"
+		text += "; " + s.EraConflict
 	}
 	return text
 }

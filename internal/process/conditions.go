@@ -130,18 +130,6 @@ func CheckRules(rules *host.VersionStatus) health.Condition {
 	}
 }
 
-// CheckEra warns if different eras may be the cause of a stall.
-func CheckEra(s host.Status, stalled bool) health.Condition {
-	if !stalled || s.EraConflict == "" {
-		return health.Condition{}
-	}
-	return health.Condition{
-		Kind: health.WrongEra, Warning: true, Cause: s.EraConflict,
-		Remedy: "compare the nodes' eras; if they differ and none makes blocks, restore all again with the same higher era (--era); " +
-			"if the others make blocks, restore only this node from a new copy of theirs",
-	}
-}
-
 // BeforeGenesis is the condition of a replica whose chain has not begun.
 func BeforeGenesis(start time.Time) health.Condition {
 	return health.Condition{

@@ -29,6 +29,8 @@ type GuardConfig struct {
 
 	// Idle says that no replica runs under this guard, so the store's era does not count as used.
 	Idle bool
+	// KeepEra leaves the file's era as it is, so that an era in which no replica has run can be corrected.
+	KeepEra bool
 
 	// Due, if set, is asked before each advance, and skips it by returning false.
 	Due func(context.Context) bool
@@ -164,7 +166,9 @@ func (g *Guard) record(ctx context.Context) error {
 	if err == nil {
 		err = ticket.Wait(ctx)
 	}
-	if err == nil {
+	if err == nil && g.config.KeepEra {
+		err = g.keepEraUnknown(ctx)
+	} else if err == nil {
 		err = g.noteEra()
 	}
 	if err == nil {
@@ -175,6 +179,14 @@ func (g *Guard) record(ctx context.Context) error {
 	}
 	g.recorded = g.generation
 	return nil
+}
+
+// keepEraUnknown prevents that a file which may have missed an era looks current after the next write.
+func (g *Guard) keepEraUnknown(ctx context.Context) error {
+	if _, known, err := UsedEra(ctx, g.config.File); known || err != nil {
+		return err
+	}
+	return g.files.replace(g.config.File+copySuffix, guardFile{g.generation, g.era}.encode())
 }
 
 // noteEra reads the store's era. A replica that replays the chain may enter another at any time.

@@ -31,7 +31,10 @@ func (n *Node) beginEra(ctx context.Context) (unused bool, _ error) {
 	}
 	self := c.Key.Public()
 	_, err := host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
-	return true, err
+	if err != nil {
+		return false, err
+	}
+	return true, n.saveOrigin(ctx)
 }
 
 // mayBeAbandoned reports whether a vote may be for a block that a restart of all nodes has lost. Such a

@@ -42,7 +42,7 @@ func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (i
 // gossip runs one sender for each connected peer.
 func (n *Node) gossip(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
 	backoff := mesh.Backoff{Min: retryPause, Max: retryPause}
-	return mesh.ForEach(ctx, n.config.Network.Connected, func(ctx context.Context, peer p2p.PeerID) error {
+	return mesh.ForEach(ctx, n.origins.admitted, func(ctx context.Context, peer p2p.PeerID) error {
 		return backoff.Repeat(ctx, func(ctx context.Context) error { return send(ctx, peer) })
 	})
 }

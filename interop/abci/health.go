@@ -56,7 +56,7 @@ func (n *Node) watchMachine(ctx context.Context) error {
 				_, stalled := n.health.Get(tx, health.NoQuorum)
 				status := replica.Status(tx)
 				process.Publish(tx, n.health, health.WrongVersion, process.CheckRules(status.Rules))
-				process.Publish(tx, n.health, health.WrongEra, process.CheckEra(status, stalled))
+				process.Publish(tx, n.health, health.WrongEra, n.origins.Condition(tx, now, uint64(n.state.Get(tx).Height), stalled))
 			}
 		})
 		if err := env.Sleep(ctx, examineInterval); err != nil {

@@ -32,7 +32,7 @@ func (n *Node) Participation(tx *stm.Tx) health.Participation {
 // examinePeers is called once per examineInterval, with the monotonic time.
 func (n *Node) examinePeers(tx *stm.Tx, now time.Duration) {
 	last := n.peerView.Get(tx)
-	current, lasting := n.dials.Review(tx, now, n.config.Network.Connected(tx), nil)
+	current, lasting := n.dials.Review(tx, now, append(n.origins.Refused(tx, now), n.config.Network.Connected(tx)...), nil)
 	next := peerView{failures: current}
 	if replica := n.replica.Get(tx); replica != nil {
 		next.status = replica.Status(tx)

@@ -15,10 +15,12 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
@@ -32,6 +34,7 @@ type Node struct {
 	pool      *mempool
 	router    *host.Router
 	conduct   *conduct
+	origins   *origins
 	health    *health.Monitor
 	dials     *process.Dials
 	peerView  stm.Var[peerView]
@@ -70,7 +73,7 @@ type Status struct {
 // ProtocolIDs returns the protocols that a node's network must accept.
 func ProtocolIDs() []string {
 	return append(host.ProtocolIDs(), gossipProtocol().Protocol().ID(), syncProtocol().Protocol().ID(), voteProtocol().Protocol().ID(),
-		evidenceProtocol().Protocol().ID())
+		evidenceProtocol().Protocol().ID(), origin.Protocol().ID())
 }
 
 // New checks a configuration. It touches neither the store nor the application.
@@ -94,6 +97,7 @@ func New(c Config) (*Node, error) {
 	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
 	n.dials = process.NewDials(c.Network.Self(), c.Peers, dialSettle)
 	n.router = n.newRouter()
+	n.origins = n.newOrigins()
 	n.snapshots = newSnapshotPlace()
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
@@ -124,6 +128,11 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	begun, err := origin.Load(n.config.Store)
+	if err != nil {
+		return err
+	}
+	n.origins.restored = begun.HasBlock()
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) (err error) {
 		s.Go("machine", n.watchMachine)
 		broken := stm.NewVar[error](nil)
@@ -136,6 +145,9 @@ func (n *Node) Run(ctx context.Context) error {
 		})
 		s.Go("router", n.router.Run)
 		s.Go("bans", n.conduct.enforce)
+		if n.origins.restored {
+			s.Go("origins", func(ctx context.Context) error { return mesh.ForEach(ctx, n.config.Network.Connected, n.watchOrigin) })
+		}
 		n.setProgress(ctx, replaying())
 		tip, err := n.handshake(ctx)
 		if err != nil {
@@ -167,7 +179,10 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 		return err
 	}
 	set(ctx, n.replica, replica)
-	s.Go("sessions", func(ctx context.Context) error { return n.router.ServePeers(ctx, replica, n.conduct.admits) })
+	admits := func(tx *stm.Tx, peer p2p.PeerID) bool {
+		return n.conduct.admits(tx, peer) && n.origins.admits(tx, peer)
+	}
+	s.Go("sessions", func(ctx context.Context) error { return n.router.ServePeers(ctx, replica, admits) })
 	startedAt := tip.Height
 	s.Go("index", func(ctx context.Context) error { return n.index.run(ctx, startedAt) })
 	s.Go("websockets", n.websockets.run)
@@ -237,6 +252,10 @@ func (n *Node) verify(claims []consensus.Claim) []int {
 // serve runs an inbound session. The peer sees a failure on its side, and tries again.
 func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 	switch conn, ready := n.conn(in.Peer, in.Stream), n.replica.Load(ctx) != nil; {
+	case in.Protocol == origin.Protocol().ID():
+		_ = n.origins.Serve(ctx, conn)
+	case !n.origins.await(ctx, in.Peer):
+		in.Stream.Reset(p2p.CodeShutdown)
 	case ready && in.Protocol == syncProtocol().Protocol().ID():
 		_ = n.unread.serve(ctx, conn, n.serveSync)
 	case ready && in.Protocol == gossipProtocol().Protocol().ID():

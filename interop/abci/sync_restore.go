@@ -54,7 +54,7 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 	s, err := n.newSyncer(tip)
 	attempts := map[chain.Hash]int{}
 	for surveys := 1; err == nil; surveys++ {
-		peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
+		peers, _ := stm.Query(ctx, n.origins.admitted) // it does not wait
 		found := s.survey(ctx, peers)
 		if len(found) == 0 && surveys%surveysPerProof == 0 {
 			found = s.surveyProven(ctx, peers)

@@ -11,7 +11,7 @@ const (
 	Pruned       Kind = "pruned"        // peers no longer store the blocks that the node needs
 	WrongGenesis Kind = "wrong_genesis" // peers have another genesis or consensus protocol
 	WrongVersion Kind = "wrong_version" // peers need another release
-	WrongEra     Kind = "wrong_era"     // the chain has stalled, and peers may have been restored into another era
+	WrongEra     Kind = "wrong_era"     // a restore has given this node and a peer different histories or eras
 	WrongClock   Kind = "wrong_clock"   // peers contradict the node's clock
 	DiskFull     Kind = "disk_full"     // the store's disk is nearly full
 	Signer       Kind = "signer"        // the external signer of a validator fails or is slow

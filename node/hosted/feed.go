@@ -41,7 +41,7 @@ const (
 
 func feedProtocol() request.Kind[feedQuestion, feedAnswer] {
 	return request.Kind[feedQuestion, feedAnswer]{
-		Name: "committed", Version: 1, QuestionBytes: 24, AnswerBytes: feedBytes + 2*blockBytesMax, Within: 3 * feedWait,
+		Name: gap.FeedName, Version: 1, QuestionBytes: 24, AnswerBytes: feedBytes + 2*blockBytesMax, Within: 3 * feedWait,
 	}
 }
 

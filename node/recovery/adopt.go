@@ -34,6 +34,9 @@ func (c Config) adopt(ctx context.Context, st store.Store) error {
 	if err == nil && e.protocol != nil {
 		err = c.adoptVotes(ctx, st, e.protocol)
 	}
+	if err == nil && e.protocol != nil && c.Unsafe {
+		err = c.saveOrigin(ctx, st, e.protocol)
+	}
 	if errors.Is(err, host.ErrNeedsRestart) {
 		return fmt.Errorf("%w; stop all members and restore each from the same checkpoint with Config.Unsafe: %w", errNoWay(stored), err)
 	}

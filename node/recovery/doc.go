@@ -27,6 +27,7 @@
 //
 // When all members are restored from one checkpoint, full nodes need Rejoin too: see Config.Follower.
 // Such a restart begins a new era, in which the votes for the lost heights do not count: see Config.Era.
+// The restored nodes then disconnect peers that hold the lost blocks.
 //
 // This package checks the checkpoint's age by the protocol's traits. What the rules store is left to
 // the Recover hook of a host.Family or host.LogFamily, which a protocol of your own can set too.

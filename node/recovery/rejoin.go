@@ -55,8 +55,15 @@ type Config struct {
 	// host.RecoverConfig.Era. Give all nodes the same one, above that of every earlier restart. Rejoin
 	// returns host.ErrEra for one that the checkpoint or GuardFile shows to be used. The default is the
 	// first that neither does, so it is right only at the first restart since the checkpoint, or if all
-	// validators still have their GuardFile. A protocol without eras ignores it.
+	// validators still have their GuardFile.
+	//
+	// A node that has begun an era refuses the peers of any other history. A log protocol signs no era,
+	// and begins one only with Era or LogEra. It raises Era above the checkpoint's if need be.
+	// Any other protocol without eras ignores it.
 	Era uint64
+
+	// LogEra makes the Unsafe restart of a log protocol begin the era after the checkpoint's, if Era is 0.
+	LogEra bool
 
 	// RequireEra makes Rejoin return host.ErrEra instead of using that default, unless a validator's
 	// GuardFile shows that this is the first restart since the checkpoint.
@@ -128,6 +135,7 @@ func Rejoin(ctx context.Context, st store.Store, c Config) error {
 	if c.GuardFile != "" {
 		config := guardConfig(c.GuardFile, st, c.Key.Public())
 		config.Idle = true
+		config.KeepEra = c.Era > 1 // there is no lower one
 		g, err := process.ReplaceGuard(ctx, config)
 		if err != nil {
 			return err

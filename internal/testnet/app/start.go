@@ -5,7 +5,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
@@ -107,6 +109,13 @@ func (l *Listening) Start(ctx context.Context, links Links) (*Node, error) {
 	}
 	n.app, n.cfg, n.protocol, n.identity = l.app, l.cfg, l.protocol, l.Identity()
 	n.identity.PeerID = string(l.network.Self())
+	restored, err := origin.Load(l.cfg.Store)
+	if err != nil {
+		return nil, err
+	}
+	if restored.HasBlock() {
+		n.identity.Origin = api.Origin{Era: restored.Era, Height: restored.Height, Hash: restored.Hash}
+	}
 	if in := l.cfg.Faults; in != nil {
 		l.scope.Go("faults", func(ctx context.Context) error { return in.Enforce(ctx, l.network) })
 	}

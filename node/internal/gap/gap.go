@@ -11,6 +11,9 @@ import (
 	"github.com/synodkit/synod/sync/gate"
 )
 
+// FeedName is the session that fills a gap. Only the engine of a log protocol has it.
+const FeedName = "committed"
+
 // Gap is the blocks between a chain's tip and a height that is known to be committed.
 type Gap struct {
 	tip    func(*stm.Tx) chain.BlockNo

@@ -1,0 +1,100 @@
+package node
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/node/internal/gap"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/handshake"
+	"github.com/synodkit/synod/stm"
+)
+
+// originWait is how long a peer's session waits for the check of its origin. It is below the limit of any answer.
+const originWait = 5 * time.Second
+
+// origins keeps a restored node away from the peers of another history.
+type origins struct {
+	origin.Gate
+	view     *chainView
+	links    *links
+	restored bool // as of the start; if not, the node only answers
+}
+
+func (n *assembly) newOrigins() *origins {
+	o := &origins{view: n.view, links: n.links}
+	o.Gate = origin.Gate{
+		Store: n.cfg.Store, Network: n.cfg.Network, Final: o.final, HashAt: o.hashAt, Essential: n.conduct.essentialIn,
+		Log: slices.ContainsFunc(n.cfg.Engine.Sessions, func(s Session) bool { return s.Protocol.Name == gap.FeedName }),
+	}
+	return o
+}
+
+func (o *origins) open() error {
+	stored, err := origin.Load(o.Store)
+	o.restored = stored.HasBlock()
+	return err
+}
+
+func (o *origins) final(ctx context.Context) uint64 {
+	if o.view.chain == nil {
+		return 0
+	}
+	tip, _ := stm.Query(env.WithoutCancel(ctx), o.view.Finalized) // never waits
+	return uint64(tip.BlockNo)
+}
+
+func (o *origins) hashAt(ctx context.Context, height uint64) chain.Hash {
+	if o.view.chain == nil {
+		return chain.Hash{}
+	}
+	return o.view.storedHash(ctx, height)
+}
+
+// check admits a peer that has accepted our handshake. A release without origins is refused only for a final block that is not ours.
+func (o *origins) check(ctx context.Context, peer p2p.PeerID) error {
+	if !o.restored {
+		return nil
+	}
+	first := o.links.initiate(ctx, peer, origin.Protocol(), o.Check)
+	if !origin.MayBeUnspoken(first) {
+		return first
+	}
+	progress, err := askProgress(ctx, o.view, o.links, peer)
+	switch {
+	case progress.conflict > 0:
+		return fmt.Errorf("%w: this node was restored, and the final block %d of peer %s is of another history", handshake.ErrRefused, progress.conflict, peer)
+	case errors.Is(first, p2p.ErrProtocol) && (err == nil || origin.MayBeUnspoken(err)):
+		return nil
+	case err != nil:
+		return err
+	}
+	// The peer serves us, so a second reset is no accident.
+	if err := o.links.initiate(ctx, peer, origin.Protocol(), o.Check); !origin.MayBeUnspoken(err) {
+		return err
+	}
+	return nil
+}
+
+// awaitOrigin holds a peer's session at a restored node until the check has passed. A client that answers no
+// handshake is no node, and has no history.
+func (gr *greeter) awaitOrigin(ctx context.Context, peer p2p.PeerID) error {
+	if !gr.origins.restored {
+		return nil
+	}
+	timer := env.NewTimer(ctx, originWait)
+	defer timer.Stop()
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		if g := gr.greetingOf(tx, peer); g.related || errors.Is(g.stranger, p2p.ErrProtocol) {
+			return nil
+		}
+		tx.Check(timer.Fired(tx) || !gr.links.connected(tx, peer))
+		return ErrStranger
+	})
+}
