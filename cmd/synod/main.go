@@ -22,6 +22,7 @@ func program() spec.Ledger[kvledger.State, kvledger.Tx] {
 		InitNodes:       4, // the fewest with which Tendermint survives a failure
 		Image:           "synod:local",
 		RequireEra:      true,
+		LogEra:          true,
 		CheckHost:       true,
 		ExclusiveSigner: true,
 		// Praos needs epochs of 10K/f slots, so that their stake and randomness are settled.

@@ -23,6 +23,11 @@ const format = cockroach.FormatValueSeparation
 // block of every table, and that every entry can be read. It writes nothing but the lock file.
 // Its errors are those of Open, and [fs.ErrNotExist] if dir holds no store.
 func Verify(ctx context.Context, dir string, cfg Config) (sum store.Summary, err error) {
+	return VerifyEach(ctx, dir, cfg, func(store.Entry) {})
+}
+
+// VerifyEach is like [Verify], and passes each entry to visit. An entry is valid only during the call.
+func VerifyEach(ctx context.Context, dir string, cfg Config, visit func(store.Entry)) (sum store.Summary, err error) {
 	if cfg, err = cfg.withDefaults(); err != nil {
 		return sum, err
 	}
@@ -46,7 +51,7 @@ func Verify(ctx context.Context, dir string, cfg Config) (sum store.Summary, err
 	}
 	err = newDB(ctx, dir, cfg).verify(cfg, lock, marker, func(p *cockroach.DB, o *cockroach.Options) (err error) {
 		if err = checkTables(ctx, p, o, dir); err == nil {
-			sum, err = countEntries(ctx, p)
+			sum, err = countEntries(ctx, p, visit)
 		}
 		return err
 	})
@@ -150,7 +155,7 @@ func checkTable(ctx context.Context, o *cockroach.Options, path string) error {
 	return errors.Join(r.ValidateBlockChecksums(), r.Close())
 }
 
-func countEntries(ctx context.Context, p *cockroach.DB) (sum store.Summary, err error) {
+func countEntries(ctx context.Context, p *cockroach.DB, visit func(store.Entry)) (sum store.Summary, err error) {
 	it, err := p.NewIter(nil)
 	if err != nil {
 		return sum, err
@@ -158,6 +163,9 @@ func countEntries(ctx context.Context, p *cockroach.DB) (sum store.Summary, err 
 	for ok := it.First(); ok && err == nil && ctx.Err() == nil; ok = it.Next() {
 		var value []byte
 		value, err = it.ValueAndErr()
+		if err == nil {
+			visit(store.Entry{Key: it.Key(), Value: value})
+		}
 		sum.Entries++
 		sum.Bytes += int64(len(it.Key()) + len(value))
 	}

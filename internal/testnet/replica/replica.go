@@ -94,6 +94,9 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	if err != nil {
 		return nil, r.locate(err)
 	}
+	if err := app.RecordSlots(ctx, r.store, cfg.Genesis); err != nil {
+		return nil, err
+	}
 	r.timeline = r.prepared.RecordTimeline()
 	return r, nil
 }

@@ -22,4 +22,6 @@ type Defaults struct {
 	CheckHost bool
 	// ExclusiveSigner is the default of signer --exclusive, which refuses copies of a validator's store.
 	ExclusiveSigner bool
+	// LogEra is recovery.Config.LogEra for store restore --from: Raft, Zab and KRaft begin an era without --era.
+	LogEra bool
 }

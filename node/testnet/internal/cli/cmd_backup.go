@@ -121,7 +121,7 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 		return err
 	}
 	o.warnIfNotRestorable(n)
-	return show(o.stdout, storeLine{n.Config.Name, sum}, false)
+	return show(o.stdout, storeLine{n.Config.Name, sum, o.last}, false)
 }
 
 func (o storeOptions) warnIfNotRestorable(n home.Node) {

@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -37,7 +38,7 @@ and restore each from the same, newest checkpoint with --unsafe-allow-old. Later
 Under a BFT protocol this begins a new era, in which nothing signed for those blocks counts. If the network
 may have been restarted since the checkpoint, give all nodes the same --era, above every earlier one.
 Restore the sentries and other full nodes too, since they relay only the votes of their own era.
-Raft, Zab and KRaft have no eras, so keep every node off until it is restored.
+Restored nodes refuse peers that hold the lost blocks. Under Raft, Zab and KRaft that may need --era.
 
 At any other time, a node that cannot vote needs no restore: start it with an empty db/.`
 
@@ -108,6 +109,7 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	cfg := recovery.Config{
 		Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()),
 		Unsafe: o.unsafe, Follower: o.follower, Era: o.era, RequireEra: o.app.Defaults.RequireEra,
+		LogEra: o.app.Defaults.LogEra && o.node == "", // a running node keeps its store, and so its history
 	}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = o.fill(ctx, st, cfg, n)
@@ -149,24 +151,28 @@ func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.
 		return entry, home.RecordConsensus(o.dataDir(), protocol)
 	}
 	sum, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
-	if err == nil && o.unsafe && traits.StrictFrom > 0 {
-		err = o.reportEra(st, traits)
+	if err == nil {
+		err = app.RecordSlots(ctx, st, n.Genesis)
 	}
-	if err == nil && o.unsafe && traits.Log {
-		o.warn("this protocol has no eras: keep every node off until it is restored from this checkpoint, because its old store can stop the others")
+	if err == nil && o.unsafe && (traits.StrictFrom > 0 || traits.Log) {
+		err = o.reportEra(st, traits, cfg.LogEra)
 	}
+	o.last = app.ReadLastBlock(st)
 	return sum, err
 }
 
 // reportEra says what has become of the signatures for the lost blocks.
-func (o *restoreOptions) reportEra(st store.Store, traits host.Traits) error {
-	switch era, err := host.StoredEra(st); {
+func (o *restoreOptions) reportEra(st store.Store, traits host.Traits, logEra bool) error {
+	begun, err := origin.Load(st)
+	switch era := begun.Era; {
 	case err != nil:
 		return err
+	case traits.Log && o.era == 0 && !logEra:
+		o.warn("without --era this protocol has no eras, so a node with its old store can stop the restored ones")
 	case era == 0:
 		o.warn("the checkpoint does not run rule version %d, so votes for the lost blocks stay valid and can get correct validators punished: "+
 			"if all nodes and light clients run this release, restore each again with --era 1; otherwise use store export", traits.StrictFrom)
-	case o.era == 0:
+	case o.era != era:
 		o.warn("this begins era %d: if another node names another era, or an earlier restore has used this one, restore all again with a higher --era", era)
 	}
 	return nil

@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
@@ -78,7 +79,7 @@ func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (p
 	if info, err := os.Stat(o.file); err == nil && !info.Mode().IsRegular() && !info.IsDir() {
 		return "", nil
 	}
-	st := identityOnly{store.NewMemory()}
+	st := excerpt{store.NewMemory()}
 	defer st.Close()
 	if _, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.Restore(ctx, st, r) }); err == nil {
 		protocol, err = node.StoredConsensus(st, g)
@@ -89,13 +90,13 @@ func (o *restoreOptions) sourceProtocol(ctx context.Context, g chain.Genesis) (p
 	return protocol, nil
 }
 
-// identityOnly is a store that drops all but the record of node.StoredConsensus.
-type identityOnly struct{ store.Store }
+// excerpt is a store that drops all but the records of node.StoredConsensus and app.ReadLastBlock.
+type excerpt struct{ store.Store }
 
-func (s identityOnly) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
+func (s excerpt) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
 	kept := new(store.Batch)
 	for op := range b.Ops() {
-		if bytes.Equal(op.Key, []byte("node/identity")) {
+		if bytes.Equal(op.Key, []byte("node/identity")) || app.DescribesLastBlock(op.Key) {
 			kept.Put(op.Key, op.Value)
 		}
 	}

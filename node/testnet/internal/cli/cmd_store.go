@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
@@ -27,10 +28,15 @@ func (p *program) newStore() *cobra.Command {
 type storeLine struct {
 	Result string `json:"result"`
 	store.Summary
+	*app.LastBlock
 }
 
 func (l storeLine) String() string {
-	return fmt.Sprintf("%s: %d entries, %d bytes", l.Result, l.Entries, l.Bytes)
+	text := fmt.Sprintf("%s: %d entries, %d bytes", l.Result, l.Entries, l.Bytes)
+	if l.LastBlock != nil {
+		text += "; " + l.LastBlock.String()
+	}
+	return text
 }
 
 // storeOptions are the flags that the store commands share.
@@ -38,6 +44,8 @@ type storeOptions struct {
 	*program
 	home, data, node, file string
 	json                   bool
+
+	last *app.LastBlock // of what the command has read or written
 }
 
 func (o *storeOptions) dataDir() string { return cmp.Or(o.data, o.home) }
@@ -53,7 +61,7 @@ func (o *storeOptions) command(cmd *cobra.Command, result string,
 		if err != nil {
 			return err
 		}
-		return show(o.stdout, storeLine{result, sum}, o.json)
+		return show(o.stdout, storeLine{result, sum, o.last}, o.json)
 	}
 	cmd.Flags().StringVar(&o.home, "home", "", "folder of a stopped node")
 	cmd.Flags().StringVar(&o.data, "data-dir", "", "its data directory, if that is not its folder")
@@ -99,13 +107,32 @@ func (o *storeOptions) read(ctx context.Context, f func(io.Reader) (store.Summar
 
 func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
 	if o.home == "" {
-		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, r) })
+		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, r) })
 	}
 	if err := folder.CheckPlace(o.place()); err != nil {
 		return store.Summary{}, err
 	}
-	sum, err := pebble.Verify(ctx, folder.StoreDir(o.dataDir()), pebble.Config{})
+	kept := new(store.Batch)
+	sum, err := pebble.VerifyEach(ctx, folder.StoreDir(o.dataDir()), pebble.Config{}, func(e store.Entry) {
+		if app.DescribesLastBlock(e.Key) {
+			kept.Put(e.Key, e.Value)
+		}
+	})
+	st := store.NewMemory()
+	defer st.Close()
+	if err == nil {
+		_, err = st.Apply(ctx, kept, store.Visible)
+	}
+	o.last = app.ReadLastBlock(st)
 	return sum, o.explain(err)
+}
+
+func (o *storeOptions) verifyCheckpoint(ctx context.Context, r io.Reader) (store.Summary, error) {
+	st := excerpt{store.NewMemory()}
+	defer st.Close()
+	sum, err := store.Restore(ctx, st, r)
+	o.last = app.ReadLastBlock(st)
+	return sum, err
 }
 
 func (o *storeOptions) explain(err error) error {
@@ -147,7 +174,7 @@ func writeWhole(path string, write func(*os.File) error) error {
 
 func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summary, err error) {
 	if o.node != "" {
-		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return store.VerifyCheckpoint(ctx, io.TeeReader(r, w)) })
+		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, io.TeeReader(r, w)) })
 	}
 	if err := folder.CheckPlace(o.place()); err != nil {
 		return sum, err
@@ -157,6 +184,7 @@ func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summar
 	}
 	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = store.WriteCheckpoint(ctx, w, st)
+		o.last = app.ReadLastBlock(st)
 		return err
 	})
 	return sum, o.explain(err)
