@@ -13,7 +13,7 @@ import (
 
 // isByzantine reports whether the oracles and the clients must ignore a member for now.
 func (w *network) isByzantine(m *member) bool {
-	return m.faultyAt > 0 || m.refuses != nil || m.lying || m.habits != nil
+	return m.faultyAt > 0 || m.refuses != nil || m.astray || m.lying || m.habits != nil
 }
 
 // twins runs a validator's key on a second machine, from a copy of its disk. Each of the two sees half

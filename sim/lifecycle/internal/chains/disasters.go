@@ -106,7 +106,7 @@ func (w *network) blackout(ctx context.Context, r *rand.Rand) error {
 	return cmp.Or(err, w.sleep(ctx, slots))
 }
 
-// restoreAll destroys all disks some blocks after a backup, and restores every node from that backup.
+// restoreAll destroys all disks some blocks after a backup, and restores every node from that backup, some of them late.
 func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	all, release, err := w.claimAll(ctx)
 	defer release()
@@ -125,6 +125,12 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	if err = cmp.Or(err, w.sleep(ctx, r.IntN(8))); err != nil {
 		return err
 	}
+	late := w.drawLate(r, source)
+	if len(late) > 0 {
+		if err := w.passBackup(ctx); err != nil {
+			return err
+		}
+	}
 	w.Logf(ctx, "all disks are lost, and the operators restore a backup of %s with final block %d", source.name, final)
 	for _, m := range all {
 		err = cmp.Or(err, w.takeDown(ctx, m, simcluster.PowerLoss))
@@ -135,11 +141,20 @@ func (w *network) restoreAll(ctx context.Context, r *rand.Rand) error {
 	w.forgetAbove(final)
 	w.Reach(pathRestoredAll)
 	for _, m := range all {
+		if slices.Contains(late, m) {
+			continue
+		}
 		if err := w.restore(ctx, m, backup, env.Now(ctx), true); err != nil {
 			return trial.Violated(oracleRemedy, "restoring all members fails at %s: %v", m.name, err)
 		}
 	}
-	return nil
+	if len(late) > 0 {
+		err = w.restoreLate(ctx, r, late, backup)
+	}
+	for _, guest := range w.guests { // with the lost blocks, they would get no session to misbehave in
+		guest.lost = true
+	}
+	return err
 }
 
 func (w *network) membersHaveOpenTransactions() bool {

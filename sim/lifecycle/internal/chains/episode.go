@@ -24,11 +24,11 @@ func drawEvent(r *rand.Rand) event {
 	)
 }
 
-// drawSolitaryEvent returns an event that needs a healthy network, or nil.
+// drawSolitaryEvent returns an event that needs a healthy network.
 func drawSolitaryEvent(r *rand.Rand) event {
 	return pick[event](r,
 		(*network).outage, (*network).blackout, (*network).restoreAll, (*network).bareQuorum, (*network).bareQuorum,
-		(*network).halt, (*network).olderCopy, nil,
+		(*network).halt, (*network).olderCopy, (*network).drill,
 	)
 }
 
@@ -53,10 +53,8 @@ func (w *network) live(ctx context.Context) error {
 			return err
 		}
 		if r, ok := w.Event(first + overlapping); ok {
-			if e := drawSolitaryEvent(r); e != nil {
-				if err = e(w, ctx, r); err == nil {
-					err = w.judge(ctx)
-				}
+			if err = drawSolitaryEvent(r)(w, ctx, r); err == nil {
+				err = w.judge(ctx)
 			}
 		}
 		if err != nil {

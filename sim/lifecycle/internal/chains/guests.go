@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
@@ -46,7 +47,7 @@ func (w *network) host(ctx context.Context, m *member) error {
 		if err := w.start(ctx, m); err != nil {
 			return err
 		}
-		for c == w.conduct && !m.caught && query(ctx, m.Up) {
+		for c == w.conduct && !m.caught && !m.lost && query(ctx, m.Up) {
 			if err := w.sleep(ctx, 1); err != nil {
 				return err
 			}
@@ -58,8 +59,9 @@ func (w *network) host(ctx context.Context, m *member) error {
 		if err := cmp.Or(w.freeMachine(ctx, m, simcluster.Killed), env.Sleep(ctx, guestRedial)); err != nil {
 			return err
 		}
-		if failed { // for example after a restore of all members
+		if failed || m.lost {
 			m.Wipe()
+			m.lost = false
 		}
 	}
 }
@@ -74,7 +76,9 @@ func (w *network) changeHabits(ctx context.Context, r *rand.Rand) error {
 	}
 	w.conduct.habits = misbehave.NewHabits(own, func(role misbehave.Role, h misbehave.Habit) {
 		for _, kind := range role.Kinds() {
-			w.Expect(pathOfHabit(role, kind))
+			if role.Protocol != origin.Protocol().ID() { // too rare, since it runs only after a restore of all
+				w.Expect(pathOfHabit(role, kind))
+			}
 		}
 		if h.Kind != "" {
 			w.Logf(ctx, "a peer that %v is %v", role, h)

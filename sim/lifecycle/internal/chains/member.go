@@ -52,6 +52,7 @@ type member struct {
 
 	// These are the faults that it has, or has had.
 	refuses    []p2p.PeerID  // the machines with which it has no connection while it has a twin
+	astray     bool          // it runs on a history other than the network's
 	accused    bool          // its key has run on two machines
 	faultyAt   chain.BlockNo // since the last repair, it has run a release with a bug from this height on
 	filled     bool          // its disk is nearly full

@@ -16,6 +16,7 @@ const (
 	pathDiverged     = "chain: a node notices that it has diverged"
 	pathDowngraded   = "chain: a node returns to the release before"
 	pathDrift        = "chain: a clock drifts"
+	pathDrill        = "chain: a backup is tried beside the live network"
 	pathEquivocation = "chain: a double signature is noticed"
 	pathFork         = "chain: a node switches to another fork"
 	pathHalted       = "chain: all nodes halt at a height and resume"
@@ -51,6 +52,7 @@ func (l Ledger) paths(p protocol) []string {
 	add(l.Rooted, pathJump, pathPinned, pathOf(health.Pruned))
 	add(!p.byDepth(), pathOf(health.NoQuorum))
 	add(p.takesSigner && !p.Traits.Log, pathOf(health.Signer))
+	add(p.Traits.Log || p.Traits.StrictFrom > 0, pathDrill, pathOf(health.WrongEra))
 	add(p.Traits.Byzantine, pathEquivocation)
 	add(p.Traits.Forks, pathFork, pathOf(health.WrongClock))
 	add(p.Traits.Version > 0, pathRules)

@@ -81,7 +81,7 @@ func (w *network) restore(ctx context.Context, m *member, backup []byte, stopped
 	}
 	cfg := recovery.Config{
 		Genesis: w.genesis, Key: m.key, Stopped: stopped, ClockSkew: clockSkew, GuardFile: home.GenerationFile,
-		Unsafe: all, Follower: !w.canVote(ctx, m),
+		Unsafe: all, LogEra: true, Follower: !w.canVote(ctx, m),
 	}
 	accept := func(string) (catalog.Entry, error) { return w.protocol.Entry, nil }
 	_, err = app.Restore(m.files.Mount(ctx), st, bytes.NewReader(backup), cfg, accept)

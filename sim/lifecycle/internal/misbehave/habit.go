@@ -46,7 +46,7 @@ func (r Role) hasName(name string) bool { return strings.Contains(r.Protocol, "/
 
 // admits reports whether a peer that fails in this role reaches no other session.
 func (r Role) admits() bool {
-	return slices.ContainsFunc([]string{"handshake", "member", "validator", "keepalive"}, r.hasName)
+	return slices.ContainsFunc([]string{"handshake", "origin", "member", "validator", "keepalive"}, r.hasName)
 }
 
 // Habit is how peers behave in one role. The zero value is correct.
