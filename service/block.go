@@ -290,7 +290,7 @@ func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup 
 		err := o.applier.exclusive(ctx, func(ctx context.Context) (err error) {
 			if err = o.plantSeed(ctx); err == nil {
 				height = o.applier.index
-				view, err = o.applier.OpenSnapshot(ctx)
+				view, err = o.applier.openView(ctx, o.identity.Load(ctx).Fenced)
 			}
 			return err
 		})

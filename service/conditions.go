@@ -16,6 +16,7 @@ import (
 const (
 	divergedKind       health.Kind = "diverged"
 	notMemberKind      health.Kind = "not_member"
+	restoredCopyKind   health.Kind = "restored_copy"
 	slowDiskKind       health.Kind = "slow_disk"
 	snapshotFailedKind health.Kind = "snapshot_failed"
 	unsavedStateKind   health.Kind = "unsaved_state"
@@ -47,6 +48,9 @@ func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
 	}
 	if g.fitness.diverged(tx) {
 		add(divergedKind, g.fitness.refusal(tx) == nil, g.fitness.divergence(tx)+"; "+divergedRemedy)
+	}
+	if text := g.copyWarning(tx); text != "" {
+		add(restoredCopyKind, true, text)
 	}
 	if g.fitness.faster(tx) != nil {
 		add(slowDiskKind, true, fmt.Sprintf("syncs on %s take over %v, and four times as long as on a quorum of the voters; check its disk", g.self, g.config.Timeout/10))

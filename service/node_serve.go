@@ -77,7 +77,7 @@ func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error)
 	if g := peek(ctx, named); g != nil {
 		return g, nil
 	}
-	live, err := n.storesLiveReplica(hello.Name)
+	live, fenced, err := n.storedReplica(hello.Name)
 	if err != nil {
 		return nil, unavailable("%s cannot read its store: %v", n.ID(), err)
 	}
@@ -87,7 +87,11 @@ func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error)
 		}
 		for _, g := range groupsOf(n).Get(tx) {
 			if replaced := g.identity.Get(tx).Replaces; !live && bytes.Equal(replaced[:], hello.Body) {
-				return nil, fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name)
+				err := fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name)
+				if !fenced && !g.identity.Get(tx).FencedBackup { // it may be a trial: see errSuspended
+					err = marked(err, ErrOtherCluster)
+				}
+				return nil, err
 			}
 		}
 		if !env.Reached(tx, n.started.Add(startGrace)) {
@@ -100,16 +104,16 @@ func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error)
 	})
 }
 
-// storesLiveReplica reports whether the store has a replica of a group, by its name in messages, that
-// is not fenced. It may open at any time, so a group that began with its backup is only a copy.
-func (n *Node) storesLiveReplica(name string) (bool, error) {
+// storedReplica reports whether the store has a live or a fenced replica of a group, by its name in
+// messages. A live one may open at any time, so a group that began with its backup is only a copy.
+func (n *Node) storedReplica(name string) (live, fenced bool, _ error) {
 	cluster, group, _ := strings.Cut(name, "/")
 	if checkName("Group", group) != nil {
-		return false, nil
+		return false, false, nil
 	}
 	id, err := readIdentity(n.groupStore(group))
 	if errors.Is(err, store.ErrNotFound) {
-		return false, nil
+		return false, false, nil
 	}
-	return id.Cluster == cluster && !id.Fenced, err
+	return id.Cluster == cluster && !id.Fenced, id.Cluster == cluster && id.Fenced, err
 }

@@ -29,6 +29,7 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 		return read.err
 	}
 	a.meter.sizeRecorder(ctx)(ctx, read.bytes)
+	a.fencedBackup = h.fenced
 	a.resume(ctx, h.position, h.records)
 	for _, record := range h.records {
 		a.noteSession(record.Session, record)

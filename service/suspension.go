@@ -1,0 +1,62 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/synodkit/synod/stm"
+)
+
+// A voter's key may come to run a copy: a cluster restored from the backup of a member that was not fenced.
+// That is a recovery or only a trial, so it fences nobody for good. See docs/adr/0092-restores-seen-from-outside.md.
+//
+// A copy and a suspended member both answer with ErrFenced and ErrOtherCluster, which sends a client on to
+// the next member. errSuspended tells the two apart.
+var errSuspended = errors.New("service: the member is suspended")
+
+const copyRemedy = "if that is a trial, stop it and start the member again, and after a recovery, fence this cluster"
+
+// saysEnded reports whether the peer is fenced for good, or runs a copy.
+func (p probe) saysEnded() bool {
+	return errors.Is(p.err, ErrFenced) && !errors.Is(p.err, errSuspended)
+}
+
+// followCopy suspends or resumes this member after a ping. steady says that it has had a quorum ever since
+// the peer last answered as a member.
+func (g *group) followCopy(ctx context.Context, peer ID, p probe, steady bool) error {
+	departed := slices.Contains(g.identity.Load(ctx).Departed, peer)
+	leaves := !departed && !steady && p.saysEnded()
+	returns := departed && (p.err == nil || errors.Is(p.err, errSuspended))
+	if !leaves && !returns {
+		return nil
+	}
+	voters := peek(ctx, g.view.voters)
+	if !slices.Contains(voters, peer) {
+		return nil
+	}
+	return g.changeIdentity(ctx, func(id *identity) {
+		id.Departed = slices.DeleteFunc(slices.Clone(id.Departed), func(v ID) bool { return v == peer || !slices.Contains(voters, v) })
+		if leaves {
+			id.Departed = append(id.Departed, peer)
+		}
+		id.Suspended = len(id.Departed) >= g.witnesses(len(voters))
+	})
+}
+
+// suspension returns the error with which a suspended member refuses requests.
+func (g *group) suspension(tx *stm.Tx) error {
+	err := fmt.Errorf("%w: %s is suspended, because a backup of %q was restored in place of %v; %s", ErrFenced, g.self, g.name, g.identity.Get(tx).Departed, copyRemedy)
+	return marked(err, ErrOtherCluster, errSuspended)
+}
+
+// copyWarning names a member whose key runs a copy, or returns "".
+func (g *group) copyWarning(tx *stm.Tx) string {
+	for _, m := range g.orderer.members(tx) {
+		if p := g.probes.Get(tx)[m.ID]; p.saysEnded() && errors.Is(p.err, ErrOtherCluster) {
+			return fmt.Sprintf("the key of %s runs a restored backup of %q; %s", m.ID, g.name, copyRemedy)
+		}
+	}
+	return ""
+}
