@@ -27,6 +27,7 @@
 //   - The operator adds, promotes, demotes, removes and replaces members, readmits one after
 //     DeleteGroup, transfers the leadership, and asks for snapshots. It upgrades, rolls back before and
 //     after the activation, switches the rules, restores a backup and recovers from a lost quorum.
+//     After the last episode it tries a backup with the key and address of a live member.
 //
 // # Oracles
 //

@@ -60,8 +60,12 @@ type member struct {
 func (m *member) String() string { return m.name }
 
 func (w *world) newMember(ctx context.Context, r *rand.Rand) *member {
+	return w.newMemberWithKey(ctx, r, sign.KeyFromSeed(chain.HashOf(fmt.Append(nil, w.Seed, len(w.made)))))
+}
+
+func (w *world) newMemberWithKey(ctx context.Context, r *rand.Rand, key sign.PrivateKey) *member {
 	m := &member{
-		w: w, cluster: w.cluster, name: fmt.Sprint("m", len(w.made)), key: sign.KeyFromSeed(chain.HashOf(fmt.Append(nil, w.Seed, len(w.made)))),
+		w: w, cluster: w.cluster, name: fmt.Sprint("m", len(w.made)), key: key,
 		release: w.release, version: w.releases[w.release].version, rules: w.rules, hung: stm.NewVar(false), files: guard.MemoryFiles{},
 	}
 	m.id = service.IDOf(m.key.Public())

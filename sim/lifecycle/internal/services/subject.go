@@ -30,6 +30,7 @@ const (
 	pathDiverged    = "service: a diverged member is named"
 	pathRestored    = "service: a backup is restored"
 	pathFenced      = "service: a lost quorum is recovered"
+	pathDrill       = "service: a backup is tried in place of a member"
 
 	pathHandover   = "service: a stopping leader hands over"
 	pathLeadership = "service: leadership is transferred"
@@ -110,7 +111,7 @@ func checkReleases(releases []Release) error {
 func pathsOf(traits host.Traits, releases int) []string {
 	paths := []string{
 		pathTransfer, pathDiskFailure, pathUncertain, pathRepeated, pathOverloaded, pathNoSpace,
-		pathJoined, pathRole, pathRemoved, pathMissed, pathRestored, pathFenced, pathRestart, pathReturned, pathPaused,
+		pathJoined, pathRole, pathRemoved, pathMissed, pathRestored, pathFenced, pathRestart, pathReturned, pathPaused, pathDrill,
 	}
 	if traits.Log {
 		paths = append(paths, pathHandover, pathLeadership)

@@ -86,6 +86,9 @@ func (w *world) run(ctx context.Context) error {
 			then(ctx)
 		}
 	}
+	if ctx.Err() == nil {
+		w.drill(ctx, w.Rand("drill"))
+	}
 	for _, m := range w.made {
 		m.kill(root)
 	}
