@@ -18,6 +18,9 @@ var (
 	ErrForged   = errors.New("light: invalid certificate")
 	ErrNotFound = errors.New("light: no such certificate")
 	ErrExpired  = errors.New("light: trust has expired")
+
+	// ErrAbandoned refuses a block that contradicts Trust.Newest or Trust.Pin. It matches ErrForged.
+	ErrAbandoned = fmt.Errorf("%w: it is of another history, as from a node that has missed a restore", ErrForged)
 )
 
 // CertificateBytesMax bounds an encoded certificate.

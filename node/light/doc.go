@@ -14,13 +14,15 @@
 // member's signature, and all members are trusted. With a DAG, it is the signatures of over a third
 // of the weight. A source can always withhold recent blocks: check the slot of the result.
 //
+// Blocks that a restore of the whole chain has lost keep their certificates. Set Trust.Pin to refuse them.
+//
 // # Concurrency
 //
 // A Client belongs to one task. A [Verifier] is safe for concurrent use.
 //
 // # Errors
 //
-// [ErrForged], [ErrNotFound] and [ErrExpired]. A refused certificate changes nothing.
+// [ErrForged], [ErrAbandoned], [ErrNotFound] and [ErrExpired]. A refused certificate changes nothing.
 //
 // # Limits
 //

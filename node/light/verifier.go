@@ -20,6 +20,13 @@ type Trust struct {
 	After      chain.BlockNo // the last of them; the set decides the blocks above it
 	Validators []ledger.Validator
 	Slot       chain.Slot // the newest at which the set was seen in office
+
+	// Newest is the block with the latest slot that a [Client] has verified. The client refuses a block of that
+	// height or above with an earlier slot, since a restore of the whole chain must have abandoned it.
+	Newest chain.Tip
+	// Pin, if set, is a block from after such a restore. The client also verifies every lower block through
+	// the hashes from this one down, at one request for each, so no source can show it a lost block.
+	Pin chain.Tip
 }
 
 // GenesisTrust returns the first validator set of a chain.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +20,7 @@ import (
 
 type lightOptions struct {
 	node, home, consensus string
-	query, tx             string
+	query, tx, pin        string
 	height                uint64
 	timeout               time.Duration
 	json                  bool
@@ -76,6 +77,7 @@ func (p *program) newLight() *cobra.Command {
 	cmd.Flags().Uint64Var(&o.height, "height", 0, "the block to verify (default: the newest)")
 	cmd.Flags().StringVar(&o.query, "query", "", "verify the answer to this query")
 	cmd.Flags().StringVar(&o.tx, "tx", "", "verify the receipt of the transaction with this hash")
+	cmd.Flags().StringVar(&o.pin, "pin", "", "refuse the blocks that a restore has lost, given the `HEIGHT:HASH` of a block from after it")
 	cmd.MarkFlagsMutuallyExclusive("tx", "query")
 	cmd.MarkFlagsMutuallyExclusive("tx", "height")
 	cmd.Flags().DurationVar(&o.timeout, "timeout", time.Minute, "give up after this time")
@@ -83,7 +85,7 @@ func (p *program) newLight() *cobra.Command {
 }
 
 // lightClient takes the protocol from the user, never from the node that is to be checked.
-func (p *program) lightClient(n *api.Client, o lightOptions, g chain.Genesis) (*light.Client, error) {
+func (p *program) lightClient(ctx context.Context, n *api.Client, o lightOptions, g chain.Genesis) (*light.Client, error) {
 	folders, _ := home.NodeDirs(o.home) // the genesis has been read from there
 	for _, dir := range append(folders, o.home) {
 		recorded, _ := home.ReadConsensus(dir) // another folder may know it
@@ -104,7 +106,32 @@ func (p *program) lightClient(n *api.Client, o lightOptions, g chain.Genesis) (*
 	if err != nil {
 		return nil, err
 	}
-	return light.New(light.Config{Genesis: g, Verifier: verifier, Source: lighthttp.Source{URL: n.URL(), Client: n.HTTP()}})
+	source := lighthttp.Source{URL: n.URL(), Client: n.HTTP()}
+	trust := light.GenesisTrust(g)
+	if o.pin != "" {
+		if trust.Pin, err = pinnedBlock(ctx, source, o.pin); err != nil {
+			return nil, fmt.Errorf("--pin %.100q: %w", o.pin, err)
+		}
+	}
+	return light.New(light.Config{Genesis: g, Verifier: verifier, Source: source, Trust: &trust})
+}
+
+// pinnedBlock completes HEIGHT:HASH with the block's slot, which the hash proves.
+func pinnedBlock(ctx context.Context, source light.Source, pin string) (none chain.Tip, _ error) {
+	number, digits, _ := strings.Cut(pin, ":")
+	height, err := strconv.ParseUint(number, 10, 64)
+	var hash chain.Hash
+	if err != nil || height == 0 || hash.UnmarshalText([]byte(digits)) != nil {
+		return none, errors.New("want HEIGHT:HASH, with a height above 0 and the whole hash")
+	}
+	c, err := source.Certificate(ctx, chain.BlockNo(height))
+	if err != nil {
+		return none, fmt.Errorf("the node must have that block: %w", err)
+	}
+	if got := c.Block.Header.Hash(); got != hash {
+		return none, fmt.Errorf("%w: the node's block %d is %v", light.ErrAbandoned, height, got)
+	}
+	return c.Block.Header.Tip(), nil
 }
 
 func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, account string) (v verified, err error) {
@@ -112,7 +139,7 @@ func (p *program) verify(ctx context.Context, n *api.Client, o lightOptions, acc
 	if err != nil {
 		return v, fmt.Errorf("--home: %w", err)
 	}
-	client, err := p.lightClient(n, o, g)
+	client, err := p.lightClient(ctx, n, o, g)
 	if err != nil {
 		return v, err
 	}
