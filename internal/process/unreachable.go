@@ -30,7 +30,7 @@ type failureKind struct {
 func failureKinds() []failureKind {
 	return []failureKind{
 		{[]string{"another peer answered"}, "wrong peer ID", "correct the peer ID in the address, or the host and port"},
-		{[]string{ErrBanned.Error()}, "banned by this node", "look for the peer's violations in this node's log, and repair the peer; a ban ends by itself"},
+		{[]string{ErrBanned.Error()}, "banned by this node", "look for the peer's violations in this node's log, and repair the peer; a ban ends by itself, or with the command bans --lift"},
 		{[]string{"another cluster"}, "other genesis or protocol", "give both the same genesis and protocol, unless the peer is still starting"},
 		{[]string{"not an address"}, "malformed address", "correct the address"},
 		{[]string{"does not resolve", "no such host"}, "name not resolved", "correct the name, or this machine's DNS"},

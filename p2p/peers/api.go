@@ -26,6 +26,8 @@ type ledgerMethods interface {
 	Restore(ctx context.Context, st Store) error
 	Keep(ctx context.Context, st Store) error
 	Stats(tx *stm.Tx) Stats
+	Bans(tx *stm.Tx) []Ban
+	Lift(ctx context.Context, target string) bool
 }
 
 // NewLedger makes an empty ledger.

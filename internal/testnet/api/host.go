@@ -34,7 +34,7 @@ func CheckHost(text string) error {
 func AllowHosts(hosts []string, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		path := r.URL.Path
-		checked := path == "/checkpoint" || path == "/peers" || strings.HasPrefix(path, "/debug/")
+		checked := path == "/checkpoint" || strings.HasPrefix(path, "/peers") || strings.HasPrefix(path, "/debug/")
 		named := func(host string) bool { return hostname(host) == hostname(r.Host) }
 		if checked && !IsLoopback(r.Host) && !slices.ContainsFunc(hosts, named) {
 			refuse(w, http.StatusForbidden, fmt.Errorf("the Host is %.80q, want localhost, a loopback address or a name given with --http-host", r.Host))

@@ -62,6 +62,12 @@ func Get[T any](ctx context.Context, c *Client, path string) (body T, err error)
 	return body, err
 }
 
+// Delete is like Get with the method DELETE.
+func Delete[T any](ctx context.Context, c *Client, path string) (body T, err error) {
+	err = c.do(ctx, http.MethodDelete, path, nil, &body)
+	return body, err
+}
+
 // URL returns the node's base URL.
 func (c *Client) URL() string { return c.base }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/governor"
+	"github.com/synodkit/synod/p2p/peers"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -154,8 +155,9 @@ type pool interface {
 
 // Node is a running node. It implements api.Node.
 type Node struct {
-	Core  Core
-	Chain Chain
+	Core   Core
+	Chain  Chain
+	Scores *peers.Ledger
 
 	pool         pool
 	lane         lane // of public clients

@@ -47,6 +47,7 @@ func (p *program) examples() map[string][]string {
 		"tx":         {"tx show 3fa91c07", "tx submit signed.json --wait"},
 		"store":      {"store checkpoint --node 7700 --out node0.checkpoint", "store verify --from node0.checkpoint"},
 		"backup":     {"backup --out saved"},
+		"bans":       {"bans --node 7701", "bans --lift 192.0.2.0/24"},
 		"reset":      {"reset --home " + dir + " --yes"},
 		"genesis": {
 			"genesis prepare --home a --address /dns4/a.example/tcp/7600",
