@@ -87,6 +87,7 @@ func (p *payment) explain(ctx context.Context, refusal error) (api.Tx, error) {
 	if err != nil {
 		return api.Tx{}, err
 	}
+	p.entry.record.noteOrigin(account.Origin)
 	taken := account.Next > p.entry.record.Nonce
 	final, err := p.search(ctx)
 	if !taken && (errors.Is(err, errWaiting) || errors.Is(err, ErrGap)) {

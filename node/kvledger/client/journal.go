@@ -23,6 +23,7 @@ const (
 type record struct {
 	Digest  chain.Hash   `json:"digest"`
 	Genesis chain.Hash   `json:"genesis"`
+	Era     uint64       `json:"era,omitempty"` // in which From and Final hold
 	Nonce   uint64       `json:"nonce"`
 	Salt    int64        `json:"salt"`              // see order.sign
 	From    uint64       `json:"from"`              // no block below this height has spent the nonce

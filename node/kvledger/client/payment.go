@@ -32,6 +32,7 @@ func (p *payment) run(ctx context.Context, digest chain.Hash) (outcome Outcome, 
 			return outcome, fmt.Errorf("%w: the journal has payment %.80q with another key, transaction or genesis; only a call with those can tell what became of %v",
 				ErrPending, p.entry.name, r.IDs)
 		}
+		p.reopenIfLost(ctx)
 		p.client.payments.hold(p, r.Nonce)
 	}
 	var height uint64 // stays 0 for an outcome from the journal, which may be of another chain
@@ -81,11 +82,12 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 	if err != nil {
 		return err
 	}
+	p.client.payments.noteOrigin(t.Genesis, account.Origin)
 	if !p.client.payments.isFree(keyNonce{p.order.sender(), account.Next}, t.Genesis, account.Final) {
 		return fmt.Errorf("%w: the node lacks an earlier payment", errWaiting)
 	}
 	r := record{
-		Digest: digest, Genesis: t.Genesis, Nonce: account.Next, From: account.Final + 1,
+		Digest: digest, Genesis: t.Genesis, Era: account.Origin.Era, Nonce: account.Next, From: account.Final + 1,
 		Salt: saltMin + env.Rand(ctx).Int64N(saltCount), Expires: p.expires(),
 	}
 	raw, err := p.order.sign(t, r.Nonce, r.Salt)

@@ -18,6 +18,7 @@ type payments struct {
 	locks     map[string]chan struct{} // closed on release
 	nonces    map[*payment]keyNonce    // of the running payments
 	final     map[chain.Hash]uint64    // the highest block with a finished payment, by genesis
+	eras      map[chain.Hash]uint64    // in which final holds
 	suspended []suspendedSend          // oldest first
 	running   int                      // calls of Send
 	serial    uint64
@@ -35,7 +36,7 @@ type suspendedSend struct {
 }
 
 func newPayments() *payments {
-	return &payments{locks: map[string]chan struct{}{}, nonces: map[*payment]keyNonce{}, final: map[chain.Hash]uint64{}}
+	return &payments{locks: map[string]chan struct{}{}, nonces: map[*payment]keyNonce{}, final: map[chain.Hash]uint64{}, eras: map[chain.Hash]uint64{}}
 }
 
 // lock waits until nobody else holds a name.

@@ -29,6 +29,7 @@ func Send[T any](ctx context.Context, c *Client, app kvledger.App[T], e kvledger
 // writes to the journal, under the prefix "client/", before it sends. All calls with one journal and name
 // pay once and return the same outcome, also after a crash. A call with another key, tx or genesis
 // returns [ErrPending], since an upgrade or a relaunch may have changed those while the payment was open.
+// If the node shows that a restore of the chain has lost the payment's block, the payment is open again.
 func SendOnce[T any](ctx context.Context, c *Client, journal store.Store, name string, app kvledger.App[T], e kvledger.Envelope, tx T) (Outcome, error) {
 	return c.sendOnce(ctx, journal, name, newOrder(app, e, tx))
 }

@@ -31,6 +31,16 @@ export class Nonces {
     return locked(item, undefined, async () => this.journal.setItem(item, String(Math.max(await this.floor(), nonce + 1))));
   }
 
+  /** Forgets which nonces are spent if a restore of the chain has begun another era. @param {number} era */
+  enterEra(era) {
+    const item = `${this.account}/floor`;
+    return locked(item, undefined, async () => {
+      if (await this.journal.getItem(`${this.account}/era`) === String(era)) return;
+      await this.journal.setItem(item, "0");
+      await this.journal.setItem(`${this.account}/era`, String(era));
+    });
+  }
+
   /** Records whether the named payment holds a nonce. @param {number} nonce @param {string} name @param {boolean} holds */
   setHolder(nonce, name, holds) {
     const item = `${this.account}/nonce/${nonce}`;

@@ -12,7 +12,7 @@ import { randomExpiry, signTransaction, txContent } from "./transaction.js";
 
 /** A payment looks for a missing earlier nonce once in this many polls. */
 const pollsPerGapCheck = 8;
-/** It waits so many milliseconds for a dry run. */
+/** It waits so many milliseconds for a dry run, or for the check of a journalled outcome. */
 const rehearsalMax = 5000;
 
 /**
@@ -37,6 +37,7 @@ export class Payment {
   entry = {
     fingerprint: "",
     genesis: "",
+    era: 0, // searchFrom and outcome hold in this era.
     nonce: 0,
     searchFrom: 1, // No earlier block has spent the nonce.
     randomExpiry: 0,
@@ -89,6 +90,11 @@ export class Payment {
     this.entry = stored ?? this.entry;
     need(this.entry.fingerprint === fingerprint, `the id "${this.terms.id}" belongs to a payment with other arguments`);
     need(this.entry.genesis === genesis, `the payment with the id "${this.terms.id}" has genesis ${this.entry.genesis}, and the node has ${genesis}`);
+    if (stored) {
+      const limit = AbortSignal.timeout(rehearsalMax);
+      const account = await this.node.request(`/account/${this.sender}`, limit).catch(() => ({})); // An outcome stands without the node.
+      await this.noteOrigin(account.origin);
+    }
     if (this.entry.outcome) return this.entry.outcome;
     for (let resumed = this.mayRun; ; resumed = false) {
       if (!resumed) await locked(this.account, this.signal, () => this.begin());
@@ -100,12 +106,27 @@ export class Payment {
     }
   }
 
+  /**
+   * Forgets what was learned from blocks that a restore of the chain has lost. The payment keeps its nonce,
+   * since its signed forms are valid on the restored chain too.
+   * @param {{era: number, height: number}} [origin] A node that has missed the restore names none.
+   */
+  async noteOrigin(origin) {
+    const { entry } = this;
+    if (!origin?.era || origin.era === entry.era) return;
+    await this.nonces.enterEra(origin.era);
+    entry.era = origin.era;
+    entry.searchFrom = Math.min(entry.searchFrom, origin.height + 1);
+    if (!entry.outcome || entry.outcome.height <= origin.height) return;
+    need(entry.hashes, `a restore may have lost transaction ${entry.outcome.hash}, and an earlier release has not journalled its nonce`);
+    entry.outcome = undefined;
+  }
+
   /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
   async close(outcome) {
     await this.nonces.setHolder(this.entry.nonce, this.name, false);
     if (outcome && this.terms.id) {
-      const { fingerprint, genesis } = this.entry;
-      await this.journal.setItem(this.name, JSON.stringify({ fingerprint, genesis, outcome }));
+      await this.journal.setItem(this.name, JSON.stringify({ ...this.entry, tx: "", outcome }));
     } else {
       await this.journal.removeItem(this.name);
     }
@@ -119,6 +140,7 @@ export class Payment {
   async begin() {
     const schema = await this.node.schema(this.signal);
     const account = await this.node.get(`/account/${this.sender}`, this.signal);
+    await this.noteOrigin(account.origin);
     this.entry.nonce = Math.max(account.next_nonce ?? 0, await this.nonces.floor());
     this.entry.searchFrom = (account.final ?? 0) + 1;
     this.entry.randomExpiry = randomExpiry(schema, this.terms);
@@ -156,6 +178,7 @@ export class Payment {
   /** @returns {Promise<number>} */
   async nextNonce() {
     const account = await this.node.get(`/account/${this.sender}`, this.signal);
+    await this.noteOrigin(account.origin);
     return account.next_nonce ?? 0;
   }
 
@@ -237,14 +260,15 @@ export class Payment {
         if (outcome) return outcome;
         throw error;
       }
-      const refusal = await this.post(this.entry.tx);
-      const outcome = refusal && await this.search();
+      const refused = !this.entry.tx || await this.post(this.entry.tx); // A reopened payment signs no spent nonce.
+      const outcome = refused && await this.search();
       if (outcome) return outcome;
     }
   }
 
   /** Looks for the nonce in the blocks that are final now. */
   async search() {
+    await this.nextNonce(); // A restore moves searchFrom back.
     for (;;) {
       const blocks = await this.node.finalBlocks(this.entry.searchFrom, this.signal);
       if (blocks.length === 0) return undefined;

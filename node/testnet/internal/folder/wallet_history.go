@@ -14,7 +14,8 @@ const historyMax = 256
 type sentTransfer struct {
 	Hash  chain.Hash `json:"hash"`
 	Nonce uint64     `json:"nonce"`
-	Node  string     `json:"node"` // peer ID
+	Node  string     `json:"node"`          // peer ID
+	Era   uint64     `json:"era,omitempty"` // of that node
 	Salt  uint32     `json:"salt,omitempty"`
 	Open  bool       `json:"open,omitempty"` // it has left, and no node has confirmed it
 
@@ -46,6 +47,11 @@ func (h *history) put(s sentTransfer) bool {
 func (h *history) forget(id chain.Hash) {
 	h.remove(id)
 	h.save()
+}
+
+// enterEra drops the confirmations from before a restore of the whole chain, whose nonces may be free again.
+func (h *history) enterEra(era uint64) {
+	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return era != 0 && s.Era != era && !s.Open })
 }
 
 func (h *history) remove(id chain.Hash) {

@@ -39,7 +39,8 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	p := payer{node: n, peer: status.PeerID, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
+	p := payer{node: n, peer: status.PeerID, era: status.Origin.Era, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
+	p.history.enterEra(p.era)
 	t, err := p.resume(ctx)
 	if err == nil && w.Resumed != nil {
 		w.Resumed()
@@ -74,6 +75,7 @@ func awaitLock(ctx context.Context, path string) (io.Closer, error) {
 type payer struct {
 	node    *api.Client
 	peer    string
+	era     uint64
 	draft   Draft
 	history *history
 }
@@ -81,7 +83,7 @@ type payer struct {
 func (p payer) sign(nonce uint64, salt uint32) (signed, error) {
 	p.draft.request.Salt = salt
 	raw, err := p.draft.Sign(nonce)
-	return signed{sentTransfer{Hash: chain.HashOf(raw), Nonce: nonce, Node: p.peer, Salt: salt}, raw}, err
+	return signed{sentTransfer{Hash: chain.HashOf(raw), Nonce: nonce, Node: p.peer, Era: p.era, Salt: salt}, raw}, err
 }
 
 // isEqual reports whether an earlier transaction was made from an equal draft.

@@ -12,6 +12,7 @@ export class Payment {
     entry: {
         fingerprint: string;
         genesis: string;
+        era: number;
         nonce: number;
         searchFrom: number;
         randomExpiry: number;
@@ -36,6 +37,15 @@ export class Payment {
     name: string;
     run(): Promise<Outcome>;
     complete(): Promise<Outcome>;
+    /**
+     * Forgets what was learned from blocks that a restore of the chain has lost. The payment keeps its nonce,
+     * since its signed forms are valid on the restored chain too.
+     * @param {{era: number, height: number}} [origin] A node that has missed the restore names none.
+     */
+    noteOrigin(origin?: {
+        era: number;
+        height: number;
+    }): Promise<void>;
     /** Ends the use of a nonce. Only a payment with an id leaves a record. @param {Outcome} [outcome] */
     close(outcome?: Outcome): Promise<void>;
     /** Takes a nonce and makes the first attempt. */
