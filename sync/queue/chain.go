@@ -20,7 +20,7 @@ func Unbounded[T any](g *Gauge) *Queue[T] {
 	}
 	g.in, g.out = stm.NewVar[uint64](0).Label("queue.in"), stm.NewVar[uint64](0).Label("queue.out")
 	end := newEnd[T]()
-	s := &chain[T]{g, stm.NewVar(end).Label("queue.first"), stm.NewVar(end).Label("queue.last")}
+	s := &chain[T]{g, stm.NewVar(end).Label("queue.first"), stm.NewVar(end).Label("queue.last"), new(link[T])}
 	return newQueue[T](s, prop.FIFO, prop.Unbounded, Wait[T]())
 }
 
@@ -30,6 +30,7 @@ type chain[T any] struct {
 	gauge *Gauge
 	first *stm.Var[*stm.Var[*link[T]]] // written by Takes
 	last  *stm.Var[*stm.Var[*link[T]]] // written by Puts
+	taken *link[T]                     // replaces a link that was taken
 }
 
 type link[T any] struct {
@@ -56,7 +57,7 @@ func (c *chain[T]) next(tx *stm.Tx) (v T, ok bool) {
 	if l == nil {
 		return v, false
 	}
-	first.Set(tx, nil) // or an old wait for this Var would keep all later values
+	first.Set(tx, c.taken) // or an old wait for this Var would keep all later values
 	c.first.Set(tx, l.next)
 	c.gauge.out.Set(tx, c.gauge.out.Get(tx)+1)
 	return l.value, true

@@ -106,12 +106,15 @@ func (s *stack[T]) walk(tx *stm.Tx, f func(v T) pick) {
 func (c *chain[T]) walk(tx *stm.Tx, f func(v T) pick) {
 	at := c.first.Get(tx)
 	for l := at.Get(tx); l != nil; l = at.Get(tx) {
+		if l == c.taken { // by f
+			at = c.first.Get(tx)
+			continue
+		}
 		p := f(l.value)
 		if p.remove {
 			rest := l.next.Get(tx)
 			at.Set(tx, rest)
-			l.next.Set(tx, nil) // as in next
-			if rest == nil {    // it was the last: the next value is put here
+			if rest == nil { // it was the last: the next value is put here
 				c.last.Set(tx, at)
 			}
 			c.gauge.out.Set(tx, c.gauge.out.Get(tx)+1)
