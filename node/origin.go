@@ -37,7 +37,7 @@ func (n *assembly) newOrigins() *origins {
 }
 
 func (o *origins) open() error {
-	stored, err := origin.Load(o.Store)
+	stored, err := origin.LoadOwn(o.Store)
 	o.restored = stored.HasBlock()
 	return err
 }

@@ -66,7 +66,7 @@ type Gate struct {
 func (g *Gate) Check(ctx context.Context, c p2p.Conn) error {
 	asker := protocol().Start(ctx, c)
 	defer func() { _ = asker.Close() }() // the verdict counts however the session ends
-	ours, err := Load(g.Store)
+	ours, err := LoadOwn(g.Store)
 	if err != nil || !ours.HasBlock() { // it has followed the chain into a later era
 		return err
 	}
@@ -138,7 +138,7 @@ func (g *Gate) AdoptEra(ctx context.Context, peer p2p.PeerID) error {
 		if err != nil || !essential || m.theirs.Era <= ours.Era {
 			return err
 		}
-		return Origin{Era: m.theirs.Era}.Save(ctx, g.Store)
+		return Origin{Era: m.theirs.Era}.write(ctx, g.Store, adoptedKey)
 	}
 	return nil
 }

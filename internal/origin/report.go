@@ -16,7 +16,8 @@ import (
 // refusalLasts is how long a refusal is reported. Each new dial renews it.
 const refusalLasts = time.Minute
 
-const remedy = "if one side is a trial, stop it; if one side is the network and makes blocks, restore the other from a new copy of that; " +
+const remedy = "if one side is a trial, stop it; if one side is the network and makes blocks, " +
+	"restore the other from a new copy of that, without --unsafe-allow-old, or empty it if it cannot vote; " +
 	"otherwise restore all nodes from one checkpoint with the same higher era (--era)"
 
 // meeting is the result of the last session with a peer, in one direction.

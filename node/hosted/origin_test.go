@@ -121,6 +121,21 @@ func TestRestoredNodeCatchesUpFromAFollower(t *testing.T) {
 	})
 }
 
+// Nodes 0 and 1 adopt the mistyped era of node 2. Node 3 has missed the restore.
+func TestLogThatAdoptsAnEraStillRefusesLostBlocks(t *testing.T) {
+	simulate(t, "raft", func(c *cluster) {
+		backup := c.oldBackup(0, 1, 2, 3)
+		c.Crash(0, 1, 2, 3)
+		c.beginEra(backup, 9, 0, 1)
+		c.beginEra(backup, 90, 2)
+		c.goOn(0, 1, 2)
+		c.Crash(1, 2)
+		c.Start(1, 2, 3)
+		c.goOn(0, 1, 2)
+		c.Empty(nodetest.Query(c, c.Node(3).Peers))
+	})
+}
+
 // withoutOrigins is the network of a release that lacks the protocol.
 type withoutOrigins struct{ node.Network }
 
