@@ -44,5 +44,9 @@ func TestLateNodeStaysApartUntilItGoesBackToo(t *testing.T) {
 	c.startOn(1, serveApp(t, &journal{}), copyOf(t, backup)).reach(lost)
 	awaitWarning(first, false)
 	c.base.Era = 0
-	c.start(2, &journal{}).reach(lost)
+	follower := c.start(2, &journal{})
+	follower.reach(lost)
+	shown, err := stm.Query(ctx, follower.figures)
+	require.NoError(t, err)
+	require.EqualValues(t, 1, shown.Era)
 }

@@ -66,6 +66,7 @@ type figures struct {
 	FinalHeight   int64         `help:"The same as the height, since every block is final."`
 	OwnWeight     int64         `help:"Voting power of this node."`
 	UntilGenesis  time.Duration `help:"Time until the genesis time; 0 once it has passed."`
+	Era           uint64        `help:"Current era; 0 until a restore of all nodes."`
 	Participation health.ParticipationStats
 }
 
@@ -80,6 +81,6 @@ func (n *Node) figures(tx *stm.Tx) figures {
 		Host: process.FiguresOf(status, noQuorum || pruned), Health: n.health.Stats(tx),
 		Height: n.state.Get(tx).Height, Peers: len(n.config.Network.Connected(tx)),
 		FinalHeight: n.state.Get(tx).Height, OwnWeight: n.Status(tx).Power, UntilGenesis: n.untilGenesis(tx),
-		Participation: n.Participation(tx).Stats(),
+		Era: status.Era, Participation: n.Participation(tx).Stats(),
 	}
 }

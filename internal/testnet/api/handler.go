@@ -100,7 +100,7 @@ func NewHandler(n Node, extra Extra) http.Handler {
 func (h *handler) routes(extra Extra) []Route {
 	withTx := reflect.TypeFor[txFailure]()
 	public := []Route{
-		JSON("GET /status", "Height, tip, peers and mempool", func(r *http.Request) (Status, error) { return stm.Query(r.Context(), h.node.Status) }),
+		JSON("GET /status", "Height, tip, peers and mempool", h.status),
 		{Pattern: "GET /events", Summary: "The status after each change", Media: eventsType, Handler: h.events},
 		{Pattern: "GET /chain", Summary: "Blocks of the selected chain", Query: []string{"from", "limit"}, Body: reflect.TypeFor[Blocks](), Handler: h.lists.guard(h.chain)},
 		{Pattern: "POST /tx", Summary: "Submit a signed transaction", Body: reflect.TypeFor[Receipt](), Failure: withTx, Handler: h.receiving(h.submit)},

@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/stm"
 )
@@ -25,6 +26,12 @@ func (n *Node) Status(tx *stm.Tx) api.Status {
 		}
 	}
 	return v
+}
+
+// Era implements api.EraReader.
+func (n *Node) Era() (uint64, error) {
+	latest, err := origin.Load(n.cfg.Store)
+	return latest.Era, err
 }
 
 // Peers returns the peers that the node knows.

@@ -32,3 +32,21 @@ func TestOperatorSeesWhatIsRestored(t *testing.T) {
 	status := statusAbove(t, spawn(t, folders[0]), last.Height)
 	require.Equal(t, api.Origin{Era: 7, Height: last.Height, Hash: last.Hash}, status.Public().Origin)
 }
+
+// The survivor keeps its store. It must show no origin, since wallets take all blocks above one for lost.
+func TestNodeThatFollowsARestoreShowsItsEra(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 2, "--consensus", "raft")
+	saved := filepath.Join(t.TempDir(), "saved")
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "2")
+	var last app.LastBlock
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "store", "checkpoint", "--home", folders[0], "--out", saved, "--json")), &last))
+	mustRun(t, "store", "restore", "--home", folders[1], "--from", saved, "--unsafe-allow-old", "--replace", "--era", "7")
+	survivor := spawn(t, folders[0])
+	spawn(t, folders[1])
+	statusAbove(t, survivor, last.Height+5)
+	var status api.Status
+	require.NoError(t, json.Unmarshal([]byte(mustRun(t, "status", "--node", survivor.ready.HTTP, "--json")), &status))
+	require.EqualValues(t, 7, status.Era)
+	require.Zero(t, status.Origin)
+}
