@@ -88,7 +88,7 @@ func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error)
 		for _, g := range groupsOf(n).Get(tx) {
 			if replaced := g.identity.Get(tx).Replaces; !live && bytes.Equal(replaced[:], hello.Body) {
 				err := fmt.Errorf("%w: %s has replaced %q by %q", ErrFenced, n.ID(), hello.Name, g.name)
-				if !fenced && !g.identity.Get(tx).FencedBackup { // it may be a trial: see errSuspended
+				if !fenced && g.identity.Get(tx).Copy { // it may be a trial: see errSuspended
 					err = marked(err, ErrOtherCluster)
 				}
 				return nil, err

@@ -67,7 +67,8 @@ func (r *remote) attempt(ctx context.Context, request wire.Request) (wire.Respon
 }
 
 // tryEach goes through the replicas until one answers, or may have acted. A refusal is final only if
-// most of them refuse: a single one may have been removed, or may lag.
+// most of them refuse: a single one may have been removed, or may lag. That of a restored copy is
+// also final if no member is left to ask.
 func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Response, error) {
 	now := r.route.Load(ctx)
 	if !r.config.Pinned {
@@ -76,8 +77,9 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 		}
 	}
 	var refusals []error
-	var last error
-	learners := 0 // that are read-only
+	var last, fenced error
+	reached := false // a member that may serve later
+	learners := 0    // that are read-only
 	for _, a := range now.addresses {
 		limited, cancel := env.WithTimeout(ctx, request.Within+r.config.Timeout)
 		response, err := received(r.pool.Call(limited, a.id, a.dial, request))
@@ -97,6 +99,10 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 		if ctx.Err() != nil || errors.Is(err, ErrUncertain) {
 			return response, last
 		}
+		if errors.Is(err, ErrFenced) {
+			fenced = err
+		}
+		reached = reached || !refused && response.Error != ""
 		if refused {
 			refusals = append(refusals, err)
 		} else if errors.Is(err, ErrDenied) && len(response.Addresses) > 0 && !r.config.Pinned {
@@ -107,6 +113,9 @@ func (r *remote) tryEach(ctx context.Context, request wire.Request) (wire.Respon
 	}
 	if learners == len(now.addresses) {
 		return wire.Response{}, marked(errors.New(last.Error()), ErrDenied)
+	}
+	if fenced != nil && !reached {
+		return wire.Response{}, fenced
 	}
 	if 2*len(refusals) > len(now.addresses) {
 		return wire.Response{}, refusals[len(refusals)-1]

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -108,5 +109,42 @@ func TestOverlappingTrialsDoNotKeepEachOtherSuspended(t *testing.T) {
 		w.NoError(members[1].start())
 		w.sleep(8 * time.Second)
 		w.Equal(1, w.add(members[0].Client, 1))
+	})
+}
+
+func TestClientThatReachesOnlyACopyIsFenced(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := w.cluster()
+		client := w.admin(members...)
+		w.add(client, 1)
+		backup := members[0].backup()
+		for _, m := range members[1:] {
+			m.crash()
+		}
+		w.runCopy(members[0], backup)
+		err := w.within(time.Minute, func(ctx context.Context) error { return second(client.Propose(ctx, increment{Name: "n"})) })
+		w.ErrorIs(err, ErrFenced)
+		w.NotErrorIs(err, context.DeadlineExceeded)
+	})
+}
+
+// Releases up to v0.4.0 have not recorded whether the backup was of a fenced member.
+func TestRecoveryByAnEarlierReleaseStillFences(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		members := w.cluster()
+		others, survivor := members[:2], members[2]
+		w.add(survivor.Client, 1)
+		w.sleep(3 * time.Second)
+		w.NoError(w.net.Part(w.ctx, others[0].id, others[1].id))
+		w.NoError(survivor.Fence(w.ctx))
+		recovered := w.runCopy(survivor, survivor.backup())
+		w.NoError(recovered.group.(*group).changeIdentity(w.ctx, func(id *identity) {
+			*id = identity{Version: id.Version, Cluster: id.Cluster, Protocol: id.Protocol, Self: id.Self, Genesis: id.Genesis, Replaces: id.Replaces}
+		}))
+		w.NoError(w.net.Heal(w.ctx))
+		w.sleep(8 * time.Second)
+		for _, m := range others {
+			w.ErrorContains(m.Barrier(w.ctx), "for good")
+		}
 	})
 }
