@@ -9,8 +9,8 @@ import (
 )
 
 // isNewEra reports whether a node's origin shows a restore of the whole chain since an era. The blocks above
-// the origin are then lost. A node without an origin may only have missed the restore.
-func isNewEra(origin api.Origin, since uint64) bool { return origin.Era != 0 && origin.Era != since }
+// the origin are then lost. A node of an earlier era has missed a restore.
+func isNewEra(origin api.Origin, since uint64) bool { return origin.Era > since }
 
 // noteOrigin stops new payments from waiting for lost blocks.
 func (s *payments) noteOrigin(genesis chain.Hash, origin api.Origin) {

@@ -6,7 +6,13 @@ const [lost, restored, seed] = process.argv.slice(2);
 const key = await keyFromSeed(seed);
 const To = "44".repeat(32);
 let node = lost;
-const client = await connect(lost, { poll: 20, timeout: 60_000, fetch: (url, options) => fetch(url.replace(lost, node), options) });
+let era = 0; // If set, it replaces the node's own.
+async function forward(url, options) {
+  const response = await fetch(url.replace(lost, node), options);
+  if (!era || !url.includes("/account/")) return response;
+  return Response.json({ ...await response.json(), origin: { era, height: 1 } });
+}
+const client = await connect(lost, { poll: 20, timeout: 60_000, fetch: forward });
 const pay = (Amount) => client.send(key, "send", { To, Amount }, { id: String(Amount) });
 
 await pay(1n);
@@ -18,3 +24,10 @@ assert.equal((await pay(10n)).hash, second.hash);
 const first = await pay(1n);
 assert.deepEqual(await pay(1n), first);
 assert.equal(await client.balance(To), 111n);
+
+// After a second restore, a node that has missed it reopens nothing.
+era = 2;
+const paid = await pay(1000n);
+node = lost;
+era = 1;
+assert.deepEqual(await pay(1000n), paid);

@@ -31,11 +31,11 @@ export class Nonces {
     return locked(item, undefined, async () => this.journal.setItem(item, String(Math.max(await this.floor(), nonce + 1))));
   }
 
-  /** Forgets which nonces are spent if a restore of the chain has begun another era. @param {number} era */
+  /** Forgets which nonces are spent if a restore of the chain has begun a later era. @param {number} era */
   enterEra(era) {
     const item = `${this.account}/floor`;
     return locked(item, undefined, async () => {
-      if (await this.journal.getItem(`${this.account}/era`) === String(era)) return;
+      if (era <= Number(await this.journal.getItem(`${this.account}/era`) ?? 0)) return;
       await this.journal.setItem(item, "0");
       await this.journal.setItem(`${this.account}/era`, String(era));
     });

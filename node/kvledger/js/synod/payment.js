@@ -109,11 +109,11 @@ export class Payment {
   /**
    * Forgets what was learned from blocks that a restore of the chain has lost. The payment keeps its nonce,
    * since its signed forms are valid on the restored chain too.
-   * @param {{era: number, height: number}} [origin] A node that has missed the restore names none.
+   * @param {{era: number, height: number}} [origin] A node that has missed a restore names an earlier one, or none.
    */
   async noteOrigin(origin) {
     const { entry } = this;
-    if (!origin?.era || origin.era === entry.era) return;
+    if (!origin?.era || origin.era <= (entry.era ?? 0)) return;
     await this.nonces.enterEra(origin.era);
     entry.era = origin.era;
     entry.searchFrom = Math.min(entry.searchFrom, origin.height + 1);

@@ -51,7 +51,7 @@ func (h *history) forget(id chain.Hash) {
 
 // enterEra drops the confirmations from before a restore of the whole chain, whose nonces may be free again.
 func (h *history) enterEra(era uint64) {
-	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return era != 0 && s.Era != era && !s.Open })
+	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return s.Era < era && !s.Open })
 }
 
 func (h *history) remove(id chain.Hash) {

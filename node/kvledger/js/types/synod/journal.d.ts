@@ -10,7 +10,7 @@ export class Nonces {
     floor(): Promise<number>;
     /** @param {number} nonce */
     markSpent(nonce: number): Promise<unknown>;
-    /** Forgets which nonces are spent if a restore of the chain has begun another era. @param {number} era */
+    /** Forgets which nonces are spent if a restore of the chain has begun a later era. @param {number} era */
     enterEra(era: number): Promise<void>;
     /** Records whether the named payment holds a nonce. @param {number} nonce @param {string} name @param {boolean} holds */
     setHolder(nonce: number, name: string, holds: boolean): Promise<unknown>;

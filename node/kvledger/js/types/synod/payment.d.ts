@@ -40,7 +40,7 @@ export class Payment {
     /**
      * Forgets what was learned from blocks that a restore of the chain has lost. The payment keeps its nonce,
      * since its signed forms are valid on the restored chain too.
-     * @param {{era: number, height: number}} [origin] A node that has missed the restore names none.
+     * @param {{era: number, height: number}} [origin] A node that has missed a restore names an earlier one, or none.
      */
     noteOrigin(origin?: {
         era: number;
