@@ -49,9 +49,9 @@ func notesApp() kvledger.App[action] {
 	}
 }
 
-func nextNotesApp() kvledger.App[action] {
-	next := notesApp()
-	next.Version, next.Previous = 1, notesApp()
+func nextNotesApp(previous kvledger.App[action]) kvledger.App[action] {
+	next := previous
+	next.Version, next.Previous = 1, previous
 	next.Migrate = func(c *kvledger.Context) error {
 		for i := range uint16(300) { // more than one page of the key index
 			counts.Set(c, i, true)

@@ -21,9 +21,10 @@ import (
 const chainSuffix = ".samples"
 
 // Nodes of different releases must compute the same blocks, and clients must get the same proofs.
-func TestReleasedChains(t *testing.T) {
-	today := chainSamples(t)
-	forEachFile(t, chainSuffix, func(t *testing.T, _ string, content []byte) {
+func TestReleasedChains(t *testing.T) { requireSamples(t, chainSuffix, chainSamples(t)) }
+
+func requireSamples(t *testing.T, suffix string, today map[string]string) {
+	forEachFile(t, suffix, func(t *testing.T, _ string, content []byte) {
 		for line := range strings.Lines(string(content)) {
 			name, want, _ := strings.Cut(strings.TrimSuffix(line, "\n"), "=")
 			require.Equal(t, want, today[name], name)
@@ -41,7 +42,7 @@ func TestRecordChains(t *testing.T) {
 func chainSamples(t *testing.T) map[string]string {
 	all := map[string]string{"babe/rules1/header": babeVersion1Header(t)}
 	for _, epochSlots := range []uint64{0, 3} {
-		for name, raw := range ledgerSamples(t, epochSlots) {
+		for name, raw := range ledgerSamples(t, notesApp(), epochSlots) {
 			all[fmt.Sprintf("kvledger/epoch%d/%s", epochSlots, name)] = hex.EncodeToString(raw)
 		}
 	}
@@ -61,8 +62,8 @@ func babeVersion1Header(t *testing.T) string {
 
 // ledgerSamples runs each action, an accusation and a migration. A block's body holds its signed
 // transactions, their receipts and the state root.
-func ledgerSamples(t *testing.T, epochSlots uint64) map[string][]byte {
-	c := kvledgertest.New(t, notesApp(), kvledger.Genesis{EpochSlots: epochSlots, Data: []byte("data")})
+func ledgerSamples(t *testing.T, app kvledger.App[action], epochSlots uint64) map[string][]byte {
+	c := kvledgertest.New(t, app, kvledger.Genesis{EpochSlots: epochSlots, Data: []byte("data")})
 	all := map[string][]byte{"genesis": c.Genesis().Ledger}
 	keepBlock := func(name string) {
 		all[fmt.Sprintf("block%02d/%s", c.Block().Header.BlockNo(), name)] = c.Block().Body
@@ -75,7 +76,7 @@ func ledgerSamples(t *testing.T, epochSlots uint64) map[string][]byte {
 		require.NoError(t, err)
 		keepBlock(name)
 	}
-	c = kvledgertest.Restart(c, nextNotesApp())
+	c = kvledgertest.Restart(c, nextNotesApp(app))
 	for range 2 {
 		c.Advance(time.Minute)
 		keepBlock("empty")
@@ -90,7 +91,7 @@ func ledgerSamples(t *testing.T, epochSlots uint64) map[string][]byte {
 		require.NoError(t, kvledger.Verify(c.Block(), proof, read))
 		all["proof/"+name] = proof
 	}
-	config, err := nextNotesApp().Open(t.Context(), spec.Node{Genesis: c.Genesis(), Store: store.NewMemory()})
+	config, err := nextNotesApp(app).Open(t.Context(), spec.Node{Genesis: c.Genesis(), Store: store.NewMemory()})
 	require.NoError(t, err)
 	for chunk := range config.Encode(c.State()) {
 		all["export"] = append(all["export"], chunk...)

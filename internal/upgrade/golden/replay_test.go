@@ -3,6 +3,8 @@ package golden
 import (
 	"context"
 	"errors"
+	"fmt"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -22,12 +24,21 @@ func TestReleasedRuns(t *testing.T) {
 		name, _, _ = strings.Cut(name, rulesInfix)
 		require.Contains(t, all, name)
 		p, r := all[name], decodeRecording(t, content)
+		if !wide && hasRun(t, name, r.Rules+1) {
+			t.Skip("the quick form replays only the newest recorded rules")
+		}
 		if _, traits := p.Describe(); !traits.Log {
 			t.Run("facts", func(t *testing.T) { require.GreaterOrEqual(t, r.observe(t, p), r.Observed) })
 			t.Run("certificates", func(t *testing.T) { require.Equal(t, r.Height, r.learn(t, p)) })
 		}
 		t.Run("stores", func(t *testing.T) { r.resume(t, p) })
 	})
+}
+
+func hasRun(t *testing.T, protocol string, rules uint32) bool {
+	paths, err := filepath.Glob(filepath.Join(*readFrom, fmt.Sprint(protocol, rulesInfix, rules, recordingSuffix)))
+	require.NoError(t, err)
+	return len(paths) > 0
 }
 
 func sleepUntil(ctx context.Context, at time.Time) error { return env.Sleep(ctx, at.Sub(env.Now(ctx))) }

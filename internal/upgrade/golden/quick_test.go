@@ -1,0 +1,5 @@
+//go:build !wide
+
+package golden
+
+const wide = false
