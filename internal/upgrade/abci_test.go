@@ -1,3 +1,5 @@
+//go:build wide
+
 package upgrade
 
 import (
@@ -12,7 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/internal/upgrade/recordingtest"
 )
 
 const abci = "synod-abci"
@@ -26,14 +28,26 @@ func TestABCICommands(t *testing.T) {
 // time, so the node replays all blocks from its store.
 type abciNode struct {
 	*server
-	app  *server
-	home string
+	app    *server
+	home   string
+	states string // of the application
+}
+
+// newABCINode takes a port for the RPC, and the next one for the application.
+func newABCINode(t *testing.T, name, home string, port int) abciNode {
+	states := t.TempDir() // before the servers, so that it is removed after they have ended
+	return abciNode{newServer(t, name, port), newServer(t, "kvstore", port+1), home, states}
+}
+
+func (n abciNode) stop(signal syscall.Signal) {
+	stop(signal, n.server)
+	stop(syscall.SIGKILL, n.app)
 }
 
 // start runs node 0 on any port for peers, unless the flags say otherwise.
 func (n abciNode) start(binary string, flags ...string) {
 	socket := "tcp://" + n.app.address
-	state, err := os.MkdirTemp(n.home, "kvstore") // one that it chose itself would outlive the test
+	state, err := os.MkdirTemp(n.states, "kvstore") // one that it chose itself would outlive the test
 	require.NoError(n.t, err)
 	n.app.start(current("abci-cli"), "kvstore", "--address", socket, "--persist", state)
 	await(n.t, "the application listens", func() bool {
@@ -73,24 +87,30 @@ func TestABCIStore(t *testing.T) {
 	needRelease(t)
 	forEach(t, "tendermint jolteon", func(t *testing.T, protocol string) {
 		forEach(t, "stopped killed", func(t *testing.T, ending string) {
-			home, port := t.TempDir(), testport.Reserve(t, 2)
-			n := abciNode{newServer(t, "node", port), newServer(t, "kvstore", port+1), home}
-			run(t, released(abci), "init", "--home", home, "--consensus", protocol)
-			n.start(released(abci))
-			history := answers(n.server, append(n.commit("name=synod"), n.commit("second=block")...))
-			present := answers(n.server, strings.Fields(`/health /status /abci_info /abci_query?data="name" /num_unconfirmed_txs /check_tx?tx="a=b"`))
-			stop(endings[ending], n.server)
-			stop(syscall.SIGKILL, n.app)
+			type answered struct {
+				History map[string]string
+				Present map[string][]string // only the keys
+			}
+			site, stored := recordingtest.Written(t, source, 2, func(site recordingtest.Site) answered {
+				n := newABCINode(t, "node", site.Dir, site.Port)
+				run(t, released(abci), "init", "--home", site.Dir, "--consensus", protocol)
+				n.start(released(abci))
+				history := answers(n.server, append(n.commit("name=synod"), n.commit("second=block")...))
+				present := answers(n.server, strings.Fields(`/health /status /abci_info /abci_query?data="name" /num_unconfirmed_txs /check_tx?tx="a=b"`))
+				n.stop(endings[ending])
+				return answered{history, keysOf(t, present)}
+			})
 
+			n := newABCINode(t, "node", site.Dir, site.Port)
 			n.start(current(abci))
 			n.commit("after=upgrade")
-			for route, before := range history {
+			for route, before := range stored.History {
 				require.Equal(t, stableFields(t, before), stableFields(t, n.get(route)), route)
-				require.Empty(t, missing(t, jsonKey, before, n.get(route)), route)
+				require.Empty(t, missing(nameSet(t, jsonKey, before), names(jsonKey, n.get(route))), route)
 			}
 			require.Contains(t, n.get(`/tx_search?query="app.key='name'"`), `"total_count":"1"`)
-			for route, before := range present {
-				require.Empty(t, missing(t, jsonKey, before, n.get(route)), route)
+			for route, before := range stored.Present {
+				require.Empty(t, missing(before, names(jsonKey, n.get(route))), route)
 			}
 			require.Contains(t, n.get(`/abci_query?data="name"`), `"c3lub2Q="`) // synod
 		})

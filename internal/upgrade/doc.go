@@ -2,5 +2,6 @@
 // Stored networks, services and ABCI nodes open and continue, they survive rolling upgrades under
 // load, and no command, flag, route, JSON key or metric has disappeared.
 //
-// The tests need the programs of both trees. `bash .ci/compat` builds them and runs the tests.
+// The tests need the build tag wide, today's programs, and a release's programs or recordings.
+// `bash .ci/compat` provides those and runs the tests.
 package upgrade

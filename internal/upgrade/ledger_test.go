@@ -1,3 +1,5 @@
+//go:build wide
+
 package upgrade
 
 import (
@@ -18,7 +20,7 @@ const nameRegistry = "names" // examples/names, a kvledger application
 
 func TestLedgerCommands(t *testing.T) {
 	needRelease(t)
-	requireCommands(t, nameRegistry, "tx", "register")
+	requireCommands(t, nameRegistry, "tx register")
 }
 
 // ask runs a client's command against a node.
@@ -47,21 +49,40 @@ func (w *network) export(binary string, n *server, height uint64) (string, []byt
 	return path, content
 }
 
+// storedLedger is the first transaction of a registry, its entry, and the export after its block.
+type storedLedger struct {
+	First  api.Tx
+	Lease  string
+	Export []byte
+}
+
+func (w *network) storeLedger() storedLedger {
+	binary, n := released(nameRegistry), w.nodes[size-1]
+	w.init(binary, "--consensus", w.protocol)
+	w.start(binary, w.nodes...)
+	first := w.transact(binary, n, "register --from alice --name first --fee 3")
+	await(w.t, "a state is saved", func() bool { return w.status(w.nodes[0]).Height > first.Block.Height+5 })
+	lease := getJSON[api.Value](n, "/query/names/first").Value
+	require.Contains(w.t, lease, "Owner")
+	stop(syscall.SIGKILL, w.nodes[0])
+	stop(syscall.SIGTERM, w.nodes[1:]...)
+	_, export := w.export(binary, n, first.Block.Height)
+	return storedLedger{first, lease, export}
+}
+
 // Half of a kvledger chain is upgraded, so each further block needs both versions to agree on its root.
 // Clients use the nodes of the other version. Then a new chain starts from the release's export.
+// On a recording, today's program takes both sides.
 func TestLedgerRootsProofsAndExports(t *testing.T) {
 	needRelease(t)
-	before, after := released(nameRegistry), current(nameRegistry)
+	before, after := oldest(nameRegistry), current(nameRegistry)
 	forEach(t, "tendermint raft", func(t *testing.T, protocol string) {
-		w := initNetwork(t, before, protocol, "--consensus", protocol)
+		w, stored := writtenNetwork(t, protocol, (*network).storeLedger)
+		first, lease := stored.First, stored.Lease
 		upgraded, old := w.nodes[0], w.nodes[size-1]
-		w.start(before, w.nodes...)
-		first := w.transact(before, old, "register --from alice --name first --fee 3")
-		await(t, "a state is saved", func() bool { return w.status(upgraded).Height > first.Block.Height+5 })
-		lease := getJSON[api.Value](old, "/query/names/first").Value
-		require.Contains(t, lease, "Owner")
-		stop(syscall.SIGKILL, w.nodes[0])
-		stop(syscall.SIGTERM, w.nodes[1])
+		_, export := w.export(after, w.nodes[1], first.Block.Height)
+		require.Equal(t, stored.Export, export)
+		w.start(before, w.nodes[size/2:]...)
 		w.start(after, w.nodes[:size/2]...)
 
 		w.transact(after, old, "register --from bob --name second")
@@ -78,7 +99,8 @@ func TestLedgerRootsProofsAndExports(t *testing.T) {
 			_, got := w.export(after, n, last.Block.Height)
 			require.Equal(t, want, got, "the export of %s", n.name)
 		}
-		next := initNetwork(t, after, protocol, "--consensus", protocol, "--state", path, "--keys-from", w.dir)
+		next := networkAt(t, newSite(t), protocol)
+		next.init(after, "--consensus", protocol, "--state", path, "--keys-from", w.dir)
 		next.start(after, next.nodes...)
 		next.transact(after, next.nodes[0], "register --from alice --name third")
 		require.Contains(t, next.ask(after, next.nodes[0], "light --query names/first"), lease)

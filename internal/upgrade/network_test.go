@@ -1,3 +1,5 @@
+//go:build wide
+
 package upgrade
 
 import (
@@ -13,37 +15,65 @@ import (
 
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/internal/upgrade/recordingtest"
 )
 
-const testnet = "testnet"
+const (
+	testnet      = "testnet"
+	networkPorts = 2 * size
+)
 
 // network is a directory written by the released binary, and the processes running on it.
 type network struct {
 	t        *testing.T
 	dir      string
+	port     int
 	protocol string
 	nodes    []*server
 	flags    []string // of the next starts, beyond those of the release
 }
 
-func newNetwork(t *testing.T, protocol string, staking bool) *network {
-	if staking {
-		return initNetwork(t, released(testnet), protocol, "--epoch-slots", "5")
-	}
-	return initNetwork(t, released(testnet), protocol)
+func newSite(t *testing.T) recordingtest.Site {
+	return recordingtest.Site{Dir: t.TempDir(), Port: testport.Reserve(t, networkPorts)}
 }
 
-func initNetwork(t *testing.T, binary, protocol string, flags ...string) *network {
-	port := testport.Reserve(t, 2*size)
-	w := &network{t: t, dir: filepath.Join(t.TempDir(), "network"), protocol: protocol}
-	args := []string{"init", "--out", w.dir, "--nodes", strconv.Itoa(size), "--slot", "200ms",
-		"--p2p-port", strconv.Itoa(port), "--http-port", strconv.Itoa(port + size)}
-	run(t, binary, append(args, flags...)...)
+func networkAt(t *testing.T, site recordingtest.Site, protocol string) *network {
+	w := &network{t: t, dir: filepath.Join(site.Dir, "network"), port: site.Port, protocol: protocol}
 	for i := range size {
-		w.nodes = append(w.nodes, newServer(t, fmt.Sprint("node", i), port+size+i))
+		w.nodes = append(w.nodes, newServer(t, fmt.Sprint("node", i), w.port+size+i))
 	}
 	return w
 }
+
+// writtenNetwork returns the stopped network that write has created with the release, and the result of write.
+func writtenNetwork[T any](t *testing.T, protocol string, write func(*network) T) (*network, T) {
+	site, expected := recordingtest.Written(t, source, networkPorts, func(site recordingtest.Site) T {
+		return write(networkAt(t, site, protocol))
+	})
+	return networkAt(t, site, protocol), expected
+}
+
+func newNetwork(t *testing.T, protocol string, staking bool) *network {
+	w := networkAt(t, newSite(t), protocol)
+	w.initTestnet(staking)
+	return w
+}
+
+func (w *network) initTestnet(staking bool) {
+	if staking {
+		w.init(oldest(testnet), "--epoch-slots", "5")
+	} else {
+		w.init(oldest(testnet))
+	}
+}
+
+func (w *network) init(binary string, flags ...string) {
+	args := []string{"init", "--out", w.dir, "--nodes", strconv.Itoa(len(w.nodes)), "--slot", "200ms",
+		"--p2p-port", strconv.Itoa(w.port), "--http-port", strconv.Itoa(w.port + size)}
+	run(w.t, binary, append(args, flags...)...)
+}
+
+func (w *network) path(names ...string) string { return filepath.Join(w.dir, filepath.Join(names...)) }
 
 // start runs the nodes with the command line of the release, and waits until they answer.
 func (w *network) start(binary string, nodes ...*server) {
@@ -82,11 +112,11 @@ func (w *network) chain(n *server) (blocks []api.Block) {
 	}
 }
 
-// bond raises the stake of node0 from 1000 to 1100, with the release's wallet.
+// bond raises the stake of node0 from 1000 to 1100, with the oldest wallet.
 func (w *network) bond() {
 	common := []string{"--home", w.dir, "--node", w.nodes[0].url(), "--wait", "--timeout", giveUpAfter.String()}
-	run(w.t, released(testnet), append(strings.Fields("tx send --from bob --to node0 --amount 200"), common...)...)
-	run(w.t, released(testnet), append(strings.Fields("tx bond --from node0 --amount 100"), common...)...)
+	run(w.t, oldest(testnet), append(strings.Fields("tx send --from bob --to node0 --amount 200"), common...)...)
+	run(w.t, oldest(testnet), append(strings.Fields("tx bond --from node0 --amount 100"), common...)...)
 }
 
 // bonded reports whether the ledger has that stake, and the protocol votes with it if it can.

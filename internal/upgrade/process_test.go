@@ -1,3 +1,5 @@
+//go:build wide
+
 package upgrade
 
 import (
@@ -50,14 +52,15 @@ func run(t *testing.T, binary string, args ...string) string {
 type server struct {
 	t                  *testing.T
 	name, address, log string
-	process            *exec.Cmd // nil while it is stopped
+	process            *exec.Cmd  // nil while it is stopped
+	exit               chan error // holds the result of a process that has ended
 }
 
 func newServer(t *testing.T, name string, port int) *server {
 	s := &server{t: t, name: name, address: testport.Address(port), log: filepath.Join(t.TempDir(), "log")}
 	t.Cleanup(func() {
 		if s.process != nil {
-			_ = s.process.Wait() // the test's context has killed it
+			<-s.exit // the test's context has killed it
 		}
 		if t.Failed() {
 			log, _ := os.ReadFile(s.log)
@@ -78,6 +81,22 @@ func (s *server) start(binary string, args ...string) {
 	require.NoError(s.t, err)
 	require.NoError(s.t, cmd.Start())
 	s.process = cmd
+	s.exit = make(chan error, 1)
+	go func() { s.exit <- cmd.Wait() }()
+}
+
+func (s *server) ended() bool { return len(s.exit) > 0 }
+
+func readFile(t *testing.T, path string) string {
+	t.Helper()
+	content, err := os.ReadFile(path)
+	require.NoError(t, err)
+	return string(content)
+}
+
+func writeFile(t *testing.T, path, content string) {
+	t.Helper()
+	require.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 }
 
 // stop signals all servers before it waits for any.
@@ -86,7 +105,7 @@ func stop(signal syscall.Signal, servers ...*server) {
 		require.NoError(s.t, s.process.Process.Signal(signal))
 	}
 	for _, s := range servers {
-		err := s.process.Wait()
+		err := <-s.exit
 		excused := signal == syscall.SIGKILL || err != nil && s.releaseCrashedInDial()
 		s.process = nil
 		if !excused {
@@ -133,6 +152,7 @@ func (s *server) get(path string) string {
 func awaitAnswers(servers ...*server) {
 	for _, s := range servers {
 		await(s.t, s.name+" answers", func() bool {
+			require.False(s.t, s.ended(), "%s has ended", s.name)
 			_, err := s.request(http.MethodGet, "/status")
 			return err == nil
 		})

@@ -1,3 +1,5 @@
+//go:build wide
+
 package upgrade
 
 import (
@@ -16,16 +18,9 @@ import (
 // A staked network of the release is upgraded under load, keeps its rules until a quorum asks, and then
 // goes through two more changes of stake, which begin strict epochs.
 func TestRollingSwitchOfRules(t *testing.T) {
-	forEach(t, needRelease(t).outdatedRules, func(t *testing.T, protocol string) {
+	forEach(t, needPrograms(t).outdatedRules, func(t *testing.T, protocol string) {
 		w := newNetwork(t, protocol, true)
 		l := newLoad(w)
-		restart := func(nodes ...*server) {
-			for _, n := range nodes {
-				stop(syscall.SIGTERM, n)
-				w.start(current(testnet), n)
-				l.advance(2)
-			}
-		}
 		w.start(released(testnet), w.nodes...)
 		w.bond()
 		await(t, "the bond counts", func() bool { l.submit(w.nodes[0]); return w.bonded(w.nodes[0]) })
@@ -34,44 +29,65 @@ func TestRollingSwitchOfRules(t *testing.T) {
 		stored := w.chain(w.nodes[0])[:final]
 		before := w.status(w.nodes[0]).Rules
 
-		restart(w.nodes...)
-		w.flags = []string{"--rules", "2"}
-		restart(w.nodes[:size/2]...)
-		for _, n := range w.nodes {
-			await(t, n.name+" knows that half are ready", func() bool { return strings.Contains(w.status(n).RulesAdvice, "not ready: 2") })
-			require.Equal(t, before, w.status(n).Rules)
-		}
-		require.Contains(t, run(t, current(testnet), "status", "--node", w.nodes[0].url()), "all members support rule version 2")
-		restart(w.nodes[size/2:]...)
-		for _, n := range w.nodes {
-			await(t, n.name+" switches", func() bool { return w.status(n).Rules == 2 })
-		}
-
-		l.bondUpTo(1200)
-		l.bondUpTo(1300)
-		l.advance(5)
-		l.settle()
-		w.requirePrefix(w.nodes[0], stored)
-		run(t, current(testnet), "light", "bob", "--home", w.dir, "--consensus", protocol, "--node", w.nodes[0].url()) // by old and new certificates
-		stop(syscall.SIGTERM, w.nodes...)
+		l.restart(w.nodes...)
+		l.switchRules(before, stored)
 		w.requireRefusedByRelease(w.nodes[0])
 	})
 }
 
+func (l *load) restart(nodes ...*server) {
+	for _, n := range nodes {
+		stop(syscall.SIGTERM, n)
+		l.start(current(testnet), n)
+		l.advance(2)
+	}
+}
+
+// switchRules takes a running network of today's nodes from an earlier version to version 2, and stops it.
+func (l *load) switchRules(before uint32, stored []api.Block) {
+	l.flags = []string{"--rules", "2"}
+	l.restart(l.nodes[:size/2]...)
+	for _, n := range l.nodes {
+		await(l.t, n.name+" knows that half are ready", func() bool { return strings.Contains(l.status(n).RulesAdvice, "not ready: 2") })
+		require.Equal(l.t, before, l.status(n).Rules)
+	}
+	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), "all members support rule version 2")
+	l.restart(l.nodes[size/2:]...)
+	for _, n := range l.nodes {
+		await(l.t, n.name+" switches", func() bool { return l.status(n).Rules == 2 })
+	}
+
+	l.bondUpTo(1200)
+	l.bondUpTo(1300)
+	l.advance(5)
+	l.settle()
+	l.requirePrefix(l.nodes[0], stored)
+	run(l.t, current(testnet), "light", "bob", "--home", l.dir, "--consensus", l.protocol, "--node", l.nodes[0].url()) // by old and new certificates
+	stop(syscall.SIGTERM, l.nodes...)
+}
+
 // Three of today's nodes found a network with one of the release. Without a ceiling they say that it
-// needs one, and work together if it has no staking. With one, the stake may change.
+// needs one, and work together if it has no staking. With one, the stake may change. A release
+// with the newest rules needs none.
 func TestRollingFoundersOfBothReleases(t *testing.T) {
-	if needRelease(t).versionedRules == "" {
+	r := needPrograms(t)
+	if r.rules == 0 {
 		t.Skip("this release predates rule versions")
 	}
-	forEach(t, "none 1", func(t *testing.T, ceiling string) {
-		w := newNetwork(t, "tendermint", ceiling != "none")
+	outdated := r.outdatedRules != ""
+	ceilings := "none"
+	if outdated {
+		ceilings += " 1"
+	}
+	forEach(t, ceilings, func(t *testing.T, ceiling string) {
+		advised := outdated && ceiling == "none"
+		w := newNetwork(t, "tendermint", !advised)
 		l := newLoad(w)
 		w.start(released(testnet), w.nodes[size-1])
 		w.flags = []string{"--rules-ceiling", ceiling}
 		w.start(current(testnet), w.nodes[:size-1]...)
 		l.advance(3)
-		if ceiling == "none" {
+		if advised {
 			await(t, "the advice", func() bool { return strings.Contains(w.status(w.nodes[0]).RulesAdvice, "--rules-ceiling 1") })
 		} else {
 			l.bondUpTo(1100)

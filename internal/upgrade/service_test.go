@@ -1,10 +1,11 @@
+//go:build wide
+
 package upgrade
 
 import (
 	"context"
 	"fmt"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -17,6 +18,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/internal/upgrade/recordingtest"
 )
 
 const (
@@ -35,17 +37,32 @@ type cluster struct {
 	sent    atomic.Int64         // acknowledged commands
 }
 
-func newCluster(t *testing.T, protocol, state string, flags ...string) *cluster {
-	c, port := &cluster{t: t, own: map[*server][]string{}}, testport.Reserve(t, 2*size)
-	var peers []string
+func memberDir(site recordingtest.Site, i int) string {
+	return filepath.Join(site.Dir, fmt.Sprint("member", i))
+}
+
+// initMembers creates the members' directories, and returns their addresses.
+func initMembers(t *testing.T, site recordingtest.Site) (peers []string) {
 	for i := range size {
-		dir, listen := t.TempDir(), testport.Address(port+size+i)
-		m := newServer(t, fmt.Sprint("member", i), port+i)
-		c.members, c.own[m] = append(c.members, m), []string{"-dir", dir, "-listen", listen}
-		peers = append(peers, run(t, released(counters), "-dir", dir)+"@"+listen)
+		peers = append(peers, run(t, oldest(counters), "-dir", memberDir(site, i))+"@"+testport.Address(site.Port+size+i))
+	}
+	return peers
+}
+
+func clusterAt(t *testing.T, site recordingtest.Site, peers []string, protocol, state string, flags ...string) *cluster {
+	c := &cluster{t: t, own: map[*server][]string{}}
+	for i := range size {
+		m := newServer(t, fmt.Sprint("member", i), site.Port+i)
+		c.members = append(c.members, m)
+		c.own[m] = []string{"-dir", memberDir(site, i), "-listen", testport.Address(site.Port + size + i)}
 	}
 	c.flags = append(flags, "-consensus", protocol, "-state", state, "-peers", strings.Join(peers, ","))
 	return c
+}
+
+func newCluster(t *testing.T, protocol, state string, flags ...string) *cluster {
+	site := newSite(t)
+	return clusterAt(t, site, initMembers(t, site), protocol, state, flags...)
 }
 
 func (c *cluster) start(binary string, servers ...*server) {
@@ -126,19 +143,25 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 	r := needRelease(t)
 	forEach(t, r.serviceProtocols, func(t *testing.T, protocol string) {
 		forEach(t, r.serviceStates, func(t *testing.T, state string) {
-			c, backup := newCluster(t, protocol, state), filepath.Join(t.TempDir(), "backup")
-			c.start(released(counters), c.members...)
-			c.advance(pastSnapshot)
-			require.NoError(t, os.WriteFile(backup, []byte(c.members[0].get("/backup")), 0o600))
-			c.advance(1)
-			stop(syscall.SIGKILL, c.members[:size/2]...)
-			stop(syscall.SIGTERM, c.members[size/2:]...)
+			site, peers := recordingtest.Written(t, source, networkPorts, func(site recordingtest.Site) []string {
+				peers := initMembers(t, site)
+				c := clusterAt(t, site, peers, protocol, state)
+				c.start(released(counters), c.members...)
+				c.advance(pastSnapshot)
+				writeFile(t, filepath.Join(site.Dir, "backup"), c.members[0].get("/backup"))
+				c.advance(1)
+				stop(syscall.SIGKILL, c.members[:size/2]...)
+				stop(syscall.SIGTERM, c.members[size/2:]...)
+				return peers
+			})
 
+			c := clusterAt(t, site, peers, protocol, state)
+			c.sent.Store(pastSnapshot + 1)
 			c.start(current(counters), c.members...)
 			c.requireState()
 			stop(syscall.SIGTERM, c.members...)
 
-			restored := newCluster(t, protocol, state, "-cluster", "second", "-restore", backup)
+			restored := newCluster(t, protocol, state, "-cluster", "second", "-restore", filepath.Join(site.Dir, "backup"))
 			restored.sent.Store(pastSnapshot)
 			restored.start(current(counters), restored.members...)
 			restored.requireState()
@@ -149,7 +172,7 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 // Clients of both versions write throughout. Each member misses more than the others' logs keep.
 // The cluster keeps the release's format until its last member is upgraded.
 func TestServiceRollingUpgrade(t *testing.T) {
-	r := needRelease(t)
+	r := needPrograms(t)
 	forEach(t, r.serviceShapes, func(t *testing.T, protocol string) {
 		forEach(t, r.serviceStates, func(t *testing.T, state string) { testServiceRollingUpgrade(t, r, newCluster(t, protocol, state)) })
 	})

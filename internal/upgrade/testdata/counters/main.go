@@ -1,5 +1,5 @@
 // Command counters is a user's replicated service, which the upgrade tests build from each tree. It
-// must keep compiling against release b2de3a6, except for the files with _v030 in their names.
+// must keep compiling against release b2de3a6, except for the files with _v030 or _v040 in their names.
 // Without -http it prints the ID of -dir.
 package main
 
