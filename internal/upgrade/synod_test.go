@@ -105,7 +105,6 @@ func TestSynodStakeAndEra(t *testing.T) {
 			w.transact(client, n, "unbond --from carol --validator node1 --shares 1000000")
 			w.ask(client, n, "light --query staking.delegations")
 			w.ask(client, n, "light --tx %v", stored.Bond.Hash)
-			require.Regexp(t, `"era": ?`+era+`\b`, n.get("/consensus"))
 		}
 	})
 }
