@@ -102,6 +102,9 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		return sum, err
 	}
 	if o.replace {
+		if err := o.checkEraUnused(ctx); err != nil {
+			return sum, err
+		}
 		if err := o.moveAside(n.Store()); err != nil {
 			return sum, err
 		}

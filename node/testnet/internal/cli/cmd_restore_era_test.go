@@ -30,6 +30,7 @@ func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
 	begins("1") // the node has not run in it
 	mustRun(t, "up", "--data-dir", dir, "--until-block", "3")
 	mustFail(t, "has already run in era 1", append(restore, "--era", "1")...)
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "4") // the refusal has left the store alone
 	begins("2")
 }
 

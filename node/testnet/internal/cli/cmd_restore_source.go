@@ -11,6 +11,8 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
@@ -36,6 +38,16 @@ func (o *restoreOptions) checkSource(ctx context.Context, n home.Node) error {
 	}
 	_, err = o.restorable(protocol, n)
 	return err
+}
+
+// checkEraUnused refuses what recovery.Rejoin would refuse later, so that a command that is repeated
+// by mistake leaves the working store in its place.
+func (o *restoreOptions) checkEraUnused(ctx context.Context) error {
+	used, _, err := process.UsedEra(ctx, folder.GuardFile(o.dataDir()))
+	if err != nil || o.era == 0 || o.era > used {
+		return nil // Rejoin judges a damaged file
+	}
+	return fmt.Errorf("%w: this node has already run in era %d, and keeps its store; to restore all nodes again, give each the same higher --era", host.ErrEra, used)
 }
 
 // isWithin reports whether a path leads through dir, so that renaming dir would break it.
