@@ -112,6 +112,13 @@ func outputsOf(t *testing.T, r release, binary, protocol string) outputs {
 	if r.blocks {
 		json["block with a transfer"] = n.get(fmt.Sprint("/block/", getJSON[api.Tx](n, tx).Block.Height))
 	}
+	if latest := "/block/latest"; json[latest] != "" { // an empty block lacks the keys of transfers
+		await(t, "the latest block has a transfer", func() bool {
+			l.submit(n)
+			json[latest] += n.get(latest)
+			return strings.Contains(json[latest], `"nonce":`)
+		})
+	}
 	metrics := map[string]int{}
 	for _, n := range w.nodes {
 		text := n.get("/metrics")
