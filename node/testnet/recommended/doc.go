@@ -1,0 +1,12 @@
+// Package recommended gives a ledger the defaults that a new chain should have. Package testnet alone
+// keeps those of the first release, because programs rely on them. A new program is:
+//
+//	func main() { testnet.Main(recommended.Apply(App().Spec())) }
+//
+// A stored network keeps its genesis and its protocol, so an existing program can adopt the defaults
+// too. node/testnet/README.md compares both sets.
+//
+// # Limits
+//
+// A later release may add defaults. A program that uses this package needs the module filippo.io/age.
+package recommended
