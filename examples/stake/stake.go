@@ -22,30 +22,30 @@ type Op struct {
 type (
 	// Payment names an amount in the smallest unit of the token.
 	Payment struct {
-		To     sign.PublicKey
-		Amount uint64
+		To     sign.PublicKey `help:"the account to pay, or the validator to bond to"`
+		Amount uint64         `help:"tokens, in their smallest unit"`
 	}
 	// Unbonding counts shares, whose worth in tokens changes.
 	Unbonding struct {
-		Validator sign.PublicKey
-		Shares    uint64
+		Validator sign.PublicKey `help:"the validator that holds your stake"`
+		Shares    uint64         `help:"how many of your shares; query staking.delegations lists them"`
 	}
 	// Registration fixes the commission for good.
 	Registration struct {
-		Validator  sign.PublicKey
-		Consent    []byte `help:"the output of keys consent"`
-		Commission uint64 `help:"your part of the rewards, in basis points"`
+		Validator  sign.PublicKey `help:"the voting key of the validator's node"`
+		Consent    []byte         `help:"the output of keys consent"`
+		Commission uint64         `help:"your part of the rewards, in basis points"`
 	}
 	// Vote is cast by a validator's owner.
 	Vote struct {
-		Validator sign.PublicKey
-		Height    chain.BlockNo `help:"the version's first block, or 0 to cancel"`
+		Validator sign.PublicKey `help:"your validator, whose weight the vote has"`
+		Height    chain.BlockNo  `help:"the version's first block, or 0 to cancel"`
 	}
 )
 
 const testFunds = 1e12 // of each account, if the genesis has no file
 
-// App returns the chain with its usual terms.
+// App returns version 0 of the chain, with its usual terms. [AppV1] is the next.
 func App() kvledger.App[Op] {
 	return New(staking.Params{
 		Unit: 1e6, Seats: 100, Period: 60, Reward: 1e5, Slash: 500, Unbonding: 21 * 86400,
@@ -55,14 +55,19 @@ func App() kvledger.App[Op] {
 
 // New returns the chain with the given terms.
 func New(terms staking.Params) kvledger.App[Op] {
-	return kvledger.App[Op]{
+	return Extend(terms, func(c *kvledger.Context, x Op) error { return execute(c, terms, x) })
+}
+
+// Extend returns a new chain with the given terms, and with transactions of your own type.
+func Extend[T any](terms staking.Params, execute func(*kvledger.Context, T) error) kvledger.App[T] {
+	return kvledger.App[T]{
 		Name:       "stake",
 		Rules:      1,
 		Tables:     staking.Tables(),
 		Init:       func(c *kvledger.Context, g kvledger.Genesis) error { return terms.Allocate(c, g, testFunds) },
 		Begin:      terms.Begin,
 		Charge:     func(c *kvledger.Context) error { return bank.Charge(c, 1) },
-		Execute:    func(c *kvledger.Context, x Op) error { return execute(c, terms, x) },
+		Execute:    execute,
 		Punish:     terms.Punish,
 		Heartbeat:  terms.Silence / 4,
 		Balance:    bank.Balance[sign.PublicKey],

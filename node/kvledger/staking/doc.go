@@ -1,12 +1,12 @@
 // Package staking is delegated proof of stake for a kvledger application, as plain functions over
-// tables: rewards, commission, unbonding, slashing, jailing and voted upgrades.
+// tables: rewards, commission, unbonding, slashing, jailing, retiring and voted upgrades.
 //
 // List [Tables] in App.Tables, and call the methods of one [Params] value from the App's functions.
 // The package then decides all weights. examples/stake is a whole chain.
 //
 // A validator is named by its voting key, which needs no tokens. Its owner registers it, receives the
-// commission, unjails it and votes. Delegators own shares of the validator's two funds, bonded and
-// unbonding. Rewards and slashing change only a fund's tokens, so nothing visits the delegators.
+// commission, retires or unjails it, and votes. Delegators own shares of the validator's two funds, bonded
+// and unbonding. Rewards and slashing change only a fund's tokens, so nothing visits the delegators.
 // Rounding costs the sender of a transaction less than one token per fund, and nobody else anything.
 //
 // Besides those of package bank, the events and their values are:
@@ -14,7 +14,7 @@
 //	register                  validator, owner, commission
 //	bond, unbond, withdraw    validator, delegator, tokens
 //	reward, slash             validator, tokens
-//	jail, unjail              validator
+//	retire, jail, unjail      validator
 //	vote                      validator, version, height
 //	upgrade                   version, height
 //

@@ -1,0 +1,92 @@
+package staking_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/kvledgertest"
+)
+
+func (f *fixture) retire(sender, validator int) error {
+	return f.do(sender, func(c *kvledger.Context) error { return f.Retire(c, keys[validator]) })
+}
+
+func TestRetiredValidatorEarnsNothingAndCanReturn(t *testing.T) {
+	p := usualTerms()
+	p.Reward = 90
+	f := newFixture(t, p, 1000)
+	require.NoError(t, f.bond(alice, 3, 500))
+	f.endPeriods(1)
+	require.Equal(t, weights{1, 1, 1, 6}, f.weights())
+
+	require.ErrorContains(t, f.retire(alice, 3), "only the owner")
+	require.ErrorContains(t, f.retire(owner, 4), "not registered")
+	require.NoError(t, f.retire(owner, 3))
+	require.Equal(t, weights{1, 1, 1}, f.weights(), "the delegator's weight goes too")
+	require.ErrorContains(t, f.retire(owner, 3), "retired or jailed already")
+
+	retired, running := f.validator(3).Bonded, f.validator(0).Bonded
+	f.endPeriods(1)
+	require.Equal(t, weights{1, 1, 1}, f.weights())
+	require.Equal(t, retired, f.validator(3).Bonded)
+	require.Equal(t, running.Tokens+p.Reward/3, f.validator(0).Bonded.Tokens, "the others divide the whole reward")
+
+	require.NoError(t, f.unbond(alice, 3, 500))
+	require.ErrorContains(t, f.withdraw(alice, 3), "due in")
+	f.endPeriods(3)
+	require.NoError(t, f.withdraw(alice, 3))
+	require.Equal(t, 500+retired.Value(500), f.balance(alice))
+
+	require.NoError(t, f.unjail(owner, 3))
+	f.endPeriods(1)
+	require.EqualValues(t, 1, f.weights()[3])
+}
+
+func TestRetiringEscapesNoSlash(t *testing.T) {
+	f := newFixture(t, usualTerms(), 0)
+	require.NoError(t, f.retire(owner, 3))
+	require.NoError(t, f.punish(3))
+	require.EqualValues(t, 90, f.validator(3).Bonded.Tokens)
+	require.ErrorContains(t, f.unjail(owner, 3), "was punished")
+}
+
+func TestLastValidatorNeedsASuccessor(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000)
+	require.NoError(t, f.retire(owner, 3))
+	require.NoError(t, f.retire(owner, 2))
+	require.NoError(t, f.unbond(owner, 1, 1)) // it has its seat, but too little for the next election
+	require.ErrorContains(t, f.retire(owner, 0), "until another one is eligible")
+	require.NoError(t, f.retire(owner, 1))
+	require.ErrorContains(t, f.retire(owner, 0), "until another one is eligible")
+
+	require.NoError(t, f.register(alice, 4, f.consent(4, alice), 0))
+	require.NoError(t, f.bond(alice, 4, 200))
+	require.NoError(t, f.retire(owner, 0))
+	require.Equal(t, weights{1}, f.weights(), "until the election")
+	f.endPeriods(1)
+	require.Equal(t, weights{4: 2}, f.weights())
+}
+
+func TestRetiringLeavesAQuorum(t *testing.T) {
+	// overdue returns a chain on which the other validators are silent, but not yet for Silence.
+	overdue := func(running ...int) *fixture {
+		f := withHeartbeats(t)
+		f.Advance(time.Duration(2*f.app.Heartbeat) * time.Second)
+		for _, i := range running {
+			f.Heartbeat(kvledgertest.Key(i))
+		}
+		f.Advance(time.Second)
+		return f
+	}
+	f := overdue(0, 1, 2)
+	require.ErrorContains(t, f.retire(owner, 2), "weight 1 of the other 3 sends no heartbeats")
+	f.live(4, 0, 1, 2)
+	require.Equal(t, weights{1, 1, 1}, f.weights())
+	require.NoError(t, f.retire(owner, 2))
+
+	require.NoError(t, overdue(0, 1, 2).retire(owner, 3), "the silent one itself")
+	require.NoError(t, overdue(0, 1).retire(owner, 1), "in an outage nobody is jailed, so waiting would not help")
+}
