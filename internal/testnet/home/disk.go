@@ -49,6 +49,9 @@ func Create(dir string, p Params) (Home, error) {
 			return h, err
 		}
 	}
+	if err := p.From.placeJournal(dir); err != nil {
+		return h, err
+	}
 	if err := writeOnce(filepath.Join(dir, GenesisFile), h.Genesis.Bytes()); err != nil {
 		return h, err
 	}
@@ -150,7 +153,7 @@ func (p Params) vacant(dir string) error {
 			continue
 		case !e.IsDir() && (e.Name() == loadFile || e.Name() == GenesisFile):
 			continue
-		case !e.IsDir() || e.Name() != accountsFolder && !strings.HasPrefix(e.Name(), "node"):
+		case !e.IsDir() || e.Name() != accountsFolder && e.Name() != JournalFolder && !strings.HasPrefix(e.Name(), "node"):
 			return fmt.Errorf("%s holds %s: not a testnet's directory", dir, e.Name())
 		}
 		if held, err := os.ReadDir(filepath.Join(dir, e.Name(), StoreFolder)); err == nil && len(slices.DeleteFunc(held, isUnrelated)) > 0 && !Exists(dir) {

@@ -44,6 +44,9 @@ func Reset(dir string, folders []string, now time.Time, emptyStore func(dir stri
 			return g, err
 		}
 	}
+	if err := os.RemoveAll(filepath.Join(dir, JournalFolder)); err != nil {
+		return g, err
+	}
 	return g, RemoveFiles(filepath.Join(dir, accountsFolder), func(name string) bool { return strings.HasSuffix(name, HistorySuffix) })
 }
 
