@@ -37,6 +37,7 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	p.shows("#sent", `succeeded in block \d+.*transfer.*7$`)
 	p.screenshot("form")
 
+	p.fill("[data-field=to]", "node1")
 	p.fill("[data-field=amount]", "10000000000000001")
 	p.click("#send button")
 	p.shows("#sent", "failed in block")
@@ -67,6 +68,25 @@ func TestBrowserFormFromSchema(t *testing.T) {
 		const network = { actions: [{ name: "tip", fields: [{ name: "sum", example: "1.50" }] }] };
 		const { send, inputs } = inputsOf({ network, ledger: { types, actions: [{ name: "tip", type: "tip" }] } }, "tip", []);
 		return send.name + " " + inputs[0].read();
+	}`).Str())
+
+	// The first order is repeated with another fee while it is open. The third follows its block.
+	require.Equal(t, "true false", p.MustEval(`async () => {
+		const { sendWithFlags } = await import("/overview/send.js");
+		const { accounts } = await (await fetch("/api/network")).json();
+		const original = window.fetch;
+		const ids = [];
+		window.fetch = async (url, options) => {
+			if (url !== "api/send") return original(url, options);
+			ids.push(JSON.parse(options.body).id);
+			const response = await original(url, options);
+			return ids.length === 1 ? Promise.reject(new Error("lost")) : response;
+		};
+		for (const fee of ["20", "40", "40"]) {
+			await sendWithFlags({ through: 0, node: "node0", from: accounts[2], action: "send", args: { to: "node1", amount: "3", fee } });
+		}
+		window.fetch = original;
+		return (ids[0] === ids[1]) + " " + (ids[1] === ids[2]);
 	}`).Str())
 
 	// The vectors have a field of every kind.

@@ -31,17 +31,33 @@ type Order struct {
 	Action string    `json:"action"`
 	From   string    `json:"from"` // one of Config.Accounts
 	Args   spec.Args `json:"args"` // as typed; an address may be an account's name
+	ID     string    `json:"id"`   // if set, all orders with it are one payment on a kvledger chain
 }
 
 // sendTimeout is below the server's limit. A browser may repeat a request that gets no answer, and so pay twice.
-const sendTimeout = 15 * time.Second
+const (
+	sendTimeout   = 20 * time.Second
+	sendAnswerMax = sendTimeout + 10*time.Second // replaces the server's usual limit
+)
+
+func (d *Dashboard) sendRoute() api.Route {
+	route := api.JSON("POST /api/send", "", d.send)
+	answer := route.Handler
+	route.Handler = func(w http.ResponseWriter, r *http.Request) {
+		_ = http.NewResponseController(w).SetWriteDeadline(env.Now(r.Context()).Add(sendAnswerMax)) // a writer without deadlines needs none
+		answer(w, r)
+	}
+	return route
+}
 
 func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
+	ctx, cancel := env.WithTimeout(r.Context(), sendTimeout)
+	defer cancel()
 	o, err := decode[Order](r)
 	if err != nil {
 		return receipt, err
 	}
-	n, err := d.node(r.Context(), o.Node)
+	n, err := d.node(ctx, o.Node)
 	if err != nil {
 		return receipt, err
 	}
@@ -53,8 +69,6 @@ func (d *Dashboard) send(r *http.Request) (receipt api.Receipt, err error) {
 		return receipt, err
 	}
 	defer client.Close()
-	ctx, cancel := env.WithTimeout(r.Context(), sendTimeout)
-	defer cancel()
 	receipt.Hash, err = d.config.Send(ctx, client, o)
 	return receipt, refusal(err)
 }

@@ -53,6 +53,7 @@ type Config struct {
 	Control  Controller
 	Traffic  *stm.Var[bool] // whether transactions are generated; may be nil
 	Accounts []Account
+	Payees   []Account                  // further names for addresses: those of the nodes' keys
 	Keys     map[string]sign.PrivateKey // of the Accounts that are not encrypted
 	Genesis  chain.Hash
 	Actions  []spec.Action
@@ -86,7 +87,7 @@ func newDashboard(c Config) *Dashboard {
 	}
 	guard := LocalOnly
 	if c.Control != nil {
-		routes = append(routes, api.JSON("POST /api/send", "", d.send),
+		routes = append(routes, d.sendRoute(),
 			api.JSON("POST /api/control/traffic", "", d.switchTraffic), api.JSON("POST /api/control/{fault}", "", d.control))
 		routes = append(routes, d.walletRoutes()...)
 	} else if c.Public {
@@ -131,6 +132,7 @@ type description struct {
 	Network  string    `json:"network"`
 	Controls bool      `json:"controls"`
 	Accounts []Account `json:"accounts"`
+	Payees   []Account `json:"payees"`
 	Actions  []action  `json:"actions"`
 }
 
@@ -140,7 +142,7 @@ type action struct {
 }
 
 func (d *Dashboard) describe(*http.Request) (description, error) {
-	out := description{Network: d.config.Network, Controls: d.config.Control != nil, Accounts: d.config.Accounts}
+	out := description{Network: d.config.Network, Controls: d.config.Control != nil, Accounts: d.config.Accounts, Payees: d.config.Payees}
 	for _, a := range d.config.Actions {
 		out.Actions = append(out.Actions, action{a.Name, a.Fields})
 	}

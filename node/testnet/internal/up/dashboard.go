@@ -64,6 +64,11 @@ func (n *network) dashboardConfig() dashboard.Config {
 		}
 		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
 	}
+	for i, keys := range h.Nodes {
+		if !keys.Leader.IsZero() {
+			c.Payees = append(c.Payees, dashboard.Account{Name: home.NodeName(i), Address: a.Address(keys.Leader.Public())})
+		}
+	}
 	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {
 		w, err := folder.Wallet{App: a, Dir: h.Dir}.ForNode(ctx, to)
 		if err != nil {

@@ -3,7 +3,7 @@
 /**
  * @typedef {{name: string, help: string, kind: string, default?: string, example?: string}} Field
  * @typedef {{name: string, address: string}} NamedAccount
- * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
+ * @typedef {{network: string, controls: boolean, accounts: ?NamedAccount[], payees: ?NamedAccount[], actions: ?{name: string, fields: ?Field[]}[]}} Network
  * @typedef {{name: string, tables: string[], addresses: Record<string, string[]>} & Partial<import("../synod.js").Schema>} Ledger
  */
 

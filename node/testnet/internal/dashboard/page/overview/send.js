@@ -14,7 +14,7 @@ import { connect, fromHex, SynodError, toHex } from "../synod.js";
 /** The ID of the last order. Only that one is shown. */
 let newest = "";
 
-/** The calls of the module by ID, so that a repeated order can take over. @type {Map<string, AbortController>} */
+/** The running calls by ID, so that a repeated order can take over. @type {Map<string, AbortController>} */
 const waiting = new Map();
 
 /** @param {string} id @param {Content[]} content */
@@ -38,20 +38,29 @@ const remoteKey = ({ name, address }) => ({
 });
 
 /**
- * Sends to a kvledger chain. Until the page has shown it in a block, the same order is the same
- * payment, even after a reload or through another node.
- * @param {Order} order
+ * Names an order's payment, and makes it the one that is shown. Until close is called, the same order
+ * has the same ID, even after a reload, through another node or with another fee.
+ * @param {NamedAccount} from @param {string} action @param {Args} args
  */
-export async function sendWithModule({ through, node, from, action, args, fee }) {
-  const open = JSON.stringify([from.address, action, args], (_, value) => (typeof value === "bigint" ? String(value) : value));
-  const id = sessionStorage.getItem(open) ?? crypto.randomUUID();
-  sessionStorage.setItem(open, id);
+function openPayment(from, action, args) {
+  const item = JSON.stringify([from.address, action, args], (_, value) => (typeof value === "bigint" ? String(value) : value));
+  const id = sessionStorage.getItem(item) ?? crypto.randomUUID();
+  sessionStorage.setItem(item, id);
   newest = id;
+  const close = () => {
+    if (sessionStorage.getItem(item) === id) sessionStorage.removeItem(item);
+  };
+  return { id, close };
+}
+
+/** Sends to a kvledger chain. The payment is open until the page has shown it in a block. @param {Order} order */
+export async function sendWithModule({ through, node, from, action, args, fee }) {
+  const { id, close } = openPayment(from, action, args);
   let included = false;
   /** @param {Parameters<typeof showStatus>[2]} tx */
   const onStatus = (tx) => {
     included = tx.stage === "included";
-    if (included && sessionStorage.getItem(open) === id) sessionStorage.removeItem(open);
+    if (included) close();
     showStatus(id, node, tx);
   };
   waiting.get(id)?.abort();
@@ -74,19 +83,29 @@ export async function sendWithModule({ through, node, from, action, args, fee })
   }
 }
 
-/** Lets the server encode a transaction from the text of its flags. @param {Order} order */
+/**
+ * Lets the server encode a transaction from the text of its flags. On a kvledger chain, the payment is
+ * open as in sendWithModule. On others the server ignores the ID.
+ * @param {Order} order
+ */
 export async function sendWithFlags({ through, node, from, action, args }) {
-  const id = crypto.randomUUID();
-  newest = id;
+  const { id, close } = openPayment(from, action, { ...args, fee: undefined });
+  const call = new AbortController();
+  waiting.set(id, call);
+  const isShown = () => id === newest && waiting.get(id) === call;
   try {
     show(id, "sending");
-    const { hash } = await post("send", { node: through, action, from: from.name, args });
-    for (; id === newest; await sleep(500)) {
+    const { hash } = await post("send", { node: through, action, from: from.name, args, id });
+    for (; isShown(); await sleep(500)) {
       const tx = await find("tx", hash, { node }).then((found) => found.value, () => undefined);
+      if (!isShown()) return;
       showStatus(id, node, tx ?? { hash, stage: "accepted" });
+      if (tx?.block) close();
       if (tx?.block || (tx?.stage === "refused" && !tx.retrying)) return;
     }
   } catch (error) {
-    showError(error, id);
+    if (isShown()) showError(error, id);
+  } finally {
+    if (waiting.get(id) === call) waiting.delete(id);
   }
 }

@@ -31,10 +31,13 @@ export function inputsOf({ ledger, network }, action, accounts) {
   return { inputs: fields.map((field) => schemaInput(types, field, accounts)), fee, send: sendWithModule };
 }
 
+/** Returns all names that stand for an address. An account comes before a node of the same name. @param {World} world */
+const addressBook = ({ network }) => [...network.accounts ?? [], ...network.payees ?? []];
+
 /** Shows the inputs of the chosen action. @param {World} world @param {NamedAccount[]} accounts */
 function showAction(world, accounts) {
   const action = fieldById("action").value;
-  const { inputs, fee, send } = inputsOf(world, action, accounts);
+  const { inputs, fee, send } = inputsOf(world, action, addressBook(world));
   byId("arguments").replaceChildren(...inputs.map(({ element }) => element), fee?.element ?? "");
   patch(byId("action-help"), world.ledger.actions?.find(({ name }) => name === action)?.help);
   byId("send").onsubmit = async (event) => {
@@ -57,7 +60,7 @@ export function drawWallet(world) {
   const description = JSON.stringify(world.ledger);
   if (!accounts || !actions || description === builtFrom) return;
   builtFrom = description;
-  for (const [id, list] of Object.entries({ action: actions, from: accounts, accounts })) {
+  for (const [id, list] of Object.entries({ action: actions, from: accounts, accounts: addressBook(world) })) {
     patch(byId(id), ...list.map(({ name }) => html("option", { value: name }, name)));
   }
   patch(byId("through"), ...world.state.nodes.map(({ name }, i) => html("option", { value: i }, name)));
