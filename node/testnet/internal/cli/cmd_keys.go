@@ -92,7 +92,11 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 			}
 			k := keyLine{Name: cmp.Or(key.Name, "-"), Address: cmp.Or(key.Address, args[0]), Encrypted: home.IsEncrypted(key.Key)}
 			if url != "" {
-				held, err := askAccount(cmd.Context(), w.Dir, url, k.Address)
+				network := cmp.Or(w.Dir, ".")
+				if !cmd.Flags().Changed("home") && !home.Exists(network) {
+					network = ""
+				}
+				held, err := askAccount(cmd.Context(), network, url, k.Address)
 				if err != nil {
 					return err
 				}
@@ -105,12 +109,15 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 	return cmd
 }
 
-// askAccount asks a node of the network in dir.
+// askAccount asks a node of the network in dir, or of any network if dir is empty.
 func askAccount(ctx context.Context, dir, url, address string) (account api.Account, err error) {
 	err = withNode(url, func(n *api.Client) (err error) {
-		if _, err = folder.SameNetwork(ctx, n, dir); err == nil {
-			account, err = n.Account(ctx, address)
+		if dir != "" {
+			if _, err := folder.SameNetwork(ctx, n, dir); err != nil {
+				return err
+			}
 		}
+		account, err = n.Account(ctx, address)
 		return err
 	})
 	return account, err

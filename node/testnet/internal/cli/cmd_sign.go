@@ -32,7 +32,7 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 		w, d, err := draft(url)
 		if err == nil && !cmd.Flags().Changed("nonce") {
 			var account api.Account
-			account, err = askAccount(cmd.Context(), w.Dir, url, d.From.Address)
+			account, err = askAccount(cmd.Context(), cmp.Or(w.Dir, "."), url, d.From.Address)
 			nonce = account.Next
 		}
 		if err != nil {

@@ -5,12 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"golang.org/x/term"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
@@ -35,7 +38,7 @@ func (o *sendOptions) flags(cmd *cobra.Command) {
 func (p *program) newTx() *cobra.Command {
 	cmd := &cobra.Command{Use: "tx", Short: "Send, sign, submit and look up transactions", RunE: oneOfSeveral}
 	find := &cobra.Command{Use: "show HASH", Short: "Show a transaction's status and receipt; eight digits of its hash are enough", Args: exactlyOne("hash")}
-	cmd.AddCommand(p.newSubmit(), lookup(p, find, "/tx/", func(t api.Tx) string { return txText(t, "") }))
+	cmd.AddCommand(p.newSubmit(), lookup(p, find, "/tx/", func(t api.Tx) string { return p.txOutput(t, "") }))
 	if first, ok := p.app.Action(""); ok {
 		signing := p.newSign("sign", first)
 		cmd.AddCommand(signing)
@@ -84,6 +87,33 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 	return cmd
 }
 
+// txOutput returns one line for a pipe, which scripts read, and txLines for a terminal.
+func (p *program) txOutput(t api.Tx, content string) string {
+	if isTerminal(p.stdout) {
+		return txLines(t, content)
+	}
+	return txText(t, content)
+}
+
+// txLines gives the outcome and each event of a receipt a line of their own.
+func txLines(t api.Tx, content string) string {
+	if t.Receipt == nil {
+		return txText(t, content)
+	}
+	receipt := *t.Receipt
+	t.Receipt = nil
+	lines := []string{txText(t, content), api.Result{Failure: receipt.Failure, Reason: receipt.Reason}.String()}
+	for _, e := range receipt.Events {
+		lines = append(lines, "  "+e.String())
+	}
+	return strings.Join(lines, "\n")
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
 func txText(t api.Tx, content string) string {
 	text := strings.TrimSuffix(fmt.Sprintf("%s %s: %s", t.Hash, api.Printable(string(t.Stage)), content), ": ")
 	switch {
@@ -130,7 +160,7 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	if o.json {
 		err = json.NewEncoder(p.stdout).Encode(withStatus(shown, t))
 	} else {
-		_, err = fmt.Fprintln(p.stdout, txText(t, p.app.Line(shown)))
+		_, err = fmt.Fprintln(p.stdout, p.txOutput(t, p.app.Line(shown)))
 	}
 	if t.Receipt != nil && t.Receipt.Failure != "" {
 		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)

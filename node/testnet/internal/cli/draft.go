@@ -56,9 +56,7 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func(url st
 func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spec.Args {
 	fields := slices.Clone(action.Fields)
 	required := slices.DeleteFunc(slices.Clone(fields), func(f spec.Field) bool { return f.Default != "" })
-	for _, f := range required {
-		cmd.Use += " --" + f.Name + " " + strings.ToUpper(cmp.Or(string(f.Kind), "name"))
-	}
+	cmd.Use = strings.Join(append([]string{cmd.Use}, placeholderFlags(action)...), " ")
 	for _, earlier := range p.app.EarlierActions() {
 		if earlier.Name == action.Name {
 			fields = mergeFields(fields, earlier.Fields)
@@ -71,6 +69,16 @@ func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spe
 	}
 	for _, f := range fields[len(action.Fields):] {
 		_ = cmd.Flags().MarkHidden(f.Name)
+	}
+	return args
+}
+
+// placeholderFlags returns a flag and a placeholder, such as NUMBER, for each required field of an action.
+func placeholderFlags(action spec.Action) (args []string) {
+	for _, f := range action.Fields {
+		if f.Default == "" {
+			args = append(args, "--"+f.Name, strings.ToUpper(cmp.Or(string(f.Kind), "name")))
+		}
 	}
 	return args
 }

@@ -54,8 +54,12 @@ func (p *program) examples() map[string][]string {
 			"genesis assemble --consensus " + protocol + " a/" + home.ValidatorFile + " b/" + home.ValidatorFile, "genesis install --home a",
 		},
 	}
-	for _, action := range p.app.Actions {
-		line := "tx " + action.Name + " --from alice " + folder.ShellLine(append(up.ExampleFlags(action, "bob"), "--wait")...)
+	for i, action := range p.app.Actions {
+		flags := placeholderFlags(action)
+		if i == 0 { // only the first action is meant to work on a new network
+			flags = up.ExampleFlags(action, "bob")
+		}
+		line := "tx " + action.Name + " --from alice " + folder.ShellLine(append(flags, "--wait")...)
 		all["tx"], all["tx "+action.Name] = append(all["tx"], line), []string{line}
 	}
 	return all

@@ -21,6 +21,7 @@ func TestHelpHasGroupsAndValidExamples(t *testing.T) {
 			require.NotEmpty(t, cmd.Example, cmd.Name())
 		}
 		for line := range strings.Lines(cmd.Example) {
+			line = strings.ReplaceAll(line, "NUMBER", "1")
 			shown, args, err := p.newCommand().Find(strings.Fields(line)[1:])
 			require.NoError(t, err, line)
 			require.NoError(t, shown.ParseFlags(args), line)

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"strings"
 
+	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/testnet/internal/cluster"
 	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
@@ -68,8 +69,18 @@ func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) 
 			advice = fmt.Sprintf("%s gives %s nothing: try this with a holder's key as --from", r.options.Data.Path, a.Name)
 		}
 	}
-	_, err = fmt.Fprintf(out, "\n%s\n  %s\n\n", advice, r.suggestion(nodes[0].URL))
+	_, err = fmt.Fprintf(out, "\n%s\n  %s\nand ask for a balance\n  %s\n\n", advice, r.suggestion(nodes[0].URL), r.balanceCommand(nodes[0].URL))
 	return err
+}
+
+// balanceCommand returns a command that shows the balance of the suggested payee.
+func (r *run) balanceCommand(url string) string {
+	payee := r.home.Accounts[1%len(r.home.Accounts)]
+	args := []string{"keys", "show", r.app.Address(payee.Key.Public()), "--node", url}
+	if home.Exists(r.app.Network()) { // the default --home may be another network's
+		args = append(args, "--home", Absolute(r.home.Dir))
+	}
+	return CommandLine(args...)
 }
 
 // suggestion returns a command that sends the ledger's first kind of transaction.
@@ -82,7 +93,7 @@ func (r *run) suggestion(url string) string {
 
 // ExampleFlags returns a flag and a value for each required field of an action.
 func ExampleFlags(action spec.Action, account string) (args []string) {
-	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "hello"}
+	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "TEXT"}
 	for _, f := range action.Fields {
 		if f.Default == "" {
 			args = append(args, "--"+f.Name, cmp.Or(f.Example, examples[f.Kind]))
