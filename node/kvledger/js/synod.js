@@ -1,6 +1,7 @@
 // A client of a Synod kvledger chain, for browsers and Node. It trusts the node that it talks to.
 // docs/formats.md in Synod's repository states the formats.
 
+export { toChecksumAddress, toHexAddress } from "./synod/address.js";
 export { fromHex, toHex } from "./synod/bytes.js";
 export * from "./synod/client.js";
 export { SynodError } from "./synod/errors.js";

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import test from "node:test";
-import { connect, decodeValue, encodeKey, encodeValue, keyFromSeed, parseJSON, signTransaction } from "@synodkit/client";
+import { connect, decodeValue, encodeKey, encodeValue, keyFromSeed, parseJSON, signTransaction, toChecksumAddress, toHexAddress } from "@synodkit/client";
 
 const vectors = JSON.parse(readFileSync(new URL("vectors.json", import.meta.url)));
 const schema = { ...vectors.ledger, genesis: vectors.genesis };
@@ -87,4 +87,51 @@ test("a gap is an error, and only final blocks count", async () => {
     await assert.rejects(first({ blocks: [{ ...block, ...change }] }), { code: "gap" });
   }
   await assert.rejects(first({ blocks: [block], final: 4 }, AbortSignal.timeout(100)), { name: "TimeoutError" });
+});
+
+const checksummed = "synod1emxp2p7urhwh99v4rs5s3z8sjkkmjpzdrdead9hxmur966pm6n7q98lsax"; // of docs/formats.md
+
+test("both forms of an address are one payment", async () => {
+  assert.equal(toChecksumAddress(key.address), checksummed);
+  for (const hex of ["00".repeat(32), "ff".repeat(32)]) assert.equal(toHexAddress(toChecksumAddress(hex)), hex);
+  const signed = (address) => signTransaction(schema, { ...key, address }, "pay", { To: address, Amount: 1 }, { nonce: 0 });
+  const nested = { list: { kind: "list", elem: "address" }, address: { kind: "address" }, text: { kind: "string" } };
+  for (const form of [checksummed, checksummed.toUpperCase()]) {
+    assert.deepEqual(await signed(form), await signed(key.address));
+    assert.equal(encodeKey(nested, "list", [form]), key.address);
+    assert.deepEqual(decodeValue(nested, "list", encodeValue(nested, "list", [form])), [key.address]);
+    assert.equal(decodeValue(nested, "text", encodeValue(nested, "text", form)), form);
+  }
+
+  const items = new Map();
+  const journal = { getItem: (name) => items.get(name), setItem: (name, value) => items.set(name, value), removeItem: (name) => items.delete(name) };
+  const posted = new Set();
+  for (const To of [key.address, checksummed]) {
+    const stop = new AbortController();
+    const fetch = async (path, { body }) => {
+      if (path === "/tx") {
+        posted.add(String(body));
+        stop.abort();
+      }
+      return path.startsWith("/tx") ? Response.json({ error: "unknown" }, { status: 404 }) : Response.json(path === "/ledger" ? schema : {});
+    };
+    const client = await connect("", { fetch, journal, poll: 1 });
+    await assert.rejects(client.send(key, "pay", { To, Amount: 1 }, { signal: stop.signal }), { code: "pending" });
+  }
+  assert.equal(posted.size, 1);
+});
+
+test("every change of one character in an address is refused before signing", async () => {
+  const unused = { address: key.address, sign: () => assert.fail("it has signed") };
+  const characters = ["", "\u212a", "\u017f", ...Array.from({ length: 128 }, (_, code) => String.fromCharCode(code))];
+  for (const valid of [checksummed, checksummed.toUpperCase()]) {
+    for (let i = 0; i < valid.length; i++) {
+      for (const character of characters.filter((other) => other !== valid[i])) {
+        const To = valid.slice(0, i) + character + valid.slice(i + 1);
+        await assert.rejects(signTransaction(schema, unused, "pay", { To, Amount: 1 }, { nonce: 0 }), { code: "invalid", message: /^pay.To: / });
+      }
+    }
+  }
+  const client = await fakeNode("{}");
+  await assert.rejects(client.send(unused, "pay", { To: checksummed.replace("q", "p"), Amount: 1 }), { code: "invalid", message: /checksum/ });
 });

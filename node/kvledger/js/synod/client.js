@@ -1,7 +1,7 @@
 // The calls that a wallet or an indexer makes.
 
 /** @import { Args, Block, Key, Options, Outcome, Receipt, SendOptions, Terms } from "./types.js" */
-import { checkedBytes } from "./bytes.js";
+import { toHexAddress } from "./address.js";
 import { cborString } from "./cbor.js";
 import { Connection } from "./connection.js";
 import { need, SynodError } from "./errors.js";
@@ -47,7 +47,7 @@ export async function connect(url, options = {}) {
      */
     async simulate(key, action, args, terms = {}) {
       const schema = await node.schema();
-      const account = await node.get(`/account/${checkedBytes(key.address, "sender", 32)}`);
+      const account = await node.get(`/account/${toHexAddress(key.address, "sender")}`);
       const expires = randomExpiry(schema, terms) || terms.expires;
       const content = txContent(schema, key.address, action, args, { ...terms, expires, nonce: account.next_nonce ?? 0 });
       return node.request("/simulate", undefined, content + cborString(""));
@@ -55,7 +55,7 @@ export async function connect(url, options = {}) {
 
     /** Returns a balance in the newest state, which may not be final. @param {string} address */
     async balance(address) {
-      const account = await node.get(`/account/${checkedBytes(address, "address", 32)}`);
+      const account = await node.get(`/account/${toHexAddress(address)}`);
       return BigInt(account.balance ?? 0);
     },
 

@@ -2,7 +2,8 @@
 
 /** @import { Args, Journal, Key, Outcome, Schema, SendOptions } from "./types.js" */
 /** @import { Connection } from "./connection.js" */
-import { checkedBytes, sha256, toHex, utf8 } from "./bytes.js";
+import { hexIfAddress, toHexAddress } from "./address.js";
+import { sha256, toHex, utf8 } from "./bytes.js";
 import { cborString } from "./cbor.js";
 import { need, SynodError } from "./errors.js";
 import { checkedInteger } from "./integers.js";
@@ -16,12 +17,13 @@ const pollsPerGapCheck = 8;
 const rehearsalMax = 5000;
 
 /**
- * Hashes arguments without a schema, so that a payment is recognised after an upgrade.
+ * Hashes arguments without a schema, so that a payment is recognised after an upgrade, and with either form of an address.
  * @param {string} action @param {Args} args
  */
 function fingerprint(action, args) {
   return sha256(utf8(JSON.stringify([action, args], (_, value) => {
     if (value instanceof Uint8Array) return toHex(value);
+    if (typeof value === "string") return hexIfAddress(value);
     if (typeof value === "bigint" || typeof value === "number") return String(value);
     if (!value || typeof value !== "object" || Array.isArray(value)) return value;
     return Object.fromEntries(Object.keys(value).sort().map((name) => [name, value[name]]));
@@ -62,7 +64,7 @@ export class Payment {
     this.args = structuredClone(args);
     this.terms = terms;
     this.signal = signal;
-    this.sender = checkedBytes(key.address, "sender", 32);
+    this.sender = toHexAddress(key.address, "sender");
     this.account = `synod/${node.genesis}/${this.sender}`;
     this.nonces = new Nonces(journal, this.account);
     this.name = "";

@@ -1,6 +1,7 @@
 // Keys and signed transactions.
 
 /** @import { Args, Integer, Key, Schema, Terms } from "./types.js" */
+import { toHexAddress } from "./address.js";
 import { bigEndian, checkedBytes, fromHex, sha256, toHex, utf8 } from "./bytes.js";
 import { cborInteger, cborString, header, Major } from "./cbor.js";
 import { need } from "./errors.js";
@@ -33,7 +34,7 @@ export function txContent(schema, sender, action, args, terms) {
   need(type, `unknown action "${action}"; the chain has ${schema.actions.map(({ name }) => name).join(", ")}`);
   const items = [
     cborInteger(BigInt(schema.version)),
-    cborString(checkedBytes(sender, "sender", 32)),
+    cborString(toHexAddress(sender, "sender")),
     cborInteger(checkedInteger(terms.nonce, "nonce")),
     cborInteger(checkedInteger(terms.fee ?? schema.default_fee, "fee")),
     cborString(utf8(action), Major.text),

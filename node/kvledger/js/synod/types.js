@@ -7,7 +7,7 @@
  *   flag?: string, help?: string, default?: string, own_text?: boolean}} Field
  * @typedef {{kind: string, bits?: number, length?: number, key?: string, elem?: string, fields?: Field[]}} Type
  * @typedef {Record<string, Type>} Types
- * @typedef {{genesis: string, version: number, rules: number, default_fee: Integer, types: Types,
+ * @typedef {{genesis: string, version: number, rules: number, default_fee: Integer, types: Types, checksum_addresses?: boolean,
  *   actions: {name: string, help?: string, type: string}[],
  *   table_types?: {name: string, key: string, value: string, other_values?: string[]}[]}} Schema
  * @typedef {{address: string, sign(message: Bytes): Promise<Uint8Array>}} Key

@@ -1,6 +1,7 @@
 // Arguments, and the keys and values of tables, by a schema's types.
 
 /** @import { Field, Types } from "./types.js" */
+import { toHexAddress } from "./address.js";
 import { bigEndian, checkedBytes, fromHex, toHex, utf8 } from "./bytes.js";
 import { cborArray, cborFloat, cborInteger, cborMap, cborString, Major, readFloat, readItem, Simple } from "./cbor.js";
 import { need, SynodError } from "./errors.js";
@@ -37,8 +38,10 @@ export function encodeValue(types, name, value, path = "value") {
       return cborFloat(bits === 32 ? Math.fround(value) : value);
     case "string":
       return cborString(utf8(value, path), Major.text);
-    case "bytes": case "address":
-      return cborString(checkedBytes(value, path, kind === "address" ? 32 : length));
+    case "bytes":
+      return cborString(checkedBytes(value, path, length));
+    case "address":
+      return cborString(toHexAddress(value, path));
     case "cbor":
       return checkedBytes(value, path);
     case "time":
@@ -140,8 +143,10 @@ export function encodeKey(types, name, value, path = "key") {
     }
     case "uint": case "int":
       return bigEndian(checkedInteger(value, path, kind, bits) + (kind === "int" ? 2n ** 63n : 0n), 8);
-    case "bytes": case "address":
-      return checkedBytes(value, path, kind === "address" ? 32 : length);
+    case "bytes":
+      return checkedBytes(value, path, length);
+    case "address":
+      return toHexAddress(value, path);
     case "list":
       return checkedList(value, path, length).map((item) => encodeKey(types, elem, item, path)).join("");
     case "struct":

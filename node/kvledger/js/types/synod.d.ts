@@ -2,6 +2,7 @@ export * from "./synod/client.js";
 export * from "./synod/types.js";
 export { SynodError } from "./synod/errors.js";
 export { parseJSON } from "./synod/integers.js";
+export { toChecksumAddress, toHexAddress } from "./synod/address.js";
 export { fromHex, toHex } from "./synod/bytes.js";
 export { keyFromSeed, signTransaction } from "./synod/transaction.js";
 export { decodeValue, encodeKey, encodeValue } from "./synod/values.js";

@@ -28,6 +28,7 @@ export type Schema = {
     rules: number;
     default_fee: Integer;
     types: Types;
+    checksum_addresses?: boolean;
     actions: {
         name: string;
         help?: string;

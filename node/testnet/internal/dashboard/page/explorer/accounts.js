@@ -1,20 +1,31 @@
-/** @import { Network, Page, Visit } from "../lib/types.js" */
+/** @import { Network, Page, Visit, World } from "../lib/types.js" */
 import { find, ifAbsent } from "../lib/api.js";
 import { html } from "../lib/dom.js";
 import { grouped } from "../lib/format.js";
 import { card, code, facts, heading, link, note, table } from "../lib/widgets.js";
+import { toChecksumAddress } from "../synod.js";
 
 /** @param {string} address @param {Network} network */
 export const nameOf = (address, network) => network.accounts?.find((a) => a.address === address)?.name;
 
-/** @param {string} address @param {Network} network */
-export const accountLink = (address, network) =>
-  link("account", address, nameOf(address, network) ?? code(address.length > 16 ? `${address.slice(0, 8)}…${address.slice(-4)}` : address));
+/** Returns an address with its checksum, if the chain's programs take that form. @param {string} address @param {World} world */
+export const shownAddress = (address, { ledger }) => (ledger.checksum_addresses && /^[0-9a-f]{64}$/.test(address) ? toChecksumAddress(address) : address);
+
+/** @param {string} address @param {World} world */
+export function accountLink(address, world) {
+  const shown = shownAddress(address, world);
+  const short = shown.length > 16 ? `${shown.slice(0, shown === address ? 8 : 12)}…${shown.slice(-4)}` : shown;
+  return link("account", address, nameOf(address, world.network) ?? code(short));
+}
 
 /** @param {Visit} visit @returns {Promise<Page>} */
 export async function accountPage(visit) {
   const { node, value: { address, balance, next_nonce } } = await find("account", visit.id, visit);
-  const summary = facts({ Address: code(address), Balance: grouped(balance), "Next nonce": next_nonce, "Read on": node });
+  const shown = shownAddress(address, visit);
+  const summary = facts({
+    Address: code(shown), "In hexadecimal": shown !== address && code(address),
+    Balance: grouped(balance), "Next nonce": next_nonce, "Read on": node,
+  });
   return { content: [card(heading(`Account ${nameOf(address, visit.network) ?? ""}`), summary)], live: true };
 }
 
@@ -23,7 +34,7 @@ export async function ledgerPage(visit) {
   const { ledger, network } = visit;
   const rows = await Promise.all((network.accounts ?? []).map(async ({ address }) => {
     const account = (await find("account", address, visit).catch(ifAbsent))?.value;
-    return { Name: accountLink(address, network), Address: code(address), Balance: account && grouped(account.balance), "Next nonce": account?.next_nonce };
+    return { Name: accountLink(address, visit), Address: code(shownAddress(address, visit)), Balance: account && grouped(account.balance), "Next nonce": account?.next_nonce };
   }));
   return {
     content: [

@@ -2,9 +2,12 @@
 import { get, parseExact } from "../lib/api.js";
 import { bestNode } from "../lib/state.js";
 import { address } from "../lib/widgets.js";
+import { toHexAddress } from "../synod.js";
 
 /** Finds out what a text names, and leads to its page. @param {Visit} visit @returns {Promise<Page>} */
-export async function searchPage({ id, state, signal }) {
+export async function searchPage({ id, state, ledger, signal }) {
+  // The module's error says what is wrong with a mistyped address.
+  if (ledger.checksum_addresses && /^synod1[a-z0-9]{42,}$/i.test(id)) return { content: [], redirect: address("account", toHexAddress(id)) };
   const { status, consensus } = bestNode(state);
   if (consensus.members?.some((m) => m.name === id)) return { content: [], redirect: address("validators", id) };
   if (id === String(status.height + 1)) return { content: [], redirect: address("block", id) };

@@ -18,10 +18,10 @@ export const eventTable = (events) => events &&
   table(events.map((e) => ({ Event: e.kind, Values: html("div", { class: "pairs" }, ...(e.values ?? []).map(code)) })));
 
 /** Returns what the ledger says of a transaction, with links for its addresses. @param {Transaction} tx @param {World} world */
-export function fieldsOf(tx, { ledger, network }) {
-  const addresses = ["from", ...(new Map(Object.entries(ledger.addresses)).get(String(tx.action)) ?? [])];
+export function fieldsOf(tx, world) {
+  const addresses = ["from", ...(new Map(Object.entries(world.ledger.addresses)).get(String(tx.action)) ?? [])];
   const names = [...new Set(["action", ...addresses, ...Object.keys(tx)])].filter((name) => name !== "hash" && name !== "tx_receipt" && name in tx);
-  return Object.fromEntries(names.map((name) => [name, addresses.includes(name) ? accountLink(String(tx[name]), network) : tx[name]]));
+  return Object.fromEntries(names.map((name) => [name, addresses.includes(name) ? accountLink(String(tx[name]), world) : tx[name]]));
 }
 
 /** @param {Visit} visit @returns {Promise<Page>} */

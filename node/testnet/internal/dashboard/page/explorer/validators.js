@@ -13,7 +13,7 @@ const share = (part, whole) => whole > 0 && html("span", {}, html("meter", { val
 
 /** Lists the validators, or shows the one that the address names. @param {Visit} visit @returns {Promise<Page>} */
 export async function validatorsPage(visit) {
-  const { id, state, network } = visit;
+  const { id, state } = visit;
   const [{ value: { epoch, validators } }, shares] = await Promise.all([find("validators", "", visit), blockShares(visit)]);
   const total = validators.reduce((sum, v) => sum + Number(v.weight), 0);
   validators.sort((a, b) => Number(b.weight) - Number(a.weight) || a.name.localeCompare(b.name, "en", { numeric: true }));
@@ -22,7 +22,7 @@ export async function validatorsPage(visit) {
     const node = state.nodes.find((n) => n.consensus.self === name), made = counts[i], part = parts[i];
     return {
       Validator: link("validators", name), State: node && badge(...healthOf(node)), ...attendance(state, key),
-      Account: accountLink(address, network), Stake: grouped(weight),
+      Account: accountLink(address, visit), Stake: grouped(weight),
       "Share of stake": share(Number(weight), total), "Share of blocks": part !== undefined && share(part, 1), Made: made ? made.join(" of ") : "unknown",
     };
   });
