@@ -27,8 +27,13 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations: {summary: "{{ $labels.instance }} reports {{ $labels.condition }}. GET /conditions gives cause and remedy."}
+      - alert: SynodUpgradeNeeded
+        expr: synod_health{condition="upgrade_needed"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations: {summary: "{{ $labels.instance }} lacks a scheduled upgrade, and will halt. GET /conditions gives the version and the block."}
       - alert: SynodNodeWarning
-        expr: synod_health{condition!="absent_validators"} == 1
+        expr: synod_health{condition!~"absent_validators|upgrade_needed"} == 1
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "{{ $labels.instance }} warns of {{ $labels.condition }}. GET /conditions gives cause and remedy."}

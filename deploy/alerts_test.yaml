@@ -29,3 +29,15 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: synod, instance: a}
             exp_annotations: {summary: "a has not caught up. GET /conditions shows its progress."}
+  - name: a missing upgrade raises its own alert until the node has the release
+    interval: 1m
+    input_series:
+      - {series: 'synod_health{job="synod", instance="a", condition="upgrade_needed"}', values: 0 1 1 1 0}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: SynodUpgradeNeeded
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: a, condition: upgrade_needed}
+            exp_annotations: {summary: "a lacks a scheduled upgrade, and will halt. GET /conditions gives the version and the block."}
+      - {eval_time: 2m, alertname: SynodNodeWarning}
+      - {eval_time: 4m, alertname: SynodUpgradeNeeded}

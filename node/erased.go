@@ -162,6 +162,9 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	if h, ok := l.typed.(ledger.Halting[S]); ok {
 		e.Halt = func(s any) error { return h.Halt(erase.To[S](s)) }
 	}
+	if u, ok := l.typed.(UpgradingLedger[S]); ok {
+		e.MissingUpgrade = func(s any) (chain.BlockNo, string) { return u.MissingUpgrade(erase.To[S](s)) }
+	}
 	if f, ok := l.typed.(ForcingLedger[S]); ok {
 		e.ForcedChange = func(s any) (at, delay chain.BlockNo) { return f.ForcedChange(erase.To[S](s)) }
 	}

@@ -29,7 +29,7 @@ func (v *chainView) stored() disk.Chain {
 	return disk.Chain{Store: v.cfg.Store, Genesis: v.cfg.Genesis.Hash()}
 }
 
-// watchHalt keeps the condition health.Halted current. A fork can lead away from a halt.
+// watchHalt keeps the conditions health.Halted and health.UpgradeNeeded current. A fork can lead away from a halt.
 func (v *chainView) watchHalt(ctx context.Context) error {
 	var seen chain.Tip
 	for {
@@ -40,7 +40,12 @@ func (v *chainView) watchHalt(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if seen = head.Tip; !v.noteHalt(ctx, cmp.Or(v.exec.Halt(seen.BlockNo, head.State), v.exec.PendingHalt())) {
+		seen = head.Tip
+		v.noteUpgrade(ctx, head.State)
+		if v.cfg.HaltAt == 0 && v.cfg.extensions.Halt == nil { // then only Apply reports a halt
+			continue
+		}
+		if !v.noteHalt(ctx, cmp.Or(v.exec.Halt(seen.BlockNo, head.State), v.exec.PendingHalt())) {
 			v.cfg.Health.Resolve(ctx, health.Halted)
 		}
 	}

@@ -26,13 +26,14 @@ const (
 	AbsentValidators Kind = "absent_validators" // validators take no part, so fewer others may fail
 	Unreachable      Kind = "unreachable"       // a configured peer has no working connection
 	ValidatorChurn   Kind = "validator_churn"   // many blocks change the validators, and are kept for ever
+	UpgradeNeeded    Kind = "upgrade_needed"    // the chain has scheduled an upgrade that this program lacks
 )
 
 // Kinds returns the kinds that a node reports, with causes before their symptoms.
 func Kinds() []Kind {
 	return []Kind{
 		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit,
-		AbsentValidators, Unreachable, ValidatorChurn,
+		AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded,
 	}
 }
 

@@ -26,5 +26,7 @@ type Extensions struct {
 	Halt         func(s any) error                     // of a ledger.Halting
 	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
 
+	MissingUpgrade func(s any) (at chain.BlockNo, needs string) // of a node.UpgradingLedger
+
 	Heartbeat func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) // of a ledger.Heartbeating
 }
