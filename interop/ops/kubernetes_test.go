@@ -104,7 +104,7 @@ func TestKubernetes(t *testing.T) {
 	}
 	dir := initNetwork(t, "--deploy", "kubernetes", "--name", "no") // which YAML reads as false unless it is quoted
 	k := apiServer(t)
-	k("apply", "--validate=strict", "-f", filepath.Join(dir, "kubernetes.yaml"), "-f", "../../deploy/campaign.yaml", "-f", "../../deploy/lifecycle.yaml")
+	k("apply", "--server-side", "--validate=strict", "-f", filepath.Join(dir, "kubernetes.yaml"), "-f", "../../deploy/campaign.yaml", "-f", "../../deploy/lifecycle.yaml")
 	require.Equal(t, "3 AlwaysAllow", string(k("get", "pdb", "no", "-ojsonpath={.spec.minAvailable} {.spec.unhealthyPodEvictionPolicy}")))
 	for _, job := range []string{"synod-campaign", "synod-lifecycle"} {
 		require.Contains(t, string(k("get", "job", job, "-ojsonpath={..args}")),

@@ -154,7 +154,7 @@ func (d *deployment) add(n home.Node) (url, command string, err error) {
 	text, err := network.render("members")
 	if d.Target == Kubernetes {
 		text = slices.Concat(bytes.TrimRight(d.text, "\n"), text, []byte("\n"))
-		url, command = fmt.Sprintf("http://%s:%d", d.host(m.Name), network.HTTPPort), folder.ShellLine("kubectl", "apply", "-f", up.Absolute(d.path))
+		url, command = fmt.Sprintf("http://%s:%d", d.host(m.Name), network.HTTPPort), folder.ShellLine("kubectl", "apply", "--server-side", "-f", up.Absolute(d.path))
 	} else if err == nil {
 		text, err = withService(d.text, text)
 		url, command = fmt.Sprint("http://127.0.0.1:", m.HostPort), folder.ShellLine("docker", "compose", "--file", up.Absolute(d.path), "up", "--detach", m.Name)

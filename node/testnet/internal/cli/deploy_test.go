@@ -74,3 +74,12 @@ func TestAddNodeExtendsAnEditedDeployment(t *testing.T) {
 		}
 	}
 }
+
+// A plain apply copies each object into an annotation, which a large genesis does not fit.
+func TestManifestsAreAppliedOnTheServer(t *testing.T) {
+	dir := t.TempDir()
+	mustRun(t, "init", "--out", dir, "--nodes", "1", "--deploy", Kubernetes)
+	first, _, _ := strings.Cut(fileText(t, filepath.Join(dir, "kubernetes.yaml")), "\n")
+	require.Contains(t, first, "kubectl apply --server-side -f")
+	require.Contains(t, mustRun(t, "add-node", "--home", dir), "kubectl apply --server-side -f")
+}
