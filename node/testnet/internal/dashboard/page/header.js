@@ -21,7 +21,7 @@ export function drawHeader({ state, ledger }) {
   };
   document.body.classList.remove("stale");
   drawVerdict(verdict.text, verdict.tone);
-  patch(byId("network"), ledger.name);
+  patch(byId("network"), ledger.name === "synod" ? "" : ledger.name); // the heading says Synod already
   patch(byId("summary"), ...Object.entries(figures).map(([name, value]) => value && html("div", {}, html("dt", {}, name), " ", html("dd", {}, value))));
 }
 
