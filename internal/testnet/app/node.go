@@ -166,6 +166,7 @@ type Node struct {
 	pastLookups  *gate.Semaphore
 	searched     *stm.Var[[]chain.Tip] // see searchedBlocks
 	blockBytes   int
+	resolved     resolved
 	states       states
 	rules        func(*stm.Tx) *host.VersionStatus // may be nil
 	forks        *node.Forks                       // may be nil

@@ -7,6 +7,7 @@ import (
 	"io"
 	"math"
 	"sync/atomic"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
@@ -64,7 +65,8 @@ func (t typed[S, X]) config(p *Prepared, l Links) node.Config[S, X] {
 	c.PeersDir = cmp.Or(c.PeersDir, l.PeersDir)
 	c.Account.PublicUploadBytesPerSecond = cmp.Or(l.PublicUpload, c.Account.PublicUploadBytesPerSecond)
 	c.JoinValidators = cmp.Or(l.JoinValidators, c.JoinValidators)
-	l.CatchUp.TrustPeriod, l.CatchUp.Manual = cmp.Or(l.CatchUp.TrustPeriod, c.CatchUp.TrustPeriod), l.CatchUp.Manual || c.CatchUp.Manual
+	l.CatchUp.TrustPeriod = cmp.Or(l.CatchUp.TrustPeriod, time.Duration(p.cfg.TrustPeriod), c.CatchUp.TrustPeriod)
+	l.CatchUp.Manual = l.CatchUp.Manual || c.CatchUp.Manual
 	c.JoinBlock, c.CatchUp = cmp.Or(l.JoinBlock, c.JoinBlock), l.CatchUp
 	if l.JoinBlockFrom != nil {
 		c.JoinBlockFrom = l.JoinBlockFrom
@@ -107,7 +109,8 @@ func (t typed[S, X]) join(ctx context.Context, p *Prepared, l Links) (asked bool
 }
 
 func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, error) {
-	n, err := node.Start(ctx, p.scope, t.config(p, l))
+	c := t.config(p, l)
+	n, err := node.Start(ctx, p.scope, c)
 	if err != nil {
 		return nil, err
 	}
@@ -116,6 +119,10 @@ func (t typed[S, X]) start(ctx context.Context, p *Prepared, l Links) (*Node, er
 		Core: n, slashing: slashing, Chain: n.Chain(), pool: n.Pool(), states: typedStates[S, X]{t.spec, n}, transactions: t.base.Ledger.Transactions,
 		lane: n.Pool().Lane(node.PublicLane), searched: new(stm.Var[[]chain.Tip]),
 		batches: gate.NewSemaphore(batchesMax), pastLookups: gate.NewSemaphore(pastLookupsMax), blockBytes: cmp.Or(int(p.cfg.BlockBytesMax), t.base.BodyBytesMax, defaultBlockBytes),
+		resolved: resolved{
+			retain: c.Retain, retainStates: c.RetainStates, snapshotEvery: n.Chain().SnapshotEvery(), depth: c.K,
+			haltAt: c.HaltAt, joinBytesMax: c.JoinBytesMax, trustPeriod: c.CatchUp.TrustPeriod,
+		},
 	}, nil
 }
 

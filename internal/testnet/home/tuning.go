@@ -17,6 +17,7 @@ type Tuning struct {
 	HaltAt        uint64   `json:"halt_at,omitempty"`           // the last block to execute
 	BlockBytesMax uint32   `json:"block_bytes_max,omitempty"`   // of the transactions in a block that the node makes
 	JoinBytesMax  uint64   `json:"join_bytes_max,omitempty"`    // of a state that state sync accepts
+	TrustPeriod   Period   `json:"trust_period,omitempty"`      // as in node.CatchUpConfig
 
 	// These are Ready, Ceiling and Slot of host.VersionConfig.
 	Rules        uint32  `json:"rules,omitempty"`
@@ -31,6 +32,8 @@ func (t Tuning) Or(other Tuning) Tuning {
 		Retain: cmp.Or(t.Retain, other.Retain), SnapshotEvery: cmp.Or(t.SnapshotEvery, other.SnapshotEvery), Depth: cmp.Or(t.Depth, other.Depth),
 		RetainStates: cmp.Or(t.RetainStates, other.RetainStates), HaltAt: cmp.Or(t.HaltAt, other.HaltAt),
 		BlockBytesMax: cmp.Or(t.BlockBytesMax, other.BlockBytesMax), JoinBytesMax: cmp.Or(t.JoinBytesMax, other.JoinBytesMax),
+		TrustPeriod: cmp.Or(t.TrustPeriod, other.TrustPeriod),
+
 		Rules: cmp.Or(t.Rules, other.Rules), RulesCeiling: cmp.Or(t.RulesCeiling, other.RulesCeiling), RulesSlot: cmp.Or(t.RulesSlot, other.RulesSlot),
 	}
 }
@@ -48,6 +51,7 @@ func (t Tuning) Over(other Tuning, given func(flag string) bool) Tuning {
 		BlockBytesMax: unless(given("block-bytes-max"), other.BlockBytesMax), JoinBytesMax: unless(given("join-bytes-max"), other.JoinBytesMax),
 		HaltAt: unless(given("halt-at"), other.HaltAt), Rules: unless(given("rules"), other.Rules),
 		RulesCeiling: unless(given("rules-ceiling"), other.RulesCeiling), RulesSlot: unless(given("rules-slot"), other.RulesSlot),
+		TrustPeriod: unless(given("trust-period"), other.TrustPeriod),
 	})
 }
 

@@ -44,7 +44,8 @@ func (r *Replica) logLifetime(ctx context.Context) error {
 		return err
 	}
 	height := func(tx *stm.Tx) uint64 { return uint64(r.node.Get(tx).Core.Tip(tx).BlockNo) }
-	return process.LogLifetime(ctx, r.healthLog().With("peer_id", string(r.PeerID()), "http", r.url), height)
+	log := r.healthLog().With("peer_id", string(r.PeerID()), "http", r.url)
+	return process.LogLifetime(ctx, log, height, slog.Any("settings", map[string]string(r.settings)))
 }
 
 // logHealth logs at the default level, unless a controller shows the conditions.

@@ -60,6 +60,7 @@ type Replica struct {
 	timeline *timeline.Recorder
 	spans    *tracing.Provider   // nil without Config.OTLP
 	node     *stm.Var[*app.Node] // nil until it runs
+	settings api.Settings        // set before node
 
 	submitting thin.Map // as in api.Extra
 }
@@ -121,6 +122,7 @@ func (r *Replica) Start(ctx context.Context, dial []string) error {
 	if err != nil {
 		return r.locate(err)
 	}
+	r.settings = r.settingsOf(n, dial)
 	if err := stm.Do(ctx, func(tx *stm.Tx) error { r.node.Set(tx, n); return nil }); err != nil {
 		return err
 	}

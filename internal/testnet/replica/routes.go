@@ -103,6 +103,7 @@ func (r *Replica) healthRoute() api.Route {
 func (r *Replica) healthRoutes(n *app.Node) []api.Route {
 	return []api.Route{
 		r.conditionsRoute(),
+		r.settingsRoute(),
 		bansRoute(n.Scores),
 		liftRoute(n.Scores),
 		api.JSON("GET /consensus", "Round, leader, votes and missing voters", func(req *http.Request) (api.Consensus, error) {

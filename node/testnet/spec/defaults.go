@@ -24,4 +24,6 @@ type Defaults struct {
 	ExclusiveSigner bool
 	// LogEra is recovery.Config.LogEra for store restore --from: Raft, Zab and KRaft begin an era without --era.
 	LogEra bool
+	// ShortHelp makes the program's --help list only the commands, without the flags of up.
+	ShortHelp bool
 }

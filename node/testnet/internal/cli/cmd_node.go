@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -29,15 +28,14 @@ import (
 // nodeOptions is what the command line of node asks for.
 type nodeOptions struct {
 	up.Settings
-	home, data  string
-	instead     home.NodeConfig // of what the folder's says
-	mdns        bool
-	join        bool
-	trusted     chain.Hash
-	joinBlock   string
-	trustPeriod time.Duration
-	publicHTTP  string
-	public      bool
+	home, data string
+	instead    home.NodeConfig // of what the folder's says
+	mdns       bool
+	join       bool
+	trusted    chain.Hash
+	joinBlock  string
+	publicHTTP string
+	public     bool
 
 	// For a parent process.
 	untilStdin bool
@@ -69,7 +67,6 @@ func (p *program) newNode() *cobra.Command {
 		return o.trusted.UnmarshalText([]byte(text))
 	})
 	f.StringVar(&o.joinBlock, "join-block", "", "take a snapshot only if it leads to the block with this `hash`, or to the tip of the node at this URL")
-	f.DurationVar(&o.trustPeriod, "trust-period", 0, "require --join-block for a snapshot once the last final block is older than this (default: no limit)")
 	f.StringVar(&o.publicHTTP, "public-http", "", "host:port of a second HTTP interface that serves only wallets and light clients, and where fees compete")
 	f.BoolVar(&o.public, "public", false, "make --http an interface like --public-http, without metrics, peers or checkpoints")
 	f.BoolVar(&o.untilStdin, "until-stdin-closes", false, "end when standard input does: for a parent that may die")
@@ -86,9 +83,6 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	}
 	if !o.join && o.joinBlock != "" {
 		return errors.New("--join=false replays from the genesis, which --join-block forbids")
-	}
-	if o.trustPeriod < 0 {
-		return fmt.Errorf("--trust-period %v: want 0 or more", o.trustPeriod)
 	}
 	where := folder.Place{Home: o.home, Data: o.data}
 	log, err := setupLogs(o.LogLevel)
@@ -107,7 +101,7 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 		App: p.app, Name: n.Config.Name, Genesis: n.Genesis, Keys: n.Keys, Tuning: n.Config.Tuning, Log: log, Join: o.join, Nearby: o.mdns,
 		Listen: n.Config.Listen, HTTP: n.Config.HTTP, AnyHTTP: o.anyHTTP, Transport: libp2p.Transport(n.Config.Transport), JoinValidators: o.trusted,
 	})
-	cfg.CatchUp = node.CatchUpConfig{TrustPeriod: o.trustPeriod, Manual: !o.join && !o.catchUp}
+	cfg.CatchUp = node.CatchUpConfig{Manual: !o.join && !o.catchUp}
 	cfg.Public = o.public
 	cfg.PublicHTTP = strings.TrimPrefix(o.publicHTTP, "http://")
 	if err := o.pinBlock(ctx, &cfg); err != nil {

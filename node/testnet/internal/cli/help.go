@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -21,6 +22,29 @@ func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
 	root.AddCommand(commands...)
 }
 
+// shortenHelp makes the help of the bare command list only the commands. Its flags are those of up.
+func shortenHelp(root *cobra.Command) {
+	usual := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if cmd != root {
+			usual(cmd, args)
+			return
+		}
+		out := root.OutOrStdout()
+		fmt.Fprintf(out, "Run, inspect and operate a Synod network.\n\nUsage: %s [command] [flags]\n", root.Name())
+		fmt.Fprintln(out, "Without a command, it runs up, and takes the flags of up.")
+		for _, group := range append(root.Groups(), &cobra.Group{Title: "Additional Commands:"}) {
+			fmt.Fprintf(out, "\n%s\n", group.Title)
+			for _, sub := range root.Commands() {
+				if sub.GroupID == group.ID && sub.IsAvailableCommand() {
+					fmt.Fprintf(out, "  %-10s %s\n", sub.Name(), sub.Short)
+				}
+			}
+		}
+		fmt.Fprintf(out, "\nUse \"%s [command] --help\" for a command's flags and examples.\n", root.Name())
+	})
+}
+
 // examples returns command lines, without the program's name, by the command in whose help they appear.
 func (p *program) examples() map[string][]string {
 	dir := p.app.Network()
@@ -38,6 +62,8 @@ func (p *program) examples() map[string][]string {
 		"add-node":   {"add-node --node 7700"},
 		"status":     {"status --node 7701"},
 		"ready":      {"ready --node http://127.0.0.1:7701"},
+		"settings":   {"settings", "settings --node 7701 --json"},
+		"new":        {"new mychain", "new mychain --synod ~/src/synod"},
 		"chain":      {"chain --from 1 --limit 5"},
 		"block":      {"block latest", "block 12", "block 3fa91c07 --json"},
 		"query":      {"query KEY --height 12"},

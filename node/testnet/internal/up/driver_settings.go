@@ -62,7 +62,7 @@ func (s Settings) args(t home.Tuning) []string {
 		fmt.Sprint("--retain-states=", t.RetainStates), fmt.Sprint("--halt-at=", t.HaltAt),
 		fmt.Sprint("--block-bytes-max=", t.BlockBytesMax), fmt.Sprint("--join-bytes-max=", t.JoinBytesMax),
 		fmt.Sprint("--rules=", t.Rules), "--rules-ceiling=" + ceiling, fmt.Sprint("--rules-slot=", t.RulesSlot),
-		fmt.Sprint("--public-upload=", s.PublicUpload),
+		fmt.Sprint("--trust-period=", t.TrustPeriod), fmt.Sprint("--public-upload=", s.PublicUpload),
 		fmt.Sprint("--subscribers=", s.Subscribers), "--http-host=" + strings.Join(s.Hosts, ","),
 	}
 }
