@@ -1,0 +1,16 @@
+package testnet_test
+
+import (
+	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/node/testnet/recommended"
+)
+
+// A new program completes its ledger, and then takes the recommended defaults.
+func ExampleMain_recommended() {
+	protocols := builtin.Catalog // or a function that appends your own
+	ledger := core.Spec()
+	ledger.Protocols = protocols()
+	testnet.Main(recommended.Apply(ledger))
+}
