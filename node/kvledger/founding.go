@@ -2,11 +2,13 @@ package kvledger
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strconv"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -30,6 +32,7 @@ func newSpecFrom(r *rules, usual uint32, tables []Queryable) spec.Ledger[State, 
 	})
 	l.Genesis = f.genesis
 	l.GenesisWithData = f.genesisWithData
+	l.Open = f.open
 	l.Wallet.GenesisVersion = f.versionOf
 	return l
 }
@@ -63,6 +66,15 @@ func (f founding) genesisWithData(ctx context.Context, s spec.Setup, data []byte
 		return nil, err
 	}
 	return first.genesisWithData(ctx, s, data, export)
+}
+
+// open adds the remedy for a genesis whose version does not suit its exported state.
+func (f founding) open(ctx context.Context, n spec.Node) (node.Config[State, Tx], error) {
+	cfg, err := open(ctx, f.newest, n)
+	if errors.Is(err, ErrVersion) {
+		err = fmt.Errorf("%w; choose it with --%s", err, versionOption)
+	}
+	return cfg, err
 }
 
 func (f founding) versionOf(g chain.Genesis) uint32 {

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -20,7 +21,19 @@ func (a *App) InForce(action spec.Action, l Ledger) spec.Action {
 	if l.Schema == nil {
 		return action
 	}
-	for _, earlier := range a.Earlier[l.Version] {
+	return a.inVersion(action, l.Version)
+}
+
+// Offline returns the action of the same name that a command signs with if it cannot ask a node.
+func (a *App) Offline(action spec.Action, g chain.Genesis) spec.Action {
+	if a.GenesisVersion == nil {
+		return action
+	}
+	return a.inVersion(action, a.GenesisVersion(g))
+}
+
+func (a *App) inVersion(action spec.Action, version uint32) spec.Action {
+	for _, earlier := range a.Earlier[version] {
 		if earlier.Name == action.Name {
 			return earlier
 		}

@@ -28,13 +28,14 @@ const (
 // signTransactions makes all transactions of the run, from the accounts in turn.
 func (w *world) signTransactions() error {
 	a, o, keys, genesis := w.app, w.options, w.home.Load, w.home.Genesis.Hash()
+	action := a.Offline(a.Actions[0], w.home.Genesis)
 	for i := range o.Samples + o.backlog(w.result.Nodes) + extraTxs {
 		from, to, nonce := keys[i%len(keys)], keys[(i+1)%len(keys)], uint64(i/len(keys))
 		args, err := a.CheckArgs(a.Actions[0].Fields, a.Load(a.Address(from.Public()), a.Address(to.Public()), nonce))
 		if err != nil {
 			return fmt.Errorf("the ledger's Load: %w", err)
 		}
-		raw, err := a.Actions[0].Sign(spec.Request{Genesis: genesis, Key: from, Nonce: nonce, Args: args})
+		raw, err := action.Sign(spec.Request{Genesis: genesis, Key: from, Nonce: nonce, Args: args})
 		if err != nil {
 			return fmt.Errorf("the ledger's Sign: %w", err)
 		}

@@ -46,6 +46,8 @@ func judge(nodes []nodeState) verdict {
 		return verdict{"Starting", "quiet"}
 	case reporting(func(c health.Condition) bool { return c.Kind == health.AbsentValidators }) > 0:
 		return verdict{"Validators absent", "warn"}
+	case reporting(func(c health.Condition) bool { return c.Kind == health.UpgradeNeeded }) > 0:
+		return verdict{"Upgrade needed", "warn"}
 	case reporting(func(health.Condition) bool { return true }) > 0:
 		return verdict{"Running, with warnings", "warn"}
 	}

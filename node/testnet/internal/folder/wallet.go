@@ -24,7 +24,7 @@ type Wallet struct {
 	App *app.App
 	Dir string
 
-	Version *uint32                                     // to sign for; nil is the newest
+	Version *uint32                                     // to sign for; nil leaves that to App.Offline
 	Decrypt func(home.Account) (sign.PrivateKey, error) // without it, an encrypted key cannot sign
 	Resumed func()                                      // if set, Send calls it after it has gone on with an earlier transaction
 }
@@ -58,10 +58,22 @@ func (w Wallet) action(name string) (spec.Action, error) {
 	}
 	for _, action := range actions {
 		if action.Name == name || name == "" {
-			return action, nil
+			return w.offline(action), nil
 		}
 	}
 	return spec.Action{}, fmt.Errorf("%s has no action %.80q", owner, name)
+}
+
+// offline returns the action that App.Offline chooses, unless the version is known.
+func (w Wallet) offline(action spec.Action) spec.Action {
+	if w.Version != nil || w.App.GenesisVersion == nil {
+		return action
+	}
+	g, err := home.ReadGenesis(w.Dir)
+	if err != nil { // Draft reports it
+		return action
+	}
+	return w.App.Offline(action, g)
 }
 
 func (w Wallet) secret(k Key) (sign.PrivateKey, error) {

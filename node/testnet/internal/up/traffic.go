@@ -72,7 +72,10 @@ func (n *network) loadAction(ctx context.Context) (spec.Action, error) {
 	if err != nil {
 		return spec.Action{}, err
 	}
-	ledger, _ := h.Ledger(ctx) // if the node has just been killed, the newest version must do
+	ledger, err := h.Ledger(ctx)
+	if err != nil { // the node has just been killed
+		return a.Offline(a.Actions[0], n.run.home.Genesis), nil
+	}
 	return a.InForce(a.Actions[0], ledger), nil
 }
 

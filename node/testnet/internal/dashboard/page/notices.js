@@ -31,9 +31,17 @@ function notice(nodes) {
       link("block", first.status.height + 1, "See the timeline")));
 }
 
+/** Gives a missing upgrade a notice of its own, so that no other trouble hides its deadline. @param {NodeState} node @returns {NodeState[]} */
+function splitUpgrade(node) {
+  const all = node.conditions ?? [];
+  const upgrade = all.filter((c) => c.kind === "upgrade_needed");
+  if (upgrade.length === 0) return [node];
+  return [{ ...node, conditions: all.filter((c) => !upgrade.includes(c)) }, { ...node, conditions: upgrade }];
+}
+
 /** Draws the causes and remedies that the nodes' health model reports. @param {State} state */
 export function drawNotices({ nodes }) {
   const ready = (/** @type {NodeState} */ n) => Number(healthOf(n)[1] === "good");
-  const kinds = Map.groupBy(nodes.filter(troubleOf).sort((a, b) => ready(a) - ready(b)), (n) => kindOf(n).join());
+  const kinds = Map.groupBy(nodes.flatMap(splitUpgrade).filter(troubleOf).sort((a, b) => ready(a) - ready(b)), (n) => kindOf(n).join());
   patch(byId("notices"), ...[...kinds.values()].map(notice));
 }
