@@ -99,7 +99,7 @@ func TestPraosGetsLongEpochs(t *testing.T) {
 }
 
 func TestHelpNamesTheDefaults(t *testing.T) {
-	help := run(t, program(), "--help") + run(t, program(), "init --help")
+	help := run(t, program(), "up --help") + run(t, program(), "init --help")
 	for _, text := range []string{"synod up", "else tendermint", `(default "tendermint")`, `(default "synod:local")`} {
 		require.Contains(t, help, text)
 	}

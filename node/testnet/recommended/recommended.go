@@ -20,7 +20,7 @@ const (
 )
 
 // Apply returns l with the recommended defaults, and changes nothing that l refers to. It keeps every
-// value that l has set, so give l its Name and Protocols first. A false guard in l.Defaults counts as
+// value that l has set, so give l its Name and Protocols first. A false field of l.Defaults counts as
 // not set: to turn one off, change the result.
 //
 // New networks run Tendermint. If l.Protocols does not begin with the whole built-in catalog, they run
@@ -35,6 +35,7 @@ func Apply[S, X any](l spec.Ledger[S, X]) spec.Ledger[S, X] {
 	}
 	l.Defaults = withGuards(l.Defaults)
 	l.Defaults = withProtocols(l.Defaults, protocols)
+	l.Defaults.ShortHelp = true
 	l.Defaults.InitNodes = cmp.Or(l.Defaults.InitNodes, initNodes)
 	l.Defaults.Image = cmp.Or(l.Defaults.Image, l.Name+":local")
 	// Only kvledger's options are known. In another ledger, the same name may mean something else.
