@@ -1,11 +1,8 @@
 package client_test
 
 import (
-	"bytes"
 	"context"
-	"io"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -15,7 +12,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
@@ -68,53 +64,6 @@ func TestNonceOfALaggingNode(t *testing.T) {
 			misled.Store(2)
 			s.pay(c, gift{To: "bob", Amount: test.amount})
 			require.Equal(t, 1+test.amount, s.total("bob"))
-		})
-	}
-}
-
-func TestBalancerRepeatsTheFirstAttempt(t *testing.T) {
-	s := serve(t, giftApp(), "tendermint", home.Tuning{})
-	laggard := s.laggard()
-	repeat := onFirstPost(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		raw := must(io.ReadAll(r.Body))
-		r.Body = io.NopCloser(bytes.NewReader(raw))
-		node.ServeHTTP(httptest.NewRecorder(), r)
-		s.await(func(status api.Status) bool { return status.Mempool.Count == 0 })
-		r.Header.Del("If-None-Match") // for the 400 of a node without an index
-		r.Body = io.NopCloser(bytes.NewReader(raw))
-		node.ServeHTTP(w, r)
-	})
-	s.pay(s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-		if strings.HasPrefix(r.URL.Path, "/tx/") {
-			node = laggard
-		}
-		repeat(w, r, node)
-	}), one("bob"))
-	require.EqualValues(t, 1, s.total("bob"))
-}
-
-func TestBalancerFailsOverToANodeThatRefuses(t *testing.T) {
-	for name, dryRun := range map[string]int{"dry run": 0, "none": http.StatusNotFound, "busy": http.StatusServiceUnavailable} {
-		t.Run(name, func(t *testing.T) {
-			s := serve(t, giftApp(), "tendermint", home.Tuning{})
-			laggard := s.laggard()
-			var lagging atomic.Int32 // requests that still go to the second node
-			failOver := onFirstPost(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-				node.ServeHTTP(httptest.NewRecorder(), r)
-				lagging.Store(2)
-				http.Error(w, `{"error": "insufficient funds"}`, http.StatusBadRequest)
-			})
-			s.pay(s.client(func(w http.ResponseWriter, r *http.Request, node http.Handler) {
-				switch {
-				case r.URL.Path == "/simulate" && dryRun != 0:
-					w.WriteHeader(dryRun)
-				case lagging.Add(-1) >= 0:
-					laggard.ServeHTTP(w, r)
-				default:
-					failOver(w, r, node)
-				}
-			}), one("bob"))
-			require.EqualValues(t, 1, s.total("bob"))
 		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/store"
@@ -62,15 +63,8 @@ func newOrder[T any](app kvledger.App[T], e kvledger.Envelope, tx T) order {
 
 func (o order) sender() sign.PublicKey { return o.envelope.Key.Public() }
 
-// A salt is a Unix time between the years 4147 and 8502.
-const (
-	saltMin   int64 = 1 << 36
-	saltCount int64 = 1 << 37
-)
-
-// sign uses a random salt in place of no expiry, where the rules allow one. An equal payment of another
-// wallet, or an old one whose nonce a lagging node suggests again, is then not mistaken for this one.
-func (o order) sign(t target, nonce uint64, salt int64) ([]byte, error) {
+// sign is payment.Order.Sign.
+func (o order) sign(t payment.Target, nonce uint64, salt int64) ([]byte, error) {
 	e := o.envelope
 	if t.Rules > 0 && e.Expires == 0 {
 		e.Expires = salt
@@ -98,22 +92,11 @@ func (o order) digest() (chain.Hash, error) {
 }
 
 func (c *Client) send(ctx context.Context, o order) (kvledger.Receipt, error) {
-	digest, err := o.digest()
+	checked, err := c.check(o)
 	if err != nil {
 		return kvledger.Receipt{}, err
 	}
-	name, err := c.payments.open(digest)
-	if err != nil {
-		return kvledger.Receipt{}, err
-	}
-	p := &payment{client: c, order: o, entry: entry{journal: c.memory, name: name}}
-	outcome, err := p.run(ctx, digest)
-	if errors.Is(err, ErrPending) {
-		c.payments.suspend(digest, name)
-		return kvledger.Receipt{}, err
-	}
-	c.payments.finish()
-	_ = p.entry.erase(ctx) // a store in memory does not fail
+	outcome, err := outcomeOf(c.payer.Pay(ctx, checked))
 	return outcome.Receipt, err
 }
 
@@ -121,31 +104,39 @@ func (c *Client) sendOnce(ctx context.Context, journal store.Store, name string,
 	if journal == nil || name == "" {
 		return Outcome{}, errors.New("client: SendOnce needs a journal and a name")
 	}
-	digest, err := o.digest()
+	checked, err := c.check(o)
 	if err != nil {
 		return Outcome{}, err
 	}
-	unlock, err := c.payments.lock(ctx, "payment "+name)
-	if err != nil {
-		return Outcome{}, fmt.Errorf("%w: %w", ErrPending, err)
-	}
-	defer unlock()
-	p := &payment{client: c, order: o, entry: entry{journal: journal, name: name}}
-	return p.run(ctx, digest)
+	return outcomeOf(c.payer.PayOnce(ctx, payment.InStore(journal), name, checked))
 }
 
-// withoutSignature returns a copy of a transaction that no block can take.
-func withoutSignature(raw []byte) []byte {
-	unsigned := make([]byte, len(raw))
-	copy(unsigned, raw[:len(raw)-sign.SignatureBytes])
-	return unsigned
+func (c *Client) check(o order) (payment.Order, error) {
+	digest, err := o.digest()
+	if err != nil {
+		return payment.Order{}, err
+	}
+	return payment.Order{
+		Sender: o.sender(), Genesis: o.envelope.Genesis, Digest: digest, Expires: o.envelope.Expires, RetryFor: c.RetryFor, Sign: o.sign,
+	}, nil
+}
+
+func outcomeOf(final payment.Outcome, err error) (Outcome, error) {
+	if errors.Is(err, payment.ErrExpired) {
+		err = fmt.Errorf("%w: %w", ErrRefused, kvledger.ErrExpired)
+	}
+	if err != nil {
+		return Outcome{}, err
+	}
+	receipt := receiptOf(*final.Receipt)
+	return Outcome{ID: final.Hash, Height: chain.BlockNo(final.Block.Height), Receipt: receipt}, failureOf(receipt)
 }
 
 func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ error) {
 	if _, err := o.digest(); err != nil {
 		return none, err
 	}
-	t, err := c.target(ctx, o.envelope.Genesis)
+	t, err := payment.ReadTarget(ctx, c.node, o.envelope.Genesis)
 	if err != nil {
 		return none, err
 	}
@@ -153,12 +144,12 @@ func (c *Client) simulate(ctx context.Context, o order) (none Simulation, _ erro
 	if err != nil {
 		return none, err
 	}
-	raw, err := o.sign(t, account.Next, saltMin)
+	raw, err := o.sign(t, account.Next, payment.SaltMin)
 	if err != nil {
 		return none, err
 	}
-	run, err := c.node.Simulate(ctx, withoutSignature(raw))
-	if hasStatus(err, http.StatusBadRequest) {
+	run, err := c.node.Simulate(ctx, payment.WithoutSignature(raw))
+	if payment.HasStatus(err, http.StatusBadRequest) {
 		err = fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 	if err != nil {

@@ -14,7 +14,6 @@ const argsOf = (n) => Object.fromEntries(schema.types[action.type].fields.map(({
 // A transaction that fails has run too.
 const send = (client, terms, n = 1) => client.send(key, action.name, argsOf(n), terms).catch((error) => error.outcome ?? Promise.reject(error));
 const account = async () => (await fetch(`${url}/account/${key.address}`)).json();
-const onPost = (post) => through((url, options) => url.endsWith("/tx") ? post(() => fetch(url, options)) : fetch(url, options));
 
 function newJournal() {
   const items = new Map();
@@ -90,26 +89,6 @@ runs(2, "a node that lags gives a spent nonce", async () => {
   await send(lagging);
 });
 
-runs(1, "a proxy repeats the request", async () => {
-  await send(await onPost((post) => post().then(post))).catch((error) => {
-    assert.deepEqual([error.code, schema.rules], ["pending", 0]);
-    return send(client);
-  });
-});
-
-runs(1, "a proxy repeats the request at a node that refuses it", async () => {
-  await send(await onPost((post) => post().then(() => Response.json({ error: "cannot pay the fee" }, { status: 400 }))));
-});
-
-runs(1, "a balancer fails over to a node that lags and refuses", async () => {
-  const stale = await account();
-  await send(await through(async (url, options) => {
-    if (url.includes("/account/")) return Response.json(stale);
-    const response = await fetch(url, options);
-    return url.endsWith("/tx") ? Response.json({ error: "insufficient funds" }, { status: 400 }) : response;
-  }));
-});
-
 runs(0, "a key that signs wrongly is refused", async () => {
   const broken = { address: key.address, sign: async () => new Uint8Array(64) };
   await assert.rejects(client.send(broken, action.name, argsOf(1)), { code: "refused" });
@@ -129,12 +108,6 @@ runs(2, "the node drops an abandoned payment that another waits for", async () =
   const dropping = async (url, options) => url.includes("/account/") && whilePending.length ? Response.json(whilePending.pop()) : fetch(url, options);
   await send(await through(dropping), {}, 2);
   await send(client, { id: "abandoned" });
-});
-
-runs(1, "the version changes after signing", async () => {
-  let asked = 0;
-  await send(await through(async (url, options) =>
-    url.endsWith("/ledger") && ++asked <= 2 ? Response.json({ ...schema, version: 9 }) : fetch(url, options)));
 });
 
 if (schema.rules) {

@@ -21,15 +21,16 @@ func (p *program) newSign(name string, action spec.Action) *cobra.Command {
 	var url string
 	var nonce uint64
 	cmd := &cobra.Command{Use: name, Short: "Print a signed transaction as JSON, for tx submit or POST /tx", Args: noArguments}
+	cmd.Long = cmd.Short + "\n\nSubmit it before you sign the next. Otherwise both get the same nonce, and only one of them runs."
 	nodeFlag(cmd, &url)
 	cmd.Flags().Bool("json", true, "has no effect: the output is always JSON")
 	cmd.Flags().Uint64Var(&nonce, "nonce", 0, "sign offline with this nonce (default: ask --node)")
-	draft := p.draftFlags(cmd, action)
+	flags := p.draftFlags(cmd, action)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if cmd.Flags().Changed("nonce") {
 			url = ""
 		}
-		w, d, err := draft(url)
+		w, d, err := flags.draft(cmd.Context(), url)
 		if err == nil && !cmd.Flags().Changed("nonce") {
 			var account api.Account
 			account, err = askAccount(cmd.Context(), cmp.Or(w.Dir, "."), url, d.From.Address)

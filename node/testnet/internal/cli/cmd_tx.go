@@ -17,6 +17,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/node/testnet/internal/folder"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -26,13 +27,15 @@ type sendOptions struct {
 	wait, json bool
 	timeout    time.Duration
 	retried    bool // the node had the transaction before
+
+	name, nameFlag string // of the payment, and of the flag that gives it
 }
 
 func (o *sendOptions) flags(cmd *cobra.Command) {
 	nodeFlag(cmd, &o.node)
 	jsonFlag(cmd, &o.json)
 	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until the transaction is in a block, or the node has dropped it")
-	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "with --wait: give up after this time (default: wait until Ctrl-C)")
+	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "stop waiting for a block after this time (default: wait until Ctrl-C)")
 }
 
 func (p *program) newTx() *cobra.Command {
@@ -66,25 +69,40 @@ func (p *program) newSend(action spec.Action) *cobra.Command {
 			"A public port may drop a transaction that it has accepted, so use --wait there.",
 	}
 	o.flags(cmd)
-	draft := p.draftFlags(cmd, action)
+	if p.app.KVLedger { // before the action's flags, so that its field of this name wins
+		cmd.Flags().StringVar(&o.name, paymentFlag, "", "pay once for this `name`, however often the command is repeated, and wait for a final block")
+	}
+	flags := p.draftFlags(cmd, action)
+	o.nameFlag = ownFlagName(cmd.Flags(), paymentFlag)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
-		w, d, err := draft(o.node)
+		if p.app.KVLedger && cmd.Flags().Changed(o.nameFlag) {
+			return p.sendNamed(cmd.Context(), o, flags)
+		}
+		err := p.sendUnnamed(cmd.Context(), o, flags)
+		if p.app.KVLedger && errors.As(err, new(folder.UncertainError)) {
+			return fmt.Errorf("%w; give future payments a name with --%s, which makes them safe to repeat", err, o.nameFlag)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) sendUnnamed(ctx context.Context, o sendOptions, flags *drafter) error {
+	w, d, err := flags.draft(ctx, o.node)
+	if err != nil {
+		return err
+	}
+	w.Resumed = func() {
+		o.retried = true
+		p.warn("an equal command has failed before, so this is its transaction and not another payment")
+	}
+	return withNode(o.node, func(n *api.Client) error {
+		raw, err := w.Send(ctx, n, d)
 		if err != nil {
 			return err
 		}
-		w.Resumed = func() {
-			o.retried = true
-			p.warn("an equal command has failed before, so this is its transaction and not another payment")
-		}
-		return withNode(o.node, func(n *api.Client) error {
-			raw, err := w.Send(cmd.Context(), n, d)
-			if err != nil {
-				return err
-			}
-			return p.follow(cmd.Context(), n, o, raw)
-		})
-	}
-	return cmd
+		return p.follow(ctx, n, o, raw)
+	})
 }
 
 // txOutput returns one line for a pipe, which scripts read, and txLines for a terminal.
@@ -152,11 +170,16 @@ func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw 
 	t := api.Tx{Hash: shown.Hash, Stage: api.Pending}
 	if o.wait {
 		if t, err = o.await(ctx, n, raw, p.warn); err != nil {
-			return fmt.Errorf("%v was accepted, but %w", shown.Hash, err)
+			return folder.UncertainError{Err: fmt.Errorf("%v was accepted, but %w", shown.Hash, err)}
 		}
 	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
 		t = known
 	}
+	return p.report(o, shown, t)
+}
+
+// report prints a transaction, and returns an error if it has failed or is refused.
+func (p *program) report(o sendOptions, shown api.Transfer, t api.Tx) (err error) {
 	if o.json {
 		err = json.NewEncoder(p.stdout).Encode(withStatus(shown, t))
 	} else {

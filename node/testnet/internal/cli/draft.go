@@ -2,6 +2,7 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,39 +18,55 @@ import (
 
 const versionFlag = "app-version"
 
-// draftFlags gives cmd the flags of an action, and returns a function that reads them. That asks the
-// node at url for the version in force, unless url is empty.
-func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) func(url string) (folder.Wallet, folder.Draft, error) {
-	var dir, from string
+// drafter reads the flags of an action.
+type drafter struct {
+	action, from string
+	args         func() spec.Args
+	wallet       func() (folder.Wallet, error) // has a Version only if a flag gives one
+}
+
+// draftFlags gives cmd the flags of an action.
+func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) *drafter {
+	d := &drafter{action: action.Name}
+	var dir string
 	var version uint32
 	p.homeFlag(cmd.Flags(), &dir)
-	cmd.Flags().StringVar(&from, "from", "", "name or address of the key that signs")
+	cmd.Flags().StringVar(&d.from, "from", "", "name or address of the key that signs")
 	_ = cmd.MarkFlagRequired("from")
 	cmd.Use += " --from NAME"
 	if len(p.app.Earlier) > 0 {
 		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this version (default: the node's, or offline the newest)")
 	}
 	source := p.passphraseFlag(cmd)
-	args := p.actionFlags(cmd, action)
-	return func(url string) (w folder.Wallet, d folder.Draft, err error) {
-		w = folder.OpenWallet(p.app, dir)
+	d.args = p.actionFlags(cmd, action)
+	d.wallet = func() (folder.Wallet, error) {
+		w := folder.OpenWallet(p.app, dir)
 		w.Decrypt = func(a home.Account) (sign.PrivateKey, error) { return source.decrypt(cmd.Context(), a) }
 		if ownFlagGiven(cmd.Flags(), versionFlag) {
 			if p.app.Earlier[version] == nil && p.app.Earlier[version-1] == nil { // the newest follows an earlier one
-				return w, d, fmt.Errorf("--%s is %d, but this program lacks that version", versionFlag, version)
+				return w, fmt.Errorf("--%s is %d, but this program lacks that version", versionFlag, version)
 			}
 			w.Version = &version
-		} else if url != "" {
-			err = withNode(url, func(n *api.Client) (err error) {
-				w, err = w.ForNode(cmd.Context(), n)
-				return err
-			})
 		}
-		if err == nil {
-			d, err = w.Draft(action.Name, from, args())
-		}
-		return w, d, err
+		return w, nil
 	}
+	return d
+}
+
+// draft asks the node at url for the version in force, unless url is empty.
+func (d *drafter) draft(ctx context.Context, url string) (folder.Wallet, folder.Draft, error) {
+	w, err := d.wallet()
+	if err == nil && w.Version == nil && url != "" {
+		err = withNode(url, func(n *api.Client) (err error) {
+			w, err = w.ForNode(ctx, n)
+			return err
+		})
+	}
+	if err != nil {
+		return w, folder.Draft{}, err
+	}
+	draft, err := w.Draft(d.action, d.from, d.args())
+	return w, draft, err
 }
 
 // actionFlags defines the flags that an action has in any version. The help shows those of the given one.

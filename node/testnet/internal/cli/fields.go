@@ -67,9 +67,12 @@ func flagOf(field spec.Field) *pflag.Flag {
 }
 
 // ownFlagGiven is f.Changed for a flag that may have given way to one of the ledger.
-func ownFlagGiven(f *pflag.FlagSet, name string) bool {
+func ownFlagGiven(f *pflag.FlagSet, name string) bool { return f.Changed(ownFlagName(f, name)) }
+
+// ownFlagName returns the present name of such a flag.
+func ownFlagName(f *pflag.FlagSet, name string) string {
 	if flag := f.Lookup(name); flag != nil && flag.Annotations[displacedTo] != nil {
-		return ownFlagGiven(f, flag.Annotations[displacedTo][0])
+		return ownFlagName(f, flag.Annotations[displacedTo][0])
 	}
-	return f.Changed(name)
+	return name
 }

@@ -1,6 +1,7 @@
 package cli_test
 
 import (
+	"context"
 	"flag"
 	"os"
 	"testing"
@@ -14,6 +15,9 @@ import (
 const childMark = "SYNOD_TESTNET_CHILD"
 
 func TestMain(m *testing.M) {
+	if kind := os.Getenv(cli.WalletMark); kind != "" {
+		os.Exit(cli.Report(kind, cli.RunWallet(context.Background(), kind, os.Args[1:]), os.Stderr))
+	}
 	if os.Getenv(childMark) != "" {
 		cli.Main(cointest.App())
 	}

@@ -29,18 +29,22 @@ type payingUser struct {
 	node http.Handler
 }
 
-func paymentLedger(t *testing.T, rules uint32) *app.App {
-	type payment struct {
-		To     string
-		Amount uint64
-	}
-	release := kvledger.App[payment]{
+type simplePayment struct {
+	To     string
+	Amount uint64
+}
+
+func payments(rules uint32) kvledger.App[simplePayment] {
+	return kvledger.App[simplePayment]{
 		Name:    "pay",
 		Rules:   rules,
 		Charge:  func(*kvledger.Context) error { return nil },
-		Execute: func(*kvledger.Context, payment) error { return nil },
+		Execute: func(*kvledger.Context, simplePayment) error { return nil },
 	}
-	a, err := app.New(release.Spec())
+}
+
+func paymentLedger(t *testing.T, rules uint32) *app.App {
+	a, err := app.New(payments(rules).Spec())
 	require.NoError(t, err)
 	return a
 }
@@ -218,7 +222,7 @@ func (u payingUser) payUnnoticed(status int) {
 	u.fails(payBob+u.laggingNode(func(w http.ResponseWriter, r *http.Request) {
 		u.deliver(r)
 		w.WriteHeader(status)
-	}), "repeat only the same command")
+	}), "another node")
 }
 
 func TestRepeatedSendTakesNoFailedLookupAsProof(t *testing.T) {

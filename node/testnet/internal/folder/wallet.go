@@ -176,15 +176,7 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 	if d.From, err = w.Key(from); err != nil {
 		return d, fmt.Errorf("--from: %w", err)
 	}
-	args = maps.Clone(args)
-	for _, f := range d.action.Fields {
-		if value, given := args[f.Name]; given && f.Kind == spec.Address {
-			if args[f.Name], err = w.Address(value); err != nil {
-				return d, fmt.Errorf("--%s: %w", f.Name, err)
-			}
-		}
-	}
-	if args, err = w.App.CheckArgs(d.action.Fields, args); err != nil {
+	if args, err = w.checkArgs(d.action, args); err != nil {
 		return d, err
 	}
 	g, err := home.ReadGenesis(w.Dir)
@@ -197,6 +189,19 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 	}
 	d.request = spec.Request{Genesis: g.Hash(), Key: secret, Args: args}
 	return d, nil
+}
+
+// checkArgs returns a checked value for each field of an action, with addresses in place of names.
+func (w Wallet) checkArgs(action spec.Action, args spec.Args) (_ spec.Args, err error) {
+	args = maps.Clone(args)
+	for _, f := range action.Fields {
+		if value, given := args[f.Name]; given && f.Kind == spec.Address {
+			if args[f.Name], err = w.Address(value); err != nil {
+				return nil, fmt.Errorf("--%s: %w", f.Name, err)
+			}
+		}
+	}
+	return w.App.CheckArgs(action.Fields, args)
 }
 
 // Sign returns the encoded transaction with a nonce.

@@ -2,12 +2,16 @@ package folder
 
 import (
 	"encoding/json"
+	"errors"
+	"io/fs"
 	"os"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/home"
 )
 
+// historyMax limits the confirmed entries. An open one stays until a command has settled it.
 const historyMax = 256
 
 // sentTransfer is one entry of an account's history.
@@ -27,20 +31,30 @@ type sentTransfer struct {
 type history struct {
 	file    string
 	entries []sentTransfer
+	unread  bool // the file may hold other entries, so it must stay
 }
 
 func readHistory(file string) *history {
-	h := &history{file: file}
-	if text, err := os.ReadFile(file); err == nil {
-		_ = json.Unmarshal(text, &h.entries) // without a history, the node's check remains
-	}
+	text, err := os.ReadFile(file)
+	h := &history{file: file, unread: err != nil && !errors.Is(err, fs.ErrNotExist)}
+	_ = json.Unmarshal(text, &h.entries) // without a history, the node's check remains
 	return h
 }
 
 // put adds or replaces an entry, and reports whether it is saved.
 func (h *history) put(s sentTransfer) bool {
 	h.remove(s.Hash)
-	h.entries = append(h.entries[max(0, len(h.entries)+1-historyMax):], s)
+	h.entries = append(h.entries, s)
+	confirmed := 0
+	for i := len(h.entries) - 1; i >= 0; i-- {
+		if h.entries[i].Open {
+			continue
+		}
+		confirmed++
+		if confirmed > historyMax {
+			h.entries = slices.Delete(h.entries, i, i+1)
+		}
+	}
 	return h.save()
 }
 
@@ -58,9 +72,17 @@ func (h *history) remove(id chain.Hash) {
 	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return s.Hash == id })
 }
 
+// save replaces the file, so that a crash or a full disk leaves the old one.
 func (h *history) save() bool {
+	if h.unread {
+		return false
+	}
 	text, _ := json.Marshal(h.entries) // entries always encode
-	return os.WriteFile(h.file, text, 0o600) == nil
+	err := home.Replace(h.file, text, 0o600)
+	if errors.Is(err, fs.ErrPermission) || errors.Is(err, errors.ErrUnsupported) { // the file may still be writable
+		err = os.WriteFile(h.file, text, 0o600)
+	}
+	return err == nil
 }
 
 // confirmed returns the last transaction with a nonce that a node has taken, if there is one.

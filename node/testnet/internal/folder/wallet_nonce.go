@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/mempool"
 )
 
@@ -48,12 +49,26 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if errors.Is(err, errNotPaid) {
 		t, err = p.submit(ctx)
 	}
+	if err != nil && t.raw != nil && (!isRefusal(err) || lostNonce(err)) {
+		return nil, UncertainError{err}
+	}
 	if err != nil {
 		return nil, err
 	}
 	p.history.put(t.sentTransfer)
 	return t.raw, nil
 }
+
+// UncertainError marks an error after which a payment without a name may have run.
+type UncertainError struct{ Err error }
+
+// Error returns the text of Err.
+func (e UncertainError) Error() string { return e.Err.Error() }
+
+// Unwrap returns Err.
+func (e UncertainError) Unwrap() error { return e.Err }
+
+func isRefusal(err error) bool { return payment.HasStatus(err, http.StatusBadRequest) }
 
 type signed struct {
 	sentTransfer
@@ -256,9 +271,10 @@ func (p payer) postSalted(ctx context.Context, t signed) error {
 		return fmt.Errorf("%w; another wallet may use this key: check transaction %v with tx show before you pay again, "+
 			"since a proxy may have given it to another node", err, t.Hash)
 	}
-	if answer, ok := errors.AsType[*api.StatusError](err); ok && answer.Status == http.StatusBadRequest {
+	if isRefusal(err) {
 		t.Refused = true
 		p.history.put(t.sentTransfer)
+		return fmt.Errorf("%w; if a proxy may have given transaction %v to another node, check it with tx show before you send a corrected one", err, t.Hash)
 	}
 	if saved {
 		return fmt.Errorf("%w; transaction %v may have reached another node, so repeat only the same command, which looks for it first", err, t.Hash)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/replica"
@@ -70,7 +71,11 @@ func (n *network) dashboardConfig() dashboard.Config {
 		}
 	}
 	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {
-		w, err := folder.Wallet{App: a, Dir: h.Dir}.ForNode(ctx, to)
+		w := folder.Wallet{App: a, Dir: h.Dir}
+		if a.KVLedger && o.ID != "" {
+			return sendNamed(ctx, w, to, o)
+		}
+		w, err := w.ForNode(ctx, to)
 		if err != nil {
 			return chain.Hash{}, err
 		}
@@ -82,6 +87,23 @@ func (n *network) dashboardConfig() dashboard.Config {
 		return chain.HashOf(raw), err
 	}
 	return c
+}
+
+// sendNamed returns as soon as the node holds an order's payment, since finality can outlast a request.
+// The same order goes on from there.
+func sendNamed(ctx context.Context, w folder.Wallet, to *api.Client, o dashboard.Order) (chain.Hash, error) {
+	ctx, cancel := env.WithCancel(ctx)
+	defer cancel()
+	var held *api.Tx
+	seen := func(t api.Tx) {
+		held = &t
+		cancel()
+	}
+	final, err := w.SendOnce(ctx, to, folder.NamedPayment{Name: "dashboard " + o.ID, Action: o.Action, From: o.From, Args: o.Args, Seen: seen})
+	if held != nil {
+		return held.Hash, nil
+	}
+	return final.Hash, err
 }
 
 func (n *network) dashboardNodes(ctx context.Context) (out []dashboard.Node, _ error) {

@@ -1,4 +1,4 @@
-package client
+package payment
 
 import (
 	"cmp"
@@ -7,10 +7,10 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strconv"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/node/kvledger"
 )
 
 // signedMax bounds the transactions of one payment, which differ in fee, budget, expiry or version.
@@ -19,24 +19,36 @@ const signedMax = 64
 // follow returns the payment's final transaction with its receipt. Until there is one, it keeps the
 // payment in the node's mempool and returns an error, which is errWaiting if all is well.
 func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
-	live := false
+	var held api.Tx
 	for _, id := range p.entry.record.IDs {
-		t, err := p.client.node.Tx(ctx, id)
+		t, err := p.payer.node.Tx(ctx, id)
 		switch {
 		case err != nil:
 			return none, err
 		case t.Block == nil:
-			live = live || isLive(t)
+			if isLive(t) {
+				held = t
+			}
 		case !t.Final:
-			return none, errWaiting
+			return none, p.waitFor(t)
 		case t.Receipt == nil:
 			return none, permanent{fmt.Errorf("%w: block %d holds the payment, but is pruned", ErrGap, t.Block.Height)}
 		default:
 			return t, nil
 		}
 	}
+	live := isLive(held)
 	if live && p.sent {
-		return none, errWaiting
+		return none, p.waitFor(held)
+	}
+	if !live && p.order.SpareRival {
+		account, err := p.account(ctx)
+		if err != nil {
+			return none, err
+		}
+		if account.Next > p.entry.record.Nonce {
+			return p.explain(ctx, errWaiting)
+		}
 	}
 	refusal, err := p.resend(ctx)
 	if err != nil {
@@ -49,14 +61,22 @@ func (p *payment) follow(ctx context.Context) (none api.Tx, _ error) {
 	return p.explain(ctx, refusal)
 }
 
+// waitFor reports a transaction that the node holds, and returns errWaiting.
+func (p *payment) waitFor(t api.Tx) error {
+	if p.order.Seen != nil {
+		p.order.Seen(t)
+	}
+	return errWaiting
+}
+
 // resend signs the order with the payment's nonce for the version in force, and submits it.
 func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 	r := *p.entry.record
-	t, err := p.client.target(ctx, r.Genesis)
+	t, err := ReadTarget(ctx, p.payer.node, r.Genesis)
 	if err != nil {
 		return nil, err
 	}
-	raw, refusal := p.order.sign(t, r.Nonce, r.Salt)
+	raw, refusal := p.order.Sign(t, r.Nonce, r.Salt)
 	if refusal != nil {
 		return refusal, nil
 	}
@@ -70,11 +90,11 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 			return fmt.Errorf("it has been signed with %d different terms, which is the limit", signedMax), nil
 		}
 		r.Expires = max(r.Expires, p.expires())
-		if err := p.entry.claim(ctx, r, id); err != nil {
+		if err := p.claim(ctx, r, raw); err != nil {
 			return nil, err
 		}
 	}
-	if _, err = p.client.node.Submit(ctx, raw); hasStatus(err, http.StatusBadRequest) {
+	if _, err = p.payer.node.Submit(ctx, raw); HasStatus(err, http.StatusBadRequest) {
 		return err, nil
 	}
 	return nil, err
@@ -99,21 +119,22 @@ func (p *payment) explain(ctx context.Context, refusal error) (api.Tx, error) {
 // search reads final blocks until one settles what became of the payment's nonce.
 func (p *payment) search(ctx context.Context) (none api.Tx, _ error) {
 	r := p.entry.record
-	sender := p.order.sender()
-	for cursor := (cursor{node: p.client.node, next: r.From}); ; r.From = cursor.next {
-		blocks, err := cursor.read(ctx)
+	sender := p.order.Sender.String()
+	nonce := strconv.FormatUint(r.Nonce, 10)
+	for cursor := NewCursor(p.payer.node, r.From); ; r.From = cursor.next {
+		blocks, err := cursor.Read(ctx)
 		if err != nil {
 			return none, err
 		}
 		for _, b := range blocks {
 			if b.Time.Unix() > r.Expires {
-				return none, cmp.Or[error](p.giveUpNonce(ctx), permanent{fmt.Errorf("%w: %w", ErrRefused, kvledger.ErrExpired)})
+				return none, cmp.Or[error](p.giveUpNonce(ctx), permanent{ErrExpired})
 			}
-			for _, x := range b.Transactions {
-				if p.entry.owns(x.ID) {
+			for _, x := range b.Transfers {
+				if p.entry.owns(x.Hash) {
 					return finalTx(b, x), nil
 				}
-				if x.Sender == sender && x.Nonce == r.Nonce {
+				if x.Text("from") == sender && x.Text("nonce") == nonce {
 					return none, cmp.Or(p.giveUpNonce(ctx), errWaiting)
 				}
 			}
@@ -122,10 +143,6 @@ func (p *payment) search(ctx context.Context) (none api.Tx, _ error) {
 }
 
 // finalTx returns what the node's index of transactions would, which may lag or be turned off.
-func finalTx(b Block, x Transaction) api.Tx {
-	receipt := &api.Result{Failure: x.Receipt.Failure, Reason: x.Receipt.Reason}
-	for _, e := range x.Receipt.Events {
-		receipt.Events = append(receipt.Events, api.NewEvent(e.Kind, e.Values))
-	}
-	return api.Tx{Hash: x.ID, Stage: api.Included, Final: true, Block: &api.Place{Height: uint64(b.Height), Hash: b.Hash}, Receipt: receipt}
+func finalTx(b api.Block, x api.Transfer) api.Tx {
+	return api.Tx{Hash: x.Hash, Stage: api.Included, Final: true, Block: &api.Place{Height: b.Height, Slot: b.Slot, Hash: b.Hash}, Receipt: x.Receipt}
 }

@@ -1,4 +1,4 @@
-package client
+package payment
 
 import (
 	"context"
@@ -25,24 +25,34 @@ type record struct {
 	Genesis chain.Hash   `json:"genesis"`
 	Era     uint64       `json:"era,omitempty"` // in which From and Final hold
 	Nonce   uint64       `json:"nonce"`
-	Salt    int64        `json:"salt"`              // see order.sign
+	Salt    int64        `json:"salt"`              // see Order.Sign
 	From    uint64       `json:"from"`              // no block below this height has spent the nonce
 	IDs     []chain.Hash `json:"ids"`               // of all that were signed for it, with that nonce
 	Foreign []chain.Hash `json:"foreign,omitempty"` // of those that an equal payment had signed first
 	Expires int64        `json:"expires"`           // the last block time of any of them
 	Final   *api.Tx      `json:"final,omitempty"`
+	Signed  [][]byte     `json:"signed,omitempty"` // see Order.KeepSigned
+}
+
+func (r *record) signed(id chain.Hash) []byte {
+	for _, raw := range r.Signed {
+		if chain.HashOf(raw) == id {
+			return raw
+		}
+	}
+	return nil
 }
 
 // entry is the place of one payment in a journal. Its errors are permanent.
 type entry struct {
-	journal store.Store
+	journal Journal
 	name    string
 	record  *record // nil while the payment has no nonce
 }
 
-func (e *entry) key() []byte { return []byte(paymentPrefix + e.name) }
+func (e *entry) key() string { return paymentPrefix + e.name }
 
-func ownerKey(id chain.Hash) []byte { return []byte(ownerPrefix + id.String()) }
+func ownerKey(id chain.Hash) string { return ownerPrefix + id.String() }
 
 func (e *entry) load() error {
 	raw, err := e.journal.Get(e.key())
@@ -58,40 +68,50 @@ func (e *entry) load() error {
 // claim saves r with one more transaction, unless that belongs to an equal payment with the same nonce.
 // It then counts as any other transaction that spends the nonce. The caller holds the key's lock.
 func (e *entry) claim(ctx context.Context, r record, id chain.Hash) error {
-	switch _, err := e.journal.Get(ownerKey(id)); {
-	case errors.Is(err, store.ErrNotFound):
-		r.IDs = append(slices.Clip(r.IDs), id)
-	case err != nil:
-		return e.explain(err)
-	default:
-		r.Foreign = append(slices.Clip(r.Foreign), id)
+	foreign, err := e.isForeign(id)
+	if err != nil {
+		return err
 	}
-	return e.save(ctx, r)
+	if foreign {
+		r.Foreign = append(slices.Clip(r.Foreign), id)
+		return e.save(ctx, r)
+	}
+	r.IDs = append(slices.Clip(r.IDs), id)
+	return e.save(ctx, r, Change{ownerKey(id), []byte(e.name)})
+}
+
+// isForeign reports whether another payment owns a transaction. The owner's record decides, since a
+// crash may leave an owner's key without it.
+func (e *entry) isForeign(id chain.Hash) (bool, error) {
+	name, err := e.journal.Get(ownerKey(id))
+	if errors.Is(err, store.ErrNotFound) {
+		return false, nil
+	} else if err != nil {
+		return false, e.explain(err)
+	}
+	owner := entry{journal: e.journal, name: string(name)}
+	err = owner.load()
+	return owner.record != nil && owner.owns(id), err
 }
 
 func (e *entry) owns(id chain.Hash) bool { return slices.Contains(e.record.IDs, id) }
 
-func (e *entry) save(ctx context.Context, r record) error {
+// save writes r after other changes.
+func (e *entry) save(ctx context.Context, r record, first ...Change) error {
 	raw, _ := json.Marshal(r) // a record always encodes
-	b := new(store.Batch)
-	b.Put(e.key(), raw)
-	for _, id := range r.IDs {
-		b.Put(ownerKey(id), []byte(e.name))
-	}
-	e.record = &r // a write that fails may still take effect
-	return e.write(ctx, b)
+	e.record = &r             // a write that fails may still take effect
+	return e.write(ctx, append(first, Change{e.key(), raw}))
 }
 
 func (e *entry) erase(ctx context.Context) error {
 	if e.record == nil {
 		return nil
 	}
-	b := new(store.Batch)
-	b.Delete(e.key())
+	changes := []Change{{Key: e.key()}}
 	for _, id := range e.record.IDs {
-		b.Delete(ownerKey(id))
+		changes = append(changes, Change{Key: ownerKey(id)})
 	}
-	if err := e.write(ctx, b); err != nil {
+	if err := e.write(ctx, changes); err != nil {
 		return err
 	}
 	e.record = nil
@@ -99,13 +119,8 @@ func (e *entry) erase(ctx context.Context) error {
 }
 
 // write outlasts ctx, so that the next call finds what this one has done.
-func (e *entry) write(ctx context.Context, b *store.Batch) error {
-	ctx = env.WithoutCancel(ctx)
-	ticket, err := e.journal.Apply(ctx, b, store.Durable)
-	if err == nil {
-		err = ticket.Wait(ctx)
-	}
-	return e.explain(err)
+func (e *entry) write(ctx context.Context, changes []Change) error {
+	return e.explain(e.journal.Write(env.WithoutCancel(ctx), changes))
 }
 
 func (e *entry) explain(err error) error {

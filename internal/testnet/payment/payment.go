@@ -1,4 +1,4 @@
-package client
+package payment
 
 import (
 	"cmp"
@@ -7,40 +7,39 @@ import (
 	"fmt"
 	"math"
 	"net/http"
+	"slices"
 	"strings"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/node/kvledger"
 )
 
 // payment takes one order into a final block.
 type payment struct {
-	client *Client
-	order  order
-	entry  entry
-	sent   bool // the node has answered a transaction with this order's fee, budget and expiry
+	payer *Payer
+	order Order
+	entry entry
+	sent  bool // the node has answered a transaction with this order's fee, budget and expiry
 }
 
-func (p *payment) run(ctx context.Context, digest chain.Hash) (outcome Outcome, _ error) {
+func (p *payment) run(ctx context.Context) (outcome Outcome, _ error) {
 	if err := p.entry.load(); err != nil {
 		return outcome, fmt.Errorf("%w: %w", ErrPending, err)
 	}
 	if r := p.entry.record; r != nil {
-		if r.Digest != digest || cmp.Or(p.order.envelope.Genesis, r.Genesis) != r.Genesis {
-			return outcome, fmt.Errorf("%w: the journal has payment %.80q with another key, transaction or genesis; only a call with those can tell what became of %v",
-				ErrPending, p.entry.name, r.IDs)
+		if r.Digest != p.order.Digest || cmp.Or(p.order.Genesis, r.Genesis) != r.Genesis {
+			return outcome, fmt.Errorf("%w: %w", ErrPending, &NameError{p.entry.name, r.IDs})
 		}
 		p.reopenIfLost(ctx)
-		p.client.payments.hold(p, r.Nonce)
+		p.payer.payments.hold(p, r.Nonce)
 	}
 	var height uint64 // stays 0 for an outcome from the journal, which may be of another chain
-	defer func() { p.client.payments.release(p, height) }()
-	err := p.client.retry(ctx, func() error {
+	defer func() { p.payer.payments.release(p, height) }()
+	err := Retry(ctx, p.order.RetryFor, func() error {
 		switch {
 		case p.entry.record == nil:
-			return p.begin(ctx, digest)
+			return p.begin(ctx)
 		case p.entry.record.Final != nil:
 			return nil
 		}
@@ -59,22 +58,33 @@ func (p *payment) run(ctx context.Context, digest chain.Hash) (outcome Outcome, 
 	if err != nil {
 		return outcome, fmt.Errorf("%w: nonce %d, transactions %v: %w", ErrPending, r.Nonce, r.IDs, err)
 	}
-	outcome = Outcome{ID: r.Final.Hash, Height: chain.BlockNo(r.Final.Block.Height), Receipt: receiptOf(*r.Final.Receipt)}
-	return outcome, failureOf(outcome.Receipt)
+	return Outcome{Tx: *r.Final, Signed: r.signed(r.Final.Hash)}, nil
 }
 
 func (p *payment) lockKey(ctx context.Context) (unlock func(), _ error) {
-	return p.client.payments.lock(ctx, "key "+p.order.sender().String())
+	if p.order.LockKey == nil {
+		return p.payer.payments.lock(ctx, "key "+p.order.Sender.String())
+	}
+	lock, err := p.order.LockKey(ctx)
+	return func() { _ = lock.Close() }, err
+}
+
+// claim journals a transaction before it leaves. The caller holds the key's lock.
+func (p *payment) claim(ctx context.Context, r record, raw []byte) error {
+	if p.order.KeepSigned {
+		r.Signed = append(slices.Clip(r.Signed), raw)
+	}
+	return p.entry.claim(ctx, r, chain.HashOf(raw))
 }
 
 // begin takes a nonce and makes the first attempt. It returns errWaiting if all is well.
-func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
+func (p *payment) begin(ctx context.Context) error {
 	unlock, err := p.lockKey(ctx)
 	if err != nil {
 		return err
 	}
 	defer unlock()
-	t, err := p.client.target(ctx, p.order.envelope.Genesis)
+	t, err := ReadTarget(ctx, p.payer.node, p.order.Genesis)
 	if err != nil {
 		return err
 	}
@@ -82,23 +92,23 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 	if err != nil {
 		return err
 	}
-	p.client.payments.noteOrigin(t.Genesis, account.Origin)
-	if !p.client.payments.isFree(keyNonce{p.order.sender(), account.Next}, t.Genesis, account.Final) {
+	p.payer.payments.noteOrigin(t.Genesis, account.Origin)
+	if !p.payer.payments.isFree(keyNonce{p.order.Sender, account.Next}, t.Genesis, account.Final) {
 		return fmt.Errorf("%w: the node lacks an earlier payment", errWaiting)
 	}
 	r := record{
-		Digest: digest, Genesis: t.Genesis, Era: account.Origin.Era, Nonce: account.Next, From: account.Final + 1,
-		Salt: saltMin + env.Rand(ctx).Int64N(saltCount), Expires: p.expires(),
+		Digest: p.order.Digest, Genesis: t.Genesis, Era: account.Origin.Era, Nonce: account.Next, From: account.Final + 1,
+		Salt: SaltMin + env.Rand(ctx).Int64N(saltCount), Expires: p.expires(),
 	}
-	raw, err := p.order.sign(t, r.Nonce, r.Salt)
+	raw, err := p.order.Sign(t, r.Nonce, r.Salt)
 	if err != nil {
 		return permanent{err}
 	}
 	if err := p.rehearse(ctx, raw); err != nil {
 		return err
 	}
-	p.client.payments.hold(p, r.Nonce)
-	if err := p.entry.claim(ctx, r, chain.HashOf(raw)); err != nil {
+	p.payer.payments.hold(p, r.Nonce)
+	if err := p.claim(ctx, r, raw); err != nil {
 		return err
 	}
 	return p.sendFirst(ctx, raw)
@@ -109,9 +119,9 @@ func (p *payment) begin(ctx context.Context, digest chain.Hash) error {
 func (p *payment) rehearse(ctx context.Context, raw []byte) error {
 	ctx, cancel := env.WithTimeout(ctx, rehearsalMax)
 	defer cancel()
-	_, err := p.client.node.Simulate(ctx, withoutSignature(raw))
-	tooLarge := hasStatus(err, http.StatusRequestEntityTooLarge)
-	invalid := hasStatus(err, http.StatusBadRequest) && !strings.HasPrefix(err.Error(), kvledger.ErrVersion.Error())
+	_, err := p.payer.node.Simulate(ctx, WithoutSignature(raw))
+	tooLarge := HasStatus(err, http.StatusRequestEntityTooLarge)
+	invalid := HasStatus(err, http.StatusBadRequest) && !strings.HasPrefix(err.Error(), WrongVersion)
 	if tooLarge || invalid {
 		return permanent{fmt.Errorf("%w: %w", ErrRefused, err)}
 	}
@@ -120,13 +130,13 @@ func (p *payment) rehearse(ctx context.Context, raw []byte) error {
 
 func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
 	id := chain.HashOf(raw)
-	switch _, err := p.client.node.SubmitNew(ctx, raw); {
+	switch _, err := p.payer.node.SubmitNew(ctx, raw); {
 	case err == nil:
 		p.sent = true
 		return errWaiting
 	case errors.Is(err, api.ErrDuplicate) && p.entry.owns(id):
 		return permanent{ErrDuplicate}
-	case hasStatus(err, http.StatusBadRequest):
+	case HasStatus(err, http.StatusBadRequest):
 		return p.checkDuplicate(ctx, id, err)
 	default:
 		return err
@@ -135,7 +145,7 @@ func (p *payment) sendFirst(ctx context.Context, raw []byte) error {
 
 // checkDuplicate returns the refusal of a first attempt, or ErrDuplicate if the node holds that transaction.
 func (p *payment) checkDuplicate(ctx context.Context, id chain.Hash, refusal error) error {
-	t, err := p.client.node.Tx(ctx, id)
+	t, err := p.payer.node.Tx(ctx, id)
 	if err != nil {
 		return err
 	}
@@ -147,15 +157,15 @@ func (p *payment) checkDuplicate(ctx context.Context, id chain.Hash, refusal err
 
 // giveUpNonce must be called only if none of the payment's transactions can run.
 func (p *payment) giveUpNonce(ctx context.Context) error {
-	defer p.client.payments.release(p, 0)
+	defer p.payer.payments.release(p, 0)
 	return p.entry.erase(ctx)
 }
 
 func (p *payment) account(ctx context.Context) (api.AccountAnswer, error) {
-	return api.Get[api.AccountAnswer](ctx, p.client.node, "/account/"+p.order.sender().String())
+	return api.Get[api.AccountAnswer](ctx, p.payer.node, "/account/"+p.order.Sender.String())
 }
 
-func (p *payment) expires() int64 { return cmp.Or(p.order.envelope.Expires, math.MaxInt64) }
+func (p *payment) expires() int64 { return cmp.Or(p.order.Expires, math.MaxInt64) }
 
 func isLive(t api.Tx) bool {
 	return t.Stage == api.Queued || t.Stage == api.Pending || t.Stage == api.Included

@@ -1,4 +1,4 @@
-package client
+package payment
 
 import (
 	"context"
@@ -39,7 +39,7 @@ func (r *record) noteOrigin(origin api.Origin) {
 func (p *payment) reopenIfLost(ctx context.Context) {
 	ctx, cancel := env.WithTimeout(ctx, rehearsalMax)
 	defer cancel()
-	if status, err := p.client.node.Status(ctx); err == nil && status.Genesis == p.entry.record.Genesis {
+	if status, err := p.payer.node.Status(ctx); err == nil && status.Genesis == p.entry.record.Genesis {
 		p.entry.record.noteOrigin(status.Origin)
 	}
 }

@@ -1,4 +1,4 @@
-package client
+package payment
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 
 const openMax = 4096
 
-// payments coordinates the payments of one Client.
+// payments coordinates the payments of one Payer.
 type payments struct {
 	mu        sync.Mutex
 	locks     map[string]chan struct{} // closed on release
@@ -20,7 +20,7 @@ type payments struct {
 	final     map[chain.Hash]uint64    // the highest block with a finished payment, by genesis
 	eras      map[chain.Hash]uint64    // in which final holds
 	suspended []suspendedSend          // oldest first
-	running   int                      // calls of Send
+	running   int                      // calls of Pay
 	serial    uint64
 }
 
@@ -29,7 +29,7 @@ type keyNonce struct {
 	nonce  uint64
 }
 
-// suspendedSend is a Send that has returned ErrPending.
+// suspendedSend is a call of Pay that has returned ErrPending.
 type suspendedSend struct {
 	digest chain.Hash
 	name   string
@@ -82,7 +82,7 @@ func (s *payments) isFree(suggested keyNonce, genesis chain.Hash, final uint64) 
 func (s *payments) hold(p *payment, nonce uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.nonces[p] = keyNonce{p.order.sender(), nonce}
+	s.nonces[p] = keyNonce{p.order.Sender, nonce}
 }
 
 // release ends a hold. height is that of the payment's block, or 0.
@@ -96,7 +96,7 @@ func (s *payments) release(p *payment, height uint64) {
 	}
 }
 
-// open returns a name for a Send: that of a suspended one with the same digest, or a new one.
+// open returns a name for a call of Pay: that of a suspended one with the same digest, or a new one.
 func (s *payments) open(digest chain.Hash) (string, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

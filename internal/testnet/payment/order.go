@@ -1,0 +1,67 @@
+package payment
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/api"
+)
+
+// Order is what a caller wants to send.
+type Order struct {
+	Sender   sign.PublicKey
+	Genesis  chain.Hash // that the node must have, unless it is zero
+	Digest   chain.Hash // of what a repeat cannot change: sender, action and arguments
+	Expires  int64      // the last Unix time of a block that can hold it, or 0
+	RetryFor time.Duration
+
+	// Sign returns the transaction. It uses the salt in place of no expiry, where the rules allow one. An
+	// equal payment of another wallet, or an old one whose nonce a lagging node suggests again, is then
+	// not mistaken for this one.
+	Sign func(t Target, nonce uint64, salt int64) ([]byte, error)
+
+	// The other fields are optional.
+	LockKey    func(context.Context) (io.Closer, error) // keeps other processes from signing for Sender
+	Seen       func(api.Tx)                             // is called whenever the node holds it, until it is final
+	KeepSigned bool                                     // journal its transactions, for Outcome.Signed
+	SpareRival bool                                     // never outbid another wallet's transaction with its nonce
+}
+
+// A salt is a Unix time between the years 4147 and 8502.
+const (
+	SaltMin   int64 = 1 << 36
+	saltCount int64 = 1 << 37
+)
+
+// Target is what a transaction is signed for.
+type Target struct {
+	Genesis chain.Hash `json:"genesis"`
+	Version *uint32    `json:"version"`
+	Rules   uint32     `json:"rules"`
+}
+
+// ReadTarget asks for the node's chain, which must have the wanted genesis unless that is zero.
+func ReadTarget(ctx context.Context, node *api.Client, wanted chain.Hash) (Target, error) {
+	t, err := api.Get[Target](ctx, node, "/ledger")
+	switch {
+	case err != nil:
+	case t.Version == nil:
+		err = permanent{errors.New("client: the node serves no schema: want a kvledger chain on Synod v0.4.0 or later")}
+	case cmp.Or(wanted, t.Genesis) != t.Genesis:
+		err = permanent{fmt.Errorf("client: the node has genesis %v, want %v", t.Genesis, wanted)}
+	}
+	return t, err
+}
+
+// WithoutSignature returns a copy of a transaction that no block can take.
+func WithoutSignature(raw []byte) []byte {
+	unsigned := make([]byte, len(raw))
+	copy(unsigned, raw[:len(raw)-sign.SignatureBytes])
+	return unsigned
+}

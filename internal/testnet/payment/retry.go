@@ -1,0 +1,38 @@
+package payment
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"github.com/synodkit/synod/env"
+)
+
+const (
+	retryDefault = 30 * time.Second
+	pauseMin     = 20 * time.Millisecond
+	pauseMax     = time.Second
+)
+
+// Retry repeats an attempt until it succeeds, fails for good, or has kept failing for a limit, whose
+// default is 30s. Waiting for a final block is no failure.
+func Retry(ctx context.Context, limit time.Duration, attempt func() error) error {
+	var failingSince time.Time
+	for pause := pauseMin; ; pause = min(pause*5/4, pauseMax) {
+		switch err := attempt(); {
+		case err == nil, errors.As(err, new(permanent)), HasStatus(err, http.StatusNotFound):
+			return err
+		case env.Sleep(ctx, pause) != nil:
+			return fmt.Errorf("%w (%v)", ctx.Err(), err)
+		case errors.Is(err, errWaiting):
+			failingSince = time.Time{}
+		case failingSince.IsZero():
+			failingSince = env.Now(ctx)
+		case env.Now(ctx).Sub(failingSince) >= cmp.Or(limit, retryDefault):
+			return err
+		}
+	}
+}

@@ -1,0 +1,123 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/client"
+	"github.com/synodkit/synod/node/kvledger/js"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+// wallet is a program that pays one token, and ends with status 0 once that is final.
+type wallet struct {
+	name, account string
+	program       []string // takes the rules, directory, account, URL, payment's name, payee and fee
+}
+
+// WalletMark names the wallet that a process of this test binary is to be.
+const WalletMark = "SYNOD_TEST_WALLET"
+
+func (w wallet) process(ctx context.Context, n giftNetwork, url, name string, to sign.PublicKey, fee int) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, w.program[0], w.program[1:]...)
+	cmd.Args = append(cmd.Args, fmt.Sprint(n.rules), filepath.Join(n.dir, "net"), w.account, url, name, to.String(), strconv.Itoa(fee))
+	cmd.Env = append(os.Environ(), WalletMark+"="+w.name)
+	return cmd
+}
+
+func wallets(t *testing.T) []wallet {
+	all := []wallet{{"command", "alice", os.Args[:1]}, {"Go", "bob", os.Args[:1]}}
+	if exec.CommandContext(t.Context(), "node", "-e", "process.exit(+(parseInt(process.versions.node) < 20))").Run() != nil {
+		t.Run("JavaScript", func(t *testing.T) { t.Skip("needs Node 20") })
+		return all
+	}
+	return append(all, wallet{"JavaScript", "carol", []string{"node", "--liftoff-only", writeScript(t)}})
+}
+
+const payScript = `
+import * as fs from "node:fs";
+import { connect, keyFromSeed } from "./synod.js";
+const [dir, account, url, id, To, fee] = process.argv.slice(3);
+const file = (name) => dir + "/js-" + encodeURIComponent(name);
+const journal = {
+  getItem: (name) => fs.existsSync(file(name)) ? fs.readFileSync(file(name), "utf8") : null,
+  setItem(name, value) {
+    fs.writeFileSync(file("new"), value);
+    fs.renameSync(file("new"), file(name));
+  },
+  removeItem: (name) => fs.rmSync(file(name), { force: true }),
+};
+const key = await keyFromSeed(fs.readFileSync(dir + "/accounts/" + account + ".key", "utf8"));
+const client = await connect(url, { journal, poll: 50 });
+await client.send(key, "send", { To, Amount: 1n }, { id, fee });
+process.exit(0);
+`
+
+func writeScript(t *testing.T) string {
+	dir := t.TempDir()
+	require.NoError(t, os.CopyFS(dir, js.Files()))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "package.json"), []byte(`{"type": "module"}`), 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "pay.js"), []byte(payScript), 0o600))
+	return filepath.Join(dir, "pay.js")
+}
+
+// RunWallet is the program of the wallets that are written in Go.
+func RunWallet(ctx context.Context, kind string, args []string) error {
+	rules, err := strconv.ParseUint(args[0], 10, 32)
+	if err != nil {
+		return err
+	}
+	release := gifts(uint32(rules)).Next()
+	dir, account, url, name, to, fee := args[1], args[2], args[3], args[4], args[5], args[6]
+	if kind == "command" {
+		a, err := app.New(release.Spec())
+		if err != nil {
+			return err
+		}
+		line := []string{"tx", "send", "--home", dir, "--node", url, "--from", account, "--to", to, "--amount", "1", "--fee", fee, "--payment-id", name}
+		return Run(ctx, a, line, os.Stdout, os.Stderr)
+	}
+	var e kvledger.Envelope
+	g := gift{Amount: 1}
+	if e.Key, err = home.ReadKey(home.AccountFile(dir, account)); err != nil {
+		return err
+	}
+	if e.Fee, err = strconv.ParseUint(fee, 10, 64); err != nil {
+		return err
+	}
+	if err := g.To.UnmarshalText([]byte(to)); err != nil {
+		return err
+	}
+	c, err := client.New(url)
+	if err != nil {
+		return err
+	}
+	done := errors.New("done")
+	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		journal, err := pebble.Open(s, filepath.Join(dir, "go-journal"), pebble.Config{})
+		if err != nil {
+			return err
+		}
+		if _, err := client.SendOnce(ctx, c, journal, name, release, e, g); err != nil {
+			return err
+		}
+		return done
+	})
+	if errors.Is(err, done) {
+		return nil
+	}
+	return err
+}
