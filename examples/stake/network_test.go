@@ -29,6 +29,18 @@ type (
 
 const newcomer = 4 // the node after the first validators
 
+func install(c *cluster, app kvledger.Release) {
+	c.BeforeStart = func(_ int, cfg *config) {
+		opened, err := app.Open(c.Ctx, spec.Node{Genesis: c.Genesis, Store: cfg.Store})
+		require.NoError(c, err)
+		cfg.Ledger = opened.Ledger
+		cfg.Initial = opened.Initial
+		cfg.States = opened.States
+		cfg.Encode = opened.Encode
+		cfg.Decode = opened.Decode
+	}
+}
+
 // withNewcomer runs four validators. An account registers a fifth, whose node is down, and bonds to it.
 func withNewcomer(t *testing.T, protocol string, app kvledger.App[stake.Op], tokens uint64, body func(*cluster)) {
 	entry, err := builtin.Catalog().Lookup(protocol)
@@ -40,15 +52,7 @@ func withNewcomer(t *testing.T, protocol string, app kvledger.App[stake.Op], tok
 		c.At[newcomer].Key = voting
 		c.Tune = func(_ int, _ *config, engine *catalog.EngineConfig) { engine.Standby = true }
 		c.Genesis.Ledger = app.Genesis(kvledger.Genesis{Accounts: []sign.PublicKey{owner.Public()}, EpochSlots: 4})
-		c.BeforeStart = func(_ int, cfg *config) {
-			opened, err := app.Open(c.Ctx, spec.Node{Genesis: c.Genesis, Store: cfg.Store})
-			require.NoError(c, err)
-			cfg.Ledger = opened.Ledger
-			cfg.Initial = opened.Initial
-			cfg.States = opened.States
-			cfg.Encode = opened.Encode
-			cfg.Decode = opened.Decode
-		}
+		install(c, app)
 		c.Start(0, 1, 2, 3)
 		c.Reach(1, 0)
 		consent, err := staking.Consent(c.Ctx, c.Genesis.Hash(), voting, owner.Public())
@@ -100,6 +104,28 @@ func TestNewcomerVotesAndAbsenteeIsJailed(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Two validators with a fifth of the weight each stop without retiring, some minutes apart.
+func TestDeadValidatorsLoseTheirSeatsInVersion1(t *testing.T) {
+	entry, err := builtin.Catalog().Lookup("tendermint")
+	require.NoError(t, err)
+	setup := nodetest.Setup{Validators: 5, Engine: entry.Engine}
+	require.NoError(t, nodetest.Simulate(1, setup, nodetest.Fixed(config{K: 32}), func(c *cluster) {
+		app := stake.AppV1()
+		c.Genesis.Ledger = app.Genesis(kvledger.Genesis{EpochSlots: 10})
+		install(c, app)
+		c.Start(c.All()...)
+		c.Reach(1, 0)
+		c.Stop(4)
+		c.Sleep(330 * time.Second)
+		require.Zero(c, weightOf(c, 4))
+		c.Stop(3)
+		c.Reach(c.Height(0)+5, 0)
+		for i := range 3 {
+			require.NotZero(c, weightOf(c, i))
+		}
+	}))
 }
 
 func TestLightValidatorsAreNamedAtTheLaunch(t *testing.T) {
