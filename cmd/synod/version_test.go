@@ -1,0 +1,94 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testport"
+	"github.com/synodkit/synod/node/health"
+	"github.com/synodkit/synod/node/testnet"
+)
+
+func failure(t *testing.T, line string) error {
+	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	defer cancel()
+	return testnet.Run(ctx, program(), strings.Fields(line), io.Discard, io.Discard)
+}
+
+func newest() ledger {
+	l := stake.AppV1().Spec()
+	l.Network = program().Network
+	return l
+}
+
+// The genesis and the offline signatures must be those of a program that has only the chosen version.
+func TestFlagChoosesTheVersion(t *testing.T) {
+	for flag, only := range map[string]ledger{"": plain(), "--app-version 0": plain(), "--app-version 1": newest()} {
+		const found = "init --seed 1 --nodes 1 --epoch-slots 100 "
+		dir, reference := t.TempDir(), t.TempDir()
+		run(t, program(), found+flag, "--out", dir)
+		run(t, only, found, "--out", reference)
+		got, err := home.ReadGenesis(dir)
+		require.NoError(t, err)
+		want, err := home.ReadGenesis(reference)
+		require.NoError(t, err)
+		require.Equal(t, want.Ledger, got.Ledger, flag)
+
+		for _, action := range []string{"--to bob --amount 5", "withdraw --validator node0"} {
+			line := "tx sign " + action + " --from alice --nonce 3 --home"
+			require.Equal(t, run(t, only, line, dir), run(t, program(), line, dir), flag)
+		}
+		const retire = "tx sign retire --validator node0 --from alice --nonce 3 --home"
+		require.Equal(t, run(t, newest(), retire, dir), run(t, program(), retire, dir), "only version 1 has it")
+		const later = "tx sign --to bob --amount 5 --from alice --nonce 3 --app-version 1 --home"
+		require.Equal(t, run(t, newest(), later, dir), run(t, program(), later, dir))
+	}
+	out := filepath.Join(t.TempDir(), "net")
+	require.ErrorContains(t, failure(t, "init --app-version 2 --out "+out), "app-version is 2, want 0 to 1")
+	require.NoDirExists(t, out)
+}
+
+func TestGeneratedTransactionsHaveTheChainsVersion(t *testing.T) {
+	for _, flag := range []string{"", "--app-version 1"} {
+		run(t, program(), "compare --consensus tendermint --nodes 4 --network lan --faults none --seeds 1 --samples 2 --blocks 1 --block-txs 4 --budget 0 "+flag, "--out", t.TempDir())
+	}
+}
+
+func TestRelaunchNamesTheFlag(t *testing.T) {
+	t.Chdir(t.TempDir())
+	run(t, program(), "up --nodes 1 --slot 50ms --base-port 0 --dashboard-port 0 --until-block 2 --data-dir old --app-version 1")
+	run(t, program(), "store export --home old/node0 --out state")
+	require.ErrorContains(t, failure(t, "init --out new --state state"), "needs 1 or 2; choose it with --app-version")
+	run(t, program(), "init --out new --state state --app-version 1")
+}
+
+func TestNodeWarnsOfAVersionThatItLacks(t *testing.T) {
+	for flag, missing := range map[string]bool{"": false, "--app-version 1": true} {
+		t.Chdir(t.TempDir())
+		port := testport.Reserve(t, 2)
+		run(t, program(), fmt.Sprintf("init --out net --nodes 1 --slot 100ms --http-port %d --p2p-port %d %s", port, port+1, flag))
+		stop := serveNode(t, 0)
+		awaitFinal(t, port, 2)
+		at := fmt.Sprint("--node=", port)
+		run(t, program(), "tx upgrade --home net --from alice --validator node0 --height 98765 --wait", at)
+		status := awaitFinal(t, port, awaitFinal(t, port, 0).Final+2)
+		require.Equal(t, missing, status.Health.Kind == health.UpgradeNeeded, status.Health)
+		if missing {
+			require.Contains(t, run(t, program(), "status", at), "block 98765 needs version 2")
+		} else {
+			err := failure(t, "tx retire --home net --from alice --validator node0 "+at)
+			require.ErrorContains(t, err, `version 0 of this ledger has no action "retire"`)
+		}
+		run(t, program(), "ready", at)
+		stop()
+	}
+}
