@@ -23,33 +23,34 @@ func (o omissions) note(ctx context.Context, pool mempool.Snapshot[any, any], en
 	if len(entries) == 0 {
 		return nil
 	}
-	_, ids := o.pending(ctx, pool)
+	ids := o.pending(ctx, pool)
 	for _, e := range entries {
 		ids[e.ID] = true
 	}
 	return o.set(ctx, ids)
 }
 
-// withheld returns those that b would still leave out, and forgets the others.
+// withheld returns the pending transactions that must not be proposed now: see execution.Builder.Withheld.
 func (o omissions) withheld(ctx context.Context, b *execution.Builder) (map[chain.Hash]bool, error) {
 	if len(o.ids.Load(ctx)) == 0 {
 		return nil, nil
 	}
-	entries, ids := o.pending(ctx, b.Pool)
-	for _, e := range b.Includable(entries) {
-		delete(ids, e.ID)
+	ids := o.pending(ctx, b.Pool)
+	if len(ids) == 0 {
+		return nil, o.set(ctx, nil)
 	}
-	return ids, o.set(ctx, ids)
+	withheld := b.Withheld(ids)
+	return withheld, o.set(ctx, ids)
 }
 
-func (o omissions) pending(ctx context.Context, pool mempool.Snapshot[any, any]) (entries []mempool.Entry[any], _ map[chain.Hash]bool) {
+func (o omissions) pending(ctx context.Context, pool mempool.Snapshot[any, any]) map[chain.Hash]bool {
 	known, ids := o.ids.Load(ctx), map[chain.Hash]bool{}
 	for e := range pool.All() {
 		if known[e.ID] {
-			entries, ids[e.ID] = append(entries, e), true
+			ids[e.ID] = true
 		}
 	}
-	return entries, ids
+	return ids
 }
 
 func (o omissions) set(ctx context.Context, ids map[chain.Hash]bool) error {
