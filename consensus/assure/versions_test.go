@@ -108,6 +108,7 @@ func TestOldNetworkSwitchesOnlyWhenAQuorumAsks(t *testing.T) {
 	r.NoError(r.runIdle(func(ctx context.Context) {
 		r.restart(ctx, host.VersionConfig{}, 0, 1, 2, 4)
 		r.Equal([]int{3}, r.rules(ctx, 4).Unsupported)
+		r.Equal([]int{3}, r.rules(ctx, 4).Silent)
 		r.restart(ctx, host.VersionConfig{}, 3)
 		r.Contains(r.rules(ctx, 4).Advice(), "all members support rule version 2")
 		r.restart(ctx, host.VersionConfig{Ready: 2}, 0, 1, 4)
@@ -159,6 +160,7 @@ func TestRunningNetworkSwitches(t *testing.T) {
 					r.NoError(n.Reach(ctx, uint64(len(w.makers)+10)), "seed %d", seed)
 					for node := range w.online {
 						r.Empty(r.rules(ctx, node).Advice(), "seed %d", seed)
+						r.Equal(traits.Version, r.rules(ctx, node).Running, "seed %d", seed)
 					}
 					return nil
 				})

@@ -25,7 +25,7 @@ func ruleVote() rule.Rule[*state] {
 		func(tx *rule.Tx, s *state, v *dag.Vertex) bool {
 			_, voted := s.votes.Own(tx, positionOf(v))
 			return tx.Given("once per author and round", s.dag.Epoch.Voting() && !voted) &&
-				tx.Given("batch stored", v.State == dag.Stored) &&
+				tx.Given("batch stored", !s.dag.NeedsBatch(tx, v)) &&
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},
 		func(tx *rule.Tx, s *state, v *dag.Vertex) {

@@ -34,6 +34,7 @@ type AuthorMerger interface {
 // SlotMerger is a [Merger] or an [AuthorMerger] that makes at most one block per slot of its clock.
 // Under a protocol with Traits.MergesBySlot, a decision then waits a few rounds for a batch of a newer
 // slot, and orders whole batches of at most [SlotBytesMax] in all. The others wait for the next decision.
+// From version 3 of the rules on, a batch beyond the limit that Prepare was given may be dropped.
 //
 // Either all members' applications implement it, or none. Validate must put off a batch from the future.
 type SlotMerger interface {

@@ -64,7 +64,7 @@ func TestPayloadDisplacesOnlyLongEvidence(t *testing.T) {
 		var envelope wire.Body
 		pool.addEvidence(&envelope, nil)
 		envelope.Payload = make([]byte, payloadBytes)
-		b, err := p.encode(envelope)
+		b, err := p.encode(envelope, 0)
 		require.NoError(t, err)
 		require.LessOrEqual(t, len(b.Raw), p.bodyBytes)
 		pool.countTries(b.Evidence)
@@ -78,7 +78,7 @@ func TestPayloadDisplacesOnlyLongEvidence(t *testing.T) {
 		require.Equal(t, []int{1}, accused(full))
 	}
 	require.Equal(t, []int{0}, accused(0), "what was left out has used no try")
-	_, err := p.encode(wire.Body{Payload: make([]byte, full+1)})
+	_, err := p.encode(wire.Body{Payload: make([]byte, full+1)}, 0)
 	require.ErrorIs(t, err, ErrConfig)
 }
 

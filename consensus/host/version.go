@@ -11,7 +11,8 @@ import (
 //
 // Members tell each other, in a session of their own, which version they support and for which they are
 // ready. A replica switches once a quorum is ready, and never goes back. The first members of a new
-// network are ready for the newest version. In an existing network only Ready makes a member so.
+// network are ready for the newest version, or the last before Traits.OptInFrom. Otherwise only Ready
+// makes a member so.
 type VersionConfig struct {
 	// Ready is the version to which the operator wants to switch. It is stored. Set it only once all
 	// members, full nodes and light clients run a program that supports the version.
@@ -60,6 +61,9 @@ type VersionStatus struct {
 	Unsupported []int `json:"unsupported,omitempty"`
 	Unready     []int `json:"unready,omitempty"`
 
+	// Silent are those of Unsupported that have stated nothing. They are not connected, or have only version 0.
+	Silent []int `json:"silent,omitempty"`
+
 	// Outdated are the members that have stated that they support only versions below Running.
 	Outdated []int `json:"outdated,omitempty"`
 }
@@ -74,8 +78,12 @@ func (s *VersionStatus) Advice() string {
 		return fmt.Sprintf("rule version %d is running, and %d of the members do not support it: upgrade them, or found the network "+
 			"with a ceiling (--rules-ceiling %d)", s.Running, len(s.Outdated), s.Running-1)
 	case s.Running >= s.Supported:
-	case len(s.Unsupported) > 0:
-		return fmt.Sprintf("rule version %d is not yet supported by %d of the members", s.Supported, len(s.Unsupported))
+	case len(s.Unsupported) > len(s.Silent):
+		return fmt.Sprintf("rule version %d is not yet supported by %d of the members", s.Supported, len(s.Unsupported)-len(s.Silent))
+	case len(s.Silent) > 0 && s.Running == 0 && s.Ready > 0: // the founders of a network wait for each other
+	case len(s.Silent) > 0:
+		return fmt.Sprintf("%d of the members have not stated whether they support rule version %d: they are down, or have only version 0",
+			len(s.Silent), s.Supported)
 	default:
 		return fmt.Sprintf("all members support rule version %d; it begins once a quorum is ready (not ready: %d)", s.Supported, len(s.Unready))
 	}

@@ -55,7 +55,7 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 		return fmt.Errorf("%w: the store has switched to version %d of the rules, and this program and its Versions.Ceiling allow %d", ErrConfig, stored.Running, v.Supported)
 	}
 	if v.Ready = min(max(stored.Ready, c.Ready, v.Running), v.Supported); k.founds(tips) {
-		v.Ready = v.Supported
+		v.Ready = max(v.Ready, min(v.Supported, k.traits.foundingVersion()))
 	}
 	if members := tips.last.Members(); members != nil { // it may be a quorum by itself
 		if v, err = stm.Query(ctx, func(tx *stm.Tx) transport.Versions { return k.next(tx, v, members) }); err != nil {
@@ -66,6 +66,14 @@ func (k *versionKeeper) load(ctx context.Context, tips storedTips) error {
 		return setVar(ctx, k.own, v)
 	}
 	return k.save(ctx, v, nil)
+}
+
+// foundingVersion returns the version for which the first members of a new network are ready unasked.
+func (t Traits) foundingVersion() uint32 {
+	if t.OptInFrom > 0 {
+		return t.OptInFrom - 1
+	}
+	return t.Version
 }
 
 // founds reports whether this is the first start of one of the first members. Members that join later
@@ -176,6 +184,9 @@ func (k *versionKeeper) status(tx *stm.Tx) *VersionStatus {
 		v := k.of(tx, own, members.At(i).ID)
 		if s.Seen = max(s.Seen, v.Running); own.Running < own.Supported && v.Supported < own.Supported {
 			s.Unsupported = append(s.Unsupported, i)
+			if v.Supported == 0 {
+				s.Silent = append(s.Silent, i)
+			}
 		}
 		if v.Supported > 0 && v.Supported < own.Running {
 			s.Outdated = append(s.Outdated, i)

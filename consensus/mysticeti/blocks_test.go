@@ -1,6 +1,8 @@
 package mysticeti
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -81,4 +83,17 @@ func TestFirstLeaderCannotEndAnEpochAlone(t *testing.T) {
 	second := dag.NewVertex(h)
 	require.Len(t, second.Parents, 3)
 	require.Zero(t, second.Vote(dag.Slot{Round: 1, Leader: 1}), "a vote for a header of version 0")
+}
+
+// Members sign these bytes, and stores hold them. The digest is that of v0.4.0.
+func TestProofsWithTicksKeepTheirBytes(t *testing.T) {
+	headers := dagtest.ParseWith("abcd"+dagtest.Full(13), func(f dag.Signed) dag.Header {
+		f.Value.Bytes = uint32(1+f.Author) * 50_000
+		return f.Value.WithTick(f.Slot)
+	})
+	var proofs []byte
+	for _, d := range observe(t, shape(1), headers).Decided {
+		proofs = append(proofs, d.Proof...)
+	}
+	require.Equal(t, "78da2ea362779cce2f640fad7db33b76103a21aa37581ca08f7d6e6b735790c8", fmt.Sprintf("%x", sha256.Sum256(proofs)))
 }

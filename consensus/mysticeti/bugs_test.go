@@ -70,10 +70,10 @@ func TestOrderDoesNotDependOnPruning(t *testing.T) {
 		whole = whole.With(dag.NewVertex(h))
 	}
 	const depth = 2
-	before, _ := dag.Commit{Ordered: make([]uint64, 4)}.Next(whole, []dag.Ref{whole.Round(5)[1].Ref}, depth)
+	before, _ := dag.Commit{Ordered: make([]uint64, 4)}.Next(dag.Committee{}, whole, []dag.Ref{whole.Round(5)[1].Ref}, depth)
 	pruned := whole.After(before)
 	order := func(g dag.Graph) []chain.Hash {
-		_, batches := before.Next(g, []dag.Ref{whole.Round(6)[2].Ref}, depth)
+		_, batches := before.Next(dag.Committee{}, g, []dag.Ref{whole.Round(6)[2].Ref}, depth)
 		return batches
 	}
 	require.Equal(t, dagtest.Batch("3a"), order(whole)[0])

@@ -68,7 +68,7 @@ func TestLargeHistoryIsSplit(t *testing.T) {
 	leaders := []dag.Ref{g.Round(2)[2].Ref, g.Round(2)[3].Ref}
 	for c := (dag.Commit{Ordered: make([]uint64, 4)}); c.Round < 2; {
 		var batches []chain.Hash
-		c, batches = c.Next(g.After(c), leaders, 16)
+		c, batches = c.Next(dag.Committee{}, g.After(c), leaders, 16)
 		parts = append(parts, batches)
 	}
 	b := dagtest.Batch

@@ -25,7 +25,7 @@ func ruleAddBlock() rule.Rule[*state] {
 	return rule.For("AddBlock",
 		func(tx *rule.Tx, s *state) []*dag.Vertex { return s.dag.Waiting(tx) },
 		func(tx *rule.Tx, s *state, v *dag.Vertex) bool {
-			return tx.Given("valid batch", v.State == dag.Stored || s.dag.Settled(tx, v)) &&
+			return tx.Given("valid batch", !s.dag.NeedsBatch(tx, v) || s.dag.Settled(tx, v)) &&
 				tx.Given("first or echoed", s.obtainable(tx, v.Ref)) &&
 				tx.Given("has the history", s.dag.HasHistory(tx, v))
 		},

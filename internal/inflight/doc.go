@@ -7,7 +7,7 @@
 // affects only traffic and latency: the application must still ignore repetitions.
 //
 // A [Tracker] counts rounds as steps. A [Planner] counts blocks, assigns the owners, and limits each
-// member to its share of a block.
+// member to its share of a block. Owners and shares are equal, or follow the members' weights.
 //
 // # Concurrency
 //

@@ -1,12 +1,5 @@
 package inflight
 
-import (
-	"encoding/binary"
-	"slices"
-
-	"github.com/synodkit/synod/chain"
-)
-
 const (
 	// outstandingShares bounds what a member has in flight, so that no batch expires while it waits.
 	outstandingShares = 3
@@ -31,6 +24,10 @@ type Planner struct {
 type Limits struct {
 	Batch, Block int // in bytes
 	Count        int // of the transactions in a batch
+
+	// Stakes, if set, has an entry for each member. Groups and the room of a block are then divided by
+	// weight, and otherwise equally.
+	Stakes []Stake
 }
 
 // HasRoom reports whether the member may propose more before the next block.
@@ -41,50 +38,31 @@ func (p *Planner) room() int { return min(p.share-p.spent, outstandingShares*p.s
 // Plan returns the indexes of the candidates for a batch of members[self], and overwrites their ranks.
 // All members must list each other in the same order.
 func (p *Planner) Plan(pending []Candidate, members []string, self int, l Limits) []int {
-	ranks, count := p.ranks(members, self)
-	backlog, groups := make([]int, count), map[string]uint{} // a rank also identifies the owner
+	owners := p.owners(members, self, l)
+	groups, ownerOf := map[string]*owner{}, make([]*owner, len(pending))
 	for i := range pending {
 		c := &pending[i]
-		rank, known := groups[c.Group]
+		o, known := groups[c.Group]
 		if c.Private {
-			rank, c.Group = 0, "private/"+c.Group
+			o, c.Group = &owners.present[0], "private/"+c.Group
 		} else if !known {
-			draw := chain.HashOf([]byte(c.Group))
-			rank = ranks[(int(binary.BigEndian.Uint16(draw[:]))+self)%len(members)]
-			groups[c.Group] = rank
+			o = owners.find(c.Group)
+			groups[c.Group] = o
 		}
-		c.Rank = rank
-		backlog[rank] += c.Bytes
+		c.Rank = o.rank
+		if c.Bytes > o.Batch { // whoever has the room takes it
+			c.Rank = 0
+		}
+		o.backlog += c.Bytes
+		ownerOf[i] = o
 	}
-	p.share = max(min(fairShare(backlog[1:], l), l.Batch), 1)
-	for i, c := range pending { // an owner that works at half its pace is left alone
-		pending[i].grace = graceBlocks + uint64(2*backlog[c.Rank]/p.share)
+	p.share = max(min(owners.fairShare(l.Block), l.Batch), 1)
+	for i, o := range ownerOf { // an owner that works at half its pace is left alone
+		pending[i].grace = graceBlocks + uint64(2*o.backlog/p.share)
 	}
 	picked, size := p.take(pending, p.room(), l)
 	p.spent, p.outstanding = p.spent+size, p.outstanding+size
 	return picked
-}
-
-// ranks maps this member's rank among all members to its rank among those that are present, and
-// returns how many these are.
-func (p *Planner) ranks(members []string, self int) (ranks []uint, present int) {
-	ranks, present = make([]uint, len(members)), 1
-	for rank := 1; rank < len(members); rank++ {
-		if p.missed[members[(self+len(members)-rank)%len(members)]] < absentBlocks {
-			present++
-		}
-		ranks[rank] = uint(present - 1)
-	}
-	return ranks, present
-}
-
-// fairShare returns a member's max-min fair part of a block, given what the others have to propose.
-func fairShare(others []int, l Limits) int {
-	room := l.Block
-	for i, backlog := range slices.Sorted(slices.Values(others)) {
-		room -= min(backlog, l.Batch, room/(len(others)-i+1))
-	}
-	return room
 }
 
 // Decided notes a block and the authors of its batches. Call Ordered for its transactions first.

@@ -85,3 +85,24 @@ func TestGroupWaitsForAnotherMembersBatch(t *testing.T) {
 	require.Empty(t, p.Plan(pending, members[:1], 0, limits))
 	require.Len(t, p.Plan(pending[1:], members[:1], 0, limits), 1)
 }
+
+func TestOwnersAndSharesFollowWeight(t *testing.T) {
+	l := limits
+	l.Stakes = []Stake{{1, 0}, {6e8, 1000}, {1, 0}, {2e8, 1000}}
+	picks := func(self int, pending []Candidate, present ...string) int {
+		var p Planner
+		for range absentBlocks {
+			p.Decided(members, present)
+		}
+		return len(p.Plan(pending, members, self, l))
+	}
+	require.Equal(t, 300, picks(1, backlog(4000, 100, 1), members...))
+	require.Equal(t, 100, picks(3, backlog(4000, 100, 1), members...))
+	require.Zero(t, picks(0, backlog(200, 200, 1), members...))
+	require.InDelta(t, 150, picks(1, backlog(200, 200, 1), members...), 20)
+	require.Zero(t, picks(2, backlog(200, 200, 1), "a", "c", "d"), "a light member inherits nothing")
+	require.Equal(t, 200, picks(3, backlog(200, 200, 1), "a", "c", "d"))
+
+	l.Stakes[1].Batch, l.Stakes[3].Batch = 10, 10
+	require.Equal(t, 1, picks(0, backlog(1, 1, 11), members...), "no owner has the room")
+}

@@ -97,6 +97,7 @@ var releases = map[string]release{
 		serviceShapes:    "raft modsmart jolteon mysticeti",
 		serviceStates:    "retained disk",
 		serviceFormat:    3,
+		outdatedRules:    "mysticeti bullshark",
 		rules:            2,
 		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		staking:          true,

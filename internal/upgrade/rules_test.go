@@ -3,6 +3,7 @@
 package upgrade
 
 import (
+	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -43,18 +44,22 @@ func (l *load) restart(nodes ...*server) {
 	}
 }
 
-// switchRules takes a running network of today's nodes from an earlier version to version 2, and stops it.
+// switchRules takes a running network of today's nodes from an earlier version to the newest, and stops it.
 func (l *load) switchRules(before uint32, stored []api.Block) {
-	l.flags = []string{"--rules", "2"}
+	newest := uint32(2)
+	if listed("mysticeti bullshark", l.protocol) {
+		newest = 3
+	}
+	l.flags = []string{"--rules", fmt.Sprint(newest)}
 	l.restart(l.nodes[:size/2]...)
 	for _, n := range l.nodes {
 		await(l.t, n.name+" knows that half are ready", func() bool { return strings.Contains(l.status(n).RulesAdvice, "not ready: 2") })
 		require.Equal(l.t, before, l.status(n).Rules)
 	}
-	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), "all members support rule version 2")
+	require.Contains(l.t, run(l.t, current(testnet), "status", "--node", l.nodes[0].url()), fmt.Sprint("all members support rule version ", newest))
 	l.restart(l.nodes[size/2:]...)
 	for _, n := range l.nodes {
-		await(l.t, n.name+" switches", func() bool { return l.status(n).Rules == 2 })
+		await(l.t, n.name+" switches", func() bool { return l.status(n).Rules == newest })
 	}
 
 	l.bondUpTo(1200)
@@ -68,13 +73,13 @@ func (l *load) switchRules(before uint32, stored []api.Block) {
 
 // Three of today's nodes found a network with one of the release. Without a ceiling they say that it
 // needs one, and work together if it has no staking. With one, the stake may change. A release
-// with the newest rules needs none.
+// with version 2 needs none.
 func TestRollingFoundersOfBothReleases(t *testing.T) {
 	r := needPrograms(t)
 	if r.rules == 0 {
 		t.Skip("this release predates rule versions")
 	}
-	outdated := r.outdatedRules != ""
+	outdated := r.rules < 2
 	ceilings := "none"
 	if outdated {
 		ceilings += " 1"
@@ -98,6 +103,24 @@ func TestRollingFoundersOfBothReleases(t *testing.T) {
 	})
 }
 
+// Only the DAGs have version 3. Their founders begin with version 2, so they need no ceiling either.
+func TestRollingDAGFoundersOfBothReleases(t *testing.T) {
+	if needPrograms(t).rules != 2 {
+		t.Skip("the newest rules of this release are not those of a new DAG")
+	}
+	forEach(t, "mysticeti bullshark", func(t *testing.T, protocol string) {
+		w := newNetwork(t, protocol, true)
+		l := newLoad(w)
+		w.start(released(testnet), w.nodes[size-1])
+		w.start(current(testnet), w.nodes[:size-1]...)
+		l.advance(3)
+		l.bondUpTo(1100)
+		l.advance(5)
+		l.settle()
+		w.requireRules(w.nodes[0])
+	})
+}
+
 // bondUpTo bonds once, and waits until node0 votes with the resulting weight.
 func (l *load) bondUpTo(weight uint64) {
 	l.bond()
@@ -115,5 +138,5 @@ func (w *network) requireRefusedByRelease(n *server) {
 	out, err := cmd.CombinedOutput()
 	require.Error(w.t, err)
 	// The last is for a tip of strict epochs, which v0.3.0 reads before the version.
-	require.Regexp(w.t, "version 1000 instead of 1|the store has switched to version 2|storedTip", string(out))
+	require.Regexp(w.t, "version 1000 instead of 1|the store has switched to version [23]|storedTip", string(out))
 }

@@ -27,12 +27,16 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-const paddedSenders = 64
+const (
+	paddedSenders = 64
+	feeAt         = 5 // the place of the fee per byte in a transaction
+)
 
-// paddedLedger has unsigned transactions of any size: a sender, a nonce and padding.
+// paddedLedger has unsigned transactions of any size: a sender, a nonce, a fee and padding.
 type paddedLedger struct {
 	validators []ledger.Validator
 	moving     bool // each block changes the stakes
+	work       int  // if set, the most transactions in a block
 }
 
 type paddedState struct {
@@ -43,7 +47,11 @@ type paddedState struct {
 func (paddedLedger) Parse(raw []byte) ([]byte, error) { return raw, nil }
 
 func (paddedLedger) Traits(tx []byte) mempool.Traits {
-	return mempool.Traits{Parts: []string{string(tx[:1])}}
+	traits := mempool.Traits{Parts: []string{string(tx[:1])}}
+	if len(tx) > feeAt {
+		traits.Value = uint64(tx[feeAt])
+	}
+	return traits
 }
 
 func (paddedLedger) Check(s paddedState, tx []byte) (paddedState, error) {
@@ -55,8 +63,8 @@ func (paddedLedger) Check(s paddedState, tx []byte) (paddedState, error) {
 	return s, nil
 }
 
-func (paddedLedger) Body(_ paddedState, _ chain.Slot, txs [][]byte) (body []byte) {
-	for _, tx := range txs {
+func (l paddedLedger) Body(_ paddedState, _ chain.Slot, txs [][]byte) (body []byte) {
+	for _, tx := range txs[:min(len(txs), cmp.Or(l.work, len(txs)))] {
 		body = cbor.AppendBytes(body, tx)
 	}
 	return body
@@ -100,6 +108,8 @@ type paddedPlan struct {
 	uplink     int           // bytes per second
 	blockBytes int
 	moving     bool
+	weights    []uint64 // in place of members
+	work       int
 	seed       uint64
 }
 
@@ -115,7 +125,7 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 	t.Helper()
 	p.latency = cmp.Or(p.latency, 20*time.Millisecond)
 	setup := nodetest.Setup{
-		Validators: cmp.Or(p.members, 4), Engine: engineOf(p.protocol), Disk: &simdisk.Config{SyncTime: 2 * time.Millisecond},
+		Validators: cmp.Or(p.members, len(p.weights), 4), Engine: engineOf(p.protocol), Disk: &simdisk.Config{SyncTime: 2 * time.Millisecond},
 		Net:  simnet.Config{Latency: p.latency, Jitter: p.latency / 4},
 		Link: simnet.NodeConfig{AcceptMax: 1024, BytesPerSecond: p.uplink},
 	}
@@ -127,9 +137,11 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 			return func(*rand.Rand) time.Duration { return p.far }
 		}
 	}
+	genesis := nodetest.Genesis(time.Time{}, setup.Validators)
+	genesis.Weights = p.weights
 	cfg := node.Config[paddedState, []byte]{
 		K: 100, BodyBytesMax: p.blockBytes,
-		Ledger: paddedLedger{ledger.GenesisEpoch(nodetest.Genesis(time.Time{}, setup.Validators)).Validators, p.moving},
+		Ledger: paddedLedger{ledger.GenesisEpoch(genesis).Validators, p.moving, p.work},
 		Encode: func(s paddedState) iter.Seq[[]byte] {
 			raw, _ := binary.Append(nil, binary.BigEndian, s) // its size is fixed
 			return slices.Values([][]byte{raw})
@@ -142,6 +154,7 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 	require.NoError(t, nodetest.Simulate(p.seed, setup, nodetest.Fixed(cfg), func(nodes *nodetest.Cluster[paddedState, []byte]) {
 		c := &paddedCluster{Cluster: nodes, Assertions: require.New(nodes), protocol: p.protocol}
 		c.Genesis.SlotLength = cmp.Or(p.slot, time.Second)
+		c.Genesis.Weights = p.weights
 		c.Tune = func(_ int, _ *node.Config[paddedState, []byte], h *hosted.Config) {
 			h.Timeout, h.Idle, h.Interval, h.Versions = c.engine.Timeout, c.engine.Idle, c.engine.Interval, c.engine.Versions
 		}
@@ -151,9 +164,11 @@ func (p paddedPlan) run(t *testing.T, body func(*paddedCluster)) {
 
 func (c *paddedCluster) state(i int) paddedState { return nodetest.Query(c, c.Node(i).Selection).State }
 
-func (c *paddedCluster) pay(at, sender, size int) error {
+func (c *paddedCluster) pay(at, sender, size int) error { return c.payFee(at, sender, size, 0) }
+
+func (c *paddedCluster) payFee(at, sender, size int, fee byte) error {
 	tx := make([]byte, size)
-	tx[0] = byte(sender)
+	tx[0], tx[feeAt] = byte(sender), fee
 	binary.BigEndian.PutUint32(tx[1:], c.nonces[sender])
 	_, err := c.Node(at).Pool().Submit(c.Ctx, tx)
 	if err == nil {

@@ -12,8 +12,9 @@
 //
 // With a DAG protocol (Traits.Merges), each validator proposes the transactions of its share of the
 // senders, and every node derives a block from each decision: see node.Tree.Derive. The block has the
-// latest slot of its batches. Their authors get equal shares of it. With Traits.MergesBySlot, what does
-// not fit is ordered later. Otherwise it is left out, stays pending, and is proposed again.
+// latest slot of its batches. Their authors get equal shares of it, or from rule version 3 on shares by
+// weight. With Traits.MergesBySlot, bytes that do not fit are ordered later. Whatever else is left out
+// stays pending, and is proposed again.
 //
 // Such a decision does not prove the block, so each validator also signs the blocks that it derives.
 // Nodes pull these attestations from their peers, and those of over a third of the weight are the block's

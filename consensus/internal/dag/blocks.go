@@ -36,7 +36,9 @@ func (c Commit) closedBy(g Graph, leader Ref) bool {
 	case span >= spanMax:
 		return true
 	case c.Tick > 0 || inHistory(hasTick):
-		return span >= spanMin && inHistory(func(v *Vertex) bool { return v.Tick > c.Tick && v.Round+spreadRounds <= leader.Round })
+		return span >= spanMin && inHistory(func(v *Vertex) bool {
+			return v.Tick > c.Tick && v.Round+spreadRounds <= leader.Round && !c.omits(v)
+		})
 	case c.Round == 0 && c.Height > 0 && leader.Round <= spreadRounds:
 		// The members have just changed. If this decision changes them again, all else is discarded.
 		return !inHistory(func(v *Vertex) bool { return v.Version > 0 })
@@ -56,15 +58,19 @@ func (c Commit) fitBlock(history []*Vertex) []*Vertex {
 		end[v] = served[v.Author]
 	}
 	queue := slices.SortedStableFunc(slices.Values(history), func(a, b *Vertex) int { return cmp.Compare(end[a], end[b]) })
+	return takeInTurn(history, queue, func(v *Vertex) uint32 { return v.Bytes })
+}
 
+// takeInTurn fills a block from a queue, and deletes the other vertices from history.
+func takeInTurn(history, queue []*Vertex, size func(*Vertex) uint32) []*Vertex {
 	room, count, waitsFrom := uint32(host.SlotBytesMax), 0, map[rule.Peer]uint64{}
 	for _, v := range queue {
 		switch {
 		case waitsFrom[v.Author] != 0:
-		case v.Bytes > room || count == commitBatchesMax:
+		case size(v) > room || count == commitBatchesMax:
 			waitsFrom[v.Author] = v.Round
 		default:
-			room, count = room-v.Bytes, count+1
+			room, count = room-size(v), count+1
 		}
 	}
 	return slices.DeleteFunc(history, func(v *Vertex) bool { return waitsFrom[v.Author] != 0 && v.Round >= waitsFrom[v.Author] })

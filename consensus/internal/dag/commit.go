@@ -21,6 +21,18 @@ type Commit struct {
 	Leaders []Ref    // whose history the decision orders; all of one round
 	Batches chain.Hash
 	Tick    uint64 // of the decision's block; 0 until the epoch has ordered a vertex with a tick
+
+	// Weighted says that this block and the later ones of the epoch are shared by weight.
+	Weighted bool
+}
+
+// tickedCommit is the encoding of a commit with a tick that is not weighted, as in versions 1 and 2.
+type tickedCommit struct {
+	Height, Round, Horizon uint64
+	Ordered                []uint64
+	Leaders                []Ref
+	Batches                chain.Hash
+	Tick                   uint64
 }
 
 // plainCommit is the encoding of a commit without a tick, as in version 0.
@@ -48,8 +60,8 @@ func (c Commit) history(g Graph, leaders []Ref) []*Vertex {
 // Next orders the unsettled history of the leaders by round and author, with one vertex for each
 // (collect_sub_dag in Mysticeti, order_dag in Narwhal). g must hold that history, and may hold anything
 // else. If the history exceeds one decision, the leaders' round stays open for another call. With
-// ticks, what exceeds a block waits for later leaders instead.
-func (c Commit) Next(g Graph, leaders []Ref, depth uint64) (next Commit, batches []chain.Hash) {
+// ticks, what exceeds a block waits for later leaders instead, and a weighted commit orders by author first.
+func (c Commit) Next(members Committee, g Graph, leaders []Ref, depth uint64) (next Commit, batches []chain.Hash) {
 	history := c.history(g, leaders)
 	slices.SortFunc(history, func(a, b *Vertex) int { return a.compare(b.Ref) })
 	history = slices.CompactFunc(history, func(a, b *Vertex) bool { return a.Round == b.Round && a.Author == b.Author })
@@ -57,10 +69,19 @@ func (c Commit) Next(g Graph, leaders []Ref, depth uint64) (next Commit, batches
 	round, size := leaders[0].Round, 0
 	next = Commit{Height: c.Height + 1, Round: round, Horizon: round - min(round, depth), Ordered: slices.Clone(c.Ordered), Leaders: leaders}
 	if c.Tick > 0 || slices.ContainsFunc(history, hasTick) {
-		history, next.Tick = c.fitBlock(history), c.Tick+1
+		next.Tick, next.Weighted = c.Tick+1, c.Weighted || slices.ContainsFunc(history, asksForWeights)
+		if next.Weighted {
+			history = next.fitByWeight(members, history)
+		} else {
+			history = c.fitBlock(history)
+		}
 		next.Horizon = max(c.Horizon, round-min(round, depth+spanMax))
 	}
 	for i, v := range history {
+		if next.omits(v) {
+			next.Ordered[v.Author] = v.Round
+			continue
+		}
 		if size += int(v.Bytes); i > 0 && size > commitBytesMax || i == commitBatchesMax {
 			next.Round, next.Horizon = round-1, c.Horizon
 			break

@@ -14,6 +14,10 @@
 // Headers of version 1 carry the tick of a host.SlotMerger. A decision then passes over rounds until
 // their history has a new tick, and takes only the batches that fit into a block.
 //
+// Once such a history has a header of version 3, the epoch's blocks are shared by weight. Their authors
+// come in an order that is drawn by weight, and a batch beyond its author's limit is left out: see
+// host.SlotBatchBytes.
+//
 // A [Commit] records what has been ordered, and below which round nothing will be. The next commit
 // is a function of that record and the leaders alone, so it cannot depend on what a replica still
 // holds. The record is also all that a replica needs to resume from a decision.

@@ -29,6 +29,8 @@ type Vertex struct {
 	Tick     uint64
 	State    BatchState
 	Accepted bool
+
+	Oversized bool // the batch exceeds what a weighted decision takes of this author and round
 }
 
 // NewVertex returns the vertex of a header.

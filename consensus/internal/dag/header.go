@@ -53,7 +53,7 @@ func appendRefs(raw []byte, refs ...Ref) []byte {
 type Header struct {
 	Batch chain.Hash
 	Bytes uint32 // of the batch
-	Links string // the encoded parents, which keeps headers comparable; in version 1 the tick follows
+	Links string // the encoded parents, which keeps headers comparable; the tick and the version may follow
 }
 
 // Signed is a header with its author, and its round as the slot.
@@ -70,11 +70,21 @@ func (h Header) WithTick(tick uint64) Header {
 	return h
 }
 
+// WithWeights turns a header of version 1 into one of version 3. Version 2 has no headers of its own.
+func (h Header) WithWeights() Header {
+	h.Links += string([]byte{weightedFrom})
+	return h
+}
+
+// trailer decodes what follows the links. A malformed trailer counts as none.
 func (h Header) trailer() (version uint32, tick uint64) {
-	if len(h.Links)%refBytes != tickBytes {
-		return 0, 0
+	switch raw := h.Links[len(h.Links)-len(h.Links)%refBytes:]; {
+	case len(raw) == tickBytes:
+		return 1, binary.BigEndian.Uint64([]byte(raw))
+	case len(raw) == tickBytes+1 && raw[tickBytes] == weightedFrom:
+		return weightedFrom, binary.BigEndian.Uint64([]byte(raw))
 	}
-	return 1, binary.BigEndian.Uint64([]byte(h.Links[len(h.Links)-tickBytes:]))
+	return 0, 0
 }
 
 // String is the header as traces and counterexamples show it.
@@ -97,8 +107,8 @@ func RefOf(f Signed) Ref {
 // CheckHeader refuses a header that no correct member signs.
 func CheckHeader(e host.Epoch, f Signed) error {
 	linkBytes := len(f.Value.Links)
-	if version, _ := f.Value.trailer(); version > 0 && e.Version > 0 {
-		linkBytes -= tickBytes
+	if version, _ := f.Value.trailer(); version > 0 && e.Version >= version {
+		linkBytes -= linkBytes % refBytes
 	}
 	switch h, n := f.Value, e.Members.Len(); {
 	case f.Slot == 0 || f.Slot >= 1<<roundBits:

@@ -16,7 +16,7 @@ func ruleCommit() rule.Rule[*State] {
 		},
 		func(tx *rule.Tx, s *State) {
 			if leaders := s.nextLeaders(tx, false); leaders != nil {
-				c, batches := s.committed.Get(tx).Next(s.Graph(tx), leaders, s.Depth)
+				c, batches := s.committed.Get(tx).Next(s.Committee, s.Graph(tx), leaders, s.Depth)
 				proof, vote := s.proof(c)
 				if s.moveTo(tx, c); s.Epoch.Voting() {
 					s.commitVotes.Say(tx, vote, struct{}{})
@@ -36,7 +36,7 @@ func ruleVoteEarly() rule.Rule[*State] {
 		},
 		func(tx *rule.Tx, s *State) {
 			if leaders := s.nextLeaders(tx, true); leaders != nil {
-				c, _ := s.committed.Get(tx).Next(s.Graph(tx), leaders, s.Depth)
+				c, _ := s.committed.Get(tx).Next(s.Committee, s.Graph(tx), leaders, s.Depth)
 				_, vote := s.proof(c)
 				s.expected.Set(tx, c)
 				s.commitVotes.Say(tx, vote, struct{}{})

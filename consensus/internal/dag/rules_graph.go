@@ -20,6 +20,7 @@ func ruleReceive() rule.Rule[*State] {
 
 func (s *State) add(tx *rule.Tx, f Signed, state BatchState) {
 	v := NewVertex(f)
+	v.Oversized = v.Bytes > s.batchBytesMax(v.Round, v.Author)
 	if s.OnHeader != nil {
 		s.OnHeader(tx, v.Ref)
 	}
@@ -37,7 +38,7 @@ func (s *State) setState(tx *rule.Tx, v Vertex, state BatchState) {
 func ruleRequestBatch() rule.Rule[*State] {
 	return rule.For("RequestBatch",
 		func(tx *rule.Tx, s *State) []*Vertex {
-			return s.near(tx, func(v *Vertex) bool { return v.State == Unknown && !s.Settled(tx, v) })
+			return s.near(tx, func(v *Vertex) bool { return v.State == Unknown && s.NeedsBatch(tx, v) && !s.Settled(tx, v) })
 		},
 		always[*Vertex],
 		func(tx *rule.Tx, s *State, v *Vertex) {
@@ -87,6 +88,13 @@ func (s *State) Waiting(tx *rule.Tx) []*Vertex {
 // Settled reports whether v has been ordered or never will be. Its batch and its history then no
 // longer matter, and peers may have dropped them.
 func (s *State) Settled(tx *rule.Tx, v *Vertex) bool { return s.committed.Get(tx).settled(v.Ref) }
+
+// NeedsBatch reports whether v waits for its batch. One that no later decision holds is not even fetched,
+// so a member cannot make the others store more than its weight allows. A replica that is behind
+// comes to the same view with the first weighted commit, whose own history needed all its batches.
+func (s *State) NeedsBatch(tx *rule.Tx, v *Vertex) bool {
+	return v.State != Stored && !s.committed.Get(tx).omits(v)
+}
 
 // HasHistory reports whether all of v's history that still matters is accepted.
 func (s *State) HasHistory(tx *rule.Tx, v *Vertex) bool {

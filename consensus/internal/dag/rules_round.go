@@ -101,7 +101,11 @@ func ruleBuild() rule.Rule[*State] {
 			s.phase.Set(tx, building)
 			s.draft.Set(tx, s.parents(tx))
 			s.timer.Stop(tx)
-			tx.Early(rule.Host, host.Build{Token: token(s.round.Get(tx), s.Epoch.Self)})
+			build := host.Build{Token: token(s.round.Get(tx), s.Epoch.Self)}
+			if s.Epoch.Version >= weightedFrom {
+				build.SlotBytes = int(s.batchBytesMax(s.round.Get(tx), s.Epoch.Self))
+			}
+			tx.Early(rule.Host, build)
 		})
 }
 
@@ -171,6 +175,9 @@ func rulePropose() rule.Rule[*State] {
 		h := NewHeader(m.Body, m.Bytes, parents)
 		if s.Epoch.Version > 0 {
 			h = h.WithTick(m.Tick)
+		}
+		if s.Epoch.Version >= weightedFrom {
+			h = h.WithWeights()
 		}
 		s.headers.Say(tx, round, h)
 		s.add(tx, Signed{Author: s.Epoch.Self, Slot: round, Value: h}, Stored)

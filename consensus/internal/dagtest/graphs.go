@@ -92,12 +92,28 @@ func switching(random *rand.Rand) func(dag.Signed) dag.Header {
 	}
 }
 
+// weighing is like switching, and the members go on to version 3. Some batches of d are oversized.
+func weighing(random *rand.Rand) func(dag.Signed) dag.Header {
+	earlier, from := switching(random), random.Perm(24)
+	return func(f dag.Signed) dag.Header {
+		f.Value = earlier(f)
+		if dag.NewVertex(f).Version == 0 || f.Slot < uint64(from[f.Author]) {
+			return f.Value
+		}
+		if f.Author == 3 && random.IntN(4) == 0 {
+			f.Value.Bytes = host.SlotBytesMax + 1
+		}
+		return f.Value.WithWeights()
+	}
+}
+
 // SameOrder requires that a random DAG has one order, with no batch twice, however its headers arrive,
 // whenever a replica prunes, and from whichever decision it resumes. deliver makes a header acceptable.
 func SameOrder[P any](t *testing.T, f host.Family[P], seed uint64, equivocates bool, deliver func(*Replica, dag.Signed)) {
 	random := rand.New(rand.NewPCG(seed, 0))
 	sameOrder(t, f, seed, randomDAG(random, equivocates, unchanged), deliver)
 	sameOrder(t, f, seed, randomDAG(random, equivocates, switching(random)), deliver)
+	sameOrder(t, f, seed, randomDAG(random, equivocates, weighing(random)), deliver)
 }
 
 func sameOrder[P any](t *testing.T, f host.Family[P], seed uint64, headers []dag.Signed, deliver func(*Replica, dag.Signed)) {

@@ -84,9 +84,10 @@ func newestRules(p host.Protocol) uint32 {
 	return 0
 }
 
-func setRules(c *host.Config, floor, ceiling uint32) {
+func setRules(c *host.Config, floor, ready, ceiling uint32) {
 	if v := reflect.ValueOf(c).Elem().FieldByName("Versions"); v.IsValid() {
 		v.FieldByName("Floor").SetUint(uint64(floor))
+		v.FieldByName("Ready").SetUint(uint64(ready))
 		v.FieldByName("Ceiling").Set(reflect.ValueOf(&ceiling))
 	}
 }
@@ -121,7 +122,11 @@ func (r *recording) runCluster(ctx context.Context, p host.Protocol, test func(c
 		blame := c.Blame
 		*c = r.configFor(node, stores[node])
 		c.Blame = blame
-		setRules(c, 0, r.Rules) // founders choose the newest, and then their stores name it
+		var ready uint32 // later starts must find the version in their stores
+		if len(r.Stores[node]) == 0 {
+			ready = r.Rules
+		}
+		setRules(c, 0, ready, r.Rules)
 	}}
 	err = cluster.Run(ctx, test)
 	for i, st := range stores {

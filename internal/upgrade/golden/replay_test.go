@@ -46,7 +46,7 @@ func sleepUntil(ctx context.Context, at time.Time) error { return env.Sleep(ctx,
 // follow gives input to a new replica that is no member, and returns the height that it reaches.
 func (r *recording) follow(t *testing.T, p host.Protocol, input func(context.Context, *host.Replica) error) (height uint64) {
 	c := r.configFor(size, store.NewMemory())
-	setRules(&c, r.Rules, newestRules(p)) // no peer tells it the version
+	setRules(&c, r.Rules, 0, newestRules(p)) // no peer tells it the version
 	c.Blame = func(_ context.Context, _ string, violation error) { t.Errorf("the sender is blamed: %v", violation) }
 	simulate(t, func(ctx context.Context) error {
 		replica, err := p.New(c)
