@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net/http/httptest"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -55,7 +56,7 @@ type giftNetwork struct {
 func startGiftNetwork(t *testing.T, rules uint32) giftNetwork {
 	u := &walletUser{T: t, dir: t.TempDir(), port: testport.Reserve(t, 4)}
 	install(u, gifts(rules))
-	u.ok(fmt.Sprint("init --out DIR/net --nodes 1 --full-nodes 1 --consensus tendermint --slot 100ms --http-port PORT --p2p-port ", u.port+2))
+	u.ok(fmt.Sprint("init --out DIR/net --nodes 1 --full-nodes 1 --consensus tendermint --slot 200ms --http-port PORT --p2p-port ", u.port+2))
 	install(u, gifts(rules).Next())
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
@@ -88,9 +89,9 @@ func (n giftNetwork) height() uint64 {
 // payroll is one wallet's list of payments. Each payee gets two equal ones.
 type payroll struct {
 	wallet
-	proxy unreliableProxy
-	done  []bool
-	runs  int
+	proxy    unreliableProxy
+	done     []bool
+	failures int
 }
 
 func (p *payroll) payee(payment int) sign.PublicKey {
@@ -99,28 +100,48 @@ func (p *payroll) payee(payment int) sign.PublicKey {
 
 const roughRounds = 4
 
-// round runs the wallet once for each payment that has not succeeded, with a higher fee than before.
-// After the rough rounds the proxy is reliable, and each payment must succeed.
+// round attempts each payment that has not succeeded, with a higher fee than before. After the rough
+// rounds the proxy is reliable, and each payment must succeed.
 func (p *payroll) round(n giftNetwork, seed uint64, round int) {
+	var open []int
 	for i, done := range p.done {
-		if done {
-			continue
-		}
-		ctx, kill := context.WithTimeout(n.Context(), 2*time.Minute)
-		var dice *rand.Rand
-		if round < roughRounds {
-			dice = rand.New(rand.NewPCG(seed, uint64(round<<16|i)))
-		}
-		server := httptest.NewServer(p.proxy.handler(dice, kill))
-		out, err := p.process(ctx, n, server.URL, fmt.Sprint(p.account, "/order ", i), p.payee(i), 11<<round).CombinedOutput()
-		kill()
-		server.Close()
-		p.runs++
-		p.done[i] = err == nil
-		if dice == nil && !assert.NoError(n, err, "%s, payment %d: %s", p.name, i, out) {
-			return
+		if !done {
+			open = append(open, i)
 		}
 	}
+	for len(open) > 0 {
+		var dice *rand.Rand
+		if round < roughRounds {
+			dice = rand.New(rand.NewPCG(seed, uint64(round<<16|open[0])))
+		}
+		paid, output := p.run(n, dice, open, 11<<round)
+		for _, i := range open[:paid] {
+			p.done[i] = true
+		}
+		if paid == len(open) {
+			return
+		}
+		if dice == nil {
+			n.Errorf("%s, payment %d: %s", p.name, open[paid], output)
+			return
+		}
+		p.failures++
+		open = open[paid+1:]
+	}
+}
+
+// run starts the wallet, and returns how many payments it has reported before it failed or was killed.
+func (p *payroll) run(n giftNetwork, dice *rand.Rand, payments []int, fee int) (paid int, output string) {
+	ctx, kill := context.WithTimeout(n.Context(), time.Duration(len(payments)+1)*time.Minute)
+	defer kill()
+	server := httptest.NewServer(p.proxy.handler(dice, kill))
+	defer server.Close()
+	cmd := p.process(ctx, n, server.URL, fee)
+	for _, i := range payments {
+		cmd.Args = append(cmd.Args, fmt.Sprint(p.account, "/order ", i), p.payee(i).String())
+	}
+	out, err := cmd.CombinedOutput()
+	return strings.Count(string(out), paidLine+"\n"), fmt.Sprintf("%v: %s", err, out)
 }
 
 // Each wallet repeats its payments until they succeed, behind an unreliable proxy. After the first round
@@ -133,7 +154,7 @@ func TestEveryWalletPaysOnce(t *testing.T) {
 			n := startGiftNetwork(t, uint32(1-seed%2))
 			var payrolls []*payroll
 			for _, w := range wallets(t) {
-				p := &payroll{wallet: w, done: make([]bool, long.N(long.Width(4, 10), 100))}
+				p := &payroll{wallet: w, done: make([]bool, long.N(long.Width(6, 20), 100))}
 				p.proxy.nodes = []*api.Client{n.archive, n.pruning}
 				p.proxy.first = map[string]proxyAnswer{}
 				payrolls = append(payrolls, p)
@@ -173,6 +194,8 @@ func (p *payroll) judge(n giftNetwork) {
 		assert.EqualValues(n, 2, account.Balance, "%s, payments %d and %d", p.name, i, i+1)
 		arrived += account.Balance
 	}
-	assert.Greater(n, p.runs, len(p.done), "%s has met no fault", p.name)
-	n.Logf("%s: %d payments, %d runs, %d arrived", p.name, len(p.done), p.runs, arrived)
+	if long.On() { // a few payments may all be lucky
+		assert.Positive(n, p.failures, "%s has met no fault", p.name)
+	}
+	n.Logf("%s: %d payments, %d failed attempts, %d arrived", p.name, len(p.done), p.failures, arrived)
 }

@@ -7,12 +7,12 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/node/kvledger"
@@ -22,18 +22,20 @@ import (
 	"github.com/synodkit/synod/store/pebble"
 )
 
-// wallet is a program that pays one token, and ends with status 0 once that is final.
+// wallet is a program that pays one token to each payee in turn. It prints paidLine after each, and ends at an error.
 type wallet struct {
 	name, account string
-	program       []string // takes the rules, directory, account, URL, payment's name, payee and fee
+	program       []string // takes the rules, directory, account, URL and fee, and then names and payees
 }
+
+const paidLine = "it is paid"
 
 // WalletMark names the wallet that a process of this test binary is to be.
 const WalletMark = "SYNOD_TEST_WALLET"
 
-func (w wallet) process(ctx context.Context, n giftNetwork, url, name string, to sign.PublicKey, fee int) *exec.Cmd {
+func (w wallet) process(ctx context.Context, n giftNetwork, url string, fee int) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, w.program[0], w.program[1:]...)
-	cmd.Args = append(cmd.Args, fmt.Sprint(n.rules), filepath.Join(n.dir, "net"), w.account, url, name, to.String(), strconv.Itoa(fee))
+	cmd.Args = append(cmd.Args, fmt.Sprint(n.rules), filepath.Join(n.dir, "net"), w.account, url, strconv.Itoa(fee))
 	cmd.Env = append(os.Environ(), WalletMark+"="+w.name)
 	return cmd
 }
@@ -50,7 +52,7 @@ func wallets(t *testing.T) []wallet {
 const payScript = `
 import * as fs from "node:fs";
 import { connect, keyFromSeed } from "./synod.js";
-const [dir, account, url, id, To, fee] = process.argv.slice(3);
+const [dir, account, url, fee, ...payments] = process.argv.slice(3);
 const file = (name) => dir + "/js-" + encodeURIComponent(name);
 const journal = {
   getItem: (name) => fs.existsSync(file(name)) ? fs.readFileSync(file(name), "utf8") : null,
@@ -62,7 +64,11 @@ const journal = {
 };
 const key = await keyFromSeed(fs.readFileSync(dir + "/accounts/" + account + ".key", "utf8"));
 const client = await connect(url, { journal, poll: 50 });
-await client.send(key, "send", { To, Amount: 1n }, { id, fee });
+while (payments.length > 0) {
+  const [id, To] = payments.splice(0, 2);
+  await client.send(key, "send", { To, Amount: 1n }, { id, fee });
+  fs.writeSync(1, "` + paidLine + `\n");
+}
 process.exit(0);
 `
 
@@ -74,14 +80,24 @@ func writeScript(t *testing.T) string {
 	return filepath.Join(dir, "pay.js")
 }
 
-// RunWallet is the program of the wallets that are written in Go.
+// RunWallet is the program of the wallets that are written in Go. Only files last from one payment to the next.
 func RunWallet(ctx context.Context, kind string, args []string) error {
+	for payment := range slices.Chunk(args[5:], 2) {
+		if err := payOnce(ctx, kind, args, payment[0], payment[1]); err != nil {
+			return err
+		}
+		fmt.Println(paidLine)
+	}
+	return nil
+}
+
+func payOnce(ctx context.Context, kind string, args []string, name, to string) error {
 	rules, err := strconv.ParseUint(args[0], 10, 32)
 	if err != nil {
 		return err
 	}
 	release := gifts(uint32(rules)).Next()
-	dir, account, url, name, to, fee := args[1], args[2], args[3], args[4], args[5], args[6]
+	dir, account, url, fee := args[1], args[2], args[3], args[4]
 	if kind == "command" {
 		a, err := app.New(release.Spec())
 		if err != nil {
@@ -105,6 +121,7 @@ func RunWallet(ctx context.Context, kind string, args []string) error {
 	if err != nil {
 		return err
 	}
+	defer c.Close()
 	done := errors.New("done")
 	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		journal, err := pebble.Open(s, filepath.Join(dir, "go-journal"), pebble.Config{})
