@@ -24,6 +24,7 @@ require (
 
 require (
 	filippo.io/age v1.3.1
+	github.com/btcsuite/btcd/btcutil v1.2.0
 	github.com/oasisprotocol/curve25519-voi v0.0.0-20230904125328-1f23a7beb09a
 	go.opentelemetry.io/otel v1.46.0
 	go.opentelemetry.io/otel/exporters/otlp/otlptrace/otlptracegrpc v1.46.0

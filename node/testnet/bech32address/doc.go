@@ -1,0 +1,19 @@
+// Package bech32address writes and reads the form of an address that has a checksum: the key in Bech32m
+// (BIP 350), with the human-readable part "synod". It detects any change of up to four characters.
+// docs/formats.md states the form.
+//
+// Package recommended sets spec.Ledger.AddressCodec to [Codec], and a wallet can use it directly. It is apart
+// from package testnet, so that only programs that use it need the module github.com/btcsuite/btcd/btcutil.
+//
+// # Concurrency
+//
+// The package has no state.
+//
+// # Errors
+//
+// No error suggests a correction. A checksum that was made to fit a mistyped key would burn the payment.
+//
+// # Limits
+//
+// An address names no chain, since its key can sign on all of them.
+package bech32address
