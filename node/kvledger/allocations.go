@@ -18,6 +18,7 @@ type Allocation struct {
 type Allocations struct {
 	Balances []Allocation // in the order of the file
 	owners   map[sign.PublicKey]sign.PublicKey
+	ignored  []string // the file's other columns, quoted
 }
 
 // Owner returns the account that owns a validator of the genesis.
@@ -43,9 +44,14 @@ func (g Genesis) Allocations(c *Context, testFunds uint64) (Allocations, error) 
 			add(account, testFunds)
 		}
 	} else {
-		var err error
-		if a.owners, err = allocation.Read(g.Data, validators, add); err != nil {
+		content, err := allocation.Read(g.Data, validators, add)
+		if err != nil {
 			return Allocations{}, fmt.Errorf("the genesis data: %w", err)
+		}
+		a.owners = content.Owners
+		a.ignored = content.Ignored
+		if c.draft.onAllocations != nil {
+			c.draft.onAllocations(a)
 		}
 	}
 	if len(a.owners) == 0 {

@@ -25,14 +25,12 @@ func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, 
 	g := genesisOf(s)
 	g.Data = data
 	if raw := encodeGenesis(r.version, g); len(raw) <= chain.LedgerBytesMax {
+		if s.Inform != nil || s.Warn != nil {
+			_, _ = r.firstState(ctx, s, g) // for its report; the trial of the genesis decides on errors
+		}
 		return raw, nil
 	}
-	db, err := state.Open(ctx, store.NewMemory(), state.Config{})
-	if err != nil {
-		return nil, err
-	}
-	l := &chainLedger{rules: r, genesis: s.Genesis, verifier: new(verifier)} // the genesis has no hash yet
-	first, err := l.initial(r.version, g, db.Empty())
+	first, err := r.firstState(ctx, s, g)
 	if err != nil {
 		return nil, err
 	}
@@ -51,6 +49,22 @@ func (r *rules) genesisWithData(ctx context.Context, s spec.Setup, data []byte, 
 	g.Data = nil
 	g.State = first.Root()
 	return encodeGenesis(r.version, g), nil
+}
+
+// firstState runs App.Init in memory, and reports the allocations that it has read.
+func (r *rules) firstState(ctx context.Context, s spec.Setup, g Genesis) (State, error) {
+	db, err := state.Open(ctx, store.NewMemory(), state.Config{})
+	if err != nil {
+		return State{}, err
+	}
+	l := &chainLedger{rules: r, genesis: s.Genesis, verifier: new(verifier)} // the genesis has no hash yet
+	var read *Allocations
+	l.onAllocations = func(a Allocations) { read = &a }
+	first, err := l.initial(r.version, g, db.Empty())
+	if err == nil && read != nil {
+		read.report(s)
+	}
+	return first, err
 }
 
 // tryGenesis implements spec.Ledger.TryGenesis.

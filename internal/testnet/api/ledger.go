@@ -8,4 +8,6 @@ type Ledger struct {
 	Tables    []string            `json:"tables"`    // keys for /query
 	Addresses map[string][]string `json:"addresses"` // by action, the fields that hold an address
 	Genesis   chain.Hash          `json:"genesis"`
+
+	ChecksumAddresses bool `json:"checksum_addresses,omitempty"` // the routes also take addresses with a checksum
 }

@@ -47,11 +47,15 @@ func (n *Node) Query(ctx context.Context, key string) (api.Value, error) {
 
 // QueryAt looks up a value of the ledger at a height, or at the tip for 0.
 func (n *Node) QueryAt(ctx context.Context, key string, height chain.BlockNo) (api.Value, error) {
+	query, err := n.app.hexQuery(key)
+	if err != nil {
+		return api.Value{}, blameClient(err)
+	}
 	s, at, err := n.stateAt(ctx, height)
 	if err != nil {
 		return api.Value{}, err
 	}
-	value, found, err := s.query(key)
+	value, found, err := s.query(query)
 	if err == nil && !found {
 		err = api.NotFound("%.200q has no value at height %d", key, at)
 	}
@@ -60,12 +64,17 @@ func (n *Node) QueryAt(ctx context.Context, key string, height chain.BlockNo) (a
 
 // ProveQuery returns the ledger's proof of the answer of QueryAt.
 func (n *Node) ProveQuery(ctx context.Context, key string, height chain.BlockNo) (api.Proof, error) {
+	key, err := n.app.hexQuery(key)
+	if err != nil {
+		return api.Proof{}, blameClient(err)
+	}
 	return n.prove(ctx, ledgerState.proveQuery, key, height)
 }
 
 // Prove returns the ledger's proof of an account at a height, or at the tip for 0.
 func (n *Node) Prove(ctx context.Context, address string, height chain.BlockNo) (api.Proof, error) {
-	if err := n.app.CheckAddress(address); err != nil {
+	address, err := n.app.ParseAddress(address)
+	if err != nil {
 		return api.Proof{}, &api.InvalidError{Reason: err}
 	}
 	return n.prove(ctx, ledgerState.proveAccount, address, height)

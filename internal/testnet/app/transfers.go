@@ -106,7 +106,8 @@ func (n *Node) Tx(tx *stm.Tx, id chain.Hash) api.Tx {
 
 // Account is what an address has on the selected chain, and its next nonce after what is pending here.
 func (n *Node) Account(ctx context.Context, address string) (api.Account, error) {
-	if err := n.app.CheckAddress(address); err != nil {
+	address, err := n.app.ParseAddress(address)
+	if err != nil {
 		return api.Account{}, &api.InvalidError{Reason: err}
 	}
 	has, err := n.states.account(ctx, address)

@@ -8,5 +8,6 @@
 //
 // # Limits
 //
-// A later release may add defaults. A program that uses this package needs the module filippo.io/age.
+// A later release may add defaults. A program that uses this package needs the modules filippo.io/age and
+// github.com/btcsuite/btcd/btcutil.
 package recommended

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/agecipher"
+	"github.com/synodkit/synod/node/testnet/bech32address"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 
@@ -28,6 +29,9 @@ const (
 func Apply[S, X any](l spec.Ledger[S, X]) spec.Ledger[S, X] {
 	if l.KeyCipher == nil {
 		l.KeyCipher = agecipher.Cipher{}
+	}
+	if l.AddressCodec == nil {
+		l.AddressCodec = bech32address.Codec{}
 	}
 	protocols := l.Protocols
 	if len(protocols) == 0 {

@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/node/testnet/agecipher"
+	"github.com/synodkit/synod/node/testnet/bech32address"
 	"github.com/synodkit/synod/node/testnet/recommended"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -43,6 +44,7 @@ func TestAnyLedgerGetsTheGuards(t *testing.T) {
 		RequireEra: true, LogEra: true, CheckHost: true, ExclusiveSigner: true, ShortHelp: true,
 	}, l.Defaults)
 	require.Equal(t, agecipher.Cipher{}, l.KeyCipher)
+	require.Equal(t, bech32address.Codec{}, l.AddressCodec)
 	require.Equal(t, "0", epochDefault(l.Options), "epochs would turn on the coin's staking")
 }
 

@@ -19,6 +19,7 @@ const (
 type table struct {
 	reader  *csv.Reader
 	columns []role
+	header  []cell // nil if the file has none
 }
 
 func newTable(text []byte, delimiter rune) *table {
@@ -33,6 +34,11 @@ func (f *file) readCSV(text []byte) error {
 	t, err := openTable(text)
 	if err != nil {
 		return err
+	}
+	for i, name := range t.header {
+		if t.columns[i] == ignored {
+			f.ignore(name.text)
+		}
 	}
 	for {
 		row, err := t.next()
@@ -94,6 +100,7 @@ func holdsKey(c cell) bool {
 // readHeader takes the columns from a row, and reports whether that is a header.
 func (t *table) readHeader(row []cell) (found bool, err error) {
 	t.columns = nil
+	t.header = row
 	for _, name := range row {
 		r := roleOf(name.text)
 		if i := slices.Index(t.columns, r); i >= 0 && r != ignored {

@@ -74,6 +74,7 @@ func (d *document) readEntry() error {
 	err := d.readObject(func(name cell) (err error) {
 		r := roleOf(name.text)
 		if r == ignored {
+			d.ignore(name.text)
 			return d.decoder.Decode(new(json.RawMessage))
 		}
 		if names[r] != "" {

@@ -11,15 +11,24 @@ import (
 	"github.com/synodkit/synod/internal/testnet/textfile"
 )
 
-// Read passes each balance of a file to add, and returns the owners by validator: none, or one for
-// each of validators. After an error the caller must discard the balances.
-func Read(raw []byte, validators []sign.PublicKey, add func(sign.PublicKey, uint64)) (map[sign.PublicKey]sign.PublicKey, error) {
+// ignoredMax bounds the names in Content.Ignored, since each entry of a JSON file may have its own.
+const ignoredMax = 20
+
+// Content is what a file holds beside its balances.
+type Content struct {
+	Owners  map[sign.PublicKey]sign.PublicKey // by validator: none, or one for each
+	Ignored []string                          // the quoted names of other columns or fields; "and more" may end them
+}
+
+// Read passes each balance of a file to add, and returns the rest. After an error the caller must
+// discard the balances.
+func Read(raw []byte, validators []sign.PublicKey, add func(sign.PublicKey, uint64)) (none Content, _ error) {
 	if bytes.HasPrefix(raw, []byte("PK\x03\x04")) {
-		return nil, errors.New("the file is a workbook or an archive: save the sheet as CSV")
+		return none, errors.New("the file is a workbook or an archive: save the sheet as CSV")
 	}
 	text, err := textfile.Decode(raw)
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	f := &file{validators: validators, add: add, holders: map[sign.PublicKey]place{}, owners: map[sign.PublicKey]sign.PublicKey{}}
 	if start := bytes.TrimSpace(text); len(start) > 0 && (start[0] == '{' || start[0] == '[') {
@@ -28,17 +37,17 @@ func Read(raw []byte, validators []sign.PublicKey, add func(sign.PublicKey, uint
 		err = f.readCSV(text)
 	}
 	if err != nil {
-		return nil, err
+		return none, err
 	}
 	if len(f.holders) == 0 {
-		return nil, errors.New("the file names no holder")
+		return none, errors.New("the file names no holder")
 	}
 	for _, v := range validators {
 		if _, owned := f.owners[v]; !owned && len(f.owners) > 0 {
-			return nil, fmt.Errorf("validator %v has no owner: name the owners of all validators, or of none", v)
+			return none, fmt.Errorf("validator %v has no owner: name the owners of all validators, or of none", v)
 		}
 	}
-	return f.owners, nil
+	return Content{f.owners, f.ignored}, nil
 }
 
 // file collects what either format yields.
@@ -47,6 +56,19 @@ type file struct {
 	add        func(sign.PublicKey, uint64)
 	holders    map[sign.PublicKey]place
 	owners     map[sign.PublicKey]sign.PublicKey
+	ignored    []string
+}
+
+// ignore notes a column or field that has no role.
+func (f *file) ignore(name string) {
+	quoted := fmt.Sprintf("%.40q", name)
+	switch {
+	case len(f.ignored) > ignoredMax, slices.Contains(f.ignored, quoted):
+	case len(f.ignored) == ignoredMax:
+		f.ignored = append(f.ignored, "and more")
+	default:
+		f.ignored = append(f.ignored, quoted)
+	}
 }
 
 // place is a position in a file. The column is 0 where the line says enough.

@@ -29,8 +29,8 @@ func expand(text string) []byte { return []byte(keyNames.Replace(text)) }
 
 func read(raw []byte) (balances map[key]uint64, owners map[key]key, err error) {
 	balances = map[key]uint64{}
-	owners, err = Read(raw, []key{first, second}, func(k key, n uint64) { balances[k] = n })
-	return balances, owners, err
+	content, err := Read(raw, []key{first, second}, func(k key, n uint64) { balances[k] = n })
+	return balances, content.Owners, err
 }
 
 // A genesis may hold any of these files, so none may ever be removed from the list.

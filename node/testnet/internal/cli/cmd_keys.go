@@ -21,15 +21,29 @@ type keyLine struct {
 	Balance *uint64 `json:"balance,omitempty"`
 	Next    *uint64 `json:"next_nonce,omitempty"`
 
-	Encrypted bool `json:"encrypted,omitempty"`
+	Encrypted   bool   `json:"encrypted,omitempty"`
+	Checksummed string `json:"checksum_address,omitempty"`
+
+	onTerminal bool // a person reads it, and no script
 }
 
 func (p *program) keyLineOf(a home.Account) keyLine {
-	return keyLine{Name: a.Name, Address: p.app.Address(a.Key.Public()), Encrypted: home.IsEncrypted(a.Key)}
+	k := p.keyLineAt(p.app.Address(a.Key.Public()))
+	k.Name = a.Name
+	k.Encrypted = home.IsEncrypted(a.Key)
+	return k
+}
+
+// keyLineAt returns the line of an address that has no name.
+func (p *program) keyLineAt(address string) keyLine {
+	return keyLine{Name: "-", Address: address, Checksummed: p.app.ChecksumAddress(address), onTerminal: isTerminal(p.stdout)}
 }
 
 func (k keyLine) String() string {
 	s := fmt.Sprintf("%s %s", k.Name, k.Address)
+	if k.onTerminal && k.Checksummed != "" {
+		s = fmt.Sprintf("%s %s hex %s", k.Name, k.Checksummed, k.Address)
+	}
 	if k.Balance != nil {
 		s += fmt.Sprintf(" balance %d next nonce %d", *k.Balance, *k.Next)
 	}
@@ -86,11 +100,10 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 		Use: "show (NAME | ADDRESS)", Short: "Show an address and, with --node, its balance and next nonce", Args: exactlyOne("name"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			w := folder.OpenWallet(p.app, *dir)
-			key, err := w.Key(args[0])
-			if err != nil && p.app.CheckAddress(args[0]) != nil {
+			k, err := p.findKeyLine(w, args[0])
+			if err != nil {
 				return err
 			}
-			k := keyLine{Name: cmp.Or(key.Name, "-"), Address: cmp.Or(key.Address, args[0]), Encrypted: home.IsEncrypted(key.Key)}
 			if url != "" {
 				network := cmp.Or(w.Dir, ".")
 				if !cmd.Flags().Changed("home") && !home.Exists(network) {
@@ -107,6 +120,22 @@ func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
 	}
 	cmd.Flags().StringVar(&url, "node", "", "URL of a node to ask")
 	return cmd
+}
+
+// findKeyLine returns the line of a key in the wallet, or else of any address.
+func (p *program) findKeyLine(w folder.Wallet, id string) (keyLine, error) {
+	key, keyErr := w.Key(id)
+	if keyErr == nil {
+		return p.keyLineOf(key.Account), nil
+	}
+	address, err := p.app.ParseAddress(id)
+	switch {
+	case err == nil:
+		return p.keyLineAt(address), nil
+	case p.app.MeantAsChecksumAddress(id):
+		return keyLine{}, fmt.Errorf("%.80q: %w", id, err)
+	}
+	return keyLine{}, keyErr
 }
 
 // askAccount asks a node of the network in dir, or of any network if dir is empty.

@@ -32,7 +32,11 @@ func (p *program) genesisDataFlag(cmd *cobra.Command) func() (folder.GenesisData
 		if err != nil {
 			err = fmt.Errorf("--genesis-data: %w", err)
 		}
-		return folder.GenesisData{Path: *path, Content: content}, err
+		return folder.GenesisData{
+			Path: *path, Content: content,
+			Inform: func(line string) { fmt.Fprintf(p.stderr, "%s: %s\n", *path, line) }, // scripts read standard output
+			Warn:   func(line string) { p.warn("%s: %s", *path, line) },
+		}, err
 	}
 }
 

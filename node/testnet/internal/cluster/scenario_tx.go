@@ -71,7 +71,7 @@ func (t txStep) resolve(keyOf func(name string) sign.PrivateKey) (spec.Args, err
 			args[f.Name] = t.app.Address(key.Public())
 		}
 	}
-	return t.app.CheckArgs(t.action.Fields, args)
+	return t.app.CheckAction(t.action, args)
 }
 
 // key returns the key of an account or a node, or zero.

@@ -19,6 +19,8 @@ import (
 type GenesisData struct {
 	Path    string
 	Content []byte
+
+	Inform, Warn func(line string) // as in spec.Setup
 }
 
 // Launch describes how a command makes or installs a genesis.
@@ -46,8 +48,13 @@ func (l Launch) Params(ctx context.Context, p home.Params) (_ home.Params, clean
 	}
 	p.From.File = filepath.Join(dir, home.StateFile)
 	p = l.App.ParamsWith(p, l.Options, func(s spec.Setup) ([]byte, error) {
+		data, err := l.App.HexAddressesIn(l.Data.Content)
+		if err != nil {
+			return nil, l.refusal(err)
+		}
+		s.Inform, s.Warn = l.Data.Inform, l.Data.Warn
 		var export bytes.Buffer
-		raw, err := l.App.GenesisWithData(ctx, s, l.Data.Content, &export)
+		raw, err := l.App.GenesisWithData(ctx, s, data, &export)
 		if err != nil || export.Len() == 0 {
 			return raw, l.refusal(err)
 		}

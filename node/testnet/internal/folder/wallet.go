@@ -95,6 +95,7 @@ type Key struct {
 
 // Key returns the key with a name or address. Other keys may be unreadable.
 func (w Wallet) Key(id string) (Key, error) {
+	address, _ := w.App.ParseAddress(id) // empty for a name
 	names, err := home.AccountNames(w.Dir)
 	var files []string
 	for _, name := range names {
@@ -116,7 +117,7 @@ func (w Wallet) Key(id string) (Key, error) {
 		switch {
 		case err != nil && name == id:
 			return Key{}, err
-		case err == nil && (name == id || w.App.Address(secret.Public()) == id):
+		case err == nil && (name == id || w.App.Address(secret.Public()) == address):
 			return Key{home.Account{Name: name, Key: secret}, w.App.Address(secret.Public()), files[i]}, nil
 		}
 	}
@@ -143,11 +144,14 @@ func (w Wallet) externalAddress(name string) string {
 	return ""
 }
 
-// Address returns an address unchanged, and the address of a key's name.
+// Address returns the ledger's form of an address, and the address of a key's name.
 func (w Wallet) Address(id string) (string, error) {
-	err := w.App.CheckAddress(id)
+	address, err := w.App.ParseAddress(id)
 	if err == nil {
-		return id, nil
+		return address, nil
+	}
+	if w.App.MeantAsChecksumAddress(id) {
+		return "", fmt.Errorf("%.80q: %w", id, err)
 	}
 	key, keyErr := w.Key(id)
 	if keyErr != nil {
@@ -201,7 +205,7 @@ func (w Wallet) checkArgs(action spec.Action, args spec.Args) (_ spec.Args, err 
 			}
 		}
 	}
-	return w.App.CheckArgs(action.Fields, args)
+	return w.App.CheckAction(action, args)
 }
 
 // Sign returns the encoded transaction with a nonce.
