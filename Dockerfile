@@ -6,7 +6,7 @@ ARG MAIN=./examples/testnet
 WORKDIR /src
 COPY go.mod go.sum ./
 # A module that replaces another by a directory brings its dependencies in vendor/.
-RUN grep -q '=> *[./]' go.mod || go mod download
+RUN grep -q '=> *"\?[./]' go.mod || go mod download
 COPY . .
 RUN CGO_ENABLED=0 go build -trimpath -o /synod "$MAIN"
 # Collects the licence notices of Go, and of each linked package up to the root of its module.

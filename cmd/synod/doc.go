@@ -5,7 +5,8 @@
 //	synod                                  # until Ctrl-C
 //	synod up --until-block 30 --load 50 --kill-restart --partition --json
 //	synod init --out net                   # then: synod node --home net/node0
+//	synod new mychain                      # a project with a chain of your own, copied from ./starter
 //
 // examples/testnet has the same commands for the coin, with the defaults of the first release. This
-// program has the recommended ones. docs/guides/run-a-testnet.md is the manual.
+// program has those of package recommended. docs/guides/run-a-testnet.md is the manual.
 package main

@@ -15,5 +15,6 @@ func program() spec.Ledger[kvledger.State, kvledger.Tx] {
 	l := stake.AppV1().SpecFrom(0) // released nodes and wallets know only version 0
 	l.Name = "synod"
 	l.Network = "synod-stake"
+	l.Starter = starter()
 	return recommended.Apply(l)
 }

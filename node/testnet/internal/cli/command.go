@@ -78,6 +78,9 @@ func (p *program) newCommand() *cobra.Command {
 	addGroup(root, "Deployment", p.newInit(), p.newGenesis(), p.newNode(), p.newSigner(), p.newAddNode())
 	addGroup(root, "Maintenance", p.newStore(), p.newBackup(), p.newBans(), p.newReset())
 	root.AddCommand(p.newVersion())
+	if p.app.Starter != nil {
+		root.AddCommand(p.newNew())
+	}
 	if p.app.Defaults.ShortHelp {
 		shortenHelp(root)
 	}

@@ -1,0 +1,57 @@
+package main
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/catalog/builtin"
+	"github.com/synodkit/synod/examples/stake"
+	"github.com/synodkit/synod/node/kvledger"
+	"github.com/synodkit/synod/node/kvledger/kvledgertest"
+	"github.com/synodkit/synod/registry/registrytest"
+)
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+
+func TestNameBelongsToItsFirstClaimant(t *testing.T) {
+	c := kvledgertest.New(t, App(), kvledger.Genesis{})
+	alice := kvledgertest.Key(4)
+	receipt, err := c.Send(alice, Op{Claim: &Claim{Name: "home"}})
+	require.NoError(t, err)
+	require.Empty(t, receipt.Reason)
+
+	bob := kvledgertest.Key(5)
+	for name, reason := range map[string]string{"home": "is taken", "": "want 1 to 64"} {
+		receipt, err = c.Send(bob, Op{Claim: &Claim{Name: name}})
+		require.NoError(t, err)
+		require.Contains(t, receipt.Reason, reason)
+	}
+	c.View(func(c *kvledger.Context) {
+		owner, _ := names.Get(c, "home")
+		require.Equal(t, alice.Public(), owner)
+	})
+}
+
+func TestValidatorRetires(t *testing.T) {
+	c := kvledgertest.New(t, App(), kvledger.Genesis{})
+	validator := kvledgertest.Key(0) // its own owner, since the genesis has no accounts
+	receipt, err := c.Send(validator, Op{Retire: &stake.Target{Validator: validator.Public()}})
+	require.NoError(t, err)
+	require.Empty(t, receipt.Reason)
+	c.View(func(c *kvledger.Context) { require.Zero(t, c.Weight(validator.Public())) })
+}
+
+// Four simulated nodes must agree on every block, despite power losses and partitions.
+func TestNodesAgree(t *testing.T) {
+	simulation := kvledgertest.Simulation[Op]{
+		Next: func(r *rand.Rand, _ int) Op {
+			return Op{Claim: &Claim{Name: fmt.Sprint("name", r.IntN(100))}}
+		},
+	}
+	simulation.Protocols = builtin.Catalog().Where(func(e catalog.Entry) bool { return e.Name == "tendermint" })
+	require.NoError(t, kvledgertest.Simulate(App(), simulation))
+}

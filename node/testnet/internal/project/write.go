@@ -1,0 +1,114 @@
+package project
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/synodkit/synod/internal/testnet/home"
+)
+
+const (
+	placeholder = "starter" // stands for the project's name in the starter's files
+	goVersion   = "1.26.0"  // as in Synod's go.mod
+
+	fallbackName = "mychain"
+)
+
+// Write puts the starter's files and a go.mod into dir, which it creates if need be. It returns the name
+// of the chain, which it derives from that of dir.
+func Write(dir string, starter fs.FS, source Source) (name string, err error) {
+	if dir == "" {
+		return "", errors.New("the directory's name is empty: give . for the current one")
+	}
+	absolute, err := filepath.Abs(dir)
+	if err != nil {
+		return "", err
+	}
+	name = chainName(filepath.Base(absolute))
+	files, err := render(starter, name, source)
+	if err != nil {
+		return "", err
+	}
+	if err := checkAbsent(dir, files); err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return "", err
+	}
+	return name, createAll(dir, files)
+}
+
+// chainName turns a directory's name into one that suits a ledger, a module path and a program's file.
+func chainName(base string) string {
+	name := regexp.MustCompile(`[^a-z0-9]+`).ReplaceAllString(strings.ToLower(base), "-")
+	name = strings.Trim(name, "-")
+	// Go gives these a meaning in an import path, or refuses them there for the sake of Windows.
+	reserved := regexp.MustCompile(`^(v\d+|vendor|internal|testdata|con|prn|aux|nul|com\d|lpt\d)$`)
+	if home.CheckName(name) != nil || reserved.MatchString(name) {
+		return fallbackName
+	}
+	return name
+}
+
+// render returns the content of the project's files by name.
+func render(starter fs.FS, name string, source Source) (map[string][]byte, error) {
+	entries, err := fs.ReadDir(starter, ".")
+	if err != nil {
+		return nil, err
+	}
+	files := map[string][]byte{}
+	for _, entry := range entries {
+		content, err := fs.ReadFile(starter, entry.Name())
+		if err != nil {
+			return nil, err
+		}
+		files[entry.Name()] = bytes.ReplaceAll(content, []byte(placeholder), []byte(name))
+	}
+	files["go.mod"] = fmt.Appendf(nil, "module example.com/%s\n\ngo %s\n\n%s", name, goVersion, source.directives())
+	return files, nil
+}
+
+func checkAbsent(dir string, files map[string][]byte) error {
+	var taken []string
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		if _, err := os.Lstat(filepath.Join(dir, file)); err == nil {
+			taken = append(taken, file)
+		}
+	}
+	if len(taken) > 0 {
+		return fmt.Errorf("%s has %s already, and nothing is overwritten: choose another directory", dir, strings.Join(taken, ", "))
+	}
+	return nil
+}
+
+// createAll writes new files. After a failure it removes them, so that the command can be repeated.
+func createAll(dir string, files map[string][]byte) (err error) {
+	var created []string
+	defer func() {
+		if err != nil {
+			for _, path := range created {
+				err = errors.Join(err, os.Remove(path))
+			}
+		}
+	}()
+	for _, file := range slices.Sorted(maps.Keys(files)) {
+		f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
+		if err != nil {
+			return err
+		}
+		created = append(created, f.Name())
+		_, err = f.Write(files[file])
+		if err := errors.Join(err, f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
