@@ -129,6 +129,24 @@ func TestVerdictsDoNotWaitForEachOtherAndComeOnce(t *testing.T) {
 	require.Equal(t, []chain.Hash{{1}}, set.Missing())
 }
 
+func TestBodyBeyondTheRequestedLimitIsNotValidated(t *testing.T) {
+	p, set, report := emptyChain(t)
+	q := &verdicts{
+		family: p, app: &application{App: acceptingApp{}}, task: newAppTask("test"), watch: new(stopwatch),
+		bodies: set, log: report.log, rules: new(rulesQueue), report: report, replan: new(planFlag),
+	}
+	b := set.Add(bodies.Encode(p.Format, wire.Body{Height: 1}))
+	q.request(Validate{Height: 1, Body: b.Hash, BytesMax: len(b.Raw) - 1}, nil)
+	q.plan(t.Context(), nil)
+	require.Equal(t, []any{Validated{Body: b.Hash}}, q.rules.drain())
+	require.True(t, q.task.free())
+
+	q.request(Validate{Height: 1, Body: b.Hash, BytesMax: len(b.Raw)}, nil)
+	q.plan(t.Context(), nil)
+	require.Empty(t, q.rules.drain())
+	require.False(t, q.task.free())
+}
+
 func FuzzLocalSnapshot(f *testing.F) {
 	f.Add([]byte{7: 1, 16: 2, 20: 0})
 	f.Add([]byte{0: 255, 20: 0})

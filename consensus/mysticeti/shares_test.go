@@ -105,6 +105,24 @@ func TestOmittedBatchIsNotFetched(t *testing.T) {
 	require.EqualValues(t, 3, last.Tick)
 }
 
+// A header that understates its size must not make the host store its batch.
+func TestRequestStatesTheLimitOfABatch(t *testing.T) {
+	r := weighted(t, 1, 1e9, 1e9, 1e9)
+	for _, h := range dagtest.ParseWith("abcd"+dagtest.Full(12), func(f dag.Signed) dag.Header {
+		return f.Value.WithTick(f.Slot).WithWeights()
+	}) {
+		want := host.SlotBytesMax
+		if len(r.Decided) == 0 {
+			want = 0 // a decision of an older version may need the batch
+		} else if h.Author == 0 {
+			want = host.SlotBatchBytes(1, 3e9+1)
+		}
+		r.Receive(h)
+		require.Equal(t, want, r.Asked.BytesMax, "%v", dag.RefOf(h))
+	}
+	require.NotEmpty(t, r.Decided)
+}
+
 func TestHeaderOfVersion3(t *testing.T) {
 	h, e := dagtest.Header(1, 'a', nil), dagtest.Epoch(t, 4, 4)
 	h.Value = h.Value.WithTick(7).WithWeights()

@@ -127,6 +127,24 @@ func TestWeightedDAGFillsItsBlocks(t *testing.T) {
 	})
 }
 
+// A hasty member can make a batch expire while it waits for room. Its senders' later transactions are then
+// ordered in vain, and all must be proposed again.
+func TestWeightedDAGLosesNoTransaction(t *testing.T) {
+	long.SkipUnlessWide(t)
+	forDAGs(t, paddedPlan{}, func(t *testing.T, c *paddedCluster) {
+		c.engine.Versions.Ready = 3
+		c.reconfigure(3, func(h *host.Config) { h.App, h.Work = junkProposer{h.App.(batchingApp)}, nil })
+		c.Start(c.All()...)
+		c.Reach(1, c.All()...)
+		c.saturate(7*time.Second, 32_000, 3)
+		for c.state(0).Nonces != c.nonces {
+			c.Less(int(c.Height(0)), 40)
+			c.Reach(c.Height(0)+1, 0)
+		}
+		c.Agree(c.Height(0), 0, 1, 2)
+	})
+}
+
 // Only a light member takes so large a transaction, and its allowance does not hold it.
 func TestWeightedDAGTakesALargeTransaction(t *testing.T) {
 	long.SkipUnlessWide(t)

@@ -43,7 +43,12 @@ func ruleRequestBatch() rule.Rule[*State] {
 		always[*Vertex],
 		func(tx *rule.Tx, s *State, v *Vertex) {
 			s.setState(tx, *v, Requested)
-			tx.Early(rule.Host, host.Validate{Token: token(v.Round, v.Author), Body: v.Batch})
+			request := host.Validate{Token: token(v.Round, v.Author), Body: v.Batch}
+			if s.committed.Get(tx).Weighted {
+				// The header may understate its size. v.Bytes would not do, since the answer also counts for rivals.
+				request.BytesMax = int(s.batchBytesMax(v.Round, v.Author))
+			}
+			tx.Early(rule.Host, request)
 		})
 }
 

@@ -36,6 +36,7 @@ func Epoch(t *testing.T, n, self int) host.Epoch {
 type Replica struct {
 	Round   uint64
 	Decided []host.Decide
+	Asked   host.Validate  // the last request
 	Sent    []rule.Message // to peers
 	Fired   []string       // rules with their bindings
 	Starved bool           // no batch of another member arrives
@@ -75,6 +76,7 @@ func (r *Replica) take(_ context.Context, ms []rule.Message) error {
 				r.answers = append(r.answers, host.Work{View: x.View})
 			}
 		case host.Validate:
+			r.Asked = x
 			if v := r.stated[x.Body]; !r.Starved {
 				r.answers = append(r.answers, host.Validated{Token: x.Token, Body: x.Body, Valid: true, Bytes: int(v.Bytes), Tick: v.Tick})
 			}
