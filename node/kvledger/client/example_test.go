@@ -26,9 +26,9 @@ func Example() {
 		log.Fatal(err)
 	}
 	defer c.Close()
-	app := stake.App()
+	app := stake.AppV1()
 	envelope := kvledger.Envelope{Key: sign.KeyFromSeed(seed), Fee: app.DefaultFee}
-	payment := stake.Op{Send: &stake.Payment{To: bob, Amount: 5}}
+	payment := stake.OpV1{Send: &stake.Payment{To: bob, Amount: 5}}
 	receipt, err := client.Send(ctx, c, app, envelope, payment)
 	fmt.Println(receipt.Events, err)
 

@@ -35,7 +35,11 @@ func (p *program) draftFlags(cmd *cobra.Command, action spec.Action) *drafter {
 	_ = cmd.MarkFlagRequired("from")
 	cmd.Use += " --from NAME"
 	if len(p.app.Earlier) > 0 {
-		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this version (default: the node's, or offline the newest)")
+		offline := "the newest"
+		if p.app.GenesisVersion != nil {
+			offline = "that of the genesis"
+		}
+		cmd.Flags().Uint32Var(&version, versionFlag, 0, "sign for this version (default: the node's, or offline "+offline+")")
 	}
 	source := p.passphraseFlag(cmd)
 	d.args = p.actionFlags(cmd, action)
