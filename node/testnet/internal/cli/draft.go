@@ -74,6 +74,7 @@ func (d *drafter) draft(ctx context.Context, url string) (folder.Wallet, folder.
 }
 
 // actionFlags defines the flags that an action has in any version. The help shows those of the given one.
+// The function that reads them warns of addresses that are no keys.
 func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spec.Args {
 	fields := slices.Clone(action.Fields)
 	required := slices.DeleteFunc(slices.Clone(fields), func(f spec.Field) bool { return f.Default != "" })
@@ -91,7 +92,13 @@ func (p *program) actionFlags(cmd *cobra.Command, action spec.Action) func() spe
 	for _, f := range fields[len(action.Fields):] {
 		_ = cmd.Flags().MarkHidden(f.Name)
 	}
-	return args
+	return func() spec.Args {
+		given := args()
+		for _, address := range p.app.Unspendable(action, given) {
+			p.warn("nobody can spend from %s, which is no usable Ed25519 public key: check it for a typing mistake", address)
+		}
+		return given
+	}
 }
 
 // placeholderFlags returns a flag and a placeholder, such as NUMBER, for each required field of an action.
