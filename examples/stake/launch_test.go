@@ -116,7 +116,9 @@ func TestGenesisFromFile(t *testing.T) {
 
 		f.writeHolders(holders, "")
 		f.run(upLine + "--until-block 2 --nodes 1 --genesis-data holders.csv")
-		require.Empty(t, f.run("init --out net --nodes 1 --genesis-data holders.csv"))
+		summary := fmt.Sprintf("holders.csv: holders %d, total %d\n", holders, holders*(holders-1)/2)
+		const warning = `stake: warning: holders.csv: nobody can spend from .*\n` // the holders are hashes
+		require.Regexp(t, "^"+summary+warning+"$", f.run("init --out net --nodes 1 --genesis-data holders.csv"))
 		require.NoError(t, os.Remove(filepath.Join("net", "node0", home.ConfigFile)))
 		f.run("init --out net --nodes 1 --genesis-data holders.csv") // completes the interrupted one
 		f.run("add-node --home net")
