@@ -36,7 +36,7 @@ const WalletMark = "SYNOD_TEST_WALLET"
 func (w wallet) process(ctx context.Context, n giftNetwork, url string, fee int) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, w.program[0], w.program[1:]...)
 	cmd.Args = append(cmd.Args, fmt.Sprint(n.rules), filepath.Join(n.dir, "net"), w.account, url, strconv.Itoa(fee))
-	cmd.Env = append(os.Environ(), WalletMark+"="+w.name)
+	cmd.Env = append(os.Environ(), WalletMark+"="+w.name, "NODE_EXTRA_CA_CERTS=") // Node would parse them at each start
 	return cmd
 }
 
@@ -46,11 +46,14 @@ func wallets(t *testing.T) []wallet {
 		t.Run("JavaScript", func(t *testing.T) { t.Skip("needs Node 20") })
 		return all
 	}
-	return append(all, wallet{"JavaScript", "carol", []string{"node", "--liftoff-only", writeScript(t)}})
+	return append(all, wallet{"JavaScript", "carol", []string{"node", writeScript(t)}})
 }
 
+// payScript has its own fetch, because loading Node's takes longer than a payment.
 const payScript = `
 import * as fs from "node:fs";
+import { createRequire } from "node:module";
+import { text } from "node:stream/consumers";
 import { connect, keyFromSeed } from "./synod.js";
 const [dir, account, url, fee, ...payments] = process.argv.slice(3);
 const file = (name) => dir + "/js-" + encodeURIComponent(name);
@@ -62,8 +65,13 @@ const journal = {
   },
   removeItem: (name) => fs.rmSync(file(name), { force: true }),
 };
+const { request } = createRequire(import.meta.url)("node:http");
+const fetch = (url, options) => new Promise((resolve, reject) => {
+  const answer = (r) => resolve({ status: r.statusCode, ok: r.statusCode < 300, text: () => text(r) });
+  request(url, options, answer).on("error", reject).end(options.body);
+});
 const key = await keyFromSeed(fs.readFileSync(dir + "/accounts/" + account + ".key", "utf8"));
-const client = await connect(url, { journal, poll: 50 });
+const client = await connect(url, { journal, fetch, poll: 50 });
 while (payments.length > 0) {
   const [id, To] = payments.splice(0, 2);
   await client.send(key, "send", { To, Amount: 1n }, { id, fee });
