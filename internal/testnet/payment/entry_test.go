@@ -8,8 +8,11 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/store"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 // crashingJournal makes only the first change of a write.
 type crashingJournal struct{ Journal }

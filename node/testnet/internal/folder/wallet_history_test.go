@@ -8,7 +8,10 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/registry/registrytest"
 )
+
+func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
 
 func TestHistoryDropsOnlyConfirmedEntries(t *testing.T) {
 	h := readHistory(filepath.Join(t.TempDir(), "alice.sent"))
