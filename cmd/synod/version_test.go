@@ -4,6 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -91,4 +95,41 @@ func TestNodeWarnsOfAVersionThatItLacks(t *testing.T) {
 		run(t, program(), "ready", at)
 		stop()
 	}
+}
+
+// failingProxy answers 502 to all requests about transactions. It passes them on first if deliver is set.
+func failingProxy(t *testing.T, port int, deliver bool) string {
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: fmt.Sprint("127.0.0.1:", port)})
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !strings.HasPrefix(r.URL.Path, "/tx") {
+			proxy.ServeHTTP(w, r)
+			return
+		}
+		if deliver {
+			proxy.ServeHTTP(httptest.NewRecorder(), r)
+		}
+		w.WriteHeader(http.StatusBadGateway)
+	}))
+	t.Cleanup(server.Close)
+	return server.URL
+}
+
+func TestRepeatAfterAnUpgradeDoesNotPayTwice(t *testing.T) {
+	t.Chdir(t.TempDir())
+	port := testport.Reserve(t, 2)
+	run(t, program(), fmt.Sprintf("init --out net --nodes 1 --slot 100ms --http-port %d --p2p-port %d", port, port+1))
+	stop := serveNode(t, 0)
+	defer stop()
+	awaitFinal(t, port, 2)
+	at := fmt.Sprint("--node=", port)
+	const arrived = "tx send --home net --from bob --to node0 --amount 5 --wait "
+	const lost = "tx send --home net --from carol --to node0 --amount 5 --wait "
+	require.ErrorContains(t, failure(t, arrived+"--node="+failingProxy(t, port, true)), "repeat only the same command")
+	require.ErrorContains(t, failure(t, lost+"--node="+failingProxy(t, port, false)), "repeat only the same command")
+
+	height := awaitFinal(t, port, 0).Final + 50
+	run(t, program(), fmt.Sprint("tx upgrade --home net --from alice --validator node0 --wait --height ", height), at)
+	awaitFinal(t, port, height)
+	require.ErrorContains(t, failure(t, arrived+at), "nothing was sent")
+	require.Contains(t, run(t, program(), lost, at), "nonce 0")
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/mempool"
+	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // Of the payments that draw the same nonce, only one runs. A node tells its own clients so. Two nodes
@@ -42,7 +43,7 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	}
 	p := payer{node: n, peer: status.PeerID, era: status.Origin.Era, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
 	p.history.enterEra(p.era)
-	t, err := p.resume(ctx)
+	t, err := p.resume(ctx, w.App.EarlierActions())
 	if err == nil && w.Resumed != nil {
 		w.Resumed()
 	}
@@ -116,9 +117,22 @@ func (p payer) isSalted(t signed) bool {
 
 var errNotPaid = errors.New("no earlier command has made this payment")
 
-// resume goes on with the transaction of an equal command that has failed, or returns errNotPaid.
-func (p payer) resume(ctx context.Context) (signed, error) {
-	i := slices.IndexFunc(p.history.entries, func(s sentTransfer) bool { return s.Open && p.isEqual(s) })
+// findOpen returns the index of the open entry that an equal draft has made, or -1.
+func (p payer) findOpen() int {
+	return slices.IndexFunc(p.history.entries, func(s sentTransfer) bool { return s.Open && p.isEqual(s) })
+}
+
+// resume goes on with the transaction of an equal command that has failed, or returns errNotPaid. That
+// command may have preceded an upgrade, and signed one of the outdated actions.
+func (p payer) resume(ctx context.Context, outdated []spec.Action) (signed, error) {
+	i := p.findOpen()
+	inForce := i >= 0
+	for _, action := range outdated {
+		if i < 0 && action.Name == p.draft.action.Name {
+			p.draft.action = action
+			i = p.findOpen()
+		}
+	}
 	if i < 0 {
 		return signed{}, errNotPaid
 	}
@@ -130,6 +144,10 @@ func (p payer) resume(ctx context.Context) (signed, error) {
 	}
 	rival, confirmed := p.history.confirmed(t.Nonce)
 	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
+		if !inForce { // t has not run, and the upgrade refuses it
+			p.history.forget(t.Hash)
+			return signed{}, errNotPaid
+		}
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
 			return t, mayHaveRun(t)
