@@ -42,7 +42,7 @@ func TestQuint(t *testing.T) {
 	}
 	steps, fired, err := quinttrace.Replay(os.DirFS(*quintTraces), []string{
 		"16", "18", "24 unlocked", "24 locked value", "26 invalid", "26 locked", "30 unlocked", "30 locked value", "30 newer polka",
-		"32 invalid", "32 locked", "35", "38", "42 only", "45", "48", "51", "51 other round", "56", "59", "63", "67", "late polka",
+		"32 invalid", "32 locked", "35", "38", "42 only", "45", "48", "51", "51 other round", "56", "59", "63", "67", "late polka", "no proposal",
 	}, replayQuint)
 	t.Logf("%d steps; lines: %v", steps, fired)
 	require.NoError(t, err)

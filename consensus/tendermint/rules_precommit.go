@@ -122,10 +122,21 @@ func ruleL55(over domain[Round]) rule.Rule[*machine] {
 	}, func(tx *rule.Tx, m *machine, r Round) { m.startRound(tx, r) })
 }
 
-// Lines 65 to 67.
+// hadNoProposal reports whether the validator has waited in vain for the round's proposal, and knows
+// that no value can get a polka. The precommit timeout, in which polkas and decisions spread, is then
+// of no use. A quorum of precommits for nil would not show that, since a minority may have locked a
+// value. A refused proposal does not count either, or rounds could follow each other without a pause.
+func (m *machine) hadNoProposal(tx *rule.Tx) bool {
+	return m.step.Get(tx) == precommit &&
+		m.votes(tx, m.round.Get(tx), Prevote, Value{}) >= m.quorum() &&
+		m.said.WeightAny(tx, m.here(tx, Proposal)) == 0
+}
+
+// Lines 65 to 67. The timeout ends early in a round without a proposal.
 func ruleL65() rule.Rule[*machine] {
 	return rule.Upon("L65 timeout precommit", func(tx *rule.Tx, m *machine) bool {
 		return tx.Given("running", m.running(tx)) &&
-			tx.Given("timeoutPrecommit, set by L47", m.timeoutPrecommit.Expired(tx) && m.anyVotes(tx, m.round.Get(tx), Precommit) >= m.quorum())
+			tx.Given("timeoutPrecommit, set by L47",
+				(m.timeoutPrecommit.Expired(tx) || m.hadNoProposal(tx)) && m.anyVotes(tx, m.round.Get(tx), Precommit) >= m.quorum())
 	}, func(tx *rule.Tx, m *machine) { m.startRound(tx, m.round.Get(tx)+1) })
 }

@@ -2,7 +2,7 @@
 // gossip on BFT consensus" (arXiv:1807.04938). Rules have the numbers of its lines.
 //
 // Where the paper leaves a choice, rules fire in the order of their lines, for the earliest message.
-// Only latePolka is not in the paper.
+// Only latePolka and noProposal are not in the paper.
 module tendermint {
   type Message = { kind: str, sender: int, round: int, value: str, validRound: int }
   type Setup = { weights: List[int], proposers: List[int] }
@@ -98,6 +98,13 @@ module tendermint {
     pure val later = range(p.round + 1, p.log.length()).select(r => p.log[r] != [] and s.oneThird(p.log[r]))
     if (p.step == "done" or later == []) p else p.startRound(s, later[0]).note("56")
 
+  // Line 67 without its timeout, in a round that has no proposal and in which no value can get a polka.
+  pure def noProposal(p: Process, s: Setup): Process =
+    if (p.step == "precommit" and p.proposals(s, p.round) == [] and p.round + 1 < p.log.length()
+        and s.twoThirds(p.votes("prevote", p.round, "nil")) and s.twoThirds(p.messages("precommit", p.round)))
+      p.startRound(s, p.round + 1).note("no proposal")
+    else p
+
   // The scheduled timeouts whose conditions, in lines 58, 62 and 66, still hold.
   pure def timeouts(p: Process): Set[str] = p.scheduled.filter(t => p.step != "done" and (t == "precommit" or t == p.step))
 
@@ -107,9 +114,9 @@ module tendermint {
     else p.startRound(s, p.round + 1).note("67")
 
   pure def pass(p: Process, s: Setup): Process =
-    if (p.step == "done") p else p.line22(s).line28(s).line34(s).line36(s).line44(s).line47(s).line49(s).line55(s)
+    if (p.step == "done") p else p.line22(s).line28(s).line34(s).line36(s).line44(s).line47(s).line49(s).line55(s).noProposal(s)
 
-  // Fires rules until none holds. Only line 55 can enable an earlier line, and an input lets it fire once.
+  // Fires rules until none holds. Only a new round can enable an earlier line, and an input begins at most one.
   pure def settle(p: Process, s: Setup): Process =
     pure val q = p.latePolka(s).pass(s)
     if (q.round == p.round) q else q.pass(s)
