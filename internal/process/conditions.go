@@ -125,9 +125,10 @@ func CheckRules(rules *host.VersionStatus) health.Condition {
 	}
 	return health.Condition{
 		Kind: health.WrongVersion, Warning: true,
-		Cause: fmt.Sprintf("rule version %d is running, and %d of the members do not support it, so they may stop once members or weights change",
+		Cause: fmt.Sprintf("rule version %d is running, and %d of the members do not support it, so they stop once members or weights are set, "+
+			"which staking does in the first block",
 			rules.Running, len(rules.Outdated)),
-		Remedy: fmt.Sprintf("upgrade them, or found the network again with a ceiling (--rules-ceiling %d)", rules.Running-1),
+		Remedy: fmt.Sprintf("upgrade them, or found the network again with a ceiling on the newer nodes (--rules-ceiling %d)", rules.Running-1),
 	}
 }
 

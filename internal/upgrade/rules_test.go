@@ -71,29 +71,37 @@ func (l *load) switchRules(before uint32, stored []api.Block) {
 	stop(syscall.SIGTERM, l.nodes...)
 }
 
-// Three of today's nodes found a network with one of the release. Without a ceiling they say that it
-// needs one, and work together if it has no staking. With one, the stake may change. A release
-// with version 2 needs none.
+// Three of today's nodes found a staked network with one of the release. A release without version 2
+// needs a ceiling, or else stops at once, and the others name that flag. Without staking it goes on.
 func TestRollingFoundersOfBothReleases(t *testing.T) {
 	r := needPrograms(t)
 	if r.rules == 0 {
 		t.Skip("this release predates rule versions")
 	}
 	outdated := r.rules < 2
-	ceilings := "none"
+	setups := "staked"
 	if outdated {
-		ceilings += " 1"
+		setups += " ceiling unstaked"
 	}
-	forEach(t, ceilings, func(t *testing.T, ceiling string) {
-		advised := outdated && ceiling == "none"
-		w := newNetwork(t, "tendermint", !advised)
+	forEach(t, setups, func(t *testing.T, setup string) {
+		w := newNetwork(t, "tendermint", setup != "unstaked")
 		l := newLoad(w)
-		w.start(released(testnet), w.nodes[size-1])
-		w.flags = []string{"--rules-ceiling", ceiling}
-		w.start(current(testnet), w.nodes[:size-1]...)
+		older, newer := w.nodes[size-1], w.nodes[:size-1]
+		w.start(released(testnet), older)
+		if setup == "ceiling" {
+			w.flags = []string{"--rules-ceiling", "1"}
+		}
+		w.start(current(testnet), newer...)
+		if outdated && setup == "staked" {
+			await(t, "the older founder stops", older.ended)
+			older.process = nil
+			l.advance(3)
+			w.awaitAdviceOfCeiling(newer)
+			return
+		}
 		l.advance(3)
-		if advised {
-			await(t, "the advice", func() bool { return strings.Contains(w.status(w.nodes[0]).RulesAdvice, "--rules-ceiling 1") })
+		if setup == "unstaked" {
+			w.awaitAdviceOfCeiling(newer)
 		} else {
 			l.bondUpTo(1100)
 			l.bondUpTo(1200)
@@ -101,6 +109,15 @@ func TestRollingFoundersOfBothReleases(t *testing.T) {
 		l.advance(5)
 		l.settle()
 	})
+}
+
+func (w *network) awaitAdviceOfCeiling(nodes []*server) {
+	const flag = "--rules-ceiling 1"
+	for _, n := range nodes {
+		await(w.t, n.name+" names the flag", func() bool {
+			return strings.Contains(w.status(n).RulesAdvice, flag) && strings.Contains(n.get("/conditions"), flag)
+		})
+	}
 }
 
 // Only the DAGs have version 3. Their founders begin with version 2, so they need no ceiling either.
