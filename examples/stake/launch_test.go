@@ -215,7 +215,13 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 	f.app = stake.New(terms)
 	f.app.ReviewGenesis = nil // these terms have no TestStake
 	const relaunch = "init --out new --slot 50ms --state old.state --keys-from old "
-	f.fail(relaunch+"--nodes 3", "[1 6 0], so node2 is no validator")
+	require.Contains(t, f.run(relaunch+"--out all --nodes 3"), offender.String()+" has weight 1 in the genesis, but 0")
+	f.run(upLine + "--data-dir all --until-block 25")
+	require.ElementsMatch(t, []uint64{1, 6}, f.export("all"), "the punished key loses its weight again")
+	guarded := f.app.Spec()
+	guarded.Defaults.RequireWeights = true
+	err := testnet.Run(t.Context(), guarded, strings.Fields(relaunch+"--nodes 3"), io.Discard, io.Discard)
+	require.ErrorContains(t, err, "[1 6 0], so node2 is no validator")
 	require.Empty(t, f.run(relaunch+"--nodes 2 --full-nodes 1"))
 	f.viewGenesis("new/node0", func(c *kvledger.Context) {
 		require.EqualValues(t, 6, c.Validators()[1].Weight)

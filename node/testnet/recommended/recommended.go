@@ -54,6 +54,7 @@ func withGuards(d spec.Defaults) spec.Defaults {
 	d.LogEra = true
 	d.CheckHost = true
 	d.ExclusiveSigner = true
+	d.RequireWeights = true
 	return d
 }
 

@@ -41,7 +41,7 @@ func TestAnyLedgerGetsTheGuards(t *testing.T) {
 	l := recommended.Apply(core.Spec())
 	require.Equal(t, spec.Defaults{
 		Consensus: "tendermint", InitNodes: 4, Image: "testnet:local", Variants: map[string]string{"gasper": "gasper-4-4294967296"},
-		RequireEra: true, LogEra: true, CheckHost: true, ExclusiveSigner: true, ShortHelp: true,
+		RequireEra: true, LogEra: true, CheckHost: true, ExclusiveSigner: true, RequireWeights: true, ShortHelp: true,
 	}, l.Defaults)
 	require.Equal(t, agecipher.Cipher{}, l.KeyCipher)
 	require.Equal(t, bech32address.Codec{}, l.AddressCodec)
@@ -73,7 +73,7 @@ func TestAuthorsValuesAreKept(t *testing.T) {
 	given.Options[0].Default = "7"
 	given.Defaults = spec.Defaults{
 		Consensus: "jolteon", InitNodes: 1, Image: "mine:1", Variants: map[string]string{"gasper": "gasper-8-8"},
-		RequireEra: true, LogEra: true, CheckHost: true, ExclusiveSigner: true, ShortHelp: true,
+		RequireEra: true, LogEra: true, CheckHost: true, ExclusiveSigner: true, RequireWeights: true, ShortHelp: true,
 	}
 	l := recommended.Apply(given)
 	require.Equal(t, given.Defaults, l.Defaults)

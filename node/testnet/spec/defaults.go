@@ -24,6 +24,9 @@ type Defaults struct {
 	ExclusiveSigner bool
 	// LogEra is recovery.Config.LogEra for store restore --from: Raft, Zab and KRaft begin an era without --era.
 	LogEra bool
+	// RequireWeights makes init --keys-from ask for --weights, where weights exceed 1, before an earlier
+	// node without weight becomes a validator. Otherwise that node gets 1, with a warning.
+	RequireWeights bool
 	// ShortHelp makes the program's --help list only the commands, without the flags of up.
 	ShortHelp bool
 }

@@ -93,6 +93,7 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 		return err
 	}
 	p.warnOfHiddenNodes(o.out, o.params.Accounts...)
+	o.params.From.RequireWeights = p.app.Defaults.RequireWeights
 	h, manifest, err := p.create(ctx, o, launch)
 	if err != nil {
 		return err
