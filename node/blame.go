@@ -37,13 +37,11 @@ type conduct struct {
 }
 
 // essential reports whether a peer is a member or one of Config.Dial. Such a peer is never refused for
-// being slow or busy: after a pause or a power loss, a quorum may need it at once.
+// being slow or busy: after a pause or a power loss, a quorum may need it at once. Its word
+// counts only if it is also trusted.
 func (c *conduct) essential(ctx context.Context, peer p2p.PeerID) bool {
-	_, bonded := c.members.bonded.Load(ctx)[peer]
-	if _, member := c.members.peers.Load(ctx)[peer]; member || bonded {
-		return true
-	}
-	return c.configured(peer)
+	_, proven := c.members.loadKey(ctx, peer)
+	return proven || c.configured(peer)
 }
 
 // essentialIn is like essential, within a transaction.

@@ -53,8 +53,17 @@ func (c timeClaim) confirmedBy(r clockReading) bool {
 	return !r.ours.IsZero() && !r.outdated(c.now) && r.offset(c.now) >= c.offset-clockDoubt
 }
 
-// clockWitness reads the clocks of other peers while a validator's tip is old and it knows no validator's
-// clock, as behind sentries. It keeps the first that confirms this node's, or else the last.
+func (nc *networkClock) knowsHeavyClock(tx *stm.Tx) bool {
+	for key := range nc.clocks.Get(tx) {
+		if nc.view.heavy.Get(tx)[key] {
+			return true
+		}
+	}
+	return false
+}
+
+// clockWitness reads the clocks of other peers while a validator's tip is old and it knows no heavy
+// validator's clock, as behind sentries. It keeps the first that confirms this node's, or else the last.
 type clockWitness struct {
 	clock    *networkClock
 	follower *follower
@@ -64,7 +73,7 @@ func (w clockWitness) run(ctx context.Context) error {
 	nc := w.clock
 	for round := 0; ; round = (round + 1) % int(clockEvery/clockRecheck) {
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
-			tx.Check(len(nc.clocks.Get(tx)) == 0 && len(w.follower.Peers(tx)) > 0)
+			tx.Check(!nc.knowsHeavyClock(tx) && len(w.follower.Peers(tx)) > 0)
 			return nil
 		})
 		if err == nil {

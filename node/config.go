@@ -116,6 +116,7 @@ type Config[S, X any] struct {
 
 	// Account says how much of its peers' demands the node can take: who takes more than its share waits while others want theirs. Greedy is the peer ledger's, if nil,
 	// which spares members and the peers of Dial. Those are also the default of Essential, so PublicUploadBytesPerSecond caps the upload to all others.
+	// With that default, Trusted leaves out light and former validators.
 	Account account.Config
 
 	// Engine is the consensus protocol. The default is EngineOf(Order), or else RoundRobin with Key.

@@ -33,10 +33,10 @@ func (d *diagnoser) observe(tx *stm.Tx, now diagnosis) (o process.Observation) {
 	return o
 }
 
-// lacksRoutes reports whether an essential peer is of a release that the host's routes leave out.
+// lacksRoutes reports whether a trusted peer is of a release that the host's routes leave out.
 func (d *diagnoser) lacksRoutes(tx *stm.Tx) bool {
 	return slices.ContainsFunc(d.follower.Peers(tx), func(peer p2p.PeerID) bool {
-		return d.follower.following.Get(tx)[peer].version < VersionHost && d.surveyor.conduct.essentialIn(tx, peer)
+		return d.follower.following.Get(tx)[peer].version < VersionHost && d.surveyor.conduct.trustedIn(tx, peer)
 	})
 }
 

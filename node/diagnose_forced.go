@@ -16,7 +16,8 @@ func (d *diagnoser) checkForced(tx *stm.Tx, now diagnosis) health.Condition {
 	if d.cfg.extensions.ForcedChange == nil || d.cfg.Engine.Forks == nil || !d.cfg.Engine.ExternalFinality || now.still < d.cfg.stallAfter() {
 		return health.Condition{}
 	}
-	own, elsewhere := d.view.fragment(tx), 0
+	own := d.view.fragment(tx)
+	var elsewhere []peerProgress
 	for _, c := range d.follower.forkSync.allCandidates(tx) {
 		shared, ok := c.Headers.Intersect(own)
 		if !ok || shared == own.Tip().Point || shared == c.Headers.Tip().Point {
@@ -24,17 +25,17 @@ func (d *diagnoser) checkForced(tx *stm.Tx, now diagnosis) health.Condition {
 		}
 		for _, a := range peers.answers {
 			if a.peer == c.Peer && a.progress > final && a.conflict == 0 {
-				elsewhere++
+				elsewhere = append(elsewhere, a)
 			}
 		}
 	}
-	if peers.earlier <= final || 2*elsewhere <= len(peers.answers) {
+	if peers.earlier <= final || 2*sumVotes(elsewhere) <= sumVotes(peers.answers) {
 		return health.Condition{}
 	}
 	return health.Condition{
 		Kind: health.Forked,
 		Cause: fmt.Sprintf("%d of %d peers have finalized another branch after block %d and have sent no certificate for it, as after a forced change of voters",
-			elsewhere, len(peers.answers), final),
+			len(elsewhere), len(peers.answers), final),
 		Remedy: fmt.Sprintf("if you trust them, stop the node, discard its own branch with store rollback --height %d (node.Rollback), and start it again", final),
 	}
 }

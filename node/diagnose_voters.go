@@ -18,7 +18,7 @@ import (
 // answering returns the validators that are connected and have answered the last survey.
 func (d *diagnoser) answering(tx *stm.Tx) map[consensus.ID]bool {
 	found, connected := map[consensus.ID]bool{}, d.follower.Peers(tx)
-	for _, a := range d.surveyor.latest.Get(tx).answers {
+	for _, a := range d.surveyor.allAnswers(tx) {
 		if key, ok := d.members.keyOf(tx, a.peer); ok && slices.Contains(connected, a.peer) {
 			found[consensus.ID(key[:])] = true
 		}

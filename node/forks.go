@@ -63,7 +63,7 @@ func (fs *forkSync) allCandidates(tx *stm.Tx) (all []Candidate) {
 		progress := c.Progress(tx)
 		all = append(all, Candidate{
 			Peer: c.Peer(), Headers: c.Fragment(tx), Idle: progress.Idle, Held: progress.Held,
-			Configured: fs.conduct.configured(c.Peer()), Chosen: fs.conduct.essentialIn(tx, c.Peer()) || fs.dialled(tx, c.Peer()),
+			Configured: fs.conduct.configured(c.Peer()), Chosen: fs.conduct.trustedIn(tx, c.Peer()) || fs.dialled(tx, c.Peer()),
 		})
 	}
 	return all
@@ -205,7 +205,7 @@ func (fs *forkSync) newBodies(rtt func(*stm.Tx, p2p.PeerID) (time.Duration, bool
 		Has:         fs.view.chain.Has,
 		Invalid:     fs.view.chain.Invalid,
 		Deliver:     fs.deliver,
-		Essential:   fs.conduct.essentialIn,
+		Essential:   fs.conduct.trustedIn,
 		RTT:         rtt,
 		Score:       fs.cfg.Peers.Score,
 	}

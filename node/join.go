@@ -127,12 +127,12 @@ func (j *joiner) join(ctx context.Context, s *registry.Scope) (at chain.Tip, err
 	var giveUp time.Time
 	waitUntil := env.Now(ctx).Add(j.cfg.measurePatience())
 	for addrs := slices.Clone(j.cfg.Dial); len(addrs) > 0; {
-		overruns := j.sync.turns.overruns + j.sync.turns.publicOverruns
+		overruns := j.sync.turns.allOverruns()
 		if at, err = j.round(ctx, s, addrs, failures); at.BlockNo > 0 || err != nil {
 			return at, err
 		}
 		j.failed = j.describe(failures)
-		overran := j.sync.turns.overruns+j.sync.turns.publicOverruns > overruns
+		overran := j.sync.turns.allOverruns() > overruns
 		if staged := j.sync.staged(ctx); staged > most || overran || giveUp.IsZero() {
 			most, giveUp = staged, env.Now(ctx).Add(joinPatience)
 		}

@@ -169,3 +169,12 @@ func (m *members) keyOf(tx *stm.Tx, peer p2p.PeerID) (sign.PublicKey, bool) {
 	key, ok := m.bonded.Get(tx)[peer]
 	return key, ok
 }
+
+// loadKey is like keyOf, without a transaction.
+func (m *members) loadKey(ctx context.Context, peer p2p.PeerID) (sign.PublicKey, bool) {
+	if i, ok := m.peers.Load(ctx)[peer]; ok {
+		return sign.PublicKey(m.cfg.Genesis.Keys[i]), true
+	}
+	key, ok := m.bonded.Load(ctx)[peer]
+	return key, ok
+}

@@ -4,13 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/origin"
-	"github.com/synodkit/synod/node/internal/gap"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/stm"
@@ -30,8 +28,8 @@ type origins struct {
 func (n *assembly) newOrigins() *origins {
 	o := &origins{view: n.view, links: n.links}
 	o.Gate = origin.Gate{
-		Store: n.cfg.Store, Network: n.cfg.Network, Final: o.final, HashAt: o.hashAt, Essential: n.conduct.essentialIn,
-		Log: slices.ContainsFunc(n.cfg.Engine.Sessions, func(s Session) bool { return s.Protocol.Name == gap.FeedName }),
+		Store: n.cfg.Store, Network: n.cfg.Network, Final: o.final, HashAt: o.hashAt, Trusted: n.conduct.trustedIn,
+		Log: n.cfg.runsLog(),
 	}
 	return o
 }

@@ -47,13 +47,14 @@ type peerProgress struct {
 	peer          p2p.PeerID
 	tip, progress chain.BlockNo
 	conflict      chain.BlockNo // a height at which its final block is not ours, or 0
+	votes         float64       // see conduct.votesOf; 1 if no witness is trusted
 }
 
-// survey holds the peers' latest answers.
+// survey holds the witnesses' latest answers.
 type survey struct {
 	done    bool // false before the first survey
 	answers []peerProgress
-	tip     chain.BlockNo // that more than half of them have reached
+	tip     chain.BlockNo // that more than half of their votes have reached
 	reached chain.BlockNo // the same for their progress
 	earlier chain.BlockNo // the same, one survey before
 }
@@ -67,6 +68,7 @@ type surveyor struct {
 	follower *follower
 
 	latest *stm.Var[survey]
+	light  stm.Var[map[p2p.PeerID]peerProgress] // of the validators that are no witnesses
 }
 
 // progress returns the block that has to keep moving. A chain that grows without finality is stalled.
@@ -115,14 +117,16 @@ func (s *surveyor) run(ctx context.Context) error {
 }
 
 // round makes a survey and waits for the next. Public peers are often the first to reach a node that starts,
-// so a round without an essential peer ends as soon as there is one.
+// so a round without a trusted peer ends as soon as there is one.
 func (s *surveyor) round(ctx context.Context, peers []p2p.PeerID) error {
-	provisional, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return !s.anyEssential(tx, peers) }) // never waits
+	provisional, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return !s.anyTrusted(tx, peers) }) // never waits
 	err := registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 		if provisional {
-			scope.Go("essential peer", s.awaitEssential)
+			scope.Go("trusted peer", s.awaitTrusted)
 		}
-		if err := s.askAll(ctx, s.witnesses(ctx, peers)); err != nil {
+		witnesses := s.witnesses(ctx, peers)
+		s.askLight(ctx, scope, slices.DeleteFunc(slices.Clone(peers), func(p p2p.PeerID) bool { return slices.Contains(witnesses, p) }))
+		if err := s.askAll(ctx, witnesses); err != nil {
 			return err
 		}
 		return cmp.Or(s.rest(ctx, peers), errSurveyDue)
@@ -133,15 +137,15 @@ func (s *surveyor) round(ctx context.Context, peers []p2p.PeerID) error {
 	return err
 }
 
-func (s *surveyor) awaitEssential(ctx context.Context) error {
+func (s *surveyor) awaitTrusted(ctx context.Context) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(s.anyEssential(tx, s.follower.Peers(tx)))
+		tx.Check(s.anyTrusted(tx, s.follower.Peers(tx)))
 		return errSurveyDue
 	})
 }
 
-func (s *surveyor) anyEssential(tx *stm.Tx, peers []p2p.PeerID) bool {
-	return slices.ContainsFunc(peers, func(p p2p.PeerID) bool { return s.conduct.essentialIn(tx, p) })
+func (s *surveyor) anyTrusted(tx *stm.Tx, peers []p2p.PeerID) bool {
+	return slices.ContainsFunc(peers, func(p p2p.PeerID) bool { return s.conduct.trustedIn(tx, p) })
 }
 
 // rest waits for the next survey. It skips some while there is nothing to explain: the peers are the
@@ -166,14 +170,57 @@ func (s *surveyor) rest(ctx context.Context, asked []p2p.PeerID) error {
 	return nil
 }
 
-// witnesses returns the validators and configured peers. Anybody can be one of the other peers, so
+// witnesses returns the trusted peers. Anybody can be one of the others, or buy a light seat, so
 // they count only for a node that has no better ones and is no validator.
 func (s *surveyor) witnesses(ctx context.Context, peers []p2p.PeerID) []p2p.PeerID {
-	known := slices.DeleteFunc(slices.Clone(peers), func(p p2p.PeerID) bool { return !s.conduct.essential(ctx, p) })
+	known := slices.DeleteFunc(slices.Clone(peers), func(p p2p.PeerID) bool { return !s.conduct.trusted(ctx, p) })
 	if weight, _ := stm.Query(ctx, s.view.ownWeight); len(known) == 0 && weight == 0 { // the query never waits
 		return peers
 	}
 	return known
+}
+
+// askLight asks the validators among some peers without waiting for them. Their answers show that
+// they run, and count only by weight.
+func (s *surveyor) askLight(ctx context.Context, scope *registry.Scope, peers []p2p.PeerID) {
+	peers = slices.DeleteFunc(peers, func(p p2p.PeerID) bool {
+		return !s.conduct.essential(ctx, p) || !s.follower.speaks(ctx, p, versionTxWindow)
+	})
+	for _, peer := range sorted(s.light.Load(ctx)) {
+		if !slices.Contains(peers, peer) {
+			s.noteLight(ctx, peer, peerProgress{})
+		}
+	}
+	for _, peer := range peers {
+		scope.Go(string(peer), func(ctx context.Context) error {
+			answer, err := askProgress(ctx, s.view, s.links, peer)
+			s.noteLight(ctx, peer, answer)
+			return contained(err)
+		})
+	}
+}
+
+// noteLight records an answer, or with the zero value forgets it.
+func (s *surveyor) noteLight(ctx context.Context, peer p2p.PeerID, answer peerProgress) {
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits
+		if answer.peer == "" {
+			s.light.Set(tx, without(s.light.Get(tx), peer))
+		} else {
+			s.light.Set(tx, with(s.light.Get(tx), peer, answer))
+		}
+		return nil
+	})
+}
+
+// allAnswers returns the latest answers of the witnesses and of the light validators.
+func (s *surveyor) allAnswers(tx *stm.Tx) []peerProgress {
+	all, light := slices.Clone(s.latest.Get(tx).answers), s.light.Get(tx)
+	for _, peer := range sorted(light) {
+		if !slices.ContainsFunc(all, func(a peerProgress) bool { return a.peer == peer }) { // its weight may have changed
+			all = append(all, light[peer])
+		}
+	}
+	return all
 }
 
 func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
@@ -193,21 +240,45 @@ func (s *surveyor) askAll(ctx context.Context, peers []p2p.PeerID) error {
 	if err != nil {
 		return err
 	}
-	next := survey{done: true, answers: slices.DeleteFunc(answers, func(a peerProgress) bool { return a.peer == "" })}
-	var tips, heights []chain.BlockNo
-	for _, a := range next.answers {
-		if a.conflict == 0 {
-			tips, heights = append(tips, a.tip), append(heights, a.progress)
-		}
-	}
-	next.tip, next.reached = lowerMedian(tips), lowerMedian(heights)
-	next.earlier = min(before.reached, next.reached)
-	return stm.Do(ctx, func(tx *stm.Tx) error { s.latest.Set(tx, next); return nil })
+	answers = slices.DeleteFunc(answers, func(a peerProgress) bool { return a.peer == "" })
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		next := survey{done: true, answers: s.withVotes(tx, answers)}
+		next.tip = lowerMedian(next.answers, func(a peerProgress) chain.BlockNo { return a.tip })
+		next.reached = lowerMedian(next.answers, func(a peerProgress) chain.BlockNo { return a.progress })
+		next.earlier = min(before.reached, next.reached)
+		s.latest.Set(tx, next)
+		return nil
+	})
 }
 
-func lowerMedian(heights []chain.BlockNo) chain.BlockNo {
-	if slices.Sort(heights); len(heights) > 0 {
-		return heights[(len(heights)-1)/2]
+// withVotes returns a copy of the witnesses' answers in which votes is set.
+func (s *surveyor) withVotes(tx *stm.Tx, answers []peerProgress) []peerProgress {
+	weighed := slices.ContainsFunc(answers, func(a peerProgress) bool { return s.conduct.trustedIn(tx, a.peer) })
+	answers = slices.Clone(answers)
+	for i, a := range answers {
+		answers[i].votes = 1
+		if weighed {
+			answers[i].votes = s.conduct.votesOf(tx, a.peer)
+		}
+	}
+	return answers
+}
+
+func sumVotes(answers []peerProgress) (votes float64) {
+	for _, a := range answers {
+		votes += a.votes
+	}
+	return votes
+}
+
+// lowerMedian returns the height that more than half of the votes on our fork have reached, or 0.
+func lowerMedian(answers []peerProgress, height func(peerProgress) chain.BlockNo) chain.BlockNo {
+	answers = slices.DeleteFunc(slices.Clone(answers), func(a peerProgress) bool { return a.conflict > 0 })
+	slices.SortFunc(answers, func(a, b peerProgress) int { return cmp.Compare(height(a), height(b)) })
+	for i, a := range answers {
+		if sumVotes(answers[:i+1]) >= sumVotes(answers[i+1:]) {
+			return height(a)
+		}
 	}
 	return 0
 }

@@ -46,7 +46,7 @@ type stateSync struct {
 	turns     turns
 	serving   stm.Var[map[p2p.PeerID]bool] // true for the peers that are sending parts, which wait for no turn
 	loaded    bool                         // current is from before the start, and has had no attempt since
-	advancing bool                         // essential peers were adding to current when the last turn ran out
+	advancing bool                         // trusted peers were adding to current when the last turn ran out
 }
 
 // load takes up the download that an earlier run has left, if the node would still accept its block.
@@ -95,11 +95,11 @@ func (s *stateSync) blame(ctx context.Context, peer p2p.PeerID, cause error) err
 }
 
 func (s *stateSync) fetchInTurn(ctx context.Context, peer p2p.PeerID, all peerQuery) error {
-	essential := s.links.conduct.essential(ctx, peer)
+	trusted := s.links.conduct.trusted(ctx, peer)
 	sources := func() []p2p.PeerID {
 		others, _ := stm.Query(ctx, all) // fails only when the node ends
 		others = slices.DeleteFunc(others, func(p p2p.PeerID) bool {
-			return p == peer || s.single || essential && !s.links.conduct.essential(ctx, p)
+			return p == peer || s.single || trusted && !s.links.conduct.trusted(ctx, p)
 		})
 		s.turns.sort(others)
 		return slices.Insert(others, 0, peer)
@@ -113,7 +113,7 @@ func (s *stateSync) fetchInTurn(ctx context.Context, peer p2p.PeerID, all peerQu
 	if s.current != before {
 		staged = 0
 	}
-	s.advancing = essential && errors.Is(err, errTurnOver) && s.staged(ctx) > staged
+	s.advancing = trusted && errors.Is(err, errTurnOver) && s.staged(ctx) > staged
 	return err
 }
 
@@ -124,7 +124,7 @@ func (s *stateSync) resume(ctx context.Context, peer p2p.PeerID, sources func() 
 	if d == nil || s.single && d.onlySource(ctx) != peer {
 		return errUnconfirmed
 	}
-	public := !s.links.conduct.essential(ctx, peer)
+	public := !s.links.conduct.trusted(ctx, peer)
 	witness := peer
 	if s.loaded { // nobody knows whose it was
 		s.loaded = false
@@ -203,7 +203,7 @@ func (s *stateSync) takeOffer(ctx context.Context, peer p2p.PeerID, verify verif
 	return err
 }
 
-// begin replaces the staged snapshot. A public peer displaces the advancing download of essential
+// begin replaces the staged snapshot. A public peer displaces the advancing download of trusted
 // peers only if it disputes the size of the state.
 func (s *stateSync) begin(ctx context.Context, peer p2p.PeerID, t *staging.Target) (err error) {
 	if s.protectedFrom(ctx, peer) && t.Bytes > s.current.target.Bytes/2 {
@@ -221,12 +221,12 @@ func (s *stateSync) begin(ctx context.Context, peer p2p.PeerID, t *staging.Targe
 	if !s.trust.reused {
 		s.current.certifiedBy = peer
 	}
-	s.current.public = !s.links.conduct.essential(ctx, peer)
+	s.current.public = !s.links.conduct.trusted(ctx, peer)
 	return stm.Do(ctx, s.current.showProgress)
 }
 
 func (s *stateSync) protectedFrom(ctx context.Context, peer p2p.PeerID) bool {
-	return s.advancing && !s.links.conduct.essential(ctx, peer)
+	return s.advancing && !s.links.conduct.trusted(ctx, peer)
 }
 
 // staged returns the number of parts of the current download that have arrived.

@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/stm"
 )
 
 const (
 	// resumeWithin is how long a snapshot is kept for a peer whose session has broken.
 	resumeWithin = time.Minute
-	// heldMax bounds the snapshots that are kept for public peers, and also those for essential ones.
+	// heldMax bounds the snapshots that are kept for each class of peers.
 	heldMax = 2
 )
 
@@ -25,20 +26,20 @@ type heldStates struct {
 }
 
 type heldState struct {
-	export    io.Closer
-	essential bool
-	until     time.Time
+	export io.Closer
+	class  trust.Class
+	until  time.Time
 }
 
 // hold takes over an export. It closes it at once if there is no room.
-func (h *heldStates) hold(ctx context.Context, export io.Closer, essential bool) error {
+func (h *heldStates) hold(ctx context.Context, export io.Closer, class trust.Class) error {
 	taken, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // never waits
 		all := h.all.Get(tx)
-		equals := slices.DeleteFunc(slices.Clone(all), func(s heldState) bool { return s.essential != essential })
+		equals := slices.DeleteFunc(slices.Clone(all), func(s heldState) bool { return s.class != class })
 		if len(equals) == heldMax || h.closed.Get(tx) {
 			return false
 		}
-		h.all.Set(tx, append(slices.Clone(all), heldState{export, essential, env.Time(tx).Add(resumeWithin)}))
+		h.all.Set(tx, append(slices.Clone(all), heldState{export, class, env.Time(tx).Add(resumeWithin)}))
 		return true
 	})
 	if taken {

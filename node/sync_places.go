@@ -10,14 +10,17 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
 
 const (
-	// readersMax is the number of places for public peers, and also of those for essential ones.
+	// readersMax is the number of places for public peers, and also of those for trusted ones.
 	readersMax = 4
+	// lightReadersMax is the number of further places for light validators.
+	lightReadersMax = 2
 	// readerIdle is how long a reader may read nothing while another needs its place.
 	readerIdle = 10 * time.Second
 	// readerRest is how long a place and its peer rest if over skippedPerSent times as much was
@@ -32,10 +35,10 @@ const (
 type readerPlaces struct{ taken stm.Var[[]*readerPlace] }
 
 type readerPlace struct {
-	conn      p2p.Conn
-	essential bool
-	lastRead  stm.Var[time.Time]  // zero while the state is being opened, and after the session
-	rest      stm.Var[*placeRest] // nil during the session
+	conn     p2p.Conn
+	class    trust.Class
+	lastRead stm.Var[time.Time]  // zero while the state is being opened, and after the session
+	rest     stm.Var[*placeRest] // nil during the session
 }
 
 // placeRest has the times of the monotonic clock until which a place and its last peer rest.
@@ -44,7 +47,11 @@ type placeRest struct{ place, peer time.Duration }
 // take returns a place, or chainsel.ErrLimit. If all are taken, it resets the session that has been
 // idle for the longest time.
 func (r *readerPlaces) take(ctx context.Context, c p2p.Conn) (*readerPlace, error) {
-	place := &readerPlace{conn: c, essential: c.IsEssential(ctx)}
+	place := &readerPlace{conn: c, class: trust.OfConn(ctx, c)}
+	limit := readersMax
+	if place.class == trust.Light {
+		limit = lightReadersMax
+	}
 	now := env.Now(ctx)
 	elapsed := env.ClockOf(ctx).Elapsed()
 	evicted, err := stm.Atomically(ctx, func(tx *stm.Tx) (evicted *readerPlace, _ error) {
@@ -59,10 +66,10 @@ func (r *readerPlaces) take(ctx context.Context, c p2p.Conn) (*readerPlace, erro
 		if peerRests {
 			return nil, fmt.Errorf("%w: the peer has skipped most of a state within %v", chainsel.ErrLimit, readerRest)
 		}
-		equals := slices.DeleteFunc(slices.Clone(taken), func(p *readerPlace) bool { return p.essential != place.essential })
-		if len(equals) >= readersMax {
+		equals := slices.DeleteFunc(slices.Clone(taken), func(p *readerPlace) bool { return p.class != place.class })
+		if len(equals) >= limit {
 			if evicted = longestIdle(tx, equals, now.Add(-readerIdle)); evicted == nil {
-				return nil, fmt.Errorf("%w: all %d places for readers are taken", chainsel.ErrLimit, readersMax)
+				return nil, fmt.Errorf("%w: all %d places for readers are taken", chainsel.ErrLimit, limit)
 			}
 		}
 		r.taken.Set(tx, append(slices.DeleteFunc(taken, func(p *readerPlace) bool { return p == evicted }), place))

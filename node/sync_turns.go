@@ -27,37 +27,39 @@ var (
 type peerQuery = func(*stm.Tx) []p2p.PeerID
 
 // turns lets peers work one at a time on a result that only its end proves. It belongs to one task.
+// Light validators take their turns as public peers.
 type turns struct {
 	conduct  *conduct
 	obsolete func(*stm.Tx) bool // ends any turn; may be nil
 
 	queue       []p2p.PeerID // by the time since their last turn, or since they came
 	last        p2p.PeerID
-	publicFrom  time.Time // when public peers begin to get turns beside essential ones
-	sincePublic int       // turns of essential peers
+	publicFrom  time.Time // when public peers begin to get turns beside trusted ones
+	sincePublic int       // turns of trusted peers
 
-	overruns, publicOverruns int
+	overruns       map[p2p.PeerID]int // of each trusted peer, so that none gains by those of others
+	publicOverruns int
 }
 
-// next returns whose turn it is, of at least one peer. Essential peers go first. After firstTurn,
+// next returns whose turn it is, of at least one peer. Trusted peers go first. After firstTurn,
 // one public peer joins each round of theirs.
 func (t *turns) next(ctx context.Context, peers []p2p.PeerID) p2p.PeerID {
 	t.enqueue(ctx, peers)
 	t.publicFrom = cmp.Or(t.publicFrom, env.Now(ctx).Add(firstTurn))
-	var essential, public []p2p.PeerID
+	var trusted, public []p2p.PeerID
 	for _, peer := range t.queue {
-		if t.conduct.essential(ctx, peer) {
-			essential = append(essential, peer)
+		if t.conduct.trusted(ctx, peer) {
+			trusted = append(trusted, peer)
 		} else {
 			public = append(public, peer)
 		}
 	}
-	publicDue := len(public) > 0 && t.sincePublic >= len(essential) && !env.Now(ctx).Before(t.publicFrom)
-	if publicDue || len(essential) == 0 {
+	publicDue := len(public) > 0 && t.sincePublic >= len(trusted) && !env.Now(ctx).Before(t.publicFrom)
+	if publicDue || len(trusted) == 0 {
 		t.last = public[0]
 		t.sincePublic = 0
 	} else {
-		t.last = essential[0]
+		t.last = trusted[0]
 		t.sincePublic++
 	}
 	return t.last
@@ -82,17 +84,16 @@ func (t *turns) sort(peers []p2p.PeerID) {
 }
 
 // take runs a peer's turn. It cancels work, and returns a transient error, if the time is up while
-// another peer waits, or if the first essential peer appears.
+// another peer waits, or if the first trusted peer appears.
 func (t *turns) take(ctx context.Context, peer p2p.PeerID, waiting peerQuery, work func(context.Context) error) error {
-	overruns := &t.overruns
-	length := timeslice.Doubling(firstTurn, t.overruns)
-	if !t.conduct.essential(ctx, peer) {
-		overruns = &t.publicOverruns
+	trusted := t.conduct.trusted(ctx, peer)
+	length := timeslice.Doubling(firstTurn, t.overruns[peer])
+	if !trusted {
 		length = timeslice.Mixed(firstTurn, t.publicOverruns)
 	}
 	timer := env.NewTimer(ctx, length)
 	defer timer.Stop()
-	outranked := t.firstEssential(ctx, waiting)
+	outranked := t.firstTrusted(ctx, waiting)
 	err := runUntil(ctx, work, func(tx *stm.Tx) error {
 		if t.obsolete != nil && t.obsolete(tx) || outranked(tx) {
 			return transient{errObsolete}
@@ -100,33 +101,38 @@ func (t *turns) take(ctx context.Context, peer p2p.PeerID, waiting peerQuery, wo
 		tx.Check(timer.Fired(tx) && slices.ContainsFunc(waiting(tx), func(p p2p.PeerID) bool { return p != peer }))
 		return transient{fmt.Errorf("%w after %v", errTurnOver, length)}
 	})
-	if errors.Is(err, errTurnOver) {
-		*overruns++
+	if over := errors.Is(err, errTurnOver); over && trusted {
+		t.overruns = with(t.overruns, peer, t.overruns[peer]+1)
+	} else if over {
+		t.publicOverruns++
 	}
 	return err
 }
 
-// rest pauses between two turns, but not for longer than it takes the first essential peer to appear.
+func (t *turns) allOverruns() int {
+	all := t.publicOverruns
+	for _, count := range t.overruns {
+		all += count
+	}
+	return all
+}
+
+// rest pauses between two turns, but not for longer than it takes the first trusted peer to appear.
 func (t *turns) rest(ctx context.Context, pause time.Duration, peers peerQuery) error {
 	timer := env.NewTimer(ctx, pause)
 	defer timer.Stop()
-	appeared := t.firstEssential(ctx, peers)
+	appeared := t.firstTrusted(ctx, peers)
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		tx.Check(timer.Fired(tx) || appeared(tx))
 		return nil
 	})
 }
 
-// firstEssential returns a query that holds once one of the peers is essential, unless one is now.
-func (t *turns) firstEssential(ctx context.Context, peers peerQuery) func(*stm.Tx) bool {
-	present := func(tx *stm.Tx) bool { return len(t.conduct.onlyEssential(tx, peers(tx))) > 0 }
+// firstTrusted returns a query that holds once one of the peers is trusted, unless one is now.
+func (t *turns) firstTrusted(ctx context.Context, peers peerQuery) func(*stm.Tx) bool {
+	present := func(tx *stm.Tx) bool { return len(t.conduct.onlyTrusted(tx, peers(tx))) > 0 }
 	before, _ := stm.Query(ctx, present) // never waits
 	return func(tx *stm.Tx) bool { return !before && present(tx) }
-}
-
-// onlyEssential returns a copy without the public peers.
-func (c *conduct) onlyEssential(tx *stm.Tx, peers []p2p.PeerID) []p2p.PeerID {
-	return slices.DeleteFunc(slices.Clone(peers), func(p p2p.PeerID) bool { return !c.essentialIn(tx, p) })
 }
 
 // runUntil returns the result of work. If stop, which waits, returns an error first, runUntil

@@ -21,15 +21,27 @@ type Conn struct {
 	// Tap is told of each message: of ours before it is written, of the peer's when its length and tag are known and before its body is waited for. It may wait,
 	// after Session.Flush, and an error ends the session. Package p2p/middleware has some.
 	Tap func(s *Session, st table.Step) error
-	// Essential reports whether the peer is a proven validator or a configured peer. Protocols never
-	// make such a peer wait for a public one. It must not block. Nil means that the peer is public.
+	// Essential reports whether the peer is a proven validator or a configured peer. Such a peer
+	// shares no limit with public ones. It must not block. Nil means that the peer is public.
 	Essential func(ctx context.Context) bool
+	// Trusted reports whether the peer is configured, or a validator whose seat was not cheap. Protocols
+	// never make such a peer wait for any other kind. It must not block. Nil means the same as Essential.
+	Trusted func(ctx context.Context) bool
 }
 
 // IsEssential returns the result of c.Essential, or false if that is nil. Call it at each use,
 // since a peer's proof may arrive after its session has begun.
 func (c Conn) IsEssential(ctx context.Context) bool {
 	return c.Essential != nil && c.Essential(ctx)
+}
+
+// IsTrusted returns the result of c.Trusted, or of IsEssential if that is nil. Call it at each use,
+// since weights change.
+func (c Conn) IsTrusted(ctx context.Context) bool {
+	if c.Trusted == nil {
+		return c.IsEssential(ctx)
+	}
+	return c.Trusted(ctx)
 }
 
 // Session is one run of a protocol over one stream. It belongs to one goroutine. Whoever makes one must Close it; any error

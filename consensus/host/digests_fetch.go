@@ -9,7 +9,6 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/decisions"
 	"github.com/synodkit/synod/consensus/host/internal/vouch"
 	"github.com/synodkit/synod/consensus/internal/snapshot"
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -81,11 +80,8 @@ func (x *digestExchange) fetch(ctx context.Context, ask AskSnapshot) error {
 	}
 	members, known := x.members.Load(ctx), x.own.Load(ctx)
 	var offered vouch.Tally
-	for _, i := range env.Rand(ctx).Perm(members.Len()) {
-		if members.At(i).ID == x.self {
-			continue
-		}
-		raw, _ := ask(ctx, members.At(i).ID, numbersRequest(askOffer, known.Height, offerOfDigests)) // no answer is no offer
+	for _, member := range heavyFirst(ctx, members, x.self) {
+		raw, _ := ask(ctx, member, numbersRequest(askOffer, known.Height, offerOfDigests)) // no answer is no offer
 		offer, weight := x.offers.Verify(members, raw)
 		offered.Add(offer, weight, 0)
 		known = extendDigests(known, offered, x.witness(members.Total()))

@@ -54,7 +54,7 @@ type RouterConfig struct {
 	Useful func(ctx context.Context, peer p2p.PeerID) bool
 
 	// Accounts, if set, are charged for the replicas' sessions, but not for the streams of Other. Set it if
-	// public peers are served, with [Router.Essential] as account.Config.Essential.
+	// public peers are served, with [Router.Essential] and [Router.Trusted] in their account.Config.
 	Accounts *account.Accounts
 }
 
@@ -90,6 +90,12 @@ func (r *Router) Run(ctx context.Context) error { return routerOf(r).Run(ctx) }
 //
 //go:noinline
 func (r *Router) Essential(tx *stm.Tx, peer p2p.PeerID) bool { return routerOf(r).Essential(tx, peer) }
+
+// Trusted is like Essential, but false for a member that is not configured if the members that outweigh
+// it have over two thirds of the weight. See p2p.Conn.Trusted.
+//
+//go:noinline
+func (r *Router) Trusted(tx *stm.Tx, peer p2p.PeerID) bool { return routerOf(r).Trusted(tx, peer) }
 
 // Serve runs a replica's sessions with every connected peer until ctx ends, and reopens those that
 // fail. It needs [Router.Run] and [Replica.Run] beside it.

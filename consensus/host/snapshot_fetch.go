@@ -98,11 +98,13 @@ func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask A
 	enough := s.family.traits.Witness(members.Total())
 	var offered vouch.Tally
 	var pruned uint64 // 1 once a member has said so
-	for _, i := range env.Rand(ctx).Perm(members.Len()) {
-		if members.At(i).ID == s.config.Self {
-			continue
+	light := lightMembers(members)
+	vouched := func(v vouch.Entry) bool { return v.Weight >= enough }
+	for _, member := range heavyFirst(ctx, members, s.config.Self) {
+		if light[member] && slices.ContainsFunc(offered, vouched) { // each could cost a timeout
+			break
 		}
-		raw, _ := ask(ctx, members.At(i).ID, numbersRequest(askOffer, height, pruned)) // no answer is no offer
+		raw, _ := ask(ctx, member, numbersRequest(askOffer, height, pruned)) // no answer is no offer
 		offer, weight := s.offers.Verify(members, raw)
 		if weight == 0 && pruned == 0 {
 			break
@@ -115,9 +117,10 @@ func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask A
 	i := slices.IndexFunc(offered, func(v vouch.Entry) bool { return v.Name == begun && v.Name != s.failed })
 	searching := env.ClockOf(ctx).Elapsed() < s.searchUntil
 	if i < 0 || searching && offered[i].Weight < enough {
-		i = slices.IndexFunc(offered, func(v vouch.Entry) bool { return v.Weight >= enough })
+		i = slices.IndexFunc(offered, vouched)
 	}
 	if i >= 0 {
+		offered[i].Sources = withOneLight(offered[i].Sources, light) // the next survey draws another
 		return offered[i], true
 	}
 	if len(offered) > 0 {

@@ -3,6 +3,7 @@ package host
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"testing"
 	"time"
@@ -100,4 +101,38 @@ func TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced(t *testing.T) {
 		require.Equal(t, offers["slow"], next.Name, "without another snapshot, the transfer goes on")
 		return nil
 	}).Err)
+}
+
+func TestLightMembersAreAskedForASnapshotOnlyIfTheirWeightIsNeeded(t *testing.T) {
+	all := []consensus.Member{{ID: "heavy", Weight: 100}}
+	for i := range 16 {
+		all = append(all, consensus.Member{ID: consensus.ID(fmt.Sprint("light", i)), Weight: 1})
+	}
+	members, err1 := consensus.NewSet(all...)
+	own, err2 := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
+	require.NoError(t, errors.Join(err1, err2))
+	topic := func(self consensus.ID) *vouch.Topic {
+		return vouch.NewTopic(vouch.Config{
+			NamesMax: 1, Self: self,
+			Sign:   func(context.Context, []byte) ([]byte, error) { return nil, nil },
+			Verify: func([]consensus.Claim) []int { return nil },
+		})
+	}
+	for _, c := range []struct{ witness, asked, sources int }{{100, 1, 1}, {105, 6, 2}} {
+		asked := 0
+		ask := func(ctx context.Context, from consensus.ID, _ []byte) ([]byte, error) {
+			asked++
+			return topic(from).Sign(ctx, []snapshot.Name{{Index: 7}})
+		}
+		exchange := &snapshotExchange{
+			family: new(family), offers: topic("self"), waiting: stm.NewVar(""),
+			config: &Config{SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
+		}
+		exchange.family.traits.Witness = func(consensus.Weight) consensus.Weight { return consensus.Weight(c.witness) }
+		found, ok := exchange.survey(t.Context(), own, ask, 0)
+		require.True(t, ok)
+		require.Equal(t, c.asked, asked)
+		require.Len(t, found.Sources, c.sources)
+		require.EqualValues(t, "heavy", found.Sources[0])
+	}
 }

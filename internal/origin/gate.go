@@ -52,12 +52,12 @@ func MayBeUnspoken(err error) bool {
 
 // Gate compares a node's history with those of its peers. Its exported fields have no defaults.
 type Gate struct {
-	Store     store.Store
-	Network   p2p.Connections
-	Log       bool                                                // no signature names the era
-	Final     func(context.Context) uint64                        // the height of the last final block
-	HashAt    func(ctx context.Context, height uint64) chain.Hash // zero if the block is not stored
-	Essential func(*stm.Tx, p2p.PeerID) bool                      // a validator or a configured peer
+	Store   store.Store
+	Network p2p.Connections
+	Log     bool                                                // no signature names the era
+	Final   func(context.Context) uint64                        // the height of the last final block
+	HashAt  func(ctx context.Context, height uint64) chain.Hash // zero if the block is not stored
+	Trusted func(*stm.Tx, p2p.PeerID) bool                      // a heavy validator or a configured peer
 
 	meetings stm.Var[[]meeting] // oldest first
 }
@@ -123,8 +123,8 @@ func (g *Gate) Serve(ctx context.Context, c p2p.Conn) error {
 	return cmp.Or(refusal, err)
 }
 
-// AdoptEra gives the node of a log the later era of an essential peer that has admitted it. Restored nodes then
-// know it for a follower, even if they have no block to compare. Call it when a peer has become essential.
+// AdoptEra gives the node of a log the later era of a trusted peer that has admitted it. Restored nodes then
+// know it for a follower, even if they have no block to compare. Call it when a peer has become trusted.
 func (g *Gate) AdoptEra(ctx context.Context, peer p2p.PeerID) error {
 	if !g.Log {
 		return nil
@@ -133,9 +133,9 @@ func (g *Gate) AdoptEra(ctx context.Context, peer p2p.PeerID) error {
 		if m.peer != peer || !m.inbound || m.refused {
 			continue
 		}
-		essential, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return g.Essential(tx, peer) }) // never waits
+		trusted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return g.Trusted(tx, peer) }) // never waits
 		ours, err := Load(g.Store)
-		if err != nil || !essential || m.theirs.Era <= ours.Era {
+		if err != nil || !trusted || m.theirs.Era <= ours.Era {
 			return err
 		}
 		return Origin{Era: m.theirs.Era}.write(ctx, g.Store, adoptedKey)

@@ -25,8 +25,8 @@ func (nobody) Connected(*stm.Tx) []p2p.PeerID { return nil }
 func newGate(log bool) *Gate {
 	return &Gate{
 		Store: store.NewMemory(), Network: nobody{}, Log: log,
-		Final:     func(context.Context) uint64 { return 30 },
-		Essential: func(_ *stm.Tx, peer p2p.PeerID) bool { return peer == "validator" },
+		Final:   func(context.Context) uint64 { return 30 },
+		Trusted: func(_ *stm.Tx, peer p2p.PeerID) bool { return peer == "validator" },
 		HashAt: func(_ context.Context, height uint64) chain.Hash {
 			if height < 20 {
 				return chain.Hash{}
@@ -61,7 +61,7 @@ func TestWhomARestoredNodeAdmits(t *testing.T) {
 	}
 }
 
-func TestOnlyALogAdoptsAnEraAndOnlyFromAnEssentialPeerThatAdmitsIt(t *testing.T) {
+func TestOnlyALogAdoptsAnEraAndOnlyFromATrustedPeerThatAdmitsIt(t *testing.T) {
 	adopted := func(log bool, peer p2p.PeerID, refused bool) uint64 {
 		g := newGate(log)
 		_ = g.note(t.Context(), meeting{peer: peer, inbound: true, refused: refused, theirs: Origin{Era: 5}})

@@ -35,7 +35,7 @@ func (m meeting) cause() string {
 		m.ours.Era, m.theirs.Era, m.ours.source(), m.peer, m.theirs.source())
 }
 
-// note records a meeting, and returns the error of a refusal. It forgets public peers that have left.
+// note records a meeting, and returns the error of a refusal. It forgets other than trusted peers once they have left.
 func (g *Gate) note(ctx context.Context, m meeting) error {
 	m.final = g.Final(ctx)
 	m.at = env.ClockOf(ctx).Elapsed()
@@ -45,7 +45,7 @@ func (g *Gate) note(ctx context.Context, m meeting) error {
 			if old.peer == m.peer {
 				return old.inbound == m.inbound || old.theirs != m.theirs
 			}
-			return !slices.Contains(connected, old.peer) && !g.Essential(tx, old.peer)
+			return !slices.Contains(connected, old.peer) && !g.Trusted(tx, old.peer)
 		})
 		if m.refused || m.ours != m.theirs {
 			kept = append(kept, m)
@@ -69,13 +69,13 @@ func (g *Gate) Refused(tx *stm.Tx, now time.Duration) (peers []p2p.PeerID) {
 	return peers
 }
 
-// Condition warns of an essential peer of another history. It also warns of one of another era, whose votes
+// Condition warns of a trusted peer of another history. It also warns of one of another era, whose votes
 // do not count, if the chain has stalled at the height at which they met. Otherwise it returns the zero Condition.
 func (g *Gate) Condition(tx *stm.Tx, now time.Duration, final uint64, stalled bool) (c health.Condition) {
 	for _, m := range g.meetings.Get(tx) {
 		apart := m.refused && now-m.at < refusalLasts
 		unheard := !m.refused && !g.Log && m.ours.Era != m.theirs.Era && stalled && m.final == final
-		if (apart || unheard) && g.Essential(tx, m.peer) && (c.Kind == "" || m.cause() < c.Cause) { // in any order of dials
+		if (apart || unheard) && g.Trusted(tx, m.peer) && (c.Kind == "" || m.cause() < c.Cause) { // in any order of dials
 			c = health.Condition{Kind: health.WrongEra, Warning: true, Cause: m.cause(), Remedy: remedy}
 		}
 	}

@@ -27,10 +27,11 @@ type conduct struct {
 	sessions  *stm.Var[persist.Trie[p2p.PeerID, int]]
 }
 
-func newConduct(config *Config, essential func(*stm.Tx, p2p.PeerID) bool) *conduct {
+func newConduct(config *Config, essential, trusted func(*stm.Tx, p2p.PeerID) bool) *conduct {
 	scores := peers.NewLedger(peers.Config{})
 	accounts := account.New(account.Config{
 		Essential:                  essential,
+		Trusted:                    trusted,
 		Greedy:                     func(ctx context.Context, peer p2p.PeerID) { scores.Penalise(ctx, peer, peers.Greed) },
 		PublicUploadBytesPerSecond: config.PublicUploadBytesPerSecond,
 	})

@@ -9,6 +9,7 @@ import (
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -45,7 +46,7 @@ type mempool struct {
 	node    *Node
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
-	publicQueue, clientQueue *gate.Semaphore // see inTurnOf
+	publicQueue, lightQueue, clientQueue *gate.Semaphore // see inTurnOf
 
 	queue    *gate.Semaphore // see inTurn
 	lock     *gate.Semaphore // for CheckTx, Commit and the fields below
@@ -58,6 +59,7 @@ func newMempool(n *Node) *mempool {
 	return &mempool{
 		node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
 		publicQueue: gate.NewSemaphore(1),
+		lightQueue:  gate.NewSemaphore(1),
 		clientQueue: gate.NewSemaphore(clientPlaces),
 		queue:       gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
 	}
@@ -69,13 +71,16 @@ func (p *mempool) inTurn(ctx context.Context, check func(context.Context) error)
 	return p.queue.With(ctx, 1, func(ctx context.Context) error { return p.lock.With(ctx, 1, check) })
 }
 
-// inTurnOf is like inTurn, but all public peers together have one place in the queue, and all clients
-// have clientPlaces. A client has no ID.
+// inTurnOf is like inTurn, but all public peers together have one place in the queue, as have all light
+// validators, and all clients have clientPlaces. A client has no ID.
 func (p *mempool) inTurnOf(ctx context.Context, from p2p.PeerID, check func(context.Context) error) error {
 	places := p.publicQueue
-	if from == "" {
+	switch class := p.node.classOf(ctx, from); {
+	case from == "":
 		places = p.clientQueue
-	} else if p.node.essential(ctx, from) {
+	case class == trust.Light:
+		places = p.lightQueue
+	case class == trust.Trusted:
 		return p.inTurn(ctx, check)
 	}
 	return places.With(ctx, 1, func(ctx context.Context) error { return p.inTurn(ctx, check) })

@@ -94,7 +94,9 @@ func New(c Config) (*Node, error) {
 	n.pool, n.index, n.websockets = newMempool(n), newIndexer(n), newWebsockets(c.RPC.WebsocketsMax)
 	n.answers.reads = gate.NewSemaphore(readsMax)
 	n.answers.events = gate.NewSemaphore(eventBytesMax)
-	n.conduct = newConduct(&n.config, func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) })
+	n.conduct = newConduct(&n.config,
+		func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Essential(tx, peer) },
+		func(tx *stm.Tx, peer p2p.PeerID) bool { return n.router.Trusted(tx, peer) })
 	n.dials = process.NewDials(c.Network.Self(), c.Peers, dialSettle)
 	n.router = n.newRouter()
 	n.origins = n.newOrigins()

@@ -25,7 +25,7 @@ type origins struct {
 // newOrigins reads the chain from the store, which has it before the application has caught up.
 func (n *Node) newOrigins() *origins {
 	return &origins{Gate: origin.Gate{
-		Store: n.config.Store, Network: n.config.Network, Essential: n.router.Essential,
+		Store: n.config.Store, Network: n.config.Network, Trusted: n.router.Trusted,
 		Final: func(context.Context) uint64 {
 			tip, _, _ := n.loadTip() // a broken store ends the node
 			return uint64(tip.Height)

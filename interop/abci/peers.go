@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
@@ -27,8 +28,22 @@ func (n *Node) essential(ctx context.Context, peer p2p.PeerID) bool {
 	return essential
 }
 
+// trusted reports whether a peer is a heavy validator or one of Config.Peers.
+func (n *Node) trusted(ctx context.Context, peer p2p.PeerID) bool {
+	trusted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return n.router.Trusted(tx, peer) }) // it does not wait
+	return trusted
+}
+
+func (n *Node) classOf(ctx context.Context, peer p2p.PeerID) trust.Class {
+	return trust.Of(n.essential(ctx, peer), n.trusted(ctx, peer))
+}
+
 func (n *Node) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
-	return p2p.Conn{Peer: peer, Stream: stream, Report: n.conduct.report, Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) }}
+	return p2p.Conn{
+		Peer: peer, Stream: stream, Report: n.conduct.report,
+		Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) },
+		Trusted:   func(ctx context.Context) bool { return n.trusted(ctx, peer) },
+	}
 }
 
 func startSession[Q, A any](ctx context.Context, n *Node, peer p2p.PeerID, k request.Kind[Q, A]) (request.Asker[Q, A], error) {

@@ -103,9 +103,9 @@ func (n *Node) reportStall(ctx context.Context, height int64) {
 // it returns the oldest that they have. Peers can lie, so the answer serves only as a diagnosis.
 func (n *Node) prunedByPeers(ctx context.Context, decision uint64) (oldest uint64, pruned bool) {
 	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
-	essential := slices.DeleteFunc(slices.Clone(peers), func(peer p2p.PeerID) bool { return !n.essential(ctx, peer) })
-	if len(essential) > 0 {
-		peers = essential
+	trusted := slices.DeleteFunc(slices.Clone(peers), func(peer p2p.PeerID) bool { return !n.trusted(ctx, peer) })
+	if len(trusted) > 0 {
+		peers = trusted
 	}
 	oldest = math.MaxUint64
 	for _, raw := range askAll(ctx, n.askPeer, peers, syncRequest{Kind: askRetained}, retainedTimeout) {

@@ -50,7 +50,7 @@ func (c *candidate) peers() (all []p2p.PeerID) {
 
 func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
 	kind := syncProtocol()
-	if (q.Kind == askOffers || q.Kind == askRetained) && !n.essential(ctx, peer) {
+	if (q.Kind == askOffers || q.Kind == askRetained) && !n.trusted(ctx, peer) {
 		kind.AnswerBytes = listBytesMax
 	}
 	asker, err := startSession(ctx, n, peer, kind)

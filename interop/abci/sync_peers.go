@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/timeslice"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 )
@@ -18,7 +20,7 @@ const (
 	surveyWait = 2 * time.Second
 	// sourceTurn is how much time a source may take before the others have taken as much.
 	sourceTurn = 10 * time.Second
-	// listBytesMax bounds a public peer's answer to a question that all peers get at once.
+	// listBytesMax bounds an untrusted peer's answer to a question that all peers get at once.
 	listBytesMax = 4 << 20
 )
 
@@ -64,6 +66,29 @@ func (s *syncer) askSource(ctx context.Context, peer p2p.PeerID, q syncRequest) 
 }
 
 // rank puts the sources that have had the fewest turns first, so that a slow one gets only its share of the time.
+// Light validators share the turns of one source, which go to one of them at a time. The others come last.
 func (s *syncer) rank(c *candidate) {
-	slices.SortStableFunc(c.sources, func(a, b source) int { return cmp.Compare(s.spent[a.peer]/sourceTurn, s.spent[b.peer]/sourceTurn) })
+	byTurns := func(spent map[p2p.PeerID]time.Duration) func(a, b source) int {
+		return func(a, b source) int { return cmp.Compare(spent[a.peer]/sourceTurn, spent[b.peer]/sourceTurn) }
+	}
+	slices.SortStableFunc(c.sources, byTurns(s.spent))
+	least := trust.HeavyMin(s.trusted, func(v validator) uint64 { return uint64(v.Power) })
+	var heavy, light []source
+	for _, by := range c.sources {
+		if c.proven || uint64(s.trusted.power(by.key)) >= least { // a proven one has only configured sources
+			heavy = append(heavy, by)
+		} else {
+			light = append(light, by)
+		}
+	}
+	if len(light) == 0 {
+		return
+	}
+	spent := maps.Collect(maps.All(s.spent))
+	for _, other := range light[1:] {
+		spent[light[0].peer] += s.spent[other.peer]
+	}
+	first := append(heavy, light[0])
+	slices.SortStableFunc(first, byTurns(spent))
+	c.sources = append(first, light[1:]...)
 }

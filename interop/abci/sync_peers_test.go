@@ -2,12 +2,14 @@ package abci
 
 import (
 	"context"
+	"fmt"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim"
 )
@@ -44,11 +46,37 @@ func TestPublicPeersShareOnePlaceAtTheApplication(t *testing.T) {
 			return []byte{1}, env.Sleep(ctx, 2*time.Second)
 		}
 		ask := func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
-			return place.answer(ctx, peer == "validator", q, load)
+			return place.answer(ctx, trust.Of(peer == "light", peer == "validator"), q, load)
 		}
-		answers := askAll(ctx, ask, []p2p.PeerID{"a", "b", "c", "validator"}, syncRequest{Kind: askChunk}, 3*time.Second)
+		answers := askAll(ctx, ask, []p2p.PeerID{"a", "b", "c", "validator", "light"}, syncRequest{Kind: askChunk}, 3*time.Second)
 		require.ElementsMatch(t, [][]byte{{1}, nil, nil}, answers[:3])
 		require.NotNil(t, answers[3])
+		require.NotNil(t, answers[4])
+		return nil
+	}).Err)
+}
+
+func TestLightValidatorsShareTheTurnsOfOneSource(t *testing.T) {
+	const chunks, slowAnswer = 100, 50 * time.Second
+	s := &syncer{Node: new(Node), spent: map[p2p.PeerID]time.Duration{}}
+	c := new(candidate)
+	for i := range 17 {
+		s.trusted = append(s.trusted, validator{Key: testKey(i).Public(), Power: 1})
+		c.sources = append(c.sources, source{p2p.PeerID(fmt.Sprint(i)), testKey(i).Public()})
+	}
+	s.trusted[16].Power = 1000
+	s.ask = func(ctx context.Context, peer p2p.PeerID, _ syncRequest) ([]byte, error) {
+		if peer == "16" {
+			return nil, env.Sleep(ctx, time.Second)
+		}
+		return nil, env.Sleep(ctx, slowAnswer)
+	}
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		began := env.Now(ctx)
+		for range chunks {
+			require.NoError(t, errorOf(s.fetch(ctx, c, "chunk", syncRequest{}, func([]byte) error { return nil })))
+		}
+		require.LessOrEqual(t, env.Now(ctx).Sub(began), 2*chunks*time.Second+slowAnswer)
 		return nil
 	}).Err)
 }

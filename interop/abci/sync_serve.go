@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/sync/gate"
@@ -82,17 +83,19 @@ func syncProtocol() request.Kind[syncRequest, []byte] {
 	return request.Kind[syncRequest, []byte]{Name: "abci-sync", Version: 1, QuestionBytes: 64, AnswerBytes: syncBytesMax, Within: time.Minute}
 }
 
-// snapshotPlace lets one public peer at a time use the application's connection for snapshots, so
-// that essential peers never queue behind many.
-type snapshotPlace struct{ public *gate.Semaphore }
+// snapshotPlace lets one public peer and one light validator at a time use the application's connection
+// for snapshots, so that no peer queues behind many of a lower class.
+type snapshotPlace [trust.Trusted]*gate.Semaphore
 
-func newSnapshotPlace() snapshotPlace { return snapshotPlace{gate.NewSemaphore(1)} }
+func newSnapshotPlace() snapshotPlace {
+	return snapshotPlace{gate.NewSemaphore(1), gate.NewSemaphore(1)}
+}
 
-func (p snapshotPlace) answer(ctx context.Context, essential bool, q syncRequest, reply func(context.Context, syncRequest) ([]byte, error)) (raw []byte, err error) {
-	if essential || !q.callsApp() {
+func (p snapshotPlace) answer(ctx context.Context, class trust.Class, q syncRequest, reply func(context.Context, syncRequest) ([]byte, error)) (raw []byte, err error) {
+	if class == trust.Trusted || !q.callsApp() {
 		return reply(ctx, q)
 	}
-	err = p.public.With(ctx, 1, func(ctx context.Context) (err error) {
+	err = p[class].With(ctx, 1, func(ctx context.Context) (err error) {
 		raw, err = reply(ctx, q)
 		return err
 	})
@@ -104,7 +107,7 @@ func (n *Node) serveSync(ctx context.Context, c p2p.Conn) error {
 		if q.callsApp() {
 			c.Stream.Watch() // waiting for the place is not the peer's load
 		}
-		return n.snapshots.answer(ctx, c.IsEssential(ctx), q, n.answerSync)
+		return n.snapshots.answer(ctx, trust.OfConn(ctx, c), q, n.answerSync)
 	})
 }
 

@@ -9,10 +9,10 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// unreadBytesMax bounds the state sync answers that wait for public peers to read them.
+// unreadBytesMax bounds the state sync answers that wait for other than trusted peers to read them.
 const unreadBytesMax = 256 << 20
 
-// unreadAnswers lists the last answer of each public state sync session, oldest first. An answer can
+// unreadAnswers lists the last answer of each such state sync session, oldest first. An answer can
 // have 16 MiB, and stays in memory for as long as its peer keeps reading a little of it.
 type unreadAnswers struct{ all stm.Var[[]unreadAnswer] }
 
@@ -25,7 +25,7 @@ type unreadAnswer struct {
 func (u *unreadAnswers) serve(ctx context.Context, c p2p.Conn, run func(context.Context, p2p.Conn) error) error {
 	defer u.record(ctx, &c, 0)
 	return run(ctx, c.Tapped(func(_ *p2p.Session, step table.Step) error {
-		if step.Sent && !c.IsEssential(ctx) {
+		if step.Sent && !c.IsTrusted(ctx) {
 			u.record(ctx, &c, step.Bytes)
 		} else {
 			u.record(ctx, &c, 0)

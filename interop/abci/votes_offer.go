@@ -33,7 +33,7 @@ func (v vote) shortID() uint64 {
 	return binary.BigEndian.Uint64(hash[:])
 }
 
-// askedVotes counts the essential relays that have been asked for each short ID. Public peers do not
+// askedVotes counts the trusted relays that have been asked for each short ID. Other peers do not
 // count, since anybody can predict an ID and offer it without having the vote.
 type askedVotes = stm.Var[persist.Trie[uint64, int]]
 
@@ -51,7 +51,7 @@ func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) (
 	for _, v := range n.votes.Load(ctx) {
 		known[v.shortID()] = true
 	}
-	essential := n.essential(ctx, from)
+	trusted := n.trusted(ctx, from)
 	return stm.Query(ctx, func(tx *stm.Tx) []byte {
 		asked := n.asked.Get(tx)
 		if asked.Len() > askedVotesMax {
@@ -70,7 +70,7 @@ func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) (
 				answers = append(answers, voteComing)
 			}
 		}
-		if essential {
+		if trusted {
 			n.asked.Set(tx, asked)
 		}
 		return answers

@@ -124,7 +124,7 @@ func (f *feed) pull(ctx context.Context, c p2p.Conn) error {
 		case has.Tip < next:
 			err = env.Sleep(ctx, timeoutMin-env.Now(ctx).Sub(asked))
 		default:
-			source.Essential = c.IsEssential(ctx)
+			source.Essential = c.IsTrusted(ctx)
 			err = f.fetch(ctx, c.Peer, source, asker, has.Tip)
 		}
 		if err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/stm/persist"
@@ -22,6 +23,9 @@ type Config struct {
 	// Essential reports whether a peer is a proven validator or a configured peer. Those share the capacity
 	// as if there were no others. It must not wait. Nil means that all peers are public.
 	Essential func(tx *stm.Tx, peer p2p.PeerID) bool
+	// Trusted is p2p.Conn.Trusted within a transaction. Those peers share the capacity as if there were
+	// no other essential ones. It must not wait. Nil means the same as Essential.
+	Trusted func(tx *stm.Tx, peer p2p.PeerID) bool
 	// PublicUploadBytesPerSecond, if positive, caps what all sessions together write to public peers.
 	PublicUploadBytesPerSecond int
 }
@@ -60,7 +64,7 @@ type load struct {
 	at     time.Time
 	waited time.Duration // since it was last reported
 
-	essential bool // when it was last charged
+	class trust.Class // when it was last charged
 }
 
 // perSecond is what a second's whole capacity, used at once, adds to a load: so one that is used steadily comes to the load that it is.
@@ -94,6 +98,9 @@ func newAccounts(cfg Config) *accounts {
 	if cfg.Essential == nil {
 		cfg.Essential = func(*stm.Tx, p2p.PeerID) bool { return false }
 	}
+	if cfg.Trusted == nil {
+		cfg.Trusted = cfg.Essential
+	}
 	return &accounts{
 		uplink:   newUplink(cfg.PublicUploadBytesPerSecond),
 		cfg:      cfg,
@@ -124,20 +131,23 @@ func (a *accounts) weight(c cost) float64 {
 }
 
 // post adds what a session has cost since it last told. If it holds the peer up, it gives how long that must now wait.
-func (a *accounts) post(ctx context.Context, id uint64, more cost, holds bool) (wait time.Duration) {
+// A session of ours is charged only if it is pushed.
+func (a *accounts) post(ctx context.Context, id uint64, more cost, holds, pushed bool) (wait time.Duration) {
 	var peer p2p.PeerID
 	greedy, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // cannot fail: it never waits
 		all := a.sessions.Get(tx)
 		old, _ := all.Get(id)
 		u := new(*old)
 		u.Read, u.Written, u.HeldBytes, u.Handling = u.Read+uint64(more.read), u.Written+uint64(more.written), more.held, u.Handling+more.handling
-		if u.Ours {
+		if u.Ours && !pushed {
 			a.sessions.Set(tx, all.Set(id, u))
 			return false
 		}
 		peer = u.Peer
 		a.charge(tx, peer, a.weight(more))
-		if holds {
+		if holds && u.Ours { // the peer may have no choice in what it sends, so this is no greed
+			wait = a.delay(tx, peer)
+		} else if holds {
 			wait = a.hold(tx, peer)
 		}
 		l, _ := a.loads.Get(tx).Get(peer)
@@ -156,10 +166,20 @@ func (a *accounts) post(ctx context.Context, id uint64, more cost, holds bool) (
 	return wait
 }
 
+// delay returns how long a peer must wait now.
+func (a *accounts) delay(tx *stm.Tx, peer p2p.PeerID) time.Duration {
+	l, _ := a.loads.Get(tx).Get(peer)
+	return l.now(env.Time(tx)).above(a.level(tx, a.classOf(tx, peer)))
+}
+
+func (a *accounts) classOf(tx *stm.Tx, peer p2p.PeerID) trust.Class {
+	return trust.Of(a.cfg.Essential(tx, peer), a.cfg.Trusted(tx, peer))
+}
+
 // hold is how long a peer must wait now, which is noted.
 func (a *accounts) hold(tx *stm.Tx, peer p2p.PeerID) (wait time.Duration) {
 	l, _ := a.loads.Get(tx).Get(peer)
-	if wait = l.now(env.Time(tx)).above(a.level(tx, a.cfg.Essential(tx, peer))); wait > 0 {
+	if wait = a.delay(tx, peer); wait > 0 {
 		l.waited += wait
 		a.loads.Set(tx, a.loads.Get(tx).Set(peer, l))
 	}
@@ -178,15 +198,15 @@ func (a *accounts) charge(tx *stm.Tx, peer p2p.PeerID, weight float64) {
 	l, _ := loads.Get(peer)
 	l = l.now(now)
 	l.level += weight * perSecond
-	l.essential = a.cfg.Essential(tx, peer)
+	l.class = a.classOf(tx, peer)
 	a.loads.Set(tx, loads.Set(peer, l))
 }
 
-// level is what can be served of each load.
-func (a *accounts) level(tx *stm.Tx, essentialOnly bool) float64 {
+// level is what can be served of each load of a class.
+func (a *accounts) level(tx *stm.Tx, of trust.Class) float64 {
 	var loads []float64
 	for _, l := range a.loads.Get(tx).All() {
-		if l.essential || !essentialOnly {
+		if l.class >= of {
 			loads = append(loads, l.now(env.Time(tx)).level)
 		}
 	}

@@ -48,3 +48,12 @@ func (a *Accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p
 func (a *Accounts) LimitUpload(ctx context.Context, s p2p.Stream, peer p2p.PeerID) p2p.Stream {
 	return a.impl.LimitUpload(ctx, s, peer)
 }
+
+// MeterPushed is for a session that we have opened, but in which the peer sends unasked. While applies returns true,
+// the stream is charged and delayed like one that the peer has opened, but those delays never count as greed.
+// Call it before the first read. It does nothing unless s comes from [Accounts.Open] or [Accounts.Count].
+func MeterPushed(s p2p.Stream, applies func() bool) {
+	if m, ok := s.(interface{ setPushed(func() bool) }); ok {
+		m.setPushed(applies)
+	}
+}

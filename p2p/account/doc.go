@@ -7,6 +7,7 @@
 // bytes until the session reads, writes or waits again (handling; a processor's time, and what it waited for besides), and the memory that the session has set aside for the peer.
 //
 // [Accounts.Meter] is for sessions that a peer has opened, where it asks and we give. [Accounts.Count] only counts: what comes in our own sessions is our demand.
+// [MeterPushed] makes an exception for a protocol in which the peer sends unasked.
 //
 // A peer's load is the larger of two shares: of Config.BytesPerSecond, and of Config.Handling; it halves every second, as long as nothing is added. While
 // the loads of all come to less than 1, nobody waits. Else there is a level such that all loads, cut off there, come to 1 ([Level]); who is above it is read from
@@ -18,6 +19,7 @@
 //   - who has been kept waiting for [GreedAfter] in all is reported to Config.Greedy, which may be a peer ledger's Penalise: only who never stops is dropped.
 //
 // The level of the peers of Config.Essential is computed from their loads alone, so they never wait for others.
+// The same holds among them for the peers of Config.Trusted.
 // Config.PublicUploadBytesPerSecond caps what is written to all others together, after a burst of one second.
 // Waiting for that cap is never reported as greed.
 //

@@ -50,8 +50,9 @@ func (a *accounts) Open(ctx context.Context, s p2p.Stream, u Usage) (accounted p
 	if u.Waited > 0 {
 		_ = env.Sleep(ctx, u.Waited) // who is cancelled finds the stream reset
 	}
-	m := &prober{meter{Stream: a.LimitUpload(ctx, s, u.Peer), clock: env.ClockOf(ctx), of: a, settle: func(d deed, more cost) (wait time.Duration) {
-		wait = a.post(shielded, id, more, d == moving)
+	m := new(prober)
+	*m = prober{meter{Stream: a.LimitUpload(ctx, s, u.Peer), clock: env.ClockOf(ctx), of: a, settle: func(d deed, more cost) (wait time.Duration) {
+		wait = a.post(shielded, id, more, d == moving, m.pushed != nil && m.pushed())
 		switch {
 		case wait > 0:
 			_ = env.Sleep(ctx, wait) // who is cancelled finds the stream reset
@@ -110,7 +111,10 @@ type meter struct {
 	since    time.Duration // when what was read began to be handled
 	handling bool          // it is
 	until    time.Time     // the read deadline as it was set
+	pushed   func() bool   // see MeterPushed; may be nil
 }
+
+func (m *meter) setPushed(applies func() bool) { m.pushed = applies }
 
 // Read implements p2p.Stream. It waits first if the peer has taken more than its share, and puts off the deadline by as much.
 func (m *meter) Read(p []byte) (int, error) {

@@ -42,7 +42,9 @@ func (s *punctual) Write(p []byte) (int, error) {
 func upload(t *testing.T, cfg account.Config) map[p2p.PeerID]float64 {
 	const seconds = 40
 	received := map[p2p.PeerID]float64{}
-	cfg.Essential = func(_ *stm.Tx, peer p2p.PeerID) bool { return peer == "validator" }
+	if cfg.Essential == nil {
+		cfg.Essential = func(_ *stm.Tx, peer p2p.PeerID) bool { return peer == "validator" }
+	}
 	report := sim.Run(1, func(ctx context.Context) error {
 		accounts := account.New(cfg)
 		return scoped(ctx, func(ctx context.Context, s *registry.Scope) error {

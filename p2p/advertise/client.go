@@ -76,7 +76,7 @@ func (p *Peer) Fetch(ctx context.Context, c p2p.Conn) error {
 	defer func() { _ = s.Close(closeLimit) }() // its error has been returned
 	for {
 		leases := p.client.leases
-		if c.IsEssential(ctx) {
+		if c.IsTrusted(ctx) {
 			leases = p.client.essentialLeases
 		}
 		r, err := p2p.Wait(ctx, s, func(tx *stm.Tx) request { return p.decide(tx, leases) })

@@ -89,7 +89,7 @@ func (p *pull) ids(idle InitiatorIdle, ack, most uint16) (*MsgReplyIDs, Initiato
 
 // fetch settles the oldest pending ids: it decides, asks for what is needed, and gives what comes to the sink.
 func (p *pull) fetch(ctx context.Context, idle InitiatorIdle) (InitiatorIdle, error) {
-	p.essential = p.conn.IsEssential(ctx)
+	p.essential = p.conn.IsTrusted(ctx)
 	plan, err := p2p.Wait(ctx, p.s, func(tx *stm.Tx) plan { return p.client.decide(p, tx) })
 	if err != nil {
 		return idle, err

@@ -50,7 +50,7 @@ func (g *gossip) addDecision(d *fetchedDecision) {
 	if d.height < g.nextHeight() || c.has(d.height, d.from.standing) || g.now.Before(d.from.restUntil) {
 		return
 	}
-	if !d.from.standing.essential() && d.height > g.nextHeight() && c.bytes >= 2*aheadBytesMax {
+	if !d.from.standing.trusted() && d.height > g.nextHeight() && c.bytes >= 2*aheadBytesMax {
 		return // many peers were asked at once, and their answers are far larger than expected
 	}
 	if replaced := c.fetched[d.height]; replaced != nil {
@@ -60,8 +60,8 @@ func (g *gossip) addDecision(d *fetchedDecision) {
 	c.bytes += len(d.raw)
 }
 
-// has reports whether a peer of that standing need not bring a height. What a public peer has brought
-// is not verified yet, so it takes no place from an essential one.
+// has reports whether a peer of that standing need not bring a height. What a peer has brought is not
+// verified yet, so another takes no place from a trusted one.
 func (c *catchUpState) has(height uint64, s standing) bool {
 	d := c.fetched[height]
 	return d != nil && !s.outranks(d.from.standing)

@@ -50,7 +50,7 @@ func (g *gossip) fetchRecipe(ctx context.Context, p *payload, t tier) (wait bool
 		switch o, j := from.offer(p.hash), from.fetcher.job; {
 		case o.recipe != nil && from.source.link.id == p.origin:
 			from.source.edit(p.hash, func(o *offer) { o.recipe = nil })
-			g.rebuild(ctx, p, p.manifest, o.recipe, standingEssential)
+			g.rebuild(ctx, p, p.manifest, o.recipe, standingTrusted)
 			return false
 		case j != nil && j.tag == tagRecipe && j.manifest == p.manifest:
 			wait = wait || !j.overdue

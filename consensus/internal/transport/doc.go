@@ -10,8 +10,9 @@
 //
 //   - consensus-votes brings facts, small payloads, manifests and announcements. Small ones share a message.
 //   - consensus-subscribe tells the peer which members are connected to us. The votes of each other member
-//     are asked of the two peers nearest to it, or of all if each path has a public peer. Fetched decisions add relays.
-//     While the height stands still, one essential and one public peer at a time are sent a summary of
+//     are asked of the two peers nearest to it, or of all if each path has a public peer or one that lags.
+//     Fetched decisions add relays. Only trusted peers send their votes without a charge in package account.
+//     While the height stands still, one trusted, one light and one public peer at a time are sent a summary of
 //     our facts, and now and then all spare relays. They answer with those that we lack,
 //     and stand in for the relays that have missed them. A summary holds 32,768 facts: the newest, or a random subset.
 //   - consensus-fetch brings parts of payloads and ranges of decisions. Each is asked of one peer, and
@@ -33,10 +34,11 @@
 // manifest, and asks only for the cells, each a 64th of a part, that the others lack. A false recipe
 // or cell only makes it fetch whole parts. Recipes go to the peers whose subscription asks for them.
 //
-// Members and the peers of p2p.Conn.Essential are essential, and are scheduled as if there were no public
-// peers. Likewise a public peer that has delivered never waits for one that has not, and only a peer that
+// Heavy members and the peers of p2p.Conn.Trusted are trusted, and are scheduled as if there were no other
+// peers. Likewise another peer that has delivered never waits for one that has not, and only a peer that
 // was late waits for another such peer. An item may therefore come once from each of these standings.
 // Once public peers have sent 256 MiB of unfinished records of over 1 MiB, the session of the second oldest is reset.
+// Light members share a budget of the same size.
 //
 // A [Router] runs the sessions of several groups over one network, without a node.
 //
@@ -53,7 +55,7 @@
 //
 // For each peer a replica holds at most one incoming record per session, 256 KiB of announcements and
 // 8 MiB of records per outgoing session. What does not fit is dropped; repair or the protocol sends
-// it again. Catch-up stops asking ahead once 32 MiB are waiting, of which essential peers count
+// it again. Catch-up stops asking ahead once 32 MiB are waiting, of which trusted peers count
 // only their own. Direct messages may be lost, and
 // reordered when routes change. A Byzantine member on a route can drop or repeat them, but not forge them.
 // While a member has no route, the messages that wait for it are dropped every five seconds.

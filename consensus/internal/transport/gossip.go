@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -22,25 +23,27 @@ type event func(ctx context.Context)
 // so a fact or a part wakes only the sessions that have work to do.
 type gossip struct {
 	*Config
-	events   *stm.Var[persist.Seq[event]]
-	served   *stm.Var[persist.Trie[chain.Hash, servedParts]]
-	learning *stm.Var[*fetchedDecision]      // for the catch-up task
-	near     *stm.Var[map[consensus.ID]bool] // the members that send us their facts themselves
-	features features                        // that we subscribe with
-	versions *versionGossip                  // nil without Config.Versions
+	events    *stm.Var[persist.Seq[event]]
+	served    *stm.Var[persist.Trie[chain.Hash, servedParts]]
+	learning  *stm.Var[*fetchedDecision]      // for the catch-up task
+	near      *stm.Var[map[consensus.ID]bool] // the members that send us their facts themselves
+	unmetered stm.Var[map[consensus.ID]bool]  // heavy, for the sessions
+	features  features                        // that we subscribe with
+	versions  *versionGossip                  // nil without Config.Versions
 
 	// The rest belongs to the gossip task.
 	now, wake time.Time // wake is zero if nothing is due
 	peers     []*peer
 	seen      replicaState
-	effects   []func(tx *stm.Tx) // of this turn
+	heavy     map[consensus.ID]bool // of seen.members
+	effects   []func(tx *stm.Tx)    // of this turn
 	relay     relayState
 	plan      planState
 	payloads  payloadSet
 	catchUp   catchUpState
 	found     find
 
-	essentialSpeed, publicSpeed speed
+	trustedSpeed, publicSpeed speed
 }
 
 // replicaState is what the gossip task has last read from the replica.
@@ -174,6 +177,9 @@ func (g *gossip) run(ctx context.Context) error {
 		}
 		before := g.seen
 		g.seen, g.now, g.wake = t.replicaState, env.Now(ctx), time.Time{}
+		if t.members != before.members {
+			g.weighMembers(ctx)
+		}
 		if !sameIDs(t.members, before.members) {
 			g.renumber(t.members)
 			g.reviewSubscription()
@@ -196,6 +202,7 @@ func (g *gossip) run(ctx context.Context) error {
 		g.announceHeights()
 		g.releasePostponed()
 		g.subscribe()
+		g.noteLagging()
 		g.planRelays(ctx)
 		g.requestRepair(ctx)
 		g.commit(ctx)
@@ -204,6 +211,13 @@ func (g *gossip) run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+func (g *gossip) weighMembers(ctx context.Context) {
+	if heavy := heavyMembers(g.seen.members); !maps.Equal(heavy, g.heavy) {
+		g.heavy = heavy
+		g.unmetered.Store(ctx, heavy)
+	}
 }
 
 // advanced notes that the replica has decided another height.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -13,9 +14,10 @@ const (
 	longRecordsBudget = 256 << 20 // bytes
 )
 
-// longRecords bounds the memory of the records that public peers have begun to send. A record may have
+// longRecords bounds the memory of the records that one class of peers has begun to send. A record may have
 // the size of the largest decision, and cannot be checked before its end.
 type longRecords struct {
+	class  trust.Class
 	budget int
 	begun  stm.Var[[]longRecord] // oldest first
 }
@@ -25,17 +27,15 @@ type longRecord struct {
 	bytes int
 }
 
-// counter returns the function for link.holds.
-func (r *longRecords) counter(ctx context.Context, l *link) func(bytes int) {
-	return func(bytes int) {
-		if bytes > 0 && l.conn.IsEssential(ctx) {
-			bytes = 0
-		}
-		var evicted []longRecord
-		update(ctx, func(tx *stm.Tx) { evicted = r.set(tx, longRecord{l, bytes}) })
-		for _, e := range evicted {
-			e.link.conn.Stream.Reset(p2p.CodeShutdown)
-		}
+// count notes the bytes of a session's unfinished record, if its peer is of this class.
+func (r *longRecords) count(ctx context.Context, l *link, bytes int) {
+	if bytes > 0 && trust.OfConn(ctx, l.conn) != r.class {
+		bytes = 0
+	}
+	var evicted []longRecord
+	update(ctx, func(tx *stm.Tx) { evicted = r.set(tx, longRecord{l, bytes}) })
+	for _, e := range evicted {
+		e.link.conn.Stream.Reset(p2p.CodeShutdown)
 	}
 }
 

@@ -132,5 +132,5 @@ func TestUnverifiedDecisionsOfPublicPeersAreBounded(t *testing.T) {
 	}
 	require.LessOrEqual(t, g.catchUp.bytes, 2*aheadBytesMax)
 	require.True(t, add(1, standingUntried), "the next decision always has room")
-	require.True(t, add(aheadMax, standingEssential))
+	require.True(t, add(aheadMax, standingTrusted))
 }

@@ -20,11 +20,13 @@ type retainer interface {
 type ranking struct {
 	dial      []string     // an address is dialled only once the network knows that its peer is needed
 	essential []p2p.PeerID // configured peers and proven members, also while they are away
+	trusted   []p2p.PeerID // those without the light members
 	useful    []p2p.PeerID // other peers; see noteSpeaker
 }
 
 func (a ranking) equal(b ranking) bool {
-	return slices.Equal(a.dial, b.dial) && slices.Equal(a.essential, b.essential) && slices.Equal(a.useful, b.useful)
+	return slices.Equal(a.dial, b.dial) && slices.Equal(a.essential, b.essential) &&
+		slices.Equal(a.trusted, b.trusted) && slices.Equal(a.useful, b.useful)
 }
 
 // Essential reports whether a peer is configured, or has proved to be a member of a served group.
@@ -32,10 +34,16 @@ func (r *Router) Essential(tx *stm.Tx, peer p2p.PeerID) bool {
 	return contains(r.ranking.Get(tx).essential, peer)
 }
 
+// Trusted is like Essential, but false for a light member that is not configured.
+func (r *Router) Trusted(tx *stm.Tx, peer p2p.PeerID) bool {
+	return contains(r.ranking.Get(tx).trusted, peer)
+}
+
 // conn returns a Conn that knows its peer's standing.
 func (r *Router) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 	essential := func(ctx context.Context) bool { return contains(r.ranking.Load(ctx).essential, peer) }
-	return p2p.Conn{Peer: peer, Stream: stream, Essential: essential}
+	trusted := func(ctx context.Context) bool { return contains(r.ranking.Load(ctx).trusted, peer) }
+	return p2p.Conn{Peer: peer, Stream: stream, Essential: essential, Trusted: trusted}
 }
 
 // keepRanking keeps the ranking current, and the network informed of it, until ctx ends.
@@ -70,14 +78,21 @@ func (r *Router) rank(tx *stm.Tx) (next ranking) {
 		}
 		next.essential = append(next.essential, peer)
 	}
+	next.trusted = slices.Clone(next.essential)
 	for _, group := range r.groups.Get(tx).All() {
 		members := group.transport.config.Members(tx)
+		heavy := heavyMembers(members)
 		for id, peer := range group.proven.Get(tx) {
 			if isMember(members, id) {
 				next.essential = append(next.essential, peer)
 			}
+			if heavy[id] {
+				next.trusted = append(next.trusted, peer)
+			}
 		}
 	}
+	slices.Sort(next.trusted)
+	next.trusted = slices.Compact(next.trusted)
 	slices.Sort(next.essential)
 	next.essential = slices.Compact(next.essential)
 	for peer := range r.speakers.Get(tx).All() {

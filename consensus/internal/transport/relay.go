@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -16,7 +17,7 @@ const (
 	// A sample is compared with the facts of a few heights only, so it waits for no more than these.
 	postponedHeights = 2
 
-	// While the height stands still, one essential and one public peer at a time are asked for missing facts.
+	// While the height stands still, one peer of each class at a time is asked for missing facts.
 	repairMin = 500 * time.Millisecond
 	repairMax = 2 * time.Second
 	// A peer for which more bytes are waiting gets no answer.
@@ -37,7 +38,7 @@ type relayState struct {
 	repairEvery time.Duration
 	votedAt     []time.Time // when each member's last vote arrived
 
-	askedEssential, askedPublic int // indexes of the peers that were last asked for repair
+	asked [trust.Classes]int // indexes of the peers that were last asked for repair
 
 	repairs int // since the last sweep or decision
 	sweeps  int // since the last new fact or decision
@@ -201,18 +202,20 @@ func (g *gossip) requestRepair(ctx context.Context) {
 	r.repairEvery = min(max(r.repairEvery*5/4, repairMin), repairMax)
 	r.repairedAt, r.repairAt = g.now, g.now.Add(r.repairEvery)
 	g.reached(r.repairAt)
-	g.askNextPeer(ctx, &r.askedEssential, true)
-	g.askNextPeer(ctx, &r.askedPublic, false)
+	for class := range trust.Classes {
+		g.askNextPeer(ctx, class)
+	}
 	if r.countRepair() {
 		g.sweep(ctx)
 	}
 }
 
-// askNextPeer advances index to the next essential or public peer, and sends that a summary.
-func (g *gossip) askNextPeer(ctx context.Context, index *int, essential bool) {
+// askNextPeer sends a summary to the next peer of a class.
+func (g *gossip) askNextPeer(ctx context.Context, class trust.Class) {
+	index := &g.relay.asked[class]
 	for range g.peers {
 		*index = (*index + 1) % len(g.peers)
-		if p := g.peers[*index]; p.control != nil && p.source != nil && g.isEssential(ctx, p) == essential {
+		if p := g.peers[*index]; p.control != nil && p.source != nil && g.classOf(ctx, p) == class {
 			p.control.send(g.repairRequest(ctx, p.sink != nil && p.sink.features&featureSubsets != 0))
 			return
 		}

@@ -21,6 +21,9 @@ const (
 	planPause = 250 * time.Millisecond // between two choices of relays
 	widenFor  = time.Minute            // further relays stay after votes were missed
 
+	// lagMax is how long a relay may take to announce a height that we have. It exceeds heightsDelay.
+	lagMax = 2 * time.Second
+
 	// A distance counts hops between essential peers. Anybody can be a public peer and claim any
 	// distance, so a path through one counts as unknown.
 	distanceUnknown = 16
@@ -58,6 +61,10 @@ type planState struct {
 
 	doublings int       // of relaysMin
 	narrowAt  time.Time // when one of them ends
+
+	dueHeight  uint64 // that we have had for lagMax
+	nextHeight uint64 // becomes due at nextDueAt
+	nextDueAt  time.Time
 }
 
 func (s *planState) setMembers(members *consensus.Set) {
@@ -94,6 +101,23 @@ func (g *gossip) widenRelays() {
 	if relaysMin<<s.doublings < len(g.peers) {
 		s.doublings++
 		s.outdated = true
+	}
+}
+
+// noteLagging finds the peers that have stopped following, or are catching up. They have no current votes
+// to relay, however near they are to a member.
+func (g *gossip) noteLagging() {
+	s := &g.plan
+	if !g.now.Before(s.nextDueAt) {
+		s.dueHeight = s.nextHeight
+		s.nextHeight = g.seen.heights.last
+		s.nextDueAt = g.now.Add(lagMax)
+	}
+	for _, p := range g.peers {
+		if from := p.source; from != nil && from.lagging != (from.heights.last < s.dueHeight) {
+			from.lagging = !from.lagging
+			s.outdated = true
+		}
 	}
 }
 
@@ -148,7 +172,7 @@ func (g *gossip) candidates(ctx context.Context) (all []*candidate) {
 		}
 		seed := fingerprint(0, []byte(string(g.Self)+string(p.id)))
 		c := &candidate{peer: p, hop: distanceUnknown, draws: rand.NewPCG(seed, seed)}
-		if p.source != nil && g.isEssential(ctx, p) {
+		if p.source != nil && !p.source.lagging && g.isEssential(ctx, p) {
 			c.hop = 1
 		}
 		all = append(all, c)

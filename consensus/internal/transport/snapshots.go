@@ -22,7 +22,7 @@ const (
 	routeLimit         = 2 * time.Second // for a route and a free session
 	proxyLimit         = answerLimit * 2 / 3
 
-	// substituteTurn is how long essential peers must have nothing before public ones stand in for a
+	// substituteTurn is how long trusted peers must have nothing before others stand in for a
 	// member, and how long one of those keeps that role.
 	substituteTurn = time.Minute
 
@@ -39,7 +39,7 @@ type snapshots struct {
 	direct   *direct                      // nil if there are no routes
 	sessions *stm.Var[[]*snapshotSession] // oldest first
 	misses   *stm.Var[uint64]             // empty answers; each moves on to another substitute
-	served   stm.Var[time.Time]           // when an essential peer last connected, or had something
+	served   stm.Var[time.Time]           // when a trusted peer last connected, or had something
 }
 
 // snapshotSession is a session that we have opened.
@@ -77,16 +77,16 @@ func (t *Transport) AskSnapshot(ctx context.Context, source consensus.ID, reques
 	return answer, err
 }
 
-// preferred returns the sessions of essential peers, or none if those have had nothing for a while.
+// preferred returns the sessions of trusted peers, or none if those have had nothing for a while.
 func (s *snapshots) preferred(ctx context.Context) []*snapshotSession {
 	if s.Gossip == nil || env.Now(ctx).Sub(s.served.Load(ctx)).Abs() > substituteTurn {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(s.sessions.Load(ctx)), func(o *snapshotSession) bool { return !o.conn.IsEssential(ctx) })
+	return slices.DeleteFunc(slices.Clone(s.sessions.Load(ctx)), func(o *snapshotSession) bool { return !o.conn.IsTrusted(ctx) })
 }
 
 func (s *snapshots) noteServed(ctx context.Context, by p2p.Conn) {
-	if s.Gossip != nil && by.IsEssential(ctx) {
+	if s.Gossip != nil && by.IsTrusted(ctx) {
 		s.served.Store(ctx, env.Now(ctx))
 	}
 }

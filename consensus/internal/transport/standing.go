@@ -4,16 +4,20 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/p2p/account"
 )
 
 // standing decides for whose requests a peer waits before it is asked for the same items.
 type standing uint8
 
 const (
-	standingEssential standing = iota // a member or a configured peer
-	standingLate                      // the same, while it is suspect
-	standingUseful                    // a public peer that has delivered since it was last suspect
-	standingUntried                   // any other public peer that is not suspect
+	standingTrusted standing = iota // a heavy member or a configured peer
+	standingLate                    // the same, while it is suspect
+	standingUseful                  // another peer that has delivered since it was last suspect
+	standingUntried                 // any other peer that is not suspect
 	standingSuspect
 	standings
 )
@@ -22,10 +26,10 @@ const (
 type standingSet uint8
 
 func (s standing) set() standingSet { return 1 << s }
-func (s standing) essential() bool  { return s <= standingLate }
+func (s standing) trusted() bool    { return s <= standingLate }
 
-// outranks reports whether s is essential and other is public.
-func (s standing) outranks(other standing) bool { return s.essential() && !other.essential() }
+// outranks reports whether s is trusted and other is not.
+func (s standing) outranks(other standing) bool { return s.trusted() && !other.trusted() }
 
 // heeds reports whether s waits for any of others. It waits for its own standing and the better
 // ones, except that only a suspect waits for a suspect.
@@ -42,13 +46,46 @@ func (g *gossip) isEssential(ctx context.Context, p *peer) bool {
 	return isMember(g.seen.members, p.source.link.id) || p.source.link.conn.IsEssential(ctx)
 }
 
+// isTrusted is like isEssential, but false for a light member that is not configured.
+func (g *gossip) isTrusted(ctx context.Context, p *peer) bool {
+	return g.heavy[p.source.link.id] || p.source.link.conn.IsTrusted(ctx)
+}
+
+func (g *gossip) classOf(ctx context.Context, p *peer) trust.Class {
+	return trust.Of(g.isEssential(ctx, p), g.isTrusted(ctx, p))
+}
+
+// heavyMembers returns the members whose seats were not cheap. members may be nil.
+func heavyMembers(members *consensus.Set) map[consensus.ID]bool {
+	if members == nil {
+		return nil
+	}
+	all := members.Members()
+	least := trust.HeavyMin(all, func(m consensus.Member) uint64 { return uint64(m.Weight) })
+	heavy := map[consensus.ID]bool{}
+	for _, m := range all {
+		if uint64(m.Weight) >= least {
+			heavy[m.ID] = true
+		}
+	}
+	return heavy
+}
+
+// meterPushed charges a peer for a session in which it sends unasked, unless it is trusted.
+func (t *Transport) meterPushed(ctx context.Context, l *link) {
+	account.MeterPushed(l.conn.Stream, func() bool {
+		heavy := t.gossip != nil && t.gossip.unmetered.Load(ctx)[l.id]
+		return !heavy && !l.conn.IsTrusted(ctx)
+	})
+}
+
 func (g *gossip) standingOf(ctx context.Context, p *peer) standing {
-	essential := g.isEssential(ctx, p)
+	trusted := g.isTrusted(ctx, p)
 	switch suspect := g.suspect(p.fetcher); {
-	case essential && suspect:
+	case trusted && suspect:
 		return standingLate
-	case essential:
-		return standingEssential
+	case trusted:
+		return standingTrusted
 	case suspect:
 		return standingSuspect
 	case p.fetcher.delivered:
@@ -83,7 +120,7 @@ func (g *gossip) tiers(ctx context.Context) (all []tier) {
 	return all
 }
 
-// anyJob reports whether a running job matches, overdue or not. Essential tiers ignore public peers.
+// anyJob reports whether a running job matches, overdue or not. Trusted tiers ignore other peers.
 func (g *gossip) anyJob(t tier, matches func(*job) bool) bool {
 	return slices.ContainsFunc(g.peers, func(p *peer) bool {
 		f := p.fetcher
@@ -91,27 +128,27 @@ func (g *gossip) anyJob(t tier, matches func(*job) bool) bool {
 	})
 }
 
-// speedOf returns the estimate for peers of a standing. Public peers have no part in that of the others.
+// speedOf returns the estimate for peers of a standing. Others have no part in that of trusted peers.
 func (g *gossip) speedOf(s standing) *speed {
-	if s.essential() {
-		return &g.essentialSpeed
+	if s.trusted() {
+		return &g.trustedSpeed
 	}
 	return &g.publicSpeed
 }
 
-// progress is when a part last arrived. A trickle from public peers does not keep the others waiting.
-type progress struct{ fromAnyone, fromEssential time.Time }
+// progress is when a part last arrived. A trickle from others does not keep trusted peers waiting.
+type progress struct{ fromAnyone, fromTrusted time.Time }
 
 func (p *progress) note(now time.Time, from standing) {
 	p.fromAnyone = now
-	if from.essential() {
-		p.fromEssential = now
+	if from.trusted() {
+		p.fromTrusted = now
 	}
 }
 
 func (p *progress) seenBy(s standing) time.Time {
-	if s.essential() {
-		return p.fromEssential
+	if s.trusted() {
+		return p.fromTrusted
 	}
 	return p.fromAnyone
 }

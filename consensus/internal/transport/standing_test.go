@@ -99,7 +99,7 @@ func TestUnverifiedDecisionsTakeNoPlaceFromMembers(t *testing.T) {
 	guest := &fetcher{standing: standingUseful}
 	g.addDecision(&fetchedDecision{height: 2, raw: make([]byte, aheadBytesMax), from: guest})
 	require.EqualValues(t, 1, g.nextRange(1, 10, tier{standing: standingUseful}).count)
-	require.EqualValues(t, 10, g.nextRange(1, 10, tier{standing: standingEssential}).count)
+	require.EqualValues(t, 10, g.nextRange(1, 10, tier{standing: standingTrusted}).count)
 	g.addDecision(&fetchedDecision{height: 2, raw: decisionOf(2), from: new(fetcher)})
 	g.addDecision(&fetchedDecision{height: 2, raw: nil, from: guest})
 	require.Equal(t, decisionBytes, g.catchUp.bytes)
@@ -123,11 +123,11 @@ func TestGuestsDoNotDelayRepair(t *testing.T) {
 
 func TestSlowGuestsDoNotStretchDeadlines(t *testing.T) {
 	g := newGossip(new(Config))
-	before := g.speedOf(standingEssential).allowance(partBytesMin)
+	before := g.speedOf(standingTrusted).allowance(partBytesMin)
 	for range 20 {
 		g.jobEnded(&fetcher{link: new(link)}, &job{standing: standingUntried, bytes: partBytesMin, started: g.now.Add(-time.Minute)})
 	}
-	require.Equal(t, before, g.speedOf(standingEssential).allowance(partBytesMin))
+	require.Equal(t, before, g.speedOf(standingTrusted).allowance(partBytesMin))
 	require.Less(t, g.speedOf(standingUseful).allowance(partBytesMin), time.Second)
 }
 

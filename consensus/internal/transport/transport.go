@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
 	"github.com/synodkit/synod/registry"
@@ -34,7 +35,8 @@ type Transport struct {
 	direct    *direct
 	snapshots *snapshots
 	versions  *versionGossip
-	long      longRecords // only the sessions that we open carry any
+	long      longRecords // of public peers; only the sessions that we open carry any
+	lightLong longRecords // of light members
 }
 
 // sides are the initiator and the responder of a protocol, after the hellos.
@@ -52,6 +54,8 @@ type Session struct {
 func New(c Config) *Transport {
 	t := &Transport{config: c, hello: stm.NewVar[*hello](nil).Label("transport.hello")}
 	t.long.budget = longRecordsBudget
+	t.lightLong.budget = longRecordsBudget
+	t.lightLong.class = trust.Light
 	if c.Gossip != nil {
 		g := newGossip(&t.config)
 		t.gossip = g
@@ -157,7 +161,13 @@ func (t *Transport) Sessions() []Session {
 func (t *Transport) start(ctx context.Context, k kind, c p2p.Conn) error {
 	l := newLink(ctx, k, table.Initiator, c)
 	if k != directKind { // that one is for members only
-		l.holds = t.long.counter(ctx, l)
+		l.holds = func(bytes int) {
+			t.long.count(ctx, l, bytes)
+			t.lightLong.count(ctx, l, bytes)
+		}
+	}
+	if k == votesKind || k == versionsKind {
+		t.meterPushed(ctx, l)
 	}
 	defer l.abort()
 	if err := t.greet(ctx, l); err != nil {

@@ -26,6 +26,7 @@ const (
 type source struct {
 	link       *link
 	heights    heights
+	lagging    bool   // see noteLagging
 	aheadOf    uint64 // our next height when aheadSince was set
 	aheadSince time.Time
 	offers     map[chain.Hash]offer
