@@ -20,7 +20,7 @@ import (
 	"github.com/synodkit/synod/sim/simnet"
 )
 
-// A guest is a full node that nobody has configured as a peer. It has no key, and no oracle looks at it.
+// A guest is a full node that nobody has configured as a peer. It has a key only if it is given a seat, and no oracle looks at it.
 
 const (
 	guestPrefix = "guest"

@@ -47,6 +47,7 @@ func (w *network) drawMode() {
 	}
 	if w.comparison != nil {
 		w.drawScript(w.Rand("script"))
+		w.drawSeats(w.Rand("seats"))
 	}
 	if w.hasLiars {
 		w.drawForLiars(w.Rand("liars"))

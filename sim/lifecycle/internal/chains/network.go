@@ -54,10 +54,10 @@ type network struct {
 
 	guests  []*member
 	conduct *conduct
+	dust    []*account // of the keys that bond a weight of 1
 
 	// These belong to runs with liars.
 	heard       liar.Memory
-	dust        []*account
 	quiet       bool      // the clients pause
 	timelySince time.Time // since when a liar dates blocks back in a healthy network, or zero
 }
@@ -129,12 +129,14 @@ func (w *network) found(ctx context.Context) (err error) {
 		}
 	}
 	for i := range w.guestCount {
-		w.guests = append(w.guests, w.newMember(ctx, machines+i, fmt.Sprint(guestPrefix, i)))
+		guest := w.newMember(ctx, machines+i, fmt.Sprint(guestPrefix, i))
+		if w.seating != "" {
+			guest.key = w.addDust().key
+		}
+		w.guests = append(w.guests, guest)
 	}
 	for w.hasLiars && len(w.dust) < dustKeys {
-		a := w.newAccount(keyOf(len(w.accounts)), false)
-		w.dust = append(w.dust, a)
-		w.accounts = append(w.accounts, a)
+		w.addDust()
 	}
 	p := w.ledger.Releases[0].Params(home.Params{}, w.ledger.genesisOptions(w.epochSlots))
 	if w.genesis.Network = p.Network; p.Ledger != nil {
@@ -145,6 +147,13 @@ func (w *network) found(ctx context.Context) (err error) {
 	}
 	w.history = newHistory(w.genesis)
 	return w.probeLedger(ctx)
+}
+
+func (w *network) addDust() *account {
+	a := w.newAccount(keyOf(len(w.accounts)), false)
+	w.dust = append(w.dust, a)
+	w.accounts = append(w.accounts, a)
+	return a
 }
 
 func (w *network) delay(r *rand.Rand) time.Duration {

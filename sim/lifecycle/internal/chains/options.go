@@ -31,7 +31,8 @@ type options struct {
 
 	guestCount   int
 	topology     topology
-	faultySource bool // a validator misbehaves in place of guests
+	faultySource bool    // a validator misbehaves in place of guests
+	seating      seating // empty if the guests have no keys
 }
 
 // linked reports whether two machines dial each other. In a sparse network the genesis validators form

@@ -37,7 +37,7 @@ func (w *network) config(m *member, st store.Store) app.Config {
 		BodyBytes: w.bodyBytes, Mempool: mempool.Limits{CountMax: w.pending}, RetryMax: w.retryMax, Recent: w.recent, Idle: w.idle,
 		Trace: w.tracers(m), GuardFile: home.GenerationFile,
 	}
-	if w.isFullNode(m) {
+	if seated := w.seating != "" && isGuest(m.Address()); w.isFullNode(m) && !seated {
 		cfg.Key = sign.PrivateKey{}
 	} else if m.signer != nil {
 		cfg.Key = sign.ExternalKey(m.key.Public(), m.signer)

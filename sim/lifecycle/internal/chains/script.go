@@ -24,6 +24,9 @@ func (w *network) followScript(ctx context.Context) error {
 	if err := w.judge(ctx); err != nil {
 		return err
 	}
+	if err := w.seatGuests(ctx); err != nil {
+		return err
+	}
 	var faulty *member
 	if w.faultySource {
 		faulty = w.claimAway(w.Rand("faulty source"), func(m *member) bool { return m.stake.least > 0 })
