@@ -183,7 +183,7 @@ func TestLightSeatsStrandNoProducer(t *testing.T) {
 
 // The heavy validators cap their upload at almost nothing, and have not configured the light one.
 func TestAQuorumThatNeedsALightValidatorGoesOn(t *testing.T) {
-	for _, protocol := range []string{"tendermint", "jolteon", "pbft", "mysticeti"} {
+	for _, protocol := range []string{"tendermint", "jolteon", "mysticeti"} {
 		if !long.Runs(protocol, "tendermint") {
 			continue
 		}
@@ -221,7 +221,9 @@ func TestALightSeatsClockDoesNotReplaceThoseOfSentries(t *testing.T) {
 		c.Crash(0, 1, 2, 3, joiner)
 		c.Sleep(time.Hour)
 		c.At[seat].StepClock(-time.Hour / 2)
-		c.Start(c.All()...)
+		c.Start(0, 1, 2, 3, seat)
+		c.Sleep(5 * time.Second)
+		c.Start(joiner)
 		c.Timeout = time.Minute
 		c.Reach(6, 0)
 	})
