@@ -76,7 +76,7 @@ func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 		Selection:  b.selection,
 		K:          b.chain.K(),
 		Check: func(ctx context.Context, h *chain.Header) error {
-			b.setEssential(ctx, c.Peer, c.IsEssential(ctx)) // it may have changed since the session began
+			b.setEssential(ctx, c.Peer, c.IsTrusted(ctx)) // it may have changed since the session began
 			return b.chain.CheckHeader(h)
 		},
 		DeepFork: func(_ context.Context, fork *chainsync.DeepForkError) {

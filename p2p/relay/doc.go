@@ -5,7 +5,7 @@
 // # Concurrency
 //
 // Call each function once per node. Its sessions serve all peers together, so that a block or a
-// transaction is usually fetched only once. Essential peers (see p2p.Conn) never wait for what a
+// transaction is usually fetched only once. Trusted peers (see p2p.Conn) never wait for what a
 // public peer has been asked for.
 //
 // # Errors
