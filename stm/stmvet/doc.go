@@ -38,9 +38,8 @@
 //     the callback of Update: assignment, append, delete, clear, copy, sorting, and the functions of slices, maps, heap and
 //     math/big that work in place. Variables, fields, ranges, shallow copies and functions of the same package are
 //     followed; a pointer to a struct with a Var, a lock or an atomic is not. Outside a body, the rule covers the elements
-//     of a slice or map from Var.Load. With -fix, stmvet writes the copy and the Set,
-//     unless the write is in a helper, or it sees that a copy could change the result. Review each fix: a value that
-//     two Vars or elements share then changes in only one of them.
+//     of a slice or map from Var.Load. With -fix, stmvet adds slices.Clip to v.Set(tx, append(v.Get(tx), x)) outside
+//     loops. It leaves all else to you, since a copy may hide a write from an alias.
 //   - escape: a Tx that is returned, sent, put into a struct, a global or a captured variable, given to another goroutine,
 //     or used in a function of which one of these is true, or that is given to OnCommit. An iterator, func(yield func(...)
 //     bool), may be returned: it is ranged over where it was asked for.

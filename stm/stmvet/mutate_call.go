@@ -65,7 +65,7 @@ func (f *flow) ownWrite(call *ast.CallExpr, args []*sharing) (value *sharing, ok
 func (f *flow) receiver(fun ast.Expr) location {
 	if x, ok := ast.Unparen(fun).(*ast.SelectorExpr); ok {
 		if sel := f.info.Selections[x]; sel != nil && sel.Kind() == types.MethodVal {
-			return f.indirect(f.fields(f.locate(x.X), sel.Index()[:len(sel.Index())-1]), "%s")
+			return f.indirect(f.fields(f.locate(x.X), sel.Index()[:len(sel.Index())-1]))
 		}
 	}
 	return location{}
@@ -176,7 +176,7 @@ func (f *flow) storeThrough(arg ast.Expr, s *sharing) {
 		f.store(f.locate(address.X), s)
 		return
 	}
-	f.store(f.indirect(f.locate(arg), "%s"), s)
+	f.store(f.indirect(f.locate(arg)), s)
 }
 
 // forget assumes that a function which is not followed has put copies into all that it could write.

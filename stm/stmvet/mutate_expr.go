@@ -17,16 +17,14 @@ type location struct {
 
 // step leads from a value to one of its parts.
 type step struct {
-	from   *sharing
-	typ    types.Type // of from
-	part   string
-	syntax string   // a format that turns the text of from into that of the part
-	index  ast.Expr // of an element
+	from *sharing
+	typ  types.Type // of from
+	part string
 }
 
 // descend takes one step to a part of type t.
-func (l location) descend(part string, t types.Type, syntax string) location {
-	l.steps = append(l.steps, step{from: l.value, typ: l.typ, part: part, syntax: syntax})
+func (l location) descend(part string, t types.Type) location {
+	l.steps = append(l.steps, step{from: l.value, typ: l.typ, part: part})
 	if isReference(l.typ) {
 		l.memory = l.value
 	}
@@ -47,12 +45,10 @@ func (f *flow) locate(e ast.Expr) location {
 	e = ast.Unparen(e)
 	switch x := e.(type) {
 	case *ast.StarExpr:
-		return f.indirect(f.locate(x.X), "(*%s)")
+		return f.indirect(f.locate(x.X))
 	case *ast.IndexExpr:
 		f.value(x.Index)
-		l := f.indirect(f.locate(x.X), "%s").descend(elements, f.typeOf(e), "%s["+f.text(x.Index)+"]")
-		l.steps[len(l.steps)-1].index = x.Index
-		return l
+		return f.indirect(f.locate(x.X)).descend(elements, f.typeOf(e))
 	case *ast.SelectorExpr:
 		if sel := f.info.Selections[x]; sel != nil && sel.Kind() == types.FieldVal {
 			return f.fields(f.locate(x.X), sel.Index())
@@ -71,7 +67,7 @@ func (f *flow) typeOf(e ast.Expr) types.Type {
 }
 
 // indirect goes to what l points to, if it is a pointer.
-func (f *flow) indirect(l location, syntax string) location {
+func (f *flow) indirect(l location) location {
 	p, ok := underlying(l.typ).(*types.Pointer)
 	if !ok {
 		return l
@@ -79,15 +75,15 @@ func (f *flow) indirect(l location, syntax string) location {
 	if l.value.shared() && f.lib.isHandle(p.Elem()) {
 		l.value = nil
 	}
-	return l.descend(pointee, p.Elem(), syntax)
+	return l.descend(pointee, p.Elem())
 }
 
 // fields follows the path of a selector through embedded structs.
 func (f *flow) fields(l location, path []int) location {
 	for _, i := range path {
-		l = f.indirect(l, "%s")
+		l = f.indirect(l)
 		field := underlying(l.typ).(*types.Struct).Field(i)
-		l = l.descend(field.Name(), field.Type(), "%s."+field.Name())
+		l = l.descend(field.Name(), field.Type())
 	}
 	return l
 }
@@ -149,7 +145,7 @@ func (f *flow) operand(e ast.Expr) *sharing {
 }
 
 func (f *flow) slice(e *ast.SliceExpr) *sharing {
-	l := f.indirect(f.locate(e.X), "%s")
+	l := f.indirect(f.locate(e.X))
 	if _, array := underlying(l.typ).(*types.Array); array && !l.memory.shared() {
 		return l.value.cloned()
 	}
@@ -183,7 +179,7 @@ func (f *flow) assign(left ast.Expr, s *sharing) {
 	}
 	l := f.locate(left)
 	if l.memory.shared() {
-		f.written(l.memory, left, "the write to "+types.ExprString(left), copyAdvice(l), f.copyFirst(left, l))
+		f.written(l.memory, left, "the write to "+types.ExprString(left), copyAdvice(l), nil)
 		return
 	}
 	f.store(l, s)

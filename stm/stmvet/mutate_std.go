@@ -85,7 +85,7 @@ func (f *flow) changesReceiver(call *ast.CallExpr) bool {
 func (f *flow) appends(call *ast.CallExpr, to *sharing) *sharing {
 	if to.shared() && !to.clipped && len(call.Args) > 1 {
 		text := types.ExprString(call.Args[0])
-		f.written(to, call, "the append to "+text, "append to slices.Clip("+text+"), which copies", f.wrap(call, "Clip"))
+		f.written(to, call, "the append to "+text, "append to slices.Clip("+text+"), which copies", f.clipFix(call))
 	}
 	return to.cloned()
 }
@@ -94,7 +94,7 @@ func (f *flow) appends(call *ast.CallExpr, to *sharing) *sharing {
 func (f *flow) rewrites(call *ast.CallExpr, s *sharing) *sharing {
 	if s.shared() {
 		instead := "give it slices.Clone(" + types.ExprString(call.Args[0]) + ")"
-		f.written(s, call, types.ExprString(call.Fun), instead, f.wrap(call, "Clone"))
+		f.written(s, call, types.ExprString(call.Fun), instead, nil)
 	}
 	return s.cloned()
 }
@@ -108,13 +108,13 @@ func (f *flow) changes(call *ast.CallExpr, i int, s *sharing) {
 	if part, ok := ast.Unparen(arg).(*ast.SliceExpr); ok {
 		arg = part.X
 	}
-	l := f.locate(arg).descend(elements, nil, "%s")
-	f.written(s, call, types.ExprString(call.Fun), copyAdvice(l), f.copyFirst(call, l))
+	l := f.locate(arg).descend(elements, nil)
+	f.written(s, call, types.ExprString(call.Fun), copyAdvice(l), nil)
 }
 
 // changesHeap checks a heap, which is usually a pointer to a slice.
 func (f *flow) changesHeap(call *ast.CallExpr, h *sharing) {
-	if l := f.indirect(f.locate(call.Args[0]), "%s"); isReference(l.typ) {
+	if l := f.indirect(f.locate(call.Args[0])); isReference(l.typ) {
 		h = l.value
 	}
 	if h.shared() {

@@ -1,9 +1,6 @@
 package main
 
 import (
-	"os"
-	"path/filepath"
-	"regexp"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -12,17 +9,9 @@ import (
 	"github.com/synodkit/synod/internal/long"
 )
 
-func TestFixesCompileAndLeaveNothingToReport(t *testing.T) {
+func TestOnlyAnAppendThatIsSetAtOnceIsFixed(t *testing.T) {
 	long.SkipUnlessWide(t)
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS(analysistest.TestData())))
-	bad := filepath.Join(dir, "src", "rules", "mutate", "bad.go")
-	analysistest.RunWithSuggestedFixes(t, dir, New(), "rules/mutate")
-
-	fixed, err := os.ReadFile(bad + ".golden")
-	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(bad, regexp.MustCompile(`// want .*`).ReplaceAll(fixed, nil), 0o600))
-	analysistest.Run(t, dir, New(), "rules/mutate")
+	analysistest.RunWithSuggestedFixes(t, analysistest.TestData(), New(), "rules/mutate")
 }
 
 func TestNoFixLosesOrUndoesAWrite(t *testing.T) {

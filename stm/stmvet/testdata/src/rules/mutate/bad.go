@@ -1,4 +1,4 @@
-// Package mutate: findings and their fixes. Package alias has more findings.
+// Package mutate: findings, of which the first has a fix. Package alias has more findings.
 package mutate
 
 import (
@@ -11,6 +11,13 @@ import (
 
 func appended(tx *stm.Tx) {
 	list.Set(tx, append(list.Get(tx), "a")) // want `append to slices.Clip\(list.Get\(tx\)\), which copies \[mutate\]`
+}
+
+func appendedElsewhere(tx *stm.Tx, other *stm.Var[[]string], keys []string) {
+	other.Set(tx, append(list.Get(tx), "a")) // want `the append`
+	for _, k := range keys {
+		list.Set(tx, append(list.Get(tx), k)) // want `the append`
+	}
 }
 
 func deleted(tx *stm.Tx) {
