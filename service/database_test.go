@@ -26,6 +26,7 @@ import (
 type databaseFile struct {
 	rows    map[string][]byte
 	commits int
+	largest int                                    // records in one commit
 	hooks   map[string]func(context.Context) error // before a step of that name
 }
 
@@ -67,6 +68,7 @@ func (d database) Commit(ctx context.Context, records []store.Op) error {
 		}
 	}
 	d.commits++
+	d.largest = max(d.largest, len(records))
 	return nil
 }
 
@@ -297,5 +299,21 @@ func TestLeaderWithASlowDatabaseHandsOver(t *testing.T) {
 		files[members[0].id].hooks["commit"] = taking(600 * time.Millisecond)
 		w.add(w.admin(members...), 3*syncSamples)
 		w.NotEqual(members[0].id, members[1].status().Leader)
+	})
+}
+
+func TestLeaderThatHangsInOpenSnapshotHandsOver(t *testing.T) {
+	everyLog(t, func(w *world) {
+		files := w.useDatabases()
+		members := w.cluster()
+		client := w.admin(members...)
+		w.add(client, 1)
+		files[members[0].id].hooks["open"] = taking(10 * time.Minute)
+		w.scope.Go("backup", func(ctx context.Context) error {
+			_, _ = members[0].Backup(ctx, io.Discard) // it hangs until the test ends
+			return nil
+		})
+		w.sleep(time.Second)
+		w.addWithin(20*time.Second, client)
 	})
 }

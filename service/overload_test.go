@@ -190,3 +190,42 @@ func TestEarlierSlowCommandsRefuseNoBurst(t *testing.T) {
 		w.Equal(offered{answered: 100}, w.offer(100, 0, propose))
 	})
 }
+
+func TestDelayIsNoOverload(t *testing.T) {
+	const calls = 600
+	for name, c := range map[string]struct {
+		delay time.Duration
+		slow  func(commit int) bool
+	}{
+		"once":     {1200 * time.Millisecond, func(commit int) bool { return commit == 0 }},
+		"twice":    {600 * time.Millisecond, func(commit int) bool { return commit < 2 }},
+		"repeated": {600 * time.Millisecond, func(commit int) bool { return commit%50 == 0 }},
+		"lasting":  {300 * time.Millisecond, func(int) bool { return true }},
+	} {
+		t.Run(name, func(t *testing.T) {
+			everyProtocol(t, func(w *world) {
+				w.useDefaultSnapshots()
+				files := w.useDatabases()
+				members := w.cluster()
+				clients := []*Client[increment, counted]{w.admin(members...), w.admin(members...), w.admin(members...)}
+				propose := func(ctx context.Context, n int) error {
+					return second(clients[n%len(clients)].Propose(ctx, increment{Name: "n"}))
+				}
+				w.offer(20, 100*time.Millisecond, propose)
+				for range 2 { // the first delay is forgotten after a pause
+					for _, file := range files {
+						first := file.commits
+						file.hooks["commit"] = func(ctx context.Context) error {
+							if !c.slow(file.commits - first) {
+								return nil
+							}
+							return env.Sleep(ctx, c.delay)
+						}
+					}
+					w.Equal(offered{answered: calls}, w.offer(calls, 4*time.Millisecond, propose))
+					w.Equal(offered{answered: 1}, w.offer(1, 0, propose))
+				}
+			})
+		})
+	}
+}

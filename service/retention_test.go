@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/raft"
+	"github.com/synodkit/synod/registry"
 )
 
 func TestRetainedKeysAreBounded(t *testing.T) {
@@ -68,5 +70,74 @@ func TestMembersWithDifferentRetentionsAgree(t *testing.T) {
 				w.Equal(want, left.Round(time.Hour))
 			}
 		})
+	})
+}
+
+// useKeys writes with so many new keys from each of 50 callers.
+func (w *world) useKeys(m *testMember, prefix string, each int) {
+	w.NoError(registry.Run(w.ctx, func(_ context.Context, s *registry.Scope) error {
+		for caller := range 50 {
+			client := w.admin(m)
+			s.Go("caller", func(ctx context.Context) (err error) {
+				for n := 0; n < each && err == nil; n++ {
+					_, err = client.ProposeOnce(ctx, fmt.Sprint(prefix, caller, "/", n), increment{Name: "n"})
+				}
+				return err
+			})
+		}
+		return nil
+	}))
+}
+
+func TestCommitsDoNotGrowWithTheKeys(t *testing.T) {
+	const keys, limit = 2500, 1024 + 257
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.config.KeyRetention = time.Minute
+		w.config.Tune = func(c *host.Config) { c.Log.Trailing = 1 }
+		files := w.useDatabases()
+		leader := w.newMember()
+		leader.config.Peers = addressesOf(leader)
+		w.NoError(leader.start())
+		w.useKeys(leader, "first", keys/50)
+		w.NoError(leader.Snapshot(w.ctx))
+
+		m := w.joiner(leader)
+		file := files[m.id]
+		w.NoError(w.admin(leader).ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
+		w.NoError(m.Barrier(w.ctx))
+		w.LessOrEqual(file.largest, limit, "the first restore")
+
+		m.stop()
+		w.sleep(2 * time.Minute)
+		w.useKeys(leader, "second", 1)
+		w.LessOrEqual(files[leader.id].largest, limit, "the keys expire")
+
+		w.NoError(leader.Snapshot(w.ctx))
+		file.hooks["restore n"] = func(context.Context) error {
+			for n := range keys {
+				file.rows[fmt.Sprint(recordRows, "foreign", n)] = nil
+			}
+			return nil
+		}
+		w.NoError(m.start())
+		w.NoError(m.Barrier(w.ctx))
+		w.LessOrEqual(file.largest, limit, "a restore over old records, of a dump with foreign ones")
+		w.Equal(files[leader.id].rows[recordRows+positionRecord], file.rows[recordRows+positionRecord])
+		w.Len(file.rows, len(files[leader.id].rows))
+	})
+}
+
+func TestSilentLearnerWithAnotherRetentionDelaysNoWrite(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		w.config.KeyRetention = time.Hour
+		members := w.cluster()
+		w.config.KeyRetention = 0
+		learner, client := w.joiner(members...), w.admin(members...)
+		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(learner)}))
+		w.sleep(10 * time.Second)
+		for _, m := range members {
+			w.NoError(w.net.Clog(w.ctx, learner.id, m.id))
+		}
+		w.addWithin(time.Second, client)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"slices"
 
 	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/store"
@@ -33,6 +34,9 @@ func (a *applier) RestoreSnapshot(ctx context.Context, index uint64, r io.Reader
 	a.resume(ctx, h.position, h.records)
 	for _, record := range h.records {
 		a.noteSession(record.Session, record)
+	}
+	if err := a.commitAllButLastPart(ctx); err != nil {
+		return err
 	}
 	if err := a.commit(ctx, index); err != nil || a.durable == nil {
 		return err
@@ -76,6 +80,9 @@ func (a *applier) beginRestore(ctx context.Context) error {
 	for _, record := range a.sessions.Records() {
 		a.noteSession(record.Session, nil)
 	}
+	if err := a.commitAllButLastPart(ctx); err != nil {
+		return err
+	}
 	if err := a.commitRecords(ctx, store.Op{Key: []byte(positionRecord), Delete: true}); err != nil {
 		return err
 	}
@@ -92,19 +99,48 @@ func (a *applier) deleteForeignRecords(ctx context.Context, restored []*session.
 	for _, r := range restored {
 		wanted[sessionRecords+string(r.Session[:])] = true
 	}
-	var foreign []store.Op
 	for e, err := range a.durable.Records(ctx) {
 		if err != nil {
 			return err
 		}
 		if !wanted[string(e.Key)] {
-			foreign = append(foreign, store.Op{Key: bytes.Clone(e.Key), Delete: true})
+			a.changes = append(a.changes, store.Op{Key: bytes.Clone(e.Key), Delete: true})
 		}
 	}
-	if len(foreign) == 0 {
+	if err := a.commitAllButLastPart(ctx); err != nil || len(a.changes) == 0 {
+		return err
+	}
+	return a.commitRecords(ctx)
+}
+
+// A transaction on the user's database takes no further record of a restore, and no further log entry, once
+// it has so many records or bytes of them.
+const (
+	commitRecordsEnough = 1024
+	commitBytesEnough   = 1 << 20
+)
+
+// commitAllButLastPart commits the changes of a restore in parts, and leaves the last part to the caller.
+// The restoreMark makes that safe. The parts are sorted, which keeps a B-tree's work linear.
+func (a *applier) commitAllButLastPart(ctx context.Context) error {
+	if !a.hasOwnDatabase() {
 		return nil
 	}
-	return a.durable.Commit(ctx, foreign)
+	changes := a.changes
+	slices.SortStableFunc(changes, func(x, y store.Op) int { return bytes.Compare(x.Key, y.Key) })
+	a.changes = nil
+	size := 0
+	for _, op := range changes {
+		if len(a.changes) >= commitRecordsEnough || size >= commitBytesEnough {
+			if err := cmp.Or(a.commitRecords(ctx), ctx.Err()); err != nil {
+				return err
+			}
+			size = 0
+		}
+		a.changes = append(a.changes, op)
+		size += len(op.Value)
+	}
+	return nil
 }
 
 const machineRestoreKey = "machine-restore"

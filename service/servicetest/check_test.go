@@ -61,7 +61,7 @@ func TestFindsEachFault(t *testing.T) {
 		servicetest.ErrViewChanged:        {"view reads at Save", "views share a buffer", "view sees the open transaction"},
 		servicetest.ErrOldStateKept:       {"restore merges", "restore keeps one table"},
 		servicetest.ErrNotCanonical:       {"saves in map order", "saves a transaction number", "saves the process ID", "saves the time"},
-		servicetest.ErrNondeterministic:   {"reads the clock"},
+		servicetest.ErrNondeterministic:   {"reads the clock", "reads the clock in seconds"},
 		servicetest.ErrLossySnapshot:      {"restore drops a row"},
 		servicetest.ErrRestart:            {"stores nothing"},
 		servicetest.ErrInterruptedRestore: {"staging directory stays", "staged rows stay"},
@@ -89,7 +89,7 @@ func TestPassesCorrectMachines(t *testing.T) {
 		servicetest.Check(t, c)
 		require.ErrorIs(t, servicetest.Find(t, withBug("autocommit")), servicetest.ErrEarlyEffects, "the children run the second machine")
 	})
-	for _, quirk := range []string{"none, but a view blocks Commit", "saves in map order"} {
+	for _, quirk := range []string{"none, but a view blocks Commit", "none, but the empty state has no snapshot", "saves in map order"} {
 		t.Run(quirk, func(t *testing.T) {
 			t.Parallel()
 			c := withBug(quirk)

@@ -8,9 +8,7 @@ import (
 	"os"
 	"slices"
 	"testing"
-	"time"
 
-	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service"
 	"github.com/synodkit/synod/service/internal/session"
 )
@@ -26,8 +24,7 @@ type checker struct {
 
 	durable  bool
 	unbroken []moment // by the number of applied commands
-	samples  []int    // the moments that have a snapshot, including the first and the last
-	recorded time.Time
+	samples  []int    // the moments that have a snapshot, including the last, and the first if the machine allows
 }
 
 // moment is the unbroken run after a command.
@@ -102,7 +99,6 @@ func (c *checker) record(ctx context.Context) error {
 	if !slices.ContainsFunc(c.unbroken, func(m moment) bool { return m.state != c.unbroken[0].state }) {
 		return fmt.Errorf("%w: no command changes what State returns, which is %.80q", ErrConfig, c.unbroken[0].state)
 	}
-	c.recorded = env.Now(ctx)
 	return nil
 }
 
@@ -119,6 +115,11 @@ func (c *checker) note(ctx context.Context, m *instance, result string) error {
 		now.snapshot, err = m.snapshot(ctx)
 	}
 	c.unbroken = append(c.unbroken, now)
+	if err != nil && m.applied() == 0 { // a replica only warns of that
+		c.t.Logf("the machine has no snapshot before its first command: %v", err)
+		c.samples = c.samples[1:]
+		return nil
+	}
 	return err
 }
 

@@ -25,6 +25,8 @@
 // A fault is found only if the commands provoke it, and a result or Config.State shows it. Of over 32
 // commands, or over 32 writes within one call, only a sample gets a kill or a snapshot of its own.
 //
+// A clock in Apply is found if it counts seconds or less. Check waits one second for that.
+//
 // A kill is no loss of power, so Check cannot tell whether Sync reaches the disk.
 //
 // Kills before writes need ptrace on Linux 5.3 or later, and do not see writes to mapped memory. Without

@@ -5,6 +5,9 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
+
+	"github.com/synodkit/synod/env"
 )
 
 // every returns the ends of transactions of a size.
@@ -25,14 +28,18 @@ func (c *checker) atSamples(fault error, description string, history func(at int
 	return nil
 }
 
+// checkDeterminism waits first, so that a clock in whole seconds shows here, and not in a later history.
 func (c *checker) checkDeterminism(ctx context.Context) error {
+	if err := env.Sleep(ctx, time.Second); err != nil {
+		return err
+	}
 	err := c.runs(ctx, func(m *instance) error {
 		if m.applied() > 0 {
 			return errSharedDatabase(m)
 		}
 		return c.advance(ctx, m, c.every(1)...)
 	})
-	return blame(err, ErrNondeterministic, "the same commands were applied in another directory")
+	return blame(err, ErrNondeterministic, "the same commands were applied in another directory, when the clock was a second further")
 }
 
 func (c *checker) checkSharedCommits(ctx context.Context) error {
@@ -74,7 +81,7 @@ func (c *checker) applyAndSync(ctx context.Context, m *instance, end int) error 
 // checkRestores replaces each state by the last, as in a member that lags, and by the first, which shows
 // every row that stays. A cache may hide old rows or keep them, so it goes on both with and without a restart.
 func (c *checker) checkRestores(ctx context.Context) error {
-	for _, target := range []int{len(c.commands), 0} {
+	for _, target := range []int{len(c.commands), c.samples[0]} {
 		description := fmt.Sprintf("a machine at command %%d restored the snapshot at command %d", target)
 		err := c.atSamples(ErrOldStateKept, description, func(at int) error {
 			replace := func(m *instance) error {

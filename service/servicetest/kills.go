@@ -3,6 +3,7 @@ package servicetest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -154,11 +155,12 @@ func (k *killer) kill(ctx context.Context, j job) (finished bool, err error) {
 func (k *killer) examine(ctx context.Context, j job, finished bool) error {
 	last := j.lastStep()
 	if last.Call == restoreCall && !finished {
-		// The next attempt may bring another snapshot. The empty state shows every row that stays of this one.
+		// The next attempt may bring another snapshot. The earliest state shows the rows that stay of this one.
+		first := k.samples[0]
 		err := k.with(ctx, disk{dir: j.Dir, restoreInterrupted: true}, func(m *instance) error {
-			return k.restoreAndFinish(ctx, m, 0, k.unbroken[0].snapshot)
+			return k.restoreAndFinish(ctx, m, first, k.unbroken[first].snapshot)
 		})
-		return blame(err, ErrInterruptedRestore, j.describe(finished)+" to restore the snapshot at command 0")
+		return blame(err, ErrInterruptedRestore, fmt.Sprint(j.describe(finished), " to restore the snapshot at command ", first))
 	}
 	synced := 0
 	for i, s := range j.Steps {

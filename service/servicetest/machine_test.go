@@ -79,6 +79,8 @@ func (m *fileMachine) Apply(_ context.Context, _ uint64, e edit) (struct{}, erro
 		old = m.committed[e.Key]
 	case "reads the clock":
 		old += time.Now().String()
+	case "reads the clock in seconds":
+		old += fmt.Sprint(time.Now().Unix())
 	}
 	m.rows[e.Key] = old + e.Text
 	if e.Text == "" {
@@ -143,6 +145,9 @@ type lockedView struct {
 func (v lockedView) Release() { v.lock.RUnlock() }
 
 func (m *fileMachine) OpenSnapshot(context.Context) (service.View, error) {
+	if m.bug == "none, but the empty state has no snapshot" && len(m.committed) == 0 {
+		return nil, errors.New("nothing to save")
+	}
 	live := service.ViewFunc(func(w io.Writer) error { return json.NewEncoder(w).Encode(m.committed) })
 	saved := new(bytes.Buffer)
 	if m.bug == "views share a buffer" {

@@ -132,9 +132,6 @@ func (c *checker) checkSavedBytes(ctx context.Context) error {
 	if err != nil {
 		return blame(err, ErrNotCanonical, "one state was saved many times")
 	}
-	if err := env.Sleep(ctx, c.recorded.Add(time.Second).Sub(env.Now(ctx))); err != nil {
-		return err
-	}
 	return c.inNewDir(func(dir string) error {
 		j := job{Dir: dir, SaveTo: filepath.Join(c.root, "snapshot"), Steps: append(transactions(largest), step{saveCall, largest})}
 		if _, err := c.runChild(ctx, j); err != nil {
