@@ -13,6 +13,7 @@ import (
 
 	"github.com/synodkit/synod/interop/hashicorpraft"
 	"github.com/synodkit/synod/service"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -64,6 +65,19 @@ func run(ctx context.Context, config service.Config, out io.Writer) error {
 	}
 	fmt.Fprintln(out, previous, fsm.Get("ada"))
 	return nil
+}
+
+func appendTo(ctx context.Context, replica *service.Replica[[]byte, string], fsm *kvFSM, key, suffix string) error {
+	var term uint64
+	_ = stm.Do(ctx, func(tx *stm.Tx) error { // it does not wait
+		term, _ = replica.LeaderTerm(tx) // 0 on a follower, for which ProposeAsLeader fails
+		return nil
+	})
+	if err := replica.Barrier(ctx); err != nil {
+		return err
+	}
+	_, err := replica.ProposeAsLeader(ctx, term, []byte(key+"="+fsm.Get(key)+suffix))
+	return err
 }
 
 func TestMigration(t *testing.T) {

@@ -141,4 +141,31 @@ func migrateAndCatchUp(ctx context.Context, s *registry.Scope, must *require.Ass
 		must.Equal(want, m.fsm.state)
 	}
 	must.Less(absent.fsm.applies, commands, "it has restored a peer's snapshot")
+	if _, traits := config.Protocol.Describe(); traits.Log {
+		appendOnlyAsLeader(ctx, must, net, members)
+	}
+}
+
+// appendOnlyAsLeader follows the migration guide. A deposed leader must not overwrite its successor's write.
+func appendOnlyAsLeader(ctx context.Context, must *require.Assertions, net *simnet.Net, members []*member) {
+	var leader, follower *member
+	for _, m := range members {
+		if err := appendTo(ctx, m.Replica, m.fsm, "log", "a"); err == nil {
+			leader = m
+		} else {
+			must.ErrorIs(err, service.ErrNotLeader)
+			follower = m
+		}
+	}
+	must.NoError(net.Part(ctx, leader.node.ID()))
+	must.NoError(registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+		s.Go("deposed leader", func(ctx context.Context) error {
+			must.ErrorIs(appendTo(ctx, leader.Replica, leader.fsm, "log", "b"), service.ErrNotLeader)
+			return nil
+		})
+		_, err := follower.Propose(ctx, []byte("log=ac"))
+		return errors.Join(err, net.Heal(ctx))
+	}))
+	must.NoError(leader.Barrier(ctx))
+	must.Equal("ac", leader.fsm.Get("log"))
 }
