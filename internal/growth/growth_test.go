@@ -21,6 +21,7 @@ type factors map[string]float64
 
 func TestCostsStayLevel(t *testing.T) {
 	age := factors{joinTime: 2, restartReads: 1.5, catchUpReads: 1.5, lightRequests: float64(long.N(2, 3))}
+	memory := factors{loadHeap: 1.5, restartHeap: 1.5, catchUpHeap: 1.5}
 	for _, row := range []struct {
 		name    string
 		small   int
@@ -43,6 +44,9 @@ func TestCostsStayLevel(t *testing.T) {
 		{"backlog/heavy/tendermint", 300, backlog("tendermint", true), factors{blockChecks: 1.5}},
 		{"backlog/heavy/mysticeti", 300, backlog("mysticeti", true), factors{blockChecks: 2}},
 		{"backlog/heavy/bullshark", 300, backlog("bullshark", true), factors{blockChecks: 2}},
+		{"memory/chain/tendermint", 6, chainMemory("tendermint"), memory},
+		{"memory/service/raft", 8, serviceMemory("raft"), memory},
+		{"memory/service/tendermint", 8, serviceMemory("tendermint"), memory},
 	} {
 		if !long.Runs(row.name, "age/tendermint", "age/mysticeti", "state/cache", "state/export", "state/sync", "backlog/heavy/mysticeti") {
 			continue

@@ -43,9 +43,7 @@ func simulateWith(t *testing.T, protocol string, validators, fullNodes int, app 
 		app.Charge = func(*kvledger.Context) error { return nil }
 	}
 	open := func(ctx context.Context, g chain.Genesis, st store.Store) (config, error) {
-		cfg, err := app.Open(ctx, spec.Node{Genesis: g, Store: st})
-		cfg.K = 8
-		return cfg, err
+		return openApp(ctx, app, g, st)
 	}
 	setup := nodetest.Setup{
 		Validators: validators, FullNodes: fullNodes, Engine: entry.Engine,
@@ -55,6 +53,12 @@ func simulateWith(t *testing.T, protocol string, validators, fullNodes int, app 
 		c.Timeout = time.Hour
 		script(c)
 	}))
+}
+
+func openApp[T any](ctx context.Context, app kvledger.App[T], g chain.Genesis, st store.Store) (config, error) {
+	cfg, err := app.Open(ctx, spec.Node{Genesis: g, Store: st})
+	cfg.K = 8
+	return cfg, err
 }
 
 // join runs a state sync on machine i, which stays down.
