@@ -58,7 +58,7 @@ func (a admission) panel(tx *stm.Tx, batch session.Batch) panel {
 	for _, m := range members {
 		switch last, probed := g.probes.Get(tx)[m.ID]; {
 		case probed && last.err == nil:
-			if last.supported.sparse() && last.build != a.build {
+			if last.supported.sparse() && !a.alike(last.announcement) {
 				p.differing = append(p.differing, m.ID)
 			}
 		case !upgrading || !slices.Contains(g.config.Node.config.Network.Connected(tx), m.ID):
@@ -143,15 +143,20 @@ func (a admission) confirmed(ctx context.Context, proposal wire.Request, skip fu
 	}))
 }
 
+// alike reports whether another member admits the same commands as this one.
+func (a admission) alike(other announcement) bool {
+	return other.build == a.build || a.decoding != 0 && other.decoding == a.decoding
+}
+
 func (a admission) sameBuild(tx *stm.Tx, id ID) bool {
 	last, current := a.group.announced(tx, id)
-	return current && last.build == a.build
+	return current && a.alike(last)
 }
 
 // mixed reports whether a peer that answers has announced another build.
 func (a admission) mixed(tx *stm.Tx) bool {
 	for _, last := range a.group.probes.Get(tx) {
-		if last.err == nil && last.build != a.build {
+		if last.err == nil && !a.alike(last.announcement) {
 			return true
 		}
 	}

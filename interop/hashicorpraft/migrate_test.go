@@ -76,7 +76,8 @@ func appendTo(ctx context.Context, replica *service.Replica[[]byte, string], fsm
 	if err := replica.Barrier(ctx); err != nil {
 		return err
 	}
-	_, err := replica.ProposeAsLeader(ctx, term, []byte(key+"="+fsm.Get(key)+suffix))
+	// Do not give up early: the next call's Barrier would not wait for this command.
+	_, err := replica.ProposeAsLeader(context.WithoutCancel(ctx), term, []byte(key+"="+fsm.Get(key)+suffix))
 	return err
 }
 
