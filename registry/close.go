@@ -117,8 +117,8 @@ func (s *Scope) park(e *entry) {
 		s.parkIn(c)
 		return
 	case e != nil:
-	case s.held == 0:
-		c.deaf = true // tasks are told by the context themselves: it matters only if a resource must be released before
+	case s.held == 0 && s.stopTimeout == 0:
+		c.deaf = true // tasks are told by the context themselves: it matters only if a resource or a daemon must end before
 	case s.ending.outer.Done() != nil:
 		s.parkUntilDone(c)
 		return

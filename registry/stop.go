@@ -44,6 +44,10 @@ func WithOrderedStop(timeout time.Duration) Option {
 	return func(s *Scope) { s.stopTimeout = timeout }
 }
 
+// StopsInOrder reports whether the scope has [WithOrderedStop]. A library that starts tasks in its
+// caller's scope should then start them under a daemon, so that they outlast what depends on them.
+func (s *Scope) StopsInOrder() bool { return s.stopTimeout > 0 }
+
 const stopGraceDefault = time.Second
 
 // boundOrderedStop extends the grace of s to cover its ordered stop.
