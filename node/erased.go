@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/internal/erase"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/internal/execution"
@@ -72,10 +73,12 @@ func startErased(ctx context.Context, s *registry.Scope, cfg *settings) (erasedN
 	if err == nil {
 		n.diagnoser, err = n.newDiagnoser(ctx)
 	}
+	if err == nil {
+		err = process.StartTasks(ctx, s, "node", n.start)
+	}
 	if err != nil {
 		return nil, err
 	}
-	n.start(s)
 	return n, nil
 }
 

@@ -6,7 +6,8 @@
 // # Concurrency
 //
 // The node runs until its scope ends. Then the node stops first, the store's last generation is
-// recorded, and the store is closed last.
+// recorded, and the store is closed last. With registry.WithOrderedStop, the node keeps making blocks until
+// everything that was started after it has ended, such as a server that finishes its requests.
 //
 // # Errors
 //

@@ -81,7 +81,9 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure
 	if err != nil {
 		return nil, err
 	}
-	c.logLifetime(s, n)
+	if err := c.logLifetime(ctx, s, n); err != nil {
+		return nil, err
+	}
 	return n, metrics.watch(n)
 }
 

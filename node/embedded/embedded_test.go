@@ -3,6 +3,7 @@ package embedded_test
 import (
 	"bytes"
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -21,6 +22,7 @@ import (
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/sim/simnet"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -90,5 +92,41 @@ func TestMistakesAreNamed(t *testing.T) {
 		"no-such-directory":     {Store: store.NewMemory(), GenerationFile: filepath.Join(t.TempDir(), "no-such-directory", "f")},
 	} {
 		require.ErrorContains(t, startAndStop(t, c, g, key), text)
+	}
+}
+
+func TestOrderedStopKeepsTheNodeForAYoungerDaemon(t *testing.T) {
+	g, key := soleValidator()
+	ctx, signal := context.WithCancel(t.Context())
+	defer signal()
+	drained := errors.New("the daemon has not ended")
+	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		network, err := simnet.New(simnet.Config{}).Join(ctx, "a", simnet.NodeConfig{})
+		require.NoError(t, err)
+		n, err := startValidator(ctx, s, t.TempDir(), g, key, network, nil)
+		require.NoError(t, err)
+		return s.Daemon(ctx, "server", func(ctx context.Context, ready func()) error {
+			ready()
+			reach := func(height chain.BlockNo) error {
+				limited, cancel := context.WithTimeout(t.Context(), 30*time.Second)
+				defer cancel()
+				return stm.Do(limited, func(tx *stm.Tx) error {
+					tx.Check(n.Tip(tx).BlockNo >= height)
+					return nil
+				})
+			}
+			if err := reach(2); err != nil || ctx.Err() != nil {
+				return errors.Join(err, errors.New("the scope has closed when its body returned"))
+			}
+			signal()
+			<-ctx.Done()
+			tip, _ := stm.Query(t.Context(), n.Tip)
+			drained = reach(tip.BlockNo + 3)
+			return nil
+		})
+	}, registry.WithOrderedStop(time.Minute))
+	require.NoError(t, drained)
+	if err != nil {
+		require.ErrorIs(t, err, context.Canceled)
 	}
 }

@@ -23,8 +23,13 @@ import (
 func (c *Config) observe(ctx context.Context, s *registry.Scope, monitor *health.Monitor, tracers *node.Tracers) (exporter, error) {
 	monitor.Report(ctx, process.NoBlockYet())
 	log := func(ctx context.Context, e health.Event) { process.LogCondition(ctx, c.Logger, slog.LevelError, e) }
-	s.Go("health", func(ctx context.Context) error { return monitor.Watch(ctx, log) })
 	x := exporter{s, c.Metrics}
+	err := process.StartTasks(ctx, s, "health", func(s *registry.Scope) {
+		s.Go("health", func(ctx context.Context) error { return monitor.Watch(ctx, log) })
+	})
+	if err != nil {
+		return x, err
+	}
 	return x, x.export(func(r prometheus.Registerer) {
 		promsink.Watch(r, monitor.Stats)
 		promsink.Listen(r, tracers)
@@ -34,9 +39,11 @@ func (c *Config) observe(ctx context.Context, s *registry.Scope, monitor *health
 	})
 }
 
-func (c *Config) logLifetime(s *registry.Scope, n running) {
+func (c *Config) logLifetime(ctx context.Context, s *registry.Scope, n running) error {
 	height := func(tx *stm.Tx) uint64 { return uint64(n.Tip(tx).BlockNo) }
-	s.Go("log", func(ctx context.Context) error { return process.LogLifetime(ctx, c.Logger, height) })
+	return process.StartTasks(ctx, s, "log", func(s *registry.Scope) {
+		s.Go("log", func(ctx context.Context) error { return process.LogLifetime(ctx, c.Logger, height) })
+	})
 }
 
 // exporter keeps metrics registered until a scope closes, so that a program can start its node again.
