@@ -17,6 +17,10 @@ type Session struct {
 	Protocol *table.Protocol
 	Start    func(ctx context.Context, c p2p.Conn) error // the initiator; it runs again at most 2 s after it returns
 	Serve    func(ctx context.Context, c p2p.Conn) error // the responder
+
+	// ServeMax is how many calls of Serve one peer may have at once. The default is 1. A further session
+	// replaces the oldest, so set it above the number of requests that a peer lets overlap.
+	ServeMax int
 }
 
 // Protocols returns the IDs that a network must accept to serve the sessions.
@@ -68,6 +72,9 @@ func (c Config) validate() error {
 	for i, session := range c.Sessions {
 		if session.Protocol == nil || session.Start == nil && session.Serve == nil {
 			return fmt.Errorf("mesh: Config.Sessions[%d] needs a Protocol, and Start or Serve", i)
+		}
+		if session.ServeMax < 0 {
+			return fmt.Errorf("mesh: Config.Sessions[%d].ServeMax is %d, must not be negative", i, session.ServeMax)
 		}
 		id := session.Protocol.ID()
 		if listed[id] {

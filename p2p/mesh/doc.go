@@ -13,11 +13,12 @@
 // # Errors
 //
 // A session's error ends only that session, and goes to Config.Tracer. Run returns for an invalid
-// Config, a panic, a failure of the network, or the end of its context.
+// Config, a panic, a failure of the network, or the end of its context. So a task of your own must end
+// the node for a lasting fault, such as a failed store.
 //
 // # Limits
 //
-// A peer has one session per protocol and direction, and a new one replaces the old. The network
-// bounds the number of peers. Run has no handshake, discovery or bandwidth limit: see packages
-// handshake, governor and account.
+// Run opens one session per peer and protocol, and serves Session.ServeMax, by default one. A further
+// one replaces the oldest. The network bounds the peers and their streams. Run has no handshake,
+// discovery or bandwidth limit: see packages handshake, governor and account.
 package mesh

@@ -15,8 +15,12 @@ import (
 // since the peer may have restarted, and waits for its end. A stream is reset when its task returns.
 // The task's error is ignored unless it reports a panic or Goexit.
 func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) func(context.Context) error) error {
+	return serve(ctx, network, nil, route)
+}
+
+func serve(ctx context.Context, network p2p.Network, limits map[string]int, route func(p2p.Incoming) func(context.Context) error) error {
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-		served := inbound{scope: s}
+		served := inbound{scope: s, limits: limits}
 		return Accept(ctx, network, func(in p2p.Incoming) {
 			serve := route(in)
 			if serve == nil {
@@ -24,7 +28,7 @@ func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) fu
 				return
 			}
 			served.sweep(ctx)
-			served.start(in, serve)
+			served.start(ctx, in, serve)
 		})
 	})
 }
@@ -32,8 +36,9 @@ func Serve(ctx context.Context, network p2p.Network, route func(p2p.Incoming) fu
 // inbound lists the tasks of Serve. Only the accepting task uses it.
 type inbound struct {
 	scope   *registry.Scope
-	tasks   []inboundTask
-	sweepAt int // the length of tasks at which the ended ones are next removed
+	limits  map[string]int // of one peer's tasks, by protocol; the default is 1
+	tasks   []inboundTask  // oldest first
+	sweepAt int            // the length of tasks at which the ended ones are next removed
 }
 
 type inboundTask struct {
@@ -42,13 +47,37 @@ type inboundTask struct {
 	busy *stm.Var[bool] // this task, or one that it has replaced, is serving
 }
 
-func (b *inbound) start(in p2p.Incoming, serve func(context.Context) error) {
-	old := slices.IndexFunc(b.tasks, func(t inboundTask) bool { return t.Peer == in.Peer && t.Protocol == in.Protocol })
+// replaced returns the index of the task whose place a stream takes, or -1 if the peer has a free place.
+func (b *inbound) replaced(ctx context.Context, in p2p.Incoming) int {
+	limit := max(b.limits[in.Protocol], 1)
+	var own []int
+	for i, t := range b.tasks {
+		if t.Peer != in.Peer || t.Protocol != in.Protocol {
+			continue
+		}
+		if limit == 1 || t.hasEnded(ctx) {
+			return i
+		}
+		own = append(own, i)
+	}
+	if len(own) < limit {
+		return -1
+	}
+	return own[0]
+}
+
+func (t inboundTask) hasEnded(ctx context.Context) bool {
+	done, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return ended(tx, t.task) }) // it does not wait
+	return done
+}
+
+func (b *inbound) start(ctx context.Context, in p2p.Incoming, serve func(context.Context) error) {
+	old := b.replaced(ctx, in)
 	busy := stm.NewVar(false).Label("mesh.serving")
 	if old >= 0 {
 		busy = b.tasks[old].busy
+		b.tasks[old].Stream.Reset(p2p.CodeSupplanted) // first, since a cancelled task resets it with another code
 		b.tasks[old].task.Cancel(nil)
-		b.tasks[old].Stream.Reset(p2p.CodeSupplanted)
 		b.tasks = slices.Delete(b.tasks, old, old+1)
 	}
 	task := registry.Fork(b.scope, "serve "+in.Protocol+" "+string(in.Peer), func(ctx context.Context) (none struct{}, _ error) {
@@ -80,9 +109,6 @@ func (b *inbound) sweep(ctx context.Context) {
 	if len(b.tasks) < b.sweepAt {
 		return
 	}
-	b.tasks = slices.DeleteFunc(b.tasks, func(t inboundTask) bool {
-		done, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return ended(tx, t.task) }) // it does not wait
-		return done
-	})
+	b.tasks = slices.DeleteFunc(b.tasks, func(t inboundTask) bool { return t.hasEnded(ctx) })
 	b.sweepAt = 2 * len(b.tasks)
 }

@@ -123,6 +123,40 @@ func TestNewStreamReplacesTheOld(t *testing.T) {
 	})
 }
 
+func TestSessionsOverlapUpToServeMax(t *testing.T) {
+	simulate(t, func(w world) {
+		var a counter
+		sessions := a.sessions("x")
+		sessions[0].Start = nil
+		sessions[0].ServeMax = 3
+		w.run("a", mesh.Config{Sessions: sessions})
+		b := w.join("b")
+		_, err := b.Connect(w.ctx, "a")
+		w.NoError(err)
+		open := func() p2p.Stream {
+			stream, err := b.Open(w.ctx, "a", mesh.Protocols(sessions)[0])
+			w.NoError(err)
+			w.settle()
+			return stream
+		}
+		oldest := open()
+		open()
+		for range 10 {
+			open().Reset(p2p.CodeShutdown)
+			w.settle()
+		}
+		open()
+		w.Equal(3, a.open)
+		gone, _ := stm.Query(w.ctx, oldest.Gone)
+		w.NoError(gone, "sessions that have ended take no place")
+
+		open()
+		w.Equal(3, a.open)
+		gone, _ = stm.Query(w.ctx, oldest.Gone)
+		w.ErrorContains(gone, p2p.CodeSupplanted.String())
+	})
+}
+
 func TestViolationsBanAllButSlowConfiguredPeers(t *testing.T) {
 	for name, c := range map[string]struct {
 		violation p2p.Violation
@@ -182,5 +216,7 @@ func TestInvalidConfig(t *testing.T) {
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{}), "Network is missing")
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: []mesh.Session{{}}}), "needs a Protocol")
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: append(sessions, sessions...)}), "/synod/x/1 twice")
+		sessions[0].ServeMax = -1
+		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: sessions}), "ServeMax is -1")
 	})
 }

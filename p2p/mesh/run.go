@@ -22,13 +22,15 @@ func Run(ctx context.Context, c Config) error {
 		for i, address := range c.Dial {
 			s.Go("dial "+address, func(ctx context.Context) error { return r.dial(ctx, i) })
 		}
+		limits := map[string]int{}
 		for _, session := range c.Sessions {
+			limits[session.Protocol.ID()] = session.ServeMax
 			if session.Start != nil {
 				s.Go(session.Protocol.Name, func(ctx context.Context) error { return r.startWithAll(ctx, session) })
 			}
 		}
 		s.Go("ban", func(ctx context.Context) error { return ForEach(ctx, r.bannedPeers, r.keepOut) })
-		return Serve(ctx, c.Network, func(in p2p.Incoming) func(context.Context) error { return r.route(ctx, in) })
+		return serve(ctx, c.Network, limits, func(in p2p.Incoming) func(context.Context) error { return r.route(ctx, in) })
 	}, registry.WithName("mesh"))
 }
 

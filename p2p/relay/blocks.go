@@ -67,6 +67,19 @@ func blockSessions(s *registry.Scope, c anyChain, selection func(*stm.Tx) chain.
 }
 
 func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
+	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		err := s.Daemon(ctx, "lookahead", func(ctx context.Context, ready func()) error {
+			ready()
+			return b.watchLookahead(ctx, c.Peer)
+		})
+		if err != nil {
+			return err
+		}
+		return b.follow(ctx, c)
+	})
+}
+
+func (b blocks) follow(ctx context.Context, c p2p.Conn) error {
 	ctx, cancel := env.WithCancel(ctx)
 	defer cancel()
 	defer b.setEssential(ctx, c.Peer, false)
@@ -75,6 +88,7 @@ func (b blocks) followHeaders(ctx context.Context, c p2p.Conn) error {
 		Candidates: b.candidates,
 		Selection:  b.selection,
 		K:          b.chain.K(),
+		Ahead:      b.lookahead(),
 		Check: func(ctx context.Context, h *chain.Header) error {
 			b.setEssential(ctx, c.Peer, c.IsTrusted(ctx)) // it may have changed since the session began
 			return b.chain.CheckHeader(h)

@@ -17,7 +17,12 @@
 // # Limits
 //
 // The limits are the defaults of packages chainsync, blockfetch and txsubmission. Use those directly
-// to change them. Nodes whose chains fork more than K blocks back stay apart, and the session then
-// ends with a *chainsync.DeepForkError. Each peer takes one follower of the chain, so keep
-// chainsel.Config.FollowersMax above the number of peers that the network admits.
+// to change them. A transaction over 256 KiB is never relayed, even if the pool accepts it.
+//
+// Nodes whose chains fork more than K blocks back stay apart, and the session then ends with a
+// *chainsync.DeepForkError. They also do if the better chain wins only more than K+64 blocks beyond the
+// other's tip, and the session then ends with [ErrLookahead].
+//
+// Each peer takes one follower of the chain, so keep chainsel.Config.FollowersMax above the number of
+// peers that the network admits.
 package relay

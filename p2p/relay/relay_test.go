@@ -117,6 +117,19 @@ func TestForkBeyondKIsReported(t *testing.T) {
 	assert.ErrorAs(t, light.failures, new(*chainsync.DeepForkError))
 }
 
+func TestChainThatWinsBeyondTheLookaheadIsReported(t *testing.T) {
+	for light, reported := range map[byte]bool{60: false, 100: true} {
+		short, long := &member{weights: []byte{200}}, new(member)
+		for weight := range light {
+			long.weights = append(long.weights, weight)
+		}
+		long.weights = append(long.weights, 255)
+		meet(t, short, long)
+		assert.Equal(t, reported, errors.Is(short.failures, relay.ErrLookahead), light)
+		assert.Equal(t, reported, short.tip != long.tip, light)
+	}
+}
+
 func TestInvalidDataIsAViolation(t *testing.T) {
 	invalid := errors.New("invalid")
 	for _, m := range []*member{{headerErr: invalid}, {blockErr: invalid}, {txErr: sign.ErrSignature}} {

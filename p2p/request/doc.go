@@ -8,7 +8,7 @@
 //	Asked (responder)  Answer -> Idle
 //
 // A [Kind] names the two types and their limits; its table, messages and both sides follow. One question is under way a session; a peer may have several
-// sessions, as far as its network lets it.
+// sessions, as far as its network lets it. Behind mesh.Run it has one, unless mesh.Session.ServeMax allows more.
 //
 // # Concurrency
 //

@@ -80,6 +80,10 @@ func (a Asker[Q, A]) Ask(q Q) (is A, err error) {
 	return m.(*answer[A]).value, nil
 }
 
+// Invalid ends the session because the last answer is wrong, and reports that as the peer's violation.
+// It returns the session's final error.
+func (a Asker[Q, A]) Invalid(why error) error { return a.s.Invalid(why) }
+
 // Close ends the session in order.
 func (a Asker[Q, A]) Close() error {
 	_ = a.s.Send(new(done)) // Close says why not
