@@ -14,14 +14,20 @@ func StartTasks(ctx context.Context, s *registry.Scope, name string, start func(
 		start(s)
 		return nil
 	}
-	s.Go(name, func(ctx context.Context) error { // Run waits for tasks, but not for daemons
-		return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
-	})
+	s.Go(name, awaitEnd) // Run waits for tasks, but not for daemons
 	return s.Daemon(ctx, name, func(ctx context.Context, ready func()) error {
-		return registry.Run(ctx, func(_ context.Context, own *registry.Scope) error {
+		return registry.Run(ctx, func(inner context.Context, own *registry.Scope) error {
 			start(own)
 			ready()
+			_ = awaitEnd(inner)
+			if ctx.Err() == nil { // a task has failed, and the timeout of s must run even if another one hangs
+				s.Stop()
+			}
 			return nil
 		})
 	})
+}
+
+func awaitEnd(ctx context.Context) error {
+	return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
 }
