@@ -61,6 +61,9 @@ func (a *admission[S, X]) run(ctx context.Context, raw []byte) (*local[X], error
 				return nil, err
 			}
 		}
+		if a.item.traits.expiredAt(at.content.tip.Point.Slot + 1) {
+			return nil, a.refuseExpired(at.content.state)
+		}
 		l, err := a.enter(ctx, at.content)
 		decided := err == nil
 		if !decided {
@@ -138,6 +141,14 @@ func (a *admission[S, X]) check(s S) (S, error) {
 		err = &RefusedError{a.id, err}
 	}
 	return state, err
+}
+
+// refuseExpired prefers the ledger's reason, if that has one.
+func (a *admission[S, X]) refuseExpired(s S) error {
+	if _, err := a.check(s); errors.Is(err, ErrRefused) && !errors.Is(err, ErrEarly) {
+		return err
+	}
+	return &RefusedError{a.id, errTooLate}
 }
 
 // firstLook is look before validation. A Describer's transaction goes on without room, since it may

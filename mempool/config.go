@@ -21,6 +21,7 @@ type Ledger[S, X any] interface {
 
 	// Check is the state after x, or why x is not valid on s. It is called often and checks no signature. A transaction that was applied
 	// before must be refused from then on, as a nonce does. An error that wraps ledger.ErrLocal refuses nothing and stops the pool.
+	// Under Mysticeti and Bullshark it decides what a block holds, so its verdict must be the same on every node and in every release.
 	Check(s S, x X) (S, error)
 
 	// Transactions are the bytes of those in a block, in order; none if the body cannot be read.

@@ -28,6 +28,9 @@ var (
 // errOutbid is a reason for a RefusedError.
 var errOutbid = errors.New("there is no room, and it is worth less than what is pending")
 
+// errTooLate is a reason for a RefusedError; see Traits.ExpiredFrom.
+var errTooLate = errors.New("it expires before the next slot")
+
 // MalformedError says that bytes are no transaction whatever the state, at least to this version of the ledger. It unwraps to [ErrMalformed] and to the
 // ledger's reason.
 type MalformedError struct {

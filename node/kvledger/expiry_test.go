@@ -13,11 +13,11 @@ import (
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/state"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-// The reference is Body, which decides what a block of the next slot holds.
-func TestMempoolTakesWhatTheNextSlotCanHold(t *testing.T) {
+func TestExpiryInChecksAndTraits(t *testing.T) {
 	app := congested(true, new(int))
 	for _, length := range []time.Duration{300 * time.Millisecond, 500 * time.Millisecond, time.Second, 1500 * time.Millisecond, 3 * time.Second} {
 		for _, fraction := range []time.Duration{0, 700 * time.Millisecond} {
@@ -43,29 +43,42 @@ func TestMempoolTakesWhatTheNextSlotCanHold(t *testing.T) {
 // checkExpiry tries one expiry on the state after a slot.
 func checkExpiry(t *testing.T, b bare, s kvledger.State, slot chain.Slot, expires int64) {
 	t.Helper()
-	sign := func(nonce uint64) []byte {
-		return must(b.app.Sign(kvledger.Envelope{Genesis: b.Genesis.Hash(), Key: key(0), Nonce: nonce, Expires: expires}, pay(1, 1)))
-	}
-	check := func(s kvledger.State, nonce uint64) error {
-		_, err := b.Ledger.Check(s, must(b.Ledger.Parse(sign(nonce))))
-		return err
-	}
+	raw := must(b.app.Sign(kvledger.Envelope{Genesis: b.Genesis.Hash(), Key: key(0), Expires: expires}, pay(1, 1)))
+	tx := must(b.Ledger.Parse(raw))
 	where := []any{"slot %d of %v, from %v, expiry %d", slot, b.Genesis.SlotLength, b.Genesis.Start, expires}
+
+	included := len(must(b.Ledger.Transactions(b.propose(s, slot+1, raw)))) == 1
+	expiredFrom := b.Ledger.(mempool.Describer[kvledger.Tx]).Traits(tx).ExpiredFrom
+	require.Equal(t, included, slot+1 < expiredFrom, where...)
+
+	// The DAG protocols derive blocks with Check, so only the state's time may decide, as in v0.4.0.
 	codec := b.States.(state.States[kvledger.State])
-	stored := must(codec.FromTree(codec.ToTree(s))) // it does not know its slot
-	recheckFrom := b.Ledger.(mempool.Describer[kvledger.Tx]).Traits(must(b.Ledger.Parse(sign(0)))).RecheckFrom
-	if len(must(b.Ledger.Transactions(b.propose(s, slot+1, sign(0))))) == 1 {
-		require.NoError(t, check(s, 0), where...)
-		require.NoError(t, check(stored, 0), where...)
-		require.ErrorIs(t, check(s, 1), mempool.ErrEarly, where...)
-		require.Greater(t, recheckFrom, slot, where...)
-		return
+	for _, s := range []kvledger.State{s, must(codec.FromTree(codec.ToTree(s)))} {
+		_, err := b.Ledger.Check(s, tx)
+		require.Equal(t, expires >= b.Genesis.SlotStart(slot).Unix(), err == nil, where...)
 	}
-	require.ErrorIs(t, check(s, 0), kvledger.ErrExpired, where...)
-	require.ErrorIs(t, check(s, 1), kvledger.ErrExpired, where...)
-	require.NotErrorIs(t, check(s, 1), mempool.ErrEarly, where...)
-	require.LessOrEqual(t, recheckFrom, max(slot, 1), where...)
-	if b.Genesis.SlotLength >= time.Second {
-		require.ErrorIs(t, check(stored, 0), kvledger.ErrExpired, where...)
-	}
+}
+
+func TestPoolRefusesWhatExpiresBeforeTheNextSlot(t *testing.T) {
+	simulate(t, "tendermint", 1, congested(true, new(int)), func(n *network) {
+		n.Start(0)
+		n.Reach(3, 0)
+		pool := n.Node(0).Pool()
+		tip := nodetest.Query(n, func(tx *stm.Tx) chain.Slot {
+			tip := pool.Snapshot(tx).Tip
+			tx.Check(tip.BlockNo >= 3)
+			return tip.Point.Slot
+		})
+		next := n.Genesis.SlotStart(tip + 1).Unix()
+		offer := func(nonce, fee uint64, expires int64) error {
+			e := kvledger.Envelope{Genesis: n.Genesis.Hash(), Key: key(1), Nonce: nonce, Fee: fee, Expires: expires}
+			return pool.Offer(n.Ctx, must(n.releases[0].Sign(e, pay(2, 1))))
+		}
+		require.ErrorIs(n, offer(0, 1, next-2), kvledger.ErrExpired)
+		require.ErrorContains(n, offer(0, 1, next-1), "expires before the next slot")
+		require.ErrorContains(n, offer(1, 1, next-1), "expires before the next slot", "it is not queued")
+		require.NoError(n, offer(0, 1, next))
+		require.ErrorIs(n, offer(0, 100, next-1), mempool.ErrRefused, "it replaces nothing")
+		require.Equal(n, 1, n.pending())
+	})
 }

@@ -130,11 +130,14 @@ func TestEnvelopeLimits(t *testing.T) {
 	require.NoError(t, ch.Queue(key(0), pay(1, 1)))
 	require.NoError(t, ch.Queue(key(0), pay(1, 1)))
 	require.Len(t, must(ch.Commit()), 2)
+	require.NoError(t, ch.Queue(key(0), pay(1, 1)))
+	_, err := ch.Commit()
+	require.ErrorContains(t, err, "0 of 1")
 	require.ErrorIs(t, ch.Queue(key(0), pay(1, 1)), kvledger.ErrExpired)
 
 	old := kvledgertest.New(t, bank(nil), kvledger.Genesis{})
 	limited := kvledger.Envelope{Genesis: old.Genesis().Hash(), Key: key(0), Budget: 100}
-	_, err := old.Submit(must(app.Sign(limited, pay(1, 1))))
+	_, err = old.Submit(must(app.Sign(limited, pay(1, 1))))
 	require.ErrorIs(t, err, kvledger.ErrMalformed)
 	_, err = bank(nil).Sign(limited, pay(1, 1))
 	require.ErrorContains(t, err, "needs App.Rules 1")

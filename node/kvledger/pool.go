@@ -3,7 +3,6 @@ package kvledger
 import (
 	"cmp"
 	"encoding/binary"
-	"fmt"
 	"math"
 	"time"
 
@@ -35,30 +34,10 @@ func (l *chainLedger) Traits(tx Tx) mempool.Traits {
 		Parts: []string{x.part()},
 	}
 	if x.expires != 0 {
-		traits.RecheckFrom = max(l.lastSlotOf(x.expires), 1)
+		traits.RecheckFrom = l.genesis.SlotAt(time.Unix(min(x.expires, unixMax), 0)) + 1
+		traits.ExpiredFrom = l.genesis.SlotAt(time.Unix(min(x.expires, unixMax), int64(time.Second-1))) + 1 // a block's time is rounded down
 	}
 	return traits
-}
-
-// lastSlotOf returns the last slot whose block has a time of at most so many Unix seconds.
-func (l *chainLedger) lastSlotOf(seconds int64) chain.Slot {
-	return l.genesis.SlotAt(time.Unix(min(seconds, unixMax), int64(time.Second-1)))
-}
-
-// checkExpiry refuses a transaction that no block after s can hold. Its fee would never be paid, but
-// could evict other transactions.
-func (l *chainLedger) checkExpiry(s State, x *transaction) error {
-	if x.expires == 0 || x.expires >= unixMax {
-		return nil
-	}
-	slot := s.slot
-	if slot == 0 && s.head.Height > 0 { // take the first slot that has the state's time
-		slot = l.lastSlotOf(s.head.Time-1) + 1
-	}
-	if next := l.genesis.SlotStart(slot + 1).Unix(); x.expires < next {
-		return fmt.Errorf("%w: its last time is %d, the next block's is at least %d", ErrExpired, x.expires, next)
-	}
-	return nil
 }
 
 // Changed names a block's senders under App.ChargeBySender, and otherwise everything. A block without
