@@ -128,16 +128,19 @@ func (a *App) verifyHexQuery() {
 }
 
 // HexAddressesIn returns a file for a genesis with its addresses in hexadecimal, which a node of any
-// release reads. A file that has none of the other form, or is no text, stays as it is.
+// release reads. All other bytes stay as they are, unless the addresses are in UTF-16.
 func (a *App) HexAddressesIn(file []byte) ([]byte, error) {
 	if a.codec == nil {
 		return file, nil
 	}
-	decoded, err := textfile.Decode(file)
-	if err != nil {
-		return file, nil // the ledger may have a binary format
+	text := string(file)
+	if !strings.Contains(strings.ToLower(text), a.codec.Prefix()) {
+		decoded, err := textfile.Decode(file)
+		if err != nil {
+			return file, nil // the ledger may have a binary format
+		}
+		text = string(decoded)
 	}
-	text := string(decoded)
 	var out []byte
 	copied := 0
 	for start, end := 0, 0; start < len(text); start = end + 1 {

@@ -162,3 +162,12 @@ func TestGenesisHoldsAddressesInHexadecimal(t *testing.T) {
 		u.fails("init --nodes 1 --genesis-data DIR/holders.csv --out DIR/wrong", "line 2: ")
 	}
 }
+
+func TestGenesisKeepsTheBytesAroundAnAddress(t *testing.T) {
+	u := newDonor(t)
+	for _, file := range []string{"\ufeffholder,amount\r\n%s,7\r\n", "\x00\r\xff%s\r\n"} {
+		got, err := u.app.HexAddressesIn(fmt.Appendf(nil, file, u.checksummed))
+		require.NoError(t, err)
+		require.Equal(t, fmt.Sprintf(file, u.hex), string(got))
+	}
+}
