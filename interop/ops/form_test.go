@@ -73,6 +73,7 @@ func TestBrowserFormFromSchema(t *testing.T) {
 	// The first order is repeated with another fee while it is open. The third follows its block.
 	require.Equal(t, "true false", p.MustEval(`async () => {
 		const { sendWithFlags } = await import("/overview/send.js");
+		const { find, sleep } = await import("/lib/api.js");
 		const { accounts } = await (await fetch("/api/network")).json();
 		const original = window.fetch;
 		const ids = [];
@@ -80,7 +81,11 @@ func TestBrowserFormFromSchema(t *testing.T) {
 			if (url !== "api/send") return original(url, options);
 			ids.push(JSON.parse(options.body).id);
 			const response = await original(url, options);
-			return ids.length === 1 ? Promise.reject(new Error("lost")) : response;
+			if (ids.length > 1) return response;
+			// The repeat waits for the block. Otherwise either of two transactions could run.
+			const { hash } = await response.json();
+			while (!(await find("tx", hash, { node: "node0" }).catch(() => undefined))?.value.block) await sleep(100);
+			throw new Error("lost");
 		};
 		for (const fee of ["20", "40", "40"]) {
 			await sendWithFlags({ through: 0, node: "node0", from: accounts[2], action: "send", args: { to: "node1", amount: "3", fee } });
