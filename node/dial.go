@@ -72,7 +72,7 @@ func (l *links) session(ctx context.Context, key peers.Key, stream p2p.Stream, r
 	accounted, end := l.accounts.Open(ctx, stream, account.Usage{Peer: key.Peer, Protocol: key.Protocol, Ours: key.Role == table.Initiator})
 	c, over := p2p.Conn{Peer: key.Peer, Stream: accounted, Report: l.conduct.report}, func() { end(); leave() }
 	c.Essential = func(ctx context.Context) bool { return l.conduct.essential(ctx, key.Peer) }
-	c.Trusted = func(ctx context.Context) bool { return l.conduct.trusted(ctx, key.Peer) }
+	c.Light = func(ctx context.Context) bool { return l.conduct.light(ctx, key.Peer) }
 	return func(ctx context.Context) error {
 		defer over()
 		return run(ctx, c)

@@ -39,6 +39,12 @@ func (c *conduct) trusted(ctx context.Context, peer p2p.PeerID) bool {
 	return proven && c.view.heavy.Load(ctx)[key] || c.configured(peer)
 }
 
+// light reports whether a peer is essential, but not trusted.
+func (c *conduct) light(ctx context.Context, peer p2p.PeerID) bool {
+	key, proven := c.members.loadKey(ctx, peer)
+	return proven && !c.view.heavy.Load(ctx)[key] && !c.configured(peer)
+}
+
 // trustedIn is like trusted, within a transaction.
 func (c *conduct) trustedIn(tx *stm.Tx, peer p2p.PeerID) bool {
 	key, proven := c.members.keyOf(tx, peer)

@@ -24,9 +24,9 @@ type Conn struct {
 	// Essential reports whether the peer is a proven validator or a configured peer. Such a peer
 	// shares no limit with public ones. It must not block. Nil means that the peer is public.
 	Essential func(ctx context.Context) bool
-	// Trusted reports whether the peer is configured, or a validator whose seat was not cheap. Protocols
-	// never make such a peer wait for any other kind. It must not block. Nil means the same as Essential.
-	Trusted func(ctx context.Context) bool
+	// Light reports whether the peer is a light or former validator that is not configured. Its seat may
+	// have been cheap, so it is not trusted. It must not block. Nil means that it is none.
+	Light func(ctx context.Context) bool
 }
 
 // IsEssential returns the result of c.Essential, or false if that is nil. Call it at each use,
@@ -35,13 +35,10 @@ func (c Conn) IsEssential(ctx context.Context) bool {
 	return c.Essential != nil && c.Essential(ctx)
 }
 
-// IsTrusted returns the result of c.Trusted, or of IsEssential if that is nil. Call it at each use,
-// since weights change.
+// IsTrusted reports whether the peer is essential and not light. Protocols never make such a peer wait
+// for any other kind. Call it at each use, since weights change.
 func (c Conn) IsTrusted(ctx context.Context) bool {
-	if c.Trusted == nil {
-		return c.IsEssential(ctx)
-	}
-	return c.Trusted(ctx)
+	return c.IsEssential(ctx) && (c.Light == nil || !c.Light(ctx))
 }
 
 // Session is one run of a protocol over one stream. It belongs to one goroutine. Whoever makes one must Close it; any error

@@ -54,7 +54,7 @@ type RouterConfig struct {
 	Useful func(ctx context.Context, peer p2p.PeerID) bool
 
 	// Accounts, if set, are charged for the replicas' sessions, but not for the streams of Other. Set it if
-	// public peers are served, with [Router.Essential] and [Router.Trusted] in their account.Config.
+	// public peers are served, with [Router.Essential] as account.Config.Essential. [Router.Trusted] is optional there.
 	Accounts *account.Accounts
 }
 
@@ -92,7 +92,7 @@ func (r *Router) Run(ctx context.Context) error { return routerOf(r).Run(ctx) }
 func (r *Router) Essential(tx *stm.Tx, peer p2p.PeerID) bool { return routerOf(r).Essential(tx, peer) }
 
 // Trusted is like Essential, but false for a member that is not configured if the members that outweigh
-// it have over two thirds of the weight. See p2p.Conn.Trusted.
+// it have over two thirds of the weight. See p2p.Conn.IsTrusted.
 //
 //go:noinline
 func (r *Router) Trusted(tx *stm.Tx, peer p2p.PeerID) bool { return routerOf(r).Trusted(tx, peer) }

@@ -42,7 +42,7 @@ func (n *Node) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 	return p2p.Conn{
 		Peer: peer, Stream: stream, Report: n.conduct.report,
 		Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) },
-		Trusted:   func(ctx context.Context) bool { return n.trusted(ctx, peer) },
+		Light:     func(ctx context.Context) bool { return n.classOf(ctx, peer) == trust.Light },
 	}
 }
 

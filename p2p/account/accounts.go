@@ -23,7 +23,7 @@ type Config struct {
 	// Essential reports whether a peer is a proven validator or a configured peer. Those share the capacity
 	// as if there were no others. It must not wait. Nil means that all peers are public.
 	Essential func(tx *stm.Tx, peer p2p.PeerID) bool
-	// Trusted is p2p.Conn.Trusted within a transaction. Those peers share the capacity as if there were
+	// Trusted is p2p.Conn.IsTrusted within a transaction. Those peers share the capacity as if there were
 	// no other essential ones. It must not wait. Nil means the same as Essential.
 	Trusted func(tx *stm.Tx, peer p2p.PeerID) bool
 	// PublicUploadBytesPerSecond, if positive, caps what all sessions together write to public peers.

@@ -30,7 +30,7 @@ type Config struct {
 	CompareHeaders func(a, b *chain.Header) int
 	// Wanted, if set, returns the tip of a candidate to fetch even if it is not better, or the zero Tip.
 	Wanted func(tx *stm.Tx) chain.Tip
-	// Essential, if set, is p2p.Conn.Trusted within a transaction. Such peers are asked as if there were no others.
+	// Essential, if set, is p2p.Conn.IsTrusted within a transaction. Such peers are asked as if there were no others.
 	Essential func(tx *stm.Tx, peer p2p.PeerID) bool
 
 	RTT   func(tx *stm.Tx, peer p2p.PeerID) (time.Duration, bool) // measured by others, such as package keepalive; default: nothing is known

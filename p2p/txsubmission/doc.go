@@ -36,7 +36,7 @@
 // no transaction overtakes one it depends on. The wait for it is one wait: for room, for its delivery by another, for the other's lease
 // to end, for the peer's end. Leases end with the request, however it ends, or after Config.LeaseFor.
 //
-// A session with a trusted peer (p2p.Conn.Trusted) waits only for the leases of such sessions. For
+// A session with a trusted peer (p2p.Conn.IsTrusted) waits only for the leases of such sessions. For
 // the IDs that are pending at one time, any session waits at most 1.25 times LeaseFor in all. It then
 // ignores leases for LeaseFor. If it had to fetch most of those IDs itself, the next ones share their limit.
 //

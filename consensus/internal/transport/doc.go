@@ -34,7 +34,7 @@
 // manifest, and asks only for the cells, each a 64th of a part, that the others lack. A false recipe
 // or cell only makes it fetch whole parts. Recipes go to the peers whose subscription asks for them.
 //
-// Heavy members and the peers of p2p.Conn.Trusted are trusted, and are scheduled as if there were no other
+// Heavy members and the peers of p2p.Conn.IsTrusted are trusted, and are scheduled as if there were no other
 // peers. Likewise another peer that has delivered never waits for one that has not, and only a peer that
 // was late waits for another such peer. An item may therefore come once from each of these standings.
 // Once public peers have sent 256 MiB of unfinished records of over 1 MiB, the session of the second oldest is reset.

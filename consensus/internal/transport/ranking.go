@@ -42,8 +42,11 @@ func (r *Router) Trusted(tx *stm.Tx, peer p2p.PeerID) bool {
 // conn returns a Conn that knows its peer's standing.
 func (r *Router) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 	essential := func(ctx context.Context) bool { return contains(r.ranking.Load(ctx).essential, peer) }
-	trusted := func(ctx context.Context) bool { return contains(r.ranking.Load(ctx).trusted, peer) }
-	return p2p.Conn{Peer: peer, Stream: stream, Essential: essential, Trusted: trusted}
+	light := func(ctx context.Context) bool {
+		now := r.ranking.Load(ctx)
+		return contains(now.essential, peer) && !contains(now.trusted, peer)
+	}
+	return p2p.Conn{Peer: peer, Stream: stream, Essential: essential, Light: light}
 }
 
 // keepRanking keeps the ranking current, and the network informed of it, until ctx ends.
