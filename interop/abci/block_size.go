@@ -15,6 +15,9 @@ const (
 
 	blockTxBytesMax      = 4 << 20                   // before version 2
 	largeBlockTxBytesMax = host.BodyBytesMax - 4<<20 // the rest is for the commit and evidence
+
+	// The default block.max_bytes of CometBFT 0.40 is that of 0.38, plus a commit of 10,000 ML-DSA signatures.
+	cometTxBytes, cometBlockBytes = 21 << 20, 55_600_190
 )
 
 // hostLimits admits the largest bodies, without the large queues that the host would derive from them.
@@ -28,6 +31,14 @@ func (s state) allowedBytes() int64 {
 		return limit
 	}
 	return types.MaxBlockSizeBytes
+}
+
+// expectedBytes returns how many bytes of transactions the chain's parameters are meant to allow.
+func (s state) expectedBytes() int64 {
+	if s.allowedBytes() == cometBlockBytes {
+		return cometTxBytes
+	}
+	return s.allowedBytes()
 }
 
 // txRoom returns how many bytes of transactions the next block may have at a version.

@@ -20,7 +20,7 @@ import (
 // Config describes a [Node]. The fields up to Network are required.
 type Config struct {
 	App      string          // "tcp://HOST:PORT" or "unix://PATH"
-	Genesis  []byte          // a genesis.json of the Cosmos SDK, or of CometBFT v0.38 or v1.0
+	Genesis  []byte          // a genesis.json of the Cosmos SDK, or of CometBFT v0.38 to v0.40 or v1.0
 	Protocol host.Protocol   // see [CheckProtocol]
 	Key      sign.PrivateKey // the node votes while this is a validator's key
 	Store    store.Store
@@ -31,12 +31,12 @@ type Config struct {
 	// those that are not supported. "commit_votes" stands for the true signers of the last commit.
 	Requires []string
 
-	Timeout       time.Duration // of a first round; default 1s
+	Timeout       time.Duration // of a first round; default 2s
 	Interval      time.Duration // least pause between blocks; default 100ms
 	EmptyInterval time.Duration // pause before a block without transactions; default 1s
 
-	// EnforceInterval holds back the vote for a block that is dated less than Interval after the last one,
-	// from rule version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
+	// EnforceInterval holds back the vote for a block until Interval after the last one, from rule
+	// version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
 	// With it, or under a pipelined protocol, make Timeout at least twice EmptyInterval. A validator that
 	// begins rounds early can otherwise take the turns of others.
 	EnforceInterval bool
@@ -82,8 +82,13 @@ type Config struct {
 	// or "*". The default is none.
 	CORSOrigins []string
 
-	// AllowOtherKeys lets a new chain start although its pub_key_types allow other keys than Ed25519.
-	// A validator with such a key cannot take part. A stored chain does not need it.
+	// GenesisAuthority gives InitChain the consensus parameter "authority" of the genesis, which CometBFT
+	// has from v0.39 on. If the genesis has one, the option is part of the chain's identity: all nodes
+	// need the same value at every start. Set it for a new chain.
+	GenesisAuthority bool
+
+	// AllowOtherKeys has no effect. A chain whose pub_key_types allow other keys than Ed25519 runs with
+	// a warning, and a validator with such a key cannot take part.
 	AllowOtherKeys bool
 
 	Moniker string // the node's name in the RPC; default "synod-" and the protocol
@@ -133,7 +138,7 @@ func (c *Config) complete() error {
 	if _, err := os.Stat(filepath.Dir(c.GenerationFile)); c.GenerationFile != "" && err != nil {
 		return fmt.Errorf("%w: GenerationFile: %w", ErrConfig, err)
 	}
-	c.Timeout, c.Interval = cmp.Or(c.Timeout, time.Second), cmp.Or(c.Interval, 100*time.Millisecond)
+	c.Timeout, c.Interval = cmp.Or(c.Timeout, 2*time.Second), cmp.Or(c.Interval, 100*time.Millisecond)
 	c.EmptyInterval = max(cmp.Or(c.EmptyInterval, time.Second), c.Interval)
 	c.CommitWait = cmp.Or(c.CommitWait, time.Second)
 	if c.Committed == nil {
@@ -143,6 +148,19 @@ func (c *Config) complete() error {
 		c.Report = func(error) {}
 	}
 	return cmp.Or(checkAddress(c.App), CheckProtocol(c.Protocol), checkOrigins(c.CORSOrigins), c.Mempool.complete(), c.RPC.complete())
+}
+
+// checkTimeout returns a warning if a correct proposer can run out of time while it waits for its block to be due.
+func (c *Config) checkTimeout() error {
+	name, wait := "CommitWait (--commit-wait, or timeout_commit with skip_timeout_commit)", c.CommitWait
+	if _, traits := c.Protocol.Describe(); (c.EnforceInterval || traits.Speculates) && c.EmptyInterval > wait {
+		name, wait = "EmptyInterval (--empty-interval or timeout_commit)", c.EmptyInterval
+	}
+	if c.Timeout/2 >= wait {
+		return nil
+	}
+	return fmt.Errorf("abci: a faulty validator can take the turns of others: Timeout (--timeout or timeout_propose) is %v, want at least twice the %v of %s",
+		c.Timeout, wait, name)
 }
 
 func checkAddress(app string) error {

@@ -31,6 +31,7 @@ type adapter struct {
 	renewals  stm.Var[uint64]  // see DropRequest
 	turnEnds  time.Time        // see keepTurn; zero after each decision
 	lost      lostTurns        // see passesForSignature
+	early     earlyBlock       // see checkPace
 }
 
 func (a *adapter) Apply(ctx context.Context, d consensus.Decided) (consensus.Outcome, error) {
@@ -81,6 +82,7 @@ func (n *Node) execute(ctx context.Context, w *writer, s state, b block) error {
 	}
 	ctx = env.WithoutCancel(ctx) // do not stop between FinalizeBlock and Commit
 	set(ctx, n.verdicts, given)
+	n.executing.Store(ctx, b.Height)
 	r, next, err := n.finalize(ctx, w, s, b)
 	if err == nil {
 		err = n.sendResult(ctx, own, next) // it travels during Commit

@@ -21,8 +21,10 @@ import (
 type genesis struct {
 	request pb.InitChainRequest
 	state   state      // before InitChain, which may supply the validators
-	hash    chain.Hash // independent of the file's white space
+	hash    chain.Hash // of the chain: see chainHash
 
+	plainHash      chain.Hash // independent of the authority and the file's white space
+	authority      string
 	evidenceModule bool
 	unknownParams  []string
 }
@@ -40,7 +42,8 @@ func parseGenesis(raw []byte) (g genesis, err error) {
 		return g, err
 	}
 	doc.AppState = rawAppState
-	g.unknownParams = unknownParams(raw)
+	g.authority = authorityIn(raw)
+	g.unknownParams = slices.DeleteFunc(unknownParams(raw), func(name string) bool { return name == authorityParam && g.authority != "" })
 	params := doc.ConsensusParams.ToProto()
 	//lint:ignore SA1019 ABCI 2.0 applications expect this section
 	params.Abci = &typespb.ABCIParams{VoteExtensionsEnableHeight: extendFrom}
@@ -59,6 +62,7 @@ func parseGenesis(raw []byte) (g genesis, err error) {
 	request, err1 := g.request.Marshal()
 	appState, err2 := json.Marshal(doc.AppState)
 	g.hash, g.request.AppStateBytes = digest([][]byte{request, appState, doc.AppHash}), doc.AppState
+	g.plainHash = g.hash
 	return g, cmp.Or(err1, err2)
 }
 
@@ -98,7 +102,10 @@ func completeGenesis(doc types.GenesisDoc) (_ types.GenesisDoc, err error) {
 			return doc, err
 		}
 	}
+	params := cmp.Or(doc.ConsensusParams, types.DefaultConsensusParams())
+	doc.ConsensusParams = new(withKnownKeys(*params))
 	err = doc.ValidateAndComplete()
+	doc.ConsensusParams = params
 	return doc, err
 }
 

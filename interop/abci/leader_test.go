@@ -142,23 +142,25 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	return encode(b), nil
 }
 
-// startWithUsurper starts four validators, and returns a correct one. Validator 3 begins each round at
-// once, so that the others' turns come before their blocks are due.
+// usurp makes a validator begin each round at once, so that the others' turns come before their blocks are due.
+func usurp(c *host.Config) {
+	a := c.App.(*adapter)
+	c.App = usurper{a}
+	c.Work = func(tx *stm.Tx) bool {
+		_, suffice := a.lastVotes(tx, a.state.Get(tx))
+		return suffice
+	}
+	c.Pace = consensus.Pacemaker{First: 30 * time.Millisecond}
+}
+
+// startWithUsurper starts four validators, and returns a correct one. Validator 3 is faulty.
 func startWithUsurper(c *cluster, gap time.Duration) *testNode {
 	var n *testNode
 	for i := range 3 {
 		n = c.start(i, &journal{})
 	}
 	c.base.Interval = gap
-	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
-		a := c.App.(*adapter)
-		c.App = usurper{a}
-		c.Work = func(tx *stm.Tx) bool {
-			_, suffice := a.lastVotes(tx, a.state.Get(tx))
-			return suffice
-		}
-		c.Pace = consensus.Pacemaker{First: 30 * time.Millisecond}
-	}}
+	c.base.Protocol = rigged{c.base.Protocol, usurp}
 	c.start(3, &journal{})
 	return n
 }
@@ -205,29 +207,44 @@ func (w withholding) Open(ctx context.Context, peer p2p.PeerID, protocol string)
 	return w.Network.Open(ctx, peer, protocol)
 }
 
-// The others wait for the faulty validator's signature, which it keeps for its own blocks.
+// madeBy returns how many blocks of a range of heights a validator makes.
+func (n *testNode) madeBy(i int, first, last int64) (count int) {
+	for height := first; height <= last; height++ {
+		n.reach(height)
+		b, _, _, err := n.blocks.blockAt(height)
+		require.NoError(n.t, err)
+		if b.Proposer == testKey(i).Public() {
+			count++
+		}
+	}
+	return count
+}
+
+// The faulty validator sends each signature a block late, so that the others keep waiting for it, and
+// begins each round at once. With the default timing it must get no more than its turns.
 func TestWithheldSignatureTakesNotEveryTurn(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, tendermint.Protocol(), 4)
-	c.base.Timeout = time.Second
-	c.base.CommitWait = patience
-	started := 0
-	c.wrap = func(n host.Network) host.Network {
-		if started++; started == 4 {
-			return withholding{n}
-		}
-		return n
+	c.base.Timeout, c.base.Interval, c.base.EmptyInterval = 0, 0, 0
+	var correct []*testNode
+	for i := range 3 {
+		correct = append(correct, c.start(i, &journal{}))
 	}
-	n := startWithUsurper(c, time.Nanosecond)
-	for height := int64(3); height <= 3*lostTurnsMax; height++ {
-		n.reach(height)
-		b, _, _, err := n.blocks.blockAt(height)
-		require.NoError(t, err)
-		if b.Proposer != testKey(3).Public() {
-			return
+	var faulty *adapter
+	var previous []vote
+	c.wrap = func(n host.Network) host.Network { return withholding{n} }
+	c.base.Committed = func(Status) {
+		for _, n := range correct {
+			_, _ = n.receiveVotes(t.Context(), "node3", previous) // the node may have stopped
 		}
+		previous = []vote{faulty.votes.Load(t.Context())[testKey(3).Public()]}
 	}
-	t.Fatal("the faulty validator makes every block")
+	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
+		faulty = c.App.(*adapter)
+		usurp(c)
+	}}
+	c.start(3, &journal{})
+	require.LessOrEqual(t, correct[0].madeBy(3, 4, 19), 5, "of 16 blocks, with a quarter of the power")
 }
 
 func TestProposerRarelyOmitsALateSignature(t *testing.T) {

@@ -49,6 +49,7 @@ type Node struct {
 	asked      askedVotes
 
 	state       *stm.Var[state] // after the last Commit or filler
+	executing   stm.Var[int64]  // the last height given to FinalizeBlock, except in a replay
 	prunedBelow *stm.Var[int64] // a height
 	votes       *stm.Var[voteSet]
 	accused     stm.Var[accusations]
@@ -85,6 +86,7 @@ func New(c Config) (*Node, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: genesis: %w", ErrConfig, err)
 	}
+	g.hash = g.chainHash(c.GenesisAuthority)
 	n := &Node{
 		config: c, genesis: g, blocks: blockStore{c.Store}, state: stm.NewVar(state{}).Label("abci.state"),
 		prunedBelow: stm.NewVar(int64(0)), replica: stm.NewVar[*host.Replica](nil),
@@ -121,11 +123,6 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	defer n.setProgress(ctx, process.Stopped())
 	n.startedAt.Store(ctx, env.Now(ctx).UnixNano())
-	if _, stored, err := n.loadTip(); err == nil && !stored && !n.config.StateSync {
-		if err := n.checkNewChain(n.genesis.state); err != nil {
-			return fmt.Errorf("genesis: %w", err)
-		}
-	}
 	guard, err := n.openGuard(ctx)
 	if err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -22,14 +23,6 @@ const paramsKind health.Kind = "consensus_params"
 
 func (s state) otherKeyTypes() []string {
 	return slices.DeleteFunc(s.params().Validator.PubKeyTypes, func(kind string) bool { return kind == ed25519.KeyType })
-}
-
-// checkNewChain refuses to found a chain that admits validators who could not take part.
-func (n *Node) checkNewChain(s state) error {
-	if other := s.otherKeyTypes(); len(other) > 0 && !n.config.AllowOtherKeys {
-		return fmt.Errorf("%w: pub_key_types allows %q, want only ed25519; AllowOtherKeys (--allow-other-keys) overrides this", ErrUnsupported, other)
-	}
-	return nil
 }
 
 // votingUpdates leaves out the validators with other keys that CometBFT would accept. Once a chain's
@@ -44,15 +37,18 @@ func (s state) votingUpdates(r *pb.FinalizeBlockResponse) []pb.ValidatorUpdate {
 	})
 }
 
-// checkParams also accepts BLS keys, which CometBFT knows only if it is built with them.
-func checkParams(p types.ConsensusParams) error {
+func checkParams(p types.ConsensusParams) error { return withKnownKeys(p).ValidateBasic() }
+
+// withKnownKeys returns parameters for validation, without the types of keys that only other releases or
+// builds of CometBFT know.
+func withKnownKeys(p types.ConsensusParams) types.ConsensusParams {
 	p.Validator.PubKeyTypes = slices.Clone(p.Validator.PubKeyTypes)
 	for i, kind := range p.Validator.PubKeyTypes {
-		if kind == types.ABCIPubKeyTypeBls12381 {
+		if slices.Contains(socket.KeyTypes(), kind) {
 			p.Validator.PubKeyTypes[i] = ed25519.KeyType
 		}
 	}
-	return p.ValidateBasic()
+	return p
 }
 
 // withAppVersion returns s with the version that Info gave the founders. The first block records it,
@@ -116,7 +112,7 @@ func (s state) paramWarnings() (all []string) {
 	if len(s.Last) == 0 { // the first block sets it
 		version = newestVersion
 	}
-	if room := s.txRoom(version); room < s.allowedBytes() {
+	if room := s.txRoom(version); room < s.expectedBytes() {
 		warn("block.max_bytes is %d, but blocks of version %d hold %d bytes of transactions", p.Block.MaxBytes, version, room)
 	}
 	if version < 2 && p.Evidence != types.DefaultEvidenceParams() {
@@ -134,11 +130,16 @@ func (s state) paramWarnings() (all []string) {
 	return all
 }
 
-// watchParams keeps a warning while the node does not honour a consensus parameter.
+// watchParams keeps a warning while the node does not honour a consensus parameter. It also reports an
+// unsafe timeout.
 func (n *Node) watchParams(ctx context.Context) error {
 	if unknown := n.genesis.unknownParams; len(unknown) > 0 {
 		n.config.Report(fmt.Errorf("abci: ignoring consensus parameters of the genesis: %s", strings.Join(unknown, ", ")))
 	}
+	if err := n.config.checkTimeout(); err != nil {
+		n.config.Report(err)
+	}
+	n.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, n.health, authorityKind, n.checkAuthority()) })
 	for {
 		s := n.state.Load(ctx)
 		var c health.Condition

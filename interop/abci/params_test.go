@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -49,6 +50,8 @@ func TestEveryParameterAppliesOrWarns(t *testing.T) {
 	p := types.DefaultConsensusParams()
 	p.Block.MaxBytes = 22020096 // the default of 0.38
 	require.Empty(t, warnings(p))
+	p.Block.MaxBytes = cometBlockBytes
+	require.Empty(t, warnings(p))
 	p.Block.MaxBytes = -1
 	require.Contains(t, warnings(p), "block.max_bytes")
 
@@ -66,24 +69,31 @@ func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
 	}
 	c := newCluster(t, tendermint.Protocol(), 1)
 	mixed := &typespb.ConsensusParams{Validator: &typespb.ValidatorParams{PubKeyTypes: []string{"ed25519", "secp256k1"}}}
-	require.ErrorIs(t, c.start(0, &journal{onInit: comet.InitChainResponse{ConsensusParams: mixed}}).failure(), ErrUnsupported)
+	byInitChain := c.start(0, &journal{onInit: comet.InitChainResponse{ConsensusParams: mixed}})
+	byInitChain.reach(2)
+	byInitChain.stop()
 	c.editGenesis(`["ed25519"]`, `["ed25519","secp256k1"]`)
-	require.ErrorContains(t, c.start(0, app()).failure(), "--allow-other-keys")
-
-	c.base.AllowOtherKeys = true
 	n := c.start(0, app())
 	n.reach(4)
 	n.stop()
-	c.base.AllowOtherKeys = false
 	n = c.startOn(0, serveApp(t, app()), n.config.Store)
 	n.reach(8)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	require.Contains(t, n.awaitKind(paramsKind).Cause, "secp256k1")
+	require.NoError(t, errorOf(rpc{n.Node}.notifications(1)))
+	c.start(1, app()).reach(8)
+}
+
+// awaitKind waits until the node has a condition of a kind.
+func (n *testNode) awaitKind(kind health.Kind) health.Condition {
+	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 	defer cancel()
-	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-		_, warns := n.health.Get(tx, paramsKind)
-		tx.Check(warns)
-		return nil
-	}))
+	c, err := stm.Query(ctx, func(tx *stm.Tx) health.Condition {
+		c, has := n.health.Get(tx, kind)
+		tx.Check(has)
+		return c
+	})
+	require.NoError(n.t, err)
+	return c
 }
 
 // A chain that has stopped cannot switch rules, so this must hold under all of them.

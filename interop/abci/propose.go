@@ -10,6 +10,7 @@ import (
 	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
@@ -25,7 +26,7 @@ const (
 func (a *adapter) blockDue(tx *stm.Tx) bool {
 	s := a.state.Get(tx)
 	pause := a.config.EmptyInterval
-	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height {
+	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height || s.awaitsProof() {
 		pause = a.config.Interval
 	}
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
@@ -39,6 +40,12 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	}
 	_, suffice := a.lastVotes(tx, s)
 	return suffice || a.blockVersion(tx, s) == 0
+}
+
+// awaitsProof reports whether the last block had transactions. Light clients and relayers learn what
+// those have done only from the next header. The app hash is no guide: the Cosmos SDK's changes with every block.
+func (s state) awaitsProof() bool {
+	return s.Version >= 2 && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
 }
 
 // work gives a proposed block a moment to be decided, before fillers push it through a pipeline.

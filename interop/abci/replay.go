@@ -7,15 +7,18 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/store"
 )
 
 // identity binds a store to its format, protocol and chain.
-func (n *Node) identity() string {
+func (n *Node) identity() string { return n.identityOf(n.genesis.hash) }
+
+func (n *Node) identityOf(genesis chain.Hash) string {
 	name, _ := n.config.Protocol.Describe()
-	return fmt.Sprintf("format %d, protocol %s, genesis %v", storeVersion, name, n.genesis.hash)
+	return fmt.Sprintf("format %d, protocol %s, genesis %v", storeVersion, name, genesis)
 }
 
 // loadTip returns the stored state, or the genesis state and false.
@@ -24,8 +27,8 @@ func (n *Node) loadTip() (_ state, stored bool, _ error) {
 		return state{}, false, err
 	}
 	identity, err := n.blocks.Get([]byte(identityKey))
-	if err == nil && string(identity) != n.identity() {
-		err = fmt.Errorf("%w: the store has %s; this node has %s", ErrConfig, identity, n.identity())
+	if err == nil {
+		err = n.checkIdentity(string(identity))
 	}
 	var tip state
 	if err == nil {
@@ -81,7 +84,7 @@ func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before st
 			return before, err
 		}
 	}
-	r, err := n.app.InitChain(&n.genesis.request)
+	r, err := n.app.InitChain(&n.genesis.request, n.sentAuthority())
 	if err != nil {
 		return before, err
 	}
@@ -89,9 +92,6 @@ func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before st
 		n.appVersion = 0
 	}
 	s, err := n.genesis.after(r)
-	if err == nil && !stored {
-		err = n.checkNewChain(s)
-	}
 	if err != nil {
 		return s, fmt.Errorf("InitChain: %w", err)
 	}

@@ -95,7 +95,7 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 		"commit":              n.answers.large(r.signedHeader, "height"),
 		"block_results":       n.answers.stored(r.blockResults, "height"),
 		"validators":          n.answers.stored(r.validators, "height,page,per_page"),
-		"consensus_params":    server.NewRPCFunc(r.params, "height"),
+		"consensus_params":    n.answers.large(r.params, "height"),
 		"unconfirmed_txs":     n.answers.stored(r.unconfirmedTxs, "limit"),
 		"tx_search":           n.answers.large(r.txSearch, "query,prove,page,per_page,order_by"),
 		"block_search":        n.answers.large(r.blockSearch, "query,page,per_page,order_by"),

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	cometbytes "github.com/cometbft/cometbft/libs/bytes"
 	results "github.com/cometbft/cometbft/rpc/core/types"
@@ -13,10 +14,34 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-const blockMetasMax = 20
+const (
+	blockMetasMax = 20
+	executionWait = 2 * time.Second // short, since the application itself may be the client
+)
+
+// executingError refuses a request that needs the block which the application is executing. A relayer
+// can learn that height from the application before the node has it, and does not ask twice.
+type executingError struct {
+	error
+	state  *stm.Var[state]
+	height int64
+}
+
+// await reports whether the block is committed soon.
+func (e *executingError) await(ctx context.Context) bool {
+	until := env.Now(ctx).Add(executionWait)
+	committed, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // false if the client has left
+		committed := e.state.Get(tx).Height >= e.height
+		tx.Check(committed || env.Reached(tx, until))
+		return committed
+	})
+	return committed
+}
 
 // height checks a requested height. The default and the limit are ahead blocks beyond the last.
 func (r rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, error) {
@@ -26,10 +51,15 @@ func (r rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, e
 		return height, nil
 	}
 	err := fmt.Errorf("height is %d, want %d to %d", height, first, last)
-	if height > last { // clients wait for a block when they see these words
-		return 0, fmt.Errorf("%w: height %d must be less than or equal to the current blockchain height %d", err, height, last)
+	if height <= last {
+		return 0, r.explainPruned(c.Context(), height, err)
 	}
-	return 0, r.explainPruned(c.Context(), height, err)
+	// Clients wait for a block when they see these words.
+	err = fmt.Errorf("%w: height %d must be less than or equal to the current blockchain height %d", err, height, last)
+	if height-ahead <= r.executing.Load(c.Context()) {
+		return 0, &executingError{err, r.state, height - ahead}
+	}
+	return 0, err
 }
 
 // earliest returns the state after the oldest block that can be shown, or else the last state.

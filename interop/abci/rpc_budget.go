@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -85,7 +86,7 @@ func (b *answerBudget) wrap(route any, params string, run func(context.Context, 
 	results := []reflect.Type{reflect.TypeFor[json.RawMessage](), reflect.TypeFor[error]()}
 	wrapped := reflect.MakeFunc(reflect.FuncOf(slices.Collect(f.Type().Ins()), results, false), func(args []reflect.Value) []reflect.Value {
 		var encoded json.RawMessage
-		err := run(args[0].Interface().(*jsonrpc.Context).Context(), func(ctx context.Context) (err error) {
+		answer := func(ctx context.Context) (err error) {
 			out := f.Call(args)
 			if !out[1].IsNil() {
 				return out[1].Interface().(error)
@@ -94,7 +95,12 @@ func (b *answerBudget) wrap(route any, params string, run func(context.Context, 
 				return err
 			}
 			return b.charge(ctx, len(encoded))
-		})
+		}
+		ctx := args[0].Interface().(*jsonrpc.Context).Context()
+		err := run(ctx, answer)
+		if executing, ok := errors.AsType[*executingError](err); ok && executing.await(ctx) { // it holds no turn meanwhile
+			err = run(ctx, answer)
+		}
 		return []reflect.Value{reflect.ValueOf(encoded), reflect.ValueOf(&err).Elem()}
 	})
 	return server.NewRPCFunc(wrapped.Interface(), params)

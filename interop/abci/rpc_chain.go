@@ -97,6 +97,7 @@ type paramsJSON struct {
 	Synchrony types.SynchronyParams `json:"synchrony"`
 	Feature   types.FeatureParams   `json:"feature"`
 	ABCI      abciParamsJSON        `json:"abci"`
+	Authority *authorityJSON        `json:"authority,omitempty"` // only in the genesis
 }
 
 type abciParamsJSON struct {
@@ -104,7 +105,7 @@ type abciParamsJSON struct {
 }
 
 func showParams(p types.ConsensusParams) paramsJSON {
-	return paramsJSON{p.Block, p.Evidence, p.Validator, p.Version, p.Synchrony, p.Feature, abciParamsJSON{p.Feature.VoteExtensionsEnableHeight}}
+	return paramsJSON{p.Block, p.Evidence, p.Validator, p.Version, p.Synchrony, p.Feature, abciParamsJSON{p.Feature.VoteExtensionsEnableHeight}, nil}
 }
 
 type paramsResultJSON struct {

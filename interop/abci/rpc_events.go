@@ -58,9 +58,12 @@ type newBlockJSON struct {
 	Result  finalizeJSON  `json:"result_finalize_block"`
 }
 
+// showValidators leaves out the updates with other keys than Ed25519, which change no set.
 func showValidators(updates []pb.ValidatorUpdate) (shown []*types.Validator) {
 	for _, u := range updates {
-		shown = append(shown, types.NewValidator(ed25519.PubKey(u.PubKeyBytes), u.Power))
+		if u.PubKeyType == ed25519.KeyType {
+			shown = append(shown, types.NewValidator(ed25519.PubKey(u.PubKeyBytes), u.Power))
+		}
 	}
 	return shown
 }

@@ -31,6 +31,9 @@ type genesisJSON struct {
 func (g genesis) show() ([]byte, error) {
 	r := g.request
 	doc := genesisJSON{r.Time, r.ChainId, r.InitialHeight, showParams(g.state.params()), nil, g.state.AppHash, r.AppStateBytes}
+	if g.authority != "" {
+		doc.Params.Authority = &authorityJSON{g.authority}
+	}
 	for _, v := range showValidators(r.Validators) {
 		doc.Validators = append(doc.Validators, types.GenesisValidator{Address: v.Address, PubKey: v.PubKey, Power: v.VotingPower})
 	}

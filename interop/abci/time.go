@@ -63,17 +63,46 @@ func (n *Node) nextTime(ctx context.Context, s state) int64 {
 	return max(env.Now(ctx).UnixNano(), least)
 }
 
-// checkPace holds back a block that follows its parent too soon, until a timely rival can have won.
-// Any validator can begin a round, and proposers whose block is not due pass their turn to it.
+// earlyBlock describes the last height with a proposal that was dated before it was due.
+type earlyBlock struct {
+	height int64
+	due    time.Time
+}
+
+// checkPace holds back the vote for a block that follows its parent too soon, until the block is due.
+// Its proposer keeps its turn, as it must while the validators lower their interval one by one.
 func (a *adapter) checkPace(ctx context.Context, s state, b block) error {
 	earliest, paced := a.earliestDate(s)
-	early := earliest.Sub(timeOf(b.Time))
-	if !paced || early <= 0 || s.Validators.power(a.config.Key.Public()) == 0 {
+	self := a.config.Key.Public()
+	if !paced || s.Validators.power(self) == 0 || b.Proposer == self {
 		return nil
 	}
-	return a.holdBack(ctx, proposalID{b.Height, "pace " + string(b.Signature)}, early+stale.Wait(0, a.config.Timeout),
-		fmt.Errorf("abci: %X proposes block %d after %v, want %v: give all validators the same interval (timeout_commit)",
+	due := a.dueDate(ctx, s)
+	if !timeOf(b.Time).Before(due) {
+		return nil
+	}
+	if early := earliest.Sub(timeOf(b.Time)); early > 0 && a.early.height != b.Height {
+		a.config.Report(fmt.Errorf("abci: %X proposes block %d after %v, want %v: give all validators the same interval (timeout_commit)",
 			addressOf(b.Proposer), b.Height, a.config.Interval-early, a.config.Interval))
+	}
+	a.early = earlyBlock{b.Height, due}
+	if wait := due.Sub(env.Now(ctx)); wait > 0 {
+		return &host.Later{Wait: wait}
+	}
+	return nil
+}
+
+// dueDate returns when the pause before the next block ends. After an early block it counts from the end
+// of that block's hold. A proposer with several turns in a row could otherwise make them all at once.
+func (a *adapter) dueDate(ctx context.Context, s state) time.Time {
+	from := s.Time
+	switch a.early.height {
+	case s.Height + 1:
+		return a.early.due
+	case s.Height:
+		from = max(from, min(a.early.due.UnixNano(), a.committedAt.Load(ctx).UnixNano()))
+	}
+	return timeOf(from).Add(a.config.Interval)
 }
 
 // holdBack returns a *host.Later for some time after its first call for a proposal, which reports the cause.

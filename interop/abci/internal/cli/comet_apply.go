@@ -32,7 +32,7 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 		o.log.Warn("cannot read "+cometFile, "error", err)
 	}
 	applies := o.allSettings || sdkHome && !startedByOlderRelease(o.home)
-	keys := cometKeys()
+	keys := keysFor(values)
 	if _, stated := values[paceKey]; applies && err == nil && !stated {
 		values[paceKey] = keys[paceKey].defaultValue
 	}
@@ -48,7 +48,7 @@ func (o *startOptions) applyComet(sdkHome bool, given func(flag string) bool) {
 		var ignored error
 		switch {
 		case !known:
-			ignored = errors.New("CometBFT 0.38 has no such key")
+			ignored = errors.New("CometBFT 0.38 to 0.40 have no such key")
 		case key.treatment == "holds", key.isDefault(values[name]) && name != paceKey:
 		case key.treatment == "warns":
 			ignored = errors.New(cmp.Or(key.advice, "it has no counterpart"))

@@ -148,3 +148,21 @@ func TestRPCOverTLS(t *testing.T) {
 		return http.ErrServerClosed // ends the scope
 	}), http.ErrServerClosed)
 }
+
+func TestKeysOfCometBFT040(t *testing.T) {
+	home := sdkHome(t)
+	const defaults = `mempool.max_tx_bytes = 4194304
+		mempool.reap_interval = "500ms"
+		p2p.flush_throttle_timeout = "10ms"
+		p2p.libp2p.enabled = false
+		p2p.libp2p.scaler.overrides = [{reactor = "MEMPOOL"}]`
+	_, log := home.with(t, "version = '0.39.0'\n"+defaults) // 0.40 states that version too
+	require.Empty(t, log)
+
+	o, _ := home.with(t, "version = '0.38.23'\n"+defaults)
+	require.Equal(t, []string{"mempool.max_tx_bytes"}, o.unprotected)
+
+	o, _ = home.with(t, "version = '0.39.0'\nmempool.max_tx_bytes = 7\nmempool.type = 'app'\np2p.libp2p.enabled = true")
+	require.Equal(t, 7, o.config.Mempool.TxBytesMax)
+	require.Equal(t, []string{"mempool.type", "p2p.libp2p.enabled"}, o.unprotected)
+}

@@ -15,6 +15,9 @@ import (
 //go:embed comet_keys.txt
 var cometKeyTable string
 
+//go:embed comet_keys_later.txt
+var laterKeyTable string
+
 // cometKey is a row of comet_keys.txt.
 type cometKey struct {
 	treatment    string
@@ -23,9 +26,22 @@ type cometKey struct {
 	advice       string
 }
 
-func cometKeys() map[string]cometKey {
+func cometKeys() map[string]cometKey { return parseKeys(cometKeyTable) }
+
+// keysFor adds the keys of CometBFT 0.39 and 0.40, and their new defaults if one of them wrote the file.
+func keysFor(values cometValues) map[string]cometKey {
+	keys := cometKeys()
+	for name, later := range parseKeys(laterKeyTable) {
+		if _, known := keys[name]; !known || values["version"] >= "0.39" && later.isDefault(values[name]) {
+			keys[name] = later
+		}
+	}
+	return keys
+}
+
+func parseKeys(table string) map[string]cometKey {
 	keys := map[string]cometKey{}
-	for line := range strings.Lines(cometKeyTable) {
+	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
 		if len(cells) == 1 || strings.HasPrefix(line, "#") {
 			continue

@@ -134,9 +134,9 @@ func (c *Client) Query(r *pb.QueryRequest) (*pb.QueryResponse, error) {
 	return call[pb.QueryResponse](c.info, method{"Query", 6, 7}, r)
 }
 
-// InitChain gives the application the genesis.
-func (c *Client) InitChain(r *pb.InitChainRequest) (*pb.InitChainResponse, error) {
-	return call[pb.InitChainResponse](c.consensus, method{"InitChain", 5, 6}, r)
+// InitChain gives the application the genesis. Only one of CometBFT 0.39 or later can take an authority.
+func (c *Client) InitChain(r *pb.InitChainRequest, authority string) (*pb.InitChainResponse, error) {
+	return call[pb.InitChainResponse](c.consensus, method{"InitChain", 5, 6}, initChainRequest{*r, authority})
 }
 
 // PrepareProposal lets the application choose a block's transactions.

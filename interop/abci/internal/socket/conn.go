@@ -1,5 +1,5 @@
 // Package socket is a client of the ABCI socket protocol. Unlike CometBFT's own, it speaks to
-// applications of both v0.38 (ABCI 2.0) and v1.0 (ABCI 2.1).
+// applications of both v0.38 to v0.40 (ABCI 2.0) and v1.0 (ABCI 2.1).
 package socket
 
 import (

@@ -1,0 +1,72 @@
+package abci
+
+import (
+	"encoding/json"
+	"fmt"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/node/health"
+)
+
+const (
+	authorityKind   health.Kind = "ignored_authority"
+	authorityParam              = "authority.authority"
+	authorityOption             = "GenesisAuthority (--genesis-authority)"
+)
+
+// authorityJSON is the section "authority" of the consensus parameters, from CometBFT 0.39 on.
+type authorityJSON struct {
+	Authority string `json:"authority"`
+}
+
+// authorityIn returns the authority in a genesis of CometBFT's format, or "".
+func authorityIn(genesis []byte) string {
+	var doc struct {
+		Params struct{ Authority authorityJSON } `json:"consensus_params"`
+	}
+	_ = json.Unmarshal(genesis, &doc) // unknownParams reports a section of another form
+	return doc.Params.Authority.Authority
+}
+
+// chainHash identifies the chain that the genesis begins with or without Config.GenesisAuthority. These
+// are two chains, so that nodes which disagree about the option never execute each other's blocks.
+func (g genesis) chainHash(withAuthority bool) chain.Hash {
+	if !withAuthority || g.authority == "" {
+		return g.plainHash
+	}
+	return digest([][]byte{g.plainHash[:], []byte(g.authority)})
+}
+
+// sentAuthority returns the authority for InitChain, or "".
+func (n *Node) sentAuthority() string {
+	if !n.config.GenesisAuthority {
+		return ""
+	}
+	return n.genesis.authority
+}
+
+// checkIdentity refuses a store of another format, protocol or chain.
+func (n *Node) checkIdentity(stored string) error {
+	switch stored {
+	case n.identity():
+		return nil
+	case n.identityOf(n.genesis.chainHash(true)):
+		return fmt.Errorf("%w: the stored chain began with %s, which this node lacks", ErrConfig, authorityOption)
+	case n.identityOf(n.genesis.chainHash(false)):
+		return fmt.Errorf("%w: the stored chain began without %s; drop it, and set the authority by a change of parameters", ErrConfig, authorityOption)
+	}
+	return fmt.Errorf("%w: the store has %s; this node has %s", ErrConfig, stored, n.identity())
+}
+
+// checkAuthority returns a warning if the application does not get the authority of the genesis.
+func (n *Node) checkAuthority() health.Condition {
+	if n.sentAuthority() == n.genesis.authority {
+		return health.Condition{}
+	}
+	return health.Condition{
+		Kind: authorityKind, Warning: true,
+		Cause: fmt.Sprintf("the genesis sets the authority %.300q, which the application gets only with %s", n.genesis.authority, authorityOption),
+		Remedy: "for a new chain, start all nodes with that option and empty stores; " +
+			"for one that began without it, set the authority by a change of parameters and delete it from the genesis",
+	}
+}
