@@ -11,7 +11,7 @@ import (
 const (
 	authorityKind   health.Kind = "ignored_authority"
 	authorityParam              = "authority.authority"
-	authorityOption             = "GenesisAuthority (--genesis-authority)"
+	authorityOption             = "--genesis-authority (Config.GenesisAuthority)"
 )
 
 // authorityJSON is the section "authority" of the consensus parameters, from CometBFT 0.39 on.

@@ -126,12 +126,12 @@ func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
 	plain := run(false, without, "") // the chain is the one of a genesis without an authority
 	require.Empty(t, plain.genesis.unknownParams)
 	n, _ := start(true, without)
-	require.ErrorContains(t, n.failure(), "began without GenesisAuthority")
+	require.ErrorContains(t, n.failure(), "began without --genesis-authority")
 	n.stop()
 
 	require.NotEqual(t, plain.genesis.hash, run(true, with, testAuthority).genesis.hash)
 	n, _ = start(false, with)
-	require.ErrorContains(t, n.failure(), "began with GenesisAuthority")
+	require.ErrorContains(t, n.failure(), "began with --genesis-authority")
 	n.stop()
 
 	var err error
