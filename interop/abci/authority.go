@@ -47,13 +47,15 @@ func (n *Node) sentAuthority() string {
 
 // checkIdentity refuses a store of another format, protocol or chain.
 func (n *Node) checkIdentity(stored string) error {
+	const startOver = "if the first start was the mistake and this node has no block yet, empty its store and restart the application"
 	switch stored {
 	case n.identity():
 		return nil
 	case n.identityOf(n.genesis.chainHash(true)):
-		return fmt.Errorf("%w: the stored chain began with %s, which this node lacks", ErrConfig, authorityOption)
+		return fmt.Errorf("%w: the stored chain began with %s, which this node lacks; %s", ErrConfig, authorityOption, startOver)
 	case n.identityOf(n.genesis.chainHash(false)):
-		return fmt.Errorf("%w: the stored chain began without %s; drop it, and set the authority by a change of parameters", ErrConfig, authorityOption)
+		return fmt.Errorf("%w: the stored chain began without %s; remove that option, and set the authority by a change of parameters; %s",
+			ErrConfig, authorityOption, startOver)
 	}
 	return fmt.Errorf("%w: the store has %s; this node has %s", ErrConfig, stored, n.identity())
 }

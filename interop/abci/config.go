@@ -37,8 +37,8 @@ type Config struct {
 
 	// EnforceInterval holds back the vote for a block until Interval after the last one, from rule
 	// version 2 on. Without it, one validator with a shorter interval can set the chain's pace.
-	// With it, or under a pipelined protocol, make Timeout at least twice EmptyInterval. A validator that
-	// begins rounds early can otherwise take the turns of others.
+	// With it make Timeout at least twice Interval, and under a pipelined protocol twice EmptyInterval.
+	// A validator that begins rounds early can otherwise take the turns of others.
 	EnforceInterval bool
 
 	// CommitWait is the longest that a proposer waits for the signatures of running validators beyond a
@@ -153,7 +153,10 @@ func (c *Config) complete() error {
 // checkTimeout returns a warning if a correct proposer can run out of time while it waits for its block to be due.
 func (c *Config) checkTimeout() error {
 	name, wait := "CommitWait (--commit-wait, or timeout_commit with skip_timeout_commit)", c.CommitWait
-	if _, traits := c.Protocol.Describe(); (c.EnforceInterval || traits.Speculates) && c.EmptyInterval > wait {
+	if c.EnforceInterval && c.Interval > wait {
+		name, wait = "Interval (timeout_commit)", c.Interval
+	}
+	if _, traits := c.Protocol.Describe(); traits.Speculates && c.EmptyInterval > wait {
 		name, wait = "EmptyInterval (--empty-interval or timeout_commit)", c.EmptyInterval
 	}
 	if c.Timeout/2 >= wait {

@@ -46,6 +46,9 @@ type mempool struct {
 	node    *Node
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
+	// bypassed says that the last block took no transaction from this pool. It is false after a start.
+	bypassed stm.Var[bool]
+
 	publicQueue, lightQueue, clientQueue *gate.Semaphore // see inTurnOf
 
 	queue    *gate.Semaphore // see inTurn
@@ -214,9 +217,11 @@ func (p *mempool) update(ctx context.Context, included [][]byte, commit func() e
 		if err := commit(); err != nil {
 			return err
 		}
+		before := len(p.known)
 		for _, raw := range included {
 			delete(p.known, sha256.Sum256(raw))
 		}
+		p.bypassed.Store(ctx, len(p.known) == before)
 		rest := slices.DeleteFunc(slices.Clone(p.entries.Load(ctx)), func(e pooledTx) bool { return !p.known[e.hash] })
 		verdicts, err := p.check(pb.CHECK_TX_TYPE_RECHECK, rest)
 		if err != nil {

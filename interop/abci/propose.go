@@ -26,7 +26,7 @@ const (
 func (a *adapter) blockDue(tx *stm.Tx) bool {
 	s := a.state.Get(tx)
 	pause := a.config.EmptyInterval
-	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height || s.awaitsProof() {
+	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height || a.awaitsProof(tx, s) {
 		pause = a.config.Interval
 	}
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
@@ -42,10 +42,11 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	return suffice || a.blockVersion(tx, s) == 0
 }
 
-// awaitsProof reports whether the last block had transactions. Light clients and relayers learn what
+// awaitsProof reports whether the last block had clients' transactions. Light clients and relayers learn what
 // those have done only from the next header. The app hash is no guide: the Cosmos SDK's changes with every block.
-func (s state) awaitsProof() bool {
-	return s.Version >= 2 && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
+// Neither are transactions that the application adds, as an oracle does to every block.
+func (a *adapter) awaitsProof(tx *stm.Tx, s state) bool {
+	return s.Version >= 2 && !a.pool.bypassed.Get(tx) && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
 }
 
 // work gives a proposed block a moment to be decided, before fillers push it through a pipeline.

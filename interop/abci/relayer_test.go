@@ -45,6 +45,29 @@ func TestOneMoreBlockProvesATransaction(t *testing.T) {
 	})
 }
 
+// oracle adds a transaction to every block.
+type oracle struct{ *journal }
+
+func (oracle) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+	return &comet.PrepareProposalResponse{Txs: append(r.Txs, fmt.Append(nil, "price ", r.Height))}, nil
+}
+
+func TestTransactionsOfTheApplicationNeedNoProof(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	c.base.EmptyInterval = time.Hour
+	n := c.start(0, oracle{&journal{}})
+	n.reach(1)
+	height := n.include("packet")
+	n.reach(height + 1)
+	n.stop()
+
+	a := n.newAdapter(t.Context())
+	set(t.Context(), a.committedAt, time.Now().Add(-time.Minute))
+	due, err := stm.Query(t.Context(), a.blockDue)
+	require.NoError(t, err)
+	require.False(t, due)
+}
+
 // The block ends only once the route has refused its height.
 func TestRequestWaitsForTheBlockInExecution(t *testing.T) {
 	executing, refused := make(chan struct{}), make(chan struct{})

@@ -99,7 +99,8 @@ func TestShortTimeoutIsReported(t *testing.T) {
 		"pipelined defaults":  {Config{Protocol: jolteon.Protocol()}, ""},
 		"the SDK's pace":      {Config{Timeout: 10 * s, Interval: 5 * s, EnforceInterval: true}, ""},
 		"rare empty blocks":   {Config{EmptyInterval: time.Hour}, ""},
-		"timeout_propose":     {Config{Timeout: 9 * s, Interval: 5 * s, EnforceInterval: true}, "is 9s, want at least twice the 5s of EmptyInterval"},
+		"both":                {Config{Timeout: 10 * s, Interval: 5 * s, EnforceInterval: true, EmptyInterval: time.Hour}, ""},
+		"timeout_propose":     {Config{Timeout: 9 * s, Interval: 5 * s, EnforceInterval: true}, "is 9s, want at least twice the 5s of Interval"},
 		"skip_timeout_commit": {Config{Timeout: 3 * s, CommitWait: 5 * s}, "is 3s, want at least twice the 5s of CommitWait"},
 		"a pipeline":          {Config{Protocol: jolteon.Protocol(), EmptyInterval: 5 * s}, "is 2s, want at least twice the 5s of EmptyInterval"},
 	} {
