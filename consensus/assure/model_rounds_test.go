@@ -74,7 +74,7 @@ func TestRoundsCountWaitsForLightProposers(t *testing.T) {
 		var out strings.Builder
 		s := editedTendermint(0, edit)
 		s.Models[0].Weights, s.Models[0].Steps = []consensus.Weight{501, 1001, 1, 1}, 6000
-		require.NoError(t, assure.WalkRounds(t.Context(), &out, s, host.CheckOptions{}))
+		require.NoError(t, assure.WalkRounds(t.Context(), &out, s, host.CheckOptions{Seeds: 5}))
 		return out.String()
 	}
 	const waits = "very light members run out of timeouts"

@@ -16,6 +16,7 @@ import (
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/hosted"
@@ -193,8 +194,11 @@ func TestAStuckNodeDoesNotBlameTheOthers(t *testing.T) {
 		for _, c := range reported {
 			n.Node(0).Health().Report(n.Ctx, c)
 		}
-		n.Sleep(2 * time.Second)
-		require.Equal(n, reported, nodetest.Query(n, n.Node(0).Health().Conditions))
+		n.Sleep(process.Grace) // the crashed peer is then named in any case
+		conditions := nodetest.Query(n, n.Node(0).Health().Conditions)
+		require.Len(n, conditions, 3)
+		require.Equal(n, reported, conditions[:2])
+		require.Equal(n, health.Unreachable, conditions[2].Kind)
 	})
 }
 
