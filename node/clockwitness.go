@@ -54,8 +54,13 @@ func (c timeClaim) confirmedBy(r clockReading) bool {
 }
 
 func (nc *networkClock) knowsHeavyClock(tx *stm.Tx) bool {
-	for key := range nc.clocks.Get(tx) {
-		if nc.view.heavy.Get(tx)[key] {
+	clocks := nc.clocks.Get(tx)
+	if len(clocks) == 0 {
+		return false
+	}
+	heavy := nc.view.heavy.Get(tx)
+	for key := range clocks {
+		if heavy[key] {
 			return true
 		}
 	}
