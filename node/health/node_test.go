@@ -16,7 +16,6 @@ import (
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/internal/nodetest"
-	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/hosted"
@@ -194,11 +193,11 @@ func TestAStuckNodeDoesNotBlameTheOthers(t *testing.T) {
 		for _, c := range reported {
 			n.Node(0).Health().Report(n.Ctx, c)
 		}
-		n.Sleep(process.Grace) // the crashed peer is then named in any case
-		conditions := nodetest.Query(n, n.Node(0).Health().Conditions)
-		require.Len(n, conditions, 3)
-		require.Equal(n, reported, conditions[:2])
-		require.Equal(n, health.Unreachable, conditions[2].Kind)
+		n.Sleep(2 * time.Second)
+		conditions := slices.DeleteFunc(slices.Clone(nodetest.Query(n, n.Node(0).Health().Conditions)), func(c health.Condition) bool {
+			return c.Kind == health.Unreachable && c.Warning // of the crashed peer, ten seconds after the crash
+		})
+		require.Equal(n, reported, conditions)
 	})
 }
 

@@ -84,7 +84,7 @@ func TestCompareFiguresFollowTheProtocols(t *testing.T) {
 
 func TestCompareGivesADAGNoMoreRoom(t *testing.T) {
 	long.SkipUnlessWide(t)
-	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,mysticeti --nodes 4 --network wan --faults none --samples 1 --blocks 12")
+	c := runCompare(t.Context(), t, cointest.App(), "--consensus tendermint,mysticeti --nodes 4 --network wan --faults none --samples 1 --blocks 36")
 	require.NoError(t, c.err, c.stderr)
 	require.Equal(t, 8.0, *c.Results[0].Filled)
 	require.InEpsilon(t, 8, *c.Results[1].Filled, 0.3)
