@@ -45,17 +45,17 @@ func TestOneMoreBlockProvesATransaction(t *testing.T) {
 	})
 }
 
-// oracle adds a transaction to every block.
-type oracle struct{ *journal }
+// pricing adds a transaction to every block.
+type pricing struct{ *journal }
 
-func (oracle) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
+func (pricing) PrepareProposal(_ context.Context, r *comet.PrepareProposalRequest) (*comet.PrepareProposalResponse, error) {
 	return &comet.PrepareProposalResponse{Txs: append(r.Txs, fmt.Append(nil, "price ", r.Height))}, nil
 }
 
 func TestTransactionsOfTheApplicationNeedNoProof(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.base.EmptyInterval = time.Hour
-	n := c.start(0, oracle{&journal{}})
+	n := c.start(0, pricing{&journal{}})
 	n.reach(1)
 	height := n.include("packet")
 	n.reach(height + 1)
