@@ -37,7 +37,8 @@ type turns struct {
 	publicFrom  time.Time // when public peers begin to get turns beside trusted ones
 	sincePublic int       // turns of trusted peers
 
-	overruns       map[p2p.PeerID]int // of each trusted peer, so that none gains by those of others
+	overruns       map[p2p.PeerID]int // of each trusted peer
+	overrunVotes   float64            // of all those, by conduct.votesOf, so that lighter keys add little to each other's turns
 	publicOverruns int
 }
 
@@ -87,7 +88,7 @@ func (t *turns) sort(peers []p2p.PeerID) {
 // another peer waits, or if the first trusted peer appears.
 func (t *turns) take(ctx context.Context, peer p2p.PeerID, waiting peerQuery, work func(context.Context) error) error {
 	trusted := t.conduct.trusted(ctx, peer)
-	length := timeslice.Doubling(firstTurn, t.overruns[peer])
+	length := timeslice.Doubling(firstTurn, max(t.overruns[peer], int(t.overrunVotes)))
 	if !trusted {
 		length = timeslice.Mixed(firstTurn, t.publicOverruns)
 	}
@@ -103,6 +104,8 @@ func (t *turns) take(ctx context.Context, peer p2p.PeerID, waiting peerQuery, wo
 	})
 	if over := errors.Is(err, errTurnOver); over && trusted {
 		t.overruns = with(t.overruns, peer, t.overruns[peer]+1)
+		votes, _ := stm.Query(ctx, func(tx *stm.Tx) float64 { return t.conduct.votesOf(tx, peer) }) // never waits
+		t.overrunVotes += votes
 	} else if over {
 		t.publicOverruns++
 	}

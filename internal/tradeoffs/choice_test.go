@@ -110,7 +110,7 @@ func TestCostOfACrashedValidatorBesideTendermint(t *testing.T) {
 	long.SkipUnlessWide(t)
 	tendermint := backlog(t, "tendermint", 4, 3)
 	require.GreaterOrEqual(t, tendermint.stalls, 7, "each of its turns")
-	require.Greater(t, tendermint.longest, 2*timeout)
+	require.InEpsilon(t, timeout, tendermint.longest, 0.25)
 
 	modSMaRt := backlog(t, "modsmart", 4, 3)
 	require.Zero(t, modSMaRt.stalls)
