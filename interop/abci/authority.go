@@ -8,10 +8,11 @@ import (
 	"github.com/synodkit/synod/node/health"
 )
 
+const authorityKind health.Kind = "ignored_authority"
+
 const (
-	authorityKind   health.Kind = "ignored_authority"
-	authorityParam              = "authority.authority"
-	authorityOption             = "--genesis-authority (Config.GenesisAuthority)"
+	authorityParam  = "authority.authority"
+	authorityOption = "--genesis-authority (Config.GenesisAuthority)"
 )
 
 // authorityJSON is the section "authority" of the consensus parameters, from CometBFT 0.39 on.
