@@ -67,8 +67,11 @@ func requireNames(t *testing.T, program, known string, list func(path string) []
 // commandLines returns a command and those below it, each alone and with each of its flags.
 func commandLines(t *testing.T, binary, command string) []string {
 	help := run(t, binary, strings.Fields(command+" --help")...)
-	lines := []string{command}
-	for _, flag := range nameSet(t, flagName, help) {
+	lines, flags := []string{command}, help
+	if command == "" && !flagName.MatchString(help) {
+		flags = rootFlags(t, binary)
+	}
+	for _, flag := range nameSet(t, flagName, flags) {
 		lines = append(lines, command+" "+flag)
 	}
 	for _, name := range names(commandName, strings.Join(names(commandList, help), "\n")) {
@@ -76,6 +79,21 @@ func commandLines(t *testing.T, binary, command string) []string {
 	}
 	return lines
 }
+
+// rootFlags returns the flags that a program with a short help completes, in the form of a help text.
+func rootFlags(t *testing.T, binary string) (help string) {
+	for _, match := range completedFlag.FindAllStringSubmatch(run(t, binary, "__complete", "-"), -1) {
+		long, short := match[1], match[2]
+		if short != "" {
+			short += ", "
+		}
+		help += "  " + short + long + "\n"
+	}
+	return help
+}
+
+// completedFlag matches a flag's line, and the next one if that has its short form.
+var completedFlag = regexp.MustCompile(`(?m)^(--[\w-]+)\t.*(?:\n(-\w)\t)?`)
 
 func requireCommands(t *testing.T, program, known string) {
 	requireNames(t, program, known, func(binary string) []string { return commandLines(t, binary, "") })

@@ -36,7 +36,7 @@ func shortenHelp(root *cobra.Command) {
 		for _, group := range append(root.Groups(), &cobra.Group{Title: "Additional Commands:"}) {
 			fmt.Fprintf(out, "\n%s\n", group.Title)
 			for _, sub := range root.Commands() {
-				if sub.GroupID == group.ID && sub.IsAvailableCommand() {
+				if sub.GroupID == group.ID && (sub.IsAvailableCommand() || sub.Name() == "help") {
 					fmt.Fprintf(out, "  %-10s %s\n", sub.Name(), sub.Short)
 				}
 			}
