@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"

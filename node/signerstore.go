@@ -7,7 +7,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/fence"
 	"github.com/synodkit/synod/internal/process"
-	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/store"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node/health"
-	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )

@@ -10,8 +10,8 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/campaign"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/campaign"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"

@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"github.com/synodkit/synod/consensus/internal/adversary"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/sim/history"
 )
 

@@ -13,7 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/logcampaign"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/p2p"
 )
 

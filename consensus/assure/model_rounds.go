@@ -15,7 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/rule"
 	"github.com/synodkit/synod/consensus/rule/explore"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/verdict"
+	"github.com/synodkit/synod/internal/harness/verdict"
 )
 
 // roundStepsMin replaces a lower Model.Steps. Each variant gets half the steps for each seed.

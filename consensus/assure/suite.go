@@ -12,7 +12,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/verdict"
+	"github.com/synodkit/synod/internal/harness/verdict"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/sim/scenario"
 )

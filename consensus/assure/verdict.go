@@ -7,7 +7,7 @@ import (
 	"io"
 	"strings"
 
-	"github.com/synodkit/synod/internal/verdict"
+	"github.com/synodkit/synod/internal/harness/verdict"
 )
 
 // printVerdict ends the output of a check with what it has covered, and one line for its result.

@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/internal/verdict"
+	"github.com/synodkit/synod/internal/harness/verdict"
 	"github.com/synodkit/synod/sim"
 )
 

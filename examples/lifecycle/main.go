@@ -1,8 +1,8 @@
 package main
 
 import (
-	"github.com/synodkit/synod/internal/lifechain"
-	"github.com/synodkit/synod/internal/lifeservice"
+	"github.com/synodkit/synod/examples/lifecycle/internal/lifechain"
+	"github.com/synodkit/synod/examples/lifecycle/internal/lifeservice"
 	"github.com/synodkit/synod/sim/lifecycle"
 )
 

@@ -14,7 +14,7 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // genesis is a checked genesis file.

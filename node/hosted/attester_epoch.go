@@ -7,8 +7,8 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/store"
 )

@@ -8,8 +8,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/light"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"

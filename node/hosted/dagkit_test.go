@@ -17,7 +17,7 @@ import (
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/hosted"

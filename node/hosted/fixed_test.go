@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/rule"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/store"
 )

@@ -7,8 +7,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 )
 

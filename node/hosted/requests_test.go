@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 )
 

@@ -6,7 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/grandpa"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/hosted"
 	"github.com/synodkit/synod/node/recovery"
 )

@@ -15,7 +15,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnet"

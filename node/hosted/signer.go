@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node"
-	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/stm"
 )
 

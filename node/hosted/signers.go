@@ -7,7 +7,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/node/light"
 )
 

@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
-	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/internal/signing"
 )
 
 // Trust is a validator set that a client relies on. Store it to resume without the genesis.

@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 )
 
 // numberLedger accepts each of the campaign's transactions once, in any order.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/examples/testnet/core"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p/peers"

@@ -7,8 +7,8 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"

@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/tendermint"
-	"github.com/synodkit/synod/node/internal/signing"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/p2p/facts"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/examples/testnet/core"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/order"

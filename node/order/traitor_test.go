@@ -11,7 +11,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/tendermint"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/order"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/facts"

@@ -10,8 +10,8 @@ import (
 	"github.com/synodkit/synod/consensus/praos"
 	"github.com/synodkit/synod/consensus/praos/kes"
 	"github.com/synodkit/synod/examples/coin"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/node/praosengine"
 )
 

@@ -2,7 +2,7 @@ package praosengine_test
 
 import (
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 )
 
 // history records the chains of a cluster's nodes over their restarts, and checks their finality.

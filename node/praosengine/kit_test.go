@@ -9,7 +9,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/consensus/praos"
 	"github.com/synodkit/synod/examples/coin"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/praosengine"

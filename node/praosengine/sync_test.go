@@ -8,7 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/consensus/praos"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"
 )

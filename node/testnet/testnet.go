@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"github.com/synodkit/synod/internal/testnet/app"
-	"github.com/synodkit/synod/node/testnet/internal/cli"
+	"github.com/synodkit/synod/internal/testnet/cli"
 	"github.com/synodkit/synod/node/testnet/spec"
 )
 

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	engine "github.com/synodkit/synod/internal/campaign"
+	engine "github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/property"
 	"github.com/synodkit/synod/sim/simnet"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	engine "github.com/synodkit/synod/internal/campaign"
+	engine "github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/stm"
 )
 

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/internal/alter"
+	"github.com/synodkit/synod/internal/harness/alter"
 )
 
 // signed returns a statement with the signature of a member.

@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/sim/simnode"
 	"github.com/synodkit/synod/stm"

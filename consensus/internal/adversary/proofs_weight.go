@@ -7,8 +7,8 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/internal/wire"
-	"github.com/synodkit/synod/internal/alter"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/alter"
+	"github.com/synodkit/synod/internal/harness/campaign"
 )
 
 // limit returns the most weight that proves nothing.

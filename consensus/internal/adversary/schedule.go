@@ -3,7 +3,7 @@ package adversary
 import (
 	"time"
 
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 )
 
 // source says how a message came about.

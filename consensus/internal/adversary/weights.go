@@ -6,7 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 )
 
 // Tolerated returns the most Byzantine weight under which a protocol claims to be safe and live.

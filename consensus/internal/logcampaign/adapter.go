@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/sim"
 	"github.com/synodkit/synod/stm"
 )

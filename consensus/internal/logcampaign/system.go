@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )

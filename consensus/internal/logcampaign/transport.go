@@ -4,7 +4,7 @@ import (
 	"context"
 	"math/rand/v2"
 
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/stm"
 )
 

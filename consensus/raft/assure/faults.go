@@ -3,7 +3,7 @@ package assure
 import (
 	"github.com/synodkit/synod/consensus/internal/logcampaign"
 	"github.com/synodkit/synod/consensus/raft"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/sim"
 )
 

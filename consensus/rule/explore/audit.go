@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	verdicts "github.com/synodkit/synod/internal/verdict"
+	verdicts "github.com/synodkit/synod/internal/harness/verdict"
 )
 
 const (

@@ -11,7 +11,7 @@ import (
 	"reflect"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // BatchMax bounds the transactions in a POST /txs. [SignedBytesMax] bounds its body.

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // SignedBytesMax bounds the JSON form of a transaction, which may be UTF-16.

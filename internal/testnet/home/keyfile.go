@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // ReadKey reads a key file: the seed in hexadecimal digits. A file that others may read is refused.

@@ -13,7 +13,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/chain/sign/unixsigner"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 const configBytesMax = 64 << 10

@@ -11,8 +11,8 @@ import (
 
 	"github.com/synodkit/synod/catalog/builtin"
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/internal/long"
-	"github.com/synodkit/synod/internal/nodetest"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/stm"

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/nodetest"
+	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/kvledger"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/internal/smallorder"
-	"github.com/synodkit/synod/node/internal/signing"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/bank"
 )

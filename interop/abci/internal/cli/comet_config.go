@@ -12,7 +12,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 const cometFile = "config/config.toml"

@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/internal/upgrade/recordingtest"
+	"github.com/synodkit/synod/internal/suites/upgrade/recordingtest"
 )
 
 var (

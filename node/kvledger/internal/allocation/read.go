@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/internal/testnet/textfile"
+	"github.com/synodkit/synod/internal/textfile"
 )
 
 // ignoredMax bounds the names in Content.Ignored, since each entry of a JSON file may have its own.

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/p2p"
 )
 

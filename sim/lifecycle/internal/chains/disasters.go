@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 	"github.com/synodkit/synod/stm"

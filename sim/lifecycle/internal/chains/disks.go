@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/recovery"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"

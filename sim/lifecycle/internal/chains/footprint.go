@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/internal/campaign"
+	"github.com/synodkit/synod/internal/harness/campaign"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/internal/origin"
-	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/lifecycle/internal/liar"
 )

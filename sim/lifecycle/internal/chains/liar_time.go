@@ -12,7 +12,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/p2p"

@@ -6,8 +6,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/internal/process"
-	"github.com/synodkit/synod/internal/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"

@@ -13,7 +13,7 @@ import (
 	"github.com/synodkit/synod/chainsel"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/internal/testnet/app"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"

@@ -7,7 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/registry"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 )
 
 // A run that is compared with a control follows a fixed script, since random events would make the two diverge.

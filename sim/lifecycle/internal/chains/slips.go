@@ -9,7 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/sim/lifecycle/internal/trial"
 )

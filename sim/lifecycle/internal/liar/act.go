@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/alter"
+	"github.com/synodkit/synod/internal/harness/alter"
 	"github.com/synodkit/synod/internal/hosttap"
 	"github.com/synodkit/synod/stm"
 )

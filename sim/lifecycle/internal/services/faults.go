@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 )
 
 func (w *world) takeDown(ctx context.Context, r *rand.Rand, m *member) {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 	"github.com/synodkit/synod/service"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math/rand/v2"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/internal/simcluster"
+	"github.com/synodkit/synod/internal/harness/simcluster"
 )
 
 // byzantineMax returns how many voters may lie.

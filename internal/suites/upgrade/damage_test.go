@@ -1,0 +1,37 @@
+//go:build wide
+
+package upgrade
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/suites/upgrade/recordingtest"
+)
+
+// The check of a recorded network fails if one store is damaged, although its peers have all blocks.
+func TestStoredDamageIsNoticed(t *testing.T) {
+	needRelease(t)
+	if source.From == "" {
+		t.Skip("needs recordings")
+	}
+	const victim = "TestStoredNetwork/tendermint/plain/mixed"
+	from := t.TempDir()
+	recordingtest.Copy(t, filepath.Join(source.From, victim), filepath.Join(from, victim))
+	logs, err := filepath.Glob(filepath.Join(from, victim, "network", "node1", "db", "*.log"))
+	require.NoError(t, err)
+	require.NotEmpty(t, logs)
+	for _, path := range logs {
+		content := []byte(readFile(t, path))
+		for i := 1000; i < len(content); i += 1000 {
+			content[i] ^= 1
+		}
+		writeFile(t, path, string(content))
+	}
+	out, err := command(t, os.Args[0], "-test.run", victim, "-release", *commit, "-current", *currentDir, "-from", from).CombinedOutput()
+	require.Error(t, err, "%s", out)
+	require.Regexp(t, "node1 has ended|blocks of node1", string(out))
+}

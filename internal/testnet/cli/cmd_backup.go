@@ -1,0 +1,153 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+const backupHelp = `Copy the genesis, configuration and KEYS of a network or of one node to a new directory, with a
+checkpoint of each store. Nodes may be running. A node in the copy refuses to start until
+"store restore" has given it a store, so that it cannot sign twice by accident.
+
+A key that a signer holds is not in its node's backup: give the signer's directory as --home.`
+
+// checkpointFile is the name of the checkpoint in a node's backup.
+const checkpointFile = "checkpoint"
+
+func (p *program) newBackup() *cobra.Command {
+	o := storeOptions{program: p}
+	cmd := &cobra.Command{Use: "backup --out DIR", Short: "Save keys, configuration and chains", Long: backupHelp, Args: noArguments}
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error { return o.backup(cmd.Context()) }
+	f := cmd.Flags()
+	f.StringVar(&o.home, "home", p.app.Network(), "the network's directory, one node's folder, or a signer's directory")
+	f.StringVar(&o.data, "data-dir", "", "for one node: its data directory, if that is not its folder")
+	f.StringVar(&o.node, "node", "", "for one node: its URL, if that is not the one in config.json")
+	f.StringVar(&o.file, "out", "", "directory to write; it must not exist")
+	_ = cmd.MarkFlagRequired("out")
+	return cmd
+}
+
+// backup gives the directory its name only when it is complete.
+func (o storeOptions) backup(ctx context.Context) error {
+	out := filepath.Clean(o.file)
+	if _, err := os.Lstat(out); err == nil {
+		return fmt.Errorf("--out: %s exists already", out)
+	}
+	if _, err := home.ReadGenesis(o.home); err != nil {
+		return fmt.Errorf("--home: %w", err)
+	}
+	partial, err := os.MkdirTemp(filepath.Dir(out), ".new-*")
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	defer os.RemoveAll(partial)
+	save := o.backupNetwork
+	if home.IsNode(o.home) {
+		save = o.backupNode
+	}
+	if err := save(ctx, partial); err != nil {
+		return err
+	}
+	if err := os.Rename(partial, out); err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(o.stdout, "%s is complete. It holds private keys.\n", out)
+	return err
+}
+
+func (o storeOptions) backupNetwork(ctx context.Context, to string) error {
+	if o.node != "" || o.data != "" {
+		return fmt.Errorf("--node and --data-dir are for one node, but %s is a network's directory", o.home)
+	}
+	folders, err := home.NodeDirs(o.home)
+	if err := cmp.Or(err, home.CopyAccounts(to, o.home)); err != nil {
+		return err
+	}
+	for _, o.home = range folders {
+		if err := o.backupNode(ctx, filepath.Join(to, filepath.Base(o.home))); err != nil {
+			return fmt.Errorf("%s: %w", o.home, err)
+		}
+	}
+	return nil
+}
+
+func (o storeOptions) backupNode(ctx context.Context, to string) error {
+	given := o.data
+	o.data = cmp.Or(o.data, folder.DataElsewhere(o.home))
+	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
+	if err := cmp.Or(err, folder.CheckPlace(o.place())); err != nil {
+		return err
+	}
+	if _, err := os.Stat(n.Data); err != nil {
+		return fmt.Errorf("--data-dir: %w", err)
+	}
+	if err := home.CopyNode(to, n); err != nil {
+		return err
+	}
+	if n.Config.Signer != "" {
+		o.warn("%s: a signer holds its validator key, which this backup therefore lacks: also run backup with the signer's --home", n.Config.Name)
+	}
+	switch lock, err := folder.TryLock(n.Data); {
+	case errors.Is(err, folder.ErrInUse):
+		if o.node == "" {
+			o.node = cmp.Or(publishedURL(ctx, n), folder.LastEndpoints(n.Data).URL, n.Config.HTTP)
+		}
+	case err != nil:
+		return err
+	default:
+		defer lock.Close()
+	}
+	if o.node != "" {
+		if err := withNode(o.node, func(c *api.Client) error { return sameNode(ctx, c, n) }); err != nil {
+			return err
+		}
+	} else if exists, err := pebble.Exists(n.Store()); !exists {
+		return cmp.Or(err, o.keysOnly(n, given))
+	}
+	o.file = filepath.Join(to, checkpointFile)
+	sum, err := o.checkpoint(ctx)
+	if err != nil {
+		return err
+	}
+	o.warnIfNotRestorable(n)
+	return show(o.stdout, storeLine{n.Config.Name, sum, o.last}, false)
+}
+
+func (o storeOptions) warnIfNotRestorable(n home.Node) {
+	recorded, _ := home.ReadConsensus(n.Data) // it is only for a warning
+	entry, err := o.app.Protocol(cmp.Or(n.Config.Consensus, recorded), len(n.Genesis.Keys))
+	if err == nil && !n.Keys.Leader.IsZero() && folder.CheckRestorable(entry.Name, entry.Traits, true) != nil {
+		o.warn("%s: a %s validator cannot be restored from this checkpoint: copy all folders while ALL members are stopped", n.Config.Name, entry.Name)
+	}
+}
+
+// keysOnly reports a node without a store. given is the --data-dir, which may be the mistake.
+func (o storeOptions) keysOnly(n home.Node, given string) error {
+	if folder.HasRun(n.Dir) || folder.HasRun(n.Data) {
+		if given != "" {
+			return fmt.Errorf("--data-dir %s holds no store, but %s has run before", given, n.Config.Name)
+		}
+		o.warn("%s has run before, but its store is not in %s: it is lost, or --data-dir is missing", n.Config.Name, n.Store())
+	}
+	_, err := fmt.Fprintf(o.stdout, "%s: keys only, since %s is empty\n", n.Config.Name, n.Store())
+	return err
+}
+
+func sameNode(ctx context.Context, c *api.Client, n home.Node) error {
+	s, err := folder.SameNetwork(ctx, c, n.Dir)
+	if err == nil && s.PeerID != n.Config.PeerID {
+		err = fmt.Errorf("%s is %.40q, not %s: give its URL with --node", c.URL(), s.Name, n.Config.Name)
+	}
+	return err
+}

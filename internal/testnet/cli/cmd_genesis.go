@@ -1,0 +1,190 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/chain/sign/unixsigner"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/up"
+	"github.com/synodkit/synod/store"
+)
+
+func (p *program) newGenesis() *cobra.Command {
+	cmd := &cobra.Command{Use: "genesis", Short: "Start a network whose operators each keep their own keys", RunE: oneOfSeveral}
+	cmd.AddCommand(p.newGenesisSentry(), p.newGenesisPrepare(), p.newGenesisAssemble(), p.newGenesisInstall())
+	return cmd
+}
+
+func (p *program) newGenesisSentry() *cobra.Command {
+	cmd := &cobra.Command{Use: "sentry --home DIR --address ADDRESS", Short: "Before step 1, on each sentry: make its key and print its full address", Args: noArguments}
+	dir := cmd.Flags().String("home", "", "the sentry's folder; a key that is there is kept")
+	address := cmd.Flags().String("address", "", "multiaddress that the others dial, such as /dns/a.example/tcp/7600")
+	_ = errors.Join(cmd.MarkFlagRequired("home"), cmd.MarkFlagRequired("address"))
+	cmd.RunE = func(*cobra.Command, []string) error {
+		full, err := home.PrepareSentry(*dir, *address)
+		if err == nil {
+			_, err = fmt.Fprintln(p.stdout, full)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) newGenesisPrepare() *cobra.Command {
+	cmd := &cobra.Command{Use: "prepare --home DIR --address ADDRESS", Short: "Step 1, each operator: make keys and a public " + home.ValidatorFile, Args: noArguments}
+	dir := cmd.Flags().String("home", "", "the node's folder; keys that are there are kept")
+	address := cmd.Flags().String("address", "", "multiaddress that the others dial, such as /dns4/a.example/tcp/7600")
+	sentries := cmd.Flags().StringArray("sentry", nil, "publish this `address`, as genesis sentry prints it, instead of the validator's own; may be repeated")
+	weight := cmd.Flags().Uint64("weight", 1, "voting weight")
+	_ = cmd.MarkFlagRequired("home")
+	cmd.MarkFlagsOneRequired("address", "sentry")
+	cmd.MarkFlagsMutuallyExclusive("address", "sentry")
+	cmd.RunE = func(*cobra.Command, []string) (err error) {
+		var v home.Validator
+		var hiddenID string
+		if len(*sentries) > 0 {
+			v, hiddenID, err = home.PrepareHidden(*dir, *sentries, *weight)
+		} else {
+			v, err = home.PrepareValidator(*dir, *address, *weight)
+		}
+		if err == nil {
+			_, err = fmt.Fprintf(p.stdout, "key %s: publish %s, and no other file\n", v.Key, filepath.Join(*dir, home.ValidatorFile))
+		}
+		if err == nil && hiddenID != "" {
+			_, err = fmt.Fprintf(p.stdout, "Install its sentries with --private-peer %s\n", hiddenID)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) newGenesisAssemble() *cobra.Command {
+	var params home.Params
+	cmd := &cobra.Command{Use: "assemble --consensus NAME FILE...", Short: "Step 2, anybody: make the genesis from each operator's " + home.ValidatorFile}
+	f := cmd.Flags()
+	tuningFlags(f, &params.Tuning)
+	out := f.String("out", "genesis", "directory to write; it holds no secret")
+	f.StringVar(&params.Consensus, "consensus", "", "consensus protocol; the protocols command lists them"+p.app.VariantHelp())
+	f.DurationVar(&params.Slot, "slot", time.Second, "length of a slot, the time in which at most one block is made")
+	start := f.String("start-time", "", "when the chain starts, such as 2030-01-31T12:00:00Z (default: now)")
+	_ = cmd.MarkFlagRequired("consensus")
+	p.stateFlag(cmd, &params.From)
+	readData := p.genesisDataFlag(cmd)
+	options := p.fieldFlags(cmd, p.app.Options)
+	cmd.RunE = func(cmd *cobra.Command, files []string) (err error) {
+		if params.Start, err = time.Parse(time.RFC3339, cmp.Or(*start, env.Now(cmd.Context()).Format(time.RFC3339))); err != nil {
+			return fmt.Errorf("--start-time %.80q: want a time with its zone, such as 2030-01-31T12:00:00Z", *start)
+		}
+		if err := cmp.Or(up.CheckSlot(params.Slot), p.checkSentries(params.Consensus, files)); err != nil {
+			return err
+		}
+		params.Check = func(g chain.Genesis) error {
+			return p.checkAssembled(cmd.Context(), g, home.NodeConfig{Consensus: params.Consensus, Tuning: params.Tuning})
+		}
+		data, err := readData()
+		if err != nil {
+			return err
+		}
+		params, cleanUp, err := p.launch(options(), data).Params(cmd.Context(), params)
+		if err != nil {
+			return err
+		}
+		defer cleanUp()
+		params.Consensus = p.app.StoredProtocol(params.Consensus)
+		g, err := home.Assemble(*out, files, params)
+		if err == nil {
+			p.warnOfChangedWeights(params.From, g)
+			_, err = fmt.Fprintf(p.stdout, "%sSend %s to every operator.\n", genesisText(g, params.Consensus), *out)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) newGenesisInstall() *cobra.Command {
+	var c home.NodeConfig
+	cmd := &cobra.Command{Use: "install --home DIR", Short: "Step 3, each operator: check the genesis and complete the node's folder", Args: noArguments}
+	f := cmd.Flags()
+	dir, from := f.String("home", "", "the folder that prepare or sentry wrote"), f.String("from", "genesis", "the directory that assemble wrote")
+	f.StringVar(&c.Listen, "listen", "", "multiaddress to listen on (default: the published port)")
+	f.StringVar(&c.HTTP, "http", "", "host:port of the HTTP interface (default: 127.0.0.1:7700)")
+	f.StringVar(&c.Signer, "signer", "", "Unix `socket` of the signer that will hold the validator's key, absolute or from --home")
+	reachFlags(f, &c.Reach)
+	_ = cmd.MarkFlagRequired("home")
+	cmd.RunE = func(*cobra.Command, []string) error {
+		if err := home.CheckNetwork(*from, p.app.Network()); err != nil {
+			return err
+		}
+		n, err := home.Install(*dir, *from, c, func(g chain.Genesis, c home.NodeConfig) error {
+			if err := cmp.Or(p.checkAssembled(cmd.Context(), g, c), p.checkSigner(g, c)); err != nil {
+				return err
+			}
+			return folder.Launch{App: p.app, Warn: p.warn}.Try(cmd.Context(), g, filepath.Join(*from, home.StateFile))
+		})
+		if err == nil {
+			_, err = fmt.Fprintf(p.stdout, "%sThis is %s. Compare the first line with the other operators, then start it with\n  %s\n",
+				genesisText(n.Genesis, n.Config.Consensus), n.Config.Name, up.CommandLine("node", "--home", up.Absolute(n.Dir)))
+		}
+		return err
+	}
+	return cmd
+}
+
+// checkSentries refuses sentries under a protocol that would never make a block behind them.
+func (p *program) checkSentries(consensus string, files []string) error {
+	protocol, _ := p.app.Protocol(consensus, len(files)) // checkAssembled reports the error
+	if i := slices.IndexFunc(files, home.HasSentries); i >= 0 && protocol.Traits.NeedsMemberLinks {
+		return fmt.Errorf("%s lists sentries, but %s does not work behind sentries: publish the validator's own address, or use another --consensus", files[i], protocol.Name)
+	}
+	return nil
+}
+
+// checkSigner refuses a signer under a protocol that needs the key's secret. It does not call the signer.
+func (p *program) checkSigner(g chain.Genesis, c home.NodeConfig) error {
+	var public sign.PublicKey
+	protocol, err := p.app.Protocol(c.Consensus, len(g.Keys))
+	if c.Signer == "" || err != nil || public.UnmarshalText([]byte(c.Leader)) != nil { // others report these errors
+		return nil
+	}
+	key := sign.ExternalKey(public, unixsigner.Socket(c.Signer))
+	_, err = protocol.Engine(catalog.EngineConfig{Genesis: g, Key: key, Store: store.NewMemory()})
+	if errors.Is(err, sign.ErrExternal) {
+		return fmt.Errorf("--signer: %w; install without that flag", err)
+	}
+	return nil
+}
+
+// checkAssembled also refuses weights that the protocol would ignore.
+func (p *program) checkAssembled(ctx context.Context, g chain.Genesis, c home.NodeConfig) error {
+	if err := p.checkAdded(ctx, g, c); err != nil || len(g.Weights) == 0 || slices.Min(g.Weights) == slices.Max(g.Weights) {
+		return err
+	}
+	protocol, _ := p.app.Protocol(c.Consensus, len(g.Keys)) // checkAdded has found it
+	engine, err := protocol.Engine(catalog.EngineConfig{Genesis: g, Store: store.NewMemory()})
+	if err == nil && !engine.Stake {
+		err = fmt.Errorf("the weights are %v, but %s treats all validators alike: use equal weights or another --consensus", g.Weights, protocol.Name)
+	}
+	return err
+}
+
+func genesisText(g chain.Genesis, protocol string) string {
+	text := fmt.Sprintf("genesis %s, %s, slots of %v from %s\n", g.Hash(), protocol, g.SlotLength, g.Start.Format(time.RFC3339Nano))
+	for i, v := range ledger.GenesisEpoch(g).Validators {
+		text += fmt.Sprintf("  %s %s weight %d\n", home.NodeName(i), v.Key, v.Weight)
+	}
+	return text
+}

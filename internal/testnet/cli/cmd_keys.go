@@ -1,0 +1,185 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+)
+
+// keyLine is a named key as keys shows it: never the secret.
+type keyLine struct {
+	Name    string  `json:"name"`
+	Address string  `json:"address"`
+	Balance *uint64 `json:"balance,omitempty"`
+	Next    *uint64 `json:"next_nonce,omitempty"`
+
+	Encrypted   bool   `json:"encrypted,omitempty"`
+	Checksummed string `json:"checksum_address,omitempty"`
+
+	onTerminal bool // a person reads it, and no script
+}
+
+func (p *program) keyLineOf(a home.Account) keyLine {
+	k := p.keyLineAt(p.app.Address(a.Key.Public()))
+	k.Name = a.Name
+	k.Encrypted = home.IsEncrypted(a.Key)
+	return k
+}
+
+// keyLineAt returns the line of an address that has no name.
+func (p *program) keyLineAt(address string) keyLine {
+	return keyLine{Name: "-", Address: address, Checksummed: p.app.ChecksumAddress(address), onTerminal: isTerminal(p.stdout)}
+}
+
+func (k keyLine) String() string {
+	s := fmt.Sprintf("%s %s", k.Name, k.Address)
+	if k.onTerminal && k.Checksummed != "" {
+		s = fmt.Sprintf("%s %s hex %s", k.Name, k.Checksummed, k.Address)
+	}
+	if k.Balance != nil {
+		s += fmt.Sprintf(" balance %d next nonce %d", *k.Balance, *k.Next)
+	}
+	if k.Encrypted {
+		s += " encrypted"
+	}
+	return s
+}
+
+func (p *program) newKeys() *cobra.Command {
+	var dir string
+	var asJSON bool
+	cmd := &cobra.Command{Use: "keys", Short: "Create, list, show and encrypt account keys", RunE: oneOfSeveral}
+	p.homeFlag(cmd.PersistentFlags(), &dir)
+	cmd.PersistentFlags().BoolVar(&asJSON, "json", false, "print JSON")
+	cmd.AddCommand(
+		&cobra.Command{
+			Use: "list", Short: "List names and addresses", Args: noArguments,
+			RunE: func(*cobra.Command, []string) error { return p.listKeys(dir, asJSON) },
+		},
+		p.newKeysNew(&dir, &asJSON),
+		p.newKeysEncrypt(&dir, &asJSON),
+		p.newKeysDecrypt(&dir, &asJSON),
+		p.newKeysShow(&dir, &asJSON),
+		p.newKeysConsent(&dir, &asJSON),
+	)
+	return cmd
+}
+
+func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
+	cmd := &cobra.Command{Use: "new NAME", Short: "Generate a key and save it under a name", Args: exactlyOne("name")}
+	encrypt := cmd.Flags().Bool("encrypt", false, "encrypt it with a passphrase; --passphrase-file implies this")
+	source := p.passphraseFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		w := folder.OpenWallet(p.app, *dir)
+		p.warnOfHiddenNodes(w.Dir, args[0])
+		a, err := home.NewAccountAs(w.Dir, args[0], func(a home.Account) (sign.PrivateKey, error) {
+			if *encrypt || cmd.Flags().Changed(source.flag) {
+				return source.encrypt(cmd.Context(), a)
+			}
+			return a.Key, nil
+		})
+		if err != nil {
+			return err
+		}
+		return show(p.stdout, p.keyLineOf(a), *asJSON)
+	}
+	return cmd
+}
+
+func (p *program) newKeysShow(dir *string, asJSON *bool) *cobra.Command {
+	var url string
+	cmd := &cobra.Command{
+		Use: "show (NAME | ADDRESS)", Short: "Show an address and, with --node, its balance and next nonce", Args: exactlyOne("name"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			w := folder.OpenWallet(p.app, *dir)
+			k, err := p.findKeyLine(w, args[0])
+			if err != nil {
+				return err
+			}
+			if url != "" {
+				network := cmp.Or(w.Dir, ".")
+				if !cmd.Flags().Changed("home") && !home.Exists(network) {
+					network = ""
+				}
+				held, err := askAccount(cmd.Context(), network, url, k.Address)
+				if err != nil {
+					return err
+				}
+				k.Balance, k.Next = &held.Balance, &held.Next
+			}
+			return show(p.stdout, k, *asJSON)
+		},
+	}
+	cmd.Flags().StringVar(&url, "node", "", "URL of a node to ask")
+	return cmd
+}
+
+// findKeyLine returns the line of a key in the wallet, or else of any address.
+func (p *program) findKeyLine(w folder.Wallet, id string) (keyLine, error) {
+	key, keyErr := w.Key(id)
+	if keyErr == nil {
+		return p.keyLineOf(key.Account), nil
+	}
+	address, err := p.app.ParseAddress(id)
+	switch {
+	case err == nil:
+		return p.keyLineAt(address), nil
+	case p.app.MeantAsChecksumAddress(id):
+		return keyLine{}, fmt.Errorf("%.80q: %w", id, err)
+	}
+	return keyLine{}, keyErr
+}
+
+// askAccount asks a node of the network in dir, or of any network if dir is empty.
+func askAccount(ctx context.Context, dir, url, address string) (account api.Account, err error) {
+	err = withNode(url, func(n *api.Client) (err error) {
+		if dir != "" {
+			if _, err := folder.SameNetwork(ctx, n, dir); err != nil {
+				return err
+			}
+		}
+		account, err = n.Account(ctx, address)
+		return err
+	})
+	return account, err
+}
+
+// warnOfHiddenNodes only warns, because an account may have a node's name.
+func (p *program) warnOfHiddenNodes(dir string, accounts ...string) {
+	for _, name := range home.HidingNodes(dir, accounts) {
+		p.warn("the account %q hides the key of a node with that name, which then needs its address", name)
+	}
+}
+
+func (p *program) listKeys(dir string, asJSON bool) error {
+	w := folder.OpenWallet(p.app, dir)
+	all, err := home.Accounts(w.Dir)
+	if err != nil && len(all) == 0 {
+		return err
+	} else if err != nil {
+		p.warn("%s", oneLine(err))
+	}
+	lines, names := []keyLine{}, []string{}
+	for _, a := range all {
+		names = append(names, a.Name)
+		lines = append(lines, p.keyLineOf(a))
+	}
+	p.warnOfHiddenNodes(w.Dir, names...)
+	if asJSON {
+		return json.NewEncoder(p.stdout).Encode(lines)
+	}
+	for _, l := range lines {
+		if _, err := fmt.Fprintln(p.stdout, l); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,238 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/catalog"
+	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/recovery"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+const restoreHelp = `Rebuild the db/ of a stopped node so that it cannot sign twice. It works with every protocol.
+The db/ must be empty, unless --replace moves it aside.
+
+If the protocol forks, any checkpoint of the network will do. The others need the checkpoint
+of another member, with blocks decided after this node stopped. --node waits for such blocks. With
+--from, the first attempt notes the time and says from when a checkpoint is new enough.
+
+If the other members have no quorum, there is no safe way. To restart the network, stop ALL members
+and restore each from the same, newest checkpoint with --unsafe-allow-old. Later blocks are lost.
+Under a BFT protocol this begins a new era, in which nothing signed for those blocks counts. If the network
+may have been restarted since the checkpoint, give all nodes the same --era, above every earlier one.
+Restore the sentries and other full nodes too, since they relay only the votes of their own era.
+Restored nodes refuse peers that hold the lost blocks. Under Raft, Zab and KRaft that may need --era.
+
+At any other time, a node that cannot vote needs no restore: start it with an empty db/.`
+
+// stoppedFile keeps, between attempts to restore, the time at which the node was found stopped.
+const stoppedFile = "restore.json"
+
+type restoreOptions struct {
+	storeOptions
+	skew, timeout   time.Duration
+	unsafe, replace bool
+	follower        bool // the node cannot vote
+	era             uint64
+}
+
+func (p *program) newRestore() *cobra.Command {
+	o := &restoreOptions{storeOptions: storeOptions{program: p}}
+	cmd := &cobra.Command{Use: "restore --home DIR (--node URL | --from FILE)", Short: "Rebuild a lost store from a checkpoint", Long: restoreHelp}
+	f := cmd.Flags()
+	f.StringVar(&o.file, "from", "", "checkpoint file")
+	f.DurationVar(&o.skew, "clock-skew", 5*time.Second, "how far any member's clock may be ahead of this machine's")
+	f.DurationVar(&o.timeout, "timeout", 0, "with --node: how long to wait for new blocks (default: the clock skew, a minute and 30 slots)")
+	f.BoolVar(&o.unsafe, "unsafe-allow-old", false, "accept a checkpoint of any age: the node may vote twice, and decided blocks may be lost")
+	f.Uint64Var(&o.era, "era", 0, "with --unsafe-allow-old: the era to begin, the same on all nodes (default: the next one)")
+	f.BoolVar(&o.replace, "replace", false, "first move an existing store aside, to db.old-N/, or to db/.old-N/ if db is a link or a mount point that holds only the store")
+	o.command(cmd, "restored", o.restore, "node", "from")
+	_ = cmd.MarkFlagRequired("home")
+	return cmd
+}
+
+func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err error) {
+	switch {
+	case o.skew <= 0:
+		return sum, fmt.Errorf("--clock-skew %v: want more than 0", o.skew)
+	case o.era > 0 && !o.unsafe:
+		return sum, fmt.Errorf("--era %d: only a restore of all members, with --unsafe-allow-old, begins an era", o.era)
+	case o.timeout < 0:
+		return sum, fmt.Errorf("--timeout %v: want 0 or more", o.timeout)
+	}
+	n, err := folder.Load(o.app, o.home, o.data, home.NodeConfig{})
+	if err != nil && !errors.Is(err, home.ErrNoStore) {
+		return sum, err
+	}
+	o.follower = !folder.CanVote(ctx, o.app, n)
+	if o.data == "" || folder.DataElsewhere(o.home) != "" { // a read-only folder may keep an old store for ever
+		if err := folder.CheckPlace(o.place()); err != nil {
+			return sum, err
+		}
+	}
+	if err := o.checkSource(ctx, n); err != nil {
+		return sum, err
+	}
+	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil {
+		return sum, err
+	}
+	unlock, err := folder.LockPlace(o.place())
+	if err != nil {
+		return sum, fmt.Errorf("stop the node first: %w", err)
+	}
+	defer unlock()
+	if err := folder.InheritGeneration(o.place()); err != nil {
+		return sum, err
+	}
+	if o.replace {
+		if err := o.checkEraUnused(ctx); err != nil {
+			return sum, err
+		}
+		if err := o.moveAside(n.Store()); err != nil {
+			return sum, err
+		}
+	}
+	cfg := recovery.Config{
+		Genesis: n.Genesis, Key: n.Keys.Leader, ClockSkew: o.skew, GuardFile: folder.GuardFile(o.dataDir()),
+		Unsafe: o.unsafe, Follower: o.follower, Era: o.era, RequireEra: o.app.Defaults.RequireEra,
+		LogEra: o.app.Defaults.LogEra && o.node == "", // a running node keeps its store, and so its history
+	}
+	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
+		sum, err = o.fill(ctx, st, cfg, n)
+		return err
+	})
+	switch {
+	case errors.Is(err, store.ErrNotEmpty), errors.Is(err, pebble.ErrCorrupt), errors.Is(err, pebble.ErrForeign):
+		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
+	case errors.Is(err, host.ErrEra):
+		return sum, fmt.Errorf("%w; repeat this command with --era", err)
+	case errors.Is(err, recovery.ErrTooOld):
+		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
+	case err != nil:
+		return sum, err
+	}
+	return sum, os.Remove(filepath.Join(o.dataDir(), stoppedFile))
+}
+
+// fill restores st and makes it the node's own.
+func (o *restoreOptions) fill(ctx context.Context, st store.Store, cfg recovery.Config, n home.Node) (sum store.Summary, err error) {
+	if err := store.BeginRestore(ctx, st); err != nil {
+		return sum, err
+	}
+	if cfg.Stopped, err = stoppedSince(o.dataDir(), env.Now(ctx)); err != nil {
+		return sum, err
+	}
+	if o.node != "" && !o.unsafe && !o.follower {
+		if err := withNode(o.node, func(c *api.Client) error { return o.awaitNewBlocks(ctx, c, cfg) }); err != nil {
+			return sum, err
+		}
+	}
+	var traits host.Traits
+	accept := func(protocol string) (catalog.Entry, error) {
+		entry, err := o.restorable(protocol, n)
+		if err != nil {
+			return entry, err
+		}
+		traits = entry.Traits
+		return entry, home.RecordConsensus(o.dataDir(), protocol)
+	}
+	sum, err = o.read(ctx, func(r io.Reader) (store.Summary, error) { return app.Restore(ctx, st, r, cfg, accept) })
+	if err == nil {
+		err = app.RecordSlots(ctx, st, n.Genesis)
+	}
+	if err == nil && o.unsafe && (traits.StrictFrom > 0 || traits.Log) {
+		err = o.reportEra(st, traits, cfg.LogEra)
+	}
+	o.last = app.ReadLastBlock(st)
+	return sum, err
+}
+
+// reportEra says what has become of the signatures for the lost blocks.
+func (o *restoreOptions) reportEra(st store.Store, traits host.Traits, logEra bool) error {
+	begun, err := origin.Load(st)
+	switch era := begun.Era; {
+	case err != nil:
+		return err
+	case traits.Log && o.era == 0 && !logEra:
+		o.warn("without --era this protocol has no eras, so a node with its old store can stop the restored ones")
+	case era == 0:
+		o.warn("the checkpoint does not run rule version %d, so votes for the lost blocks stay valid and can get correct validators punished: "+
+			"if all nodes and light clients run this release, restore each again with --era 1; otherwise use store export", traits.StrictFrom)
+	case o.era != era:
+		o.warn("this begins era %d: if another node names another era, or an earlier restore has used this one, restore all again with a higher --era", era)
+	}
+	return nil
+}
+
+// stoppedSince returns the time of the first attempt to restore since the node last ran. The caller
+// holds the folder's lock.
+func stoppedSince(dir string, now time.Time) (time.Time, error) {
+	generation, err := recovery.Generation(folder.GuardFile(dir))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return now, err
+	}
+	var note struct {
+		Generation uint64    `json:"generation"`
+		Stopped    time.Time `json:"stopped"`
+	}
+	path := filepath.Join(dir, stoppedFile)
+	if text, err := os.ReadFile(path); err == nil && json.Unmarshal(text, &note) == nil && note.Generation == generation {
+		return note.Stopped, nil
+	}
+	note.Generation, note.Stopped = generation, now
+	text, err := json.Marshal(note)
+	if err != nil {
+		return now, err
+	}
+	return now, os.WriteFile(path, text, 0o644)
+}
+
+// awaitNewBlocks waits until a checkpoint of n is new enough for recovery.Rejoin.
+func (o *restoreOptions) awaitNewBlocks(ctx context.Context, n *api.Client, cfg recovery.Config) error {
+	last, err := n.Status(ctx)
+	protocol, _ := o.app.Protocol(last.Consensus, 1)
+	if err != nil || protocol.Traits.Forks && !protocol.Traits.Gadget && !protocol.Traits.Ticks {
+		return err
+	}
+	wanted, more := "two", uint64(0)
+	if protocol.Traits.Gadget {
+		wanted, more = fmt.Sprint(host.BranchMax+2), host.BranchMax
+	}
+	limit, safe := o.timeout, uint64(cfg.SafeSlot())
+	if limit == 0 {
+		limit = o.skew + time.Minute + time.Duration(30+4*more)*cfg.Genesis.SlotLength
+	}
+	fmt.Fprintf(o.stderr, "%s: waiting for %s blocks from slot %d on, decided without this node\n", o.app.Name, wanted, safe)
+	ctx, cancel := withTimeout(ctx, limit,
+		fmt.Errorf("%s has no such blocks after %v: the other members need a quorum (see --help)", o.node, limit))
+	defer cancel()
+	for status, err := range n.Watch(ctx) {
+		if ctx.Err() != nil {
+			break
+		}
+		if err != nil || last.Slot >= safe && status.Height > last.Height && (!protocol.Traits.Forks || status.Final > last.Height+more) {
+			return err
+		}
+		if last.Slot < safe || status.Rollbacks != last.Rollbacks && status.Final < last.Height {
+			last = status
+		}
+	}
+	return context.Cause(ctx)
+}

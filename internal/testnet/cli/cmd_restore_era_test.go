@@ -1,0 +1,46 @@
+package cli
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/internal/testnet/folder"
+)
+
+func TestRestoresOfAllMembersReuseNoEra(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
+	saved := filepath.Join(t.TempDir(), "saved")
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
+	mustRun(t, "backup", "--home", folders[0], "--out", saved)
+	_, known, err := process.UsedEra(t.Context(), folder.GuardFile(saved))
+	require.NoError(t, err)
+	require.False(t, known, "the guard file of a backup")
+
+	restore := []string{"store", "restore", "--home", folders[0], "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old", "--replace"}
+	begins := func(era string) {
+		status, _, stderr := command(t.Context(), restore...)
+		require.Zero(t, status, stderr)
+		require.Contains(t, stderr, "begins era "+era)
+	}
+	begins("1")
+	begins("1") // the node has not run in it
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "3")
+	mustFail(t, "has already run in era 1", append(restore, "--era", "1")...)
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "4") // the refusal has left the store alone
+	begins("2")
+}
+
+func TestRestoreOfALogWarnsThatItBeginsNoEra(t *testing.T) {
+	t.Parallel()
+	dir, folders := initFolders(t, 1, "--consensus", "raft")
+	saved := filepath.Join(t.TempDir(), "saved")
+	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
+	mustRun(t, "backup", "--home", folders[0], "--out", saved)
+	status, _, stderr := command(t.Context(), "store", "restore", "--home", saved, "--from", filepath.Join(saved, checkpointFile), "--unsafe-allow-old")
+	require.Zero(t, status, stderr)
+	require.Contains(t, stderr, "has no eras")
+}

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/textfile"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+func (p *program) newSign(name string, action spec.Action) *cobra.Command {
+	var url string
+	var nonce uint64
+	cmd := &cobra.Command{Use: name, Short: "Print a signed transaction as JSON, for tx submit or POST /tx", Args: noArguments}
+	cmd.Long = cmd.Short + "\n\nSubmit it before you sign the next. Otherwise both get the same nonce, and only one of them runs."
+	nodeFlag(cmd, &url)
+	cmd.Flags().Bool("json", true, "has no effect: the output is always JSON")
+	cmd.Flags().Uint64Var(&nonce, "nonce", 0, "sign offline with this nonce (default: ask --node)")
+	flags := p.draftFlags(cmd, action)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if cmd.Flags().Changed("nonce") {
+			url = ""
+		}
+		w, d, err := flags.draft(cmd.Context(), url)
+		if err == nil && !cmd.Flags().Changed("nonce") {
+			var account api.Account
+			account, err = askAccount(cmd.Context(), cmp.Or(w.Dir, "."), url, d.From.Address)
+			nonce = account.Next
+		}
+		if err != nil {
+			return err
+		}
+		raw, err := d.Sign(nonce)
+		if err != nil {
+			return err
+		}
+		return json.NewEncoder(p.stdout).Encode(api.NewSigned(raw))
+	}
+	return cmd
+}
+
+func (p *program) newSubmit() *cobra.Command {
+	var o sendOptions
+	cmd := &cobra.Command{
+		Use: "submit [FILE | JSON | HEX]", Short: "Submit a signed transaction, by default from standard input", Args: cobra.MaximumNArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			raw, err := awaitInput(cmd.Context(), "the transaction", func() ([]byte, error) {
+				return readSigned(append(args, "-")[0], cmd.InOrStdin())
+			})
+			if err != nil {
+				return err
+			}
+			return withNode(o.node, func(n *api.Client) error {
+				if _, err := n.Submit(cmd.Context(), raw); err != nil {
+					known, _ := n.Tx(cmd.Context(), chain.HashOf(raw)) // if this fails, the first error stands
+					if o.retried = known.Stage == api.Included || known.Retrying; !o.retried {
+						return fmt.Errorf("%w%s", err, unsearched(known))
+					}
+				}
+				return p.follow(cmd.Context(), n, o, raw)
+			})
+		},
+	}
+	o.flags(cmd)
+	return cmd
+}
+
+func readSigned(source string, in io.Reader) ([]byte, error) {
+	if source != "-" {
+		switch f, err := os.Open(source); {
+		case err == nil:
+			defer f.Close()
+			in = f
+		case strings.HasPrefix(source, "{"), strings.Trim(source, "0123456789abcdefABCDEFx") == "":
+			in = strings.NewReader(source)
+		default:
+			return nil, err
+		}
+	}
+	raw, err := io.ReadAll(io.LimitReader(in, api.SignedBytesMax+1))
+	if len(raw) > api.SignedBytesMax {
+		return nil, fmt.Errorf("a signed transaction of more than %d bytes", api.SignedBytesMax)
+	}
+	text, textErr := textfile.Decode(raw)
+	if err := cmp.Or(err, textErr); err != nil {
+		return nil, err
+	}
+	if text = bytes.TrimSpace(text); bytes.HasPrefix(text, []byte("{")) {
+		return api.ParseSigned(raw)
+	}
+	return api.Signed{Tx: string(text)}.Bytes()
+}

@@ -1,0 +1,191 @@
+package cli
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/app"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/store/pebble"
+)
+
+func (p *program) newStore() *cobra.Command {
+	cmd := &cobra.Command{Use: "store", Short: "Save, verify, restore, roll back or export a node's store", RunE: oneOfSeveral}
+	cmd.AddCommand(p.newCheckpoint(), p.newVerify(), p.newRestore(), p.newRollback(), p.newExport())
+	return cmd
+}
+
+// storeLine is what the store commands print.
+type storeLine struct {
+	Result string `json:"result"`
+	store.Summary
+	*app.LastBlock
+}
+
+func (l storeLine) String() string {
+	text := fmt.Sprintf("%s: %d entries, %d bytes", l.Result, l.Entries, l.Bytes)
+	if l.LastBlock != nil {
+		text += "; " + l.LastBlock.String()
+	}
+	return text
+}
+
+// storeOptions are the flags that the store commands share.
+type storeOptions struct {
+	*program
+	home, data, node, file string
+	json                   bool
+
+	last *app.LastBlock // of what the command has read or written
+}
+
+func (o *storeOptions) dataDir() string { return cmp.Or(o.data, o.home) }
+
+func (o *storeOptions) place() folder.Place { return folder.Place{Home: o.home, Data: o.data} }
+
+// command makes a store command that needs exactly one of the flags in sources.
+func (o *storeOptions) command(cmd *cobra.Command, result string,
+	run func(context.Context) (store.Summary, error), sources ...string) *cobra.Command {
+	cmd.Args = noArguments
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		sum, err := run(cmd.Context())
+		if err != nil {
+			return err
+		}
+		return show(o.stdout, storeLine{result, sum, o.last}, o.json)
+	}
+	cmd.Flags().StringVar(&o.home, "home", "", "folder of a stopped node")
+	cmd.Flags().StringVar(&o.data, "data-dir", "", "its data directory, if that is not its folder")
+	cmd.Flags().StringVar(&o.node, "node", "", "URL of a running node")
+	cmd.Flags().BoolVar(&o.json, "json", false, "print a JSON object instead of a line")
+	cmd.MarkFlagsOneRequired(sources...)
+	cmd.MarkFlagsMutuallyExclusive(sources...)
+	return cmd
+}
+
+func (p *program) newCheckpoint() *cobra.Command {
+	o := &storeOptions{program: p}
+	cmd := &cobra.Command{Use: "checkpoint (--node URL | --home DIR) --out FILE", Short: "Save a node's store to a file; it holds no keys"}
+	cmd.Flags().StringVar(&o.file, "out", "", "file to write; it must not exist")
+	_ = cmd.MarkFlagRequired("out")
+	return o.command(cmd, "saved", o.checkpoint, "node", "home")
+}
+
+func (p *program) newVerify() *cobra.Command {
+	o := &storeOptions{program: p}
+	cmd := &cobra.Command{Use: "verify (--node URL | --home DIR | --from FILE)", Short: "Read a whole store or checkpoint and check it"}
+	cmd.Flags().StringVar(&o.file, "from", "", "checkpoint file")
+	return o.command(cmd, "verified", o.verify, "node", "home", "from")
+}
+
+// read passes f the checkpoint of --node, or else that in --from.
+func (o *storeOptions) read(ctx context.Context, f func(io.Reader) (store.Summary, error)) (sum store.Summary, err error) {
+	consume := func(r io.ReadCloser, err error) error {
+		if err != nil {
+			return err
+		}
+		defer r.Close()
+		sum, err = f(r)
+		return err
+	}
+	if o.node == "" {
+		err = consume(os.Open(o.file))
+	} else {
+		err = withNode(o.node, func(n *api.Client) error { return consume(n.Checkpoint(ctx)) })
+	}
+	return sum, err
+}
+
+func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
+	if o.home == "" {
+		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, r) })
+	}
+	if err := folder.CheckPlace(o.place()); err != nil {
+		return store.Summary{}, err
+	}
+	kept := new(store.Batch)
+	sum, err := pebble.VerifyEach(ctx, folder.StoreDir(o.dataDir()), pebble.Config{}, func(e store.Entry) {
+		if app.DescribesLastBlock(e.Key) {
+			kept.Put(e.Key, e.Value)
+		}
+	})
+	st := store.NewMemory()
+	defer st.Close()
+	if err == nil {
+		_, err = st.Apply(ctx, kept, store.Visible)
+	}
+	o.last = app.ReadLastBlock(st)
+	return sum, o.explain(err)
+}
+
+func (o *storeOptions) verifyCheckpoint(ctx context.Context, r io.Reader) (store.Summary, error) {
+	st := excerpt{store.NewMemory()}
+	defer st.Close()
+	sum, err := store.Restore(ctx, st, r)
+	o.last = app.ReadLastBlock(st)
+	return sum, err
+}
+
+func (o *storeOptions) explain(err error) error {
+	if errors.Is(err, pebble.ErrLocked) {
+		return fmt.Errorf("%w; for a running node use --node", err)
+	}
+	return folder.WithWayOut(err, o.app, o.place())
+}
+
+func (o *storeOptions) checkpoint(ctx context.Context) (sum store.Summary, err error) {
+	err = writeWhole(o.file, func(f *os.File) (err error) {
+		sum, err = o.write(ctx, f)
+		return err
+	})
+	return sum, err
+}
+
+// writeWhole gives a new file its name only when it is whole and on disk.
+func writeWhole(path string, write func(*os.File) error) error {
+	if _, err := os.Lstat(path); err == nil {
+		return fmt.Errorf("--out: %s exists already", path)
+	}
+	f, err := os.CreateTemp(filepath.Dir(path), ".new-*")
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	defer os.Remove(f.Name())
+	if err := errors.Join(write(f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	if err := os.Rename(f.Name(), path); err != nil {
+		return err
+	}
+	if dir, err := os.Open(filepath.Dir(path)); err == nil {
+		_ = errors.Join(dir.Sync(), dir.Close()) // not every file system can sync a directory
+	}
+	return nil
+}
+
+func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summary, err error) {
+	if o.node != "" {
+		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, io.TeeReader(r, w)) })
+	}
+	if err := folder.CheckPlace(o.place()); err != nil {
+		return sum, err
+	}
+	if exists, err := pebble.Exists(folder.StoreDir(o.dataDir())); !exists {
+		return sum, errors.Join(fmt.Errorf("--home: %s holds no store", folder.StoreDir(o.dataDir())), err)
+	}
+	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
+		sum, err = store.WriteCheckpoint(ctx, w, st)
+		o.last = app.ReadLastBlock(st)
+		return err
+	})
+	return sum, o.explain(err)
+}

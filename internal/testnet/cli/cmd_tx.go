@@ -1,0 +1,242 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+// sendOptions says where a transaction goes, and how long to follow it.
+type sendOptions struct {
+	node       string
+	wait, json bool
+	timeout    time.Duration
+	retried    bool // the node had the transaction before
+
+	name, nameFlag string // of the payment, and of the flag that gives it
+}
+
+func (o *sendOptions) flags(cmd *cobra.Command) {
+	nodeFlag(cmd, &o.node)
+	jsonFlag(cmd, &o.json)
+	cmd.Flags().BoolVar(&o.wait, "wait", false, "wait until the transaction is in a block, or the node has dropped it")
+	cmd.Flags().DurationVar(&o.timeout, "timeout", 0, "stop waiting for a block after this time (default: wait until Ctrl-C)")
+}
+
+func (p *program) newTx() *cobra.Command {
+	cmd := &cobra.Command{Use: "tx", Short: "Send, sign, submit and look up transactions", RunE: oneOfSeveral}
+	find := &cobra.Command{Use: "show HASH", Short: "Show a transaction's status and receipt; eight digits of its hash are enough", Args: exactlyOne("hash")}
+	cmd.AddCommand(p.newSubmit(), lookup(p, find, "/tx/", func(t api.Tx) string { return p.txOutput(t, "") }))
+	if first, ok := p.app.Action(""); ok {
+		signing := p.newSign("sign", first)
+		cmd.AddCommand(signing)
+		added := map[string]bool{}
+		for i, action := range slices.Concat(p.app.Actions, p.app.EarlierActions()) {
+			if added[action.Name] {
+				continue
+			}
+			added[action.Name] = true
+			send, sign := p.newSend(action), p.newSign(action.Name, action)
+			send.Hidden = i >= len(p.app.Actions)
+			sign.Hidden = send.Hidden
+			cmd.AddCommand(send)
+			signing.AddCommand(sign)
+		}
+	}
+	return cmd
+}
+
+func (p *program) newSend(action spec.Action) *cobra.Command {
+	var o sendOptions
+	cmd := &cobra.Command{
+		Use: action.Name, Short: action.Summary, Args: noArguments,
+		Long: action.Summary + "\n\nExit status 0 means that the transaction is durable on the node or, with --wait, in a block without a failed receipt.\n" +
+			"A public port may drop a transaction that it has accepted, so use --wait there.",
+	}
+	o.flags(cmd)
+	if p.app.KVLedger { // before the action's flags, so that its field of this name wins
+		cmd.Flags().StringVar(&o.name, paymentFlag, "", "pay once for this `name`, however often the command is repeated, and wait for a final block")
+	}
+	flags := p.draftFlags(cmd, action)
+	o.nameFlag = ownFlagName(cmd.Flags(), paymentFlag)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if p.app.KVLedger && cmd.Flags().Changed(o.nameFlag) {
+			return p.sendNamed(cmd.Context(), o, flags)
+		}
+		err := p.sendUnnamed(cmd.Context(), o, flags)
+		if p.app.KVLedger && errors.As(err, new(folder.UncertainError)) {
+			return fmt.Errorf("%w; give future payments a name with --%s, which makes them safe to repeat", err, o.nameFlag)
+		}
+		return err
+	}
+	return cmd
+}
+
+func (p *program) sendUnnamed(ctx context.Context, o sendOptions, flags *drafter) error {
+	w, d, err := flags.draft(ctx, o.node)
+	if err != nil {
+		return err
+	}
+	w.Resumed = func() {
+		o.retried = true
+		p.warn("an equal command has failed before, so this is its transaction and not another payment")
+	}
+	return withNode(o.node, func(n *api.Client) error {
+		raw, err := w.Send(ctx, n, d)
+		if err != nil {
+			return err
+		}
+		return p.follow(ctx, n, o, raw)
+	})
+}
+
+// txOutput returns one line for a pipe, which scripts read, and txLines for a terminal.
+func (p *program) txOutput(t api.Tx, content string) string {
+	if isTerminal(p.stdout) {
+		return txLines(t, content)
+	}
+	return txText(t, content)
+}
+
+// txLines gives the outcome and each event of a receipt a line of their own.
+func txLines(t api.Tx, content string) string {
+	if t.Receipt == nil {
+		return txText(t, content)
+	}
+	receipt := *t.Receipt
+	t.Receipt = nil
+	lines := []string{txText(t, content), api.Result{Failure: receipt.Failure, Reason: receipt.Reason}.String()}
+	for _, e := range receipt.Events {
+		lines = append(lines, "  "+e.String())
+	}
+	return strings.Join(lines, "\n")
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+func txText(t api.Tx, content string) string {
+	text := strings.TrimSuffix(fmt.Sprintf("%s %s: %s", t.Hash, api.Printable(string(t.Stage)), content), ": ")
+	switch {
+	case t.Block != nil:
+		text += fmt.Sprintf(", block %d of slot %d, %s", t.Block.Height, t.Block.Slot, t.Block.Hash)
+	case t.Reason != "":
+		text += ": " + api.Printable(t.Reason)
+	}
+	switch {
+	case t.Final:
+		text += ", final"
+	case t.Retrying:
+		text += "; the node offers it again if it becomes valid"
+	}
+	if t.Receipt != nil {
+		text += "; " + t.Receipt.String()
+	}
+	if t.ReceiptMissing {
+		text += "; " + api.ErrReceiptPruned.Error()
+	}
+	return text + unsearched(t)
+}
+
+// unsearched qualifies a refusal. A ledger also refuses a transaction because it has executed it,
+// which a node without that block cannot know.
+func unsearched(t api.Tx) string {
+	if t.SearchedFrom == 0 {
+		return ""
+	}
+	return fmt.Sprintf("; if it is older than the retained history, it may be in a block below %d", t.SearchedFrom)
+}
+
+// follow prints a transaction that the node has accepted, after waiting for it if asked to.
+func (p *program) follow(ctx context.Context, n *api.Client, o sendOptions, raw []byte) (err error) {
+	shown := p.app.Transfer(raw)
+	t := api.Tx{Hash: shown.Hash, Stage: api.Pending}
+	if o.wait {
+		if t, err = o.await(ctx, n, raw, p.warn); err != nil {
+			return folder.UncertainError{Err: fmt.Errorf("%v was accepted, but %w", shown.Hash, err)}
+		}
+	} else if known, err := n.Tx(ctx, t.Hash); err == nil && (known.Stage == api.Queued || o.retried) { // it is accepted even if this fails
+		t = known
+	}
+	return p.report(o, shown, t)
+}
+
+// report prints a transaction, and returns an error if it has failed or is refused.
+func (p *program) report(o sendOptions, shown api.Transfer, t api.Tx) (err error) {
+	if o.json {
+		err = json.NewEncoder(p.stdout).Encode(withStatus(shown, t))
+	} else {
+		_, err = fmt.Fprintln(p.stdout, p.txOutput(t, p.app.Line(shown)))
+	}
+	if t.Receipt != nil && t.Receipt.Failure != "" {
+		return fmt.Errorf("%v is in a block, but %v", t.Hash, t.Receipt)
+	}
+	if t.ReceiptMissing && o.wait {
+		p.warn("%v is in a block, but may have failed; %v", t.Hash, api.ErrReceiptPruned)
+	}
+	if t.Stage == api.Refused && !t.Retrying {
+		return fmt.Errorf("%v was refused: %s%s", t.Hash, api.Printable(t.Reason), unsearched(t))
+	}
+	return err
+}
+
+// withStatus adds a transaction's status to its fields. A field named like a key of the status keeps its value.
+func withStatus(shown api.Transfer, t api.Tx) (all api.Transfer) {
+	status, _ := json.Marshal(t) // a Tx always encodes, as an object
+	_ = json.Unmarshal(status, &all)
+	maps.Copy(all.Fields, shown.Fields)
+	return all
+}
+
+// await asks again whenever the node says that something has changed. It sends an unknown transaction
+// again, since a public port may drop one, and a load balancer may ask a node that it has not reached.
+func (o sendOptions) await(ctx context.Context, n *api.Client, raw []byte, warn func(string, ...any)) (api.Tx, error) {
+	if o.timeout > 0 {
+		var cancel context.CancelFunc
+		ctx, cancel = withTimeout(ctx, o.timeout, fmt.Errorf("%v have passed", o.timeout))
+		defer cancel()
+	}
+	var warned string
+	for _, err := range n.Watch(ctx) {
+		if ctx.Err() != nil {
+			err = fmt.Errorf("is not in a block yet: %w", context.Cause(ctx))
+		}
+		if err != nil {
+			return api.Tx{}, err
+		}
+		t, err := n.Tx(ctx, chain.HashOf(raw))
+		switch {
+		case err != nil:
+			return t, err
+		case t.Stage == api.Unknown:
+			if _, err := n.SubmitNew(ctx, raw); err != nil && !errors.Is(err, api.ErrDuplicate) {
+				return t, fmt.Errorf("the node has forgotten it, and does not take it again: %w%s", err, unsearched(t))
+			}
+		case t.Retrying:
+			if t.Reason != warned {
+				warn("still waiting: %s", txText(t, ""))
+			}
+			warned = t.Reason
+		case t.Stage == api.Included, t.Stage == api.Refused:
+			return t, nil
+		}
+	}
+	return api.Tx{}, ctx.Err()
+}

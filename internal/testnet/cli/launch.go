@@ -1,0 +1,92 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
+)
+
+const genesisDataBytesMax = 1 << 30
+
+// genesisDataFlag defines --genesis-data if the ledger takes such a file, and returns a function that reads it.
+func (p *program) genesisDataFlag(cmd *cobra.Command) func() (folder.GenesisData, error) {
+	if p.app.GenesisWithData == nil {
+		return func() (folder.GenesisData, error) { return folder.GenesisData{}, nil }
+	}
+	path := cmd.Flags().String("genesis-data", "", "make the first state from this `file`, such as balances in CSV or JSON")
+	return func() (folder.GenesisData, error) {
+		if !ownFlagGiven(cmd.Flags(), "genesis-data") {
+			return folder.GenesisData{}, nil
+		}
+		content, err := awaitInput(cmd.Context(), *path, func() ([]byte, error) { return readGenesisData(*path) })
+		if err != nil {
+			err = fmt.Errorf("--genesis-data: %w", err)
+		}
+		return folder.GenesisData{
+			Path: *path, Content: content,
+			Inform: func(line string) { fmt.Fprintf(p.stderr, "%s: %s\n", *path, line) }, // scripts read standard output
+			Warn:   func(line string) { p.warn("%s: %s", *path, line) },
+		}, err
+	}
+}
+
+func readGenesisData(path string) ([]byte, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	content, err := io.ReadAll(io.LimitReader(f, genesisDataBytesMax+1))
+	switch {
+	case err != nil:
+		return nil, err
+	case len(content) == 0: // the ledger would take it for a testnet without data
+		return nil, fmt.Errorf("%s is empty", path)
+	case len(content) > genesisDataBytesMax:
+		return nil, fmt.Errorf("%s exceeds the limit of %d bytes", path, genesisDataBytesMax)
+	}
+	return content, nil
+}
+
+func (p *program) launch(options spec.Args, data folder.GenesisData) folder.Launch {
+	return folder.Launch{App: p.app, Options: options, Data: data, Warn: p.warn}
+}
+
+// withoutStateFile makes params refuse data that has become a state, which no manifest can carry.
+func withoutStateFile(params home.Params) home.Params {
+	try := params.Try
+	params.Try = func(g chain.Genesis) error {
+		if _, err := os.Stat(params.From.File); err == nil {
+			return errors.New("--genesis-data is too large for a Kubernetes manifest: use --hosts or --deploy compose")
+		}
+		return try(g)
+	}
+	return params
+}
+
+func parseWeights(list string) (weights []uint64, _ error) {
+	for text := range strings.SplitSeq(list, ",") {
+		weight, err := strconv.ParseUint(strings.TrimSpace(text), 10, 64)
+		if err != nil || weight == 0 {
+			return nil, fmt.Errorf("%q is no weight: want a whole number above 0", text)
+		}
+		weights = append(weights, weight)
+	}
+	return weights, nil
+}
+
+func (p *program) warnOfChangedWeights(from home.Predecessor, g chain.Genesis) {
+	for _, change := range from.ChangedWeights(g) {
+		p.warn("%s", change)
+	}
+}

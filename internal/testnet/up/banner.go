@@ -1,0 +1,128 @@
+package up
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"strings"
+
+	"github.com/synodkit/synod/internal/testnet/cluster"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/node/testnet/spec"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// banner opens the dashboard, and says what is running, where to look, and how to send a first transaction.
+func (n *network) banner(ctx context.Context, s *registry.Scope, out io.Writer) error {
+	r, where := n.run, "in memory"
+	if r.options.DataDir != "" || r.options.Processes {
+		where = "in " + r.home.Dir
+	}
+	page, err := n.serveDashboard(s)
+	if err != nil {
+		return err
+	}
+	nodes, err := stm.Query(ctx, n.cluster.Nodes)
+	if err != nil {
+		return err
+	}
+	count, keys := fmt.Sprint(len(nodes), " nodes"), "random keys"
+	if len(nodes) == 1 {
+		count = "1 node"
+	}
+	if seed, ok := r.home.Seed(); ok {
+		keys = "keys from --seed " + seed
+	}
+	fmt.Fprintf(out, "%s, slots of %v, genesis %s, consensus %s, %s, chains %s\n",
+		count, r.home.Genesis.SlotLength, short(r.home.Genesis.Hash()), r.protocol.Name, keys, where)
+	for _, v := range nodes {
+		if v.State == cluster.Stopped {
+			fmt.Fprintf(out, "%s is added later\n", v.Name)
+			continue
+		}
+		place := v.Address
+		if v.PID != 0 {
+			place = fmt.Sprintf("process %d %s", v.PID, place)
+		}
+		fmt.Fprintf(out, "%s %s/status %s\n", v.Name, v.URL, place)
+	}
+	fmt.Fprintf(out, "\ndashboard %s\n", page)
+	first, err := stm.Query(ctx, func(tx *stm.Tx) cluster.Handle { return n.cluster.Handle(tx, 0) })
+	if first == nil || r.home.Dir == "" || len(r.home.Accounts) == 0 || len(r.app.Actions) == 0 {
+		return err
+	}
+	fmt.Fprintln(out, "\naccounts")
+	advice := "try this in another terminal"
+	for i, a := range r.home.Accounts {
+		has, err := first.Account(ctx, r.app.Address(a.Key.Public()))
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(out, "  %-6s %s %d\n", a.Name, has.Address, has.Balance)
+		if i == 0 && has.Balance == 0 && r.options.Data.Path != "" {
+			advice = fmt.Sprintf("%s gives %s nothing: try this with a holder's key as --from", r.options.Data.Path, a.Name)
+		}
+	}
+	_, err = fmt.Fprintf(out, "\n%s\n  %s\nand ask for a balance\n  %s\n\n", advice, r.suggestion(nodes[0].URL), r.balanceCommand(nodes[0].URL))
+	return err
+}
+
+// balanceCommand returns a command that shows the balance of the suggested payee.
+func (r *run) balanceCommand(url string) string {
+	payee := r.home.Accounts[1%len(r.home.Accounts)]
+	args := []string{"keys", "show", r.app.Address(payee.Key.Public()), "--node", url}
+	if home.Exists(r.app.Network()) { // the default --home may be another network's
+		args = append(args, "--home", Absolute(r.home.Dir))
+	}
+	return CommandLine(args...)
+}
+
+// suggestion returns a command that sends the ledger's first kind of transaction.
+func (r *run) suggestion(url string) string {
+	action, accounts := r.app.Actions[0], r.home.Accounts
+	args := []string{"tx", action.Name, "--home", Absolute(r.home.Dir), "--node", url, "--from", accounts[0].Name}
+	args = append(args, ExampleFlags(action, accounts[1%len(accounts)].Name)...)
+	return CommandLine(append(args, "--wait")...)
+}
+
+// ExampleFlags returns a flag and a value for each required field of an action.
+func ExampleFlags(action spec.Action, account string) (args []string) {
+	examples := map[spec.Kind]string{spec.Address: account, spec.Number: "1", spec.Text: "TEXT"}
+	for _, f := range action.Fields {
+		if f.Default == "" {
+			args = append(args, "--"+f.Name, cmp.Or(f.Example, examples[f.Kind]))
+		}
+	}
+	return args
+}
+
+// Absolute returns a path that is valid in any directory, if the working directory is known.
+func Absolute(path string) string {
+	absolute, _ := filepath.Abs(path)
+	return cmp.Or(absolute, path)
+}
+
+// CommandLine returns a shell command that runs this program from any directory.
+func CommandLine(args ...string) string {
+	return folder.ShellLine(append(invocation(), args...)...)
+}
+
+func invocation() []string {
+	self, err := os.Executable()
+	if err != nil || filepath.Base(os.Args[0]) == os.Args[0] { // found on PATH
+		return []string{os.Args[0]}
+	}
+	// The executable of "go run" has a long name, and may be gone when this command has ended.
+	info, ok := debug.ReadBuildInfo()
+	if ok && strings.Contains(self, "go-build") && info.Main.Version == "(devel)" &&
+		strings.HasPrefix(info.Path, info.Main.Path) && !strings.HasSuffix(self, ".test") {
+		return []string{"go", "-C", Absolute("."), "run", info.Path}
+	}
+	return []string{self}
+}

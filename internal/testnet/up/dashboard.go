@@ -1,0 +1,116 @@
+package up
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/testnet/api"
+	"github.com/synodkit/synod/internal/testnet/cluster"
+	"github.com/synodkit/synod/internal/testnet/dashboard"
+	"github.com/synodkit/synod/internal/testnet/folder"
+	"github.com/synodkit/synod/internal/testnet/home"
+	"github.com/synodkit/synod/internal/testnet/replica"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+)
+
+// DashboardPort is the port that the dashboard prefers.
+const DashboardPort = 7800
+
+// serveDashboard serves the web page on loopback until s ends, and returns its URL.
+func (n *network) serveDashboard(s *registry.Scope) (string, error) {
+	o := n.run.options
+	port, exact := o.DashboardPort, o.Explicit("dashboard-port")
+	if !exact && o.Explicit("base-port") {
+		port = 0
+	}
+	page, err := dashboard.Open(s, n.dashboardConfig())
+	if err != nil {
+		return "", err
+	}
+	listener, err := replica.ListenHTTP(s, fmt.Sprint("127.0.0.1:", port), !exact, n.Len()+1)
+	if err != nil {
+		return "", fmt.Errorf("--dashboard-port %d: %w", port, err)
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/", page)
+	// Commands accept the dashboard's URL as that of a node.
+	proxy := api.Proxy(n.runningNode)
+	for route := range strings.FieldsSeq("status ready events chain tx txs tx/ account/ block/ query/ peers validators proof/ query-proof/ light/ checkpoint ledger simulate") {
+		mux.Handle("/"+route, dashboard.LocalOnly(proxy))
+	}
+	listener.Serve(s, mux)
+	return listener.URL(), nil
+}
+
+func (n *network) runningNode(ctx context.Context) string {
+	urls, _ := stm.Query(ctx, n.targets) // without a node the proxy answers 502
+	return strings.TrimPrefix(cmp.Or(urls...), "http://")
+}
+
+func (n *network) dashboardConfig() dashboard.Config {
+	a, h := n.run.app, n.run.home
+	c := dashboard.Config{Network: a.Name, Control: n.cluster, Traffic: n.trafficOn, Actions: a.Actions, Nodes: n.dashboardNodes}
+	c.Genesis = h.Genesis.Hash()
+	c.Keys = map[string]sign.PrivateKey{}
+	for _, account := range h.Accounts {
+		if !home.IsEncrypted(account.Key) {
+			c.Keys[account.Name] = account.Key
+		}
+		c.Accounts = append(c.Accounts, dashboard.Account{Name: account.Name, Address: a.Address(account.Key.Public())})
+	}
+	for i, keys := range h.Nodes {
+		if !keys.Leader.IsZero() {
+			c.Payees = append(c.Payees, dashboard.Account{Name: home.NodeName(i), Address: a.Address(keys.Leader.Public())})
+		}
+	}
+	c.Send = func(ctx context.Context, to *api.Client, o dashboard.Order) (chain.Hash, error) {
+		w := folder.Wallet{App: a, Dir: h.Dir}
+		if a.KVLedger && o.ID != "" {
+			return sendNamed(ctx, w, to, o)
+		}
+		w, err := w.ForNode(ctx, to)
+		if err != nil {
+			return chain.Hash{}, err
+		}
+		draft, err := w.Draft(o.Action, o.From, o.Args)
+		if err != nil {
+			return chain.Hash{}, err
+		}
+		raw, err := w.Send(ctx, to, draft)
+		return chain.HashOf(raw), err
+	}
+	return c
+}
+
+// sendNamed returns as soon as the node holds an order's payment, since finality can outlast a request.
+// The same order goes on from there.
+func sendNamed(ctx context.Context, w folder.Wallet, to *api.Client, o dashboard.Order) (chain.Hash, error) {
+	ctx, cancel := env.WithCancel(ctx)
+	defer cancel()
+	var held *api.Tx
+	seen := func(t api.Tx) {
+		held = &t
+		cancel()
+	}
+	final, err := w.SendOnce(ctx, to, folder.NamedPayment{Name: "dashboard " + o.ID, Action: o.Action, From: o.From, Args: o.Args, Seen: seen})
+	if held != nil {
+		return held.Hash, nil
+	}
+	return final.Hash, err
+}
+
+func (n *network) dashboardNodes(ctx context.Context) (out []dashboard.Node, _ error) {
+	nodes, err := stm.Query(ctx, n.cluster.Nodes)
+	states := map[cluster.State]string{cluster.Running: dashboard.Running, cluster.Paused: dashboard.Paused}
+	for _, v := range nodes {
+		out = append(out, dashboard.Node{Name: v.Name, URL: v.URL, State: cmp.Or(states[v.State], dashboard.Down), Group: v.Group})
+	}
+	return out, err
+}

@@ -1,4 +1,0 @@
-// This file keeps the recordings out of the module that importers download.
-module github.com/synodkit/synod/internal/upgrade/recordings
-
-go 1.26
