@@ -14,6 +14,7 @@ type bug struct {
 	Name     string `json:"name"`
 	Protocol string `json:"protocol"` // its package under consensus
 	Subject  string `json:"subject"`  // in place of Protocol: the subjects of the life-cycle campaign to run
+	Test     string `json:"test"`     // in place of Protocol: a directory and the name of the test in it that must fail
 	First    uint64 `json:"first"`    // with Subject: the seed to begin with
 	Undoes   string `json:"undoes"`   // the commit whose fix the edits take back
 	Harm     string `json:"harm"`

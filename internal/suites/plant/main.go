@@ -12,6 +12,19 @@ import (
 )
 
 func main() {
+	var err error
+	if len(os.Args) > 1 && os.Args[1] == "checks" {
+		err = surveyChecks(os.Args[2:], os.Stdout)
+	} else {
+		err = plantBugs()
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "plant:", err)
+		os.Exit(1)
+	}
+}
+
+func plantBugs() error {
 	var e effort
 	s := scorer{out: os.Stdout}
 	path := flag.String("bugs", "internal/suites/plant/bugs.json", "the file that lists the bugs")
@@ -23,17 +36,14 @@ func main() {
 	flag.BoolVar(&s.verbose, "v", false, "print whole counterexamples")
 	flag.Parse()
 	s.try = e.try
-	bugs, err := selectBugs(*path, *pattern)
 	if flag.NArg() > 0 {
-		err = fmt.Errorf("unexpected argument %q; select bugs with -run", flag.Arg(0))
+		return fmt.Errorf("unexpected argument %q; select bugs with -run", flag.Arg(0))
 	}
-	if err == nil {
-		err = s.score(bugs)
-	}
+	bugs, err := selectBugs(*path, *pattern)
 	if err != nil {
-		fmt.Fprintln(os.Stderr, "plant:", err)
-		os.Exit(1)
+		return err
 	}
+	return s.score(bugs)
 }
 
 func selectBugs(path, pattern string) ([]bug, error) {
@@ -60,7 +70,7 @@ func (s scorer) score(bugs []bug) error {
 	var unexpected []string
 	passed := map[string]bool{}
 	for _, b := range bugs {
-		if s.control && b.Subject == "" && !passed[b.Protocol] {
+		if s.control && b.Subject == "" && b.Test == "" && !passed[b.Protocol] {
 			if err := s.checkControl(b.Protocol); err != nil {
 				return err
 			}

@@ -69,6 +69,9 @@ func (e effort) try(b bug) (outcome, error) {
 	if b.Subject != "" {
 		return e.tryLifecycle(b, files)
 	}
+	if b.Test != "" {
+		return e.tryTest(b, files)
+	}
 	pkg, suite := b.Protocol, "assure.Of(protocol.Spec())"
 	if _, err := os.Stat(filepath.Join("consensus", pkg, "assure")); err == nil {
 		pkg, suite = pkg+"/assure", "protocol.Suite()"
@@ -109,8 +112,9 @@ func build(dir, command string, files map[string]string) (string, error) {
 func writeOverlay(dir string, files map[string]string) (path string, err error) {
 	replace := map[string]string{}
 	for name, text := range files {
-		replace[name] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
-		err = errors.Join(err, os.WriteFile(replace[name], []byte(text), 0o600))
+		original, errPath := filepath.Abs(name)
+		replace[original] = filepath.Join(dir, fmt.Sprint(len(replace), ".go"))
+		err = errors.Join(err, errPath, os.WriteFile(replace[original], []byte(text), 0o600))
 	}
 	raw, errEncode := json.Marshal(struct{ Replace map[string]string }{replace})
 	path = filepath.Join(dir, "overlay.json")

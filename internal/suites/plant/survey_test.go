@@ -1,0 +1,111 @@
+package main
+
+import (
+	"fmt"
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/internal/suites/plant/toggle"
+)
+
+func TestWhatCountsAsACheck(t *testing.T) {
+	for body, want := range map[string][]string{
+		`if n < 0 || n > 9 { return errors.New("x") }`:              {"refusal n < 0", "refusal n > 9"},
+		`if err != nil || !ok { return fmt.Errorf("%w", err) }`:     {"refusal !ok"},
+		`if a { return nil } else if b { return ErrFull }`:          {"refusal b"},
+		`switch { case a, b: return ErrFull; case c: return nil }`:  {"refusal a", "refusal b"},
+		`if err := p.Verify(); err != nil { return err }`:           {"verification err != nil"},
+		`err := checkLink(); if err != nil { return err }`:          {"verification err != nil"},
+		`for { if !key.Verify(m) { continue } }`:                    {"verification !key.Verify(m)"},
+		`if len(raw) > bytesMax { return nil }`:                     {"bound len(raw) > bytesMax"},
+		`db.Apply(batch, store.Durable); return file.Sync()`:        {"sync store.Durable", "sync file.Sync()"},
+		`defer s.Release(1); unpin()`:                               {"release defer s.Release(1)", "release unpin()"},
+		`if err := read(); err != nil { return fmt.Errorf("x") }`:   nil,
+		`if errors.Is(err, io.EOF) { return ErrShort }`:             nil,
+		`if n < 0 { panic(fmt.Errorf("x")) }; if ok { return nil }`: nil,
+	} {
+		c := catalogue{switched: map[string]string{}, names: map[string]int{}}
+		require.NoError(t, c.add("p/p.go", "package p\nfunc f() error { "+body+" }"))
+		var got []string
+		for _, check := range c.checks {
+			got = append(got, check.kind+" "+strings.TrimPrefix(check.name, "p f: "))
+		}
+		require.Equal(t, want, got, body)
+	}
+}
+
+func TestSwitchesKeepTheSyntaxAndTheLines(t *testing.T) {
+	listed, err := listChecks("../../..", regexp.MustCompile(`^(state|store/pebble|mempool)$`))
+	require.NoError(t, err)
+	require.NotEmpty(t, listed.switched)
+	for file, text := range listed.switched {
+		_, err := parser.ParseFile(token.NewFileSet(), file, text, 0)
+		require.NoError(t, err)
+		source, err := os.ReadFile(filepath.Join("../../..", file))
+		require.NoError(t, err)
+		require.Equal(t, strings.Count(string(source), "\n"), strings.Count(text, "\n"), file)
+	}
+}
+
+func TestSampleDependsOnTheSeedAlone(t *testing.T) {
+	var checks []check
+	for i := range 100 {
+		checks = append(checks, check{name: fmt.Sprint(i)})
+	}
+	first := drawSample(slices.Clone(checks), 10, 1)
+	require.Len(t, first, 10)
+	slices.Reverse(checks)
+	require.Equal(t, first, drawSample(slices.Clone(checks), 10, 1))
+	require.NotEqual(t, first, drawSample(checks, 10, 2))
+}
+
+func TestOnlyATestThatPassesWithTheCheckCounts(t *testing.T) {
+	tests := []test{
+		{Name: "broken", Reaches: []string{"a"}},
+		{Name: "costly", Reaches: []string{"b"}, CPU: time.Minute},
+	}
+	var out strings.Builder
+	s := survey{budget: time.Second}
+	fails := func(test, time.Duration, ...string) (outcome, error) { return outcome{found: true}, nil }
+	require.NoError(t, s.score(&out, []check{{name: "a"}, {name: "b"}}, tests, fails))
+	require.Contains(t, out.String(), "0 of 2 found; 1 survive all tests that reach them, 1 are undecided")
+}
+
+func TestSurveyOfASmallModule(t *testing.T) {
+	long.SkipUnlessWide(t)
+	switchSource, err := os.ReadFile("toggle/toggle.go")
+	require.NoError(t, err)
+	t.Chdir(t.TempDir())
+	t.Setenv(toggle.Off, "")
+	for file, text := range map[string]string{
+		"go.mod":                                 "module github.com/synodkit/synod\ngo 1.26\n",
+		"internal/suites/plant/toggle/toggle.go": string(switchSource),
+		"state/state.go": `package state
+			import "errors"
+			func admit(n int) error {
+				if n < 0 || n == 5 || n > 9 {
+					return errors.New("refused")
+				}
+				return nil
+			}`,
+		"state/state_test.go": "package state\nimport `testing`\n" +
+			"func TestStrict(t *testing.T) { if admit(-1) == nil { t.Fail() } }\n" +
+			"func TestLax(t *testing.T) { admit(5) }\n",
+	} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(file), 0o700))
+		require.NoError(t, os.WriteFile(file, []byte(text), 0o600))
+	}
+	var out strings.Builder
+	require.NoError(t, surveyChecks(nil, &out))
+	require.Regexp(t, `found .*n < 0\tstate TestStrict\nSURVIVED .*n == 5.*\nUNREACHED .*n > 9.*\nScore: 1 of 3`, out.String())
+}
