@@ -25,14 +25,27 @@ const (
 	aheadBytesMax = 32 << 20
 )
 
-// catchUpState is the gossip task's state for decisions.
-type catchUpState struct {
-	fetched  map[uint64]*fetchedDecision
-	bytes    int    // of fetched
-	typical  int    // moving average of the size of valid decisions; 0 while unknown
-	learned  uint64 // the last height that Gossip.Learn has accepted
-	learning bool   // Gossip.Learn is running
-	movedAt  time.Time
+// catchUp fetches the decisions that the replica has missed, and has it verify them in order.
+type catchUp struct {
+	config   *Config
+	events   eventQueue
+	seen     *replicaState
+	clock    *turnClock
+	effects  *turnEffects
+	peers    *peerSet
+	jobs     *fetchJobs
+	payloads *payloadSet
+	planner  *relayPlanner
+	relay    *factRelay
+
+	learning *stm.Var[*fetchedDecision] // for the catch-up task
+
+	fetched   map[uint64]*fetchedDecision
+	bytes     int    // of fetched
+	typical   int    // moving average of the size of valid decisions; 0 while unknown
+	learned   uint64 // the last height that Gossip.Learn has accepted
+	verifying bool   // Gossip.Learn is running
+	movedAt   time.Time
 }
 
 // fetchedDecision is a decision that has not been verified yet.
@@ -43,14 +56,16 @@ type fetchedDecision struct {
 	member consensus.ID // that the sender has proved to be in its votes session, if any
 }
 
-func (g *gossip) nextHeight() uint64 { return max(g.seen.heights.last, g.catchUp.learned) + 1 }
+func (c *catchUp) nextHeight() uint64 { return max(c.seen.heights.last, c.learned) + 1 }
 
-func (g *gossip) addDecision(d *fetchedDecision) {
-	c := &g.catchUp
-	if d.height < g.nextHeight() || c.has(d.height, d.from.standing) || g.now.Before(d.from.restUntil) {
+// advanced notes that the replica has decided another height.
+func (c *catchUp) advanced() { c.movedAt = c.clock.now }
+
+func (c *catchUp) addDecision(d *fetchedDecision) {
+	if d.height < c.nextHeight() || c.has(d.height, d.from.standing) || c.clock.now.Before(d.from.restUntil) {
 		return
 	}
-	if !d.from.standing.trusted() && d.height > g.nextHeight() && c.bytes >= 2*aheadBytesMax {
+	if !d.from.standing.trusted() && d.height > c.nextHeight() && c.bytes >= 2*aheadBytesMax {
 		return // many peers were asked at once, and their answers are far larger than expected
 	}
 	if replaced := c.fetched[d.height]; replaced != nil {
@@ -62,13 +77,13 @@ func (g *gossip) addDecision(d *fetchedDecision) {
 
 // has reports whether a peer of that standing need not bring a height. What a peer has brought is not
 // verified yet, so another takes no place from a trusted one.
-func (c *catchUpState) has(height uint64, s standing) bool {
+func (c *catchUp) has(height uint64, s standing) bool {
 	d := c.fetched[height]
 	return d != nil && !s.outranks(d.from.standing)
 }
 
 // full reports whether peers of that standing have to stop fetching ahead.
-func (c *catchUpState) full(s standing) bool {
+func (c *catchUp) full(s standing) bool {
 	if c.bytes < aheadBytesMax {
 		return false
 	}
@@ -81,7 +96,7 @@ func (c *catchUpState) full(s standing) bool {
 	return size >= aheadBytesMax
 }
 
-func (c *catchUpState) drop(unwanted func(*fetchedDecision) bool) {
+func (c *catchUp) drop(unwanted func(*fetchedDecision) bool) {
 	for height, d := range c.fetched {
 		if unwanted(d) {
 			c.bytes -= len(d.raw)
@@ -92,60 +107,58 @@ func (c *catchUpState) drop(unwanted func(*fetchedDecision) bool) {
 
 // fetchDecisions passes the next decision to the replica, and asks the idle peers that are ahead for
 // disjoint ranges of those that follow.
-func (g *gossip) fetchDecisions(ctx context.Context) {
-	c := &g.catchUp
-	if c.learned > g.seen.heights.last && !c.learning && g.reached(c.movedAt.Add(suspectFor)) {
+func (c *catchUp) fetchDecisions(ctx context.Context) {
+	if c.learned > c.seen.heights.last && !c.verifying && c.clock.reached(c.movedAt.Add(suspectFor)) {
 		c.learned = 0 // the replica has not kept them
 	}
-	next := g.nextHeight()
-	if !c.learning {
+	next := c.nextHeight()
+	if !c.verifying {
 		c.drop(func(d *fetchedDecision) bool { return d.height < next })
 		if d := c.fetched[next]; d != nil {
-			c.learning = true
-			if p := g.peer(d.from.link.conn.Peer); p != nil && p.source != nil {
+			c.verifying = true
+			if p := c.peers.find(d.from.link.conn.Peer); p != nil && p.source != nil {
 				d.member = p.source.link.id
 			}
-			g.effects = append(g.effects, func(tx *stm.Tx) { g.learning.Set(tx, d) })
+			c.effects.add(func(tx *stm.Tx) { c.learning.Set(tx, d) })
 		}
 	}
-	if !slices.ContainsFunc(g.peers, func(p *peer) bool { return p.source != nil && p.source.heights.last >= next }) {
+	if !slices.ContainsFunc(c.peers.all, func(p *peer) bool { return p.source != nil && p.source.heights.last >= next }) {
 		return
 	}
-	for _, t := range g.tiers(ctx) {
-		g.fetchRanges(next, t)
+	for _, t := range c.jobs.tiers(ctx) {
+		c.fetchRanges(next, t)
 	}
 }
 
-func (g *gossip) fetchRanges(next uint64, t tier) {
-	ahead := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return !g.isAhead(p, next) })
-	reliable := slices.ContainsFunc(ahead, func(p *peer) bool { return !g.suspect(p.fetcher) })
+func (c *catchUp) fetchRanges(next uint64, t tier) {
+	ahead := slices.DeleteFunc(slices.Clone(t.peers), func(p *peer) bool { return !c.isAhead(p, next) })
+	reliable := slices.ContainsFunc(ahead, func(p *peer) bool { return !c.jobs.suspect(p.fetcher) })
 	for _, p := range ahead {
-		if t.mayAsk(p) && (!reliable || !g.suspect(p.fetcher)) {
-			if j := g.nextRange(next, p.source.heights.last, t); j != nil {
-				g.assign(p.fetcher, j)
+		if t.mayAsk(p) && (!reliable || !c.jobs.suspect(p.fetcher)) {
+			if j := c.nextRange(next, p.source.heights.last, t); j != nil {
+				c.jobs.assign(p.fetcher, j)
 			}
 		}
 	}
 }
 
 // isAhead reports whether it is time to fetch decisions from a peer.
-func (g *gossip) isAhead(p *peer, next uint64) bool {
+func (c *catchUp) isAhead(p *peer, next uint64) bool {
 	s := p.source
-	if s.heights.last < next || s.heights.first > next || !g.reached(p.fetcher.restUntil) {
+	if s.heights.last < next || s.heights.first > next || !c.clock.reached(p.fetcher.restUntil) {
 		return false
 	}
 	if s.heights.last+1 >= next+farBehind {
 		return true
 	}
 	if s.aheadOf != next {
-		s.aheadOf, s.aheadSince = next, g.now
+		s.aheadOf, s.aheadSince = next, c.clock.now
 	}
-	return g.reached(s.aheadSince.Add(behindGrace)) && g.reached(g.payloads.moved.seenBy(p.fetcher.standing).Add(2*behindGrace))
+	return c.clock.reached(s.aheadSince.Add(behindGrace)) && c.clock.reached(c.payloads.moved.seenBy(p.fetcher.standing).Add(2*behindGrace))
 }
 
 // nextRange returns a job for the first heights up to last that are neither here nor under way.
-func (g *gossip) nextRange(next, last uint64, t tier) *job {
-	c := &g.catchUp
+func (c *catchUp) nextRange(next, last uint64, t tier) *job {
 	size := cmp.Or(c.typical, rangeBytes/16)
 	window := uint64(min(max(aheadBytesMax/size, 2), aheadMax))
 	if c.full(t.standing) {
@@ -174,48 +187,46 @@ func (g *gossip) nextRange(next, last uint64, t tier) *job {
 	if q.count == 0 {
 		return nil
 	}
-	repeated := g.anyJob(t, func(j *job) bool { return j.overdue && j.from <= q.from && q.from < j.from+j.count })
-	return &job{query: q, itemBytes: g.DecisionBytes, repeated: repeated}
+	repeated := c.jobs.anyJob(t, func(j *job) bool { return j.overdue && j.from <= q.from && q.from < j.from+j.count })
+	return &job{query: q, itemBytes: c.config.DecisionBytes, repeated: repeated}
 }
 
 // learn is the task that has the replica verify decisions while later ones are being fetched.
-func (g *gossip) learn(ctx context.Context) error {
+func (c *catchUp) learn(ctx context.Context) error {
 	for {
 		d, err := stm.Query(ctx, func(tx *stm.Tx) *fetchedDecision {
-			d := g.learning.Get(tx)
+			d := c.learning.Get(tx)
 			tx.Check(d != nil)
 			return d
 		})
 		if err != nil {
 			return err
 		}
-		verdict := g.Gossip.Learn(ctx, d.from.link.conn.Peer, d.member, d.height, d.raw)
+		verdict := c.config.Gossip.Learn(ctx, d.from.link.conn.Peer, d.member, d.height, d.raw)
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		if errors.Is(verdict, ErrInvalid) {
 			d.from.link.blame(ctx, verdict)
 		}
-		done := func(context.Context) { g.learnedDecision(d, verdict == nil) }
+		done := func(context.Context) { c.learnedDecision(d, verdict == nil) }
 		update(ctx, func(tx *stm.Tx) {
-			g.learning.Set(tx, nil)
-			g.enqueue(tx, done)
+			c.learning.Set(tx, nil)
+			c.events.enqueue(tx, done)
 		})
 	}
 }
 
-func (g *gossip) learnedDecision(d *fetchedDecision, accepted bool) {
-	c := &g.catchUp
-	c.learning, c.movedAt = false, g.now
-	d.from.delivered = accepted && !g.suspect(d.from)
+func (c *catchUp) learnedDecision(d *fetchedDecision, accepted bool) {
+	c.verifying, c.movedAt = false, c.clock.now
+	c.jobs.decisionVerified(d.from, accepted)
 	if !accepted {
-		d.from.suspectUntil, d.from.restUntil = g.now.Add(suspectFor), g.now.Add(repairMin)
 		c.drop(func(other *fetchedDecision) bool { return other.from == d.from })
 		return
 	}
-	g.widenRelays()
+	c.planner.widenRelays()
 	c.learned, c.typical = d.height, (3*cmp.Or(c.typical, len(d.raw))+len(d.raw))/4
 	if c.fetched[d.height+1] == nil {
-		g.relay.repairAt = g.now // the facts of the new height may have come too early to be kept
+		c.relay.repairNow() // the facts of the new height may have come too early to be kept
 	}
 }

@@ -155,7 +155,7 @@ func TestAReleasedPeerGetsOnlyRecordsThatItKnows(t *testing.T) {
 		if i == 0 {
 			return
 		}
-		f.gossip.features = 0
+		f.gossip.planner.features = 0
 		f.sides[votesKind].start = func(_ context.Context, l *link) error {
 			for {
 				record, err := l.read(chunkBytes, nil)

@@ -42,6 +42,22 @@
 //
 // A [Router] runs the sessions of several groups over one network, without a node.
 //
+// # Components
+//
+// The first three sessions are served by these components, which newGossip connects. Each holds only
+// earlier ones. All run on the gossip task, so they need no locks. A session hands that task its input as an
+// event, and each turn of the task commits its output in one transaction.
+//
+//   - peerSet owns the list of peers with their sessions, and knows who is trusted.
+//   - fetchJobs owns the running requests, the peers' standings and the estimates of speed.
+//   - payloadSet owns the payloads and their parts. It checks, announces and delivers them.
+//   - payloadFetcher owns the searches for missing payloads, and chooses whom to ask for what.
+//   - relayPlanner owns our subscription, and chooses the relays for each member's votes.
+//   - factRelay owns the schedule of repairs. It sends facts, each after the payloads that it names.
+//   - catchUp owns the fetched decisions. A second task has the replica verify them.
+//
+// The other sessions have a type each: direct, snapshots and versionGossip.
+//
 // # Concurrency
 //
 // All methods may be called from any task, but only one [Transport.Run] may run at a time.

@@ -21,6 +21,15 @@ const (
 	publicPerKiBMax = 8 * time.Millisecond
 )
 
+// fetchJobs gives jobs to the fetch sessions, and judges peers by how they answer.
+type fetchJobs struct {
+	clock   *turnClock
+	effects *turnEffects
+	peers   *peerSet
+
+	trustedSpeed, publicSpeed speed
+}
+
 // fetcher is a fetch session that we have opened. It runs one job at a time.
 type fetcher struct {
 	link *link
@@ -89,31 +98,31 @@ func (s *speed) allowance(size int) time.Duration {
 	return 4 * perKiB * time.Duration(size>>10)
 }
 
-func (g *gossip) suspect(f *fetcher) bool {
-	return g.now.Before(f.suspectUntil) || f.job != nil && f.job.overdue
+func (fj *fetchJobs) suspect(f *fetcher) bool {
+	return fj.clock.now.Before(f.suspectUntil) || f.job != nil && f.job.overdue
 }
 
-func (g *gossip) assign(f *fetcher, j *job) {
-	f.job, j.started = j, g.now
+func (fj *fetchJobs) assign(f *fetcher, j *job) {
+	f.job, j.started = j, fj.clock.now
 	j.standing = f.standing
-	j.announced = j.tag != tagWhole || g.peer(f.link.conn.Peer).offer(j.payload).complete
-	g.reached(g.due(f))
-	g.effects = append(g.effects, func(tx *stm.Tx) { f.next.Set(tx, j) })
+	j.announced = j.tag != tagWhole || fj.peers.find(f.link.conn.Peer).offer(j.payload).complete
+	fj.clock.reached(fj.due(f))
+	fj.effects.add(func(tx *stm.Tx) { f.next.Set(tx, j) })
 }
 
 // due returns when the next chunk of a fetcher's job is late.
-func (g *gossip) due(f *fetcher) time.Time {
+func (fj *fetchJobs) due(f *fetcher) time.Time {
 	j := f.job
-	d := jobGrace + 2*min(f.link.rtt, rttMax) + g.speedOf(j.standing).allowance(j.bytes+min(j.itemBytes, chunkBytes))
+	d := jobGrace + 2*min(f.link.rtt, rttMax) + fj.speedOf(j.standing).allowance(j.bytes+min(j.itemBytes, chunkBytes))
 	if j.repeated && j.standing != standingUntried {
 		d *= 4
 	}
 	return j.started.Add(d)
 }
 
-func (g *gossip) expireJobs() {
-	for _, p := range g.peers {
-		if f := p.fetcher; f != nil && f.job != nil && !f.job.overdue && g.reached(g.due(f)) {
+func (fj *fetchJobs) expireJobs() {
+	for _, p := range fj.peers.all {
+		if f := p.fetcher; f != nil && f.job != nil && !f.job.overdue && fj.clock.reached(fj.due(f)) {
 			f.job.overdue = true
 		}
 	}
@@ -144,21 +153,21 @@ func (g *gossip) runJob(ctx context.Context, f *fetcher, j *job) error {
 	if err := f.link.Send(&msgRequest{opaque{j.encode()}}); err != nil {
 		return err
 	}
-	onChunk := func() error { return g.post(ctx, func(context.Context) { j.bytes += chunkBytes }) }
+	onChunk := func() error { return g.events.post(ctx, func(context.Context) { j.bytes += chunkBytes }) }
 	for n, total := 0, 0; ; n++ {
 		item, err := f.link.read(j.itemBytes, onChunk)
 		if err != nil {
 			return err
 		}
 		if item == nil {
-			return g.post(ctx, func(context.Context) { g.jobEnded(f, j) })
+			return g.events.post(ctx, func(context.Context) { g.jobs.jobEnded(f, j) })
 		}
 		if err := j.check(n, total, item); err != nil {
 			return f.link.Invalid(err)
 		}
 		total += len(item)
 		size := total
-		if err := g.post(ctx, func(ctx context.Context) { j.bytes = size; g.itemArrived(ctx, f, j, item) }); err != nil {
+		if err := g.events.post(ctx, func(ctx context.Context) { j.bytes = size; g.itemArrived(ctx, f, j, item) }); err != nil {
 			return err
 		}
 	}
@@ -179,43 +188,27 @@ func (j *job) check(n, before int, item []byte) error {
 	return nil
 }
 
+// itemArrived passes a checked item to the component that has asked for it.
 func (g *gossip) itemArrived(ctx context.Context, f *fetcher, j *job, item []byte) {
 	j.verified = j.tag == tagParts || j.tag == tagWhole
-	switch {
-	case j.tag == tagParts:
-		g.addPart(j.target, j.manifest, j.parts[j.received], item, j.standing)
-	case j.tag == tagCells:
-		g.addCells(j, item)
-	case j.tag == tagRecipe:
-		if c, err := decodeRecipe(item); err != nil {
-			f.link.blame(ctx, err)
-		} else {
-			missing := j.target.data == nil
-			g.rebuild(ctx, j.target, j.manifest, c, j.standing)
-			j.verified = missing && j.target.data != nil
-		}
-	case j.tag == tagDecisions:
-		g.addDecision(&fetchedDecision{height: j.from + uint64(j.received), raw: item, from: f})
-	case j.target.data == nil:
-		if !j.announced {
-			g.found = find{f, g.now, g.seen.heights.last}
-		}
-		j.target.complete(item)
-		g.partsChanged(j.target)
+	if j.tag == tagDecisions {
+		g.catchUp.addDecision(&fetchedDecision{height: j.from + uint64(j.received), raw: item, from: f})
+	} else {
+		g.payloadFetcher.addItem(ctx, f, j, item)
 	}
 	j.received++
 }
 
-func (g *gossip) jobEnded(f *fetcher, j *job) {
+func (fj *fetchJobs) jobEnded(f *fetcher, j *job) {
 	f.job = nil
-	took := g.now.Sub(j.started) - min(f.link.rtt, rttMax)
-	g.speedOf(j.standing).add(j.bytes, took)
+	took := fj.clock.now.Sub(j.started) - min(f.link.rtt, rttMax)
+	fj.speedOf(j.standing).add(j.bytes, took)
 	if j.fromOrigin {
 		f.asOrigin.add(j.bytes, took)
 	}
 	short := j.announced && j.received < j.items() && (j.tag != tagDecisions || j.bytes < rangeBytes)
 	if short || j.overdue {
-		f.suspectUntil = g.now.Add(suspectFor)
+		f.suspectUntil = fj.clock.now.Add(suspectFor)
 		f.delivered = false
 	} else if j.verified {
 		f.delivered = true
@@ -224,9 +217,17 @@ func (g *gossip) jobEnded(f *fetcher, j *job) {
 		return
 	}
 	if j.tag == tagDecisions {
-		f.restUntil = g.now.Add(repairMin)
-	} else if p := g.peer(f.link.conn.Peer); p != nil && p.source != nil {
+		f.restUntil = fj.clock.now.Add(repairMin)
+	} else if p := fj.peers.find(f.link.conn.Peer); p != nil && p.source != nil {
 		p.source.forget(j.payload)
+	}
+}
+
+// decisionVerified notes whether the replica has accepted a decision that f has brought.
+func (fj *fetchJobs) decisionVerified(f *fetcher, accepted bool) {
+	f.delivered = accepted && !fj.suspect(f)
+	if !accepted {
+		f.suspectUntil, f.restUntil = fj.clock.now.Add(suspectFor), fj.clock.now.Add(repairMin)
 	}
 }
 
@@ -253,9 +254,9 @@ func (g *gossip) serveFetch(ctx context.Context, l *link) error {
 // item returns item n of a query, or nil.
 func (g *gossip) item(ctx context.Context, q query, n int) ([]byte, error) {
 	if q.tag == tagDecisions {
-		return g.Gossip.Decision(ctx, q.from+uint64(n))
+		return g.config.Gossip.Decision(ctx, q.from+uint64(n))
 	}
-	served, _ := g.served.Load(ctx).Get(q.payload)
+	served, _ := g.payloads.served.Load(ctx).Get(q.payload)
 	switch {
 	case q.tag != tagWhole:
 		return served.item(q, n), nil
@@ -263,7 +264,7 @@ func (g *gossip) item(ctx context.Context, q query, n int) ([]byte, error) {
 		return served.whole, nil
 	}
 	return stm.Query(ctx, func(tx *stm.Tx) []byte {
-		data, ok := g.Gossip.Payload(tx, q.payload)
+		data, ok := g.config.Gossip.Payload(tx, q.payload)
 		if ok && data == nil {
 			return []byte{}
 		}

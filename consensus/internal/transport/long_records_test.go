@@ -121,10 +121,10 @@ func awaitReset(ctx context.Context, l *link) error {
 }
 
 func TestUnverifiedDecisionsOfPublicPeersAreBounded(t *testing.T) {
-	g := newGossip(new(Config))
+	g := newGossip(new(Config), nil)
 	junk := make([]byte, aheadBytesMax/2)
 	add := func(height uint64, s standing) bool {
-		g.addDecision(&fetchedDecision{height: height, raw: junk, from: &fetcher{standing: s}})
+		g.catchUp.addDecision(&fetchedDecision{height: height, raw: junk, from: &fetcher{standing: s}})
 		return g.catchUp.has(height, s)
 	}
 	for height := range uint64(floodPeers) { // all were asked before the first has answered

@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/persist"
 )
 
 const (
@@ -25,8 +26,16 @@ const (
 	keptBytesMax = 64 << 20
 )
 
-// payloadSet is the gossip task's state for payloads.
+// payloadSet puts payloads together, announces them to peers, and hands them to the replica.
 type payloadSet struct {
+	config  *Config
+	seen    *replicaState
+	clock   *turnClock
+	effects *turnEffects
+	peers   *peerSet
+
+	served *stm.Var[persist.Trie[chain.Hash, servedParts]] // for the fetch sessions
+
 	byHash     map[chain.Hash]*payload
 	all        []*payload // oldest first
 	wanted     []*payload // in the order of Gossip.Missing
@@ -64,81 +73,79 @@ type servedParts struct {
 	recipe *recipe  // may be nil
 }
 
-func (g *gossip) payload(hash chain.Hash) *payload {
-	s := &g.payloads
-	p := s.byHash[hash]
+func (ps *payloadSet) payload(hash chain.Hash) *payload {
+	p := ps.byHash[hash]
 	if p == nil {
 		p = &payload{hash: hash}
-		s.byHash[hash], s.all = p, append(s.all, p)
+		ps.byHash[hash], ps.all = p, append(ps.all, p)
 	}
-	p.height = g.seen.heights.last
+	p.height = ps.seen.heights.last
 	return p
 }
 
 // trackPayloads brings the set up to date with what the replica misses and what new facts name.
-func (g *gossip) trackPayloads(ctx context.Context, fresh []Fact) {
-	s := &g.payloads
-	before, count := s.wanted, len(s.all)
-	s.wanted = nil
-	for _, hash := range g.seen.missing {
-		p := g.payload(hash)
+func (ps *payloadSet) trackPayloads(ctx context.Context, fresh []Fact) {
+	before, count := ps.wanted, len(ps.all)
+	ps.wanted = nil
+	for _, hash := range ps.seen.missing {
+		p := ps.payload(hash)
 		if !p.wanted {
-			p.moved = progress{g.now, g.now}
-			p.deliverAt = g.now
+			p.moved = progress{ps.clock.now, ps.clock.now}
+			p.deliverAt = ps.clock.now
 			clear(p.searches[:])
 		}
-		s.wanted = append(s.wanted, p)
+		ps.wanted = append(ps.wanted, p)
 	}
 	for _, p := range before {
 		p.wanted = false
 	}
-	for _, p := range s.wanted {
+	for _, p := range ps.wanted {
 		p.wanted = true
 	}
 	for _, p := range before {
-		if !p.wanted && p.data == nil && g.loadPayload(ctx, p) {
-			g.partsChanged(p)
+		if !p.wanted && p.data == nil && ps.loadPayload(ctx, p) {
+			ps.partsChanged(p)
 		}
 	}
 	for _, f := range fresh {
 		for _, hash := range f.Payloads {
-			g.distribute(ctx, g.payload(hash), f)
+			ps.distribute(ctx, ps.payload(hash), f)
 		}
 	}
-	for _, p := range s.wanted {
-		g.takeOffers(ctx, p)
+	for _, p := range ps.wanted {
+		ps.takeOffers(ctx, p)
 	}
-	if len(s.all) > count {
-		g.prunePayloads()
+	if len(ps.all) > count {
+		ps.prunePayloads()
 	}
 }
 
 // distribute prepares a payload for being sent with a fact.
-func (g *gossip) distribute(ctx context.Context, p *payload, f Fact) {
+func (ps *payloadSet) distribute(ctx context.Context, p *payload, f Fact) {
 	if p.origin != f.Origin {
 		p.origin, p.forged, p.oversize = f.Origin, false, false
 	}
-	if p.data == nil && (p.wanted || !g.loadPayload(ctx, p)) {
-		g.takeOffers(ctx, p)
+	if p.data == nil && (p.wanted || !ps.loadPayload(ctx, p)) {
+		ps.takeOffers(ctx, p)
 	}
-	canSign := g.Sign != nil || g.Verify == nil // a follower may have a member's ID without its key
-	if canSign && g.isOwn(f) && len(p.data) > partBytesMin && (p.manifest == nil || p.manifest.author != g.Self) {
-		m := newManifest(g.Config, p.hash, p.data)
-		signature, err := g.sign(ctx, "manifest", m.root[:])
+	canSign := ps.config.Sign != nil || ps.config.Verify == nil // a follower may have a member's ID without its key
+	if canSign && ps.config.isOwn(f) && len(p.data) > partBytesMin && (p.manifest == nil || p.manifest.author != ps.config.Self) {
+		m := newManifest(ps.config, p.hash, p.data)
+		signature, err := ps.config.sign(ctx, "manifest", m.root[:])
 		if err != nil {
 			return // peers fetch the payload whole
 		}
 		m.signature, p.manifest = signature, m
 		p.parts, p.have = p.manifest.split(p.data), p.manifest.all()
-		p.compactState = compactState{recipe: g.ownRecipe(ctx, p)}
-		g.serveParts(p)
+		p.compactState = compactState{recipe: ps.ownRecipe(ctx, p)}
+		ps.serveParts(p)
 	}
 }
 
 // loadPayload completes p if the replica has it.
-func (g *gossip) loadPayload(ctx context.Context, p *payload) (ok bool) {
+func (ps *payloadSet) loadPayload(ctx context.Context, p *payload) (ok bool) {
 	var data []byte
-	update(ctx, func(tx *stm.Tx) { data, ok = g.Gossip.Payload(tx, p.hash) })
+	update(ctx, func(tx *stm.Tx) { data, ok = ps.config.Gossip.Payload(tx, p.hash) })
 	if ok {
 		p.complete(data)
 	}
@@ -160,8 +167,8 @@ func (p *payload) complete(data []byte) {
 }
 
 // takeOffers looks for the payload or its manifest among what peers have pushed.
-func (g *gossip) takeOffers(ctx context.Context, p *payload) {
-	for _, from := range g.peers {
+func (ps *payloadSet) takeOffers(ctx context.Context, p *payload) {
+	for _, from := range ps.peers.all {
 		if p.data != nil {
 			return
 		}
@@ -169,15 +176,15 @@ func (g *gossip) takeOffers(ctx context.Context, p *payload) {
 			continue
 		}
 		o := from.source.offers[p.hash]
-		if o.inline != nil && len(o.inline) <= g.PayloadBytes {
+		if o.inline != nil && len(o.inline) <= ps.config.PayloadBytes {
 			p.complete(o.inline)
-			g.serveParts(p)
+			ps.serveParts(p)
 		} else if m := o.manifest; m != nil && p.manifest == nil && !p.forged && p.origin != "" && m.author == p.origin {
 			from.source.edit(p.hash, func(o *offer) { o.manifest = nil })
 			switch {
-			case !g.verify(m.author, "manifest", m.root[:], m.signature):
+			case !ps.config.verify(m.author, "manifest", m.root[:], m.signature):
 				from.source.link.blame(ctx, fmt.Errorf("transport: the manifest of payload %.16s is not signed by %v", p.hash, m.author))
-			case m.size > g.PayloadBytes: // the peer may have a higher limit
+			case m.size > ps.config.PayloadBytes: // the peer may have a higher limit
 				p.oversize = true
 			default:
 				p.manifest, p.parts = m, make([][]byte, len(m.hashes))
@@ -187,13 +194,13 @@ func (g *gossip) takeOffers(ctx context.Context, p *payload) {
 }
 
 // addPart stores a part that matches the manifest m.
-func (g *gossip) addPart(p *payload, m *manifest, i byte, part []byte, from standing) {
+func (ps *payloadSet) addPart(p *payload, m *manifest, i byte, part []byte, from standing) {
 	if p.manifest != m || p.data != nil || p.have&(1<<i) != 0 {
 		return
 	}
 	p.parts[i], p.have = part, p.have|1<<i
-	p.moved.note(g.now, from)
-	g.payloads.moved.note(g.now, from)
+	p.moved.note(ps.clock.now, from)
+	ps.moved.note(ps.clock.now, from)
 	if p.have == m.all() {
 		if data := bytes.Join(p.parts, nil); chain.HashOf(data) == p.hash {
 			p.data, p.parts, p.draft = data, m.split(data), nil
@@ -202,21 +209,27 @@ func (g *gossip) addPart(p *payload, m *manifest, i byte, part []byte, from stan
 			p.compactState = compactState{}
 		}
 	}
-	g.partsChanged(p)
+	ps.partsChanged(p)
 }
 
-func (g *gossip) partsChanged(p *payload) {
-	if s := &g.payloads; s.byHash[p.hash] == p {
-		g.serveParts(p)
-		if !slices.Contains(s.changed, p) {
-			s.changed = append(s.changed, p)
+// addWhole stores a payload that has arrived in one piece.
+func (ps *payloadSet) addWhole(p *payload, data []byte) {
+	p.complete(data)
+	ps.partsChanged(p)
+}
+
+func (ps *payloadSet) partsChanged(p *payload) {
+	if ps.byHash[p.hash] == p {
+		ps.serveParts(p)
+		if !slices.Contains(ps.changed, p) {
+			ps.changed = append(ps.changed, p)
 		}
 	}
 }
 
-func (g *gossip) serveParts(p *payload) {
+func (ps *payloadSet) serveParts(p *payload) {
 	served := servedParts{p.announcement().root, slices.Clone(p.parts), p.data, p.recipe}
-	g.effects = append(g.effects, func(tx *stm.Tx) { g.served.Set(tx, g.served.Get(tx).Set(p.hash, served)) })
+	ps.effects.add(func(tx *stm.Tx) { ps.served.Set(tx, ps.served.Get(tx).Set(p.hash, served)) })
 }
 
 func (p *payload) announcement() have {
@@ -229,7 +242,11 @@ func (p *payload) announcement() have {
 
 // introduce sends what precedes a fact that names the payload. Each receiver is told to start at
 // another part, so that the origin's first copy already covers the whole payload.
-func (g *gossip) introduce(p *payload, own bool, receivers []*sink) {
+func (ps *payloadSet) introduce(hash chain.Hash, own bool, receivers []*sink) {
+	p := ps.byHash[hash]
+	if p == nil {
+		return
+	}
 	var record []byte
 	pushed := p.data != nil && (len(p.data) <= relayInlineBytes || own && len(p.data) <= partBytesMin)
 	if pushed {
@@ -241,7 +258,7 @@ func (g *gossip) introduce(p *payload, own bool, receivers []*sink) {
 		if record != nil {
 			s.send(record)
 		}
-		if recipe := g.pushable(p); own && recipe != nil && s.features&featureRecipes != 0 {
+		if recipe := ps.pushable(p); own && recipe != nil && s.features&featureRecipes != 0 {
 			s.send(recipe)
 		}
 		if h := p.announcement(); !pushed && (h.complete || h.parts != 0) {
@@ -252,14 +269,13 @@ func (g *gossip) introduce(p *payload, own bool, receivers []*sink) {
 }
 
 // announceParts tells of new parts, except to the peers that are known to have them.
-func (g *gossip) announceParts() {
-	s := &g.payloads
-	if len(s.changed) == 0 || !g.reached(s.announceAt) {
+func (ps *payloadSet) announceParts() {
+	if len(ps.changed) == 0 || !ps.clock.reached(ps.announceAt) {
 		return
 	}
-	for _, p := range s.changed {
+	for _, p := range ps.changed {
 		ours := p.announcement()
-		for _, to := range g.peers {
+		for _, to := range ps.peers.all {
 			theirs := to.offer(p.hash)
 			needless := theirs.complete || !ours.complete && theirs.root == ours.root && ours.parts&^theirs.parts == 0
 			if to.sink != nil && !needless {
@@ -267,7 +283,7 @@ func (g *gossip) announceParts() {
 			}
 		}
 	}
-	s.changed, s.announceAt = nil, g.now.Add(announceEvery)
+	ps.changed, ps.announceAt = nil, ps.clock.now.Add(announceEvery)
 }
 
 func (p *peer) offer(hash chain.Hash) offer {
@@ -277,44 +293,43 @@ func (p *peer) offer(hash chain.Hash) offer {
 	return p.source.offers[hash]
 }
 
-func (g *gossip) deliverPayloads(ctx context.Context) error {
-	for _, p := range g.payloads.wanted {
-		if p.data == nil || !g.reached(p.deliverAt) {
+func (ps *payloadSet) deliverPayloads(ctx context.Context) error {
+	for _, p := range ps.wanted {
+		if p.data == nil || !ps.clock.reached(p.deliverAt) {
 			continue
 		}
-		p.deliverAt = g.now.Add(redeliverAfter)
-		g.reached(p.deliverAt)
-		if err := stm.Do(ctx, func(tx *stm.Tx) error { return g.Gossip.ReceivePayload(tx, p.hash, p.data) }); err != nil {
+		p.deliverAt = ps.clock.now.Add(redeliverAfter)
+		ps.clock.reached(p.deliverAt)
+		if err := stm.Do(ctx, func(tx *stm.Tx) error { return ps.config.Gossip.ReceivePayload(tx, p.hash, p.data) }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *gossip) prunePayloads() {
-	s := &g.payloads
+func (ps *payloadSet) prunePayloads() {
 	count, size := 0, 0
-	for _, p := range slices.Backward(s.all) {
+	for _, p := range slices.Backward(ps.all) {
 		if p.wanted {
 			continue
 		}
-		if count < keptMax && size < keptBytesMax && p.height+keptHeights > g.seen.heights.last {
+		if count < keptMax && size < keptBytesMax && p.height+keptHeights > ps.seen.heights.last {
 			count, size = count+1, size+p.bytes()
 			continue
 		}
-		delete(s.byHash, p.hash)
-		g.effects = append(g.effects, func(tx *stm.Tx) {
-			if _, ok := g.served.Get(tx).Get(p.hash); ok {
-				g.served.Set(tx, g.served.Get(tx).Delete(p.hash))
+		delete(ps.byHash, p.hash)
+		ps.effects.add(func(tx *stm.Tx) {
+			if _, ok := ps.served.Get(tx).Get(p.hash); ok {
+				ps.served.Set(tx, ps.served.Get(tx).Delete(p.hash))
 			}
 		})
-		for _, from := range g.peers {
+		for _, from := range ps.peers.all {
 			if from.source != nil {
 				from.source.forget(p.hash)
 			}
 		}
 	}
-	s.all = slices.DeleteFunc(s.all, func(p *payload) bool { return s.byHash[p.hash] != p })
+	ps.all = slices.DeleteFunc(ps.all, func(p *payload) bool { return ps.byHash[p.hash] != p })
 }
 
 func (p *payload) bytes() int {

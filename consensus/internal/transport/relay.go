@@ -30,10 +30,15 @@ const (
 	idleSweepEvery  = 15
 )
 
-// relayState is the gossip task's state for facts.
-type relayState struct {
-	near        []uint64  // fingerprints of the members that send us their facts themselves
-	subscribeAt time.Time // when to compute near again; zero if it is up to date
+// factRelay sends facts and heights to peers, and repairs what they or the replica lack.
+type factRelay struct {
+	config   *Config
+	seen     *replicaState
+	clock    *turnClock
+	peers    *peerSet
+	payloads *payloadSet
+	planner  *relayPlanner
+
 	repairAt    time.Time
 	repairEvery time.Duration
 	votedAt     []time.Time // when each member's last vote arrived
@@ -49,7 +54,7 @@ type relayState struct {
 
 // advanced plans the first repair of a new height. The usual pause between blocks is no stall, unless
 // the last decision may have needed a repair.
-func (r *relayState) advanced(now time.Time) {
+func (r *factRelay) advanced(now time.Time) {
 	took := min(now.Sub(r.advancedAt), repairMax)
 	if now.Sub(r.repairedAt) < repairMin/2 {
 		took = 0
@@ -60,9 +65,12 @@ func (r *relayState) advanced(now time.Time) {
 	r.sweeps = 0
 }
 
+// repairNow makes the next request for repair due.
+func (r *factRelay) repairNow() { r.repairAt = r.clock.now }
+
 // countRepair reports whether the next repair is a sweep. Without those, each peer that withholds
 // would add its turn to a stall.
-func (r *relayState) countRepair() (sweep bool) {
+func (r *factRelay) countRepair() (sweep bool) {
 	every := sweepEvery
 	if r.sweeps >= idleAfterSweeps {
 		every = idleSweepEvery
@@ -76,22 +84,20 @@ func (r *relayState) countRepair() (sweep bool) {
 	return true
 }
 
-func (g *gossip) isOwn(f Fact) bool { return g.Self != "" && f.Origin == g.Self }
-
 // relayFacts sends each new fact to the peers that do not get it from its origin or from other relays,
 // and all current facts to new peers.
-func (g *gossip) relayFacts(ctx context.Context, fresh []Fact) {
+func (r *factRelay) relayFacts(ctx context.Context, fresh []Fact) {
 	for _, f := range fresh {
-		g.relayFact(f)
-		g.relay.sweeps = 0
-		if soon := g.now.Add(repairMin); g.isOwn(f) && !f.Sample && soon.Before(g.relay.repairAt) {
-			g.relay.repairEvery, g.relay.repairAt = repairMin, soon
+		r.relayFact(f)
+		r.sweeps = 0
+		if soon := r.clock.now.Add(repairMin); r.config.isOwn(f) && !f.Sample && soon.Before(r.repairAt) {
+			r.repairEvery, r.repairAt = repairMin, soon
 		}
 	}
-	for _, p := range g.peers {
+	for _, p := range r.peers.all {
 		if p.sink != nil && !p.sink.greeted {
 			p.sink.greeted = true
-			g.repair(ctx, p, summary{height: g.seen.heights.last})
+			r.repair(ctx, p, summary{height: r.seen.heights.last})
 		}
 	}
 }
@@ -103,39 +109,37 @@ func (p *peer) hears(member uint64) bool {
 
 // relayFact also sends an addressed fact to the peers that do not hear the addressee. If that attaches
 // it to a proposal, relays will take it for a broadcast of ours and not pass it on to our peers.
-func (g *gossip) relayFact(f Fact) {
+func (r *factRelay) relayFact(f Fact) {
 	origin, to := fingerprint(0, []byte(f.Origin)), fingerprint(0, []byte(f.To))
-	addressed := f.To != "" && (f.To == g.Self || slices.ContainsFunc(g.peers, func(p *peer) bool { return p.sink != nil && p.sink.id == f.To }))
-	member, planned := g.voter(f)
+	addressed := f.To != "" && (f.To == r.config.Self || slices.ContainsFunc(r.peers.all, func(p *peer) bool { return p.sink != nil && p.sink.id == f.To }))
+	member, planned := r.voter(f)
 	if planned {
-		g.relay.votedAt[member] = g.now
+		r.votedAt[member] = r.clock.now
 	}
 	var receivers []*sink
-	for _, p := range g.peers {
+	for _, p := range r.peers.all {
 		switch s := p.sink; {
 		case s == nil || s.id != "" && s.id == f.Origin:
 		case addressed && s.id != f.To && p.hears(to):
-		case planned && g.hasOtherRelays(p, member):
-		case g.isOwn(f) || !p.hears(origin):
+		case planned && r.hasOtherRelays(p, member):
+		case r.config.isOwn(f) || !p.hears(origin):
 			receivers = append(receivers, s)
 		}
 	}
-	g.sendFact(f, receivers...)
+	r.sendFact(f, receivers...)
 }
 
-func (g *gossip) sendFact(f Fact, receivers ...*sink) {
-	if len(receivers) == 0 || len(f.Raw) > g.MessageBytes {
+func (r *factRelay) sendFact(f Fact, receivers ...*sink) {
+	if len(receivers) == 0 || len(f.Raw) > r.config.MessageBytes {
 		return
 	}
 	for _, hash := range f.Payloads {
-		if p := g.payloads.byHash[hash]; p != nil {
-			g.introduce(p, g.isOwn(f), receivers)
-		}
+		r.payloads.introduce(hash, r.config.isOwn(f), receivers)
 	}
 	record := tagged(tagFact, f.Raw)
 	for _, s := range receivers {
 		if f.Sample {
-			s.postpone(record, g.now.Add(heightsDelay), g.seen.heights.last+postponedHeights)
+			s.postpone(record, r.clock.now.Add(heightsDelay), r.seen.heights.last+postponedHeights)
 		} else {
 			s.send(record)
 		}
@@ -143,94 +147,58 @@ func (g *gossip) sendFact(f Fact, receivers ...*sink) {
 }
 
 // releasePostponed adds the postponed records to what a peer is sent anyway, or sends them alone once due.
-func (g *gossip) releasePostponed() {
-	for _, p := range g.peers {
+func (r *factRelay) releasePostponed() {
+	for _, p := range r.peers.all {
 		s := p.sink
-		if s != nil && len(s.postponed) > 0 && (len(s.pending) > 0 || g.seen.heights.last >= s.releaseHeight || g.reached(s.releaseAt)) {
+		if s != nil && len(s.postponed) > 0 && (len(s.pending) > 0 || r.seen.heights.last >= s.releaseHeight || r.clock.reached(s.releaseAt)) {
 			s.pending, s.postponed = append(s.pending, s.postponed...), nil
 		}
 	}
 }
 
-func (g *gossip) reviewSubscription() {
-	if g.relay.subscribeAt.IsZero() {
-		g.relay.subscribeAt = g.now.Add(subscribeDelay)
-	}
-}
-
-// subscribe tells all peers which members' facts they need not relay.
-func (g *gossip) subscribe() {
-	r := &g.relay
-	if r.subscribeAt.IsZero() || !g.reached(r.subscribeAt) {
-		return
-	}
-	var near []uint64
-	ids := map[consensus.ID]bool{}
-	for _, p := range g.peers {
-		if p.source != nil && isMember(g.seen.members, p.source.link.id) {
-			ids[p.source.link.id] = true
-			near = append(near, fingerprint(0, []byte(p.source.link.id)))
-		}
-	}
-	slices.Sort(near)
-	near = slices.Compact(near)
-	changed := !slices.Equal(near, r.near)
-	r.near, r.subscribeAt = near, time.Time{}
-	g.plan.outdated = true
-	g.effects = append(g.effects, func(tx *stm.Tx) { g.near.Set(tx, ids) })
-	record := summary{tag: tagNear, salt: uint64(g.features), fingerprints: near}.encode()
-	for _, p := range g.peers {
-		if s := p.control; s != nil && (changed || !s.greeted) {
-			s.greeted = true
-			s.send(record)
-		}
-	}
-}
-
-func (g *gossip) currentFacts(ctx context.Context) (all []Fact) {
-	update(ctx, func(tx *stm.Tx) { all = g.Gossip.Current(tx) })
+func (r *factRelay) currentFacts(ctx context.Context) (all []Fact) {
+	update(ctx, func(tx *stm.Tx) { all = r.config.Gossip.Current(tx) })
 	return all
 }
 
 // requestRepair asks the next peers for the facts that the replica lacks. This recovers what an origin
 // has sent to some peers only, and what was lost with a connection or came too early.
-func (g *gossip) requestRepair(ctx context.Context) {
-	r := &g.relay
-	if len(g.peers) == 0 || !g.reached(r.repairAt) {
+func (r *factRelay) requestRepair(ctx context.Context) {
+	if len(r.peers.all) == 0 || !r.clock.reached(r.repairAt) {
 		return
 	}
 	r.repairEvery = min(max(r.repairEvery*5/4, repairMin), repairMax)
-	r.repairedAt, r.repairAt = g.now, g.now.Add(r.repairEvery)
-	g.reached(r.repairAt)
+	r.repairedAt, r.repairAt = r.clock.now, r.clock.now.Add(r.repairEvery)
+	r.clock.reached(r.repairAt)
 	for class := range trust.Classes {
-		g.askNextPeer(ctx, class)
+		r.askNextPeer(ctx, class)
 	}
 	if r.countRepair() {
-		g.sweep(ctx)
+		r.sweep(ctx)
 	}
 }
 
 // askNextPeer sends a summary to the next peer of a class.
-func (g *gossip) askNextPeer(ctx context.Context, class trust.Class) {
-	index := &g.relay.asked[class]
-	for range g.peers {
-		*index = (*index + 1) % len(g.peers)
-		if p := g.peers[*index]; p.control != nil && p.source != nil && g.classOf(ctx, p) == class {
-			p.control.send(g.repairRequest(ctx, p.sink != nil && p.sink.features&featureSubsets != 0))
+func (r *factRelay) askNextPeer(ctx context.Context, class trust.Class) {
+	index := &r.asked[class]
+	for range r.peers.all {
+		*index = (*index + 1) % len(r.peers.all)
+		if p := r.peers.all[*index]; p.control != nil && p.source != nil && r.peers.classOf(ctx, p) == class {
+			p.control.send(r.repairRequest(ctx, p.sink != nil && p.sink.features&featureSubsets != 0))
 			return
 		}
 	}
 }
 
 // sweep sends a summary to all peers that leave votes to other relays. One that has just been asked ignores it.
-func (g *gossip) sweep(ctx context.Context) {
+func (r *factRelay) sweep(ctx context.Context) {
 	var request []byte
-	for _, p := range g.peers {
+	for _, p := range r.peers.all {
 		if p.control == nil || !p.control.muted {
 			continue
 		}
 		if request == nil {
-			request = g.repairRequest(ctx, false)
+			request = r.repairRequest(ctx, false)
 		}
 		p.control.send(request)
 	}
@@ -238,9 +206,9 @@ func (g *gossip) sweep(ctx context.Context) {
 
 // repairRequest returns the record with a summary of our newest facts. If repairRange may leave out older
 // ones and the peer knows subsets, half of the summaries are those instead. Each salt selects another subset.
-func (g *gossip) repairRequest(ctx context.Context, subsets bool) []byte {
-	known := summary{tag: tagRepair, height: g.seen.heights.last, salt: env.Rand(ctx).Uint64()}
-	all := g.currentFacts(ctx)
+func (r *factRelay) repairRequest(ctx context.Context, subsets bool) []byte {
+	known := summary{tag: tagRepair, height: r.seen.heights.last, salt: env.Rand(ctx).Uint64()}
+	all := r.currentFacts(ctx)
 	if subsets && len(all) > fingerprintsMax/4 && known.salt%2 == 0 {
 		known.tag = tagSubset
 	} else {
@@ -255,22 +223,22 @@ func (g *gossip) repairRequest(ctx context.Context, subsets bool) []byte {
 }
 
 // repair sends a peer our heights and the current facts that it lacks.
-func (g *gossip) repair(ctx context.Context, p *peer, known summary) {
+func (r *factRelay) repair(ctx context.Context, p *peer, known summary) {
 	s := p.sink
-	if s.tellAt = g.now; known.height < g.seen.heights.last {
+	if s.tellAt = r.clock.now; known.height < r.seen.heights.last {
 		s.told = heights{} // a full outbox may have dropped them
 	}
-	if known.height+farBehind <= g.seen.heights.last {
+	if known.height+farBehind <= r.seen.heights.last {
 		return // it needs decisions first
 	}
 	if waiting := s.out.waiting.Load(ctx); waiting != nil && waiting.bytes > repairBacklogMax {
 		return // what it lacks may be in there, and another copy would only delay it
 	}
-	for _, f := range repairRange(g.currentFacts(ctx), s.id, known) {
+	for _, f := range repairRange(r.currentFacts(ctx), s.id, known) {
 		if (f.To == "" || f.To == s.id) && !known.has(fingerprint(known.salt, f.Raw)) {
-			g.sendFact(f, s)
-			if known.tag == tagRepair && known.height == g.seen.heights.last {
-				g.standIn(p, f)
+			r.sendFact(f, s)
+			if known.tag == tagRepair && known.height == r.seen.heights.last {
+				r.standIn(p, f)
 			}
 		}
 	}
@@ -298,20 +266,20 @@ func repairRange(all []Fact, peer consensus.ID, known summary) []Fact {
 }
 
 // announceHeights adds our heights to what a peer is sent anyway, or sends them alone after a delay.
-func (g *gossip) announceHeights() {
-	for _, p := range g.peers {
+func (r *factRelay) announceHeights() {
+	for _, p := range r.peers.all {
 		s := p.sink
 		if s == nil {
 			continue
 		}
-		if s.told != g.seen.heights {
+		if s.told != r.seen.heights {
 			if s.tellAt.IsZero() {
-				s.tellAt = g.now.Add(heightsDelay)
+				s.tellAt = r.clock.now.Add(heightsDelay)
 			}
-			if len(s.pending) == 0 && !g.reached(s.tellAt) {
+			if len(s.pending) == 0 && !r.clock.reached(s.tellAt) {
 				continue
 			}
-			s.told = g.seen.heights
+			s.told = r.seen.heights
 			s.send(s.told.encode())
 		}
 		s.tellAt = time.Time{}

@@ -51,8 +51,20 @@ func decodePlan(body []byte) (relayPlan, error) {
 	return p, r.End()
 }
 
-// planState is the gossip task's state for choosing relays.
-type planState struct {
+// relayPlanner tells each peer whose facts it should relay to us.
+type relayPlanner struct {
+	config    *Config
+	seen      *replicaState
+	clock     *turnClock
+	effects   *turnEffects
+	peers     *peerSet
+	peerLists *stm.Var[map[p2p.PeerID]chain.Hash] // of versionGossip; nil without Config.Versions
+
+	features    features                        // that we subscribe with
+	nearIDs     *stm.Var[map[consensus.ID]bool] // the members that send us their facts themselves
+	near        []uint64                        // their fingerprints
+	subscribeAt time.Time                       // when to compute near again; zero if it is up to date
+
 	members []consensus.Member
 	roster  chain.Hash
 
@@ -67,56 +79,91 @@ type planState struct {
 	nextDueAt  time.Time
 }
 
-func (s *planState) setMembers(members *consensus.Set) {
-	s.members = nil
+func (rp *relayPlanner) setMembers(members *consensus.Set) {
+	rp.members = nil
 	if members != nil {
-		s.members = members.Members()
+		rp.members = members.Members()
 	}
 	var ids []byte
-	for _, m := range s.members {
+	for _, m := range rp.members {
 		ids = appendID(ids, m.ID)
 	}
-	s.roster = chain.HashOf(ids)
-	s.outdated = true
+	rp.roster = chain.HashOf(ids)
+	rp.outdated = true
 }
 
 // entry returns what a peer's plan says about the member with that index.
-func (s *planState) entry(p *peer, member int) (distance int, muted bool) {
+func (rp *relayPlanner) entry(p *peer, member int) (distance int, muted bool) {
 	if p.subscription == nil {
 		return distanceUnknown, false
 	}
 	plan := &p.subscription.plan
-	if plan.roster != s.roster || member >= len(plan.entries) {
+	if plan.roster != rp.roster || member >= len(plan.entries) {
 		return distanceUnknown, false
 	}
 	e := plan.entries[member]
 	return max(int(e&^muteBit), 1), e&muteBit != 0
 }
 
+func (rp *relayPlanner) reviewSubscription() {
+	if rp.subscribeAt.IsZero() {
+		rp.subscribeAt = rp.clock.now.Add(subscribeDelay)
+	}
+}
+
+// subscribe tells all peers which members' facts they need not relay.
+func (rp *relayPlanner) subscribe() {
+	if rp.subscribeAt.IsZero() || !rp.clock.reached(rp.subscribeAt) {
+		return
+	}
+	var near []uint64
+	ids := map[consensus.ID]bool{}
+	for _, p := range rp.peers.all {
+		if p.source != nil && isMember(rp.seen.members, p.source.link.id) {
+			ids[p.source.link.id] = true
+			near = append(near, fingerprint(0, []byte(p.source.link.id)))
+		}
+	}
+	slices.Sort(near)
+	near = slices.Compact(near)
+	changed := !slices.Equal(near, rp.near)
+	rp.near, rp.subscribeAt = near, time.Time{}
+	rp.outdated = true
+	rp.effects.add(func(tx *stm.Tx) { rp.nearIDs.Set(tx, ids) })
+	record := summary{tag: tagNear, salt: uint64(rp.features), fingerprints: near}.encode()
+	for _, p := range rp.peers.all {
+		if s := p.control; s != nil && (changed || !s.greeted) {
+			s.greeted = true
+			s.send(record)
+		}
+	}
+}
+
+// reviewRelays has the relays chosen anew.
+func (rp *relayPlanner) reviewRelays() { rp.outdated = true }
+
 // widenRelays doubles the relays, because the replica has had to fetch a decision that others have
 // reached by votes.
-func (g *gossip) widenRelays() {
-	s := &g.plan
-	s.narrowAt = g.now.Add(widenFor)
-	if relaysMin<<s.doublings < len(g.peers) {
-		s.doublings++
-		s.outdated = true
+func (rp *relayPlanner) widenRelays() {
+	rp.narrowAt = rp.clock.now.Add(widenFor)
+	if relaysMin<<rp.doublings < len(rp.peers.all) {
+		rp.doublings++
+		rp.outdated = true
 	}
 }
 
 // noteLagging finds the peers that have stopped following, or are catching up. They have no current votes
 // to relay, however near they are to a member.
-func (g *gossip) noteLagging() {
-	s := &g.plan
-	if !g.now.Before(s.nextDueAt) {
-		s.dueHeight = s.nextHeight
-		s.nextHeight = g.seen.heights.last
-		s.nextDueAt = g.now.Add(lagMax)
+func (rp *relayPlanner) noteLagging() {
+	if !rp.clock.now.Before(rp.nextDueAt) {
+		rp.dueHeight = rp.nextHeight
+		rp.nextHeight = rp.seen.heights.last
+		rp.nextDueAt = rp.clock.now.Add(lagMax)
 	}
-	for _, p := range g.peers {
-		if from := p.source; from != nil && from.lagging != (from.heights.last < s.dueHeight) {
+	for _, p := range rp.peers.all {
+		if from := p.source; from != nil && from.lagging != (from.heights.last < rp.dueHeight) {
 			from.lagging = !from.lagging
-			s.outdated = true
+			rp.outdated = true
 		}
 	}
 }
@@ -133,25 +180,24 @@ type candidate struct {
 }
 
 // planRelays chooses the relays anew if that is due, and sends the plans that have changed.
-func (g *gossip) planRelays(ctx context.Context) {
-	s := &g.plan
-	if s.doublings > 0 && g.reached(s.narrowAt) {
-		s.doublings--
-		s.narrowAt = g.now.Add(widenFor)
-		s.outdated = true
+func (rp *relayPlanner) planRelays(ctx context.Context) {
+	if rp.doublings > 0 && rp.clock.reached(rp.narrowAt) {
+		rp.doublings--
+		rp.narrowAt = rp.clock.now.Add(widenFor)
+		rp.outdated = true
 	}
-	if !s.outdated || !g.reached(s.notBefore) {
+	if !rp.outdated || !rp.clock.reached(rp.notBefore) {
 		return
 	}
-	s.outdated = false
-	s.notBefore = g.now.Add(planPause)
-	g.publishPeerLists()
-	candidates := g.candidates(ctx)
-	for i := range s.members {
-		g.chooseRelays(i, candidates)
+	rp.outdated = false
+	rp.notBefore = rp.clock.now.Add(planPause)
+	rp.publishPeerLists()
+	candidates := rp.candidates(ctx)
+	for i := range rp.members {
+		rp.chooseRelays(i, candidates)
 	}
 	for _, c := range candidates {
-		record := relayPlan{s.roster, c.entries, g.seen.statements}.encode()
+		record := relayPlan{rp.roster, c.entries, rp.seen.statements}.encode()
 		if !bytes.Equal(record, c.control.plan) {
 			c.control.plan = record
 			c.control.muted = slices.ContainsFunc(c.entries, func(e byte) bool { return e&muteBit != 0 })
@@ -161,8 +207,8 @@ func (g *gossip) planRelays(ctx context.Context) {
 }
 
 // candidates returns the peers that understand plans. The others relay everything.
-func (g *gossip) candidates(ctx context.Context) (all []*candidate) {
-	for _, p := range g.peers {
+func (rp *relayPlanner) candidates(ctx context.Context) (all []*candidate) {
+	for _, p := range rp.peers.all {
 		if p.control == nil {
 			continue
 		}
@@ -170,9 +216,9 @@ func (g *gossip) candidates(ctx context.Context) (all []*candidate) {
 		if !announced && p.control.plan == nil {
 			continue
 		}
-		seed := fingerprint(0, []byte(string(g.Self)+string(p.id)))
+		seed := fingerprint(0, []byte(string(rp.config.Self)+string(p.id)))
 		c := &candidate{peer: p, hop: distanceUnknown, draws: rand.NewPCG(seed, seed)}
-		if p.source != nil && !p.source.lagging && g.isEssential(ctx, p) {
+		if p.source != nil && !p.source.lagging && rp.peers.isEssential(ctx, p) {
 			c.hop = 1
 		}
 		all = append(all, c)
@@ -182,21 +228,21 @@ func (g *gossip) candidates(ctx context.Context) (all []*candidate) {
 
 // chooseRelays appends a member's entry to each plan. The first relay is nearer to the member than we
 // are, so the relays form no closed circle. Without a known path, all peers are asked.
-func (g *gossip) chooseRelays(member int, candidates []*candidate) {
+func (rp *relayPlanner) chooseRelays(member int, candidates []*candidate) {
 	own := distanceUnknown
 	for _, c := range candidates {
-		theirs, _ := g.plan.entry(c.peer, member)
+		theirs, _ := rp.entry(c.peer, member)
 		c.distance = theirs + c.hop
 		c.draw = c.draws.Uint64()
 		own = min(own, c.distance)
 	}
-	id := g.plan.members[member].ID
-	_, near := slices.BinarySearch(g.relay.near, fingerprint(0, []byte(id)))
+	id := rp.members[member].ID
+	_, near := slices.BinarySearch(rp.near, fingerprint(0, []byte(id)))
 	asked := len(candidates)
-	if near || id == g.Self {
+	if near || id == rp.config.Self {
 		own = 1
 	} else if own < distanceUnknown {
-		asked = relaysMin << g.plan.doublings
+		asked = relaysMin << rp.doublings
 		slices.SortFunc(candidates, func(a, b *candidate) int {
 			return cmp.Or(cmp.Compare(a.distance, b.distance), cmp.Compare(a.draw, b.draw))
 		})
@@ -211,19 +257,19 @@ func (g *gossip) chooseRelays(member int, candidates []*candidate) {
 }
 
 // publishPeerLists shows the versions sessions which lists the peers have.
-func (g *gossip) publishPeerLists() {
-	if g.versions == nil {
+func (rp *relayPlanner) publishPeerLists() {
+	if rp.peerLists == nil {
 		return
 	}
 	lists := map[p2p.PeerID]chain.Hash{}
-	for _, p := range g.peers {
+	for _, p := range rp.peers.all {
 		if p.subscription != nil {
 			lists[p.id] = p.subscription.plan.statements
 		}
 	}
-	g.effects = append(g.effects, func(tx *stm.Tx) {
-		if !maps.Equal(lists, g.versions.peerLists.Get(tx)) {
-			g.versions.peerLists.Set(tx, lists)
+	rp.effects.add(func(tx *stm.Tx) {
+		if !maps.Equal(lists, rp.peerLists.Get(tx)) {
+			rp.peerLists.Set(tx, lists)
 		}
 	})
 }

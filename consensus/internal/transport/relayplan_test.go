@@ -44,7 +44,7 @@ func (w *world) promptCopies() int {
 func (w *world) relaysInFan() (asked []int) {
 	for i := 2; i < len(w.nodes); i++ {
 		g := w.nodes[i].gossip
-		if _, muted := g.plan.entry(g.peer(peerOf(1)), 0); !muted {
+		if _, muted := g.planner.entry(g.peers.find(peerOf(1)), 0); !muted {
 			asked = append(asked, i)
 		}
 	}
@@ -128,7 +128,7 @@ func TestAReleasedPeerIsSentNoPlan(t *testing.T) {
 		if i != 1 {
 			return
 		}
-		f.gossip.features &^= featurePlans
+		f.gossip.planner.features &^= featurePlans
 		f.sides[subscribeKind].serve = func(_ context.Context, l *link) error {
 			for {
 				record, err := l.read(summaryBytesMax, nil)

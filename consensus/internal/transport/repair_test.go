@@ -70,7 +70,7 @@ func TestRepairReachesFactsOfAnyAge(t *testing.T) {
 }
 
 func TestRepairWaitsOutTheUsualPauseBetweenBlocks(t *testing.T) {
-	var r relayState
+	var r factRelay
 	now := time.Unix(1, 0)
 	decideAfter := func(d time.Duration) time.Duration {
 		now = now.Add(d)
@@ -86,7 +86,7 @@ func TestRepairWaitsOutTheUsualPauseBetweenBlocks(t *testing.T) {
 }
 
 func TestSweepsBecomeRareInAPause(t *testing.T) {
-	var r relayState
+	var r factRelay
 	var sweeps []int
 	for i := 1; i <= 50; i++ {
 		if r.countRepair() {

@@ -5,9 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/internal/trust"
-	"github.com/synodkit/synod/p2p/account"
+	"github.com/synodkit/synod/env"
 )
 
 // standing decides for whose requests a peer waits before it is asked for the same items.
@@ -41,47 +39,9 @@ func (s standing) heeds(others standingSet) bool {
 	return heeded&others != 0
 }
 
-// isEssential reports whether a peer, which must have a source, is a member or a configured peer.
-func (g *gossip) isEssential(ctx context.Context, p *peer) bool {
-	return isMember(g.seen.members, p.source.link.id) || p.source.link.conn.IsEssential(ctx)
-}
-
-// isTrusted is like isEssential, but false for a light member that is not configured.
-func (g *gossip) isTrusted(ctx context.Context, p *peer) bool {
-	return g.heavy[p.source.link.id] || p.source.link.conn.IsTrusted(ctx)
-}
-
-func (g *gossip) classOf(ctx context.Context, p *peer) trust.Class {
-	return trust.Of(g.isEssential(ctx, p), g.isTrusted(ctx, p))
-}
-
-// heavyMembers returns the members whose seats were not cheap. members may be nil.
-func heavyMembers(members *consensus.Set) map[consensus.ID]bool {
-	if members == nil {
-		return nil
-	}
-	all := members.Members()
-	least := trust.HeavyMin(all, func(m consensus.Member) uint64 { return uint64(m.Weight) })
-	heavy := map[consensus.ID]bool{}
-	for _, m := range all {
-		if uint64(m.Weight) >= least {
-			heavy[m.ID] = true
-		}
-	}
-	return heavy
-}
-
-// meterPushed charges a peer for a session in which it sends unasked, unless it is trusted.
-func (t *Transport) meterPushed(ctx context.Context, l *link) {
-	account.MeterPushed(l.conn.Stream, func() bool {
-		heavy := t.gossip != nil && t.gossip.unmetered.Load(ctx)[l.id]
-		return !heavy && !l.conn.IsTrusted(ctx)
-	})
-}
-
-func (g *gossip) standingOf(ctx context.Context, p *peer) standing {
-	trusted := g.isTrusted(ctx, p)
-	switch suspect := g.suspect(p.fetcher); {
+func (fj *fetchJobs) standingOf(ctx context.Context, p *peer) standing {
+	trusted := fj.peers.isTrusted(ctx, p)
+	switch suspect := fj.suspect(p.fetcher); {
 	case trusted && suspect:
 		return standingLate
 	case trusted:
@@ -103,12 +63,27 @@ type tier struct {
 // mayAsk reports whether a peer can be given a job in this run.
 func (t tier) mayAsk(p *peer) bool { return p.fetcher.job == nil && p.fetcher.standing == t.standing }
 
+// suppliers returns the peers that can be fetched from, starting at a random one.
+func (fj *fetchJobs) suppliers(ctx context.Context) []*peer {
+	all := make([]*peer, 0, len(fj.peers.all))
+	for _, p := range fj.peers.all {
+		if p.fetcher != nil && p.source != nil {
+			all = append(all, p)
+		}
+	}
+	if len(all) < 2 {
+		return all
+	}
+	first := env.Rand(ctx).IntN(len(all))
+	return slices.Concat(all[first:], all[:first])
+}
+
 // tiers updates the standings of the suppliers, and returns a tier for each that occurs, best first.
-func (g *gossip) tiers(ctx context.Context) (all []tier) {
-	suppliers := g.suppliers(ctx)
+func (fj *fetchJobs) tiers(ctx context.Context) (all []tier) {
+	suppliers := fj.suppliers(ctx)
 	var present standingSet
 	for _, p := range suppliers {
-		p.fetcher.standing = g.standingOf(ctx, p)
+		p.fetcher.standing = fj.standingOf(ctx, p)
 		present |= p.fetcher.standing.set()
 	}
 	for s := range standings {
@@ -121,19 +96,19 @@ func (g *gossip) tiers(ctx context.Context) (all []tier) {
 }
 
 // anyJob reports whether a running job matches, overdue or not. Trusted tiers ignore other peers.
-func (g *gossip) anyJob(t tier, matches func(*job) bool) bool {
-	return slices.ContainsFunc(g.peers, func(p *peer) bool {
+func (fj *fetchJobs) anyJob(t tier, matches func(*job) bool) bool {
+	return slices.ContainsFunc(fj.peers.all, func(p *peer) bool {
 		f := p.fetcher
 		return f != nil && f.job != nil && !t.outranks(f.standing) && matches(f.job)
 	})
 }
 
 // speedOf returns the estimate for peers of a standing. Others have no part in that of trusted peers.
-func (g *gossip) speedOf(s standing) *speed {
+func (fj *fetchJobs) speedOf(s standing) *speed {
 	if s.trusted() {
-		return &g.trustedSpeed
+		return &fj.trustedSpeed
 	}
-	return &g.publicSpeed
+	return &fj.publicSpeed
 }
 
 // progress is when a part last arrived. A trickle from others does not keep trusted peers waiting.

@@ -30,10 +30,10 @@ func besideGuests(members int, serve func(context.Context, *link) error) plan {
 // claim has node 2 receive notices from each of its guests.
 func (w *world) claim(notices ...notice) {
 	g := w.nodes[2].gossip
-	must(g.post(w.ctx, func(context.Context) {
+	must(g.events.post(w.ctx, func(context.Context) {
 		for i := 3; i < len(w.nodes); i++ {
 			for _, n := range notices {
-				g.peer(peerOf(i)).source.note(n)
+				g.peers.find(peerOf(i)).source.note(n)
 			}
 		}
 	}))
@@ -60,7 +60,7 @@ func TestGuestsDoNotHoldUpPayloads(t *testing.T) {
 			simulate(t, besideGuests(c.members, silent), func(w *world) {
 				w.within(time.Second, w.nodes[:3], w.propose(0, noise(0, c.size)))
 				if g := w.nodes[2].gossip; c.late {
-					must(g.post(w.ctx, func(context.Context) { g.peer(peerOf(1)).fetcher.suspectUntil = g.now.Add(time.Hour) }))
+					must(g.events.post(w.ctx, func(context.Context) { g.peers.find(peerOf(1)).fetcher.suspectUntil = g.clock.now.Add(time.Hour) }))
 				}
 				for i := range byte(3) {
 					payload := noise(1+i, c.size)
@@ -95,13 +95,13 @@ func TestGuestsDoNotHoldUpDecisions(t *testing.T) {
 }
 
 func TestUnverifiedDecisionsTakeNoPlaceFromMembers(t *testing.T) {
-	g := newGossip(new(Config))
+	g := newGossip(new(Config), nil)
 	guest := &fetcher{standing: standingUseful}
-	g.addDecision(&fetchedDecision{height: 2, raw: make([]byte, aheadBytesMax), from: guest})
-	require.EqualValues(t, 1, g.nextRange(1, 10, tier{standing: standingUseful}).count)
-	require.EqualValues(t, 10, g.nextRange(1, 10, tier{standing: standingTrusted}).count)
-	g.addDecision(&fetchedDecision{height: 2, raw: decisionOf(2), from: new(fetcher)})
-	g.addDecision(&fetchedDecision{height: 2, raw: nil, from: guest})
+	g.catchUp.addDecision(&fetchedDecision{height: 2, raw: make([]byte, aheadBytesMax), from: guest})
+	require.EqualValues(t, 1, g.catchUp.nextRange(1, 10, tier{standing: standingUseful}).count)
+	require.EqualValues(t, 10, g.catchUp.nextRange(1, 10, tier{standing: standingTrusted}).count)
+	g.catchUp.addDecision(&fetchedDecision{height: 2, raw: decisionOf(2), from: new(fetcher)})
+	g.catchUp.addDecision(&fetchedDecision{height: 2, raw: nil, from: guest})
 	require.Equal(t, decisionBytes, g.catchUp.bytes)
 }
 
@@ -112,7 +112,7 @@ func TestGuestsDoNotDelayRepair(t *testing.T) {
 			w.within(repairMax+2*latency, w.nodes[:3], hasFacts(1))
 			w.sleep(latency)
 			g := w.nodes[2].gossip
-			must(g.post(w.ctx, func(context.Context) { // node 2 loses the vote
+			must(g.events.post(w.ctx, func(context.Context) { // node 2 loses the vote
 				w.nodes[2].facts.Store(w.ctx, nil)
 				g.seen.cursor = 0
 			}))
@@ -122,13 +122,13 @@ func TestGuestsDoNotDelayRepair(t *testing.T) {
 }
 
 func TestSlowGuestsDoNotStretchDeadlines(t *testing.T) {
-	g := newGossip(new(Config))
-	before := g.speedOf(standingTrusted).allowance(partBytesMin)
+	g := newGossip(new(Config), nil)
+	before := g.jobs.speedOf(standingTrusted).allowance(partBytesMin)
 	for range 20 {
-		g.jobEnded(&fetcher{link: new(link)}, &job{standing: standingUntried, bytes: partBytesMin, started: g.now.Add(-time.Minute)})
+		g.jobs.jobEnded(&fetcher{link: new(link)}, &job{standing: standingUntried, bytes: partBytesMin, started: g.clock.now.Add(-time.Minute)})
 	}
-	require.Equal(t, before, g.speedOf(standingTrusted).allowance(partBytesMin))
-	require.Less(t, g.speedOf(standingUseful).allowance(partBytesMin), time.Second)
+	require.Equal(t, before, g.jobs.speedOf(standingTrusted).allowance(partBytesMin))
+	require.Less(t, g.jobs.speedOf(standingUseful).allowance(partBytesMin), time.Second)
 }
 
 // The recipe is too long to be pushed, so the guests offer theirs before node 1 has the true one.

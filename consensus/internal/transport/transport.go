@@ -56,8 +56,13 @@ func New(c Config) *Transport {
 	t.long.budget = longRecordsBudget
 	t.lightLong.budget = longRecordsBudget
 	t.lightLong.class = trust.Light
+	t.sides[versionsKind].serve = sendNoVersions
+	if c.Versions != nil {
+		t.versions = newVersionGossip(&t.config)
+		t.sides[versionsKind] = sides{t.versions.receive, t.versions.send}
+	}
 	if c.Gossip != nil {
-		g := newGossip(&t.config)
+		g := newGossip(&t.config, t.versions)
 		t.gossip = g
 		t.sides[votesKind] = sides{g.receiveVotes, g.sendVotes}
 		t.sides[subscribeKind] = sides{g.sendSubscription, g.receiveSubscription}
@@ -70,14 +75,6 @@ func New(c Config) *Transport {
 	if c.Snapshots != nil {
 		t.snapshots = newSnapshots(&t.config, t.direct)
 		t.sides[snapshotKind] = sides{t.snapshots.fetch, t.snapshots.serve}
-	}
-	t.sides[versionsKind].serve = sendNoVersions
-	if c.Versions != nil {
-		t.versions = newVersionGossip(&t.config)
-		t.sides[versionsKind] = sides{t.versions.receive, t.versions.send}
-	}
-	if t.gossip != nil {
-		t.gossip.versions = t.versions
 	}
 	return t
 }
@@ -114,7 +111,7 @@ func (t *Transport) Run(ctx context.Context) error {
 	return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
 		if t.gossip != nil {
 			s.Go("gossip", t.gossip.run)
-			s.Go("catch-up", t.gossip.learn)
+			s.Go("catch-up", t.gossip.catchUp.learn)
 		}
 		if t.versions != nil {
 			s.Go("versions", t.versions.run)
@@ -130,7 +127,7 @@ func (t *Transport) Run(ctx context.Context) error {
 
 // Reachable reports whether a member sends us its facts itself, or direct messages have a route to it.
 func (t *Transport) Reachable(tx *stm.Tx, id consensus.ID) bool {
-	return t.direct != nil && t.direct.routes.Get(tx).nextHop[id] != "" || t.gossip != nil && t.gossip.near.Get(tx)[id]
+	return t.direct != nil && t.direct.routes.Get(tx).nextHop[id] != "" || t.gossip != nil && t.gossip.planner.nearIDs.Get(tx)[id]
 }
 
 // Sessions returns the protocols to run with every peer.

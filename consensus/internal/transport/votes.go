@@ -163,7 +163,7 @@ func (g *gossip) receiveBatch(ctx context.Context, s *source) error {
 	var raws [][]byte
 	var notices []notice
 	for n, size := 0, 0; n == 0 || n < receiveBatch && size < chunkBytes && s.link.Ready(); n = len(raws) + len(notices) {
-		record, err := s.link.read(g.voteRecordBytes(), nil)
+		record, err := s.link.read(g.config.voteRecordBytes(), nil)
 		if err != nil {
 			return err
 		}
@@ -185,7 +185,7 @@ func (g *gossip) receiveBatch(ctx context.Context, s *source) error {
 		}
 	}
 	if len(notices) > 0 {
-		err := g.post(ctx, func(context.Context) {
+		err := g.events.post(ctx, func(context.Context) {
 			for _, n := range notices {
 				s.note(n)
 			}
@@ -203,7 +203,7 @@ func (g *gossip) receiveFacts(ctx context.Context, from p2p.PeerID, raws [][]byt
 		n, err := stm.Atomically(ctx, func(tx *stm.Tx) (int, error) {
 			for i, raw := range raws {
 				full, err := stm.Select(tx,
-					func(tx *stm.Tx) (bool, error) { return false, g.Gossip.Receive(tx, from, raw) },
+					func(tx *stm.Tx) (bool, error) { return false, g.config.Gossip.Receive(tx, from, raw) },
 					func(tx *stm.Tx) (bool, error) { tx.Check(i > 0); return true, nil })
 				if full || err != nil {
 					return i, err
@@ -231,7 +231,7 @@ func (g *gossip) receiveSubscription(ctx context.Context, l *link) error {
 			if err != nil {
 				return l.Invalid(err)
 			}
-			err = g.post(ctx, e)
+			err = g.events.post(ctx, e)
 			if err == nil && l.Ready() {
 				err = env.Sleep(ctx, summaryPause)
 			}
@@ -248,18 +248,18 @@ func (g *gossip) subscriptionEvent(id p2p.PeerID, s *subscriber, record []byte) 
 		plan, err := decodePlan(record[1:])
 		return func(context.Context) {
 			s.plan = plan
-			g.plan.outdated = true
+			g.planner.reviewRelays()
 		}, err
 	}
 	m, err := decodeSummary(record)
 	return func(ctx context.Context) {
 		if m.tag == tagNear {
 			s.near = m
-			g.peer(id).negotiate()
-			g.plan.outdated = true
-		} else if p := g.peer(id); p != nil && p.sink != nil && !g.now.Before(s.repairAt) {
-			s.repairAt = g.now.Add(repairMin / 4)
-			g.repair(ctx, p, m)
+			g.peers.find(id).negotiate()
+			g.planner.reviewRelays()
+		} else if p := g.peers.find(id); p != nil && p.sink != nil && !g.clock.now.Before(s.repairAt) {
+			s.repairAt = g.clock.now.Add(repairMin / 4)
+			g.relay.repair(ctx, p, m)
 		}
 	}, err
 }
