@@ -88,12 +88,7 @@ func (nc *networkClock) self() (key sign.PublicKey) {
 
 // PeerClocks returns how far the clock of each connected validator is ahead of this node's, in
 // ascending order. It needs Engine.NetworkTime.
-func (t *Tree) PeerClocks(tx *stm.Tx) []time.Duration {
-	if n, ok := t.impl.(interface{ peerClocks(*stm.Tx) []time.Duration }); ok {
-		return n.peerClocks(tx)
-	}
-	return nil
-}
+func (t *Tree) PeerClocks(tx *stm.Tx) []time.Duration { return t.impl.peerClocks(tx) }
 
 func (nc *networkClock) peerClocks(tx *stm.Tx) (offsets []time.Duration) {
 	readings := nc.clocks.Get(tx)

@@ -20,8 +20,6 @@ type nodeTree struct {
 	parts *assembly
 }
 
-var _ treePool = nodeTree{}
-
 func newTree(n *assembly) *Tree {
 	t := &nodeTree{n.proposer, n.appender, n}
 	return &Tree{Chain: t, impl: t, trace: n.cfg.Trace, health: n.cfg.Health, k: n.cfg.K}
@@ -101,3 +99,7 @@ func (t nodeTree) validatorChange(ctx context.Context, h *chain.Header) (chain.H
 func (t nodeTree) forcedThrough(tx *stm.Tx) chain.BlockNo { return t.parts.view.forcedThrough(tx) }
 
 func (t nodeTree) peerClocks(tx *stm.Tx) []time.Duration { return t.parts.clock.peerClocks(tx) }
+
+func (t nodeTree) trustsTime(tx *stm.Tx, offset time.Duration) bool {
+	return t.parts.clock.trusts(tx, offset)
+}

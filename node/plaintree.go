@@ -64,6 +64,8 @@ func (plainTree) epochAt(*stm.Tx, chain.Slot) ledger.Epoch       { return ledger
 func (plainTree) allCandidates(*stm.Tx) []Candidate              { return nil }
 func (plainTree) base(*stm.Tx) chain.Tip                         { return chain.Tip{} }
 func (plainTree) ClockOffset(*stm.Tx) time.Duration              { return 0 }
+func (plainTree) peerClocks(*stm.Tx) []time.Duration             { return nil }
+func (plainTree) trustsTime(*stm.Tx, time.Duration) bool         { return true }
 func (plainTree) warn(context.Context, string, PeerEvent)        {}
 func (plainTree) checkpoint() (light.Certificate, error) {
 	return light.Certificate{}, light.ErrNotFound

@@ -21,24 +21,24 @@ type treePool interface {
 
 // NextTransactions returns the first transactions of a block that this node would make now, at most count.
 func (t *Tree) NextTransactions(ctx context.Context, count int) ([]host.Request, error) {
-	return t.impl.(treePool).nextTransactions(ctx, count)
+	return t.impl.nextTransactions(ctx, count)
 }
 
 // OfferTransaction adds a transaction that has come through the engine to a lane of the mempool.
 // The errors are those of mempool.Lane.Offer.
 func (t *Tree) OfferTransaction(ctx context.Context, lane string, raw []byte) error {
-	return t.impl.(treePool).offerTransaction(ctx, lane, raw)
+	return t.impl.offerTransaction(ctx, lane, raw)
 }
 
 // PendingTransactions returns a snapshot of the mempool, as IDs and bytes that must not be changed.
 // Iterate over it outside of tx.
 func (t *Tree) PendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {
-	return t.impl.(treePool).pendingTransactions(tx)
+	return t.impl.pendingTransactions(tx)
 }
 
 // BlockTransactions returns the transactions that the ledger finds in a block.
 func (t *Tree) BlockTransactions(b chain.Block) ([][]byte, error) {
-	return t.impl.(treePool).blockTransactions(b)
+	return t.impl.blockTransactions(b)
 }
 
 func (pr *proposer) pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte] {

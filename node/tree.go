@@ -31,6 +31,7 @@ type Tree struct {
 
 // treeImpl is a nodeTree or a plainTree.
 type treeImpl interface {
+	treePool
 	makeOn(ctx context.Context, parent chain.Hash, slot chain.Slot) (chain.Block, error)
 	derive(ctx context.Context, slot chain.Slot, txs [][]byte) (chain.Block, error)
 	proposable(ctx context.Context) ([]Proposable, int, error)
@@ -43,6 +44,8 @@ type treeImpl interface {
 	allCandidates(tx *stm.Tx) []Candidate
 	base(tx *stm.Tx) chain.Tip
 	ClockOffset(tx *stm.Tx) time.Duration
+	peerClocks(tx *stm.Tx) []time.Duration
+	trustsTime(tx *stm.Tx, offset time.Duration) bool
 	warn(ctx context.Context, topic string, e PeerEvent)
 	finalize(ctx context.Context, b chain.Block, proof []byte) ([]ledger.Validator, error)
 	Transition(ctx context.Context, after chain.BlockNo) (light.Certificate, error)
