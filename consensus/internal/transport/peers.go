@@ -15,7 +15,7 @@ import (
 type peerSet struct {
 	seen *replicaState
 
-	all       []*peer
+	all       []*peer                        // only attach changes the list
 	heavy     map[consensus.ID]bool          // of seen.members
 	unmetered stm.Var[map[consensus.ID]bool] // heavy, for the sessions
 }
