@@ -42,7 +42,7 @@ bind rules-imports rule
 func rulePlants() map[string][]plant {
 	all := map[string][]plant{}
 	for _, group := range []map[string][]plant{
-		importPlants(), goPlants(), worldPlants(), protocolPlants(), processPlants(), sizePlants(), docPlants(), prosePlants(), leaksPlants(), manualPlants(),
+		importPlants(), goPlants(), worldPlants(), protocolPlants(), processPlants(), sizePlants(), methodsPlants(), docPlants(), prosePlants(), leaksPlants(), manualPlants(),
 	} {
 		for rule, plants := range group {
 			all[rule] = append(all[rule], plants...)

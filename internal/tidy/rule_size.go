@@ -12,6 +12,7 @@ import (
 const (
 	fileLinesMax     = 500
 	functionLinesMax = 70
+	methodsMax       = 60
 )
 
 func fileRule() Rule {

@@ -17,6 +17,7 @@ type Tree struct {
 	Packages []*Package        // by directory, sorted
 	Prose    map[string]string // go.mod and the Markdown files, by path
 	Fset     *token.FileSet    // positions of every file; names are relative to the root
+	Nested   map[string]*Tree  // the modules below this one, by directory; their paths are their own
 	byDir    map[string]*Package
 	fsys     fs.FS
 }
@@ -40,16 +41,16 @@ type File struct {
 }
 
 // Read parses the module whose root is fsys. Files are parsed whatever their
-// build constraints say. Directories that the go command ignores, testdata and
-// nested modules are left out.
+// build constraints say. Directories that the go command ignores and testdata
+// are left out. Each nested module is a Tree of its own.
 func Read(fsys fs.FS) (*Tree, error) {
-	t := &Tree{Prose: map[string]string{}, Fset: token.NewFileSet(), byDir: map[string]*Package{}, fsys: fsys}
+	t := &Tree{Prose: map[string]string{}, Nested: map[string]*Tree{}, Fset: token.NewFileSet(), byDir: map[string]*Package{}, fsys: fsys}
 	err := fs.WalkDir(fsys, ".", func(p string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
 			return err
 		case d.IsDir():
-			return enter(fsys, p, d.Name())
+			return t.enter(fsys, p, d.Name())
 		case strings.HasSuffix(p, ".go"):
 			return t.addFile(fsys, p)
 		case p == "go.mod" || strings.HasSuffix(p, ".md"):
@@ -71,18 +72,25 @@ func Read(fsys fs.FS) (*Tree, error) {
 	return t, nil
 }
 
-// enter decides whether the walk goes into a directory.
-func enter(fsys fs.FS, p, name string) error {
+// enter decides whether the walk goes into a directory. It reads a nested module apart.
+func (t *Tree) enter(fsys fs.FS, p, name string) error {
 	if p == "." {
 		return nil
 	}
 	if name == "testdata" || name[0] == '.' || name[0] == '_' {
 		return fs.SkipDir
 	}
-	if _, err := fs.Stat(fsys, path.Join(p, "go.mod")); err == nil {
-		return fs.SkipDir
+	if _, err := fs.Stat(fsys, path.Join(p, "go.mod")); err != nil {
+		return nil
 	}
-	return nil
+	sub, err := fs.Sub(fsys, p)
+	if err != nil {
+		return err
+	}
+	if t.Nested[p], err = Read(sub); err != nil {
+		return fmt.Errorf("module %s: %w", p, err)
+	}
+	return fs.SkipDir
 }
 
 func (t *Tree) addFile(fsys fs.FS, p string) error {
