@@ -1,8 +1,9 @@
 // Package signing binds a hosted protocol's signatures to a chain, for engines and light clients.
+// A [Guard] stands between a node and an external signer.
 //
 // # Concurrency
 //
-// All functions are pure.
+// A Guard keeps its state in Vars. All other values are immutable.
 //
 // # Errors
 //
