@@ -105,15 +105,6 @@ func (g *group) admitClient(ctx context.Context, request wire.Request) error {
 	return splitIfRefused(plain, err)
 }
 
-// readOnly reports whether Config.ReadOnlyLearners restricts a peer.
-func (g *group) readOnly(tx *stm.Tx, peer ID) bool {
-	if !g.config.ReadOnlyLearners {
-		return false
-	}
-	m, _ := findMember(g.orderer.members(tx), peer)
-	return m.Learner
-}
-
 // refuseLearner returns an error if a peer is a read-only learner.
 func (g *group) refuseLearner(ctx context.Context, peer ID) error {
 	if peek(ctx, func(tx *stm.Tx) bool { return g.readOnly(tx, peer) }) {

@@ -120,26 +120,3 @@ func (a activator) survey(ctx context.Context) (level, []announcement, error) {
 	}
 	return target, answers, nil
 }
-
-// saveAfterActivations takes a snapshot after each activation, so that later programs need not replay
-// the commands from before it.
-func (g *group) saveAfterActivations(ctx context.Context) error {
-	for saved, pause := uint64(0), g.config.Timeout; ; {
-		wanted, err := stm.Query(ctx, func(tx *stm.Tx) uint64 {
-			at := g.applier.activatedAt.Get(tx)
-			tx.Check(at > saved && g.height(tx) >= at)
-			return at
-		})
-		if err != nil {
-			return err
-		}
-		if g.snapshot(ctx) == nil {
-			saved = wanted
-			continue
-		}
-		pause = min(2*pause, timeoutMax) // Status shows the failure
-		if err := env.Sleep(ctx, pause); err != nil {
-			return err
-		}
-	}
-}

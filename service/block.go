@@ -1,14 +1,12 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
-	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
@@ -53,8 +51,6 @@ func newBlockOrderer(g *group) *blockOrderer {
 		backingUp:  gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), returning: stm.NewVar(false),
 	}
 }
-
-func (o *blockOrderer) key() sign.PrivateKey { return o.config.Node.config.Key }
 
 func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader) error {
 	if o.key().IsZero() || IDOf(o.key().Public()) != o.self {
@@ -154,34 +150,6 @@ func (o *blockOrderer) run(ctx context.Context) error {
 	return err
 }
 
-// replaying reports whether the host has yet to reach its stored tip. The membership is then a
-// former one, and like Config.Peers it may list members that were removed.
-func (o *blockOrderer) replaying(tx *stm.Tx) bool {
-	if h := o.host.Get(tx); h != nil {
-		return h.Members(tx) == nil
-	}
-	return len(o.identity.Get(tx).Genesis.Founders) > 0
-}
-
-func (o *blockOrderer) members(tx *stm.Tx) []Member {
-	if m := o.membership.Get(tx); !o.replaying(tx) && !o.returning.Get(tx) && (hasMember(m.Members, o.self) || slices.Contains(m.Departed, o.self)) {
-		return m.Members
-	}
-	return nil
-}
-
-func (o *blockOrderer) lookUp(tx *stm.Tx, id ID) (member, joined bool) {
-	members := o.members(tx)
-	return hasMember(members, id), members != nil
-}
-
-func (o *blockOrderer) seeds(tx *stm.Tx) []Member {
-	if o.replaying(tx) || o.members(tx) != nil {
-		return nil
-	}
-	return o.group.seeds()
-}
-
 func (o *blockOrderer) order(ctx context.Context, request wire.Request) (response wire.Response, err error) {
 	switch request.Op {
 	case wire.Propose:
@@ -207,98 +175,4 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 		err = fmt.Errorf("%w: %s has no request of kind %d", ErrInvalid, o.protocol, request.Op)
 	}
 	return response, err
-}
-
-func (o *blockOrderer) itemLifetime(size int) time.Duration {
-	return longestAttempt(o.config.Timeout, size)
-}
-
-// decide makes a new item, and returns the result of its first application.
-func (o *blockOrderer) decide(ctx context.Context, kind byte, body []byte) ([]byte, error) {
-	return o.decideAfter(ctx, clockItem{}, o.ownItem(ctx, kind, body))
-}
-
-func (o *blockOrderer) ownItem(ctx context.Context, kind byte, body []byte) *item {
-	return newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime(len(body))))
-}
-
-func (o *blockOrderer) decideAfter(ctx context.Context, clock clockItem, item *item) ([]byte, error) {
-	item.outcome = stm.NewVar[*proposalOutcome](nil)
-	ended := func(tx *stm.Tx) error {
-		if o.sender.stopped.Get(tx) {
-			return unavailable("%s has stopped", o.self)
-		}
-		return cmp.Or(o.standing(tx), o.disowned(tx, ErrNotMember))
-	}
-	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		o.offerClock(tx, clock)
-		if err := ended(tx); err != nil || o.members(tx) != nil && o.pending.add(tx, item) {
-			return err
-		}
-		return stm.ErrRetry
-	})
-	if err != nil {
-		return nil, err
-	}
-	defer update(ctx, func(tx *stm.Tx) { o.pending.remove(tx, item.hash) })
-	result, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]byte, error) {
-		if outcome := item.outcome.Get(tx); outcome != nil {
-			return outcome.result, outcome.err
-		}
-		return nil, cmp.Or(ended(tx), stm.ErrRetry)
-	})
-	return result, marked(err, ErrUncertain)
-}
-
-// offerTo sends this replica's items to a voter, so that any proposer has them.
-func (o *blockOrderer) offerTo(ctx context.Context, voter ID) error {
-	for sent := uint64(0); ctx.Err() == nil; {
-		var items []*item
-		var next uint64
-		err := await(ctx, func(tx *stm.Tx) bool {
-			items, next = o.pending.gather(tx, sent, payloadBytesMax, func(i *item) bool { return i.origin == o.self })
-			return len(items) > 0
-		})
-		if err != nil {
-			return err
-		}
-		payload := joinItems(items)
-		if _, err := o.ask(ctx, voter, wire.Request{Op: wire.Offer, Within: o.itemLifetime(len(payload)), Body: payload}); err == nil {
-			sent = next
-		} else {
-			sent = 0                                // it may have restarted
-			_ = env.Sleep(ctx, o.config.Timeout/10) // the loop checks ctx
-		}
-	}
-	return ctx.Err()
-}
-
-func (o *blockOrderer) backups() host.Backups { return host.Backups{Store: o.store, Prefix: "backup/"} }
-
-// backUp leaves out undecided blocks. A replica may hold several for one height, and without a quorum
-// nothing tells which of them another replica has decided.
-func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup host.Backup, err error) {
-	if err := await(ctx, func(tx *stm.Tx) bool { return !o.replaying(tx) }); err != nil {
-		return backup, err
-	}
-	if peek(ctx, o.members) == nil {
-		return backup, fmt.Errorf("%w: %s has not joined yet", ErrNotMember, o.self)
-	}
-	write := func() error {
-		var view View
-		var height uint64
-		err := o.applier.exclusive(ctx, func(ctx context.Context) (err error) {
-			if err = o.plantSeed(ctx); err == nil {
-				height = o.applier.index
-				view, err = o.applier.openView(ctx, o.identity.Load(ctx).Fenced)
-			}
-			return err
-		})
-		if err == nil {
-			backup, err = o.backups().Write(ctx, w, o.digest, height, view)
-		}
-		return err
-	}
-	err = o.backingUp.With(ctx, 1, func(ctx context.Context) error { return o.applier.auditor.Without(ctx, write) })
-	return backup, err
 }

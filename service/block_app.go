@@ -12,6 +12,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -185,4 +186,45 @@ func (blockApp) Snapshot(context.Context) (consensus.Snapshot, error) {
 // Restore is called only for host.Config.Start.
 func (blockApp) Restore(context.Context, consensus.Snapshot) error {
 	return fmt.Errorf("%w: a service starts from Config.Restore, not from a checkpoint", ErrConfig)
+}
+
+// answerReads runs the ordered reads of a payload that has just been applied, so that all replicas
+// read the same state. A read that fails or would wait has no result, and its caller runs it again.
+func (o *blockOrderer) answerReads(ctx context.Context, items [][]byte, hashes []chain.Hash, results [][]byte) {
+	for n, raw := range items {
+		if raw[0] != barrierItem {
+			continue
+		}
+		if i := peek(ctx, func(tx *stm.Tx) *item { return o.pending.find(tx, hashes[n]) }); i != nil && i.read != nil {
+			results[n], _ = i.read(ctx)
+		}
+	}
+}
+
+// backUp leaves out undecided blocks. A replica may hold several for one height, and without a quorum
+// nothing tells which of them another replica has decided.
+func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup host.Backup, err error) {
+	if err := await(ctx, func(tx *stm.Tx) bool { return !o.replaying(tx) }); err != nil {
+		return backup, err
+	}
+	if peek(ctx, o.members) == nil {
+		return backup, fmt.Errorf("%w: %s has not joined yet", ErrNotMember, o.self)
+	}
+	write := func() error {
+		var view View
+		var height uint64
+		err := o.applier.exclusive(ctx, func(ctx context.Context) (err error) {
+			if err = o.plantSeed(ctx); err == nil {
+				height = o.applier.index
+				view, err = o.applier.openView(ctx, o.identity.Load(ctx).Fenced)
+			}
+			return err
+		})
+		if err == nil {
+			backup, err = o.backups().Write(ctx, w, o.digest, height, view)
+		}
+		return err
+	}
+	err = o.backingUp.With(ctx, 1, func(ctx context.Context) error { return o.applier.auditor.Without(ctx, write) })
+	return backup, err
 }

@@ -83,18 +83,3 @@ func (o *blockOrderer) latestStatements(tx *stm.Tx, own statement) (_ evidence, 
 	e.statements = e.statements[:min(len(e.statements), witnesses)]
 	return e, witnesses
 }
-
-func (o *blockOrderer) advancesClock(tx *stm.Tx, stamp uint64) bool {
-	known := o.applier.time.last.Get(tx).stamp
-	if last := o.clockOffer.Get(tx); last.stamp > known && last.origin == o.self && o.pending.find(tx, last.hash) != nil {
-		known = last.stamp
-	}
-	return stamp > known+uint64(o.config.Timeout/2)
-}
-
-// offerClock is called in the transaction that adds the batch, so that one block takes both items.
-func (o *blockOrderer) offerClock(tx *stm.Tx, c clockItem) {
-	if c.item != nil && o.advancesClock(tx, c.stamp) && o.pending.add(tx, c.item) {
-		o.clockOffer.Set(tx, c)
-	}
-}

@@ -196,3 +196,9 @@ func (r *seedReader) Read(p []byte) (n int, err error) {
 	r.rest = r.rest[n:]
 	return n, nil
 }
+
+func (g *group) errSameCluster() error {
+	return fmt.Errorf("%w: the backup is of cluster %q; a restored cluster needs a new name, which fences the old one", ErrConfig, g.name)
+}
+
+func (o *blockOrderer) backups() host.Backups { return host.Backups{Store: o.store, Prefix: "backup/"} }

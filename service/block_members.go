@@ -3,11 +3,9 @@ package service
 import (
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/service/internal/wire"
 )
@@ -96,10 +94,6 @@ func (m membership) withLearners(c parsedChange) []Member {
 	return parsedChange{Add: added}.after(m.Members)
 }
 
-func (o *blockOrderer) approvalDomain() sign.Domain {
-	return sign.Domain{Kind: "service members", Version: 1, Genesis: o.cluster}
-}
-
 // digest is zero for the empty change.
 func (c parsedChange) digest() (chain.Hash, error) {
 	if len(c.Add)+len(c.Promote)+len(c.Demote)+len(c.Remove) == 0 {
@@ -113,44 +107,4 @@ func (c parsedChange) digest() (chain.Hash, error) {
 func (a approval) digests() (chain.Hash, []byte, error) {
 	change, err := a.Change.digest()
 	return change, fmt.Appendf(nil, "%d %d %x %t", a.Version, a.Serial, change[:], a.CaughtUp), err
-}
-
-// lacks returns how many more voters must approve a change before its learners are added, and how
-// many more must see the future voters ready before it completes. Each step takes a correct voter.
-func (o *blockOrderer) lacks(m membership, change chain.Hash) (approvals, confirmations int) {
-	approvals = o.witnesses(len(votersOf(m.Members)))
-	confirmations = approvals
-	for _, s := range m.Approvals {
-		if s.Change == change {
-			if approvals--; s.CaughtUp {
-				confirmations--
-			}
-		}
-	}
-	return max(approvals, 0), max(confirmations, 0)
-}
-
-// applyApproval returns the next membership. The result is empty if the approval is invalid or outdated.
-func (o *blockOrderer) applyApproval(m membership, raw []byte) (membership, []byte) {
-	var a approval
-	if len(raw) > approvalBytesMax || chain.Unmarshal(raw, &a) != nil || !hasMember(votersOf(m.Members), a.Voter) ||
-		a.Version != m.Version || a.Serial != m.Approvals[a.Voter].Serial+1 {
-		return m, nil
-	}
-	change, content, err := a.digests()
-	key, keyErr := publicKeyOf(a.Voter)
-	if err != nil || keyErr != nil || o.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, o.applier.level) != nil {
-		return m, nil
-	}
-	m.Approvals = maps.Collect(maps.All(m.Approvals))
-	m.Approvals[a.Voter] = stance{a.Serial, change, a.CaughtUp}
-	switch approvals, confirmations := o.lacks(m, change); {
-	case change == chain.Hash{}:
-	case confirmations == 0:
-		departed := slices.Concat(m.Departed, a.Change.Remove)
-		m = membership{Version: m.Version + 1, Members: a.Change.after(m.Members), Departed: departed[max(len(departed)-membersMax, 0):]}
-	case approvals == 0:
-		m.Members = m.withLearners(a.Change)
-	}
-	return m, []byte{1}
 }

@@ -1,14 +1,11 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
-	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/service/internal/session"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 )
@@ -55,21 +52,6 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 	return g.runHandler(ctx, h, request, !request.Forwarded)
 }
 
-// checkReplyQuorum refuses a client that expects fewer faulty voters than the protocol tolerates.
-func (g *group) checkReplyQuorum(voters int) error {
-	if faulty, _ := replyQuorum(voters); voters > 0 && g.witnesses(voters)-1 > faulty {
-		return fmt.Errorf("%w: %s tolerates %d faulty voters of %d, and ClientConfig.Quorum at most %d",
-			ErrInvalid, g.protocol, g.witnesses(voters)-1, voters, faulty)
-	}
-	return nil
-}
-
-// quorumsIntersect reports whether a quorum of replies and one of votes share a correct voter.
-func (g *group) quorumsIntersect(voters int) bool {
-	_, replies := replyQuorum(voters)
-	return replies+g.quorum(voters)-voters >= g.witnesses(voters)
-}
-
 // readFast answers without ordering anything, once the replica has applied all that it has voted for.
 // A quorum of such answers has one from a correct member that voted for the last decision, so it is
 // up to date even with a write that only one replica has acknowledged. Where that does not hold,
@@ -90,37 +72,6 @@ func (o *blockOrderer) readFast(ctx context.Context, voters uint64, read func(co
 	return read(ctx)
 }
 
-// decideShared is decide for an item that all replicas make from the client's nonce, so that it is
-// ordered once. The item outlives the call, for the host's request timeouts.
-func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
-	if len(shared) != nonceBytes {
-		return nil, fmt.Errorf("%w: a nonce of %d bytes instead of %d", ErrInvalid, len(shared), nonceBytes)
-	}
-	if clock.item != nil {
-		clock.origin = clientOrigin // the proposer has its own
-	}
-	outcome := stm.NewVar[*proposalOutcome](nil)
-	first := clientOrigin
-	if b, _ := session.DecodeBatch(body); b.Admitted && b.Keyed && peek(ctx, o.admission.mixed) {
-		first = o.self // the proposer's item may have another retention
-	}
-	for origin, added := first, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
-		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime(len(body))))
-		i.outcome, i.read, i.clock = outcome, read, clock.item
-		var err error
-		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { o.offerClock(tx, clock); return o.pending.adopt(tx, i) }); err != nil {
-			return nil, err
-		}
-	}
-	result, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]byte, error) {
-		if done := outcome.Get(tx); done != nil {
-			return done.result, done.err
-		}
-		return nil, cmp.Or(o.standing(tx), stm.ErrRetry)
-	})
-	return result, marked(err, ErrUncertain)
-}
-
 // adopt waits for room and adds an item, in place of a forwarded copy. It reports false if the item
 // has been applied, or if another caller waits for it.
 func (p *itemPool) adopt(tx *stm.Tx, i *item) bool {
@@ -139,17 +90,4 @@ func (p *itemPool) find(tx *stm.Tx, hash chain.Hash) *item {
 		return i
 	}
 	return nil
-}
-
-// answerReads runs the ordered reads of a payload that has just been applied, so that all replicas
-// read the same state. A read that fails or would wait has no result, and its caller runs it again.
-func (o *blockOrderer) answerReads(ctx context.Context, items [][]byte, hashes []chain.Hash, results [][]byte) {
-	for n, raw := range items {
-		if raw[0] != barrierItem {
-			continue
-		}
-		if i := peek(ctx, func(tx *stm.Tx) *item { return o.pending.find(tx, hashes[n]) }); i != nil && i.read != nil {
-			results[n], _ = i.read(ctx)
-		}
-	}
 }

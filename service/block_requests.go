@@ -40,12 +40,6 @@ func (a blockApp) AddRequest(ctx context.Context, from consensus.ID, request []b
 	return nil
 }
 
-// receive takes the items that another member offers or forwards.
-func (o *blockOrderer) receive(ctx context.Context, from ID, payload []byte) error {
-	readOnly := peek(ctx, func(tx *stm.Tx) bool { return o.readOnly(tx, from) })
-	return o.pending.receive(ctx, from, readOnly, payload, o.itemLifetime(len(payload)))
-}
-
 func (a blockApp) DropRequest(ctx context.Context, id chain.Hash) error {
 	update(ctx, func(tx *stm.Tx) {
 		a.pending.finish(tx, id, proposalOutcome{err: unavailable("no leader has proposed the request in time")})

@@ -43,17 +43,6 @@ func (c consent) valid(k statementSigner) bool {
 		len(k.verify([]consensus.Claim{{Author: consensus.ID(c.author), Content: c.content(), Signature: c.signature}})) == 0
 }
 
-// ownConsent returns the zero value if this member needs none.
-func (g *group) ownConsent(ctx context.Context) consent {
-	sign := g.signer.Load(ctx).sign
-	if sign == nil || !g.traits.Byzantine || g.admission.retention.For == 0 {
-		return consent{}
-	}
-	c := consent{author: g.self, retention: g.admission.retention}
-	c.signature = sign(c.content())
-	return c
-}
-
 func appendRetention(b []byte, r session.Retention) []byte {
 	return appendUints(b, uint64(r.For), uint64(r.Keys))
 }

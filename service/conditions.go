@@ -2,6 +2,7 @@ package service
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"strings"
 	"time"
@@ -101,3 +102,13 @@ func conditionOf(kind health.Kind, text string) health.Condition {
 
 // textOf reverses conditionOf.
 func textOf(c health.Condition) string { return strings.TrimPrefix(c.Error(), string(c.Kind)+": ") }
+
+// copyWarning names a member whose key runs a copy, or returns "".
+func (g *group) copyWarning(tx *stm.Tx) string {
+	for _, m := range g.orderer.members(tx) {
+		if p := g.probes.Get(tx)[m.ID]; p.saysEnded() && errors.Is(p.err, ErrOtherCluster) {
+			return fmt.Sprintf("the key of %s runs a restored backup of %q; %s", m.ID, g.name, copyRemedy)
+		}
+	}
+	return ""
+}

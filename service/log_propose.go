@@ -77,25 +77,6 @@ func (r *Replica[C, R]) ProposeAsLeader(ctx context.Context, term uint64, comman
 	return r.codecs.decodeResult(r.group.proposeAsLeader(ctx, term, encode))
 }
 
-func (g *group) proposeAsLeader(ctx context.Context, term uint64, encode func() ([]byte, error)) ([]byte, error) {
-	o, ok := g.orderer.(*logOrderer)
-	if !ok {
-		return nil, fmt.Errorf("%w: %s has no lasting leader", ErrInvalid, g.protocol)
-	}
-	raw, err := encode()
-	if err != nil {
-		return nil, err
-	}
-	return o.proposeAsLeader(ctx, term, raw)
-}
-
-func (g *group) leaderTerm(tx *stm.Tx) (uint64, bool) {
-	if leader, _ := g.leader(tx); !g.traits.Log || leader != g.self || g.standing(tx) != nil {
-		return 0, false
-	}
-	return g.hostStatus(tx).Round, true
-}
-
 func (o *logOrderer) proposeAsLeader(ctx context.Context, term uint64, command []byte) (result []byte, _ error) {
 	request := wire.Request{Name: string(o.sender.optionals), Body: session.Batch{Commands: [][]byte{command}}.Encode()}
 	for {

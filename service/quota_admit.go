@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 
@@ -139,26 +138,4 @@ func (q *quota) admit(ctx context.Context, batch session.Batch, shared bool) err
 		return marked(err, ErrTooLarge) // clients of every release then split the batch
 	}
 	return err
-}
-
-// recordedOutcome returns the refusal of a batch, unless that is for lack of space and the batch's key has
-// been used. Then it returns the recorded outcome, which takes no room in the log.
-func (g *group) recordedOutcome(ctx context.Context, batch session.Batch, refusal error) (outcome []byte, _ error) {
-	if !batch.Keyed || !errors.Is(refusal, ErrNoSpace) || errors.Is(refusal, ErrUnavailable) {
-		return nil, refusal
-	}
-	err := g.barrier(ctx, longestAttempt(g.config.Timeout, 0))
-	if err == nil {
-		err = g.applier.exclusive(ctx, func(context.Context) error {
-			outcome = g.applier.sessions.Recorded(g.applier.keyedByContent(batch))
-			return nil
-		})
-	}
-	switch {
-	case err != nil:
-		return nil, marked(refusal, ErrUncertain)
-	case outcome == nil:
-		return nil, refusal
-	}
-	return outcome, nil
 }

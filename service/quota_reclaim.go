@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
@@ -15,26 +14,6 @@ const (
 	measureTimeouts = 10  // between measurements that neither a command nor a ping has caused
 	reclaimHeights  = 256 // after which blocks without commands are worth pruning
 )
-
-// pruneTo implements host.Config.PruneTo. It spares what a reachable member still needs, since that may
-// have no room for a snapshot either.
-func (g *group) pruneTo(tx *stm.Tx) uint64 {
-	q := g.quota
-	var coming int64 // a snapshot that is being stored, and may have no older one to replace
-	if a := q.applier; a.durable == nil {
-		coming = a.meter.work.Get(tx).snapshotBytes()
-	}
-	if own := q.own.Get(tx); own.at.IsZero() || own.bytes >= coming {
-		return 0
-	}
-	height := g.height(tx)
-	for _, p := range q.probes.Get(tx) {
-		if p.err == nil {
-			height = min(height, p.applied)
-		}
-	}
-	return height
-}
 
 // reclaimWhenLow frees space while this member is within its reserve, and again after each further command.
 func (g *group) reclaimWhenLow(ctx context.Context) error {

@@ -3,10 +3,7 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
-
-	"github.com/synodkit/synod/stm"
 )
 
 // A voter's key may come to run a copy: a cluster restored from the backup of a member that was not fenced.
@@ -43,20 +40,4 @@ func (g *group) followCopy(ctx context.Context, peer ID, p probe, steady bool) e
 		}
 		id.Suspended = len(id.Departed) >= g.witnesses(len(voters))
 	})
-}
-
-// suspension returns the error with which a suspended member refuses requests.
-func (g *group) suspension(tx *stm.Tx) error {
-	err := fmt.Errorf("%w: %s is suspended, because a backup of %q was restored in place of %v; %s", ErrFenced, g.self, g.name, g.identity.Get(tx).Departed, copyRemedy)
-	return marked(err, ErrOtherCluster, errSuspended)
-}
-
-// copyWarning names a member whose key runs a copy, or returns "".
-func (g *group) copyWarning(tx *stm.Tx) string {
-	for _, m := range g.orderer.members(tx) {
-		if p := g.probes.Get(tx)[m.ID]; p.saysEnded() && errors.Is(p.err, ErrOtherCluster) {
-			return fmt.Sprintf("the key of %s runs a restored backup of %q; %s", m.ID, g.name, copyRemedy)
-		}
-	}
-	return ""
 }

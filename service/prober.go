@@ -14,48 +14,6 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// peers returns the other replicas that this one should be connected to. An ID may occur twice.
-func (g *group) peers(tx *stm.Tx) []Member {
-	return slices.DeleteFunc(append(g.members(tx), g.orderer.seeds(tx)...), func(m Member) bool { return m.ID == g.self })
-}
-
-func (g *group) peerIDs(tx *stm.Tx) []ID {
-	return slices.Compact(slices.Sorted(slices.Values(idsOf(g.peers(tx)))))
-}
-
-// admits reports whether the host may have sessions with a peer.
-func (g *group) admits(tx *stm.Tx, peer ID) bool {
-	_, ok := findAddress(g.contacts.Get(tx), peer)
-	return ok && !g.identity.Get(tx).fenced() && !g.quota.paused.Get(tx)
-}
-
-// followContacts publishes the peers' addresses. A removed member stays for a moment, so that it
-// learns of its removal.
-func (g *group) followContacts(ctx context.Context) error {
-	for previous := []address(nil); ; {
-		peers := peek(ctx, g.peers)
-		var current []address
-		for _, m := range peers {
-			if a, err := g.config.Node.parse(m.Address); err == nil && a.id == m.ID {
-				current = append(current, a)
-			}
-			if a, ok := findAddress(g.configured, m.ID); ok && a.text != m.Address {
-				current = append(current, a)
-			}
-		}
-		changed := func(tx *stm.Tx) bool { return !slices.Equal(peers, g.peers(tx)) }
-		set(ctx, g.contacts, slices.Concat(current, previous))
-		if err := awaitFor(ctx, 2*g.config.Timeout, changed); err != nil {
-			return err
-		}
-		set(ctx, g.contacts, current)
-		if err := await(ctx, changed); err != nil {
-			return err
-		}
-		previous = current
-	}
-}
-
 // probe is what the last ping has shown of a peer.
 type probe struct {
 	err      error
@@ -146,19 +104,6 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 	return ctx.Err()
 }
 
-// ask makes one call to another replica.
-func (g *group) ask(ctx context.Context, peer ID, request wire.Request) (wire.Response, error) {
-	ctx, cancel := env.WithTimeout(ctx, request.Within)
-	defer cancel()
-	var a address
-	if request.Op == wire.Ping { // dialling shows why there is no connection
-		a, _ = findAddress(g.contacts.Load(ctx), peer)
-	} else if request.Op == wire.Seed {
-		a, _ = findAddress(g.configured, peer)
-	}
-	return received(g.pool.Call(ctx, peer, a.dial, request))
-}
-
 // errNotReady marks the ping of a replica that runs, but is starting or has not joined yet.
 var errNotReady = errors.New("service: not ready")
 
@@ -196,39 +141,4 @@ func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p prob
 		p.consent = consent{}
 	}
 	return p, nil
-}
-
-// origin returns the protocol's name and, if this replica knows it, the digest of the genesis.
-func (g *group) origin(tx *stm.Tx) string {
-	if first := g.identity.Get(tx).Genesis; len(first.Founders) > 0 {
-		return g.protocol + " " + first.digest().String()
-	}
-	return g.protocol
-}
-
-// refusals returns the last answers of the voters that match cause, and the number of voters. It
-// counts an answer once the voter has failed that many pings in a row.
-func (g *group) refusals(tx *stm.Tx, cause error, failures int) (errs []error, voters int) {
-	members := votersOf(g.orderer.members(tx))
-	for _, m := range members {
-		if p := g.probes.Get(tx)[m.ID]; errors.Is(p.err, cause) && p.failures >= failures {
-			errs = append(errs, p.err)
-		}
-	}
-	return errs, len(members)
-}
-
-// fenceReported reports whether a correct voter says that the cluster is fenced, and this replica is not.
-func (g *group) fenceReported(tx *stm.Tx) bool {
-	errs, voters := g.refusals(tx, ErrFenced, 1)
-	errs = slices.DeleteFunc(errs, func(err error) bool { return errors.Is(err, ErrOtherCluster) }) // see errSuspended
-	return len(errs) >= g.witnesses(voters) && !g.identity.Get(tx).Fenced
-}
-
-// disowned returns an error if so many voters keep refusing this replica that it has no quorum.
-func (g *group) disowned(tx *stm.Tx, cause error) error {
-	if errs, voters := g.refusals(tx, cause, attemptTimeouts); len(errs) > 0 && 2*len(errs) >= voters {
-		return errs[0]
-	}
-	return nil
 }
