@@ -199,7 +199,7 @@ func TestReadOnlyLearner(t *testing.T) {
 		w.Error(w.within(10*time.Second, write))
 		for _, op := range []wire.Op{wire.Propose, wire.Change, wire.Transfer} {
 			for _, m := range members[:2] {
-				w.ErrorIs(second(learner.group.(*group).ask(w.ctx, m.id, wire.Request{Op: op, Within: time.Minute})), ErrDenied)
+				w.ErrorIs(second(learner.group.(*group).links.ask(w.ctx, m.id, wire.Request{Op: op, Within: time.Minute})), ErrDenied)
 			}
 		}
 		w.Equal(1, learner.read())

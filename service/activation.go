@@ -13,21 +13,27 @@ import (
 // activator raises the cluster's level once all members support a higher one. Before the first
 // command a quorum suffices, so that a new cluster starts at its founders' level although one is down.
 type activator struct {
+	*settings
 	rollout
-	group *group
-	busy  *gate.Semaphore
+	announcer *announcer
+	prober    *prober
+	barriers  *barrierQueue
+	orderer   activationOrderer
+
+	busy *gate.Semaphore
 }
 
-func newActivator(g *group) activator {
-	r := rollout{
-		log: g.traits.Log, supported: g.applier.supported, active: g.applier.active, clock: g.applier.clock,
-		identity: g.identity, members: g.orderer.members, announced: g.announced,
-	}
-	return activator{r, g, gate.NewSemaphore(1)}
+// activationOrderer is the protocol's part in an activation.
+type activationOrderer interface {
+	// activate orders the activation of a level that the members have just announced.
+	activate(ctx context.Context, target level, answers []announcement) error
+
+	// mayActivate reports whether that is this member's job.
+	mayActivate(tx *stm.Tx) bool
 }
 
 // beforeCommand makes the activation of a new cluster precede its first command.
-func (a activator) beforeCommand(ctx context.Context) error {
+func (a *activator) beforeCommand(ctx context.Context) error {
 	if err := a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) }); err != nil {
 		return err
 	}
@@ -36,43 +42,42 @@ func (a activator) beforeCommand(ctx context.Context) error {
 
 // checkFounders refuses the first command of a restored log until a quorum has answered a ping. Only pings
 // compare Config.SkipIndexes, so a leader without that setting would otherwise repeat indexes.
-func (a activator) checkFounders(tx *stm.Tx) error {
+func (a *activator) checkFounders(tx *stm.Tx) error {
 	if !a.log || a.identity.Get(tx).Genesis.Seed == (chain.Hash{}) || !a.founding(tx) {
 		return nil
 	}
-	voters, alike := votersOf(a.members(tx)), 0
+	voters, alike := votersOf(a.view.members(tx)), 0
 	for _, m := range voters {
 		if _, current := a.announced(tx, m.ID); current {
 			alike++
 		}
 	}
-	if alike < a.group.quorum(len(voters)) {
-		return unavailable("only %d of %d voters are known to have the backup and the SkipIndexes of %s", alike, len(voters), a.group.self)
+	if alike < a.quorum(len(voters)) {
+		return unavailable("only %d of %d voters are known to have the backup and the SkipIndexes of %s", alike, len(voters), a.self)
 	}
 	return nil
 }
 
-func (a activator) run(ctx context.Context) error {
-	g := a.group
+func (a *activator) run(ctx context.Context) error {
 	due := func(tx *stm.Tx) bool {
-		return (a.behind(tx) && !a.active.Get(tx).covers(a.ready(tx)) || a.mustSkip(tx)) && g.orderer.mayActivate(tx) && g.standing(tx) == nil
+		return (a.behind(tx) && !a.active.Get(tx).covers(a.ready(tx)) || a.mustSkip(tx)) && a.orderer.mayActivate(tx) && a.view.standing(tx) == nil
 	}
 	done := func(tx *stm.Tx) bool { return !a.behind(tx) && !a.mustSkip(tx) }
 	for {
 		if err := await(ctx, func(tx *stm.Tx) bool { return done(tx) || due(tx) }); err != nil || peek(ctx, done) {
 			return err
 		}
-		limited, cancel := env.WithTimeout(ctx, longestAttempt(g.config.Timeout, 0))
+		limited, cancel := env.WithTimeout(ctx, longestAttempt(a.config.Timeout, 0))
 		_ = a.attempt(limited, due) // it is repeated, and Status shows whom it waits for
 		cancel()
-		if err := env.Sleep(ctx, g.config.Timeout); err != nil {
+		if err := env.Sleep(ctx, a.config.Timeout); err != nil {
 			return err
 		}
 	}
 }
 
 // attempt activates what the members support, if that is due.
-func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
+func (a *activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
 	if !peek(ctx, due) {
 		return nil
 	}
@@ -81,7 +86,7 @@ func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
 			return nil
 		}
 		if a.log { // nobody checks a leader's activation, so it must be up to date
-			if err := a.group.barrier(ctx, longestAttempt(a.group.config.Timeout, 0)); err != nil || !peek(ctx, due) {
+			if err := a.barriers.wait(ctx, longestAttempt(a.config.Timeout, 0)); err != nil || !peek(ctx, due) {
 				return err
 			}
 		}
@@ -90,25 +95,25 @@ func (a activator) attempt(ctx context.Context, due func(*stm.Tx) bool) error {
 		if err != nil || active.covers(target) && !peek(ctx, a.mustSkip) {
 			return err
 		}
-		return a.group.orderer.activate(ctx, target, answers)
+		return a.orderer.activate(ctx, target, answers)
 	}), false)
 }
 
 // survey pings the members afresh, since one may have been rolled back, and returns their common level.
-func (a activator) survey(ctx context.Context) (level, []announcement, error) {
-	g, members := a.group, peek(ctx, a.members)
-	voters, patience := votersOf(members), env.Now(ctx).Add(g.config.Timeout)
+func (a *activator) survey(ctx context.Context) (level, []announcement, error) {
+	members := peek(ctx, a.view.members)
+	voters, patience := votersOf(members), env.Now(ctx).Add(a.config.Timeout)
 	enough := func(tx *stm.Tx, answers []announcement) bool {
 		voting := slices.DeleteFunc(slices.Clone(answers), func(x announcement) bool { return !hasMember(voters, x.author) })
-		return len(answers) == len(members) || a.founding(tx) && len(voting) >= g.quorum(len(voters))
+		return len(answers) == len(members) || a.founding(tx) && len(voting) >= a.quorum(len(voters))
 	}
 	answers := gather(ctx, idsOf(members),
 		func(tx *stm.Tx, answers []announcement) bool { return enough(tx, answers) && env.Reached(tx, patience) },
 		func(ctx context.Context, id ID) (announcement, bool) {
-			if id == g.self {
-				return g.announce(ctx), true
+			if id == a.self {
+				return a.announcer.announce(ctx), true
 			}
-			p, err := g.ping(ctx, id, longestAttempt(g.config.Timeout, 0))
+			p, err := a.prober.ping(ctx, id, longestAttempt(a.config.Timeout, 0))
 			return p.announcement, err == nil
 		})
 	if ctx.Err() != nil || !peek(ctx, func(tx *stm.Tx) bool { return enough(tx, answers) }) {

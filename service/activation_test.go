@@ -223,7 +223,7 @@ func TestEntriesOfFormat1ReplayUnchanged(t *testing.T) {
 			w.NoError(err)
 			batch.Commands = append(batch.Commands, raw)
 		}
-		w.NoError(second(members[0].group.(*group).host.Load(w.ctx).Log().Propose(w.ctx, batch.Encode())))
+		w.NoError(second(members[0].group.(*group).view.host.Load(w.ctx).Log().Propose(w.ctx, batch.Encode())))
 		w.deploy(jobs1(atVersion(0)), members...)
 		w.expectValue("a", "{a 1}", members...)
 		w.EqualValues(3, send(w, clientOf[job1](members...), job1{}).Index)

@@ -15,13 +15,13 @@ import (
 
 // answer handles a wire.Decode request. Under a Byzantine protocol it speaks for the active version, since
 // a member of that version stops at an ordered command if the others say that they can decode it.
-func (a admission) answer(ctx context.Context, request wire.Request) ([]byte, error) {
+func (a *admission) answer(ctx context.Context, request wire.Request) ([]byte, error) {
 	batch, err := a.decode(request)
-	if err != nil || !a.group.traits.Byzantine {
+	if err != nil || !a.traits.Byzantine {
 		return batchDigest(batch), err
 	}
 	if batch.Admitted && !peek(ctx, a.history.knowsActive) {
-		return nil, unavailable("%s has never run the active version", a.group.self)
+		return nil, unavailable("%s has never run the active version", a.self)
 	}
 	return batchDigest(batch), peek(ctx, func(tx *stm.Tx) error { return a.history.check(tx, batch) })
 }
@@ -41,27 +41,27 @@ type panel struct {
 // panel gives a single member of a Byzantine cluster a veto only if this one is being upgraded, and cannot
 // tell that the earlier builds decode the batch. Otherwise a faulty member could stop all writes by
 // announcing another build.
-func (a admission) panel(tx *stm.Tx, batch session.Batch) panel {
-	g, p := a.group, panel{vetoes: 1}
-	upgrading := g.identity.Get(tx).Build != a.build || g.activator.behind(tx)
-	if upgrading && g.traits.Byzantine {
+func (a *admission) panel(tx *stm.Tx, batch session.Batch) panel {
+	p := panel{vetoes: 1}
+	upgrading := a.identity.get(tx).Build != a.build.digest || a.activator.behind(tx)
+	if upgrading && a.traits.Byzantine {
 		upgrading = !a.history.suitsAll(tx, batch)
 	}
 	if !upgrading && !a.mixed(tx) {
 		return p
 	}
-	members := g.orderer.members(tx)
-	if !upgrading && g.traits.Byzantine {
+	members := a.view.members(tx)
+	if !upgrading && a.traits.Byzantine {
 		members = votersOf(members)
-		p.vetoes = g.witnesses(len(members))
+		p.vetoes = a.witnesses(len(members))
 	}
 	for _, m := range members {
-		switch last, probed := g.probes.Get(tx)[m.ID]; {
+		switch last, probed := a.view.probes.Get(tx)[m.ID]; {
 		case probed && last.err == nil:
 			if last.supported.sparse() && !a.alike(last.announcement) {
 				p.differing = append(p.differing, m.ID)
 			}
-		case !upgrading || !slices.Contains(g.config.Node.config.Network.Connected(tx), m.ID):
+		case !upgrading || !slices.Contains(a.config.Node.config.Network.Connected(tx), m.ID):
 		case !probed || errors.Is(last.err, errNotReady):
 			p.starting = append(p.starting, m.ID)
 		}
@@ -70,7 +70,7 @@ func (a admission) panel(tx *stm.Tx, batch session.Batch) panel {
 }
 
 // consult has the members with other builds decode a batch, and compares what they read.
-func (a admission) consult(ctx context.Context, request wire.Request, batch session.Batch) error {
+func (a *admission) consult(ctx context.Context, request wire.Request, batch session.Batch) error {
 	p := peek(ctx, func(tx *stm.Tx) panel { return a.panel(tx, batch) })
 	asked := slices.Concat(p.differing, p.starting)
 	if len(asked) < p.vetoes || a.vouchedFor(ctx, batch) {
@@ -90,7 +90,7 @@ func (a admission) consult(ctx context.Context, request wire.Request, batch sess
 		case err != nil && slices.Contains(p.differing, peer):
 			return unavailable("%s runs another build, and has not said whether it can decode the command: %v", peer, err), true
 		case err == nil && !bytes.Equal(response.Body, want):
-			return fmt.Errorf("%w: %s and %s read it differently", ErrUnknownCommand, peer, a.group.self), true
+			return fmt.Errorf("%w: %s and %s read it differently", ErrUnknownCommand, peer, a.self), true
 		}
 		return nil, true
 	}))
@@ -105,57 +105,55 @@ func (a admission) consult(ctx context.Context, request wire.Request, batch sess
 }
 
 // ask has another member decode a proposal.
-func (a admission) ask(ctx context.Context, peer ID, proposal wire.Request) (wire.Response, error) {
-	g := a.group
-	within := timeFor(g.config.Timeout, attemptTimeouts-1, len(proposal.Body), localBytesPerTimeout) + 2*g.probes.Load(ctx)[peer].took
-	return g.ask(ctx, peer, wire.Request{Op: wire.Decode, Within: within, Name: proposal.Name, Body: proposal.Body})
+func (a *admission) ask(ctx context.Context, peer ID, proposal wire.Request) (wire.Response, error) {
+	within := timeFor(a.config.Timeout, attemptTimeouts-1, len(proposal.Body), localBytesPerTimeout) + 2*a.view.probes.Load(ctx)[peer].took
+	return a.links.ask(ctx, peer, wire.Request{Op: wire.Decode, Within: within, Name: proposal.Name, Body: proposal.Body})
 }
 
 // decodedElsewhere reports whether a correct voter with another build can decode a command.
-func (a admission) decodedElsewhere(ctx context.Context, c orderedCommand) bool {
+func (a *admission) decodedElsewhere(ctx context.Context, c orderedCommand) bool {
 	batch := session.Batch{Commands: [][]byte{c.raw}, Admitted: c.admitted}
 	return a.confirmed(ctx, wire.Request{Name: string(c.sender), Body: batch.Encode()}, a.sameBuild)
 }
 
 // vouchedFor reports whether this member has joined a Byzantine cluster during a rollout, and a correct voter
 // confirms in its place that the active version can decode a batch.
-func (a admission) vouchedFor(ctx context.Context, batch session.Batch) bool {
-	g := a.group
-	if !g.traits.Byzantine || a.history.active.Load(ctx).format < sharingFormat || peek(ctx, a.history.knowsActive) {
+func (a *admission) vouchedFor(ctx context.Context, batch session.Batch) bool {
+	if !a.traits.Byzantine || a.history.active.Load(ctx).format < sharingFormat || peek(ctx, a.history.knowsActive) {
 		return false
 	}
-	return a.confirmed(ctx, wire.Request{Body: a.complete(batch).Encode()}, func(_ *stm.Tx, id ID) bool { return id == g.self })
+	return a.confirmed(ctx, wire.Request{Body: a.complete(batch).Encode()}, func(_ *stm.Tx, id ID) bool { return id == a.self })
 }
 
 // confirmed reports whether so many voters can decode a proposal that one of them is correct.
-func (a admission) confirmed(ctx context.Context, proposal wire.Request, skip func(*stm.Tx, ID) bool) bool {
-	g, voters := a.group, peek(ctx, a.group.view.voters)
-	witnesses := g.witnesses(len(voters))
+func (a *admission) confirmed(ctx context.Context, proposal wire.Request, skip func(*stm.Tx, ID) bool) bool {
+	voters := peek(ctx, a.view.voters)
+	witnesses := a.witnesses(len(voters))
 	others := slices.DeleteFunc(voters, func(id ID) bool { return peek(ctx, func(tx *stm.Tx) bool { return skip(tx, id) }) })
 	if len(others) < witnesses {
 		return false
 	}
 	enough := func(_ *stm.Tx, readers []ID) bool { return len(readers) >= witnesses }
 	return enough(nil, gather(ctx, others, enough, func(ctx context.Context, peer ID) (ID, bool) {
-		_ = awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { _, current := g.announced(tx, peer); return current }) // after a start
+		_ = awaitFor(ctx, a.config.Timeout, func(tx *stm.Tx) bool { _, current := a.announcer.announced(tx, peer); return current }) // after a start
 		_, err := a.ask(ctx, peer, proposal)
 		return peer, err == nil
 	}))
 }
 
 // alike reports whether another member admits the same commands as this one.
-func (a admission) alike(other announcement) bool {
-	return other.build == a.build || a.decoding != 0 && other.decoding == a.decoding
+func (a *admission) alike(other announcement) bool {
+	return other.build == a.build.digest || a.build.decoding != 0 && other.decoding == a.build.decoding
 }
 
-func (a admission) sameBuild(tx *stm.Tx, id ID) bool {
-	last, current := a.group.announced(tx, id)
+func (a *admission) sameBuild(tx *stm.Tx, id ID) bool {
+	last, current := a.announcer.announced(tx, id)
 	return current && a.alike(last)
 }
 
 // mixed reports whether a peer that answers has announced another build.
-func (a admission) mixed(tx *stm.Tx) bool {
-	for _, last := range a.group.probes.Get(tx) {
+func (a *admission) mixed(tx *stm.Tx) bool {
+	for _, last := range a.view.probes.Get(tx) {
 		if last.err == nil && !a.alike(last.announcement) {
 			return true
 		}
@@ -164,7 +162,7 @@ func (a admission) mixed(tx *stm.Tx) bool {
 }
 
 // uniform reports whether all members have announced this one's build.
-func (a admission) uniform(tx *stm.Tx) bool {
-	members := a.group.orderer.members(tx)
+func (a *admission) uniform(tx *stm.Tx) bool {
+	members := a.view.members(tx)
 	return members != nil && !slices.ContainsFunc(members, func(m Member) bool { return !a.sameBuild(tx, m.ID) })
 }

@@ -84,7 +84,7 @@ func TestEntryBehindAnActivationIsNotApplied(t *testing.T) {
 		client, batch := clientOf[job1](members...), session.Batch{Commands: [][]byte{{0xff}}}
 		send(w, client, job1{})
 		for _, raw := range [][]byte{batch.Encode(), logEntry{level: atVersion(1), batch: batch}.encode()} {
-			outcome, err := members[0].group.(*group).host.Load(w.ctx).Log().Propose(w.ctx, raw)
+			outcome, err := members[0].group.(*group).view.host.Load(w.ctx).Log().Propose(w.ctx, raw)
 			w.NoError(err)
 			w.Empty(outcome)
 		}
@@ -100,13 +100,13 @@ func TestFaultyMemberCannotStopTheOthers(t *testing.T) {
 		began := send(w, client, job2{}).Now
 
 		lie := statement{author: faulty.id, supported: atVersion(9), ready: atVersion(9), first: 1 << 60, stamp: 1 << 62}
-		lie.signature = faulty.group.(*group).signer.Load(w.ctx).sign(lie.content())
+		lie.signature = faulty.group.(*group).runner.signer.Load(w.ctx).sign(lie.content())
 		forged := lie
 		forged.author = members[1].id
-		for _, statements := range [][]statement{{lie}, {lie, lie}, {lie, forged}, {lie, members[1].group.(*group).announce(w.ctx).statement}} {
-			w.NoError(second(faulty.blocks().decide(w.ctx, barrierItem, evidence{atVersion(9), statements}.encode())))
+		for _, statements := range [][]statement{{lie}, {lie, lie}, {lie, forged}, {lie, members[1].group.(*group).announcer.announce(w.ctx).statement}} {
+			w.NoError(second(faulty.blocks().submitter.decide(w.ctx, barrierItem, evidence{atVersion(9), statements}.encode())))
 		}
-		outcome, err := faulty.blocks().decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{{0xff}}}.Encode())
+		outcome, err := faulty.blocks().submitter.decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{{0xff}}}.Encode())
 		w.NoError(err)
 		w.Contains(string(outcome), wrongTypeText)
 		after := send(w, client, job2{})
@@ -114,7 +114,7 @@ func TestFaultyMemberCannotStopTheOthers(t *testing.T) {
 		w.WithinDuration(began, after.Now, time.Minute)
 
 		faulty.doomed = true
-		faulty.group.(*group).admission.commands, faulty.group.(*group).admission.build = mustSchema[bool](), 1 // it refuses every command
+		faulty.group.(*group).build.commands, faulty.group.(*group).build.digest = mustSchema[bool](), 1 // it refuses every command
 		w.sleep(3 * time.Second)
 		w.NoError(errors.Join(second(client.Propose(w.ctx, job2{})), members[1].Barrier(w.ctx)))
 	})

@@ -121,7 +121,7 @@ func TestAgreedTimeRunsOnAfterAllClocksWereAhead(t *testing.T) {
 }
 
 // reversingApp is a faulty proposer that puts the evidence of the time after the commands.
-type reversingApp struct{ blockApp }
+type reversingApp struct{ *blockApp }
 
 func (a reversingApp) Prepare(ctx context.Context, _ uint64, room int) ([]byte, error) {
 	return a.PrepareOn(ctx, nil, room)
@@ -142,7 +142,7 @@ func TestProposerCannotBackdateACommand(t *testing.T) {
 		tune := w.config.Tune
 		w.config.Tune = func(c *host.Config) {
 			tune(c)
-			c.App = reversingApp{c.App.(blockApp)}
+			c.App = reversingApp{c.App.(*blockApp)}
 		}
 		w.program = jobs1(atVersion(0))
 		members := w.cluster()

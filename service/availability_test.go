@@ -187,10 +187,10 @@ func TestOnlyAValidVoucherCountsAndTheRemedyWorks(t *testing.T) {
 		away, joined := w.missReplacement()
 		signed := func(signer *testMember, holder ID, epoch uint64) voucher {
 			v := voucher{Signer: signer.id, Address: string(holder), Epoch: epoch}
-			v.Signature = joined.group.(*group).voucherDomain().Sign(signer.key, v.content(holder))
+			v.Signature = joined.group.(*group).vouchers.domain().Sign(signer.key, v.content(holder))
 			return v
 		}
-		w.NoError(joined.group.(*group).changeIdentity(w.ctx, func(id *identity) {
+		w.NoError(joined.group.(*group).identity.change(w.ctx, func(id *identity) {
 			id.Vouchers = []voucher{signed(joined, joined.id, 99), signed(away, "another", 99), signed(away, joined.id, 0)}
 		}))
 		w.NoError(away.start())

@@ -209,13 +209,13 @@ func TestCrashAtEachStepOfARestore(t *testing.T) {
 					w.ErrorContains(err, "was interrupted")
 					interrupted++
 				} else {
-					w.Equal(m.read() == 2, m.group.(*group).identity.Load(w.ctx).Replaces == old.group.(*group).digest, "all of it or nothing")
+					w.Equal(m.read() == 2, m.group.(*group).identity.load(w.ctx).Replaces == old.group.(*group).digest, "all of it or nothing")
 					m.crash()
 				}
 				m.disks = disks
 				w.NoError(m.restore("new", backup))
 				w.Equal(2, m.read())
-				w.Equal(old.group.(*group).digest, m.group.(*group).identity.Load(w.ctx).Replaces)
+				w.Equal(old.group.(*group).digest, m.group.(*group).identity.load(w.ctx).Replaces)
 			}
 			w.Positive(interrupted)
 		}

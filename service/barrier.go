@@ -20,13 +20,23 @@ type barrierResult struct {
 	err   error
 }
 
-// barrier makes one attempt to wait until the machine has all that was acknowledged before the call.
-func (g *group) barrier(ctx context.Context, within time.Duration) error {
+// barrierQueue orders one barrier at a time. The callers that arrive meanwhile share the next one.
+type barrierQueue struct {
+	*settings
+	view    *clusterView
+	order   func(context.Context, wire.Request) (wire.Response, error) // orderer.order
+	explain func(*stm.Tx) error                                        // reporter.explain
+
+	next *stm.Var[*sharedBarrier] // nil while nobody waits
+}
+
+// wait makes one attempt to wait until the machine has all that was acknowledged before the call.
+func (q *barrierQueue) wait(ctx context.Context, within time.Duration) error {
 	fresh := &sharedBarrier{stm.NewVar(within), stm.NewVar[*barrierResult](nil)}
 	b := peek(ctx, func(tx *stm.Tx) *sharedBarrier {
-		b := g.nextBarrier.Get(tx)
+		b := q.next.Get(tx)
 		if b == nil {
-			g.nextBarrier.Set(tx, fresh)
+			q.next.Set(tx, fresh)
 			return fresh
 		}
 		if b.within.Get(tx) < within {
@@ -36,33 +46,33 @@ func (g *group) barrier(ctx context.Context, within time.Duration) error {
 	})
 	return stm.Do(ctx, func(tx *stm.Tx) error {
 		switch r := b.result.Get(tx); {
-		case r != nil && (r.err != nil || g.height(tx) >= r.index):
+		case r != nil && (r.err != nil || q.view.height(tx) >= r.index):
 			return r.err
-		case g.sender.stopped.Get(tx):
-			return unavailable("%s has stopped", g.self)
+		case q.view.stopped.Get(tx):
+			return unavailable("%s has stopped", q.self)
 		}
 		return stm.ErrRetry
 	})
 }
 
-func (g *group) runBarriers(ctx context.Context) error {
+func (q *barrierQueue) run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		b, err := stm.Atomically(ctx, func(tx *stm.Tx) (*sharedBarrier, error) {
-			b := g.nextBarrier.Get(tx)
+			b := q.next.Get(tx)
 			if b == nil {
 				return nil, stm.ErrRetry
 			}
-			g.nextBarrier.Set(tx, nil)
+			q.next.Set(tx, nil)
 			return b, nil
 		})
 		if err != nil {
 			return err
 		}
-		within := min(b.within.Load(ctx), attemptTimeoutsMax*g.config.Timeout)
+		within := min(b.within.Load(ctx), attemptTimeoutsMax*q.config.Timeout)
 		limited, cancel := env.WithTimeout(ctx, within)
-		response, err := g.orderer.order(limited, wire.Request{Op: wire.Barrier, Within: within})
+		response, err := q.order(limited, wire.Request{Op: wire.Barrier, Within: within})
 		if err != nil && limited.Err() != nil {
-			err = peek(ctx, g.explain)
+			err = peek(ctx, q.explain)
 		}
 		cancel()
 		set(ctx, b.result, &barrierResult{response.Index, err})

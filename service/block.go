@@ -14,42 +14,38 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/inflight"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
-	"github.com/synodkit/synod/sync/gate"
 )
 
 // blockOrderer orders requests with a protocol that decides one payload per height. A request
 // becomes an item, which its replica sends to all voters and answers once it has applied it.
+// It implements orderer and quorumOrderer.
 type blockOrderer struct {
-	*group
-	replica    *host.Replica // made once the genesis is known
-	pending    *itemPool
-	flights    inflight.Tracker // belongs to the host's application task
-	membership *stm.Var[membership]
-	clockOffer *stm.Var[clockItem] // this member's last
-	backingUp  *gate.Semaphore
-	changing   *gate.Semaphore // held by the request that sets intent
-	intent     *stm.Var[*intent]
-	returning  *stm.Var[bool] // see awaitReturn
+	*settings
+	applier   *applier
+	build     *localBuild
+	throttle  throttle
+	identity  *identityStore
+	view      *clusterView
+	quota     *quota
+	fitness   *fitness
+	runner    *hostRunner
+	barriers  *barrierQueue
+	admission *admission
 
-	// These belong to the applier.
-	cluster     chain.Hash // in signatures
-	results     chain.Hash // of all outcomes so far, which shows a machine that is not deterministic
-	seeded      bool       // the machine has the genesis state
-	undecodable error      // of the last command that was rejected for that reason
-	rejectedAt  uint64     // its height
-}
+	// These are its parts. Each holds only those that are listed before it.
+	pending   *itemPool
+	roster    *blockRoster
+	submitter *submitter
+	evidence  *evidenceKeeper
+	approver  *approver
+	seeder    *seeder
+	app       *blockApp
 
-func newBlockOrderer(g *group) *blockOrderer {
-	return &blockOrderer{
-		group: g, pending: newItemPool(g.throttle.offered), membership: stm.NewVar(membership{}).Label("service members"),
-		clockOffer: stm.NewVar(clockItem{}),
-		backingUp:  gate.NewSemaphore(1), changing: gate.NewSemaphore(1), intent: stm.NewVar[*intent](nil), returning: stm.NewVar(false),
-	}
+	replica *host.Replica // made once the genesis is known
 }
 
 func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader) error {
@@ -62,7 +58,7 @@ func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader)
 		}
 	}
 	if backup != nil {
-		if err := o.importSeed(ctx, id, backup); err != nil {
+		if err := o.seeder.importSeed(ctx, id, backup); err != nil {
 			return err
 		}
 	}
@@ -73,26 +69,27 @@ func (o *blockOrderer) open(ctx context.Context, id *identity, backup io.Reader)
 }
 
 func (o *blockOrderer) prepareHost(ctx context.Context, first genesis, voteFrom uint64) (err error) {
-	set(ctx, o.returning, voteFrom > 0)
+	set(ctx, o.roster.returning, voteFrom > 0)
 	digest := first.digest()
-	o.cluster = chain.HashOf(slices.Concat(o.digest[:], digest[:]))
+	o.roster.cluster = chain.HashOf(slices.Concat(o.digest[:], digest[:]))
 	if o.applier.index == 0 {
-		set(ctx, o.membership, firstMembership(first))
-	} else if err := o.loadExtra(ctx); err != nil {
+		set(ctx, o.roster.membership, firstMembership(first))
+	} else if err := o.app.loadExtra(ctx); err != nil {
 		return err
 	}
-	var app consensus.App = blockApp{o}
+	var app consensus.App = o.app
 	if o.applier.durable != nil {
-		app = durableBlockApp{blockApp{o}}
+		app = durableBlockApp{o.app}
 	}
 	repeatable := o.repeatable(ctx)
-	domain := sign.Domain{Kind: "service consensus", Version: 1, Genesis: o.cluster}
-	o.replica, err = o.newHost(ctx, host.Config{
-		Cluster: o.cluster, Members: validators(first.Founders), App: app, Store: o.quota.guarded(keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"}),
-		Sign: func(content []byte) []byte { return domain.Sign(o.key(), content) }, Verify: verifier(domain),
+	domain := sign.Domain{Kind: "service consensus", Version: 1, Genesis: o.roster.cluster}
+	o.replica, err = o.runner.newHost(ctx, host.Config{
+		Cluster: o.roster.cluster, Members: validators(first.Founders), App: app,
+		Store: o.quota.guarded(keyspace{o.config.Node.Store(), "service/" + o.config.Group + "/host/"}),
+		Sign:  func(content []byte) []byte { return domain.Sign(o.key(), content) }, Verify: verifier(domain),
 		Keys: keyring.New(o.key(), func(id consensus.ID) (sign.PublicKey, error) { return publicKeyOf(ID(id)) }),
 		Work: o.pending.hasWork, Empty: -1, Limits: host.Limits{BodyBytes: payloadBytesMax + host.EnvelopeBytes},
-		SnapshotTrust: o.snapshotTrust, VoteFrom: voteFrom,
+		SnapshotTrust: o.seeder.snapshotTrust, VoteFrom: voteFrom,
 		// Until format 2 a member may be rolled back to a release that needs the periodic snapshots.
 		SnapshotOnDemand: func(tx *stm.Tx) bool { return repeatable && o.applier.active.Get(tx).sparse() },
 	})
@@ -118,15 +115,15 @@ func (o *blockOrderer) leave(ctx context.Context) {
 
 func (o *blockOrderer) run(ctx context.Context) error {
 	if o.replica == nil {
-		first, err := o.fetchGenesis(ctx)
+		first, err := o.seeder.fetchGenesis(ctx)
 		if err != nil {
 			return err
 		}
-		voteFrom, err := o.fetchVoteFrom(ctx)
+		voteFrom, err := o.seeder.fetchVoteFrom(ctx)
 		if err != nil {
 			return err
 		}
-		if err := o.changeIdentity(ctx, func(id *identity) { id.Genesis, id.VoteFrom = first, voteFrom }); err != nil {
+		if err := o.identity.change(ctx, func(id *identity) { id.Genesis, id.VoteFrom = first, voteFrom }); err != nil {
 			return err
 		}
 		if err := o.prepareHost(ctx, first, voteFrom); err != nil {
@@ -134,18 +131,18 @@ func (o *blockOrderer) run(ctx context.Context) error {
 		}
 	}
 	others := func(tx *stm.Tx) []ID {
-		return slices.DeleteFunc(idsOf(votersOf(o.members(tx))), func(id ID) bool { return id == o.self })
+		return slices.DeleteFunc(idsOf(votersOf(o.roster.members(tx))), func(id ID) bool { return id == o.self })
 	}
-	err := o.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
+	err := o.runner.runHost(ctx, o.replica, "offers", func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
-			s.Go("approvals", o.keepApproval)
-			s.Go("return", o.awaitReturn)
+			s.Go("approvals", o.approver.keepApproval)
+			s.Go("return", o.roster.awaitReturn)
 			s.Go("former type", o.forgetFormerType)
-			return forEach(ctx, others, o.offerTo)
+			return forEach(ctx, others, o.submitter.offerTo)
 		})
 	})
-	if errors.Is(err, host.ErrDiverged) && o.undecodable != nil {
-		return fmt.Errorf("%w, after this rejection: %w", err, o.undecodable)
+	if errors.Is(err, host.ErrDiverged) && o.app.undecodable != nil {
+		return fmt.Errorf("%w, after this rejection: %w", err, o.app.undecodable)
 	}
 	return err
 }
@@ -154,19 +151,19 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 	switch request.Op {
 	case wire.Propose:
 		response.Body, err = o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
-			return o.decideAfter(ctx, clock, o.ownItem(ctx, batchItem, body))
+			return o.submitter.decideAfter(ctx, clock, o.submitter.ownItem(ctx, batchItem, body))
 		})
 	case wire.Forecast:
 		err = o.throttle.answer(ctx, request)
 	case wire.Barrier:
-		_, err = o.decide(ctx, barrierItem, o.barrierBody(ctx))
+		_, err = o.submitter.decide(ctx, barrierItem, o.evidence.barrierBody(ctx))
 	case wire.Change:
-		err = o.change(ctx, request)
+		err = o.approver.change(ctx, request)
 	case wire.Offer:
-		err = o.receive(ctx, ID(request.Name), request.Body)
+		err = o.submitter.receive(ctx, ID(request.Name), request.Body)
 	case wire.Genesis:
-		response.Index = peek(ctx, func(tx *stm.Tx) uint64 { return o.learnerHeight(tx, ID(request.Name)) })
-		response.Body, err = json.Marshal(o.identity.Load(ctx).Genesis)
+		response.Index = peek(ctx, func(tx *stm.Tx) uint64 { return o.roster.learnerHeight(tx, ID(request.Name)) })
+		response.Body, err = json.Marshal(o.identity.load(ctx).Genesis)
 	case wire.Seed:
 		response.Body, err = o.store.Get(append([]byte{seedSection}, request.Body...))
 	case wire.Transfer:
@@ -175,4 +172,14 @@ func (o *blockOrderer) order(ctx context.Context, request wire.Request) (respons
 		err = fmt.Errorf("%w: %s has no request of kind %d", ErrInvalid, o.protocol, request.Op)
 	}
 	return response, err
+}
+
+func (o *blockOrderer) lacksSeed(tx *stm.Tx) bool { return o.seeder.lacksSeed.Get(tx) }
+
+func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
+	return o.approver.awaitHandover(ctx, repeated)
+}
+
+func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (host.Backup, error) {
+	return o.app.backUp(ctx, w)
 }

@@ -13,27 +13,48 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/inflight"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // blockApp is the application of a blockOrderer's host: a consensus.App, host.Speculator,
 // host.Merger and host.Snapshotter. Nothing is executed before it is decided.
-type blockApp struct{ *blockOrderer }
+type blockApp struct {
+	*settings
+	applier   *applier
+	build     *localBuild
+	identity  *identityStore
+	admission *admission
+	pending   *itemPool
+	roster    *blockRoster
+	submitter *submitter
+	evidence  *evidenceKeeper
+	seeder    *seeder
+
+	flights   inflight.Tracker // belongs to the host's application task
+	backingUp *gate.Semaphore  // held during a backup, and while a snapshot is restored
+
+	// These are used under the applier's lock.
+	results     chain.Hash // of all outcomes so far, which shows a machine that is not deterministic
+	undecodable error      // of the last command that was rejected for that reason
+	rejectedAt  uint64     // its height
+}
 
 // durableBlockApp is also host.Persistent.
-type durableBlockApp struct{ blockApp }
+type durableBlockApp struct{ *blockApp }
 
 func (a durableBlockApp) AppliedHeight(context.Context) (uint64, error) { return a.applier.index, nil }
 
-func (a blockApp) Prepare(ctx context.Context, _ uint64, room int) ([]byte, error) {
+func (a *blockApp) Prepare(ctx context.Context, _ uint64, room int) ([]byte, error) {
 	if a.traits.Merges {
 		return a.prepareBatch(ctx, room), nil
 	}
 	return a.PrepareOn(ctx, nil, room)
 }
 
-func (a blockApp) PrepareOn(ctx context.Context, ancestors [][]byte, room int) ([]byte, error) {
+func (a *blockApp) PrepareOn(ctx context.Context, ancestors [][]byte, room int) ([]byte, error) {
 	proposed := map[chain.Hash]bool{}
 	for _, payload := range ancestors {
 		items, _ := splitItems(payload, payloadItemsMax) // none if it is malformed
@@ -47,19 +68,19 @@ func (a blockApp) PrepareOn(ctx context.Context, ancestors [][]byte, room int) (
 	})), nil
 }
 
-func (a blockApp) Validate(ctx context.Context, _ uint64, payload []byte) error {
+func (a *blockApp) Validate(ctx context.Context, _ uint64, payload []byte) error {
 	if a.traits.Merges {
 		a.noteBatch(payload)
 	}
 	return a.ValidateOn(ctx, nil, payload)
 }
 
-func (blockApp) ValidateOn(_ context.Context, _ [][]byte, payload []byte) error {
+func (*blockApp) ValidateOn(_ context.Context, _ [][]byte, payload []byte) error {
 	_, err := splitItems(payload, payloadItemsMax)
 	return err
 }
 
-func (a blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte, _ error) {
+func (a *blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte, _ error) {
 	for _, payload := range payloads {
 		if a.ValidateOn(ctx, nil, payload) == nil {
 			merged = append(merged, payload...)
@@ -68,7 +89,7 @@ func (a blockApp) Merge(ctx context.Context, payloads [][]byte) (merged []byte, 
 	return merged, nil
 }
 
-func (a blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
+func (a *blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome consensus.Outcome, err error) {
 	err = a.applier.lock.change(ctx, func(ctx context.Context) error {
 		switch at := a.applier.index; {
 		case d.Height < at:
@@ -78,14 +99,14 @@ func (a blockApp) Apply(ctx context.Context, d consensus.Decided) (outcome conse
 				return err
 			}
 		}
-		outcome = consensus.Outcome{State: bytes.Clone(a.results[:]), Members: validators(a.membership.Load(ctx).Members)}
+		outcome = consensus.Outcome{State: bytes.Clone(a.results[:]), Members: validators(a.roster.membership.Load(ctx).Members)}
 		return nil
 	})
 	return outcome, err
 }
 
-func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
-	if err := a.plantSeed(ctx); err != nil {
+func (a *blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
+	if err := a.seeder.plantSeed(ctx); err != nil {
 		return err
 	}
 	if a.applier.durable != nil { // its store may be another, and must not get ahead of the decisions
@@ -95,7 +116,7 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 	}
 	items, _ := splitItems(d.Payload, math.MaxInt) // a protocol may decide what it has not validated
 	hashes, results := make([]chain.Hash, len(items)), make([][]byte, len(items))
-	members, changed, digest := a.membership.Load(ctx), false, sha256.New()
+	members, changed, digest := a.roster.membership.Load(ctx), false, sha256.New()
 	digest.Write(a.results[:])
 	for n, raw := range items {
 		var err error
@@ -103,9 +124,9 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 		case batchItem:
 			results[n], err = a.applyBatch(ctx, raw[itemHeadBytes:])
 		case barrierItem:
-			results[n], err = a.applyEvidence(ctx, d.Height, members.Members, raw[itemHeadBytes:])
+			results[n], err = a.evidence.applyEvidence(ctx, d.Height, members.Members, raw[itemHeadBytes:])
 		case approvalItem:
-			members, results[n] = a.applyApproval(members, raw[itemHeadBytes:])
+			members, results[n] = a.roster.applyApproval(members, raw[itemHeadBytes:])
 			changed = true
 		}
 		if err != nil {
@@ -113,7 +134,7 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 		}
 		digest.Write(results[n])
 	}
-	if members.Version != a.membership.Load(ctx).Version { // the former voters may not be there to decide it again
+	if members.Version != a.roster.membership.Load(ctx).Version { // the former voters may not be there to decide it again
 		if err := newBatchWriter(a.store).flush(ctx, store.Durable); err != nil {
 			return err
 		}
@@ -130,7 +151,7 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 	a.answerReads(ctx, items, hashes, results)
 	update(ctx, func(tx *stm.Tx) {
 		if changed {
-			a.membership.Set(tx, members)
+			a.roster.membership.Set(tx, members)
 		}
 		for n, hash := range hashes {
 			a.pending.finish(tx, hash, proposalOutcome{result: results[n]})
@@ -143,16 +164,16 @@ func (a blockApp) applyPayload(ctx context.Context, d consensus.Decided) error {
 }
 
 // loadExtra reads the orderer's part of the replicated state.
-func (o *blockOrderer) loadExtra(ctx context.Context) error {
+func (a *blockApp) loadExtra(ctx context.Context) error {
 	var members membership
-	if err := chain.Unmarshal(o.applier.extra[copy(o.results[:], o.applier.extra):], &members); err != nil {
-		return fmt.Errorf("%w: the state has no members of a %s cluster: %w", ErrOtherCluster, o.protocol, err)
+	if err := chain.Unmarshal(a.applier.extra[copy(a.results[:], a.applier.extra):], &members); err != nil {
+		return fmt.Errorf("%w: the state has no members of a %s cluster: %w", ErrOtherCluster, a.protocol, err)
 	}
-	set(ctx, o.membership, members)
+	set(ctx, a.roster.membership, members)
 	return nil
 }
 
-func (a blockApp) OpenSnapshot(ctx context.Context) (view View, err error) {
+func (a *blockApp) OpenSnapshot(ctx context.Context) (view View, err error) {
 	err = a.applier.exclusive(ctx, func(ctx context.Context) (err error) {
 		if a.applier.durable != nil { // a machine behind the snapshot would be restored at the next start
 			if err := a.applier.durable.Sync(ctx); err != nil {
@@ -165,7 +186,7 @@ func (a blockApp) OpenSnapshot(ctx context.Context) (view View, err error) {
 	return view, err
 }
 
-func (a blockApp) RestoreSnapshot(ctx context.Context, height uint64, r io.Reader) error {
+func (a *blockApp) RestoreSnapshot(ctx context.Context, height uint64, r io.Reader) error {
 	restore := func(ctx context.Context) error {
 		if err := a.applier.RestoreSnapshot(ctx, height, r); err != nil {
 			return err
@@ -179,23 +200,23 @@ func (a blockApp) RestoreSnapshot(ctx context.Context, height uint64, r io.Reade
 }
 
 // Snapshot is not called for a host.Snapshotter.
-func (blockApp) Snapshot(context.Context) (consensus.Snapshot, error) {
+func (*blockApp) Snapshot(context.Context) (consensus.Snapshot, error) {
 	return consensus.Snapshot{}, errors.ErrUnsupported
 }
 
 // Restore is called only for host.Config.Start.
-func (blockApp) Restore(context.Context, consensus.Snapshot) error {
+func (*blockApp) Restore(context.Context, consensus.Snapshot) error {
 	return fmt.Errorf("%w: a service starts from Config.Restore, not from a checkpoint", ErrConfig)
 }
 
 // answerReads runs the ordered reads of a payload that has just been applied, so that all replicas
 // read the same state. A read that fails or would wait has no result, and its caller runs it again.
-func (o *blockOrderer) answerReads(ctx context.Context, items [][]byte, hashes []chain.Hash, results [][]byte) {
+func (a *blockApp) answerReads(ctx context.Context, items [][]byte, hashes []chain.Hash, results [][]byte) {
 	for n, raw := range items {
 		if raw[0] != barrierItem {
 			continue
 		}
-		if i := peek(ctx, func(tx *stm.Tx) *item { return o.pending.find(tx, hashes[n]) }); i != nil && i.read != nil {
+		if i := peek(ctx, func(tx *stm.Tx) *item { return a.pending.find(tx, hashes[n]) }); i != nil && i.read != nil {
 			results[n], _ = i.read(ctx)
 		}
 	}
@@ -203,28 +224,28 @@ func (o *blockOrderer) answerReads(ctx context.Context, items [][]byte, hashes [
 
 // backUp leaves out undecided blocks. A replica may hold several for one height, and without a quorum
 // nothing tells which of them another replica has decided.
-func (o *blockOrderer) backUp(ctx context.Context, w io.Writer, _ bool) (backup host.Backup, err error) {
-	if err := await(ctx, func(tx *stm.Tx) bool { return !o.replaying(tx) }); err != nil {
+func (a *blockApp) backUp(ctx context.Context, w io.Writer) (backup host.Backup, err error) {
+	if err := await(ctx, func(tx *stm.Tx) bool { return !a.roster.replaying(tx) }); err != nil {
 		return backup, err
 	}
-	if peek(ctx, o.members) == nil {
-		return backup, fmt.Errorf("%w: %s has not joined yet", ErrNotMember, o.self)
+	if peek(ctx, a.roster.members) == nil {
+		return backup, fmt.Errorf("%w: %s has not joined yet", ErrNotMember, a.self)
 	}
 	write := func() error {
 		var view View
 		var height uint64
-		err := o.applier.exclusive(ctx, func(ctx context.Context) (err error) {
-			if err = o.plantSeed(ctx); err == nil {
-				height = o.applier.index
-				view, err = o.applier.openView(ctx, o.identity.Load(ctx).Fenced)
+		err := a.applier.exclusive(ctx, func(ctx context.Context) (err error) {
+			if err = a.seeder.plantSeed(ctx); err == nil {
+				height = a.applier.index
+				view, err = a.applier.openView(ctx, a.identity.load(ctx).Fenced)
 			}
 			return err
 		})
 		if err == nil {
-			backup, err = o.backups().Write(ctx, w, o.digest, height, view)
+			backup, err = a.seeder.backups().Write(ctx, w, a.digest, height, view)
 		}
 		return err
 	}
-	err = o.backingUp.With(ctx, 1, func(ctx context.Context) error { return o.applier.auditor.Without(ctx, write) })
+	err = a.backingUp.With(ctx, 1, func(ctx context.Context) error { return a.applier.auditor.Without(ctx, write) })
 	return backup, err
 }

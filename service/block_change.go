@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/service/internal/wire"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 // approvalLifetime is how long operators have to ask the other voters. A voter withdraws its approval
@@ -27,111 +28,124 @@ type intent struct {
 	expires time.Time
 }
 
+// approver is this voter's part in a change of members under a protocol that decides blocks.
+type approver struct {
+	*settings
+	applier   *applier
+	view      *clusterView
+	barriers  *barrierQueue
+	roster    *blockRoster
+	submitter *submitter
+
+	changing *gate.Semaphore // held by the request that sets intent
+	intent   *stm.Var[*intent]
+}
+
 // change approves a change. If that is the last approval it needs, it waits until the change is complete.
-func (o *blockOrderer) change(ctx context.Context, request wire.Request) error {
-	c, err := o.config.Node.parse.change(request.Body)
+func (ap *approver) change(ctx context.Context, request wire.Request) error {
+	c, err := ap.config.Node.parse.change(request.Body)
 	if err != nil {
 		return err
 	}
-	return o.changing.With(ctx, 1, func(ctx context.Context) error {
-		if err := o.barrier(ctx, request.Within); err != nil {
+	return ap.changing.With(ctx, 1, func(ctx context.Context) error {
+		if err := ap.barriers.wait(ctx, request.Within); err != nil {
 			return err
 		}
-		m := o.membership.Load(ctx)
+		m := ap.roster.membership.Load(ctx)
 		digest, err := c.digest()
-		switch err := cmp.Or(err, m.check(c, o.applier.active.Load(ctx))); {
+		switch err := cmp.Or(err, m.check(c, ap.applier.active.Load(ctx))); {
 		case err != nil:
 			return fmt.Errorf("%w: %w", ErrInvalid, err)
 		case c.done(m.Members):
 			return nil
-		case !hasMember(votersOf(m.Members), o.self):
-			return fmt.Errorf("%w: %s is a learner", ErrNeedsApproval, o.self)
+		case !hasMember(votersOf(m.Members), ap.self):
+			return fmt.Errorf("%w: %s is a learner", ErrNeedsApproval, ap.self)
 		}
 		i := &intent{change: c, digest: digest, version: m.Version, expires: env.Now(ctx).Add(max(approvalLifetime, request.Within))}
-		if err := o.applier.exclusive(ctx, func(context.Context) error { i.height = o.applier.index; return nil }); err != nil {
+		if err := ap.applier.exclusive(ctx, func(context.Context) error { i.height = ap.applier.index; return nil }); err != nil {
 			return err
 		}
-		set(ctx, o.intent, i)
-		if err = o.awaitChange(ctx, i); errors.Is(err, ErrNeedsApproval) {
+		set(ctx, ap.intent, i)
+		if err = ap.awaitChange(ctx, i); errors.Is(err, ErrNeedsApproval) {
 			return err
 		}
-		set(env.WithoutCancel(ctx), o.intent, nil)
+		set(env.WithoutCancel(ctx), ap.intent, nil)
 		return marked(err, ErrUncertain)
 	})
 }
 
 // awaitChange returns once a change is complete, or cannot complete as things stand.
-func (o *blockOrderer) awaitChange(ctx context.Context, i *intent) error {
-	limit := catchUpTimeouts * o.config.Timeout
+func (ap *approver) awaitChange(ctx context.Context, i *intent) error {
+	limit := catchUpTimeouts * ap.config.Timeout
 	deadline := env.Now(ctx).Add(limit)
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		m := o.membership.Get(tx)
-		own := m.Approvals[o.self]
-		switch missing, _ := o.lacks(m, i.digest); {
+		m := ap.roster.membership.Get(tx)
+		own := m.Approvals[ap.self]
+		switch missing, _ := ap.roster.lacks(m, i.digest); {
 		case m.Version != i.version:
 			return nil
-		case o.sender.stopped.Get(tx):
-			return unavailable("%s has stopped", o.self)
+		case ap.view.stopped.Get(tx):
+			return unavailable("%s has stopped", ap.self)
 		case own.Change != i.digest:
-			return cmp.Or(o.standing(tx), stm.ErrRetry)
+			return cmp.Or(ap.view.standing(tx), stm.ErrRetry)
 		case missing > 0:
-			return fmt.Errorf("%w: %s has approved it; ask %d more within %v", ErrNeedsApproval, o.self, missing, approvalLifetime)
+			return fmt.Errorf("%w: %s has approved it; ask %d more within %v", ErrNeedsApproval, ap.self, missing, approvalLifetime)
 		case own.CaughtUp:
 			return nil
 		}
-		silent := o.blockers(tx, m, i, probe.silent)
+		silent := ap.blockers(tx, m, i, probe.silent)
 		tx.Check(silent != nil && env.Reached(tx, deadline))
 		return fmt.Errorf("%w: no answer from %v after %v", ErrUnreachable, silent, limit)
 	})
 	if err == nil {
-		err = awaitFor(ctx, limit, func(tx *stm.Tx) bool { return o.membership.Get(tx).Version != i.version })
+		err = awaitFor(ctx, limit, func(tx *stm.Tx) bool { return ap.roster.membership.Get(tx).Version != i.version })
 	}
-	switch m := o.membership.Load(ctx); {
+	switch m := ap.roster.membership.Load(ctx); {
 	case err != nil || i.change.done(m.Members):
 		return err
 	case m.Version != i.version:
 		return unavailable("another change of members came first")
 	}
-	return fmt.Errorf("%w: %s sees the future voters ready, but too few of those who approved do; ask another", ErrNeedsApproval, o.self)
+	return fmt.Errorf("%w: %s sees the future voters ready, but too few of those who approved do; ask another", ErrNeedsApproval, ap.self)
 }
 
 // awaitHandover waits until a quorum of the voters has applied as much as this replica. Until then
 // a removed member may hold the only copy of the decision that has removed it.
-func (o *blockOrderer) awaitHandover(ctx context.Context, repeated bool) error {
+func (ap *approver) awaitHandover(ctx context.Context, repeated bool) error {
 	var height uint64
-	if err := o.applier.exclusive(ctx, func(context.Context) error { height = o.applier.index; return nil }); err != nil {
+	if err := ap.applier.exclusive(ctx, func(context.Context) error { height = ap.applier.index; return nil }); err != nil {
 		return err
 	}
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		members := o.membership.Get(tx).Members
-		voters, removed := votersOf(members), !hasMember(members, o.self)
+		members := ap.roster.membership.Get(tx).Members
+		voters, removed := votersOf(members), !hasMember(members, ap.self)
 		var informed int
 		var silent []ID
 		for _, m := range voters {
 			// A voter refuses the pings of a member once it has applied its removal.
-			if p := o.probes.Get(tx)[m.ID]; m.ID == o.self || p.applied >= height || removed && errors.Is(p.err, ErrNotMember) {
+			if p := ap.view.lastProbe(tx, m.ID); m.ID == ap.self || p.applied >= height || removed && errors.Is(p.err, ErrNotMember) {
 				informed++
 			} else if p.silent() {
 				silent = append(silent, m.ID)
 			}
 		}
-		switch quorum := o.quorum(len(voters)); {
+		switch quorum := ap.quorum(len(voters)); {
 		case informed >= quorum:
 			return nil
 		case repeated && len(voters)-len(silent) < quorum:
-			return fmt.Errorf("%w; keep it running until %d voters have that change: %w: no answer from %v", o.standing(tx), quorum, ErrUnreachable, silent)
-		case o.sender.stopped.Get(tx):
-			return unavailable("%s has stopped", o.self)
+			return fmt.Errorf("%w; keep it running until %d voters have that change: %w: no answer from %v", ap.view.standing(tx), quorum, ErrUnreachable, silent)
+		case ap.view.stopped.Get(tx):
+			return unavailable("%s has stopped", ap.self)
 		}
 		return stm.ErrRetry
 	})
 }
 
 // blockers returns the future voters whose probe is bad, if one of them is new or the rest is no quorum.
-func (o *blockOrderer) blockers(tx *stm.Tx, m membership, i *intent, bad func(probe) bool) []ID {
+func (ap *approver) blockers(tx *stm.Tx, m membership, i *intent, bad func(probe) bool) []ID {
 	from, to := votersOf(m.Members), votersOf(i.change.after(m.Members))
-	ids := slices.DeleteFunc(idsOf(to), func(id ID) bool { return id == o.self || !bad(o.probes.Get(tx)[id]) })
-	spare := len(to) - o.quorum(len(to))
+	ids := slices.DeleteFunc(idsOf(to), func(id ID) bool { return id == ap.self || !bad(ap.view.lastProbe(tx, id)) })
+	spare := len(to) - ap.quorum(len(to))
 	if len(ids) > spare || slices.ContainsFunc(ids, func(id ID) bool { return !hasMember(from, id) }) {
 		return ids
 	}
@@ -140,16 +154,16 @@ func (o *blockOrderer) blockers(tx *stm.Tx, m membership, i *intent, bad func(pr
 
 // keepApproval keeps this voter's replicated stance true: it approves its intent, confirms it for as
 // long as the future voters are ready, and withdraws it when it ends.
-func (o *blockOrderer) keepApproval(ctx context.Context) error {
+func (ap *approver) keepApproval(ctx context.Context) error {
 	for ctx.Err() == nil {
-		a, err := stm.Query(ctx, o.nextApproval)
+		a, err := stm.Query(ctx, ap.nextApproval)
 		if err != nil {
 			return err
 		}
-		limited, cancel := env.WithTimeout(ctx, o.itemLifetime(0))
-		err = o.approve(limited, a)
+		limited, cancel := env.WithTimeout(ctx, ap.submitter.itemLifetime(0))
+		err = ap.approve(limited, a)
 		if cancel(); err != nil {
-			_ = env.Sleep(ctx, o.config.Timeout) // the loop checks ctx
+			_ = env.Sleep(ctx, ap.config.Timeout) // the loop checks ctx
 		}
 	}
 	return ctx.Err()
@@ -157,36 +171,36 @@ func (o *blockOrderer) keepApproval(ctx context.Context) error {
 
 // nextApproval waits until the stance is out of date. A confirmation is signed only on top of a
 // replicated approval, so the withdrawal of that also voids one that a faulty proposer holds back.
-func (o *blockOrderer) nextApproval(tx *stm.Tx) approval {
-	tx.Check(hasMember(votersOf(o.members(tx)), o.self) && o.standing(tx) == nil)
-	m := o.membership.Get(tx)
-	own := m.Approvals[o.self]
-	a := approval{Version: m.Version, Serial: own.Serial + 1, Voter: o.self}
-	i := o.intent.Get(tx)
-	if i == nil || i.version != m.Version || env.Reached(tx, i.expires) || m.check(i.change, o.applier.active.Get(tx)) != nil {
+func (ap *approver) nextApproval(tx *stm.Tx) approval {
+	tx.Check(hasMember(votersOf(ap.roster.members(tx)), ap.self) && ap.view.standing(tx) == nil)
+	m := ap.roster.membership.Get(tx)
+	own := m.Approvals[ap.self]
+	a := approval{Version: m.Version, Serial: own.Serial + 1, Voter: ap.self}
+	i := ap.intent.Get(tx)
+	if i == nil || i.version != m.Version || env.Reached(tx, i.expires) || m.check(i.change, ap.applier.active.Get(tx)) != nil {
 		tx.Check(own.Change != chain.Hash{})
 		return a
 	}
 	if a.Change = i.change; own.Change == i.digest {
-		missing, _ := o.lacks(m, i.digest)
-		a.CaughtUp = missing == 0 && o.blockers(tx, m, i, func(p probe) bool { return p.err != nil || p.applied < i.height }) == nil
+		missing, _ := ap.roster.lacks(m, i.digest)
+		a.CaughtUp = missing == 0 && ap.blockers(tx, m, i, func(p probe) bool { return p.err != nil || p.applied < i.height }) == nil
 		tx.Check(a.CaughtUp != own.CaughtUp)
 	}
 	return a
 }
 
 // approve signs an approval and waits until it is applied.
-func (o *blockOrderer) approve(ctx context.Context, a approval) error {
+func (ap *approver) approve(ctx context.Context, a approval) error {
 	_, content, err := a.digests()
 	if err != nil {
 		return err
 	}
-	a.Signature = o.approvalDomain().Sign(o.key(), content)
+	a.Signature = ap.roster.approvalDomain().Sign(ap.key(), content)
 	raw, err := chain.Marshal(a)
 	if err != nil {
 		return err
 	}
-	result, err := o.decide(ctx, approvalItem, raw)
+	result, err := ap.submitter.decide(ctx, approvalItem, raw)
 	if err == nil && len(result) == 0 {
 		return unavailable("the approval is outdated")
 	}

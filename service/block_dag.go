@@ -11,28 +11,28 @@ import (
 
 // prepareBatch is Prepare for a protocol in which all voters propose at once. An item's origin
 // proposes it, and the others only if that does not happen.
-func (o *blockOrderer) prepareBatch(ctx context.Context, room int) []byte {
+func (a *blockApp) prepareBatch(ctx context.Context, room int) []byte {
 	pending := peek(ctx, func(tx *stm.Tx) []*item {
-		items, _ := o.pending.gather(tx, 0, math.MaxInt, func(*item) bool { return true })
+		items, _ := a.pending.gather(tx, 0, math.MaxInt, func(*item) bool { return true })
 		return items
 	})
 	candidates := make([]inflight.Candidate, len(pending))
 	for n, i := range pending {
-		if candidates[n] = (inflight.Candidate{ID: i.hash, Bytes: i.size(), Group: string(i.hash[:])}); i.origin != o.self {
+		if candidates[n] = (inflight.Candidate{ID: i.hash, Bytes: i.size(), Group: string(i.hash[:])}); i.origin != a.self {
 			candidates[n].Rank = 1
 		}
 	}
 	var items []*item
-	for _, n := range o.flights.Pick(candidates, min(room, payloadBytesMax)) {
+	for _, n := range a.flights.Pick(candidates, min(room, payloadBytesMax)) {
 		items = append(items, pending[n])
 	}
 	return joinItems(items)
 }
 
 // noteBatch records the items of another voter's batch.
-func (o *blockOrderer) noteBatch(payload []byte) {
+func (a *blockApp) noteBatch(payload []byte) {
 	items, _ := splitItems(payload, payloadItemsMax) // none if it is malformed
 	for _, raw := range items {
-		o.flights.Seen(chain.HashOf(raw))
+		a.flights.Seen(chain.HashOf(raw))
 	}
 }

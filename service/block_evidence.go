@@ -71,27 +71,41 @@ func (e evidence) stamp(witnesses int) uint64 {
 	return min(e.statements[witnesses-1].stamp, math.MaxInt64)
 }
 
+// evidenceKeeper has the voters' signed statements and consents ordered, and verifies them when they are
+// applied. They advance the agreed time, the active level and the limit on retention, which are in the
+// applier. It implements activationOrderer.
+type evidenceKeeper struct {
+	*settings
+	applier   *applier
+	build     *localBuild
+	view      *clusterView
+	announcer *announcer
+	barriers  *barrierQueue
+	submitter *submitter
+	signer    *stm.Var[statementSigner] // of hostRunner
+}
+
 // justifies reports whether a correct voter has seen all members support the target, or a quorum of
 // founders supports it before the first command. commands is the index of the last one.
-func (o *blockOrderer) justifies(e evidence, voters int, commands uint64) bool {
-	return e.target.sparse() && (e.count(func(s statement) bool { return s.ready.covers(e.target) }) >= o.witnesses(voters) ||
-		e.count(func(s statement) bool { return s.supported.covers(e.target) && commands < s.first }) >= o.quorum(voters))
+func (k *evidenceKeeper) justifies(e evidence, voters int, commands uint64) bool {
+	return e.target.sparse() && (e.count(func(s statement) bool { return s.ready.covers(e.target) }) >= k.witnesses(voters) ||
+		e.count(func(s statement) bool { return s.supported.covers(e.target) && commands < s.first }) >= k.quorum(voters))
 }
 
 // applyEvidence returns a result only for an activation. A member that has missed it therefore
 // disagrees on the digest of results, and stops.
-func (o *blockOrderer) applyEvidence(ctx context.Context, height uint64, members []Member, raw []byte) ([]byte, error) {
+func (k *evidenceKeeper) applyEvidence(ctx context.Context, height uint64, members []Member, raw []byte) ([]byte, error) {
 	if len(raw) == 0 {
 		return nil, nil
 	}
-	a, voters, signer := o.applier, votersOf(members), o.signer.Load(ctx)
+	a, voters, signer := k.applier, votersOf(members), k.signer.Load(ctx)
 	e, ok := decodeEvidence(raw, voters)
 	if !ok {
-		o.applyConsents(ctx, voters, raw)
+		k.applyConsents(ctx, voters, raw)
 		return nil, nil
 	}
-	stamp := e.stamp(o.witnesses(len(voters)))
-	activates := !a.level.covers(e.target) && o.justifies(e, len(voters), a.sessions.Clock)
+	stamp := e.stamp(k.witnesses(len(voters)))
+	activates := !a.level.covers(e.target) && k.justifies(e, len(voters), a.sessions.Clock)
 	if useful := activates || a.level.sparse() && stamp > a.now; !useful || e.count(signer.valid) < len(e.statements) {
 		return nil, nil
 	}
@@ -102,16 +116,16 @@ func (o *blockOrderer) applyEvidence(ctx context.Context, height uint64, members
 	return appendUints(nil, e.target.format, e.target.version), a.activate(ctx, height, e.target)
 }
 
-func (o *blockOrderer) mayActivate(tx *stm.Tx) bool {
-	return hasMember(votersOf(o.members(tx)), o.self)
+func (k *evidenceKeeper) mayActivate(tx *stm.Tx) bool {
+	return hasMember(votersOf(k.view.members(tx)), k.self)
 }
 
-func (o *blockOrderer) activate(ctx context.Context, target level, answers []announcement) error {
-	voters := votersOf(peek(ctx, o.members))
+func (k *evidenceKeeper) activate(ctx context.Context, target level, answers []announcement) error {
+	voters := votersOf(peek(ctx, k.view.members))
 	e := newEvidence(target, answers, voters)
-	if !o.justifies(e, len(voters), o.applier.clock.Load(ctx)) {
+	if !k.justifies(e, len(voters), k.applier.clock.Load(ctx)) {
 		return unavailable("too few voters have confirmed version %d", target.version)
 	}
-	_, err := o.decide(ctx, barrierItem, e.encode())
+	_, err := k.submitter.decide(ctx, barrierItem, e.encode())
 	return err
 }

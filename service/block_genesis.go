@@ -27,21 +27,35 @@ const (
 
 func seedKey(n uint64) []byte { return binary.BigEndian.AppendUint64([]byte{seedSection}, n) }
 
+// seeder gets what a replica needs before its first block: the genesis, the seed, and the height from which
+// it may vote.
+type seeder struct {
+	*settings
+	applier  *applier
+	identity *identityStore
+	view     *clusterView
+	links    *peerLinks
+	roster   *blockRoster
+
+	lacksSeed *stm.Var[bool] // a joiner has had to ask its peers for the cluster's first backup
+	seeded    bool           // the machine has the genesis state; used under the applier's lock
+}
+
 // seedWitnesses returns how many of n seeds must agree. The cluster may have one more member than a
 // joiner lists, such as the one that it replaces. Only a single seed is trusted by itself.
-func (o *blockOrderer) seedWitnesses(n int) int {
-	if o.traits.Byzantine {
-		return min(max(o.witnesses(n+1), 2), n)
+func (s *seeder) seedWitnesses(n int) int {
+	if s.traits.Byzantine {
+		return min(max(s.witnesses(n+1), 2), n)
 	}
-	return min(o.witnesses(n+1), n)
+	return min(s.witnesses(n+1), n)
 }
 
 // seedPaddingMax ends the search for a protocol that trusts a single member at any size.
 const seedPaddingMax = 1024
 
 // seedPadding returns the weight to add to n seeds, so that Traits.Witness of the sum is seedWitnesses.
-func (o *blockOrderer) seedPadding(n int) (weight int) {
-	for weight < seedPaddingMax && o.witnesses(n+weight) < o.seedWitnesses(n) {
+func (s *seeder) seedPadding(n int) (weight int) {
+	for weight < seedPaddingMax && s.witnesses(n+weight) < s.seedWitnesses(n) {
 		weight++
 	}
 	return weight
@@ -49,10 +63,10 @@ func (o *blockOrderer) seedPadding(n int) (weight int) {
 
 // snapshotTrust returns the seeds, or nil once this replica has joined. The host wants offers with the
 // weight of Traits.Witness. This replica makes none to itself, and its weight raises that to seedWitnesses.
-func (o *blockOrderer) snapshotTrust(tx *stm.Tx) *consensus.Set {
-	seeds := validators(o.seeds(tx))
-	if rest := o.seedPadding(len(seeds)); rest > 0 {
-		seeds = append(seeds, consensus.Member{ID: consensus.ID(o.self), Weight: consensus.Weight(rest)})
+func (s *seeder) snapshotTrust(tx *stm.Tx) *consensus.Set {
+	seeds := validators(s.roster.seeds(tx))
+	if rest := s.seedPadding(len(seeds)); rest > 0 {
+		seeds = append(seeds, consensus.Member{ID: consensus.ID(s.self), Weight: consensus.Weight(rest)})
 	}
 	trusted, _ := consensus.NewSet(seeds...) // nil if there are none
 	return trusted
@@ -60,47 +74,47 @@ func (o *blockOrderer) snapshotTrust(tx *stm.Tx) *consensus.Set {
 
 // fetchGenesis asks the seeds how the cluster began, until enough of them agree. They answer once
 // this replica has been added.
-func (o *blockOrderer) fetchGenesis(ctx context.Context) (genesis, error) {
-	for seeds := o.group.seeds(); ; {
+func (s *seeder) fetchGenesis(ctx context.Context) (genesis, error) {
+	for seeds := s.configuredSeeds(); ; {
 		votes := map[chain.Hash]int{}
 		for _, m := range seeds {
 			var first genesis
-			response, err := o.ask(ctx, m.ID, wire.Request{Op: wire.Genesis, Within: attemptTimeouts * o.config.Timeout})
+			response, err := s.links.ask(ctx, m.ID, wire.Request{Op: wire.Genesis, Within: attemptTimeouts * s.config.Timeout})
 			if err != nil || json.Unmarshal(response.Body, &first) != nil {
 				continue
 			}
-			if votes[first.digest()]++; votes[first.digest()] >= o.seedWitnesses(len(seeds)) {
+			if votes[first.digest()]++; votes[first.digest()] >= s.seedWitnesses(len(seeds)) {
 				for i := range first.Founders {
 					first.Founders[i].Learner = false // the digest does not cover it
 				}
 				return first, nil
 			}
 		}
-		if err := env.Sleep(ctx, o.config.Timeout/4); err != nil {
+		if err := env.Sleep(ctx, s.config.Timeout/4); err != nil {
 			return genesis{}, err
 		}
 	}
 }
 
 // importSeed stores a backup as the seed, checks it, and gives it to the machine.
-func (o *blockOrderer) importSeed(ctx context.Context, id *identity, backup io.Reader) (err error) {
-	id.Genesis.Seed, id.Genesis.SeedChunks, err = o.storeSeed(ctx, func(uint64) ([]byte, error) {
+func (s *seeder) importSeed(ctx context.Context, id *identity, backup io.Reader) (err error) {
+	id.Genesis.Seed, id.Genesis.SeedChunks, err = s.storeSeed(ctx, func(uint64) ([]byte, error) {
 		return io.ReadAll(io.LimitReader(backup, seedChunkBytes))
 	})
 	if err != nil {
 		return err
 	}
-	return o.readSeed(ctx, id.Genesis, func(b host.Backup) error {
-		if id.Replaces = b.Cluster; b.Cluster == o.digest {
-			return o.errSameCluster()
+	return s.readSeed(ctx, id.Genesis, func(b host.Backup) error {
+		if id.Replaces = b.Cluster; b.Cluster == s.digest {
+			return s.errSameCluster()
 		}
 		return nil
 	})
 }
 
 // storeSeed stores chunks until one is empty, and returns their digest and number.
-func (o *blockOrderer) storeSeed(ctx context.Context, chunk func(n uint64) ([]byte, error)) (chain.Hash, uint64, error) {
-	w, digest := newBatchWriter(o.store), sha256.New()
+func (s *seeder) storeSeed(ctx context.Context, chunk func(n uint64) ([]byte, error)) (chain.Hash, uint64, error) {
+	w, digest := newBatchWriter(s.store), sha256.New()
 	if err := w.clear(ctx, seedSection); err != nil {
 		return chain.Hash{}, 0, err
 	}
@@ -117,51 +131,51 @@ func (o *blockOrderer) storeSeed(ctx context.Context, chunk func(n uint64) ([]by
 }
 
 // plantSeed gives the machine the state before height 1, unless it has that or a later one.
-func (o *blockOrderer) plantSeed(ctx context.Context) error {
-	id := o.identity.Load(ctx)
-	if o.seeded || o.applier.index > 0 || id.Genesis.SeedChunks == 0 {
+func (s *seeder) plantSeed(ctx context.Context) error {
+	id := s.identity.load(ctx)
+	if s.seeded || s.applier.index > 0 || id.Genesis.SeedChunks == 0 {
 		return nil
 	}
 	digest := sha256.New()
-	_, err := io.Copy(digest, &seedReader{store: o.store, chunks: id.Genesis.SeedChunks})
+	_, err := io.Copy(digest, &seedReader{store: s.store, chunks: id.Genesis.SeedChunks})
 	if id.Joiner && (err != nil || chain.Hash(digest.Sum(nil)) != id.Genesis.Seed) {
-		set(ctx, o.lacksSeed, true)
-		err = o.fetchSeed(ctx, id.Genesis)
+		set(ctx, s.lacksSeed, true)
+		err = s.fetchSeed(ctx, id.Genesis)
 	}
 	if err != nil {
 		return err
 	}
-	return o.readSeed(ctx, id.Genesis, func(host.Backup) error { return nil })
+	return s.readSeed(ctx, id.Genesis, func(host.Backup) error { return nil })
 }
 
 // fetchSeed tries the peers until one has sent the seed that the genesis names.
-func (o *blockOrderer) fetchSeed(ctx context.Context, first genesis) error {
+func (s *seeder) fetchSeed(ctx context.Context, first genesis) error {
 	for {
-		for _, peer := range append(peek(ctx, o.peerIDs), idsOf(o.group.seeds())...) { // there are no peers during a replay
-			digest, chunks, err := o.storeSeed(ctx, func(n uint64) ([]byte, error) {
+		for _, peer := range append(peek(ctx, s.view.peerIDs), idsOf(s.configuredSeeds())...) { // there are no peers during a replay
+			digest, chunks, err := s.storeSeed(ctx, func(n uint64) ([]byte, error) {
 				if n == first.SeedChunks {
 					return nil, nil
 				}
-				response, _ := o.ask(ctx, peer, wire.Request{Op: wire.Seed, Within: o.itemLifetime(0), Body: seedKey(n)[1:]})
+				response, _ := s.links.ask(ctx, peer, wire.Request{Op: wire.Seed, Within: longestAttempt(s.config.Timeout, 0), Body: seedKey(n)[1:]})
 				return response.Body, nil // empty after an error, and the digest then differs
 			})
 			if err != nil || digest == first.Seed && chunks == first.SeedChunks {
 				return err
 			}
 		}
-		if err := env.Sleep(ctx, o.config.Timeout); err != nil {
+		if err := env.Sleep(ctx, s.config.Timeout); err != nil {
 			return err
 		}
 	}
 }
 
-func (o *blockOrderer) readSeed(ctx context.Context, first genesis, accept func(host.Backup) error) error {
-	err := o.backups().Read(ctx, &seedReader{store: o.store, chunks: first.SeedChunks}, seedMachine{o.applier}, accept)
+func (s *seeder) readSeed(ctx context.Context, first genesis, accept func(host.Backup) error) error {
+	err := s.backups().Read(ctx, &seedReader{store: s.store, chunks: first.SeedChunks}, seedMachine{s.applier}, accept)
 	if err == nil && first.Skip > 0 {
-		o.applier.sessions.Clock += first.Skip
-		err = o.applier.commit(ctx, 0)
+		s.applier.sessions.Clock += first.Skip
+		err = s.applier.commit(ctx, 0)
 	}
-	o.seeded = err == nil
+	s.seeded = err == nil
 	return err
 }
 
@@ -197,8 +211,8 @@ func (r *seedReader) Read(p []byte) (n int, err error) {
 	return n, nil
 }
 
-func (g *group) errSameCluster() error {
-	return fmt.Errorf("%w: the backup is of cluster %q; a restored cluster needs a new name, which fences the old one", ErrConfig, g.name)
+func (s *seeder) errSameCluster() error {
+	return fmt.Errorf("%w: the backup is of cluster %q; a restored cluster needs a new name, which fences the old one", ErrConfig, s.name)
 }
 
-func (o *blockOrderer) backups() host.Backups { return host.Backups{Store: o.store, Prefix: "backup/"} }
+func (s *seeder) backups() host.Backups { return host.Backups{Store: s.store, Prefix: "backup/"} }

@@ -18,38 +18,59 @@ func votersDigest(voters []ID) uint64 {
 	return shortDigest(fmt.Append(nil, slices.Sorted(slices.Values(voters)))) | 1
 }
 
+var _ quorumOrderer = (*blockOrderer)(nil)
+
+// quorumOrderer is an orderer that can serve a client which sends each request to all voters.
+type quorumOrderer interface {
+	// proposeShared orders a batch once, however many voters get it.
+	proposeShared(ctx context.Context, request wire.Request) ([]byte, error)
+
+	// readFast and readOrdered run a query, without and with a round of consensus. They may return no
+	// answer and no error.
+	readFast(ctx context.Context, voters uint64, read func(context.Context) ([]byte, error)) ([]byte, error)
+	readOrdered(ctx context.Context, shared []byte, read func(context.Context) ([]byte, error)) ([]byte, error)
+}
+
 // handleQuorum answers a client with ClientConfig.Quorum.
-func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte, error) {
-	o, ok := g.orderer.(*blockOrderer)
+func (s *server) handleQuorum(ctx context.Context, request wire.Request) ([]byte, error) {
+	o, ok := s.orderer.(quorumOrderer)
 	switch {
-	case !ok || !g.traits.Byzantine:
-		return nil, fmt.Errorf("%w: ClientConfig.Quorum needs a Byzantine protocol, and %s is none", ErrInvalid, g.protocol)
+	case !ok || !s.traits.Byzantine:
+		return nil, fmt.Errorf("%w: ClientConfig.Quorum needs a Byzantine protocol, and %s is none", ErrInvalid, s.protocol)
 	case request.Op != wire.Query && request.Op != wire.Propose:
 		return nil, fmt.Errorf("%w: a request of kind %d has no reply quorum", ErrInvalid, request.Op)
 	}
-	if err := g.checkReplyQuorum(len(votersOf(peek(ctx, o.members)))); err != nil {
+	if err := s.checkReplyQuorum(len(votersOf(peek(ctx, s.view.members)))); err != nil {
 		return nil, err
 	}
 	if request.Op == wire.Propose {
-		if _, err := g.checkBatch(request.Body); err != nil {
+		if _, err := s.checkBatch(request.Body); err != nil {
 			return nil, err
 		}
-		return o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
-			return o.decideShared(ctx, clock, batchItem, request.Nonce, body, nil)
-		})
+		return o.proposeShared(ctx, request)
 	}
-	h, err := g.handler(request.Name)
+	h, err := s.handler(request.Name)
 	if err != nil {
 		return nil, err
 	}
-	read := func(ctx context.Context) ([]byte, error) { return g.runHandler(ctx, h, request, false) }
+	read := func(ctx context.Context) ([]byte, error) { return s.runHandler(ctx, h, request, false) }
 	if len(request.Nonce) == 0 {
 		return o.readFast(ctx, request.Voters, read)
 	}
-	if answer, err := o.decideShared(ctx, clockItem{}, barrierItem, request.Nonce, nil, read); err != nil || len(answer) > 0 {
+	if answer, err := o.readOrdered(ctx, request.Nonce, read); err != nil || len(answer) > 0 {
 		return answer, err
 	}
-	return g.runHandler(ctx, h, request, !request.Forwarded)
+	return s.runHandler(ctx, h, request, !request.Forwarded)
+}
+
+func (o *blockOrderer) proposeShared(ctx context.Context, request wire.Request) ([]byte, error) {
+	return o.propose(ctx, request, func(clock clockItem, body []byte) ([]byte, error) {
+		return o.submitter.decideShared(ctx, clock, batchItem, request.Nonce, body, nil)
+	})
+}
+
+func (o *blockOrderer) readOrdered(ctx context.Context, shared []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
+	return o.submitter.decideShared(ctx, clockItem{}, barrierItem, shared, nil, read)
 }
 
 // readFast answers without ordering anything, once the replica has applied all that it has voted for.
@@ -57,13 +78,13 @@ func (g *group) handleQuorum(ctx context.Context, request wire.Request) ([]byte,
 // up to date even with a write that only one replica has acknowledged. Where that does not hold,
 // there is no answer, and the client has the read ordered.
 func (o *blockOrderer) readFast(ctx context.Context, voters uint64, read func(context.Context) ([]byte, error)) ([]byte, error) {
-	began := peek(ctx, o.hostStatus)
+	began := peek(ctx, o.view.hostStatus)
 	if !o.traits.FastReads || !began.Voting {
 		return nil, nil
 	}
 	safe, err := stm.Query(ctx, func(tx *stm.Tx) bool {
-		tx.Check(began.Idle || o.height(tx) > began.Height || o.hostStatus(tx).Idle)
-		ids := idsOf(votersOf(o.members(tx)))
+		tx.Check(began.Idle || o.view.height(tx) > began.Height || o.view.hostStatus(tx).Idle)
+		ids := idsOf(votersOf(o.roster.members(tx)))
 		return votersDigest(ids) == voters && o.quorumsIntersect(len(ids))
 	})
 	if !safe {

@@ -12,15 +12,15 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-var _ host.RequestPool = blockApp{}
+var _ host.RequestPool = (*blockApp)(nil)
 
 // membersTag precedes a forwarded item. A replica that lags may hold items of a removed member, and
 // must not pass them on as its own.
-func (a blockApp) membersTag(ctx context.Context) []byte {
-	return binary.BigEndian.AppendUint64(nil, a.membership.Load(ctx).Version)
+func (a *blockApp) membersTag(ctx context.Context) []byte {
+	return binary.BigEndian.AppendUint64(nil, a.roster.membership.Load(ctx).Version)
 }
 
-func (a blockApp) PendingRequests(ctx context.Context, count int) (requests []host.Request, _ error) {
+func (a *blockApp) PendingRequests(ctx context.Context, count int) (requests []host.Request, _ error) {
 	tag := a.membersTag(ctx)
 	items := peek(ctx, func(tx *stm.Tx) []*item {
 		a.pending.expire(tx)
@@ -33,14 +33,14 @@ func (a blockApp) PendingRequests(ctx context.Context, count int) (requests []ho
 	return requests, nil
 }
 
-func (a blockApp) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {
+func (a *blockApp) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {
 	if raw, current := bytes.CutPrefix(request, a.membersTag(ctx)); current {
-		_ = a.receive(ctx, ID(from), joinItems([]*item{{raw: raw}})) // it is malformed, or has no room
+		_ = a.submitter.receive(ctx, ID(from), joinItems([]*item{{raw: raw}})) // it is malformed, or has no room
 	}
 	return nil
 }
 
-func (a blockApp) DropRequest(ctx context.Context, id chain.Hash) error {
+func (a *blockApp) DropRequest(ctx context.Context, id chain.Hash) error {
 	update(ctx, func(tx *stm.Tx) {
 		a.pending.finish(tx, id, proposalOutcome{err: unavailable("no leader has proposed the request in time")})
 	})

@@ -98,57 +98,57 @@ func (all consents) raise(limit session.Retention, witnesses int) session.Retent
 }
 
 // applyConsents ignores a body that is not valid consents.
-func (o *blockOrderer) applyConsents(ctx context.Context, voters []Member, raw []byte) {
+func (k *evidenceKeeper) applyConsents(ctx context.Context, voters []Member, raw []byte) {
 	all, ok := decodeConsents(raw, voters)
-	if !ok || o.applier.level.format < sharingFormat {
+	if !ok || k.applier.level.format < sharingFormat {
 		return
 	}
-	limit := o.applier.keepAtMost
-	raised := all.raise(limit, o.witnesses(len(voters)))
-	forged := func(c consent) bool { return !c.valid(o.signer.Load(ctx)) }
+	limit := k.applier.keepAtMost
+	raised := all.raise(limit, k.witnesses(len(voters)))
+	forged := func(c consent) bool { return !c.valid(k.signer.Load(ctx)) }
 	if raised != limit && !slices.ContainsFunc(all, forged) {
-		o.applier.keepAtMost = raised
-		set(ctx, o.applier.retentionLimit, raised)
+		k.applier.keepAtMost = raised
+		set(ctx, k.applier.retentionLimit, raised)
 	}
 }
 
 // raiseRetentionLimit precedes a batch with a key. It has the voters' consents ordered, if this member's
 // retention is over the limit and they raise that.
-func (o *blockOrderer) raiseRetentionLimit(ctx context.Context) error {
-	wanted := o.admission.retention
-	if wanted.For == 0 || !o.traits.Byzantine || o.applier.active.Load(ctx).format < sharingFormat {
+func (k *evidenceKeeper) raiseRetentionLimit(ctx context.Context) error {
+	wanted := k.build.retention
+	if wanted.For == 0 || !k.traits.Byzantine || k.applier.active.Load(ctx).format < sharingFormat {
 		return nil
 	}
-	limit := o.applier.retentionLimit.Load(ctx)
+	limit := k.applier.retentionLimit.Load(ctx)
 	if capRetention(wanted, limit) == wanted {
 		return nil
 	}
-	own := o.ownConsent(ctx)
+	own := k.announcer.ownConsent(ctx)
 	body, err := stm.Query(ctx, func(tx *stm.Tx) []byte {
-		voters := o.view.voters(tx)
-		all, heard := o.announcedConsents(tx, voters, own)
-		raised := all.raise(limit, o.witnesses(len(voters)))
-		tx.Check(capRetention(wanted, raised) == wanted || heard >= o.quorum(len(voters))) // after a start, the first pings
+		voters := k.view.voters(tx)
+		all, heard := k.announcedConsents(tx, voters, own)
+		raised := all.raise(limit, k.witnesses(len(voters)))
+		tx.Check(capRetention(wanted, raised) == wanted || heard >= k.quorum(len(voters))) // after a start, the first pings
 		if raised == limit {
 			return nil
 		}
 		return all.encode()
 	})
 	if body != nil {
-		_, err = o.decide(ctx, barrierItem, body)
+		_, err = k.submitter.decide(ctx, barrierItem, body)
 	}
 	return withCertainty(err, false)
 }
 
 // announcedConsents also returns the number of voters that answer.
-func (o *blockOrderer) announcedConsents(tx *stm.Tx, voters []ID, own consent) (all consents, heard int) {
+func (k *evidenceKeeper) announcedConsents(tx *stm.Tx, voters []ID, own consent) (all consents, heard int) {
 	for _, id := range voters {
-		last, current := o.announced(tx, id)
+		last, current := k.announcer.announced(tx, id)
 		if !current {
 			continue
 		}
 		heard++
-		if id == o.self {
+		if id == k.self {
 			last.consent = own
 		}
 		if last.consent.author == id {

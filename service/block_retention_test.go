@@ -14,16 +14,16 @@ func hoardKeys(faulty, correct *testMember) {
 	most := session.Retention{For: session.RetentionMax, Keys: session.KeysMax}
 	inNameOf := func(author ID) consent {
 		c := consent{author: author, retention: most}
-		c.signature = faulty.group.(*group).signer.Load(w.ctx).sign(c.content())
+		c.signature = faulty.group.(*group).runner.signer.Load(w.ctx).sign(c.content())
 		return c
 	}
 	own := inNameOf(faulty.id)
-	for _, all := range []consents{{own}, {own, own}, {own, inNameOf(correct.id)}, {own, correct.group.(*group).ownConsent(w.ctx)}} {
-		w.NoError(second(faulty.blocks().decide(w.ctx, barrierItem, all.encode())))
+	for _, all := range []consents{{own}, {own, own}, {own, inNameOf(correct.id)}, {own, correct.group.(*group).announcer.ownConsent(w.ctx)}} {
+		w.NoError(second(faulty.blocks().submitter.decide(w.ctx, barrierItem, all.encode())))
 	}
 	for i := range byte(5) {
 		batch := session.Batch{Session: chain.Hash{1: i}, Keyed: true, Commands: [][]byte{{0xa0}}, Admitted: true, Retention: most}
-		w.NoError(second(faulty.blocks().decide(w.ctx, batchItem, batch.Encode())))
+		w.NoError(second(faulty.blocks().submitter.decide(w.ctx, batchItem, batch.Encode())))
 	}
 }
 

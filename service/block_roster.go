@@ -9,42 +9,55 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// replaying reports whether the host has yet to reach its stored tip. The membership is then a
-// former one, and like Config.Peers it may list members that were removed.
-func (o *blockOrderer) replaying(tx *stm.Tx) bool {
-	if h := o.host.Get(tx); h != nil {
-		return h.Members(tx) == nil
-	}
-	return len(o.identity.Get(tx).Genesis.Founders) > 0
+// blockRoster holds the replicated members under a protocol that decides blocks, and has the rules by which
+// approvals change them. It implements roster.
+type blockRoster struct {
+	*settings
+	applier  *applier
+	identity *identityStore
+	view     *clusterView
+
+	cluster    chain.Hash           // in signatures; set before the host is made
+	membership *stm.Var[membership] // once the host runs, only blockApp writes it
+	returning  *stm.Var[bool]       // see awaitReturn
 }
 
-func (o *blockOrderer) members(tx *stm.Tx) []Member {
-	if m := o.membership.Get(tx); !o.replaying(tx) && !o.returning.Get(tx) && (hasMember(m.Members, o.self) || slices.Contains(m.Departed, o.self)) {
+// replaying reports whether the host has yet to reach its stored tip. The membership is then a
+// former one, and like Config.Peers it may list members that were removed.
+func (r *blockRoster) replaying(tx *stm.Tx) bool {
+	if h := r.view.host.Get(tx); h != nil {
+		return h.Members(tx) == nil
+	}
+	return len(r.identity.get(tx).Genesis.Founders) > 0
+}
+
+func (r *blockRoster) members(tx *stm.Tx) []Member {
+	if m := r.membership.Get(tx); !r.replaying(tx) && !r.returning.Get(tx) && (hasMember(m.Members, r.self) || slices.Contains(m.Departed, r.self)) {
 		return m.Members
 	}
 	return nil
 }
 
-func (o *blockOrderer) lookUp(tx *stm.Tx, id ID) (member, joined bool) {
-	members := o.members(tx)
+func (r *blockRoster) lookUp(tx *stm.Tx, id ID) (member, joined bool) {
+	members := r.members(tx)
 	return hasMember(members, id), members != nil
 }
 
-func (o *blockOrderer) seeds(tx *stm.Tx) []Member {
-	if o.replaying(tx) || o.members(tx) != nil {
+func (r *blockRoster) seeds(tx *stm.Tx) []Member {
+	if r.replaying(tx) || r.members(tx) != nil {
 		return nil
 	}
-	return o.group.seeds()
+	return r.configuredSeeds()
 }
 
-func (o *blockOrderer) approvalDomain() sign.Domain {
-	return sign.Domain{Kind: "service members", Version: 1, Genesis: o.cluster}
+func (r *blockRoster) approvalDomain() sign.Domain {
+	return sign.Domain{Kind: "service members", Version: 1, Genesis: r.cluster}
 }
 
 // lacks returns how many more voters must approve a change before its learners are added, and how
 // many more must see the future voters ready before it completes. Each step takes a correct voter.
-func (o *blockOrderer) lacks(m membership, change chain.Hash) (approvals, confirmations int) {
-	approvals = o.witnesses(len(votersOf(m.Members)))
+func (r *blockRoster) lacks(m membership, change chain.Hash) (approvals, confirmations int) {
+	approvals = r.witnesses(len(votersOf(m.Members)))
 	confirmations = approvals
 	for _, s := range m.Approvals {
 		if s.Change == change {
@@ -57,7 +70,7 @@ func (o *blockOrderer) lacks(m membership, change chain.Hash) (approvals, confir
 }
 
 // applyApproval returns the next membership. The result is empty if the approval is invalid or outdated.
-func (o *blockOrderer) applyApproval(m membership, raw []byte) (membership, []byte) {
+func (r *blockRoster) applyApproval(m membership, raw []byte) (membership, []byte) {
 	var a approval
 	if len(raw) > approvalBytesMax || chain.Unmarshal(raw, &a) != nil || !hasMember(votersOf(m.Members), a.Voter) ||
 		a.Version != m.Version || a.Serial != m.Approvals[a.Voter].Serial+1 {
@@ -65,12 +78,12 @@ func (o *blockOrderer) applyApproval(m membership, raw []byte) (membership, []by
 	}
 	change, content, err := a.digests()
 	key, keyErr := publicKeyOf(a.Voter)
-	if err != nil || keyErr != nil || o.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, o.applier.level) != nil {
+	if err != nil || keyErr != nil || r.approvalDomain().Verify(key, content, a.Signature) != nil || m.check(a.Change, r.applier.level) != nil {
 		return m, nil
 	}
 	m.Approvals = maps.Collect(maps.All(m.Approvals))
 	m.Approvals[a.Voter] = stance{a.Serial, change, a.CaughtUp}
-	switch approvals, confirmations := o.lacks(m, change); {
+	switch approvals, confirmations := r.lacks(m, change); {
 	case change == chain.Hash{}:
 	case confirmations == 0:
 		departed := slices.Concat(m.Departed, a.Change.Remove)

@@ -13,30 +13,42 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-func (o *blockOrderer) itemLifetime(size int) time.Duration {
-	return longestAttempt(o.config.Timeout, size)
+// submitter puts items into the pool, exchanges them with the voters, and waits until its own are applied.
+type submitter struct {
+	*settings
+	applier   *applier
+	view      *clusterView
+	links     *peerLinks
+	admission *admission
+	pending   *itemPool
+
+	clockOffer *stm.Var[clockItem] // this member's last
+}
+
+func (s *submitter) itemLifetime(size int) time.Duration {
+	return longestAttempt(s.config.Timeout, size)
 }
 
 // decide makes a new item, and returns the result of its first application.
-func (o *blockOrderer) decide(ctx context.Context, kind byte, body []byte) ([]byte, error) {
-	return o.decideAfter(ctx, clockItem{}, o.ownItem(ctx, kind, body))
+func (s *submitter) decide(ctx context.Context, kind byte, body []byte) ([]byte, error) {
+	return s.decideAfter(ctx, clockItem{}, s.ownItem(ctx, kind, body))
 }
 
-func (o *blockOrderer) ownItem(ctx context.Context, kind byte, body []byte) *item {
-	return newItem(slices.Concat([]byte{kind}, nonce(ctx), body), o.self, env.Now(ctx).Add(o.itemLifetime(len(body))))
+func (s *submitter) ownItem(ctx context.Context, kind byte, body []byte) *item {
+	return newItem(slices.Concat([]byte{kind}, nonce(ctx), body), s.self, env.Now(ctx).Add(s.itemLifetime(len(body))))
 }
 
-func (o *blockOrderer) decideAfter(ctx context.Context, clock clockItem, item *item) ([]byte, error) {
+func (s *submitter) decideAfter(ctx context.Context, clock clockItem, item *item) ([]byte, error) {
 	item.outcome = stm.NewVar[*proposalOutcome](nil)
 	ended := func(tx *stm.Tx) error {
-		if o.sender.stopped.Get(tx) {
-			return unavailable("%s has stopped", o.self)
+		if s.view.stopped.Get(tx) {
+			return unavailable("%s has stopped", s.self)
 		}
-		return cmp.Or(o.standing(tx), o.disowned(tx, ErrNotMember))
+		return cmp.Or(s.view.standing(tx), s.view.disowned(tx, ErrNotMember))
 	}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		o.offerClock(tx, clock)
-		if err := ended(tx); err != nil || o.members(tx) != nil && o.pending.add(tx, item) {
+		s.offerClock(tx, clock)
+		if err := ended(tx); err != nil || s.view.members(tx) != nil && s.pending.add(tx, item) {
 			return err
 		}
 		return stm.ErrRetry
@@ -44,7 +56,7 @@ func (o *blockOrderer) decideAfter(ctx context.Context, clock clockItem, item *i
 	if err != nil {
 		return nil, err
 	}
-	defer update(ctx, func(tx *stm.Tx) { o.pending.remove(tx, item.hash) })
+	defer update(ctx, func(tx *stm.Tx) { s.pending.remove(tx, item.hash) })
 	result, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]byte, error) {
 		if outcome := item.outcome.Get(tx); outcome != nil {
 			return outcome.result, outcome.err
@@ -56,7 +68,7 @@ func (o *blockOrderer) decideAfter(ctx context.Context, clock clockItem, item *i
 
 // decideShared is decide for an item that all replicas make from the client's nonce, so that it is
 // ordered once. The item outlives the call, for the host's request timeouts.
-func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
+func (s *submitter) decideShared(ctx context.Context, clock clockItem, kind byte, shared, body []byte, read func(context.Context) ([]byte, error)) ([]byte, error) {
 	if len(shared) != nonceBytes {
 		return nil, fmt.Errorf("%w: a nonce of %d bytes instead of %d", ErrInvalid, len(shared), nonceBytes)
 	}
@@ -65,14 +77,14 @@ func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind b
 	}
 	outcome := stm.NewVar[*proposalOutcome](nil)
 	first := clientOrigin
-	if b, _ := session.DecodeBatch(body); b.Admitted && b.Keyed && peek(ctx, o.admission.mixed) {
-		first = o.self // the proposer's item may have another retention
+	if b, _ := session.DecodeBatch(body); b.Admitted && b.Keyed && peek(ctx, s.admission.mixed) {
+		first = s.self // the proposer's item may have another retention
 	}
-	for origin, added := first, false; !added; origin, shared = o.self, nonce(ctx) { // it came too late, and gets an item of its own
-		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(o.itemLifetime(len(body))))
+	for origin, added := first, false; !added; origin, shared = s.self, nonce(ctx) { // it came too late, and gets an item of its own
+		i := newItem(slices.Concat([]byte{kind}, shared, body), origin, env.Now(ctx).Add(s.itemLifetime(len(body))))
 		i.outcome, i.read, i.clock = outcome, read, clock.item
 		var err error
-		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { o.offerClock(tx, clock); return o.pending.adopt(tx, i) }); err != nil {
+		if added, err = stm.Query(ctx, func(tx *stm.Tx) bool { s.offerClock(tx, clock); return s.pending.adopt(tx, i) }); err != nil {
 			return nil, err
 		}
 	}
@@ -80,51 +92,51 @@ func (o *blockOrderer) decideShared(ctx context.Context, clock clockItem, kind b
 		if done := outcome.Get(tx); done != nil {
 			return done.result, done.err
 		}
-		return nil, cmp.Or(o.standing(tx), stm.ErrRetry)
+		return nil, cmp.Or(s.view.standing(tx), stm.ErrRetry)
 	})
 	return result, marked(err, ErrUncertain)
 }
 
-func (o *blockOrderer) advancesClock(tx *stm.Tx, stamp uint64) bool {
-	known := o.applier.time.last.Get(tx).stamp
-	if last := o.clockOffer.Get(tx); last.stamp > known && last.origin == o.self && o.pending.find(tx, last.hash) != nil {
+func (s *submitter) advancesClock(tx *stm.Tx, stamp uint64) bool {
+	known := s.applier.time.last.Get(tx).stamp
+	if last := s.clockOffer.Get(tx); last.stamp > known && last.origin == s.self && s.pending.find(tx, last.hash) != nil {
 		known = last.stamp
 	}
-	return stamp > known+uint64(o.config.Timeout/2)
+	return stamp > known+uint64(s.config.Timeout/2)
 }
 
 // offerClock is called in the transaction that adds the batch, so that one block takes both items.
-func (o *blockOrderer) offerClock(tx *stm.Tx, c clockItem) {
-	if c.item != nil && o.advancesClock(tx, c.stamp) && o.pending.add(tx, c.item) {
-		o.clockOffer.Set(tx, c)
+func (s *submitter) offerClock(tx *stm.Tx, c clockItem) {
+	if c.item != nil && s.advancesClock(tx, c.stamp) && s.pending.add(tx, c.item) {
+		s.clockOffer.Set(tx, c)
 	}
 }
 
 // offerTo sends this replica's items to a voter, so that any proposer has them.
-func (o *blockOrderer) offerTo(ctx context.Context, voter ID) error {
+func (s *submitter) offerTo(ctx context.Context, voter ID) error {
 	for sent := uint64(0); ctx.Err() == nil; {
 		var items []*item
 		var next uint64
 		err := await(ctx, func(tx *stm.Tx) bool {
-			items, next = o.pending.gather(tx, sent, payloadBytesMax, func(i *item) bool { return i.origin == o.self })
+			items, next = s.pending.gather(tx, sent, payloadBytesMax, func(i *item) bool { return i.origin == s.self })
 			return len(items) > 0
 		})
 		if err != nil {
 			return err
 		}
 		payload := joinItems(items)
-		if _, err := o.ask(ctx, voter, wire.Request{Op: wire.Offer, Within: o.itemLifetime(len(payload)), Body: payload}); err == nil {
+		if _, err := s.links.ask(ctx, voter, wire.Request{Op: wire.Offer, Within: s.itemLifetime(len(payload)), Body: payload}); err == nil {
 			sent = next
 		} else {
 			sent = 0                                // it may have restarted
-			_ = env.Sleep(ctx, o.config.Timeout/10) // the loop checks ctx
+			_ = env.Sleep(ctx, s.config.Timeout/10) // the loop checks ctx
 		}
 	}
 	return ctx.Err()
 }
 
 // receive takes the items that another member offers or forwards.
-func (o *blockOrderer) receive(ctx context.Context, from ID, payload []byte) error {
-	readOnly := peek(ctx, func(tx *stm.Tx) bool { return o.readOnly(tx, from) })
-	return o.pending.receive(ctx, from, readOnly, payload, o.itemLifetime(len(payload)))
+func (s *submitter) receive(ctx context.Context, from ID, payload []byte) error {
+	readOnly := peek(ctx, func(tx *stm.Tx) bool { return s.view.readOnly(tx, from) })
+	return s.pending.receive(ctx, from, readOnly, payload, s.itemLifetime(len(payload)))
 }

@@ -27,68 +27,68 @@ const (
 const clockSkewMax = 10 * time.Second
 
 // problems returns the conditions that need an operator's attention, at most one of each kind.
-func (g *group) problems(tx *stm.Tx) (all []health.Condition) {
+func (r *reporter) problems(tx *stm.Tx) (all []health.Condition) {
 	add := func(kind health.Kind, serves bool, text string) {
 		c := conditionOf(kind, text)
 		c.Warning = serves
 		all = append(all, c)
 	}
-	if err := g.applier.deferred.Get(tx); err != nil {
+	if err := r.applier.deferred.Get(tx); err != nil {
 		all = append(all, health.Condition{Kind: snapshotFailedKind, Cause: fmt.Sprintf("the log grows, because the state cannot be saved: %v", err), Warning: true})
 	}
-	if err := g.applier.state.unsavedError(); err != nil {
+	if err := r.applier.state.unsavedError(); err != nil {
 		add(unsavedStateKind, true, err.Error())
 	}
-	if err := cmp.Or(g.quota.pause(tx), g.quota.shortage(tx)); err != nil {
-		add(health.DiskFull, !g.quota.paused.Get(tx), err.Error())
+	if err := cmp.Or(r.quota.pause(tx), r.quota.shortage(tx)); err != nil {
+		add(health.DiskFull, !r.quota.paused.Get(tx), err.Error())
 	}
-	if c := g.checkRules(tx); c.Kind != "" {
+	if c := r.checkRules(tx); c.Kind != "" {
 		all = append(all, c)
-	} else if waiting := g.activator.waitsFor(tx); waiting != "" {
+	} else if waiting := r.rollout.waitsFor(tx); waiting != "" {
 		add(health.WrongVersion, true, waiting)
 	}
-	if g.fitness.diverged(tx) {
-		add(divergedKind, g.fitness.refusal(tx) == nil, g.fitness.divergence(tx)+"; "+divergedRemedy)
+	if r.fitness.diverged(tx) {
+		add(divergedKind, r.fitness.refusal(tx) == nil, r.fitness.divergence(tx)+"; "+divergedRemedy)
 	}
-	if text := g.copyWarning(tx); text != "" {
+	if text := r.copyWarning(tx); text != "" {
 		add(restoredCopyKind, true, text)
 	}
-	if g.fitness.faster(tx) != nil {
-		add(slowDiskKind, true, fmt.Sprintf("syncs on %s take over %v, and four times as long as on a quorum of the voters; check its disk", g.self, g.config.Timeout/10))
+	if r.fitness.faster(tx) != nil {
+		add(slowDiskKind, true, fmt.Sprintf("syncs on %s take over %v, and four times as long as on a quorum of the voters; check its disk", r.self, r.config.Timeout/10))
 	}
-	if text := g.clockProblem(tx); text != "" {
+	if text := r.clockProblem(tx); text != "" {
 		add(health.WrongClock, true, text)
 	}
-	if err := g.config.Node.guard.failure.Get(tx); err != nil {
+	if err := r.config.Node.guard.failure.Get(tx); err != nil {
 		all = append(all, process.Unguarded(err))
 	}
-	if c := process.CheckPeerLimits(tx, g.config.Node.config.Network); c.Kind != "" {
+	if c := process.CheckPeerLimits(tx, r.config.Node.config.Network); c.Kind != "" {
 		all = append(all, c)
 	}
 	return all
 }
 
-func (g *group) checkRules(tx *stm.Tx) health.Condition {
-	if h := g.host.Get(tx); h != nil {
+func (r *reporter) checkRules(tx *stm.Tx) health.Condition {
+	if h := r.view.host.Get(tx); h != nil {
 		return process.CheckRules(h.Rules(tx))
 	}
 	return health.Condition{}
 }
 
 // clockProblem describes how this member's clock is contradicted, or returns "".
-func (g *group) clockProblem(tx *stm.Tx) string {
+func (r *reporter) clockProblem(tx *stm.Tx) string {
 	switch {
-	case g.applier.time.last.Get(tx).stamp > stampOf(env.Time(tx).Add(clockSkewMax)):
-		return fmt.Sprintf("the agreed time is over %v ahead of the clock of %s; correct that clock, or if it is right, use service.Now only for durations", clockSkewMax, g.self)
-	case g.view.quorumOfOthers(tx, func(p probe) bool { return p.clockOffset(p.heard, clockSkewMax) != 0 }) != nil:
-		return fmt.Sprintf("the clock of %s differs by over %v from those of a quorum of the voters; correct it", g.self, clockSkewMax)
+	case r.applier.time.last.Get(tx).stamp > stampOf(env.Time(tx).Add(clockSkewMax)):
+		return fmt.Sprintf("the agreed time is over %v ahead of the clock of %s; correct that clock, or if it is right, use service.Now only for durations", clockSkewMax, r.self)
+	case r.view.quorumOfOthers(tx, func(p probe) bool { return p.clockOffset(p.heard, clockSkewMax) != 0 }) != nil:
+		return fmt.Sprintf("the clock of %s differs by over %v from those of a quorum of the voters; correct it", r.self, clockSkewMax)
 	}
 	return ""
 }
 
 // warnings returns Status.Warnings.
-func (g *group) warnings(tx *stm.Tx) (all []string) {
-	for _, c := range g.problems(tx) {
+func (r *reporter) warnings(tx *stm.Tx) (all []string) {
+	for _, c := range r.problems(tx) {
 		all = append(all, textOf(c))
 	}
 	return all
@@ -104,10 +104,10 @@ func conditionOf(kind health.Kind, text string) health.Condition {
 func textOf(c health.Condition) string { return strings.TrimPrefix(c.Error(), string(c.Kind)+": ") }
 
 // copyWarning names a member whose key runs a copy, or returns "".
-func (g *group) copyWarning(tx *stm.Tx) string {
-	for _, m := range g.orderer.members(tx) {
-		if p := g.probes.Get(tx)[m.ID]; p.saysEnded() && errors.Is(p.err, ErrOtherCluster) {
-			return fmt.Sprintf("the key of %s runs a restored backup of %q; %s", m.ID, g.name, copyRemedy)
+func (r *reporter) copyWarning(tx *stm.Tx) string {
+	for _, m := range r.view.members(tx) {
+		if p := r.view.lastProbe(tx, m.ID); p.saysEnded() && errors.Is(p.err, ErrOtherCluster) {
+			return fmt.Sprintf("the key of %s runs a restored backup of %q; %s", m.ID, r.name, copyRemedy)
 		}
 	}
 	return ""

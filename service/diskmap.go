@@ -42,7 +42,13 @@ type DiskMap struct {
 	recent  *stm.Var[recentChanges]
 	pins    *stm.Var[[]*diskPin] // oldest first
 	writing *gate.Semaphore
-	quota   atomic.Pointer[quota] // of the replica that uses the map
+	quota   atomic.Pointer[diskQuota] // of the replica that uses the map
+}
+
+// diskQuota is the methods of quota that a DiskMap calls.
+type diskQuota struct {
+	measure func(context.Context) room
+	guarded func(store.Store) store.Store
 }
 
 // recentChanges is a diskState by key, so that a watch depends only on the keys that it gets. It is

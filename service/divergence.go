@@ -40,19 +40,19 @@ func (a *applier) auditWhenIdle(ctx context.Context) error {
 }
 
 // divergence returns a description if a reachable member's state differs from the others', or "".
-func (g *group) divergence(tx *stm.Tx, id ID, members []Member) string {
-	suspect, current := g.announced(tx, id)
+func (r *reporter) divergence(tx *stm.Tx, id ID, members []Member) string {
+	suspect, current := r.announcer.announced(tx, id)
 	if !current || len(suspect.digests) == 0 && !suspect.diverged {
 		return ""
 	}
 	var all [][]audit.Digest
 	for _, m := range members {
-		if a, current := g.announced(tx, m.ID); current && a.scheme == suspect.scheme && (m.ID == id || !m.Learner || !g.traits.Byzantine) {
+		if a, current := r.announcer.announced(tx, m.ID); current && a.scheme == suspect.scheme && (m.ID == id || !m.Learner || !r.traits.Byzantine) {
 			all = append(all, a.digests)
 		}
 	}
-	if index, found := audit.Dissent(suspect.digests, all, g.witnesses(len(votersOf(members)))); found {
-		return fmt.Sprintf("service: %s has diverged: its state after %s %d differs from that of other members", id, g.fitness.unit, index)
+	if index, found := audit.Dissent(suspect.digests, all, r.witnesses(len(votersOf(members)))); found {
+		return fmt.Sprintf("service: %s has diverged: its state after %s %d differs from that of other members", id, r.fitness.unit, index)
 	}
 	if suspect.diverged { // the digests that have shown it may be gone
 		return fmt.Sprintf("service: %s has diverged: it has found that its state differs from a quorum's", id)

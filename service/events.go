@@ -60,10 +60,10 @@ func (s *sender) observe(ctx context.Context, kind, name string) func(*error) {
 }
 
 // connectTracers adds the logger and the metrics to Config.Trace, and hands the tracers out.
-func (g *group) connectTracers(s *registry.Scope) error {
-	t := &g.config.Trace
-	if g.config.Logger != nil {
-		logger := g.config.Logger.With("cluster", g.name, "member", string(g.self))
+func (r *reporter) connectTracers(s *registry.Scope) error {
+	t := &r.config.Trace
+	if r.config.Logger != nil {
+		logger := r.config.Logger.With("cluster", r.name, "member", string(r.self))
 		t.Change = trace.Tee(t.Change, func(ctx context.Context, e ChangeEvent) {
 			level := slog.LevelInfo
 			if e.Warning {
@@ -72,36 +72,36 @@ func (g *group) connectTracers(s *registry.Scope) error {
 			logger.Log(ctx, level, "service: "+e.Kind, "detail", e.Detail)
 		})
 	}
-	err := g.registerMetrics(s)
-	g.sender.group, g.sender.events = g.config.Group, t.Call
-	g.applier.meter.group, g.applier.meter.events = g.config.Group, t.Apply
+	err := r.registerMetrics(s)
+	r.sender.group, r.sender.events = r.config.Group, t.Call
+	r.applier.meter.group, r.applier.meter.events = r.config.Group, t.Apply
 	return err
 }
 
 // facts returns the events that would lead to the present state.
-func (g *group) facts(tx *stm.Tx) (all []ChangeEvent) {
+func (r *reporter) facts(tx *stm.Tx) (all []ChangeEvent) {
 	add := func(kind, format string, args ...any) {
-		all = append(all, ChangeEvent{g.config.Group, kind, fmt.Sprintf(format, args...), kind == "problem"})
+		all = append(all, ChangeEvent{r.config.Group, kind, fmt.Sprintf(format, args...), kind == "problem"})
 	}
-	s, members := g.status(tx), g.orderer.members(tx)
-	add("started", "%s", g.protocol)
+	s, members := r.status(tx), r.view.members(tx)
+	add("started", "%s", r.protocol)
 	if members != nil {
 		add("members", "%v, of which %d vote", idsOf(members), len(votersOf(members)))
 		add("version", "%d in format %d", s.Version, s.Format)
 	}
-	if g.traits.Log {
+	if r.traits.Log {
 		add("leader", "%s in term %d", cmp.Or(s.Leader, "none"), s.Term)
 	}
 	for _, m := range s.Members {
-		if g.probes.Get(tx)[m.ID].failures >= attemptTimeouts {
+		if r.view.lastProbe(tx, m.ID).failures >= attemptTimeouts {
 			add("problem", "%s does not answer", m.ID)
 		} else if m.Reachable && m.Error != "" {
 			add("problem", "%s", m.Error)
 		}
 	}
-	if err := cmp.Or(g.standing(tx), g.disowned(tx, ErrNotMember), g.disowned(tx, ErrOtherCluster)); err != nil {
+	if err := cmp.Or(r.view.standing(tx), r.view.disowned(tx, ErrNotMember), r.view.disowned(tx, ErrOtherCluster)); err != nil {
 		add("problem", "%v", err)
-	} else if remedy := g.remedy(tx); remedy != "" {
+	} else if remedy := r.remedy(tx); remedy != "" {
 		add("problem", "no quorum answers%s", remedy)
 	}
 	for _, warning := range s.Warnings {
@@ -110,10 +110,10 @@ func (g *group) facts(tx *stm.Tx) (all []ChangeEvent) {
 	return all
 }
 
-func (g *group) reportChanges(ctx context.Context) error {
-	events := g.config.Trace.Change
+func (r *reporter) reportChanges(ctx context.Context) error {
+	events := r.config.Trace.Change
 	for before := []ChangeEvent(nil); events.On(); {
-		leader, now := g.directions.Load(ctx).digest, peek(ctx, g.facts)
+		leader, now := r.view.directions.Load(ctx).digest, peek(ctx, r.facts)
 		for _, e := range before {
 			if e.Warning && !slices.Contains(now, e) {
 				events(ctx, ChangeEvent{e.Group, "resolved", e.Detail, false})
@@ -125,17 +125,17 @@ func (g *group) reportChanges(ctx context.Context) error {
 			}
 		}
 		before = now
-		if err := awaitFor(ctx, g.config.Timeout, func(tx *stm.Tx) bool { return g.directions.Get(tx).digest != leader }); err != nil {
+		if err := awaitFor(ctx, r.config.Timeout, func(tx *stm.Tx) bool { return r.view.directions.Get(tx).digest != leader }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *group) reportStop(ctx context.Context, failure error) {
-	e := ChangeEvent{g.config.Group, "stopped", "closed", failure != nil}
+func (r *reporter) reportStop(ctx context.Context, failure error) {
+	e := ChangeEvent{r.config.Group, "stopped", "closed", failure != nil}
 	if failure != nil {
 		e.Detail = failure.Error()
 	}
-	g.config.Trace.Change.Emit(ctx, e)
+	r.config.Trace.Change.Emit(ctx, e)
 }

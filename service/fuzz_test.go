@@ -13,7 +13,7 @@ import (
 // Only a signed approval changes anything, and no change leaves invalid members. With resign, the
 // named voter is faulty and signs whatever the input holds.
 func FuzzApproval(f *testing.F) {
-	o, keys := &blockOrderer{group: &group{traits: host.Traits{Byzantine: true}, applier: new(applier)}}, map[ID]sign.PrivateKey{}
+	r, keys := &blockRoster{settings: &settings{traits: host.Traits{Byzantine: true}}, applier: new(applier)}, map[ID]sign.PrivateKey{}
 	var all []Member
 	for i := range byte(4) {
 		key := sign.KeyFromSeed([32]byte{i})
@@ -25,7 +25,7 @@ func FuzzApproval(f *testing.F) {
 	}
 	signed := func(a approval) []byte {
 		if _, content, err := a.digests(); err == nil && !keys[a.Voter].IsZero() {
-			a.Signature = o.approvalDomain().Sign(keys[a.Voter], content)
+			a.Signature = r.approvalDomain().Sign(keys[a.Voter], content)
 		}
 		raw, _ := chain.Marshal(a) // empty after an error
 		return raw
@@ -33,7 +33,7 @@ func FuzzApproval(f *testing.F) {
 	for _, c := range []parsedChange{{}, {Add: all[3:], Remove: []ID{all[1].ID, "gone"}}, {Promote: []ID{all[2].ID}, Demote: []ID{all[0].ID}}} {
 		for _, caughtUp := range []bool{false, true} {
 			raw := signed(approval{Serial: 1, Change: c, CaughtUp: caughtUp, Voter: all[0].ID})
-			_, result := o.applyApproval(before(), raw)
+			_, result := r.applyApproval(before(), raw)
 			require.NotEmpty(f, result, "%+v", c)
 			f.Add(raw, caughtUp)
 			forged := append(raw[:len(raw)-1:len(raw)-1], raw[len(raw)-1]^1)
@@ -46,7 +46,7 @@ func FuzzApproval(f *testing.F) {
 			raw = signed(a)
 		}
 		given := before()
-		after, result := o.applyApproval(given, raw)
+		after, result := r.applyApproval(given, raw)
 		require.Equal(t, before(), given, "a membership is immutable")
 		if len(result) == 0 {
 			require.Equal(t, before(), after)
@@ -65,7 +65,7 @@ func FuzzApproval(f *testing.F) {
 			require.True(t, i == 0 || after.Members[i-1].ID < m.ID, "the members are sorted and distinct")
 		}
 		require.NoError(t, second(chain.Marshal(after)), "a replica stops if it cannot store the members")
-		_, result = o.applyApproval(after, raw)
+		_, result = r.applyApproval(after, raw)
 		require.Empty(t, result, "a replay")
 	})
 }

@@ -13,10 +13,10 @@ import (
 // start runs the group's tasks in s. It returns once the host has read the store, unless that has to
 // wait for the other members. deadline is that of Open, or zero.
 func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time) error {
-	if err := registerGroup(g.config.Node, s, g); err != nil {
+	if err := registerGroup(g.config.Node, s, g.registration()); err != nil {
 		return err
 	}
-	if err := g.connectTracers(s); err != nil {
+	if err := g.reporter.connectTracers(s); err != nil {
 		return err
 	}
 	if err := g.applier.load(ctx); err != nil {
@@ -25,7 +25,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	if err := g.fitness.load(ctx); err != nil {
 		return err
 	}
-	id, stored, err := g.loadIdentity()
+	id, stored, err := g.identity.open()
 	if err == nil {
 		err = g.admission.loadEarlierTypes(ctx, &id)
 	}
@@ -35,7 +35,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	if stored || g.config.Restore == nil {
 		err = g.orderer.open(ctx, &id, nil)
 	} else {
-		err = g.restore(ctx, &id)
+		err = g.backups.restore(ctx, &id)
 		g.applier.lock.incomplete = err != nil // the backup's commands may have begun a transaction
 		g.applier.discardUncommitted(ctx)
 	}
@@ -48,30 +48,30 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 			id.FirstIndex += id.Genesis.Skip
 		}
 	}
-	id.DiskMap = g.sharedDiskMap()
-	if err := g.changeIdentity(ctx, func(stored *identity) { *stored = id }); err != nil {
+	id.DiskMap = g.identity.sharedDiskMap()
+	if err := g.identity.change(ctx, func(stored *identity) { *stored = id }); err != nil {
 		return err
 	}
 	if m := g.applier.state.disk; m != nil {
-		m.quota.Store(g.quota)
+		m.quota.Store(&diskQuota{measure: g.quota.measure, guarded: g.quota.guarded})
 	}
 	defer g.quota.advance(ctx, guardRunning)
 	s.Go("requests", func(ctx context.Context) error {
-		defer g.pool.Close(ctx)
+		defer g.links.pool.Close(ctx)
 		return g.sender.run(ctx)
 	})
-	s.Go("barriers", g.runBarriers)
-	s.Go("contacts", g.followContacts)
-	s.Go("probes", func(ctx context.Context) error { return forEach(ctx, g.peerIDs, g.probe) })
+	s.Go("barriers", g.barriers.run)
+	s.Go("contacts", g.links.followContacts)
+	s.Go("probes", g.prober.run)
 	s.Go("activation", g.activator.run)
-	s.Go("activation snapshots", g.saveAfterActivations)
-	s.Go("identity", g.recordUpgrades)
+	s.Go("activation snapshots", g.backups.saveAfterActivations)
+	s.Go("identity", g.identity.recordUpgrades)
 	s.Go("audits", g.applier.auditor.Run)
 	s.Go("idle audits", g.applier.auditWhenIdle)
-	s.Go("quota", g.reclaimWhenLow)
+	s.Go("quota", g.reclaimer.reclaimWhenLow)
 	s.Go("fitness", g.fitness.run)
-	s.Go("failed snapshots", g.retrySnapshots)
-	s.Go("changes", g.reportChanges)
+	s.Go("failed snapshots", g.backups.retrySnapshots)
+	s.Go("changes", g.reporter.reportChanges)
 	s.Go("consensus", func(ctx context.Context) error {
 		defer g.applier.discardUncommitted(ctx)
 		return g.orderer.run(ctx)
@@ -84,15 +84,15 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 // it may wait for a task that starts after Open.
 func (g *group) awaitReplay(ctx context.Context, id identity, deadline time.Time) error {
 	hostStarted := func(tx *stm.Tx) bool {
-		h := g.host.Get(tx)
+		h := g.view.host.Get(tx)
 		return h != nil && h.Members(tx) != nil
 	}
 	replayed := func(tx *stm.Tx) bool {
 		if g.traits.Log {
-			h := g.host.Get(tx)
+			h := g.view.host.Get(tx)
 			return h != nil && !h.Status(tx).Log.Replaying
 		}
-		needsPeers := id.Joiner && len(id.Genesis.Founders) == 0 || g.lacksSeed.Get(tx)
+		needsPeers := id.Joiner && len(id.Genesis.Founders) == 0 || g.orderer.lacksSeed(tx)
 		return needsPeers || hostStarted(tx)
 	}
 	latest := deadline.Add(-min(budgetUntil(ctx, deadline)/4, g.config.Timeout))

@@ -34,18 +34,18 @@ func (l lagTimer) behind(applied uint64) bool { return applied < l.target && (l.
 
 // lagCondition returns health.Behind while this replica catches up with a correct voter, health.Starting
 // until it can tell, or else the zero value.
-func (g *group) lagCondition(tx *stm.Tx) health.Condition {
-	applied := g.height(tx)
-	voters := g.view.voters(tx)
+func (r *reporter) lagCondition(tx *stm.Tx) health.Condition {
+	applied := r.view.height(tx)
+	voters := r.view.voters(tx)
 	unknown := slices.DeleteFunc(slices.Clone(voters), func(id ID) bool {
-		p := g.probes.Get(tx)[id]
-		return id == g.self || !p.heard.IsZero() || p.failures >= attemptTimeouts
+		p := r.view.lastProbe(tx, id)
+		return id == r.self || !p.heard.IsZero() || p.failures >= attemptTimeouts
 	})
-	if len(unknown) > 0 && len(voters)-len(unknown) < g.quorum(len(voters)) {
+	if len(unknown) > 0 && len(voters)-len(unknown) < r.quorum(len(voters)) {
 		return health.Condition{Kind: health.Starting, Cause: fmt.Sprintf("waiting to learn the progress of %v", unknown)}
 	}
-	ahead := g.view.answering(tx, voters, func(p probe) bool { return p.lag.behind(applied) })
-	if len(ahead) == 0 || len(ahead) < g.witnesses(len(voters)) {
+	ahead := r.view.answering(tx, voters, func(p probe) bool { return p.lag.behind(applied) })
+	if len(ahead) == 0 || len(ahead) < r.witnesses(len(voters)) {
 		return health.Condition{}
 	}
 	return health.Condition{

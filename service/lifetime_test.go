@@ -133,7 +133,7 @@ func TestIdleGroupsAreQuietAndStillFailOver(t *testing.T) {
 		w.Less(measure(), alone*9/10)
 		w.Equal(term, members[0].status().Term)
 		w.addWithin(100*time.Millisecond, members[1].Client)
-		w.False(peek(w.ctx, members[0].group.(*group).quiet))
+		w.False(peek(w.ctx, members[0].group.(*group).prober.quiet))
 		measure()
 		w.NoError(w.net.Part(w.ctx, members[0].id))
 		w.addWithin(5*time.Second, members[1].Client)

@@ -18,7 +18,7 @@ const leaderWriteBytes = 2 * session.BatchBytesMax
 func (o *logOrderer) propose(ctx context.Context, request wire.Request) ([]byte, error) {
 	e, err := o.admitEntry(ctx, batchEntry, request)
 	if err != nil {
-		return o.recordedOutcome(ctx, e.batch, err)
+		return o.admission.recordedOutcome(ctx, e.batch, err)
 	}
 	if e.level.format >= sharingFormat {
 		e.batch = o.admission.complete(e.batch)
@@ -56,7 +56,7 @@ func (o *logOrderer) activate(ctx context.Context, target level, _ []announcemen
 	if err != nil {
 		return err
 	}
-	e := logEntry{level: target, kind: activationEntry, stamp: stamp, floor: o.identity.Load(ctx).indexFloor()}
+	e := logEntry{level: target, kind: activationEntry, stamp: stamp, floor: o.identity.load(ctx).indexFloor()}
 	_, err = o.replica.Log().Propose(ctx, e.encode())
 	return fromLog(err)
 }
@@ -80,10 +80,10 @@ func (r *Replica[C, R]) ProposeAsLeader(ctx context.Context, term uint64, comman
 func (o *logOrderer) proposeAsLeader(ctx context.Context, term uint64, command []byte) (result []byte, _ error) {
 	request := wire.Request{Name: string(o.sender.optionals), Body: session.Batch{Commands: [][]byte{command}}.Encode()}
 	for {
-		if ctx.Err() != nil || o.sender.stopped.Load(ctx) {
+		if ctx.Err() != nil || o.view.stopped.Load(ctx) {
 			return nil, o.sender.gaveUp(ctx, false)
 		}
-		if !peek(ctx, func(tx *stm.Tx) bool { now, leads := o.leaderTerm(tx); return leads && now == term }) {
+		if !peek(ctx, func(tx *stm.Tx) bool { now, leads := o.view.leaderTerm(tx); return leads && now == term }) {
 			return nil, fmt.Errorf("%w: %s does not lead in term %d", ErrNotLeader, o.self, term)
 		}
 		err := o.leaderWrites.With(ctx, itemOverhead+len(command), func(ctx context.Context) (err error) {

@@ -29,37 +29,45 @@ func (v voucher) content(holder ID) []byte {
 	return fmt.Appendf(nil, "%q %q %d", holder, v.Address, v.Epoch)
 }
 
-func (g *group) voucherDomain() sign.Domain {
-	return sign.Domain{Kind: "service voucher", Version: 1, Genesis: g.digest}
+// voucherExchange signs, collects, shows and checks vouchers. It has no effect unless the protocol is a log.
+type voucherExchange struct {
+	*settings
+	identity *identityStore
+	view     *clusterView
+	links    *peerLinks
+}
+
+func (x *voucherExchange) domain() sign.Domain {
+	return sign.Domain{Kind: "service voucher", Version: 1, Genesis: x.digest}
 }
 
 // vouch answers a wire.Vouch. The signature is empty if this node has no key.
-func (g *group) vouch(ctx context.Context, holder ID) ([]byte, error) {
+func (x *voucherExchange) vouch(ctx context.Context, holder ID) ([]byte, error) {
 	v := peek(ctx, func(tx *stm.Tx) voucher {
-		m, _ := findMember(g.orderer.members(tx), holder)
-		return voucher{Signer: g.self, Address: m.Address, Epoch: g.hostStatus(tx).Epoch}
+		m, _ := findMember(x.view.members(tx), holder)
+		return voucher{Signer: x.self, Address: m.Address, Epoch: x.view.hostStatus(tx).Epoch}
 	})
-	if !g.traits.Log || v.Address == "" {
+	if !x.traits.Log || v.Address == "" {
 		return nil, fmt.Errorf("%w: %s is no member of a log", ErrInvalid, holder)
 	}
-	if key := g.config.Node.config.Key; !key.IsZero() {
-		v.Signature = g.voucherDomain().Sign(key, v.content(holder))
+	if key := x.config.Node.config.Key; !key.IsZero() {
+		v.Signature = x.domain().Sign(key, v.content(holder))
 	}
 	return json.Marshal(v)
 }
 
-// exchangeVouchers follows a ping. It gets the peer's voucher, or shows it the others' in turn if it has
-// refused this member. The error is the store's.
-func (g *group) exchangeVouchers(ctx context.Context, peer ID, last probe) error {
-	id := g.identity.Load(ctx)
-	if !g.traits.Log || !id.Joiner {
+// afterPing gets the peer's voucher, or shows it the others' in turn if it has refused this member.
+// The error is the store's.
+func (x *voucherExchange) afterPing(ctx context.Context, peer ID, last probe) error {
+	id := x.identity.load(ctx)
+	if !x.traits.Log || !id.Joiner {
 		return nil
 	}
 	if errors.Is(last.err, ErrNotMember) && len(id.Vouchers) > 0 {
-		limited, cancel := env.WithTimeout(ctx, attemptTimeouts*g.config.Timeout)
+		limited, cancel := env.WithTimeout(ctx, attemptTimeouts*x.config.Timeout)
 		defer cancel()
 		raw, err := json.Marshal(id.Vouchers[last.failures%len(id.Vouchers)])
-		_ = g.pool.Introduce(limited, peer, raw) // the next ping shows what has come of it
+		_ = x.links.pool.Introduce(limited, peer, raw) // the next ping shows what has come of it
 		return err
 	}
 	if last.err != nil || !last.supported.sparse() || len(id.Vouchers) >= membersMax ||
@@ -67,27 +75,27 @@ func (g *group) exchangeVouchers(ctx context.Context, peer ID, last probe) error
 		return nil
 	}
 	var v voucher
-	response, err := g.ask(ctx, peer, wire.Request{Op: wire.Vouch, Within: last.patience(g.config.Timeout)})
+	response, err := x.links.ask(ctx, peer, wire.Request{Op: wire.Vouch, Within: last.patience(x.config.Timeout)})
 	if err != nil || json.Unmarshal(response.Body, &v) != nil || v.Signer != peer {
 		return nil // it is asked again after the next ping
 	}
-	return g.changeIdentity(ctx, func(id *identity) { id.Vouchers = append(slices.Clip(id.Vouchers), v) })
+	return x.identity.change(ctx, func(id *identity) { id.Vouchers = append(slices.Clip(id.Vouchers), v) })
 }
 
-// acceptVoucher lets the holder report the membership, if a known member has vouched for it after the last
+// accept lets the holder report the membership, if a known member has vouched for it after the last
 // change that this replica knows.
-func (g *group) acceptVoucher(ctx context.Context, holder ID, raw []byte) {
+func (x *voucherExchange) accept(ctx context.Context, holder ID, raw []byte) {
 	var v voucher
-	if !g.traits.Log || json.Unmarshal(raw, &v) != nil {
+	if !x.traits.Log || json.Unmarshal(raw, &v) != nil {
 		return
 	}
-	if key, err := publicKeyOf(v.Signer); err != nil || g.voucherDomain().Verify(key, v.content(holder), v.Signature) != nil {
+	if key, err := publicKeyOf(v.Signer); err != nil || x.domain().Verify(key, v.content(holder), v.Signature) != nil {
 		return
 	}
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // the holder shows it again
-		if member, _ := g.orderer.lookUp(tx, v.Signer); !member || v.Epoch <= g.hostStatus(tx).Epoch {
+		if member, _ := x.view.lookUp(tx, v.Signer); !member || v.Epoch <= x.view.hostStatus(tx).Epoch {
 			return nil
 		}
-		return g.host.Get(tx).Log().Introduce(tx, host.LogMember{ID: consensus.ID(holder), Meta: v.Address})
+		return x.view.host.Get(tx).Log().Introduce(tx, host.LogMember{ID: consensus.ID(holder), Meta: v.Address})
 	})
 }

@@ -149,11 +149,11 @@ func TestOneByzantineVoterCannotChangeMembers(t *testing.T) {
 			w.ErrorIs(faulty.ChangeMembers(w.ctx, change), ErrNeedsApproval)
 		}
 		o := faulty.group.(*group).orderer.(*blockOrderer)
-		w.NoError(o.approve(w.ctx, approval{Serial: 2, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: faulty.id}))
-		w.Error(o.approve(w.ctx, approval{Serial: 1, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: members[1].id}))
-		w.ErrorIs(second(o.ask(w.ctx, members[1].id, wire.Request{Op: wire.Change, Within: time.Second})), ErrDenied)
+		w.NoError(o.approver.approve(w.ctx, approval{Serial: 2, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: faulty.id}))
+		w.Error(o.approver.approve(w.ctx, approval{Serial: 1, Change: parsedChange{Remove: change.Remove}, CaughtUp: true, Voter: members[1].id}))
+		w.ErrorIs(second(o.submitter.links.ask(w.ctx, members[1].id, wire.Request{Op: wire.Change, Within: time.Second})), ErrDenied)
 		for _, kind := range []byte{batchItem, approvalItem} {
-			w.NoError(second(o.decide(w.ctx, kind, []byte("malformed"))))
+			w.NoError(second(o.submitter.decide(w.ctx, kind, []byte("malformed"))))
 		}
 		w.Len(faulty.status().Members, 4)
 		w.NoError(members[1].ChangeMembers(w.ctx, change))

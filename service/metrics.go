@@ -54,21 +54,21 @@ func healthStats(conditions []health.Condition) health.Stats {
 	return s
 }
 
-func (g *group) figures(tx *stm.Tx) figures {
-	s, b := g.status(tx), g.throttle.backlog.Get(tx)
+func (r *reporter) figures(tx *stm.Tx) figures {
+	s, b := r.status(tx), r.backlog.Get(tx)
 	f := figures{
-		HasLeader: s.Leader != "", IsLeader: s.Leader == g.self, Term: s.Term, Applied: s.Applied, Commands: s.Commands, Version: s.Version,
+		HasLeader: s.Leader != "", IsLeader: s.Leader == r.self, Term: s.Term, Applied: s.Applied, Commands: s.Commands, Version: s.Version,
 		Members: len(s.Members), Warnings: len(s.Warnings), PendingCommands: b.commands, Overloaded: b.refused,
-		NoSpace: g.quota.refusal(tx) != nil, DiskRoomBytes: math.Inf(1),
+		NoSpace: r.quota.refusal(tx) != nil, DiskRoomBytes: math.Inf(1),
 	}
 	f.Health = healthStats(s.Conditions)
-	f.Voters = g.participation(tx).Stats()
-	f.Host = process.FiguresOf(g.hostStatus(tx), f.Health.Conditions[string(health.NoQuorum)] > 0)
-	if room := g.quota.own.Get(tx).bytes; room < unlimitedRoom {
+	f.Voters = r.participation(tx).Stats()
+	f.Host = process.FiguresOf(r.view.hostStatus(tx), f.Health.Conditions[string(health.NoQuorum)] > 0)
+	if room := r.quota.own.Get(tx).bytes; room < unlimitedRoom {
 		f.DiskRoomBytes = float64(room)
 	}
 	for _, m := range s.Members {
-		if m.ID == g.self {
+		if m.ID == r.self {
 			f.Lag = m.Lag
 		}
 		if m.Reachable {
@@ -82,22 +82,22 @@ func (g *group) figures(tx *stm.Tx) figures {
 }
 
 // registerMetrics implements Config.Metrics until s closes.
-func (g *group) registerMetrics(s *registry.Scope) error {
-	c := &g.config
+func (r *reporter) registerMetrics(s *registry.Scope) error {
+	c := &r.config
 	if c.Metrics == nil {
 		return nil
 	}
 	own := prometheus.NewRegistry()
 	failures := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "call_failures_total", Help: "Calls that have returned an error."}, []string{"kind"})
 	own.MustRegister(failures)
-	promsink.Watch(own, g.figures)
+	promsink.Watch(own, r.figures)
 	promsink.Listen(own, &c.Trace)
 	c.Trace.Call = trace.Tee(c.Trace.Call, func(_ context.Context, e CallEvent) {
 		if e.Err != nil {
 			failures.WithLabelValues(e.Kind).Inc()
 		}
 	})
-	labels := prometheus.Labels{"cluster": c.Cluster, "group": c.Group, "member": string(g.self)}
+	labels := prometheus.Labels{"cluster": c.Cluster, "group": c.Group, "member": string(r.self)}
 	to := prometheus.WrapRegistererWithPrefix("synod_service_", prometheus.WrapRegistererWith(labels, c.Metrics))
 	_, err := registry.Acquire(s, "metrics",
 		func(context.Context) (*prometheus.Registry, error) { return own, marked(to.Register(own), ErrConfig) },

@@ -13,6 +13,7 @@ import (
 
 	libp2phost "github.com/libp2p/go-libp2p/core/host"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
@@ -43,8 +44,23 @@ type Node struct {
 	life     *lifetime
 }
 
-// groupsOf is not a method, so that importers cannot reach group.
-func groupsOf(n *Node) *stm.Var[[]*group] { return n.groups.(*stm.Var[[]*group]) }
+// registration is what a node knows of an open group.
+type registration struct {
+	group    string     // Config.Group
+	name     string     // as in settings
+	digest   chain.Hash // likewise
+	machine  Snapshotter
+	life     *lifetime
+	identity *stm.Var[*identity]
+	contacts *stm.Var[[]address]
+
+	knows         func(ctx context.Context, peer ID) bool
+	acceptVoucher func(ctx context.Context, holder ID, raw []byte)
+	serve         func(ctx context.Context, peer ID, request wire.Request) wire.Response
+}
+
+// groupsOf is not a method, so that importers cannot reach registration.
+func groupsOf(n *Node) *stm.Var[[]*registration] { return n.groups.(*stm.Var[[]*registration]) }
 
 // NodeConfig is what [NewNode] needs.
 type NodeConfig struct {
@@ -76,7 +92,7 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 	if err := store.CheckRestored(c.Store); err != nil {
 		return nil, err
 	}
-	n := &Node{config: c, parse: parserFor(c.Network), groups: stm.NewVar[[]*group](nil).Label("service groups"), started: env.Now(ctx)}
+	n := &Node{config: c, parse: parserFor(c.Network), groups: stm.NewVar[[]*registration](nil).Label("service groups"), started: env.Now(ctx)}
 	n.guard = newStoreGuard(c.Store)
 	startGuard, err := n.guard.open(ctx, c.GenerationDir, n.ID())
 	if err != nil {
@@ -104,7 +120,7 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 // Close closes the node's replicas and then the node, as [Client.Close] does. A store and a network that
 // were given to [NewNode] stay open.
 func (n *Node) Close(ctx context.Context) error {
-	groups := peek(ctx, func(tx *stm.Tx) []*group {
+	groups := peek(ctx, func(tx *stm.Tx) []*registration {
 		for _, g := range groupsOf(n).Get(tx) {
 			g.life.closed.Set(tx, true)
 		}
@@ -252,32 +268,32 @@ func (n *Node) addresses(tx *stm.Tx) (all []string) {
 }
 
 // registerGroup adds a group until s closes.
-func registerGroup(n *Node, s *registry.Scope, g *group) error {
-	add := func(tx *stm.Tx) (*group, error) {
+func registerGroup(n *Node, s *registry.Scope, g *registration) error {
+	add := func(tx *stm.Tx) (*registration, error) {
 		groups := groupsOf(n).Get(tx)
-		if slices.ContainsFunc(groups, func(o *group) bool { return o.config.Group == g.config.Group }) {
-			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.config.Group)
+		if slices.ContainsFunc(groups, func(o *registration) bool { return o.group == g.group }) {
+			return nil, fmt.Errorf("%w: group %q is already open on this node", ErrConfig, g.group)
 		}
 		if n.life.closed.Get(tx) || n.life.result.Get(tx) != nil {
 			return nil, fmt.Errorf("%w: the node is closed", ErrStopped)
 		}
-		if slices.Contains(n.deleting.Get(tx), g.config.Group) {
-			return nil, fmt.Errorf("%w: group %q is being deleted", ErrConfig, g.config.Group)
+		if slices.Contains(n.deleting.Get(tx), g.group) {
+			return nil, fmt.Errorf("%w: group %q is being deleted", ErrConfig, g.group)
 		}
 		for _, o := range groups {
-			if sameDiskMap(o.applier.state.machine, g.applier.state.machine) {
-				return nil, fmt.Errorf("%w: groups %q and %q use the same DiskMap; open one of another name", ErrConfig, o.config.Group, g.config.Group)
+			if sameDiskMap(o.machine, g.machine) {
+				return nil, fmt.Errorf("%w: groups %q and %q use the same DiskMap; open one of another name", ErrConfig, o.group, g.group)
 			}
 		}
 		groupsOf(n).Set(tx, append(slices.Clip(groups), g))
 		return g, nil
 	}
 	remove := func(tx *stm.Tx) error {
-		groupsOf(n).Set(tx, slices.DeleteFunc(slices.Clone(groupsOf(n).Get(tx)), func(o *group) bool { return o == g }))
+		groupsOf(n).Set(tx, slices.DeleteFunc(slices.Clone(groupsOf(n).Get(tx)), func(o *registration) bool { return o == g }))
 		return nil
 	}
 	_, err := registry.Acquire(s, "group",
-		func(ctx context.Context) (*group, error) { return stm.Atomically(ctx, add) },
-		func(ctx context.Context, _ *group) error { return stm.Do(ctx, remove) })
+		func(ctx context.Context) (*registration, error) { return stm.Atomically(ctx, add) },
+		func(ctx context.Context, _ *registration) error { return stm.Do(ctx, remove) })
 	return err
 }

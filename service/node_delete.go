@@ -35,7 +35,7 @@ func (n *Node) DeleteGroup(ctx context.Context, name string) error {
 		return err
 	}
 	err := stm.Do(ctx, func(tx *stm.Tx) error {
-		if slices.ContainsFunc(groupsOf(n).Get(tx), func(g *group) bool { return g.config.Group == name }) {
+		if slices.ContainsFunc(groupsOf(n).Get(tx), func(g *registration) bool { return g.group == name }) {
 			return fmt.Errorf("%w: group %q is open; close it before deleting it", ErrInvalid, name)
 		}
 		tx.Check(!slices.Contains(n.deleting.Get(tx), name))
@@ -114,25 +114,25 @@ func readDeletion(st store.Store) (d deletion, _ error) {
 
 // checkDeletion reports whether a new replica follows a deleted one of its cluster. As a founder it could
 // contradict the votes of that one.
-func (g *group) checkDeletion() (returning bool, _ error) {
-	switch d, err := readDeletion(g.store); {
+func (s *identityStore) checkDeletion() (returning bool, _ error) {
+	switch d, err := readDeletion(s.store); {
 	case errors.Is(err, store.ErrNotFound):
 		return false, nil
 	case err != nil:
 		return false, err
 	case !d.Done:
-		return false, fmt.Errorf("%w: the deletion of %q was interrupted; call Node.DeleteGroup again", ErrDataLost, g.name)
-	case d.Cluster == g.config.Cluster && !g.config.Join && len(g.configured) > 1:
-		return false, fmt.Errorf("%w: this node has deleted its replica of %q; set Join to return, or another Cluster to found a new one", ErrConfig, g.name)
+		return false, fmt.Errorf("%w: the deletion of %q was interrupted; call Node.DeleteGroup again", ErrDataLost, s.name)
+	case d.Cluster == s.config.Cluster && !s.config.Join && len(s.configured) > 1:
+		return false, fmt.Errorf("%w: this node has deleted its replica of %q; set Join to return, or another Cluster to found a new one", ErrConfig, s.name)
 	default:
-		return d.Cluster == g.config.Cluster && g.config.Join, nil
+		return d.Cluster == s.config.Cluster && s.config.Join, nil
 	}
 }
 
 // sharedDiskMap returns the value of identity.DiskMap.
-func (g *group) sharedDiskMap() string {
-	m, ok := g.applier.state.machine.(interface{ diskKeys() keyspace })
-	if ok && reflect.ValueOf(m.diskKeys()).Comparable() && m.diskKeys().store == g.config.Node.Store() {
+func (s *identityStore) sharedDiskMap() string {
+	m, ok := s.applier.state.machine.(interface{ diskKeys() keyspace })
+	if ok && reflect.ValueOf(m.diskKeys()).Comparable() && m.diskKeys().store == s.config.Node.Store() {
 		return m.diskKeys().prefix
 	}
 	return ""

@@ -38,14 +38,7 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 
 // knows reports whether an open group has a peer among its replicas, or authorizes it.
 func (n *Node) knows(ctx context.Context, peer ID) bool {
-	return slices.ContainsFunc(groupsOf(n).Load(ctx), func(g *group) bool {
-		replica := peek(ctx, func(tx *stm.Tx) bool {
-			member, _ := g.orderer.lookUp(tx, peer)
-			_, contact := findAddress(g.contacts.Get(tx), peer)
-			return member || contact
-		})
-		return replica || g.config.Authorize != nil && g.config.Authorize(peer) > NoAccess
-	})
+	return slices.ContainsFunc(groupsOf(n).Load(ctx), func(g *registration) bool { return g.knows(ctx, peer) })
 }
 
 func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request) wire.Response {
@@ -65,8 +58,8 @@ func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request)
 }
 
 // findGroup returns the group that a hello names.
-func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error) {
-	named := func(tx *stm.Tx) *group {
+func findGroup(ctx context.Context, n *Node, hello wire.Request) (*registration, error) {
+	named := func(tx *stm.Tx) *registration {
 		for _, g := range groupsOf(n).Get(tx) {
 			if bytes.Equal(g.digest[:], hello.Body) {
 				return g
@@ -81,7 +74,7 @@ func findGroup(ctx context.Context, n *Node, hello wire.Request) (*group, error)
 	if err != nil {
 		return nil, unavailable("%s cannot read its store: %v", n.ID(), err)
 	}
-	return stm.Atomically(ctx, func(tx *stm.Tx) (*group, error) {
+	return stm.Atomically(ctx, func(tx *stm.Tx) (*registration, error) {
 		if g := named(tx); g != nil {
 			return g, nil
 		}

@@ -12,23 +12,23 @@ import (
 )
 
 // away reports whether a peer has failed its pings for longer than a restart takes.
-func (g *group) away(tx *stm.Tx, p probe) bool {
-	return p.err != nil && p.failures > 1 && env.Time(tx).Sub(p.failingSince) >= stallTimeouts*g.config.Timeout
+func (r *reporter) away(tx *stm.Tx, p probe) bool {
+	return p.err != nil && p.failures > 1 && env.Time(tx).Sub(p.failingSince) >= stallTimeouts*r.config.Timeout
 }
 
 // participation judges the voters by their pings, which also go on while the service is idle.
-func (g *group) participation(tx *stm.Tx) (all health.Participation) {
-	voters := idsOf(votersOf(g.orderer.members(tx)))
+func (r *reporter) participation(tx *stm.Tx) (all health.Participation) {
+	voters := idsOf(votersOf(r.view.members(tx)))
 	if len(voters) > 0 {
-		all.Quorum = uint64(g.quorum(len(voters)))
+		all.Quorum = uint64(r.quorum(len(voters)))
 	}
 	for _, id := range voters {
-		p, probed := g.probes.Get(tx)[id]
+		p, probed := r.view.probes.Get(tx)[id]
 		v := health.Validator{Name: string(id), Key: hex.EncodeToString([]byte(id)), Weight: 1, Presence: health.PresenceUnknown, LastSeen: p.heard}
 		switch {
-		case id == g.self, probed && p.err == nil:
+		case id == r.self, probed && p.err == nil:
 			v.Presence = health.PresenceActive
-		case g.away(tx, p):
+		case r.away(tx, p):
 			v.Presence = health.PresenceAbsent
 		}
 		all.Validators = append(all.Validators, v)
@@ -37,15 +37,15 @@ func (g *group) participation(tx *stm.Tx) (all health.Participation) {
 }
 
 // failures returns the members that do not answer, and of those the ones that are away.
-func (g *group) failures(tx *stm.Tx) (current, lasting []process.Failure) {
-	for _, m := range g.members(tx) {
-		p := g.probes.Get(tx)[m.ID]
+func (r *reporter) failures(tx *stm.Tx) (current, lasting []process.Failure) {
+	for _, m := range r.view.membersWithAddresses(tx) {
+		p := r.view.lastProbe(tx, m.ID)
 		if !p.silent() || errors.Is(p.err, ErrNotMember) || errors.Is(p.err, ErrFenced) { // those are answers
 			continue
 		}
 		failure := process.Failure{Address: m.Address, Err: p.err}
 		current = append(current, failure)
-		if g.away(tx, p) {
+		if r.away(tx, p) {
 			lasting = append(lasting, failure)
 		}
 	}
@@ -53,8 +53,8 @@ func (g *group) failures(tx *stm.Tx) (current, lasting []process.Failure) {
 }
 
 // peerWarnings returns the conditions that are about other members. Status.Warnings leaves them out.
-func (g *group) peerWarnings(tx *stm.Tx) []health.Condition {
-	_, lasting := g.failures(tx)
-	all := []health.Condition{process.CheckParticipation(g.participation(tx)), process.CheckFailures(lasting)}
+func (r *reporter) peerWarnings(tx *stm.Tx) []health.Condition {
+	_, lasting := r.failures(tx)
+	all := []health.Condition{process.CheckParticipation(r.participation(tx)), process.CheckFailures(lasting)}
 	return slices.DeleteFunc(all, func(c health.Condition) bool { return c.Kind == "" })
 }

@@ -53,24 +53,39 @@ func (p probe) patience(timeout time.Duration) time.Duration {
 	return max(timeouts*timeout, min(3*p.took, attemptTimeoutsMax*timeout))
 }
 
+// prober pings the peers, and is the only writer of clusterView.probes. It fences or suspends this member
+// if their answers call for that.
+type prober struct {
+	*settings
+	identity *identityStore
+	view     *clusterView
+	links    *peerLinks
+	quota    *quota
+	vouchers *voucherExchange
+	signer   *stm.Var[statementSigner] // of hostRunner
+	backlog  *stm.Var[backlog]         // of throttle
+}
+
+func (pr *prober) run(ctx context.Context) error { return forEach(ctx, pr.view.peerIDs, pr.probe) }
+
 // probe pings a peer once per timeout, and as soon as it connects or this replica joins.
-func (g *group) probe(ctx context.Context, peer ID) error {
+func (pr *prober) probe(ctx context.Context, peer ID) error {
 	edit := func(change func(map[ID]probe)) {
 		update(ctx, func(tx *stm.Tx) {
-			probes := maps.Clone(g.probes.Get(tx))
+			probes := maps.Clone(pr.view.probes.Get(tx))
 			change(probes)
-			g.probes.Set(tx, probes)
+			pr.view.probes.Set(tx, probes)
 		})
 	}
 	defer edit(func(probes map[ID]probe) { delete(probes, peer) })
-	connected := func(tx *stm.Tx) bool { return slices.Contains(g.config.Node.config.Network.Connected(tx), peer) }
+	connected := func(tx *stm.Tx) bool { return slices.Contains(pr.config.Node.config.Network.Connected(tx), peer) }
 	steady := false // see followCopy
 	for p := (probe{}); ctx.Err() == nil; {
-		was, height, joined := peek(ctx, connected), peek(ctx, g.height), peek(ctx, g.joined)
+		was, height, joined := peek(ctx, connected), peek(ctx, pr.view.height), peek(ctx, pr.view.joined)
 		if !joined { // refusals before this replica has joined do not disown it
 			p.failures = 0
 		}
-		if answer, err := g.ping(ctx, peer, p.patience(g.config.Timeout)); err != nil {
+		if answer, err := pr.ping(ctx, peer, p.patience(pr.config.Timeout)); err != nil {
 			if errors.Is(err, ErrUnavailable) != errors.Is(p.err, ErrUnavailable) {
 				p.failures = 0
 			}
@@ -82,24 +97,24 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 			if answer.applied == p.applied && p.err == nil {
 				answer.idle = min(p.idle+1, quietPings)
 			}
-			answer.lag = p.lag.after(answer, peek(ctx, g.height), lagTimeouts*g.config.Timeout)
+			answer.lag = p.lag.after(answer, peek(ctx, pr.view.height), lagTimeouts*pr.config.Timeout)
 			p = answer
 			p.ahead = int64(p.applied - height)
 		}
 		edit(func(probes map[ID]probe) { probes[peer] = p })
-		if errors.Is(p.err, ErrFenced) && peek(ctx, g.fenceReported) {
-			if err := g.fence(ctx); err != nil {
+		if errors.Is(p.err, ErrFenced) && peek(ctx, pr.view.fenceReported) {
+			if err := pr.identity.fence(ctx); err != nil {
 				return err
 			}
 		}
-		steady = p.err == nil || steady && len(peek(ctx, g.lostQuorum)) == 0
-		if err := g.followCopy(ctx, peer, p, steady); err != nil {
+		steady = p.err == nil || steady && len(peek(ctx, pr.view.lostQuorum)) == 0
+		if err := pr.followCopy(ctx, peer, p, steady); err != nil {
 			return err
 		}
-		if err := g.exchangeVouchers(ctx, peer, p); err != nil {
+		if err := pr.vouchers.afterPing(ctx, peer, p); err != nil {
 			return err
 		}
-		g.pause(ctx, p, func(tx *stm.Tx) bool { return connected(tx) != was || !joined && g.joined(tx) })
+		pr.pause(ctx, p, func(tx *stm.Tx) bool { return connected(tx) != was || !joined && pr.view.joined(tx) })
 	}
 	return ctx.Err()
 }
@@ -107,14 +122,14 @@ func (g *group) probe(ctx context.Context, peer ID) error {
 // errNotReady marks the ping of a replica that runs, but is starting or has not joined yet.
 var errNotReady = errors.New("service: not ready")
 
-func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p probe, err error) {
+func (pr *prober) ping(ctx context.Context, peer ID, within time.Duration) (p probe, err error) {
 	defer func() {
 		if ctx.Err() == nil {
-			g.quota.note(ctx, peer, p.room, err)
+			pr.quota.note(ctx, peer, p.room, err)
 		}
 	}()
 	began := env.Now(ctx)
-	response, err := g.ask(ctx, peer, wire.Request{Op: wire.Ping, Name: announceRequest, Within: within})
+	response, err := pr.links.ask(ctx, peer, wire.Request{Op: wire.Ping, Name: announceRequest, Within: within})
 	if response.Error != "" && errors.Is(err, ErrUnavailable) {
 		err = marked(err, errNotReady)
 	}
@@ -122,11 +137,11 @@ func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p prob
 		return p, withCertainty(err, false)
 	}
 	theirs, announced, _ := strings.Cut(string(response.Body), "\n")
-	ours := peek(ctx, g.origin)
-	if protocol, _, _ := strings.Cut(theirs, " "); protocol != g.protocol {
-		return p, fmt.Errorf("%w: %s runs %.64q, not %s", ErrOtherCluster, peer, protocol, g.protocol)
+	ours := peek(ctx, pr.view.origin)
+	if protocol, _, _ := strings.Cut(theirs, " "); protocol != pr.protocol {
+		return p, fmt.Errorf("%w: %s runs %.64q, not %s", ErrOtherCluster, peer, protocol, pr.protocol)
 	}
-	if theirs != ours && theirs != g.protocol && ours != g.protocol {
+	if theirs != ours && theirs != pr.protocol && ours != pr.protocol {
 		return p, fmt.Errorf("%w: %s began with other Peers or another backup (or SkipIndexes); to add a member, start it in a new directory with Join", ErrOtherCluster, peer)
 	}
 	if p.announcement, err = decodeAnnouncement([]byte(announced)); err != nil {
@@ -134,10 +149,10 @@ func (g *group) ping(ctx context.Context, peer ID, within time.Duration) (p prob
 	}
 	p.heard = env.Now(ctx)
 	p.applied, p.took, p.author = response.Index, p.heard.Sub(began), peer
-	if !g.signer.Load(ctx).valid(p.statement) {
+	if !pr.signer.Load(ctx).valid(p.statement) {
 		p.signature = nil
 	}
-	if !p.consent.valid(g.signer.Load(ctx)) {
+	if !p.consent.valid(pr.signer.Load(ctx)) {
 		p.consent = consent{}
 	}
 	return p, nil

@@ -15,32 +15,32 @@ import (
 
 // query returns no answer and no error if the handler still waits when ctx ends. The caller asks
 // again, and the next barrier shows whether this replica is still up to date.
-func (g *group) query(ctx context.Context, request wire.Request) ([]byte, error) {
-	h, err := g.handler(request.Name)
+func (s *server) query(ctx context.Context, request wire.Request) ([]byte, error) {
+	h, err := s.handler(request.Name)
 	if err != nil {
 		return nil, err
 	}
-	if err := g.barrier(ctx, request.Within); err != nil {
+	if err := s.barriers.wait(ctx, request.Within); err != nil {
 		return nil, err
 	}
-	return g.runHandler(ctx, h, request, !request.Forwarded)
+	return s.runHandler(ctx, h, request, !request.Forwarded)
 }
 
-func (g *group) handler(name string) (Handler, error) {
-	i := slices.IndexFunc(g.config.Queries, func(h Handler) bool { return h.name == name })
+func (s *server) handler(name string) (Handler, error) {
+	i := slices.IndexFunc(s.config.Queries, func(h Handler) bool { return h.name == name })
 	if i < 0 {
-		return Handler{}, fmt.Errorf("%w: %s has no query %q in Config.Queries", ErrInvalid, g.self, name)
+		return Handler{}, fmt.Errorf("%w: %s has no query %q in Config.Queries", ErrInvalid, s.self, name)
 	}
-	return g.config.Queries[i], nil
+	return s.config.Queries[i], nil
 }
 
 // runHandler returns no answer and no error if the handler waits and must not, or when ctx ends.
-func (g *group) runHandler(ctx context.Context, h Handler, request wire.Request, wait bool) ([]byte, error) {
-	read := h.bind(cmp.Or(request.Caller, g.self), request.Body)
+func (s *server) runHandler(ctx context.Context, h Handler, request wire.Request, wait bool) ([]byte, error) {
+	read := h.bind(cmp.Or(request.Caller, s.self), request.Body)
 	if !wait {
 		read = read.withoutWaiting
 	}
-	encode, refusal, err := g.readIfFit(ctx, read)
+	encode, refusal, err := s.readIfFit(ctx, read)
 	switch {
 	case refusal != nil:
 		return nil, refusal
@@ -58,7 +58,7 @@ func (g *group) runHandler(ctx context.Context, h Handler, request wire.Request,
 
 // readIfFit runs a reader as a transaction, which ends with a refusal as soon as this member has diverged.
 // A panic becomes the error, or one argument would stop each replica that its caller turns to.
-func (g *group) readIfFit(ctx context.Context, read reader) (encode func() []byte, refusal, err error) {
+func (s *server) readIfFit(ctx context.Context, read reader) (encode func() []byte, refusal, err error) {
 	defer func() {
 		if r := recover(); seam.IsKill(r) {
 			panic(r)
@@ -67,7 +67,7 @@ func (g *group) readIfFit(ctx context.Context, read reader) (encode func() []byt
 		}
 	}()
 	encode, err = stm.Atomically(ctx, func(tx *stm.Tx) (func() []byte, error) {
-		refusal = g.fitness.refusal(tx)
+		refusal = s.fitness.refusal(tx)
 		if refusal != nil {
 			return nil, nil
 		}
@@ -78,7 +78,7 @@ func (g *group) readIfFit(ctx context.Context, read reader) (encode func() []byt
 
 // watchBundle answers a wire.Watch. A query that fails has stopped waiting too: its caller gets the error
 // when it asks.
-func (g *group) watchBundle(ctx context.Context, request wire.Request) ([]byte, error) {
+func (s *server) watchBundle(ctx context.Context, request wire.Request) ([]byte, error) {
 	if request.Forwarded { // by a follower of an earlier release, which is not their caller
 		return nil, fmt.Errorf("%w: watches are not forwarded", ErrInvalid)
 	}
@@ -88,17 +88,17 @@ func (g *group) watchBundle(ctx context.Context, request wire.Request) ([]byte, 
 	}
 	readers := make([]reader, len(queries))
 	for i, q := range queries {
-		h, err := g.handler(q.Name)
+		h, err := s.handler(q.Name)
 		if err != nil {
 			return []byte{byte(i)}, nil
 		}
 		readers[i] = h.bind(request.Caller, q.Argument)
 	}
-	if err := g.barrier(ctx, request.Within); err != nil {
+	if err := s.barriers.wait(ctx, request.Within); err != nil {
 		return nil, err
 	}
 	var running int
-	encode, refusal, err := g.readIfFit(ctx, func(tx *stm.Tx) (func() []byte, error) {
+	encode, refusal, err := s.readIfFit(ctx, func(tx *stm.Tx) (func() []byte, error) {
 		var ready []byte
 		for running = range readers {
 			if _, err := readers[running].withoutWaiting(tx); !errors.Is(err, errWouldWait) {

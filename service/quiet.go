@@ -16,25 +16,25 @@ const (
 )
 
 // quiet reports whether all members that answer have had the same entries for a while.
-func (g *group) quiet(tx *stm.Tx) bool {
-	if !g.traits.Log || len(groupsOf(g.config.Node).Get(tx)) < quietGroups {
+func (pr *prober) quiet(tx *stm.Tx) bool {
+	if !pr.traits.Log || len(groupsOf(pr.config.Node).Get(tx)) < quietGroups {
 		return false
 	}
-	height := g.height(tx)
-	for _, p := range g.probes.Get(tx) {
+	height := pr.view.height(tx)
+	for _, p := range pr.view.probes.Get(tx) {
 		if p.failures < attemptTimeouts && (p.err != nil || p.idle < quietPings || p.applied != height) {
 			return false
 		}
 	}
-	return g.throttle.backlog.Get(tx).commands == 0
+	return pr.backlog.Get(tx).commands == 0
 }
 
 // pause waits until the next ping is due, something has changed, or ctx ends.
-func (g *group) pause(ctx context.Context, last probe, changed func(*stm.Tx) bool) {
-	if last.err != nil || last.room < 0 || !peek(ctx, g.quiet) {
-		_ = awaitFor(ctx, g.config.Timeout, changed)
+func (pr *prober) pause(ctx context.Context, last probe, changed func(*stm.Tx) bool) {
+	if last.err != nil || last.room < 0 || !peek(ctx, pr.quiet) {
+		_ = awaitFor(ctx, pr.config.Timeout, changed)
 		return
 	}
-	due := env.Now(ctx).Truncate(g.config.Timeout).Add(quietTimeouts * g.config.Timeout)
-	_ = await(ctx, func(tx *stm.Tx) bool { return changed(tx) || !g.quiet(tx) || env.Reached(tx, due) })
+	due := env.Now(ctx).Truncate(pr.config.Timeout).Add(quietTimeouts * pr.config.Timeout)
+	_ = await(ctx, func(tx *stm.Tx) bool { return changed(tx) || !pr.quiet(tx) || env.Reached(tx, due) })
 }

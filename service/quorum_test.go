@@ -30,7 +30,7 @@ func (m *testMember) alwaysAnswer(n int) {
 	m.group.(*group).config.Queries[0] = countQuery.Handle(func(*stm.Tx, threshold) (int, error) { return n, nil })
 }
 
-func (m *testMember) decisions() uint64 { return peek(m.world.ctx, m.group.(*group).height) }
+func (m *testMember) decisions() uint64 { return peek(m.world.ctx, m.group.(*group).view.height) }
 
 func TestQuorumClient(t *testing.T) {
 	forProtocols(t, []string{"tendermint", "smartbft"}, func(t *testing.T, p host.Protocol) {
@@ -170,7 +170,7 @@ func TestRequestThatMissesTheLeaderIsForwarded(t *testing.T) {
 		w.Equal(members[0].id, members[1].status().Leader)
 
 		w.sleep(time.Second)
-		leader := blockApp{members[0].group.(*group).orderer.(*blockOrderer)}
+		leader := members[0].blocks().app
 		w.NoError(leader.AddRequest(w.ctx, "", []byte{7: 1, 8: barrierItem, 8 + nonceBytes: 1}))
 		w.False(peek(w.ctx, leader.pending.hasWork), "its sender knows other members")
 	})
@@ -178,7 +178,7 @@ func TestRequestThatMissesTheLeaderIsForwarded(t *testing.T) {
 
 // replayingApp proposes, once it is told to, only what it has proposed before.
 type replayingApp struct {
-	blockApp
+	*blockApp
 	replays *bool
 	history []byte
 }
@@ -199,7 +199,7 @@ func TestLeaderThatReplaysRequestsIsReplaced(t *testing.T) {
 		w.config.Tune = func(c *host.Config) {
 			tune(c)
 			replays[ID(c.Self)] = new(bool)
-			c.App = &replayingApp{blockApp: c.App.(blockApp), replays: replays[ID(c.Self)]}
+			c.App = &replayingApp{blockApp: c.App.(*blockApp), replays: replays[ID(c.Self)]}
 		}
 		members := w.cluster()
 		client, _ := w.quorumClient(WriteAccess, members)

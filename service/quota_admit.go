@@ -30,7 +30,7 @@ type census struct {
 }
 
 func (q *quota) census(tx *stm.Tx, hasRoom func(room) bool) census {
-	voters := q.voters(tx)
+	voters := q.view.voters(tx)
 	c := census{missing: q.quorum(max(len(voters), 1)), votes: slices.Contains(voters, q.self)}
 	for _, id := range voters {
 		switch r, answers := q.others.Get(tx).Get(id); {
@@ -106,7 +106,7 @@ func (q *quota) checkRoom(ctx context.Context, own room, pending int64) error {
 	}
 	if peek(ctx, q.refusal) == nil {
 		gather(ctx, doubtful.short, nil, func(ctx context.Context, id ID) (struct{}, bool) {
-			_, _ = q.ping(ctx, id, q.timeout) // it notes the answer or the failure
+			_, _ = q.ping(ctx, id, q.config.Timeout) // it notes the answer or the failure
 			return struct{}{}, false
 		})
 	}
@@ -129,7 +129,7 @@ func (q *quota) admit(ctx context.Context, batch session.Batch, shared bool) err
 		return marked(peek(ctx, q.pause), ErrUnavailable)
 	case !slices.ContainsFunc(batch.Commands, grows):
 		if own.bytes < -own.reserve/4 { // deletions take room in the log too, so they must not outrun reclaim
-			return marked(env.Sleep(ctx, q.timeout), ErrUnavailable)
+			return marked(env.Sleep(ctx, q.config.Timeout), ErrUnavailable)
 		}
 		return nil
 	case shared: // another voter may have room

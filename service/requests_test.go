@@ -178,8 +178,8 @@ func TestStrangers(t *testing.T) {
 
 		// A replica that knows how the cluster began still gets none of its data.
 		uninvited := w.joiner(members...)
-		first := members[0].group.(*group).identity.Load(w.ctx).Genesis
-		w.NoError(uninvited.group.(*group).changeIdentity(w.ctx, func(id *identity) { id.Genesis = first }))
+		first := members[0].group.(*group).identity.load(w.ctx).Genesis
+		w.NoError(uninvited.group.(*group).identity.change(w.ctx, func(id *identity) { id.Genesis = first }))
 		uninvited.crash()
 		w.NoError(uninvited.start())
 		w.sleep(3 * time.Second)

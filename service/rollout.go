@@ -14,13 +14,13 @@ type rollout struct {
 	active    *stm.Var[level]
 	clock     *stm.Var[uint64] // see applier.clock
 	identity  *stm.Var[*identity]
-	members   func(*stm.Tx) []Member
-	announced func(*stm.Tx, ID) (_ announcement, current bool)
+	view      *clusterView
+	announced func(*stm.Tx, ID) (_ announcement, current bool) // announcer.announced
 }
 
 // ready returns the level that all members have announced. It is zero while one is unreachable.
 func (r rollout) ready(tx *stm.Tx) level {
-	members, ready := r.members(tx), r.supported
+	members, ready := r.view.members(tx), r.supported
 	if members == nil {
 		return level{}
 	}
@@ -67,7 +67,7 @@ func (r rollout) waitsFor(tx *stm.Tx) string {
 	if !r.behind(tx) {
 		return ""
 	}
-	ids := slices.DeleteFunc(idsOf(r.members(tx)), func(id ID) bool {
+	ids := slices.DeleteFunc(idsOf(r.view.members(tx)), func(id ID) bool {
 		last, current := r.announced(tx, id)
 		return current && last.supported.covers(own)
 	})

@@ -71,11 +71,11 @@ func TestEarlyCommandHasOneResultOnAllVersions(t *testing.T) {
 			} {
 				batch := session.Batch{Session: chain.Hash{1: byte(i)}, Keyed: i%2 == 0, Commands: [][]byte{[]byte(command)}}
 				batch.Sequence = shortDigest(batch.Commands[0])
-				outcome, err := faulty.blocks().decide(w.ctx, batchItem, batch.Encode())
+				outcome, err := faulty.blocks().submitter.decide(w.ctx, batchItem, batch.Encode())
 				w.NoError(err)
 				w.Empty(outcome, "%q as a client sends it", command)
 				batch.Admitted = true
-				outcome, err = faulty.blocks().decide(w.ctx, batchItem, batch.Encode())
+				outcome, err = faulty.blocks().submitter.decide(w.ctx, batchItem, batch.Encode())
 				w.NoError(err)
 				w.Contains(string(outcome), wrongTypeText, "%q", command)
 			}
@@ -90,7 +90,7 @@ func TestEarlyCommandHasOneResultOnAllVersions(t *testing.T) {
 
 // refuseAll makes a member announce a build of its own, and say that it can decode nothing.
 func (m *testMember) refuseAll() {
-	m.group.(*group).admission.commands, m.group.(*group).admission.build = mustSchema[bool](), 1
+	m.group.(*group).build.commands, m.group.(*group).build.digest = mustSchema[bool](), 1
 }
 
 func TestOneVoterCannotVetoARollout(t *testing.T) {
@@ -202,7 +202,7 @@ func TestDisguisedEarlyCommandHasOneResult(t *testing.T) {
 			[]byte("\xa2\x61X\xf9\x7e\x00\x61Y\x18\x00"),    // a NaN beside a 0 in two bytes
 			[]byte("\xa1\x61M\xa2\x01\x19\x01\x00\x01\x01"), // one key with 256, and then with 1
 		}}
-		w.NoError(second(members[3].blocks().decide(w.ctx, batchItem, batch.Encode())))
+		w.NoError(second(members[3].blocks().submitter.decide(w.ctx, batchItem, batch.Encode())))
 		for _, m := range members {
 			w.NoError(w.within(time.Minute, m.Barrier))
 		}
@@ -227,7 +227,7 @@ func TestCommandOfAFormerVersionStopsNobody(t *testing.T) {
 		last.crash()
 
 		batch := session.Batch{Admitted: true, Commands: [][]byte{[]byte("\xa1\x68Priority\x01")}}
-		w.NoError(second(members[0].blocks().decide(w.ctx, batchItem, batch.Encode())))
+		w.NoError(second(members[0].blocks().submitter.decide(w.ctx, batchItem, batch.Encode())))
 		w.deploy(narrow, last)
 	})
 }

@@ -49,7 +49,7 @@ func TestRemovedFieldStopsNobodyAfterTheRollout(t *testing.T) {
 		w.deploy(jobs1(atVersion(2)), members...)
 		raw, err := mustSchema[job2]().Append(nil, &job2{Priority: 1}, codec.Sparse)
 		w.NoError(err)
-		outcome, err := members[3].blocks().decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{raw}}.Encode())
+		outcome, err := members[3].blocks().submitter.decide(w.ctx, batchItem, session.Batch{Admitted: true, Commands: [][]byte{raw}}.Encode())
 		w.NoError(err)
 		w.Contains(string(outcome), wrongTypeText)
 		w.deploy(jobs1(atVersion(2)), members[0])

@@ -22,22 +22,22 @@ func (p probe) saysEnded() bool {
 
 // followCopy suspends or resumes this member after a ping. steady says that it has had a quorum ever since
 // the peer last answered as a member.
-func (g *group) followCopy(ctx context.Context, peer ID, p probe, steady bool) error {
-	departed := slices.Contains(g.identity.Load(ctx).Departed, peer)
+func (pr *prober) followCopy(ctx context.Context, peer ID, p probe, steady bool) error {
+	departed := slices.Contains(pr.identity.load(ctx).Departed, peer)
 	leaves := !departed && !steady && p.saysEnded()
 	returns := departed && (p.err == nil || errors.Is(p.err, errSuspended))
 	if !leaves && !returns {
 		return nil
 	}
-	voters := peek(ctx, g.view.voters)
+	voters := peek(ctx, pr.view.voters)
 	if !slices.Contains(voters, peer) {
 		return nil
 	}
-	return g.changeIdentity(ctx, func(id *identity) {
+	return pr.identity.change(ctx, func(id *identity) {
 		id.Departed = slices.DeleteFunc(slices.Clone(id.Departed), func(v ID) bool { return v == peer || !slices.Contains(voters, v) })
 		if leaves {
 			id.Departed = append(id.Departed, peer)
 		}
-		id.Suspended = len(id.Departed) >= g.witnesses(len(voters))
+		id.Suspended = len(id.Departed) >= pr.witnesses(len(voters))
 	})
 }

@@ -138,7 +138,7 @@ func TestRecoveryByAnEarlierReleaseStillFences(t *testing.T) {
 		w.NoError(w.net.Part(w.ctx, others[0].id, others[1].id))
 		w.NoError(survivor.Fence(w.ctx))
 		recovered := w.runCopy(survivor, survivor.backup())
-		w.NoError(recovered.group.(*group).changeIdentity(w.ctx, func(id *identity) {
+		w.NoError(recovered.group.(*group).identity.change(w.ctx, func(id *identity) {
 			*id = identity{Version: id.Version, Cluster: id.Cluster, Protocol: id.Protocol, Self: id.Self, Genesis: id.Genesis, Replaces: id.Replaces}
 		}))
 		w.NoError(w.net.Heal(w.ctx))

@@ -23,12 +23,14 @@ import (
 
 func (m *testMember) blocks() *blockOrderer { return m.group.(*group).orderer.(*blockOrderer) }
 
-func (m *testMember) stance() stance { return m.blocks().membership.Load(m.world.ctx).Approvals[m.id] }
+func (m *testMember) stance() stance {
+	return m.blocks().roster.membership.Load(m.world.ctx).Approvals[m.id]
+}
 
 // confirm claims that a change is ready, as a faulty voter would.
 func (m *testMember) confirm(c parsedChange) {
 	m.read()
-	m.world.NoError(m.blocks().approve(m.world.ctx, approval{Serial: m.stance().Serial + 1, Change: c, CaughtUp: true, Voter: m.id}))
+	m.world.NoError(m.blocks().approver.approve(m.world.ctx, approval{Serial: m.stance().Serial + 1, Change: c, CaughtUp: true, Voter: m.id}))
 }
 
 func TestOneVoterCannotDeclareAnAbsentMemberReady(t *testing.T) {
@@ -36,7 +38,7 @@ func TestOneVoterCannotDeclareAnAbsentMemberReady(t *testing.T) {
 		members := w.cluster()
 		asked, voters := members[0], peek(w.ctx, members[0].Members)
 		w.ErrorIs(asked.ChangeMembers(w.ctx, MemberChange{Add: addressesOf(w.newMember()), Remove: []ID{members[2].id}}), ErrNeedsApproval)
-		members[3].confirm(asked.blocks().intent.Load(w.ctx).change)
+		members[3].confirm(asked.blocks().approver.intent.Load(w.ctx).change)
 		w.sleep(2 * time.Second)
 		w.Equal(voters, votersOf(peek(w.ctx, asked.Members)))
 		members[3].crash()
@@ -66,7 +68,7 @@ func TestAbandonedApprovalIsWithdrawnForGood(t *testing.T) {
 				w.NotEqual(approved.Change, asked.stance().Change)
 				for _, old := range []approval{{Serial: 1}, {Serial: 2, CaughtUp: true}} { // replayed; held back
 					old.Change, old.Voter = change, asked.id
-					w.ErrorContains(asked.blocks().approve(w.ctx, old), "outdated")
+					w.ErrorContains(asked.blocks().approver.approve(w.ctx, old), "outdated")
 				}
 				members[3].confirm(change)
 				w.Len(members[3].status().Members, 4)
@@ -118,7 +120,7 @@ func TestRemovedFounderGetsNothingDuringAReplay(t *testing.T) {
 		m.onApply = func(ctx context.Context) { during = call(ctx, m, wire.Request{Op: wire.Status}) }
 		w.NoError(m.start())
 		w.ErrorContains(during, "is starting")
-		w.False(peek(w.ctx, func(tx *stm.Tx) bool { return m.group.(*group).admits(tx, removed.id) }), "consensus sessions")
+		w.False(peek(w.ctx, func(tx *stm.Tx) bool { return m.group.(*group).runner.admits(tx, removed.id) }), "consensus sessions")
 		w.ErrorIs(call(w.ctx, m, wire.Request{Op: wire.Status}), ErrDenied)
 	})
 }
@@ -184,11 +186,11 @@ func TestJoinerTrustsNoSingleSeed(t *testing.T) {
 			members, m := w.cluster(), w.newMember()
 			m.config.Peers, m.config.Join = addressesOf(members[:seeds]...), true
 			w.NoError(w.admin(members...).ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
-			w.NoError(members[0].group.(*group).changeIdentity(w.ctx, func(id *identity) { id.Genesis.Founders = []Member{{ID: members[0].id}} }))
+			w.NoError(members[0].group.(*group).identity.change(w.ctx, func(id *identity) { id.Genesis.Founders = []Member{{ID: members[0].id}} }))
 			w.NoError(m.start())
-			w.EqualValues(2, consensus.OneThird(peek(w.ctx, m.blocks().snapshotTrust).Total()), "offers of a snapshot")
+			w.EqualValues(2, consensus.OneThird(peek(w.ctx, m.blocks().seeder.snapshotTrust).Total()), "offers of a snapshot")
 			w.sleep(2 * time.Second)
-			w.Len(m.group.(*group).identity.Load(w.ctx).Genesis.Founders, map[int]int{2: 0, 3: 4}[seeds])
+			w.Len(m.group.(*group).identity.load(w.ctx).Genesis.Founders, map[int]int{2: 0, 3: 4}[seeds])
 		})
 	}
 }
