@@ -24,7 +24,7 @@ func idleAdapter(t *testing.T, app comet.Application) *adapter {
 }
 
 func (a *adapter) testBlock(ctx context.Context, edit func(*block), txs ...string) []byte {
-	s := a.state.Load(ctx)
+	s := a.view.Load(ctx)
 	b := block{Height: s.Height + 1, Time: s.Time + 1, Previous: s.Hash, Proposer: testKey(0).Public()}
 	for _, tx := range txs {
 		b.Txs = append(b.Txs, []byte(tx))
@@ -32,7 +32,7 @@ func (a *adapter) testBlock(ctx context.Context, edit func(*block), txs ...strin
 	if edit != nil {
 		edit(&b)
 	}
-	b.Signature = a.domain("block").Sign(testKey(0), b.signedContent())
+	b.Signature = a.rules.domain("block").Sign(testKey(0), b.signedContent())
 	return encode(b)
 }
 
@@ -57,9 +57,9 @@ func TestInvalidProposalsGetNoVote(t *testing.T) {
 		require.ErrorContains(t, err, cause)
 		require.NotErrorIs(t, err, host.ErrLocal)
 	}
-	s := a.state.Load(ctx)
+	s := a.view.Load(ctx)
 	s.Height++ // the journal fails on a gap
-	set(ctx, a.state, s)
+	a.view.Publish(ctx, s)
 	require.ErrorIs(t, a.Validate(ctx, 1, a.testBlock(ctx, nil)), host.ErrLocal)
 }
 
@@ -98,26 +98,29 @@ func TestStaleBlockIsHeldBack(t *testing.T) {
 func TestEvidenceReachesTheApplication(t *testing.T) {
 	a, ctx := idleAdapter(t, kvstore.NewInMemoryApplication()), t.Context()
 	apply := func(payload []byte, faulty ...consensus.Member) {
-		_, err := a.Apply(ctx, consensus.Decided{Height: a.state.Load(ctx).Decision + 1, Payload: payload, Faulty: faulty})
+		_, err := a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload, Faulty: faulty})
 		require.NoError(t, err)
 	}
 	apply(nil, validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.members()...)
 	apply(a.testBlock(ctx, nil, powerTx(2, 0)))
 	apply(a.testBlock(ctx, nil))
-	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 10}, {Key: testKey(1).Public(), Power: 9}}, a.state.Load(ctx).Next)
-	require.Empty(t, a.state.Load(ctx).Offences)
+	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 10}, {Key: testKey(1).Public(), Power: 9}}, a.view.Load(ctx).Next)
+	require.Empty(t, a.view.Load(ctx).Offences)
 }
 
 func TestFullMempoolPushesBack(t *testing.T) {
-	a, ctx := idleAdapter(t, kvstore.NewInMemoryApplication()), t.Context()
+	ctx := t.Context()
+	n := newCluster(t, tendermint.Protocol(), 3).start(3, kvstore.NewInMemoryApplication())
+	n.reach(0)
+	a := n.newAdapter(ctx)
 	for i := range poolTxsMax - 1 {
 		_, _, err := a.pool.add(ctx, fmt.Append(nil, "k=", i), "")
 		require.NoError(t, err)
 	}
-	taken, err := a.receiveTxs(ctx, "peer", [][]byte{[]byte("k=0"), []byte("a=1"), []byte("b=2")})
+	taken, err := n.txRelay.receiveTxs(ctx, "peer", [][]byte{[]byte("k=0"), []byte("a=1"), []byte("b=2")})
 	require.NoError(t, err)
 	require.Equal(t, 2, taken)
 	_, err = a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.testBlock(ctx, nil, "a=1")})
 	require.NoError(t, err)
-	require.Len(t, a.pool.entries.Load(ctx), poolTxsMax-1)
+	require.Len(t, a.pool.Load(ctx), poolTxsMax-1)
 }

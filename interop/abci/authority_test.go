@@ -80,7 +80,7 @@ func TestAuthorityStopsNoChain(t *testing.T) {
 		app := comet040{finalize: nested(slices.Concat(nested([]byte(authority), 6, 1), nested([]byte{0x08, 7}, 4)), 4)}
 		n := newCluster(t, tendermint.Protocol(), 1).startOn(0, serveRaw(t, app.serve), store.NewMemory())
 		n.reach(2)
-		require.EqualValues(t, 7, n.state.Load(t.Context()).params().Version.App, "the other parameters apply")
+		require.EqualValues(t, 7, n.view.Load(t.Context()).params().Version.App, "the other parameters apply")
 		require.NoError(t, errorOf(n.rpc.BlockResults(t.Context(), new(int64(1)))))
 		n.stop()
 	}
@@ -93,7 +93,7 @@ func TestKeysOfCometBFT040StopNoChain(t *testing.T) {
 		app := comet040{finalize: nested(append(nested(make([]byte, 48), 1, field), 0x10, 1), 3)} // a power of 1
 		n := c.startOn(0, serveRaw(t, app.serve), store.NewMemory())
 		n.reach(3)
-		require.Len(t, n.state.Load(t.Context()).Next, 1)
+		require.Len(t, n.view.Load(t.Context()).Next, 1)
 		require.Contains(t, n.awaitKind(paramsKind).Cause, kind)
 		n.stop()
 	}
@@ -116,7 +116,7 @@ func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
 			require.Contains(t, n.awaitKind(authorityKind).Cause, "--genesis-authority")
 		}
 		n.stop()
-		require.Equal(t, n.genesis.authority != want, n.checkAuthority().Warning)
+		require.Equal(t, n.genesis.authority != want, n.monitor.checkAuthority().Warning)
 		return n
 	}
 	without, with := store.NewMemory(), store.NewMemory()

@@ -46,7 +46,7 @@ func (b block) signedContent() []byte {
 func timeOf(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }
 
 // nextBlock decodes a payload and makes the checks that need neither a clock nor the application.
-func (n *Node) nextBlock(s state, payload []byte) (block, error) {
+func (r *rules) nextBlock(s state, payload []byte) (block, error) {
 	b, err := decodeBlock(payload)
 	switch {
 	case err != nil:
@@ -61,8 +61,8 @@ func (n *Node) nextBlock(s state, payload []byte) (block, error) {
 	if err := cmp.Or(s.checkCommit(b.Commit), s.checkVersion(b), checkSize(b.Txs, s.txRoom(b.version()))); err != nil {
 		return b, err
 	}
-	b.hash = s.hashOf(n.genesis.request.ChainId, b)
-	return b, n.domain("block").Verify(b.Proposer, b.signedContent(), b.Signature)
+	b.hash = s.hashOf(r.genesis.request.ChainId, b)
+	return b, r.domain("block").Verify(b.Proposer, b.signedContent(), b.Signature)
 }
 
 // finalizeRequest describes the next block.

@@ -173,6 +173,11 @@ func (bs blockStore) blockOf(after state) (block, error) {
 	return b, err
 }
 
+// positionOf returns the last success of a transaction, or else its last failure, or store.ErrNotFound.
+func (bs blockStore) positionOf(hash txHash) (txPosition, error) {
+	return load[txPosition](bs, txKey(hash))
+}
+
 // resultIn returns the result of a transaction in one block, or store.ErrNotFound.
 func (bs blockStore) resultIn(height int64, tx []byte) (result pb.ExecTxResult, _ error) {
 	b, _, _, err := bs.blockAt(height)

@@ -64,11 +64,11 @@ func (s state) checkCommit(c *lastCommit) error {
 }
 
 // quorum returns the power that a commit needs. It is never more than a decision needs.
-func (n *Node) quorum(signers validators) int64 {
+func (r *rules) quorum(signers validators) int64 {
 	if len(signers) == 0 {
 		return 0
 	}
-	_, traits := n.config.Protocol.Describe()
+	_, traits := r.protocol.Describe()
 	total := consensus.Weight(signers.total())
 	if traits.Quorum == nil {
 		return int64(consensus.TwoThirds(total))
@@ -78,7 +78,7 @@ func (n *Node) quorum(signers validators) int64 {
 
 // verifySignatures checks that members of trusted with the needed power have signed a block.
 // The signatures are in the order of signers.
-func (n *Node) verifySignatures(of blockID, signers validators, signatures [][]byte, trusted validators, needed int64) error {
+func (r *rules) verifySignatures(of blockID, signers validators, signatures [][]byte, trusted validators, needed int64) error {
 	if len(signatures) != len(signers) {
 		return fmt.Errorf("the commit of block %d has %d entries for %d validators", of.Height, len(signatures), len(signers))
 	}
@@ -89,7 +89,7 @@ func (n *Node) verifySignatures(of blockID, signers validators, signatures [][]b
 			continue
 		}
 		signature, forNil := of.splitSignature(marked)
-		if err := batch.Add(cometkeys.PubKey(signers[i].Key[:]), n.voteContent(of, forNil), signature); err != nil {
+		if err := batch.Add(cometkeys.PubKey(signers[i].Key[:]), r.voteContent(of, forNil), signature); err != nil {
 			return fmt.Errorf("%w: entry %d in the commit of block %d has %d bytes", sign.ErrSignature, i, of.Height, len(marked))
 		}
 		signed[signers[i].Key] = true
@@ -149,19 +149,19 @@ func (vs validators) powerOf(signatures [][]byte) (power int64) {
 const nilHoldTimeouts = 8
 
 // withholdsHeader reports whether a commit rests on so few precommits for nil that all may be faulty.
-func (n *Node) withholdsHeader(s state, signatures [][]byte) bool {
+func (r *rules) withholdsHeader(s state, signatures [][]byte) bool {
 	forHeader := s.Last.powerOf(s.lastID().withoutNil(signatures))
 	forNil := s.Last.powerOf(signatures) - forHeader
-	quorum := n.quorum(s.Last)
+	quorum := r.quorum(s.Last)
 	return forNil > 0 && forHeader < quorum && s.Last.total()-forNil >= quorum
 }
 
 // checkNilVotes holds back a block that would leave light clients without a header. All such blocks of a
 // height share one wait, because no better commit may exist.
 func (a *adapter) checkNilVotes(ctx context.Context, s state, b block) error {
-	if _, signatures := b.lastSignatures(s); !a.withholdsHeader(s, signatures) {
+	if _, signatures := b.lastSignatures(s); !a.rules.withholdsHeader(s, signatures) {
 		return nil
 	}
 	return a.holdBack(ctx, proposalID{height: b.Height}, nilHoldTimeouts*min(a.config.Timeout, time.Hour),
-		fmt.Errorf("abci: in the proposal of %v, header %d is signed by less than power %d", b.Proposer, s.Height, a.quorum(s.Last)))
+		fmt.Errorf("abci: in the proposal of %v, header %d is signed by less than power %d", b.Proposer, s.Height, a.rules.quorum(s.Last)))
 }

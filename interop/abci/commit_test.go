@@ -86,12 +86,13 @@ func TestDistantValidatorSignsEveryBlock(t *testing.T) {
 }
 
 func TestOnlyValidatorsThatKeepUpAreAwaited(t *testing.T) {
-	n, key := &Node{config: Config{CommitWait: 100}}, testKey(0).Public()
+	vt := &voting{config: &Config{CommitWait: 100}, genesis: new(genesis)}
+	key := testKey(0).Public()
 	for newest, want := range map[blockID]bool{
 		{}: false, {Height: 9, Time: 1}: true, {Height: 5, Time: 901}: true, {Height: 8, Time: 900}: false,
 		{Height: 10, Time: 1000}: false, {Height: 99, Time: 999}: false, {Height: 5, Time: 9999}: false,
 	} {
-		require.Equal(t, want, n.awaitsVote(voteSet{key: {Block: newest}}, validators{{Key: key}}, blockID{Height: 10, Time: 1000}), newest)
+		require.Equal(t, want, vt.awaitsVote(voteSet{key: {Block: newest}}, validators{{Key: key}}, blockID{Height: 10, Time: 1000}), newest)
 	}
 }
 
@@ -111,7 +112,7 @@ func TestOldChainSwitchesOnRequest(t *testing.T) {
 			n := nodes[0]
 			n.reach(2)
 			for range 20 {
-				if n.reach(n.height() + 2); int(n.state.Load(t.Context()).Version) >= ready {
+				if n.reach(n.height() + 2); int(n.view.Load(t.Context()).Version) >= ready {
 					break
 				}
 			}
@@ -127,16 +128,17 @@ func TestVersion0KeepsItsBytes(t *testing.T) {
 	require.ErrorIs(t, errorOf(decodeBlock(encode(blockFields{}))), chain.ErrEncoding, "a block has one encoding")
 }
 
-func testVote(n *Node, i int, id blockID) vote {
-	return (&Node{genesis: n.genesis, config: Config{Key: testKey(i)}}).newVote(id)
-}
+// signingAs returns a part of a node that can only sign.
+func signingAs(i int, r *rules) *voting { return &voting{config: &Config{Key: testKey(i)}, rules: r} }
+
+func testVote(r *rules, i int, id blockID) vote { return signingAs(i, r).newVote(id) }
 
 // signedBlock returns a next block whose commit all validators have signed.
 func (a *adapter) signedBlock(ctx context.Context, edit func(*block), txs ...string) []byte {
-	s := a.state.Load(ctx)
+	s := a.view.Load(ctx)
 	var votes []vote
 	for _, v := range s.Last {
-		votes = append(votes, testVote(a.Node, indexOf(addressOf(v.Key)), s.lastID()))
+		votes = append(votes, testVote(a.rules, indexOf(addressOf(v.Key)), s.lastID()))
 	}
 	return a.testBlock(ctx, func(b *block) {
 		if b.Commit = s.newCommit(votes); edit != nil {
@@ -163,22 +165,22 @@ func TestFalseCommitsAndVotesAreRefused(t *testing.T) {
 		"signature":         func(v *vote) { v.Block.Height++ },
 		"sign: ":            func(v *vote) { v.Result.State[0]++ },
 		"does not announce": func(v *vote) { v.Extension = []byte{1} },
-		"the extension":     func(v *vote) { *v = testVote(a.Node, 0, blockID{Height: 2, Extended: true}) },
+		"the extension":     func(v *vote) { *v = testVote(a.rules, 0, blockID{Height: 2, Extended: true}) },
 	} {
-		v := testVote(a.Node, 0, blockID{Height: 2})
+		v := testVote(a.rules, 0, blockID{Height: 2})
 		edit(&v)
-		require.ErrorContains(t, errorOf(a.receiveVotes(ctx, "peer", []vote{v})), cause)
+		require.ErrorContains(t, errorOf(a.voting.receiveVotes(ctx, "peer", []vote{v})), cause)
 	}
-	answers, err := a.receiveVotes(ctx, "peer", []vote{testVote(a.Node, 9, blockID{Height: 2})})
+	answers, err := a.voting.receiveVotes(ctx, "peer", []vote{testVote(a.rules, 9, blockID{Height: 2})})
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteEarly}, answers)
-	require.Empty(t, a.votes.Load(ctx))
+	require.Empty(t, a.voting.votes.Load(ctx))
 
-	first := testVote(a.Node, 0, blockID{Height: 2, Extended: true})
+	first := testVote(a.rules, 0, blockID{Height: 2, Extended: true})
 	second := first
 	second.Extension, second.Result.Signed = []byte("unverified"), 1
-	require.NoError(t, a.addVotes(ctx, first, second))
-	require.Empty(t, a.votes.Load(ctx)[first.Key].Extension)
+	require.NoError(t, a.voting.addVotes(ctx, first, second))
+	require.Empty(t, a.voting.votes.Load(ctx)[first.Key].Extension)
 }
 
 // oracle extends its votes from block 2 on, rejects those of validator 3, and checks what it is given
@@ -255,7 +257,7 @@ func TestVoteExtensions(t *testing.T) {
 }
 
 func TestVoteExtensionsBeginOnlyInTheFuture(t *testing.T) {
-	s := idleAdapter(t, &journal{}).state.Load(t.Context())
+	s := idleAdapter(t, &journal{}).view.Load(t.Context())
 	enable := func(s state, at, from int64) (state, error) {
 		params := new(typespb.ConsensusParams)
 		//lint:ignore SA1019 ABCI 2.0 applications use this section

@@ -76,8 +76,8 @@ func TestUnsentAnswersAreBounded(t *testing.T) {
 	ctx := t.Context()
 	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
 	height := n.include(strings.Repeat("x", smallAnswerBytes))
-	stalled, sent := n.answers.begin(ctx)
-	require.NoError(t, n.answers.charge(stalled, unsentBytesMax))
+	stalled, sent := n.rpcServer.answers.begin(ctx)
+	require.NoError(t, n.rpcServer.answers.charge(stalled, unsentBytesMax))
 	_, err := n.rpc.Block(ctx, &height)
 	require.ErrorContains(t, err, "answers wait for their clients")
 	_, err = n.rpc.Header(ctx, &height)
@@ -86,20 +86,20 @@ func TestUnsentAnswersAreBounded(t *testing.T) {
 	_, err = n.rpc.Block(ctx, &height)
 	require.NoError(t, err)
 	n.stop()
-	require.Zero(t, n.answers.unsent)
+	require.Zero(t, n.rpcServer.answers.unsent)
 }
 
 func TestEssentialPeerSkipsTheQueueOfPublicOnes(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 2).start(0, &journal{})
 	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		tx.Check(n.replica.Get(tx) != nil && n.router.Essential(tx, "node1") && n.pool.publicQueue.TryAcquire(tx, 1))
+		tx.Check(n.replica.Get(tx) != nil && n.links.router.Essential(tx, "node1") && n.pool.publicQueue.TryAcquire(tx, 1))
 		return nil
 	}))
-	_, err := n.receiveTxs(t.Context(), "node1", [][]byte{{1}})
+	_, err := n.txRelay.receiveTxs(t.Context(), "node1", [][]byte{{1}})
 	require.NoError(t, err)
 	soon, cancel := context.WithTimeout(t.Context(), retryPause)
 	defer cancel()
-	_, err = n.receiveTxs(soon, "public", [][]byte{{2}})
+	_, err = n.txRelay.receiveTxs(soon, "public", [][]byte{{2}})
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }
 
@@ -107,7 +107,7 @@ func TestPeersSkipTheQueueOfClients(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
 	n.reach(0)
 	require.NoError(t, n.pool.clientQueue.Acquire(t.Context(), clientPlaces))
-	require.NoError(t, errorOf(n.receiveTxs(t.Context(), "node1", [][]byte{{1}})))
+	require.NoError(t, errorOf(n.txRelay.receiveTxs(t.Context(), "node1", [][]byte{{1}})))
 	for _, route := range []string{"check_tx", "broadcast_tx_sync"} {
 		soon, cancel := context.WithTimeout(t.Context(), retryPause)
 		answer := httptest.NewRecorder()
@@ -120,13 +120,13 @@ func TestPeersSkipTheQueueOfClients(t *testing.T) {
 func TestLargeEventWaitsForRoom(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
 	socket := n.subscribe("tm.event='Tx'")
-	require.NoError(t, n.answers.events.Acquire(t.Context(), eventBytesMax))
+	require.NoError(t, n.rpcServer.answers.events.Acquire(t.Context(), eventBytesMax))
 	n.include("small")
 	socket.event()
 	n.reach(n.include(strings.Repeat("x", smallAnswerBytes)) + 3)
 	require.Equal(t, "{}", socket.call("subscribe", "tm.event='ValidatorSetUpdates'"), "the event comes later")
 	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		n.answers.events.Release(tx, eventBytesMax)
+		n.rpcServer.answers.events.Release(tx, eventBytesMax)
 		return nil
 	}))
 	require.Greater(t, len(socket.next()), smallAnswerBytes)

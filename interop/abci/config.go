@@ -182,9 +182,8 @@ const supportedCalls = `Echo Flush Info InitChain Query CheckTx PrepareProposal 
 	ListSnapshots OfferSnapshot LoadSnapshotChunk ApplySnapshotChunk ExtendVote VerifyVoteExtension commit_votes`
 
 func (n *Node) checkRequirements() error {
-	routes := n.routes()
 	missing := slices.DeleteFunc(slices.Clone(n.config.Requires), func(name string) bool {
-		return routes[name] != nil || slices.Contains(strings.Fields(supportedCalls), name)
+		return n.rpcServer.supports(name) || slices.Contains(strings.Fields(supportedCalls), name)
 	})
 	if len(missing) > 0 {
 		return fmt.Errorf("%w: %s", ErrUnsupported, strings.Join(missing, ", "))

@@ -6,6 +6,16 @@ import (
 	"time"
 )
 
+// The defaults of MempoolConfig and RPCConfig.
+const (
+	poolTxsMax       = 5000
+	poolBytesMax     = 64 << 20
+	requestBytesMax  = 2 * txBytesMax // in base64
+	websocketsMax    = 100
+	subscriptionsMax = 5
+	broadcastWait    = 10 * time.Second
+)
+
 // MempoolConfig describes a node's pool of transactions. The zero value has the defaults.
 type MempoolConfig struct {
 	TxsMax      int  // default 5,000
@@ -42,6 +52,6 @@ func (c *RPCConfig) complete() error {
 	c.BatchMax = cmp.Or(c.BatchMax, 10)
 	c.WebsocketsMax = cmp.Or(c.WebsocketsMax, websocketsMax)
 	c.SubscriptionsMax = cmp.Or(c.SubscriptionsMax, subscriptionsMax)
-	c.BroadcastWait = cmp.Or(c.BroadcastWait, commitWait)
+	c.BroadcastWait = cmp.Or(c.BroadcastWait, broadcastWait)
 	return nil
 }

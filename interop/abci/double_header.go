@@ -40,7 +40,7 @@ func encodePrecommit(v *typespb.Vote) []byte {
 	return raw
 }
 
-func (n *Node) verifyPrecommit(d doubleHeader, raw []byte) (v typespb.Vote, _ error) {
+func (r *rules) verifyPrecommit(d doubleHeader, raw []byte) (v typespb.Vote, _ error) {
 	if len(raw) > precommitBytesMax {
 		return v, fmt.Errorf("a precommit of %d bytes, limit is %d", len(raw), precommitBytesMax)
 	}
@@ -53,7 +53,7 @@ func (n *Node) verifyPrecommit(d doubleHeader, raw []byte) (v typespb.Vote, _ er
 	if v.Type != types.PrecommitType || v.Height != d.Height || len(v.BlockID.Hash) == 0 {
 		return v, fmt.Errorf("a vote is no precommit for a header at height %d", d.Height)
 	}
-	if !cometkeys.PubKey(d.Key[:]).VerifySignature(types.VoteSignBytes(n.genesis.request.ChainId, &v), v.Signature) {
+	if !cometkeys.PubKey(d.Key[:]).VerifySignature(types.VoteSignBytes(r.genesis.request.ChainId, &v), v.Signature) {
 		return v, sign.ErrSignature
 	}
 	return v, nil
@@ -61,9 +61,9 @@ func (n *Node) verifyPrecommit(d doubleHeader, raw []byte) (v typespb.Vote, _ er
 
 // verifyDoubleHeader does not check that the key was a validator's. Signatures from before the last
 // restore of all nodes are no evidence, since a correct validator may have lost its record of them.
-func (n *Node) verifyDoubleHeader(s state, d doubleHeader) error {
-	first, err1 := n.verifyPrecommit(d, d.First)
-	second, err2 := n.verifyPrecommit(d, d.Second)
+func (ev *evidence) verifyDoubleHeader(s state, d doubleHeader) error {
+	first, err1 := ev.rules.verifyPrecommit(d, d.First)
+	second, err2 := ev.rules.verifyPrecommit(d, d.Second)
 	if err := cmp.Or(err1, err2); err != nil {
 		return fmt.Errorf("%w: %w", errFalseEvidence, err)
 	}
@@ -71,10 +71,10 @@ func (n *Node) verifyDoubleHeader(s state, d doubleHeader) error {
 		return fmt.Errorf("%w: both precommits are for one header", errFalseEvidence)
 	}
 	// A chain that halts for an export has decided one more block, perhaps with the same ID and keys.
-	if exported := n.genesis.state.Height; exported > 0 && d.Height == exported+1 {
+	if exported := ev.genesis.state.Height; exported > 0 && d.Height == exported+1 {
 		return fmt.Errorf("%w: the exported chain may have had a block %d too", errStaleEvidence, d.Height)
 	}
-	era, err := host.StoredEra(n.config.Store)
+	era, err := host.StoredEra(ev.config.Store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	}
@@ -86,16 +86,16 @@ func (n *Node) verifyDoubleHeader(s state, d doubleHeader) error {
 }
 
 // dateDoubleHeader returns verified evidence in the form that the next block takes.
-func (n *Node) dateDoubleHeader(s state, d doubleHeader) (v doubleVote, err error) {
+func (ev *evidence) dateDoubleHeader(s state, d doubleHeader) (v doubleVote, err error) {
 	v = doubleVote{Headers: true, First: d.First, Second: d.Second}
-	if v.Charge, err = n.blocks.chargeAt(s, d.Key, d.Height); err != nil {
+	if v.Charge, err = ev.blocks.chargeAt(s, d.Key, d.Height); err != nil {
 		return v, err
 	}
-	at, err := n.blocks.dateOf(s, v.Charge)
+	at, err := ev.blocks.dateOf(s, v.Charge)
 	if err != nil {
 		return v, err
 	}
-	v.Offence, err = n.offenceOf(s, v.Charge, at)
+	v.Offence, err = ev.offenceOf(s, v.Charge, at)
 	return v, err
 }
 

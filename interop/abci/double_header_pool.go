@@ -31,17 +31,17 @@ func (d doubleHeader) storeKey() []byte {
 type accusations map[sign.PublicKey]doubleHeader
 
 // accuse verifies evidence, and keeps it for the next block and for the peers.
-func (n *Node) accuse(ctx context.Context, d doubleHeader) error {
-	s := n.state.Load(ctx)
-	if err := n.verifyDoubleHeader(s, d); err != nil {
+func (ev *evidence) accuse(ctx context.Context, d doubleHeader) error {
+	s := ev.view.Load(ctx)
+	if err := ev.verifyDoubleHeader(s, d); err != nil {
 		return err
 	}
 	underway := d.Height == s.Height+1 && s.Validators.power(d.Key) > 0
-	if _, err := n.dateDoubleHeader(s, d); err != nil && !underway {
+	if _, err := ev.dateDoubleHeader(s, d); err != nil && !underway {
 		return err
 	}
 	replaced, err := stm.Atomically(ctx, func(tx *stm.Tx) (*doubleHeader, error) {
-		all := n.accused.Get(tx)
+		all := ev.accused.Get(tx)
 		old, known := all[d.Key]
 		switch {
 		case known && (underway || d.Height <= old.Height): // an offender must not postpone its conviction
@@ -52,22 +52,22 @@ func (n *Node) accuse(ctx context.Context, d doubleHeader) error {
 		next := accusations{}
 		maps.Copy(next, all)
 		next[d.Key] = d
-		n.accused.Set(tx, next)
+		ev.accused.Set(tx, next)
 		return &old, nil
 	})
 	if replaced == nil {
 		return err
 	}
-	w := n.blocks.writer()
+	w := ev.blocks.writer()
 	w.batch.Delete(replaced.storeKey())
 	w.batch.Put(d.storeKey(), encode(d))
 	return w.flush(env.WithoutCancel(ctx), store.Written)
 }
 
 // loadAccusations reads the evidence that was waiting when the node stopped.
-func (n *Node) loadAccusations(ctx context.Context) error {
+func (ev *evidence) loadAccusations(ctx context.Context) error {
 	all := accusations{}
-	for e, err := range n.blocks.Scan([]byte(doubleHeaderKeys), keyOf(doubleHeaderKeys, ^uint64(0))) {
+	for e, err := range ev.blocks.Scan([]byte(doubleHeaderKeys), keyOf(doubleHeaderKeys, ^uint64(0))) {
 		var d doubleHeader
 		if err == nil {
 			err = chain.Unmarshal(e.Value, &d)
@@ -77,29 +77,29 @@ func (n *Node) loadAccusations(ctx context.Context) error {
 		}
 		all[d.Key] = d
 	}
-	n.accused.Store(ctx, all)
-	return n.dropAccusations(ctx)
+	ev.accused.Store(ctx, all)
+	return ev.dropAccusations(ctx)
 }
 
 // dropAccusations forgets the evidence that has been decided or has expired.
-func (n *Node) dropAccusations(ctx context.Context) error {
-	s := n.state.Load(ctx)
-	accused := n.accused.Load(ctx)
+func (ev *evidence) dropAccusations(ctx context.Context) error {
+	s := ev.view.Load(ctx)
+	accused := ev.accused.Load(ctx)
 	for _, key := range keysInOrder(accused) {
 		d := accused[key]
-		_, err := n.dateDoubleHeader(s, d)
-		if !errors.Is(errors.Join(err, n.verifyDoubleHeader(s, d)), errStaleEvidence) {
+		_, err := ev.dateDoubleHeader(s, d)
+		if !errors.Is(errors.Join(err, ev.verifyDoubleHeader(s, d)), errStaleEvidence) {
 			continue
 		}
 		_ = stm.Do(ctx, func(tx *stm.Tx) error { // it fails only if the node is stopping
-			all := maps.Clone(n.accused.Get(tx))
+			all := maps.Clone(ev.accused.Get(tx))
 			if all[key].Height == d.Height {
 				delete(all, key)
 			}
-			n.accused.Set(tx, all)
+			ev.accused.Set(tx, all)
 			return nil
 		})
-		w := n.blocks.writer()
+		w := ev.blocks.writer()
 		w.batch.Delete(d.storeKey())
 		if err := w.flush(env.WithoutCancel(ctx), store.Queued); err != nil {
 			return err
@@ -119,9 +119,8 @@ func (v vote) signedPrecommit() *typespb.Vote {
 	return signed
 }
 
-// findDoubleHeaders compares votes, which need not be verified, with those that the node holds.
-func (n *Node) findDoubleHeaders(ctx context.Context, votes []vote) {
-	all := n.votes.Load(ctx)
+// findDoubleHeaders compares votes, which need not be verified, with all that the node holds.
+func (ev *evidence) findDoubleHeaders(ctx context.Context, all voteSet, votes []vote) {
 	tried := map[sign.PublicKey]bool{}
 	for _, v := range votes {
 		held := all[v.Key]
@@ -133,7 +132,7 @@ func (n *Node) findDoubleHeaders(ctx context.Context, votes []vote) {
 			continue
 		}
 		tried[v.Key] = true
-		if errors.Is(n.accuse(ctx, newDoubleHeader(v.Key, first, second)), errFalseEvidence) {
+		if errors.Is(ev.accuse(ctx, newDoubleHeader(v.Key, first, second)), errFalseEvidence) {
 			return
 		}
 	}
@@ -154,23 +153,23 @@ func evidenceProtocol() request.Kind[doubleHeader, bool] {
 	return request.Kind[doubleHeader, bool]{Name: "abci-evidence", Version: 1, QuestionBytes: 4 * precommitBytesMax, AnswerBytes: 16, Within: time.Minute}
 }
 
-func (n *Node) receiveEvidence(ctx context.Context, from p2p.PeerID, d doubleHeader) (bool, error) {
-	err := n.accuse(ctx, d)
+func (ev *evidence) receiveEvidence(ctx context.Context, from p2p.PeerID, d doubleHeader) (bool, error) {
+	err := ev.accuse(ctx, d)
 	if errors.Is(err, errFalseEvidence) {
-		return false, n.conduct.invalid(ctx, from, evidenceProtocol().Name, p2p.Unproven(err)) // it may have another genesis
+		return false, ev.conduct.invalid(ctx, from, evidenceProtocol().Name, p2p.Unproven(err)) // it may have another genesis
 	}
 	return !errors.Is(err, errNoDateYet), nil
 }
 
 // sendEvidence has a session only while there is something to send.
-func (n *Node) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
+func (ev *evidence) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
 	sent := accusations{}
 	for {
 		all, err := stm.Atomically(ctx, func(tx *stm.Tx) (accusations, error) {
-			if !slices.Contains(n.config.Network.Connected(tx), peer) {
+			if !slices.Contains(ev.config.Network.Connected(tx), peer) {
 				return nil, p2p.ErrGone
 			}
-			all := n.accused.Get(tx)
+			all := ev.accused.Get(tx)
 			tx.Check(!maps.EqualFunc(all, sent, func(a, b doubleHeader) bool { return a.Height == b.Height }))
 			return all, nil
 		})
@@ -182,7 +181,7 @@ func (n *Node) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
 			if sent[key].Height == d.Height {
 				continue
 			}
-			if err := n.offerEvidence(ctx, peer, d); err != nil {
+			if err := ev.offerEvidence(ctx, peer, d); err != nil {
 				return err
 			}
 		}
@@ -191,13 +190,13 @@ func (n *Node) sendEvidence(ctx context.Context, peer p2p.PeerID) error {
 }
 
 // offerEvidence repeats a piece until the peer has dealt with it, or this node has dropped it.
-func (n *Node) offerEvidence(ctx context.Context, peer p2p.PeerID, d doubleHeader) error {
-	asker, err := startSession(ctx, n, peer, evidenceProtocol())
+func (ev *evidence) offerEvidence(ctx context.Context, peer p2p.PeerID, d doubleHeader) error {
+	asker, err := startSession(ctx, ev.links, peer, evidenceProtocol())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = asker.Close() }() // Ask reports failures
-	for n.accused.Load(ctx)[d.Key].Height == d.Height {
+	for ev.accused.Load(ctx)[d.Key].Height == d.Height {
 		if taken, err := asker.Ask(d); taken || err != nil {
 			return err
 		}

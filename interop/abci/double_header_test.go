@@ -14,7 +14,7 @@ import (
 
 // rivalVote returns a validator's true vote for a block, and an edited one for another header.
 func rivalVote(b *types.LightBlock, i int, edit func(*types.Vote)) *types.DuplicateVoteEvidence {
-	signer := &Node{config: Config{Key: testKey(i)}}
+	signer := signingAs(i, nil)
 	first := &types.Vote{Type: types.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: addressOf(testKey(i).Public())}
 	second := first.Copy()
 	second.BlockID.Hash = hashOf(nil)
@@ -45,7 +45,7 @@ func (n *testNode) expectConviction(log chan comet.Misbehavior, offender int, at
 	}, <-log)
 	n.reach(n.height() + 3)
 	require.Empty(n.t, log)
-	require.Empty(n.t, n.accused.Load(n.t.Context()))
+	require.Empty(n.t, n.evidence.accused.Load(n.t.Context()))
 }
 
 // A full node gets the evidence after the offender has left.
@@ -72,9 +72,9 @@ func TestWaysToFindTwoSignedHeaders(t *testing.T) {
 	app, log := misbehaviorLog()
 	n := c.start(0, app)
 	n.reach(1)
-	id := n.state.Load(ctx).lastID()
+	id := n.view.Load(ctx).lastID()
 	id.Hash[0]++
-	require.NoError(t, errorOf(n.receiveVotes(ctx, "peer", []vote{n.newVote(id)})))
+	require.NoError(t, errorOf(n.voting.receiveVotes(ctx, "peer", []vote{n.voting.newVote(id)})))
 	n.include("convicts")
 	n.include("reports")
 	require.Len(t, log, 1)
@@ -120,18 +120,18 @@ func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
 
 	n.reach(4)
 	n.stop()
-	s := n.state.Load(ctx)
+	s := n.view.Load(ctx)
 	propose := func(edit func(*doubleVote)) error {
-		v, err := n.dateDoubleHeader(s, d)
+		v, err := n.evidence.dateDoubleHeader(s, d)
 		require.NoError(t, err)
 		edit(&v)
-		return n.newAdapter(ctx).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+		return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
 	}
 	require.NoError(t, propose(func(*doubleVote) {}))
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Second = v.First }), errFalseEvidence)
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Offence.Height++ }), errFalseEvidence)
 	require.ErrorIs(t, propose(func(v *doubleVote) { v.Charge.Decision++ }), errFalseEvidence)
-	require.ErrorAs(t, n.checkEra(s, block{Extra: &blockExtra{Era: 1}}), new(*host.Later))
+	require.ErrorAs(t, n.newAdapter(ctx).checkEra(s, block{Extra: &blockExtra{Era: 1}}), new(*host.Later))
 }
 
 // Without its file, a restored validator cannot know what it has signed.
@@ -150,10 +150,10 @@ func TestCommitRevealsTwoSignedHeaders(t *testing.T) {
 		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: height, Payload: payload})))
 	}
 	apply(1)
-	id := a.state.Load(ctx).lastID()
+	id := a.view.Load(ctx).lastID()
 	id.Hash[0]++
-	require.NoError(t, errorOf(a.receiveVotes(ctx, "peer", []vote{testVote(a.Node, 1, id)})))
-	require.Empty(t, a.accused.Load(ctx))
+	require.NoError(t, errorOf(a.voting.receiveVotes(ctx, "peer", []vote{testVote(a.rules, 1, id)})))
+	require.Empty(t, a.evidence.accused.Load(ctx))
 	apply(2)
-	require.Contains(t, a.accused.Load(ctx), testKey(1).Public())
+	require.Contains(t, a.evidence.accused.Load(ctx), testKey(1).Public())
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/stm"
 )
 
 // From version 2 on, blocks carry the evidence that the host finds. The host's own verdicts have no
@@ -84,8 +85,8 @@ func (s state) takesDoubleVote(taken []doubleVote, v doubleVote) bool {
 }
 
 // chargeOf verifies evidence.
-func (n *Node) chargeOf(e host.Evidence) (c charge, err error) {
-	verifier, err := host.NewVerifier(n.config.Protocol, n.genesis.hash, n.verify)
+func (r *rules) chargeOf(e host.Evidence) (c charge, err error) {
+	verifier, err := host.NewVerifier(r.protocol, r.genesis.hash, r.verifyClaims)
 	if err != nil {
 		return c, err
 	}
@@ -94,24 +95,39 @@ func (n *Node) chargeOf(e host.Evidence) (c charge, err error) {
 	return c, err
 }
 
+// evidence keeps proofs that a validator has signed twice, until a block reports them or they expire. It
+// also judges those in proposed blocks.
+type evidence struct {
+	config  *Config
+	genesis *genesis
+	rules   *rules
+	blocks  blockStore
+	view    *chainView
+	conduct *conduct
+	links   *links
+
+	accused   stm.Var[accusations]
+	datesFrom uint64 // the decision below which dates are deleted
+}
+
 // verifyDoubleVote returns the charge that evidence proves. Two headers prove only a block's height, so
 // the rest is taken as stated until blockStore.checkDate.
-func (n *Node) verifyDoubleVote(s state, v doubleVote) (charge, error) {
+func (ev *evidence) verifyDoubleVote(s state, v doubleVote) (charge, error) {
 	if v.Headers {
-		return v.Charge, n.verifyDoubleHeader(s, doubleHeader{Key: v.Charge.Key, Height: v.Offence.Height, First: v.First, Second: v.Second})
+		return v.Charge, ev.verifyDoubleHeader(s, doubleHeader{Key: v.Charge.Key, Height: v.Offence.Height, First: v.First, Second: v.Second})
 	}
-	return n.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
+	return ev.rules.chargeOf(host.Evidence{Offender: consensus.ID(v.Charge.Key[:]), First: v.First, Second: v.Second})
 }
 
 // offenceOf returns what to report for a charge of a given date. The result is the same on all nodes.
-func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
-	if c.Epoch > s.Epoch || at.Height <= n.genesis.state.Height || at.Height > s.Height || at.Time > s.Time {
+func (ev *evidence) offenceOf(s state, c charge, at date) (offence, error) {
+	if c.Epoch > s.Epoch || at.Height <= ev.genesis.state.Height || at.Height > s.Height || at.Time > s.Time {
 		return offence{}, fmt.Errorf("evidence of epoch %d, block %d and time %v is outside the chain", c.Epoch, at.Height, timeOf(at.Time))
 	}
 	if s.convicted(c) || s.expired(at) {
 		return offence{}, fmt.Errorf("%w: that of block %d is known or has expired", errStaleEvidence, at.Height)
 	}
-	epochs, err := n.blocks.epochsDownFrom(c.Epoch)
+	epochs, err := ev.blocks.epochsDownFrom(c.Epoch)
 	if err != nil {
 		return offence{}, fmt.Errorf("%w: %w", host.ErrLocal, err)
 	}
@@ -124,25 +140,25 @@ func (n *Node) offenceOf(s state, c charge, at date) (offence, error) {
 }
 
 // checkDoubleVotes verifies a proposed block's evidence.
-func (a *adapter) checkDoubleVotes(s state, b block) error {
+func (ev *evidence) checkDoubleVotes(s state, b block) error {
 	votes := b.doubleVotes()
 	for i, v := range votes {
 		if !s.takesDoubleVote(votes[:i], v) {
 			return fmt.Errorf("double vote %d repeats an offender or exceeds the room for evidence", i)
 		}
-		c, err := a.verifyDoubleVote(s, v)
+		c, err := ev.verifyDoubleVote(s, v)
 		if err != nil {
 			return err
 		}
 		stated := date{Height: v.Offence.Height, Time: v.Offence.Time}
-		o, err := a.offenceOf(s, c, stated)
+		o, err := ev.offenceOf(s, c, stated)
 		if err != nil {
 			return err
 		}
 		if c != v.Charge || o != v.Offence {
 			return fmt.Errorf("double vote %d states another position or power than its evidence has", i)
 		}
-		if err := a.blocks.checkDate(s, v); err != nil {
+		if err := ev.blocks.checkDate(s, v); err != nil {
 			return err
 		}
 	}

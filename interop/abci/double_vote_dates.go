@@ -131,11 +131,11 @@ func (w *writer) putDate(ctx context.Context, b datedBlock) {
 
 // pruneDates deletes a few dates that had expired in the oldest state of which the node may offer a
 // snapshot. The newest of those stays, to show that all earlier offences have expired too.
-func (n *Node) pruneDates(ctx context.Context, oldest state) error {
-	w := n.blocks.writer()
+func (ev *evidence) pruneDates(ctx context.Context, oldest state) error {
+	w := ev.blocks.writer()
 	deleted := 0
 	var older []byte
-	for e, err := range n.blocks.Scan(keyOf(dateKeys, n.datesFrom), keyOf(dateKeys, oldest.Decision)) {
+	for e, err := range ev.blocks.Scan(keyOf(dateKeys, ev.datesFrom), keyOf(dateKeys, oldest.Decision)) {
 		var b datedBlock
 		if err == nil {
 			err = chain.Unmarshal(e.Value, &b)
@@ -151,7 +151,7 @@ func (n *Node) pruneDates(ctx context.Context, oldest state) error {
 			deleted++
 		}
 		older = slices.Clone(e.Key)
-		n.datesFrom = b.From
+		ev.datesFrom = b.From
 	}
 	if deleted == 0 {
 		return nil

@@ -17,27 +17,27 @@ import (
 const doubleVoteKeys = "abci/double-vote/"
 
 // keepDoubleVote is the host's Config.Evidence.
-func (n *Node) keepDoubleVote(ctx context.Context, e host.Evidence) {
-	c, err := n.chargeOf(e)
+func (ev *evidence) keepDoubleVote(ctx context.Context, e host.Evidence) {
+	c, err := ev.rules.chargeOf(e)
 	size := len(e.First) + len(e.Second)
 	if size > doubleVoteBytesMax { // it would be read for every proposal, and fit none
 		err = fmt.Errorf("it has %d bytes, limit is %d", size, doubleVoteBytesMax)
 	}
 	if err == nil {
 		key := append(keyOf(doubleVoteKeys, c.Epoch, c.Decision, uint64(size)), c.Key[:]...)
-		w := n.blocks.writer()
+		w := ev.blocks.writer()
 		w.put(ctx, key, encode(doubleVote{Charge: c, First: e.First, Second: e.Second}))
 		err = w.flush(ctx, store.Queued)
 	}
 	if err != nil {
-		n.config.Report(fmt.Errorf("abci: dropping evidence against %v: %w", e.Offender, err))
+		ev.config.Report(fmt.Errorf("abci: dropping evidence against %v: %w", e.Offender, err))
 	}
 }
 
 // sweepDoubleVotes visits the waiting evidence, and deletes that for which visit returns errStaleEvidence.
-func (n *Node) sweepDoubleVotes(ctx context.Context, visit func(doubleVote) error) error {
-	w := n.blocks.writer()
-	for e, err := range n.blocks.Scan([]byte(doubleVoteKeys), keyOf(doubleVoteKeys, ^uint64(0))) {
+func (ev *evidence) sweepDoubleVotes(ctx context.Context, visit func(doubleVote) error) error {
+	w := ev.blocks.writer()
+	for e, err := range ev.blocks.Scan([]byte(doubleVoteKeys), keyOf(doubleVoteKeys, ^uint64(0))) {
 		var v doubleVote
 		if err == nil {
 			err = chain.Unmarshal(e.Value, &v)
@@ -59,11 +59,11 @@ func (n *Node) sweepDoubleVotes(ctx context.Context, visit func(doubleVote) erro
 
 // dropReported deletes the waiting evidence that the chain has reported. Before version 2 the host does
 // that, and names the faulty members.
-func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Member) error {
+func (ev *evidence) dropReported(ctx context.Context, s state, faulty []consensus.Member) error {
 	if len(faulty) == 0 && len(s.Offences) == 0 {
 		return nil
 	}
-	return n.sweepDoubleVotes(ctx, func(v doubleVote) error {
+	return ev.sweepDoubleVotes(ctx, func(v doubleVote) error {
 		named := slices.ContainsFunc(faulty, func(m consensus.Member) bool { return m.ID == consensus.ID(v.Charge.Key[:]) })
 		if s.convicted(v.Charge) || named && s.Version < 2 {
 			return errStaleEvidence
@@ -73,8 +73,8 @@ func (n *Node) dropReported(ctx context.Context, s state, faulty []consensus.Mem
 }
 
 // chooseDoubleVotes returns the evidence for the next block.
-func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
-	err = a.visitEvidence(ctx, s, func(v doubleVote) {
+func (ev *evidence) chooseDoubleVotes(ctx context.Context, s state) (chosen []doubleVote, err error) {
+	err = ev.visitEvidence(ctx, s, func(v doubleVote) {
 		if s.takesDoubleVote(chosen, v) {
 			chosen = append(chosen, v)
 		}
@@ -83,22 +83,22 @@ func (a *adapter) chooseDoubleVotes(ctx context.Context, s state) (chosen []doub
 }
 
 // visitEvidence visits the waiting evidence that is valid in the next block.
-func (a *adapter) visitEvidence(ctx context.Context, s state, visit func(doubleVote)) error {
-	accused := a.accused.Load(ctx)
+func (ev *evidence) visitEvidence(ctx context.Context, s state, visit func(doubleVote)) error {
+	accused := ev.accused.Load(ctx)
 	for _, key := range keysInOrder(accused) {
-		if v, err := a.dateDoubleHeader(s, accused[key]); err == nil {
+		if v, err := ev.dateDoubleHeader(s, accused[key]); err == nil {
 			visit(v)
 		}
 	}
-	return a.sweepDoubleVotes(ctx, func(v doubleVote) error {
-		at, err := a.blocks.dateOf(s, v.Charge)
+	return ev.sweepDoubleVotes(ctx, func(v doubleVote) error {
+		at, err := ev.blocks.dateOf(s, v.Charge)
 		switch {
 		case errors.Is(err, errNoDateYet), s.Version < 2:
 			return nil
 		case err != nil:
 			return err
 		}
-		if v.Offence, err = a.offenceOf(s, v.Charge, at); err != nil {
+		if v.Offence, err = ev.offenceOf(s, v.Charge, at); err != nil {
 			return err
 		}
 		visit(v)

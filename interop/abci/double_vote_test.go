@@ -18,7 +18,7 @@ func (n *Node) evidenceAgainst(offender int, epoch, decision uint64) host.Eviden
 		m := tendermint.Message{
 			Kind: tendermint.Prevote, Epoch: epoch, Height: tendermint.Height(decision), ValidRound: tendermint.NoRound, Value: tendermint.Value{value},
 		}
-		m.Signature = n.domain("consensus").Sign(testKey(offender), m.Content())
+		m.Signature = n.rules.domain("consensus").Sign(testKey(offender), m.Content())
 		return m.Bytes()
 	}
 	key := testKey(offender).Public()
@@ -62,18 +62,18 @@ func TestEvidenceKeepsItsHeightUntilItExpires(t *testing.T) {
 		n = c.startOn(0, n.config.App, n.config.Store)
 		n.reach(max(n.height(), 270) + 20)
 		for range 2 {
-			n.keepDoubleVote(t.Context(), n.evidenceAgainst(1, before.Epoch, after.Decision))
+			n.evidence.keepDoubleVote(t.Context(), n.evidenceAgainst(1, before.Epoch, after.Decision))
 			n.reach(n.height() + 5)
 		}
 		n.stop()
 		require.Len(t, reports, want)
-		require.NoError(t, n.sweepDoubleVotes(t.Context(), func(doubleVote) error { return errNoDateYet }), "none is left")
+		require.NoError(t, n.evidence.sweepDoubleVotes(t.Context(), func(doubleVote) error { return errNoDateYet }), "none is left")
 		if want > 0 {
 			require.Equal(t, comet.Misbehavior{
 				Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: validator{Key: testKey(1).Public(), Power: 2}.proto(),
 				Height: 4, Time: timeOf(after.Time), TotalVotingPower: 104,
 			}, <-reports)
-			at, err := n.blocks.dateOf(n.state.Load(t.Context()), charge{Epoch: before.Epoch})
+			at, err := n.blocks.dateOf(n.view.Load(t.Context()), charge{Epoch: before.Epoch})
 			require.NoError(t, err)
 			require.EqualValues(t, 4, at.Height, "of an offence that names only a round")
 		}
@@ -86,14 +86,14 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 	n.stop()
 	_, before, after, err := n.blocks.blockAt(4)
 	require.NoError(t, err)
-	n.keepDoubleVote(ctx, n.evidenceAgainst(1, before.Epoch, after.Decision))
+	n.evidence.keepDoubleVote(ctx, n.evidenceAgainst(1, before.Epoch, after.Decision))
 	a := n.newAdapter(ctx)
-	s := a.state.Load(ctx)
-	chosen, err := a.chooseDoubleVotes(ctx, s)
+	s := a.view.Load(ctx)
+	chosen, err := a.evidence.chooseDoubleVotes(ctx, s)
 	require.NoError(t, err)
 	require.Len(t, chosen, 1)
 	check := func(s state, votes ...doubleVote) error {
-		return a.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: votes}})
+		return a.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: votes}})
 	}
 	require.NoError(t, check(s, chosen...))
 	require.ErrorContains(t, check(s, chosen[0], chosen[0]), "repeats")

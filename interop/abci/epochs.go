@@ -95,8 +95,8 @@ func (bs blockStore) epochsDownFrom(last uint64) (all []epoch, err error) {
 }
 
 // listEpochs answers askEpochs.
-func (bs blockStore) listEpochs(number uint64) ([]byte, error) {
-	epochs, err := bs.epochsDownFrom(number)
+func (srv *syncServer) listEpochs(number uint64) ([]byte, error) {
+	epochs, err := srv.blocks.epochsDownFrom(number)
 	var count int
 	for size := 0; count < len(epochs) && size < epochPageSize; count++ {
 		size += len(epochs[count].Validators)
@@ -105,12 +105,12 @@ func (bs blockStore) listEpochs(number uint64) ([]byte, error) {
 }
 
 // listEpochChanges answers askEpochChanges.
-func (bs blockStore) listEpochChanges(number uint64) ([]byte, error) {
-	epochs, err := bs.epochsDownFrom(number)
+func (srv *syncServer) listEpochChanges(number uint64) ([]byte, error) {
+	epochs, err := srv.blocks.epochsDownFrom(number)
 	if err != nil {
 		return nil, err
 	}
-	later, err := bs.loadEpoch(number+1, epochs[0].Validators)
+	later, err := srv.blocks.loadEpoch(number+1, epochs[0].Validators)
 	if err != nil {
 		return nil, err
 	}

@@ -34,7 +34,7 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 	const released = 10 // epochs that an earlier release has stored
 	ctx := t.Context()
 	history := changingHistory(t, 2*wholeEpochEvery+2)
-	n := &Node{blocks: blockStore{store.NewMemory()}}
+	n := unstarted(t)
 	w := n.blocks.writer()
 	for i, e := range history {
 		if i < released {
@@ -51,7 +51,7 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 		if q.Kind == askEpochChanges && peer == "released" {
 			return nil, errors.New("unknown request")
 		}
-		raw, err := n.answerSync(ctx, q)
+		raw, err := n.syncServer.answerSync(ctx, q)
 		if q.Kind == askEpochChanges && peer == "liar" {
 			raw[len(raw)-1]++
 		}
@@ -65,7 +65,7 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 }
 
 func emptySyncer(ask syncAsker) *syncer {
-	return &syncer{Node: &Node{blocks: blockStore{store.NewMemory()}}, ask: ask, spent: map[p2p.PeerID]time.Duration{}}
+	return &syncer{blocks: blockStore{store.NewMemory()}, ask: ask, spent: map[p2p.PeerID]time.Duration{}}
 }
 
 // requireFetchesEpochs fetches the history of a snapshot in the last of some epochs, and checks the store.
@@ -97,11 +97,11 @@ func TestNextSnapshotNeedsOnlyTheNewEpochs(t *testing.T) {
 	pages := 0
 	s := emptySyncer(func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
 		pages++
-		return source.listEpochChanges(q.Number)
+		return (&syncServer{blocks: source}).listEpochChanges(q.Number)
 	})
 	for _, attempt := range []struct{ epochs, pages int }{{len(history) - 10, 3}, {len(history) - 20, 0}, {len(history), 2}} {
 		pages = 0
-		s = &syncer{Node: s.Node, ask: s.ask, spent: s.spent} // as after a restart
+		s = &syncer{blocks: s.blocks, ask: s.ask, spent: s.spent} // as after a restart
 		requireFetchesEpochs(t, s, "peer", history[:attempt.epochs])
 		require.Equal(t, attempt.pages, pages, "for %d epochs", attempt.epochs)
 	}

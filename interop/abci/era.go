@@ -13,8 +13,8 @@ import (
 
 // beginEra moves the store into Config.Era. It reports whether the generation file has yet to learn of
 // that era, in which case an older store is no mistake.
-func (n *Node) beginEra(ctx context.Context) (unused bool, _ error) {
-	c := n.config
+func (g *storeGuard) beginEra(ctx context.Context) (unused bool, _ error) {
+	c := g.config
 	if c.Era == 0 {
 		return false, nil
 	}
@@ -34,17 +34,17 @@ func (n *Node) beginEra(ctx context.Context) (unused bool, _ error) {
 	if err != nil {
 		return false, err
 	}
-	return true, n.saveOrigin(ctx)
+	return true, g.saveOrigin(ctx)
 }
 
 // mayBeAbandoned reports whether a vote may be for a block that a restart of all nodes has lost. Such a
 // vote states no era, and would displace its signer's new ones. All lost blocks are older than this
 // process, so the vote for an older block waits until the node has that block.
-func (n *Node) mayBeAbandoned(ctx context.Context, s state, v vote) bool {
-	if v.Block.Time > n.startedAt.Load(ctx) || v.Block.Height < s.Height || v.Block == s.lastID() {
+func (vt *voting) mayBeAbandoned(ctx context.Context, s state, v vote) bool {
+	if v.Block.Time > vt.startedAt.Load(ctx) || v.Block.Height < s.Height || v.Block == s.lastID() {
 		return false
 	}
-	era, err := host.StoredEra(n.config.Store)
+	era, err := host.StoredEra(vt.config.Store)
 	return era > 0 || err != nil
 }
 
@@ -61,11 +61,11 @@ func (e stateExtra) withEraOf(b block) stateExtra {
 }
 
 // checkEra makes a block wait that states an era which this node has not reached.
-func (n *Node) checkEra(s state, b block) error {
+func (a *adapter) checkEra(s state, b block) error {
 	if b.Extra == nil || b.Extra.Era <= s.Extra.Era {
 		return nil
 	}
-	era, err := host.StoredEra(n.config.Store)
+	era, err := host.StoredEra(a.config.Store)
 	if err != nil {
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	}

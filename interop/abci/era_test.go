@@ -25,12 +25,12 @@ func TestAllNodesGoBackToACopyInANewEra(t *testing.T) {
 	first, second := start(0, store.NewMemory()), start(1, store.NewMemory())
 	first.reach(2)
 	backup := copyOf(t, first.config.Store)
-	goal := first.state.Load(t.Context()).Height + 4
+	goal := first.view.Load(t.Context()).Height + 4
 	for era := uint64(1); era <= 2; era++ {
 		first.reach(goal)
 		first.stop()
 		second.stop()
-		lost := slices.Collect(maps.Values(first.votes.Load(t.Context())))
+		lost := slices.Collect(maps.Values(first.voting.votes.Load(t.Context())))
 		if era > 1 {
 			refused := start(0, backup)
 			require.ErrorIs(t, refused.failure(), host.ErrEra)
@@ -39,7 +39,7 @@ func TestAllNodesGoBackToACopyInANewEra(t *testing.T) {
 		c.base.Era = era
 		first = start(0, backup)
 		first.reach(1)
-		answers, err := first.receiveVotes(t.Context(), "stranger", lost)
+		answers, err := first.voting.receiveVotes(t.Context(), "stranger", lost)
 		require.NoError(t, err)
 		require.Equal(t, []byte{voteEarly, voteEarly}, answers)
 		second = start(1, backup)

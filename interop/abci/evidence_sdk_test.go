@@ -56,7 +56,7 @@ func TestSDKSlashesADoubleVote(t *testing.T) {
 	n.receiveDoubleVote(1, 0)
 	n.reach(n.height() + 10)
 
-	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 9000}}, n.state.Load(t.Context()).Validators)
+	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 9000}}, n.view.Load(t.Context()).Validators)
 	require.Contains(t, run("query", "slashing", "signing-infos", "--node", n.rpc.Remote()), "tombstoned: true")
 	require.Contains(t, run("query", "staking", "validators", "--node", n.rpc.Remote()), `tokens: "950000000"`)
 }

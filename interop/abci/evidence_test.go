@@ -31,7 +31,7 @@ func (n *testNode) receiveDoubleVoteAt(offender int, position func(host.Status) 
 				Kind: tendermint.Prevote, Epoch: epoch, Height: tendermint.Height(height),
 				ValidRound: tendermint.NoRound, Value: tendermint.Value{value}, Author: author,
 			}
-			vote.Signature = n.domain("consensus").Sign(testKey(offender), vote.Content())
+			vote.Signature = n.rules.domain("consensus").Sign(testKey(offender), vote.Content())
 			err = errors.Join(err, replica.Receive(tx, "test", vote.Bytes()))
 		}
 		return err
@@ -66,7 +66,7 @@ func accuseAndRemove(t *testing.T, a *adapter, removal string) {
 func TestKVStoreSurvivesAnOffenderThatItHasRemoved(t *testing.T) {
 	a := idleAdapter(t, kvstore.NewInMemoryApplication())
 	accuseAndRemove(t, a, powerTx(2, 0))
-	require.EqualValues(t, 9, a.state.Load(t.Context()).Next.power(testKey(1).Public()))
+	require.EqualValues(t, 9, a.view.Load(t.Context()).Next.power(testKey(1).Public()))
 }
 
 func TestOffenderDoesNotEscapeAnEvidenceModuleByLeaving(t *testing.T) {

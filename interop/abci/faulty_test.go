@@ -40,12 +40,12 @@ func TestRealDoubleVoteIsReported(t *testing.T) {
 		for _, second := range said(other.start(0, &journal{})) {
 			for _, first := range own {
 				e := host.Evidence{Offender: consensus.ID(key[:]), First: first.Raw, Second: second.Raw}
-				if _, err := n.chargeOf(e); err != nil {
+				if _, err := n.rules.chargeOf(e); err != nil {
 					continue
 				}
-				n.keepDoubleVote(t.Context(), e)
+				n.evidence.keepDoubleVote(t.Context(), e)
 				require.NoError(t, n.await(func(Status) bool { return len(log) > 0 }))
-				n.keepDoubleVote(t.Context(), e)
+				n.evidence.keepDoubleVote(t.Context(), e)
 				n.reach(n.height() + 3)
 				require.Len(t, log, 1)
 				return
@@ -91,18 +91,18 @@ func TestFalseDateIsRefusedAfterAnyWait(t *testing.T) {
 		ctx := t.Context()
 		_, n, _ := startMovingStake(t, age)
 		n.stop()
-		s := n.state.Load(ctx)
+		s := n.view.Load(ctx)
 		_, before, after, err := n.blocks.blockAt(4)
 		require.NoError(t, err)
 		propose := func(offender int, epoch, decision uint64, at state) error {
 			e := n.evidenceAgainst(offender, epoch, decision)
 			v := doubleVote{First: e.First, Second: e.Second}
-			v.Charge, err = n.chargeOf(e)
+			v.Charge, err = n.rules.chargeOf(e)
 			require.NoError(t, err)
-			if v.Offence, err = n.offenceOf(s, v.Charge, date{Height: at.Height, Time: at.Time}); err != nil {
+			if v.Offence, err = n.evidence.offenceOf(s, v.Charge, date{Height: at.Height, Time: at.Time}); err != nil {
 				return err
 			}
-			return n.newAdapter(ctx).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+			return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
 		}
 		require.ErrorIs(t, propose(1, before.Epoch, after.Decision, s), errFalseEvidence)
 		require.ErrorIs(t, propose(0, s.Epoch, s.Decision+1000, s), errFalseEvidence)
@@ -120,11 +120,11 @@ func TestChainGoesOnWithOneNilVoteAndOneSilentValidator(t *testing.T) {
 		c := newCluster(t, p, 4)
 		c.base.Timeout = 100 * time.Millisecond
 		c.base.CommitWait = time.Millisecond
-		ahead := &Node{config: Config{Key: testKey(0), Store: store.NewMemory()}}
-		signer, err := ahead.openSigner()
+		ahead := store.NewMemory()
+		signer, err := openSigner(ahead, testKey(0).Public(), "test", "", func(error) {})
 		require.NoError(t, err)
-		require.NoError(t, signer.record(t.Context(), signedHeader{ChainID: "test", Height: 1}))
-		c.startOn(0, serveApp(t, &journal{}), ahead.config.Store)
+		require.NoError(t, errorOf(signer.claim(t.Context(), blockID{Height: 1})))
+		c.startOn(0, serveApp(t, &journal{}), ahead)
 		c.start(1, &journal{})
 		c.start(2, &journal{}).lightBlock(2)
 	})
@@ -138,10 +138,10 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 	a := n.newAdapter(ctx)
 	payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: payload})))
-	s := a.state.Load(ctx)
+	s := a.view.Load(ctx)
 	given := verdicts{}
 	for i := range 4 {
-		v := testVote(a.Node, i, s.lastID())
+		v := testVote(a.rules, i, s.lastID())
 		v.Result.State = s.blockDigest()
 		if i == 0 {
 			v.Signature = append(make([]byte, sign.SignatureBytes), nilMark)
@@ -149,9 +149,9 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 		if i < 3 {
 			given[v.Key] = true
 		}
-		require.NoError(t, a.addVotes(ctx, v))
+		require.NoError(t, a.voting.addVotes(ctx, v))
 	}
-	set(ctx, a.verdicts, given)
+	a.voting.keepVerdicts(ctx, given)
 	votes, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
 		votes, _ := a.lastVotes(tx, s)
 		return votes
@@ -161,33 +161,32 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 }
 
 // twoHeaders returns evidence against validator 0.
-func (n *Node) twoHeaders(height, time int64) doubleHeader {
+func twoHeaders(r *rules, height, time int64) doubleHeader {
 	id := blockID{Height: height, Time: time, Hash: [32]byte{1}, Payload: [32]byte{1}}
-	first := testVote(n, 0, id)
+	first := testVote(r, 0, id)
 	id.Hash[0]++
-	return newDoubleHeader(first.Key, first.signedPrecommit(), testVote(n, 0, id).signedPrecommit())
+	return newDoubleHeader(first.Key, first.signedPrecommit(), testVote(r, 0, id).signedPrecommit())
 }
 
 // While restored validators start one by one, a stale block outlasts its wait.
 func TestBackdatedEraFramesNobody(t *testing.T) {
 	a := idleAdapter(t, &journal{})
-	s := a.state.Load(t.Context())
+	s := a.view.Load(t.Context())
 	const backdated, lost, restored = 1, 2, 3
 	for _, at := range []int64{backdated, restored} {
 		var err error
 		s, err = s.afterBlock(block{Height: s.Height + 1, Time: at, Extra: &blockExtra{Era: 1}}, new(comet.FinalizeBlockResponse))
 		require.NoError(t, err)
-		require.ErrorIs(t, a.verifyDoubleHeader(s, a.twoHeaders(2, lost)), errStaleEvidence)
+		require.ErrorIs(t, a.evidence.verifyDoubleHeader(s, twoHeaders(a.rules, 2, lost)), errStaleEvidence)
 	}
-	require.NoError(t, a.verifyDoubleHeader(s, a.twoHeaders(2, restored)))
+	require.NoError(t, a.evidence.verifyDoubleHeader(s, twoHeaders(a.rules, 2, restored)))
 }
 
 // The exported chain has decided block 8, which its application then refused to execute.
 func TestExportedChainFramesNobody(t *testing.T) {
-	n := &Node{config: Config{Store: store.NewMemory()}}
-	n.genesis.state.Height = 7
-	require.ErrorIs(t, n.verifyDoubleHeader(state{}, n.twoHeaders(8, 1)), errStaleEvidence)
-	require.NoError(t, n.verifyDoubleHeader(state{}, n.twoHeaders(9, 1)))
+	n := unstarted(t, func(c *cluster) { c.editGenesis(`"initial_height":"1"`, `"initial_height":"8"`) })
+	require.ErrorIs(t, n.evidence.verifyDoubleHeader(state{}, twoHeaders(n.rules, 8, 1)), errStaleEvidence)
+	require.NoError(t, n.evidence.verifyDoubleHeader(state{}, twoHeaders(n.rules, 9, 1)))
 }
 
 func TestEvidenceOfHeadersOutlastsARestart(t *testing.T) {
@@ -196,7 +195,7 @@ func TestEvidenceOfHeadersOutlastsARestart(t *testing.T) {
 	n := c.start(0, app)
 	n.reach(2)
 	n.stop()
-	require.NoError(t, n.accuse(t.Context(), n.twoHeaders(2, 1)))
+	require.NoError(t, n.evidence.accuse(t.Context(), twoHeaders(n.rules, 2, 1)))
 	height := n.height()
 	n = c.startOn(0, n.config.App, n.config.Store)
 	n.reach(height + 6)
@@ -206,10 +205,10 @@ func TestEvidenceOfHeadersOutlastsARestart(t *testing.T) {
 
 func TestEvidenceThatFitsNoBlockIsNotKept(t *testing.T) {
 	var reported error
-	n := &Node{config: Config{Protocol: tendermint.Protocol(), Report: func(err error) { reported = err }}}
+	n := unstarted(t, func(c *cluster) { c.base.Report = func(err error) { reported = err } })
 	e := n.evidenceAgainst(0, 0, 1)
 	e.Second = make([]byte, doubleVoteBytesMax)
-	n.keepDoubleVote(t.Context(), e)
+	n.evidence.keepDoubleVote(t.Context(), e)
 	require.ErrorContains(t, reported, "limit is 1048576")
 }
 
@@ -239,7 +238,7 @@ func TestStateSyncAtTheLargestBlock(t *testing.T) {
 	joiner := c.start(1, &journal{})
 	joiner.reach(8)
 
-	s, err := joiner.newSyncer(joiner.genesis.state)
+	s, err := joiner.syncerFromGenesis()
 	require.NoError(t, err)
 	at, err := joiner.blocks.stateAt(5)
 	require.NoError(t, err)

@@ -25,7 +25,7 @@ func FuzzPeerMessages(f *testing.F) {
 	require.NoError(f, err)
 
 	f.Add(encode([][]byte{[]byte("a"), []byte("b")}))
-	votes := slices.Collect(maps.Values(n.votes.Load(f.Context())))
+	votes := slices.Collect(maps.Values(n.voting.votes.Load(f.Context())))
 	f.Add(encode(votes))
 	f.Add(encode(newDoubleHeader(votes[0].Key, votes[0].signedPrecommit(), votes[1].signedPrecommit())))
 	votes[0].Block.Height += 10
@@ -34,7 +34,7 @@ func FuzzPeerMessages(f *testing.F) {
 		{Kind: askOffers}, {Kind: askEpochs}, {Kind: askEpochChanges}, {Kind: askRetained}, {Kind: askDecision, Number: at.Decision},
 		{Kind: askStateProof, Number: uint64(at.Height)}, {Kind: askChunkHash, Number: 5},
 	} {
-		answer, _ := n.answerSync(f.Context(), q) // an empty seed does no harm
+		answer, _ := n.syncServer.answerSync(f.Context(), q) // an empty seed does no harm
 		f.Add(encode(q))
 		f.Add(answer)
 	}
@@ -49,32 +49,32 @@ func serveAsRequests(t *testing.T, n *Node, raw []byte) {
 	ctx := t.Context()
 	var txs [][]byte
 	if chain.Unmarshal(raw, &txs) == nil {
-		taken, _ := n.receiveTxs(ctx, "peer", txs)
+		taken, _ := n.txRelay.receiveTxs(ctx, "peer", txs)
 		require.LessOrEqual(t, taken, min(len(txs), gossipTxsMax))
 	}
 	var votes []vote
 	if chain.Unmarshal(raw, &votes) == nil {
-		if answers, err := n.receiveVotes(ctx, "peer", votes); err == nil {
+		if answers, err := n.voting.receiveVotes(ctx, "peer", votes); err == nil {
 			require.Len(t, answers, len(votes))
 		}
-		for _, v := range n.votes.Load(ctx) {
-			require.NoError(t, n.verifyVote(v))
+		for _, v := range n.voting.votes.Load(ctx) {
+			require.NoError(t, n.rules.verifyVote(v))
 		}
 	}
 	var d doubleHeader
 	if chain.Unmarshal(raw, &d) == nil {
-		require.Error(t, errorOf(n.receiveEvidence(ctx, "peer", d)))
+		require.Error(t, errorOf(n.evidence.receiveEvidence(ctx, "peer", d)))
 	}
 	var q syncRequest
 	if chain.Unmarshal(raw, &q) == nil {
-		answer, _ := n.answerSync(ctx, q)
+		answer, _ := n.syncServer.answerSync(ctx, q)
 		require.LessOrEqual(t, len(answer), syncBytesMax)
 	}
 }
 
 func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
 	ctx := t.Context()
-	s, err := n.newSyncer(n.genesis.state)
+	s, err := n.syncerFromGenesis()
 	require.NoError(t, err)
 	s.ask = func(context.Context, p2p.PeerID, syncRequest) ([]byte, error) { return raw, nil }
 	require.Empty(t, s.survey(ctx, []p2p.PeerID{"impostor"}))

@@ -25,12 +25,20 @@ func gossipProtocol() request.Kind[[][]byte, int] {
 	return request.Kind[[][]byte, int]{Name: "abci-txs", Version: 1, QuestionBytes: txBytesMax + 4096, AnswerBytes: 16, Within: time.Minute}
 }
 
-func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (int, error) {
+// txRelay exchanges the pool's transactions with peers.
+type txRelay struct {
+	config  *Config
+	conduct *conduct
+	links   *links
+	pool    *mempool
+}
+
+func (t *txRelay) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (int, error) {
 	if len(txs) > gossipTxsMax {
 		err := fmt.Errorf("abci: %d transactions in one message, limit is %d", len(txs), gossipTxsMax)
-		return 0, n.conduct.invalid(ctx, from, gossipProtocol().Name, err)
+		return 0, t.conduct.invalid(ctx, from, gossipProtocol().Name, err)
 	}
-	outcomes, _, err := n.pool.addAll(ctx, txs, from)
+	outcomes, _, err := t.pool.addAll(ctx, txs, from)
 	for i, o := range outcomes {
 		if errors.Is(o.err, errPoolFull) {
 			return i, nil
@@ -39,27 +47,27 @@ func (n *Node) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (i
 	return len(outcomes), err
 }
 
-// gossip runs one sender for each connected peer.
-func (n *Node) gossip(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
+// forEachPeer runs one sender for each admitted peer, and restarts it after a failure.
+func (o *origins) forEachPeer(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
 	backoff := mesh.Backoff{Min: retryPause, Max: retryPause}
-	return mesh.ForEach(ctx, n.origins.admitted, func(ctx context.Context, peer p2p.PeerID) error {
+	return mesh.ForEach(ctx, o.admitted, func(ctx context.Context, peer p2p.PeerID) error {
 		return backoff.Repeat(ctx, func(ctx context.Context) error { return send(ctx, peer) })
 	})
 }
 
-func (n *Node) sendTxs(ctx context.Context, peer p2p.PeerID) error {
-	asker, err := startSession(ctx, n, peer, gossipProtocol())
+func (t *txRelay) sendTxs(ctx context.Context, peer p2p.PeerID) error {
+	asker, err := startSession(ctx, t.links, peer, gossipProtocol())
 	if err != nil {
 		return err
 	}
 	defer func() { _ = asker.Close() }() // the session has failed
-	resend := resender{at: env.Now(ctx).Add(n.resendPause())}
+	resend := resender{at: env.Now(ctx).Add(t.resendPause())}
 	for sent := uint64(0); ; {
 		batch, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]pooledTx, error) {
-			if !slices.Contains(n.config.Network.Connected(tx), peer) {
+			if !slices.Contains(t.config.Network.Connected(tx), peer) {
 				return nil, p2p.ErrGone
 			}
-			batch := batchAfter(n.pool.entries.Get(tx), sent)
+			batch := batchAfter(t.pool.Entries(tx), sent)
 			tx.Check(len(batch) > 0 || env.Reached(tx, resend.at))
 			return batch, nil
 		})
@@ -67,12 +75,12 @@ func (n *Node) sendTxs(ctx context.Context, peer p2p.PeerID) error {
 			return err
 		}
 		if len(batch) == 0 || env.Now(ctx).After(resend.at) {
-			if stuck := resend.next(n.pool.entries.Load(ctx)); len(stuck) > 0 {
+			if stuck := resend.next(t.pool.Load(ctx)); len(stuck) > 0 {
 				if _, err := asker.Ask(rawTxs(stuck)); err != nil {
 					return err
 				}
 			}
-			resend.at = env.Now(ctx).Add(n.resendPause())
+			resend.at = env.Now(ctx).Add(t.resendPause())
 			continue
 		}
 		sent = batch[len(batch)-1].sequence
@@ -97,8 +105,8 @@ type resender struct {
 	oldest, sent uint64 // sequence numbers
 }
 
-func (n *Node) resendPause() time.Duration {
-	return max(2*n.config.Timeout, n.config.Interval, retryPause)
+func (t *txRelay) resendPause() time.Duration {
+	return max(2*t.config.Timeout, t.config.Interval, retryPause)
 }
 
 func (r *resender) next(entries []pooledTx) []pooledTx {

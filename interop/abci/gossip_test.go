@@ -39,13 +39,13 @@ func TestBatchKeepsItsValidTransactionsUpToTheLimit(t *testing.T) {
 		for _, text := range texts {
 			txs = append(txs, []byte(text))
 		}
-		taken, err := n.receiveTxs(ctx, "peer", txs)
+		taken, err := n.txRelay.receiveTxs(ctx, "peer", txs)
 		require.NoError(t, err)
 		require.Equal(t, want, taken)
 	}
 	receive(4, "a", "invalid", "a", "b")
 	receive(4, "b", "c", "invalid", "d")
-	require.Equal(t, "[a b c d]", fmt.Sprintf("%s", rawTxs(n.pool.entries.Load(ctx))))
+	require.Equal(t, "[a b c d]", fmt.Sprintf("%s", rawTxs(n.pool.Load(ctx))))
 	require.Equal(t, 4, n.pool.bytes)
 	filler := make([][]byte, poolTxsMax-5)
 	for i := range filler {
@@ -54,5 +54,5 @@ func TestBatchKeepsItsValidTransactionsUpToTheLimit(t *testing.T) {
 	_, _, err := n.pool.addAll(ctx, filler, "")
 	require.NoError(t, err)
 	receive(2, "a", "last", "surplus", "b")
-	require.Len(t, n.pool.entries.Load(ctx), poolTxsMax)
+	require.Len(t, n.pool.Load(ctx), poolTxsMax)
 }

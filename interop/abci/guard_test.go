@@ -66,7 +66,7 @@ func TestVoteFromOutlastsACrashDuringTheStart(t *testing.T) {
 
 	crashed, err := New(config)
 	require.NoError(t, err)
-	guard, err := crashed.openGuard(t.Context())
+	guard, err := crashed.guard.open(t.Context())
 	require.NoError(t, err)
 	require.NoError(t, guard.Advance(t.Context())) // its host never runs
 

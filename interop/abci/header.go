@@ -68,11 +68,11 @@ func (id blockID) precommit(forNil bool) *typespb.Vote {
 }
 
 // voteContent returns the bytes that a vote's signature is of.
-func (n *Node) voteContent(id blockID, forNil bool) []byte {
+func (r *rules) voteContent(id blockID, forNil bool) []byte {
 	if !id.isHeader() {
-		return n.domain("commit").Message(encode(id))
+		return r.domain("commit").Message(encode(id))
 	}
-	return types.VoteSignBytes(n.genesis.request.ChainId, id.precommit(forNil))
+	return types.VoteSignBytes(r.genesis.request.ChainId, id.precommit(forNil))
 }
 
 // cometCommit takes one signature for each signer, which is empty for an absent one.

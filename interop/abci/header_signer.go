@@ -9,6 +9,7 @@ import (
 	"os"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/store"
@@ -35,18 +36,19 @@ type headerSigner struct {
 	refused, unfiled bool // whether that has been reported
 }
 
-func (n *Node) openSigner() (*headerSigner, error) {
+// openSigner reads the record of a key from the store, and from beside the generation file if there is one.
+func openSigner(st store.Store, key sign.PublicKey, chainID, generationFile string, report func(error)) (*headerSigner, error) {
 	h := &headerSigner{
-		store: n.config.Store, key: []byte(signedKeys + n.config.Key.Public().String()), report: n.config.Report,
-		last: signedHeader{ChainID: n.genesis.request.ChainId},
+		store: st, key: []byte(signedKeys + key.String()), report: report,
+		last: signedHeader{ChainID: chainID},
 	}
 	if err := h.raise(h.store.Get(h.key)); err != nil {
 		return nil, fmt.Errorf("abci: the last signed header in the store: %w", err)
 	}
-	if n.config.GenerationFile == "" {
+	if generationFile == "" {
 		return h, nil
 	}
-	h.file = process.SignedFile(n.config.GenerationFile)
+	h.file = process.SignedFile(generationFile)
 	if err := h.raise(os.ReadFile(h.file)); err != nil {
 		return nil, fmt.Errorf("abci: the last signed header in %s: %w", h.file, err)
 	}

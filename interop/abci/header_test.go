@@ -2,6 +2,7 @@ package abci
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -136,21 +137,21 @@ func TestPrecommitsCannotBeAltered(t *testing.T) {
 
 	extended := id
 	extended.Extended = true
-	stripped := n.newVote(extended)
+	stripped := n.voting.newVote(extended)
 	stripped.Block.Extended = false
-	require.ErrorIs(t, n.verifyVote(stripped), sign.ErrSignature)
+	require.ErrorIs(t, n.rules.verifyVote(stripped), sign.ErrSignature)
 	stripped.Result = voteResult{}
-	require.ErrorIs(t, n.verifyVote(stripped), sign.ErrSignature)
+	require.ErrorIs(t, n.rules.verifyVote(stripped), sign.ErrSignature)
 
-	s, err := n.newSyncer(n.genesis.state)
+	s, err := n.syncerFromGenesis()
 	require.NoError(t, err)
 	prove := func(signature []byte) error {
 		return s.verifyState(at, encode(stateProof{Payload: encode(next), Signatures: [][]byte{signature}}))
 	}
-	signature := n.newVote(id).Signature
+	signature := n.voting.newVote(id).Signature
 	require.NoError(t, prove(signature))
 	require.ErrorIs(t, prove(signature[1:]), sign.ErrSignature)
-	forNil, err := n.safeVote(t.Context(), id)
+	forNil, err := n.voting.safeVote(t.Context(), id)
 	require.NoError(t, err)
 	require.ErrorContains(t, prove(forNil.Signature), "signed by power 0")
 	at.PreviousEpoch[0]++ // no header shows this
@@ -161,21 +162,24 @@ func TestPrecommitsCannotBeAltered(t *testing.T) {
 func TestSignerRemembersAcrossACrash(t *testing.T) {
 	dir := t.TempDir()
 	for _, file := range []string{"", filepath.Join(dir, "missing", "generation"), filepath.Join(dir, "generation")} {
-		n := &Node{config: Config{Key: testKey(0), Store: store.NewMemory(), GenerationFile: file, Report: func(error) {}}}
-		n.genesis.request.ChainId = "test"
+		st := store.NewMemory()
+		chainID := "test"
+		open := func() (*headerSigner, error) {
+			return openSigner(st, testKey(0).Public(), chainID, file, func(error) {})
+		}
 		claim := func(height int64, hash byte) bool {
-			signer, err := n.openSigner()
+			signer, err := open()
 			require.NoError(t, err)
 			allowed, err := signer.claim(t.Context(), blockID{Height: height, Hash: chain.Hash{hash}})
 			require.NoError(t, err)
 			return allowed
 		}
 		require.Equal(t, []bool{true, true, false, false, true}, []bool{claim(5, 1), claim(5, 1), claim(5, 2), claim(4, 1), claim(6, 2)})
-		n.genesis.request.ChainId = "other"
+		chainID = "other"
 		require.True(t, claim(1, 1))
 		if filepath.Dir(file) == dir {
 			require.NoError(t, os.WriteFile(process.SignedFile(file), []byte("{}"), 0o600))
-			require.ErrorContains(t, errorOf(n.openSigner()), "chain_id is missing")
+			require.ErrorContains(t, errorOf(open()), "chain_id is missing")
 		}
 	}
 }
@@ -209,9 +213,11 @@ func TestRestoredValidatorSignsNoLostHeight(t *testing.T) {
 		c.editGenesis(`"block":`, `"abci":{"vote_extensions_enable_height":"5"},"block":`)
 		c.base.GenerationFile = filepath.Join(t.TempDir(), "generation")
 		n, lost := restoreAfterLoss(t, c)
-		signer, err := n.openSigner()
+		raw, err := os.ReadFile(process.SignedFile(c.base.GenerationFile))
 		require.NoError(t, err)
-		n.follow(1, signer.last.Height+1)
+		var signed struct{ Height int64 }
+		require.NoError(t, json.Unmarshal(raw, &signed))
+		n.follow(1, signed.Height+1)
 
 		next, err := n.rpc.Block(t.Context(), new(lost.Height+1))
 		require.NoError(t, err)

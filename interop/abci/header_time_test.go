@@ -27,5 +27,5 @@ func TestBackdatedPrecommitIsDatedByItsHeader(t *testing.T) {
 	require.ErrorContains(t, report(lost), "older than era 1", "a false header frames nobody")
 	require.NoError(t, report(forged))
 	n.reach(n.height() + 3)
-	require.Len(t, n.state.Load(t.Context()).Extra.Convictions, 1)
+	require.Len(t, n.view.Load(t.Context()).Extra.Convictions, 1)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
@@ -14,11 +15,31 @@ import (
 // examineInterval is the time between two looks at the disk and the peers.
 const examineInterval = time.Second
 
-// Health returns the node's conditions, which have the kinds of a chain node's. [Node.Run] keeps them current.
-func (n *Node) Health() *health.Monitor { return n.health }
+// monitor keeps the node's conditions current, and serves them and the metrics. It changes nothing else.
+type monitor struct {
+	config  *Config
+	genesis *genesis
+	view    *chainView
+	replica *stm.Var[*host.Replica]
+	dials   *process.Dials
+	links   *links
+	origins *origins
+	voting  *voting
+
+	health   *health.Monitor
+	peerView stm.Var[peerView]
+}
+
+// ownPower returns the power of this node in the next block.
+func (m *monitor) ownPower(tx *stm.Tx) int64 { return m.config.statusOf(m.view.State(tx)).Power }
+
+// publish sets one condition. The zero Condition clears it.
+func (m *monitor) publish(ctx context.Context, kind health.Kind, c health.Condition) {
+	m.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, m.health, kind, c) })
+}
 
 // diagnose changes several conditions at once, so that the node never seems ready in between.
-func (n *Node) diagnose(ctx context.Context, change func(*stm.Tx)) {
+func (m *monitor) diagnose(ctx context.Context, change func(*stm.Tx)) {
 	_ = stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { // it never waits, so it cannot fail
 		change(tx)
 		return nil
@@ -26,12 +47,12 @@ func (n *Node) diagnose(ctx context.Context, change func(*stm.Tx)) {
 }
 
 // setProgress records why the chain does not grow at this node. The zero Condition says that it does.
-func (n *Node) setProgress(ctx context.Context, c health.Condition) {
-	n.diagnose(ctx, func(tx *stm.Tx) {
+func (m *monitor) setProgress(ctx context.Context, c health.Condition) {
+	m.diagnose(ctx, func(tx *stm.Tx) {
 		for _, kind := range []health.Kind{health.Starting, health.Syncing, health.Behind, health.Pruned, health.NoQuorum} {
-			process.Publish(tx, n.health, kind, c)
+			process.Publish(tx, m.health, kind, c)
 		}
-		process.Publish(tx, n.health, health.NotVoting, n.checkVoting(tx))
+		process.Publish(tx, m.health, health.NotVoting, m.checkVoting(tx))
 	})
 }
 
@@ -44,19 +65,19 @@ func replaying() health.Condition {
 }
 
 // watchMachine reports the conditions that do not follow from the chain.
-func (n *Node) watchMachine(ctx context.Context) error {
+func (m *monitor) watchMachine(ctx context.Context) error {
 	for {
-		disk := process.CheckDisk(n.config.Store)
+		disk := process.CheckDisk(m.config.Store)
 		now := env.ClockOf(ctx).Elapsed()
-		n.diagnose(ctx, func(tx *stm.Tx) {
-			process.Publish(tx, n.health, health.DiskFull, disk)
-			n.examinePeers(tx, now)
-			process.Publish(tx, n.health, health.PeerLimit, process.CheckPeerLimits(tx, n.config.Network))
-			if replica := n.replica.Get(tx); replica != nil {
-				_, stalled := n.health.Get(tx, health.NoQuorum)
+		m.diagnose(ctx, func(tx *stm.Tx) {
+			process.Publish(tx, m.health, health.DiskFull, disk)
+			m.examinePeers(tx, now)
+			process.Publish(tx, m.health, health.PeerLimit, process.CheckPeerLimits(tx, m.config.Network))
+			if replica := m.replica.Get(tx); replica != nil {
+				_, stalled := m.health.Get(tx, health.NoQuorum)
 				status := replica.Status(tx)
-				process.Publish(tx, n.health, health.WrongVersion, process.CheckRules(status.Rules))
-				process.Publish(tx, n.health, health.WrongEra, n.origins.Condition(tx, now, uint64(n.state.Get(tx).Height), stalled))
+				process.Publish(tx, m.health, health.WrongVersion, process.CheckRules(status.Rules))
+				process.Publish(tx, m.health, health.WrongEra, m.origins.Condition(tx, now, uint64(m.view.State(tx).Height), stalled))
 			}
 		})
 		if err := env.Sleep(ctx, examineInterval); err != nil {
@@ -67,20 +88,20 @@ func (n *Node) watchMachine(ctx context.Context) error {
 
 // Each check returns the zero Condition if it finds nothing.
 
-func (n *Node) checkPeers(tx *stm.Tx) health.Condition {
-	if len(n.config.Network.Connected(tx)) > 0 || n.Status(tx).Power == n.state.Get(tx).Validators.total() {
+func (m *monitor) checkPeers(tx *stm.Tx) health.Condition {
+	if len(m.config.Network.Connected(tx)) > 0 || m.ownPower(tx) == m.view.State(tx).Validators.total() {
 		return health.Condition{}
 	}
 	return process.NoPeers()
 }
 
-func (n *Node) checkVoting(tx *stm.Tx) health.Condition {
-	replica := n.replica.Get(tx)
+func (m *monitor) checkVoting(tx *stm.Tx) health.Condition {
+	replica := m.replica.Get(tx)
 	if replica == nil {
 		return health.Condition{}
 	}
 	// The host begins an epoch a moment after the state does.
-	if s := replica.Status(tx); s.Voting || !s.Running || s.Epoch != n.state.Get(tx).Epoch || n.Status(tx).Power == 0 {
+	if s := replica.Status(tx); s.Voting || !s.Running || s.Epoch != m.view.State(tx).Epoch || m.ownPower(tx) == 0 {
 		return health.Condition{}
 	}
 	return health.Condition{
@@ -90,9 +111,9 @@ func (n *Node) checkVoting(tx *stm.Tx) health.Condition {
 }
 
 // checkBehind judges a block that the node has just committed.
-func (n *Node) checkBehind(ctx context.Context, s state) health.Condition {
+func (m *monitor) checkBehind(ctx context.Context, s state) health.Condition {
 	age := env.Now(ctx).Sub(timeOf(s.Time))
-	if age <= n.stallTime() {
+	if age <= m.config.stallTime() {
 		return health.Condition{}
 	}
 	return health.Condition{

@@ -24,34 +24,33 @@ type peerView struct {
 	failures   []process.Failure
 }
 
-// Participation returns what the node has seen of each validator, by its address.
-func (n *Node) Participation(tx *stm.Tx) health.Participation {
-	return n.peerView.Get(tx).attendance.Participation
+func (m *monitor) participation(tx *stm.Tx) health.Participation {
+	return m.peerView.Get(tx).attendance.Participation
 }
 
 // examinePeers is called once per examineInterval, with the monotonic time.
-func (n *Node) examinePeers(tx *stm.Tx, now time.Duration) {
-	last := n.peerView.Get(tx)
-	current, lasting := n.dials.Review(tx, now, append(n.origins.Refused(tx, now), n.config.Network.Connected(tx)...), nil)
+func (m *monitor) examinePeers(tx *stm.Tx, now time.Duration) {
+	last := m.peerView.Get(tx)
+	current, lasting := m.dials.Review(tx, now, append(m.origins.Refused(tx, now), m.config.Network.Connected(tx)...), nil)
 	next := peerView{failures: current}
-	if replica := n.replica.Get(tx); replica != nil {
+	if replica := m.replica.Get(tx); replica != nil {
 		next.status = replica.Status(tx)
 	}
-	isolated := n.checkPeers(tx)
-	_, traits := n.config.Protocol.Describe()
+	isolated := m.checkPeers(tx)
+	_, traits := m.config.Protocol.Describe()
 	o := process.ObserveHost(last.status, next.status, traits.NeedsMemberLinks)
-	if _, behind := n.health.Get(tx, health.Behind); behind || isolated.Kind != "" {
+	if _, behind := m.health.Get(tx, health.Behind); behind || isolated.Kind != "" {
 		o.Evidence = process.NoEvidence
 	}
 	o.Now = env.Time(tx)
 	o.Passed = examineInterval
-	o.Fresh = max(n.stallTime(), process.Grace)
-	_, o.Stalled = n.health.Get(tx, health.NoQuorum)
+	o.Fresh = max(m.config.stallTime(), process.Grace)
+	_, o.Stalled = m.health.Get(tx, health.NoQuorum)
 	next.attendance = last.attendance.Next(o, validatorName)
-	n.peerView.Set(tx, next)
-	process.Publish(tx, n.health, health.NoPeers, process.BlameFailures(isolated, current))
-	process.Publish(tx, n.health, health.Unreachable, process.CheckFailures(lasting))
-	process.Publish(tx, n.health, health.AbsentValidators, process.CheckParticipation(next.attendance.Participation))
+	m.peerView.Set(tx, next)
+	process.Publish(tx, m.health, health.NoPeers, process.BlameFailures(isolated, current))
+	process.Publish(tx, m.health, health.Unreachable, process.CheckFailures(lasting))
+	process.Publish(tx, m.health, health.AbsentValidators, process.CheckParticipation(next.attendance.Participation))
 }
 
 func validatorName(id consensus.ID) string {
@@ -59,11 +58,11 @@ func validatorName(id consensus.ID) string {
 }
 
 // blameLinks gives a stall the remedy that the node's connections suggest.
-func (n *Node) blameLinks(ctx context.Context, c health.Condition, status host.Status) health.Condition {
-	failures := n.peerView.Load(ctx).failures
+func (m *monitor) blameLinks(ctx context.Context, c health.Condition, status host.Status) health.Condition {
+	failures := m.peerView.Load(ctx).failures
 	c = process.BlameFailures(c, failures)
-	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
-	if _, traits := n.config.Protocol.Describe(); traits.NeedsMemberLinks && len(peers) > 0 {
+	peers, _ := stm.Query(ctx, m.config.Network.Connected) // it does not wait
+	if _, traits := m.config.Protocol.Describe(); traits.NeedsMemberLinks && len(peers) > 0 {
 		return process.BlameSentries(c, status, failures)
 	}
 	return c

@@ -23,20 +23,21 @@ const (
 // own, so it delays no block, and one loop handles new blocks, crashes and stores without an index.
 type indexer struct {
 	events.Index
-	node     *Node
+	blocks   blockStore
+	view     *chainView
 	height   *stm.Var[int64] // all stored blocks up to here are indexed
 	searches *gate.Semaphore
 }
 
-func newIndexer(n *Node) *indexer {
+func newIndexer(stored blockStore, view *chainView) *indexer {
 	return &indexer{
-		Index: events.Index{Store: n.config.Store}, node: n,
+		Index: events.Index{Store: stored.Store}, blocks: stored, view: view,
 		height: stm.NewVar(int64(0)).Label("abci.index"), searches: gate.NewSemaphore(searchesMax),
 	}
 }
 
 // executionHash tells apart two executions of one block, before and after a rollback.
-func executionHash(s state) []byte {
+func (s state) executionHash() []byte {
 	hash := digest([][]byte{s.Hash[:], s.AppHash, s.Results})
 	return hash[:]
 }
@@ -45,12 +46,12 @@ func executionHash(s state) []byte {
 func (x *indexer) run(ctx context.Context, tip int64) error {
 	height, err := x.rewind(ctx, tip)
 	for deletedBelow := int64(0); err == nil; {
-		set(ctx, x.height, height)
-		if tip, err = x.node.heightAbove(ctx, height); err != nil {
+		x.height.Store(ctx, height)
+		if tip, err = x.view.heightAbove(ctx, height); err != nil {
 			return err
 		}
 		if height, err = x.addNext(ctx, height, tip); err == nil {
-			pruned := x.node.prunedBelow.Load(ctx)
+			pruned := x.view.PrunedBelow(ctx)
 			err, deletedBelow = x.Delete(ctx, deletedBelow, pruned), min(pruned, height+1)
 		}
 	}
@@ -65,11 +66,11 @@ func (x *indexer) rewind(ctx context.Context, tip int64) (int64, error) {
 		return 0, err
 	}
 	for head = max(min(head, tip-1), 0); head > 0; head-- {
-		s, err := x.node.blocks.stateAt(head)
+		s, err := x.blocks.stateAt(head)
 		if errors.Is(err, store.ErrNotFound) {
 			break
 		}
-		found, lookupErr := x.Lookup(executionHash(s))
+		found, lookupErr := x.Lookup(s.executionHash())
 		if err := errors.Join(err, lookupErr); err != nil {
 			return head, err
 		}
@@ -83,21 +84,21 @@ func (x *indexer) rewind(ctx context.Context, tip int64) (int64, error) {
 // addNext indexes the first stored block above a height, and returns the height that it has reached.
 // Pruning and state sync leave heights without a block.
 func (x *indexer) addNext(ctx context.Context, above, tip int64) (int64, error) {
-	blocks, height := x.node.blocks, tip
-	for e, err := range blocks.Scan(keyOf(responseKeys, above+1), keyOf(responseKeys, tip+1)) {
+	height := tip
+	for e, err := range x.blocks.Scan(keyOf(responseKeys, above+1), keyOf(responseKeys, tip+1)) {
 		if err != nil {
 			return above, err
 		}
 		height = int64(binary.BigEndian.Uint64(e.Key[len(responseKeys):]))
 		break
 	}
-	response, err := blocks.responseAt(height)
+	response, err := x.blocks.responseAt(height)
 	var s state
 	if err == nil {
-		s, err = blocks.stateAt(height)
+		s, err = x.blocks.stateAt(height)
 	}
 	if err == nil {
-		err = x.Add(ctx, height, response, s.Hash[:], executionHash(s))
+		err = x.Add(ctx, height, response, s.Hash[:], s.executionHash())
 	}
 	if errors.Is(err, store.ErrNotFound) {
 		err = nil
@@ -113,15 +114,4 @@ func (x *indexer) await(ctx context.Context, height int64) error {
 		return fmt.Errorf("the event index has reached block %d of %d; try again later: %w", x.height.Load(ctx), height, err)
 	}
 	return nil
-}
-
-// heightAbove waits until a block above a height is committed, and returns the last height.
-func (n *Node) heightAbove(ctx context.Context, height int64) (int64, error) {
-	if err := ctx.Err(); err != nil { // a transaction notices it only when it waits
-		return 0, err
-	}
-	return stm.Query(ctx, func(tx *stm.Tx) int64 {
-		tx.Check(n.state.Get(tx).Height > height)
-		return n.state.Get(tx).Height
-	})
 }

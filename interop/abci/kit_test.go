@@ -24,6 +24,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -154,7 +155,7 @@ func (n *testNode) reach(height int64) {
 	require.NoError(n.t, n.await(func(s Status) bool { return s.Height >= height }))
 }
 
-func (n *testNode) height() int64 { return n.state.Load(n.t.Context()).Height }
+func (n *testNode) height() int64 { return n.view.Load(n.t.Context()).Height }
 
 func (n *testNode) submit(tx string) {
 	n.t.Helper()
@@ -170,7 +171,7 @@ func (n *testNode) include(tx string) int64 {
 	n.submit(tx)
 	for range 1000 {
 		height := n.height()
-		if at, _, err := (rpc{n.Node}).resultOf(sha256.Sum256([]byte(tx)), height); err == nil {
+		if at, _, err := n.rpcServer.resultOf(sha256.Sum256([]byte(tx)), height); err == nil {
 			return at.Height
 		}
 		n.reach(height + 1)
@@ -184,4 +185,21 @@ func (n *testNode) value(key string) string {
 	r, err := n.rpc.ABCIQuery(n.t.Context(), "", []byte(key))
 	require.NoError(n.t, err)
 	return string(r.Response.Value)
+}
+
+// unstarted returns a node that does not run, for tests of its components.
+func unstarted(t *testing.T, edit ...func(*cluster)) *Node {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	for _, apply := range edit {
+		apply(c)
+	}
+	n, err := New(c.config(0, "unix://unused", store.NewMemory()))
+	require.NoError(t, err)
+	return n
+}
+
+// syncerFromGenesis returns a new syncer that trusts the first validators.
+func (n *Node) syncerFromGenesis() (*syncer, error) {
+	s := n.newSyncer()
+	return s, s.chooseTrust(n.genesis.state)
 }

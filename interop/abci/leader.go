@@ -28,7 +28,7 @@ func (a *adapter) PendingRequests(ctx context.Context, _ int) ([]host.Request, e
 	return stm.Query(ctx, func(tx *stm.Tx) (pending []host.Request) {
 		renewal := a.renewals.Get(tx)
 		if a.blockDue(tx) {
-			pending = append(pending, host.Request{ID: digest(duty{Height: a.state.Get(tx).Height + 1, Renewal: renewal})})
+			pending = append(pending, host.Request{ID: digest(duty{Height: a.view.State(tx).Height + 1, Renewal: renewal})})
 		}
 		if bits.OnesCount16(a.omissions.Get(tx)) > omissionsMax {
 			pending = append(pending, host.Request{ID: digest(duty{Renewal: renewal})})
@@ -52,8 +52,8 @@ func (a *adapter) noteOmissions(ctx context.Context, s state, b block) error {
 	if _, traits := a.config.Protocol.Describe(); traits.Rotates || !traits.TimesRequests {
 		return nil
 	}
-	omits := a.omitsSignature(ctx, s, b)
-	err := a.visitEvidence(ctx, s, func(v doubleVote) {
+	omits := a.voting.omitsSignature(ctx, s, b)
+	err := a.evidence.visitEvidence(ctx, s, func(v doubleVote) {
 		omits = omits || len(b.doubleVotes()) == 0 && s.takesDoubleVote(nil, v)
 	})
 	recent := a.omissions.Load(ctx) << 1
@@ -65,12 +65,12 @@ func (a *adapter) noteOmissions(ctx context.Context, s state, b block) error {
 }
 
 // omitsSignature reports whether a block's commit lacks a validator that keeps up.
-func (a *adapter) omitsSignature(ctx context.Context, s state, b block) bool {
+func (vt *voting) omitsSignature(ctx context.Context, s state, b block) bool {
 	if b.Commit == nil {
 		return false
 	}
-	held := a.votes.Load(ctx)
-	given := a.verdicts.Load(ctx)
+	held := vt.votes.Load(ctx)
+	given := vt.verdicts.Load(ctx)
 	for _, v := range s.votesIn(b) {
 		signed := held[v.Key].Block
 		if v.Signature == nil && given.notRejected(v.Key) && (signed == v.Block || signed.Hash == b.hash) {

@@ -62,7 +62,7 @@ func expectAnotherProposer(t *testing.T, p host.Protocol, replace func(*adapter,
 	const decisionsMax = 150 // a faulty one takes EmptyInterval at least
 	for height := int64(3); ; height++ {
 		require.NoError(t, n.await(func(s Status) bool { return s.Height >= height || s.Decision >= decisionsMax }))
-		require.Less(t, n.state.Load(t.Context()).Decision, uint64(decisionsMax), "the leader stays at block %d", height)
+		require.Less(t, n.view.Load(t.Context()).Decision, uint64(decisionsMax), "the leader stays at block %d", height)
 		b, _, _, err := n.blocks.blockAt(height)
 		require.NoError(t, err)
 		if b.Proposer != faulty.Load().config.Key.Public() {
@@ -85,10 +85,10 @@ func TestLeaderWithOnlyFillersIsReplaced(t *testing.T) {
 
 func TestLeaderThatOmitsSignaturesIsReplaced(t *testing.T) {
 	expectAnotherProposer(t, modsmart.Protocol(), func(a *adapter, b block) []byte {
-		if last := a.state.Load(t.Context()).Last; last.powerOf(b.Commit.Signatures) == last.total() {
+		if last := a.view.Load(t.Context()).Last; last.powerOf(b.Commit.Signatures) == last.total() {
 			b.Commit.Signatures[0] = nil
 		}
-		b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
+		b.Signature = a.rules.domain("block").Sign(a.config.Key, b.signedContent())
 		return encode(b)
 	})
 }
@@ -101,14 +101,14 @@ func TestLeaderOwesEvidence(t *testing.T) {
 	dutiesAfter := func(blocks int) []host.Request {
 		for range blocks {
 			payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
-			require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.state.Load(ctx).Decision + 1, Payload: payload})))
+			require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload})))
 		}
 		duties, err := a.PendingRequests(ctx, 2)
 		require.NoError(t, err)
 		return duties
 	}
 	require.Empty(t, dutiesAfter(omissionsMax+1))
-	require.NoError(t, a.accuse(ctx, a.twoHeaders(2, 1)))
+	require.NoError(t, a.evidence.accuse(ctx, twoHeaders(a.rules, 2, 1)))
 	require.Empty(t, dutiesAfter(omissionsMax))
 	duties := dutiesAfter(1)
 	require.Len(t, duties, 1)
@@ -121,7 +121,7 @@ func TestLeaderOwesEvidence(t *testing.T) {
 type usurper struct{ *adapter }
 
 func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
-	s := u.state.Load(ctx)
+	s := u.view.Load(ctx)
 	if s.Version < 2 {
 		return u.adapter.Prepare(ctx, 0, 0)
 	}
@@ -138,7 +138,7 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	if b.Extra, err = u.newExtra(ctx, s); err != nil {
 		return nil, err
 	}
-	b.Signature = u.domain("block").Sign(u.config.Key, b.signedContent())
+	b.Signature = u.rules.domain("block").Sign(u.config.Key, b.signedContent())
 	return encode(b), nil
 }
 
@@ -147,7 +147,7 @@ func usurp(c *host.Config) {
 	a := c.App.(*adapter)
 	c.App = usurper{a}
 	c.Work = func(tx *stm.Tx) bool {
-		_, suffice := a.lastVotes(tx, a.state.Get(tx))
+		_, suffice := a.lastVotes(tx, a.view.State(tx))
 		return suffice
 	}
 	c.Pace = consensus.Pacemaker{First: 30 * time.Millisecond}
@@ -235,9 +235,9 @@ func TestWithheldSignatureTakesNotEveryTurn(t *testing.T) {
 	c.wrap = func(n host.Network) host.Network { return withholding{n} }
 	c.base.Committed = func(Status) {
 		for _, n := range correct {
-			_, _ = n.receiveVotes(t.Context(), "node3", previous) // the node may have stopped
+			_, _ = n.voting.receiveVotes(t.Context(), "node3", previous) // the node may have stopped
 		}
-		previous = []vote{faulty.votes.Load(t.Context())[testKey(3).Public()]}
+		previous = []vote{faulty.voting.votes.Load(t.Context())[testKey(3).Public()]}
 	}
 	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
 		faulty = c.App.(*adapter)
@@ -257,12 +257,12 @@ func TestProposerRarelyOmitsALateSignature(t *testing.T) {
 	var proposed []int64
 	for range 2 * (lostTurnsMax + 1) {
 		payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
-		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.state.Load(ctx).Decision + 1, Payload: payload})))
-		s := a.state.Load(ctx)
+		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload})))
+		s := a.view.Load(ctx)
 		for i := 1; i < 3; i++ { // the signature of validator 3 is late
-			v := testVote(a.Node, i, s.lastID())
-			v.Result = a.votes.Load(ctx)[testKey(0).Public()].Result
-			require.NoError(t, a.addVotes(ctx, v))
+			v := testVote(a.rules, i, s.lastID())
+			v.Result = a.voting.votes.Load(ctx)[testKey(0).Public()].Result
+			require.NoError(t, a.voting.addVotes(ctx, v))
 		}
 		a.turnEnds = time.Now().Add(-c.base.Timeout)
 		set(ctx, a.committedAt, a.turnEnds)
@@ -294,7 +294,7 @@ func (n *testNode) earlyProposal() []byte {
 	n.reach(1)
 	a := n.newAdapter(ctx)
 	require.NoError(n.t, stm.Do(ctx, func(tx *stm.Tx) error {
-		_, suffice := a.lastVotes(tx, a.state.Get(tx))
+		_, suffice := a.lastVotes(tx, a.view.State(tx))
 		tx.Check(suffice)
 		return nil
 	}))
@@ -325,5 +325,5 @@ func TestCompetingProposerDatesItsBlockAhead(t *testing.T) {
 	n = c.startOn(0, n.config.App, n.config.Store)
 	b, err := decodeBlock(n.earlyProposal())
 	require.NoError(t, err)
-	require.Equal(t, c.base.Interval, time.Duration(b.Time-n.state.Load(t.Context()).Time))
+	require.Equal(t, c.base.Interval, time.Duration(b.Time-n.view.Load(t.Context()).Time))
 }

@@ -10,6 +10,7 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -17,9 +18,6 @@ import (
 )
 
 const (
-	poolTxsMax   = 5000
-	poolBytesMax = 64 << 20
-
 	// repeatWindow is for how many blocks a successful transaction is refused, so that late gossip
 	// does not run it twice.
 	repeatWindow = 1000
@@ -41,12 +39,26 @@ type pooledTx struct {
 	from     p2p.PeerID
 }
 
+// poolLimits has the fields of abci.MempoolConfig, with the defaults filled in.
+type poolLimits struct {
+	TxsMax, BytesMax, TxBytesMax int
+	NoRecheck, NoBroadcast       bool
+}
+
+// poolConfig names all that a pool uses.
+type poolConfig struct {
+	Limits  poolLimits
+	Blocks  blockStore // only read
+	View    *chainView // only read
+	App     *socket.Client
+	ClassOf func(context.Context, p2p.PeerID) trust.Class
+}
+
 // mempool holds the transactions that CheckTx has accepted, in order of arrival.
 type mempool struct {
-	node    *Node
+	config  poolConfig
 	entries *stm.Var[[]pooledTx] // only appended to, or replaced
 
-	// bypassed says that the last block took no transaction from this pool. It is false after a start.
 	bypassed stm.Var[bool]
 
 	publicQueue, lightQueue, clientQueue *gate.Semaphore // see inTurnOf
@@ -58,15 +70,25 @@ type mempool struct {
 	sequence uint64
 }
 
-func newMempool(n *Node) *mempool {
+// newMempool returns an empty pool.
+func newMempool(c poolConfig) *mempool {
 	return &mempool{
-		node: n, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
+		config: c, entries: stm.NewVar[[]pooledTx](nil).Label("abci.mempool"),
 		publicQueue: gate.NewSemaphore(1),
 		lightQueue:  gate.NewSemaphore(1),
 		clientQueue: gate.NewSemaphore(clientPlaces),
 		queue:       gate.NewSemaphore(1), lock: gate.NewSemaphore(1), known: map[txHash]bool{},
 	}
 }
+
+// Entries returns the transactions, oldest first. The caller must not modify them.
+func (p *mempool) Entries(tx *stm.Tx) []pooledTx { return p.entries.Get(tx) }
+
+// Load is like Entries, outside a transaction.
+func (p *mempool) Load(ctx context.Context) []pooledTx { return p.entries.Load(ctx) }
+
+// Bypassed reports whether the last block took no transaction from this pool. It is false after a start.
+func (p *mempool) Bypassed(tx *stm.Tx) bool { return p.bypassed.Get(tx) }
 
 // inTurn runs a check under the lock. Clients and peers queue before the lock, so that Commit waits
 // for one of them at most, and the others need no recheck.
@@ -78,7 +100,7 @@ func (p *mempool) inTurn(ctx context.Context, check func(context.Context) error)
 // validators, and all clients have clientPlaces. A client has no ID.
 func (p *mempool) inTurnOf(ctx context.Context, from p2p.PeerID, check func(context.Context) error) error {
 	places := p.publicQueue
-	switch class := p.node.classOf(ctx, from); {
+	switch class := p.config.ClassOf(ctx, from); {
 	case from == "":
 		places = p.clientQueue
 	case class == trust.Light:
@@ -108,10 +130,10 @@ func (p *mempool) add(ctx context.Context, raw []byte, from p2p.PeerID) (pb.Chec
 // that finds the pool full, since the later ones may depend on it.
 func (p *mempool) addAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (outcomes []admission, height int64, err error) {
 	err = p.inTurnOf(ctx, from, func(ctx context.Context) error {
-		s := p.node.state.Load(ctx)
+		s := p.config.View.Load(ctx)
 		var candidates []pooledTx
 		var positions []int
-		room := s.capacity()
+		room := capacityOf(s)
 		for i, raw := range txs {
 			e := pooledTx{raw: raw, hash: sha256.Sum256(raw), from: from}
 			err := p.admissible(e, room, s.Height)
@@ -141,7 +163,7 @@ func (p *mempool) addAll(ctx context.Context, txs [][]byte, from p2p.PeerID) (ou
 			accepted = append(accepted, e)
 		}
 		if height = s.Height; len(accepted) > 0 {
-			set(ctx, p.entries, append(p.entries.Load(ctx), accepted...))
+			p.entries.Store(ctx, append(p.entries.Load(ctx), accepted...))
 		}
 		return nil
 	})
@@ -152,22 +174,22 @@ func (p *mempool) check(kind pb.CheckTxType, entries []pooledTx) ([]pb.CheckTxRe
 	if len(entries) == 0 {
 		return nil, nil
 	}
-	if kind == pb.CHECK_TX_TYPE_RECHECK && p.node.config.Mempool.NoRecheck {
+	if kind == pb.CHECK_TX_TYPE_RECHECK && p.config.Limits.NoRecheck {
 		return make([]pb.CheckTxResponse, len(entries)), nil
 	}
-	return p.node.app.CheckTx(kind, rawTxs(entries)...)
+	return p.config.App.CheckTx(kind, rawTxs(entries)...)
 }
 
 func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 	if p.known[e.hash] {
 		return errKnownTx
 	}
-	limits := p.node.config.Mempool
+	limits := p.config.Limits
 	room.bytes = min(room.bytes, int64(min(limits.TxBytesMax, limits.BytesMax))+txOverhead)
 	if err := room.check(e); err != nil {
 		return err
 	}
-	switch at, err := load[txPosition](p.node.blocks, txKey(e.hash)); {
+	switch at, err := p.config.Blocks.positionOf(e.hash); {
 	case err == nil && !at.Failed && height-at.Height < repeatWindow:
 		return fmt.Errorf("%w: it is in block %d", errKnownTx, at.Height)
 	case err != nil && !errors.Is(err, store.ErrNotFound):
@@ -181,7 +203,7 @@ func (p *mempool) admissible(e pooledTx, room capacity, height int64) error {
 // capacity is the room in a block. Negative gas is no limit.
 type capacity struct{ bytes, gas int64 }
 
-func (s state) capacity() capacity { return capacity{s.txRoom(s.Version), s.params().Block.MaxGas} }
+func capacityOf(s state) capacity { return capacity{s.txRoom(s.Version), s.params().Block.MaxGas} }
 
 func (c capacity) check(e pooledTx) error {
 	if limit := c.bytes - txOverhead; int64(len(e.raw)) > limit {
@@ -195,7 +217,7 @@ func (c capacity) check(e pooledTx) error {
 
 // reap returns the oldest transactions that fit into the next block.
 func (p *mempool) reap(ctx context.Context, s state) (txs [][]byte) {
-	room := s.capacity()
+	room := capacityOf(s)
 	if s.Version >= 2 && s.params().Block.MaxBytes == -1 { // the application chooses from the whole pool
 		room.bytes = 1 << 30 // a request has at most 2 GB
 	}
@@ -228,7 +250,7 @@ func (p *mempool) update(ctx context.Context, included [][]byte, commit func() e
 			return err
 		}
 		var kept []pooledTx
-		room := p.node.state.Load(ctx).capacity()
+		room := capacityOf(p.config.View.Load(ctx))
 		p.bytes = 0
 		for i, e := range rest {
 			if verdicts[i].IsOK() && room.check(e) == nil {
@@ -237,7 +259,7 @@ func (p *mempool) update(ctx context.Context, included [][]byte, commit func() e
 				delete(p.known, e.hash)
 			}
 		}
-		set(ctx, p.entries, kept)
+		p.entries.Store(ctx, kept)
 		return nil
 	})
 }

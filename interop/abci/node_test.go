@@ -76,7 +76,7 @@ func TestInvalidValidatorUpdateChangesNothing(t *testing.T) {
 			n := c.start(0, app)
 			require.ErrorIs(t, n.failure(), ErrValidatorUpdate)
 			require.ErrorContains(t, n.failure(), cause)
-			tip, _, err := n.loadTip()
+			tip, _, err := n.identity.loadTip()
 			require.NoError(t, err)
 			require.Equal(t, []int64{1, 1}, []int64{tip.Height, app.commits.Load()})
 			fixed.Store(true)

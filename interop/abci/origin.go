@@ -18,32 +18,45 @@ import (
 // origins keeps a restored node away from the peers of another history.
 type origins struct {
 	origin.Gate
+	config *Config
+	links  *links
+
 	restored bool // set before the router runs; if false, the node only answers
 	related  stm.Var[persist.Trie[p2p.PeerID, bool]]
 }
 
 // newOrigins reads the chain from the store, which has it before the application has caught up.
-func (n *Node) newOrigins() *origins {
-	return &origins{Gate: origin.Gate{
-		Store: n.config.Store, Network: n.config.Network, Trusted: n.router.Trusted,
+func newOrigins(config *Config, identity *storeIdentity, stored blockStore, links *links) *origins {
+	return &origins{config: config, links: links, Gate: origin.Gate{
+		Store: config.Store, Network: config.Network, Trusted: links.router.Trusted,
 		Final: func(context.Context) uint64 {
-			tip, _, _ := n.loadTip() // a broken store ends the node
+			tip, _, _ := identity.loadTip() // a broken store ends the node
 			return uint64(tip.Height)
 		},
 		HashAt: func(_ context.Context, height uint64) chain.Hash {
-			s, _ := n.blocks.stateAt(int64(height)) // zero if it is pruned
+			s, _ := stored.stateAt(int64(height)) // zero if it is pruned
 			return s.Hash
 		},
 	}}
 }
 
-// saveOrigin records the block from which Config.Era begins. A node that takes a snapshot leaves its own blocks behind.
-func (n *Node) saveOrigin(ctx context.Context) error {
-	tip, stored, err := n.loadTip()
-	if err != nil || !stored || n.config.StateSync {
+// open reads whether the node has gone back to a copy. It must be called before the router runs.
+func (o *origins) open() error {
+	begun, err := origin.Load(o.Store)
+	if err != nil {
 		return err
 	}
-	return origin.Origin{Era: n.config.Era, Height: uint64(tip.Height), Hash: tip.Hash}.Save(ctx, n.config.Store)
+	o.restored = begun.HasBlock()
+	return nil
+}
+
+// saveOrigin records the block from which Config.Era begins. A node that takes a snapshot leaves its own blocks behind.
+func (g *storeGuard) saveOrigin(ctx context.Context) error {
+	tip, stored, err := g.identity.loadTip()
+	if err != nil || !stored || g.config.StateSync {
+		return err
+	}
+	return origin.Origin{Era: g.config.Era, Height: uint64(tip.Height), Hash: tip.Hash}.Save(ctx, g.config.Store)
 }
 
 // admits reports whether a peer may have sessions other than that of the origin.
@@ -77,20 +90,20 @@ func (o *origins) setRelated(ctx context.Context, peer p2p.PeerID, related bool)
 	})
 }
 
-// watchOrigin checks a connected peer again and again, because no handshake marks a new connection.
-func (n *Node) watchOrigin(ctx context.Context, peer p2p.PeerID) error {
-	defer n.origins.setRelated(ctx, peer, false)
+// watch checks a connected peer again and again, because no handshake marks a new connection.
+func (o *origins) watch(ctx context.Context, peer p2p.PeerID) error {
+	defer o.setRelated(ctx, peer, false)
 	return mesh.Backoff{Min: retryPause, Max: dialSettle}.Repeat(ctx, func(ctx context.Context) error {
-		stream, err := n.config.Network.Open(ctx, peer, origin.Protocol().ID())
+		stream, err := o.config.Network.Open(ctx, peer, origin.Protocol().ID())
 		if err == nil {
-			err = n.origins.Check(ctx, n.conn(peer, stream))
+			err = o.Check(ctx, o.links.conn(peer, stream))
 		}
 		switch {
 		case err == nil, origin.MayBeUnspoken(err): // the next check corrects a wrong guess
-			n.origins.setRelated(ctx, peer, true)
+			o.setRelated(ctx, peer, true)
 		case errors.Is(err, handshake.ErrRefused):
-			n.origins.setRelated(ctx, peer, false)
-			n.config.Network.Disconnect(peer, p2p.CodeShutdown)
+			o.setRelated(ctx, peer, false)
+			o.config.Network.Disconnect(peer, p2p.CodeShutdown)
 		}
 		return err
 	})

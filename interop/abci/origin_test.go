@@ -27,7 +27,7 @@ func TestLateNodeStaysApartUntilItGoesBackToo(t *testing.T) {
 	defer cancel()
 	awaitWarning := func(n *testNode, want bool) string {
 		cause, err := stm.Query(ctx, func(tx *stm.Tx) string {
-			found, holds := n.health.Get(tx, health.WrongEra)
+			found, holds := n.monitor.health.Get(tx, health.WrongEra)
 			tx.Check(holds == want)
 			return found.Cause
 		})
@@ -46,7 +46,7 @@ func TestLateNodeStaysApartUntilItGoesBackToo(t *testing.T) {
 	c.base.Era = 0
 	follower := c.start(2, &journal{})
 	follower.reach(lost)
-	shown, err := stm.Query(ctx, follower.figures)
+	shown, err := stm.Query(ctx, follower.monitor.figures)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, shown.Era)
 }

@@ -13,10 +13,8 @@ import (
 	"github.com/cometbft/cometbft/types"
 
 	"github.com/synodkit/synod/consensus"
-	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/node/health"
-	"github.com/synodkit/synod/stm"
 )
 
 const paramsKind health.Kind = "consensus_params"
@@ -61,19 +59,19 @@ func (s state) withAppVersion(b block) state {
 }
 
 // nextAppVersion returns the AppVersion of the next block.
-func (n *Node) nextAppVersion(s state) uint64 {
-	if s.Height > n.genesis.state.Height {
+func (x *executor) nextAppVersion(s state) uint64 {
+	if s.Height > x.genesis.state.Height {
 		return 0
 	}
-	return n.appVersion
+	return x.appVersion
 }
 
-func (n *Node) checkAppVersion(s state, b block) error {
-	if b.Extra == nil || b.Extra.AppVersion == n.nextAppVersion(s) {
+func (a *adapter) checkAppVersion(s state, b block) error {
+	if b.Extra == nil || b.Extra.AppVersion == a.executor.nextAppVersion(s) {
 		return nil
 	}
-	err := fmt.Errorf("abci: the proposal for block %d sets app version %d, want %d", b.Height, b.Extra.AppVersion, n.nextAppVersion(s))
-	n.config.Report(err)
+	err := fmt.Errorf("abci: the proposal for block %d sets app version %d, want %d", b.Height, b.Extra.AppVersion, a.executor.nextAppVersion(s))
+	a.config.Report(err)
 	return err
 }
 
@@ -132,22 +130,22 @@ func (s state) paramWarnings() (all []string) {
 
 // watchParams keeps a warning while the node does not honour a consensus parameter. It also reports an
 // unsafe timeout.
-func (n *Node) watchParams(ctx context.Context) error {
-	if unknown := n.genesis.unknownParams; len(unknown) > 0 {
-		n.config.Report(fmt.Errorf("abci: ignoring consensus parameters of the genesis: %s", strings.Join(unknown, ", ")))
+func (m *monitor) watchParams(ctx context.Context) error {
+	if unknown := m.genesis.unknownParams; len(unknown) > 0 {
+		m.config.Report(fmt.Errorf("abci: ignoring consensus parameters of the genesis: %s", strings.Join(unknown, ", ")))
 	}
-	if err := n.config.checkTimeout(); err != nil {
-		n.config.Report(err)
+	if err := m.config.checkTimeout(); err != nil {
+		m.config.Report(err)
 	}
-	n.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, n.health, authorityKind, n.checkAuthority()) })
+	m.publish(ctx, authorityKind, m.checkAuthority())
 	for {
-		s := n.state.Load(ctx)
+		s := m.view.Load(ctx)
 		var c health.Condition
 		if warnings := s.paramWarnings(); len(warnings) > 0 {
 			c = health.Condition{Kind: paramsKind, Warning: true, Cause: strings.Join(warnings, "; "), Remedy: "change the parameters, or switch an older chain with --rules"}
 		}
-		n.diagnose(ctx, func(tx *stm.Tx) { process.Publish(tx, n.health, paramsKind, c) })
-		if _, err := n.heightAbove(ctx, s.Height); err != nil {
+		m.publish(ctx, paramsKind, c)
+		if _, err := m.view.heightAbove(ctx, s.Height); err != nil {
 			return err
 		}
 	}

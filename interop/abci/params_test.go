@@ -79,7 +79,7 @@ func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
 	n = c.startOn(0, serveApp(t, app()), n.config.Store)
 	n.reach(8)
 	require.Contains(t, n.awaitKind(paramsKind).Cause, "secp256k1")
-	require.NoError(t, errorOf(rpc{n.Node}.notifications(1)))
+	require.NoError(t, errorOf(n.rpcServer.notifications(1)))
 	c.start(1, app()).reach(8)
 }
 
@@ -88,7 +88,7 @@ func (n *testNode) awaitKind(kind health.Kind) health.Condition {
 	ctx, cancel := context.WithTimeout(n.t.Context(), patience)
 	defer cancel()
 	c, err := stm.Query(ctx, func(tx *stm.Tx) health.Condition {
-		c, has := n.health.Get(tx, kind)
+		c, has := n.monitor.health.Get(tx, kind)
 		tx.Check(has)
 		return c
 	})
@@ -174,7 +174,7 @@ func TestHeadersHaveTheFoundersAppVersion(t *testing.T) {
 		require.Equal(t, kvstore.AppVersion, b.Block.Version.App)
 		require.Equal(t, b.BlockID.Hash, b.Block.Hash())
 	}
-	require.Error(t, late.checkAppVersion(late.genesis.state, block{Extra: &blockExtra{AppVersion: 7}}))
+	require.Error(t, late.newAdapter(t.Context()).checkAppVersion(late.genesis.state, block{Extra: &blockExtra{AppVersion: 7}}))
 }
 
 func TestStatusHasTheAppHashOfItsHeader(t *testing.T) {
@@ -219,7 +219,7 @@ func TestConfiguredRPCLimitsApply(t *testing.T) {
 	n := c.start(0, &journal{})
 	socket := n.subscribe("tm.event='Tx'")
 	require.Contains(t, socket.call("subscribe", "tm.event='NewBlock'"), "1 reached")
-	require.ErrorContains(t, stm.Do(ctx, n.websockets.enter), "limit is 1")
+	require.ErrorContains(t, stm.Do(ctx, n.rpcServer.websockets.enter), "limit is 1")
 	require.ErrorContains(t, errorOf(n.rpc.BroadcastTxCommit(ctx, []byte("until 9999"))), "limit is 200ms")
 
 	const call = `{"jsonrpc": "2.0", "id": 1, "method": "health"}`
@@ -249,5 +249,5 @@ func TestConfiguredLimitsApply(t *testing.T) {
 	require.NoError(t, err)
 	require.True(t, fills, "a pipeline must not double the interval")
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.testBlock(ctx, nil)})))
-	require.Len(t, n.pool.entries.Load(ctx), 2)
+	require.Len(t, n.pool.Load(ctx), 2)
 }

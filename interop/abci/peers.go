@@ -5,51 +5,61 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
 )
 
-func (n *Node) newRouter() *host.Router {
-	return host.NewRouter(host.RouterConfig{
-		Network:   n.config.Network,
-		Dial:      func(*stm.Tx) []string { return n.config.Peers },
-		Other:     n.conduct.guard(n.serve),
-		Attempted: n.dials.Note,
-		Accounts:  n.conduct.accounts,
-		Report:    func(_ context.Context, peer string, err error) { n.config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
+// links connects the node to its peers, classifies them, and opens sessions that are charged to them.
+type links struct {
+	config  *Config
+	conduct *conduct
+	router  *host.Router
+}
+
+// newLinks takes the handler for inbound sessions of the adapter's own protocols.
+func newLinks(config *Config, conduct *conduct, dials *process.Dials, serve func(context.Context, p2p.Incoming)) *links {
+	router := host.NewRouter(host.RouterConfig{
+		Network:   config.Network,
+		Dial:      func(*stm.Tx) []string { return config.Peers },
+		Other:     conduct.guard(serve),
+		Attempted: dials.Note,
+		Accounts:  conduct.accounts,
+		Report:    func(_ context.Context, peer string, err error) { config.Report(fmt.Errorf("peer %s: %w", peer, err)) },
 	})
+	return &links{config: config, conduct: conduct, router: router}
 }
 
 // essential reports whether a peer is a proven validator or one of Config.Peers.
-func (n *Node) essential(ctx context.Context, peer p2p.PeerID) bool {
-	essential, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return n.router.Essential(tx, peer) }) // it does not wait
+func (l *links) essential(ctx context.Context, peer p2p.PeerID) bool {
+	essential, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return l.router.Essential(tx, peer) }) // it does not wait
 	return essential
 }
 
 // trusted reports whether a peer is a heavy validator or one of Config.Peers.
-func (n *Node) trusted(ctx context.Context, peer p2p.PeerID) bool {
-	trusted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return n.router.Trusted(tx, peer) }) // it does not wait
+func (l *links) trusted(ctx context.Context, peer p2p.PeerID) bool {
+	trusted, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return l.router.Trusted(tx, peer) }) // it does not wait
 	return trusted
 }
 
-func (n *Node) classOf(ctx context.Context, peer p2p.PeerID) trust.Class {
-	return trust.Of(n.essential(ctx, peer), n.trusted(ctx, peer))
+func (l *links) classOf(ctx context.Context, peer p2p.PeerID) trust.Class {
+	return trust.Of(l.essential(ctx, peer), l.trusted(ctx, peer))
 }
 
-func (n *Node) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
+func (l *links) conn(peer p2p.PeerID, stream p2p.Stream) p2p.Conn {
 	return p2p.Conn{
-		Peer: peer, Stream: stream, Report: n.conduct.report,
-		Essential: func(ctx context.Context) bool { return n.essential(ctx, peer) },
-		Light:     func(ctx context.Context) bool { return n.classOf(ctx, peer) == trust.Light },
+		Peer: peer, Stream: stream, Report: l.conduct.report,
+		Essential: func(ctx context.Context) bool { return l.essential(ctx, peer) },
+		Light:     func(ctx context.Context) bool { return l.classOf(ctx, peer) == trust.Light },
 	}
 }
 
-func startSession[Q, A any](ctx context.Context, n *Node, peer p2p.PeerID, k request.Kind[Q, A]) (request.Asker[Q, A], error) {
-	stream, err := n.config.Network.Open(ctx, peer, k.Protocol().ID())
+func startSession[Q, A any](ctx context.Context, l *links, peer p2p.PeerID, k request.Kind[Q, A]) (request.Asker[Q, A], error) {
+	stream, err := l.config.Network.Open(ctx, peer, k.Protocol().ID())
 	if err != nil {
 		return request.Asker[Q, A]{}, err
 	}
-	return k.Start(ctx, n.conn(peer, n.conduct.accounts.LimitUpload(ctx, stream, peer))), nil
+	return k.Start(ctx, l.conn(peer, l.conduct.accounts.LimitUpload(ctx, stream, peer))), nil
 }

@@ -24,9 +24,9 @@ const (
 
 // blockDue reports whether it is time for the next block.
 func (a *adapter) blockDue(tx *stm.Tx) bool {
-	s := a.state.Get(tx)
+	s := a.view.State(tx)
 	pause := a.config.EmptyInterval
-	if len(a.pool.entries.Get(tx)) > 0 || a.contested.Get(tx) > s.Height || a.awaitsProof(tx, s) {
+	if len(a.pool.Entries(tx)) > 0 || a.contested.Get(tx) > s.Height || a.awaitsProof(tx, s) {
 		pause = a.config.Interval
 	}
 	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
@@ -42,11 +42,16 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	return suffice || a.blockVersion(tx, s) == 0
 }
 
+// lastVotes returns the votes for the commit of the next block, and whether they suffice to propose it.
+func (a *adapter) lastVotes(tx *stm.Tx, s state) (_ []vote, suffice bool) {
+	return a.voting.commitVotes(tx, s, a.committedAt.Get(tx).Add(a.config.CommitWait))
+}
+
 // awaitsProof reports whether the last block had clients' transactions. Light clients and relayers learn what
 // those have done only from the next header. The app hash is no guide: the Cosmos SDK's changes with every block.
 // Neither are transactions that the application adds, as an oracle does to every block.
 func (a *adapter) awaitsProof(tx *stm.Tx, s state) bool {
-	return s.Version >= 2 && !a.pool.bypassed.Get(tx) && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
+	return s.Version >= 2 && !a.pool.Bypassed(tx) && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
 }
 
 // work gives a proposed block a moment to be decided, before fillers push it through a pipeline.
@@ -80,7 +85,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		votes   []vote
 		suffice bool
 	}
-	s := a.state.Load(ctx)
+	s := a.view.Load(ctx)
 	p, err := stm.Query(ctx, func(tx *stm.Tx) plan {
 		p := plan{due: a.blockDue(tx), version: a.blockVersion(tx, s)}
 		if p.version > 0 {
@@ -113,14 +118,14 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		if p.version > 0 {
 			b.Commit = s.newCommit(votes)
 		}
-		request := a.reportable(s).prepareRequest(b, votes)
+		request := a.rules.reportable(s).prepareRequest(b, votes)
 		request.Txs = slices.Clone(request.Txs) // an application in this process may edit them
 		return a.app.PrepareProposal(request)
 	}
 	room := s.txRoom(p.version)
 	r, err := prepare(p.votes)
 	if err == nil && checkSize(r.Txs, room) != nil && s.extendsVotes(s.Height) { // it may have copied a faulty validator's extension
-		r, err = prepare(withoutLongest(p.votes, s.Last, a.quorum(s.Last)))
+		r, err = prepare(withoutLongest(p.votes, s.Last, a.rules.quorum(s.Last)))
 	}
 	if err != nil {
 		return nil, err
@@ -143,7 +148,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 
 // signProposal returns the payload of a block, or a filler if this node would not vote for it.
 func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
-	b.Signature = a.domain("block").Sign(a.config.Key, b.signedContent())
+	b.Signature = a.rules.domain("block").Sign(a.config.Key, b.signedContent())
 	payload := encode(b)
 	// The host would validate it next. Doing so here lets a filler take the place of a rejected block.
 	if err := a.Validate(ctx, 0, payload); errors.Is(err, host.ErrLocal) {
@@ -158,8 +163,8 @@ func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
 
 func (a *adapter) newExtra(ctx context.Context, s state) (*blockExtra, error) {
 	era, err1 := host.StoredEra(a.config.Store)
-	evidence, err2 := a.chooseDoubleVotes(ctx, s)
-	return &blockExtra{DoubleVotes: evidence, AppVersion: a.nextAppVersion(s), Era: era}, cmp.Or(err1, err2)
+	evidence, err2 := a.evidence.chooseDoubleVotes(ctx, s)
+	return &blockExtra{DoubleVotes: evidence, AppVersion: a.executor.nextAppVersion(s), Era: era}, cmp.Or(err1, err2)
 }
 
 // withdraw reports why a filler takes the place of this node's block, and pauses before the next attempt.
@@ -181,8 +186,8 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if a.processed = nil; len(payload) == 0 || bytes.Equal(payload, processed) {
 		return nil
 	}
-	s := a.state.Load(ctx)
-	b, err := a.nextBlock(s, payload)
+	s := a.view.Load(ctx)
+	b, err := a.rules.nextBlock(s, payload)
 	if errors.Is(err, errOtherResults) {
 		a.config.Report(fmt.Errorf("abci: refusing the proposal of %X: %w", addressOf(b.Proposer), err))
 	}
@@ -192,7 +197,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err != nil {
 		return err
 	}
-	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.checkDoubleVotes(s, b), a.checkNilVotes(ctx, s, b)); err != nil {
+	if err := cmp.Or(a.checkAppVersion(s, b), a.checkEra(s, b), a.evidence.checkDoubleVotes(s, b), a.checkNilVotes(ctx, s, b)); err != nil {
 		return err
 	}
 	if err := a.checkPace(ctx, s, b); err != nil {
@@ -201,7 +206,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err := a.checkTime(ctx, s, b); err != nil {
 		return err
 	}
-	switch r, err := a.app.ProcessProposal(a.reportable(s).processRequest(b)); {
+	switch r, err := a.app.ProcessProposal(a.rules.reportable(s).processRequest(b)); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	case r.IsStatusUnknown():
@@ -216,5 +221,5 @@ func (a *adapter) verifyCommit(ctx context.Context, s state, b block) error {
 	if known, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return b.version() <= a.blockVersion(tx, s) }); !known {
 		return &host.Later{Wait: retryPause} // its proposer may have switched first
 	}
-	return a.verifySignatures(s.lastID(), s.Last, b.Commit.Signatures, s.Last, a.quorum(s.Last))
+	return a.rules.verifySignatures(s.lastID(), s.Last, b.Commit.Signatures, s.Last, a.rules.quorum(s.Last))
 }

@@ -80,13 +80,13 @@ func TestRequestWaitsForTheBlockInExecution(t *testing.T) {
 		}
 	}})
 	<-executing
-	r, c := rpc{n.Node}, new(jsonrpc.Context)
+	r, c := n.rpcServer, new(jsonrpc.Context)
 	require.ErrorAs(t, errorOf(r.validators(c, new(int64(3)), nil, nil)), new(*executingError))
 	require.ErrorAs(t, errorOf(r.blockResults(c, new(int64(2)))), new(*executingError))
 	require.NotErrorAs(t, errorOf(r.header(c, new(int64(3)))), new(*executingError))
 
 	mux := http.NewServeMux()
-	server.RegisterRPCFuncs(mux, map[string]*server.RPCFunc{"header": n.answers.stored(func(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
+	server.RegisterRPCFuncs(mux, map[string]*server.RPCFunc{"header": n.rpcServer.answers.stored(func(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
 		defer release()
 		return r.header(c, height)
 	}, "height")}, log.NewNopLogger())

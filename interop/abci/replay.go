@@ -13,62 +13,69 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// identity binds a store to its format, protocol and chain.
-func (n *Node) identity() string { return n.identityOf(n.genesis.hash) }
+// storeIdentity binds a store to its format, protocol and chain.
+type storeIdentity struct {
+	config  *Config
+	genesis *genesis
+	blocks  blockStore
+}
 
-func (n *Node) identityOf(genesis chain.Hash) string {
-	name, _ := n.config.Protocol.Describe()
+// text returns the identity of this node's store.
+func (i *storeIdentity) text() string { return i.textOf(i.genesis.hash) }
+
+func (i *storeIdentity) textOf(genesis chain.Hash) string {
+	name, _ := i.config.Protocol.Describe()
 	return fmt.Sprintf("format %d, protocol %s, genesis %v", storeVersion, name, genesis)
 }
 
 // loadTip returns the stored state, or the genesis state and false.
-func (n *Node) loadTip() (_ state, stored bool, _ error) {
-	if err := store.CheckRestored(n.config.Store); err != nil {
+func (i *storeIdentity) loadTip() (_ state, stored bool, _ error) {
+	if err := store.CheckRestored(i.config.Store); err != nil {
 		return state{}, false, err
 	}
-	identity, err := n.blocks.Get([]byte(identityKey))
+	identity, err := i.blocks.Get([]byte(identityKey))
 	if err == nil {
-		err = n.checkIdentity(string(identity))
+		err = i.check(string(identity))
 	}
 	var tip state
 	if err == nil {
-		tip, err = load[state](n.blocks, []byte(tipKey))
+		tip, err = load[state](i.blocks, []byte(tipKey))
 	}
 	if errors.Is(err, store.ErrNotFound) {
-		return n.genesis.state, false, nil
+		return i.genesis.state, false, nil
 	}
 	return tip, true, err
 }
 
 // handshake brings the application to the end of the block store, and returns the state there.
-func (n *Node) handshake(ctx context.Context) (state, error) {
-	tip, stored, err := n.loadTip()
+func (x *executor) handshake(ctx context.Context) (state, error) {
+	tip, stored, err := x.identity.loadTip()
 	if err != nil {
 		return tip, err
 	}
-	info, err := n.app.Info()
+	info, err := x.app.Info()
 	if err != nil {
 		return tip, err
 	}
 	var at state
 	switch height := info.LastBlockHeight; {
-	case height == 0 && n.config.StateSync:
-		at, err = n.stateSync(ctx, tip)
+	case height == 0 && x.config.StateSync:
+		at, err = x.syncer.run(ctx, tip)
 	case height == 0:
-		n.appVersion = info.AppVersion
-		at, err = n.initChain(ctx, tip, stored)
+		x.appVersion = info.AppVersion
+		at, err = x.initChain(ctx, tip, stored)
 	case height < 0 || height > tip.Height || !stored:
 		err = fmt.Errorf("%w: it reports block %d, but the node has %d; restart the application, or reset it if the block is committed",
 			ErrApplication, height, tip.Height)
 	default:
-		at, err = n.resume(ctx, tip, height, info.LastBlockAppHash)
+		at, err = x.resume(ctx, tip, height, info.LastBlockAppHash)
 	}
 	if err == nil && (tip.Decision == 0 || at.Height > tip.Height) {
 		return at, nil
 	}
 	for height := at.Height + 1; err == nil && height <= tip.Height; height++ {
 		if err = ctx.Err(); err == nil {
-			tip, err = n.replay(env.WithoutCancel(ctx), tip, height)
+			tip, err = x.replay(env.WithoutCancel(ctx), tip, height)
 		}
 	}
 	if errors.Is(err, store.ErrNotFound) {
@@ -78,35 +85,35 @@ func (n *Node) handshake(ctx context.Context) (state, error) {
 	return tip, err
 }
 
-func (n *Node) initChain(ctx context.Context, tip state, stored bool) (before state, err error) {
+func (x *executor) initChain(ctx context.Context, tip state, stored bool) (before state, err error) {
 	if stored {
-		if before, err = n.blocks.stateAt(n.genesis.state.Height); err != nil {
+		if before, err = x.blocks.stateAt(x.genesis.state.Height); err != nil {
 			return before, err
 		}
 	}
-	r, err := n.app.InitChain(&n.genesis.request, n.sentAuthority())
+	r, err := x.app.InitChain(&x.genesis.request, x.genesis.sentAuthority(x.config.GenesisAuthority))
 	if err != nil {
 		return before, err
 	}
 	if r.ConsensusParams != nil { // as in CometBFT, they override Info
-		n.appVersion = 0
+		x.appVersion = 0
 	}
-	s, err := n.genesis.after(r)
+	s, err := x.genesis.after(r)
 	if err != nil {
 		return s, fmt.Errorf("InitChain: %w", err)
 	}
 	if unconfirmed := tip.Decision == 0 && slices.Equal(s.Validators, before.Validators); stored && !unconfirmed {
 		return s, checkReplayed(s, before)
 	}
-	w := n.blocks.writer()
-	w.put(ctx, []byte(identityKey), []byte(n.identity()))
+	w := x.blocks.writer()
+	w.put(ctx, []byte(identityKey), []byte(x.identity.text()))
 	w.putState(ctx, s)
 	return s, w.flush(ctx, store.Durable)
 }
 
 // resume checks the application's last block, and commits it if that may still be due.
-func (n *Node) resume(ctx context.Context, tip state, height int64, appHash []byte) (state, error) {
-	s, err := n.blocks.stateAt(height)
+func (x *executor) resume(ctx context.Context, tip state, height int64, appHash []byte) (state, error) {
+	s, err := x.blocks.stateAt(height)
 	if err != nil {
 		return s, err
 	}
@@ -116,9 +123,9 @@ func (n *Node) resume(ctx context.Context, tip state, height int64, appHash []by
 	} else if err != nil {
 		return s, err
 	}
-	due, err := load[bool](n.blocks, []byte(commitKey))
+	due, err := load[bool](x.blocks, []byte(commitKey))
 	if due {
-		_, err = n.commit(ctx)
+		_, err = x.commit(ctx)
 	} else if errors.Is(err, store.ErrNotFound) {
 		err = nil
 	}
@@ -126,28 +133,28 @@ func (n *Node) resume(ctx context.Context, tip state, height int64, appHash []by
 }
 
 // replay executes a stored block again. It returns the tip, whose results that may have replaced.
-func (n *Node) replay(ctx context.Context, tip state, height int64) (state, error) {
-	b, before, after, err := n.blocks.blockAt(height)
+func (x *executor) replay(ctx context.Context, tip state, height int64) (state, error) {
+	b, before, after, err := x.blocks.blockAt(height)
 	if err != nil {
 		return tip, err
 	}
 	// An early report would match a stored block, so the note must precede FinalizeBlock.
-	w := n.blocks.writer()
-	if _, err := n.blocks.Get([]byte(commitKey)); err == nil {
+	w := x.blocks.writer()
+	if _, err := x.blocks.Get([]byte(commitKey)); err == nil {
 		w.put(ctx, []byte(commitKey), encode(true))
 		w.err = w.flush(ctx, store.Written)
 	}
-	r, again, err := n.finalize(ctx, w, before, b)
+	r, again, err := x.finalize(ctx, w, before, b)
 	if err != nil {
 		return tip, fmt.Errorf("replaying block %d of %d: %w", height, tip.Height, err)
 	}
 	if err = checkReplayed(again, after); err != nil && tip.unconfirmed(height) {
-		tip, err = n.replaceResults(ctx, w, tip, after.withResults(again), b, r)
+		tip, err = x.replaceResults(ctx, w, tip, after.withResults(again), b, r)
 	}
 	if err := errors.Join(err, w.flush(ctx, store.Written)); err != nil {
 		return tip, err
 	}
-	_, err = n.commit(ctx)
+	_, err = x.commit(ctx)
 	return tip, err
 }
 

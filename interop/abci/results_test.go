@@ -56,8 +56,8 @@ func TestRetainHeightHoldsUntilTheNext(t *testing.T) {
 }
 
 func TestLongestEmptyIntervalIsNoStall(t *testing.T) {
-	n := &Node{config: Config{EmptyInterval: math.MaxInt64, Timeout: time.Second}}
-	require.Equal(t, n.config.EmptyInterval, n.stallTime())
+	c := Config{EmptyInterval: math.MaxInt64, Timeout: time.Second}
+	require.Equal(t, c.EmptyInterval, c.stallTime())
 }
 
 func TestResultsTooLargeToStoreAreReported(t *testing.T) {

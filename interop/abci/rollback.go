@@ -46,17 +46,17 @@ func (s state) withResults(of state) state {
 func (s state) unconfirmed(height int64) bool { return height == s.Height && s.Version > 0 }
 
 // replaceResults stores what the last block has led to in its second execution, and returns the new tip.
-func (n *Node) replaceResults(ctx context.Context, w *writer, tip, after state, b block, r *pb.FinalizeBlockResponse) (state, error) {
+func (x *executor) replaceResults(ctx context.Context, w *writer, tip, after state, b block, r *pb.FinalizeBlockResponse) (state, error) {
 	// The Cosmos SDK keeps the writes of a block without Commit, and executes it again on top of them.
-	if _, err := n.blocks.Get([]byte(inDoubtKey)); err == nil {
+	if _, err := x.blocks.Get([]byte(inDoubtKey)); err == nil {
 		return tip, fmt.Errorf("%w: block %d was interrupted before Commit, and now has other results; restart the application, "+
 			"which may have applied it twice, or roll it back if its release has changed", host.ErrDiverged, b.Height)
 	} else if !errors.Is(err, store.ErrNotFound) {
 		return tip, err
 	}
-	n.config.Report(fmt.Errorf("abci: replacing the unconfirmed results of block %d: the app hash was %X, and is %X", b.Height, tip.AppHash, after.AppHash))
+	x.config.Report(fmt.Errorf("abci: replacing the unconfirmed results of block %d: the app hash was %X, and is %X", b.Height, tip.AppHash, after.AppHash))
 	tip = tip.withResults(after)
-	w.putResults(ctx, b, *r, n.config.Report)
+	w.putResults(ctx, b, *r, x.config.Report)
 	w.err = w.flush(ctx, store.Queued)
 	w.batch.Put(keyOf(stateKeys, b.Height), encode(after)) // both or neither
 	w.batch.Put([]byte(tipKey), encode(tip))

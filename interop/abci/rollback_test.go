@@ -37,7 +37,7 @@ func TestHaltedChainGoesOnAfterARollback(t *testing.T) {
 	onEveryProtocol(t, func(t *testing.T, p host.Protocol) {
 		c := newCluster(t, p, 2)
 		good, bad := c.start(0, &journal{}), c.start(1, badRelease())
-		require.Eventually(t, func() bool { return strings.HasSuffix(good.explainVotes(t.Context()), "with app hash BAD0") }, patience, time.Millisecond)
+		require.Eventually(t, func() bool { return strings.HasSuffix(good.voting.explainVotes(t.Context()), "with app hash BAD0") }, patience, time.Millisecond)
 		a := good.newAdapter(t.Context())
 		a.turnEnds = time.Now()
 		require.NoError(t, errorOf(a.Prepare(t.Context(), 0, 0)))

@@ -19,13 +19,17 @@ import (
 	"github.com/cometbft/cometbft/types"
 	"github.com/gorilla/websocket"
 
+	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/socket"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/sync/gate"
 )
 
 const (
-	commitWait      = 10 * time.Second
-	requestBytesMax = 2 * txBytesMax // in base64
+	commitWait = 10 * time.Second
 
 	websocketRoutes   = `websocket subscribe unsubscribe unsubscribe_all`
 	unsupportedRoutes = `dump_consensus_state consensus_state dial_seeds dial_peers unsafe_flush_mempool`
@@ -36,32 +40,79 @@ var (
 	errStopping = errors.New("abci: the node is stopping")
 )
 
-// Handler serves CometBFT's RPC to clients of v0.38 and v1.0, as JSON-RPC, as GET requests and over
-// websockets, without authentication. The reference is docs/abci-rpc.md.
-// It answers with status 503 until the application has caught up with the store. It also serves
-// /ready, /conditions and /metrics, from the start.
-func (n *Node) Handler() http.Handler {
-	routes, mux, limits := n.routes(), http.NewServeMux(), server.DefaultConfig()
+// rpcLimits has the fields of abci.RPCConfig, with the defaults filled in.
+type rpcLimits struct {
+	RequestBytesMax, BatchMax, WebsocketsMax, SubscriptionsMax int
+	BroadcastWait                                              time.Duration
+}
+
+// rpcSetup names all that a server uses.
+type rpcSetup struct {
+	Limits      rpcLimits
+	CORSOrigins []string
+	Moniker     string
+	Key         sign.PublicKey
+	StallTime   time.Duration // a node whose last block is older is catching up
+	Network     host.Network
+
+	Genesis *genesis
+	Blocks  blockStore // only the event index is written
+	View    *chainView // only read
+	App     *socket.Client
+	Pool    *mempool
+
+	Started func(context.Context) bool // reports whether the application has caught up with the store
+	Votes   func(*stm.Tx) voteSet
+	Accuse  func(context.Context, doubleHeader) error // verifies evidence and keeps it
+}
+
+// rpc has the functions of the routes, and what their calls share.
+type rpc struct {
+	rpcSetup
+	index      *indexer
+	websockets *websockets
+	answers    answerBudget
+}
+
+// newRPC starts nothing. The caller runs runIndex and runWebsockets.
+func newRPC(c rpcSetup) *rpc {
+	return &rpc{
+		rpcSetup: c, index: newIndexer(c.Blocks, c.View), websockets: newWebsockets(c.Limits.WebsocketsMax),
+		answers: answerBudget{reads: gate.NewSemaphore(readsMax), events: gate.NewSemaphore(eventBytesMax)},
+	}
+}
+
+// runIndex indexes events until ctx ends. The tip is the height at which the node has started.
+func (r *rpc) runIndex(ctx context.Context, tip int64) error { return r.index.run(ctx, tip) }
+
+// runWebsockets closes all websockets when ctx ends, and waits for them.
+func (r *rpc) runWebsockets(ctx context.Context) error { return r.websockets.run(ctx) }
+
+// supports reports whether the server has a route.
+func (r *rpc) supports(route string) bool { return r.routes()[route] != nil }
+
+// handler serves the routes. It also serves the operator's, by path, and those answer during the start too.
+func (r *rpc) handler(operator map[string]http.HandlerFunc) http.Handler {
+	routes, mux, limits := r.routes(), http.NewServeMux(), server.DefaultConfig()
 	for name := range strings.FieldsSeq(unsupportedRoutes) {
 		routes[name] = failingRoute(fmt.Errorf("%w: route %s", ErrUnsupported, name))
 	}
 	server.RegisterRPCFuncs(mux, routes, log.NewNopLogger())
-	limits.MaxBodyBytes = int64(n.config.RPC.RequestBytesMax)
-	limits.MaxRequestBatchSize = n.config.RPC.BatchMax
+	limits.MaxBodyBytes = int64(r.Limits.RequestBytesMax)
+	limits.MaxRequestBatchSize = r.Limits.BatchMax
 	calls := server.PreChecksHandler(server.RecoverAndLogHandler(withParams(mux), log.NewNopLogger()), limits)
-	operator := n.operatorRoutes()
-	return withCORS(n.config.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return withCORS(r.CORSOrigins, http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		switch {
-		case operator[r.URL.Path] != nil:
-			operator[r.URL.Path](w, r)
-		case n.replica.Load(r.Context()) == nil:
+		case operator[request.URL.Path] != nil:
+			operator[request.URL.Path](w, request)
+		case !r.Started(request.Context()):
 			refuse(w, http.StatusServiceUnavailable, errStarting)
-		case strings.TrimPrefix(r.URL.Path, "/v1") == "/websocket" && websocket.IsWebSocketUpgrade(r):
-			rpc{n}.serveWebsocket(w, r, calls)
+		case strings.TrimPrefix(request.URL.Path, "/v1") == "/websocket" && websocket.IsWebSocketUpgrade(request):
+			r.serveWebsocket(w, request, calls)
 		default:
-			ctx, sent := n.answers.begin(r.Context())
+			ctx, sent := r.answers.begin(request.Context())
 			defer sent()
-			calls.ServeHTTP(w, r.WithContext(ctx))
+			calls.ServeHTTP(w, request.WithContext(ctx))
 		}
 	}))
 }
@@ -74,38 +125,35 @@ func failingRoute(cause error) *server.RPCFunc {
 	return server.NewRPCFunc(func(*jsonrpc.Context) (*struct{}, error) { return nil, cause }, "")
 }
 
-// rpc has the functions of the routes.
-type rpc struct{ *Node }
-
-func (n *Node) routes() map[string]*server.RPCFunc {
-	r, genesis := rpc{n}, genesisRoutes(sync.OnceValues(n.genesis.show))
+func (r *rpc) routes() map[string]*server.RPCFunc {
+	genesis := genesisRoutes(sync.OnceValues(r.Genesis.show))
 	routes := map[string]*server.RPCFunc{
 		"health":              server.NewRPCFunc(r.health, ""),
 		"status":              server.NewRPCFunc(r.status, ""),
 		"abci_info":           server.NewRPCFunc(r.info, ""),
-		"abci_query":          n.answers.large(r.query, "path,data,height,prove"),
+		"abci_query":          r.answers.large(r.query, "path,data,height,prove"),
 		"check_tx":            server.NewRPCFunc(r.checkTx, "tx"),
 		"broadcast_tx_async":  server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_sync":   server.NewRPCFunc(r.broadcast, "tx"),
 		"broadcast_tx_commit": server.NewRPCFunc(r.broadcastAndWait, "tx"),
 		"broadcast_evidence":  server.NewRPCFunc(r.broadcastEvidence, "evidence"),
 		"num_unconfirmed_txs": server.NewRPCFunc(r.unconfirmed, ""),
-		"tx":                  n.answers.stored(r.tx, "hash,prove"),
-		"block":               n.answers.stored(r.block, "height"),
-		"commit":              n.answers.large(r.signedHeader, "height"),
-		"block_results":       n.answers.stored(r.blockResults, "height"),
-		"validators":          n.answers.stored(r.validators, "height,page,per_page"),
-		"consensus_params":    n.answers.large(r.params, "height"),
-		"unconfirmed_txs":     n.answers.stored(r.unconfirmedTxs, "limit"),
-		"tx_search":           n.answers.large(r.txSearch, "query,prove,page,per_page,order_by"),
-		"block_search":        n.answers.large(r.blockSearch, "query,page,per_page,order_by"),
-		"block_by_hash":       n.answers.stored(r.blockByHash, "hash"),
-		"header":              n.answers.stored(r.header, "height"),
-		"header_by_hash":      n.answers.stored(r.headerByHash, "hash"),
-		"blockchain":          n.answers.stored(r.blockchain, "minHeight,maxHeight"),
+		"tx":                  r.answers.stored(r.tx, "hash,prove"),
+		"block":               r.answers.stored(r.block, "height"),
+		"commit":              r.answers.large(r.signedHeader, "height"),
+		"block_results":       r.answers.stored(r.blockResults, "height"),
+		"validators":          r.answers.stored(r.validators, "height,page,per_page"),
+		"consensus_params":    r.answers.large(r.params, "height"),
+		"unconfirmed_txs":     r.answers.stored(r.unconfirmedTxs, "limit"),
+		"tx_search":           r.answers.large(r.txSearch, "query,prove,page,per_page,order_by"),
+		"block_search":        r.answers.large(r.blockSearch, "query,page,per_page,order_by"),
+		"block_by_hash":       r.answers.stored(r.blockByHash, "hash"),
+		"header":              r.answers.stored(r.header, "height"),
+		"header_by_hash":      r.answers.stored(r.headerByHash, "hash"),
+		"blockchain":          r.answers.stored(r.blockchain, "minHeight,maxHeight"),
 		"net_info":            server.NewRPCFunc(r.netInfo, ""),
-		"genesis":             n.answers.stored(genesis.whole, ""),
-		"genesis_chunked":     n.answers.stored(genesis.chunk, "chunk"),
+		"genesis":             r.answers.stored(genesis.whole, ""),
+		"genesis_chunked":     r.answers.stored(genesis.chunk, "chunk"),
 	}
 	for name := range strings.FieldsSeq(websocketRoutes) {
 		routes[name] = failingRoute(fmt.Errorf("route %s needs a websocket connection to /websocket", name))
@@ -113,29 +161,29 @@ func (n *Node) routes() map[string]*server.RPCFunc {
 	return routes
 }
 
-func (r rpc) health(*jsonrpc.Context) (*results.ResultHealth, error) {
+func (r *rpc) health(*jsonrpc.Context) (*results.ResultHealth, error) {
 	return &results.ResultHealth{}, nil
 }
 
-func (r rpc) info(*jsonrpc.Context) (*results.ResultABCIInfo, error) {
-	info, err := r.app.Info()
+func (r *rpc) info(*jsonrpc.Context) (*results.ResultABCIInfo, error) {
+	info, err := r.App.Info()
 	if err != nil {
 		return nil, err
 	}
 	return &results.ResultABCIInfo{Response: *info}, nil
 }
 
-func (r rpc) query(_ *jsonrpc.Context, path string, data cometbytes.HexBytes, height int64, prove bool) (*results.ResultABCIQuery, error) {
-	answer, err := r.app.Query(&pb.QueryRequest{Path: path, Data: data, Height: height, Prove: prove})
+func (r *rpc) query(_ *jsonrpc.Context, path string, data cometbytes.HexBytes, height int64, prove bool) (*results.ResultABCIQuery, error) {
+	answer, err := r.App.Query(&pb.QueryRequest{Path: path, Data: data, Height: height, Prove: prove})
 	if err != nil {
 		return nil, err
 	}
 	return &results.ResultABCIQuery{Response: *answer}, nil
 }
 
-func (r rpc) checkTx(c *jsonrpc.Context, tx types.Tx) (result *results.ResultCheckTx, err error) {
-	err = r.pool.inTurnOf(c.Context(), "", func(context.Context) error {
-		verdicts, err := r.app.CheckTx(pb.CHECK_TX_TYPE_CHECK, tx)
+func (r *rpc) checkTx(c *jsonrpc.Context, tx types.Tx) (result *results.ResultCheckTx, err error) {
+	err = r.Pool.inTurnOf(c.Context(), "", func(context.Context) error {
+		verdicts, err := r.App.CheckTx(pb.CHECK_TX_TYPE_CHECK, tx)
 		if err == nil {
 			result = &results.ResultCheckTx{CheckTxResponse: verdicts[0]}
 		}
@@ -144,23 +192,23 @@ func (r rpc) checkTx(c *jsonrpc.Context, tx types.Tx) (result *results.ResultChe
 	return result, err
 }
 
-func (r rpc) broadcast(c *jsonrpc.Context, tx types.Tx) (*results.ResultBroadcastTx, error) {
-	v, _, err := r.pool.add(c.Context(), tx, "")
+func (r *rpc) broadcast(c *jsonrpc.Context, tx types.Tx) (*results.ResultBroadcastTx, error) {
+	v, _, err := r.Pool.add(c.Context(), tx, "")
 	return &results.ResultBroadcastTx{Code: v.Code, Data: v.Data, Log: v.Log, Codespace: v.Codespace, Hash: tx.Hash()}, err
 }
 
-func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.ResultBroadcastTxCommit, error) {
-	ctx, cancel := env.WithTimeout(c.Context(), r.config.RPC.BroadcastWait)
+func (r *rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.ResultBroadcastTxCommit, error) {
+	ctx, cancel := env.WithTimeout(c.Context(), r.Limits.BroadcastWait)
 	defer cancel()
-	verdict, checkedAt, err := r.pool.add(ctx, raw, "")
+	verdict, checkedAt, err := r.Pool.add(ctx, raw, "")
 	result := &results.ResultBroadcastTxCommit{CheckTx: verdict, Hash: raw.Hash()}
 	if err != nil || verdict.IsErr() {
 		return result, err
 	}
 	for seen := checkedAt; ; {
-		height, err := r.heightAbove(ctx, seen)
+		height, err := r.View.heightAbove(ctx, seen)
 		if err != nil {
-			return nil, fmt.Errorf("timed out waiting for tx %X to be included in a block (limit is %v): %w", raw.Hash(), r.config.RPC.BroadcastWait, err)
+			return nil, fmt.Errorf("timed out waiting for tx %X to be included in a block (limit is %v): %w", raw.Hash(), r.Limits.BroadcastWait, err)
 		}
 		at, executed, err := r.resultOf(sha256.Sum256(raw), height)
 		if err == nil && at.Height > checkedAt {
@@ -168,7 +216,7 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 			return result, nil
 		}
 		for ; seen < height && at.Height > 0 && at.Height <= checkedAt; seen++ { // the index keeps an earlier success
-			if executed, err := r.blocks.resultIn(seen+1, raw); !errors.Is(err, store.ErrNotFound) {
+			if executed, err := r.Blocks.resultIn(seen+1, raw); !errors.Is(err, store.ErrNotFound) {
 				result.TxResult, result.Height = executed, seen+1
 				return result, err
 			}
@@ -180,8 +228,8 @@ func (r rpc) broadcastAndWait(c *jsonrpc.Context, raw types.Tx) (*results.Result
 	}
 }
 
-func (r rpc) unconfirmed(c *jsonrpc.Context) (*results.ResultUnconfirmedTxs, error) {
-	return countPooled(r.pool.entries.Load(c.Context())), nil
+func (r *rpc) unconfirmed(c *jsonrpc.Context) (*results.ResultUnconfirmedTxs, error) {
+	return countPooled(r.Pool.Load(c.Context())), nil
 }
 
 func countPooled(entries []pooledTx) *results.ResultUnconfirmedTxs {
@@ -192,8 +240,8 @@ func countPooled(entries []pooledTx) *results.ResultUnconfirmedTxs {
 	return result
 }
 
-func (r rpc) unconfirmedTxs(c *jsonrpc.Context, limit *int) (*results.ResultUnconfirmedTxs, error) {
-	entries := r.pool.entries.Load(c.Context())
+func (r *rpc) unconfirmedTxs(c *jsonrpc.Context, limit *int) (*results.ResultUnconfirmedTxs, error) {
+	entries := r.Pool.Load(c.Context())
 	result := countPooled(entries)
 	result.Count = min(len(entries), pageOf(nil, limit).size)
 	result.Txs = types.ToTxs(rawTxs(entries[:result.Count]))

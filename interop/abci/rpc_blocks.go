@@ -28,7 +28,7 @@ const (
 // can learn that height from the application before the node has it, and does not ask twice.
 type executingError struct {
 	error
-	state  *stm.Var[state]
+	view   *chainView
 	height int64
 }
 
@@ -36,7 +36,7 @@ type executingError struct {
 func (e *executingError) await(ctx context.Context) bool {
 	until := env.Now(ctx).Add(executionWait)
 	committed, _ := stm.Query(ctx, func(tx *stm.Tx) bool { // false if the client has left
-		committed := e.state.Get(tx).Height >= e.height
+		committed := e.view.State(tx).Height >= e.height
 		tx.Check(committed || env.Reached(tx, until))
 		return committed
 	})
@@ -44,8 +44,8 @@ func (e *executingError) await(ctx context.Context) bool {
 }
 
 // height checks a requested height. The default and the limit are ahead blocks beyond the last.
-func (r rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, error) {
-	first, last := r.genesis.request.InitialHeight, r.state.Load(c.Context()).Height+ahead
+func (r *rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, error) {
+	first, last := r.Genesis.request.InitialHeight, r.View.Load(c.Context()).Height+ahead
 	height := *cmp.Or(requested, &last)
 	if first <= height && height <= last {
 		return height, nil
@@ -56,16 +56,16 @@ func (r rpc) height(c *jsonrpc.Context, requested *int64, ahead int64) (int64, e
 	}
 	// Clients wait for a block when they see these words.
 	err = fmt.Errorf("%w: height %d must be less than or equal to the current blockchain height %d", err, height, last)
-	if height-ahead <= r.executing.Load(c.Context()) {
-		return 0, &executingError{err, r.state, height - ahead}
+	if height-ahead <= r.View.Executing(c.Context()) {
+		return 0, &executingError{err, r.View, height - ahead}
 	}
 	return 0, err
 }
 
 // earliest returns the state after the oldest block that can be shown, or else the last state.
-func (r rpc) earliest(ctx context.Context) (state, error) {
-	oldest, err := r.blocks.firstStates(r.prunedBelow.Load(ctx))
-	s := r.state.Load(ctx)
+func (r *rpc) earliest(ctx context.Context) (state, error) {
+	oldest, err := r.Blocks.firstStates(r.View.PrunedBelow(ctx))
+	s := r.View.Load(ctx)
 	if len(oldest) == 2 && oldest[1].Height < s.Height { // a header needs the state before it
 		s = oldest[1]
 	}
@@ -73,7 +73,7 @@ func (r rpc) earliest(ctx context.Context) (state, error) {
 }
 
 // explainPruned adds CometBFT's words, from which clients learn where to start, to an error.
-func (r rpc) explainPruned(ctx context.Context, height int64, err error) error {
+func (r *rpc) explainPruned(ctx context.Context, height int64, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -86,15 +86,15 @@ func (r rpc) explainPruned(ctx context.Context, height int64, err error) error {
 // showID serves callers that show only the hash, which is empty before the first block.
 func showID(hash chain.Hash) types.BlockID { return blockID{Hash: hash}.comet() }
 
-func (r rpc) showBlock(height int64) (*results.ResultBlock, error) {
-	b, before, _, err := r.blocks.blockAt(height)
+func (r *rpc) showBlock(height int64) (*results.ResultBlock, error) {
+	b, before, _, err := r.Blocks.blockAt(height)
 	if err != nil {
 		return nil, err
 	}
-	return &results.ResultBlock{BlockID: before.idOf(b).comet(), Block: before.cometBlock(r.genesis.request.ChainId, b)}, nil
+	return &results.ResultBlock{BlockID: before.idOf(b).comet(), Block: before.cometBlock(r.Genesis.request.ChainId, b)}, nil
 }
 
-func (r rpc) block(c *jsonrpc.Context, requested *int64) (*results.ResultBlock, error) {
+func (r *rpc) block(c *jsonrpc.Context, requested *int64) (*results.ResultBlock, error) {
 	height, err := r.height(c, requested, 0)
 	if err != nil {
 		return nil, err
@@ -104,11 +104,11 @@ func (r rpc) block(c *jsonrpc.Context, requested *int64) (*results.ResultBlock, 
 }
 
 // blockByHash answers an unknown hash with a null block, as CometBFT does.
-func (r rpc) blockByHash(c *jsonrpc.Context, hash []byte) (*results.ResultBlock, error) {
+func (r *rpc) blockByHash(c *jsonrpc.Context, hash []byte) (*results.ResultBlock, error) {
 	if len(hash) != len(chain.Hash{}) {
 		return nil, fmt.Errorf("hash has %d bytes, want %d", len(hash), len(chain.Hash{}))
 	}
-	if err := r.index.await(c.Context(), r.state.Load(c.Context()).Height); err != nil {
+	if err := r.index.await(c.Context(), r.View.Load(c.Context()).Height); err != nil {
 		return nil, err
 	}
 	height, err := r.index.Lookup(hash)
@@ -129,17 +129,17 @@ func headerOf(b *results.ResultBlock, err error) (*results.ResultHeader, error) 
 	return &results.ResultHeader{Header: &b.Block.Header}, nil
 }
 
-func (r rpc) header(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
+func (r *rpc) header(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
 	return headerOf(r.block(c, height))
 }
 
-func (r rpc) headerByHash(c *jsonrpc.Context, hash cometbytes.HexBytes) (*results.ResultHeader, error) {
+func (r *rpc) headerByHash(c *jsonrpc.Context, hash cometbytes.HexBytes) (*results.ResultHeader, error) {
 	return headerOf(r.blockByHash(c, hash))
 }
 
 // blockchain lists the newest retained blocks of a range. A bound of 0 is open.
-func (r rpc) blockchain(c *jsonrpc.Context, low, high int64) (*results.ResultBlockchainInfo, error) {
-	last := r.state.Load(c.Context()).Height
+func (r *rpc) blockchain(c *jsonrpc.Context, low, high int64) (*results.ResultBlockchainInfo, error) {
+	last := r.View.Load(c.Context()).Height
 	if high = min(cmp.Or(high, last), last); low < 0 || low > high {
 		return nil, fmt.Errorf("minHeight is %d and maxHeight %d, want 0 <= minHeight <= maxHeight <= %d", low, high, last)
 	}

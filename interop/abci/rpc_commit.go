@@ -14,7 +14,7 @@ import (
 )
 
 // signedHeader serves the route commit. It returns only what a light client accepts.
-func (r rpc) signedHeader(c *jsonrpc.Context, requested *int64) (result *results.ResultCommit, _ error) {
+func (r *rpc) signedHeader(c *jsonrpc.Context, requested *int64) (result *results.ResultCommit, _ error) {
 	height, err := r.height(c, requested, 0)
 	if err != nil {
 		return nil, err
@@ -32,15 +32,15 @@ func (r rpc) signedHeader(c *jsonrpc.Context, requested *int64) (result *results
 
 // awaitSignatures returns enough signatures of the last block, or nil once the next block has them.
 // Relayers ask for the commit of a block as soon as they see it, and do not try again.
-func (r rpc) awaitSignatures(ctx context.Context, height int64) ([][]byte, error) {
+func (r *rpc) awaitSignatures(ctx context.Context, height int64) ([][]byte, error) {
 	ctx, cancel := env.WithTimeout(ctx, commitWait)
 	defer cancel()
 	return stm.Query(ctx, func(tx *stm.Tx) [][]byte {
-		s := r.state.Get(tx)
+		s := r.View.State(tx)
 		if s.Height > height || s.Version < 2 {
 			return nil
 		}
-		votes, _ := r.votes.Get(tx).tally(s.Last, s.lastID(), func(sign.PublicKey) bool { return true })
+		votes, _ := r.Votes(tx).tally(s.Last, s.lastID(), func(sign.PublicKey) bool { return true })
 		signatures := signaturesOf(votes)
 		tx.Check(s.checkLightQuorum(signatures) == nil)
 		return signatures
@@ -49,8 +49,8 @@ func (r rpc) awaitSignatures(ctx context.Context, height int64) ([][]byte, error
 
 // showCommit takes the signatures from the next block if none are given. Light clients know the words
 // "height N is not available".
-func (r rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommit, error) {
-	b, before, after, err := r.blocks.blockAt(height)
+func (r *rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommit, error) {
+	b, before, after, err := r.Blocks.blockAt(height)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func (r rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommi
 	}
 	canonical := signatures == nil
 	if canonical {
-		next, _, _, err := r.blocks.blockAt(height + 1)
+		next, _, _, err := r.Blocks.blockAt(height + 1)
 		if err != nil {
 			return nil, err
 		}
@@ -68,7 +68,7 @@ func (r rpc) showCommit(height int64, signatures [][]byte) (*results.ResultCommi
 	if err := after.checkLightQuorum(signatures); err != nil {
 		return nil, fmt.Errorf("height %d is not available: %w", height, err)
 	}
-	header := &before.cometBlock(r.genesis.request.ChainId, b).Header
+	header := &before.cometBlock(r.Genesis.request.ChainId, b).Header
 	return results.NewResultCommit(header, cometCommit(after.lastID(), after.Last, signatures), canonical), nil
 }
 

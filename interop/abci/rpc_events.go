@@ -69,12 +69,12 @@ func showValidators(updates []pb.ValidatorUpdate) (shown []*types.Validator) {
 }
 
 // notifications returns those of a stored block, in CometBFT's order.
-func (r rpc) notifications(height int64) ([]notification, error) {
+func (r *rpc) notifications(height int64) ([]notification, error) {
 	b, err := r.showBlock(height)
 	if err != nil {
 		return nil, err
 	}
-	response, err := r.blocks.responseAt(height)
+	response, err := r.Blocks.responseAt(height)
 	if err != nil {
 		return nil, err
 	}
@@ -102,8 +102,8 @@ type notificationCache struct {
 	load   func() ([]notification, error)
 }
 
-func (c *notificationCache) get(r rpc, height int64) ([]notification, error) {
-	load := sync.OnceValues(func() ([]notification, error) { return r.notifications(height) })
+func (c *notificationCache) get(height int64, read func(int64) ([]notification, error)) ([]notification, error) {
+	load := sync.OnceValues(func() ([]notification, error) { return read(height) })
 	c.mutex.Lock()
 	if height > c.height {
 		c.height, c.load = height, load

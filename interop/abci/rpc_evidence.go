@@ -26,7 +26,7 @@ type evidenceJSON struct {
 }
 
 // broadcastEvidence answers with a hash of the evidence as this node keeps it.
-func (r rpc) broadcastEvidence(c *jsonrpc.Context, e evidenceJSON) (*results.ResultBroadcastEvidence, error) {
+func (r *rpc) broadcastEvidence(c *jsonrpc.Context, e evidenceJSON) (*results.ResultBroadcastEvidence, error) {
 	var found []doubleHeader
 	var err error
 	switch forged := cmp.Or(e.Value.Block, e.Value.OldBlock); {
@@ -46,17 +46,17 @@ func (r rpc) broadcastEvidence(c *jsonrpc.Context, e evidenceJSON) (*results.Res
 }
 
 // accuseAll succeeds if any piece is taken. A forged commit may have false signatures beside its quorum.
-func (r rpc) accuseAll(ctx context.Context, found []doubleHeader) error {
+func (r *rpc) accuseAll(ctx context.Context, found []doubleHeader) error {
 	refusal := errors.New("no validator of that height has signed both headers")
 	for _, d := range found {
-		if err := r.accuse(ctx, d); refusal != nil {
+		if err := r.Accuse(ctx, d); refusal != nil {
 			refusal = err
 		}
 	}
 	return refusal
 }
 
-func (r rpc) pairVotes(ctx context.Context, first, second *types.Vote) (found []doubleHeader, _ error) {
+func (r *rpc) pairVotes(ctx context.Context, first, second *types.Vote) (found []doubleHeader, _ error) {
 	first.Extension, second.Extension = nil, nil // the application's may be long
 	signers, err := r.signersOf(ctx, first.Height)
 	for _, v := range signers {
@@ -68,7 +68,7 @@ func (r rpc) pairVotes(ctx context.Context, first, second *types.Vote) (found []
 }
 
 // pairCommits returns evidence against those who have signed both a forged commit and the chain's.
-func (r rpc) pairCommits(c *jsonrpc.Context, forged *types.Commit, proofOfTime []byte) (found []doubleHeader, _ error) {
+func (r *rpc) pairCommits(c *jsonrpc.Context, forged *types.Commit, proofOfTime []byte) (found []doubleHeader, _ error) {
 	own, err1 := r.signedHeader(c, &forged.Height)
 	signers, err2 := r.signersOf(c.Context(), forged.Height)
 	if err := cmp.Or(err1, err2); err != nil {
@@ -102,13 +102,13 @@ func signsBlock(c *types.Commit, i int) bool {
 }
 
 // signersOf returns the validators of a block, which may have been pruned.
-func (r rpc) signersOf(ctx context.Context, height int64) (signers validators, _ error) {
+func (r *rpc) signersOf(ctx context.Context, height int64) (signers validators, _ error) {
 	err := r.answers.reads.With(ctx, 1, func(ctx context.Context) error {
-		c, err := r.blocks.chargeAt(r.state.Load(ctx), sign.PublicKey{}, height)
+		c, err := r.Blocks.chargeAt(r.View.Load(ctx), sign.PublicKey{}, height)
 		if err != nil {
 			return fmt.Errorf("evidence of height %d: %w", height, err)
 		}
-		epochs, err := r.blocks.epochsDownFrom(c.Epoch)
+		epochs, err := r.Blocks.epochsDownFrom(c.Epoch)
 		if err == nil {
 			signers = epochs[0].Validators
 		}

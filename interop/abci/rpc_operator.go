@@ -19,20 +19,20 @@ import (
 const scrapesMax = 4 // at a time
 
 // operatorRoutes returns, by path, the routes that a chain node has too. They also answer during the start.
-func (n *Node) operatorRoutes() map[string]http.HandlerFunc {
-	return map[string]http.HandlerFunc{"/ready": n.serveReady, "/conditions": n.serveConditions, "/metrics": n.metrics().ServeHTTP}
+func (m *monitor) operatorRoutes() map[string]http.HandlerFunc {
+	return map[string]http.HandlerFunc{"/ready": m.serveReady, "/conditions": m.serveConditions, "/metrics": m.metrics().ServeHTTP}
 }
 
-func (n *Node) serveReady(w http.ResponseWriter, r *http.Request) {
-	if err := stm.Do(r.Context(), n.health.Ready); err != nil {
+func (m *monitor) serveReady(w http.ResponseWriter, r *http.Request) {
+	if err := stm.Do(r.Context(), m.health.Ready); err != nil {
 		writeJSON(w, http.StatusServiceUnavailable, map[string]string{"error": err.Error()})
 		return
 	}
 	writeJSON(w, http.StatusOK, map[string]bool{"ok": true})
 }
 
-func (n *Node) serveConditions(w http.ResponseWriter, r *http.Request) {
-	all, _ := stm.Query(r.Context(), n.health.Conditions) // it does not wait
+func (m *monitor) serveConditions(w http.ResponseWriter, r *http.Request) {
+	all, _ := stm.Query(r.Context(), m.health.Conditions) // it does not wait
 	for i := range all {                                  // the RPC address may be public
 		all[i] = process.WithoutAddresses(all[i])
 	}
@@ -45,13 +45,13 @@ func writeJSON(w http.ResponseWriter, status int, body any) {
 	_ = json.NewEncoder(w).Encode(body) // the client has left
 }
 
-func (n *Node) metrics() http.Handler {
+func (m *monitor) metrics() http.Handler {
 	all := prometheus.NewRegistry()
 	all.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	ours := prometheus.WrapRegistererWithPrefix("synod_", all)
-	promsink.Watch(ours, n.figures)
-	if n.config.Metrics != nil {
-		n.config.Metrics(ours)
+	promsink.Watch(ours, m.figures)
+	if m.config.Metrics != nil {
+		m.config.Metrics(ours)
 	}
 	return promhttp.HandlerFor(all, promhttp.HandlerOpts{MaxRequestsInFlight: scrapesMax})
 }
@@ -70,17 +70,17 @@ type figures struct {
 	Participation health.ParticipationStats
 }
 
-func (n *Node) figures(tx *stm.Tx) figures {
+func (m *monitor) figures(tx *stm.Tx) figures {
 	var status host.Status
-	if replica := n.replica.Get(tx); replica != nil {
+	if replica := m.replica.Get(tx); replica != nil {
 		status = replica.Status(tx)
 	}
-	_, noQuorum := n.health.Get(tx, health.NoQuorum)
-	_, pruned := n.health.Get(tx, health.Pruned)
+	_, noQuorum := m.health.Get(tx, health.NoQuorum)
+	_, pruned := m.health.Get(tx, health.Pruned)
 	return figures{
-		Host: process.FiguresOf(status, noQuorum || pruned), Health: n.health.Stats(tx),
-		Height: n.state.Get(tx).Height, Peers: len(n.config.Network.Connected(tx)),
-		FinalHeight: n.state.Get(tx).Height, OwnWeight: n.Status(tx).Power, UntilGenesis: n.untilGenesis(tx),
-		Era: status.Era, Participation: n.Participation(tx).Stats(),
+		Host: process.FiguresOf(status, noQuorum || pruned), Health: m.health.Stats(tx),
+		Height: m.view.State(tx).Height, Peers: len(m.config.Network.Connected(tx)),
+		FinalHeight: m.view.State(tx).Height, OwnWeight: m.ownPower(tx), UntilGenesis: m.untilGenesis(tx),
+		Era: status.Era, Participation: m.participation(tx).Stats(),
 	}
 }

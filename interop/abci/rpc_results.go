@@ -51,12 +51,12 @@ func showResults(height int64, r *pb.FinalizeBlockResponse) blockResultsJSON {
 	return blockResultsJSON{height, r.TxResults, r.Events, showUpdates(r.ValidatorUpdates), r.ConsensusParamUpdates, r.AppHash}
 }
 
-func (r rpc) blockResults(c *jsonrpc.Context, requested *int64) (*blockResultsJSON, error) {
+func (r *rpc) blockResults(c *jsonrpc.Context, requested *int64) (*blockResultsJSON, error) {
 	height, err := r.height(c, requested, 0)
 	if err != nil {
 		return nil, err
 	}
-	response, err := r.blocks.responseAt(height)
+	response, err := r.Blocks.responseAt(height)
 	if err != nil {
 		return nil, r.explainPruned(c.Context(), height, err)
 	}

@@ -68,10 +68,10 @@ func searchRequest(k events.Kind, query string, p page, order string) (events.Re
 }
 
 // search runs a request on the retained blocks. It calls show again if that meets a pruned block.
-func (r rpc) search(ctx context.Context, q events.Request, show func([]events.Item) error) (total int, _ error) {
+func (r *rpc) search(ctx context.Context, q events.Request, show func([]events.Item) error) (total int, _ error) {
 	ctx, cancel := env.WithTimeout(ctx, searchWait)
 	defer cancel()
-	q.Last = min(q.Last, r.state.Load(ctx).Height)
+	q.Last = min(q.Last, r.View.Load(ctx).Height)
 	if err := r.index.await(ctx, q.Last); err != nil {
 		return 0, err
 	}
@@ -96,7 +96,7 @@ func (r rpc) search(ctx context.Context, q events.Request, show func([]events.It
 	return total, err
 }
 
-func (r rpc) txSearch(c *jsonrpc.Context, query string, prove bool, number, size *int, order string) (*results.ResultTxSearch, error) {
+func (r *rpc) txSearch(c *jsonrpc.Context, query string, prove bool, number, size *int, order string) (*results.ResultTxSearch, error) {
 	p, found := pageOf(number, size), &results.ResultTxSearch{Txs: []*results.ResultTx{}}
 	q, err := searchRequest(events.Txs, query, p, order)
 	if err != nil {
@@ -118,7 +118,7 @@ func (r rpc) txSearch(c *jsonrpc.Context, query string, prove bool, number, size
 		return found, p.check(found.TotalCount)
 	}
 	q.Load = func(at events.Item) ([]pb.Event, error) {
-		result, err := r.blocks.resultAt(at.Height, at.Position)
+		result, err := r.Blocks.resultAt(at.Height, at.Position)
 		return result.Events, err
 	}
 	found.TotalCount, err = r.search(c.Context(), q, func(items []events.Item) (err error) {
@@ -131,14 +131,14 @@ func (r rpc) txSearch(c *jsonrpc.Context, query string, prove bool, number, size
 	return found, p.check(found.TotalCount)
 }
 
-func (r rpc) blockSearch(c *jsonrpc.Context, query string, number, size *int, order string) (*results.ResultBlockSearch, error) {
+func (r *rpc) blockSearch(c *jsonrpc.Context, query string, number, size *int, order string) (*results.ResultBlockSearch, error) {
 	p, found := pageOf(number, size), new(results.ResultBlockSearch)
 	q, err := searchRequest(events.Blocks, query, p, order)
 	if err != nil {
 		return nil, err
 	}
 	q.Load = func(at events.Item) ([]pb.Event, error) {
-		response, err := r.blocks.blockResponseAt(at.Height)
+		response, err := r.Blocks.blockResponseAt(at.Height)
 		return response.Events, err
 	}
 	found.TotalCount, err = r.search(c.Context(), q, func(items []events.Item) (err error) {
@@ -157,7 +157,7 @@ func (r rpc) blockSearch(c *jsonrpc.Context, query string, number, size *int, or
 	return found, p.check(found.TotalCount)
 }
 
-func (r rpc) tx(c *jsonrpc.Context, hash []byte, prove bool) (*results.ResultTx, error) {
+func (r *rpc) tx(c *jsonrpc.Context, hash []byte, prove bool) (*results.ResultTx, error) {
 	if len(hash) != len(txHash{}) {
 		return nil, fmt.Errorf("hash has %d bytes, want %d", len(hash), len(txHash{}))
 	}
@@ -168,8 +168,8 @@ func (r rpc) tx(c *jsonrpc.Context, hash []byte, prove bool) (*results.ResultTx,
 	return tx, err
 }
 
-func (r rpc) txByHash(ctx context.Context, hash txHash, prove bool) (*results.ResultTx, error) {
-	at, _, err := r.resultOf(hash, r.state.Load(ctx).Height)
+func (r *rpc) txByHash(ctx context.Context, hash txHash, prove bool) (*results.ResultTx, error) {
+	at, _, err := r.resultOf(hash, r.View.Load(ctx).Height)
 	if err != nil {
 		return nil, err
 	}
@@ -181,19 +181,19 @@ func (r rpc) txByHash(ctx context.Context, hash txHash, prove bool) (*results.Re
 }
 
 // resultOf finds a transaction in the blocks up to a height, or returns store.ErrNotFound.
-func (r rpc) resultOf(hash txHash, committed int64) (at txPosition, result pb.ExecTxResult, err error) {
-	if at, err = load[txPosition](r.blocks, txKey(hash)); err != nil {
+func (r *rpc) resultOf(hash txHash, committed int64) (at txPosition, result pb.ExecTxResult, err error) {
+	if at, err = r.Blocks.positionOf(hash); err != nil {
 		return at, result, err
 	}
 	if at.Height > committed {
 		return at, result, store.ErrNotFound
 	}
-	result, err = r.blocks.resultAt(at.Height, at.Index)
+	result, err = r.Blocks.resultAt(at.Height, at.Index)
 	return at, result, err
 }
 
 // showTxs loads transactions that are sorted by height. It decodes and hashes each block once.
-func (r rpc) showTxs(items []events.Item, prove bool) (shown []*results.ResultTx, err error) {
+func (r *rpc) showTxs(items []events.Item, prove bool) (shown []*results.ResultTx, err error) {
 	var (
 		b      block
 		proofs []types.TxProof
@@ -202,7 +202,7 @@ func (r rpc) showTxs(items []events.Item, prove bool) (shown []*results.ResultTx
 	shown = make([]*results.ResultTx, len(items))
 	for i, at := range items {
 		if at.Height != b.Height {
-			if b, _, _, err = r.blocks.blockAt(at.Height); err != nil {
+			if b, _, _, err = r.Blocks.blockAt(at.Height); err != nil {
 				return nil, err
 			}
 			if prove {
@@ -213,7 +213,7 @@ func (r rpc) showTxs(items []events.Item, prove bool) (shown []*results.ResultTx
 		if tx.Hash = tx.Tx.Hash(); prove {
 			tx.Proof = proofs[at.Position]
 		}
-		tx.TxResult, err = r.blocks.resultAt(at.Height, at.Position)
+		tx.TxResult, err = r.Blocks.resultAt(at.Height, at.Position)
 		shown[i], bytes = tx, bytes+len(tx.Tx)+len(tx.Proof.Data)+tx.TxResult.Size()
 		if err := errors.Join(err, checkPageBytes(i+1, bytes)); err != nil {
 			return nil, err

@@ -14,8 +14,6 @@ import (
 	"github.com/synodkit/synod/registry"
 )
 
-const subscriptionsMax = 5 // of one connection
-
 // subscription is a cursor in the block store. It has no queue, so a large block cannot overflow it,
 // and a slow client neither delays the node nor misses an event unnoticed.
 type subscription struct {
@@ -44,12 +42,12 @@ func (c *websocketClient) subscribe(ctx context.Context, scope *registry.Scope, 
 	case err != nil:
 	case c.subscriptions[s.query.String()] != nil:
 		err = errors.New("already subscribed") // clients recognize these words
-	case len(c.subscriptions) == c.config.RPC.SubscriptionsMax:
-		err = fmt.Errorf("max_subscriptions_per_client %d reached", c.config.RPC.SubscriptionsMax)
+	case len(c.subscriptions) == c.server.Limits.SubscriptionsMax:
+		err = fmt.Errorf("max_subscriptions_per_client %d reached", c.server.Limits.SubscriptionsMax)
 	default:
 		err = checkEventKind(s.query)
 	}
-	seen := c.state.Load(ctx).Height
+	seen := c.server.View.Load(ctx).Height
 	if broken := c.acknowledge(ctx, request, err); err != nil || broken != nil {
 		return broken
 	}
@@ -88,12 +86,12 @@ func (c *websocketClient) follow(ctx context.Context, s subscription, seen int64
 	// The SDK's wait-tx connects, subscribes without waiting for the answer, and then looks the
 	// transaction up. Its block may come after the lookup and still before the subscription.
 	if hash := s.query.TxHash(); hash != nil {
-		if at, _, missing := c.resultOf(txHash(hash), seen); missing == nil && at.Height > c.openedAt {
+		if at, _, missing := c.server.resultOf(txHash(hash), seen); missing == nil && at.Height > c.openedAt {
 			err = c.notify(ctx, s, at.Height)
 		}
 	}
 	for ; err == nil; seen++ {
-		if _, err = c.heightAbove(ctx, seen); err == nil {
+		if _, err = c.server.View.heightAbove(ctx, seen); err == nil {
 			err = c.notify(ctx, s, seen+1)
 		}
 	}
@@ -112,9 +110,9 @@ func (c *websocketClient) notify(ctx context.Context, s subscription, height int
 }
 
 func (c *websocketClient) sendEvents(ctx context.Context, s subscription, height int64) error {
-	all, err := c.websockets.newest.get(c.rpc, height)
+	all, err := c.server.websockets.newest.get(height, c.server.notifications)
 	if err != nil {
-		return c.explainPruned(ctx, height, err)
+		return c.server.explainPruned(ctx, height, err)
 	}
 	for _, n := range all {
 		if !s.query.Allows(types.EventTypeKey, n.kind) || !s.query.Matches(n.attributes()) {
@@ -122,7 +120,7 @@ func (c *websocketClient) sendEvents(ctx context.Context, s subscription, height
 		}
 		data, err := n.data()
 		if err == nil {
-			err = c.answers.sendEvent(ctx, len(data), func(ctx context.Context) error {
+			err = c.server.answers.sendEvent(ctx, len(data), func(ctx context.Context) error {
 				return c.send(ctx, jsonrpc.NewRPCSuccessResponse(s.request.ID, eventJSON{s.text, data, n.attributes()}))
 			})
 		}

@@ -165,7 +165,7 @@ func TestSearchPagesAndProofs(t *testing.T) {
 	require.ErrorContains(t, errorOf(n.rpc.BlockSearch(ctx, "block.height>0", nil, nil, "up")), `order_by is "up"`)
 
 	large := events.Item{Height: n.include("large " + strings.Repeat("x", pageBytesMax/pageSizeMax/2))}
-	require.ErrorContains(t, errorOf(rpc{n.Node}.showTxs(slices.Repeat([]events.Item{large}, pageSizeMax), true)), "lower per_page")
+	require.ErrorContains(t, errorOf(n.rpcServer.showTxs(slices.Repeat([]events.Item{large}, pageSizeMax), true)), "lower per_page")
 }
 
 func TestIndexRecoversAtAStart(t *testing.T) {
@@ -188,7 +188,7 @@ func TestIndexRecoversAtAStart(t *testing.T) {
 			require.NoError(t, w.flush(ctx, store.Durable))
 		},
 		"another execution":       func() { replace(height) },
-		"other events at the tip": func() { replace(n.height(), executionHash(n.state.Load(ctx))) },
+		"other events at the tip": func() { replace(n.height(), n.view.Load(ctx).executionHash()) },
 	} {
 		n.stop()
 		damage()
@@ -210,9 +210,9 @@ func TestIndexIsPrunedWithTheBlocks(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 4, found.TotalCount)
 	require.ErrorContains(t, errorOf(n.rpc.Block(ctx, new(int64(2)))), "lowest height is 6")
-	require.NoError(t, n.index.await(ctx, n.height()+1))
+	require.NoError(t, n.rpcServer.index.await(ctx, n.height()+1))
 	q, _ := searchRequest(events.Blocks, "block.height<5", pageOf(nil, nil), "")
-	_, left, err := n.index.Find(ctx, q)
+	_, left, err := n.rpcServer.index.Find(ctx, q)
 	require.NoError(t, err)
 	require.Zero(t, left)
 }

@@ -20,9 +20,8 @@ import (
 )
 
 const (
-	websocketsMax = 100
-	pingPeriod    = 20 * time.Second
-	silenceMax    = 3 * pingPeriod
+	pingPeriod = 20 * time.Second
+	silenceMax = 3 * pingPeriod
 )
 
 // websockets holds what the websocket connections of a node share.
@@ -41,7 +40,7 @@ func newWebsockets(limit int) *websockets {
 // run closes all connections when ctx ends. An HTTP server forgets those that it has upgraded.
 func (ws *websockets) run(ctx context.Context) error {
 	<-ctx.Done()
-	set(ctx, ws.closing, true)
+	ws.closing.Store(ctx, true)
 	return stm.Do(env.WithoutCancel(ctx), func(tx *stm.Tx) error { tx.Check(ws.open.Get(tx) == 0); return nil })
 }
 
@@ -64,7 +63,7 @@ func (ws *websockets) leave(tx *stm.Tx) error {
 
 // websocketClient is one connection. Its requests are answered in order.
 type websocketClient struct {
-	rpc
+	server   *rpc
 	conn     *websocket.Conn
 	calls    http.Handler // for all methods but those of subscriptions
 	host     string
@@ -75,14 +74,14 @@ type websocketClient struct {
 	subscriptions map[string]context.CancelFunc // by query; only the reading task uses it
 }
 
-func (r rpc) serveWebsocket(w http.ResponseWriter, request *http.Request, calls http.Handler) {
+func (r *rpc) serveWebsocket(w http.ResponseWriter, request *http.Request, calls http.Handler) {
 	ctx := request.Context()
 	if err := stm.Do(ctx, r.websockets.enter); err != nil {
 		refuse(w, http.StatusServiceUnavailable, err)
 		return
 	}
 	defer func() { _ = stm.Do(env.WithoutCancel(ctx), r.websockets.leave) }() // it cannot fail
-	c := &websocketClient{rpc: r, calls: calls, host: request.Host, openedAt: r.state.Load(ctx).Height, subscriptions: map[string]context.CancelFunc{}}
+	c := &websocketClient{server: r, calls: calls, host: request.Host, openedAt: r.View.Load(ctx).Height, subscriptions: map[string]context.CancelFunc{}}
 	c.notifying = gate.NewSemaphore(1)
 	upgrader := websocket.Upgrader{CheckOrigin: func(*http.Request) bool { return true }} // withCORS has checked it
 	var err error
@@ -114,7 +113,7 @@ func (c *websocketClient) ping(ctx context.Context) error {
 func (c *websocketClient) read(ctx context.Context, s *registry.Scope) error {
 	alive := func(string) error { return c.conn.SetReadDeadline(env.Now(ctx).Add(silenceMax)) }
 	c.conn.SetPongHandler(alive)
-	c.conn.SetReadLimit(int64(c.config.RPC.RequestBytesMax))
+	c.conn.SetReadLimit(int64(c.server.Limits.RequestBytesMax))
 	for {
 		if err := alive(""); err != nil {
 			return err
@@ -141,7 +140,7 @@ func (c *websocketClient) read(ctx context.Context, s *registry.Scope) error {
 
 // forward answers a message as if it had been posted.
 func (c *websocketClient) forward(ctx context.Context, message []byte) error {
-	ctx, sent := c.answers.begin(ctx)
+	ctx, sent := c.server.answers.begin(ctx)
 	defer sent()
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, "/", bytes.NewReader(message))
 	if err != nil || len(message) == 0 {
@@ -181,7 +180,7 @@ func (c *websocketClient) send(ctx context.Context, response jsonrpc.RPCResponse
 func (c *websocketClient) write(ctx context.Context, kind int, message []byte) error {
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	if err := errors.Join(ctx.Err(), c.conn.SetWriteDeadline(env.Now(ctx).Add(c.websockets.writeWait))); err != nil {
+	if err := errors.Join(ctx.Err(), c.conn.SetWriteDeadline(env.Now(ctx).Add(c.server.websockets.writeWait))); err != nil {
 		return err
 	}
 	return c.conn.WriteMessage(kind, message)

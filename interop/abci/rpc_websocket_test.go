@@ -130,11 +130,11 @@ func TestStalledSubscriberIsDisconnectedAndDelaysNoBlock(t *testing.T) {
 	n := c.start(0, &journal{onFinalize: func(_ *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
 		r.Events = taggedEvent("large", "value", strings.Repeat("x", 256<<10))
 	}})
-	n.websockets.writeWait = 200 * time.Millisecond
+	n.rpcServer.websockets.writeWait = 200 * time.Millisecond
 	require.NoError(t, n.subscribe().WriteMessage(websocket.TextMessage, []byte(`{"id":1,"method":"subscribe","params":["large EXISTS"]}`)))
 	ctx, cancel := context.WithTimeout(t.Context(), silenceMax-time.Second)
 	defer cancel()
-	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.websockets.open.Get(tx) == 0); return nil }))
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.rpcServer.websockets.open.Get(tx) == 0); return nil }))
 	n.reach(n.height() + 1)
 }
 
@@ -143,10 +143,10 @@ func TestSubscriberBehindPruningIsTold(t *testing.T) {
 	c.base.Retain = 1
 	n := c.start(0, eventApp())
 	n.reach(0)
-	n.websockets.newest.mutex.Lock() // holds up all subscriptions
+	n.rpcServer.websockets.newest.mutex.Lock() // holds up all subscriptions
 	s := n.subscribe("tm.event='NewBlock'")
 	n.reach(n.height() + 8)
-	n.websockets.newest.mutex.Unlock()
+	n.rpcServer.websockets.newest.mutex.Unlock()
 	require.Regexp(t, "subscription was canceled.*lowest height is", s.next())
 	_, _, err := s.ReadMessage()
 	require.True(t, err != nil && !os.IsTimeout(err), err)

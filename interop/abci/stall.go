@@ -26,66 +26,66 @@ type retained struct {
 }
 
 // stallTime is how long a healthy chain goes without a block at most.
-func (n *Node) stallTime() time.Duration {
-	rounds := 10 * n.config.Timeout
-	return min(n.config.EmptyInterval, math.MaxInt64-rounds) + rounds
+func (c *Config) stallTime() time.Duration {
+	rounds := 10 * c.Timeout
+	return min(c.EmptyInterval, math.MaxInt64-rounds) + rounds
 }
 
 // watchProgress diagnoses the node after each block above height, and after each stallTime without one.
-func (n *Node) watchProgress(ctx context.Context, height int64) error {
-	if err := n.awaitGenesis(ctx); err != nil {
+func (m *monitor) watchProgress(ctx context.Context, height int64) error {
+	if err := m.awaitGenesis(ctx); err != nil {
 		return err
 	}
-	n.setProgress(ctx, process.NoBlockYet())
+	m.setProgress(ctx, process.NoBlockYet())
 	for ctx.Err() == nil {
-		timer := env.NewTimer(ctx, n.stallTime())
+		timer := env.NewTimer(ctx, m.config.stallTime())
 		s, err := stm.Query(ctx, func(tx *stm.Tx) state {
-			tx.Check(n.state.Get(tx).Height != height || timer.Fired(tx))
-			return n.state.Get(tx)
+			tx.Check(m.view.State(tx).Height != height || timer.Fired(tx))
+			return m.view.State(tx)
 		})
 		timer.Stop()
 		switch {
 		case err != nil:
 			return err
 		case s.Height == height:
-			n.reportStall(ctx, height)
+			m.reportStall(ctx, height)
 		default:
 			height = s.Height
-			n.setProgress(ctx, n.checkBehind(ctx, s))
+			m.setProgress(ctx, m.checkBehind(ctx, s))
 		}
 	}
 	return ctx.Err()
 }
 
 // untilGenesis returns how long the chain's first block is still away, or 0.
-func (n *Node) untilGenesis(tx *stm.Tx) time.Duration {
-	start := n.genesis.request.Time
-	if n.state.Get(tx).Height > n.genesis.state.Height || env.Reached(tx, start) {
+func (m *monitor) untilGenesis(tx *stm.Tx) time.Duration {
+	start := m.genesis.request.Time
+	if m.view.State(tx).Height > m.genesis.state.Height || env.Reached(tx, start) {
 		return 0
 	}
 	return start.Sub(env.Time(tx))
 }
 
-func (n *Node) awaitGenesis(ctx context.Context) error {
-	if wait, err := stm.Query(ctx, n.untilGenesis); wait == 0 {
+func (m *monitor) awaitGenesis(ctx context.Context) error {
+	if wait, err := stm.Query(ctx, m.untilGenesis); wait == 0 {
 		return err
 	}
-	n.setProgress(ctx, process.BeforeGenesis(n.genesis.request.Time))
+	m.setProgress(ctx, process.BeforeGenesis(m.genesis.request.Time))
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(n.untilGenesis(tx) == 0)
+		tx.Check(m.untilGenesis(tx) == 0)
 		return nil
 	})
 }
 
-func (n *Node) reportStall(ctx context.Context, height int64) {
-	status, _ := stm.Query(ctx, n.replica.Load(ctx).Status) // it does not wait
-	votes := n.explainVotes(ctx)
-	c := n.blameLinks(ctx, process.NoQuorum(status.Explain(nil)+votes), status)
+func (m *monitor) reportStall(ctx context.Context, height int64) {
+	status, _ := stm.Query(ctx, m.replica.Load(ctx).Status) // it does not wait
+	votes := m.voting.explainVotes(ctx)
+	c := m.blameLinks(ctx, process.NoQuorum(status.Explain(nil)+votes), status)
 	text := "consensus: " + c.Cause
 	if !strings.HasPrefix(c.Cause, "no quorum") && (votes != "" || status.Waiting == "") { // the rules may not be waiting for votes yet
 		c.Cause = fmt.Sprintf("no quorum after block %d: %s", height, c.Cause)
 	}
-	if oldest, pruned := n.prunedByPeers(ctx, status.Height+1); pruned {
+	if oldest, pruned := m.prunedByPeers(ctx, status.Height+1); pruned {
 		c = health.Condition{
 			Kind:   health.Pruned,
 			Cause:  fmt.Sprintf("its peers have pruned decision %d, and keep those from %d on", status.Height+1, oldest),
@@ -93,22 +93,22 @@ func (n *Node) reportStall(ctx context.Context, height int64) {
 		}
 		text = c.Cause + ": " + c.Remedy
 	}
-	if ctx.Err() == nil && n.state.Load(ctx).Height == height {
-		n.setProgress(ctx, c)
-		n.config.Report(fmt.Errorf("abci: no block after %d for %v; %s", height, n.stallTime(), text))
+	if ctx.Err() == nil && m.view.Load(ctx).Height == height {
+		m.setProgress(ctx, c)
+		m.config.Report(fmt.Errorf("abci: no block after %d for %v; %s", height, m.config.stallTime(), text))
 	}
 }
 
 // prunedByPeers reports whether some peers are past a decision and none of them still has it. If so,
 // it returns the oldest that they have. Peers can lie, so the answer serves only as a diagnosis.
-func (n *Node) prunedByPeers(ctx context.Context, decision uint64) (oldest uint64, pruned bool) {
-	peers, _ := stm.Query(ctx, n.config.Network.Connected) // it does not wait
-	trusted := slices.DeleteFunc(slices.Clone(peers), func(peer p2p.PeerID) bool { return !n.trusted(ctx, peer) })
+func (m *monitor) prunedByPeers(ctx context.Context, decision uint64) (oldest uint64, pruned bool) {
+	peers, _ := stm.Query(ctx, m.config.Network.Connected) // it does not wait
+	trusted := slices.DeleteFunc(slices.Clone(peers), func(peer p2p.PeerID) bool { return !m.links.trusted(ctx, peer) })
 	if len(trusted) > 0 {
 		peers = trusted
 	}
 	oldest = math.MaxUint64
-	for _, raw := range askAll(ctx, n.askPeer, peers, syncRequest{Kind: askRetained}, retainedTimeout) {
+	for _, raw := range askAll(ctx, m.links.askPeer, peers, syncRequest{Kind: askRetained}, retainedTimeout) {
 		var r retained
 		if chain.Unmarshal(raw, &r) == nil && r.Last >= decision { // an older release does not answer
 			oldest, pruned = min(oldest, r.First), true
@@ -117,9 +117,9 @@ func (n *Node) prunedByPeers(ctx context.Context, decision uint64) (oldest uint6
 	return oldest, pruned && oldest > decision
 }
 
-func (n *Node) listRetained(ctx context.Context) ([]byte, error) {
+func (srv *syncServer) listRetained(ctx context.Context) ([]byte, error) {
 	r, err := stm.Query(ctx, func(tx *stm.Tx) (r retained) {
-		r.First, r.Last = n.replica.Get(tx).Heights(tx)
+		r.First, r.Last = srv.replica.Get(tx).Heights(tx)
 		return r
 	})
 	return encode(r), err

@@ -41,9 +41,9 @@ func TestNodeBehindPrunedPeersNamesTheRemedy(t *testing.T) {
 		case <-time.After(patience):
 			require.Fail(t, "the node has not reported the pruning")
 		}
-		_, pruned := late.prunedByPeers(ctx, first.state.Load(ctx).Decision)
+		_, pruned := late.monitor.prunedByPeers(ctx, first.view.Load(ctx).Decision)
 		require.False(t, pruned, "the peer has this decision")
-		_, pruned = late.prunedByPeers(ctx, 1<<40)
+		_, pruned = late.monitor.prunedByPeers(ctx, 1<<40)
 		require.False(t, pruned, "the peer has not made this decision")
 
 		late.stop()

@@ -121,8 +121,8 @@ func (s state) offencesOfStaying() []offence {
 
 // reportable returns s with only the offences that the application can take. One without an evidence
 // module may have forgotten a validator that it has removed: CometBFT's kvstore then panics.
-func (n *Node) reportable(s state) state {
-	if !n.genesis.evidenceModule {
+func (r *rules) reportable(s state) state {
+	if !r.genesis.evidenceModule {
 		s.Offences = s.offencesOfStaying()
 	}
 	return s

@@ -12,9 +12,9 @@ import (
 const datePageSize = 1 << 12 // decisions in one answer
 
 // listDates answers askDates.
-func (bs blockStore) listDates(decision uint64) ([]byte, error) {
+func (srv *syncServer) listDates(decision uint64) ([]byte, error) {
 	var page []datedBlock
-	for e, err := range bs.Scan(keyOf(dateKeys, decision-min(decision, datePageSize)), append(keyOf(dateKeys, decision), 0)) {
+	for e, err := range srv.blocks.Scan(keyOf(dateKeys, decision-min(decision, datePageSize)), append(keyOf(dateKeys, decision), 0)) {
 		var b datedBlock
 		if err == nil {
 			err = chain.Unmarshal(e.Value, &b)

@@ -18,16 +18,16 @@ import (
 
 // judgeEvidence returns the verdict on a double vote of validator 0 in the decision of one block, with the date of another.
 func (n *testNode) judgeEvidence(offence, stated state) error {
-	s := n.state.Load(n.t.Context())
+	s := n.view.Load(n.t.Context())
 	e := n.evidenceAgainst(0, 0, offence.Decision)
 	v := doubleVote{First: e.First, Second: e.Second}
 	var err error
-	v.Charge, err = n.chargeOf(e)
+	v.Charge, err = n.rules.chargeOf(e)
 	require.NoError(n.t, err)
-	if v.Offence, err = n.offenceOf(s, v.Charge, date{Height: stated.Height, Time: stated.Time}); err != nil {
+	if v.Offence, err = n.evidence.offenceOf(s, v.Charge, date{Height: stated.Height, Time: stated.Time}); err != nil {
 		return err
 	}
-	return n.newAdapter(n.t.Context()).checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+	return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
 }
 
 func (n *testNode) stateAt(height int64) state {
@@ -67,11 +67,11 @@ func TestPrunedNodeServesTheDatesOfItsOldestState(t *testing.T) {
 	require.NoError(t, err)
 	empty := newCluster(t, c.base.Protocol, 1).start(1, &comet.BaseApplication{})
 	empty.reach(0)
-	s, err := empty.newSyncer(empty.genesis.state)
+	s, err := empty.syncerFromGenesis()
 	require.NoError(t, err)
 	forged := true
 	s.ask = func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
-		raw, err := n.blocks.listDates(q.Number)
+		raw, err := n.syncServer.listDates(q.Number)
 		var page []datedBlock
 		require.NoError(t, chain.Unmarshal(raw, &page))
 		if forged {

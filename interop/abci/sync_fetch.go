@@ -13,12 +13,20 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 )
 
 // syncer fetches and verifies snapshots. No state that it returns rests on less trusted power than needed.
 type syncer struct {
-	*Node
+	config   *Config
+	genesis  *genesis
+	rules    *rules
+	blocks   blockStore
+	app      *socket.Client
+	identity *storeIdentity
+	origins  *origins
+
 	trusted  validators
 	verifier *host.Verifier
 	ask      syncAsker
@@ -48,12 +56,12 @@ func (c *candidate) peers() (all []p2p.PeerID) {
 	return all
 }
 
-func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
+func (l *links) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
 	kind := syncProtocol()
-	if (q.Kind == askOffers || q.Kind == askRetained) && !n.trusted(ctx, peer) {
+	if (q.Kind == askOffers || q.Kind == askRetained) && !l.trusted(ctx, peer) {
 		kind.AnswerBytes = listBytesMax
 	}
-	asker, err := startSession(ctx, n, peer, kind)
+	asker, err := startSession(ctx, l, peer, kind)
 	if err != nil {
 		return nil, err
 	}
@@ -72,12 +80,12 @@ func (n *Node) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]b
 	return nil, fmt.Errorf("abci: a block fills all %d pages of %d bytes", blockPagesMax, blockPageBytes)
 }
 
-func (s *syncer) needed() int64 { return s.witnessPower(s.trusted) }
+func (s *syncer) needed() int64 { return s.rules.witnessPower(s.trusted) }
 
 // witnessPower returns the power that must vouch. Counting one more unit of power makes the default strictly
 // more than a third, as in CometBFT.
-func (n *Node) witnessPower(of validators) int64 {
-	_, traits := n.config.Protocol.Describe()
+func (r *rules) witnessPower(of validators) int64 {
+	_, traits := r.protocol.Describe()
 	total := consensus.Weight(of.total())
 	return int64(min(traits.WitnessWeight(total+1), max(total, 1)))
 }
@@ -102,7 +110,7 @@ func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untruste
 		var o offers
 		err := chain.Unmarshal(raw, &o)
 		if err == nil {
-			err = s.domain("peer").Verify(o.Key, []byte(peer), o.Signature)
+			err = s.rules.domain("peer").Verify(o.Key, []byte(peer), o.Signature)
 		}
 		if err != nil {
 			s.reject(peer, fmt.Errorf("forged offer: %w", err))

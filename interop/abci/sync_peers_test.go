@@ -16,13 +16,13 @@ import (
 
 func TestSlowPeersCostStateSyncOneTurn(t *testing.T) {
 	const slowAnswer = 50 * time.Second
-	s := &syncer{Node: new(Node), trusted: validators{{Key: testKey(0).Public(), Power: 1}}, spent: map[p2p.PeerID]time.Duration{}}
-	s.config.Report = func(error) {}
+	s := unstarted(t).syncer
+	s.trusted = validators{{Key: testKey(0).Public(), Power: 1}}
 	s.ask = func(ctx context.Context, peer p2p.PeerID, _ syncRequest) ([]byte, error) {
 		if peer == "slow" {
 			return nil, env.Sleep(ctx, slowAnswer)
 		}
-		signature := s.domain("peer").Sign(testKey(0), []byte(peer))
+		signature := s.rules.domain("peer").Sign(testKey(0), []byte(peer))
 		return encode(offers{Key: testKey(0).Public(), Signature: signature, Snapshots: []snapshot{{Chunks: 100}}}), nil
 	}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
@@ -58,7 +58,7 @@ func TestPublicPeersShareOnePlaceAtTheApplication(t *testing.T) {
 
 func TestLightValidatorsShareTheTurnsOfOneSource(t *testing.T) {
 	const chunks, slowAnswer = 100, 50 * time.Second
-	s := &syncer{Node: new(Node), spent: map[p2p.PeerID]time.Duration{}}
+	s := &syncer{spent: map[p2p.PeerID]time.Duration{}}
 	c := new(candidate)
 	for i := range 17 {
 		s.trusted = append(s.trusted, validator{Key: testKey(i).Public(), Power: 1})

@@ -22,9 +22,9 @@ type stateProof struct {
 }
 
 // proveState returns an empty answer while there is no proof.
-func (n *Node) proveState(height int64) []byte {
-	next, _, _, err1 := n.blocks.blockAt(height + 1)
-	second, _, _, err2 := n.blocks.blockAt(height + 2)
+func (srv *syncServer) proveState(height int64) []byte {
+	next, _, _, err1 := srv.blocks.blockAt(height + 1)
+	second, _, _, err2 := srv.blocks.blockAt(height + 2)
 	if cmp.Or(err1, err2) != nil || next.Commit == nil {
 		return nil
 	}
@@ -46,7 +46,7 @@ func (s *syncer) verifyState(at state, raw []byte) error {
 	}
 	next.hash = at.hashOf(s.genesis.request.ChainId, next)
 	id := at.idOf(next)
-	return s.verifySignatures(id, at.Validators, id.withoutNil(proof.Signatures), s.trusted, s.needed())
+	return s.rules.verifySignatures(id, at.Validators, id.withoutNil(proof.Signatures), s.trusted, s.needed())
 }
 
 // surveyProven returns the snapshots of the configured peers whose states trusted validators have signed.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -26,9 +24,9 @@ const (
 	surveysPerReport = 25 // while no snapshot is found
 )
 
-func (n *Node) newSyncer(tip state) (s *syncer, err error) {
-	s = &syncer{Node: n, ask: n.askPeer, spent: map[p2p.PeerID]time.Duration{}}
-	for _, key := range n.config.Trust {
+// chooseTrust sets the validators that must vouch for a snapshot, and the verifier of their decisions.
+func (s *syncer) chooseTrust(tip state) (err error) {
+	for _, key := range s.config.Trust {
 		if s.trusted.power(key) == 0 {
 			s.trusted = append(s.trusted, validator{Key: key, Power: 1})
 		}
@@ -37,30 +35,30 @@ func (n *Node) newSyncer(tip state) (s *syncer, err error) {
 		s.trusted = tip.Validators
 	}
 	if len(s.trusted) == 0 {
-		s.trusted = gentxValidators(n.genesis.request.AppStateBytes)
+		s.trusted = gentxValidators(s.genesis.request.AppStateBytes)
 	}
 	if len(s.trusted) == 0 {
-		return nil, fmt.Errorf("%w: the genesis has no validators, so state sync needs Trust", ErrConfig)
+		return fmt.Errorf("%w: the genesis has no validators, so state sync needs Trust", ErrConfig)
 	}
-	if s.verifier, err = host.NewVerifier(n.config.Protocol, n.genesis.hash, n.verify); err == nil {
-		s.verifier = s.verifier.WithKeys(keyring.New(n.config.Key, nil))
+	if s.verifier, err = host.NewVerifier(s.config.Protocol, s.genesis.hash, s.rules.verifyClaims); err == nil {
+		s.verifier = s.verifier.WithKeys(keyring.New(s.config.Key, nil))
 	}
-	return s, err
+	return err
 }
 
-// stateSync restores the application from a snapshot, and returns the state at its height. It waits
+// run restores the application from a snapshot, and returns the state at its height. It waits
 // until there is one.
-func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
-	s, err := n.newSyncer(tip)
+func (s *syncer) run(ctx context.Context, tip state) (state, error) {
+	err := s.chooseTrust(tip)
 	attempts := map[chain.Hash]int{}
 	for surveys := 1; err == nil; surveys++ {
-		peers, _ := stm.Query(ctx, n.origins.admitted) // it does not wait
+		peers, _ := stm.Query(ctx, s.origins.admitted) // it does not wait
 		found := s.survey(ctx, peers)
 		if len(found) == 0 && surveys%surveysPerProof == 0 {
 			found = s.surveyProven(ctx, peers)
 		}
 		for _, c := range found {
-			own, pruned := n.blocks.stateAt(c.State.Height)
+			own, pruned := s.blocks.stateAt(c.State.Height)
 			if attempts[c.id] == attemptsMax || c.State.Height <= tip.Height && cmp.Or(pruned, checkReplayed(c.State, own)) != nil {
 				continue
 			}
@@ -68,10 +66,10 @@ func (n *Node) stateSync(ctx context.Context, tip state) (state, error) {
 			if err = s.install(ctx, c, tip); !errors.Is(err, ErrSnapshot) {
 				return c.State, err
 			}
-			n.config.Report(err)
+			s.config.Report(err)
 		}
 		if surveys%surveysPerReport == 0 {
-			n.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d vouch for; %d peers are connected", s.needed(), len(peers)))
+			s.config.Report(fmt.Errorf("abci: state sync waits for a snapshot that trusted validators with power %d vouch for; %d peers are connected", s.needed(), len(peers)))
 		}
 		s.surveys = surveys
 		err = env.Sleep(ctx, retryPause)
@@ -98,7 +96,7 @@ func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 		return err
 	}
 	ctx, w := env.WithoutCancel(ctx), s.blocks.writer()
-	w.put(ctx, []byte(identityKey), []byte(s.identity()))
+	w.put(ctx, []byte(identityKey), []byte(s.identity.text()))
 	w.put(ctx, []byte(checkpointKey), encode(checkpoint{Number: c.State.Decision, Decision: decision}))
 	w.putState(ctx, c.State)
 	return w.flush(ctx, store.Durable)
@@ -176,8 +174,8 @@ type checkpoint struct {
 }
 
 // loadCheckpoint returns where the host starts if state sync has led to tip, and otherwise nil.
-func (n *Node) loadCheckpoint(tip state) (*host.Checkpoint, error) {
-	stored, err := load[checkpoint](n.blocks, []byte(checkpointKey))
+func (s *syncer) loadCheckpoint(tip state) (*host.Checkpoint, error) {
+	stored, err := load[checkpoint](s.blocks, []byte(checkpointKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil
 	}
@@ -188,7 +186,7 @@ func (n *Node) loadCheckpoint(tip state) (*host.Checkpoint, error) {
 	start.ScanEpochs = func(_ context.Context, visit func(host.Validators) error) error {
 		var before validators
 		for number := range tip.Epoch + 1 {
-			e, err := n.blocks.loadEpoch(number, before)
+			e, err := s.blocks.loadEpoch(number, before)
 			if err != nil {
 				return err
 			}

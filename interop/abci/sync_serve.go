@@ -11,10 +11,13 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/sync/gate"
 )
 
@@ -102,51 +105,69 @@ func (p snapshotPlace) answer(ctx context.Context, class trust.Class, q syncRequ
 	return raw, err
 }
 
-func (n *Node) serveSync(ctx context.Context, c p2p.Conn) error {
+// syncServer answers the state sync requests of peers. It only reads the store.
+type syncServer struct {
+	config  *Config
+	rules   *rules
+	blocks  blockStore
+	view    *chainView
+	app     *socket.Client
+	replica *stm.Var[*host.Replica]
+
+	snapshots snapshotPlace
+	unread    unreadAnswers
+}
+
+// serve runs an inbound session.
+func (srv *syncServer) serve(ctx context.Context, c p2p.Conn) error {
+	return srv.unread.serve(ctx, c, srv.serveSync)
+}
+
+func (srv *syncServer) serveSync(ctx context.Context, c p2p.Conn) error {
 	return syncProtocol().Serve(ctx, c, func(ctx context.Context, q syncRequest) ([]byte, error) {
 		if q.callsApp() {
 			c.Stream.Watch() // waiting for the place is not the peer's load
 		}
-		return n.snapshots.answer(ctx, trust.OfConn(ctx, c), q, n.answerSync)
+		return srv.snapshots.answer(ctx, trust.OfConn(ctx, c), q, srv.answerSync)
 	})
 }
 
-func (n *Node) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
+func (srv *syncServer) answerSync(ctx context.Context, q syncRequest) ([]byte, error) {
 	switch q.Kind {
 	case askOffers:
-		return n.listOffers(n.state.Load(ctx))
+		return srv.listOffers(srv.view.Load(ctx))
 	case askDecision:
-		decision, err := n.replica.Load(ctx).Decision(ctx, q.Number)
+		decision, err := srv.replica.Load(ctx).Decision(ctx, q.Number)
 		return q.pageOf(decision), err
 	case askRetained:
-		return n.listRetained(ctx)
+		return srv.listRetained(ctx)
 	case askEpochs:
-		return n.blocks.listEpochs(q.Number)
+		return srv.listEpochs(q.Number)
 	case askEpochChanges:
-		return n.blocks.listEpochChanges(q.Number)
+		return srv.listEpochChanges(q.Number)
 	case askDates:
-		return n.blocks.listDates(q.Number)
+		return srv.listDates(q.Number)
 	case askStateProof:
-		return q.pageOf(n.proveState(int64(q.Number))), nil
+		return q.pageOf(srv.proveState(int64(q.Number))), nil
 	case askChunk:
-		return n.loadChunk(q)
+		return srv.loadChunk(q)
 	case askChunkHash:
-		chunk, err := n.loadChunk(q)
+		chunk, err := srv.loadChunk(q)
 		hash := chain.HashOf(chunk)
 		return hash[:], cmp.Or(err, env.Sleep(ctx, time.Duration(len(chunk))*time.Second/hashedPerSecond))
 	}
 	return nil, fmt.Errorf("abci: unknown state sync request %d", q.Kind)
 }
 
-func (n *Node) listOffers(tip state) ([]byte, error) {
-	r, err := n.app.ListSnapshots()
+func (srv *syncServer) listOffers(tip state) ([]byte, error) {
+	r, err := srv.app.ListSnapshots()
 	if err != nil {
 		return nil, err
 	}
-	o := offers{Key: n.config.Key.Public(), Signature: n.domain("peer").Sign(n.config.Key, []byte(n.config.Network.Self()))}
+	o := offers{Key: srv.config.Key.Public(), Signature: srv.rules.domain("peer").Sign(srv.config.Key, []byte(srv.config.Network.Self()))}
 	slices.SortStableFunc(r.Snapshots, func(a, b *pb.Snapshot) int { return cmp.Compare(b.Height, a.Height) })
 	for _, s := range r.Snapshots[:min(len(r.Snapshots), offersMax)] {
-		if at, err := n.blocks.stateAt(int64(s.Height)); err == nil && at.Decision > 0 && at.Height < tip.Height { // it is confirmed
+		if at, err := srv.blocks.stateAt(int64(s.Height)); err == nil && at.Decision > 0 && at.Height < tip.Height { // it is confirmed
 			o.Snapshots = append(o.Snapshots, snapshot{State: at, Format: s.Format, Chunks: s.Chunks, Hash: s.Hash, Metadata: s.Metadata})
 		}
 	}
@@ -154,14 +175,14 @@ func (n *Node) listOffers(tip state) ([]byte, error) {
 }
 
 // loadChunk asks only for listed chunks, because an application may crash on others.
-func (n *Node) loadChunk(q syncRequest) ([]byte, error) {
-	listed, err := n.app.ListSnapshots()
+func (srv *syncServer) loadChunk(q syncRequest) ([]byte, error) {
+	listed, err := srv.app.ListSnapshots()
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(listed.Snapshots, func(s *pb.Snapshot) bool { return s.Height == q.Number && s.Format == q.Format && q.Chunk < s.Chunks }) {
 		return nil, fmt.Errorf("abci: no chunk %d of snapshot %d in format %d", q.Chunk, q.Number, q.Format)
 	}
-	r, err := n.app.LoadSnapshotChunk(&pb.LoadSnapshotChunkRequest{Height: q.Number, Format: q.Format, Chunk: q.Chunk})
+	r, err := srv.app.LoadSnapshotChunk(&pb.LoadSnapshotChunkRequest{Height: q.Number, Format: q.Format, Chunk: q.Chunk})
 	return r.GetChunk(), err
 }

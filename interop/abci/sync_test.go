@@ -55,7 +55,7 @@ func TestPruning(t *testing.T) {
 	n.stop()
 	require.Zero(t, countKeys(t, n.blocks, txKeys)+countKeys(t, n.blocks, resultKeys))
 	require.LessOrEqual(t, countKeys(t, n.blocks, stateKeys), c.base.Retain+2)
-	require.Less(t, countKeys(t, n.blocks, payloadKeys), int(n.state.Load(t.Context()).Decision)-6)
+	require.Less(t, countKeys(t, n.blocks, payloadKeys), int(n.view.Load(t.Context()).Decision)-6)
 	require.ErrorContains(t, c.startOn(0, serveApp(t, &journal{}), n.config.Store).failure(), "use state sync")
 	c.startOn(0, n.config.App, n.config.Store).reach(n.height() + 2)
 
@@ -84,13 +84,13 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		alone.base.Genesis, alone.base.Timeout, alone.base.Report = c.base.Genesis, patience, func(err error) { reports = errors.Join(reports, err) }
 		n := alone.start(3, app)
 		n.reach(0)
-		s, err := n.newSyncer(n.genesis.state)
+		s, err := n.syncerFromGenesis()
 		require.NoError(t, err)
 		s.ask = func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
 			if peer == "impostor" {
 				peer = "node1"
 			}
-			raw, err := nodes[peer].answerSync(ctx, q)
+			raw, err := nodes[peer].syncServer.answerSync(ctx, q)
 			if q.Kind == askEpochChanges { // both forms are forged alike
 				q.Kind = askEpochs
 			}
@@ -121,7 +121,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 func TestStateSyncNeedsTheWitnessWeight(t *testing.T) {
 	p := tendermint.Protocol()
 	needed := func(total int64) int64 {
-		return (&syncer{Node: &Node{config: Config{Protocol: p}}, trusted: validators{{Power: total}}}).needed()
+		return (&syncer{rules: newRules(nil, p), trusted: validators{{Power: total}}}).needed()
 	}
 	for total := range int64(20) {
 		require.Equal(t, total/3+1, needed(total))
@@ -146,17 +146,17 @@ func TestStateSyncBehindASentry(t *testing.T) {
 		c.start(3, app).include("through the sentry")
 		require.Positive(t, app.restored.Load())
 
-		s, err := sentry.newSyncer(sentry.genesis.state)
+		s, err := sentry.syncerFromGenesis()
 		require.NoError(t, err)
 		require.Empty(t, s.surveyProven(ctx, []p2p.PeerID{"node0"}), "it is not among the configured peers")
 		at, err := sentry.blocks.stateAt(5)
 		require.NoError(t, err)
-		require.NoError(t, s.verifyState(at, sentry.proveState(5)))
+		require.NoError(t, s.verifyState(at, sentry.syncServer.proveState(5)))
 		at.AppHash, at.Validators = []byte{0xBA, 0xD0}, validators{{Key: testKey(2).Public(), Power: 100}}
-		require.ErrorContains(t, s.verifyState(at, sentry.proveState(5)), "another state")
+		require.ErrorContains(t, s.verifyState(at, sentry.syncServer.proveState(5)), "another state")
 		forged, err := decodeBlock(encode(block{Height: 6, Commit: at.newCommit(nil)}))
 		require.NoError(t, err)
-		proof := stateProof{Payload: encode(forged), Signatures: [][]byte{sentry.newVote(at.idOf(forged)).Signature}}
+		proof := stateProof{Payload: encode(forged), Signatures: [][]byte{sentry.voting.newVote(at.idOf(forged)).Signature}}
 		require.ErrorContains(t, s.verifyState(at, encode(proof)), "signed by power 0 of 20")
 	})
 }

@@ -20,7 +20,7 @@ func TestUnreadSyncAnswersAreBounded(t *testing.T) {
 	stalled := []p2p.Conn{c.visitor("modest")(id), openSlow(id), openSlow(id)}
 	for i, peer := range []p2p.PeerID{"modest", "slow", "slow"} {
 		stalled[i].Peer = peer
-		n.unread.record(ctx, &stalled[i], unreadBytesMax/3)
+		n.syncServer.unread.record(ctx, &stalled[i], unreadBytesMax/3)
 	}
 
 	_, err := syncProtocol().Start(ctx, c.visitor("joiner")(id)).Ask(syncRequest{Kind: askOffers})
@@ -31,5 +31,5 @@ func TestUnreadSyncAnswersAreBounded(t *testing.T) {
 		require.Equal(t, i == 1, gone != nil, "session %d", i)
 	}
 	n.stop()
-	require.Len(t, n.unread.all.Load(ctx), 2)
+	require.Len(t, n.syncServer.unread.all.Load(ctx), 2)
 }

@@ -50,14 +50,14 @@ func (a *adapter) checkTime(ctx context.Context, s state, b block) error {
 }
 
 // earliestDate returns the least time of the next block, and whether this node insists on it.
-func (n *Node) earliestDate(s state) (time.Time, bool) {
-	return timeOf(s.Time).Add(n.config.Interval), n.config.EnforceInterval && s.Version >= 2
+func (a *adapter) earliestDate(s state) (time.Time, bool) {
+	return timeOf(s.Time).Add(a.config.Interval), a.config.EnforceInterval && s.Version >= 2
 }
 
 // nextTime returns the time of the block that this node proposes.
-func (n *Node) nextTime(ctx context.Context, s state) int64 {
+func (a *adapter) nextTime(ctx context.Context, s state) int64 {
 	least := s.Time + 1
-	if earliest, paced := n.earliestDate(s); paced {
+	if earliest, paced := a.earliestDate(s); paced {
 		least = earliest.UnixNano()
 	}
 	return max(env.Now(ctx).UnixNano(), least)

@@ -31,7 +31,7 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 	if err != nil {
 		return false, err
 	}
-	if agreed, _ := a.votes.Load(ctx).agreement(s); traits.Speculates && (status.Leader < 0 || agreed < a.quorum(s.Last)) {
+	if agreed := a.voting.agreedPower(ctx, s); traits.Speculates && (status.Leader < 0 || agreed < a.rules.quorum(s.Last)) {
 		return false, nil // the others may need a filler to learn of the last decision
 	}
 	wait := a.config.Timeout / 2
@@ -57,7 +57,7 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 // blocks, and then takes a quorum once.
 func (a *adapter) passesForSignature(ctx context.Context, s state, votes []vote) bool {
 	waited := env.Now(ctx).Sub(a.committedAt.Load(ctx))
-	if waited < a.config.Timeout || s.Last.powerOf(signaturesOf(votes)) < a.quorum(s.Last) {
+	if waited < a.config.Timeout || s.Last.powerOf(signaturesOf(votes)) < a.rules.quorum(s.Last) {
 		return true
 	}
 	if next := s.Height + 1; a.lost.height != next {

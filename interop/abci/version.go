@@ -59,18 +59,18 @@ func (s state) checkVersion(b block) error {
 
 // blockVersion returns the version of the next block that this node proposes, and the newest that it
 // accepts. A chain switches with the consensus rules, since older programs cannot read newer blocks.
-func (n *Node) blockVersion(tx *stm.Tx, s state) uint8 {
+func (a *adapter) blockVersion(tx *stm.Tx, s state) uint8 {
 	if s.Version == newestVersion {
 		return newestVersion
 	}
-	_, traits := n.config.Protocol.Describe()
-	asked := n.config.Versions.Ready
+	_, traits := a.config.Protocol.Describe()
+	asked := a.config.Versions.Ready
 	var running, founded uint32
-	if rules := n.replica.Get(tx).Rules(tx); rules != nil {
+	if rules := a.replica.Get(tx).Rules(tx); rules != nil {
 		running = rules.Running
 	}
-	if s.Height == n.genesis.state.Height {
-		founded = n.config.Versions.Limit(headerRules(traits))
+	if s.Height == a.genesis.state.Height {
+		founded = a.config.Versions.Limit(headerRules(traits))
 	}
 	switch {
 	case running >= headerRules(traits), traits.StrictFrom == 0 && max(asked, founded) >= headerRules(traits):
@@ -92,21 +92,21 @@ func headerRules(traits host.Traits) uint32 {
 
 // awaitsRules reports whether the founders of a chain have yet to agree on its rules. The first block
 // waits for that, so that light clients can begin with it.
-func (n *Node) awaitsRules(tx *stm.Tx, s state) bool {
-	if s.Height > n.genesis.state.Height {
+func (a *adapter) awaitsRules(tx *stm.Tx, s state) bool {
+	if s.Height > a.genesis.state.Height {
 		return false
 	}
-	_, traits := n.config.Protocol.Describe()
-	rules := n.replica.Get(tx).Rules(tx)
+	_, traits := a.config.Protocol.Describe()
+	rules := a.replica.Get(tx).Rules(tx)
 	return rules != nil && rules.Running == 0 && rules.Ready >= headerRules(traits)
 }
 
 // hostVersions returns Config.Versions without a request that only the blocks can follow. It refuses
 // what Config.Requires names and an existing chain lacks.
-func (n *Node) hostVersions(tip state) (host.VersionConfig, error) {
-	versions := n.config.Versions
-	_, traits := n.config.Protocol.Describe()
-	required := func(name string) bool { return len(tip.Last) > 0 && slices.Contains(n.config.Requires, name) }
+func (c *Config) hostVersions(tip state) (host.VersionConfig, error) {
+	versions := c.Versions
+	_, traits := c.Protocol.Describe()
+	required := func(name string) bool { return len(tip.Last) > 0 && slices.Contains(c.Requires, name) }
 	if tip.Version == 0 && versions.Ready == 0 && required("commit_votes") {
 		return versions, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
 	}

@@ -27,13 +27,13 @@ func (s state) extendsVotes(height int64) bool {
 }
 
 // extensionContent has CometBFT's format, because applications verify these signatures themselves.
-func (n *Node) extensionContent(v vote) []byte {
-	return types.VoteExtensionSignBytes(n.genesis.request.ChainId, &typespb.Vote{Height: v.Block.Height, Extension: v.Extension})
+func (r *rules) extensionContent(v vote) []byte {
+	return types.VoteExtensionSignBytes(r.genesis.request.ChainId, &typespb.Vote{Height: v.Block.Height, Extension: v.Extension})
 }
 
-func (n *Node) extendVote(v *vote, s state, b block) error {
-	f := n.reportable(s).finalizeRequest(b)
-	r, err := n.app.ExtendVote(&pb.ExtendVoteRequest{
+func (vt *voting) extendVote(v *vote, s state, b block) error {
+	f := vt.rules.reportable(s).finalizeRequest(b)
+	r, err := vt.app.ExtendVote(&pb.ExtendVoteRequest{
 		Hash: f.Hash, Height: f.Height, Time: f.Time, Txs: f.Txs, ProposedLastCommit: f.DecidedLastCommit,
 		Misbehavior: f.Misbehavior, NextValidatorsHash: f.NextValidatorsHash, ProposerAddress: f.ProposerAddress,
 	})
@@ -43,24 +43,24 @@ func (n *Node) extendVote(v *vote, s state, b block) error {
 	if v.Extension = r.VoteExtension; len(v.Extension) > extensionBytesMax {
 		return fmt.Errorf("%w: ExtendVote returned %d bytes, limit is %d", ErrApplication, len(v.Extension), extensionBytesMax)
 	}
-	v.ExtensionSignature = n.signRaw(n.extensionContent(*v))
+	v.ExtensionSignature = vt.signRaw(vt.rules.extensionContent(*v))
 	return nil
 }
 
-func (n *Node) verifyVote(v vote) error {
+func (r *rules) verifyVote(v vote) error {
 	switch {
 	case len(v.Extension) > extensionBytesMax:
 		return fmt.Errorf("an extension of %d bytes, limit is %d", len(v.Extension), extensionBytesMax)
 	case !v.Block.Extended && len(v.Extension)+len(v.ExtensionSignature) > 0:
 		return errors.New("an extension that the vote does not announce")
-	case v.Block.Extended && !cometkeys.PubKey(v.Key[:]).VerifySignature(n.extensionContent(v), v.ExtensionSignature):
+	case v.Block.Extended && !cometkeys.PubKey(v.Key[:]).VerifySignature(r.extensionContent(v), v.ExtensionSignature):
 		return fmt.Errorf("the extension: %w", sign.ErrSignature)
 	}
 	signature, forNil := v.Block.splitSignature(v.Signature)
-	if !cometkeys.PubKey(v.Key[:]).VerifySignature(n.voteContent(v.Block, forNil), signature) {
+	if !cometkeys.PubKey(v.Key[:]).VerifySignature(r.voteContent(v.Block, forNil), signature) {
 		return sign.ErrSignature
 	}
-	return n.verifyResult(v)
+	return r.verifyResult(v)
 }
 
 // withoutLongest blanks the votes with the longest extensions, as far as a quorum remains. votes has an
@@ -95,35 +95,38 @@ func (vs verdicts) notRejected(key sign.PublicKey) bool { return vs[key] || vs.o
 // verifyExtensions has the application of a possible next proposer judge the extensions of a decided
 // block, which ABCI allows only before FinalizeBlock. The wait for them is bounded, since peers cannot
 // fetch the decision from this node meanwhile.
-func (n *Node) verifyExtensions(ctx context.Context, s state, b block) (verdicts, error) {
-	id, self, now := s.idOf(b), n.config.Key.Public(), env.Now(ctx)
+func (vt *voting) verifyExtensions(ctx context.Context, s state, b block) (verdicts, error) {
+	id, self, now := s.idOf(b), vt.config.Key.Public(), env.Now(ctx)
 	if !id.Extended || s.Next.power(self) == 0 {
 		return nil, nil
 	}
-	deadline, given := now.Add(n.config.CommitWait), verdicts{self: true}
-	old := now.Sub(timeOf(b.Time)) > n.stallTime() // the node is catching up
+	deadline, given := now.Add(vt.config.CommitWait), verdicts{self: true}
+	old := now.Sub(timeOf(b.Time)) > vt.config.stallTime() // the node is catching up
 	for {
 		fresh, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
-			all := n.votes.Get(tx)
+			all := vt.votes.Get(tx)
 			fresh, power := all.tally(s.Validators, id, given.open)
 			_, accepted := all.tally(s.Validators, id, given.accepted)
-			complete := accepted >= n.quorum(s.Validators) && !n.awaitsVote(all, s.Validators, id)
-			tx.Check(power > 0 || complete || old || n.passed(all, s.Validators, id) || env.Reached(tx, deadline))
+			complete := accepted >= vt.rules.quorum(s.Validators) && !vt.awaitsVote(all, s.Validators, id)
+			tx.Check(power > 0 || complete || old || vt.passed(all, s.Validators, id) || env.Reached(tx, deadline))
 			return slices.DeleteFunc(fresh, func(v vote) bool { return v.Signature == nil })
 		})
 		if len(fresh) == 0 {
 			return given, err
 		}
 		for _, v := range fresh {
-			if given[v.Key], err = n.verifyExtension(v); err != nil {
+			if given[v.Key], err = vt.verifyExtension(v); err != nil {
 				return nil, err
 			}
 		}
 	}
 }
 
-func (n *Node) verifyExtension(v vote) (accepted bool, _ error) {
-	r, err := n.app.VerifyVoteExtension(&pb.VerifyVoteExtensionRequest{
+// keepVerdicts records the result of verifyExtensions for the next proposal.
+func (vt *voting) keepVerdicts(ctx context.Context, given verdicts) { set(ctx, &vt.verdicts, given) }
+
+func (vt *voting) verifyExtension(v vote) (accepted bool, _ error) {
+	r, err := vt.app.VerifyVoteExtension(&pb.VerifyVoteExtensionRequest{
 		Hash: v.Block.Hash[:], Height: v.Block.Height, ValidatorAddress: addressOf(v.Key), VoteExtension: v.Extension,
 	})
 	switch {
@@ -132,7 +135,7 @@ func (n *Node) verifyExtension(v vote) (accepted bool, _ error) {
 	case r.IsStatusUnknown():
 		return false, fmt.Errorf("%w: VerifyVoteExtension returned status UNKNOWN", ErrApplication)
 	case !r.IsAccepted():
-		n.config.Report(fmt.Errorf("abci: the application rejects the vote extension of %X for block %d", addressOf(v.Key), v.Block.Height))
+		vt.config.Report(fmt.Errorf("abci: the application rejects the vote extension of %X for block %d", addressOf(v.Key), v.Block.Height))
 	}
 	return r.IsAccepted(), nil
 }

@@ -38,13 +38,13 @@ func voteProtocol() request.Kind[[]vote, []byte] {
 	}
 }
 
-func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+func (vt *voting) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
 	if len(votes) > gossipVotesMax {
 		err := fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
-		return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, err)
+		return nil, vt.conduct.invalid(ctx, from, voteProtocol().Name, err)
 	}
-	n.findDoubleHeaders(ctx, votes)
-	s, all, fresh, answers := n.state.Load(ctx), n.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
+	vt.compareVotes(ctx, votes)
+	s, all, fresh, answers := vt.view.Load(ctx), vt.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
 	known := s.validatorKeys()
 	for i, v := range votes {
 		switch {
@@ -53,14 +53,14 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 			if v.Block.Height > s.Height {
 				answers[i] = voteEarly
 			}
-		case n.mayBeAbandoned(ctx, s, v):
+		case vt.mayBeAbandoned(ctx, s, v):
 			answers[i] = voteEarly
 		case len(v.Signature) == 0:
 			answers[i] = voteWanted
 		default:
-			if err := n.verifyVote(v); err != nil {
+			if err := vt.rules.verifyVote(v); err != nil {
 				err = fmt.Errorf("abci: the vote of %v for block %d: %w", v.Key, v.Block.Height, err)
-				return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, p2p.Unproven(err)) // it may have another genesis
+				return nil, vt.conduct.invalid(ctx, from, voteProtocol().Name, p2p.Unproven(err)) // it may have another genesis
 			}
 			v.from = from
 			fresh[v.Key] = v
@@ -69,13 +69,16 @@ func (n *Node) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) 
 	if len(fresh) == 0 {
 		return answers, nil
 	}
-	return answers, n.addVotes(ctx, slices.Collect(maps.Values(fresh))...)
+	return answers, vt.addVotes(ctx, slices.Collect(maps.Values(fresh))...)
 }
 
 // voteSender sends a peer either this node's votes or those of the others. With a session each, the
 // former never wait for the answer to the latter.
 type voteSender struct {
-	*Node
+	config *Config
+	links  *links
+	votes  *stm.Var[voteSet] // only read
+
 	peer   p2p.PeerID
 	relays bool
 	sent   map[sign.PublicKey]vote // announcements
@@ -84,20 +87,23 @@ type voteSender struct {
 	noOffers bool // the peer does not know them
 }
 
-func (n *Node) newVoteSender(peer p2p.PeerID, relays bool) *voteSender {
-	return &voteSender{Node: n, peer: peer, relays: relays, sent: map[sign.PublicKey]vote{}, deferred: map[sign.PublicKey]deferredVote{}}
+func (vt *voting) newVoteSender(peer p2p.PeerID, relays bool) *voteSender {
+	return &voteSender{
+		config: vt.config, links: vt.links, votes: vt.votes,
+		peer: peer, relays: relays, sent: map[sign.PublicKey]vote{}, deferred: map[sign.PublicKey]deferredVote{},
+	}
 }
 
-func (n *Node) sendOwnVotes(ctx context.Context, peer p2p.PeerID) error {
-	return n.newVoteSender(peer, false).run(ctx)
+func (vt *voting) sendOwnVotes(ctx context.Context, peer p2p.PeerID) error {
+	return vt.newVoteSender(peer, false).run(ctx)
 }
 
-func (n *Node) relayVotes(ctx context.Context, peer p2p.PeerID) error {
-	return n.newVoteSender(peer, true).run(ctx)
+func (vt *voting) relayVotes(ctx context.Context, peer p2p.PeerID) error {
+	return vt.newVoteSender(peer, true).run(ctx)
 }
 
 func (s *voteSender) run(ctx context.Context) error {
-	asker, err := startSession(ctx, s.Node, s.peer, voteProtocol())
+	asker, err := startSession(ctx, s.links, s.peer, voteProtocol())
 	if err != nil {
 		return err
 	}

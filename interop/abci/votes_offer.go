@@ -38,22 +38,22 @@ func (v vote) shortID() uint64 {
 type askedVotes = stm.Var[persist.Trie[uint64, int]]
 
 // answerVotes answers a question of voteProtocol.
-func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+func (vt *voting) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
 	if len(votes) != 1 || votes[0].Key != (sign.PublicKey{}) {
-		return n.receiveVotes(ctx, from, votes)
+		return vt.receiveVotes(ctx, from, votes)
 	}
 	ids := votes[0].Extension
 	if len(ids)%shortIDBytes != 0 || len(ids) > gossipVotesMax*shortIDBytes {
 		err := fmt.Errorf("abci: an offer of %d bytes, want at most %d IDs of %d bytes", len(ids), gossipVotesMax, shortIDBytes)
-		return nil, n.conduct.invalid(ctx, from, voteProtocol().Name, err)
+		return nil, vt.conduct.invalid(ctx, from, voteProtocol().Name, err)
 	}
 	known := map[uint64]bool{}
-	for _, v := range n.votes.Load(ctx) {
+	for _, v := range vt.votes.Load(ctx) {
 		known[v.shortID()] = true
 	}
-	trusted := n.trusted(ctx, from)
+	trusted := vt.links.trusted(ctx, from)
 	return stm.Query(ctx, func(tx *stm.Tx) []byte {
-		asked := n.asked.Get(tx)
+		asked := vt.asked.Get(tx)
 		if asked.Len() > askedVotesMax {
 			asked = persist.Trie[uint64, int]{}
 		}
@@ -71,7 +71,7 @@ func (n *Node) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) (
 			}
 		}
 		if trusted {
-			n.asked.Set(tx, asked)
+			vt.asked.Set(tx, asked)
 		}
 		return answers
 	})

@@ -26,12 +26,12 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	votes := voteSet{}
 	var ids []byte
 	for i := range signers {
-		v := testVote(n.Node, 1+i, blockID{Height: 1})
+		v := testVote(n.rules, 1+i, blockID{Height: 1})
 		votes[v.Key] = v
 		ids = binary.BigEndian.AppendUint64(ids, v.shortID())
 	}
 	answer := func(from p2p.PeerID) int {
-		answers, err := n.answerVotes(ctx, from, []vote{{Extension: ids}})
+		answers, err := n.voting.answerVotes(ctx, from, []vote{{Extension: ids}})
 		require.NoError(t, err)
 		require.Len(t, answers, 1+signers)
 		return int(answers[signers])
@@ -40,7 +40,7 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 		require.Equal(t, voteWanted, answer(p2p.PeerID(fmt.Sprint("public", i))), "a public peer's offer delays nobody")
 	}
 	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
-		tx.Check(n.router.Essential(tx, "withholder0"))
+		tx.Check(n.links.router.Essential(tx, "withholder0"))
 		return nil
 	}))
 	for i, want := range []int{voteWanted, voteWanted, voteComing} {
@@ -49,28 +49,28 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 
 	relay, err := New(c.config(99, serveApp(t, &journal{}), store.NewMemory()))
 	require.NoError(t, err)
-	relay.votes.Store(ctx, votes)
-	sender := relay.newVoteSender("node0", true)
+	relay.voting.votes.Store(ctx, votes)
+	sender := relay.voting.newVoteSender("node0", true)
 	asker := voteProtocol().Start(ctx, c.visitor("relay")(voteProtocol().Protocol().ID()))
 	defer func() { _ = asker.Close() }()
 	require.NoError(t, sender.sendBatch(ctx, asker))
-	require.Empty(t, n.votes.Load(ctx), "a third relay waits")
+	require.Empty(t, n.voting.votes.Load(ctx), "a third relay waits")
 	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
 		tx.Check(len(sender.unsent(tx, votes)) == signers)
 		return nil
 	}))
 	require.NoError(t, sender.sendBatch(ctx, asker))
-	require.Len(t, n.votes.Load(ctx), signers)
+	require.Len(t, n.voting.votes.Load(ctx), signers)
 	require.Equal(t, voteKnown, answer("late"))
 
-	released, err := n.receiveVotes(ctx, "relay", []vote{{Extension: ids}})
+	released, err := n.voting.receiveVotes(ctx, "relay", []vote{{Extension: ids}})
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteKnown}, released, "an earlier release takes an offer for an old vote")
-	require.ErrorContains(t, errorOf(n.answerVotes(ctx, "odd", []vote{{Extension: ids[1:]}})), "an offer of")
+	require.ErrorContains(t, errorOf(n.voting.answerVotes(ctx, "odd", []vote{{Extension: ids[1:]}})), "an offer of")
 }
 
 func TestNewerVotesDoNotProlongARelaysWait(t *testing.T) {
-	sender := new(Node).newVoteSender("peer", true)
+	sender := new(voting).newVoteSender("peer", true)
 	began := time.Unix(1, 0)
 	at := func(height int64) vote { return vote{Block: blockID{Height: height}} }
 	require.True(t, sender.deferVote(at(1), began))

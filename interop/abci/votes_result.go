@@ -33,23 +33,23 @@ func (v vote) resultContent() []byte {
 }
 
 // sendResult completes this node's vote for the block that has led to a state, if it has one.
-func (n *Node) sendResult(ctx context.Context, v vote, s state) error {
-	if v.Key != n.config.Key.Public() || v.Block != s.lastID() {
+func (vt *voting) sendResult(ctx context.Context, v vote, s state) error {
+	if v.Key != vt.config.Key.Public() || v.Block != s.lastID() {
 		return nil
 	}
 	v.Result = voteResult{Signed: env.Now(ctx).UnixNano(), State: s.blockDigest(), AppHash: s.AppHash[:min(len(s.AppHash), shownHashBytes)]}
-	v.Result.Signature = n.domain("result").Sign(n.config.Key, v.resultContent())
-	return n.addVotes(ctx, v)
+	v.Result.Signature = vt.rules.domain("result").Sign(vt.config.Key, v.resultContent())
+	return vt.addVotes(ctx, v)
 }
 
-func (n *Node) verifyResult(v vote) error {
-	switch r := v.Result; {
-	case len(r.AppHash) > shownHashBytes:
-		return fmt.Errorf("an app hash of %d bytes, limit is %d", len(r.AppHash), shownHashBytes)
-	case !v.Block.isHeader() && r.Signed == 0 && r.State == chain.Hash{} && len(r.AppHash)+len(r.Signature) == 0:
+func (r *rules) verifyResult(v vote) error {
+	switch result := v.Result; {
+	case len(result.AppHash) > shownHashBytes:
+		return fmt.Errorf("an app hash of %d bytes, limit is %d", len(result.AppHash), shownHashBytes)
+	case !v.Block.isHeader() && result.Signed == 0 && result.State == chain.Hash{} && len(result.AppHash)+len(result.Signature) == 0:
 		return nil
 	}
-	return n.domain("result").Verify(v.Key, v.resultContent(), v.Result.Signature)
+	return r.domain("result").Verify(v.Key, v.resultContent(), v.Result.Signature)
 }
 
 // agreement returns the power that has the results of s, and the votes with others.
@@ -66,14 +66,14 @@ func (all voteSet) agreement(s state) (power int64, dissent []vote) {
 }
 
 // explainVotes returns a clause for the report of a stall if the next block lacks its commit.
-func (n *Node) explainVotes(ctx context.Context) string {
-	s, all := n.state.Load(ctx), n.votes.Load(ctx)
-	_, signed := all.tally(s.Last, s.lastID(), n.verdicts.Load(ctx).notRejected)
+func (vt *voting) explainVotes(ctx context.Context) string {
+	s, all := vt.view.Load(ctx), vt.votes.Load(ctx)
+	_, signed := all.tally(s.Last, s.lastID(), vt.verdicts.Load(ctx).notRejected)
 	agreed, dissent := all.agreement(s)
-	if !s.needsCommit() || min(signed, agreed) >= n.quorum(s.Last) {
+	if !s.needsCommit() || min(signed, agreed) >= vt.rules.quorum(s.Last) {
 		return ""
 	}
-	text := fmt.Sprintf("; block %d with app hash %X is signed by power %d of %d, want %d", s.Height, s.AppHash, min(signed, agreed), s.Last.total(), n.quorum(s.Last))
+	text := fmt.Sprintf("; block %d with app hash %X is signed by power %d of %d, want %d", s.Height, s.AppHash, min(signed, agreed), s.Last.total(), vt.rules.quorum(s.Last))
 	if len(dissent) > 0 {
 		text += fmt.Sprintf("; the results differ at %d of the validators, such as %X with app hash %X", len(dissent), addressOf(dissent[0].Key), dissent[0].Result.AppHash)
 	}

@@ -23,30 +23,29 @@ const (
 	stopGrace   = 5 * time.Second // so that a stopping node commits the block that it has begun
 )
 
-// Client has ABCI's four connections. It is safe for concurrent use. Calls cannot be cancelled
-// singly, because the application would carry them out anyway.
+// Client has ABCI's four connections. Once Dial has succeeded, it is safe for concurrent use.
+// Calls cannot be cancelled singly, because the application would carry them out anyway.
 type Client struct{ consensus, mempool, info, snapshot *conn }
 
 // Dial connects until s closes. It waits for the application without a limit, and says so to report.
 // fail is called when a connection breaks. Calls fail soon after ctx ends.
-func Dial(ctx context.Context, s *registry.Scope, network, address string, report, fail func(error)) (*Client, error) {
-	c := new(Client)
+func (c *Client) Dial(ctx context.Context, s *registry.Scope, network, address string, report, fail func(error)) error {
 	for _, slot := range []**conn{&c.consensus, &c.mempool, &c.info, &c.snapshot} {
 		handle, err := registry.Acquire(s, "ABCI connection",
 			func(context.Context) (net.Conn, error) { return connect(ctx, network, address, report) },
 			func(_ context.Context, c net.Conn) error { _ = c.Close(); return nil }) // a broken one is closed already
 		if err != nil {
-			return nil, err
+			return err
 		}
 		socket := handle.Value()
 		opened := &conn{socket: socket, reader: bufio.NewReader(socket), fail: func(error) {}}
 		if err := opened.greet(ctx, address, report); err != nil {
-			return nil, err
+			return err
 		}
 		env.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Now().Add(stopGrace)) })
 		opened.fail, *slot = fail, opened
 	}
-	return c, nil
+	return nil
 }
 
 // greet waits for the answer to Echo. An application may listen long before it serves.
