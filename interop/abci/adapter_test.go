@@ -50,7 +50,7 @@ func TestInvalidProposalsGetNoVote(t *testing.T) {
 		"validate again":  func(b *block) { b.Time += int64(time.Hour) },
 		"not a validator": func(b *block) { b.Proposer = testKey(9).Public() },
 		"signature":       func(b *block) { b.Proposer = testKey(1).Public() },
-		"limits are":      func(b *block) { b.Txs = [][]byte{make([]byte, blockTxBytesMax+1)} },
+		"limits are":      func(b *block) { b.Txs = [][]byte{make([]byte, 4<<20+1)} },
 		"ProcessProposal": func(b *block) { b.Txs = [][]byte{[]byte("until 1")} },
 	} {
 		err := a.Validate(ctx, 1, a.testBlock(ctx, edit))

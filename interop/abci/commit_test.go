@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"crypto/ed25519"
+	"encoding/hex"
 	"fmt"
 	"slices"
 	"strings"
@@ -125,7 +126,9 @@ func TestVersion0KeepsItsBytes(t *testing.T) {
 	zero := "5820" + strings.Repeat("00", 32)
 	require.Equal(t, "860102"+zero+zero+"8040", fmt.Sprintf("%x", encode(block{Height: 1, Time: 2})))
 	require.Equal(t, "8f010200"+zero+"4040408080800000"+zero+"8080", fmt.Sprintf("%x", encode(state{Decision: 1, Height: 2})))
-	require.ErrorIs(t, errorOf(decodeBlock(encode(blockFields{}))), chain.ErrEncoding, "a block has one encoding")
+	withNulls, err := hex.DecodeString("880102" + zero + zero + "8040f6f6")
+	require.NoError(t, err)
+	require.ErrorIs(t, errorOf(decodeBlock(withNulls)), chain.ErrEncoding, "a block has one encoding")
 }
 
 // signingAs returns a part of a node that can only sign.

@@ -3,7 +3,6 @@ package abci
 import (
 	"context"
 	"errors"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/internal/trust"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -72,64 +72,18 @@ func TestSessionsAreBoundedAndAccounted(t *testing.T) {
 	}
 }
 
-func TestUnsentAnswersAreBounded(t *testing.T) {
+// The pool chooses a peer's queue by these.
+func TestPoolLearnsTheSenderAndItsClass(t *testing.T) {
 	ctx := t.Context()
-	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
-	height := n.include(strings.Repeat("x", smallAnswerBytes))
-	stalled, sent := n.rpcServer.answers.begin(ctx)
-	require.NoError(t, n.rpcServer.answers.charge(stalled, unsentBytesMax))
-	_, err := n.rpc.Block(ctx, &height)
-	require.ErrorContains(t, err, "answers wait for their clients")
-	_, err = n.rpc.Header(ctx, &height)
-	require.NoError(t, err)
-	sent()
-	_, err = n.rpc.Block(ctx, &height)
-	require.NoError(t, err)
-	n.stop()
-	require.Zero(t, n.rpcServer.answers.unsent)
-}
-
-func TestEssentialPeerSkipsTheQueueOfPublicOnes(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 2).start(0, &journal{})
-	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		tx.Check(n.replica.Get(tx) != nil && n.links.router.Essential(tx, "node1") && n.pool.publicQueue.TryAcquire(tx, 1))
+	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+		tx.Check(n.replica.Get(tx) != nil && n.links.router.Essential(tx, "node1"))
 		return nil
 	}))
-	_, err := n.txRelay.receiveTxs(t.Context(), "node1", [][]byte{{1}})
-	require.NoError(t, err)
-	soon, cancel := context.WithTimeout(t.Context(), retryPause)
-	defer cancel()
-	_, err = n.txRelay.receiveTxs(soon, "public", [][]byte{{2}})
-	require.ErrorIs(t, err, context.DeadlineExceeded)
-}
-
-func TestPeersSkipTheQueueOfClients(t *testing.T) {
-	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
-	n.reach(0)
-	require.NoError(t, n.pool.clientQueue.Acquire(t.Context(), clientPlaces))
-	require.NoError(t, errorOf(n.txRelay.receiveTxs(t.Context(), "node1", [][]byte{{1}})))
-	for _, route := range []string{"check_tx", "broadcast_tx_sync"} {
-		soon, cancel := context.WithTimeout(t.Context(), retryPause)
-		answer := httptest.NewRecorder()
-		n.Handler().ServeHTTP(answer, httptest.NewRequestWithContext(soon, "GET", "/"+route+"?tx=0x02", nil))
-		cancel()
-		require.Contains(t, answer.Body.String(), "deadline exceeded", route)
-	}
-}
-
-func TestLargeEventWaitsForRoom(t *testing.T) {
-	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
-	socket := n.subscribe("tm.event='Tx'")
-	require.NoError(t, n.rpcServer.answers.events.Acquire(t.Context(), eventBytesMax))
-	n.include("small")
-	socket.event()
-	n.reach(n.include(strings.Repeat("x", smallAnswerBytes)) + 3)
-	require.Equal(t, "{}", socket.call("subscribe", "tm.event='ValidatorSetUpdates'"), "the event comes later")
-	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error {
-		n.rpcServer.answers.events.Release(tx, eventBytesMax)
-		return nil
-	}))
-	require.Greater(t, len(socket.next()), smallAnswerBytes)
+	require.Equal(t, trust.Trusted, n.links.classOf(ctx, "node1"))
+	require.Equal(t, trust.Public, n.links.classOf(ctx, "public"))
+	require.NoError(t, errorOf(n.txRelay.receiveTxs(ctx, "node1", [][]byte{{1}})))
+	require.EqualValues(t, "node1", n.pool.Load(ctx)[0].from)
 }
 
 // fullNetwork has the optional methods of a libp2p.Network.

@@ -23,7 +23,7 @@ import (
 // doubleHeaderKeys has the accusations, by height and offender.
 const doubleHeaderKeys = "abci/double-header/"
 
-func (d doubleHeader) storeKey() []byte {
+func accusationKey(d doubleHeader) []byte {
 	return append(keyOf(doubleHeaderKeys, d.Height), d.Key[:]...)
 }
 
@@ -59,8 +59,8 @@ func (ev *evidence) accuse(ctx context.Context, d doubleHeader) error {
 		return err
 	}
 	w := ev.blocks.writer()
-	w.batch.Delete(replaced.storeKey())
-	w.batch.Put(d.storeKey(), encode(d))
+	w.batch.Delete(accusationKey(*replaced))
+	w.batch.Put(accusationKey(d), encode(d))
 	return w.flush(env.WithoutCancel(ctx), store.Written)
 }
 
@@ -100,7 +100,7 @@ func (ev *evidence) dropAccusations(ctx context.Context) error {
 			return nil
 		})
 		w := ev.blocks.writer()
-		w.batch.Delete(d.storeKey())
+		w.batch.Delete(accusationKey(d))
 		if err := w.flush(env.WithoutCancel(ctx), store.Queued); err != nil {
 			return err
 		}

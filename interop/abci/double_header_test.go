@@ -40,7 +40,7 @@ func (n *testNode) expectConviction(log chan comet.Misbehavior, offender int, at
 	n.t.Helper()
 	require.NoError(n.t, n.await(func(Status) bool { return len(log) > 0 }))
 	require.Equal(n.t, comet.Misbehavior{
-		Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: validator{Key: testKey(offender).Public(), Power: 10}.proto(),
+		Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: addressOf(testKey(offender).Public()), Power: 10},
 		Height: at.Height, Time: at.Time, TotalVotingPower: at.ValidatorSet.TotalVotingPower(),
 	}, <-log)
 	n.reach(n.height() + 3)

@@ -70,7 +70,7 @@ func TestEvidenceKeepsItsHeightUntilItExpires(t *testing.T) {
 		require.NoError(t, n.evidence.sweepDoubleVotes(t.Context(), func(doubleVote) error { return errNoDateYet }), "none is left")
 		if want > 0 {
 			require.Equal(t, comet.Misbehavior{
-				Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: validator{Key: testKey(1).Public(), Power: 2}.proto(),
+				Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: addressOf(testKey(1).Public()), Power: 2},
 				Height: 4, Time: timeOf(after.Time), TotalVotingPower: 104,
 			}, <-reports)
 			at, err := n.blocks.dateOf(n.view.Load(t.Context()), charge{Epoch: before.Epoch})
@@ -97,7 +97,7 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 	}
 	require.NoError(t, check(s, chosen...))
 	require.ErrorContains(t, check(s, chosen[0], chosen[0]), "repeats")
-	require.ErrorIs(t, check(s.convict(chosen), chosen...), errStaleEvidence)
+	require.ErrorIs(t, check(afterEmptyBlock(t, s, chosen...), chosen...), errStaleEvidence)
 	later := s
 	later.Height += 100000
 	require.ErrorIs(t, check(later, chosen...), errStaleEvidence)

@@ -13,6 +13,9 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
+// epochsPerPage is the distance between the epochs that are stored whole, where each page ends.
+const epochsPerPage = 256
+
 // changingHistory returns epochs of about 50 validators, which join, change their power and leave.
 func changingHistory(t *testing.T, count int) (all []epoch) {
 	var updates []pb.ValidatorUpdate
@@ -21,9 +24,9 @@ func changingHistory(t *testing.T, count int) (all []epoch) {
 	}
 	var e epoch
 	for i := range count {
-		set, err := e.Validators.updated(updates)
+		s, err := state{Next: e.Validators}.afterBlock(block{}, &pb.FinalizeBlockResponse{ValidatorUpdates: updates})
 		require.NoError(t, err)
-		e = epoch{First: e.First + 1, Validators: set, Previous: digest(e)}
+		e = epoch{First: e.First + 1, Validators: s.Next, Previous: digest(e)}
 		all = append(all, e)
 		updates = []pb.ValidatorUpdate{update(i%50, int64(1+i%7)), update(50, int64((i+1)%2))}
 	}
@@ -33,7 +36,7 @@ func changingHistory(t *testing.T, count int) (all []epoch) {
 func TestValidatorHistoryAsDifferences(t *testing.T) {
 	const released = 10 // epochs that an earlier release has stored
 	ctx := t.Context()
-	history := changingHistory(t, 2*wholeEpochEvery+2)
+	history := changingHistory(t, 2*epochsPerPage+2)
 	n := unstarted(t)
 	w := n.blocks.writer()
 	for i, e := range history {
@@ -84,7 +87,7 @@ func requireFetchesEpochs(t *testing.T, s *syncer, from p2p.PeerID, history []ep
 
 // The peers may delete a snapshot while its history is being fetched.
 func TestNextSnapshotNeedsOnlyTheNewEpochs(t *testing.T) {
-	history := changingHistory(t, 3*wholeEpochEvery+2)
+	history := changingHistory(t, 3*epochsPerPage+2)
 	source := blockStore{store.NewMemory()}
 	w := source.writer()
 	var before validators

@@ -51,7 +51,7 @@ func TestSDKSlashesADoubleVote(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.base.Genesis, c.base.EmptyInterval = genesis, 200*time.Millisecond
 	n := c.startOn(0, socket, store.NewMemory())
-	require.True(t, n.genesis.evidenceModule)
+	require.Len(t, n.rules.reportable(state{Offences: make([]offence, 1)}).Offences, 1, "the genesis has an evidence module")
 	n.reach(3)
 	n.receiveDoubleVote(1, 0)
 	n.reach(n.height() + 10)

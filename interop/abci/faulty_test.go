@@ -78,9 +78,9 @@ func TestExpiredEvidenceHidesNoLaterOffence(t *testing.T) {
 func TestOldHeaderHidesNoOffenceInARound(t *testing.T) {
 	inRound := charge{Epoch: 3}
 	atHeight := charge{Epoch: 3, Decision: 7}
-	s := state{}.convict([]doubleVote{{Charge: atHeight}})
+	s := afterEmptyBlock(t, state{}, doubleVote{Charge: atHeight})
 	require.False(t, s.convicted(inRound))
-	s = s.convict([]doubleVote{{Charge: inRound}})
+	s = afterEmptyBlock(t, s, doubleVote{Charge: inRound})
 	require.True(t, s.convicted(inRound))
 	require.True(t, s.convicted(atHeight))
 }

@@ -37,3 +37,14 @@ func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
 		require.ErrorContains(t, errorOf(parseGenesis([]byte(file))), cause)
 	}
 }
+
+// The SDK's init writes a null app_hash and a numeric initial_height, and older tools keep the parameters at the top.
+func TestNewSDKGenesisIsAcceptedAsItIs(t *testing.T) {
+	const head = `{"app_name":"appd","app_version":"","genesis_time":"2024-01-01T00:00:00Z","chain_id":"c","initial_height":1,"app_hash":null,"app_state":{},`
+	const params = `{"block":{"max_bytes":"22020096","max_gas":"-1"},"evidence":{"max_age_num_blocks":"100000","max_age_duration":"172800000000000","max_bytes":"1048576"},
+		"validator":{"pub_key_types":["ed25519"]},"version":{"app":"0"},"abci":{"vote_extensions_enable_height":"0"}}`
+	for _, file := range []string{head + `"consensus":{"params":` + params + `}}`, head + `"consensus_params":` + params + `}`} {
+		n := unstarted(t, func(c *cluster) { c.base.Genesis = []byte(file) })
+		require.EqualValues(t, 22020096, n.genesis.state.params().Block.MaxBytes)
+	}
+}

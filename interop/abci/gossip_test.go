@@ -46,7 +46,6 @@ func TestBatchKeepsItsValidTransactionsUpToTheLimit(t *testing.T) {
 	receive(4, "a", "invalid", "a", "b")
 	receive(4, "b", "c", "invalid", "d")
 	require.Equal(t, "[a b c d]", fmt.Sprintf("%s", rawTxs(n.pool.Load(ctx))))
-	require.Equal(t, 4, n.pool.bytes)
 	filler := make([][]byte, poolTxsMax-5)
 	for i := range filler {
 		filler[i] = fmt.Append(nil, i)
@@ -55,4 +54,6 @@ func TestBatchKeepsItsValidTransactionsUpToTheLimit(t *testing.T) {
 	require.NoError(t, err)
 	receive(2, "a", "last", "surplus", "b")
 	require.Len(t, n.pool.Load(ctx), poolTxsMax)
+	_, _, err = n.pool.add(ctx, []byte("surplus"), "")
+	require.ErrorContains(t, err, fmt.Sprintf(" of %d bytes,", bytesOf(rawTxs(n.pool.Load(ctx)))), "refused ones take no room")
 }

@@ -171,7 +171,7 @@ func (n *testNode) include(tx string) int64 {
 	n.submit(tx)
 	for range 1000 {
 		height := n.height()
-		if at, _, err := n.rpcServer.resultOf(sha256.Sum256([]byte(tx)), height); err == nil {
+		if at, err := n.blocks.positionOf(sha256.Sum256([]byte(tx))); err == nil && at.Height <= height {
 			return at.Height
 		}
 		n.reach(height + 1)
@@ -202,4 +202,12 @@ func unstarted(t *testing.T, edit ...func(*cluster)) *Node {
 func (n *Node) syncerFromGenesis() (*syncer, error) {
 	s := n.newSyncer()
 	return s, s.chooseTrust(n.genesis.state)
+}
+
+// afterEmptyBlock returns the state after a block of version 2 that has only evidence.
+func afterEmptyBlock(t *testing.T, s state, votes ...doubleVote) state {
+	b := block{Height: s.Height + 1, Time: s.Time + 1, Commit: new(lastCommit), Extra: &blockExtra{DoubleVotes: votes}}
+	next, err := s.afterBlock(b, new(comet.FinalizeBlockResponse))
+	require.NoError(t, err)
+	return next
 }

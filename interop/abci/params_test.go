@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"fmt"
+	"io"
 	"net/http/httptest"
 	"reflect"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	comet "github.com/cometbft/cometbft/abci/types"
 	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
 	"github.com/cometbft/cometbft/types"
+	"github.com/gorilla/websocket"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus"
@@ -50,14 +52,16 @@ func TestEveryParameterAppliesOrWarns(t *testing.T) {
 	p := types.DefaultConsensusParams()
 	p.Block.MaxBytes = 22020096 // the default of 0.38
 	require.Empty(t, warnings(p))
-	p.Block.MaxBytes = cometBlockBytes
+	p.Block.MaxBytes = 55600190 // the default of 0.40
 	require.Empty(t, warnings(p))
 	p.Block.MaxBytes = -1
 	require.Contains(t, warnings(p), "block.max_bytes")
 
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.editGenesis(`"block":{`, `"blob":7,"block":{"max_txs":"1",`)
-	require.Equal(t, []string{"blob", "block.max_txs"}, unknownParams(c.base.Genesis))
+	g, err := parseGenesis(c.base.Genesis)
+	require.NoError(t, err)
+	require.Equal(t, []string{"blob", "block.max_txs"}, g.unknownParams)
 }
 
 func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
@@ -79,7 +83,10 @@ func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
 	n = c.startOn(0, serveApp(t, app()), n.config.Store)
 	n.reach(8)
 	require.Contains(t, n.awaitKind(paramsKind).Cause, "secp256k1")
-	require.NoError(t, errorOf(n.rpcServer.notifications(1)))
+	socket := n.subscribe("tm.event='NewBlock'")
+	for range 2 { // one block adds the key, and one removes it
+		require.Contains(t, socket.next(), `"pub_key_type":"secp256k1"`)
+	}
 	c.start(1, app()).reach(8)
 }
 
@@ -131,7 +138,8 @@ func TestLargeProposalIsCutToTheLargestBlock(t *testing.T) {
 	require.Len(t, firstFitting(make([][]byte, blockTxsMax+1), 1), blockTxsMax)
 	long.SkipUnlessWide(t)
 	onBothShapes(t, func(t *testing.T, p host.Protocol) {
-		txs := [][]byte{make([]byte, largeBlockTxBytesMax), {1}}
+		const largestBlock = 24 << 20
+		txs := [][]byte{make([]byte, largestBlock), {1}}
 		c := newCluster(t, p, 2)
 		c.base.Timeout = 20 * time.Second
 		c.editGenesis(`"max_bytes":"4194304"`, `"max_bytes":"-1"`)
@@ -141,7 +149,7 @@ func TestLargeProposalIsCutToTheLargestBlock(t *testing.T) {
 		late.reach(4)
 		b, _, _, err := late.blocks.blockAt(2)
 		require.NoError(t, err)
-		require.EqualValues(t, largeBlockTxBytesMax, bytesOf(b.Txs))
+		require.EqualValues(t, largestBlock, bytesOf(b.Txs))
 	})
 }
 
@@ -219,7 +227,11 @@ func TestConfiguredRPCLimitsApply(t *testing.T) {
 	n := c.start(0, &journal{})
 	socket := n.subscribe("tm.event='Tx'")
 	require.Contains(t, socket.call("subscribe", "tm.event='NewBlock'"), "1 reached")
-	require.ErrorContains(t, stm.Do(ctx, n.rpcServer.websockets.enter), "limit is 1")
+	_, refusal, err := websocket.DefaultDialer.Dial(n.websocketURL(), nil)
+	require.Error(t, err)
+	cause, err := io.ReadAll(refusal.Body)
+	require.NoError(t, err)
+	require.Contains(t, string(cause), "limit is 1")
 	require.ErrorContains(t, errorOf(n.rpc.BroadcastTxCommit(ctx, []byte("until 9999"))), "limit is 200ms")
 
 	const call = `{"jsonrpc": "2.0", "id": 1, "method": "health"}`

@@ -4,19 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/http"
-	"net/http/httptest"
-	"sync"
 	"testing"
 	"time"
 
 	comet "github.com/cometbft/cometbft/abci/types"
-	"github.com/cometbft/cometbft/libs/log"
 	"github.com/cometbft/cometbft/light"
-	rpcclient "github.com/cometbft/cometbft/rpc/client/http"
-	results "github.com/cometbft/cometbft/rpc/core/types"
-	"github.com/cometbft/cometbft/rpc/jsonrpc/server"
-	jsonrpc "github.com/cometbft/cometbft/rpc/jsonrpc/types"
 	"github.com/cometbft/cometbft/types"
 	"github.com/stretchr/testify/require"
 
@@ -68,35 +60,36 @@ func TestTransactionsOfTheApplicationNeedNoProof(t *testing.T) {
 	require.False(t, due)
 }
 
-// The block ends only once the route has refused its height.
-func TestRequestWaitsForTheBlockInExecution(t *testing.T) {
-	executing, refused := make(chan struct{}), make(chan struct{})
-	release := sync.OnceFunc(func() { close(refused) })
-	defer release()
+// The RPC holds back requests for the block that is being executed.
+func TestExecutionIsAnnouncedBeforeFinalizeBlock(t *testing.T) {
+	executing, checked := make(chan struct{}), make(chan struct{})
+	defer close(checked)
 	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{onFinalize: func(q *comet.FinalizeBlockRequest, _ *comet.FinalizeBlockResponse) {
 		if q.Height == 2 {
 			close(executing)
-			<-refused
+			<-checked
 		}
 	}})
 	<-executing
-	r, c := n.rpcServer, new(jsonrpc.Context)
-	require.ErrorAs(t, errorOf(r.validators(c, new(int64(3)), nil, nil)), new(*executingError))
-	require.ErrorAs(t, errorOf(r.blockResults(c, new(int64(2)))), new(*executingError))
-	require.NotErrorAs(t, errorOf(r.header(c, new(int64(3)))), new(*executingError))
+	require.EqualValues(t, 1, n.height())
+	require.EqualValues(t, 2, n.view.Executing(t.Context()))
+}
 
-	mux := http.NewServeMux()
-	server.RegisterRPCFuncs(mux, map[string]*server.RPCFunc{"header": n.rpcServer.answers.stored(func(c *jsonrpc.Context, height *int64) (*results.ResultHeader, error) {
-		defer release()
-		return r.header(c, height)
-	}, "height")}, log.NewNopLogger())
-	site := httptest.NewServer(mux)
-	defer site.Close()
-	client, err := rpcclient.New(site.URL)
-	require.NoError(t, err)
-	shown, err := client.Header(t.Context(), new(int64(2)))
-	require.NoError(t, err)
-	require.EqualValues(t, 2, shown.Header.Height)
+// Hermes takes the height from abci_info, and at once asks for that header, its commit, results and both validator sets.
+func TestRelayerFindsTheApplicationsLastBlock(t *testing.T) {
+	c, ctx := newCluster(t, tendermint.Protocol(), 2), t.Context()
+	n := c.start(0, &journal{})
+	c.start(1, &journal{})
+	last := n.include("power 1 7") + 4
+	for height := int64(0); height < last; {
+		info, err := n.rpc.ABCIInfo(ctx)
+		require.NoError(t, err)
+		height = info.Response.LastBlockHeight
+		require.NoError(t, errorOf(n.rpc.Header(ctx, &height)))
+		require.NoError(t, errorOf(n.rpc.BlockResults(ctx, &height)))
+		require.NoError(t, errorOf(n.rpc.Validators(ctx, new(height+1), nil, nil)))
+		n.lightBlock(height)
+	}
 }
 
 // upgrading refuses the block of an upgrade plan, as the Cosmos SDK does.

@@ -26,7 +26,7 @@ func TestFailedRepeatDoesNotHideASuccess(t *testing.T) {
 		}
 	}})
 	first := n.include("pay")
-	n.reach(first + repeatWindow)
+	n.reach(first + 1000) // the pool refuses a repeat until then
 	repeat, err := n.rpc.BroadcastTxCommit(t.Context(), []byte("pay"))
 	require.NoError(t, err)
 	require.EqualValues(t, 7, repeat.TxResult.Code)

@@ -1,13 +1,11 @@
 package abci
 
 import (
-	"context"
 	"encoding/base64"
 	"fmt"
 	"io"
 	"math"
 	"net/http"
-	"slices"
 	"strings"
 	"testing"
 
@@ -39,18 +37,14 @@ func eventApp() *journal {
 // includeTogether puts "WORD 0" to "WORD count-1" into one block, and returns its height.
 func (n *testNode) includeTogether(word string, count int) int64 {
 	n.reach(1)
-	ctx, entries := n.t.Context(), make([]pooledTx, count)
-	require.NoError(n.t, n.pool.lock.With(ctx, 1, func(ctx context.Context) error {
-		for i := range entries {
-			raw := fmt.Appendf(nil, "%s %d", word, i)
-			entries[i] = pooledTx{raw: raw, hash: txHash(hashOf(raw))}
-			n.pool.known[entries[i].hash] = true
-		}
-		set(ctx, n.pool.entries, entries)
-		return nil
-	}))
+	ctx, txs := n.t.Context(), make([][]byte, count)
+	for i := range txs {
+		txs[i] = fmt.Appendf(nil, "%s %d", word, i)
+	}
+	_, _, err := n.pool.addAll(ctx, txs, "")
+	require.NoError(n.t, err)
 	n.reach(n.height() + 2)
-	found, err := n.rpc.Tx(ctx, entries[0].hash[:], false)
+	found, err := n.rpc.Tx(ctx, hashOf(txs[0]), false)
 	require.NoError(n.t, err)
 	return found.Height
 }
@@ -141,13 +135,19 @@ func TestSearchPagesAndProofs(t *testing.T) {
 	found, err := n.rpc.TxSearch(ctx, "word.first='pay'", true, nil, new(1000), "desc")
 	require.NoError(t, err)
 	require.Equal(t, 104, found.TotalCount)
-	require.Len(t, found.Txs, pageSizeMax)
+	require.Len(t, found.Txs, 100)
 	for i, want := range []string{"pay last", "pay 102", "pay 101"} {
 		b, err := n.rpc.Header(ctx, &found.Txs[i].Height)
 		require.NoError(t, err)
 		require.NoError(t, found.Txs[i].Proof.Validate(b.Header.DataHash))
 		require.EqualValues(t, want, found.Txs[i].Proof.Data)
 	}
+	single, err := n.rpc.Tx(ctx, hashOf([]byte("pay 7")), true) // the Cosmos SDK always asks for the proof
+	require.NoError(t, err)
+	header, err := n.rpc.Header(ctx, &single.Height)
+	require.NoError(t, err)
+	require.NoError(t, single.Proof.Validate(header.Header.DataHash))
+	require.Equal(t, 1, n.countTxs(fmt.Sprintf("tx.hash='%X'", []byte(single.Hash))), "CosmJS polls this")
 	byHash := fmt.Sprintf("tx.hash='%x'", hashOf([]byte("pay 7")))
 	for query, want := range map[string]int{
 		byHash: 1, byHash + " AND word.first='other'": 0, fmt.Sprintf("tx.hash='%x' AND %s", hashOf(nil), byHash): 0,
@@ -164,8 +164,6 @@ func TestSearchPagesAndProofs(t *testing.T) {
 	}
 	require.ErrorContains(t, errorOf(n.rpc.BlockSearch(ctx, "block.height>0", nil, nil, "up")), `order_by is "up"`)
 
-	large := events.Item{Height: n.include("large " + strings.Repeat("x", pageBytesMax/pageSizeMax/2))}
-	require.ErrorContains(t, errorOf(n.rpcServer.showTxs(slices.Repeat([]events.Item{large}, pageSizeMax), true)), "lower per_page")
 }
 
 func TestIndexRecoversAtAStart(t *testing.T) {
@@ -210,9 +208,11 @@ func TestIndexIsPrunedWithTheBlocks(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, 4, found.TotalCount)
 	require.ErrorContains(t, errorOf(n.rpc.Block(ctx, new(int64(2)))), "lowest height is 6")
-	require.NoError(t, n.rpcServer.index.await(ctx, n.height()+1))
-	q, _ := searchRequest(events.Blocks, "block.height<5", pageOf(nil, nil), "")
-	_, left, err := n.rpcServer.index.Find(ctx, q)
+	n.reach(n.height() + 1)
+	require.Zero(t, n.countTxs("word.first='pay'")) // it waits for the index
+	pruned, err := events.NewSearch(events.Blocks, "block.height<5")
+	require.NoError(t, err)
+	_, left, err := events.Index{Store: n.config.Store}.Find(ctx, events.Request{Search: pruned, Size: 30, StepsMax: 1000})
 	require.NoError(t, err)
 	require.Zero(t, left)
 }

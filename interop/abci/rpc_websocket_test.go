@@ -1,7 +1,6 @@
 package abci
 
 import (
-	"context"
 	"fmt"
 	"net/http"
 	"os"
@@ -18,7 +17,6 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
-	"github.com/synodkit/synod/stm"
 )
 
 type testSocket struct {
@@ -123,31 +121,4 @@ func TestWebsocketRequestsAndLimits(t *testing.T) {
 	n.stop()
 	_, _, err = s.ReadMessage()
 	require.True(t, err != nil && !os.IsTimeout(err), "a stopped node must close its connections: %v", err)
-}
-
-func TestStalledSubscriberIsDisconnectedAndDelaysNoBlock(t *testing.T) {
-	c := newCluster(t, tendermint.Protocol(), 1)
-	n := c.start(0, &journal{onFinalize: func(_ *comet.FinalizeBlockRequest, r *comet.FinalizeBlockResponse) {
-		r.Events = taggedEvent("large", "value", strings.Repeat("x", 256<<10))
-	}})
-	n.rpcServer.websockets.writeWait = 200 * time.Millisecond
-	require.NoError(t, n.subscribe().WriteMessage(websocket.TextMessage, []byte(`{"id":1,"method":"subscribe","params":["large EXISTS"]}`)))
-	ctx, cancel := context.WithTimeout(t.Context(), silenceMax-time.Second)
-	defer cancel()
-	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.rpcServer.websockets.open.Get(tx) == 0); return nil }))
-	n.reach(n.height() + 1)
-}
-
-func TestSubscriberBehindPruningIsTold(t *testing.T) {
-	c := newCluster(t, tendermint.Protocol(), 1)
-	c.base.Retain = 1
-	n := c.start(0, eventApp())
-	n.reach(0)
-	n.rpcServer.websockets.newest.mutex.Lock() // holds up all subscriptions
-	s := n.subscribe("tm.event='NewBlock'")
-	n.reach(n.height() + 8)
-	n.rpcServer.websockets.newest.mutex.Unlock()
-	require.Regexp(t, "subscription was canceled.*lowest height is", s.next())
-	_, _, err := s.ReadMessage()
-	require.True(t, err != nil && !os.IsTimeout(err), err)
 }

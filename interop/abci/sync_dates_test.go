@@ -106,8 +106,7 @@ func TestOffenceBeforeVersion2HasNoDate(t *testing.T) {
 }
 
 func TestLongerEvidenceAgeRevivesNothing(t *testing.T) {
-	s := state{Height: 100, Time: 100, Version: 2}
-	s.Extra = s.withDateOf(block{})
+	s := afterEmptyBlock(t, state{Height: 100, Time: 100, Version: 2})
 	s.Params, _ = new(types.DefaultConsensusParams().ToProto()).Marshal()
 	require.True(t, s.expired(date{Height: 99, Time: 99}))
 	require.False(t, s.expired(date{Height: 100, Time: 100}))

@@ -53,7 +53,7 @@ func TestPruning(t *testing.T) {
 	n := c.start(0, &journal{})
 	n.reach(n.include("pruned") + 12)
 	n.stop()
-	require.Zero(t, countKeys(t, n.blocks, txKeys)+countKeys(t, n.blocks, resultKeys))
+	require.Zero(t, countKeys(t, n.blocks, "abci/tx/")+countKeys(t, n.blocks, "abci/result/"))
 	require.LessOrEqual(t, countKeys(t, n.blocks, stateKeys), c.base.Retain+2)
 	require.Less(t, countKeys(t, n.blocks, payloadKeys), int(n.view.Load(t.Context()).Decision)-6)
 	require.ErrorContains(t, c.startOn(0, serveApp(t, &journal{}), n.config.Store).failure(), "use state sync")
@@ -109,7 +109,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		if forged == askChunk { // the verified history stays for the next attempt
 			epochs = int(offered.State.Epoch) + 1
 		}
-		require.Equal(t, []int{1, epochs, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, changeKeys), int(app.restored.Load())})
+		require.Equal(t, []int{1, epochs, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, "abci/change/"), int(app.restored.Load())})
 
 		nodes["node2"].reach(offered.State.Height + 1)
 		offered.sources = append(offered.sources, source{"node2", testKey(2).Public()})
