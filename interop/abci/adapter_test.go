@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -23,17 +24,17 @@ func idleAdapter(t *testing.T, app comet.Application) *adapter {
 	return n.newAdapter(t.Context())
 }
 
-func (a *adapter) testBlock(ctx context.Context, edit func(*block), txs ...string) []byte {
+func (a *adapter) testBlock(ctx context.Context, edit func(*blocks.Block), txs ...string) []byte {
 	s := a.view.Load(ctx)
-	b := block{Height: s.Height + 1, Time: s.Time + 1, Previous: s.Hash, Proposer: testKey(0).Public()}
+	b := blocks.Block{Height: s.Height + 1, Time: s.Time + 1, Previous: s.Hash, Proposer: testKey(0).Public()}
 	for _, tx := range txs {
 		b.Txs = append(b.Txs, []byte(tx))
 	}
 	if edit != nil {
 		edit(&b)
 	}
-	b.Signature = a.rules.domain("block").Sign(testKey(0), b.signedContent())
-	return encode(b)
+	b.Signature = a.rules.Domain("block").Sign(testKey(0), b.SignedContent())
+	return blocks.Encode(b)
 }
 
 func TestInvalidProposalsGetNoVote(t *testing.T) {
@@ -44,14 +45,14 @@ func TestInvalidProposalsGetNoVote(t *testing.T) {
 	for size := 1; size < len(valid); size++ {
 		require.Error(t, a.Validate(ctx, 1, valid[:size]))
 	}
-	for cause, edit := range map[string]func(*block){
-		"does not follow": func(b *block) { b.Height++ },
-		"is not after":    func(b *block) { b.Time-- },
-		"validate again":  func(b *block) { b.Time += int64(time.Hour) },
-		"not a validator": func(b *block) { b.Proposer = testKey(9).Public() },
-		"signature":       func(b *block) { b.Proposer = testKey(1).Public() },
-		"limits are":      func(b *block) { b.Txs = [][]byte{make([]byte, 4<<20+1)} },
-		"ProcessProposal": func(b *block) { b.Txs = [][]byte{[]byte("until 1")} },
+	for cause, edit := range map[string]func(*blocks.Block){
+		"does not follow": func(b *blocks.Block) { b.Height++ },
+		"is not after":    func(b *blocks.Block) { b.Time-- },
+		"validate again":  func(b *blocks.Block) { b.Time += int64(time.Hour) },
+		"not a validator": func(b *blocks.Block) { b.Proposer = testKey(9).Public() },
+		"signature":       func(b *blocks.Block) { b.Proposer = testKey(1).Public() },
+		"limits are":      func(b *blocks.Block) { b.Txs = [][]byte{make([]byte, 4<<20+1)} },
+		"ProcessProposal": func(b *blocks.Block) { b.Txs = [][]byte{[]byte("until 1")} },
 	} {
 		err := a.Validate(ctx, 1, a.testBlock(ctx, edit))
 		require.ErrorContains(t, err, cause)
@@ -73,7 +74,7 @@ func TestStaleBlockIsHeldBack(t *testing.T) {
 	require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error { tx.Check(n.replica.Get(tx).Status(tx).Voting); return nil }))
 	a := n.newAdapter(ctx)
 	aged := func(age time.Duration) []byte {
-		return a.testBlock(ctx, func(b *block) { b.Time = time.Now().Add(-age).UnixNano() })
+		return a.testBlock(ctx, func(b *blocks.Block) { b.Time = time.Now().Add(-age).UnixNano() })
 	}
 	require.NoError(t, a.Validate(ctx, 1, aged(time.Minute)))
 	set(ctx, a.committedAt, time.Now().Add(-time.Minute))
@@ -101,10 +102,10 @@ func TestEvidenceReachesTheApplication(t *testing.T) {
 		_, err := a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload, Faulty: faulty})
 		require.NoError(t, err)
 	}
-	apply(nil, validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.members()...)
+	apply(nil, blocks.Validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.Members()...)
 	apply(a.testBlock(ctx, nil, powerTx(2, 0)))
 	apply(a.testBlock(ctx, nil))
-	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 10}, {Key: testKey(1).Public(), Power: 9}}, a.view.Load(ctx).Next)
+	require.Equal(t, blocks.Validators{{Key: testKey(0).Public(), Power: 10}, {Key: testKey(1).Public(), Power: 9}}, a.view.Load(ctx).Next)
 	require.Empty(t, a.view.Load(ctx).Offences)
 }
 
@@ -114,7 +115,7 @@ func TestFullMempoolPushesBack(t *testing.T) {
 	n.reach(0)
 	a := n.newAdapter(ctx)
 	for i := range poolTxsMax - 1 {
-		_, _, err := a.pool.add(ctx, fmt.Append(nil, "k=", i), "")
+		_, _, err := a.pool.Add(ctx, fmt.Append(nil, "k=", i), "")
 		require.NoError(t, err)
 	}
 	taken, err := n.txRelay.receiveTxs(ctx, "peer", [][]byte{[]byte("k=0"), []byte("a=1"), []byte("b=2")})

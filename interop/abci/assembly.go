@@ -11,16 +11,20 @@ import (
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/interop/abci/internal/rpc"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
+	"github.com/synodkit/synod/interop/abci/internal/txpool"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
 
 // assemble makes the components of a node, and gives each what it uses. It starts nothing.
-func assemble(c Config, g *genesis) *Node {
+func assemble(c Config, g *blocks.Genesis) *Node {
 	n := &Node{
-		config: c, genesis: g, rules: newRules(g, c.Protocol), blocks: blockStore{Store: c.Store}, view: newChainView(),
+		config: c, genesis: g, rules: blocks.NewRules(g, c.Protocol), blocks: blockstore.Store{Store: c.Store}, view: blockstore.NewView(),
 		app: new(socket.Client), replica: stm.NewVar[*host.Replica](nil),
 	}
 	config := &n.config
@@ -31,13 +35,13 @@ func assemble(c Config, g *genesis) *Node {
 		func(tx *stm.Tx, peer p2p.PeerID) bool { return n.links.router.Trusted(tx, peer) })
 	n.links = newLinks(config, n.conduct, dials, n.serve)
 	n.origins = newOrigins(config, n.identity, n.blocks, n.links)
-	n.pool = newMempool(poolConfig{Limits: poolLimits(c.Mempool), Blocks: n.blocks, View: n.view, App: n.app, ClassOf: n.links.classOf})
+	n.pool = txpool.New(txpool.Config{Limits: txpool.Limits(c.Mempool), Blocks: n.blocks, View: n.view, App: n.app, ClassOf: n.links.classOf})
 	n.txRelay = &txRelay{config: config, conduct: n.conduct, links: n.links, pool: n.pool}
 	n.evidence = &evidence{config: config, genesis: g, rules: n.rules, blocks: n.blocks, view: n.view, conduct: n.conduct, links: n.links}
 	n.voting = &voting{
 		config: config, genesis: g, rules: n.rules, blocks: n.blocks, view: n.view, app: n.app,
 		conduct: n.conduct, links: n.links, evidence: n.evidence,
-		votes: stm.NewVar(voteSet{}).Label("abci.votes"),
+		votes: stm.NewVar(blocks.VoteSet{}).Label("abci.votes"),
 	}
 	n.syncer = n.newSyncer()
 	n.syncServer = &syncServer{
@@ -67,12 +71,12 @@ func (n *Node) newSyncer() *syncer {
 	}
 }
 
-func (n *Node) newRPCServer() *rpc {
+func (n *Node) newRPCServer() *rpc.Server {
 	c := &n.config
 	protocol, _ := c.Protocol.Describe()
 	replica := n.replica
-	return newRPC(rpcSetup{
-		Limits: rpcLimits(c.RPC), CORSOrigins: c.CORSOrigins, Moniker: cmp.Or(c.Moniker, "synod-"+protocol),
+	return rpc.New(rpc.Config{
+		Limits: rpc.Limits(c.RPC), CORSOrigins: c.CORSOrigins, Moniker: cmp.Or(c.Moniker, "synod-"+protocol),
 		Key: c.Key.Public(), StallTime: c.stallTime(), Network: c.Network,
 		Genesis: n.genesis, Blocks: n.blocks, View: n.view, App: n.app, Pool: n.pool,
 		Started: func(ctx context.Context) bool { return replica.Load(ctx) != nil },
@@ -91,8 +95,8 @@ func (n *Node) newAdapter(ctx context.Context) *adapter {
 	}
 }
 
-func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error) {
-	first, err1 := load[epoch](n.blocks, keyOf(epochKeys, uint64(0)))
+func (n *Node) newReplica(ctx context.Context, tip blocks.State) (*host.Replica, error) {
+	first, err1 := blockstore.Load[blocks.Epoch](n.blocks, blockstore.KeyOf(blockstore.EpochKeys, uint64(0)))
 	start, err2 := n.syncer.loadCheckpoint(tip)
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, err
@@ -103,10 +107,15 @@ func (n *Node) newReplica(ctx context.Context, tip state) (*host.Replica, error)
 		return nil, err
 	}
 	return c.Protocol.New(host.Config{
-		Cluster: n.genesis.hash, Members: first.Validators.members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
-		Sign: func(content []byte) []byte { return n.rules.domain("consensus").Sign(c.Key, content) }, Verify: n.rules.verifyClaims, Keys: keyring.New(c.Key, nil),
+		Cluster: n.genesis.Hash, Members: first.Validators.Members(), Self: consensus.ID(self[:]), App: a, Store: c.Store,
+		Sign: func(content []byte) []byte { return n.rules.Domain("consensus").Sign(c.Key, content) }, Verify: n.rules.VerifyClaims, Keys: keyring.New(c.Key, nil),
 		Pace: consensus.Pacemaker{First: c.Timeout, Step: c.Timeout / 2}, Work: a.work, Empty: -1,
 		Start: start, VoteFrom: c.VoteFrom, Versions: versions, Limits: hostLimits(), Evidence: n.evidence.keepDoubleVote,
 		Keep: cmp.Or(c.Retain, math.MaxInt), SnapshotEvery: c.Retain,
 	})
+}
+
+// hostLimits admits the largest bodies, without the large queues that the host would derive from them.
+func hostLimits() host.Limits {
+	return host.Limits{BodyBytes: host.BodyBytesMax, EarlyBytes: 12 << 20, QueueBytes: host.BodyBytesMax + 4<<20}
 }

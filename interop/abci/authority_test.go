@@ -80,7 +80,7 @@ func TestAuthorityStopsNoChain(t *testing.T) {
 		app := comet040{finalize: nested(slices.Concat(nested([]byte(authority), 6, 1), nested([]byte{0x08, 7}, 4)), 4)}
 		n := newCluster(t, tendermint.Protocol(), 1).startOn(0, serveRaw(t, app.serve), store.NewMemory())
 		n.reach(2)
-		require.EqualValues(t, 7, n.view.Load(t.Context()).params().Version.App, "the other parameters apply")
+		require.EqualValues(t, 7, n.view.Load(t.Context()).ConsensusParams().Version.App, "the other parameters apply")
 		require.NoError(t, errorOf(n.rpc.BlockResults(t.Context(), new(int64(1)))))
 		n.stop()
 	}
@@ -112,11 +112,11 @@ func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
 		n, app := start(option, st)
 		n.reach(2)
 		require.Equal(t, want, *app.authority.Load())
-		if n.genesis.authority != want {
+		if n.genesis.Authority != want {
 			require.Contains(t, n.awaitKind(authorityKind).Cause, "--genesis-authority")
 		}
 		n.stop()
-		require.Equal(t, n.genesis.authority != want, n.monitor.checkAuthority().Warning)
+		require.Equal(t, n.genesis.Authority != want, n.monitor.checkAuthority().Warning)
 		return n
 	}
 	without, with := store.NewMemory(), store.NewMemory()
@@ -124,18 +124,18 @@ func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
 
 	c.editGenesis(`"block":`, `"authority":{"authority":"`+testAuthority+`"},"block":`)
 	plain := run(false, without, "") // the chain is the one of a genesis without an authority
-	require.Empty(t, plain.genesis.unknownParams)
+	require.Empty(t, plain.genesis.UnknownParams)
 	n, _ := start(true, without)
 	require.ErrorContains(t, n.failure(), "began without --genesis-authority")
 	n.stop()
 
-	require.NotEqual(t, plain.genesis.hash, run(true, with, testAuthority).genesis.hash)
+	require.NotEqual(t, plain.genesis.Hash, run(true, with, testAuthority).genesis.Hash)
 	n, _ = start(false, with)
 	require.ErrorContains(t, n.failure(), "began with --genesis-authority")
 	n.stop()
 
 	var err error
-	c.base.Genesis, err = plain.genesis.show()
+	c.base.Genesis, err = plain.genesis.Show()
 	require.NoError(t, err)
 	run(true, with, testAuthority) // a replay from the genesis that the RPC serves
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
 
@@ -31,25 +33,25 @@ func TestPruningAfterLongStallIsBoundedAndResumes(t *testing.T) {
 	var longest []int
 	for _, fillers := range []uint64{10_000, 20_000} {
 		ctx := t.Context()
-		bs := blockStore{store.NewMemory()}
-		before := state{Height: 1, Decision: 1}
-		after := state{Height: 2, Decision: fillers + 2}
-		w := bs.writer()
-		w.put(ctx, keyOf(stateKeys, before.Height), encode(before))
+		bs := blockstore.Store{store.NewMemory()}
+		before := blocks.State{Height: 1, Decision: 1}
+		after := blocks.State{Height: 2, Decision: fillers + 2}
+		w := bs.Writer()
+		w.Put(ctx, blockstore.KeyOf(blockstore.StateKeys, before.Height), blocks.Encode(before))
 		for decision := before.Decision + 1; decision <= after.Decision; decision++ {
-			w.put(ctx, keyOf(payloadKeys, decision), nil)
+			w.Put(ctx, blockstore.KeyOf(blockstore.PayloadKeys, decision), nil)
 		}
-		require.NoError(t, w.flush(ctx, store.Visible))
+		require.NoError(t, w.Flush(ctx, store.Visible))
 
 		meter := &batchMeter{Store: bs.Store, left: 1}
-		if err := (blockStore{meter}).deleteBlock(ctx, before, after); err != nil {
+		if err := (blockstore.Store{meter}).DeleteBlock(ctx, before, after); err != nil {
 			require.ErrorIs(t, err, errNoBatchLeft)
-			require.Equal(t, 1, countKeys(t, bs, stateKeys), "the next attempt starts from this state")
+			require.Equal(t, 1, countKeys(t, bs, blockstore.StateKeys), "the next attempt starts from this state")
 		}
 		meter.left = 100
-		require.NoError(t, blockStore{meter}.deleteBlock(ctx, before, after))
-		require.Equal(t, 1, countKeys(t, bs, payloadKeys))
-		require.Zero(t, countKeys(t, bs, stateKeys))
+		require.NoError(t, blockstore.Store{meter}.DeleteBlock(ctx, before, after))
+		require.Equal(t, 1, countKeys(t, bs, blockstore.PayloadKeys))
+		require.Zero(t, countKeys(t, bs, blockstore.StateKeys))
 		longest = append(longest, meter.longest)
 	}
 	require.Equal(t, longest[0], longest[1], "the longest batch")

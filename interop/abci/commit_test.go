@@ -22,6 +22,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -33,7 +34,7 @@ func onBothShapes(t *testing.T, test func(*testing.T, host.Protocol)) {
 }
 
 func indexOf(address []byte) (i int) {
-	for !slices.Equal(addressOf(testKey(i).Public()), address) {
+	for !slices.Equal(blocks.AddressOf(testKey(i).Public()), address) {
 		i++
 	}
 	return i
@@ -87,13 +88,13 @@ func TestDistantValidatorSignsEveryBlock(t *testing.T) {
 }
 
 func TestOnlyValidatorsThatKeepUpAreAwaited(t *testing.T) {
-	vt := &voting{config: &Config{CommitWait: 100}, genesis: new(genesis)}
+	vt := &voting{config: &Config{CommitWait: 100}, genesis: new(blocks.Genesis)}
 	key := testKey(0).Public()
-	for newest, want := range map[blockID]bool{
+	for newest, want := range map[blocks.BlockID]bool{
 		{}: false, {Height: 9, Time: 1}: true, {Height: 5, Time: 901}: true, {Height: 8, Time: 900}: false,
 		{Height: 10, Time: 1000}: false, {Height: 99, Time: 999}: false, {Height: 5, Time: 9999}: false,
 	} {
-		require.Equal(t, want, vt.awaitsVote(voteSet{key: {Block: newest}}, validators{{Key: key}}, blockID{Height: 10, Time: 1000}), newest)
+		require.Equal(t, want, vt.awaitsVote(blocks.VoteSet{key: {Block: newest}}, blocks.Validators{{Key: key}}, blocks.BlockID{Height: 10, Time: 1000}), newest)
 	}
 }
 
@@ -124,27 +125,31 @@ func TestOldChainSwitchesOnRequest(t *testing.T) {
 
 func TestVersion0KeepsItsBytes(t *testing.T) {
 	zero := "5820" + strings.Repeat("00", 32)
-	require.Equal(t, "860102"+zero+zero+"8040", fmt.Sprintf("%x", encode(block{Height: 1, Time: 2})))
-	require.Equal(t, "8f010200"+zero+"4040408080800000"+zero+"8080", fmt.Sprintf("%x", encode(state{Decision: 1, Height: 2})))
+	require.Equal(t, "860102"+zero+zero+"8040", fmt.Sprintf("%x", blocks.Encode(blocks.Block{Height: 1, Time: 2})))
+	require.Equal(t, "8f010200"+zero+"4040408080800000"+zero+"8080", fmt.Sprintf("%x", blocks.Encode(blocks.State{Decision: 1, Height: 2})))
 	withNulls, err := hex.DecodeString("880102" + zero + zero + "8040f6f6")
 	require.NoError(t, err)
-	require.ErrorIs(t, errorOf(decodeBlock(withNulls)), chain.ErrEncoding, "a block has one encoding")
+	require.ErrorIs(t, errorOf(blocks.DecodeBlock(withNulls)), chain.ErrEncoding, "a block has one encoding")
 }
 
 // signingAs returns a part of a node that can only sign.
-func signingAs(i int, r *rules) *voting { return &voting{config: &Config{Key: testKey(i)}, rules: r} }
+func signingAs(i int, r *blocks.Rules) *voting {
+	return &voting{config: &Config{Key: testKey(i)}, rules: r}
+}
 
-func testVote(r *rules, i int, id blockID) vote { return signingAs(i, r).newVote(id) }
+func testVote(r *blocks.Rules, i int, id blocks.BlockID) blocks.Vote {
+	return signingAs(i, r).newVote(id)
+}
 
 // signedBlock returns a next block whose commit all validators have signed.
-func (a *adapter) signedBlock(ctx context.Context, edit func(*block), txs ...string) []byte {
+func (a *adapter) signedBlock(ctx context.Context, edit func(*blocks.Block), txs ...string) []byte {
 	s := a.view.Load(ctx)
-	var votes []vote
+	var votes []blocks.Vote
 	for _, v := range s.Last {
-		votes = append(votes, testVote(a.rules, indexOf(addressOf(v.Key)), s.lastID()))
+		votes = append(votes, testVote(a.rules, indexOf(blocks.AddressOf(v.Key)), s.LastID()))
 	}
-	return a.testBlock(ctx, func(b *block) {
-		if b.Commit = s.newCommit(votes); edit != nil {
+	return a.testBlock(ctx, func(b *blocks.Block) {
+		if b.Commit = s.NewCommit(votes); edit != nil {
 			edit(b)
 		}
 	}, txs...)
@@ -154,32 +159,32 @@ func TestFalseCommitsAndVotesAreRefused(t *testing.T) {
 	a, ctx := idleAdapter(t, &journal{}), t.Context()
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.signedBlock(ctx, nil)})))
 	require.NoError(t, a.Validate(ctx, 2, a.signedBlock(ctx, nil)))
-	for cause, edit := range map[string]func(*block){
-		"no last commit":            func(b *block) { b.Commit = nil },
-		"builds on app hash BAD0":   func(b *block) { b.Commit.AppHash = []byte{0xBA, 0xD0} },
-		"other transaction results": func(b *block) { b.Commit.State[0]++ },
-		"2 entries for 3":           func(b *block) { b.Commit.Signatures = b.Commit.Signatures[1:] },
-		"power 20 of 30, want 21":   func(b *block) { b.Commit.Signatures[0] = nil },
-		"signature":                 func(b *block) { b.Commit.Signatures[0] = b.Commit.Signatures[1] },
+	for cause, edit := range map[string]func(*blocks.Block){
+		"no last commit":            func(b *blocks.Block) { b.Commit = nil },
+		"builds on app hash BAD0":   func(b *blocks.Block) { b.Commit.AppHash = []byte{0xBA, 0xD0} },
+		"other transaction results": func(b *blocks.Block) { b.Commit.State[0]++ },
+		"2 entries for 3":           func(b *blocks.Block) { b.Commit.Signatures = b.Commit.Signatures[1:] },
+		"power 20 of 30, want 21":   func(b *blocks.Block) { b.Commit.Signatures[0] = nil },
+		"signature":                 func(b *blocks.Block) { b.Commit.Signatures[0] = b.Commit.Signatures[1] },
 	} {
 		require.ErrorContains(t, a.Validate(ctx, 2, a.signedBlock(ctx, edit)), cause)
 	}
-	for cause, edit := range map[string]func(*vote){
-		"signature":         func(v *vote) { v.Block.Height++ },
-		"sign: ":            func(v *vote) { v.Result.State[0]++ },
-		"does not announce": func(v *vote) { v.Extension = []byte{1} },
-		"the extension":     func(v *vote) { *v = testVote(a.rules, 0, blockID{Height: 2, Extended: true}) },
+	for cause, edit := range map[string]func(*blocks.Vote){
+		"signature":         func(v *blocks.Vote) { v.Block.Height++ },
+		"sign: ":            func(v *blocks.Vote) { v.Result.State[0]++ },
+		"does not announce": func(v *blocks.Vote) { v.Extension = []byte{1} },
+		"the extension":     func(v *blocks.Vote) { *v = testVote(a.rules, 0, blocks.BlockID{Height: 2, Extended: true}) },
 	} {
-		v := testVote(a.rules, 0, blockID{Height: 2})
+		v := testVote(a.rules, 0, blocks.BlockID{Height: 2})
 		edit(&v)
-		require.ErrorContains(t, errorOf(a.voting.receiveVotes(ctx, "peer", []vote{v})), cause)
+		require.ErrorContains(t, errorOf(a.voting.receiveVotes(ctx, "peer", []blocks.Vote{v})), cause)
 	}
-	answers, err := a.voting.receiveVotes(ctx, "peer", []vote{testVote(a.rules, 9, blockID{Height: 2})})
+	answers, err := a.voting.receiveVotes(ctx, "peer", []blocks.Vote{testVote(a.rules, 9, blocks.BlockID{Height: 2})})
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteEarly}, answers)
 	require.Empty(t, a.voting.votes.Load(ctx))
 
-	first := testVote(a.rules, 0, blockID{Height: 2, Extended: true})
+	first := testVote(a.rules, 0, blocks.BlockID{Height: 2, Extended: true})
 	second := first
 	second.Extension, second.Result.Signed = []byte("unverified"), 1
 	require.NoError(t, a.voting.addVotes(ctx, first, second))
@@ -261,16 +266,16 @@ func TestVoteExtensions(t *testing.T) {
 
 func TestVoteExtensionsBeginOnlyInTheFuture(t *testing.T) {
 	s := idleAdapter(t, &journal{}).view.Load(t.Context())
-	enable := func(s state, at, from int64) (state, error) {
+	enable := func(s blocks.State, at, from int64) (blocks.State, error) {
 		params := new(typespb.ConsensusParams)
 		//lint:ignore SA1019 ABCI 2.0 applications use this section
 		params.Abci = &typespb.ABCIParams{VoteExtensionsEnableHeight: from}
-		return s.afterBlock(block{Height: at}, &comet.FinalizeBlockResponse{ConsensusParamUpdates: params})
+		return s.AfterBlock(blocks.Block{Height: at}, &comet.FinalizeBlockResponse{ConsensusParamUpdates: params})
 	}
 	require.ErrorIs(t, errorOf(enable(s, 5, 5)), ErrApplication)
 	s, err := enable(s, 5, 6)
 	require.NoError(t, err)
-	require.True(t, s.extendsVotes(6))
+	require.True(t, s.ExtendsVotes(6))
 	require.ErrorContains(t, errorOf(enable(s, 6, 0)), "changes from 6 to 0")
 }
 

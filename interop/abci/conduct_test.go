@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/account"
@@ -38,10 +39,10 @@ func TestMisbehavingPublicPeerIsBanned(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 2)
 	n := c.start(0, &journal{})
 	n.reach(0)
-	forged := vote{Key: testKey(0).Public(), Signature: make([]byte, 64)}
+	forged := blocks.Vote{Key: testKey(0).Public(), Signature: make([]byte, 64)}
 	forged.Block.Height = 99
 	for _, id := range []p2p.PeerID{"node1", "forger"} {
-		_, err := voteProtocol().Start(ctx, c.visitor(id)(voteProtocol().Protocol().ID())).Ask([]vote{forged})
+		_, err := voteProtocol().Start(ctx, c.visitor(id)(voteProtocol().Protocol().ID())).Ask([]blocks.Vote{forged})
 		require.Error(t, err)
 	}
 	_, err := gossipProtocol().Start(ctx, c.visitor("flooder")(gossipProtocol().Protocol().ID())).Ask(make([][]byte, gossipTxsMax+1))
@@ -83,7 +84,7 @@ func TestPoolLearnsTheSenderAndItsClass(t *testing.T) {
 	require.Equal(t, trust.Trusted, n.links.classOf(ctx, "node1"))
 	require.Equal(t, trust.Public, n.links.classOf(ctx, "public"))
 	require.NoError(t, errorOf(n.txRelay.receiveTxs(ctx, "node1", [][]byte{{1}})))
-	require.EqualValues(t, "node1", n.pool.Load(ctx)[0].from)
+	require.EqualValues(t, "node1", n.pool.Load(ctx)[0].From)
 }
 
 // fullNetwork has the optional methods of a libp2p.Network.

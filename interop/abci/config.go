@@ -3,6 +3,7 @@ package abci
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"net"
 	"os"
 	"path/filepath"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/store"
 )
 
@@ -183,10 +185,48 @@ const supportedCalls = `Echo Flush Info InitChain Query CheckTx PrepareProposal 
 
 func (n *Node) checkRequirements() error {
 	missing := slices.DeleteFunc(slices.Clone(n.config.Requires), func(name string) bool {
-		return n.rpcServer.supports(name) || slices.Contains(strings.Fields(supportedCalls), name)
+		return n.rpcServer.Supports(name) || slices.Contains(strings.Fields(supportedCalls), name)
 	})
 	if len(missing) > 0 {
 		return fmt.Errorf("%w: %s", ErrUnsupported, strings.Join(missing, ", "))
 	}
 	return nil
+}
+
+// checkOrigins refuses a pattern that no browser's Origin header could match.
+func checkOrigins(origins []string) error {
+	for _, origin := range origins {
+		_, host, hasScheme := strings.Cut(origin, "://")
+		if !hasScheme && (strings.HasPrefix(origin, "*") || origin == "null") {
+			host = origin
+		}
+		if host == "" || strings.Contains(host, "/") || strings.ContainsAny(origin, " ,") || strings.Count(origin, "*") > 1 {
+			return fmt.Errorf(`%w: CORS origin is %q, want "*" or SCHEME://HOST[:PORT] with at most one "*"`, ErrConfig, origin)
+		}
+	}
+	return nil
+}
+
+// stallTime is how long a healthy chain goes without a block at most.
+func (c *Config) stallTime() time.Duration {
+	rounds := 10 * c.Timeout
+	return min(c.EmptyInterval, math.MaxInt64-rounds) + rounds
+}
+
+// hostVersions returns Config.Versions without a request that only the blocks can follow. It refuses
+// what Config.Requires names and an existing chain lacks.
+func (c *Config) hostVersions(tip blocks.State) (host.VersionConfig, error) {
+	versions := c.Versions
+	_, traits := c.Protocol.Describe()
+	required := func(name string) bool { return len(tip.Last) > 0 && slices.Contains(c.Requires, name) }
+	if tip.Version == 0 && versions.Ready == 0 && required("commit_votes") {
+		return versions, fmt.Errorf("%w: commit_votes, until the chain switches to rule version 1", ErrUnsupported)
+	}
+	if tip.Version < 2 && versions.Ready < headerRules(traits) && required("commit") {
+		return versions, fmt.Errorf("%w: commit, until the chain switches to rule version %d", ErrUnsupported, headerRules(traits))
+	}
+	if versions.Ready <= headerRules(traits) {
+		versions.Ready = min(versions.Ready, traits.Version)
+	}
+	return versions, nil
 }

@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"fmt"
 	"time"
+
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 )
 
 // The defaults of MempoolConfig and RPCConfig.
 const (
 	poolTxsMax       = 5000
 	poolBytesMax     = 64 << 20
-	requestBytesMax  = 2 * txBytesMax // in base64
+	requestBytesMax  = 2 * blocks.TxBytesMax // in base64
 	websocketsMax    = 100
 	subscriptionsMax = 5
 	broadcastWait    = 10 * time.Second
@@ -26,12 +28,12 @@ type MempoolConfig struct {
 }
 
 func (c *MempoolConfig) complete() error {
-	if min(c.TxsMax, c.BytesMax, c.TxBytesMax) < 0 || c.TxBytesMax > txBytesMax {
-		return fmt.Errorf("%w: Mempool is %+v, want 0 or more, and a TxBytesMax of at most %d", ErrConfig, *c, txBytesMax)
+	if min(c.TxsMax, c.BytesMax, c.TxBytesMax) < 0 || c.TxBytesMax > blocks.TxBytesMax {
+		return fmt.Errorf("%w: Mempool is %+v, want 0 or more, and a TxBytesMax of at most %d", ErrConfig, *c, blocks.TxBytesMax)
 	}
 	c.TxsMax = cmp.Or(c.TxsMax, poolTxsMax)
 	c.BytesMax = cmp.Or(c.BytesMax, poolBytesMax)
-	c.TxBytesMax = cmp.Or(c.TxBytesMax, txBytesMax)
+	c.TxBytesMax = cmp.Or(c.TxBytesMax, blocks.TxBytesMax)
 	return nil
 }
 

@@ -10,12 +10,13 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 )
 
 // rivalVote returns a validator's true vote for a block, and an edited one for another header.
 func rivalVote(b *types.LightBlock, i int, edit func(*types.Vote)) *types.DuplicateVoteEvidence {
 	signer := signingAs(i, nil)
-	first := &types.Vote{Type: types.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: addressOf(testKey(i).Public())}
+	first := &types.Vote{Type: types.PrecommitType, Height: b.Height, BlockID: b.Commit.BlockID, Timestamp: b.Time, ValidatorAddress: blocks.AddressOf(testKey(i).Public())}
 	second := first.Copy()
 	second.BlockID.Hash = hashOf(nil)
 	edit(second)
@@ -40,7 +41,7 @@ func (n *testNode) expectConviction(log chan comet.Misbehavior, offender int, at
 	n.t.Helper()
 	require.NoError(n.t, n.await(func(Status) bool { return len(log) > 0 }))
 	require.Equal(n.t, comet.Misbehavior{
-		Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: addressOf(testKey(offender).Public()), Power: 10},
+		Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: blocks.AddressOf(testKey(offender).Public()), Power: 10},
 		Height: at.Height, Time: at.Time, TotalVotingPower: at.ValidatorSet.TotalVotingPower(),
 	}, <-log)
 	n.reach(n.height() + 3)
@@ -72,9 +73,9 @@ func TestWaysToFindTwoSignedHeaders(t *testing.T) {
 	app, log := misbehaviorLog()
 	n := c.start(0, app)
 	n.reach(1)
-	id := n.view.Load(ctx).lastID()
+	id := n.view.Load(ctx).LastID()
 	id.Hash[0]++
-	require.NoError(t, errorOf(n.voting.receiveVotes(ctx, "peer", []vote{n.voting.newVote(id)})))
+	require.NoError(t, errorOf(n.voting.receiveVotes(ctx, "peer", []blocks.Vote{n.voting.newVote(id)})))
 	n.include("convicts")
 	n.include("reports")
 	require.Len(t, log, 1)
@@ -108,30 +109,30 @@ func TestFalseEvidenceOfHeadersIsRefused(t *testing.T) {
 		"other height": func(v *types.Vote) { v.Height++ },
 		"prevote":      func(v *types.Vote) { v.Type = types.PrevoteType },
 	} {
-		require.ErrorContains(t, n.provider().ReportEvidence(ctx, rivalVote(b, 0, edit)), errFalseEvidence.Error(), name)
+		require.ErrorContains(t, n.provider().ReportEvidence(ctx, rivalVote(b, 0, edit)), blocks.ErrFalseEvidence.Error(), name)
 	}
 	e := rivalVote(b, 0, inAnotherRound)
-	d := newDoubleHeader(testKey(0).Public(), e.VoteA.ToProto(), e.VoteB.ToProto())
+	d := blocks.NewDoubleHeader(testKey(0).Public(), e.VoteA.ToProto(), e.VoteB.ToProto())
 	e.VoteB.Round++
 	require.ErrorContains(t, n.provider().ReportEvidence(ctx, e), "invalid signature")
 	e.VoteB.BlockID.Hash = []byte{1}
-	require.ErrorContains(t, n.provider().ReportEvidence(ctx, e), errFalseEvidence.Error())
+	require.ErrorContains(t, n.provider().ReportEvidence(ctx, e), blocks.ErrFalseEvidence.Error())
 	require.ErrorContains(t, n.provider().ReportEvidence(ctx, new(types.DuplicateVoteEvidence)), "neither")
 
 	n.reach(4)
 	n.stop()
 	s := n.view.Load(ctx)
-	propose := func(edit func(*doubleVote)) error {
+	propose := func(edit func(*blocks.DoubleVote)) error {
 		v, err := n.evidence.dateDoubleHeader(s, d)
 		require.NoError(t, err)
 		edit(&v)
-		return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+		return n.evidence.checkDoubleVotes(s, blocks.Block{Extra: &blocks.BlockExtra{DoubleVotes: []blocks.DoubleVote{v}}})
 	}
-	require.NoError(t, propose(func(*doubleVote) {}))
-	require.ErrorIs(t, propose(func(v *doubleVote) { v.Second = v.First }), errFalseEvidence)
-	require.ErrorIs(t, propose(func(v *doubleVote) { v.Offence.Height++ }), errFalseEvidence)
-	require.ErrorIs(t, propose(func(v *doubleVote) { v.Charge.Decision++ }), errFalseEvidence)
-	require.ErrorAs(t, n.newAdapter(ctx).checkEra(s, block{Extra: &blockExtra{Era: 1}}), new(*host.Later))
+	require.NoError(t, propose(func(*blocks.DoubleVote) {}))
+	require.ErrorIs(t, propose(func(v *blocks.DoubleVote) { v.Second = v.First }), blocks.ErrFalseEvidence)
+	require.ErrorIs(t, propose(func(v *blocks.DoubleVote) { v.Offence.Height++ }), blocks.ErrFalseEvidence)
+	require.ErrorIs(t, propose(func(v *blocks.DoubleVote) { v.Charge.Decision++ }), blocks.ErrFalseEvidence)
+	require.ErrorAs(t, n.newAdapter(ctx).checkEra(s, blocks.Block{Extra: &blocks.BlockExtra{Era: 1}}), new(*host.Later))
 }
 
 // Without its file, a restored validator cannot know what it has signed.
@@ -146,13 +147,13 @@ func TestLostHeadersAreNoEvidence(t *testing.T) {
 func TestCommitRevealsTwoSignedHeaders(t *testing.T) {
 	a, ctx := idleAdapter(t, &journal{}), t.Context()
 	apply := func(height uint64) {
-		payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+		payload := a.signedBlock(ctx, func(b *blocks.Block) { b.Extra = new(blocks.BlockExtra) })
 		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: height, Payload: payload})))
 	}
 	apply(1)
-	id := a.view.Load(ctx).lastID()
+	id := a.view.Load(ctx).LastID()
 	id.Hash[0]++
-	require.NoError(t, errorOf(a.voting.receiveVotes(ctx, "peer", []vote{testVote(a.rules, 1, id)})))
+	require.NoError(t, errorOf(a.voting.receiveVotes(ctx, "peer", []blocks.Vote{testVote(a.rules, 1, id)})))
 	require.Empty(t, a.evidence.accused.Load(ctx))
 	apply(2)
 	require.Contains(t, a.evidence.accused.Load(ctx), testKey(1).Public())

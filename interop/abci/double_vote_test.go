@@ -10,6 +10,8 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 )
 
 // evidenceAgainst returns two conflicting prevotes for a decision.
@@ -18,7 +20,7 @@ func (n *Node) evidenceAgainst(offender int, epoch, decision uint64) host.Eviden
 		m := tendermint.Message{
 			Kind: tendermint.Prevote, Epoch: epoch, Height: tendermint.Height(decision), ValidRound: tendermint.NoRound, Value: tendermint.Value{value},
 		}
-		m.Signature = n.rules.domain("consensus").Sign(testKey(offender), m.Content())
+		m.Signature = n.rules.Domain("consensus").Sign(testKey(offender), m.Content())
 		return m.Bytes()
 	}
 	key := testKey(offender).Public()
@@ -56,7 +58,7 @@ func TestEvidenceKeepsItsHeightUntilItExpires(t *testing.T) {
 	for age, want := range map[string]int{"100000": 1, "200": 0} {
 		c, n, reports := startMovingStake(t, age)
 		n.stop()
-		_, before, after, err := n.blocks.blockAt(4)
+		_, before, after, err := n.blocks.BlockAt(4)
 		require.NoError(t, err)
 		c.base.Retain = 5
 		n = c.startOn(0, n.config.App, n.config.Store)
@@ -67,13 +69,13 @@ func TestEvidenceKeepsItsHeightUntilItExpires(t *testing.T) {
 		}
 		n.stop()
 		require.Len(t, reports, want)
-		require.NoError(t, n.evidence.sweepDoubleVotes(t.Context(), func(doubleVote) error { return errNoDateYet }), "none is left")
+		require.NoError(t, n.evidence.sweepDoubleVotes(t.Context(), func(blocks.DoubleVote) error { return blockstore.ErrNoDateYet }), "none is left")
 		if want > 0 {
 			require.Equal(t, comet.Misbehavior{
-				Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: addressOf(testKey(1).Public()), Power: 2},
-				Height: 4, Time: timeOf(after.Time), TotalVotingPower: 104,
+				Type: comet.MISBEHAVIOR_TYPE_DUPLICATE_VOTE, Validator: comet.Validator{Address: blocks.AddressOf(testKey(1).Public()), Power: 2},
+				Height: 4, Time: blocks.TimeOf(after.Time), TotalVotingPower: 104,
 			}, <-reports)
-			at, err := n.blocks.dateOf(n.view.Load(t.Context()), charge{Epoch: before.Epoch})
+			at, err := n.blocks.DateOf(n.view.Load(t.Context()), blocks.Charge{Epoch: before.Epoch})
 			require.NoError(t, err)
 			require.EqualValues(t, 4, at.Height, "of an offence that names only a round")
 		}
@@ -84,7 +86,7 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 	ctx := t.Context()
 	_, n, _ := startMovingStake(t, "100000")
 	n.stop()
-	_, before, after, err := n.blocks.blockAt(4)
+	_, before, after, err := n.blocks.BlockAt(4)
 	require.NoError(t, err)
 	n.evidence.keepDoubleVote(ctx, n.evidenceAgainst(1, before.Epoch, after.Decision))
 	a := n.newAdapter(ctx)
@@ -92,22 +94,22 @@ func TestFalseEvidenceGetsNoVote(t *testing.T) {
 	chosen, err := a.evidence.chooseDoubleVotes(ctx, s)
 	require.NoError(t, err)
 	require.Len(t, chosen, 1)
-	check := func(s state, votes ...doubleVote) error {
-		return a.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: votes}})
+	check := func(s blocks.State, votes ...blocks.DoubleVote) error {
+		return a.evidence.checkDoubleVotes(s, blocks.Block{Extra: &blocks.BlockExtra{DoubleVotes: votes}})
 	}
 	require.NoError(t, check(s, chosen...))
 	require.ErrorContains(t, check(s, chosen[0], chosen[0]), "repeats")
-	require.ErrorIs(t, check(afterEmptyBlock(t, s, chosen...), chosen...), errStaleEvidence)
+	require.ErrorIs(t, check(afterEmptyBlock(t, s, chosen...), chosen...), blocks.ErrStaleEvidence)
 	later := s
 	later.Height += 100000
-	require.ErrorIs(t, check(later, chosen...), errStaleEvidence)
-	for cause, edit := range map[string]func(*doubleVote){
-		"do not conflict":   func(v *doubleVote) { v.Second = v.First },
-		"are not by":        func(v *doubleVote) { v.Charge.Key = testKey(0).Public() },
-		"another position":  func(v *doubleVote) { v.Charge.Epoch++ },
-		"or power":          func(v *doubleVote) { v.Offence.Validator.Power++ },
-		"outside the chain": func(v *doubleVote) { v.Offence.Height = s.Height + 1 },
-		"is not block":      func(v *doubleVote) { v.Offence.Height++ },
+	require.ErrorIs(t, check(later, chosen...), blocks.ErrStaleEvidence)
+	for cause, edit := range map[string]func(*blocks.DoubleVote){
+		"do not conflict":   func(v *blocks.DoubleVote) { v.Second = v.First },
+		"are not by":        func(v *blocks.DoubleVote) { v.Charge.Key = testKey(0).Public() },
+		"another position":  func(v *blocks.DoubleVote) { v.Charge.Epoch++ },
+		"or power":          func(v *blocks.DoubleVote) { v.Offence.Validator.Power++ },
+		"outside the chain": func(v *blocks.DoubleVote) { v.Offence.Height = s.Height + 1 },
+		"is not block":      func(v *blocks.DoubleVote) { v.Offence.Height++ },
 	} {
 		v := chosen[0]
 		edit(&v)

@@ -9,6 +9,8 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
@@ -17,16 +19,16 @@ import (
 const epochsPerPage = 256
 
 // changingHistory returns epochs of about 50 validators, which join, change their power and leave.
-func changingHistory(t *testing.T, count int) (all []epoch) {
+func changingHistory(t *testing.T, count int) (all []blocks.Epoch) {
 	var updates []pb.ValidatorUpdate
 	for i := range 50 {
 		updates = append(updates, update(i, 3))
 	}
-	var e epoch
+	var e blocks.Epoch
 	for i := range count {
-		s, err := state{Next: e.Validators}.afterBlock(block{}, &pb.FinalizeBlockResponse{ValidatorUpdates: updates})
+		s, err := blocks.State{Next: e.Validators}.AfterBlock(blocks.Block{}, &pb.FinalizeBlockResponse{ValidatorUpdates: updates})
 		require.NoError(t, err)
-		e = epoch{First: e.First + 1, Validators: s.Next, Previous: digest(e)}
+		e = blocks.Epoch{First: e.First + 1, Validators: s.Next, Previous: blocks.Digest(e)}
 		all = append(all, e)
 		updates = []pb.ValidatorUpdate{update(i%50, int64(1+i%7)), update(50, int64((i+1)%2))}
 	}
@@ -38,16 +40,16 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 	ctx := t.Context()
 	history := changingHistory(t, 2*epochsPerPage+2)
 	n := unstarted(t)
-	w := n.blocks.writer()
+	w := n.blocks.Writer()
 	for i, e := range history {
 		if i < released {
-			w.put(ctx, keyOf(epochKeys, uint64(i)), encode(e))
+			w.Put(ctx, blockstore.KeyOf(blockstore.EpochKeys, uint64(i)), blocks.Encode(e))
 		} else {
-			w.putEpoch(ctx, uint64(i), e, history[i-1].Validators)
+			w.PutEpoch(ctx, uint64(i), e, history[i-1].Validators)
 		}
 	}
-	require.Less(t, w.batch.SizeBytes(), 300*len(history))
-	require.NoError(t, w.flush(ctx, store.Visible))
+	require.Less(t, w.Batch.SizeBytes(), 300*len(history))
+	require.NoError(t, w.Flush(ctx, store.Visible))
 
 	sent := map[p2p.PeerID]int{}
 	ask := func(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
@@ -68,19 +70,19 @@ func TestValidatorHistoryAsDifferences(t *testing.T) {
 }
 
 func emptySyncer(ask syncAsker) *syncer {
-	return &syncer{blocks: blockStore{store.NewMemory()}, ask: ask, spent: map[p2p.PeerID]time.Duration{}}
+	return &syncer{blocks: blockstore.Store{store.NewMemory()}, ask: ask, spent: map[p2p.PeerID]time.Duration{}}
 }
 
 // requireFetchesEpochs fetches the history of a snapshot in the last of some epochs, and checks the store.
-func requireFetchesEpochs(t *testing.T, s *syncer, from p2p.PeerID, history []epoch) {
+func requireFetchesEpochs(t *testing.T, s *syncer, from p2p.PeerID, history []blocks.Epoch) {
 	last := history[len(history)-1]
-	at := state{Epoch: uint64(len(history) - 1), EpochFirst: last.First, Validators: last.Validators, PreviousEpoch: last.Previous}
+	at := blocks.State{Epoch: uint64(len(history) - 1), EpochFirst: last.First, Validators: last.Validators, PreviousEpoch: last.Previous}
 	require.NoError(t, s.fetchEpochs(t.Context(), &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: from}}}))
-	var before validators
+	var before blocks.Validators
 	for number, want := range history {
-		got, err := s.blocks.loadEpoch(uint64(number), before)
+		got, err := s.blocks.LoadEpoch(uint64(number), before)
 		require.NoError(t, err)
-		require.Equal(t, digest(want), digest(got), "epoch %d from %s", number, from)
+		require.Equal(t, blocks.Digest(want), blocks.Digest(got), "epoch %d from %s", number, from)
 		before = got.Validators
 	}
 }
@@ -88,14 +90,14 @@ func requireFetchesEpochs(t *testing.T, s *syncer, from p2p.PeerID, history []ep
 // The peers may delete a snapshot while its history is being fetched.
 func TestNextSnapshotNeedsOnlyTheNewEpochs(t *testing.T) {
 	history := changingHistory(t, 3*epochsPerPage+2)
-	source := blockStore{store.NewMemory()}
-	w := source.writer()
-	var before validators
+	source := blockstore.Store{store.NewMemory()}
+	w := source.Writer()
+	var before blocks.Validators
 	for number, e := range history {
-		w.putEpoch(t.Context(), uint64(number), e, before)
+		w.PutEpoch(t.Context(), uint64(number), e, before)
 		before = e.Validators
 	}
-	require.NoError(t, w.flush(t.Context(), store.Visible))
+	require.NoError(t, w.Flush(t.Context(), store.Visible))
 
 	pages := 0
 	s := emptySyncer(func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {

@@ -3,6 +3,7 @@ package abci
 import (
 	"errors"
 
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 )
 
@@ -11,14 +12,14 @@ var (
 	ErrConfig = errors.New("abci: configuration")
 
 	// ErrUnsupported is wrapped with the name of a call, route, key type, transport or protocol.
-	ErrUnsupported = errors.New("abci: not supported")
+	ErrUnsupported = blocks.ErrUnsupported
 
 	// ErrApplication says that the application has failed, is unreachable or has broken the protocol.
 	ErrApplication = socket.ErrApplication
 
 	// ErrValidatorUpdate says that the application has returned invalid validators. The block is not
 	// committed, and is executed again at the next start.
-	ErrValidatorUpdate = errors.New("abci: invalid validator update")
+	ErrValidatorUpdate = blocks.ErrValidatorUpdate
 
 	// ErrSnapshot says that a peer's offer, proof or chunk was rejected. It goes to Config.Report, and
 	// state sync goes on with other peers.

@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/store"
 )
 
@@ -51,12 +52,12 @@ func TestSDKSlashesADoubleVote(t *testing.T) {
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.base.Genesis, c.base.EmptyInterval = genesis, 200*time.Millisecond
 	n := c.startOn(0, socket, store.NewMemory())
-	require.Len(t, n.rules.reportable(state{Offences: make([]offence, 1)}).Offences, 1, "the genesis has an evidence module")
+	require.Len(t, n.rules.Reportable(blocks.State{Offences: make([]blocks.Offence, 1)}).Offences, 1, "the genesis has an evidence module")
 	n.reach(3)
 	n.receiveDoubleVote(1, 0)
 	n.reach(n.height() + 10)
 
-	require.Equal(t, validators{{Key: testKey(0).Public(), Power: 9000}}, n.view.Load(t.Context()).Validators)
+	require.Equal(t, blocks.Validators{{Key: testKey(0).Public(), Power: 9000}}, n.view.Load(t.Context()).Validators)
 	require.Contains(t, run("query", "slashing", "signing-infos", "--node", n.rpc.Remote()), "tombstoned: true")
 	require.Contains(t, run("query", "staking", "validators", "--node", n.rpc.Remote()), `tokens: "950000000"`)
 }

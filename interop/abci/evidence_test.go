@@ -13,6 +13,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -31,7 +32,7 @@ func (n *testNode) receiveDoubleVoteAt(offender int, position func(host.Status) 
 				Kind: tendermint.Prevote, Epoch: epoch, Height: tendermint.Height(height),
 				ValidRound: tendermint.NoRound, Value: tendermint.Value{value}, Author: author,
 			}
-			vote.Signature = n.rules.domain("consensus").Sign(testKey(offender), vote.Content())
+			vote.Signature = n.rules.Domain("consensus").Sign(testKey(offender), vote.Content())
 			err = errors.Join(err, replica.Receive(tx, "test", vote.Bytes()))
 		}
 		return err
@@ -58,7 +59,7 @@ func TestDoubleVoteIsReportedWhilePowerMoves(t *testing.T) {
 
 // accuseAndRemove decides evidence against validators 1 and 2 with a transaction that removes 2, and one more block.
 func accuseAndRemove(t *testing.T, a *adapter, removal string) {
-	ctx, faulty := t.Context(), validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.members()
+	ctx, faulty := t.Context(), blocks.Validators{{Key: testKey(1).Public(), Power: 10}, {Key: testKey(2).Public(), Power: 10}}.Members()
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: a.signedBlock(ctx, nil, removal), Faulty: faulty})))
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 2, Payload: a.signedBlock(ctx, nil)})))
 }
@@ -66,7 +67,7 @@ func accuseAndRemove(t *testing.T, a *adapter, removal string) {
 func TestKVStoreSurvivesAnOffenderThatItHasRemoved(t *testing.T) {
 	a := idleAdapter(t, kvstore.NewInMemoryApplication())
 	accuseAndRemove(t, a, powerTx(2, 0))
-	require.EqualValues(t, 9, a.view.Load(t.Context()).Next.power(testKey(1).Public()))
+	require.EqualValues(t, 9, a.view.Load(t.Context()).Next.Power(testKey(1).Public()))
 }
 
 func TestOffenderDoesNotEscapeAnEvidenceModuleByLeaving(t *testing.T) {

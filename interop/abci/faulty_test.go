@@ -14,6 +14,8 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -40,7 +42,7 @@ func TestRealDoubleVoteIsReported(t *testing.T) {
 		for _, second := range said(other.start(0, &journal{})) {
 			for _, first := range own {
 				e := host.Evidence{Offender: consensus.ID(key[:]), First: first.Raw, Second: second.Raw}
-				if _, err := n.rules.chargeOf(e); err != nil {
+				if _, err := n.rules.ChargeOf(e); err != nil {
 					continue
 				}
 				n.evidence.keepDoubleVote(t.Context(), e)
@@ -76,13 +78,13 @@ func TestExpiredEvidenceHidesNoLaterOffence(t *testing.T) {
 
 // The SDK ignores evidence that expires on its way, so such a conviction must not shield the offender.
 func TestOldHeaderHidesNoOffenceInARound(t *testing.T) {
-	inRound := charge{Epoch: 3}
-	atHeight := charge{Epoch: 3, Decision: 7}
-	s := afterEmptyBlock(t, state{}, doubleVote{Charge: atHeight})
-	require.False(t, s.convicted(inRound))
-	s = afterEmptyBlock(t, s, doubleVote{Charge: inRound})
-	require.True(t, s.convicted(inRound))
-	require.True(t, s.convicted(atHeight))
+	inRound := blocks.Charge{Epoch: 3}
+	atHeight := blocks.Charge{Epoch: 3, Decision: 7}
+	s := afterEmptyBlock(t, blocks.State{}, blocks.DoubleVote{Charge: atHeight})
+	require.False(t, s.Convicted(inRound))
+	s = afterEmptyBlock(t, s, blocks.DoubleVote{Charge: inRound})
+	require.True(t, s.Convicted(inRound))
+	require.True(t, s.Convicted(atHeight))
 }
 
 // The SDK stops at evidence against a validator that it has forgotten.
@@ -92,24 +94,24 @@ func TestFalseDateIsRefusedAfterAnyWait(t *testing.T) {
 		_, n, _ := startMovingStake(t, age)
 		n.stop()
 		s := n.view.Load(ctx)
-		_, before, after, err := n.blocks.blockAt(4)
+		_, before, after, err := n.blocks.BlockAt(4)
 		require.NoError(t, err)
-		propose := func(offender int, epoch, decision uint64, at state) error {
+		propose := func(offender int, epoch, decision uint64, at blocks.State) error {
 			e := n.evidenceAgainst(offender, epoch, decision)
-			v := doubleVote{First: e.First, Second: e.Second}
-			v.Charge, err = n.rules.chargeOf(e)
+			v := blocks.DoubleVote{First: e.First, Second: e.Second}
+			v.Charge, err = n.rules.ChargeOf(e)
 			require.NoError(t, err)
-			if v.Offence, err = n.evidence.offenceOf(s, v.Charge, date{Height: at.Height, Time: at.Time}); err != nil {
+			if v.Offence, err = n.evidence.offenceOf(s, v.Charge, blocks.Date{Height: at.Height, Time: at.Time}); err != nil {
 				return err
 			}
-			return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+			return n.evidence.checkDoubleVotes(s, blocks.Block{Extra: &blocks.BlockExtra{DoubleVotes: []blocks.DoubleVote{v}}})
 		}
-		require.ErrorIs(t, propose(1, before.Epoch, after.Decision, s), errFalseEvidence)
-		require.ErrorIs(t, propose(0, s.Epoch, s.Decision+1000, s), errFalseEvidence)
+		require.ErrorIs(t, propose(1, before.Epoch, after.Decision, s), blocks.ErrFalseEvidence)
+		require.ErrorIs(t, propose(0, s.Epoch, s.Decision+1000, s), blocks.ErrFalseEvidence)
 		if age == "2" {
-			oldest, err := n.blocks.stateAt(s.Height - 2)
+			oldest, err := n.blocks.StateAt(s.Height - 2)
 			require.NoError(t, err)
-			require.ErrorIs(t, propose(1, before.Epoch, after.Decision, oldest), errFalseEvidence)
+			require.ErrorIs(t, propose(1, before.Epoch, after.Decision, oldest), blocks.ErrFalseEvidence)
 		}
 	}
 }
@@ -121,9 +123,9 @@ func TestChainGoesOnWithOneNilVoteAndOneSilentValidator(t *testing.T) {
 		c.base.Timeout = 100 * time.Millisecond
 		c.base.CommitWait = time.Millisecond
 		ahead := store.NewMemory()
-		signer, err := openSigner(ahead, testKey(0).Public(), "test", "", func(error) {})
+		signer, err := blockstore.OpenSigner(ahead, testKey(0).Public(), "test", "", func(error) {})
 		require.NoError(t, err)
-		require.NoError(t, errorOf(signer.claim(t.Context(), blockID{Height: 1})))
+		require.NoError(t, errorOf(signer.Claim(t.Context(), blocks.BlockID{Height: 1})))
 		c.startOn(0, serveApp(t, &journal{}), ahead)
 		c.start(1, &journal{})
 		c.start(2, &journal{}).lightBlock(2)
@@ -136,15 +138,15 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 4).start(4, &journal{})
 	n.reach(0)
 	a := n.newAdapter(ctx)
-	payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+	payload := a.signedBlock(ctx, func(b *blocks.Block) { b.Extra = new(blocks.BlockExtra) })
 	require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: 1, Payload: payload})))
 	s := a.view.Load(ctx)
 	given := verdicts{}
 	for i := range 4 {
-		v := testVote(a.rules, i, s.lastID())
-		v.Result.State = s.blockDigest()
+		v := testVote(a.rules, i, s.LastID())
+		v.Result.State = s.BlockDigest()
 		if i == 0 {
-			v.Signature = append(make([]byte, sign.SignatureBytes), nilMark)
+			v.Signature = append(make([]byte, sign.SignatureBytes), blocks.NilMark)
 		}
 		if i < 3 {
 			given[v.Key] = true
@@ -152,20 +154,20 @@ func TestProposerPrefersAHeaderToJudgedExtensions(t *testing.T) {
 		require.NoError(t, a.voting.addVotes(ctx, v))
 	}
 	a.voting.keepVerdicts(ctx, given)
-	votes, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
+	votes, err := stm.Query(ctx, func(tx *stm.Tx) []blocks.Vote {
 		votes, _ := a.lastVotes(tx, s)
 		return votes
 	})
 	require.NoError(t, err)
-	require.NoError(t, s.checkLightQuorum(signaturesOf(votes)))
+	require.NoError(t, s.CheckLightQuorum(blocks.SignaturesOf(votes)))
 }
 
 // twoHeaders returns evidence against validator 0.
-func twoHeaders(r *rules, height, time int64) doubleHeader {
-	id := blockID{Height: height, Time: time, Hash: [32]byte{1}, Payload: [32]byte{1}}
+func twoHeaders(r *blocks.Rules, height, time int64) blocks.DoubleHeader {
+	id := blocks.BlockID{Height: height, Time: time, Hash: [32]byte{1}, Payload: [32]byte{1}}
 	first := testVote(r, 0, id)
 	id.Hash[0]++
-	return newDoubleHeader(first.Key, first.signedPrecommit(), testVote(r, 0, id).signedPrecommit())
+	return blocks.NewDoubleHeader(first.Key, first.SignedPrecommit(), testVote(r, 0, id).SignedPrecommit())
 }
 
 // While restored validators start one by one, a stale block outlasts its wait.
@@ -175,9 +177,9 @@ func TestBackdatedEraFramesNobody(t *testing.T) {
 	const backdated, lost, restored = 1, 2, 3
 	for _, at := range []int64{backdated, restored} {
 		var err error
-		s, err = s.afterBlock(block{Height: s.Height + 1, Time: at, Extra: &blockExtra{Era: 1}}, new(comet.FinalizeBlockResponse))
+		s, err = s.AfterBlock(blocks.Block{Height: s.Height + 1, Time: at, Extra: &blocks.BlockExtra{Era: 1}}, new(comet.FinalizeBlockResponse))
 		require.NoError(t, err)
-		require.ErrorIs(t, a.evidence.verifyDoubleHeader(s, twoHeaders(a.rules, 2, lost)), errStaleEvidence)
+		require.ErrorIs(t, a.evidence.verifyDoubleHeader(s, twoHeaders(a.rules, 2, lost)), blocks.ErrStaleEvidence)
 	}
 	require.NoError(t, a.evidence.verifyDoubleHeader(s, twoHeaders(a.rules, 2, restored)))
 }
@@ -185,8 +187,8 @@ func TestBackdatedEraFramesNobody(t *testing.T) {
 // The exported chain has decided block 8, which its application then refused to execute.
 func TestExportedChainFramesNobody(t *testing.T) {
 	n := unstarted(t, func(c *cluster) { c.editGenesis(`"initial_height":"1"`, `"initial_height":"8"`) })
-	require.ErrorIs(t, n.evidence.verifyDoubleHeader(state{}, twoHeaders(n.rules, 8, 1)), errStaleEvidence)
-	require.NoError(t, n.evidence.verifyDoubleHeader(state{}, twoHeaders(n.rules, 9, 1)))
+	require.ErrorIs(t, n.evidence.verifyDoubleHeader(blocks.State{}, twoHeaders(n.rules, 8, 1)), blocks.ErrStaleEvidence)
+	require.NoError(t, n.evidence.verifyDoubleHeader(blocks.State{}, twoHeaders(n.rules, 9, 1)))
 }
 
 func TestEvidenceOfHeadersOutlastsARestart(t *testing.T) {
@@ -207,7 +209,7 @@ func TestEvidenceThatFitsNoBlockIsNotKept(t *testing.T) {
 	var reported error
 	n := unstarted(t, func(c *cluster) { c.base.Report = func(err error) { reported = err } })
 	e := n.evidenceAgainst(0, 0, 1)
-	e.Second = make([]byte, doubleVoteBytesMax)
+	e.Second = make([]byte, blocks.DoubleVoteBytesMax)
 	n.evidence.keepDoubleVote(t.Context(), e)
 	require.ErrorContains(t, reported, "limit is 1048576")
 }
@@ -240,7 +242,7 @@ func TestStateSyncAtTheLargestBlock(t *testing.T) {
 
 	s, err := joiner.syncerFromGenesis()
 	require.NoError(t, err)
-	at, err := joiner.blocks.stateAt(5)
+	at, err := joiner.blocks.StateAt(5)
 	require.NoError(t, err)
 	proof, err := s.ask(t.Context(), "node0", syncRequest{Kind: askStateProof, Number: 5})
 	require.NoError(t, err)

@@ -10,6 +10,8 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -21,21 +23,21 @@ func FuzzPeerMessages(f *testing.F) {
 	n, other := c.start(0, &journal{}), c.start(1, &journal{})
 	n.reach(n.include("power 0 11") + 7)
 	other.stop()
-	at, err := n.blocks.stateAt(n.height() - 3)
+	at, err := n.blocks.StateAt(n.height() - 3)
 	require.NoError(f, err)
 
-	f.Add(encode([][]byte{[]byte("a"), []byte("b")}))
+	f.Add(blocks.Encode([][]byte{[]byte("a"), []byte("b")}))
 	votes := slices.Collect(maps.Values(n.voting.votes.Load(f.Context())))
-	f.Add(encode(votes))
-	f.Add(encode(newDoubleHeader(votes[0].Key, votes[0].signedPrecommit(), votes[1].signedPrecommit())))
+	f.Add(blocks.Encode(votes))
+	f.Add(blocks.Encode(blocks.NewDoubleHeader(votes[0].Key, votes[0].SignedPrecommit(), votes[1].SignedPrecommit())))
 	votes[0].Block.Height += 10
-	f.Add(encode(votes))
+	f.Add(blocks.Encode(votes))
 	for _, q := range []syncRequest{
 		{Kind: askOffers}, {Kind: askEpochs}, {Kind: askEpochChanges}, {Kind: askRetained}, {Kind: askDecision, Number: at.Decision},
 		{Kind: askStateProof, Number: uint64(at.Height)}, {Kind: askChunkHash, Number: 5},
 	} {
 		answer, _ := n.syncServer.answerSync(f.Context(), q) // an empty seed does no harm
-		f.Add(encode(q))
+		f.Add(blocks.Encode(q))
 		f.Add(answer)
 	}
 	f.Fuzz(func(t *testing.T, raw []byte) {
@@ -52,16 +54,16 @@ func serveAsRequests(t *testing.T, n *Node, raw []byte) {
 		taken, _ := n.txRelay.receiveTxs(ctx, "peer", txs)
 		require.LessOrEqual(t, taken, min(len(txs), gossipTxsMax))
 	}
-	var votes []vote
+	var votes []blocks.Vote
 	if chain.Unmarshal(raw, &votes) == nil {
 		if answers, err := n.voting.receiveVotes(ctx, "peer", votes); err == nil {
 			require.Len(t, answers, len(votes))
 		}
 		for _, v := range n.voting.votes.Load(ctx) {
-			require.NoError(t, n.rules.verifyVote(v))
+			require.NoError(t, n.rules.VerifyVote(v))
 		}
 	}
-	var d doubleHeader
+	var d blocks.DoubleHeader
 	if chain.Unmarshal(raw, &d) == nil {
 		require.Error(t, errorOf(n.evidence.receiveEvidence(ctx, "peer", d)))
 	}
@@ -72,7 +74,7 @@ func serveAsRequests(t *testing.T, n *Node, raw []byte) {
 	}
 }
 
-func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
+func checkAsAnswers(t *testing.T, n *Node, at blocks.State, raw []byte) {
 	ctx := t.Context()
 	s, err := n.syncerFromGenesis()
 	require.NoError(t, err)
@@ -80,13 +82,13 @@ func checkAsAnswers(t *testing.T, n *Node, at state, raw []byte) {
 	require.Empty(t, s.survey(ctx, []p2p.PeerID{"impostor"}))
 	require.LessOrEqual(t, len(s.survey(ctx, []p2p.PeerID{"node0"})), offersMax)
 
-	first, err := load[epoch](n.blocks, keyOf(epochKeys, uint64(0)))
+	first, err := blockstore.Load[blocks.Epoch](n.blocks, blockstore.KeyOf(blockstore.EpochKeys, uint64(0)))
 	require.NoError(t, err)
-	offered := func(at state) *candidate {
+	offered := func(at blocks.State) *candidate {
 		return &candidate{snapshot: snapshot{State: at}, sources: []source{{peer: "node0"}}}
 	}
-	if page, err := s.fetchEpochPage(ctx, offered(at), 0, at.epoch(), map[p2p.PeerID]bool{}); err == nil {
-		require.Equal(t, digest([]epoch{first}), digest(page))
+	if page, err := s.fetchEpochPage(ctx, offered(at), 0, at.CurrentEpoch(), map[p2p.PeerID]bool{}); err == nil {
+		require.Equal(t, blocks.Digest([]blocks.Epoch{first}), blocks.Digest(page))
 	}
 	if s.verifyState(at, raw) == nil {
 		forged := at

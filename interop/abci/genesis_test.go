@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 )
 
 func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
@@ -20,21 +22,21 @@ func TestSDKGenesisEqualsCometBFTs(t *testing.T) {
 		"validator":{"pub_key_types":["ed25519"]},"abci":{"vote_extensions_enable_height":"9"}},
 		"validators":[{"pub_key":{"type":"tendermint/PubKeyEd25519","value":"` + key(0) + `"},"power":"5"}]}`
 	sdk := head + `,"initial_height":7,"app_hash":"utA=","consensus":{"params":` + rest + "}"
-	got, err := parseGenesis([]byte(sdk))
+	got, err := blocks.ParseGenesis([]byte(sdk))
 	require.NoError(t, err)
-	want, err := parseGenesis([]byte(head + `,"initial_height":"7","app_hash":"BAD0","consensus_params":` + rest))
+	want, err := blocks.ParseGenesis([]byte(head + `,"initial_height":"7","app_hash":"BAD0","consensus_params":` + rest))
 	require.NoError(t, err)
 	require.Equal(t, want, got)
-	require.Equal(t, appState, string(got.request.AppStateBytes))
-	require.True(t, got.state.extendsVotes(9))
-	require.Equal(t, validators{{Key: testKey(1).Public(), Power: 1 << 38}, {Key: testKey(3).Public(), Power: 3 << 38}}, gentxValidators([]byte(appState)))
+	require.Equal(t, appState, string(got.Request.AppStateBytes))
+	require.True(t, got.State.ExtendsVotes(9))
+	require.Equal(t, blocks.Validators{{Key: testKey(1).Public(), Power: 1 << 38}, {Key: testKey(3).Public(), Power: 3 << 38}}, blocks.GentxValidators([]byte(appState)))
 
 	for cause, file := range map[string]string{
 		"also has":     strings.Replace(sdk, `"chain_id"`, `"consensus_params":{},"chain_id"`, 1),
 		"app_hash":     strings.Replace(sdk, "utA=", "?", 1),
 		"genesis_time": "null",
 	} {
-		require.ErrorContains(t, errorOf(parseGenesis([]byte(file))), cause)
+		require.ErrorContains(t, errorOf(blocks.ParseGenesis([]byte(file))), cause)
 	}
 }
 
@@ -45,6 +47,6 @@ func TestNewSDKGenesisIsAcceptedAsItIs(t *testing.T) {
 		"validator":{"pub_key_types":["ed25519"]},"version":{"app":"0"},"abci":{"vote_extensions_enable_height":"0"}}`
 	for _, file := range []string{head + `"consensus":{"params":` + params + `}}`, head + `"consensus_params":` + params + `}`} {
 		n := unstarted(t, func(c *cluster) { c.base.Genesis = []byte(file) })
-		require.EqualValues(t, 22020096, n.genesis.state.params().Block.MaxBytes)
+		require.EqualValues(t, 22020096, n.genesis.State.ConsensusParams().Block.MaxBytes)
 	}
 }

@@ -9,8 +9,9 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/txpool"
 	"github.com/synodkit/synod/p2p"
-	"github.com/synodkit/synod/p2p/mesh"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
 )
@@ -22,7 +23,7 @@ const (
 
 // gossipProtocol sends transactions. The answer says how many of them the peer has dealt with.
 func gossipProtocol() request.Kind[[][]byte, int] {
-	return request.Kind[[][]byte, int]{Name: "abci-txs", Version: 1, QuestionBytes: txBytesMax + 4096, AnswerBytes: 16, Within: time.Minute}
+	return request.Kind[[][]byte, int]{Name: "abci-txs", Version: 1, QuestionBytes: blocks.TxBytesMax + 4096, AnswerBytes: 16, Within: time.Minute}
 }
 
 // txRelay exchanges the pool's transactions with peers.
@@ -30,7 +31,7 @@ type txRelay struct {
 	config  *Config
 	conduct *conduct
 	links   *links
-	pool    *mempool
+	pool    *txpool.Pool
 }
 
 func (t *txRelay) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte) (int, error) {
@@ -38,21 +39,13 @@ func (t *txRelay) receiveTxs(ctx context.Context, from p2p.PeerID, txs [][]byte)
 		err := fmt.Errorf("abci: %d transactions in one message, limit is %d", len(txs), gossipTxsMax)
 		return 0, t.conduct.invalid(ctx, from, gossipProtocol().Name, err)
 	}
-	outcomes, _, err := t.pool.addAll(ctx, txs, from)
+	outcomes, _, err := t.pool.AddAll(ctx, txs, from)
 	for i, o := range outcomes {
-		if errors.Is(o.err, errPoolFull) {
+		if errors.Is(o.Err, txpool.ErrFull) {
 			return i, nil
 		}
 	}
 	return len(outcomes), err
-}
-
-// forEachPeer runs one sender for each admitted peer, and restarts it after a failure.
-func (o *origins) forEachPeer(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
-	backoff := mesh.Backoff{Min: retryPause, Max: retryPause}
-	return mesh.ForEach(ctx, o.admitted, func(ctx context.Context, peer p2p.PeerID) error {
-		return backoff.Repeat(ctx, func(ctx context.Context) error { return send(ctx, peer) })
-	})
 }
 
 func (t *txRelay) sendTxs(ctx context.Context, peer p2p.PeerID) error {
@@ -63,7 +56,7 @@ func (t *txRelay) sendTxs(ctx context.Context, peer p2p.PeerID) error {
 	defer func() { _ = asker.Close() }() // the session has failed
 	resend := resender{at: env.Now(ctx).Add(t.resendPause())}
 	for sent := uint64(0); ; {
-		batch, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]pooledTx, error) {
+		batch, err := stm.Atomically(ctx, func(tx *stm.Tx) ([]txpool.Entry, error) {
 			if !slices.Contains(t.config.Network.Connected(tx), peer) {
 				return nil, p2p.ErrGone
 			}
@@ -76,20 +69,20 @@ func (t *txRelay) sendTxs(ctx context.Context, peer p2p.PeerID) error {
 		}
 		if len(batch) == 0 || env.Now(ctx).After(resend.at) {
 			if stuck := resend.next(t.pool.Load(ctx)); len(stuck) > 0 {
-				if _, err := asker.Ask(rawTxs(stuck)); err != nil {
+				if _, err := asker.Ask(txpool.RawTxs(stuck)); err != nil {
 					return err
 				}
 			}
 			resend.at = env.Now(ctx).Add(t.resendPause())
 			continue
 		}
-		sent = batch[len(batch)-1].sequence
-		if batch = slices.DeleteFunc(slices.Clone(batch), func(e pooledTx) bool { return e.from == peer }); len(batch) == 0 {
+		sent = batch[len(batch)-1].Sequence
+		if batch = slices.DeleteFunc(slices.Clone(batch), func(e txpool.Entry) bool { return e.From == peer }); len(batch) == 0 {
 			continue
 		}
-		taken, err := asker.Ask(rawTxs(batch))
+		taken, err := asker.Ask(txpool.RawTxs(batch))
 		if err == nil && taken < len(batch) {
-			sent, err = batch[max(taken, 0)].sequence-1, env.Sleep(ctx, retryPause)
+			sent, err = batch[max(taken, 0)].Sequence-1, env.Sleep(ctx, retryPause)
 		}
 		if err != nil {
 			return err
@@ -109,27 +102,27 @@ func (t *txRelay) resendPause() time.Duration {
 	return max(2*t.config.Timeout, t.config.Interval, retryPause)
 }
 
-func (r *resender) next(entries []pooledTx) []pooledTx {
+func (r *resender) next(entries []txpool.Entry) []txpool.Entry {
 	if len(entries) == 0 {
 		return nil
 	}
-	if entries[0].sequence != r.oldest {
-		r.oldest, r.sent = entries[0].sequence, 0
+	if entries[0].Sequence != r.oldest {
+		r.oldest, r.sent = entries[0].Sequence, 0
 		return nil
 	}
 	batch := batchAfter(entries, r.sent)
-	if r.sent = 0; len(batch) > 0 && batch[len(batch)-1].sequence < entries[len(entries)-1].sequence {
-		r.sent = batch[len(batch)-1].sequence
+	if r.sent = 0; len(batch) > 0 && batch[len(batch)-1].Sequence < entries[len(entries)-1].Sequence {
+		r.sent = batch[len(batch)-1].Sequence
 	}
 	return batch
 }
 
 // batchAfter returns the entries after a sequence number that fit into one message.
-func batchAfter(entries []pooledTx, sequence uint64) []pooledTx {
-	entries = entries[sort.Search(len(entries), func(i int) bool { return entries[i].sequence > sequence }):]
+func batchAfter(entries []txpool.Entry, sequence uint64) []txpool.Entry {
+	entries = entries[sort.Search(len(entries), func(i int) bool { return entries[i].Sequence > sequence }):]
 	size := 0
 	for i, e := range entries {
-		if size += len(e.raw); size > txBytesMax || i == gossipTxsMax {
+		if size += len(e.Raw); size > blocks.TxBytesMax || i == gossipTxsMax {
 			return entries[:i]
 		}
 	}

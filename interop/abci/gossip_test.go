@@ -9,6 +9,8 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/txpool"
 )
 
 // choosy always refuses "invalid", and refuses "early" once.
@@ -45,15 +47,15 @@ func TestBatchKeepsItsValidTransactionsUpToTheLimit(t *testing.T) {
 	}
 	receive(4, "a", "invalid", "a", "b")
 	receive(4, "b", "c", "invalid", "d")
-	require.Equal(t, "[a b c d]", fmt.Sprintf("%s", rawTxs(n.pool.Load(ctx))))
+	require.Equal(t, "[a b c d]", fmt.Sprintf("%s", txpool.RawTxs(n.pool.Load(ctx))))
 	filler := make([][]byte, poolTxsMax-5)
 	for i := range filler {
 		filler[i] = fmt.Append(nil, i)
 	}
-	_, _, err := n.pool.addAll(ctx, filler, "")
+	_, _, err := n.pool.AddAll(ctx, filler, "")
 	require.NoError(t, err)
 	receive(2, "a", "last", "surplus", "b")
 	require.Len(t, n.pool.Load(ctx), poolTxsMax)
-	_, _, err = n.pool.add(ctx, []byte("surplus"), "")
-	require.ErrorContains(t, err, fmt.Sprintf(" of %d bytes,", bytesOf(rawTxs(n.pool.Load(ctx)))), "refused ones take no room")
+	_, _, err = n.pool.Add(ctx, []byte("surplus"), "")
+	require.ErrorContains(t, err, fmt.Sprintf(" of %d bytes,", blocks.BytesOf(txpool.RawTxs(n.pool.Load(ctx)))), "refused ones take no room")
 }

@@ -7,14 +7,16 @@ import (
 
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 )
 
 // storeGuard keeps a validator from voting with an older copy of its store, and begins a new era.
 type storeGuard struct {
 	config   *Config
 	identity *storeIdentity
-	view     *chainView
+	view     *blockstore.View
 	monitor  *monitor
 }
 
@@ -59,5 +61,40 @@ func (g *storeGuard) open(ctx context.Context) (*process.Guard, error) {
 // mayVote reports whether the node's key is a validator of the last block or of the next two.
 func (g *storeGuard) mayVote(ctx context.Context) bool {
 	s, key := g.view.Load(ctx), g.config.Key.Public()
-	return max(s.Last.power(key), s.Validators.power(key), s.Next.power(key)) > 0
+	return max(s.Last.Power(key), s.Validators.Power(key), s.Next.Power(key)) > 0
+}
+
+// beginEra moves the store into Config.Era. It reports whether the generation file has yet to learn of
+// that era, in which case an older store is no mistake.
+func (g *storeGuard) beginEra(ctx context.Context) (unused bool, _ error) {
+	c := g.config
+	if c.Era == 0 {
+		return false, nil
+	}
+	stored, err1 := host.StoredEra(c.Store)
+	used, _, err2 := process.UsedEra(ctx, c.GenerationFile)
+	if err := errors.Join(err1, err2); err != nil {
+		return false, err
+	}
+	switch {
+	case c.Era <= stored:
+		return c.Era == stored && c.Era > used, nil
+	case c.Era <= used:
+		return false, fmt.Errorf("%w: Era (--era) is %d, and this node has already run in era %d", host.ErrEra, c.Era, used)
+	}
+	self := c.Key.Public()
+	_, err := host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
+	if err != nil {
+		return false, err
+	}
+	return true, g.saveOrigin(ctx)
+}
+
+// saveOrigin records the block from which Config.Era begins. A node that takes a snapshot leaves its own blocks behind.
+func (g *storeGuard) saveOrigin(ctx context.Context) error {
+	tip, stored, err := g.identity.loadTip()
+	if err != nil || !stored || g.config.StateSync {
+		return err
+	}
+	return origin.Origin{Era: g.config.Era, Height: uint64(tip.Height), Hash: tip.Hash}.Save(ctx, g.config.Store)
 }

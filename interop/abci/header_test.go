@@ -22,6 +22,8 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
 
@@ -116,37 +118,37 @@ func TestChainSwitchesToSignedHeaders(t *testing.T) {
 		n.follow(first, first+3)
 		n.stop()
 		a := n.newAdapter(t.Context())
-		require.ErrorContains(t, a.Validate(t.Context(), 0, a.signedBlock(t.Context(), func(b *block) { b.Extra = nil })), "has version 1, and the chain 2")
+		require.ErrorContains(t, a.Validate(t.Context(), 0, a.signedBlock(t.Context(), func(b *blocks.Block) { b.Extra = nil })), "has version 1, and the chain 2")
 	}
 }
 
 func TestVersion1KeepsItsBytes(t *testing.T) {
 	zero := fmt.Sprintf("5820%064x", 0)
-	require.Equal(t, "840102"+zero+"f4", fmt.Sprintf("%x", encode(blockID{Height: 1, Time: 2})))
-	require.Equal(t, "870000"+zero+zero+"80408340"+zero+"80", fmt.Sprintf("%x", encode(block{Commit: new(lastCommit)})))
-	require.Equal(t, "90000000"+zero+"4040408080800000"+zero+"808001", fmt.Sprintf("%x", encode(state{Version: 1})))
+	require.Equal(t, "840102"+zero+"f4", fmt.Sprintf("%x", blocks.Encode(blocks.BlockID{Height: 1, Time: 2})))
+	require.Equal(t, "870000"+zero+zero+"80408340"+zero+"80", fmt.Sprintf("%x", blocks.Encode(blocks.Block{Commit: new(blocks.LastCommit)})))
+	require.Equal(t, "90000000"+zero+"4040408080800000"+zero+"808001", fmt.Sprintf("%x", blocks.Encode(blocks.State{Version: 1})))
 }
 
 func TestPrecommitsCannotBeAltered(t *testing.T) {
 	n := newCluster(t, tendermint.Protocol(), 1).start(0, &journal{})
 	n.reach(4)
 	n.stop()
-	next, at, _, err := n.blocks.blockAt(3)
+	next, at, _, err := n.blocks.BlockAt(3)
 	require.NoError(t, err)
-	id := at.idOf(next)
+	id := at.IDOf(next)
 
 	extended := id
 	extended.Extended = true
 	stripped := n.voting.newVote(extended)
 	stripped.Block.Extended = false
-	require.ErrorIs(t, n.rules.verifyVote(stripped), sign.ErrSignature)
-	stripped.Result = voteResult{}
-	require.ErrorIs(t, n.rules.verifyVote(stripped), sign.ErrSignature)
+	require.ErrorIs(t, n.rules.VerifyVote(stripped), sign.ErrSignature)
+	stripped.Result = blocks.VoteResult{}
+	require.ErrorIs(t, n.rules.VerifyVote(stripped), sign.ErrSignature)
 
 	s, err := n.syncerFromGenesis()
 	require.NoError(t, err)
 	prove := func(signature []byte) error {
-		return s.verifyState(at, encode(stateProof{Payload: encode(next), Signatures: [][]byte{signature}}))
+		return s.verifyState(at, blocks.Encode(stateProof{Payload: blocks.Encode(next), Signatures: [][]byte{signature}}))
 	}
 	signature := n.voting.newVote(id).Signature
 	require.NoError(t, prove(signature))
@@ -155,7 +157,7 @@ func TestPrecommitsCannotBeAltered(t *testing.T) {
 	require.NoError(t, err)
 	require.ErrorContains(t, prove(forNil.Signature), "signed by power 0")
 	at.PreviousEpoch[0]++ // no header shows this
-	next.Commit.State = at.blockDigest()
+	next.Commit.State = at.BlockDigest()
 	require.ErrorIs(t, prove(signature), sign.ErrSignature)
 }
 
@@ -164,13 +166,13 @@ func TestSignerRemembersAcrossACrash(t *testing.T) {
 	for _, file := range []string{"", filepath.Join(dir, "missing", "generation"), filepath.Join(dir, "generation")} {
 		st := store.NewMemory()
 		chainID := "test"
-		open := func() (*headerSigner, error) {
-			return openSigner(st, testKey(0).Public(), chainID, file, func(error) {})
+		open := func() (*blockstore.HeaderSigner, error) {
+			return blockstore.OpenSigner(st, testKey(0).Public(), chainID, file, func(error) {})
 		}
 		claim := func(height int64, hash byte) bool {
 			signer, err := open()
 			require.NoError(t, err)
-			allowed, err := signer.claim(t.Context(), blockID{Height: height, Hash: chain.Hash{hash}})
+			allowed, err := signer.Claim(t.Context(), blocks.BlockID{Height: height, Hash: chain.Hash{hash}})
 			require.NoError(t, err)
 			return allowed
 		}
@@ -229,12 +231,12 @@ func TestRestoredValidatorSignsNoLostHeight(t *testing.T) {
 
 func TestFaultyProposerCannotWithholdAHeader(t *testing.T) {
 	a := idleAdapter(t, &journal{})
-	s := state{Last: validators{{Power: 1}, {Power: 1}, {Power: 1}, {Power: 1}}, Extra: stateExtra{Payload: chain.Hash{1}}}
+	s := blocks.State{Last: blocks.Validators{{Power: 1}, {Power: 1}, {Power: 1}, {Power: 1}}, Extra: blocks.StateExtra{Payload: chain.Hash{1}}}
 	check := func(signatures ...[]byte) error {
-		return a.checkNilVotes(t.Context(), s, block{Commit: &lastCommit{Signatures: signatures}})
+		return a.checkNilVotes(t.Context(), s, blocks.Block{Commit: &blocks.LastCommit{Signatures: signatures}})
 	}
 	signed := make([]byte, sign.SignatureBytes)
-	forNil := append(bytes.Clone(signed), nilMark)
+	forNil := append(bytes.Clone(signed), blocks.NilMark)
 	require.NoError(t, check(signed, signed, signed, forNil))
 	require.NoError(t, check(signed, forNil, forNil, nil))
 	require.ErrorAs(t, check(signed, signed, forNil, nil), new(*host.Later))

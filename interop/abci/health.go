@@ -8,6 +8,8 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -18,8 +20,8 @@ const examineInterval = time.Second
 // monitor keeps the node's conditions current, and serves them and the metrics. It changes nothing else.
 type monitor struct {
 	config  *Config
-	genesis *genesis
-	view    *chainView
+	genesis *blocks.Genesis
+	view    *blockstore.View
 	replica *stm.Var[*host.Replica]
 	dials   *process.Dials
 	links   *links
@@ -89,7 +91,7 @@ func (m *monitor) watchMachine(ctx context.Context) error {
 // Each check returns the zero Condition if it finds nothing.
 
 func (m *monitor) checkPeers(tx *stm.Tx) health.Condition {
-	if len(m.config.Network.Connected(tx)) > 0 || m.ownPower(tx) == m.view.State(tx).Validators.total() {
+	if len(m.config.Network.Connected(tx)) > 0 || m.ownPower(tx) == m.view.State(tx).Validators.Total() {
 		return health.Condition{}
 	}
 	return process.NoPeers()
@@ -111,8 +113,8 @@ func (m *monitor) checkVoting(tx *stm.Tx) health.Condition {
 }
 
 // checkBehind judges a block that the node has just committed.
-func (m *monitor) checkBehind(ctx context.Context, s state) health.Condition {
-	age := env.Now(ctx).Sub(timeOf(s.Time))
+func (m *monitor) checkBehind(ctx context.Context, s blocks.State) health.Condition {
+	age := env.Now(ctx).Sub(blocks.TimeOf(s.Time))
 	if age <= m.config.stallTime() {
 		return health.Condition{}
 	}

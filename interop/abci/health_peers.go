@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -54,7 +55,7 @@ func (m *monitor) examinePeers(tx *stm.Tx, now time.Duration) {
 }
 
 func validatorName(id consensus.ID) string {
-	return fmt.Sprintf("%X", addressOf(sign.PublicKey([]byte(id))))
+	return fmt.Sprintf("%X", blocks.AddressOf(sign.PublicKey([]byte(id))))
 }
 
 // blameLinks gives a stall the remedy that the node's connections suggest.

@@ -25,6 +25,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
@@ -171,7 +172,7 @@ func (n *testNode) include(tx string) int64 {
 	n.submit(tx)
 	for range 1000 {
 		height := n.height()
-		if at, err := n.blocks.positionOf(sha256.Sum256([]byte(tx))); err == nil && at.Height <= height {
+		if at, err := n.blocks.PositionOf(sha256.Sum256([]byte(tx))); err == nil && at.Height <= height {
 			return at.Height
 		}
 		n.reach(height + 1)
@@ -201,13 +202,13 @@ func unstarted(t *testing.T, edit ...func(*cluster)) *Node {
 // syncerFromGenesis returns a new syncer that trusts the first validators.
 func (n *Node) syncerFromGenesis() (*syncer, error) {
 	s := n.newSyncer()
-	return s, s.chooseTrust(n.genesis.state)
+	return s, s.chooseTrust(n.genesis.State)
 }
 
 // afterEmptyBlock returns the state after a block of version 2 that has only evidence.
-func afterEmptyBlock(t *testing.T, s state, votes ...doubleVote) state {
-	b := block{Height: s.Height + 1, Time: s.Time + 1, Commit: new(lastCommit), Extra: &blockExtra{DoubleVotes: votes}}
-	next, err := s.afterBlock(b, new(comet.FinalizeBlockResponse))
+func afterEmptyBlock(t *testing.T, s blocks.State, votes ...blocks.DoubleVote) blocks.State {
+	b := blocks.Block{Height: s.Height + 1, Time: s.Time + 1, Commit: new(blocks.LastCommit), Extra: &blocks.BlockExtra{DoubleVotes: votes}}
+	next, err := s.AfterBlock(b, new(comet.FinalizeBlockResponse))
 	require.NoError(t, err)
 	return next
 }

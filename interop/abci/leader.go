@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -28,10 +29,10 @@ func (a *adapter) PendingRequests(ctx context.Context, _ int) ([]host.Request, e
 	return stm.Query(ctx, func(tx *stm.Tx) (pending []host.Request) {
 		renewal := a.renewals.Get(tx)
 		if a.blockDue(tx) {
-			pending = append(pending, host.Request{ID: digest(duty{Height: a.view.State(tx).Height + 1, Renewal: renewal})})
+			pending = append(pending, host.Request{ID: blocks.Digest(duty{Height: a.view.State(tx).Height + 1, Renewal: renewal})})
 		}
 		if bits.OnesCount16(a.omissions.Get(tx)) > omissionsMax {
-			pending = append(pending, host.Request{ID: digest(duty{Renewal: renewal})})
+			pending = append(pending, host.Request{ID: blocks.Digest(duty{Renewal: renewal})})
 		}
 		return pending
 	})
@@ -48,13 +49,13 @@ func (a *adapter) DropRequest(ctx context.Context, _ chain.Hash) error {
 
 // noteOmissions records whether a decided block lacks what this node would have put into it. A stable
 // leader could otherwise have correct validators jailed for downtime, and never be punished itself.
-func (a *adapter) noteOmissions(ctx context.Context, s state, b block) error {
+func (a *adapter) noteOmissions(ctx context.Context, s blocks.State, b blocks.Block) error {
 	if _, traits := a.config.Protocol.Describe(); traits.Rotates || !traits.TimesRequests {
 		return nil
 	}
 	omits := a.voting.omitsSignature(ctx, s, b)
-	err := a.evidence.visitEvidence(ctx, s, func(v doubleVote) {
-		omits = omits || len(b.doubleVotes()) == 0 && s.takesDoubleVote(nil, v)
+	err := a.evidence.visitEvidence(ctx, s, func(v blocks.DoubleVote) {
+		omits = omits || len(b.DoubleVotes()) == 0 && s.TakesDoubleVote(nil, v)
 	})
 	recent := a.omissions.Load(ctx) << 1
 	if omits {
@@ -62,20 +63,4 @@ func (a *adapter) noteOmissions(ctx context.Context, s state, b block) error {
 	}
 	set(ctx, a.omissions, recent)
 	return err
-}
-
-// omitsSignature reports whether a block's commit lacks a validator that keeps up.
-func (vt *voting) omitsSignature(ctx context.Context, s state, b block) bool {
-	if b.Commit == nil {
-		return false
-	}
-	held := vt.votes.Load(ctx)
-	given := vt.verdicts.Load(ctx)
-	for _, v := range s.votesIn(b) {
-		signed := held[v.Key].Block
-		if v.Signature == nil && given.notRejected(v.Key) && (signed == v.Block || signed.Hash == b.hash) {
-			return true
-		}
-	}
-	return false
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus/modsmart"
 	"github.com/synodkit/synod/consensus/smartbft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
@@ -33,12 +34,12 @@ func (r rigged) New(c host.Config) (*host.Replica, error) {
 type tamperer struct {
 	*adapter
 	faulty  *atomic.Pointer[adapter]
-	replace func(*adapter, block) []byte
+	replace func(*adapter, blocks.Block) []byte
 }
 
 func (m tamperer) Prepare(ctx context.Context, decision uint64, room int) ([]byte, error) {
 	payload, err := m.adapter.Prepare(ctx, decision, room)
-	b, filler := decodeBlock(payload)
+	b, filler := blocks.DecodeBlock(payload)
 	if filler != nil || b.Height < 3 {
 		return payload, err
 	}
@@ -50,7 +51,7 @@ func (m tamperer) Prepare(ctx context.Context, decision uint64, room int) ([]byt
 }
 
 // expectAnotherProposer waits for a block that the faulty leader has not made.
-func expectAnotherProposer(t *testing.T, p host.Protocol, replace func(*adapter, block) []byte) {
+func expectAnotherProposer(t *testing.T, p host.Protocol, replace func(*adapter, blocks.Block) []byte) {
 	t.Parallel()
 	var faulty atomic.Pointer[adapter]
 	c := newCluster(t, rigged{p, func(c *host.Config) { c.App = tamperer{c.App.(*adapter), &faulty, replace} }}, 4)
@@ -63,7 +64,7 @@ func expectAnotherProposer(t *testing.T, p host.Protocol, replace func(*adapter,
 	for height := int64(3); ; height++ {
 		require.NoError(t, n.await(func(s Status) bool { return s.Height >= height || s.Decision >= decisionsMax }))
 		require.Less(t, n.view.Load(t.Context()).Decision, uint64(decisionsMax), "the leader stays at block %d", height)
-		b, _, _, err := n.blocks.blockAt(height)
+		b, _, _, err := n.blocks.BlockAt(height)
 		require.NoError(t, err)
 		if b.Proposer != faulty.Load().config.Key.Public() {
 			return
@@ -75,7 +76,7 @@ func TestLeaderWithOnlyFillersIsReplaced(t *testing.T) {
 	t.Parallel()
 	for name, p := range map[string]host.Protocol{"modsmart": modsmart.Protocol(), "smartbft": smartbft.Protocol()} {
 		t.Run(name, func(t *testing.T) {
-			expectAnotherProposer(t, p, func(a *adapter, _ block) []byte {
+			expectAnotherProposer(t, p, func(a *adapter, _ blocks.Block) []byte {
 				time.Sleep(a.config.EmptyInterval)
 				return nil
 			})
@@ -84,12 +85,12 @@ func TestLeaderWithOnlyFillersIsReplaced(t *testing.T) {
 }
 
 func TestLeaderThatOmitsSignaturesIsReplaced(t *testing.T) {
-	expectAnotherProposer(t, modsmart.Protocol(), func(a *adapter, b block) []byte {
-		if last := a.view.Load(t.Context()).Last; last.powerOf(b.Commit.Signatures) == last.total() {
+	expectAnotherProposer(t, modsmart.Protocol(), func(a *adapter, b blocks.Block) []byte {
+		if last := a.view.Load(t.Context()).Last; last.PowerOf(b.Commit.Signatures) == last.Total() {
 			b.Commit.Signatures[0] = nil
 		}
-		b.Signature = a.rules.domain("block").Sign(a.config.Key, b.signedContent())
-		return encode(b)
+		b.Signature = a.rules.Domain("block").Sign(a.config.Key, b.SignedContent())
+		return blocks.Encode(b)
 	})
 }
 
@@ -100,7 +101,7 @@ func TestLeaderOwesEvidence(t *testing.T) {
 	a := n.newAdapter(ctx)
 	dutiesAfter := func(blocks int) []host.Request {
 		for range blocks {
-			payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+			payload := a.signedBlock(ctx, func(b *blocks.Block) { b.Extra = new(blocks.BlockExtra) })
 			require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload})))
 		}
 		duties, err := a.PendingRequests(ctx, 2)
@@ -125,7 +126,7 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 	if s.Version < 2 {
 		return u.adapter.Prepare(ctx, 0, 0)
 	}
-	votes, err := stm.Query(ctx, func(tx *stm.Tx) []vote {
+	votes, err := stm.Query(ctx, func(tx *stm.Tx) []blocks.Vote {
 		votes, suffice := u.lastVotes(tx, s)
 		tx.Check(suffice)
 		return votes
@@ -134,12 +135,12 @@ func (u usurper) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) {
 		return nil, err
 	}
 	at := max(s.Time+int64(u.config.Interval), time.Now().Add(-u.config.Timeout).UnixNano())
-	b := block{Height: s.Height + 1, Time: at, Previous: s.Hash, Proposer: u.config.Key.Public(), Commit: s.newCommit(votes)}
+	b := blocks.Block{Height: s.Height + 1, Time: at, Previous: s.Hash, Proposer: u.config.Key.Public(), Commit: s.NewCommit(votes)}
 	if b.Extra, err = u.newExtra(ctx, s); err != nil {
 		return nil, err
 	}
-	b.Signature = u.rules.domain("block").Sign(u.config.Key, b.signedContent())
-	return encode(b), nil
+	b.Signature = u.rules.Domain("block").Sign(u.config.Key, b.SignedContent())
+	return blocks.Encode(b), nil
 }
 
 // usurp makes a validator begin each round at once, so that the others' turns come before their blocks are due.
@@ -170,7 +171,7 @@ func usurpedOf8(c *cluster, gap time.Duration) (usurped int) {
 	n := startWithUsurper(c, gap)
 	n.reach(9)
 	for height := int64(2); height <= 9; height++ {
-		b, before, _, err := n.blocks.blockAt(height)
+		b, before, _, err := n.blocks.BlockAt(height)
 		require.NoError(c, err)
 		require.GreaterOrEqual(c, time.Duration(b.Time-before.Time), gap)
 		if b.Proposer == testKey(3).Public() {
@@ -211,7 +212,7 @@ func (w withholding) Open(ctx context.Context, peer p2p.PeerID, protocol string)
 func (n *testNode) madeBy(i int, first, last int64) (count int) {
 	for height := first; height <= last; height++ {
 		n.reach(height)
-		b, _, _, err := n.blocks.blockAt(height)
+		b, _, _, err := n.blocks.BlockAt(height)
 		require.NoError(n.t, err)
 		if b.Proposer == testKey(i).Public() {
 			count++
@@ -231,13 +232,13 @@ func TestWithheldSignatureTakesNotEveryTurn(t *testing.T) {
 		correct = append(correct, c.start(i, &journal{}))
 	}
 	var faulty *adapter
-	var previous []vote
+	var previous []blocks.Vote
 	c.wrap = func(n host.Network) host.Network { return withholding{n} }
 	c.base.Committed = func(Status) {
 		for _, n := range correct {
 			_, _ = n.voting.receiveVotes(t.Context(), "node3", previous) // the node may have stopped
 		}
-		previous = []vote{faulty.voting.votes.Load(t.Context())[testKey(3).Public()]}
+		previous = []blocks.Vote{faulty.voting.votes.Load(t.Context())[testKey(3).Public()]}
 	}
 	c.base.Protocol = rigged{c.base.Protocol, func(c *host.Config) {
 		faulty = c.App.(*adapter)
@@ -256,11 +257,11 @@ func TestProposerRarelyOmitsALateSignature(t *testing.T) {
 	a := n.newAdapter(ctx)
 	var proposed []int64
 	for range 2 * (lostTurnsMax + 1) {
-		payload := a.signedBlock(ctx, func(b *block) { b.Extra = new(blockExtra) })
+		payload := a.signedBlock(ctx, func(b *blocks.Block) { b.Extra = new(blocks.BlockExtra) })
 		require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload})))
 		s := a.view.Load(ctx)
 		for i := 1; i < 3; i++ { // the signature of validator 3 is late
-			v := testVote(a.rules, i, s.lastID())
+			v := testVote(a.rules, i, s.LastID())
 			v.Result = a.voting.votes.Load(ctx)[testKey(0).Public()].Result
 			require.NoError(t, a.voting.addVotes(ctx, v))
 		}
@@ -323,7 +324,7 @@ func TestCompetingProposerDatesItsBlockAhead(t *testing.T) {
 	n.stop()
 	c.base.Timeout = 2 * c.base.Interval
 	n = c.startOn(0, n.config.App, n.config.Store)
-	b, err := decodeBlock(n.earlyProposal())
+	b, err := blocks.DecodeBlock(n.earlyProposal())
 	require.NoError(t, err)
 	require.Equal(t, c.base.Interval, time.Duration(b.Time-n.view.Load(t.Context()).Time))
 }

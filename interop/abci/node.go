@@ -13,7 +13,11 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
+	"github.com/synodkit/synod/interop/abci/internal/rpc"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
+	"github.com/synodkit/synod/interop/abci/internal/txpool"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/mesh"
@@ -27,10 +31,10 @@ type Node struct {
 	started atomic.Bool
 
 	// The components share these.
-	genesis *genesis
-	rules   *rules
-	blocks  blockStore
-	view    *chainView
+	genesis *blocks.Genesis
+	rules   *blocks.Rules
+	blocks  blockstore.Store
+	view    *blockstore.View
 	app     *socket.Client          // connected before replica is set
 	replica *stm.Var[*host.Replica] // nil until the application has caught up
 
@@ -39,7 +43,7 @@ type Node struct {
 	conduct    *conduct
 	links      *links
 	origins    *origins
-	pool       *mempool
+	pool       *txpool.Pool
 	txRelay    *txRelay
 	evidence   *evidence
 	voting     *voting
@@ -48,7 +52,7 @@ type Node struct {
 	executor   *executor
 	monitor    *monitor
 	guard      *storeGuard
-	rpcServer  *rpc
+	rpcServer  *rpc.Server
 }
 
 // Status describes a node's last committed block.
@@ -70,11 +74,11 @@ func New(c Config) (*Node, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
-	g, err := parseGenesis(c.Genesis)
+	g, err := blocks.ParseGenesis(c.Genesis)
 	if err != nil {
 		return nil, fmt.Errorf("%w: genesis: %w", ErrConfig, err)
 	}
-	g.hash = g.chainHash(c.GenesisAuthority)
+	g.Hash = g.ChainHash(c.GenesisAuthority)
 	n := assemble(c, &g)
 	if err := n.checkRequirements(); err != nil {
 		return nil, err
@@ -97,10 +101,10 @@ func (n *Node) Participation(tx *stm.Tx) health.Participation {
 // websockets, without authentication. The reference is docs/abci-rpc.md.
 // It answers with status 503 until the application has caught up with the store. It also serves
 // /ready, /conditions and /metrics, from the start.
-func (n *Node) Handler() http.Handler { return n.rpcServer.handler(n.monitor.operatorRoutes()) }
+func (n *Node) Handler() http.Handler { return n.rpcServer.Handler(n.monitor.operatorRoutes()) }
 
-func (c *Config) statusOf(s state) Status {
-	return Status{Height: s.Height, Decision: s.Decision, AppHash: s.AppHash, Power: s.Validators.power(c.Key.Public())}
+func (c *Config) statusOf(s blocks.State) Status {
+	return Status{Height: s.Height, Decision: s.Decision, AppHash: s.AppHash, Power: s.Validators.Power(c.Key.Public())}
 }
 
 // Run runs the node until ctx ends or something fails. It may be called once.
@@ -142,7 +146,7 @@ func (n *Node) Run(ctx context.Context) error {
 }
 
 // runReplica takes part in consensus once the application is at tip. guard may be nil.
-func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process.Guard, tip state) error {
+func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process.Guard, tip blocks.State) error {
 	replica, err := n.newReplica(ctx, tip)
 	if err != nil {
 		return err
@@ -168,8 +172,8 @@ func (n *Node) runReplica(ctx context.Context, s *registry.Scope, guard *process
 	}
 	s.Go("sessions", func(ctx context.Context) error { return n.links.router.ServePeers(ctx, replica, admits) })
 	startedAt := tip.Height
-	s.Go("index", func(ctx context.Context) error { return n.rpcServer.runIndex(ctx, startedAt) })
-	s.Go("websockets", n.rpcServer.runWebsockets)
+	s.Go("index", func(ctx context.Context) error { return n.rpcServer.RunIndex(ctx, startedAt) })
+	s.Go("websockets", n.rpcServer.RunWebsockets)
 	if !n.config.Mempool.NoBroadcast {
 		s.Go("gossip", func(ctx context.Context) error { return n.origins.forEachPeer(ctx, n.txRelay.sendTxs) })
 	}
@@ -200,11 +204,11 @@ func (n *Node) serve(ctx context.Context, in p2p.Incoming) {
 			return n.txRelay.receiveTxs(ctx, in.Peer, txs)
 		})
 	case ready && in.Protocol == voteProtocol().Protocol().ID():
-		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []vote) ([]byte, error) {
+		_ = voteProtocol().Serve(ctx, conn, func(ctx context.Context, votes []blocks.Vote) ([]byte, error) {
 			return n.voting.answerVotes(ctx, in.Peer, votes)
 		})
 	case ready && in.Protocol == evidenceProtocol().Protocol().ID():
-		_ = evidenceProtocol().Serve(ctx, conn, func(ctx context.Context, d doubleHeader) (bool, error) {
+		_ = evidenceProtocol().Serve(ctx, conn, func(ctx context.Context, d blocks.DoubleHeader) (bool, error) {
 			return n.evidence.receiveEvidence(ctx, in.Peer, d)
 		})
 	default:

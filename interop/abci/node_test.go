@@ -20,6 +20,7 @@ import (
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/raft"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/store"
 )
 
@@ -179,7 +180,7 @@ func TestRPCWithCometBFTsClient(t *testing.T) {
 	c, ctx := newCluster(t, tendermint.Protocol(), 1), t.Context()
 	c.editGenesis(`"initial_height":"1"`, `"initial_height":"1000"`)
 	c.editGenesis(`{`, "\ufeff{\r\n")
-	n, tx := c.start(0, kvstore.NewInMemoryApplication()), types.Tx("k="+strings.Repeat("v", txBytesMax-2))
+	n, tx := c.start(0, kvstore.NewInMemoryApplication()), types.Tx("k="+strings.Repeat("v", blocks.TxBytesMax-2))
 	n.reach(1000)
 	done, err := n.rpc.BroadcastTxCommit(ctx, tx)
 	require.NoError(t, err)

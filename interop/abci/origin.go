@@ -8,6 +8,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/origin"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/mesh"
@@ -26,7 +27,7 @@ type origins struct {
 }
 
 // newOrigins reads the chain from the store, which has it before the application has caught up.
-func newOrigins(config *Config, identity *storeIdentity, stored blockStore, links *links) *origins {
+func newOrigins(config *Config, identity *storeIdentity, stored blockstore.Store, links *links) *origins {
 	return &origins{config: config, links: links, Gate: origin.Gate{
 		Store: config.Store, Network: config.Network, Trusted: links.router.Trusted,
 		Final: func(context.Context) uint64 {
@@ -34,7 +35,7 @@ func newOrigins(config *Config, identity *storeIdentity, stored blockStore, link
 			return uint64(tip.Height)
 		},
 		HashAt: func(_ context.Context, height uint64) chain.Hash {
-			s, _ := stored.stateAt(int64(height)) // zero if it is pruned
+			s, _ := stored.StateAt(int64(height)) // zero if it is pruned
 			return s.Hash
 		},
 	}}
@@ -48,15 +49,6 @@ func (o *origins) open() error {
 	}
 	o.restored = begun.HasBlock()
 	return nil
-}
-
-// saveOrigin records the block from which Config.Era begins. A node that takes a snapshot leaves its own blocks behind.
-func (g *storeGuard) saveOrigin(ctx context.Context) error {
-	tip, stored, err := g.identity.loadTip()
-	if err != nil || !stored || g.config.StateSync {
-		return err
-	}
-	return origin.Origin{Era: g.config.Era, Height: uint64(tip.Height), Hash: tip.Hash}.Save(ctx, g.config.Store)
 }
 
 // admits reports whether a peer may have sessions other than that of the origin.
@@ -106,5 +98,13 @@ func (o *origins) watch(ctx context.Context, peer p2p.PeerID) error {
 			o.config.Network.Disconnect(peer, p2p.CodeShutdown)
 		}
 		return err
+	})
+}
+
+// forEachPeer runs one sender for each admitted peer, and restarts it after a failure.
+func (o *origins) forEachPeer(ctx context.Context, send func(context.Context, p2p.PeerID) error) error {
+	backoff := mesh.Backoff{Min: retryPause, Max: retryPause}
+	return mesh.ForEach(ctx, o.admitted, func(ctx context.Context, peer p2p.PeerID) error {
+		return backoff.Repeat(ctx, func(ctx context.Context) error { return send(ctx, peer) })
 	})
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/internal/long"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 )
@@ -32,7 +33,7 @@ func TestEveryParameterAppliesOrWarns(t *testing.T) {
 	warnings := func(p *types.ConsensusParams) string {
 		raw, err := new(p.ToProto()).Marshal()
 		require.NoError(t, err)
-		return strings.Join(state{Params: raw, Version: 2}.paramWarnings(), "")
+		return strings.Join(blocks.State{Params: raw, Version: 2}.ParamWarnings(), "")
 	}
 	for section := range reflect.TypeFor[types.ConsensusParams]().Fields() {
 		for field := range section.Type.Fields() {
@@ -59,9 +60,9 @@ func TestEveryParameterAppliesOrWarns(t *testing.T) {
 
 	c := newCluster(t, tendermint.Protocol(), 1)
 	c.editGenesis(`"block":{`, `"blob":7,"block":{"max_txs":"1",`)
-	g, err := parseGenesis(c.base.Genesis)
+	g, err := blocks.ParseGenesis(c.base.Genesis)
 	require.NoError(t, err)
-	require.Equal(t, []string{"blob", "block.max_txs"}, g.unknownParams)
+	require.Equal(t, []string{"blob", "block.max_txs"}, g.UnknownParams)
 }
 
 func TestOtherKeyTypesNeverStopAChain(t *testing.T) {
@@ -105,7 +106,7 @@ func (n *testNode) awaitKind(kind health.Kind) health.Condition {
 
 // A chain that has stopped cannot switch rules, so this must hold under all of them.
 func TestOtherKeyTypesAllowedLaterStopNoVersion(t *testing.T) {
-	for version := range uint32(newestVersion + 1) {
+	for version := range uint32(blocks.NewestVersion + 1) {
 		for _, kind := range []string{"secp256k1", "bls12_381"} {
 			t.Run(fmt.Sprint(kind, "/", version), func(t *testing.T) {
 				c := newCluster(t, tendermint.Protocol(), 1)
@@ -135,7 +136,7 @@ func (a *bulky) PrepareProposal(_ context.Context, r *comet.PrepareProposalReque
 }
 
 func TestLargeProposalIsCutToTheLargestBlock(t *testing.T) {
-	require.Len(t, firstFitting(make([][]byte, blockTxsMax+1), 1), blockTxsMax)
+	require.Len(t, blocks.FirstFitting(make([][]byte, blocks.BlockTxsMax+1), 1), blocks.BlockTxsMax)
 	long.SkipUnlessWide(t)
 	onBothShapes(t, func(t *testing.T, p host.Protocol) {
 		const largestBlock = 24 << 20
@@ -147,9 +148,9 @@ func TestLargeProposalIsCutToTheLargestBlock(t *testing.T) {
 		c.start(1, &bulky{txs: txs}).reach(4)
 		late := c.start(2, &journal{})
 		late.reach(4)
-		b, _, _, err := late.blocks.blockAt(2)
+		b, _, _, err := late.blocks.BlockAt(2)
 		require.NoError(t, err)
-		require.EqualValues(t, largestBlock, bytesOf(b.Txs))
+		require.EqualValues(t, largestBlock, blocks.BytesOf(b.Txs))
 	})
 }
 
@@ -182,7 +183,7 @@ func TestHeadersHaveTheFoundersAppVersion(t *testing.T) {
 		require.Equal(t, kvstore.AppVersion, b.Block.Version.App)
 		require.Equal(t, b.BlockID.Hash, b.Block.Hash())
 	}
-	require.Error(t, late.newAdapter(t.Context()).checkAppVersion(late.genesis.state, block{Extra: &blockExtra{AppVersion: 7}}))
+	require.Error(t, late.newAdapter(t.Context()).checkAppVersion(late.genesis.State, blocks.Block{Extra: &blocks.BlockExtra{AppVersion: 7}}))
 }
 
 func TestStatusHasTheAppHashOfItsHeader(t *testing.T) {

@@ -63,3 +63,27 @@ func startSession[Q, A any](ctx context.Context, l *links, peer p2p.PeerID, k re
 	}
 	return k.Start(ctx, l.conn(peer, l.conduct.accounts.LimitUpload(ctx, stream, peer))), nil
 }
+
+func (l *links) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
+	kind := syncProtocol()
+	if (q.Kind == askOffers || q.Kind == askRetained) && !l.trusted(ctx, peer) {
+		kind.AnswerBytes = listBytesMax
+	}
+	asker, err := startSession(ctx, l, peer, kind)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = asker.Close() }() // Ask reports failures
+	if !q.paged() {
+		return asker.Ask(q)
+	}
+	var answer []byte
+	for q.Chunk = range blockPagesMax {
+		page, err := asker.Ask(q)
+		answer = append(answer, page...)
+		if err != nil || len(page) != blockPageBytes {
+			return answer, err
+		}
+	}
+	return nil, fmt.Errorf("abci: a block fills all %d pages of %d bytes", blockPagesMax, blockPageBytes)
+}

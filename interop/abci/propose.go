@@ -14,6 +14,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -29,7 +30,7 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 	if len(a.pool.Entries(tx)) > 0 || a.contested.Get(tx) > s.Height || a.awaitsProof(tx, s) {
 		pause = a.config.Interval
 	}
-	if !env.Reached(tx, a.genesis.request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
+	if !env.Reached(tx, a.genesis.Request.Time) || !env.Reached(tx, a.committedAt.Get(tx).Add(pause)) {
 		return false
 	}
 	if earliest, paced := a.earliestDate(s); paced && !env.Reached(tx, earliest) {
@@ -43,14 +44,14 @@ func (a *adapter) blockDue(tx *stm.Tx) bool {
 }
 
 // lastVotes returns the votes for the commit of the next block, and whether they suffice to propose it.
-func (a *adapter) lastVotes(tx *stm.Tx, s state) (_ []vote, suffice bool) {
+func (a *adapter) lastVotes(tx *stm.Tx, s blocks.State) (_ []blocks.Vote, suffice bool) {
 	return a.voting.commitVotes(tx, s, a.committedAt.Get(tx).Add(a.config.CommitWait))
 }
 
 // awaitsProof reports whether the last block had clients' transactions. Light clients and relayers learn what
 // those have done only from the next header. The app hash is no guide: the Cosmos SDK's changes with every block.
 // Neither are transactions that the application adds, as an oracle does to every block.
-func (a *adapter) awaitsProof(tx *stm.Tx, s state) bool {
+func (a *adapter) awaitsProof(tx *stm.Tx, s blocks.State) bool {
 	return s.Version >= 2 && !a.pool.Bypassed(tx) && !bytes.Equal(s.Results, types.NewResults(nil).Hash())
 }
 
@@ -82,7 +83,7 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 	type plan struct {
 		due     bool
 		version uint8
-		votes   []vote
+		votes   []blocks.Vote
 		suffice bool
 	}
 	s := a.view.Load(ctx)
@@ -105,51 +106,51 @@ func (a *adapter) Prepare(ctx context.Context, _ uint64, _ int) ([]byte, error) 
 		}
 	}
 	a.lost = lostTurns{}
-	b := block{
+	b := blocks.Block{
 		Height: s.Height + 1, Time: a.nextTime(ctx, s), Previous: s.Hash,
-		Proposer: a.config.Key.Public(), Txs: a.pool.reap(ctx, s),
+		Proposer: a.config.Key.Public(), Txs: a.pool.Reap(ctx, s),
 	}
 	if p.version >= 2 {
 		if b.Extra, err = a.newExtra(ctx, s); err != nil {
 			return nil, err
 		}
 	}
-	prepare := func(votes []vote) (*pb.PrepareProposalResponse, error) {
+	prepare := func(votes []blocks.Vote) (*pb.PrepareProposalResponse, error) {
 		if p.version > 0 {
-			b.Commit = s.newCommit(votes)
+			b.Commit = s.NewCommit(votes)
 		}
-		request := a.rules.reportable(s).prepareRequest(b, votes)
+		request := a.rules.Reportable(s).PrepareRequest(b, votes)
 		request.Txs = slices.Clone(request.Txs) // an application in this process may edit them
 		return a.app.PrepareProposal(request)
 	}
-	room := s.txRoom(p.version)
+	room := s.TxRoom(p.version)
 	r, err := prepare(p.votes)
-	if err == nil && checkSize(r.Txs, room) != nil && s.extendsVotes(s.Height) { // it may have copied a faulty validator's extension
-		r, err = prepare(withoutLongest(p.votes, s.Last, a.rules.quorum(s.Last)))
+	if err == nil && blocks.CheckSize(r.Txs, room) != nil && s.ExtendsVotes(s.Height) { // it may have copied a faulty validator's extension
+		r, err = prepare(withoutLongest(p.votes, s.Last, a.rules.Quorum(s.Last)))
 	}
 	if err != nil {
 		return nil, err
 	}
-	if err := checkSize(r.Txs, room); err != nil {
+	if err := blocks.CheckSize(r.Txs, room); err != nil {
 		err = fmt.Errorf("%w: PrepareProposal returned %w", ErrApplication, err)
 		switch {
-		case bytesOf(r.Txs) <= s.allowedBytes(): // CometBFT would take them
+		case blocks.BytesOf(r.Txs) <= s.AllowedBytes(): // CometBFT would take them
 			a.config.Report(fmt.Errorf("abci: proposing only the first transactions for block %d: %w", b.Height, err))
-		case s.extendsVotes(s.Height):
+		case s.ExtendsVotes(s.Height):
 			a.withdraw(ctx, b, err) // a later attempt may have more votes to choose from
 			return nil, nil
 		default:
 			return nil, err
 		}
 	}
-	b.Txs = firstFitting(r.Txs, room)
+	b.Txs = blocks.FirstFitting(r.Txs, room)
 	return a.signProposal(ctx, b)
 }
 
 // signProposal returns the payload of a block, or a filler if this node would not vote for it.
-func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
-	b.Signature = a.rules.domain("block").Sign(a.config.Key, b.signedContent())
-	payload := encode(b)
+func (a *adapter) signProposal(ctx context.Context, b blocks.Block) ([]byte, error) {
+	b.Signature = a.rules.Domain("block").Sign(a.config.Key, b.SignedContent())
+	payload := blocks.Encode(b)
 	// The host would validate it next. Doing so here lets a filler take the place of a rejected block.
 	if err := a.Validate(ctx, 0, payload); errors.Is(err, host.ErrLocal) {
 		return nil, err
@@ -161,14 +162,14 @@ func (a *adapter) signProposal(ctx context.Context, b block) ([]byte, error) {
 	return payload, nil
 }
 
-func (a *adapter) newExtra(ctx context.Context, s state) (*blockExtra, error) {
+func (a *adapter) newExtra(ctx context.Context, s blocks.State) (*blocks.BlockExtra, error) {
 	era, err1 := host.StoredEra(a.config.Store)
 	evidence, err2 := a.evidence.chooseDoubleVotes(ctx, s)
-	return &blockExtra{DoubleVotes: evidence, AppVersion: a.executor.nextAppVersion(s), Era: era}, cmp.Or(err1, err2)
+	return &blocks.BlockExtra{DoubleVotes: evidence, AppVersion: a.executor.nextAppVersion(s), Era: era}, cmp.Or(err1, err2)
 }
 
 // withdraw reports why a filler takes the place of this node's block, and pauses before the next attempt.
-func (a *adapter) withdraw(ctx context.Context, b block, cause error) {
+func (a *adapter) withdraw(ctx context.Context, b blocks.Block, cause error) {
 	a.config.Report(fmt.Errorf("abci: withdrawing the proposal for block %d: %w", b.Height, cause))
 	set(ctx, a.committedAt, env.Now(ctx))
 }
@@ -187,9 +188,9 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 		return nil
 	}
 	s := a.view.Load(ctx)
-	b, err := a.rules.nextBlock(s, payload)
-	if errors.Is(err, errOtherResults) {
-		a.config.Report(fmt.Errorf("abci: refusing the proposal of %X: %w", addressOf(b.Proposer), err))
+	b, err := a.rules.NextBlock(s, payload)
+	if errors.Is(err, blocks.ErrOtherResults) {
+		a.config.Report(fmt.Errorf("abci: refusing the proposal of %X: %w", blocks.AddressOf(b.Proposer), err))
 	}
 	if err == nil && b.Commit != nil {
 		err = a.verifyCommit(ctx, s, b)
@@ -206,7 +207,7 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	if err := a.checkTime(ctx, s, b); err != nil {
 		return err
 	}
-	switch r, err := a.app.ProcessProposal(a.rules.reportable(s).processRequest(b)); {
+	switch r, err := a.app.ProcessProposal(a.rules.Reportable(s).ProcessRequest(b)); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", host.ErrLocal, err)
 	case r.IsStatusUnknown():
@@ -217,9 +218,33 @@ func (a *adapter) Validate(ctx context.Context, _ uint64, payload []byte) error 
 	return nil
 }
 
-func (a *adapter) verifyCommit(ctx context.Context, s state, b block) error {
-	if known, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return b.version() <= a.blockVersion(tx, s) }); !known {
+func (a *adapter) verifyCommit(ctx context.Context, s blocks.State, b blocks.Block) error {
+	if known, _ := stm.Query(ctx, func(tx *stm.Tx) bool { return b.Version() <= a.blockVersion(tx, s) }); !known {
 		return &host.Later{Wait: retryPause} // its proposer may have switched first
 	}
-	return a.rules.verifySignatures(s.lastID(), s.Last, b.Commit.Signatures, s.Last, a.rules.quorum(s.Last))
+	return a.rules.VerifySignatures(s.LastID(), s.Last, b.Commit.Signatures, s.Last, a.rules.Quorum(s.Last))
+}
+
+// checkEra makes a block wait that states an era which this node has not reached.
+func (a *adapter) checkEra(s blocks.State, b blocks.Block) error {
+	if b.Extra == nil || b.Extra.Era <= s.Extra.Era {
+		return nil
+	}
+	era, err := host.StoredEra(a.config.Store)
+	if err != nil {
+		return fmt.Errorf("%w: %w", host.ErrLocal, err)
+	}
+	if b.Extra.Era > era {
+		return &host.Later{Wait: retryPause}
+	}
+	return nil
+}
+
+func (a *adapter) checkAppVersion(s blocks.State, b blocks.Block) error {
+	if b.Extra == nil || b.Extra.AppVersion == a.executor.nextAppVersion(s) {
+		return nil
+	}
+	err := fmt.Errorf("abci: the proposal for block %d sets app version %d, want %d", b.Height, b.Extra.AppVersion, a.executor.nextAppVersion(s))
+	a.config.Report(err)
+	return err
 }

@@ -25,7 +25,7 @@ func TestOneMoreBlockProvesATransaction(t *testing.T) {
 		n := c.start(0, &journal{})
 		n.reach(1)
 		height := n.include("packet")
-		after, err := n.blocks.stateAt(height)
+		after, err := n.blocks.StateAt(height)
 		require.NoError(t, err)
 		require.EqualValues(t, after.AppHash, n.lightBlock(height+1).AppHash)
 
@@ -129,7 +129,7 @@ func TestClientFollowsANewChainID(t *testing.T) {
 		n := nodes[0]
 		first, before, last := n.lightBlock(1), n.lightBlock(plan-1), n.lightBlock(plan)
 		require.NoError(t, verify(first.SignedHeader, first.ValidatorSet, last))
-		planned, err := n.blocks.stateAt(plan - 1)
+		planned, err := n.blocks.StateAt(plan - 1)
 		require.NoError(t, err)
 		require.EqualValues(t, planned.AppHash, last.AppHash, "it proves the upgraded client")
 		for _, n := range nodes {

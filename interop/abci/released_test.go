@@ -8,6 +8,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
 
@@ -24,11 +25,11 @@ func TestReleasedStoreReplaysAndSwitches(t *testing.T) {
 		}
 		require.NoError(t, chain.Unmarshal(raw, &released))
 		c, st := newCluster(t, p, 1), store.NewMemory()
-		w := blockStore{st}.writer()
+		w := blockstore.Store{st}.Writer()
 		for _, record := range released.Records {
-			w.put(t.Context(), record[0], record[1])
+			w.Put(t.Context(), record[0], record[1])
 		}
-		require.NoError(t, w.flush(t.Context(), store.Durable))
+		require.NoError(t, w.Flush(t.Context(), store.Durable))
 		c.base.Genesis, c.base.Requires = released.Genesis, []string{"commit_votes"}
 		require.ErrorIs(t, c.startOn(0, serveApp(t, &journal{}), st).failure(), ErrUnsupported)
 

@@ -1,54 +1,20 @@
 package abci
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
 
-// storeIdentity binds a store to its format, protocol and chain.
-type storeIdentity struct {
-	config  *Config
-	genesis *genesis
-	blocks  blockStore
-}
-
-// text returns the identity of this node's store.
-func (i *storeIdentity) text() string { return i.textOf(i.genesis.hash) }
-
-func (i *storeIdentity) textOf(genesis chain.Hash) string {
-	name, _ := i.config.Protocol.Describe()
-	return fmt.Sprintf("format %d, protocol %s, genesis %v", storeVersion, name, genesis)
-}
-
-// loadTip returns the stored state, or the genesis state and false.
-func (i *storeIdentity) loadTip() (_ state, stored bool, _ error) {
-	if err := store.CheckRestored(i.config.Store); err != nil {
-		return state{}, false, err
-	}
-	identity, err := i.blocks.Get([]byte(identityKey))
-	if err == nil {
-		err = i.check(string(identity))
-	}
-	var tip state
-	if err == nil {
-		tip, err = load[state](i.blocks, []byte(tipKey))
-	}
-	if errors.Is(err, store.ErrNotFound) {
-		return i.genesis.state, false, nil
-	}
-	return tip, true, err
-}
-
 // handshake brings the application to the end of the block store, and returns the state there.
-func (x *executor) handshake(ctx context.Context) (state, error) {
+func (x *executor) handshake(ctx context.Context) (blocks.State, error) {
 	tip, stored, err := x.identity.loadTip()
 	if err != nil {
 		return tip, err
@@ -57,7 +23,7 @@ func (x *executor) handshake(ctx context.Context) (state, error) {
 	if err != nil {
 		return tip, err
 	}
-	var at state
+	var at blocks.State
 	switch height := info.LastBlockHeight; {
 	case height == 0 && x.config.StateSync:
 		at, err = x.syncer.run(ctx, tip)
@@ -85,45 +51,45 @@ func (x *executor) handshake(ctx context.Context) (state, error) {
 	return tip, err
 }
 
-func (x *executor) initChain(ctx context.Context, tip state, stored bool) (before state, err error) {
+func (x *executor) initChain(ctx context.Context, tip blocks.State, stored bool) (before blocks.State, err error) {
 	if stored {
-		if before, err = x.blocks.stateAt(x.genesis.state.Height); err != nil {
+		if before, err = x.blocks.StateAt(x.genesis.State.Height); err != nil {
 			return before, err
 		}
 	}
-	r, err := x.app.InitChain(&x.genesis.request, x.genesis.sentAuthority(x.config.GenesisAuthority))
+	r, err := x.app.InitChain(&x.genesis.Request, x.genesis.SentAuthority(x.config.GenesisAuthority))
 	if err != nil {
 		return before, err
 	}
 	if r.ConsensusParams != nil { // as in CometBFT, they override Info
 		x.appVersion = 0
 	}
-	s, err := x.genesis.after(r)
+	s, err := x.genesis.After(r)
 	if err != nil {
 		return s, fmt.Errorf("InitChain: %w", err)
 	}
 	if unconfirmed := tip.Decision == 0 && slices.Equal(s.Validators, before.Validators); stored && !unconfirmed {
-		return s, checkReplayed(s, before)
+		return s, blocks.CheckReplayed(s, before)
 	}
-	w := x.blocks.writer()
-	w.put(ctx, []byte(identityKey), []byte(x.identity.text()))
-	w.putState(ctx, s)
-	return s, w.flush(ctx, store.Durable)
+	w := x.blocks.Writer()
+	w.Put(ctx, []byte(blockstore.IdentityKey), []byte(x.identity.text()))
+	w.PutState(ctx, s)
+	return s, w.Flush(ctx, store.Durable)
 }
 
 // resume checks the application's last block, and commits it if that may still be due.
-func (x *executor) resume(ctx context.Context, tip state, height int64, appHash []byte) (state, error) {
-	s, err := x.blocks.stateAt(height)
+func (x *executor) resume(ctx context.Context, tip blocks.State, height int64, appHash []byte) (blocks.State, error) {
+	s, err := x.blocks.StateAt(height)
 	if err != nil {
 		return s, err
 	}
-	if err := s.checkAppHash(appHash); err != nil && tip.unconfirmed(height) {
+	if err := s.CheckAppHash(appHash); err != nil && tip.Unconfirmed(height) {
 		return s, fmt.Errorf("%w: its app hash after block %d is %X, and was %X; no quorum has confirmed either to this node, so roll the application back",
 			host.ErrDiverged, height, appHash, s.AppHash)
 	} else if err != nil {
 		return s, err
 	}
-	due, err := load[bool](x.blocks, []byte(commitKey))
+	due, err := blockstore.Load[bool](x.blocks, []byte(blockstore.CommitKey))
 	if due {
 		_, err = x.commit(ctx)
 	} else if errors.Is(err, store.ErrNotFound) {
@@ -133,44 +99,27 @@ func (x *executor) resume(ctx context.Context, tip state, height int64, appHash 
 }
 
 // replay executes a stored block again. It returns the tip, whose results that may have replaced.
-func (x *executor) replay(ctx context.Context, tip state, height int64) (state, error) {
-	b, before, after, err := x.blocks.blockAt(height)
+func (x *executor) replay(ctx context.Context, tip blocks.State, height int64) (blocks.State, error) {
+	b, before, after, err := x.blocks.BlockAt(height)
 	if err != nil {
 		return tip, err
 	}
 	// An early report would match a stored block, so the note must precede FinalizeBlock.
-	w := x.blocks.writer()
-	if _, err := x.blocks.Get([]byte(commitKey)); err == nil {
-		w.put(ctx, []byte(commitKey), encode(true))
-		w.err = w.flush(ctx, store.Written)
+	w := x.blocks.Writer()
+	if _, err := x.blocks.Get([]byte(blockstore.CommitKey)); err == nil {
+		w.Put(ctx, []byte(blockstore.CommitKey), blocks.Encode(true))
+		w.Err = w.Flush(ctx, store.Written)
 	}
 	r, again, err := x.finalize(ctx, w, before, b)
 	if err != nil {
 		return tip, fmt.Errorf("replaying block %d of %d: %w", height, tip.Height, err)
 	}
-	if err = checkReplayed(again, after); err != nil && tip.unconfirmed(height) {
-		tip, err = x.replaceResults(ctx, w, tip, after.withResults(again), b, r)
+	if err = blocks.CheckReplayed(again, after); err != nil && tip.Unconfirmed(height) {
+		tip, err = x.replaceResults(ctx, w, tip, after.WithResults(again), b, r)
 	}
-	if err := errors.Join(err, w.flush(ctx, store.Written)); err != nil {
+	if err := errors.Join(err, w.Flush(ctx, store.Written)); err != nil {
 		return tip, err
 	}
 	_, err = x.commit(ctx)
 	return tip, err
-}
-
-func (s state) checkAppHash(got []byte) error {
-	if !bytes.Equal(got, s.AppHash) {
-		return fmt.Errorf("%w: its app hash after block %d is %X, the chain's is %X", host.ErrDiverged, s.Height, got, s.AppHash)
-	}
-	return nil
-}
-
-func checkReplayed(got, want state) error {
-	if err := want.checkAppHash(got.AppHash); err != nil {
-		return err
-	}
-	if !bytes.Equal(got.Results, want.Results) || !bytes.Equal(got.Params, want.Params) || !slices.Equal(got.Next, want.Next) {
-		return fmt.Errorf("%w: block %d has other results, validators or parameters than before", host.ErrDiverged, want.Height)
-	}
-	return nil
 }

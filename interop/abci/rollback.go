@@ -8,6 +8,8 @@ import (
 	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
 
@@ -17,9 +19,9 @@ import (
 // To undo a bad release, take the application back to that block or an earlier one. The node then
 // executes the last block again, and keeps the new results.
 func LastConfirmed(st store.Store) (Status, error) {
-	s, err := load[state](st, []byte(tipKey))
+	s, err := blockstore.Load[blocks.State](st, []byte(blockstore.TipKey))
 	if err == nil {
-		s, err = blockStore{st}.stateAt(s.Height - 1)
+		s, err = blockstore.Store{st}.StateAt(s.Height - 1)
 	}
 	if errors.Is(err, store.ErrNotFound) || err == nil && s.Decision == 0 {
 		return Status{}, fmt.Errorf("abci: the store has no confirmed block: %w", store.ErrNotFound)
@@ -30,35 +32,25 @@ func LastConfirmed(st store.Store) (Status, error) {
 // NoteRollback records in a stopped node's store that its application was taken back to [LastConfirmed].
 // Without it, the node refuses new results for a block whose Commit was interrupted.
 func NoteRollback(ctx context.Context, st store.Store) error {
-	w := blockStore{st}.writer()
-	w.batch.Delete([]byte(inDoubtKey))
-	return w.flush(ctx, store.Durable)
+	w := blockstore.Store{st}.Writer()
+	w.Batch.Delete([]byte(blockstore.InDoubtKey))
+	return w.Flush(ctx, store.Durable)
 }
-
-// withResults returns s with all that the application's last response has determined in another state.
-func (s state) withResults(of state) state {
-	s.AppHash, s.Results, s.Params, s.Next = of.AppHash, of.Results, of.Params, of.Next
-	return s
-}
-
-// unconfirmed reports whether the results of a block may still be replaced. At version 0 they cannot,
-// because the host has stored a digest of them.
-func (s state) unconfirmed(height int64) bool { return height == s.Height && s.Version > 0 }
 
 // replaceResults stores what the last block has led to in its second execution, and returns the new tip.
-func (x *executor) replaceResults(ctx context.Context, w *writer, tip, after state, b block, r *pb.FinalizeBlockResponse) (state, error) {
+func (x *executor) replaceResults(ctx context.Context, w *blockstore.Writer, tip, after blocks.State, b blocks.Block, r *pb.FinalizeBlockResponse) (blocks.State, error) {
 	// The Cosmos SDK keeps the writes of a block without Commit, and executes it again on top of them.
-	if _, err := x.blocks.Get([]byte(inDoubtKey)); err == nil {
+	if _, err := x.blocks.Get([]byte(blockstore.InDoubtKey)); err == nil {
 		return tip, fmt.Errorf("%w: block %d was interrupted before Commit, and now has other results; restart the application, "+
 			"which may have applied it twice, or roll it back if its release has changed", host.ErrDiverged, b.Height)
 	} else if !errors.Is(err, store.ErrNotFound) {
 		return tip, err
 	}
 	x.config.Report(fmt.Errorf("abci: replacing the unconfirmed results of block %d: the app hash was %X, and is %X", b.Height, tip.AppHash, after.AppHash))
-	tip = tip.withResults(after)
-	w.putResults(ctx, b, *r, x.config.Report)
-	w.err = w.flush(ctx, store.Queued)
-	w.batch.Put(keyOf(stateKeys, b.Height), encode(after)) // both or neither
-	w.batch.Put([]byte(tipKey), encode(tip))
-	return tip, w.flush(ctx, store.Durable)
+	tip = tip.WithResults(after)
+	w.PutResults(ctx, b, *r, x.config.Report)
+	w.Err = w.Flush(ctx, store.Queued)
+	w.Batch.Put(blockstore.KeyOf(blockstore.StateKeys, b.Height), blocks.Encode(after)) // both or neither
+	w.Batch.Put([]byte(blockstore.TipKey), blocks.Encode(tip))
+	return tip, w.Flush(ctx, store.Durable)
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/events"
 	"github.com/synodkit/synod/store"
 )
@@ -41,7 +42,7 @@ func (n *testNode) includeTogether(word string, count int) int64 {
 	for i := range txs {
 		txs[i] = fmt.Appendf(nil, "%s %d", word, i)
 	}
-	_, _, err := n.pool.addAll(ctx, txs, "")
+	_, _, err := n.pool.AddAll(ctx, txs, "")
 	require.NoError(n.t, err)
 	n.reach(n.height() + 2)
 	found, err := n.rpc.Tx(ctx, hashOf(txs[0]), false)
@@ -86,9 +87,9 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 			require.NoError(t, err)
 			require.Equal(t, &b.Block.Header, header.Header)
 			if previous = b.BlockID; height > first {
-				before, err := n.blocks.stateAt(height - 1)
+				before, err := n.blocks.StateAt(height - 1)
 				require.NoError(t, err)
-				require.NoError(t, before.Last.comet().VerifyCommit("test", b.Block.LastBlockID, before.Height, b.Block.LastCommit))
+				require.NoError(t, before.Last.Comet().VerifyCommit("test", b.Block.LastBlockID, before.Height, b.Block.LastCommit))
 			}
 		}
 		unknown, err := n.rpc.BlockByHash(ctx, hashOf(nil))
@@ -98,9 +99,9 @@ func TestBlocksAreWellFormedAndLinked(t *testing.T) {
 		chunk, err := n.rpc.GenesisChunked(ctx, 0)
 		require.NoError(t, err)
 		raw, _ := base64.StdEncoding.DecodeString(chunk.Data)
-		served, err := parseGenesis(raw)
+		served, err := blocks.ParseGenesis(raw)
 		require.NoError(t, err)
-		require.Equal(t, n.genesis.hash, served.hash)
+		require.Equal(t, n.genesis.Hash, served.Hash)
 		n.stop()
 	}
 }
@@ -179,14 +180,14 @@ func TestIndexRecoversAtAStart(t *testing.T) {
 	for name, damage := range map[string]func(){
 		"intact": func() {},
 		"a store without an index": func() {
-			w := n.blocks.writer()
+			w := n.blocks.Writer()
 			for e := range n.blocks.Scan([]byte("abci/index/"), []byte("abci/index0")) {
-				w.batch.Delete(e.Key)
+				w.Batch.Delete(e.Key)
 			}
-			require.NoError(t, w.flush(ctx, store.Durable))
+			require.NoError(t, w.Flush(ctx, store.Durable))
 		},
 		"another execution":       func() { replace(height) },
-		"other events at the tip": func() { replace(n.height(), n.view.Load(ctx).executionHash()) },
+		"other events at the tip": func() { replace(n.height(), n.view.Load(ctx).ExecutionHash()) },
 	} {
 		n.stop()
 		damage()

@@ -12,27 +12,29 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
 
 // judgeEvidence returns the verdict on a double vote of validator 0 in the decision of one block, with the date of another.
-func (n *testNode) judgeEvidence(offence, stated state) error {
+func (n *testNode) judgeEvidence(offence, stated blocks.State) error {
 	s := n.view.Load(n.t.Context())
 	e := n.evidenceAgainst(0, 0, offence.Decision)
-	v := doubleVote{First: e.First, Second: e.Second}
+	v := blocks.DoubleVote{First: e.First, Second: e.Second}
 	var err error
-	v.Charge, err = n.rules.chargeOf(e)
+	v.Charge, err = n.rules.ChargeOf(e)
 	require.NoError(n.t, err)
-	if v.Offence, err = n.evidence.offenceOf(s, v.Charge, date{Height: stated.Height, Time: stated.Time}); err != nil {
+	if v.Offence, err = n.evidence.offenceOf(s, v.Charge, blocks.Date{Height: stated.Height, Time: stated.Time}); err != nil {
 		return err
 	}
-	return n.evidence.checkDoubleVotes(s, block{Extra: &blockExtra{DoubleVotes: []doubleVote{v}}})
+	return n.evidence.checkDoubleVotes(s, blocks.Block{Extra: &blocks.BlockExtra{DoubleVotes: []blocks.DoubleVote{v}}})
 }
 
-func (n *testNode) stateAt(height int64) state {
+func (n *testNode) stateAt(height int64) blocks.State {
 	n.reach(height)
-	s, err := n.blocks.stateAt(height)
+	s, err := n.blocks.StateAt(height)
 	require.NoError(n.t, err)
 	return s
 }
@@ -47,7 +49,7 @@ func TestStateSyncBringsTheDatesOfEvidence(t *testing.T) {
 	joiner := c.start(1, app)
 	joiner.reach(7)
 	require.Positive(t, app.restored.Load())
-	require.ErrorIs(t, joiner.judgeEvidence(first.stateAt(1), first.stateAt(4)), errFalseEvidence)
+	require.ErrorIs(t, joiner.judgeEvidence(first.stateAt(1), first.stateAt(4)), blocks.ErrFalseEvidence)
 	require.NoError(t, joiner.judgeEvidence(first.stateAt(1), first.stateAt(1)))
 }
 
@@ -61,9 +63,9 @@ func TestPrunedNodeServesTheDatesOfItsOldestState(t *testing.T) {
 	n := c.start(0, &journal{})
 	n.reach(40)
 	n.stop()
-	require.LessOrEqual(t, countKeys(t, n.blocks, dateKeys), 24)
+	require.LessOrEqual(t, countKeys(t, n.blocks, blockstore.DateKeys), 24)
 
-	oldest, err := n.blocks.firstStates(0)
+	oldest, err := n.blocks.FirstStates(0)
 	require.NoError(t, err)
 	empty := newCluster(t, c.base.Protocol, 1).start(1, &comet.BaseApplication{})
 	empty.reach(0)
@@ -72,19 +74,19 @@ func TestPrunedNodeServesTheDatesOfItsOldestState(t *testing.T) {
 	forged := true
 	s.ask = func(_ context.Context, _ p2p.PeerID, q syncRequest) ([]byte, error) {
 		raw, err := n.syncServer.listDates(q.Number)
-		var page []datedBlock
+		var page []blocks.DatedBlock
 		require.NoError(t, chain.Unmarshal(raw, &page))
 		if forged {
 			page[0].Date.Time++
 		}
-		return encode(page[:min(len(page), 3)]), err
+		return blocks.Encode(page[:min(len(page), 3)]), err
 	}
 	offered := &candidate{snapshot: snapshot{State: oldest[0]}, sources: []source{{peer: "node0"}}}
 	require.ErrorIs(t, s.fetchDates(t.Context(), offered), ErrSnapshot)
 	forged = false
 	require.NoError(t, s.fetchDates(t.Context(), offered))
-	require.NoError(t, empty.blocks.writer().flush(t.Context(), store.Visible))
-	_, err = empty.blocks.chargeAt(oldest[0], testKey(0).Public(), oldest[0].Height-10)
+	require.NoError(t, empty.blocks.Writer().Flush(t.Context(), store.Visible))
+	_, err = empty.blocks.ChargeAt(oldest[0], testKey(0).Public(), oldest[0].Height-10)
 	require.NoError(t, err)
 }
 
@@ -101,13 +103,13 @@ func TestOffenceBeforeVersion2HasNoDate(t *testing.T) {
 	for first.Version < 2 {
 		first = n.stateAt(first.Height + 1)
 	}
-	require.ErrorIs(t, n.judgeEvidence(n.stateAt(1), first), errFalseEvidence)
+	require.ErrorIs(t, n.judgeEvidence(n.stateAt(1), first), blocks.ErrFalseEvidence)
 	require.NoError(t, n.judgeEvidence(first, first))
 }
 
 func TestLongerEvidenceAgeRevivesNothing(t *testing.T) {
-	s := afterEmptyBlock(t, state{Height: 100, Time: 100, Version: 2})
+	s := afterEmptyBlock(t, blocks.State{Height: 100, Time: 100, Version: 2})
 	s.Params, _ = new(types.DefaultConsensusParams().ToProto()).Marshal()
-	require.True(t, s.expired(date{Height: 99, Time: 99}))
-	require.False(t, s.expired(date{Height: 100, Time: 100}))
+	require.True(t, s.Expired(blocks.Date{Height: 99, Time: 99}))
+	require.False(t, s.Expired(blocks.Date{Height: 100, Time: 100}))
 }

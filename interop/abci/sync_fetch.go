@@ -11,8 +11,9 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
-	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 )
@@ -20,14 +21,14 @@ import (
 // syncer fetches and verifies snapshots. No state that it returns rests on less trusted power than needed.
 type syncer struct {
 	config   *Config
-	genesis  *genesis
-	rules    *rules
-	blocks   blockStore
+	genesis  *blocks.Genesis
+	rules    *blocks.Rules
+	blocks   blockstore.Store
 	app      *socket.Client
 	identity *storeIdentity
 	origins  *origins
 
-	trusted  validators
+	trusted  blocks.Validators
 	verifier *host.Verifier
 	ask      syncAsker
 
@@ -56,39 +57,7 @@ func (c *candidate) peers() (all []p2p.PeerID) {
 	return all
 }
 
-func (l *links) askPeer(ctx context.Context, peer p2p.PeerID, q syncRequest) ([]byte, error) {
-	kind := syncProtocol()
-	if (q.Kind == askOffers || q.Kind == askRetained) && !l.trusted(ctx, peer) {
-		kind.AnswerBytes = listBytesMax
-	}
-	asker, err := startSession(ctx, l, peer, kind)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { _ = asker.Close() }() // Ask reports failures
-	if !q.paged() {
-		return asker.Ask(q)
-	}
-	var answer []byte
-	for q.Chunk = range blockPagesMax {
-		page, err := asker.Ask(q)
-		answer = append(answer, page...)
-		if err != nil || len(page) != blockPageBytes {
-			return answer, err
-		}
-	}
-	return nil, fmt.Errorf("abci: a block fills all %d pages of %d bytes", blockPagesMax, blockPageBytes)
-}
-
-func (s *syncer) needed() int64 { return s.rules.witnessPower(s.trusted) }
-
-// witnessPower returns the power that must vouch. Counting one more unit of power makes the default strictly
-// more than a third, as in CometBFT.
-func (r *rules) witnessPower(of validators) int64 {
-	_, traits := r.protocol.Describe()
-	total := consensus.Weight(of.total())
-	return int64(min(traits.WitnessWeight(total+1), max(total, 1)))
-}
+func (s *syncer) needed() int64 { return s.rules.WitnessPower(s.trusted) }
 
 func (s *syncer) enough(power int64) bool { return power >= s.needed() }
 
@@ -110,11 +79,11 @@ func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untruste
 		var o offers
 		err := chain.Unmarshal(raw, &o)
 		if err == nil {
-			err = s.rules.domain("peer").Verify(o.Key, []byte(peer), o.Signature)
+			err = s.rules.Domain("peer").Verify(o.Key, []byte(peer), o.Signature)
 		}
 		if err != nil {
 			s.reject(peer, fmt.Errorf("forged offer: %w", err))
-		} else if power := s.trusted.power(o.Key); power > 0 || untrustedToo {
+		} else if power := s.trusted.Power(o.Key); power > 0 || untrustedToo {
 			for _, offered := range o.Snapshots[:min(len(o.Snapshots), offersMax)] {
 				all = countOffer(all, offered, source{peer, o.Key}, power)
 			}
@@ -125,7 +94,7 @@ func (s *syncer) collectOffers(ctx context.Context, peers []p2p.PeerID, untruste
 }
 
 func countOffer(all []*candidate, offered snapshot, by source, power int64) []*candidate {
-	id := digest(offered)
+	id := blocks.Digest(offered)
 	i := slices.IndexFunc(all, func(c *candidate) bool { return c.id == id })
 	if i < 0 {
 		i, all = len(all), append(all, &candidate{snapshot: offered, id: id})
@@ -154,15 +123,10 @@ func (s *syncer) fetch(ctx context.Context, c *candidate, what string, q syncReq
 	return nil, fmt.Errorf("%w: no peer has a valid %s of snapshot %d", ErrSnapshot, what, c.State.Height)
 }
 
-func (e epoch) hosted(number uint64) (host.Validators, error) {
-	members, err := consensus.NewSet(e.Validators.members()...)
-	return host.Validators{Epoch: number, First: e.First, Members: members}, err
-}
-
 // fetchDecision returns the certified decision of the snapshot's block.
 func (s *syncer) fetchDecision(ctx context.Context, c *candidate) ([]byte, error) {
 	number := c.State.Epoch
-	deciding := c.State.epoch()
+	deciding := c.State.CurrentEpoch()
 	if number > 0 && c.State.EpochFirst > c.State.Decision {
 		number--
 		page, err := s.fetchEpochPage(ctx, c, number, deciding, map[p2p.PeerID]bool{})
@@ -171,7 +135,7 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate) ([]byte, error
 		}
 		deciding = page[0]
 	}
-	signers, err := deciding.hosted(number)
+	signers, err := deciding.Hosted(number)
 	if err != nil {
 		return nil, err
 	}
@@ -183,7 +147,7 @@ func (s *syncer) fetchDecision(ctx context.Context, c *candidate) ([]byte, error
 		}
 		if errors.Is(err, host.ErrUnprovable) {
 			unprovable, err = err, nil
-		} else if err == nil && (proven.Height != c.State.Decision || chain.HashOf(proven.Payloads[0]) != c.State.lastID().payloadHash()) {
+		} else if err == nil && (proven.Height != c.State.Decision || chain.HashOf(proven.Payloads[0]) != c.State.LastID().PayloadHash()) {
 			err = fmt.Errorf("decision %d has another block", proven.Height)
 		}
 		return err
@@ -204,18 +168,18 @@ func (s *syncer) fetchChunk(ctx context.Context, c *candidate, index uint32) ([]
 		if c.proven {
 			return nil
 		}
-		hash, power := chain.HashOf(chunk), s.trusted.power(c.sources[0].key)
+		hash, power := chain.HashOf(chunk), s.trusted.Power(c.sources[0].key)
 		var dissenters []source
 		for i := 1; i < len(c.sources) && !s.enough(power); {
 			if theirs, err := s.askSource(ctx, c.sources[i].peer, confirm); err == nil && bytes.Equal(theirs, hash[:]) {
-				power, i = power+s.trusted.power(c.sources[i].key), i+1
+				power, i = power+s.trusted.Power(c.sources[i].key), i+1
 			} else { // ask it last from now on: it may be slow
 				dissenters = append(dissenters, c.sources[i])
 				c.sources = slices.Delete(c.sources, i, i+1)
 			}
 		}
 		if c.sources = append(c.sources, dissenters...); !s.enough(power) {
-			return fmt.Errorf("its hash %v is confirmed by power %d of %d, want %d", hash, power, s.trusted.total(), s.needed())
+			return fmt.Errorf("its hash %v is confirmed by power %d of %d, want %d", hash, power, s.trusted.Total(), s.needed())
 		}
 		return nil
 	})

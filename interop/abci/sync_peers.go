@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/timeslice"
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 )
@@ -72,10 +73,10 @@ func (s *syncer) rank(c *candidate) {
 		return func(a, b source) int { return cmp.Compare(spent[a.peer]/sourceTurn, spent[b.peer]/sourceTurn) }
 	}
 	slices.SortStableFunc(c.sources, byTurns(s.spent))
-	least := trust.HeavyMin(s.trusted, func(v validator) uint64 { return uint64(v.Power) })
+	least := trust.HeavyMin(s.trusted, func(v blocks.Validator) uint64 { return uint64(v.Power) })
 	var heavy, light []source
 	for _, by := range c.sources {
-		if c.proven || uint64(s.trusted.power(by.key)) >= least { // a proven one has only configured sources
+		if c.proven || uint64(s.trusted.Power(by.key)) >= least { // a proven one has only configured sources
 			heavy = append(heavy, by)
 		} else {
 			light = append(light, by)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/sim"
 )
@@ -17,13 +18,13 @@ import (
 func TestSlowPeersCostStateSyncOneTurn(t *testing.T) {
 	const slowAnswer = 50 * time.Second
 	s := unstarted(t).syncer
-	s.trusted = validators{{Key: testKey(0).Public(), Power: 1}}
+	s.trusted = blocks.Validators{{Key: testKey(0).Public(), Power: 1}}
 	s.ask = func(ctx context.Context, peer p2p.PeerID, _ syncRequest) ([]byte, error) {
 		if peer == "slow" {
 			return nil, env.Sleep(ctx, slowAnswer)
 		}
-		signature := s.rules.domain("peer").Sign(testKey(0), []byte(peer))
-		return encode(offers{Key: testKey(0).Public(), Signature: signature, Snapshots: []snapshot{{Chunks: 100}}}), nil
+		signature := s.rules.Domain("peer").Sign(testKey(0), []byte(peer))
+		return blocks.Encode(offers{Key: testKey(0).Public(), Signature: signature, Snapshots: []snapshot{{Chunks: 100}}}), nil
 	}
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		began := env.Now(ctx)
@@ -61,7 +62,7 @@ func TestLightValidatorsShareTheTurnsOfOneSource(t *testing.T) {
 	s := &syncer{spent: map[p2p.PeerID]time.Duration{}}
 	c := new(candidate)
 	for i := range 17 {
-		s.trusted = append(s.trusted, validator{Key: testKey(i).Public(), Power: 1})
+		s.trusted = append(s.trusted, blocks.Validator{Key: testKey(i).Public(), Power: 1})
 		c.sources = append(c.sources, source{p2p.PeerID(fmt.Sprint(i)), testKey(i).Public()})
 	}
 	s.trusted[16].Power = 1000

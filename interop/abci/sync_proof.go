@@ -10,6 +10,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -23,30 +24,30 @@ type stateProof struct {
 
 // proveState returns an empty answer while there is no proof.
 func (srv *syncServer) proveState(height int64) []byte {
-	next, _, _, err1 := srv.blocks.blockAt(height + 1)
-	second, _, _, err2 := srv.blocks.blockAt(height + 2)
+	next, _, _, err1 := srv.blocks.BlockAt(height + 1)
+	second, _, _, err2 := srv.blocks.BlockAt(height + 2)
 	if cmp.Or(err1, err2) != nil || next.Commit == nil {
 		return nil
 	}
-	return encode(stateProof{Payload: encode(next), Signatures: second.Commit.Signatures})
+	return blocks.Encode(stateProof{Payload: blocks.Encode(next), Signatures: second.Commit.Signatures})
 }
 
 // verifyState checks all of a state but its decision, which fetchDecision does.
-func (s *syncer) verifyState(at state, raw []byte) error {
+func (s *syncer) verifyState(at blocks.State, raw []byte) error {
 	var proof stateProof
 	if err := chain.Unmarshal(raw, &proof); err != nil {
 		return err
 	}
-	next, err := decodeBlock(proof.Payload)
+	next, err := blocks.DecodeBlock(proof.Payload)
 	if err != nil {
 		return err
 	}
-	if next.Commit == nil || next.Commit.State != at.blockDigest() || len(at.Reported) > 0 {
+	if next.Commit == nil || next.Commit.State != at.BlockDigest() || len(at.Reported) > 0 {
 		return errors.New("the next block confirms another state")
 	}
-	next.hash = at.hashOf(s.genesis.request.ChainId, next)
-	id := at.idOf(next)
-	return s.rules.verifySignatures(id, at.Validators, id.withoutNil(proof.Signatures), s.trusted, s.needed())
+	next.Hash = at.HashOf(s.genesis.Request.ChainId, next)
+	id := at.IDOf(next)
+	return s.rules.VerifySignatures(id, at.Validators, id.WithoutNil(proof.Signatures), s.trusted, s.needed())
 }
 
 // surveyProven returns the snapshots of the configured peers whose states trusted validators have signed.
@@ -63,7 +64,7 @@ func (s *syncer) surveyProven(ctx context.Context, connected []p2p.PeerID) []*ca
 	})
 }
 
-func (s *syncer) proves(ctx context.Context, peer p2p.PeerID, at state) bool {
+func (s *syncer) proves(ctx context.Context, peer p2p.PeerID, at blocks.State) bool {
 	ctx, cancel := env.WithTimeout(ctx, s.patience(true))
 	defer cancel()
 	raw, err := s.ask(ctx, peer, syncRequest{Kind: askStateProof, Number: uint64(at.Height)})

@@ -14,6 +14,8 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/keyring"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -25,22 +27,22 @@ const (
 )
 
 // chooseTrust sets the validators that must vouch for a snapshot, and the verifier of their decisions.
-func (s *syncer) chooseTrust(tip state) (err error) {
+func (s *syncer) chooseTrust(tip blocks.State) (err error) {
 	for _, key := range s.config.Trust {
-		if s.trusted.power(key) == 0 {
-			s.trusted = append(s.trusted, validator{Key: key, Power: 1})
+		if s.trusted.Power(key) == 0 {
+			s.trusted = append(s.trusted, blocks.Validator{Key: key, Power: 1})
 		}
 	}
 	if len(s.trusted) == 0 {
 		s.trusted = tip.Validators
 	}
 	if len(s.trusted) == 0 {
-		s.trusted = gentxValidators(s.genesis.request.AppStateBytes)
+		s.trusted = blocks.GentxValidators(s.genesis.Request.AppStateBytes)
 	}
 	if len(s.trusted) == 0 {
 		return fmt.Errorf("%w: the genesis has no validators, so state sync needs Trust", ErrConfig)
 	}
-	if s.verifier, err = host.NewVerifier(s.config.Protocol, s.genesis.hash, s.rules.verifyClaims); err == nil {
+	if s.verifier, err = host.NewVerifier(s.config.Protocol, s.genesis.Hash, s.rules.VerifyClaims); err == nil {
 		s.verifier = s.verifier.WithKeys(keyring.New(s.config.Key, nil))
 	}
 	return err
@@ -48,7 +50,7 @@ func (s *syncer) chooseTrust(tip state) (err error) {
 
 // run restores the application from a snapshot, and returns the state at its height. It waits
 // until there is one.
-func (s *syncer) run(ctx context.Context, tip state) (state, error) {
+func (s *syncer) run(ctx context.Context, tip blocks.State) (blocks.State, error) {
 	err := s.chooseTrust(tip)
 	attempts := map[chain.Hash]int{}
 	for surveys := 1; err == nil; surveys++ {
@@ -58,8 +60,8 @@ func (s *syncer) run(ctx context.Context, tip state) (state, error) {
 			found = s.surveyProven(ctx, peers)
 		}
 		for _, c := range found {
-			own, pruned := s.blocks.stateAt(c.State.Height)
-			if attempts[c.id] == attemptsMax || c.State.Height <= tip.Height && cmp.Or(pruned, checkReplayed(c.State, own)) != nil {
+			own, pruned := s.blocks.StateAt(c.State.Height)
+			if attempts[c.id] == attemptsMax || c.State.Height <= tip.Height && cmp.Or(pruned, blocks.CheckReplayed(c.State, own)) != nil {
 				continue
 			}
 			attempts[c.id]++
@@ -78,7 +80,7 @@ func (s *syncer) run(ctx context.Context, tip state) (state, error) {
 }
 
 // install restores a snapshot. Only then, and only if it is ahead of tip, it stores more than epochs and dates.
-func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
+func (s *syncer) install(ctx context.Context, c *candidate, tip blocks.State) error {
 	if c.State.Height <= tip.Height {
 		return s.restore(ctx, c)
 	}
@@ -95,11 +97,11 @@ func (s *syncer) install(ctx context.Context, c *candidate, tip state) error {
 	if err := s.restore(ctx, c); err != nil {
 		return err
 	}
-	ctx, w := env.WithoutCancel(ctx), s.blocks.writer()
-	w.put(ctx, []byte(identityKey), []byte(s.identity.text()))
-	w.put(ctx, []byte(checkpointKey), encode(checkpoint{Number: c.State.Decision, Decision: decision}))
-	w.putState(ctx, c.State)
-	return w.flush(ctx, store.Durable)
+	ctx, w := env.WithoutCancel(ctx), s.blocks.Writer()
+	w.Put(ctx, []byte(blockstore.IdentityKey), []byte(s.identity.text()))
+	w.Put(ctx, []byte(blockstore.CheckpointKey), blocks.Encode(checkpoint{Number: c.State.Decision, Decision: decision}))
+	w.PutState(ctx, c.State)
+	return w.Flush(ctx, store.Durable)
 }
 
 func (s *syncer) restore(ctx context.Context, c *candidate) error {
@@ -125,7 +127,7 @@ func (s *syncer) restore(ctx context.Context, c *candidate) error {
 	if info.LastBlockHeight != c.State.Height {
 		return fmt.Errorf("%w: it reports block %d after snapshot %d", ErrApplication, info.LastBlockHeight, c.State.Height)
 	}
-	if err := c.State.checkAppHash(info.LastBlockAppHash); err != nil {
+	if err := c.State.CheckAppHash(info.LastBlockAppHash); err != nil {
 		return fmt.Errorf("snapshot %d from %v may be corrupt, so empty the application and try other peers: %w", c.State.Height, c.peers(), err)
 	}
 	return nil
@@ -174,23 +176,23 @@ type checkpoint struct {
 }
 
 // loadCheckpoint returns where the host starts if state sync has led to tip, and otherwise nil.
-func (s *syncer) loadCheckpoint(tip state) (*host.Checkpoint, error) {
-	stored, err := load[checkpoint](s.blocks, []byte(checkpointKey))
+func (s *syncer) loadCheckpoint(tip blocks.State) (*host.Checkpoint, error) {
+	stored, err := blockstore.Load[checkpoint](s.blocks, []byte(blockstore.CheckpointKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil, nil
 	}
 	if err != nil || stored.Number != tip.Decision {
 		return nil, err
 	}
-	start := &host.Checkpoint{Decision: stored.Decision, Snapshot: consensus.Snapshot{Height: tip.Decision, State: tip.outcome().State}}
+	start := &host.Checkpoint{Decision: stored.Decision, Snapshot: consensus.Snapshot{Height: tip.Decision, State: tip.Outcome().State}}
 	start.ScanEpochs = func(_ context.Context, visit func(host.Validators) error) error {
-		var before validators
+		var before blocks.Validators
 		for number := range tip.Epoch + 1 {
-			e, err := s.blocks.loadEpoch(number, before)
+			e, err := s.blocks.LoadEpoch(number, before)
 			if err != nil {
 				return err
 			}
-			hosted, err := e.hosted(number)
+			hosted, err := e.Hosted(number)
 			if err != nil {
 				return err
 			}

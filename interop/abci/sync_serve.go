@@ -14,6 +14,8 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/trust"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
@@ -77,7 +79,7 @@ type offers struct {
 // snapshot is an application's snapshot and the chain's state at its height.
 type snapshot struct {
 	_              struct{} `cbor:",toarray"`
-	State          state
+	State          blocks.State
 	Format, Chunks uint32
 	Hash, Metadata []byte
 }
@@ -108,9 +110,9 @@ func (p snapshotPlace) answer(ctx context.Context, class trust.Class, q syncRequ
 // syncServer answers the state sync requests of peers. It only reads the store.
 type syncServer struct {
 	config  *Config
-	rules   *rules
-	blocks  blockStore
-	view    *chainView
+	rules   *blocks.Rules
+	blocks  blockstore.Store
+	view    *blockstore.View
 	app     *socket.Client
 	replica *stm.Var[*host.Replica]
 
@@ -159,19 +161,19 @@ func (srv *syncServer) answerSync(ctx context.Context, q syncRequest) ([]byte, e
 	return nil, fmt.Errorf("abci: unknown state sync request %d", q.Kind)
 }
 
-func (srv *syncServer) listOffers(tip state) ([]byte, error) {
+func (srv *syncServer) listOffers(tip blocks.State) ([]byte, error) {
 	r, err := srv.app.ListSnapshots()
 	if err != nil {
 		return nil, err
 	}
-	o := offers{Key: srv.config.Key.Public(), Signature: srv.rules.domain("peer").Sign(srv.config.Key, []byte(srv.config.Network.Self()))}
+	o := offers{Key: srv.config.Key.Public(), Signature: srv.rules.Domain("peer").Sign(srv.config.Key, []byte(srv.config.Network.Self()))}
 	slices.SortStableFunc(r.Snapshots, func(a, b *pb.Snapshot) int { return cmp.Compare(b.Height, a.Height) })
 	for _, s := range r.Snapshots[:min(len(r.Snapshots), offersMax)] {
-		if at, err := srv.blocks.stateAt(int64(s.Height)); err == nil && at.Decision > 0 && at.Height < tip.Height { // it is confirmed
+		if at, err := srv.blocks.StateAt(int64(s.Height)); err == nil && at.Decision > 0 && at.Height < tip.Height { // it is confirmed
 			o.Snapshots = append(o.Snapshots, snapshot{State: at, Format: s.Format, Chunks: s.Chunks, Hash: s.Hash, Metadata: s.Metadata})
 		}
 	}
-	return encode(o), nil
+	return blocks.Encode(o), nil
 }
 
 // loadChunk asks only for listed chunks, because an application may crash on others.
@@ -185,4 +187,52 @@ func (srv *syncServer) loadChunk(q syncRequest) ([]byte, error) {
 	}
 	r, err := srv.app.LoadSnapshotChunk(&pb.LoadSnapshotChunkRequest{Height: q.Number, Format: q.Format, Chunk: q.Chunk})
 	return r.GetChunk(), err
+}
+
+// listEpochs answers askEpochs.
+func (srv *syncServer) listEpochs(number uint64) ([]byte, error) {
+	epochs, err := srv.blocks.EpochsDownFrom(number)
+	var count int
+	for size := 0; count < len(epochs) && size < epochPageSize; count++ {
+		size += len(epochs[count].Validators)
+	}
+	return blocks.Encode(epochs[:count]), err
+}
+
+// listEpochChanges answers askEpochChanges.
+func (srv *syncServer) listEpochChanges(number uint64) ([]byte, error) {
+	epochs, err := srv.blocks.EpochsDownFrom(number)
+	if err != nil {
+		return nil, err
+	}
+	later, err := srv.blocks.LoadEpoch(number+1, epochs[0].Validators)
+	if err != nil {
+		return nil, err
+	}
+	var page []blocks.EpochChange
+	var size int
+	for _, e := range epochs {
+		if size >= epochPageSize {
+			break
+		}
+		c := e.ChangeFrom(later.Validators)
+		page = append(page, c)
+		size += len(c.Updates)
+		later = e
+	}
+	return blocks.Encode(page), nil
+}
+
+// retained is the range of decisions that a node can serve.
+type retained struct {
+	_           struct{} `cbor:",toarray"`
+	First, Last uint64
+}
+
+func (srv *syncServer) listRetained(ctx context.Context) ([]byte, error) {
+	r, err := stm.Query(ctx, func(tx *stm.Tx) (r retained) {
+		r.First, r.Last = srv.replica.Get(tx).Heights(tx)
+		return r
+	})
+	return blocks.Encode(r), err
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/store"
 )
 
 func countKeys(t *testing.T, st store.Store, prefix string) (count int) {
-	for _, err := range st.Scan([]byte(prefix), keyOf(prefix, ^uint64(0))) {
+	for _, err := range st.Scan([]byte(prefix), blockstore.KeyOf(prefix, ^uint64(0))) {
 		require.NoError(t, err)
 		count++
 	}
@@ -54,8 +56,8 @@ func TestPruning(t *testing.T) {
 	n.reach(n.include("pruned") + 12)
 	n.stop()
 	require.Zero(t, countKeys(t, n.blocks, "abci/tx/")+countKeys(t, n.blocks, "abci/result/"))
-	require.LessOrEqual(t, countKeys(t, n.blocks, stateKeys), c.base.Retain+2)
-	require.Less(t, countKeys(t, n.blocks, payloadKeys), int(n.view.Load(t.Context()).Decision)-6)
+	require.LessOrEqual(t, countKeys(t, n.blocks, blockstore.StateKeys), c.base.Retain+2)
+	require.Less(t, countKeys(t, n.blocks, blockstore.PayloadKeys), int(n.view.Load(t.Context()).Decision)-6)
 	require.ErrorContains(t, c.startOn(0, serveApp(t, &journal{}), n.config.Store).failure(), "use state sync")
 	c.startOn(0, n.config.App, n.config.Store).reach(n.height() + 2)
 
@@ -103,17 +105,17 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 		require.ErrorContains(t, reports, "from impostor: forged offer")
 
 		offered := s.survey(ctx, peers[:2])[0]
-		require.ErrorIs(t, s.install(ctx, offered, n.genesis.state), ErrSnapshot)
+		require.ErrorIs(t, s.install(ctx, offered, n.genesis.State), ErrSnapshot)
 		require.ErrorContains(t, reports, "from node0: "+cause)
 		epochs := 1
 		if forged == askChunk { // the verified history stays for the next attempt
 			epochs = int(offered.State.Epoch) + 1
 		}
-		require.Equal(t, []int{1, epochs, 0}, []int{countKeys(t, n.blocks, stateKeys), countKeys(t, n.blocks, epochKeys) + countKeys(t, n.blocks, "abci/change/"), int(app.restored.Load())})
+		require.Equal(t, []int{1, epochs, 0}, []int{countKeys(t, n.blocks, blockstore.StateKeys), countKeys(t, n.blocks, blockstore.EpochKeys) + countKeys(t, n.blocks, "abci/change/"), int(app.restored.Load())})
 
 		nodes["node2"].reach(offered.State.Height + 1)
 		offered.sources = append(offered.sources, source{"node2", testKey(2).Public()})
-		require.NoError(t, s.install(ctx, offered, n.genesis.state))
+		require.NoError(t, s.install(ctx, offered, n.genesis.State))
 		require.Equal(t, offered.State.Height, app.restored.Load())
 	}
 }
@@ -121,7 +123,7 @@ func TestForgedSnapshotPartsChangeNothing(t *testing.T) {
 func TestStateSyncNeedsTheWitnessWeight(t *testing.T) {
 	p := tendermint.Protocol()
 	needed := func(total int64) int64 {
-		return (&syncer{rules: newRules(nil, p), trusted: validators{{Power: total}}}).needed()
+		return (&syncer{rules: blocks.NewRules(nil, p), trusted: blocks.Validators{{Power: total}}}).needed()
 	}
 	for total := range int64(20) {
 		require.Equal(t, total/3+1, needed(total))
@@ -149,14 +151,14 @@ func TestStateSyncBehindASentry(t *testing.T) {
 		s, err := sentry.syncerFromGenesis()
 		require.NoError(t, err)
 		require.Empty(t, s.surveyProven(ctx, []p2p.PeerID{"node0"}), "it is not among the configured peers")
-		at, err := sentry.blocks.stateAt(5)
+		at, err := sentry.blocks.StateAt(5)
 		require.NoError(t, err)
 		require.NoError(t, s.verifyState(at, sentry.syncServer.proveState(5)))
-		at.AppHash, at.Validators = []byte{0xBA, 0xD0}, validators{{Key: testKey(2).Public(), Power: 100}}
+		at.AppHash, at.Validators = []byte{0xBA, 0xD0}, blocks.Validators{{Key: testKey(2).Public(), Power: 100}}
 		require.ErrorContains(t, s.verifyState(at, sentry.syncServer.proveState(5)), "another state")
-		forged, err := decodeBlock(encode(block{Height: 6, Commit: at.newCommit(nil)}))
+		forged, err := blocks.DecodeBlock(blocks.Encode(blocks.Block{Height: 6, Commit: at.NewCommit(nil)}))
 		require.NoError(t, err)
-		proof := stateProof{Payload: encode(forged), Signatures: [][]byte{sentry.voting.newVote(at.idOf(forged)).Signature}}
-		require.ErrorContains(t, s.verifyState(at, encode(proof)), "signed by power 0 of 20")
+		proof := stateProof{Payload: blocks.Encode(forged), Signatures: [][]byte{sentry.voting.newVote(at.IDOf(forged)).Signature}}
+		require.ErrorContains(t, s.verifyState(at, blocks.Encode(proof)), "signed by power 0 of 20")
 	})
 }

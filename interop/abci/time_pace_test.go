@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/jolteon"
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -74,8 +75,10 @@ func TestPauseAfterAnEarlyBlockIsWhole(t *testing.T) {
 	n := c.start(0, &journal{})
 	n.reach(0)
 	a := n.newAdapter(ctx)
-	s := state{Version: 2, Height: 1, Time: time.Now().Add(-90 * time.Minute).UnixNano(), Validators: n.genesis.state.Validators}
-	next := func(date int64) block { return block{Height: s.Height + 1, Time: date, Proposer: testKey(1).Public()} }
+	s := blocks.State{Version: 2, Height: 1, Time: time.Now().Add(-90 * time.Minute).UnixNano(), Validators: n.genesis.State.Validators}
+	next := func(date int64) blocks.Block {
+		return blocks.Block{Height: s.Height + 1, Time: date, Proposer: testKey(1).Public()}
+	}
 	require.NoError(t, a.checkPace(ctx, s, next(s.Time+1)), "it is early by its date, but has been due for 30 minutes")
 
 	s.Height++

@@ -6,6 +6,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -21,7 +22,7 @@ type lostTurns struct {
 // keepTurn handles a round that has begun before this proposer's block is due. It returns a *host.Later
 // while the proposer can wait without losing the round, and then reports whether to propose all the same.
 // If proposers passed, a validator that begins rounds early could propose every block.
-func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error) {
+func (a *adapter) keepTurn(ctx context.Context, s blocks.State) (proposes bool, _ error) {
 	_, traits := a.config.Protocol.Describe()
 	earliest, paced := a.earliestDate(s)
 	if s.Version < 2 || !paced && !traits.Rotates {
@@ -31,7 +32,7 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 	if err != nil {
 		return false, err
 	}
-	if agreed := a.voting.agreedPower(ctx, s); traits.Speculates && (status.Leader < 0 || agreed < a.rules.quorum(s.Last)) {
+	if agreed := a.voting.agreedPower(ctx, s); traits.Speculates && (status.Leader < 0 || agreed < a.rules.Quorum(s.Last)) {
 		return false, nil // the others may need a filler to learn of the last decision
 	}
 	wait := a.config.Timeout / 2
@@ -55,9 +56,9 @@ func (a *adapter) keepTurn(ctx context.Context, s state) (proposes bool, _ error
 // counts the loss if it has waited for a timeout. A distant validator looks like one that withholds its
 // signature to make every block itself. The proposer therefore honours CommitWait for lostTurnsMax such
 // blocks, and then takes a quorum once.
-func (a *adapter) passesForSignature(ctx context.Context, s state, votes []vote) bool {
+func (a *adapter) passesForSignature(ctx context.Context, s blocks.State, votes []blocks.Vote) bool {
 	waited := env.Now(ctx).Sub(a.committedAt.Load(ctx))
-	if waited < a.config.Timeout || s.Last.powerOf(signaturesOf(votes)) < a.rules.quorum(s.Last) {
+	if waited < a.config.Timeout || s.Last.PowerOf(blocks.SignaturesOf(votes)) < a.rules.Quorum(s.Last) {
 		return true
 	}
 	if next := s.Height + 1; a.lost.height != next {

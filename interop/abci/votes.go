@@ -7,75 +7,32 @@ import (
 	"maps"
 	"time"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/interop/abci/internal/socket"
-	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
 
-// blockID is the signed content of a vote.
-type blockID struct {
-	_            struct{} `cbor:",toarray"`
-	Height, Time int64
-	Hash         chain.Hash
-	Extended     bool       // the vote has an extension
-	Payload      chain.Hash // the hash of the payload; zero before version 2, where Hash is that
-}
-
-func (s state) lastID() blockID {
-	return s.idOf(block{Height: s.Height, Time: s.Time, hash: s.Hash, payload: s.Extra.Payload})
-}
-
-func (s state) idOf(b block) blockID {
-	return blockID{Height: b.Height, Time: b.Time, Hash: b.hash, Extended: s.extendsVotes(b.Height), Payload: b.payload}
-}
-
-// vote is a validator's signature of a decided block, for the commit in the next one. The votes of
-// consensus cannot serve: a validator that is not among the fastest quorum may never cast one.
-type vote struct {
-	_                             struct{} `cbor:",toarray"`
-	Key                           sign.PublicKey
-	Block                         blockID
-	Signature                     []byte
-	Extension, ExtensionSignature []byte
-	Result                        voteResult
-
-	from p2p.PeerID
-}
-
-// announcement returns the fields by which votes are compared.
-func (v vote) announcement() vote {
-	return vote{Key: v.Key, Block: v.Block, Result: voteResult{Signed: v.Result.Signed}}
-}
-
-func (v vote) replaces(old vote) bool {
-	return v.Block.Height > old.Block.Height || v.Block == old.Block && v.Result.Signed > old.Result.Signed
-}
-
-// voteSet has the newest verified vote of each validator. It is immutable. Older votes are of no use,
-// since a correct validator's next vote shows that their commit has been decided.
-type voteSet map[sign.PublicKey]vote
-
 // voting signs each decided block, and collects the signatures of the others for the commit in the next one.
 type voting struct {
 	config   *Config
-	genesis  *genesis
-	rules    *rules
-	blocks   blockStore
-	view     *chainView
+	genesis  *blocks.Genesis
+	rules    *blocks.Rules
+	blocks   blockstore.Store
+	view     *blockstore.View
 	app      *socket.Client
 	conduct  *conduct
 	links    *links
 	evidence *evidence
 
-	votes     *stm.Var[voteSet]
+	votes     *stm.Var[blocks.VoteSet]
 	verdicts  stm.Var[verdicts] // for the last block
 	asked     askedVotes
-	signer    *headerSigner  // set by openSigner, before the replica runs
-	startedAt stm.Var[int64] // as in blockID.Time
+	signer    *blockstore.HeaderSigner // set by OpenSigner, before the replica runs
+	startedAt stm.Var[int64]           // as in BlockID.Time
 }
 
 // noteStart records when the node has started: see mayBeAbandoned.
@@ -84,31 +41,31 @@ func (vt *voting) noteStart(ctx context.Context) { vt.startedAt.Store(ctx, env.N
 // openSigner reads which header the node's key has signed last.
 func (vt *voting) openSigner() (err error) {
 	c := vt.config
-	vt.signer, err = openSigner(c.Store, c.Key.Public(), vt.genesis.request.ChainId, c.GenerationFile, c.Report)
+	vt.signer, err = blockstore.OpenSigner(c.Store, c.Key.Public(), vt.genesis.Request.ChainId, c.GenerationFile, c.Report)
 	return err
 }
 
 // held returns the newest verified vote of each validator.
-func (vt *voting) held(tx *stm.Tx) voteSet { return vt.votes.Get(tx) }
+func (vt *voting) held(tx *stm.Tx) blocks.VoteSet { return vt.votes.Get(tx) }
 
 // agreedPower returns the power of the validators that have the results of s.
-func (vt *voting) agreedPower(ctx context.Context, s state) int64 {
-	power, _ := vt.votes.Load(ctx).agreement(s)
+func (vt *voting) agreedPower(ctx context.Context, s blocks.State) int64 {
+	power, _ := vt.votes.Load(ctx).Agreement(s)
 	return power
 }
 
 // compareVotes turns the votes that conflict with held ones into evidence. They need not be verified.
-func (vt *voting) compareVotes(ctx context.Context, votes []vote) {
+func (vt *voting) compareVotes(ctx context.Context, votes []blocks.Vote) {
 	vt.evidence.findDoubleHeaders(ctx, vt.votes.Load(ctx), votes)
 }
 
 // addVotes also forgets those who are no longer validators.
-func (vt *voting) addVotes(ctx context.Context, votes ...vote) error {
+func (vt *voting) addVotes(ctx context.Context, votes ...blocks.Vote) error {
 	return stm.Do(ctx, func(tx *stm.Tx) error {
-		all, known := maps.Clone(vt.votes.Get(tx)), vt.view.State(tx).validatorKeys()
-		maps.DeleteFunc(all, func(key sign.PublicKey, _ vote) bool { return !known[key] })
+		all, known := maps.Clone(vt.votes.Get(tx)), vt.view.State(tx).ValidatorKeys()
+		maps.DeleteFunc(all, func(key sign.PublicKey, _ blocks.Vote) bool { return !known[key] })
 		for _, v := range votes {
-			if old := all[v.Key]; v.replaces(old) {
+			if old := all[v.Key]; v.Replaces(old) {
 				if v.Block == old.Block { // the application may have judged the first extension
 					v.Extension, v.ExtensionSignature = old.Extension, old.ExtensionSignature
 				}
@@ -120,54 +77,44 @@ func (vt *voting) addVotes(ctx context.Context, votes ...vote) error {
 	})
 }
 
-func (s state) validatorKeys() map[sign.PublicKey]bool {
-	keys := map[sign.PublicKey]bool{}
-	for _, set := range []validators{s.Last, s.Validators, s.Next} {
-		for _, v := range set {
-			keys[v.Key] = true
-		}
-	}
-	return keys
-}
-
 // signRaw signs bytes in a format of CometBFT, which have no sign.Domain.
 func (vt *voting) signRaw(content []byte) []byte {
 	seed := vt.config.Key.Seed()
 	return ed25519.Sign(ed25519.NewKeyFromSeed(seed[:]), content)
 }
 
-func (vt *voting) newVote(id blockID) vote {
-	return vt.voteWith(id, vt.signRaw(vt.rules.voteContent(id, false)))
+func (vt *voting) newVote(id blocks.BlockID) blocks.Vote {
+	return vt.voteWith(id, vt.signRaw(vt.rules.VoteContent(id, false)))
 }
 
-func (vt *voting) voteWith(id blockID, signature []byte) vote {
-	v := vote{Key: vt.config.Key.Public(), Block: id, Signature: signature}
-	if id.isHeader() {
-		v.Result.Signature = vt.rules.domain("result").Sign(vt.config.Key, v.resultContent())
+func (vt *voting) voteWith(id blocks.BlockID, signature []byte) blocks.Vote {
+	v := blocks.Vote{Key: vt.config.Key.Public(), Block: id, Signature: signature}
+	if id.IsHeader() {
+		v.Result.Signature = vt.rules.Domain("result").Sign(vt.config.Key, v.ResultContent())
 	}
 	return v
 }
 
 // safeVote returns this node's vote for a block. It is for nil if the key may have signed another header.
-func (vt *voting) safeVote(ctx context.Context, id blockID) (vote, error) {
-	if !id.isHeader() {
+func (vt *voting) safeVote(ctx context.Context, id blocks.BlockID) (blocks.Vote, error) {
+	if !id.IsHeader() {
 		return vt.newVote(id), nil
 	}
-	switch allowed, err := vt.signer.claim(ctx, id); {
+	switch allowed, err := vt.signer.Claim(ctx, id); {
 	case err != nil:
-		return vote{}, err
+		return blocks.Vote{}, err
 	case allowed:
 		return vt.newVote(id), nil
 	}
-	return vt.voteWith(id, append(vt.signRaw(vt.rules.voteContent(id, true)), nilMark)), nil
+	return vt.voteWith(id, append(vt.signRaw(vt.rules.VoteContent(id, true)), blocks.NilMark)), nil
 }
 
 // castVote signs a block before it is executed, unless the vote is of no use. Only a vote with an
 // extension is sent ahead of its result.
-func (vt *voting) castVote(ctx context.Context, w *writer, s state, b block) (v vote, _ error) {
-	id := s.idOf(b)
-	tooLate := blockID{Height: id.Height, Time: id.Time + int64(vt.config.CommitWait)}
-	if s.Validators.power(vt.config.Key.Public()) == 0 || vt.passed(vt.votes.Load(ctx), s.Validators, tooLate) {
+func (vt *voting) castVote(ctx context.Context, w *blockstore.Writer, s blocks.State, b blocks.Block) (v blocks.Vote, _ error) {
+	id := s.IDOf(b)
+	tooLate := blocks.BlockID{Height: id.Height, Time: id.Time + int64(vt.config.CommitWait)}
+	if s.Validators.Power(vt.config.Key.Public()) == 0 || vt.passed(vt.votes.Load(ctx), s.Validators, tooLate) {
 		return v, nil
 	}
 	v, err := vt.safeVote(ctx, id)
@@ -177,14 +124,14 @@ func (vt *voting) castVote(ctx context.Context, w *writer, s state, b block) (v 
 	if err := vt.extendVote(&v, s, b); err != nil {
 		return v, err
 	}
-	w.put(ctx, []byte(voteKey), encode(v))
+	w.Put(ctx, []byte(blockstore.VoteKey), blocks.Encode(v))
 	return v, vt.addVotes(ctx, v)
 }
 
 // recastVote repeats the vote for the last block after a start.
-func (vt *voting) recastVote(ctx context.Context, tip state) error {
-	id := tip.lastID()
-	if tip.Last.power(vt.config.Key.Public()) == 0 {
+func (vt *voting) recastVote(ctx context.Context, tip blocks.State) error {
+	id := tip.LastID()
+	if tip.Last.Power(vt.config.Key.Public()) == 0 {
 		return nil
 	}
 	if !id.Extended {
@@ -194,7 +141,7 @@ func (vt *voting) recastVote(ctx context.Context, tip state) error {
 		}
 		return vt.sendResult(ctx, v, tip)
 	}
-	v, err := load[vote](vt.blocks, []byte(voteKey))
+	v, err := blockstore.Load[blocks.Vote](vt.blocks, []byte(blockstore.VoteKey))
 	if errors.Is(err, store.ErrNotFound) {
 		return nil
 	} else if err != nil {
@@ -204,22 +151,22 @@ func (vt *voting) recastVote(ctx context.Context, tip state) error {
 }
 
 // passed reports whether a correct validator has signed a block after the height and time of id.
-func (vt *voting) passed(all voteSet, signers validators, id blockID) bool {
+func (vt *voting) passed(all blocks.VoteSet, signers blocks.Validators, id blocks.BlockID) bool {
 	var power int64
 	for _, signer := range signers {
 		if newest := all[signer.Key].Block; newest.Height > id.Height && newest.Time > id.Time {
 			power += signer.Power
 		}
 	}
-	return power >= vt.rules.witnessPower(signers)
+	return power >= vt.rules.WitnessPower(signers)
 }
 
 // awaitsVote reports whether the vote of a validator that keeps up is missing. A stopped one delays a
 // single block. A distant one sets the pace, and is therefore not punished for downtime.
-func (vt *voting) awaitsVote(all voteSet, signers validators, id blockID) bool {
+func (vt *voting) awaitsVote(all blocks.VoteSet, signers blocks.Validators, id blocks.BlockID) bool {
 	for _, signer := range signers {
 		newest := all[signer.Key].Block
-		age, height := time.Duration(id.Time-max(newest.Time, vt.genesis.state.Time)), max(newest.Height, vt.genesis.state.Height)
+		age, height := time.Duration(id.Time-max(newest.Time, vt.genesis.State.Time)), max(newest.Height, vt.genesis.State.Height)
 		if height == id.Height-1 || height < id.Height && 0 < age && age < vt.config.CommitWait {
 			return true
 		}
@@ -227,27 +174,32 @@ func (vt *voting) awaitsVote(all voteSet, signers validators, id blockID) bool {
 	return false
 }
 
-// tally returns one vote for each signer, or the zero vote if it has none that counts.
-func (all voteSet) tally(signers validators, id blockID, counts func(sign.PublicKey) bool) (votes []vote, power int64) {
-	votes = make([]vote, len(signers))
-	for i, signer := range signers {
-		if v := all[signer.Key]; v.Block == id && counts(signer.Key) {
-			votes[i], power = v, power+signer.Power
-		}
-	}
-	return votes, power
-}
-
 // commitVotes returns the votes for the commit of the next block, and whether they suffice to propose it.
 // After waitEnds a quorum suffices, even if a validator that keeps up is missing.
-func (vt *voting) commitVotes(tx *stm.Tx, s state, waitEnds time.Time) (_ []vote, suffice bool) {
-	all, id, verdicts, quorum := vt.votes.Get(tx), s.lastID(), vt.verdicts.Get(tx), vt.rules.quorum(s.Last)
-	if agreed, _ := all.agreement(s); agreed < quorum {
+func (vt *voting) commitVotes(tx *stm.Tx, s blocks.State, waitEnds time.Time) (_ []blocks.Vote, suffice bool) {
+	all, id, verdicts, quorum := vt.votes.Get(tx), s.LastID(), vt.verdicts.Get(tx), vt.rules.Quorum(s.Last)
+	if agreed, _ := all.Agreement(s); agreed < quorum {
 		return nil, false
 	}
-	if votes, power := all.tally(s.Last, id, verdicts.accepted); power >= quorum && !vt.rules.withholdsHeader(s, signaturesOf(votes)) {
+	if votes, power := all.Tally(s.Last, id, verdicts.accepted); power >= quorum && !vt.rules.WithholdsHeader(s, blocks.SignaturesOf(votes)) {
 		return votes, true
 	}
-	votes, power := all.tally(s.Last, id, verdicts.notRejected)
+	votes, power := all.Tally(s.Last, id, verdicts.notRejected)
 	return votes, power >= quorum && (!vt.awaitsVote(all, s.Last, id) || env.Reached(tx, waitEnds))
+}
+
+// omitsSignature reports whether a block's commit lacks a validator that keeps up.
+func (vt *voting) omitsSignature(ctx context.Context, s blocks.State, b blocks.Block) bool {
+	if b.Commit == nil {
+		return false
+	}
+	held := vt.votes.Load(ctx)
+	given := vt.verdicts.Load(ctx)
+	for _, v := range s.VotesIn(b) {
+		signed := held[v.Key].Block
+		if v.Signature == nil && given.notRejected(v.Key) && (signed == v.Block || signed.Hash == b.Hash) {
+			return true
+		}
+	}
+	return false
 }

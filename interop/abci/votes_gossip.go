@@ -8,7 +8,9 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
@@ -31,24 +33,24 @@ const (
 )
 
 // voteProtocol sends votes, and gets one answer for each.
-func voteProtocol() request.Kind[[]vote, []byte] {
-	return request.Kind[[]vote, []byte]{
+func voteProtocol() request.Kind[[]blocks.Vote, []byte] {
+	return request.Kind[[]blocks.Vote, []byte]{
 		Name: "abci-votes", Version: 1, Within: time.Minute,
-		QuestionBytes: extensionBytesMax + gossipVotesMax*voteOverhead, AnswerBytes: gossipVotesMax + 16,
+		QuestionBytes: blocks.ExtensionBytesMax + gossipVotesMax*voteOverhead, AnswerBytes: gossipVotesMax + 16,
 	}
 }
 
-func (vt *voting) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+func (vt *voting) receiveVotes(ctx context.Context, from p2p.PeerID, votes []blocks.Vote) ([]byte, error) {
 	if len(votes) > gossipVotesMax {
 		err := fmt.Errorf("abci: %d votes in one message, limit is %d", len(votes), gossipVotesMax)
 		return nil, vt.conduct.invalid(ctx, from, voteProtocol().Name, err)
 	}
 	vt.compareVotes(ctx, votes)
-	s, all, fresh, answers := vt.view.Load(ctx), vt.votes.Load(ctx), voteSet{}, make([]byte, len(votes))
-	known := s.validatorKeys()
+	s, all, fresh, answers := vt.view.Load(ctx), vt.votes.Load(ctx), blocks.VoteSet{}, make([]byte, len(votes))
+	known := s.ValidatorKeys()
 	for i, v := range votes {
 		switch {
-		case !v.replaces(all[v.Key]) || !v.replaces(fresh[v.Key]):
+		case !v.Replaces(all[v.Key]) || !v.Replaces(fresh[v.Key]):
 		case !known[v.Key]:
 			if v.Block.Height > s.Height {
 				answers[i] = voteEarly
@@ -58,11 +60,11 @@ func (vt *voting) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vot
 		case len(v.Signature) == 0:
 			answers[i] = voteWanted
 		default:
-			if err := vt.rules.verifyVote(v); err != nil {
+			if err := vt.rules.VerifyVote(v); err != nil {
 				err = fmt.Errorf("abci: the vote of %v for block %d: %w", v.Key, v.Block.Height, err)
 				return nil, vt.conduct.invalid(ctx, from, voteProtocol().Name, p2p.Unproven(err)) // it may have another genesis
 			}
-			v.from = from
+			v.From = from
 			fresh[v.Key] = v
 		}
 	}
@@ -77,11 +79,11 @@ func (vt *voting) receiveVotes(ctx context.Context, from p2p.PeerID, votes []vot
 type voteSender struct {
 	config *Config
 	links  *links
-	votes  *stm.Var[voteSet] // only read
+	votes  *stm.Var[blocks.VoteSet] // only read
 
 	peer   p2p.PeerID
 	relays bool
-	sent   map[sign.PublicKey]vote // announcements
+	sent   map[sign.PublicKey]blocks.Vote // announcements
 
 	deferred map[sign.PublicKey]deferredVote
 	noOffers bool // the peer does not know them
@@ -90,7 +92,7 @@ type voteSender struct {
 func (vt *voting) newVoteSender(peer p2p.PeerID, relays bool) *voteSender {
 	return &voteSender{
 		config: vt.config, links: vt.links, votes: vt.votes,
-		peer: peer, relays: relays, sent: map[sign.PublicKey]vote{}, deferred: map[sign.PublicKey]deferredVote{},
+		peer: peer, relays: relays, sent: map[sign.PublicKey]blocks.Vote{}, deferred: map[sign.PublicKey]deferredVote{},
 	}
 }
 
@@ -131,14 +133,14 @@ func keysInOrder[V any](m map[sign.PublicKey]V) []sign.PublicKey {
 }
 
 // unsent returns the votes for one message.
-func (s *voteSender) unsent(tx *stm.Tx, all voteSet) (batch []vote) {
+func (s *voteSender) unsent(tx *stm.Tx, all blocks.VoteSet) (batch []blocks.Vote) {
 	size := 0
 	self := s.config.Key.Public()
 	for _, key := range keysInOrder(all) {
 		v := all[key]
-		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= extensionBytesMax
-		if fits && s.relays == (key != self) && v.from != s.peer && v.replaces(s.sent[key]) {
-			if d := s.deferred[key]; !v.replaces(d.vote) && !env.Reached(tx, d.until) {
+		fits := len(batch) < gossipVotesMax && size+len(v.Extension) <= blocks.ExtensionBytesMax
+		if fits && s.relays == (key != self) && v.From != s.peer && v.Replaces(s.sent[key]) {
+			if d := s.deferred[key]; !v.Replaces(d.Vote) && !env.Reached(tx, d.until) {
 				continue
 			}
 			batch, size = append(batch, v), size+len(v.Extension)+voteOverhead
@@ -147,11 +149,11 @@ func (s *voteSender) unsent(tx *stm.Tx, all voteSet) (batch []vote) {
 	return batch
 }
 
-func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, []byte]) error {
+func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]blocks.Vote, []byte]) error {
 	all := s.votes.Load(ctx)
-	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ vote) bool { return all[key].Signature == nil })
+	maps.DeleteFunc(s.sent, func(key sign.PublicKey, _ blocks.Vote) bool { return all[key].Signature == nil })
 	maps.DeleteFunc(s.deferred, func(key sign.PublicKey, _ deferredVote) bool { return all[key].Signature == nil })
-	batch, err := stm.Query(ctx, func(tx *stm.Tx) []vote { return s.unsent(tx, all) })
+	batch, err := stm.Query(ctx, func(tx *stm.Tx) []blocks.Vote { return s.unsent(tx, all) })
 	if err != nil {
 		return err
 	}
@@ -165,7 +167,7 @@ func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, 
 		}
 	} else if s.relays && size > relayBytesMax {
 		for i, v := range batch {
-			batch[i] = v.announcement()
+			batch[i] = v.Announcement()
 		}
 	}
 	early := false
@@ -177,7 +179,7 @@ func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, 
 		if len(answers) != len(batch) {
 			return fmt.Errorf("abci: %d answers to %d votes", len(answers), len(batch))
 		}
-		var wanted []vote
+		var wanted []blocks.Vote
 		for i, v := range batch {
 			switch {
 			case answers[i] == voteEarly:
@@ -185,7 +187,7 @@ func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, 
 			case answers[i] == voteWanted && v.Signature == nil:
 				wanted = append(wanted, all[v.Key])
 			default:
-				s.sent[v.Key] = v.announcement()
+				s.sent[v.Key] = v.Announcement()
 			}
 		}
 		batch = wanted
@@ -194,4 +196,15 @@ func (s *voteSender) sendBatch(ctx context.Context, asker request.Asker[[]vote, 
 		return env.Sleep(ctx, retryPause)
 	}
 	return nil
+}
+
+// mayBeAbandoned reports whether a vote may be for a block that a restart of all nodes has lost. Such a
+// vote states no era, and would displace its signer's new ones. All lost blocks are older than this
+// process, so the vote for an older block waits until the node has that block.
+func (vt *voting) mayBeAbandoned(ctx context.Context, s blocks.State, v blocks.Vote) bool {
+	if v.Block.Time > vt.startedAt.Load(ctx) || v.Block.Height < s.Height || v.Block == s.LastID() {
+		return false
+	}
+	era, err := host.StoredEra(vt.config.Store)
+	return era > 0 || err != nil
 }

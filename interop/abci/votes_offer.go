@@ -7,9 +7,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
@@ -27,18 +27,12 @@ const (
 	askedVotesMax = 4 * gossipVotesMax     // that are remembered; then all are forgotten
 )
 
-func (v vote) shortID() uint64 {
-	content := slices.Concat(v.Key[:], v.Block.Hash[:])
-	hash := chain.HashOf(binary.BigEndian.AppendUint64(content, uint64(v.Result.Signed)))
-	return binary.BigEndian.Uint64(hash[:])
-}
-
 // askedVotes counts the trusted relays that have been asked for each short ID. Other peers do not
 // count, since anybody can predict an ID and offer it without having the vote.
 type askedVotes = stm.Var[persist.Trie[uint64, int]]
 
 // answerVotes answers a question of voteProtocol.
-func (vt *voting) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote) ([]byte, error) {
+func (vt *voting) answerVotes(ctx context.Context, from p2p.PeerID, votes []blocks.Vote) ([]byte, error) {
 	if len(votes) != 1 || votes[0].Key != (sign.PublicKey{}) {
 		return vt.receiveVotes(ctx, from, votes)
 	}
@@ -49,7 +43,7 @@ func (vt *voting) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote
 	}
 	known := map[uint64]bool{}
 	for _, v := range vt.votes.Load(ctx) {
-		known[v.shortID()] = true
+		known[v.ShortID()] = true
 	}
 	trusted := vt.links.trusted(ctx, from)
 	return stm.Query(ctx, func(tx *stm.Tx) []byte {
@@ -79,17 +73,17 @@ func (vt *voting) answerVotes(ctx context.Context, from p2p.PeerID, votes []vote
 
 // deferredVote is the announcement of a vote that the peer expects from other relays.
 type deferredVote struct {
-	vote
+	blocks.Vote
 	until time.Time
 }
 
 // offer returns the votes of a batch that the peer has to be sent now.
-func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]vote, []byte], batch []vote) (wanted []vote, _ error) {
+func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]blocks.Vote, []byte], batch []blocks.Vote) (wanted []blocks.Vote, _ error) {
 	var ids []byte
 	for _, v := range batch {
-		ids = binary.BigEndian.AppendUint64(ids, v.shortID())
+		ids = binary.BigEndian.AppendUint64(ids, v.ShortID())
 	}
-	answers, err := asker.Ask([]vote{{Extension: ids}})
+	answers, err := asker.Ask([]blocks.Vote{{Extension: ids}})
 	if err != nil {
 		return nil, err
 	}
@@ -100,7 +94,7 @@ func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]vote, []by
 	for i, v := range batch {
 		answer := answers[1+i]
 		if answer == voteKnown {
-			s.sent[v.Key] = v.announcement()
+			s.sent[v.Key] = v.Announcement()
 		} else if answer != voteComing || !s.deferVote(v, env.Now(ctx)) {
 			wanted = append(wanted, v)
 		}
@@ -110,12 +104,12 @@ func (s *voteSender) offer(ctx context.Context, asker request.Asker[[]vote, []by
 
 // deferVote leaves a vote to other relays, and returns false once their time is up. A vote inherits
 // the deadline of one that may still be missing, or no deadline would pass in a fast chain.
-func (s *voteSender) deferVote(v vote, now time.Time) bool {
+func (s *voteSender) deferVote(v blocks.Vote, now time.Time) bool {
 	d := s.deferred[v.Key]
-	if !d.replaces(s.sent[v.Key]) {
+	if !d.Replaces(s.sent[v.Key]) {
 		d.until = now.Add(relayPatience)
 	}
-	d.vote = v.announcement()
+	d.Vote = v.Announcement()
 	s.deferred[v.Key] = d
 	return now.Before(d.until)
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -23,15 +24,15 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	c.base.Peers = []string{"withholder0", "withholder1"}
 	n := c.start(0, &journal{})
 	n.reach(0)
-	votes := voteSet{}
+	votes := blocks.VoteSet{}
 	var ids []byte
 	for i := range signers {
-		v := testVote(n.rules, 1+i, blockID{Height: 1})
+		v := testVote(n.rules, 1+i, blocks.BlockID{Height: 1})
 		votes[v.Key] = v
-		ids = binary.BigEndian.AppendUint64(ids, v.shortID())
+		ids = binary.BigEndian.AppendUint64(ids, v.ShortID())
 	}
 	answer := func(from p2p.PeerID) int {
-		answers, err := n.voting.answerVotes(ctx, from, []vote{{Extension: ids}})
+		answers, err := n.voting.answerVotes(ctx, from, []blocks.Vote{{Extension: ids}})
 		require.NoError(t, err)
 		require.Len(t, answers, 1+signers)
 		return int(answers[signers])
@@ -63,16 +64,16 @@ func TestTwoRelaysAreAskedForAVoteAndCannotWithholdIt(t *testing.T) {
 	require.Len(t, n.voting.votes.Load(ctx), signers)
 	require.Equal(t, voteKnown, answer("late"))
 
-	released, err := n.voting.receiveVotes(ctx, "relay", []vote{{Extension: ids}})
+	released, err := n.voting.receiveVotes(ctx, "relay", []blocks.Vote{{Extension: ids}})
 	require.NoError(t, err)
 	require.Equal(t, []byte{voteKnown}, released, "an earlier release takes an offer for an old vote")
-	require.ErrorContains(t, errorOf(n.voting.answerVotes(ctx, "odd", []vote{{Extension: ids[1:]}})), "an offer of")
+	require.ErrorContains(t, errorOf(n.voting.answerVotes(ctx, "odd", []blocks.Vote{{Extension: ids[1:]}})), "an offer of")
 }
 
 func TestNewerVotesDoNotProlongARelaysWait(t *testing.T) {
 	sender := new(voting).newVoteSender("peer", true)
 	began := time.Unix(1, 0)
-	at := func(height int64) vote { return vote{Block: blockID{Height: height}} }
+	at := func(height int64) blocks.Vote { return blocks.Vote{Block: blocks.BlockID{Height: height}} }
 	require.True(t, sender.deferVote(at(1), began))
 	require.True(t, sender.deferVote(at(2), began.Add(relayPatience/2)))
 	require.False(t, sender.deferVote(at(3), began.Add(relayPatience)))

@@ -1,0 +1,130 @@
+package blocks
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
+	typespb "github.com/cometbft/cometbft/api/cometbft/types/v1"
+	cometjson "github.com/cometbft/cometbft/libs/json"
+	"github.com/cometbft/cometbft/types"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/textfile"
+)
+
+// Genesis is a checked genesis file.
+type Genesis struct {
+	Request pb.InitChainRequest
+	State   State      // before InitChain, which may supply the validators
+	Hash    chain.Hash // of the chain: see ChainHash
+
+	plainHash      chain.Hash // independent of the authority and the file's white space
+	Authority      string
+	evidenceModule bool
+	UnknownParams  []string
+}
+
+func ParseGenesis(raw []byte) (g Genesis, err error) {
+	if raw, err = textfile.Decode(raw); err != nil {
+		return g, err
+	}
+	raw, rawAppState, err := cometGenesis(raw)
+	if err != nil {
+		return g, err
+	}
+	doc, extendFrom, err := decodeGenesis(raw)
+	if err != nil {
+		return g, err
+	}
+	doc.AppState = rawAppState
+	g.Authority = authorityIn(raw)
+	g.UnknownParams = slices.DeleteFunc(unknownParams(raw), func(name string) bool { return name == authorityParam && g.Authority != "" })
+	params := doc.ConsensusParams.ToProto()
+	//lint:ignore SA1019 ABCI 2.0 applications expect this section
+	params.Abci = &typespb.ABCIParams{VoteExtensionsEnableHeight: extendFrom}
+	g.Request = pb.InitChainRequest{Time: doc.GenesisTime, ChainId: doc.ChainID, ConsensusParams: &params, InitialHeight: doc.InitialHeight}
+	for _, v := range doc.Validators {
+		g.Request.Validators = append(g.Request.Validators, pb.ValidatorUpdate{Power: v.Power, PubKeyType: v.PubKey.Type(), PubKeyBytes: v.PubKey.Bytes()})
+	}
+	g.State = State{Height: doc.InitialHeight - 1, Time: doc.GenesisTime.UnixNano(), AppHash: doc.AppHash}
+	if g.State.Params, err = g.State.updatedParams(&params); err != nil {
+		return g, err
+	}
+	if g.State.Validators, err = g.State.Validators.updated(g.Request.Validators); err != nil {
+		return g, err
+	}
+	g.evidenceModule = hasEvidenceModule(doc.AppState)
+	request, err1 := g.Request.Marshal()
+	appState, err2 := json.Marshal(doc.AppState)
+	g.Hash, g.Request.AppStateBytes = Digest([][]byte{request, appState, doc.AppHash}), doc.AppState
+	g.plainHash = g.Hash
+	return g, cmp.Or(err1, err2)
+}
+
+// decodeGenesis also returns vote_extensions_enable_height of v0.38, which the parser of v1.0 ignores.
+func decodeGenesis(raw []byte) (doc types.GenesisDoc, extendFrom int64, err error) {
+	var old struct {
+		Params struct {
+			ABCI struct {
+				Height json.Number `json:"vote_extensions_enable_height"`
+			}
+		} `json:"consensus_params"`
+	}
+	if err := cmp.Or(json.Unmarshal(raw, &old), cometjson.Unmarshal(raw, &doc)); err != nil {
+		return doc, 0, err
+	}
+	if extendFrom, err = cmp.Or(old.Params.ABCI.Height, "0").Int64(); err != nil {
+		return doc, 0, fmt.Errorf("vote_extensions_enable_height: %w", err)
+	}
+	if extendFrom != 0 && doc.ConsensusParams != nil && doc.ConsensusParams.Feature.VoteExtensionsEnableHeight != 0 {
+		return doc, 0, errors.New(`vote_extensions_enable_height is set in both "abci" and "feature"`)
+	}
+	doc, err = completeGenesis(doc)
+	return doc, extendFrom, err
+}
+
+func completeGenesis(doc types.GenesisDoc) (_ types.GenesisDoc, err error) {
+	switch {
+	case doc.GenesisTime.Year() < 1970 || doc.GenesisTime.Year() > 2200:
+		return doc, fmt.Errorf("genesis_time is %v, want a year from 1970 to 2200", doc.GenesisTime)
+	case doc.InitialHeight > math.MaxInt64/2:
+		return doc, fmt.Errorf("initial_height is %d, limit is %d", doc.InitialHeight, int64(math.MaxInt64/2))
+	case slices.ContainsFunc(doc.Validators, func(v types.GenesisValidator) bool { return v.PubKey == nil }):
+		return doc, errors.New("a validator has no pub_key")
+	}
+	for _, v := range doc.Validators { // CometBFT panics on a key of the wrong length
+		if _, err := validatorKey(v.PubKey.Type(), v.PubKey.Bytes()); err != nil {
+			return doc, err
+		}
+	}
+	params := cmp.Or(doc.ConsensusParams, types.DefaultConsensusParams())
+	doc.ConsensusParams = new(withKnownKeys(*params))
+	err = doc.ValidateAndComplete()
+	doc.ConsensusParams = params
+	return doc, err
+}
+
+// After returns the state before the first block.
+func (g Genesis) After(r *pb.InitChainResponse) (s State, err error) {
+	if s = g.State; len(r.AppHash) > 0 {
+		s.AppHash = r.AppHash
+	}
+	if s.Params, err = s.updatedParams(r.ConsensusParams); err != nil {
+		return s, err
+	}
+	if len(r.Validators) > 0 {
+		if s.Validators, err = Validators(nil).updated(r.Validators); err != nil {
+			return s, err
+		}
+	}
+	if len(s.Validators) == 0 {
+		return s, fmt.Errorf("%w: the set is empty in both the genesis and InitChain", ErrValidatorUpdate)
+	}
+	s.Next, s.EpochFirst = s.Validators, 1
+	return s, nil
+}
