@@ -99,8 +99,8 @@ func TestLeaderOwesEvidence(t *testing.T) {
 	n := newCluster(t, modsmart.Protocol(), 3).start(3, &journal{})
 	n.reach(0)
 	a := n.newAdapter(ctx)
-	dutiesAfter := func(blocks int) []host.Request {
-		for range blocks {
+	dutiesAfter := func(count int) []host.Request {
+		for range count {
 			payload := a.signedBlock(ctx, func(b *blocks.Block) { b.Extra = new(blocks.BlockExtra) })
 			require.NoError(t, errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: payload})))
 		}

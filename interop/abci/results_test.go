@@ -13,6 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/consensus/tendermint"
+	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/store"
 )
@@ -63,11 +64,11 @@ func TestLongestEmptyIntervalIsNoStall(t *testing.T) {
 
 func TestResultsTooLargeToStoreAreReported(t *testing.T) {
 	events := []comet.Event{{Type: strings.Repeat("x", store.BatchBytesMax)}}
-	blocks, reports := blockstore.Store{store.NewMemory()}, 0
-	w := blocks.Writer()
+	stored, reports := blockstore.Store{store.NewMemory()}, 0
+	w := stored.Writer()
 	w.PutResults(t.Context(), blocks.Block{Height: 2, Txs: [][]byte{[]byte("tx")}},
 		comet.FinalizeBlockResponse{Events: events, TxResults: []*comet.ExecTxResult{{Code: 3, Events: events}}}, func(error) { reports++ })
 	require.NoError(t, w.Flush(t.Context(), store.Durable))
 	require.Equal(t, 2, reports)
-	require.NoError(t, errorOf(blocks.Get(blockstore.KeyOf(blockstore.ResponseKeys, int64(2)))))
+	require.NoError(t, errorOf(stored.Get(blockstore.KeyOf(blockstore.ResponseKeys, int64(2)))))
 }

@@ -31,7 +31,7 @@ type voting struct {
 	votes     *stm.Var[blocks.VoteSet]
 	verdicts  stm.Var[verdicts] // for the last block
 	asked     askedVotes
-	signer    *blockstore.HeaderSigner // set by OpenSigner, before the replica runs
+	signer    *blockstore.HeaderSigner // set by openSigner, before the replica runs
 	startedAt stm.Var[int64]           // as in BlockID.Time
 }
 

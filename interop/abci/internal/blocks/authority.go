@@ -22,7 +22,7 @@ func authorityIn(genesis []byte) string {
 	return doc.Params.Authority.Authority
 }
 
-// ChainHash identifies the chain that the genesis begins with or without Config.GenesisAuthority. These
+// ChainHash identifies the chain that the genesis begins with or without abci.Config.GenesisAuthority. These
 // are two chains, so that nodes which disagree about the option never execute each other's blocks.
 func (g Genesis) ChainHash(withAuthority bool) chain.Hash {
 	if !withAuthority || g.Authority == "" {
@@ -31,7 +31,7 @@ func (g Genesis) ChainHash(withAuthority bool) chain.Hash {
 	return Digest([][]byte{g.plainHash[:], []byte(g.Authority)})
 }
 
-// SentAuthority returns the authority for InitChain, or "". It takes Config.GenesisAuthority.
+// SentAuthority returns the authority for InitChain, or "". It takes abci.Config.GenesisAuthority.
 func (g Genesis) SentAuthority(withAuthority bool) string {
 	if !withAuthority {
 		return ""

@@ -28,7 +28,7 @@ type Block struct {
 	payload chain.Hash
 }
 
-// DecodeBlock leaves the hash of a block of version 2 to the caller: see state.HashOf.
+// DecodeBlock leaves the hash of a block of version 2 to the caller: see State.HashOf.
 func DecodeBlock(payload []byte) (b Block, err error) {
 	err = chain.Unmarshal(payload, &b)
 	if b.Extra == nil {
@@ -39,12 +39,14 @@ func DecodeBlock(payload []byte) (b Block, err error) {
 	return b, err
 }
 
+// SignedContent returns the bytes that the proposer signs.
 func (b Block) SignedContent() []byte {
 	b.Signature = nil
 	hash := Digest(b)
 	return hash[:]
 }
 
+// TimeOf returns the time of a record in UTC.
 func TimeOf(unixNano int64) time.Time { return time.Unix(0, unixNano).UTC() }
 
 // NextBlock decodes a payload and makes the checks that need neither a clock nor the application.
@@ -81,6 +83,7 @@ func (s State) FinalizeRequest(b Block) *pb.FinalizeBlockRequest {
 	return r
 }
 
+// ProcessRequest describes the next block to ProcessProposal.
 func (s State) ProcessRequest(b Block) *pb.ProcessProposalRequest {
 	f := s.FinalizeRequest(b)
 	return &pb.ProcessProposalRequest{

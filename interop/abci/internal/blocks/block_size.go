@@ -44,6 +44,7 @@ func (s State) TxRoom(version uint8) int64 {
 	return min(s.AllowedBytes(), largeBlockTxBytesMax)
 }
 
+// BytesOf returns the total size of some transactions.
 func BytesOf(txs [][]byte) (size int64) {
 	for _, tx := range txs {
 		size += int64(len(tx))
@@ -51,6 +52,7 @@ func BytesOf(txs [][]byte) (size int64) {
 	return size
 }
 
+// CheckSize returns an error unless the transactions fit into a block with room for so many bytes.
 func CheckSize(txs [][]byte, room int64) error {
 	if size := BytesOf(txs); size > room || len(txs) > BlockTxsMax {
 		return fmt.Errorf("%d transactions of %d bytes, limits are %d and %d", len(txs), size, BlockTxsMax, room)

@@ -19,8 +19,8 @@ import (
 type LastCommit struct {
 	_          struct{} `cbor:",toarray"`
 	AppHash    []byte
-	State      chain.Hash // see state.BlockDigest
-	Signatures [][]byte   // one for each of state.Last; empty for an absent validator
+	State      chain.Hash // see State.BlockDigest
+	Signatures [][]byte   // one for each of State.Last; empty for an absent validator
 }
 
 var (
@@ -34,10 +34,12 @@ func (s State) BlockDigest() chain.Hash {
 	return Digest(s)
 }
 
+// NewCommit returns the commit for the next block. It takes one vote for each of s.Last.
 func (s State) NewCommit(votes []Vote) *LastCommit {
 	return &LastCommit{AppHash: s.AppHash, State: s.BlockDigest(), Signatures: SignaturesOf(votes)}
 }
 
+// SignaturesOf returns one signature for each vote, which is nil for the zero vote.
 func SignaturesOf(votes []Vote) (signatures [][]byte) {
 	for _, v := range votes {
 		signatures = append(signatures, v.Signature)

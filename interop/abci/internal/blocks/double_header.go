@@ -11,8 +11,10 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 )
 
+// PrecommitBytesMax bounds each precommit of a DoubleHeader.
 const PrecommitBytesMax = 512
 
+// ErrFalseEvidence says that evidence does not prove what it states.
 var ErrFalseEvidence = errors.New("the evidence is false")
 
 // DoubleHeader shows that a key has signed two headers for one height. Their rounds do not matter: a
@@ -24,6 +26,7 @@ type DoubleHeader struct {
 	First, Second []byte // precommits in protobuf
 }
 
+// NewDoubleHeader pairs two precommits. It verifies nothing.
 func NewDoubleHeader(key sign.PublicKey, first, second *typespb.Vote) DoubleHeader {
 	return DoubleHeader{Key: key, Height: first.Height, First: encodePrecommit(first), Second: encodePrecommit(second)}
 }
@@ -36,6 +39,7 @@ func encodePrecommit(v *typespb.Vote) []byte {
 	return raw
 }
 
+// VerifyPrecommit decodes one precommit of d, and checks its height and signature.
 func (r *Rules) VerifyPrecommit(d DoubleHeader, raw []byte) (v typespb.Vote, _ error) {
 	if len(raw) > PrecommitBytesMax {
 		return v, fmt.Errorf("a precommit of %d bytes, limit is %d", len(raw), PrecommitBytesMax)

@@ -18,6 +18,7 @@ const (
 	convictionsMax     = 256
 )
 
+// ErrStaleEvidence says that evidence may be true, but can no longer be reported.
 var ErrStaleEvidence = errors.New("the evidence is stale")
 
 // Charge says who has signed twice, and where. Decision is 0 if the protocol signs only rounds.
@@ -41,6 +42,7 @@ type DoubleVote struct {
 	Headers       bool // First and Second are those of a DoubleHeader
 }
 
+// DoubleVotes returns the evidence in the block.
 func (b Block) DoubleVotes() []DoubleVote {
 	if b.Extra == nil {
 		return nil

@@ -26,6 +26,7 @@ func powersOf(all []Validator) map[sign.PublicKey]int64 {
 	return powers
 }
 
+// ChangeFrom returns the epoch as its difference from the validators of a neighbour.
 func (e Epoch) ChangeFrom(neighbour Validators) EpochChange {
 	c := EpochChange{First: e.First, Previous: e.Previous}
 	left := powersOf(neighbour)
@@ -59,6 +60,7 @@ func (c EpochChange) ApplyTo(neighbour Validators) Epoch {
 	return Epoch{First: c.First, Validators: set, Previous: c.Previous}
 }
 
+// Hosted returns the epoch in the form of package host.
 func (e Epoch) Hosted(number uint64) (host.Validators, error) {
 	members, err := consensus.NewSet(e.Validators.Members()...)
 	return host.Validators{Epoch: number, First: e.First, Members: members}, err

@@ -2,7 +2,7 @@ package blocks
 
 import "errors"
 
-// Package abci exports these, and says what they mean.
+// These are the values of the sentinels of package abci, which says what they mean.
 var (
 	ErrUnsupported     = errors.New("abci: not supported")
 	ErrValidatorUpdate = errors.New("abci: invalid validator update")

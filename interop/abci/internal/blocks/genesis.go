@@ -29,6 +29,7 @@ type Genesis struct {
 	UnknownParams  []string
 }
 
+// ParseGenesis checks a genesis file of the Cosmos SDK or of CometBFT.
 func ParseGenesis(raw []byte) (g Genesis, err error) {
 	if raw, err = textfile.Decode(raw); err != nil {
 		return g, err

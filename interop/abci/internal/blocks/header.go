@@ -33,6 +33,7 @@ func (s State) HashOf(chainID string, b Block) chain.Hash {
 // IsHeader reports whether the block has version 2, so that Hash is that of CometBFT's header.
 func (id BlockID) IsHeader() bool { return id.Payload != chain.Hash{} }
 
+// PayloadHash returns the hash of the payload at any version.
 func (id BlockID) PayloadHash() chain.Hash { return cmp.Or(id.Payload, id.Hash) }
 
 // Comet describes a block whose only part is its payload. A precommit thus also covers what the header
@@ -45,7 +46,7 @@ func (id BlockID) Comet() types.BlockID {
 	return types.BlockID{Hash: id.Hash[:], PartSetHeader: types.PartSetHeader{Total: 1, Hash: part[:]}}
 }
 
-// NilMark follows the signature of a precommit for nil. See HeaderSigner for who casts one.
+// NilMark follows the signature of a precommit for nil. See blockstore.HeaderSigner for who casts one.
 const NilMark = 0
 
 // splitSignature takes the signature of a vote, and returns it without its mark.

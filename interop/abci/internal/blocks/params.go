@@ -122,6 +122,7 @@ type abciParamsJSON struct {
 	VoteExtensionsEnableHeight int64 `json:"vote_extensions_enable_height"`
 }
 
+// ShowParams returns the parameters for clients of both 0.38 and 1.0.
 func ShowParams(p types.ConsensusParams) ParamsJSON {
 	return ParamsJSON{p.Block, p.Evidence, p.Validator, p.Version, p.Synchrony, p.Feature, abciParamsJSON{p.Feature.VoteExtensionsEnableHeight}, nil}
 }

@@ -44,6 +44,7 @@ type State struct {
 	Extra   StateExtra // zero before version 2
 }
 
+// Offence is what the application is told of a double vote.
 type Offence struct {
 	_                        struct{} `cbor:",toarray"`
 	Validator                Validator
@@ -58,6 +59,7 @@ type Epoch struct {
 	Previous   chain.Hash
 }
 
+// CurrentEpoch returns the epoch of s.Validators.
 func (s State) CurrentEpoch() Epoch {
 	return Epoch{First: s.EpochFirst, Validators: s.Validators, Previous: s.PreviousEpoch}
 }
@@ -132,6 +134,7 @@ func (r *Rules) Reportable(s State) State {
 	return s
 }
 
+// ConsensusParams decodes s.Params.
 func (s State) ConsensusParams() types.ConsensusParams {
 	var p typespb.ConsensusParams
 	_ = p.Unmarshal(s.Params) // written by updatedParams
@@ -166,6 +169,7 @@ func Encode[T any](record T) []byte {
 	return raw
 }
 
+// Digest returns the hash of a record's encoding.
 func Digest[T any](record T) chain.Hash { return chain.HashOf(Encode(record)) }
 
 // withEraOf dates an era by its second block. A faulty proposer can date the first before the lost blocks,
@@ -186,6 +190,7 @@ func (s State) ExecutionHash() []byte {
 	return hash[:]
 }
 
+// CheckAppHash returns host.ErrDiverged unless the application has the app hash of s.
 func (s State) CheckAppHash(got []byte) error {
 	if !bytes.Equal(got, s.AppHash) {
 		return fmt.Errorf("%w: its app hash after block %d is %X, the chain's is %X", host.ErrDiverged, s.Height, got, s.AppHash)
@@ -193,6 +198,7 @@ func (s State) CheckAppHash(got []byte) error {
 	return nil
 }
 
+// CheckReplayed returns host.ErrDiverged unless a block has led to the same results again.
 func CheckReplayed(got, want State) error {
 	if err := want.CheckAppHash(got.AppHash); err != nil {
 		return err

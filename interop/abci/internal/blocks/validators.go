@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/consensus"
 )
 
+// Validator is a key and its voting power.
 type Validator struct {
 	_     struct{} `cbor:",toarray"`
 	Key   sign.PublicKey
@@ -23,6 +24,7 @@ type Validator struct {
 // Validators is immutable, and sorted as in CometBFT: by falling power, then by address.
 type Validators []Validator
 
+// AddressOf returns CometBFT's address of a key.
 func AddressOf(key sign.PublicKey) []byte { return ed25519.PubKey(key[:]).Address() }
 
 func (v Validator) proto() pb.Validator {
@@ -92,6 +94,7 @@ func (vs Validators) Power(key sign.PublicKey) int64 {
 	return 0
 }
 
+// Total returns the power of the whole set.
 func (vs Validators) Total() (sum int64) {
 	for _, v := range vs {
 		sum += v.Power
@@ -108,6 +111,7 @@ func (vs Validators) weightUnit() int64 {
 	return 1
 }
 
+// Members returns the set with the weights that consensus uses.
 func (vs Validators) Members() (all []consensus.Member) {
 	unit := vs.weightUnit()
 	for _, v := range vs {
@@ -116,6 +120,7 @@ func (vs Validators) Members() (all []consensus.Member) {
 	return all
 }
 
+// Comet returns the set in CometBFT's format.
 func (vs Validators) Comet() *types.ValidatorSet {
 	set := new(types.ValidatorSet)
 	for _, v := range vs {

@@ -26,11 +26,12 @@ type StateExtra struct {
 	Era     uint64     // the highest that a block has stated
 	EraTime int64      // see withEraOf
 	Dated   DatedBlock // the last block
-	Expiry  Date       // see state.expiry
+	Expiry  Date       // see State.expiry
 
 	Convictions []Charge // the last reported double vote of each offender, oldest first
 }
 
+// Version returns the version that the fields of the block imply.
 func (b Block) Version() uint8 {
 	switch {
 	case b.Extra != nil:

@@ -24,10 +24,12 @@ type BlockID struct {
 	Payload      chain.Hash // the hash of the payload; zero before version 2, where Hash is that
 }
 
+// LastID returns the ID of the last block.
 func (s State) LastID() BlockID {
 	return s.IDOf(Block{Height: s.Height, Time: s.Time, Hash: s.Hash, payload: s.Extra.Payload})
 }
 
+// IDOf returns the ID of the next block.
 func (s State) IDOf(b Block) BlockID {
 	return BlockID{Height: b.Height, Time: b.Time, Hash: b.Hash, Extended: s.ExtendsVotes(b.Height), Payload: b.payload}
 }
@@ -50,6 +52,7 @@ func (v Vote) Announcement() Vote {
 	return Vote{Key: v.Key, Block: v.Block, Result: VoteResult{Signed: v.Result.Signed}}
 }
 
+// Replaces reports whether v is for a later block than old, or has a later result for the same one.
 func (v Vote) Replaces(old Vote) bool {
 	return v.Block.Height > old.Block.Height || v.Block == old.Block && v.Result.Signed > old.Result.Signed
 }
@@ -58,6 +61,7 @@ func (v Vote) Replaces(old Vote) bool {
 // since a correct validator's next vote shows that their commit has been decided.
 type VoteSet map[sign.PublicKey]Vote
 
+// ValidatorKeys returns the validators of the last block and of the next two.
 func (s State) ValidatorKeys() map[sign.PublicKey]bool {
 	keys := map[sign.PublicKey]bool{}
 	for _, set := range []Validators{s.Last, s.Validators, s.Next} {
@@ -79,6 +83,7 @@ func (all VoteSet) Tally(signers Validators, id BlockID, counts func(sign.Public
 	return votes, power
 }
 
+// ExtensionBytesMax bounds the extension of one vote.
 const ExtensionBytesMax = 1 << 20
 
 // ExtendsVotes reports whether the votes for a block have extensions. The states before and after
@@ -93,6 +98,7 @@ func (r *Rules) ExtensionContent(v Vote) []byte {
 	return types.VoteExtensionSignBytes(r.genesis.Request.ChainId, &typespb.Vote{Height: v.Block.Height, Extension: v.Extension})
 }
 
+// VerifyVote checks a vote's sizes and signatures, but not that its key is a validator's.
 func (r *Rules) VerifyVote(v Vote) error {
 	switch {
 	case len(v.Extension) > ExtensionBytesMax:
@@ -109,6 +115,7 @@ func (r *Rules) VerifyVote(v Vote) error {
 	return r.verifyResult(v)
 }
 
+// ShortID names a vote in the offer of a relay.
 func (v Vote) ShortID() uint64 {
 	content := slices.Concat(v.Key[:], v.Block.Hash[:])
 	hash := chain.HashOf(binary.BigEndian.AppendUint64(content, uint64(v.Result.Signed)))
@@ -126,6 +133,7 @@ type VoteResult struct {
 	Signature []byte
 }
 
+// ShownHashBytes bounds VoteResult.AppHash.
 const ShownHashBytes = 32
 
 // ResultContent is signed in every vote of version 2, even before there is a result. A precommit covers

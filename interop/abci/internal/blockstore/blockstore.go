@@ -37,6 +37,7 @@ const (
 	resultBytesMax = store.BatchBytesMax - 1<<20
 )
 
+// KeyOf returns the key of a numbered record.
 func KeyOf[N int64 | uint64](prefix string, numbers ...N) []byte {
 	key := []byte(prefix)
 	for _, n := range numbers {
@@ -45,16 +46,19 @@ func KeyOf[N int64 | uint64](prefix string, numbers ...N) []byte {
 	return key
 }
 
+// TxHash is the SHA-256 hash of a transaction.
 type TxHash = [sha256.Size]byte
 
 func txKey(hash TxHash) []byte { return append([]byte(txKeys), hash[:]...) }
 
+// TxPosition says where a transaction has run.
 type TxPosition struct {
 	_             struct{} `cbor:",toarray"`
 	Height, Index int64
 	Failed        bool
 }
 
+// Load decodes the record at a key, or returns store.ErrNotFound.
 func Load[T any](st store.Store, key []byte) (record T, err error) {
 	raw, err := st.Get(key)
 	if err == nil {
@@ -66,8 +70,10 @@ func Load[T any](st store.Store, key []byte) (record T, err error) {
 // Store holds blocks, their results and the states after them.
 type Store struct{ store.Store }
 
+// Writer returns an empty Writer.
 func (bs Store) Writer() *Writer { return &Writer{store: bs.Store, Batch: new(store.Batch)} }
 
+// StateAt returns the state after a block, or store.ErrNotFound.
 func (bs Store) StateAt(height int64) (blocks.State, error) {
 	s, err := Load[blocks.State](bs, KeyOf(StateKeys, height))
 	if err != nil {

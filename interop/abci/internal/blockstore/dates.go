@@ -129,6 +129,7 @@ func (bs Store) datedFrom(decision uint64) (b blocks.DatedBlock, _ error) {
 	return b, ErrNoDateYet
 }
 
+// PutDate records a block's date.
 func (w *Writer) PutDate(ctx context.Context, b blocks.DatedBlock) {
 	w.Put(ctx, KeyOf(DateKeys, b.Decision), blocks.Encode(b))
 }

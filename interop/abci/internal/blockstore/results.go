@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
+// ResultAt returns the result of a transaction by its position, or store.ErrNotFound.
 func (bs Store) ResultAt(height, index int64) (result pb.ExecTxResult, _ error) {
 	raw, err := bs.Get(KeyOf(resultKeys, height, index))
 	if err == nil {

@@ -15,10 +15,11 @@ import (
 // Writer queues writes in order, in as many batches as they need. It keeps the first error.
 type Writer struct {
 	store store.Store
-	Batch *store.Batch
+	Batch *store.Batch // what is added directly stays in one batch
 	Err   error
 }
 
+// Put queues a write. The caller must not modify the value afterwards.
 func (w *Writer) Put(ctx context.Context, key, value []byte) {
 	if w.Batch.SizeBytes()+len(value) > flushBytes {
 		w.Err = w.Flush(ctx, store.Queued)
@@ -75,6 +76,7 @@ func (w *Writer) PutResults(ctx context.Context, b blocks.Block, r pb.FinalizeBl
 	w.putProto(ctx, KeyOf(ResponseKeys, b.Height), &r)
 }
 
+// Flush applies the current batch and waits for it, or returns the first error.
 func (w *Writer) Flush(ctx context.Context, d store.Durability) error {
 	batch := w.Batch
 	if w.Batch = new(store.Batch); w.Err != nil {

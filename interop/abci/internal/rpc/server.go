@@ -69,7 +69,7 @@ type Config struct {
 	Accuse  func(context.Context, blocks.DoubleHeader) error // verifies evidence and keeps it
 }
 
-// Server has the functions of the routes, and what their calls share.
+// Server has the functions of the routes, and owns the event index, the websockets and the budget for answers.
 type Server struct {
 	Config
 	index      *indexer

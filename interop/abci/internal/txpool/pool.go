@@ -33,6 +33,7 @@ var (
 	errKnownTx = errors.New("tx already exists in cache")
 )
 
+// Entry is a transaction in the pool.
 type Entry struct {
 	Sequence uint64 // from 1, in order of arrival
 	Raw      []byte
@@ -268,6 +269,7 @@ func (p *Pool) Update(ctx context.Context, included [][]byte, commit func() erro
 	})
 }
 
+// RawTxs returns the bytes of each entry.
 func RawTxs(entries []Entry) [][]byte {
 	txs := make([][]byte, len(entries))
 	for i, e := range entries {
