@@ -7,6 +7,7 @@ import (
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/examples/testnet/core"
 	"github.com/synodkit/synod/node/testnet"
+	"github.com/synodkit/synod/node/testnet/recommended"
 )
 
 func protocols() catalog.Catalog {
@@ -17,5 +18,5 @@ func protocols() catalog.Catalog {
 func main() {
 	ledger := core.Spec()
 	ledger.Protocols = protocols()
-	testnet.Main(ledger)
+	testnet.Main(recommended.Apply(ledger))
 }
