@@ -77,7 +77,7 @@ func (p *program) newInit() *cobra.Command {
 	cmd.MarkFlagsMutuallyExclusive("deploy", "hosts")
 	if p.stateFlag(cmd, &o.params.From); p.app.CheckState != nil {
 		f.StringVar(&o.params.From.Keys, "keys-from", "", "reuse the keys in this network's directory; with --state, validators keep their weights")
-		f.Func("weights", "give the validators these `weights`, such as 5,3,1, in place of those of --state", func(list string) (err error) {
+		f.Func("weights", "give the validators these `weights`, such as 5,3,1 (default: 1 each, or those of --state)", func(list string) (err error) {
 			o.params.Weights, err = parseWeights(list)
 			return err
 		})
