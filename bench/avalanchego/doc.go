@@ -4,5 +4,5 @@
 //
 //	cd bench/avalanchego && go test -v -long -bench . .
 //
-// docs/performance.md has the results.
+// That command prints the results.
 package avalanchego

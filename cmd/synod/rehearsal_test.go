@@ -22,13 +22,19 @@ import (
 	"github.com/synodkit/synod/node/testnet"
 )
 
-// documentedRehearsal returns the lines of the manual's script.
+// documentedRehearsal returns the commands of the manual's script.
 func documentedRehearsal(t *testing.T) []string {
 	page, err := os.ReadFile("../../docs/recovery.md")
 	require.NoError(t, err)
-	script := regexp.MustCompile("(?s)## Rehearse a restore\n.*?```sh\n(.*?)\n```").FindSubmatch(page)
+	script := regexp.MustCompile("(?s)## Rehearse a restore\n.*?```console\n(.*?)\n```").FindSubmatch(page)
 	require.NotNil(t, script)
-	return strings.Split(string(script[1]), "\n")
+	var commands []string
+	for line := range strings.Lines(string(script[1])) {
+		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			commands = append(commands, command)
+		}
+	}
+	return commands
 }
 
 func runScript(t *testing.T, lines []string) {
@@ -39,7 +45,7 @@ func runScript(t *testing.T, lines []string) {
 			require.NoError(t, os.WriteFile(words[2], content, 0o600))
 			continue
 		}
-		run(t, program(), strings.TrimPrefix(line, "synod "))
+		run(t, program(), strings.TrimPrefix(line, "./mychain "))
 	}
 }
 

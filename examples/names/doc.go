@@ -1,3 +1,3 @@
 // Command names is a name registry on its own blockchain, built with package kvledger.
-// docs/guides/build-a-chain.md explains it.
+// docs/kvledger.md explains what it uses.
 package main

@@ -27,10 +27,12 @@ func packagesRule() Rule {
 	const page = "docs/packages.md"
 	return Rule{
 		Name:  "packages",
-		Holds: page + " lists every public package",
+		Holds: page + ", or the README of its top-level folder, lists every public package",
 		Package: func(p *Pass, pkg *Package) {
 			internal := strings.Contains("/"+pkg.Dir+"/", "/internal/")
-			if !internal && !strings.Contains(p.Tree.Prose[page], "`"+pkg.Dir+"`") {
+			folder, _, _ := strings.Cut(pkg.Dir, "/")
+			lists := p.Tree.Prose[page] + p.Tree.Prose[folder+"/README.md"]
+			if !internal && !strings.Contains(lists, "`"+pkg.Dir+"`") {
 				p.ReportLine(page, 1, "does not list `%s`: add it to its layer", pkg.Dir)
 			}
 		},

@@ -11,6 +11,8 @@ func manualPlants() map[string][]plant {
 		},
 		"packages": {
 			{name: "missing", tree: "-- docs/packages.md --\n`stm/tmap`\n-- stm/x.go --\npackage stm\n", want: []string{"docs/packages.md:1: `stm`"}},
+			{name: "in its folder's README", tree: "-- stm/README.md --\n`stm`\n-- stm/x.go --\npackage stm\n"},
+			{name: "in another README", tree: "-- p2p/README.md --\n`stm`\n-- stm/x.go --\npackage stm\n", want: []string{"docs/packages.md:1: `stm`"}},
 			{name: "listed or internal", tree: "-- docs/packages.md --\n`stm`\n-- stm/x.go --\npackage stm\n-- stm/internal/a/x.go --\npackage a\n"},
 		},
 		"link": {

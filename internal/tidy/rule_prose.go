@@ -11,7 +11,7 @@ import (
 func readmeRule() Rule {
 	return Rule{
 		Name:  "readme",
-		Holds: "every Go snippet in README.md is part of an Example that is compiled and run, every one in docs part of a Go file",
+		Holds: "every Go snippet in README.md is part of an Example that is compiled and run, every one in docs or in a top-level folder's README part of a Go file",
 		Tree: func(p *Pass) {
 			var examples []string
 			files := p.Tree.exampleModules()
@@ -28,7 +28,7 @@ func readmeRule() Rule {
 				switch {
 				case name == "README.md":
 					p.compiled(name, examples, "this snippet stands in no example_test.go: write the Example and copy it from there")
-				case strings.HasPrefix(name, "docs/"):
+				case strings.HasPrefix(name, "docs/"), strings.Count(name, "/") == 1 && path.Base(name) == "README.md":
 					p.compiled(name, files, "this snippet stands in no Go file: copy it from one that is compiled")
 				}
 			}

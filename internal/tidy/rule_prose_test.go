@@ -10,6 +10,7 @@ func prosePlants() map[string][]plant {
 			{name: "half of it", tree: readme + "-- stm/example_test.go --\npackage stm\nfunc g() {\n\tx := f(1)\n}\n", want: []string{"README.md:3: no example_test.go"}},
 			{name: "snippet of a guide nowhere", tree: guide, want: []string{"docs/guide.md:2: no Go file"}},
 			{name: "snippet in a subdirectory", tree: "-- docs/guides/a.md --\n```go\nf(1)\n```\n", want: []string{"docs/guides/a.md:1: no Go file"}},
+			{name: "snippet in a folder's README", tree: "-- stm/README.md --\n```go\nf(1)\n```\n", want: []string{"stm/README.md:1: no Go file"}},
 			{name: "snippet of a guide in a main", tree: guide + "-- examples/x/main.go --\npackage main\nfunc g() {\n\tx := f(1)\n}\n"},
 			{name: "snippet indented otherwise", tree: readme + "-- stm/example_test.go --\npackage stm\nfunc Example() {\n\tx := f(1)\n\tuse(x)\n}\n"},
 		},

@@ -4,7 +4,7 @@
 // signatures, nonces, fees, state on disk, roots, proofs, receipts, stake, snapshots and upgrades.
 // [App.Spec] gives it all commands of package testnet, [App.Open] configures a node of your own, and
 // package kvledgertest tests it. Packages bank and staking add a token and delegated stake.
-// examples/stake is a whole chain, which docs/guides/build-a-chain.md explains.
+// examples/stake is a whole chain. docs/guides/build-a-chain.md is the guide.
 //
 // # Concurrency
 //

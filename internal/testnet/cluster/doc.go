@@ -2,7 +2,7 @@
 // partitions nodes. A [Driver] runs each node in this process, in a child process or in the
 // simulator. Fault flags, scenarios and the dashboard all act through one [Cluster].
 //
-// A [Scenario] is a file in YAML or JSON whose steps run on a cluster. docs/guides/run-a-testnet.md
+// A [Scenario] is a file in YAML or JSON whose steps run on a cluster. docs/guides/test-with-scenarios.md
 // describes the format. [Simulate] and [SimulatedDriver] run a cluster in the simulator.
 //
 // # Concurrency

@@ -4,7 +4,7 @@
 //	func main() { testnet.Main(recommended.Apply(App().Spec())) }
 //
 // A stored network keeps its genesis and its protocol, so an existing program can adopt the defaults
-// too. node/testnet/README.md compares both sets.
+// too. docs/node.md compares both sets.
 //
 // # Limits
 //
