@@ -71,7 +71,8 @@ func (p *pool[S, X]) SubmitBatch(ctx context.Context, raws [][]byte) []Receipt {
 // whose place is none of the others'. Each move checks a sender's transactions again, so a run of
 // replacements must not take a move each.
 func (a *admission[S, X]) postReplacement(ctx context.Context, raw []byte, others []*admission[S, X]) bool {
-	if a.size > a.p.cfg.Limits.TxBytesMax || a.parse(raw, a.p.content.Load(ctx).tip) != nil ||
+	tip := a.p.content.Load(ctx).tip
+	if a.size > a.p.cfg.Limits.TxBytesMax || a.parse(raw, tip) != nil || a.item.traits.expiredAt(tip.Point.Slot+1) ||
 		slices.ContainsFunc(others, func(o *admission[S, X]) bool { return o.item.traits.Place == a.item.traits.Place }) {
 		return false
 	}

@@ -41,3 +41,33 @@ func TestSubmitBatch(t *testing.T) {
 	})
 	require.Equal(t, []int{verifyMax - 1, len(raws) - verifyMax}, ledger.sizes, "all but the oversize one")
 }
+
+// expiring is the priced bank where no block can hold a transaction with the padding "late".
+type expiring struct{ priced }
+
+func (l expiring) Traits(o op) Traits {
+	traits := l.priced.Traits(o)
+	if o.Pad == "late" {
+		traits.ExpiredFrom = 1
+	}
+	return traits
+}
+
+// A replacement that follows another in a batch takes a shorter way into the pool.
+func TestBatchRefusesTheReplacementsThatSubmitRefuses(t *testing.T) {
+	for pad, want := range map[string]error{"late": ErrRefused, strings.Repeat("x", 100): ErrMalformed} {
+		withQueue(t, 1, Limits{TxBytesMax: 100}, func(ctx context.Context, r *queueRig) {
+			r.cfg.Ledger = expiring{}
+			r.run(ctx, func() {
+				kept, dear := op{Account: "b", Price: 1}, op{Account: "a", Price: 50}
+				bad := op{Account: "b", Price: 50, Pad: pad}
+				r.submit(ctx, nil, nth(0), kept)
+				r.submit(ctx, want, bad, op{Account: "c", Pad: pad})
+				receipts := r.pool.SubmitBatch(ctx, [][]byte{dear.raw(), bad.raw()})
+				require.NoError(t, receipts[0].Err)
+				require.ErrorIs(t, receipts[1].Err, want)
+				require.ElementsMatch(t, []op{dear, kept}, r.pending(ctx))
+			})
+		})
+	}
+}
