@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chainsel/disk"
 	"github.com/synodkit/synod/store"
 )
 
@@ -97,4 +98,32 @@ func TestNoOperationLeavesTheFinalizedChain(t *testing.T) {
 		})
 	}
 	require.Greater(t, int(final.BlockNo), 20)
+}
+
+func TestRivalOfAFinalizedBlockIsTooOld(t *testing.T) {
+	voted := run(genesis, 2, "voted")
+	open(t, votedConfig(), func(ctx context.Context, c *Chain[tallied]) {
+		add(t, ctx, c, voted...)
+		require.NoError(t, c.Finalize(ctx, voted[1]))
+		require.Equal(t, TooOld, add(t, ctx, c, after(tipOf(voted[:1]), "rival")).Verdict)
+	})
+}
+
+func TestPreferDoesNotApplyAnInvalidBlockAgain(t *testing.T) {
+	open(t, votedConfig(), func(ctx context.Context, c *Chain[tallied]) {
+		for range 2 {
+			require.ErrorIs(t, c.Prefer(ctx, run(genesis, 2, "bad")), errBad)
+			require.EqualValues(t, 1, query(ctx, c.Stats).Invalid)
+		}
+	})
+}
+
+func TestFinalizedBlockMustBeOnTheStoredChain(t *testing.T) {
+	cfg, b := votedConfig(), new(store.Batch)
+	cfg.Store = stored(t, 3)
+	cfg.disk().Finalize(b, tipOf(run(genesis, 2, "rival")))
+	require.NoError(t, applied(t.Context(), cfg.Store, b, store.Durable))
+	_, err := reopen(cfg)
+	require.ErrorIs(t, err, disk.ErrCorrupt)
+	require.ErrorContains(t, err, "is not on the chain")
 }

@@ -137,6 +137,25 @@ func TestConfigNamesTheField(t *testing.T) {
 	}
 }
 
+func TestConfigRefusesUnsafeSettings(t *testing.T) {
+	for want, spoil := range map[string]func(*Config[tallied]){
+		"K is 1048577":              func(c *Config[tallied]) { c.K = countMax + 1 },
+		"Retain is -1":              func(c *Config[tallied]) { c.Retain = -1 },
+		"RetainStates is -1":        func(c *Config[tallied]) { c.RetainStates = -1 },
+		"StagedBytesMax is -1":      func(c *Config[tallied]) { c.StagedBytesMax = -1 },
+		"Retain needs":              func(c *Config[tallied]) { c.Retain = 1 },
+		"SaveNow needs":             func(c *Config[tallied]) { c.SaveNow = func(chain.Tip, tallied) bool { return true } },
+		"SnapshotAtEnd needs":       func(c *Config[tallied]) { c.SnapshotAtEnd = true },
+		"SnapshotAtEnd excludes":    func(c *Config[tallied]) { c.SnapshotAtEnd, c.States = true, shelf{} },
+		"ExternalFinality excludes": func(c *Config[tallied]) { c.ExternalFinality, c.SaveTip = true, true },
+	} {
+		cfg := config(store.NewMemory())
+		spoil(&cfg)
+		_, err := Begun(cfg)
+		require.ErrorContains(t, err, "chainsel: Config."+want)
+	}
+}
+
 // TestBatchHoldsEverySwitch: the largest volatile part that Config accepts makes a batch that the store accepts.
 func TestBatchHoldsEverySwitch(t *testing.T) {
 	cfg := config(store.NewMemory())

@@ -252,3 +252,15 @@ func TestAt(t *testing.T) {
 		require.ErrorIs(t, err, disk.ErrCorrupt, "a hole is not taken for the end")
 	})
 }
+
+func TestRangeInMemoryIsBounded(t *testing.T) {
+	cfg, blocks := config(store.NewMemory()), run(genesis, 3, "a")
+	cfg.RangeMax = 2
+	open(t, cfg, func(ctx context.Context, c *Chain[tallied]) {
+		add(t, ctx, c, blocks...)
+		_, err := collect(ctx, c, blocks[1].Point(), blocks[2].Point())
+		require.NoError(t, err)
+		_, err = collect(ctx, c, blocks[0].Point(), blocks[2].Point())
+		require.ErrorIs(t, err, ErrLimit)
+	})
+}

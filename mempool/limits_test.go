@@ -142,6 +142,13 @@ func TestConfigNamesTheField(t *testing.T) {
 	}
 }
 
+func TestKIsBounded(t *testing.T) {
+	cfg := newWorld(limitMax).config(store.NewMemory())
+	require.NoError(t, cfg.complete())
+	cfg.K++
+	require.ErrorContains(t, cfg.complete(), "mempool: Config.K is 1073741825")
+}
+
 // What returns may be more than there is room for: remote ones give way, the newest first, and local ones stay.
 func TestReturnedOnesPushOutRemoteOnes(t *testing.T) {
 	w := newWorld(3)

@@ -259,3 +259,89 @@ func TestShutdownDuringAWriteIsNoFailure(t *testing.T) {
 	require.ErrorIs(t, interrupted, context.Canceled)
 	require.ErrorIs(t, interrupted, ledger.ErrLocal, "it is still no verdict on a block")
 }
+
+func TestAcknowledgedVersionsSurviveAPowerLoss(t *testing.T) {
+	ctx, st := t.Context(), &spy{Memory: store.NewMemory(), synced: store.NewMemory()}
+	db := open(t, st, 0)
+	requireLatest := func(height int) {
+		t.Helper()
+		v, _ := open(t, st.synced.Reopen(), 0).Latest()
+		require.Equal(t, tipAt(height), v.At)
+		require.Len(t, contentOf(t, v.Tree), height)
+	}
+	for height := 1; height <= 3; height++ {
+		require.NoError(t, db.Commit(ctx, fill(t, db.Empty(), height, "a"), tipAt(height)))
+		requireLatest(height)
+	}
+	_, err := db.Rollback(ctx, 1)
+	require.NoError(t, err)
+	requireLatest(1)
+	source := fill(t, Tree{}, 9, "b")
+	_, err = db.Import(ctx, bytes.NewReader(chunksOf(t, source)[0]), source.Root(), tipAt(9))
+	require.NoError(t, err)
+	requireLatest(9)
+}
+
+func TestVersionStaysUntilItsLastPinIsReleased(t *testing.T) {
+	db := open(t, store.NewMemory(), 0)
+	tree := fill(t, db.Empty(), 20, "a")
+	require.NoError(t, db.Commit(t.Context(), tree, tipAt(1)))
+	require.NoError(t, db.Commit(t.Context(), fill(t, tree, 20, "b"), tipAt(2)))
+	unpinFirst, unpinSecond := tree.Pin(), tree.Pin()
+	unpinFirst()
+	unpinFirst() // a repeated call releases nobody else's pin
+	require.NoError(t, db.Prune(t.Context(), 2))
+	require.Len(t, contentOf(t, tree), 20)
+	unpinSecond()
+	require.NoError(t, db.Prune(t.Context(), 2))
+	require.Len(t, db.Versions(), 1)
+	require.Empty(t, db.pins)
+}
+
+func TestRepeatedCommitFreesThePagesOfItsTree(t *testing.T) {
+	db := open(t, store.NewMemory(), 0)
+	for range 2 {
+		tree := fill(t, db.Empty(), 3, "a")
+		require.NoError(t, db.Commit(t.Context(), tree, tipAt(1)))
+		require.Nil(t, tree.root.unsaved.Load())
+	}
+}
+
+func TestPageLargerThanTheCacheIsNotKept(t *testing.T) {
+	st := &spy{Memory: store.NewMemory()}
+	db := open(t, st, 0)
+	tree := fill(t, db.Empty(), 1, "a")
+	require.NoError(t, db.Commit(t.Context(), tree, tipAt(1)))
+	st.reads = 0
+	_, err := tree.Get(keyOf(0))
+	require.NoError(t, err)
+	require.Equal(t, 1, st.reads)
+}
+
+func TestMissingStoreAndMissingVersionAreNamed(t *testing.T) {
+	_, err := Open(t.Context(), nil, Config{})
+	require.ErrorContains(t, err, "the store is missing")
+	_, err = open(t, store.NewMemory(), 0).At(1)
+	require.ErrorIs(t, err, ErrVersion)
+	require.ErrorContains(t, err, "nothing is committed")
+}
+
+func TestLaterStoredFormatIsNoCorruption(t *testing.T) {
+	raw := version{seq: 1, at: tipAt(1)}.encode(live)
+	_, err := decodeVersion(raw)
+	require.NoError(t, err)
+	raw[0] = storedFormat + 1
+	_, err = decodeVersion(raw)
+	require.ErrorContains(t, err, "stored format is 2")
+	require.NotErrorIs(t, err, ErrCorrupt)
+}
+
+// Hashing would never separate the two entries.
+func TestPageWithARepeatedEntryIsCorrupt(t *testing.T) {
+	db, e := open(t, store.NewMemory(), 0), newEntry(keyOf(0), []byte("a"))
+	n := fill(t, db.Empty(), 1, "a").root
+	_, err := db.decodePage(n, appendEntries(nil, []*entry{e}))
+	require.NoError(t, err)
+	_, err = db.decodePage(n, appendEntries(nil, []*entry{e, e}))
+	require.ErrorIs(t, err, ErrCorrupt)
+}

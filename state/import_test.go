@@ -2,12 +2,14 @@ package state
 
 import (
 	"bytes"
+	"io"
 	"slices"
 	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/store"
 )
 
@@ -107,4 +109,71 @@ func FuzzImport(f *testing.F) {
 			require.Empty(t, dump(t, db.store))
 		}
 	})
+}
+
+func TestMalformedChunkIsRefusedWithItsCause(t *testing.T) {
+	source := fill(t, Tree{}, 2, "a")
+	e, err := source.collect(source.whole())
+	require.NoError(t, err)
+	valid := encodeChunk(nil, e)
+	altered := func(at int) []byte {
+		chunk := slices.Clone(valid)
+		chunk[at]++
+		return chunk
+	}
+	im, err := open(t, store.NewMemory(), 0).BeginImport(t.Context(), source.Root())
+	require.NoError(t, err)
+	for _, c := range []struct {
+		chunk []byte
+		want  string
+	}{
+		{make([]byte, ChunkBytesMax+1), "it is 1048577 bytes"},
+		{altered(chunkHeaderBytes - 1), "it announces"},
+		{altered(chunkHeaderBytes + 1), "its format is 2"},
+		{encodeChunk(nil, []*entry{e[1], e[0]}), "in order"},
+		{encodeChunk(nil, []*entry{e[0], e[0]}), "in order"},
+	} {
+		err := im.Add(t.Context(), c.chunk)
+		require.ErrorIs(t, err, ErrChunk)
+		require.ErrorContains(t, err, c.want)
+	}
+	require.NoError(t, im.Add(t.Context(), valid))
+}
+
+func TestEveryReaderOfAnExportChecksIt(t *testing.T) {
+	source := fill(t, Tree{}, 3, strings.Repeat("a", ValueBytesMax))
+	chunks := chunksOf(t, source)
+	whole := slices.Concat(chunks...)
+	for name, read := range map[string]func(io.Reader) error{
+		"VerifyExport": func(r io.Reader) error { return VerifyExport(r, source.Root()) },
+		"Decode": func(r io.Reader) error {
+			_, err := Tree{}.Decode(r, source.Root())
+			return err
+		},
+	} {
+		require.NoError(t, read(bytes.NewReader(whole)), name)
+		for want, stream := range map[string][]byte{
+			"it is missing":    slices.Concat(chunks[:len(chunks)-1]...),
+			"already complete": slices.Concat(whole, chunks[0]),
+			"it hashes to":     slices.Concat(whole[:len(whole)-1], []byte("b")),
+		} {
+			err := read(bytes.NewReader(stream))
+			require.ErrorIs(t, err, ErrChunk, name)
+			require.ErrorContains(t, err, want, name)
+		}
+	}
+}
+
+// Each chunk matches the root, but no tree has its leaves in that order.
+func TestImportOfMisplacedLeavesIsRefused(t *testing.T) {
+	source := fill(t, Tree{}, 2, "a")
+	e, err := source.collect(source.whole())
+	require.NoError(t, err)
+	root := hashPair(innerTag, e[1].hash, e[0].hash)
+	stream := slices.Concat(encodeChunk([]chain.Hash{e[0].hash}, e[1:]), encodeChunk(nil, e[:1]))
+	db := open(t, store.NewMemory(), 0)
+	_, err = db.Import(t.Context(), bytes.NewReader(stream), root, tipAt(1))
+	require.ErrorIs(t, err, ErrChunk)
+	require.ErrorContains(t, err, "the entries have root")
+	require.Empty(t, dump(t, db.store))
 }

@@ -93,6 +93,7 @@ var errDisk = errors.New("disk failure")
 type spy struct {
 	*store.Memory
 	crashes    []*store.Memory
+	synced     *store.Memory // the least that a power loss leaves; nil before the first durable batch
 	reads      int
 	failReads  bool
 	failsBatch int // the batch that fails, counted from 1
@@ -109,6 +110,10 @@ func (s *spy) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*s
 	if s.failsBatch--; s.failsBatch == 0 {
 		return nil, errDisk
 	}
-	defer func() { s.crashes = append(s.crashes, s.Reopen()) }()
-	return s.Memory.Apply(ctx, b, d)
+	ticket, err := s.Memory.Apply(ctx, b, d)
+	s.crashes = append(s.crashes, s.Reopen())
+	if d == store.Durable {
+		s.synced = s.Reopen()
+	}
+	return ticket, err
 }

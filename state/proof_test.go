@@ -101,3 +101,28 @@ func FuzzVerify(f *testing.F) {
 		}
 	})
 }
+
+func TestEitherNeighbourMustBeOfABinaryTree(t *testing.T) {
+	tree := fill(t, Tree{}, 40, "a")
+	ternary, err := tree.proveRank(0)
+	require.NoError(t, err)
+	ternary.Path[0].Suffix = append(ternary.Path[0].Suffix, make([]byte, hashBytes)...)
+	key := keyOf(99)
+	for _, proof := range [][]byte{absence(t, key, ternary, nil), absence(t, key, nil, ternary)} {
+		_, err := Verify(tree.Root(), key, proof)
+		require.ErrorContains(t, err, "of a binary tree")
+	}
+}
+
+func TestSizesOfProofsAndTheirKeysAreBounded(t *testing.T) {
+	tree := fill(t, Tree{}, 3, "a")
+	_, err := tree.Prove(make([]byte, KeyBytesMax+1))
+	require.ErrorIs(t, err, ErrLimit)
+	proof := prove(t, tree, 1)
+	fitting := ProofBytesMax / len(proof) // a repeated message decodes as its last copy
+	_, err = Verify(tree.Root(), keyOf(1), slices.Repeat(proof, fitting))
+	require.NoError(t, err)
+	_, err = Verify(tree.Root(), keyOf(1), slices.Repeat(proof, fitting+1))
+	require.ErrorIs(t, err, ErrProof)
+	require.ErrorContains(t, err, "limit is")
+}

@@ -2,6 +2,8 @@ package store_test
 
 import (
 	"bytes"
+	"context"
+	"encoding/binary"
 	"errors"
 	"io"
 	"strings"
@@ -10,6 +12,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simdisk"
 	"github.com/synodkit/synod/store"
 )
 
@@ -90,4 +94,36 @@ func FuzzCheckpoint(f *testing.F) {
 		_, restored := store.Restore(t.Context(), store.NewMemory(), bytes.NewReader(raw))
 		require.Equal(t, verified, restored)
 	})
+}
+
+func TestCheckpointOfAnotherVersionOrBeyondTheLimitsIsNamed(t *testing.T) {
+	_, err := store.VerifyCheckpoint(t.Context(), strings.NewReader("synod checkpoint 2\n"))
+	require.ErrorIs(t, err, store.ErrCheckpointFormat)
+	longKey := binary.BigEndian.AppendUint64([]byte("synod checkpoint 1\n"), (store.KeyBytesMax+1)<<32)
+	_, err = store.VerifyCheckpoint(t.Context(), bytes.NewReader(longKey))
+	require.ErrorIs(t, err, store.ErrCheckpointCorrupt)
+	require.ErrorContains(t, err, "key of 1025 bytes")
+}
+
+func TestMarkOfARestoreSurvivesAPowerLoss(t *testing.T) {
+	raw := checkpointOf(t, storeOf(t, map[string]string{"a": "1"}))
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		disk := simdisk.New(simdisk.Config{})
+		st, err := disk.Open(ctx)
+		require.NoError(t, err)
+		afterPowerLoss := func() store.Store {
+			left, err := disk.Images(ctx)[0].Open(ctx)
+			require.NoError(t, err)
+			return left
+		}
+		require.NoError(t, store.BeginRestore(ctx, st))
+		require.ErrorIs(t, store.CheckRestored(afterPowerLoss()), store.ErrRestoreIncomplete)
+		_, err = store.Restore(ctx, st, bytes.NewReader(raw))
+		require.NoError(t, err)
+		require.ErrorIs(t, store.CheckRestored(afterPowerLoss()), store.ErrRestored)
+		require.NoError(t, store.AcceptRestored(ctx, st))
+		require.NoError(t, store.CheckRestored(afterPowerLoss()))
+		_, err = afterPowerLoss().Get([]byte("a"))
+		return err
+	}).Err)
 }

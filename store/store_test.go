@@ -57,3 +57,20 @@ func TestBatch(t *testing.T) {
 	require.Equal(t, []string{"queued", "visible", "written", "durable", "unknown durability"},
 		[]string{Queued.String(), Visible.String(), Written.String(), Durable.String(), Durability(9).String()})
 }
+
+func TestScanOfMemoryEndsWhenItIsClosed(t *testing.T) {
+	m, b := NewMemory(), new(Batch)
+	b.Put([]byte("a"), nil)
+	b.Put([]byte("b"), nil)
+	_, err := m.Apply(t.Context(), b, Durable)
+	require.NoError(t, err)
+	scanAndClose := func(from string) (errs []error) {
+		for _, err := range m.Scan([]byte(from), nil) {
+			errs = append(errs, err)
+			require.NoError(t, m.Close())
+		}
+		return errs
+	}
+	require.Equal(t, []error{nil, ErrClosed}, scanAndClose("a"))
+	require.Equal(t, []error{ErrClosed}, scanAndClose("z"), "also if the range is empty")
+}

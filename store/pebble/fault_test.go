@@ -260,3 +260,12 @@ func TestGuestsAreLetOut(t *testing.T) {
 	}))
 	require.ErrorIs(t, f.visit(func() { t.Error("let in after the failure") }), errBoom)
 }
+
+func TestPanicOfPebbleIsAnError(t *testing.T) {
+	_, err := guarded(func() (int, error) { panic("damaged") })
+	require.EqualError(t, err, "panic: damaged")
+
+	db := new(database) // a commit panics, since there is no engine
+	require.ErrorContains(t, db.write([]item{{batch: put("k", "v")}}), "panic")
+	require.True(t, db.wedged.Load(), "Close must not wait for pebble's locks")
+}

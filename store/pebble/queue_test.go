@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync/atomic"
 	"testing"
 
@@ -164,4 +165,46 @@ func TestLargestBatch(t *testing.T) {
 		require.Len(t, v, store.BatchBytesMax-100)
 		return err
 	}))
+}
+
+func TestQueueHoldsBackBytesUntilTheWriterTakesThem(t *testing.T) {
+	batch := put("k", "v")
+	db := newDB(t.Context(), home, Config{QueueMax: 10, QueueBytesMax: 2 * batch.SizeBytes()})
+	require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error { // the test stands in for the writer
+		tx.Check(db.duty.TryLock(tx))
+		return nil
+	}))
+	ended, cancel := context.WithCancel(t.Context()) // only an Apply that must wait notices it
+	cancel()
+	for range 2 {
+		for _, want := range []error{nil, nil, context.Canceled} {
+			_, err := db.Apply(ended, batch, store.Queued)
+			require.ErrorIs(t, err, want)
+		}
+		taken, err := stm.Atomically(t.Context(), db.group)
+		require.NoError(t, err)
+		require.Len(t, taken, 2)
+	}
+}
+
+func TestCloseEndsAScanInProgress(t *testing.T) {
+	var errs []error
+	require.NoError(t, with(home, Config{fs: vfs.NewMem()}, func(ctx context.Context, db *DB) error {
+		_, err := load(ctx, db, 3)
+		require.NoError(t, err)
+		return registry.Run(ctx, func(_ context.Context, s *registry.Scope) error {
+			for _, err := range db.Scan(nil, nil) {
+				errs = append(errs, err)
+				if len(errs) == 1 {
+					s.Go("close", func(context.Context) error { return db.Close() })
+				}
+				for !errors.Is(err, store.ErrClosed) {
+					runtime.Gosched()
+					_, err = db.Get([]byte("k"))
+				}
+			}
+			return nil
+		})
+	}))
+	require.Equal(t, []error{nil, store.ErrClosed}, errs)
 }

@@ -200,3 +200,32 @@ func TestCheckpointIsOneMomentOfAStoreInUse(t *testing.T) {
 	}))
 	holds(t, disk, 50, "restored")
 }
+
+func TestDamageAroundTheLogsIsNamed(t *testing.T) {
+	list := encodeLogList([]uint64{4, 5})
+	disk := restored(t, map[string]string{logListName: list, logName(4): ""})
+	require.NoError(t, checkListedLogs(disk, home, []uint64{4, 5}, 4))
+	require.ErrorContains(t, checkClosedLog(disk, home, 4), "is truncated")
+
+	disk = restored(t, map[string]string{logListName: strings.Replace(list, logName(5)+"\n", "", 1)})
+	require.ErrorContains(t, checkListedLogs(disk, home, []uint64{4}, 4), "fails its checksum")
+
+	whole, cut := manifest{name: "MANIFEST-000001", firstLog: 4}, manifest{name: "MANIFEST-000001", firstLog: 4, cut: true}
+	require.NoError(t, checkFirstLog(nil, []uint64{4, 5}, cut, true))
+	require.ErrorContains(t, checkFirstLog(nil, []uint64{5}, whole, false), "000004.log is missing")
+	require.ErrorContains(t, checkFirstLog(nil, []uint64{5}, whole, true), "MANIFEST-000001 is damaged")
+	require.ErrorContains(t, checkFirstLog(nil, []uint64{5}, cut, false), "MANIFEST-000001 is damaged")
+}
+
+func TestVerifyFindsNoStoreInAnUnfinishedCreation(t *testing.T) {
+	_, err := Verify(t.Context(), home, Config{fs: restored(t, map[string]string{markerName: markerCreating})})
+	require.ErrorIs(t, err, fs.ErrNotExist)
+	require.ErrorContains(t, err, "holds no store")
+}
+
+func TestInterruptedVerifyIsNoVerdict(t *testing.T) {
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	_, err := VerifyEach(ctx, home, Config{fs: restored(t, crashedAfter(t, 2, 0))}, func(store.Entry) { cancel(errBoom) })
+	require.ErrorIs(t, err, errBoom)
+}

@@ -1,0 +1,64 @@
+package chainsel
+
+import (
+	"context"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/ledger"
+	"github.com/synodkit/synod/chainsel/disk"
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+)
+
+// unreadable is a ledger that cannot read its state.
+type unreadable struct{}
+
+func (unreadable) Apply(s tallied, _ chain.Block) (tallied, error) { return s, ledger.ErrLocal }
+
+func TestLocalFailureOfTheLedgerSelectsNothing(t *testing.T) {
+	mem := store.NewMemory()
+	cfg := config(mem)
+	cfg.Ledger = unreadable{}
+	err := registry.Run(t.Context(), func(ctx context.Context, s *registry.Scope) error {
+		c, err := Open(ctx, s, cfg)
+		require.NoError(t, err)
+		added, err := c.AddBlock(ctx, after(genesis, "a"))
+		require.NoError(t, err)
+		_, err = added.Wait(ctx)
+		return err
+	})
+	require.ErrorIs(t, err, ledger.ErrLocal)
+	require.False(t, holdsChain(t, mem))
+}
+
+func TestHeadersReplacedUnderAnOpenChainAreNotServed(t *testing.T) {
+	ctx, mem := t.Context(), stored(t, 8)
+	c, _, err := newChain(ctx, eraseConfig(config(mem)))
+	require.NoError(t, err)
+	_, err = c.At(ctx, 3) // the anchor
+	require.NoError(t, err)
+	for _, b := range run(chain.Tip{}, 3, "of another genesis") {
+		put(t, mem, c.disk.Key('h', b.Header.BlockNo()), b.Header.Bytes())
+	}
+	_, err = c.At(ctx, 3)
+	require.ErrorIs(t, err, disk.ErrCorrupt)
+	f, err := c.NewFollower(ctx)
+	require.NoError(t, err)
+	require.False(t, query(ctx, func(tx *stm.Tx) bool {
+		_, ok := f.Next(tx)
+		return ok
+	}))
+	require.ErrorIs(t, c.failed.Load(ctx), disk.ErrCorrupt)
+}
+
+func TestNoMoveLeadsToAnOrphan(t *testing.T) {
+	c, sel, err := newChain(t.Context(), eraseConfig(config(store.NewMemory())))
+	require.NoError(t, err)
+	selector := newSelector(c, sel)
+	_, err = selector.moveTo(selector.vol.add(orphan(2, "a"), false))
+	require.ErrorContains(t, err, "does not reach the selection")
+}

@@ -1,0 +1,150 @@
+package mempool
+
+import (
+	"context"
+	"fmt"
+	"math"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/store"
+	"github.com/synodkit/synod/sync/cell"
+)
+
+// idlePool opens a pool of the sequenced bank, without tasks.
+func idlePool(t *testing.T) (*testPool, *syncer[any, any]) {
+	_, cfg := pricedConfig(Limits{CountMax: 10})
+	cfg.Ledger = sequenced{fail: func() error { return nil }}
+	p, sync, err := openIdle(t.Context(), cfg)
+	require.NoError(t, err)
+	return p, sync
+}
+
+// parsed returns the admission of a local transaction, stopped after Parse.
+func parsed(t *testing.T, p *testPool, o op) *admission[any, any] {
+	a := &admission[any, any]{p: poolOf(p), id: o.id(), size: len(o.raw()), own: true}
+	require.NoError(t, a.parse(o.raw(), genesis))
+	return a
+}
+
+func TestTransactionThatLosesEveryRaceIsStillChecked(t *testing.T) {
+	ctx, cfg := t.Context(), newWorld(3).config(store.NewMemory())
+	var p *testPool
+	races, overtaking := 0, false
+	cfg.Ledger = racing{func() {
+		if overtaking || races == optimistMax {
+			return
+		}
+		overtaking = true
+		_, err := admit(ctx, p, nth(races))
+		require.NoError(t, err)
+		overtaking = false
+		races++
+	}}
+	p, _, err := openIdle(ctx, cfg)
+	require.NoError(t, err)
+	_, err = admit(ctx, p, op{Account: "b", Price: purse + 1})
+	require.ErrorIs(t, err, errFunds)
+	require.Equal(t, optimistMax, query(ctx, p.Stats).Count)
+}
+
+func TestQueueTakesNothingTwiceOrAfterTheEnd(t *testing.T) {
+	ctx := t.Context()
+	p, _ := idlePool(t)
+	_, _, err := parsed(t, p, nth(1)).enqueue(ctx, ErrEarly)
+	require.NoError(t, err)
+	_, _, err = parsed(t, p, nth(1)).enqueue(ctx, ErrEarly)
+	require.ErrorIs(t, err, errAgain)
+	poolOf(p).close(ctx, nil)
+	_, _, err = parsed(t, p, nth(2)).enqueue(ctx, ErrEarly)
+	require.ErrorIs(t, err, errAgain)
+	require.Equal(t, 1, query(ctx, p.Stats).Queued)
+}
+
+func TestNoReplacementIsPostedForItselfOrAfterTheEnd(t *testing.T) {
+	ctx := t.Context()
+	p, _ := idlePool(t)
+	top := op{Account: "b", Price: -1}
+	require.EqualValues(t, uint64(math.MaxUint64), priced{}.Traits(top).Value, "the one value that outbids itself")
+	for _, o := range []op{nth(0), top} {
+		_, err := admit(ctx, p, o)
+		require.NoError(t, err)
+	}
+	posts := func(o op) bool { return parsed(t, p, o).postReplacement(ctx, o.raw(), nil) }
+	require.False(t, posts(top))
+	require.True(t, posts(op{Account: "a", Price: 50}))
+	poolOf(p).close(ctx, nil)
+	require.False(t, posts(op{Account: "a", Price: 60}))
+}
+
+func TestAnswerToABidReturnsItsRoomInTheJournal(t *testing.T) {
+	for name, c := range map[string]struct {
+		in            bool
+		refused, want error
+	}{
+		"refused":               {false, errFunds, errFunds},
+		"no room":               {false, fmt.Errorf("for another: %w", ErrFull), ErrFull},
+		"came another way":      {false, nil, errAgain},
+		"journaled by its twin": {true, nil, nil},
+	} {
+		ctx := t.Context()
+		p, sync := idlePool(t)
+		_, err := admit(ctx, p, nth(0))
+		require.NoError(t, err)
+		before, a := query(ctx, p.Stats), parsed(t, p, nth(0))
+		a.bid = &bid[any]{a.item, true, cell.NewPromise[*local[any]]()}
+		require.NoError(t, stm.Do(ctx, func(tx *stm.Tx) error {
+			err := a.p.journal.reserve(tx, a.size)
+			sync.answer(tx, a.bid, c.in, c.refused)
+			return err
+		}))
+		_, err = a.outcome(ctx)
+		require.Equal(t, c.want, err, name)
+		require.Equal(t, before, query(ctx, p.Stats), name)
+	}
+}
+
+func TestArrivalDuringAMoveCanGiveWay(t *testing.T) {
+	p, sync := idlePool(t)
+	base := poolOf(p).content.Load(t.Context())
+	stays, goes := parsed(t, p, op{Account: "a"}), parsed(t, p, op{Account: "b"})
+	m := &move[any, any]{target: target[any]{state: base.state}, gone: map[chain.Hash]error{goes.id: ErrFull}, first: true}
+	q := sync.pass(m, base, []slot[any]{{1, stays.item}, {2, goes.item}})
+	require.Equal(t, stays.item.size(), q.size)
+}
+
+func TestJournalBoundsItsBytes(t *testing.T) {
+	withQueue(t, 1, Limits{BytesMax: 2 * len(nth(0).raw())}, func(ctx context.Context, r *queueRig) {
+		r.run(ctx, func() {
+			r.submit(ctx, nil, nth(0), nth(1))
+			r.forge(ctx, nth(0), nth(1))
+			require.Empty(t, r.pending(ctx))
+			r.submit(ctx, ErrFull, nth(2))
+			for range r.k {
+				r.forge(ctx)
+			}
+			r.submit(ctx, nil, nth(2))
+		})
+	})
+}
+
+func TestFullLaneIsNamedAsTheCause(t *testing.T) {
+	withPool(t, newWorld(3).config(store.NewMemory()), func(ctx context.Context, p *testPool) {
+		var err error
+		for nonce := 0; err == nil; nonce++ {
+			err = p.Lane("peer").Offer(ctx, op{Account: "a", Nonce: nonce}.raw())
+		}
+		require.ErrorIs(t, err, ErrFull)
+		require.ErrorContains(t, err, "of this lane")
+	})
+}
+
+func TestLocalTransactionsExpireSoonerFromACrowdedQueue(t *testing.T) {
+	l := &Limits{QueueMax: 10, LocalMax: 8, QueueBytesMax: 100, BytesMax: 200, LocalQueueAgeMax: 50, CrowdedQueueAgeMax: 5}
+	for size, want := range map[share]int{{count: 4, bytes: 50}: 50, {count: 5, bytes: 50}: 5, {count: 4, bytes: 51}: 5} {
+		require.Equal(t, want, gaps[any]{size: size}.localAgeMax(l), "%v", size)
+	}
+}
