@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/synodkit/synod/internal/testhook"
 	"github.com/synodkit/synod/p2p"
 )
 
@@ -125,8 +126,10 @@ type HostConfig struct {
 
 	// packets are the quicreuse.Options by which tests replace the operating system's sockets. Naming
 	// that type here would make every importer compile quic-go's generic types again.
-	packets []any
+	packets
 }
+
+type packets = testhook.Packets
 
 // Format implements fmt.Formatter. It prints the configuration with an empty Key.
 func (c HostConfig) Format(f fmt.State, verb rune) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/synodkit/synod/internal/testhook"
 	"github.com/synodkit/synod/store"
 )
 
@@ -18,7 +19,11 @@ type Config struct {
 
 	fs            vfs.FS // tests only: the disk
 	manifestBytes int64  // tests only: the size at which pebble starts a new manifest; 128 MiB
+
+	testDisk `yaml:"-"` // sets fs for the tests of other packages; YAML encoders would try to read it
 }
+
+type testDisk = testhook.Disk
 
 // withDefaults fills in the defaults and checks the rest.
 func (c Config) withDefaults() (Config, error) {
@@ -41,6 +46,9 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if most := min(math.MaxUint32, math.MaxInt) - 1; c.MemTableBytes > most { // pebble's limit
 		return c, fmt.Errorf("pebble: config: MemTableBytes is %d, at most %d", c.MemTableBytes, most)
+	}
+	if disk := testhook.DiskOf(&c); disk != nil {
+		c.fs = disk.(vfs.FS)
 	}
 	if c.fs == nil {
 		c.fs = vfs.Default
