@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
@@ -32,6 +33,8 @@ func (r *txRelay) newTxs() (*txsubmission.Client, error) {
 		TxBytesMax: r.cfg.Mempool.TxBytesMax,
 		Full:       func(err error) bool { return errors.Is(err, mempool.ErrFull) },
 		Blame:      forgedTransaction,
+		Retry:      func(err error) bool { return errors.Is(err, mempool.ErrRefused) },
+		Tip:        func(tx *stm.Tx) chain.Tip { return r.pool.Snapshot(tx).Tip },
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/p2p"
@@ -17,17 +18,20 @@ import (
 func Transactions[S, X any](pool *mempool.Pool[S, X]) mesh.Session {
 	return transactionSession(
 		pool.Limits(),
+		func(tx *stm.Tx) chain.Tip { return pool.Snapshot(tx).Tip },
 		func(peer p2p.PeerID) txsubmission.Sink { return pool.Lane(string(peer)) },
 		func(tx *stm.Tx, peer p2p.PeerID) txsubmission.Source { return pool.Lane(string(peer)).Anew(tx) },
 	)
 }
 
-func transactionSession(limits mempool.Limits, sink func(p2p.PeerID) txsubmission.Sink, source func(*stm.Tx, p2p.PeerID) txsubmission.Source) mesh.Session {
+func transactionSession(limits mempool.Limits, tip func(*stm.Tx) chain.Tip, sink func(p2p.PeerID) txsubmission.Sink, source func(*stm.Tx, p2p.PeerID) txsubmission.Source) mesh.Session {
 	client, err := txsubmission.NewClient(txsubmission.Config{
 		Sink:       sink,
 		TxBytesMax: min(limits.TxBytesMax, txsubmission.TxBytesMax),
 		Full:       func(err error) bool { return errors.Is(err, mempool.ErrFull) },
 		Blame:      func(err error) bool { return errors.Is(err, mempool.ErrMalformed) && errors.Is(err, sign.ErrSignature) },
+		Retry:      func(err error) bool { return errors.Is(err, mempool.ErrRefused) },
+		Tip:        tip,
 	})
 	if err != nil {
 		panic(err) // every required field is set above

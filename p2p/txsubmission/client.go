@@ -34,6 +34,12 @@ type Config struct {
 	Full  func(err error) bool // Offer's error: it was for want of room, and the transaction is offered again once there is
 	Blame func(err error) bool // Offer's error: only a dishonest peer sends such a transaction
 
+	// Retry reports whether Offer's error may pass once the node has caught up with the peer. Such a
+	// transaction is offered again when Tip has changed. Set both or neither; by default nothing is retried.
+	Retry func(err error) bool
+	// Tip returns the block on whose state the sinks judge transactions.
+	Tip func(tx *stm.Tx) chain.Tip
+
 	TxBytesMax int           // the sink's largest: larger ones are passed over; default and at most TxBytesMax
 	BytesMax   int           // announced bytes a request; default and at most RequestBytesMax; one transaction is always allowed
 	LeaseFor   time.Duration // after this others may ask for what a peer still owes, default 2 s
@@ -74,6 +80,7 @@ func NewClient(cfg Config) (*Client, error) {
 		bad  bool
 	}{
 		{"Sink", cfg.Sink == nil}, {"Full", cfg.Full == nil}, {"Blame", cfg.Blame == nil},
+		{"Retry", cfg.Retry == nil && cfg.Tip != nil}, {"Tip", cfg.Tip == nil && cfg.Retry != nil},
 		{"TxBytesMax", cfg.TxBytesMax < 1 || cfg.TxBytesMax > TxBytesMax},
 		{"BytesMax", cfg.BytesMax < 1 || cfg.BytesMax > RequestBytesMax},
 		{"LeaseFor", cfg.LeaseFor < 0}, {"PauseMax", cfg.PauseMax < 0},

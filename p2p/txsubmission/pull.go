@@ -21,7 +21,10 @@ func (c *Client) run(ctx context.Context, conn p2p.Conn, v version) error {
 	p := c.newPull(&conn, s, v)
 	for {
 		step := p.fetch
-		if p.short() {
+		switch {
+		case len(p.pending) == 0 && len(p.retries.txs) > 0:
+			step = p.moreIDsWithRetries
+		case p.short():
 			step = p.moreIDs
 		}
 		var err error
@@ -47,6 +50,7 @@ type pull struct {
 	window  adaptiveWindow
 	conduct conduct
 	draft   draft
+	retries retryQueue
 
 	essential bool // the peer was so when the last fetch began
 	wait      leaseWait

@@ -20,6 +20,9 @@ func (p *pull) take(ctx context.Context, run []Announced, txs [][]byte) error {
 	if err != nil {
 		return p.s.Invalid(err)
 	}
+	if err := p.retryIfDue(ctx); err != nil { // first: what came may depend on those
+		return err
+	}
 	verifier, _ := p.sink.(BatchSink)
 	gone, offered := false, 0
 	for i, a := range run {
@@ -77,6 +80,9 @@ func (p *pull) offer(ctx context.Context, a Announced, raw []byte) error {
 		case cfg.Blame(err):
 			return p.s.Invalid(err)
 		case !cfg.Full(err):
+			if cfg.Retry != nil && cfg.Retry(err) {
+				p.keep(a.ID, raw)
+			}
 			return p.refused(ctx, a.ID)
 		}
 		again := env.Now(ctx).Add(pause(n, cfg.PauseMax)) // Room may know less than Offer

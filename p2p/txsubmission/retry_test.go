@@ -1,0 +1,138 @@
+package txsubmission
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/stm"
+)
+
+// follower is a pool that follows a chain.
+type follower struct {
+	*pool
+	tip *stm.Var[chain.Tip]
+}
+
+func newFollower() follower { return follower{newPool(), stm.NewVar(chain.Tip{})} }
+
+func (f follower) config() Config {
+	cfg := config(f.pool)
+	cfg.Retry = func(err error) bool { return errors.Is(err, errRefused) }
+	cfg.Tip = f.tip.Get
+	return cfg
+}
+
+// extend adds a block with these transactions.
+func (f follower) extend(ctx context.Context, raws ...[]byte) error {
+	if err := f.add(ctx, raws...); err != nil {
+		return err
+	}
+	return stm.Do(ctx, func(tx *stm.Tx) error {
+		f.tip.Set(tx, chain.Tip{BlockNo: f.tip.Get(tx).BlockNo + 1})
+		return nil
+	})
+}
+
+// follow adds an empty block ten times a second.
+func (f follower) follow(ctx context.Context, d time.Duration) error {
+	for range d / (100 * time.Millisecond) {
+		if err := errors.Join(env.Sleep(ctx, 100*time.Millisecond), f.extend(ctx)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func repeating(src Source) responder {
+	return func(ctx context.Context, c p2p.Conn) error { return ServeRepeating(ctx, c, src) }
+}
+
+func TestRefusedTransactionsEnterOnceTheNodeHasCaughtUp(t *testing.T) {
+	raws := sequence(21, 8)
+	for _, c := range []struct {
+		name        string
+		idle, lag   time.Duration // without blocks, and then with blocks that do not help
+		server      func(Source) responder
+		requestsMax int // for one transaction
+	}{
+		{"a block behind", time.Second, 0, serving, 1},
+		{"an hour without blocks", time.Hour, 0, serving, 1},
+		{"many blocks behind", 0, 5 * time.Second, serving, 1},
+		{"between two repetitions", 0, 140 * time.Second, repeating, 5},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+				f := newFollower()
+				r, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
+					if err := errors.Join(env.Sleep(ctx, c.idle), f.follow(ctx, c.lag), f.extend(ctx, raws[0])); err != nil {
+						return err
+					}
+					ctx, cancel := env.WithTimeout(ctx, pauseDefault+time.Millisecond)
+					defer cancel()
+					return f.has(ctx, raws...)
+				}, c.server(newPool(raws[1:]...)))
+				if _, most := r.asked(); most > c.requestsMax {
+					return fmt.Errorf("a transaction was fetched %d times", most)
+				}
+				return errors.Join(err, r.honest())
+			}).Err)
+		})
+	}
+}
+
+func TestRetriesAreBounded(t *testing.T) {
+	limits := retryLimitsFor(false)
+	for _, c := range []struct {
+		name               string
+		count, bytes, kept int
+	}{
+		{"by count", limits.count + 40, 8, limits.count},
+		{"by bytes", 12, limits.bytes / 8, 8},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+				f, raws := newFollower(), sequence(c.count+1, c.bytes)
+				_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
+					return errors.Join(env.Sleep(ctx, time.Minute), f.extend(ctx, raws[0]), env.Sleep(ctx, time.Minute))
+				}, serving(newPool(raws[1:]...)))
+				return errors.Join(err, f.tally(ctx, c.count+c.kept, c.count))
+			}).Err)
+		})
+	}
+}
+
+func TestRetriesOfInvalidTransactionsAreSlowAndEnd(t *testing.T) {
+	const count = 2 * WindowMax
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		f := newFollower()
+		_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
+			if err := errors.Join(env.Sleep(ctx, time.Minute), f.follow(ctx, 10*time.Second)); err != nil {
+				return err
+			}
+			if retries := f.state.Load(ctx).offers - count; retries > 10*WindowMax {
+				return fmt.Errorf("%d retries in 10 s", retries)
+			}
+			return f.follow(ctx, 3*time.Minute)
+		}, serving(newPool(sequence(count+1, 8)[1:]...)))
+		return errors.Join(err, f.tally(ctx, count*(1+retriesMax), count*(1+retriesMax)))
+	}).Err)
+}
+
+func TestRetryAndTipGoTogether(t *testing.T) {
+	noTip, noRetry := newFollower().config(), newFollower().config()
+	noTip.Tip = nil
+	noRetry.Retry = nil
+	_, err := NewClient(noTip)
+	require.ErrorContains(t, err, "Config.Tip")
+	_, err = NewClient(noRetry)
+	require.ErrorContains(t, err, "Config.Retry")
+}
