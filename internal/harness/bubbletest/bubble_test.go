@@ -35,13 +35,12 @@ func look[T any](query func(*stm.Tx) T) T {
 	return value
 }
 
-// machinesFor returns the size of the smallest cluster, of three or more, that tolerates one failure.
+// machinesFor returns three if so many tolerate a failure, and otherwise four.
 func machinesFor(protocol catalog.Entry) int {
-	machines := 3
-	for protocol.Tolerates(machines) < 1 {
-		machines++
+	if protocol.Tolerates(3) > 0 {
+		return 3
 	}
-	return machines
+	return 4
 }
 
 func inBubble(t *testing.T, name string, test func(*testing.T)) {
