@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -96,6 +97,10 @@ func TestMistakesAreNamed(t *testing.T) {
 }
 
 func TestOrderedStopKeepsTheNodeForAYoungerDaemon(t *testing.T) {
+	synctest.Test(t, stopInOrder)
+}
+
+func stopInOrder(t *testing.T) {
 	g, key := soleValidator()
 	ctx, signal := context.WithCancel(t.Context())
 	defer signal()

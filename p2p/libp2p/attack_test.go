@@ -81,7 +81,7 @@ func TestHalfOpenStreamsStarveNobody(t *testing.T) {
 // Half-open streams are reset after NegotiateTimeout, and their connection stays.
 func TestHalfOpenStreams(t *testing.T) {
 	t.Parallel()
-	transports(t, func(t *testing.T, tr libp2p.Transport) {
+	timedTransports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			b := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr, StreamsPeerMax: 16, NegotiateTimeout: time.Second}, libp2p.Config{})
 			evil := newNode(t, s, libp2p.HostConfig{Key: key(3), Transport: tr, StreamsPeerMax: 1000}, libp2p.Config{})

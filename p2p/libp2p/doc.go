@@ -110,7 +110,8 @@
 // # Testing
 //
 // The tests run over real loopback connections on both transports, p2ptest's conformance suite among them, and end with a check that no goroutine
-// is left. The suite also runs on QUIC over simulated packets, some of them lost, in bubbles of testing/synctest. A peer that is killed is the test binary itself, started again as a child process that gets SIGKILL.
+// is left. The suite also runs on QUIC over simulated packets, some of them lost, in bubbles of testing/synctest, as do the QUIC cases
+// that wait for timeouts. A peer that is killed is the test binary itself, started again as a child process that gets SIGKILL.
 //
 // # Sources
 //

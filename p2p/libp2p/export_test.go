@@ -9,19 +9,10 @@ import (
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/libp2p/go-libp2p/p2p/muxer/yamux"
-	"github.com/libp2p/go-libp2p/p2p/transport/quicreuse"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/stm"
 )
-
-// Over is c with QUIC's packets going elsewhere.
-func (c HostConfig) Over(packets ...quicreuse.Option) HostConfig {
-	for _, option := range packets {
-		c.packets = append(c.packets, option)
-	}
-	return c
-}
 
 // Links counts the connections known to a peer, living or being closed.
 func (n *Network) Links(tx *stm.Tx, peer p2p.PeerID) int { return len(n.table.Get(tx)[peer]) }

@@ -108,7 +108,7 @@ func strike(ctx context.Context, st p2p.Stream, a p2ptest.Attack) error {
 // Every kind of breach of a session, over real connections, from either side: it is noticed for what it is, its sender is refused and its connection
 // closed, and whoever talks beside it goes on. What it leaves behind is bounded.
 func TestHostileSessions(t *testing.T) {
-	transports(t, func(t *testing.T, tr libp2p.Transport) {
+	timedTransports(t, func(t *testing.T, tr libp2p.Transport) {
 		scope(t, func(ctx context.Context, s *registry.Scope) {
 			v := newVictim(t, ctx, s, libp2p.HostConfig{Key: key(1), Transport: tr}, libp2p.Config{Protocols: []string{askID, echoID}})
 			good := newNode(t, s, libp2p.HostConfig{Key: key(2), Transport: tr}, libp2p.Config{})

@@ -54,6 +54,10 @@ type node struct {
 
 // newNode makes a node in the scope; its host is closed with it.
 func newNode(t testing.TB, s *registry.Scope, hc libp2p.HostConfig, nc libp2p.Config) node {
+	if net, ok := internets.Load(t); ok {
+		hc.Transport = libp2p.QUIC
+		hc.Listen = net.(*internet).attach(&hc)
+	}
 	var h host.Host
 	_, err := registry.Acquire(s, "host", func(context.Context) (host.Host, error) {
 		var err error

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/libp2p/go-libp2p/core/network"
 	"github.com/stretchr/testify/require"
@@ -69,9 +70,12 @@ func TestRefusedPeerKeepsTheProgramsStreams(t *testing.T) {
 
 // A peer restarts while its old connection still looks open.
 func TestUnansweredProbeEndsOnlyOurStreams(t *testing.T) {
-	t.Parallel()
+	inVirtualTime(t, time.Millisecond, leaveProbeUnanswered)
+}
+
+func leaveProbeUnanswered(t *testing.T, net *internet) {
 	scope(t, func(ctx context.Context, s *registry.Scope) {
-		a, before := stockNode(t, s, libp2p.Config{}), newNode(t, s, libp2p.HostConfig{Key: key(2)}, libp2p.Config{})
+		a, before := net.stockNode(t, s), newNode(t, s, libp2p.HostConfig{Key: key(2)}, libp2p.Config{})
 		stale, _ := talking(t, ctx, a, before)
 		program := programStream(t, ctx, a, before)
 		before.host.Network().SetStreamHandler(func(network.Stream) {})
