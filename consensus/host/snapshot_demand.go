@@ -41,7 +41,7 @@ func optional[T any](ctx context.Context, query func(*stm.Tx) T) (result T) {
 // offerOnDemand notes a request and signs the names. An offer of height 0 tells the peer that it needs a
 // snapshot, so that it asks the other members too.
 func (s *snapshotExchange) offerOnDemand(ctx context.Context, k *snapshot.Keeper, names []snapshot.Name, height uint64) ([]byte, error) {
-	if s.config.Sign == nil {
+	if !s.config.hasKey() {
 		return nil, nil
 	}
 	_ = stm.Do(ctx, func(tx *stm.Tx) error { // never waits, so it cannot fail
