@@ -1,6 +1,7 @@
 package host
 
 import (
+	"math"
 	"testing"
 	"time"
 
@@ -95,4 +96,19 @@ func TestOnlyAdmissibleLateVotesAreForwarded(t *testing.T) {
 	require.True(t, forwards(vote(1, 2)))
 	require.False(t, forwards(vote(1, invalid)))
 	require.False(t, forwards(vote(2, invalid), vote(2, 1)))
+}
+
+// The difference from the highest epoch wraps around to 1.
+func TestOnlyEvidenceOfRecentEpochsConvicts(t *testing.T) {
+	p, tip := trustingFamily(t), decisions.Tip{Rotation: unevenRotation(t)}
+	p.traits.Version = 1
+	for _, c := range []struct {
+		signed, decided uint64
+		want            error
+	}{{0, evidenceEpochs, nil}, {0, evidenceEpochs + 1, consensus.ErrEvidence}, {math.MaxUint64, 0, consensus.ErrEvidence}} {
+		votes := doubleVote(t, 1)
+		votes[0].Epoch, votes[1].Epoch, tip.Epoch = c.signed, c.signed, c.decided
+		_, err := p.offender(tip, votes, func([]consensus.Claim) []int { return nil })
+		require.ErrorIs(t, err, c.want, "%+v", c)
+	}
 }

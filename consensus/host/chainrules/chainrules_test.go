@@ -125,6 +125,7 @@ func TestAdmissionAndCertificates(t *testing.T) {
 	require.NoError(t, ruletest.RunSolo(c.Protocol(rules()...), ruletest.Config(ruletest.Epoch(0, 1, 1, 1, 1, 1, 1)), func(s *ruletest.Solo) {
 		s.Receive("a", ruletest.Fact(0, 2, b.View, b))
 		s.Receive("b", ruletest.Fact(1, 2, b.View+1, b))
+		s.Receive("c", ruletest.Fact(1, 2, b.View, chainrules.Block{View: 1, ParentView: 1}))
 		var votes [][]byte
 		for author := 1; author <= 5; author++ {
 			votes = append(votes, ruletest.Fact(1, author, b.View, b))
@@ -137,8 +138,8 @@ func TestAdmissionAndCertificates(t *testing.T) {
 		blamed = s.Blamed
 	}))
 	require.Equal(t, []uint64{0, 1}, heights)
-	require.Len(t, blamed, 3)
-	for i, want := range []string{"whose leader is 1", "has a block of view 1", "the quorum is 5"} {
+	require.Len(t, blamed, 4)
+	for i, want := range []string{"whose leader is 1", "has a block of view 1", "view 1 on view 1", "the quorum is 5"} {
 		require.ErrorContains(t, blamed[i], want)
 	}
 }

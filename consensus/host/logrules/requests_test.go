@@ -3,12 +3,15 @@ package logrules_test
 import (
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host/logrules"
 	"github.com/synodkit/synod/consensus/host/replog"
 	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/consensus/rule/tabletest"
 	"github.com/synodkit/synod/consensus/zab"
 )
 
@@ -41,4 +44,21 @@ func TestDeclinesNameTheirCause(t *testing.T) {
 		m.Receive(rule.Host, replog.Read{ID: 6})
 		m.Expect(rule.Host, replog.Declined{ID: 6, Cause: replog.ErrNotLeader})
 	})
+}
+
+func TestLeaderThatIsHandingOverSaysSo(t *testing.T) {
+	type requests = *logrules.Requests
+	setup := replog.Setup{Voters: []rule.Peer{0, 1}, Election: time.Second}
+	table := rule.Table[requests]{
+		Name: "requests", New: func(s *rule.Space) requests { return logrules.NewRequests(s, setup, logrules.NewLog(s, setup)) },
+		Rules: logrules.Rules(func(r requests) requests { return r }, func(tx *rule.Tx, r requests) {
+			r.SetLeadership(tx, replog.Leadership{Term: 1, Known: true})
+		}),
+	}
+	require.NoError(t, tabletest.Run(table, 0, func(m *tabletest.Member[requests]) {
+		m.Receive(rule.Host, replog.Peers{Members: setup.Voters}, replog.Transfer{ID: 1, To: 1})
+		m.Do(func(tx *rule.Tx, r requests) { r.Confirm(tx, 1, r.Round(tx)) })
+		m.Receive(rule.Host, replog.Propose{ID: 2})
+		m.Expect(rule.Host, replog.Declined{ID: 2, Cause: replog.ErrTransferInProgress, Detail: "to member 1"})
+	}))
 }

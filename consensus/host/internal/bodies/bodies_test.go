@@ -56,6 +56,15 @@ func TestLocateFetchesAncestorsOneByOne(t *testing.T) {
 	}
 }
 
+func TestNoAncestorIsFetchedForAPositionTooFarAhead(t *testing.T) {
+	for height, missing := range map[uint64]int{1 + pendingMax: 1, 2 + pendingMax: 0} {
+		s := written{}.open(t, Tree)
+		_, outlook := s.Locate(height, chain.Hash{1})
+		require.Equal(t, Waits, outlook)
+		require.Len(t, s.Missing(), missing)
+	}
+}
+
 func TestValidBodiesLastUntilADecisionRulesThemOut(t *testing.T) {
 	disk, a, rival := written{}, child(new(Body), "a"), child(new(Body), "rival")
 	s, b := disk.open(t, Tree), child(a, "b")

@@ -1,6 +1,7 @@
 package decisions
 
 import (
+	"context"
 	"slices"
 	"testing"
 
@@ -77,9 +78,11 @@ func TestRestartFindsAnUnappliedDecisionUnlessTheLogHasJumped(t *testing.T) {
 
 func TestCheckFindsBrokenInvariants(t *testing.T) {
 	for want, damage := range map[string]func(*Log){
-		"the log holds": func(l *Log) { l.held.Last++ },
-		"in the place":  func(l *Log) { slices.Reverse(l.held.Recent) },
-		"digest":        func(l *Log) { l.ExtendDigests([]chain.Hash{{1}}) },
+		"the log holds":      func(l *Log) { l.held.Last++ },
+		"holds 4 to 2":       func(l *Log) { l.held.First = 4 },
+		"digest of height 2": func(l *Log) { l.digests, l.tip.State = Digests{}, chain.Hash{} },
+		"in the place":       func(l *Log) { slices.Reverse(l.held.Recent) },
+		"digest":             func(l *Log) { l.ExtendDigests([]chain.Hash{{1}}) },
 	} {
 		l, _ := reopen(t, store.NewMemory())
 		decideUpTo(t, l, 2)
@@ -99,4 +102,55 @@ func TestOnlyPossibleDigestsAreAwaited(t *testing.T) {
 		b.Height, b.StateLag = c.tip+1, c.lag
 		require.Equal(t, c.want, known.Lacks(b), "%+v", c)
 	}
+}
+
+func TestDamagedDigestsAreRefused(t *testing.T) {
+	tip := Tip{Height: 2, State: chain.Hash{2}}
+	read := func(list ...[]byte) error {
+		space, b := records.Space{Store: store.NewMemory()}, new(store.Batch)
+		b.Put(space.Key(records.Digests), append(Digests{Height: 2}.encode(), slices.Concat(list...)...))
+		require.NoError(t, space.Commit(t.Context(), b))
+		_, err := readDigests(space, tip, Digests{})
+		return err
+	}
+	other := make([]byte, len(tip.State))
+	require.NoError(t, read(other, tip.State[:]))
+	require.ErrorContains(t, read(other[1:], tip.State[:]), "corrupt")
+	require.ErrorContains(t, read(tip.State[:], other), "corrupt")
+}
+
+func TestDamagedTipIsRefused(t *testing.T) {
+	l, _ := reopen(t, store.NewMemory())
+	valid, err := l.Tip().Encode()
+	require.NoError(t, err)
+	for name, damage := range map[string]func(*storedTip){
+		"cluster": func(r *storedTip) { r.Cluster = append(r.Cluster, 0) },
+		"value":   func(r *storedTip) { r.Value = append(r.Value, 0) },
+		"state":   func(r *storedTip) { r.State = append(r.State, 0) },
+		"weights": func(r *storedTip) { r.Weights = append(r.Weights, 1) },
+		"leader":  func(r *storedTip) { r.Leader = 1 },
+	} {
+		record, _, err := decodeTipRecord(valid)
+		require.NoError(t, err)
+		damage(&record)
+		raw, err := chain.Marshal(record)
+		require.NoError(t, err)
+		_, err = DecodeTip(raw)
+		require.ErrorIs(t, err, wire.ErrMessage, name)
+	}
+}
+
+type payloads map[uint64][]byte
+
+func (p payloads) Payload(_ context.Context, height uint64) ([]byte, error) { return p[height], nil }
+
+func TestDecisionIsMissingWithoutItsArchivedPayload(t *testing.T) {
+	r, b := Reader{records.Space{Store: store.NewMemory()}, payloads{1: {}}}, new(store.Batch)
+	b.Put(r.Space.Key(records.Proofs, 1), []byte("proof"))
+	b.Put(r.Space.Key(records.Proofs, 2), []byte("proof"))
+	require.NoError(t, r.Space.Commit(t.Context(), b))
+	_, err := r.Read(t.Context(), 1)
+	require.NoError(t, err, "an empty payload is one")
+	_, err = r.Read(t.Context(), 2)
+	require.ErrorIs(t, err, store.ErrNotFound)
 }

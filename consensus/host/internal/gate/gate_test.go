@@ -82,6 +82,7 @@ func TestCheckFindsBrokenInvariants(t *testing.T) {
 		"twice":    func(g *Gate) { g.Add(vote(0, View{1, 0}, 1)) },
 		"outdated": func(g *Gate) { g.applied = 1 },
 		"unlisted": func(g *Gate) { clear(g.backers) },
+		"stray":    func(g *Gate) { g.views[poolView{}] = &viewFacts{byAuthor: map[int][]*Fact{0: g.held}} },
 	} {
 		g := sevenMembers(t, Thresholds{5, 3, 3})
 		g.Add(vote(0, View{1, 0}, 1))

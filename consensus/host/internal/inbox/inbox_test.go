@@ -54,9 +54,19 @@ func TestEarlyInputStaysWithinItsBudgets(t *testing.T) {
 	require.NoError(t, b.Check())
 	b.DropOverflowed()
 	require.True(t, hold("c", "1"))
+}
 
-	b.Facts.peerBytes["c"]++
-	require.ErrorContains(t, b.Check(), "charged")
-	b.Facts.peersMax = 0
-	require.ErrorContains(t, b.Check(), "limits")
+func TestCheckFindsBrokenInvariants(t *testing.T) {
+	for name, damage := range map[string]func(*Early){
+		"a peer's bytes": func(e *Early) { e.peerBytes["a"]++ },
+		"all bytes":      func(e *Early) { e.bytes++ },
+		"too many peers": func(e *Early) { e.peersMax = 0 },
+		"too many bytes": func(e *Early) { e.peerBytesMax = 1 },
+	} {
+		b := newBacklog()
+		b.Facts.Hold(height(1), item("a", "1"))
+		require.NoError(t, b.Check())
+		damage(b.Facts)
+		require.Error(t, b.Check(), name)
+	}
 }

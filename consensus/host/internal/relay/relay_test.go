@@ -52,4 +52,7 @@ func TestBodyInsideItsFactIsAwaitedAndSeldomRepeated(t *testing.T) {
 	require.Equal(t, [3]uint64{1001, 0, 9}, sent(), "cursors outlast a restart")
 	r.incomplete = []*gate.Fact{{Kind: kind}}
 	require.Error(t, r.Check())
+	r = New(ctx, Feeds{Facts: out.Facts})
+	r.incomplete = []*gate.Fact{f}
+	require.Error(t, r.Check(), "in this format bodies travel by themselves")
 }

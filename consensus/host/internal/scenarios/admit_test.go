@@ -259,3 +259,59 @@ func TestFactsThatDoNotCountArePadding(t *testing.T) {
 		n.NoError(n.nodes[4].Learn(n.ctx, "peer", 1, n.decision(1)))
 	})
 }
+
+func TestRepeatedFactIsDroppedWithoutASignatureCheck(t *testing.T) {
+	withToys(t, chainedToy(), func(n *toyNet) {
+		n.start(4)
+		for range 2 {
+			n.receive(4, "peer", toyVote(2, 1), toyVote(2, 1000))
+		}
+		stats := n.status(4).Stats
+		n.EqualValues(1, stats.Verified)
+		n.EqualValues(2, stats.Dropped)
+	})
+}
+
+func TestFactComesOnlyWithTheBodyThatItNames(t *testing.T) {
+	named, long := toyBody(wire.Body{Height: 1, Payload: []byte("1/")}), make([]byte, 5001)
+	for _, c := range []struct {
+		named, sent []byte
+		admitted    uint64
+		blame       string
+	}{
+		{named, named, 1, ""}, {named, []byte("other"), 0, "does not name the body"}, {nil, nil, 0, "an empty body"},
+		{named, long, 0, "with its body"}, {long, long, 0, ""}, // the sender may have a higher limit
+	} {
+		withToys(t, chainedToy(), func(n *toyNet) {
+			x := n.nodes[4]
+			x.config.Limits.BodyBytes = 5000
+			n.start(4)
+			proposal := toyVote(0, 1, func(f *wire.Fact) { f.Pool, f.Value = 0, toyBlock{Height: 1, Body: chain.HashOf(c.named)} })
+			n.NoError(n.receiveRaw(4, toyFormat(chain.Hash{}, "toy").EncodeFact(proposal), c.sent))
+			n.sleep(time.Millisecond)
+			n.Equal(c.admitted, n.status(4).Stats.Admitted)
+			if c.blame == "" {
+				n.Empty(x.blamed)
+			} else {
+				n.ErrorContains(errors.Join(x.blamed...), c.blame)
+			}
+		})
+	}
+}
+
+func TestOnlyDecisionsOfNearHeightsAreKeptForLater(t *testing.T) {
+	withToys(t, chainedToy(), func(n *toyNet) {
+		x := n.nodes[4]
+		n.start(4)
+		kept := func(height uint64) bool {
+			n.NoError(stm.Do(n.ctx, func(tx *stm.Tx) error { return x.ReceiveDecision(tx, "peer", toyDecision(height, nil)) }))
+			n.sleep(time.Millisecond)
+			return n.status(4).Stats.EarlyBytes > 0
+		}
+		n.False(kept(258))
+		n.Empty(x.blamed)
+		n.False(kept(0))
+		n.ErrorIs(errors.Join(x.blamed...), host.ErrMessage)
+		n.True(kept(257))
+	})
+}

@@ -29,3 +29,13 @@ func TestOnlyAGenuineAndNewLateFactShowsItsAuthor(t *testing.T) {
 		n.Equal(heard, heardAfter(toyVote(3, 58), 0), "an earlier one")
 	})
 }
+
+func TestLateFactOfAMemberThatWasJustHeardIsNotVerified(t *testing.T) {
+	withToys(t, chainedToy(), func(n *toyNet) {
+		n.start(0, 1, 2)
+		n.reach(8, 1)
+		before := n.status(1).Stats.Verified
+		n.receive(1, "stranger", toyVote(3, 5), toyVote(3, 6))
+		n.Equal(before+1, n.status(1).Stats.Verified)
+	})
+}

@@ -21,16 +21,28 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// durableCounter counts commands, and loses none in a crash.
-type durableCounter struct{ Index, Count uint64 }
+// durableCounter counts commands. At each start it forgets what it has not synced.
+type durableCounter struct {
+	counted
+	synced counted
+}
+
+type counted struct{ Index, Count uint64 }
 
 func (m *durableCounter) Apply(_ context.Context, index uint64, _ []byte) ([]byte, error) {
-	*m = durableCounter{index, m.Count + 1}
+	m.counted = counted{index, m.Count + 1}
 	return nil, nil
 }
 
-func (m *durableCounter) AppliedIndex(context.Context) (uint64, error) { return m.Index, nil }
-func (m *durableCounter) Sync(context.Context) error                   { return nil }
+func (m *durableCounter) AppliedIndex(context.Context) (uint64, error) {
+	m.counted = m.synced
+	return m.Index, nil
+}
+
+func (m *durableCounter) Sync(context.Context) error {
+	m.synced = m.counted
+	return nil
+}
 
 func (m *durableCounter) OpenSnapshot(context.Context) (host.SnapshotView, error) {
 	return host.SnapshotBytes(binary.BigEndian.AppendUint64(nil, m.Count)), nil
@@ -67,13 +79,13 @@ func TestRestartedDurableMachineServesASnapshotBeforeAnyCommit(t *testing.T) {
 				return err
 			}
 			learner := host.MemberChange{Add: []host.LogMember{{ID: assure.ID(3), Learner: true}}}
-			if err := errors.Join(log.ChangeMembers(ctx, learner), write(1), n.Stop(ctx), n.Start(ctx, 0, 2)); err != nil {
+			if err := errors.Join(log.ChangeMembers(ctx, learner), write(1), machines[0].Sync(ctx), n.Stop(ctx), n.Start(ctx, 0, 2)); err != nil {
 				return err
 			}
 			if err := n.Reach(ctx, machines[0].Index, 2); err != nil {
 				return err
 			}
-			if err := errors.Join(write(1), n.Stop(ctx, 0), n.Start(ctx, 0), n.Reach(ctx, machines[0].Index, 0, 2)); err != nil {
+			if err := errors.Join(write(1), machines[0].Sync(ctx), n.Stop(ctx, 0), n.Start(ctx, 0), n.Reach(ctx, machines[0].Index, 0, 2)); err != nil {
 				return err
 			}
 			return stm.Do(ctx, func(tx *stm.Tx) error {
@@ -108,7 +120,7 @@ func TestPendingCommandsDoNotHoldUpASnapshot(t *testing.T) {
 				}
 				return err
 			}
-			if err := errors.Join(n.Stop(ctx, 2), submit(10, 0), n.Stop(ctx), n.Start(ctx, 0, 2), submit(2, 512<<10)); err != nil {
+			if err := errors.Join(n.Stop(ctx, 2), submit(10, 0), machines[0].Sync(ctx), n.Stop(ctx), n.Start(ctx, 0, 2), submit(2, 512<<10)); err != nil {
 				return err
 			}
 			return n.Reach(ctx, machines[0].Index+3, 2)

@@ -165,7 +165,7 @@ func TestRepeatableViewIsSentAndExportedWithoutACopy(t *testing.T) {
 				require.Equal(t, machines[0].Count, restored.Count)
 				require.Zero(t, machines[0].open+machines[1].open)
 				if restart { // nothing commits before node 2 has the snapshot
-					require.NoError(t, errors.Join(n.Stop(ctx, 0, 1), n.Start(ctx, 0)))
+					require.NoError(t, errors.Join(machines[0].Sync(ctx), n.Stop(ctx, 0, 1), n.Start(ctx, 0)))
 				}
 				require.NoError(t, errors.Join(n.Start(ctx, 2), n.Reach(ctx, machines[0].Index, 2)))
 				require.Equal(t, machines[0].Count, machines[2].Count)

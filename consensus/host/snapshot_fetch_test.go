@@ -1,0 +1,77 @@
+package host
+
+import (
+	"context"
+	"slices"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/host/internal/decisions"
+	"github.com/synodkit/synod/consensus/internal/snapshot"
+	"github.com/synodkit/synod/consensus/internal/wire"
+	"github.com/synodkit/synod/store"
+)
+
+func memoryKeeper(t *testing.T) *snapshot.Keeper {
+	k, err := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
+	require.NoError(t, err)
+	return k
+}
+
+func requireNoPins(t *testing.T, k *snapshot.Keeper) {
+	require.NoError(t, k.Clear(t.Context()))
+	require.Empty(t, optional(t.Context(), k.List))
+}
+
+// Members vouch for a snapshot, but only its source stands for the decision that comes with it.
+func TestFetchedSnapshotComesOnlyWithItsOwnProvedDecision(t *testing.T) {
+	fetch := func(spoil func(*snapshotExchange, *wire.Decision)) error {
+		ctx, p, source, own := t.Context(), trustingFamily(t), memoryKeeper(t), memoryKeeper(t)
+		sent := wire.Decision{Height: 1, Facts: []wire.Fact{signedVote(t, 1, true)}, Bodies: [][]byte{p.Format.EncodeBody(wire.Body{Height: 1})}}
+		d, err := p.decodeDecision(p.Format.EncodeDecision(sent))
+		require.NoError(t, err)
+		before := decisions.FirstTip(chain.Hash{}, unevenRotation(t).Set())
+		meta, err := encodeSharedMeta(before, d, before.After(d, nil, nil, nil))
+		require.NoError(t, err)
+		stored, err := source.Copy(ctx, 1, meta, SnapshotBytes("state"))
+		require.NoError(t, err)
+
+		exchange := &snapshotExchange{family: p, config: &Config{Verify: hashVerify}, gossip: new(newGossipState("test", 1))}
+		spoil(exchange, &sent)
+		_, err = exchange.fetchFrom(ctx, own, func(ctx context.Context, request []byte) ([]byte, error) {
+			if request[0] == askDecision {
+				return p.Format.EncodeDecision(sent), nil
+			}
+			return source.Serve(ctx, request[1:], 0)
+		}, snapshot.Name{Index: 1, ID: stored.ID()})
+		requireNoPins(t, own)
+		return err
+	}
+	require.NoError(t, fetch(func(*snapshotExchange, *wire.Decision) {}))
+	for _, c := range []struct {
+		want  string
+		spoil func(*snapshotExchange, *wire.Decision)
+	}{
+		{"not that of the snapshot", func(_ *snapshotExchange, d *wire.Decision) { d.Height++ }},
+		{"not that of the snapshot", func(_ *snapshotExchange, d *wire.Decision) { d.Epoch++ }},
+		{"not that of the snapshot", func(_ *snapshotExchange, d *wire.Decision) { d.Bodies[0] = append(d.Bodies[0], 0) }},
+		{"not that of the snapshot", func(x *snapshotExchange, _ *wire.Decision) { x.family.proves = nil }}, // so its facts are padding
+		{"has begun era 1", func(x *snapshotExchange, _ *wire.Decision) { x.gossip.progress.Store(t.Context(), Status{Era: 1}) }},
+		{"1 bad signatures", func(_ *snapshotExchange, d *wire.Decision) { d.Facts[0].Signature[0]++ }},
+	} {
+		err := fetch(c.spoil)
+		require.ErrorIs(t, err, ErrRefused, c.want)
+		require.ErrorContains(t, err, c.want)
+	}
+}
+
+func TestMalformedSnapshotRequestIsTheSendersFault(t *testing.T) {
+	d, _ := servingDriver(t)
+	offer := numbersRequest(askOffer, 0, 0)
+	for _, request := range [][]byte{nil, numbersRequest(askDecision+1, 0, 0), offer[:len(offer)-1], slices.Concat(offer, []byte{0})} {
+		_, err := d.ServeSnapshot(t.Context(), "b", request)
+		require.ErrorIs(t, err, ErrMessage, "%x", request)
+	}
+}
