@@ -193,3 +193,13 @@ func TestADraftAndItsCellsMakeThePayload(t *testing.T) {
 		}
 	}
 }
+
+func TestARecipeMustSaveHalfOfThePayload(t *testing.T) {
+	txs := newPool(100, 100)
+	for known, worthwhile := range map[int]bool{60: true, 40: false} {
+		ps := &payloadSet{config: &Config{Mempool: txs[:known]}, peers: new(peerSet)}
+		if got := ps.ownRecipe(t.Context(), &payload{data: txs.block()}); (got != nil) != worthwhile {
+			t.Errorf("with %d of 100 transactions, the recipe is made: %t", known, got != nil)
+		}
+	}
+}

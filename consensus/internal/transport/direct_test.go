@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
@@ -245,5 +246,21 @@ func TestPublicPeersStandInOnlyIfEssentialOnesHaveNothing(t *testing.T) {
 			askedPublic = !fromSentry()
 		}
 		w.check(askedPublic, "no public peer was ever asked")
+	})
+}
+
+type refusingReplica struct{ *fake }
+
+func (refusingReplica) Deliver(*stm.Tx, consensus.ID, [][]byte) error { return ErrInvalid }
+
+func TestANeighbourIsBlamedOnlyForItsOwnMessages(t *testing.T) {
+	refusing := func(_ int, f *fake) { f.config.Direct = refusingReplica{f} }
+	simulate(t, plan{nodes: 3, linked: line, tune: logOnly, tamper: refusing}, func(w *world) {
+		w.tell(w.nodes[0], 2, "carried")
+		w.sleep(time.Second)
+		w.blamed()
+		w.tell(w.nodes[1], 2, "its own")
+		w.sleep(time.Second)
+		w.blamed(peerOf(1))
 	})
 }

@@ -3,6 +3,7 @@ package transport
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
@@ -48,6 +50,15 @@ func TestBadInputIsAViolation(t *testing.T) {
 		"an empty record":                  directly(nil),
 		"not signed by its sender":         directly(envelope{from: idOf(2), to: idOf(0)}.encode()),
 		"links of member02 are not signed": directly((&linkState{member: idOf(2), sequence: 99}).encode()),
+		`from "member01" to "member01"`:    directly(envelope{from: idOf(1), to: idOf(1)}.encode()),
+		`from "" to "member00"`:            directly(envelope{to: idOf(0)}.encode()),
+		`from "member01" to ""`:            directly(envelope{from: idOf(1)}.encode()),
+		"not an acceptance":                func(f *fake) { f.sides[directKind].serve = script([]byte{tagAlive}) },
+		"a chunk of 1 bytes": func(f *fake) {
+			f.sides[votesKind].serve = func(ctx context.Context, l *link) error {
+				return cmp.Or(l.Send(&msgChunk{opaque{[]byte{1}}}), silent(ctx, l))
+			}
+		},
 		"fingerprints out of order": func(f *fake) {
 			f.sides[subscribeKind].start = script(summary{tag: tagNear, fingerprints: []uint64{2, 1}}.encode())
 		},
@@ -69,6 +80,57 @@ func TestBadInputIsAViolation(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestDecodersNameWhatIsMalformed(t *testing.T) {
+	notice := func(record []byte) error { _, err := decodeNotice(record); return err }
+	recipeWith := func(length uint64, ids []byte) error {
+		return notice(cbor.AppendBytes(cbor.AppendUint(cbor.AppendBytes(newRecipe(chain.Hash{}, nil, nil).record, nil), length), ids))
+	}
+	manifestFor := func(size int) error {
+		return notice(newManifest(&Config{Self: "a"}, chain.Hash{}, make([]byte, size)).encode())
+	}
+	links := func(neighbours ...consensus.ID) error {
+		_, err := decodeLinkState((&linkState{member: "a", neighbours: neighbours}).encode()[1:])
+		return err
+	}
+	versionsOf := func(authors ...consensus.ID) error {
+		var raw []byte
+		for _, id := range authors {
+			raw = append(raw, (&statements{by: map[consensus.ID]statement{id: {}}}).encode()...)
+		}
+		_, err := decodeStatements(raw)
+		return err
+	}
+	require.NoError(t, errors.Join(recipeWith(namedBytesMin, make([]byte, shortIDBytes)), manifestFor(partBytesMin+1), links("b", "c"), versionsOf("b", "c")))
+	require.ErrorContains(t, recipeWith(namedBytesMin-1, make([]byte, shortIDBytes)), "transactions of 15 bytes")
+	require.ErrorContains(t, recipeWith(namedBytesMin, nil), "0 bytes of IDs")
+	require.ErrorContains(t, manifestFor(partBytesMin), "a manifest for 16384 bytes")
+	for _, ids := range [][]consensus.ID{{"b", "b"}, {"c", "b"}} {
+		require.ErrorContains(t, links(ids...), "out of order")
+		require.ErrorContains(t, versionsOf(ids...), "out of order")
+	}
+	_, err := decodeRecipe(tagged(tagHave, newRecipe(chain.Hash{}, nil, nil).record[1:]))
+	require.ErrorContains(t, err, "unknown tag")
+	_, err = decodeSummary(summary{tag: tagFact}.encode())
+	require.ErrorContains(t, err, "unknown tag")
+}
+
+func TestAnAnswerHasOnlyWhatWasAskedFor(t *testing.T) {
+	payload := noise(1, 2*partBytesMin)
+	hash := chain.HashOf(payload)
+	whole := &job{query: query{tag: tagWhole, payload: hash}}
+	require.NoError(t, whole.check(0, 0, payload))
+	require.ErrorContains(t, whole.check(0, 0, payload[1:]), "does not match its hash")
+	require.ErrorContains(t, whole.check(1, len(payload), payload), "more than the 1 items")
+
+	second := &job{query: query{tag: tagParts, parts: []byte{1}}, manifest: newManifest(new(Config), hash, payload)}
+	require.NoError(t, second.check(0, 0, payload[partBytesMin:]))
+	require.ErrorContains(t, second.check(0, 0, payload[:partBytesMin]), "does not match its manifest")
+
+	decisions := &job{query: query{tag: tagDecisions, count: 2}}
+	require.NoError(t, decisions.check(1, rangeBytes-1, nil))
+	require.ErrorContains(t, decisions.check(1, rangeBytes, nil), "a decision after")
 }
 
 func TestAnOversizePayloadIsNotFetched(t *testing.T) {
