@@ -74,7 +74,7 @@ func (c *conduct) checkSigned(ctx context.Context, peer p2p.PeerID, h *chain.Hea
 	switch err := c.cfg.Engine.Forks.CheckHeader(h); {
 	case err != nil && early != nil:
 		return fmt.Errorf("%w; %w", err, early)
-	case err != nil, early == nil:
+	case early == nil:
 		return err
 	case far:
 		c.alerts.warnClock(ctx, peer, early)

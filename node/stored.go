@@ -10,7 +10,7 @@ import (
 
 // InitStore does what [Start] does first: it binds an empty store to a genesis and a consensus
 // engine (nil for round-robin leaders), or checks a used store against them. Call it if you write
-// keys of your own before anytart, which refuses an unbound store that is not empty.
+// keys of your own before Start, which refuses an unbound store that is not empty.
 func InitStore(ctx context.Context, st store.Store, g chain.Genesis, order Order) error {
 	return checkIdentity(ctx, st, g, consensusName(order))
 }
