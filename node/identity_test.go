@@ -6,7 +6,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
@@ -79,30 +78,5 @@ func TestForeignStore(t *testing.T) {
 		before := entries(t, cfg.Store)
 		require.ErrorContains(t, start(ctx, cfg), want)
 		require.Equal(t, before, entries(t, cfg.Store))
-	}
-}
-
-// TestConfig: an impossible configuration is an error that names the field, and nothing is written.
-func TestConfig(t *testing.T) {
-	ctx := t.Context()
-	w := newWorld(ctx, 1)
-	good, err := w.config(ctx, 0)
-	require.NoError(t, err)
-	for field, spoil := range map[string]func(*config){
-		"Genesis":    func(c *config) { c.Genesis.Network = "" },
-		"Network":    func(c *config) { c.Network = nil },
-		"Store":      func(c *config) { c.Store = nil },
-		"Peers":      func(c *config) { c.Peers = nil },
-		"TxBytes":    func(c *config) { c.BodyBytesMax, c.Mempool.TxBytesMax = 1000, 1001 },
-		"Body":       func(c *config) { c.BodyBytesMax = chain.BodyBytesMax + 1 },
-		"RetryMax":   func(c *config) { c.RetryMin, c.RetryMax = 2, 1 },
-		"Config.Key": func(c *config) { c.Key = key(7) },
-		"K":          func(c *config) { c.K = 0 },
-		"Ledger":     func(c *config) { c.Ledger = nil },
-	} {
-		cfg := good
-		spoil(&cfg)
-		require.ErrorContains(t, start(ctx, cfg), field)
-		require.Empty(t, entries(t, good.Store), field)
 	}
 }

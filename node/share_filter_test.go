@@ -21,6 +21,7 @@ func TestSharedAddressesSuitTheAsker(t *testing.T) {
 		{"/ip4/10.0.0.1", public, public, true},
 		{"/ip4/10.0.0.1", "10.0.0.2", "10.0.0.1", true},
 		{"/ip4/10.0.0.1", "", "", true},
+		{"/ip4/10.0.0.1", "", other, true},
 		{"/ip4/127.0.0.1", "10.0.0.2", "127.0.0.1", false},
 		{"/ip4/127.0.0.1", "127.0.0.1", other, false},
 		{"/ip4/127.0.0.1", "::1", "127.0.0.1", true},

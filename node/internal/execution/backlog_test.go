@@ -109,3 +109,12 @@ func TestBestWithoutChecksOnlyDependents(t *testing.T) {
 		return err
 	}))
 }
+
+func TestNothingFollowsTransactionsThatAreNoLongerValidInOrder(t *testing.T) {
+	b := &Builder{Executor: New(new(counters), Extensions{}, ledger.Epoch{}), On: Executed{State: ""}, BodyBytesMax: 100}
+	line := []mempool.Entry[any]{{X: "b0"}}
+	taken, _ := b.following([]mempool.Entry[any]{{X: "a0"}, {X: "a1"}}, line)
+	require.Equal(t, line, taken)
+	taken, _ = b.following([]mempool.Entry[any]{{X: "a1"}}, line)
+	require.Empty(t, taken)
+}

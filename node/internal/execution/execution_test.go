@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -82,6 +83,15 @@ func TestADecisionKeepsOnlyTheStatesOfItsDescendants(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, "ac", state)
 	require.Zero(t, l.applied, "an added block is not executed again")
+}
+
+func TestOversizedBodyMakesNoBlock(t *testing.T) {
+	b := &Builder{Executor: New(&letters{}, Extensions{}, ledger.Epoch{}), On: Executed{State: ""}, Slot: 1}
+	body := strings.Repeat("a", chain.BodyBytesMax)
+	_, err := b.Try(mempool.Entry[any]{X: body})
+	require.NoError(t, err)
+	_, err = b.Try(mempool.Entry[any]{X: body + "a"})
+	require.ErrorIs(t, err, chain.ErrTooLong)
 }
 
 func TestMain(m *testing.M) { registrytest.NoLeaks(m) }

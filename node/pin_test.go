@@ -1,0 +1,134 @@
+package node
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/node/light"
+	"github.com/synodkit/synod/p2p/chainsync"
+)
+
+func (r *rig) pinSearch(n *assembly) *pinSearch {
+	return &pinSearch{pinGuard: n.pinGuard, turns: turns{conduct: n.conduct}, trusted: n.cfg.JoinBlock}
+}
+
+// askForPin returns nil if a new peer shows the way to the pin.
+func (r *rig) askForPin(n *assembly, scripts ...script) error {
+	r.peer(n.cfg, "peer", scripts...)
+	return r.pinSearch(n).ask(r.ctx, "peer")
+}
+
+func pinFrom(trusted chain.Hash) option {
+	return func(c *settings) {
+		c.JoinBlockFrom = func(context.Context) (chain.Hash, error) { return trusted, nil }
+	}
+}
+
+func TestBlocksOffThePathToThePinAreRefused(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 2, "true")
+		n := r.open(pinBlock(blocks[1]))
+		r.NoError(r.askForPin(n, showing(blocks...)))
+		r.ErrorContains(n.appender.Append(r.ctx, blockAfter(r.genesis.Tip(), 1, "false")), "does not lead to the pinned block")
+		r.NoError(n.appender.Append(r.ctx, blocks[0]))
+
+		signed := branchAfter(r.genesis.Tip(), 2, "true", 0)
+		n = r.open(forking, pinBlock(signed[1]))
+		r.NoError(r.askForPin(n, showing(signed...)))
+		check := n.forkSync.checkFrom("peer")
+		r.ErrorAs(check(r.ctx, blockAfter(r.genesis.Tip(), 1, "false", 1).Header), new(blameless))
+		r.NoError(check(r.ctx, signed[0].Header))
+	})
+}
+
+func TestOnlyADecisionOffThePathCallsForASnapshot(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 2, "true")
+		n := r.open(pinBlock(blocks[1]), func(c *settings) { c.Engine.Stake = true })
+		strays := func() bool {
+			ctx, cancel := env.WithTimeout(r.ctx, time.Second)
+			defer cancel()
+			r.ErrorIs(n.appender.Append(ctx, blockAfter(r.genesis.Tip(), 1, "false")), context.DeadlineExceeded)
+			return rigQuery(r, n.pinGuard.needsSnapshot)
+		}
+		r.False(strays(), "the path is unknown")
+		r.NoError(r.askForPin(n, showing(blocks...)))
+		r.True(strays())
+	})
+}
+
+func TestGuideMustShowThePinnedBlock(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 2, "true")
+		n := r.open(pinBlock(blocks[1]))
+		r.NoError(r.askForPin(n, showing(blocks...)))
+		r.ErrorContains(r.askForPin(n, showing(blocks[0])), "lacks the pinned block")
+		r.ErrorContains(r.askForPin(n, showing(branchAfter(r.genesis.Tip(), 2, "false")...)), "in the place of the pin")
+		r.NoError(r.askForPin(n, showing(blocks...)))
+	})
+}
+
+func TestPathToPinnedValidatorsNeedsTheirCertificates(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks, certificates := r.handover()
+		n := r.open(pinValidators(epochOf(4, 5)))
+		r.ErrorIs(r.askForPin(n, showing(blocks...), certifying(forgedAt(4, certificates)...)), errUnsigned)
+		r.NoError(r.askForPin(n, showing(blocks...), certifying(certificates...)))
+		r.Equal(blocks[2].Header.Hash(), n.view.pin.path.Load(r.ctx).pin())
+
+		r.ErrorContains(r.askForPin(r.open(forking, pinFrom(chain.Hash{}))), "has named no block")
+	})
+}
+
+func TestPeerWithOnlyChainSyncMustHaveOurFinalBlock(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 5, "true", 0)
+		n := r.open(forking, pinBlock(blocks[4]))
+		r.grow(n, blocks[:4]...)
+		source := r.open(forking)
+		r.ErrorContains(r.askForPin(n, script{chainsync.Protocol().ID(): source.forkSync.serveChain}), "lacks our final block")
+		r.grow(source, blocks...)
+		r.NoError(r.askForPin(n, script{chainsync.Protocol().ID(): source.forkSync.serveChain}))
+	})
+}
+
+func TestPinInTheOwnChainIsMet(t *testing.T) {
+	runRig(t, func(r *rig) {
+		blocks := branchAfter(r.genesis.Tip(), 2, "")
+		n := r.open(pinFrom(blocks[0].Header.Hash()))
+		r.NoError(r.pinSearch(n).askTrusted(r.ctx))
+		r.grow(n, blocks...)
+		r.ErrorIs(r.pinSearch(n).askTrusted(r.ctx), errPinMet)
+
+		n = r.open(pinBlock(blocks[1]))
+		r.grow(n, blocks...)
+		r.ErrorIs(r.askForPin(n, showing(blocks...)), errPinMet)
+	})
+}
+
+func TestPinThatNoPeerShowsIsGivenUpOnlyWithoutATrustPeriod(t *testing.T) {
+	runRig(t, func(r *rig) {
+		search := func(period time.Duration) error {
+			n := r.open(forking, pinBlock(blockAfter(r.genesis.Tip(), 1, "", 0)), func(c *settings) { c.CatchUp.TrustPeriod = period })
+			ctx, cancel := env.WithTimeout(r.ctx, time.Minute)
+			defer cancel()
+			return r.pinSearch(n).run(ctx)
+		}
+		r.ErrorIs(search(0), errPinNotFound)
+		r.ErrorIs(search(time.Second), context.DeadlineExceeded)
+	})
+}
+
+func TestStartBeyondTheTrustPeriodWithoutAPinWarns(t *testing.T) {
+	runRig(t, func(r *rig) {
+		warning := func(period time.Duration) error {
+			r.NoError(r.open(func(c *settings) { c.CatchUp.TrustPeriod = period }).pinGuard.run(r.ctx))
+			return r.reported(EngineWarning)
+		}
+		r.NoError(warning(time.Hour))
+		r.ErrorIs(warning(time.Minute), light.ErrExpired)
+	})
+}
