@@ -53,6 +53,12 @@ func ExampleClient() {
 
 // withChain simulates a chain of one validator, and calls use after its third block.
 func withChain(use func(context.Context, chain.Genesis, light.Source) error) {
+	withLedger(func(l coinLedger) coinLedger { return l }, use)
+}
+
+type coinLedger = node.Ledger[coin.State, coin.Transfer]
+
+func withLedger(wrap func(coinLedger) coinLedger, use func(context.Context, chain.Genesis, light.Source) error) {
 	done := errors.New("done")
 	report := sim.Run(1, func(ctx context.Context) error {
 		key, st := sign.KeyFromSeed([32]byte{1}), store.NewMemory()
@@ -66,7 +72,7 @@ func withChain(use func(context.Context, chain.Genesis, light.Source) error) {
 		}
 		return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 			n, err := node.Start(ctx, s, node.Config[coin.State, coin.Transfer]{
-				Genesis: g, K: 10, Ledger: ledger, Initial: initial, Store: st, Engine: engine,
+				Genesis: g, K: 10, Ledger: wrap(ledger), Initial: initial, Store: st, Engine: engine,
 				Network: network, Peers: peers.NewLedger(peers.Config{}),
 			})
 			if err != nil {

@@ -2,6 +2,7 @@ package lighthttp_test
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"net/http/httptest"
 	"testing"
@@ -44,4 +45,18 @@ func TestRoutes(t *testing.T) {
 		server.Config.Handler.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/light/"+path, nil))
 		require.Equal(t, want, w.Code, path)
 	}
+}
+
+type broken struct{ padded }
+
+func (broken) Certificate(context.Context, chain.BlockNo) (light.Certificate, error) {
+	return light.Certificate{}, errors.New("the disk has failed")
+}
+
+func TestFailureOfAServerIsNoForgery(t *testing.T) {
+	server := httptest.NewServer(lighthttp.Handler(broken{}))
+	defer server.Close()
+	_, err := lighthttp.Source{URL: server.URL, Client: server.Client()}.Certificate(t.Context(), 1)
+	require.ErrorContains(t, err, `status 500: "the disk has failed"`)
+	require.NotErrorIs(t, err, light.ErrForged)
 }
