@@ -142,3 +142,37 @@ func TestPortableFormats(t *testing.T) {
 	}
 	require.Equal(t, "433624c7420fc04f178ab1fb6eba640fede098cf2bf287aa8a2c41edda8d9917", ch.Block().Header.Hash().String())
 }
+
+func TestOwnBodyIsValidOnlyOnItsParentAndInItsSlot(t *testing.T) {
+	b := openBare(bank(nil), funded(1), store.NewMemory())
+	other := must(b.Ledger.Apply(b.Initial, b.propose(b.Initial, 1)))
+	block := b.propose(b.Initial, 2, b.sign(0, 0, 0, pay(1, 1)))
+	must(b.Ledger.Apply(b.Initial, block))
+	_, err := b.Ledger.Apply(other, block)
+	require.ErrorAs(t, err, new(*ledger.RootError))
+	_, err = b.Ledger.Apply(b.Initial, blockOf(3, block.Body))
+	require.ErrorAs(t, err, new(*ledger.RootError))
+}
+
+func TestValidatorsAreBounded(t *testing.T) {
+	kvledgertest.New(t, bank(nil), kvledger.Genesis{}).View(func(c *kvledger.Context) {
+		for i := len(c.Validators()); i < kvledger.ValidatorsMax; i++ {
+			require.NoError(t, c.SetWeight(sign.PublicKey{byte(i), byte(i >> 8)}, 1))
+		}
+		require.ErrorContains(t, c.SetWeight(key(5).Public(), 1), "limit of 1024 validators")
+		require.NoError(t, c.SetWeight(key(0).Public(), 2))
+	})
+}
+
+func TestOnlyTheNextVersionAtALaterHeightIsScheduled(t *testing.T) {
+	ch := kvledgertest.New(t, bank(nil), kvledger.Genesis{})
+	ch.Advance(0)
+	ch.View(func(c *kvledger.Context) {
+		require.NoError(t, c.Upgrade(1, 2))
+		require.ErrorContains(t, c.Upgrade(0, 5), "the next version is 1, not 0")
+		require.ErrorContains(t, c.Upgrade(2, 5), "the next version is 1, not 2")
+		require.ErrorContains(t, c.Upgrade(1, 1), "want more than 1")
+		_, at := c.Version()
+		require.EqualValues(t, 2, at)
+	})
+}

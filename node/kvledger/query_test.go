@@ -14,6 +14,7 @@ import (
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/state"
+	"github.com/synodkit/synod/store"
 )
 
 const squares kvledger.Table[int, int] = "squares"
@@ -96,8 +97,11 @@ func TestWalletFollowsFromTheType(t *testing.T) {
 		raw := must(w.Actions[0].Sign(spec.Request{Key: key(1), Nonce: 4, Args: args}))
 		require.Equal(t, spec.Description{Action: "send", From: address, Nonce: 4, Args: args}, must(w.Describe(raw)))
 	}
-	args["count"] = "256"
+	args["digest"] = "beefed"
 	_, err := w.Actions[0].Sign(spec.Request{Key: key(1), Args: args})
+	require.EqualError(t, err, `digest: "beefed" has 3 bytes, want 2`)
+	args["count"] = "256"
+	_, err = w.Actions[0].Sign(spec.Request{Key: key(1), Args: args})
 	require.EqualError(t, err, "count is 256, limit is 255")
 }
 
@@ -160,4 +164,31 @@ func TestPagesOfBinaryKeys(t *testing.T) {
 		}
 		require.Equal(t, 256, seen)
 	}
+}
+
+func TestProofsAndListingsOfLargeValuesAreBounded(t *testing.T) {
+	const valueBytes = 250_000
+	app := bank(nil)
+	app.Init = func(c *kvledger.Context, _ kvledger.Genesis) error {
+		for i := range kvledger.ProofBytesMax/valueBytes + 1 {
+			notes.Set(c, string(rune('A'+i)), strings.Repeat("x", valueBytes))
+		}
+		return nil
+	}
+	s := openBare(app, funded(1), store.NewMemory()).Initial
+	_, err := s.Prove(func(c *kvledger.Context) error {
+		keysOf(notes.All(c))
+		return nil
+	})
+	require.ErrorContains(t, err, "limit is 8388608")
+	page, _, err := app.Spec(notes).Query(s, "notes")
+	require.NoError(t, err)
+	require.True(t, strings.HasSuffix(page, `"next":"notes:F"}`), "five values exceed 1 MiB")
+}
+
+func TestBlockWithoutARootProvesNothing(t *testing.T) {
+	s := openBare(bank(nil), funded(1), store.NewMemory()).Initial
+	_, _, err := notes.Verify(blockOf(1, nil), "", must(notes.Prove(s, "")))
+	require.ErrorIs(t, err, state.ErrProof)
+	require.ErrorContains(t, err, "holds no state root")
 }

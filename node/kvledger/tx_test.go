@@ -10,11 +10,12 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
+	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/store"
 )
 
@@ -62,8 +63,8 @@ func TestRefusalsAreSpecificAndChangeNothing(t *testing.T) {
 		}
 		require.ErrorContains(t, err, want)
 
-		if empty := b.propose(s, 2).Body; len(raw) <= kvledger.TxBytesMax { // a faulty proposer includes it
-			_, err = b.Ledger.Apply(s, blockOf(2, cbor.AppendBytes(cbor.AppendArray(empty[:len(empty)-1], 1), raw)))
+		if len(raw) <= kvledger.TxBytesMax {
+			_, err = b.Ledger.Apply(s, b.unchecked(s, 2, raw))
 			require.ErrorContains(t, err, want)
 		}
 	}
@@ -135,4 +136,81 @@ func FuzzParseAndApply(f *testing.F) {
 			require.Equal(t, input, proposer.propose(b.Initial, 1, must(b.Ledger.Transactions(block))...).Body)
 		}
 	})
+}
+
+func TestChainTakesOnlyWhatItsAppHandles(t *testing.T) {
+	app := bank(nil)
+	app.Charge = nil
+	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+	require.Empty(t, must(ch.Send(key(0), pay(1, 1))))
+	ch.Fee = 1 // nobody would pay for the priority that it gives
+	_, err := ch.Send(key(0), pay(1, 1))
+	require.ErrorContains(t, err, "takes no fees")
+	_, err = ch.Accuse(key(0).Public())
+	require.ErrorContains(t, err, "takes no evidence")
+}
+
+func TestWhatNoNodeTakesIsNotSigned(t *testing.T) {
+	app := bank(nil)
+	_, err := app.Sign(kvledger.Envelope{}, pay(1, 1))
+	require.ErrorContains(t, err, "Envelope.Key is missing")
+	_, err = app.Sign(kvledger.Envelope{Key: key(0)}, run(strings.Repeat("x", kvledger.TxBytesMax)))
+	require.ErrorIs(t, err, kvledger.ErrTooLarge)
+	_, err = app.SignFor(1, kvledger.Envelope{Key: key(0)}, pay(1, 1))
+	require.ErrorIs(t, err, kvledger.ErrVersion)
+}
+
+// fragile has a decoder with a bug.
+type fragile struct{ Bytes []byte }
+
+func (f fragile) MarshalBinary() ([]byte, error) { return f.Bytes, nil }
+
+func (f *fragile) UnmarshalBinary(raw []byte) error {
+	f.Bytes = []byte{raw[0]}
+	return nil
+}
+
+func TestPanicOfADecoderRefusesTheTransaction(t *testing.T) {
+	type order struct{ Item fragile }
+	ch := kvledgertest.New(t, kvledger.App[order]{Execute: func(*kvledger.Context, order) error { return nil }}, kvledger.Genesis{})
+	require.Empty(t, must(ch.Send(key(0), order{fragile{[]byte{1}}})))
+	_, err := ch.Submit(signAs(bare{config: config{Genesis: ch.Genesis()}}, struct{ Item []byte }{}))
+	require.ErrorIs(t, err, kvledger.ErrMalformed)
+	require.ErrorContains(t, err, "the decoder of send panicked")
+}
+
+func TestNoTransactionCrossesAnUpgrade(t *testing.T) {
+	old := openBare(bank(nil), funded(1), store.NewMemory())
+	next := bank(nil).Next()
+	next.UpgradeAt = 1
+	b := bare{must(next.Open(t.Context(), spec.Node{Genesis: old.Genesis, Store: store.NewMemory()})), next}
+	b.Genesis = old.Genesis
+	before, after := b.Initial, must(b.Ledger.Apply(b.Initial, b.propose(b.Initial, 1)))
+	stale, fresh := old.sign(0, 0, 0, pay(1, 1)), b.sign(0, 0, 0, pay(1, 1))
+	for i, c := range []struct {
+		state kvledger.State
+		raw   []byte
+		want  error
+	}{
+		{before, stale, kvledger.ErrVersion},
+		{before, fresh, kvledger.ErrVersion},
+		{after, stale, kvledger.ErrVersion},
+		{after, fresh, nil},
+	} {
+		_, err := b.Ledger.Check(c.state, must(b.Ledger.Parse(c.raw)))
+		require.ErrorIs(t, err, c.want, i)
+		_, err = next.Spec().Simulate(b.Genesis.Hash(), c.state, c.raw)
+		require.ErrorIs(t, err, c.want, i)
+		included := must(b.Ledger.Transactions(b.propose(c.state, 2, c.raw)))
+		require.Equal(t, c.want == nil, len(included) == 1, i)
+	}
+}
+
+func TestTransactionsOfNodesHaveNoDryRun(t *testing.T) {
+	b := openBare(beating(1), funded(1), store.NewMemory())
+	evidence := b.Ledger.(ledger.Slashing).EvidenceTransaction(ledger.Evidence{Offender: key(0).Public()})
+	for _, raw := range [][]byte{evidence, heartbeatOf(b.Genesis, 0, 0, 0)} {
+		_, err := b.app.Spec().Simulate(b.Genesis.Hash(), b.Initial, raw)
+		require.ErrorContains(t, err, "have no dry run")
+	}
 }

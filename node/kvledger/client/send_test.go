@@ -289,3 +289,46 @@ func TestNothingIsSentWithoutANodeOrAJournal(t *testing.T) {
 	require.ErrorContains(t, err, "502")
 	require.NotErrorIs(t, err, client.ErrPending)
 }
+
+func TestMistakenOrderReachesNoNode(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	node := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { cancel() }))
+	defer node.Close()
+	c := must(client.New(node.URL))
+	defer c.Close()
+	numbered := from(1)
+	numbered.Nonce = 1
+	_, err := client.Send(ctx, c, giftApp(), numbered, one("bob"))
+	require.ErrorContains(t, err, "Envelope.Nonce is 1")
+	_, err = client.SendOnce(ctx, c, store.NewMemory(), "a", giftApp(), numbered, one("bob"))
+	require.ErrorContains(t, err, "Envelope.Nonce is 1")
+	_, err = client.SendOnce(ctx, c, nil, "a", giftApp(), from(1), one("bob"))
+	require.ErrorContains(t, err, "needs a journal and a name")
+	_, err = client.SendOnce(ctx, c, store.NewMemory(), "", giftApp(), from(1), one("bob"))
+	require.ErrorContains(t, err, "needs a journal and a name")
+	require.NoError(t, ctx.Err())
+}
+
+// volatileJournal knows what a power cut would leave of it.
+type volatileJournal struct {
+	*store.Memory
+	synced *store.Memory
+}
+
+func (j *volatileJournal) Apply(ctx context.Context, b *store.Batch, level store.Durability) (*store.Ticket, error) {
+	ticket, err := j.Memory.Apply(ctx, b, level)
+	if level == store.Durable {
+		j.synced = j.Reopen()
+	}
+	return ticket, err
+}
+
+func TestPowerCutAfterSendingPaysOnce(t *testing.T) {
+	s := serve(t, giftApp(), "tendermint", home.Tuning{})
+	journal := &volatileJournal{store.NewMemory(), store.NewMemory()}
+	s.crash(journal, "a", true, from(1), one("bob"))
+	s.await(func(status api.Status) bool { return status.Mempool.Count == 0 })
+	must(client.SendOnce(t.Context(), s.client(nil), journal.synced, "a", s.app, from(1), one("bob")))
+	require.EqualValues(t, 1, s.total("bob"))
+}

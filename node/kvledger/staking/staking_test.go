@@ -310,6 +310,10 @@ func TestInitRefusesMistakes(t *testing.T) {
 	f := newFixture(t, usualTerms(), 0)
 	for want, change := range map[string]func(*staking.Params){
 		"Unit is 15":           func(p *staking.Params) { p.Unit = 15 },
+		"Unit is 92233720":     func(p *staking.Params) { p.Unit = bank.SupplyMax + 1 },
+		"TestStake is 9223":    func(p *staking.Params) { p.TestStake = bank.SupplyMax + 1 },
+		"Period is 3600000":    func(p *staking.Params) { p.Period = int64(time.Hour) },
+		"Silence is 3600000":   func(p *staking.Params) { p.Silence = int64(time.Hour) },
 		"Slash is 10001":       func(p *staking.Params) { p.Slash = 10_001 },
 		"Commission is 10001":  func(p *staking.Params) { p.Commission = 10_001 },
 		"Seats is 0":           func(p *staking.Params) { p.Seats = 0 },
@@ -329,4 +333,65 @@ func TestInitRefusesMistakes(t *testing.T) {
 			require.ErrorContains(t, p.Init(c, firstOwner), want)
 		})
 	}
+}
+
+func TestEveryEntryPointChecksTheTerms(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000)
+	p := f.Params
+	p.Unit = 0
+	consent := f.consent(4, owner)
+	for name, s := range map[string]step{
+		"Begin":         p.Begin,
+		"ReviewGenesis": p.ReviewGenesis,
+		"Register":      func(c *kvledger.Context) error { return p.Register(c, keys[4], consent, 0) },
+		"Bond":          func(c *kvledger.Context) error { return p.Bond(c, keys[0], 100) },
+		"Unbond":        func(c *kvledger.Context) error { return p.Unbond(c, keys[0], 1) },
+		"Withdraw":      func(c *kvledger.Context) error { return p.Withdraw(c, keys[0]) },
+		"Retire":        func(c *kvledger.Context) error { return p.Retire(c, keys[0]) },
+		"Unjail":        func(c *kvledger.Context) error { return p.Unjail(c, keys[0]) },
+		"VoteUpgrade":   func(c *kvledger.Context) error { return p.VoteUpgrade(c, keys[0], 0) },
+		"Punish":        func(c *kvledger.Context) error { return p.Punish(c, keys[0]) },
+	} {
+		require.ErrorContains(t, f.do(owner, s), "Params.Unit is 0", name)
+	}
+}
+
+func TestDelegatorMovesOnlyWhatItHas(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000)
+	require.ErrorContains(t, f.bond(alice, 0, 99), "want at least 100")
+	require.ErrorContains(t, f.bond(alice, 0, 1001), "the balance is 1000, want 1001")
+	require.NoError(t, f.bond(alice, 0, 100))
+	require.ErrorContains(t, f.unbond(alice, 0, 0), "cannot unbond 0 shares")
+	require.ErrorContains(t, f.unbond(alice, 0, 101), "the sender has 100")
+	require.ErrorContains(t, f.unbond(bob, 0, 1), "the sender has 0")
+	require.ErrorContains(t, f.withdraw(alice, 0), "unbonding nothing")
+	require.NoError(t, f.unbond(alice, 0, 100))
+	f.endPeriods(3)
+	require.ErrorContains(t, f.withdraw(bob, 0), "unbonding nothing")
+	require.NoError(t, f.withdraw(alice, 0))
+	require.ErrorContains(t, f.withdraw(alice, 0), "unbonding nothing")
+	require.EqualValues(t, 1000, f.balance(alice))
+}
+
+func TestPunishedValidatorThatKeepsItsSeatHasNoSay(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000)
+	require.ErrorContains(t, f.unjail(owner, 3), "is not jailed")
+	for i := range 4 {
+		require.NoError(t, f.punish(i))
+	}
+	require.Equal(t, weights{3: 1}, f.weights())
+	require.ErrorContains(t, f.do(owner, func(c *kvledger.Context) error { return f.VoteUpgrade(c, keys[3], 99) }), "was punished")
+	require.ErrorContains(t, f.bond(alice, 3, 100), "takes no stake")
+}
+
+func TestConsentNeedsAKey(t *testing.T) {
+	_, err := staking.Consent(t.Context(), chain.Hash{1}, sign.PrivateKey{}, keys[alice])
+	require.ErrorContains(t, err, "the voting key is missing")
+}
+
+func TestReviewObjectsToStakeBelowATenthOfTheSupply(t *testing.T) {
+	f := newFixture(t, usualTerms(), 1000) // 400 of 4,400 tokens are bonded
+	require.NoError(t, f.do(owner, f.ReviewGenesis))
+	require.NoError(t, f.do(owner, func(c *kvledger.Context) error { return bank.Mint(c, keys[bob], 600) }))
+	require.ErrorContains(t, f.do(owner, f.ReviewGenesis), "whoever bonds 200 of the 5000 tokens can halt this chain")
 }

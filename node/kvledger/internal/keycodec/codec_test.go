@@ -40,8 +40,15 @@ func FuzzOrderAndRoundTrip(f *testing.F) {
 }
 
 func TestUnorderedTypesAreRefused(t *testing.T) {
-	for _, pointer := range []any{new(float64), new(*int), new(time.Time)} {
+	for _, pointer := range []any{new(float64), new(*int), new(time.Time), new(struct{ _ int })} {
 		_, err := Append(nil, reflect.ValueOf(pointer).Elem())
 		require.Error(t, err, "%T", pointer)
+	}
+}
+
+func TestPrefixHasFromNoneToAllOfTheFields(t *testing.T) {
+	for fields, valid := range map[int]bool{-1: false, 0: true, 4: true, 5: false} {
+		_, err := Prefix(reflect.ValueOf(new(key)).Elem(), fields)
+		require.Equal(t, valid, err == nil, "%d fields", fields)
 	}
 }

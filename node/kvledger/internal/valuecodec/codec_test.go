@@ -130,3 +130,17 @@ func TestJSONEntersEmbeddedAndRecursiveTypes(t *testing.T) {
 	require.NoError(t, err)
 	require.JSONEq(t, `{"Free":{"a":5},"children":{"b":{"Free":{"a":5}}}}`, string(text))
 }
+
+func TestPointerThatWouldBeLostIsRefusedAnywhere(t *testing.T) {
+	type marked struct {
+		*roundtriptest.Marker
+		Name string
+	}
+	lost := marked{Marker: new(roundtriptest.Marker)}
+	for _, v := range []any{&lost, new(&lost), &[]marked{lost}, &map[int]marked{1: lost}} {
+		_, err := Marshal(v)
+		require.ErrorContains(t, err, "cannot tell a nil pointer", "%T", v)
+	}
+	_, err := Marshal(&map[int][]*marked{1: {nil, {Name: "kept"}}})
+	require.NoError(t, err)
+}
