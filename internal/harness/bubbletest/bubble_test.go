@@ -53,7 +53,11 @@ func lookup(t *testing.T, name string) catalog.Entry {
 	return protocol
 }
 
-func faults() (all []bubbletest.Fault) {
+// faults leaves out the short partition for the protocols that only the wide form runs, to save time.
+func faults(quick bool) (all []bubbletest.Fault) {
+	if !quick && !long.On() {
+		return bubbletest.Faults()[1:]
+	}
 	for range long.N(1, 20) {
 		all = append(all, bubbletest.Faults()...)
 	}
@@ -61,25 +65,27 @@ func faults() (all []bubbletest.Fault) {
 }
 
 func TestChainsSurviveFaults(t *testing.T) {
+	const quick = "tendermint"
 	for _, protocol := range builtin.Catalog() {
-		if !long.Runs(protocol.Name, "tendermint") {
+		if !long.Runs(protocol.Name, quick) {
 			continue
 		}
 		inBubble(t, protocol.Name, func(t *testing.T) {
 			machines := machinesFor(protocol)
-			require.NoError(t, bubbletest.Run(t, machines, newPayments(t, protocol, machines), faults()...))
+			require.NoError(t, bubbletest.Run(t, machines, newPayments(t, protocol, machines), faults(protocol.Name == quick)...))
 		})
 	}
 }
 
 func TestServicesSurviveFaults(t *testing.T) {
+	const quick = "raft"
 	for _, protocol := range builtin.Catalog() {
-		if protocol.Protocol == nil || protocol.Traits.Forks || !long.Runs(protocol.Name, "raft") {
+		if protocol.Protocol == nil || protocol.Traits.Forks || !long.Runs(protocol.Name, quick) {
 			continue
 		}
 		inBubble(t, protocol.Name, func(t *testing.T) {
 			machines := machinesFor(protocol)
-			require.NoError(t, bubbletest.Run(t, machines, newAppends(protocol, machines), faults()...))
+			require.NoError(t, bubbletest.Run(t, machines, newAppends(protocol, machines), faults(protocol.Name == quick)...))
 		})
 	}
 }

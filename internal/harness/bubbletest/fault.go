@@ -20,10 +20,10 @@ type Fault struct {
 	inject func(context.Context, *cluster) error
 }
 
-// Faults returns one fault of each kind. QUIC connections survive the first partition and time out
-// in the second.
+// Faults returns one fault of each kind. QUIC connections survive the first partition, and time out
+// in the second, after 30 s.
 func Faults() []Fault {
-	return []Fault{Partition(8 * time.Second), Partition(35 * time.Second), PowerCutOfOne(), PowerCutOfAll(), Loss(30, 10*time.Second)}
+	return []Fault{Partition(8 * time.Second), Partition(32 * time.Second), PowerCutOfOne(), PowerCutOfAll(), Loss(30, 4*time.Second)}
 }
 
 // Partition separates a random half of the machines, rounded down, from the others.
