@@ -63,7 +63,7 @@ func TestFindsEachFault(t *testing.T) {
 		servicetest.ErrNotCanonical:       {"saves in map order", "saves a transaction number", "saves the process ID", "saves the time"},
 		servicetest.ErrNondeterministic:   {"reads the clock", "reads the clock in seconds"},
 		servicetest.ErrLossySnapshot:      {"restore drops a row"},
-		servicetest.ErrRestart:            {"stores nothing"},
+		servicetest.ErrRestart:            {"stores nothing", "Sync does nothing"},
 		servicetest.ErrInterruptedRestore: {"staging directory stays", "staged rows stay"},
 	}
 	for fault, bugs := range faults {

@@ -59,8 +59,14 @@ func (c *checker) inNewDir(use func(dir string) error) error {
 // runs opens the machine once for each function, in the same new directory.
 func (c *checker) runs(ctx context.Context, uses ...func(*instance) error) error {
 	return c.inNewDir(func(dir string) error {
-		for _, use := range uses {
-			if err := c.with(ctx, disk{dir: dir}, use); err != nil {
+		for i, use := range uses {
+			err := c.with(ctx, disk{dir: dir}, func(m *instance) error {
+				if i == 0 && m.applied() > 0 { // a shared database may show only once some run has synced it
+					return errSharedDatabase(m)
+				}
+				return use(m)
+			})
+			if err != nil {
 				return err
 			}
 		}

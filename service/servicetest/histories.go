@@ -33,12 +33,7 @@ func (c *checker) checkDeterminism(ctx context.Context) error {
 	if err := env.Sleep(ctx, time.Second); err != nil {
 		return err
 	}
-	err := c.runs(ctx, func(m *instance) error {
-		if m.applied() > 0 {
-			return errSharedDatabase(m)
-		}
-		return c.advance(ctx, m, c.every(1)...)
-	})
+	err := c.runs(ctx, func(m *instance) error { return c.advance(ctx, m, c.every(1)...) })
 	return blame(err, ErrNondeterministic, "the same commands were applied in another directory, when the clock was a second further")
 }
 

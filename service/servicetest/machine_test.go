@@ -34,6 +34,7 @@ type tables struct {
 }
 
 // fileMachine is a Durable machine that replaces one file in each transaction. It is correct unless it has a bug.
+// Without a bug or a quirk, it forgets the transactions that no Sync has followed.
 type fileMachine struct {
 	bug       string
 	file      string
@@ -116,6 +117,9 @@ func (m *fileMachine) Commit(_ context.Context, records []store.Op) (err error) 
 		writer.Wait()
 	case "stores nothing":
 		return nil
+	case "", "Sync does nothing":
+		m.stored.Rows = maps.Clone(m.rows)
+		return nil
 	}
 	return errors.Join(err, m.writeRows())
 }
@@ -131,7 +135,10 @@ func (m *fileMachine) Records(context.Context) iter.Seq2[store.Entry, error] {
 }
 
 func (m *fileMachine) Sync(context.Context) error {
-	if m.bug == "Sync flushes everything" {
+	switch m.bug {
+	case "":
+		return m.write()
+	case "Sync flushes everything":
 		return m.writeRows()
 	}
 	return nil
