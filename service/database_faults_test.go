@@ -142,10 +142,6 @@ func TestFailedRestoreLeavesNoTransaction(t *testing.T) {
 	})
 }
 
-type syncingDatabase struct{ database }
-
-func (d syncingDatabase) Sync(ctx context.Context) error { return d.step(ctx, "sync") }
-
 // A later Sync may succeed although the data is lost, and the log would then be compacted.
 func TestFailedSyncOfASnapshotStopsTheMember(t *testing.T) {
 	everyProtocol(t, func(w *world) {
@@ -196,7 +192,7 @@ func (w *world) syncingLearner() (*Client[increment, counted], *testMember, data
 	members := w.cluster()
 	client := w.admin(members...)
 	d := newDatabase()
-	w.useMachines(func() Machine[increment, counted] { return syncingDatabase{d} })
+	w.useMachines(func() Machine[increment, counted] { return d })
 	m := w.joiner(members...)
 	m.doomed = true
 	w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))

@@ -25,6 +25,7 @@ import (
 // databaseFile outlasts a member's process. Its rows are counters and records.
 type databaseFile struct {
 	rows    map[string][]byte
+	synced  map[string][]byte // the rows that outlast a power loss
 	commits int
 	largest int                                    // records in one commit
 	hooks   map[string]func(context.Context) error // before a step of that name
@@ -37,6 +38,11 @@ func (f *databaseFile) step(ctx context.Context, name string) error {
 		return hook(ctx)
 	}
 	return nil
+}
+
+func (f *databaseFile) losePower() {
+	clear(f.rows)
+	maps.Copy(f.rows, f.synced)
 }
 
 // database is a Durable machine whose snapshot is a dump of its file, and whose restore is not atomic.
@@ -82,7 +88,14 @@ func (d database) Records(context.Context) iter.Seq2[store.Entry, error] {
 	}
 }
 
-func (database) Sync(context.Context) error { return nil }
+func (d database) Sync(ctx context.Context) error {
+	rows := maps.Clone(d.rows)
+	if err := d.step(ctx, "sync"); err != nil {
+		return err
+	}
+	d.synced = rows
+	return nil
+}
 
 func (d database) OpenSnapshot(ctx context.Context) (View, error) {
 	rows, failure := maps.Clone(d.rows), d.step(ctx, "save")
@@ -110,6 +123,7 @@ func (d database) RestoreSnapshot(ctx context.Context, r io.Reader) error {
 // useDatabases gives one to each member that is made next, and returns their files.
 func (w *world) useDatabases() map[ID]*databaseFile {
 	files := map[ID]*databaseFile{}
+	w.databases = files
 	w.program = func(ctx context.Context, s *registry.Scope, c Config) (*group, error) {
 		id := c.Node.ID()
 		if files[id] == nil {
@@ -166,6 +180,8 @@ func TestInterruptedRestoreOfADumpIsRepeated(t *testing.T) {
 		w.NoError(client.ChangeMembers(w.ctx, MemberChange{AddLearners: addressesOf(m)}))
 		w.NoError(await(w.ctx, reached.Get))
 		clear(file.hooks)
+		file.synced = maps.Clone(file.rows) // the first part of the dump has reached the disk
+
 		for range 2 { // the second start reads the records
 			m.crash()
 			w.NoError(m.start())

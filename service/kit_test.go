@@ -111,7 +111,8 @@ type world struct {
 	keys     byte
 	access   map[ID]Access
 
-	generations process.MemoryFiles // if it is not nil, members guard their stores
+	generations process.MemoryFiles  // if it is not nil, members guard their stores
+	databases   map[ID]*databaseFile // see useDatabases
 }
 
 type inSimulation struct{ *testing.T }
@@ -387,6 +388,9 @@ func (m *testMember) crash() {
 		m.world.NoError(disk.PowerLoss(m.world.ctx))
 	}
 	_, _ = m.task.Wait(m.world.ctx)
+	if file := m.world.databases[m.id]; file != nil {
+		file.losePower()
+	}
 }
 
 // stop ends the member's scope, and then its process.

@@ -58,3 +58,25 @@ func TestAuditorHasOneViewAndYieldsIt(t *testing.T) {
 	require.EqualValues(t, 4, a.Digests.Load(ctx)[0].Index)
 	require.Equal(t, 2*time.Minute, a.Period.Load(ctx))
 }
+
+func TestViewThatAPauseOvertakesIsReleased(t *testing.T) {
+	ctx, a, view := t.Context(), New(), new(zeros)
+	a.addPauses(ctx, -1) // as Run does
+	a.Start(ctx, 1, func() (View, error) {
+		a.addPauses(ctx, 1)
+		return view, nil
+	})
+	require.Equal(t, 1, view.released)
+	require.Nil(t, a.job.Load(ctx))
+}
+
+type panicking struct{ zeros }
+
+func (*panicking) Save(context.Context, io.Writer) error { panic("the database is closed") }
+
+func TestRunReleasesItsViewHoweverItEnds(t *testing.T) {
+	a, view := New(), new(panicking)
+	a.job.Store(t.Context(), &job{1, view})
+	require.Panics(t, func() { _ = a.Run(t.Context()) })
+	require.Equal(t, 1, view.released)
+}

@@ -1,6 +1,7 @@
 package codec
 
 import (
+	"errors"
 	"math/big"
 	"net/netip"
 	"reflect"
@@ -72,4 +73,39 @@ func TestFieldsOfOneNameAreRefused(t *testing.T) {
 		From
 		To `cbor:"to"`
 	}{}))
+}
+
+func TestExactDecodingRefusesAFieldThatIsSetToZero(t *testing.T) {
+	type value struct{ A int }
+	c, err := New[value]()
+	require.NoError(t, err)
+	require.NoError(t, c.Schema().Decode([]byte("\xa1\x61A\x01"), new(value), Exact))
+	require.ErrorContains(t, c.Schema().Decode([]byte("\xa1\x61A\x00"), new(value), Exact), "cannot tell its value from none")
+}
+
+// encodedOnce cannot be encoded again once it has been decoded.
+type encodedOnce struct{ Decoded bool }
+
+func (o encodedOnce) MarshalBinary() ([]byte, error) {
+	if o.Decoded {
+		return nil, errors.ErrUnsupported
+	}
+	return []byte{1}, nil
+}
+
+func (o *encodedOnce) UnmarshalBinary([]byte) error {
+	o.Decoded = true
+	return nil
+}
+
+func TestInheritKeepsTheLastRoundTripThatSucceeds(t *testing.T) {
+	type value struct {
+		Labels map[string]int `json:",omitempty"`
+		Custom encodedOnce
+	}
+	c, err := New[value]()
+	require.NoError(t, err)
+	v := value{Labels: map[string]int{}}
+	require.True(t, c.Schema().Inherit(&v))
+	require.Nil(t, v.Labels)
 }

@@ -68,3 +68,21 @@ func TestLargeResultsAreDroppedAndTheirSessionsStay(t *testing.T) {
 	require.Equal(t, [][]int{{500}, {0, 0}, {len(zeros)}}, [][]int{apply(0, 1), apply(1, 1, 1, 1), apply(2, 1)})
 	require.Equal(t, before, clock, "nothing runs again")
 }
+
+func TestMalformedBatchesAndRecordsAreRefused(t *testing.T) {
+	decode := func(raw []byte) error {
+		_, err := DecodeBatch(raw)
+		return err
+	}
+	one := [][]byte{{1}}
+	valid := Batch{Commands: one}.Encode()
+	require.NoError(t, decode(valid))
+	require.ErrorContains(t, decode(append([]byte{0}, valid[1:]...)), "version 0")
+	require.ErrorContains(t, decode(Batch{}.Encode()), "with 0 commands")
+	half := make([]byte, BatchBytesMax/2)
+	require.ErrorContains(t, decode(Batch{Commands: [][]byte{half, half}}.Encode()), "with 2 commands in")
+	require.ErrorContains(t, decode(Batch{Commands: one, Admitted: true, Retention: Retention{For: 1}}.Encode()), "without a key")
+
+	_, err := DecodeRecord(append(new(Record).Encode(), 0))
+	require.ErrorContains(t, err, "the end of the retention is 0")
+}

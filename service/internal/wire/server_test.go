@@ -176,3 +176,26 @@ func TestStreamsAreBounded(t *testing.T) {
 		b.Len(accepted("stranger3", 2), 1, "an accepted hello makes room")
 	})
 }
+
+func TestRequestHasOneEncoding(t *testing.T) {
+	raw, err := (&Request{Voters: 1}).AppendTo(nil)
+	require.NoError(t, err)
+	require.NoError(t, new(Request).ParseFrom(raw))
+	require.ErrorContains(t, new(Request).ParseFrom(append(raw, 0, 0)), "the budget and the relays are 0")
+}
+
+func TestPoolHoldsBackWhatAServerWouldReset(t *testing.T) {
+	withBench(t, func(b *bench) {
+		pool := NewPool(nil, "group", [32]byte{})
+		add := func(peer p2p.PeerID, size int) error {
+			ctx, cancel := env.WithTimeout(b.ctx, time.Second)
+			defer cancel()
+			return pool.addPending(ctx, peer, size)
+		}
+		b.NoError(add("member1", pendingBytesMax))
+		b.ErrorIs(add("member1", large), context.DeadlineExceeded)
+		b.NoError(add("member2", large))
+		b.NoError(add("member1", -pendingBytesMax))
+		b.NoError(add("member1", large))
+	})
+}
