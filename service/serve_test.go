@@ -259,14 +259,14 @@ func TestPinnedClientIsToldAtOnceThatItMayNotWrite(t *testing.T) {
 		learner := w.learnerOf(voter)
 		client, _ := w.client(AdminAccess, ClientConfig{Peers: addressesOf(learner), Pinned: true})
 		stranger, _ := w.client(NoAccess, ClientConfig{Peers: addressesOf(voter), Pinned: true})
-		denied := func(text string, request func(context.Context) error) {
-			err := w.within(time.Minute, request)
-			refuses(w.Assertions, err, ErrDenied, text)
+		refused := func(c *Client[increment, counted], sentinel error, text string) {
+			err := w.within(time.Minute, func(ctx context.Context) error { return second(c.Propose(ctx, increment{Name: "n"})) })
+			refuses(w.Assertions, err, sentinel, text)
 			w.NotErrorIs(err, context.DeadlineExceeded)
 		}
 		own := string(learner.id) + " is a read-only learner"
-		denied(own, func(ctx context.Context) error { return second(client.Propose(ctx, increment{Name: "n"})) })
-		denied("neither a member", func(ctx context.Context) error { return second(stranger.Propose(ctx, increment{Name: "n"})) })
+		refused(client, ErrDenied, own)
+		refused(stranger, ErrNotMember, "neither a member")
 
 		voter.crash() // so that only the learner can refuse
 		server := learner.components().server
