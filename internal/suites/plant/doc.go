@@ -20,7 +20,7 @@
 // that leads to a refusal, a failed verification or an exceeded bound, each sync, and each release of a
 // permit or pin. It builds the tests once, with a switch in every check, and runs each test alone to see
 // which checks act. Then it disables one check at a time and runs the tests that reached it, cheapest first.
-// A check counts as found if a test fails or hangs without it, and passes with it.
+// A check counts as found if a test twice fails or hangs without it, and passes with it.
 //
 // # Concurrency
 //
@@ -35,7 +35,7 @@
 //
 // It needs the go command, and compiles the edited package again for each bug.
 //
-// Checks are recognized by their syntax and names. The list lacks a refusal in an else branch or in a
-// switch on a value, and a condition that drops input without a verification or a named bound.
+// Checks are recognized by their syntax and names, so a few entries are no checks. The list lacks a refusal in an
+// else branch or in a switch on a value, and a condition that drops input without a verification or a named bound.
 // A file given to -observed is not updated when a test changes; stale entries can only lower the score.
 package main

@@ -5,6 +5,7 @@ import (
 	"go/parser"
 	"go/token"
 	"io"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -23,6 +24,9 @@ func TestEveryBugStillApplies(t *testing.T) {
 	for _, b := range append(bugs, reverts...) {
 		t.Run(b.Name, func(t *testing.T) {
 			require.DirExists(t, "../../../consensus/"+b.Protocol)
+			if b.Test != "" {
+				requireTestExists(t, b.Test)
+			}
 			files, err := b.apply("../../..")
 			require.NoError(t, err)
 			require.NotEmpty(t, files)
@@ -60,4 +64,11 @@ func TestFirstFailure(t *testing.T) {
 	require.Equal(t, []any{"--subject a/b --seed 3", "progress: none", true}, []any{replay, objection, found})
 	_, _, found = firstFailure("PASS: 3 runs")
 	require.False(t, found)
+}
+
+func requireTestExists(t *testing.T, name string) {
+	pkg, function, _ := strings.Cut(name, " ")
+	tests, err := listTests("../../..", regexp.MustCompile("^" + pkg + "$"))
+	require.NoError(t, err)
+	require.Contains(t, tests, test{Package: pkg, Name: function})
 }

@@ -104,7 +104,7 @@ func drawSample(checks []check, n int, seed uint64) []check {
 
 // observe returns the selected tests with the checks that they reach. It runs those that the file lacks, and adds them.
 func (s *survey) observe(runner *testRunner, file string) ([]test, error) {
-	tests, err := listTests(&s.tested)
+	tests, err := listTests(".", &s.tested)
 	if err != nil {
 		return nil, err
 	}
@@ -163,7 +163,7 @@ func testsOf(c check, tests []test) []test {
 	return reaching
 }
 
-// disable runs tests without a check, until one fails that passes with it.
+// disable runs tests without a check, until one fails.
 func (s *survey) disable(c check, tests []test, run runFunc) (result, by string, _ error) {
 	if len(tests) == 0 {
 		return "UNREACHED", "", nil
@@ -173,18 +173,27 @@ func (s *survey) disable(c check, tests []test, run runFunc) (result, by string,
 		if spent+t.CPU > s.budget {
 			return "UNDECIDED", "", nil
 		}
-		timeout := 20*time.Second + 5*t.Wall
-		without, err := run(t, timeout, toggle.Off+"="+c.name)
-		if err != nil {
-			return "", "", err
+		o, err := runWithout(c, t, run)
+		if err != nil || o.found {
+			return "found", o.report, err
 		}
-		spent += without.cpu
-		if !without.found {
-			continue
-		}
-		if with, err := run(t, timeout); err != nil || !with.found {
-			return "found", t.String(), err
-		}
+		spent += o.cpu
 	}
 	return "SURVIVED", tests[0].String(), nil
+}
+
+// runWithout returns a finding if a test fails without a check, passes with it, and then fails again
+// without it. A test that fails by chance seldom does all that.
+func runWithout(c check, t test, run runFunc) (outcome, error) {
+	timeout := 20*time.Second + 5*t.Wall
+	off := toggle.Off + "=" + c.name
+	first, err := run(t, timeout, off)
+	if err != nil || !first.found {
+		return first, err
+	}
+	control, err := run(t, timeout)
+	if err != nil || control.found {
+		return outcome{cpu: first.cpu}, err
+	}
+	return run(t, timeout, off)
 }

@@ -69,16 +69,22 @@ func TestSampleDependsOnTheSeedAlone(t *testing.T) {
 	require.NotEqual(t, first, drawSample(checks, 10, 2))
 }
 
-func TestOnlyATestThatPassesWithTheCheckCounts(t *testing.T) {
+func TestBrokenAndFlakyTestsFindNothing(t *testing.T) {
 	tests := []test{
-		{Name: "broken", Reaches: []string{"a"}},
+		{Name: "cheap", Reaches: []string{"a"}},
 		{Name: "costly", Reaches: []string{"b"}, CPU: time.Minute},
 	}
-	var out strings.Builder
-	s := survey{budget: time.Second}
-	fails := func(test, time.Duration, ...string) (outcome, error) { return outcome{found: true}, nil }
-	require.NoError(t, s.score(&out, []check{{name: "a"}, {name: "b"}}, tests, fails))
-	require.Contains(t, out.String(), "0 of 2 found; 1 survive all tests that reach them, 1 are undecided")
+	for _, failures := range [][]bool{{true, true}, {true, false, false}} {
+		var out strings.Builder
+		s := survey{budget: time.Second}
+		run := func(test, time.Duration, ...string) (outcome, error) {
+			o := outcome{found: failures[0]}
+			failures = failures[1:]
+			return o, nil
+		}
+		require.NoError(t, s.score(&out, []check{{name: "a"}, {name: "b"}}, tests, run))
+		require.Contains(t, out.String(), "0 of 2 found; 1 survive all tests that reach them, 1 are undecided")
+	}
 }
 
 func TestSurveyOfASmallModule(t *testing.T) {
@@ -107,5 +113,5 @@ func TestSurveyOfASmallModule(t *testing.T) {
 	}
 	var out strings.Builder
 	require.NoError(t, surveyChecks(nil, &out))
-	require.Regexp(t, `found .*n < 0\tstate TestStrict\nSURVIVED .*n == 5.*\nUNREACHED .*n > 9.*\nScore: 1 of 3`, out.String())
+	require.Regexp(t, `found .*n < 0\tstate TestStrict ?\nSURVIVED .*n == 5.*\nUNREACHED .*n > 9.*\nScore: 1 of 3`, out.String())
 }

@@ -84,18 +84,20 @@ func (r *testRunner) run(t test, timeout time.Duration, env ...string) (outcome,
 	if err != nil {
 		return outcome{}, err
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	ctx, cancel := context.WithTimeout(context.Background(), timeout+time.Minute) // if the test cannot end itself
 	defer cancel()
-	run := exec.CommandContext(ctx, binary, "-test.failfast", "-test.run", "^"+t.Name+"$")
+	run := exec.CommandContext(ctx, binary, "-test.failfast", "-test.timeout", timeout.String(), "-test.run", "^"+t.Name+"$")
 	run.Dir = t.Package
 	run.Env = slices.Concat(os.Environ(), env, []string{"SYNOD_WIDE=1", "RAPID_NOFAILFILE=true", "RAPID_SHRINKTIME=1ms", "TMPDIR=" + r.dir})
-	if err := run.Run(); run.ProcessState == nil {
+	run.WaitDelay = time.Second
+	out, err := run.CombinedOutput()
+	if run.ProcessState == nil {
 		return outcome{}, fmt.Errorf("%s: %w", t, err)
 	}
 	o := outcome{cpu: run.ProcessState.UserTime() + run.ProcessState.SystemTime()}
 	if !run.ProcessState.Success() {
 		o.found = true
-		o.report = t.String()
+		o.report = fmt.Sprintf("%s %s", t, regexp.MustCompile(`panic: .*|fatal error: .*`).Find(out))
 	}
 	return o, nil
 }
@@ -126,14 +128,15 @@ func (r *testRunner) observe(t test, timeout time.Duration) (test, error) {
 }
 
 // listTests returns the tests, examples and fuzz targets in the directories that match.
-func listTests(directories *regexp.Regexp) (tests []test, _ error) {
-	files, err := goFiles(os.DirFS("."), directories)
+func listTests(root string, directories *regexp.Regexp) (tests []test, _ error) {
+	tree := os.DirFS(root)
+	files, err := goFiles(tree, directories)
 	if err != nil {
 		return nil, err
 	}
 	declaration := regexp.MustCompile(`(?m)^func ((?:Test|Fuzz|Example)\w*)\(`)
 	for _, file := range files {
-		source, err := os.ReadFile(file)
+		source, err := fs.ReadFile(tree, file)
 		if err != nil {
 			return nil, err
 		}
