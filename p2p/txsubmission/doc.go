@@ -57,8 +57,8 @@
 //   - It is refused, or gone when it is asked for: settled. A server announces it again if it was rolled back, and then it is asked for
 //     again: what was refused on one fork may be valid on another.
 //   - It is refused, but the node may only be behind the peer (Config.Retry): settled, and kept. The session offers it again after
-//     each change of Config.Tip, up to 70 times, without asking the peer. Between these passes it pauses as it does for a useless peer,
-//     and at least 16 ms for each transaction that is still refused, or 1 ms with a trusted peer.
+//     each change of Config.Tip, until 70 s after the peer last sent it. Between these passes it pauses as it does for a useless peer,
+//     and at least a second for 64 transactions that are still refused.
 //   - Only a dishonest peer sends it (Config.Blame): a violation.
 //
 // A larger one than Config.TxBytesMax is settled without being asked for.
@@ -84,7 +84,7 @@
 //
 // [WindowMax] or [WindowMaxV2] ids, [TxBytesMax] a transaction, [RequestBytesMax] a request: both sides check them, and the length of every list
 // is checked before memory is spent on it. Beside its window a client's session holds at most one answer, and 256 refused transactions
-// of 256 KiB in all, or four times that with a trusted peer. Further refused ones wait for the server's repetition. After a full window of
+// of 256 KiB in all. Further refused ones wait for the server's repetition. After a full window of
 // version 2, each side keeps about 100 KiB of buffers until the session ends. Answers to
 // RequestIDs are due in 10 s, to RequestTxs in 30 s; a client, and a server that has nothing new, may rest for ever (package keepalive
 // tells whether they live).

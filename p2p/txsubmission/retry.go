@@ -3,6 +3,7 @@ package txsubmission
 import (
 	"bytes"
 	"context"
+	"math"
 	"slices"
 	"time"
 
@@ -12,23 +13,18 @@ import (
 	"github.com/synodkit/synod/stm"
 )
 
-// retriesMax is how often a transaction is offered again. With the default PauseMax that takes longer
-// than repeatMax, and each repetition starts the count anew.
-const retriesMax = 70
+// The limits of a session's retries. They hold for trusted peers too, which relay what anybody sends them.
+const (
+	keptMax      = 4 * WindowMax
+	keptBytesMax = RequestBytesMax
 
-// retryLimits bound what a session's retries cost.
-type retryLimits struct {
-	count, bytes int
-	pause        time.Duration // for each transaction that is refused again
-}
-
-// retryLimitsFor lets a stranger's retries take no more checks than its fetches can: a window a second.
-func retryLimitsFor(trusted bool) retryLimits {
-	if trusted {
-		return retryLimits{count: 1024, bytes: 4 * RequestBytesMax, pause: time.Millisecond}
-	}
-	return retryLimits{count: 4 * WindowMax, bytes: RequestBytesMax, pause: time.Second / WindowMax}
-}
+	// keepFor outlasts the interval between repetitions, each of which starts it anew. So a transaction
+	// is kept while the peer has it, and does not come back long after the peer has dropped it.
+	keepFor = repeatMax + repeatMin
+	// retryPause, for each transaction that is refused again, allows retries as many checks as
+	// fetches: a window a second.
+	retryPause = time.Second / WindowMax
+)
 
 // retryQueue holds a session's refused transactions, in the peer's order. The node may merely be
 // behind the peer, as after a restart. The peer cannot be told when it has caught up, and would
@@ -43,19 +39,31 @@ type retryQueue struct {
 type refusedTx struct {
 	id      chain.Hash
 	raw     []byte
+	until   time.Time
 	retries int
 }
 
 // keep queues a refused transaction. A full queue keeps its older ones, on which it may depend.
-func (p *pull) keep(id chain.Hash, raw []byte) {
-	q, limits := &p.retries, retryLimitsFor(p.essential)
+func (q *retryQueue) keep(now time.Time, id chain.Hash, raw []byte) {
+	q.expire(now)
+	until := now.Add(keepFor)
 	if i := slices.IndexFunc(q.txs, func(r refusedTx) bool { return r.id == id }); i >= 0 {
+		q.txs[i].until = until
 		q.txs[i].retries = 0
 		return
 	}
-	if len(q.txs) < limits.count && q.bytes+len(raw) <= limits.bytes {
-		q.txs = append(q.txs, refusedTx{id: id, raw: bytes.Clone(raw)}) // raw may pin the whole reply
+	if len(q.txs) < keptMax && q.bytes+len(raw) <= keptBytesMax {
+		q.txs = append(q.txs, refusedTx{id: id, raw: bytes.Clone(raw), until: until}) // raw may pin the whole reply
 		q.bytes += len(raw)
+	}
+}
+
+// expire drops the transactions that the peer has not sent for keepFor.
+func (q *retryQueue) expire(now time.Time) {
+	q.txs = slices.DeleteFunc(q.txs, func(r refusedTx) bool { return now.After(r.until) })
+	q.bytes = 0
+	for _, r := range q.txs {
+		q.bytes += len(r.raw)
 	}
 }
 
@@ -84,23 +92,21 @@ func (p *pull) retry(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	p.retries.expire(env.Now(ctx))
 	next := retryQueue{tip: tip}
-	refusals, fewest := 0, retriesMax
+	fewest := math.MaxInt
 	for _, r := range p.retries.txs {
 		err := p.sink.Offer(ctx, r.raw)
 		if err == nil || !cfg.Retry(err) && !cfg.Full(err) {
 			continue
 		}
-		refusals++
 		r.retries++
-		if r.retries < retriesMax {
-			next.txs = append(next.txs, r)
-			next.bytes += len(r.raw)
-			fewest = min(fewest, r.retries)
-		}
+		next.txs = append(next.txs, r)
+		next.bytes += len(r.raw)
+		fewest = min(fewest, r.retries)
 	}
-	if refusals > 0 {
-		wait := time.Duration(refusals) * retryLimitsFor(p.essential).pause
+	if len(next.txs) > 0 {
+		wait := time.Duration(len(next.txs)) * retryPause
 		next.notBefore = env.Now(ctx).Add(max(wait, pause(fewest, cfg.PauseMax)))
 	}
 	p.retries = next

@@ -12,7 +12,9 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim"
+	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -65,7 +67,7 @@ func TestRefusedTransactionsEnterOnceTheNodeHasCaughtUp(t *testing.T) {
 		requestsMax int // for one transaction
 	}{
 		{"a block behind", time.Second, 0, serving, 1},
-		{"an hour without blocks", time.Hour, 0, serving, 1},
+		{"an hour without blocks", time.Hour, 0, repeating, 63},
 		{"many blocks behind", 0, 5 * time.Second, serving, 1},
 		{"between two repetitions", 0, 140 * time.Second, repeating, 5},
 	} {
@@ -90,13 +92,12 @@ func TestRefusedTransactionsEnterOnceTheNodeHasCaughtUp(t *testing.T) {
 }
 
 func TestRetriesAreBounded(t *testing.T) {
-	limits := retryLimitsFor(false)
 	for _, c := range []struct {
 		name               string
 		count, bytes, kept int
 	}{
-		{"by count", limits.count + 40, 8, limits.count},
-		{"by bytes", 12, limits.bytes / 8, 8},
+		{"by count", keptMax + 40, 8, keptMax},
+		{"by bytes", 12, keptBytesMax / 8, 8},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			require.NoError(t, sim.Run(1, func(ctx context.Context) error {
@@ -115,15 +116,19 @@ func TestRetriesOfInvalidTransactionsAreSlowAndEnd(t *testing.T) {
 	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
 		f := newFollower()
 		_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
-			if err := errors.Join(env.Sleep(ctx, time.Minute), f.follow(ctx, 10*time.Second)); err != nil {
+			if err := errors.Join(env.Sleep(ctx, 10*time.Second), f.follow(ctx, 10*time.Second)); err != nil {
 				return err
 			}
 			if retries := f.state.Load(ctx).offers - count; retries > 10*WindowMax {
 				return fmt.Errorf("%d retries in 10 s", retries)
 			}
-			return f.follow(ctx, 3*time.Minute)
+			if err := f.follow(ctx, keepFor); err != nil {
+				return err
+			}
+			offers := f.state.Load(ctx).offers
+			return errors.Join(f.follow(ctx, time.Minute), f.tally(ctx, offers, offers))
 		}, serving(newPool(sequence(count+1, 8)[1:]...)))
-		return errors.Join(err, f.tally(ctx, count*(1+retriesMax), count*(1+retriesMax)))
+		return err
 	}).Err)
 }
 
@@ -135,4 +140,60 @@ func TestRetryAndTipGoTogether(t *testing.T) {
 	require.ErrorContains(t, err, "Config.Tip")
 	_, err = NewClient(noRetry)
 	require.ErrorContains(t, err, "Config.Retry")
+}
+
+// The peer may have lost the transaction long ago, to a block, a replacement or its age.
+func TestTransactionThatIsNoLongerAnnouncedIsNotRetried(t *testing.T) {
+	raws := sequence(2, 8)
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		f, peer := newFollower(), newPool(raws[1])
+		_, err := pulling(ctx, client(f.config()), func(ctx context.Context) error {
+			return errors.Join(env.Sleep(ctx, time.Second), peer.remove(ctx, raws[1]),
+				env.Sleep(ctx, 2*repeatMax), f.extend(ctx, raws[0]), env.Sleep(ctx, time.Minute))
+		}, repeating(peer))
+		return errors.Join(err, f.tally(ctx, 1, 1))
+	}).Err)
+}
+
+// Anybody can make trusted peers relay what this node refuses, by sending them rival transactions.
+func TestRetriesCostAWindowASecondForEachPeer(t *testing.T) {
+	const peers, seconds = 20, 20
+	for _, trusted := range []bool{false, true} {
+		require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+			f, offers := newFollower(), 0
+			cfg := f.config()
+			cfg.offer(func(context.Context, []byte) error {
+				offers++
+				return errRefused
+			})
+			c, source := client(cfg), newPool(loose(1, 4*WindowMax, 8)...)
+			inner, stop := env.WithCancel(ctx)
+			return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+				defer stop()
+				for i := range peers {
+					a, b := simnet.NewLink(ctx, simnet.Config{Latency: time.Millisecond}).Pipe()
+					conn := p2p.Conn{Peer: p2p.PeerID(fmt.Sprint(i)), Stream: a, Essential: func(context.Context) bool { return trusted }}
+					s.Go("server", func(context.Context) error {
+						_ = Serve(inner, p2p.Conn{Peer: "client", Stream: b}, source) // ends with the test
+						return nil
+					})
+					s.Go("client", func(context.Context) error {
+						_ = c.Pull(inner, conn) // ends with the test
+						return nil
+					})
+				}
+				if err := env.Sleep(ctx, 20*time.Second); err != nil {
+					return err
+				}
+				offers = 0
+				if err := f.follow(ctx, seconds*time.Second); err != nil {
+					return err
+				}
+				if most := peers * seconds * WindowMax; offers < most/2 || offers > most {
+					return fmt.Errorf("%d retries, want %d to %d", offers, most/2, most)
+				}
+				return nil
+			})
+		}).Err, "trusted: %v", trusted)
+	}
 }

@@ -81,7 +81,7 @@ func (p *pull) offer(ctx context.Context, a Announced, raw []byte) error {
 			return p.s.Invalid(err)
 		case !cfg.Full(err):
 			if cfg.Retry != nil && cfg.Retry(err) {
-				p.keep(a.ID, raw)
+				p.retries.keep(env.Now(ctx), a.ID, raw)
 			}
 			return p.refused(ctx, a.ID)
 		}
