@@ -13,14 +13,29 @@ type keyList struct {
 	next *keyList
 }
 
+// hasAmongFirst reports whether a key is among the first n.
+func (l *keyList) hasAmongFirst(n int, key string) bool {
+	for ; l != nil && n > 0; l, n = l.next, n-1 {
+		if l.key == key {
+			return true
+		}
+	}
+	return false
+}
+
 // with adds the writes of one transaction.
 func (p pendingWrites) with(sender string, writes map[string]string) pendingWrites {
-	keys, _ := p.written.Get(sender)
+	before, _ := p.written.Get(sender)
+	keys := before
 	for key, value := range writes {
 		p.values = p.values.Set(key, &value)
-		keys = &keyList{key, keys}
+		if !before.hasAmongFirst(len(writes), key) { // a sender's transactions mostly write the same keys
+			keys = &keyList{key, keys}
+		}
 	}
-	p.written = p.written.Set(sender, keys)
+	if keys != before {
+		p.written = p.written.Set(sender, keys)
+	}
 	return p
 }
 
