@@ -82,6 +82,9 @@ func moveToUTC(v reflect.Value) error {
 		v.Set(reflect.ValueOf(v.Interface().(time.Time).UTC()))
 		return nil
 	}
+	if v.Kind() == reflect.Struct && hasOnlyFlatFields(v) { // saves reading its tags and methods
+		return nil
+	}
 	ownCodec := roundtrip.Decoders(v.Type()) != 0
 	switch kind := v.Kind(); {
 	case kind == reflect.Struct:
@@ -133,6 +136,15 @@ func isFlat(t reflect.Type) bool {
 		t = t.Elem()
 	}
 	return t.Kind() <= reflect.Float64 || t.Kind() == reflect.String
+}
+
+func hasOnlyFlatFields(v reflect.Value) bool {
+	for i := range v.NumField() {
+		if !isFlat(v.Field(i).Type()) {
+			return false
+		}
+	}
+	return true
 }
 
 func storedFields(t reflect.Type) (stored []roundtrip.Field) {
