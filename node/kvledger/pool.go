@@ -48,8 +48,8 @@ func (l *chainLedger) Changed(b chain.Block) []string {
 	var parts []string
 	signed := false
 	for _, raw := range raws {
-		x, err := decodeTx(raw)
-		if err != nil || x.evidence != nil {
+		var x transaction
+		if err := x.decodeFields(raw); err != nil || x.evidence != nil {
 			return everything
 		}
 		if !x.fromNode() {
