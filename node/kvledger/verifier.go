@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/synodkit/synod/chain/ledger"
@@ -54,6 +55,25 @@ func (v *verifier) verify(txs ...*transaction) error {
 		}
 	}
 	return nil
+}
+
+// verifyAhead verifies signatures in the background, so that verify finds the good ones known. The
+// goroutine waits for nothing, so a simulation does not notice it. The caller must wait for done.
+func (v *verifier) verifyAhead(done *sync.WaitGroup, txs []*transaction) {
+	unknown := slices.DeleteFunc(slices.Clone(txs), func(x *transaction) bool { return x.evidence != nil || v.known.Has(x.id) })
+	if len(unknown) == 0 {
+		return
+	}
+	done.Add(1)
+	go func() {
+		defer done.Done()
+		_ = v.verifySignatures(unknown) // verify reports the invalid ones
+	}()
+}
+
+func cutBatch(txs []*transaction) (batch, rest []*transaction) {
+	n := min(len(txs), batchMax)
+	return txs[:n], txs[n:]
 }
 
 func (v *verifier) verifyEvidence(e ledger.Evidence) error {
