@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"reflect"
+	"sync"
 
 	fxamacker "github.com/fxamacker/cbor/v2"
 )
@@ -16,6 +17,12 @@ type Codec uint8
 const (
 	Plain  Codec = iota // forbids tags
 	Tagged              // allows them, as a big.Int needs beyond 64 bits
+)
+
+// The modes of each codec. They are immutable, and making one costs as much as decoding a small value.
+var (
+	encModes = [...]func() (fxamacker.EncMode, error){Plain: sync.OnceValues(Plain.encMode), Tagged: sync.OnceValues(Tagged.encMode)}
+	decModes = [...]func() (fxamacker.DecMode, error){Plain: sync.OnceValues(Plain.decMode), Tagged: sync.OnceValues(Tagged.decMode)}
 )
 
 // Marshal returns the encoding of v, or an error if decoding would refuse or change the value.
@@ -31,7 +38,7 @@ func (c Codec) Marshal(v any) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	mode, err := c.decMode()
+	mode, err := decModes[c]()
 	if err != nil {
 		return nil, err
 	}
@@ -57,7 +64,7 @@ func (c Codec) Unmarshal(b []byte, v any) error {
 
 func (c Codec) encode(v any) (_ []byte, err error) {
 	defer explainPanic(v, &err)
-	mode, err := c.encMode()
+	mode, err := encModes[c]()
 	if err != nil {
 		return nil, err
 	}
@@ -67,7 +74,7 @@ func (c Codec) encode(v any) (_ []byte, err error) {
 // decode fills the zero value that v points to.
 func (c Codec) decode(b []byte, v any) (err error) {
 	defer explainPanic(v, &err)
-	mode, err := c.decMode()
+	mode, err := decModes[c]()
 	if err != nil {
 		return err
 	}
