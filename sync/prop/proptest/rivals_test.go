@@ -220,6 +220,13 @@ func events() []match {
 			})
 		}
 	}
+	group := repeat(func() {
+		g, ctx := errgroup.WithContext(background)
+		for range 4 {
+			g.Go(func() error { _, err := quick(ctx); return err })
+		}
+		_ = g.Wait()
+	})
 	return []match{
 		{"event.Chan rendezvous", []rival{
 			{"", passing(1, func() { _ = meet.Send(background, 1) }, func() { _, _ = meet.Recv(background) })},
@@ -237,13 +244,18 @@ func events() []match {
 		}},
 		{"All of four tasks", []rival{
 			{"", contest(func(ctx context.Context, s *registry.Scope) { _, _ = event.All(ctx, s.Go, quick, quick, quick, quick) })},
-			{"x/sync/errgroup", repeat(func() {
-				g, ctx := errgroup.WithContext(background)
-				for range 4 {
-					g.Go(func() error { _, err := quick(ctx); return err })
-				}
-				_ = g.Wait()
+			{"x/sync/errgroup", group},
+		}},
+		{"a plain scope with four tasks", []rival{
+			{"", repeat(func() {
+				_ = registry.Run(background, func(_ context.Context, s *registry.Scope) error {
+					for range 4 {
+						s.Go("task", func(ctx context.Context) error { _, err := quick(ctx); return err })
+					}
+					return nil
+				})
 			})},
+			{"x/sync/errgroup", group},
 		}},
 	}
 }
