@@ -20,13 +20,13 @@ type batchMeter struct {
 
 var errNoBatchLeft = errors.New("no batch is left")
 
-func (m *batchMeter) Apply(ctx context.Context, b *store.Batch, _ store.Durability) (*store.Ticket, error) {
+func (m *batchMeter) Apply(ctx context.Context, b *store.Batch, d store.Durability) (*store.Ticket, error) {
 	if m.left == 0 {
 		return nil, errNoBatchLeft
 	}
 	m.left--
 	m.longest = max(m.longest, b.Len())
-	return m.Store.Apply(ctx, b, store.Visible)
+	return m.Store.Apply(ctx, b, d)
 }
 
 func TestPruningAfterLongStallIsBoundedAndResumes(t *testing.T) {

@@ -3,6 +3,7 @@ package abci
 import (
 	"context"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"net"
 	"net/http/httptest"
@@ -23,10 +24,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/sim/simnet"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -211,4 +214,57 @@ func afterEmptyBlock(t *testing.T, s blocks.State, votes ...blocks.DoubleVote) b
 	next, err := s.AfterBlock(b, new(comet.FinalizeBlockResponse))
 	require.NoError(t, err)
 	return next
+}
+
+// attached returns a node that is connected to its application and runs no task, for a test that takes their place.
+func (c *cluster) attached(i int, app comet.Application, st store.Store) *Node {
+	address := serveApp(c.TB, app)
+	n, err := New(c.config(i, address, st))
+	require.NoError(c, err)
+	dialed := make(chan error, 1)
+	var running sync.WaitGroup
+	running.Go(func() {
+		_ = registry.Run(c.Context(), func(ctx context.Context, s *registry.Scope) error { // it ends with the test
+			dialed <- n.app.Dial(ctx, s, "unix", strings.TrimPrefix(address, "unix://"), n.config.Report, n.config.Report)
+			<-ctx.Done()
+			return nil
+		})
+	})
+	c.Cleanup(running.Wait)
+	require.NoError(c, <-dialed)
+	return n
+}
+
+// caughtUp brings the application of an attached node to the end of the store, and returns the adapter.
+func (n *Node) caughtUp(t *testing.T) *adapter {
+	tip, err := n.executor.handshake(t.Context())
+	require.NoError(t, err)
+	n.view.Publish(t.Context(), tip)
+	return n.newAdapter(t.Context())
+}
+
+// applyNext decides a block of version 1.
+func (a *adapter) applyNext(ctx context.Context, txs ...string) error {
+	return errorOf(a.Apply(ctx, consensus.Decided{Height: a.view.Load(ctx).Decision + 1, Payload: a.signedBlock(ctx, nil, txs...)}))
+}
+
+// reportLog collects what a node reports.
+type reportLog struct {
+	mutex sync.Mutex
+	all   error
+}
+
+func (l *reportLog) add(err error) {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	l.all = errors.Join(l.all, err)
+}
+
+// take returns the reports since the last call.
+func (l *reportLog) take() error {
+	l.mutex.Lock()
+	defer l.mutex.Unlock()
+	all := l.all
+	l.all = nil
+	return all
 }

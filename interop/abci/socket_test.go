@@ -8,11 +8,13 @@ import (
 
 	abciserver "github.com/cometbft/cometbft/abci/server"
 	comet "github.com/cometbft/cometbft/abci/types"
+	pb "github.com/cometbft/cometbft/api/cometbft/abci/v1"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta1"
 	"github.com/cometbft/cometbft/api/cometbft/abci/v1beta2"
 	v038 "github.com/cometbft/cometbft/api/cometbft/abci/v1beta3"
 	cryptopb "github.com/cometbft/cometbft/api/cometbft/crypto/v1"
 	"github.com/stretchr/testify/require"
+	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/store"
@@ -96,4 +98,29 @@ func TestNodeWaitsForItsApplication(t *testing.T) {
 	require.NoError(t, server.Start())
 	defer func() { n.stop(); _ = server.Stop() }()
 	n.reach(2)
+}
+
+// CometBFT's decoder skips a group whose ends do not match, and the reader of the old key fields stops there.
+func TestMalformedValidatorListIsRefused(t *testing.T) {
+	field := func(number protowire.Number, value []byte) []byte {
+		return protowire.AppendBytes(protowire.AppendTag(nil, number, protowire.BytesType), value)
+	}
+	const initChain, validators = 6, 2
+	group := protowire.AppendTag(protowire.AppendTag(nil, 20, protowire.StartGroupType), 21, protowire.EndGroupType)
+	malformed := protowire.AppendBytes(nil, field(initChain, append(group, field(validators, nil)...)))
+	app := serveRaw(t, func(c net.Conn) {
+		for q := new(comet.Request); comet.ReadMessage(c, q) == nil; {
+			switch q.Value.(type) { // the node reports a failed write
+			case *pb.Request_Echo:
+				_ = comet.WriteMessage(comet.ToEchoResponse(q.GetEcho().Message), c)
+			case *pb.Request_Flush:
+				_ = comet.WriteMessage(comet.ToFlushResponse(), c)
+			case *pb.Request_Info:
+				_ = comet.WriteMessage(comet.ToInfoResponse(new(comet.InfoResponse)), c)
+			default:
+				_, _ = c.Write(malformed)
+			}
+		}
+	})
+	require.ErrorContains(t, newCluster(t, tendermint.Protocol(), 1).startOn(0, app, store.NewMemory()).failure(), "malformed list of 1 validator updates")
 }

@@ -105,6 +105,7 @@ func TestQueries(t *testing.T) {
 	for text, cause := range map[string]string{
 		"": "failed to parse", "a.b=c": "offset", "a.b=1 OR a.b=2": "joined by AND", strings.Repeat("x", 513): "513 bytes, limit is 512",
 		"tx.hash='AB'": "64 hexadecimal", "tx.hash CONTAINS 'A'": "want tx.hash=", "tx.height='x'": "with a number",
+		"tx.height='-1'": "with a number", "tx.height CONTAINS '1'": "with a number",
 	} {
 		_, err := NewSearch(Txs, text)
 		require.ErrorContains(t, err, cause)
@@ -220,4 +221,15 @@ func TestCrashAndDeletionLeaveNoEntries(t *testing.T) {
 	for e := range c.Store.Scan(nil, nil) {
 		require.Equal(t, headKey, string(e.Key))
 	}
+}
+
+func TestDamagedHeadAndOversizeBlockAreRefused(t *testing.T) {
+	c := newChain()
+	tooMany := &pb.FinalizeBlockResponse{TxResults: slices.Repeat([]*pb.ExecTxResult{{}}, TxsMax+1)}
+	require.ErrorContains(t, c.Add(t.Context(), 1, tooMany), "65537 transactions")
+	batch := new(store.Batch)
+	batch.Put([]byte(headKey), make([]byte, 9))
+	require.NoError(t, c.apply(t.Context(), batch))
+	_, err := c.Head()
+	require.ErrorContains(t, err, "has 9 bytes")
 }
