@@ -118,7 +118,14 @@ func (deserted) Connected(*stm.Tx) []p2p.PeerID { return nil }
 func TestIdleSendersEndWithTheirConnection(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	n, _ := linkedToPeer(t)
+	n, peer := linkedToPeer(t)
+	var resetting sync.WaitGroup
+	t.Cleanup(resetting.Wait)
+	resetting.Go(func() { // or each sender would wait for the peer to close its stream
+		for in, err := peer.Accept(ctx); err == nil; in, err = peer.Accept(ctx) {
+			in.Stream.Reset(p2p.CodeShutdown)
+		}
+	})
 	n.config.Network = deserted{n.config.Network}
 	require.ErrorIs(t, n.voting.sendOwnVotes(ctx, "peer"), p2p.ErrGone)
 	require.ErrorIs(t, n.txRelay.sendTxs(ctx, "peer"), p2p.ErrGone)
