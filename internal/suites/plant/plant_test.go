@@ -68,7 +68,7 @@ func TestFirstFailure(t *testing.T) {
 
 func requireTestExists(t *testing.T, name string) {
 	pkg, function, _ := strings.Cut(name, " ")
-	tests, err := listTests("../../..", regexp.MustCompile("^" + pkg + "$"))
+	tests, err := listTests("../../..", regexp.MustCompile("^"+pkg+"$"))
 	require.NoError(t, err)
 	require.Contains(t, tests, test{Package: pkg, Name: function})
 }
