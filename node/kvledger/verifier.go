@@ -9,6 +9,7 @@ import (
 
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/seam"
 )
 
 const (
@@ -58,8 +59,11 @@ func (v *verifier) verify(txs ...*transaction) error {
 }
 
 // verifyAhead verifies signatures in the background, so that verify finds the good ones known. The
-// goroutine waits for nothing, so a simulation does not notice it. The caller must wait for done.
+// caller must wait for done.
 func (v *verifier) verifyAhead(done *sync.WaitGroup, txs []*transaction) {
+	if seam.Running() { // the goroutine would outlive a step of the simulation, such as a read of its disk
+		return
+	}
 	unknown := slices.DeleteFunc(slices.Clone(txs), func(x *transaction) bool { return x.evidence != nil || v.known.Has(x.id) })
 	if len(unknown) == 0 {
 		return
