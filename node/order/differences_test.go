@@ -266,7 +266,7 @@ func TestDeepForkWarnsAndCatchingUpDoesNot(t *testing.T) {
 	})
 }
 
-// Node 2 reaches the only block maker through node 1, which has to sync from the genesis.
+// Node 2 reaches the only block maker through node 1, which has to sync from the genesis and refuses the transactions meanwhile.
 func TestTransactionPassesARelayThatRefusedIt(t *testing.T) {
 	simulate(t, 3, roundRobin, func(c *cluster) {
 		c.Topology(func(i, _ int) bool { return i == 1 })
@@ -285,9 +285,7 @@ func TestTransactionPassesARelayThatRefusedIt(t *testing.T) {
 			last = c.submit(2, 0, 1+nonce, 1)
 		}
 		c.Start(1)
-		c.Sleep(8 * time.Second)
-		c.Equal(100, nodetest.Query(c, c.Node(2).Pool().Stats).Count, "the relay refuses them at first")
-		c.becomes(20*time.Second, 2, last, mempool.Included)
+		c.becomes(8*time.Second, 2, last, mempool.Included) // before node 2 would repeat them
 	})
 }
 
