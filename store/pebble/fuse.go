@@ -19,6 +19,8 @@ import (
 //
 //   - An error on its write-ahead log makes it panic, between locks. The log's files therefore never report one: they pretend.
 //     The writer looks at the fuse before it reports a batch as done.
+//   - An error on its manifest leaves the metadata of its tables half changed, and the next compaction may panic. So the manifest
+//     and its marker pretend too. The tables that the manifest on disk names are kept, since nothing is removed any more.
 //   - While it opens, it would try a flush that fails for ever, and an Open that fails closes its caches under jobs still
 //     running. So everything pretends until Open has returned.
 //   - Later its background jobs would try again without pause. They get the error once, and then wait for Close, with whatever locks they hold: who
@@ -127,6 +129,9 @@ func (f *fuse) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 		return &paddedLog{File: f.openLog(open)}, nil
 	}
 	f.syncBeforeMarker(name)
+	if isManifest(f.PathBase(name)) {
+		return f.openLog(open), nil
+	}
 	return f.tryFile(open)
 }
 

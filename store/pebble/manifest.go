@@ -67,6 +67,11 @@ func firstLogOf(edit []byte) (uint64, bool) {
 	return n, true
 }
 
+// isManifest reports whether a file is a manifest, or the marker that names the current one.
+func isManifest(name string) bool {
+	return strings.HasPrefix(name, "MANIFEST-") || strings.HasPrefix(name, "marker.manifest.")
+}
+
 // syncBeforeMarker syncs the directory if path names a manifest marker. Pebble creates a manifest, creates
 // its marker and removes the old marker, with one sync at the end. A power loss must not reorder these.
 func (f *fuse) syncBeforeMarker(path string) {

@@ -229,3 +229,25 @@ func crashable(t *testing.T, content map[string]string) *vfs.MemFS {
 	}
 	return disk
 }
+
+// Pebble has changed the metadata of its tables before it writes an edit, and may panic if that write fails.
+func TestManifestErrorsAreHiddenFromPebble(t *testing.T) {
+	for _, name := range []string{"MANIFEST-000007", "marker.manifest.000002.MANIFEST-000007"} {
+		for _, kind := range []errorfs.OpKind{errorfs.OpCreate, errorfs.OpFileWrite, errorfs.OpFileSync} {
+			f := newFuse(errorfs.Wrap(crashable(t, nil), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == kind && strings.HasSuffix(op.Path, name) {
+					return errorfs.ErrInjected
+				}
+				return nil
+			})), home, nil)
+			f.mode.Store(running)
+			file, err := f.Create(f.PathJoin(home, name), vfs.WriteCategoryUnspecified)
+			require.NoError(t, err, name)
+			_, err = file.Write([]byte("edit"))
+			require.NoError(t, err, name)
+			require.NoError(t, file.Sync(), name)
+			require.NoError(t, file.Close(), name)
+			require.ErrorIs(t, f.cause(), errorfs.ErrInjected, name)
+		}
+	}
+}

@@ -2,10 +2,14 @@ package pebble
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
+
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 )
 
 // reclaimBytes is about how much one step of Reclaim rewrites, and therefore the room that it needs.
@@ -21,6 +25,25 @@ func (db *database) Reclaim(ctx context.Context) error {
 		return err
 	}
 	defer db.leave()
+	err := registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		// After a failure, pebble's flushes and compactions do not end before Close.
+		err := s.Daemon(ctx, "watch for a failure", func(ctx context.Context, ready func()) error {
+			ready()
+			return stm.Do(ctx, func(tx *stm.Tx) error {
+				failure := db.failure.Get(tx)
+				tx.Check(failure != nil)
+				return failure
+			})
+		})
+		if err != nil {
+			return err
+		}
+		return db.reclaim(ctx)
+	})
+	return cmp.Or(db.fuse.cause(), err)
+}
+
+func (db *database) reclaim(ctx context.Context) error {
 	// Pebble keeps flushed logs for reuse, and each flush replaces the oldest one with an empty one.
 	logs := db.pebble.Metrics().WAL
 	for range logs.Files + logs.ObsoleteFiles + 1 {

@@ -3,11 +3,17 @@ package pebble
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
+	"strings"
+	"sync/atomic"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/internal/long"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store"
 )
@@ -34,4 +40,41 @@ func TestReclaimShrinksTheTables(t *testing.T) {
 		require.InDelta(t, 100_000, tablesAfter(deletes), 50_000)
 		return nil
 	}))
+}
+
+// A write fails while overlapping tables are flushed and compacted. Reclaim returns the failure, and nothing durable is lost.
+func TestReclaimOnAFailingDisk(t *testing.T) {
+	for _, file := range []string{"MANIFEST", ".sst"} {
+		for i := range int32(long.N(10, 60)) {
+			what, disk, at := fmt.Sprint(file, " operation ", i), vfs.NewMem(), errorfs.OnIndex(i)
+			var reclaiming atomic.Bool
+			inject := errorfs.InjectorFunc(func(op errorfs.Op) error {
+				writes := op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpFileSync || op.Kind == errorfs.OpFileSyncData
+				if reclaiming.Load() && writes && strings.Contains(op.Path, file) {
+					return at.MaybeError(op)
+				}
+				return nil
+			})
+			durable := 0
+			cfg := Config{fs: errorfs.Wrap(disk, inject), MemTableBytes: 1 << 16, manifestBytes: 1}
+			err := with(home, cfg, func(ctx context.Context, db *DB) error {
+				for {
+					n, err := load(ctx, db, 40)
+					durable = max(durable, n)
+					if err != nil {
+						return err
+					}
+					reclaiming.Store(true)
+					err = db.Reclaim(ctx)
+					reclaiming.Store(false)
+					if err != nil {
+						require.ErrorIs(t, err, store.ErrFailed, what)
+						return err
+					}
+				}
+			})
+			require.ErrorIs(t, err, errorfs.ErrInjected, what)
+			holds(t, disk, durable, what)
+		}
+	}
 }
