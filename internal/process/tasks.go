@@ -1,7 +1,9 @@
 package process
 
 import (
+	"cmp"
 	"context"
+	"errors"
 
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
@@ -14,20 +16,36 @@ func StartTasks(ctx context.Context, s *registry.Scope, name string, start func(
 		start(s)
 		return nil
 	}
-	s.Go(name, awaitEnd) // Run waits for tasks, but not for daemons
+	// Run waits for this task, but not for daemons. The task also fails s at once when one of start's
+	// has failed, so the timeout of s runs even if another one hangs.
+	failure := stm.NewVar[error](nil)
+	reported := stm.NewVar(false)
+	s.Go(name, func(ctx context.Context) error {
+		failed, err := stm.Query(ctx, func(tx *stm.Tx) error {
+			tx.Check(failure.Get(tx) != nil)
+			reported.Set(tx, true)
+			return failure.Get(tx)
+		})
+		return cmp.Or(failed, err)
+	})
 	return s.Daemon(ctx, name, func(ctx context.Context, ready func()) error {
-		return registry.Run(ctx, func(inner context.Context, own *registry.Scope) error {
+		err := registry.Run(ctx, func(inner context.Context, own *registry.Scope) error {
 			start(own)
 			ready()
-			_ = awaitEnd(inner)
-			if ctx.Err() == nil { // a task has failed, and the timeout of s must run even if another one hangs
-				s.Stop()
+			awaitEnd(inner)
+			if ctx.Err() == nil {
+				failure.Store(ctx, context.Cause(inner))
 			}
+			awaitEnd(ctx)
 			return nil
 		})
+		if reported.Load(ctx) && errors.Is(failure.Load(ctx), err) {
+			return nil
+		}
+		return err
 	})
 }
 
-func awaitEnd(ctx context.Context) error {
-	return stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
+func awaitEnd(ctx context.Context) {
+	_ = stm.Do(ctx, func(*stm.Tx) error { return stm.ErrRetry })
 }
