@@ -101,6 +101,10 @@ func (l Lane[S, X]) VerifyBatch(raws [][]byte) { l.lane.VerifyBatch(raws) }
 // Has is Pool.Has.
 func (l Lane[S, X]) Has(tx *stm.Tx, id chain.Hash) bool { return l.lane.Has(tx, id) }
 
+// Generation changes before the pool forgets or skips a transaction that a block has included since the last
+// change. So bytes that were refused earlier in the same generation cannot enter after their own block.
+func (l Lane[S, X]) Generation(tx *stm.Tx) uint64 { return l.lane.Generation(tx) }
+
 // Room reports whether one transaction more of this lane has room, of that size. A [Describer]'s always may have: it could be worth more than another.
 func (l Lane[S, X]) Room(tx *stm.Tx, bytes int) bool { return l.lane.Room(tx, bytes) }
 

@@ -47,6 +47,9 @@ func (t *syncer[S, X]) commit(ctx context.Context, m *move[S, X], q *pass[S, X],
 			return out, nil
 		}
 		t.record(tx, m, q, &out)
+		if !m.recordsAll(&t.p.cfg.Limits) {
+			t.p.nextGeneration(tx)
+		}
 		t.p.content.Set(tx, &content[S, X]{
 			tip: m.event.To, base: m.state, state: q.state, order: q.order(cur.next), size: q.size, lanes: q.lanes.plus(q.held),
 			next: cur.next, added: cur.added + uint64(len(out.entered)), floors: m.floors,

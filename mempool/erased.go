@@ -34,6 +34,7 @@ type erasedPool interface {
 type erasedLane interface {
 	VerifyBatch(raws [][]byte)
 	Has(tx *stm.Tx, id chain.Hash) bool
+	Generation(tx *stm.Tx) uint64
 	Room(tx *stm.Tx, bytes int) bool
 	Offer(ctx context.Context, raw []byte) error
 	Held(tx *stm.Tx) (count, bytes int)

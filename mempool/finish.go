@@ -143,7 +143,14 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 		if err := t.p.awaitIndex(ctx, newest.at.BlockNo); err != nil {
 			return err
 		}
+		recent := t.history.older < 0
+		if recent {
+			t.history.older = t.history.len()
+		}
 		err := stm.Do(ctx, func(tx *stm.Tx) error {
+			if recent {
+				t.p.nextGeneration(tx)
+			}
 			for i, p := range old {
 				if i%preloadMax == 0 {
 					t.p.index.preload(tx, len(old)-i, func(k int) *chain.Hash { return &old[i+k].id })
@@ -160,6 +167,8 @@ func (t *syncer[S, X]) forget(ctx context.Context, n int) error {
 	}
 	return nil
 }
+
+func (p *pool[S, X]) nextGeneration(tx *stm.Tx) { p.generation.Set(tx, p.generation.Get(tx)+1) }
 
 // forgetAll drops all of the past: nobody can tell which of it still holds. What is in the journal is tried again, also what Submit found there
 // until it was dropped.

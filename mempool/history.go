@@ -13,6 +13,7 @@ type history struct {
 	chunks [][]past // all but the last have no room left
 	head   int      // entries of the first chunk that are forgotten
 	size   int
+	older  int // entries from before the pool's generation; negative once a newer one is forgotten
 	spare  []past
 }
 
@@ -38,6 +39,7 @@ func (h *history) pop(n int) []past {
 	first := h.chunks[0]
 	old := first[h.head:min(h.head+n, len(first))]
 	h.head, h.size = h.head+len(old), h.size-len(old)
+	h.older -= len(old)
 	if h.head == historyChunk {
 		h.chunks[0] = nil
 		h.chunks, h.head, h.spare = h.chunks[1:], 0, first[:0]

@@ -66,6 +66,8 @@ func (p *pool[S, X]) Lane(name string) peerLane[S, X] { return peerLane[S, X]{po
 
 func (l peerLane[S, X]) Has(tx *stm.Tx, id chain.Hash) bool { return l.pool.Has(tx, id) }
 
+func (l peerLane[S, X]) Generation(tx *stm.Tx) uint64 { return l.pool.generation.Get(tx) }
+
 func (l peerLane[S, X]) Room(tx *stm.Tx, bytes int) bool {
 	return l.pool.describer != nil || l.pool.room(l.pool.content.Get(tx), l.name, share{1, bytes, 0})
 }

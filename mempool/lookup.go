@@ -57,7 +57,7 @@ func (p *pool[S, X]) awaitIndex(ctx context.Context, height chain.BlockNo) error
 
 // awaitIndexFor waits for the index if a move will not record every transaction that it passes.
 func (p *pool[S, X]) awaitIndexFor(ctx context.Context, m *move[S, X]) error {
-	if !m.blind && len(m.ids) <= p.cfg.Limits.HistoryMax {
+	if m.recordsAll(&p.cfg.Limits) {
 		return nil
 	}
 	return p.awaitIndex(ctx, m.event.To.BlockNo)

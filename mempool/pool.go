@@ -28,6 +28,7 @@ type pool[S, X any] struct {
 	failed  *stm.Var[error]         // wraps ErrClosed
 
 	rejections *stm.Var[[]refusal[X]] // of pending transactions; Reject appends, the sync task empties
+	generation *stm.Var[uint64]       // see Lane.Generation
 
 	gaps      *stm.Var[gaps[X]]      // exactly the transactions whose stage is Queued
 	unblocked *queue.Queue[sequence] // queued nonces whose predecessor was appended; emptied by the sync task
@@ -50,6 +51,7 @@ func open[S, X any](ctx context.Context, cfg Config[S, X]) (*pool[S, X], *syncer
 		failed:  stm.NewVar[error](nil).Label("mempool.failed"),
 	}
 	p.rejections = stm.NewVar[[]refusal[X]](nil).Label("mempool.rejections")
+	p.generation = stm.NewVar(uint64(0)).Label("mempool.generation")
 	p.late = queue.Unbounded[*local[X]](&p.lates).Label("mempool.late")
 	p.bids = queue.FIFO(bidsMax, queue.Wait[*bid[X]]()).Label("mempool.bids")
 	p.extensions = extensionsOf(cfg.Ledger)

@@ -28,6 +28,13 @@ type BatchSink interface {
 	VerifyBatch(raws [][]byte)
 }
 
+// ForgetfulSink is a [Sink] that remembers only the latest transactions of the chain. mempool.Lane is one.
+// A refused transaction is retried only within one generation, or it could enter again after its own block.
+type ForgetfulSink interface {
+	// Generation changes before the sink forgets or skips a transaction that was included since the last change.
+	Generation(tx *stm.Tx) uint64
+}
+
 // Config is what a Client needs of the node. The fields without a default are needed.
 type Config struct {
 	Sink  func(peer p2p.PeerID) Sink

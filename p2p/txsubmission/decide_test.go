@@ -119,9 +119,9 @@ func TestKnownIsNoRefusal(t *testing.T) {
 	ctx := context.Background()
 	known, unknown := transaction(1, 0, 100), transaction(2, 0, 100)
 	p := newPull(client(config(newPool(known))))
-	require.NoError(t, p.refused(ctx, chain.HashOf(known)))
+	require.NoError(t, p.refused(ctx, chain.HashOf(known), nil, errRefused))
 	require.Equal(t, conduct{}, p.conduct)
-	require.NoError(t, p.refused(ctx, chain.HashOf(unknown)))
+	require.NoError(t, p.refused(ctx, chain.HashOf(unknown), nil, errRefused))
 	require.Equal(t, 1, p.conduct.wasted)
 }
 

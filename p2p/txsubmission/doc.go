@@ -58,7 +58,7 @@
 //     again: what was refused on one fork may be valid on another.
 //   - It is refused, but the node may only be behind the peer (Config.Retry): settled, and kept. The session offers it again after
 //     each change of Config.Tip, until 70 s after the peer last sent it. Between these passes it pauses as it does for a useless peer,
-//     and at least a second for 64 transactions that are still refused.
+//     and at least a second for 64 transactions that are still refused. It drops them when a [ForgetfulSink] may have missed their block.
 //   - Only a dishonest peer sends it (Config.Blame): a violation.
 //
 // A larger one than Config.TxBytesMax is settled without being asked for.

@@ -30,10 +30,10 @@ const (
 // behind the peer, as after a restart. The peer cannot be told when it has caught up, and would
 // announce them again only after repeatMin. Until then, all that depend on them would be refused too.
 type retryQueue struct {
-	txs       []refusedTx
-	bytes     int
-	tip       chain.Tip // when the last pass began
-	notBefore time.Time // of the next pass
+	txs        []refusedTx
+	generation uint64    // of the sink, when it refused them
+	tip        chain.Tip // when the last pass began
+	notBefore  time.Time // of the next pass
 }
 
 type refusedTx struct {
@@ -44,7 +44,11 @@ type refusedTx struct {
 }
 
 // keep queues a refused transaction. A full queue keeps its older ones, on which it may depend.
-func (q *retryQueue) keep(now time.Time, id chain.Hash, raw []byte) {
+func (q *retryQueue) keep(now time.Time, generation uint64, id chain.Hash, raw []byte) {
+	if generation != q.generation {
+		q.generation = generation
+		q.txs = nil
+	}
 	q.expire(now)
 	until := now.Add(keepFor)
 	if i := slices.IndexFunc(q.txs, func(r refusedTx) bool { return r.id == id }); i >= 0 {
@@ -52,19 +56,26 @@ func (q *retryQueue) keep(now time.Time, id chain.Hash, raw []byte) {
 		q.txs[i].retries = 0
 		return
 	}
-	if len(q.txs) < keptMax && q.bytes+len(raw) <= keptBytesMax {
+	size := len(raw)
+	for _, r := range q.txs {
+		size += len(r.raw)
+	}
+	if len(q.txs) < keptMax && size <= keptBytesMax {
 		q.txs = append(q.txs, refusedTx{id: id, raw: bytes.Clone(raw), until: until}) // raw may pin the whole reply
-		q.bytes += len(raw)
 	}
 }
 
 // expire drops the transactions that the peer has not sent for keepFor.
 func (q *retryQueue) expire(now time.Time) {
 	q.txs = slices.DeleteFunc(q.txs, func(r refusedTx) bool { return now.After(r.until) })
-	q.bytes = 0
-	for _, r := range q.txs {
-		q.bytes += len(r.raw)
+}
+
+// generation returns that of a ForgetfulSink, and otherwise 0.
+func (p *pull) generation(tx *stm.Tx) uint64 {
+	if sink, ok := p.sink.(ForgetfulSink); ok {
+		return sink.Generation(tx)
 	}
+	return 0
 }
 
 // retryDue reports whether the queue may be offered again.
@@ -93,16 +104,20 @@ func (p *pull) retry(ctx context.Context) error {
 		return err
 	}
 	p.retries.expire(env.Now(ctx))
-	next := retryQueue{tip: tip}
+	next := retryQueue{generation: p.retries.generation, tip: tip}
 	fewest := math.MaxInt
 	for _, r := range p.retries.txs {
-		err := p.sink.Offer(ctx, r.raw)
+		generation, err := stm.Query(ctx, p.generation)
+		if err != nil || generation != next.generation {
+			p.retries.txs = nil
+			return err
+		}
+		err = p.sink.Offer(ctx, r.raw)
 		if err == nil || !cfg.Retry(err) && !cfg.Full(err) {
 			continue
 		}
 		r.retries++
 		next.txs = append(next.txs, r)
-		next.bytes += len(r.raw)
 		fewest = min(fewest, r.retries)
 	}
 	if len(next.txs) > 0 {

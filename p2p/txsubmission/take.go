@@ -80,10 +80,7 @@ func (p *pull) offer(ctx context.Context, a Announced, raw []byte) error {
 		case cfg.Blame(err):
 			return p.s.Invalid(err)
 		case !cfg.Full(err):
-			if cfg.Retry != nil && cfg.Retry(err) {
-				p.retries.keep(env.Now(ctx), a.ID, raw)
-			}
-			return p.refused(ctx, a.ID)
+			return p.refused(ctx, a.ID, raw, err)
 		}
 		again := env.Now(ctx).Add(pause(n, cfg.PauseMax)) // Room may know less than Offer
 		known, err := p2p.Wait(ctx, p.s, func(tx *stm.Tx) bool { return p.room(tx, a, again) })
@@ -102,14 +99,22 @@ func (p *pull) room(tx *stm.Tx, a Announced, again time.Time) (known bool) {
 	return false
 }
 
-// refused counts a refusal, unless the reason was that the sink has it already.
-func (p *pull) refused(ctx context.Context, id chain.Hash) error {
-	known, err := stm.Query(ctx, func(tx *stm.Tx) bool { return p.sink.Has(tx, id) })
-	if err == nil && !known {
-		p.window.refused()
-		p.waste(ctx)
+// refused counts a refusal and keeps the transaction for a retry, unless the sink has it already.
+func (p *pull) refused(ctx context.Context, id chain.Hash, raw []byte, why error) error {
+	var generation uint64
+	known, err := stm.Query(ctx, func(tx *stm.Tx) bool {
+		generation = p.generation(tx)
+		return p.sink.Has(tx, id)
+	})
+	if err != nil || known {
+		return err
 	}
-	return err
+	if retry := p.client.cfg.Retry; retry != nil && retry(why) {
+		p.retries.keep(env.Now(ctx), generation, id, raw)
+	}
+	p.window.refused()
+	p.waste(ctx)
+	return nil
 }
 
 // waste counts what was of no use, and lets the next decision wait longer.
