@@ -1,6 +1,7 @@
 package abci
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -82,19 +83,15 @@ func (g *storeGuard) beginEra(ctx context.Context) (unused bool, _ error) {
 	case c.Era <= used:
 		return false, fmt.Errorf("%w: Era (--era) is %d, and this node has already run in era %d", host.ErrEra, c.Era, used)
 	}
-	self := c.Key.Public()
-	_, err := host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
+	tip, _, err := g.identity.loadTip() // a refused store must stay as it is
 	if err != nil {
 		return false, err
 	}
-	return true, g.saveOrigin(ctx)
-}
-
-// saveOrigin records the block from which Config.Era begins. A node that takes a snapshot leaves its own blocks behind.
-func (g *storeGuard) saveOrigin(ctx context.Context) error {
-	tip, stored, err := g.identity.loadTip()
-	if err != nil || !stored || g.config.StateSync {
-		return err
+	self := c.Key.Public()
+	_, err = host.Recover(ctx, c.Protocol, host.RecoverConfig{Store: c.Store, Self: consensus.ID(self[:]), Restart: true, Era: c.Era})
+	if err != nil || c.StateSync { // a node that takes a snapshot leaves its own blocks behind
+		return true, err
 	}
-	return origin.Origin{Era: g.config.Era, Height: uint64(tip.Height), Hash: tip.Hash}.Save(ctx, g.config.Store)
+	begun := origin.Origin{Era: c.Era, Height: uint64(tip.Height), Hash: cmp.Or(tip.Hash, g.identity.genesis.Hash)}
+	return true, begun.Save(ctx, c.Store)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/tendermint"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
@@ -49,4 +50,34 @@ func TestLateNodeStaysApartUntilItGoesBackToo(t *testing.T) {
 	shown, err := stm.Query(ctx, follower.monitor.figures)
 	require.NoError(t, err)
 	require.EqualValues(t, 1, shown.Era)
+}
+
+// Such a node refuses the chain's first blocks, which are of an earlier era.
+func TestNewNodeThatBeginsAnEraIsToldSo(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, tendermint.Protocol(), 1)
+	first := c.start(0, &journal{})
+	first.reach(2)
+	first.stop()
+	c.base.Era = 1
+	c.startOn(0, first.config.App, first.config.Store)
+	require.Contains(t, c.start(1, &journal{}).awaitKind(health.WrongEra).Cause, "the checkpoint of block 0")
+
+	c = newCluster(t, tendermint.Protocol(), 2) // all nodes may go back to the genesis
+	c.base.Era = 1
+	c.start(0, &journal{})
+	c.start(1, &journal{}).reach(2)
+}
+
+func TestStartWithAnotherGenesisBeginsNoEra(t *testing.T) {
+	c := newCluster(t, tendermint.Protocol(), 1)
+	n := c.start(0, &journal{})
+	n.reach(1)
+	n.stop()
+	c.base.Era = 1
+	c.editGenesis(`"chain_id":"test"`, `"chain_id":"other"`)
+	require.ErrorIs(t, c.startOn(0, n.config.App, n.config.Store).failure(), ErrConfig)
+	era, err := host.StoredEra(n.config.Store)
+	require.NoError(t, err)
+	require.Zero(t, era, "the next start would store no origin")
 }
