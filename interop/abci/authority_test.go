@@ -113,7 +113,9 @@ func TestGenesisAuthorityNeedsItsOption(t *testing.T) {
 		n.reach(2)
 		require.Equal(t, want, *app.authority.Load())
 		if n.genesis.Authority != want {
-			require.Contains(t, n.awaitKind(authorityKind).Cause, "--genesis-authority")
+			warning := n.awaitKind(authorityKind)
+			require.Contains(t, warning.Cause, "--genesis-authority")
+			require.Contains(t, warning.Remedy, "new chain ID")
 		}
 		n.stop()
 		require.Equal(t, n.genesis.Authority != want, n.monitor.checkAuthority().Warning)

@@ -17,9 +17,8 @@ func (m *monitor) checkAuthority() health.Condition {
 	}
 	return health.Condition{
 		Kind: authorityKind, Warning: true,
-		Cause: fmt.Sprintf("the genesis sets the authority %.300q, which the application gets only with %s", m.genesis.Authority, authorityOption),
-		Remedy: "for a new chain, start all nodes with that option and empty stores; " +
-			"for one that began without it, set the authority by a change of parameters and delete it from the genesis",
+		Cause:  fmt.Sprintf("the genesis sets the authority %.300q, which the application gets only with %s", m.genesis.Authority, authorityOption),
+		Remedy: "set the authority by a change of parameters and delete it from the genesis, or start over with that option; " + startOver,
 	}
 }
 

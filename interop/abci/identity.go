@@ -10,11 +10,16 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-const authorityOption = "--genesis-authority (Config.GenesisAuthority)"
+const (
+	authorityOption = "--genesis-authority (Config.GenesisAuthority)"
+
+	// A header's signature names only the chain ID, so the old and the new one of a height would be evidence.
+	startOver = "to start over, empty the application, and delete the store, the generation file and synod-abci's config/synod.started; " +
+		"if this node has a block, all nodes must start over with a new chain ID, or the validators can be punished for signing twice"
+)
 
 // check refuses a store of another format, protocol or chain.
 func (i *storeIdentity) check(stored string) error {
-	const startOver = "if the first start was the mistake and this node has no block yet, empty its store and restart the application"
 	switch stored {
 	case i.text():
 		return nil
