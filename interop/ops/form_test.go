@@ -94,6 +94,18 @@ func TestBrowserFormFromSchema(t *testing.T) {
 		return (ids[0] === ids[1]) + " " + (ids[1] === ids[2]);
 	}`).Str())
 
+	// An order ends with its block, even if the page shows another by then.
+	require.True(t, p.MustEval(`async () => {
+		const { sendWithFlags } = await import("/overview/send.js");
+		const { accounts } = await (await fetch("/api/network")).json();
+		const send = (amount) => sendWithFlags({ through: 0, node: "node0", from: accounts[2], action: "send", args: { to: "node1", amount } });
+		const next = async () => (await (await fetch("/account/" + accounts[2].address)).json()).next_nonce;
+		await Promise.all([send("4"), send("5")]);
+		const before = await next();
+		await send("4");
+		return await next() === before + 1;
+	}`).Bool())
+
 	// The vectors have a field of every kind.
 	require.Empty(t, p.MustEval(`async (text) => {
 		const { schemaInput } = await import("/overview/fields.js");

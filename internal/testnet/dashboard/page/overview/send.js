@@ -11,6 +11,9 @@ import { connect, fromHex, SynodError, toHex } from "../synod.js";
 
 /** @typedef {{through: number, node: string, from: NamedAccount, action: string, args: Args, fee?: string}} Order */
 
+/** An order is followed for so many milliseconds. */
+const waitMax = 120_000;
+
 /** The ID of the last order. Only that one is shown. */
 let newest = "";
 
@@ -66,7 +69,7 @@ export async function sendWithModule({ through, node, from, action, args, fee })
   waiting.get(id)?.abort();
   const wait = new AbortController();
   waiting.set(id, wait);
-  const timer = setTimeout(() => wait.abort(new Error("no block within two minutes")), 120_000);
+  const timer = setTimeout(() => wait.abort(new Error("no block within two minutes")), waitMax);
   try {
     show(id, "sending");
     const client = await connect(`api/node/${through}`, { journal: sessionStorage });
@@ -92,19 +95,20 @@ export async function sendWithFlags({ through, node, from, action, args }) {
   const { id, close } = openPayment(from, action, { ...args, fee: undefined });
   const call = new AbortController();
   waiting.set(id, call);
-  const isShown = () => id === newest && waiting.get(id) === call;
+  const deadline = Date.now() + waitMax; // An order that is no longer shown must be closed too.
+  const isFollowed = () => waiting.get(id) === call && (id === newest || Date.now() < deadline);
   try {
     show(id, "sending");
     const { hash } = await post("send", { node: through, action, from: from.name, args, id });
-    for (; isShown(); await sleep(500)) {
+    for (; isFollowed(); await sleep(500)) {
       const tx = await find("tx", hash, { node }).then((found) => found.value, () => undefined);
-      if (!isShown()) return;
+      if (!isFollowed()) return;
       showStatus(id, node, tx ?? { hash, stage: "accepted" });
       if (tx?.block) close();
       if (tx?.block || (tx?.stage === "refused" && !tx.retrying)) return;
     }
   } catch (error) {
-    if (isShown()) showError(error, id);
+    if (isFollowed()) showError(error, id);
   } finally {
     if (waiting.get(id) === call) waiting.delete(id);
   }
