@@ -131,5 +131,6 @@ func TestRepeatAfterAnUpgradeDoesNotPayTwice(t *testing.T) {
 	run(t, program(), fmt.Sprint("tx upgrade --home net --from alice --validator node0 --wait --height ", height), at)
 	awaitFinal(t, port, height)
 	require.ErrorContains(t, failure(t, arrived+at), "nothing was sent")
+	require.ErrorContains(t, failure(t, lost+at), "nothing was sent")
 	require.Contains(t, run(t, program(), lost, at), "nonce 0")
 }

@@ -6,7 +6,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
@@ -125,6 +124,15 @@ func TestNamedPaymentNeitherBlocksNorReplacesAnother(t *testing.T) {
 	u.fails(payBob+"PORT --payment-id late --timeout 1ms", "deadline")
 }
 
+func TestUnnamedPaymentDoesNotMergeWithANamedOne(t *testing.T) {
+	u := newPayingUser(t, paymentLedger(t, 0), "50ms")
+	u.interrupt(payBob+"PORT --payment-id a", false)
+	u.fails(payBob+"PORT", "an equal payment with a name")
+	u.ok(payBob + "PORT --payment-id a")
+	u.ok(payBob + "PORT")
+	u.hasPaid(2)
+}
+
 func TestNamedPaymentSuitsEachVersion(t *testing.T) {
 	type withMemo struct {
 		To     string
@@ -162,19 +170,42 @@ func TestActionsFieldWinsOverThePaymentFlag(t *testing.T) {
 	payer.hasPaid(3)
 }
 
-func TestNamesOutlastARelaunchButNoReset(t *testing.T) {
-	u := newWalletUser(t)
-	dir := filepath.Join(u.dir, "net")
-	_, err := home.MakeJournal(dir)
-	require.NoError(t, err)
-	u.write("net/"+home.JournalFolder+"/record", "paid")
-	u.write("state", "exported")
-	successor := home.Params{Nodes: 1, Slot: time.Second, Start: time.Now(), From: home.Predecessor{Keys: dir, File: filepath.Join(u.dir, "state")}}
-	_, err = home.Create(filepath.Join(u.dir, "next"), successor)
-	require.NoError(t, err)
-	u.ok("reset --home DIR/net --yes")
-	require.NoDirExists(t, filepath.Join(dir, home.JournalFolder))
-	require.Equal(t, "paid", u.read("next/"+home.JournalFolder+"/record"))
+// A reset returns to the exported state, which holds the effects of the earlier network's payments.
+func TestResetForgetsOnlyTheNamesOfItsOwnChain(t *testing.T) {
+	t.Parallel()
+	u := &walletUser{T: t, dir: t.TempDir(), port: testport.Reserve(t, 2)}
+	install(u, gifts(1))
+	network := fmt.Sprint(" --nodes 1 --consensus tendermint --slot 50ms --http-port PORT --p2p-port ", u.port+1)
+	const pay = "tx send --node PORT --from alice --to bob --amount 5 --home DIR/"
+	u.ok("init --out DIR/old" + network)
+	u.withNode("old", func() {
+		u.ok(pay + "old --payment-id inherited")
+		u.ok(pay + "old --payment-id later --from carol --to alice") // so the export has the first
+	})
+	u.ok("store export --home DIR/old/node0 --out DIR/state")
+	u.ok("init --out DIR/net --state DIR/state --keys-from DIR/old" + network)
+	for range 2 {
+		u.withNode("net", func() {
+			u.fails(pay+"net --payment-id inherited", "belongs to a payment with another")
+			u.ok(pay + "net --payment-id own")
+			require.Contains(t, u.ok("keys show bob --home DIR/net --node PORT"), "balance 10")
+		})
+		u.ok("reset --home DIR/net --yes")
+	}
+}
+
+// withNode runs the first node of a network until f returns.
+func (u *walletUser) withNode(network string, f func()) {
+	var node sync.WaitGroup
+	defer node.Wait()
+	ctx, cancel := context.WithCancel(u.Context())
+	defer cancel()
+	node.Go(func() { _, _ = u.run(ctx, "node --home DIR/"+network+"/node0") })
+	require.Eventually(u, func() bool {
+		_, err := u.run(ctx, "ready --node PORT")
+		return err == nil
+	}, time.Minute, 20*time.Millisecond)
+	f()
 }
 
 func TestErrorsWithoutANameGiveTrueAdvice(t *testing.T) {

@@ -170,6 +170,7 @@ type Draft struct {
 
 	action  spec.Action
 	request spec.Request
+	given   spec.Args // as typed, without defaults
 }
 
 // Draft checks a transaction. The sender and the values of address fields may be names of keys.
@@ -180,6 +181,7 @@ func (w Wallet) Draft(action, from string, args spec.Args) (d Draft, err error) 
 	if d.From, err = w.Key(from); err != nil {
 		return d, fmt.Errorf("--from: %w", err)
 	}
+	d.given = args
 	if args, err = w.checkArgs(d.action, args); err != nil {
 		return d, err
 	}
@@ -206,6 +208,26 @@ func (w Wallet) checkArgs(action spec.Action, args spec.Args) (_ spec.Args, err 
 		}
 	}
 	return w.App.CheckAction(action, args)
+}
+
+// inEachVersion returns what a draft's command signs for each version of the ledger, with that version's
+// fields and defaults.
+func (w Wallet) inEachVersion(d Draft) (all []Draft) {
+	for _, action := range slices.Concat(w.App.Actions, w.App.EarlierActions()) {
+		if action.Name != d.action.Name {
+			continue
+		}
+		given := maps.Clone(d.given)
+		maps.DeleteFunc(given, func(name, _ string) bool {
+			return !slices.ContainsFunc(action.Fields, func(f spec.Field) bool { return f.Name == name })
+		})
+		if args, err := w.checkArgs(action, given); err == nil {
+			d.action = action
+			d.request.Args = args
+			all = append(all, d)
+		}
+	}
+	return all
 }
 
 // Sign returns the encoded transaction with a nonce.

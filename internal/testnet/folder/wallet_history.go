@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
@@ -24,6 +25,12 @@ type sentTransfer struct {
 	Open  bool       `json:"open,omitempty"` // it has left, and no node has confirmed it
 
 	Refused bool `json:"refused,omitempty"` // it is open, and its command has reported a refusal
+	Named   bool `json:"named,omitempty"`   // its payment is in the journal, which settles it
+}
+
+// holdsElsewhere reports whether another node than peer has taken s with a nonce.
+func (s sentTransfer) holdsElsewhere(nonce uint64, peer string) bool {
+	return !s.Open && s.Node != peer && s.Nonce == nonce
 }
 
 // history lists the last transactions of an account, oldest first. A payment goes on without it, as
@@ -32,6 +39,13 @@ type history struct {
 	file    string
 	entries []sentTransfer
 	unread  bool // the file may hold other entries, so it must stay
+}
+
+// history returns that of a key, for a node in an era. The caller holds the key's lock.
+func (w Wallet) history(k Key, era uint64) *history {
+	h := readHistory(filepath.Join(w.Dir, "accounts", k.Name+home.HistorySuffix))
+	h.enterEra(era)
+	return h
 }
 
 func readHistory(file string) *history {

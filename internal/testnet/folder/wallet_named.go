@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/payment"
@@ -48,16 +49,39 @@ func (w Wallet) SendOnce(ctx context.Context, n *api.Client, p NamedPayment) (no
 	}
 	defer lock.Close()
 	return payment.NewPayer(n).PayOnce(ctx, journal, p.Name, payment.Order{
-		Sender: d.request.Key.Public(), Genesis: d.request.Genesis, Digest: d.digest(p.Args), RetryFor: failingMax,
+		Sender: d.request.Key.Public(), Genesis: d.request.Genesis, Digest: d.digest(), RetryFor: failingMax,
 		Sign: func(t payment.Target, nonce uint64, salt int64) ([]byte, error) {
 			d.request.Salt = max(uint32(salt), 1)
-			return w.signFor(*t.Version, d, p.Args, nonce)
+			return w.signFor(*t.Version, d, nonce)
 		},
 		LockKey:    func(ctx context.Context) (io.Closer, error) { return awaitLock(ctx, d.From.File) },
+		TakeTurn:   w.turnTaker(n, d.From),
 		Seen:       p.Seen,
 		KeepSigned: true,
 		SpareRival: true, // Send may have reported it as accepted, and does not follow it
 	})
+}
+
+// turnTaker returns a payment.Order.TakeTurn that shares the key's history with Send. Each then gives
+// its node the same time to learn of the other's transaction at another node.
+func (w Wallet) turnTaker(n *api.Client, k Key) func(context.Context, uint64, chain.Hash) (bool, error) {
+	since := map[uint64]time.Time{} // by nonce
+	return func(ctx context.Context, nonce uint64, id chain.Hash) (bool, error) {
+		status, err := n.Status(ctx)
+		if err != nil {
+			return false, err
+		}
+		if since[nonce].IsZero() {
+			since[nonce] = env.Now(ctx)
+		}
+		h := w.history(k, status.Origin.Era)
+		isRival := func(s sentTransfer) bool { return !s.Named && s.holdsElsewhere(nonce, status.PeerID) }
+		if slices.ContainsFunc(h.entries, isRival) && env.Now(ctx).Sub(since[nonce]) < nonceWaits*noncePause {
+			return false, nil
+		}
+		h.put(sentTransfer{Hash: id, Nonce: nonce, Node: status.PeerID, Era: status.Origin.Era, Named: true})
+		return true, nil
+	}
 }
 
 // forAcceptingVersion returns the wallet of the newest version that accepts a payment, or else w. The
@@ -87,14 +111,14 @@ func (w Wallet) accepts(p NamedPayment) bool {
 }
 
 // signFor signs the given arguments of a draft for a chain that runs a version.
-func (w Wallet) signFor(version uint32, d Draft, given spec.Args, nonce uint64) (_ []byte, err error) {
+func (w Wallet) signFor(version uint32, d Draft, nonce uint64) (_ []byte, err error) {
 	if w.Version == nil {
 		w.Version = &version
 	}
 	if d.action, err = w.action(d.action.Name); err != nil {
 		return nil, err
 	}
-	if d.request.Args, err = w.checkArgs(d.action, given); err != nil {
+	if d.request.Args, err = w.checkArgs(d.action, d.given); err != nil {
 		return nil, err
 	}
 	raw, err := d.Sign(nonce)
@@ -110,10 +134,10 @@ func (w Wallet) signFor(version uint32, d Draft, given spec.Args, nonce uint64) 
 }
 
 // digest hashes what a repeat cannot change. It leaves out defaults, which an upgrade may add.
-func (d Draft) digest(given spec.Args) chain.Hash {
+func (d Draft) digest() chain.Hash {
 	sender := d.request.Key.Public()
 	b := cbor.AppendText(cbor.AppendBytes(nil, sender[:]), d.action.Name)
-	for _, name := range slices.Sorted(maps.Keys(given)) {
+	for _, name := range slices.Sorted(maps.Keys(d.given)) {
 		if name != feeField {
 			b = cbor.AppendBytes(cbor.AppendText(b, name), []byte(d.request.Args[name]))
 		}

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -15,10 +14,8 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/internal/testnet/api"
-	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/payment"
 	"github.com/synodkit/synod/mempool"
-	"github.com/synodkit/synod/node/testnet/spec"
 )
 
 // Of the payments that draw the same nonce, only one runs. A node tells its own clients so. Two nodes
@@ -41,9 +38,8 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 	if err != nil {
 		return nil, err
 	}
-	p := payer{node: n, peer: status.PeerID, era: status.Origin.Era, draft: d, history: readHistory(filepath.Join(w.Dir, "accounts", d.From.Name+home.HistorySuffix))}
-	p.history.enterEra(p.era)
-	t, err := p.resume(ctx, w.App.EarlierActions())
+	p := payer{node: n, peer: status.PeerID, era: status.Origin.Era, draft: d, history: w.history(d.From, status.Origin.Era)}
+	t, err := p.resume(ctx, w.inEachVersion(d))
 	if err == nil && w.Resumed != nil {
 		w.Resumed()
 	}
@@ -123,13 +119,13 @@ func (p payer) findOpen() int {
 }
 
 // resume goes on with the transaction of an equal command that has failed, or returns errNotPaid. That
-// command may have preceded an upgrade, and signed one of the outdated actions.
-func (p payer) resume(ctx context.Context, outdated []spec.Action) (signed, error) {
+// command may have been on the other side of an upgrade, and signed the draft of another version.
+func (p payer) resume(ctx context.Context, versions []Draft) (signed, error) {
 	i := p.findOpen()
 	inForce := i >= 0
-	for _, action := range outdated {
-		if i < 0 && action.Name == p.draft.action.Name {
-			p.draft.action = action
+	for _, d := range versions {
+		if i < 0 {
+			p.draft = d
 			i = p.findOpen()
 		}
 	}
@@ -144,9 +140,12 @@ func (p payer) resume(ctx context.Context, outdated []spec.Action) (signed, erro
 	}
 	rival, confirmed := p.history.confirmed(t.Nonce)
 	if account.Next <= t.Nonce && !confirmed { // otherwise t could replace the payment that has its nonce
-		if !inForce { // t has not run, and the upgrade refuses it
+		if !inForce { // t cannot be sent again, and its free nonce proves nothing, since the node may lag
 			p.history.forget(t.Hash)
-			return signed{}, errNotPaid
+			if earlier.Refused {
+				return signed{}, errNotPaid
+			}
+			return t, mayHaveRun(t)
 		}
 		err := p.postSalted(ctx, t)
 		if err != nil && lostNonce(err) {
@@ -244,12 +243,16 @@ func (p payer) submit(ctx context.Context) (t signed, _ error) {
 
 var errNodeBehind = errors.New("the node has not seen an earlier transfer of this account")
 
-// attempt submits t unless another node was given an equal transfer or, while mayWait, its nonce.
+// attempt submits t unless a named payment owns it, or another node was given an equal transfer or, while
+// mayWait, its nonce.
 func (p payer) attempt(ctx context.Context, t signed, salted, mayWait bool) error {
 	for _, s := range p.history.entries {
-		if !s.Open && s.Node != p.peer && s.Nonce == t.Nonce && (mayWait || p.isEqual(s)) {
+		if s.holdsElsewhere(t.Nonce, p.peer) && (mayWait || p.isEqual(s)) {
 			return fmt.Errorf("%w: %v with nonce %d went to %s; send there, or delete %s if that transfer is lost",
 				errNodeBehind, s.Hash, s.Nonce, s.Node, p.history.file)
+		}
+		if s.Named && s.Hash == t.Hash { // without a salt, the two would be one payment
+			return fmt.Errorf("nothing was sent: transaction %v belongs to an equal payment with a name, so repeat that one first", s.Hash)
 		}
 	}
 	if salted {

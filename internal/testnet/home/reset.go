@@ -35,8 +35,12 @@ func Reset(dir string, folders []string, now time.Time, emptyStore func(dir stri
 	if now = now.UTC().Truncate(time.Millisecond); now.Equal(g.Start) {
 		now = now.Add(time.Millisecond)
 	}
+	old := g.Hash()
 	g.Start = now
 	if err := replace(filepath.Join(dir, GenesisFile), g.Bytes()); err != nil {
+		return g, err
+	}
+	if err := forgetPayments(filepath.Join(dir, JournalFolder), old); err != nil {
 		return g, err
 	}
 	for i, folder := range folders {
@@ -44,10 +48,17 @@ func Reset(dir string, folders []string, now time.Time, emptyStore func(dir stri
 			return g, err
 		}
 	}
-	if err := os.RemoveAll(filepath.Join(dir, JournalFolder)); err != nil {
-		return g, err
-	}
 	return g, RemoveFiles(filepath.Join(dir, accountsFolder), func(name string) bool { return strings.HasSuffix(name, HistorySuffix) })
+}
+
+// forgetPayments deletes the named payments of one genesis from a journal. Those of an earlier network
+// stay, since their effects are in the exported state.
+func forgetPayments(journal string, genesis chain.Hash) error {
+	return RemoveFiles(journal, func(name string) bool {
+		content, err := os.ReadFile(filepath.Join(journal, name))
+		var record struct{ Genesis chain.Hash } // other files are locks, or name a transaction's payment
+		return err == nil && (json.Unmarshal(content, &record) != nil || record.Genesis == genesis)
+	})
 }
 
 // readMember returns the configuration of a node of g's network, before or after a Reset.

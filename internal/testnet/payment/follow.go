@@ -85,6 +85,9 @@ func (p *payment) resend(ctx context.Context) (refusal, _ error) {
 		return nil, err
 	}
 	defer unlock()
+	if err := p.takeTurn(ctx, r.Nonce, raw); err != nil {
+		return nil, err
+	}
 	if id := chain.HashOf(raw); !p.entry.owns(id) && !slices.Contains(r.Foreign, id) {
 		if len(r.IDs)+len(r.Foreign) >= signedMax {
 			return fmt.Errorf("it has been signed with %d different terms, which is the limit", signedMax), nil

@@ -31,6 +31,9 @@ type Order struct {
 	Seen       func(api.Tx)                             // is called whenever the node holds it, until it is final
 	KeepSigned bool                                     // journal its transactions, for Outcome.Signed
 	SpareRival bool                                     // never outbid another wallet's transaction with its nonce
+
+	// TakeTurn is called with the key's lock before a transaction leaves. While it returns false, the payment waits.
+	TakeTurn func(ctx context.Context, nonce uint64, id chain.Hash) (bool, error)
 }
 
 // A salt is a Unix time between the years 4147 and 8502.

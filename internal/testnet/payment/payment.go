@@ -69,6 +69,17 @@ func (p *payment) lockKey(ctx context.Context) (unlock func(), _ error) {
 	return func() { _ = lock.Close() }, err
 }
 
+// takeTurn returns errWaiting if a transaction may not leave yet. The caller holds the key's lock.
+func (p *payment) takeTurn(ctx context.Context, nonce uint64, raw []byte) error {
+	if p.order.TakeTurn == nil {
+		return nil
+	}
+	if ok, err := p.order.TakeTurn(ctx, nonce, chain.HashOf(raw)); ok || err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: another node has a payment with nonce %d", errWaiting, nonce)
+}
+
 // claim journals a transaction before it leaves. The caller holds the key's lock.
 func (p *payment) claim(ctx context.Context, r record, raw []byte) error {
 	if p.order.KeepSigned {
@@ -105,6 +116,9 @@ func (p *payment) begin(ctx context.Context) error {
 		return permanent{err}
 	}
 	if err := p.rehearse(ctx, raw); err != nil {
+		return err
+	}
+	if err := p.takeTurn(ctx, r.Nonce, raw); err != nil {
 		return err
 	}
 	p.payer.payments.hold(p, r.Nonce)
