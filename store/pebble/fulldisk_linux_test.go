@@ -6,12 +6,16 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"runtime/debug"
 	"strings"
 	"syscall"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/registry/registrytest"
 	"github.com/synodkit/synod/store"
 )
 
@@ -112,4 +116,19 @@ func fillDisk(dir string, cfg Config) (durable []string, err error) {
 		return nil
 	})
 	return durable, err
+}
+
+func TestFailedWriteOfATableLeavesNoDescriptor(t *testing.T) {
+	percent := debug.SetGCPercent(-1) // a finalizer would close the file
+	t.Cleanup(func() { debug.SetGCPercent(percent) })
+	registrytest.NoLeaksT(t)
+	third := errorfs.OnIndex(2)
+	disk := errorfs.Wrap(vfs.Default, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if isTable(op.Path) && op.Kind == errorfs.OpFileWrite {
+			return third.MaybeError(op)
+		}
+		return nil
+	}))
+	_, err := fillDisk(t.TempDir(), Config{fs: disk, MemTableBytes: 1 << 16})
+	require.ErrorIs(t, err, errorfs.ErrInjected)
 }

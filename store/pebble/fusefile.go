@@ -4,6 +4,7 @@ import (
 	"io"
 	"io/fs"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -12,7 +13,8 @@ import (
 // fusedFile is a file that is written to: a table, a manifest, a marker.
 type fusedFile struct {
 	vfs.File
-	fuse *fuse
+	fuse   *fuse
+	closed atomic.Bool
 }
 
 func (f *fusedFile) Write(p []byte) (n int, err error) {
@@ -25,8 +27,25 @@ func (f *fusedFile) WriteAt(p []byte, off int64) (n int, err error) {
 	return n, err
 }
 
-func (f *fusedFile) Sync() error     { return f.fuse.try(f.File.Sync) }
-func (f *fusedFile) SyncData() error { return f.fuse.try(f.File.SyncData) }
+func (f *fusedFile) Sync() error     { return f.sync(f.File.Sync) }
+func (f *fusedFile) SyncData() error { return f.sync(f.File.SyncData) }
+
+// sync closes the file if the sync fails. Pebble syncs a table before it closes it, and skips the Close after an error.
+func (f *fusedFile) sync(sync func() error) error {
+	err := f.fuse.try(sync)
+	if err != nil {
+		_ = f.Close() // the store has failed already
+	}
+	return err
+}
+
+// Close may be called more than once.
+func (f *fusedFile) Close() error {
+	if f.closed.Swap(true) {
+		return nil
+	}
+	return f.File.Close()
+}
 
 func (f *fusedFile) SyncTo(length int64) (full bool, err error) {
 	err = f.fuse.try(func() error { full, err = f.File.SyncTo(length); return err })
