@@ -29,6 +29,8 @@ func TestChainOfVersion0VotesForVersion1(t *testing.T) {
 	require.Error(t, err)
 	_, err = c.Send(owner, retire)
 	require.ErrorIs(t, err, kvledger.ErrVersion)
+	_, err = c.Send(owner, OpV1{Send: &Payment{To: retiring, Amount: 1}})
+	require.NoError(t, err, "version 0 has this action")
 
 	runUntil := func(height chain.BlockNo) {
 		for c.Block().Header.BlockNo() < height {
