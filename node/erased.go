@@ -162,6 +162,9 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 			return h.Heartbeat(ctx, erase.To[S](s), key)
 		}
 	}
+	if seats, ok := l.typed.(SeatingLedger[S]); ok {
+		e.MissingSeat = func(s any, key sign.PublicKey) string { return seats.MissingSeat(erase.To[S](s), key) }
+	}
 	if h, ok := l.typed.(ledger.Halting[S]); ok {
 		e.Halt = func(s any) error { return h.Halt(erase.To[S](s)) }
 	}

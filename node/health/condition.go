@@ -23,6 +23,7 @@ const (
 	Weakened     Kind = "weakened"      // the protocol tolerates fewer faults than usual
 	PeerLimit    Kind = "peer_limit"    // a limit has recently refused or dropped a public peer
 
+	Unseated         Kind = "unseated"          // a validator has lost its seat, or still waits for it
 	AbsentValidators Kind = "absent_validators" // validators take no part, so fewer others may fail
 	Unreachable      Kind = "unreachable"       // a configured peer has no working connection
 	ValidatorChurn   Kind = "validator_churn"   // many blocks change the validators, and are kept for ever
@@ -33,7 +34,7 @@ const (
 func Kinds() []Kind {
 	return []Kind{
 		Halted, Forked, Syncing, Pruned, WrongGenesis, WrongVersion, WrongEra, WrongClock, DiskFull, Signer, Behind, NoQuorum, NoPeers, NotVoting, Starting, Weakened, PeerLimit,
-		AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded,
+		Unseated, AbsentValidators, Unreachable, ValidatorChurn, UpgradeNeeded,
 	}
 }
 

@@ -71,7 +71,7 @@ func (m *Monitor) Watch(ctx context.Context, to trace.Tracer[Event]) error {
 }
 
 func (k Kind) delay() time.Duration {
-	if k == Syncing || k == Behind || k == NoPeers || k == NotVoting {
+	if k == Syncing || k == Behind || k == NoPeers || k == NotVoting || k == Unseated {
 		return grace
 	}
 	return 0

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node"
 )
 
 const (
@@ -125,4 +126,30 @@ func (l *chainLedger) Heartbeat(ctx context.Context, s State, key sign.PrivateKe
 		return nil, err
 	}
 	return cbor.AppendBytes(b, signature), nil
+}
+
+var _ node.SeatingLedger[State] = (*chainLedger)(nil)
+
+// MissingSeat implements node.SeatingLedger. On a chain without heartbeats it reports nothing.
+func (l *chainLedger) MissingSeat(s State, key sign.PublicKey) string {
+	r := l.rules.of(s.head.Version)
+	if r == nil || r.heartbeat == 0 || s.missing != nil {
+		return ""
+	}
+	seated := func(set validators) bool { return ledger.Epoch{Validators: set}.WeightOf(key) > 0 }
+	if seated(s.stake.Wanted) {
+		if seated(s.stake.Current) && seated(s.stake.Next) {
+			return ""
+		}
+		return "this validator is elected, but its seat takes up to two epochs to come into effect"
+	}
+	hadSeat := false
+	_ = s.View(func(c *Context) error { // Heartbeat reports a failed read
+		_, hadSeat = c.draft.lastSeen(key)
+		return nil
+	})
+	if !hadSeat {
+		return ""
+	}
+	return "this validator was jailed, has retired or has too little stake, so its seat is gone or ends within two epochs"
 }

@@ -12,6 +12,8 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/node"
+	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
 	"github.com/synodkit/synod/stm"
@@ -19,7 +21,10 @@ import (
 )
 
 func beating(seconds int64) kvledger.App[op] {
-	app := corrected(bank(scripts{"seat": func(c *kvledger.Context) error { return c.SetWeight(c.Sender, 1) }}))
+	app := corrected(bank(scripts{
+		"seat":  func(c *kvledger.Context) error { return c.SetWeight(c.Sender, 1) },
+		"leave": func(c *kvledger.Context) error { return c.SetWeight(c.Sender, 0) },
+	}))
 	app.Heartbeat = seconds
 	return app
 }
@@ -153,5 +158,54 @@ func TestHeartbeatsOfAnExternalSigner(t *testing.T) {
 		require.ErrorContains(n, n.At[0].Warned(), "cannot make a heartbeat")
 		require.LessOrEqual(n, silenceOf(n.state(0), 0), 7*time.Second)
 		require.LessOrEqual(n, signer.heartbeats, 60/5)
+	})
+}
+
+func TestSeatIsMissingUntilItIsInEffectAgain(t *testing.T) {
+	for _, heartbeat := range []int64{0, 10} {
+		app := beating(heartbeat)
+		ch := kvledgertest.New(t, app, kvledger.Genesis{EpochSlots: 10})
+		seats := openBare(app, funded(1), store.NewMemory()).Ledger.(node.SeatingLedger[kvledger.State])
+		expect := func(validator int, want string) {
+			t.Helper()
+			cause := seats.MissingSeat(ch.State(), key(validator).Public())
+			if want == "" || heartbeat == 0 {
+				require.Empty(t, cause)
+			} else {
+				require.Contains(t, cause, want)
+			}
+		}
+		expect(3, "")
+		expect(5, "") // it has never had a seat
+		must(ch.Send(key(3), run("leave")))
+		expect(3, "was jailed")
+		ch.Advance(10 * time.Second)
+		must(ch.Send(key(3), run("seat")))
+		expect(3, "is elected") // it lacks the seat of the next epoch
+		ch.Advance(10 * time.Second)
+		expect(3, "is elected")
+		ch.Advance(10 * time.Second)
+		expect(3, "")
+	}
+}
+
+func TestNodeWarnsOfItsLostSeat(t *testing.T) {
+	simulate(t, "tendermint", 4, beating(3), func(n *network) {
+		await := func(i int, unseated bool) {
+			n.Await(i, "the state of its seat", func(tx *stm.Tx, r *replica) bool {
+				_, warns := r.Health().Get(tx, health.Unseated)
+				return warns == unseated && r.Health().Ready(tx) == nil
+			})
+		}
+		n.Start(n.All()...)
+		n.Reach(1, n.All()...)
+		n.send(3, run("leave"))
+		await(3, true)
+		await(0, false)
+		n.Stop(3)
+		n.Start(3)
+		await(3, true)
+		n.send(3, run("seat"))
+		await(3, false)
 	})
 }

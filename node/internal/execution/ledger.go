@@ -27,6 +27,7 @@ type Extensions struct {
 	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
 
 	MissingUpgrade func(s any) (at chain.BlockNo, needs string) // of a node.UpgradingLedger
+	MissingSeat    func(s any, key sign.PublicKey) string       // of a node.SeatingLedger
 
 	Heartbeat func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) // of a ledger.Heartbeating
 }

@@ -115,6 +115,7 @@ func (w *network) unhealthy(ctx context.Context, height chain.BlockNo) error {
 			return fmt.Errorf("%s has not started", m.name)
 		}
 		conditions := slices.DeleteFunc(slices.Clone(query(ctx, m.health.Conditions)), w.missesOnlyAbsent)
+		conditions = slices.DeleteFunc(conditions, func(c health.Condition) bool { return c.Kind == health.Unseated }) // events take seats
 		switch s := query(ctx, n.Status); {
 		case s.Final < uint64(height):
 			return fmt.Errorf("%s has finalized block %d, want %d", m.name, s.Final, height)
