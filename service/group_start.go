@@ -63,6 +63,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 	s.Go("barriers", g.barriers.run)
 	s.Go("contacts", g.links.followContacts)
 	s.Go("probes", g.prober.run)
+	s.Go("suspension", g.prober.resumeBesideQuorum)
 	s.Go("activation", g.activator.run)
 	s.Go("activation snapshots", g.backups.saveAfterActivations)
 	s.Go("identity", g.identity.recordUpgrades)

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/env"
@@ -64,6 +65,8 @@ type prober struct {
 	vouchers *voucherExchange
 	signer   *stm.Var[statementSigner] // of hostRunner
 	backlog  *stm.Var[backlog]         // of throttle
+
+	resumptions atomic.Uint64 // counted by resumeBesideQuorum
 }
 
 func (pr *prober) run(ctx context.Context) error { return forEach(ctx, pr.view.peerIDs, pr.probe) }
@@ -80,6 +83,7 @@ func (pr *prober) probe(ctx context.Context, peer ID) error {
 	defer edit(func(probes map[ID]probe) { delete(probes, peer) })
 	connected := func(tx *stm.Tx) bool { return slices.Contains(pr.config.Node.config.Network.Connected(tx), peer) }
 	steady := false // see followCopy
+	resumptions := pr.resumptions.Load()
 	for p := (probe{}); ctx.Err() == nil; {
 		was, height, joined := peek(ctx, connected), peek(ctx, pr.view.height), peek(ctx, pr.view.joined)
 		if !joined { // refusals before this replica has joined do not disown it
@@ -106,6 +110,9 @@ func (pr *prober) probe(ctx context.Context, peer ID) error {
 			if err := pr.identity.fence(ctx); err != nil {
 				return err
 			}
+		}
+		if now := pr.resumptions.Load(); now != resumptions {
+			steady, resumptions = true, now
 		}
 		steady = p.err == nil || steady && len(peek(ctx, pr.view.lostQuorum)) == 0
 		if err := pr.followCopy(ctx, peer, p, steady); err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"slices"
+
+	"github.com/synodkit/synod/stm"
 )
 
 // A voter's key may come to run a copy: a cluster restored from the backup of a member that was not fenced.
@@ -21,7 +23,7 @@ func (p probe) saysEnded() bool {
 }
 
 // followCopy suspends or resumes this member after a ping. steady says that it has had a quorum ever since
-// the peer last answered as a member.
+// the peer last answered as a member, or since it has resumed beside a quorum.
 func (pr *prober) followCopy(ctx context.Context, peer ID, p probe, steady bool) error {
 	departed := slices.Contains(pr.identity.load(ctx).Departed, peer)
 	leaves := !departed && !steady && p.saysEnded()
@@ -40,4 +42,30 @@ func (pr *prober) followCopy(ctx context.Context, peer ID, p probe, steady bool)
 		}
 		id.Suspended = len(id.Departed) >= pr.witnesses(len(voters))
 	})
+}
+
+// resumeTimeouts gives the other voters the time to meet the copy, and to be suspended too.
+const resumeTimeouts = 5
+
+// resumeBesideQuorum ends a suspension once a quorum of the other voters has gone on for a while. It holds
+// back no cluster then, and the voter whose return would end it may be gone for good.
+func (pr *prober) resumeBesideQuorum(ctx context.Context) error {
+	leftBehind := func(tx *stm.Tx) bool {
+		return pr.identity.get(tx).Suspended && pr.view.quorumOfOthers(tx, func(probe) bool { return true }) != nil
+	}
+	for {
+		if err := await(ctx, leftBehind); err != nil {
+			return err
+		}
+		if err := awaitFor(ctx, resumeTimeouts*pr.config.Timeout, func(tx *stm.Tx) bool { return !leftBehind(tx) }); err != nil {
+			return err
+		}
+		if !peek(ctx, leftBehind) {
+			continue
+		}
+		pr.resumptions.Add(1)
+		if err := pr.identity.change(ctx, func(id *identity) { id.Departed, id.Suspended = nil, false }); err != nil {
+			return err
+		}
+	}
 }

@@ -148,3 +148,47 @@ func TestRecoveryByAnEarlierReleaseStillFences(t *testing.T) {
 		}
 	})
 }
+
+func TestVoterWhoseKeyRunsACopyCanBeReplaced(t *testing.T) {
+	everyProtocol(t, func(w *world) {
+		members := w.cluster()
+		tried, others := members[0], members[1:]
+		w.add(tried.Client, 1)
+		w.sleep(time.Second)
+		w.runCopy(tried, tried.backup())
+		successor := w.joiner(others...) // it has never reached the original
+		w.NoError(w.admin(others...).ChangeMembers(w.ctx, MemberChange{Add: addressesOf(successor), Remove: []ID{tried.id}}))
+		w.Equal(2, w.add(successor.Client, 1))
+	})
+}
+
+func TestSuspensionEndsOnlyBesideAQuorum(t *testing.T) {
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		members := []*testMember{w.newMember(), w.newMember(), w.newMember(), w.newMember(), w.newMember()}
+		for _, m := range members {
+			m.config.Peers = addressesOf(members...)
+			w.NoError(m.start())
+		}
+		tried, others := members[0], members[1:]
+		w.add(tried.Client, 1)
+		w.sleep(time.Second)
+		w.runCopy(tried, tried.backup())
+		for i, m := range others[:2] {
+			m.stop()
+			w.NoError(m.start())
+			w.sleep(10 * time.Second)
+			w.Equal(2+i, w.add(m.Client, 1), "after a rolling restart")
+		}
+
+		for _, m := range others {
+			m.crash()
+		}
+		for _, m := range others {
+			w.NoError(m.start())
+		}
+		w.sleep(15 * time.Second)
+		for _, m := range others {
+			w.True(m.status().Fenced, "this may be a recovery")
+		}
+	})
+}
