@@ -229,3 +229,23 @@ func TestDelayIsNoOverload(t *testing.T) {
 		})
 	}
 }
+
+func TestOneShortDeadlineDoesNotMakeALaterDelayOverload(t *testing.T) {
+	const calls = 900
+	simulate(t, 1, raft.Protocol(), func(w *world) {
+		w.useDefaultSnapshots()
+		members := w.cluster()
+		clients := []*Client[increment, counted]{w.admin(members...), w.admin(members...), w.admin(members...)}
+		hasty := w.admin(members...)
+		w.add(hasty, 1)
+		w.Equal(offered{answered: calls}, w.offer(calls, 4*time.Millisecond, func(ctx context.Context, n int) error {
+			switch n {
+			case 50:
+				w.addWithin(30*time.Millisecond, hasty)
+			case 400:
+				w.NoError(members[0].disks[0].Stall(ctx, 900*time.Millisecond))
+			}
+			return second(clients[n%len(clients)].Propose(ctx, increment{Name: "n"}))
+		}))
+	})
+}
