@@ -2,7 +2,9 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"testing"
 	"time"
 
@@ -89,6 +91,23 @@ func (w *world) useKeys(m *testMember, prefix string, each int) {
 	}))
 }
 
+// crashInCommit starts a member, and ends it in a commit of its database. The earlier ones reach the disk.
+func (m *testMember) crashInCommit(n int) {
+	file, failure := m.world.databases[m.id], errors.New("the process has ended")
+	last := file.commits + n - 1
+	file.hooks["commit"] = func(context.Context) error {
+		if file.commits < last {
+			return nil
+		}
+		file.synced = maps.Clone(file.rows)
+		return failure
+	}
+	m.world.ErrorIs(m.failureWith(m.program), failure)
+	delete(file.hooks, "commit")
+	m.crash()
+	m.doomed = false
+}
+
 func TestCommitsDoNotGrowWithTheKeys(t *testing.T) {
 	const keys, limit = 2500, 1024 + 257
 	simulate(t, 1, raft.Protocol(), func(w *world) {
@@ -108,19 +127,25 @@ func TestCommitsDoNotGrowWithTheKeys(t *testing.T) {
 		w.LessOrEqual(file.largest, limit, "the first restore")
 
 		m.stop()
+		file.synced = maps.Clone(file.rows)
 		w.sleep(2 * time.Minute)
 		w.useKeys(leader, "second", 1)
 		w.LessOrEqual(files[leader.id].largest, limit, "the keys expire")
 
 		w.NoError(leader.Snapshot(w.ctx))
+		restored := false
 		file.hooks["restore n"] = func(context.Context) error {
+			restored = true
 			for n := range keys {
 				file.rows[fmt.Sprint(recordRows, "foreign", n)] = nil
 			}
 			return nil
 		}
+		m.crashInCommit(2) // among the deletions of the old records
+		m.crashInCommit(2) // among the new records
 		w.NoError(m.start())
 		w.NoError(m.Barrier(w.ctx))
+		w.True(restored, "the log no longer has what the learner lacks")
 		w.LessOrEqual(file.largest, limit, "a restore over old records, of a dump with foreign ones")
 		w.Equal(files[leader.id].rows[recordRows+positionRecord], file.rows[recordRows+positionRecord])
 		w.Len(file.rows, len(files[leader.id].rows))
