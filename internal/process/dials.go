@@ -91,8 +91,8 @@ func (d *Dials) Review(tx *stm.Tx, now time.Duration, working []p2p.PeerID, bann
 			continue
 		}
 		failure := Failure{e.address, e.err}
-		if banned != nil && banned(tx, e.peer) {
-			failure.Err = ErrBanned
+		if banned != nil {
+			failure.Err = explainRefusal(e.err, banned(tx, e.peer))
 		}
 		lasts := now-e.downAt >= Grace
 		if lasts {

@@ -95,3 +95,24 @@ func TestOnlyAConfiguredPeerWithoutAnyWorkingAddressFails(t *testing.T) {
 	}
 	require.Empty(t, review(t, dials, time.Hour, "peer"))
 }
+
+func TestPartitionIsNotCalledABan(t *testing.T) {
+	for _, c := range []struct {
+		cause  string
+		detail error
+		banned bool
+	}{
+		{cause: "cut off by this node"},
+		{cause: "banned by this node", banned: true},
+		{cause: "banned by this node", detail: errors.New("gater disallows connection to peer")},
+	} {
+		dials := process.NewDials("self", []string{"/a/peer"}, 0)
+		dials.Note(t.Context(), "/a/peer", "", &libp2p.DialError{Addr: "/a/peer", Kind: libp2p.ErrRefused, Err: c.detail})
+		failures, err := stm.Query(t.Context(), func(tx *stm.Tx) []process.Failure {
+			current, _ := dials.Review(tx, 0, nil, func(*stm.Tx, p2p.PeerID) bool { return c.banned })
+			return current
+		})
+		require.NoError(t, err)
+		require.Contains(t, process.CheckFailures(failures).Cause, "("+c.cause+")")
+	}
+}

@@ -13,6 +13,20 @@ import (
 // ErrBanned is the failure of a peer that this replica does not dial.
 var ErrBanned = errors.New("the peer is on our refuse list")
 
+var errCutOff = errors.New("the transport refuses the peer, which is not banned")
+
+// explainRefusal tells a ban from a partition, for both of which the transport gives the text of ErrBanned.
+// The ban of an IP address has a detail after that text.
+func explainRefusal(err error, banned bool) error {
+	switch {
+	case banned:
+		return ErrBanned
+	case strings.HasSuffix(err.Error(), ErrBanned.Error()):
+		return errCutOff
+	}
+	return err
+}
+
 // Failure is a configured address without a working connection.
 type Failure struct {
 	Address string
@@ -31,6 +45,7 @@ func failureKinds() []failureKind {
 	return []failureKind{
 		{[]string{"another peer answered"}, "wrong peer ID", "correct the peer ID in the address, or the host and port"},
 		{[]string{ErrBanned.Error()}, "banned by this node", "look for the peer's violations in this node's log, and repair the peer; a ban ends by itself, or with the command bans --lift"},
+		{[]string{errCutOff.Error()}, "cut off by this node", "end the test's partition or pause, or check the program's own filter of peers; if a ban has just ended, wait"},
 		{[]string{"another cluster"}, "other genesis or protocol", "give both the same genesis and protocol, unless the peer is still starting"},
 		{[]string{"not an address"}, "malformed address", "correct the address"},
 		{[]string{"does not resolve", "no such host"}, "name not resolved", "correct the name, or this machine's DNS"},
