@@ -128,3 +128,18 @@ func TestGoVersionIsSynods(t *testing.T) {
 	require.NoError(t, err)
 	require.Contains(t, read(t, source.Clone, "go.mod"), "\ngo "+goVersion+"\n")
 }
+
+func TestOnlyACloneBesideTheProjectIsRelative(t *testing.T) {
+	parent := t.TempDir()
+	source := Source{Clone: filepath.Join(parent, "synod")}
+	absolute := filepath.ToSlash(source.Clone)
+	paths := map[string]string{filepath.Join(parent, "gold"): "../synod", t.TempDir(): absolute}
+	if link := filepath.Join(parent, "link"); os.Symlink(t.TempDir(), link) == nil {
+		paths[link] = absolute
+	}
+	for dir, want := range paths {
+		_, err := Write(dir, starter(), source)
+		require.NoError(t, err)
+		require.Contains(t, read(t, dir, "go.mod"), `=> "`+want+`"`)
+	}
+}

@@ -19,7 +19,7 @@ const (
 
 // Source is the Synod that a project builds on.
 type Source struct {
-	Clone   string // an absolute directory; if it is set, the other fields are not
+	Clone   string // a directory; if it is set, the other fields are not
 	Module  string // Synod's module path, or that of a fork
 	Version string
 }
@@ -30,6 +30,17 @@ func (s Source) String() string {
 		return "the clone " + s.Clone
 	}
 	return s.Module + " " + s.Version
+}
+
+// seenFrom gives a clone beside the project's absolute directory a relative path, so that go.mod also works
+// on other machines. From a link, that path would lead elsewhere.
+func (s Source) seenFrom(project string) Source {
+	_, err := os.Readlink(project)
+	linked := err == nil
+	if s.Clone != "" && filepath.Dir(s.Clone) == filepath.Dir(project) && !linked {
+		s.Clone = filepath.Join("..", filepath.Base(s.Clone))
+	}
+	return s
 }
 
 // directives returns the lines of go.mod that select the source.

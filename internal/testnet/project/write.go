@@ -33,7 +33,7 @@ func Write(dir string, starter fs.FS, source Source) (name string, err error) {
 		return "", err
 	}
 	name = chainName(filepath.Base(absolute))
-	files, err := render(starter, name, source)
+	files, err := render(starter, name, source.seenFrom(absolute))
 	if err != nil {
 		return "", err
 	}
