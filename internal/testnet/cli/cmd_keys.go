@@ -4,7 +4,9 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 
 	"github.com/spf13/cobra"
 
@@ -79,6 +81,14 @@ func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
 	source := p.passphraseFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		w := folder.OpenWallet(p.app, *dir)
+		_, err := home.ReadGenesis(w.Dir)
+		beforeLaunch := errors.Is(err, fs.ErrNotExist)
+		switch {
+		case beforeLaunch && !cmd.Flags().Changed("home"):
+			return fmt.Errorf("%w; name the directory for the key with --home", err)
+		case err != nil && !beforeLaunch:
+			return err
+		}
 		p.warnOfHiddenNodes(w.Dir, args[0])
 		a, err := home.NewAccountAs(w.Dir, args[0], func(a home.Account) (sign.PrivateKey, error) {
 			if *encrypt || cmd.Flags().Changed(source.flag) {
@@ -88,6 +98,9 @@ func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
 		})
 		if err != nil {
 			return err
+		}
+		if beforeLaunch {
+			p.warn("%s belongs to no network yet: copy the network's %s into it before you send a transaction", w.Dir, home.GenesisFile)
 		}
 		return show(p.stdout, p.keyLineOf(a), *asJSON)
 	}

@@ -51,6 +51,7 @@ type restoreOptions struct {
 	unsafe, replace bool
 	follower        bool // the node cannot vote
 	era             uint64
+	oldStore        string // where --replace has moved it
 }
 
 func (p *program) newRestore() *cobra.Command {
@@ -124,6 +125,9 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	case errors.Is(err, host.ErrEra):
 		return sum, fmt.Errorf("%w; repeat this command with --era", err)
 	case errors.Is(err, recovery.ErrTooOld):
+		if o.oldStore != "" {
+			o.warn("nothing is restored: to undo this command, replace the files in %s with those in %s", n.Store(), o.oldStore)
+		}
 		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
 	case err != nil:
 		return sum, err

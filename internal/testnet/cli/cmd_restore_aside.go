@@ -33,6 +33,7 @@ func (o *restoreOptions) moveAside(dir string) error {
 		if err := os.Rename(dir, old); err != nil {
 			return fmt.Errorf("--replace: %w; move unrelated files such as %q out of it first", err, unrelated[0])
 		}
+		o.oldStore = old
 		o.warn("the old store is in %s, beside unrelated files such as %q; %s is now a plain directory", old, unrelated[0], dir)
 		return nil
 	}
@@ -48,6 +49,7 @@ func (o *restoreOptions) moveAside(dir string) error {
 	if err != nil {
 		return fmt.Errorf("--replace: %w", err)
 	}
+	o.oldStore = old
 	o.reportOldStore(old)
 	return nil
 }

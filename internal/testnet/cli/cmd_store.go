@@ -98,6 +98,9 @@ func (o *storeOptions) read(ctx context.Context, f func(io.Reader) (store.Summar
 		return err
 	}
 	if o.node == "" {
+		if info, err := os.Stat(o.file); err == nil && info.IsDir() {
+			return sum, fmt.Errorf("%s is a directory: want a checkpoint, which in a node's backup is the file %q", o.file, checkpointFile)
+		}
 		err = consume(os.Open(o.file))
 	} else {
 		err = withNode(o.node, func(n *api.Client) error { return consume(n.Checkpoint(ctx)) })

@@ -3,10 +3,13 @@ package cli
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
+	"net/url"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +42,12 @@ func (p *program) run(ctx context.Context, args []string) error {
 	root.SetArgs(append([]string{}, joinBooleans(root, args)...)) // cobra takes nil for os.Args
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
-	return root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	// A request's error that is wrapped has advice of its own, such as not to pay again.
+	if _, bare := err.(*url.Error); bare && errors.Is(err, syscall.ECONNREFUSED) && cmd.Flag("node") != nil {
+		return fmt.Errorf("%w; check --node, and that the node runs", err)
+	}
+	return err
 }
 
 // Report writes the error of a program as one line, and returns its exit status.

@@ -16,7 +16,7 @@ import (
 func AccountNames(dir string) ([]string, error) {
 	entries, err := os.ReadDir(filepath.Join(dir, accountsFolder))
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%s has no accounts: want the directory that init wrote: %w", dir, err)
+		return nil, fmt.Errorf("%s has no accounts: give --home a directory that up, init or keys new has written: %w", dir, err)
 	}
 	var names []string
 	for _, e := range entries {
@@ -45,15 +45,15 @@ func Accounts(dir string) (readable []Account, failed error) {
 
 // NewAccount draws a key and keeps it under a name that must be free.
 func NewAccount(dir, name string) (Account, error) {
+	if _, err := ReadGenesis(dir); err != nil {
+		return Account{}, err
+	}
 	return NewAccountAs(dir, name, func(a Account) (sign.PrivateKey, error) { return a.Key, nil })
 }
 
-// NewAccountAs is like NewAccount, but keeps the key only in the form that convert returns.
+// NewAccountAs is like NewAccount, but needs no genesis, and keeps the key only in the form that convert returns.
 func NewAccountAs(dir, name string, convert func(Account) (sign.PrivateKey, error)) (Account, error) {
 	if err := CheckName(name); err != nil {
-		return Account{}, err
-	}
-	if _, err := ReadGenesis(dir); err != nil {
 		return Account{}, err
 	}
 	key, err := Params{}.key("", "")

@@ -169,7 +169,9 @@ func Assemble(dir string, files []string, p Params) (chain.Genesis, error) {
 	if err := cmp.Or(err, os.MkdirAll(dir, 0o755)); err != nil {
 		return g, err
 	}
-	if err := writeOnce(filepath.Join(dir, GenesisFile), g.Bytes()); err != nil {
+	if err := writeOnce(filepath.Join(dir, GenesisFile), g.Bytes()); errors.Is(err, errDiffers) {
+		return g, fmt.Errorf("%w: choose another --out, or repeat the first command with its --start-time", err)
+	} else if err != nil {
 		return g, err
 	}
 	if err := placeState(dir, p.From.File); err != nil {

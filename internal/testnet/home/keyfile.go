@@ -122,6 +122,8 @@ func syncFolder(dir string) error {
 	return errors.Join(d.Sync(), d.Close())
 }
 
+var errDiffers = errors.New("is there already, and says otherwise")
+
 // writeOnce writes a file, unless it is there with the same content.
 func writeOnce(path string, content []byte) error {
 	held, err := readFile(path, genesisBytesMax, anyFile)
@@ -131,7 +133,7 @@ func writeOnce(path string, content []byte) error {
 	case err != nil:
 		return err
 	case !bytes.Equal(held, content):
-		return fmt.Errorf("%s is there already, and says otherwise", path)
+		return fmt.Errorf("%s %w", path, errDiffers)
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -198,9 +199,20 @@ func ReadConfig(dir string) (NodeConfig, error) {
 	return n.Config, err
 }
 
+// isPrepared reports whether dir has the file that a validator or a sentry gets before the genesis exists.
+func isPrepared(dir string) bool {
+	return slices.ContainsFunc([]string{ValidatorFile, sentryFile}, func(file string) bool {
+		_, err := os.Stat(filepath.Join(dir, file))
+		return err == nil
+	})
+}
+
 func readConfig(dir string) (n Node, err error) {
 	n = Node{Dir: dir, Data: dir}
 	if n.lines, err = readJSON(filepath.Join(dir, ConfigFile), &n.Config); errors.Is(err, fs.ErrNotExist) {
+		if isPrepared(dir) {
+			return n, fmt.Errorf("%s is no node's folder until genesis install has completed it: %w", dir, err)
+		}
 		return n, fmt.Errorf("%s is no node's folder, such as %s of what init wrote: %w", dir, NodeName(0), err)
 	}
 	return n, err
