@@ -12,6 +12,7 @@ import (
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/chainsync"
 	"github.com/synodkit/synod/p2p/handshake"
@@ -129,7 +130,8 @@ func (c *conduct) report(ctx context.Context, v *p2p.Violation) {
 			c.cfg.Network.Disconnect(v.Peer, p2p.CodeShutdown)
 			return
 		}
-		if v.Protocol == handshake.Protocol().Name || v.Protocol == memberProtocol().Name || v.Protocol == validatorProtocol().Name { // it may yet prove to be a member
+		greeting := []string{handshake.Protocol().Name, origin.Protocol().Name, memberProtocol().Name, validatorProtocol().Name}
+		if slices.Contains(greeting, v.Protocol) { // it may yet prove to be a member
 			v = &p2p.Violation{Peer: v.Peer, Protocol: v.Protocol, State: v.State, Kind: v.Kind, Err: p2p.Unproven(v.Err)}
 		}
 	}

@@ -65,6 +65,7 @@ func TestSlownessBeforeAPeerIsIdentifiedIsUnproven(t *testing.T) {
 			return r.reported(Violated)
 		}
 		r.ErrorIs(slow(handshake.Protocol().Name), p2p.ErrUnproven)
+		r.ErrorIs(slow(origin.Protocol().Name), p2p.ErrUnproven)
 		r.ErrorIs(slow(memberProtocol().Name), p2p.ErrUnproven)
 		r.ErrorIs(slow(validatorProtocol().Name), p2p.ErrUnproven)
 		r.NotErrorIs(slow(keepalive.Protocol().Name), p2p.ErrUnproven)
