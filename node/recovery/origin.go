@@ -11,7 +11,8 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
-// saveOrigin records the last final block of a recovered store, if the restart begins an era.
+// saveOrigin records the last final block of a recovered store, if the restart begins an era. A log in
+// era 0 gets an origin too, which makes it refuse only the peers whose final blocks conflict with its own.
 func (c Config) saveOrigin(ctx context.Context, st store.Store, p host.Protocol) error {
 	_, traits := p.Describe()
 	stored := disk.Chain{Store: st, Genesis: c.Genesis.Hash()}
@@ -25,16 +26,13 @@ func (c Config) saveOrigin(ctx context.Context, st store.Store, p host.Protocol)
 		return err
 	}
 	next := origin.Origin{Era: before.Era, Height: uint64(final.BlockNo), Hash: cmp.Or(final.Point.Hash, stored.Genesis)}
-	if traits.Log {
-		if c.Era == 0 && !c.LogEra {
-			return nil
-		}
+	switch {
+	case traits.Log && (c.Era > 0 || c.LogEra):
 		if next != before { // or else Rejoin is being repeated
 			next.Era++
 		}
-		next.Era = max(next.Era, c.Era)
-	}
-	if next.Era == 0 {
+		next.Era = max(next.Era, c.Era, 1)
+	case traits.Log && next.Era > 0, !traits.Log && next.Era == 0:
 		return nil
 	}
 	return next.Save(ctx, st)

@@ -48,7 +48,7 @@ func TestLogBeginsAnEraOnlyOnRequest(t *testing.T) {
 			got, err := origin.Load(st)
 			c.Must(err)
 			require.Equal(c, test.want, got.Era, "%+v", test)
-			require.Equal(c, test.want > 0, got.HasBlock())
+			require.True(c, got.HasBlock())
 		}
 	})
 }

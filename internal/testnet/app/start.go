@@ -113,7 +113,7 @@ func (l *Listening) Start(ctx context.Context, links Links) (*Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	if restored.HasBlock() {
+	if restored.HasBlock() && restored.Era > 0 { // without an era, the later blocks may come back
 		n.identity.Origin = api.Origin{Era: restored.Era, Height: restored.Height, Hash: restored.Hash}
 	}
 	if in := l.cfg.Faults; in != nil {
