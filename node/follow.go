@@ -79,7 +79,7 @@ func (f *follower) follow(ctx context.Context, peer p2p.PeerID) error {
 		if crash := contained(err); crash != nil {
 			return crash
 		}
-		if f.greeter.origins.restored && errors.Is(err, p2p.ErrGone) { // a copy of the peer may make the next connection
+		if f.greeter.origins.restored.Load() && errors.Is(err, p2p.ErrGone) { // a copy of the peer may make the next connection
 			f.greeter.updateGreeting(ctx, peer, func(g *greeting) { g.related = false })
 		}
 		kind := Ended

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/synodkit/synod/chain"
@@ -22,7 +23,7 @@ type origins struct {
 	origin.Gate
 	view     *chainView
 	links    *links
-	restored bool // as of the start; if not, the node only answers
+	restored atomic.Bool // or has followed a restore, as of the last handshake; if not, the node only answers
 }
 
 func (n *assembly) newOrigins() *origins {
@@ -36,7 +37,9 @@ func (n *assembly) newOrigins() *origins {
 
 func (o *origins) open() error {
 	stored, err := origin.LoadOwn(o.Store)
-	o.restored = stored.HasBlock()
+	if stored != (origin.Origin{}) {
+		o.restored.Store(true)
+	}
 	return err
 }
 
@@ -57,8 +60,8 @@ func (o *origins) hashAt(ctx context.Context, height uint64) chain.Hash {
 
 // check admits a peer that has accepted our handshake. A release without origins is refused only for a final block that is not ours.
 func (o *origins) check(ctx context.Context, peer p2p.PeerID) error {
-	if !o.restored {
-		return nil
+	if err := o.open(); err != nil || !o.restored.Load() {
+		return err
 	}
 	first := o.links.initiate(ctx, peer, origin.Protocol(), o.Check)
 	if !origin.MayBeUnspoken(first) {
@@ -67,7 +70,7 @@ func (o *origins) check(ctx context.Context, peer p2p.PeerID) error {
 	progress, err := askProgress(ctx, o.view, o.links, peer)
 	switch {
 	case progress.conflict > 0:
-		return fmt.Errorf("%w: this node was restored, and the final block %d of peer %s is of another history", handshake.ErrRefused, progress.conflict, peer)
+		return fmt.Errorf("%w: the chain was restored, and the final block %d of peer %s is of another history", handshake.ErrRefused, progress.conflict, peer)
 	case errors.Is(first, p2p.ErrProtocol) && (err == nil || origin.MayBeUnspoken(err)):
 		return nil
 	case err != nil:
@@ -83,7 +86,7 @@ func (o *origins) check(ctx context.Context, peer p2p.PeerID) error {
 // awaitOrigin holds a peer's session at a restored node until the check has passed. A client that answers no
 // handshake is no node, and has no history.
 func (gr *greeter) awaitOrigin(ctx context.Context, peer p2p.PeerID) error {
-	if !gr.origins.restored {
+	if !gr.origins.restored.Load() {
 		return nil
 	}
 	timer := env.NewTimer(ctx, originWait)

@@ -15,6 +15,7 @@ import (
 	"github.com/synodkit/synod/consensus/host/internal/inbox"
 	"github.com/synodkit/synod/consensus/internal/wire"
 	"github.com/synodkit/synod/consensus/rule"
+	"github.com/synodkit/synod/p2p"
 )
 
 // decider finds the decision after the tip: from the rules, from a peer's certificate, from the word of
@@ -126,6 +127,9 @@ func (c *decider) learn(ctx context.Context, in inbox.Input) error {
 			return diverged
 		}
 		return c.refuseDecision(ctx, in, err)
+	}
+	if era := wire.Era(d.Epoch); era > wire.Era(c.log.Tip().Epoch) && c.checkFit(d) != nil { // it proves no fault in this era
+		return c.refuseDecision(ctx, in, p2p.Unproven(fmt.Errorf("%w: decision %d is of era %d, and of another history", ErrRefused, d.Height, era)))
 	}
 	for _, f := range d.Facts {
 		if f.Author == c.guard.member && c.guard.forgotten(c.gate, c.family.describeFact(f)) {

@@ -1,7 +1,7 @@
 // Package origin keeps the nodes of two histories apart after a restore of all members.
 //
-// The restore stores an [Origin]. A node that has one calls [Gate.Check] before it opens or serves any
-// other session with a peer. Every node answers with [Gate.Serve]. Only a restored node refuses anybody,
+// The restore stores an [Origin]. A node that has one, or has followed certificates into its era, calls [Gate.Check]
+// before it opens or serves any other session with a peer. Every node answers with [Gate.Serve]. Only such a node refuses anybody,
 // so a peer's word can end no connection but its own, and a chain that was never restored sends nothing.
 //
 // # Concurrency

@@ -62,12 +62,12 @@ type Gate struct {
 	meetings stm.Var[[]meeting] // oldest first
 }
 
-// Check returns nil if this node, which was restored, may have other sessions with the peer.
+// Check returns nil if this node, which was restored or has followed a restore, may have other sessions with the peer.
 func (g *Gate) Check(ctx context.Context, c p2p.Conn) error {
 	asker := protocol().Start(ctx, c)
 	defer func() { _ = asker.Close() }() // the verdict counts however the session ends
 	ours, err := LoadOwn(g.Store)
-	if err != nil || !ours.HasBlock() { // it has followed the chain into a later era
+	if err != nil {
 		return err
 	}
 	q := question{Origin: ours, Final: g.Final(ctx)}
@@ -89,10 +89,12 @@ func (g *Gate) admits(ctx context.Context, q question, a answer) bool {
 	held := g.finalHash(ctx, a.Final)
 	switch {
 	case theirs.Era == ours.Era && !g.Log: // the members of a log can reconcile different checkpoints
-		return theirs == ours || !theirs.HasBlock()
+		return theirs == ours || !theirs.HasBlock() || !ours.HasBlock()
 	case differ(held, a.Hash), differ(g.finalHash(ctx, q.Final), a.Asked):
 		return false
 	case theirs.Era >= ours.Era: // the later restore decides
+		return true
+	case !ours.HasBlock(): // a follower knows no more
 		return true
 	}
 	// Sharing some block above the origin is not enough: a checkpoint may hold blocks that both sides finalize.

@@ -61,6 +61,15 @@ func TestWhomARestoredNodeAdmits(t *testing.T) {
 	}
 }
 
+func TestFollowerRefusesOnlyAConflict(t *testing.T) {
+	admits := func(peer answer) bool {
+		return newGate(false).admits(t.Context(), question{Origin: Origin{Era: 2}, Final: 30}, peer)
+	}
+	require.True(t, admits(answer{Origin: Origin{Era: 2, Height: 10, Hash: chain.Hash{10}}}))
+	require.True(t, admits(answer{Final: 11, Hash: chain.Hash{11}}), "at a pruned height")
+	require.False(t, admits(answer{Final: 25, Hash: chain.Hash{99}}))
+}
+
 func TestOnlyALogAdoptsAnEraAndOnlyFromATrustedPeerThatAdmitsIt(t *testing.T) {
 	adopted := func(log bool, peer p2p.PeerID, refused bool) uint64 {
 		g := newGate(log)
