@@ -10,6 +10,7 @@ import (
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/handshake"
 	"github.com/synodkit/synod/p2p/request"
 	"github.com/synodkit/synod/stm"
 )
@@ -139,9 +140,17 @@ func (m *members) verifyAnswer(peer p2p.PeerID, asked uint64, a memberAnswer) er
 	return nil
 }
 
+// errForeignClaim refuses a peer that takes a restored copy for this validator. That peer ignores this node anyway.
+func errForeignClaim(peer p2p.PeerID) error {
+	return fmt.Errorf("%w: peer %s knows this validator from a restore of another history; if that is a trial, stop it", handshake.ErrRefused, peer)
+}
+
 // admit acts on a verified answer.
 func (m *members) admit(ctx context.Context, peer p2p.PeerID, a memberAnswer) error {
 	if self := m.own.Load(ctx).self; a.Remembered.excludes(self.Store) {
+		if m.claims.isForeign(ctx, a.Remembered) {
+			return errForeignClaim(peer)
+		}
 		lost := fmt.Errorf("%w: peer %s knows this node, member %d, with another store. It could vote twice and fork the chain. "+
 			"Put the original store back (not an older copy), or rejoin from another member's checkpoint (package node/recovery)",
 			ErrStoreLost, peer, self.Member)

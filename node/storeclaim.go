@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 )
@@ -40,9 +41,16 @@ type storeClaim struct {
 	_          struct{} `cbor:",toarray"`
 	Generation uint64   // see RenewStore
 	ID         uint64   // random, chosen when the member first uses the store
-	Created    int64    // at that time, in Unix milliseconds
+	Created    int64    // at that time, in Unix milliseconds; if negative, see packOrigin
 	Signature  []byte
 }
+
+// packedEras is the number of eras that a claim can name.
+const packedEras = 1 << 24
+
+// packOrigin returns the Created of a renewed store that has an origin. Earlier releases thus sign, keep
+// and pass on the origin with the claim. They lose nothing, since Created only orders the stores of one generation.
+func packOrigin(o origin.Origin) int64 { return -int64(o.Height*packedEras + min(o.Era, packedEras-1)) }
 
 func (c storeClaim) isZero() bool { return len(c.Signature) == 0 }
 
@@ -68,6 +76,7 @@ type storeClaims struct {
 	domain sign.Domain
 	store  store.Store
 	byKey  *stm.Var[map[string]storeClaim] // by key in the store
+	final  func(context.Context) uint64    // the height of this node's last final block
 }
 
 func openStoreClaims(st store.Store, genesis chain.Hash) (*storeClaims, error) {
@@ -91,9 +100,24 @@ func openStoreClaims(st store.Store, genesis chain.Hash) (*storeClaims, error) {
 // claimKey takes a member's number in the genesis, or else its key.
 func claimKey(member string) string { return claimPrefix + member }
 
-// of returns the remembered claim of a member, or the zero claim.
+// of returns the remembered claim of a member, or the zero claim if there is none of this history.
 func (s *storeClaims) of(ctx context.Context, member string) storeClaim {
-	return s.byKey.Load(ctx)[claimKey(member)]
+	if c := s.byKey.Load(ctx)[claimKey(member)]; !s.isForeign(ctx, c) {
+		return c
+	}
+	return storeClaim{}
+}
+
+// isForeign reports whether a claim is of an era that this node cannot enter, because it has finalized
+// a block above that era's origin in an earlier one. The claimed store signs only in that era or later.
+func (s *storeClaims) isForeign(ctx context.Context, c storeClaim) bool {
+	if c.Created >= 0 {
+		return false
+	}
+	height, era := uint64(-c.Created)/packedEras, uint64(-c.Created)%packedEras
+	passed := s.final(ctx) > height
+	ours, err := origin.Load(s.store)
+	return err == nil && passed && ours.Era < era
 }
 
 // verify accepts the zero claim and one that key has signed.
@@ -115,6 +139,13 @@ func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (_ stor
 		return own, nil
 	}
 	c.ID, c.Created = env.Rand(ctx).Uint64(), env.Now(ctx).UnixMilli()
+	begun, err := origin.LoadOwn(s.store)
+	if err != nil {
+		return c, err
+	}
+	if renewed && begun.HasBlock() && begun.Era > 0 {
+		c.Created = packOrigin(begun)
+	}
 	if c.Signature, err = s.domain.SignContext(ctx, key, c.content()); err != nil {
 		return c, err
 	}
@@ -126,8 +157,14 @@ func (s *storeClaims) claimOwn(ctx context.Context, key sign.PrivateKey) (_ stor
 // remember stores a member's verified claim. It returns ErrStoreLost if an earlier one excludes it.
 func (s *storeClaims) remember(ctx context.Context, member string, c storeClaim) error {
 	at := claimKey(member)
+	before := s.byKey.Load(ctx)[at]
+	foreign := s.isForeign(ctx, before)
 	changed, err := stm.Atomically(ctx, func(tx *stm.Tx) (bool, error) {
-		switch known := s.byKey.Get(tx)[at]; {
+		known := s.byKey.Get(tx)[at]
+		if foreign && known.ID == before.ID {
+			known = storeClaim{}
+		}
+		switch {
 		case known.excludes(c):
 			return false, fmt.Errorf("%w: member %s has come back with another store and is ignored", ErrStoreLost, member)
 		case c.isZero(), !known.isZero() && !c.supersedes(known):
