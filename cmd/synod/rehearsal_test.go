@@ -31,6 +31,7 @@ func documentedRehearsal(t *testing.T) []string {
 	var commands []string
 	for line := range strings.Lines(string(script[1])) {
 		if command, ok := strings.CutPrefix(line, "$ "); ok {
+			command, _, _ = strings.Cut(command, " | ") // the rest only shortens the output
 			commands = append(commands, command)
 		}
 	}
