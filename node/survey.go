@@ -104,7 +104,7 @@ func (s *surveyor) run(ctx context.Context) error {
 	for {
 		peers, err := stm.Query(ctx, func(tx *stm.Tx) []p2p.PeerID {
 			peers := s.follower.Peers(tx)
-			tx.Check(len(peers) > 0 || len(s.latest.Get(tx).answers) > 0)
+			tx.Check(len(peers) > 0 || len(s.allAnswers(tx)) > 0)
 			return peers
 		})
 		if err == nil {

@@ -228,3 +228,29 @@ func TestALightSeatsClockDoesNotReplaceThoseOfSentries(t *testing.T) {
 		c.Reach(6, 0)
 	})
 }
+
+// Two of seven outvote the full node's only configured peer.
+func TestValidatorsBelowAThirdOnlyWarnOfAFork(t *testing.T) {
+	simulateNamed(t, "tendermint", func(c *cluster) {
+		l := withLiars(c)
+		seats := c.addSeats(3, 1000, 0, joiner)
+		l.reportProgress(anotherFork, seats[:2]...)
+		c.At[joiner].Dial = []int{0}
+		c.Start(0, 1, 2, 3, joiner, seats[0], seats[1])
+		fork := c.condition(joiner, health.Forked, "2 of 3 peers")
+		c.True(fork.Warning)
+		c.NotContains(fork.Remedy, "restore")
+	})
+}
+
+func TestAValidatorWithOnlyLightPeersWarnsOfTheirFork(t *testing.T) {
+	simulateNamed(t, "tendermint", func(c *cluster) {
+		c.Genesis.Weights = []uint64{90, 10, 10, 10}
+		withLiars(c).reportProgress(anotherFork, 1, 2)
+		c.At[0].Dial = nil
+		c.Start(0, 1, 2)
+		c.True(c.condition(0, health.Forked, "2 of 2 peers").Warning)
+		c.Crash(1, 2)
+		c.await("the end of the warning", func() bool { return c.reported(0, health.Forked).Kind == "" })
+	})
+}
