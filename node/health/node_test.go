@@ -194,10 +194,13 @@ func TestAStuckNodeDoesNotBlameTheOthers(t *testing.T) {
 			n.Node(0).Health().Report(n.Ctx, c)
 		}
 		n.Sleep(2 * time.Second)
-		conditions := slices.DeleteFunc(slices.Clone(nodetest.Query(n, n.Node(0).Health().Conditions)), func(c health.Condition) bool {
-			return c.Kind == health.Unreachable && c.Warning // of the crashed peer, ten seconds after the crash
+		var crashed health.Condition
+		n.Await(0, "the crashed peer's name", func(tx *stm.Tx, running *node.Node[coin.State, coin.Transfer]) (named bool) {
+			crashed, named = running.Health().Get(tx, health.Unreachable)
+			return named
 		})
-		require.Equal(n, reported, conditions)
+		require.Regexp(n, `\): n2: [^;]*$`, crashed.Cause)
+		require.Equal(n, append(reported, crashed), nodetest.Query(n, n.Node(0).Health().Conditions))
 	})
 }
 
