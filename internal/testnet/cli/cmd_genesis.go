@@ -107,7 +107,7 @@ func (p *program) newGenesisAssemble() *cobra.Command {
 		params.Consensus = p.app.StoredProtocol(params.Consensus)
 		g, err := home.Assemble(*out, files, params)
 		if err == nil {
-			p.warnOfChangedWeights(params.From, g)
+			p.warnOfWeights(params, g)
 			_, err = fmt.Fprintf(p.stdout, "%sSend %s to every operator.\n", genesisText(g, params.Consensus), *out)
 		}
 		return err

@@ -98,7 +98,7 @@ func (p *program) initialise(ctx context.Context, o initOptions, launch folder.L
 	if err != nil {
 		return err
 	}
-	p.warnOfChangedWeights(o.params.From, h.Genesis)
+	p.warnOfWeights(o.params, h.Genesis)
 	if o.deploy.Target == "kubernetes" && o.params.From.File != "" {
 		p.warn("a manifest cannot carry the state: no pod makes a block until you mount %s at /node/%s", o.params.From.File, home.StateFile)
 	}

@@ -27,7 +27,7 @@ func tuningFlags(f *pflag.FlagSet, t *home.Tuning) {
 	f.Uint64Var(&t.HaltAt, "halt-at", 0, "execute no block after this one, but keep serving")
 	f.Uint32Var(&t.Depth, "depth", 0, "deepest rollback in blocks; snapshots and pruning stay below it (default: up to 2160)")
 	f.Uint32Var(&t.SnapshotEvery, "snapshot-every", 0, "blocks between state snapshots (default: set by the ledger)")
-	f.Uint32Var(&t.Rules, "rules", 0, "switch an existing network to this version of the consensus rules, once a quorum asks for it")
+	f.Uint32Var(&t.Rules, "rules", 0, "switch the network to this version of the consensus rules, once a quorum asks for it")
 	f.Uint64Var(&t.RulesSlot, "rules-slot", 0, "switch an existing BABE chain to its newer rules at this slot; the same on all nodes")
 	f.Func("rules-ceiling", "never switch beyond this `version` of the consensus rules (default: none)", func(text string) error {
 		if t.RulesCeiling = nil; text == "none" {
