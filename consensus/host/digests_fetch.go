@@ -80,7 +80,7 @@ func (x *digestExchange) fetch(ctx context.Context, ask AskSnapshot) error {
 	}
 	members, known := x.members.Load(ctx), x.own.Load(ctx)
 	var offered vouch.Tally
-	for _, member := range heavyFirst(ctx, members, x.self) {
+	for _, member := range heavyFirst(ctx, members, lightMembers(members), x.self) {
 		raw, _ := ask(ctx, member, numbersRequest(askOffer, known.Height, offerOfDigests)) // no answer is no offer
 		offer, weight := x.offers.Verify(members, raw)
 		offered.Add(offer, weight, 0)

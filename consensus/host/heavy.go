@@ -23,8 +23,7 @@ func lightMembers(members *consensus.Set) map[consensus.ID]bool {
 }
 
 // heavyFirst returns the members other than self in random order, but the light ones last.
-func heavyFirst(ctx context.Context, members *consensus.Set, self consensus.ID) []consensus.ID {
-	light := lightMembers(members)
+func heavyFirst(ctx context.Context, members *consensus.Set, light map[consensus.ID]bool, self consensus.ID) []consensus.ID {
 	var first, last []consensus.ID
 	for _, i := range env.Rand(ctx).Perm(members.Len()) {
 		switch id := members.At(i).ID; {

@@ -98,9 +98,12 @@ func (s *snapshotExchange) survey(ctx context.Context, k *snapshot.Keeper, ask A
 	enough := s.family.traits.Witness(members.Total())
 	var offered vouch.Tally
 	var pruned uint64 // 1 once a member has said so
-	light := lightMembers(members)
+	var light map[consensus.ID]bool
+	if s.family.traits.Byzantine { // otherwise any member's offer is enough, and all other heavy ones may be down
+		light = lightMembers(members)
+	}
 	vouched := func(v vouch.Entry) bool { return v.Weight >= enough }
-	for _, member := range heavyFirst(ctx, members, s.config.Self) {
+	for _, member := range heavyFirst(ctx, members, light, s.config.Self) {
 		if light[member] && slices.ContainsFunc(offered, vouched) { // each could cost a timeout
 			break
 		}

@@ -66,16 +66,9 @@ func TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced(t *testing.T) {
 		stored, err := source.Write(ctx, 7, nil, func(w io.Writer) error { _, err := w.Write(make([]byte, 4<<20)); return err })
 		require.NoError(t, err)
 		offers := map[consensus.ID]snapshot.Name{"slow": {Index: 7, ID: stored.ID()}, "correct": {Index: 9}}
-		topic := func(self consensus.ID) *vouch.Topic {
-			return vouch.NewTopic(vouch.Config{
-				NamesMax: 1, Self: self,
-				Sign:   func(context.Context, []byte) ([]byte, error) { return nil, nil },
-				Verify: func([]consensus.Claim) []int { return nil },
-			})
-		}
 		ask := func(ctx context.Context, from consensus.ID, request []byte) ([]byte, error) {
 			if request[0] == askOffer {
-				return topic(from).Sign(ctx, []snapshot.Name{offers[from]})
+				return unsignedOffers(from).Sign(ctx, []snapshot.Name{offers[from]})
 			}
 			if from == "correct" {
 				return nil, nil
@@ -84,7 +77,7 @@ func TestSlowSourceCannotHoldASnapshotThatOthersHaveReplaced(t *testing.T) {
 			return answer, errors.Join(err, env.Sleep(ctx, time.Duration(len(answer))*100*time.Microsecond))
 		}
 		exchange := &snapshotExchange{
-			family: new(family), offers: topic("self"), waiting: stm.NewVar(""),
+			family: new(family), offers: unsignedOffers("self"), waiting: stm.NewVar(""),
 			config: &Config{SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
 		}
 		exchange.family.traits.Witness = func(consensus.Weight) consensus.Weight { return 2 }
@@ -111,28 +104,56 @@ func TestLightMembersAreAskedForASnapshotOnlyIfTheirWeightIsNeeded(t *testing.T)
 	members, err1 := consensus.NewSet(all...)
 	own, err2 := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
 	require.NoError(t, errors.Join(err1, err2))
-	topic := func(self consensus.ID) *vouch.Topic {
-		return vouch.NewTopic(vouch.Config{
-			NamesMax: 1, Self: self,
-			Sign:   func(context.Context, []byte) ([]byte, error) { return nil, nil },
-			Verify: func([]consensus.Claim) []int { return nil },
-		})
-	}
 	for _, c := range []struct{ witness, asked, sources int }{{100, 1, 1}, {105, 6, 2}} {
 		asked := 0
 		ask := func(ctx context.Context, from consensus.ID, _ []byte) ([]byte, error) {
 			asked++
-			return topic(from).Sign(ctx, []snapshot.Name{{Index: 7}})
+			return unsignedOffers(from).Sign(ctx, []snapshot.Name{{Index: 7}})
 		}
 		exchange := &snapshotExchange{
-			family: new(family), offers: topic("self"), waiting: stm.NewVar(""),
+			family: new(family), offers: unsignedOffers("self"), waiting: stm.NewVar(""),
 			config: &Config{SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
 		}
-		exchange.family.traits.Witness = func(consensus.Weight) consensus.Weight { return consensus.Weight(c.witness) }
+		exchange.family.traits = Traits{Byzantine: true, Witness: func(consensus.Weight) consensus.Weight { return consensus.Weight(c.witness) }}
 		found, ok := exchange.survey(t.Context(), own, ask, 0)
 		require.True(t, ok)
 		require.Equal(t, c.asked, asked)
 		require.Len(t, found.Sources, c.sources)
 		require.EqualValues(t, "heavy", found.Sources[0])
 	}
+}
+
+// This member and two light ones are a majority.
+func TestLightMembersOfferASnapshotUnderCrashFaults(t *testing.T) {
+	members, err1 := consensus.NewSet(
+		consensus.Member{ID: "self", Weight: 4}, consensus.Member{ID: "down", Weight: 4},
+		consensus.Member{ID: "a", Weight: 1}, consensus.Member{ID: "b", Weight: 1}, consensus.Member{ID: "c", Weight: 1})
+	own, err2 := snapshot.OpenKeeper(store.NewMemory(), "s/", nil)
+	require.NoError(t, errors.Join(err1, err2))
+	ask := func(ctx context.Context, from consensus.ID, _ []byte) ([]byte, error) {
+		if from == "down" {
+			return nil, io.EOF
+		}
+		return unsignedOffers(from).Sign(ctx, []snapshot.Name{{Index: 7}})
+	}
+	exchange := &snapshotExchange{
+		family: &family{traits: Traits{}.withDefaults()}, offers: unsignedOffers("self"), waiting: stm.NewVar(""),
+		config: &Config{Self: "self", SnapshotTrust: func(*stm.Tx) *consensus.Set { return members }},
+	}
+	found := false
+	require.NoError(t, sim.Run(1, func(ctx context.Context) error {
+		for surveys := 0; surveys < 20 && !found; surveys++ {
+			_, found = exchange.survey(ctx, own, ask, 0)
+		}
+		return nil
+	}).Err)
+	require.True(t, found)
+}
+
+func unsignedOffers(self consensus.ID) *vouch.Topic {
+	return vouch.NewTopic(vouch.Config{
+		NamesMax: 1, Self: self,
+		Sign:   func(context.Context, []byte) ([]byte, error) { return nil, nil },
+		Verify: func([]consensus.Claim) []int { return nil },
+	})
 }
