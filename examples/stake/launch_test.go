@@ -240,6 +240,11 @@ func TestRelaunchCommandsKeepStake(t *testing.T) {
 	require.NoError(t, err)
 	require.Equal(t, []uint64{1, 6, 1}, grown.Weights)
 
+	require.Contains(t, f.run(relaunch+"--out shrunk --nodes 1"), "weight 0 in the genesis, but 6 in the export")
 	f.run(prepareLine)
-	require.Contains(t, f.run(assembleLine+"--state new.state"), "weight 0 in the genesis, but 6 in the export")
+	for _, line := range []string{"init --out drill --state old.state", assembleLine + "--state new.state"} {
+		warnings := f.run(line)
+		require.Contains(t, warnings, "none of the export's 2 validators is in the genesis")
+		require.NotContains(t, warnings, "has weight")
+	}
 }
