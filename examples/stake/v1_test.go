@@ -29,8 +29,11 @@ func TestChainOfVersion0VotesForVersion1(t *testing.T) {
 	require.Error(t, err)
 	_, err = c.Send(owner, retire)
 	require.ErrorIs(t, err, kvledger.ErrVersion)
-	_, err = c.Send(owner, OpV1{Send: &Payment{To: retiring, Amount: 1}})
-	require.NoError(t, err, "version 0 has this action")
+	payment := &Payment{To: retiring, Amount: 1}
+	_, err = c.Send(owner, OpV1{Send: payment})
+	require.ErrorIs(t, err, kvledger.ErrVersion, "each Chain signs for its own release")
+	_, err = old.Send(owner, Op{Send: payment})
+	require.NoError(t, err)
 
 	runUntil := func(height chain.BlockNo) {
 		for c.Block().Header.BlockNo() < height {

@@ -44,7 +44,7 @@ func New[T any](t testing.TB, app kvledger.App[T], g kvledger.Genesis) *Chain[T]
 }
 
 // Restart returns c under another release, which takes its place. The release's Migrate runs when
-// the chain reaches the upgrade. Until then, Send and Queue sign for the version in force.
+// the chain reaches the upgrade. Each Chain signs for its own release, so until then send through c.
 func Restart[T, Old any](c *Chain[Old], release kvledger.App[T]) *Chain[T] {
 	c.t.Helper()
 	return attach(c.blocks, release)
@@ -82,7 +82,5 @@ func (c *Chain[T]) Queue(key sign.PrivateKey, tx T) error {
 
 func (c *Chain[T]) sign(key sign.PrivateKey, tx T) ([]byte, error) {
 	e := kvledger.Envelope{Genesis: c.genesis.Hash(), Key: key, Nonce: c.nextNonce(key), Fee: c.Fee, Budget: c.Budget, Expires: c.Expires}
-	var version uint32
-	c.View(func(c *kvledger.Context) { version, _ = c.Version() })
-	return c.app.SignFor(min(version, c.app.Version), e, tx)
+	return c.app.Sign(e, tx)
 }
