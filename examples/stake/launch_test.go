@@ -193,6 +193,28 @@ func TestGenesisIsTried(t *testing.T) {
 	require.Equal(t, 1, strings.Count(f.run("init --retain 100"), "App.Rules is 0"))
 }
 
+// An export lists a validator for up to two epochs after it has retired.
+func TestRelaunchWarnsOfARetiredValidator(t *testing.T) {
+	f := newFounder(t)
+	terms := stake.TermsV1()
+	f.app = stake.New(terms)
+	var retired sign.PublicKey
+	f.app.Begin = func(c *kvledger.Context) error {
+		if c.Height == 2 {
+			terms.Jail(c, retired)
+		}
+		return terms.Begin(c)
+	}
+	f.run("init --out old --nodes 2 --slot 50ms --epoch-slots 100000")
+	f.viewGenesis("old", func(c *kvledger.Context) { retired = c.Validators()[1].Key })
+	f.run(upLine + "--data-dir old --until-block 5")
+	require.Len(t, f.export("old"), 2)
+
+	const relaunch = "init --slot 50ms --state old.state --keys-from old "
+	require.Contains(t, f.run(relaunch+"--out both --nodes 2"), retired.String()+" was retired or jailed")
+	require.NotContains(t, f.run(relaunch+"--out one --nodes 1"), "was retired")
+}
+
 func TestRelaunchCommandsKeepStake(t *testing.T) {
 	long.SkipUnlessWide(t)
 	f := newFounder(t)

@@ -2,6 +2,7 @@ package staking
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
@@ -30,25 +31,31 @@ func (p Params) Allocate(c *kvledger.Context, g kvledger.Genesis, testFunds uint
 }
 
 // ReviewGenesis is App.ReviewGenesis. It objects if the validators' weights stand for less than a tenth
-// of the supply, since a few holders could then halt the chain or take it over.
+// of the supply, since a few holders could then halt the chain or take it over. It also objects to a
+// relaunch that seats a retired or jailed validator, whose node may be gone.
 func (p Params) ReviewGenesis(c *kvledger.Context) error {
 	if err := p.check(c); err != nil {
 		return err
 	}
 	var weight uint64
+	var objections []error
 	for _, seat := range c.Validators() {
 		if v, known := Validators.Get(c, seat.Key); !known {
 			weight += seat.Weight
 		} else if !v.Punished {
 			weight += v.Bonded.Tokens / p.Unit
+			if v.Jailed {
+				objections = append(objections, refusef("validator %v was retired or jailed, but this genesis seats it again: "+
+					"run its node or leave it out, since the chain may not start without it", seat.Key))
+			}
 		}
 	}
 	supply := bank.Supply(c)
 	if units := supply / p.Unit; weight < units/10 {
-		return refusef("whoever bonds %d of the %d tokens can halt this chain: the validators' weights add up to %d, want %d or more",
-			(weight+1)/2*p.Unit, supply, weight, units/9)
+		objections = append(objections, refusef("whoever bonds %d of the %d tokens can halt this chain: the validators' weights add up to %d, want %d or more",
+			(weight+1)/2*p.Unit, supply, weight, units/9))
 	}
-	return nil
+	return errors.Join(objections...)
 }
 
 // Init registers the present validators. For each unit of their weight it mints Unit tokens, and bonds
