@@ -164,6 +164,7 @@ func (l *erasedLedger[S, X]) extensions() (e execution.Extensions) {
 	}
 	if seats, ok := l.typed.(SeatingLedger[S]); ok {
 		e.MissingSeat = func(s any, key sign.PublicKey) string { return seats.MissingSeat(erase.To[S](s), key) }
+		e.AwaitsHeartbeat = func(s any, raw []byte) bool { return seats.AwaitsHeartbeat(erase.To[S](s), raw) }
 	}
 	if h, ok := l.typed.(ledger.Halting[S]); ok {
 		e.Halt = func(s any) error { return h.Halt(erase.To[S](s)) }

@@ -25,6 +25,10 @@ type SeatingLedger[S any] interface {
 	// MissingSeat says why a key that was once elected lacks a seat, now or in a coming epoch. It returns
 	// "" for other keys. A node with a key calls it before each call of Heartbeat.
 	MissingSeat(s S, key sign.PublicKey) (cause string)
+
+	// AwaitsHeartbeat reports whether a pending transaction is a heartbeat that the block after s can
+	// hold. A stable leader that leaves such a one out is replaced before it goes stale.
+	AwaitsHeartbeat(s S, raw []byte) bool
 }
 
 // heartbeats submits the transactions of a ledger.Heartbeating.

@@ -66,8 +66,9 @@ func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []hos
 		return nil, err
 	}
 	entries := b.Candidates()
+	awaits := pr.cfg.extensions.AwaitsHeartbeat
 	for _, e := range entries[:min(len(entries), max(count, 0))] {
-		next = append(next, host.Request{ID: e.ID, Raw: e.Raw})
+		next = append(next, host.Request{ID: e.ID, Raw: e.Raw, Urgent: awaits != nil && awaits(b.On.State, e.Raw)})
 	}
 	return next, nil
 }

@@ -33,10 +33,15 @@ type RequestPool interface {
 type Request struct {
 	ID  chain.Hash
 	Raw []byte
+
+	// Urgent marks a small request that any correct leader takes at once, and that may go stale before
+	// the RequestTimeouts pass. It is sent to the leader after one decision without it, and is [Overdue]
+	// after six more, but not within six seconds.
+	Urgent bool
 }
 
-// RequestTimeouts follow each other while a request is pending. The host checks them once per
-// Forward. They stand still during a leader change, and then start again. A large request takes
+// RequestTimeouts follow each other while a request is pending. The host checks them once per Forward, and
+// at least every 3 s. They stand still during a leader change, and then start again. A large request takes
 // long to arrive, and copies would delay it further, so they begin one Complain later per 256 KiB.
 // They grow with [Epoch.Timeout], by the same multiples as in their defaults.
 type RequestTimeouts struct {
@@ -53,6 +58,10 @@ const (
 	timedRequestsMax  = outboxItemsMax / 4
 	bytesPerComplain  = 256 << 10
 	requestTimeoutMax = 365 * 24 * time.Hour
+
+	checkPauseMax = 3 * time.Second
+	urgentTime    = 6 * time.Second
+	urgentHeights = 6
 )
 
 func (t *RequestTimeouts) validate(pace consensus.Pacemaker) error {
@@ -70,6 +79,7 @@ type requestTimer struct {
 	config    *Config
 	members   *stm.Var[*consensus.Set]
 	progress  *stm.Var[Status]
+	height    func(*stm.Tx) uint64
 	outboxes  outboxes
 	delays    *delays
 	pool      RequestPool
@@ -83,6 +93,7 @@ type requestTimer struct {
 type timedRequest struct {
 	since       time.Time
 	sentTo      consensus.ID // the last leader that got it
+	height      uint64       // when it was last sent, or else first seen
 	broadcastAt time.Time
 	dropped     bool
 }
@@ -93,7 +104,7 @@ func (d *factDriver) newRequestTimer(measured *delays) *requestTimer {
 	}
 	return &requestTimer{
 		config: &d.config, members: d.gossip.members, progress: d.gossip.progress, outboxes: d.outboxes,
-		delays: measured, pool: d.app.pool, forwarded: newOutboxes(),
+		height: d.height, delays: measured, pool: d.app.pool, forwarded: newOutboxes(),
 		overdue: stm.NewVar(false).Label(d.name + " overdue"), restarted: stm.NewVar(false),
 	}
 }
@@ -138,7 +149,7 @@ func (t *requestTimer) run(ctx context.Context) error {
 			err = t.pool.AddRequest(ctx, received[i].to, received[i].raw)
 		}
 		if now := env.Now(ctx); err == nil && !now.Before(checkAt) {
-			checkAt, err = now.Add(t.config.Requests.Forward), t.check(ctx, now)
+			checkAt, err = now.Add(min(t.config.Requests.Forward, checkPauseMax)), t.check(ctx, now)
 		}
 		if err != nil {
 			return err
@@ -151,6 +162,7 @@ func (t *requestTimer) run(ctx context.Context) error {
 type leadership struct {
 	members   *consensus.Set
 	leader    consensus.ID // empty during a leader change, and on a replica that does not vote
+	height    uint64
 	restarted bool
 }
 
@@ -158,6 +170,7 @@ func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
 	l := leadership{members: t.members.Get(tx), restarted: t.restarted.Get(tx)}
 	if s := t.progress.Get(tx); s.Voting && s.Round == 0 && s.Leader >= 0 {
 		l.leader = l.members.At(s.Leader).ID
+		l.height = t.height(tx)
 	}
 	t.restarted.Set(tx, false)
 	return l
@@ -181,7 +194,9 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	extra := t.delays.extension()
 	limits.Forward, limits.Complain, limits.Drop = limits.Forward+extra/4, limits.Complain+4*extra, limits.Drop+60*extra
 	for _, request := range pending {
-		r := cmp.Or(t.timed[request.ID], timedRequest{since: now})
+		r := cmp.Or(t.timed[request.ID], timedRequest{since: now, height: l.height})
+		passedOver := request.Urgent && l.height > r.height
+		censored := passedOver && r.sentTo == l.leader && l.height >= r.height+urgentHeights && now.Sub(r.since) >= urgentTime
 		transfer := time.Duration(len(request.Raw)/bytesPerComplain) * limits.Complain
 		switch late := now.Sub(r.since) - transfer - limits.Forward; {
 		case r.dropped:
@@ -190,11 +205,12 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 			if err := t.pool.DropRequest(ctx, request.ID); err != nil {
 				return err
 			}
-		case late >= limits.Complain: // a complaint succeeds only if others time the request too
+		case late >= limits.Complain || censored: // a complaint succeeds only if others time the request too
 			if overdue = true; now.Sub(r.broadcastAt) >= limits.Complain+transfer {
 				r.broadcastAt, letters = now, t.forward(letters, request, l.members.Members()...)
 			}
-		case late >= 0 && r.sentTo != l.leader:
+		case (late >= 0 || passedOver) && r.sentTo != l.leader:
+			r.height = l.height
 			r.sentTo, letters = l.leader, t.forward(letters, request, consensus.Member{ID: l.leader})
 		}
 		timed[request.ID] = r

@@ -153,3 +153,10 @@ func (l *chainLedger) MissingSeat(s State, key sign.PublicKey) string {
 	}
 	return "this validator was jailed, has retired or has too little stake, so its seat is gone or ends within two epochs"
 }
+
+// AwaitsHeartbeat implements node.SeatingLedger. An early heartbeat does not count, or a faulty validator
+// could depose a correct leader with one.
+func (*chainLedger) AwaitsHeartbeat(s State, raw []byte) bool {
+	var x transaction
+	return x.decodeFields(raw) == nil && x.heartbeat != nil && x.heartbeat.height <= s.head.Height && x.heartbeat.time <= s.head.Time
+}

@@ -11,6 +11,7 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/cbor"
+	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
@@ -187,6 +188,19 @@ func TestSeatIsMissingUntilItIsInEffectAgain(t *testing.T) {
 		ch.Advance(10 * time.Second)
 		expect(3, "")
 	}
+}
+
+func TestOnlyAHeartbeatThatTheNextBlockCanHoldIsAwaited(t *testing.T) {
+	app := beating(10)
+	ch := kvledgertest.New(t, app, kvledger.Genesis{})
+	l := openBare(app, funded(1), store.NewMemory()).Ledger
+	seats := l.(node.SeatingLedger[kvledger.State])
+	before := ch.State()
+	ch.Advance(10 * time.Second)
+	raw := must(l.(ledger.Heartbeating[kvledger.State]).Heartbeat(t.Context(), ch.State(), key(0)))
+	require.True(t, seats.AwaitsHeartbeat(ch.State(), raw))
+	require.False(t, seats.AwaitsHeartbeat(before, raw), "it is early")
+	require.False(t, seats.AwaitsHeartbeat(ch.State(), must(app.Sign(kvledger.Envelope{Key: key(0)}, run("seat")))))
 }
 
 func TestNodeWarnsOfItsLostSeat(t *testing.T) {

@@ -26,8 +26,9 @@ type Extensions struct {
 	Halt         func(s any) error                     // of a ledger.Halting
 	ForcedChange func(s any) (at, delay chain.BlockNo) // of a node.ForcingLedger
 
-	MissingUpgrade func(s any) (at chain.BlockNo, needs string) // of a node.UpgradingLedger
-	MissingSeat    func(s any, key sign.PublicKey) string       // of a node.SeatingLedger
+	MissingUpgrade  func(s any) (at chain.BlockNo, needs string) // of a node.UpgradingLedger
+	MissingSeat     func(s any, key sign.PublicKey) string       // of a node.SeatingLedger
+	AwaitsHeartbeat func(s any, raw []byte) bool                 // likewise
 
 	Heartbeat func(ctx context.Context, s any, key sign.PrivateKey) ([]byte, error) // of a ledger.Heartbeating
 }

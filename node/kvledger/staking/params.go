@@ -30,7 +30,7 @@ type Params struct {
 
 	// Silence is how long a validator may send no heartbeat before it loses its reward and is jailed.
 	// It must be at least twice App.Heartbeat. A validator has 32 to 63 blocks on top, so that no pause
-	// between blocks can jail it. The default of 0 jails nobody, since a stable leader can censor heartbeats.
+	// between blocks can jail it. The default of 0 jails nobody.
 	Silence int64
 
 	// TestStake is the least that Allocate bonds for the first validators together if the genesis has
