@@ -2,7 +2,8 @@ package staking
 
 import (
 	"cmp"
-	"errors"
+	"fmt"
+	"strings"
 
 	"github.com/synodkit/synod/chain/ledger"
 	"github.com/synodkit/synod/chain/sign"
@@ -38,24 +39,27 @@ func (p Params) ReviewGenesis(c *kvledger.Context) error {
 		return err
 	}
 	var weight uint64
-	var objections []error
+	var objections []string
 	for _, seat := range c.Validators() {
 		if v, known := Validators.Get(c, seat.Key); !known {
 			weight += seat.Weight
 		} else if !v.Punished {
 			weight += v.Bonded.Tokens / p.Unit
 			if v.Jailed {
-				objections = append(objections, refusef("validator %v was retired or jailed, but this genesis seats it again: "+
+				objections = append(objections, fmt.Sprintf("validator %v was retired or jailed, but this genesis seats it again: "+
 					"run its node or leave it out, since the chain may not start without it", seat.Key))
 			}
 		}
 	}
 	supply := bank.Supply(c)
 	if units := supply / p.Unit; weight < units/10 {
-		objections = append(objections, refusef("whoever bonds %d of the %d tokens can halt this chain: the validators' weights add up to %d, want %d or more",
+		objections = append(objections, fmt.Sprintf("whoever bonds %d of the %d tokens can halt this chain: the validators' weights add up to %d, want %d or more",
 			(weight+1)/2*p.Unit, supply, weight, units/9))
 	}
-	return errors.Join(objections...)
+	if len(objections) > 0 {
+		return kvledger.Refusal(strings.Join(objections, "; "))
+	}
+	return nil
 }
 
 // Init registers the present validators. For each unit of their weight it mints Unit tokens, and bonds
