@@ -7,6 +7,7 @@ import (
 	"maps"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/internal/signing"
 	"github.com/synodkit/synod/p2p"
@@ -51,6 +52,7 @@ type members struct {
 	own    stm.Var[identityProof]
 	peers  *stm.Var[map[p2p.PeerID]uint64] // the newest peer that proved to be each member
 	claims *storeClaims
+	copied stm.Var[storeClaim] // the newest claim with this node's key that it has ignored as foreign
 
 	bonded *stm.Var[map[p2p.PeerID]sign.PublicKey] // like peers, for validators with such keys
 }
@@ -140,16 +142,42 @@ func (m *members) verifyAnswer(peer p2p.PeerID, asked uint64, a memberAnswer) er
 	return nil
 }
 
-// errForeignClaim refuses a peer that takes a restored copy for this validator. That peer ignores this node anyway.
-func errForeignClaim(peer p2p.PeerID) error {
-	return fmt.Errorf("%w: peer %s knows this validator from a restore of another history; if that is a trial, stop it", handshake.ErrRefused, peer)
+// refuseForeign refuses a peer that takes a restored copy for this validator. That peer ignores this node anyway.
+func (m *members) refuseForeign(ctx context.Context, peer p2p.PeerID, c storeClaim) error {
+	if c.supersedes(m.copied.Load(ctx)) {
+		m.copied.Store(ctx, c)
+	}
+	return fmt.Errorf("%w: peer %s knows this validator from a restore of another history; "+
+		"if that is a trial, stop it, and otherwise stop this node, whose store is outdated", handshake.ErrRefused, peer)
+}
+
+// watchCopy stops the node if it enters the era of a claim that it has ignored. It can do so if
+// its blocks above the origin were undecided in the checkpoint, and both histories have finalized them.
+func (m *members) watchCopy(ctx context.Context, view *chainView) error {
+	var checked chain.BlockNo
+	for {
+		final, err := stm.Query(ctx, func(tx *stm.Tx) chain.BlockNo {
+			tx.Check(!m.copied.Get(tx).isZero())
+			final := view.Finalized(tx).BlockNo
+			tx.Check(final > checked)
+			return final
+		})
+		if err != nil {
+			return err
+		}
+		if !m.claims.isForeign(ctx, m.copied.Load(ctx)) {
+			return m.alerts.stop(ctx, fmt.Errorf("%w: this node has followed the chain into an era in which a restored store has its key, so it could vote twice. "+
+				"Put the restored store back, or rejoin from another member's checkpoint (package node/recovery)", ErrStoreLost))
+		}
+		checked = final
+	}
 }
 
 // admit acts on a verified answer.
 func (m *members) admit(ctx context.Context, peer p2p.PeerID, a memberAnswer) error {
 	if self := m.own.Load(ctx).self; a.Remembered.excludes(self.Store) {
 		if m.claims.isForeign(ctx, a.Remembered) {
-			return errForeignClaim(peer)
+			return m.refuseForeign(ctx, peer, a.Remembered)
 		}
 		lost := fmt.Errorf("%w: peer %s knows this node, member %d, with another store. It could vote twice and fork the chain. "+
 			"Put the original store back (not an older copy), or rejoin from another member's checkpoint (package node/recovery)",

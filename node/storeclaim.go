@@ -108,8 +108,8 @@ func (s *storeClaims) of(ctx context.Context, member string) storeClaim {
 	return storeClaim{}
 }
 
-// isForeign reports whether a claim is of an era that this node cannot enter, because it has finalized
-// a block above that era's origin in an earlier one. The claimed store signs only in that era or later.
+// isForeign reports whether a claim is of a later era than this node's, which has finalized a block above that
+// era's origin. The claimed store signs only in that era or later. See members.watchCopy for a node that enters it.
 func (s *storeClaims) isForeign(ctx context.Context, c storeClaim) bool {
 	if c.Created >= 0 {
 		return false

@@ -83,7 +83,7 @@ func (au *authenticator) identifyValidator(ctx context.Context, s *registry.Scop
 	}
 	switch {
 	case a.Remembered.excludes(standby.Store) && m.claims.isForeign(ctx, a.Remembered):
-		return errForeignClaim(peer)
+		return m.refuseForeign(ctx, peer, a.Remembered)
 	case a.Remembered.excludes(standby.Store):
 		return au.alerts.stop(ctx, fmt.Errorf("%w: peer %s knows validator %v with another store, so it could vote twice. "+
 			"Put the original store back, or bond a new key", ErrStoreLost, peer, standby.Key))

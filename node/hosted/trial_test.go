@@ -145,3 +145,32 @@ func TestLogWithoutAnEraTakesTheBlocksOfSurvivors(t *testing.T) {
 		c.goOn(0, 1, 2, 3)
 	})
 }
+
+// Both histories finalize a block that was undecided in the checkpoint, so the old store can still enter the era.
+// It does so through the carrier, which has never met the restored store.
+func TestStoreThatHasIgnoredAClaimStopsOnEnteringItsEra(t *testing.T) {
+	simulate(t, "jolteon mysticeti", func(c *cluster) {
+		c.slots(time.Second, 1000)
+		c.Start(0, 1, 2, 3)
+		c.goOn(0, 1, 2, 3)
+		backup, origin := c.Checkpoint(0), c.Height(0)
+		c.Reach(origin+1, 3)
+		c.Sleep(5 * time.Millisecond)
+		c.Crash(0, 1, 2, 3)
+		old := c.At[3].Disk
+		c.beginEra(backup, 1, 0, 1, 2, 3)
+		c.goOn(0, 1, 2, 3)
+		c.Crash(3)
+		c.Start(carrier)
+		c.goOn(carrier)
+		c.Stop(carrier)
+
+		c.At[3].Disk = old
+		c.Start(3)
+		c.Sleep(3 * time.Second)
+		c.ErrorContains(c.At[3].Warned(node.Mismatched), "from a restore of another history")
+		c.Crash(0, 1, 2)
+		c.Start(carrier)
+		c.ErrorIs(c.Ended(3), node.ErrStoreLost)
+	})
+}
