@@ -3,6 +3,7 @@ package project
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"testing"
@@ -132,10 +133,15 @@ func TestGoVersionIsSynods(t *testing.T) {
 func TestOnlyACloneBesideTheProjectIsRelative(t *testing.T) {
 	parent := t.TempDir()
 	source := Source{Clone: filepath.Join(parent, "synod")}
+	require.NoError(t, os.Mkdir(source.Clone, 0o700))
 	absolute := filepath.ToSlash(source.Clone)
 	paths := map[string]string{filepath.Join(parent, "gold"): "../synod", t.TempDir(): absolute}
 	if link := filepath.Join(parent, "link"); os.Symlink(t.TempDir(), link) == nil {
 		paths[link] = absolute
+		t.Chdir(link)
+		if runtime.GOOS != "windows" { // there, ".." does not follow the link
+			paths[filepath.Join("..", "silver")] = absolute
+		}
 	}
 	for dir, want := range paths {
 		_, err := Write(dir, starter(), source)

@@ -1,6 +1,7 @@
 package project
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -32,13 +33,16 @@ func (s Source) String() string {
 	return s.Module + " " + s.Version
 }
 
-// seenFrom gives a clone beside the project's absolute directory a relative path, so that go.mod also works
-// on other machines. From a link, that path would lead elsewhere.
+// seenFrom gives a clone beside the project's directory a relative path, so that go.mod also works on
+// other machines. That path must lead to the clone whether or not links are followed first.
 func (s Source) seenFrom(project string) Source {
-	_, err := os.Readlink(project)
-	linked := err == nil
-	if s.Clone != "" && filepath.Dir(s.Clone) == filepath.Dir(project) && !linked {
-		s.Clone = filepath.Join("..", filepath.Base(s.Clone))
+	relative := filepath.Join("..", filepath.Base(s.Clone))
+	absolute, err1 := filepath.Abs(project)
+	resolved, err2 := filepath.EvalSymlinks(project)
+	beside, err3 := os.Stat(filepath.Join(resolved, relative))
+	clone, err4 := os.Stat(s.Clone)
+	if errors.Join(err1, err2, err3, err4) == nil && os.SameFile(beside, clone) && filepath.Join(absolute, relative) == s.Clone {
+		s.Clone = relative
 	}
 	return s
 }

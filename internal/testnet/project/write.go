@@ -33,14 +33,14 @@ func Write(dir string, starter fs.FS, source Source) (name string, err error) {
 		return "", err
 	}
 	name = chainName(filepath.Base(absolute))
-	files, err := render(starter, name, source.seenFrom(absolute))
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		return "", err
+	}
+	files, err := render(starter, name, source.seenFrom(dir))
 	if err != nil {
 		return "", err
 	}
 	if err := checkAbsent(dir, files); err != nil {
-		return "", err
-	}
-	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return "", err
 	}
 	return name, createAll(dir, files)
