@@ -84,7 +84,7 @@ func (p *program) newKeysNew(dir *string, asJSON *bool) *cobra.Command {
 		_, err := home.ReadGenesis(w.Dir)
 		beforeLaunch := errors.Is(err, fs.ErrNotExist)
 		switch {
-		case beforeLaunch && !cmd.Flags().Changed("home"):
+		case beforeLaunch && (!cmd.Flags().Changed("home") || *dir == ""):
 			return fmt.Errorf("%w; name the directory for the key with --home", err)
 		case err != nil && !beforeLaunch:
 			return err
