@@ -27,7 +27,7 @@ import (
 )
 
 const restoreHelp = `Rebuild the db/ of a stopped node so that it cannot sign twice. It works with every protocol.
-The db/ must be empty, unless --replace moves it aside.
+The db/ must be empty, unless --replace moves it aside. If the restore then fails, it is put back.
 
 If the protocol forks, any checkpoint of the network will do. The others need the checkpoint
 of another member, with blocks decided after this node stopped. --node waits for such blocks. With
@@ -119,15 +119,15 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 		sum, err = o.fill(ctx, st, cfg, n)
 		return err
 	})
+	if err != nil && o.oldStore != "" {
+		o.undoMove(n.Store())
+	}
 	switch {
 	case errors.Is(err, store.ErrNotEmpty), errors.Is(err, pebble.ErrCorrupt), errors.Is(err, pebble.ErrForeign):
 		return sum, fmt.Errorf("%w; restore overwrites no store: move %s aside first, or add --replace", err, n.Store())
 	case errors.Is(err, host.ErrEra):
 		return sum, fmt.Errorf("%w; repeat this command with --era", err)
 	case errors.Is(err, recovery.ErrTooOld):
-		if o.oldStore != "" {
-			o.warn("nothing is restored: to undo this command, replace the files in %s with those in %s", n.Store(), o.oldStore)
-		}
 		return sum, fmt.Errorf("%w; take one from another member after that time and repeat this command, or see --help", err)
 	case err != nil:
 		return sum, err

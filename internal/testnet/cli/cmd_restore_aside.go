@@ -17,10 +17,7 @@ import (
 // on the same volume, and the old files go to a hidden directory in it. That is impossible beside
 // unrelated files, which must stay. The caller holds the folder's lock.
 func (o *restoreOptions) moveAside(dir string) error {
-	entries, _ := os.ReadDir(dir) // opening it reports any error
-	entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-		return strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found"
-	})
+	entries, _ := visibleEntries(dir) // opening it reports any error
 	if len(entries) == 0 {
 		return nil
 	}
@@ -44,7 +41,9 @@ func (o *restoreOptions) moveAside(dir string) error {
 	}
 	if linked || errors.Is(err, syscall.EBUSY) {
 		old = unusedName(filepath.Join(dir, ".old-"))
-		err = moveEntries(old, dir, entries)
+		if err = os.Mkdir(old, 0o700); err == nil {
+			err = moveEntries(old, dir, entries)
+		}
 	}
 	if err != nil {
 		return fmt.Errorf("--replace: %w", err)
@@ -52,6 +51,40 @@ func (o *restoreOptions) moveAside(dir string) error {
 	o.oldStore = old
 	o.reportOldStore(old)
 	return nil
+}
+
+// undoMove follows a restore that has failed after moveAside.
+func (o *restoreOptions) undoMove(dir string) {
+	if err := putBack(dir, o.oldStore); err != nil {
+		o.warn("nothing is restored, and the old store could not be moved back from %s: %v", o.oldStore, err)
+		return
+	}
+	o.warn("nothing is restored, so the old store is back in %s", dir)
+}
+
+// putBack deletes the unfinished store in dir, and returns the one that moveAside has moved to old.
+func putBack(dir, old string) error {
+	unfinished, err := visibleEntries(dir)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, e := range unfinished {
+		if err := os.Remove(filepath.Join(dir, e.Name())); err != nil {
+			return err
+		}
+	}
+	if filepath.Dir(old) != filepath.Clean(dir) {
+		_ = os.Remove(dir) // Rename reports it if it stays
+		return os.Rename(old, dir)
+	}
+	entries, err := os.ReadDir(old)
+	if err != nil {
+		return err
+	}
+	if err := moveEntries(dir, old, entries); err != nil {
+		return err
+	}
+	return os.Remove(old)
 }
 
 // reportOldStore advises deleting the directory unless hidden files have moved with the store.
@@ -76,11 +109,16 @@ func unusedName(prefix string) string {
 	}
 }
 
-// moveEntries moves entries of from to a new directory.
+// visibleEntries lists dir without the hidden files and the file system's own.
+func visibleEntries(dir string) ([]fs.DirEntry, error) {
+	entries, err := os.ReadDir(dir)
+	return slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+		return strings.HasPrefix(e.Name(), ".") || e.Name() == "lost+found"
+	}), err
+}
+
+// moveEntries moves entries of from to another directory.
 func moveEntries(to, from string, entries []fs.DirEntry) error {
-	if err := os.Mkdir(to, 0o700); err != nil {
-		return err
-	}
 	for _, e := range entries {
 		if err := os.Rename(filepath.Join(from, e.Name()), filepath.Join(to, e.Name())); err != nil {
 			return err

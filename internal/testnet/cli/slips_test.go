@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
@@ -14,6 +15,7 @@ import (
 func TestKeyIsMadeBeforeTheLaunch(t *testing.T) {
 	t.Chdir(t.TempDir())
 	failsEarly(t, "name the directory for the key with --home", "keys", "new", "owner")
+	failsEarly(t, "name the directory for the key with --home", "keys", "new", "owner", "--home", "")
 	status, made, stderr := command(t.Context(), "keys", "new", "owner", "--home", "wallet")
 	require.Zero(t, status, stderr)
 	require.Contains(t, stderr, "wallet belongs to no network yet")
@@ -33,16 +35,42 @@ func TestSlipsGetARemedy(t *testing.T) {
 	failsEarly(t, "connection refused; check --node, and that the node runs", "status", "--node", closedPort(t))
 }
 
-func TestRefusedRestoreCanBeUndone(t *testing.T) {
-	t.Parallel()
-	dir, folders := initFolders(t, 1, "--consensus", "tendermint")
-	mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
-	file := filepath.Join(t.TempDir(), "checkpoint")
-	mustRun(t, "store", "checkpoint", "--home", folders[0], "--out", file)
-	db := folder.StoreDir(folders[0])
-	failsEarly(t, "replace the files in "+db+" with those in "+db+".old-1", "store", "restore", "--home", folders[0], "--from", file, "--replace")
+func TestRefusedRestorePutsTheStoreBack(t *testing.T) {
+	for _, layout := range []string{"plain", "link", "link with notes"} {
+		t.Run(layout, func(t *testing.T) {
+			t.Parallel()
+			dir, folders := initFolders(t, 1, "--consensus", "tendermint")
+			db := folder.StoreDir(folders[0])
+			if layout != "plain" {
+				require.NoError(t, os.Remove(db))
+				if err := os.Symlink(t.TempDir(), db); err != nil {
+					t.Skip(err)
+				}
+			}
+			mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
+			file := filepath.Join(t.TempDir(), "checkpoint")
+			mustRun(t, "store", "checkpoint", "--home", folders[0], "--out", file)
+			if layout == "link with notes" {
+				require.NoError(t, os.WriteFile(filepath.Join(db, "notes"), nil, 0o600))
+			}
+			files := func() []string {
+				names, err := filepath.Glob(filepath.Join(db+"*", "*"))
+				require.NoError(t, err)
+				target, _ := os.Readlink(db) // empty unless it is a link
+				return append(names, target)
+			}
+			before := files()
 
-	require.NoError(t, os.RemoveAll(db))
-	require.NoError(t, os.Rename(db+".old-1", db))
-	mustRun(t, "up", "--data-dir", dir, "--until-block", "3")
+			failsEarly(t, "the old store is back in "+db, "store", "restore", "--home", folders[0], "--from", file, "--replace")
+			require.Equal(t, before, files())
+			noted, err := stoppedSince(folders[0], time.Time{})
+			require.NoError(t, err)
+			require.NotZero(t, noted)
+
+			mustRun(t, "up", "--data-dir", dir, "--until-block", "3")
+			noted, err = stoppedSince(folders[0], time.Time{})
+			require.NoError(t, err)
+			require.Zero(t, noted, "the node has signed since the first attempt")
+		})
+	}
 }
