@@ -43,9 +43,7 @@ func TestRefusedRestorePutsTheStoreBack(t *testing.T) {
 			db := folder.StoreDir(folders[0])
 			if layout != "plain" {
 				require.NoError(t, os.Remove(db))
-				if err := os.Symlink(t.TempDir(), db); err != nil {
-					t.Skip(err)
-				}
+				require.NoError(t, os.Symlink(t.TempDir(), db))
 			}
 			mustRun(t, "up", "--data-dir", dir, "--until-block", "1")
 			file := filepath.Join(t.TempDir(), "checkpoint")
