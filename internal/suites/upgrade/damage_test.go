@@ -14,11 +14,14 @@ import (
 
 // The check of a recorded network fails if one store is damaged, although its peers have all blocks.
 func TestStoredDamageIsNoticed(t *testing.T) {
-	needRelease(t)
+	r := needRelease(t)
 	if source.From == "" {
 		t.Skip("needs recordings")
 	}
-	const victim = "TestStoredNetwork/tendermint/plain/mixed"
+	victim := "TestStoredNetwork/tendermint/plain/mixed"
+	if r.sparse {
+		victim = "TestStoredNetwork/tendermint/staking/mixed"
+	}
 	from := t.TempDir()
 	recordingtest.Copy(t, filepath.Join(source.From, victim), filepath.Join(from, victim))
 	logs, err := filepath.Glob(filepath.Join(from, victim, "network", "node1", "db", "*.log"))

@@ -41,9 +41,12 @@ type release struct {
 	serviceProtocols, serviceShapes string
 	serviceStates                   string // the values of -state for testdata/counters
 	serviceFormat                   uint64
-	rules                           uint32 // the newest version of the consensus rules
+	rules                           uint32 // the version of the consensus rules with which new networks begin
 	versionedRules                  string // the protocols whose new networks run that version, if it is positive
 	outdatedRules                   string // the protocols whose validators can ask for newer rules
+	optionalRules                   string // the protocols that have version 3, which validators must ask for
+	appVersion                      int    // the newest version with which cmd/synod can found its chain
+	sparse                          bool   // see skipUnrecorded
 	staking                         bool
 	batches                         bool // nodes serve POST /txs
 	blocks                          bool // nodes serve GET /block/{height}
@@ -98,6 +101,26 @@ var releases = map[string]release{
 		serviceStates:    "retained disk",
 		serviceFormat:    3,
 		outdatedRules:    "mysticeti bullshark",
+		sparse:           true,
+		rules:            2,
+		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		staking:          true,
+		batches:          true,
+		blocks:           true,
+		nodeFlags:        "--snapshot-every 5 --join=false",
+		routes:           "/status /chain?from=1 /headers /validators /health /throughput /peers /ledger /block/latest",
+	},
+	"ff7d22a5": {
+		protocols: `gasper praos grandpa grandpa-praos grandpa-leaderschedule leaderschedule tendermint raft jolteon
+			zab kraft modsmart smartbft algorand icc snowman mysticeti bullshark`,
+		shapes:           "gasper praos grandpa tendermint jolteon mysticeti raft zab",
+		serviceProtocols: "raft zab kraft tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
+		serviceShapes:    "raft modsmart jolteon mysticeti",
+		serviceStates:    "retained disk",
+		serviceFormat:    3,
+		optionalRules:    "mysticeti bullshark",
+		appVersion:       1,
+		sparse:           true,
 		rules:            2,
 		versionedRules:   "gasper grandpa tendermint jolteon modsmart smartbft algorand icc snowman mysticeti bullshark",
 		staking:          true,
@@ -125,6 +148,13 @@ func needPrograms(t *testing.T) release {
 		t.Skip("needs the programs of both trees: run bash .ci/compat live")
 	}
 	return r
+}
+
+// skipUnrecorded skips a variant that runs live, but that a sparse release leaves out of its recordings to keep them small.
+func (r release) skipUnrecorded(t *testing.T) {
+	if r.sparse && !source.Live() {
+		t.Skip("this variant has no recording")
+	}
 }
 
 func listed(list, word string) bool { return slices.Contains(strings.Fields(list), word) }

@@ -138,6 +138,31 @@ func TestRollingDAGFoundersOfBothReleases(t *testing.T) {
 	})
 }
 
+// A network that the release has switched to version 3 keeps it, and blocks need nodes of both versions.
+func TestStoredRules3(t *testing.T) {
+	forEach(t, needRelease(t).optionalRules, func(t *testing.T, protocol string) {
+		w, blocks := writtenNetwork(t, protocol, func(w *network) []api.Block {
+			w.initTestnet(true)
+			w.flags = []string{"--rules", "3"}
+			w.start(released(testnet), w.nodes...)
+			for _, n := range w.nodes {
+				await(w.t, n.name+" switches", func() bool { return w.status(n).Rules == 3 })
+			}
+			blocks := w.chain(w.nodes[0])
+			w.awaitHeight(uint64(len(blocks)) + 4)
+			stop(syscall.SIGKILL, w.nodes[:size/2]...)
+			stop(syscall.SIGTERM, w.nodes[size/2:]...)
+			return blocks
+		})
+		upgraded := w.nodes[0]
+		w.start(current(testnet), w.nodes[:size/2]...)
+		w.requirePrefix(upgraded, blocks)
+		w.start(oldest(testnet), w.nodes[size/2:]...)
+		w.awaitHeight(w.status(upgraded).Height + 10)
+		require.EqualValues(t, 3, w.status(upgraded).Rules)
+	})
+}
+
 // bondUpTo bonds once, and waits until node0 votes with the resulting weight.
 func (l *load) bondUpTo(weight uint64) {
 	l.bond()

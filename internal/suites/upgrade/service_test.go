@@ -143,6 +143,9 @@ func TestServiceDirectoriesAndBackups(t *testing.T) {
 	r := needRelease(t)
 	forEach(t, r.serviceProtocols, func(t *testing.T, protocol string) {
 		forEach(t, r.serviceStates, func(t *testing.T, state string) {
+			if state == "disk" && !listed(r.serviceShapes, protocol) { // a DiskMap's files do not depend on the protocol
+				r.skipUnrecorded(t)
+			}
 			site, peers := recordingtest.Written(t, source, networkPorts, func(site recordingtest.Site) []string {
 				peers := initMembers(t, site)
 				c := clusterAt(t, site, peers, protocol, state)

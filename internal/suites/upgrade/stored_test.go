@@ -27,6 +27,9 @@ func TestStoredNetwork(t *testing.T) {
 	}
 	forEach(t, r.protocols, func(t *testing.T, protocol string) {
 		forEach(t, ledgers, func(t *testing.T, ledger string) {
+			if ledger == "plain" { // a network with stake stores all that one without it does
+				r.skipUnrecorded(t)
+			}
 			forEach(t, ways, func(t *testing.T, ending string) {
 				testStoredNetwork(t, protocol, ledger == "staking", map[string]int{"mixed": size / 2, "killed": size}[ending])
 			})

@@ -37,6 +37,34 @@ func TestSynodStores(t *testing.T) {
 	})
 }
 
+// A chain that was founded with version 1 of the ledger keeps a retirement, and blocks need nodes of both versions.
+func TestSynodStakeVersion1(t *testing.T) {
+	if needRelease(t).appVersion < 1 {
+		t.Skip("this release has only version 0 of the ledger")
+	}
+	w, blocks := writtenNetwork(t, "tendermint", func(w *network) []api.Block {
+		w.init(released(synod), "--consensus", w.protocol, "--epoch-slots", "5", "--app-version", "1")
+		w.start(released(synod), w.nodes...)
+		w.transact(released(synod), w.nodes[0], "retire --from alice --validator node3")
+		await(w.t, "node3 has no seat", func() bool { return w.seats(w.nodes[0]) == size-1 })
+		blocks := w.chain(w.nodes[0])
+		w.awaitHeight(uint64(len(blocks)) + 2)
+		stop(syscall.SIGKILL, w.nodes[:size/2]...)
+		stop(syscall.SIGTERM, w.nodes[size/2:]...)
+		return blocks
+	})
+	upgraded := w.nodes[0]
+	w.start(current(synod), upgraded)
+	w.requirePrefix(upgraded, blocks)
+	w.start(oldest(synod), w.nodes[1:size-1]...)
+	w.transact(current(synod), upgraded, "send --from bob --to carol --amount 1")
+	require.Equal(t, size-1, w.seats(upgraded))
+}
+
+func (w *network) seats(n *server) int {
+	return len(getJSON[api.Validators](n, "/validators").Validators)
+}
+
 func (w *network) awaitHeight(height uint64) {
 	w.t.Helper()
 	for _, n := range w.nodes {
