@@ -1,8 +1,11 @@
 package folder
 
 import (
+	"bytes"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"hash/crc32"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -12,7 +15,7 @@ import (
 	"github.com/synodkit/synod/internal/testnet/home"
 )
 
-// historyMax limits the confirmed entries. An open one stays until a command has settled it.
+// historyMax limits the confirmed entries. An open one stays until a command has settled it, unless it was refused.
 const historyMax = 256
 
 // sentTransfer is one entry of an account's history.
@@ -26,7 +29,16 @@ type sentTransfer struct {
 
 	Refused bool `json:"refused,omitempty"` // it is open, and its command has reported a refusal
 	Named   bool `json:"named,omitempty"`   // its payment is in the journal, which settles it
+
+	Checksum uint32 `json:"checksum,omitempty"` // of an open entry; releases up to v0.5.0 write none
 }
+
+// checksum covers what a repeated command needs to recognize its transaction. It is never 0.
+func (s sentTransfer) checksum() uint32 {
+	return crc32.ChecksumIEEE(fmt.Append(nil, s.Hash, s.Nonce, s.Salt, s.Open, s.Refused)) | 1
+}
+
+func (s sentTransfer) isDamaged() bool { return s.Checksum != 0 && s.Checksum != s.checksum() }
 
 // holdsElsewhere reports whether another node than peer has taken s with a nonce.
 func (s sentTransfer) holdsElsewhere(nonce uint64, peer string) bool {
@@ -39,6 +51,7 @@ type history struct {
 	file    string
 	entries []sentTransfer
 	unread  bool // the file may hold other entries, so it must stay
+	damaged bool // the file has lost an open entry
 }
 
 // history returns that of a key, for a node in an era. The caller holds the key's lock.
@@ -51,25 +64,51 @@ func (w Wallet) history(k Key, era uint64) *history {
 func readHistory(file string) *history {
 	text, err := os.ReadFile(file)
 	h := &history{file: file, unread: err != nil && !errors.Is(err, fs.ErrNotExist)}
-	_ = json.Unmarshal(text, &h.entries) // without a history, the node's check remains
+	if json.Unmarshal(text, &h.entries) != nil {
+		// Without confirmed entries, the node's check remains. Only an open one protects against paying twice.
+		h.damaged = bytes.Contains(text, []byte(`"open"`)) || bytes.Contains(text, []byte(`"checksum"`))
+	}
+	h.damaged = h.damaged || slices.ContainsFunc(h.entries, sentTransfer.isDamaged)
 	return h
+}
+
+// check refuses a history in which a repeated command could miss its earlier transaction.
+func (h *history) check() error {
+	if !h.damaged {
+		return nil
+	}
+	return fmt.Errorf("nothing was sent: %s is damaged, and lists a transaction that no node has confirmed; "+
+		"find out whether the key's failed commands have paid, and then delete that file", h.file)
 }
 
 // put adds or replaces an entry, and reports whether it is saved.
 func (h *history) put(s sentTransfer) bool {
 	h.remove(s.Hash)
+	s.Checksum = 0
+	if s.Open {
+		s.Checksum = s.checksum()
+	}
 	h.entries = append(h.entries, s)
+	h.trim()
+	return h.save()
+}
+
+// trim keeps the last historyMax confirmed entries. A refused entry leaves once it is older than all those, or
+// with the entry that has taken its nonce. Without that one, an equal command could not rule out that it has run.
+func (h *history) trim() {
 	confirmed := 0
-	for i := len(h.entries) - 1; i >= 0; i-- {
-		if h.entries[i].Open {
-			continue
+	droppedNonces := map[uint64]bool{}
+	for i, s := range slices.Backward(h.entries) {
+		if confirmed == historyMax && !s.Open {
+			droppedNonces[s.Nonce] = true
 		}
-		confirmed++
-		if confirmed > historyMax {
+		if confirmed == historyMax && (!s.Open || s.Refused) {
 			h.entries = slices.Delete(h.entries, i, i+1)
+		} else if !s.Open {
+			confirmed++
 		}
 	}
-	return h.save()
+	h.entries = slices.DeleteFunc(h.entries, func(s sentTransfer) bool { return s.Open && s.Refused && droppedNonces[s.Nonce] })
 }
 
 func (h *history) forget(id chain.Hash) {
@@ -88,7 +127,7 @@ func (h *history) remove(id chain.Hash) {
 
 // save replaces the file, so that a crash or a full disk leaves the old one.
 func (h *history) save() bool {
-	if h.unread {
+	if h.unread || h.damaged {
 		return false
 	}
 	text, _ := json.Marshal(h.entries) // entries always encode

@@ -1,8 +1,10 @@
 package folder
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -21,6 +23,55 @@ func TestHistoryDropsOnlyConfirmedEntries(t *testing.T) {
 	want := append(h.entries[:1:1], h.entries[2:]...)
 	require.True(t, h.put(want[len(want)-1]))
 	require.Equal(t, want, readHistory(h.file).entries)
+}
+
+func TestHistoryDropsOldRefusals(t *testing.T) {
+	refused := sentTransfer{Hash: chain.Hash{31: 1}, Open: true, Refused: true}
+	rival := sentTransfer{Hash: chain.Hash{31: 2}}
+	for name, first := range map[string][]sentTransfer{
+		"before its rival": {refused, rival},
+		"after its rival":  {rival, refused},
+		"without a rival":  {refused},
+	} {
+		h := history{entries: first}
+		for i := range historyMax - 2 {
+			h.entries = append(h.entries, sentTransfer{Nonce: uint64(i + 1)})
+		}
+		h.trim()
+		require.True(t, slices.Contains(h.entries, refused), name)
+
+		h.entries = append(h.entries, sentTransfer{Nonce: historyMax - 1}, sentTransfer{Nonce: historyMax})
+		h.trim()
+		require.False(t, slices.Contains(h.entries, refused), name)
+		require.Equal(t, historyMax, len(h.entries), name)
+	}
+}
+
+func TestDamagedHistoryIsRefusedOrKeepsItsOpenEntry(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "alice.sent")
+	open := sentTransfer{Hash: chain.Hash{1}, Nonce: 7, Salt: 99, Open: true}
+	require.True(t, readHistory(file).put(open))
+	require.NoError(t, readHistory(file).check())
+	whole, err := os.ReadFile(file)
+	require.NoError(t, err)
+	for i := range whole {
+		for bit := range 8 {
+			flipped := bytes.Clone(whole)
+			flipped[i] ^= 1 << bit
+			require.NoError(t, os.WriteFile(file, flipped, 0o600))
+			h := readHistory(file)
+			if h.check() != nil {
+				require.False(t, h.put(sentTransfer{}), "a named payment has erased the damage")
+				continue
+			}
+			require.Len(t, h.entries, 1, "%s", flipped)
+			h.entries[0].Checksum = 0
+			require.Equal(t, open, h.entries[0], "%s", flipped)
+		}
+	}
+
+	require.NoError(t, os.WriteFile(file, []byte(`[{"nonce":`), 0o600))
+	require.NoError(t, readHistory(file).check(), "confirmed entries are only a help")
 }
 
 func TestHistoryNeverWritesIntoItsFile(t *testing.T) {

@@ -39,6 +39,9 @@ func (w Wallet) Send(ctx context.Context, n *api.Client, d Draft) ([]byte, error
 		return nil, err
 	}
 	p := payer{node: n, peer: status.PeerID, era: status.Origin.Era, draft: d, history: w.history(d.From, status.Origin.Era)}
+	if err := p.history.check(); err != nil {
+		return nil, err
+	}
 	t, err := p.resume(ctx, w.inEachVersion(d))
 	if err == nil && w.Resumed != nil {
 		w.Resumed()

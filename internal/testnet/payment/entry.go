@@ -2,14 +2,12 @@ package payment
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/env"
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/store"
 )
 
@@ -18,30 +16,6 @@ const (
 	paymentPrefix = "client/payment/" // and a name, for its record in JSON
 	ownerPrefix   = "client/tx/"      // and the ID of a transaction, for the name of its payment
 )
-
-// record is a payment that has a nonce.
-type record struct {
-	Digest  chain.Hash   `json:"digest"`
-	Genesis chain.Hash   `json:"genesis"`
-	Era     uint64       `json:"era,omitempty"` // in which From and Final hold
-	Nonce   uint64       `json:"nonce"`
-	Salt    int64        `json:"salt"`              // see Order.Sign
-	From    uint64       `json:"from"`              // no block below this height has spent the nonce
-	IDs     []chain.Hash `json:"ids"`               // of all that were signed for it, with that nonce
-	Foreign []chain.Hash `json:"foreign,omitempty"` // of those that an equal payment had signed first
-	Expires int64        `json:"expires"`           // the last block time of any of them
-	Final   *api.Tx      `json:"final,omitempty"`
-	Signed  [][]byte     `json:"signed,omitempty"` // see Order.KeepSigned
-}
-
-func (r *record) signed(id chain.Hash) []byte {
-	for _, raw := range r.Signed {
-		if chain.HashOf(raw) == id {
-			return raw
-		}
-	}
-	return nil
-}
 
 // entry is the place of one payment in a journal. Its errors are permanent.
 type entry struct {
@@ -60,7 +34,7 @@ func (e *entry) load() error {
 		return nil
 	}
 	if err == nil {
-		err = json.Unmarshal(raw, &e.record)
+		e.record, err = decodeRecord(e.name, raw)
 	}
 	return e.explain(err)
 }
@@ -98,9 +72,8 @@ func (e *entry) owns(id chain.Hash) bool { return slices.Contains(e.record.IDs, 
 
 // save writes r after other changes.
 func (e *entry) save(ctx context.Context, r record, first ...Change) error {
-	raw, _ := json.Marshal(r) // a record always encodes
-	e.record = &r             // a write that fails may still take effect
-	return e.write(ctx, append(first, Change{e.key(), raw}))
+	e.record = &r // a write that fails may still take effect
+	return e.write(ctx, append(first, Change{e.key(), r.encode(e.name)}))
 }
 
 func (e *entry) erase(ctx context.Context) error {

@@ -29,7 +29,7 @@ function runs(count, name, body) {
 }
 
 /** Gives up at the first attempt, which reaches the node or not. */
-async function interrupt(delivered, terms) {
+async function interrupt(delivered, terms, options) {
   const controller = new AbortController();
   const faulty = await through(async (url, options) => {
     if (url.endsWith("/simulate")) throw new Error("lost"); // An expired payment then gets as far.
@@ -37,7 +37,7 @@ async function interrupt(delivered, terms) {
     if (delivered) await fetch(url, options);
     controller.abort();
     throw new Error("lost");
-  });
+  }, options);
   await assert.rejects(send(faulty, { ...terms, signal: controller.signal }), { code: "pending" });
 }
 
@@ -127,4 +127,22 @@ if (schema.rules) {
 runs(0, "nothing leaves before it is in the journal", async () => {
   const journal = { getItem: () => null, setItem: () => Promise.reject(new Error("disk full")) };
   await assert.rejects(send(await through(fetch, { journal })), /disk full/);
+});
+
+runs(1, "a damaged entry pays nothing twice", async () => {
+  const journal = newJournal();
+  const name = `synod/${key.address}/id/damaged`;
+  await interrupt(true, { id: "damaged" }, { journal });
+  const whole = journal.getItem(name);
+  const resumed = await through(fetch, { journal });
+  for (const field of ["nonce", "lastExpiry", "hashes"]) {
+    journal.setItem(name, whole.replace(new RegExp(`("${field}":\\D*)(\\d)`), (_, before, digit) => before + (digit ^ 1)));
+    await assert.rejects(send(resumed, { id: "damaged" }), { code: "pending", message: /is damaged/ });
+  }
+
+  const rewritten = JSON.stringify({ ...JSON.parse(whole), searchFrom: 0 }); // as by an earlier release
+  journal.setItem(name, rewritten.replace(/("hashes":\D*)(\d)/, (_, before, digit) => before + (digit ^ 1)));
+  await assert.rejects(send(resumed, { id: "damaged" }), { code: "pending", message: /is damaged/ });
+  journal.setItem(name, rewritten.replace('"searchFrom":0', '"searchFrom":1'));
+  assert.deepEqual(await send(resumed, { id: "damaged" }), await send(resumed, { id: "damaged" }));
 });

@@ -1,6 +1,7 @@
 // What a wallet must remember so that it pays once.
 
 /** @import { Journal } from "./types.js" */
+import { sha256, utf8 } from "./bytes.js";
 import { locked } from "./lock.js";
 
 /** The default journal outside a page. All clients of a process share it. @type {Map<string, string>} */
@@ -11,6 +12,40 @@ export const memoryJournal = {
   setItem: (name, value) => memory.set(name, value),
   removeItem: (name) => memory.delete(name),
 };
+
+// A payment's entry begins so, and its first key holds a hash of the rest. Releases up to v0.5.0 write no checksum,
+// and keep a stale one when they rewrite an entry. They drop the space, by which such an entry goes unchecked.
+const checksumPrefix = '{ "checksum":"';
+
+/** Returns a JSON object, given all but its opening brace. @param {string} fields */
+async function withChecksum(fields) {
+  return `${checksumPrefix}${await sha256(utf8(fields.toWellFormed()))}",${fields}`;
+}
+
+/** @param {Journal} journal @param {string} name @param {object} entry */
+export async function writeEntry(journal, name, entry) {
+  await journal.setItem(name, await withChecksum(JSON.stringify(entry).slice(1)));
+}
+
+/**
+ * Returns a payment's entry, or null if there is none. It refuses damage, since a payment with a wrong nonce,
+ * expiry or hash could be made again.
+ * @param {Journal} journal @param {string} name
+ */
+export async function readEntry(journal, name) {
+  const text = String(await journal.getItem(name) ?? "null");
+  const damaged = new Error(`the journal's item ${name} is damaged, so find out from the chain whether it has run before you delete it`);
+  if (text.startsWith(checksumPrefix) && text !== await withChecksum(text.slice(text.indexOf(",") + 1))) throw damaged;
+  let entry;
+  try {
+    entry = JSON.parse(text);
+  } catch {
+    throw damaged;
+  }
+  // This is all that protects an entry without a checksum.
+  if (entry?.tx && !entry.hashes?.includes(await sha256(entry.tx))) throw damaged;
+  return entry && Object.fromEntries(Object.entries(entry).filter(([key]) => key !== "checksum"));
+}
 
 /** The nonces of one account in a journal: which are spent, and which payments hold the others. */
 export class Nonces {

@@ -7,7 +7,7 @@ import { sha256, toHex, utf8 } from "./bytes.js";
 import { cborString } from "./cbor.js";
 import { need, SynodError } from "./errors.js";
 import { checkedInteger } from "./integers.js";
-import { Nonces } from "./journal.js";
+import { Nonces, readEntry, writeEntry } from "./journal.js";
 import { locked } from "./lock.js";
 import { randomExpiry, signTransaction, txContent } from "./transaction.js";
 
@@ -86,7 +86,7 @@ export class Payment {
   }
 
   async complete() {
-    const stored = JSON.parse(await this.journal.getItem(this.name) ?? "null");
+    const stored = await readEntry(this.journal, this.name);
     const { fingerprint, genesis } = this.entry;
     this.mayRun = stored !== null;
     this.entry = stored ?? this.entry;
@@ -128,7 +128,7 @@ export class Payment {
   async close(outcome) {
     await this.nonces.setHolder(this.entry.nonce, this.name, false);
     if (outcome && this.terms.id) {
-      await this.journal.setItem(this.name, JSON.stringify({ ...this.entry, tx: "", outcome }));
+      await writeEntry(this.journal, this.name, { ...this.entry, tx: "", outcome });
     } else {
       await this.journal.removeItem(this.name);
     }
@@ -217,7 +217,7 @@ export class Payment {
     entry.lastExpiry = Math.max(entry.lastExpiry, Number(expires) || Number.MAX_SAFE_INTEGER);
     entry.hashes = [...entry.hashes.filter((other) => other !== hash), hash];
     await this.nonces.setHolder(entry.nonce, this.name, true);
-    await this.journal.setItem(this.name, JSON.stringify(entry));
+    await writeEntry(this.journal, this.name, entry);
     this.mayRun = true;
     return true;
   }
