@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -20,7 +21,8 @@ const backupHelp = `Copy the genesis, configuration and KEYS of a network or of 
 checkpoint of each store. Nodes may be running. A node in the copy refuses to start until
 "store restore" has given it a store, so that it cannot sign twice by accident.
 
-A key that a signer holds is not in its node's backup: give the signer's directory as --home.`
+A key that a signer holds is not in its node's backup: give the signer's directory as --home.
+The journal of named payments, payment-journal/, is left out, since an old copy of it would pay twice.`
 
 // checkpointFile is the name of the checkpoint in a node's backup.
 const checkpointFile = "checkpoint"
@@ -62,6 +64,9 @@ func (o storeOptions) backup(ctx context.Context) error {
 	if err := os.Rename(partial, out); err != nil {
 		return err
 	}
+	if !home.IsNode(o.home) {
+		o.warnOfJournal()
+	}
 	_, err = fmt.Fprintf(o.stdout, "%s is complete. It holds private keys.\n", out)
 	return err
 }
@@ -95,10 +100,11 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	if err := home.CopyNode(to, n); err != nil {
 		return err
 	}
+	o.warnOfJournal()
 	if n.Config.Signer != "" {
 		o.warn("%s: a signer holds its validator key, which this backup therefore lacks: also run backup with the signer's --home", n.Config.Name)
 	}
-	switch lock, err := folder.TryLock(n.Data); {
+	switch lock, err := o.lockIfStopped(ctx, n); {
 	case errors.Is(err, folder.ErrInUse):
 		if o.node == "" {
 			o.node = cmp.Or(publishedURL(ctx, n), folder.LastEndpoints(n.Data).URL, n.Config.HTTP)
@@ -122,6 +128,25 @@ func (o storeOptions) backupNode(ctx context.Context, to string) error {
 	}
 	o.warnIfNotRestorable(n)
 	return show(o.stdout, storeLine{n.Config.Name, sum, o.last}, false)
+}
+
+// lockIfStopped locks a node's data directory, or returns folder.ErrInUse if the node runs.
+func (o storeOptions) lockIfStopped(ctx context.Context, n home.Node) (io.Closer, error) {
+	if o.node == "" { // otherwise the store's files are not read
+		if err := checkStopped(ctx, o.place()); err != nil {
+			return nil, err
+		}
+	}
+	return folder.TryLock(n.Data)
+}
+
+// warnOfJournal names a journal of payments, which a backup leaves out because an old copy is as unsafe as none.
+func (o storeOptions) warnOfJournal() {
+	journal := filepath.Join(o.home, home.JournalFolder)
+	if _, err := os.Stat(journal); err == nil {
+		o.warn("this backup leaves out %s, so its keys would make each payment with a --payment-id again: "+
+			"keep that folder, and never replace it by an older copy", journal)
+	}
 }
 
 func (o storeOptions) warnIfNotRestorable(n home.Node) {

@@ -34,6 +34,22 @@ func TestBackupRefusesAWrongDataDirectory(t *testing.T) {
 	require.Contains(t, stderr, "warning: node0 has run before")
 }
 
+func TestBackupSaysThatItLeavesOutJournals(t *testing.T) {
+	dir, folders := initFolders(t, 1)
+	warnings := func(from string) int {
+		status, _, stderr := command(t.Context(), "backup", "--home", from, "--out", filepath.Join(t.TempDir(), "saved"))
+		require.Zero(t, status, stderr)
+		return strings.Count(stderr, home.JournalFolder+", so its keys would make each payment")
+	}
+	require.Zero(t, warnings(dir))
+	for _, wallet := range []string{dir, folders[0]} {
+		_, err := home.MakeJournal(wallet)
+		require.NoError(t, err)
+		require.Equal(t, 1, warnings(wallet))
+	}
+	require.Equal(t, 2, warnings(dir))
+}
+
 func TestBackupsHoldAllKeysOfAnOperator(t *testing.T) {
 	_, folders := initFolders(t, 1)
 	nodeDir := filepath.Join(t.TempDir(), "validator")

@@ -38,6 +38,9 @@ func (o *storeOptions) withLedger(ctx context.Context, f func(context.Context, *
 	if exists, err := pebble.Exists(n.Store()); !exists {
 		return errors.Join(fmt.Errorf("--home: %s holds no store", n.Store()), err)
 	}
+	if err := checkStoppedThoroughly(ctx, o.place()); err != nil {
+		return fmt.Errorf("stop the node first: %w", err)
+	}
 	var result error
 	err = folder.WithStore(ctx, n.Data, func(ctx context.Context, st store.Store) error {
 		protocol, err := node.StoredConsensus(st, n.Genesis)

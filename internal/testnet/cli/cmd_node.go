@@ -89,6 +89,9 @@ func (p *program) runNode(ctx context.Context, o nodeOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := checkStopped(ctx, where); err != nil {
+		return err
+	}
 	n, err := p.loadNode(ctx, o)
 	if err != nil {
 		return folder.WithWayOut(err, p.app, where)

@@ -44,6 +44,9 @@ func (p *program) reset(ctx context.Context, dir string, confirmed bool) error {
 	if err != nil {
 		return err
 	}
+	if err := checkStoppedThoroughly(ctx, placesOf(folders)...); err != nil {
+		return fmt.Errorf("stop all nodes first: %w", err)
+	}
 	for _, path := range folders {
 		lock, err := folder.TryLock(path)
 		if err != nil {

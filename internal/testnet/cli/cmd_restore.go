@@ -94,6 +94,9 @@ func (o *restoreOptions) restore(ctx context.Context) (sum store.Summary, err er
 	if err := os.MkdirAll(o.dataDir(), 0o700); err != nil {
 		return sum, err
 	}
+	if err := checkStoppedThoroughly(ctx, o.place()); err != nil {
+		return sum, fmt.Errorf("stop the node first: %w", err)
+	}
 	unlock, err := folder.LockPlace(o.place())
 	if err != nil {
 		return sum, fmt.Errorf("stop the node first: %w", err)

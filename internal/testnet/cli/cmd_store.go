@@ -112,7 +112,7 @@ func (o *storeOptions) verify(ctx context.Context) (store.Summary, error) {
 	if o.home == "" {
 		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, r) })
 	}
-	if err := folder.CheckPlace(o.place()); err != nil {
+	if err := o.checkReadable(ctx); err != nil {
 		return store.Summary{}, err
 	}
 	kept := new(store.Batch)
@@ -138,8 +138,16 @@ func (o *storeOptions) verifyCheckpoint(ctx context.Context, r io.Reader) (store
 	return sum, err
 }
 
+// checkReadable refuses a --home whose store is elsewhere, or is being written.
+func (o *storeOptions) checkReadable(ctx context.Context) error {
+	if err := folder.CheckPlace(o.place()); err != nil {
+		return err
+	}
+	return o.explain(checkStopped(ctx, o.place()))
+}
+
 func (o *storeOptions) explain(err error) error {
-	if errors.Is(err, pebble.ErrLocked) {
+	if errors.Is(err, pebble.ErrLocked) || errors.Is(err, folder.ErrInUse) {
 		return fmt.Errorf("%w; for a running node use --node", err)
 	}
 	return folder.WithWayOut(err, o.app, o.place())
@@ -179,7 +187,7 @@ func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summar
 	if o.node != "" {
 		return o.read(ctx, func(r io.Reader) (store.Summary, error) { return o.verifyCheckpoint(ctx, io.TeeReader(r, w)) })
 	}
-	if err := folder.CheckPlace(o.place()); err != nil {
+	if err := o.checkReadable(ctx); err != nil {
 		return sum, err
 	}
 	if exists, err := pebble.Exists(folder.StoreDir(o.dataDir())); !exists {

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +16,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/synodkit/synod/internal/testnet/api"
 	"github.com/synodkit/synod/internal/testnet/folder"
 	"github.com/synodkit/synod/internal/testnet/home"
 	"github.com/synodkit/synod/internal/testnet/up"
@@ -197,18 +195,4 @@ func withService(file, service []byte) ([]byte, error) {
 		}
 	}
 	return nil, errors.New("services is no plain mapping")
-}
-
-// publishedURL returns where Compose publishes a node on the host, or "" if it does not answer there.
-// The node's folder holds only the address inside its container.
-func publishedURL(ctx context.Context, n home.Node) string {
-	d, _ := readDeployment(filepath.Join(n.Dir, "..")) // it is only a hint
-	if d == nil || d.ports[n.Config.Name] == 0 {
-		return ""
-	}
-	url := fmt.Sprint("http://127.0.0.1:", d.ports[n.Config.Name])
-	if withNode(url, func(c *api.Client) error { return sameNode(ctx, c, n) }) != nil {
-		return ""
-	}
-	return url
 }

@@ -1,0 +1,65 @@
+package folder
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/synodkit/synod/env"
+)
+
+// watchPause is the time between two looks at a store's files.
+const watchPause = 100 * time.Millisecond
+
+// IsOpenWithoutLock reports whether the store in a data directory was not closed, although no lock on that
+// directory is visible. Its node has then crashed, or runs where its locks are hidden, or the directory is a copy.
+func IsOpenWithoutLock(dir string) bool {
+	marker, _ := os.ReadFile(filepath.Join(StoreDir(dir), "SYNOD")) // package pebble does not export its marker
+	if !bytes.HasSuffix(marker, []byte(" open\n")) {
+		return false
+	}
+	lock, err := TryLock(dir)
+	if err == nil {
+		_ = lock.Close() // nothing was written
+	}
+	return !errors.Is(err, ErrInUse)
+}
+
+// LastWritten returns the latest time at which a file of the store in a data directory has changed.
+func LastWritten(dir string) (last time.Time) {
+	files, _ := os.ReadDir(StoreDir(dir)) // whoever opens the store reports the error
+	for _, file := range files {
+		if file.Name() == "LOCK" { // a command that only reads touches it too
+			continue
+		}
+		info, err := file.Info()
+		if err == nil && info.ModTime().After(last) {
+			last = info.ModTime()
+		}
+	}
+	return last
+}
+
+// CheckUnwritten watches the stores in data directories for a time, and returns ErrInUse as soon as one changes.
+// It compares a file's time only with its earlier one, since the writer's clock may differ.
+func CheckUnwritten(ctx context.Context, wait time.Duration, dirs []string) error {
+	before := map[string]time.Time{}
+	for _, dir := range dirs {
+		before[dir] = LastWritten(dir)
+	}
+	for ; wait > 0; wait -= watchPause {
+		if err := env.Sleep(ctx, watchPause); err != nil {
+			return err
+		}
+		for _, dir := range dirs {
+			if !LastWritten(dir).Equal(before[dir]) {
+				return fmt.Errorf("%s is %w, which writes to it without a visible lock, as a container can", StoreDir(dir), ErrInUse)
+			}
+		}
+	}
+	return nil
+}
