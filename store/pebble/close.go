@@ -28,8 +28,8 @@ func (db *database) Close() error {
 	return errors.Join(err, db.shut())
 }
 
-// shut waits for the readers and closes pebble.
-func (db *database) shut() error {
+// dismissReaders admits no more readers, and waits for those that are inside.
+func (db *database) dismissReaders() {
 	db.mu.Lock()
 	db.closed = true
 	if db.readers == 0 {
@@ -37,6 +37,11 @@ func (db *database) shut() error {
 	}
 	db.mu.Unlock()
 	<-db.idle
+}
+
+// shut waits for the readers and closes pebble.
+func (db *database) shut() error {
+	db.dismissReaders()
 	err := db.abandon()
 	if cause := db.fuse.cause(); cause != nil {
 		err = cause // the rest follows from it
@@ -61,10 +66,8 @@ func (db *database) seal() error {
 			err = syncFile(db.fuse, db.fuse.PathJoin(db.dir, name))
 		}
 	}
-	if err == nil { // earlier releases would take the list for a file that the seal should cover
-		err = db.fuse.RemoveAll(db.fuse.PathJoin(db.dir, logListName))
-	}
 	if err == nil {
+		db.fuse.listLogs() // the list may have been lost while the store was open
 		err = syncDir(db.fuse, db.dir)
 	}
 	var marker string

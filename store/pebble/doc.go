@@ -16,27 +16,29 @@
 //
 // # Failure
 //
-// A write or sync that fails, a fatal error of pebble's, a failed background job and a block whose checksum does not hold all do
+// A write or sync that fails, a fatal error of pebble's, a failed background job and a read of a damaged table all do
 // the same: the store has failed, for good, with [store.ErrFailed]. Nothing more is written; nothing is tried again. The process
 // goes on. [DB.Failed] is the reason, to wait for; Close still releases everything. To go on, open the directory again.
 //
 // # Corruption
 //
-// Blocks of tables carry checksums. Everything else is sealed with a hash by Close, and an existing store is checked, without
-// writing, before it is opened. So in a store that was closed a changed byte gives [ErrCorrupt], in Open or when the block is read, or has no
-// effect; when Open refuses, every file is as it was.
+// A file that is changed, cut short or deleted gives [ErrCorrupt], or has no effect. That holds whether the store was open,
+// closed or left by a crash at the time. When Open refuses, every file is as it was. The *.log files are data, and no
+// job that cleans up logs may touch them.
 //
-// A store left by a crash has no seal, so Open checks its logs and manifest. A missing log is ErrCorrupt: an open
-// store lists its logs in the file SYNOD.wal. A damaged manifest is ErrCorrupt, unless the logs still hold all that it
-// has lost. A damaged log is ErrCorrupt too, with two exceptions in the newest log. Truncation, and damage within its last
-// 32 KiB and about four synced groups, can look like a write that the crash cut short. Groups that end at a multiple of
-// 32 KiB do not count towards the four. What came after the damage is dropped; what remains is a prefix.
+// Blocks of tables carry checksums, so damage there shows when the block is read. Open checks everything else, without
+// writing. Every log that the file SYNOD.wal lists must be complete, unless the manifest says that it is flushed. A closed
+// store must also match the hash with which Close has sealed it.
+//
+// The exception is the newest log after a crash. Truncation, and damage that about four intact synced groups do not
+// follow, look like a write that the crash cut short. Groups that end at a multiple of 32 KiB do not count towards the
+// four. What came after the damage is dropped, although it was reported durable; what remains is a prefix.
 //
 // Unrelated files beside a store are ignored. A new store is made only in a directory that is empty
 // but for hidden files and those of the operating system, such as lost+found. Pebble's format is
 // pinned, and any other is [ErrVersion]. A read that the operating system fails is never ErrCorrupt.
 //
-// [Verify] reads a whole store offline. For backups, see [store.WriteCheckpoint].
+// [View] reads a store that is not open, and [Verify] checks all of it. Neither writes. For backups, see [store.WriteCheckpoint].
 //
 // # Concurrency
 //

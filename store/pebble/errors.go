@@ -3,6 +3,8 @@ package pebble
 import (
 	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
 )
@@ -25,9 +27,23 @@ func openError(dir string, err error) error {
 
 func corrupt(dir string, err error) error { return fmt.Errorf("%w: %s: %w", ErrCorrupt, dir, err) }
 
+// isDamage reports whether an error of a running pebble means that a file is damaged, cut short or gone.
+// Other errors of the operating system may pass.
+func isDamage(err error) bool {
+	return cockroach.IsCorruptionError(err) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, fs.ErrNotExist)
+}
+
+// backgroundError is the failure that an error of a flush or a compaction causes.
+func backgroundError(dir string, err error) error {
+	if isDamage(err) {
+		return corrupt(dir, err)
+	}
+	return err
+}
+
 // readError is what Get and Scan report of an error of pebble's.
 func (db *database) readError(err error) error {
-	if cockroach.IsCorruptionError(err) {
+	if isDamage(err) {
 		err = corrupt(db.dir, err)
 		db.fuse.blow(err)
 	}

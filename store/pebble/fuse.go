@@ -34,6 +34,7 @@ type fuse struct {
 	guests  atomic.Int32  // in visit
 	closing chan struct{} // lets jobs that wait go
 	stale   staleTail     // set before pebble opens
+	logs    []uint64      // the last list of listLogs, whose calls never overlap
 }
 
 // Modes of a fuse.

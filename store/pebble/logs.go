@@ -13,10 +13,12 @@ import (
 
 // Pebble replays the write-ahead logs that it finds and does not notice a missing one. So an open
 // store lists its logs in a file, before anything is written to a new log. A listed log must exist
-// until the manifest says that it is flushed. Close removes the list; the seal takes over.
+// until the manifest says that it is flushed. The list outlives Close, because the seal
+// covers only what is on the disk by then.
 const (
 	logListName     = "SYNOD.wal"
 	logListBytesMax = 1 << 20
+	logListMax      = 1024 // far more logs than can be unflushed
 )
 
 func logName(n uint64) string { return fmt.Sprintf("%06d.log", n) }
@@ -29,7 +31,8 @@ func encodeLogList(logs []uint64) string {
 	return fmt.Sprintf("%scrc32 %08x\n", text, crc32.ChecksumIEEE(text))
 }
 
-// listLogs durably records the logs that exist now. A failure fails the store.
+// listLogs durably records the logs that exist now, and those that it has recorded before: a log that
+// has vanished must stay in the list. A failure fails the store.
 func (f *fuse) listLogs() {
 	f.pretend(func() error {
 		names, err := f.List(f.dir)
@@ -39,13 +42,17 @@ func (f *fuse) listLogs() {
 		if err != nil {
 			return err
 		}
-		return replaceFile(f.FS, f.dir, logListName, encodeLogList(fileNumbers(names, "", ".log")))
+		logs := append(fileNumbers(names, "", ".log"), f.logs...)
+		slices.Sort(logs)
+		logs = slices.Compact(logs)
+		f.logs = logs[max(0, len(logs)-logListMax):]
+		return replaceFile(f.FS, f.dir, logListName, encodeLogList(f.logs))
 	})
 }
 
-// checkLogs returns an error if a log with unflushed writes is missing or damaged, in a store that was
-// not closed. Otherwise it returns what pebble must not replay.
-func checkLogs(disk vfs.FS, dir string) (staleTail, error) {
+// checkLogs returns an error if a log with unflushed writes is missing or damaged. Otherwise it returns
+// what pebble must not replay. Only in a store that was not closed may the newest log be incomplete.
+func checkLogs(disk vfs.FS, dir string, closed bool) (staleTail, error) {
 	names, err := disk.List(dir)
 	if err != nil {
 		return staleTail{}, err
@@ -55,7 +62,7 @@ func checkLogs(disk vfs.FS, dir string) (staleTail, error) {
 		return staleTail{}, err
 	}
 	logs := slices.DeleteFunc(fileNumbers(names, "", ".log"), func(n uint64) bool { return n < m.firstLog })
-	err = checkListedLogs(disk, dir, logs, m.firstLog)
+	err = checkListedLogs(disk, dir, logs, m)
 	if hasList := !errors.Is(err, fs.ErrNotExist); err == nil || !hasList {
 		err = checkFirstLog(names, logs, m, hasList)
 	}
@@ -67,11 +74,15 @@ func checkLogs(disk vfs.FS, dir string) (staleTail, error) {
 			return staleTail{}, err
 		}
 	}
-	return checkNewestLog(disk, dir, logs[len(logs)-1])
+	newest := logs[len(logs)-1]
+	if closed {
+		return staleTail{}, checkClosedLog(disk, dir, newest)
+	}
+	return checkNewestLog(disk, dir, newest)
 }
 
-// checkListedLogs returns an error if a listed log whose number is at least first is not present.
-func checkListedLogs(disk vfs.FS, dir string, present []uint64, first uint64) error {
+// checkListedLogs returns an error if a listed log is neither present nor flushed.
+func checkListedLogs(disk vfs.FS, dir string, present []uint64, m manifest) error {
 	text, err := readFile(disk, disk.PathJoin(dir, logListName), logListBytesMax)
 	if err != nil {
 		return err
@@ -81,9 +92,13 @@ func checkListedLogs(disk vfs.FS, dir string, present []uint64, first uint64) er
 		return fmt.Errorf("%s fails its checksum", logListName)
 	}
 	for _, n := range listed {
-		if n >= first && !slices.Contains(present, n) {
-			return missingLog(n)
+		if n < m.firstLog || slices.Contains(present, n) {
+			continue
 		}
+		if m.cut {
+			return lostEdit(m, n)
+		}
+		return missingLog(n)
 	}
 	return nil
 }
@@ -111,12 +126,15 @@ func checkFirstLog(names []string, unflushed []uint64, m manifest, hasList bool)
 		return nil
 	}
 	if m.cut || hasList {
-		return fmt.Errorf("%s is damaged: it has lost the edit that flushed %s", m.name, logName(wanted))
+		return lostEdit(m, wanted)
 	}
 	return missingLog(wanted)
 }
 
+func lostEdit(m manifest, log uint64) error {
+	return fmt.Errorf("%s is damaged: it has lost the edit that flushed %s", m.name, logName(log))
+}
+
 func missingLog(n uint64) error {
-	return fmt.Errorf("write-ahead log %s is missing, and with it writes that were reported durable: "+
-		"put the file back, or restore a checkpoint", logName(n))
+	return fmt.Errorf("write-ahead log %s is missing, and with it writes that were reported durable", logName(n))
 }

@@ -21,33 +21,69 @@ import (
 const (
 	logBlockBytes    = 32 << 10
 	chunkHeaderBytes = 19
+	trailerBytes     = 11
 )
 
 // chunk is a part of a log: a valid chunk, or bytes that should have been one.
 type chunk struct {
-	offset int64
-	valid  bool
-	synced int64 // if valid: at most the number of bytes that were synced when it was written
-	blank  bool  // if invalid: checksum and length are zero, as in the trailer of a closed log
-	legacy bool  // the type is one of a header without a log number, which no writer of logs uses
+	offset  int64
+	size    int // with the header; 0 if there is no header of this log
+	valid   bool
+	synced  int64 // if valid: at most the number of bytes that were synced when it was written
+	trailer bool  // it ends a closed log: no checksum, no length, and the number of the next log
+	legacy  bool  // the type is one of a header without a log number, which no writer of logs uses
 }
 
-// readChunk parses the start of b, which is the rest of a block. It returns the distance to the next
-// chunk, or len(b) if that is unknown.
-func readChunk(b []byte, log uint64) (c chunk, size int) {
-	c.blank = isZero(b[:min(len(b), 6)])
+// readChunk parses the start of b, which is the rest of a block.
+func readChunk(b []byte, log uint64) (c chunk) {
 	c.legacy = len(b) > 6 && b[6] >= 1 && b[6] <= 4
-	if len(b) < chunkHeaderBytes || binary.LittleEndian.Uint32(b[7:]) != uint32(log) {
-		return c, len(b)
+	if len(b) < trailerBytes {
+		return c
 	}
-	size = chunkHeaderBytes + int(binary.LittleEndian.Uint16(b[4:]))
-	if size > len(b) {
-		return c, len(b)
+	number := binary.LittleEndian.Uint32(b[7:])
+	c.trailer = number == uint32(log+1) && isZero(b[:6])
+	if number != uint32(log) || len(b) < chunkHeaderBytes {
+		return c
 	}
-	sum := crc32.Checksum(b[6:size], crc32.MakeTable(crc32.Castagnoli))
-	c.valid = binary.LittleEndian.Uint32(b) == (sum>>15|sum<<17)+0xa282ead8
+	c.size = chunkHeaderBytes + int(binary.LittleEndian.Uint16(b[4:]))
+	c.valid = c.size <= len(b) && hasChecksum(b, updateChecksum(0, b[6:c.size]))
 	c.synced = int64(binary.LittleEndian.Uint64(b[11:]))
-	return c, size
+	return c
+}
+
+func updateChecksum(sum uint32, b []byte) uint32 {
+	return crc32.Update(sum, crc32.MakeTable(crc32.Castagnoli), b)
+}
+
+// hasChecksum reports whether a header holds sum, which pebble stores masked.
+func hasChecksum(header []byte, sum uint32) bool {
+	return binary.LittleEndian.Uint32(header) == (sum>>15|sum<<17)+0xa282ead8
+}
+
+// skipInvalid returns the distance from the invalid chunk c, at the start of b, to the next valid chunk
+// of its block, or len(b) if there is none.
+func skipInvalid(c chunk, b []byte, log uint64) int {
+	next := 1
+	// The payload of a torn write is not searched, because a stored value can have the form of a chunk.
+	if c.size > 0 && c.offset%logBlockBytes+int64(c.size) <= logBlockBytes {
+		next = checkedSize(b[:min(c.size, len(b))])
+	}
+	for next < len(b) && !readChunk(b[next:], log).valid {
+		next++
+	}
+	return next
+}
+
+// checkedSize returns the size at which the checksum of the chunk in b holds, or len(b) if there is none.
+// The checksum does not cover the length, so this undoes damage that has raised the length.
+func checkedSize(b []byte) int {
+	size := chunkHeaderBytes
+	sum := updateChecksum(0, b[6:size])
+	for size < len(b) && !hasChecksum(b, sum) {
+		sum = updateChecksum(sum, b[size:size+1])
+		size++
+	}
+	return size
 }
 
 func isZero(b []byte) bool { return len(bytes.TrimLeft(b, "\x00")) == 0 }
@@ -72,11 +108,16 @@ func scanLog(disk vfs.FS, dir string, log uint64, visit func(chunk) bool) error 
 			if logBlockBytes-at < chunkHeaderBytes && isZero(block[at:n]) {
 				break
 			}
-			c, size := readChunk(block[at:n], log)
-			if c.offset = start + int64(at); !visit(c) {
+			c := readChunk(block[at:n], log)
+			c.offset = start + int64(at)
+			if !visit(c) {
 				return nil
 			}
-			at += size
+			if c.valid {
+				at += c.size
+			} else {
+				at += skipInvalid(c, block[at:n], log)
+			}
 		}
 	}
 }
@@ -91,7 +132,7 @@ func checkClosedLog(disk vfs.FS, dir string, log uint64) error {
 		return err
 	case last.valid:
 		return fmt.Errorf("write-ahead log %s is truncated: it was closed, but has no trailer", logName(log))
-	case !last.blank:
+	case !last.trailer:
 		return damagedLog(log, last.offset)
 	}
 	return nil
@@ -104,6 +145,7 @@ func checkClosedLog(disk vfs.FS, dir string, log uint64) error {
 // and covers all that was written before the first, because the writer waits for each sync.
 func checkNewestLog(disk vfs.FS, dir string, log uint64) (stale staleTail, err error) {
 	end, synced, values := int64(-1), int64(-1), 0
+	before := int64(0) // the synced offset of the last chunk before end
 	proven := func() bool { return synced > end || values > 2 }
 	err = scanLog(disk, dir, log, func(c chunk) bool {
 		switch {
@@ -111,7 +153,12 @@ func checkNewestLog(disk vfs.FS, dir string, log uint64) (stale staleTail, err e
 			if end = c.offset; c.legacy {
 				stale = staleTail{disk.PathJoin(dir, logName(log)), end}
 			}
-		case c.valid && end >= 0 && c.synced > synced:
+		case !c.valid:
+		case end < 0:
+			before = c.synced
+		case c.synced < before || c.synced > c.offset:
+			// Pebble writes no such offset, so this is a stored value in the form of a chunk.
+		case c.synced > synced:
 			synced, values = c.synced, values+1
 		}
 		return !proven()

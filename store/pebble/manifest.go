@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -14,7 +15,7 @@ import (
 // firstManifest is the manifest of a new store. It holds only a snapshot.
 const firstManifest = "MANIFEST-000001"
 
-// manifest is what the checks after a crash need from pebble's current manifest, a list of edits.
+// manifest is what the checks of the logs need from pebble's current manifest, a list of edits.
 type manifest struct {
 	name     string
 	firstLog uint64 // logs with a lower number are flushed
@@ -25,6 +26,9 @@ type manifest struct {
 func readManifest(disk vfs.FS, dir string) (m manifest, err error) {
 	if m.name, err = atomicfs.ReadMarker(disk, dir, "manifest"); err != nil {
 		return m, err
+	}
+	if m.name == "" {
+		return m, errors.New("the file marker.manifest is missing")
 	}
 	f, err := disk.Open(disk.PathJoin(dir, m.name))
 	if err != nil {

@@ -30,6 +30,9 @@ func readMarker(disk vfs.FS, dir string) (string, error) {
 		return "", fmt.Errorf("pebble: open %s: %w", dir, err)
 	}
 	if !slices.Contains(names, markerName) {
+		if slices.ContainsFunc(names, isFormatMarker) { // a store that has lost the marker, or one of another program
+			return "", fmt.Errorf("%w, or %w", ErrForeign, corrupt(dir, errors.New("the file "+markerName+" is missing")))
+		}
 		for _, name := range names {
 			if name != lockName && name != markerName+".tmp" && !isSystemFile(name) {
 				return "", fmt.Errorf("%w: %s: %s", ErrForeign, dir, name)
@@ -44,11 +47,20 @@ func readMarker(disk vfs.FS, dir string) (string, error) {
 	switch {
 	case m == markerCreating || m == markerOpen || strings.HasPrefix(m, markerClosed):
 		return m, nil
-	case strings.HasPrefix(m, markerPrefix):
+	case namesOtherVersion(m):
 		return "", fmt.Errorf("%w: %s: marker %q", ErrVersion, dir, m)
 	default:
 		return "", corrupt(dir, fmt.Errorf("marker %q", m))
 	}
+}
+
+func isFormatMarker(name string) bool { return strings.HasPrefix(name, "marker.format-version.") }
+
+// namesOtherVersion tells the marker of another version from a damaged one of this version.
+func namesOtherVersion(marker string) bool {
+	var version uint
+	_, err := fmt.Sscanf(marker, markerPrefix+"%d", &version)
+	return err == nil && version != 1
 }
 
 // sealed is the marker of a closed store: a hash over the named files, without the content of tables, whose blocks have

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"strconv"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
@@ -20,39 +19,21 @@ import (
 const format = cockroach.FormatValueSeparation
 
 // Verify checks a store that is not open: everything that [Open] checks, the checksum of every
-// block of every table, and that every entry can be read. It writes nothing but the lock file.
-// Its errors are those of Open, and [fs.ErrNotExist] if dir holds no store.
+// block of every table, and that every entry can be read. Like [View], it writes nothing, and it
+// has the same errors.
 func Verify(ctx context.Context, dir string, cfg Config) (sum store.Summary, err error) {
 	return VerifyEach(ctx, dir, cfg, func(store.Entry) {})
 }
 
 // VerifyEach is like [Verify], and passes each entry to visit. An entry is valid only during the call.
 func VerifyEach(ctx context.Context, dir string, cfg Config, visit func(store.Entry)) (sum store.Summary, err error) {
-	if cfg, err = cfg.withDefaults(); err != nil {
-		return sum, err
-	}
-	marker, err := readMarker(cfg.fs, dir)
-	if err != nil {
-		return sum, err
-	}
-	if marker == "" || marker == markerCreating {
-		return sum, fmt.Errorf("pebble: %s holds no store: %w", dir, fs.ErrNotExist)
-	}
-	if dir, err = prepareDir(cfg.fs, dir); err != nil {
-		return sum, err
-	}
-	lock, err := lockDir(cfg.fs, dir)
-	if err != nil {
-		return sum, err
-	}
-	defer func() { err = errors.Join(err, lock.Close()) }()
-	if marker, err = readMarker(cfg.fs, dir); err != nil { // it may have changed before the lock
-		return sum, err
-	}
-	err = newDB(ctx, dir, cfg).verify(cfg, lock, marker, func(p *cockroach.DB, o *cockroach.Options) (err error) {
-		if err = checkTables(ctx, p, o, dir); err == nil {
-			sum, err = countEntries(ctx, p, visit)
-		}
+	err = withoutWriting(ctx, dir, cfg, func(db *database, p *cockroach.DB, o *cockroach.Options) (err error) {
+		sum, err = guarded(func() (store.Summary, error) {
+			if err := checkTables(ctx, p, o, db.dir); err != nil {
+				return store.Summary{}, err
+			}
+			return countEntries(ctx, p, visit)
+		})
 		return err
 	})
 	if ctx.Err() != nil {
@@ -61,8 +42,8 @@ func VerifyEach(ctx context.Context, dir string, cfg Config, visit func(store.En
 	return sum, err
 }
 
-// deepCheck looks further at a store that is open for reading.
-type deepCheck func(*cockroach.DB, *cockroach.Options) error
+// deepCheck looks further at a store that is open for reading. Its error counts as corruption.
+type deepCheck func(*database, *cockroach.DB, *cockroach.Options) error
 
 // verify checks an existing store without writing. It reports ErrCorrupt only if the format is
 // known and the operating system delivered everything that was read. more may be nil.
@@ -72,15 +53,16 @@ func (db *database) verify(cfg Config, lock *cockroach.Lock, marker string, more
 	readOnly.mode.Store(inspecting)
 	readOnly.blow(errors.New("only inspected"))
 	err := checkFormat(readOnly, db.dir)
-	if err == nil && marker != markerOpen {
+	closed := marker != markerOpen
+	if err == nil && closed {
 		err = checkSeal(disk, db.dir, marker)
 	}
-	if err == nil && marker == markerOpen {
-		readOnly.stale, err = checkLogs(readOnly, db.dir)
+	if err == nil { // also under a seal, which vouches for damage that was done before Close
+		readOnly.stale, err = checkLogs(readOnly, db.dir, closed)
 		db.fuse.stale = readOnly.stale
 	}
 	if err == nil {
-		err = inspect(db.dir, db.options(cfg, readOnly, lock), more)
+		err = db.inspect(db.options(cfg, readOnly, lock), more)
 	}
 	if fault := disk.fault.Load(); fault != nil {
 		return fmt.Errorf("pebble: open %s: %w", db.dir, *fault)
@@ -108,16 +90,17 @@ func checkFormat(disk vfs.FS, dir string) error {
 
 // inspect opens a store for reading and closes it. That replays the log, so whatever Open would
 // trip over shows before a byte is written.
-func inspect(dir string, o *cockroach.Options, more deepCheck) error {
+func (db *database) inspect(o *cockroach.Options, more deepCheck) (err error) {
 	o.ReadOnly, o.ErrorIfNotExists = true, true
-	p, err := openPebble(dir, o)
+	p, err := openPebble(db.dir, o)
 	if err != nil {
 		return err
 	}
-	if more != nil {
-		_, err = guarded(func() (struct{}, error) { return struct{}{}, more(p, o) })
+	defer func() { err = errors.Join(err, p.Close()) }()
+	if more == nil {
+		return nil
 	}
-	return errors.Join(err, p.Close())
+	return more(db, p, o)
 }
 
 // checkTables also covers the blocks that a scan skips, such as Bloom filters.

@@ -204,11 +204,11 @@ func TestCheckpointIsOneMomentOfAStoreInUse(t *testing.T) {
 func TestDamageAroundTheLogsIsNamed(t *testing.T) {
 	list := encodeLogList([]uint64{4, 5})
 	disk := restored(t, map[string]string{logListName: list, logName(4): ""})
-	require.NoError(t, checkListedLogs(disk, home, []uint64{4, 5}, 4))
+	require.NoError(t, checkListedLogs(disk, home, []uint64{4, 5}, manifest{firstLog: 4}))
 	require.ErrorContains(t, checkClosedLog(disk, home, 4), "is truncated")
 
 	disk = restored(t, map[string]string{logListName: strings.Replace(list, logName(5)+"\n", "", 1)})
-	require.ErrorContains(t, checkListedLogs(disk, home, []uint64{4}, 4), "fails its checksum")
+	require.ErrorContains(t, checkListedLogs(disk, home, []uint64{4}, manifest{firstLog: 4}), "fails its checksum")
 
 	whole, cut := manifest{name: "MANIFEST-000001", firstLog: 4}, manifest{name: "MANIFEST-000001", firstLog: 4, cut: true}
 	require.NoError(t, checkFirstLog(nil, []uint64{4, 5}, cut, true))
