@@ -22,10 +22,10 @@ import (
 	"github.com/synodkit/synod/node/testnet"
 )
 
-func failure(t *testing.T, line string) error {
+func failure(t *testing.T, line string, paths ...string) error {
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
-	return testnet.Run(ctx, program(), strings.Fields(line), io.Discard, io.Discard)
+	return testnet.Run(ctx, program(), append(strings.Fields(line), paths...), io.Discard, io.Discard)
 }
 
 func newest() ledger {
@@ -57,7 +57,7 @@ func TestFlagChoosesTheVersion(t *testing.T) {
 		require.Equal(t, run(t, newest(), later, dir), run(t, program(), later, dir))
 	}
 	out := filepath.Join(t.TempDir(), "net")
-	require.ErrorContains(t, failure(t, "init --app-version 2 --out "+out), "app-version is 2, want 0 to 1")
+	require.ErrorContains(t, failure(t, "init --app-version 2 --out", out), "app-version is 2, want 0 to 1")
 	require.NoDirExists(t, out)
 }
 

@@ -22,7 +22,14 @@ var (
 	source      = recordingtest.Flags(flag.CommandLine)
 )
 
-func TestMain(m *testing.M) { registrytest.NoLeaks(m) }
+func TestMain(m *testing.M) {
+	flag.Parse()
+	if source.Record != "" { // recording keeps its ports reserved until the process ends
+		m.Run()
+		return
+	}
+	registrytest.NoLeaks(m)
+}
 
 func released(program string) string { return filepath.Join(*releasedDir, program) }
 func current(program string) string  { return filepath.Join(*currentDir, program) }

@@ -193,7 +193,7 @@ func (o *storeOptions) write(ctx context.Context, w io.Writer) (sum store.Summar
 	if exists, err := pebble.Exists(folder.StoreDir(o.dataDir())); !exists {
 		return sum, errors.Join(fmt.Errorf("--home: %s holds no store", folder.StoreDir(o.dataDir())), err)
 	}
-	err = folder.WithStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
+	err = folder.ViewStore(ctx, o.dataDir(), func(ctx context.Context, st store.Store) (err error) {
 		sum, err = store.WriteCheckpoint(ctx, w, st)
 		o.last = app.ReadLastBlock(st)
 		return err

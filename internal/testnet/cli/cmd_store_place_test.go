@@ -50,7 +50,7 @@ func TestForgottenDataDirectoryIsNamed(t *testing.T) {
 			{"store", "restore", "--home", nodeDir, "--from", typo},
 			{"store", "restore", "--home", nodeDir, "--from", typo, "--data-dir", typo},
 		} {
-			require.NotContains(t, failsEarly(t, "last ran with --data-dir "+data, args...), "store restore")
+			require.NotContains(t, failsEarly(t, "last ran with --data-dir "+folder.ShellLine(data), args...), "store restore")
 			require.NoDirExists(t, typo)
 		}
 	}
@@ -64,7 +64,7 @@ func TestForgottenDataDirectoryIsNamed(t *testing.T) {
 
 	emptyStore(t, nodeDir)
 	emptyStore(t, data)
-	advice := failsEarly(t, "store restore --home "+nodeDir+" --data-dir "+data, "node", "--home", nodeDir)
+	advice := failsEarly(t, folder.ShellLine("store", "restore", "--home", nodeDir, "--data-dir", data), "node", "--home", nodeDir)
 	require.NotContains(t, advice, "mounted")
 }
 
@@ -122,7 +122,7 @@ func TestARestoredDataDirectoryOutranksAnOldFolder(t *testing.T) {
 	data := t.TempDir()
 	mustRun(t, append(restore, "--data-dir", data)...)
 	spawn(t, nodeDir, "--data-dir", data).end(t, syscall.SIGTERM)
-	failsEarly(t, "last ran with --data-dir "+data, "node", "--home", nodeDir)
+	failsEarly(t, "last ran with --data-dir "+folder.ShellLine(data), "node", "--home", nodeDir)
 }
 
 func TestReplaceKeepsALinkedStoreOnItsVolume(t *testing.T) {

@@ -75,14 +75,14 @@ func TestLostStoreIsRefused(t *testing.T) {
 			require.Equal(t, mustRun(t, "store", "verify", "--home", nodeDir), mustRun(t, "store", "verify", "--from", saved))
 
 			emptyStore(t, nodeDir)
-			mustFail(t, "testnet store restore --home "+nodeDir, "node", "--home", nodeDir, "--first-start")
+			mustFail(t, "testnet store restore --home "+folder.ShellLine(nodeDir), "node", "--home", nodeDir, "--first-start")
 			mustFail(t, "has run before", "up", "--data-dir", dir)
 			require.NoError(t, os.CopyFS(folder.StoreDir(nodeDir), os.DirFS(older)))
 			mustFail(t, "it is at generation", "node", "--home", nodeDir)
 			mustFail(t, "aside first", "store", "restore", "--home", nodeDir, "--from", saved)
 
 			require.NoError(t, os.RemoveAll(folder.StoreDir(nodeDir)))
-			mustFail(t, "testnet store restore --home "+nodeDir, "up", "--data-dir", dir)
+			mustFail(t, "testnet store restore --home "+folder.ShellLine(nodeDir), "up", "--data-dir", dir)
 			mustRun(t, "store", "restore", "--home", nodeDir, "--from", saved, "--unsafe-allow-old", "--clock-skew", "1ms")
 			mustRun(t, "up", "--data-dir", dir, "--until-block", "5")
 		})

@@ -56,7 +56,7 @@ func consensusOf(ctx context.Context, dir string, g chain.Genesis) (string, erro
 	if exists, err := pebble.Exists(StoreDir(dir)); err != nil || !exists {
 		return "", err
 	}
-	err = WithStore(env.WithoutCancel(ctx), dir, func(_ context.Context, st store.Store) (err error) {
+	err = ViewStore(env.WithoutCancel(ctx), dir, func(_ context.Context, st store.Store) (err error) {
 		if name, err = node.StoredConsensus(st, g); err != nil && !errors.Is(err, store.ErrNotFound) {
 			return fmt.Errorf("%s: %w", StoreDir(dir), err)
 		}

@@ -41,10 +41,14 @@ func WithStore(ctx context.Context, dir string, f func(context.Context, store.St
 	})
 }
 
+// ViewStore is WithStore for reading. It changes no file, so it cannot harm a node whose lock it does not see.
+func ViewStore(ctx context.Context, dir string, f func(context.Context, store.Store) error) error {
+	return pebble.View(ctx, StoreDir(dir), pebble.Config{}, f)
+}
+
 // StoreInUse reports whether a process has the store open. Earlier releases do not lock the folder.
 func StoreInUse(ctx context.Context, dir string) bool {
-	exists, _ := pebble.Exists(StoreDir(dir))
-	return exists && errors.Is(WithStore(ctx, dir, func(context.Context, store.Store) error { return nil }), pebble.ErrLocked)
+	return errors.Is(ViewStore(ctx, dir, func(context.Context, store.Store) error { return nil }), pebble.ErrLocked)
 }
 
 // Listen is replica.Listen with the checks of a node's folder, if it has one. It locks the

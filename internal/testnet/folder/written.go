@@ -33,9 +33,6 @@ func IsOpenWithoutLock(dir string) bool {
 func LastWritten(dir string) (last time.Time) {
 	files, _ := os.ReadDir(StoreDir(dir)) // whoever opens the store reports the error
 	for _, file := range files {
-		if file.Name() == "LOCK" { // a command that only reads touches it too
-			continue
-		}
 		info, err := file.Info()
 		if err == nil && info.ModTime().After(last) {
 			last = info.ModTime()
