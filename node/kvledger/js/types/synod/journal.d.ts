@@ -1,3 +1,11 @@
+/** @param {Journal} journal @param {string} name @param {object} entry */
+export function writeEntry(journal: Journal, name: string, entry: object): Promise<void>;
+/**
+ * Returns a payment's entry, or null if there is none. It refuses damage, since a payment with a wrong nonce,
+ * expiry or hash could be made again.
+ * @param {Journal} journal @param {string} name
+ */
+export function readEntry(journal: Journal, name: string): Promise<any>;
 /** @type {Journal} */
 export const memoryJournal: Journal;
 /** The nonces of one account in a journal: which are spent, and which payments hold the others. */
