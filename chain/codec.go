@@ -34,8 +34,11 @@ func Marshal(v any) ([]byte, error) {
 // value, bytes after the end, missing, unknown and doubled fields are refused. On an error *v is as before. Nothing of the
 // result aliases b. The caller bounds len(b); arrays and maps hold at most 65,536 elements, nested 16 deep. A null for a
 // pointer is nil: check it.
+//
+// As the one exception, b may lack a field that a later release has added to a type that programs store, such as
+// light.Trust. Compare b with the result of Marshal if such a value is signed or hashed.
 func Unmarshal(b []byte, v any) (err error) {
-	if err := roundtrip.Plain.Unmarshal(b, v); err != nil {
+	if err := roundtrip.Plain.UnmarshalStored(b, v); err != nil {
 		return fmt.Errorf("%w: %w", ErrEncoding, err)
 	}
 	return nil

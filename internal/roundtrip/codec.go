@@ -49,13 +49,19 @@ func (c Codec) Marshal(v any) ([]byte, error) {
 }
 
 // Unmarshal decodes b into what v points to. After an error that is unchanged.
-func (c Codec) Unmarshal(b []byte, v any) error {
+func (c Codec) Unmarshal(b []byte, v any) error { return c.unmarshal(b, v, false) }
+
+// UnmarshalStored is like Unmarshal, but b may lack the fields that have the tag `synod:"added"`. A value
+// with such a field has two encodings, so never use this for bytes that are signed or hashed.
+func (c Codec) UnmarshalStored(b []byte, v any) error { return c.unmarshal(b, v, true) }
+
+func (c Codec) unmarshal(b []byte, v any, mayLackAdded bool) error {
 	target := reflect.ValueOf(v)
 	if target.Kind() != reflect.Pointer || target.IsNil() {
 		panic("chain: Unmarshal needs a pointer")
 	}
 	fresh := reflect.New(target.Type().Elem())
-	if err := c.decode(b, fresh.Interface()); err != nil {
+	if err := c.decode(b, fresh.Interface(), mayLackAdded); err != nil {
 		return err
 	}
 	target.Elem().Set(fresh.Elem())
@@ -72,7 +78,7 @@ func (c Codec) encode(v any) (_ []byte, err error) {
 }
 
 // decode fills the zero value that v points to.
-func (c Codec) decode(b []byte, v any) (err error) {
+func (c Codec) decode(b []byte, v any, mayLackAdded bool) (err error) {
 	defer explainPanic(v, &err)
 	mode, err := decModes[c]()
 	if err != nil {
@@ -85,10 +91,13 @@ func (c Codec) decode(b []byte, v any) (err error) {
 	if err != nil {
 		return err
 	}
-	if !bytes.Equal(again, b) {
-		return fmt.Errorf("%T: another encoding of the same value", v)
+	if bytes.Equal(again, b) {
+		return nil
 	}
-	return nil
+	if mayLackAdded && lacksOnlyAdded(reflect.TypeOf(v), b, again) {
+		return nil
+	}
+	return fmt.Errorf("%T: another encoding of the same value", v)
 }
 
 func (c Codec) tags() fxamacker.TagsMode {

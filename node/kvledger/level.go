@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/internal/roundtrip"
 	"github.com/synodkit/synod/node/kvledger/internal/valuecodec"
 )
 
@@ -21,10 +22,14 @@ func (l level) marshal(v any) ([]byte, error) {
 }
 
 func (l level) unmarshal(raw []byte, v any) error {
-	if l == 0 {
-		return chain.Unmarshal(raw, v)
+	if l > 0 {
+		return valuecodec.Unmarshal(raw, v)
 	}
-	return valuecodec.Unmarshal(raw, v)
+	// Arguments are signed and values are hashed, so they may not lack the fields that chain.Unmarshal lets them.
+	if err := roundtrip.Plain.Unmarshal(raw, v); err != nil {
+		return fmt.Errorf("%w: %w", chain.ErrEncoding, err)
+	}
+	return nil
 }
 
 func (l level) blockEventBytes() int {

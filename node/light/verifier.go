@@ -23,10 +23,10 @@ type Trust struct {
 
 	// Newest is the block with the latest slot that a [Client] has verified. The client refuses a block of that
 	// height or above with an earlier slot, since a restore of the whole chain must have abandoned it.
-	Newest chain.Tip
+	Newest chain.Tip `synod:"added"`
 	// Pin, if set, is a block from after such a restore. The client also verifies every lower block through
 	// the hashes from this one down, at one request for each, so no source can show it a lost block.
-	Pin chain.Tip
+	Pin chain.Tip `synod:"added"`
 }
 
 // GenesisTrust returns the first validator set of a chain.
