@@ -18,10 +18,11 @@ const PublicLane = "public clients"
 
 // txRelay exchanges pending transactions with peers. Each peer fills only its own lane of the pool.
 type txRelay struct {
-	cfg    *settings
-	alerts *alerts
-	links  *links
-	pool   *mempool.Pool[any, any]
+	cfg     *settings
+	alerts  *alerts
+	links   *links
+	greeter *greeter
+	pool    *mempool.Pool[any, any]
 
 	txs *txsubmission.Client
 }
@@ -53,7 +54,7 @@ func (r *txRelay) serveTxs(serve func(context.Context, p2p.Conn, txsubmission.So
 			c.Stream.Reset(p2p.CodeShutdown)
 			return err
 		}
-		return serve(ctx, c, relaySource{lane, r.cfg.Network})
+		return serve(ctx, c, relaySource{lane, r, c.Peer})
 	}
 }
 
@@ -73,7 +74,8 @@ func forgedTransaction(err error) bool {
 // relaySource is the pool as a peer is told of it.
 type relaySource struct {
 	mempool.Lane[any, any]
-	network p2p.Connections
+	relay *txRelay
+	peer  p2p.PeerID
 }
 
 var _ txsubmission.RelaySource = relaySource{}
@@ -87,7 +89,20 @@ func (s relaySource) From(tx *stm.Tx, ticket uint64) string {
 	return ""
 }
 
-func (s relaySource) Peers(tx *stm.Tx) int { return len(s.network.Connected(tx)) }
+// Peers returns the number of peers that lengthen this peer's wait for its turn. A connection counts
+// only if it leads to a node. For an essential peer only essential ones count, so that public peers
+// cannot delay it.
+func (s relaySource) Peers(tx *stm.Tx) (count int) {
+	conduct := s.relay.links.conduct
+	essential := conduct.essentialIn(tx, s.peer)
+	for _, peer := range s.relay.cfg.Network.Connected(tx) {
+		runsNode := s.relay.greeter.greetingOf(tx, peer).accepted
+		if runsNode && (!essential || conduct.essentialIn(tx, peer)) {
+			count++
+		}
+	}
+	return count
+}
 
 // peerSink is a peer's lane into the pool, which warns of transactions that the ledger cannot parse.
 type peerSink struct {
