@@ -27,16 +27,43 @@ func setupLogs(level string) (_ slog.Handler, err error) {
 	}
 	golog.SetupLogging(c)
 	gologshim.SetDefaultHandler(errorTexts{golog.SlogHandler()})
-	if level == "" && os.Getenv("GOLOG_LOG_LEVEL") == "" {
-		if err := golog.SetLogLevel(replica.HealthLogger, "info"); err != nil {
-			return nil, err
-		}
+	unconfigured := level == "" && os.Getenv("GOLOG_LOG_LEVEL") == ""
+	if err := golog.SetLogLevel(replica.HealthLogger, healthLevel(c, unconfigured).String()); err != nil {
+		return nil, err
 	}
 	if _, chosen := c.SubsystemLevels["swarm2"]; !chosen && c.Level >= golog.LevelWarn {
 		// When a host is closed its swarm reports the end of its own listener as an error.
 		err = golog.SetLogLevel("swarm2", "panic")
 	}
-	return errorTexts{golog.SlogHandler()}, err
+	return nodeLog{errorTexts{golog.SlogHandler()}, c.SubsystemLevels}, err
+}
+
+// healthLevel returns the level at which a node logs its start, its stop and its conditions.
+func healthLevel(c golog.Config, unconfigured bool) golog.LogLevel {
+	if own, ok := c.SubsystemLevels[replica.HealthLogger]; ok {
+		return own
+	}
+	if unconfigured {
+		return golog.LevelInfo
+	}
+	if all, ok := c.SubsystemLevels[replica.Logger]; ok {
+		return min(all, c.Level) // an operator who quietens the components still sees the conditions
+	}
+	return c.Level
+}
+
+// nodeLog is go-log's handler, with the levels that GOLOG_LOG_LEVEL gives to subsystems.
+type nodeLog struct {
+	slog.Handler
+	levels map[string]golog.LogLevel
+}
+
+var _ replica.SubsystemLevels = nodeLog{}
+
+// HasLevel implements replica.SubsystemLevels.
+func (l nodeLog) HasLevel(subsystem string) bool {
+	_, ok := l.levels[subsystem]
+	return ok
 }
 
 // errorTexts logs an error as its text. go-log encodes it as JSON, which is {} for most errors.

@@ -25,12 +25,12 @@ func (r *Replica) watchHealth(ctx context.Context) {
 }
 
 // HealthLogger names the logger of a node's start, conditions and stop, which a program shows by default.
-const HealthLogger = "synod/health"
+const HealthLogger = Logger + "/health"
 
 // healthLog returns the ordinary logger if a controller shows the conditions.
 func (r *Replica) healthLog() *slog.Logger {
 	if r.cfg.Faults != nil {
-		return slog.New(r.log())
+		return slog.New(r.log("health"))
 	}
 	return slog.New(r.cfg.Log).With("logger", HealthLogger, "node", r.cfg.Name)
 }

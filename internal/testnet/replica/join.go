@@ -26,7 +26,7 @@ func (r *Replica) logReplay(ctx context.Context, asked bool, reason error) {
 		level, text = slog.LevelError, "state sync failed, replaying from the genesis"
 	}
 	if r.cfg.Log != nil {
-		slog.New(r.log()).Log(ctx, level, text, "err", reason)
+		slog.New(r.log("statesync")).Log(ctx, level, text, "err", reason)
 	}
 }
 

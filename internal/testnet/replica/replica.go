@@ -90,7 +90,7 @@ func Listen(ctx context.Context, s *registry.Scope, cfg Config) (*Replica, error
 	r.prepared, err = cfg.App.Listen(ctx, s, app.Config{
 		Name: cfg.Name, Genesis: cfg.Genesis, Key: cfg.Keys.Leader, Consensus: cfg.Consensus, Store: r.store, Tuning: cfg.Tuning, StateFile: cfg.StateFile,
 		Standby: cfg.Standby, Faults: cfg.Faults, Trace: r.tracers(), Health: r.health, Mempool: cfg.limits, Listed: cfg.listed,
-		GuardFile: cfg.GuardFile, Logger: slog.New(r.log()),
+		GuardFile: cfg.GuardFile, Logger: slog.New(r.log("ledger")),
 	}, func(t app.Transport) (node.Network, error) { return r.bind(ctx, s, t) })
 	if err != nil {
 		return nil, r.locate(err)

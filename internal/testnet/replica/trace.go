@@ -38,14 +38,30 @@ func logged[E any](r *Replica, component string) trace.Tracer[E] {
 	if r.cfg.Log == nil {
 		return nil
 	}
-	return logsink.To[E](r.log(), component)
+	return logsink.To[E](r.log(component), component)
 }
 
-func (r *Replica) log() slog.Handler {
+// Logger names the logger of a node. A component's subsystem is this name, a slash and its own.
+const Logger = "synod"
+
+// SubsystemLevels is implemented by a Config.Log that can give each subsystem a level.
+type SubsystemLevels interface {
+	// HasLevel reports whether the operator has set a level for the subsystem.
+	HasLevel(subsystem string) bool
+}
+
+// log returns the handler of a component. Subsystems of go-log inherit no level, so a component logs
+// under [Logger] unless its subsystem has a level of its own.
+func (r *Replica) log(component string) slog.Handler {
 	if r.cfg.Log == nil {
 		return slog.DiscardHandler
 	}
-	return r.cfg.Log.WithAttrs([]slog.Attr{slog.String("logger", "synod"), slog.String("node", r.cfg.Name)})
+	name := Logger + "/" + component
+	levels, ok := r.cfg.Log.(SubsystemLevels)
+	if !ok || !levels.HasLevel(name) {
+		name = Logger
+	}
+	return r.cfg.Log.WithAttrs([]slog.Attr{slog.String("logger", name), slog.String("node", r.cfg.Name)})
 }
 
 func (r *Replica) exportSpans(ctx context.Context) (err error) {
@@ -54,7 +70,7 @@ func (r *Replica) exportSpans(ctx context.Context) (err error) {
 	}
 	c := tracing.Config{Endpoint: r.cfg.OTLP, Node: r.cfg.Name, Network: r.cfg.Genesis.Network, Warn: func(error) {}}
 	if r.cfg.Log != nil {
-		c.Warn = func(err error) { slog.New(r.log()).Error("spans were not exported", "err", err) }
+		c.Warn = func(err error) { slog.New(r.log("spans")).Error("spans were not exported", "err", err) }
 	}
 	if r.spans, err = tracing.New(ctx, c); r.spans != nil {
 		r.scope.Go("spans", r.spans.Run)
@@ -68,7 +84,7 @@ func (r *Replica) mempoolLog() trace.Tracer[mempool.Event] {
 	if sink == nil {
 		return nil
 	}
-	log := r.log()
+	log := r.log("mempool")
 	return func(ctx context.Context, e mempool.Event) {
 		if e.Err != nil || log.Enabled(ctx, slog.LevelInfo) {
 			sink(ctx, e)
@@ -81,7 +97,7 @@ func (r *Replica) consensusLog() trace.Tracer[host.Event] {
 	if r.cfg.Log == nil {
 		return nil
 	}
-	log := slog.New(r.log()).With("component", "consensus")
+	log := slog.New(r.log("consensus")).With("component", "consensus")
 	return func(ctx context.Context, e host.Event) {
 		if log.Enabled(ctx, slog.LevelDebug) {
 			log.DebugContext(ctx, string(e.Kind), "height", e.Height, "round", e.Round, "member", e.Member.String(), "step", e.Step, "err", e.Err)
