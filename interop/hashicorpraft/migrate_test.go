@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -54,7 +55,7 @@ func run(ctx context.Context, config service.Config, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	defer replica.Close(ctx)
+	defer replica.Close(context.WithoutCancel(ctx)) // with a cancelled context, Close would not wait
 
 	previous, err := replica.Propose(ctx, []byte("ada=1852"))
 	if err != nil {
@@ -99,4 +100,85 @@ func TestMigration(t *testing.T) {
 		require.NoError(t, run(t.Context(), config, &out))
 	}
 	require.Equal(t, "1815 1852\n1852 1852\n", out.String())
+}
+
+// cancelOnWrite ends a context when the program prints its result.
+type cancelOnWrite context.CancelFunc
+
+func (cancel cancelOnWrite) Write(p []byte) (int, error) {
+	cancel()
+	return len(p), nil
+}
+
+// Each run opens the directory that the one before has left, which fails if that is still in use.
+func TestRunReleasesItsDirectoryHoweverItEnds(t *testing.T) {
+	dir := t.TempDir()
+	id, err := service.Init(dir)
+	require.NoError(t, err)
+	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Timeout: 100 * time.Millisecond}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	require.NoError(t, run(ctx, config, cancelOnWrite(cancel)))
+	require.NoError(t, run(t.Context(), config, io.Discard))
+
+	require.ErrorIs(t, run(ctx, config, io.Discard), context.Canceled)
+	require.NoError(t, run(t.Context(), config, io.Discard))
+
+	tight := config
+	tight.CommandBytes = 4
+	require.ErrorIs(t, run(t.Context(), tight, io.Discard), service.ErrTooLarge)
+	require.NoError(t, run(t.Context(), config, io.Discard))
+}
+
+func TestAppendToTakesEffectOnlyIfItSucceeds(t *testing.T) {
+	dir := t.TempDir()
+	id, err := service.Init(dir)
+	require.NoError(t, err)
+	config := service.Config{Dir: dir, Peers: []string{string(id) + "@127.0.0.1:0"}, Timeout: 100 * time.Millisecond}
+	fsm := newFSM()
+	replica, err := service.Open(t.Context(), nil, config, hashicorpraft.New(fsm, hashicorpraft.Config[string]{}))
+	require.NoError(t, err)
+	defer replica.Close(t.Context())
+	require.NoError(t, replica.Barrier(t.Context()))
+
+	want := ""
+	for checks := range 20 {
+		ctx, cancel := context.WithCancel(t.Context())
+		if appendTo(&endingContext{Context: ctx, cancel: cancel, checksMax: int32(checks)}, replica, fsm, "ada", "x") == nil {
+			want += "x"
+		}
+		cancel()
+		require.NoError(t, replica.Barrier(t.Context()))
+		require.Equal(t, want, fsm.Get("ada"))
+	}
+	require.NotEmpty(t, want)
+	require.Less(t, len(want), 20)
+
+	require.NoError(t, replica.Close(t.Context()))
+	require.ErrorIs(t, appendTo(t.Context(), replica, fsm, "ada", "x"), service.ErrStopped)
+	require.Equal(t, want, fsm.Get("ada"))
+}
+
+// endingContext cancels itself once its end has been checked so many times.
+type endingContext struct {
+	context.Context
+	cancel     context.CancelFunc
+	checksMax int32
+	checks     atomic.Int32
+}
+
+func (c *endingContext) check() {
+	if c.checks.Add(1) > c.checksMax {
+		c.cancel()
+	}
+}
+
+func (c *endingContext) Done() <-chan struct{} {
+	c.check()
+	return c.Context.Done()
+}
+
+func (c *endingContext) Err() error {
+	c.check()
+	return c.Context.Err()
 }
