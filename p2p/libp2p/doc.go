@@ -115,5 +115,5 @@
 //
 // # Sources
 //
-// libp2p specifications: multistream-select 1.0, yamux, error codes; go-libp2p v0.51.
+// libp2p specifications: multistream-select 1.0, yamux, error codes; go-libp2p v0.52.
 package libp2p

@@ -160,7 +160,7 @@ func TestOversizeQueueIsAnError(t *testing.T) {
 	})
 }
 
-// Nothing accepts from the listener here, so the peer always hangs up before Accept.
+// The peer hangs up before Accept is called. go-libp2p v0.51 kept such a connection's reservation for ever.
 func TestConnectionClosedBeforeAcceptIsReleased(t *testing.T) {
 	scope(t, func(ctx context.Context, s *registry.Scope) {
 		a := newNode(t, s, libp2p.HostConfig{Key: key(1)}, libp2p.Config{})
@@ -180,7 +180,14 @@ func TestConnectionClosedBeforeAcceptIsReleased(t *testing.T) {
 			return conns
 		}
 		settle(t, func() bool { return reserved() == 1 })
-		require.NoError(t, conn.Close())
+		_ = conn.CloseWithError(network.ConnShutdown) // unlike Close, it waits until the listener's side has hung up
+		s.Go("accept", func(context.Context) error {
+			late, err := listener.Accept() // it skips the closed connection, and fails when the listener closes
+			if err == nil {
+				_ = late.Close()
+			}
+			return nil
+		})
 		settle(t, func() bool { return reserved() == 0 })
 	})
 }

@@ -60,7 +60,7 @@ func (b *builder) addTCP(sw *swarm.Swarm) error {
 	if err != nil {
 		return err
 	}
-	t, err := tcp.NewTCPTransport(releasingUpgrader{up}, b.limits, nil, tcp.DisableReuseport())
+	t, err := tcp.NewTCPTransport(up, b.limits, nil, tcp.DisableReuseport())
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,7 @@ func TestUnsent(t *testing.T) {
 	defer c.Close()
 	wrapped, err := manet.WrapNetConn(c) // as an inbound connection is
 	require.NoError(t, err)
-	unsent(tls.Client(releasingConn{Conn: wrapped}, nil))
+	unsent(tls.Client(wrapped, nil))
 	raw, err := c.(syscall.Conn).SyscallConn()
 	require.NoError(t, err)
 	var most int
