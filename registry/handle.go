@@ -3,6 +3,8 @@ package registry
 import (
 	"context"
 	"errors"
+
+	"github.com/synodkit/synod/internal/seam"
 )
 
 // Handle is an acquired resource. Whoever has the handle may use it; the scope that owns it releases it.
@@ -41,6 +43,7 @@ func Acquire[T any](s *Scope, name string, open func(context.Context) (T, error)
 
 // Value is the resource. After its release it panics with a *UseError.
 func (h *Handle[T]) Value() T {
+	h.held.note(seam.ResourceUsed)
 	if h.held.state.Load() != owned {
 		panic(h.held.misused(callerPC(1)))
 	}
@@ -71,6 +74,9 @@ func (s *Scope) hold(h *holding) error {
 	e := &entry{scope: s, name: h.name, kind: resource, born: s.now()}
 	e.more.Store(&h.more)
 	h.more.held, h.owner, h.place = h, s, e
+	if w := seam.Exploring(); w != nil {
+		h.id = w.NewID()
+	}
 	s.mu.Lock()
 	closed := s.refusal(h.name)
 	if closed == nil {

@@ -22,6 +22,7 @@ type holding struct {
 	acquired uintptr
 	close    func(context.Context) error
 	state    atomic.Uint32 // written under mu
+	id       uint32        // in a world that explores; 0 otherwise
 	more     more          // of its entries
 
 	mu       sync.Mutex
@@ -47,6 +48,7 @@ func (h *holding) misused(used uintptr) *UseError {
 
 // release is an early release, at the place by.
 func (h *holding) release(ctx context.Context, by uintptr) error {
+	h.note(seam.ResourceReleased)
 	h.mu.Lock()
 	switch h.state.Load() {
 	case gone:
@@ -73,6 +75,7 @@ func (h *holding) releaseFor(s *Scope, place *entry) {
 		_ = h.await(s.shielded()) // does not end early
 		return
 	}
+	h.note(seam.ResourceClosed)
 	h.state.Store(inRelease)
 	h.byScope, h.byCode = s.self.path(), s.self.code
 	h.mu.Unlock()
@@ -159,6 +162,7 @@ func (h *holding) finish(ctx context.Context, owner *Scope, err error) {
 }
 
 func (h *holding) move(to *Scope) error {
+	h.note(seam.ResourceMoved)
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.state.Load() != owned {

@@ -13,6 +13,10 @@ import (
 //
 // In a scope that is cancelled or closing f does not run, and Run returns a *ClosedError. In a scope that has ended Go
 // panics with a *UseError: somebody kept the scope who does not belong to it.
+//
+// If f does not run, neither do its deferred calls, and a check of ctx.Err before Go cannot rule that out. So never leave
+// it to f alone to release a permit, close an accepted connection or call WaitGroup.Done. Take such a thing inside f, or
+// give it to the scope with [Acquire].
 func (s *Scope) Go(name string, f func(ctx context.Context) error) {
 	e := s.entry()
 	e.scope, e.name, e.kind, e.code, e.run = s, name, task, reflect.ValueOf(f).Pointer(), f
@@ -156,6 +160,7 @@ func (e *entry) turn(run func(ctx context.Context) error, claim func(error) bool
 		}
 		s.end(e, err, done)
 	}()
+	e.noteAwaited()
 	err = run(e)
 	returned = true
 }

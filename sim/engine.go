@@ -61,6 +61,7 @@ type engine struct {
 	writers  map[uint32][]*Task // of each Var, the last, newest first; nil unless recording
 	faults   []*fault
 
+	awaited    awaitedTasks // nil without an observer
 	reruns     reruns
 	preemption preemption
 	slow       slowTasks
@@ -149,6 +150,11 @@ func (e *engine) Fault(site string) error {
 func (e *engine) Effect(x *seam.Effect) {
 	switch {
 	case e.ending, e.dead():
+		return
+	case x.Resource.ID != 0:
+		if e.step != nil && e.step.Task == e.cur { // an observer takes no steps
+			e.awaited.record(e.step, x.Resource)
+		}
 		return
 	case e.cur != nil && e.cur.beside:
 		e.besideEffect(e.cur, x)

@@ -84,11 +84,14 @@ func (e *engine) waiting() []Wait {
 			if x.origin != "" {
 				w.Origins = append(w.Origins, x.label+" "+x.origin)
 			}
-			for _, u := range x.by {
+			for i, u := range x.by {
 				if u == t.joins { // it is named already
 					continue
 				}
-				if name := u.label(); u != t && !slices.Contains(w.By, name) {
+				if u == t && i > 0 { // as the last writer, t may be waiting for itself
+					continue
+				}
+				if name := u.label(); !slices.Contains(w.By, name) {
 					w.By = append(w.By, name)
 				}
 			}

@@ -31,6 +31,7 @@ func With(s Scheduler) Option {
 		e.keeper, _ = s.(keeper)
 		if o, ok := s.(observer); ok {
 			e.observer, e.step = o, new(Step)
+			e.awaited = awaitedTasks{}
 		}
 	}
 }

@@ -99,6 +99,7 @@ func (r *remote) Effect(x *seam.Effect) {
 //go:norace
 func (r *remote) copyOf(x *seam.Effect) *seam.Effect {
 	y := &seam.Effect{Blocked: x.Blocked, Reads: make([]uint32, len(x.Reads)), Writes: make([]uint32, len(x.Writes))}
+	y.Resource = x.Resource
 	for i, id := range x.Reads {
 		y.Reads[i] = id
 	}

@@ -87,4 +87,6 @@ type Effect struct {
 	Reads, Writes []uint32
 	Blocked       bool   // the step ended in a wait on Reads
 	Labels        Labels // for a trace that is read by people; may be nil
+
+	Resource ResourceEffect // if it has an ID, the other fields are unused
 }

@@ -36,8 +36,9 @@
 // sim.ErrEndless, the search starts again under a fairness bound and sets Result.Bounded. The
 // reduction is not proven complete under that bound.
 //
-// Tasks that share memory in other ways than through Vars are not seen to conflict. Neither is the order in which a
-// registry scope notes failures of several tasks. Vars that are not made by stm.NewVar inside the scenario count as one,
+// Tasks that share memory in other ways than through Vars are not seen to conflict, except that the release of a
+// registry.Handle conflicts with its use. The order in which a registry scope notes failures of several tasks is not
+// explored. Vars that are not made by stm.NewVar inside the scenario count as one,
 // which only costs runs. env.Rand gives each task the same numbers in all runs. Runs are stateless: memory is that of one
 // run, and time grows with the number of inequivalent schedules, which is exponential in the number of conflicts.
 //
