@@ -18,7 +18,7 @@ func TestGuideIsCompiled(t *testing.T) {
 	require.NoError(t, err)
 	code = append(code, server...)
 	snippets := strings.Split(string(guide), "```go\n")[1:]
-	require.Len(t, snippets, 8)
+	require.Len(t, snippets, 9)
 	for _, s := range snippets {
 		s, _, _ = strings.Cut(s, "```")
 		require.Contains(t, string(code), s)

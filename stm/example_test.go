@@ -159,25 +159,40 @@ func ExampleWatch() {
 	// Output: arrived at 3
 }
 
+// serveUntil handles requests until ready is true, a request fails or ctx ends.
+func serveUntil(ctx context.Context, ready *stm.Var[bool], requests <-chan string, handle func(string) error) error {
+	isReady := func(tx *stm.Tx) bool { tx.Check(ready.Get(tx)); return true }
+	for {
+		_, waiter, err := stm.Poll(ctx, isReady)
+		if err != nil || waiter == nil {
+			return err // nil: ready
+		}
+		select {
+		case r := <-requests:
+			err = handle(r)
+		case <-waiter.C():
+		case <-ctx.Done():
+			err = ctx.Err()
+		}
+		waiter.Stop()
+		if err != nil {
+			return err
+		}
+	}
+}
+
 // Poll joins a transaction with Go channels.
 func ExamplePoll() {
 	ctx := context.Background()
 	ready, requests := stm.NewVar(false), make(chan string, 1)
 	requests <- "hello"
-	isReady := func(tx *stm.Tx) bool { tx.Check(ready.Get(tx)); return true }
-	for {
-		_, waiter, err := stm.Poll(ctx, isReady)
-		if err != nil || waiter == nil {
-			fmt.Println("ready")
-			return
-		}
-		select {
-		case r := <-requests:
-			fmt.Println("request", r)
-			_ = stm.Do(ctx, func(tx *stm.Tx) error { ready.Set(tx, true); return nil })
-		case <-waiter.C():
-		}
-		waiter.Stop()
+	err := serveUntil(ctx, ready, requests, func(r string) error {
+		fmt.Println("request", r)
+		ready.Store(ctx, true)
+		return nil
+	})
+	if err == nil {
+		fmt.Println("ready")
 	}
 	// Output:
 	// request hello

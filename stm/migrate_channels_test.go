@@ -139,17 +139,21 @@ func Example_fromChannelsSelect() {
 	// nothing <nil>
 }
 
+func takePair(ctx context.Context, left, right line) ([2]string, error) {
+	return stm.Atomically(ctx, func(tx *stm.Tx) (pair [2]string, err error) {
+		if pair[0], err = left.Take(tx); err != nil {
+			return pair, err
+		}
+		pair[1], err = right.Take(tx) // if it waits, the first item is back in its line
+		return pair, err
+	})
+}
+
 // What a select cannot say: from both or from neither, and only what fits.
 func Example_fromChannelsTogether() {
 	ctx := context.Background()
 	left, right := newLine("ann"), newLine("bob")
-	pair, err := stm.Atomically(ctx, func(tx *stm.Tx) (pair [2]string, err error) {
-		if pair[0], err = left.Take(tx); err != nil {
-			return pair, err
-		}
-		pair[1], err = right.Take(tx) // if it waits, ann is back in her line
-		return pair, err
-	})
+	pair, err := takePair(ctx, left, right)
 	fmt.Println(pair, err)
 
 	jobs, budget := stm.NewVar([]int{30, 5}), stm.NewVar(10)
