@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/table"
@@ -54,6 +55,11 @@ type Config struct {
 	Scores Scores
 
 	Tracer trace.Tracer[Failed]
+
+	// UnsupportedPause is how long Run leaves a peer alone that lacks a session's protocol, as most peers
+	// of a DHT do. It extends the 2 s of Session.Start, and ends early if that peer opens a session. Peers
+	// of Dial are exempt. The default is no pause.
+	UnsupportedPause time.Duration
 }
 
 // Failed reports a dial or a session that has ended with an error.
@@ -67,6 +73,9 @@ type Failed struct {
 func (c Config) validate() error {
 	if c.Network == nil {
 		return errors.New("mesh: Config.Network is missing")
+	}
+	if c.UnsupportedPause < 0 {
+		return fmt.Errorf("mesh: Config.UnsupportedPause is %v, must not be negative", c.UnsupportedPause)
 	}
 	listed := map[string]bool{}
 	for i, session := range c.Sessions {

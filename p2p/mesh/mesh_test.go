@@ -216,6 +216,7 @@ func TestInvalidConfig(t *testing.T) {
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{}), "Network is missing")
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: []mesh.Session{{}}}), "needs a Protocol")
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: append(sessions, sessions...)}), "/synod/x/1 twice")
+		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, UnsupportedPause: -time.Second}), "UnsupportedPause is -1s")
 		sessions[0].ServeMax = -1
 		w.ErrorContains(mesh.Run(w.ctx, mesh.Config{Network: network, Sessions: sessions}), "ServeMax is -1")
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
+	"github.com/synodkit/synod/stm/tmap"
 )
 
 // Run runs the sessions with every connected peer, whichever side has dialled, until ctx ends.
@@ -18,6 +19,9 @@ func Run(ctx context.Context, c Config) error {
 		return err
 	}
 	r := &runner{Config: c, dialled: stm.NewVar(make([]p2p.PeerID, len(c.Dial))).Label("mesh.dialled")}
+	if c.UnsupportedPause > 0 {
+		r.silent = tmap.New[string, struct{}]().Label("mesh.silent")
+	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
 		for i, address := range c.Dial {
 			s.Go("dial "+address, func(ctx context.Context) error { return r.dial(ctx, i) })
@@ -38,6 +42,10 @@ func Run(ctx context.Context, c Config) error {
 type runner struct {
 	Config
 	dialled *stm.Var[[]p2p.PeerID] // the peer that was last reached at each address of Dial
+
+	// silent has a key while its peer has opened no session since our latest attempt began. It is nil
+	// without UnsupportedPause.
+	silent *tmap.Map[string, struct{}]
 }
 
 func (r *runner) dial(ctx context.Context, i int) error {
@@ -57,18 +65,28 @@ func (r *runner) dial(ctx context.Context, i int) error {
 
 // startWithAll keeps one session open with each peer.
 func (r *runner) startWithAll(ctx context.Context, session Session) error {
-	id := session.Protocol.ID()
 	return ForEach(ctx, r.admittedPeers, func(ctx context.Context, peer p2p.PeerID) error {
+		defer r.setSilent(ctx, peer, session, false)
 		return Backoff{Min: retryMin, Max: retryMax}.Repeat(ctx, func(ctx context.Context) error {
-			stream, err := r.Network.Open(ctx, peer, id)
-			if err == nil {
-				defer stream.Reset(p2p.CodeShutdown)
-				err = session.Start(ctx, r.conn(peer, stream))
+			r.setSilent(ctx, peer, session, true) // first, since the peer may start while its refusal travels
+			err := r.start(ctx, session, peer)
+			if errors.Is(err, p2p.ErrProtocol) && !crashed(err) {
+				r.pauseUnsupported(ctx, peer, session)
 			}
-			r.trace(ctx, Failed{Peer: peer, Protocol: session.Protocol.Name, Err: err})
 			return err
 		})
 	})
+}
+
+// start runs the initiator of one session.
+func (r *runner) start(ctx context.Context, session Session, peer p2p.PeerID) error {
+	stream, err := r.Network.Open(ctx, peer, session.Protocol.ID())
+	if err == nil {
+		defer stream.Reset(p2p.CodeShutdown)
+		err = session.Start(ctx, r.conn(peer, stream))
+	}
+	r.trace(ctx, Failed{Peer: peer, Protocol: session.Protocol.Name, Err: err})
+	return err
 }
 
 // route returns the responder of a stream, or nil for an unknown protocol or a banned peer.
@@ -78,6 +96,7 @@ func (r *runner) route(ctx context.Context, in p2p.Incoming) func(context.Contex
 	if i < 0 || banned || err != nil {
 		return nil
 	}
+	r.noteInbound(ctx, in.Peer)
 	session := r.Sessions[i]
 	return func(ctx context.Context) error {
 		err := session.Serve(ctx, r.conn(in.Peer, in.Stream))

@@ -1,0 +1,96 @@
+package mesh_test
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/p2p"
+	"github.com/synodkit/synod/p2p/mesh"
+	"github.com/synodkit/synod/sim/simnet"
+)
+
+// negotiating is a network whose peers lack every protocol until supported is set.
+type negotiating struct {
+	*simnet.Node
+	supported bool
+	delay     time.Duration // of a refusal
+	refusals  int
+}
+
+func (n *negotiating) Open(ctx context.Context, peer p2p.PeerID, protocol string) (p2p.Stream, error) {
+	if n.supported {
+		return n.Node.Open(ctx, peer, protocol)
+	}
+	n.refusals++
+	if err := env.Sleep(ctx, n.delay); err != nil {
+		return nil, err
+	}
+	return nil, fmt.Errorf("%w: %s", p2p.ErrProtocol, protocol)
+}
+
+// besideStranger runs c as "a", connected to a peer "b" that runs nothing yet.
+func (w world) besideStranger(c mesh.Config, delay time.Duration) (*negotiating, *simnet.Node) {
+	a := &negotiating{Node: w.join("a"), delay: delay}
+	b := w.join("b")
+	c.Network = a
+	w.scope.Go("a", func(ctx context.Context) error { return mesh.Run(ctx, c) })
+	_, err := b.Connect(w.ctx, "a")
+	w.NoError(err)
+	return a, b
+}
+
+func TestUnsupportedPauseSparesOnlyPeersThatAreNotDialled(t *testing.T) {
+	for name, c := range map[string]struct {
+		config      mesh.Config
+		least, most int // refusals in 20 s
+	}{
+		"by default":   {mesh.Config{}, 10, 30},
+		"with a pause": {mesh.Config{UnsupportedPause: time.Minute}, 1, 1},
+		"dialled":      {mesh.Config{UnsupportedPause: time.Minute, Dial: []string{"b"}}, 10, 30},
+	} {
+		simulate(t, func(w world) {
+			c.config.Sessions = new(counter).sessions("x")
+			a, _ := w.besideStranger(c.config, 0)
+			w.settle()
+			w.GreaterOrEqual(a.refusals, c.least, name)
+			w.LessOrEqual(a.refusals, c.most, name)
+		})
+	}
+}
+
+func TestPeerThatOpensASessionEndsAllItsPauses(t *testing.T) {
+	for name, delay := range map[string]time.Duration{"after the refusal": 0, "while the refusal travels": 21 * time.Second} {
+		simulate(t, func(w world) {
+			var x, y, others counter
+			sessions := append(x.sessions("x"), y.sessions("y")...)
+			a, b := w.besideStranger(mesh.Config{Sessions: sessions, UnsupportedPause: time.Hour}, delay)
+			w.settle()
+			a.supported = true
+			late := append(others.sessions("x"), others.sessions("y")...)
+			late[1].Start = nil
+			w.scope.Go("b", func(ctx context.Context) error { return mesh.Run(ctx, mesh.Config{Network: b, Sessions: late}) })
+			w.NoError(env.Sleep(w.ctx, 4*time.Second))
+			w.Equal(2, x.open, name)
+			w.Equal(1, y.open, name)
+		})
+	}
+}
+
+func TestPeerThatOnlyServesIsFoundAfterThePause(t *testing.T) {
+	simulate(t, func(w world) {
+		var ours, theirs counter
+		a, b := w.besideStranger(mesh.Config{Sessions: ours.sessions("x"), UnsupportedPause: 50 * time.Second}, 0)
+		w.settle()
+		a.supported = true
+		late := theirs.sessions("x")
+		late[0].Start = nil
+		w.scope.Go("b", func(ctx context.Context) error { return mesh.Run(ctx, mesh.Config{Network: b, Sessions: late}) })
+		w.settle()
+		w.Zero(theirs.open)
+		w.settle()
+		w.Equal(1, theirs.open)
+	})
+}
