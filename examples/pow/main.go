@@ -2,12 +2,12 @@ package main
 
 import (
 	"context"
-	"crypto/ed25519"
 	"flag"
 	"fmt"
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chainsel"
@@ -19,22 +19,31 @@ import (
 	"github.com/synodkit/synod/store"
 )
 
+// options is what the command line asks for.
+type options struct {
+	keyFile, listen string
+	dial, words     []string
+}
+
 func main() {
+	keyFile := flag.String("key", "", "file that keeps the node's key, created if missing (default: a new key at each start)")
+	listen := flag.String("listen", "", "multiaddress to listen on, such as /ip4/127.0.0.1/tcp/4001 (default: any port on loopback)")
 	dial := flag.String("dial", "", "addresses of other nodes, separated by spaces")
 	flag.Parse()
-	if err := run(context.Background(), os.Stdout, strings.Fields(*dial), flag.Args()); err != nil {
+	o := options{keyFile: *keyFile, listen: *listen, dial: strings.Fields(*dial), words: flag.Args()}
+	if err := run(context.Background(), os.Stdout, o); err != nil {
 		fmt.Fprintln(os.Stderr, "pow:", err)
 		os.Exit(1)
 	}
 }
 
-// run submits words to a new node, and runs it on loopback until ctx ends.
-func run(ctx context.Context, out io.Writer, dial, submit []string) error {
-	_, key, err := ed25519.GenerateKey(nil)
+// run submits words to a new node, and runs it until ctx ends.
+func run(ctx context.Context, out io.Writer, o options) error {
+	key, err := loadKey(o.keyFile)
 	if err != nil {
 		return err
 	}
-	host, err := libp2p.NewHost(libp2p.HostConfig{Key: key})
+	host, err := libp2p.NewHost(libp2p.HostConfig{Key: key, Listen: o.listen})
 	if err != nil {
 		return err
 	}
@@ -44,7 +53,7 @@ func run(ctx context.Context, out io.Writer, dial, submit []string) error {
 		if err != nil {
 			return err
 		}
-		for _, word := range submit {
+		for _, word := range o.words {
 			if _, err := n.pool.Submit(ctx, []byte(word)); err != nil {
 				return err
 			}
@@ -58,9 +67,11 @@ func run(ctx context.Context, out io.Writer, dial, submit []string) error {
 		return mesh.Run(ctx, mesh.Config{
 			Network:  network,
 			Sessions: n.sessions,
-			Dial:     dial,
+			Dial:     o.dial,
 			Scores:   peers.NewLedger(peers.Config{}),
 			Tracer:   func(_ context.Context, f mesh.Failed) { fmt.Fprintln(os.Stderr, f.Err) },
+
+			UnsupportedPause: time.Minute,
 		})
 	})
 }

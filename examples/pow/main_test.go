@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -40,7 +42,7 @@ func TestTwoNodesOnLibp2p(t *testing.T) {
 			out := new(terminal)
 			require.NoError(t, s.Daemon(ctx, word, func(ctx context.Context, ready func()) error {
 				ready()
-				return run(ctx, out, dial, []string{word})
+				return run(ctx, out, options{dial: dial, words: []string{word}})
 			}))
 			return out
 		}
@@ -56,4 +58,34 @@ func TestTwoNodesOnLibp2p(t *testing.T) {
 		_, err = second.await(ctx, `"hello"`)
 		return err
 	}))
+}
+
+// peerID starts a node, and returns the last part of the address that it prints.
+func peerID(ctx context.Context, o options) (id string, err error) {
+	err = registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		out := new(terminal)
+		s.Go("node", func(ctx context.Context) error { return run(ctx, out, o) })
+		id, err = out.await(ctx, "/p2p/")
+		s.Stop()
+		return err
+	})
+	return id, err
+}
+
+func TestKeyFileKeepsThePeerID(t *testing.T) {
+	o := options{keyFile: filepath.Join(t.TempDir(), "key")}
+	first, err := peerID(t.Context(), o)
+	require.NoError(t, err)
+	again, err := peerID(t.Context(), o)
+	require.NoError(t, err)
+	require.Equal(t, first, again)
+	other, err := peerID(t.Context(), options{})
+	require.NoError(t, err)
+	require.NotEqual(t, first, other)
+
+	require.NoError(t, os.WriteFile(o.keyFile, []byte("notes"), 0o600))
+	_, err = peerID(t.Context(), o)
+	require.ErrorContains(t, err, "has 5 bytes, want 32")
+	_, err = peerID(t.Context(), options{listen: "nowhere"})
+	require.ErrorContains(t, err, "nowhere")
 }
