@@ -162,9 +162,9 @@ func TestAppendToTakesEffectOnlyIfItSucceeds(t *testing.T) {
 // endingContext cancels itself once its end has been checked so many times.
 type endingContext struct {
 	context.Context
-	cancel     context.CancelFunc
+	cancel    context.CancelFunc
 	checksMax int32
-	checks     atomic.Int32
+	checks    atomic.Int32
 }
 
 func (c *endingContext) check() {
