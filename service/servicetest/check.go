@@ -32,7 +32,8 @@ type Config[M, C any] struct {
 	Version   uint64
 }
 
-// Check fails the test if it finds a fault in the machine.
+// Check fails the test if it finds a fault in the machine. It only logs a command that would not reach a replica's
+// Apply as it was sent, so run the test with -v after you change the commands.
 func Check[M service.Machine[C, R], C, R any](t *testing.T, c Config[M, C]) {
 	t.Helper()
 	if err := Find[M, C, R](t, c); err != nil {
@@ -43,12 +44,18 @@ func Check[M service.Machine[C, R], C, R any](t *testing.T, c Config[M, C]) {
 // Find is like [Check], but returns the fault. Use it to show that your commands reveal an injected bug. Give
 // each call a subtest of its own, since in the children of a later call it returns nil.
 func Find[M service.Machine[C, R], C, R any](t *testing.T, c Config[M, C]) error {
+	t.Helper()
 	if c.Open == nil || c.State == nil || len(c.Commands) < 2 {
 		return fmt.Errorf("%w: it needs Open, State and at least 2 Commands, and has %d", ErrConfig, len(c.Commands))
 	}
 	commands, err := encode(c.Commands)
 	if err != nil {
 		return fmt.Errorf("%w: Commands: %w", ErrConfig, err)
+	}
+	if child.Job() == "" { // a child's log would only repeat the parent's
+		for _, text := range alterations(c.Commands) {
+			t.Log(text)
+		}
 	}
 	open := func(ctx context.Context, s *registry.Scope, dir string, into *instance) error {
 		m, err := c.Open(ctx, s, dir)

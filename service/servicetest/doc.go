@@ -20,6 +20,9 @@
 // Check stops at the first fault. It names the broken rule, the history and the difference.
 // [Find] returns the same as an error, which matches one of this package's sentinels if a rule is broken.
 //
+// A command that a replica would not receive as it was sent, such as one with a pointer to a nil slice, is
+// logged with the field. That is no fault, and the histories run with the pointer in place.
+//
 // # Limits
 //
 // A fault is found only if the commands provoke it, and a result or Config.State shows it. Of over 32

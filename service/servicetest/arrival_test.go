@@ -1,0 +1,93 @@
+package servicetest
+
+import (
+	"context"
+	"errors"
+	"math"
+	"math/big"
+	"net/netip"
+	"os"
+	"os/exec"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/require"
+
+	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/service"
+)
+
+// shouting loses its case on the way.
+type shouting struct{ text string }
+
+func (s shouting) MarshalBinary() ([]byte, error) { return []byte(strings.ToUpper(s.text)), nil }
+
+func (s *shouting) UnmarshalBinary(raw []byte) error {
+	s.text = string(raw)
+	return nil
+}
+
+type update struct {
+	Tries    *int
+	Deadline *time.Time
+	Workers  *[]string
+	Labels   *map[string]string
+	Parent   **int
+	Tags     []string `cbor:",omitempty"`
+	Local    int      `cbor:"-"`
+	Name     shouting
+	Steps    []update
+	ByName   map[string]update
+	Ratio    float64
+	Amount   *big.Int
+	Host     netip.Addr
+}
+
+func TestAlterationsNameTheField(t *testing.T) {
+	for want, command := range map[string]update{
+		"Deadline points to a zero value":          {Deadline: new(time.Time)},
+		"Workers points to a zero value":           {Workers: new([]string)},
+		"Labels points to a zero value":            {Labels: new(map[string]string)},
+		"Parent points to a zero value":            {Parent: new(*int)},
+		"Tags is not nil, and arrives as nil":      {Tags: []string{}},
+		`Local is "7", and arrives as "0"`:         {Local: 7},
+		`Name.text is "ada", and arrives as "ADA"`: {Name: shouting{"ada"}},
+		"Steps[1].Deadline points":                 {Steps: []update{{}, {Deadline: new(time.Time)}}},
+		"ByName[a].Workers points":                 {ByName: map[string]update{"a": {Workers: new([]string)}}},
+	} {
+		found := alterations([]update{{}, command})
+		require.Len(t, found, 1, want)
+		require.Contains(t, found[0], "command 2 does not arrive as it was sent: Commands[1]."+want)
+	}
+}
+
+func TestCommandsThatArriveAreNotReported(t *testing.T) {
+	require.Empty(t, alterations([]update{
+		{},
+		{Tries: new(int), Workers: &[]string{}, Labels: &map[string]string{}, Steps: []update{}},
+		{Deadline: new(time.Now()), Name: shouting{"ADA"}, Ratio: math.NaN()},
+		{Deadline: new(time.Unix(9, 9).In(time.FixedZone("CET", 3600)))},
+		{Amount: new(big.Int).Sub(big.NewInt(1), big.NewInt(1)), Host: netip.MustParseAddr("fe80::1%eth0")},
+	}))
+}
+
+// The log of a test can only be read from another process.
+func TestFindLogsAnAlteredCommand(t *testing.T) {
+	const variable = "SYNOD_SERVICETEST_LOGS"
+	if os.Getenv(variable) == "" {
+		cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.v", "-test.run=^"+t.Name()+"$")
+		cmd.Env = append(os.Environ(), variable+"=1")
+		out, err := cmd.CombinedOutput()
+		require.NoError(t, err, "%s", out)
+		require.Contains(t, string(out), "Commands[1].Deadline points to a zero value, and arrives as nil")
+		return
+	}
+	type machine = service.Machine[update, bool]
+	reached := errors.New("the check has gone on to open the machine")
+	require.ErrorIs(t, Find[machine, update, bool](t, Config[machine, update]{
+		Open:     func(context.Context, *registry.Scope, string) (machine, error) { return nil, reached },
+		Commands: []update{{}, {Deadline: new(time.Time)}},
+		State:    func(context.Context, machine) (string, error) { return "", nil },
+	}), reached)
+}
