@@ -24,7 +24,7 @@ func (c counters) Apply(ctx context.Context, _ uint64, name string) (int, error)
 }
 
 func run(ctx context.Context, s *registry.Scope) error {
-	config := service.Config{Dir: os.Args[1], Peers: os.Args[2:]}
+	config := service.Config{Dir: os.Args[1], Peers: os.Args[2:], Version: 1}
 	if len(config.Peers) == 0 {
 		id, err := service.Init(config.Dir)
 		fmt.Println(id)

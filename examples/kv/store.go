@@ -42,6 +42,10 @@ type result struct {
 	Previous entry `json:"previous,omitzero"` // if it has changed
 }
 
+// version is service.Config.Version. Raise it when Apply or a type changes. Apply is the same under version 0, which
+// older directories and backups have.
+const version = 1
+
 // values is the state machine.
 type values struct{ *service.Map[string, entry] }
 
@@ -80,6 +84,7 @@ func openMember(ctx context.Context, s *registry.Scope, c service.Config) (membe
 	metrics := prometheus.NewRegistry()
 	metrics.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	c.Metrics = metrics
+	c.Version = version
 	replica, err := service.Open(ctx, s, c, v)
 	return member{replica, v, metrics}, err
 }
