@@ -32,9 +32,12 @@ type activationOrderer interface {
 	mayActivate(tx *stm.Tx) bool
 }
 
-// beforeCommand makes the activation of a new cluster precede its first command.
+// beforeCommand makes the activation of a new cluster, and the checks of its founders, precede its first command.
 func (a *activator) beforeCommand(ctx context.Context) error {
 	if err := a.attempt(ctx, func(tx *stm.Tx) bool { return a.behind(tx) && a.founding(tx) || a.mustSkip(tx) }); err != nil {
+		return err
+	}
+	if err := a.prober.checkRivals(ctx); err != nil {
 		return err
 	}
 	return peek(ctx, a.checkFounders)

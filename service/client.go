@@ -168,7 +168,6 @@ func (c *Client[C, R]) Propose(ctx context.Context, command C) (zero R, err erro
 // after [ErrUncertain] or a restart, returns the first result. With another command it returns
 // [ErrKeyReused], and if a large first result has been dropped, [ErrResult]. A key counts as a
 // session, and is forgotten like one (see Limits), but not before Config.KeyRetention is over.
-// [ErrOverloaded] and [ErrUnavailable] describe this call, and not an earlier one with the key.
 //
 // [ErrOverloaded] and [ErrUnavailable] describe this call. An earlier one with the key may have been applied.
 func (c *Client[C, R]) ProposeOnce(ctx context.Context, key string, command C) (zero R, err error) {

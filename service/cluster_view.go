@@ -29,17 +29,20 @@ type clusterView struct {
 	probes     *stm.Var[map[ID]probe]  // prober
 	directions *stm.Var[directions]    // logOrderer
 	stopped    *stm.Var[bool]          // sender
+	clock      *stm.Var[uint64]        // applier
+	sighting   *stm.Var[sighting]      // server
 
 	refused *stm.Cond // the voters disown this replica; a Cond, so that a ping does not wake every watch
 }
 
 // newClusterView returns a view whose roster the caller must set.
-func newClusterView(s *settings, identity *identityStore, stopped *stm.Var[bool]) *clusterView {
+func newClusterView(s *settings, identity *identityStore, stopped *stm.Var[bool], clock *stm.Var[uint64]) *clusterView {
 	v := &clusterView{
-		settings: s, identity: identity, stopped: stopped,
+		settings: s, identity: identity, stopped: stopped, clock: clock,
 		host:       stm.NewVar[*host.Replica](nil).Label("service host"),
 		probes:     stm.NewVar(map[ID]probe{}).Label("service probes"),
 		directions: stm.NewVar(directions{}),
+		sighting:   stm.NewVar(sighting{}),
 	}
 	v.refused = stm.NewCond(func(tx *stm.Tx) bool { return v.disowned(tx, ErrNotMember) != nil })
 	return v
@@ -117,7 +120,7 @@ func (v *clusterView) leader(tx *stm.Tx) (ID, bool) {
 }
 
 func (v *clusterView) leaderTerm(tx *stm.Tx) (uint64, bool) {
-	if leader, _ := v.leader(tx); !v.traits.Log || leader != v.self || v.standing(tx) != nil {
+	if leader, _ := v.leader(tx); !v.traits.Log || leader != v.self || v.standing(tx) != nil || v.heldBack(tx) != nil {
 		return 0, false
 	}
 	return v.hostStatus(tx).Round, true

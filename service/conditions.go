@@ -48,7 +48,10 @@ func (r *reporter) problems(tx *stm.Tx) (all []health.Condition) {
 		add(health.WrongVersion, true, waiting)
 	}
 	if r.fitness.diverged(tx) {
-		add(divergedKind, r.fitness.refusal(tx) == nil, r.fitness.divergence(tx)+"; "+divergedRemedy)
+		add(divergedKind, r.fitness.refusal(tx) == nil, r.fitness.divergence(tx)+"; "+r.fitness.remedy(tx))
+	}
+	if text := r.rivalWarning(tx); text != "" {
+		add(health.WrongGenesis, r.view.heldBack(tx) == nil, text)
 	}
 	if text := r.copyWarning(tx); text != "" {
 		add(restoredCopyKind, true, text)

@@ -29,7 +29,8 @@ type Config struct {
 
 	// Peers are the members, this one included, as "ID@HOST:PORT" or as libp2p multiaddresses. At
 	// the first start they become the voters, so all of them must list the same IDs. Afterwards the
-	// cluster's own list counts, and Peers only helps to find its members.
+	// cluster's own list counts, and Peers only helps to find its members. A longer Peers adds
+	// no member: see Join.
 	Peers []string
 
 	// Join makes a new member wait until a running cluster adds it, instead of founding one. Peers
@@ -72,7 +73,8 @@ type Config struct {
 	// Version is the highest version of the application that this program supports. Raise it when Apply
 	// or a type changes. Once all members support a version the cluster activates it for good: Apply sees
 	// it through [Version], and a program with a lower one stops with [ErrIncompatible]. If it is positive,
-	// Open also refuses a machine with a container that its snapshots leave out.
+	// Open also refuses a machine with a container that its snapshots leave out. Begin with 1: a member at 0
+	// is not compared with those of another version, so a mistake in that rollout would go unnoticed.
 	Version uint64
 
 	// Canonical promises that equal states save equal bytes, as Byzantine protocols always require.

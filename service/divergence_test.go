@@ -75,3 +75,45 @@ func TestEqualStatesMayDifferInBytesAndZones(t *testing.T) {
 		w.expectHealthy(splitCluster(w, document{[]byte("a=1,b=2"), at}, document{[]byte("b=2,a=1"), at.In(time.FixedZone("", 3600))})...)
 	})
 }
+
+// charging returns a program whose Apply has no branch on the version.
+func charging(version uint64, price int) program {
+	return build(atVersion(version), func(tx *stm.Tx, m *Map[string, int], key string) { m.Set(tx, key, price) })
+}
+
+// The steps are those of the guide: a round from version 0 to 1, and then a build that changes Apply by mistake.
+func TestDivergenceDuringARolloutAdvisesARollback(t *testing.T) {
+	for name, upgraded := range map[string]int{"the first member": 1, "a quorum": 2} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, 1, raft.Protocol(), func(w *world) {
+				w.noSnapshots()
+				w.program = charging(0, 10)
+				members := w.cluster()
+				send(w, clientOf[string](members...), "old")
+				w.deploy(charging(1, 10), members...)
+				w.Equal(uint64(1), send(w, clientOf[string](members...), "new").Version)
+
+				restart := func(p program) {
+					for _, m := range members[:upgraded] {
+						m.stop()
+						m.program = p
+						w.NoError(m.start())
+					}
+					w.sleep(2 * time.Minute)
+				}
+				restart(charging(2, 20))
+				outvoted := members[0]
+				if upgraded > 1 {
+					outvoted = members[2]
+				}
+				s := outvoted.status()
+				w.Contains(fmt.Sprint(s.Warnings), rollbackRemedy)
+				w.NotContains(fmt.Sprint(s.State, s.Warnings, s.Conditions), "replace")
+
+				restart(charging(1, 10))
+				w.expectHealthy(members...)
+				w.expectValue("new", "10", members...)
+			})
+		})
+	}
+}

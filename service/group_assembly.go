@@ -42,14 +42,14 @@ func (g *group) assembleKnowledge() {
 		settings: s, applier: a, build: g.build,
 		current: stm.NewVar(new(identity)).Label("service identity"), lock: gate.NewSemaphore(1),
 	}
-	g.view = newClusterView(s, g.identity, g.sender.stopped)
+	g.view = newClusterView(s, g.identity, g.sender.stopped, a.clock)
 	g.links = &peerLinks{
 		settings: s, view: g.view,
 		pool:     wire.NewPool(s.config.Node.config.Network, s.name, s.digest),
 		contacts: stm.NewVar[[]address](nil).Label("service contacts"),
 	}
 	g.quota = newQuota(s, g.view, a, g.throttle.backlog)
-	g.fitness = newFitness(s, g.view, a, g.quota.own)
+	g.fitness = newFitness(s, g.view, a, g.build, g.quota.own)
 	g.runner = &hostRunner{settings: s, identity: g.identity, view: g.view, links: g.links, quota: g.quota, signer: stm.NewVar(statementSigner{})}
 	g.announcer = &announcer{settings: s, applier: a, build: g.build, view: g.view, quota: g.quota, fitness: g.fitness, signer: g.runner.signer}
 	g.rollout = rollout{
@@ -142,6 +142,6 @@ func (g *group) registration() *registration {
 	return &registration{
 		group: g.config.Group, name: g.name, digest: g.digest, machine: g.applier.state.machine, life: g.life,
 		identity: g.identity.current, contacts: g.links.contacts,
-		knows: g.server.knows, acceptVoucher: g.vouchers.accept, serve: g.server.serve,
+		knows: g.server.knows, acceptIntroduction: g.server.acceptIntroduction, serve: g.server.serve,
 	}
 }

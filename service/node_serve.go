@@ -43,7 +43,7 @@ func (n *Node) knows(ctx context.Context, peer ID) bool {
 
 func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request) wire.Response {
 	digestBytes := min(len(hello.Body), len(chain.Hash{}))
-	voucher := hello.Body[digestBytes:]
+	introduction := hello.Body[digestBytes:]
 	hello.Body = hello.Body[:digestBytes]
 	g, err := findGroup(ctx, n, hello)
 	switch {
@@ -51,8 +51,10 @@ func (n *Node) answer(ctx context.Context, peer ID, hello, request wire.Request)
 		return failure(unavailable("%s is stopping", n.ID()))
 	case err != nil:
 		return failure(err)
-	case request.Op == wire.Hello && len(voucher) > 0:
-		g.acceptVoucher(ctx, peer, voucher)
+	case request.Op == wire.Hello && len(introduction) > 0:
+		if err := g.acceptIntroduction(ctx, peer, introduction); err != nil {
+			return failure(err)
+		}
 	}
 	return g.serve(ctx, peer, request)
 }

@@ -54,8 +54,8 @@ func (p probe) patience(timeout time.Duration) time.Duration {
 	return max(timeouts*timeout, min(3*p.took, attemptTimeoutsMax*timeout))
 }
 
-// prober pings the peers, and is the only writer of clusterView.probes. It fences or suspends this member
-// if their answers call for that.
+// prober pings the peers, and is the only writer of clusterView.probes. It fences, suspends or holds back this
+// member if their answers call for that.
 type prober struct {
 	*settings
 	identity *identityStore
@@ -116,6 +116,9 @@ func (pr *prober) probe(ctx context.Context, peer ID) error {
 		}
 		steady = p.err == nil || steady && len(peek(ctx, pr.view.lostQuorum)) == 0
 		if err := pr.followCopy(ctx, peer, p, steady); err != nil {
+			return err
+		}
+		if err := pr.followRival(ctx, peer, p); err != nil {
 			return err
 		}
 		if err := pr.vouchers.afterPing(ctx, peer, p); err != nil {

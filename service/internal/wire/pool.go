@@ -73,16 +73,16 @@ func (p *Pool) Call(ctx context.Context, peer p2p.PeerID, address string, reques
 	return response, err
 }
 
-// Introduce shows a voucher to a connected peer that refuses this pool's calls.
-func (p *Pool) Introduce(ctx context.Context, peer p2p.PeerID, voucher []byte) error {
+// Introduce sends a hello with an introduction, such as a voucher, to a connected peer that refuses this
+// pool's calls. It returns the answer to that hello.
+func (p *Pool) Introduce(ctx context.Context, peer p2p.PeerID, introduction []byte) (Response, error) {
 	s, err := p.open(ctx, peer, "")
 	if err != nil {
-		return err
+		return Response{}, err
 	}
 	defer s.abort()
 	defer env.AfterFunc(ctx, func() { s.raw.Reset(p2p.CodeShutdown) })()
-	_, err = s.ask(Request{Op: Hello, Name: p.hello.Name, Body: slices.Concat(p.hello.Body, voucher)})
-	return err
+	return s.ask(Request{Op: Hello, Name: p.hello.Name, Body: slices.Concat(p.hello.Body, introduction)})
 }
 
 // addPending changes the bytes that are on their way to a peer. It waits for room to add some.
