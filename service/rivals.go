@@ -63,7 +63,7 @@ func (v *clusterView) heldBack(tx *stm.Tx) error {
 	if len(rivals) == 0 || len(rivals) < v.witnesses(len(v.voters(tx))) {
 		return nil
 	}
-	err := fmt.Errorf("%w: %v already run %q without %s; %s", ErrOtherCluster, rivals, v.name, v.self, joinRemedy)
+	err := fmt.Errorf("%w: %q already runs on %v without %s; %s", ErrOtherCluster, v.name, rivals, v.self, joinRemedy)
 	if v.disowned(tx, ErrNotMember) != nil {
 		return marked(err, ErrNotMember)
 	}
@@ -183,7 +183,8 @@ func (r *reporter) rivalWarning(tx *stm.Tx) string {
 	rivals := r.view.rivals(tx)
 	refusing := slices.DeleteFunc(r.view.voters(tx), func(id ID) bool {
 		p := r.view.lastProbe(tx, id)
-		return !slices.Contains(rivals, id) && !(errors.Is(p.err, ErrNotMember) && p.failures >= attemptTimeouts)
+		refuses := errors.Is(p.err, ErrNotMember) && p.failures >= attemptTimeouts
+		return !refuses && !slices.Contains(rivals, id)
 	})
 	if len(refusing) == 0 || !r.view.mayBeSecondCluster(tx) {
 		return ""
@@ -192,5 +193,5 @@ func (r *reporter) rivalWarning(tx *stm.Tx) string {
 	if len(rivals) == 0 && !r.view.quorumAnswers(tx) {
 		return ""
 	}
-	return fmt.Sprintf("%v belong to another cluster named %q, which %s is no member of; %s", refusing, r.name, r.self, joinRemedy)
+	return fmt.Sprintf("another cluster named %q runs on %v without %s; %s", r.name, refusing, r.self, joinRemedy)
 }

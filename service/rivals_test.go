@@ -119,6 +119,13 @@ func TestOtherWaysToForgetJoin(t *testing.T) {
 			w.startWith(append(added, old), added...)
 			return added
 		},
+		"the old member has had its first command since the last ping": func(w *world, old *testMember) []*testMember {
+			added := w.newMembers(2)
+			w.startWith(append(added, old), added...)
+			w.sleep(10 * time.Second)
+			w.add(old.Client, 1)
+			return added
+		},
 		"the old member returns just before a command": func(w *world, old *testMember) []*testMember {
 			w.add(old.Client, 1)
 			old.stop()
