@@ -54,6 +54,9 @@ func replaceAddresses(text string, t reflect.Type, replace spec.AddressReplacer)
 		return replace(text)
 	}
 	if !json.Valid([]byte(text)) {
+		if isOptional(t) {
+			return replaceAddresses(text, t.Elem(), replace)
+		}
 		return text, nil
 	}
 	r := &addressRewriter{text: text, decoder: json.NewDecoder(strings.NewReader(text)), replace: replace}

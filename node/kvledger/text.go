@@ -16,7 +16,7 @@ import (
 )
 
 // parseText sets an addressable value from a flag or a query. Strings stand for themselves, bytes are
-// hexadecimal, and a type without a text form of its own is JSON.
+// hexadecimal, and a type without a text form of its own is JSON. A duration may also have units.
 func parseText(text string, v reflect.Value) error {
 	switch own, ok := v.Addr().Interface().(textual); {
 	case ok:
@@ -26,7 +26,38 @@ func parseText(text string, v reflect.Value) error {
 		return nil
 	case isBytes(v.Type()):
 		return parseBytes(text, v)
-	case !json.Valid([]byte(text)):
+	case v.Type() == reflect.TypeFor[time.Duration]():
+		return parseDuration(text, v)
+	case isOptional(v.Type()):
+		return parseOptional(text, v)
+	}
+	return parseJSON(text, v)
+}
+
+// parseDuration takes a bare number as nanoseconds, which is how formatText writes a duration.
+func parseDuration(text string, v reflect.Value) error {
+	if parseJSON(text, v) == nil {
+		return nil
+	}
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return fmt.Errorf("%.80q: want a duration of up to 292 years, such as 30s or 48h", text)
+	}
+	v.SetInt(int64(d))
+	return nil
+}
+
+// parseOptional takes JSON, including null, or else the text of the value that the pointer leads to.
+func parseOptional(text string, v reflect.Value) error {
+	if parseJSON(text, v) == nil {
+		return nil
+	}
+	v.Set(reflect.New(v.Type().Elem()))
+	return parseText(text, v.Elem())
+}
+
+func parseJSON(text string, v reflect.Value) error {
+	if !json.Valid([]byte(text)) {
 		return fmt.Errorf("%.80q: want a %v as JSON", text, v.Type())
 	}
 	decoder := json.NewDecoder(strings.NewReader(text))
@@ -79,6 +110,11 @@ func hasOwnText(t reflect.Type) bool {
 		return true
 	}
 	return false
+}
+
+// isOptional reports whether a type is a pointer that may be nil. A *big.Int is just a number.
+func isOptional(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer && t != reflect.TypeFor[*big.Int]()
 }
 
 func isBytes(t reflect.Type) bool {
