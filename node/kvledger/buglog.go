@@ -32,3 +32,9 @@ func (l *bugLog) report(block head, tx chain.Hash, cause error) {
 	l.resumeAt = block.Time + bugLogPause
 	l.suppressed = 0
 }
+
+// explain logs the text of an ordinary error, which a receipt cannot hold because nodes might differ in it.
+func (l *bugLog) explain(block head, tx chain.Hash, cause error) {
+	cmp.Or(l.logger, slog.Default()).Debug("a transaction has failed; return a Refusal to tell its sender why",
+		"height", uint64(block.Height), "tx", tx.String(), "cause", cause)
+}
