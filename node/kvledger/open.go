@@ -47,6 +47,7 @@ func open(ctx context.Context, r *rules, n spec.Node) (cfg node.Config[State, Tx
 	}
 	unpin := exported.Pin() // a rollback may replay the chain from it
 	cfg.Ledger, cfg.Encode, cfg.SnapshotEvery, cfg.RetainStates = l, State.encode, saveEvery, retainStates
+	cfg.CatchUp.TrustPeriod = r.trustPeriod
 	cfg.Mempool.LocalQueueAgeMax = queueAgeMax
 	cfg.States = state.States[State]{DB: db, ToTree: func(s State) state.Tree { return s.tree }, FromTree: stateOf}
 	cfg.Decode = func(from io.Reader, after chain.Block) (State, error) {

@@ -90,6 +90,13 @@ func TestGenesisOfALaterFormatIsRefused(t *testing.T) {
 	require.ErrorContains(t, err, "format 2, this build reads 1")
 }
 
+func TestTrustPeriodReachesTheNode(t *testing.T) {
+	app := bank(nil)
+	require.Zero(t, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
+	app.TrustPeriod = time.Hour
+	require.Equal(t, time.Hour, openBare(app, funded(1), store.NewMemory()).CatchUp.TrustPeriod)
+}
+
 func TestGenesisDataNeedsAnInit(t *testing.T) {
 	app := bank(nil)
 	app.Init = nil

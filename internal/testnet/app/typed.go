@@ -25,6 +25,7 @@ const defaultBlockBytes = 256 << 10 // as in node.Config
 type opened interface {
 	join(ctx context.Context, p *Prepared, l Links) (asked bool, err error)
 	start(ctx context.Context, p *Prepared, l Links) (*Node, error)
+	trustPeriod() time.Duration
 	savesStates() bool
 	syncsStates() bool
 	validatorsChange() bool
@@ -47,6 +48,8 @@ type typed[S, X any] struct {
 	spec spec.Ledger[S, X]
 	base node.Config[S, X]
 }
+
+func (t typed[S, X]) trustPeriod() time.Duration { return t.base.CatchUp.TrustPeriod }
 
 func (t typed[S, X]) savesStates() bool { return t.base.Encode != nil || t.base.States != nil }
 
