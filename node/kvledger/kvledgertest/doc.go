@@ -6,6 +6,8 @@
 // runs share one machine and one moment, so they miss the use of its clock, time zone or environment.
 // docs/guides/deterministic-execution.md has a linter's settings for those.
 //
+// [Chain.Freeze] records a version before a network runs it, and [Chain.CheckVersion] then notices edits.
+//
 // # Concurrency
 //
 // A Chain belongs to the goroutine of its test.
