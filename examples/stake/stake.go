@@ -12,7 +12,7 @@ import (
 type Op struct {
 	Send     *Payment                            `help:"Pay tokens to an account"`
 	Bond     *Payment                            `help:"Delegate tokens to a validator"`
-	Unbond   *Unbonding                          `help:"Begin to take back delegated stake"`
+	Unbond   *Unbonding                          `help:"Begin to take back delegated stake; withdraw what is due first, or it waits again"`
 	Withdraw *struct{ Validator sign.PublicKey } `help:"Collect stake that has finished unbonding"`
 	Register *Registration                       `help:"Become the owner of a new validator"`
 	Unjail   *struct{ Validator sign.PublicKey } `help:"Let your jailed validator be elected again"`

@@ -10,7 +10,7 @@ import (
 type OpV1 struct {
 	Send     *Payment      `help:"Pay tokens to an account"`
 	Bond     *Payment      `help:"Delegate tokens to a validator"`
-	Unbond   *Unbonding    `help:"Begin to take back delegated stake"`
+	Unbond   *Unbonding    `help:"Begin to take back delegated stake; withdraw what is due first, or it waits again"`
 	Withdraw *Target       `help:"Collect stake that has finished unbonding"`
 	Register *Registration `help:"Become the owner of a new validator"`
 	Retire   *Target       `help:"Give up your validator's seat; run its node until the seat is gone"`

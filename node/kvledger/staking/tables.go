@@ -10,7 +10,7 @@ import (
 	"github.com/synodkit/synod/node/kvledger/bank"
 )
 
-// Applications may read these tables, and must leave the writing to this package.
+// Applications may read these tables. They may write only a validator's Owner and Commission, in App.Migrate.
 const (
 	Validators  kvledger.Table[sign.PublicKey, Validator] = "staking.validators"
 	Delegations kvledger.Table[Pair, Delegation]          = "staking.delegations"
