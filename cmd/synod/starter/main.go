@@ -3,10 +3,12 @@ package main
 import (
 	"github.com/synodkit/synod/node/testnet"
 	"github.com/synodkit/synod/node/testnet/recommended"
+
+	ledger "github.com/synodkit/synod/cmd/synod/starter/internal/ledger/v1"
 )
 
 // Without recommended.Apply, the chain would ignore its stake, and its signer would serve old copies of a node.
 func main() {
-	app := App()
+	app := ledger.App()
 	testnet.Main(recommended.Apply(app.SpecFrom(app.Version)))
 }

@@ -42,7 +42,7 @@ func listing(t *testing.T, dir string) (names []string) {
 func TestAnyDirectoryGivesAValidName(t *testing.T) {
 	for base, want := range map[string]string{
 		"gold": "gold", "My Chain (2)": "my-chain-2", `-a"b'$c`: "a-b-c", "链": fallbackName,
-		"v2": fallbackName, "AUX": fallbackName, strings.Repeat("a", 33): fallbackName,
+		"v2": fallbackName, "ledger": fallbackName, "AUX": fallbackName, strings.Repeat("a", 33): fallbackName,
 	} {
 		dir := filepath.Join(t.TempDir(), "new", base)
 		name, err := Write(dir, starter(), released())
@@ -65,6 +65,15 @@ func TestCurrentDirectory(t *testing.T) {
 	require.Equal(t, []string{".git", "README.md", "go.mod", "main.go"}, listing(t, dir))
 }
 
+func TestDirectoriesAreCopied(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "gold")
+	files := starter()
+	files["ledger/v1/chain.go"] = &fstest.MapFile{Data: []byte("example.com/starter")}
+	_, err := Write(dir, files, released())
+	require.NoError(t, err)
+	require.Equal(t, "example.com/gold", read(t, dir, "ledger", "v1", "chain.go"))
+}
+
 func TestNothingIsOverwritten(t *testing.T) {
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "main.go"), []byte("mine"), 0o600))
@@ -72,7 +81,7 @@ func TestNothingIsOverwritten(t *testing.T) {
 	require.ErrorContains(t, err, "has main.go already")
 
 	// The same if the file appears after the check.
-	require.ErrorIs(t, createAll(dir, map[string][]byte{"go.mod": nil, "main.go": nil}), os.ErrExist)
+	require.ErrorIs(t, createAll(dir, map[string][]byte{"go.mod": nil, "ledger/v1/chain.go": nil, "main.go": nil}), os.ErrExist)
 	require.Equal(t, []string{"main.go"}, listing(t, dir))
 	require.Equal(t, "mine", read(t, dir, "main.go"))
 }
@@ -111,7 +120,7 @@ func TestCloneIsFound(t *testing.T) {
 		_, err = FindSource(clone, elsewhere)
 		require.ErrorContains(t, err, c.cause)
 	}
-	require.NoError(t, os.MkdirAll(filepath.Join(clone, newestPackage), 0o700))
+	require.NoError(t, os.MkdirAll(filepath.Join(clone, newestFile), 0o700))
 
 	const trimmed = synodModule + "/source.go"
 	_, err = nearbyClone(elsewhere, trimmed, "", parent)

@@ -14,8 +14,8 @@ import (
 const (
 	synodModule = "github.com/synodkit/synod"
 
-	// newestPackage is one that the starter needs and v0.4.0 lacks.
-	newestPackage = "node/testnet/recommended"
+	// newestFile is one that the starter needs and v0.5.0 lacks.
+	newestFile = "node/kvledger/kvledgertest/freeze.go"
 )
 
 // Source is the Synod that a project builds on.
@@ -123,8 +123,8 @@ func cloneAt(dir string) (Source, error) {
 	if !regexp.MustCompile(`(?m)^module ` + regexp.QuoteMeta(synodModule) + `\s*$`).Match(goMod) {
 		return Source{}, fmt.Errorf("%s is no clone of Synod: its go.mod does not declare %s", dir, synodModule)
 	}
-	if _, err := os.Stat(filepath.Join(dir, newestPackage)); err != nil {
-		return Source{}, fmt.Errorf("the clone %s is older than this program: it lacks %s", dir, newestPackage)
+	if _, err := os.Stat(filepath.Join(dir, newestFile)); err != nil {
+		return Source{}, fmt.Errorf("the clone %s is older than this program: it lacks %s", dir, newestFile)
 	}
 	return Source{Clone: dir}, nil
 }

@@ -51,26 +51,27 @@ func chainName(base string) string {
 	name := regexp.MustCompile(`[^a-z0-9]+`).ReplaceAllString(strings.ToLower(base), "-")
 	name = strings.Trim(name, "-")
 	// Go gives these a meaning in an import path, or refuses them there for the sake of Windows.
-	reserved := regexp.MustCompile(`^(v\d+|vendor|internal|testdata|con|prn|aux|nul|com\d|lpt\d)$`)
+	// A program named ledger would collide with the starter's directory.
+	reserved := regexp.MustCompile(`^(v\d+|vendor|internal|ledger|testdata|con|prn|aux|nul|com\d|lpt\d)$`)
 	if home.CheckName(name) != nil || reserved.MatchString(name) {
 		return fallbackName
 	}
 	return name
 }
 
-// render returns the content of the project's files by name.
+// render returns the content of the project's files by path.
 func render(starter fs.FS, name string, source Source) (map[string][]byte, error) {
-	entries, err := fs.ReadDir(starter, ".")
+	files := map[string][]byte{}
+	err := fs.WalkDir(starter, ".", func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		content, err := fs.ReadFile(starter, path)
+		files[path] = bytes.ReplaceAll(content, []byte(placeholder), []byte(name))
+		return err
+	})
 	if err != nil {
 		return nil, err
-	}
-	files := map[string][]byte{}
-	for _, entry := range entries {
-		content, err := fs.ReadFile(starter, entry.Name())
-		if err != nil {
-			return nil, err
-		}
-		files[entry.Name()] = bytes.ReplaceAll(content, []byte(placeholder), []byte(name))
 	}
 	files["go.mod"] = fmt.Appendf(nil, "module example.com/%s\n\ngo %s\n\n%s", name, goVersion, source.directives())
 	return files, nil
@@ -89,17 +90,24 @@ func checkAbsent(dir string, files map[string][]byte) error {
 	return nil
 }
 
-// createAll writes new files. After a failure it removes them, so that the command can be repeated.
+// createAll writes new files, and their directories. After a failure it removes what it has made, so
+// that the command can be repeated.
 func createAll(dir string, files map[string][]byte) (err error) {
 	var created []string
 	defer func() {
 		if err != nil {
-			for _, path := range created {
+			for _, path := range slices.Backward(created) {
 				err = errors.Join(err, os.Remove(path))
 			}
 		}
 	}()
 	for _, file := range slices.Sorted(maps.Keys(files)) {
+		for _, parent := range missingParents(dir, file) {
+			if err := os.Mkdir(parent, 0o777); err != nil {
+				return err
+			}
+			created = append(created, parent)
+		}
 		f, err := os.OpenFile(filepath.Join(dir, file), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o666)
 		if err != nil {
 			return err
@@ -111,4 +119,15 @@ func createAll(dir string, files map[string][]byte) (err error) {
 		}
 	}
 	return nil
+}
+
+// missingParents returns the directories between dir and a file that do not exist, the outermost first.
+func missingParents(dir, file string) (missing []string) {
+	for parent := filepath.Dir(file); parent != "."; parent = filepath.Dir(parent) {
+		path := filepath.Join(dir, parent)
+		if _, err := os.Lstat(path); err != nil {
+			missing = slices.Insert(missing, 0, path)
+		}
+	}
+	return missing
 }

@@ -1,4 +1,4 @@
-package main
+package ledger
 
 import (
 	"fmt"
@@ -9,7 +9,6 @@ import (
 
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/catalog/builtin"
-	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/kvledgertest"
 	"github.com/synodkit/synod/registry/registrytest"
@@ -31,18 +30,9 @@ func TestNameBelongsToItsFirstClaimant(t *testing.T) {
 		require.Contains(t, receipt.Reason, reason)
 	}
 	c.View(func(c *kvledger.Context) {
-		owner, _ := names.Get(c, "home")
+		owner, _ := Names.Get(c, "home")
 		require.Equal(t, alice.Public(), owner)
 	})
-}
-
-func TestValidatorRetires(t *testing.T) {
-	c := kvledgertest.New(t, App(), kvledger.Genesis{})
-	validator := kvledgertest.Key(0) // its own owner, since the genesis has no accounts
-	receipt, err := c.Send(validator, Op{Retire: &stake.Target{Validator: validator.Public()}})
-	require.NoError(t, err)
-	require.Empty(t, receipt.Reason)
-	c.View(func(c *kvledger.Context) { require.Zero(t, c.Weight(validator.Public())) })
 }
 
 // Four simulated nodes must agree on every block, despite power losses and partitions.

@@ -1,4 +1,4 @@
-package main
+package ledger
 
 import (
 	"fmt"
@@ -12,8 +12,8 @@ type Claim struct {
 	Name string `help:"a name that nobody owns yet"`
 }
 
-// names holds the owner of each name.
-const names kvledger.Table[string, sign.PublicKey] = "names"
+// Names holds the owner of each name.
+const Names kvledger.Table[string, sign.PublicKey] = "names"
 
 const nameBytesMax = 64
 
@@ -21,10 +21,10 @@ func claim(c *kvledger.Context, x Claim) error {
 	if len(x.Name) == 0 || len(x.Name) > nameBytesMax {
 		return kvledger.Refusal(fmt.Sprintf("the name has %d bytes, want 1 to %d", len(x.Name), nameBytesMax))
 	}
-	if _, taken := names.Get(c, x.Name); taken {
+	if _, taken := Names.Get(c, x.Name); taken {
 		return kvledger.Refusal("the name is taken")
 	}
-	names.Set(c, x.Name, c.Sender)
+	Names.Set(c, x.Name, c.Sender)
 	c.Emit("claim", x.Name)
 	return nil
 }

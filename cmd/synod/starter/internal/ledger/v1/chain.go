@@ -1,6 +1,8 @@
-package main
+package ledger
 
 import (
+	"time"
+
 	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/kvledger/staking"
@@ -10,7 +12,7 @@ import (
 type Op struct {
 	Send     *stake.Payment      `help:"Pay tokens to an account"`
 	Bond     *stake.Payment      `help:"Delegate tokens to a validator"`
-	Unbond   *stake.Unbonding    `help:"Begin to take back delegated stake"`
+	Unbond   *stake.Unbonding    `help:"Begin to take back delegated stake; withdraw what is due first, or it waits again"`
 	Withdraw *stake.Target       `help:"Collect stake that has finished unbonding"`
 	Register *stake.Registration `help:"Become the owner of a new validator"`
 	Retire   *stake.Target       `help:"Give up your validator's seat; run its node until the seat is gone"`
@@ -19,16 +21,31 @@ type Op struct {
 	Claim    *Claim              `help:"Become the owner of a free name"`
 }
 
-// App returns the chain. Its terms set the rewards, the slashing and an unbonding period of 21 days.
-func App() kvledger.App[Op] { return New(stake.TermsV1()) }
+// App returns this version of the chain.
+func App() kvledger.App[Op] { return New(Terms()) }
 
-// New returns the chain with the given terms.
+// New is App with other terms, for tests.
 func New(terms staking.Params) kvledger.App[Op] {
 	app := stake.Extend(terms, func(c *kvledger.Context, x Op) error { return execute(c, terms, x) })
 	app.Name = "starter"
-	app.Version = 1 // once a network runs, any change to what a block does needs the next version
-	app.Tables = append(app.Tables, names)
+	app.Tables = append(app.Tables, Names)
+	app.Begin = func(c *kvledger.Context) error { return begin(c, terms) }
+	// Retiring is refused while others miss heartbeats, which must show long before a jailing.
+	app.Heartbeat = min(app.Heartbeat, 30)
+	// A node that was away for longer needs a block to trust, since its validators may have left.
+	app.TrustPeriod = time.Duration(terms.Unbonding*2/3) * time.Second
+	setVersion(&app)
 	return app
+}
+
+// begin runs before the transactions of each block. While it fails, the chain is halted.
+func begin(c *kvledger.Context, terms staking.Params) error {
+	if err := terms.Begin(c); err != nil { // pays rewards, jails and elects
+		return err
+	}
+	// Your own work goes here, such as ending what is due at c.Time. Take at most a few hundred
+	// items, and leave the rest to the next block.
+	return nil
 }
 
 // execute must be deterministic: no clock, randomness, map order, floating point or global state.

@@ -1,4 +1,4 @@
-package main
+package ledger
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 
 	"github.com/stretchr/testify/require"
 
-	"github.com/synodkit/synod/examples/stake"
 	"github.com/synodkit/synod/node/kvledger"
 	"github.com/synodkit/synod/node/testnet/spec"
 	"github.com/synodkit/synod/sim/lifecycle"
@@ -17,7 +16,7 @@ import (
 // transactions. Before a release, add "--seeds", "100".
 func TestLifeCycle(t *testing.T) {
 	// The campaign must know the weights, so neither rewards nor silence may change them.
-	terms := stake.TermsV1()
+	terms := Terms()
 	terms.Unit = 1e12
 	terms.TestStake = 0
 	terms.Silence = 0
