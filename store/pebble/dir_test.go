@@ -17,8 +17,15 @@ import (
 
 func nothing(context.Context, *DB) error { return nil }
 
+// realTempDir returns a new directory by the name that errors give it, which has no symbolic links.
+func realTempDir(t *testing.T) string {
+	dir, err := filepath.EvalSymlinks(t.TempDir())
+	require.NoError(t, err)
+	return dir
+}
+
 func TestLockedByAnotherStore(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "real")
+	dir := filepath.Join(realTempDir(t), "real")
 	alias := dir + "-alias"
 	require.NoError(t, with(dir, Config{}, func(context.Context, *DB) error {
 		require.NoError(t, os.Symlink(dir, alias))
@@ -55,7 +62,7 @@ func TestHelperProcess(t *testing.T) {
 }
 
 func TestKilledProcess(t *testing.T) {
-	dir := t.TempDir()
+	dir := realTempDir(t)
 	cmd := exec.Command(os.Args[0], "-test.run=^TestHelperProcess$")
 	cmd.Env = append(os.Environ(), helperDir+"="+dir)
 	out, err := cmd.StdoutPipe()
@@ -66,6 +73,9 @@ func TestKilledProcess(t *testing.T) {
 		_, _ = fmt.Sscanf(lines.Text(), "done %d", &last)
 		if last == 150 {
 			require.ErrorIs(t, with(dir, Config{}, nothing), ErrLocked)
+			refusal := View(t.Context(), dir, Config{}, readNothing)
+			require.ErrorIs(t, refusal, ErrLocked)
+			require.NotContains(t, refusal.Error(), "files changed", "the lock itself refuses it")
 			require.NoError(t, cmd.Process.Kill())
 		}
 	}
@@ -91,7 +101,7 @@ func TestForeignDirectory(t *testing.T) {
 		"a folder":         func(dir string) error { return os.Mkdir(dir+"/db", 0o700) },
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir := t.TempDir()
+			dir := realTempDir(t)
 			require.NoError(t, make(dir))
 			before := listing(t, dir)
 			err := with(dir, Config{}, nothing)
@@ -100,7 +110,7 @@ func TestForeignDirectory(t *testing.T) {
 			require.Equal(t, before, listing(t, dir), "nothing is changed, not even a lock file")
 		})
 	}
-	file := filepath.Join(t.TempDir(), "file")
+	file := filepath.Join(realTempDir(t), "file")
 	require.NoError(t, os.WriteFile(file, []byte("mine"), 0o600))
 	err := with(file, Config{}, nothing)
 	require.ErrorContains(t, err, file)
@@ -124,7 +134,7 @@ func listing(t *testing.T, dir string) map[string]string {
 }
 
 func TestVersion(t *testing.T) {
-	dir := t.TempDir()
+	dir := realTempDir(t)
 	require.NoError(t, with(dir, Config{}, nothing))
 	require.NoError(t, os.WriteFile(dir+"/"+markerName, []byte("synod store 2 ready\n"), 0o600))
 	before := listing(t, dir)
@@ -136,7 +146,7 @@ func TestVersion(t *testing.T) {
 
 // A creation that was cut short is begun again; a finished store whose files are gone is corrupt, not new.
 func TestUnfinishedCreation(t *testing.T) {
-	dir := t.TempDir()
+	dir := realTempDir(t)
 	require.NoError(t, with(dir, Config{}, nothing))
 	require.NoError(t, os.WriteFile(dir+"/"+markerName, []byte(markerCreating), 0o600))
 	require.NoError(t, os.WriteFile(dir+"/MANIFEST-000001", []byte("half"), 0o600))

@@ -7,12 +7,14 @@ import (
 	"io/fs"
 
 	cockroach "github.com/cockroachdb/pebble/v2"
+
+	"github.com/synodkit/synod/internal/damage"
 )
 
 // Errors of Open, and of reading. Each comes wrapped with the directory and the cause.
 var (
 	ErrLocked  = errors.New("pebble: directory in use by another process or store")
-	ErrCorrupt = errors.New("pebble: corrupt")
+	ErrCorrupt = damage.ErrCorrupt
 	ErrForeign = errors.New("pebble: directory holds something else")
 	ErrVersion = errors.New("pebble: written by another version")
 )

@@ -142,6 +142,7 @@ func TestDiskFull(t *testing.T) {
 		return err
 	})
 	require.ErrorIs(t, err, syscall.ENOSPC)
+	require.ErrorContains(t, err, "make room on it, and start again")
 	require.Positive(t, durable)
 	err = with(home, Config{fs: errorfs.Wrap(disk, inject)}, nothing)
 	require.ErrorIs(t, err, syscall.ENOSPC, "still full")

@@ -1,6 +1,7 @@
 package pebble
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"sync/atomic"
@@ -48,8 +49,12 @@ func newFuse(under vfs.FS, dir string, onBlow func(error)) *fuse {
 	return &fuse{FS: under, dir: dir, onBlow: onBlow, closing: make(chan struct{})}
 }
 
-// blow makes err the store's failure, unless it has one.
+// blow makes err the store's failure, unless it has one. The remedy for corruption depends on what the store is for,
+// so its user adds that.
 func (f *fuse) blow(err error) {
+	if !errors.Is(err, ErrCorrupt) {
+		err = fmt.Errorf("%w; repair the disk or make room on it, and start again", err)
+	}
 	err = fmt.Errorf("%w: %s: %w", store.ErrFailed, f.dir, err)
 	if f.blown.CompareAndSwap(nil, &err) && f.onBlow != nil {
 		f.onBlow(err)

@@ -2,6 +2,7 @@ package pebble
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"maps"
 	"slices"
@@ -61,9 +62,6 @@ func TestDamageToADurableBatchIsReported(t *testing.T) {
 		protected := strings.Index(text, fmt.Sprintf("k%04d", count-5))
 		require.Greater(t, protected, size)
 		for at := 0; at < protected; at += max(1, protected/long.N(4, 100)) {
-			if at/logBlockBytes == protected/logBlockBytes { // a damaged header hides the rest of its block
-				at += strings.Index(text[at:], "vv")
-			}
 			disk := edited(t, content, log, func(b []byte) { b[at] ^= 1 << (at % 8) })
 			require.ErrorIs(t, with(home, Config{fs: disk}, nothing), ErrCorrupt, "values of %d bytes, offset %d", size, at)
 		}
@@ -124,5 +122,51 @@ func TestAWriteTornAtItsStartIsNoCorruption(t *testing.T) {
 				break
 			}
 		}
+	}
+}
+
+// The chunks that follow a damaged header in its block prove that it was synced.
+func TestADamagedHeaderDoesNotHideItsBlock(t *testing.T) {
+	content := crashedWithValues(t, slices.Repeat([]int{100}, 20))
+	log := slices.Max(logsOf(content))
+	for bit := range 8 * chunkHeaderBytes {
+		disk := edited(t, content, log, func(b []byte) { b[bit/8] ^= 1 << (bit % 8) })
+		require.ErrorIs(t, with(home, Config{fs: disk}, nothing), ErrCorrupt, "bit %d", bit)
+	}
+}
+
+// chunkClaiming returns a valid chunk of a log, which says how many bytes were synced.
+func chunkClaiming(log, synced uint64) []byte {
+	b := make([]byte, chunkHeaderBytes)
+	b[6] = 9 // the type of a whole record
+	binary.LittleEndian.PutUint32(b[7:], uint32(log))
+	binary.LittleEndian.PutUint64(b[11:], synced)
+	sum := updateChecksum(0, b[6:])
+	binary.LittleEndian.PutUint32(b, (sum>>15|sum<<17)+0xa282ead8)
+	return b
+}
+
+// A power loss tears a write whose value holds chunks of the same log.
+func TestChunksInATornValueAreNoCorruption(t *testing.T) {
+	content := crashedWithValues(t, []int{500, 500, 500, 5000})
+	log := slices.Max(logsOf(content))
+	start := strings.Index(content[logName(log)], "k0003") - chunkHeaderBytes - 14 // a batch's header, a kind and a length
+	require.NotZero(t, readChunk([]byte(content[logName(log)][start:]), log).size)
+	for name, c := range map[string]struct {
+		lostFrom, lostTo int
+		claims           []uint64
+	}{
+		"the end is lost":                {4096, 8192, []uint64{2000, 2001, 2002}},
+		"the start is lost, claims high": {start, 2048, []uint64{1 << 40}},
+		"the start is lost, claims low":  {start, 2048, []uint64{0, 1, 2}},
+	} {
+		disk := edited(t, content, log, func(b []byte) {
+			for i, synced := range c.claims {
+				copy(b[3000+i*chunkHeaderBytes:], chunkClaiming(log, synced))
+			}
+			require.True(t, readChunk(b[3000:], log).valid)
+			clear(b[c.lostFrom:c.lostTo])
+		})
+		holds(t, disk, 3, name)
 	}
 }
