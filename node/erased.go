@@ -74,7 +74,10 @@ func startErased(ctx context.Context, s *registry.Scope, cfg *settings) (erasedN
 		n.diagnoser, err = n.newDiagnoser(ctx)
 	}
 	if err == nil {
-		err = process.StartTasks(ctx, s, "node", n.start)
+		err = process.StartTasks(ctx, s, "node", func(s *registry.Scope) {
+			process.WatchStore(s, cfg.Store)
+			n.start(s)
+		})
 	}
 	if err != nil {
 		return nil, err

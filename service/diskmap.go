@@ -33,6 +33,9 @@ const (
 	undoSection    = 'u' // see diskPin
 )
 
+// errStoreRead marks a failed read of a DiskMap's store. Another member may be able to answer.
+var errStoreRead = errors.New("service: the DiskMap's store cannot be read")
+
 // DiskMap is an ordered map in a store, for a state that does not fit in memory. It is a
 // [Snapshotter] and [Durable]. Only Machine.Apply may change it. A transaction sees it at one
 // moment, and may wait for it to change. It serves one replica, once.
@@ -102,7 +105,7 @@ func OpenDiskMap(ctx context.Context, st store.Store, name string) (*DiskMap, er
 		pins:   stm.NewVar[[]*diskPin](nil), writing: gate.NewSemaphore(1),
 	}
 	if err := cmp.Or(m.finishJournal(ctx), newBatchWriter(m.store).clear(ctx, undoSection)); err != nil {
-		return nil, err
+		return nil, fromStore(err)
 	}
 	return m, nil
 }
@@ -175,7 +178,7 @@ func (m *DiskMap) stored(key string) ([]byte, error) {
 	case err == nil && value == nil:
 		return []byte{}, nil
 	default:
-		return value, err
+		return value, marked(err, errStoreRead)
 	}
 }
 
@@ -254,7 +257,7 @@ func (s *diskState) overlay(entries iter.Seq2[store.Entry, error], start, end st
 			return hidden || yield(store.Entry{Key: []byte(key[1:]), Value: stored}, nil)
 		}
 		for e, err := range entries {
-			if !advance(string(e.Key), e.Value, err) {
+			if !advance(string(e.Key), e.Value, marked(err, errStoreRead)) {
 				return
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/stm"
 )
@@ -60,6 +61,7 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		defer g.links.pool.Close(ctx)
 		return g.sender.run(ctx)
 	})
+	g.watchStores(s)
 	s.Go("barriers", g.barriers.run)
 	s.Go("contacts", g.links.followContacts)
 	s.Go("probes", g.prober.run)
@@ -78,6 +80,14 @@ func (g *group) start(ctx context.Context, s *registry.Scope, deadline time.Time
 		return g.orderer.run(ctx)
 	})
 	return g.awaitReplay(ctx, id, deadline)
+}
+
+// watchStores stops the replica when a store that it needs has failed.
+func (g *group) watchStores(s *registry.Scope) {
+	process.WatchStore(s, g.config.Node.Store())
+	if m := g.applier.state.disk; m != nil {
+		process.WatchStore(s, m.store.store)
+	}
 }
 
 // awaitReplay waits until the machine has what it had applied before. A replica that can serve meanwhile goes

@@ -96,6 +96,7 @@ func (l *lifetime) run(owner context.Context, ready func()) error {
 	if ctx.Err() != nil && errors.Is(err, context.Canceled) {
 		err = nil
 	}
+	err = fromStore(err)
 	if started && l.stopped != nil {
 		l.stopped(ctx, err)
 	}

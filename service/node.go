@@ -90,13 +90,13 @@ func NewNode(ctx context.Context, s *registry.Scope, c NodeConfig) (*Node, error
 		return nil, fmt.Errorf("%w: a service %w: a member's key is its network identity", ErrConfig, sign.ErrExternal)
 	}
 	if err := store.CheckRestored(c.Store); err != nil {
-		return nil, err
+		return nil, fromStore(err)
 	}
 	n := &Node{config: c, parse: parserFor(c.Network), groups: stm.NewVar[[]*registration](nil).Label("service groups"), started: env.Now(ctx)}
 	n.guard = newStoreGuard(c.Store)
 	startGuard, err := n.guard.open(ctx, c.GenerationDir, n.ID())
 	if err != nil {
-		return nil, err
+		return nil, fromStore(err)
 	}
 	n.server = newServer(n)
 	n.router = host.NewRouter(host.RouterConfig{Network: c.Network, Dial: n.addresses, Other: n.serve, Useful: n.knows})

@@ -48,7 +48,7 @@ func (s *server) runHandler(ctx context.Context, h Handler, request wire.Request
 		return encode(), nil
 	case ctx.Err() != nil || errors.Is(err, errWouldWait):
 		return nil, nil
-	case errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrFailed):
+	case errors.Is(err, store.ErrClosed) || errors.Is(err, store.ErrFailed) || errors.Is(err, errStoreRead):
 		return nil, unavailable("%v", err)
 	case h.denies && errors.Is(err, ErrDenied):
 		return nil, marked(errors.New(err.Error()), ErrDenied)

@@ -37,8 +37,9 @@ func UsedEra(ctx context.Context, path string) (era uint64, known bool, _ error)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, false, nil
 	}
-	copied, _ := readGuardFile(filesOf(ctx), path+copySuffix) // zero if there is none
-	return f.era, f.generation > 0 && f != copied, err
+	copied, unread := readGuardFile(filesOf(ctx), path+copySuffix)
+	differs := errors.Is(unread, fs.ErrNotExist) || unread == nil && f != copied // a damaged copy may have been equal
+	return f.era, f.generation > 0 && differs, err
 }
 
 // guardFile is the content of a guard's file. The era has a line of its own, unless it is 0.
@@ -62,7 +63,11 @@ func readGuardFile(from files, path string) (f guardFile, _ error) {
 	if err == nil && hasEra {
 		f.era, err = parseGeneration(path, era)
 	}
-	return f, err
+	if err != nil {
+		return f, fmt.Errorf("%w; delete that damaged file, and then start the node only if its store is the one that it last ran with; "+
+			"otherwise recover it as one that has lost its store", err)
+	}
+	return f, nil
 }
 
 func parseGeneration(where string, text []byte) (uint64, error) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/env"
+	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/internal/origin"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci/internal/blocks"
@@ -113,6 +114,10 @@ func (n *Node) Run(ctx context.Context) error {
 		return host.ErrRunning
 	}
 	defer n.monitor.setProgress(ctx, process.Stopped())
+	return damage.WithRemedy(n.run(ctx), blockstore.CorruptRemedy)
+}
+
+func (n *Node) run(ctx context.Context) error {
 	n.voting.noteStart(ctx)
 	guard, err := n.guard.open(ctx)
 	if err != nil {
@@ -122,6 +127,7 @@ func (n *Node) Run(ctx context.Context) error {
 		return err
 	}
 	return registry.Run(ctx, func(ctx context.Context, s *registry.Scope) error {
+		process.WatchStore(s, n.config.Store)
 		s.Go("machine", n.monitor.watchMachine)
 		broken := stm.NewVar[error](nil)
 		network, address, _ := strings.Cut(n.config.App, "://")

@@ -13,7 +13,8 @@
 //
 // Start returns the errors of node.Start and pebble.Open. For a store that has lost data it returns
 // recovery.ErrStale: put the newest store back, or follow package node/recovery, with the generation
-// file as its Config.GuardFile.
+// file as its Config.GuardFile. If the store fails later, the node stops and its scope ends with
+// store.ErrFailed and the remedy.
 //
 // # Limits
 //

@@ -14,10 +14,12 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/chain/sign"
+	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/registry"
+	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -49,6 +51,9 @@ type Config struct {
 // file. After an error, end the scope: parts may be running in it.
 func Start[S, X any](ctx context.Context, s *registry.Scope, c Config, configure func(store.Store) (node.Config[S, X], error)) (*node.Node[S, X], error) {
 	if err := c.open(s); err != nil {
+		return nil, err
+	}
+	if err := adviseAtEnd(s, c.Store); err != nil {
 		return nil, err
 	}
 	cfg, err := configure(c.Store)
@@ -107,6 +112,22 @@ func (c *Config) open(s *registry.Scope) (err error) {
 	}
 	c.GenerationFile = cmp.Or(c.GenerationFile, filepath.Join(c.Dir, "generation"))
 	c.Store, err = pebble.Open(s, filepath.Join(c.Dir, "db"), pebble.Config{})
+	return damage.WithRemedy(err, corruptRemedy)
+}
+
+const corruptRemedy = "move the store's directory aside, and restore it with package node/recovery; " +
+	"a node without a key may start with an empty store"
+
+// adviseAtEnd adds the remedy to the errors of s if st turns out to be corrupt. Any task may meet that first.
+func adviseAtEnd(s *registry.Scope, st store.Store) error {
+	advise := func(ctx context.Context, st store.Store) error {
+		failure, _ := stm.Query(ctx, func(tx *stm.Tx) error { return process.StoreFailure(tx, st) }) // it never waits
+		if errors.Is(failure, pebble.ErrCorrupt) {
+			return errors.New("embedded: " + corruptRemedy)
+		}
+		return nil
+	}
+	_, err := registry.Acquire(s, "corrupt store", func(context.Context) (store.Store, error) { return st, nil }, advise)
 	return err
 }
 

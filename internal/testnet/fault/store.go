@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/stm"
 	"github.com/synodkit/synod/store"
@@ -38,6 +39,9 @@ func (f faultyStore) Apply(ctx context.Context, b *store.Batch, d store.Durabili
 	}
 	return f.Store.Apply(ctx, b, d)
 }
+
+// Failed passes on the failure of the real store. An injected one shows at the next write.
+func (f faultyStore) Failed(tx *stm.Tx) error { return process.StoreFailure(tx, f.Store) }
 
 // DiskSpace implements health.Disk if the store does.
 func (f faultyStore) DiskSpace() (free, total uint64, err error) {

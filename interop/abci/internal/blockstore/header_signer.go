@@ -51,7 +51,8 @@ func OpenSigner(st store.Store, key sign.PublicKey, chainID, generationFile stri
 	}
 	h.file = process.SignedFile(generationFile)
 	if err := h.raise(os.ReadFile(h.file)); err != nil {
-		return nil, fmt.Errorf("abci: the last signed header in %s: %w", h.file, err)
+		return nil, fmt.Errorf("abci: the last signed header in %s: %w; if that file is damaged, delete it, "+
+			"since the store that the node last ran with has the record too; with any other store, add VoteFrom (--vote-from)", h.file, err)
 	}
 	return h, nil
 }

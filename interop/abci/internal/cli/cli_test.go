@@ -134,3 +134,22 @@ func TestSyntaxErrorNamesItsLine(t *testing.T) {
 	_, err := readCometConfig(home)
 	require.ErrorContains(t, err, "config.toml:2: ")
 }
+
+func TestACorruptStoreNamesItsRemedy(t *testing.T) {
+	_, home := newHome(t)
+	o := startOptions{home: home}
+	require.NoError(t, o.load(builtin.Catalog(), false))
+	open := func() error {
+		return registry.Run(t.Context(), func(_ context.Context, s *registry.Scope) error {
+			_, err := o.openStore(s)
+			return err
+		})
+	}
+	require.NoError(t, open())
+	path := filepath.Join(o.home, storeDir)
+	require.NoError(t, os.Remove(filepath.Join(path, "SYNOD")))
+	require.ErrorContains(t, open(), "move that directory aside")
+	require.NoError(t, os.Rename(path, path+".old"))
+	o.config.VoteFrom = 9
+	require.NoError(t, open())
+}

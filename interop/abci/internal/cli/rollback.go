@@ -17,7 +17,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/syndtr/goleveldb/leveldb"
 
+	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/interop/abci"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/registry"
 	"github.com/synodkit/synod/store/pebble"
 )
@@ -54,8 +56,11 @@ func rollBack(ctx context.Context, s *registry.Scope, w io.Writer, home string, 
 		return errors.Join(fmt.Errorf("there is no store in %s", path), err)
 	}
 	db, err := pebble.Open(s, path, pebble.Config{})
-	if err != nil {
+	if errors.Is(err, pebble.ErrLocked) {
 		return fmt.Errorf("%w; the node must be stopped", err)
+	}
+	if err != nil {
+		return damage.WithRemedy(err, blockstore.CorruptRemedy)
 	}
 	to, err := abci.LastConfirmed(db)
 	if err != nil {

@@ -22,8 +22,10 @@ import (
 	"github.com/synodkit/synod/catalog"
 	"github.com/synodkit/synod/chain/sign"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/internal/damage"
 	"github.com/synodkit/synod/internal/process"
 	"github.com/synodkit/synod/interop/abci"
+	"github.com/synodkit/synod/interop/abci/internal/blockstore"
 	"github.com/synodkit/synod/node/health"
 	"github.com/synodkit/synod/p2p"
 	"github.com/synodkit/synod/p2p/libp2p"
@@ -223,7 +225,7 @@ func (o *startOptions) openStore(s *registry.Scope) (*pebble.DB, error) {
 		}
 		err = createFile(marker, []byte(text))
 	}
-	return db, err
+	return db, damage.WithRemedy(err, blockstore.CorruptRemedy)
 }
 
 func (o *startOptions) openNetwork(s *registry.Scope) (*libp2p.Network, error) {
