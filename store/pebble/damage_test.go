@@ -241,7 +241,8 @@ func TestDamageIsRefusedOrHarmless(t *testing.T) {
 		})
 		for j, kind := range fileKinds() {
 			for k, how := range damageKinds() {
-				if (i+j+k)%stride != 0 {
+				lostLog := kind.pattern == "*.log" && how.name == "deleted" // the likeliest accident runs at every moment
+				if (i+j+k)%stride != 0 && !lostLog {
 					continue
 				}
 				t.Run(when.name+"/"+kind.name+"/"+how.name, func(t *testing.T) { checkDamage(t, when, kind, how) })
@@ -274,8 +275,10 @@ func TestReadOfADamagedTableFailsTheStore(t *testing.T) {
 		}
 		v := &victim{t: t, dir: t.TempDir()}
 		err := v.run(func() {
+			_, err := v.db.Get([]byte("k0000 is absent")) // opens the table, and reads no more than its filter
+			require.ErrorIs(t, err, store.ErrNotFound)
 			how.apply(t, v.dir, fileKind{pattern: "*.sst"})
-			_, err := v.db.Get([]byte("k0000"))
+			_, err = v.db.Get([]byte("k0000"))
 			require.ErrorIs(t, err, ErrCorrupt, how.name)
 			require.NoError(t, stm.Do(t.Context(), func(tx *stm.Tx) error { tx.Check(v.db.Failed(tx) != nil); return nil }))
 		})
