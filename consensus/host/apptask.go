@@ -3,7 +3,9 @@ package host
 import (
 	"context"
 	"errors"
+	"time"
 
+	"github.com/synodkit/synod/env"
 	"github.com/synodkit/synod/stm"
 )
 
@@ -20,9 +22,14 @@ type appTask struct {
 	result *stm.Var[jobResult]
 
 	// These belong to the host's task.
-	busy   string // what the application does, or empty
-	staged job    // until the next flush
+	busy     string        // what the application does, or empty
+	staged   job           // until the next flush
+	worked   time.Duration // on the last job, without pauses of the process
+	lookedAt time.Time     // when worked was last updated
 }
+
+// lookEvery is how often the host wakes during a job. A gap of twice that length is a pause of the process.
+const lookEvery = time.Second
 
 func newAppTask(name string) *appTask {
 	return &appTask{job: stm.NewVar[job](nil).Label(name + " job"), result: stm.NewVar[jobResult](nil).Label(name + " job result")}
@@ -55,7 +62,17 @@ func (a *appTask) run(ctx context.Context) error {
 func (a *appTask) free() bool { return a.busy == "" }
 
 // start stages a job. The task must be free.
-func (a *appTask) start(what string, j job) { a.busy, a.staged = what, j }
+func (a *appTask) start(what string, j job) { a.busy, a.staged, a.worked = what, j, 0 }
+
+func (a *appTask) lookDue(tx *stm.Tx) bool {
+	return !a.free() && env.Reached(tx, a.lookedAt.Add(lookEvery))
+}
+
+// look is called whenever the host wakes, and counts the time since the last call towards the job.
+func (a *appTask) look(now time.Time) {
+	a.worked += min(max(now.Sub(a.lookedAt), 0), 2*lookEvery)
+	a.lookedAt = now
+}
 
 func (a *appTask) publish(tx *stm.Tx) {
 	if a.staged != nil {

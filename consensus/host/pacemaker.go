@@ -2,6 +2,7 @@ package host
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -13,6 +14,8 @@ import (
 // Timeout returns how long the rules should wait for a round to succeed after so many have failed. It is
 // Pace.Timeout, lengthened if a first round would have less than twice the time that recent proposals
 // took to be built, fetched, validated and voted on. It never exceeds Pace.Max.
+//
+// A block that takes far longer than recent ones, such as one with a migration, lengthens it only for its height.
 //
 // Silent members do not lengthen it, and neither do slow ones with less weight than Traits.Witness.
 // The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
@@ -30,6 +33,12 @@ func (e Epoch) ProposalDelay() time.Duration {
 	return capped(e.Pace, e.delays.proposal.Get())
 }
 
+// AwaitsOwnBuild reports whether a proposer should outwait its timeout: several rounds have failed, and the
+// application is at work on its [Build] of this round. Other members can time a slow block only if it is
+// proposed. It is false after a refusal, without Traits.AbandonsRounds, and in a model. Like [Epoch.Timeout]
+// it changes while the rules run, so use it only to arm a timer again.
+func (e Epoch) AwaitsOwnBuild() bool { return e.delays != nil && e.delays.building.Get() }
+
 func capped(p consensus.Pacemaker, d time.Duration) time.Duration {
 	if p.Max > 0 {
 		return min(d, p.Max)
@@ -38,7 +47,10 @@ func capped(p consensus.Pacemaker, d time.Duration) time.Duration {
 }
 
 // delays is what the pacemaker shares with other tasks. Nobody waits for it to change.
-type delays struct{ extra, proposal gauge.Duration }
+type delays struct {
+	extra, proposal gauge.Duration
+	building        gauge.Flag // set by the proposer
+}
 
 // extension returns what is added to each configured timeout.
 func (d *delays) extension() time.Duration {
@@ -63,6 +75,9 @@ const (
 	sampleGrowth = 4
 	sampleMax    = time.Minute
 
+	// A round allows slowMargin times the time of a slow block: to build it, to validate it, and for slower members.
+	slowMargin = 3
+
 	// A proposer's samples expire after sampleHeights, and sampleTurns more for each member.
 	sampleHeights = 256
 	sampleTurns   = 4
@@ -79,6 +94,10 @@ type pacemaker struct {
 	build   time.Duration // of this replica
 	builtAt uint64        // the height of that sample
 	samples map[consensus.ID]sample
+	lasting time.Duration // the extension that these samples give
+
+	slow   time.Duration // see observeWork; 0 if no block is slow
+	slowAt uint64        // the height of that block
 }
 
 type sample struct {
@@ -98,13 +117,44 @@ func (p *pacemaker) advance(height uint64, members *consensus.Set, witness conse
 	if height-p.builtAt > life { // a former leader, or a member with little weight, may never build again
 		p.build = 0
 	}
+	if height >= p.slowAt {
+		p.slow = 0
+	}
 	p.publish()
+}
+
+// sampleLimit returns the most that one sample counts for.
+func (p *pacemaker) sampleLimit() time.Duration {
+	timeout := min(cmp.Or(p.pace.First, p.pace.Step), sampleMax) + p.lasting
+	return min(sampleGrowth*timeout, sampleMax)
 }
 
 // blend follows a rise at once and a fall by halves, since empty blocks often come between full ones.
 func (p *pacemaker) blend(before, took time.Duration) time.Duration {
-	timeout := min(cmp.Or(p.pace.First, p.pace.Step), sampleMax) + p.extension()
-	return max(min(took, sampleGrowth*timeout, sampleMax), before/2)
+	return max(min(took, p.sampleLimit()), before/2)
+}
+
+// observeWork notes a block that takes longer than a sample may count for, such as one with a migration.
+// Each round that is too short for it would have it built and validated again, so its time counts in full.
+// That ends once its height is applied, or another block for that height has been quick. A block that is
+// not trusted, since a faulty proposer alone may have made it slow, can only end it.
+func (p *pacemaker) observeWork(height uint64, took time.Duration, trusted bool) {
+	switch {
+	case height <= p.height: // the others have decided it meanwhile
+	case trusted && took > p.sampleLimit():
+		p.slow, p.slowAt = took, height
+	case height == p.slowAt && took < p.slow/slowMargin:
+		p.slow = 0
+	}
+	p.publish()
+}
+
+// explainSlowBlock returns Status.Waiting for a replica that has done its own work on a slow block.
+func (p *pacemaker) explainSlowBlock() string {
+	if p.slow == 0 {
+		return ""
+	}
+	return fmt.Sprintf("the application of the other members, since a block has taken %v here", p.slow.Round(time.Millisecond))
 }
 
 func (p *pacemaker) observeBuild(took time.Duration) {
@@ -156,6 +206,7 @@ func (p *pacemaker) witnessed(of phase) time.Duration {
 func (p *pacemaker) publish() {
 	message, transfer := p.witnessed(votingPhase), p.witnessed(transferPhase)
 	round := p.build + transfer + 2*message
-	p.extra.Set(max(2*round-p.pace.First, 0))
-	p.proposal.Set(p.build + message + transfer/2)
+	p.lasting = max(2*round-p.pace.First, 0)
+	p.extra.Set(max(p.lasting, slowMargin*p.slow))
+	p.proposal.Set(max(p.build+message+transfer/2, 2*p.slow)) // its proposer may first finish an earlier job
 }

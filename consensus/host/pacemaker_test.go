@@ -9,6 +9,40 @@ import (
 	"github.com/synodkit/synod/consensus"
 )
 
+func TestSlowBlockCountsInFullForItsHeightOnly(t *testing.T) {
+	p, members := newPacemaker(consensus.Pacemaker{First: time.Second}), unevenRotation(t).Set()
+	e := Epoch{Pace: p.pace, delays: &p.delays}
+	p.advance(4, members, 1)
+	p.observeWork(5, time.Hour, false)
+	require.Equal(t, time.Second, e.Timeout(0), "a faulty proposer may have made it slow")
+	p.observeWork(4, time.Hour, true)
+	require.Equal(t, time.Second, e.Timeout(0), "it is decided")
+
+	p.observeWork(5, time.Hour, true)
+	require.Equal(t, 3*time.Hour+time.Second, e.Timeout(0))
+	require.Equal(t, 4*time.Second, p.sampleLimit(), "lasting samples stay capped")
+	p.observeWork(5, time.Millisecond, false)
+	require.Equal(t, time.Second, e.Timeout(0), "the application was only stuck")
+
+	p.observeWork(6, time.Hour, true)
+	p.advance(5, members, 1)
+	require.Equal(t, 2*time.Hour, e.ProposalDelay())
+	p.advance(6, members, 1)
+	require.Equal(t, time.Second, e.Timeout(0))
+	require.Zero(t, e.ProposalDelay())
+}
+
+func TestPauseOfTheProcessIsNoWork(t *testing.T) {
+	task, now := newAppTask("test"), time.Unix(1, 0)
+	task.look(now)
+	task.start("work", nil)
+	for _, gap := range []time.Duration{lookEvery, lookEvery, time.Hour, -time.Hour, lookEvery} {
+		now = now.Add(gap)
+		task.look(now)
+	}
+	require.Equal(t, 5*lookEvery, task.worked)
+}
+
 func TestSamplesAreCappedAndExpire(t *testing.T) {
 	p, members := newPacemaker(consensus.Pacemaker{First: time.Second, Step: time.Second}), unevenRotation(t).Set()
 	e := Epoch{Pace: p.pace, delays: &p.delays}

@@ -149,13 +149,14 @@ func (h *runner) wait(tx *stm.Tx) (wakeup, error) {
 		return w, err
 	}
 	if len(w.fromRules)+len(w.arrivals)+len(w.signatures)+w.posted > 0 || w.finished != nil || w.branch != nil || w.digests != nil || w.saves != nil ||
-		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged || w.newVersion && h.maySwitch() {
+		backlog || w.work || w.tick || w.retry || w.repeat || w.overdueChanged || w.newVersion && h.maySwitch() || h.task.lookDue(tx) {
 		return w, nil
 	}
 	return w, stm.ErrRetry
 }
 
 func (h *runner) handle(ctx context.Context, w wakeup) error {
+	h.task.look(env.Now(ctx))
 	h.rules.drop(w.posted)
 	h.backlog.Add(w.arrivals)
 	if w.retry || w.digests != nil || w.saves != nil || w.finished != nil {

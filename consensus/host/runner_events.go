@@ -69,7 +69,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	case Entered:
 		return h.enter(ctx, x)
 	case Build:
-		h.proposer.requestBuild(x)
+		h.proposer.requestBuild(x, h.pacer.entered.Round)
 		h.replan.raise()
 	case Validate:
 		h.verdicts.request(x, nil)
@@ -106,6 +106,9 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 	if h.report.entered(e); was.Idle && !e.Idle {
 		h.report.Since = now
 		h.stall.reset(now)
+	}
+	if was.Idle || e.View != was.View {
+		h.watch.roundBegan = now
 	}
 	if h.gate.Reach(gate.View(e.View)); e.View == was.View {
 		return nil
@@ -170,7 +173,7 @@ func (h *runner) plan(ctx context.Context) error {
 	h.watch.trackFetches(h.bodies, h.gate, env.Now(ctx))
 	h.relay.SendCompleted()
 	h.report.discarded(ctx, h.bodies.Sweep())
-	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting)
+	h.report.Waiting = cmp.Or(h.task.busy, h.report.Waiting, h.pacemaker.explainSlowBlock())
 	return nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host/internal/bodies"
 	"github.com/synodkit/synod/consensus/host/internal/gate"
 )
@@ -13,9 +12,10 @@ import (
 // waits for another or for a timeout, so that neither a faulty proposer nor the timeout itself adds to
 // the samples of correct ones. The zero value times nothing.
 type stopwatch struct {
-	pacemaker *pacemaker
-	self      int
-	proposals []*timedProposal
+	pacemaker  *pacemaker
+	self       int
+	proposals  []*timedProposal
+	roundBegan time.Time
 }
 
 type timedProposal struct {
@@ -57,16 +57,24 @@ func (s *stopwatch) trackFetches(set *bodies.Set, g *gate.Gate, now time.Time) {
 	s.proposals = slices.DeleteFunc(s.proposals, func(p *timedProposal) bool { return g.Outdated(p.Fact) })
 }
 
-func (s *stopwatch) built(took time.Duration) {
+// built takes the time in which the application has made a body, and the same without pauses of the process.
+func (s *stopwatch) built(b *bodies.Body, took, worked time.Duration) {
 	if s.pacemaker != nil {
+		s.pacemaker.observeWork(b.Height, worked, true)
 		s.pacemaker.observeBuild(took)
 	}
 }
 
-// validated takes the time in which the application has accepted a body.
-func (s *stopwatch) validated(body chain.Hash, took time.Duration) {
+// validated is like built for a body that the application has accepted.
+func (s *stopwatch) validated(b *bodies.Body, began time.Time, took, worked time.Duration) {
+	if s.pacemaker == nil {
+		return
+	}
+	// A round outlasts its timeouts only if a correct member is holding it up.
+	heldUp := began.Sub(s.roundBegan) > s.pacemaker.sampleLimit()
+	s.pacemaker.observeWork(b.Height, worked, heldUp)
 	for _, p := range s.proposals {
-		if firstBody(p.Fact) == body {
+		if firstBody(p.Fact) == b.Hash {
 			s.pacemaker.observe(p.Author, transferPhase, p.fetch+took)
 		}
 	}

@@ -1,4 +1,4 @@
-// Package gauge shares a measured duration with rules, which can read no stm.Var.
+// Package gauge shares a measured duration or a flag with rules, which can read no stm.Var.
 //
 // # Concurrency
 //
