@@ -47,6 +47,9 @@ func (d *diagnoser) reviewDials(tx *stm.Tx, now time.Duration) (current, lasting
 // noQuorum returns the condition of a stalled node, with the remedy that its connections suggest.
 func (d *diagnoser) noQuorum(tx *stm.Tx, now diagnosis) health.Condition {
 	c := process.NoQuorum(d.explainWait(tx))
+	if process.WaitsForApplication(now.status) || d.view.exec.Busy() {
+		c.Remedy = process.SlowBlockRemedy
+	}
 	if now.isolated {
 		c.Remedy = process.NoPeers().Remedy
 	}

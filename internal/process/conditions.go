@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/synodkit/synod/consensus"
@@ -54,6 +55,13 @@ func CheckPeerLimits(tx *stm.Tx, network p2p.Network) health.Condition {
 func NoQuorum(cause string) health.Condition {
 	return health.Condition{Kind: health.NoQuorum, Cause: cause, Remedy: "start the missing validators, or restore the connections to them"}
 }
+
+// WaitsForApplication reports whether a replica waits for work on a block, here or at other members.
+func WaitsForApplication(s host.Status) bool { return strings.HasPrefix(s.Waiting, "the application ") }
+
+// SlowBlockRemedy is for a stall during such work. The missing votes are then late for the same reason.
+const SlowBlockRemedy = "wait, since a restart discards the application's work on a slow block, such as one with a migration; " +
+	"if the stall lasts many times as long as that work should, check the application and the validators that do not vote"
 
 // NoPeers is the condition of a replica that needs peers and has none.
 func NoPeers() health.Condition {

@@ -69,7 +69,11 @@ func (m *monitor) awaitGenesis(ctx context.Context) error {
 func (m *monitor) reportStall(ctx context.Context, height int64) {
 	status, _ := stm.Query(ctx, m.replica.Load(ctx).Status) // it does not wait
 	votes := m.voting.explainVotes(ctx)
-	c := m.blameLinks(ctx, process.NoQuorum(status.Explain(nil)+votes), status)
+	c := process.NoQuorum(status.Explain(nil) + votes)
+	if process.WaitsForApplication(status) {
+		c.Remedy = process.SlowBlockRemedy
+	}
+	c = m.blameLinks(ctx, c, status)
 	text := "consensus: " + c.Cause
 	if !strings.HasPrefix(c.Cause, "no quorum") && (votes != "" || status.Waiting == "") { // the rules may not be waiting for votes yet
 		c.Cause = fmt.Sprintf("no quorum after block %d: %s", height, c.Cause)

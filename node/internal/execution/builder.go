@@ -51,6 +51,8 @@ func (b *Builder) Body(entries []mempool.Entry[any]) []byte {
 	for _, e := range entries {
 		txs = append(txs, e.X)
 	}
+	b.Executor.calls.Add(1)
+	defer b.Executor.calls.Add(-1)
 	return b.Executor.base.Body(b.On.State, b.Slot, txs)
 }
 

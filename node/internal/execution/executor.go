@@ -21,6 +21,7 @@ type Executor struct {
 	genesis ledger.Epoch
 
 	differing atomic.Pointer[ledger.RootError]
+	calls     atomic.Int32 // of the ledger, that are running
 }
 
 // New returns an executor. The validators are those of genesis for ever unless ext.Staked is set.
@@ -42,6 +43,8 @@ func (x *Executor) Apply(s any, b chain.Block) (any, error) {
 	if err := x.Halt(b.Header.BlockNo()-1, s); err != nil {
 		return s, err
 	}
+	x.calls.Add(1)
+	defer x.calls.Add(-1)
 	after, err := x.base.Apply(s, b)
 	if roots, ok := errors.AsType[*ledger.RootError](err); ok && roots.Height == 0 {
 		err = fmt.Errorf("%w: %w", &ledger.RootError{Height: b.Header.BlockNo(), Block: roots.Block, Local: roots.Local}, err)
@@ -58,6 +61,9 @@ func (x *Executor) Apply(s any, b chain.Block) (any, error) {
 	}
 	return after, err
 }
+
+// Busy reports whether the ledger is building or applying a block at this moment.
+func (x *Executor) Busy() bool { return x.calls.Load() > 0 }
 
 // Differing describes the last block whose root was not the one that this node computed, or is nil.
 func (x *Executor) Differing() *ledger.RootError { return x.differing.Load() }
