@@ -17,7 +17,8 @@ import (
 //
 // A block that takes far longer than recent ones, such as one with a migration, lengthens it only for its height.
 //
-// Silent members do not lengthen it, and neither do slow ones with less weight than Traits.Witness.
+// Silent members do not lengthen it, and neither do slow ones with less weight than Traits.Witness, unless
+// several rounds of that height have failed.
 // The result changes while the rules run, so use it only to arm timers. Nothing is measured in a model,
 // or with Traits.Forks or Traits.Merges.
 func (e Epoch) Timeout(failed uint64) time.Duration {
@@ -77,6 +78,11 @@ const (
 
 	// A round allows slowMargin times the time of a slow block: to build it, to validate it, and for slower members.
 	slowMargin = 3
+
+	// In the first quickRounds of a height, a member counts only its own slow block, and does not wait for it.
+	// Each round starts a build at another member, so those of a small cluster all time it at once. In a
+	// larger one that would take too long, so later rounds let all members time the proposer's block.
+	quickRounds = 4
 
 	// A proposer's samples expire after sampleHeights, and sampleTurns more for each member.
 	sampleHeights = 256

@@ -69,7 +69,7 @@ func (h *runner) fromRules(ctx context.Context, m rule.Message) error {
 	case Entered:
 		return h.enter(ctx, x)
 	case Build:
-		h.proposer.requestBuild(x, h.pacer.entered.Round)
+		h.proposer.requestBuild(x)
 		h.replan.raise()
 	case Validate:
 		h.verdicts.request(x, nil)
@@ -107,13 +107,11 @@ func (h *runner) enter(ctx context.Context, e Entered) error {
 		h.report.Since = now
 		h.stall.reset(now)
 	}
-	if was.Idle || e.View != was.View {
-		h.watch.roundBegan = now
-	}
 	if h.gate.Reach(gate.View(e.View)); e.View == was.View {
 		return nil
 	}
 	h.epoch.Entered = e.View
+	h.watch.round = e.Round
 	if h.family.traits.AbandonsRounds {
 		h.proposer.abandon()
 		h.verdicts.current = gate.View(e.View)

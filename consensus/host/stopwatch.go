@@ -12,10 +12,10 @@ import (
 // waits for another or for a timeout, so that neither a faulty proposer nor the timeout itself adds to
 // the samples of correct ones. The zero value times nothing.
 type stopwatch struct {
-	pacemaker  *pacemaker
-	self       int
-	proposals  []*timedProposal
-	roundBegan time.Time
+	pacemaker *pacemaker
+	self      int
+	round     uint64 // of the rules
+	proposals []*timedProposal
 }
 
 type timedProposal struct {
@@ -66,13 +66,11 @@ func (s *stopwatch) built(b *bodies.Body, took, worked time.Duration) {
 }
 
 // validated is like built for a body that the application has accepted.
-func (s *stopwatch) validated(b *bodies.Body, began time.Time, took, worked time.Duration) {
+func (s *stopwatch) validated(b *bodies.Body, took, worked time.Duration) {
 	if s.pacemaker == nil {
 		return
 	}
-	// A round outlasts its timeouts only if a correct member is holding it up.
-	heldUp := began.Sub(s.roundBegan) > s.pacemaker.sampleLimit()
-	s.pacemaker.observeWork(b.Height, worked, heldUp)
+	s.pacemaker.observeWork(b.Height, worked, s.round >= quickRounds)
 	for _, p := range s.proposals {
 		if firstBody(p.Fact) == b.Hash {
 			s.pacemaker.observe(p.Author, transferPhase, p.fetch+took)
