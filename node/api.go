@@ -45,6 +45,10 @@ func Start[S, X any](ctx context.Context, s *registry.Scope, cfg Config[S, X]) (
 // With Engine.Finality, a key that is or was a validator gets ErrNotJoined: an empty store lacks its
 // votes. Use package node/recovery. If it has certainly never signed, Join with an engine without it.
 //
+// A sentry, which is a node with Config.PrivatePeers, gets the zero Tip and no error, so that Start fetches
+// all blocks for its validator. It takes a state only with Config.Retain, a pin or CatchUpConfig.Manual, or
+// if its ledger halts at the genesis.
+//
 // A large state comes in parts from several peers, and a later Join resumes it. Join asks a peer that is
 // busy or loses its connection again, until a minute passes without progress, which Config.Health shows.
 // With a pin, it waits for a busy peer for a second per MiB of Config.JoinBytesMax, or at least 17 minutes.

@@ -27,6 +27,11 @@ var ErrNotJoined = errors.New("node: no peer has a state to begin with")
 // a replay from the genesis would accept the history that the pin is to rule out.
 var ErrPinnedJoin = errors.New("node: no state from the pinned validators, and no replay while they are pinned")
 
+// pinMissing is an [ErrPinnedJoin] of a node that needs a pin and has none, so that sentinel's text would mislead.
+type pinMissing struct{ error }
+
+func (e pinMissing) Unwrap() []error { return []error{ErrPinnedJoin, e.error} }
+
 // errJoined ends Join's scope.
 var errJoined = errors.New("node: joined")
 
@@ -69,7 +74,10 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		return at, fmt.Errorf("%w: the chain is too young", j.notJoined())
 	}
 	if err := j.sync.trust.checkPeriod(env.Now(ctx)); err != nil {
-		return at, fmt.Errorf("%w: %w", ErrPinnedJoin, err)
+		return at, pinMissing{fmt.Errorf("%w; %s", err, cfg.pinRemedy())}
+	}
+	if cfg.replaysForPrivatePeers() {
+		return at, nil
 	}
 	if err := cmp.Or(j.installer.certificates.Clear(ctx), j.sync.load()); err != nil {
 		return at, err
@@ -95,6 +103,18 @@ func (j *joiner) run(ctx context.Context) (at chain.Tip, err error) {
 		return chain.Tip{}, fmt.Errorf("%w; while trying again: %w", j.failed, err)
 	}
 	return chain.Tip{}, err
+}
+
+// replaysForPrivatePeers reports whether the node is a sentry that is to fetch all blocks, because its
+// validator has no other source for those below a snapshot.
+func (c *settings) replaysForPrivatePeers() bool {
+	switch {
+	case len(c.PrivatePeers) == 0 || c.Retain > 0 || c.pin() != chain.Hash{}:
+		return false
+	case c.CatchUp.Manual: // it could take no snapshot later, if all its peers prune
+		return false
+	}
+	return c.extensions.Halt == nil || c.extensions.Halt(c.Initial) == nil // a program may lack the first version
 }
 
 func (j *joiner) refuseValidator(since chain.BlockNo, _ *chain.Header) error {
