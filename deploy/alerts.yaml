@@ -17,6 +17,15 @@ groups:
         for: 1m
         labels: {severity: warning}
         annotations: {summary: "Validator {{ $labels.validator }} takes no part in consensus. GET /conditions gives the weight that may still fail."}
+      # A chain of up to three validators that could never spare this one is so by design. One that
+      # has shrunk to three, as after a jailing, alerts for a day.
+      - alert: SynodValidatorIndispensable
+        expr: >-
+          synod_own_weight > synod_spare_weight and synod_ready == 1
+          unless (max_over_time(synod_consensus_validators[1d]) <= 3 and synod_own_weight > max_over_time(synod_spare_weight[1d]))
+        for: 5m
+        labels: {severity: warning}
+        annotations: {summary: "The chain stalls if {{ $labels.instance }} stops. Bring absent or jailed validators back, or spread the stake."}
       - alert: SynodNodeIsolated
         expr: synod_health{condition="no_peers"} > 0
         for: 1m

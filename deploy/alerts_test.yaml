@@ -41,3 +41,35 @@ tests:
             exp_annotations: {summary: "a lacks a scheduled upgrade, and will halt. GET /conditions gives the version and the block."}
       - {eval_time: 2m, alertname: SynodNodeWarning}
       - {eval_time: 4m, alertname: SynodUpgradeNeeded}
+  - name: a validator that the chain cannot spare raises an alert, which ends after a day in a chain of up to three
+    interval: 5m
+    input_series:
+      - {series: 'synod_own_weight{job="synod", instance="four"}', values: 1000+0x400}
+      - {series: 'synod_spare_weight{job="synod", instance="four"}', values: 1333+0x400}
+      - {series: 'synod_consensus_validators{job="synod", instance="four"}', values: 4+0x400}
+      - {series: 'synod_ready{job="synod", instance="four"}', values: 1+0x400}
+      - {series: 'synod_own_weight{job="synod", instance="three"}', values: 1000+0x400}
+      - {series: 'synod_spare_weight{job="synod", instance="three"}', values: 999+0x400}
+      - {series: 'synod_consensus_validators{job="synod", instance="three"}', values: 3+0x400}
+      - {series: 'synod_ready{job="synod", instance="three"}', values: 1+0x400}
+      - {series: 'synod_own_weight{job="synod", instance="shrunk"}', values: 1000+0x400}
+      - {series: 'synod_spare_weight{job="synod", instance="shrunk"}', values: 1333+0x5 999+0x394}
+      - {series: 'synod_consensus_validators{job="synod", instance="shrunk"}', values: 4+0x5 3+0x394}
+      - {series: 'synod_ready{job="synod", instance="shrunk"}', values: 1+0x400}
+      - {series: 'synod_own_weight{job="synod", instance="heavy"}', values: 2000+0x400}
+      - {series: 'synod_spare_weight{job="synod", instance="heavy"}', values: 1666+0x400}
+      - {series: 'synod_consensus_validators{job="synod", instance="heavy"}', values: 4+0x400}
+      - {series: 'synod_ready{job="synod", instance="heavy"}', values: 1+0x400}
+    alert_rule_test:
+      - eval_time: 1h
+        alertname: SynodValidatorIndispensable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: shrunk}
+            exp_annotations: {summary: "The chain stalls if shrunk stops. Bring absent or jailed validators back, or spread the stake."}
+          - exp_labels: {severity: warning, job: synod, instance: heavy}
+            exp_annotations: {summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."}
+      - eval_time: 25h
+        alertname: SynodValidatorIndispensable
+        exp_alerts:
+          - exp_labels: {severity: warning, job: synod, instance: heavy}
+            exp_annotations: {summary: "The chain stalls if heavy stops. Bring absent or jailed validators back, or spread the stake."}

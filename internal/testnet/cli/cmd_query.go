@@ -87,23 +87,6 @@ func statusText(s api.Status) string {
 	return line
 }
 
-func (p *program) newReady() *cobra.Command {
-	cmd := &cobra.Command{Use: "ready", Short: "Check that a node is ready, or say why not and what to do", Args: noArguments}
-	// An operator takes "ready" as leave to stop the next validator, which a missing seat forbids.
-	cmd.PostRunE = func(cmd *cobra.Command, _ []string) error {
-		return withNode(cmd.Flag("node").Value.String(), func(n *api.Client) error {
-			conditions, _ := api.Get[[]health.Condition](cmd.Context(), n, "/conditions") // a public port has none
-			for _, c := range conditions {
-				if c.Kind == health.Unseated {
-					p.warn("%s", api.Printable(c.Error()))
-				}
-			}
-			return nil
-		})
-	}
-	return lookup(p, cmd, "/ready", func(api.Probe) string { return "ready" })
-}
-
 func (p *program) newStatus() *cobra.Command {
 	return lookup(p, &cobra.Command{Use: "status", Short: "Show a node's status", Args: noArguments}, "/status", func(s api.Status) string {
 		if s.RulesAdvice == "" {
