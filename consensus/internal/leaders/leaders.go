@@ -108,10 +108,11 @@ func (n Names) Encode(members ...rule.Peer) string {
 	return string(raw)
 }
 
-// Decode returns those members in a result of Encode that belong to this set, in the same order.
+// Decode returns those members in a result of Encode that belong to this set, in the same order. It
+// returns none twice: the owner of two members can choose keys that have the same name.
 func (n Names) Decode(encoded string) (members []rule.Peer) {
 	for ; len(encoded) >= NameBytes; encoded = encoded[NameBytes:] {
-		if m, ok := n.numbers[encoded[:NameBytes]]; ok {
+		if m, ok := n.numbers[encoded[:NameBytes]]; ok && !slices.Contains(members, m) {
 			members = append(members, m)
 		}
 	}

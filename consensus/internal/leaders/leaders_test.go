@@ -52,3 +52,11 @@ func TestNamesOutlastNumbers(t *testing.T) {
 	encoded := NamesOf(setOf(t, 1, 1, 1)).Encode(2, 0, 1)
 	require.Equal(t, []rule.Peer{1, 0}, NamesOf(setOf(t, 0, 2, 2)).Decode(encoded+"x"))
 }
+
+func TestNoMemberIsDecodedTwice(t *testing.T) {
+	set, err := consensus.NewSet(consensus.Member{ID: "ejbjbbgijfdghfdb", Weight: 1}, consensus.Member{ID: "llbpijlaiaolkeik", Weight: 1})
+	require.NoError(t, err)
+	names := NamesOf(set)
+	require.Equal(t, names.Encode(0), names.Encode(1), "their hashes begin alike")
+	require.Len(t, names.Decode(names.Encode(0, 1, 0)), 1)
+}

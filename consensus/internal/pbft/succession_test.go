@@ -85,6 +85,22 @@ func TestTurnOutlastsTheEpoch(t *testing.T) {
 	require.Equal(t, turn{0, 1, nil, true}, after(before.At(6)), "the leader has left")
 }
 
+// The hashes of the two silent members' IDs begin with the same eight bytes.
+func TestSilentMembersWithOneNameAreReplaced(t *testing.T) {
+	const correct = 4
+	silent := []consensus.Member{{ID: "ejbjbbgijfdghfdb", Weight: 7}, {ID: "llbpijlaiaolkeik", Weight: 1}}
+	set, err := consensus.NewSet(append(weighted(t, "9999").Members(), silent...)...)
+	require.NoError(t, err)
+	s, last := rotating().successionOf(host.Epoch{Members: set, Rotation: set.Rotation(), Version: 1}), Value{}
+	for height := range uint64(500) {
+		at := host.View{Height: height + 1}
+		for ; s.current(last, at).leader >= correct; at.Round++ {
+			require.Less(t, at.Round, uint64(10), "height %d", at.Height)
+		}
+		last = s.value(s.current(last, at), chain.Hash{1}, at.Round, Nobody)
+	}
+}
+
 func TestMajoritiesFollowOneLeaderWhileTheySwitch(t *testing.T) {
 	for _, byzantine := range []bool{false, true} {
 		s, differ := New(Names{}, turnsOf{}, byzantine).successionOf(host.Epoch{Members: weighted(t, "1199")}), false
