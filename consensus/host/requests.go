@@ -36,7 +36,7 @@ type Request struct {
 
 	// Urgent marks a small request that any correct leader takes at once, and that may go stale before
 	// the RequestTimeouts pass. It is sent to the leader after one decision without it, and is [Overdue]
-	// after six more, but not within six seconds.
+	// after six more, but not within six seconds. From then on it is checked after each decision.
 	Urgent bool
 }
 
@@ -87,7 +87,10 @@ type requestTimer struct {
 	overdue   *stm.Var[bool]
 	restarted *stm.Var[bool] // by a leader change, since the last check began
 
-	timed map[chain.Hash]timedRequest // belongs to the task
+	// These belong to the task.
+	timed         map[chain.Hash]timedRequest
+	checkedHeight uint64    // at the last check
+	urgentAt      time.Time // when the oldest urgent request has waited urgentTime; zero without one
 }
 
 type timedRequest struct {
@@ -133,6 +136,7 @@ func (t *requestTimer) receive(ctx context.Context, from consensus.ID, raw []byt
 
 func (t *requestTimer) run(ctx context.Context) error {
 	for checkAt := env.Now(ctx); ctx.Err() == nil; {
+		due := false
 		received, err := stm.Query(ctx, func(tx *stm.Tx) (received []letter) {
 			tx.Check(t.members.Get(tx) != nil)
 			for _, m := range t.members.Get(tx).Members() {
@@ -142,13 +146,14 @@ func (t *requestTimer) run(ctx context.Context) error {
 					}
 				}
 			}
-			tx.Check(len(received) > 0 || env.Reached(tx, checkAt))
+			due = env.Reached(tx, checkAt) || t.decidedPastUrgent(tx)
+			tx.Check(len(received) > 0 || due)
 			return received
 		})
 		for i := 0; i < len(received) && err == nil; i++ {
 			err = t.pool.AddRequest(ctx, received[i].to, received[i].raw)
 		}
-		if now := env.Now(ctx); err == nil && !now.Before(checkAt) {
+		if now := env.Now(ctx); err == nil && due {
 			checkAt, err = now.Add(min(t.config.Requests.Forward, checkPauseMax)), t.check(ctx, now)
 		}
 		if err != nil {
@@ -156,6 +161,13 @@ func (t *requestTimer) run(ctx context.Context) error {
 		}
 	}
 	return ctx.Err()
+}
+
+// decidedPastUrgent reports whether a height was decided since the last check, while an urgent request is
+// old enough to become overdue. A leader could otherwise make it go stale with one burst of decisions
+// between two checks. Younger requests do not count, since a large network always has one.
+func (t *requestTimer) decidedPastUrgent(tx *stm.Tx) bool {
+	return !t.urgentAt.IsZero() && env.Reached(tx, t.urgentAt) && t.height(tx) > t.checkedHeight
 }
 
 // leadership is what a check needs to know of the rules.
@@ -167,10 +179,9 @@ type leadership struct {
 }
 
 func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
-	l := leadership{members: t.members.Get(tx), restarted: t.restarted.Get(tx)}
+	l := leadership{members: t.members.Get(tx), height: t.height(tx), restarted: t.restarted.Get(tx)}
 	if s := t.progress.Get(tx); s.Voting && s.Round == 0 && s.Leader >= 0 {
 		l.leader = l.members.At(s.Leader).ID
-		l.height = t.height(tx)
 	}
 	t.restarted.Set(tx, false)
 	return l
@@ -179,8 +190,9 @@ func (t *requestTimer) takeLeadership(tx *stm.Tx) leadership {
 // check acts on the timeouts that have passed.
 func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	l, err := stm.Query(ctx, t.takeLeadership)
+	t.checkedHeight = l.height
 	if l.restarted {
-		t.timed = nil
+		t.timed, t.urgentAt = nil, time.Time{}
 	}
 	if err != nil || l.leader == "" { // the timers outlast the moment between two epochs
 		return err
@@ -193,8 +205,12 @@ func (t *requestTimer) check(ctx context.Context, now time.Time) error {
 	timed, limits, overdue := make(map[chain.Hash]timedRequest, len(pending)), t.config.Requests, false
 	extra := t.delays.extension()
 	limits.Forward, limits.Complain, limits.Drop = limits.Forward+extra/4, limits.Complain+4*extra, limits.Drop+60*extra
+	t.urgentAt = time.Time{}
 	for _, request := range pending {
 		r := cmp.Or(t.timed[request.ID], timedRequest{since: now, height: l.height})
+		if at := r.since.Add(urgentTime); request.Urgent && !r.dropped && (t.urgentAt.IsZero() || at.Before(t.urgentAt)) {
+			t.urgentAt = at
+		}
 		passedOver := request.Urgent && l.height > r.height
 		censored := passedOver && r.sentTo == l.leader && l.height >= r.height+urgentHeights && now.Sub(r.since) >= urgentTime
 		transfer := time.Duration(len(request.Raw)/bytesPerComplain) * limits.Complain

@@ -179,9 +179,11 @@ func (a *wordApp) RestoreSnapshot(_ context.Context, height uint64, r io.Reader)
 	return err
 }
 
+const urgentWord = "urgent"
+
 func (a *wordApp) PendingRequests(ctx context.Context, _ int) (requests []host.Request, _ error) {
 	for _, word := range a.pending.Load(ctx) {
-		requests = append(requests, host.Request{ID: chain.HashOf([]byte(word)), Raw: []byte(word)})
+		requests = append(requests, host.Request{ID: chain.HashOf([]byte(word)), Raw: []byte(word), Urgent: word == urgentWord})
 	}
 	return requests, nil
 }

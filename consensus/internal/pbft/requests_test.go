@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/consensus"
 	"github.com/synodkit/synod/consensus/assure"
 	"github.com/synodkit/synod/consensus/host"
 	"github.com/synodkit/synod/consensus/modsmart"
@@ -53,6 +54,23 @@ func TestCensoringLeaderIsReplaced(t *testing.T) {
 			c.sleep(12 * time.Second)
 			c.Equal(applied, c.apps[2].applied)
 			c.Equal(len(applied), c.status(2).Leader, "the next leader gets its full time")
+		})
+	}
+}
+
+// The leader pauses, and then decides as fast as it can between two periodic checks, which are 3 s apart.
+func TestBurstOfDecisionsDoesNotOutrunAnUrgentRequest(t *testing.T) {
+	for _, pause := range []time.Duration{9100 * time.Millisecond, 21100 * time.Millisecond} {
+		c := &cluster{refuses: func(node int, _ string) bool { return node == 0 }}
+		c.tune = func(_ int, config *host.Config) { config.Pace = consensus.Pacemaker{First: time.Minute} }
+		c.run(t, modsmart.Protocol(), func() {
+			c.sleep(time.Second)
+			c.submit(urgentWord, 1, 2, 3)
+			c.sleep(pause - time.Second)
+			c.busy = true
+			c.submit("a", 0)
+			c.advance(16)
+			c.Contains(c.apps[2].applied, urgentWord)
 		})
 	}
 }
