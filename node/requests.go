@@ -7,6 +7,7 @@ import (
 
 	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/consensus/host"
+	"github.com/synodkit/synod/mempool"
 	"github.com/synodkit/synod/node/internal/execution"
 	"github.com/synodkit/synod/stm"
 )
@@ -14,14 +15,22 @@ import (
 // treePool is the part of a tree that reaches the mempool.
 type treePool interface {
 	nextTransactions(ctx context.Context, count int) ([]host.Request, error)
+	candidateTransactions(ctx context.Context, count int) ([]host.Request, error)
 	offerTransaction(ctx context.Context, lane string, raw []byte) error
 	pendingTransactions(tx *stm.Tx) iter.Seq2[chain.Hash, []byte]
 	blockTransactions(b chain.Block) ([][]byte, error)
 }
 
 // NextTransactions returns the first transactions of a block that this node would make now, at most count.
+// It has the ledger make that block's body, which may cost as much as executing it.
 func (t *Tree) NextTransactions(ctx context.Context, count int) ([]host.Request, error) {
 	return t.impl.nextTransactions(ctx, count)
+}
+
+// CandidateTransactions is a cheap estimate of NextTransactions, which counts only bytes. The ledger's
+// Body may leave some of them out, for a limit of its own or because they are not due.
+func (t *Tree) CandidateTransactions(ctx context.Context, count int) ([]host.Request, error) {
+	return t.impl.candidateTransactions(ctx, count)
 }
 
 // OfferTransaction adds a transaction that has come through the engine to a lane of the mempool.
@@ -56,7 +65,21 @@ func (pr *proposer) blockTransactions(b chain.Block) ([][]byte, error) {
 	return pr.cfg.Ledger.Transactions(b)
 }
 
-func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []host.Request, _ error) {
+func (pr *proposer) nextTransactions(ctx context.Context, count int) ([]host.Request, error) {
+	return pr.requests(ctx, count, func(b *execution.Builder) []mempool.Entry[any] {
+		if pr.view.exec.Halt(b.On.Tip.BlockNo, b.On.State) != nil { // no block may follow, nor be executed
+			return nil
+		}
+		return b.Held()
+	})
+}
+
+func (pr *proposer) candidateTransactions(ctx context.Context, count int) ([]host.Request, error) {
+	return pr.requests(ctx, count, (*execution.Builder).Candidates)
+}
+
+// requests returns the first transactions that choose picks for the next block.
+func (pr *proposer) requests(ctx context.Context, count int, choose func(*execution.Builder) []mempool.Entry[any]) (next []host.Request, _ error) {
 	b, err := stm.Query(ctx, func(tx *stm.Tx) *execution.Builder {
 		tip := pr.view.engineTip(tx)
 		tx.Check(pr.pool.Snapshot(tx).Tip == tip)
@@ -65,7 +88,7 @@ func (pr *proposer) nextTransactions(ctx context.Context, count int) (next []hos
 	if err != nil {
 		return nil, err
 	}
-	entries := b.Candidates()
+	entries := choose(b)
 	awaits := pr.cfg.extensions.AwaitsHeartbeat
 	for _, e := range entries[:min(len(entries), max(count, 0))] {
 		next = append(next, host.Request{ID: e.ID, Raw: e.Raw, Urgent: awaits != nil && awaits(b.On.State, e.Raw)})
@@ -84,6 +107,8 @@ func (plainTree) pendingTransactions(*stm.Tx) iter.Seq2[chain.Hash, []byte] {
 func (plainTree) blockTransactions(chain.Block) ([][]byte, error) { return nil, errors.ErrUnsupported }
 
 func (plainTree) nextTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }
+
+func (plainTree) candidateTransactions(context.Context, int) ([]host.Request, error) { return nil, nil }
 
 func (plainTree) offerTransaction(context.Context, string, []byte) error {
 	return errors.ErrUnsupported

@@ -20,7 +20,7 @@ func (a *adapter) requestTimeouts() host.RequestTimeouts {
 }
 
 func (a *app) PendingRequests(ctx context.Context, count int) ([]host.Request, error) {
-	return a.chain.NextTransactions(ctx, count)
+	return a.timed.choose(ctx, a.chain, 2*a.requestTimeouts().Forward, count)
 }
 
 func (a *app) AddRequest(ctx context.Context, from consensus.ID, request []byte) error {

@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/synodkit/synod/chain"
 	"github.com/synodkit/synod/examples/coin"
 	"github.com/synodkit/synod/internal/harness/nodetest"
 	"github.com/synodkit/synod/node/hosted"
@@ -24,5 +25,30 @@ func TestLeaderThatLeavesATransactionOutIsReplaced(t *testing.T) {
 		c.send((leader+1)%validators, 4, coin.Transfer{To: address(5), Amount: 1})
 		c.Greater(int(nodetest.Query(c, c.Node(leader).Forged)), 7)
 		c.Unblamed(0, 1, 2, 3)
+	})
+}
+
+// choosy is a ledger whose blocks hold no transfer of one amount, although Check accepts it.
+type choosy struct{ coin.Ledger }
+
+const omittedAmount = 7
+
+func (l choosy) Body(s coin.State, slot chain.Slot, transfers []coin.Transfer) []byte {
+	return l.Ledger.Body(s, slot, slices.DeleteFunc(slices.Clone(transfers), func(t coin.Transfer) bool { return t.Amount == omittedAmount }))
+}
+
+func TestLeaderIsNotBlamedForWhatEveryBodyOmits(t *testing.T) {
+	simulate(t, "modsmart smartbft", func(c *cluster) {
+		c.Tune = func(_ int, cfg *config, h *hosted.Config) {
+			cfg.Ledger = choosy{cfg.Ledger.(coin.Ledger)}
+			h.Timeout = time.Second / 2
+		}
+		c.Start(0, 1, 2, 3)
+		c.Reach(2, 0, 1, 2, 3)
+		c.Submit(1, coin.Sign(key(4), c.Genesis.Hash(), coin.Transfer{To: address(5), Amount: omittedAmount, Fee: 1}).Bytes())
+		for range 20 * 20 { // a leader change takes several message delays
+			c.Sleep(30 * time.Millisecond)
+			c.Zero(c.Status(1).Round)
+		}
 	})
 }

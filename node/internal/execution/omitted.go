@@ -48,6 +48,15 @@ func (b *Builder) Fill() (entries []mempool.Entry[any], body []byte) {
 	return entries, body
 }
 
+// Held returns the transactions that the body of Fill holds. It does not call Body if there are no candidates.
+func (b *Builder) Held() []mempool.Entry[any] {
+	if len(b.Candidates()) == 0 {
+		return nil
+	}
+	entries, body := b.Fill()
+	return among(entries, b.transactions(body))
+}
+
 // following takes from the head of a line what is valid after kept, until the block is full.
 func (b *Builder) following(kept, line []mempool.Entry[any]) (taken, rest []mempool.Entry[any]) {
 	state, room := b.On.State, b.BodyBytesMax-entryBytes(kept)
