@@ -1,8 +1,10 @@
 package threshold
 
 import (
+	"errors"
 	"fmt"
 	"math/big"
+	"slices"
 
 	bls "github.com/consensys/gnark-crypto/ecc/bls12-381"
 	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
@@ -14,13 +16,18 @@ type curve interface {
 	sign(secret fr.Element, message []byte) string
 	verify(key string, message []byte, signature string) bool
 
+	// keyAt returns the public key of a signer's share of a committed polynomial.
+	keyAt(commitments []string, signer int) (string, error)
+
 	// These return linear combinations.
 	sumKeys(keys []string, factors []fr.Element) (string, error)
 	sumSignatures(signatures []string, factors []fr.Element) (string, error)
 }
 
 // bls12381 is the basic BLS scheme with short signatures.
-type bls12381 struct{}
+type bls12381 struct {
+	commitments *Memo[string, *bls.G2Affine] // nil for one that is no point
+}
 
 func hashToCurve(message []byte) bls.G1Affine {
 	point, _ := bls.HashToG1(message, []byte("BLS_SIG_BLS12381G1_XMD:SHA-256_SSWU_RO_NUL_")) // fails only for a long tag
@@ -49,6 +56,34 @@ func (bls12381) verify(key string, message []byte, signature string) bool {
 	_, _, _, generator := bls.Generators()
 	ok, err := bls.PairingCheck([]bls.G1Affine{*s.Neg(s), hashToCurve(message)}, []bls.G2Affine{generator, *k})
 	return ok && err == nil
+}
+
+// keyAt uses Horner's rule, whose factor has only a few bits.
+func (c bls12381) keyAt(commitments []string, signer int) (string, error) {
+	var sum bls.G2Jac
+	x := big.NewInt(int64(signer + 1))
+	for _, raw := range slices.Backward(commitments) {
+		p := c.commitment(raw)
+		if p == nil {
+			return "", errors.New("a commitment is not a point of the group")
+		}
+		sum.ScalarMultiplication(&sum, x)
+		sum.AddMixed(p)
+	}
+	raw := new(bls.G2Affine).FromJacobian(&sum).Bytes()
+	return string(raw[:]), nil
+}
+
+// commitment returns a point that must not be changed, or nil. It is decoded once for all shares, since
+// that costs more than the rest of keyAt.
+func (c bls12381) commitment(raw string) *bls.G2Affine {
+	return c.commitments.Get(raw, func() *bls.G2Affine {
+		p, err := decodePoint[bls.G2Affine](raw, bls.SizeOfG2AffineCompressed)
+		if err != nil {
+			return nil
+		}
+		return p
+	})
 }
 
 func (bls12381) sumKeys(keys []string, factors []fr.Element) (string, error) {
@@ -104,6 +139,10 @@ func (field) sign(secret fr.Element, message []byte) string {
 
 func (f field) verify(key string, message []byte, signature string) bool {
 	return f.sign(*new(fr.Element).SetBytes([]byte(key)), message) == signature
+}
+
+func (f field) keyAt(commitments []string, signer int) (string, error) {
+	return f.sumKeys(commitments, powers(signer, len(commitments)))
 }
 
 func (field) sumKeys(keys []string, factors []fr.Element) (string, error) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"sync"
 
+	bls "github.com/consensys/gnark-crypto/ecc/bls12-381"
 	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
 
 	"github.com/synodkit/synod/chain"
@@ -20,7 +21,9 @@ type Scheme struct {
 }
 
 // BLS returns threshold signatures on BLS12-381.
-func BLS() *Scheme { return &Scheme{curve: bls12381{}, keyBytes: 96, codec: canon.NewCodec(sharing{})} }
+func BLS() *Scheme {
+	return &Scheme{curve: bls12381{new(Memo[string, *bls.G2Affine])}, keyBytes: 96, codec: canon.NewCodec(sharing{})}
+}
 
 // Insecure returns a fast stand-in for simulations. Anybody can forge its signatures.
 func Insecure() *Scheme {
@@ -39,7 +42,7 @@ func (s *Scheme) Verify(key Sharing, signer int, message []byte, signature strin
 
 // keyOf returns a signer's public key, or "" if a commitment is no point.
 func (s *Scheme) keyOf(x sharing, signer int) string {
-	key, err := s.curve.sumKeys(x.Commitments, powers(signer, len(x.Commitments)))
+	key, err := s.curve.keyAt(x.Commitments, signer)
 	if err != nil {
 		return ""
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"testing"
 
+	"github.com/consensys/gnark-crypto/ecc/bls12-381/fr"
 	"github.com/stretchr/testify/require"
 
 	"github.com/synodkit/synod/registry/registrytest"
@@ -54,6 +55,25 @@ func TestExactlyAThresholdSigns(t *testing.T) {
 			require.Nil(t, thief.Signer(key), "member %d has decrypted another's share", spy)
 		}
 	}
+}
+
+func TestKeyOfAShareIsThePolynomialsValue(t *testing.T) {
+	c := BLS().curve.(bls12381)
+	var commitments []string
+	for _, coefficient := range []uint64{7, 0, 7, 7, 0} { // zero is the point at infinity
+		commitments = append(commitments, c.publicKey(fr.NewElement(coefficient)))
+	}
+	for _, signer := range []int{Whole, 0, 1, 338, 1023} {
+		want, err := c.sumKeys(commitments, powers(signer, len(commitments)))
+		require.NoError(t, err)
+		got, err := c.keyAt(commitments, signer)
+		require.NoError(t, err)
+		require.Equal(t, want, got, "signer %d", signer)
+	}
+	require.Len(t, c.commitments.results, 2)
+	require.Same(t, c.commitment(commitments[0]), c.commitment(commitments[0]), "it is decoded once")
+	_, err := c.keyAt(append(commitments, commitments[0][:90]+"broken"), 0)
+	require.ErrorContains(t, err, "not a point")
 }
 
 // With a threshold of 1, each member learns every dealer's secret, and can deal its negation.
