@@ -26,7 +26,9 @@ type Admission[S, V comparable] struct {
 	// for votes. The host fetches them at once.
 	Bodies func(S, V) []chain.Hash
 
-	// Lazy makes the host fetch these bodies only once the rules name them in a request.
+	// Lazy makes the host fetch these bodies only once the rules name them in a request. Set it unless
+	// Check refuses every author but the one whose turn it is. Otherwise each member, however light,
+	// can have all replicas fetch its bodies for every view of the window.
 	Lazy bool
 
 	// Checked, if set, holds a fact with one body back until that is validated on top of the last

@@ -31,6 +31,7 @@ type Solo struct {
 	Blamed []error // by the replica, so far
 
 	replica *host.Replica
+	served  *stm.Var[[][]byte] // bodies that the replica has not missed yet
 	do      func(func(context.Context) error)
 }
 
@@ -75,7 +76,7 @@ func Replace[P any](f host.Family[P], r rule.Rule[P]) host.Family[P] {
 
 // RunSolo starts a replica in the simulator, and plays a script.
 func RunSolo(p host.Protocol, c host.Config, script func(*Solo)) (err error) {
-	s := new(Solo)
+	s := &Solo{served: stm.NewVar[[][]byte](nil)}
 	c.Work, c.Empty = func(*stm.Tx) bool { return false }, -1
 	c.Blame = func(_ context.Context, _ string, violation error) { s.Blamed = append(s.Blamed, violation) }
 	if s.replica, err = p.New(c); err != nil {
@@ -84,6 +85,7 @@ func RunSolo(p host.Protocol, c host.Config, script func(*Solo)) (err error) {
 	return sim.Run(0, func(ctx context.Context) error {
 		return registry.Run(ctx, func(ctx context.Context, scope *registry.Scope) error {
 			err := scope.Daemon(ctx, "replica", func(ctx context.Context, ready func()) error { ready(); return s.replica.Run(ctx) })
+			err = cmp.Or(err, scope.Daemon(ctx, "bodies", func(ctx context.Context, ready func()) error { ready(); return s.serve(ctx) }))
 			s.do = func(f func(context.Context) error) { err = cmp.Or(err, f(ctx), env.Sleep(ctx, time.Microsecond)) }
 			script(s)
 			return err
@@ -108,6 +110,32 @@ func (s *Solo) Receive(peer string, facts ...[]byte) {
 	for _, f := range facts {
 		s.update(func(tx *stm.Tx) error { return s.replica.Receive(tx, peer, f) })
 	}
+}
+
+// Push passes a fact together with its body.
+func (s *Solo) Push(fact, body []byte) {
+	s.update(func(tx *stm.Tx) error { return s.replica.Receive(tx, "peer", fact, body) })
+}
+
+// Serve passes a body as soon as the replica misses it, which may be during a later action.
+func (s *Solo) Serve(body []byte) {
+	s.update(func(tx *stm.Tx) error {
+		s.served.Set(tx, append(slices.Clip(s.served.Get(tx)), body))
+		return nil
+	})
+}
+
+func (s *Solo) serve(ctx context.Context) (err error) {
+	for err == nil {
+		err = stm.Do(ctx, func(tx *stm.Tx) error {
+			bodies := s.served.Get(tx)
+			i := slices.IndexFunc(bodies, func(body []byte) bool { return slices.Contains(s.replica.Missing(tx), chain.HashOf(body)) })
+			tx.Check(i >= 0)
+			s.served.Set(tx, slices.Concat(bodies[:i], bodies[i+1:]))
+			return s.replica.ReceiveBody(tx, "", bodies[i])
+		})
+	}
+	return err
 }
 
 // Offer passes a body, and reports whether the replica was missing it.

@@ -108,3 +108,20 @@ func TestCheckFindsBrokenInvariants(t *testing.T) {
 		require.ErrorContains(t, s.Check(), want)
 	}
 }
+
+func TestOnlyAnAuthorsLatestUnaskedBodiesAreKept(t *testing.T) {
+	s, first := written{}.open(t, Tree), child(new(Body), "first")
+	s.AddUnasked(first, 0, 2)
+	junk := []*Body{child(first, "a"), child(first, "b"), child(first, "c")}
+	for _, b := range junk {
+		s.AddUnasked(b, 1, 2)
+		s.AddUnasked(b, 1, 2) // a copy takes no place
+	}
+	s.Sweep()
+	require.Equal(t, 3, s.Len())
+	require.Nil(t, s.Get(junk[0].Hash))
+	s.MarkDecided(first)
+	s.Advance(Base{Height: 1, Body: first.Hash, Start: 1})
+	s.Sweep()
+	require.Equal(t, 2, s.Len(), "the others are of the next height")
+}

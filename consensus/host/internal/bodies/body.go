@@ -19,6 +19,7 @@ type Body struct {
 	restored bool
 	decided  bool
 	named    bool   // by a vertex of a DAG, with which it is dropped
+	unasked  bool   // it is among its author's latest of AddUnasked
 	key      []byte // in the store, or nil
 	since    uint64 // the applied height when it came
 }

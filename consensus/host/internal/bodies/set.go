@@ -46,12 +46,13 @@ type Set struct {
 	tree    *consensus.Tree[chain.Hash] // the valid bodies above the base, and their ancestors
 	needed  map[chain.Hash]bool
 	missing []chain.Hash
-	changed bool // since the last TakeChanged
+	unasked map[int][]chain.Hash // the latest of AddUnasked, by author
+	changed bool                 // since the last TakeChanged
 }
 
 // Open returns a set with the stored bodies.
 func Open(c Config, base Base) (*Set, error) {
-	s := &Set{config: c, held: map[chain.Hash]*Body{}, needed: map[chain.Hash]bool{}}
+	s := &Set{config: c, held: map[chain.Hash]*Body{}, needed: map[chain.Hash]bool{}, unasked: map[int][]chain.Hash{}}
 	s.Reset(base)
 	var all []*Body
 	for _, section := range []string{records.ValidBodies, records.OtherBodies} {
@@ -110,6 +111,23 @@ func (s *Set) Add(b *Body) *Body {
 	b.since, s.held[b.Hash], s.changed = s.base.Height, b, true
 	s.config.Arrived()
 	return b
+}
+
+// AddUnasked adds a body that has come with its proposal, before any request names it. Sweep keeps the
+// author's latest ones, up to limit, until they are valid or their height is decided.
+func (s *Set) AddUnasked(b *Body, author, limit int) {
+	if b = s.Add(b); b.unasked {
+		return
+	}
+	b.unasked = true
+	latest := append(s.unasked[author], b.Hash)
+	if len(latest) > limit {
+		if oldest := s.held[latest[0]]; oldest != nil {
+			oldest.unasked = false
+		}
+		latest = latest[1:]
+	}
+	s.unasked[author] = latest
 }
 
 // Need returns a body and keeps it until Unmark. If it returns nil, the body is listed as missing.
@@ -188,6 +206,7 @@ func (s *Set) Advance(base Base) {
 func (s *Set) Reset(base Base) (discarded []*Body) {
 	s.base, s.tree, s.changed = base, consensus.NewTree(base.Body, base.Height, math.MaxInt), true
 	s.Unmark()
+	clear(s.unasked)
 	return s.drop(func(*Body) bool { return true })
 }
 
@@ -195,6 +214,7 @@ func (s *Set) Reset(base Base) (discarded []*Body) {
 func (s *Set) HandOver(base Base) (discarded []*Body) {
 	s.Advance(base)
 	s.Unmark()
+	clear(s.unasked)
 	return s.drop(func(b *Body) bool { return b.Void || b.decided || !s.tree.Has(b.Hash) })
 }
 
@@ -208,6 +228,9 @@ func (s *Set) Unmark() {
 func (s *Set) Sweep() (discarded []*Body) {
 	return s.drop(func(b *Body) bool {
 		if s.config.Layout == Unordered && b.valid && !b.decided && !b.named && s.base.Height-b.since < KeepHeights {
+			return false
+		}
+		if b.unasked && !b.valid && b.Height > s.base.Height {
 			return false
 		}
 		return !s.needed[b.Hash] && (!s.tree.Has(b.Hash) || b.Hash == s.tree.Root())
