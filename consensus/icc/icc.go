@@ -36,8 +36,9 @@ func newProtocol(scheme *threshold.Scheme) *protocol {
 	p := &protocol{scheme: scheme, packages: canon.NewCodec(catchUpPackage{}), keys: canon.NewCodec(struct{}{}, sharedKey{})}
 	p.proposal = host.Facts("proposal", host.Admission[uint64, block]{
 		View: proposalView, Check: p.checkProposal,
+		Lazy: true, // every member has a rank at every height: see ruleValidator
 		Bodies: func(slot uint64, b block) []chain.Hash {
-			if _, attempt := splitSlot(slot); attempt > 0 { // it is fetched once that attempt has begun
+			if _, attempt := splitSlot(slot); attempt > 0 { // earlier releases would fetch it before that attempt has begun
 				return nil
 			}
 			return []chain.Hash{b.Body}

@@ -63,7 +63,7 @@ func proposalOf(b block) []byte { return ruletest.Fact(proposalPool, int(b.Maker
 func (n *notary) propose(blocks ...block) {
 	for _, b := range blocks {
 		n.Receive("peer", proposalOf(b))
-		n.Offer(n.bodies[b.Body])
+		n.Serve(n.bodies[b.Body])
 	}
 }
 
@@ -198,6 +198,32 @@ func TestUnvalidatedBlocksOutrankNothing(t *testing.T) {
 		for _, b := range blocks {
 			require.Equal(t, b.Rank == 5, n.notarizes(b), b.Rank)
 		}
+	})
+}
+
+func TestBodyIsFetchedOnlyInItsMakersTurn(t *testing.T) {
+	runNotary(t, 4, func(n *notary) {
+		second := n.child(block{}, 1, "second")
+		ahead := n.child(n.child(block{}, 0, "unknown"), 0, "ahead")
+		for _, b := range []block{second, ahead} {
+			n.Receive("peer", proposalOf(b))
+			require.True(t, n.Relays(proposalOf(b)))
+			require.False(t, n.Offer(n.bodies[b.Body]))
+		}
+		n.Wait(time.Second)
+		require.True(t, n.Offer(n.bodies[second.Body]))
+		require.False(t, n.Offer(n.bodies[ahead.Body]))
+	})
+}
+
+// A transport may send each body once, with its proposal.
+func TestBodyThatCameWithItsProposalWaitsForItsTurn(t *testing.T) {
+	runNotary(t, 4, func(n *notary) {
+		second := n.child(block{}, 1, "second")
+		n.Push(proposalOf(second), n.bodies[second.Body])
+		require.False(t, n.notarizes(second))
+		n.Wait(time.Second)
+		require.True(t, n.notarizes(second))
 	})
 }
 

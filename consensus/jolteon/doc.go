@@ -35,8 +35,8 @@
 // descendant up to the certified one.
 //
 // Certificates are lists of signatures. Leaders are predictable. Reputation counts failed rounds,
-// not missing votes. It depends on the parent, so the host may fetch the body of a member's proposal
-// that then turns out not to be the leader's.
+// not missing votes. It depends on the parent, so the host may relay a proposal that turns out not to
+// be the leader's. Its body is not fetched.
 //
 // # Sources
 //

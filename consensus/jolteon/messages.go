@@ -59,6 +59,7 @@ func newMessages(s schedule) messages {
 		proposal: host.Facts("proposal", host.Admission[uint64, block]{
 			View:   chainrules.Position,
 			Check:  s.checkProposal,
+			Lazy:   true, // any member can claim to be the leader after a QC: see ruleRegisterProposal
 			Bodies: func(_ uint64, b block) []chain.Hash { return []chain.Hash{b.Body} },
 		}),
 		vote:      host.Facts("vote", votes),

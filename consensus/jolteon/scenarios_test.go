@@ -1,10 +1,14 @@
 package jolteon
 
 import (
+	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/synodkit/synod/chain"
+	"github.com/synodkit/synod/consensus/internal/ruletest"
 	"github.com/synodkit/synod/consensus/rule"
 )
 
@@ -89,6 +93,28 @@ func TestFormalTraces(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Admission cannot know who leads after a QC, so it lets any member's proposal pass.
+func TestOnlyTheLeadersBodyIsFetched(t *testing.T) {
+	e := ruletest.Epoch(0, 1, 1, 1, 1)
+	c := ruletest.Config(e)
+	c.Versions.Floor = 1
+	require.NoError(t, ruletest.RunSolo(Protocol(), c, func(s *ruletest.Solo) {
+		s.Wait(time.Millisecond)
+		leader := s.Status().Leader
+		require.Positive(t, leader)
+		for round := uint64(3); round > 0; round-- {
+			for author := 1; author < 4; author++ {
+				body := ruletest.Body(1, chain.Hash{}, fmt.Sprint(round, author))
+				b := block{Round: round, Height: 1, ParentRound: round - 1, Parent: genesis(e).ID(), Body: chain.HashOf(body), Excluded: lastingTag}
+				fact := ruletest.Fact(0, author, round, b)
+				s.Receive("peer", fact)
+				require.True(t, s.Relays(fact))
+				require.Equal(t, round == 1 && author == leader, s.Offer(body), "member %d in round %d", author, round)
+			}
+		}
+	}))
 }
 
 // certify gives member 0 the QCs of a chain with these rounds, and returns its last block.
